@@ -152,7 +152,7 @@ class DbusLines(Lines, Case):
 
         Returns the line that the new daemon went on with, how many were in doubt, and the last line.
         """
-        self.run_headway("create", "demo", "--ring-size=60000")
+        self.run_headway("create", "demo", "--ring-size=100000")  # a slow machine publishes more than 60 000
         writer = self.start("pub", "demo", "n", "--json-lines")
         is_away = threading.Event()
 
