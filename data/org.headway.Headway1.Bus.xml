@@ -36,6 +36,7 @@
         - ``client`` (s): 1 to 128 of ``A-Z a-z 0-9 . _ : -``; readers see it as ``client``, in JSON ``originatorClientId``
         - ``meta`` (s): JSON object, at most 4096 bytes; its keys go into ``_meta`` of the envelope. A finite number ``serverTimestamp`` in it, milliseconds since 1970, is kept
         - ``final`` (b): eviction in ``routed`` subscriptions spares the event, as long as such events of a principal stay within an eighth of the budget; default false
+        - ``retain`` (b): the event becomes the value of its topic, and stays until the next retained one. Data ``null`` removes the value. Beyond the settings ``values-max`` and ``values-max-bytes``, or half of them for one principal, the publish is refused with ``QuotaExceeded``
         - ``key`` (s): names this publish, 1 to 128 of A-Z a-z 0-9 . _ : @ / -. Who publishes the same event again with the same key gets the first id again, and nothing is published: @outcome has ``duplicate`` (b). So a publisher that got no answer simply repeats. A key belongs to the bus and to the principal of the event, and counts for ``key-seconds``; with other contents it is refused with ``KeyReused``
 
         @outcome has these keys; ignore those you do not know.
@@ -95,7 +96,7 @@
         @publisher: One end of a socket pair.
         @since: 0.1
 
-        Returns in @publisher one end of a stream socket pair, the fastest way to publish. Each line that you write to it is one event as a JSON object, as for ``POST`` in the HTTP interface: ``data``, ``topic`` or ``type`` or both, ``principal``, ``originatorClientId``, ``final``, ``_meta``. The same socket answers each line, in order, with ``{"id":n}`` or ``{"error":text,"code":word,"line":n}``. The codes are those of the HTTP interface, with ``position``, ``limit``, ``retryAfterMs`` or ``reason`` where they apply. A refused line does not end the stream. You may write many lines before you read, but while 64 KiB of answers are unread, headwayd takes no more lines.
+        Returns in @publisher one end of a stream socket pair, the fastest way to publish. Each line that you write to it is one event as a JSON object, as for ``POST`` in the HTTP interface: ``data``, ``topic`` or ``type`` or both, ``principal``, ``originatorClientId``, ``final``, ``retain``, ``key``, ``_meta``. The same socket answers each line, in order, with ``{"id":n}``, with ``{"id":n,"duplicate":true}`` for a repeated key, or ``{"error":text,"code":word,"line":n}``. The codes are those of the HTTP interface, with ``position``, ``limit``, ``retryAfterMs`` or ``reason`` where they apply. A refused line does not end the stream. You may write many lines before you read, but while 64 KiB of answers are unread, headwayd takes no more lines.
 
         - ``principal`` (s): the principal of lines that name none, under the rules of Publish(); the empty string is the system principal. Default: the caller's own
         - ``client`` (s): ``originatorClientId`` of lines without one, 1 to 128 bytes of ``A-Z a-z 0-9 . _ : -``
@@ -127,6 +128,7 @@
         - ``mode`` (s): how events wait. ``stream`` (default): in the ring of the bus, in total order; the reader has a cursor into the ring, and a gap stands in the place of what the ring has dropped. With ``max-queued`` in one queue; the reader is warned at three quarters, and evicted with a last event when the queue is full. ``routed``: in a queue for each principal, served in turn, under one budget; gaps stand in the place of losses. ``broadcast``: in the ring too; the cursor skips ahead if it falls ``channel-capacity`` events behind
         - ``last-event-id`` (t): the last id you have, at most 2^53-1; the subscription begins with the events after it. 0: all events in the ring. Absent: live events only
         - ``epoch`` (s): the epoch of that id, 1 to 64 of ``A-Z a-z 0-9 _ -``; its first 8 characters are enough. If the bus has another one, a synthetic event says so and the replay starts at the beginning of the ring
+        - ``values`` (b): begin with the value of each topic, in the order of their ids; ``replay_complete`` and live events follow. With ``last-event-id``, only those values behind it come first that the replay no longer has
         - ``types`` (as): only events of these types, at most 64
         - ``max-queued`` (u): events that may wait in a queue, 1 to 65536; absent: no queue; ``stream`` only
         - ``budget-bytes`` (t): bytes (cost) that may wait, 1 to 2^53-1; default: the setting ``route-budget-bytes``; an event that costs more is lost with a ``gap``, reason ``oversize``; ``routed`` only
@@ -169,6 +171,7 @@
         - ``types`` (as): only these types, at most 64; default: all
         - ``timeout-ms`` (u): how long to wait for a first event, in milliseconds, 0 to 20000; default 0. If none comes, @events is empty
         - ``epoch`` (s): the epoch of @after_id. If the bus has another one by now and events may be missing, @events begins with a ``gap``, reason ``restart``
+        - ``values`` (b): only the values of topics whose ids are above @after_id. The call never waits. Call again with the last id until @events is empty
 
         Errors: ``InvalidPattern``, ``InvalidType``, ``InvalidOption``, ``QuotaExceeded`` (64 calls of the connection are waiting, or it does not read its replies), ``Closed``, ``NotAuthorized``.
     -->

@@ -53,6 +53,20 @@
       <description>How many bytes of events all durable buses may promise to keep, with a third more for the file itself. Making one more is refused with QuotaExceeded. Applies at once; durable buses beyond a lowered limit stay.</description>
     </key>
 
+    <key name="values-max-bytes" type="t">
+      <range min="2" max="67108864"/>
+      <default>1048576</default>
+      <summary>Bytes of values on a bus</summary>
+      <description>How many bytes (data, topic and meta) the retained events of one bus may have. One principal may hold half of them. Applies at once; values beyond a lowered limit stay.</description>
+    </key>
+
+    <key name="values-max" type="u">
+      <range min="2" max="1000000"/>
+      <default>10000</default>
+      <summary>Topics with a value on a bus</summary>
+      <description>How many topics of one bus may have a retained event. One principal may hold half of them. Applies at once; values beyond a lowered limit stay.</description>
+    </key>
+
     <key name="ring-size" type="u">
       <range min="1" max="1000000"/>
       <default>65536</default>

@@ -42,6 +42,8 @@ hw_limits_init (HwLimits *limits)
     .store_max_bytes = G_GUINT64_CONSTANT (4) << 30,
     .bus_expire_seconds = 7 * 24 * 60 * 60,
     .key_seconds = 10 * 60,
+    .values_max = 10000,
+    .values_max_bytes = 1024 * 1024,
     .event_max_bytes = 1024 * 1024,
     .route_budget_bytes = 1024 * 1024,
     .route_quantum_bytes = 4096,

@@ -48,6 +48,8 @@ typedef struct
   guint64 store_max_bytes;  /* of durable buses on the disk */
   guint bus_expire_seconds; /* 0: never */
   guint key_seconds;        /* so long keys of publishes are remembered */
+  guint values_max;         /* topics with a value, on one bus */
+  guint64 values_max_bytes; /* cost of these values */
   guint64 event_max_bytes;  /* cost of one event, never over HW_EVENT_CEILING */
   guint64 route_budget_bytes;
   guint route_quantum_bytes;

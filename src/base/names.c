@@ -115,6 +115,7 @@ hw_names_dup_features (gboolean has_writer_idle_timeout)
                              "gap_events",
                              "publish_ndjson",
                              "publish_once",
+                             "values",
                              "durable",
                              "handlers",
                              has_writer_idle_timeout ? "writer_idle_timeout" : NULL,

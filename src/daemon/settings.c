@@ -291,6 +291,8 @@ hw_settings_get_limits (const HwSettings *self, HwLimits *limits)
   limits->max_buses = hw_settings_get_uint (self, "max-buses");
   limits->store_max_bytes = hw_settings_get_uint (self, "store-max-bytes");
   limits->key_seconds = hw_settings_get_uint (self, "key-seconds");
+  limits->values_max = hw_settings_get_uint (self, "values-max");
+  limits->values_max_bytes = hw_settings_get_uint (self, "values-max-bytes");
   limits->bus_expire_seconds = hw_settings_get_uint (self, "bus-expire-seconds");
   limits->event_max_bytes = hw_settings_get_uint (self, "event-max-bytes");
   /* A route must have room for one event (decision 9). */

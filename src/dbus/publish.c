@@ -126,6 +126,7 @@ typedef struct
   const char *meta;
   const char *key;
   gboolean is_final;
+  gboolean is_retained;
 } PublishOptions;
 
 /* The engine checks type and principal, because it has an error of its own for each. */
@@ -137,6 +138,7 @@ static const HwOptionSpec publish_specs[] = {
   { "meta", HW_OPTION_STRING, G_STRUCT_OFFSET (PublishOptions, meta), 2, HW_META_MAX },
   { "key", HW_OPTION_STRING, G_STRUCT_OFFSET (PublishOptions, key), 1, HW_KEY_MAX, HW_KEY_RANGES },
   { "final", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_final) },
+  { "retain", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_retained) },
   { NULL },
 };
 
@@ -159,6 +161,7 @@ hw_dbus_read_publication (
       .meta = values.meta,
       .meta_length = values.meta != NULL ? strlen (values.meta) : 0,
       .is_final = values.is_final,
+      .is_retained = values.is_retained,
     },
     .names_principal = values.principal != NULL,
     .principal = values.principal,

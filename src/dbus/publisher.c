@@ -146,7 +146,8 @@ has_room (gpointer user_data)
 }
 
 static void
-add_answer (gpointer user_data, guint64 line, guint64 id, const GError *error)
+add_answer (
+  gpointer user_data, guint64 line, guint64 id, gboolean is_repetition, const GError *error)
 {
   Publisher *self = user_data;
   g_autoptr (GString) json = NULL;
@@ -155,7 +156,11 @@ add_answer (gpointer user_data, guint64 line, guint64 id, const GError *error)
     return;
   if (error == NULL)
     {
-      append_id (self->answers, id);
+      if (is_repetition)
+        g_string_append_printf (self->answers,
+                                "{\"id\":%" G_GUINT64_FORMAT ",\"duplicate\":true}\n", id);
+      else
+        append_id (self->answers, id);
       return;
     }
   json = hw_error_json_begin (error, NULL);

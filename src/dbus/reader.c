@@ -377,6 +377,7 @@ typedef struct
   const char **types;    /* owned array */
   guint timeout_ms;
   const char *epoch;
+  gboolean wants_values;
 } FetchOptions;
 
 static const HwOptionSpec fetch_specs[] = {
@@ -385,6 +386,7 @@ static const HwOptionSpec fetch_specs[] = {
   { "timeout-ms", HW_OPTION_UINT32, G_STRUCT_OFFSET (FetchOptions, timeout_ms), 0,
     HW_DBUS_WAIT_MAX_MS },
   { "epoch", HW_OPTION_STRING, G_STRUCT_OFFSET (FetchOptions, epoch), 1, 64, "A-Z a-z 0-9 _ -" },
+  { "values", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (FetchOptions, wants_values) },
   { NULL },
 };
 
@@ -471,10 +473,11 @@ subscribe_once (HwDBusCall *call, HwBus *bus, guint *max_events, guint *timeout_
   filter = hw_filter_new (options.patterns, options.types, error);
   if (filter == NULL)
     return NULL;
-  *timeout_ms = options.timeout_ms;
+  *timeout_ms = options.wants_values ? 0 : options.timeout_ms;
   subscribe.filter = filter;
   subscribe.cursor.is_set = subscribe.cursor.is_silent = TRUE;
   subscribe.cursor.epoch = options.epoch;
+  subscribe.cursor.wants_values = options.wants_values;
   subscribe.is_fetch = TRUE;
   return hw_engine_subscribe (call->door->engine, &call->peer->caller, bus, &subscribe,
                               hw_clock_now (), error);

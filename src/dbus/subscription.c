@@ -588,6 +588,7 @@ typedef struct
   const char *scope;
   gboolean scope_system;
   const char *gate;
+  gboolean wants_values;
 } SubscribeOptions;
 
 /* An option has a meaning in some modes: a set of bits. */
@@ -612,6 +613,7 @@ enum
   OPTION_SCOPE,
   OPTION_SCOPE_SYSTEM,
   OPTION_GATE,
+  OPTION_VALUES,
 };
 
 static const HwOptionSpec specs[] = {
@@ -630,6 +632,7 @@ static const HwOptionSpec specs[] = {
   [OPTION_SCOPE_SYSTEM] = { "scope-system", HW_OPTION_BOOLEAN, OFFSET (scope_system) },
   [OPTION_GATE] = { "gate", HW_OPTION_STRING, OFFSET (gate), 1, HW_CLIENT_MAX,
                     "A-Z a-z 0-9 . _ : -" },
+  [OPTION_VALUES] = { "values", HW_OPTION_BOOLEAN, OFFSET (wants_values) },
   { NULL },
 };
 
@@ -638,7 +641,7 @@ static const guint in_modes[G_N_ELEMENTS (specs) - 1] = {
   [OPTION_MODE] = IN_ALL,        [OPTION_LAST_EVENT_ID] = IN_ALL, [OPTION_EPOCH] = IN_ALL,
   [OPTION_TYPES] = IN_ALL,       [OPTION_MAX_QUEUED] = IN_STREAM, [OPTION_BUDGET_BYTES] = IN_ROUTED,
   [OPTION_EVICTION] = IN_ROUTED, [OPTION_SCOPE] = IN_ROUTED,      [OPTION_SCOPE_SYSTEM] = IN_ROUTED,
-  [OPTION_GATE] = IN_ALL,        [OPTION_FAIR] = IN_ROUTED,
+  [OPTION_GATE] = IN_ALL,        [OPTION_FAIR] = IN_ROUTED,       [OPTION_VALUES] = IN_ALL,
 };
 
 static void
@@ -773,6 +776,7 @@ read_options (Request *self,
   options->cursor.is_set = GIVEN (given, OPTION_LAST_EVENT_ID);
   options->cursor.last_event_id = values->last_event_id;
   options->cursor.epoch = values->epoch;
+  options->cursor.wants_values = values->wants_values;
   set_route (self, values, given, &engine->limits);
   return set_scope (self, values, given, engine->principals, error) &&
          set_gate (self, values->gate, gates, call->peer->name, error);

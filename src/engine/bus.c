@@ -215,6 +215,25 @@ publish_event (HwBus *self, HwEvent *event, HwOutcome *outcome, HwInstant now)
 }
 
 static void
+count_refusal (HwBus *self, const GError *error)
+{
+  if (self->metrics != NULL)
+    hw_metrics_add (self->metrics, HW_METRIC_PUBLISH_REJECTED + (guint) hw_reject_reason_of (error),
+                    1);
+}
+
+/* Answers a batch that admit() has passed. @error: (nullable). */
+static void
+finish (HwBus *self, HwBatch *batch, const GError *error)
+{
+  if (error != NULL)
+    count_refusal (self, error);
+  if (batch->has_values)
+    hw_values_release (self->log->values, batch);
+  hw_batch_finish (batch, error);
+}
+
+static void
 run_pending (HwBus *self, guint budget, HwInstant now)
 {
   HwBatch *batch;
@@ -242,7 +261,7 @@ run_pending (HwBus *self, guint budget, HwInstant now)
         }
       if (batch->next < batch->events->len)
         return;
-      hw_batch_finish (g_queue_pop_head (&self->pending), NULL);
+      finish (self, g_queue_pop_head (&self->pending), NULL);
       if (self->must_close)
         return;
     }
@@ -296,15 +315,6 @@ hw_bus_new_closed_error (HwBus *self, const char *what)
   return g_error_new (HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\"%s", self->log->name, what);
 }
 
-static void
-refuse (HwBus *self, HwBatch *batch, const GError *error)
-{
-  if (self->metrics != NULL)
-    hw_metrics_add (self->metrics, HW_METRIC_PUBLISH_REJECTED + (guint) hw_reject_reason_of (error),
-                    1);
-  hw_batch_finish (batch, error);
-}
-
 /* headwayd stops. Readers find the events on the disk after the next start. */
 static void
 keep (HwBus *self, HwBatch *batch)
@@ -315,7 +325,7 @@ keep (HwBus *self, HwBatch *batch)
       hw_log_seed (self->log, g_ptr_array_index (batch->events, i));
     else
       hw_log_append (self->log, g_ptr_array_index (batch->events, i));
-  hw_batch_finish (batch, NULL);
+  finish (self, batch, NULL);
 }
 
 static void enqueue (HwBus *self, HwBatch *batch);
@@ -327,7 +337,7 @@ on_stored (HwBus *self, HwBatch *batch, const GError *error)
 
   self->n_unstored--;
   if (error != NULL)
-    refuse (self, batch, error);
+    finish (self, batch, error);
   else if (self->is_closed)
     keep (self, batch);
   else
@@ -353,21 +363,40 @@ enqueue (HwBus *self, HwBatch *batch)
       if (hw_store_append (self->log->store, self->log, batch, &error))
         self->n_unstored++;
       else
-        refuse (self, batch, error);
+        finish (self, batch, error);
       return;
     }
   g_queue_push_tail (&self->pending, batch);
 }
 
+static gboolean
+admit (HwBus *self, const HwBatch *batch, GError **error)
+{
+  if (self->is_closed || self->is_closing)
+    {
+      g_propagate_error (error, hw_bus_new_closed_error (self, " is closed"));
+      return FALSE;
+    }
+  if (!batch->has_values)
+    return TRUE;
+  if (!batch->is_seed)
+    return hw_values_reserve (self->log->values, batch, self->limits, error);
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                       "seed events cannot be retained, because the bus does not keep them");
+  return FALSE;
+}
+
 void
 hw_bus_publish (HwBus *self, HwBatch *batch, HwInstant now)
 {
+  g_autoptr (GError) error = NULL;
+
   g_return_if_fail (batch->events->len > 0);
 
-  if (self->is_closed || self->is_closing)
+  if (!admit (self, batch, &error))
     {
-      g_autoptr (GError) error = hw_bus_new_closed_error (self, " is closed");
-      refuse (self, batch, error);
+      count_refusal (self, error);
+      hw_batch_finish (batch, error);
       return;
     }
   self->last_used_us = now.monotonic_us;
@@ -394,7 +423,7 @@ bus_fail_pending (HwBus *self, GError *error)
   if (begun != NULL)
     g_queue_push_head (&self->pending, begun);
   while ((batch = g_queue_pop_head (&failed)) != NULL)
-    refuse (self, batch, error);
+    finish (self, batch, error);
 }
 
 /* --- Ids ------------------------------------------------------------------------------------ */

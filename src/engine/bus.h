@@ -37,6 +37,7 @@ struct _HwBus
   HwLog *log;                  /* owned */
   HwMetrics *metrics;          /* owned, nullable */
   HwSecurityMonitor *security; /* owned, nullable */
+  const HwLimits *limits;      /* borrowed, nullable: bound the values */
   HwBusHooks hooks;
   GArray *observers;   /* owned, see hw_bus_add_observer() */
   gint64 last_used_us; /* monotonic time of the last publish, reader or handler (decision 5) */
@@ -73,7 +74,7 @@ HwBus *hw_bus_new (const char *name,
  *
  * Publishes at once if no batch waits, ids are at hand, and @batch has at most HW_DISPATCH_EVENTS
  * events. Otherwise hw_bus_run() publishes it later. No subscription delays a publish or makes it
- * fail. Errors, through the batch: CLOSED, UNAVAILABLE.
+ * fail. Errors, through the batch: CLOSED, UNAVAILABLE, QUOTA_EXCEEDED.
  */
 void hw_bus_publish (HwBus *self, HwBatch *batch, HwInstant now);
 

@@ -437,6 +437,7 @@ add_entry (HwEngine *self, HwBus *bus)
   set_state (entry, ENTRY_AWAITED);
   self->n_awaited++;
   entry->waiters = g_array_new (FALSE, FALSE, sizeof (Waiter));
+  bus->limits = &self->limits;
   bus->metrics = hw_metrics_ref (self->metrics);
   bus->security = hw_security_monitor_ref (self->security);
   g_hash_table_insert (self->entries, (gpointer) bus->log->name, entry);
@@ -1194,6 +1195,7 @@ entry_free (Entry *self)
 {
   self->engine->n_awaited -= self->state == ENTRY_AWAITED ? 1 : 0;
   self->bus->hooks = (HwBusHooks){ 0 };
+  self->bus->limits = NULL;
   g_array_unref (self->waiters);
   g_object_unref (self->bus);
   g_free (self);

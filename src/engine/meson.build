@@ -18,6 +18,7 @@ engine_lib = static_library('headway-engine', files(
     'log/keys.c',
     'log/log.c',
     'log/reader.c',
+    'log/values.c',
     'match/filter.c',
     'match/gate.c',
     'match/index.c',

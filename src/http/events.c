@@ -202,16 +202,15 @@ parse_eviction (HwHttpRequest *request, StreamQuery *query)
 }
 
 static gboolean
-parse_snapshot (HwHttpRequest *request, StreamQuery *query)
+parse_switch (HwHttpRequest *request, const char *key, gboolean *is_on)
 {
-  guint n = hw_http_query_count (request->query, "snapshot");
-  const char *value = hw_http_query_get (request->query, "snapshot", 0);
+  guint n = hw_http_query_count (request->query, key);
+  const char *value = hw_http_query_get (request->query, key, 0);
 
-  query->options.wants_snapshot = n == 1 && g_strcmp0 (value, "1") == 0;
-  if (query->options.wants_snapshot || n == 0 || !request->dialect->is_strict ||
-      (n == 1 && g_strcmp0 (value, "0") == 0))
+  *is_on = n == 1 && g_strcmp0 (value, "1") == 0;
+  if (*is_on || n == 0 || !request->dialect->is_strict || (n == 1 && g_strcmp0 (value, "0") == 0))
     return TRUE;
-  hw_http_request_answer_text (request, 400, "invalid_option", "snapshot is 0 or 1, once");
+  hw_http_request_answer_text (request, 400, "invalid_option", "%s is 0 or 1, once", key);
   return FALSE;
 }
 
@@ -227,8 +226,9 @@ parse_cursor (HwHttpRequest *request, StreamQuery *query)
 static gboolean
 parse_query (HwHttpRequest *request, StreamQuery *query)
 {
-  static const char *const parameters[] = { "after", "topic",    "types",    "fair",      "mode",
-                                            "scope", "eviction", "snapshot", "maxQueued", NULL };
+  static const char *const parameters[] = { "after",     "topic",  "types",    "fair",
+                                            "mode",      "scope",  "eviction", "snapshot",
+                                            "maxQueued", "values", NULL };
   HwPrincipal *principal = request->caller.principal;
 
   if (!hw_http_request_check_parameters (request, parameters))
@@ -242,7 +242,9 @@ parse_query (HwHttpRequest *request, StreamQuery *query)
   return parse_max_queued (request, query) && parse_mode (request, query) &&
          parse_fair (request, query) && parse_filter (request, query) &&
          parse_scope (request, query) && parse_eviction (request, query) &&
-         parse_snapshot (request, query) && parse_cursor (request, query);
+         parse_switch (request, "snapshot", &query->options.wants_snapshot) &&
+         parse_cursor (request, query) &&
+         parse_switch (request, "values", &query->options.cursor.wants_values);
 }
 
 /* --- The stream ----------------------------------------------------------------------------- */
@@ -405,7 +407,8 @@ handle_stream (HwHttpRequest *request)
   if (subscription == NULL)
     refuse_stream (request, error);
   else
-    start_stream (request, subscription, query.options.cursor.is_set);
+    start_stream (request, subscription,
+                  query.options.cursor.is_set || query.options.cursor.wants_values);
 }
 
 void
@@ -428,4 +431,50 @@ hw_http_events_handle (HwHttpRequest *request)
     }
   hw_http_request_add_header (request, "Allow", ALLOWED_METHODS);
   hw_http_request_answer (request, 200, NULL);
+}
+
+/* --- Values ---------------------------------------------------------------------------------- */
+
+/* The settings values-max and values-max-bytes bound this work. Returns: (transfer full). */
+static GString *
+list_values (HwSubscription *subscription)
+{
+  GString *json = g_string_new ("[");
+  HwInstant now = hw_clock_now ();
+  HwDelivery delivery;
+
+  while (hw_subscription_is_ready (subscription))
+    {
+      if (hw_subscription_take (subscription, now, 1, G_MAXSIZE, G_MAXUINT64, &delivery) == 0)
+        continue;
+      if (json->len > 1)
+        g_string_append_c (json, ',');
+      hw_event_save (delivery.event, delivery.event->id, json);
+      g_string_truncate (json, json->len - 1);
+      hw_event_unref (delivery.event);
+    }
+  return g_string_append_c (json, ']');
+}
+
+void
+hw_http_values_handle (HwHttpRequest *request)
+{
+  static const char *const parameters[] = { "topic", "types", NULL };
+  g_auto (StreamQuery) query = { 0 };
+  g_autoptr (HwSubscription) subscription = NULL;
+  g_autoptr (GError) error = NULL;
+  HwBus *bus;
+
+  hw_subscribe_options_init (&query.options);
+  query.options.is_fetch = TRUE;
+  query.options.cursor = (HwCursor){ .wants_values = TRUE, .is_silent = TRUE };
+  if (!hw_http_request_check_parameters (request, parameters) || !parse_filter (request, &query) ||
+      (bus = hw_http_request_lookup (request)) == NULL)
+    return;
+  subscription = hw_engine_subscribe (request->context->engine, &request->caller, bus,
+                                      &query.options, hw_clock_now (), &error);
+  if (subscription != NULL)
+    hw_http_request_answer (request, 200, list_values (subscription));
+  else
+    hw_http_request_answer_error (request, error);
 }

@@ -7,5 +7,7 @@ G_BEGIN_DECLS
 
 /* Serves `/bus/{bus}/events`: GET and HEAD for the stream, POST to publish, OPTIONS. */
 void hw_http_events_handle (HwHttpRequest *request);
+/* Answers `GET …/{bus}/values` with an array of envelopes. */
+void hw_http_values_handle (HwHttpRequest *request);
 
 G_END_DECLS

@@ -156,7 +156,7 @@ add_event (HwHttpRequest *request, const HwJson *json, HwInstant now)
     hw_set_error_with_limit (&error, HW_ERROR_TOO_LARGE, HW_BATCH_EVENTS_MAX,
                              "more than %d events in one call", HW_BATCH_EVENTS_MAX);
   else
-    event = hw_event_maker_make (&maker, json, now, &error);
+    event = hw_event_maker_make (&maker, json, now, NULL, &error);
   if (event == NULL)
     {
       refuse_event (request, error, index);
@@ -175,13 +175,12 @@ take_key (HwHttpRequest *request, HwBatch *batch)
 
   if (key == NULL)
     return TRUE;
-  if (*key != '\0' && strlen (key) <= HW_KEY_MAX && strspn (key, HW_KEY_CHARACTERS) == strlen (key))
+  if (hw_key_check (key, &error))
     {
       batch->key = g_strdup (key);
       return TRUE;
     }
-  g_set_error (&error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-               KEY_HEADER " takes 1 to %d of A-Z a-z 0-9 . _ : @ / -", HW_KEY_MAX);
+  g_prefix_error_literal (&error, KEY_HEADER ": ");
   refuse (request, error);
   return FALSE;
 }
@@ -275,6 +274,7 @@ typedef struct
   HwHttpRequest *request;     /* borrowed: owns self */
   HwLinePublisher *publisher; /* owned */
   guint64 published;
+  guint64 duplicates;
   guint64 first_id;
   guint64 last_id;
   guint64 failed_line;
@@ -300,6 +300,14 @@ append_ids (Lines *self, GString *json)
 }
 
 static void
+close_answer (Lines *self, GString *json)
+{
+  if (self->duplicates > 0)
+    g_string_append_printf (json, ",\"duplicates\":%" G_GUINT64_FORMAT, self->duplicates);
+  g_string_append_c (json, '}');
+}
+
+static void
 answer_success (Lines *self)
 {
   GString *json = g_string_new ("{");
@@ -309,7 +317,8 @@ answer_success (Lines *self)
       append_ids (self, json);
       g_string_append_c (json, ',');
     }
-  g_string_append_printf (json, "\"count\":%" G_GUINT64_FORMAT "}", self->published);
+  g_string_append_printf (json, "\"count\":%" G_GUINT64_FORMAT, self->published);
+  close_answer (self, json);
   hw_http_request_answer (self->request, 200, json);
 }
 
@@ -325,7 +334,7 @@ answer_failure (Lines *self)
       g_string_append_c (json, ',');
       append_ids (self, json);
     }
-  g_string_append_c (json, '}');
+  close_answer (self, json);
   hw_http_request_answer (self->request, hw_http_error_get_status (self->failure), json);
 }
 
@@ -337,7 +346,8 @@ is_wanted (gpointer user_data)
 }
 
 static void
-add_answer (gpointer user_data, guint64 line, guint64 id, const GError *error)
+add_answer (
+  gpointer user_data, guint64 line, guint64 id, gboolean is_repetition, const GError *error)
 {
   Lines *self = user_data;
 
@@ -351,6 +361,7 @@ add_answer (gpointer user_data, guint64 line, guint64 id, const GError *error)
     self->first_id = id;
   self->last_id = id;
   self->published++;
+  self->duplicates += is_repetition ? 1 : 0;
 }
 
 /* Reads on, unless too much memory holds lines that are not complete. */
@@ -536,8 +547,9 @@ hw_http_publish_handle (HwHttpRequest *request)
     }
   if (is_ndjson && hw_http_request_get_header (request, KEY_HEADER) != NULL)
     {
-      hw_http_request_answer_text (request, 400, "invalid_option",
-                                   KEY_HEADER " takes a JSON object or array, not NDJSON");
+      hw_http_request_answer_text (
+        request, 400, "invalid_option",
+        KEY_HEADER " takes a JSON object or array; a line of NDJSON has the member \"key\"");
       return;
     }
   if (is_ndjson)

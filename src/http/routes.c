@@ -344,6 +344,7 @@ route_bus (HwHttpRequest *request, guint n_segments)
   static const char *const no_parameters[] = { NULL };
   const char *name = request->segments[1];
   gboolean is_events = n_segments == 3 && strcmp (request->segments[2], "events") == 0;
+  gboolean is_values = n_segments == 3 && strcmp (request->segments[2], "values") == 0;
   gboolean is_snapshot = n_segments == 3 && strcmp (request->segments[2], "snapshot") == 0;
 
   /* The entrance has decoded the whole path, so that this cannot fail. */
@@ -351,6 +352,10 @@ route_bus (HwHttpRequest *request, guint n_segments)
     request->bus_name = hw_http_unescape (name, strlen (name), FALSE);
   if (is_events)
     hw_http_events_handle (request);
+  else if (is_values && is_get (request))
+    hw_http_values_handle (request);
+  else if (is_values)
+    hw_http_request_answer_method (request, "GET, HEAD");
   else if (n_segments == 3 && !is_snapshot)
     answer_nothing_here (request);
   else if (!hw_http_request_check_parameters (request, no_parameters))

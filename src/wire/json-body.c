@@ -54,6 +54,8 @@ typedef enum
   MEMBER_CLIENT,
   MEMBER_FINAL,
   MEMBER_META,
+  MEMBER_RETAIN,
+  MEMBER_KEY,
   N_MEMBERS,
 } Member;
 
@@ -65,6 +67,8 @@ static const char *const member_names[N_MEMBERS] = {
   [MEMBER_CLIENT] = "originatorClientId",
   [MEMBER_FINAL] = "final",
   [MEMBER_META] = "_meta",
+  [MEMBER_RETAIN] = "retain",
+  [MEMBER_KEY] = "key",
 };
 
 static const gsize member_lengths[N_MEMBERS] = {
@@ -75,6 +79,8 @@ static const gsize member_lengths[N_MEMBERS] = {
   [MEMBER_CLIENT] = sizeof "originatorClientId" - 1,
   [MEMBER_FINAL] = sizeof "final" - 1,
   [MEMBER_META] = sizeof "_meta" - 1,
+  [MEMBER_RETAIN] = sizeof "retain" - 1,
+  [MEMBER_KEY] = sizeof "key" - 1,
 };
 
 static Member
@@ -155,6 +161,12 @@ take_member (HwPublishBody *self, Member member, const HwJson *value, GError **e
       publication->meta = value->text;
       publication->meta_length = value->length;
       return value->type == HW_JSON_OBJECT || refuse (error, "\"_meta\" is not an object");
+    case MEMBER_RETAIN:
+      return hw_json_get_boolean (value, &publication->is_retained) ||
+             refuse (error, "\"retain\" is neither true nor false");
+    case MEMBER_KEY:
+      return take_string (self, value, member, &self->key, error) &&
+             hw_key_check (self->key, error);
     case N_MEMBERS:
     default:
       g_assert_not_reached ();
@@ -209,7 +221,8 @@ choose_principal (const HwEventMaker *self, const HwPublishBody *body, GError **
 }
 
 HwEvent *
-hw_event_maker_make (const HwEventMaker *self, const HwJson *json, HwInstant now, GError **error)
+hw_event_maker_make (
+  const HwEventMaker *self, const HwJson *json, HwInstant now, char **key, GError **error)
 {
   g_autoptr (HwPrincipal) principal = NULL;
   g_autoptr (HwEvent) event = NULL;
@@ -217,6 +230,13 @@ hw_event_maker_make (const HwEventMaker *self, const HwJson *json, HwInstant now
 
   if (!hw_publish_body_parse (&body, json, error))
     return NULL;
+  if (body.key != NULL && key == NULL)
+    {
+      refuse (error, "\"key\" is for a line of NDJSON; a request has the header Idempotency-Key");
+      return NULL;
+    }
+  if (body.key != NULL)
+    *key = g_strdup (body.key);
   principal = choose_principal (self, &body, error);
   if (principal == NULL)
     return NULL;
@@ -232,14 +252,18 @@ hw_event_maker_make (const HwEventMaker *self, const HwJson *json, HwInstant now
 }
 
 HwEvent *
-hw_event_maker_make_from_text (
-  const HwEventMaker *self, const char *text, gsize length, HwInstant now, GError **error)
+hw_event_maker_make_from_text (const HwEventMaker *self,
+                               const char *text,
+                               gsize length,
+                               HwInstant now,
+                               char **key,
+                               GError **error)
 {
   HwJson json;
 
   if (!hw_json_validate (text, length, DEPTH_IN_OBJECT, &json, error))
     return NULL;
-  return hw_event_maker_make (self, &json, now, error);
+  return hw_event_maker_make (self, &json, now, key, error);
 }
 
 /* --- Options of a bus ----------------------------------------------------------------------- */

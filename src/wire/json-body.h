@@ -37,7 +37,8 @@ typedef struct
   HwPublication publication;
   gboolean names_principal;
   const char *principal;
-  char *owned[4]; /* strings that @room does not hold */
+  const char *key; /* nullable */
+  char *owned[5];  /* strings that @room does not hold */
   guint n_owned;
   guint used; /* bytes of `room` */
   char room[HW_TOPIC_MAX + HW_TYPE_MAX + HW_PRINCIPAL_MAX + HW_CLIENT_MAX + 8];
@@ -78,15 +79,18 @@ typedef struct
   const char *client;
 } HwEventMaker;
 
-/* @json: a slice that hw_json_validate() has passed. Returns: (transfer full) (nullable): NULL with
- * an error of HW_ERROR or HW_JSON_BODY_ERROR. */
-HwEvent *hw_event_maker_make (const HwEventMaker *self,
-                              const HwJson *json,
-                              HwInstant now,
-                              GError **error);
+/* @json: a slice that hw_json_validate() has passed. @key: (out) (transfer full): the member `key`,
+ * which is refused if @key is NULL. Returns: (transfer full) (nullable): NULL with an error of
+ * HW_ERROR or HW_JSON_BODY_ERROR. */
+HwEvent *hw_event_maker_make (
+  const HwEventMaker *self, const HwJson *json, HwInstant now, char **key, GError **error);
 /* Validates @text first. */
-HwEvent *hw_event_maker_make_from_text (
-  const HwEventMaker *self, const char *text, gsize length, HwInstant now, GError **error);
+HwEvent *hw_event_maker_make_from_text (const HwEventMaker *self,
+                                        const char *text,
+                                        gsize length,
+                                        HwInstant now,
+                                        char **key,
+                                        GError **error);
 
 /* --- Options of a bus ----------------------------------------------------------------------- */
 

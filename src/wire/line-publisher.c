@@ -7,7 +7,7 @@
 #include "base/error.h"
 #include "engine/limits/rates.h"
 
-/* A flight is a group of lines that are published together. take_flight() cuts and decodes up to 32
+/* A flight is a group of lines that are published together. take_flight() cuts and decodes some
  * lines, and publish() hands their events to the engine as one batch. settle() answers the flights
  * that have landed, oldest first. A batch that waits for ids or for a handler leaves its flight
  * pending. Further flights start meanwhile, until the window is full. */
@@ -15,8 +15,10 @@
 /* Bounds of the lines under way, and of their cost, which a single event may exceed. */
 #define WINDOW (4 * HW_DISPATCH_EVENTS)
 /* More on a durable bus, where all lines under way share the next sync of the disk. */
-#define DURABLE_WINDOW 1024
+#define DURABLE_WINDOW 8192
 #define WINDOW_BYTES   (1024 * 1024)
+/* Lines of a flight that has a sync of the disk to itself. */
+#define DURABLE_FLIGHT 1024
 /* A flight takes no further event beyond this cost. */
 #define FLIGHT_BYTES (WINDOW_BYTES / 4)
 /* An empty input that is larger than this gives its memory back. */
@@ -37,10 +39,11 @@ struct _Flight
 {
   HwLinePublisher *publisher; /* owned, once for each thing that is pending */
   GList link;
-  Line lines[HW_DISPATCH_EVENTS];
   guint n_lines;
   guint n_pending; /* batches, and the wait for the bus or the rates */
   guint64 cost;
+  gboolean is_repetition; /* its one event has a key that was used before */
+  Line lines[];
 };
 
 struct _HwLinePublisher
@@ -57,7 +60,6 @@ struct _HwLinePublisher
   gconstpointer origin;   /* never followed */
   gboolean refuses_over_rate;
   HwRefusal refusal;
-  guint window; /* lines that may be under way in memory, and those that one turn takes */
 
   GSource *source; /* owned, nullable: until its user frees it */
   HwLineBuffer input;
@@ -92,12 +94,11 @@ typedef struct
 /* --- Flights -------------------------------------------------------------------------------- */
 
 static Flight *
-flight_new (HwLinePublisher *publisher)
+flight_new (HwLinePublisher *publisher, guint lines_max)
 {
-  Flight *self = g_new0 (Flight, 1);
+  Flight *self = g_malloc (sizeof (Flight) + lines_max * sizeof (Line));
 
-  self->publisher = publisher;
-  self->link.data = self;
+  *self = (Flight){ .publisher = publisher, .link.data = self };
   return self;
 }
 
@@ -182,7 +183,8 @@ answer_line (HwLinePublisher *self, const Line *line)
         g_error_matches (line->error, HW_ERROR, HW_ERROR_CLOSED) ||
         (self->is_stopping && g_error_matches (line->error, HW_ERROR, HW_ERROR_UNAVAILABLE));
     }
-  self->klass->answer (self->user_data, line->number, line->id, line->error);
+  self->klass->answer (self->user_data, line->number, line->id, line->flight->is_repetition,
+                       line->error);
 }
 
 /* Answers the flights that have landed, up to the first one that is pending. */
@@ -229,6 +231,7 @@ flight_done (HwBatch *batch, const GError *error, gpointer user_data)
   Flight *flight = user_data;
   guint64 id = batch->first_id;
 
+  flight->is_repetition = batch->is_repetition;
   if (error != NULL)
     flight_refuse (flight, 0, error, TRUE);
   for (guint i = 0; i < flight->n_lines; i++)
@@ -334,8 +337,9 @@ publish (HwLinePublisher *self, Flight *flight, HwBatch *batch)
   HwInstant now = hw_clock_now ();
   gint64 wait_us;
 
-  /* Handlers may deny a single line, and the rates may let a part of the batch pass. */
-  if (self->bus == NULL || (is_divisible && hw_engine_has_pre (self->engine, self->bus)))
+  /* Handlers and the quota of values may refuse a single line. The rates may pass a part. */
+  if (self->bus == NULL ||
+      (is_divisible && (batch->has_values || hw_engine_has_pre (self->engine, self->bus))))
     {
       publish_singly (self, flight, batch, 0, 0);
       return;
@@ -422,6 +426,19 @@ retry_held (HwLinePublisher *self)
 
 /* --- Lines ---------------------------------------------------------------------------------- */
 
+static gboolean
+is_durable (HwLinePublisher *self)
+{
+  return self->bus != NULL && self->bus->log->options.storage != HW_STORAGE_MEMORY;
+}
+
+static guint
+get_flight_lines (HwLinePublisher *self)
+{
+  return self->refusal == HW_REFUSAL_ENDS && is_durable (self) ? DURABLE_FLIGHT
+                                                               : HW_DISPATCH_EVENTS;
+}
+
 /* Returns: how many events the next flight may have. With HW_REFUSAL_ENDS no event may be out
  * behind a refused line, so lines that a handler may deny travel alone. */
 static guint
@@ -430,7 +447,7 @@ get_flight_events (HwLinePublisher *self)
   gboolean is_alone = self->refusal == HW_REFUSAL_ENDS &&
                       (self->bus == NULL || hw_engine_has_pre (self->engine, self->bus));
 
-  return is_alone ? 1 : HW_DISPATCH_EVENTS;
+  return is_alone ? 1 : get_flight_lines (self);
 }
 
 /* Refuses the line that was taken last. @error: (transfer full). FALSE: no line may follow it. */
@@ -463,14 +480,17 @@ add_line (HwLinePublisher *self,
           HwBatch **batch)
 {
   GError *error = NULL;
-  HwEvent *event = hw_event_maker_make_from_text (&self->maker, text, length, now, &error);
+  g_autofree char *key = NULL;
+  HwEvent *event = hw_event_maker_make_from_text (&self->maker, text, length, now, &key, &error);
 
   if (event == NULL)
     return refuse_line (self, flight, error);
-  /* The rates refuse more than a second's worth at once, and each line alone would only wait. */
+  /* A key names a whole batch, so its line travels alone. The rates refuse more than a second's
+   * worth at once, and each line alone would only wait. */
   if (*batch != NULL &&
-      !hw_engine_fits_rates (self->engine, (*batch)->cost + hw_event_get_cost (event),
-                             (*batch)->events->len + 1))
+      (key != NULL ||
+       !hw_engine_fits_rates (self->engine, (*batch)->cost + hw_event_get_cost (event),
+                              (*batch)->events->len + 1)))
     {
       hw_event_unref (event);
       hw_line_buffer_give_back (&self->input);
@@ -480,7 +500,8 @@ add_line (HwLinePublisher *self,
     *batch = hw_batch_new (HW_DISPATCH_EVENTS, flight_done, flight);
   hw_batch_add (*batch, event);
   flight_add (flight, self->input.line, NULL);
-  return (*batch)->cost < FLIGHT_BYTES;
+  (*batch)->key = g_steal_pointer (&key);
+  return (*batch)->key == NULL && (*batch)->cost < FLIGHT_BYTES;
 }
 
 /* Returns how many lines it took, blank ones included. @batch: (inout). */
@@ -489,13 +510,14 @@ fill_flight (HwLinePublisher *self, Flight *flight, HwBatch **batch)
 {
   guint64 event_max = self->engine->limits.event_max_bytes;
   guint events_max = get_flight_events (self);
+  guint lines_max = get_flight_lines (self);
   HwInstant now = hw_clock_now ();
   gsize max = event_max + HW_LINE_SLACK;
   gboolean has_room = TRUE;
   guint n_taken = 0;
 
   self->maker.cost_max = event_max;
-  while (has_room && self->budget > 0 && n_taken < HW_DISPATCH_EVENTS &&
+  while (has_room && self->budget > 0 && n_taken < lines_max &&
          (*batch == NULL || (*batch)->events->len < events_max))
     {
       const char *text = NULL;
@@ -525,7 +547,7 @@ fill_flight (HwLinePublisher *self, Flight *flight, HwBatch **batch)
 static gboolean
 take_flight (HwLinePublisher *self)
 {
-  Flight *flight = flight_new (self);
+  Flight *flight = flight_new (self, get_flight_lines (self));
   HwBatch *batch = NULL;
   guint n_taken = fill_flight (self, flight, &batch);
 
@@ -547,9 +569,10 @@ take_flight (HwLinePublisher *self)
 static guint
 get_window (HwLinePublisher *self)
 {
-  gboolean is_durable = self->bus != NULL && self->bus->log->options.storage == HW_STORAGE_DURABLE;
-
-  return is_durable && self->refusal != HW_REFUSAL_ENDS ? DURABLE_WINDOW : self->window;
+  /* Only one flight is under way where no line may be published behind a refused one. */
+  if (self->refusal == HW_REFUSAL_ENDS)
+    return HW_DISPATCH_EVENTS;
+  return is_durable (self) ? DURABLE_WINDOW : WINDOW;
 }
 
 static gboolean
@@ -603,7 +626,8 @@ hw_line_publisher_run (HwLinePublisher *self)
 
   publisher_ref (self);
   self->is_running = self->has_more = TRUE;
-  self->budget = self->window + (self->klass->read != NULL ? HW_DISPATCH_EVENTS : 0);
+  self->budget = (self->refusal == HW_REFUSAL_ENDS ? get_flight_lines (self) : WINDOW) +
+                 (self->klass->read != NULL ? HW_DISPATCH_EVENTS : 0);
   while (self->has_more && self->budget > 0)
     self->has_more = step (self);
   self->is_running = FALSE;
@@ -645,8 +669,6 @@ hw_line_publisher_new (const HwLinePublisherOptions *options,
   self->origin = options->origin;
   self->refuses_over_rate = options->refuses_over_rate;
   self->refusal = options->refusal;
-  /* A refusal that ends everything leaves no batch behind it to be published. */
-  self->window = self->refusal == HW_REFUSAL_ENDS ? HW_DISPATCH_EVENTS : WINDOW;
   self->maker = (HwEventMaker){
     .caller = options->caller,
     .engine = options->engine,

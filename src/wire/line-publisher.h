@@ -72,7 +72,8 @@ typedef struct
 {
   gboolean (*read) (HwLinePublisher *publisher, gpointer user_data);
   gboolean (*has_room) (gpointer user_data);
-  void (*answer) (gpointer user_data, guint64 line, guint64 id, const GError *error);
+  void (*answer) (
+    gpointer user_data, guint64 line, guint64 id, gboolean is_repetition, const GError *error);
   void (*turn_done) (gpointer user_data, HwLinesState state);
 } HwLinePublisherClass;
 

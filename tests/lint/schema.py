@@ -16,6 +16,8 @@ LISTED_IN = ('docs/settings.md', 'docs/man/headwayd.8.rst')
 PROMISED = {
     'auto-create-buses': ('b', 'true'), 'max-buses': ('u', '1024'), 'bus-expire-seconds': ('u', '604800'),
     'key-seconds': ('u', '600'), 'storage': ('s', "'memory'"), 'keep-bytes': ('t', '33554432'), 'store-max-bytes': ('t', '4294967296'),
+    'values-max-bytes': ('t', '1048576'),
+    'values-max': ('u', '10000'),
     'ring-size': ('u', '65536'), 'ring-max-bytes': ('t', '33554432'), 'max-subscribers': ('u', '64'),
     'max-queued-bytes': ('t', '2097152'), 'channel-capacity': ('u', '1024'), 'replay-budget-bytes': ('t', '0'),
     'route-budget-bytes': ('t', '1048576'), 'route-quantum-bytes': ('u', '4096'),

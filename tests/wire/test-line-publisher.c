@@ -27,7 +27,8 @@ has_room (gpointer user_data)
 }
 
 static void
-add_answer (gpointer user_data, guint64 line, guint64 id, const GError *error)
+add_answer (
+  gpointer user_data, guint64 line, guint64 id, gboolean is_repetition, const GError *error)
 {
   GString *answers = ((Fixture *) user_data)->answers;
 

@@ -45,6 +45,7 @@ void
 hw_batch_add (HwBatch *self, HwEvent *event)
 {
   self->cost += hw_event_get_cost (event);
+  self->has_values |= hw_event_is_retained (event);
   g_ptr_array_add (self->events, event);
 }
 

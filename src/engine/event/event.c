@@ -400,6 +400,8 @@ hw_event_new (const HwPublication *publication, guint64 cost_max, HwInstant now,
 
   if (checked.is_final)
     flags |= HW_EVENT_FINAL;
+  if (checked.is_retained)
+    flags |= HW_EVENT_RETAINED;
   if (checked.meta != NULL)
     flags |= HW_EVENT_HAS_META;
   return event_build (&checked, flags, now);
@@ -459,8 +461,7 @@ hw_event_new_synthetic (
     .data_length = length,
   };
 
-  return event_build (&publication,
-                      HW_EVENT_SYNTHETIC | HW_EVENT_IGNORES_FILTERS | HW_EVENT_NO_TOPIC, now);
+  return event_build (&publication, HW_EVENT_SYNTHETIC | HW_EVENT_IGNORES_FILTERS, now);
 }
 
 HwEvent *
@@ -512,7 +513,7 @@ event_behind_type (const HwEvent *self)
 const char *
 hw_event_get_topic (const HwEvent *self)
 {
-  if ((self->flags & HW_EVENT_NO_TOPIC) != 0)
+  if (hw_event_is_synthetic (self))
     return "";
   return (self->flags & HW_EVENT_OWN_TOPIC) != 0 ? event_behind_type (self)
                                                  : hw_event_get_type (self);
@@ -563,7 +564,8 @@ hw_event_get_meta (const HwEvent *self, gsize *length)
 /* --- For the store -------------------------------------------------------------------------- */
 
 /* The flags that the envelope does not tell. */
-#define SAVED_FLAGS (HW_EVENT_FINAL | HW_EVENT_IGNORES_FILTERS | HW_EVENT_HAS_META)
+#define SAVED_FLAGS                                                                                \
+  (HW_EVENT_FINAL | HW_EVENT_IGNORES_FILTERS | HW_EVENT_HAS_META | HW_EVENT_RETAINED)
 
 HwEventFacts
 hw_event_save (const HwEvent *self, guint64 id, GString *lines)

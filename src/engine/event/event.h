@@ -16,6 +16,7 @@ G_BEGIN_DECLS
  * @data: JSON text, @data_length bytes
  * @meta: (nullable): JSON object, @meta_length bytes
  * @is_final: eviction of `routed` subscriptions spares the event (decision 29)
+ * @is_retained: the event becomes the value of its topic (decision 106)
  * @is_valid_json: hw_json_validate() has passed @data already
  *
  * The event as its publisher gives it, still unchecked. Everything is borrowed.
@@ -31,6 +32,7 @@ typedef struct
   const char *meta;
   gsize meta_length;
   gboolean is_final;
+  gboolean is_retained;
   gboolean is_valid_json;
 } HwPublication;
 
@@ -41,7 +43,7 @@ typedef enum
   HW_EVENT_SYNTHETIC = 1 << 1,
   HW_EVENT_IGNORES_FILTERS = 1 << 2,
   HW_EVENT_HAS_META = 1 << 3,
-  HW_EVENT_NO_TOPIC = 1 << 4,
+  HW_EVENT_RETAINED = 1 << 4,
   HW_EVENT_TYPE_DEFAULT = 1 << 5, /* "message", which is not kept */
   HW_EVENT_OWN_TOPIC = 1 << 6,    /* the topic is not the type, and kept */
   HW_EVENT_HAS_CLIENT = 1 << 7,
@@ -188,6 +190,12 @@ static inline gboolean
 hw_event_is_final (const HwEvent *self)
 {
   return (self->flags & HW_EVENT_FINAL) != 0;
+}
+
+static inline gboolean
+hw_event_is_retained (const HwEvent *self)
+{
+  return (self->flags & HW_EVENT_RETAINED) != 0;
 }
 
 static inline gboolean

@@ -4,6 +4,7 @@
 #include "engine/log/keys.h"
 
 #include "base/error.h"
+#include "base/names.h"
 
 #include <string.h>
 
@@ -183,6 +184,18 @@ remove_expired (HwKeys *self, HwPrincipal *principal, guint seconds, HwInstant n
 
 /* --- Claims --------------------------------------------------------------------------------- */
 
+gboolean
+hw_key_check (const char *text, GError **error)
+{
+  gsize length = strlen (text);
+
+  if (length > 0 && length <= HW_KEY_MAX && strspn (text, HW_KEY_CHARACTERS) == length)
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+               "a key takes 1 to %d of A-Z a-z 0-9 . _ : @ / -", HW_KEY_MAX);
+  return FALSE;
+}
+
 static void
 add_text (GChecksum *checksum, const char *text)
 {
@@ -232,7 +245,7 @@ hash_contents (const HwBatch *batch)
       add_text (checksum, event->principal->name);
       g_checksum_update (checksum, (const guchar *) data, (gssize) data_length);
       add_meta (checksum, event);
-      add_text (checksum, NULL);
+      add_text (checksum, hw_event_is_retained (event) ? "retained" : NULL);
     }
   g_checksum_get_digest (checksum, digest, &length);
   memcpy (&hash, digest, sizeof hash);

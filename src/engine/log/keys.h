@@ -14,6 +14,9 @@ G_BEGIN_DECLS
  */
 typedef struct _HwKeys HwKeys;
 
+/* FALSE with INVALID_OPTION if @text is no key. */
+gboolean hw_key_check (const char *text, GError **error);
+
 HwKeys *hw_keys_new (void);
 void hw_keys_free (HwKeys *self);
 

@@ -132,6 +132,7 @@ hw_log_new (const char *name,
   self->creator = G_MAXUINT32;
   self->system = hw_principal_ref (system);
   self->keys = hw_keys_new ();
+  self->values = hw_values_new ();
   self->last_id = self->start_id = last_id;
   self->ages[0] = last_id + 1;
   self->granted_id = HW_ID_MAX;
@@ -155,6 +156,7 @@ hw_log_unref (HwLog *self)
   ring_clear (&self->ring);
   g_free (self->ring.events);
   hw_keys_free (self->keys);
+  hw_values_free (self->values);
   hw_principal_unref (self->system);
   g_free (self->snapshot);
   g_free (self->epoch);
@@ -191,6 +193,8 @@ hw_log_append (HwLog *self, HwEvent *event)
   hw_event_set_id (event, ++self->last_id);
   ring_append (&self->ring, event, &self->options);
   grow_older (self, hw_event_get_size (event));
+  if (hw_event_is_retained (event))
+    hw_values_put (self->values, event);
 }
 
 void

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "engine/event/event.h"
 #include "engine/log/keys.h"
+#include "engine/log/values.h"
 
 G_BEGIN_DECLS
 
@@ -56,7 +57,8 @@ struct _HwLog
   guint64 age_bytes;         /* size of the events since the newest */
   const char *trouble;       /* static, nullable: a word for why the store takes no events now */
 
-  HwKeys *keys; /* owned */
+  HwKeys *keys;     /* owned */
+  HwValues *values; /* owned */
 
   char *snapshot; /* owned, nullable: a JSON object */
   HwJson snapshot_json;

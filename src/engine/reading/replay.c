@@ -58,6 +58,20 @@ hw_replay_init (HwReplay *self, const HwCursor *cursor, HwLogReader *reader, gbo
     .last_sent_id = cursor->last_event_id,
   };
   find_opening (self, cursor, is_session);
+  if (!cursor->wants_values)
+    return;
+  /* A reader that comes back too late still ends with the right value of every topic. */
+  self->values_until = self->next_id - 1;
+  if (!self->has_opening || self->opening.resync.reason != HW_RESYNC_EPOCH_RESET)
+    self->values_after = cursor->last_event_id;
+}
+
+void
+hw_replay_init_values (HwReplay *self, HwLogReader *reader, guint64 after, guint64 until)
+{
+  hw_replay_init (self, &(HwCursor){ .last_event_id = reader->log->last_id }, reader, FALSE);
+  self->values_after = after;
+  self->values_until = until;
 }
 
 /* Returns: the first id, from @next_id on, that the log still has; the id behind @until if there
@@ -106,11 +120,39 @@ is_beyond_budget (const HwReplay *self, const HwEvent *event)
          self->spent + hw_event_get_size (event) > self->budget;
 }
 
+static gboolean
+is_wanted (const HwReplay *self, HwFilter *filter, const HwEvent *event)
+{
+  return hw_scope_admits (&self->scope, event) && hw_filter_matches (filter, event);
+}
+
+/* A value that was replaced meanwhile is not found. The reader gets its successor later. */
+static HwReplayStep
+peek_value (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event)
+{
+  for (; *looks > 0; (*looks)--)
+    {
+      *event = hw_values_next (self->log->values, self->values_after);
+      if (*event == NULL || (*event)->id > self->values_until)
+        {
+          self->values_until = 0;
+          return HW_REPLAY_DONE;
+        }
+      if (is_wanted (self, filter, *event))
+        return HW_REPLAY_EVENT;
+      self->values_after = (*event)->id;
+    }
+  return HW_REPLAY_LOOKED;
+}
+
 HwReplayStep
 hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event, HwNotice *notice)
 {
   guint64 first = hw_log_get_first_id (self->log);
+  HwReplayStep step;
 
+  if (self->values_until > 0 && (step = peek_value (self, filter, looks, event)) != HW_REPLAY_DONE)
+    return step;
   if (self->has_opening)
     {
       /* The log may have dropped more events since, so the opening names the id that is next. */
@@ -139,7 +181,7 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
       *event = hw_log_reader_get (self->reader, self->next_id);
       if (*event == NULL)
         return HW_REPLAY_LOOKED;
-      if (hw_scope_admits (&self->scope, *event) && hw_filter_matches (filter, *event))
+      if (is_wanted (self, filter, *event))
         {
           if (self->is_overtaken)
             return peek_overtaken (self, notice);
@@ -158,8 +200,8 @@ hw_replay_advance (HwReplay *self, HwReplayStep step, HwEvent *event, const HwNo
 {
   if (step == HW_REPLAY_EVENT)
     {
-      self->last_sent_id = self->last_replayed_id = event->id;
-      self->next_id = self->last_sent_id + 1;
+      self->last_sent_id = self->last_replayed_id = self->values_after = event->id;
+      self->next_id = MAX (self->next_id, event->id + 1);
       self->count++;
       self->spent += hw_event_get_size (event);
       return;

@@ -14,6 +14,7 @@ typedef struct
   guint64 last_event_id; /* 0 … HW_ID_MAX */
   const char *epoch;     /* (nullable): borrowed */
   gboolean is_silent;    /* the replay ends without `replay_complete` */
+  gboolean wants_values; /* the values that the replay would not bring come first */
 } HwCursor;
 
 /**
@@ -37,6 +38,8 @@ typedef struct
   HwScope scope;         /* ALL at first; its principal is borrowed */
   gboolean is_overtaken; /* the ring has dropped what it was to look at: not told yet */
   guint64 first_lost_id; /* of that */
+  guint64 values_after;  /* the values behind this id come before all else, */
+  guint64 values_until;  /* up to this id */
   gboolean has_opening;
   HwNotice opening;
 } HwReplay;
@@ -55,6 +58,9 @@ void hw_replay_init (HwReplay *self,
                      const HwCursor *cursor,
                      HwLogReader *reader,
                      gboolean is_session);
+
+/* Replays the values behind the id @after up to @until, and no other event. */
+void hw_replay_init_values (HwReplay *self, HwLogReader *reader, guint64 after, guint64 until);
 
 /**
  * hw_replay_peek:

@@ -100,20 +100,23 @@ static HwOpening *
 opening_new (HwSubscription *self, const HwSubscribeOptions *options, HwInstant now)
 {
   HwLog *log = self->log;
+  const HwCursor *cursor = &options->cursor;
   HwOpening *opening = g_new0 (HwOpening, 1);
 
   if (options->wants_snapshot)
     opening->snapshot =
       hw_notice_snapshot (log->name, log->snapshot != NULL ? &log->snapshot_json : NULL,
                           log->system, now);
-  opening->has_replay = options->cursor.is_set;
-  opening->is_silent = options->cursor.is_silent;
-  if (opening->has_replay)
-    {
-      hw_replay_init (&opening->replay, &options->cursor, &self->reader, self->is_session);
-      opening->replay.budget = log->options.replay_budget_bytes;
-      opening->replay.scope = self->scope;
-    }
+  opening->has_replay = cursor->is_set || cursor->wants_values;
+  opening->is_silent = cursor->is_silent;
+  if (self->is_values_only)
+    hw_replay_init_values (&opening->replay, &self->reader, cursor->last_event_id, HW_ID_MAX);
+  else if (cursor->is_set)
+    hw_replay_init (&opening->replay, cursor, &self->reader, self->is_session);
+  else if (cursor->wants_values)
+    hw_replay_init_values (&opening->replay, &self->reader, 0, log->last_id);
+  opening->replay.budget = log->options.replay_budget_bytes;
+  opening->replay.scope = self->scope;
   return opening;
 }
 
@@ -149,8 +152,9 @@ hw_subscription_setup (HwSubscription *self,
   self->scope = options->scope;
   if (self->scope.principal != NULL)
     hw_principal_ref (self->scope.principal);
-  self->is_selective =
-    self->gate != NULL || self->scope.kind != HW_SCOPE_ALL || self->filter->types[0] != NULL;
+  self->is_values_only = options->is_fetch && options->cursor.wants_values;
+  self->is_selective = self->is_values_only || self->gate != NULL ||
+                       self->scope.kind != HW_SCOPE_ALL || self->filter->types[0] != NULL;
   /* The replay has the event that is just being published, so the bus must not offer it too. */
   self->stamp = self->log->last_id;
   self->joined_id =
@@ -159,7 +163,7 @@ hw_subscription_setup (HwSubscription *self,
     self->last_delivered_id = self->joined_id;
   else if (options->cursor.is_set)
     self->last_delivered_id = options->cursor.last_event_id;
-  if (options->cursor.is_set || options->wants_snapshot)
+  if (options->cursor.is_set || options->cursor.wants_values || options->wants_snapshot)
     self->opening = opening_new (self, options, host->now);
 }
 
@@ -170,7 +174,7 @@ hw_subscription_setup (HwSubscription *self,
 static gboolean
 is_selected (HwSubscription *self, HwEvent *event)
 {
-  if (self->gate != NULL && self->gate->state != HW_GATE_OPEN)
+  if (self->is_values_only || (self->gate != NULL && self->gate->state != HW_GATE_OPEN))
     return FALSE;
   return hw_scope_admits (&self->scope, event) && hw_filter_matches_type (self->filter, event);
 }
@@ -466,7 +470,8 @@ take_opening (HwSubscription *self, HwTake *take)
 static gboolean
 is_position_due (HwSubscription *self)
 {
-  return self->last_delivered_id < self->log->old_id && !self->is_session && !self->is_ended;
+  return self->last_delivered_id < self->log->old_id && !self->is_session && !self->is_ended &&
+         !self->is_values_only;
 }
 
 static void

@@ -126,6 +126,7 @@ struct _HwSubscription
   guint is_ended : 1;           /* the bus offers nothing any more */
   guint is_fair : 1;            /* its reader gets at most HW_FAIR_AHEAD events ahead */
   guint is_session : 1;         /* see HwSubscribeOptions */
+  guint is_values_only : 1;     /* a fetch of values: gets nothing behind its opening */
   guint is_selective : 1;       /* has a gate, a scope or types: the index alone does not decide */
   HwSubscriberClass subscriber; /* who reads, for metrics and lists */
   HwMetrics *metrics;           /* owned, nullable */
