@@ -95,7 +95,7 @@ append_value (GString *text, double value)
 {
   char number[G_ASCII_DTOSTR_BUF_SIZE];
 
-  if (value == floor (value) && fabs (value) < 9007199254740992.0)
+  if (ABS (value) < 9007199254740992.0 && value == (double) (gint64) value)
     g_string_append_printf (text, " %" G_GINT64_FORMAT "\n", (gint64) value);
   else
     g_string_append_printf (text, " %s\n", g_ascii_dtostr (number, sizeof number, value));
