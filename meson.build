@@ -3,7 +3,7 @@ project('headway', 'c',
   version: '0.1.0',
   license: 'LGPL-2.1-or-later',
   meson_version: '>= 1.0.0',
-  default_options: ['c_std=gnu11', 'warning_level=2', 'buildtype=debugoptimized', 'b_lundef=false'],
+  default_options: ['c_std=gnu11', 'warning_level=2', 'buildtype=debugoptimized', 'b_lundef=false', 'b_pie=true'],
 )
 
 cc = meson.get_compiler('c')
@@ -32,6 +32,15 @@ add_project_arguments(
   '-DSOUP_VERSION_MAX_ALLOWED=SOUP_VERSION_3_2',
   language: 'c',
 )
+
+# The build type `plain` leaves these defences to the flags of a distribution. The C library checks sizes in
+# optimised code only, and its checks hide faults from the sanitizers.
+is_fortified = get_option('optimization') not in ['plain', '0'] and get_option('b_sanitize') == 'none'
+if get_option('buildtype') != 'plain'
+  hardening = cc.get_supported_arguments('-fstack-protector-strong', '-fstack-clash-protection')
+  add_project_arguments(hardening, is_fortified ? ['-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2'] : [], language: 'c')
+  add_project_link_arguments(cc.get_supported_link_arguments('-Wl,-z,relro', '-Wl,-z,now'), language: 'c')
+endif
 
 # What runs in headwayd is optimised across files; the tests link the same objects as they are, which takes a tenth of the
 # time. Sanitizers and link-time optimisation hide each other's reports.

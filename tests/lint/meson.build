@@ -21,6 +21,7 @@ lint_tests = {
   'units': [meson.project_build_root(), libexecdir],
   'catalogue': [lint_root],
   'install': [lint_root, meson.project_build_root(), prefix, docs_enabled ? 'yes' : 'no'],
+  'hardening': lint_programs,
   'manuals': [lint_root] + lint_programs,
 }
 foreach name, arguments : lint_tests
