@@ -873,11 +873,15 @@ class SettingsTest(Case):
         with open(path, "w", encoding="utf-8") as file:
             file.write(texts[1])
         daemon = self.run_daemon(f"--config={path}")
+        client = self.client()
+        client.create("load")
         for i in range(1000):
             with open(path, "w", encoding="utf-8") as file:
                 for line in texts[i % 2].splitlines(keepends=True):
                     file.write(line)
                     file.flush()
+            if i % 10 == 0:
+                client.publish_many("load", 100)
         with open(path, "w", encoding="utf-8") as file:
             file.write("[headway]\nmax-buses=33\n")
         wait_until(lambda: "max-buses=33" in daemon.errors(), "the last save")
