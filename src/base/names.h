@@ -38,6 +38,10 @@ char *hw_dbus_path_to_bus (const char *path);
 /* Returns (transfer full) the object path of the subscription with @number. */
 char *hw_dbus_path_of_subscription (guint number);
 
+/* On this bus headwayd reports about all others. An event of this topic ends each round. */
+#define HW_RESERVED_BUS "headway"
+#define HW_STATS_TOTALS "totals"
+
 /* The characters that the key of a publish may have. */
 #define HW_KEY_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:@/-"
 

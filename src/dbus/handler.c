@@ -354,9 +354,6 @@ hw_dbus_register_handler (HwDBusCall *call, HwBus *bus)
 
 /* --- Listing -------------------------------------------------------------------------------- */
 
-/* In the order of HwHandlerState. */
-static const char *const state_words[] = { "ready", "suspended", "gone", "leaving", "leaving" };
-
 static void
 describe (gpointer thing, GVariantBuilder *entry)
 {
@@ -367,7 +364,7 @@ describe (gpointer thing, GVariantBuilder *entry)
   hw_dbus_add (entry, "registration", "o", path);
   hw_dbus_add (entry, "name", "s", info.name);
   hw_dbus_add (entry, "program", "s", info.program != NULL ? info.program->name : "");
-  hw_dbus_add (entry, "state", "s", state_words[info.state]);
+  hw_dbus_add (entry, "state", "s", hw_handler_state_names[info.state]);
   hw_dbus_add (entry, "phase", "s", hw_phase_names[info.phase]);
   hw_dbus_add (entry, "on-error", "s", on_error_words[info.on_error]);
   hw_dbus_add (entry, "patterns", "^as", info.patterns);

@@ -513,8 +513,8 @@ on_subscription_ended (HwBus *self, HwSubscription *subscription)
     return;
   hw_topic_index_remove_filter (self->index, subscription->filter, subscription);
   self->n_subscribers -= subscription->number > 0 ? 1 : 0;
-  if (self->subscriptions->len == 0 && self->hooks.unread != NULL)
-    self->hooks.unread (self, self->hooks.data);
+  if (self->hooks.left != NULL)
+    self->hooks.left (self, subscription, self->hooks.data);
 }
 
 HwSubscription *

@@ -23,8 +23,9 @@ typedef struct
 {
   void (*work) (HwBus *bus, gpointer data);   /* hw_bus_run() wants to be called */
   void (*closed) (HwBus *bus, gpointer data); /* the bus takes no events any more, and drains */
-  void (*unread) (HwBus *bus, gpointer data); /* the last subscription has ended */
   guint (*next_number) (gpointer data);       /* makes the number of a subscription */
+  /* @subscription has ended, and is off the bus. */
+  void (*left) (HwBus *bus, HwSubscription *subscription, gpointer data);
   /* Subscriptions were offered @event. */
   void (*published) (HwBus *bus, HwEvent *event, HwInstant now, gpointer data);
   gpointer data; /* borrowed */

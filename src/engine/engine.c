@@ -46,6 +46,7 @@ typedef struct
   EntryState state;
   gint64 since_us; /* of the state */
   GArray *waiters; /* Waiter: until the bus is open, or an old one of its name has drained */
+  HwTally tally;
   gboolean has_work;
 } Entry;
 
@@ -210,6 +211,15 @@ narrow (HwEngine *self,
 
 /* --- Publishing ----------------------------------------------------------------------------- */
 
+static void
+count_limit (HwEngine *self, HwBus *bus, const HwBatch *batch)
+{
+  Entry *entry = bus->hooks.data;
+
+  if (self->stats != NULL && entry != NULL)
+    hw_tally_add_limit (&entry->tally, hw_batch_get_principal (batch));
+}
+
 void
 hw_engine_publish (
   HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
@@ -231,6 +241,7 @@ hw_engine_publish (
   if (!hw_rate_limiter_charge (self->limiter, &self->limits, bus, caller->uid,
                                hw_rate_limiter_collect (self->limiter, batch), now, &error))
     {
+      count_limit (self, bus, batch);
       hw_security_monitor_add_refusal (self->security, caller, bus->log->name, error, now);
       hw_batch_finish (batch, error);
       return;
@@ -259,6 +270,8 @@ hw_engine_get_wait_us (
     return 0;
   wait_us = hw_rate_limiter_wait_us (self->limiter, &self->limits, bus, caller->uid,
                                      hw_rate_limiter_collect (self->limiter, batch), now);
+  if (wait_us > 0)
+    count_limit (self, bus, batch);
   if (wait_us == 0 && !hw_pending_has_room (self->dispatcher, caller, bus, batch))
     wait_us = HANDLERS_WAIT_US;
   return wait_us;
@@ -323,6 +336,7 @@ hw_engine_subscribe (HwEngine *self,
   if (!options->is_fetch && !check_open (bus, error))
     return NULL;
   owned.uid = caller->uid;
+  owned.program = caller->principal;
   return hw_bus_subscribe (bus, &owned, now, error);
 }
 
@@ -398,17 +412,24 @@ on_bus_closed (HwBus *bus, gpointer data)
 }
 
 static void
-on_bus_unread (HwBus *bus, gpointer data)
+on_reader_left (HwBus *bus, HwSubscription *subscription, gpointer data)
 {
-  /* hw_engine_run() removes it. */
-  if (((Entry *) data)->state == ENTRY_AWAITED)
-    on_bus_work (bus, data);
+  Entry *entry = data;
+
+  hw_tally_add_departure (&entry->tally, subscription);
+  /* hw_engine_run() removes the entry. */
+  if (entry->state == ENTRY_AWAITED && bus->subscriptions->len == 0)
+    on_bus_work (bus, entry);
 }
 
 static void
 on_bus_published (HwBus *bus, HwEvent *event, HwInstant now, gpointer data)
 {
-  hw_dispatcher_offer (((Entry *) data)->engine->dispatcher, bus, event, now);
+  Entry *entry = data;
+
+  if (entry->engine->stats != NULL)
+    hw_tally_add_event (&entry->tally, event);
+  hw_dispatcher_offer (entry->engine->dispatcher, bus, event, now);
 }
 
 static guint
@@ -426,7 +447,7 @@ add_entry (HwEngine *self, HwBus *bus)
   bus->hooks = (HwBusHooks){
     .work = on_bus_work,
     .closed = on_bus_closed,
-    .unread = on_bus_unread,
+    .left = on_reader_left,
     .next_number = on_next_number,
     .published = on_bus_published,
     .data = entry,
@@ -446,6 +467,23 @@ add_entry (HwEngine *self, HwBus *bus)
 
 /* --- Buses ---------------------------------------------------------------------------------- */
 
+static gboolean
+is_reserved (const char *name)
+{
+  return strcmp (name, HW_RESERVED_BUS) == 0;
+}
+
+static gboolean
+check_not_reserved (const char *name, GError **error)
+{
+  if (!is_reserved (name))
+    return TRUE;
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_NAME,
+                       "bus name \"" HW_RESERVED_BUS "\" is reserved for the reports of headwayd, "
+                       "which can only be subscribed to");
+  return FALSE;
+}
+
 /* Precondition: @name has passed its check. */
 static HwBus *
 lookup (HwEngine *self, const char *name, GError **error)
@@ -454,7 +492,8 @@ lookup (HwEngine *self, const char *name, GError **error)
 
   if (entry == NULL || entry->state < ENTRY_OPEN)
     {
-      g_set_error (error, HW_ERROR, HW_ERROR_NO_SUCH_BUS, "there is no bus \"%s\"", name);
+      if (check_not_reserved (name, error))
+        g_set_error (error, HW_ERROR, HW_ERROR_NO_SUCH_BUS, "there is no bus \"%s\"", name);
       return NULL;
     }
   if (entry->state == ENTRY_DRAINING || entry->bus->is_closing)
@@ -476,11 +515,40 @@ hw_engine_lookup (HwEngine *self, const HwCaller *caller, const char *name, GErr
   return lookup (self, name, error);
 }
 
+/* The bus `headway` stays awaited for all its life, so that it goes with its last reader. */
+static void
+start_stats (HwEngine *self, HwBus *bus, HwInstant now)
+{
+  HwLimits defaults;
+
+  /* Ring and values hold a whole round, however small the settings make those of other buses. */
+  hw_limits_init (&defaults);
+  bus->log->options = defaults.bus;
+  bus->log->options.ring_size = MIN (2 * self->limits.max_buses + 1, HW_RING_SIZE_MAX);
+  bus->limits = NULL;
+  /* Looking at the numbers must not change them. */
+  g_clear_pointer (&bus->metrics, hw_metrics_unref);
+  self->stats = hw_stats_new (bus, self->dispatcher, now);
+}
+
+static void
+stop_stats (HwEngine *self)
+{
+  g_autoptr (GList) entries = g_hash_table_get_values (self->entries);
+
+  g_clear_pointer (&self->stats, hw_stats_free);
+  for (GList *at = entries; at != NULL; at = at->next)
+    hw_tally_forget_publishers (&((Entry *) at->data)->tally);
+}
+
 static void
 remove_if_unread (HwEngine *self, Entry *entry)
 {
-  if (entry->bus->subscriptions->len == 0)
-    g_hash_table_remove (self->entries, entry->bus->log->name);
+  if (entry->bus->subscriptions->len > 0)
+    return;
+  if (is_reserved (entry->bus->log->name))
+    stop_stats (self);
+  g_hash_table_remove (self->entries, entry->bus->log->name);
 }
 
 static void
@@ -601,14 +669,8 @@ may_make (HwEngine *self, const HwCaller *caller, const char *name)
 }
 
 static gboolean
-check_new (HwEngine *self, const char *name, GError **error)
+check_running (HwEngine *self, GError **error)
 {
-  if (strcmp (name, HW_RESERVED_BUS) == 0)
-    {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_NAME,
-                           "bus name \"" HW_RESERVED_BUS "\" is reserved for headwayd itself");
-      return FALSE;
-    }
   if (self->is_shut_down)
     {
       g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
@@ -626,7 +688,8 @@ count_buses (HwEngine *self)
 static gboolean
 check_create (HwEngine *self, const char *name, const HwBusOptions *options, GError **error)
 {
-  if (!check_new (self, name, error) || !check_keep_bytes (self, options, error))
+  if (!check_not_reserved (name, error) || !check_running (self, error) ||
+      !check_keep_bytes (self, options, error))
     return FALSE;
   if (count_buses (self) < self->limits.max_buses)
     return TRUE;
@@ -659,9 +722,11 @@ hw_engine_await (
     return lookup (self, name, error);
   if (entry == NULL)
     {
-      if (!check_new (self, name, error))
+      if (!check_running (self, error))
         return NULL;
       entry = await (self, name, now);
+      if (is_reserved (name))
+        start_stats (self, entry->bus, now);
       /* hw_engine_run() removes it again if nobody subscribes. */
       on_bus_work (entry->bus, entry);
     }
@@ -963,6 +1028,7 @@ list_buses (HwEngine *self, const HwCaller *caller, gboolean only_open)
       gboolean is_open = entry->state == ENTRY_OPEN && !entry->bus->is_closing;
 
       if ((is_open || (!only_open && entry->state != ENTRY_AWAITED)) &&
+          !is_reserved (entry->bus->log->name) &&
           (caller == NULL || hw_engine_may_use (self, caller, entry->bus->log->name)))
         g_ptr_array_add (list, entry->bus);
     }
@@ -1090,6 +1156,23 @@ tick_entry (HwEngine *self, Entry *entry, HwInstant now, gint64 drain_window_us)
     hw_bus_close (entry->bus);
 }
 
+static void
+report (HwEngine *self, HwInstant now)
+{
+  g_autoptr (GPtrArray) buses = NULL;
+
+  if (self->stats == NULL || !hw_stats_begin_round (self->stats, now))
+    return;
+  buses = hw_engine_list (self, NULL);
+  for (guint i = 0; i < buses->len; i++)
+    {
+      HwBus *bus = g_ptr_array_index (buses, i);
+
+      hw_stats_report (self->stats, bus, &find_entry (self, bus->log)->tally);
+    }
+  hw_stats_end_round (self->stats);
+}
+
 void
 hw_engine_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
 {
@@ -1101,6 +1184,7 @@ hw_engine_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
   hw_dispatcher_tick (self->dispatcher, now);
   hw_rate_limiter_reclaim (self->limiter, RECLAIM_PER_TICK, now);
   hw_security_monitor_tick (self->security, now);
+  report (self, now);
 }
 
 void
@@ -1109,6 +1193,7 @@ hw_engine_shut_down (HwEngine *self)
   g_autoptr (GList) entries = g_hash_table_get_values (self->entries);
 
   self->is_shut_down = TRUE;
+  stop_stats (self);
   for (GList *at = entries; at != NULL; at = at->next)
     {
       Entry *entry = at->data;
@@ -1196,6 +1281,7 @@ entry_free (Entry *self)
   self->engine->n_awaited -= self->state == ENTRY_AWAITED ? 1 : 0;
   self->bus->hooks = (HwBusHooks){ 0 };
   self->bus->limits = NULL;
+  hw_tally_clear (&self->tally);
   g_array_unref (self->waiters);
   g_object_unref (self->bus);
   g_free (self);

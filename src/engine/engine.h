@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/names.h"
 #include "engine/bus.h"
 #include "engine/caller.h"
 #include "engine/handlers/dispatcher.h"
 #include "engine/limits/rates.h"
 #include "engine/log/store.h"
 #include "engine/rights.h"
+#include "engine/stats.h"
 #include "engine/watch/security.h"
 
 G_BEGIN_DECLS
-
-/* This bus will be what headwayd tells about itself (decision 11). */
-#define HW_RESERVED_BUS "headway"
 
 #define HW_TYPE_ENGINE (hw_engine_get_type ())
 G_DECLARE_FINAL_TYPE (HwEngine, hw_engine, HW, ENGINE, GObject)
@@ -50,6 +49,7 @@ struct _HwEngine
   GHashTable *entries;    /* name (owned by the bus) → Entry (owned): all buses */
   guint n_awaited;        /* of these are no buses yet */
   GQueue work;            /* HwBus (owned): wants hw_bus_run() */
+  HwStats *stats;         /* owned, nullable: while the bus `headway` has readers */
   guint last_number;
   gint64 now_us;     /* of the last call that told the time */
   char *ids_trouble; /* owned, nullable: why ids cannot be reserved */
@@ -237,7 +237,7 @@ gboolean hw_engine_run (HwEngine *self, HwInstant now);
 
 /* Call this once a second or so. The tick closes buses that nobody used for bus-expire-seconds.
  * Closed buses go once they have drained, or once @drain_window_us has passed. Publishes that have
- * waited 5 s for ids fail. */
+ * waited 5 s for ids fail. Readers of the bus `headway` get a round of reports. */
 void hw_engine_tick (HwEngine *self, HwInstant now, gint64 drain_window_us);
 
 /* Brings the gauges up to date, at the cost of a look at every bus and every subscription. */

@@ -28,6 +28,7 @@ engine_lib = static_library('headway-engine', files(
     'reading/stream.c',
     'reading/subscription.c',
     'rights.c',
+    'stats.c',
     'watch/metrics.c',
     'watch/security.c',
   ),

@@ -27,7 +27,7 @@ unit_tests = [
   'notice', 'position', 'principal', 'publish-limits', 'rates', 'rates-batch', 'rates-gcra', 'rates-quotas', 'replay', 'ring',
   'routed-admission', 'routed-drr', 'routed-eviction', 'routed-model', 'routed-order', 'scheduler', 'security',
   'stream-close', 'stream-epoch', 'stream-live', 'stream-publish', 'stream-replay', 'stream-sink',
-  'subscription-take-one', 'timers', 'topic', 'values',
+  'stats', 'subscription-take-one', 'timers', 'topic', 'values',
 ]
 
 unit_env = environment()

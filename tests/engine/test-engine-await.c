@@ -143,7 +143,6 @@ test_some_names_are_never_awaited (void)
 
   test_table_set_up (&f, FALSE);
   assert_refused (&f, "a/b", HW_ERROR_INVALID_NAME);
-  assert_refused (&f, "headway", HW_ERROR_INVALID_NAME);
   t = (TestBus){ .bus = test_table_must_create (&f, "a"), .now = f.now };
   reader = test_live (&t, 0);
   hw_bus_start_closing (t.bus, f.now);

@@ -188,7 +188,7 @@ def a_stream_waits_for_its_bus():
 @test
 def names_that_can_never_be_a_bus_are_refused():
     with Server() as server:
-        for name in ("a%20b", "a%00b", "x" * 256, "headway"):
+        for name in ("a%20b", "a%00b", "x" * 256):
             assert refused(server, "/bus/%s/events" % name) == (400, "invalid_name"), name
 
 

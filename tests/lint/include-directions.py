@@ -12,14 +12,15 @@ PARTS = {'engine/fairness', 'engine/limits', 'engine/log', 'engine/match', 'engi
 READING = EVENT | PARTS | {'engine/reading'}
 BUS = READING | {'engine/bus'}
 HANDLERS = BUS | {'engine/handlers'}
-ENGINE = HANDLERS | {'engine/engine'}
+STATS = HANDLERS | {'engine/stats'}
+ENGINE = STATS | {'engine/engine'}
 WIRE = ENGINE | {'access', 'wire'}
 MAY_INCLUDE = {
     'base': {'base'},
     'engine/event': EVENT,
     **{part: EVENT | {part} for part in PARTS},
     'engine/reading': READING, 'engine/bus': BUS, 'engine/caller': EVENT, 'engine/rights': EVENT,
-    'engine/handlers': HANDLERS, 'engine/engine': ENGINE,
+    'engine/handlers': HANDLERS, 'engine/stats': STATS, 'engine/engine': ENGINE,
     'access': ENGINE | {'access'},
     'wire': WIRE,
     'store': ENGINE | {'store'},

@@ -4,7 +4,7 @@
 #include "engine/fairness/gap.h"
 
 /* Readers and dashboards compare these words, so an entry never changes. */
-static const char *const reason_names[] = {
+const char *const hw_gap_reason_names[] = {
   [HW_GAP_BUDGET] = "budget",     [HW_GAP_COUNT_CAP] = "count_cap",
   [HW_GAP_OVERSIZE] = "oversize", [HW_GAP_LAGGED] = "lagged",
   [HW_GAP_RING] = "ring",         [HW_GAP_FULL] = "full",
@@ -12,7 +12,7 @@ static const char *const reason_names[] = {
   [HW_GAP_DAMAGED] = "damaged",
 };
 
-G_STATIC_ASSERT (G_N_ELEMENTS (reason_names) == HW_N_GAP_REASONS);
+G_STATIC_ASSERT (G_N_ELEMENTS (hw_gap_reason_names) == HW_N_GAP_REASONS);
 
 HwGap *
 hw_gap_new (HwGapReason reason, const HwEvent *event, guint64 opened_at)
@@ -64,7 +64,7 @@ hw_gap_to_event (const HwGap *self, HwPrincipal *system, HwInstant now)
 {
   g_autoptr (GString) data = g_string_sized_new (256);
 
-  g_string_append_printf (data, "{\"reason\":\"%s\"", reason_names[self->reason]);
+  g_string_append_printf (data, "{\"reason\":\"%s\"", hw_gap_reason_names[self->reason]);
   /* JSON needs no escapes here, because principals have none of those characters. */
   if (self->principal != NULL && self->principal->class != HW_PRINCIPAL_SYSTEM)
     g_string_append_printf (data, ",\"principal\":\"%s\"", self->principal->name);

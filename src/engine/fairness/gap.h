@@ -20,12 +20,15 @@ typedef enum
   HW_GAP_OVERSIZE,         /* the event alone is over the bytes of the route */
   HW_GAP_LAGGED,           /* a `broadcast` reader fell out of its window */
   HW_GAP_RING,             /* the log no longer has what a reader without a queue still needs */
-  HW_GAP_FULL,             /* the queue of a handler */
+  HW_GAP_FULL,             /* the queue of a handler, or of a reader that is evicted */
   HW_GAP_RESTART,          /* the bus began anew, without its old events */
   HW_GAP_DAMAGED,          /* the disk no longer gives back what was written */
   HW_GAP_UNKNOWN_POSITION, /* the bus never had the position of the reader: no range is known */
   HW_N_GAP_REASONS
 } HwGapReason;
+
+/* By HwGapReason. */
+extern const char *const hw_gap_reason_names[];
 
 /**
  * HwGap:

@@ -507,6 +507,7 @@ static void
 count_loss (HwRoute *self, const HwEvent *event, HwGapReason reason)
 {
   self->lost++;
+  self->lost_reason = reason;
   self->losses[reason][event->principal->class]++;
 }
 

@@ -164,10 +164,11 @@ typedef struct
   GQueue ordinary;    /* HwQueueNode by `arrival`, in the order of ids: eviction takes the first */
   GQueue spared;      /* the same of `final` events, which go when nothing else is left */
   HwLowWater low_water;
-  HwGap *gap;    /* owned, nullable: of queues that are gone */
-  guint64 bytes; /* cost of all events */
-  guint count;   /* events */
-  guint64 lost;  /* events so far */
+  HwGap *gap;              /* owned, nullable: of queues that are gone */
+  guint64 bytes;           /* cost of all events */
+  guint count;             /* events */
+  guint64 lost;            /* events so far */
+  HwGapReason lost_reason; /* of the latest loss */
   guint64 losses[HW_N_GAP_REASONS][HW_N_PRINCIPAL_CLASSES];
   guint64 shared_losses[HW_N_PRINCIPAL_CLASSES];
   GList *free_nodes;  /* HwQueueNode by `fifo`, single links */

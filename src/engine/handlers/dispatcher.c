@@ -1729,6 +1729,8 @@ hw_handler_set_room (HwHandler *self, gboolean has_room, HwInstant now)
   hw_dispatcher_settle (self->dispatcher, now);
 }
 
+const char *const hw_handler_state_names[] = { "ready", "suspended", "gone", "leaving", "leaving" };
+
 HwHandlerInfo
 hw_handler_get_info (HwHandler *self)
 {

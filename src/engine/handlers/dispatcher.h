@@ -33,6 +33,9 @@ typedef enum
   HW_HANDLER_ENDED,
 } HwHandlerState;
 
+/* By HwHandlerState. */
+extern const char *const hw_handler_state_names[];
+
 /**
  * HwHandlerTransport:
  * @call: calls the application, without waiting. `call` is (transfer full): exactly one of

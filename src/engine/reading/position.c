@@ -77,7 +77,7 @@ take_gap (HwPosition *self, HwTake *take)
   hw_take_add_gap (take, &gap, gap.last_id);
   hw_subscription_count (subscription, HW_METRIC_RECEIVER_LAGGED + (guint) subscription->subscriber,
                          gap.count);
-  hw_subscription_lose (subscription, gap.count, NULL, take->now);
+  hw_subscription_lose (subscription, gap.count, gap.reason, NULL, take->now);
   self->next_id = gap.last_id + 1;
   return TRUE;
 }
@@ -130,12 +130,20 @@ position_get_stats (HwSubscription *subscription, HwSubscriptionStats *stats)
   HwPosition *self = (HwPosition *) subscription;
   guint64 accounted = subscription->delivered + subscription->dropped;
   guint64 ids = self->last_id - self->next_id + 1;
+  const HwEvent *newest = hw_log_lookup (subscription->log, subscription->log->last_id);
+  guint64 first = first_of_window (self);
 
   if (is_caught_up (self))
     return;
   stats->queued = (guint) CLAMP (subscription->admitted - MIN (accounted, subscription->admitted),
                                  1, MIN (ids, G_MAXUINT));
   stats->lag = subscription->log->last_id - self->next_id + 1;
+  if (self->next_id >= first)
+    return;
+  /* Each new event pushes an old one out, so the newest tells when that happened last. */
+  stats->overrun = MIN (first - self->next_id, stats->queued);
+  if (newest != NULL)
+    stats->loss = (HwLoss){ newest->timestamp_us, self->reason };
 }
 
 static void

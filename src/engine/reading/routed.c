@@ -108,7 +108,8 @@ routed_offer (HwSubscription *subscription, HwEvent *event, HwInstant now)
   if (self->route.lost != lost)
     {
       count_losses (self);
-      hw_subscription_lose (subscription, self->route.lost - lost, event, now);
+      hw_subscription_lose (subscription, self->route.lost - lost, self->route.lost_reason, event,
+                            now);
     }
   /* A lost event leaves a gap, which the reader gets too. */
   hw_subscription_wake (subscription);

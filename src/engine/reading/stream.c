@@ -143,7 +143,7 @@ evict (HwStream *self, HwEvent *event, gboolean is_over_bytes, HwInstant now)
 
   hw_subscription_count (subscription,
                          hw_metric_stream_evictions (subscription->subscriber, reason), 1);
-  hw_subscription_lose (subscription, 1, event, now);
+  hw_subscription_lose (subscription, 1, HW_GAP_FULL, event, now);
   hw_subscription_evict (subscription, &notice);
   return (HwOffer){ .is_refused = TRUE };
 }

@@ -52,6 +52,7 @@ hw_subscription_finalize (GObject *object)
   g_clear_pointer (&self->filter, hw_filter_unref);
   g_clear_pointer (&self->gate, hw_gate_unref);
   g_clear_pointer (&self->scope.principal, hw_principal_unref);
+  g_clear_pointer (&self->program, hw_principal_unref);
   g_free (self->owner);
   G_OBJECT_CLASS (hw_subscription_parent_class)->finalize (object);
 }
@@ -145,6 +146,7 @@ hw_subscription_setup (HwSubscription *self,
     options->is_session || (options->mode == HW_MODE_STREAM && options->max_queued > 0);
   self->owner = g_strdup (options->owner != NULL ? options->owner : "");
   self->uid = options->uid;
+  self->program = options->program != NULL ? hw_principal_ref (options->program) : NULL;
   self->subscriber = options->subscriber;
   self->filter =
     options->filter != NULL ? hw_filter_ref (options->filter) : hw_filter_new (NULL, NULL, NULL);
@@ -664,9 +666,11 @@ hw_subscription_count (HwSubscription *self, guint series, guint64 amount)
 }
 
 void
-hw_subscription_lose (HwSubscription *self, guint64 n, HwEvent *event, HwInstant now)
+hw_subscription_lose (
+  HwSubscription *self, guint64 n, HwGapReason reason, HwEvent *event, HwInstant now)
 {
   self->dropped += n;
+  self->loss = (HwLoss){ now.real_us, reason };
   if (self->security != NULL)
     hw_security_monitor_add (self->security, HW_SECURITY_EVENTS_LOST, self->uid,
                              event != NULL ? event->principal->name : NULL, self->log->name, now);
@@ -683,7 +687,7 @@ get_state (HwSubscription *self)
 HwSubscriptionStats
 hw_subscription_get_stats (HwSubscription *self)
 {
-  HwSubscriptionStats stats = { .state = get_state (self) };
+  HwSubscriptionStats stats = { .state = get_state (self), .loss = self->loss };
 
   HW_SUBSCRIPTION_GET_CLASS (self)->get_stats (self, &stats);
   return stats;

@@ -43,14 +43,22 @@ typedef struct
   gboolean is_session;     /* gets the synthetic events of `/session/`, as mode `stream` with
                               `max-queued` does; others get those of decision 80 */
 
-  const char *owner; /* nullable: the reader, for ListSubscriptions() */
-  guint32 uid;       /* of the reader; hw_engine_subscribe() sets it */
+  const char *owner;    /* nullable: the reader, for ListSubscriptions() */
+  guint32 uid;          /* of the reader; hw_engine_subscribe() sets it */
+  HwPrincipal *program; /* nullable: of the reader; hw_engine_subscribe() sets it */
   HwSubscriberClass subscriber;
 } HwSubscribeOptions;
 
 void hw_subscribe_options_init (HwSubscribeOptions *options);
 /* Turns, fair eviction and few events ahead (decision 65). */
 void hw_subscribe_options_be_fair (HwSubscribeOptions *options);
+
+/* The latest loss of a reader. */
+typedef struct
+{
+  gint64 real_us; /* 0: there was none */
+  HwGapReason reason;
+} HwLoss;
 
 /* The numbers of a subscription at one moment. */
 typedef struct
@@ -59,7 +67,9 @@ typedef struct
   guint queued;         /* live events that wait (decision 25) */
   guint64 queued_bytes; /* their size; in `routed` their cost */
   guint64 lag;          /* ids of the bus between what the reader has and the last one */
-  HwRouteStats route;   /* all 0 in the other modes */
+  guint64 overrun;      /* events that the reader will find lost when it reads on */
+  HwLoss loss;
+  HwRouteStats route; /* all 0 in the other modes */
 } HwSubscriptionStats;
 
 #define HW_TYPE_SUBSCRIPTION (hw_subscription_get_type ())
@@ -106,14 +116,16 @@ struct _HwSubscription
   HwGate *gate;                                     /* owned, nullable */
   HwScope scope;                                    /* its principal is owned */
   HwMode mode;
-  guint number; /* counts up from 1 over all buses of an engine; 0 for a fetch */
-  char *owner;  /* owned: the name of the connection that reads, or "" */
-  guint32 uid;  /* of the reader, G_MAXUINT32 where that is not known */
+  guint number;         /* counts up from 1 over all buses of an engine; 0 for a fetch */
+  char *owner;          /* owned: the name of the connection that reads, or "" */
+  guint32 uid;          /* of the reader, G_MAXUINT32 where that is not known */
+  HwPrincipal *program; /* owned, nullable: of the reader */
 
   guint64 joined_id;   /* last id of the bus when it began, or an earlier one that its reader has */
   guint64 end_id;      /* last id that it was offered; G_MAXUINT64 until it ends */
   gboolean is_evicted; /* why it ended */
   guint64 dropped;     /* events lost so far */
+  HwLoss loss;
   guint64 gaps_told;
   HwNotice closing; /* behind all that waits */
   gboolean has_closing;
@@ -302,6 +314,7 @@ void hw_subscription_evict (HwSubscription *self, const HwNotice *closing);
 void hw_subscription_count (HwSubscription *self, guint series, guint64 amount);
 /* Counts @n events as lost, and tells the security log. @event: (nullable): the one that they were
  * lost for. */
-void hw_subscription_lose (HwSubscription *self, guint64 n, HwEvent *event, HwInstant now);
+void hw_subscription_lose (
+  HwSubscription *self, guint64 n, HwGapReason reason, HwEvent *event, HwInstant now);
 
 G_END_DECLS

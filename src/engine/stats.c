@@ -1,0 +1,628 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* This file decides who floods and who is slow, so that `headway top` and the live page agree
+ * (decision 186). */
+#include "config.h"
+
+#include "engine/stats.h"
+
+#include "base/names.h"
+#include "engine/handlers/dispatcher.h"
+
+#include <string.h>
+
+/* A list ends at the first of these bounds, which keeps a report under 64 KiB. */
+#define LIST_ROWS          100
+#define LIST_BYTES         (18 * 1024)
+#define HANDLER_NAME_CHARS 80
+#define PATTERNS_BYTES     512
+#define DEPARTED_MAX       5
+
+/* A report looks at so many publishers, and at so many queues of routed readers. */
+#define PUBLISHERS_MAX 10000
+/* A quiet publisher stays listed for so many rounds. */
+#define QUIET_ROUNDS 60
+
+#define ROUND_LEAST_US (G_USEC_PER_SEC / 2)
+
+/* A publisher floods from these rates on, if it also sends a quarter of all on its bus. */
+#define FLOOD_EVENTS 100
+#define FLOOD_BYTES  (1024 * 1024)
+
+/* Negative if @a is larger, so that the heaviest row comes first. */
+#define DESCENDING(a, b) (((a) < (b)) - ((a) > (b)))
+
+typedef struct
+{
+  HwPrincipal *principal; /* owned; NULL in the sum of the rest */
+  guint64 events;
+  guint64 bytes;
+  guint64 queued;
+  guint quiet_rounds;
+  gboolean is_limited;
+} Publisher;
+
+typedef struct
+{
+  guint number;
+  HwPrincipal *program; /* owned, nullable */
+  HwFilter *filter;     /* owned; NULL in the sum of the rest */
+  const char *way;      /* static, as `state` is */
+  const char *state;
+  guint64 lag;
+  guint64 lost;
+  HwLoss loss;
+  gboolean is_behind;
+} Reader;
+
+/* The sums over one bus, or over all. */
+typedef struct
+{
+  guint64 events;
+  guint64 bytes;
+  guint64 subscribers;
+  guint64 behind;
+  guint64 lost;
+} Sums;
+
+struct _HwStats
+{
+  HwBus *bus;               /* borrowed, outlives self */
+  HwDispatcher *dispatcher; /* borrowed, outlives self */
+  HwInstant now;            /* when the round began */
+  gint64 elapsed_us;        /* since the round before */
+  Sums totals;              /* of the round */
+  GHashTable *topics;       /* owned set of strings: the reports of this round */
+  GHashTable *stale_topics; /* owned set of strings: reports that this round has not renewed */
+};
+
+/* --- Counting ------------------------------------------------------------------------------- */
+
+static void
+publisher_free (Publisher *self)
+{
+  hw_principal_unref (self->principal);
+  g_free (self);
+}
+
+/* Returns: (transfer none) (nullable): NULL beyond PUBLISHERS_MAX. */
+static Publisher *
+touch_publisher (HwTally *self, HwPrincipal *principal)
+{
+  Publisher *publisher;
+
+  if (self->publishers == NULL)
+    self->publishers = g_hash_table_new_full (NULL, NULL, NULL, (GDestroyNotify) publisher_free);
+  publisher = g_hash_table_lookup (self->publishers, principal);
+  if (publisher == NULL)
+    {
+      if (g_hash_table_size (self->publishers) >= PUBLISHERS_MAX)
+        return NULL;
+      publisher = g_new0 (Publisher, 1);
+      publisher->principal = hw_principal_ref (principal);
+      g_hash_table_insert (self->publishers, principal, publisher);
+    }
+  publisher->quiet_rounds = 0;
+  return publisher;
+}
+
+void
+hw_tally_add_event (HwTally *self, const HwEvent *event)
+{
+  Publisher *publisher = touch_publisher (self, event->principal);
+
+  self->events++;
+  self->bytes += hw_event_get_cost (event);
+  if (publisher == NULL)
+    return;
+  publisher->events++;
+  publisher->bytes += hw_event_get_cost (event);
+}
+
+void
+hw_tally_add_limit (HwTally *self, HwPrincipal *principal)
+{
+  Publisher *publisher = touch_publisher (self, principal);
+
+  if (publisher != NULL)
+    publisher->is_limited = TRUE;
+}
+
+/* Counts, for each publisher, its events that wait in the queues of routed readers. */
+static void
+count_queued (HwTally *self, HwBus *bus)
+{
+  guint n_seen = 0;
+
+  for (guint i = 0; i < bus->subscriptions->len && n_seen < PUBLISHERS_MAX; i++)
+    {
+      HwSubscription *subscription = g_ptr_array_index (bus->subscriptions, i);
+      guint n_queues = hw_subscription_get_stats (subscription).route.active_principals;
+      g_autoptr (GArray) queues = NULL;
+
+      if (n_queues == 0)
+        continue;
+      n_seen += n_queues;
+      queues = hw_subscription_list_principals (subscription);
+      for (guint j = 0; j < queues->len; j++)
+        {
+          const HwPrincipalStat *queue = &g_array_index (queues, HwPrincipalStat, j);
+          Publisher *publisher = touch_publisher (self, queue->principal);
+
+          if (publisher != NULL)
+            publisher->queued += queue->events;
+        }
+    }
+}
+
+static Reader *
+reader_new (HwSubscription *subscription)
+{
+  HwSubscriptionStats stats = hw_subscription_get_stats (subscription);
+  Reader *self = g_new (Reader, 1);
+
+  *self = (Reader){
+    .number = subscription->number,
+    .program = subscription->program != NULL ? hw_principal_ref (subscription->program) : NULL,
+    .filter = hw_filter_ref (subscription->filter),
+    .way = hw_subscriber_names[subscription->subscriber],
+    .state = hw_state_names[stats.state],
+    .lag = stats.lag,
+    .lost = subscription->dropped + stats.overrun,
+    .loss = stats.loss,
+  };
+  return self;
+}
+
+static void
+reader_free (Reader *self)
+{
+  g_clear_pointer (&self->program, hw_principal_unref);
+  hw_filter_unref (self->filter);
+  g_free (self);
+}
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (Reader, reader_free)
+
+void
+hw_tally_add_departure (HwTally *self, HwSubscription *subscription)
+{
+  g_autoptr (Reader) reader = reader_new (subscription);
+
+  if (reader->number == 0 || (reader->lost == 0 && !subscription->is_evicted))
+    return;
+  self->departed_lost += reader->lost;
+  g_queue_push_head (&self->departed, g_steal_pointer (&reader));
+  if (self->departed.length > DEPARTED_MAX)
+    reader_free (g_queue_pop_tail (&self->departed));
+}
+
+void
+hw_tally_forget_publishers (HwTally *self)
+{
+  g_clear_pointer (&self->publishers, g_hash_table_unref);
+  self->events = self->bytes = 0;
+}
+
+void
+hw_tally_clear (HwTally *self)
+{
+  hw_tally_forget_publishers (self);
+  g_queue_clear_full (&self->departed, (GDestroyNotify) reader_free);
+}
+
+/* --- JSON ----------------------------------------------------------------------------------- */
+
+/* Each value ends with a comma, and close_with() takes the last one away. */
+static void
+add_number (GString *json, const char *name, guint64 value)
+{
+  g_string_append_printf (json, "\"%s\":%" G_GUINT64_FORMAT ",", name, value);
+}
+
+static void
+add_boolean (GString *json, const char *name, gboolean value)
+{
+  g_string_append_printf (json, "\"%s\":%s,", name, value ? "true" : "false");
+}
+
+static void
+add_text (GString *json, const char *name, const char *text)
+{
+  g_string_append_printf (json, "\"%s\":", name);
+  hw_json_append_string (json, text, strlen (text));
+  g_string_append_c (json, ',');
+}
+
+static void
+close_with (GString *json, const char *end)
+{
+  if (json->str[json->len - 1] == ',')
+    g_string_truncate (json, json->len - 1);
+  g_string_append (json, end);
+}
+
+/* Returns: the length of @json at which the list is full. */
+static gsize
+open_list (GString *json, const char *name)
+{
+  g_string_append_printf (json, "\"%s\":[", name);
+  return json->len + LIST_BYTES;
+}
+
+/* @principal: (nullable). @n_more: the number of rows that this one sums up, or 0. */
+static void
+open_row (GString *json, const HwPrincipal *principal, guint n_more)
+{
+  g_string_append_c (json, '{');
+  if (n_more > 0)
+    add_number (json, "more", n_more);
+  add_text (json, "principal", principal != NULL ? principal->name : "");
+}
+
+/* --- Publishers ----------------------------------------------------------------------------- */
+
+static guint64
+per_second (const HwStats *self, guint64 amount)
+{
+  return (guint64) ((double) amount * G_USEC_PER_SEC / (double) self->elapsed_us + 0.5);
+}
+
+static gboolean
+floods (const HwStats *self, const Publisher *row, const HwTally *tally)
+{
+  return row->is_limited ||
+         (per_second (self, row->events) >= FLOOD_EVENTS && row->events >= tally->events / 4) ||
+         (per_second (self, row->bytes) >= FLOOD_BYTES && row->bytes >= tally->bytes / 4);
+}
+
+static int
+compare_publishers (gconstpointer a, gconstpointer b)
+{
+  const Publisher *first = a;
+  const Publisher *second = b;
+
+  if (first->is_limited != second->is_limited)
+    return DESCENDING (first->is_limited, second->is_limited);
+  if (first->bytes != second->bytes)
+    return DESCENDING (first->bytes, second->bytes);
+  if (first->queued != second->queued)
+    return DESCENDING (first->queued, second->queued);
+  return strcmp (first->principal->name, second->principal->name);
+}
+
+static void
+add_publisher (
+  const HwStats *self, GString *json, const Publisher *row, const HwTally *tally, guint n_more)
+{
+  open_row (json, row->principal, n_more);
+  add_number (json, "events", per_second (self, row->events));
+  add_number (json, "bytes", per_second (self, row->bytes));
+  add_number (json, "queued", row->queued);
+  add_boolean (json, "limited", row->is_limited);
+  add_boolean (json, "floods", n_more == 0 && floods (self, row, tally));
+  close_with (json, "},");
+}
+
+/* Also resets each publisher. Unlisted ones leave the tally, so that new ones find room. */
+static void
+add_publishers (const HwStats *self, GString *json, HwTally *tally)
+{
+  g_autoptr (GList) rows = NULL;
+  Publisher rest = { .events = tally->events, .bytes = tally->bytes };
+  gsize full = open_list (json, "principals");
+  guint n_rows = 0;
+  guint n_more = 0;
+
+  if (tally->publishers != NULL)
+    rows = g_list_sort (g_hash_table_get_values (tally->publishers), compare_publishers);
+  for (GList *at = rows; at != NULL; at = at->next)
+    {
+      Publisher *row = at->data;
+
+      if (n_rows++ < LIST_ROWS && json->len < full)
+        {
+          add_publisher (self, json, row, tally, 0);
+          rest.events -= row->events;
+          rest.bytes -= row->bytes;
+        }
+      else
+        {
+          n_more++;
+          rest.queued += row->queued;
+          rest.is_limited |= row->is_limited;
+        }
+      *row = (Publisher){ .principal = row->principal, .quiet_rounds = row->quiet_rounds + 1 };
+      if (n_more > 0 || row->quiet_rounds > QUIET_ROUNDS)
+        g_hash_table_remove (tally->publishers, row->principal);
+    }
+  if (n_more > 0)
+    add_publisher (self, json, &rest, tally, n_more);
+  close_with (json, "],");
+}
+
+/* --- Readers -------------------------------------------------------------------------------- */
+
+/* A slow reader still lacks an event that came before the @n_events of this round. */
+static void
+judge_reader (const HwStats *self, Reader *reader, guint64 n_events)
+{
+  gboolean loses = reader->lost > 0 && reader->loss.real_us >= self->now.real_us - self->elapsed_us;
+
+  reader->is_behind = loses || reader->lag > n_events;
+  if (reader->is_behind)
+    reader->state = loses ? "loses" : "slow";
+}
+
+static int
+compare_readers (gconstpointer a, gconstpointer b)
+{
+  const Reader *first = *(Reader *const *) a;
+  const Reader *second = *(Reader *const *) b;
+
+  if (first->is_behind != second->is_behind)
+    return DESCENDING (first->is_behind, second->is_behind);
+  if (first->lost != second->lost)
+    return DESCENDING (first->lost, second->lost);
+  if (first->is_behind && first->lag != second->lag)
+    return DESCENDING (first->lag, second->lag);
+  return DESCENDING (second->number, first->number);
+}
+
+/* Patterns that are too long together are left out, because a part of them would mislead. */
+static void
+add_patterns (GString *json, const char *const *patterns)
+{
+  gsize start = json->len;
+
+  open_list (json, "patterns");
+  for (; *patterns != NULL; patterns++)
+    {
+      hw_json_append_string (json, *patterns, strlen (*patterns));
+      g_string_append_c (json, ',');
+    }
+  close_with (json, "],");
+  if (json->len - start > PATTERNS_BYTES)
+    g_string_truncate (json, start);
+}
+
+static void
+add_reader (GString *json, const Reader *row, guint n_more)
+{
+  open_row (json, row->program, n_more);
+  add_number (json, "number", row->number);
+  add_text (json, "way", row->way);
+  add_text (json, "state", row->state);
+  add_number (json, "lag", row->lag);
+  add_number (json, "lost", row->lost);
+  if (row->filter != NULL && row->filter->patterns[0] != NULL)
+    add_patterns (json, row->filter->patterns);
+  if (row->loss.real_us > 0)
+    {
+      add_text (json, "reason", hw_gap_reason_names[row->loss.reason]);
+      add_number (json, "lostAt", (guint64) row->loss.real_us / 1000);
+    }
+  close_with (json, "},");
+}
+
+static void
+add_readers (const HwStats *self, GString *json, HwBus *bus, Sums *sums)
+{
+  g_autoptr (GPtrArray) subscriptions = hw_bus_list_subscriptions (bus);
+  g_autoptr (GPtrArray) rows = g_ptr_array_new_with_free_func ((GDestroyNotify) reader_free);
+  Reader rest = { .way = "", .state = "" };
+  gsize full = open_list (json, "readers");
+  guint n = 0;
+
+  for (guint i = 0; i < subscriptions->len; i++)
+    {
+      Reader *row = reader_new (g_ptr_array_index (subscriptions, i));
+
+      judge_reader (self, row, sums->events);
+      sums->behind += row->is_behind ? 1 : 0;
+      sums->lost += row->lost;
+      g_ptr_array_add (rows, row);
+    }
+  g_ptr_array_sort (rows, compare_readers);
+  for (; n < MIN (rows->len, LIST_ROWS) && json->len < full; n++)
+    add_reader (json, g_ptr_array_index (rows, n), 0);
+  for (guint i = n; i < rows->len; i++)
+    {
+      const Reader *row = g_ptr_array_index (rows, i);
+
+      rest.lag += row->lag;
+      rest.lost += row->lost;
+    }
+  if (n < rows->len)
+    add_reader (json, &rest, rows->len - n);
+  close_with (json, "],");
+}
+
+static void
+add_departed (GString *json, const HwTally *tally)
+{
+  open_list (json, "departed");
+  for (const GList *at = tally->departed.head; at != NULL; at = at->next)
+    add_reader (json, at->data, 0);
+  close_with (json, "],");
+}
+
+/* --- Handlers ------------------------------------------------------------------------------- */
+
+static int
+compare_handlers (gconstpointer a, gconstpointer b)
+{
+  const HwHandlerInfo *first = a;
+  const HwHandlerInfo *second = b;
+
+  if (first->state != second->state)
+    return DESCENDING (first->state, second->state);
+  if (first->dropped != second->dropped)
+    return DESCENDING (first->dropped, second->dropped);
+  return DESCENDING (first->pending, second->pending);
+}
+
+static void
+add_handler (GString *json, const HwHandlerInfo *row, guint n_more)
+{
+  g_autofree char *name =
+    g_utf8_substring (row->name, 0, MIN (g_utf8_strlen (row->name, -1), HANDLER_NAME_CHARS));
+
+  open_row (json, row->program, n_more);
+  add_number (json, "number", row->number);
+  add_text (json, "name", name);
+  add_text (json, "phase", n_more == 0 ? hw_phase_names[row->phase] : "");
+  add_text (json, "state", n_more == 0 ? hw_handler_state_names[row->state] : "");
+  add_number (json, "queued", row->pending);
+  add_number (json, "missed", row->dropped);
+  close_with (json, "},");
+}
+
+static void
+add_handlers (const HwStats *self, GString *json, HwBus *bus)
+{
+  const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
+  g_autoptr (GArray) rows = g_array_new (FALSE, FALSE, sizeof (HwHandlerInfo));
+  HwHandlerInfo rest = { .name = "" };
+  gsize full = open_list (json, "handlers");
+  guint n = 0;
+
+  for (guint i = 0; handlers != NULL && i < handlers->len; i++)
+    {
+      HwHandlerInfo info = hw_handler_get_info (g_ptr_array_index (handlers, i));
+
+      g_array_append_val (rows, info);
+    }
+  g_array_sort (rows, compare_handlers);
+  for (; n < MIN (rows->len, LIST_ROWS) && json->len < full; n++)
+    add_handler (json, &g_array_index (rows, HwHandlerInfo, n), 0);
+  for (guint i = n; i < rows->len; i++)
+    {
+      rest.pending += g_array_index (rows, HwHandlerInfo, i).pending;
+      rest.dropped += g_array_index (rows, HwHandlerInfo, i).dropped;
+    }
+  if (n < rows->len)
+    add_handler (json, &rest, rows->len - n);
+  close_with (json, "],");
+}
+
+/* --- Rounds --------------------------------------------------------------------------------- */
+
+/* An escaped name may be too long for a topic. Its hash keeps the topic unique then. */
+static char *
+create_topic (const char *bus)
+{
+  g_autofree char *topic = hw_dbus_path_encode ("stats.", bus);
+  g_autofree char *hash = NULL;
+
+  if (strlen (topic) <= HW_TOPIC_MAX)
+    return g_steal_pointer (&topic);
+  hash = g_compute_checksum_for_string (G_CHECKSUM_SHA256, bus, -1);
+  return g_strconcat ("stats.__", hash, NULL);
+}
+
+static void
+publish (HwStats *self, const char *topic, const char *data)
+{
+  const HwPublication publication = {
+    .topic = topic,
+    .principal = self->bus->log->system,
+    .data = data,
+    .data_length = strlen (data),
+    .is_retained = TRUE,
+  };
+  HwEvent *event = hw_event_new (&publication, HW_EVENT_CEILING, self->now, NULL);
+  HwBatch *batch = hw_batch_new (1, NULL, NULL);
+
+  g_assert (event != NULL);
+  hw_batch_add (batch, event);
+  hw_bus_publish (self->bus, batch, self->now);
+}
+
+static void
+add_sums (const HwStats *self, GString *json, const Sums *sums)
+{
+  add_number (json, "events", per_second (self, sums->events));
+  add_number (json, "bytes", per_second (self, sums->bytes));
+  add_number (json, "subscribers", sums->subscribers);
+  add_number (json, "behind", sums->behind);
+  add_number (json, "lost", sums->lost);
+}
+
+gboolean
+hw_stats_begin_round (HwStats *self, HwInstant now)
+{
+  GHashTable *empty = self->stale_topics;
+
+  if (now.monotonic_us - self->now.monotonic_us < ROUND_LEAST_US)
+    return FALSE;
+  self->elapsed_us = now.monotonic_us - self->now.monotonic_us;
+  self->now = now;
+  self->totals = (Sums){ 0 };
+  self->stale_topics = self->topics;
+  self->topics = empty;
+  return TRUE;
+}
+
+void
+hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally)
+{
+  g_autoptr (GString) json = g_string_new ("{");
+  g_autofree char *topic = create_topic (bus->log->name);
+  Sums sums = { tally->events, tally->bytes, bus->n_subscribers, 0, tally->departed_lost };
+
+  add_text (json, "bus", bus->log->name);
+  add_number (json, "lastId", bus->log->last_id);
+  add_number (json, "ringBytes", bus->log->ring.bytes);
+  count_queued (tally, bus);
+  add_publishers (self, json, tally);
+  add_readers (self, json, bus, &sums);
+  add_departed (json, tally);
+  add_handlers (self, json, bus);
+  add_sums (self, json, &sums);
+  close_with (json, "}");
+  publish (self, topic, json->str);
+
+  tally->events = tally->bytes = 0;
+  self->totals.events += sums.events;
+  self->totals.bytes += sums.bytes;
+  self->totals.subscribers += sums.subscribers;
+  self->totals.behind += sums.behind;
+  self->totals.lost += sums.lost;
+  g_hash_table_remove (self->stale_topics, topic);
+  g_hash_table_add (self->topics, g_steal_pointer (&topic));
+}
+
+void
+hw_stats_end_round (HwStats *self)
+{
+  g_autoptr (GString) json = g_string_new ("{");
+  g_autoptr (GList) closed = g_hash_table_get_keys (self->stale_topics);
+
+  for (GList *at = closed; at != NULL; at = at->next)
+    publish (self, at->data, "null");
+  g_hash_table_remove_all (self->stale_topics);
+  add_number (json, "buses", g_hash_table_size (self->topics));
+  add_sums (self, json, &self->totals);
+  close_with (json, "}");
+  publish (self, HW_STATS_TOTALS, json->str);
+}
+
+HwStats *
+hw_stats_new (HwBus *bus, HwDispatcher *dispatcher, HwInstant now)
+{
+  HwStats *self = g_new0 (HwStats, 1);
+
+  self->bus = bus;
+  self->dispatcher = dispatcher;
+  self->now = now;
+  self->topics = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  self->stale_topics = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  return self;
+}
+
+void
+hw_stats_free (HwStats *self)
+{
+  g_hash_table_unref (self->topics);
+  g_hash_table_unref (self->stale_topics);
+  g_free (self);
+}
