@@ -123,6 +123,88 @@
     </method>
 
     <!--
+        CreateToken:
+        @name: 1 to 64 of ``A-Z a-z 0-9 . _ -``. The bearer of the token is ``token:`` and this name.
+        @rights: ``VERBS BUS [TOPIC …]`` as in a rule, such as ``subscribe plant sensor.*``; at most 1024 bytes.
+        @expires: A number with ``s``, ``m``, ``h`` or ``d``, such as ``90d``. The empty string: never.
+        @token: For ``Authorization: Bearer``. headwayd keeps only its digest, and cannot tell it again.
+        @since: 0.1
+
+        Makes a token for HTTP clients, and answers when it is on the disk. The caller needs the right to manage the bus. The token never may more than the caller, also after a change of rules.
+
+        Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``NotAuthorized``, ``QuotaExceeded``, ``TooLarge``, ``Unavailable``.
+    -->
+    <method name="CreateToken">
+      <arg name="name" type="s" direction="in"/>
+      <arg name="rights" type="s" direction="in"/>
+      <arg name="expires" type="s" direction="in"/>
+      <arg name="token" type="s" direction="out"/>
+    </method>
+
+    <!--
+        RenewToken:
+        @name: A token that ListTokens() shows. The empty string is the token in the file HttpTokenFile.
+        @expires: A number with ``s``, ``m``, ``h`` or ``d``, such as ``90d``. The empty string: as long as the old token lasted.
+        @token: The new token.
+        @since: 0.1
+
+        Replaces a token by a new one with the same rights. The old one ends as by RevokeToken().
+
+        Errors: ``InvalidName``, ``InvalidOption``, ``NotAuthorized``, ``Busy``, ``Unavailable``.
+    -->
+    <method name="RenewToken">
+      <arg name="name" type="s" direction="in"/>
+      <arg name="expires" type="s" direction="in"/>
+      <arg name="token" type="s" direction="out"/>
+    </method>
+
+    <!--
+        RevokeToken:
+        @name: A token that ListTokens() shows.
+        @since: 0.1
+
+        Ends a token and its tickets. Their streams end with ``closed``, reason ``access``.
+
+        Errors: ``InvalidName``, ``Busy``, ``Unavailable``.
+    -->
+    <method name="RevokeToken">
+      <arg name="name" type="s" direction="in"/>
+    </method>
+
+    <!--
+        ListTokens:
+        @tokens: Name, rights, maker, and the expiry in microseconds since 1970 or 0; sorted by name.
+        @since: 0.1
+
+        Lists the tokens that the caller has made; for root and the user of headwayd all. Expired tokens stay until they are renewed or revoked.
+    -->
+    <method name="ListTokens">
+      <arg name="tokens" type="a(sssx)" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.Out0" value="HeadwayTokens"/>
+    </method>
+
+    <!--
+        CreateTicket:
+        @bus: Name of a bus, which need not exist.
+        @topics: Patterns; none: all that the caller may read.
+        @origin: Origin of the web page, such as ``https://example.org``.
+        @expires: A number with ``s``, ``m``, ``h`` or ``d``, such as ``90d``. The empty string: 12 hours.
+        @ticket: For ``?ticket=`` in the URL of a stream.
+        @since: 0.1
+
+        Makes a ticket, with which the pages of one origin may read one bus. The ticket ends early when the token in HttpTokenFile is renewed.
+
+        Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``NotAuthorized``, ``TooLarge``.
+    -->
+    <method name="CreateTicket">
+      <arg name="bus" type="s" direction="in"/>
+      <arg name="topics" type="as" direction="in"/>
+      <arg name="origin" type="s" direction="in"/>
+      <arg name="expires" type="s" direction="in"/>
+      <arg name="ticket" type="s" direction="out"/>
+    </method>
+
+    <!--
         Version:
         @since: 0.1
 

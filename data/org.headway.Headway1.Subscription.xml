@@ -14,7 +14,7 @@
       - ``gap``: events are missing here. ``firstId``, ``lastId``; ``count`` where it is known, with ``filtered`` at most so many; ``reason``: ``ring`` (the bus no longer keeps them), ``restart`` (the bus began anew; some ids in between may never have had an event), ``unknown_position`` (without ids: the position of the reader is of another run of the bus, or of none; all that is kept follows), ``damaged`` (the disk no longer gives them back), ``lagged`` (mode ``broadcast``), and with ``principal`` and ``bytes`` those of mode ``routed``: ``budget``, ``count_cap``, ``oversize``
       - ``replay_complete``: all events from here on are new; ``replayedCount``, ``lastReplayedEventId``
       - ``position``: a quarter of the ring has passed since your last event
-      - ``closed``: the last word; ``reason``: ``bus`` (it is closed), ``stop`` (headwayd stops), ``dead`` (you took nothing for too long)
+      - ``closed``: the last word; ``reason``: ``bus`` (it is closed), ``stop`` (headwayd stops), ``dead`` (you took nothing for too long), ``access`` (your right has ended)
 
       With ``max-queued`` these come instead, without ``resume-id``:
 

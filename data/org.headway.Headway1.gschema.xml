@@ -212,6 +212,12 @@
       <description>HOST:PORT of each TCP address to listen at; port 0 picks one. Empty: only the Unix socket. Applies when headwayd starts; --http-address replaces it.</description>
     </key>
 
+    <key name="http-host-names" type="as">
+      <default>[]</default>
+      <summary>Names of this server</summary>
+      <description>Further names by which clients reach headwayd over TCP, such as “events.example.org” or “localhost:8080”. A request with another Host is refused. Applies at once, to everything that lives.</description>
+    </key>
+
     <key name="http-allowed-origins" type="as">
       <default>[]</default>
       <summary>Web pages that may connect</summary>

@@ -5,7 +5,16 @@
 
 #include "access/rules.h"
 
+#include <string.h>
 #include <unistd.h>
+
+/* A ticket has the names of its maker, but only a page ticket has all his rights. */
+static gboolean
+is_owner (const HwStanding *standing)
+{
+  return standing->proof != HW_PROOF_TICKET &&
+         hw_rules_is_owner ((const char *const *) standing->names, (guint32) getuid ());
+}
 
 void
 hw_caller_clear (HwCaller *self)
@@ -23,13 +32,25 @@ hw_caller_init_user (HwCaller *self,
   self->uid = uid;
   self->principal = hw_principal_table_intern (principals, standing->names[0], NULL);
   self->standing = hw_standing_ref (standing);
-  self->may_all = hw_rules_is_owner ((const char *const *) standing->names, (guint32) getuid ());
+  self->may_all = is_owner (standing);
+}
+
+/* The tokens of other users count for their maker, who could otherwise multiply his share. */
+static guint32
+get_account (const HwStanding *standing)
+{
+  const HwStanding *issuer = standing->issuer;
+
+  if (issuer != NULL && (standing->proof != HW_PROOF_TOKEN || !is_owner (issuer)))
+    return get_account (issuer);
+  for (guint i = 0; standing->names[i] != NULL; i++)
+    if (g_str_has_prefix (standing->names[i], "uid:"))
+      return (guint32) g_ascii_strtoull (standing->names[i] + strlen ("uid:"), NULL, 10);
+  return hw_account_of_name (standing->names[0]);
 }
 
 void
-hw_caller_init_token (HwCaller *self, gboolean has_auth, HwPrincipalTable *principals)
+hw_caller_init_bearer (HwCaller *self, HwStanding *standing, HwPrincipalTable *principals)
 {
-  self->uid = HW_UID_NOBODY;
-  self->principal = has_auth ? hw_principal_table_intern (principals, "http:token", NULL) : NULL;
-  self->may_all = TRUE;
+  hw_caller_init_user (self, get_account (standing), standing, principals);
 }

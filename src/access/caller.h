@@ -10,9 +10,8 @@ void hw_caller_init_user (HwCaller *self,
                           guint32 uid,
                           HwStanding *standing,
                           HwPrincipalTable *principals);
-/* Makes the caller a client over TCP, which may do everything. @has_auth: FALSE for
- * --http-auth=none, where it publishes as the system principal. */
-void hw_caller_init_token (HwCaller *self, gboolean has_auth, HwPrincipalTable *principals);
+/* Makes the caller the bearer of a token or ticket. */
+void hw_caller_init_bearer (HwCaller *self, HwStanding *standing, HwPrincipalTable *principals);
 void hw_caller_clear (HwCaller *self);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwCaller, hw_caller_clear)

@@ -3,8 +3,10 @@
 access_lib = static_library('headway-access', files(
     'caller.c',
     'identity.c',
+    'origin.c',
     'rules.c',
-    'token.c',
+    'secret.c',
+    'tokens.c',
   ),
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.

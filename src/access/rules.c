@@ -17,10 +17,7 @@ typedef struct
   char *place; /* owned */
   char *text;  /* owned */
   char *who;   /* owned */
-  guint verbs; /* bits by HwVerb */
-  char *bus;   /* owned: without the `*` of a prefix */
-  gboolean is_prefix;
-  char **topics; /* owned; empty: every topic */
+  HwGrant grant;
 } Rule;
 
 struct _HwRules
@@ -42,8 +39,7 @@ rule_clear (gpointer data)
   g_free (rule->place);
   g_free (rule->text);
   g_free (rule->who);
-  g_free (rule->bus);
-  g_strfreev (rule->topics);
+  hw_grant_clear (&rule->grant);
 }
 
 HwRules *
@@ -104,7 +100,7 @@ parse_who (Rule *rule, const char *word, GError **error)
 }
 
 static gboolean
-parse_verbs (Rule *rule, const char *word, GError **error)
+parse_verbs (HwGrant *grant, const char *word, GError **error)
 {
   g_auto (GStrv) verbs = g_strsplit (word, ",", -1);
 
@@ -115,59 +111,80 @@ parse_verbs (Rule *rule, const char *word, GError **error)
       if (hw_verb_names[verb] == NULL)
         return refuse (error, verbs[i],
                        "is no verb, it takes publish, subscribe and manage, with commas between");
-      rule->verbs |= 1u << verb;
+      grant->verbs |= 1u << verb;
     }
   return TRUE;
 }
 
 static gboolean
-parse_bus (Rule *rule, const char *word, GError **error)
+parse_bus (HwGrant *grant, const char *word, GError **error)
 {
-  gsize length = strlen (word);
-
-  rule->is_prefix = word[length - 1] == '*';
-  length -= rule->is_prefix ? 1 : 0;
-  rule->bus = g_strndup (word, length);
-  return (rule->is_prefix && length == 0) || hw_bus_name_check (rule->bus, length, error);
+  grant->bus = g_strdup (word);
+  return g_str_equal (word, "*") ||
+         hw_bus_name_check (word, strlen (word) - (g_str_has_suffix (word, "*") ? 1 : 0), error);
 }
 
-/* Takes the words of a rule. */
+/* The words of a comment behind a rule would be topics that the rule allows. */
 static gboolean
-parse (Rule *rule, GPtrArray *words, GError **error)
+check_topic (const char *word, GError **error)
 {
-  if (words->len < 3)
-    {
-      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "a rule has at least 3 words, WHO VERBS BUS, and this one has %u", words->len);
-      return FALSE;
-    }
-  if (!parse_who (rule, words->pdata[0], error) || !parse_verbs (rule, words->pdata[1], error) ||
-      !parse_bus (rule, words->pdata[2], error))
+  if (*word == '#')
+    return refuse (error, word, "begins a comment, which needs a line of its own");
+  return hw_pattern_check (word, strlen (word), error);
+}
+
+/* @words: at least two. */
+static gboolean
+parse_grant (HwGrant *grant, char **words, GError **error)
+{
+  if (!parse_verbs (grant, words[0], error) || !parse_bus (grant, words[1], error))
     return FALSE;
-  for (guint i = 3; i < words->len; i++)
-    if (!hw_pattern_check (words->pdata[i], strlen (words->pdata[i]), error))
+  grant->topics = g_strdupv (words + 2);
+  for (guint i = 0; grant->topics[i] != NULL; i++)
+    if (!check_topic (grant->topics[i], error))
       return FALSE;
-  if (words->len > 3 && (rule->verbs & 1u << HW_VERB_MANAGE) != 0)
+  if (grant->topics[0] != NULL && (grant->verbs & 1u << HW_VERB_MANAGE) != 0)
     return refuse (error, hw_verb_names[HW_VERB_MANAGE],
                    "is about a whole bus and takes no topics, so it needs a rule of its own");
-
-  rule->topics = g_new0 (char *, words->len - 2);
-  for (guint i = 3; i < words->len; i++)
-    rule->topics[i - 3] = g_strdup (words->pdata[i]);
   return TRUE;
+}
+
+/* @form: names the @least words. Returns: (transfer full) (nullable). */
+static char **
+split_words (const char *text, guint least, const char *form, GError **error)
+{
+  g_auto (GStrv) parts = g_strsplit_set (text, " \t", -1);
+  g_autoptr (GStrvBuilder) builder = g_strv_builder_new ();
+  g_auto (GStrv) words = NULL;
+
+  for (guint i = 0; parts[i] != NULL; i++)
+    if (*parts[i] != '\0')
+      g_strv_builder_add (builder, parts[i]);
+  words = g_strv_builder_end (builder);
+  if (g_strv_length (words) >= least)
+    return g_steal_pointer (&words);
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+               "a rule has at least %u words, %s, and this one has %u", least, form,
+               g_strv_length (words));
+  return NULL;
+}
+
+gboolean
+hw_rules_parse_grant (const char *text, HwGrant *grant, GError **error)
+{
+  g_auto (GStrv) words = split_words (text, 2, "VERBS BUS", error);
+
+  return words != NULL && parse_grant (grant, words, error);
 }
 
 gboolean
 hw_rules_add (HwRules *self, const char *place, const char *text, GError **error)
 {
-  g_auto (GStrv) parts = g_strsplit_set (text, " \t", -1);
-  g_autoptr (GPtrArray) words = g_ptr_array_new ();
+  g_auto (GStrv) words = split_words (text, 3, "WHO VERBS BUS", error);
   Rule rule = { 0 };
 
-  for (guint i = 0; parts[i] != NULL; i++)
-    if (*parts[i] != '\0')
-      g_ptr_array_add (words, parts[i]);
-  if (!parse (&rule, words, error))
+  if (words == NULL || !parse_who (&rule, words[0], error) ||
+      !parse_grant (&rule.grant, words + 1, error))
     {
       rule_clear (&rule);
       return FALSE;
@@ -180,17 +197,13 @@ hw_rules_add (HwRules *self, const char *place, const char *text, GError **error
 
 /* --- Decisions ------------------------------------------------------------------------------ */
 
+/* `everyone` means local processes. A token that was made to read must not write by such a rule. */
 static gboolean
 is_for (const Rule *rule, const char *const *names)
 {
-  return names[0] != NULL &&
-         (g_str_equal (rule->who, EVERYONE) || g_strv_contains (names, rule->who));
-}
-
-static gboolean
-is_about (const Rule *rule, const char *bus)
-{
-  return rule->is_prefix ? g_str_has_prefix (bus, rule->bus) : g_str_equal (bus, rule->bus);
+  if (g_str_equal (rule->who, EVERYONE))
+    return names[0] != NULL && !g_str_has_prefix (names[0], "token:");
+  return g_strv_contains (names, rule->who);
 }
 
 /* A sandboxed application has no user among its names. */
@@ -228,7 +241,6 @@ hw_rules_decide (gconstpointer data,
                  HwReach *reach)
 {
   const HwRules *self = data;
-  g_autoptr (GStrvBuilder) patterns = g_strv_builder_new ();
 
   *reach = (HwReach){ .is_all = hw_rules_is_owner (names, self->owner) || is_user (names, maker) ||
                                 is_own_bus (names, bus) };
@@ -236,13 +248,15 @@ hw_rules_decide (gconstpointer data,
     {
       const Rule *rule = &g_array_index (self->list, Rule, i);
 
-      if ((rule->verbs & 1u << verb) == 0 || !is_for (rule, names) || !is_about (rule, bus))
-        continue;
-      reach->is_all = rule->topics[0] == NULL;
-      g_strv_builder_addv (patterns, (const char **) rule->topics);
+      if ((rule->grant.verbs & 1u << verb) != 0 && is_for (rule, names))
+        hw_grant_widen (&rule->grant, verb, bus, reach);
     }
-  if (!reach->is_all)
-    reach->patterns = g_strv_builder_end (patterns);
+}
+
+guint
+hw_rules_get_size (const HwRules *self)
+{
+  return self->list->len;
 }
 
 char *

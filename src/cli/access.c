@@ -62,9 +62,10 @@ check_words (HwCli *cli, gpointer options, GError **error)
 int
 hw_cli_access (HwCli *cli, char **argv)
 {
+  static const char *const verbs[] = { "publish", "subscribe", "manage", NULL };
   const HwCliSyntax syntax = {
     "access",
-    "[WHO [VERB BUS [TOPIC]]]",
+    "[WHO] [VERB BUS [TOPIC]]",
     _ ("Show what you may do, and why. Or what somebody else may do, or one decision."),
     _ ("WHO is a name as in a rule, such as user:alice or unit:sensord.service, VERB is publish, "
        "subscribe or\nmanage. A decision ends the command with 0 if it is allowed, and with 1 if "
@@ -81,18 +82,22 @@ hw_cli_access (HwCli *cli, char **argv)
   const char *question[] = { "", "", "", "" };
   const char *text;
   gboolean is_allowed;
+  guint skipped;
   int status;
 
   if (!hw_cli_parse (cli, &syntax, NULL, argv, &words))
     return HW_CLI_EXIT_USAGE;
-  if (g_strv_length (words) == 2)
+  /* A question that begins with its verb is about the caller. */
+  skipped =
+    words[0] != NULL && g_strv_length (words) < 4 && g_strv_contains (verbs, words[0]) ? 1 : 0;
+  if (skipped + g_strv_length (words) == 2)
     {
       hw_cli_say (_ ("the bus is missing; access takes WHO VERB BUS"));
       return HW_CLI_EXIT_USAGE;
     }
   for (guint i = 0; words[i] != NULL; i++)
-    question[i] = words[i];
-  if (words[0] != NULL)
+    question[skipped + i] = words[i];
+  if (words[0] != NULL && skipped == 0)
     question[0] = names = list_names (words[0]);
   reply = hw_cli_dbus_call_once (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "Explain",
                                  g_variant_new ("(ssss)", question[0], question[1], question[2],

@@ -138,6 +138,7 @@ int hw_cli_backup (HwCli *cli, char **argv);
 int hw_cli_top (HwCli *cli, char **argv);
 int hw_cli_metrics (HwCli *cli, char **argv);
 int hw_cli_token (HwCli *cli, char **argv);
+int hw_cli_ticket (HwCli *cli, char **argv);
 int hw_cli_access (HwCli *cli, char **argv);
 
 /* Appends the answer of ListMetrics, of HW_CLI_METRICS_TYPE, as Prometheus text 0.0.4. Names that

@@ -27,7 +27,8 @@ static const Command commands[] = {
   { "top", N_ ("Show who is slow, who floods, and what is lost"), hw_cli_top },
   { "metrics", N_ ("Print what headwayd counts"), hw_cli_metrics },
   { "access", N_ ("Show who may do what, and why"), hw_cli_access },
-  { "token", N_ ("Print the HTTP token"), hw_cli_token },
+  { "token", N_ ("Make, list and revoke tokens for HTTP clients"), hw_cli_token },
+  { "ticket", N_ ("Let a web page read a bus"), hw_cli_ticket },
 };
 
 static const Command *

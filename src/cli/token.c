@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway token`: prints the HTTP token. */
+/* `headway token` and `headway ticket`: the secrets with which HTTP clients come in. */
 #include "config.h"
 
 #include "cli/client/dbus.h"
 
 #include <glib/gi18n.h>
+#include <string.h>
+
+#define TOKEN_WORDS "[create NAME VERBS BUS [TOPIC...] | list | renew [NAME] | revoke NAME]"
+#define ROW         "%-20s  %-12s  %-16s  %s"
 
 static char *
 read_token (HwCli *cli, GError **error)
@@ -36,24 +40,178 @@ read_token (HwCli *cli, GError **error)
   return g_strstrip (token);
 }
 
+static int
+print_own (HwCli *cli)
+{
+  g_autoptr (GError) error = NULL;
+  g_autofree char *token = read_token (cli, &error);
+
+  return token != NULL ? hw_cli_print_line (token) : hw_cli_fail (error);
+}
+
+/* Calls a method of the Manager, and prints the token or ticket if it answers with one. */
+static int
+call (HwCli *cli, const char *method, GVariant *arguments, const char *reply_type)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) reply = hw_cli_dbus_call_once (cli, NULL, HW_DBUS_MANAGER_INTERFACE, method,
+                                                      arguments, reply_type, &error);
+  const char *text;
+
+  if (reply == NULL)
+    return hw_cli_fail (error);
+  if (g_variant_n_children (reply) == 0)
+    return HW_CLI_EXIT_OK;
+  g_variant_get (reply, "(&s)", &text);
+  return hw_cli_print_line (text);
+}
+
+static char *
+describe_expiry (gint64 expires_us)
+{
+  g_autoptr (GDateTime) time = g_date_time_new_from_unix_local (expires_us / G_USEC_PER_SEC);
+
+  if (expires_us == 0 || time == NULL)
+    return g_strdup (_ ("never"));
+  return expires_us <= g_get_real_time () ? g_strdup (_ ("expired"))
+                                          : g_date_time_format (time, "%F %R");
+}
+
+static int
+list (HwCli *cli)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) reply = hw_cli_dbus_call_once (cli, NULL, HW_DBUS_MANAGER_INTERFACE,
+                                                      "ListTokens", NULL, "(a(sssx))", &error);
+  g_autoptr (GString) table = g_string_new (NULL);
+  g_autoptr (GVariantIter) iter = NULL;
+  const char *name, *rights, *maker;
+  gint64 expires_us;
+
+  if (reply == NULL)
+    return hw_cli_fail (error);
+  g_string_printf (table, ROW, _ ("NAME"), _ ("MAKER"), _ ("EXPIRES"), _ ("RIGHTS"));
+  g_variant_get (reply, "(a(sssx))", &iter);
+  while (g_variant_iter_next (iter, "(&s&s&sx)", &name, &rights, &maker, &expires_us))
+    {
+      g_autofree char *expiry = describe_expiry (expires_us);
+
+      g_string_append_printf (table, "\n" ROW, name, maker, expiry, rights);
+    }
+  return hw_cli_print_line (table->str);
+}
+
+static const char *
+or_empty (const char *text)
+{
+  return text != NULL ? text : "";
+}
+
+static gboolean
+check_connection (HwCli *cli, gpointer options, GError **error)
+{
+  if (cli->http_url == NULL)
+    return TRUE;
+  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+                       _ ("tokens and tickets are asked for over D-Bus, not over --http"));
+  return FALSE;
+}
+
+/* An empty topic, as of a variable that is not set, would open the whole bus. */
+static gboolean
+check_words (char **words)
+{
+  for (guint i = 0; words[i] != NULL; i++)
+    if (*words[i] == '\0' || strpbrk (words[i], " \t") != NULL)
+      {
+        hw_cli_say (_ ("word %u is empty or has a blank, which no word of a rule can"), i + 1);
+        return FALSE;
+      }
+  return TRUE;
+}
+
+/* @expires: (nullable). */
+static int
+run_token (HwCli *cli, char **words, const char *expires)
+{
+  guint n = g_strv_length (words);
+  const char *action = or_empty (words[0]);
+  g_autofree char *rights = n >= 4 ? g_strjoinv (" ", words + 2) : NULL;
+
+  if (g_str_equal (action, "create") && n >= 4)
+    return call (cli, "CreateToken", g_variant_new ("(sss)", words[1], rights, or_empty (expires)),
+                 "(s)");
+  if (g_str_equal (action, "renew") && n <= 2)
+    return call (cli, "RenewToken", g_variant_new ("(ss)", or_empty (words[1]), or_empty (expires)),
+                 "(s)");
+  if (g_str_equal (action, "revoke") && n == 2 && expires == NULL)
+    return call (cli, "RevokeToken", g_variant_new ("(s)", words[1]), "()");
+  if (g_str_equal (action, "list") && n == 1 && expires == NULL)
+    return list (cli);
+  if (n == 0 && expires == NULL)
+    return print_own (cli);
+  hw_cli_say (_ ("token takes %s; --expires goes with create and renew"), TOKEN_WORDS);
+  return HW_CLI_EXIT_USAGE;
+}
+
 int
 hw_cli_token (HwCli *cli, char **argv)
 {
-  const HwCliSyntax syntax = { "token", "", _ ("Print the token that HTTP clients must send."),
-                               NULL,    0,  0 };
+  const HwCliSyntax syntax = {
+    "token",
+    TOKEN_WORDS,
+    _ ("Make, list, renew and revoke the tokens that HTTP clients send."),
+    _ ("VERBS are publish, subscribe and manage, with commas between. A new token is printed "
+       "once.\nWithout a word the command prints the token of headwayd's own user, which may do "
+       "everything."),
+    0,
+    G_MAXUINT,
+    check_connection,
+  };
+  g_autofree char *expires = NULL;
+  const GOptionEntry entries[] = {
+    { "expires", 0, 0, G_OPTION_ARG_STRING, &expires,
+      N_ ("End the token after TIME, such as 30m, 12h or 90d"), N_ ("TIME") },
+    { NULL },
+  };
   g_auto (GStrv) words = NULL;
-  g_autoptr (GError) error = NULL;
-  g_autofree char *token = NULL;
 
-  if (!hw_cli_parse (cli, &syntax, NULL, argv, &words))
+  if (!hw_cli_parse (cli, &syntax, entries, argv, &words) || !check_words (words))
     return HW_CLI_EXIT_USAGE;
-  if (cli->http_url != NULL)
+  return run_token (cli, words, expires);
+}
+
+int
+hw_cli_ticket (HwCli *cli, char **argv)
+{
+  const HwCliSyntax syntax = {
+    "ticket",
+    "--origin=ORIGIN BUS [TOPIC...]",
+    _ ("Print a ticket, with which a web page may read a bus."),
+    _ ("The page adds it to the URL of its EventSource: /bus/BUS/events?ticket=TICKET"),
+    1,
+    G_MAXUINT,
+    check_connection,
+  };
+  g_autofree char *origin = NULL;
+  g_autofree char *expires = NULL;
+  const GOptionEntry entries[] = {
+    { "origin", 0, 0, G_OPTION_ARG_STRING, &origin,
+      N_ ("The origin of the page, such as https://example.org"), "ORIGIN" },
+    { "expires", 0, 0, G_OPTION_ARG_STRING, &expires,
+      N_ ("End the ticket after TIME (default: 12h)"), N_ ("TIME") },
+    { NULL },
+  };
+  g_auto (GStrv) words = NULL;
+
+  if (!hw_cli_parse (cli, &syntax, entries, argv, &words))
+    return HW_CLI_EXIT_USAGE;
+  if (origin == NULL)
     {
-      hw_cli_say (_ ("the token is asked for over D-Bus, not over --http"));
+      hw_cli_say (
+        _ ("a ticket needs the origin of its page, such as --origin=https://example.org"));
       return HW_CLI_EXIT_USAGE;
     }
-  token = read_token (cli, &error);
-  if (token == NULL)
-    return hw_cli_fail (error);
-  return hw_cli_print_line (token);
+  return call (cli, "CreateTicket",
+               g_variant_new ("(s^asss)", words[0], words + 1, origin, or_empty (expires)), "(s)");
 }

@@ -3,7 +3,7 @@
 
 #include "daemon/daemon.h"
 
-#include "access/token.h"
+#include "access/tokens.h"
 #include "base/clock.h"
 #include "base/names.h"
 #include "daemon/journal.h"
@@ -14,6 +14,7 @@
 #include "daemon/systemd.h"
 #include "daemon/takeover.h"
 #include "dbus/service.h"
+#include "http/listener.h"
 #include "http/server.h"
 #include "store/marks.h"
 #include "wire/hub.h"
@@ -38,6 +39,8 @@ struct _HwDaemon
   HwSettings *settings;            /* owned */
   HwStateStore *store;             /* owned */
   HwEngine *engine;                /* owned */
+  HwTokens *tokens;                /* owned */
+  HwSettingsWatch *token_watch;    /* owned, nullable: of `token_file` */
   HwJournal *journal;              /* owned */
   HwLoop *engine_loop;             /* owned */
   HwStreamHub *hub;                /* owned: of all streams */
@@ -74,6 +77,9 @@ hw_daemon_dispose (GObject *object)
   g_clear_object (&self->holder);
   g_clear_object (&self->service);
   g_clear_object (&self->http);
+  hw_http_settings_clear (&self->http_settings);
+  g_clear_pointer (&self->token_watch, hw_settings_watch_free);
+  g_clear_object (&self->tokens);
   g_clear_object (&self->hub);
   g_clear_pointer (&self->engine_loop, hw_loop_free);
   g_clear_pointer (&self->journal, hw_journal_free);
@@ -90,7 +96,6 @@ hw_daemon_finalize (GObject *object)
 {
   HwDaemon *self = HW_DAEMON (object);
 
-  hw_http_settings_clear (&self->http_settings);
   g_main_loop_unref (self->loop);
   g_free (self->token_file);
   G_OBJECT_CLASS (hw_daemon_parent_class)->finalize (object);
@@ -129,7 +134,10 @@ apply_settings (HwDaemon *self)
   HwHttpSettings *http = &self->http_settings;
 
   hw_engine_set_rules (self->engine, hw_rules_decide, hw_settings_get_rules (self->settings));
+  hw_engine_review_rights (self->engine, hw_clock_now ());
   hw_settings_get_limits (self->settings, &self->engine->limits);
+  g_strfreev (http->host_names);
+  http->host_names = hw_settings_get_strv (self->settings, "http-host-names");
   g_strfreev (http->allowed_origins);
   http->allowed_origins = hw_settings_get_strv (self->settings, "http-allowed-origins");
   http->max_connections = hw_settings_get_uint (self->settings, "http-max-connections");
@@ -287,6 +295,7 @@ on_tick (gpointer user_data)
       return G_SOURCE_CONTINUE;
     }
   hw_journal_tick (self->journal, now);
+  hw_tokens_tick (self->tokens);
   hw_engine_tick (self->engine, now, self->http_settings.drain_window_ms * (gint64) 1000);
   check_idle (self, now);
   return G_SOURCE_CONTINUE;
@@ -350,6 +359,7 @@ open_state (HwDaemon *self, GError **error)
   if (self->store == NULL)
     return FALSE;
   self->engine = hw_engine_new (HW_STORE (self->store));
+  self->tokens = hw_tokens_new (self->engine, NULL, NULL);
   self->journal = hw_journal_new (self->engine);
   self->engine_loop = hw_loop_new (self->engine);
   self->hub = hw_stream_hub_new ();
@@ -360,6 +370,16 @@ open_state (HwDaemon *self, GError **error)
   return TRUE;
 }
 
+static void
+on_token_file_changed (gpointer user_data)
+{
+  HwDaemon *self = user_data;
+  g_autoptr (GError) error = NULL;
+
+  if (!hw_tokens_read_own (self->tokens, self->token_file, &error))
+    g_warning ("the token of headwayd's user stays as it was: %s", error->message);
+}
+
 /* The token of the last run stays valid, so that clients survive a restart. */
 static gboolean
 make_token (HwDaemon *self, GError **error)
@@ -367,11 +387,23 @@ make_token (HwDaemon *self, GError **error)
   HwHttpSettings *http = &self->http_settings;
 
   http->needs_token = self->options->has_auth;
+  http->tokens = g_object_ref (self->tokens);
   if (!http->needs_token)
     return TRUE;
   self->token_file = g_build_filename (self->options->runtime_dir, "token", NULL);
-  http->token = hw_token_ensure (self->token_file, error);
-  return http->token != NULL;
+  self->token_watch = hw_settings_watch_new (self->token_file, on_token_file_changed, self);
+  return hw_tokens_read_own (self->tokens, self->token_file, error);
+}
+
+static gboolean
+has_plain_address (HwDaemon *self)
+{
+  g_auto (GStrv) addresses = get_http_addresses (self);
+
+  for (guint i = 0; addresses[i] != NULL; i++)
+    if (g_str_has_prefix (addresses[i], HW_HTTP_PLAIN))
+      return TRUE;
+  return FALSE;
 }
 
 /* @scheme: `unix:` or `http:`. */
@@ -420,7 +452,8 @@ open_http (HwDaemon *self, GError **error)
 
   sockets = hw_service_manager_take_sockets ();
   for (guint i = 0; i < sockets->len; i++)
-    if (!hw_http_server_listen_fd (self->http, g_array_index (sockets, int, i), error))
+    if (!hw_http_server_listen_fd (self->http, g_array_index (sockets, int, i),
+                                   has_plain_address (self), error))
       return FALSE;
   /* Passed sockets stand for headwayd's own ones of their kind. */
   if (!listens_at (self, "unix:") &&
@@ -444,7 +477,8 @@ open_service (HwDaemon *self)
 
   if (self->connection == NULL)
     return;
-  self->service = hw_dbus_service_new (self->connection, self->engine, self->hub, &info);
+  self->service =
+    hw_dbus_service_new (self->connection, self->engine, self->hub, self->tokens, &info);
   hw_dbus_service_export (self->service);
 }
 
@@ -478,6 +512,9 @@ hw_daemon_start (HwDaemon *self, GError **error)
     }
   open_service (self);
   log_limits (self);
+  if (self->http != NULL && !self->options->has_auth)
+    g_message (
+      "warning: with --http-auth=none every user of this machine may do everything over TCP");
   return TRUE;
 }
 

@@ -38,7 +38,7 @@ describe_origin (const HwSecurityReport *report)
 {
   GString *origin = g_string_new (NULL);
 
-  if (report->uid != G_MAXUINT32)
+  if (report->uid < HW_ACCOUNT_OF_NAMES)
     g_string_append_printf (origin, " by user %u", report->uid);
   if (report->principal != NULL && report->principal[0] != '\0')
     g_string_append_printf (origin, " for principal \"%s\"", report->principal);
@@ -65,7 +65,8 @@ static void
 write_security (const HwSecurityReport *report)
 {
   g_autofree char *count = g_strdup_printf ("%" G_GUINT64_FORMAT, report->count);
-  g_autofree char *uid = report->uid != G_MAXUINT32 ? g_strdup_printf ("%u", report->uid) : NULL;
+  g_autofree char *uid =
+    report->uid < HW_ACCOUNT_OF_NAMES ? g_strdup_printf ("%u", report->uid) : NULL;
   g_autofree char *message = build_security_message (report);
   Fields fields = { .n = 0 };
 

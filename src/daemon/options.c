@@ -71,6 +71,9 @@ check (HwDaemonOptions *self, const Raw *raw, GError **error)
   self->has_dbus = !raw->no_dbus;
   self->has_http = !raw->no_http;
   self->has_auth = raw->http_auth == NULL || strcmp (raw->http_auth, "token") == 0;
+  if (!self->has_auth && self->is_system)
+    return bad_usage (error,
+                      _ ("--system excludes --http-auth=none, which would open it to every user"));
   self->idle_exit_seconds = raw->idle_exit;
   if (self->config_file == NULL && self->is_system)
     {

@@ -3,6 +3,7 @@
 
 #include "daemon/settings.h"
 
+#include "access/origin.h"
 #include "base/names.h"
 #include "daemon/access.h"
 #include "daemon/config-file.h"
@@ -227,7 +228,8 @@ hw_settings_load (const char *file, gboolean is_optional, GError **error)
   if (file == NULL)
     read_gsettings (self);
   add_defaults (self);
-  if (!check_list (self, "http-allowed-origins", hw_http_entrance_check_origin, error) ||
+  if (!check_list (self, "http-allowed-origins", hw_origin_check, error) ||
+      !check_list (self, "http-host-names", hw_http_entrance_check_host_name, error) ||
       !check_list (self, "http-addresses", hw_http_listener_check_address, error))
     return NULL;
   rules = hw_settings_get_strv (self, "access-rules");

@@ -199,6 +199,7 @@ HwDBusDoor *
 hw_dbus_door_new (GDBusConnection *connection,
                   HwEngine *engine,
                   HwStreamHub *hub,
+                  HwTokens *tokens,
                   gboolean is_session)
 {
   HwDBusDoor *self = g_rc_box_new0 (HwDBusDoor);
@@ -206,6 +207,7 @@ hw_dbus_door_new (GDBusConnection *connection,
   self->connection = g_object_ref (connection);
   self->engine = g_object_ref (engine);
   self->hub = g_object_ref (hub);
+  self->tokens = g_object_ref (tokens);
   self->is_session = is_session;
   self->peers = hw_dbus_peers_new (connection, is_session, engine->principals, handle, self);
   self->callees = hw_callees_new ();
@@ -232,6 +234,7 @@ door_clear (gpointer data)
   g_hash_table_unref (self->methods);
   hw_callees_unref (self->callees);
   g_object_unref (self->peers);
+  g_object_unref (self->tokens);
   g_object_unref (self->hub);
   g_object_unref (self->engine);
   g_object_unref (self->connection);

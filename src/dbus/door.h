@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "access/tokens.h"
 #include "base/error.h"
 #include "dbus/callees.h"
 #include "dbus/inbox.h"
@@ -102,6 +103,7 @@ struct _HwDBusDoor
   GDBusConnection *connection; /* owned */
   HwEngine *engine;            /* owned */
   HwStreamHub *hub;            /* owned */
+  HwTokens *tokens;            /* owned */
   HwDBusPeers *peers;          /* owned */
   HwCallees *callees;          /* owned */
   GHashTable *methods;         /* owned: `interface.member` (owned) → Method (owned) */
@@ -117,6 +119,7 @@ struct _HwDBusDoor
 HwDBusDoor *hw_dbus_door_new (GDBusConnection *connection,
                               HwEngine *engine,
                               HwStreamHub *hub,
+                              HwTokens *tokens,
                               gboolean is_session);
 HwDBusDoor *hw_dbus_door_ref (HwDBusDoor *self);
 void hw_dbus_door_unref (HwDBusDoor *self);

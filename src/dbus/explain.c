@@ -11,6 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define TOKEN "token:"
+
 static const struct
 {
   const char *prefix;
@@ -73,6 +75,22 @@ describe (const HwRules *rules, char **names)
   return g_string_free (text, FALSE);
 }
 
+/* @token: (nullable). Returns: (transfer full). */
+static char *
+describe_token (const HwRules *rules, const char *who, const HwStanding *token)
+{
+  g_autofree char *lines = NULL;
+
+  if (token == NULL || token->validity == HW_REVOKED)
+    return g_strdup ("there is no such token; \"headway token list\" shows the names");
+  if (token->validity == HW_EXPIRED)
+    return g_strdup_printf ("%s has expired; \"headway token renew\" makes a new one", who);
+  lines = hw_rules_describe (rules, (const char *const *) token->names);
+  return g_strdup_printf (
+    "%s may do what \"headway token list\" shows, but never more than its maker %s\n%s", who,
+    hw_standing_get_name (token->issuer), lines);
+}
+
 /* Returns: (transfer full): the decision in words. */
 static char *
 decide (HwEngine *engine,
@@ -103,16 +121,20 @@ hw_dbus_explain (HwDBusCall *call)
   g_autofree char *text = NULL;
   g_auto (HwCaller) caller = { 0 };
   gboolean is_allowed = TRUE;
-  gboolean is_question;
-  char **names;
+  gboolean is_question, is_token;
+  g_auto (GStrv) names = NULL;
+  HwStanding *token;
   GError *error = NULL;
 
   g_variant_get (call->arguments, "(&s&s&s&s)", &who, &verb, &bus, &topic);
   is_question = *verb != '\0' || *bus != '\0' || *topic != '\0';
   names = *who != '\0' ? g_strsplit (who, " ", -1) : g_strdupv (asker->standing->names);
-  caller.standing = hw_standing_new (names);
-  caller.may_all = hw_rules_is_owner ((const char *const *) names, (guint32) getuid ());
-  if (!check_names (asker, names, &error) ||
+  is_token = g_str_has_prefix (who, TOKEN) && !g_str_equal (who, TOKEN);
+  token = is_token ? hw_tokens_lookup (call->door->tokens, who + strlen (TOKEN)) : NULL;
+  /* Rules may name a token that nobody has made. Such a caller has no standing, and no right. */
+  if (token != NULL || !is_token)
+    caller.standing = is_token ? hw_standing_ref (token) : hw_standing_new (g_strdupv (names));
+  if (!check_names (asker, token != NULL ? token->issuer->names : names, &error) ||
       (is_question && !check_question (verb, bus, topic, &error)))
     {
       hw_dbus_call_fail (call, error);
@@ -120,7 +142,8 @@ hw_dbus_explain (HwDBusCall *call)
     }
   if (is_question)
     decision = decide (engine, &caller, verb, bus, topic, &is_allowed);
-  rules = describe (engine->rights.rules, names);
+  rules = is_token ? describe_token (engine->rights.rules, who, token)
+                   : describe (engine->rights.rules, names);
   text = g_strconcat (decision != NULL ? decision : "", rules, NULL);
   hw_dbus_call_return (call, g_variant_new ("(bs)", is_allowed, g_strchomp (text)));
 }

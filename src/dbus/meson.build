@@ -37,6 +37,7 @@ dbus_lib = static_library('headway-dbus', dbus_info, files(
     'signals.c',
     'standard.c',
     'subscription.c',
+    'tokens.c',
     'variant.c',
   ),
   include_directories: [root_inc, src_inc],

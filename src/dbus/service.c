@@ -13,6 +13,7 @@
 #include "dbus/publisher.h"
 #include "dbus/standard.h"
 #include "dbus/subscription.h"
+#include "dbus/tokens.h"
 #include "wire/metrics.h"
 #include "dbus/options.h"
 
@@ -231,9 +232,17 @@ manager_clear (HwDBusObject *object)
 }
 
 static const HwDBusMethod manager_methods[] = {
-  { "CreateBus", handle_create_bus, 0, TRUE }, { "GetBus", handle_get_bus, 0, TRUE },
-  { "Backup", handle_backup, 0, TRUE },        { "ListMetrics", handle_list_metrics, 0, TRUE },
-  { "Explain", hw_dbus_explain, 4096 },        { NULL },
+  { "CreateBus", handle_create_bus, 0, TRUE },
+  { "GetBus", handle_get_bus, 0, TRUE },
+  { "Backup", handle_backup, 0, TRUE },
+  { "ListMetrics", handle_list_metrics, 0, TRUE },
+  { "Explain", hw_dbus_explain, 4096 },
+  { "CreateToken", hw_dbus_create_token, 4096, TRUE },
+  { "RenewToken", hw_dbus_renew_token, 4096, TRUE },
+  { "RevokeToken", hw_dbus_revoke_token, 4096, TRUE },
+  { "ListTokens", hw_dbus_list_tokens },
+  { "CreateTicket", hw_dbus_create_ticket, 4096 },
+  { NULL },
 };
 
 static const HwDBusInterface manager_interface = {
@@ -269,6 +278,7 @@ HwDBusService *
 hw_dbus_service_new (GDBusConnection *connection,
                      HwEngine *engine,
                      HwStreamHub *hub,
+                     HwTokens *tokens,
                      const HwDBusServiceInfo *info)
 {
   const HwDBusInterface *const interfaces[] = { &manager_interface, &hw_dbus_bus_interface,
@@ -276,7 +286,7 @@ hw_dbus_service_new (GDBusConnection *connection,
                                                 &hw_dbus_handler_interface };
   HwDBusService *self = g_object_new (HW_DBUS_TYPE_SERVICE, NULL);
 
-  self->door = hw_dbus_door_new (connection, engine, hub, info->is_session);
+  self->door = hw_dbus_door_new (connection, engine, hub, tokens, info->is_session);
   for (guint i = 0; i < G_N_ELEMENTS (interfaces); i++)
     hw_dbus_door_learn (self->door, interfaces[i]->info, interfaces[i]->methods, interfaces[i]);
   hw_dbus_standard_install (self->door);

@@ -37,6 +37,7 @@ G_DECLARE_FINAL_TYPE (HwDBusService, hw_dbus_service, HW_DBUS, SERVICE, GObject)
 HwDBusService *hw_dbus_service_new (GDBusConnection *connection,
                                     HwEngine *engine,
                                     HwStreamHub *hub,
+                                    HwTokens *tokens,
                                     const HwDBusServiceInfo *info);
 
 /* Exports all objects, once. */

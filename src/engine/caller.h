@@ -5,8 +5,12 @@
 
 G_BEGIN_DECLS
 
-/* Callers over TCP have no user. */
+/* A connection over TCP has no user until it has shown a token. */
 #define HW_UID_NOBODY ((guint32) -1)
+
+/* Rates and shares count by account: a user id, or a number that stands for a token or a sandboxed
+ * application. Linux distributions give no user an id from here on (decision 154). */
+#define HW_ACCOUNT_OF_NAMES 0x70000000u
 
 /* The verbs of rules: each allows a caller something on a bus. */
 typedef enum
@@ -24,17 +28,48 @@ typedef struct
   char **patterns; /* owned, nullable: none */
 } HwReach;
 
+/* The rights of one line, `VERBS BUS [TOPIC …]`: of a rule, a token or a ticket. */
+typedef struct
+{
+  guint verbs;   /* bits by HwVerb */
+  char *bus;     /* owned: a name, or the beginning of names and `*` */
+  char **topics; /* owned; empty: every topic */
+} HwGrant;
+
+/* How a caller has proved its names. */
+typedef enum
+{
+  HW_PROOF_PROCESS,
+  HW_PROOF_TOKEN,
+  HW_PROOF_TICKET,
+  HW_PROOF_PAGE_TICKET,
+} HwProof;
+
+typedef enum
+{
+  HW_VALID,
+  HW_REVOKED,
+  HW_EXPIRED,
+} HwValidity;
+
 /**
  * HwStanding:
  * @names: that the system has proved, such as "uid:1000"; the first is the principal
+ * @issuer: the maker of a token or ticket, which never may more than its maker (decision 150)
+ * @grant: the line of that token or ticket
+ * @validity: after a change, hw_engine_review_rights() ends the readers concerned
  *
  * The names by which rules know a caller, and what they allow it on the bus that it used last. A
- * connection has one for its whole life. Counted by references.
+ * local connection, a token and a ticket each have one for their whole life. Counted by references.
  */
-typedef struct
+typedef struct _HwStanding
 {
   guint ref_count;
   char **names; /* owned, ended by NULL */
+  HwProof proof;
+  struct _HwStanding *issuer; /* owned, nullable */
+  HwGrant grant;
+  HwValidity validity;
 
   /* For rights.c alone. */
   char *bus; /* owned, nullable */
@@ -45,11 +80,11 @@ typedef struct
 
 /**
  * HwCaller:
- * @uid: user id from the message bus or SO_PEERCRED; HW_UID_NOBODY over TCP
+ * @uid: user id from the message bus or SO_PEERCRED, or the account of a token
  * @principal: (nullable): publishes for this principal unless another one is named; NULL: the
  *   system principal
  * @standing: (nullable): NULL: no rule allows it anything
- * @may_all: root, headwayd's own user, or a client with the token
+ * @may_all: root or headwayd's own user
  *
  * The peer behind a call. `access/` fills it in, from the connection and never from an argument.
  */

@@ -7,6 +7,7 @@
 #include "engine/event/topic.h"
 #include "engine/handlers/pending.h"
 #include "engine/handlers/dispatcher.h"
+#include "engine/holders.h"
 #include "engine/log/log.h"
 
 #include <string.h>
@@ -79,6 +80,25 @@ get_maker (HwEngine *self, const char *bus)
   const Entry *entry = g_hash_table_lookup (self->entries, bus);
 
   return entry != NULL ? entry->bus->log->creator : HW_UID_NOBODY;
+}
+
+void
+hw_engine_review_rights (HwEngine *self, HwInstant now)
+{
+  g_autoptr (GPtrArray) buses = g_ptr_array_new_with_free_func (g_object_unref);
+  GHashTableIter iter;
+  gpointer entry;
+
+  g_hash_table_iter_init (&iter, self->entries);
+  while (g_hash_table_iter_next (&iter, NULL, &entry))
+    g_ptr_array_add (buses, g_object_ref (((Entry *) entry)->bus));
+  for (guint i = 0; i < buses->len; i++)
+    {
+      HwBus *bus = g_ptr_array_index (buses, i);
+
+      hw_holders_review (&self->rights, self->dispatcher, bus, get_maker (self, bus->log->name),
+                         now);
+    }
 }
 
 gboolean
@@ -318,6 +338,7 @@ hw_engine_subscribe (HwEngine *self,
                      GError **error)
 {
   HwSubscribeOptions owned = *options;
+  HwSubscription *subscription;
   g_autoptr (HwFilter) filter = NULL;
   const char *const *narrowed;
   GError *refusal = NULL;
@@ -337,7 +358,10 @@ hw_engine_subscribe (HwEngine *self,
     return NULL;
   owned.uid = caller->uid;
   owned.program = caller->principal;
-  return hw_bus_subscribe (bus, &owned, now, error);
+  subscription = hw_bus_subscribe (bus, &owned, now, error);
+  if (subscription != NULL)
+    hw_holders_remember (subscription, caller);
+  return subscription;
 }
 
 HwHandler *
@@ -368,8 +392,10 @@ hw_engine_register (HwEngine *self,
   owned.uid = caller->uid;
   owned.program = caller->principal;
   handler = hw_handler_new (self->dispatcher, bus, &owned, transport, user_data, now, error);
-  if (handler != NULL)
-    bus->last_used_us = now.monotonic_us;
+  if (handler == NULL)
+    return NULL;
+  bus->last_used_us = now.monotonic_us;
+  hw_holders_remember (handler, caller);
   return handler;
 }
 

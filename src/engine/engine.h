@@ -203,10 +203,11 @@ HwHandler *hw_engine_register (HwEngine *self,
 
 /* --- Rights ---------------------------------------------------------------------------------- */
 
-/* Takes new rules, which hold for all later calls. Readers and handlers that exist stay. @rules:
- * borrowed until the next call. Without rules only callers who may do everything may do anything.
- */
+/* Takes new rules, which hold for all later calls. @rules: borrowed until the next call. Without
+ * rules only callers who may do everything may do anything. */
 void hw_engine_set_rules (HwEngine *self, HwDecide decide, gconstpointer rules);
+/* Ends the readers and handlers whose right has ended, by new rules or with a token. */
+void hw_engine_review_rights (HwEngine *self, HwInstant now);
 /* Refuses with NOT_AUTHORIZED, and counts and reports that. Each verb does this by itself. Adapters
  * call it only where this refusal has to come before other errors. @bus: a name that has passed its
  * check; the bus need not exist. */

@@ -27,6 +27,7 @@ engine_lib = static_library('headway-engine', files(
     'reading/routed.c',
     'reading/stream.c',
     'reading/subscription.c',
+    'holders.c',
     'rights.c',
     'stats.c',
     'watch/metrics.c',

@@ -26,6 +26,7 @@ static const struct
   [HW_RIGHT_DECIDE] = { HW_VERB_MANAGE, TRUE, "register a handler of phase \"pre\" at" },
   [HW_RIGHT_LIST] = { HW_VERB_MANAGE, TRUE, "list the subscriptions of" },
   [HW_RIGHT_NAME] = { HW_VERB_MANAGE, TRUE, "name another principal on" },
+  [HW_RIGHT_TOKEN] = { HW_VERB_MANAGE, TRUE, "make a token for" },
 };
 
 const char *const hw_verb_names[] = { "publish", "subscribe", "manage", NULL };
@@ -65,8 +66,66 @@ hw_standing_unref (HwStanding *self)
   if (--self->ref_count > 0)
     return;
   forget (self);
+  g_clear_pointer (&self->issuer, hw_standing_unref);
+  hw_grant_clear (&self->grant);
   g_strfreev (self->names);
   g_free (self);
+}
+
+const char *
+hw_standing_get_name (const HwStanding *self)
+{
+  return self->names[self->names[1] != NULL && g_str_has_prefix (self->names[0], "prog:") ? 1 : 0];
+}
+
+guint32
+hw_account_of_name (const char *name)
+{
+  g_autofree char *digest = g_compute_checksum_for_string (G_CHECKSUM_SHA256, name, -1);
+
+  /* Seven hexadecimal digits fit below the bits of HW_ACCOUNT_OF_NAMES. */
+  digest[7] = '\0';
+  return HW_ACCOUNT_OF_NAMES | (guint32) g_ascii_strtoull (digest, NULL, 16);
+}
+
+/* --- Grants ---------------------------------------------------------------------------------- */
+
+void
+hw_grant_clear (HwGrant *self)
+{
+  g_clear_pointer (&self->bus, g_free);
+  g_clear_pointer (&self->topics, g_strfreev);
+}
+
+static void
+add_pattern (HwReach *reach, const char *pattern)
+{
+  guint n = reach->patterns != NULL ? g_strv_length (reach->patterns) : 0;
+
+  if (hw_reach_covers (reach, pattern))
+    return;
+  reach->patterns = g_renew (char *, reach->patterns, n + 2);
+  reach->patterns[n] = g_strdup (pattern);
+  reach->patterns[n + 1] = NULL;
+}
+
+static gboolean
+is_about (const HwGrant *grant, const char *bus)
+{
+  gsize length = strcspn (grant->bus, "*");
+
+  return strncmp (bus, grant->bus, length) == 0 &&
+         (grant->bus[length] == '*' || bus[length] == '\0');
+}
+
+void
+hw_grant_widen (const HwGrant *self, HwVerb verb, const char *bus, HwReach *reach)
+{
+  if ((self->verbs & 1u << verb) == 0 || !is_about (self, bus))
+    return;
+  reach->is_all = reach->is_all || self->topics[0] == NULL;
+  for (guint i = 0; self->topics[i] != NULL; i++)
+    add_pattern (reach, self->topics[i]);
 }
 
 /* --- Decisions ------------------------------------------------------------------------------ */
@@ -86,6 +145,38 @@ is_empty (const HwReach *reach)
   return !reach->is_all && (reach->patterns == NULL || reach->patterns[0] == NULL);
 }
 
+/* Adds the patterns of @from that lie within @bound. */
+static void
+add_within (HwReach *reach, const HwReach *from, const HwReach *bound)
+{
+  for (guint i = 0; from->patterns != NULL && from->patterns[i] != NULL; i++)
+    if (hw_reach_covers (bound, from->patterns[i]))
+      add_pattern (reach, from->patterns[i]);
+}
+
+/* Returns: (transfer full): the rules for a process; the line of a ticket; both for a token. */
+static HwReach
+decide (
+  const HwRights *self, const HwStanding *standing, HwVerb verb, const char *bus, guint32 maker)
+{
+  HwReach own = { 0 };
+  HwReach bound, both;
+
+  if (standing->proof == HW_PROOF_PROCESS || standing->proof == HW_PROOF_TOKEN)
+    self->decide (self->rules, (const char *const *) standing->names, verb, bus, maker, &own);
+  if (standing->issuer == NULL)
+    return own;
+
+  hw_grant_widen (&standing->grant, verb, bus, &own);
+  bound = decide (self, standing->issuer, verb, bus, maker);
+  both = (HwReach){ .is_all = own.is_all && bound.is_all };
+  add_within (&both, &own, &bound);
+  add_within (&both, &bound, &own);
+  g_strfreev (own.patterns);
+  g_strfreev (bound.patterns);
+  return both;
+}
+
 const HwReach *
 hw_rights_ask (
   const HwRights *self, const HwCaller *caller, HwVerb verb, const char *bus, guint32 maker)
@@ -96,7 +187,7 @@ hw_rights_ask (
 
   if (caller->may_all)
     return &everything;
-  if (standing == NULL || self->decide == NULL)
+  if (standing == NULL || standing->validity != HW_VALID || self->decide == NULL)
     return &nothing;
   if (standing->generation != self->generation || standing->maker != maker ||
       g_strcmp0 (standing->bus, bus) != 0)
@@ -106,23 +197,20 @@ hw_rights_ask (
       standing->maker = maker;
       standing->generation = self->generation;
       for (guint i = 0; i < HW_N_VERBS; i++)
-        self->decide (self->rules, (const char *const *) standing->names, i, bus, maker,
-                      &standing->reaches[i]);
+        standing->reaches[i] = decide (self, standing, i, bus, maker);
     }
   return &standing->reaches[verb];
 }
 
 /* --- Refusals ------------------------------------------------------------------------------- */
 
-/* A label proves nothing, and no rule can have it. */
 static const char *
 get_name (const HwCaller *caller)
 {
-  char **names = caller->standing != NULL ? caller->standing->names : NULL;
-
-  if (names == NULL)
+  if (caller->standing == NULL)
     return "this caller";
-  return names[1] != NULL && g_str_has_prefix (names[0], "prog:") ? names[1] : names[0];
+  return caller->standing->proof == HW_PROOF_TICKET ? "this ticket"
+                                                    : hw_standing_get_name (caller->standing);
 }
 
 gboolean

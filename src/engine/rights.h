@@ -22,6 +22,7 @@ typedef enum
   HW_RIGHT_DECIDE, /* register handlers of phase `pre` (decision 35) */
   HW_RIGHT_LIST,   /* see the subscriptions of others */
   HW_RIGHT_NAME,   /* publish for other principals, see hw_engine_choose_principal() */
+  HW_RIGHT_TOKEN,  /* make tokens */
 } HwRight;
 
 /* hw_rules_decide() of access/. */
@@ -51,6 +52,14 @@ typedef struct
 HwStanding *hw_standing_new (char **names);
 HwStanding *hw_standing_ref (HwStanding *self);
 void hw_standing_unref (HwStanding *self);
+/* The first name that is no mere label. */
+const char *hw_standing_get_name (const HwStanding *self);
+/* The account of a token or application that is called @name. */
+guint32 hw_account_of_name (const char *name);
+
+void hw_grant_clear (HwGrant *self);
+/* Adds to @reach what @self allows. */
+void hw_grant_widen (const HwGrant *self, HwVerb verb, const char *bus, HwReach *reach);
 
 /* @maker: the user who has made @bus, or HW_UID_NOBODY. Returns: valid until the next call for the
  * same standing. */
@@ -75,6 +84,7 @@ gboolean hw_rights_check_topic (const HwRights *self,
                                 const char *topic,
                                 GError **error);
 
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwGrant, hw_grant_clear)
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwStanding, hw_standing_unref)
 
 G_END_DECLS

@@ -492,6 +492,8 @@ hw_http_connection_check (HwHttpConnection *self, gint64 now_us)
 {
   struct pollfd watched = { .fd = self->fd };
 
+  if (self->request != NULL && !self->request->is_body_complete)
+    hw_http_request_check_validity (self->request);
   self->is_late = self->deadline_us > 0 && now_us >= self->deadline_us;
   /* The socket of a held request is not polled. A peer that has only shut down its writing side
    * still reads the answer. */

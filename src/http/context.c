@@ -26,14 +26,16 @@ hw_http_settings_copy (HwHttpSettings *self, const HwHttpSettings *from)
 {
   *self = *from;
   self->allowed_origins = g_strdupv (from->allowed_origins);
-  self->token = g_strdup (from->token);
+  self->host_names = g_strdupv (from->host_names);
+  self->tokens = g_object_ref (from->tokens);
 }
 
 void
 hw_http_settings_clear (HwHttpSettings *self)
 {
   g_clear_pointer (&self->allowed_origins, g_strfreev);
-  g_clear_pointer (&self->token, g_free);
+  g_clear_pointer (&self->host_names, g_strfreev);
+  g_clear_object (&self->tokens);
 }
 
 /* --- Context -------------------------------------------------------------------------------- */

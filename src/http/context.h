@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "access/tokens.h"
 #include "engine/engine.h"
 #include "wire/hub.h"
 
@@ -10,7 +11,8 @@ G_BEGIN_DECLS
 typedef struct
 {
   char **allowed_origins; /* owned, nullable: "https://app.example", exactly as browsers say it */
-  char *token;            /* owned, nullable */
+  char **host_names;      /* owned, nullable: further names of this server, "NAME" or "NAME:PORT" */
+  HwTokens *tokens;       /* owned */
   gboolean needs_token;   /* over TCP; FALSE for --http-auth=none */
   gboolean is_session;    /* session instance: only its own user and root may use the Unix socket */
   guint max_connections;  /* open sockets of TCP, and as many Unix sockets; streams included */
@@ -20,7 +22,7 @@ typedef struct
   guint drain_window_ms;
 } HwHttpSettings;
 
-/* Defaults of the settings schema, without a token. */
+/* Defaults of the settings schema, without `tokens`. */
 void hw_http_settings_init (HwHttpSettings *self);
 /* @self is uninitialised or cleared. */
 void hw_http_settings_copy (HwHttpSettings *self, const HwHttpSettings *from);

@@ -3,16 +3,16 @@
 
 #include "http/entrance.h"
 
-#include "access/token.h"
+#include "access/secret.h"
 #include "base/clock.h"
 #include "http/connection.h"
 #include "http/dialect.h"
+#include "http/events.h"
 
 #include <string.h>
 #include <unistd.h>
 
-#define HTTP_PORT  80
-#define HTTPS_PORT 443
+#define HTTP_PORT 80
 
 #define ALLOW_HEADERS                                                                              \
   "Authorization, Content-Type, X-Qwen-Client-Id, Last-Event-ID, X-Qwen-Event-Epoch"
@@ -25,6 +25,13 @@ report (HwHttpRequest *request, HwSecurityKind kind)
 {
   hw_security_monitor_add (request->context->engine->security, kind, request->caller.uid, NULL,
                            NULL, hw_clock_now ());
+}
+
+/* The routes under `/session/` keep their bytes, which have no code here (decision 85). */
+static const char *
+choose_code (const HwHttpRequest *request, const char *code)
+{
+  return g_strcmp0 (request->segments[0], "session") == 0 ? NULL : code;
 }
 
 /* --- Host ----------------------------------------------------------------------------------- */
@@ -56,21 +63,59 @@ is_loopback_name (const char *host)
          strcmp (host, "::1") == 0;
 }
 
-/* The owner of a name can make it point here (DNS rebinding). An address has no such owner. */
-static gboolean
-is_own_name (const char *host)
-{
-  return g_hostname_is_ip_address (host) || g_ascii_strcasecmp (host, g_get_host_name ()) == 0;
-}
-
+/* Any other name is refused, because its owner can make it point here (DNS rebinding). */
 gboolean
 hw_http_entrance_is_host (const char *host, const HwListenerKind *listener)
 {
   g_autofree char *name = NULL;
   guint port;
 
-  return split_host (host, &name, &port) && port == listener->port &&
-         (is_loopback_name (name) || (!listener->is_loopback && is_own_name (name)));
+  if (listener->is_unix || !split_host (host, &name, &port) || port != listener->port)
+    return FALSE;
+  if (*name != '\0' && g_ascii_strcasecmp (name, listener->address) == 0)
+    return TRUE;
+  return listener->is_loopback ? is_loopback_name (name)
+                               : g_ascii_strcasecmp (name, g_get_host_name ()) == 0;
+}
+
+gboolean
+hw_http_entrance_check_host_name (const char *text, GError **error)
+{
+  g_autofree char *name = NULL;
+  guint port;
+
+  if (split_host (text, &name, &port) &&
+      name[strspn (name, G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS ".-_:")] == '\0')
+    return TRUE;
+  g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
+               "\"%s\" is no host name, such as \"events.example.org\" or \"localhost:8080\"",
+               text);
+  return FALSE;
+}
+
+/* An entry of `http-host-names` without a port holds for every port. */
+static gboolean
+is_listed_host (HwHttpRequest *request, const char *host)
+{
+  char **entries = request->context->settings.host_names;
+
+  for (guint i = 0; entries != NULL && entries[i] != NULL; i++)
+    {
+      gsize length = strlen (entries[i]);
+
+      if (g_ascii_strncasecmp (host, entries[i], length) == 0 &&
+          (host[length] == '\0' || host[length] == ':'))
+        return hw_http_entrance_check_host_name (host, NULL);
+    }
+  return FALSE;
+}
+
+/* No browser reaches the Unix socket but through a proxy, which judges the name. */
+static gboolean
+is_own_host (HwHttpRequest *request, const char *host)
+{
+  return request->listener.is_unix || hw_http_entrance_is_host (host, &request->listener) ||
+         is_listed_host (request, host);
 }
 
 static gboolean
@@ -78,96 +123,96 @@ check_host (HwHttpRequest *request)
 {
   const char *host = hw_http_request_get_header (request, "Host");
   const char *authority = request->header.authority;
+  const char *code;
+  /* libsoup joins repeated lines with commas. */
+  gboolean is_one = host != NULL && strchr (host, ',') == NULL;
 
   /* Browsers always send one; HTTP/1.0 has none. */
   if (host == NULL && request->header.is_old)
     return TRUE;
   /* The target may name another host than the header does. */
-  if (host != NULL && hw_http_entrance_is_host (host, &request->listener) &&
-      (authority == NULL || hw_http_entrance_is_host (authority, &request->listener)))
+  if (is_one && is_own_host (request, host) &&
+      (authority == NULL || is_own_host (request, authority)))
     return TRUE;
   report (request, HW_SECURITY_HOST_REFUSED);
-  hw_http_request_answer_text (request, 403, NULL, "Host does not name this server");
+  code = choose_code (request, "host_refused");
+  if (is_one)
+    hw_http_request_answer_text (
+      request, 403, code,
+      "Host does not name this server; the setting http-host-names allows further names");
+  else
+    hw_http_request_answer_text (request, 400, code, "a request has exactly one Host");
   return FALSE;
 }
 
-/* --- Origin --------------------------------------------------------------------------------- */
+/* --- Origin ---------------------------------------------------------------------------------- */
+
+/* Whether @origin has the host and port that the request is for, as behind a proxy. */
+static gboolean
+is_origin_of_host (HwHttpRequest *request, const char *origin)
+{
+  return (g_str_has_prefix (origin, "http://") || g_str_has_prefix (origin, "https://")) &&
+         g_strcmp0 (strchr (origin, '/') + 2, hw_http_request_get_header (request, "Host")) == 0;
+}
 
 /* Whether this server has sent the page. */
 static gboolean
 is_own_origin (HwHttpRequest *request, const char *origin)
 {
-  return g_str_has_prefix (origin, "http://") &&
-         hw_http_entrance_is_host (origin + strlen ("http://"), &request->listener);
-}
-
-/* Returns: (transfer full) (nullable): as browsers write it: lower case, ASCII, no path and no port
- * that the scheme implies. */
-static char *
-spell_origin (const char *text)
-{
-  g_autoptr (GUri) uri = g_uri_parse (text, G_URI_FLAGS_NONE, NULL);
-  const char *host = uri != NULL ? g_uri_get_host (uri) : NULL;
-  g_autofree char *ascii = host != NULL ? g_hostname_to_ascii (host) : NULL;
-  g_autofree char *lower = ascii != NULL ? g_ascii_strdown (ascii, -1) : NULL;
-  const char *scheme = uri != NULL ? g_uri_get_scheme (uri) : NULL;
-  int port = uri != NULL ? g_uri_get_port (uri) : -1;
-  GString *origin;
-
-  if (lower == NULL || *lower == '\0' || strchr (lower, '*') != NULL)
-    return NULL;
-  origin = g_string_new (scheme);
-  g_string_append_printf (origin, strchr (lower, ':') != NULL ? "://[%s]" : "://%s", lower);
-  if (port > 0 && !(port == HTTP_PORT && strcmp (scheme, "http") == 0) &&
-      !(port == HTTPS_PORT && strcmp (scheme, "https") == 0))
-    g_string_append_printf (origin, ":%d", port);
-  return g_string_free (origin, FALSE);
-}
-
-gboolean
-hw_http_entrance_check_origin (const char *text, GError **error)
-{
-  g_autofree char *origin = spell_origin (text);
-
-  if (g_strcmp0 (origin, text) == 0)
+  if (g_str_has_prefix (origin, "http://") &&
+      hw_http_entrance_is_host (origin + strlen ("http://"), &request->listener))
     return TRUE;
+  return is_origin_of_host (request, origin) &&
+         (request->listener.is_unix ||
+          is_listed_host (request, hw_http_request_get_header (request, "Host")));
+}
+
+/* @origin: (nullable). @wanted: the origin of the ticket, as hw_tokens_identify() tells it. */
+static gboolean
+is_allowed_origin (HwHttpRequest *request, const char *origin, const char *wanted)
+{
+  const char *const *listed = (const char *const *) request->context->settings.allowed_origins;
+
+  if (wanted == NULL || *wanted == '\0')
+    return origin == NULL || is_own_origin (request, origin) ||
+           (wanted == NULL && listed != NULL && g_strv_contains (listed, origin));
   if (origin != NULL)
-    g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
-                 "\"%s\" never matches, browsers write \"%s\"", text, origin);
+    return strcmp (origin, wanted) == 0;
+  /* A browser leaves Origin out where a proxy serves page and stream under one name. */
+  return g_strcmp0 (hw_http_request_get_header (request, "Sec-Fetch-Site"), "same-origin") == 0 &&
+         is_origin_of_host (request, wanted);
+}
+
+static gboolean
+refuse_origin (HwHttpRequest *request, const char *wanted)
+{
+  const char *code = choose_code (request, "origin_refused");
+
+  report (request, HW_SECURITY_ORIGIN_REFUSED);
+  if (wanted == NULL)
+    hw_http_request_answer_text (
+      request, 403, code,
+      "this origin is not allowed; it takes a ticket, or the setting http-allowed-origins");
   else
-    g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
-                 "\"%s\" is no origin, such as \"https://localhost:8443\"", text);
+    hw_http_request_answer_text (
+      request, 403, code,
+      "this ticket holds only with the Origin %s, whatever http-allowed-origins says",
+      *wanted != '\0' ? wanted : "of headwayd itself");
   return FALSE;
 }
 
 static gboolean
-is_allowed_origin (HwHttpRequest *request, const char *origin)
-{
-  const HwHttpSettings *settings = &request->context->settings;
-
-  if (strcmp (origin, "null") == 0)
-    return FALSE;
-  if (settings->allowed_origins != NULL &&
-      g_strv_contains ((const char *const *) settings->allowed_origins, origin))
-    return TRUE;
-  return is_own_origin (request, origin);
-}
-
-static gboolean
-check_origin (HwHttpRequest *request)
+check_origin (HwHttpRequest *request, const char *wanted)
 {
   const char *origin = hw_http_request_get_header (request, "Origin");
 
+  if (origin != NULL)
+    hw_http_request_add_header (request, "Vary", "Origin");
+  /* On the Unix socket the proxy judges origins, but for that of a ticket. */
+  if (!is_allowed_origin (request, origin, wanted))
+    return (request->listener.is_unix && wanted == NULL) || refuse_origin (request, wanted);
   if (origin == NULL)
     return TRUE;
-
-  hw_http_request_add_header (request, "Vary", "Origin");
-  if (!is_allowed_origin (request, origin))
-    {
-      report (request, HW_SECURITY_ORIGIN_REFUSED);
-      hw_http_request_answer_text (request, 403, NULL, "this origin is not allowed");
-      return FALSE;
-    }
   hw_http_request_add_header (request, "Access-Control-Allow-Origin", origin);
   hw_http_request_add_header (request, "Access-Control-Expose-Headers",
                               request->dialect->exposed_headers);
@@ -205,21 +250,54 @@ hw_http_entrance_get_bearer (const char *authorization)
   return authorization + length + strspn (authorization + length, " ");
 }
 
-static gboolean
-check_token (HwHttpRequest *request)
+/* The token or ticket of a request. */
+typedef struct
+{
+  gboolean is_given;
+  gboolean is_in_url;
+  HwStanding *standing; /* borrowed, nullable: none is given, or headwayd does not know it */
+  const char *origin;   /* borrowed, nullable: see hw_tokens_identify() */
+} Credential;
+
+/* A ticket in the URL comes first, because a proxy may add its own token to each request. */
+static Credential
+read_credential (HwHttpRequest *request)
 {
   const HwHttpSettings *settings = &request->context->settings;
-  const char *bearer =
-    hw_http_entrance_get_bearer (hw_http_request_get_header (request, "Authorization"));
+  const char *authorization = hw_http_request_get_header (request, "Authorization");
+  const char *text = hw_http_entrance_get_bearer (authorization);
+  guint n_tickets = hw_http_query_count (request->query, HW_HTTP_TICKET);
+  Credential credential = { .is_given = n_tickets > 0 || authorization != NULL,
+                            .is_in_url = n_tickets > 0 };
 
-  if (!settings->needs_token || g_strcmp0 (request->segments[0], "health") == 0)
-    return TRUE;
-  if (bearer != NULL && settings->token != NULL && hw_token_equal (settings->token, bearer))
-    return TRUE;
+  if (credential.is_in_url)
+    text = n_tickets == 1 ? hw_http_query_get (request->query, HW_HTTP_TICKET, 0) : NULL;
+  /* URLs end up in logs, so a token never holds there. */
+  if (text != NULL && (!credential.is_in_url || g_str_has_prefix (text, HW_TICKET_PREFIX)))
+    credential.standing = hw_tokens_identify (settings->tokens, text, &credential.origin);
+  return credential;
+}
+
+/* Paths that need no token. */
+static gboolean
+is_public (const HwHttpRequest *request)
+{
+  return g_strcmp0 (request->segments[0], "health") == 0;
+}
+
+static gboolean
+refuse_credential (HwHttpRequest *request, const Credential *credential)
+{
+  gboolean has_expired =
+    credential->standing != NULL && credential->standing->validity == HW_EXPIRED;
+  const char *kind = credential->is_in_url || credential->origin != NULL ? "ticket" : "token";
 
   report (request, HW_SECURITY_AUTHENTICATION_FAILED);
+  if (has_expired && credential->is_in_url && hw_http_events_tell_expiry (request))
+    return FALSE;
   hw_http_request_add_header (request, "WWW-Authenticate", "Bearer");
-  hw_http_request_answer_text (request, 401, NULL, "a valid token is needed");
+  hw_http_request_answer_text (request, 401, NULL,
+                               has_expired ? "the %s has expired" : "a valid %s is needed", kind);
   return FALSE;
 }
 
@@ -230,25 +308,7 @@ get_principals (HwHttpRequest *request)
 }
 
 static gboolean
-pass_tcp (HwHttpRequest *request)
-{
-  if (!check_host (request) || !check_origin (request))
-    return FALSE;
-  if (is_preflight (request))
-    {
-      answer_preflight (request);
-      return FALSE;
-    }
-  if (!check_token (request))
-    return FALSE;
-
-  hw_caller_init_token (&request->caller, request->context->settings.needs_token,
-                        get_principals (request));
-  return TRUE;
-}
-
-static gboolean
-pass_unix (HwHttpRequest *request)
+pass_process (HwHttpRequest *request)
 {
   guint32 uid = request->caller.uid;
   HwStanding *standing = hw_http_connection_get_standing (request->connection);
@@ -269,6 +329,29 @@ pass_unix (HwHttpRequest *request)
       return FALSE;
     }
   hw_caller_init_user (&request->caller, uid, standing, get_principals (request));
+  return TRUE;
+}
+
+/* Fills in the caller. A token or ticket replaces the names of a local process. */
+static gboolean
+identify (HwHttpRequest *request, const Credential *credential)
+{
+  const HwHttpSettings *settings = &request->context->settings;
+
+  if (credential->standing != NULL && credential->standing->validity == HW_VALID)
+    {
+      hw_caller_init_bearer (&request->caller, credential->standing, get_principals (request));
+      return TRUE;
+    }
+  if (request->listener.is_unix && !credential->is_given)
+    return pass_process (request);
+  if (request->listener.is_unix || settings->needs_token || credential->standing != NULL)
+    return is_public (request) || refuse_credential (request, credential);
+
+  /* With --http-auth=none a caller has the rights of headwayd's user, but has proved no name. */
+  hw_caller_init_bearer (&request->caller, hw_tokens_lookup (settings->tokens, ""),
+                         get_principals (request));
+  g_clear_pointer (&request->caller.principal, hw_principal_unref);
   return TRUE;
 }
 
@@ -317,9 +400,20 @@ check_path (HwHttpRequest *request)
 gboolean
 hw_http_entrance_pass (HwHttpRequest *request)
 {
-  gboolean is_unix = request->listener.is_unix;
+  Credential credential;
 
-  if (is_unix ? !pass_unix (request) : !pass_tcp (request))
+  if (!check_host (request))
     return FALSE;
-  return check_path (request);
+  credential = read_credential (request);
+  /* Without its ticket nobody knows the right origin, and a refusal of that would mislead. */
+  if (credential.is_in_url && credential.standing == NULL)
+    return refuse_credential (request, &credential);
+  if (!check_origin (request, credential.origin))
+    return FALSE;
+  if (is_preflight (request))
+    {
+      answer_preflight (request);
+      return FALSE;
+    }
+  return identify (request, &credential) && check_path (request);
 }

@@ -8,8 +8,8 @@ G_BEGIN_DECLS
 /**
  * hw_http_entrance_pass:
  *
- * Checks a request and fills in its caller. TCP: Host, Origin, CORS preflight, token and path, in
- * the order of decision 50. Unix socket: the uid of the peer, and the path.
+ * Checks a request and fills in its caller: Host, Origin, CORS preflight, token or ticket or
+ * process, and path, in the order of decision 50.
  *
  * Returns: FALSE if the request is answered.
  */
@@ -18,9 +18,8 @@ gboolean hw_http_entrance_pass (HwHttpRequest *request);
 /* Whether the Host header @host names @listener. */
 gboolean hw_http_entrance_is_host (const char *host, const HwListenerKind *listener);
 
-/* Checks a setting. Browsers write each origin in one way, so that no other text ever matches.
- * Returns: FALSE with a message that has the right spelling. */
-gboolean hw_http_entrance_check_origin (const char *text, GError **error);
+/* Checks an entry of the setting `http-host-names`. */
+gboolean hw_http_entrance_check_host_name (const char *text, GError **error);
 
 /* The token in `Authorization: Bearer <token>`; NULL for another form. (transfer none) (nullable)
  */

@@ -348,6 +348,16 @@ answer_closed (HwHttpRequest *request, HwClosedReason reason)
   hw_http_request_answer_as (request, 200, "text/event-stream", body);
 }
 
+gboolean
+hw_http_events_tell_expiry (HwHttpRequest *request)
+{
+  if (!request->dialect->tells_refusals || !hw_http_request_is_method (request, "GET") ||
+      g_strv_length (request->segments) != 3 || !g_str_equal (request->segments[2], "events"))
+    return FALSE;
+  answer_closed (request, HW_CLOSED_EXPIRED);
+  return TRUE;
+}
+
 static void
 refuse_stream (HwHttpRequest *request, const GError *error)
 {

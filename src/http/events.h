@@ -10,4 +10,8 @@ void hw_http_events_handle (HwHttpRequest *request);
 /* Answers `GET …/{bus}/values` with an array of envelopes. */
 void hw_http_values_handle (HwHttpRequest *request);
 
+/* Tells an EventSource by `closed` that its ticket has expired. Returns: FALSE, without an answer,
+ * if the request is for no stream under `/bus/`. */
+gboolean hw_http_events_tell_expiry (HwHttpRequest *request);
+
 G_END_DECLS

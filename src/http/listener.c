@@ -3,6 +3,7 @@
 
 #include "http/listener.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <glib-unix.h>
 #include <netinet/in.h>
@@ -99,12 +100,28 @@ set_tcp_options (int fd)
   set_option (fd, IPPROTO_TCP, TCP_KEEPCNT, KEEP_ALIVE_TRIES);
 }
 
-static gboolean
-is_loopback (const Address *address)
+HwListenerKind
+hw_http_listener_kind_of (int fd)
 {
-  if (address->any.sa_family == AF_INET)
-    return (ntohl (address->inet.sin_addr.s_addr) >> 24) == IN_LOOPBACKNET;
-  return IN6_IS_ADDR_LOOPBACK (&address->inet6.sin6_addr);
+  Address address = { 0 };
+  socklen_t length = sizeof address;
+  HwListenerKind kind = { 0 };
+  const struct in6_addr *inet6 = &address.inet6.sin6_addr;
+  const guint8 *inet = (const guint8 *) &address.inet.sin_addr;
+
+  if (getsockname (fd, &address.any, &length) < 0)
+    return kind;
+  kind.is_unix = address.any.sa_family == AF_UNIX;
+  if (kind.is_unix)
+    return kind;
+  /* Both families have the port at the same place. A socket of systemd serves both. */
+  kind.port = ntohs (address.inet.sin_port);
+  if (address.any.sa_family == AF_INET6)
+    inet = IN6_IS_ADDR_V4MAPPED (inet6) ? inet6->s6_addr + 12 : NULL;
+  kind.is_loopback = inet != NULL ? inet[0] == IN_LOOPBACKNET : IN6_IS_ADDR_LOOPBACK (inet6);
+  inet_ntop (inet != NULL ? AF_INET : AF_INET6, inet != NULL ? inet : inet6->s6_addr, kind.address,
+             sizeof kind.address);
+  return kind;
 }
 
 /* Fills in kind and URI from the address that the socket has. */
@@ -113,25 +130,15 @@ read_kind (HwHttpListener *self)
 {
   Address address = { 0 };
   socklen_t length = sizeof address;
-  g_autoptr (GSocketAddress) socket_address = NULL;
-  g_autofree char *host = NULL;
+  const char *host = self->kind.address;
 
-  if (getsockname (self->fd, &address.any, &length) < 0)
-    return;
-  self->kind.is_unix = address.any.sa_family == AF_UNIX;
-  if (self->kind.is_unix)
-    {
-      gsize path_length = length - offsetof (struct sockaddr_un, sun_path);
-      self->uri = g_strdup_printf ("unix:%.*s", (int) path_length, address.local.sun_path);
-      return;
-    }
-  socket_address = g_socket_address_new_from_native (&address, length);
-  host = g_inet_address_to_string (
-    g_inet_socket_address_get_address (G_INET_SOCKET_ADDRESS (socket_address)));
-  self->kind.port = g_inet_socket_address_get_port (G_INET_SOCKET_ADDRESS (socket_address));
-  self->kind.is_loopback = is_loopback (&address);
-  self->uri = g_strdup_printf (strchr (host, ':') != NULL ? "http://[%s]:%u" : "http://%s:%u", host,
-                               self->kind.port);
+  self->kind = hw_http_listener_kind_of (self->fd);
+  if (self->kind.is_unix && getsockname (self->fd, &address.any, &length) == 0)
+    self->uri =
+      g_strdup_printf ("unix:%.*s", (int) sizeof address.local.sun_path, address.local.sun_path);
+  else
+    self->uri = g_strdup_printf (strchr (host, ':') != NULL ? "http://[%s]:%u" : "http://%s:%u",
+                                 host, self->kind.port);
 }
 
 /* --- Unix ----------------------------------------------------------------------------------- */
@@ -200,7 +207,7 @@ hw_http_listener_new_unix (const char *path, mode_t mode, GError **error)
 /* --- TCP ------------------------------------------------------------------------------------ */
 
 static GSocketAddress *
-parse_address (const char *text, GError **error)
+parse_host_and_port (const char *text, GError **error)
 {
   const char *colon = strrchr (text, ':');
   g_autofree char *host = NULL;
@@ -222,6 +229,24 @@ parse_address (const char *text, GError **error)
     g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_ARGUMENT,
                  "\"%s\" is no address to listen on, such as 127.0.0.1:8787 or [::1]:0", text);
   return address;
+}
+
+static GSocketAddress *
+parse_address (const char *text, GError **error)
+{
+  gboolean is_plain = g_str_has_prefix (text, HW_HTTP_PLAIN);
+  g_autoptr (GSocketAddress) address =
+               parse_host_and_port (text + (is_plain ? strlen (HW_HTTP_PLAIN) : 0), error);
+
+  if (address == NULL || is_plain ||
+      g_inet_address_get_is_loopback (
+        g_inet_socket_address_get_address (G_INET_SOCKET_ADDRESS (address))))
+    return g_steal_pointer (&address);
+  g_set_error (error, G_IO_ERROR, G_IO_ERROR_PERMISSION_DENIED,
+               "%s is reachable from outside, and nothing encrypts tokens and events there: put a "
+               "proxy in front, or write " HW_HTTP_PLAIN "%s",
+               text, text);
+  return NULL;
 }
 
 gboolean

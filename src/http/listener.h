@@ -2,16 +2,24 @@
 #pragma once
 
 #include <gio/gio.h>
+#include <netinet/in.h>
 
 G_BEGIN_DECLS
+
+/* An address outside loopback needs this beginning, because nothing encrypts its traffic. */
+#define HW_HTTP_PLAIN "plain://"
 
 /* Where connections come from: the entrance asks more of some than of others. */
 typedef struct
 {
   gboolean is_unix;
-  gboolean is_loopback; /* TCP: bound to a loopback address */
-  guint16 port;         /* TCP */
+  gboolean is_loopback;           /* TCP: bound to a loopback address */
+  guint16 port;                   /* TCP */
+  char address[INET6_ADDRSTRLEN]; /* TCP */
 } HwListenerKind;
+
+/* Describes our end of the socket @fd. A listener on all addresses has another for each peer. */
+HwListenerKind hw_http_listener_kind_of (int fd);
 
 #define HW_TYPE_HTTP_LISTENER (hw_http_listener_get_type ())
 G_DECLARE_FINAL_TYPE (HwHttpListener, hw_http_listener, HW, HTTP_LISTENER, GObject)

@@ -14,6 +14,7 @@ http_lib = static_library('headway-http', files(
     'request.c',
     'routes.c',
     'server.c',
+    'tickets.c',
   ),
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.

@@ -152,7 +152,7 @@ hw_http_query_find_unknown (const HwHttpQuery *self, const char *const *known)
 
       if (key == NULL)
         return "";
-      if (!g_strv_contains (known, key))
+      if (!g_strv_contains (known, key) && strcmp (key, HW_HTTP_TICKET) != 0)
         return key;
     }
   return NULL;

@@ -5,6 +5,9 @@
 
 G_BEGIN_DECLS
 
+/* Every path takes this parameter. */
+#define HW_HTTP_TICKET "ticket"
+
 /**
  * HwHttpQuery:
  *

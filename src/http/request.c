@@ -217,9 +217,21 @@ hw_http_request_charge (HwHttpRequest *self, gsize bytes)
   return TRUE;
 }
 
+gboolean
+hw_http_request_check_validity (HwHttpRequest *self)
+{
+  if (self->caller.standing == NULL || self->caller.standing->validity == HW_VALID)
+    return TRUE;
+  hw_http_request_add_header (self, "WWW-Authenticate", "Bearer");
+  hw_http_request_answer_text (self, 401, NULL, "the token has ended while the body came in");
+  return FALSE;
+}
+
 void
 hw_http_request_add_body (HwHttpRequest *self, const char *bytes, gsize length)
 {
+  if (!hw_http_request_check_validity (self))
+    return;
   if (self->body == NULL)
     {
       self->klass->chunk (self, bytes, length);
@@ -242,7 +254,7 @@ void
 hw_http_request_end_body (HwHttpRequest *self)
 {
   self->is_body_complete = TRUE;
-  if (self->klass != NULL && self->klass->body != NULL)
+  if (self->klass != NULL && self->klass->body != NULL && hw_http_request_check_validity (self))
     self->klass->body (self);
 }
 

@@ -10,6 +10,7 @@
 #include "engine/log/log.h"
 #include "http/dialect.h"
 #include "http/events.h"
+#include "http/tickets.h"
 #include "wire/json-body.h"
 #include "wire/metrics.h"
 
@@ -378,6 +379,8 @@ hw_http_route (HwHttpRequest *request)
   if (n_segments >= 1 && n_segments <= 3 &&
       strcmp (request->segments[0], request->dialect->root) == 0)
     route_bus (request, n_segments);
+  else if (n_segments == 1 && strcmp (request->segments[0], "tickets") == 0)
+    hw_http_tickets_handle (request);
   else
     answer_nothing_here (request);
 }

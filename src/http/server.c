@@ -111,6 +111,7 @@ static void
 accepted (HwHttpListener *listener, int fd, guint32 uid, gpointer user_data)
 {
   HwHttpServer *self = user_data;
+  HwListenerKind kind = hw_http_listener_kind_of (fd);
   HwHttpConnection *connection;
 
   if (!has_room (self, uid))
@@ -121,10 +122,9 @@ accepted (HwHttpListener *listener, int fd, guint32 uid, gpointer user_data)
       return;
     }
   count_user (self, uid, 1);
-  connection = hw_http_connection_new (fd, hw_http_listener_get_kind (listener), uid, self->context,
-                                       &connection_class, self);
+  connection = hw_http_connection_new (fd, &kind, uid, self->context, &connection_class, self);
   g_hash_table_add (self->connections, connection);
-  if (hw_http_listener_get_kind (listener)->is_unix)
+  if (kind.is_unix)
     hw_http_connection_identify (connection, self->context->settings.is_session);
   if (self->tick_id == 0)
     self->tick_id = g_timeout_add_seconds (1, tick, self);
@@ -245,9 +245,18 @@ hw_http_server_listen_tcp (HwHttpServer *self, const char *address, GError **err
 }
 
 gboolean
-hw_http_server_listen_fd (HwHttpServer *self, int fd, GError **error)
+hw_http_server_listen_fd (HwHttpServer *self, int fd, gboolean may_be_plain, GError **error)
 {
-  return start_listener (self, hw_http_listener_new_fd (fd, error), error);
+  g_autoptr (HwHttpListener) listener = hw_http_listener_new_fd (fd, error);
+  const HwListenerKind *kind = listener != NULL ? hw_http_listener_get_kind (listener) : NULL;
+
+  if (kind == NULL || kind->is_unix || kind->is_loopback || may_be_plain)
+    return start_listener (self, g_steal_pointer (&listener), error);
+  g_set_error (error, G_IO_ERROR, G_IO_ERROR_PERMISSION_DENIED,
+               "the passed socket %s is reachable from outside, and nothing encrypts it: that "
+               "takes an address with " HW_HTTP_PLAIN " in http-addresses",
+               hw_http_listener_get_uri (listener));
+  return FALSE;
 }
 
 char **

@@ -30,8 +30,12 @@ void hw_http_server_set_settings (HwHttpServer *self, const HwHttpSettings *sett
 gboolean hw_http_server_listen_unix (HwHttpServer *self, const char *path, GError **error);
 /* @address: such as "127.0.0.1:8787", "[::1]:0" or "localhost:80"; no other name is looked up. */
 gboolean hw_http_server_listen_tcp (HwHttpServer *self, const char *address, GError **error);
-/* @fd: (transfer full): a listening stream socket, as systemd passes them. */
-gboolean hw_http_server_listen_fd (HwHttpServer *self, int fd, GError **error);
+/* @fd: (transfer full): a listening stream socket, as systemd passes them. @may_be_plain: it may be
+ * reachable from outside. */
+gboolean hw_http_server_listen_fd (HwHttpServer *self,
+                                   int fd,
+                                   gboolean may_be_plain,
+                                   GError **error);
 
 /* Such as "http://127.0.0.1:8787" and "unix:/run/…/http.sock". (transfer full) */
 char **hw_http_server_get_uris (HwHttpServer *self);

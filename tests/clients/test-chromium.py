@@ -94,6 +94,21 @@ class Pages(harness.Case):
     def tab(self, origin=None):
         return Tab(self.browser, (origin or self.allowed) + '/')
 
+    def test_a_ticket_works_from_the_page_of_its_origin_and_from_no_other(self):
+        daemon = self.start('--http-auth=token')
+        ticket = daemon.http('POST', '/tickets', {'bus': 'b', 'origin': self.foreign}).json()['ticket']
+        mine, other = self.tab(self.foreign), self.tab(self.allowed)
+        for tab in (mine, other):
+            tab.listen(f'{daemon.url}/bus/b/events?after=0&ticket={ticket}', ['message'])
+        daemon.publish('b', data=1)
+        mine.wait_sequenced(1)
+        other.wait('count("error") > 0')
+        self.assertEqual((other.of('error')[0]['readyState'], other.of('event')), (CLOSED, []))
+        daemon.restart()
+        daemon.publish('b', data=2)
+        mine.wait_sequenced(2)
+        self.assertEqual(mine.data(), [1, 2])
+
     def test_receives_named_events(self):
         daemon = self.start()
         tab = self.tab()

@@ -13,6 +13,7 @@ from collections.abc import Callable
 from typing import Any
 
 sys.dont_write_bytecode = True
+from access_case import AccessCase  # noqa: E402
 from daemon_harness import BUS, Case, Client, Daemon, GLib, Refused, UnixConnection, ask, main, path_of_bus, wait_until  # noqa: E402
 
 EVENT = ("a.b", "1", {})
@@ -85,25 +86,7 @@ def be(user: int, address: str, socket: str, own: str = "") -> None:
     print(json.dumps(answers))
 
 
-class AccessCase(Case):
-    def setUp(self) -> None:
-        if os.getuid() != 0:
-            self.skipTest("only root can be other users")
-        super().setUp()
-        os.chmod(self.folder, 0o755)
-
-    def rules(self, *lines: str, folder: str = "access.d") -> str:
-        """Writes them into a file of their own. Returns the path of the settings file."""
-        os.makedirs(f"{self.folder}/{folder}", exist_ok=True)
-        with open(f"{self.folder}/{folder}/test.conf", "w", encoding="utf-8") as file:
-            file.write("".join(["[access]\n", *(f"rule{number} = {line}\n" for number, line in enumerate(lines))]))
-        return self.config("")
-
-    def run_system(self, *lines: str) -> Daemon:
-        daemon = self.run_daemon("--system", f"--config={self.rules(*lines)}")
-        os.chmod(f"{self.folder}/run", 0o755)
-        return daemon
-
+class ClosedTest(AccessCase):
     def create_buses(self) -> None:
         for name in ("plant", "plant.three"):
             self.client().create(name)
@@ -113,8 +96,6 @@ class AccessCase(Case):
                               stdout=subprocess.PIPE, text=True, check=True)
         return json.loads(done.stdout)
 
-
-class ClosedTest(AccessCase):
     def test_nobody_may_do_anything_without_a_rule(self) -> None:
         daemon = self.run_system()
         self.create_buses()

@@ -158,7 +158,7 @@ class RefusedStartTest(Case):
                 self.assert_fails(self.start(f"--http-address={address}", log=f"log{number}"), 1, address)
 
     def test_no_token_only_on_loopback(self) -> None:
-        for number, address in enumerate(("0.0.0.0:0", "[::]:0")):
+        for number, address in enumerate(("plain://0.0.0.0:0", "plain://[::]:0")):
             with self.subTest(address):
                 self.assert_fails(self.start("--http-auth=none", f"--http-address={address}", log=f"log{number}"), 1, "token")
         daemon = self.run_daemon("--http-auth=none", "--http-address=127.0.0.1:0", "--http-address=localhost:0")

@@ -314,7 +314,8 @@ run (GDBusConnection *connection,
   g_autoptr (TestStore) store = g_object_new (TEST_TYPE_STORE, NULL);
   g_autoptr (HwEngine) table = hw_engine_new (HW_STORE (store));
   g_autoptr (HwStreamHub) hub = hw_stream_hub_new ();
-  g_autoptr (HwDBusService) service = hw_dbus_service_new (connection, table, hub, &info);
+  g_autoptr (HwTokens) tokens = hw_tokens_new (table, NULL, NULL);
+  g_autoptr (HwDBusService) service = hw_dbus_service_new (connection, table, hub, tokens, &info);
   g_autoptr (HwLoop) engine_loop = hw_loop_new (table);
   g_autoptr (GMainLoop) loop = g_main_loop_new (NULL, FALSE);
   g_autoptr (GIOChannel) channel = g_io_channel_unix_new (0);

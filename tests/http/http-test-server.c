@@ -184,6 +184,17 @@ new_engine (void)
   return engine;
 }
 
+/* @own: (nullable): the token of our own user. */
+static HwTokens *
+new_tokens (HwEngine *engine, const char *own)
+{
+  HwTokens *tokens = hw_tokens_new (engine, NULL, NULL);
+
+  if (own != NULL)
+    hw_tokens_set_own (tokens, own);
+  return tokens;
+}
+
 int
 main (int argc, char **argv)
 {
@@ -230,7 +241,6 @@ main (int argc, char **argv)
   hw_http_settings_init (&settings);
   settings.allowed_origins = g_steal_pointer (&origins);
   settings.needs_token = token != NULL;
-  settings.token = g_steal_pointer (&token);
   settings.is_session = !is_system;
   settings.max_connections = (guint) max_connections;
   settings.heartbeat_ms = (guint) heartbeat_ms;
@@ -239,6 +249,7 @@ main (int argc, char **argv)
   self.drain_window_us = drain_ms * G_GINT64_CONSTANT (1000);
 
   self.table = new_engine ();
+  settings.tokens = new_tokens (self.table, token);
   limits = &self.table->limits;
   limits->bus.max_subscribers = (guint) max_subscribers;
   limits->auto_create_buses = !no_create;

@@ -197,12 +197,12 @@ def listeners():
         code, said = run("--address", bad)
         assert code == 1 and "no address to listen on" in said, (bad, said)
     # Without a token nobody listens outside.
-    code, said = run("--address", "0.0.0.0:0")
+    code, said = run("--address", "plain://0.0.0.0:0")
     assert code == 1 and "not without a token" in said, said
-    with Server("--auth", "t" * 20, tcp="0.0.0.0:0") as server:
+    with Server("--auth", "t" * 20, tcp="plain://0.0.0.0:0") as server:
         bearer = [("Authorization", "Bearer " + "t" * 20)]
         assert server.request("GET", "/session", headers=bearer).status == 200
-        assert server.request("GET", "/session", headers=bearer, host="192.0.2.1:%d" % server.port).status == 200
+        assert server.request("GET", "/session", headers=bearer, host="192.0.2.1:%d" % server.port).status == 403
         assert server.request("GET", "/session", headers=bearer, host="evil.example:%d" % server.port).status == 403
 
 

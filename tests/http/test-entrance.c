@@ -3,6 +3,8 @@
 
 #include "http/entrance.h"
 
+#include "access/origin.h"
+
 #include <string.h>
 
 static void
@@ -45,12 +47,12 @@ test_port_80_needs_no_mention (void)
 static void
 test_other_listeners_have_addresses_but_no_foreign_names (void)
 {
-  const HwListenerKind place = { .port = 8787 };
+  const HwListenerKind place = { .port = 8787, .address = "192.0.2.1" };
   g_autofree char *own = g_strdup_printf ("%s:8787", g_get_host_name ());
 
   g_assert_true (hw_http_entrance_is_host ("192.0.2.1:8787", &place));
-  g_assert_true (hw_http_entrance_is_host ("[2001:db8::1]:8787", &place));
-  g_assert_true (hw_http_entrance_is_host ("localhost:8787", &place));
+  g_assert_false (hw_http_entrance_is_host ("[2001:db8::1]:8787", &place));
+  g_assert_false (hw_http_entrance_is_host ("localhost:8787", &place));
   g_assert_true (hw_http_entrance_is_host (own, &place));
   g_assert_false (hw_http_entrance_is_host ("evil.example:8787", &place));
   g_assert_false (hw_http_entrance_is_host ("192.0.2.1.evil.example:8787", &place));
@@ -100,14 +102,14 @@ test_origins_that_no_browser_sends_are_refused (void)
     {
       g_autoptr (GError) error = NULL;
 
-      g_assert_true (hw_http_entrance_check_origin (good[i], &error));
+      g_assert_true (hw_origin_check (good[i], &error));
       g_assert_no_error (error);
     }
   for (guint i = 0; i < G_N_ELEMENTS (bad); i++)
     {
       g_autoptr (GError) error = NULL;
 
-      g_assert_false (hw_http_entrance_check_origin (bad[i].text, &error));
+      g_assert_false (hw_origin_check (bad[i].text, &error));
       g_test_message ("%s", error->message);
       g_assert_nonnull (strstr (error->message, bad[i].says));
     }

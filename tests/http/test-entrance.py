@@ -149,12 +149,13 @@ def hosts():
             assert server.request("GET", "/health", host=host % server.port).status == 200, host
         for host in ("127.0.0.1", "localhost", "evil.example:%d" % server.port, "localhost:1", "localhost:", "",
                      "127.0.0.1:%dx" % server.port, "localhost.evil.example:%d" % server.port, "[::1]", "::1",
-                     "a b", "127.0.0.1:%d,evil" % server.port, "127.0.0.2:%d" % server.port, "user@localhost:%d" % server.port):
+                     "a b", "127.0.0.2:%d" % server.port, "user@localhost:%d" % server.port):
             answer = server.request("GET", "/health", host=host or False, headers=[] if host else [("Host", "")])
-            assert answer.status == 403 and answer.json.keys() == {"error"}, (host, answer)
-        assert server.request("GET", "/health", host=False).status == 403
-        answer = server.request("GET", "/health", headers=[("Host", "localhost:%d" % server.port)])
-        assert answer.status == 403, answer
+            assert answer.status == 403 and answer.code == "host_refused", (host, answer)
+        assert server.request("GET", "/health", host=False).status == 400
+        for unix in (False, True):
+            answer = server.request("GET", "/health", headers=[("Host", "localhost:%d" % server.port)], unix=unix)
+            assert (answer.status, answer.code) == (400, "host_refused"), answer
         # The target may not name another host than the header.
         answer = server.request("GET", "http://evil.example/health")
         assert answer.status == 403, answer

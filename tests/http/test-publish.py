@@ -541,7 +541,7 @@ def principals():
         bearer = [("Authorization", "Bearer " + "t" * 20)]
         server.request("PUT", "/session/b", headers=bearer)
         with server.stream("b", headers=bearer) as stream:
-            for given, want in (({}, "http:token"), ({"principal": None}, None), ({"principal": "x"}, "x")):
+            for given, want in (({}, "uid:%d" % os.getuid()), ({"principal": None}, None), ({"principal": "x"}, "x")):
                 assert post(server, "b", event(**given), headers=bearer).status == 200
                 assert stream.next().envelope.get("principal") == want
 

@@ -13,7 +13,7 @@ READING = EVENT | PARTS | {'engine/reading'}
 BUS = READING | {'engine/bus'}
 HANDLERS = BUS | {'engine/handlers'}
 STATS = HANDLERS | {'engine/stats'}
-ENGINE = STATS | {'engine/engine'}
+ENGINE = STATS | {'engine/holders', 'engine/engine'}
 WIRE = ENGINE | {'access', 'wire'}
 MAY_INCLUDE = {
     'base': {'base'},
@@ -21,6 +21,7 @@ MAY_INCLUDE = {
     **{part: EVENT | {part} for part in PARTS},
     'engine/reading': READING, 'engine/bus': BUS, 'engine/caller': EVENT, 'engine/rights': EVENT,
     'engine/handlers': HANDLERS, 'engine/stats': STATS, 'engine/engine': ENGINE,
+    'engine/holders': HANDLERS | {'engine/holders'},
     'access': ENGINE | {'access'},
     'wire': WIRE,
     'store': ENGINE | {'store'},

@@ -26,6 +26,30 @@
       <arg name="allowed" type="b" direction="out"/>
       <arg name="text" type="s" direction="out"/>
     </method>
+    <method name="CreateToken">
+      <arg name="name" type="s" direction="in"/>
+      <arg name="rights" type="s" direction="in"/>
+      <arg name="expires" type="s" direction="in"/>
+      <arg name="token" type="s" direction="out"/>
+    </method>
+    <method name="RenewToken">
+      <arg name="name" type="s" direction="in"/>
+      <arg name="expires" type="s" direction="in"/>
+      <arg name="token" type="s" direction="out"/>
+    </method>
+    <method name="RevokeToken">
+      <arg name="name" type="s" direction="in"/>
+    </method>
+    <method name="ListTokens">
+      <arg name="tokens" type="a(sssx)" direction="out"/>
+    </method>
+    <method name="CreateTicket">
+      <arg name="bus" type="s" direction="in"/>
+      <arg name="topics" type="as" direction="in"/>
+      <arg name="origin" type="s" direction="in"/>
+      <arg name="expires" type="s" direction="in"/>
+      <arg name="ticket" type="s" direction="out"/>
+    </method>
     <property name="Version" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
     </property>

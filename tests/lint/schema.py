@@ -26,7 +26,7 @@ PROMISED = {
     'principal-events-per-second': ('t', '20000'), 'uid-bytes-per-second': ('t', '104857600'),
     'uid-events-per-second': ('t', '200000'), 'handler-queue': ('u', '64'), 'handler-principals': ('u', '10000'),
     'handler-idle-grace-ms': ('u', '60000'), 'access-rules': ('as', '[]'), 'http-addresses': ('as', '[]'),
-    'http-allowed-origins': ('as', '[]'),
+    'http-allowed-origins': ('as', '[]'), 'http-host-names': ('as', '[]'),
     'http-max-connections': ('u', '1024'), 'heartbeat-ms': ('u', '15000'), 'writer-idle-timeout-ms': ('u', '60000'),
     'drain-window-ms': ('u', '5000'), 'restart-keep-bytes': ('t', '67108864'), 'memory-max-bytes': ('t', '536870912'),
 }

@@ -15,10 +15,8 @@ static const char *const resync_reasons[] = {
 };
 
 static const char *const closed_reasons[] = {
-  [HW_CLOSED_BUS] = "bus",
-  [HW_CLOSED_STOP] = "stop",
-  [HW_CLOSED_DEAD] = "dead",
-  [HW_CLOSED_LIMIT] = "limit",
+  [HW_CLOSED_BUS] = "bus",     [HW_CLOSED_STOP] = "stop",     [HW_CLOSED_DEAD] = "dead",
+  [HW_CLOSED_LIMIT] = "limit", [HW_CLOSED_ACCESS] = "access", [HW_CLOSED_EXPIRED] = "expired",
 };
 
 static void

@@ -1691,6 +1691,17 @@ hw_handler_unregister (HwHandler *self, HwInstant now)
 }
 
 void
+hw_handler_revoke (HwHandler *self, HwInstant now)
+{
+  HwDispatcher *dispatcher = self->dispatcher;
+
+  if (self->state == HW_HANDLER_ENDED)
+    return;
+  end_handler (self, now);
+  hw_dispatcher_run (dispatcher, now);
+}
+
+void
 hw_handler_drop (HwHandler *self, HwInstant now)
 {
   g_autoptr (HwHandler) guard = g_object_ref (self);

@@ -122,6 +122,9 @@ void hw_handler_unregister (HwHandler *self, HwInstant now);
  * Idempotent. */
 void hw_handler_drop (HwHandler *self, HwInstant now);
 
+/* The owner has lost its right. The handler ends at once, even if it denies on errors. */
+void hw_handler_revoke (HwHandler *self, HwInstant now);
+
 /* The application has answered a call of an event that had been abandoned. If the handler is
  * SUSPENDED, this brings the next try at once. */
 void hw_handler_answered_late (HwHandler *self, HwInstant now);

@@ -633,6 +633,19 @@ hw_subscription_end_with_bus (HwSubscription *self, HwClosedReason reason)
 }
 
 void
+hw_subscription_revoke (HwSubscription *self, HwClosedReason reason)
+{
+  HwSink *sink = self->sink;
+
+  hw_subscription_abort (self);
+  self->sink = sink;
+  /* `closed` gets no position, so a reader that comes back skips none of the dropped events. */
+  self->end_id = 0;
+  end_with (self, &(HwNotice){ .kind = HW_NOTICE_CLOSED, .closed = reason }, FALSE);
+  hw_subscription_wake (self);
+}
+
+void
 hw_subscription_evict (HwSubscription *self, const HwNotice *closing)
 {
   end_with (self, closing, TRUE);

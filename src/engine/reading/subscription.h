@@ -228,6 +228,8 @@ GArray *hw_subscription_list_principals (HwSubscription *self);
 HwOffer hw_subscription_offer (HwSubscription *self, HwEvent *event, HwInstant now);
 /* The bus closes it: what waits stays readable, and readers that know `closed` get that word. */
 void hw_subscription_end_with_bus (HwSubscription *self, HwClosedReason reason);
+/* The reader has lost its right: all that waits is dropped, and only `closed` still comes. */
+void hw_subscription_revoke (HwSubscription *self, HwClosedReason reason);
 
 /* --- For the modes -------------------------------------------------------------------------- */
 

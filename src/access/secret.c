@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "access/secret.h"
+
+#include "base/error.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/random.h>
+
+#define RANDOM_BYTES 32
+
+/* People may write a token of their own into the file: so many printable characters of ASCII. */
+#define LENGTH_MIN 16
+#define LENGTH_MAX 512
+
+/* --- Base64 for URLs (RFC 4648, section 5) --------------------------------------------------- */
+
+static char *
+encode (gconstpointer bytes, gsize length)
+{
+  char *text = g_base64_encode (bytes, length);
+
+  text[strcspn (text, "=")] = '\0';
+  return g_strdelimit (g_strdelimit (text, "+", '-'), "/", '_');
+}
+
+static GBytes *
+decode (const char *text, gsize length)
+{
+  g_autofree char *padded = g_strdup_printf ("%.*s==", (int) length, text);
+  guchar *bytes =
+    g_base64_decode (g_strdelimit (g_strdelimit (padded, "-", '+'), "_", '/'), &length);
+
+  return g_bytes_new_take (bytes, length);
+}
+
+/* --- Tokens ---------------------------------------------------------------------------------- */
+
+char *
+hw_secret_new_token (void)
+{
+  guchar random[RANDOM_BYTES];
+  g_autofree char *text = NULL;
+
+  /* The kernel gives up to 256 bytes whole. Only a signal during early boot interrupts it. */
+  while (getrandom (random, sizeof random, 0) < 0)
+    g_assert_cmpint (errno, ==, EINTR);
+  text = encode (random, sizeof random);
+  return g_strconcat (HW_TOKEN_PREFIX, text, NULL);
+}
+
+char *
+hw_secret_digest (const char *token)
+{
+  return g_compute_checksum_for_string (G_CHECKSUM_SHA256, token, -1);
+}
+
+char *
+hw_secret_read_token (const char *path)
+{
+  g_autofree char *token = NULL;
+  gsize length;
+
+  if (!g_file_get_contents (path, &token, NULL, NULL))
+    return NULL;
+  length = strlen (g_strstrip (token));
+  for (gsize i = 0; i < length; i++)
+    if (!g_ascii_isgraph (token[i]))
+      return NULL;
+  return length >= LENGTH_MIN && length <= LENGTH_MAX ? g_steal_pointer (&token) : NULL;
+}
+
+char *
+hw_secret_write_token (const char *path, GError **error)
+{
+  g_autofree char *token = hw_secret_new_token ();
+  g_autofree char *line = g_strconcat (token, "\n", NULL);
+  g_autoptr (GError) problem = NULL;
+
+  if (g_file_set_contents_full (path, line, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600, &problem))
+    return g_steal_pointer (&token);
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE, problem->message);
+  return NULL;
+}
+
+/* --- Tickets --------------------------------------------------------------------------------- */
+
+static char *
+make_signature (const char *key, const char *text, gssize length)
+{
+  return g_compute_hmac_for_string (G_CHECKSUM_SHA256, (const guchar *) key, strlen (key), text,
+                                    length);
+}
+
+/* The time of the comparison says nothing about where the two differ. */
+static gboolean
+is_same (const char *signature, const char *given)
+{
+  volatile guchar difference = 0;
+
+  if (strlen (signature) != strlen (given))
+    return FALSE;
+  for (gsize i = 0; signature[i] != '\0'; i++)
+    difference |= (guchar) (signature[i] ^ given[i]);
+  return difference == 0;
+}
+
+/* Finds the last two dots, because the name of a signer may have others. */
+static gboolean
+split (const char *ticket, const char **before_content, const char **before_signature)
+{
+  *before_signature = strrchr (ticket, '.');
+  if (*before_signature == NULL || !g_str_has_prefix (ticket, HW_TICKET_PREFIX))
+    return FALSE;
+  *before_content = g_strrstr_len (ticket, *before_signature - ticket, ".");
+  return *before_content != NULL;
+}
+
+char *
+hw_secret_sign (const char *signer, const char *key, GVariant *content)
+{
+  g_autoptr (GVariant) owned = g_variant_ref_sink (content);
+  g_autofree char *encoded = encode (g_variant_get_data (owned), g_variant_get_size (owned));
+  g_autofree char *text = g_strconcat (HW_TICKET_PREFIX, signer, ".", encoded, NULL);
+  g_autofree char *signature = make_signature (key, text, -1);
+
+  return g_strconcat (text, ".", signature, NULL);
+}
+
+char *
+hw_secret_get_signer (const char *ticket)
+{
+  const char *content, *signature;
+
+  if (!split (ticket, &content, &signature))
+    return NULL;
+  ticket += strlen (HW_TICKET_PREFIX);
+  return g_strndup (ticket, (gsize) (content - ticket));
+}
+
+GVariant *
+hw_secret_verify (const char *ticket, const char *key, const char *type)
+{
+  g_autofree char *expected = NULL;
+  g_autoptr (GBytes) bytes = NULL;
+  const char *content, *signature;
+
+  if (!split (ticket, &content, &signature))
+    return NULL;
+  expected = make_signature (key, ticket, signature - ticket);
+  if (!is_same (expected, signature + 1))
+    return NULL;
+  bytes = decode (content + 1, (gsize) (signature - content - 1));
+  return g_variant_ref_sink (g_variant_new_from_bytes (G_VARIANT_TYPE (type), bytes, FALSE));
+}

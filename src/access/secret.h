@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <glib.h>
+
+G_BEGIN_DECLS
+
+/* The text of tokens and tickets: how it is made, signed and read. tokens.h gives it a meaning. */
+
+#define HW_TOKEN_PREFIX  "hw_"
+#define HW_TICKET_PREFIX "hwt_"
+
+/* Returns: (transfer full): HW_TOKEN_PREFIX and 43 characters, which hold 256 random bits. */
+char *hw_secret_new_token (void);
+/* Returns: (transfer full): the SHA-256 of @token in hexadecimal digits. */
+char *hw_secret_digest (const char *token);
+
+/* Reads the token in the file @path. Returns: (transfer full) (nullable): NULL if there is none. */
+char *hw_secret_read_token (const char *path);
+/* Writes a new token into the file @path, which only its owner may read. Returns: (transfer full)
+ * (nullable): NULL with UNAVAILABLE. */
+char *hw_secret_write_token (const char *path, GError **error);
+
+/* Returns: (transfer full): a ticket, `hwt_SIGNER.CONTENT.SIGNATURE`, which needs no escapes in a
+ * URL. Anybody can read @content there. @signer: the name of @key. @content: (transfer floating).
+ */
+char *hw_secret_sign (const char *signer, const char *key, GVariant *content);
+/* Returns: (transfer full) (nullable): the signer that @ticket claims; NULL if it is no ticket. */
+char *hw_secret_get_signer (const char *ticket);
+/* Returns: (transfer full) (nullable): the content of @ticket; NULL unless @key has signed it. */
+GVariant *hw_secret_verify (const char *ticket, const char *key, const char *type);
+
+G_END_DECLS

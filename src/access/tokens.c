@@ -1,0 +1,781 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "access/tokens.h"
+
+#include "access/origin.h"
+#include "access/rules.h"
+#include "access/secret.h"
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/names.h"
+#include "engine/event/topic.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define OWN_NAME        ""
+#define NAME_PREFIX     "token:"
+#define NAME_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "._-"
+#define NAME_LENGTH_MAX 64
+
+/* Tokens of one maker. The list of all tokens has to fit into one answer. */
+#define TOKENS_MAX          64
+#define TOKENS_OF_OWNER_MAX 4096
+#define RIGHTS_LENGTH_MAX   1024
+
+/* Proxies refuse request lines of more than 8 KiB. */
+#define TICKET_LENGTH_MAX  4096
+#define TICKET_LIFETIME_US (12 * G_TIME_SPAN_HOUR)
+#define LIFETIME_DAYS_MAX  36500
+
+/* An expiry that is nearer than two ticks gets a timer. Those within one step share a review. */
+#define SOON_US (2 * G_USEC_PER_SEC)
+#define STEP_MS 100
+
+/* Expiry, lifetime, digest, rights, names of the maker. */
+#define RECORD_TYPE "(xxssas)"
+/* Expiry, bus, topics, origin, names of the maker; no names where the token itself has made it. */
+#define TICKET_TYPE "(xsassas)"
+
+typedef struct
+{
+  char *name;           /* owned */
+  char *digest;         /* owned; signs the tickets of this token */
+  char *rights;         /* owned, nullable: headwayd's own token has none */
+  HwStanding *standing; /* owned */
+  gint64 expires_us;    /* since 1970; 0: never */
+  gint64 lifetime_us;   /* 0: no end */
+  gboolean is_saving;
+} Token;
+
+typedef struct
+{
+  HwStanding *standing; /* owned */
+  HwStanding *signer;   /* owned: of the token with which the ticket ends */
+  char *origin;         /* owned */
+  gint64 expires_us;    /* since 1970 */
+} Ticket;
+
+struct _HwTokens
+{
+  GObject parent_instance;
+
+  HwEngine *engine;      /* owned */
+  HwTokenSave save;      /* nullable */
+  gpointer save_data;    /* borrowed */
+  char *own_file;        /* owned, nullable */
+  GTree *by_name;        /* owned: name (borrowed) → Token (owned) */
+  GHashTable *by_digest; /* owned: digest (borrowed) → Token (borrowed) */
+  GHashTable *tickets;   /* owned: digest of the text (owned) → Ticket (owned), while in use */
+  guint timer_id;
+};
+
+G_DEFINE_FINAL_TYPE (HwTokens, hw_tokens, G_TYPE_OBJECT)
+
+/* --- Tokens and tickets in memory ------------------------------------------------------------ */
+
+static void
+token_free (Token *token)
+{
+  g_free (token->name);
+  g_free (token->digest);
+  g_free (token->rights);
+  hw_standing_unref (token->standing);
+  g_free (token);
+}
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (Token, token_free)
+
+/* The token has no digest yet. Returns: (transfer full) (nullable): NULL if @rights is no rule. */
+static Token *
+token_new (const char *name, const char *rights, char **maker, GError **error)
+{
+  g_autoptr (Token) token = g_new0 (Token, 1);
+
+  token->name = g_strdup (name);
+  token->rights = g_strdup (rights);
+  token->standing = hw_standing_new (g_new0 (char *, 2));
+  token->standing->names[0] = g_strconcat (NAME_PREFIX, name, NULL);
+  token->standing->proof = HW_PROOF_TOKEN;
+  token->standing->issuer = hw_standing_new (g_strdupv (maker));
+  return hw_rules_parse_grant (rights, &token->standing->grant, error) ? g_steal_pointer (&token)
+                                                                       : NULL;
+}
+
+static void
+ticket_free (Ticket *ticket)
+{
+  hw_standing_unref (ticket->standing);
+  hw_standing_unref (ticket->signer);
+  g_free (ticket->origin);
+  g_free (ticket);
+}
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (Ticket, ticket_free)
+
+/* The holder of a token can sign any content with it. */
+static gboolean
+is_sound (const Ticket *ticket)
+{
+  g_autoptr (HwFilter) filter =
+               hw_filter_new ((const char *const *) ticket->standing->grant.topics, NULL, NULL);
+
+  return filter != NULL && (*ticket->origin == '\0' || hw_origin_check (ticket->origin, NULL));
+}
+
+/* Returns: (transfer full) (nullable): NULL unless @signer has signed @text. */
+static Ticket *
+ticket_new (const char *text, const Token *signer)
+{
+  g_autoptr (GVariant) content = hw_secret_verify (text, signer->digest, TICKET_TYPE);
+  g_autoptr (Ticket) ticket = NULL;
+  g_auto (GStrv) maker = NULL;
+  HwStanding *issuer;
+  HwGrant grant;
+
+  if (content == NULL)
+    return NULL;
+  ticket = g_new0 (Ticket, 1);
+  g_variant_get (content, "(xs^ass^as)", &ticket->expires_us, &grant.bus, &grant.topics,
+                 &ticket->origin, &maker);
+  /* The holder of a token can compute its digest. So only headwayd's own token vouches for names.
+   */
+  if (maker[0] != NULL && g_str_equal (signer->name, OWN_NAME))
+    issuer = hw_standing_new (g_steal_pointer (&maker));
+  else
+    issuer = hw_standing_ref (signer->standing);
+  ticket->signer = hw_standing_ref (signer->standing);
+  ticket->standing = hw_standing_new (g_strdupv (issuer->names));
+  ticket->standing->issuer = issuer;
+  ticket->standing->proof = *ticket->origin != '\0' ? HW_PROOF_TICKET : HW_PROOF_PAGE_TICKET;
+  grant.verbs = *ticket->origin != '\0' ? 1u << HW_VERB_SUBSCRIBE : (1u << HW_N_VERBS) - 1;
+  ticket->standing->grant = grant;
+  return is_sound (ticket) ? g_steal_pointer (&ticket) : NULL;
+}
+
+/* @caller: (nullable). */
+static void
+tell_journal (const char *name, const char *change, const HwCaller *caller)
+{
+  g_log_structured (G_LOG_DOMAIN, G_LOG_LEVEL_MESSAGE, "HEADWAY_TOKEN_NAME", name,
+                    "HEADWAY_TOKEN_CHANGE", change, "MESSAGE", "token %s: %s%s%s",
+                    *name != '\0' ? name : "of headwayd's user", change,
+                    caller != NULL ? " by " : "",
+                    caller != NULL ? hw_standing_get_name (caller->standing) : "");
+}
+
+/* --- Ends ------------------------------------------------------------------------------------ */
+
+static void
+on_timer (gpointer user_data)
+{
+  HwTokens *self = user_data;
+
+  self->timer_id = 0;
+  hw_tokens_tick (self);
+}
+
+/* Starts the timer if the expiry is near. @expires_us: 0: never. */
+static gboolean
+is_over (HwTokens *self, gint64 expires_us)
+{
+  gint64 now_us = g_get_real_time ();
+
+  if (expires_us > now_us && expires_us < now_us + SOON_US && self->timer_id == 0)
+    self->timer_id = g_timeout_add_once (STEP_MS, on_timer, self);
+  return expires_us != 0 && expires_us <= now_us;
+}
+
+/* The next two return whether the validity has changed. */
+
+static gboolean
+update_token (HwTokens *self, Token *token)
+{
+  if (token->standing->validity != HW_VALID || !is_over (self, token->expires_us))
+    return FALSE;
+  token->standing->validity = HW_EXPIRED;
+  tell_journal (token->name, "expired", NULL);
+  return TRUE;
+}
+
+static gboolean
+update_ticket (HwTokens *self, Ticket *ticket)
+{
+  if (ticket->standing->validity != HW_VALID)
+    return FALSE;
+  ticket->standing->validity =
+    is_over (self, ticket->expires_us) ? HW_EXPIRED : ticket->signer->validity;
+  return ticket->standing->validity != HW_VALID;
+}
+
+/* Brings all validities up to date, and ends the readers of what has ended. */
+static void
+sweep (HwTokens *self, gboolean has_change)
+{
+  GHashTableIter iter;
+  gpointer value;
+
+  g_hash_table_iter_init (&iter, self->by_digest);
+  while (g_hash_table_iter_next (&iter, NULL, &value))
+    has_change = update_token (self, value) || has_change;
+  g_hash_table_iter_init (&iter, self->tickets);
+  while (g_hash_table_iter_next (&iter, NULL, &value))
+    if (((Ticket *) value)->standing->ref_count == 1)
+      g_hash_table_iter_remove (&iter);
+    else
+      has_change = update_ticket (self, value) || has_change;
+  if (has_change)
+    hw_engine_review_rights (self->engine, hw_clock_now ());
+}
+
+void
+hw_tokens_tick (HwTokens *self)
+{
+  sweep (self, FALSE);
+}
+
+static void
+end_token (HwTokens *self, Token *token)
+{
+  token->standing->validity = HW_REVOKED;
+  g_hash_table_remove (self->by_digest, token->digest);
+  sweep (self, TRUE);
+}
+
+/* @token: (transfer full): ends an earlier one of its name. */
+static void
+put (HwTokens *self, Token *token)
+{
+  Token *old = g_tree_lookup (self->by_name, token->name);
+
+  if (old != NULL)
+    end_token (self, old);
+  g_tree_replace (self->by_name, token->name, token);
+  g_hash_table_replace (self->by_digest, token->digest, token);
+}
+
+/* --- Requests -------------------------------------------------------------------------------- */
+
+/* @token: (nullable). Returns: @token, with its validity up to date. */
+static Token *
+refresh (HwTokens *self, Token *token)
+{
+  if (token != NULL && update_token (self, token))
+    sweep (self, TRUE);
+  return token;
+}
+
+/* Returns: (transfer none) (nullable). */
+static Ticket *
+find_ticket (HwTokens *self, const char *text, const char *digest)
+{
+  g_autofree char *name = hw_secret_get_signer (text);
+  Token *signer = name != NULL ? refresh (self, g_tree_lookup (self->by_name, name)) : NULL;
+  Ticket *ticket = g_hash_table_lookup (self->tickets, digest);
+
+  if (ticket == NULL && signer != NULL && (ticket = ticket_new (text, signer)) != NULL)
+    g_hash_table_insert (self->tickets, g_strdup (digest), ticket);
+  if (ticket != NULL && update_ticket (self, ticket) && ticket->standing->ref_count > 1)
+    hw_engine_review_rights (self->engine, hw_clock_now ());
+  return ticket;
+}
+
+HwStanding *
+hw_tokens_identify (HwTokens *self, const char *text, const char **origin)
+{
+  /* The time of a look-up tells something about digests only, which lead to no token. */
+  g_autofree char *digest = hw_secret_digest (text);
+  Token *token = refresh (self, g_hash_table_lookup (self->by_digest, digest));
+  Ticket *ticket = token == NULL ? find_ticket (self, text, digest) : NULL;
+
+  *origin = ticket != NULL ? ticket->origin : NULL;
+  if (ticket != NULL)
+    return ticket->standing;
+  return token != NULL ? token->standing : NULL;
+}
+
+HwStanding *
+hw_tokens_lookup (HwTokens *self, const char *name)
+{
+  Token *token = refresh (self, g_tree_lookup (self->by_name, name));
+
+  return token != NULL ? token->standing : NULL;
+}
+
+/* --- Checks ---------------------------------------------------------------------------------- */
+
+/* The messages do not quote @name, because people mix up a token and its name. */
+static gboolean
+check_name (const char *name, GError **error)
+{
+  gsize length = strlen (name);
+
+  if (length > 0 && length <= NAME_LENGTH_MAX && strspn (name, NAME_CHARACTERS) == length &&
+      !g_str_has_prefix (name, HW_TOKEN_PREFIX))
+    return TRUE;
+  hw_set_error_with_limit (error, HW_ERROR_INVALID_NAME, NAME_LENGTH_MAX,
+                           "the name of a token has 1 to %d of A-Z a-z 0-9 . _ -, and only the "
+                           "token itself begins with " HW_TOKEN_PREFIX,
+                           NAME_LENGTH_MAX);
+  return FALSE;
+}
+
+/* An empty @text leaves @lifetime_us as it is. */
+static gboolean
+parse_lifetime (const char *text, gint64 *lifetime_us, GError **error)
+{
+  static const char *const units[] = { "s", "m", "h", "d", NULL };
+  static const gint64 spans[] = { G_TIME_SPAN_SECOND, G_TIME_SPAN_MINUTE, G_TIME_SPAN_HOUR,
+                                  G_TIME_SPAN_DAY };
+  g_autofree char *digits = g_strndup (text, strspn (text, G_CSET_DIGITS));
+  guint unit = hw_name_find (units, text + strlen (digits));
+  guint64 n;
+
+  if (*text == '\0')
+    return TRUE;
+  if (unit < G_N_ELEMENTS (spans) &&
+      g_ascii_string_to_unsigned (digits, 10, 1, LIFETIME_DAYS_MAX * G_TIME_SPAN_DAY / spans[unit],
+                                  &n, NULL))
+    {
+      *lifetime_us = (gint64) n * spans[unit];
+      return TRUE;
+    }
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+               "expires takes a number with s, m, h or d, from 1s to %dd", LIFETIME_DAYS_MAX);
+  return FALSE;
+}
+
+static gboolean
+check_length (const char *what, const char *text, gsize max, GError **error)
+{
+  if (strlen (text) <= max)
+    return TRUE;
+  hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, (gint64) max,
+                           "%s would have %zu bytes, at most %zu are allowed: name fewer topics",
+                           what, strlen (text), max);
+  return FALSE;
+}
+
+/* Whether @caller may do all that @grant allows. */
+static gboolean
+check_grant (HwTokens *self, const HwCaller *caller, const HwGrant *grant, GError **error)
+{
+  /* Without topics the one question is about NULL, which stands for every topic. */
+  guint n_questions = MAX (g_strv_length (grant->topics), 1);
+
+  for (guint verb = 0; verb < HW_N_VERBS; verb++)
+    for (guint i = 0; (grant->verbs & 1u << verb) != 0 && i < n_questions; i++)
+      if (!hw_engine_check_topic (self->engine, caller, verb, grant->bus, grant->topics[i], error))
+        return FALSE;
+  return TRUE;
+}
+
+static gboolean
+may_change (const HwCaller *caller, const Token *token)
+{
+  const HwStanding *maker = token->standing->issuer;
+
+  return maker != NULL &&
+         (caller->may_all || g_strv_contains ((const char *const *) caller->standing->names,
+                                              hw_standing_get_name (maker)));
+}
+
+static gboolean
+check_room (HwTokens *self, const HwCaller *caller, const char *name, GError **error)
+{
+  guint max = caller->may_all ? TOKENS_OF_OWNER_MAX : TOKENS_MAX;
+  guint n = 0;
+
+  if (g_tree_lookup (self->by_name, name) != NULL)
+    {
+      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_NAME,
+                   "token \"%s\" exists already: renew it, revoke it, or take another name", name);
+      return FALSE;
+    }
+  for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
+    n += may_change (caller, g_tree_node_value (at)) ? 1 : 0;
+  if (n < max)
+    return TRUE;
+  hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, max,
+                           "%s has %u tokens, at most %u are allowed",
+                           hw_standing_get_name (caller->standing), n, max);
+  return FALSE;
+}
+
+/* Returns: (transfer none) (nullable): the token @name, if @caller may change it now. */
+static Token *
+find_to_change (HwTokens *self, const HwCaller *caller, const char *name, GError **error)
+{
+  Token *token = g_tree_lookup (self->by_name, name);
+
+  if (!check_name (name, error))
+    return NULL;
+  if (token == NULL || !may_change (caller, token))
+    g_set_error (error, HW_ERROR, HW_ERROR_INVALID_NAME, "%s has no token \"%s\"",
+                 hw_standing_get_name (caller->standing), name);
+  else if (token->is_saving)
+    g_set_error (error, HW_ERROR, HW_ERROR_BUSY,
+                 "the last change of token \"%s\" is not on the disk yet", name);
+  else
+    return token;
+  return NULL;
+}
+
+/* --- Changes --------------------------------------------------------------------------------- */
+
+/* A change on its way to the disk. Each token has at most one. */
+typedef struct
+{
+  HwTokens *tokens;  /* owned */
+  Token *token;      /* borrowed: `is_saving` keeps it in the table */
+  char *text;        /* owned, nullable: the new token; NULL: a revocation */
+  gboolean is_first; /* the disk has no earlier token of this name */
+  HwTokenDone done;
+  gpointer user_data;
+} Change;
+
+static void
+on_saved (const GError *error, gpointer user_data)
+{
+  g_autofree Change *change = user_data;
+  g_autoptr (HwTokens) self = change->tokens;
+  g_autofree char *text = change->text;
+  g_autoptr (GError) failure = NULL;
+  Token *token = change->token;
+
+  token->is_saving = FALSE;
+  if (error != NULL)
+    {
+      end_token (self, token);
+      g_set_error (&failure, HW_ERROR, HW_ERROR_UNAVAILABLE, "token \"%s\" %s: %s", token->name,
+                   change->is_first ? "cannot be kept"
+                                    : "has ended, but a restart would bring it back, so try again",
+                   error->message);
+      g_warning ("%s", failure->message);
+    }
+  /* The name stays as long as the disk has it, so that a second try finds the token. */
+  if (error != NULL ? change->is_first : text == NULL)
+    g_tree_remove (self->by_name, token->name);
+  change->done (error == NULL ? text : NULL, failure, change->user_data);
+}
+
+/* Takes the text of @wanted. */
+static void
+save_change (HwTokens *self, Change wanted)
+{
+  Change *change = g_memdup2 (&wanted, sizeof wanted);
+  Token *token = change->token;
+  g_autoptr (GVariant) record = g_variant_ref_sink (
+    g_variant_new ("(xxss^as)", token->expires_us, token->lifetime_us, token->digest, token->rights,
+                   token->standing->issuer->names));
+
+  change->tokens = g_object_ref (self);
+  token->is_saving = TRUE;
+  if (self->save != NULL)
+    self->save (token->name, change->text != NULL ? record : NULL, on_saved, change,
+                self->save_data);
+  else
+    on_saved (NULL, change);
+}
+
+/* Gives @token, (transfer full), its text and its expiry. */
+static void
+issue (HwTokens *self, const HwCaller *caller, Token *token, HwTokenDone done, gpointer user_data)
+{
+  const Change change = {
+    .token = token,
+    .text = hw_secret_new_token (),
+    .is_first = g_tree_lookup (self->by_name, token->name) == NULL,
+    .done = done,
+    .user_data = user_data,
+  };
+
+  token->digest = hw_secret_digest (change.text);
+  token->expires_us = token->lifetime_us > 0 ? g_get_real_time () + token->lifetime_us : 0;
+  put (self, token);
+  tell_journal (token->name, change.is_first ? "made" : "renewed", caller);
+  save_change (self, change);
+}
+
+void
+hw_tokens_create (HwTokens *self,
+                  const HwCaller *caller,
+                  const char *name,
+                  const char *rights,
+                  const char *expires,
+                  HwTokenDone done,
+                  gpointer user_data)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (Token) token = NULL;
+
+  g_return_if_fail (caller->standing->proof == HW_PROOF_PROCESS);
+
+  if (check_name (name, &error) && check_length ("the rights", rights, RIGHTS_LENGTH_MAX, &error))
+    token = token_new (name, rights, caller->standing->names, &error);
+  if (token != NULL && parse_lifetime (expires, &token->lifetime_us, &error) &&
+      hw_engine_check_right (self->engine, caller, token->standing->grant.bus, HW_RIGHT_TOKEN,
+                             hw_clock_now (), &error) &&
+      check_grant (self, caller, &token->standing->grant, &error) &&
+      check_room (self, caller, name, &error))
+    issue (self, caller, g_steal_pointer (&token), done, user_data);
+  else
+    done (NULL, error, user_data);
+}
+
+static void
+renew_own (
+  HwTokens *self, const HwCaller *caller, const char *expires, HwTokenDone done, gpointer user_data)
+{
+  g_autoptr (GError) error = NULL;
+  g_autofree char *text = NULL;
+
+  if (!caller->may_all)
+    g_set_error_literal (&error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
+                         "only root and the user of headwayd may renew the token of that user");
+  else if (self->own_file == NULL)
+    g_set_error_literal (&error, HW_ERROR, HW_ERROR_INVALID_NAME,
+                         "this headwayd has no token file");
+  else if (*expires != '\0')
+    g_set_error_literal (&error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                         "only a token with a name can expire");
+  else
+    text = hw_secret_write_token (self->own_file, &error);
+  if (text != NULL)
+    hw_tokens_set_own (self, text);
+  done (text, error, user_data);
+}
+
+void
+hw_tokens_renew (HwTokens *self,
+                 const HwCaller *caller,
+                 const char *name,
+                 const char *expires,
+                 HwTokenDone done,
+                 gpointer user_data)
+{
+  g_autoptr (GError) error = NULL;
+  Token *old, *token;
+
+  if (g_str_equal (name, OWN_NAME))
+    {
+      renew_own (self, caller, expires, done, user_data);
+      return;
+    }
+  old = find_to_change (self, caller, name, &error);
+  if (old == NULL || !parse_lifetime (expires, &old->lifetime_us, &error))
+    {
+      done (NULL, error, user_data);
+      return;
+    }
+  token = token_new (name, old->rights, old->standing->issuer->names, NULL);
+  g_assert (token != NULL);
+  token->lifetime_us = old->lifetime_us;
+  issue (self, caller, token, done, user_data);
+}
+
+void
+hw_tokens_revoke (
+  HwTokens *self, const HwCaller *caller, const char *name, HwTokenDone done, gpointer user_data)
+{
+  g_autoptr (GError) error = NULL;
+  Token *token = find_to_change (self, caller, name, &error);
+
+  if (token == NULL)
+    {
+      done (NULL, error, user_data);
+      return;
+    }
+  end_token (self, token);
+  tell_journal (name, "revoked", caller);
+  save_change (self, (Change){ .token = token, .done = done, .user_data = user_data });
+}
+
+GVariant *
+hw_tokens_list (HwTokens *self, const HwCaller *caller)
+{
+  GVariantBuilder list;
+
+  g_variant_builder_init (&list, G_VARIANT_TYPE ("a(sssx)"));
+  for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
+    {
+      const Token *token = g_tree_node_value (at);
+
+      if (may_change (caller, token))
+        g_variant_builder_add (&list, "(sssx)", token->name, token->rights,
+                               hw_standing_get_name (token->standing->issuer), token->expires_us);
+    }
+  return g_variant_builder_end (&list);
+}
+
+/* --- Tickets --------------------------------------------------------------------------------- */
+
+/* The token of @caller signs. For a local process headwayd's own token does. */
+static char *
+sign (HwTokens *self,
+      const HwCaller *caller,
+      const char *bus,
+      const char *const *topics,
+      const char *origin,
+      gint64 lifetime_us,
+      GError **error)
+{
+  const HwStanding *maker = caller->standing;
+  gboolean has_token = g_str_has_prefix (maker->names[0], NAME_PREFIX);
+  const Token *signer =
+    g_tree_lookup (self->by_name, has_token ? maker->names[0] + strlen (NAME_PREFIX) : OWN_NAME);
+  char *no_names[] = { NULL };
+  g_autofree char *text = NULL;
+
+  if (maker->proof == HW_PROOF_TICKET || maker->validity != HW_VALID)
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
+                           "only a valid token or a local process may ask for a ticket");
+      return NULL;
+    }
+  text =
+    hw_secret_sign (signer->name, signer->digest,
+                    g_variant_new ("(xs^ass^as)", g_get_real_time () + lifetime_us, bus, topics,
+                                   origin, has_token || caller->may_all ? no_names : maker->names));
+  return check_length ("the ticket", text, TICKET_LENGTH_MAX, error) ? g_steal_pointer (&text)
+                                                                     : NULL;
+}
+
+char *
+hw_tokens_issue_ticket (HwTokens *self,
+                        const HwCaller *caller,
+                        const char *bus,
+                        const char *const *topics,
+                        const char *origin,
+                        const char *expires,
+                        GError **error)
+{
+  g_autoptr (HwFilter) filter = hw_filter_new (topics, NULL, error);
+  gint64 lifetime_us = TICKET_LIFETIME_US;
+
+  if (filter == NULL || !hw_bus_name_check (bus, strlen (bus), error) ||
+      !hw_origin_check (origin, error) || !parse_lifetime (expires, &lifetime_us, error) ||
+      !hw_engine_check_right (self->engine, caller, bus, HW_RIGHT_SUBSCRIBE, hw_clock_now (),
+                              error))
+    return NULL;
+  for (guint i = 0; topics[i] != NULL; i++)
+    if (!hw_engine_check_topic (self->engine, caller, HW_VERB_SUBSCRIBE, bus, topics[i], error))
+      return NULL;
+  return sign (self, caller, bus, topics, origin, lifetime_us, error);
+}
+
+char *
+hw_tokens_issue_page_ticket (HwTokens *self,
+                             const HwCaller *caller,
+                             gint64 lifetime_us,
+                             GError **error)
+{
+  static const char *const every_topic[] = { NULL };
+
+  return sign (self, caller, "*", every_topic, "", lifetime_us, error);
+}
+
+/* --- Construction ---------------------------------------------------------------------------- */
+
+void
+hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
+{
+  g_auto (GStrv) maker = NULL;
+  const char *rights = NULL;
+  Token *token = NULL;
+
+  if (g_variant_is_of_type (record, G_VARIANT_TYPE (RECORD_TYPE)))
+    g_variant_get (record, "(xxs&s^as)", NULL, NULL, NULL, &rights, &maker);
+  if (maker != NULL && maker[0] != NULL && check_name (name, NULL))
+    token = token_new (name, rights, maker, NULL);
+  if (token == NULL)
+    {
+      g_warning ("the record of a token is damaged, and the token does not hold any more");
+      return;
+    }
+  g_variant_get (record, RECORD_TYPE, &token->expires_us, &token->lifetime_us, &token->digest, NULL,
+                 NULL);
+  put (self, token);
+}
+
+void
+hw_tokens_set_own (HwTokens *self, const char *text)
+{
+  g_autoptr (Token) token = g_new0 (Token, 1);
+
+  token->name = g_strdup (OWN_NAME);
+  token->digest = hw_secret_digest (text);
+  token->standing = hw_standing_new (g_new0 (char *, 2));
+  token->standing->names[0] = g_strdup_printf ("uid:%u", (guint) getuid ());
+  token->standing->proof = HW_PROOF_TOKEN;
+  if (g_hash_table_contains (self->by_digest, token->digest))
+    return;
+  put (self, g_steal_pointer (&token));
+  if (self->own_file != NULL)
+    tell_journal (OWN_NAME, "renewed", NULL);
+}
+
+gboolean
+hw_tokens_read_own (HwTokens *self, const char *path, GError **error)
+{
+  g_autofree char *text = hw_secret_read_token (path);
+
+  if (text == NULL)
+    text = hw_secret_write_token (path, error);
+  if (text == NULL)
+    return FALSE;
+  hw_tokens_set_own (self, text);
+  g_free (self->own_file);
+  self->own_file = g_strdup (path);
+  return TRUE;
+}
+
+static void
+hw_tokens_finalize (GObject *object)
+{
+  HwTokens *self = HW_TOKENS (object);
+
+  g_clear_handle_id (&self->timer_id, g_source_remove);
+  g_hash_table_unref (self->tickets);
+  g_hash_table_unref (self->by_digest);
+  g_tree_unref (self->by_name);
+  g_free (self->own_file);
+  g_object_unref (self->engine);
+  G_OBJECT_CLASS (hw_tokens_parent_class)->finalize (object);
+}
+
+static void
+hw_tokens_class_init (HwTokensClass *klass)
+{
+  G_OBJECT_CLASS (klass)->finalize = hw_tokens_finalize;
+}
+
+static int
+compare_names (gconstpointer a, gconstpointer b, gpointer user_data)
+{
+  return strcmp (a, b);
+}
+
+static void
+hw_tokens_init (HwTokens *self)
+{
+  self->by_name = g_tree_new_full (compare_names, NULL, NULL, (GDestroyNotify) token_free);
+  self->by_digest = g_hash_table_new (g_str_hash, g_str_equal);
+  self->tickets =
+    g_hash_table_new_full (g_str_hash, g_str_equal, g_free, (GDestroyNotify) ticket_free);
+}
+
+HwTokens *
+hw_tokens_new (HwEngine *engine, HwTokenSave save, gpointer user_data)
+{
+  HwTokens *self = g_object_new (HW_TYPE_TOKENS, NULL);
+  g_autofree char *unknown = hw_secret_new_token ();
+
+  self->engine = g_object_ref (engine);
+  self->save = save;
+  self->save_data = user_data;
+  /* Without a token file, a token that nobody knows signs the tickets of local processes. */
+  hw_tokens_set_own (self, unknown);
+  return self;
+}
