@@ -205,6 +205,20 @@
     </method>
 
     <!--
+        OpenPage:
+        @link: A URL on loopback, which works once, within 60 seconds.
+        @since: 0.1
+
+        Makes a link to the live page, which may do all that the caller may. Without a TCP address on loopback, headwayd listens at a free port there from now on.
+        The caller needs the right to subscribe to the bus ``headway``.
+
+        Errors: ``NotAuthorized``, ``NotSupported`` (headwayd runs without HTTP), ``Unavailable``.
+    -->
+    <method name="OpenPage">
+      <arg name="link" type="s" direction="out"/>
+    </method>
+
+    <!--
         Version:
         @since: 0.1
 

@@ -33,11 +33,9 @@ test_folder()
 }
 
 scripts/install-packages.sh "${sections[@]}"
-if [[ ${1:-} != --long ]]; then
-    # A machine that lacks these skips their tests; CI does not let it.
-    scripts/install-packages.sh clients || echo "check: the tests with published clients may be skipped" >&2
-    scripts/install-npm.sh || echo "check: no published clients, their tests are skipped" >&2
-fi
+# A machine that lacks these skips their tests; CI does not let it.
+scripts/install-packages.sh clients || echo "check: the tests with published clients may be skipped" >&2
+scripts/install-npm.sh || echo "check: no published clients, their tests are skipped" >&2
 
 status=0
 folders=(build)

@@ -2,6 +2,7 @@
 # The name and rights of a caller.
 access_lib = static_library('headway-access', files(
     'caller.c',
+    'codes.c',
     'identity.c',
     'origin.c',
     'rules.c',

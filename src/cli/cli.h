@@ -136,6 +136,7 @@ int hw_cli_info (HwCli *cli, char **argv);
 int hw_cli_close (HwCli *cli, char **argv);
 int hw_cli_backup (HwCli *cli, char **argv);
 int hw_cli_top (HwCli *cli, char **argv);
+int hw_cli_open (HwCli *cli, char **argv);
 int hw_cli_metrics (HwCli *cli, char **argv);
 int hw_cli_token (HwCli *cli, char **argv);
 int hw_cli_ticket (HwCli *cli, char **argv);

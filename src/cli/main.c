@@ -25,6 +25,7 @@ static const Command commands[] = {
   { "close", N_ ("Close a bus"), hw_cli_close },
   { "backup", N_ ("Copy all durable buses into a file"), hw_cli_backup },
   { "top", N_ ("Show who is slow, who floods, and what is lost"), hw_cli_top },
+  { "open", N_ ("Open the live page in a browser"), hw_cli_open },
   { "metrics", N_ ("Print what headwayd counts"), hw_cli_metrics },
   { "access", N_ ("Show who may do what, and why"), hw_cli_access },
   { "token", N_ ("Make, list and revoke tokens for HTTP clients"), hw_cli_token },

@@ -22,6 +22,7 @@ cli_lib = static_library('headway-cli', files(
     'handle.c',
     'info.c',
     'metrics.c',
+    'open.c',
     'output.c',
     'printer.c',
     'pub.c',

@@ -9,12 +9,14 @@
 #include "daemon/journal.h"
 #include "daemon/loop.h"
 #include "daemon/name-holder.h"
+#include "daemon/page-address.h"
 #include "daemon/settings-watch.h"
 #include "daemon/settings.h"
 #include "daemon/systemd.h"
 #include "daemon/takeover.h"
 #include "dbus/service.h"
 #include "http/listener.h"
+#include "http/page.h"
 #include "http/server.h"
 #include "store/marks.h"
 #include "wire/hub.h"
@@ -459,7 +461,35 @@ open_http (HwDaemon *self, GError **error)
   if (!listens_at (self, "unix:") &&
       !hw_http_server_listen_unix (self->http, self->options->http_socket, error))
     return FALSE;
-  return listens_at (self, "http:") || listen_on_addresses (self, error);
+  if (!listens_at (self, "http:") && !listen_on_addresses (self, error))
+    return FALSE;
+  self->has_tcp |= hw_page_address_restore (self->http, self->options->runtime_dir);
+  return TRUE;
+}
+
+/* The code comes first, so that a caller without the right opens no port. */
+static char *
+open_page (const HwCaller *caller, gpointer user_data, GError **error)
+{
+  HwDaemon *self = user_data;
+  g_autofree char *code = NULL;
+  g_auto (GStrv) uris = NULL;
+  const char *address;
+
+  if (self->leave_us > 0)
+    {
+      g_propagate_error (error, hw_error_new_stopping ());
+      return NULL;
+    }
+  code = hw_http_page_create_code (hw_http_server_get_context (self->http), caller, error);
+  address =
+    code != NULL ? hw_page_address_ensure (self->http, self->options->runtime_dir, error) : NULL;
+  if (address == NULL)
+    return NULL;
+  self->has_tcp = TRUE;
+  uris = hw_http_server_get_uris (self->http);
+  hw_dbus_service_set_http_uris (self->service, (const char *const *) uris);
+  return g_strconcat (address, "/#", code, NULL);
 }
 
 static void
@@ -473,6 +503,8 @@ open_service (HwDaemon *self)
     .http_uris = (const char *const *) uris,
     .http_token_file = self->token_file,
     .is_session = !self->options->is_system,
+    .open_page = self->http != NULL ? open_page : NULL,
+    .user_data = self,
   };
 
   if (self->connection == NULL)

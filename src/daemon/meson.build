@@ -8,6 +8,7 @@ daemon_lib = static_library('headway-daemon', files(
     'loop.c',
     'name-holder.c',
     'options.c',
+    'page-address.c',
     'settings-watch.c',
     'settings.c',
     'storms.c',

@@ -29,6 +29,8 @@ typedef struct
   char **capabilities;   /* owned */
   char **http_uris;      /* owned */
   char *http_token_file; /* owned */
+  HwOpenPage open_page;  /* nullable */
+  gpointer user_data;    /* borrowed */
 } Manager;
 
 struct _HwDBusService
@@ -210,6 +212,26 @@ handle_list_metrics (HwDBusCall *call)
 }
 
 static void
+handle_open_page (HwDBusCall *call)
+{
+  Manager *self = (Manager *) call->object;
+  g_autofree char *link = NULL;
+  GError *error = NULL;
+
+  if (self->open_page == NULL)
+    {
+      hw_dbus_call_refuse (call, HW_ERROR_NOT_SUPPORTED,
+                           "the live page needs HTTP, and headwayd runs with --no-http");
+      return;
+    }
+  link = self->open_page (&call->peer->caller, self->user_data, &error);
+  if (link != NULL)
+    hw_dbus_call_return (call, g_variant_new ("(s)", link));
+  else
+    hw_dbus_call_fail (call, error);
+}
+
+static void
 manager_add_properties (HwDBusObject *object, GVariantBuilder *properties)
 {
   Manager *self = (Manager *) object;
@@ -241,6 +263,7 @@ static const HwDBusMethod manager_methods[] = {
   { "RenewToken", hw_dbus_renew_token, 4096, TRUE },
   { "RevokeToken", hw_dbus_revoke_token, 4096, TRUE },
   { "ListTokens", hw_dbus_list_tokens },
+  { "OpenPage", handle_open_page, 0, TRUE },
   { "CreateTicket", hw_dbus_create_ticket, 4096 },
   { NULL },
 };
@@ -265,6 +288,8 @@ manager_new (HwDBusDoor *door, const HwDBusServiceInfo *info)
 {
   Manager *self = hw_dbus_object_new (door, &manager_interface, sizeof *self);
 
+  self->open_page = info->open_page;
+  self->user_data = info->user_data;
   self->version = g_strdup (info->version);
   self->capabilities = dup_strv (info->capabilities);
   self->http_uris = dup_strv (info->http_uris);

@@ -5,6 +5,9 @@
 
 G_BEGIN_DECLS
 
+/* Returns: (transfer full) (nullable): a link to the live page for @caller. */
+typedef char *(*HwOpenPage) (const HwCaller *caller, gpointer user_data, GError **error);
+
 /**
  * HwDBusServiceInfo:
  * @version: of headwayd
@@ -12,6 +15,8 @@ G_BEGIN_DECLS
  * @http_uris: (nullable): where headwayd listens
  * @http_token_file: (nullable): NULL where no token is asked for
  * @is_session: whether callers of the same user may name principals
+ * @open_page: (nullable): NULL without HTTP
+ * @user_data: for @open_page; outlives the service
  *
  * The properties of the Manager. Copied.
  */
@@ -22,6 +27,8 @@ typedef struct
   const char *const *http_uris;
   const char *http_token_file;
   gboolean is_session;
+  HwOpenPage open_page;
+  gpointer user_data;
 } HwDBusServiceInfo;
 
 #define HW_DBUS_TYPE_SERVICE (hw_dbus_service_get_type ())

@@ -45,6 +45,7 @@ hw_http_context_new (HwEngine *engine, HwStreamHub *hub)
 {
   HwHttpContext *self = g_rc_box_new0 (HwHttpContext);
 
+  self->codes = hw_codes_new ();
   self->engine = g_object_ref (engine);
   self->hub = g_object_ref (hub);
   return self;
@@ -64,6 +65,8 @@ context_clear (gpointer data)
   hw_http_settings_clear (&self->settings);
   g_clear_object (&self->hub);
   g_clear_object (&self->engine);
+  hw_codes_free (self->codes);
+  g_free (self->socket_path);
   g_free (self->date);
 }
 

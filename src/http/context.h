@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "access/codes.h"
 #include "access/tokens.h"
 #include "engine/engine.h"
 #include "wire/hub.h"
@@ -38,8 +39,10 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwHttpSettings, hw_http_settings_clear)
  */
 typedef struct
 {
-  HwEngine *engine; /* owned */
-  HwStreamHub *hub; /* owned */
+  HwEngine *engine;  /* owned */
+  HwStreamHub *hub;  /* owned */
+  HwCodes *codes;    /* owned: of links to the live page */
+  char *socket_path; /* owned, nullable: of the first Unix socket */
   HwHttpSettings settings;
   gsize bodies_bytes; /* held by all requests together */
   gboolean is_stopping;

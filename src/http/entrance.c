@@ -8,6 +8,7 @@
 #include "http/connection.h"
 #include "http/dialect.h"
 #include "http/events.h"
+#include "http/page.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -282,7 +283,7 @@ read_credential (HwHttpRequest *request)
 static gboolean
 is_public (const HwHttpRequest *request)
 {
-  return g_strcmp0 (request->segments[0], "health") == 0;
+  return g_strcmp0 (request->segments[0], "health") == 0 || hw_http_page_is_public (request);
 }
 
 static gboolean

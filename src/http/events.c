@@ -237,7 +237,9 @@ parse_query (HwHttpRequest *request, StreamQuery *query)
   query->options.max_queued = request->dialect->max_queued;
   query->options.is_session = query->options.max_queued > 0;
   query->options.owner = principal != NULL ? principal->name : "http";
-  query->options.subscriber = HW_SUBSCRIBER_SSE;
+  query->options.subscriber = request->caller.standing->proof == HW_PROOF_PAGE_TICKET
+                                ? HW_SUBSCRIBER_MONITOR
+                                : HW_SUBSCRIBER_SSE;
   hw_route_options_init (&query->options.route, &request->context->engine->limits);
   return parse_max_queued (request, query) && parse_mode (request, query) &&
          parse_fair (request, query) && parse_filter (request, query) &&

@@ -1,6 +1,11 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # The HTTP side.
-http_lib = static_library('headway-http', files(
+page_dir = meson.project_source_root() / 'data' / 'page'
+page_resource = gnome.compile_resources('page-resource', page_dir / 'page.gresource.xml',
+  source_dir: page_dir,
+  c_name: 'hw_page',
+)
+http_lib = static_library('headway-http', page_resource, files(
     'chunks.c',
     'connection.c',
     'context.c',
@@ -9,6 +14,7 @@ http_lib = static_library('headway-http', files(
     'events.c',
     'header.c',
     'listener.c',
+    'page.c',
     'publish.c',
     'query.c',
     'request.c',

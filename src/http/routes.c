@@ -10,6 +10,7 @@
 #include "engine/log/log.h"
 #include "http/dialect.h"
 #include "http/events.h"
+#include "http/page.h"
 #include "http/tickets.h"
 #include "wire/json-body.h"
 #include "wire/metrics.h"
@@ -381,6 +382,6 @@ hw_http_route (HwHttpRequest *request)
     route_bus (request, n_segments);
   else if (n_segments == 1 && strcmp (request->segments[0], "tickets") == 0)
     hw_http_tickets_handle (request);
-  else
+  else if (!hw_http_page_handle (request))
     answer_nothing_here (request);
 }

@@ -224,6 +224,8 @@ start_listener (HwHttpServer *self, HwHttpListener *listener, GError **error)
       g_object_unref (listener);
       return FALSE;
     }
+  if (kind->is_unix && self->context->socket_path == NULL)
+    self->context->socket_path = g_strdup (hw_http_listener_get_uri (listener) + strlen ("unix:"));
   g_ptr_array_add (self->listeners, listener);
   hw_http_listener_start (listener, accepted, self);
   return TRUE;
@@ -267,6 +269,25 @@ hw_http_server_get_uris (HwHttpServer *self)
   for (guint i = 0; i < self->listeners->len; i++)
     g_strv_builder_add (uris, hw_http_listener_get_uri (g_ptr_array_index (self->listeners, i)));
   return g_strv_builder_end (uris);
+}
+
+const char *
+hw_http_server_get_loopback_uri (HwHttpServer *self)
+{
+  for (guint i = 0; i < self->listeners->len; i++)
+    {
+      HwHttpListener *listener = g_ptr_array_index (self->listeners, i);
+
+      if (hw_http_listener_get_kind (listener)->is_loopback)
+        return hw_http_listener_get_uri (listener);
+    }
+  return NULL;
+}
+
+HwHttpContext *
+hw_http_server_get_context (HwHttpServer *self)
+{
+  return self->context;
 }
 
 /* --- The end -------------------------------------------------------------------------------- */

@@ -39,6 +39,10 @@ gboolean hw_http_server_listen_fd (HwHttpServer *self,
 
 /* Such as "http://127.0.0.1:8787" and "unix:/run/…/http.sock". (transfer full) */
 char **hw_http_server_get_uris (HwHttpServer *self);
+/* The first of them on loopback. (transfer none) (nullable) */
+const char *hw_http_server_get_loopback_uri (HwHttpServer *self);
+/* (transfer none) */
+HwHttpContext *hw_http_server_get_context (HwHttpServer *self);
 
 /* Stops accepting connections, and serves those that are there. */
 void hw_http_server_stop_listening (HwHttpServer *self);

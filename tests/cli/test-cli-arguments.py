@@ -33,11 +33,11 @@ class Arguments(unittest.TestCase):
 
     def test_help_names_every_command(self):
         text = self.check(0, "--help").stdout.decode()
-        for command in ("pub", "sub", "buses", "create", "info", "close", "backup", "top", "metrics", "access", "token"):
+        for command in ("pub", "sub", "buses", "create", "info", "close", "backup", "top", "open", "metrics", "access", "token"):
             self.assertIn(f"\n  {command} ", text)
 
     def test_every_command_has_help(self):
-        for command in ("pub", "sub", "buses", "create", "info", "close", "backup", "top", "metrics", "access", "token"):
+        for command in ("pub", "sub", "buses", "create", "info", "close", "backup", "top", "open", "metrics", "access", "token"):
             text = self.check(0, command, "--help").stdout.decode()
             self.assertIn(f"headway {command} [OPTION", text)
 

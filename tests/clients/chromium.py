@@ -4,6 +4,7 @@ import functools
 import http.server
 import json
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -15,7 +16,8 @@ PROGRAMS = ('chromium', 'chromium-headless-shell')
 # Nothing that Chromium does by itself at its start, neither on the network nor in the profile.
 FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
          '--disable-component-update', '--disable-sync', '--disable-extensions', '--disable-dev-shm-usage', '--no-proxy-server',
-         '--disable-breakpad', '--remote-debugging-pipe']
+         '--disable-breakpad', '--remote-debugging-pipe', '--ignore-certificate-errors']
+KEY_CODES = {'Tab': 9, 'Enter': 13, ' ': 32, 'End': 35, 'ArrowDown': 40}
 
 
 def find():
@@ -38,6 +40,56 @@ class Page:
         if 'exceptionDetails' in result:
             raise AssertionError(result['exceptionDetails'])
         return result['result'].get('value')
+
+    def events(self, method):
+        return self.browser.events_of(self.session, method)
+
+    def load(self, url):
+        before = len(self.events('Page.loadEventFired'))
+        answer = self.command('Page.navigate', url=url)
+        if 'errorText' in answer:
+            raise AssertionError(f'{url}: {answer["errorText"]}')
+        harness.wait_for(lambda: len(self.events('Page.loadEventFired')) > before, f'loading {url}')
+
+    def close(self):
+        self.browser.command('Target.closeTarget', targetId=self.command('Target.getTargetInfo')['targetInfo']['targetId'])
+
+    def text(self, selector):
+        """The text of all visible elements that match, two frames from now."""
+        return self.run(f'''new Promise(requestAnimationFrame).then(() => new Promise(requestAnimationFrame)).then(() =>
+            [...document.querySelectorAll({selector!r})].filter(found => found.checkVisibility()).map(found => found.innerText).join(' '))''')
+
+    def wait_text(self, selector, pattern):
+        try:
+            harness.wait_for(lambda: re.search(pattern, self.text(selector)), f'{pattern!r} in {selector}')
+        except AssertionError as error:
+            raise AssertionError(f'{error}: {self.text(selector)[-500:]!r}') from None
+
+    def click(self, selector):
+        """Moves the mouse first, and looks again, because rows change places until the pointer is over them."""
+        def point():
+            x, y = self.run(f'{{ const box = {element}.getBoundingClientRect(); [box.x + box.width / 2, box.y + box.height / 2] }}')
+            self.command('Input.dispatchMouseEvent', type='mouseMoved', x=x, y=y)
+            return self.run(f'{element}.contains(document.elementFromPoint({x}, {y}))') and (x, y)
+
+        element = f'document.querySelector({selector!r})'
+        self.wait_text(selector, '.')
+        x, y = harness.wait_for(point, f'pointing at {selector}')
+        for kind in ('mousePressed', 'mouseReleased'):
+            self.command('Input.dispatchMouseEvent', type=kind, x=x, y=y, button='left', clickCount=1)
+
+    def press(self, *keys):
+        for key in keys:
+            for kind in ('keyDown', 'keyUp'):
+                self.command('Input.dispatchKeyEvent', type=kind, key=key, windowsVirtualKeyCode=KEY_CODES[key], text={'Enter': '\r', ' ': ' '}.get(key, ''))
+
+    def tab_to(self, selector):
+        harness.wait_for(lambda: self.run(f'document.activeElement.matches({selector!r})') or self.press('Tab'), f'the focus on {selector}')
+
+    def type(self, text):
+        """Replaces the text of the field that has the focus."""
+        self.run('document.activeElement.select()')
+        self.command('Input.insertText', text=text)
 
     def requests(self, part):
         """Headers, names in lower case, of the requests that went out to URLs with @part in them."""
@@ -114,20 +166,15 @@ class Chromium:
         with self.changed:
             return [event['params'] for event in self.events if event['method'] == method and event.get('sessionId') == session]
 
-    def open(self, url):
+    def open(self, url, language='en-US'):
         """Opens @url in a tab and waits until it has loaded."""
         target = self.command('Target.createTarget', url='about:blank')['targetId']
         session = self.command('Target.attachToTarget', targetId=target, flatten=True)['sessionId']
         page = Page(self, session)
-        page.command('Page.enable')
-        page.command('Network.enable')
-        answer = page.command('Page.navigate', url=url)
-        if 'errorText' in answer:
-            raise AssertionError(f'{url}: {answer["errorText"]}')
-        with self.changed:
-            if not self.changed.wait_for(lambda: any(event['method'] == 'Page.loadEventFired' and event.get('sessionId') == session
-                                                     for event in self.events), harness.PATIENCE):
-                raise AssertionError(f'{url} does not load')
+        for domain in ('Page', 'Network', 'Runtime', 'Log'):
+            page.command(f'{domain}.enable')
+        page.command('Emulation.setUserAgentOverride', userAgent='Chromium', acceptLanguage=language)
+        page.load(url)
         return page
 
     def tear_down(self):

@@ -98,8 +98,10 @@ class Answer:
 class Daemon:
     """A headwayd with its state on a message bus of its own. It can be stopped, killed and started again."""
 
-    def __init__(self, settings='', arguments=(), is_activated=False):
-        """@is_activated: the listening socket is ours and stays when the daemon goes, as systemd does it."""
+    def __init__(self, settings='', arguments=(), is_activated=False, has_tcp=True, log=subprocess.DEVNULL):
+        """@is_activated: the listening socket is ours and stays when the daemon goes, as systemd does it. @log: gets its messages."""
+        self.has_tcp = has_tcp
+        self.log = log
         self.folder = tempfile.mkdtemp(prefix='headway-clients-')
         self.arguments = list(arguments)
         self.process = None
@@ -132,13 +134,13 @@ class Daemon:
         descriptors = ()
         environment = self.environment
         if self.listener is None:
-            command += ['--http-address', f'127.0.0.1:{self.port}']
+            command += ['--http-address', f'127.0.0.1:{self.port}'] if self.has_tcp else []
         else:
             inherited = above_standard(os.dup(self.listener.fileno()))
             descriptors = (inherited,)
             environment = dict(environment, LISTEN_FDS='1', LISTEN_FDNAMES='http')
             command = ['bash', '-c', f'export LISTEN_PID=$$; exec "$@" 3<&{inherited} {inherited}<&-', 'bash', *command]
-        errors = None if os.environ.get('HEADWAY_TEST_VERBOSE') else subprocess.DEVNULL
+        errors = None if os.environ.get('HEADWAY_TEST_VERBOSE') else self.log
         self.process = subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=errors, text=True, pass_fds=descriptors)
         for descriptor in descriptors:
             os.close(descriptor)

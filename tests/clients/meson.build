@@ -1,13 +1,31 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Published clients against a real headwayd, and the programs of docs/clients.md and docs/handlers.md. scripts/install-npm.sh brings the clients;
 # without them, or without a program of the section [clients] of scripts/packages.txt, the tests are skipped.
-foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'docs-clients', 'docs-handlers', 'readme']
+# Of these programs only some classes run in every check; the suite `long` has the others.
+short_cases = {'docs-web': ['FirstPageTest'], 'page': ['EntranceTest', 'BoardTest', 'SourceTest']}
+foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'docs-clients', 'docs-handlers', 'docs-web', 'page', 'readme']
   test('client-' + client, python,
-    args: files('test-@0@.py'.format(client)),
+    args: [files('test-@0@.py'.format(client)), short_cases.get(client, [])],
     env: test_env,
     depends: [headway_exe, headwayd_exe],
     protocol: 'tap',
     suite: 'clients',
-    timeout: 180,
+    timeout: 400,
+    priority: client in short_cases ? 1 : 0,
+  )
+endforeach
+
+long_browser_env = test_env
+long_browser_env.set('HEADWAY_LONG', '1')
+foreach client, cases : {'docs-web': [], 'page': ['SpeedTest']}
+  test('client-@0@-long'.format(client), python,
+    args: [files('test-@0@.py'.format(client)), cases],
+    env: long_browser_env,
+    depends: [headway_exe, headwayd_exe],
+    protocol: 'tap',
+    suite: 'long',
+    timeout: 600,
+    # The frames of the page are counted on a quiet machine.
+    is_parallel: client != 'page',
   )
 endforeach

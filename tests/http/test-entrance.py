@@ -174,7 +174,7 @@ def tokens():
         for bad in (None, "", "Bearer", "Bearer ", "Bearer " + TOKEN.lower(), "Bearer " + TOKEN[:-1], "Bearer x" + TOKEN,
                     "Bearer " + TOKEN + "x", "Basic " + TOKEN, TOKEN, "Bearer\t" + TOKEN, "Bearer:" + TOKEN):
             headers = [] if bad is None else [("Authorization", bad)]
-            for path in ("/session", "/session/b/events", "/nothing", "/capabilities", "/metrics", "/"):
+            for path in ("/session", "/session/b/events", "/nothing", "/capabilities", "/metrics", "/page/ticket"):
                 answer = server.request("GET", path, headers=headers)
                 assert answer.status == 401, (bad, path, answer)
                 assert answer.headers["www-authenticate"] == "Bearer"
@@ -246,7 +246,7 @@ def methods():
             answer = server.request(method, path)
             assert (answer.status, answer.code) == (405, "method_not_allowed"), (method, path, answer)
             assert answer.headers["allow"] == allow
-        for path in ("/", "/nothing", "/session/b/nothing", "/session/b/events/more", "//", "/health/x", "/Health"):
+        for path in ("/page", "/nothing", "/session/b/nothing", "/session/b/events/more", "//", "/health/x", "/Health"):
             answer = server.request("GET", path)
             assert (answer.status, answer.code) == (404, "not_found"), (path, answer)
 

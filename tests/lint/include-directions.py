@@ -32,7 +32,7 @@ MAY_INCLUDE = {
 }
 # Units, a .c and its .h, that may include each other in a circle.
 CIRCLE = 4
-GENERATED = 'dbus/info.h'
+GENERATED = ('dbus/info.h', 'http/page-resource.h')
 
 # Headers in angle brackets that a folder may not use; of all others anything goes.
 NOT_IN_ENGINE = re.compile(
@@ -72,8 +72,8 @@ def includes(source):
 def judge_quoted(root, folder, name):
     if name == 'config.h':
         return None
-    if name == GENERATED:
-        return None if folder == 'dbus' else f'{folder} may not use the generated D-Bus code'
+    if name in GENERATED:
+        return None if folder == room(name) else f'{folder} may not use the generated {name}'
     target = room(name)
     if '/' not in name:
         return f'"{name}": name the folder, as in "{folder}/{name}"'

@@ -50,6 +50,9 @@
       <arg name="expires" type="s" direction="in"/>
       <arg name="ticket" type="s" direction="out"/>
     </method>
+    <method name="OpenPage">
+      <arg name="link" type="s" direction="out"/>
+    </method>
     <property name="Version" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
     </property>

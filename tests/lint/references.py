@@ -48,6 +48,8 @@ def python_comments(source):
 
 def prose(root, path):
     """What @path says to people; lines keep their numbers."""
+    if path.endswith('.png'):
+        return ''
     text = tap.read(root, path)
     if path.endswith(('.c', '.h')):
         return c_comments(text)

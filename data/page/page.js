@@ -1,0 +1,781 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// The live page reads two streams: the reports of the bus `headway`, and the events of one bus.
+// Text from headwayd reaches the document as textContent only; the page's policy forbids markup.
+
+const KEPT_EVENTS = 5000
+const KEPT_CHARACTERS = 32e6
+const FIRST_EVENTS = 200 // of its history, when somebody chooses a bus
+const ROW_CHARACTERS = 160
+const CURVE_ROUNDS = 30
+const RETRY_MS = 1000
+const RENEW_MS = 10 * 60 * 1000
+
+const $ = id => document.getElementById(id)
+const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
+
+// An unchanged text stays, so that a screen reader does not repeat it.
+function write(element, text) {
+  if (element.textContent !== text) element.textContent = text
+}
+
+// --- Words ---
+
+const GERMAN = {
+  'connecting': 'verbindet',
+  'live': 'live',
+  'headwayd is away': 'headwayd ist fort',
+  'no access': 'kein Zugang',
+  'This page needs a new link': 'Diese Seite braucht einen neuen Link',
+  'A link works once, within a minute. This command makes one:':
+    'Ein Link gilt einmal, eine Minute lang. Dieser Befehl erzeugt einen:',
+  'No bus yet': 'Noch kein Bus',
+  'The first event makes one. Try these lines in a terminal:':
+    'Das erste Ereignis legt einen an. Probieren Sie diese Zeilen in einem Terminal:',
+  'All buses at one look': 'Alle Busse auf einen Blick',
+  'Floods': 'Fluten',
+  'Slow readers': 'Langsame Leser',
+  'Losses': 'Verluste',
+  'Hung handlers': 'Hängende Handler',
+  'None': 'Keine',
+  'Buses': 'Busse',
+  'Who publishes': 'Wer veröffentlicht',
+  'Who reads': 'Wer liest',
+  'Nobody just now': 'Gerade niemand',
+  'Filter': 'Filter',
+  'Filter: text or weather.*': 'Filter: Text oder weather.*',
+  'Remove the filter %': 'Filter % entfernen',
+  'Pause': 'Anhalten',
+  'Resume (% new)': 'Fortsetzen (% neu)',
+  'Events, newest first': 'Ereignisse, neueste zuerst',
+  'No events to show yet': 'Noch keine Ereignisse zu zeigen',
+  'The whole event': 'Das ganze Ereignis',
+  'Close': 'Schließen',
+  'Copy as': 'Kopieren als',
+  'Copied': 'Kopiert',
+  'Copy the text above by hand': 'Kopieren Sie den Text oben von Hand',
+  'Only this topic': 'Nur dieses Thema',
+  'Only this publisher': 'Nur dieser Absender',
+  'Publish…': 'Senden …',
+  'Publish': 'Senden',
+  'Publish an event': 'Ein Ereignis senden',
+  'Bus': 'Bus',
+  'Topic': 'Thema',
+  'Data, as JSON': 'Daten, als JSON',
+  'Cancel': 'Abbrechen',
+  'The data is no JSON. Text needs quotes: "calm"':
+    'Die Daten sind kein JSON. Text braucht Anführungszeichen: "still"',
+  'No answer came, so the event may be published or not':
+    'Es kam keine Antwort: das Ereignis ist vielleicht veröffentlicht',
+  '% events/s': '% Ereignisse/s',
+  '1 event/s': '1 Ereignis/s',
+  '% readers behind': '% Leser im Rückstand',
+  '1 reader behind': '1 Leser im Rückstand',
+  '% behind': '% im Rückstand',
+  '% lost': '% verloren',
+  '% lost at %': '% verloren um %',
+  '% missed': '% verpasst',
+  '% queued': '% wartend',
+  '% more': '% weitere',
+  'on %': 'auf %',
+  'handler of %': 'Handler von %',
+  'live page': 'Live-Seite',
+  'all topics': 'alle Themen',
+  'floods': 'flutet',
+  'limited': 'gebremst',
+  'replaying': 'holt auf',
+  'slow': 'langsam',
+  'loses': 'verliert',
+  'cut off': 'getrennt',
+  'has left': 'gegangen',
+  'ready': 'bereit',
+  'hangs': 'hängt',
+  'gone, denies all': 'fort, lehnt alles ab',
+  'leaving': 'geht',
+  'the ring was too small': 'der Ring war zu klein',
+  'the queue was full': 'die Warteschlange war voll',
+  'an event was too large': 'ein Ereignis war zu groß',
+  'the reader fell out of its window': 'der Leser fiel aus seinem Fenster',
+  'the bus began anew': 'der Bus begann von vorn',
+  'the disk is damaged': 'die Platte ist beschädigt',
+  '% events are missing': '% Ereignisse fehlen',
+  '1 event is missing': '1 Ereignis fehlt',
+  'Events may be missing': 'Vielleicht fehlen Ereignisse',
+  'Connected again, and nothing is missing': 'Wieder verbunden, und nichts fehlt',
+  'This bus has no room for another reader': 'Dieser Bus hat keinen Platz für noch einen Leser',
+  'You may not read this bus': 'Sie dürfen diesen Bus nicht lesen',
+}
+
+const language = navigator.languages.map(tag => tag.slice(0, 2))
+  .find(tag => tag === 'de' || tag === 'en') ?? 'en'
+const number = new Intl.NumberFormat(language).format
+const clock = (ms, length = 12) =>
+  new Date(ms - new Date(ms).getTimezoneOffset() * 60000).toJSON()?.slice(11, 11 + length) ?? '?'
+const join = (...parts) => parts.filter(Boolean).join(' · ')
+
+// Translates `text`, and puts one of `values` in the place of each %.
+function t(text, ...values) {
+  return ((language === 'de' && GERMAN[text]) || text).replace(/%/g, () => {
+    const value = values.shift()
+    return typeof value === 'number' ? number(value) : value
+  })
+}
+
+function translateDocument() {
+  document.documentElement.lang = language
+  for (const element of document.body.querySelectorAll('*')) {
+    for (const name of ['aria-label', 'placeholder'])
+      if (element.hasAttribute(name)) element.setAttribute(name, t(element.getAttribute(name)))
+    for (const node of element.childNodes)
+      if (node instanceof Text) node.data = node.data.replace(/\S.*\S/, text => t(text))
+  }
+}
+
+const eventRate = events => events === 1 ? t('1 event/s') : t('% events/s', events)
+
+function byteRate(bytes) {
+  const power = Math.min(3, Math.floor(Math.log2(bytes || 1) / 10))
+  return `${number(+(bytes / 1024 ** power).toFixed(1))} ${['B', 'KiB', 'MiB', 'GiB'][power]}/s`
+}
+
+// The word and the tone for each state of a reader or handler.
+const STATES = {
+  live: [t('live'), 'good'],
+  replaying: [t('replaying'), 'good'],
+  slow: [t('slow'), 'warn'],
+  loses: [t('loses'), 'bad'],
+  evicted: [t('cut off'), 'bad'],
+  ended: [t('has left'), 'warn'],
+  ready: [t('ready'), 'good'],
+  suspended: [t('hangs'), 'bad'],
+  gone: [t('gone, denies all'), 'bad'],
+  leaving: [t('leaving'), 'good'],
+}
+
+const WAYS = {sse: 'HTTP', dbus: 'D-Bus', stream: 'D-Bus', monitor: t('live page')}
+
+const REASONS = {
+  ring: t('the ring was too small'),
+  budget: t('the queue was full'),
+  count_cap: t('the queue was full'),
+  full: t('the queue was full'),
+  oversize: t('an event was too large'),
+  lagged: t('the reader fell out of its window'),
+  restart: t('the bus began anew'),
+  unknown_position: t('the bus began anew'),
+  damaged: t('the disk is damaged'),
+}
+
+// --- Ticket and streams ---
+
+let instance = {} // host, system and socket of headwayd
+let isLocked = false
+
+const url = (path, query) =>
+  `${path}?${new URLSearchParams({...query, ticket: sessionStorage.ticket})}`
+const eventsPath = bus => `bus/${encodeURIComponent(bus)}/events`
+const post = (address, body) =>
+  fetch(address, {method: 'POST', headers: {'Content-Type': 'application/json'}, body})
+
+function showConnection(text, tone) {
+  write($('connection'), text)
+  $('connection').dataset.tone = tone
+  $('board').classList.toggle('stale', tone !== 'good')
+}
+
+function showView(id) {
+  for (const view of document.querySelector('main').children) view.hidden = view.id !== id
+}
+
+function lock() {
+  isLocked = true
+  sessionStorage.removeItem('ticket')
+  reportStream.close()
+  eventStream?.close()
+  showConnection(t('no access'), 'bad')
+  showView('locked')
+}
+
+// Trades the code of the link, or the old ticket, for a new ticket. Returns whether that worked.
+async function fetchTicket(code) {
+  try {
+    const answer = await post(code ? `page/code?${new URLSearchParams({code})}` : url('page/ticket'))
+    if (!code && [401, 403].includes(answer.status)) lock()
+    if (!answer.ok) return false
+    instance = await answer.json()
+  } catch {
+    return false // headwayd is away, and the streams try again
+  }
+  sessionStorage.ticket = instance.ticket
+  write($('host'), instance.host)
+  document.title = `Headway · ${instance.host}`
+  return true
+}
+
+// A Stream reconnects by itself, because an EventSource would come back with its old ticket.
+class Stream {
+  constructor(bus, query, onEvent, onBreak) {
+    Object.assign(this, {bus, query, onEvent, onBreak})
+  }
+
+  open() {
+    this.close()
+    // A browser has six connections for a server, so hidden tabs give theirs back.
+    if (document.hidden || isLocked) return
+    const source = this.source = new EventSource(url(eventsPath(this.bus), this.query))
+    source.onmessage = ({data, lastEventId}) => {
+      if (lastEventId && 'after' in this.query) this.query.after = lastEventId
+      this.onEvent(JSON.parse(data), data)
+    }
+    source.onerror = async () => {
+      const isRefused = source.readyState === EventSource.CLOSED
+      source.close()
+      const isThere = await fetchTicket()
+      if (this.source === source) this.onBreak(isRefused && isThere)
+      await sleep(isRefused ? 5 * RETRY_MS : RETRY_MS)
+      if (this.source === source) this.open()
+    }
+  }
+
+  close() {
+    this.source?.close()
+    this.source = null
+  }
+}
+
+// --- Reports ---
+
+let reports = [] // of the last whole round
+let nextReports = new Map()
+let curves = new Map() // the last values of each bus, publisher and reader
+let chosenBus = null
+
+const reportStream = new Stream('headway', {}, ({topic, data}) => {
+  if (topic === 'totals') endRound(data)
+  else if (topic?.startsWith('stats.') && data) nextReports.set(topic, data)
+}, isRefused => showConnection(isRefused ? t('no access') : t('headwayd is away'), 'bad'))
+
+const nameOf = row => row.more ? t('% more', row.more) : row.principal || 'system'
+const keyOf = (bus, row) => `${bus} ${'number' in row ? `#${row.number}` : nameOf(row)}`
+const isHung = handler => ['suspended', 'gone'].includes(handler.state)
+const describeLoss = ({lost, lostAt, reason}) =>
+  lostAt ? `${t('% lost at %', lost, clock(lostAt, 5))}: ${REASONS[reason] ?? reason}`
+    : lost > 0 && t('% lost', lost)
+
+function extendCurves() {
+  const old = curves
+  const extend = (key, value) => curves.set(key, [...old.get(key) ?? [], value].slice(-CURVE_ROUNDS))
+  curves = new Map()
+  for (const {bus, events, principals, readers} of reports) {
+    extend(bus, events)
+    for (const row of principals) extend(keyOf(bus, row), row.events)
+    for (const row of readers) extend(keyOf(bus, row), row.lag)
+  }
+}
+
+function endRound(totals) {
+  reports = [...nextReports.values()]
+  nextReports = new Map()
+  extendCurves()
+  showConnection(t('live'), 'good')
+  write($('totals'), join(eventRate(totals.events),
+    totals.behind === 1 ? t('1 reader behind') : t('% readers behind', totals.behind),
+    t('% lost', totals.lost)))
+  showView(reports.length > 0 ? 'board' : 'empty')
+  if (reports.length === 0) return showFirstLines()
+  showFindings()
+  chooseBus(reports.find(report => report.bus === sessionStorage.bus) ??
+    reports.find(report => report.bus === chosenBus) ??
+    reports.reduce((busiest, report) => report.events > busiest.events ? report : busiest))
+}
+
+function showFirstLines() {
+  write($('first-lines'), [
+    `${command()} pub news weather.wind '{"knots": 17}'`,
+    `seq 1000 | ${command()} pub news count --lines`,
+    `${command()} sub news --after=0`,
+  ].join('\n'))
+}
+
+// A card names the heaviest of the rows that `pick` finds on any bus.
+function showFinding(id, tone, pick, weigh, describe) {
+  const found = reports.flatMap(report => pick(report).map(row => ({report, row})))
+  const [worst] = found.sort((a, b) => weigh(b.row) - weigh(a.row))
+  const [, name, detail] = $(id).children
+  $(id).disabled = !worst
+  $(id).dataset.tone = worst ? tone : 'good'
+  $(id).onclick = () => preferBus(worst.report)
+  write(name, worst ? worst.row.name || nameOf(worst.row) : t('None'))
+  write(detail, !worst ? '' : join(t('on %', worst.report.bus), describe(worst.row),
+    found.length > 1 && t('% more', found.length - 1)))
+}
+
+function showFindings() {
+  showFinding('floods', 'warn', report => report.principals.filter(row => row.floods),
+    row => row.bytes, row => join(eventRate(row.events), row.limited && t('limited')))
+  // A reader that loses has a card of its own, so a reader that is only slow comes first.
+  showFinding('slow', 'warn', report => report.readers.filter(row => /slow|loses/.test(row.state)),
+    row => row.state === 'slow' ? row.lag : 0, row => t('% behind', row.lag))
+  showFinding('lost', 'bad', report => [...report.readers, ...report.departed].filter(row => row.lostAt),
+    row => row.lostAt, describeLoss)
+  showFinding('hung', 'bad', report => report.handlers.filter(isHung),
+    row => row.missed, row => join(nameOf(row), STATES[row.state][0]))
+}
+
+function drawCurve(svg, top, values = []) {
+  const x = index => 60 * index / Math.max(1, values.length - 1)
+  const points = values.map((value, index) => `${x(index)},${19 - 18 * value / top}`).join(' ')
+  svg.firstChild.setAttribute('points', values.length > 1 ? `0,20 ${points} 60,20` : '')
+  svg.lastChild.setAttribute('points', points)
+}
+
+// A row keeps its element, and its place while pointer or keyboard are in the list.
+function showRows(list, rows) {
+  const old = new Map([...list.children].map(item => [item.dataset.key, item]))
+  const isInUse = list.matches(':hover, :focus-within')
+  // The curves of a list share one scale, so that the heaviest stands out.
+  const top = Math.max(4, ...rows.flatMap(row => curves.get(row.key) ?? []))
+  rows.forEach((row, index) => {
+    const item = old.get(row.key) ?? $('party-row').content.firstElementChild.cloneNode(true)
+    const button = item.firstElementChild
+    const [who, badge, curve, figure] = button.children
+    const [word, tone] = row.state ?? ['', 'good']
+    old.delete(row.key)
+    Object.assign(item.dataset, {key: row.key, tone})
+    Object.assign(button, {onclick: row.choose, disabled: !row.choose, title: join(row.name, row.detail)})
+    button.setAttribute('aria-current', row.key === chosenBus)
+    write(who.firstChild, row.name)
+    write(who.lastChild, row.detail)
+    write(badge, word)
+    write(figure, row.figure ?? '')
+    drawCurve(curve, top, curves.get(row.key))
+    if (!item.isConnected || (!isInUse && list.children[index] !== item))
+      list.insertBefore(item, isInUse ? null : list.children[index] ?? null)
+  })
+  old.forEach(item => item.remove())
+}
+
+function stateOfBus({readers, handlers, principals, behind}) {
+  if (readers.some(row => row.state === 'loses')) return STATES.loses
+  if (handlers.some(isHung)) return STATES.suspended
+  if (principals.some(row => row.floods)) return [t('floods'), 'warn']
+  return behind > 0 ? STATES.slow : null
+}
+
+function showParties({bus, principals, readers, departed, handlers}) {
+  const handlerRow = row => ({
+    key: `handler ${keyOf(bus, row)}`,
+    name: row.name || nameOf(row),
+    detail: join(!row.more && t('handler of %', nameOf(row)), row.queued && t('% queued', row.queued),
+      row.missed && t('% missed', row.missed)),
+    state: STATES[row.state],
+  })
+  const readerRow = row => ({
+    key: keyOf(bus, row),
+    name: nameOf(row),
+    detail: describeLoss(row) || join(row.lag && t('% behind', row.lag),
+      WAYS[row.way] ?? row.way, row.patterns?.join(' ')),
+    state: STATES[row.state],
+    choose: row.more ? null : () => filterByReader(row),
+  })
+  showRows($('buses'), reports.map(report => ({
+    key: report.bus,
+    name: report.bus,
+    detail: eventRate(report.events),
+    state: stateOfBus(report),
+    choose: () => preferBus(report),
+  })))
+  showRows($('principals'), principals.map(row => ({
+    key: keyOf(bus, row),
+    name: nameOf(row),
+    detail: join(byteRate(row.bytes), row.queued && t('% queued', row.queued)),
+    state: row.floods ? [row.limited ? t('limited') : t('floods'), 'warn'] : null,
+    figure: `${number(row.events)}/s`,
+    choose: row.more ? null : () => filterByPrincipal(nameOf(row)),
+  })))
+  showRows($('readers'), [
+    ...handlers.filter(isHung).map(handlerRow),
+    ...[...readers, ...departed].map(readerRow),
+    ...handlers.filter(row => !isHung(row)).map(handlerRow),
+  ])
+}
+
+function preferBus(report) {
+  sessionStorage.bus = report.bus
+  chooseBus(report)
+}
+
+function chooseBus(report) {
+  if (chosenBus !== report.bus) {
+    chosenBus = report.bus
+    write($('bus'), chosenBus)
+    readEvents(report)
+  }
+  showParties(report)
+}
+
+// --- Events ---
+
+// A Backlog keeps the newest entries. An entry is an event, or a note of the page, which has a tone.
+class Backlog {
+  entries = []
+  characters = 0
+
+  add(entry) {
+    this.entries.push(entry)
+    this.characters += entry.text.length
+    while (this.entries.length > KEPT_EVENTS || this.characters > KEPT_CHARACTERS)
+      this.characters -= this.entries.shift().text.length
+  }
+}
+
+let eventStream = null
+let all = new Backlog()
+let matching = new Backlog() // apart from `all`, so that a flood pushes no rare match out
+let chipTest = null
+let searchTest = null
+let paused = null // the entries on the screen, and the number of newer ones
+let selected = -1 // counted from the newest entry
+let isDrawPending = false
+
+const passes = entry => entry.tone || [chipTest, searchTest].every(test => !test || test(entry))
+const shownEntries = () => (paused ?? matching).entries
+
+function addEntry(entry) {
+  all.add(entry)
+  if (!passes(entry)) return
+  matching.add(entry)
+  if (paused) paused.newer++
+  drawSoon()
+}
+
+function showBanner(text, tone) {
+  write($('missed'), text)
+  $('missed').dataset.tone = tone
+}
+
+// The banner repeats a note, because a flood pushes it out of the list at once.
+function addNote(text, tone) {
+  addEntry({time: Date.now(), text, tone})
+  showBanner(join(clock(Date.now(), 8), text), tone)
+}
+
+function describeGap({count, reason}) {
+  const known = count === 1 ? t('1 event is missing') : t('% events are missing', count)
+  return `${count ? known : t('Events may be missing')}: ${REASONS[reason] ?? reason}`
+}
+
+function readEvents({bus, lastId}) {
+  let hasBegun = false // a gap in the history before the page's first event is no loss
+  let wasAway = false
+
+  function onEvent({id, type, topic = type, principal = 'system', data, _meta}, text) {
+    if (id) {
+      // A publisher may put anything into _meta.
+      const time = Number.isFinite(_meta?.serverTimestamp) ? _meta.serverTimestamp : Date.now()
+      hasBegun = true
+      addEntry({bus, id, type, topic, principal, text, time})
+    } else if (type === 'gap' && hasBegun) {
+      wasAway = false
+      addNote(describeGap(data), 'bad')
+    } else if (type === 'replay_complete') {
+      if ($('missed').dataset.tone === 'warn') showBanner('')
+      if (wasAway) addNote(t('Connected again, and nothing is missing'), 'good')
+      hasBegun = true
+      wasAway = false
+    } else if (type === 'closed' && data.reason === 'limit') {
+      showBanner(t('This bus has no room for another reader'), 'warn')
+    }
+  }
+
+  function onBreak(isRefused) {
+    wasAway = hasBegun
+    if (isRefused) showBanner(t('You may not read this bus'), 'warn')
+  }
+
+  eventStream?.close()
+  eventStream = new Stream(bus, {after: Math.max(0, lastId - FIRST_EVENTS)}, onEvent, onBreak)
+  eventStream.open()
+  all = new Backlog()
+  setPaused(false)
+  showBanner('')
+  setChip()
+}
+
+// --- Filters ---
+
+// A star stands for one segment, and at the end for all the rest (decision 41).
+function matchesPattern(pattern, topic) {
+  const wanted = pattern.split('.')
+  const found = topic.split('.')
+  return (pattern.endsWith('.*') ? found.length >= wanted.length : found.length === wanted.length) &&
+    wanted.every((segment, index) => segment === '*' || segment === found[index])
+}
+
+function applyFilters() {
+  matching = new Backlog()
+  for (const entry of all.entries.filter(passes)) matching.add(entry)
+  if (paused) paused.entries = paused.unfiltered.filter(passes)
+  selected = -1
+  $('events').scrollTop = 0
+  drawSoon()
+}
+
+function setChip(label, test) {
+  chipTest = test
+  $('chip').hidden = !test
+  write($('chip'), test ? `✕ ${label}` : '')
+  $('chip').setAttribute('aria-label', t('Remove the filter %', label))
+  applyFilters()
+}
+
+const filterByTopic = topic => setChip(topic, event => event.topic === topic)
+const filterByPrincipal = name => setChip(name, event => event.principal === name)
+
+function filterByReader(row) {
+  setChip(join(nameOf(row), row.patterns?.join(' ') ?? t('all topics')),
+    event => row.patterns?.some(pattern => matchesPattern(pattern, event.topic)) ?? true)
+}
+
+$('chip').onclick = () => {
+  setChip()
+  $('search').focus()
+}
+
+$('search').oninput = () => {
+  const wanted = $('search').value.trim()
+  const hasText = event => [event.topic, event.principal, dataOf(event.text)]
+    .some(text => text.toLowerCase().includes(wanted.toLowerCase()))
+  searchTest = wanted.includes('*') ? event => matchesPattern(wanted, event.topic) : wanted && hasText
+  applyFilters()
+}
+
+// --- The list ---
+
+const rowHeight = () => parseFloat(getComputedStyle($('events')).lineHeight)
+
+function drawSoon() {
+  if (!isDrawPending) requestAnimationFrame(draw)
+  isDrawPending = true
+}
+
+function drawRow(row, entry) {
+  const cells = entry.tone ? ['', entry.text, '', '']
+    : [entry.topic, dataOf(entry.text, ROW_CHARACTERS), entry.principal, `#${entry.id}`]
+  for (const [index, text] of [clock(entry.time), ...cells].entries()) write(row.children[index], text)
+  row.dataset.tone = entry.tone ?? ''
+  row.entry = entry
+}
+
+// Only the visible entries have elements, so a frame costs the same at any rate.
+function draw() {
+  const [list, rows, entries, height] = [$('events'), $('rows'), shownEntries(), rowHeight()]
+  isDrawPending = false
+  list.hidden = entries.length === 0
+  $('no-events').hidden = !list.hidden
+  const first = Math.min(entries.length, Math.floor(Math.max(0, list.scrollTop) / height))
+  const count = Math.min(entries.length - first, Math.ceil(list.clientHeight / height) + 1)
+  while (rows.children.length > count) rows.lastChild.remove()
+  while (rows.children.length < count) rows.append($('event-row').content.firstElementChild.cloneNode(true))
+  Object.assign(rows.style, {height: `${entries.length * height}px`, paddingTop: `${first * height}px`})
+  for (let index = first; index < first + count; index++) {
+    const row = rows.children[index - first]
+    if (row.entry !== entries.at(-1 - index)) drawRow(row, entries.at(-1 - index))
+    row.id = `event-${index}`
+    row.setAttribute('aria-selected', index === selected)
+    row.setAttribute('aria-posinset', index + 1)
+    row.setAttribute('aria-setsize', entries.length)
+  }
+  if ($(`event-${selected}`)) list.setAttribute('aria-activedescendant', `event-${selected}`)
+  else list.removeAttribute('aria-activedescendant')
+  write($('pause'), paused ? t('Resume (% new)', paused.newer) : t('Pause'))
+  $('pause').dataset.tone = paused ? 'warn' : ''
+}
+
+function setPaused(wanted) {
+  if (wanted) {
+    paused ??= {entries: [...matching.entries], unfiltered: [...all.entries], newer: 0}
+  } else {
+    paused = null
+    selected = -1
+    $('events').scrollTop = 0
+  }
+  drawSoon()
+}
+
+function select(index) {
+  const [list, height] = [$('events'), rowHeight()]
+  setPaused(true)
+  selected = Math.max(0, Math.min(index, shownEntries().length - 1))
+  list.scrollTop = Math.max(Math.min(list.scrollTop, selected * height),
+    (selected + 1) * height - list.clientHeight)
+}
+
+$('pause').onclick = () => setPaused(!paused)
+// Scrolling pauses, or new events would push away the ones that somebody looks for.
+$('events').onscroll = () => $('events').scrollTop > 0 ? setPaused(true) : drawSoon()
+new ResizeObserver(drawSoon).observe($('events'))
+
+$('events').onkeydown = press => {
+  const steps = {ArrowDown: 1, ArrowUp: -1, PageDown: 10, PageUp: -10, Home: -Infinity, End: Infinity}
+  if (press.key in steps) select(selected + steps[press.key])
+  else if (press.key === 'Enter') showDetail(shownEntries().at(-1 - Math.max(0, selected)))
+  else if (press.key === ' ') setPaused(!paused)
+  else return
+  press.preventDefault()
+}
+
+// A row may show another event by the time the button is released.
+let pressedEntry = null
+$('rows').onpointerdown = ({target}) => { pressedEntry = target.closest('div').entry }
+$('rows').onclick = ({target}) => {
+  const entry = pressedEntry ?? target.closest('div').entry
+  pressedEntry = null
+  if (target.matches('.topic')) filterByTopic(entry.topic)
+  else if (target.matches('.principal')) filterByPrincipal(entry.principal)
+  else showDetail(entry)
+}
+
+// --- One event ---
+
+// The page shows JSON as text, because JSON.parse() would round large numbers.
+const STRING_OR_SIGN = /"[^"\\]*(?:\\.[^"\\]*)*"?|\{\}|\[\]|[{}[\],:]|\s+/g
+const DEPTH_STEPS = {'{': 1, '[': 1, '}': -1, ']': -1}
+
+function dataOf(envelope, most = Infinity) {
+  const rest = envelope.slice(envelope.indexOf('"data":') + '"data":'.length).slice(0, most)
+  let depth = 0
+  for (const {0: token, index} of rest.matchAll(STRING_OR_SIGN)) {
+    if (depth === 0 && (token === ',' || token === '}')) return rest.slice(0, index)
+    depth += DEPTH_STEPS[token] ?? 0
+  }
+  return `${rest}…`
+}
+
+function indent(json) {
+  let depth = 0
+  return json.replace(STRING_OR_SIGN, token => {
+    const step = DEPTH_STEPS[token] ?? 0
+    depth += step
+    const lineEnd = `\n${'  '.repeat(Math.min(depth, 12))}`
+    if (step < 0) return lineEnd + token
+    if (step > 0 || token === ',') return token + lineEnd
+    return token === ':' ? ': ' : token.trim()
+  })
+}
+
+const literal = JSON.stringify
+const command = () => instance.system ? 'headway --system' : 'headway'
+const shell = (...words) =>
+  words.map(word => /^[\w./:=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`).join(' ')
+const bodyOf = (topic, data, type) => `${literal({topic, type}).slice(0, -1)},"data":${data}}`
+const objectPath = bus => '/org/headway/Headway1/bus/' +
+  bus.replace(/^\d|[^A-Za-z\d]/g, sign => `_${sign.charCodeAt(0).toString(16)}`)
+
+// Each recipe publishes an event again. `type` is undefined for the default type.
+const RECIPES = {
+  headway: (bus, topic, data, type) => `${command()} ` + shell('pub', ...type ? [`--type=${type}`] : [],
+    ...[bus, topic, data].some(word => word.startsWith('-')) ? ['--'] : [], bus, topic, data),
+  curl: (bus, topic, data, type) => shell('curl', '--unix-socket', instance.socket,
+    `http://localhost/${eventsPath(bus)}`, '--json', bodyOf(topic, data, type)),
+  gdbus: (bus, topic, data, type) => shell('gdbus', 'call', instance.system ? '--system' : '--session',
+    '--dest', 'org.headway.Headway1', '--object-path', objectPath(bus),
+    '--method', 'org.headway.Headway1.Bus.Publish',
+    literal(topic), literal(data), type ? `{"type": <${literal(type)}>}` : '{}'),
+  python: (bus, topic, data, type) => [
+    'import gi',
+    'gi.require_version("Headway", "1")',
+    'from gi.repository import Headway',
+    '',
+    `event = Headway.Event.new(${literal(topic)}, ${literal(data)})`,
+    ...type ? [`event.props.event_type = ${literal(type)}`] : [],
+    `Headway.Client(${instance.system ? 'uri="system"' : ''}).publish_events(${literal(bus)}, [event])`,
+  ].join('\n'),
+}
+
+async function copy(recipe, {bus, topic, text, type}) {
+  const code = recipe(bus, topic, dataOf(text), type === 'message' ? undefined : type)
+  write($('copied'), '')
+  try {
+    await navigator.clipboard.writeText(code)
+    write($('copied'), t('Copied'))
+  } catch {
+    write($('envelope'), code)
+    write($('copied'), t('Copy the text above by hand'))
+  }
+}
+
+function showDetail(event) {
+  if (!event?.id) return
+  write($('detail-title'), join(event.topic, `#${event.id}`))
+  write($('envelope'), indent(event.text))
+  write($('copied'), '')
+  for (const button of document.querySelectorAll('.copy'))
+    button.onclick = () => copy(RECIPES[button.value], event)
+  $('only-topic').onclick = () => filterByTopic(event.topic)
+  $('only-principal').onclick = () => filterByPrincipal(event.principal)
+  $('detail').showModal()
+}
+
+// --- Publishing ---
+
+// Returns the reason of a failure, or ''.
+async function publish({bus, topic, data}) {
+  try {
+    JSON.parse(data)
+  } catch {
+    return t('The data is no JSON. Text needs quotes: "calm"')
+  }
+  try {
+    const answer = await post(url(eventsPath(bus)), bodyOf(topic, data))
+    return answer.ok ? '' : (await answer.json()).error
+  } catch {
+    return t('No answer came, so the event may be published or not')
+  }
+}
+
+for (const button of document.querySelectorAll('.publish')) {
+  button.onclick = () => {
+    if (chosenBus) $('draft').elements.bus.value = chosenBus
+    write($('refusal'), '')
+    $('compose').showModal()
+  }
+}
+
+let isPublishing = false // a handler may take seconds, in which a second click must not count
+$('cancel').onclick = () => $('compose').close()
+$('draft').onsubmit = async submission => {
+  submission.preventDefault()
+  if (isPublishing) return
+  isPublishing = true
+  const draft = Object.fromEntries(new FormData($('draft')))
+  const refusal = await publish(draft)
+  isPublishing = false
+  write($('refusal'), refusal)
+  if (refusal) return
+  sessionStorage.bus = draft.bus
+  $('compose').close()
+}
+
+// --- Start ---
+
+function openStreams() {
+  nextReports.clear()
+  reportStream.open()
+  eventStream?.open()
+}
+
+async function start() {
+  const code = location.hash.slice(1)
+  history.replaceState(null, '', location.pathname)
+  translateDocument()
+  const isTraded = code && await fetchTicket(code)
+  if (!sessionStorage.ticket) return lock()
+  if (!isTraded) await fetchTicket()
+  setInterval(() => isLocked || fetchTicket(), RENEW_MS)
+  document.onvisibilitychange = openStreams
+  openStreams()
+}
+
+// A new link in an open tab changes only the part behind the #.
+onhashchange = () => location.reload()
+start()

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "http/page.h"
+
+#include "base/clock.h"
+#include "http/page-resource.h"
+
+#include <string.h>
+
+#define CODE_PATH          "/page/code"
+#define TICKET_PATH        "/page/ticket"
+#define TICKET_LIFETIME_US (12 * G_TIME_SPAN_HOUR)
+
+/* Trusted types make the browser refuse any markup that a script writes. */
+#define POLICY                                                                                     \
+  "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; "   \
+  "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "                                  \
+  "require-trusted-types-for 'script'; trusted-types 'none'"
+
+typedef struct
+{
+  const char *path;
+  const char *resource;
+  const char *type;
+} File;
+
+static const File files[] = {
+  { "/", "/org/headway/page/index.html", "text/html; charset=utf-8" },
+  { "/page/page.css", "/org/headway/page/page.css", "text/css; charset=utf-8" },
+  { "/page/page.js", "/org/headway/page/page.js", "text/javascript; charset=utf-8" },
+};
+
+static gboolean
+is_path (const HwHttpRequest *request, const char *path)
+{
+  return g_strcmp0 (request->header.path, path) == 0;
+}
+
+static const File *
+find_file (const HwHttpRequest *request)
+{
+  for (guint i = 0; i < G_N_ELEMENTS (files); i++)
+    if (is_path (request, files[i].path))
+      return &files[i];
+  return NULL;
+}
+
+static void
+answer_file (HwHttpRequest *request, const File *file)
+{
+  g_autoptr (GBytes) bytes = g_resource_lookup_data (hw_page_get_resource (), file->resource,
+                                                     G_RESOURCE_LOOKUP_FLAGS_NONE, NULL);
+
+  if (!hw_http_request_is_method (request, "GET") && !hw_http_request_is_method (request, "HEAD"))
+    {
+      hw_http_request_answer_method (request, "GET, HEAD");
+      return;
+    }
+  hw_http_request_add_header (request, "Content-Security-Policy", POLICY);
+  hw_http_request_add_header (request, "X-Content-Type-Options", "nosniff");
+  hw_http_request_add_header (request, "Referrer-Policy", "no-referrer");
+  hw_http_request_add_header (request, "Cache-Control", "no-cache");
+  /* A resource ends in NUL. */
+  hw_http_request_answer_as (request, 200, file->type,
+                             g_string_new (g_bytes_get_data (bytes, NULL)));
+}
+
+/* Returns: (transfer full) (nullable): NULL for a caller to whom the page could show nothing. */
+static char *
+issue_ticket (HwHttpContext *context, const HwCaller *caller, GError **error)
+{
+  if (!hw_engine_check_right (context->engine, caller, HW_RESERVED_BUS, HW_RIGHT_READ_ALL,
+                              hw_clock_now (), error))
+    return NULL;
+  return hw_tokens_issue_page_ticket (context->settings.tokens, caller, TICKET_LIFETIME_US, error);
+}
+
+char *
+hw_http_page_create_code (HwHttpContext *context, const HwCaller *caller, GError **error)
+{
+  g_autofree char *ticket = issue_ticket (context, caller, error);
+
+  if (ticket == NULL)
+    return NULL;
+  return hw_codes_add (context->codes, hw_standing_get_name (caller->standing), ticket,
+                       g_get_monotonic_time ());
+}
+
+/* @text: (nullable): any bytes. */
+static void
+append_member (GString *json, const char *name, const char *text)
+{
+  g_autofree char *valid = g_utf8_make_valid (text != NULL ? text : "", -1);
+
+  g_string_append_printf (json, "\"%s\":", name);
+  hw_json_append_string (json, valid, strlen (valid));
+  g_string_append_c (json, ',');
+}
+
+/* The page needs the other members for its title, and for the commands that people copy. */
+static void
+answer_ticket (HwHttpRequest *request, const char *ticket)
+{
+  GString *json = g_string_new ("{");
+
+  append_member (json, "ticket", ticket);
+  append_member (json, "host", g_get_host_name ());
+  append_member (json, "socket", request->context->socket_path);
+  g_string_append_printf (json, "\"system\":%s}",
+                          request->context->settings.is_session ? "false" : "true");
+  hw_http_request_add_header (request, "Cache-Control", "no-store");
+  hw_http_request_answer (request, 200, json);
+}
+
+static void
+trade_code (HwHttpRequest *request)
+{
+  const char *code = hw_http_query_get (request->query, "code", 0);
+  HwInstant now = hw_clock_now ();
+  g_autofree char *ticket =
+    code != NULL ? hw_codes_take (request->context->codes, code, now.monotonic_us) : NULL;
+
+  if (ticket != NULL)
+    {
+      answer_ticket (request, ticket);
+      return;
+    }
+  hw_security_monitor_add (request->context->engine->security, HW_SECURITY_AUTHENTICATION_FAILED,
+                           request->caller.uid, NULL, NULL, now);
+  hw_http_request_answer_text (
+    request, 403, "not_authorized",
+    "a code works once, within 60 seconds; headway open makes a new one");
+}
+
+/* A token is not enough, because a proxy lends its token to all its visitors. */
+static void
+renew_ticket (HwHttpRequest *request)
+{
+  g_autoptr (GError) error = NULL;
+  g_autofree char *ticket = NULL;
+
+  if (request->caller.standing->proof != HW_PROOF_PAGE_TICKET)
+    {
+      hw_http_request_answer_text (request, 403, "not_authorized",
+                                   "only a page ticket gets the next one");
+      return;
+    }
+  ticket = issue_ticket (request->context, &request->caller, &error);
+  if (ticket != NULL)
+    answer_ticket (request, ticket);
+  else
+    hw_http_request_answer_error (request, error);
+}
+
+gboolean
+hw_http_page_is_public (const HwHttpRequest *request)
+{
+  return find_file (request) != NULL || is_path (request, CODE_PATH);
+}
+
+gboolean
+hw_http_page_handle (HwHttpRequest *request)
+{
+  const File *file = find_file (request);
+
+  if (file != NULL)
+    answer_file (request, file);
+  else if (!is_path (request, CODE_PATH) && !is_path (request, TICKET_PATH))
+    return FALSE;
+  else if (!hw_http_request_is_method (request, "POST"))
+    hw_http_request_answer_method (request, "POST");
+  else if (is_path (request, CODE_PATH))
+    trade_code (request);
+  else
+    renew_ticket (request);
+  return TRUE;
+}

@@ -1,0 +1,179 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The first page of docs/web.md in Chromium, on good days and bad ones, directly and behind the proxies of that document."""
+import json
+import os
+import pathlib
+import re
+import signal
+import socket
+import sys
+import time
+
+sys.dont_write_bytecode = True
+import chromium  # noqa: E402
+import harness  # noqa: E402
+from browser_case import DOCS, IS_LONG, BrowserCase  # noqa: E402
+
+AWAY_SECONDS = 30 if IS_LONG else 0
+HANG_SECONDS = 10 if IS_LONG else 1
+CLOSED = 2  # the state of an EventSource that has given up
+os.environ['PATH'] += ':/usr/sbin'
+
+
+def example(language, part='', changes=None):
+    """The block of the document in @language that has @part, with the @changes that this machine needs."""
+    blocks = re.findall(rf'(?ms)^```{language}\n(.*?)^```', pathlib.Path(DOCS, 'web.md').read_text(encoding='utf-8'))
+    text, = (block for block in blocks if part in block)
+    return re.sub('|'.join(map(re.escape, changes)), lambda match: str(changes[match[0]]), text) if changes else text
+
+
+class WebCase(BrowserCase):
+    def write(self, name, text):
+        pathlib.Path(self.folder, name).write_text(text, encoding='utf-8')
+
+    def serve(self, port, *command):
+        def is_listening():
+            self.assertIsNone(server.process.poll(), server.errors)
+            with socket.socket() as probe:
+                return probe.connect_ex(('127.0.0.1', port)) == 0
+
+        server = self.start(*command)
+        harness.wait_for(is_listening, f'listening of {command[0]}')
+        return server
+
+    def open_first_page(self, changes=None):
+        port = harness.free_port()
+        self.write('page.html', example('html'))
+        self.serve(port, sys.executable, '-c', example('python', changes={'8000': port, **(changes or {})}))
+        self.open(f'http://localhost:{port}')
+        self.page.run('errors = 0; events.onerror = () => errors++; 0')
+
+    def publish(self, topic):
+        self.shell(f'headway pub news {topic} 1')
+        self.page.wait_text('body', f'(?m)^{topic}$')
+
+    def assert_shows(self, *words):
+        """Leaves out the events that only tell where the reader is."""
+        self.assertEqual([word for word in self.page.text('body').split() if word not in ('replay_complete', 'position')], list(words))
+        self.assertNotEqual(self.page.run('events.readyState'), CLOSED)
+
+    def reasons(self):
+        events = [json.loads(event['data']) for event in self.page.events('Network.eventSourceMessageReceived')]
+        return [event['data']['reason'] for event in events if event['type'] in ('gap', 'closed')]
+
+    def assert_outlives_an_absence(self):
+        self.publish('before')
+        self.headwayd.stop()
+        time.sleep(AWAY_SECONDS)
+        harness.wait_for(lambda: self.page.run('errors') >= 2, 'a try in vain')
+        self.headwayd.start()
+        self.publish('after')
+        self.assert_shows('before', 'closed', 'after')
+
+
+class FirstPageTest(WebCase):
+    def test_it_waits_for_a_bus_that_nobody_has_made(self):
+        self.assertEqual(len(example('python').splitlines()), 5)
+        self.open_first_page()
+        self.page.wait_text('body', 'replay_complete')
+        self.shell(example('sh', 'headway pub'))
+        self.page.wait_text('body', 'weather.wind')
+        self.assertTrue(self.page.requests('/bus/news/events?ticket=hwt_'))
+
+    def test_a_clean_restart_loses_nothing_and_raises_no_alarm(self):
+        self.open_first_page()
+        self.assert_outlives_an_absence()
+        self.assertEqual(self.reasons(), ['stop'])
+
+    def test_a_crash_is_told_once(self):
+        self.open_first_page()
+        self.publish('before')
+        self.headwayd.restart(signal.SIGKILL)
+        self.page.wait_text('body', 'gap')
+        if IS_LONG:
+            self.headwayd.restart()
+        self.publish('after')
+        self.assert_shows('before', 'gap', *['closed'] * IS_LONG, 'after')
+
+    def test_one_reader_too_many_comes_back(self):
+        self.headwayd.bus('news', max_subscribers=1)
+        other = self.start('headway', 'sub', 'news')
+        self.headwayd.wait_subscribers('news', 1)
+        self.open_first_page()
+        harness.wait_for(lambda: 'limit' in self.reasons() and self.page.run('events.readyState === events.CONNECTING'), 'a refusal that passes')
+        if IS_LONG:
+            other.kill()
+            time.sleep(5)
+            self.publish('room')
+
+    def test_a_ticket_that_expires_is_told_at_each_try(self):
+        self.open_first_page({"'ticket', ": "'ticket', '--expires=2s', "})
+        harness.wait_for(lambda: 'expired' in self.reasons() and self.page.run('events.readyState === events.CONNECTING'), 'the expiry')
+        if IS_LONG:
+            self.shell('headway pub news secret 1')
+            time.sleep(35)
+            self.assertGreater(self.reasons().count('expired'), 1)
+            self.assertNotIn('secret', self.page.text('body'))
+            self.assertNotEqual(self.page.run('events.readyState'), CLOSED)
+
+    def test_a_tab_that_hung_gets_all_4000_events(self):
+        topics = [f'n{number}' for number in range(4000)]
+        self.open_first_page()
+        self.publish('before')
+        self.page.command('Network.disable')
+        tabs = [process['id'] for process in self.browser.command('SystemInfo.getProcessInfo')['processInfo'] if process['type'] == 'renderer']
+        self.signal_all(tabs, signal.SIGSTOP)
+        self.addCleanup(self.signal_all, tabs, signal.SIGCONT)
+        self.shell('headway pub news --ndjson', ''.join(json.dumps({'topic': topic, 'data': 'x' * 2000}) + '\n' for topic in topics))
+        time.sleep(HANG_SECONDS)
+        self.signal_all(tabs, signal.SIGCONT)
+        self.publish('after')
+        self.assert_shows('before', *topics, 'after')
+
+    def signal_all(self, processes, number):
+        for process in processes:
+            try:
+                os.kill(process, number)
+            except ProcessLookupError:
+                continue  # the tab of an earlier test
+
+    def test_the_command_reads_the_totals(self):
+        self.assertIn('"buses":0', self.shell(example('sh', 'totals')))
+
+
+class ProxyTest(WebCase):
+    def setUp(self):
+        super().setUp()
+        self.port = harness.free_port()
+        self.changes = {'/run/headway': f'{self.folder}/headway', 'TOKEN': self.shell(example('sh', 'token create', {' --system': ''}))}
+        self.shell('openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost -keyout events.key -out events.crt')
+
+    def assert_serves_both_pages(self):
+        address = f'https://localhost:{self.port}'
+        self.open_first_page({'{address}': address})
+        self.assert_outlives_an_absence()
+        self.assertEqual({event['response']['protocol'] for event in self.page.events('Network.responseReceived') if event['type'] == 'EventSource'}, {'h2'})
+        self.open(f'{address}/#{self.shell("headway open --print").partition("#")[2]}')
+        self.page.wait_text('#rows', 'after')
+        self.assertEqual(self.page.run('Promise.all(["/bus/news", "/metrics"].map(async path => (await fetch(path)).status))'), [200, 403])
+
+    def test_behind_nginx(self):
+        server = example('nginx', changes={**self.changes, '443': f'127.0.0.1:{self.port}', '/etc/ssl': self.folder, '/var/log/nginx': self.folder})
+        folders = ''.join(f'{kind}_temp_path temp;' for kind in ('client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'))
+        self.write('nginx.conf', f'daemon off; master_process off; pid pid; error_log error.log; events {{}} http {{ access_log error.log; {folders} {server} }}')
+        self.serve(self.port, 'nginx', '-p', self.folder, '-c', 'nginx.conf', '-e', 'stderr')
+        self.assert_serves_both_pages()
+        with open(f'{self.folder}/error.log', encoding='utf-8') as log:
+            self.assert_no_ticket_in(log)
+
+    def test_behind_caddy(self):
+        site = f'{{\nadmin off\nauto_https off\n}}\nhttps://localhost:{self.port} {{\nbind 127.0.0.1\ntls events.crt events.key'
+        self.write('Caddyfile', example('caddyfile', changes={**self.changes, 'events.example.org {': site}))
+        caddy = self.serve(self.port, 'caddy', 'run')
+        self.assert_serves_both_pages()
+        self.assertNotIn('hwt_', ''.join(caddy.errors))
+
+
+if __name__ == '__main__':
+    harness.main(harness.missing((chromium.find() or 'chromium', 'chromium')))

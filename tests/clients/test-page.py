@@ -1,0 +1,302 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The live page in Chromium. With HEADWAY_SCREENSHOTS in the environment, the pictures go into docs/images."""
+import base64
+import html.parser
+import json
+import os
+import re
+import shlex
+import signal
+import sys
+import time
+import unittest
+
+sys.dont_write_bytecode = True
+import chromium  # noqa: E402
+import harness  # noqa: E402
+from browser_case import DOCS, BrowserCase  # noqa: E402
+from unittest_tap import diagnose  # noqa: E402
+
+PAGE = os.path.join(os.path.dirname(DOCS), 'data', 'page')
+TAKES_PICTURES = 'HEADWAY_SCREENSHOTS' in os.environ
+ATTACKS = [lead + markup for lead in ('', '">', "'></span></pre></textarea>", '\n\ndata: --></script></title>') for markup in (
+    '<script>hacked=1</script>', '<img src=x onerror=hacked=1>', '<svg onload=hacked=1>', '<iframe srcdoc="<script>top.hacked=1</script>">',
+    '<a href=javascript:hacked=1>x</a>', '<style>@import"/x"</style>', '<details open ontoggle=hacked=1>', '&lt;i&gt;${hacked=1}$&',
+    '<meta http-equiv=refresh content=0;url=/x>', '<form id=hacked><input autofocus onfocus=hacked=1>')]
+
+# Counts the frames of each second in which the newest row has changed.
+MEASURE = '''new Promise(resolve => {
+  const began = performance.now(), newest = () => +document.querySelector('#rows .id').textContent.slice(1), first = newest()
+  let frames = 0, last = first
+  requestAnimationFrame(function count() {
+    const seconds = (performance.now() - began) / 1000
+    frames += last !== (last = newest())
+    seconds < %d ? requestAnimationFrame(count) : resolve([frames / seconds, (last - first) / seconds])
+  })
+})'''
+
+
+def read(*path):
+    with open(os.path.join(*path), encoding='utf-8') as file:
+        return file.read()
+
+
+class PageCase(BrowserCase):
+    def open_page(self, **options):
+        self.link = self.shell('headway open --print')
+        self.open(self.link, **options)
+        self.addCleanup(self.assert_kept_to_itself, self.page)
+        self.look()
+        self.page.wait_text('#connection', '^live$')
+
+    def assert_kept_to_itself(self, page):
+        self.assertEqual(page.events('Runtime.exceptionThrown'), [])
+        for event in page.events('Network.requestWillBeSent'):
+            self.assertTrue(event['request']['url'].startswith((self.link.partition('#')[0], 'data:')), event['request']['url'])
+        self.assertEqual([event for event in page.events('Log.entryAdded') if event['entry']['source'] == 'security'], [])
+
+    def look(self, scheme='light', width=1360, height=820):
+        self.page.command('Emulation.setDeviceMetricsOverride', width=width, height=height, deviceScaleFactor=1, mobile=width < 500)
+        self.page.command('Emulation.setEmulatedMedia', features=[{'name': 'prefers-color-scheme', 'value': scheme}])
+
+    def act(self, name, *arguments):
+        os.symlink(os.path.join(harness.HERE, 'actor.py'), f'{self.folder}/{name}')
+        return self.start(sys.executable, name, *map(str, arguments))
+
+    def publish_three(self):
+        for topic, principal in (('weather.wind', 'roof'), ('weather.rain', 'garden'), ('door', 'roof')):
+            self.shell(f'headway pub news {topic} \'{{"at": "{principal}"}}\' --principal={principal}')
+
+    def wait_ids(self, *ids):
+        self.page.wait_text('#rows .id', '^' + r'\s+'.join(f'#{id}' for id in ids) + '$')
+
+    def assert_accessible(self):
+        self.page.run(read(harness.HERE, 'node_modules', 'axe-core', 'axe.min.js') + ';0')
+        self.assertEqual(self.page.run('axe.run({preload: false}).then(result => result.violations.map('
+                                       '({id, nodes: [node]}) => [id, node.html, node.failureSummary]))'), [])
+
+
+class EntranceTest(PageCase):
+    def test_the_link_works_once_and_the_tab_goes_on(self):
+        self.open_page()
+        self.assertNotIn('#', self.page.run('location.href'))
+        ticket = self.page.run('sessionStorage.ticket')
+        self.page.load(self.link.partition('#')[0])
+        self.page.wait_text('#connection', '^live$')
+        self.assertNotEqual(self.page.run('sessionStorage.ticket'), ticket)
+        self.open(self.link)
+        self.page.wait_text('#locked', 'needs a new link')
+        self.assert_accessible()
+
+    def test_a_new_token_locks_the_page(self):
+        self.open_page()
+        self.shell('headway token renew')
+        self.page.wait_text('#locked', 'needs a new link')
+
+    def test_the_lines_of_the_empty_page_fill_it(self):
+        self.open_page(language='de-DE')
+        self.page.wait_text('#empty', 'Noch kein Bus')
+        self.assert_accessible()
+        first, flood, reader = self.page.text('#first-lines').splitlines()
+        self.shell(first)
+        self.page.wait_text('#rows', r'weather.wind\s+{"knots": 17}')
+        self.assertIn('weather.wind', self.shell(reader + ' --count=1'))
+        self.shell(flood)
+        self.page.wait_text('#event-0', '#1001$')
+
+
+class BoardTest(PageCase):
+    def test_flood_slow_reader_loss_and_hung_handler_show_without_a_click(self):
+        self.shell('headway create desktop --ring-size=1000000 --ring-max-bytes=200000000; headway create mail; headway create sensors')
+        self.open_page()
+        self.act('indexer.py', 'read', 'desktop', 100, '')
+        self.act('wallboard.py', 'read', 'desktop', 30, 'mode=broadcast')
+        self.act('panel.py', 'read', 'desktop', 1000, 'topic=music.*')
+        self.act('postbox.py', 'hang', 'mail', 'spam-filter', 'mail.*')
+        self.act('fetchmail.py', 'publish', 'mail', 3.4, 'mail.arrived', '{"unread": $}')
+        self.act('station.py', 'publish', 'sensors', 12.3, 'weather.wind', '{"knots": $}')
+        self.act('player.py', 'publish', 'desktop', 61.5, 'music.level', '{"title": "Morning Mood", "peak": $}')
+        self.act('power.py', 'publish', 'desktop', 1.3, 'battery.changed', '{"percent": $}')
+        self.act('downloads.py', 'publish', 'desktop', 600, 'download.progress', '{"file": "debian-12.iso", "percent": $}')
+        self.page.wait_text('#floods', r'prog:downloads.py\s+on desktop · [\d,]+ events/s')
+        self.page.wait_text('#slow', r'prog:indexer.py\s+on desktop · [\d,]+ behind')
+        self.page.wait_text('#lost', r'prog:wallboard.py\s+on desktop · [\d,]+ lost at \d\d:\d\d: the reader fell out of its window')
+        self.page.wait_text('#hung', r'spam-filter\s+on mail · prog:postbox.py · hangs')
+        # The curves of a picture need some history.
+        time.sleep(12 if TAKES_PICTURES else 0)
+        for name, look in {'light': ('light',), 'dark': ('dark',), 'narrow': ('light', 360, 1390)}.items():
+            self.look(*look)
+            self.assert_accessible()
+            if TAKES_PICTURES:
+                with open(os.path.join(DOCS, 'images', f'page-{name}.png'), 'wb') as file:
+                    file.write(base64.b64decode(self.page.command('Page.captureScreenshot')['data']))
+        self.assertEqual(self.page.run('document.documentElement.scrollWidth'), 360)
+        self.page.click('#hung')
+        self.page.wait_text('#readers', r'spam-filter\s+handler of prog:postbox.py')
+
+    def test_a_click_or_a_text_filters(self):
+        self.act('panel.py', 'read', 'news', 1000, 'topic=weather.*')
+        self.open_page()
+        self.publish_three()
+        self.wait_ids(3, 2, 1)
+        self.page.click('#event-1 .topic')
+        self.wait_ids(2)
+        self.page.click('#principals [title^=roof]')
+        self.wait_ids(3, 1)
+        self.page.click('#readers [title^="prog:panel.py"]')
+        self.wait_ids(2, 1)
+        self.page.click('#chip')
+        self.wait_ids(3, 2, 1)
+        for text, found in (('GARD', 2), ('*.wind', 1), ('*', 3)):
+            self.page.type(text)
+            self.wait_ids(found)
+
+    def test_pause_stops_the_list_and_not_the_stream(self):
+        self.publish_three()
+        self.open_page()
+        self.wait_ids(3, 2, 1)
+        self.page.click('#pause')
+        self.shell('seq 6000 | headway pub news count --lines')
+        self.page.wait_text('#pause', r'Resume \(6,000 new\)')
+        self.wait_ids(3, 2, 1)
+        self.page.click('#pause')
+        self.page.wait_text('#event-0', '#6003$')
+        self.page.tab_to('#events')
+        self.page.press('End')
+        self.page.wait_text('[aria-selected=true]', '#1004$')
+
+    def test_the_keyboard_alone_chooses_filters_and_publishes(self):
+        self.headwayd.bus('another')
+        self.publish_three()
+        self.open_page()
+        self.page.tab_to('#buses [title^=news]')
+        self.page.press('Enter')
+        self.wait_ids(3, 2, 1)
+        self.page.tab_to('#events')
+        self.page.press('ArrowDown', 'ArrowDown', 'Enter')
+        self.page.wait_text('#envelope', '"at": "garden"')
+        self.assert_accessible()
+        self.page.tab_to('#only-topic')
+        self.page.press('Enter')
+        self.wait_ids(2)
+        self.page.press(' ')
+        self.page.tab_to('#stream .publish')
+        self.page.press('Enter')
+        self.page.type('weather..rain')
+        self.page.press('Enter')
+        self.page.wait_text('#refusal', 'topic "weather..rain"')
+        self.assert_accessible()
+        self.page.type('weather.rain')
+        self.page.press('Enter')
+        self.wait_ids(4, 2)
+
+    def test_each_copied_command_publishes_the_same_event(self):
+        data = r'''{"text": "it's \"$(exit 1)\" `ü` \\ \u0007", "big": 12345678901234567890, "data": [{}]}'''
+        self.shell(f'headway pub --type=note 1my.news a.b {shlex.quote(data)}')
+        self.open_page()
+        self.browser.command('Browser.grantPermissions', permissions=['clipboardReadWrite', 'clipboardSanitizedWrite'])
+        self.page.click('#event-0 .data')
+        self.page.wait_text('#envelope', '12345678901234567890')
+        for recipe in ('headway', 'curl', 'gdbus'):
+            self.page.click(f'[value={recipe}]')
+            self.page.wait_text('#copied', 'Copied')
+            self.shell(sys.executable if recipe == 'python' else 'sh', self.page.run('navigator.clipboard.readText()'))
+        events = self.shell('headway sub 1my.news --after=0 --count=4 --json')
+        self.assertEqual(events.count(f'"type":"note","data":{data},"topic":"a.b"'), 4, events)
+
+    def test_40_payloads_stay_text_even_without_the_policy(self):
+        self.headwayd.bus('news')
+        self.start('headway', 'sub', 'news', '<svg/onload=hacked=1>')
+        self.open_page()
+        self.page.command('Page.setBypassCSP', enabled=True)
+        self.page.load(self.link.partition('#')[0])
+        self.page.wait_text('#readers', '<svg/onload=hacked=1>')
+        self.assertEqual(len(set(ATTACKS)), 40)
+        for attack in ATTACKS:
+            topic = re.sub(r'[\s.]', '/', attack)
+            self.headwayd.publish('news', topic, attack, meta=json.dumps({attack: attack, 'serverTimestamp': {'toString': attack}}))
+            self.page.wait_text('#event-0', re.escape(topic) + r'\s+' + re.escape(json.dumps(attack)))
+            self.page.run('document.querySelector("#event-0 .data").click()')
+            self.assertEqual(json.loads(self.page.text('#envelope'))['data'], attack)
+            self.assertEqual(self.page.run('document.querySelectorAll(":is(#rows span, .who > *, h2, pre) *").length'), 0)
+        self.assertEqual(self.page.run('typeof hacked'), 'undefined')
+
+    def test_it_says_what_it_missed_over_a_restart(self):
+        self.publish_three()
+        self.open_page()
+        self.wait_ids(3, 2, 1)
+        self.headwayd.stop()
+        self.page.wait_text('#connection', 'headwayd is away')
+        self.headwayd.start()
+        self.headwayd.publish('news')
+        self.page.wait_text('#missed', 'nothing is missing')
+        self.wait_ids(4, 3, 2, 1)
+        self.headwayd.restart(signal.SIGKILL)
+        self.wait_ids(self.headwayd.publish('news'), 4, 3, 2, 1)
+        self.assertEqual(self.page.text('#rows').count('Events may be missing: the bus began anew'), 1)
+
+    def test_a_hidden_tab_leaves_and_counts_what_it_missed(self):
+        self.headwayd.bus('news', ring_size=2)
+        self.publish_three()
+        self.open_page()
+        self.wait_ids(3, 2)
+        self.assertEqual(self.page.text('#missed'), '')
+        self.addCleanup(self.browser.open('data:,another tab').close)
+        self.headwayd.wait_subscribers('news', 0)
+        self.headwayd.publish_many('news', range(42))
+        self.page.command('Page.bringToFront')
+        self.page.wait_text('#rows', r'#44\s+[\d:.]+\s+40 events are missing: the ring was too small\s+[\d:.]+\s+door')
+
+
+class SpeedTest(PageCase):
+    def test_10000_events_a_second_keep_30_frames_and_flat_memory(self):
+        self.open_page()
+        # DevTools would copy each event.
+        self.page.command('Network.disable')
+        self.act('flood.py', 'publish', 'news', 10000, 'download.progress', '{"file": "debian-12.iso", "percent": $}')
+        self.page.wait_text('#rows', 'download')
+        time.sleep(2)
+        spans = []
+        for _ in range(6):
+            frames, events = self.page.run(MEASURE % 10)
+            self.page.command('HeapProfiler.collectGarbage')
+            heap = sum(size for name, size in self.page.command('Runtime.getHeapUsage').items() if name != 'totalSize')
+            diagnose(f'{frames:.1f} frames/s, {events:.0f} events/s, {heap / 2**20:.2f} MiB')
+            spans.append((frames, events, heap))
+        frames, events, heaps = zip(*spans)
+        self.assertGreaterEqual(min(frames), 30)
+        self.assertGreater(sum(events) / len(events), 9900)
+        self.assertLess(heaps[-1], heaps[0] * 1.25)
+        self.assertEqual(self.page.text('#missed'), '')
+
+
+class Words(html.parser.HTMLParser):
+    """Collects the texts of a document that need a translation."""
+
+    def __init__(self):
+        super().__init__()
+        self.found = set()
+        self.is_translated = False
+
+    def handle_starttag(self, tag, attrs):
+        self.is_translated = tag != 'title' and ('translate', 'no') not in attrs
+        self.found |= {value for name, value in attrs if name in ('aria-label', 'placeholder')}
+
+    def handle_data(self, data):
+        if self.is_translated and data.strip():
+            self.found.add(data.strip())
+
+
+class SourceTest(unittest.TestCase):
+    def test_german_has_every_text_and_no_other(self):
+        script, words = read(PAGE, 'page.js'), Words()
+        words.feed(read(PAGE, 'index.html'))
+        self.assertEqual(set(re.findall(r"(?m)^  '(.+?)':", script)), words.found | set(re.findall(r"\bt\('(.+?)'", script)))
+
+    def test_the_page_has_at_most_1500_lines(self):
+        self.assertLessEqual(sum(read(PAGE, name).count('\n') for name in os.listdir(PAGE)), 1500)
+
+
+if __name__ == '__main__':
+    harness.main(harness.missing((chromium.find() or 'chromium', 'chromium'), ('node', 'nodejs'), has_packages=True))

@@ -1,0 +1,91 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""`headway open` and the routes of the live page, without a browser (decisions 187, 188)."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import socket
+import sys
+import unittest.mock
+
+sys.dont_write_bytecode = True
+from access_case import AccessCase, bearer, next_event  # noqa: E402
+from daemon_harness import MANAGER, ROOT, Client, main, wait_until  # noqa: E402
+
+
+class PageTest(AccessCase):
+    def code(self, client: Client | None = None) -> str:
+        return (client or self.root).manager("OpenPage")[0].partition("#")[2]
+
+    def ticket(self, client: Client | None = None) -> str:
+        return self.ask("POST", f"/page/code?code={self.code(client)}")[1]["ticket"]
+
+    def tcp_uris(self) -> list[str]:
+        return [uri for uri in self.root.get(ROOT, MANAGER, "HttpUris") if uri.startswith("http:")]
+
+    def test_only_the_files_need_no_token(self) -> None:
+        self.run_system()
+        for path in ("/", "/page/page.css", "/page/page.js"):
+            self.assertIn("default-src 'none'", self.get(path).headers["Content-Security-Policy"])
+        self.assertEqual([self.get(path).status for path in ("/page/ticket", "/page/other", "/bus/headway/events")], [401] * 3)
+
+    def test_a_code_works_once_and_not_for_another_origin(self) -> None:
+        self.run_system()
+        path = f"/page/code?code={self.code()}"
+        self.assertEqual(self.ask("POST", path, Origin="http://evil.example")[0], 403)
+        self.assertEqual(self.ask("POST", "/page/code")[0], 403)
+        self.assertEqual([self.ask(method, path)[0] for method in ("GET", "POST", "POST")], [405, 200, 403])
+
+    def test_a_renewed_ticket_may_do_what_its_maker_may(self) -> None:
+        self.run_system("uid:1 subscribe headway", "uid:1 publish mine")
+        ticket = self.ask("POST", f"/page/ticket?ticket={self.ticket(self.client_of(1))}")[1]["ticket"]
+        self.assertEqual([self.post(ticket, bus) for bus in ("mine", "other")], [200, 403])
+        self.assertEqual(next_event(self.get(f"/bus/headway/events?ticket={ticket}"))["topic"], "stats.mine")
+        self.assertEqual(self.get(f"/bus/mine?ticket={ticket}", Origin="http://evil.example").status, 403)
+
+    def test_a_token_gets_no_page_ticket(self) -> None:
+        self.run_system()
+        self.assertEqual(self.ask("POST", "/page/ticket", **bearer(self.own_token()))[0], 403)
+
+    def test_a_user_without_the_right_opens_no_port_and_reads_no_report(self) -> None:
+        self.run_daemon("--system", f"--config={self.rules('uid:1 subscribe news')}")
+        self.assert_refused("NotAuthorized", self.code, self.client_of(1))
+        self.assert_refused("NotAuthorized", self.client_of(1).subscribe, "headway")
+        self.assertEqual(self.tcp_uris(), [])
+
+    def test_all_links_share_one_port_which_outlives_a_restart(self) -> None:
+        daemon = self.run_daemon()
+        address, = {self.headway("open", "--print").partition("/#")[0] for _ in range(2)}
+        self.assertEqual(self.tcp_uris(), [address])
+        self.assert_clean(daemon)
+        self.run_daemon()
+        self.assertEqual(self.tcp_uris(), [address])
+
+    def test_a_port_that_is_taken_stops_no_start(self) -> None:
+        port = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+        os.mkdir(f"{self.folder}/run")
+        pathlib.Path(self.folder, "run", "page-port").write_text(str(port), encoding="ascii")
+        self.assertIn("need a new link", self.run_daemon().errors())
+        self.assertNotIn(f":{port}/", self.headway("open", "--print"))
+
+    def test_without_http_it_says_why(self) -> None:
+        self.run_daemon("--no-http")
+        self.assertIn("--no-http", self.headway("open", status=1))
+
+    def test_the_default_browser_gets_the_printed_link(self) -> None:
+        self.run_daemon()
+        folder = pathlib.Path(self.folder)
+        (folder / "applications").mkdir()
+        (folder / "applications" / "browser.desktop").write_text(f"[Desktop Entry]\nType=Application\nName=Browser\nExec=ln -s %u {folder}/visited\n")
+        (folder / "mimeapps.list").write_text("[Default Applications]\nx-scheme-handler/http=browser.desktop\n")
+        with unittest.mock.patch.dict(os.environ, XDG_DATA_HOME=self.folder, XDG_CONFIG_HOME=self.folder, DISPLAY=":99",
+                                      DBUS_SESSION_BUS_ADDRESS=self.message_bus.address):
+            link = self.headway("open")
+        wait_until((folder / "visited").is_symlink, "the start of the browser")
+        self.assertEqual(os.readlink(folder / "visited"), link)
+
+
+if __name__ == "__main__":
+    main()
