@@ -285,6 +285,19 @@
     </method>
 
     <!--
+        SetStorage:
+        @options: ``storage``, ``keep-bytes`` and ``keep-seconds``, as for CreateBus(). Absent ones stay as they are.
+        @since: 0.1
+
+        Changes where a living bus keeps its events, and how many. Ids and epoch go on, and readers notice nothing. The events of the ring, the values and the keys move along; a bus that moves into memory keeps as many events as its ring holds. Publishes wait meanwhile.
+
+        Errors: ``InvalidOption``, ``QuotaExceeded``, ``Busy`` (another change is under way), ``Unavailable`` (the disk fails; nothing has changed), ``Closed``, ``NotAuthorized``.
+    -->
+    <method name="SetStorage">
+      <arg name="options" type="a{sv}" direction="in"/>
+    </method>
+
+    <!--
         SetSnapshot:
         @data: JSON object, at most the limit of one event.
         @since: 0.1
@@ -375,7 +388,47 @@
         Where events are kept: ``memory``, or ``durable`` for the disk too. See CreateBus().
     -->
     <property name="Storage" type="s" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        StoreBytes:
+        @since: 0.1
+
+        Bytes of envelopes that the bus has on the disk; 0 for a bus in memory. No change signal; ask again.
+    -->
+    <property name="StoreBytes" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        KeepBytes:
+        @since: 0.1
+
+        The option ``keep-bytes``, which counts unless the storage is ``memory``. No change signal; ask again.
+    -->
+    <property name="KeepBytes" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        KeepSeconds:
+        @since: 0.1
+
+        The option ``keep-seconds``; 0: no limit. No change signal; ask again.
+    -->
+    <property name="KeepSeconds" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        FirstEventTime:
+        @since: 0.1
+
+        When the oldest event was published, in microseconds since 1970; 0: there is none. No change signal; ask again.
+    -->
+    <property name="FirstEventTime" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
 
     <!--

@@ -46,6 +46,13 @@
       <description>How many bytes of events (JSON envelopes) a durable bus keeps on the disk. Applies to buses that are made later; a bus keeps what it was made with.</description>
     </key>
 
+    <key name="keep-seconds" type="t">
+      <range min="0" max="4294967295"/>
+      <default>0</default>
+      <summary>Seconds a bus keeps events</summary>
+      <description>Readers get no event that is older than so many seconds. The values of topics stay. 0: no limit. Applies to buses that are made later; a bus keeps what it was made with.</description>
+    </key>
+
     <key name="store-max-bytes" type="t">
       <range min="1048576" max="1099511627776"/>
       <default>4294967296</default>

@@ -78,6 +78,20 @@ hw_error_new_stopping (void)
                               "headwayd is stopping, this was not published");
 }
 
+GError *
+hw_error_new_unstored (HwStoreState state, const char *cause)
+{
+  const int retry_after_ms = 1000;
+  const char *reason = hw_store_state_names[state];
+  GError *error = g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                               "nothing can be stored: %s, retry-after-ms=%d, reason=%s", cause,
+                               retry_after_ms, reason);
+
+  hw_error_get_details (error)->retry_after_ms = retry_after_ms;
+  hw_error_get_details (error)->reason_length = (gint64) strlen (reason);
+  return error;
+}
+
 void
 hw_set_error_with_limit (GError **error, HwError code, gint64 limit, const char *format, ...)
 {

@@ -78,6 +78,9 @@ HwErrorDetails *hw_error_get_details (const GError *error);
  * (transfer full) */
 GError *hw_error_new_stopping (void);
 
+/* The error of a publish while its store is in @state. (transfer full) */
+GError *hw_error_new_unstored (HwStoreState state, const char *cause);
+
 /* Sets @error with @limit in its details. */
 void hw_set_error_with_limit (GError **error, HwError code, gint64 limit, const char *format, ...)
   G_GNUC_PRINTF (4, 5);

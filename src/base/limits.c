@@ -19,6 +19,7 @@ static const HwBusOptionSpec bus_option_specs[] = {
   { "replay-budget-bytes", "replayBudgetBytes", OFFSET (replay_budget_bytes), TRUE, 0, HW_ID_MAX },
   { "storage", "storage", OFFSET (storage), FALSE, 0, HW_STORAGE_DURABLE, hw_storage_names },
   { "keep-bytes", "keepBytes", OFFSET (keep_bytes), TRUE, HW_KEEP_BYTES_MIN, HW_KEEP_BYTES_MAX },
+  { "keep-seconds", "keepSeconds", OFFSET (keep_seconds), TRUE, 0, G_MAXUINT32 },
   { NULL },
 };
 

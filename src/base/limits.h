@@ -26,6 +26,9 @@ G_BEGIN_DECLS
 #define HW_MAX_QUEUED_MAX     65536
 #define HW_MAX_QUEUED_DEFAULT 256
 
+/* A batch of a durable bus may weigh store-max-bytes divided by this (decision 109). */
+#define HW_STORE_BATCH_SHARE 16
+
 /* The options of one bus (docs/dbus-api.md, CreateBus). */
 typedef struct
 {
@@ -37,6 +40,7 @@ typedef struct
   guint64 replay_budget_bytes; /* event size of one replay; 0: no budget */
   guint storage;               /* HwStorage */
   guint64 keep_bytes;          /* event size on the disk */
+  guint64 keep_seconds;        /* age of the oldest event; 0: no limit */
 } HwBusOptions;
 
 /* The settings of the engine (docs/settings.md). A rate or a time of 0 means no limit. */
@@ -82,6 +86,13 @@ typedef struct
 
 /* All options of a bus, ended by an entry whose key is NULL. */
 const HwBusOptionSpec *hw_bus_option_specs (void);
+
+/* The options of storage come last in HwBusOptions. A living bus may change them. */
+static inline gboolean
+hw_bus_option_is_of_storage (const HwBusOptionSpec *spec)
+{
+  return spec->offset >= G_STRUCT_OFFSET (HwBusOptions, storage);
+}
 
 /* FALSE with HW_ERROR_INVALID_OPTION if @value is out of range. */
 gboolean hw_bus_options_set (HwBusOptions *options,

@@ -32,6 +32,7 @@ const char *const hw_eviction_names[] = {
   NULL,
 };
 
+const char *const hw_store_state_names[] = { "ok", "disk_full", "io_error", NULL };
 const char *const hw_storage_names[] = {
   [HW_STORAGE_MEMORY] = "memory",
   [HW_STORAGE_DURABLE] = "durable",

@@ -52,6 +52,7 @@ extern const char *const hw_state_names[];
 extern const char *const hw_eviction_names[];
 extern const char *const hw_phase_names[];
 extern const char *const hw_storage_names[];
+extern const char *const hw_store_state_names[];
 
 /* Returns: (transfer full): what this version can do, for `GET /capabilities` and the property
  * Capabilities. */

@@ -73,6 +73,15 @@ typedef enum
   HW_STORAGE_DURABLE, /* on the disk too, before readers see them */
 } HwStorage;
 
+/* Whether a store takes events, or why not (decision 102). */
+typedef enum
+{
+  HW_STORE_OK,
+  HW_STORE_DISK_FULL,
+  HW_STORE_IO_ERROR,
+  HW_N_STORE_STATES
+} HwStoreState;
+
 /* A moment, which callers pass to the engine, because the engine reads no clock. */
 typedef struct
 {

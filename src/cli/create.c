@@ -20,6 +20,7 @@ static const char *const descriptions[] = {
   N_ ("Bytes of one replay, 0 for no limit"),
   N_ ("Where events are kept: memory, or durable for the disk too"),
   N_ ("Bytes that a durable bus keeps"),
+  N_ ("Seconds that events are kept, 0 for no limit"),
 };
 #define N_BUS_OPTIONS G_N_ELEMENTS (descriptions)
 

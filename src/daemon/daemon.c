@@ -18,7 +18,7 @@
 #include "http/listener.h"
 #include "http/page.h"
 #include "http/server.h"
-#include "store/marks.h"
+#include "store/store.h"
 #include "wire/hub.h"
 
 #include <glib/gi18n.h>
@@ -534,8 +534,7 @@ hw_daemon_start (HwDaemon *self, GError **error)
     return FALSE;
   apply_settings (self);
   /* Clients find all buses, because there is neither a listener nor the name yet (decision 3). */
-  if (!hw_state_store_restore (self->store, self->engine, self->options->runtime_dir, error))
-    return FALSE;
+  hw_state_store_restore (self->store, self->engine, self->options->runtime_dir);
   if (!open_http (self, error))
     {
       /* The store has taken the events that the last run left, and leaves them to the next one. */

@@ -29,14 +29,29 @@ directory_from (const char *variable)
   return g_strndup (value, strcspn (value, ":"));
 }
 
+/* Machines may share a home directory, so each has a folder of its own there. A directory that an
+ * earlier version has used without such folders stays in use. */
+static char *
+choose_state_directory (gboolean is_system)
+{
+  g_autofree char *folder = directory_from ("STATE_DIRECTORY");
+  g_autofree char *machine = NULL;
+  g_autofree char *lock = NULL;
+
+  if (folder == NULL)
+    folder = g_build_filename (is_system ? "/var/lib" : g_get_user_state_dir (), "headway", NULL);
+  lock = g_build_filename (folder, "lock", NULL);
+  if (is_system || g_file_test (lock, G_FILE_TEST_EXISTS) ||
+      !g_file_get_contents ("/etc/machine-id", &machine, NULL, NULL))
+    return g_steal_pointer (&folder);
+  return g_build_filename (folder, g_strstrip (machine), NULL);
+}
+
 static void
 choose_directories (HwDaemonOptions *self)
 {
   if (self->state_dir == NULL)
-    self->state_dir = directory_from ("STATE_DIRECTORY");
-  if (self->state_dir == NULL)
-    self->state_dir = self->is_system ? g_strdup ("/var/lib/headway")
-                                      : g_build_filename (g_get_user_state_dir (), "headway", NULL);
+    self->state_dir = choose_state_directory (self->is_system);
   if (self->runtime_dir == NULL)
     self->runtime_dir = directory_from ("RUNTIME_DIRECTORY");
   if (self->runtime_dir == NULL)

@@ -7,6 +7,7 @@
 #include "base/names.h"
 #include "dbus/handler.h"
 #include "dbus/info.h"
+#include "dbus/options.h"
 #include "dbus/publish.h"
 #include "dbus/publisher.h"
 #include "dbus/reader.h"
@@ -210,6 +211,27 @@ handle_set_snapshot (HwDBusCall *call)
 }
 
 static void
+on_storage_set (const GError *error, gpointer call)
+{
+  return_or_fail (call, error != NULL ? g_error_copy (error) : NULL);
+}
+
+static void
+handle_set_storage (HwDBusCall *call)
+{
+  g_autoptr (GVariant) given = g_variant_get_child_value (call->arguments, 0);
+  HwBus *bus = get_self (call)->bus;
+  HwBusOptions options = bus->log->options;
+  GError *error = NULL;
+
+  if (hw_options_parse_bus (given, &options, &error))
+    hw_engine_set_storage (call->door->engine, &call->peer->caller, bus, &options, hw_clock_now (),
+                           on_storage_set, call);
+  else
+    hw_dbus_call_fail (call, error);
+}
+
+static void
 handle_close (HwDBusCall *call)
 {
   GError *error = NULL;
@@ -228,7 +250,11 @@ add_properties (HwDBusObject *object, GVariantBuilder *properties)
   hw_dbus_add (properties, "Name", "s", bus->log->name);
   hw_dbus_add (properties, "Epoch", "s", bus->log->epoch);
   hw_dbus_add (properties, "Storage", "s", hw_storage_names[bus->log->options.storage]);
-  hw_dbus_add (properties, "StoreState", "s", bus->log->trouble != NULL ? bus->log->trouble : "ok");
+  hw_dbus_add (properties, "StoreState", "s", hw_store_state_names[bus->log->store_state]);
+  hw_dbus_add (properties, "StoreBytes", "t", bus->log->stored_bytes);
+  hw_dbus_add (properties, "KeepBytes", "t", bus->log->options.keep_bytes);
+  hw_dbus_add (properties, "KeepSeconds", "t", bus->log->options.keep_seconds);
+  hw_dbus_add (properties, "FirstEventTime", "t", (guint64) hw_log_get_first_time (bus->log));
   hw_dbus_add (properties, "RingSize", "u", bus->log->options.ring_size);
   hw_dbus_add (properties, "LastEventId", "t", bus->log->last_id);
   hw_dbus_add (properties, "FirstEventId", "t", hw_log_get_first_id (bus->log));
@@ -266,6 +292,7 @@ static const HwDBusMethod methods[] = {
   { "RetireGate", handle_retire_gate, 0, TRUE },
   { "SwapGates", handle_swap_gates, 0, TRUE },
   { "SetSnapshot", handle_set_snapshot, HW_EVENT_CEILING + PUBLISH_SLACK, TRUE },
+  { "SetStorage", handle_set_storage, 0, TRUE },
   { "Close", handle_close, 0, TRUE },
   { NULL },
 };

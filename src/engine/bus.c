@@ -4,7 +4,6 @@
 #include "engine/bus.h"
 
 #include "base/error.h"
-#include "engine/log/store.h"
 #include "engine/match/index.h"
 #include "engine/reading/modes.h"
 
@@ -23,9 +22,19 @@ typedef struct
   GDestroyNotify destroy;
 } Observer;
 
+struct _HwBusChange
+{
+  HwBusOptions options;
+  GQueue held; /* HwBatch (owned): came after the change */
+  gboolean has_begun;
+  HwStoreDone done;
+  gpointer user_data; /* borrowed */
+};
+
 G_DEFINE_FINAL_TYPE (HwBus, hw_bus, G_TYPE_OBJECT)
 
 static void on_stored (HwBus *self, HwBatch *batch, const GError *error);
+static void begin_change (HwBus *self);
 
 /* --- Construction --------------------------------------------------------------------------- */
 
@@ -272,7 +281,7 @@ static gboolean
 is_done (HwBus *self)
 {
   return self->is_closing && g_queue_is_empty (&self->pending) && self->n_unstored == 0 &&
-         self->last == NULL;
+         self->last == NULL && self->change == NULL;
 }
 
 static gboolean
@@ -288,6 +297,8 @@ bus_run (HwBus *self, guint budget, HwInstant now)
   self->is_running = TRUE;
   run_pending (self, budget, now);
   self->is_running = FALSE;
+  if (self->change != NULL)
+    begin_change (self);
   if (self->must_close || is_done (self))
     hw_bus_close (self);
   first = g_queue_peek_head (&self->pending);
@@ -330,6 +341,14 @@ keep (HwBus *self, HwBatch *batch)
 
 static void enqueue (HwBus *self, HwBatch *batch);
 
+/* `session_closed` waits for all other batches, because the store takes batches in turns. */
+static void
+enqueue_last (HwBus *self)
+{
+  if (self->last != NULL && self->n_unstored == 0 && self->change == NULL)
+    enqueue (self, g_steal_pointer (&self->last));
+}
+
 static void
 on_stored (HwBus *self, HwBatch *batch, const GError *error)
 {
@@ -346,8 +365,8 @@ on_stored (HwBus *self, HwBatch *batch, const GError *error)
       if (self->hooks.work != NULL)
         self->hooks.work (self, self->hooks.data);
     }
-  if (self->n_unstored == 0 && self->last != NULL)
-    enqueue (self, g_steal_pointer (&self->last));
+  enqueue_last (self);
+  begin_change (self);
   if (is_done (self))
     hw_bus_close (self);
 }
@@ -358,7 +377,12 @@ enqueue (HwBus *self, HwBatch *batch)
 {
   g_autoptr (GError) error = NULL;
 
-  if (self->log->options.storage == HW_STORAGE_DURABLE && self->log->store != NULL)
+  if (self->change != NULL)
+    {
+      g_queue_push_tail (&self->change->held, batch);
+      return;
+    }
+  if (self->log->options.storage != HW_STORAGE_MEMORY && self->log->store != NULL)
     {
       if (hw_store_append (self->log->store, self->log, batch, &error))
         self->n_unstored++;
@@ -424,6 +448,58 @@ bus_fail_pending (HwBus *self, GError *error)
     g_queue_push_head (&self->pending, begun);
   while ((batch = g_queue_pop_head (&failed)) != NULL)
     finish (self, batch, error);
+  begin_change (self);
+}
+
+/* --- A change of storage --------------------------------------------------------------------- */
+
+static void
+on_changed (const GError *error, gpointer user_data)
+{
+  g_autoptr (HwBus) self = user_data;
+  g_autofree HwBusChange *change = g_steal_pointer (&self->change);
+  g_autoptr (GError) closed = hw_bus_new_closed_error (self, " is closed");
+  HwBatch *batch;
+
+  while ((batch = g_queue_pop_head (&change->held)) != NULL)
+    {
+      if (self->is_closed)
+        finish (self, batch, closed);
+      else
+        enqueue (self, batch);
+    }
+  enqueue_last (self);
+  if (self->hooks.work != NULL)
+    self->hooks.work (self, self->hooks.data);
+  change->done (error, change->user_data);
+}
+
+/* The store gets the log while no batch is under way, so each event has one storage. */
+static void
+begin_change (HwBus *self)
+{
+  HwStore *store = self->log->store;
+
+  if (self->change == NULL || self->change->has_begun || self->pending.length > 0 ||
+      self->n_unstored > 0)
+    return;
+  self->change->has_begun = TRUE;
+  HW_STORE_GET_IFACE (store)->change (store, self->log, &self->change->options, on_changed, self);
+}
+
+void
+hw_bus_change (HwBus *self, const HwBusOptions *options, HwStoreDone done, gpointer user_data)
+{
+  self->change = g_new (HwBusChange, 1);
+  *self->change = (HwBusChange){ .options = *options, .done = done, .user_data = user_data };
+  /* on_changed() drops this reference. */
+  begin_change (g_object_ref (self));
+}
+
+const HwBusOptions *
+hw_bus_get_next_options (const HwBus *self)
+{
+  return self->change != NULL ? &self->change->options : &self->log->options;
 }
 
 /* --- Ids ------------------------------------------------------------------------------------ */
@@ -621,6 +697,7 @@ hw_bus_close (HwBus *self)
   if (self->is_closed)
     return;
   self->is_closed = TRUE;
+  begin_change (self);
 
   subscriptions = list_subscriptions (self, TRUE);
   for (guint i = 0; i < subscriptions->len; i++)
@@ -647,13 +724,8 @@ hw_bus_start_closing (HwBus *self, HwInstant now)
   hw_batch_add (batch, hw_event_new_session_closed (self->log->name, self->log->system, now));
   batch->queued_us = now.monotonic_us;
   self->is_closing = TRUE;
-  /* The store takes batches in turns, and this one has to be the last. */
-  if (self->n_unstored > 0)
-    {
-      self->last = batch;
-      return;
-    }
-  enqueue (self, batch);
+  self->last = batch;
+  enqueue_last (self);
   run_or_ask (self, now);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/event/batch.h"
+#include "engine/log/store.h"
 #include "engine/reading/subscription.h"
 
 G_BEGIN_DECLS
@@ -31,6 +32,9 @@ typedef struct
   gpointer data; /* borrowed */
 } HwBusHooks;
 
+/* A change of storage that is under way; see bus.c. */
+typedef struct _HwBusChange HwBusChange;
+
 struct _HwBus
 {
   GObject parent_instance;
@@ -46,6 +50,7 @@ struct _HwBus
   GQueue pending;   /* HwBatch (owned), in order */
   guint n_unstored; /* batches that the store has and has not answered */
   HwBatch *last;    /* owned, nullable: `session_closed`, until the store has answered the others */
+  HwBusChange *change; /* owned, nullable */
   gboolean is_running;
   gboolean is_closing;  /* from hw_bus_start_closing() on: takes no events any more */
   gboolean must_close;  /* hw_bus_close() came from inside a publish: what waits is refused */
@@ -93,6 +98,12 @@ void hw_bus_grant_ids (HwBus *self, guint64 up_to, HwInstant now);
 void hw_bus_refuse_ids (HwBus *self, const char *reason);
 /* Microseconds of the monotonic clock since when a publish waits for ids; 0: none does. */
 gint64 hw_bus_get_waiting_since_us (HwBus *self);
+
+/* Gives the log @options once all earlier publishes have ended. Later ones wait until @done.
+ * Precondition: no other change is under way. */
+void hw_bus_change (HwBus *self, const HwBusOptions *options, HwStoreDone done, gpointer user_data);
+/* The options that the log has, or is about to get. */
+const HwBusOptions *hw_bus_get_next_options (const HwBus *self);
 
 /* --- Subscribing ---------------------------------------------------------------------------- */
 

@@ -484,6 +484,8 @@ add_entry (HwEngine *self, HwBus *bus)
   set_state (entry, ENTRY_AWAITED);
   self->n_awaited++;
   entry->waiters = g_array_new (FALSE, FALSE, sizeof (Waiter));
+  g_rc_box_release (bus->log->pieces);
+  bus->log->pieces = g_rc_box_acquire (self->pieces);
   bus->limits = &self->limits;
   bus->metrics = hw_metrics_ref (self->metrics);
   bus->security = hw_security_monitor_ref (self->security);
@@ -584,9 +586,10 @@ answer (const Waiter *waiter, HwBus *bus, const GError *error)
     waiter->ready (error == NULL ? bus : NULL, error, waiter->user_data);
 }
 
-/* Each durable bus keeps the room on the disk that it was promised, so new ones have a bound. */
+/* Each durable bus keeps the room on the disk that it was promised, so new ones have a bound.
+ * @bus: (nullable): is to get @options. */
 static gboolean
-check_keep_bytes (HwEngine *self, const HwBusOptions *options, GError **error)
+check_keep_bytes (HwEngine *self, const HwBus *bus, const HwBusOptions *options, GError **error)
 {
   const guint64 max_bytes = self->limits.store_max_bytes / 4 * 3;
   guint64 bytes = options->keep_bytes;
@@ -595,7 +598,7 @@ check_keep_bytes (HwEngine *self, const HwBusOptions *options, GError **error)
 
   if (options->storage == HW_STORAGE_MEMORY)
     {
-      if (options->keep_bytes == self->limits.bus.keep_bytes)
+      if (options->keep_bytes == (bus != NULL ? &bus->log->options : &self->limits.bus)->keep_bytes)
         return TRUE;
       g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                            "option \"keep-bytes\" needs storage \"durable\"; a bus in memory has "
@@ -606,16 +609,18 @@ check_keep_bytes (HwEngine *self, const HwBusOptions *options, GError **error)
   while (g_hash_table_iter_next (&iter, NULL, &value))
     {
       const Entry *entry = value;
-      const HwBusOptions *other = &entry->bus->log->options;
+      const HwBusOptions *other = hw_bus_get_next_options (entry->bus);
 
-      if (entry->state != ENTRY_AWAITED && other->storage == HW_STORAGE_DURABLE)
+      if (entry->state != ENTRY_AWAITED && entry->bus != bus &&
+          other->storage == HW_STORAGE_DURABLE)
         bytes += other->keep_bytes;
     }
   if (bytes <= max_bytes)
     return TRUE;
   hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, (gint64) max_bytes,
                            "with this one, durable buses would keep %" G_GUINT64_FORMAT
-                           " bytes, at most %" G_GUINT64_FORMAT " are allowed",
+                           " bytes, at most %" G_GUINT64_FORMAT
+                           " are allowed (three quarters of the setting store-max-bytes)",
                            bytes, max_bytes);
   return FALSE;
 }
@@ -715,7 +720,7 @@ static gboolean
 check_create (HwEngine *self, const char *name, const HwBusOptions *options, GError **error)
 {
   if (!check_not_reserved (name, error) || !check_running (self, error) ||
-      !check_keep_bytes (self, options, error))
+      !check_keep_bytes (self, NULL, options, error))
     return FALSE;
   if (count_buses (self) < self->limits.max_buses)
     return TRUE;
@@ -987,6 +992,57 @@ hw_engine_close (HwEngine *self, const HwCaller *caller, HwBus *bus, HwInstant n
   return TRUE;
 }
 
+static gboolean
+check_change (
+  HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBusOptions *options, GError **error)
+{
+  /* Only the options that change are held against the settings. */
+  HwBusOptions changed = self->limits.bus;
+
+  if (bus->change != NULL)
+    {
+      g_set_error (error, HW_ERROR, HW_ERROR_BUSY, "the storage of bus \"%s\" is being changed",
+                   bus->log->name);
+      return FALSE;
+    }
+  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+    {
+      guint64 value = hw_bus_options_get (options, spec);
+
+      if (value == hw_bus_options_get (&bus->log->options, spec))
+        continue;
+      if (!hw_bus_option_is_of_storage (spec))
+        {
+          g_set_error (
+            error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+            "%s of a living bus cannot change, only storage, keep-bytes and keep-seconds",
+            spec->key);
+          return FALSE;
+        }
+      hw_bus_options_set (&changed, spec, value, NULL);
+    }
+  return check_options (self, caller, &changed, error) &&
+         check_keep_bytes (self, bus, options, error);
+}
+
+void
+hw_engine_set_storage (HwEngine *self,
+                       const HwCaller *caller,
+                       HwBus *bus,
+                       const HwBusOptions *options,
+                       HwInstant now,
+                       HwStoreDone done,
+                       gpointer user_data)
+{
+  g_autoptr (GError) error = NULL;
+
+  if (hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_CHANGE, now, &error) &&
+      check_open (bus, &error) && check_change (self, caller, bus, options, &error))
+    hw_bus_change (bus, options, done, user_data);
+  else
+    done (error, user_data);
+}
+
 gboolean
 hw_engine_set_snapshot (HwEngine *self,
                         const HwCaller *caller,
@@ -1087,7 +1143,7 @@ has_handlers (HwEngine *self, HwBus *bus)
 static gboolean
 is_drained (HwEngine *self, HwBus *bus)
 {
-  if (bus->n_unstored > 0)
+  if (bus->n_unstored > 0 || bus->change != NULL)
     return FALSE;
   for (guint i = 0; i < bus->draining->len; i++)
     if (hw_subscription_has_events (g_ptr_array_index (bus->draining, i)))
@@ -1098,7 +1154,7 @@ is_drained (HwEngine *self, HwBus *bus)
 static gboolean
 is_in_use (HwEngine *self, HwBus *bus)
 {
-  return bus->n_subscribers > 0 || has_handlers (self, bus);
+  return bus->n_subscribers > 0 || bus->change != NULL || has_handlers (self, bus);
 }
 
 static void
@@ -1161,6 +1217,7 @@ tick_entry (HwEngine *self, Entry *entry, HwInstant now, gint64 drain_window_us)
   gint64 waiting_us = hw_bus_get_waiting_since_us (entry->bus);
   gint64 since_us = entry->state == ENTRY_OPENING ? entry->since_us : waiting_us;
 
+  hw_log_expire (entry->bus->log, now);
   if (entry->state == ENTRY_DRAINING)
     {
       remove_if_drained (self, entry, now, now.monotonic_us - entry->since_us >= drain_window_us);
@@ -1348,6 +1405,7 @@ hw_engine_finalize (GObject *object)
   g_free (self->ids_trouble);
   g_object_unref (self->dispatcher);
   hw_rate_limiter_free (self->limiter);
+  g_rc_box_release (self->pieces);
   hw_metrics_unref (self->metrics);
   hw_principal_table_unref (self->principals);
   G_OBJECT_CLASS (hw_engine_parent_class)->finalize (object);
@@ -1389,6 +1447,7 @@ hw_engine_init (HwEngine *self)
   hw_limits_init (&self->limits);
   self->principals = hw_principal_table_new ();
   self->limiter = hw_rate_limiter_new ();
+  self->pieces = g_rc_box_new0 (HwPieces);
   self->metrics = hw_metrics_new ();
   self->security = hw_security_monitor_new (self->metrics, on_security_report, self);
   self->dispatcher = hw_dispatcher_new (&self->limits, self->metrics, self->security);

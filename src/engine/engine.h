@@ -46,6 +46,7 @@ struct _HwEngine
   /* For engine.c. */
   HwStore *store;         /* owned, nullable */
   HwRateLimiter *limiter; /* owned */
+  HwPieces *pieces;       /* owned GRcBox: of all logs */
   GHashTable *entries;    /* name (owned by the bus) → Entry (owned): all buses */
   guint n_awaited;        /* of these are no buses yet */
   GQueue work;            /* HwBus (owned): wants hw_bus_run() */
@@ -148,6 +149,17 @@ void hw_engine_ensure (HwEngine *self,
 /* Publishes `session_closed` and closes the bus. FALSE with NOT_AUTHORIZED or CLOSED. */
 gboolean hw_engine_close (
   HwEngine *self, const HwCaller *caller, HwBus *bus, HwInstant now, GError **error);
+
+/* Changes storage and retention of a living bus, whose ids and epoch go on (decision 108). Calls
+ * @done, maybe before this returns. @options: may differ from those of @bus in these only. Errors:
+ * NOT_AUTHORIZED, INVALID_OPTION, QUOTA_EXCEEDED, BUSY, CLOSED, UNAVAILABLE. */
+void hw_engine_set_storage (HwEngine *self,
+                            const HwCaller *caller,
+                            HwBus *bus,
+                            const HwBusOptions *options,
+                            HwInstant now,
+                            HwStoreDone done,
+                            gpointer user_data);
 
 /* Sets the snapshot that readers can ask for (decision 39). FALSE with CLOSED, INVALID_DATA if
  * @text is no JSON object, or TOO_LARGE over event-max-bytes. */

@@ -22,6 +22,7 @@ static const struct
   [HW_RIGHT_SNAPSHOT] = { HW_VERB_PUBLISH, TRUE, "set the snapshot of" },
   [HW_RIGHT_CREATE] = { HW_VERB_MANAGE, TRUE, "create" },
   [HW_RIGHT_CLOSE] = { HW_VERB_MANAGE, TRUE, "close" },
+  [HW_RIGHT_CHANGE] = { HW_VERB_MANAGE, TRUE, "change the storage of" },
   [HW_RIGHT_SEED] = { HW_VERB_MANAGE, TRUE, "publish with \"seed\" to" },
   [HW_RIGHT_DECIDE] = { HW_VERB_MANAGE, TRUE, "register a handler of phase \"pre\" at" },
   [HW_RIGHT_LIST] = { HW_VERB_MANAGE, TRUE, "list the subscriptions of" },

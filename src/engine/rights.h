@@ -18,6 +18,7 @@ typedef enum
   HW_RIGHT_SNAPSHOT,  /* set the snapshot */
   HW_RIGHT_CREATE,
   HW_RIGHT_CLOSE,
+  HW_RIGHT_CHANGE, /* set storage and retention */
   HW_RIGHT_SEED,   /* publish seed events (decision 38) */
   HW_RIGHT_DECIDE, /* register handlers of phase `pre` (decision 35) */
   HW_RIGHT_LIST,   /* see the subscriptions of others */

@@ -17,7 +17,7 @@
 
 #define ALLOW_HEADERS                                                                              \
   "Authorization, Content-Type, X-Qwen-Client-Id, Last-Event-ID, X-Qwen-Event-Epoch"
-#define ALLOW_METHODS "GET, HEAD, POST, PUT, DELETE, OPTIONS"
+#define ALLOW_METHODS "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"
 #define MAX_AGE       "86400"
 
 /* The journal gets no text of the request, because anybody can write that. */

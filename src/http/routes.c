@@ -37,11 +37,21 @@ append_bus (GString *json, HwBus *bus)
   g_string_append_printf (json,
                           ",\"epoch\":\"%s\",\"storage\":\"%s\",\"lastEventId\":%" G_GUINT64_FORMAT
                           ",\"firstEventId\":%" G_GUINT64_FORMAT
-                          ",\"ringSize\":%u,\"ringBytes\":%" G_GUINT64_FORMAT
-                          ",\"subscribers\":%u}",
+                          ",\"ringSize\":%u,\"ringBytes\":%" G_GUINT64_FORMAT ",\"subscribers\":%u",
                           bus->log->epoch, hw_storage_names[bus->log->options.storage],
                           bus->log->last_id, hw_log_get_first_id (bus->log),
                           bus->log->options.ring_size, ring->bytes, bus->n_subscribers);
+  if (bus->log->options.keep_seconds > 0)
+    g_string_append_printf (json, ",\"keepSeconds\":%" G_GUINT64_FORMAT,
+                            bus->log->options.keep_seconds);
+  if (bus->log->options.storage != HW_STORAGE_MEMORY)
+    g_string_append_printf (json,
+                            ",\"keepBytes\":%" G_GUINT64_FORMAT ",\"storeBytes\":%" G_GUINT64_FORMAT
+                            ",\"firstEventTime\":%" G_GINT64_FORMAT ",\"storeState\":\"%s\"",
+                            bus->log->options.keep_bytes, bus->log->stored_bytes,
+                            hw_log_get_first_time (bus->log),
+                            hw_store_state_names[bus->log->store_state]);
+  g_string_append_c (json, '}');
 }
 
 static void
@@ -153,7 +163,7 @@ handle_create (HwHttpRequest *request)
   hw_http_request_collect (request, OPTIONS_BYTES_MAX, &klass);
 }
 
-/* --- GET, DELETE ---------------------------------------------------------------------------- */
+/* --- GET, PATCH, DELETE --------------------------------------------------------------------- */
 
 static void
 handle_close (HwHttpRequest *request)
@@ -179,16 +189,56 @@ handle_info (HwHttpRequest *request)
 }
 
 static void
+on_storage_set (const GError *error, gpointer user_data)
+{
+  g_autoptr (HwHttpRequest) request = user_data;
+
+  if (error != NULL)
+    hw_http_request_answer_error (request, error);
+  else
+    handle_info (request);
+}
+
+static void
+patch_body (HwHttpRequest *request)
+{
+  HwBus *bus = hw_http_request_lookup (request);
+  g_autoptr (GError) error = NULL;
+  HwBusOptions options;
+
+  if (bus == NULL)
+    return;
+  options = bus->log->options;
+  if (hw_json_body_parse_bus_options ((const char *) request->body->data, request->body->len,
+                                      &options, NULL, &error))
+    hw_engine_set_storage (request->context->engine, &request->caller, bus, &options,
+                           hw_clock_now (), on_storage_set, hw_http_request_ref (request));
+  else
+    hw_http_request_answer_error (request, error);
+}
+
+static void
+handle_patch (HwHttpRequest *request)
+{
+  static const HwHttpRequestClass klass = { NULL, patch_body };
+
+  if (check_json (request) && hw_http_request_lookup (request) != NULL)
+    hw_http_request_collect (request, OPTIONS_BYTES_MAX, &klass);
+}
+
+static void
 handle_bus (HwHttpRequest *request)
 {
   if (hw_http_request_is_method (request, "PUT"))
     handle_create (request);
+  else if (hw_http_request_is_method (request, "PATCH"))
+    handle_patch (request);
   else if (hw_http_request_is_method (request, "DELETE"))
     handle_close (request);
   else if (is_get (request))
     handle_info (request);
   else
-    hw_http_request_answer_method (request, "GET, HEAD, PUT, DELETE");
+    hw_http_request_answer_method (request, "GET, HEAD, PUT, PATCH, DELETE");
 }
 
 static void

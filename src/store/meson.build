@@ -1,10 +1,18 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# Buses and their ids on the disk, over the end of the daemon.
+# Buses, their ids and their events on the disk, over the end of the daemon.
 store_lib = static_library('headway-store', files(
+    'disk.c',
     'durable.c',
+    'folder.c',
     'marks.c',
+    'reads.c',
+    'records.c',
+    'repair.c',
     'rings.c',
+    'rows.c',
     'sqlite.c',
+    'store.c',
+    'transaction.c',
     'turns.c',
   ),
   include_directories: [root_inc, src_inc],

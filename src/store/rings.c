@@ -3,8 +3,7 @@
 
 #include "store/rings.h"
 
-#include "engine/log/log.h"
-#include "store/sqlite.h"
+#include "store/transaction.h"
 
 #include <errno.h>
 #include <glib/gstdio.h>
@@ -14,8 +13,8 @@
 
 struct _HwRings
 {
-  HwSqlite *sqlite; /* owned */
-  GArray *buses;    /* owned, of HwStoredBus */
+  HwSqlite *sqlite;   /* owned */
+  HwRecords *records; /* owned */
 };
 
 /* --- Saving --------------------------------------------------------------------------------- */
@@ -63,14 +62,8 @@ share (GPtrArray *logs, guint64 max_bytes)
 static void
 add_log (HwTransaction *transaction, const HwLog *log, guint64 max_bytes)
 {
-  const HwStoredBus bus = {
-    .number = transaction->buses->len + 1,
-    .name = g_strdup (log->name),
-    .epoch = g_strdup (log->epoch),
-    .options = log->options,
-    .start_id = log->start_id,
-  };
-  HwStoredRow row = { .bus = bus.number, .last_id = log->last_id };
+  HwHead head = { .number = transaction->parts->len + 1 };
+  HwPart *part;
   guint64 first_id = log->last_id + 1;
   guint64 bytes = 0;
   HwEvent *event;
@@ -81,20 +74,13 @@ add_log (HwTransaction *transaction, const HwLog *log, guint64 max_bytes)
       bytes += hw_event_get_size (event);
       first_id--;
     }
-  row.lines = g_string_sized_new (bytes);
-  row.facts = g_array_new (FALSE, FALSE, sizeof (HwEventFacts));
-  row.keys = g_string_new (NULL);
-  hw_keys_save_all (log->keys, row.keys);
+  head.last_id = first_id - 1;
+  hw_head_empty (&head);
+  part = hw_transaction_add_part (transaction, (HwPart){ .head = head, .keep_bytes = G_MAXUINT64 });
   for (guint64 id = first_id; id <= log->last_id; id++)
-    {
-      const HwEventFacts facts = hw_event_save (hw_log_lookup (log, id), id, row.lines);
-
-      g_array_append_val (row.facts, facts);
-    }
-  row.count = row.facts->len;
-  row.total = row.keep_bytes = row.lines->len;
-  g_array_append_val (transaction->buses, bus);
-  g_array_append_val (transaction->rows, row);
+    hw_rows_add (part->rows, &part->head, hw_log_lookup (log, id));
+  hw_records_put_bus (transaction->records, log, &log->options, head.number, log->last_id);
+  hw_log_records_put_all (&(HwLogRecords){ transaction->records, head.number }, log);
 }
 
 void
@@ -114,11 +100,12 @@ hw_rings_save (const char *folder, HwEngine *engine, guint64 max_bytes)
     add_log (transaction, g_ptr_array_index (logs, i), each);
   g_mkdir_with_parents (folder, 0700);
   g_unlink (new_path);
-  sqlite = hw_sqlite_open (new_path, HW_STORAGE_MEMORY, &error);
-  if (sqlite == NULL || !hw_sqlite_write (sqlite, transaction, &error) ||
+  sqlite = hw_sqlite_open (new_path, FALSE, &error);
+  if (sqlite == NULL || !hw_transaction_commit (transaction, sqlite, &error) ||
       g_rename (new_path, path) < 0)
     g_warning ("events in memory do not outlive this stop: %s",
                error != NULL ? error->message : g_strerror (errno));
+  g_unlink (new_path);
 }
 
 /* --- Taking them back ----------------------------------------------------------------------- */
@@ -133,9 +120,9 @@ hw_rings_take (const char *folder)
   if (!g_file_test (path, G_FILE_TEST_EXISTS))
     return NULL;
   self = g_new0 (HwRings, 1);
-  self->sqlite = hw_sqlite_open (path, HW_STORAGE_MEMORY, &error);
+  self->sqlite = hw_sqlite_open (path, FALSE, &error);
   if (self->sqlite != NULL)
-    self->buses = hw_sqlite_list (self->sqlite, &error);
+    self->records = hw_sqlite_read_records (self->sqlite, &error);
   /* The open file can be read until it is closed. */
   g_unlink (path);
   if (error == NULL)
@@ -148,40 +135,33 @@ hw_rings_take (const char *folder)
 void
 hw_rings_free (HwRings *self)
 {
-  g_clear_pointer (&self->buses, g_array_unref);
+  g_clear_pointer (&self->records, g_tree_unref);
   g_clear_pointer (&self->sqlite, hw_sqlite_free);
   g_free (self);
 }
 
-static const HwStoredBus *
-find_bus (HwRings *self, const char *epoch)
-{
-  for (guint i = 0; i < self->buses->len; i++)
-    {
-      const HwStoredBus *bus = &g_array_index (self->buses, HwStoredBus, i);
-
-      if (strcmp (bus->epoch, epoch) == 0)
-        return bus;
-    }
-  return NULL;
-}
-
 gboolean
-hw_rings_has (HwRings *self, const char *epoch, guint64 last_id)
+hw_rings_find (HwRings *self, const char *name, HwBusRecord *record)
 {
-  const HwStoredBus *bus = find_bus (self, epoch);
+  g_autofree char *key = g_strconcat ("bus/", name, NULL);
+  HwBusRecord left;
 
-  return bus != NULL && bus->last_id == last_id;
+  if (!hw_bus_record_parse (&left, g_tree_lookup (self->records, key)) ||
+      strcmp (left.epoch, record->epoch) != 0)
+    return FALSE;
+  *record = left;
+  return TRUE;
 }
 
 void
-hw_rings_fill (HwRings *self, HwLog *log, HwPrincipalTable *principals)
+hw_rings_fill (HwRings *self, guint64 number, HwLog *log)
 {
-  const HwStoredBus *bus = find_bus (self, log->epoch);
-  g_autofree char *keys = hw_sqlite_load_keys (self->sqlite, bus->number, 0);
-  g_autoptr (GPtrArray) events =
-               hw_sqlite_load_tail (self->sqlite, bus->number, &log->options, principals);
+  g_autoptr (GArray) rows = hw_rows_new ();
+  g_autoptr (GPtrArray) events = NULL;
 
-  hw_keys_load (log->keys, keys, principals);
-  hw_log_fill (log, bus->start_id, events);
+  /* After an error the ring stays empty, and readers are told of that. */
+  hw_sqlite_read (self->sqlite, number, 0, G_MAXSIZE, rows, NULL);
+  events = hw_rows_load (rows, log->system->table);
+  hw_log_fill (log, events);
+  hw_log_records_load (&(HwLogRecords){ self->records, number }, log);
 }

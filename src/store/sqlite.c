@@ -3,56 +3,50 @@
 
 #include "store/sqlite.h"
 
-#include "engine/event/event.h"
-
 #include <errno.h>
 #include <fcntl.h>
-#include <gio/gio.h>
 #include <glib/gstdio.h>
 #include <sqlite3.h>
 #include <string.h>
 #include <unistd.h>
 #include <zlib.h>
 
-/* `PRAGMA user_version`: a later version of Headway writes a higher one. */
-#define FORMAT 1
+#define PAGE_BYTES 4096
 
-/* Rows that hw_sqlite_delete() deletes, so that publishes wait for it only briefly. */
-#define DELETED_PER_PART "256"
+/* The write-ahead log moves into the database when it has so many bytes. */
+#define CHECKPOINT_BYTES (4 * 1024 * 1024)
 
-/* Bytes of events that are read at a time. */
-#define PIECE_BYTES (1024 * 1024)
+/* Bounds of one step, so that publishes wait for it only briefly. */
+#define SWEPT_ROWS   256
+#define COPIED_BYTES (1024 * 1024)
 
-/* `envelopes` has a line of JSON for each event, so that people can read a copy of the file.
- * `facts` has what the JSON does not tell. `total` is that of HwStoredRow. `checksum` is the CRC-32
- * of the row. */
+/* `commits` has the members of HwRow. Each record stands in two tables, because the loss of one
+ * record can cost a whole bus (decision 110). */
+#define RECORD_COLUMNS " (name TEXT PRIMARY KEY, text TEXT, checksum INTEGER) WITHOUT ROWID;"
 static const char schema[] =
-  "CREATE TABLE bus (number INTEGER PRIMARY KEY, name TEXT NOT NULL, epoch TEXT NOT NULL,"
-  " creator INTEGER NOT NULL, options TEXT NOT NULL, start INTEGER NOT NULL,"
-  " closed INTEGER NOT NULL);"
-  "CREATE TABLE commits (bus INTEGER NOT NULL, last INTEGER NOT NULL, count INTEGER NOT NULL,"
-  " time INTEGER NOT NULL, total INTEGER NOT NULL, checksum INTEGER NOT NULL,"
-  " envelopes BLOB NOT NULL, facts BLOB NOT NULL, keys TEXT NOT NULL);"
+  "BEGIN;"
+  "CREATE TABLE records" RECORD_COLUMNS "CREATE TABLE spares" RECORD_COLUMNS
+  "CREATE TABLE commits (bus INTEGER, last INTEGER, count INTEGER, time INTEGER, total INTEGER,"
+  " checksum INTEGER, envelopes BLOB, facts BLOB);"
   "CREATE UNIQUE INDEX commits_by_id ON commits (bus, last);"
-  "PRAGMA user_version = 1";
+  "PRAGMA user_version = " G_STRINGIFY (HW_SQLITE_FORMAT) "; COMMIT";
 
 typedef enum
 {
   BEGIN,
   COMMIT,
   ROLLBACK,
-  ADD_BUS,
+  PUT_RECORD,
+  PUT_SPARE,
+  DELETE_RECORDS,
+  DELETE_SPARES,
   ADD_ROW,
-  DROP_BEFORE,
-  OLDEST,
-  CLOSE_BUS,
-  DROP_PART,
-  DROP_BUS,
-  RENEW_BUS,
-  LIST,
+  SWEEP,
   READ,
-  SIZES,
-  KEYS,
+  OLDEST,
+  NEWEST,
+  PAGES,
+  FREE_PAGES,
   N_STATEMENTS
 } Statement;
 
@@ -60,48 +54,56 @@ static const char *const texts[N_STATEMENTS] = {
   [BEGIN] = "BEGIN IMMEDIATE",
   [COMMIT] = "COMMIT",
   [ROLLBACK] = "ROLLBACK",
-  [ADD_BUS] = "INSERT INTO bus VALUES (?, ?, ?, ?, ?, ?, 0)",
-  [ADD_ROW] = "INSERT INTO commits VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
-  [DROP_BEFORE] = "DELETE FROM commits WHERE bus = ? AND last < ?",
-  [OLDEST] = "SELECT last, count, total - length (envelopes) FROM commits WHERE bus = ?"
-             " ORDER BY last",
-  [CLOSE_BUS] = "UPDATE bus SET closed = 1 WHERE number = ?",
-  [DROP_PART] = "DELETE FROM commits WHERE rowid IN (SELECT rowid FROM commits"
-                " WHERE bus = ? LIMIT " DELETED_PER_PART ")",
-  [RENEW_BUS] = "UPDATE bus SET start = ?, epoch = ? WHERE number = ?",
-  [DROP_BUS] = "DELETE FROM bus WHERE number = ?",
-  [LIST] = "SELECT number, name, epoch, creator, options, start, closed,"
-           " (SELECT last - count + 1 FROM commits WHERE bus = number ORDER BY last LIMIT 1),"
-           " newest.last, newest.total FROM bus LEFT JOIN commits newest ON newest.bus = number"
-           " AND newest.last = (SELECT max (last) FROM commits WHERE bus = number)"
-           " ORDER BY number",
-  [READ] = "SELECT bus, last, count, time, total, checksum, envelopes, facts, keys FROM commits"
-           " WHERE bus = ? AND last > ? ORDER BY last",
-  [SIZES] = "SELECT last, count, length (envelopes) FROM commits WHERE bus = ? ORDER BY last DESC",
-  [KEYS] = "SELECT time, keys FROM commits WHERE bus = ? ORDER BY last DESC",
+  [PUT_RECORD] = "REPLACE INTO records VALUES (?, ?, ?)",
+  [PUT_SPARE] = "REPLACE INTO spares VALUES (?, ?, ?)",
+  [DELETE_RECORDS] = "DELETE FROM records WHERE name BETWEEN ? AND ?",
+  [DELETE_SPARES] = "DELETE FROM spares WHERE name BETWEEN ? AND ?",
+  [ADD_ROW] = "REPLACE INTO commits VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+  [SWEEP] = "DELETE FROM commits WHERE rowid IN (SELECT rowid FROM commits"
+            " WHERE bus = ? AND last < ? LIMIT " G_STRINGIFY (SWEPT_ROWS) ")",
+  [READ] = "SELECT * FROM commits WHERE bus = ? AND last > ? ORDER BY last",
+  [OLDEST] = "SELECT last, total - length (envelopes), time FROM commits"
+             " WHERE bus = ? AND last >= ? ORDER BY last",
+  [NEWEST] = "SELECT last - count, total - length (envelopes) FROM commits"
+             " WHERE bus = ? AND last >= ? ORDER BY last DESC",
+  [PAGES] = "PRAGMA page_count",
+  [FREE_PAGES] = "PRAGMA freelist_count",
 };
 
 struct _HwSqlite
 {
-  char *path;                             /* owned */
   sqlite3 *db;                            /* owned */
   sqlite3_stmt *statements[N_STATEMENTS]; /* owned */
+  guint64 max_bytes;
+  guint64 wal_bytes;   /* since the last checkpoint */
+  gboolean is_copying; /* no checkpoint may change the database */
 };
 
-/* --- Errors --------------------------------------------------------------------------------- */
+/* --- Statements ------------------------------------------------------------------------------ */
 
 static gboolean
 set_error (HwSqlite *self, GError **error)
 {
   int code = sqlite3_errcode (self->db);
+  /* Our statements fail in these ways only if header, schema or pages are damaged. */
+  gboolean is_damage = code == SQLITE_CORRUPT || code == SQLITE_NOTADB || code == SQLITE_ERROR ||
+                       code == SQLITE_CONSTRAINT || code == SQLITE_TOOBIG ||
+                       sqlite3_extended_errcode (self->db) == SQLITE_READONLY;
+  GIOErrorEnum other = code == SQLITE_FULL ? G_IO_ERROR_NO_SPACE : G_IO_ERROR_FAILED;
+  g_autofree char *message = g_utf8_make_valid (sqlite3_errmsg (self->db), -1);
 
-  g_set_error_literal (error, G_IO_ERROR,
-                       code == SQLITE_FULL ? G_IO_ERROR_NO_SPACE : G_IO_ERROR_FAILED,
-                       sqlite3_errmsg (self->db));
+  g_set_error_literal (error, G_IO_ERROR, is_damage ? G_IO_ERROR_INVALID_DATA : other, message);
   return FALSE;
 }
 
-/* --- Statements ----------------------------------------------------------------------------- */
+static gboolean
+set_system_error (GError **error, const char *what)
+{
+  int code = errno;
+
+  g_set_error (error, G_IO_ERROR, g_io_error_from_errno (code), "%s: %s", what, g_strerror (code));
+  return FALSE;
+}
 
 static gboolean
 execute (HwSqlite *self, const char *sql, GError **error)
@@ -109,41 +111,45 @@ execute (HwSqlite *self, const char *sql, GError **error)
   return sqlite3_exec (self->db, sql, NULL, NULL, NULL) == SQLITE_OK || set_error (self, error);
 }
 
-/* Binds whole numbers, and resets the statement. */
 static sqlite3_stmt *
-prepare (HwSqlite *self, Statement statement, guint n, const gint64 *numbers)
+bind_log (HwSqlite *self, Statement statement, guint64 number, guint64 id)
 {
-  sqlite3_stmt *prepared = self->statements[statement];
-
-  sqlite3_reset (prepared);
-  for (guint i = 0; i < n; i++)
-    sqlite3_bind_int64 (prepared, (int) i + 1, numbers[i]);
-  return prepared;
+  sqlite3_bind_int64 (self->statements[statement], 1, (gint64) number);
+  sqlite3_bind_int64 (self->statements[statement], 2, (gint64) id);
+  return self->statements[statement];
 }
 
-/* Runs a statement that returns no row. */
-static gboolean
-run (HwSqlite *self, sqlite3_stmt *prepared, GError **error)
+static guint64
+get_number (sqlite3_stmt *statement, int column)
 {
-  gboolean is_done = sqlite3_step (prepared) == SQLITE_DONE || set_error (self, error);
-
-  sqlite3_reset (prepared);
-  return is_done;
+  return (guint64) sqlite3_column_int64 (statement, column);
 }
 
+/* FALSE: the last step of @statement has failed. */
 static gboolean
-run_plain (HwSqlite *self, Statement statement, GError **error)
+finish (HwSqlite *self, sqlite3_stmt *statement, GError **error)
 {
-  return run (self, prepare (self, statement, 0, NULL), error);
+  return sqlite3_reset (statement) == SQLITE_OK || set_error (self, error);
 }
 
 static gboolean
-run_for_bus (HwSqlite *self, Statement statement, gint64 bus, GError **error)
+run (HwSqlite *self, sqlite3_stmt *statement, GError **error)
 {
-  return run (self, prepare (self, statement, 1, &bus), error);
+  sqlite3_step (statement);
+  return finish (self, statement, error);
 }
 
-/* --- The file ------------------------------------------------------------------------------- */
+/* Returns: the one number that @statement selects; 0 after an error. */
+static guint64
+select_number (sqlite3_stmt *statement)
+{
+  guint64 number = sqlite3_step (statement) == SQLITE_ROW ? get_number (statement, 0) : 0;
+
+  sqlite3_reset (statement);
+  return number;
+}
+
+/* --- The file -------------------------------------------------------------------------------- */
 
 void
 hw_sqlite_free (HwSqlite *self)
@@ -151,647 +157,421 @@ hw_sqlite_free (HwSqlite *self)
   for (guint i = 0; i < N_STATEMENTS; i++)
     sqlite3_finalize (self->statements[i]);
   sqlite3_close (self->db);
-  g_free (self->path);
   g_free (self);
 }
 
+static int
+checkpoint (HwSqlite *self, int mode)
+{
+  int code = sqlite3_wal_checkpoint_v2 (self->db, NULL, mode, NULL, NULL);
+
+  if (code == SQLITE_OK)
+    self->wal_bytes = 0;
+  return code;
+}
+
 static gboolean
-get_format (HwSqlite *self, int *format, GError **error)
+is_wal_full (const HwSqlite *self)
+{
+  return self->wal_bytes >= self->max_bytes / 64;
+}
+
+static int
+on_committed (void *data, sqlite3 *db, const char *name, int n_pages)
+{
+  HwSqlite *self = data;
+
+  self->wal_bytes = (guint64) n_pages * PAGE_BYTES;
+  if (!self->is_copying && (self->wal_bytes >= CHECKPOINT_BYTES || is_wal_full (self)))
+    checkpoint (self, SQLITE_CHECKPOINT_PASSIVE);
+  return SQLITE_OK;
+}
+
+/* A crash leaves commits in the write-ahead log that were never synced. The checkpoint syncs them
+ * before a reader sees them, even if a write to the database then fails. */
+static gboolean
+be_durable (HwSqlite *self, GError **error)
+{
+  int code;
+
+  if (!execute (self,
+                "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;"
+                "PRAGMA journal_size_limit = 16777216",
+                error))
+    return FALSE;
+  sqlite3_wal_hook (self->db, on_committed, self);
+  code = checkpoint (self, SQLITE_CHECKPOINT_TRUNCATE);
+  return code == SQLITE_OK || code == SQLITE_FULL ||
+         sqlite3_extended_errcode (self->db) == SQLITE_IOERR_WRITE || set_error (self, error);
+}
+
+static gboolean
+check_format (HwSqlite *self, GError **error)
 {
   sqlite3_stmt *statement = NULL;
-  gboolean has_row =
-    sqlite3_prepare_v2 (self->db, "PRAGMA user_version", -1, &statement, NULL) == SQLITE_OK &&
-    sqlite3_step (statement) == SQLITE_ROW;
+  gint64 format;
 
-  *format = has_row ? sqlite3_column_int (statement, 0) : 0;
-  if (!has_row)
-    set_error (self, error);
+  if (sqlite3_prepare_v2 (self->db, "PRAGMA user_version", -1, &statement, NULL) != SQLITE_OK)
+    return set_error (self, error);
+  format = (gint64) select_number (statement);
   sqlite3_finalize (statement);
-  return has_row;
-}
-
-/* No other program may write the file, so its index needs no shared memory. A crash leaves commits
- * in the log that were never synced. They become durable before a reader sees them. */
-static const char *const modes[] = {
-  [HW_STORAGE_MEMORY] = "PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = OFF;"
-                        "PRAGMA synchronous = OFF",
-  [HW_STORAGE_DURABLE] = "PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL;"
-                         "PRAGMA synchronous = FULL",
-};
-
-/* A full disk keeps the log from moving into the file. By then the log is synced. */
-static gboolean
-settle_log (HwSqlite *self, GError **error)
-{
-  int code = sqlite3_exec (self->db, "PRAGMA wal_checkpoint (TRUNCATE)", NULL, NULL, NULL);
-
-  return code == SQLITE_OK || code == SQLITE_FULL || set_error (self, error);
+  if (format == 0)
+    return execute (self, schema, error);
+  if (format > HW_SQLITE_FORMAT)
+    g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_NOT_SUPPORTED,
+                         "the file was written by a later version of Headway");
+  else if (format < HW_SQLITE_FORMAT)
+    g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
+                         "the file was written by an earlier version of Headway");
+  return format == HW_SQLITE_FORMAT;
 }
 
 static gboolean
-set_up (HwSqlite *self, HwStorage storage, GError **error)
+set_up (HwSqlite *self, const char *path, gboolean is_durable, GError **error)
 {
-  int format;
+  /* SQLite would let others read a file that it creates. */
+  int fd = g_open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
-  if (!execute (self, modes[storage], error) ||
-      (storage == HW_STORAGE_DURABLE && !settle_log (self, error)) ||
-      !get_format (self, &format, error))
-    return FALSE;
-  if (format > FORMAT)
-    {
-      g_set_error (error, G_IO_ERROR, G_IO_ERROR_NOT_SUPPORTED,
-                   "%s was written by a later version of Headway", self->path);
-      return FALSE;
-    }
-  if (format == 0 && !(execute (self, "BEGIN IMMEDIATE", error) && execute (self, schema, error) &&
-                       execute (self, "COMMIT", error)))
+  if (fd < 0)
+    return set_system_error (error, "cannot open the file");
+  g_close (fd, NULL);
+  if (sqlite3_open_v2 (path, &self->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL) !=
+      SQLITE_OK)
+    return set_error (self, error);
+  /* Debian's SQLite would overwrite each deleted event, which doubles the writing. */
+  if (!execute (self,
+                "PRAGMA locking_mode = EXCLUSIVE; PRAGMA secure_delete = FAST;"
+                "PRAGMA temp_store = MEMORY; PRAGMA cell_size_check = ON;"
+                "PRAGMA page_size = " G_STRINGIFY (PAGE_BYTES),
+                error) ||
+      !(is_durable ? be_durable (self, error)
+                   : execute (self, "PRAGMA journal_mode = OFF", error)) ||
+      !check_format (self, error))
     return FALSE;
   for (guint i = 0; i < N_STATEMENTS; i++)
-    if (sqlite3_prepare_v3 (self->db, texts[i], -1, SQLITE_PREPARE_PERSISTENT, &self->statements[i],
-                            NULL) != SQLITE_OK)
+    if (sqlite3_prepare_v2 (self->db, texts[i], -1, &self->statements[i], NULL) != SQLITE_OK)
       return set_error (self, error);
   return TRUE;
 }
 
-/* @is_damaged: (out): the file can never be read. */
-static HwSqlite *
-open_file (const char *path, HwStorage storage, gboolean *is_damaged, GError **error)
+HwSqlite *
+hw_sqlite_open (const char *path, gboolean is_durable, GError **error)
 {
   g_autoptr (HwSqlite) self = g_new0 (HwSqlite, 1);
-  int fd = g_open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  int code;
 
-  /* SQLite would let others read a file that it creates. Its log gets the mode of the file. */
-  if (fd < 0)
-    {
-      code = errno;
-      g_set_error_literal (error, G_IO_ERROR, g_io_error_from_errno (code), g_strerror (code));
-      return NULL;
-    }
-  g_close (fd, NULL);
-  self->path = g_strdup (path);
-  if (sqlite3_open_v2 (path, &self->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, NULL) !=
-        SQLITE_OK ||
-      !set_up (self, storage, error))
-    {
-      code = sqlite3_errcode (self->db);
-      *is_damaged = code == SQLITE_CORRUPT || code == SQLITE_NOTADB;
-      if (error != NULL && *error == NULL)
-        set_error (self, error);
-      return NULL;
-    }
-  return g_steal_pointer (&self);
-}
-
-/* Keeps the file and its log for whoever wants to repair them. */
-static void
-set_aside (const char *path)
-{
-  const char *const suffixes[] = { "", "-wal" };
-
-  for (guint i = 0; i < G_N_ELEMENTS (suffixes); i++)
-    {
-      g_autofree char *from = g_strconcat (path, suffixes[i], NULL);
-      g_autofree char *to = g_strconcat (path, ".damaged", suffixes[i], NULL);
-
-      if (g_rename (from, to) < 0 && errno != ENOENT)
-        g_warning ("cannot rename %s: %s", from, g_strerror (errno));
-    }
-}
-
-HwSqlite *
-hw_sqlite_open (const char *path, HwStorage storage, GError **error)
-{
-  g_autoptr (GError) damage = NULL;
-  gboolean is_damaged = FALSE;
-  HwSqlite *self = open_file (path, storage, &is_damaged, &damage);
-
-  if (self == NULL && is_damaged && storage == HW_STORAGE_DURABLE)
-    {
-      g_warning ("%s: %s. It is kept as %s.damaged, and the events in it are lost", path,
-                 damage->message, path);
-      g_clear_error (&damage);
-      set_aside (path);
-      self = open_file (path, storage, &is_damaged, &damage);
-    }
-  if (self == NULL)
-    {
-      g_prefix_error (&damage, "%s: ", path);
-      g_propagate_error (error, g_steal_pointer (&damage));
-    }
-  return self;
-}
-
-/* --- Rows ----------------------------------------------------------------------------------- */
-
-/* Columns in front of `checksum`. */
-#define CHECKED_NUMBERS 5
-
-static guint32
-add_to_checksum (guint32 checksum, gconstpointer data, gsize length)
-{
-  /* crc32_z() starts anew where there are no data. */
-  return length > 0 ? (guint32) crc32_z (checksum, data, length) : checksum;
-}
-
-/* A column of bytes. */
-typedef struct
-{
-  gconstpointer data;
-  gsize length;
-} Blob;
-
-/* Columns behind `checksum`. */
-typedef enum
-{
-  ENVELOPES,
-  FACTS,
-  KEY_LINES,
-  N_BLOBS
-} BlobColumn;
-
-/* @numbers: the columns of a row up to `total`. */
-static guint32
-compute_checksum (const gint64 *numbers, const Blob *blobs)
-{
-  gint64 head[CHECKED_NUMBERS];
-  guint32 checksum;
-
-  for (guint i = 0; i < CHECKED_NUMBERS; i++)
-    head[i] = GINT64_TO_LE (numbers[i]);
-  checksum = add_to_checksum (0, head, sizeof head);
-  for (guint i = 0; i < N_BLOBS; i++)
-    checksum = add_to_checksum (checksum, blobs[i].data, blobs[i].length);
-  return checksum;
-}
-
-static void
-stored_bus_clear (gpointer data)
-{
-  HwStoredBus *self = data;
-
-  g_clear_pointer (&self->name, g_free);
-  g_clear_pointer (&self->epoch, g_free);
-}
-
-static void
-stored_row_clear (gpointer data)
-{
-  HwStoredRow *self = data;
-
-  if (self->lines != NULL)
-    g_string_free (g_steal_pointer (&self->lines), TRUE);
-  if (self->keys != NULL)
-    g_string_free (g_steal_pointer (&self->keys), TRUE);
-  g_clear_pointer (&self->facts, g_array_unref);
-}
-
-static GArray *
-buses_new (void)
-{
-  GArray *buses = g_array_new (FALSE, FALSE, sizeof (HwStoredBus));
-
-  g_array_set_clear_func (buses, stored_bus_clear);
-  return buses;
-}
-
-static GArray *
-rows_new (void)
-{
-  GArray *rows = g_array_new (FALSE, FALSE, sizeof (HwStoredRow));
-
-  g_array_set_clear_func (rows, stored_row_clear);
-  return rows;
-}
-
-/* --- Writing -------------------------------------------------------------------------------- */
-
-HwTransaction *
-hw_transaction_new (void)
-{
-  HwTransaction *self = g_new (HwTransaction, 1);
-
-  self->buses = buses_new ();
-  self->rows = rows_new ();
-  self->closed = g_array_new (FALSE, FALSE, sizeof (gint64));
-  return self;
+  self->max_bytes = G_MAXUINT64;
+  return set_up (self, path, is_durable, error) ? g_steal_pointer (&self) : NULL;
 }
 
 void
-hw_transaction_free (HwTransaction *self)
+hw_sqlite_set_max_bytes (HwSqlite *self, guint64 max_bytes)
 {
-  g_array_unref (self->buses);
-  g_array_unref (self->rows);
-  g_array_unref (self->closed);
-  g_free (self);
+  g_autofree char *sql = NULL;
+
+  if (max_bytes == self->max_bytes)
+    return;
+  self->max_bytes = max_bytes;
+  sql =
+    g_strdup_printf ("PRAGMA max_page_count = %" G_GUINT64_FORMAT, max_bytes / 8 * 7 / PAGE_BYTES);
+  execute (self, sql, NULL);
 }
 
-static gboolean
-write_bus (HwSqlite *self, const HwStoredBus *bus, GError **error)
+guint64
+hw_sqlite_measure (HwSqlite *self, guint64 *used)
 {
-  sqlite3_stmt *statement = prepare (self, ADD_BUS, 1, &bus->number);
-  g_autofree char *options = hw_bus_options_to_text (&bus->options);
+  guint64 bytes = select_number (self->statements[PAGES]) * PAGE_BYTES;
+  guint64 free_bytes = select_number (self->statements[FREE_PAGES]) * PAGE_BYTES;
 
-  sqlite3_bind_text (statement, 2, bus->name, -1, SQLITE_TRANSIENT);
-  sqlite3_bind_text (statement, 3, bus->epoch, -1, SQLITE_TRANSIENT);
-  sqlite3_bind_int64 (statement, 4, bus->creator);
-  sqlite3_bind_text (statement, 5, options, -1, SQLITE_TRANSIENT);
-  sqlite3_bind_int64 (statement, 6, (gint64) bus->start_id);
-  return run (self, statement, error);
+  *used = bytes - MIN (free_bytes, bytes);
+  return bytes + self->wal_bytes;
 }
 
-/* Deletes old rows until the others have at most keep_bytes. The row that was just written stays.
- */
-static gboolean
-drop_old (HwSqlite *self, HwStoredRow *row, GError **error)
+gboolean
+hw_sqlite_begin (HwSqlite *self, GError **error)
 {
-  sqlite3_stmt *statement = prepare (self, OLDEST, 1, &row->bus);
-  gint64 before[] = { row->bus, 0 };
-  int code;
+  return run (self, self->statements[BEGIN], error);
+}
 
-  while ((code = sqlite3_step (statement)) == SQLITE_ROW)
+/* The connection stays open after a failure, so that the next commit writes its pages anew. A new
+ * connection would read them from the page cache, though the disk never got them. */
+gboolean
+hw_sqlite_end (HwSqlite *self, gboolean is_complete, GError **error)
+{
+  if (is_complete && run (self, self->statements[COMMIT], error))
+    return TRUE;
+  /* SQLite may have rolled back by itself. */
+  if (!sqlite3_get_autocommit (self->db))
+    run (self, self->statements[ROLLBACK], NULL);
+  return FALSE;
+}
+
+/* --- Records --------------------------------------------------------------------------------- */
+
+static guint32
+checksum_record (const char *name, const char *text)
+{
+  uLong checksum = crc32_z (0, (const Bytef *) name, strlen (name) + 1);
+
+  return (guint32) crc32_z (checksum, (const Bytef *) text, strlen (text));
+}
+
+/* Runs @statement on `records`, and the next statement on `spares`. */
+static gboolean
+run_on_both (
+  HwSqlite *self, Statement statement, const char *name, const char *other, GError **error)
+{
+  for (guint i = statement; i <= statement + 1; i++)
     {
-      const guint64 last_id = (guint64) sqlite3_column_int64 (statement, 0);
-
-      row->first_id = last_id - (guint64) sqlite3_column_int64 (statement, 1) + 1;
-      if (last_id == row->last_id ||
-          row->total - (guint64) sqlite3_column_int64 (statement, 2) <= row->keep_bytes)
-        break;
-      before[1] = (gint64) last_id + 1;
+      sqlite3_bind_text (self->statements[i], 1, name, -1, SQLITE_STATIC);
+      sqlite3_bind_text (self->statements[i], 2, other, -1, SQLITE_STATIC);
+      if (statement == PUT_RECORD)
+        sqlite3_bind_int64 (self->statements[i], 3, checksum_record (name, other));
+      if (!run (self, self->statements[i], error))
+        return FALSE;
     }
-  if (code != SQLITE_ROW)
-    set_error (self, error);
-  sqlite3_reset (statement);
-  return code == SQLITE_ROW &&
-         (before[1] == 0 || run (self, prepare (self, DROP_BEFORE, 2, before), error));
+  return TRUE;
 }
 
-static gboolean
-write_row (HwSqlite *self, HwStoredRow *row, GError **error)
+gboolean
+hw_sqlite_write_records (HwSqlite *self, HwRecords *changes, GError **error)
 {
-  gint64 numbers[] = { row->bus,           (gint64) row->last_id, row->count,
-                       g_get_real_time (), (gint64) row->total,   0 };
-  const Blob blobs[] = {
-    [ENVELOPES] = { row->lines->str, row->lines->len },
-    [FACTS] = { row->facts->data, row->facts->len * sizeof (HwEventFacts) },
-    [KEY_LINES] = { row->keys->str, row->keys->len },
-  };
-  const gint64 before[] = { row->bus, (gint64) row->last_id };
-  sqlite3_stmt *statement;
-
-  if (row->is_new_history && !run (self, prepare (self, DROP_BEFORE, 2, before), error))
-    return FALSE;
-  numbers[CHECKED_NUMBERS] = compute_checksum (numbers, blobs);
-  statement = prepare (self, ADD_ROW, G_N_ELEMENTS (numbers), numbers);
-  sqlite3_bind_blob64 (statement, 7, blobs[ENVELOPES].data, blobs[ENVELOPES].length, SQLITE_STATIC);
-  sqlite3_bind_blob64 (statement, 8, row->facts->len > 0 ? blobs[FACTS].data : "",
-                       blobs[FACTS].length, SQLITE_STATIC);
-  sqlite3_bind_text (statement, 9, row->keys->str, (int) row->keys->len, SQLITE_STATIC);
-  return run (self, statement, error) && drop_old (self, row, error);
-}
-
-static gboolean
-write_all (HwSqlite *self, const HwTransaction *transaction, GError **error)
-{
-  for (guint i = 0; i < transaction->buses->len; i++)
-    if (!write_bus (self, &g_array_index (transaction->buses, HwStoredBus, i), error))
-      return FALSE;
-  for (guint i = 0; i < transaction->rows->len; i++)
-    if (!write_row (self, &g_array_index (transaction->rows, HwStoredRow, i), error))
-      return FALSE;
-  for (guint i = 0; i < transaction->closed->len; i++)
-    if (!run_for_bus (self, CLOSE_BUS, g_array_index (transaction->closed, gint64, i), error))
+  for (HwRecordIter at = { changes, "" }; hw_record_iter_next (&at);)
+    if (at.text != NULL ? !run_on_both (self, PUT_RECORD, at.name, at.text, error)
+                        : !run_on_both (self, DELETE_RECORDS, at.name, at.name, error))
       return FALSE;
   return TRUE;
 }
 
-/* Ends a transaction. The connection stays open after a failure: the next write puts the same pages
- * into the log anew. Another connection could read them from the page cache, though the disk never
- * got them. */
-static gboolean
-end (HwSqlite *self, gboolean is_complete, GError **error)
+gboolean
+hw_sqlite_delete_records (HwSqlite *self, guint64 number, GError **error)
 {
-  if (is_complete && run_plain (self, COMMIT, error))
+  g_autofree char *first = g_strdup_printf (HW_RECORDS_OF_LOG, number);
+  g_autofree char *last = g_strconcat (first, "~", NULL);
+
+  return run_on_both (self, DELETE_RECORDS, first, last, error);
+}
+
+int
+hw_sqlite_scan_records (sqlite3 *db, const char *table, HwRecords *records)
+{
+  g_autofree char *sql = g_strconcat ("SELECT * FROM ", table, NULL);
+  sqlite3_stmt *statement = NULL;
+  gboolean is_whole = TRUE;
+  int n = 0;
+
+  if (sqlite3_prepare_v2 (db, sql, -1, &statement, NULL) != SQLITE_OK)
+    return -1;
+  for (; sqlite3_step (statement) == SQLITE_ROW; n++)
+    {
+      gboolean is_text = sqlite3_column_type (statement, 0) == SQLITE_TEXT;
+      const char *name = (const char *) sqlite3_column_text (statement, 0);
+      const char *text = (const char *) sqlite3_column_text (statement, 1);
+
+      if (is_text && text != NULL && get_number (statement, 2) == checksum_record (name, text))
+        g_tree_insert (records, g_strdup (name), g_strdup (text));
+      else
+        is_whole = FALSE;
+    }
+  return sqlite3_finalize (statement) == SQLITE_OK && is_whole ? n : -1;
+}
+
+HwRecords *
+hw_sqlite_read_records (HwSqlite *self, GError **error)
+{
+  g_autoptr (HwRecords) records = hw_records_new ();
+  int n = hw_sqlite_scan_records (self->db, "records", records);
+
+  if (n == hw_sqlite_scan_records (self->db, "spares", records) && n == g_tree_nnodes (records))
+    return g_steal_pointer (&records);
+  g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "some records are damaged");
+  return NULL;
+}
+
+/* --- Rows ------------------------------------------------------------------------------------ */
+
+gboolean
+hw_sqlite_write_rows (HwSqlite *self, const GArray *rows, GError **error)
+{
+  for (guint i = 0; i < rows->len; i++)
+    {
+      const HwRow *row = &g_array_index (rows, HwRow, i);
+      sqlite3_stmt *statement = bind_log (self, ADD_ROW, row->number, row->last_id);
+
+      sqlite3_bind_int64 (statement, 3, (gint64) row->count);
+      sqlite3_bind_int64 (statement, 4, row->time_us);
+      sqlite3_bind_int64 (statement, 5, (gint64) row->total);
+      sqlite3_bind_int64 (statement, 6, hw_row_compute_checksum (row));
+      sqlite3_bind_blob64 (statement, 7, row->lines->str, row->lines->len, SQLITE_STATIC);
+      sqlite3_bind_blob64 (statement, 8, row->facts->str, row->facts->len, SQLITE_STATIC);
+      if (!run (self, statement, error))
+        return FALSE;
+    }
+  return TRUE;
+}
+
+static GString *
+copy_blob (sqlite3_stmt *statement, int column)
+{
+  const char *data = sqlite3_column_blob (statement, column);
+
+  return g_string_new_len (data, sqlite3_column_bytes (statement, column));
+}
+
+gboolean
+hw_sqlite_take_row (sqlite3_stmt *statement, GArray *rows)
+{
+  HwRow row = {
+    .number = get_number (statement, 0),
+    .last_id = get_number (statement, 1),
+    .count = get_number (statement, 2),
+    .time_us = sqlite3_column_int64 (statement, 3),
+    .total = get_number (statement, 4),
+    .lines = copy_blob (statement, 6),
+    .facts = copy_blob (statement, 7),
+  };
+  uLong checksum = hw_row_compute_checksum (&row);
+
+  /* The checksum of format 1 covers one more column. */
+  if (sqlite3_column_count (statement) > 8 && sqlite3_column_type (statement, 8) == SQLITE_TEXT)
+    checksum = crc32_z (checksum, sqlite3_column_text (statement, 8),
+                        (gsize) sqlite3_column_bytes (statement, 8));
+  g_array_append_val (rows, row);
+  if (checksum == get_number (statement, 5))
     return TRUE;
-  /* SQLite may have rolled back by itself. */
-  if (!sqlite3_get_autocommit (self->db))
-    run_plain (self, ROLLBACK, NULL);
+  g_array_set_size (rows, rows->len - 1);
   return FALSE;
 }
 
 gboolean
-hw_sqlite_write (HwSqlite *self, const HwTransaction *transaction, GError **error)
+hw_sqlite_read (
+  HwSqlite *self, guint64 number, guint64 after, gsize max_bytes, GArray *rows, GError **error)
 {
-  return run_plain (self, BEGIN, error) && end (self, write_all (self, transaction, error), error);
+  sqlite3_stmt *statement = bind_log (self, READ, number, after);
+  gsize bytes = 0, last_bytes = 0;
+
+  while (bytes + last_bytes <= max_bytes && sqlite3_step (statement) == SQLITE_ROW)
+    {
+      guint64 last_id = get_number (statement, 1);
+
+      if (bytes > 0 && last_id - get_number (statement, 2) != after)
+        break;
+      /* A damaged index can lead to any row. */
+      if (get_number (statement, 0) != number || last_id <= after ||
+          !hw_sqlite_take_row (statement, rows))
+        continue;
+      after = last_id;
+      last_bytes = g_array_index (rows, HwRow, rows->len - 1).lines->len;
+      bytes += last_bytes;
+    }
+  return finish (self, statement, error);
 }
+
+gboolean
+hw_sqlite_read_tail (
+  HwSqlite *self, const HwHead *head, const HwBusOptions *options, GArray *rows, GError **error)
+{
+  sqlite3_stmt *statement = bind_log (self, NEWEST, head->number, head->first_id);
+  guint64 after = head->last_id, bytes = 0;
+
+  while (head->last_id - after < options->ring_size && bytes < options->ring_max_bytes &&
+         sqlite3_step (statement) == SQLITE_ROW)
+    {
+      after = get_number (statement, 0);
+      bytes = head->total - get_number (statement, 1);
+    }
+  return finish (self, statement, error) &&
+         hw_sqlite_read (self, head->number, after, G_MAXSIZE, rows, error);
+}
+
+/* Lets @head begin with the first undamaged row behind @after. */
+static gboolean
+begin_behind (HwSqlite *self, HwHead *head, guint64 after, GError **error)
+{
+  g_autoptr (GArray) rows = hw_rows_new ();
+  const HwRow *row;
+
+  if (!hw_sqlite_read (self, head->number, after, 0, rows, error))
+    return FALSE;
+  hw_head_empty (head);
+  if (rows->len == 0)
+    return TRUE;
+  row = &g_array_index (rows, HwRow, 0);
+  head->first_id = row->last_id - row->count + 1;
+  head->first_total = row->total - row->lines->len;
+  head->first_us = row->time_us;
+  return TRUE;
+}
+
+gboolean
+hw_sqlite_trim (HwSqlite *self, HwHead *head, guint64 max_bytes, gint64 expired_us, GError **error)
+{
+  sqlite3_stmt *statement = bind_log (self, OLDEST, head->number, head->first_id);
+  guint64 after = head->first_id - 1;
+
+  while (sqlite3_step (statement) == SQLITE_ROW)
+    {
+      if (head->total - get_number (statement, 1) <= max_bytes &&
+          sqlite3_column_int64 (statement, 2) > expired_us)
+        {
+          /* These columns are unchecked. Two rows bound the id, so that a damaged one cannot. */
+          after = MIN (after, get_number (statement, 0) - 1);
+          break;
+        }
+      after = get_number (statement, 0);
+    }
+  return finish (self, statement, error) &&
+         begin_behind (self, head, MAX (after, head->first_id - 1), error);
+}
+
+gboolean
+hw_sqlite_sweep (HwSqlite *self, const HwHead *head, gboolean *has_more, GError **error)
+{
+  if (!run (self, bind_log (self, SWEEP, head->number, head->first_id), error))
+    return FALSE;
+  *has_more = sqlite3_changes (self->db) == SWEPT_ROWS;
+  return TRUE;
+}
+
+/* --- Copying --------------------------------------------------------------------------------- */
 
 static gboolean
-delete_part (HwSqlite *self, gint64 bus, gboolean *is_gone, GError **error)
+copy_part (HwSqlite *self, int fd, gint64 *offset, gboolean *is_done, GError **error)
 {
-  if (!run_for_bus (self, CLOSE_BUS, bus, error) || !run_for_bus (self, DROP_PART, bus, error))
-    return FALSE;
-  *is_gone = sqlite3_changes (self->db) == 0;
-  return !*is_gone || run_for_bus (self, DROP_BUS, bus, error);
-}
+  g_autofree char *data = g_malloc (COPIED_BYTES);
+  sqlite3_file *file = NULL;
+  sqlite3_int64 size = 0;
+  gssize length;
 
-gboolean
-hw_sqlite_delete (HwSqlite *self, gint64 bus, gboolean *is_gone, GError **error)
-{
-  return run_plain (self, BEGIN, error) &&
-         end (self, delete_part (self, bus, is_gone, error), error);
-}
-
-/* --- Copying -------------------------------------------------------------------------------- */
-
-gboolean
-hw_sqlite_begin_copy (HwSqlite *self, GError **error)
-{
-  return execute (self, "PRAGMA wal_autocheckpoint = 0; PRAGMA wal_checkpoint (TRUNCATE)", error);
-}
-
-void
-hw_sqlite_end_copy (HwSqlite *self)
-{
-  execute (self, "PRAGMA wal_autocheckpoint = 1000", NULL);
-}
-
-gboolean
-hw_write_at (int fd, const char *data, gsize length, gint64 offset)
-{
-  while (length > 0)
-    {
-      gssize n = pwrite (fd, data, length, offset);
-
-      if (n < 0 && errno == EINTR)
-        continue;
-      if (n < 0)
-        return FALSE;
-      data += n;
-      length -= n;
-      offset += n;
-    }
-  return TRUE;
+  /* A descriptor of our own would drop the locks of SQLite when it closes. */
+  sqlite3_file_control (self->db, "main", SQLITE_FCNTL_FILE_POINTER, &file);
+  if (file->pMethods->xFileSize (file, &size) != SQLITE_OK)
+    return set_system_error (error, "cannot read the database");
+  length = MIN (size - *offset, COPIED_BYTES);
+  if (file->pMethods->xRead (file, data, (int) length, *offset) != SQLITE_OK)
+    return set_system_error (error, "cannot read the database");
+  length = pwrite (fd, data, (gsize) length, *offset);
+  *offset += length;
+  *is_done = *offset == size;
+  /* A single sync at the end would hold up all publishers for a long time. */
+  return (length > 0 && fdatasync (fd) == 0) || set_system_error (error, "cannot write the copy");
 }
 
 gboolean
 hw_sqlite_copy (HwSqlite *self, int fd, gint64 *offset, gboolean *is_done, GError **error)
 {
-  g_autofree char *data = g_malloc (PIECE_BYTES);
-  sqlite3_file *file = NULL;
-  sqlite3_int64 size = 0;
-  int length;
+  gboolean is_good;
 
-  /* A descriptor of our own would drop the locks of SQLite when it closes. */
-  sqlite3_file_control (self->db, "main", SQLITE_FCNTL_FILE_POINTER, &file);
-  if (file->pMethods->xFileSize (file, &size) != SQLITE_OK)
+  /* A repair has replaced the connection if a copy goes on that never began here. */
+  if (!self->is_copying)
+    *offset = 0;
+  if (*offset == 0 && checkpoint (self, SQLITE_CHECKPOINT_TRUNCATE) != SQLITE_OK)
     return set_error (self, error);
-  length = (int) MIN (size - *offset, PIECE_BYTES);
-  if (length > 0 && file->pMethods->xRead (file, data, length, *offset) != SQLITE_OK)
-    {
-      g_set_error (error, G_IO_ERROR, G_IO_ERROR_FAILED, "cannot read %s", self->path);
-      return FALSE;
-    }
-  *is_done = *offset + length == size;
-  if (!hw_write_at (fd, data, (gsize) length, *offset) || (*is_done && fsync (fd) < 0))
-    {
-      int code = errno;
-
-      g_set_error (error, G_IO_ERROR, g_io_error_from_errno (code), "cannot write the copy: %s",
-                   g_strerror (code));
-      return FALSE;
-    }
-  *offset += length;
-  return TRUE;
-}
-
-/* --- Reading -------------------------------------------------------------------------------- */
-
-/* Returns "" where a damaged column has no text. */
-static const char *
-get_text (sqlite3_stmt *statement, int column)
-{
-  const char *text = (const char *) sqlite3_column_text (statement, column);
-
-  return text != NULL ? text : "";
-}
-
-/* Reads the row that @statement stands at. A damaged one gets no lines. */
-static void
-read_row (sqlite3_stmt *statement, HwStoredRow *row)
-{
-  gint64 numbers[CHECKED_NUMBERS];
-  Blob blobs[N_BLOBS];
-
-  for (int i = 0; i < CHECKED_NUMBERS; i++)
-    numbers[i] = sqlite3_column_int64 (statement, i);
-  for (int i = 0; i < N_BLOBS; i++)
-    {
-      const int column = CHECKED_NUMBERS + 1 + i;
-
-      blobs[i].data = sqlite3_column_blob (statement, column);
-      blobs[i].length = (gsize) sqlite3_column_bytes (statement, column);
-    }
-  *row = (HwStoredRow){
-    .bus = numbers[0],
-    .last_id = (guint64) numbers[1],
-    .count = (guint) numbers[2],
-  };
-  if (sqlite3_column_int64 (statement, CHECKED_NUMBERS) != compute_checksum (numbers, blobs) ||
-      blobs[FACTS].length != row->count * sizeof (HwEventFacts))
-    return;
-  row->lines = g_string_new_len (blobs[ENVELOPES].data, (gssize) blobs[ENVELOPES].length);
-  row->facts = g_array_sized_new (FALSE, FALSE, sizeof (HwEventFacts), row->count);
-  g_array_append_vals (row->facts, blobs[FACTS].data, row->count);
-}
-
-GArray *
-hw_sqlite_read (HwSqlite *self, gint64 bus, guint64 after, gsize max_bytes, GError **error)
-{
-  const gint64 numbers[] = { bus, (gint64) after };
-  g_autoptr (GArray) rows = rows_new ();
-  sqlite3_stmt *statement = prepare (self, READ, G_N_ELEMENTS (numbers), numbers);
-  gsize bytes = 0;
-  int code = SQLITE_DONE;
-
-  while (bytes < max_bytes && (code = sqlite3_step (statement)) == SQLITE_ROW)
-    {
-      HwStoredRow row;
-
-      read_row (statement, &row);
-      bytes += row.lines != NULL ? row.lines->len : 0;
-      g_array_append_val (rows, row);
-    }
-  if (code != SQLITE_DONE && code != SQLITE_ROW)
-    set_error (self, error);
-  sqlite3_reset (statement);
-  return code == SQLITE_DONE || code == SQLITE_ROW ? g_steal_pointer (&rows) : NULL;
-}
-
-/* Finds the id behind which the last @max_events events or @max_bytes begin. */
-static guint64
-find_tail (HwSqlite *self, gint64 bus, guint64 max_events, guint64 max_bytes)
-{
-  sqlite3_stmt *statement = prepare (self, SIZES, 1, &bus);
-  guint64 events = 0, bytes = 0, after = 0;
-
-  while (events < max_events && bytes < max_bytes && sqlite3_step (statement) == SQLITE_ROW)
-    {
-      const guint64 last_id = (guint64) sqlite3_column_int64 (statement, 0);
-      const guint64 count = (guint64) sqlite3_column_int64 (statement, 1);
-
-      /* Seed events leave a hole in the ids. */
-      if (events > 0 && last_id != after)
-        break;
-      after = last_id - MIN (count, last_id);
-      events += count;
-      bytes += (guint64) sqlite3_column_int64 (statement, 2);
-    }
-  sqlite3_reset (statement);
-  return after;
-}
-
-/* If the newest row is damaged, nobody knows the last id for certain. Then the bus begins a new
- * epoch above the time in microseconds, which no id has reached (decision 4). */
-static void
-check_end (HwSqlite *self, HwStoredBus *bus)
-{
-  g_autoptr (GArray) rows = hw_sqlite_read (self, bus->number, bus->last_id - 1, 1, NULL);
-  sqlite3_stmt *statement;
-
-  if (bus->first_id == 0 ||
-      (rows != NULL && rows->len == 1 && g_array_index (rows, HwStoredRow, 0).lines != NULL))
-    return;
-  g_warning ("%s: the newest events of bus \"%s\" are damaged. It begins a new epoch", self->path,
-             bus->name);
-  g_free (bus->epoch);
-  bus->epoch = g_uuid_string_random ();
-  bus->last_id = MIN (MAX (bus->last_id, (guint64) g_get_real_time ()), HW_ID_MAX);
-  bus->start_id = bus->last_id;
-  statement = prepare (self, RENEW_BUS, 1, (const gint64 *) &bus->start_id);
-  sqlite3_bind_text (statement, 2, bus->epoch, -1, SQLITE_TRANSIENT);
-  sqlite3_bind_int64 (statement, 3, bus->number);
-  run (self, statement, NULL);
-}
-
-static guint64
-to_id (gint64 number)
-{
-  return (guint64) CLAMP (number, 0, (gint64) HW_ID_MAX);
-}
-
-GArray *
-hw_sqlite_list (HwSqlite *self, GError **error)
-{
-  g_autoptr (GArray) buses = buses_new ();
-  sqlite3_stmt *statement = prepare (self, LIST, 0, NULL);
-  int code;
-
-  while ((code = sqlite3_step (statement)) == SQLITE_ROW)
-    {
-      HwStoredBus bus = {
-        .number = sqlite3_column_int64 (statement, 0),
-        .name = g_strdup (get_text (statement, 1)),
-        .epoch = g_strdup (get_text (statement, 2)),
-        .creator = (guint32) sqlite3_column_int64 (statement, 3),
-        .is_closed = sqlite3_column_int (statement, 6) != 0,
-        .start_id = to_id (sqlite3_column_int64 (statement, 5)),
-        .first_id = (guint64) sqlite3_column_int64 (statement, 7),
-        .last_id =
-          to_id (MAX (sqlite3_column_int64 (statement, 5), sqlite3_column_int64 (statement, 8))),
-        .total = (guint64) sqlite3_column_int64 (statement, 9),
-      };
-
-      hw_bus_options_from_text (&bus.options, get_text (statement, 4));
-      g_array_append_val (buses, bus);
-    }
-  if (code != SQLITE_DONE)
-    set_error (self, error);
-  sqlite3_reset (statement);
-  for (guint i = 0; i < buses->len; i++)
-    check_end (self, &g_array_index (buses, HwStoredBus, i));
-  return code == SQLITE_DONE ? g_steal_pointer (&buses) : NULL;
-}
-
-gboolean
-hw_stored_row_load (const HwStoredRow *row, GPtrArray *events, HwPrincipalTable *principals)
-{
-  const char *line = row->lines != NULL ? row->lines->str : NULL;
-
-  for (guint i = 0; line != NULL && i < row->count; i++)
-    {
-      const char *end = strchr (line, '\n');
-      HwEvent *event = end != NULL
-                         ? hw_event_load (line, (gsize) (end - line),
-                                          &g_array_index (row->facts, HwEventFacts, i), principals)
-                         : NULL;
-
-      if (event == NULL)
-        return FALSE;
-      g_ptr_array_add (events, event);
-      line = end + 1;
-    }
-  return line != NULL;
-}
-
-/* Appends the events of @rows, and forgets those in front of a damaged row. Returns the last id. */
-static guint64
-load_rows (HwSqlite *self, GArray *rows, GPtrArray *events, HwPrincipalTable *principals)
-{
-  guint64 last_id = G_MAXUINT64;
-
-  for (guint i = 0; i < rows->len; i++)
-    {
-      const HwStoredRow *row = &g_array_index (rows, HwStoredRow, i);
-
-      last_id = row->last_id;
-      if (hw_stored_row_load (row, events, principals))
-        continue;
-      g_warning ("%s: the events up to %" G_GUINT64_FORMAT " of bus %" G_GINT64_FORMAT
-                 " are damaged",
-                 self->path, last_id, row->bus);
-      g_ptr_array_set_size (events, 0);
-    }
-  return last_id;
-}
-
-GPtrArray *
-hw_sqlite_load_tail (HwSqlite *self,
-                     gint64 bus,
-                     const HwBusOptions *options,
-                     HwPrincipalTable *principals)
-{
-  GPtrArray *events = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_event_unref);
-  guint64 after = find_tail (self, bus, options->ring_size, options->ring_max_bytes);
-
-  while (after < G_MAXUINT64)
-    {
-      g_autoptr (GError) error = NULL;
-      g_autoptr (GArray) rows = hw_sqlite_read (self, bus, after, PIECE_BYTES, &error);
-      guint64 last_id;
-
-      if (error != NULL)
-        g_warning ("%s: the events behind %" G_GUINT64_FORMAT " of bus %" G_GINT64_FORMAT
-                   " cannot be read: %s",
-                   self->path, after, bus, error->message);
-      last_id = rows != NULL ? load_rows (self, rows, events, principals) : G_MAXUINT64;
-      /* A damaged index can lead back. */
-      after = last_id > after ? last_id : G_MAXUINT64;
-    }
-  return events;
-}
-
-char *
-hw_sqlite_load_keys (HwSqlite *self, gint64 bus, gint64 since_us)
-{
-  sqlite3_stmt *statement = prepare (self, KEYS, 1, &bus);
-  g_autoptr (GPtrArray) rows = g_ptr_array_new_with_free_func (g_free);
-  GString *keys = g_string_new (NULL);
-
-  while (sqlite3_step (statement) == SQLITE_ROW && sqlite3_column_int64 (statement, 0) >= since_us)
-    if (*get_text (statement, 1) != '\0')
-      g_ptr_array_add (rows, g_strdup (get_text (statement, 1)));
-  sqlite3_reset (statement);
-  for (guint i = rows->len; i > 0; i--)
-    g_string_append (keys, g_ptr_array_index (rows, i - 1));
-  return g_string_free (keys, FALSE);
+  /* Commits stay in the write-ahead log meanwhile. They have to wait once that is full. */
+  do
+    is_good = copy_part (self, fd, offset, is_done, error);
+  while (is_good && !*is_done && is_wal_full (self));
+  self->is_copying = is_good && !*is_done;
+  if (!self->is_copying)
+    checkpoint (self, SQLITE_CHECKPOINT_PASSIVE);
+  return is_good;
 }

@@ -3,12 +3,18 @@
 
 #include "store/turns.h"
 
+#include "base/error.h"
+
 /* Deficit round robin on two levels. Whoever is first, but lacks the allowance for its next batch,
  * gets a quantum and goes to the back. */
 #define QUANTUM (64 * 1024)
 
-/* Each batch costs so much at least, so that many small ones cannot keep the turn. */
-#define LEAST_COST 256
+/* Weight of the batches that may wait: of all, and of one principal. */
+#define WEIGHT_MAX           (64 * 1024 * 1024)
+#define PRINCIPAL_WEIGHT_MAX (WEIGHT_MAX / 4)
+
+/* A publisher that is refused for these bounds may come back after this time. */
+#define CROWDED_RETRY_MS 100
 
 /* The batches of one principal on one bus. */
 typedef struct
@@ -26,17 +32,8 @@ typedef struct
   gsize allowance;
 } Bus;
 
-HwTurnsEntry *
-hw_turns_entry_new (HwLog *log, HwBatch *batch)
-{
-  HwTurnsEntry *self = g_new (HwTurnsEntry, 1);
-
-  *self = (HwTurnsEntry){ .log = hw_log_ref (log), .batch = batch };
-  return self;
-}
-
-void
-hw_turns_entry_free (HwTurnsEntry *self)
+static void
+entry_free (HwTurnsEntry *self)
 {
   g_clear_pointer (&self->batch, hw_batch_free);
   hw_log_unref (self->log);
@@ -46,8 +43,8 @@ hw_turns_entry_free (HwTurnsEntry *self)
 void
 hw_turns_init (HwTurns *self)
 {
-  g_queue_init (&self->first);
-  g_queue_init (&self->buses);
+  *self = (HwTurns){ 0 };
+  self->weights = g_hash_table_new_full (NULL, NULL, (GDestroyNotify) hw_principal_unref, NULL);
   self->by_log = g_hash_table_new (NULL, NULL);
 }
 
@@ -55,7 +52,8 @@ void
 hw_turns_clear (HwTurns *self)
 {
   while (!hw_turns_is_empty (self))
-    hw_turns_entry_free (hw_turns_pop (self, G_MAXSIZE));
+    entry_free (hw_turns_pop (self));
+  g_clear_pointer (&self->weights, g_hash_table_unref);
   g_clear_pointer (&self->by_log, g_hash_table_unref);
 }
 
@@ -90,18 +88,68 @@ ensure_line (Bus *bus, HwPrincipal *principal)
   return line;
 }
 
-void
-hw_turns_push (HwTurns *self, HwTurnsEntry *entry)
+static void
+line_up (HwTurns *self, HwTurnsEntry *entry)
 {
   HwPrincipal *principal = hw_batch_get_principal (entry->batch);
 
   g_queue_push_tail (&ensure_line (ensure_bus (self, entry->log), principal)->entries, entry);
 }
 
-void
-hw_turns_push_first (HwTurns *self, HwTurnsEntry *entry)
+static gsize
+get_weight (HwTurns *self, HwPrincipal *principal)
 {
-  g_queue_push_head (&self->first, entry);
+  return GPOINTER_TO_SIZE (g_hash_table_lookup (self->weights, principal));
+}
+
+static void
+add_weight (HwTurns *self, HwPrincipal *principal, gssize weight)
+{
+  gsize sum = get_weight (self, principal) + weight;
+
+  self->weight += weight;
+  if (sum > 0)
+    g_hash_table_replace (self->weights, hw_principal_ref (principal), GSIZE_TO_POINTER (sum));
+  else
+    g_hash_table_remove (self->weights, principal);
+}
+
+/* A batch always fits if nothing else waits. */
+static gboolean
+check_room (gsize waiting, const HwBatch *batch, gsize max, const char *whose, GError **error)
+{
+  if (waiting == 0 || waiting + batch->weight <= max)
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_RATE_LIMITED,
+               "%" G_GSIZE_FORMAT " bytes of %s wait to be stored, at most %" G_GSIZE_FORMAT
+               " may, retry-after-ms=%d",
+               waiting, whose, max, CROWDED_RETRY_MS);
+  hw_error_get_details (*error)->retry_after_ms = CROWDED_RETRY_MS;
+  return FALSE;
+}
+
+gboolean
+hw_turns_push (HwTurns *self, HwLog *log, HwBatch *batch, GError **error)
+{
+  HwPrincipal *principal = hw_batch_get_principal (batch);
+  HwTurnsEntry *entry;
+
+  if (!check_room (get_weight (self, principal), batch, PRINCIPAL_WEIGHT_MAX, "this principal",
+                   error) ||
+      !check_room (self->weight, batch, WEIGHT_MAX, "all publishers", error))
+    return FALSE;
+  add_weight (self, principal, (gssize) batch->weight);
+  entry = g_new (HwTurnsEntry, 1);
+  *entry = (HwTurnsEntry){ hw_log_ref (log), batch };
+  line_up (self, entry);
+  return TRUE;
+}
+
+void
+hw_turns_put_back (HwTurns *self, GQueue *entries)
+{
+  while (entries->length > 0)
+    g_queue_push_head (&self->first, g_queue_pop_tail (entries));
 }
 
 /* --- Leaving -------------------------------------------------------------------------------- */
@@ -138,7 +186,7 @@ may_spend (gsize *allowance, gsize cost, GQueue *queue)
 }
 
 HwTurnsEntry *
-hw_turns_pop (HwTurns *self, gsize max_bytes)
+hw_turns_pop (HwTurns *self)
 {
   if (self->first.length > 0)
     return g_queue_pop_head (&self->first);
@@ -147,13 +195,11 @@ hw_turns_pop (HwTurns *self, gsize max_bytes)
       Bus *bus = g_queue_peek_head (&self->buses);
       Line *line = g_queue_peek_head (&bus->lines);
       HwTurnsEntry *entry = g_queue_peek_head (&line->entries);
-      gsize cost = MAX (entry->batch->cost, LEAST_COST);
+      gsize cost = entry->batch->weight;
 
       if (!may_spend (&bus->allowance, cost, &self->buses) ||
           !may_spend (&line->allowance, cost, &bus->lines))
         continue;
-      if (entry->batch->cost > max_bytes)
-        return NULL;
       bus->allowance -= cost;
       line->allowance -= cost;
       g_queue_pop_head (&line->entries);
@@ -163,35 +209,29 @@ hw_turns_pop (HwTurns *self, gsize max_bytes)
   return NULL;
 }
 
-static gboolean
-is_older (const HwTurnsEntry *entry, gint64 queued_us)
+void
+hw_turns_answer (HwTurns *self, HwTurnsEntry *entry, const GError *error)
 {
-  return entry->batch != NULL && entry->batch->queued_us <= queued_us;
+  HwBatch *batch = g_steal_pointer (&entry->batch);
+
+  add_weight (self, hw_batch_get_principal (batch), -(gssize) batch->weight);
+  if (error == NULL)
+    hw_log_accepted (entry->log, batch);
+  else
+    hw_log_refused (entry->log, batch, error);
+  entry_free (entry);
 }
 
-HwTurnsEntry *
-hw_turns_take (HwTurns *self, gint64 queued_us)
+void
+hw_turns_refuse (HwTurns *self, gint64 queued_us, const GError *error)
 {
-  for (GList *at = self->first.head; at != NULL; at = at->next)
-    if (is_older (at->data, queued_us))
-      {
-        HwTurnsEntry *entry = at->data;
+  GQueue refused = G_QUEUE_INIT, kept = G_QUEUE_INIT;
+  HwTurnsEntry *entry;
 
-        g_queue_delete_link (&self->first, at);
-        return entry;
-      }
-  for (GList *at = self->buses.head; at != NULL; at = at->next)
-    for (GList *line = ((Bus *) at->data)->lines.head; line != NULL; line = line->next)
-      {
-        GQueue *entries = &((Line *) line->data)->entries;
-        HwTurnsEntry *entry = g_queue_peek_head (entries);
-
-        /* Batches wait in the order of their time. */
-        if (!is_older (entry, queued_us))
-          continue;
-        g_queue_pop_head (entries);
-        tidy (self, at->data, line->data);
-        return entry;
-      }
-  return NULL;
+  while ((entry = hw_turns_pop (self)) != NULL)
+    g_queue_push_tail (entry->batch->queued_us <= queued_us ? &refused : &kept, entry);
+  while ((entry = g_queue_pop_head (&kept)) != NULL)
+    line_up (self, entry);
+  while ((entry = g_queue_pop_head (&refused)) != NULL)
+    hw_turns_answer (self, entry, error);
 }

@@ -6,44 +6,42 @@
 
 G_BEGIN_DECLS
 
-/* A batch that waits for the disk, or a new bus that does. */
+/* A batch that waits for the disk. */
 typedef struct
 {
   HwLog *log;     /* owned */
-  HwBatch *batch; /* owned, nullable: the bus of `log` is to be added */
-  gint64 number;  /* of that bus */
+  HwBatch *batch; /* owned */
 } HwTurnsEntry;
 
 /**
  * HwTurns:
  *
  * Says which batch goes to the disk next. Buses take turns by bytes, and within a bus its
- * principals do (decision 104). Batches of one principal keep their order. The owner empties it
- * before it frees it.
+ * principals do (decision 104). Batches of one principal keep their order. The weight of all that
+ * waits is bounded (decision 101).
  */
 typedef struct
 {
-  GQueue first;       /* HwTurnsEntry (owned): in front of all others */
-  GQueue buses;       /* of the struct in turns.c (owned): in turn */
-  GHashTable *by_log; /* owned: the same, by HwLog */
+  GQueue first;        /* HwTurnsEntry (owned): in front of all others */
+  GQueue buses;        /* of the struct in turns.c (owned): in turn */
+  GHashTable *by_log;  /* owned: the same, by HwLog */
+  GHashTable *weights; /* owned: HwPrincipal (owned) → gsize: of its batches without an answer */
+  gsize weight;        /* the sum of these */
 } HwTurns;
 
 void hw_turns_init (HwTurns *self);
 void hw_turns_clear (HwTurns *self);
 
-/* @batch: (transfer full) (nullable). */
-HwTurnsEntry *hw_turns_entry_new (HwLog *log, HwBatch *batch);
-void hw_turns_entry_free (HwTurnsEntry *self);
-
-/* @entry: (transfer full). */
-void hw_turns_push (HwTurns *self, HwTurnsEntry *entry);
-/* @entry goes in front of all others. */
-void hw_turns_push_first (HwTurns *self, HwTurnsEntry *entry);
-/* Returns: (transfer full) (nullable): whose turn it is, NULL if its batch costs over @max_bytes.
- */
-HwTurnsEntry *hw_turns_pop (HwTurns *self, gsize max_bytes);
-/* Takes a batch of before @queued_us out of its turn. (nullable) */
-HwTurnsEntry *hw_turns_take (HwTurns *self, gint64 queued_us);
+/* @batch: (transfer full), unless the result is FALSE with RATE_LIMITED. */
+gboolean hw_turns_push (HwTurns *self, HwLog *log, HwBatch *batch, GError **error);
+/* Returns: (nullable): the next entry, for one of the two functions below. */
+HwTurnsEntry *hw_turns_pop (HwTurns *self);
+/* Empties @entries, which go in front of all others. */
+void hw_turns_put_back (HwTurns *self, GQueue *entries);
+/* Tells the log that the batch is accepted, or refused with @error. @entry: (transfer full). */
+void hw_turns_answer (HwTurns *self, HwTurnsEntry *entry, const GError *error);
+/* Refuses the waiting batches that came up to @queued_us. */
+void hw_turns_refuse (HwTurns *self, gint64 queued_us, const GError *error);
 
 static inline gboolean
 hw_turns_is_empty (const HwTurns *self)

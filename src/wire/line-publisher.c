@@ -501,7 +501,8 @@ add_line (HwLinePublisher *self,
   hw_batch_add (*batch, event);
   flight_add (flight, self->input.line, NULL);
   (*batch)->key = g_steal_pointer (&key);
-  return (*batch)->key == NULL && (*batch)->cost < FLIGHT_BYTES;
+  return (*batch)->key == NULL && (*batch)->cost < FLIGHT_BYTES &&
+         (*batch)->weight < self->engine->limits.store_max_bytes / HW_STORE_BATCH_SHARE / 2;
 }
 
 /* Returns how many lines it took, blank ones included. @batch: (inout). */

@@ -33,6 +33,7 @@ hw_metrics_append_text (const HwMetrics *metrics, GString *text)
   for (guint i = 0; i < HW_N_METRICS; i++)
     {
       HwMetricSeries series = hw_metric_describe (i);
+      gint64 value = hw_metrics_get (metrics, i);
 
       if (series.family->first == i)
         append_head (series.family, text);
@@ -44,8 +45,12 @@ hw_metrics_append_text (const HwMetrics *metrics, GString *text)
           append_escaped (text, series.values[j], TRUE);
           g_string_append_c (text, '"');
         }
-      g_string_append_printf (text, "%s %" G_GINT64_FORMAT "\n", series.n_labels > 0 ? "}" : "",
-                              hw_metrics_get (metrics, i));
+      g_string_append (text, series.n_labels > 0 ? "} " : " ");
+      if (series.family->is_microseconds && value != 0)
+        g_string_append_printf (text, "%" G_GINT64_FORMAT ".%06d\n", value / G_USEC_PER_SEC,
+                                (int) (value % G_USEC_PER_SEC));
+      else
+        g_string_append_printf (text, "%" G_GINT64_FORMAT "\n", value);
     }
 }
 
@@ -58,6 +63,7 @@ hw_metrics_to_variant (const HwMetrics *metrics)
   for (guint i = 0; i < HW_N_METRICS; i++)
     {
       HwMetricSeries series = hw_metric_describe (i);
+      gint64 value = hw_metrics_get (metrics, i);
 
       g_variant_builder_open (&builder, G_VARIANT_TYPE ("(sa{ss}d)"));
       g_variant_builder_add (&builder, "s", series.family->name);
@@ -65,7 +71,9 @@ hw_metrics_to_variant (const HwMetrics *metrics)
       for (guint j = 0; j < series.n_labels; j++)
         g_variant_builder_add (&builder, "{ss}", series.family->labels[j]->name, series.values[j]);
       g_variant_builder_close (&builder);
-      g_variant_builder_add (&builder, "d", (double) hw_metrics_get (metrics, i));
+      g_variant_builder_add (&builder, "d",
+                             (double) value /
+                               (series.family->is_microseconds ? G_USEC_PER_SEC : 1));
       g_variant_builder_close (&builder);
     }
   return g_variant_builder_end (&builder);

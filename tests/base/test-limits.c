@@ -26,6 +26,7 @@ static const Expected expected_options[] = {
   { "replay-budget-bytes", "replayBudgetBytes", TRUE, 0, HW_ID_MAX, 0 },
   { "storage", "storage", FALSE, 0, HW_STORAGE_DURABLE, HW_STORAGE_MEMORY },
   { "keep-bytes", "keepBytes", TRUE, 1048576, G_GUINT64_CONSTANT (1099511627776), 33554432 },
+  { "keep-seconds", "keepSeconds", TRUE, 0, G_MAXUINT32, 0 },
 };
 
 static const HwBusOptionSpec *

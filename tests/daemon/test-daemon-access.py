@@ -43,6 +43,7 @@ CALLS: dict[str, tuple[str, Callable[[Client, str], Any]]] = {
     "PublishMany": ("publish", bus("PublishMany", "(a(ssa{sv})a{sv})", [EVENT], {})),
     "OpenPublisher": ("publish", bus("OpenPublisher", "(sa{sv})", "ndjson", {})),
     "SetSnapshot": ("publish", bus("SetSnapshot", "(s)", "{}")),
+    "SetStorage": ("manage", bus("SetStorage", "(a{sv})", {})),
     "Fetch": ("subscribe", bus("Fetch", "(tua{sv})", 0, 10, {})),
     "Subscribe": ("subscribe", bus("Subscribe", "(asa{sv})", [], {})),
     "RegisterHandler": ("subscribe", bus("RegisterHandler", "(asoa{sv})", [], "/h", {})),

@@ -283,7 +283,7 @@ class KillTest(Case):
         self.assertGreater(len(reader.got), 0)
         for name in ("shared", "many", "lines", "churn"):
             self.assertGreater(len(ids[name]), 0, name)
-        self.assertNotIn("Ids of what is missing", daemon.errors())
+        self.assertNotIn("Ids go on above", daemon.errors())
 
 
 class RestartTest(Case):

@@ -22,7 +22,7 @@ from collections.abc import Callable
 
 sys.dont_write_bytecode = True
 from daemon_harness import (  # noqa: E402
-    NOBODY_THERE, PATIENCE, Case, Client, Daemon, GLib, Refused, Stream, ask, diagnose, main, start_thread, summary, wait_until)
+    NOBODY_THERE, PATIENCE, Case, Client, Daemon, GLib, Refused, Stream, ask, diagnose, main, read_text, start_thread, summary, wait_until)
 
 CRASHES = int(os.environ.get("HEADWAY_CRASHES", "6"))
 SEED = int(os.environ.get("HEADWAY_SEED", str(time.time_ns())))
@@ -159,7 +159,7 @@ class DurableTest(DurableCase):
 
     def test_the_commands_of_the_document_work(self) -> None:
         """docs/durable.md as it stands there, but that the test ends and starts headwayd."""
-        state = ".local/state/headway"
+        state = ".local/state/headway/" + read_text("/etc/machine-id").strip()
         daemon = self.run_daemon(state=state)
         environment = {**os.environ, "HOME": self.folder, "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address,
                        "PATH": os.path.dirname(os.environ["HEADWAY"]) + ":" + os.environ["PATH"]}
@@ -198,19 +198,6 @@ class DurableTest(DurableCase):
         self.assertGreaterEqual(last, 4000)
         self.assertEqual(last, count)
 
-    def test_the_newest_bus_of_a_name_counts(self) -> None:
-        """After a crash that came while a closed bus was being deleted, and when its name was in use again."""
-        daemon = self.run_daemon()
-        client = self.client()
-        client.create("orders", storage=DURABLE)
-        client.publish_many("orders", 5)
-        self.assert_clean(daemon)
-        with contextlib.closing(sqlite3.connect(os.path.join(self.folder, "state", "headway.db"))) as file, file:
-            file.execute("INSERT INTO bus SELECT number + 1, name, 'new', creator, options, 5, 0 FROM bus")
-        daemon = self.run_daemon()
-        self.assertEqual(self.epoch(client), "new")
-        self.assertEqual(client.publish("orders"), 6)
-
     def test_damage_costs_the_damaged_events_only(self) -> None:
         daemon = self.run_daemon()
         client = self.client()
@@ -227,8 +214,7 @@ class DurableTest(DurableCase):
                 self.assertTrue(stream.read())
             found = re.findall(r'^id: (\d+)|"reason":"(\w+)"', stream.body.decode(), re.MULTILINE)
             self.assertEqual(" ".join(map("".join, found)), "1 2 3 5 damaged 6 7 8 9 9")
-        # Each of the two is named once.
-        self.assertEqual(daemon.errors().count("are damaged"), 2)
+        self.assertEqual(re.findall("the events .* are damaged", daemon.errors()), ['the events 4 to 5 of bus "orders" are damaged'])
 
     def test_a_publish_with_a_key_counts_once(self) -> None:
         daemon = self.run_daemon()

@@ -121,7 +121,8 @@ class CommandLineTest(Case):
                 try:
                     assert process.stdout is not None
                     self.assertIn(f"unix:{runtime}/http.sock", process.stdout.readline())
-                    self.assertTrue(os.path.exists(f"{state}/buses"))
+                    machine = "" if "--system" in arguments else read_text("/etc/machine-id").strip()
+                wait_until(lambda: os.path.exists(f"{state}/{machine}/headway.db"), "the database")
                     self.assertEqual(mode_of(runtime), 0o700)
                     process.terminate()
                     self.assertEqual(process.wait(30), 0)

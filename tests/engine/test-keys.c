@@ -190,6 +190,13 @@ test_expires (void)
 }
 
 static void
+append_line (guint64 first_id, char *line, gpointer lines)
+{
+  g_string_append (lines, line);
+  g_free (line);
+}
+
+static void
 test_saved (void)
 {
   g_auto (Fixture) f = { 0 };
@@ -201,9 +208,9 @@ test_saved (void)
 
   set_up (&f);
   batch = claim (&f, "k", "uid:5", "1", &first);
-  hw_keys_save (batch, 7, lines);
+  hw_keys_save (batch, 7, append_line, lines);
   publish (batch, 7);
-  hw_keys_save_all (f.keys, all);
+  hw_keys_save_all (f.keys, append_line, all);
   g_assert_true (g_str_has_suffix (lines->str, all->str));
   hw_keys_free (f.keys);
   f.keys = hw_keys_new ();

@@ -161,9 +161,8 @@ static void
 test_epoch_goes_on (void)
 {
   g_auto (TestBus) t = test_bus_new ((HwBusOptions){ .ring_size = 2 }, "epoch-b", 100);
-  g_autoptr (GPtrArray) events = g_ptr_array_new ();
 
-  hw_log_fill (t.bus->log, 98, events);
+  t.bus->log->start_id = 98;
   test_pub (&t, 4);
   assert_resumed (&t, 2, "epoch-a", "gap(restart,-,-,-,3..102)@102 #103@103 #104@104 rc(2)@104");
   assert_resumed (&t, 99, "epoch-b", "gap(ring,-,3,-,100..102)@102 #103@103 #104@104 rc(2)@104");

@@ -239,8 +239,8 @@ def methods():
         for method, path, allow in (("PUT", "/session/b/events", "GET, HEAD, POST, OPTIONS"),
                                     ("DELETE", "/session/b/events", "GET, HEAD, POST, OPTIONS"),
                                     ("FOO", "/session/b/events", "GET, HEAD, POST, OPTIONS"),
-                                    ("PATCH", "/session/b", "GET, HEAD, PUT, DELETE"),
-                                    ("POST", "/session/b", "GET, HEAD, PUT, DELETE"),
+                                    ("TRACE", "/session/b", "GET, HEAD, PUT, PATCH, DELETE"),
+                                    ("POST", "/session/b", "GET, HEAD, PUT, PATCH, DELETE"),
                                     ("POST", "/session", "GET, HEAD"), ("PUT", "/health", "GET, HEAD"),
                                     ("DELETE", "/capabilities", "GET, HEAD"), ("POST", "/metrics", "GET, HEAD")):
             answer = server.request(method, path)

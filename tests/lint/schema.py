@@ -18,6 +18,7 @@ PROMISED = {
     'key-seconds': ('u', '600'), 'storage': ('s', "'memory'"), 'keep-bytes': ('t', '33554432'), 'store-max-bytes': ('t', '4294967296'),
     'values-max-bytes': ('t', '1048576'),
     'values-max': ('u', '10000'),
+    'keep-seconds': ('t', '0'),
     'ring-size': ('u', '65536'), 'ring-max-bytes': ('t', '33554432'), 'max-subscribers': ('u', '64'),
     'max-queued-bytes': ('t', '2097152'), 'channel-capacity': ('u', '1024'), 'replay-budget-bytes': ('t', '0'),
     'route-budget-bytes': ('t', '1048576'), 'route-quantum-bytes': ('u', '4096'),

@@ -4,8 +4,10 @@
 #include "fixture-life.h"
 
 #include "base/clock.h"
+#include "store/sqlite.h"
 
 #include <glib/gstdio.h>
+#include <sys/resource.h>
 
 const char *
 test_life_folder (void)
@@ -25,35 +27,28 @@ TestLife
 test_life_new (void)
 {
   g_autoptr (GError) error = NULL;
-  /* The thread of the last life's last write may still hold the lock. */
-  TestLife self = { hw_state_store_open (test_life_folder (), 10 * G_USEC_PER_SEC, &error), NULL };
+  TestLife self = { hw_state_store_open (test_life_folder (), 0, &error), NULL };
 
   g_assert_no_error (error);
   self.table = hw_engine_new (HW_STORE (self.store));
-  hw_state_store_restore (self.store, self.table, test_life_folder (), &error);
-  g_assert_no_error (error);
+  hw_state_store_restore (self.store, self.table, test_life_folder ());
+  while (test_life_count_commits (&self) == 0 &&
+         hw_metrics_get (self.table->metrics, HW_METRIC_STORE_ERRORS) == 0)
+    g_main_context_iteration (NULL, TRUE);
   return self;
+}
+
+gint64
+test_life_count_commits (const TestLife *self)
+{
+  return hw_metrics_get (self->table->metrics, HW_METRIC_STORE_COMMITS);
 }
 
 void
 test_life_crash (TestLife *self)
 {
-  gboolean is_gone = FALSE;
-  GWeakRef store;
-
-  g_weak_ref_init (&store, self->store);
   g_clear_object (&self->table);
   g_clear_object (&self->store);
-  /* The last reference may go in the thread that writes, which wakes nobody. */
-  while (!is_gone)
-    {
-      g_autoptr (GObject) alive = g_weak_ref_get (&store);
-
-      is_gone = alive == NULL;
-      g_main_context_iteration (NULL, FALSE);
-      g_thread_yield ();
-    }
-  g_weak_ref_clear (&store);
 }
 
 void
@@ -87,15 +82,30 @@ test_answer_await (TestAnswer *answer)
   g_assert_cmpuint (answer->n_calls, ==, 1);
 }
 
-HwBus *
-test_life_create (TestLife *life, const char *name)
+static HwBus *
+create (TestLife *life, const char *name, const HwBusOptions *options)
 {
   g_auto (TestAnswer) answer = { 0 };
 
-  test_life_begin_create (life, name, NULL, &answer);
+  test_life_begin_create (life, name, options, &answer);
   test_answer_await (&answer);
   g_assert_no_error (answer.error);
   return answer.bus;
+}
+
+HwBus *
+test_life_create (TestLife *life, const char *name)
+{
+  return create (life, name, NULL);
+}
+
+HwBus *
+test_life_create_durable (TestLife *life, const char *name)
+{
+  HwBusOptions options = life->table->limits.bus;
+
+  options.storage = HW_STORAGE_DURABLE;
+  return create (life, name, &options);
 }
 
 HwBus *
@@ -145,55 +155,69 @@ test_life_publish_until_left (TestLife *life, HwBus *bus, guint n)
 
 /* --- What is on the disk -------------------------------------------------------------------- */
 
-char *
-test_life_read_file (gsize *length)
+static void
+copy_file (const char *from_name, const char *to_name)
 {
-  g_autofree char *path = test_life_path ("buses");
-  g_autoptr (GError) error = NULL;
-  char *text = NULL;
+  g_autofree char *from = test_life_path (from_name);
+  g_autofree char *to = test_life_path (to_name);
+  g_autofree char *bytes = NULL;
+  gsize length;
 
-  g_file_get_contents (path, &text, length, &error);
-  g_assert_no_error (error);
-  return text;
+  if (g_file_get_contents (from, &bytes, &length, NULL))
+    g_assert_true (g_file_set_contents (to, bytes, (gssize) length, NULL));
 }
 
-HwStateTable *
-test_life_read_disk (void)
+/* Returns: (transfer full) (nullable). */
+static char *
+read_record (const char *prefix, const char *name)
 {
-  gsize length;
-  g_autofree char *text = test_life_read_file (&length);
-  g_autoptr (GBytes) bytes = g_bytes_new (text, length);
-  g_autofree char *damage = NULL;
-  HwStateTable *disk = hw_state_table_load (bytes, 0, &damage);
+  g_autofree char *path = test_life_path ("look.db");
+  g_autofree char *key = g_strconcat (prefix, name, NULL);
+  g_autoptr (HwSqlite) sqlite = NULL;
+  g_autoptr (HwRecords) records = NULL;
 
-  g_assert_cmpstr (damage, ==, NULL);
-  return disk;
+  copy_file ("headway.db", "look.db");
+  copy_file ("headway.db-wal", "look.db-wal");
+  sqlite = hw_sqlite_open (path, TRUE, NULL);
+  records = hw_sqlite_read_records (sqlite, NULL);
+  return g_strdup (g_tree_lookup (records, key));
 }
 
 guint64
 test_life_mark_on_disk (const char *name)
 {
-  g_autoptr (HwStateTable) disk = test_life_read_disk ();
+  g_autofree char *open = read_record ("bus/", name);
+  g_autofree char *closed = read_record ("closed/", name);
+  HwBusRecord record;
 
-  return hw_state_table_get_mark (disk, name);
+  return hw_bus_record_parse (&record, open) ? record.mark : g_ascii_strtoull (closed, NULL, 10);
 }
 
 gboolean
 test_life_is_on_disk (const char *name)
 {
-  g_autoptr (HwStateTable) disk = test_life_read_disk ();
+  g_autofree char *record = read_record ("bus/", name);
 
-  return hw_state_table_lookup (disk, name) != NULL;
+  return record != NULL;
 }
 
-/* A folder in the place of the new file: no table can be written. */
+void
+test_life_limit_file_size (guint64 bytes)
+{
+  struct rlimit limits;
+
+  signal (SIGXFSZ, SIG_IGN);
+  g_assert_cmpint (getrlimit (RLIMIT_FSIZE, &limits), ==, 0);
+  limits.rlim_cur = MIN (bytes, limits.rlim_max);
+  g_assert_cmpint (setrlimit (RLIMIT_FSIZE, &limits), ==, 0);
+}
+
 void
 test_life_block_writing (void)
 {
-  g_autofree char *path = test_life_path ("buses.new");
   g_autofree char *current = test_life_path ("current");
 
-  g_assert_cmpint (g_mkdir (path, 0700), ==, 0);
+  test_life_limit_file_size (0);
   g_unlink (current);
   g_assert_cmpint (g_mkdir (current, 0700), ==, 0);
 }
@@ -201,10 +225,9 @@ test_life_block_writing (void)
 void
 test_life_unblock_writing (void)
 {
-  g_autofree char *path = test_life_path ("buses.new");
   g_autofree char *current = test_life_path ("current");
 
-  g_assert_cmpint (g_rmdir (path), ==, 0);
+  test_life_limit_file_size (G_MAXUINT64);
   g_assert_cmpint (g_rmdir (current), ==, 0);
   g_assert_true (g_file_set_contents (current, "", 0, NULL));
 }
@@ -218,5 +241,5 @@ test_life_expect_warning (const char *pattern)
 void
 test_life_expect_recovery (void)
 {
-  g_test_expect_message ("headway", G_LOG_LEVEL_MESSAGE, "event ids can be reserved again*");
+  g_test_expect_message ("headway", G_LOG_LEVEL_MESSAGE, "*event ids are stored");
 }

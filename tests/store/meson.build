@@ -1,8 +1,13 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # test-NAME.c. One program for each unit of src/store.
-foreach name : ['marks', 'marks-disk', 'sqlite', 'table', 'turns']
-  test('store-' + name,
-    executable('test-store-' + name, ['test-' + name + '.c', name in ['sqlite', 'table', 'turns'] ? [] : 'fixture-life.c'], dependencies: [store_dep, engine_fixtures_dep, sqlite_dep]),
+foreach name : ['damage', 'marks', 'marks-disk', 'turns']
+  program = executable('test-store-' + name, ['test-' + name + '.c', name == 'turns' ? [] : 'fixture-life.c'],
+    dependencies: [store_dep, engine_fixtures_dep],
+  )
+  if name == 'damage'
+    test('store-damage-long', program, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', timeout: 600)
+  endif
+  test('store-' + name, program,
     protocol: 'tap',
     suite: 'unit',
     env: isolated_env,

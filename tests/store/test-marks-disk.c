@@ -10,10 +10,8 @@
 #include <glib/gstdio.h>
 #include <grp.h>
 #include <sched.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #define EXIT_SKIPPED 77
@@ -24,7 +22,8 @@ wait_in_vain (TestLife *life, const guint *n_calls)
 {
   HwInstant later = hw_clock_now ();
 
-  g_main_context_iteration (NULL, TRUE);
+  while (life->table->ids_trouble == NULL)
+    g_main_context_iteration (NULL, TRUE);
   later.monotonic_us += 4 * G_USEC_PER_SEC;
   hw_engine_tick (life->table, later, 0);
   g_assert_cmpuint (*n_calls, ==, 0);
@@ -55,16 +54,6 @@ assert_cannot_publish (TestLife *life, HwBus *bus)
   wait_in_vain (life, &result.n_calls);
   g_assert_error (result.error, HW_ERROR, HW_ERROR_UNAVAILABLE);
   g_assert_cmpuint (bus->log->last_id, ==, last_id);
-}
-
-static void
-write_file (const char *text, gsize length)
-{
-  g_autofree char *path = test_life_path ("buses");
-  g_autoptr (GError) error = NULL;
-
-  g_file_set_contents (path, text, length, &error);
-  g_assert_no_error (error);
 }
 
 /* --- Folders and disks that refuse ---------------------------------------------------------- */
@@ -112,7 +101,7 @@ check_full_disk (void (*fill) (void), void (*empty) (void))
   HwBus *bus = test_life_create (&life, "alpha");
   guint64 last_id;
 
-  test_life_expect_warning ("event ids cannot be stored*");
+  test_life_expect_warning ("*event ids cannot be stored*");
   fill ();
   for (guint i = 0; i < 100; i++)
     test_life_publish (&life, bus, 1000);
@@ -122,8 +111,9 @@ check_full_disk (void (*fill) (void), void (*empty) (void))
   g_test_assert_expected_messages ();
   test_life_crash (&life);
 
+  fill ();
   test_life_expect_warning ("* is older than the last ids*");
-  test_life_expect_warning ("no event ids can be reserved*");
+  test_life_expect_warning ("*event ids cannot be stored*");
   life = test_life_new ();
   bus = test_life_lookup (&life, "alpha");
   g_assert_cmpuint (test_life_publish (&life, bus, 1), >, start_us);
@@ -149,7 +139,7 @@ test_disk_that_takes_nothing (void)
   TestLife life = test_life_new ();
   HwBus *bus = test_life_create (&life, "alpha");
 
-  test_life_expect_warning ("no event ids can be reserved*");
+  test_life_expect_warning ("*event ids cannot be stored*");
   test_life_block_writing ();
   assert_cannot_create (&life, "beta");
   /* Granted ids are used up to the last one. */
@@ -158,7 +148,6 @@ test_disk_that_takes_nothing (void)
   assert_cannot_publish (&life, bus);
   assert_cannot_publish (&life, bus);
   assert_cannot_create (&life, "beta");
-  g_assert_cmpuint (test_life_mark_on_disk ("alpha"), ==, TEST_ID_BLOCK);
   /* The warning comes once. */
   g_test_assert_expected_messages ();
 
@@ -176,31 +165,20 @@ test_disk_that_takes_nothing (void)
 }
 
 static void
-set_file_size_limit (rlim_t limit)
-{
-  struct rlimit limits;
-
-  g_assert_cmpint (getrlimit (RLIMIT_FSIZE, &limits), ==, 0);
-  limits.rlim_cur = MIN (limit, limits.rlim_max);
-  g_assert_cmpint (setrlimit (RLIMIT_FSIZE, &limits), ==, 0);
-}
-
-static void
 limit_file_size (void)
 {
-  set_file_size_limit (100);
+  test_life_limit_file_size (100);
 }
 
 static void
 unlimit_file_size (void)
 {
-  set_file_size_limit (RLIM_INFINITY);
+  test_life_limit_file_size (G_MAXUINT64);
 }
 
 static void
 test_write_that_ends_in_the_middle (void)
 {
-  signal (SIGXFSZ, SIG_IGN);
   check_full_disk (limit_file_size, unlimit_file_size);
 }
 
@@ -208,7 +186,7 @@ static void
 fill_disk (void)
 {
   g_autofree char *path = test_life_path ("filler");
-  int fd = open (path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  int fd = open (path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
   char block[4096] = { 0 };
 
   g_assert_cmpint (fd, >=, 0);
@@ -225,7 +203,7 @@ empty_disk (void)
   g_assert_cmpint (g_unlink (path), ==, 0);
 }
 
-/* A file system of 64 KiB, in a mount namespace of a subprocess. */
+/* A file system of 256 KiB, in a mount namespace of a subprocess. */
 static void
 test_full_disk (void)
 {
@@ -233,7 +211,7 @@ test_full_disk (void)
     {
       g_assert_cmpint (g_mkdir_with_parents (test_life_folder (), 0700), ==, 0);
       if (unshare (CLONE_NEWNS) < 0 || mount (NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
-          mount ("none", test_life_folder (), "tmpfs", 0, "size=64k") < 0)
+          mount ("none", test_life_folder (), "tmpfs", 0, "size=256k") < 0)
         exit (EXIT_SKIPPED);
       check_full_disk (fill_disk, empty_disk);
       return;
@@ -259,7 +237,7 @@ test_start_on_a_full_disk (void)
   test_life_end (&life);
 
   test_life_block_writing ();
-  test_life_expect_warning ("no event ids can be reserved*");
+  test_life_expect_warning ("*event ids cannot be stored*");
   life = test_life_new ();
   assert_cannot_publish (&life, test_life_lookup (&life, "alpha"));
   g_test_assert_expected_messages ();
@@ -279,7 +257,7 @@ test_close_without_ids (void)
   HwInstant later = hw_clock_now ();
 
   test_life_block_writing ();
-  test_life_expect_warning ("no event ids can be reserved*");
+  test_life_expect_warning ("*event ids cannot be stored*");
   test_life_publish_until_left (&life, bus, 0);
   assert_cannot_publish (&life, bus);
   hw_bus_start_closing (bus, hw_clock_now ());
@@ -298,119 +276,6 @@ test_close_without_ids (void)
                     TEST_ID_BLOCK + 1);
   g_test_assert_expected_messages ();
   test_life_end (&life);
-}
-
-/* --- Damage --------------------------------------------------------------------------------- */
-
-static void
-make_two_buses (void)
-{
-  TestLife life = test_life_new ();
-
-  test_life_publish (&life, test_life_create (&life, "alpha"), 7);
-  test_life_publish (&life, test_life_create (&life, "beta"), 9);
-  test_life_end (&life);
-}
-
-/* Opens what is damaged: one warning, no bus goes back, names without a record start above the
- * clock. */
-static void
-check_damage (gboolean has_alpha, gboolean has_beta)
-{
-  guint64 start_us = g_get_real_time ();
-  guint64 id;
-  TestLife life;
-
-  test_life_expect_warning ("*buses: *. Ids of what is missing go on above *");
-  life = test_life_new ();
-  g_test_assert_expected_messages ();
-  id = test_life_publish (&life,
-                          has_beta ? test_life_lookup (&life, "beta")
-                                   : test_life_create (&life, "beta"),
-                          1);
-  g_assert_true (has_beta ? id == 10 : id > start_us && id < HW_ID_MAX);
-  id = test_life_publish (&life,
-                          has_alpha ? test_life_lookup (&life, "alpha")
-                                    : test_life_create (&life, "alpha"),
-                          1);
-  g_assert_true (has_alpha ? id == 8 : id > start_us && id < HW_ID_MAX);
-  id = test_life_publish (&life, test_life_create (&life, "never"), 1);
-  g_assert_true (id > start_us && id < HW_ID_MAX);
-  test_life_crash (&life);
-
-  /* The table on the disk is whole again. */
-  life = test_life_new ();
-  g_assert_cmpuint (g_hash_table_size (life.table->entries), ==, 3);
-  g_assert_cmpuint (test_life_publish (&life, test_life_lookup (&life, "never"), 1), >, id);
-  test_life_end (&life);
-}
-
-static void
-test_damaged_record (void)
-{
-  gsize length;
-  g_autofree char *text = NULL;
-
-  make_two_buses ();
-  text = test_life_read_file (&length);
-  *strstr (text, "bus alpha") = 'x';
-  write_file (text, length);
-  check_damage (FALSE, TRUE);
-}
-
-static void
-test_cut_file (void)
-{
-  gsize length;
-  g_autofree char *text = NULL;
-
-  make_two_buses ();
-  text = test_life_read_file (&length);
-  write_file (text, strstr (text, "\n") + 1 - text);
-  check_damage (FALSE, FALSE);
-}
-
-static void
-test_file_without_its_end (void)
-{
-  gsize length;
-  g_autofree char *text = NULL;
-
-  make_two_buses ();
-  text = test_life_read_file (&length);
-  write_file (text, g_strrstr (text, " end ") - text);
-  check_damage (TRUE, TRUE);
-}
-
-static void
-test_empty_file (void)
-{
-  make_two_buses ();
-  write_file ("", 0);
-  check_damage (FALSE, FALSE);
-}
-
-static void
-test_file_of_something_else (void)
-{
-  g_autofree char *junk = g_malloc (70000);
-
-  make_two_buses ();
-  memset (junk, 0x8f, 70000);
-  junk[9] = '\0';
-  junk[999] = '\n';
-  write_file (junk, 70000);
-  check_damage (FALSE, FALSE);
-}
-
-static void
-test_missing_file (void)
-{
-  g_autofree char *path = test_life_path ("buses");
-
-  make_two_buses ();
-  g_assert_cmpint (g_unlink (path), ==, 0);
-  check_damage (FALSE, FALSE);
 }
 
 static void
@@ -436,12 +301,6 @@ main (int argc, char **argv)
   g_test_add_func ("/state-store/disk/full", test_full_disk);
   g_test_add_func ("/state-store/disk/full-at-start", test_start_on_a_full_disk);
   g_test_add_func ("/state-store/disk/full-at-the-end-of-a-bus", test_close_without_ids);
-  g_test_add_func ("/state-store/damage/one-record", test_damaged_record);
-  g_test_add_func ("/state-store/damage/cut-behind-the-first-line", test_cut_file);
-  g_test_add_func ("/state-store/damage/no-end", test_file_without_its_end);
-  g_test_add_func ("/state-store/damage/empty", test_empty_file);
-  g_test_add_func ("/state-store/damage/something-else", test_file_of_something_else);
-  g_test_add_func ("/state-store/damage/missing", test_missing_file);
   g_test_add_func ("/state-store/damage/first-start-is-none", test_first_start_is_no_damage);
 
   return g_test_run ();

@@ -5,65 +5,12 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "store/marks.h"
 
 #include <fcntl.h>
 #include <glib/gstdio.h>
 #include <string.h>
-#include <sys/inotify.h>
-#include <sys/stat.h>
 #include <unistd.h>
-
-/* A FIFO in the place of the new file: the writer hangs in open(), as on a disk that does not
- * answer. */
-static void
-stall_writing (void)
-{
-  g_autofree char *path = test_life_path ("buses.new");
-
-  g_assert_cmpint (mkfifo (path, 0600), ==, 0);
-}
-
-/* The write that hangs comes back, with an error, since a FIFO cannot be synced. */
-static void
-unstall_writing (void)
-{
-  g_autofree char *path = test_life_path ("buses.new");
-  int fd = open (path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
-
-  g_assert_cmpint (fd, >=, 0);
-  while (g_file_test (path, G_FILE_TEST_EXISTS))
-    g_thread_yield ();
-  g_close (fd, NULL);
-}
-
-/* How often a new table has taken the old one's place since @watch was made. */
-static guint
-count_renames (int watch)
-{
-  char buffer[16384] __attribute__ ((aligned (__alignof__(struct inotify_event))));
-  gssize length = read (watch, buffer, sizeof buffer);
-  guint n = 0;
-
-  for (gssize at = 0; at < length;)
-    {
-      struct inotify_event *event = (struct inotify_event *) (buffer + at);
-
-      n += (event->mask & IN_MOVED_TO) != 0 ? 1 : 0;
-      at += sizeof *event + event->len;
-    }
-  return n;
-}
-
-static int
-watch_renames (void)
-{
-  int watch = inotify_init1 (IN_NONBLOCK | IN_CLOEXEC);
-
-  /* Two events a rename: equal ones in a row would become one. */
-  g_assert_cmpint (inotify_add_watch (watch, test_life_folder (), IN_MOVED_FROM | IN_MOVED_TO), >=,
-                   0);
-  return watch;
-}
 
 /* --- Blocks of ids -------------------------------------------------------------------------- */
 
@@ -98,23 +45,17 @@ test_stalled_disk_fails_creates_after_five_seconds (void)
   HwInstant later = hw_clock_now ();
   g_auto (TestAnswer) answer = { 0 };
 
-  stall_writing ();
+  /* The answer of the disk comes only while the main loop runs. */
   test_life_begin_create (&life, "alpha", NULL, &answer);
-  later.monotonic_us += 4900000;
+  later.monotonic_us += 4000000;
   hw_engine_tick (life.table, later, 0);
-  while (g_main_context_iteration (NULL, FALSE))
-    ;
   g_assert_cmpuint (answer.n_calls, ==, 0);
-  later.monotonic_us += 200000;
+  later.monotonic_us += 2000000;
   hw_engine_tick (life.table, later, 0);
   test_answer_await (&answer);
   g_assert_error (answer.error, HW_ERROR, HW_ERROR_UNAVAILABLE);
 
-  test_life_expect_warning ("event ids cannot be stored*");
-  test_life_expect_recovery ();
-  unstall_writing ();
   g_assert_cmpuint (test_life_publish (&life, test_life_create (&life, "alpha"), 1), ==, 1);
-  g_test_assert_expected_messages ();
   test_life_end (&life);
 }
 
@@ -123,7 +64,7 @@ test_reservations_are_coalesced (void)
 {
   TestLife life = test_life_new ();
   TestAnswer answers[100] = { 0 };
-  int watch = watch_renames ();
+  gint64 commits = test_life_count_commits (&life);
 
   for (guint i = 0; i < G_N_ELEMENTS (answers); i++)
     {
@@ -138,8 +79,7 @@ test_reservations_are_coalesced (void)
       test_answer_clear (&answers[i]);
     }
   /* The first alone, and all that came meanwhile together. */
-  g_assert_cmpuint (count_renames (watch), ==, 2);
-  g_close (watch, NULL);
+  g_assert_cmpuint (test_life_count_commits (&life) - commits, ==, 2);
   test_life_end (&life);
 }
 
@@ -228,7 +168,7 @@ test_restore_brings_everything (void)
   TestLife life = test_life_new ();
   g_auto (TestAnswer) answer = { 0 };
   g_autofree char *epoch = NULL;
-  HwBusOptions options = { 11, 22222, 33, 44444, 55, 66666, HW_STORAGE_MEMORY, 32 << 20 };
+  HwBusOptions options = { 11, 22222, 33, 44444, 55, 66666, HW_STORAGE_MEMORY, 32 << 20, 777 };
   HwBus *bus;
 
   test_life_begin_create (&life, "a.b~c-d_e", &options, &answer);
@@ -295,6 +235,8 @@ test_end_that_cannot_be_written_leaves_the_blocks (void)
   test_life_publish (&life, test_life_create (&life, "alpha"), 7);
   test_life_block_writing ();
   hw_engine_shut_down (life.table);
+  test_life_expect_warning ("events in memory do not outlive this stop*");
+  test_life_expect_warning ("*event ids cannot be stored*");
   g_assert_false (hw_state_store_close (life.store, 0, &error));
   g_assert_nonnull (error);
   test_life_crash (&life);
@@ -306,34 +248,7 @@ test_end_that_cannot_be_written_leaves_the_blocks (void)
   test_life_end (&life);
 }
 
-static void
-test_what_a_crash_left_half_written_is_no_matter (void)
-{
-  TestLife life = test_life_new ();
-  g_autofree char *path = test_life_path ("buses.new");
-
-  test_life_publish (&life, test_life_create (&life, "alpha"), 7);
-  test_life_end (&life);
-  g_assert_true (g_file_set_contents (path, "headway-state 1\n0000", -1, NULL));
-  life = test_life_new ();
-  g_assert_cmpuint (test_life_publish (&life, test_life_lookup (&life, "alpha"), 1), ==, 8);
-  test_life_end (&life);
-}
-
 /* --- Durable buses --------------------------------------------------------------------------- */
-
-static HwBus *
-create_durable (TestLife *life, const char *name)
-{
-  HwBusOptions options = life->table->limits.bus;
-  g_auto (TestAnswer) answer = { 0 };
-
-  options.storage = HW_STORAGE_DURABLE;
-  test_life_begin_create (life, name, &options, &answer);
-  test_answer_await (&answer);
-  g_assert_no_error (answer.error);
-  return answer.bus;
-}
 
 static void
 close_bus (TestLife *life, HwBus *bus)
@@ -341,32 +256,6 @@ close_bus (TestLife *life, HwBus *bus)
   hw_bus_close (bus);
   while (hw_engine_run (life->table, hw_clock_now ()))
     ;
-}
-
-/* A crash can leave a table that still has the bus in memory. */
-static void
-test_durable_bus_outlives_one_in_memory (void)
-{
-  TestLife life = test_life_new ();
-  g_autofree char *path = test_life_path ("buses");
-  g_autofree char *table = NULL;
-  HwBus *bus = test_life_create (&life, "alpha");
-  gsize length;
-
-  table = test_life_read_file (&length);
-  close_bus (&life, bus);
-  test_life_publish (&life, create_durable (&life, "alpha"), 3);
-  test_life_end (&life);
-  g_assert_true (g_file_set_contents (path, table, (gssize) length, NULL));
-
-  for (guint i = 0; i < 2; i++)
-    {
-      life = test_life_new ();
-      bus = test_life_lookup (&life, "alpha");
-      g_assert_cmpuint (bus->log->options.storage, ==, HW_STORAGE_DURABLE);
-      g_assert_cmpuint (test_life_publish (&life, bus, 1), ==, 4 + i);
-      test_life_end (&life);
-    }
 }
 
 static void
@@ -379,7 +268,7 @@ test_closed_durable_buses_stay_away (void)
     {
       const char name[] = { (char) ('a' + i), '\0' };
 
-      buses[i] = create_durable (&life, name);
+      buses[i] = test_life_create_durable (&life, name);
       test_life_publish (&life, buses[i], 2);
     }
   for (guint i = 0; i < G_N_ELEMENTS (buses); i++)
@@ -388,7 +277,7 @@ test_closed_durable_buses_stay_away (void)
 
   life = test_life_new ();
   g_assert_cmpuint (g_hash_table_size (life.table->entries), ==, 0);
-  g_assert_cmpuint (test_life_publish (&life, create_durable (&life, "c"), 1), ==, 3);
+  g_assert_cmpuint (test_life_publish (&life, test_life_create_durable (&life, "c"), 1), ==, 3);
   test_life_end (&life);
 }
 
@@ -421,6 +310,54 @@ test_durable_bus_is_refused_and_tried_again (void)
   test_life_end (&life);
 }
 
+/* The flood has batches that each fill a whole transaction. */
+static void
+test_quiet_publisher_waits_for_two_commits (void)
+{
+  TestLife life = test_life_new ();
+  HwBus *bus = test_life_create_durable (&life, "alpha");
+  g_autoptr (HwPrincipal) flood = hw_principal_table_intern (life.table->principals, "flood", NULL);
+  g_autofree char *data = test_string (300000);
+
+  life.table->limits.store_max_bytes = 16 << 20;
+  for (guint i = 0; i < 50; i++)
+    {
+      HwBatch *batch = hw_batch_new (1, NULL, NULL);
+
+      hw_batch_add (batch, test_event (flood, data));
+      hw_bus_publish (bus, batch, hw_clock_now ());
+    }
+  for (guint i = 0; i < 10; i++)
+    {
+      gint64 commits = test_life_count_commits (&life);
+
+      test_life_publish (&life, bus, 1);
+      g_assert_cmpint (test_life_count_commits (&life) - commits, <=, 2);
+    }
+  g_assert_cmpuint (bus->n_unstored, >, 0);
+  test_life_end (&life);
+}
+
+static void
+test_lowest_marks_become_the_floor (void)
+{
+  g_autoptr (HwRecords) changes = hw_records_new ();
+  HwMarks marks;
+
+  hw_marks_init (&marks, changes, changes);
+  for (guint i = 1; i <= 4096 + 2; i++)
+    {
+      g_autofree char *name = g_strdup_printf ("bus%u", i);
+
+      hw_marks_close (&marks, &(HwLog){ .name = name, .last_id = 10 * i });
+    }
+  g_assert_cmpuint (hw_marks_get (&marks, "bus1"), ==, 20);
+  g_assert_cmpuint (hw_marks_get (&marks, "bus3"), ==, 30);
+  g_assert_cmpuint (hw_records_get_number (changes, "floor"), ==, 20);
+  g_assert_null (g_tree_lookup (changes, "closed/bus2"));
+  hw_marks_clear (&marks);
+}
+
 static void
 on_copied (const GError *error, gpointer user_data)
 {
@@ -432,7 +369,7 @@ test_end_waits_for_no_backup (void)
 {
   TestLife life = test_life_new ();
   HwStore *store = HW_STORE (life.store);
-  HwBus *bus = create_durable (&life, "alpha");
+  HwBus *bus = test_life_create_durable (&life, "alpha");
   g_autofree char *path = test_life_path ("copy");
   g_autoptr (GError) error = NULL;
   int fd = g_open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -499,7 +436,7 @@ test_second_instance_waits_for_the_first (void)
   life.store = g_thread_join (thread);
   g_assert_nonnull (life.store);
   life.table = hw_engine_new (HW_STORE (life.store));
-  g_assert_true (hw_state_store_restore (life.store, life.table, test_life_folder (), NULL));
+  hw_state_store_restore (life.store, life.table, test_life_folder ());
   g_assert_cmpuint (test_life_publish (&life, test_life_lookup (&life, "alpha"), 1), ==, 8);
   test_life_end (&life);
 }
@@ -523,18 +460,18 @@ main (int argc, char **argv)
                    test_crash_goes_on_behind_the_block);
   g_test_add_func ("/state-store/end/that-cannot-be-written-leaves-the-blocks",
                    test_end_that_cannot_be_written_leaves_the_blocks);
-  g_test_add_func ("/state-store/end/half-written-file-is-no-matter",
-                   test_what_a_crash_left_half_written_is_no_matter);
   g_test_add_func ("/state-store/restore/brings-everything", test_restore_brings_everything);
   g_test_add_func ("/state-store/forget/leaves-the-mark", test_closed_bus_leaves_its_mark);
   g_test_add_func ("/state-store/forget/is-on-disk-soon", test_close_is_on_disk_soon);
-  g_test_add_func ("/state-store/durable/bus-outlives-one-in-memory",
-                   test_durable_bus_outlives_one_in_memory);
   g_test_add_func ("/state-store/durable/closed-ones-stay-away",
                    test_closed_durable_buses_stay_away);
   g_test_add_func ("/state-store/durable/refused-bus-is-tried-again",
                    test_durable_bus_is_refused_and_tried_again);
   g_test_add_func ("/state-store/durable/end-waits-for-no-backup", test_end_waits_for_no_backup);
+  g_test_add_func ("/state-store/durable/quiet-publisher-waits-for-two-commits",
+                   test_quiet_publisher_waits_for_two_commits);
+  g_test_add_func ("/state-store/forget/lowest-marks-become-the-floor",
+                   test_lowest_marks_become_the_floor);
   g_test_add_func ("/state-store/lock/second-instance-is-refused", test_second_instance_is_refused);
   g_test_add_func ("/state-store/lock/second-instance-waits-for-the-first",
                    test_second_instance_waits_for_the_first);

@@ -5,6 +5,8 @@
 
 #include "fixture-bus.h"
 
+#include "base/error.h"
+
 /* Whose batch goes to the disk next (decision 104). */
 
 #define LARGE 10000 /* bytes of an event */
@@ -61,24 +63,24 @@ push (Fixture *self, const char *bus, const char *principal, guint n, guint byte
 
       hw_batch_add (batch, test_event (who, data));
       batch->queued_us = i;
-      hw_turns_push (&self->turns, hw_turns_entry_new (get_log (self, bus), batch));
+      g_assert_true (hw_turns_push (&self->turns, get_log (self, bus), batch, NULL));
     }
 }
 
 /* Takes @bytes; returns how many batches of @principal on @bus are among them. */
 static guint
-take (Fixture *self, gsize bytes, const char *bus, const char *principal)
+take (Fixture *self, gssize bytes, const char *bus, const char *principal)
 {
   HwTurnsEntry *entry;
   guint n = 0;
 
-  while ((entry = hw_turns_pop (&self->turns, bytes)) != NULL)
+  while (bytes > 0 && (entry = hw_turns_pop (&self->turns)) != NULL)
     {
       HwEvent *event = g_ptr_array_index (entry->batch->events, 0);
 
       bytes -= entry->batch->cost;
       n += g_str_equal (entry->log->name, bus) && g_str_equal (event->principal->name, principal);
-      hw_turns_entry_free (entry);
+      hw_turns_answer (&self->turns, entry, NULL);
     }
   return n;
 }
@@ -108,8 +110,8 @@ test_buses_come_before_principals (void)
   push (&f, "a", "one", 1000, LARGE);
   push (&f, "a", "two", 1000, LARGE);
   push (&f, "a", "three", 1000, LARGE);
-  push (&f, "b", "one", 1000, LARGE);
-  n = take (&f, 400 * LARGE, "b", "one");
+  push (&f, "b", "four", 1000, LARGE);
+  n = take (&f, 400 * LARGE, "b", "four");
   g_assert_cmpuint (n, >=, 190);
   g_assert_cmpuint (n, <=, 210);
   n = take (&f, 600 * LARGE, "a", "two");
@@ -127,12 +129,12 @@ test_order_of_a_principal (void)
   push (&f, "a", "two", 100, LARGE);
   for (gint64 i = 0, last[2] = { -1, -1 }; i < 200; i++)
     {
-      HwTurnsEntry *entry = hw_turns_pop (&f.turns, G_MAXSIZE);
+      HwTurnsEntry *entry = hw_turns_pop (&f.turns);
       HwEvent *event = g_ptr_array_index (entry->batch->events, 0);
       guint who = g_str_equal (event->principal->name, "two") ? 1 : 0;
 
       g_assert_cmpint (entry->batch->queued_us, ==, ++last[who]);
-      hw_turns_entry_free (entry);
+      hw_turns_answer (&f.turns, entry, NULL);
     }
   g_assert_true (hw_turns_is_empty (&f.turns));
 }
@@ -141,20 +143,43 @@ static void
 test_overdue_ones_leave (void)
 {
   g_auto (Fixture) f = { 0 };
-  HwTurnsEntry *entry;
-  guint n = 0;
+  g_autoptr (GError) error = hw_error_new_stopping ();
+  GQueue failed = G_QUEUE_INIT;
 
   set_up (&f);
   push (&f, "a", "one", 10, 1);
-  push (&f, "b", "two", 10, 1);
-  /* What a failed transaction brings back. */
-  hw_turns_push_first (&f.turns, hw_turns_pop (&f.turns, G_MAXSIZE));
-  while ((entry = hw_turns_take (&f.turns, 4)) != NULL)
+  g_queue_push_tail (&failed, hw_turns_pop (&f.turns));
+  hw_turns_put_back (&f.turns, &failed);
+  hw_turns_refuse (&f.turns, 3, error);
+  g_assert_cmpuint (take (&f, LARGE, "a", "one"), ==, 6);
+  g_assert_cmpuint (f.turns.weight, ==, 0);
+}
+
+static void
+assert_no_room (Fixture *self, const char *principal)
+{
+  g_autoptr (HwPrincipal) who = hw_principal_table_intern (self->principals, principal, NULL);
+  g_autoptr (HwBatch) batch = hw_batch_new (1, NULL, NULL);
+  g_autofree char *data = test_string (100000);
+  g_autoptr (GError) error = NULL;
+
+  hw_batch_add (batch, test_event (who, data));
+  g_assert_false (hw_turns_push (&self->turns, get_log (self, "a"), batch, &error));
+  g_assert_error (error, HW_ERROR, HW_ERROR_RATE_LIMITED);
+}
+
+static void
+test_bounds (void)
+{
+  g_auto (Fixture) f = { 0 };
+
+  set_up (&f);
+  for (char name[] = "a"; *name < 'e'; name[0]++)
     {
-      hw_turns_entry_free (entry);
-      n++;
+      push (&f, "a", name, 16, 1023 * 1024);
+      assert_no_room (&f, name);
     }
-  g_assert_cmpuint (n, ==, 10);
+  assert_no_room (&f, "fifth");
 }
 
 int
@@ -166,6 +191,7 @@ main (int argc, char **argv)
   g_test_add_func ("/turns/buses-come-before-principals", test_buses_come_before_principals);
   g_test_add_func ("/turns/principal-keeps-its-order", test_order_of_a_principal);
   g_test_add_func ("/turns/overdue-ones-leave", test_overdue_ones_leave);
+  g_test_add_func ("/turns/16-mib-of-a-principal-and-64-of-all-may-wait", test_bounds);
 
   return g_test_run ();
 }

@@ -45,6 +45,7 @@ void
 hw_batch_add (HwBatch *self, HwEvent *event)
 {
   self->cost += hw_event_get_cost (event);
+  self->weight += hw_event_get_weight (event);
   self->has_values |= hw_event_is_retained (event);
   g_ptr_array_add (self->events, event);
 }
@@ -55,6 +56,7 @@ hw_batch_replace (HwBatch *self, guint index, HwEvent *event)
   HwEvent *old = g_ptr_array_index (self->events, index);
 
   self->cost = self->cost - hw_event_get_cost (old) + hw_event_get_cost (event);
+  self->weight = self->weight - hw_event_get_weight (old) + hw_event_get_weight (event);
   g_ptr_array_index (self->events, index) = hw_event_ref (event);
   hw_event_unref (old);
 }

@@ -52,6 +52,7 @@ struct _HwBatch
 {
   GPtrArray *events;    /* HwEvent (owned), in order */
   guint64 cost;         /* of all events */
+  guint64 weight;       /* of all events */
   gboolean has_values;  /* some event is retained */
   gboolean is_seed;     /* the events only take ids, and empty the ring (decision 38) */
   gconstpointer origin; /* nullable, never followed: the connection (decisions 35, 95) */

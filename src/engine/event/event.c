@@ -222,7 +222,7 @@ typedef struct
   guint8 flags;
 } Names;
 
-static void
+static inline void
 names_init (Names *self, const HwPublication *publication)
 {
   *self = (Names){ { publication->type, publication->topic, publication->client }, { 0 }, 0 };
@@ -253,6 +253,21 @@ put_names (char *to, const Names *names)
       to = (char *) memcpy (to, names->texts[i], names->sizes[i]) + names->sizes[i];
 }
 
+/* Precondition: @self has its body, and room for @names behind it. */
+static inline void
+event_init (HwEvent *self, const EnvelopeLayout *layout, const Names *names, guint8 flags)
+{
+  self->ref_count = 1;
+  self->flags = flags | names->flags;
+  self->head_length = 0;
+  self->id = 0;
+  self->data_offset = layout->data_offset;
+  self->tail_length = layout->length - layout->data_offset - layout->data_length;
+  self->meta_length = layout->meta_length;
+  self->size = layout->length;
+  put_names (self->bytes + layout->length, names);
+}
+
 static HwEvent *
 event_build (const HwPublication *publication, guint8 flags, HwInstant now)
 {
@@ -279,19 +294,11 @@ event_build (const HwPublication *publication, guint8 flags, HwInstant now)
       self = g_realloc (self, fixed_size + layout.length);
     }
   g_assert (layout.length < 1 << HW_EVENT_SIZE_BITS);
-  self->ref_count = 1;
-  self->flags = flags | names.flags;
-  self->head_length = 0;
-  self->id = 0;
+  event_init (self, &layout, &names, flags);
   self->timestamp_us = now.real_us;
   self->principal = hw_principal_ref (publication->principal);
-  self->data_offset = layout.data_offset;
-  self->tail_length = layout.length - layout.data_offset - layout.data_length;
-  self->meta_length = layout.meta_length;
-  self->size = layout.length;
   self->cost = publication->data_length + publication->meta_length +
                (publication->topic != NULL ? strlen (publication->topic) : 0);
-  put_names (self->bytes + layout.length, &names);
   return self;
 }
 
@@ -570,77 +577,98 @@ hw_event_get_meta (const HwEvent *self, gsize *length)
 HwEventFacts
 hw_event_save (const HwEvent *self, guint64 id, GString *lines)
 {
-  char head[HEAD_MAX + 8];
-  gsize head_length = envelope_write_head (head + sizeof head, id);
+  gsize start = lines->len + envelope_head_length (id);
 
-  g_string_append_len (lines, head + sizeof head - head_length, (gssize) head_length);
-  g_string_append_len (lines, self->bytes, (gssize) event_body_length (self));
-  g_string_append_c (lines, '\n');
+  g_string_set_size (lines, start + event_body_length (self) + 1);
+  envelope_write_head (lines->str + start, id);
+  *put (lines->str + start, self->bytes, event_body_length (self)) = '\n';
   return (HwEventFacts){
     .timestamp_us = GINT64_TO_LE (self->timestamp_us),
     .cost = GUINT32_TO_LE ((guint32) self->cost),
-    .flags = GUINT32_TO_LE (self->flags & SAVED_FLAGS),
+    .flags = GUINT16_TO_LE (self->flags & SAVED_FLAGS),
+    .tail_length = GUINT16_TO_LE ((guint16) self->tail_length),
   };
 }
 
-/* The strings of a saved envelope, with room for their NUL. */
+/* A saved envelope, read in the order in which envelope_write() has written it. */
 typedef struct
 {
+  const char *at;
+  const char *end;
+  const char *body;
+  EnvelopeLayout layout;
+  guint64 id;
   char type[HW_TYPE_MAX + 1];
   char topic[HW_TOPIC_MAX + 1];
   char principal[HW_PRINCIPAL_MAX + 1];
   char client[HW_CLIENT_MAX + 1];
-} SavedNames;
+} Saved;
 
-/* Reads one member of an envelope. FALSE: no event has such a member. */
-static gboolean
-load_member (const HwJson *name,
-             const HwJson *value,
-             SavedNames *names,
-             HwPublication *publication,
-             guint64 *id)
+static inline gboolean
+skip (Saved *self, const char *text)
 {
-  const struct
-  {
-    const char *name;
-    char *to;
-    gsize max;
-  } strings[] = {
-    { "type", names->type, HW_TYPE_MAX },
-    { "topic", names->topic, HW_TOPIC_MAX },
-    { "principal", names->principal, HW_PRINCIPAL_MAX },
-    { "originatorClientId", names->client, HW_CLIENT_MAX },
-  };
+  if ((gsize) (self->end - self->at) < strlen (text) || memcmp (self->at, text, strlen (text)) != 0)
+    return FALSE;
+  self->at += strlen (text);
+  return TRUE;
+}
 
-  if (hw_json_string_equals (name, "data"))
-    {
-      publication->data = value->text;
-      publication->data_length = value->length;
-      return TRUE;
-    }
-  if (hw_json_string_equals (name, "_meta"))
-    {
-      publication->meta = value->text;
-      publication->meta_length = value->length;
-      return value->type == HW_JSON_OBJECT && value->length <= HW_META_MAX + HEAD_MAX * 2;
-    }
-  if (hw_json_string_equals (name, "id"))
-    return hw_json_get_uint (value, HW_ID_MAX, id);
-  if (hw_json_string_equals (name, "v"))
+/* Reads the string behind @opening, or "" if the envelope has no such member. */
+static inline gboolean
+read_string (Saved *self, const char *opening, char *to, gsize max)
+{
+  const char *at, *end = self->end;
+
+  *to = '\0';
+  if (!skip (self, opening))
     return TRUE;
-  for (guint i = 0; i < G_N_ELEMENTS (strings); i++)
-    if (hw_json_string_equals (name, strings[i].name))
-      {
-        /* Quotes and escapes make the JSON text longer than the string. */
-        char decoded[2 * HW_TOPIC_MAX + 2];
+  for (at = self->at; at + 1 < end && *at != '"' && max > 0; max--)
+    {
+      if (*at == '\\')
+        at++;
+      *to++ = *at++;
+    }
+  *to = '\0';
+  self->at = at;
+  return skip (self, "\"");
+}
 
-        if (value->length > sizeof decoded || !hw_json_decode_string (value, decoded, NULL) ||
-            strlen (decoded) > strings[i].max)
-          return FALSE;
-        strcpy (strings[i].to, decoded);
-        return TRUE;
-      }
-  return FALSE;
+static gsize
+find_tail_length (const char *line, gsize length)
+{
+  HwJson json, data;
+
+  if (!hw_json_validate (line, length, HW_JSON_DEPTH_MAX + 1, &json, NULL) ||
+      json.type != HW_JSON_OBJECT || !hw_json_get_member (&json, "data", &data))
+    return 0;
+  return (gsize) (line + length - data.text) - data.length;
+}
+
+static gboolean
+read_saved (Saved *self, const char *line, gsize length, gsize tail_length)
+{
+  self->at = line;
+  self->end = line + length;
+  if (length >= 1 << HW_EVENT_SIZE_BITS || !skip (self, "{\"id\":"))
+    return FALSE;
+  for (self->id = 0; self->at < self->end && g_ascii_isdigit (*self->at); self->at++)
+    self->id = self->id * 10 + (guint) (*self->at - '0');
+  self->body = self->at;
+  if (self->id == 0 || self->id > HW_ID_MAX ||
+      !read_string (self, ",\"v\":1,\"type\":\"", self->type, HW_TYPE_MAX) ||
+      !skip (self, ",\"data\":") || tail_length >= (gsize) (self->end - self->at))
+    return FALSE;
+  self->layout.length = (gsize) (self->end - self->body);
+  self->layout.data_offset = (gsize) (self->at - self->body);
+  self->layout.data_length = (gsize) (self->end - self->at) - tail_length;
+  self->at += self->layout.data_length;
+  if (!read_string (self, ",\"topic\":\"", self->topic, HW_TOPIC_MAX) ||
+      !read_string (self, ",\"principal\":\"", self->principal, HW_PRINCIPAL_MAX) ||
+      !read_string (self, ",\"originatorClientId\":\"", self->client, HW_CLIENT_MAX) ||
+      !skip (self, ",\"_meta\":{"))
+    return FALSE;
+  self->layout.meta_length = (gsize) (self->end - self->at);
+  return TRUE;
 }
 
 HwEvent *
@@ -649,43 +677,32 @@ hw_event_load (const char *line,
                const HwEventFacts *facts,
                HwPrincipalTable *principals)
 {
-  const guint8 flags = (guint8) GUINT32_FROM_LE (facts->flags) & SAVED_FLAGS;
-  HwInstant stamped = { .real_us = GINT64_FROM_LE (facts->timestamp_us) };
-  g_autoptr (HwPrincipal) principal = NULL;
-  HwPublication publication = { 0 };
-  SavedNames names = { 0 };
-  HwJson json, name, value;
-  HwJsonIter iter;
-  HwEvent *event;
-  guint64 id = 0;
+  gsize tail_length = GUINT16_FROM_LE (facts->tail_length);
+  HwPrincipal *principal;
+  HwEvent *self;
+  Saved saved;
+  Names names;
 
-  if (!hw_json_validate (line, length, HW_JSON_DEPTH_MAX + 1, &json, NULL) ||
-      json.type != HW_JSON_OBJECT)
+  if (!read_saved (&saved, line, length,
+                   tail_length > 0 ? tail_length : find_tail_length (line, length)))
     return NULL;
-  hw_json_iter_init (&iter, &json);
-  while (hw_json_iter_next (&iter, &name, &value))
-    if (!load_member (&name, &value, &names, &publication, &id))
-      return NULL;
-  if (id == 0 || publication.data == NULL || *names.type == '\0')
-    return NULL;
-
-  principal = *names.principal != '\0'
-                ? hw_principal_table_intern (principals, names.principal, NULL)
+  principal = *saved.principal != '\0'
+                ? hw_principal_table_intern (principals, saved.principal, NULL)
                 : hw_principal_ref (principals->system);
   if (principal == NULL)
     return NULL;
-  publication.type = names.type;
-  publication.topic = *names.topic != '\0' ? names.topic : names.type;
-  publication.client = *names.client != '\0' ? names.client : NULL;
-  publication.principal = principal;
-  if ((flags & HW_EVENT_HAS_META) == 0)
-    {
-      /* The envelope is built with the same timestamp again. */
-      publication.meta = NULL;
-      publication.meta_length = 0;
-    }
-  event = event_build (&publication, flags, stamped);
-  event->cost = GUINT32_FROM_LE (facts->cost);
-  hw_event_set_id (event, id);
-  return event;
+  names_init (&names, &(HwPublication){
+                        .type = saved.type,
+                        .topic = *saved.topic != '\0' ? saved.topic : NULL,
+                        .client = *saved.client != '\0' ? saved.client : NULL,
+                      });
+  self = g_malloc (sizeof *self + saved.layout.length + names.sizes[0] + names.sizes[1] +
+                   names.sizes[2]);
+  memcpy (self->bytes, saved.body, saved.layout.length);
+  event_init (self, &saved.layout, &names, GUINT16_FROM_LE (facts->flags) & SAVED_FLAGS);
+  self->timestamp_us = GINT64_FROM_LE (facts->timestamp_us);
+  self->principal = principal;
+  self->cost = GUINT32_FROM_LE (facts->cost);
+  hw_event_set_id (self, saved.id);
+  return self;
 }

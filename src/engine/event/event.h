@@ -116,19 +116,20 @@ HwEvent *hw_event_new_synthetic (
 /* Makes the last event of a bus (decision 2). Returns: (transfer full). */
 HwEvent *hw_event_new_session_closed (const char *bus_name, HwPrincipal *system, HwInstant now);
 
-/* The members of an event that a store keeps beside its envelope. Both have the byte order of the
+/* The members of an event that a store keeps beside its envelope. All have the byte order of the
  * disk, which is little-endian. */
 typedef struct
 {
   gint64 timestamp_us;
   guint32 cost;
-  guint32 flags; /* HwEventFlags */
+  guint16 flags;       /* HwEventFlags */
+  guint16 tail_length; /* spares a load the parsing of the data; 0: unknown */
 } HwEventFacts;
 
 /* Appends the envelope that @self has once its id is @id, and an LF. */
 HwEventFacts hw_event_save (const HwEvent *self, guint64 id, GString *lines);
-/* Makes the event of a saved line again, with its id. @line: without the LF. Returns: (transfer
- * full) (nullable): NULL if the line is not one of hw_event_save(). */
+/* Makes the event of a saved line again, with its id. @line: without the LF; a checksum has vouched
+ * for it. Returns: (transfer full) (nullable): NULL if the line is not one of hw_event_save(). */
 HwEvent *hw_event_load (const char *line,
                         gsize length,
                         const HwEventFacts *facts,
@@ -169,6 +170,13 @@ static inline gsize
 hw_event_get_size (const HwEvent *self)
 {
   return self->size;
+}
+
+/* Bytes that @self takes in memory or on a disk, roughly. */
+static inline gsize
+hw_event_get_weight (const HwEvent *self)
+{
+  return self->size + 2 * sizeof *self;
 }
 
 /* Bytes of data, topic and meta as published (decision 9). */

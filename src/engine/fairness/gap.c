@@ -9,7 +9,7 @@ const char *const hw_gap_reason_names[] = {
   [HW_GAP_OVERSIZE] = "oversize", [HW_GAP_LAGGED] = "lagged",
   [HW_GAP_RING] = "ring",         [HW_GAP_FULL] = "full",
   [HW_GAP_RESTART] = "restart",   [HW_GAP_UNKNOWN_POSITION] = "unknown_position",
-  [HW_GAP_DAMAGED] = "damaged",
+  [HW_GAP_DAMAGED] = "damaged",   [HW_GAP_RETENTION] = "retention",
 };
 
 G_STATIC_ASSERT (G_N_ELEMENTS (hw_gap_reason_names) == HW_N_GAP_REASONS);

@@ -23,6 +23,7 @@ typedef enum
   HW_GAP_FULL,             /* the queue of a handler, or of a reader that is evicted */
   HW_GAP_RESTART,          /* the bus began anew, without its old events */
   HW_GAP_DAMAGED,          /* the disk no longer gives back what was written */
+  HW_GAP_RETENTION,        /* the events were beyond keep-bytes or keep-seconds */
   HW_GAP_UNKNOWN_POSITION, /* the bus never had the position of the reader: no range is known */
   HW_N_GAP_REASONS
 } HwGapReason;

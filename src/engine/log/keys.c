@@ -35,8 +35,10 @@ typedef struct
 
 struct _HwKeys
 {
-  GHashTable *keys;   /* Key (owned), by principal and text */
-  GHashTable *owners; /* HwPrincipal → Owner (owned) */
+  GHashTable *keys;      /* Key (owned), by principal and text */
+  GHashTable *owners;    /* HwPrincipal → Owner (owned) */
+  HwKeySaver watcher;    /* nullable */
+  gpointer watcher_data; /* borrowed */
 };
 
 /* --- The table ------------------------------------------------------------------------------ */
@@ -62,7 +64,7 @@ key_equal (gconstpointer a, gconstpointer b)
 HwKeys *
 hw_keys_new (void)
 {
-  HwKeys *self = g_new (HwKeys, 1);
+  HwKeys *self = g_new0 (HwKeys, 1);
 
   self->keys = g_hash_table_new (key_hash, key_equal);
   self->owners = g_hash_table_new (NULL, NULL);
@@ -74,6 +76,8 @@ remove_key (HwKeys *self, Key *key)
 {
   Owner *owner = key->owner;
 
+  if (self->watcher != NULL && key->first_id > 0)
+    self->watcher (key->first_id, NULL, self->watcher_data);
   g_hash_table_remove (self->keys, key);
   g_queue_unlink (&owner->keys, &key->link);
   if (owner->keys.length == 0)
@@ -314,24 +318,31 @@ hw_keys_claim (HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GErro
 
 /* Neither keys nor principals have blanks, but the system principal has no name. */
 static void
-append_line (GString *lines, const Key *key, guint64 first_id)
+save_key (const Key *key, guint64 first_id, HwKeySaver saver, gpointer user_data)
 {
-  g_string_append_printf (lines,
-                          "%s %" G_GUINT64_FORMAT " %" G_GINT64_FORMAT " %016" G_GINT64_MODIFIER
-                          "x %s\n",
-                          key->text, first_id, key->real_us, key->contents,
-                          key->owner->principal->name);
+  char *line =
+    g_strdup_printf ("%s %" G_GUINT64_FORMAT " %" G_GINT64_FORMAT " %016" G_GINT64_MODIFIER "x %s",
+                     key->text, first_id, key->real_us, key->contents, key->owner->principal->name);
+
+  saver (first_id, line, user_data);
 }
 
 void
-hw_keys_save (const HwBatch *batch, guint64 first_id, GString *lines)
+hw_keys_save (const HwBatch *batch, guint64 first_id, HwKeySaver saver, gpointer user_data)
 {
   if (batch->claim != NULL)
-    append_line (lines, batch->claim, first_id);
+    save_key (batch->claim, first_id, saver, user_data);
 }
 
 void
-hw_keys_save_all (HwKeys *self, GString *lines)
+hw_keys_watch (HwKeys *self, HwKeySaver saver, gpointer user_data)
+{
+  self->watcher = saver;
+  self->watcher_data = user_data;
+}
+
+void
+hw_keys_save_all (HwKeys *self, HwKeySaver saver, gpointer user_data)
 {
   GHashTableIter iter;
   gpointer owner;
@@ -340,7 +351,7 @@ hw_keys_save_all (HwKeys *self, GString *lines)
   while (g_hash_table_iter_next (&iter, NULL, &owner))
     for (GList *at = ((Owner *) owner)->keys.head; at != NULL; at = at->next)
       if (((Key *) at->data)->first_id > 0)
-        append_line (lines, at->data, ((Key *) at->data)->first_id);
+        save_key (at->data, ((Key *) at->data)->first_id, saver, user_data);
 }
 
 static void

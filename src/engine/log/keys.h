@@ -31,11 +31,17 @@ void hw_keys_free (HwKeys *self);
  */
 gboolean hw_keys_claim (HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GError **error);
 
-/* Appends a line for the key of @batch, whose first event has @first_id. */
-void hw_keys_save (const HwBatch *batch, guint64 first_id, GString *lines);
-/* Appends a line for each key that stands for events, the oldest of each principal first. */
-void hw_keys_save_all (HwKeys *self, GString *lines);
-/* Takes such lines back, oldest first. Damaged ones are skipped. */
+/* @first_id: of the events that a key stands for. @line: (transfer full) (nullable): the key as
+ * text; NULL if the key is forgotten. */
+typedef void (*HwKeySaver) (guint64 first_id, char *line, gpointer user_data);
+
+/* Saves the key of @batch, if there is one. */
+void hw_keys_save (const HwBatch *batch, guint64 first_id, HwKeySaver saver, gpointer user_data);
+/* Saves each key whose publish has its answer. */
+void hw_keys_save_all (HwKeys *self, HwKeySaver saver, gpointer user_data);
+/* Tells @saver, (nullable), of each key that is forgotten from now on. */
+void hw_keys_watch (HwKeys *self, HwKeySaver saver, gpointer user_data);
+/* Takes saved lines back, oldest first. Damaged ones are skipped. */
 void hw_keys_load (HwKeys *self, const char *lines, HwPrincipalTable *principals);
 
 G_END_DECLS

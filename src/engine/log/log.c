@@ -133,6 +133,7 @@ hw_log_new (const char *name,
   self->system = hw_principal_ref (system);
   self->keys = hw_keys_new ();
   self->values = hw_values_new ();
+  self->pieces = g_rc_box_new0 (HwPieces);
   self->last_id = self->start_id = last_id;
   self->ages[0] = last_id + 1;
   self->granted_id = HW_ID_MAX;
@@ -157,6 +158,7 @@ hw_log_unref (HwLog *self)
   g_free (self->ring.events);
   hw_keys_free (self->keys);
   hw_values_free (self->values);
+  g_rc_box_release (self->pieces);
   hw_principal_unref (self->system);
   g_free (self->snapshot);
   g_free (self->epoch);
@@ -206,14 +208,41 @@ hw_log_seed (HwLog *self, HwEvent *event)
 }
 
 void
-hw_log_fill (HwLog *self, guint64 start_id, GPtrArray *events)
+hw_log_fill (HwLog *self, GPtrArray *events)
 {
-  self->start_id = start_id;
-  if (events->len == 0 ||
-      ((HwEvent *) g_ptr_array_index (events, events->len - 1))->id != self->last_id)
-    return;
-  for (guint i = 0; i < events->len; i++)
+  guint first = events->len;
+  guint64 id = self->last_id;
+
+  while (first > 0 && ((HwEvent *) g_ptr_array_index (events, first - 1))->id == id--)
+    first--;
+  ring_clear (&self->ring);
+  for (guint i = first; i < events->len; i++)
     ring_append (&self->ring, g_ptr_array_index (events, i), &self->options);
+}
+
+void
+hw_log_set_first (HwLog *self, guint64 first_id)
+{
+  self->first_id = MAX (self->first_id, first_id);
+  while (self->ring.length > 0 && self->ring.first_id < self->first_id)
+    ring_drop_first (&self->ring);
+}
+
+void
+hw_log_expire (HwLog *self, HwInstant now)
+{
+  gint64 keep_us = (gint64) self->options.keep_seconds * G_USEC_PER_SEC;
+  HwRing *ring = &self->ring;
+
+  self->expired_us = keep_us > 0 ? now.real_us - keep_us : 0;
+  while (keep_us > 0 && ring->length > 0 &&
+         hw_event_get_timestamp (ring->events[ring->head]) <= self->expired_us)
+    {
+      self->expired_id = ring->first_id;
+      ring_drop_first (ring);
+    }
+  if (self->first_id > 0)
+    hw_log_set_first (self, self->expired_id + 1);
 }
 
 void
@@ -234,8 +263,20 @@ hw_log_refused (HwLog *self, HwBatch *batch, const GError *error)
 guint64
 hw_log_get_first_id (const HwLog *self)
 {
-  return self->first_id > 0 && self->first_id < self->ring.first_id ? self->first_id
-                                                                    : self->ring.first_id;
+  if (self->first_id == 0)
+    return self->ring.first_id;
+  return self->first_id <= self->last_id ? self->first_id : 0;
+}
+
+gint64
+hw_log_get_first_time (const HwLog *self)
+{
+  guint64 first_id = hw_log_get_first_id (self);
+  const HwEvent *event = hw_log_lookup (self, first_id);
+
+  if (first_id == 0)
+    return 0;
+  return event != NULL ? hw_event_get_timestamp (event) : self->stored_us;
 }
 
 HwEvent *
@@ -331,5 +372,7 @@ hw_log_set_snapshot (HwLog *self, const char *text, gsize length, guint64 max_by
   g_free (self->snapshot);
   self->snapshot = g_steal_pointer (&copy);
   self->snapshot_json = json;
+  if (self->store != NULL && self->options.storage != HW_STORAGE_MEMORY)
+    HW_STORE_GET_IFACE (self->store)->save_snapshot (self->store, self);
   return TRUE;
 }

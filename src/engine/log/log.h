@@ -26,6 +26,13 @@ typedef struct
   guint64 first_id; /* 0: the ring is empty */
 } HwRing;
 
+/* The readers that hold events from a store, see reader.h. All logs of an engine share this. */
+typedef struct
+{
+  GQueue readers; /* HwLogReader (borrowed): the first one got its last piece longest ago */
+  gsize weight;   /* of their events */
+} HwPieces;
+
 /* Steps in which a quarter of the ring passes. */
 #define HW_LOG_AGES 4
 
@@ -35,7 +42,7 @@ typedef struct
  * A log holds all that a bus remembers: options, epoch, last events, and the ids that it may use.
  * The bus owns it and appends to it. Subscriptions read it, each at its own pace. The store keeps
  * name, options, creator and last id over the end of the daemon. Everybody may read the members;
- * only the functions below change them.
+ * only the functions below and the store change them.
  */
 struct _HwLog
 {
@@ -48,14 +55,20 @@ struct _HwLog
 
   HwRing ring;
   guint64 last_id;  /* the last id that an event has */
-  guint64 first_id; /* of a durable log: the first event on the disk; 0: none */
+  guint64 first_id; /* retention has removed all ids below; 0: the ring is all that there is */
   guint64 start_id; /* the last id when this epoch began */
   /* A quarter of the ring has passed since the event before this id, by count or by bytes. A reader
    * that has heard nothing since is told its position (decision 81). */
   guint64 old_id;
   guint64 ages[HW_LOG_AGES]; /* what `old_id` will be, the newest first: a sixteenth apart */
   guint64 age_bytes;         /* size of the events since the newest */
-  const char *trouble;       /* static, nullable: a word for why the store takes no events now */
+  HwStoreState store_state;
+  guint64 stored_bytes; /* size of the events in the store */
+  gint64 stored_us;     /* when the oldest of them was published */
+  guint64 damaged_id;   /* the last event that the journal has named as damaged */
+  gint64 expired_us;    /* events up to this time are beyond keep-seconds */
+  guint64 expired_id;   /* the last of them that has left the log */
+  HwPieces *pieces;     /* owned GRcBox */
 
   HwKeys *keys;     /* owned */
   HwValues *values; /* owned */
@@ -92,10 +105,13 @@ void hw_log_append (HwLog *self, HwEvent *event);
  * missing (decision 38). */
 void hw_log_seed (HwLog *self, HwEvent *event);
 
-/* Fills the ring of a log that has no events yet with the last ones of a former run, whose epoch
- * goes on. They count only if they end with the last id. @start_id: of that epoch. @events: of
- * HwEvent, with consecutive ids. */
-void hw_log_fill (HwLog *self, guint64 start_id, GPtrArray *events);
+/* Replaces the ring by @events of HwEvent, as far back as their ids run on to the last id. */
+void hw_log_fill (HwLog *self, GPtrArray *events);
+
+/* The store keeps no event below @first_id. */
+void hw_log_set_first (HwLog *self, guint64 first_id);
+/* Drops the events of the ring that are older than keep-seconds. */
+void hw_log_expire (HwLog *self, HwInstant now);
 
 /* The store answers HwStoreInterface.append() with one of these. @batch: (transfer full). */
 void hw_log_accepted (HwLog *self, HwBatch *batch);
@@ -103,6 +119,8 @@ void hw_log_refused (HwLog *self, HwBatch *batch, const GError *error);
 
 /* The first event that can be read, in the ring or on the disk; 0: there is none. */
 guint64 hw_log_get_first_id (const HwLog *self);
+/* When that event was published, in microseconds since 1970; 0: there is none. */
+gint64 hw_log_get_first_time (const HwLog *self);
 /* Returns: (transfer none) (nullable): the event of that id, NULL if the ring does not have it. */
 HwEvent *hw_log_lookup (const HwLog *self, guint64 id);
 

@@ -5,8 +5,73 @@
 
 #include "engine/log/store.h"
 
-/* Bytes of a piece, unless a single event is larger. */
-#define PIECE_BYTES (256 * 1024)
+/* Bytes of envelopes that a read asks for. The events then take up to 256 KiB of memory. */
+#define PIECE_BYTES (128 * 1024)
+
+/* Weight of the pieces of all readers. */
+#define PIECES_MAX (32 * 1024 * 1024)
+
+static guint64
+get_first_id (const GPtrArray *piece)
+{
+  return ((const HwEvent *) g_ptr_array_index (piece, 0))->id;
+}
+
+/* @piece: (nullable). Returns: (transfer none) (nullable). */
+static HwEvent *
+find (const GPtrArray *piece, guint64 id)
+{
+  if (piece == NULL || id < get_first_id (piece) || id - get_first_id (piece) >= piece->len)
+    return NULL;
+  return g_ptr_array_index (piece, id - get_first_id (piece));
+}
+
+/* --- The bound of all pieces ----------------------------------------------------------------- */
+
+static gsize
+weigh (const GPtrArray *piece)
+{
+  gsize weight = 0;
+
+  for (guint i = 0; piece != NULL && i < piece->len; i++)
+    weight += hw_event_get_weight (g_ptr_array_index (piece, i));
+  return weight;
+}
+
+static void
+drop_piece (HwLogReader *self, GPtrArray **piece)
+{
+  self->log->pieces->weight -= weigh (*piece);
+  g_clear_pointer (piece, g_ptr_array_unref);
+}
+
+static void
+drop_pieces (HwLogReader *self)
+{
+  if (g_steal_pointer (&self->link.data) == NULL)
+    return;
+  g_queue_unlink (&self->log->pieces->readers, &self->link);
+  drop_piece (self, &self->piece);
+  drop_piece (self, &self->next_piece);
+}
+
+/* The slowest readers give up their pieces and ask again later. So they hold up nobody else. */
+static void
+hold (HwLogReader *self, GPtrArray *piece)
+{
+  HwPieces *pieces = self->log->pieces;
+
+  if (self->link.data != NULL)
+    g_queue_unlink (&pieces->readers, &self->link);
+  self->next_piece = g_ptr_array_ref (piece);
+  pieces->weight += weigh (piece);
+  while (pieces->weight > PIECES_MAX && pieces->readers.length > 0)
+    drop_pieces (g_queue_peek_head (&pieces->readers));
+  self->link.data = self;
+  g_queue_push_tail_link (&pieces->readers, &self->link);
+}
+
+/* --- Reading --------------------------------------------------------------------------------- */
 
 void
 hw_log_reader_init (HwLogReader *self,
@@ -23,42 +88,82 @@ hw_log_reader_clear (HwLogReader *self)
   if (self->read != 0 && self->log->store != NULL)
     hw_store_cancel (self->log->store, self->read);
   self->read = 0;
-  g_clear_pointer (&self->events, g_ptr_array_unref);
+  self->is_waiting = FALSE;
+  drop_pieces (self);
 }
 
 static void
 on_read (GPtrArray *events, gpointer user_data)
 {
   HwLogReader *self = user_data;
-  guint64 first_of_ring = self->log->ring.first_id;
+  const HwRing *ring = &self->log->ring;
 
   self->read = 0;
-  self->events = events->len > 0 ? g_ptr_array_ref (events) : NULL;
   if (events->len > 0)
-    self->first_id = ((HwEvent *) g_ptr_array_index (events, 0))->id;
-  else
-    self->first_id = first_of_ring > 0 ? first_of_ring : self->log->last_id + 1;
+    hold (self, events);
+  if (!self->is_waiting)
+    return;
+  self->is_waiting = FALSE;
+  self->first_id = events->len > 0 ? get_first_id (events) : self->asked_id + 1;
+  if (ring->length > 0)
+    self->first_id = MIN (self->first_id, ring->first_id);
   self->ready (self->user_data);
+}
+
+static void
+ask (HwLogReader *self, guint64 id)
+{
+  if (self->read != 0 || id > self->log->last_id || hw_log_lookup (self->log, id) != NULL)
+    return;
+  self->asked_id = self->log->last_id;
+  self->read = hw_store_read (self->log->store, self->log, id - 1, PIECE_BYTES, on_read, self);
+}
+
+/* Goes on to the next piece. Returns: (transfer none) (nullable): NULL if that lacks @id too. */
+static HwEvent *
+turn_to (HwLogReader *self, guint64 id)
+{
+  HwEvent *event = find (self->next_piece, id);
+
+  if (event == NULL)
+    {
+      drop_pieces (self);
+      self->is_waiting = TRUE;
+      ask (self, id);
+      return NULL;
+    }
+  drop_piece (self, &self->piece);
+  self->piece = g_steal_pointer (&self->next_piece);
+  if (self->log->pieces->weight < PIECES_MAX / 2)
+    ask (self, get_first_id (self->piece) + self->piece->len);
+  return event;
+}
+
+static gboolean
+is_expired (const HwLogReader *self, const HwEvent *event)
+{
+  return event != NULL && hw_event_get_timestamp (event) <= self->log->expired_us;
 }
 
 HwEvent *
 hw_log_reader_get (HwLogReader *self, guint64 id)
 {
   HwEvent *event = hw_log_lookup (self->log, id);
-  guint64 first_id;
 
   if (event != NULL)
-    g_clear_pointer (&self->events, g_ptr_array_unref);
-  if (event != NULL || self->read != 0)
-    return event;
-  if (self->events != NULL)
     {
-      first_id = ((HwEvent *) g_ptr_array_index (self->events, 0))->id;
-      if (id >= first_id && id - first_id < self->events->len)
-        return g_ptr_array_index (self->events, id - first_id);
-      g_clear_pointer (&self->events, g_ptr_array_unref);
+      if (self->link.data != NULL || self->read != 0)
+        hw_log_reader_clear (self);
+      return event;
     }
-  self->read =
-    hw_store_read (self->log->store, (HwLog *) self->log, id - 1, PIECE_BYTES, on_read, self);
+  event = find (self->piece, id);
+  if (event == NULL)
+    event = turn_to (self, id);
+  if (!is_expired (self, event))
+    return event;
+  /* A store removes old events some time after they have expired. */
+  while (is_expired (self, find (self->piece, id)))
+    id++;
+  hw_log_set_first (self->log, id);
   return NULL;
 }

@@ -9,15 +9,19 @@ G_BEGIN_DECLS
  * HwLogReader:
  *
  * Finds the events of a log for one subscription. Those that the ring has dropped come from the
- * store, a piece at a time. So a reader costs one piece, however far it is behind. The subscription
- * owns it.
+ * store, a piece at a time. The store reads the next piece while the reader takes the present one.
+ * So a reader costs two pieces, however far it is behind. The subscription owns it.
  */
 typedef struct
 {
-  const HwLog *log;  /* borrowed */
-  GPtrArray *events; /* owned, nullable: the present piece, of HwEvent with consecutive ids */
-  guint read;        /* of the store; 0: none is under way */
-  guint64 first_id;  /* what was asked for in front of it is lost; 0: nothing was read yet */
+  HwLog *log;            /* borrowed */
+  GPtrArray *piece;      /* owned, nullable: of HwEvent with consecutive ids */
+  GPtrArray *next_piece; /* owned, nullable */
+  GList link;            /* in the HwPieces of the log while `data` is set */
+  guint read;            /* of the store; 0: none is under way */
+  gboolean is_waiting;   /* for that read */
+  guint64 asked_id;      /* the last id of the log when that read began */
+  guint64 first_id;      /* the store has lost the wanted events below this id */
   void (*ready) (gpointer user_data);
   gpointer user_data; /* borrowed */
 } HwLogReader;
@@ -29,13 +33,14 @@ void hw_log_reader_init (HwLogReader *self,
                          gpointer user_data);
 void hw_log_reader_clear (HwLogReader *self);
 
-/* Precondition: the log has event @id. Returns: (transfer none) (nullable): NULL until `ready`. */
+/* Precondition: the log has event @id. Returns: (transfer none) (nullable): NULL until `ready`, or
+ * if the event turns out to be beyond keep-seconds. */
 HwEvent *hw_log_reader_get (HwLogReader *self, guint64 id);
 
 static inline gboolean
 hw_log_reader_is_waiting (const HwLogReader *self)
 {
-  return self->read != 0;
+  return self->is_waiting;
 }
 
 G_END_DECLS

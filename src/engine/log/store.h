@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "base/types.h"
+#include "base/limits.h"
 
 G_BEGIN_DECLS
 
@@ -26,13 +26,16 @@ typedef void (*HwStoreDone) (const GError *error, gpointer user_data);
  * @read: reads events behind the id @after, up to @max_bytes but at least one, and calls @done
  * later
  * @cancel: @done of that read is not called any more
+ * @change: gives @log other options, and moves its events if the storage differs. No batch of @log
+ *   is under way until @done
+ * @save_snapshot: the snapshot of a durable bus has changed
  * @back_up: copies all durable buses into the regular file @fd, which stays open until @done. FALSE
  *   with BUSY: a copy is being made already
  * @forget: the bus of @log is closed for good; its last id becomes the mark of its name
  *
  * A store keeps buses and their last ids over the end of headwayd (decisions 3, 4), and the events
  * of durable buses (decision 100). The engine calls these functions, and `src/store` implements
- * them with files.
+ * them with SQLite.
  */
 struct _HwStoreInterface
 {
@@ -47,6 +50,9 @@ struct _HwStoreInterface
                  HwStoreReadDone done,
                  gpointer user_data);
   void (*cancel) (HwStore *self, guint read);
+  void (*change) (
+    HwStore *self, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data);
+  void (*save_snapshot) (HwStore *self, HwLog *log);
   gboolean (*back_up) (HwStore *self, int fd, HwStoreDone done, gpointer user_data, GError **error);
   void (*forget) (HwStore *self, HwLog *log);
 };

@@ -20,6 +20,7 @@ find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
   if (!is_session && cursor->last_event_id == 0 && cursor->epoch == NULL)
     {
       self->next_id = earliest;
+      self->wants_all_kept = TRUE;
       return;
     }
   /* Ids never go back, so a reader with the last id of an earlier epoch has all of that epoch. */
@@ -163,6 +164,9 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
       *notice = self->opening;
       return HW_REPLAY_NOTICE;
     }
+  /* Events that had expired before the reader came are no loss. */
+  if (self->wants_all_kept && self->log->options.keep_seconds > 0)
+    self->next_id = MAX (self->next_id, MIN (self->log->first_id, self->until + 1));
   for (; self->next_id <= self->until; self->next_id++)
     {
       /* The log has dropped the next event, or a seed has emptied it. The reader hears of
@@ -181,6 +185,7 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
       *event = hw_log_reader_get (self->reader, self->next_id);
       if (*event == NULL)
         return HW_REPLAY_LOOKED;
+      self->wants_all_kept = FALSE;
       if (is_wanted (self, filter, *event))
         {
           if (self->is_overtaken)

@@ -35,11 +35,12 @@ typedef struct
   guint64 last_replayed_id;
   guint64 budget; /* event size left to send; 0: no budget */
   guint64 spent;
-  HwScope scope;         /* ALL at first; its principal is borrowed */
-  gboolean is_overtaken; /* the ring has dropped what it was to look at: not told yet */
-  guint64 first_lost_id; /* of that */
-  guint64 values_after;  /* the values behind this id come before all else, */
-  guint64 values_until;  /* up to this id */
+  HwScope scope;           /* ALL at first; its principal is borrowed */
+  gboolean is_overtaken;   /* the ring has dropped what it was to look at: not told yet */
+  guint64 first_lost_id;   /* of that */
+  guint64 values_after;    /* the values behind this id come before all else, */
+  guint64 values_until;    /* up to this id */
+  gboolean wants_all_kept; /* cursor 0, and no event was looked at yet */
   gboolean has_opening;
   HwNotice opening;
 } HwReplay;

@@ -135,6 +135,7 @@ hw_subscription_setup (HwSubscription *self,
   self->bus = g_object_ref (host->bus);
   self->ended = host->ended;
   self->log = hw_log_ref (host->log);
+  hw_log_expire (self->log, host->now);
   hw_log_reader_init (&self->reader, self->log, on_events_read, self);
   self->metrics = host->metrics != NULL ? hw_metrics_ref (host->metrics) : NULL;
   self->security = host->security != NULL ? hw_security_monitor_ref (host->security) : NULL;
@@ -296,16 +297,23 @@ hw_take_add_notice (HwTake *self, const HwNotice *notice, guint64 resume_id)
                  resume_id);
 }
 
+/* Returns: why @log lacks event @id. */
+static HwGapReason
+explain_loss (const HwLog *log, guint64 id)
+{
+  if (log->first_id == 0)
+    return id <= log->expired_id ? HW_GAP_RETENTION : HW_GAP_RING;
+  return id < log->first_id ? HW_GAP_RETENTION : HW_GAP_DAMAGED;
+}
+
 void
 hw_take_add_gap (HwTake *self, const HwGap *gap, guint64 resume_id)
 {
   HwSubscription *subscription = self->subscription;
-  guint64 first_id = hw_log_get_first_id (subscription->log);
   HwGap told = *gap;
 
-  /* The log should still have them. */
-  if (told.reason == HW_GAP_RING && first_id > 0 && told.place.id >= first_id)
-    told.reason = HW_GAP_DAMAGED;
+  if (told.reason == HW_GAP_RING)
+    told.reason = explain_loss (subscription->log, told.place.id);
   subscription->gaps_told++;
   hw_subscription_count (subscription, HW_METRIC_GAPS_DELIVERED + (guint) subscription->subscriber,
                          1);

@@ -128,6 +128,7 @@ static const HwMetricLabel by_phase = { "phase", hw_phase_names, HW_N_PHASES };
 static const HwMetricLabel by_verdict = LABEL ("verdict", hw_verdict_names);
 static const HwMetricLabel by_transport = LABEL ("transport", transports);
 static const HwMetricLabel by_quota_level = LABEL ("level", quota_levels);
+static const HwMetricLabel by_store_state = { "state", hw_store_state_names, HW_N_STORE_STATES };
 static const HwMetricLabel by_version = LABEL ("version", versions);
 static const HwMetricLabel by_security_kind = LABEL ("kind", hw_security_kind_names);
 
@@ -385,7 +386,7 @@ static const HwMetricFamily families[] = {
     HW_METRIC_COUNTER,
     HW_METRIC_STORE_COMMITS,
     { NULL },
-    "Transactions that have brought events of durable buses to the disk.",
+    "Transactions that have reached the disk.",
   },
   {
     "headway_store_errors_total",
@@ -399,14 +400,29 @@ static const HwMetricFamily families[] = {
     HW_METRIC_GAUGE,
     HW_METRIC_STORE_WAITING_BYTES,
     { NULL },
-    "Cost of the events that wait for the disk.",
+    "Bytes of the events that wait for the disk.",
   },
   {
-    "headway_store_failing",
+    "headway_store_bytes",
     HW_METRIC_GAUGE,
-    HW_METRIC_STORE_FAILING,
+    HW_METRIC_STORE_BYTES,
     { NULL },
-    "1 while the disk takes no events of durable buses, else 0.",
+    "Bytes of the database and of its write-ahead log.",
+  },
+  {
+    "headway_store_commit_seconds_total",
+    HW_METRIC_COUNTER,
+    HW_METRIC_STORE_COMMIT_US,
+    { NULL },
+    "Time that transactions have taken.",
+    .is_microseconds = TRUE,
+  },
+  {
+    "headway_store_state",
+    HW_METRIC_GAUGE,
+    HW_METRIC_STORE_STATE,
+    { &by_store_state },
+    "1 for the present state of the store, else 0.",
   },
   {
     "headway_version",

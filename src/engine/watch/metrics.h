@@ -201,10 +201,12 @@ typedef enum
   HW_METRIC_STORE_COMMITS,
   HW_METRIC_STORE_ERRORS,
   HW_METRIC_STORE_WAITING_BYTES,
-  HW_METRIC_STORE_FAILING,
+  HW_METRIC_STORE_BYTES,
+  HW_METRIC_STORE_COMMIT_US,
+  HW_METRIC_STORE_STATE, /* by HwStoreState */
 
   /* The process, which the daemon fills in */
-  HW_METRIC_VERSION,
+  HW_METRIC_VERSION = HW_METRIC_STORE_STATE + HW_N_STORE_STATES,
   HW_METRIC_RESIDENT_BYTES,
   HW_METRIC_START_TIME,
 
@@ -308,6 +310,7 @@ typedef struct
   guint first;                                       /* series */
   const HwMetricLabel *labels[HW_METRIC_LABELS_MAX]; /* NULL behind the last one */
   const char *help;
+  gboolean is_microseconds; /* counted so, and shown as seconds */
 } HwMetricFamily;
 
 /* A series counts one thing: it has a family, and a value for each label. */

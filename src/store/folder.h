@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <gio/gio.h>
+
+G_BEGIN_DECLS
+
+/**
+ * HwFolder:
+ *
+ * The state directory. Two small files beside the database tell whether it knows all ids in use:
+ *
+ * - `lock` keeps other instances out, and holds the serial number of the last transaction. A
+ *   database with a lower number is damaged, missing, or a restored backup (decision 111).
+ * - `current` exists while no bus in memory has used an id above its mark. Even a full disk can
+ *   delete this file (decision 93).
+ *
+ * All functions block.
+ */
+typedef struct
+{
+  char *path; /* owned */
+  int fd;
+  int lock_fd;
+  gboolean is_new;     /* no earlier run has used the folder */
+  gboolean is_current; /* `current` exists */
+  guint64 serial;
+} HwFolder;
+
+/* Creates the folder if needed, and waits up to @wait_us for its lock. Errors are of G_IO_ERROR;
+ * BUSY: another instance has the lock. */
+HwFolder *hw_folder_open (const char *path, gint64 wait_us, GError **error);
+void hw_folder_free (HwFolder *self);
+
+/* The database has committed transaction @serial, and has all marks. */
+void hw_folder_confirm (HwFolder *self, guint64 serial);
+/* Tells the next start that ids are used above their marks. FALSE: even that cannot be told. */
+gboolean hw_folder_give_up_marks (HwFolder *self);
+
+/* Returns: (transfer full) (nullable): the file `buses`, in which earlier versions kept their
+ * marks. */
+char *hw_folder_read_old_table (HwFolder *self);
+void hw_folder_delete_old_table (HwFolder *self);
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwFolder, hw_folder_free)
+
+G_END_DECLS

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "store/reads.h"
+
+static void
+read_free (gpointer data)
+{
+  HwRead *self = data;
+
+  hw_log_unref (self->log);
+  g_array_unref (self->rows);
+  g_free (self);
+}
+
+void
+hw_reads_clear (HwReads *self)
+{
+  g_queue_clear_full (&self->waiting, read_free);
+  g_clear_pointer (&self->current, read_free);
+}
+
+guint
+hw_reads_add (HwReads *self, const HwRead *read)
+{
+  HwRead *copy = g_memdup2 (read, sizeof *read);
+
+  self->last_id = self->last_id % G_MAXINT + 1;
+  copy->id = self->last_id;
+  copy->last_id = hw_log_ref (read->log)->last_id;
+  copy->rows = hw_rows_new ();
+  g_queue_push_tail (&self->waiting, copy);
+  return copy->id;
+}
+
+void
+hw_reads_cancel (HwReads *self, guint id)
+{
+  if (self->current != NULL && self->current->id == id)
+    self->current->done = NULL;
+  for (GList *at = self->waiting.head; at != NULL; at = at->next)
+    if (((HwRead *) at->data)->id == id)
+      {
+        read_free (at->data);
+        g_queue_delete_link (&self->waiting, at);
+        return;
+      }
+}
+
+gboolean
+hw_reads_begin (HwReads *self)
+{
+  if (self->current != NULL)
+    return FALSE;
+  self->current = g_queue_pop_head (&self->waiting);
+  return self->current != NULL;
+}
+
+/* The journal names damage once, however many readers meet it. A new epoch leaves a hole too. */
+static void
+warn_of_damage (const HwRead *read, const GPtrArray *events)
+{
+  HwLog *log = read->log;
+  guint64 first_id = MAX (MAX (read->after, log->damaged_id) + 1, log->first_id);
+  guint64 last_id =
+    events->len > 0 ? ((HwEvent *) g_ptr_array_index (events, 0))->id - 1 : read->last_id;
+
+  if (log->first_id == 0 || first_id > last_id || last_id == log->start_id)
+    return;
+  log->damaged_id = last_id;
+  g_warning ("the events %" G_GUINT64_FORMAT " to %" G_GUINT64_FORMAT " of bus \"%s\" are damaged",
+             first_id, last_id, log->name);
+}
+
+void
+hw_reads_finish (HwReads *self)
+{
+  HwRead *read = g_steal_pointer (&self->current);
+
+  if (read->done != NULL)
+    {
+      g_autoptr (GPtrArray) events = hw_rows_load (read->rows, read->log->system->table);
+
+      warn_of_damage (read, events);
+      read->done (events, read->user_data);
+    }
+  read_free (read);
+}

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/log/store.h"
+#include "store/rows.h"
+
+G_BEGIN_DECLS
+
+/* A reader asks for events that the ring no longer has. */
+typedef struct
+{
+  HwLog *log;     /* owned */
+  guint64 number; /* of the log in its store */
+  guint64 after;
+  gsize max_bytes;
+  HwStoreReadDone done; /* nullable: cancelled */
+  gpointer user_data;   /* borrowed */
+
+  guint id;
+  guint64 last_id; /* of the log when the reader asked */
+  GArray *rows;    /* owned, of HwRow: the store fills this in */
+} HwRead;
+
+/**
+ * HwReads:
+ *
+ * The reads that wait for a store. They are served one at a time, so a commit waits for one of them
+ * at most. The store embeds this struct, filled with zeros.
+ */
+typedef struct
+{
+  GQueue waiting;  /* HwRead (owned) */
+  HwRead *current; /* owned, nullable: under way */
+  guint last_id;
+} HwReads;
+
+void hw_reads_clear (HwReads *self);
+
+/* @read: has the members up to `user_data`, all borrowed. Returns: an id for hw_reads_cancel(). */
+guint hw_reads_add (HwReads *self, const HwRead *read);
+void hw_reads_cancel (HwReads *self, guint id);
+
+/* Sets `current`. FALSE: a read is under way already, or none waits. */
+gboolean hw_reads_begin (HwReads *self);
+/* Hands the rows of `current` to its reader, and tells the journal of missing ones. */
+void hw_reads_finish (HwReads *self);
+
+G_END_DECLS

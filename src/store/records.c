@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "store/records.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static int
+compare_names (gconstpointer a, gconstpointer b, gpointer user_data)
+{
+  return strcmp (a, b);
+}
+
+HwRecords *
+hw_records_new (void)
+{
+  return g_tree_new_full (compare_names, NULL, g_free, g_free);
+}
+
+void
+hw_records_put (HwRecords *self, char *text, const char *format, ...)
+{
+  va_list args;
+
+  va_start (args, format);
+  g_tree_insert (self, g_strdup_vprintf (format, args), text);
+  va_end (args);
+}
+
+void
+hw_records_put_number (HwRecords *self, const char *prefix, const char *name, guint64 number)
+{
+  hw_records_put (self, g_strdup_printf ("%" G_GUINT64_FORMAT, number), "%s%s", prefix, name);
+}
+
+guint64
+hw_records_get_number (HwRecords *self, const char *name)
+{
+  const char *text = g_tree_lookup (self, name);
+
+  return text != NULL ? g_ascii_strtoull (text, NULL, 10) : 0;
+}
+
+void
+hw_records_complete (HwRecords *self, HwRecords *other)
+{
+  for (HwRecordIter at = { other, "" }; hw_record_iter_next (&at);)
+    if (g_tree_lookup_node (self, at.name) == NULL)
+      g_tree_insert (self, g_strdup (at.name), g_strdup (at.text));
+}
+
+gboolean
+hw_record_iter_next (HwRecordIter *self)
+{
+  self->node = self->node != NULL ? g_tree_node_next (self->node)
+                                  : g_tree_lower_bound (self->records, self->prefix);
+  if (self->node == NULL || !g_str_has_prefix (g_tree_node_key (self->node), self->prefix))
+    return FALSE;
+  self->name = (const char *) g_tree_node_key (self->node) + strlen (self->prefix);
+  self->text = g_tree_node_value (self->node);
+  return TRUE;
+}
+
+/* --- Buses ----------------------------------------------------------------------------------- */
+
+void
+hw_records_put_bus (
+  HwRecords *self, const HwLog *log, const HwBusOptions *options, guint64 number, guint64 mark)
+{
+  g_autofree char *words = hw_bus_options_to_text (options);
+  char *text =
+    g_strdup_printf ("%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %s %u %" G_GUINT64_FORMAT " %s",
+                     number, log->start_id, log->epoch, log->creator, mark, words);
+
+  hw_records_put (self, text, "bus/%s", log->name);
+}
+
+gboolean
+hw_bus_record_parse (HwBusRecord *self, const char *text)
+{
+  int length = 0;
+
+  return text != NULL &&
+         sscanf (text,
+                 "%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %64s %u %" G_GUINT64_FORMAT " %n",
+                 &self->number, &self->start_id, self->epoch, &self->creator, &self->mark,
+                 &length) == 5 &&
+         hw_bus_options_from_text (&self->options, text + length);
+}
+
+/* --- Values, keys and snapshots -------------------------------------------------------------- */
+
+/* The ids have one width, so that the oldest key has the first name. */
+void
+hw_log_records_put_key (guint64 first_id, char *line, gpointer self)
+{
+  const HwLogRecords *to = self;
+
+  hw_records_put (to->records, line, HW_RECORDS_OF_LOG "key/%016" G_GUINT64_FORMAT, to->number,
+                  first_id);
+}
+
+void
+hw_log_records_put_snapshot (HwLogRecords *self, const HwLog *log)
+{
+  hw_records_put (self->records, g_strndup (log->snapshot, log->snapshot_json.length),
+                  HW_RECORDS_OF_LOG "snapshot", self->number);
+}
+
+/* Returns: (transfer full): a line with the envelope, then the HwEventFacts in Base64. */
+static char *
+save_value (const HwEvent *event, guint64 id)
+{
+  GString *text = g_string_new (NULL);
+  HwEventFacts facts = hw_event_save (event, id, text);
+  g_autofree char *encoded = g_base64_encode ((const guchar *) &facts, sizeof facts);
+
+  return g_string_free (g_string_append (text, encoded), FALSE);
+}
+
+static void
+load_value (HwLog *log, const char *text)
+{
+  gsize length = strcspn (text, "\n");
+  gsize size;
+  g_autofree HwEventFacts *facts = (HwEventFacts *) g_base64_decode (text + length, &size);
+  g_autoptr (HwEvent) event = NULL;
+
+  if (size == sizeof *facts)
+    event = hw_event_load (text, length, facts, log->system->table);
+  if (event != NULL)
+    hw_values_put (log->values, event);
+}
+
+static void
+put_value (HwLogRecords *self, const HwEvent *event, guint64 id)
+{
+  hw_records_put (self->records, hw_value_is_removal (event) ? NULL : save_value (event, id),
+                  HW_RECORDS_OF_LOG "value/%s", self->number, hw_event_get_topic (event));
+}
+
+void
+hw_log_records_put_batch (HwLogRecords *self, const HwBatch *batch, guint64 first_id)
+{
+  hw_keys_save (batch, first_id, hw_log_records_put_key, self);
+  for (guint i = 0; batch->has_values && i < batch->events->len; i++)
+    if (hw_event_is_retained (g_ptr_array_index (batch->events, i)))
+      put_value (self, g_ptr_array_index (batch->events, i), first_id + i);
+}
+
+void
+hw_log_records_put_all (HwLogRecords *self, const HwLog *log)
+{
+  const HwEvent *value;
+
+  for (guint64 id = 0; (value = hw_values_next (log->values, id)) != NULL; id = value->id)
+    put_value (self, value, value->id);
+  hw_keys_save_all (log->keys, hw_log_records_put_key, self);
+  hw_log_records_put_snapshot (self, log);
+}
+
+void
+hw_log_records_load (const HwLogRecords *self, HwLog *log)
+{
+  g_autofree char *prefix = g_strdup_printf (HW_RECORDS_OF_LOG, self->number);
+
+  for (HwRecordIter at = { self->records, prefix }; hw_record_iter_next (&at);)
+    {
+      if (g_str_has_prefix (at.name, "value/"))
+        load_value (log, at.text);
+      else if (g_str_has_prefix (at.name, "key/"))
+        hw_keys_load (log->keys, at.text, log->system->table);
+      else if (g_str_equal (at.name, "snapshot"))
+        hw_log_set_snapshot (log, at.text, strlen (at.text), HW_EVENT_CEILING, NULL);
+    }
+}

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/log/log.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwRecords:
+ *
+ * A store keeps everything but events as records: texts under names. This tree holds records that
+ * were loaded, or changes that are to be written. In a change, the text NULL deletes its record.
+ *
+ *   bus/NAME            an open bus (HwBusRecord)
+ *   closed/NAME, floor  the last ids of closed buses (marks.h)
+ *   head/N              the range of the events of log number N (rows.h)
+ *   head/serial         counts the transactions (folder.h)
+ *   log/N/…             values, keys and snapshot of log number N
+ *   KIND/NAME           records of other folders, such as tokens (store.h)
+ */
+typedef GTree HwRecords;
+
+#define HW_RECORD_SERIAL  "head/serial"
+#define HW_RECORDS_OF_LOG "log/%" G_GUINT64_FORMAT "/"
+
+HwRecords *hw_records_new (void);
+/* @text: (transfer full) (nullable). @format: makes the name. */
+void hw_records_put (HwRecords *self, char *text, const char *format, ...) G_GNUC_PRINTF (3, 4);
+void hw_records_put_number (HwRecords *self, const char *prefix, const char *name, guint64 number);
+/* Returns: 0 if there is no such record. */
+guint64 hw_records_get_number (HwRecords *self, const char *name);
+/* Copies those records of @other whose names @self lacks. */
+void hw_records_complete (HwRecords *self, HwRecords *other);
+
+/* Walks over the records whose names begin with a prefix, in the order of their names. */
+typedef struct
+{
+  HwRecords *records; /* borrowed */
+  const char *prefix; /* borrowed */
+  const char *name;   /* of the present record, behind the prefix */
+  const char *text;
+  GTreeNode *node;
+} HwRecordIter;
+
+/* Precondition: before the first call only `records` and `prefix` are set. */
+gboolean hw_record_iter_next (HwRecordIter *self);
+
+/* --- Buses ----------------------------------------------------------------------------------- */
+
+typedef struct
+{
+  guint64 number;   /* of its log; 0: the store has no events of this bus */
+  guint64 start_id; /* the last id when its epoch began */
+  char epoch[65];
+  guint32 creator;
+  guint64 mark; /* a bus in memory has used no id above this one */
+  HwBusOptions options;
+} HwBusRecord;
+
+void hw_records_put_bus (
+  HwRecords *self, const HwLog *log, const HwBusOptions *options, guint64 number, guint64 mark);
+/* @text: (nullable). */
+gboolean hw_bus_record_parse (HwBusRecord *self, const char *text);
+
+/* --- Values, keys and snapshots -------------------------------------------------------------- */
+
+/* The place where the records of one log go. */
+typedef struct
+{
+  HwRecords *records; /* borrowed */
+  guint64 number;
+} HwLogRecords;
+
+/* A HwKeySaver for a HwLogRecords. */
+void hw_log_records_put_key (guint64 first_id, char *line, gpointer self);
+void hw_log_records_put_snapshot (HwLogRecords *self, const HwLog *log);
+/* Saves the key and the retained events of @batch, whose first event will get @first_id. */
+void hw_log_records_put_batch (HwLogRecords *self, const HwBatch *batch, guint64 first_id);
+/* Saves all values and keys of @log, and its snapshot. */
+void hw_log_records_put_all (HwLogRecords *self, const HwLog *log);
+/* Gives them back to @log. */
+void hw_log_records_load (const HwLogRecords *self, HwLog *log);
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRecords, g_tree_unref)
+
+G_END_DECLS

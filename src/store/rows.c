@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "store/rows.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <zlib.h>
+
+/* Reads, retention and damage take whole rows. Only a single event makes a row larger than this. */
+#define ROW_BYTES (64 * 1024)
+
+#define HEAD_NAME "head/%" G_GUINT64_FORMAT
+#define HEAD_TEXT                                                                                  \
+  "%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT           \
+  " %" G_GINT64_FORMAT
+
+static void
+row_clear (gpointer data)
+{
+  HwRow *self = data;
+
+  g_string_free (self->lines, TRUE);
+  g_string_free (self->facts, TRUE);
+}
+
+GArray *
+hw_rows_new (void)
+{
+  GArray *rows = g_array_new (FALSE, FALSE, sizeof (HwRow));
+
+  g_array_set_clear_func (rows, row_clear);
+  return rows;
+}
+
+static HwRow *
+ensure_row (GArray *rows, const HwHead *head, gsize size)
+{
+  HwRow *last = rows->len > 0 ? &g_array_index (rows, HwRow, rows->len - 1) : NULL;
+  /* The event has no id in its size yet. */
+  gsize slack = 32;
+  HwRow row;
+
+  if (last != NULL && last->last_id == head->last_id && last->lines->len + size + slack < ROW_BYTES)
+    return last;
+  row = (HwRow){
+    .number = head->number,
+    .lines = g_string_sized_new (last != NULL ? ROW_BYTES - 1 : size + slack),
+    .facts = g_string_new (NULL),
+  };
+  g_array_append_val (rows, row);
+  return &g_array_index (rows, HwRow, rows->len - 1);
+}
+
+void
+hw_rows_add (GArray *rows, HwHead *head, const HwEvent *event)
+{
+  HwRow *row = ensure_row (rows, head, hw_event_get_size (event));
+  gsize length = row->lines->len;
+  HwEventFacts facts = hw_event_save (event, ++head->last_id, row->lines);
+
+  g_string_append_len (row->facts, (const char *) &facts, sizeof facts);
+  head->total += row->lines->len - length;
+  row->count++;
+  row->last_id = head->last_id;
+  row->total = head->total;
+  row->time_us = hw_event_get_timestamp (event);
+  if (head->first_id == head->last_id)
+    head->first_us = row->time_us;
+}
+
+void
+hw_rows_add_batch (GArray *rows, HwHead *head, HwRecords *records, const HwBatch *batch)
+{
+  hw_log_records_put_batch (&(HwLogRecords){ records, head->number }, batch, head->last_id + 1);
+  if (batch->is_seed)
+    {
+      /* Seed events only take ids, and empty the log (decision 38). */
+      head->last_id += batch->events->len;
+      hw_head_empty (head);
+      return;
+    }
+  for (guint i = 0; i < batch->events->len; i++)
+    hw_rows_add (rows, head, g_ptr_array_index (batch->events, i));
+}
+
+static gboolean
+load_row (const HwRow *row, GPtrArray *events, HwPrincipalTable *principals)
+{
+  const HwEventFacts *facts = (const HwEventFacts *) row->facts->str;
+  const char *line = row->lines->str;
+
+  for (gsize i = 0; i < row->facts->len / sizeof *facts; i++)
+    {
+      const char *end = strchr (line, '\n');
+      HwEvent *event =
+        end != NULL ? hw_event_load (line, (gsize) (end - line), &facts[i], principals) : NULL;
+
+      if (event == NULL)
+        return FALSE;
+      g_ptr_array_add (events, event);
+      line = end + 1;
+    }
+  return TRUE;
+}
+
+GPtrArray *
+hw_rows_load (const GArray *rows, HwPrincipalTable *principals)
+{
+  GPtrArray *events = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_event_unref);
+
+  for (guint i = 0; i < rows->len; i++)
+    if (!load_row (&g_array_index (rows, HwRow, i), events, principals))
+      break;
+  return events;
+}
+
+guint32
+hw_row_compute_checksum (const HwRow *self)
+{
+  const guint64 numbers[] = {
+    GUINT64_TO_LE (self->number),  GUINT64_TO_LE (self->last_id), GUINT64_TO_LE (self->count),
+    GUINT64_TO_LE (self->time_us), GUINT64_TO_LE (self->total),
+  };
+  uLong checksum = crc32_z (0, (const Bytef *) numbers, sizeof numbers);
+
+  checksum = crc32_z (checksum, (const Bytef *) self->lines->str, self->lines->len);
+  return (guint32) crc32_z (checksum, (const Bytef *) self->facts->str, self->facts->len);
+}
+
+/* --- Heads ----------------------------------------------------------------------------------- */
+
+void
+hw_head_empty (HwHead *self)
+{
+  self->first_id = self->last_id + 1;
+  self->first_total = self->total;
+}
+
+void
+hw_head_save (const HwHead *self, HwRecords *records)
+{
+  char *text = g_strdup_printf (HEAD_TEXT, self->first_id, self->last_id, self->first_total,
+                                self->total, self->first_us);
+
+  hw_records_put (records, text, HEAD_NAME, self->number);
+}
+
+HwHead
+hw_head_load (HwRecords *records, guint64 number)
+{
+  g_autofree char *name = g_strdup_printf (HEAD_NAME, number);
+  const char *text = g_tree_lookup (records, name);
+  HwHead self = { .number = number, .first_id = 1 };
+
+  if (text != NULL)
+    sscanf (text, HEAD_TEXT, &self.first_id, &self.last_id, &self.first_total, &self.total,
+            &self.first_us);
+  return self;
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "store/records.h"
+
+G_BEGIN_DECLS
+
+/* Events of one bus with consecutive ids. They share a row of the database, because a row for each
+ * event takes twice as long. An array of hw_rows_new() owns its rows. */
+typedef struct
+{
+  guint64 number; /* of the log */
+  guint64 last_id;
+  guint64 count;
+  gint64 time_us; /* of the last event, since 1970 */
+  guint64 total;  /* bytes of all lines that the log ever had, with these */
+  GString *lines; /* owned: an envelope in each line */
+  GString *facts; /* owned: a HwEventFacts for each line */
+} HwRow;
+
+/* The range of the events that a log has in the store. */
+typedef struct
+{
+  guint64 number;   /* of the log, from 1 */
+  guint64 first_id; /* above `last_id` if there is no event */
+  guint64 last_id;
+  guint64 first_total; /* `total` in front of the first event */
+  guint64 total;       /* as in HwRow */
+  gint64 first_us;     /* `time_us` of the first row */
+} HwHead;
+
+/* Returns: (transfer full) (element-type HwRow). */
+GArray *hw_rows_new (void);
+/* Appends @event with the next id of @head, and moves @head on. */
+void hw_rows_add (GArray *rows, HwHead *head, const HwEvent *event);
+/* Appends the events of @batch, and saves its key and values in @records. */
+void hw_rows_add_batch (GArray *rows, HwHead *head, HwRecords *records, const HwBatch *batch);
+/* Makes the events of @rows again. Returns: (transfer full) (element-type HwEvent). */
+GPtrArray *hw_rows_load (const GArray *rows, HwPrincipalTable *principals);
+
+/* The CRC-32 of all members. */
+guint32 hw_row_compute_checksum (const HwRow *self);
+
+/* Gives up all events so far. */
+void hw_head_empty (HwHead *self);
+void hw_head_save (const HwHead *self, HwRecords *records);
+/* Returns: the head of log @number; one without events if there is no record. */
+HwHead hw_head_load (HwRecords *records, guint64 number);
+
+static inline guint64
+hw_head_get_bytes (const HwHead *self)
+{
+  return self->total - self->first_total;
+}
+
+G_END_DECLS
