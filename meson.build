@@ -81,7 +81,7 @@ root_inc = include_directories('.')
 subdir('data')
 subdir('src')
 # What it takes to run Headway from the build folder, without tests and documents.
-alias_target('programs', headwayd_exe, headway_exe, schema_compiled)
+alias_target('programs', headwayd_exe, headway_exe, http_module, schema_compiled)
 subdir('po')
 subdir('docs')
 if get_option('tests')

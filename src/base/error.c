@@ -60,7 +60,13 @@ hw_error_private_clear (HwErrorPrivate *self)
 {
 }
 
+/* The command and libheadway each have a copy of this file, and GLib takes a name only once. */
+#ifdef HW_IN_LIBRARY
+typedef HwErrorPrivate HwLibraryErrorPrivate;
+G_DEFINE_EXTENDED_ERROR (HwLibraryError, hw_error)
+#else
 G_DEFINE_EXTENDED_ERROR (HwError, hw_error)
+#endif
 
 HwErrorDetails *
 hw_error_get_details (const GError *error)

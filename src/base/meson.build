@@ -2,6 +2,7 @@
 # JSON, errors, limits and names, for all folders.
 base_lib = static_library('headway-base', files(
     'error.c',
+    'json-slice.c',
     'json.c',
     'limits.c',
     'line-buffer.c',

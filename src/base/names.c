@@ -124,3 +124,13 @@ hw_names_dup_features (gboolean has_writer_idle_timeout)
 
   return g_strdupv ((char **) features);
 }
+
+char *
+hw_name_to_camel_case (const char *name)
+{
+  g_auto (GStrv) words = g_strsplit_set (name, "-_", -1);
+
+  for (guint i = 1; i < g_strv_length (words); i++)
+    *words[i] = g_ascii_toupper (*words[i]);
+  return g_strjoinv ("", words);
+}

@@ -18,6 +18,7 @@ G_BEGIN_DECLS
 #define HW_DBUS_MANAGER_INTERFACE      "org.headway.Headway1.Manager"
 #define HW_DBUS_BUS_INTERFACE          "org.headway.Headway1.Bus"
 #define HW_DBUS_SUBSCRIPTION_INTERFACE "org.headway.Headway1.Subscription"
+#define HW_DBUS_REGISTRATION_INTERFACE "org.headway.Headway1.HandlerRegistration"
 
 #define HW_DBUS_PROPERTIES_INTERFACE     "org.freedesktop.DBus.Properties"
 #define HW_DBUS_OBJECT_MANAGER_INTERFACE "org.freedesktop.DBus.ObjectManager"
@@ -60,5 +61,8 @@ char **hw_names_dup_features (gboolean has_writer_idle_timeout);
 
 /* @name: (nullable). Returns its index in @names, or that of the NULL at the end. */
 guint hw_name_find (const char *const *names, const char *name);
+
+/* Returns (transfer full) `ringSize` for `ring-size` and for `ring_size`. */
+char *hw_name_to_camel_case (const char *name);
 
 G_END_DECLS

@@ -2,7 +2,7 @@
 /* `headway access`: says who may do what, and why. */
 #include "config.h"
 
-#include "cli/client/dbus.h"
+#include "cli/dbus.h"
 
 #include <glib/gi18n.h>
 #include <grp.h>

@@ -2,7 +2,7 @@
 /* `headway backup FILE`: copies all durable buses into a file. */
 #include "config.h"
 
-#include "cli/client/dbus.h"
+#include "cli/dbus.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -26,7 +26,7 @@ back_up (HwCli *cli, int fd, GError **error)
                                                          G_DBUS_CALL_FLAGS_NONE, G_MAXINT, fds,
                                                          NULL, NULL, &failure);
   if (reply == NULL)
-    g_propagate_error (error, hw_cli_dbus_convert_error (failure, NULL));
+    g_propagate_error (error, headway_error_from_dbus (failure, NULL));
   return reply != NULL;
 }
 

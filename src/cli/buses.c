@@ -2,75 +2,29 @@
 /* `headway buses`: lists the buses. */
 #include "config.h"
 
-#include "cli/client/dbus.h"
-#include "cli/client/http.h"
 #include "cli/info.h"
 
 #include <glib/gi18n.h>
 #include <string.h>
 
 static GArray *
-create_list (void)
+list_buses (HwCli *cli, GError **error)
 {
-  GArray *buses = g_array_new (FALSE, FALSE, sizeof (HwCliBusInfo));
+  g_autoptr (GVariant) list = headway_client_list_buses (hw_cli_get_client (cli), NULL, error);
+  GArray *buses;
 
+  if (list == NULL)
+    return NULL;
+  buses = g_array_new (FALSE, FALSE, sizeof (HwCliBusInfo));
   g_array_set_clear_func (buses, (GDestroyNotify) hw_cli_bus_info_clear);
+  g_array_set_size (buses, (guint) g_variant_n_children (list));
+  for (guint i = 0; i < buses->len; i++)
+    {
+      g_autoptr (GVariant) bus = g_variant_get_child_value (list, i);
+
+      hw_cli_bus_info_init (&g_array_index (buses, HwCliBusInfo, i), bus);
+    }
   return buses;
-}
-
-static GArray *
-list_http (HwCli *cli, GError **error)
-{
-  g_autoptr (GBytes) answer = hw_cli_http_call_once (cli, "GET", "/bus", NULL, error);
-  g_autoptr (GArray) buses = create_list ();
-  HwJsonSliceIter iter;
-  HwJsonSlice slice;
-  HwJsonSlice key;
-
-  if (answer == NULL)
-    return NULL;
-  slice.text = g_bytes_get_data (answer, &slice.length);
-  if (!hw_json_slice_iter_init (&iter, slice) || iter.close != ']')
-    {
-      g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
-                           _ ("the answer is no list: is this a headwayd?"));
-      return NULL;
-    }
-  while (hw_json_slice_iter_next (&iter, &key, &slice))
-    {
-      HwCliBusInfo info;
-
-      if (hw_cli_bus_info_init_from_json (&info, slice))
-        g_array_append_val (buses, info);
-    }
-  return g_steal_pointer (&buses);
-}
-
-static GArray *
-list_dbus (HwCli *cli, GError **error)
-{
-  g_autoptr (GVariant) reply =
-               hw_cli_dbus_call_once (cli, NULL, HW_DBUS_OBJECT_MANAGER_INTERFACE,
-                                      "GetManagedObjects", NULL, "(a{oa{sa{sv}}})", error);
-  g_autoptr (GArray) buses = create_list ();
-  g_autoptr (GVariantIter) objects = NULL;
-  GVariant *interfaces;
-
-  if (reply == NULL)
-    return NULL;
-  g_variant_get (reply, "(a{oa{sa{sv}}})", &objects);
-  while (g_variant_iter_loop (objects, "{&o@a{sa{sv}}}", NULL, &interfaces))
-    {
-      g_autoptr (GVariant) properties = g_variant_lookup_value (interfaces, HW_DBUS_BUS_INTERFACE,
-                                                                G_VARIANT_TYPE_VARDICT);
-      HwCliBusInfo info;
-
-      if (properties == NULL)
-        continue;
-      hw_cli_bus_info_init_from_properties (&info, properties);
-      g_array_append_val (buses, info);
-    }
-  return g_steal_pointer (&buses);
 }
 
 static int
@@ -136,7 +90,7 @@ hw_cli_buses (HwCli *cli, char **argv)
 
   if (!hw_cli_parse (cli, &syntax, entries, argv, &words))
     return HW_CLI_EXIT_USAGE;
-  buses = cli->http_url != NULL ? list_http (cli, &error) : list_dbus (cli, &error);
+  buses = list_buses (cli, &error);
   if (buses == NULL)
     return hw_cli_fail (error);
   g_array_sort (buses, compare_names);

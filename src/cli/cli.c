@@ -19,44 +19,57 @@ hw_cli_error_quark (void)
   return g_quark_from_static_string ("headway-cli-error");
 }
 
-HwCliError
-hw_cli_error_classify (const char *name)
+char *
+hw_cli_describe_error (const GError *error)
 {
-  static const struct
-  {
-    const char *name;
-    HwCliError code;
-  } classes[] = {
-    { "InvalidData", HW_CLI_ERROR_DATA },
-    { "InvalidTopic", HW_CLI_ERROR_EVENT },
-    { "InvalidType", HW_CLI_ERROR_EVENT },
-    { "InvalidPrincipal", HW_CLI_ERROR_EVENT },
-    { "InvalidOption", HW_CLI_ERROR_EVENT },
-    { "InvalidRequest", HW_CLI_ERROR_EVENT },
-    { "NotAuthorized", HW_CLI_ERROR_EVENT },
-    { "Denied", HW_CLI_ERROR_EVENT },
-    { "TooLarge", HW_CLI_ERROR_EVENT },
-    { "QuotaExceeded", HW_CLI_ERROR_EVENT },
-    { "RateLimited", HW_CLI_ERROR_RATE_LIMITED },
-    { "NoSuchBus", HW_CLI_ERROR_NO_SUCH_BUS },
-    { "Closed", HW_CLI_ERROR_CLOSED },
-    { "Unavailable", HW_CLI_ERROR_UNREACHABLE },
-    { "SubscriberLimit", HW_CLI_ERROR_UNREACHABLE },
-  };
+  const char *name = headway_error_get_name (error);
 
-  for (gsize i = 0; i < G_N_ELEMENTS (classes); i++)
-    {
-      if (g_str_equal (classes[i].name, name))
-        return classes[i].code;
-    }
-  return HW_CLI_ERROR_FAILED;
+  if (g_strcmp0 (name, "HTTP 401") == 0)
+    return g_strdup_printf (_ (
+                              "%s: %s. \"headway token\" prints it where headwayd runs; give it in "
+                              "$HEADWAY_TOKEN or with --token-file=FILE"),
+                            name, error->message);
+  return name != NULL ? g_strdup_printf ("%s: %s", name, error->message)
+                      : g_strdup (error->message);
 }
 
 /* --- Options -------------------------------------------------------------------------------- */
 
+/* Returns: (nullable): `--http` as the library takes it. Other tools write a Unix socket as
+ * `unix:/PATH`, `unix:///PATH` or `http+unix://%2FPATH`. */
+static char *
+dup_http_uri (const char *url)
+{
+  g_autoptr (GUri) uri = g_uri_parse (url, G_URI_FLAGS_NON_DNS, NULL);
+  const char *host = uri != NULL && g_uri_get_host (uri) != NULL ? g_uri_get_host (uri) : "";
+
+  if (g_str_has_prefix (url, "unix:/") && *host == '\0')
+    return g_strconcat ("http+", url, NULL);
+  if (g_str_has_prefix (url, "http+unix:/") && (*host == '\0' || *host == '/'))
+    return *host == '/' ? g_strconcat ("http+unix:", host, NULL) : g_strdup (url);
+  if ((g_str_has_prefix (url, "http://") || g_str_has_prefix (url, "https://")) && *host != '\0' &&
+      g_uri_get_query (uri) == NULL)
+    return g_strdup (url);
+  return NULL;
+}
+
+HeadwayClient *
+hw_cli_get_client (HwCli *cli)
+{
+  g_autofree char *http = cli->http_url != NULL ? dup_http_uri (cli->http_url) : NULL;
+  const char *dbus = cli->use_system ? "system" : cli->bus_address;
+
+  if (cli->client == NULL)
+    cli->client = g_object_new (HEADWAY_TYPE_CLIENT, "uri", http != NULL ? http : dbus, "token",
+                                g_getenv ("HEADWAY_TOKEN"), "token-file", cli->token_file,
+                                "retry-ms", cli->retry_ms, NULL);
+  return cli->client;
+}
+
 void
 hw_cli_clear (HwCli *cli)
 {
+  g_clear_object (&cli->client);
   g_clear_pointer (&cli->bus_address, g_free);
   g_clear_pointer (&cli->http_url, g_free);
   g_clear_pointer (&cli->token_file, g_free);
@@ -91,7 +104,15 @@ gboolean
 hw_cli_check_global_options (HwCli *cli, GError **error)
 {
   guint ways = cli->use_session + cli->use_system;
+  g_autofree char *http = cli->http_url != NULL ? dup_http_uri (cli->http_url) : NULL;
 
+  if (cli->http_url != NULL && http == NULL)
+    {
+      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+                   _ ("--http=%s is none of http://HOST:PORT, https://HOST:PORT, unix:/PATH"),
+                   cli->http_url);
+      return FALSE;
+    }
   ways += cli->bus_address != NULL;
   ways += cli->http_url != NULL;
   if (ways <= 1)
@@ -289,8 +310,11 @@ hw_cli_explain_patterns (char **patterns)
 int
 hw_cli_fail (const GError *error)
 {
-  hw_cli_say ("%s", error->message);
-  if (error->domain == G_OPTION_ERROR ||
+  g_autofree char *text = hw_cli_describe_error (error);
+
+  hw_cli_say ("%s", text);
+  if (g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_INVALID_DATA) ||
+      error->domain == G_OPTION_ERROR ||
       g_error_matches (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE) ||
       g_error_matches (error, HW_CLI_ERROR, HW_CLI_ERROR_DATA))
     return HW_CLI_EXIT_USAGE;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include <gio/gio.h>
+#include <headway.h>
 
 G_BEGIN_DECLS
 
@@ -18,31 +18,19 @@ G_BEGIN_DECLS
 /**
  * HwCliError:
  * @HW_CLI_ERROR_USAGE: wrong arguments
- * @HW_CLI_ERROR_DATA: InvalidData: some text is no JSON
- * @HW_CLI_ERROR_EVENT: one event was refused; in a batch the others may be fine
- * @HW_CLI_ERROR_RATE_LIMITED: refused for now
- * @HW_CLI_ERROR_NO_SUCH_BUS: there is no bus of that name
- * @HW_CLI_ERROR_CLOSED: the bus or the subscription has ended
- * @HW_CLI_ERROR_UNREACHABLE: the daemon is away or cannot answer now
+ * @HW_CLI_ERROR_DATA: some text is no JSON
  * @HW_CLI_ERROR_FAILED: anything else
  *
- * The commands tell errors apart by these codes, the same over D-Bus and over HTTP.
+ * The errors of the command itself. Those of headwayd are of HEADWAY_ERROR.
  */
 typedef enum
 {
   HW_CLI_ERROR_USAGE,
   HW_CLI_ERROR_DATA,
-  HW_CLI_ERROR_EVENT,
-  HW_CLI_ERROR_RATE_LIMITED,
-  HW_CLI_ERROR_NO_SUCH_BUS,
-  HW_CLI_ERROR_CLOSED,
-  HW_CLI_ERROR_UNREACHABLE,
   HW_CLI_ERROR_FAILED,
 } HwCliError;
 
 GQuark hw_cli_error_quark (void);
-/* @name: short name of a daemon's error, such as "InvalidTopic". */
-HwCliError hw_cli_error_classify (const char *name);
 
 /**
  * HwCli:
@@ -53,11 +41,15 @@ typedef struct
 {
   gboolean use_session; /* the default */
   gboolean use_system;
-  char *bus_address; /* owned, nullable */
-  char *http_url;    /* owned, nullable: HTTP instead of D-Bus */
-  char *token_file;  /* owned, nullable */
+  char *bus_address;     /* owned, nullable */
+  char *http_url;        /* owned, nullable: HTTP instead of D-Bus */
+  char *token_file;      /* owned, nullable */
+  guint retry_ms;        /* of publishes; counts when the client is made */
+  HeadwayClient *client; /* owned, nullable */
 } HwCli;
 
+/* Returns: (transfer none): the client for the headwayd that the options name. */
+HeadwayClient *hw_cli_get_client (HwCli *cli);
 void hw_cli_clear (HwCli *cli);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwCli, hw_cli_clear)
 
@@ -120,6 +112,8 @@ const char *hw_cli_print_number (guint64 number, char *buffer);
 void hw_cli_say (const char *format, ...) G_GNUC_PRINTF (1, 2);
 /* Says at a terminal that the pattern `*` matches less than in a shell. */
 void hw_cli_explain_patterns (char **patterns);
+/* The message of @error, behind its name if it has one. */
+char *hw_cli_describe_error (const GError *error);
 /* Prints the message of @error on standard error, and returns the exit status for it. */
 int hw_cli_fail (const GError *error);
 /* Prints a line on standard output. Returns the exit status; a reader that left is no failure. */
@@ -129,6 +123,7 @@ int hw_cli_print_line (const char *text);
  * the exit status of the program. */
 int hw_cli_pub (HwCli *cli, char **argv);
 int hw_cli_sub (HwCli *cli, char **argv);
+int hw_cli_get (HwCli *cli, char **argv);
 int hw_cli_handle (HwCli *cli, char **argv);
 int hw_cli_buses (HwCli *cli, char **argv);
 int hw_cli_create (HwCli *cli, char **argv);
@@ -141,10 +136,5 @@ int hw_cli_metrics (HwCli *cli, char **argv);
 int hw_cli_token (HwCli *cli, char **argv);
 int hw_cli_ticket (HwCli *cli, char **argv);
 int hw_cli_access (HwCli *cli, char **argv);
-
-/* Appends the answer of ListMetrics, of HW_CLI_METRICS_TYPE, as Prometheus text 0.0.4. Names that
- * Prometheus forbids and values that are not finite are left out. */
-#define HW_CLI_METRICS_TYPE "a(sa{ss}d)"
-void hw_cli_metrics_append_text (GString *text, GVariant *metrics);
 
 G_END_DECLS

@@ -3,8 +3,6 @@
 #include "config.h"
 
 #include "base/limits.h"
-#include "cli/client/dbus.h"
-#include "cli/client/http.h"
 #include "cli/info.h"
 
 #include <glib/gi18n.h>
@@ -24,24 +22,14 @@ static const char *const descriptions[] = {
 };
 #define N_BUS_OPTIONS G_N_ELEMENTS (descriptions)
 
-/* Adds a word to both forms of the options. */
-static void
-collect_word (const HwBusOptionSpec *spec, const char *word, GVariantDict *dict, GString *json)
-{
-  g_variant_dict_insert (dict, spec->key, "s", word);
-  g_string_append_printf (json, "%s\"%s\":", json->len > 1 ? "," : "", spec->json_name);
-  hw_json_slice_append_string (json, word, strlen (word));
-}
-
-/* Turns the texts of the command line into an a{sv} and a JSON object. The daemon checks the
+/* Turns the texts of the command line into an a{sv}. The daemon checks the
  * ranges, because it may be of another version. */
 static gboolean
-collect_options (char **texts, GVariant **options, GString *json, GError **error)
+collect_options (char **texts, GVariant **options, GError **error)
 {
   const HwBusOptionSpec *spec = hw_bus_option_specs ();
   g_auto (GVariantDict) dict = G_VARIANT_DICT_INIT (NULL);
 
-  g_string_append_c (json, '{');
   for (; spec->key != NULL; spec++, texts++)
     {
       const guint64 maximum = spec->is_uint64 ? G_MAXINT64 : G_MAXUINT32;
@@ -51,7 +39,7 @@ collect_options (char **texts, GVariant **options, GString *json, GError **error
         continue;
       if (spec->words != NULL)
         {
-          collect_word (spec, *texts, &dict, json);
+          g_variant_dict_insert (&dict, spec->key, "s", *texts);
           continue;
         }
       if (!hw_cli_parse_uint64 (spec->key, *texts, 0, maximum, &value, error))
@@ -59,44 +47,19 @@ collect_options (char **texts, GVariant **options, GString *json, GError **error
       g_variant_dict_insert_value (&dict, spec->key,
                                    spec->is_uint64 ? g_variant_new_uint64 (value)
                                                    : g_variant_new_uint32 ((guint32) value));
-      g_string_append_printf (json, "%s\"%s\":%" G_GUINT64_FORMAT, json->len > 1 ? "," : "",
-                              spec->json_name, value);
     }
-  g_string_append_c (json, '}');
   *options = g_variant_ref_sink (g_variant_dict_end (&dict));
   return TRUE;
-}
-
-static gboolean
-create_http (HwCli *cli, const char *name, const char *json, GError **error)
-{
-  g_autofree char *path = hw_cli_http_get_bus_path (name, "");
-  g_autoptr (GBytes) answer = hw_cli_http_call_once (cli, "PUT", path, json, error);
-
-  return answer != NULL;
-}
-
-static gboolean
-create_dbus (HwCli *cli, const char *name, GVariant *options, GError **error)
-{
-  g_autoptr (GVariant) reply =
-               hw_cli_dbus_call_once (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "CreateBus",
-                                      g_variant_new ("(s@a{sv})", name, options), "(o)", error);
-
-  return reply != NULL;
 }
 
 static int
 create (HwCli *cli, const char *name, char **texts, gboolean json)
 {
   g_autoptr (GVariant) options = NULL;
-  g_autoptr (GString) body = g_string_new (NULL);
   g_autoptr (GError) error = NULL;
 
-  if (!collect_options (texts, &options, body, &error))
-    return hw_cli_fail (error);
-  if (cli->http_url != NULL ? !create_http (cli, name, body->str, &error)
-                            : !create_dbus (cli, name, options, &error))
+  if (!collect_options (texts, &options, &error) ||
+      !headway_client_create_bus (hw_cli_get_client (cli), name, options, NULL, &error))
     return hw_cli_fail (error);
   return json ? hw_cli_bus_info_show (cli, name, TRUE) : HW_CLI_EXIT_OK;
 }

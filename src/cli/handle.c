@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway handle`: runs a command for each event. An object on our connection implements the
- * interface Handler. The command registers the object with the present daemon, and again with each
- * successor. The daemon makes at most `parallel` calls at a time, so no event waits here. */
+/* `headway handle`: runs a command for each event. The daemon makes at most `parallel` requests
+ * at a time, so no event waits here. */
 #include "config.h"
 
 #include "base/json.h"
 #include "base/limits.h"
-#include "cli/client/dbus.h"
-#include "cli/client/event.h"
+#include "cli/cli.h"
 #include "cli/output.h"
+#include "cli/printer.h"
 
 #include <glib-unix.h>
 #include <glib/gi18n.h>
@@ -18,9 +17,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#define OBJECT_PATH            "/org/headway/cli/handler"
-#define REGISTRATION_INTERFACE "org.headway.Headway1.HandlerRegistration"
-
+#define PRIORITY_DEFAULT   100
 #define TIMEOUT_MS_DEFAULT 5000
 #define TIMEOUT_MS_MAX     60000
 #define PARALLEL_MAX       32
@@ -30,13 +27,6 @@
 
 /* Standard output of a command in phase `pre`. */
 #define OUTPUT_MAX HW_EVENT_CEILING
-
-static const char handler_xml[] =
-  "<node><interface name='org.headway.Headway1.Handler'><method name='HandleEvent'>"
-  "<arg type='(tsssxsa{sv})' direction='in'/><arg type='a{sv}' direction='in'/>"
-  "<arg type='s' direction='out'/><arg type='s' direction='out'/><arg type='a{sv}' "
-  "direction='out'/>"
-  "</method></interface></node>";
 
 typedef struct
 {
@@ -48,7 +38,7 @@ typedef struct
   char *priority_text;
   char *timeout_text;
   char *parallel_text;
-  guint64 priority; /* where priority_text is there */
+  guint64 priority;
   guint64 timeout_ms;
   guint64 parallel;
 } Options;
@@ -56,26 +46,22 @@ typedef struct
 typedef struct
 {
   const Options *options;
-  GDBusConnection *connection; /* owned */
-  GMainLoop *loop;             /* owned */
-  GCancellable *cancellable;   /* owned: calls to the present daemon */
-  char *owner;                 /* owned, nullable: unique name of the daemon */
-  char *registration;          /* owned, nullable: object path at the daemon */
-  char *bus_path;              /* owned */
-  GHashTable *running;         /* Run (borrowed) */
+  HeadwayHandler *handler; /* owned */
+  GMainLoop *loop;         /* owned */
+  GHashTable *running;     /* Run (borrowed) */
   gboolean was_registered;
-  gboolean is_leaving;
+  gboolean is_waiting; /* the user knows that the daemon is away */
   gboolean is_signalled;
-  gboolean is_bus_gone;
+  gboolean is_closed;
   int status;
 } Handler;
 
 /* A command at work on one event. */
 typedef struct
 {
-  guint ref_count;                   /* until the command has ended and its input is written */
-  Handler *handler;                  /* borrowed, outlives self */
-  GDBusMethodInvocation *invocation; /* owned until it is answered */
+  guint ref_count;         /* until the command has ended and its input is written */
+  Handler *handler;        /* borrowed, outlives self */
+  HeadwayRequest *request; /* owned */
   gboolean is_pre;
   GSubprocess *process;            /* owned */
   GCancellable *input_cancellable; /* owned */
@@ -98,21 +84,12 @@ end (Handler *self, int status)
 
 /* --- Verdicts ------------------------------------------------------------------------------- */
 
-static void
-answer (Run *run, const char *verdict, const char *data)
-{
-  g_dbus_method_invocation_return_value (
-    run->invocation, g_variant_new ("(ss@a{sv})", verdict, data,
-                                    g_variant_new_array (G_VARIANT_TYPE ("{sv}"), NULL, 0)));
-}
-
 /* Tells the daemon and the user. @text: (transfer full). */
 static void
 answer_error (Run *run, char *text)
 {
   hw_cli_say ("%s", text);
-  g_dbus_method_invocation_return_dbus_error (run->invocation, "org.freedesktop.DBus.Error.Failed",
-                                              text);
+  headway_request_fail (run->request, text);
   g_free (text);
 }
 
@@ -131,13 +108,13 @@ answer_output (Run *run)
   else if (has_nul)
     answer_error (run, g_strdup (_ ("the command wrote no JSON: it has a NUL byte")));
   else if (*data == '\0')
-    answer (run, "continue", "");
+    headway_request_accept (run->request, NULL);
   else if (!g_utf8_validate (data, -1, NULL))
     answer_error (run, g_strdup (_ ("the command wrote no JSON: it is no UTF-8")));
   else if (!hw_json_validate (data, strlen (data), HW_JSON_DEPTH_MAX, &json, &error))
     answer_error (run, g_strdup_printf (_ ("the command wrote no JSON: %s"), error->message));
   else
-    answer (run, "continue", data);
+    headway_request_accept (run->request, data);
 }
 
 static void
@@ -154,13 +131,13 @@ answer_end (Run *run)
     answer_error (run, g_strdup_printf (_ ("the command was ended by signal %d"),
                                         g_subprocess_get_term_sig (run->process)));
   else if (status == 1)
-    answer (run, "deny", *reason != '\0' ? reason : _ ("the command denied it"));
+    headway_request_deny (run->request, *reason != '\0' ? reason : _ ("the command denied it"));
   else if (status != 0)
     answer_error (run, g_strdup_printf (_ ("the command ended with %d"), status));
   else if (run->is_pre)
     answer_output (run);
   else
-    answer (run, "continue", "");
+    headway_request_accept (run->request, NULL);
 }
 
 /* --- Commands ------------------------------------------------------------------------------- */
@@ -170,6 +147,7 @@ run_unref (Run *run)
 {
   if (--run->ref_count > 0)
     return;
+  g_object_unref (run->request);
   g_object_unref (run->process);
   g_object_unref (run->input_cancellable);
   g_bytes_unref (run->input);
@@ -283,7 +261,7 @@ on_ended (GObject *source, GAsyncResult *result, gpointer user_data)
   g_hash_table_remove (self->running, run);
   answer_end (run);
   run_unref (run);
-  if (self->is_bus_gone && g_hash_table_size (self->running) == 0)
+  if (self->is_closed && g_hash_table_size (self->running) == 0)
     end (self, HW_CLI_EXIT_OK);
 }
 
@@ -328,14 +306,18 @@ spawn (char **command, char **environment, gboolean takes_output, GError **error
 /* --- Events --------------------------------------------------------------------------------- */
 
 static char **
-new_environment (const HwCliEvent *event, const char *lost)
+new_environment (HeadwayEvent *event, const char *lost)
 {
   char **environment = g_get_environ ();
 
-  environment = g_environ_setenv (environment, "HEADWAY_ID", HW_CLI_NUMBER (event->id), TRUE);
-  environment = g_environ_setenv (environment, "HEADWAY_TOPIC", event->topic, TRUE);
-  environment = g_environ_setenv (environment, "HEADWAY_TYPE", event->type, TRUE);
-  environment = g_environ_setenv (environment, "HEADWAY_PRINCIPAL", event->principal, TRUE);
+  environment = g_environ_setenv (environment, "HEADWAY_ID",
+                                  HW_CLI_NUMBER (headway_event_get_id (event)), TRUE);
+  environment =
+    g_environ_setenv (environment, "HEADWAY_TOPIC", headway_event_get_topic (event), TRUE);
+  environment =
+    g_environ_setenv (environment, "HEADWAY_TYPE", headway_event_get_event_type (event), TRUE);
+  environment =
+    g_environ_setenv (environment, "HEADWAY_PRINCIPAL", headway_event_get_principal (event), TRUE);
   if (lost != NULL)
     return g_environ_setenv (environment, "HEADWAY_LOST", lost, TRUE);
   return g_environ_unsetenv (environment, "HEADWAY_LOST");
@@ -343,12 +325,13 @@ new_environment (const HwCliEvent *event, const char *lost)
 
 /* @event: goes to standard input as JSON. */
 static void
-start_run (Run *run, const HwCliEvent *event)
+start_run (Run *run, HeadwayEvent *event)
 {
   Handler *self = run->handler;
   GString *input = g_string_new (NULL);
 
-  hw_cli_event_append_json (event, input);
+  hw_cli_printer_append_json (input, event);
+  headway_request_defer (g_object_ref (run->request));
   run->ref_count = 2;
   run->input_cancellable = g_cancellable_new ();
   run->input = g_string_free_to_bytes (input);
@@ -367,47 +350,20 @@ start_run (Run *run, const HwCliEvent *event)
 }
 
 static void
-on_call (GDBusConnection *connection,
-         const char *sender,
-         const char *path,
-         const char *interface,
-         const char *method,
-         GVariant *parameters,
-         GDBusMethodInvocation *invocation,
-         gpointer user_data)
+on_request (HeadwayHandler *handler, HeadwayRequest *request, Handler *self)
 {
-  Handler *self = user_data;
-  g_autoptr (GVariant) tuple = NULL;
-  g_autoptr (GVariant) extra = NULL;
-  g_autoptr (GVariant) context = NULL;
-  g_auto (GStrv) environment = NULL;
+  HeadwayEvent *event = headway_request_get_event (request);
+  g_auto (GStrv) environment = new_environment (event, headway_request_get_gap (request));
   g_autoptr (GError) error = NULL;
-  HwCliEvent event;
-  const char *phase = "";
-  const char *lost = NULL;
-  Run *run;
+  Run *run = g_new0 (Run, 1);
 
-  /* Any program on the message bus can call this object. */
-  if (g_strcmp0 (sender, self->owner) != 0)
-    {
-      g_dbus_method_invocation_return_dbus_error (invocation,
-                                                  "org.freedesktop.DBus.Error.AccessDenied",
-                                                  "only headwayd may call this");
-      return;
-    }
-  g_variant_get (parameters, "(@(tsssxsa{sv})@a{sv})", &tuple, &context);
-  extra = hw_cli_event_init_from_variant (&event, tuple, FALSE);
-  g_variant_lookup (context, "phase", "&s", &phase);
-  g_variant_lookup (context, "lost", "&s", &lost);
-  environment = new_environment (&event, lost);
-  run = g_new0 (Run, 1);
   run->handler = self;
-  run->invocation = invocation;
-  run->is_pre = g_str_equal (phase, "pre");
+  run->request = request;
+  run->is_pre = headway_handler_get_phase (handler) == HEADWAY_PHASE_PRE;
   run->process = spawn (self->options->command, environment, run->is_pre, &error);
   if (run->process != NULL)
     {
-      start_run (run, &event);
+      start_run (run, event);
       return;
     }
   answer_error (run, g_strdup (error->message));
@@ -417,134 +373,35 @@ on_call (GDBusConnection *connection,
 /* --- Registration --------------------------------------------------------------------------- */
 
 static void
-on_unregistered (GObject *source, GAsyncResult *result, gpointer user_data)
+on_registered (HeadwayHandler *handler, GParamSpec *spec, Handler *self)
 {
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, &error);
+  const char *bus = headway_handler_get_bus (handler);
 
-  if (!g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
-    end (user_data, HW_CLI_EXIT_OK);
-}
-
-/* The daemon answers when all events that wait are handled. */
-static void
-unregister (Handler *self)
-{
-  g_dbus_connection_call (self->connection, self->owner, self->registration, REGISTRATION_INTERFACE,
-                          "Unregister", NULL, NULL, G_DBUS_CALL_FLAGS_NO_AUTO_START, G_MAXINT,
-                          self->cancellable, on_unregistered, self);
-}
-
-static void
-on_registered (GObject *source, GAsyncResult *result, gpointer user_data)
-{
-  Handler *self = user_data;
-  const char *bus = self->options->words[0];
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GError) reason = NULL;
-  g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, &error);
-
-  if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
+  if (!headway_handler_get_registered (handler))
     return;
-  if (error != NULL)
-    {
-      reason = hw_cli_dbus_convert_error (error, bus);
-      /* If the daemon left meanwhile, on_vanished() comes next. */
-      if (!self->was_registered ||
-          !g_error_matches (reason, HW_CLI_ERROR, HW_CLI_ERROR_UNREACHABLE))
-        end (self, hw_cli_fail (reason));
-      return;
-    }
-  g_variant_get (reply, "(o)", &self->registration);
   if (self->was_registered)
     hw_cli_say (_ ("registered again at bus \"%s\""), bus);
   else
     hw_cli_say (_ ("registered at bus \"%s\""), bus);
   self->was_registered = TRUE;
-  if (self->is_leaving)
-    unregister (self);
-}
-
-static GVariant *
-collect_options (const Options *options)
-{
-  g_auto (GVariantDict) dict = G_VARIANT_DICT_INIT (NULL);
-
-  if (options->phase != NULL)
-    g_variant_dict_insert (&dict, "phase", "s", options->phase);
-  if (options->on_error != NULL)
-    g_variant_dict_insert (&dict, "on-error", "s", options->on_error);
-  if (options->name != NULL)
-    g_variant_dict_insert (&dict, "name", "s", options->name);
-  if (options->priority_text != NULL)
-    g_variant_dict_insert (&dict, "priority", "u", (guint32) options->priority);
-  g_variant_dict_insert (&dict, "timeout-ms", "u", (guint32) options->timeout_ms);
-  g_variant_dict_insert (&dict, "parallel", "u", (guint32) options->parallel);
-  return g_variant_dict_end (&dict);
+  self->is_waiting = FALSE;
 }
 
 static void
-forget_daemon (Handler *self)
+on_waiting (HeadwayHandler *handler, const GError *reason, Handler *self)
 {
-  g_cancellable_cancel (self->cancellable);
-  g_clear_object (&self->cancellable);
-  self->cancellable = g_cancellable_new ();
-  g_clear_pointer (&self->owner, g_free);
-  g_clear_pointer (&self->registration, g_free);
+  if (!self->is_waiting)
+    hw_cli_say (_ ("%s; waiting to go on"), reason->message);
+  self->is_waiting = TRUE;
 }
 
 static void
-on_appeared (GDBusConnection *connection, const char *name, const char *owner, gpointer user_data)
+on_closed (HeadwayHandler *handler, const GError *error, Handler *self)
 {
-  Handler *self = user_data;
-
-  forget_daemon (self);
-  self->owner = g_strdup (owner);
-  g_dbus_connection_call (connection, owner, self->bus_path, HW_DBUS_BUS_INTERFACE,
-                          "RegisterHandler",
-                          g_variant_new ("(^aso@a{sv})", self->options->words + 1, OBJECT_PATH,
-                                         collect_options (self->options)),
-                          G_VARIANT_TYPE ("(o)"), G_DBUS_CALL_FLAGS_NO_AUTO_START,
-                          HW_CLI_CALL_TIMEOUT_MS, self->cancellable, on_registered, self);
-}
-
-static void
-on_vanished (GDBusConnection *connection, const char *name, gpointer user_data)
-{
-  Handler *self = user_data;
-  g_autoptr (GError) error = hw_cli_dbus_check_connection (connection);
-  g_autoptr (GError) absence = hw_cli_dbus_create_absence ();
-
-  forget_daemon (self);
-  if (self->is_leaving)
-    end (self, HW_CLI_EXIT_OK);
-  else if (error != NULL)
+  self->is_closed = TRUE;
+  if (error != NULL)
     end (self, hw_cli_fail (error));
-  else if (!self->was_registered)
-    end (self, hw_cli_fail (absence));
-  else
-    hw_cli_say (_ ("%s; waiting to go on"), absence->message);
-}
-
-static void
-on_objects_gone (GDBusConnection *connection,
-                 const char *sender,
-                 const char *path,
-                 const char *interface,
-                 const char *signal,
-                 GVariant *parameters,
-                 gpointer user_data)
-{
-  Handler *self = user_data;
-  const char *object;
-
-  g_variant_get (parameters, "(&oas)", &object, NULL);
-  if (g_strcmp0 (sender, self->owner) != 0 || !g_str_equal (object, self->bus_path))
-    return;
-  self->is_bus_gone = TRUE;
-  if (g_hash_table_size (self->running) == 0)
+  else if (g_hash_table_size (self->running) == 0)
     end (self, HW_CLI_EXIT_OK);
 }
 
@@ -553,13 +410,7 @@ on_objects_gone (GDBusConnection *connection,
 static void
 leave (Handler *self)
 {
-  if (self->is_leaving)
-    return;
-  self->is_leaving = TRUE;
-  if (self->registration != NULL)
-    unregister (self);
-  else if (self->owner == NULL)
-    end (self, HW_CLI_EXIT_OK);
+  headway_handler_close_async (self->handler, NULL, NULL, NULL);
 }
 
 /* The first signal lets all waiting events be handled; the second one kills the commands. */
@@ -590,14 +441,6 @@ run_loop (Handler *self)
   g_autoptr (HwCliOutput) output = hw_cli_output_new (STDOUT_FILENO);
   guint terminate = g_unix_signal_add (SIGTERM, on_signal, self);
   guint interrupt = g_unix_signal_add (SIGINT, on_signal, self);
-  guint objects =
-    g_dbus_connection_signal_subscribe (self->connection, HW_DBUS_NAME,
-                                        HW_DBUS_OBJECT_MANAGER_INTERFACE, "InterfacesRemoved",
-                                        HW_DBUS_PATH, NULL, G_DBUS_SIGNAL_FLAGS_NONE,
-                                        on_objects_gone, self, NULL);
-  guint watch = g_bus_watch_name_on_connection (self->connection, HW_DBUS_NAME,
-                                                G_BUS_NAME_WATCHER_FLAGS_AUTO_START, on_appeared,
-                                                on_vanished, self, NULL);
   GHashTableIter iter;
   gpointer run;
 
@@ -608,9 +451,6 @@ run_loop (Handler *self)
   g_hash_table_iter_init (&iter, self->running);
   while (g_hash_table_iter_next (&iter, &run, NULL))
     kill_run (run);
-  g_dbus_connection_flush_sync (self->connection, NULL, NULL);
-  g_bus_unwatch_name (watch);
-  g_dbus_connection_signal_unsubscribe (self->connection, objects);
   g_source_remove (interrupt);
   g_source_remove (terminate);
 }
@@ -618,28 +458,36 @@ run_loop (Handler *self)
 static int
 handle (HwCli *cli, const Options *options)
 {
-  static const GDBusInterfaceVTable vtable = { on_call, NULL, NULL, { NULL } };
-  g_autoptr (GDBusNodeInfo) info = g_dbus_node_info_new_for_xml (handler_xml, NULL);
+  HeadwayClient *client = hw_cli_get_client (cli);
+  HeadwayPhase phase =
+    g_strcmp0 (options->phase, "pre") == 0 ? HEADWAY_PHASE_PRE : HEADWAY_PHASE_POST;
   g_autoptr (GError) error = NULL;
-  Handler self = { .options = options, .connection = hw_cli_dbus_connect (cli, &error) };
+  g_autoptr (GVariant) bus = headway_client_describe_bus (client, options->words[0], NULL, &error);
+  Handler self = { .options = options };
 
-  if (self.connection == NULL)
+  /* The library would make the bus, and hide a name that is typed wrong. */
+  if (bus == NULL)
     return hw_cli_fail (error);
   hw_cli_explain_patterns (options->words + 1);
   self.loop = g_main_loop_new (NULL, FALSE);
   self.running = g_hash_table_new (NULL, NULL);
-  self.bus_path = hw_dbus_path_of_bus (options->words[0]);
-  if (g_dbus_connection_register_object (self.connection, OBJECT_PATH, info->interfaces[0], &vtable,
-                                         &self, NULL, &error) == 0)
-    self.status = hw_cli_fail (error);
-  else
-    run_loop (&self);
-  forget_daemon (&self);
-  g_object_unref (self.cancellable);
+  self.handler =
+    g_object_new (HEADWAY_TYPE_HANDLER, "client", client, "bus", options->words[0], "patterns",
+                  options->words + 1, "phase", phase, "deny-on-error",
+                  g_strcmp0 (options->on_error, "deny") == 0, "name", options->name, "priority",
+                  (guint) options->priority, "timeout-ms", (guint) options->timeout_ms, "parallel",
+                  (guint) options->parallel, NULL);
+  g_signal_connect (self.handler, "request", G_CALLBACK (on_request), &self);
+  g_signal_connect (self.handler, "notify::registered", G_CALLBACK (on_registered), &self);
+  g_signal_connect (self.handler, "waiting", G_CALLBACK (on_waiting), &self);
+  g_signal_connect (self.handler, "closed", G_CALLBACK (on_closed), &self);
+  headway_handler_start (self.handler);
+  run_loop (&self);
+  g_signal_handlers_disconnect_by_data (self.handler, &self);
+  headway_handler_close (self.handler);
+  g_object_unref (self.handler);
   g_hash_table_unref (self.running);
   g_main_loop_unref (self.loop);
-  g_free (self.bus_path);
-  g_object_unref (self.connection);
   return self.status;
 }
 
@@ -772,7 +620,9 @@ parse (HwCli *cli, char **argv, Options *options)
 int
 hw_cli_handle (HwCli *cli, char **argv)
 {
-  Options options = { .timeout_ms = TIMEOUT_MS_DEFAULT, .parallel = 1 };
+  Options options = { .priority = PRIORITY_DEFAULT,
+                      .timeout_ms = TIMEOUT_MS_DEFAULT,
+                      .parallel = 1 };
   int status = HW_CLI_EXIT_USAGE;
 
   if (parse (cli, argv, &options))

@@ -4,8 +4,7 @@
 
 #include "cli/info.h"
 
-#include "cli/client/dbus.h"
-#include "cli/client/http.h"
+#include "cli/dbus.h"
 
 #include <glib/gi18n.h>
 #include <string.h>
@@ -16,11 +15,11 @@ static const struct
   const char *property;
   gsize offset; /* in HwCliBusInfo */
 } numbers[] = {
-  { "lastEventId", "LastEventId", G_STRUCT_OFFSET (HwCliBusInfo, last_event_id) },
-  { "firstEventId", "FirstEventId", G_STRUCT_OFFSET (HwCliBusInfo, first_event_id) },
-  { "ringSize", "RingSize", G_STRUCT_OFFSET (HwCliBusInfo, ring_size) },
-  { "ringBytes", "RingBytes", G_STRUCT_OFFSET (HwCliBusInfo, ring_bytes) },
-  { "subscribers", "SubscriberCount", G_STRUCT_OFFSET (HwCliBusInfo, subscribers) },
+  { "lastEventId", "last-event-id", G_STRUCT_OFFSET (HwCliBusInfo, last_event_id) },
+  { "firstEventId", "first-event-id", G_STRUCT_OFFSET (HwCliBusInfo, first_event_id) },
+  { "ringSize", "ring-size", G_STRUCT_OFFSET (HwCliBusInfo, ring_size) },
+  { "ringBytes", "ring-bytes", G_STRUCT_OFFSET (HwCliBusInfo, ring_bytes) },
+  { "subscribers", "subscriber-count", G_STRUCT_OFFSET (HwCliBusInfo, subscribers) },
 };
 
 /* --- Handlers ------------------------------------------------------------------------------- */
@@ -98,12 +97,12 @@ append_handlers (const GPtrArray *handlers, GString *json)
 /* --- The bus -------------------------------------------------------------------------------- */
 
 void
-hw_cli_bus_info_init_from_properties (HwCliBusInfo *info, GVariant *properties)
+hw_cli_bus_info_init (HwCliBusInfo *info, GVariant *properties)
 {
   *info = (HwCliBusInfo){ 0 };
-  g_variant_lookup (properties, "Name", "s", &info->name);
-  g_variant_lookup (properties, "Epoch", "s", &info->epoch);
-  g_variant_lookup (properties, "Storage", "s", &info->storage);
+  g_variant_lookup (properties, "name", "s", &info->name);
+  g_variant_lookup (properties, "epoch", "s", &info->epoch);
+  g_variant_lookup (properties, "storage", "s", &info->storage);
   for (gsize i = 0; i < G_N_ELEMENTS (numbers); i++)
     {
       guint64 *number = &G_STRUCT_MEMBER (guint64, info, numbers[i].offset);
@@ -114,29 +113,6 @@ hw_cli_bus_info_init_from_properties (HwCliBusInfo *info, GVariant *properties)
       else
         g_variant_lookup (properties, numbers[i].property, "t", number);
     }
-}
-
-gboolean
-hw_cli_bus_info_init_from_json (HwCliBusInfo *info, HwJsonSlice json)
-{
-  HwJsonSliceIter iter;
-  HwJsonSlice value;
-
-  *info = (HwCliBusInfo){ 0 };
-  if (!hw_json_slice_iter_init (&iter, json) || iter.close != '}')
-    return FALSE;
-  if (hw_json_slice_get_member (json, "name", &value))
-    info->name = hw_json_slice_dup_string (value);
-  if (hw_json_slice_get_member (json, "epoch", &value))
-    info->epoch = hw_json_slice_dup_string (value);
-  if (hw_json_slice_get_member (json, "storage", &value))
-    info->storage = hw_json_slice_dup_string (value);
-  for (gsize i = 0; i < G_N_ELEMENTS (numbers); i++)
-    {
-      if (hw_json_slice_get_member (json, numbers[i].json_name, &value))
-        hw_json_slice_get_uint64 (value, &G_STRUCT_MEMBER (guint64, info, numbers[i].offset));
-    }
-  return TRUE;
 }
 
 void
@@ -174,42 +150,22 @@ hw_cli_bus_info_append_json (const HwCliBusInfo *info, GString *json)
   g_string_append_c (json, '}');
 }
 
+/* Only D-Bus lists the handlers. */
 static gboolean
-fetch_http (HwCliBusInfo *info, HwCli *cli, const char *name, GError **error)
+fetch (HwCliBusInfo *info, HwCli *cli, const char *name, GError **error)
 {
-  g_autofree char *path = hw_cli_http_get_bus_path (name, "");
-  g_autoptr (GBytes) answer = hw_cli_http_call_once (cli, "GET", path, NULL, error);
-  HwJsonSlice json;
-
-  if (answer == NULL)
-    return FALSE;
-  json.text = g_bytes_get_data (answer, &json.length);
-  if (hw_cli_bus_info_init_from_json (info, json))
-    return TRUE;
-  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
-                       _ ("the answer is no object: is this a headwayd?"));
-  return FALSE;
-}
-
-static gboolean
-fetch_dbus (HwCliBusInfo *info, HwCli *cli, const char *name, GError **error)
-{
-  g_autoptr (GDBusConnection) connection = hw_cli_dbus_connect (cli, error);
-  g_autoptr (GVariant) reply = NULL;
   g_autoptr (GVariant) properties = NULL;
   g_autoptr (GVariant) listed = NULL;
   g_autoptr (GVariant) handlers = NULL;
 
-  if (connection == NULL)
+  properties = headway_client_describe_bus (hw_cli_get_client (cli), name, NULL, error);
+  if (properties == NULL)
     return FALSE;
-  reply = hw_cli_dbus_call (connection, name, HW_DBUS_PROPERTIES_INTERFACE, "GetAll",
-                            g_variant_new ("(s)", HW_DBUS_BUS_INTERFACE), "(a{sv})", error);
-  if (reply == NULL)
-    return FALSE;
-  properties = g_variant_get_child_value (reply, 0);
-  hw_cli_bus_info_init_from_properties (info, properties);
-  listed = hw_cli_dbus_call (connection, name, HW_DBUS_BUS_INTERFACE, "ListHandlers", NULL,
-                             "(aa{sv})", error);
+  hw_cli_bus_info_init (info, properties);
+  if (cli->http_url != NULL)
+    return TRUE;
+  listed = hw_cli_dbus_call_once (cli, name, HW_DBUS_BUS_INTERFACE, "ListHandlers", NULL,
+                                  "(aa{sv})", error);
   if (listed == NULL)
     return FALSE;
   handlers = g_variant_get_child_value (listed, 0);
@@ -270,8 +226,7 @@ hw_cli_bus_info_show (HwCli *cli, const char *name, gboolean json)
   g_autofree char *text = NULL;
   g_autoptr (GError) error = NULL;
 
-  if (cli->http_url != NULL ? !fetch_http (&info, cli, name, &error)
-                            : !fetch_dbus (&info, cli, name, &error))
+  if (!fetch (&info, cli, name, &error))
     return hw_cli_fail (error);
   hw_cli_bus_info_append_json (&info, object);
   text = describe (&info);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/cli.h"
-#include "cli/client/json-slice.h"
+#include "base/json-slice.h"
 
 G_BEGIN_DECLS
 
@@ -45,10 +45,8 @@ typedef struct
   guint more_handlers;
 } HwCliBusInfo;
 
-/* @properties: a{sv}, of the Bus interface. Missing members become 0 or NULL. */
-void hw_cli_bus_info_init_from_properties (HwCliBusInfo *info, GVariant *properties);
-/* @json: the answer of `GET /bus/{bus}`. Returns FALSE if it is no object. */
-gboolean hw_cli_bus_info_init_from_json (HwCliBusInfo *info, HwJsonSlice json);
+/* @properties: as of headway_client_describe_bus(). Missing members become 0 or NULL. */
+void hw_cli_bus_info_init (HwCliBusInfo *info, GVariant *properties);
 void hw_cli_bus_info_clear (HwCliBusInfo *info);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwCliBusInfo, hw_cli_bus_info_clear)
 

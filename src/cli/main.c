@@ -18,6 +18,7 @@ typedef struct
 static const Command commands[] = {
   { "pub", N_ ("Publish events"), hw_cli_pub },
   { "sub", N_ ("Print events as they come"), hw_cli_sub },
+  { "get", N_ ("Print the last value of each topic"), hw_cli_get },
   { "handle", N_ ("Run a command for each event"), hw_cli_handle },
   { "buses", N_ ("List the buses"), hw_cli_buses },
   { "create", N_ ("Create a bus"), hw_cli_create },

@@ -2,7 +2,7 @@
 /* `headway open`: asks headwayd for a link to the live page, and gives it to the browser. */
 #include "config.h"
 
-#include "cli/client/dbus.h"
+#include "cli/dbus.h"
 
 #include <glib/gi18n.h>
 

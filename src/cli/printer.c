@@ -5,13 +5,14 @@
 
 #include "cli/printer.h"
 
+#include "base/json-slice.h"
 #include "cli/cli.h"
 
 #include <glib/gi18n.h>
 #include <string.h>
 
 /* A number of the data of @event, as text. */
-#define NUMBER(event, name) HW_CLI_NUMBER (hw_cli_event_get_data_uint64 (event, name))
+#define NUMBER(event, name) HW_CLI_NUMBER (get_number (event, name))
 
 static void
 append_coloured (GString *out, const char *text, const char *colour)
@@ -36,35 +37,70 @@ append_time (GString *out, gint64 timestamp_us)
 }
 
 void
-hw_cli_printer_append_event (GString *out, const HwCliEvent *event, gboolean colour)
+hw_cli_printer_append_event (GString *out, HeadwayEvent *event, gboolean colour)
 {
-  const char *topic = *event->topic != '\0' ? event->topic : event->type;
+  const char *topic = headway_event_get_topic (event);
+  const char *type = headway_event_get_event_type (event);
+  const char *principal = headway_event_get_principal (event);
 
   if (colour)
     g_string_append (out, "\033[2m");
-  g_string_append_printf (out, "%" G_GUINT64_FORMAT "  ", event->id);
-  append_time (out, event->timestamp_us);
+  g_string_append_printf (out, "%" G_GUINT64_FORMAT "  ", headway_event_get_id (event));
+  append_time (out, headway_event_get_timestamp (event));
   if (colour)
     g_string_append (out, "\033[0m");
   append_coloured (out, topic, colour ? "1;36" : NULL);
   g_string_append (out, "  ");
-  if (!g_str_equal (event->type, "message") && !g_str_equal (event->type, topic))
+  if (!g_str_equal (type, "message") && !g_str_equal (type, topic))
     {
       g_string_append_c (out, '[');
-      append_coloured (out, event->type, colour ? "33" : NULL);
+      append_coloured (out, type, colour ? "33" : NULL);
       g_string_append (out, "]  ");
     }
-  append_coloured (out, *event->principal != '\0' ? event->principal : "system",
-                   colour ? "32" : NULL);
+  append_coloured (out, *principal != '\0' ? principal : "system", colour ? "32" : NULL);
   g_string_append (out, "  ");
-  hw_cli_append_neutralised (out, event->data, -1);
+  hw_cli_append_neutralised (out, headway_event_get_data (event), -1);
   g_string_append_c (out, '\n');
 }
 
-static char *
-describe_resync (const HwCliEvent *event)
+void
+hw_cli_printer_append_json (GString *out, HeadwayEvent *event)
 {
-  g_autofree char *reason = hw_cli_event_dup_data_string (event, "reason");
+  g_autofree char *json = headway_event_to_json (event);
+
+  g_string_append (out, json);
+  g_string_append_c (out, '\n');
+}
+
+/* Members of the data of a notice. A missing number is 0, a missing text "?". */
+static guint64
+get_number (HeadwayEvent *event, const char *name)
+{
+  return hw_json_text_get_uint64 (headway_event_get_data (event), name);
+}
+
+static char *
+dup_text (HeadwayEvent *event, const char *name)
+{
+  char *text = hw_json_text_dup_string (headway_event_get_data (event), name);
+
+  return text != NULL ? text : g_strdup ("?");
+}
+
+static gboolean
+is_true (HeadwayEvent *event, const char *name)
+{
+  HwJsonSlice value;
+
+  return hw_json_slice_get_member (hw_json_slice_of (headway_event_get_data (event)), name,
+                                   &value) &&
+         hw_json_slice_is (value, "true");
+}
+
+static char *
+describe_resync (HeadwayEvent *event)
+{
+  g_autofree char *reason = dup_text (event, "reason");
 
   return g_strdup_printf (_ ("events may be missing between %s and %s (%s)"),
                           NUMBER (event, "lastDeliveredId"), NUMBER (event, "earliestAvailableId"),
@@ -99,12 +135,12 @@ describe_reason (const char *reason)
 }
 
 static char *
-describe_gap (const HwCliEvent *event)
+describe_gap (HeadwayEvent *event)
 {
-  g_autofree char *word = hw_cli_event_dup_data_string (event, "reason");
+  g_autofree char *word = dup_text (event, "reason");
   g_autofree char *reason = describe_reason (word);
-  g_autofree char *principal = hw_cli_event_dup_data_string (event, "principal");
-  guint64 n_lost = hw_cli_event_get_data_uint64 (event, "count");
+  g_autofree char *principal = dup_text (event, "principal");
+  guint64 n_lost = get_number (event, "count");
   gulong number = (gulong) MIN (n_lost, G_MAXULONG);
 
   if (g_str_equal (word, "unknown_position"))
@@ -113,14 +149,13 @@ describe_gap (const HwCliEvent *event)
   /* A crash skips ids, so their number says nothing about events. */
   if (g_str_equal (word, "restart"))
     return g_strdup_printf (_ ("events behind %s may be missing, it goes on with %s (%s)"),
-                            HW_CLI_NUMBER (hw_cli_event_get_data_uint64 (event, "firstId") - 1),
-                            HW_CLI_NUMBER (hw_cli_event_get_data_uint64 (event, "lastId") + 1),
-                            reason);
+                            HW_CLI_NUMBER (get_number (event, "firstId") - 1),
+                            HW_CLI_NUMBER (get_number (event, "lastId") + 1), reason);
   if (n_lost == 0)
     return g_strdup_printf (_ ("events may be missing between %s and %s (%s)"),
                             NUMBER (event, "firstId"), NUMBER (event, "lastId"), reason);
   /* A reader with a filter that fell behind knows no more than this (decision 33). */
-  if (hw_cli_event_is_data_true (event, "filtered"))
+  if (is_true (event, "filtered"))
     return g_strdup_printf (g_dngettext (GETTEXT_PACKAGE,
                                          "at most %s event lost between %s and %s (%s)",
                                          "at most %s events lost between %s and %s (%s)", number),
@@ -139,18 +174,18 @@ describe_gap (const HwCliEvent *event)
 }
 
 static char *
-describe_eviction (const HwCliEvent *event)
+describe_eviction (HeadwayEvent *event)
 {
-  g_autofree char *reason = hw_cli_event_dup_data_string (event, "reason");
+  g_autofree char *reason = dup_text (event, "reason");
 
   return g_strdup_printf (_ ("this reader was too slow (%s)"), reason);
 }
 
 /* (nullable): people see the event `session_closed`, and that the command waits for the daemon. */
 static char *
-describe_last_word (const HwCliEvent *event)
+describe_last_word (HeadwayEvent *event)
 {
-  g_autofree char *reason = hw_cli_event_dup_data_string (event, "reason");
+  g_autofree char *reason = dup_text (event, "reason");
 
   if (g_str_equal (reason, "bus") || g_str_equal (reason, "stop"))
     return NULL;
@@ -160,31 +195,33 @@ describe_last_word (const HwCliEvent *event)
 }
 
 static char *
-describe_stream_error (const HwCliEvent *event)
+describe_stream_error (HeadwayEvent *event)
 {
-  g_autofree char *text = hw_cli_event_dup_data_string (event, "error");
+  g_autofree char *text = dup_text (event, "error");
 
   return g_strdup_printf (_ ("the stream broke: %s"), text);
 }
 
 char *
-hw_cli_printer_describe_notice (const HwCliEvent *event)
+hw_cli_printer_describe_notice (HeadwayEvent *event)
 {
-  if (g_str_equal (event->type, "state_resync_required"))
+  const char *type = headway_event_get_event_type (event);
+
+  if (g_str_equal (type, "state_resync_required"))
     return describe_resync (event);
-  if (g_str_equal (event->type, "gap"))
+  if (g_str_equal (type, "gap"))
     return describe_gap (event);
-  if (g_str_equal (event->type, "client_evicted"))
+  if (g_str_equal (type, "client_evicted"))
     return describe_eviction (event);
-  if (g_str_equal (event->type, "closed"))
+  if (g_str_equal (type, "closed"))
     return describe_last_word (event);
-  if (g_str_equal (event->type, "stream_error"))
+  if (g_str_equal (type, "stream_error"))
     return describe_stream_error (event);
-  if (g_str_equal (event->type, "replay_complete"))
+  if (g_str_equal (type, "replay_complete"))
     return g_strdup_printf (_ ("%s older events replayed, live from here"),
                             NUMBER (event, "replayedCount"));
-  if (g_str_equal (event->type, "slow_client_warning"))
+  if (g_str_equal (type, "slow_client_warning"))
     return g_strdup_printf (_ ("this reader is slow: %s of at most %s events wait"),
                             NUMBER (event, "queueSize"), NUMBER (event, "maxQueued"));
-  return g_strdup_printf ("%s: %s", event->type, event->data);
+  return g_strdup_printf ("%s: %s", type, headway_event_get_data (event));
 }

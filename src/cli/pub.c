@@ -2,21 +2,39 @@
 /* `headway pub`: publishes one event, or each line of standard input. */
 #include "config.h"
 
-#include "cli/client/publisher.h"
+#include "base/error.h"
+#include "base/json-slice.h"
+#include "base/json.h"
+#include "base/limits.h"
+#include "base/line-buffer.h"
+#include "cli/dbus.h"
 
 #include <errno.h>
+#include <glib-unix.h>
 #include <glib/gi18n.h>
-#include <string.h>
-#include <unistd.h>
 
 #define INPUT_BYTES_MAX   (16 * 1024 * 1024)
 #define RETRY_SECONDS     30
 #define RETRY_SECONDS_MAX 86400
 
+#define PIECE_BYTES (64 * 1024)
+
+/* Ctrl-C and systemd end the programs of a pipeline one after the other. An input that ends in the
+ * middle of a line waits so long for a signal to this program. */
+#define SIGNAL_WAIT_US 100000
+
+/* More than the events that a publisher holds. */
+#define LINES_UNANSWERED 16384
+
 typedef struct
 {
-  HwCliDraft defaults; /* topic, type, principal, client, final */
-  char **words;        /* owned */
+  char *type; /* owned, nullable, as are the next three */
+  char *principal;
+  char *client;
+  char *key;
+  gboolean is_final;
+  gboolean retain;
+  char **words; /* owned */
   gboolean is_string;
   gboolean lines;
   gboolean json_lines;
@@ -25,10 +43,15 @@ typedef struct
   guint64 retry_s;
 } PubOptions;
 
+/* --- Options -------------------------------------------------------------------------------- */
+
 static void
 options_clear (PubOptions *options)
 {
-  hw_cli_draft_clear (&options->defaults);
+  g_free (options->type);
+  g_free (options->principal);
+  g_free (options->client);
+  g_free (options->key);
   g_strfreev (options->words);
   g_free (options->retry_text);
 }
@@ -63,7 +86,7 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   else if (by_line && n_words > 2 && !g_str_equal (options->words[2], "-"))
     g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
                          _ ("lines come from standard input: give no DATA"));
-  else if (by_line && options->defaults.key != NULL)
+  else if (by_line && options->key != NULL)
     g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
                          _ ("--key names one event, not lines"));
   else if (n_words < 2 && !options->ndjson)
@@ -91,15 +114,17 @@ parse (HwCli *cli, char **argv, PubOptions *options)
     options,
   };
   const GOptionEntry entries[] = {
-    { "type", 0, 0, G_OPTION_ARG_STRING, &options->defaults.type,
+    { "type", 0, 0, G_OPTION_ARG_STRING, &options->type,
       N_ ("Type of the event (default: message)"), N_ ("TYPE") },
-    { "principal", 0, 0, G_OPTION_ARG_STRING, &options->defaults.principal,
+    { "principal", 0, 0, G_OPTION_ARG_STRING, &options->principal,
       N_ ("Publish for this principal; empty for the system"), N_ ("PRINCIPAL") },
-    { "client", 0, 0, G_OPTION_ARG_STRING, &options->defaults.client,
+    { "client", 0, 0, G_OPTION_ARG_STRING, &options->client,
       N_ ("Name of the program that publishes"), N_ ("CLIENT") },
-    { "final", 0, 0, G_OPTION_ARG_NONE, &options->defaults.is_final,
+    { "final", 0, 0, G_OPTION_ARG_NONE, &options->is_final,
       N_ ("Routed readers lose this event last"), NULL },
-    { "key", 0, 0, G_OPTION_ARG_STRING, &options->defaults.key,
+    { "retain", 0, 0, G_OPTION_ARG_NONE, &options->retain,
+      N_ ("Keep the event as the last value of its topic; the data null removes it"), NULL },
+    { "key", 0, 0, G_OPTION_ARG_STRING, &options->key,
       N_ ("Publish once: the same key again gets the first id again"), N_ ("KEY") },
     { "string", 0, 0, G_OPTION_ARG_NONE, &options->is_string, N_ ("DATA is text: quote it"), NULL },
     { "lines", 0, 0, G_OPTION_ARG_NONE, &options->lines,
@@ -114,11 +139,67 @@ parse (HwCli *cli, char **argv, PubOptions *options)
     { NULL }
   };
 
-  if (!hw_cli_parse (cli, &syntax, entries, argv, &options->words))
-    return FALSE;
-  options->defaults.topic = g_strdup (options->words[1]);
-  return TRUE;
+  return hw_cli_parse (cli, &syntax, entries, argv, &options->words);
 }
+
+/* --- Data ----------------------------------------------------------------------------------- */
+
+/* An event with all that the command line says, but without data. */
+static HeadwayEvent *
+create_event (const PubOptions *options)
+{
+  return g_object_new (HEADWAY_TYPE_EVENT, "topic", options->words[1], "event-type", options->type,
+                       "principal", options->principal, "originator", options->client, "key",
+                       options->key, "final", options->is_final, "retain", options->retain, NULL);
+}
+
+/* Finds where @text is wrong, also at a NUL, which would hide the rest from the library. */
+static gboolean
+check_json (const char *text, gsize length, GError **error)
+{
+  g_autoptr (GError) failure = NULL;
+  const char *end;
+  gsize position;
+
+  if (hw_json_validate (text, length, HW_JSON_DEPTH_MAX + 1, NULL, &failure))
+    return TRUE;
+  if (hw_json_slice_is_one_value ((HwJsonSlice){ text, length }, &position))
+    position = (gsize) hw_error_get_details (failure)->position;
+  if (g_utf8_validate_len (text, length, &end))
+    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_DATA, _ ("no JSON at byte %s"),
+                 HW_CLI_NUMBER (position));
+  else
+    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_DATA, _ ("no valid UTF-8 at byte %s"),
+                 HW_CLI_NUMBER ((guint64) (end - text)));
+  g_prefix_error (error, "InvalidData: ");
+  return FALSE;
+}
+
+/* Makes @json of @text. @n_repaired: (inout): grows by the places that are no UTF-8. */
+static gboolean
+make_json (
+  const PubOptions *options, HwJsonSlice text, GString *json, guint *n_repaired, GError **error)
+{
+  g_string_truncate (json, 0);
+  if (options->is_string || options->lines)
+    {
+      *n_repaired += hw_json_slice_append_string (json, text.text, text.length);
+      return TRUE;
+    }
+  g_string_append_len (json, text.text, (gssize) text.length);
+  return check_json (text.text, text.length, error);
+}
+
+static void
+say_repaired (guint n_repaired)
+{
+  if (n_repaired > 0)
+    hw_cli_say (g_dngettext (GETTEXT_PACKAGE, "%u place was no UTF-8 and became U+FFFD",
+                             "%u places were no UTF-8 and became U+FFFD", n_repaired),
+                n_repaired);
+}
+
+/* --- One event ------------------------------------------------------------------------------ */
 
 static GString *
 read_input (GError **error)
@@ -163,64 +244,254 @@ get_text (const PubOptions *options, GError **error)
   return text;
 }
 
-static HwCliDraft *
-create_draft (const PubOptions *options, GError **error)
-{
-  g_autoptr (GString) text = get_text (options, error);
-  HwCliDraft *draft;
-  guint n_repaired = 0;
-
-  if (text == NULL)
-    return NULL;
-  if (!options->is_string)
-    return hw_cli_draft_new_for_data (text->str, text->len, error);
-  draft = hw_cli_draft_new_for_string (text->str, text->len, &n_repaired);
-  hw_cli_lines_say_repaired (n_repaired);
-  return draft;
-}
-
-static int
-fail_with_hint (const GError *error)
-{
-  int status = hw_cli_fail (error);
-
-  if (g_error_matches (error, HW_CLI_ERROR, HW_CLI_ERROR_DATA))
-    hw_cli_say (_ ("DATA must be JSON; --string quotes a text for you"));
-  return status;
-}
-
 static int
 publish_one (HwCli *cli, const PubOptions *options)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (HwCliDraft) draft = create_draft (options, &error);
-  const char *bus = options->words[0];
+  g_autoptr (GString) text = get_text (options, &error);
+  g_autoptr (GString) json = g_string_new (NULL);
+  g_autoptr (HeadwayEvent) event = create_event (options);
+  guint n_repaired = 0;
   guint64 id;
 
-  if (draft == NULL)
-    return fail_with_hint (error);
-  if (cli->http_url != NULL
-        ? !hw_cli_http_publish (cli, bus, draft, &options->defaults, &id, &error)
-        : !hw_cli_dbus_publish (cli, bus, draft, &options->defaults, &id, &error))
-    return fail_with_hint (error);
-  return hw_cli_print_line (HW_CLI_NUMBER (id));
+  if (text == NULL)
+    return hw_cli_fail (error);
+  if (!make_json (options, (HwJsonSlice){ text->str, text->len }, json, &n_repaired, &error))
+    {
+      hw_cli_fail (error);
+      hw_cli_say (_ ("DATA must be JSON; --string quotes a text for you"));
+      return HW_CLI_EXIT_USAGE;
+    }
+  say_repaired (n_repaired);
+  headway_event_set_data (event, json->str);
+  id = headway_client_publish_events (hw_cli_get_client (cli), options->words[0], &event, 1, NULL,
+                                      &error);
+  return id > 0 ? hw_cli_print_line (HW_CLI_NUMBER (id)) : hw_cli_fail (error);
+}
+
+/* --- Lines ---------------------------------------------------------------------------------- */
+
+typedef struct
+{
+  const PubOptions *options; /* borrowed, outlives self, as do the next four members */
+  HeadwayPublisher *publisher;
+  HeadwayEvent *event; /* what the command line says */
+  GString *json;       /* of the present line */
+  guint64 *numbers;    /* the line of each event without an answer; blank lines make no event */
+  HwLineBuffer input;
+  guint n_repaired;
+  guint64 refused;  /* the first event that the daemon has refused; 0: none */
+  GError *error;    /* owned, nullable: why not all lines are published */
+  gboolean is_over; /* the input is */
+} Lines;
+
+#define LINE_OF(self, event) ((self)->numbers[(event) % LINES_UNANSWERED])
+
+static volatile sig_atomic_t is_interrupted;
+
+/* The first signal ends the input. The second one ends the program, even while a send blocks. */
+static void
+on_signal (int number)
+{
+  is_interrupted = TRUE;
+  signal (SIGINT, SIG_DFL);
+  signal (SIGTERM, SIG_DFL);
+  g_main_context_wakeup (NULL);
+}
+
+static GError *
+create_line_error (guint64 line, const GError *error)
+{
+  g_autofree char *text = hw_cli_describe_error (error);
+
+  return g_error_new (error->domain, error->code, _ ("line %s: %s"), HW_CLI_NUMBER (line), text);
+}
+
+/* Replaces an error of the input, which belongs to a later line. */
+static void
+on_refused (HeadwayPublisher *publisher, guint64 number, const GError *error, Lines *self)
+{
+  guint retry_s = headway_client_get_retry_ms (headway_publisher_get_client (publisher)) / 1000;
+
+  if (self->refused > 0)
+    return;
+  self->refused = number;
+  g_clear_error (&self->error);
+  if (error->code == HEADWAY_ERROR_IN_DOUBT ||
+      (error->code == HEADWAY_ERROR_UNAVAILABLE && headway_error_get_name (error) == NULL))
+    self->error =
+      g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                   _ ("%s; given up after %u s: line %s and what follows it may be missing"),
+                   error->message, retry_s, HW_CLI_NUMBER (LINE_OF (self, number)));
+  else
+    self->error = create_line_error (LINE_OF (self, number), error);
+}
+
+static void
+on_waiting (HeadwayPublisher *publisher, guint64 number, const GError *reason, Lines *self)
+{
+  g_autofree char *text = hw_cli_describe_error (reason);
+
+  hw_cli_say (_ ("%s; waiting to go on with line %s"), text,
+              HW_CLI_NUMBER (LINE_OF (self, number)));
+}
+
+static void
+on_resumed (HeadwayPublisher *publisher, guint64 number, guint n_in_doubt, Lines *self)
+{
+  const char *line = HW_CLI_NUMBER (LINE_OF (self, number));
+
+  if (n_in_doubt == 0)
+    hw_cli_say (_ ("going on with line %s"), line);
+  else
+    hw_cli_say (
+      g_dngettext (
+        GETTEXT_PACKAGE,
+        "going on with line %s; %u line from there was not answered and may be published twice",
+        "going on with line %s; up to %u lines from there were not answered and may be published "
+        "twice",
+        n_in_doubt),
+      line, n_in_doubt);
+}
+
+static gboolean
+send_line (Lines *self, HwJsonSlice line, GError **error)
+{
+  g_autoptr (HeadwayEvent) event = NULL;
+
+  if (!make_json (self->options, line, self->json, &self->n_repaired, error))
+    return FALSE;
+  LINE_OF (self, headway_publisher_get_n_sent (self->publisher) + 1) = self->input.line;
+  if (!self->options->ndjson)
+    {
+      headway_event_set_data (self->event, self->json->str);
+      return headway_publisher_send_event (self->publisher, self->event, NULL, error);
+    }
+  event = headway_event_new_from_json (self->json->str, self->event, error);
+  return event != NULL && headway_publisher_send_event (self->publisher, event, NULL, error);
+}
+
+static void
+send_lines (Lines *self)
+{
+  g_autoptr (GError) error = NULL;
+  HwJsonSlice line;
+  HwLineKind kind;
+
+  while (self->error == NULL && (kind = hw_line_buffer_next (&self->input, HW_LINE_MAX, &line.text,
+                                                             &line.length)) != HW_LINE_NONE)
+    {
+      if (kind == HW_LINE_TOO_LONG)
+        self->error = g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                                   _ ("line %s: TooLarge: the line is longer than %d bytes"),
+                                   HW_CLI_NUMBER (self->input.line), HW_LINE_MAX);
+      else if (kind == HW_LINE_BLANK && !self->options->lines)
+        continue;
+      else if (!send_line (self, line, &error) && self->error == NULL)
+        self->error = create_line_error (self->input.line, error);
+    }
+}
+
+static gboolean
+has_half_line (Lines *self)
+{
+  return self->input.start < self->input.end;
+}
+
+static gboolean
+on_input (int fd, GIOCondition condition, gpointer user_data)
+{
+  Lines *self = user_data;
+  gsize room;
+  ssize_t size = read (fd, hw_line_buffer_reserve (&self->input, PIECE_BYTES, &room), PIECE_BYTES);
+
+  if (size < 0 && errno != EINTR && errno != EAGAIN && self->error == NULL)
+    self->error = g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                               _ ("cannot read standard input: %s"), g_strerror (errno));
+  self->is_over = size == 0;
+  if (self->is_over && has_half_line (self))
+    g_usleep (SIGNAL_WAIT_US);
+  if (self->is_over && !is_interrupted)
+    hw_line_buffer_end (&self->input);
+  hw_line_buffer_commit (&self->input, (gsize) MAX (size, 0));
+  send_lines (self);
+  return G_SOURCE_CONTINUE;
+}
+
+/* Prints `first-last count` (decision 36). Returns the exit status. */
+static int
+report (Lines *self)
+{
+  guint64 n_published = headway_publisher_get_n_published (self->publisher);
+  guint n_behind = self->refused > 0 ? (guint) (n_published + 1 - self->refused) : 0;
+  g_autofree char *summary =
+    g_strdup_printf ("%s-%s %s", HW_CLI_NUMBER (headway_publisher_get_first_id (self->publisher)),
+                     HW_CLI_NUMBER (headway_publisher_get_last_id (self->publisher)),
+                     HW_CLI_NUMBER (n_published));
+  int status = hw_cli_print_line (summary);
+
+  say_repaired (self->n_repaired);
+  if (self->error != NULL)
+    status = hw_cli_fail (self->error);
+  else if (has_half_line (self))
+    hw_cli_say (_ ("line %s has no end and is not published"),
+                HW_CLI_NUMBER (self->input.line + 1));
+  if (self->options->json_lines && status == HW_CLI_EXIT_USAGE)
+    hw_cli_say (_ ("--lines publishes each line as a string"));
+  if (n_behind > 0)
+    hw_cli_say (g_dngettext (GETTEXT_PACKAGE, "%u line behind it was under way and is published",
+                             "%u lines behind it were under way and are published", n_behind),
+                n_behind);
+  return status;
+}
+
+static int
+read_lines (const PubOptions *options, HeadwayPublisher *publisher)
+{
+  g_autoptr (HeadwayEvent) event = create_event (options);
+  g_autoptr (GString) json = g_string_new (NULL);
+  g_autofree guint64 *numbers = g_new0 (guint64, LINES_UNANSWERED);
+  Lines self = { options, publisher, event, json, numbers };
+  guint source = g_unix_fd_add (STDIN_FILENO, G_IO_IN, on_input, &self);
+  int status;
+
+  signal (SIGINT, on_signal);
+  signal (SIGTERM, on_signal);
+  g_signal_connect (publisher, "refused", G_CALLBACK (on_refused), &self);
+  g_signal_connect (publisher, "waiting", G_CALLBACK (on_waiting), &self);
+  g_signal_connect (publisher, "resumed", G_CALLBACK (on_resumed), &self);
+  while (!self.is_over && !is_interrupted && self.error == NULL)
+    g_main_context_iteration (NULL, TRUE);
+  g_source_remove (source);
+  headway_publisher_flush (publisher, NULL, NULL);
+  status = report (&self);
+  hw_line_buffer_clear (&self.input);
+  g_clear_error (&self.error);
+  return status;
 }
 
 static int
 publish_lines (HwCli *cli, const PubOptions *options)
 {
-  HwCliLineKind kind = HW_CLI_LINE_STRING;
+  g_autoptr (HeadwayPublisher) publisher = NULL;
+  g_autoptr (GVariant) bus = NULL;
+  g_autoptr (GError) error = NULL;
 
-  if (options->json_lines)
-    kind = HW_CLI_LINE_DATA;
-  else if (options->ndjson)
-    kind = HW_CLI_LINE_EVENT;
-  if (cli->http_url != NULL)
-    return hw_cli_http_publish_lines (cli, options->words[0], &options->defaults, kind,
-                                      STDIN_FILENO);
-  return hw_cli_dbus_publish_lines (cli, options->words[0], &options->defaults, kind,
-                                    (guint) options->retry_s, STDIN_FILENO);
+  /* The user hears of a wrong name or a missing daemon at once, and not with the first line. */
+  if (cli->http_url == NULL)
+    {
+      cli->retry_ms = (guint) options->retry_s * 1000;
+      bus = hw_cli_dbus_call_once (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "GetBus",
+                                   g_variant_new ("(s)", options->words[0]), "(o)", &error);
+      if (bus == NULL)
+        return hw_cli_fail (error);
+    }
+  publisher = g_object_new (HEADWAY_TYPE_PUBLISHER, "client", hw_cli_get_client (cli), "bus",
+                            options->words[0], "stop-on-error", TRUE, NULL);
+  return read_lines (options, publisher);
 }
+
+/* --- The command ---------------------------------------------------------------------------- */
 
 static int
 run (HwCli *cli, const PubOptions *options)

@@ -6,7 +6,7 @@
 #include "cli/sample.h"
 
 #include "base/names.h"
-#include "cli/client/dbus.h"
+#include "cli/dbus.h"
 
 #include <string.h>
 
@@ -87,11 +87,17 @@ hw_cli_sample_add_buses (HwCliSample *self, GVariant *objects)
       g_autoptr (GVariant) properties = g_variant_lookup_value (interfaces, HW_DBUS_BUS_INTERFACE,
                                                                 G_VARIANT_TYPE_VARDICT);
       HwCliSampleBus *bus;
+      guint32 n_subscribers = 0;
 
       if (properties == NULL)
         continue;
       bus = g_new0 (HwCliSampleBus, 1);
-      hw_cli_bus_info_init_from_properties (&bus->info, properties);
+      g_variant_lookup (properties, "Name", "s", &bus->info.name);
+      g_variant_lookup (properties, "Epoch", "s", &bus->info.epoch);
+      g_variant_lookup (properties, "LastEventId", "t", &bus->info.last_event_id);
+      g_variant_lookup (properties, "RingBytes", "t", &bus->info.ring_bytes);
+      g_variant_lookup (properties, "SubscriberCount", "u", &n_subscribers);
+      bus->info.subscribers = n_subscribers;
       bus->events_per_second = HW_CLI_RATE_UNKNOWN;
       g_ptr_array_add (self->buses, bus);
     }

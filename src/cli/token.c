@@ -2,7 +2,7 @@
 /* `headway token` and `headway ticket`: the secrets with which HTTP clients come in. */
 #include "config.h"
 
-#include "cli/client/dbus.h"
+#include "cli/dbus.h"
 
 #include <glib/gi18n.h>
 #include <string.h>

@@ -3,7 +3,7 @@
  * fill the whole screen of the terminal. */
 #include "config.h"
 
-#include "cli/client/dbus.h"
+#include "cli/dbus.h"
 #include "cli/output.h"
 #include "cli/top-view.h"
 
@@ -432,8 +432,8 @@ ask_for_subscriptions (Top *self)
       ask_for_page (bus_call, 0);
     }
   if (self->n_calls == 0)
-    call (self, HW_DBUS_PATH, HW_DBUS_MANAGER_INTERFACE, "ListMetrics", NULL,
-          "(" HW_CLI_METRICS_TYPE ")", on_metrics, self);
+    call (self, HW_DBUS_PATH, HW_DBUS_MANAGER_INTERFACE, "ListMetrics", NULL, "(a(sa{ss}d))",
+          on_metrics, self);
 }
 
 static void
@@ -449,7 +449,7 @@ on_objects (GObject *source, GAsyncResult *result, gpointer user_data)
   if (objects == NULL)
     {
       g_clear_pointer (&self->next_sample, hw_cli_sample_free);
-      converted = hw_cli_dbus_convert_error (error, NULL);
+      converted = headway_error_from_dbus (error, NULL);
       take_sample (self, NULL, converted);
       return;
     }

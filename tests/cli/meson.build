@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-foreach unit : ['errors', 'event', 'json-slice', 'line-window', 'metrics-text', 'seen', 'sse-parser', 'top-view']
+foreach unit : ['text', 'top-view']
   test('cli-' + unit,
     executable('test-cli-' + unit, 'test-@0@.c'.format(unit), dependencies: cli_dep),
     env: test_env,
@@ -12,7 +12,7 @@ endforeach
 test('cli-arguments', python,
   args: files('test-cli-arguments.py'),
   env: test_env,
-  depends: headway_exe,
+  depends: [headway_exe, http_module],
   suite: 'unit',
   protocol: 'tap',
 )
@@ -20,7 +20,7 @@ foreach script : ['fair', 'handle', 'integration', 'lines', 'sub']
   test('cli-' + script, python,
     args: files('test-cli-@0@.py'.format(script)),
     env: test_env,
-    depends: [headway_exe, headwayd_exe],
+    depends: [headway_exe, headwayd_exe, http_module],
     suite: 'integration',
     protocol: 'tap',
     timeout: 300,

@@ -67,6 +67,29 @@ class Commands(Case):
         self.assertIn("headway create durable --storage=durable", self.run_headway("close", "durable")[1])
         self.assertEqual(self.run_headway("close", "plain"), ("", ""))
 
+    def retain(self):
+        for topic, data in (("a.x", "1"), ("a.y", "2"), ("a.x", "3"), ("b", "4")):
+            self.run_headway("pub", "demo", topic, data, "--retain")
+        self.run_headway("pub", "demo", "a.x", "5")
+
+    def values(self, *patterns):
+        return [json.loads(line)["data"] for line in self.run_headway("get", "demo", *patterns, "--json")[0].splitlines()]
+
+    def test_get_prints_the_last_value_of_each_topic(self):
+        self.retain()
+        self.assertEqual((self.values(), self.values("a.*"), self.values("c")), ([2, 3, 4], [2, 3], []))
+        self.assertRegex(self.run_headway("get", "demo", "b")[0], r"\A4  \S+  b  \S+  4\n\Z")
+
+    def test_lines_are_retained_and_got_beyond_one_reply(self):
+        self.run_headway("pub", "demo", "--ndjson", "--retain", stdin="".join(f'{{"topic":"t.{n}","data":{n}}}\n' for n in range(2500)))
+        self.assertEqual(self.values(), list(range(2500)))
+
+    def test_values_come_before_new_events(self):
+        self.retain()
+        reader = self.subscribe("demo", "--values", "--json", "--count=4")
+        self.run_headway("pub", "demo", "c", "6")
+        self.assertEqual((reader.wait_exit(), numbers(reader)), (0, [2, 3, 4, 6]))
+
     def test_errors(self):
         out, err = self.run_headway("pub", "demo", "t", "{foo}", status=2)
         self.assertRegex(err, r"InvalidData: .*1")

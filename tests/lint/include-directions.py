@@ -28,6 +28,8 @@ MAY_INCLUDE = {
     'dbus': WIRE | {'dbus'},
     'http': WIRE | {'http'},
     'daemon': WIRE | {'store', 'dbus', 'http', 'daemon'},
+    'lib': {'base', 'lib'},
+    # The command sees the library as everybody does, through <headway.h>.
     'cli': {'base', 'cli'},
 }
 # Units, a .c and its .h, that may include each other in a circle.
@@ -47,7 +49,8 @@ NOT_ALLOWED = {
     'store': re.compile(r'libsoup/|systemd/'),
     'http': re.compile(r'systemd/'),
     'daemon': re.compile(r'^$'),
-    'cli': re.compile(r'systemd/'),
+    'lib': re.compile(r'json-glib/|systemd/'),
+    'cli': re.compile(r'lib/|libsoup/|systemd/'),
 }
 # What stands for sockets, files, the clock and the main loop in calls.
 ENGINE_CALLS = re.compile(

@@ -27,7 +27,15 @@ def expected(source, docs):
     return files
 
 
+def plain(path):
+    """The path without what differs between machines: the architecture, the version of Python, the pages of the reference."""
+    path = re.sub(r'^lib(/[\w-]+-linux-\w+|64)/', 'lib/', path)
+    path = re.sub(r'^lib/python3[.\d]*/', 'lib/python3/', path)
+    return re.sub(r'^(share/doc/libheadway-1)/.*', r'\1', path)
+
+
 def differences(wanted, found):
+    found = set(map(plain, found))
     yield from (f'not installed: {path}' for path in sorted(wanted - found))
     yield from (f'not in installed-files.txt: {path}' for path in sorted(found - wanted))
 

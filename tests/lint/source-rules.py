@@ -32,9 +32,9 @@ def matches(root, pattern, paths):
 
 
 def blocking(root):
-    """Start-up in src/daemon and the programs in src/cli may wait."""
+    """Start-up in src/daemon and the clients in src/cli and src/lib may wait."""
     paths = [path for path in sources(root)
-             if path.startswith('src/') and not path.startswith(('src/daemon/', 'src/cli/'))]
+             if path.startswith('src/') and not path.startswith(('src/daemon/', 'src/cli/', 'src/lib/'))]
     return matches(root, r'\b\w+_sync \(', paths)
 
 

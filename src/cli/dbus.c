@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/dbus.h"
+
+GDBusConnection *
+hw_cli_dbus_connect (HwCli *cli, GError **error)
+{
+  return headway_client_open_connection (hw_cli_get_client (cli), NULL, error);
+}
+
+GVariant *
+hw_cli_dbus_call (GDBusConnection *connection,
+                  const char *bus_name,
+                  const char *interface,
+                  const char *method,
+                  GVariant *parameters,
+                  const char *reply_type,
+                  GError **error)
+{
+  g_autofree char *path =
+    bus_name != NULL ? hw_dbus_path_of_bus (bus_name) : g_strdup (HW_DBUS_PATH);
+  g_autoptr (GError) local_error = NULL;
+  GVariant *reply;
+
+  reply =
+    g_dbus_connection_call_sync (connection, HW_DBUS_NAME, path, interface, method, parameters,
+                                 G_VARIANT_TYPE (reply_type), G_DBUS_CALL_FLAGS_NONE,
+                                 HW_CLI_CALL_TIMEOUT_MS, NULL, &local_error);
+  if (reply == NULL)
+    g_propagate_error (error, headway_error_from_dbus (local_error, bus_name));
+  return reply;
+}
+
+GVariant *
+hw_cli_dbus_call_once (HwCli *cli,
+                       const char *bus_name,
+                       const char *interface,
+                       const char *method,
+                       GVariant *parameters,
+                       const char *reply_type,
+                       GError **error)
+{
+  g_autoptr (GVariant) sunk = parameters != NULL ? g_variant_ref_sink (parameters) : NULL;
+  g_autoptr (GDBusConnection) connection = hw_cli_dbus_connect (cli, error);
+
+  if (connection == NULL)
+    return NULL;
+  return hw_cli_dbus_call (connection, bus_name, interface, method, sunk, reply_type, error);
+}
+
+char *
+hw_cli_dbus_dup_text (GVariant *dict, const char *key)
+{
+  const char *text = "";
+
+  g_variant_lookup (dict, key, "&s", &text);
+  return g_strdup (text);
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "base/names.h"
+#include "cli/cli.h"
+
+G_BEGIN_DECLS
+
+/* Calls of the D-Bus members that libheadway does not wrap. */
+
+#define HW_CLI_CALL_TIMEOUT_MS 60000
+
+/* Connects to the message bus that the options name. (transfer full) */
+GDBusConnection *hw_cli_dbus_connect (HwCli *cli, GError **error);
+
+/**
+ * hw_cli_dbus_call:
+ * @bus_name: (nullable): a bus, whose object is called; NULL: the object of the daemon
+ * @parameters: (nullable) (transfer floating): arguments of the method
+ * @reply_type: type of the answer, such as "(o)"
+ *
+ * Calls the daemon and waits. The message bus starts the daemon if it can.
+ *
+ * Returns: (transfer full): the answer, or NULL with an error of HEADWAY_ERROR
+ */
+GVariant *hw_cli_dbus_call (GDBusConnection *connection,
+                            const char *bus_name,
+                            const char *interface,
+                            const char *method,
+                            GVariant *parameters,
+                            const char *reply_type,
+                            GError **error);
+/* Connects, and calls once. */
+GVariant *hw_cli_dbus_call_once (HwCli *cli,
+                                 const char *bus_name,
+                                 const char *interface,
+                                 const char *method,
+                                 GVariant *parameters,
+                                 const char *reply_type,
+                                 GError **error);
+
+/* Returns: (transfer full): the string @key of @dict, an `a{sv}`; "" if there is none. */
+char *hw_cli_dbus_dup_text (GVariant *dict, const char *key);
+
+G_END_DECLS

@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/call.h"
+
+#include "lib/error.h"
+
+#include <glib/gi18n-lib.h>
+
+#define DELAY_MAX_MS 500
+
+static gboolean attempt (gpointer user_data);
+
+void
+hw_call_stop (HwCall *self)
+{
+  hw_remote_close (&self->remote);
+  hw_cancellable_clear (&self->cancellable);
+  hw_source_clear (&self->timer);
+}
+
+void
+hw_call_free (HwCall *self)
+{
+  hw_call_stop (self);
+  g_free (self->bus);
+  g_clear_pointer (&self->dbus.parameters, g_variant_unref);
+  g_free (self->http.path);
+  g_clear_pointer (&self->http.body, g_bytes_unref);
+  g_free (self->key);
+  g_clear_pointer (&self->result, g_variant_unref);
+  g_clear_error (&self->error);
+  g_free (self);
+}
+
+static void
+set_timer (HwCall *self, guint delay_ms, GSourceFunc func)
+{
+  hw_source_clear (&self->timer);
+  self->timer = hw_pump_add (self->pump, g_timeout_source_new (delay_ms), func, self);
+}
+
+/* --- Outcome -------------------------------------------------------------------------------- */
+
+static gboolean
+finish (gpointer user_data)
+{
+  HwCall *self = user_data;
+
+  hw_call_stop (self);
+  if (self->result == NULL && self->error == NULL)
+    self->error = hw_failure_new_stranger ();
+  self->func (self, self->user_data);
+  return G_SOURCE_REMOVE;
+}
+
+/* Returns: the milliseconds until the next attempt of a publish; 0 if @error is the last word. */
+static guint
+choose_delay (HwCall *self, const GError *error)
+{
+  gint64 now_us = g_get_monotonic_time ();
+
+  if (hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED))
+    {
+      self->deadline_us = 0;
+      return hw_failure_of (error)->retry_ms;
+    }
+  if (!hw_failure_is_passing (error))
+    return 0;
+  self->is_in_doubt |= hw_failure_of (error)->is_unanswered;
+  if (self->deadline_us == 0)
+    self->deadline_us = now_us + hw_pump_get_link (self->pump)->retry_ms * G_TIME_SPAN_MILLISECOND;
+  self->delay_ms = hw_next_delay (self->delay_ms, DELAY_MAX_MS);
+  return (guint) CLAMP ((self->deadline_us - now_us) / 1000, 0, self->delay_ms);
+}
+
+/* @error: (transfer full). */
+static void
+fail (HwCall *self, GError *error)
+{
+  guint delay_ms = self->is_publish ? choose_delay (self, error) : 0;
+
+  hw_call_stop (self);
+  if (delay_ms > 0)
+    set_timer (self, delay_ms, attempt);
+  else if (self->is_in_doubt && hw_failure_is_passing (error))
+    self->error = g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_IN_DOUBT,
+                               _ ("%s; nobody knows whether this is published"), error->message);
+  else
+    self->error = g_error_copy (error);
+  g_error_free (error);
+  if (self->error != NULL)
+    finish (self);
+}
+
+/* --- D-Bus ---------------------------------------------------------------------------------- */
+
+static void on_reply (GObject *source, GAsyncResult *result, gpointer user_data);
+
+static void
+call_method (HwCall *self)
+{
+  hw_remote_call (&self->remote, self->dbus.interface, self->dbus.method, self->dbus.parameters,
+                  on_reply);
+}
+
+static void
+on_bus_made (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  HwCall *self = user_data;
+  GError *error = NULL;
+  g_autoptr (GVariant) reply = hw_remote_finish (&self->remote, result, "o", &error);
+
+  if (reply != NULL)
+    call_method (self);
+  else
+    fail (self, error);
+}
+
+static void
+on_reply (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  HwCall *self = user_data;
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) reply = NULL;
+
+  reply = hw_remote_finish (&self->remote, result, self->dbus.signature, &error);
+  if (reply != NULL && self->dbus.read_page != NULL && self->dbus.read_page (self, reply))
+    call_method (self);
+  else if (reply != NULL)
+    {
+      if (self->result == NULL)
+        self->result = self->dbus.read != NULL ? self->dbus.read (reply) : g_variant_ref (reply);
+      finish (self);
+    }
+  else if (self->is_publish && !self->has_made_bus &&
+           (hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS) ||
+            hw_failure_is (error, HEADWAY_ERROR_CLOSED)))
+    {
+      self->has_made_bus = TRUE;
+      hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",
+                      g_variant_new ("(s)", self->bus), on_bus_made);
+    }
+  else
+    fail (self, g_steal_pointer (&error));
+}
+
+/* --- HTTP ----------------------------------------------------------------------------------- */
+
+static void
+on_answer (GObject *session, GAsyncResult *result, gpointer user_data)
+{
+  HwCall *self = user_data;
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GBytes) bytes = self->module->finish_body (session, result, &error);
+  g_autofree char *body = NULL;
+  guint status = self->module->get_status (session, result);
+  const char *data;
+  gsize length;
+
+  g_clear_object (&self->cancellable);
+  if (bytes == NULL)
+    {
+      fail (self, hw_web_convert_error (error));
+      return;
+    }
+  data = g_bytes_get_data (bytes, &length);
+  body = g_utf8_make_valid (length > 0 ? data : "", (gssize) length);
+  if (status / 100 != 2)
+    {
+      fail (self, hw_failure_from_json (status, body));
+      return;
+    }
+  self->result = self->http.read != NULL ? self->http.read (body)
+                                         : g_variant_ref_sink (g_variant_new_string (body));
+  finish (self);
+}
+
+static gboolean
+on_silence (gpointer user_data)
+{
+  g_autoptr (GError) error = NULL;
+
+  error = g_error_new_literal (G_IO_ERROR, G_IO_ERROR_TIMED_OUT, g_strerror (ETIMEDOUT));
+  fail (user_data, hw_web_convert_error (error));
+  return G_SOURCE_REMOVE;
+}
+
+static void
+send_request (HwCall *self)
+{
+  const HwWebRequest request = { self->http.method, self->http.path, self->http.body, self->key };
+
+  self->cancellable = g_cancellable_new ();
+  self->module =
+    hw_web_send (self->pump, &request, self->cancellable, on_answer, self, &self->error);
+  set_timer (self, HW_CALL_TIMEOUT_MS, on_silence);
+}
+
+/* --- Attempts ------------------------------------------------------------------------------- */
+
+static gboolean
+attempt (gpointer user_data)
+{
+  HwCall *self = user_data;
+  HwLink *link = hw_pump_get_link (self->pump);
+
+  self->has_made_bus = FALSE;
+  if (self->error == NULL && hw_link_check (link, &self->error))
+    {
+      if (hw_link_is_http (link))
+        send_request (self);
+      else if (hw_remote_open (&self->remote, self->pump, self->bus, self, &self->error))
+        call_method (self);
+    }
+  if (self->error != NULL)
+    set_timer (self, 0, finish);
+  return G_SOURCE_REMOVE;
+}
+
+void
+hw_call_start (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data)
+{
+  self->pump = pump;
+  self->func = func;
+  self->user_data = user_data;
+  attempt (self);
+}

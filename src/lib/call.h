@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "lib/dbus.h"
+#include "lib/http.h"
+
+G_BEGIN_DECLS
+
+typedef struct _HwCall HwCall;
+
+/* Runs in the pump when @call has its result or its error. May free @call. */
+typedef void (*HwCallFunc) (HwCall *call, gpointer user_data);
+
+/**
+ * HwCall:
+ *
+ * A request to headwayd and its answer, over D-Bus or HTTP. A call that publishes makes its bus,
+ * waits over the rate, and asks again after a break (decision 172). methods.h makes calls.
+ */
+struct _HwCall
+{
+  char *bus; /* owned, nullable */
+  gboolean is_publish;
+  char *key; /* owned, nullable: of a publish */
+
+  /* The request. The readers return (transfer full) the result; NULL for a wrong answer. */
+  struct
+  {
+    const char *interface;
+    const char *method;
+    GVariant *parameters;                /* owned, nullable */
+    const char *signature;               /* of the reply */
+    GVariant *(*read) (GVariant *reply); /* nullable */
+    /* (nullable): in place of `read`, adds a reply to the result. TRUE: call again. */
+    gboolean (*read_page) (HwCall *call, GVariant *reply);
+  } dbus;
+  struct
+  {
+    const char *method;
+    char *path;                           /* owned */
+    GBytes *body;                         /* owned, nullable */
+    GVariant *(*read) (const char *body); /* nullable */
+  } http;
+
+  GVariant *result; /* owned, nullable */
+  GError *error;    /* owned, nullable; a call that has one from its birth sends nothing */
+
+  /* The members below are private to call.c. */
+  HwPump *pump; /* borrowed until the call stops */
+  HwCallFunc func;
+  gpointer user_data;
+  HwRemote remote;
+  const HwWebModule *module;
+  GCancellable *cancellable; /* owned, nullable: the HTTP request */
+  GSource *timer;            /* owned, nullable */
+  gint64 deadline_us;        /* of the wait for headwayd; 0: it is not away */
+  guint delay_ms;
+  gboolean has_made_bus;
+  gboolean is_in_doubt;
+};
+
+/* Never calls @func before it returns. */
+void hw_call_start (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data);
+/* Gives up without calling the function. Idempotent. */
+void hw_call_stop (HwCall *self);
+void hw_call_free (HwCall *self);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwCall, hw_call_free)
+
+G_END_DECLS

@@ -1,0 +1,948 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The public face of link.c, lanes.c and methods.c. */
+#include "config.h"
+
+#include "lib/client.h"
+
+#include "lib/event.h"
+#include "lib/lanes.h"
+#include "lib/properties.h"
+#include "lib/methods.h"
+
+#include <glib/gi18n-lib.h>
+
+/**
+ * HeadwayClient:
+ *
+ * The way to one headwayd, over D-Bus or HTTP.
+ *
+ * The client connects at its first use, with a connection of its own. Any thread may call its
+ * functions. The calls of one thread reach headwayd in their order, whether they block or not.
+ */
+struct _HeadwayClient
+{
+  GObject parent_instance;
+
+  HwLink link;
+  HwLanes lanes;
+};
+
+G_DEFINE_FINAL_TYPE (HeadwayClient, headway_client, G_TYPE_OBJECT)
+
+/* --- Properties ----------------------------------------------------------------------------- */
+
+static void
+install_properties (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
+    /**
+     * HeadwayClient:uri:
+     *
+     * Where headwayd is: `session` (or `NULL`), `system`, a D-Bus address, `http://HOST:PORT`,
+     * `https://HOST:PORT` or `http+unix:/PATH`.
+     */
+    { "uri", G_TYPE_STRING, offsetof (HeadwayClient, link.uri), HW_CONSTRUCT },
+    /**
+     * HeadwayClient:token:
+     *
+     * The bearer token for HTTP. A new token counts from the next request on.
+     */
+    { "token", G_TYPE_STRING, offsetof (HeadwayClient, link.token), HW_WRITABLE },
+    /**
+     * HeadwayClient:token-file:
+     *
+     * A file with the token, in place of [property@Headway.Client:token]. The client reads it for
+     * each request, so a token may be replaced at any time.
+     */
+    { "token-file", G_TYPE_STRING, offsetof (HeadwayClient, link.token_file), HW_CONSTRUCT },
+    /**
+     * HeadwayClient:retry-ms:
+     *
+     * How long a publish waits for a headwayd that is away; 5000 by default.
+     */
+    { "retry-ms", G_TYPE_UINT, offsetof (HeadwayClient, link.retry_ms), HW_CONSTRUCT, 5000 },
+    /**
+     * HeadwayClient:connection:
+     *
+     * The connection to the message bus, for members that the library does not wrap. `NULL` over
+     * HTTP and before the first use. The client never closes a connection that was given to it.
+     */
+    { "connection", G_TYPE_DBUS_CONNECTION, offsetof (HeadwayClient, link.connection),
+      HW_CONSTRUCT },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+/**
+ * headway_client_get_uri:
+ * @self: a client
+ *
+ * Gets [property@Headway.Client:uri].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_client_get_uri (HeadwayClient *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), NULL);
+
+  return self->link.uri;
+}
+
+/**
+ * headway_client_get_token:
+ * @self: a client
+ *
+ * Gets [property@Headway.Client:token].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_client_get_token (HeadwayClient *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), NULL);
+
+  return self->link.token;
+}
+
+/**
+ * headway_client_set_token:
+ * @self: a client
+ * @value: (nullable): the new value
+ *
+ * Sets [property@Headway.Client:token].
+ */
+void
+headway_client_set_token (HeadwayClient *self, const char *value)
+{
+  g_object_set (self, "token", value, NULL);
+}
+
+/**
+ * headway_client_get_token_file:
+ * @self: a client
+ *
+ * Gets [property@Headway.Client:token-file].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_client_get_token_file (HeadwayClient *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), NULL);
+
+  return self->link.token_file;
+}
+
+/**
+ * headway_client_get_retry_ms:
+ * @self: a client
+ *
+ * Gets [property@Headway.Client:retry-ms].
+ *
+ * Returns: the value
+ */
+guint
+headway_client_get_retry_ms (HeadwayClient *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), 0);
+
+  return self->link.retry_ms;
+}
+
+/**
+ * headway_client_get_connection:
+ * @self: a client
+ *
+ * Gets [property@Headway.Client:connection].
+ *
+ * Returns: (transfer none) (nullable): the value
+ */
+GDBusConnection *
+headway_client_get_connection (HeadwayClient *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), NULL);
+
+  return self->link.connection;
+}
+
+static void
+headway_client_get_property (GObject *object, guint id, GValue *value, GParamSpec *spec)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&HEADWAY_CLIENT (object)->link.lock);
+
+  hw_properties_get (object, id, value, spec);
+}
+
+static void
+headway_client_set_property (GObject *object, guint id, const GValue *value, GParamSpec *spec)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&HEADWAY_CLIENT (object)->link.lock);
+
+  hw_properties_set (object, id, value, spec);
+}
+
+/* --- Construction --------------------------------------------------------------------------- */
+
+static void
+headway_client_finalize (GObject *object)
+{
+  HeadwayClient *self = HEADWAY_CLIENT (object);
+
+  headway_client_close (self);
+  hw_link_clear (&self->link);
+  g_mutex_clear (&self->lanes.lock);
+  G_OBJECT_CLASS (headway_client_parent_class)->finalize (object);
+}
+
+static void
+headway_client_class_init (HeadwayClientClass *klass)
+{
+  GObjectClass *object_class = G_OBJECT_CLASS (klass);
+
+  bindtextdomain (GETTEXT_PACKAGE, LOCALEDIR);
+  bind_textdomain_codeset (GETTEXT_PACKAGE, "UTF-8");
+  install_properties (object_class);
+  object_class->get_property = headway_client_get_property;
+  object_class->set_property = headway_client_set_property;
+  object_class->finalize = headway_client_finalize;
+}
+
+static void
+tidy (gpointer client)
+{
+  hw_lanes_tidy (&HEADWAY_CLIENT (client)->lanes);
+}
+
+static void
+headway_client_init (HeadwayClient *self)
+{
+  hw_link_init (&self->link);
+  self->lanes = (HwLanes){ .link = &self->link, .client = self, .tidy = tidy };
+  g_mutex_init (&self->lanes.lock);
+}
+
+/**
+ * headway_client_new:
+ * @uri: (nullable): see [property@Headway.Client:uri]; `NULL` for the session bus
+ *
+ * Makes a client, which does not connect yet.
+ *
+ * Returns: (transfer full): the client
+ */
+HeadwayClient *
+headway_client_new (const char *uri)
+{
+  return g_object_new (HEADWAY_TYPE_CLIENT, "uri", uri, NULL);
+}
+
+HwLink *
+hw_link_of (HeadwayClient *client)
+{
+  return &client->link;
+}
+
+void
+hw_client_fill_in (HeadwayClient **client, char **bus)
+{
+  if (*client == NULL)
+    *client = headway_client_new (NULL);
+  if (*bus == NULL)
+    *bus = g_strdup ("");
+}
+
+/**
+ * headway_client_open_connection:
+ * @self: a client
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Connects to the message bus now, unless the client is connected. Only programs that call
+ * headwayd by themselves need this.
+ *
+ * Returns: (transfer full): [property@Headway.Client:connection]
+ */
+GDBusConnection *
+headway_client_open_connection (HeadwayClient *self, GCancellable *cancellable, GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), NULL);
+
+  return hw_link_connect (&self->link, cancellable, error);
+}
+
+/**
+ * headway_client_close:
+ * @self: a client
+ *
+ * Closes the connection. Calls that wait, and all later ones, fail with `HEADWAY_ERROR_CLOSED`.
+ * Subscriptions and handlers close in the next turn of their main loop. Idempotent.
+ */
+void
+headway_client_close (HeadwayClient *self)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self));
+
+  hw_link_close (&self->link);
+  hw_lanes_tidy (&self->lanes);
+}
+
+/* --- Results -------------------------------------------------------------------------------- */
+
+/* These take the result of a call: (transfer full) (nullable). */
+
+static guint64
+to_id (GVariant *result)
+{
+  g_autoptr (GVariant) id = result;
+
+  return id != NULL ? g_variant_get_uint64 (id) : 0;
+}
+
+static gboolean
+to_success (GVariant *result)
+{
+  g_autoptr (GVariant) any = result;
+
+  return any != NULL;
+}
+
+static char *
+to_text (GVariant *result)
+{
+  g_autoptr (GVariant) text = result;
+
+  return text != NULL ? g_variant_dup_string (text, NULL) : NULL;
+}
+
+static int
+compare_ids (gconstpointer a, gconstpointer b)
+{
+  return (*(HeadwayEvent **) a)->id < (*(HeadwayEvent **) b)->id ? -1 : 1;
+}
+
+static GPtrArray *
+to_events (GVariant *result)
+{
+  g_autoptr (GVariant) values = result;
+  GPtrArray *events;
+  GVariantIter iter;
+  GVariant *envelope;
+
+  if (values == NULL)
+    return NULL;
+  events = g_ptr_array_new_with_free_func (g_object_unref);
+  g_variant_iter_init (&iter, values);
+  while (g_variant_iter_loop (&iter, "{&sv}", NULL, &envelope))
+    g_ptr_array_add (events, hw_received_from_envelope (
+                               hw_json_slice_of (g_variant_get_string (envelope, NULL))));
+  g_ptr_array_sort (events, compare_ids);
+  return events;
+}
+
+static GVariant *
+finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  g_return_val_if_fail (g_task_is_valid (result, self), NULL);
+
+  return g_task_propagate_pointer (G_TASK (result), error);
+}
+
+/* --- Calls ---------------------------------------------------------------------------------- */
+
+/**
+ * headway_client_publish:
+ * @self: a client
+ * @bus: the name of a bus
+ * @topic: a topic, such as `weather.wind`
+ * @data: JSON text
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Publishes one event, and makes the bus if it is missing.
+ *
+ * The call waits while the rate of the publisher is used up, and
+ * [property@Headway.Client:retry-ms] for a headwayd that is away. If the connection breaks before
+ * the answer, the library asks again under a key of its own, so the event is there once. If no
+ * headwayd comes back, nobody knows: `HEADWAY_ERROR_IN_DOUBT`.
+ *
+ * Returns: the id of the event; 0 on error
+ */
+guint64
+headway_client_publish (HeadwayClient *self,
+                        const char *bus,
+                        const char *topic,
+                        const char *data,
+                        GCancellable *cancellable,
+                        GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), 0);
+  g_return_val_if_fail (bus != NULL, 0);
+
+  return to_id (hw_lanes_run (&self->lanes, hw_method_publish (&self->link, bus, topic, data),
+                              cancellable, error));
+}
+
+/**
+ * headway_client_publish_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @topic: a topic, such as `weather.wind`
+ * @data: JSON text
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Client.publish] without blocking.
+ */
+void
+headway_client_publish_async (HeadwayClient *self,
+                              const char *bus,
+                              const char *topic,
+                              const char *data,
+                              GCancellable *cancellable,
+                              GAsyncReadyCallback callback,
+                              gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self));
+  g_return_if_fail (bus != NULL);
+
+  hw_lanes_run_async (&self->lanes, hw_method_publish (&self->link, bus, topic, data), cancellable,
+                      callback, user_data);
+}
+
+/**
+ * headway_client_publish_finish:
+ * @self: a client
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Client.publish_async].
+ *
+ * Returns: the id of the event; 0 on error
+ */
+guint64
+headway_client_publish_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return to_id (finish (self, result, error));
+}
+
+/**
+ * headway_client_publish_events:
+ * @self: a client
+ * @bus: the name of a bus
+ * @events: (array length=n_events): 1 to 4096 events
+ * @n_events: how many they are
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Publishes all events with consecutive ids, or none. The key of the first event names the whole
+ * call. All else is as with [method@Headway.Client.publish].
+ *
+ * Returns: the id of the first event; 0 on error
+ */
+guint64
+headway_client_publish_events (HeadwayClient *self,
+                               const char *bus,
+                               HeadwayEvent **events,
+                               gsize n_events,
+                               GCancellable *cancellable,
+                               GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), 0);
+  g_return_val_if_fail (bus != NULL, 0);
+
+  return to_id (hw_lanes_run (&self->lanes,
+                              hw_method_publish_events (&self->link, bus, events, n_events),
+                              cancellable, error));
+}
+
+/**
+ * headway_client_publish_events_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @events: (array length=n_events): 1 to 4096 events
+ * @n_events: how many they are
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Client.publish_events] without blocking.
+ */
+void
+headway_client_publish_events_async (HeadwayClient *self,
+                                     const char *bus,
+                                     HeadwayEvent **events,
+                                     gsize n_events,
+                                     GCancellable *cancellable,
+                                     GAsyncReadyCallback callback,
+                                     gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self));
+  g_return_if_fail (bus != NULL);
+
+  hw_lanes_run_async (&self->lanes, hw_method_publish_events (&self->link, bus, events, n_events),
+                      cancellable, callback, user_data);
+}
+
+/**
+ * headway_client_publish_events_finish:
+ * @self: a client
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Client.publish_events_async].
+ *
+ * Returns: the id of the first event; 0 on error
+ */
+guint64
+headway_client_publish_events_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return to_id (finish (self, result, error));
+}
+
+/**
+ * headway_client_create_bus:
+ * @self: a client
+ * @name: the name of a bus
+ * @options: (nullable): an `a{sv}` with the options of the D-Bus method
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Makes a bus with the options of `CreateBus()`, such as `ring-size` (`u`) and `storage` (`s`).
+ *
+ * Returns: whether the bus was made
+ */
+gboolean
+headway_client_create_bus (HeadwayClient *self,
+                           const char *name,
+                           GVariant *options,
+                           GCancellable *cancellable,
+                           GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), FALSE);
+  g_return_val_if_fail (name != NULL, FALSE);
+  g_return_val_if_fail (options == NULL || g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT),
+                        FALSE);
+
+  return to_success (
+    hw_lanes_run (&self->lanes, hw_method_create_bus (name, options), cancellable, error));
+}
+
+/**
+ * headway_client_create_bus_async:
+ * @self: a client
+ * @name: the name of a bus
+ * @options: (nullable): an `a{sv}` with the options of the D-Bus method
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Client.create_bus] without blocking.
+ */
+void
+headway_client_create_bus_async (HeadwayClient *self,
+                                 const char *name,
+                                 GVariant *options,
+                                 GCancellable *cancellable,
+                                 GAsyncReadyCallback callback,
+                                 gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self));
+  g_return_if_fail (name != NULL);
+  g_return_if_fail (options == NULL || g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT));
+
+  hw_lanes_run_async (&self->lanes, hw_method_create_bus (name, options), cancellable, callback,
+                      user_data);
+}
+
+/**
+ * headway_client_create_bus_finish:
+ * @self: a client
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Client.create_bus_async].
+ *
+ * Returns: whether the bus was made
+ */
+gboolean
+headway_client_create_bus_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return to_success (finish (self, result, error));
+}
+
+/**
+ * headway_client_set_storage:
+ * @self: a client
+ * @name: the name of a bus
+ * @options: (nullable): an `a{sv}` with the options of the D-Bus method
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Changes where and how long a bus keeps events, with the options of `SetStorage()`: `storage`
+ * (`s`), `keep-bytes` and `keep-seconds` (`t`).
+ *
+ * Returns: whether the bus was changed
+ */
+gboolean
+headway_client_set_storage (HeadwayClient *self,
+                            const char *name,
+                            GVariant *options,
+                            GCancellable *cancellable,
+                            GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), FALSE);
+  g_return_val_if_fail (name != NULL, FALSE);
+  g_return_val_if_fail (options == NULL || g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT),
+                        FALSE);
+
+  return to_success (
+    hw_lanes_run (&self->lanes, hw_method_set_storage (name, options), cancellable, error));
+}
+
+/**
+ * headway_client_set_storage_async:
+ * @self: a client
+ * @name: the name of a bus
+ * @options: (nullable): an `a{sv}` with the options of the D-Bus method
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Client.set_storage] without blocking.
+ */
+void
+headway_client_set_storage_async (HeadwayClient *self,
+                                  const char *name,
+                                  GVariant *options,
+                                  GCancellable *cancellable,
+                                  GAsyncReadyCallback callback,
+                                  gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self));
+  g_return_if_fail (name != NULL);
+  g_return_if_fail (options == NULL || g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT));
+
+  hw_lanes_run_async (&self->lanes, hw_method_set_storage (name, options), cancellable, callback,
+                      user_data);
+}
+
+/**
+ * headway_client_set_storage_finish:
+ * @self: a client
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Client.set_storage_async].
+ *
+ * Returns: whether the bus was changed
+ */
+gboolean
+headway_client_set_storage_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return to_success (finish (self, result, error));
+}
+
+/**
+ * headway_client_close_bus:
+ * @self: a client
+ * @name: the name of a bus
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Closes a bus. Readers get the events that wait for them, and end.
+ *
+ * Returns: whether the bus was closed
+ */
+gboolean
+headway_client_close_bus (HeadwayClient *self,
+                          const char *name,
+                          GCancellable *cancellable,
+                          GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), FALSE);
+  g_return_val_if_fail (name != NULL, FALSE);
+
+  return to_success (hw_lanes_run (&self->lanes, hw_method_close_bus (name), cancellable, error));
+}
+
+/**
+ * headway_client_close_bus_async:
+ * @self: a client
+ * @name: the name of a bus
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Client.close_bus] without blocking.
+ */
+void
+headway_client_close_bus_async (HeadwayClient *self,
+                                const char *name,
+                                GCancellable *cancellable,
+                                GAsyncReadyCallback callback,
+                                gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self));
+  g_return_if_fail (name != NULL);
+
+  hw_lanes_run_async (&self->lanes, hw_method_close_bus (name), cancellable, callback, user_data);
+}
+
+/**
+ * headway_client_close_bus_finish:
+ * @self: a client
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Client.close_bus_async].
+ *
+ * Returns: whether the bus was closed
+ */
+gboolean
+headway_client_close_bus_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return to_success (finish (self, result, error));
+}
+
+/**
+ * headway_client_describe_bus:
+ * @self: a client
+ * @name: the name of a bus
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Gets the properties of a bus: `name`, `epoch` and `storage` (`s`); `last-event-id`,
+ * `first-event-id` and `ring-bytes` (`t`); `ring-size` and `subscriber-count` (`u`). There may be
+ * more.
+ *
+ * Returns: (transfer full): an `a{sv}`
+ */
+GVariant *
+headway_client_describe_bus (HeadwayClient *self,
+                             const char *name,
+                             GCancellable *cancellable,
+                             GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), NULL);
+  g_return_val_if_fail (name != NULL, NULL);
+
+  return hw_lanes_run (&self->lanes, hw_method_describe_bus (name), cancellable, error);
+}
+
+/**
+ * headway_client_describe_bus_async:
+ * @self: a client
+ * @name: the name of a bus
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Client.describe_bus] without blocking.
+ */
+void
+headway_client_describe_bus_async (HeadwayClient *self,
+                                   const char *name,
+                                   GCancellable *cancellable,
+                                   GAsyncReadyCallback callback,
+                                   gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self));
+  g_return_if_fail (name != NULL);
+
+  hw_lanes_run_async (&self->lanes, hw_method_describe_bus (name), cancellable, callback,
+                      user_data);
+}
+
+/**
+ * headway_client_describe_bus_finish:
+ * @self: a client
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Client.describe_bus_async].
+ *
+ * Returns: (transfer full): an `a{sv}`
+ */
+GVariant *
+headway_client_describe_bus_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return finish (self, result, error);
+}
+
+/**
+ * headway_client_list_buses:
+ * @self: a client
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Lists the buses, each as [method@Headway.Client.describe_bus] gives it.
+ *
+ * Returns: (transfer full): an `aa{sv}`
+ */
+GVariant *
+headway_client_list_buses (HeadwayClient *self, GCancellable *cancellable, GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), NULL);
+
+  return hw_lanes_run (&self->lanes, hw_method_list_buses (), cancellable, error);
+}
+
+/**
+ * headway_client_list_buses_async:
+ * @self: a client
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Client.list_buses] without blocking.
+ */
+void
+headway_client_list_buses_async (HeadwayClient *self,
+                                 GCancellable *cancellable,
+                                 GAsyncReadyCallback callback,
+                                 gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self));
+
+  hw_lanes_run_async (&self->lanes, hw_method_list_buses (), cancellable, callback, user_data);
+}
+
+/**
+ * headway_client_list_buses_finish:
+ * @self: a client
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Client.list_buses_async].
+ *
+ * Returns: (transfer full): an `aa{sv}`
+ */
+GVariant *
+headway_client_list_buses_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return finish (self, result, error);
+}
+
+/**
+ * headway_client_get_metrics:
+ * @self: a client
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Gets the counters and gauges of headwayd as Prometheus text.
+ *
+ * Returns: (transfer full): the metrics
+ */
+char *
+headway_client_get_metrics (HeadwayClient *self, GCancellable *cancellable, GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), NULL);
+
+  return to_text (hw_lanes_run (&self->lanes, hw_method_get_metrics (), cancellable, error));
+}
+
+/**
+ * headway_client_get_metrics_async:
+ * @self: a client
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Client.get_metrics] without blocking.
+ */
+void
+headway_client_get_metrics_async (HeadwayClient *self,
+                                  GCancellable *cancellable,
+                                  GAsyncReadyCallback callback,
+                                  gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self));
+
+  hw_lanes_run_async (&self->lanes, hw_method_get_metrics (), cancellable, callback, user_data);
+}
+
+/**
+ * headway_client_get_metrics_finish:
+ * @self: a client
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Client.get_metrics_async].
+ *
+ * Returns: (transfer full): the metrics
+ */
+char *
+headway_client_get_metrics_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return to_text (finish (self, result, error));
+}
+
+/**
+ * headway_client_get_values:
+ * @self: a client
+ * @bus: the name of a bus
+ * @patterns: (nullable) (array zero-terminated=1): patterns of topics, such as `weather.*`; `NULL`
+ *   for all events
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Gets the last value of each topic: its latest event with [property@Headway.Event:retain].
+ *
+ * Returns: (transfer container) (element-type HeadwayEvent): the events, oldest first
+ */
+GPtrArray *
+headway_client_get_values (HeadwayClient *self,
+                           const char *bus,
+                           const char *const *patterns,
+                           GCancellable *cancellable,
+                           GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL, NULL);
+
+  return to_events (
+    hw_lanes_run (&self->lanes, hw_method_get_values (bus, patterns), cancellable, error));
+}
+
+/**
+ * headway_client_get_values_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @patterns: (nullable) (array zero-terminated=1): patterns of topics, such as `weather.*`; `NULL`
+ *   for all events
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Client.get_values] without blocking.
+ */
+void
+headway_client_get_values_async (HeadwayClient *self,
+                                 const char *bus,
+                                 const char *const *patterns,
+                                 GCancellable *cancellable,
+                                 GAsyncReadyCallback callback,
+                                 gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL);
+
+  hw_lanes_run_async (&self->lanes, hw_method_get_values (bus, patterns), cancellable, callback,
+                      user_data);
+}
+
+/**
+ * headway_client_get_values_finish:
+ * @self: a client
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Client.get_values_async].
+ *
+ * Returns: (transfer container) (element-type HeadwayEvent): the events, oldest first
+ */
+GPtrArray *
+headway_client_get_values_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return to_events (finish (self, result, error));
+}

@@ -1,0 +1,362 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* An outlet over D-Bus: the socket of OpenPublisher. Lines go out ahead of their answers. When
+ * headwayd leaves, its successor gets the lines without an answer (decision 173). */
+#include "config.h"
+
+#include "base/line-buffer.h"
+#include "lib/dbus.h"
+#include "lib/error.h"
+#include "lib/outlet.h"
+
+#include <errno.h>
+#include <glib-unix.h>
+#include <glib/gi18n-lib.h>
+#include <sys/socket.h>
+
+#define DELAY_MAX_MS 1000
+#define CLOSING_MS   2000
+#define PIECE_BYTES  (64 * 1024)
+#define ID_PREFIX    "{\"id\":"
+
+typedef struct
+{
+  HwOutlet outlet;
+  HwRemote remote;       /* open while the socket is being opened */
+  GSource *retry_source; /* owned, nullable, as are the sources below */
+  GSource *held_source;
+  GSource *read_source;
+  GSource *write_source;
+  int fd; /* owned, -1: closed */
+  HwLineBuffer answers;
+
+  GError *held;     /* owned, nullable: an answer to the first line that does not count yet */
+  GError *refusal;  /* owned, nullable: has stopped the stream, with `stop_on_error` */
+  guint64 last_id;  /* of the last answer */
+  guint n_in_doubt; /* lines that were sent before the last break */
+  gboolean was_open;
+  gint64 away_since_us; /* 0: headwayd is there */
+  guint delay_ms;
+} Outlet;
+
+static gboolean push (HwOutlet *outlet);
+static gboolean open_socket (gpointer user_data);
+
+static void
+close_socket (Outlet *self)
+{
+  hw_remote_close (&self->remote);
+  hw_source_clear (&self->retry_source);
+  hw_source_clear (&self->held_source);
+  hw_source_clear (&self->read_source);
+  hw_source_clear (&self->write_source);
+  hw_line_buffer_clear (&self->answers);
+  g_clear_error (&self->held);
+  if (self->fd >= 0)
+    close (self->fd);
+  self->fd = -1;
+}
+
+/* --- Breaks --------------------------------------------------------------------------------- */
+
+/* The next line begins anew, as the first one did. */
+static void
+give_up (Outlet *self, const GError *reason)
+{
+  g_autoptr (GError) error = g_error_copy (reason);
+
+  if (self->n_in_doubt > 0 && hw_failure_is_passing (error))
+    error->code = HEADWAY_ERROR_IN_DOUBT;
+  close_socket (self);
+  self->was_open = FALSE;
+  self->away_since_us = 0;
+  self->n_in_doubt = 0;
+  hw_outlet_give_up (&self->outlet, error);
+}
+
+static void
+retry (Outlet *self, const GError *reason)
+{
+  gint64 patience_us = hw_pump_get_link (self->outlet.pump)->retry_ms * G_TIME_SPAN_MILLISECOND;
+  gint64 now_us = g_get_monotonic_time ();
+  gboolean is_new = self->away_since_us == 0;
+
+  if (is_new)
+    self->away_since_us = now_us;
+  if (!hw_failure_is_passing (reason) || now_us - self->away_since_us >= patience_us)
+    {
+      give_up (self, reason);
+      return;
+    }
+  if (is_new)
+    self->outlet.waiting (self->outlet.publisher, reason);
+  close_socket (self);
+  self->delay_ms = hw_next_delay (is_new ? 0 : self->delay_ms, DELAY_MAX_MS);
+  self->retry_source =
+    hw_pump_add (self->outlet.pump, g_timeout_source_new (self->delay_ms), open_socket, self);
+}
+
+/* headwayd has closed the socket, behind all its answers. It publishes no line behind one that it
+ * has answered with a stop. */
+static void
+take_break (Outlet *self)
+{
+  g_autoptr (GError) stop = g_steal_pointer (&self->held);
+
+  self->n_in_doubt = stop == NULL ? hw_line_window_get_n_sent (self->outlet.window) : 0;
+  close_socket (self);
+  hw_line_window_rewind (self->outlet.window);
+  if (self->refusal != NULL)
+    give_up (self, self->refusal);
+  else if (stop != NULL)
+    retry (self, stop);
+  else
+    push (&self->outlet);
+}
+
+/* --- Answers -------------------------------------------------------------------------------- */
+
+static guint64
+read_id (const char *answer, gsize length)
+{
+  guint64 id = 0;
+
+  if (length < strlen (ID_PREFIX) || memcmp (answer, ID_PREFIX, strlen (ID_PREFIX)) != 0)
+    return 0;
+  for (gsize i = strlen (ID_PREFIX); i < length && g_ascii_isdigit (answer[i]); i++)
+    id = id * 10 + (guint64) (answer[i] - '0');
+  return id;
+}
+
+static void
+refuse_line (Outlet *self)
+{
+  g_autoptr (GError) error = g_steal_pointer (&self->held);
+
+  hw_source_clear (&self->held_source);
+  self->away_since_us = 0;
+  hw_outlet_answer (&self->outlet, 0, error);
+  if (self->outlet.stop_on_error && self->refusal == NULL)
+    self->refusal = g_steal_pointer (&error);
+}
+
+static gboolean
+on_still_open (gpointer user_data)
+{
+  refuse_line (user_data);
+  return G_SOURCE_REMOVE;
+}
+
+/* A line that is too long is refused before its end is sent. A headwayd that stops answers as one
+ * with a full disk does, but then closes the socket. */
+static void
+settle_held (Outlet *self)
+{
+  if (self->held == NULL || hw_line_window_get_n_sent (self->outlet.window) == 0)
+    return;
+  if (!hw_failure_is_passing (self->held))
+    refuse_line (self);
+  else if (self->held_source == NULL)
+    self->held_source =
+      hw_pump_add (self->outlet.pump, g_timeout_source_new (CLOSING_MS), on_still_open, self);
+}
+
+/* headwayd refuses a line in the words of HTTP. */
+static void
+take_answer (Outlet *self, const char *answer, gsize length)
+{
+  guint64 id = read_id (answer, length);
+  g_autofree char *json = NULL;
+
+  /* A further answer shows that nothing has stopped: headwayd refused that line alone. */
+  if (self->held != NULL)
+    refuse_line (self);
+  if (id > 0)
+    {
+      self->last_id = id;
+      self->away_since_us = 0;
+      hw_outlet_answer (&self->outlet, id, NULL);
+      return;
+    }
+  json = g_strndup (answer, length);
+  self->held = hw_failure_from_json (400, json);
+  settle_held (self);
+}
+
+/* Reads answers even after a failed write, because they tell what headwayd has published. */
+static gboolean
+on_readable (int fd, GIOCondition condition, gpointer user_data)
+{
+  Outlet *self = user_data;
+  const char *answer;
+  gsize length;
+  ssize_t size = recv (fd, hw_line_buffer_reserve (&self->answers, PIECE_BYTES, &length),
+                       PIECE_BYTES, MSG_DONTWAIT);
+
+  if (size < 0 && (errno == EAGAIN || errno == EINTR))
+    return G_SOURCE_CONTINUE;
+  if (size <= 0)
+    {
+      take_break (self);
+      return G_SOURCE_REMOVE;
+    }
+  hw_line_buffer_commit (&self->answers, (gsize) size);
+  while (hw_line_buffer_next (&self->answers, HW_LINE_MAX, &answer, &length) >= HW_LINE_BLANK)
+    take_answer (self, answer, length);
+  return G_SOURCE_CONTINUE;
+}
+
+/* --- Opening -------------------------------------------------------------------------------- */
+
+static void
+on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  Outlet *self = user_data;
+  g_autoptr (GError) error = NULL;
+
+  self->fd = hw_remote_finish_fd (&self->remote, result, &error);
+  hw_remote_close (&self->remote);
+  if (self->fd < 0)
+    {
+      retry (self, error);
+      return;
+    }
+  self->read_source = hw_pump_add (self->outlet.pump, g_unix_fd_source_new (self->fd, G_IO_IN),
+                                   G_SOURCE_FUNC (on_readable), self);
+  if (self->away_since_us > 0)
+    self->outlet.resumed (self->outlet.publisher, self->n_in_doubt);
+  self->was_open = TRUE;
+  self->n_in_doubt = 0;
+  push (&self->outlet);
+}
+
+static void
+call_open_publisher (Outlet *self)
+{
+  hw_remote_call (&self->remote, HW_DBUS_BUS_INTERFACE, "OpenPublisher",
+                  g_variant_new_parsed ("('ndjson', {'on-error': <%s>})",
+                                        self->outlet.stop_on_error ? "stop" : "continue"),
+                  on_opened);
+}
+
+static void
+on_bus_made (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  Outlet *self = user_data;
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) reply = hw_remote_finish (&self->remote, result, "o", &error);
+
+  if (reply != NULL)
+    call_open_publisher (self);
+  else
+    retry (self, error);
+}
+
+/* No more lines can have been published than the bus has new ids. */
+static void
+on_last_id (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  Outlet *self = user_data;
+  g_autoptr (GVariant) reply = hw_remote_finish (&self->remote, result, "v", NULL);
+  g_autoptr (GVariant) id = NULL;
+
+  if (reply != NULL)
+    g_variant_get (reply, "(v)", &id);
+  if (id != NULL && g_variant_is_of_type (id, G_VARIANT_TYPE_UINT64))
+    self->n_in_doubt = (guint) MIN (self->n_in_doubt, g_variant_get_uint64 (id) - self->last_id);
+  call_open_publisher (self);
+}
+
+/* A second socket neither starts headwayd nor makes the bus, so that an operator can end both. */
+static gboolean
+open_socket (gpointer user_data)
+{
+  Outlet *self = user_data;
+  g_autoptr (GError) error = NULL;
+
+  hw_source_clear (&self->retry_source);
+  if (!hw_remote_open (&self->remote, self->outlet.pump, self->outlet.bus, self, &error) ||
+      !hw_remote_check_fds (&self->remote, &error))
+    {
+      give_up (self, error);
+      return G_SOURCE_REMOVE;
+    }
+  self->remote.may_start = !self->was_open;
+  if (self->was_open)
+    hw_remote_call (&self->remote, HW_DBUS_PROPERTIES_INTERFACE, "Get",
+                    g_variant_new ("(ss)", HW_DBUS_BUS_INTERFACE, "LastEventId"), on_last_id);
+  else
+    hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",
+                    g_variant_new ("(s)", self->outlet.bus), on_bus_made);
+  return G_SOURCE_REMOVE;
+}
+
+/* --- Sending -------------------------------------------------------------------------------- */
+
+static gboolean
+on_writable (int fd, GIOCondition condition, gpointer user_data)
+{
+  Outlet *self = user_data;
+
+  hw_source_clear (&self->write_source);
+  push (&self->outlet);
+  return G_SOURCE_REMOVE;
+}
+
+/* Leaves errors to on_readable(), which still finds the answers before the break. */
+static gboolean
+send_lines (Outlet *self, const char *lines, gsize length)
+{
+  ssize_t sent = send (self->fd, lines, length, MSG_DONTWAIT | MSG_NOSIGNAL);
+
+  if (sent < 0 && errno != EAGAIN && errno != EINTR)
+    return FALSE;
+  hw_line_window_add_sent (self->outlet.window, (gsize) MAX (sent, 0));
+  settle_held (self);
+  if (sent < (ssize_t) length)
+    self->write_source = hw_pump_add (self->outlet.pump, g_unix_fd_source_new (self->fd, G_IO_OUT),
+                                      G_SOURCE_FUNC (on_writable), self);
+  return self->write_source == NULL;
+}
+
+static gboolean
+push (HwOutlet *outlet)
+{
+  Outlet *self = (Outlet *) outlet;
+  g_autoptr (GError) absence = NULL;
+  gsize length;
+  const char *lines = hw_line_window_get_unsent (outlet->window, &length);
+
+  if (length == 0 || self->refusal != NULL)
+    return TRUE;
+  if (self->write_source != NULL || self->retry_source != NULL || self->remote.pump != NULL)
+    return FALSE;
+  if (self->fd >= 0)
+    return send_lines (self, lines, length);
+  absence = g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE, _ ("headwayd has gone"));
+  if (self->was_open)
+    retry (self, absence);
+  else
+    open_socket (self);
+  return FALSE;
+}
+
+static void
+free_outlet (HwOutlet *outlet)
+{
+  Outlet *self = (Outlet *) outlet;
+
+  close_socket (self);
+  g_clear_error (&self->refusal);
+  g_free (self);
+}
+
+HwOutlet *
+hw_dbus_outlet_new (const HwOutlet *outlet)
+{
+  Outlet *self = g_new (Outlet, 1);
+
+  *self = (Outlet){ .outlet = *outlet, .fd = -1 };
+  self->outlet.push = push;
+  self->outlet.free = free_outlet;
+  return &self->outlet;
+}

@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/dbus.h"
+
+#include "lib/error.h"
+
+#include <gio/gunixfdlist.h>
+#include <glib/gi18n-lib.h>
+
+gboolean
+hw_remote_open (HwRemote *self, HwPump *pump, const char *bus, gpointer user_data, GError **error)
+{
+  *self = (HwRemote){
+    .pump = pump,
+    .bus = bus,
+    .user_data = user_data,
+    .connection = hw_link_connect (hw_pump_get_link (pump), NULL, error),
+    .cancellable = g_cancellable_new (),
+    .may_start = TRUE,
+    .timeout_ms = HW_CALL_TIMEOUT_MS,
+  };
+  return self->connection != NULL;
+}
+
+void
+hw_remote_close (HwRemote *self)
+{
+  hw_cancellable_clear (&self->cancellable);
+  hw_source_clear (&self->hangup_source);
+  if (self->watch != 0)
+    g_dbus_connection_signal_unsubscribe (self->connection, self->watch);
+  g_clear_object (&self->connection);
+  g_free (self->daemon);
+  g_free (self->object);
+  g_free (self->new_owner);
+  *self = (HwRemote){ 0 };
+}
+
+/* --- Watching ------------------------------------------------------------------------------- */
+
+static void
+on_owner_changed (GDBusConnection *connection,
+                  const char *sender,
+                  const char *path,
+                  const char *interface,
+                  const char *signal,
+                  GVariant *parameters,
+                  gpointer user_data)
+{
+  HwRemote *self = user_data;
+
+  g_free (self->new_owner);
+  g_variant_get_child (parameters, 2, "s", &self->new_owner);
+}
+
+static gboolean
+on_hangup (GSocket *socket, GIOCondition condition, gpointer user_data)
+{
+  ((HwRemote *) user_data)->is_gone = TRUE;
+  return G_SOURCE_REMOVE;
+}
+
+/* Watches the socket, because the signal `closed` of the connection comes in another context. */
+void
+hw_remote_watch (HwRemote *self, const char *name)
+{
+  GIOStream *stream = g_dbus_connection_get_stream (self->connection);
+
+  hw_pump_enter (self->pump);
+  self->watch =
+    g_dbus_connection_signal_subscribe (self->connection, HW_DBUS_DRIVER_NAME,
+                                        HW_DBUS_DRIVER_INTERFACE, "NameOwnerChanged",
+                                        HW_DBUS_DRIVER_PATH, name, G_DBUS_SIGNAL_FLAGS_NONE,
+                                        on_owner_changed, self, NULL);
+  hw_pump_leave (self->pump);
+  self->is_gone = g_dbus_connection_is_closed (self->connection);
+  if (!self->is_gone && G_IS_SOCKET_CONNECTION (stream))
+    {
+      GSocket *socket = g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream));
+
+      self->hangup_source =
+        hw_pump_add (self->pump, g_socket_create_source (socket, G_IO_HUP, NULL),
+                     G_SOURCE_FUNC (on_hangup), self);
+    }
+}
+
+/* --- Calls ---------------------------------------------------------------------------------- */
+
+static GDBusMessage *
+create_call (HwRemote *self, const char *interface, const char *method)
+{
+  g_autofree char *path = NULL;
+
+  /* A successor may have another object at the same path, so these calls name one headwayd. */
+  if (g_str_equal (interface, HW_DBUS_SUBSCRIPTION_INTERFACE) ||
+      g_str_equal (interface, HW_DBUS_REGISTRATION_INTERFACE))
+    return g_dbus_message_new_method_call (self->daemon, self->object, interface, method);
+  if (self->bus != NULL && !g_str_equal (interface, HW_DBUS_MANAGER_INTERFACE))
+    path = hw_dbus_path_of_bus (self->bus);
+  return g_dbus_message_new_method_call (HW_DBUS_NAME, path != NULL ? path : HW_DBUS_PATH,
+                                         interface, method);
+}
+
+void
+hw_remote_call (HwRemote *self,
+                const char *interface,
+                const char *method,
+                GVariant *parameters,
+                GAsyncReadyCallback callback)
+{
+  g_autoptr (GDBusMessage) message = create_call (self, interface, method);
+
+  g_dbus_message_set_body (message, parameters);
+  g_dbus_message_set_flags (message,
+                            (self->may_start ? 0 : G_DBUS_MESSAGE_FLAGS_NO_AUTO_START) |
+                              (callback != NULL ? 0 : G_DBUS_MESSAGE_FLAGS_NO_REPLY_EXPECTED));
+  if (callback == NULL)
+    {
+      g_dbus_connection_send_message (self->connection, message, G_DBUS_SEND_MESSAGE_FLAGS_NONE,
+                                      NULL, NULL);
+      return;
+    }
+  hw_pump_enter (self->pump);
+  g_dbus_connection_send_message_with_reply (self->connection, message,
+                                             G_DBUS_SEND_MESSAGE_FLAGS_NONE, self->timeout_ms, NULL,
+                                             self->cancellable, hw_pump_on_ready,
+                                             hw_pump_track (self->pump, self->cancellable, callback,
+                                                            self->user_data));
+  hw_pump_leave (self->pump);
+}
+
+static GDBusMessage *
+take_reply (HwRemote *self, GAsyncResult *result, const char *signature, GError **error)
+{
+  g_autoptr (GError) failure = NULL;
+  g_autoptr (GDBusMessage) reply = NULL;
+
+  reply = g_dbus_connection_send_message_with_reply_finish (self->connection, result, &failure);
+  if (reply == NULL || g_dbus_message_to_gerror (reply, &failure))
+    g_propagate_error (error, headway_error_from_dbus (failure, self->bus));
+  else if (!g_str_equal (g_dbus_message_get_signature (reply), signature))
+    g_propagate_error (error, hw_failure_new_stranger ());
+  else
+    return g_steal_pointer (&reply);
+  return NULL;
+}
+
+GVariant *
+hw_remote_finish (HwRemote *self, GAsyncResult *result, const char *signature, GError **error)
+{
+  g_autoptr (GDBusMessage) reply = take_reply (self, result, signature, error);
+
+  if (reply == NULL)
+    return NULL;
+  return g_variant_ref_sink (*signature != '\0' ? g_dbus_message_get_body (reply)
+                                                : g_variant_new ("()"));
+}
+
+GVariant *
+hw_remote_finish_object (HwRemote *self,
+                         GAsyncResult *result,
+                         const char *signature,
+                         GError **error)
+{
+  g_autoptr (GDBusMessage) reply = take_reply (self, result, signature, error);
+
+  if (reply == NULL)
+    return NULL;
+  g_free (self->daemon);
+  g_free (self->object);
+  self->daemon = g_strdup (g_dbus_message_get_sender (reply));
+  g_variant_get_child (g_dbus_message_get_body (reply), 0, "o", &self->object);
+  return g_variant_ref (g_dbus_message_get_body (reply));
+}
+
+static gboolean
+refuse_fds (GError **error)
+{
+  return hw_failure_refuse (error, HEADWAY_ERROR_NOT_SUPPORTED,
+                            _ ("the message bus passes no descriptors"));
+}
+
+int
+hw_remote_finish_fd (HwRemote *self, GAsyncResult *result, GError **error)
+{
+  g_autoptr (GDBusMessage) reply = take_reply (self, result, "h", error);
+  GUnixFDList *fds = reply != NULL ? g_dbus_message_get_unix_fd_list (reply) : NULL;
+  int fd =
+    fds != NULL && g_unix_fd_list_get_length (fds) == 1 ? g_unix_fd_list_get (fds, 0, NULL) : -1;
+
+  if (reply != NULL && fd < 0)
+    refuse_fds (error);
+  return fd;
+}
+
+void
+hw_remote_await_object (HwRemote *self, const gboolean *is_calling)
+{
+  gint64 deadline_us = g_get_monotonic_time () + G_USEC_PER_SEC;
+
+  while (*is_calling && g_get_monotonic_time () < deadline_us)
+    hw_pump_wait (self->pump, NULL, deadline_us);
+}
+
+gboolean
+hw_remote_check_fds (HwRemote *self, GError **error)
+{
+  return (g_dbus_connection_get_capabilities (self->connection) &
+          G_DBUS_CAPABILITY_FLAGS_UNIX_FD_PASSING) != 0 ||
+         refuse_fds (error);
+}

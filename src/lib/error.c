@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Turns the errors of D-Bus and of HTTP into the same HEADWAY_ERROR. */
+#include "config.h"
+
+#include "lib/error.h"
+
+#include "base/error.h"
+#include "base/json-slice.h"
+#include "base/names.h"
+
+#include <glib/gi18n-lib.h>
+
+#define RETRY_PREFIX     "retry-after-ms="
+#define RETRY_DEFAULT_MS 100
+#define RETRY_MAX_MS     10000
+
+/* The codes of headwayd follow the library's own, in the order of hw_error_table. */
+#define FIRST_CODE HEADWAY_ERROR_INVALID_NAME
+G_STATIC_ASSERT (HEADWAY_ERROR_KEY_REUSED - FIRST_CODE == HW_N_ERRORS - 1);
+
+typedef HwFailure HeadwayErrorPrivate;
+
+static void
+headway_error_private_init (HwFailure *self)
+{
+  *self = (HwFailure){ .retry_ms = RETRY_DEFAULT_MS };
+}
+
+static void
+headway_error_private_copy (const HwFailure *from, HwFailure *to)
+{
+  *to = *from;
+}
+
+static void
+headway_error_private_clear (HwFailure *self)
+{
+}
+
+/**
+ * headway_error_quark:
+ *
+ * Gets the domain of the errors of this library.
+ *
+ * Returns: the domain
+ */
+G_DEFINE_EXTENDED_ERROR (HeadwayError, headway_error)
+
+HwFailure *
+hw_failure_of (const GError *error)
+{
+  return headway_error_get_private (error);
+}
+
+static const char *
+get_name (guint index)
+{
+  return hw_error_table[index].dbus_name + strlen (HW_DBUS_ERROR_PREFIX);
+}
+
+/* @code: counts if @name is none of hw_error_table. */
+static GError *
+create_named (const char *name, HeadwayError code, const char *message)
+{
+  GError *error = g_error_new_literal (HEADWAY_ERROR, code, message);
+  HwFailure *failure = hw_failure_of (error);
+  const char *retry = g_strrstr (message, RETRY_PREFIX);
+
+  for (guint i = 0; i < HW_N_ERRORS; i++)
+    if (g_str_equal (get_name (i), name))
+      error->code = FIRST_CODE + (int) i;
+  g_strlcpy (failure->name, name, sizeof failure->name);
+  if (retry != NULL)
+    {
+      guint64 wait_ms = g_ascii_strtoull (retry + strlen (RETRY_PREFIX), NULL, 10);
+
+      failure->retry_ms = (guint) CLAMP (wait_ms, 1, RETRY_MAX_MS);
+    }
+  return error;
+}
+
+gboolean
+hw_failure_refuse (GError **error, HeadwayError code, const char *format, ...)
+{
+  g_autofree char *message = NULL;
+  va_list arguments;
+
+  va_start (arguments, format);
+  message = g_strdup_vprintf (format, arguments);
+  va_end (arguments);
+  g_propagate_error (error, create_named (get_name (code - FIRST_CODE), code, message));
+  return FALSE;
+}
+
+GError *
+hw_failure_new_absence (void)
+{
+  return g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
+                              _ ("headwayd is not running on this message bus"));
+}
+
+GError *
+hw_failure_new_message_bus_gone (void)
+{
+  return g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_FAILED, _ ("the message bus is gone"));
+}
+
+GError *
+hw_failure_new_stranger (void)
+{
+  return g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
+                              _ ("the answer has an unknown form: is this a headwayd?"));
+}
+
+gboolean
+hw_failure_is_passing (const GError *error)
+{
+  return hw_failure_is (error, HEADWAY_ERROR_UNAVAILABLE) ||
+         hw_failure_is (error, HEADWAY_ERROR_CLOSED);
+}
+
+/**
+ * headway_error_get_name:
+ * @error: any error
+ *
+ * Gets the name under which a request was refused, such as `InvalidTopic` or `HTTP 401`, for
+ * messages in C. Programs decide by the code.
+ *
+ * Returns: (nullable): the name; `NULL` if nobody refused, as when headwayd is away
+ */
+const char *
+headway_error_get_name (const GError *error)
+{
+  g_return_val_if_fail (error != NULL, NULL);
+
+  if (error->domain != HEADWAY_ERROR || *hw_failure_of (error)->name == '\0')
+    return NULL;
+  return hw_failure_of (error)->name;
+}
+
+/* --- D-Bus ---------------------------------------------------------------------------------- */
+
+static gboolean
+is_dbus (const GError *error, GDBusError code)
+{
+  return g_error_matches (error, G_DBUS_ERROR, (int) code);
+}
+
+/**
+ * headway_error_from_dbus:
+ * @error: the error of a call on [property@Headway.Client:connection]
+ * @bus: (nullable): the bus that was called; an unknown object then means `NO_SUCH_BUS`
+ *
+ * Converts the error of a D-Bus method that this library does not wrap.
+ *
+ * Returns: (transfer full): the error as the library would report it
+ */
+GError *
+headway_error_from_dbus (const GError *error, const char *bus)
+{
+  g_autoptr (GError) plain = g_error_copy (error);
+  g_autofree char *remote = g_dbus_error_get_remote_error (error);
+  const char *dot = remote != NULL ? strrchr (remote, '.') : NULL;
+  GError *converted = NULL;
+
+  g_dbus_error_strip_remote_error (plain);
+  if (error->domain == HEADWAY_ERROR || g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
+    return g_steal_pointer (&plain);
+  if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CLOSED))
+    return hw_failure_new_message_bus_gone ();
+  if (is_dbus (error, G_DBUS_ERROR_SERVICE_UNKNOWN) ||
+      is_dbus (error, G_DBUS_ERROR_NAME_HAS_NO_OWNER))
+    return hw_failure_new_absence ();
+  /* The message bus answers so when it could not activate headwayd. */
+  if (is_dbus (error, G_DBUS_ERROR_TIMED_OUT) ||
+      (remote != NULL && g_str_has_prefix (remote, "org.freedesktop.DBus.Error.Spawn.")))
+    return g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
+                        _ ("headwayd does not start; “journalctl --unit=headwayd” says why, with "
+                           "--user for your own instance (%s)"),
+                        plain->message);
+  if (bus != NULL && (is_dbus (error, G_DBUS_ERROR_UNKNOWN_OBJECT) ||
+                      is_dbus (error, G_DBUS_ERROR_UNKNOWN_METHOD) ||
+                      is_dbus (error, G_DBUS_ERROR_UNKNOWN_INTERFACE)))
+    {
+      hw_failure_refuse (&converted, HEADWAY_ERROR_NO_SUCH_BUS, _ ("there is no bus \"%s\""), bus);
+      return converted;
+    }
+  converted = create_named (dot != NULL ? dot + 1 : "", HEADWAY_ERROR_FAILED, plain->message);
+  if (is_dbus (error, G_DBUS_ERROR_ACCESS_DENIED))
+    converted->code = HEADWAY_ERROR_NOT_AUTHORIZED;
+  if (is_dbus (error, G_DBUS_ERROR_NO_REPLY) || is_dbus (error, G_DBUS_ERROR_DISCONNECTED) ||
+      is_dbus (error, G_DBUS_ERROR_TIMEOUT) ||
+      g_error_matches (error, G_IO_ERROR, G_IO_ERROR_TIMED_OUT))
+    {
+      converted->code = HEADWAY_ERROR_UNAVAILABLE;
+      hw_failure_of (converted)->is_unanswered = TRUE;
+    }
+  return converted;
+}
+
+/* --- HTTP ----------------------------------------------------------------------------------- */
+
+/* A word that exists over HTTP only, such as "invalid_request", gets a name of the same form. */
+static char *
+name_of_word (const char *word)
+{
+  char *name;
+
+  for (guint i = 0; i < HW_N_ERRORS; i++)
+    if (g_str_equal (hw_error_table[i].word, word))
+      return g_strdup (get_name (i));
+  name = hw_name_to_camel_case (word);
+  *name = g_ascii_toupper (*name);
+  return name;
+}
+
+static HeadwayError
+code_of_status (guint status)
+{
+  if (status == 400)
+    return HEADWAY_ERROR_INVALID_OPTION;
+  if (status == 401 || status == 403)
+    return HEADWAY_ERROR_NOT_AUTHORIZED;
+  return status >= 502 && status <= 504 ? HEADWAY_ERROR_UNAVAILABLE : HEADWAY_ERROR_FAILED;
+}
+
+GError *
+hw_failure_from_json (guint status, const char *body)
+{
+  g_autofree char *word = hw_json_text_dup_string (body, "code");
+  g_autofree char *text = hw_json_text_dup_string (body, "error");
+  g_autofree char *name = word != NULL ? name_of_word (word) : g_strdup_printf ("HTTP %u", status);
+  guint64 wait_ms = hw_json_text_get_uint64 (body, "retryAfterMs");
+  GError *error = create_named (name, code_of_status (status),
+                                text != NULL ? text : _ ("the server gave no reason"));
+
+  if (wait_ms > 0)
+    hw_failure_of (error)->retry_ms = (guint) MIN (wait_ms, RETRY_MAX_MS);
+  /* A proxy answers so when its own connection to headwayd broke. */
+  hw_failure_of (error)->is_unanswered = status == 502 || status == 504;
+  return error;
+}

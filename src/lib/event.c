@@ -1,0 +1,815 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* An event has three forms on the wire: a tuple on D-Bus, the envelope (decision 51), and the
+ * object that publishers send. */
+#include "config.h"
+
+#include "lib/event.h"
+
+#include "base/json.h"
+#include "base/limits.h"
+#include "base/names.h"
+#include "lib/error.h"
+#include "lib/properties.h"
+
+#include <glib/gi18n-lib.h>
+
+#define DEFAULT_TYPE "message"
+
+/**
+ * HeadwayEvent:
+ *
+ * An event: a topic, JSON data, and who published it.
+ *
+ * An event that was received never changes, and may go to any thread.
+ */
+G_DEFINE_FINAL_TYPE (HeadwayEvent, headway_event, G_TYPE_OBJECT)
+
+/* --- Properties ----------------------------------------------------------------------------- */
+
+static void
+install_properties (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
+    /**
+     * HeadwayEvent:id:
+     *
+     * The number of the event on its bus, 1 to 2^53-1. A notice and an event that is not published
+     * have 0.
+     */
+    { "id", G_TYPE_UINT64, offsetof (HeadwayEvent, id), HW_READ_ONLY },
+    /**
+     * HeadwayEvent:topic:
+     *
+     * The topic, such as `weather.wind`.
+     */
+    { "topic", G_TYPE_STRING, offsetof (HeadwayEvent, topic), HW_WRITABLE },
+    /**
+     * HeadwayEvent:data:
+     *
+     * JSON text, byte for byte as it was published.
+     */
+    { "data", G_TYPE_STRING, offsetof (HeadwayEvent, data), HW_WRITABLE },
+    /**
+     * HeadwayEvent:event-type:
+     *
+     * The type; `message` where none is given.
+     */
+    { "event-type", G_TYPE_STRING, offsetof (HeadwayEvent, event_type), HW_WRITABLE },
+    /**
+     * HeadwayEvent:principal:
+     *
+     * The publisher; empty for the system principal. `NULL` publishes as the caller.
+     */
+    { "principal", G_TYPE_STRING, offsetof (HeadwayEvent, principal), HW_WRITABLE },
+    /**
+     * HeadwayEvent:originator:
+     *
+     * A name that the publishing program gives itself.
+     */
+    { "originator", G_TYPE_STRING, offsetof (HeadwayEvent, originator), HW_WRITABLE },
+    /**
+     * HeadwayEvent:meta:
+     *
+     * A JSON object with facts about the event.
+     */
+    { "meta", G_TYPE_STRING, offsetof (HeadwayEvent, meta), HW_WRITABLE },
+    /**
+     * HeadwayEvent:retain:
+     *
+     * Whether the bus keeps the event as the last value of its topic. Only for publishing.
+     */
+    { "retain", G_TYPE_BOOLEAN, offsetof (HeadwayEvent, retain), HW_WRITABLE },
+    /**
+     * HeadwayEvent:key:
+     *
+     * A name for the publish: a repetition with the same key publishes nothing.
+     */
+    { "key", G_TYPE_STRING, offsetof (HeadwayEvent, key), HW_WRITABLE },
+    /**
+     * HeadwayEvent:final:
+     *
+     * Whether readers in mode `routed` lose this event last.
+     */
+    { "final", G_TYPE_BOOLEAN, offsetof (HeadwayEvent, final), HW_WRITABLE },
+    /**
+     * HeadwayEvent:timestamp:
+     *
+     * Microseconds since 1970 by the clock of headwayd, exact to the millisecond; 0 if unknown.
+     */
+    { "timestamp", G_TYPE_INT64, offsetof (HeadwayEvent, timestamp), HW_READ_ONLY },
+    /**
+     * HeadwayEvent:lost:
+     *
+     * How many events are missing right before this one; with a filter at most so many. -1 means
+     * that some may be missing, and nobody knows how many.
+     */
+    { "lost", G_TYPE_INT64, offsetof (HeadwayEvent, lost), HW_READ_ONLY },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+/**
+ * headway_event_get_id:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:id].
+ *
+ * Returns: the value
+ */
+guint64
+headway_event_get_id (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), 0);
+
+  return self->id;
+}
+
+/**
+ * headway_event_get_topic:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:topic].
+ *
+ * Returns: the value
+ */
+const char *
+headway_event_get_topic (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
+
+  return self->topic;
+}
+
+/**
+ * headway_event_set_topic:
+ * @self: an event
+ * @value: the new value
+ *
+ * Sets [property@Headway.Event:topic].
+ */
+void
+headway_event_set_topic (HeadwayEvent *self, const char *value)
+{
+  g_object_set (self, "topic", value, NULL);
+}
+
+/**
+ * headway_event_get_data:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:data].
+ *
+ * Returns: the value
+ */
+const char *
+headway_event_get_data (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
+
+  return self->data;
+}
+
+/**
+ * headway_event_set_data:
+ * @self: an event
+ * @value: the new value
+ *
+ * Sets [property@Headway.Event:data].
+ */
+void
+headway_event_set_data (HeadwayEvent *self, const char *value)
+{
+  g_object_set (self, "data", value, NULL);
+}
+
+/**
+ * headway_event_get_event_type:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:event-type].
+ *
+ * Returns: the value
+ */
+const char *
+headway_event_get_event_type (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
+
+  return self->event_type != NULL ? self->event_type : DEFAULT_TYPE;
+}
+
+/**
+ * headway_event_set_event_type:
+ * @self: an event
+ * @value: the new value
+ *
+ * Sets [property@Headway.Event:event-type].
+ */
+void
+headway_event_set_event_type (HeadwayEvent *self, const char *value)
+{
+  g_object_set (self, "event-type", value, NULL);
+}
+
+/**
+ * headway_event_get_principal:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:principal].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_event_get_principal (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
+
+  return self->principal;
+}
+
+/**
+ * headway_event_set_principal:
+ * @self: an event
+ * @value: (nullable): the new value
+ *
+ * Sets [property@Headway.Event:principal].
+ */
+void
+headway_event_set_principal (HeadwayEvent *self, const char *value)
+{
+  g_object_set (self, "principal", value, NULL);
+}
+
+/**
+ * headway_event_get_originator:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:originator].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_event_get_originator (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
+
+  return self->originator;
+}
+
+/**
+ * headway_event_set_originator:
+ * @self: an event
+ * @value: (nullable): the new value
+ *
+ * Sets [property@Headway.Event:originator].
+ */
+void
+headway_event_set_originator (HeadwayEvent *self, const char *value)
+{
+  g_object_set (self, "originator", value, NULL);
+}
+
+/**
+ * headway_event_get_meta:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:meta].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_event_get_meta (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
+
+  return self->meta;
+}
+
+/**
+ * headway_event_set_meta:
+ * @self: an event
+ * @value: (nullable): the new value
+ *
+ * Sets [property@Headway.Event:meta].
+ */
+void
+headway_event_set_meta (HeadwayEvent *self, const char *value)
+{
+  g_object_set (self, "meta", value, NULL);
+}
+
+/**
+ * headway_event_get_retain:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:retain].
+ *
+ * Returns: the value
+ */
+gboolean
+headway_event_get_retain (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), FALSE);
+
+  return self->retain;
+}
+
+/**
+ * headway_event_set_retain:
+ * @self: an event
+ * @value: the new value
+ *
+ * Sets [property@Headway.Event:retain].
+ */
+void
+headway_event_set_retain (HeadwayEvent *self, gboolean value)
+{
+  g_object_set (self, "retain", value, NULL);
+}
+
+/**
+ * headway_event_get_key:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:key].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_event_get_key (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
+
+  return self->key;
+}
+
+/**
+ * headway_event_set_key:
+ * @self: an event
+ * @value: (nullable): the new value
+ *
+ * Sets [property@Headway.Event:key].
+ */
+void
+headway_event_set_key (HeadwayEvent *self, const char *value)
+{
+  g_object_set (self, "key", value, NULL);
+}
+
+/**
+ * headway_event_get_final:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:final].
+ *
+ * Returns: the value
+ */
+gboolean
+headway_event_get_final (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), FALSE);
+
+  return self->final;
+}
+
+/**
+ * headway_event_set_final:
+ * @self: an event
+ * @value: the new value
+ *
+ * Sets [property@Headway.Event:final].
+ */
+void
+headway_event_set_final (HeadwayEvent *self, gboolean value)
+{
+  g_object_set (self, "final", value, NULL);
+}
+
+/**
+ * headway_event_get_timestamp:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:timestamp].
+ *
+ * Returns: the value
+ */
+gint64
+headway_event_get_timestamp (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), 0);
+
+  return self->timestamp;
+}
+
+/**
+ * headway_event_get_lost:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:lost].
+ *
+ * Returns: the value
+ */
+gint64
+headway_event_get_lost (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), 0);
+
+  return self->lost;
+}
+
+static void
+headway_event_set_property (GObject *object, guint id, const GValue *value, GParamSpec *spec)
+{
+  HeadwayEvent *self = HEADWAY_EVENT (object);
+
+  g_return_if_fail (!self->is_received);
+
+  hw_properties_set (object, id, value, spec);
+}
+
+static void
+headway_event_get_property (GObject *object, guint id, GValue *value, GParamSpec *spec)
+{
+  if (id == offsetof (HeadwayEvent, event_type))
+    g_value_set_string (value, headway_event_get_event_type (HEADWAY_EVENT (object)));
+  else
+    hw_properties_get (object, id, value, spec);
+}
+
+/* --- Construction --------------------------------------------------------------------------- */
+
+static void
+headway_event_finalize (GObject *object)
+{
+  HeadwayEvent *self = (HeadwayEvent *) object;
+
+  g_free (self->topic);
+  g_free (self->data);
+  g_free (self->event_type);
+  g_free (self->principal);
+  g_free (self->originator);
+  g_free (self->meta);
+  g_free (self->key);
+  g_free (self->envelope);
+  G_OBJECT_CLASS (headway_event_parent_class)->finalize (object);
+}
+
+static void
+headway_event_class_init (HeadwayEventClass *klass)
+{
+  GObjectClass *object_class = G_OBJECT_CLASS (klass);
+
+  install_properties (object_class);
+  object_class->get_property = headway_event_get_property;
+  object_class->set_property = headway_event_set_property;
+  object_class->finalize = headway_event_finalize;
+}
+
+static void
+headway_event_init (HeadwayEvent *self)
+{
+}
+
+/**
+ * headway_event_new:
+ * @topic: a topic, such as `weather.wind`
+ * @data: JSON text
+ *
+ * Makes an event to publish.
+ *
+ * Returns: (transfer full): the event
+ */
+HeadwayEvent *
+headway_event_new (const char *topic, const char *data)
+{
+  HeadwayEvent *self = g_object_new (HEADWAY_TYPE_EVENT, NULL);
+
+  self->topic = g_strdup (topic);
+  self->data = g_strdup (data);
+  return self;
+}
+
+/* --- Reading -------------------------------------------------------------------------------- */
+
+/* `null` means the same as an empty text. */
+static gboolean
+read_text (char **text, HwJsonSlice name, HwJsonSlice value, GError **error)
+{
+  g_free (*text);
+  *text = hw_json_slice_is (value, "null") ? g_strdup ("") : hw_json_slice_dup_string (value);
+  return *text != NULL ||
+         hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("the member %.*s is no string"),
+                            (int) name.length, name.text);
+}
+
+static gboolean
+read_flag (gboolean *flag, HwJsonSlice name, HwJsonSlice value, GError **error)
+{
+  *flag = hw_json_slice_is (value, "true");
+  return *flag || hw_json_slice_is (value, "false") ||
+         hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                            _ ("the member %.*s is neither true nor false"), (int) name.length,
+                            name.text);
+}
+
+static gboolean
+read_json (char **text, HwJsonSlice value)
+{
+  g_free (*text);
+  *text = g_strndup (value.text, value.length);
+  return TRUE;
+}
+
+static gboolean
+read_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **error)
+{
+  if (hw_json_slice_is (name, "\"v\"") || hw_json_slice_is (name, "\"id\""))
+    return TRUE;
+  if (hw_json_slice_is (name, "\"data\""))
+    return read_json (&self->data, value);
+  if (hw_json_slice_is (name, "\"_meta\""))
+    return read_json (&self->meta, value);
+  if (hw_json_slice_is (name, "\"topic\""))
+    return read_text (&self->topic, name, value, error);
+  if (hw_json_slice_is (name, "\"type\""))
+    return read_text (&self->event_type, name, value, error);
+  if (hw_json_slice_is (name, "\"principal\""))
+    return read_text (&self->principal, name, value, error);
+  if (hw_json_slice_is (name, "\"originatorClientId\""))
+    return read_text (&self->originator, name, value, error);
+  if (hw_json_slice_is (name, "\"key\""))
+    return read_text (&self->key, name, value, error);
+  if (hw_json_slice_is (name, "\"retain\""))
+    return read_flag (&self->retain, name, value, error);
+  if (hw_json_slice_is (name, "\"final\""))
+    return read_flag (&self->final, name, value, error);
+  return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                            _ ("there is no member %.*s in an event"), (int) name.length,
+                            name.text);
+}
+
+static void
+fill (char **text, const char *otherwise)
+{
+  if (*text == NULL)
+    *text = g_strdup (otherwise);
+}
+
+static gint64
+read_timestamp (const char *meta)
+{
+  HwJsonSlice value;
+  double milliseconds;
+
+  if (meta == NULL ||
+      !hw_json_slice_get_member (hw_json_slice_of (meta), "serverTimestamp", &value))
+    return 0;
+  milliseconds = g_ascii_strtod (value.text, NULL);
+  return milliseconds > -1e14 && milliseconds < 1e14 ? (gint64) (milliseconds * 1000) : 0;
+}
+
+HeadwayEvent *
+hw_received_from_envelope (HwJsonSlice json)
+{
+  HeadwayEvent *self = headway_event_new (NULL, NULL);
+  HwJsonSliceIter iter;
+  HwJsonSlice name, value;
+  guint64 seq = 0;
+
+  self->is_received = TRUE;
+  self->envelope = g_utf8_make_valid (json.text, (gssize) json.length);
+  hw_json_slice_iter_init (&iter, hw_json_slice_of (self->envelope));
+  while (hw_json_slice_iter_next (&iter, &name, &value))
+    {
+      if (hw_json_slice_is (name, "\"id\""))
+        hw_json_slice_get_uint64 (value, &self->id);
+      else if (hw_json_slice_is (name, "\"resumeId\""))
+        hw_json_slice_get_uint64 (value, &self->resume_id);
+      else if (hw_json_slice_is (name, "\"seq\""))
+        hw_json_slice_get_uint64 (value, &seq);
+      else
+        read_member (self, name, value, NULL);
+    }
+  if (self->id != 0)
+    self->resume_id = self->id;
+  if (seq != 0)
+    self->id = seq;
+  self->timestamp = read_timestamp (self->meta);
+  fill (&self->event_type, "");
+  /* The envelope leaves out a topic that equals the type. */
+  fill (&self->topic, self->id != 0 ? self->event_type : "");
+  fill (&self->principal, "");
+  fill (&self->data, "");
+  return self;
+}
+
+HeadwayEvent *
+hw_received_from_variant (GVariant *tuple, gboolean is_routed)
+{
+  HeadwayEvent *self = headway_event_new (NULL, NULL);
+  g_autoptr (GVariant) extra = NULL;
+
+  g_variant_get (tuple, "(tsssxs@a{sv})", &self->id, &self->topic, &self->event_type,
+                 &self->principal, &self->timestamp, &self->data, &extra);
+  self->is_received = TRUE;
+  self->is_routed = is_routed;
+  self->resume_id = is_routed ? 0 : self->id;
+  self->timestamp -= self->timestamp % 1000;
+  g_variant_lookup (extra, "client", "s", &self->originator);
+  g_variant_lookup (extra, "resume-id", "t", &self->resume_id);
+  if (!g_variant_lookup (extra, "meta", "s", &self->meta))
+    self->meta =
+      g_strdup_printf ("{\"serverTimestamp\":%" G_GINT64_FORMAT "}", self->timestamp / 1000);
+  return self;
+}
+
+static gboolean
+read_draft (HeadwayEvent *self, const char *json, GError **error)
+{
+  HwJsonSliceIter iter;
+  HwJsonSlice name, value;
+
+  if (!g_utf8_validate (json, -1, NULL) ||
+      !hw_json_slice_iter_init (&iter, hw_json_slice_of (json)) || iter.close != '}')
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("no JSON object"));
+  while (hw_json_slice_iter_next (&iter, &name, &value))
+    if (!read_member (self, name, value, error))
+      return FALSE;
+  if (!hw_json_slice_iter_is_complete (&iter))
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("no JSON at byte %u"),
+                              (guint) (iter.cursor - json));
+  return self->data != NULL || hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                                                  _ ("the member \"data\" is missing"));
+}
+
+/**
+ * headway_event_new_from_json:
+ * @json: an object as `POST /bus/{bus}/events` takes it
+ * @defaults: (nullable): has topic, type, principal, originator and flags where @json has none
+ * @error: the place for an error
+ *
+ * Makes an event to publish from its JSON form. The members `id` and `v` are passed over, so the
+ * result of [method@Headway.Event.to_json] can be published again.
+ *
+ * Returns: (transfer full): the event
+ */
+HeadwayEvent *
+headway_event_new_from_json (const char *json, HeadwayEvent *defaults, GError **error)
+{
+  g_autoptr (HeadwayEvent) self = headway_event_new (NULL, NULL);
+
+  g_return_val_if_fail (json != NULL, NULL);
+
+  if (!read_draft (self, json, error))
+    return NULL;
+  if (defaults != NULL)
+    {
+      fill (&self->topic, defaults->topic);
+      fill (&self->event_type, defaults->event_type);
+      fill (&self->principal, defaults->principal);
+      fill (&self->originator, defaults->originator);
+      self->retain |= defaults->retain;
+      self->final |= defaults->final;
+    }
+  fill (&self->topic, self->event_type);
+  return g_steal_pointer (&self);
+}
+
+/* --- Writing -------------------------------------------------------------------------------- */
+
+/* @start: the member up to its value. @text: (nullable). */
+static inline void
+append_text (GString *json, const char *start, const char *text)
+{
+  if (text != NULL)
+    hw_json_append_string (g_string_append (json, start), text, strlen (text));
+}
+
+/* A line end between two tokens becomes a blank. */
+static inline void
+append_json (GString *json, const char *start, const char *text)
+{
+  gsize from = json->len;
+
+  if (text == NULL)
+    return;
+  g_string_append (g_string_append (json, start), text);
+  if (strpbrk (text, "\r\n") != NULL)
+    g_strdelimit (json->str + from, "\r\n", ' ');
+}
+
+static void
+append_envelope (HeadwayEvent *self, GString *json)
+{
+  const char *type = headway_event_get_event_type (self);
+
+  g_string_append_c (json, '{');
+  if (self->resume_id != 0)
+    g_string_append_printf (json, "\"%s\":%" G_GUINT64_FORMAT ",",
+                            self->id != 0 ? "id" : "resumeId", self->resume_id);
+  if (self->id != 0 && self->is_routed)
+    g_string_append_printf (json, "\"seq\":%" G_GUINT64_FORMAT ",", self->id);
+  append_text (json, "\"v\":1,\"type\":", type);
+  append_json (json, ",\"data\":", self->data);
+  if (g_strcmp0 (self->topic, "") != 0 && g_strcmp0 (self->topic, type) != 0)
+    append_text (json, ",\"topic\":", self->topic);
+  if (g_strcmp0 (self->principal, "") != 0)
+    append_text (json, ",\"principal\":", self->principal);
+  append_text (json, ",\"originatorClientId\":", self->originator);
+  append_json (json, ",\"retain\":", self->retain ? "true" : NULL);
+  append_json (json, ",\"_meta\":", self->meta);
+  g_string_append_c (json, '}');
+}
+
+/**
+ * headway_event_to_json:
+ * @self: an event
+ *
+ * Writes the event as the JSON envelope that readers get over HTTP, on one line.
+ *
+ * Returns: (transfer full): the envelope
+ */
+char *
+headway_event_to_json (HeadwayEvent *self)
+{
+  GString *json;
+
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
+
+  json = g_string_new (NULL);
+  if (self->envelope != NULL)
+    append_json (json, "", self->envelope);
+  else
+    append_envelope (self, json);
+  return g_string_free (json, FALSE);
+}
+
+static gboolean
+check_json (const char *text, GError **error)
+{
+  g_autoptr (GError) failure = NULL;
+
+  return hw_json_validate (text, strlen (text), HW_JSON_DEPTH_MAX, NULL, &failure) ||
+         hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, "%s", failure->message);
+}
+
+static inline gboolean
+check_text (const char *name, const char *text, HeadwayError code, GError **error)
+{
+  return text == NULL || g_utf8_validate (text, -1, NULL) ||
+         hw_failure_refuse (error, code, _ ("\"%s\" of the event is no valid UTF-8"), name);
+}
+
+gboolean
+hw_draft_check (const HeadwayEvent *draft, GError **error)
+{
+  if (draft->topic == NULL && draft->event_type == NULL)
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                              _ ("neither a topic nor a type is given"));
+  if (draft->key != NULL && draft->key[strspn (draft->key, HW_KEY_CHARACTERS)] != '\0')
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
+                              _ ("a key has only the characters A-Z a-z 0-9 . _ : @ / -"));
+  return check_json (draft->data != NULL ? draft->data : "", error) &&
+         (draft->meta == NULL || check_json (draft->meta, error)) &&
+         check_text ("topic", draft->topic, HEADWAY_ERROR_INVALID_TOPIC, error) &&
+         check_text ("event-type", draft->event_type, HEADWAY_ERROR_INVALID_TYPE, error) &&
+         check_text ("principal", draft->principal, HEADWAY_ERROR_INVALID_PRINCIPAL, error) &&
+         check_text ("originator", draft->originator, HEADWAY_ERROR_INVALID_OPTION, error);
+}
+
+void
+hw_draft_append_json (const HeadwayEvent *draft, const char *key, GString *json)
+{
+  append_json (json, "{\"data\":", draft->data);
+  append_text (json, ",\"topic\":", draft->topic);
+  append_text (json, ",\"type\":", draft->event_type);
+  append_text (json, ",\"principal\":", draft->principal);
+  append_text (json, ",\"originatorClientId\":", draft->originator);
+  append_text (json, ",\"key\":", key);
+  append_json (json, ",\"retain\":", draft->retain ? "true" : NULL);
+  append_json (json, ",\"final\":", draft->final ? "true" : NULL);
+  append_json (json, ",\"_meta\":", draft->meta);
+  g_string_append_c (json, '}');
+}
+
+GVariant *
+hw_draft_to_variant (const HeadwayEvent *draft, const char *key)
+{
+  g_auto (GVariantDict) options = G_VARIANT_DICT_INIT (NULL);
+  const char *const texts[][2] = { { "type", draft->event_type },
+                                   { "principal", draft->principal },
+                                   { "client", draft->originator },
+                                   { "meta", draft->meta },
+                                   { "key", key } };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (texts); i++)
+    if (texts[i][1] != NULL)
+      g_variant_dict_insert (&options, texts[i][0], "s", texts[i][1]);
+  if (draft->retain)
+    g_variant_dict_insert (&options, "retain", "b", TRUE);
+  if (draft->final)
+    g_variant_dict_insert (&options, "final", "b", TRUE);
+  return g_variant_new ("(ss@a{sv})", draft->topic != NULL ? draft->topic : draft->event_type,
+                        draft->data, g_variant_dict_end (&options));
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "base/json-slice.h"
+#include <headway.h>
+
+G_BEGIN_DECLS
+
+struct _HeadwayEvent
+{
+  GObject parent_instance;
+
+  guint64 id;
+  gint64 timestamp;
+  gint64 lost;
+  char *topic; /* owned, nullable, as are the texts below */
+  char *data;
+  char *event_type;
+  char *principal;
+  char *originator;
+  char *meta;
+  char *key;
+  char *envelope; /* as headwayd wrote it */
+  gboolean retain;
+  gboolean final;
+
+  guint64 resume_id; /* a reader goes on behind it; below the id in mode `routed`; 0: unknown */
+  gboolean is_routed;
+  gboolean is_received;
+};
+
+/* Missing members and members of a wrong type are empty. */
+HeadwayEvent *hw_received_from_envelope (HwJsonSlice json);
+/* @tuple: (tsssxsa{sv}). */
+HeadwayEvent *hw_received_from_variant (GVariant *tuple, gboolean is_routed);
+
+/* A draft is an event on its way to headwayd. These functions read only its members. */
+
+/* Checks all that could break the message around the draft. headwayd checks the rest. */
+gboolean hw_draft_check (const HeadwayEvent *draft, GError **error);
+/* Appends the object of `POST /bus/{bus}/events`, on one line. @key: (nullable). */
+void hw_draft_append_json (const HeadwayEvent *draft, const char *key, GString *json);
+/* Returns: (transfer floating): (ssa{sv}), the arguments of Publish. @key: (nullable). */
+GVariant *hw_draft_to_variant (const HeadwayEvent *draft, const char *key);
+
+G_END_DECLS

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "lib/cursor.h"
+#include "lib/pump.h"
+
+G_BEGIN_DECLS
+
+/* Bytes that a feed reads at once. */
+#define HW_FEED_BYTES (64 * 1024)
+
+/* The properties of a HeadwaySubscription that say what it reads. */
+typedef struct
+{
+  char *bus;       /* owned */
+  char **patterns; /* owned, nullable, as are the members below */
+  char **types;
+  char *mode;
+  char *scope;
+  char *eviction;
+  char *via;
+  gboolean fair;
+  gboolean values;
+  guint max_queued;     /* 0: not given */
+  guint64 budget_bytes; /* 0: not given */
+} HwFeedOptions;
+
+typedef struct _HwFeed HwFeed;
+
+/**
+ * HwFeed:
+ *
+ * The events of one subscription at one headwayd, until something breaks. A HeadwaySubscription
+ * owns one feed after the other. The feed only fills these members while its pump runs; the
+ * subscription looks at them afterwards.
+ */
+struct _HwFeed
+{
+  /* Reads one more piece. Idempotent. Precondition: the feed is open, empty and not over. */
+  void (*read) (HwFeed *self);
+  void (*close) (HwFeed *self);
+
+  gboolean is_open;               /* headwayd has accepted, and the next three members are known */
+  gboolean is_awaited;            /* nobody has made the bus yet */
+  guint64 last_id;                /* of the bus */
+  char epoch[HW_EPOCH_SHORT + 1]; /* "": unknown */
+
+  GQueue events;    /* HeadwayEvent (owned): events and notices that have arrived */
+  gboolean is_over; /* no more will arrive */
+  GError *error;    /* owned, nullable: why */
+};
+
+/* Both subscribe behind @cursor. @pump and @options outlive the feed. @may_start: whether the
+ * message bus may start headwayd. */
+HwFeed *hw_dbus_feed_new (HwPump *pump,
+                          const HwFeedOptions *options,
+                          const HwReadCursor *cursor,
+                          gboolean may_start);
+HwFeed *hw_http_feed_new (HwPump *pump, const HwFeedOptions *options, const HwReadCursor *cursor);
+
+/* @error: (transfer full) (nullable). The first end counts. */
+static inline void
+hw_feed_end (HwFeed *self, GError *error)
+{
+  if (!self->is_over)
+    self->error = g_steal_pointer (&error);
+  self->is_over = TRUE;
+  g_clear_error (&error);
+}
+
+static inline void
+hw_feed_free (HwFeed *self)
+{
+  self->close (self);
+  g_queue_clear_full (&self->events, g_object_unref);
+  g_clear_error (&self->error);
+  g_free (self);
+}
+
+G_END_DECLS

@@ -1,0 +1,772 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* A handler exports an object on the client's connection, and registers it with each headwayd.
+ * Callbacks in the pump only note what has happened; step() acts on it. */
+#include "config.h"
+
+#include "lib/client.h"
+#include "lib/dbus.h"
+#include "lib/error.h"
+#include "lib/properties.h"
+#include "lib/request.h"
+
+#define DELAY_MAX_MS 3000
+
+static const char handler_xml[] =
+  "<node><interface name='org.headway.Headway1.Handler'><method name='HandleEvent'>"
+  "<arg type='(tsssxsa{sv})' direction='in'/><arg type='a{sv}' direction='in'/>"
+  "<arg type='s' direction='out'/><arg type='s' direction='out'/>"
+  "<arg type='a{sv}' direction='out'/></method></interface></node>";
+
+/**
+ * HeadwayHandler:
+ *
+ * Judges the events of a bus. In the phase `PRE` a handler may change or deny an event before
+ * anybody sees it.
+ *
+ * The handler makes its bus if it is missing, and registers again with each new headwayd. It needs
+ * D-Bus, and belongs to one thread. In the phase `PRE` it does not judge the events of its own
+ * client.
+ */
+struct _HeadwayHandler
+{
+  GObject parent_instance;
+
+  HeadwayClient *client; /* owned */
+  char *bus;             /* owned */
+  char **patterns;       /* owned, nullable */
+  char *name;            /* owned, nullable */
+  HeadwayPhase phase;
+  gboolean deny_on_error;
+  guint priority;
+  guint timeout_ms;
+  guint parallel;
+  gboolean registered;
+
+  HwPump *pump; /* owned; NULL before the start and after the end */
+  HwRemote remote;
+  char *path; /* owned: of the exported object */
+  guint export;
+  guint bus_watch;
+  gulong client_watch;
+  GSource *retry_source; /* owned, nullable */
+  guint delay_ms;
+  GQueue calls;   /* GDBusMethodInvocation (owned) */
+  GQueue closers; /* GTask (owned): of close_async() */
+
+  gboolean is_registering;
+  gboolean has_registration; /* `registered` follows it */
+  GError *failure;           /* owned, nullable: of the last attempt to register */
+  gboolean is_unregistering;
+  gboolean is_over;      /* the bus or the registration has ended */
+  gboolean is_impatient; /* close_async() is cancelled */
+  gboolean is_closed;
+};
+
+enum
+{
+  SIGNAL_REQUEST,
+  SIGNAL_WAITING,
+  SIGNAL_CLOSED,
+  N_SIGNALS
+};
+
+static guint signals[N_SIGNALS];
+
+G_DEFINE_FINAL_TYPE (HeadwayHandler, headway_handler, G_TYPE_OBJECT)
+
+/* --- Properties ----------------------------------------------------------------------------- */
+
+static void
+install_properties (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
+    /**
+     * HeadwayHandler:client:
+     *
+     * The way to headwayd.
+     */
+    { "client", HEADWAY_TYPE_CLIENT, offsetof (HeadwayHandler, client), HW_CONSTRUCT },
+    /**
+     * HeadwayHandler:bus:
+     *
+     * The name of the bus.
+     */
+    { "bus", G_TYPE_STRING, offsetof (HeadwayHandler, bus), HW_CONSTRUCT },
+    /**
+     * HeadwayHandler:patterns:
+     *
+     * Patterns of topics, such as `weather.*`; `NULL` for all events.
+     */
+    { "patterns", G_TYPE_STRV, offsetof (HeadwayHandler, patterns), HW_CONSTRUCT },
+    /**
+     * HeadwayHandler:phase:
+     *
+     * When headwayd asks the handler.
+     */
+    { "phase", HEADWAY_TYPE_PHASE, offsetof (HeadwayHandler, phase), HW_CONSTRUCT },
+    /**
+     * HeadwayHandler:deny-on-error:
+     *
+     * Whether an error or a late answer denies the event. In the phase `PRE` events are then also
+     * denied after the program has ended without closing the handler, until it is back.
+     */
+    { "deny-on-error", G_TYPE_BOOLEAN, offsetof (HeadwayHandler, deny_on_error), HW_CONSTRUCT },
+    /**
+     * HeadwayHandler:priority:
+     *
+     * Handlers with a lower number are asked first; 100 by default.
+     */
+    { "priority", G_TYPE_UINT, offsetof (HeadwayHandler, priority), HW_CONSTRUCT, 100 },
+    /**
+     * HeadwayHandler:timeout-ms:
+     *
+     * The time for one answer, 1 to 60000; 5000 by default.
+     */
+    { "timeout-ms", G_TYPE_UINT, offsetof (HeadwayHandler, timeout_ms), HW_CONSTRUCT, 5000 },
+    /**
+     * HeadwayHandler:name:
+     *
+     * A name for lists, which also orders handlers of the same priority.
+     */
+    { "name", G_TYPE_STRING, offsetof (HeadwayHandler, name), HW_CONSTRUCT },
+    /**
+     * HeadwayHandler:parallel:
+     *
+     * How many requests may be open, 1 to 32 (the default). Each principal has one at most.
+     */
+    { "parallel", G_TYPE_UINT, offsetof (HeadwayHandler, parallel), HW_CONSTRUCT, 32 },
+    /**
+     * HeadwayHandler:registered:
+     *
+     * Whether a headwayd knows the handler at the moment.
+     */
+    { "registered", G_TYPE_BOOLEAN, offsetof (HeadwayHandler, registered), HW_READ_ONLY },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+/**
+ * headway_handler_get_client:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:client].
+ *
+ * Returns: (transfer none): the value
+ */
+HeadwayClient *
+headway_handler_get_client (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), NULL);
+
+  return self->client;
+}
+
+/**
+ * headway_handler_get_bus:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:bus].
+ *
+ * Returns: the value
+ */
+const char *
+headway_handler_get_bus (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), NULL);
+
+  return self->bus;
+}
+
+/**
+ * headway_handler_get_patterns:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:patterns].
+ *
+ * Returns: (transfer none) (array zero-terminated=1) (nullable): the value
+ */
+const char *const *
+headway_handler_get_patterns (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), NULL);
+
+  return (const char *const *) self->patterns;
+}
+
+/**
+ * headway_handler_get_phase:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:phase].
+ *
+ * Returns: the value
+ */
+HeadwayPhase
+headway_handler_get_phase (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), HEADWAY_PHASE_POST);
+
+  return self->phase;
+}
+
+/**
+ * headway_handler_get_deny_on_error:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:deny-on-error].
+ *
+ * Returns: the value
+ */
+gboolean
+headway_handler_get_deny_on_error (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), FALSE);
+
+  return self->deny_on_error;
+}
+
+/**
+ * headway_handler_get_priority:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:priority].
+ *
+ * Returns: the value
+ */
+guint
+headway_handler_get_priority (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), 0);
+
+  return self->priority;
+}
+
+/**
+ * headway_handler_get_timeout_ms:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:timeout-ms].
+ *
+ * Returns: the value
+ */
+guint
+headway_handler_get_timeout_ms (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), 0);
+
+  return self->timeout_ms;
+}
+
+/**
+ * headway_handler_get_name:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:name].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_handler_get_name (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), NULL);
+
+  return self->name;
+}
+
+/**
+ * headway_handler_get_parallel:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:parallel].
+ *
+ * Returns: the value
+ */
+guint
+headway_handler_get_parallel (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), 0);
+
+  return self->parallel;
+}
+
+/**
+ * headway_handler_get_registered:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:registered].
+ *
+ * Returns: the value
+ */
+gboolean
+headway_handler_get_registered (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), FALSE);
+
+  return self->registered;
+}
+
+/* --- Registration --------------------------------------------------------------------------- */
+
+static void
+unregister_now (GCancellable *closed, gpointer user_data)
+{
+  HeadwayHandler *self = user_data;
+
+  if (self->remote.object != NULL)
+    hw_remote_call (&self->remote, HW_DBUS_REGISTRATION_INTERFACE, "Unregister", NULL, NULL);
+}
+
+/* A guard whose connection leaves goes on denying, so a client that closes unregisters it first.
+ * Any thread may close the client, so the watch is off while the registration changes. */
+static void
+watch_client (HeadwayHandler *self, gboolean is_on)
+{
+  GCancellable *closed = hw_link_of (self->client)->closed;
+
+  g_cancellable_disconnect (closed, self->client_watch);
+  self->client_watch =
+    is_on ? g_cancellable_connect (closed, G_CALLBACK (unregister_now), self, NULL) : 0;
+}
+
+static void
+on_registered (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  HeadwayHandler *self = user_data;
+  g_autoptr (GVariant) reply = NULL;
+
+  watch_client (self, FALSE);
+  reply = hw_remote_finish_object (&self->remote, result, "o", &self->failure);
+  watch_client (self, TRUE);
+  self->is_registering = FALSE;
+  self->has_registration = reply != NULL;
+  if (reply != NULL)
+    self->delay_ms = 0;
+}
+
+/* headwayd lets RegisterHandler wait for the bus that GetBus makes. */
+static void
+call_register (HeadwayHandler *self)
+{
+  g_auto (GVariantDict) dict = G_VARIANT_DICT_INIT (NULL);
+  char *all[] = { NULL };
+
+  g_variant_dict_insert (&dict, "phase", "s", self->phase == HEADWAY_PHASE_PRE ? "pre" : "post");
+  g_variant_dict_insert (&dict, "on-error", "s", self->deny_on_error ? "deny" : "continue");
+  g_variant_dict_insert (&dict, "priority", "u", self->priority);
+  g_variant_dict_insert (&dict, "timeout-ms", "u", self->timeout_ms);
+  g_variant_dict_insert (&dict, "parallel", "u", self->parallel);
+  if (self->name != NULL)
+    g_variant_dict_insert (&dict, "name", "s", self->name);
+  hw_source_clear (&self->retry_source);
+  g_clear_pointer (&self->remote.new_owner, g_free);
+  self->is_registering = TRUE;
+  self->has_registration = FALSE;
+  hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",
+                  g_variant_new ("(s)", self->bus), NULL);
+  hw_remote_call (&self->remote, HW_DBUS_BUS_INTERFACE, "RegisterHandler",
+                  g_variant_new ("(^aso@a{sv})", self->patterns != NULL ? self->patterns : all,
+                                 self->path, g_variant_dict_end (&dict)),
+                  on_registered);
+  /* The message bus starts headwayd only once, so that an operator can stop it. */
+  self->remote.may_start = FALSE;
+}
+
+static void
+on_unregistered (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  HEADWAY_HANDLER (user_data)->is_over = TRUE;
+}
+
+static void
+on_object_gone (GDBusConnection *connection,
+                const char *sender,
+                const char *path,
+                const char *interface,
+                const char *signal,
+                GVariant *parameters,
+                gpointer user_data)
+{
+  HeadwayHandler *self = user_data;
+  g_autofree char *bus_path = hw_dbus_path_of_bus (self->bus);
+  const char *object;
+
+  if (g_strcmp0 (sender, self->remote.daemon) != 0 ||
+      !g_variant_is_of_type (parameters, G_VARIANT_TYPE ("(oas)")))
+    return;
+  g_variant_get_child (parameters, 0, "&o", &object);
+  self->is_over |= g_str_equal (object, bus_path);
+}
+
+/* --- Requests ------------------------------------------------------------------------------- */
+
+static void
+on_call (GDBusConnection *connection,
+         const char *sender,
+         const char *path,
+         const char *interface,
+         const char *method,
+         GVariant *parameters,
+         GDBusMethodInvocation *invocation,
+         gpointer user_data)
+{
+  g_queue_push_tail (&HEADWAY_HANDLER (user_data)->calls, invocation);
+}
+
+static void
+refuse_call (gpointer invocation)
+{
+  g_dbus_method_invocation_return_error_literal (invocation, G_DBUS_ERROR,
+                                                 G_DBUS_ERROR_ACCESS_DENIED,
+                                                 "the handler is not registered with the caller");
+}
+
+/* Any program on the message bus can call the exported object. */
+static void
+emit_request (HeadwayHandler *self, GDBusMethodInvocation *invocation)
+{
+  g_autoptr (HeadwayRequest) request = NULL;
+
+  if (g_strcmp0 (g_dbus_method_invocation_get_sender (invocation), self->remote.daemon) != 0)
+    {
+      refuse_call (invocation);
+      return;
+    }
+  request = hw_request_new (invocation);
+  g_signal_emit (self, signals[SIGNAL_REQUEST], 0, request);
+  hw_method_settle (request);
+}
+
+/* --- Course --------------------------------------------------------------------------------- */
+
+static void
+release (HeadwayHandler *self)
+{
+  hw_remote_await_object (&self->remote, &self->is_registering);
+  watch_client (self, FALSE);
+  if (!self->is_over)
+    unregister_now (NULL, self);
+  if (self->export != 0)
+    {
+      g_dbus_connection_unregister_object (self->remote.connection, self->export);
+      g_dbus_connection_signal_unsubscribe (self->remote.connection, self->bus_watch);
+      /* The program may end right after this. */
+      g_dbus_connection_flush_sync (self->remote.connection, NULL, NULL);
+    }
+  hw_remote_close (&self->remote);
+  hw_source_clear (&self->retry_source);
+  g_clear_pointer (&self->pump, hw_pump_free);
+  g_queue_clear_full (&self->calls, refuse_call);
+}
+
+/* @error: (transfer full) (nullable). */
+static void
+finish (HeadwayHandler *self, GError *error)
+{
+  /* A handler that was started gives up the reference that it holds on itself. */
+  g_autoptr (HeadwayHandler) held = self->pump != NULL ? self : g_object_ref (self);
+
+  self->is_closed = TRUE;
+  release (self);
+  if (self->registered)
+    {
+      self->registered = FALSE;
+      g_object_notify (G_OBJECT (self), "registered");
+    }
+  g_signal_emit (held, signals[SIGNAL_CLOSED], 0, error);
+  g_clear_error (&error);
+  for (GTask *task; (task = g_queue_pop_head (&self->closers)) != NULL; g_object_unref (task))
+    g_task_return_boolean (task, TRUE);
+}
+
+static void
+take_failure (HeadwayHandler *self)
+{
+  g_autoptr (GError) failure = g_steal_pointer (&self->failure);
+
+  if (!hw_failure_is_passing (failure))
+    {
+      finish (self, g_steal_pointer (&failure));
+      return;
+    }
+  self->delay_ms = hw_next_delay (self->delay_ms, DELAY_MAX_MS);
+  self->retry_source = hw_pump_add (self->pump, g_timeout_source_new (self->delay_ms), NULL, NULL);
+  g_signal_emit (self, signals[SIGNAL_WAITING], 0, failure);
+}
+
+/* headwayd answers Unregister when all events that wait are handled. */
+static gboolean
+leave (HeadwayHandler *self)
+{
+  if (!self->has_registration)
+    finish (self, NULL);
+  else if (!self->is_unregistering)
+    {
+      self->is_unregistering = TRUE;
+      self->remote.timeout_ms = G_MAXINT;
+      hw_remote_call (&self->remote, HW_DBUS_REGISTRATION_INTERFACE, "Unregister", NULL,
+                      on_unregistered);
+    }
+  return FALSE;
+}
+
+/* The news of a headwayd may come after the handler has registered with it. */
+static gboolean
+is_due (HeadwayHandler *self)
+{
+  if (self->remote.new_owner != NULL &&
+      g_strcmp0 (self->remote.new_owner, self->remote.daemon) != 0)
+    return TRUE;
+  return self->retry_source != NULL && g_source_is_destroyed (self->retry_source);
+}
+
+/* Does one thing, because each signal may close the handler. Returns: FALSE if nothing is to do. */
+static gboolean
+step (HeadwayHandler *self)
+{
+  if (!hw_link_check (hw_link_of (self->client), NULL) || self->is_impatient ||
+      (self->is_over && self->calls.length == 0))
+    finish (self, NULL);
+  else if (self->registered != self->has_registration)
+    {
+      self->registered = self->has_registration;
+      g_object_notify (G_OBJECT (self), "registered");
+    }
+  else if (self->is_registering)
+    return FALSE;
+  else if (self->calls.length > 0)
+    emit_request (self, g_queue_pop_head (&self->calls));
+  else if (self->closers.length > 0)
+    return leave (self);
+  else if (self->remote.is_gone)
+    finish (self, hw_failure_new_message_bus_gone ());
+  else if (self->failure != NULL)
+    take_failure (self);
+  else if (is_due (self) && self->has_registration)
+    {
+      self->has_registration = FALSE;
+      self->failure = hw_failure_new_absence ();
+    }
+  else if (is_due (self))
+    call_register (self);
+  else
+    return FALSE;
+  return TRUE;
+}
+
+static void
+on_pumped (gpointer owner)
+{
+  HeadwayHandler *self = owner;
+
+  while (!self->is_closed && step (self))
+    continue;
+}
+
+static void
+export_object (HeadwayHandler *self)
+{
+  static const GDBusInterfaceVTable vtable = { on_call };
+  g_autoptr (GDBusNodeInfo) info = g_dbus_node_info_new_for_xml (handler_xml, NULL);
+  GDBusConnection *connection = self->remote.connection;
+
+  hw_pump_enter (self->pump);
+  self->export = g_dbus_connection_register_object (connection, self->path, info->interfaces[0],
+                                                    &vtable, self, NULL, NULL);
+  self->bus_watch =
+    g_dbus_connection_signal_subscribe (connection, NULL, HW_DBUS_OBJECT_MANAGER_INTERFACE,
+                                        "InterfacesRemoved", HW_DBUS_PATH, NULL,
+                                        G_DBUS_SIGNAL_FLAGS_NONE, on_object_gone, self, NULL);
+  hw_pump_leave (self->pump);
+}
+
+/**
+ * headway_handler_start:
+ * @self: a handler
+ *
+ * Registers the handler. [signal@Headway.Handler::request] comes in the thread's default main
+ * context. The handler holds itself until it, its bus or its client is closed.
+ */
+void
+headway_handler_start (HeadwayHandler *self)
+{
+  g_return_if_fail (HEADWAY_IS_HANDLER (self));
+
+  if (self->pump != NULL || self->is_closed)
+    return;
+  self->pump = hw_pump_new (hw_link_of (self->client), g_object_ref (self), on_pumped);
+  hw_pump_attach (self->pump);
+  hw_pump_wake (self->pump);
+  if (!hw_remote_open (&self->remote, self->pump, self->bus, self, &self->failure))
+    return;
+  export_object (self);
+  hw_remote_watch (&self->remote, HW_DBUS_NAME);
+  call_register (self);
+}
+
+/**
+ * headway_handler_close:
+ * @self: a handler
+ *
+ * Ends the handler at once. Events that still wait for it count as errors. Idempotent.
+ */
+void
+headway_handler_close (HeadwayHandler *self)
+{
+  g_return_if_fail (HEADWAY_IS_HANDLER (self));
+
+  if (!self->is_closed)
+    finish (self, NULL);
+}
+
+static gboolean
+on_close_cancelled (GCancellable *cancellable, gpointer user_data)
+{
+  HEADWAY_HANDLER (user_data)->is_impatient = TRUE;
+  return G_SOURCE_REMOVE;
+}
+
+/**
+ * headway_handler_close_async:
+ * @self: a handler
+ * @cancellable: (nullable): ends the handler at once
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Ends the handler when the events that wait for it are handled.
+ */
+void
+headway_handler_close_async (HeadwayHandler *self,
+                             GCancellable *cancellable,
+                             GAsyncReadyCallback callback,
+                             gpointer user_data)
+{
+  g_autoptr (GTask) task = NULL;
+
+  g_return_if_fail (HEADWAY_IS_HANDLER (self));
+
+  task = g_task_new (self, cancellable, callback, user_data);
+  if (self->pump == NULL)
+    {
+      headway_handler_close (self);
+      g_task_return_boolean (task, TRUE);
+      return;
+    }
+  g_queue_push_tail (&self->closers, g_steal_pointer (&task));
+  g_source_unref (hw_pump_add (self->pump, g_cancellable_source_new (cancellable),
+                               G_SOURCE_FUNC (on_close_cancelled), self));
+  hw_pump_wake (self->pump);
+}
+
+/**
+ * headway_handler_close_finish:
+ * @self: a handler
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Handler.close_async].
+ *
+ * Returns: `FALSE` if the call was cancelled
+ */
+gboolean
+headway_handler_close_finish (HeadwayHandler *self, GAsyncResult *result, GError **error)
+{
+  g_return_val_if_fail (g_task_is_valid (result, self), FALSE);
+
+  return g_task_propagate_boolean (G_TASK (result), error);
+}
+
+/* --- Construction --------------------------------------------------------------------------- */
+
+static void
+headway_handler_constructed (GObject *object)
+{
+  HeadwayHandler *self = HEADWAY_HANDLER (object);
+
+  G_OBJECT_CLASS (headway_handler_parent_class)->constructed (object);
+  hw_client_fill_in (&self->client, &self->bus);
+}
+
+static void
+headway_handler_finalize (GObject *object)
+{
+  HeadwayHandler *self = HEADWAY_HANDLER (object);
+
+  g_clear_error (&self->failure);
+  g_free (self->path);
+  g_free (self->name);
+  g_strfreev (self->patterns);
+  g_free (self->bus);
+  g_object_unref (self->client);
+  G_OBJECT_CLASS (headway_handler_parent_class)->finalize (object);
+}
+
+static void
+headway_handler_class_init (HeadwayHandlerClass *klass)
+{
+  GObjectClass *object_class = G_OBJECT_CLASS (klass);
+
+  object_class->constructed = headway_handler_constructed;
+  object_class->finalize = headway_handler_finalize;
+  install_properties (object_class);
+
+  /**
+   * HeadwayHandler::request:
+   * @self: the handler
+   * @request: the question
+   *
+   * Asks about one event. Answer or defer the request before you return.
+   */
+  signals[SIGNAL_REQUEST] =
+    g_signal_new ("request", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
+                  G_TYPE_NONE, 1, HEADWAY_TYPE_REQUEST);
+  /**
+   * HeadwayHandler::waiting:
+   * @self: the handler
+   * @reason: why it waits
+   *
+   * Tells that headwayd is away. The handler registers again by itself.
+   */
+  signals[SIGNAL_WAITING] = g_signal_new ("waiting", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST,
+                                          0, NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_ERROR);
+  /**
+   * HeadwayHandler::closed:
+   * @self: the handler
+   * @error: (nullable): the refusal; `NULL` if the bus, the handler or the client was closed
+   *
+   * Tells that no more requests will come.
+   */
+  signals[SIGNAL_CLOSED] = g_signal_new ("closed", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0,
+                                         NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_ERROR);
+}
+
+/* No path comes twice, because headwayd may still call that of a closed handler. */
+static void
+headway_handler_init (HeadwayHandler *self)
+{
+  static int n_handlers;
+
+  self->path = g_strdup_printf ("/org/headway/handler/%d", g_atomic_int_add (&n_handlers, 1) + 1);
+}
+
+/**
+ * headway_handler_new:
+ * @client: the way to headwayd
+ * @bus: the name of a bus
+ * @patterns: (nullable) (array zero-terminated=1): patterns of topics, such as `weather.*`; `NULL`
+ *   for all events
+ * @phase: when headwayd asks
+ *
+ * Makes a handler, which is not registered yet.
+ *
+ * Returns: (transfer full): the handler
+ */
+HeadwayHandler *
+headway_handler_new (HeadwayClient *client,
+                     const char *bus,
+                     const char *const *patterns,
+                     HeadwayPhase phase)
+{
+  return g_object_new (HEADWAY_TYPE_HANDLER, "client", client, "bus", bus, "patterns", patterns,
+                       "phase", phase, NULL);
+}

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* libheadway-http.so: the only file of the library that knows libsoup. */
+#include "config.h"
+
+#include "lib/http-module.h"
+
+#include <gio/gunixsocketaddress.h>
+#include <libsoup/soup.h>
+#include <sys/socket.h>
+
+static GObject *
+create_session (const char *socket_path, gboolean may_use_proxy)
+{
+  g_autoptr (GSocketAddress) address = NULL;
+  SoupSession *session;
+
+  if (socket_path != NULL)
+    address = g_unix_socket_address_new (socket_path);
+  session =
+    soup_session_new_with_options ("remote-connectable", address, "timeout", 0, "idle-timeout", 0,
+                                   "user-agent", "headway/" PACKAGE_VERSION, NULL);
+  if (!may_use_proxy)
+    soup_session_set_proxy_resolver (session, NULL);
+  return G_OBJECT (session);
+}
+
+/* The kernel reads the size of the buffer while it connects. */
+static void
+on_network (SoupMessage *message, GSocketClientEvent event, GIOStream *stream, gpointer bytes)
+{
+  if (event == G_SOCKET_CLIENT_CONNECTING && G_IS_SOCKET_CONNECTION (stream))
+    g_socket_set_option (g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream)), SOL_SOCKET,
+                         SO_RCVBUF, GPOINTER_TO_INT (bytes), NULL);
+}
+
+static void
+add_header (SoupMessage *message, const char *name, const char *value)
+{
+  if (value != NULL)
+    soup_message_headers_replace (soup_message_get_request_headers (message), name, value);
+}
+
+static void
+send_request (GObject *session,
+              GUri *uri,
+              const char *token,
+              const HwWebRequest *request,
+              GCancellable *cancellable,
+              GAsyncReadyCallback callback,
+              gpointer user_data)
+{
+  g_autoptr (SoupMessage) message = soup_message_new_from_uri (request->method, uri);
+  g_autofree char *bearer = *token != '\0' ? g_strconcat ("Bearer ", token, NULL) : NULL;
+
+  soup_message_add_flags (message, SOUP_MESSAGE_NO_REDIRECT);
+  add_header (message, "Authorization", bearer);
+  add_header (message, "Idempotency-Key", request->key);
+  add_header (message, "Last-Event-ID", request->position);
+  add_header (message, "Accept", request->is_stream ? "text/event-stream" : NULL);
+  if (request->body != NULL)
+    soup_message_set_request_body_from_bytes (message, "application/json", request->body);
+  if (request->receive_bytes > 0)
+    g_signal_connect (message, "network-event", G_CALLBACK (on_network),
+                      GINT_TO_POINTER (request->receive_bytes));
+  if (request->is_stream)
+    soup_session_send_async (SOUP_SESSION (session), message, G_PRIORITY_DEFAULT, cancellable,
+                             callback, user_data);
+  else
+    soup_session_send_and_read_async (SOUP_SESSION (session), message, G_PRIORITY_DEFAULT,
+                                      cancellable, callback, user_data);
+}
+
+static GBytes *
+finish_body (GObject *session, GAsyncResult *result, GError **error)
+{
+  return soup_session_send_and_read_finish (SOUP_SESSION (session), result, error);
+}
+
+static GInputStream *
+finish_stream (GObject *session, GAsyncResult *result, GError **error)
+{
+  return soup_session_send_finish (SOUP_SESSION (session), result, error);
+}
+
+static guint
+get_status (GObject *session, GAsyncResult *result)
+{
+  return soup_message_get_status (
+    soup_session_get_async_result_message (SOUP_SESSION (session), result));
+}
+
+static const char *
+get_header (GObject *session, GAsyncResult *result, const char *name)
+{
+  SoupMessage *message = soup_session_get_async_result_message (SOUP_SESSION (session), result);
+
+  return soup_message_headers_get_one (soup_message_get_response_headers (message), name);
+}
+
+const HwWebModule headway_http_module = {
+  create_session, send_request, finish_body, finish_stream, get_status, get_header,
+};

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <gio/gio.h>
+
+G_BEGIN_DECLS
+
+/* A request. The strings are borrowed while it is being handed over. */
+typedef struct
+{
+  const char *method;
+  const char *path;     /* with the query, escaped */
+  GBytes *body;         /* nullable: JSON */
+  const char *key;      /* nullable: Idempotency-Key */
+  const char *position; /* nullable: Last-Event-ID */
+  gboolean is_stream;   /* the caller reads the answer piece by piece */
+  int receive_bytes;    /* SO_RCVBUF; 0: as the kernel likes */
+} HwWebRequest;
+
+/* All that the library needs of libsoup. libheadway-http.so exports it (decision 171). */
+typedef struct
+{
+  /* @socket_path: (nullable): a Unix socket for all requests. */
+  GObject *(*create_session) (const char *socket_path, gboolean may_use_proxy);
+  /* @token: "" for none. */
+  void (*send) (GObject *session,
+                GUri *uri,
+                const char *token,
+                const HwWebRequest *request,
+                GCancellable *cancellable,
+                GAsyncReadyCallback callback,
+                gpointer user_data);
+  GBytes *(*finish_body) (GObject *session, GAsyncResult *result, GError **error);
+  GInputStream *(*finish_stream) (GObject *session, GAsyncResult *result, GError **error);
+  guint (*get_status) (GObject *session, GAsyncResult *result);
+  const char *(*get_header) (GObject *session, GAsyncResult *result, const char *name);
+} HwWebModule;
+
+extern const HwWebModule headway_http_module;
+
+G_END_DECLS

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* An outlet over HTTP: batches of lines. Each batch is one JSON array, which headwayd publishes
+ * whole or not at all. A batch that is refused for one event is sent again by halves, until that
+ * event is alone. Only one batch is under way, because a second one could overtake it. */
+#include "config.h"
+
+#include "lib/error.h"
+#include "lib/outlet.h"
+#include "lib/methods.h"
+
+#define BATCH_EVENTS_MAX 1024
+#define BATCH_BYTES_MAX  (128 * 1024)
+
+typedef struct
+{
+  HwOutlet outlet;
+  HwCall *call; /* owned, nullable: the batch under way */
+  guint limit;  /* events of the next batch */
+} Outlet;
+
+static gboolean push (HwOutlet *outlet);
+
+/* Whether other events of the same batch may be fine. */
+static gboolean
+is_about_one_event (const GError *error)
+{
+  const HeadwayError general[] = { HEADWAY_ERROR_FAILED, HEADWAY_ERROR_IN_DOUBT,
+                                   HEADWAY_ERROR_INVALID_NAME, HEADWAY_ERROR_NO_SUCH_BUS,
+                                   HEADWAY_ERROR_NOT_SUPPORTED };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (general); i++)
+    if (hw_failure_is (error, general[i]))
+      return FALSE;
+  return !hw_failure_is_passing (error);
+}
+
+static void
+on_answered (HwCall *call, gpointer user_data)
+{
+  Outlet *self = user_data;
+  HwOutlet *outlet = &self->outlet;
+  guint n_sent = hw_line_window_get_n_sent (outlet->window);
+
+  if (call->error == NULL)
+    {
+      for (guint i = 0; i < n_sent; i++)
+        hw_outlet_answer (outlet, g_variant_get_uint64 (call->result) + i, NULL);
+      self->limit = MIN (2 * self->limit, BATCH_EVENTS_MAX);
+    }
+  else if (!is_about_one_event (call->error) || (n_sent == 1 && outlet->stop_on_error))
+    hw_outlet_give_up (outlet, call->error);
+  else if (n_sent == 1)
+    hw_outlet_answer (outlet, 0, call->error);
+  else
+    {
+      self->limit = n_sent / 2;
+      hw_line_window_rewind (outlet->window);
+    }
+  g_clear_pointer (&self->call, hw_call_free);
+  push (outlet);
+}
+
+/* The key of a request is a header. An array refuses the member, so such an event ends up alone. */
+static HwCall *
+create_single (HwOutlet *outlet, const char *line, gsize length)
+{
+  g_autofree char *json = g_strndup (line, length);
+  g_autoptr (HeadwayEvent) event = headway_event_new_from_json (json, NULL, NULL);
+
+  return hw_method_publish_events (hw_pump_get_link (outlet->pump), outlet->bus, &event, 1);
+}
+
+static HwCall *
+create_batch (HwOutlet *outlet, const char *lines, gsize length)
+{
+  GString *json = g_string_append_len (g_string_new ("["), lines, (gssize) length);
+
+  json->str[json->len - 1] = ']';
+  for (char *at = json->str; (at = strchr (at, '\n')) != NULL;)
+    *at = ',';
+  return hw_method_publish_json (hw_pump_get_link (outlet->pump), outlet->bus, json);
+}
+
+static gboolean
+push (HwOutlet *outlet)
+{
+  Outlet *self = (Outlet *) outlet;
+  gsize length, taken = 0;
+  const char *lines = hw_line_window_get_unsent (outlet->window, &length);
+  guint n = 0;
+
+  if (self->call != NULL || length == 0)
+    return self->call == NULL;
+  for (; n < self->limit && taken < MIN (length, BATCH_BYTES_MAX); n++)
+    taken += strcspn (lines + taken, "\n") + 1;
+  self->call = n == 1 ? create_single (outlet, lines, taken) : create_batch (outlet, lines, taken);
+  hw_line_window_add_sent (outlet->window, taken);
+  hw_call_start (self->call, outlet->pump, on_answered, self);
+  return FALSE;
+}
+
+static void
+free_outlet (HwOutlet *outlet)
+{
+  g_clear_pointer (&((Outlet *) outlet)->call, hw_call_free);
+  g_free (outlet);
+}
+
+HwOutlet *
+hw_http_outlet_new (const HwOutlet *outlet)
+{
+  Outlet *self = g_new (Outlet, 1);
+
+  *self = (Outlet){ .outlet = *outlet, .limit = BATCH_EVENTS_MAX };
+  self->outlet.push = push;
+  self->outlet.free = free_outlet;
+  return &self->outlet;
+}

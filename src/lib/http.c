@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The way to headwayd over HTTP: reads the address, and loads the module that has libsoup. */
+#include "config.h"
+
+#include "lib/http.h"
+
+#include "lib/error.h"
+
+#include <dlfcn.h>
+#include <glib/gi18n-lib.h>
+
+#define UNIX_SCHEME "http+unix:"
+
+static const char module_name[] = "libheadway-http.so";
+
+/* The module is in a folder beside the installed library, and right beside a built one. */
+static char *
+find_module (void)
+{
+  g_autofree char *folder = NULL;
+  g_autofree char *built = NULL;
+  Dl_info library;
+
+  dladdr (module_name, &library);
+  folder = g_path_get_dirname (library.dli_fname);
+  built = g_build_filename (folder, module_name, NULL);
+  if (g_file_test (built, G_FILE_TEST_EXISTS))
+    return g_steal_pointer (&built);
+  return g_build_filename (folder, "headway-1", module_name, NULL);
+}
+
+/* The module stays for good, because it has registered types. */
+static const HwWebModule *
+load_module (GError **error)
+{
+  static const HwWebModule *loaded;
+  const HwWebModule *module = g_atomic_pointer_get (&loaded);
+  g_autofree char *path = NULL;
+  void *handle;
+
+  if (module != NULL)
+    return module;
+  if (dlopen ("libsoup-2.4.so.1", RTLD_LAZY | RTLD_NOLOAD) != NULL)
+    {
+      hw_failure_refuse (error, HEADWAY_ERROR_NOT_SUPPORTED,
+                         _ ("HTTP needs libsoup 3, and this process has libsoup 2; use D-Bus"));
+      return NULL;
+    }
+  path = find_module ();
+  handle = dlopen (path, RTLD_NOW | RTLD_LOCAL);
+  module = handle != NULL ? dlsym (handle, "headway_http_module") : NULL;
+  if (module == NULL)
+    hw_failure_refuse (error, HEADWAY_ERROR_NOT_SUPPORTED,
+                       _ ("cannot load the module for HTTP: %s"), dlerror ());
+  g_atomic_pointer_set (&loaded, module);
+  return module;
+}
+
+/* @socket_path: (out) (nullable): a part of @address. */
+static GUri *
+create_uri (const char *address, const char *path, const char **socket_path, GError **error)
+{
+  g_autoptr (GString) text = NULL;
+  g_autoptr (GUri) uri = NULL;
+
+  *socket_path =
+    g_str_has_prefix (address, UNIX_SCHEME "/") ? address + strlen (UNIX_SCHEME) : NULL;
+  text = g_string_new (*socket_path != NULL ? "http://localhost" : address);
+  while (g_str_has_suffix (text->str, "/"))
+    g_string_truncate (text, text->len - 1);
+  if ((g_str_has_prefix (text->str, "http://") || g_str_has_prefix (text->str, "https://")) &&
+      strpbrk (text->str, "?#") == NULL)
+    uri = g_uri_parse (g_string_append (text, path)->str, G_URI_FLAGS_ENCODED, NULL);
+  if (uri != NULL && *g_uri_get_host (uri) != '\0')
+    return g_steal_pointer (&uri);
+  hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
+                     _ ("%s is none of http://HOST:PORT, https://HOST:PORT, http+unix:/PATH"),
+                     address);
+  return NULL;
+}
+
+static gboolean
+is_local (const char *host)
+{
+  g_autoptr (GInetAddress) address = g_inet_address_new_from_string (host);
+
+  return address != NULL ? g_inet_address_get_is_loopback (address)
+                         : g_str_equal (host, "localhost");
+}
+
+const HwWebModule *
+hw_web_send (HwPump *pump,
+             const HwWebRequest *request,
+             GCancellable *cancellable,
+             GAsyncReadyCallback callback,
+             gpointer user_data,
+             GError **error)
+{
+  HwLink *link = hw_pump_get_link (pump);
+  GObject **session = hw_pump_get_session (pump);
+  const char *socket_path;
+  g_autoptr (GUri) uri = create_uri (link->uri, request->path, &socket_path, error);
+  g_autofree char *token = uri != NULL ? hw_link_dup_token (link, error) : NULL;
+  const HwWebModule *module = token != NULL ? load_module (error) : NULL;
+
+  if (module == NULL)
+    return NULL;
+  hw_pump_enter (pump);
+  if (*session == NULL)
+    *session = module->create_session (socket_path, !is_local (g_uri_get_host (uri)));
+  module->send (*session, uri, token, request, cancellable, hw_pump_on_ready,
+                hw_pump_track (pump, cancellable, callback, user_data));
+  hw_pump_leave (pump);
+  return module;
+}
+
+char *
+hw_web_dup_bus_path (const char *bus, const char *suffix)
+{
+  g_autofree char *name = g_uri_escape_string (bus, NULL, FALSE);
+
+  return g_strconcat ("/bus/", name, suffix, NULL);
+}
+
+void
+hw_web_append_parameter (GString *path, const char *name, const char *value)
+{
+  if (value == NULL)
+    return;
+  g_string_append_printf (path, "%c%s=", strchr (path->str, '?') != NULL ? '&' : '?', name);
+  g_string_append_uri_escaped (path, value, NULL, FALSE);
+}
+
+void
+hw_web_append_parameters (GString *path, const char *name, const char *const *values)
+{
+  for (; values != NULL && *values != NULL; values++)
+    hw_web_append_parameter (path, name, *values);
+}
+
+GError *
+hw_web_convert_error (const GError *error)
+{
+  const GIOErrorEnum unconnected[] = { G_IO_ERROR_CONNECTION_REFUSED, G_IO_ERROR_NOT_FOUND,
+                                       G_IO_ERROR_PERMISSION_DENIED,
+                                       G_IO_ERROR_NETWORK_UNREACHABLE };
+  gboolean is_lasting = error->domain == G_TLS_ERROR && error->code != G_TLS_ERROR_EOF;
+  GError *converted =
+    g_error_new (HEADWAY_ERROR, is_lasting ? HEADWAY_ERROR_FAILED : HEADWAY_ERROR_UNAVAILABLE,
+                 _ ("no answer over HTTP: %s"), error->message);
+  gboolean was_sent = !is_lasting && error->domain != G_RESOLVER_ERROR;
+
+  for (gsize i = 0; i < G_N_ELEMENTS (unconnected); i++)
+    was_sent &= !g_error_matches (error, G_IO_ERROR, (int) unconnected[i]);
+  hw_failure_of (converted)->is_unanswered = was_sent;
+  return converted;
+}

@@ -1,0 +1,440 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* libheadway: publish to the event bus Headway, and read from it. The reference is made from the
+ * comments in the .c files, and installed as doc/libheadway-1. */
+#pragma once
+
+#include <gio/gio.h>
+
+G_BEGIN_DECLS
+
+/**
+ * HeadwayError:
+ * @HEADWAY_ERROR_FAILED: anything else, such as a message bus that is gone
+ * @HEADWAY_ERROR_IN_DOUBT: the connection broke, and nobody knows whether the event is published
+ * @HEADWAY_ERROR_INVALID_NAME: the name of the bus is wrong
+ * @HEADWAY_ERROR_INVALID_TOPIC: the topic is wrong
+ * @HEADWAY_ERROR_INVALID_PATTERN: a pattern is wrong
+ * @HEADWAY_ERROR_INVALID_TYPE: the type is wrong or reserved
+ * @HEADWAY_ERROR_INVALID_DATA: the data is no JSON
+ * @HEADWAY_ERROR_INVALID_OPTION: an option or a property is wrong
+ * @HEADWAY_ERROR_INVALID_PRINCIPAL: the principal is wrong
+ * @HEADWAY_ERROR_TOO_LARGE: the event or the call is too large
+ * @HEADWAY_ERROR_RATE_LIMITED: the rate is used up for now
+ * @HEADWAY_ERROR_QUOTA_EXCEEDED: the caller has reached a limit
+ * @HEADWAY_ERROR_SUBSCRIBER_LIMIT: the bus takes no further reader
+ * @HEADWAY_ERROR_BUS_EXISTS: there is such a bus already
+ * @HEADWAY_ERROR_NO_SUCH_BUS: there is no such bus
+ * @HEADWAY_ERROR_CLOSED: the bus or the client is closed
+ * @HEADWAY_ERROR_NOT_OWNER: the object belongs to another connection
+ * @HEADWAY_ERROR_NOT_AUTHORIZED: the caller may not do this, or the token is wrong
+ * @HEADWAY_ERROR_NOT_SUPPORTED: this headwayd, transport or process cannot do it
+ * @HEADWAY_ERROR_UNAVAILABLE: headwayd is away, or cannot answer now
+ * @HEADWAY_ERROR_DENIED: a handler has denied the event
+ * @HEADWAY_ERROR_BUSY: another call is at work
+ * @HEADWAY_ERROR_KEY_REUSED: the key was used for other contents
+ *
+ * The codes of `HEADWAY_ERROR`, the same over D-Bus and HTTP. The list may grow.
+ */
+typedef enum
+{
+  HEADWAY_ERROR_FAILED,
+  HEADWAY_ERROR_IN_DOUBT,
+  HEADWAY_ERROR_INVALID_NAME,
+  HEADWAY_ERROR_INVALID_TOPIC,
+  HEADWAY_ERROR_INVALID_PATTERN,
+  HEADWAY_ERROR_INVALID_TYPE,
+  HEADWAY_ERROR_INVALID_DATA,
+  HEADWAY_ERROR_INVALID_OPTION,
+  HEADWAY_ERROR_INVALID_PRINCIPAL,
+  HEADWAY_ERROR_TOO_LARGE,
+  HEADWAY_ERROR_RATE_LIMITED,
+  HEADWAY_ERROR_QUOTA_EXCEEDED,
+  HEADWAY_ERROR_SUBSCRIBER_LIMIT,
+  HEADWAY_ERROR_BUS_EXISTS,
+  HEADWAY_ERROR_NO_SUCH_BUS,
+  HEADWAY_ERROR_CLOSED,
+  HEADWAY_ERROR_NOT_OWNER,
+  HEADWAY_ERROR_NOT_AUTHORIZED,
+  HEADWAY_ERROR_NOT_SUPPORTED,
+  HEADWAY_ERROR_UNAVAILABLE,
+  HEADWAY_ERROR_DENIED,
+  HEADWAY_ERROR_BUSY,
+  HEADWAY_ERROR_KEY_REUSED,
+} HeadwayError;
+
+#define HEADWAY_TYPE_ERROR (headway_error_get_type ())
+GType headway_error_get_type (void);
+
+/**
+ * HeadwayState:
+ * @HEADWAY_STATE_IDLE: nobody reads yet
+ * @HEADWAY_STATE_CONNECTING: the subscription waits for headwayd
+ * @HEADWAY_STATE_REPLAYING: older events come
+ * @HEADWAY_STATE_LIVE: new events come
+ * @HEADWAY_STATE_CLOSED: nothing more will come
+ *
+ * The states of a subscription.
+ */
+typedef enum
+{
+  HEADWAY_STATE_IDLE,
+  HEADWAY_STATE_CONNECTING,
+  HEADWAY_STATE_REPLAYING,
+  HEADWAY_STATE_LIVE,
+  HEADWAY_STATE_CLOSED,
+} HeadwayState;
+
+#define HEADWAY_TYPE_STATE (headway_state_get_type ())
+GType headway_state_get_type (void);
+
+/**
+ * HeadwayPhase:
+ * @HEADWAY_PHASE_POST: after readers got the event
+ * @HEADWAY_PHASE_PRE: before the event has an id; the handler may change or deny it
+ *
+ * The moments at which headwayd asks a handler.
+ */
+typedef enum
+{
+  HEADWAY_PHASE_POST,
+  HEADWAY_PHASE_PRE,
+} HeadwayPhase;
+
+#define HEADWAY_TYPE_PHASE (headway_phase_get_type ())
+GType headway_phase_get_type (void);
+
+/* --- HeadwayError --------------------------------------------------------------------------- */
+
+#define HEADWAY_ERROR (headway_error_quark ())
+GQuark headway_error_quark (void);
+
+const char *headway_error_get_name (const GError *error);
+GError *headway_error_from_dbus (const GError *error, const char *bus);
+
+/* --- HeadwayEvent --------------------------------------------------------------------------- */
+
+#define HEADWAY_TYPE_EVENT (headway_event_get_type ())
+G_DECLARE_FINAL_TYPE (HeadwayEvent, headway_event, HEADWAY, EVENT, GObject)
+
+HeadwayEvent *headway_event_new (const char *topic, const char *data);
+HeadwayEvent *headway_event_new_from_json (const char *json,
+                                           HeadwayEvent *defaults,
+                                           GError **error);
+
+char *headway_event_to_json (HeadwayEvent *self);
+
+guint64 headway_event_get_id (HeadwayEvent *self);
+const char *headway_event_get_topic (HeadwayEvent *self);
+void headway_event_set_topic (HeadwayEvent *self, const char *value);
+const char *headway_event_get_data (HeadwayEvent *self);
+void headway_event_set_data (HeadwayEvent *self, const char *value);
+const char *headway_event_get_event_type (HeadwayEvent *self);
+void headway_event_set_event_type (HeadwayEvent *self, const char *value);
+const char *headway_event_get_principal (HeadwayEvent *self);
+void headway_event_set_principal (HeadwayEvent *self, const char *value);
+const char *headway_event_get_originator (HeadwayEvent *self);
+void headway_event_set_originator (HeadwayEvent *self, const char *value);
+const char *headway_event_get_meta (HeadwayEvent *self);
+void headway_event_set_meta (HeadwayEvent *self, const char *value);
+gboolean headway_event_get_retain (HeadwayEvent *self);
+void headway_event_set_retain (HeadwayEvent *self, gboolean value);
+const char *headway_event_get_key (HeadwayEvent *self);
+void headway_event_set_key (HeadwayEvent *self, const char *value);
+gboolean headway_event_get_final (HeadwayEvent *self);
+void headway_event_set_final (HeadwayEvent *self, gboolean value);
+gint64 headway_event_get_timestamp (HeadwayEvent *self);
+gint64 headway_event_get_lost (HeadwayEvent *self);
+
+/* --- HeadwayClient -------------------------------------------------------------------------- */
+
+#define HEADWAY_TYPE_CLIENT (headway_client_get_type ())
+G_DECLARE_FINAL_TYPE (HeadwayClient, headway_client, HEADWAY, CLIENT, GObject)
+
+HeadwayClient *headway_client_new (const char *uri);
+
+GDBusConnection *headway_client_open_connection (HeadwayClient *self,
+                                                 GCancellable *cancellable,
+                                                 GError **error);
+void headway_client_close (HeadwayClient *self);
+guint64 headway_client_publish (HeadwayClient *self,
+                                const char *bus,
+                                const char *topic,
+                                const char *data,
+                                GCancellable *cancellable,
+                                GError **error);
+void headway_client_publish_async (HeadwayClient *self,
+                                   const char *bus,
+                                   const char *topic,
+                                   const char *data,
+                                   GCancellable *cancellable,
+                                   GAsyncReadyCallback callback,
+                                   gpointer user_data);
+guint64 headway_client_publish_finish (HeadwayClient *self, GAsyncResult *result, GError **error);
+guint64 headway_client_publish_events (HeadwayClient *self,
+                                       const char *bus,
+                                       HeadwayEvent **events,
+                                       gsize n_events,
+                                       GCancellable *cancellable,
+                                       GError **error);
+void headway_client_publish_events_async (HeadwayClient *self,
+                                          const char *bus,
+                                          HeadwayEvent **events,
+                                          gsize n_events,
+                                          GCancellable *cancellable,
+                                          GAsyncReadyCallback callback,
+                                          gpointer user_data);
+guint64 headway_client_publish_events_finish (HeadwayClient *self,
+                                              GAsyncResult *result,
+                                              GError **error);
+gboolean headway_client_create_bus (HeadwayClient *self,
+                                    const char *name,
+                                    GVariant *options,
+                                    GCancellable *cancellable,
+                                    GError **error);
+void headway_client_create_bus_async (HeadwayClient *self,
+                                      const char *name,
+                                      GVariant *options,
+                                      GCancellable *cancellable,
+                                      GAsyncReadyCallback callback,
+                                      gpointer user_data);
+gboolean headway_client_create_bus_finish (HeadwayClient *self,
+                                           GAsyncResult *result,
+                                           GError **error);
+gboolean headway_client_set_storage (HeadwayClient *self,
+                                     const char *name,
+                                     GVariant *options,
+                                     GCancellable *cancellable,
+                                     GError **error);
+void headway_client_set_storage_async (HeadwayClient *self,
+                                       const char *name,
+                                       GVariant *options,
+                                       GCancellable *cancellable,
+                                       GAsyncReadyCallback callback,
+                                       gpointer user_data);
+gboolean headway_client_set_storage_finish (HeadwayClient *self,
+                                            GAsyncResult *result,
+                                            GError **error);
+gboolean headway_client_close_bus (HeadwayClient *self,
+                                   const char *name,
+                                   GCancellable *cancellable,
+                                   GError **error);
+void headway_client_close_bus_async (HeadwayClient *self,
+                                     const char *name,
+                                     GCancellable *cancellable,
+                                     GAsyncReadyCallback callback,
+                                     gpointer user_data);
+gboolean headway_client_close_bus_finish (HeadwayClient *self,
+                                          GAsyncResult *result,
+                                          GError **error);
+GVariant *headway_client_describe_bus (HeadwayClient *self,
+                                       const char *name,
+                                       GCancellable *cancellable,
+                                       GError **error);
+void headway_client_describe_bus_async (HeadwayClient *self,
+                                        const char *name,
+                                        GCancellable *cancellable,
+                                        GAsyncReadyCallback callback,
+                                        gpointer user_data);
+GVariant *headway_client_describe_bus_finish (HeadwayClient *self,
+                                              GAsyncResult *result,
+                                              GError **error);
+GVariant *headway_client_list_buses (HeadwayClient *self,
+                                     GCancellable *cancellable,
+                                     GError **error);
+void headway_client_list_buses_async (HeadwayClient *self,
+                                      GCancellable *cancellable,
+                                      GAsyncReadyCallback callback,
+                                      gpointer user_data);
+GVariant *headway_client_list_buses_finish (HeadwayClient *self,
+                                            GAsyncResult *result,
+                                            GError **error);
+char *headway_client_get_metrics (HeadwayClient *self, GCancellable *cancellable, GError **error);
+void headway_client_get_metrics_async (HeadwayClient *self,
+                                       GCancellable *cancellable,
+                                       GAsyncReadyCallback callback,
+                                       gpointer user_data);
+char *headway_client_get_metrics_finish (HeadwayClient *self, GAsyncResult *result, GError **error);
+GPtrArray *headway_client_get_values (HeadwayClient *self,
+                                      const char *bus,
+                                      const char *const *patterns,
+                                      GCancellable *cancellable,
+                                      GError **error);
+void headway_client_get_values_async (HeadwayClient *self,
+                                      const char *bus,
+                                      const char *const *patterns,
+                                      GCancellable *cancellable,
+                                      GAsyncReadyCallback callback,
+                                      gpointer user_data);
+GPtrArray *headway_client_get_values_finish (HeadwayClient *self,
+                                             GAsyncResult *result,
+                                             GError **error);
+
+const char *headway_client_get_uri (HeadwayClient *self);
+const char *headway_client_get_token (HeadwayClient *self);
+void headway_client_set_token (HeadwayClient *self, const char *value);
+const char *headway_client_get_token_file (HeadwayClient *self);
+guint headway_client_get_retry_ms (HeadwayClient *self);
+GDBusConnection *headway_client_get_connection (HeadwayClient *self);
+
+/* --- HeadwaySubscription -------------------------------------------------------------------- */
+
+#define HEADWAY_TYPE_SUBSCRIPTION (headway_subscription_get_type ())
+G_DECLARE_FINAL_TYPE (HeadwaySubscription, headway_subscription, HEADWAY, SUBSCRIPTION, GObject)
+
+HeadwaySubscription *headway_subscription_new (HeadwayClient *client,
+                                               const char *bus,
+                                               const char *const *patterns);
+
+void headway_subscription_close (HeadwaySubscription *self);
+void headway_subscription_start (HeadwaySubscription *self);
+HeadwayEvent *headway_subscription_next (HeadwaySubscription *self,
+                                         GCancellable *cancellable,
+                                         GError **error);
+void headway_subscription_next_async (HeadwaySubscription *self,
+                                      GCancellable *cancellable,
+                                      GAsyncReadyCallback callback,
+                                      gpointer user_data);
+HeadwayEvent *headway_subscription_next_finish (HeadwaySubscription *self,
+                                                GAsyncResult *result,
+                                                GError **error);
+HeadwayEvent *headway_subscription_try_next (HeadwaySubscription *self);
+
+HeadwayClient *headway_subscription_get_client (HeadwaySubscription *self);
+const char *headway_subscription_get_bus (HeadwaySubscription *self);
+const char *const *headway_subscription_get_patterns (HeadwaySubscription *self);
+const char *const *headway_subscription_get_types (HeadwaySubscription *self);
+const char *headway_subscription_get_position (HeadwaySubscription *self);
+HeadwayState headway_subscription_get_state (HeadwaySubscription *self);
+gboolean headway_subscription_get_awaited (HeadwaySubscription *self);
+gboolean headway_subscription_get_fair (HeadwaySubscription *self);
+gboolean headway_subscription_get_values (HeadwaySubscription *self);
+gboolean headway_subscription_get_notices (HeadwaySubscription *self);
+void headway_subscription_set_notices (HeadwaySubscription *self, gboolean value);
+const char *headway_subscription_get_mode (HeadwaySubscription *self);
+const char *headway_subscription_get_scope (HeadwaySubscription *self);
+const char *headway_subscription_get_eviction (HeadwaySubscription *self);
+guint headway_subscription_get_max_queued (HeadwaySubscription *self);
+guint64 headway_subscription_get_budget_bytes (HeadwaySubscription *self);
+const char *headway_subscription_get_via (HeadwaySubscription *self);
+
+/* --- HeadwayPublisher ----------------------------------------------------------------------- */
+
+#define HEADWAY_TYPE_PUBLISHER (headway_publisher_get_type ())
+G_DECLARE_FINAL_TYPE (HeadwayPublisher, headway_publisher, HEADWAY, PUBLISHER, GObject)
+
+HeadwayPublisher *headway_publisher_new (HeadwayClient *client, const char *bus);
+
+gboolean headway_publisher_send (HeadwayPublisher *self,
+                                 const char *topic,
+                                 const char *data,
+                                 GCancellable *cancellable,
+                                 GError **error);
+gboolean headway_publisher_send_event (HeadwayPublisher *self,
+                                       HeadwayEvent *event,
+                                       GCancellable *cancellable,
+                                       GError **error);
+gboolean headway_publisher_flush (HeadwayPublisher *self,
+                                  GCancellable *cancellable,
+                                  GError **error);
+void headway_publisher_send_async (HeadwayPublisher *self,
+                                   const char *topic,
+                                   const char *data,
+                                   GCancellable *cancellable,
+                                   GAsyncReadyCallback callback,
+                                   gpointer user_data);
+gboolean headway_publisher_send_finish (HeadwayPublisher *self,
+                                        GAsyncResult *result,
+                                        GError **error);
+void headway_publisher_send_event_async (HeadwayPublisher *self,
+                                         HeadwayEvent *event,
+                                         GCancellable *cancellable,
+                                         GAsyncReadyCallback callback,
+                                         gpointer user_data);
+gboolean headway_publisher_send_event_finish (HeadwayPublisher *self,
+                                              GAsyncResult *result,
+                                              GError **error);
+void headway_publisher_flush_async (HeadwayPublisher *self,
+                                    GCancellable *cancellable,
+                                    GAsyncReadyCallback callback,
+                                    gpointer user_data);
+gboolean headway_publisher_flush_finish (HeadwayPublisher *self,
+                                         GAsyncResult *result,
+                                         GError **error);
+
+HeadwayClient *headway_publisher_get_client (HeadwayPublisher *self);
+const char *headway_publisher_get_bus (HeadwayPublisher *self);
+gboolean headway_publisher_get_stop_on_error (HeadwayPublisher *self);
+guint64 headway_publisher_get_n_sent (HeadwayPublisher *self);
+guint64 headway_publisher_get_n_published (HeadwayPublisher *self);
+guint64 headway_publisher_get_first_id (HeadwayPublisher *self);
+guint64 headway_publisher_get_last_id (HeadwayPublisher *self);
+
+/* --- HeadwayRequest ------------------------------------------------------------------------- */
+
+#define HEADWAY_TYPE_REQUEST (headway_request_get_type ())
+G_DECLARE_FINAL_TYPE (HeadwayRequest, headway_request, HEADWAY, REQUEST, GObject)
+
+void headway_request_accept (HeadwayRequest *self, const char *data);
+void headway_request_conclude (HeadwayRequest *self);
+void headway_request_deny (HeadwayRequest *self, const char *reason);
+void headway_request_fail (HeadwayRequest *self, const char *message);
+void headway_request_defer (HeadwayRequest *self);
+
+HeadwayEvent *headway_request_get_event (HeadwayRequest *self);
+const char *headway_request_get_gap (HeadwayRequest *self);
+
+/* --- HeadwayHandler ------------------------------------------------------------------------- */
+
+#define HEADWAY_TYPE_HANDLER (headway_handler_get_type ())
+G_DECLARE_FINAL_TYPE (HeadwayHandler, headway_handler, HEADWAY, HANDLER, GObject)
+
+HeadwayHandler *headway_handler_new (HeadwayClient *client,
+                                     const char *bus,
+                                     const char *const *patterns,
+                                     HeadwayPhase phase);
+
+void headway_handler_start (HeadwayHandler *self);
+void headway_handler_close (HeadwayHandler *self);
+void headway_handler_close_async (HeadwayHandler *self,
+                                  GCancellable *cancellable,
+                                  GAsyncReadyCallback callback,
+                                  gpointer user_data);
+gboolean headway_handler_close_finish (HeadwayHandler *self, GAsyncResult *result, GError **error);
+
+HeadwayClient *headway_handler_get_client (HeadwayHandler *self);
+const char *headway_handler_get_bus (HeadwayHandler *self);
+const char *const *headway_handler_get_patterns (HeadwayHandler *self);
+HeadwayPhase headway_handler_get_phase (HeadwayHandler *self);
+gboolean headway_handler_get_deny_on_error (HeadwayHandler *self);
+guint headway_handler_get_priority (HeadwayHandler *self);
+guint headway_handler_get_timeout_ms (HeadwayHandler *self);
+const char *headway_handler_get_name (HeadwayHandler *self);
+guint headway_handler_get_parallel (HeadwayHandler *self);
+gboolean headway_handler_get_registered (HeadwayHandler *self);
+
+/* --- HeadwayTopic --------------------------------------------------------------------------- */
+
+#define HEADWAY_TYPE_TOPIC (headway_topic_get_type ())
+G_DECLARE_FINAL_TYPE (HeadwayTopic, headway_topic, HEADWAY, TOPIC, GObject)
+
+const char *headway_topic_get_name (HeadwayTopic *self);
+HeadwayEvent *headway_topic_get_event (HeadwayTopic *self);
+
+/* --- HeadwayTopicList ----------------------------------------------------------------------- */
+
+#define HEADWAY_TYPE_TOPIC_LIST (headway_topic_list_get_type ())
+G_DECLARE_FINAL_TYPE (HeadwayTopicList, headway_topic_list, HEADWAY, TOPIC_LIST, GObject)
+
+HeadwayTopicList *headway_topic_list_new (HeadwayClient *client,
+                                          const char *bus,
+                                          const char *const *patterns);
+
+HeadwayTopic *headway_topic_list_lookup (HeadwayTopicList *self, const char *name);
+
+HeadwayClient *headway_topic_list_get_client (HeadwayTopicList *self);
+const char *headway_topic_list_get_bus (HeadwayTopicList *self);
+const char *const *headway_topic_list_get_patterns (HeadwayTopicList *self);
+guint headway_topic_list_get_max_topics (HeadwayTopicList *self);
+gboolean headway_topic_list_get_ready (HeadwayTopicList *self);
+
+G_END_DECLS

@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/lanes.h"
+
+typedef struct
+{
+  HwPump *pump;           /* owned; guards `jobs` */
+  GQueue jobs;            /* Job (borrowed); the first one runs */
+  GSource *closed_source; /* owned */
+  GThread *thread;        /* only compared */
+  int n_users;            /* atomic: jobs and callers; at 0 any thread may take the lane */
+} Lane;
+
+typedef struct
+{
+  Lane *lane;                /* borrowed; NULL once the job has ended */
+  HwCall *call;              /* owned */
+  GTask *task;               /* owned, and owns the job; NULL: the caller waits */
+  GCancellable *cancellable; /* nullable; held by the source below */
+  GSource *cancel_source;    /* owned, nullable */
+  GList link;
+} Job;
+
+/* --- Jobs ----------------------------------------------------------------------------------- */
+
+static void end_job (HwCall *call, gpointer user_data);
+
+/* A cancelled job sends nothing; on_cancelled() is about to end it. */
+static void
+start_job (Job *job)
+{
+  if (!g_cancellable_is_cancelled (job->cancellable))
+    hw_call_start (job->call, job->lane->pump, end_job, job);
+}
+
+/* Runs in the pump, so GTask leaves the callback to the application's context. */
+static void
+end_job (HwCall *call, gpointer user_data)
+{
+  Job *job = user_data;
+  Lane *lane = g_steal_pointer (&job->lane);
+  g_autoptr (GTask) task = job->task;
+  Job *next = job->link.prev == NULL && job->link.next != NULL ? job->link.next->data : NULL;
+
+  hw_call_stop (call);
+  hw_source_clear (&job->cancel_source);
+  g_queue_unlink (&lane->jobs, &job->link);
+  if (next != NULL)
+    start_job (next);
+  g_atomic_int_add (&lane->n_users, -1);
+  if (task == NULL)
+    return;
+  if (call->error != NULL)
+    g_task_return_error (task, g_steal_pointer (&call->error));
+  else
+    g_task_return_pointer (task, g_steal_pointer (&call->result), (GDestroyNotify) g_variant_unref);
+  hw_call_free (call);
+}
+
+static gboolean
+on_cancelled (GCancellable *cancellable, gpointer user_data)
+{
+  Job *job = user_data;
+
+  g_clear_error (&job->call->error);
+  g_set_error_literal (&job->call->error, G_IO_ERROR, G_IO_ERROR_CANCELLED, g_strerror (ECANCELED));
+  end_job (job->call, job);
+  return G_SOURCE_REMOVE;
+}
+
+/* The calls behind the first one fail by themselves when they start. */
+static gboolean
+on_closed (GCancellable *cancellable, gpointer user_data)
+{
+  Lane *lane = user_data;
+  Job *job = g_queue_peek_head (&lane->jobs);
+
+  if (job != NULL && job->call->error == NULL &&
+      !hw_link_check (hw_pump_get_link (lane->pump), &job->call->error))
+    end_job (job->call, job);
+  return G_SOURCE_REMOVE;
+}
+
+/* Precondition: the caller is in the pump. */
+static void
+add_job (Lane *lane, Job *job, GCancellable *cancellable)
+{
+  job->lane = lane;
+  job->link.data = job;
+  job->cancellable = cancellable;
+  g_atomic_int_inc (&lane->n_users);
+  g_queue_push_tail_link (&lane->jobs, &job->link);
+  if (cancellable != NULL)
+    job->cancel_source = hw_pump_add (lane->pump, g_cancellable_source_new (cancellable),
+                                      G_SOURCE_FUNC (on_cancelled), job);
+  if (lane->jobs.length == 1)
+    start_job (job);
+}
+
+/* --- Lanes ---------------------------------------------------------------------------------- */
+
+static Lane *
+take_lane (HwLanes *self)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+  Lane *lane = NULL;
+
+  for (GSList *at = self->lanes; at != NULL; at = at->next)
+    {
+      Lane *other = at->data;
+
+      if (other->thread == g_thread_self () ||
+          (lane == NULL && g_atomic_int_get (&other->n_users) == 0))
+        lane = other;
+    }
+  if (lane == NULL)
+    {
+      lane = g_new0 (Lane, 1);
+      lane->pump = hw_pump_new (self->link, self->client, self->tidy);
+      lane->closed_source = hw_pump_add (lane->pump, g_cancellable_source_new (self->link->closed),
+                                         G_SOURCE_FUNC (on_closed), lane);
+      self->lanes = g_slist_prepend (self->lanes, lane);
+    }
+  lane->thread = g_thread_self ();
+  g_atomic_int_inc (&lane->n_users);
+  return lane;
+}
+
+static void
+leave_lane (HwLanes *self, Lane *lane)
+{
+  hw_pump_leave (lane->pump);
+  g_atomic_int_add (&lane->n_users, -1);
+  hw_lanes_tidy (self);
+}
+
+void
+hw_lanes_tidy (HwLanes *self)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+
+  for (GSList *at = self->lanes, *next; at != NULL; at = next)
+    {
+      Lane *lane = at->data;
+
+      next = at->next;
+      if (g_atomic_int_get (&lane->n_users) > 0)
+        continue;
+      hw_pump_detach (lane->pump);
+      if (hw_link_check (self->link, NULL))
+        continue;
+      self->lanes = g_slist_delete_link (self->lanes, at);
+      hw_source_clear (&lane->closed_source);
+      hw_pump_free (lane->pump);
+      g_free (lane);
+    }
+}
+
+GVariant *
+hw_lanes_run (HwLanes *self, HwCall *call, GCancellable *cancellable, GError **error)
+{
+  g_autoptr (HwCall) owned = call;
+  Lane *lane = take_lane (self);
+  Job job = { .call = owned };
+
+  hw_pump_enter (lane->pump);
+  add_job (lane, &job, cancellable);
+  while (job.lane != NULL)
+    hw_pump_wait (lane->pump, NULL, -1);
+  leave_lane (self, lane);
+  if (call->error == NULL)
+    return g_steal_pointer (&call->result);
+  g_propagate_error (error, g_steal_pointer (&call->error));
+  return NULL;
+}
+
+void
+hw_lanes_run_async (HwLanes *self,
+                    HwCall *call,
+                    GCancellable *cancellable,
+                    GAsyncReadyCallback callback,
+                    gpointer user_data)
+{
+  Lane *lane = take_lane (self);
+  Job *job = g_new0 (Job, 1);
+
+  job->call = call;
+  job->task = g_task_new (self->client, cancellable, callback, user_data);
+  g_task_set_task_data (job->task, job, g_free);
+  /* An event that is published has its id, even if the caller cancels too late. */
+  g_task_set_check_cancellable (job->task, FALSE);
+  hw_pump_attach (lane->pump);
+  hw_pump_enter (lane->pump);
+  add_job (lane, job, cancellable);
+  leave_lane (self, lane);
+}

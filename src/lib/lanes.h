@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "lib/call.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwLanes:
+ *
+ * The calls of one client. Each thread has a lane, in which its calls run one after the other,
+ * blocking or not. So a publish that must wait is not overtaken, and holds up no other thread. The
+ * lanes are a part of their HeadwayClient.
+ */
+typedef struct
+{
+  HwLink *link;    /* borrowed, outlives self */
+  gpointer client; /* borrowed, outlives self */
+  HwPumpFunc tidy; /* calls hw_lanes_tidy() for the client */
+  GMutex lock;
+  GSList *lanes; /* owned */
+} HwLanes;
+
+/* @call: (transfer full). Returns: (transfer full): its result. */
+GVariant *hw_lanes_run (HwLanes *self, HwCall *call, GCancellable *cancellable, GError **error);
+/* @callback gets a GTask with that result. */
+void hw_lanes_run_async (HwLanes *self,
+                         HwCall *call,
+                         GCancellable *cancellable,
+                         GAsyncReadyCallback callback,
+                         gpointer user_data);
+/* Takes idle lanes out of the application's contexts, and frees them once the link is closed. */
+void hw_lanes_tidy (HwLanes *self);
+
+G_END_DECLS

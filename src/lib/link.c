@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/link.h"
+
+#include "lib/error.h"
+
+#include <glib/gi18n-lib.h>
+
+void
+hw_link_init (HwLink *self)
+{
+  g_mutex_init (&self->lock);
+  self->closed = g_cancellable_new ();
+}
+
+gboolean
+hw_link_is_http (HwLink *self)
+{
+  return self->uri != NULL && g_str_has_prefix (self->uri, "http");
+}
+
+gboolean
+hw_link_check (HwLink *self, GError **error)
+{
+  if (!g_cancellable_is_cancelled (self->closed))
+    return TRUE;
+  g_set_error_literal (error, HEADWAY_ERROR, HEADWAY_ERROR_CLOSED, _ ("the client is closed"));
+  return FALSE;
+}
+
+static char *
+dup_address (const char *uri, GCancellable *cancellable, GError **error)
+{
+  if (uri == NULL || g_str_equal (uri, "session"))
+    return g_dbus_address_get_for_bus_sync (G_BUS_TYPE_SESSION, cancellable, error);
+  if (g_str_equal (uri, "system"))
+    return g_dbus_address_get_for_bus_sync (G_BUS_TYPE_SYSTEM, cancellable, error);
+  return g_strdup (uri);
+}
+
+static gboolean
+open_connection (HwLink *self, GCancellable *cancellable, GError **error)
+{
+  const GDBusConnectionFlags flags =
+    G_DBUS_CONNECTION_FLAGS_AUTHENTICATION_CLIENT | G_DBUS_CONNECTION_FLAGS_MESSAGE_BUS_CONNECTION;
+  g_autofree char *address = dup_address (self->uri, cancellable, error);
+
+  if (address == NULL)
+    return FALSE;
+  if (self->context == NULL)
+    self->context = g_main_context_new ();
+  g_main_context_push_thread_default (self->context);
+  self->connection =
+    g_dbus_connection_new_for_address_sync (address, flags, NULL, cancellable, error);
+  g_main_context_pop_thread_default (self->context);
+  return self->connection != NULL;
+}
+
+GDBusConnection *
+hw_link_connect (HwLink *self, GCancellable *cancellable, GError **error)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+  g_autoptr (GError) failure = NULL;
+
+  if (!hw_link_check (self, error))
+    return NULL;
+  if (hw_link_is_http (self))
+    {
+      hw_failure_refuse (error, HEADWAY_ERROR_NOT_SUPPORTED,
+                         _ ("this needs D-Bus, and the client speaks HTTP"));
+      return NULL;
+    }
+  if (self->connection != NULL || open_connection (self, cancellable, &failure))
+    return g_object_ref (self->connection);
+  if (!g_cancellable_set_error_if_cancelled (cancellable, error))
+    g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
+                 _ ("cannot connect to the message bus: %s"), failure->message);
+  return NULL;
+}
+
+char *
+hw_link_dup_token (HwLink *self, GError **error)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+  g_autoptr (GError) failure = NULL;
+  g_autofree char *token = NULL;
+
+  if (self->token_file == NULL)
+    token = g_strdup (self->token != NULL ? self->token : "");
+  else if (!g_file_get_contents (self->token_file, &token, NULL, &failure))
+    {
+      g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED, _ ("cannot read the token: %s"),
+                   failure->message);
+      return NULL;
+    }
+  if (strpbrk (g_strstrip (token), "\r\n") == NULL)
+    return g_steal_pointer (&token);
+  g_set_error_literal (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
+                       _ ("the token has more than one line"));
+  return NULL;
+}
+
+/* The signal `closed` holds the connection until its context has run. */
+static void
+close_connection (GDBusConnection *connection, GMainContext *context)
+{
+  gpointer open = connection;
+  gulong handler =
+    g_signal_connect_swapped (connection, "closed", G_CALLBACK (g_nullify_pointer), &open);
+
+  g_dbus_connection_flush_sync (connection, NULL, NULL);
+  g_dbus_connection_close_sync (connection, NULL, NULL);
+  while (open != NULL)
+    g_main_context_iteration (context, TRUE);
+  g_signal_handler_disconnect (connection, handler);
+}
+
+void
+hw_link_close (HwLink *self)
+{
+  g_autoptr (GMainContext) context = NULL;
+  g_autoptr (GDBusConnection) connection = NULL;
+
+  g_cancellable_cancel (self->closed);
+  g_mutex_lock (&self->lock);
+  connection = g_steal_pointer (&self->connection);
+  context = g_steal_pointer (&self->context);
+  g_mutex_unlock (&self->lock);
+  if (connection != NULL && context != NULL)
+    close_connection (connection, context);
+}
+
+void
+hw_link_clear (HwLink *self)
+{
+  g_free (self->uri);
+  g_free (self->token_file);
+  g_free (self->token);
+  g_object_unref (self->closed);
+  g_mutex_clear (&self->lock);
+}

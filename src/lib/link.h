@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <gio/gio.h>
+
+G_BEGIN_DECLS
+
+/**
+ * HwLink:
+ *
+ * The address of one headwayd, the token for it, and the connection to its message bus. The link
+ * is a part of its HeadwayClient. Any thread may use it.
+ */
+typedef struct
+{
+  char *uri;        /* owned, nullable */
+  char *token_file; /* owned, nullable */
+  guint retry_ms;
+  GCancellable *closed; /* owned: cancelled when the client closes */
+
+  GMutex lock;                 /* guards the members below */
+  char *token;                 /* owned, nullable */
+  GDBusConnection *connection; /* owned, nullable */
+  GMainContext
+    *context; /* owned: where the connection tells its end; NULL: it is the application's */
+} HwLink;
+
+void hw_link_init (HwLink *self);
+/* Idempotent. */
+void hw_link_close (HwLink *self);
+void hw_link_clear (HwLink *self);
+
+gboolean hw_link_is_http (HwLink *self);
+/* Fails with HEADWAY_ERROR_CLOSED once the client is closed. */
+gboolean hw_link_check (HwLink *self, GError **error);
+/* Returns: (transfer full). The first call waits for the greeting of the message bus. */
+GDBusConnection *hw_link_connect (HwLink *self, GCancellable *cancellable, GError **error);
+/* Returns: (transfer full): the token of this moment; "" if there is none. */
+char *hw_link_dup_token (HwLink *self, GError **error);
+
+G_END_DECLS

@@ -1,0 +1,100 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# libheadway, the public client library. docs/architecture.md says how its files work together.
+lib_public_sources = files(
+  'client.c',
+  'enums.c',
+  'error.c',
+  'event.c',
+  'handler.c',
+  'publisher.c',
+  'request.c',
+  'subscription.c',
+  'topic-list.c',
+  'topic.c',
+)
+lib_sources = lib_public_sources + files(
+  'call.c',
+  'cursor.c',
+  'dbus-feed.c',
+  'dbus-outlet.c',
+  'dbus.c',
+  'http-feed.c',
+  'http-outlet.c',
+  'http.c',
+  'lanes.c',
+  'line-window.c',
+  'link.c',
+  'methods.c',
+  'metrics-text.c',
+  'properties.c',
+  'pump.c',
+  'seen.c',
+  'sse-parser.c',
+  '../base/error.c',
+  '../base/json-slice.c',
+  '../base/json.c',
+  '../base/line-buffer.c',
+  '../base/names.c',
+  '../base/position.c',
+)
+lib_header = files('include/headway.h')
+lib_inc = [root_inc, src_inc, include_directories('include')]
+lib_build_dir = meson.current_build_dir()
+
+libheadway = shared_library('headway-1', lib_sources,
+  version: '0.0.0',
+  c_args: ['-DHW_IN_LIBRARY', '-UG_LOG_DOMAIN', '-DG_LOG_DOMAIN="Headway"', '-fno-semantic-interposition'],
+  include_directories: lib_inc,
+  # Our error.h and link.h must not hide those of the system.
+  implicit_include_directories: false,
+  dependencies: gio_dep,
+  link_args: lto_link_args + ['-Wl,-z,nodelete', '-Wl,--version-script=' + meson.current_source_dir() / 'headway.map'],
+  link_depends: 'headway.map',
+  install: true,
+)
+http_module = shared_module('headway-http', 'http-module.c',
+  include_directories: lib_inc,
+  implicit_include_directories: false,
+  dependencies: [gio_dep, soup_dep],
+  install: true,
+  install_dir: get_option('libdir') / 'headway-1',
+)
+lib_dep = declare_dependency(link_with: libheadway, include_directories: lib_inc, dependencies: gio_dep)
+
+install_headers(lib_header, subdir: 'headway-1')
+import('pkgconfig').generate(libheadway,
+  name: 'headway-1',
+  description: 'Client library of the event bus Headway',
+  subdirs: 'headway-1',
+  requires: 'gio-2.0 >= 2.74',
+)
+
+# Interpreters cannot load a library that is built with sanitizers.
+introspection = get_option('introspection').disable_auto_if(get_option('b_sanitize') != 'none')
+has_bindings = (dependency('gobject-introspection-1.0', required: introspection).found()
+  and find_program('vapigen', required: introspection).found())
+lib_bindings = []
+if has_bindings
+  lib_gir = gnome.generate_gir(libheadway,
+    sources: lib_public_sources + lib_header,
+    namespace: 'Headway',
+    nsversion: '1',
+    header: 'headway.h',
+    export_packages: 'headway-1',
+    includes: 'Gio-2.0',
+    extra_args: '--quiet',
+    fatal_warnings: get_option('werror'),
+    install: true,
+  )
+  lib_bindings = [lib_gir[0], lib_gir[1]]
+  gnome.generate_vapi('headway-1', sources: lib_gir[0], packages: 'gio-2.0', install: true)
+
+  # The Python of Debian looks into dist-packages, below /usr/local with its version in the path.
+  python_dir = get_option('python_dir')
+  if python_dir == ''
+    python_version = prefix == '/usr/local' ? pymod.find_installation('/usr/bin/python3').language_version() : '3'
+    python_dir = prefix / 'lib' / 'python' + python_version / 'dist-packages'
+  endif
+  install_data('bindings/gi/overrides/Headway.py', install_dir: python_dir / 'gi' / 'overrides')
+  install_data('bindings/overrides/Headway.js', install_dir: datadir / 'gjs-1.0' / 'overrides')
+endif

@@ -1,0 +1,461 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/methods.h"
+
+#include "lib/error.h"
+#include "lib/event.h"
+#include "lib/metrics-text.h"
+
+#include <glib/gi18n-lib.h>
+
+/* A message bus drops the connection of a program that sends much more in one message. */
+#define MESSAGE_BYTES_MAX (16 * 1024 * 1024)
+
+/* @bus: (nullable): @path follows the path of this bus. */
+static HwCall *
+create_call (const char *bus, const char *http_method, const char *path)
+{
+  HwCall *call = g_new0 (HwCall, 1);
+
+  call->bus = g_strdup (bus);
+  call->http.method = http_method;
+  call->http.path = bus != NULL ? hw_web_dup_bus_path (bus, path) : g_strdup (path);
+  /* In a URL these names would lead to another route. */
+  if (bus != NULL && (*bus == '\0' || g_str_equal (bus, ".") || g_str_equal (bus, "..")))
+    hw_failure_refuse (&call->error, HEADWAY_ERROR_INVALID_NAME, _ ("\"%s\" is no name of a bus"),
+                       bus);
+  return call;
+}
+
+static HwCall *
+set_method (HwCall *call,
+            const char *interface,
+            const char *method,
+            GVariant *parameters,
+            const char *signature)
+{
+  call->dbus.interface = interface;
+  call->dbus.method = method;
+  call->dbus.parameters = parameters != NULL ? g_variant_ref_sink (parameters) : NULL;
+  call->dbus.signature = signature;
+  return call;
+}
+
+/* --- Publishing ----------------------------------------------------------------------------- */
+
+static GVariant *
+read_id (GVariant *reply)
+{
+  return g_variant_get_child_value (reply, 0);
+}
+
+static GVariant *
+read_json_id (const char *body)
+{
+  guint64 id = hw_json_text_get_uint64 (body, "id");
+
+  if (id == 0)
+    id = hw_json_text_get_uint64 (body, "firstId");
+  return id > 0 ? g_variant_ref_sink (g_variant_new_uint64 (id)) : NULL;
+}
+
+/* g_uuid_string_random() would follow a seed that the application has set, and repeat itself. */
+static char *
+create_key (void)
+{
+  guint64 random[2];
+
+  arc4random_buf (random, sizeof random);
+  return g_strdup_printf ("%016" G_GINT64_MODIFIER "x%016" G_GINT64_MODIFIER "x", random[0],
+                          random[1]);
+}
+
+/* A client that never asks again needs no key of its own. */
+static HwCall *
+create_publish (HwLink *link, const char *bus, const char *key)
+{
+  HwCall *call = create_call (bus, "POST", "/events");
+
+  call->is_publish = TRUE;
+  call->dbus.read = read_id;
+  call->http.read = read_json_id;
+  call->key = key == NULL && link->retry_ms > 0 ? create_key () : g_strdup (key);
+  return call;
+}
+
+HwCall *
+hw_method_publish_json (HwLink *link, const char *bus, GString *json)
+{
+  HwCall *call = create_publish (link, bus, NULL);
+
+  call->http.body = g_string_free_to_bytes (json);
+  return call;
+}
+
+static gboolean
+check_events (HeadwayEvent **events, gsize n_events, GError **error)
+{
+  for (gsize i = 0; i < n_events; i++)
+    {
+      if (i > 0 && events[i]->key != NULL)
+        return hw_failure_refuse (
+          error, HEADWAY_ERROR_INVALID_OPTION,
+          _ ("only the first event may have a key, which names the whole call"));
+      if (hw_draft_check (events[i], error))
+        continue;
+      if (n_events > 1)
+        g_prefix_error (error, "event %u: ", (guint) i);
+      return FALSE;
+    }
+  return TRUE;
+}
+
+static gsize
+write_body (HwCall *call, HeadwayEvent **events, gsize n_events)
+{
+  GString *json = g_string_new (n_events != 1 ? "[" : "");
+
+  for (gsize i = 0; i < n_events; i++)
+    hw_draft_append_json (events[i], NULL, g_string_append (json, i > 0 ? "," : ""));
+  call->http.body = g_string_free_to_bytes (g_string_append (json, n_events != 1 ? "]" : ""));
+  return g_bytes_get_size (call->http.body);
+}
+
+static gsize
+write_parameters (HwCall *call, HeadwayEvent **events, gsize n_events)
+{
+  g_auto (GVariantDict) options = G_VARIANT_DICT_INIT (NULL);
+  GVariantBuilder list;
+
+  if (n_events == 1)
+    set_method (call, HW_DBUS_BUS_INTERFACE, "Publish", hw_draft_to_variant (events[0], call->key),
+                "ta{sv}");
+  else
+    {
+      g_variant_builder_init (&list, G_VARIANT_TYPE ("a(ssa{sv})"));
+      for (gsize i = 0; i < n_events; i++)
+        g_variant_builder_add_value (&list, hw_draft_to_variant (events[i], NULL));
+      if (call->key != NULL)
+        g_variant_dict_insert (&options, "key", "s", call->key);
+      set_method (call, HW_DBUS_BUS_INTERFACE, "PublishMany",
+                  g_variant_new ("(a(ssa{sv})@a{sv})", &list, g_variant_dict_end (&options)),
+                  "tua{sv}");
+    }
+  return g_variant_get_size (call->dbus.parameters);
+}
+
+HwCall *
+hw_method_publish_events (HwLink *link, const char *bus, HeadwayEvent **events, gsize n_events)
+{
+  HwCall *call = create_publish (link, bus, n_events > 0 ? events[0]->key : NULL);
+  gsize size;
+
+  if (call->error != NULL || !check_events (events, n_events, &call->error))
+    return call;
+  size = hw_link_is_http (link) ? write_body (call, events, n_events)
+                                : write_parameters (call, events, n_events);
+  if (size > MESSAGE_BYTES_MAX)
+    hw_failure_refuse (&call->error, HEADWAY_ERROR_TOO_LARGE,
+                       _ ("the call is longer than %d bytes"), MESSAGE_BYTES_MAX);
+  return call;
+}
+
+HwCall *
+hw_method_publish (HwLink *link, const char *bus, const char *topic, const char *data)
+{
+  g_autoptr (HeadwayEvent) event = headway_event_new (topic, data);
+
+  return hw_method_publish_events (link, bus, &event, 1);
+}
+
+/* --- Options of a bus ----------------------------------------------------------------------- */
+
+/* Other types become `null`, which headwayd refuses with the name of the option. */
+static void
+append_option (GString *json, const char *key, GVariant *value)
+{
+  g_autofree char *name = hw_name_to_camel_case (key);
+
+  hw_json_slice_append_string (json, name, strlen (name));
+  g_string_append_c (json, ':');
+  if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
+    hw_json_slice_append_string (json, g_variant_get_string (value, NULL),
+                                 g_variant_get_size (value) - 1);
+  else if (strchr ("but", *g_variant_get_type_string (value)) != NULL)
+    g_variant_print_string (value, json, FALSE);
+  else
+    g_string_append (json, "null");
+}
+
+/* Makes @options the body of @call. Returns: (transfer full): the same as an `a{sv}`. */
+static GVariant *
+take_options (HwCall *call, GVariant *options)
+{
+  GVariant *dict = g_variant_ref_sink (options != NULL ? options : g_variant_new ("a{sv}", NULL));
+  GString *json = g_string_new ("{");
+  GVariantIter iter;
+  const char *key;
+  GVariant *value;
+
+  g_variant_iter_init (&iter, dict);
+  while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
+    append_option (g_string_append (json, json->len > 1 ? "," : ""), key, value);
+  call->http.body = g_string_free_to_bytes (g_string_append_c (json, '}'));
+  return dict;
+}
+
+HwCall *
+hw_method_create_bus (const char *name, GVariant *options)
+{
+  HwCall *call = create_call (name, "PUT", "");
+  g_autoptr (GVariant) dict = take_options (call, options);
+
+  return set_method (call, HW_DBUS_MANAGER_INTERFACE, "CreateBus",
+                     g_variant_new ("(s@a{sv})", name, dict), "o");
+}
+
+HwCall *
+hw_method_set_storage (const char *name, GVariant *options)
+{
+  HwCall *call = create_call (name, "PATCH", "");
+  g_autoptr (GVariant) dict = take_options (call, options);
+
+  return set_method (call, HW_DBUS_BUS_INTERFACE, "SetStorage", g_variant_new ("(@a{sv})", dict),
+                     "");
+}
+
+HwCall *
+hw_method_close_bus (const char *name)
+{
+  return set_method (create_call (name, "DELETE", ""), HW_DBUS_BUS_INTERFACE, "Close", NULL, "");
+}
+
+/* --- Properties of buses -------------------------------------------------------------------- */
+
+/* Adds `LastEventId` or `lastEventId` as `last-event-id`. */
+static void
+add_property (GVariantBuilder *bus, const char *name, GVariant *value)
+{
+  g_autoptr (GString) key = g_string_new (NULL);
+
+  for (const char *p = name; *p != '\0'; p++)
+    {
+      if (p > name && g_ascii_isupper (*p))
+        g_string_append_c (key, '-');
+      g_string_append_c (key, g_ascii_tolower (*p));
+    }
+  g_variant_builder_add (bus, "{sv}", key->str, value);
+}
+
+static GVariant *
+bus_of_properties (GVariant *properties)
+{
+  GVariantBuilder bus = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
+  GVariantIter iter;
+  const char *name;
+  GVariant *value;
+
+  g_variant_iter_init (&iter, properties);
+  while (g_variant_iter_loop (&iter, "{&sv}", &name, &value))
+    add_property (&bus, name, value);
+  return g_variant_builder_end (&bus);
+}
+
+/* Numbers get the types that they have on D-Bus. */
+static GVariant *
+bus_of_json (HwJsonSlice json)
+{
+  GVariantBuilder bus = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
+  HwJsonSliceIter iter;
+  HwJsonSlice key, value;
+
+  hw_json_slice_iter_init (&iter, json);
+  while (iter.close == '}' && hw_json_slice_iter_next (&iter, &key, &value))
+    {
+      g_autofree char *name = g_strndup (key.text + 1, key.length - 2);
+      char *text = hw_json_slice_dup_string (value);
+      guint64 number;
+
+      if (text != NULL)
+        add_property (&bus, name, g_variant_new_take_string (text));
+      else if (!hw_json_slice_get_uint64 (value, &number))
+        continue;
+      else if (g_str_equal (name, "subscribers"))
+        add_property (&bus, "subscriberCount", g_variant_new_uint32 ((guint32) number));
+      else if (g_str_equal (name, "ringSize"))
+        add_property (&bus, name, g_variant_new_uint32 ((guint32) number));
+      else
+        add_property (&bus, name, g_variant_new_uint64 (number));
+    }
+  return g_variant_builder_end (&bus);
+}
+
+static GVariant *
+read_bus (GVariant *reply)
+{
+  g_autoptr (GVariant) properties = g_variant_get_child_value (reply, 0);
+
+  return g_variant_ref_sink (bus_of_properties (properties));
+}
+
+static GVariant *
+read_json_bus (const char *body)
+{
+  return *body == '{' ? g_variant_ref_sink (bus_of_json (hw_json_slice_of (body))) : NULL;
+}
+
+HwCall *
+hw_method_describe_bus (const char *name)
+{
+  HwCall *call = create_call (name, "GET", "");
+
+  call->dbus.read = read_bus;
+  call->http.read = read_json_bus;
+  return set_method (call, HW_DBUS_PROPERTIES_INTERFACE, "GetAll",
+                     g_variant_new ("(s)", HW_DBUS_BUS_INTERFACE), "a{sv}");
+}
+
+static GVariant *
+read_buses (GVariant *reply)
+{
+  GVariantBuilder buses = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("aa{sv}"));
+  g_autoptr (GVariantIter) objects = NULL;
+  GVariant *interfaces;
+
+  g_variant_get (reply, "(a{oa{sa{sv}}})", &objects);
+  while (g_variant_iter_loop (objects, "{&o@a{sa{sv}}}", NULL, &interfaces))
+    {
+      g_autoptr (GVariant) properties = NULL;
+
+      if (g_variant_lookup (interfaces, HW_DBUS_BUS_INTERFACE, "@a{sv}", &properties))
+        g_variant_builder_add_value (&buses, bus_of_properties (properties));
+    }
+  return g_variant_ref_sink (g_variant_builder_end (&buses));
+}
+
+static GVariant *
+read_json_buses (const char *body)
+{
+  GVariantBuilder buses = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("aa{sv}"));
+  HwJsonSliceIter iter;
+  HwJsonSlice key, bus;
+
+  if (!hw_json_slice_iter_init (&iter, hw_json_slice_of (body)) || iter.close != ']')
+    return NULL;
+  while (hw_json_slice_iter_next (&iter, &key, &bus))
+    g_variant_builder_add_value (&buses, bus_of_json (bus));
+  return g_variant_ref_sink (g_variant_builder_end (&buses));
+}
+
+HwCall *
+hw_method_list_buses (void)
+{
+  HwCall *call = create_call (NULL, "GET", "/bus");
+
+  call->dbus.read = read_buses;
+  call->http.read = read_json_buses;
+  return set_method (call, HW_DBUS_OBJECT_MANAGER_INTERFACE, "GetManagedObjects", NULL,
+                     "a{oa{sa{sv}}}");
+}
+
+/* --- Values --------------------------------------------------------------------------------- */
+
+/* Returns: whether the topic is new. */
+static gboolean
+add_value (GVariantDict *values, HeadwayEvent *event)
+{
+  gboolean is_new = !g_variant_dict_contains (values, event->topic);
+
+  g_variant_dict_insert_value (values, event->topic,
+                               g_variant_new_take_string (headway_event_to_json (event)));
+  return is_new;
+}
+
+static void
+fetch_behind (HwCall *call, guint64 id, GVariant *options)
+{
+  g_clear_pointer (&call->dbus.parameters, g_variant_unref);
+  set_method (call, HW_DBUS_BUS_INTERFACE, "Fetch",
+              g_variant_new ("(tu@a{sv})", id, HW_REPLY_EVENTS, options), "a(tsssxsa{sv})");
+}
+
+/* A value that changes all the time never lets an empty page come. So a page that brings no new
+ * topic ends the call too, unless it may have been full. */
+static gboolean
+read_values (HwCall *call, GVariant *reply)
+{
+  g_autoptr (GVariant) options = g_variant_get_child_value (call->dbus.parameters, 2);
+  g_autoptr (GVariant) page = g_variant_get_child_value (reply, 0);
+  g_autoptr (GVariant) before = call->result;
+  g_autoptr (GVariantDict) values = g_variant_dict_new (before);
+  gboolean has_new_topic = FALSE;
+  guint64 last_id = 0;
+
+  for (gsize i = 0; i < g_variant_n_children (page); i++)
+    {
+      g_autoptr (GVariant) tuple = g_variant_get_child_value (page, i);
+      g_autoptr (HeadwayEvent) event = hw_received_from_variant (tuple, FALSE);
+
+      last_id = event->id;
+      has_new_topic |= add_value (values, event);
+    }
+  call->result = g_variant_ref_sink (g_variant_dict_end (values));
+  fetch_behind (call, last_id, options);
+  return has_new_topic || g_variant_n_children (page) == HW_REPLY_EVENTS;
+}
+
+static GVariant *
+read_json_values (const char *body)
+{
+  g_autoptr (GVariantDict) values = g_variant_dict_new (NULL);
+  HwJsonSliceIter iter;
+  HwJsonSlice key, envelope;
+
+  hw_json_slice_iter_init (&iter, hw_json_slice_of (body));
+  while (hw_json_slice_iter_next (&iter, &key, &envelope))
+    {
+      g_autoptr (HeadwayEvent) event = hw_received_from_envelope (envelope);
+
+      add_value (values, event);
+    }
+  return iter.close == ']' ? g_variant_ref_sink (g_variant_dict_end (values)) : NULL;
+}
+
+HwCall *
+hw_method_get_values (const char *bus, const char *const *patterns)
+{
+  const char *const all[] = { NULL };
+  g_autoptr (GString) path = g_string_new ("/values");
+  HwCall *call;
+
+  hw_web_append_parameters (path, "topic", patterns);
+  call = create_call (bus, "GET", path->str);
+  call->dbus.read_page = read_values;
+  call->http.read = read_json_values;
+  fetch_behind (call, 0,
+                g_variant_new_parsed ("{'values': <true>, 'patterns': <%^as>}",
+                                      patterns != NULL ? patterns : all));
+  return call;
+}
+
+/* --- Metrics -------------------------------------------------------------------------------- */
+
+static GVariant *
+read_metrics (GVariant *reply)
+{
+  g_autoptr (GVariant) metrics = g_variant_get_child_value (reply, 0);
+  g_autoptr (GString) text = g_string_new (NULL);
+
+  hw_metrics_text_append (text, metrics);
+  return g_variant_ref_sink (g_variant_new_string (text->str));
+}
+
+HwCall *
+hw_method_get_metrics (void)
+{
+  HwCall *call = create_call (NULL, "GET", "/metrics");
+
+  call->dbus.read = read_metrics;
+  return set_method (call, HW_DBUS_MANAGER_INTERFACE, "ListMetrics", NULL, HW_METRICS_TYPE);
+}

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "lib/line-window.h"
+#include "lib/pump.h"
+
+G_BEGIN_DECLS
+
+typedef struct _HwOutlet HwOutlet;
+
+/**
+ * HwOutlet:
+ *
+ * The way of a HeadwayPublisher to headwayd. The outlet sends the lines of a window, and reports
+ * the answer to each, in order. The publisher fills the first members, and owns the outlet.
+ */
+struct _HwOutlet
+{
+  HwPump *pump; /* borrowed, outlives self, as do the next three members */
+  HwLineWindow *window;
+  const char *bus;
+  gpointer publisher;
+  gboolean stop_on_error;
+
+  /* The line @number has left the window, with @id or with @error. */
+  void (*answered) (gpointer publisher, guint64 number, guint64 id, const GError *error);
+  /* The signals of the same names. */
+  void (*waiting) (gpointer publisher, const GError *reason);
+  void (*resumed) (gpointer publisher, guint n_in_doubt);
+
+  /* Sends what can be sent now. Returns: FALSE if the lines leave only while the pump runs. */
+  gboolean (*push) (HwOutlet *self);
+  void (*free) (HwOutlet *self);
+};
+
+HwOutlet *hw_dbus_outlet_new (const HwOutlet *outlet);
+HwOutlet *hw_http_outlet_new (const HwOutlet *outlet);
+
+/* Answers the first line. Precondition: it is sent. */
+static inline void
+hw_outlet_answer (HwOutlet *self, guint64 id, const GError *error)
+{
+  guint64 number = hw_line_window_get_number (self->window);
+
+  hw_line_window_pop (self->window);
+  self->answered (self->publisher, number, id, error);
+}
+
+/* Refuses all lines. */
+static inline void
+hw_outlet_give_up (HwOutlet *self, const GError *error)
+{
+  gsize length;
+
+  hw_line_window_get_unsent (self->window, &length);
+  hw_line_window_add_sent (self->window, length);
+  while (hw_line_window_get_n_lines (self->window) > 0)
+    hw_outlet_answer (self, 0, error);
+}
+
+G_END_DECLS

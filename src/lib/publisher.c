@@ -1,0 +1,880 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* A publisher writes events as lines into a window, from where an outlet sends them. This file
+ * decides when the caller waits, when lines leave, and what the caller is told. */
+#include "config.h"
+
+#include "lib/client.h"
+#include "lib/error.h"
+#include "lib/event.h"
+#include "lib/outlet.h"
+#include "lib/properties.h"
+
+/* Events that follow each other within BURST_US are a burst. The first ones leave one by one, the
+ * others in pieces, because a system call costs more than ten events (decision 173). */
+#define BURST_US      1000
+#define BURST_SINGLES 16
+#define PIECE_BYTES   (32 * 1024)
+/* A program without a main loop waits so long for the way of a single event to open. */
+#define OPENING_US (250 * G_TIME_SPAN_MILLISECOND)
+
+/**
+ * HeadwayPublisher:
+ *
+ * Publishes many events to one bus, fast and in order. Events go out ahead of their answers.
+ *
+ * A running main loop sends all that is left. A program without one calls
+ * [method@Headway.Publisher.flush] after a burst, or the last events wait for its next call. Every
+ * program flushes before it drops the publisher.
+ *
+ * The publisher outlives a restart of headwayd within [property@Headway.Client:retry-ms]. After a
+ * crash, events without an answer are sent again; give them a [property@Headway.Event:key] if a
+ * durable bus must not have them twice.
+ *
+ * A publisher belongs to one thread. Signals come from the main loop, or from the blocking call
+ * that learns the news.
+ */
+struct _HeadwayPublisher
+{
+  GObject parent_instance;
+
+  HeadwayClient *client; /* owned */
+  char *bus;             /* owned */
+  gboolean stop_on_error;
+  guint64 n_sent;
+  guint64 n_published;
+  guint64 first_id;
+  guint64 last_id;
+
+  HwLineWindow *window; /* owned */
+  HwPump *pump;         /* owned; NULL once the client is closed */
+  HwOutlet *outlet;     /* owned; NULL once the client is closed */
+  GError *error;        /* owned, nullable: the first refusal since the last flush */
+  GQueue waiters;       /* Waiter (owned), in the order of their calls */
+  GQueue flushes;       /* Waiter (owned): flushes whose events are all in the window */
+  GQueue news;          /* News (owned) */
+
+  gboolean is_driven; /* by a main loop of the application */
+  gint64 sent_us;     /* when the last send ended */
+  gint64 pushed_us;
+  guint n_in_burst;
+  gsize n_unpushed; /* bytes */
+};
+
+/* A call of send_async() or flush_async(). */
+typedef struct
+{
+  GTask *task;            /* owned */
+  GSource *cancel_source; /* owned, nullable */
+  GString *line;          /* owned; NULL: a flush */
+  guint64 number;         /* of the last event before a flush */
+} Waiter;
+
+/* A signal that waits until the pump is left. */
+typedef struct
+{
+  guint signal;
+  guint64 number;
+  GError *error; /* owned, nullable */
+  guint n_in_doubt;
+} News;
+
+enum
+{
+  SIGNAL_REFUSED,
+  SIGNAL_WAITING,
+  SIGNAL_RESUMED,
+  N_SIGNALS
+};
+
+static guint signals[N_SIGNALS];
+
+G_DEFINE_FINAL_TYPE (HeadwayPublisher, headway_publisher, G_TYPE_OBJECT)
+
+/* --- Properties ----------------------------------------------------------------------------- */
+
+static void
+install_properties (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
+    /**
+     * HeadwayPublisher:client:
+     *
+     * The way to headwayd.
+     */
+    { "client", HEADWAY_TYPE_CLIENT, offsetof (HeadwayPublisher, client), HW_CONSTRUCT },
+    /**
+     * HeadwayPublisher:bus:
+     *
+     * The name of the bus. The first event makes it if it is missing.
+     */
+    { "bus", G_TYPE_STRING, offsetof (HeadwayPublisher, bus), HW_CONSTRUCT },
+    /**
+     * HeadwayPublisher:stop-on-error:
+     *
+     * Whether the first refusal ends the publisher. The events behind it are refused too, but for
+     * those that a handler was judging already.
+     */
+    { "stop-on-error", G_TYPE_BOOLEAN, offsetof (HeadwayPublisher, stop_on_error), HW_CONSTRUCT },
+    /**
+     * HeadwayPublisher:n-sent:
+     *
+     * How many events the publisher has taken. The counters emit no `notify`.
+     */
+    { "n-sent", G_TYPE_UINT64, offsetof (HeadwayPublisher, n_sent), HW_READ_ONLY },
+    /**
+     * HeadwayPublisher:n-published:
+     *
+     * How many events headwayd has published.
+     */
+    { "n-published", G_TYPE_UINT64, offsetof (HeadwayPublisher, n_published), HW_READ_ONLY },
+    /**
+     * HeadwayPublisher:first-id:
+     *
+     * The id of the first published event; 0 if there is none.
+     */
+    { "first-id", G_TYPE_UINT64, offsetof (HeadwayPublisher, first_id), HW_READ_ONLY },
+    /**
+     * HeadwayPublisher:last-id:
+     *
+     * The id of the last published event; 0 if there is none.
+     */
+    { "last-id", G_TYPE_UINT64, offsetof (HeadwayPublisher, last_id), HW_READ_ONLY },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+/**
+ * headway_publisher_get_client:
+ * @self: a publisher
+ *
+ * Gets [property@Headway.Publisher:client].
+ *
+ * Returns: (transfer none): the value
+ */
+HeadwayClient *
+headway_publisher_get_client (HeadwayPublisher *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), NULL);
+
+  return self->client;
+}
+
+/**
+ * headway_publisher_get_bus:
+ * @self: a publisher
+ *
+ * Gets [property@Headway.Publisher:bus].
+ *
+ * Returns: the value
+ */
+const char *
+headway_publisher_get_bus (HeadwayPublisher *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), NULL);
+
+  return self->bus;
+}
+
+/**
+ * headway_publisher_get_stop_on_error:
+ * @self: a publisher
+ *
+ * Gets [property@Headway.Publisher:stop-on-error].
+ *
+ * Returns: the value
+ */
+gboolean
+headway_publisher_get_stop_on_error (HeadwayPublisher *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), FALSE);
+
+  return self->stop_on_error;
+}
+
+/**
+ * headway_publisher_get_n_sent:
+ * @self: a publisher
+ *
+ * Gets [property@Headway.Publisher:n-sent].
+ *
+ * Returns: the value
+ */
+guint64
+headway_publisher_get_n_sent (HeadwayPublisher *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), 0);
+
+  return self->n_sent;
+}
+
+/**
+ * headway_publisher_get_n_published:
+ * @self: a publisher
+ *
+ * Gets [property@Headway.Publisher:n-published].
+ *
+ * Returns: the value
+ */
+guint64
+headway_publisher_get_n_published (HeadwayPublisher *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), 0);
+
+  return self->n_published;
+}
+
+/**
+ * headway_publisher_get_first_id:
+ * @self: a publisher
+ *
+ * Gets [property@Headway.Publisher:first-id].
+ *
+ * Returns: the value
+ */
+guint64
+headway_publisher_get_first_id (HeadwayPublisher *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), 0);
+
+  return self->first_id;
+}
+
+/**
+ * headway_publisher_get_last_id:
+ * @self: a publisher
+ *
+ * Gets [property@Headway.Publisher:last-id].
+ *
+ * Returns: the value
+ */
+guint64
+headway_publisher_get_last_id (HeadwayPublisher *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), 0);
+
+  return self->last_id;
+}
+
+/* --- News ----------------------------------------------------------------------------------- */
+
+static void
+add_news (HeadwayPublisher *self, News news)
+{
+  g_queue_push_tail (&self->news, g_memdup2 (&news, sizeof news));
+}
+
+static void
+free_news (gpointer news)
+{
+  g_clear_error (&((News *) news)->error);
+  g_free (news);
+}
+
+static void
+on_answered (gpointer publisher, guint64 number, guint64 id, const GError *error)
+{
+  HeadwayPublisher *self = publisher;
+
+  if (error == NULL)
+    {
+      if (self->n_published++ == 0)
+        self->first_id = id;
+      self->last_id = id;
+      return;
+    }
+  if (self->error == NULL)
+    self->error = g_error_copy (error);
+  add_news (self, (News){ SIGNAL_REFUSED, number, g_error_copy (error) });
+}
+
+static void
+on_waiting (gpointer publisher, const GError *reason)
+{
+  HeadwayPublisher *self = publisher;
+
+  add_news (self, (News){ SIGNAL_WAITING, hw_line_window_get_number (self->window),
+                          g_error_copy (reason) });
+}
+
+static void
+on_resumed (gpointer publisher, guint n_in_doubt)
+{
+  HeadwayPublisher *self = publisher;
+
+  add_news (self,
+            (News){ SIGNAL_RESUMED, hw_line_window_get_number (self->window), NULL, n_in_doubt });
+}
+
+static void
+tell_news (HeadwayPublisher *self)
+{
+  for (News *news; (news = g_queue_pop_head (&self->news)) != NULL; free_news (news))
+    {
+      if (news->signal == SIGNAL_RESUMED)
+        g_signal_emit (self, signals[SIGNAL_RESUMED], 0, news->number, news->n_in_doubt);
+      else
+        g_signal_emit (self, signals[news->signal], 0, news->number, news->error);
+    }
+}
+
+/* --- Course --------------------------------------------------------------------------------- */
+
+static gboolean
+is_empty (HeadwayPublisher *self)
+{
+  return hw_line_window_get_n_lines (self->window) == 0;
+}
+
+static gboolean
+check_open (HeadwayPublisher *self, GError **error)
+{
+  if (!self->stop_on_error || self->error == NULL)
+    return hw_link_check (hw_link_of (self->client), error);
+  g_propagate_error (error, g_error_copy (self->error));
+  return FALSE;
+}
+
+/* Returns: (transfer full) (nullable): the outcome of a flush. */
+static GError *
+take_refusal (HeadwayPublisher *self)
+{
+  if (self->stop_on_error && self->error != NULL)
+    return g_error_copy (self->error);
+  return g_steal_pointer (&self->error);
+}
+
+static gboolean
+on_task_due (gpointer task)
+{
+  GError *error = g_task_get_task_data (task);
+
+  if (error != NULL)
+    g_task_return_error (task, error);
+  else
+    g_task_return_boolean (task, TRUE);
+  return G_SOURCE_REMOVE;
+}
+
+/* The callback comes from a source of its own, because a blocking call may be running now.
+ * @error: (transfer full) (nullable). */
+static void
+end_waiter (Waiter *waiter, GError *error)
+{
+  g_autoptr (GSource) source = g_idle_source_new ();
+
+  g_task_set_task_data (waiter->task, error, NULL);
+  g_task_attach_source (waiter->task, source, on_task_due);
+  g_object_unref (waiter->task);
+  hw_source_clear (&waiter->cancel_source);
+  if (waiter->line != NULL)
+    g_string_free (waiter->line, TRUE);
+  g_free (waiter);
+}
+
+/* A flush waits only for the events before it, and holds up no later one. */
+static void
+serve_waiters (HeadwayPublisher *self)
+{
+  Waiter *waiter;
+
+  while ((waiter = g_queue_peek_head (&self->waiters)) != NULL &&
+         hw_line_window_has_room (self->window))
+    {
+      GError *error = NULL;
+
+      g_queue_pop_head (&self->waiters);
+      if (waiter->line == NULL)
+        {
+          waiter->number = self->n_sent;
+          g_queue_push_tail (&self->flushes, waiter);
+          continue;
+        }
+      if (check_open (self, &error))
+        {
+          g_string_append (hw_line_window_begin (self->window), waiter->line->str);
+          hw_line_window_end (self->window, ++self->n_sent);
+        }
+      end_waiter (waiter, error);
+    }
+}
+
+static void
+serve_flushes (HeadwayPublisher *self)
+{
+  guint64 n_answered = self->n_sent - hw_line_window_get_n_lines (self->window);
+  Waiter *waiter;
+
+  while ((waiter = g_queue_peek_head (&self->flushes)) != NULL && waiter->number <= n_answered)
+    end_waiter (g_queue_pop_head (&self->flushes), take_refusal (self));
+}
+
+static void
+release (HeadwayPublisher *self)
+{
+  if (self->outlet != NULL)
+    self->outlet->free (self->outlet);
+  self->outlet = NULL;
+  g_clear_pointer (&self->pump, hw_pump_free);
+}
+
+/* Does all that is possible without waiting. Returns: whether all lines have left. */
+static gboolean
+proceed (HeadwayPublisher *self)
+{
+  g_autoptr (GError) closed = NULL;
+  gboolean have_left = TRUE;
+
+  if (!hw_link_check (hw_link_of (self->client), &closed) && self->outlet != NULL)
+    hw_outlet_give_up (self->outlet, closed);
+  do
+    {
+      serve_waiters (self);
+      if (closed == NULL)
+        have_left = self->outlet->push (self->outlet);
+    }
+  while (self->waiters.length > 0 && hw_line_window_has_room (self->window));
+  serve_flushes (self);
+  self->n_unpushed = 0;
+  if (closed != NULL)
+    release (self);
+  tell_news (self);
+  return have_left || is_empty (self);
+}
+
+static void
+on_pumped (gpointer owner)
+{
+  proceed (owner);
+}
+
+static void
+let_drive (HeadwayPublisher *self)
+{
+  self->is_driven = TRUE;
+  hw_pump_attach (self->pump);
+}
+
+/* --- Blocking ------------------------------------------------------------------------------- */
+
+static gboolean
+has_room (HeadwayPublisher *self)
+{
+  return self->waiters.length == 0 && hw_line_window_has_room (self->window);
+}
+
+static gboolean
+wait_until (HeadwayPublisher *self,
+            gboolean (*is_reached) (HeadwayPublisher *self),
+            GCancellable *cancellable,
+            GError **error)
+{
+  while (!g_cancellable_set_error_if_cancelled (cancellable, error))
+    {
+      proceed (self);
+      if (is_reached (self))
+        return TRUE;
+      hw_pump_wait (self->pump, cancellable, -1);
+    }
+  return FALSE;
+}
+
+/* An absent headwayd costs the wait only once, because later events are not alone. */
+static void
+push_single (HeadwayPublisher *self, GCancellable *cancellable, gint64 deadline_us)
+{
+  g_autoptr (GMainContext) context = g_main_context_ref_thread_default ();
+
+  if (!self->is_driven && g_main_context_is_owner (context) && g_main_depth () > 0)
+    let_drive (self);
+  while (!proceed (self) && !self->is_driven && hw_line_window_get_n_lines (self->window) == 1 &&
+         g_get_monotonic_time () < deadline_us && !g_cancellable_is_cancelled (cancellable))
+    hw_pump_wait (self->pump, cancellable, deadline_us);
+}
+
+/* A line of @size bytes has entered the window. */
+static void
+push_in_time (HeadwayPublisher *self, gsize size, GCancellable *cancellable)
+{
+  gint64 now_us = g_get_monotonic_time ();
+
+  self->n_in_burst =
+    now_us - self->sent_us < BURST_US ? MIN (self->n_in_burst + 1, BURST_SINGLES) : 0;
+  self->sent_us = now_us;
+  if (self->is_driven && self->n_unpushed == 0)
+    hw_pump_wake (self->pump);
+  self->n_unpushed += size;
+  if (self->n_in_burst == BURST_SINGLES && self->n_unpushed < PIECE_BYTES &&
+      now_us - self->pushed_us < BURST_US)
+    return;
+  hw_pump_poll (self->pump);
+  push_single (self, cancellable, self->n_in_burst < BURST_SINGLES ? now_us + OPENING_US : 0);
+  self->sent_us = self->pushed_us = g_get_monotonic_time ();
+}
+
+static gboolean
+send_draft (HeadwayPublisher *self,
+            const HeadwayEvent *draft,
+            GCancellable *cancellable,
+            GError **error)
+{
+  GString *lines = hw_line_window_begin (self->window);
+  gsize before;
+
+  if (g_cancellable_set_error_if_cancelled (cancellable, error) || !hw_draft_check (draft, error))
+    return FALSE;
+  if (!has_room (self))
+    {
+      if (!wait_until (self, has_room, cancellable, error))
+        return FALSE;
+      self->sent_us = g_get_monotonic_time ();
+    }
+  if (!check_open (self, error))
+    return FALSE;
+  before = lines->len;
+  hw_draft_append_json (draft, draft->key, lines);
+  hw_line_window_end (self->window, ++self->n_sent);
+  push_in_time (self, lines->len - before, cancellable);
+  return TRUE;
+}
+
+/**
+ * headway_publisher_send:
+ * @self: a publisher
+ * @topic: a topic, such as `weather.wind`
+ * @data: JSON text
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Takes one event. The call waits while 8192 events or 1 MiB have no answer. Data that is no JSON
+ * fails at once, and gets no number. [signal@Headway.Publisher::refused] and
+ * [method@Headway.Publisher.flush] tell what headwayd refuses.
+ *
+ * Returns: whether the event was taken
+ */
+gboolean
+headway_publisher_send (HeadwayPublisher *self,
+                        const char *topic,
+                        const char *data,
+                        GCancellable *cancellable,
+                        GError **error)
+{
+  const HeadwayEvent draft = { .topic = (char *) topic, .data = (char *) data };
+
+  g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), FALSE);
+
+  return send_draft (self, &draft, cancellable, error);
+}
+
+/**
+ * headway_publisher_send_event:
+ * @self: a publisher
+ * @event: the event to publish
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Does [method@Headway.Publisher.send] with all properties of an event.
+ *
+ * Returns: whether the event was taken
+ */
+gboolean
+headway_publisher_send_event (HeadwayPublisher *self,
+                              HeadwayEvent *event,
+                              GCancellable *cancellable,
+                              GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self) && HEADWAY_IS_EVENT (event), FALSE);
+
+  return send_draft (self, event, cancellable, error);
+}
+
+/**
+ * headway_publisher_flush:
+ * @self: a publisher
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Waits until all events are answered.
+ *
+ * Returns: `FALSE` with the first refusal since the last flush
+ */
+gboolean
+headway_publisher_flush (HeadwayPublisher *self, GCancellable *cancellable, GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), FALSE);
+
+  if (!wait_until (self, is_empty, cancellable, error))
+    return FALSE;
+  if (self->error == NULL)
+    return TRUE;
+  g_propagate_error (error, take_refusal (self));
+  return FALSE;
+}
+
+/* --- Without blocking ----------------------------------------------------------------------- */
+
+static gboolean
+on_cancelled (GCancellable *cancellable, gpointer user_data)
+{
+  Waiter *waiter = user_data;
+  HeadwayPublisher *self = g_task_get_source_object (waiter->task);
+
+  if (!g_queue_remove (&self->waiters, waiter))
+    g_queue_remove (&self->flushes, waiter);
+  end_waiter (waiter,
+              g_error_new_literal (G_IO_ERROR, G_IO_ERROR_CANCELLED, g_strerror (ECANCELED)));
+  return G_SOURCE_REMOVE;
+}
+
+/* @draft: NULL for a flush. */
+static void
+add_waiter (HeadwayPublisher *self,
+            const HeadwayEvent *draft,
+            GCancellable *cancellable,
+            GAsyncReadyCallback callback,
+            gpointer user_data)
+{
+  Waiter *waiter = g_new0 (Waiter, 1);
+  GError *error = NULL;
+
+  waiter->task = g_task_new (self, NULL, callback, user_data);
+  if (g_cancellable_set_error_if_cancelled (cancellable, &error) ||
+      !hw_link_check (hw_link_of (self->client), &error) ||
+      (draft != NULL && !hw_draft_check (draft, &error)))
+    {
+      end_waiter (waiter, error);
+      return;
+    }
+  if (draft != NULL)
+    {
+      waiter->line = g_string_new (NULL);
+      hw_draft_append_json (draft, draft->key, waiter->line);
+    }
+  if (cancellable != NULL)
+    waiter->cancel_source = hw_pump_add (self->pump, g_cancellable_source_new (cancellable),
+                                         G_SOURCE_FUNC (on_cancelled), waiter);
+  g_queue_push_tail (&self->waiters, waiter);
+  serve_waiters (self);
+  let_drive (self);
+  hw_pump_wake (self->pump);
+}
+
+/**
+ * headway_publisher_send_async:
+ * @self: a publisher
+ * @topic: a topic, such as `weather.wind`
+ * @data: JSON text
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Publisher.send] without blocking.
+ */
+void
+headway_publisher_send_async (HeadwayPublisher *self,
+                              const char *topic,
+                              const char *data,
+                              GCancellable *cancellable,
+                              GAsyncReadyCallback callback,
+                              gpointer user_data)
+{
+  const HeadwayEvent draft = { .topic = (char *) topic, .data = (char *) data };
+
+  g_return_if_fail (HEADWAY_IS_PUBLISHER (self));
+
+  add_waiter (self, &draft, cancellable, callback, user_data);
+}
+
+/**
+ * headway_publisher_send_finish:
+ * @self: a publisher
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Publisher.send_async].
+ *
+ * Returns: whether the event was taken
+ */
+gboolean
+headway_publisher_send_finish (HeadwayPublisher *self, GAsyncResult *result, GError **error)
+{
+  g_return_val_if_fail (g_task_is_valid (result, self), FALSE);
+
+  return g_task_propagate_boolean (G_TASK (result), error);
+}
+
+/**
+ * headway_publisher_send_event_async:
+ * @self: a publisher
+ * @event: the event to publish
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Publisher.send_event] without blocking.
+ */
+void
+headway_publisher_send_event_async (HeadwayPublisher *self,
+                                    HeadwayEvent *event,
+                                    GCancellable *cancellable,
+                                    GAsyncReadyCallback callback,
+                                    gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_PUBLISHER (self) && HEADWAY_IS_EVENT (event));
+
+  add_waiter (self, event, cancellable, callback, user_data);
+}
+
+/**
+ * headway_publisher_send_event_finish:
+ * @self: a publisher
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Publisher.send_event_async].
+ *
+ * Returns: whether the event was taken
+ */
+gboolean
+headway_publisher_send_event_finish (HeadwayPublisher *self, GAsyncResult *result, GError **error)
+{
+  return headway_publisher_send_finish (self, result, error);
+}
+
+/**
+ * headway_publisher_flush_async:
+ * @self: a publisher
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Publisher.flush] without blocking.
+ */
+void
+headway_publisher_flush_async (HeadwayPublisher *self,
+                               GCancellable *cancellable,
+                               GAsyncReadyCallback callback,
+                               gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_PUBLISHER (self));
+
+  add_waiter (self, NULL, cancellable, callback, user_data);
+}
+
+/**
+ * headway_publisher_flush_finish:
+ * @self: a publisher
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Publisher.flush_async].
+ *
+ * Returns: `FALSE` with the first refusal since the last flush
+ */
+gboolean
+headway_publisher_flush_finish (HeadwayPublisher *self, GAsyncResult *result, GError **error)
+{
+  return headway_publisher_send_finish (self, result, error);
+}
+
+/* --- Construction --------------------------------------------------------------------------- */
+
+static void
+headway_publisher_constructed (GObject *object)
+{
+  HeadwayPublisher *self = HEADWAY_PUBLISHER (object);
+  HwOutlet outlet = {
+    .window = self->window,
+    .publisher = self,
+    .stop_on_error = self->stop_on_error,
+    .answered = on_answered,
+    .waiting = on_waiting,
+    .resumed = on_resumed,
+  };
+
+  G_OBJECT_CLASS (headway_publisher_parent_class)->constructed (object);
+  hw_client_fill_in (&self->client, &self->bus);
+  outlet.bus = self->bus;
+  outlet.pump = self->pump = hw_pump_new (hw_link_of (self->client), self, on_pumped);
+  self->outlet = hw_link_is_http (hw_link_of (self->client)) ? hw_http_outlet_new (&outlet)
+                                                             : hw_dbus_outlet_new (&outlet);
+}
+
+static void
+headway_publisher_finalize (GObject *object)
+{
+  HeadwayPublisher *self = HEADWAY_PUBLISHER (object);
+
+  release (self);
+  hw_line_window_free (self->window);
+  g_queue_clear_full (&self->news, free_news);
+  g_clear_error (&self->error);
+  g_free (self->bus);
+  g_object_unref (self->client);
+  G_OBJECT_CLASS (headway_publisher_parent_class)->finalize (object);
+}
+
+static void
+headway_publisher_class_init (HeadwayPublisherClass *klass)
+{
+  GObjectClass *object_class = G_OBJECT_CLASS (klass);
+
+  object_class->constructed = headway_publisher_constructed;
+  object_class->finalize = headway_publisher_finalize;
+  install_properties (object_class);
+
+  /**
+   * HeadwayPublisher::refused:
+   * @self: the publisher
+   * @number: the number of the event, from 1
+   * @error: the reason
+   *
+   * Tells that an event is not published; with `HEADWAY_ERROR_IN_DOUBT` nobody knows.
+   */
+  signals[SIGNAL_REFUSED] =
+    g_signal_new ("refused", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
+                  G_TYPE_NONE, 2, G_TYPE_UINT64, G_TYPE_ERROR);
+  /**
+   * HeadwayPublisher::waiting:
+   * @self: the publisher
+   * @number: the first event without an answer
+   * @reason: why it waits
+   *
+   * Tells that headwayd has left the message bus, and events wait for the next one.
+   */
+  signals[SIGNAL_WAITING] =
+    g_signal_new ("waiting", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
+                  G_TYPE_NONE, 2, G_TYPE_UINT64, G_TYPE_ERROR);
+  /**
+   * HeadwayPublisher::resumed:
+   * @self: the publisher
+   * @number: the event with which the publisher goes on
+   * @n_in_doubt: at most so many events from there on are published twice
+   *
+   * Tells that the wait of [signal@Headway.Publisher::waiting] is over.
+   */
+  signals[SIGNAL_RESUMED] =
+    g_signal_new ("resumed", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
+                  G_TYPE_NONE, 2, G_TYPE_UINT64, G_TYPE_UINT);
+}
+
+static void
+headway_publisher_init (HeadwayPublisher *self)
+{
+  self->window = hw_line_window_new ();
+}
+
+/**
+ * headway_publisher_new:
+ * @client: the way to headwayd
+ * @bus: the name of a bus
+ *
+ * Makes a publisher, which connects with its first event.
+ *
+ * Returns: (transfer full): the publisher
+ */
+HeadwayPublisher *
+headway_publisher_new (HeadwayClient *client, const char *bus)
+{
+  return g_object_new (HEADWAY_TYPE_PUBLISHER, "client", client, "bus", bus, NULL);
+}

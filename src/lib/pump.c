@@ -1,0 +1,331 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/pump.h"
+
+/* A driver looks again after so long while another thread is in the pump. */
+#define OCCUPIED_MS 10
+
+/* Counted by references, because a driver in another thread may outlive hw_pump_free(). */
+struct _HwPump
+{
+  HwLink *link;          /* borrowed, outlives hw_pump_free() */
+  GMainContext *context; /* owned */
+  GRecMutex lock;
+  GWeakRef owner;
+  HwPumpFunc func;
+  GMutex drivers_lock;
+  GSList *drivers;        /* Driver (owned), one for each context of the application */
+  GSource *closed_source; /* owned */
+  GObject *session;       /* owned, nullable */
+  guint n_operations;
+};
+
+HwPump *
+hw_pump_new (HwLink *link, gpointer owner, HwPumpFunc func)
+{
+  HwPump *self = g_atomic_rc_box_new0 (HwPump);
+
+  self->link = link;
+  self->context = g_main_context_new_with_flags (G_MAIN_CONTEXT_FLAGS_OWNERLESS_POLLING);
+  self->func = func;
+  g_mutex_init (&self->drivers_lock);
+  g_rec_mutex_init (&self->lock);
+  g_weak_ref_init (&self->owner, owner);
+  self->closed_source = hw_pump_add (self, g_cancellable_source_new (link->closed), NULL, NULL);
+  return self;
+}
+
+static void
+clear (gpointer data)
+{
+  HwPump *self = data;
+
+  g_main_context_unref (self->context);
+  g_weak_ref_clear (&self->owner);
+  g_mutex_clear (&self->drivers_lock);
+  g_rec_mutex_clear (&self->lock);
+}
+
+static void
+drain (HwPump *self)
+{
+  while (g_main_context_iteration (self->context, self->n_operations > 0) || self->n_operations > 0)
+    continue;
+}
+
+void
+hw_pump_free (HwPump *self)
+{
+  hw_pump_detach (self);
+  hw_pump_enter (self);
+  hw_source_clear (&self->closed_source);
+  drain (self);
+  g_clear_object (&self->session);
+  drain (self);
+  hw_pump_leave (self);
+  g_atomic_rc_box_release_full (self, clear);
+}
+
+HwLink *
+hw_pump_get_link (HwPump *self)
+{
+  return self->link;
+}
+
+GObject **
+hw_pump_get_session (HwPump *self)
+{
+  return &self->session;
+}
+
+void
+hw_pump_enter (HwPump *self)
+{
+  g_rec_mutex_lock (&self->lock);
+  g_main_context_push_thread_default (self->context);
+}
+
+void
+hw_pump_leave (HwPump *self)
+{
+  g_main_context_pop_thread_default (self->context);
+  g_rec_mutex_unlock (&self->lock);
+}
+
+/* --- Driving -------------------------------------------------------------------------------- */
+
+/* A source in a context of the application. The driver waits for all that the pump waits for. */
+typedef struct
+{
+  GSource source;
+  HwPump *pump;          /* owned */
+  GMainContext *context; /* only compared */
+  GArray *wanted;        /* GPollFD (owned): the last answer of the pump's context */
+  GArray *polled;        /* GPollFD (owned): added to the source */
+  gint64 deadline_us;
+} Driver;
+
+/* Returns: the milliseconds that the pump may sleep, or -1. */
+static int
+query (GMainContext *context, GArray *fds)
+{
+  int priority, timeout_ms, room;
+
+  g_main_context_acquire (context);
+  g_main_context_prepare (context, &priority);
+  do
+    {
+      room = (int) fds->len;
+      g_array_set_size (fds, (guint) g_main_context_query (context, G_MAXINT, &timeout_ms,
+                                                           (GPollFD *) fds->data, room));
+    }
+  while ((int) fds->len > room);
+  g_main_context_release (context);
+  return timeout_ms;
+}
+
+/* Changes the source only if it must, because each change wakes the application's context. */
+static void
+poll_wanted (Driver *self)
+{
+  GArray *polled = self->polled;
+
+  for (guint i = 0; i < polled->len; i++)
+    g_array_index (polled, GPollFD, i).revents = 0;
+  if (polled->len == self->wanted->len &&
+      (polled->len == 0 ||
+       memcmp (polled->data, self->wanted->data, polled->len * sizeof (GPollFD)) == 0))
+    return;
+  for (guint i = 0; i < polled->len; i++)
+    g_source_remove_poll (&self->source, &g_array_index (polled, GPollFD, i));
+  self->polled = self->wanted;
+  self->wanted = polled;
+  for (guint i = 0; i < self->polled->len; i++)
+    g_source_add_poll (&self->source, &g_array_index (self->polled, GPollFD, i));
+}
+
+static gboolean
+driver_prepare (GSource *source, int *timeout_ms)
+{
+  Driver *self = (Driver *) source;
+
+  if (g_rec_mutex_trylock (&self->pump->lock))
+    {
+      *timeout_ms = query (self->pump->context, self->wanted);
+      g_rec_mutex_unlock (&self->pump->lock);
+    }
+  else
+    {
+      *timeout_ms = OCCUPIED_MS;
+      g_array_set_size (self->wanted, 0);
+    }
+  g_mutex_lock (&self->pump->drivers_lock);
+  if (!g_source_is_destroyed (source))
+    poll_wanted (self);
+  g_mutex_unlock (&self->pump->drivers_lock);
+  self->deadline_us =
+    *timeout_ms < 0 ? G_MAXINT64 : g_get_monotonic_time () + *timeout_ms * G_TIME_SPAN_MILLISECOND;
+  return *timeout_ms == 0;
+}
+
+static gboolean
+driver_check (GSource *source)
+{
+  Driver *self = (Driver *) source;
+
+  for (guint i = 0; i < self->polled->len; i++)
+    if (g_array_index (self->polled, GPollFD, i).revents != 0)
+      return TRUE;
+  return g_source_get_time (source) >= self->deadline_us;
+}
+
+static gboolean
+driver_dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
+{
+  HwPump *pump = ((Driver *) source)->pump;
+  g_autoptr (GObject) owner = g_weak_ref_get (&pump->owner);
+
+  if (owner != NULL && g_rec_mutex_trylock (&pump->lock))
+    {
+      hw_pump_poll (pump);
+      g_rec_mutex_unlock (&pump->lock);
+      pump->func (owner);
+    }
+  return G_SOURCE_CONTINUE;
+}
+
+static void
+driver_finalize (GSource *source)
+{
+  Driver *self = (Driver *) source;
+
+  g_array_unref (self->wanted);
+  g_array_unref (self->polled);
+  g_atomic_rc_box_release_full (self->pump, clear);
+}
+
+void
+hw_pump_attach (HwPump *self)
+{
+  static GSourceFuncs funcs = { driver_prepare, driver_check, driver_dispatch, driver_finalize };
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->drivers_lock);
+  GMainContext *context = g_main_context_get_thread_default ();
+  Driver *driver;
+
+  for (GSList *at = self->drivers; at != NULL; at = at->next)
+    if (((Driver *) at->data)->context == context && !g_source_is_destroyed (at->data))
+      return;
+  driver = (Driver *) g_source_new (&funcs, sizeof *driver);
+  driver->pump = g_atomic_rc_box_acquire (self);
+  driver->context = context;
+  driver->wanted = g_array_new (FALSE, TRUE, sizeof (GPollFD));
+  driver->polled = g_array_new (FALSE, TRUE, sizeof (GPollFD));
+  g_source_set_static_name (&driver->source, "Headway");
+  g_source_attach (&driver->source, context);
+  self->drivers = g_slist_prepend (self->drivers, driver);
+}
+
+void
+hw_pump_detach (HwPump *self)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->drivers_lock);
+
+  for (GSList *at = self->drivers; at != NULL; at = at->next)
+    hw_source_clear ((GSource **) &at->data);
+  g_clear_slist (&self->drivers, NULL);
+}
+
+void
+hw_pump_wake (HwPump *self)
+{
+  g_main_context_wakeup (self->context);
+}
+
+void
+hw_pump_poll (HwPump *self)
+{
+  hw_pump_enter (self);
+  g_main_context_iteration (self->context, FALSE);
+  hw_pump_leave (self);
+}
+
+void
+hw_pump_wait (HwPump *self, GCancellable *cancellable, gint64 deadline_us)
+{
+  GSource *alarm = NULL;
+
+  if (cancellable != NULL || deadline_us >= 0)
+    {
+      alarm = hw_pump_add (self, g_cancellable_source_new (cancellable), NULL, NULL);
+      if (deadline_us >= 0)
+        g_source_set_ready_time (alarm, deadline_us);
+    }
+  hw_pump_enter (self);
+  while (!g_main_context_iteration (self->context, TRUE))
+    continue;
+  hw_pump_leave (self);
+  hw_source_clear (&alarm);
+}
+
+/* --- Sources and operations ----------------------------------------------------------------- */
+
+static gboolean
+on_alarm (gpointer unused)
+{
+  return G_SOURCE_REMOVE;
+}
+
+GSource *
+hw_pump_add (HwPump *self, GSource *source, GSourceFunc func, gpointer user_data)
+{
+  g_source_set_callback (source, func != NULL ? func : on_alarm, user_data, NULL);
+  g_source_attach (source, self->context);
+  return source;
+}
+
+void
+hw_source_clear (GSource **source)
+{
+  if (*source != NULL)
+    g_source_destroy (*source);
+  g_clear_pointer (source, g_source_unref);
+}
+
+typedef struct
+{
+  HwPump *pump;              /* borrowed: hw_pump_free() waits for self */
+  GCancellable *cancellable; /* owned */
+  GAsyncReadyCallback callback;
+  gpointer user_data; /* borrowed until the operation is cancelled */
+} Operation;
+
+gpointer
+hw_pump_track (HwPump *self,
+               GCancellable *cancellable,
+               GAsyncReadyCallback callback,
+               gpointer user_data)
+{
+  Operation operation = { self, g_object_ref (cancellable), callback, user_data };
+
+  self->n_operations++;
+  return g_memdup2 (&operation, sizeof operation);
+}
+
+void
+hw_pump_on_ready (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  g_autofree Operation *operation = user_data;
+
+  operation->pump->n_operations--;
+  if (!g_cancellable_is_cancelled (operation->cancellable))
+    operation->callback (source, result, operation->user_data);
+  g_object_unref (operation->cancellable);
+}
+
+void
+hw_cancellable_clear (GCancellable **cancellable)
+{
+  g_cancellable_cancel (*cancellable);
+  g_clear_object (cancellable);
+}

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "lib/link.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwPump:
+ *
+ * A main context of the library's own, in which one object does all its input and output (decision
+ * 170). A blocking function iterates the pump. For signals and `_async()` functions the
+ * application's main context does so, through one source. No code of the application ever runs
+ * inside a pump, so it cannot disturb an operation that is half done.
+ */
+typedef struct _HwPump HwPump;
+
+/* Runs in the application's main context, after each iteration that this context has driven. */
+typedef void (*HwPumpFunc) (gpointer owner);
+
+/* @link: outlives the pump, and wakes it when it closes. @owner: a GObject, held weakly. */
+HwPump *hw_pump_new (HwLink *link, gpointer owner, HwPumpFunc func);
+/* Lets cancelled operations end. Precondition: all are cancelled, and the pump is not iterating. */
+void hw_pump_free (HwPump *self);
+
+HwLink *hw_pump_get_link (HwPump *self);
+/* The place for a session of libsoup, which belongs to one main context. The pump drops it. */
+GObject **hw_pump_get_session (HwPump *self);
+
+/* Between these two the pump is the thread's default context, and no other thread is in it. */
+void hw_pump_enter (HwPump *self);
+void hw_pump_leave (HwPump *self);
+
+/* --- Driving -------------------------------------------------------------------------------- */
+
+/* Lets the thread's default context drive the pump. Idempotent. */
+void hw_pump_attach (HwPump *self);
+void hw_pump_detach (HwPump *self);
+/* Causes one more iteration. */
+void hw_pump_wake (HwPump *self);
+/* Iterates once, without waiting. */
+void hw_pump_poll (HwPump *self);
+/* Iterates once. Waits for work, for @cancellable (nullable), or until @deadline_us (-1: none). */
+void hw_pump_wait (HwPump *self, GCancellable *cancellable, gint64 deadline_us);
+
+/* --- Sources and operations ----------------------------------------------------------------- */
+
+/* @source: (transfer full). @func: (nullable): without one the source only wakes the pump, once.
+ * Returns: (transfer full): @source, for hw_source_clear(). */
+GSource *hw_pump_add (HwPump *self, GSource *source, GSourceFunc func, gpointer user_data);
+void hw_source_clear (GSource **source);
+
+/* Returns the user data for an operation whose callback is hw_pump_on_ready(). @callback is left
+ * out once @cancellable is cancelled, so @user_data may be freed then. */
+gpointer hw_pump_track (HwPump *self,
+                        GCancellable *cancellable,
+                        GAsyncReadyCallback callback,
+                        gpointer user_data);
+void hw_pump_on_ready (GObject *source, GAsyncResult *result, gpointer user_data);
+/* Cancels and drops *@cancellable (nullable). */
+void hw_cancellable_clear (GCancellable **cancellable);
+
+/* The pause before the next try: 0.1 s, then twice as long each time. @last_ms: 0 at first. */
+static inline guint
+hw_next_delay (guint last_ms, guint most_ms)
+{
+  return CLAMP (2 * last_ms, 100, most_ms);
+}
+
+G_END_DECLS

@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/request.h"
+
+#include "lib/cursor.h"
+#include "lib/properties.h"
+
+#define NO_ANSWER "the handler gave no answer"
+
+/**
+ * HeadwayRequest:
+ *
+ * The question of headwayd to a [class@Headway.Handler] about one event.
+ *
+ * The first answer counts. A request that is neither answered nor deferred when the signal returns
+ * is an error, as after an exception in Python. [property@Headway.Handler:deny-on-error] says what
+ * an error means.
+ */
+struct _HeadwayRequest
+{
+  GObject parent_instance;
+
+  HeadwayEvent *event;               /* owned */
+  char *gap;                         /* owned, nullable */
+  GDBusMethodInvocation *invocation; /* owned; NULL once it is answered */
+  gboolean is_deferred;
+};
+
+G_DEFINE_FINAL_TYPE (HeadwayRequest, headway_request, G_TYPE_OBJECT)
+
+/* --- Properties ----------------------------------------------------------------------------- */
+
+static void
+install_properties (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
+    /**
+     * HeadwayRequest:event:
+     *
+     * The event. In the phase `PRE` it has no id yet. [property@Headway.Event:lost] says how many
+     * events this handler has missed.
+     */
+    { "event", HEADWAY_TYPE_EVENT, offsetof (HeadwayRequest, event), HW_READ_ONLY },
+    /**
+     * HeadwayRequest:gap:
+     *
+     * The JSON data of a `gap` with ids and reason, if this handler has missed events.
+     */
+    { "gap", G_TYPE_STRING, offsetof (HeadwayRequest, gap), HW_READ_ONLY },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+/**
+ * headway_request_get_event:
+ * @self: a request
+ *
+ * Gets [property@Headway.Request:event].
+ *
+ * Returns: (transfer none): the value
+ */
+HeadwayEvent *
+headway_request_get_event (HeadwayRequest *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_REQUEST (self), NULL);
+
+  return self->event;
+}
+
+/**
+ * headway_request_get_gap:
+ * @self: a request
+ *
+ * Gets [property@Headway.Request:gap].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_request_get_gap (HeadwayRequest *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_REQUEST (self), NULL);
+
+  return self->gap;
+}
+
+/* --- Answers -------------------------------------------------------------------------------- */
+
+static void
+answer (HeadwayRequest *self, const char *verdict, const char *text)
+{
+  g_return_if_fail (HEADWAY_IS_REQUEST (self));
+
+  if (!g_utf8_validate (text, -1, NULL))
+    headway_request_fail (self, "the answer is no valid UTF-8");
+  else if (self->invocation != NULL)
+    g_dbus_method_invocation_return_value (g_steal_pointer (&self->invocation),
+                                           g_variant_new ("(ssa{sv})", verdict, text, NULL));
+}
+
+/**
+ * headway_request_accept:
+ * @self: a request
+ * @data: (nullable): JSON text that replaces the data of the event
+ *
+ * Lets the event go on.
+ */
+void
+headway_request_accept (HeadwayRequest *self, const char *data)
+{
+  answer (self, "continue", data != NULL ? data : "");
+}
+
+/**
+ * headway_request_conclude:
+ * @self: a request
+ *
+ * Lets the event go on, and no later handler is asked.
+ */
+void
+headway_request_conclude (HeadwayRequest *self)
+{
+  answer (self, "final", "");
+}
+
+/**
+ * headway_request_deny:
+ * @self: a request
+ * @reason: words for the publisher
+ *
+ * Denies the event. In the phase `PRE` nobody sees it, and the publisher gets
+ * `HEADWAY_ERROR_DENIED`.
+ */
+void
+headway_request_deny (HeadwayRequest *self, const char *reason)
+{
+  g_autofree char *valid = g_utf8_make_valid (reason != NULL ? reason : "", -1);
+
+  answer (self, "deny", valid);
+}
+
+/**
+ * headway_request_fail:
+ * @self: a request
+ * @message: words for the journal of headwayd
+ *
+ * Answers with an error, which means what [property@Headway.Handler:deny-on-error] says.
+ */
+void
+headway_request_fail (HeadwayRequest *self, const char *message)
+{
+  g_autofree char *valid = NULL;
+
+  g_return_if_fail (HEADWAY_IS_REQUEST (self) && message != NULL);
+
+  valid = g_utf8_make_valid (message, -1);
+  if (self->invocation != NULL)
+    g_dbus_method_invocation_return_error_literal (g_steal_pointer (&self->invocation),
+                                                   G_DBUS_ERROR, G_DBUS_ERROR_FAILED, valid);
+}
+
+/**
+ * headway_request_defer:
+ * @self: a request
+ *
+ * Promises an answer from a later callback, within [property@Headway.Handler:timeout-ms]. Keep a
+ * reference until then: a request that goes without an answer is an error.
+ */
+void
+headway_request_defer (HeadwayRequest *self)
+{
+  g_return_if_fail (HEADWAY_IS_REQUEST (self));
+
+  self->is_deferred = TRUE;
+}
+
+void
+hw_method_settle (HeadwayRequest *self)
+{
+  if (!self->is_deferred)
+    headway_request_fail (self, NO_ANSWER);
+}
+
+/* --- Construction --------------------------------------------------------------------------- */
+
+static void
+headway_request_finalize (GObject *object)
+{
+  HeadwayRequest *self = HEADWAY_REQUEST (object);
+
+  headway_request_fail (self, NO_ANSWER);
+  g_clear_object (&self->event);
+  g_free (self->gap);
+  G_OBJECT_CLASS (headway_request_parent_class)->finalize (object);
+}
+
+static void
+headway_request_class_init (HeadwayRequestClass *klass)
+{
+  G_OBJECT_CLASS (klass)->finalize = headway_request_finalize;
+  install_properties (G_OBJECT_CLASS (klass));
+}
+
+static void
+headway_request_init (HeadwayRequest *self)
+{
+}
+
+HeadwayRequest *
+hw_request_new (GDBusMethodInvocation *invocation)
+{
+  HeadwayRequest *self = g_object_new (HEADWAY_TYPE_REQUEST, NULL);
+  g_autoptr (GVariant) tuple = NULL;
+  g_autoptr (GVariant) context = NULL;
+
+  g_variant_get (g_dbus_method_invocation_get_parameters (invocation), "(r@a{sv})", &tuple,
+                 &context);
+  self->invocation = invocation;
+  self->event = hw_received_from_variant (tuple, FALSE);
+  if (g_variant_lookup (context, "lost", "s", &self->gap))
+    self->event->lost = hw_count_gap (self->gap);
+  return self;
+}

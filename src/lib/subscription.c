@@ -1,0 +1,1079 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* A subscription opens one feed after the other, each behind the last event that it handed over.
+ * All three ways of reading are made of peek() and take(). */
+#include "config.h"
+
+#include "lib/client.h"
+#include "lib/dbus.h"
+#include "lib/error.h"
+#include "lib/feed.h"
+#include "lib/properties.h"
+
+#include <glib/gi18n-lib.h>
+
+#define DELAY_MAX_MS 3000
+/* The longest time of emitting in one turn of the main loop. */
+#define SLICE_US 2000
+
+typedef enum
+{
+  WAY_NONE,
+  WAY_SIGNALS,
+  WAY_ASYNC,
+  WAY_BLOCKING,
+} Way;
+
+/**
+ * HeadwaySubscription:
+ *
+ * Reads the events of a bus, each once and in order, through restarts of headwayd and broken
+ * connections. The subscription says where events are missing, and how many.
+ *
+ * There are three ways to read, and the first call chooses one:
+ * [method@Headway.Subscription.start] emits signals, [method@Headway.Subscription.next_async]
+ * gives one event a call, and [method@Headway.Subscription.next] blocks. Python has `for event in
+ * subscription`, and GJS `for await (const event of subscription)`.
+ *
+ * A subscription belongs to one thread.
+ */
+struct _HeadwaySubscription
+{
+  GObject parent_instance;
+
+  HeadwayClient *client; /* owned */
+  HwFeedOptions options;
+  gboolean notices;
+  HeadwayState state;
+  gboolean awaited;
+  char *position; /* owned, nullable */
+
+  Way way;
+  HwPump *pump;           /* owned; NULL before the first reading and after the end */
+  GTask *task;            /* owned, nullable: of next_async() */
+  GTask *answered;        /* weak, nullable: that task, between its return and next_finish() */
+  GSource *cancel_source; /* owned, nullable: of that task */
+  GError *error;          /* owned, nullable: why the subscription is closed */
+
+  HwReadCursor cursor;
+  gint64 lost;      /* since the last event */
+  gint64 begun_us;  /* since 1970 */
+  gboolean is_late; /* the replay only stands in for the new events since `begun_us` */
+
+  HwFeed *feed;        /* owned; NULL between two feeds */
+  gboolean is_evicted; /* from this feed */
+  gboolean is_bus_closed;
+  gboolean was_open;     /* any feed */
+  GSource *retry_source; /* owned, nullable */
+  guint delay_ms;
+  HwRemote watch; /* between two feeds: tells of a new headwayd */
+};
+
+enum
+{
+  SIGNAL_EVENT,
+  SIGNAL_LOST,
+  SIGNAL_WAITING,
+  SIGNAL_CLOSED,
+  N_SIGNALS
+};
+
+static guint signals[N_SIGNALS];
+static GParamSpec *position_spec;
+
+G_DEFINE_FINAL_TYPE (HeadwaySubscription, headway_subscription, G_TYPE_OBJECT)
+
+/* --- Properties ----------------------------------------------------------------------------- */
+
+static void
+install_properties (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
+    /**
+     * HeadwaySubscription:client:
+     *
+     * The way to headwayd.
+     */
+    { "client", HEADWAY_TYPE_CLIENT, offsetof (HeadwaySubscription, client), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:bus:
+     *
+     * The name of the bus, which need not exist yet.
+     */
+    { "bus", G_TYPE_STRING, offsetof (HeadwaySubscription, options.bus), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:patterns:
+     *
+     * Patterns of topics, such as `weather.*`; `NULL` for all events.
+     */
+    { "patterns", G_TYPE_STRV, offsetof (HeadwaySubscription, options.patterns), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:types:
+     *
+     * The types of events to read; `NULL` for all.
+     */
+    { "types", G_TYPE_STRV, offsetof (HeadwaySubscription, options.types), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:position:
+     *
+     * Where to start, and how far the application has read: `ID@EPOCH` or `ID`. `NULL` starts with
+     * new events, and `0` with all that the bus keeps. The position moves when an event is handed
+     * over. Save it when the event is handled, and give it back next time.
+     */
+    { "position", G_TYPE_STRING, offsetof (HeadwaySubscription, position), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:state:
+     *
+     * What the subscription is doing.
+     */
+    { "state", HEADWAY_TYPE_STATE, offsetof (HeadwaySubscription, state), HW_READ_ONLY },
+    /**
+     * HeadwaySubscription:awaited:
+     *
+     * Whether the subscription waits for a bus that nobody has made yet.
+     */
+    { "awaited", G_TYPE_BOOLEAN, offsetof (HeadwaySubscription, awaited), HW_READ_ONLY },
+    /**
+     * HeadwaySubscription:fair:
+     *
+     * Whether publishers take turns, so that the flood of one delays no other, however slow the
+     * reader is. The order then holds for each publisher.
+     */
+    { "fair", G_TYPE_BOOLEAN, offsetof (HeadwaySubscription, options.fair), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:values:
+     *
+     * Whether to begin with the last value of each topic.
+     */
+    { "values", G_TYPE_BOOLEAN, offsetof (HeadwaySubscription, options.values), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:notices:
+     *
+     * Whether the events of headwayd itself (`gap`, `replay_complete`, `closed`) come too, in
+     * their place and with the id 0.
+     */
+    { "notices", G_TYPE_BOOLEAN, offsetof (HeadwaySubscription, notices), HW_WRITABLE },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+/* These are for applications that need more than `fair`. */
+static void
+install_tuning (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
+    /**
+     * HeadwaySubscription:mode:
+     *
+     * How events wait in headwayd: `stream` (or `NULL`), `routed` or `broadcast`.
+     */
+    { "mode", G_TYPE_STRING, offsetof (HeadwaySubscription, options.mode), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:scope:
+     *
+     * In mode `routed`, the only principal whose events are read.
+     */
+    { "scope", G_TYPE_STRING, offsetof (HeadwaySubscription, options.scope), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:eviction:
+     *
+     * The events that mode `routed` loses first: `oldest` (or `NULL`) or `fair`.
+     */
+    { "eviction", G_TYPE_STRING, offsetof (HeadwaySubscription, options.eviction), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:max-queued:
+     *
+     * The events that may wait before headwayd evicts the reader, who then subscribes again; 0 for
+     * no queue.
+     */
+    { "max-queued", G_TYPE_UINT, offsetof (HeadwaySubscription, options.max_queued), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:budget-bytes:
+     *
+     * The bytes that may wait in mode `routed`; 0 for the setting of headwayd. D-Bus only.
+     */
+    { "budget-bytes", G_TYPE_UINT64, offsetof (HeadwaySubscription, options.budget_bytes),
+      HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:via:
+     *
+     * How events come over D-Bus: `stream`, `receive` or `signals`. `NULL` means `stream`, and
+     * `receive` where the message bus passes no descriptors.
+     */
+    { "via", G_TYPE_STRING, offsetof (HeadwaySubscription, options.via), HW_CONSTRUCT },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+/**
+ * headway_subscription_get_client:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:client].
+ *
+ * Returns: (transfer none): the value
+ */
+HeadwayClient *
+headway_subscription_get_client (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), NULL);
+
+  return self->client;
+}
+
+/**
+ * headway_subscription_get_bus:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:bus].
+ *
+ * Returns: the value
+ */
+const char *
+headway_subscription_get_bus (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), NULL);
+
+  return self->options.bus;
+}
+
+/**
+ * headway_subscription_get_patterns:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:patterns].
+ *
+ * Returns: (transfer none) (array zero-terminated=1) (nullable): the value
+ */
+const char *const *
+headway_subscription_get_patterns (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), NULL);
+
+  return (const char *const *) self->options.patterns;
+}
+
+/**
+ * headway_subscription_get_types:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:types].
+ *
+ * Returns: (transfer none) (array zero-terminated=1) (nullable): the value
+ */
+const char *const *
+headway_subscription_get_types (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), NULL);
+
+  return (const char *const *) self->options.types;
+}
+
+/**
+ * headway_subscription_get_position:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:position].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_subscription_get_position (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), NULL);
+
+  return self->position;
+}
+
+/**
+ * headway_subscription_get_state:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:state].
+ *
+ * Returns: the value
+ */
+HeadwayState
+headway_subscription_get_state (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), HEADWAY_STATE_CLOSED);
+
+  return self->state;
+}
+
+/**
+ * headway_subscription_get_awaited:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:awaited].
+ *
+ * Returns: the value
+ */
+gboolean
+headway_subscription_get_awaited (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), FALSE);
+
+  return self->awaited;
+}
+
+/**
+ * headway_subscription_get_fair:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:fair].
+ *
+ * Returns: the value
+ */
+gboolean
+headway_subscription_get_fair (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), FALSE);
+
+  return self->options.fair;
+}
+
+/**
+ * headway_subscription_get_values:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:values].
+ *
+ * Returns: the value
+ */
+gboolean
+headway_subscription_get_values (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), FALSE);
+
+  return self->options.values;
+}
+
+/**
+ * headway_subscription_get_notices:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:notices].
+ *
+ * Returns: the value
+ */
+gboolean
+headway_subscription_get_notices (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), FALSE);
+
+  return self->notices;
+}
+
+/**
+ * headway_subscription_set_notices:
+ * @self: a subscription
+ * @value: the new value
+ *
+ * Sets [property@Headway.Subscription:notices].
+ */
+void
+headway_subscription_set_notices (HeadwaySubscription *self, gboolean value)
+{
+  g_object_set (self, "notices", value, NULL);
+}
+
+/**
+ * headway_subscription_get_mode:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:mode].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_subscription_get_mode (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), NULL);
+
+  return self->options.mode;
+}
+
+/**
+ * headway_subscription_get_scope:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:scope].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_subscription_get_scope (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), NULL);
+
+  return self->options.scope;
+}
+
+/**
+ * headway_subscription_get_eviction:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:eviction].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_subscription_get_eviction (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), NULL);
+
+  return self->options.eviction;
+}
+
+/**
+ * headway_subscription_get_max_queued:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:max-queued].
+ *
+ * Returns: the value
+ */
+guint
+headway_subscription_get_max_queued (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), 0);
+
+  return self->options.max_queued;
+}
+
+/**
+ * headway_subscription_get_budget_bytes:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:budget-bytes].
+ *
+ * Returns: the value
+ */
+guint64
+headway_subscription_get_budget_bytes (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), 0);
+
+  return self->options.budget_bytes;
+}
+
+/**
+ * headway_subscription_get_via:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:via].
+ *
+ * Returns: (nullable): the value
+ */
+const char *
+headway_subscription_get_via (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), NULL);
+
+  return self->options.via;
+}
+
+/* No callback of the application runs inside next(). Elsewhere any callback may close the
+ * subscription, so each function below tells its news last. */
+static gboolean
+may_tell (HeadwaySubscription *self)
+{
+  return self->way != WAY_BLOCKING && self->state != HEADWAY_STATE_CLOSED;
+}
+
+static void
+set_state (HeadwaySubscription *self, HeadwayState state)
+{
+  if (self->state == state || self->state == HEADWAY_STATE_CLOSED)
+    return;
+  self->state = state;
+  if (may_tell (self))
+    g_object_notify (G_OBJECT (self), "state");
+}
+
+static void
+set_awaited (HeadwaySubscription *self, gboolean awaited)
+{
+  if (self->awaited == awaited)
+    return;
+  self->awaited = awaited;
+  if (may_tell (self))
+    g_object_notify (G_OBJECT (self), "awaited");
+}
+
+static void
+update_position (HeadwaySubscription *self)
+{
+  if (!self->cursor.is_set)
+    return;
+  self->position = g_realloc (self->position, HW_POSITION_SIZE);
+  hw_read_cursor_print (&self->cursor, self->position);
+  if (may_tell (self))
+    g_object_notify_by_pspec (G_OBJECT (self), position_spec);
+}
+
+/* --- Closing -------------------------------------------------------------------------------- */
+
+static void
+release (HeadwaySubscription *self)
+{
+  g_clear_pointer (&self->feed, hw_feed_free);
+  hw_remote_close (&self->watch);
+  hw_source_clear (&self->retry_source);
+  hw_source_clear (&self->cancel_source);
+  g_clear_pointer (&self->pump, hw_pump_free);
+}
+
+/* next_finish() takes the event, because only then the application has it. */
+static void
+complete_task (HeadwaySubscription *self)
+{
+  g_autoptr (GTask) task = g_steal_pointer (&self->task);
+
+  hw_source_clear (&self->cancel_source);
+  if (task == NULL)
+    return;
+  g_set_weak_pointer (&self->answered, task);
+  g_task_return_boolean (task, TRUE);
+}
+
+/* @error: (transfer full) (nullable). */
+static void
+finish (HeadwaySubscription *self, GError *error)
+{
+  /* A subscription that was started gives up the reference that it holds on itself. */
+  g_autoptr (HeadwaySubscription) held = self->way == WAY_SIGNALS ? self : g_object_ref (self);
+
+  self->state = HEADWAY_STATE_CLOSED;
+  self->error = error;
+  release (self);
+  if (self->way == WAY_BLOCKING)
+    return;
+  g_object_notify (G_OBJECT (held), "state");
+  g_signal_emit (self, signals[SIGNAL_CLOSED], 0, error);
+  complete_task (self);
+}
+
+/**
+ * headway_subscription_close:
+ * @self: a subscription
+ *
+ * Ends the subscription. No event comes afterwards. Idempotent.
+ */
+void
+headway_subscription_close (HeadwaySubscription *self)
+{
+  g_return_if_fail (HEADWAY_IS_SUBSCRIPTION (self));
+
+  if (self->state != HEADWAY_STATE_CLOSED)
+    finish (self, NULL);
+}
+
+/* --- Feeds ---------------------------------------------------------------------------------- */
+
+/* The message bus starts headwayd for the first feed only, so that an operator can stop it. */
+static void
+open_feed (HeadwaySubscription *self)
+{
+  hw_source_clear (&self->retry_source);
+  g_clear_pointer (&self->watch.new_owner, g_free);
+  self->is_evicted = FALSE;
+  if (hw_link_is_http (hw_link_of (self->client)))
+    self->feed = hw_http_feed_new (self->pump, &self->options, &self->cursor);
+  else
+    self->feed = hw_dbus_feed_new (self->pump, &self->options, &self->cursor,
+                                   self->state == HEADWAY_STATE_IDLE);
+}
+
+static void
+accept_feed (HeadwaySubscription *self)
+{
+  gboolean is_replaying = self->cursor.is_set || self->options.values;
+  gboolean is_awaited = self->feed->is_awaited;
+
+  hw_remote_close (&self->watch);
+  self->was_open = TRUE;
+  if (!is_replaying)
+    {
+      hw_read_cursor_move (&self->cursor, self->feed->last_id, self->feed->epoch);
+      update_position (self);
+    }
+  set_state (self, is_replaying ? HEADWAY_STATE_REPLAYING : HEADWAY_STATE_LIVE);
+  set_awaited (self, is_awaited);
+}
+
+static void
+plan_retry (HeadwaySubscription *self)
+{
+  self->delay_ms = self->is_evicted ? 0 : hw_next_delay (self->delay_ms, DELAY_MAX_MS);
+  self->retry_source = hw_pump_add (self->pump, g_timeout_source_new (self->delay_ms), NULL, NULL);
+  if (hw_link_is_http (hw_link_of (self->client)))
+    return;
+  if (self->watch.pump == NULL && hw_remote_open (&self->watch, self->pump, NULL, self, NULL))
+    hw_remote_watch (&self->watch, HW_DBUS_NAME);
+  /* A publisher may reach the next headwayd first. On one machine the clock tells what is new. */
+  if (!self->cursor.is_set && !self->options.values)
+    {
+      self->is_late = TRUE;
+      hw_read_cursor_move (&self->cursor, 0, "");
+    }
+}
+
+/* Precondition: all events of the feed are taken. */
+static void
+end_feed (HeadwaySubscription *self)
+{
+  g_autoptr (GError) error = g_steal_pointer (&self->feed->error);
+  /* The last feed of this reader may still hold the place that it needs. */
+  gboolean is_crowded = self->was_open && hw_failure_is (error, HEADWAY_ERROR_SUBSCRIBER_LIMIT);
+
+  g_clear_pointer (&self->feed, hw_feed_free);
+  if (error == NULL)
+    error =
+      g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE, _ ("the stream has ended"));
+  if (self->is_bus_closed || !(is_crowded || hw_failure_is_passing (error)))
+    {
+      finish (self, self->is_bus_closed ? NULL : g_steal_pointer (&error));
+      return;
+    }
+  plan_retry (self);
+  set_state (self, HEADWAY_STATE_CONNECTING);
+  if (may_tell (self) && !self->is_evicted)
+    g_signal_emit (self, signals[SIGNAL_WAITING], 0, error);
+}
+
+/* --- Events --------------------------------------------------------------------------------- */
+
+static gboolean
+has_type (HeadwayEvent *event, const char *type)
+{
+  return strcmp (event->event_type, type) == 0;
+}
+
+/* Signals of D-Bus have no end of their own, so the last word ends the feed. After `access` the
+ * next feed gets the refusal, unless the application has a new token by then. */
+static void
+heed_notice (HeadwaySubscription *self, HeadwayEvent *notice)
+{
+  g_autofree char *reason = hw_json_text_dup_string (notice->data, "reason");
+
+  if (has_type (notice, "closed") || has_type (notice, "client_evicted"))
+    {
+      self->is_evicted = has_type (notice, "client_evicted") || g_strcmp0 (reason, "dead") == 0;
+      self->is_bus_closed |= g_strcmp0 (reason, "bus") == 0;
+      hw_feed_end (self->feed, NULL);
+    }
+  else if (has_type (notice, "replay_complete"))
+    {
+      self->is_late = FALSE;
+      self->delay_ms = 0;
+      hw_read_cursor_move (&self->cursor, MAX (self->cursor.id, self->feed->last_id),
+                           self->feed->epoch);
+      set_state (self, HEADWAY_STATE_LIVE);
+    }
+}
+
+static void
+heed_event (HeadwaySubscription *self, HeadwayEvent *event)
+{
+  self->delay_ms = 0;
+  self->is_bus_closed = has_type (event, "session_closed");
+  /* A reader with a queue gets no `closed`. */
+  if (self->is_bus_closed && self->options.max_queued > 0)
+    hw_feed_end (self->feed, NULL);
+  set_awaited (self, FALSE);
+}
+
+static gboolean
+is_for_application (HeadwaySubscription *self, HeadwayEvent *event)
+{
+  if (event->id == 0)
+    return self->notices && !has_type (event, "position");
+  if (self->is_late && event->timestamp / 1000 < self->begun_us / 1000)
+    return FALSE;
+  return !hw_read_cursor_has_seen (&self->cursor, event);
+}
+
+/* Takes the first event out of the feed, and moves the position behind it. (transfer full) */
+static HeadwayEvent *
+take (HeadwaySubscription *self)
+{
+  HeadwayEvent *event = g_queue_pop_head (&self->feed->events);
+  gint64 lost;
+
+  if (event->id != 0 && is_for_application (self, event))
+    {
+      event->lost = self->lost;
+      self->lost = 0;
+    }
+  lost = hw_read_cursor_pass (&self->cursor, event, self->feed->epoch);
+  self->lost = lost < 0 || self->lost < 0 ? -1 : self->lost + lost;
+  if (event->id != 0)
+    heed_event (self, event);
+  else
+    heed_notice (self, event);
+  update_position (self);
+  if (lost != 0 && may_tell (self))
+    g_signal_emit (self, signals[SIGNAL_LOST], 0, lost);
+  return event;
+}
+
+/* Does all that is possible without waiting. Returns: whether take() has an event for the
+ * application. @may_read: whether to ask for more if not. */
+static gboolean
+peek (HeadwaySubscription *self, gboolean may_read)
+{
+  while (self->state != HEADWAY_STATE_CLOSED)
+    {
+      HwFeed *feed = self->feed;
+
+      if (self->error != NULL || !hw_link_check (hw_link_of (self->client), NULL))
+        finish (self, self->error);
+      else if (feed == NULL && self->watch.new_owner == NULL &&
+               !g_source_is_destroyed (self->retry_source))
+        return FALSE;
+      else if (feed == NULL)
+        open_feed (self);
+      else if (feed->is_open && self->state == HEADWAY_STATE_CONNECTING)
+        accept_feed (self);
+      else if (feed->events.length > 0 && is_for_application (self, feed->events.head->data))
+        return TRUE;
+      else if (feed->events.length > 0)
+        g_object_unref (take (self));
+      else if (feed->is_over && may_read)
+        end_feed (self);
+      else if (!feed->is_open || !may_read)
+        return FALSE;
+      else
+        {
+          feed->read (feed);
+          if (!feed->is_over)
+            return FALSE;
+        }
+    }
+  return FALSE;
+}
+
+/* --- Reading -------------------------------------------------------------------------------- */
+
+static void
+emit_events (HeadwaySubscription *self)
+{
+  gint64 end_us = g_get_monotonic_time () + SLICE_US;
+
+  while (peek (self, TRUE))
+    {
+      g_autoptr (HeadwayEvent) event = take (self);
+
+      if (may_tell (self))
+        g_signal_emit (self, signals[SIGNAL_EVENT], 0, event);
+      if (may_tell (self) && g_get_monotonic_time () >= end_us)
+        {
+          hw_pump_wake (self->pump);
+          return;
+        }
+    }
+}
+
+static void
+on_pumped (gpointer owner)
+{
+  HeadwaySubscription *self = owner;
+
+  if (self->way == WAY_SIGNALS)
+    emit_events (self);
+  else if (self->task == NULL)
+    peek (self, FALSE);
+  else if (g_cancellable_is_cancelled (g_task_get_cancellable (self->task)) || peek (self, TRUE))
+    complete_task (self);
+}
+
+/* Subscribes at once, so that a publish that follows on the same connection is not missed. */
+static void
+begin (HeadwaySubscription *self, Way way)
+{
+  if (self->state != HEADWAY_STATE_IDLE)
+    return;
+  self->way = way;
+  self->begun_us = g_get_real_time ();
+  self->pump = hw_pump_new (hw_link_of (self->client), self, on_pumped);
+  if (way == WAY_SIGNALS)
+    g_object_ref (self);
+  if (way != WAY_BLOCKING)
+    hw_pump_attach (self->pump);
+  if (hw_read_cursor_init (&self->cursor, self->position))
+    open_feed (self);
+  else
+    hw_failure_refuse (&self->error, HEADWAY_ERROR_INVALID_OPTION,
+                       _ ("\"%s\" is no position, such as 0, 17 or 17@1a2b3c4d"), self->position);
+  hw_pump_wake (self->pump);
+  set_state (self, HEADWAY_STATE_CONNECTING);
+}
+
+/* Whether @task (nullable) of next_async() may still take an event. */
+static gboolean
+is_pending (GTask *task)
+{
+  return task != NULL && !g_cancellable_is_cancelled (g_task_get_cancellable (task));
+}
+
+static gboolean
+is_busy (HeadwaySubscription *self)
+{
+  return is_pending (self->task) || is_pending (self->answered);
+}
+
+static gboolean
+check_way (HeadwaySubscription *self, Way way, GError **error)
+{
+  return ((self->way == WAY_NONE || self->way == way) && !is_busy (self)) ||
+         hw_failure_refuse (error, HEADWAY_ERROR_BUSY,
+                            _ ("the subscription is being read by another call"));
+}
+
+static HeadwayEvent *
+report_end (HeadwaySubscription *self, GError **error)
+{
+  if (self->error != NULL)
+    g_propagate_error (error, g_error_copy (self->error));
+  return NULL;
+}
+
+/**
+ * headway_subscription_start:
+ * @self: a subscription
+ *
+ * Begins to emit [signal@Headway.Subscription::event], in the thread's default main context. The
+ * subscription holds itself until it, its bus or its client is closed.
+ */
+void
+headway_subscription_start (HeadwaySubscription *self)
+{
+  g_return_if_fail (HEADWAY_IS_SUBSCRIPTION (self));
+  g_return_if_fail (self->way == WAY_NONE || self->way == WAY_SIGNALS);
+
+  begin (self, WAY_SIGNALS);
+}
+
+/**
+ * headway_subscription_next:
+ * @self: a subscription
+ * @cancellable: (nullable): cancels the call
+ * @error: the place for an error
+ *
+ * Waits for the next event. This way needs no main loop, and emits no signals. Python cannot react
+ * to Ctrl-C meanwhile; use `for event in subscription` there.
+ *
+ * Returns: (transfer full) (nullable): the event; `NULL` without an error once the bus or the
+ *   subscription is closed
+ */
+HeadwayEvent *
+headway_subscription_next (HeadwaySubscription *self, GCancellable *cancellable, GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), NULL);
+
+  if (!check_way (self, WAY_BLOCKING, error))
+    return NULL;
+  begin (self, WAY_BLOCKING);
+  while (!g_cancellable_set_error_if_cancelled (cancellable, error))
+    {
+      if (peek (self, TRUE))
+        return take (self);
+      if (self->state == HEADWAY_STATE_CLOSED)
+        return report_end (self, error);
+      hw_pump_wait (self->pump, cancellable, -1);
+    }
+  return NULL;
+}
+
+/**
+ * headway_subscription_next_async:
+ * @self: a subscription
+ * @cancellable: (nullable): cancels the call
+ * @callback: (scope async) (nullable): gets the result
+ * @user_data: data for @callback
+ *
+ * Does [method@Headway.Subscription.next] without blocking. Only one call may wait at a time. A
+ * cancelled call loses no event.
+ */
+void
+headway_subscription_next_async (HeadwaySubscription *self,
+                                 GCancellable *cancellable,
+                                 GAsyncReadyCallback callback,
+                                 gpointer user_data)
+{
+  GError *error = NULL;
+
+  g_return_if_fail (HEADWAY_IS_SUBSCRIPTION (self));
+
+  if (!is_pending (self->task))
+    complete_task (self);
+  if (!check_way (self, WAY_ASYNC, &error))
+    {
+      g_task_report_error (self, callback, user_data, NULL, error);
+      return;
+    }
+  self->task = g_task_new (self, cancellable, callback, user_data);
+  begin (self, WAY_ASYNC);
+  if (self->state == HEADWAY_STATE_CLOSED)
+    {
+      complete_task (self);
+      return;
+    }
+  if (cancellable != NULL)
+    self->cancel_source =
+      hw_pump_add (self->pump, g_cancellable_source_new (cancellable), NULL, NULL);
+  hw_pump_wake (self->pump);
+}
+
+/**
+ * headway_subscription_next_finish:
+ * @self: a subscription
+ * @result: the result that the callback got
+ * @error: the place for an error
+ *
+ * Finishes [method@Headway.Subscription.next_async], and moves the position.
+ *
+ * Returns: (transfer full) (nullable): the event; `NULL` without an error once the bus or the
+ *   subscription is closed
+ */
+HeadwayEvent *
+headway_subscription_next_finish (HeadwaySubscription *self, GAsyncResult *result, GError **error)
+{
+  g_return_val_if_fail (g_task_is_valid (result, self), NULL);
+
+  if (result == (GAsyncResult *) self->answered)
+    g_clear_weak_pointer (&self->answered);
+  if (!g_task_propagate_boolean (G_TASK (result), error))
+    return NULL;
+  return self->feed != NULL && self->feed->events.length > 0 ? take (self)
+                                                             : report_end (self, error);
+}
+
+/**
+ * headway_subscription_try_next:
+ * @self: a subscription
+ *
+ * Takes an event that has arrived already. The function never waits and asks for no more, so a
+ * loop behind [method@Headway.Subscription.next_async] or [method@Headway.Subscription.next] ends
+ * soon.
+ *
+ * Returns: (transfer full) (nullable): the event, if there is one
+ */
+HeadwayEvent *
+headway_subscription_try_next (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), NULL);
+
+  if (self->way < WAY_ASYNC || is_busy (self))
+    return NULL;
+  return peek (self, FALSE) ? take (self) : NULL;
+}
+
+/* --- Construction --------------------------------------------------------------------------- */
+
+static void
+headway_subscription_constructed (GObject *object)
+{
+  HeadwaySubscription *self = HEADWAY_SUBSCRIPTION (object);
+
+  G_OBJECT_CLASS (headway_subscription_parent_class)->constructed (object);
+  hw_client_fill_in (&self->client, &self->options.bus);
+}
+
+static void
+headway_subscription_finalize (GObject *object)
+{
+  HeadwaySubscription *self = HEADWAY_SUBSCRIPTION (object);
+
+  release (self);
+  g_clear_weak_pointer (&self->answered);
+  hw_read_cursor_clear (&self->cursor);
+  g_clear_error (&self->error);
+  g_free (self->position);
+  g_free (self->options.bus);
+  g_strfreev (self->options.patterns);
+  g_strfreev (self->options.types);
+  g_free (self->options.mode);
+  g_free (self->options.scope);
+  g_free (self->options.eviction);
+  g_free (self->options.via);
+  g_object_unref (self->client);
+  G_OBJECT_CLASS (headway_subscription_parent_class)->finalize (object);
+}
+
+static void
+headway_subscription_class_init (HeadwaySubscriptionClass *klass)
+{
+  GObjectClass *object_class = G_OBJECT_CLASS (klass);
+
+  object_class->constructed = headway_subscription_constructed;
+  object_class->finalize = headway_subscription_finalize;
+  install_properties (object_class);
+  install_tuning (object_class);
+  position_spec = g_object_class_find_property (object_class, "position");
+
+  /**
+   * HeadwaySubscription::event:
+   * @self: the subscription
+   * @event: the event
+   *
+   * Hands over each event, after [method@Headway.Subscription.start].
+   */
+  signals[SIGNAL_EVENT] = g_signal_new ("event", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0,
+                                        NULL, NULL, NULL, G_TYPE_NONE, 1, HEADWAY_TYPE_EVENT);
+  /**
+   * HeadwaySubscription::lost:
+   * @self: the subscription
+   * @number: how many events are missing; -1 if nobody knows
+   *
+   * Tells of a loss as soon as it is known. [property@Headway.Event:lost] of the next event tells
+   * it again.
+   */
+  signals[SIGNAL_LOST] = g_signal_new ("lost", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0,
+                                       NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_INT64);
+  /**
+   * HeadwaySubscription::waiting:
+   * @self: the subscription
+   * @reason: why it waits
+   *
+   * Tells that headwayd is away or the connection broke. The subscription tries again by itself.
+   */
+  signals[SIGNAL_WAITING] = g_signal_new ("waiting", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST,
+                                          0, NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_ERROR);
+  /**
+   * HeadwaySubscription::closed:
+   * @self: the subscription
+   * @error: (nullable): the refusal; `NULL` if the bus, the subscription or the client was closed
+   *
+   * Tells that nothing more will come.
+   */
+  signals[SIGNAL_CLOSED] = g_signal_new ("closed", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0,
+                                         NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_ERROR);
+}
+
+static void
+headway_subscription_init (HeadwaySubscription *self)
+{
+}
+
+/**
+ * headway_subscription_new:
+ * @client: the way to headwayd
+ * @bus: the name of a bus
+ * @patterns: (nullable) (array zero-terminated=1): patterns of topics, such as `weather.*`; `NULL`
+ *   for all events
+ *
+ * Makes a subscription for new events, which does not read yet. `g_object_new()` takes further
+ * properties, such as [property@Headway.Subscription:position].
+ *
+ * Returns: (transfer full): the subscription
+ */
+HeadwaySubscription *
+headway_subscription_new (HeadwayClient *client, const char *bus, const char *const *patterns)
+{
+  return g_object_new (HEADWAY_TYPE_SUBSCRIPTION, "client", client, "bus", bus, "patterns",
+                       patterns, NULL);
+}

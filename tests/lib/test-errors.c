@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "base/error.h"
+#include "base/names.h"
+#include "lib/error.h"
+
+/* @error: (transfer full). */
+static void
+assert_error (GError *error, HeadwayError code, const char *name, const char *message)
+{
+  g_assert_error (error, HEADWAY_ERROR, (int) code);
+  g_assert_cmpstr (headway_error_get_name (error), ==, name);
+  g_assert_cmpstr (error->message, ==, message);
+  g_error_free (error);
+}
+
+static GError *
+from_dbus (const char *name, const char *message)
+{
+  g_autoptr (GError) error = g_dbus_error_new_for_dbus_error (name, message);
+
+  return headway_error_from_dbus (error, "demo");
+}
+
+static void
+test_each_name_has_its_code_on_both_transports (void)
+{
+  g_autoptr (GEnumClass) codes = g_type_class_ref (HEADWAY_TYPE_ERROR);
+
+  for (guint i = 0; i < HW_N_ERRORS; i++)
+    {
+      const GEnumValue *code = g_enum_get_value (codes, HEADWAY_ERROR_INVALID_NAME + (int) i);
+      g_autofree char *name = hw_name_to_camel_case (code->value_nick);
+      g_autofree char *body =
+        g_strdup_printf ("{\"error\":\"why\",\"code\":\"%s\"}", hw_error_table[i].word);
+
+      *name = g_ascii_toupper (*name);
+      assert_error (from_dbus (hw_error_table[i].dbus_name, "why"), code->value, name, "why");
+      assert_error (hw_failure_from_json (hw_error_table[i].http_status, body), code->value, name,
+                    "why");
+    }
+}
+
+static void
+test_message_bus_speaks_for_headwayd (void)
+{
+  assert_error (from_dbus ("org.freedesktop.DBus.Error.UnknownObject", "x"),
+                HEADWAY_ERROR_NO_SUCH_BUS, "NoSuchBus", "there is no bus \"demo\"");
+  assert_error (from_dbus ("org.freedesktop.DBus.Error.AccessDenied", "x"),
+                HEADWAY_ERROR_NOT_AUTHORIZED, "AccessDenied", "x");
+  assert_error (from_dbus ("org.freedesktop.DBus.Error.ServiceUnknown", "x"),
+                HEADWAY_ERROR_UNAVAILABLE, NULL, "headwayd is not running on this message bus");
+}
+
+static void
+test_status_stands_in_for_a_code (void)
+{
+  assert_error (hw_failure_from_json (401, "{\"error\":\"x\"}"), HEADWAY_ERROR_NOT_AUTHORIZED,
+                "HTTP 401", "x");
+  assert_error (hw_failure_from_json (503, "<html>"), HEADWAY_ERROR_UNAVAILABLE, "HTTP 503",
+                "the server gave no reason");
+}
+
+static void
+test_wait_is_told_and_bounded (void)
+{
+  g_autoptr (GError) http = hw_failure_from_json (429, "{\"retryAfterMs\":250}");
+  g_autoptr (GError) endless = from_dbus ("a.RateLimited", "x retry-after-ms=99999999");
+  g_autoptr (GError) silent = from_dbus ("a.RateLimited", "x");
+
+  g_assert_cmpuint (hw_failure_of (http)->retry_ms, ==, 250);
+  g_assert_cmpuint (hw_failure_of (endless)->retry_ms, ==, 10000);
+  g_assert_cmpuint (hw_failure_of (silent)->retry_ms, ==, 100);
+}
+
+int
+main (int argc, char **argv)
+{
+  g_test_init (&argc, &argv, NULL);
+  g_test_add_func ("/lib/error/each-name-has-its-code-on-both-transports",
+                   test_each_name_has_its_code_on_both_transports);
+  g_test_add_func ("/lib/error/message-bus-speaks-for-headwayd",
+                   test_message_bus_speaks_for_headwayd);
+  g_test_add_func ("/lib/error/status-stands-in-for-a-code", test_status_stands_in_for_a_code);
+  g_test_add_func ("/lib/error/wait-is-told-and-bounded", test_wait_is_told_and_bounded);
+  return g_test_run ();
+}
