@@ -235,7 +235,7 @@
       <range min="1"/>
       <default>1024</default>
       <summary>Most HTTP connections</summary>
-      <description>How many HTTP connections there may be at a time over TCP, and as many again over Unix sockets; more are closed at once. Applies at once, to new connections.</description>
+      <description>How many HTTP connections there may be at a time over TCP, and as many again over Unix sockets. One user or token may have half of them. Applies at once, to new connections.</description>
     </key>
 
     <key name="heartbeat-ms" type="u">
@@ -270,7 +270,7 @@
       <range min="1" max="9007199254740991"/>
       <default>536870912</default>
       <summary>Bytes of memory for all events</summary>
-      <description>How many bytes everything that waits may take in headwayd, all buses together. Read, but not yet enforced in this version. Applies at once, to everything that lives.</description>
+      <description>How many bytes of memory the rings, values, queues and bodies of all buses may take. Beyond them the user who holds most loses his oldest events. Applies at once, to everything that lives.</description>
     </key>
   </schema>
 </schemalist>

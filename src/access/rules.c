@@ -212,7 +212,7 @@ is_user (const char *const *names, guint32 uid)
 {
   g_autofree char *name = g_strdup_printf ("uid:%u", uid);
 
-  return uid != HW_UID_NOBODY && g_strv_contains (names, name);
+  return g_strv_contains (names, name);
 }
 
 gboolean
@@ -242,7 +242,8 @@ hw_rules_decide (gconstpointer data,
 {
   const HwRules *self = data;
 
-  *reach = (HwReach){ .is_all = hw_rules_is_owner (names, self->owner) || is_user (names, maker) ||
+  *reach = (HwReach){ .is_all = hw_rules_is_owner (names, self->owner) ||
+                                (maker < HW_ACCOUNT_OF_NAMES && is_user (names, maker)) ||
                                 is_own_bus (names, bus) };
   for (guint i = 0; i < self->list->len && !reach->is_all; i++)
     {

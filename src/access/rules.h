@@ -29,7 +29,7 @@ guint hw_rules_get_size (const HwRules *self);
  * @self: HwRules
  * @names: of the caller, as in HwStanding
  * @bus: a name, or `*` for all buses together
- * @maker: the user who has made the bus; HW_UID_NOBODY: no user, or there is no such bus
+ * @maker: the creator of the bus, if that is a user; HW_UID_NOBODY: there is no such bus
  * @reach: (out): the caller frees its patterns
  *
  * Makes every decision about rights. It knows nothing but its arguments.

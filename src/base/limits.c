@@ -40,6 +40,8 @@ hw_limits_init (HwLimits *limits)
     },
     .auto_create_buses = TRUE,
     .max_buses = 1024,
+    .memory_max_bytes = 512 * 1024 * 1024,
+    .max_sockets = G_MAXUINT,
     .store_max_bytes = G_GUINT64_CONSTANT (4) << 30,
     .bus_expire_seconds = 7 * 24 * 60 * 60,
     .key_seconds = 10 * 60,

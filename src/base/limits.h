@@ -49,6 +49,8 @@ typedef struct
   HwBusOptions bus; /* the defaults of a new bus */
   gboolean auto_create_buses;
   guint max_buses;
+  guint64 memory_max_bytes;
+  guint max_sockets;        /* no setting: the limit of open files, less a reserve */
   guint64 store_max_bytes;  /* of durable buses on the disk */
   guint bus_expire_seconds; /* 0: never */
   guint key_seconds;        /* so long keys of publishes are remembered */

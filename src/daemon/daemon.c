@@ -26,7 +26,12 @@
 #include <json-glib/json-glib.h>
 #include <errno.h>
 #include <stdio.h>
+#include <sys/resource.h>
 #include <unistd.h>
+
+/* Descriptors that no client gets: 64 stay free, and headwayd itself has up to 32 open. */
+#define DESCRIPTORS_KEPT (64 + 32)
+#define SOCKETS_MIN      8
 
 #define REPLACE_WAIT_US (10 * G_USEC_PER_SEC)
 /* Calls that came before headwayd gave up its name have so long to be handled. */
@@ -130,6 +135,28 @@ hw_daemon_new (const HwDaemonOptions *options)
 
 /* --- Settings ------------------------------------------------------------------------------- */
 
+/* The limit may change while headwayd runs, by prlimit(1). */
+static void
+apply_descriptor_limit (HwDaemon *self)
+{
+  struct rlimit limit;
+
+  if (getrlimit (RLIMIT_NOFILE, &limit) == 0)
+    self->engine->limits.max_sockets =
+      (guint) CLAMP (limit.rlim_cur, DESCRIPTORS_KEPT + SOCKETS_MIN, G_MAXUINT) - DESCRIPTORS_KEPT;
+}
+
+static void
+log_rules (HwDaemon *self)
+{
+  g_autofree char *n =
+    g_strdup_printf ("%u", hw_rules_get_size (hw_settings_get_rules (self->settings)));
+
+  if (self->options->is_system || !g_str_equal (n, "0"))
+    g_log_structured (G_LOG_DOMAIN, G_LOG_LEVEL_MESSAGE, "HEADWAY_RULES", n, "MESSAGE",
+                      "rules loaded: %s", n);
+}
+
 static void
 apply_settings (HwDaemon *self)
 {
@@ -138,6 +165,7 @@ apply_settings (HwDaemon *self)
   hw_engine_set_rules (self->engine, hw_rules_decide, hw_settings_get_rules (self->settings));
   hw_engine_review_rights (self->engine, hw_clock_now ());
   hw_settings_get_limits (self->settings, &self->engine->limits);
+  apply_descriptor_limit (self);
   g_strfreev (http->host_names);
   http->host_names = hw_settings_get_strv (self->settings, "http-host-names");
   g_strfreev (http->allowed_origins);
@@ -179,6 +207,7 @@ hw_daemon_reload (HwDaemon *self)
   old = self->settings;
   self->settings = g_steal_pointer (&settings);
   apply_settings (self);
+  log_rules (self);
 }
 
 static void
@@ -298,6 +327,7 @@ on_tick (gpointer user_data)
     }
   hw_journal_tick (self->journal, now);
   hw_tokens_tick (self->tokens);
+  apply_descriptor_limit (self);
   hw_engine_tick (self->engine, now, self->http_settings.drain_window_ms * (gint64) 1000);
   check_idle (self, now);
   return G_SOURCE_CONTINUE;
@@ -543,6 +573,7 @@ hw_daemon_start (HwDaemon *self, GError **error)
     }
   open_service (self);
   log_limits (self);
+  log_rules (self);
   if (self->http != NULL && !self->options->has_auth)
     g_message (
       "warning: with --http-auth=none every user of this machine may do everything over TCP");

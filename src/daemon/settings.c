@@ -291,6 +291,7 @@ hw_settings_get_limits (const HwSettings *self, HwLimits *limits)
   limits->auto_create_buses =
     g_variant_get_boolean (g_hash_table_lookup (self->values, "auto-create-buses"));
   limits->max_buses = hw_settings_get_uint (self, "max-buses");
+  limits->memory_max_bytes = hw_settings_get_uint (self, "memory-max-bytes");
   limits->store_max_bytes = hw_settings_get_uint (self, "store-max-bytes");
   limits->key_seconds = hw_settings_get_uint (self, "key-seconds");
   limits->values_max = hw_settings_get_uint (self, "values-max");

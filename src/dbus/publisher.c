@@ -28,6 +28,8 @@ typedef struct
   HwDBusPeer *peer;       /* owned: has the caller that `lines` borrows */
   GList link;             /* in `publishers` of the door */
   HwLinePublisher *lines; /* owned */
+  HwClaim socket;
+  HwClaim input; /* bytes of a line that is not complete */
 
   int fd;       /* owned */
   gpointer tag; /* of `fd` in the source of `lines`, nullable: not watched */
@@ -39,6 +41,7 @@ typedef struct
   gboolean is_dry;  /* the socket has nothing more to read in this turn */
   gboolean is_full; /* lines wait until the client has read answers */
   gboolean is_deaf; /* the client reads no answers any more */
+  gboolean is_over; /* the bound of bodies has ended the input */
 } Publisher;
 
 /* --- Answers -------------------------------------------------------------------------------- */
@@ -200,6 +203,20 @@ close_socket (int fd)
   close (fd);
 }
 
+/* Lines that wait count as bodies do over HTTP. Beyond their bound the socket ends. */
+static void
+charge_input (Publisher *self)
+{
+  const HwLineBuffer *input = hw_line_publisher_get_input (self->lines);
+
+  if (!self->is_over && !hw_memory_claim_body (&self->door->engine->memory, &self->peer->caller,
+                                               &self->input, input->end - input->start))
+    {
+      self->is_over = TRUE;
+      hw_line_publisher_stop (self->lines);
+    }
+}
+
 static void
 publisher_close (Publisher *self)
 {
@@ -207,6 +224,8 @@ publisher_close (Publisher *self)
   g_queue_unlink (&self->door->publishers, &self->link);
   hw_line_publisher_free (self->lines);
   close_socket (self->fd);
+  hw_claim_clear (&self->socket);
+  hw_claim_clear (&self->input);
   g_string_free (self->answers, TRUE);
   hw_dbus_peer_unref (self->peer);
   hw_dbus_door_unref (self->door);
@@ -226,6 +245,8 @@ turn_done (gpointer user_data, HwLinesState state)
       publisher_close (self);
       return;
     }
+  if (!self->peer->caller.may_all)
+    charge_input (self);
   if (state == HW_LINES_HUNGRY || state == HW_LINES_BUSY)
     condition |= G_IO_IN;
   if (get_unsent (self) > 0 || self->is_full)
@@ -347,8 +368,10 @@ open_publisher (HwDBusDoor *door,
 
   if (!hw_dbus_charge_take (&self->charge, peer, HW_DBUS_CHARGE_PUBLISHER, 0, on_peer_left,
                             error) ||
+      !hw_engine_claim_sockets (door->engine, &peer->caller, &self->socket, 1, error) ||
       !make_pair (fds, error))
     {
+      hw_claim_clear (&self->socket);
       hw_dbus_charge_release (&self->charge);
       g_free (self);
       return FALSE;

@@ -45,6 +45,7 @@ struct _Stream
   Reading *reading;       /* borrowed, NULL once the object is retired */
   HwDBusPeer *owner;      /* owned */
   HwDBusCharge charge;
+  HwClaim socket;
 };
 
 /* --- The end -------------------------------------------------------------------------------- */
@@ -342,6 +343,7 @@ on_released (gpointer user_data)
       retire (self);
     }
   hw_dbus_charge_release (&stream->charge);
+  hw_claim_clear (&stream->socket);
   hw_dbus_peer_unref (stream->owner);
 }
 
@@ -381,11 +383,14 @@ open_stream (Reading *self, HwStreamFormat format, GError **error)
   int fd = -1;
 
   hw_subscription_detach (self->subscription, &self->sink);
-  stream->writer = hw_stream_hub_open (self->object.door->hub, self->subscription, format,
-                                       on_released, stream, &fd, error);
+  if (hw_engine_claim_sockets (self->object.door->engine, &self->owner->caller, &stream->socket, 1,
+                               error))
+    stream->writer = hw_stream_hub_open (self->object.door->hub, self->subscription, format,
+                                         on_released, stream, &fd, error);
   if (stream->writer == NULL)
     {
       hw_subscription_attach (self->subscription, &self->sink, NULL);
+      hw_claim_clear (&stream->socket);
       g_free (stream);
       return -1;
     }

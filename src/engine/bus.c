@@ -576,9 +576,10 @@ check_room (HwBus *self, GError **error)
 
   if (self->n_subscribers < max)
     return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_SUBSCRIBER_LIMIT, max,
-                           "bus \"%s\" has %u subscribers, at most %u are allowed", self->log->name,
-                           self->n_subscribers, max);
+  hw_set_error_with_limit (
+    error, HW_ERROR_SUBSCRIBER_LIMIT, max,
+    "bus \"%s\" has %u subscribers, at most %u are allowed (max-subscribers)", self->log->name,
+    self->n_subscribers, max);
   return FALSE;
 }
 

@@ -7,7 +7,6 @@
 #include "engine/event/topic.h"
 #include "engine/handlers/pending.h"
 #include "engine/handlers/dispatcher.h"
-#include "engine/holders.h"
 #include "engine/log/log.h"
 
 #include <string.h>
@@ -30,6 +29,7 @@ typedef struct
   HwBusOptions options;
   gboolean may_make;
   gboolean must_be_new; /* hw_engine_create() */
+  gboolean may_all;
 } Waiter;
 
 typedef enum
@@ -85,20 +85,7 @@ get_maker (HwEngine *self, const char *bus)
 void
 hw_engine_review_rights (HwEngine *self, HwInstant now)
 {
-  g_autoptr (GPtrArray) buses = g_ptr_array_new_with_free_func (g_object_unref);
-  GHashTableIter iter;
-  gpointer entry;
-
-  g_hash_table_iter_init (&iter, self->entries);
-  while (g_hash_table_iter_next (&iter, NULL, &entry))
-    g_ptr_array_add (buses, g_object_ref (((Entry *) entry)->bus));
-  for (guint i = 0; i < buses->len; i++)
-    {
-      HwBus *bus = g_ptr_array_index (buses, i);
-
-      hw_holders_review (&self->rights, self->dispatcher, bus, get_maker (self, bus->log->name),
-                         now);
-    }
+  hw_holders_review (self->holders, &self->rights, now);
 }
 
 gboolean
@@ -113,10 +100,14 @@ static gboolean
 pass (HwEngine *self,
       const HwCaller *caller,
       const char *bus,
+      HwVerb verb,
       GError *refusal,
       HwInstant now,
       GError **error)
 {
+  /* Looking at the numbers must not change them. */
+  if (refusal != NULL || strcmp (bus, HW_RESERVED_BUS) != 0)
+    hw_metrics_add (self->metrics, hw_metric_decisions (verb, refusal == NULL), 1);
   if (refusal == NULL)
     return TRUE;
   hw_security_monitor_add (self->security, HW_SECURITY_NOT_AUTHORIZED, caller->uid,
@@ -135,11 +126,10 @@ hw_engine_check_right (HwEngine *self,
 {
   GError *refusal = NULL;
 
-  if (caller->may_all ||
-      hw_rights_check (&self->rights, caller, right, bus, get_maker (self, bus), &refusal))
-    return TRUE;
-  if (right != HW_RIGHT_SEED)
-    return pass (self, caller, bus, refusal, now, error);
+  if (!caller->may_all)
+    hw_rights_check (&self->rights, caller, right, bus, get_maker (self, bus), &refusal);
+  if (refusal == NULL || right != HW_RIGHT_SEED)
+    return pass (self, caller, bus, hw_right_get_verb (right), refusal, now, error);
   /* This one is a publish that fails. */
   hw_security_monitor_add_refusal (self->security, caller, bus, refusal, now);
   g_propagate_error (error, refusal);
@@ -229,6 +219,104 @@ narrow (HwEngine *self,
   return TRUE;
 }
 
+/* --- Shares ---------------------------------------------------------------------------------- */
+
+/* Options may lower the settings. A caller who raises them takes memory from everybody. */
+static gboolean
+may_raise (HwEngine *self, const HwCaller *caller)
+{
+  return hw_rights_ask (&self->rights, caller, HW_VERB_MANAGE, "*", HW_UID_NOBODY)->is_all;
+}
+
+static gboolean
+check_reader_share (HwEngine *self,
+                    const HwCaller *caller,
+                    HwBus *bus,
+                    const HwSubscribeOptions *options,
+                    GError **error)
+{
+  HwShare share = { "subscribers of this bus", "max-subscribers", bus->log->options.max_subscribers,
+                    bus->n_subscribers + 1 };
+  guint64 budget = MAX (self->limits.route_budget_bytes, self->limits.event_max_bytes);
+
+  if (caller->may_all || options->is_fetch)
+    return TRUE;
+  if (options->mode == HW_MODE_ROUTED && options->route.budget_bytes > budget &&
+      !may_raise (self, caller))
+    {
+      hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) budget,
+                               "budget-bytes is above route-budget-bytes, %" G_GUINT64_FORMAT
+                               ", which takes the right to manage all buses",
+                               budget);
+      return FALSE;
+    }
+  if (share.all > share.max / 2)
+    share.own = hw_holders_count (bus->subscriptions, caller) + 1;
+  return hw_share_check (&share, FALSE, HW_ERROR_SUBSCRIBER_LIMIT, error);
+}
+
+static gboolean
+check_handler_share (HwEngine *self, const HwCaller *caller, HwBus *bus, GError **error)
+{
+  const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
+  HwShare share = { "handlers", "those of a bus", HW_HANDLERS_PER_BUS_MAX };
+
+  if (caller->may_all || handlers == NULL)
+    return TRUE;
+  share.all = handlers->len + 1;
+  share.own = hw_holders_count (handlers, caller) + 1;
+  return hw_share_check (&share, FALSE, HW_ERROR_QUOTA_EXCEEDED, error);
+}
+
+/* A batch that only removes values always passes. */
+static gboolean
+check_values (
+  HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, GError **error)
+{
+  for (guint i = 0; i < batch->events->len; i++)
+    if (hw_event_is_retained (batch->events->pdata[i]) &&
+        !hw_value_is_removal (batch->events->pdata[i]))
+      return hw_memory_check_values (&self->memory, caller, bus->log, error);
+  return TRUE;
+}
+
+gboolean
+hw_engine_claim_sockets (
+  HwEngine *self, const HwCaller *caller, HwClaim *claim, guint n, GError **error)
+{
+  HwShare share = { "sockets", "the open files that LimitNOFILE leaves to clients",
+                    self->limits.max_sockets };
+  guint32 account = hw_caller_get_account (caller);
+
+  hw_claim_foresee (claim, self->sockets, account, n, &share);
+  if (!hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, error))
+    return FALSE;
+  hw_claim_set (claim, self->sockets, account, n);
+  return TRUE;
+}
+
+static void
+shed_memory (HwEngine *self, HwInstant now)
+{
+  g_autoptr (GPtrArray) buses = g_ptr_array_new ();
+  GHashTableIter iter;
+  gpointer entry;
+
+  g_hash_table_iter_init (&iter, self->entries);
+  while (g_hash_table_iter_next (&iter, NULL, &entry))
+    if (((Entry *) entry)->state != ENTRY_AWAITED)
+      g_ptr_array_add (buses, ((Entry *) entry)->bus);
+  hw_memory_shed (&self->memory, buses, now);
+}
+
+static void
+spend_memory (HwEngine *self, gsize bytes, HwInstant now)
+{
+  self->memory.credit -= (gint64) bytes;
+  if (G_UNLIKELY (self->memory.credit < 0))
+    shed_memory (self, now);
+}
+
 /* --- Publishing ----------------------------------------------------------------------------- */
 
 static void
@@ -246,12 +334,14 @@ hw_engine_publish (
 {
   g_autoptr (GError) error = NULL;
 
-  if (!check_batch (self, caller, bus->log->name, batch, &error))
+  if (!check_batch (self, caller, bus->log->name, batch, &error) ||
+      (batch->has_values && !check_values (self, caller, bus, batch, &error)))
     {
       hw_security_monitor_add_refusal (self->security, caller, bus->log->name, error, now);
       hw_batch_finish (batch, error);
       return;
     }
+  hw_metrics_add (self->metrics, hw_metric_decisions (HW_VERB_PUBLISH, TRUE), 1);
   /* A closed bus answers by itself, and charges nothing. */
   if (bus->is_closing)
     {
@@ -351,7 +441,8 @@ hw_engine_subscribe (HwEngine *self,
   if (refusal == NULL && options->wants_snapshot && !caller->may_all)
     hw_rights_check (&self->rights, caller, HW_RIGHT_READ_ALL, bus->log->name, bus->log->creator,
                      &refusal);
-  if (!pass (self, caller, bus->log->name, refusal, now, error))
+  if (!pass (self, caller, bus->log->name, HW_VERB_SUBSCRIBE, refusal, now, error) ||
+      !check_reader_share (self, caller, bus, options, error))
     return NULL;
   /* The history of a closed bus stays readable. */
   if (!options->is_fetch && !check_open (bus, error))
@@ -360,7 +451,7 @@ hw_engine_subscribe (HwEngine *self,
   owned.program = caller->principal;
   subscription = hw_bus_subscribe (bus, &owned, now, error);
   if (subscription != NULL)
-    hw_holders_remember (subscription, caller);
+    hw_holders_add (self->holders, subscription, caller);
   return subscription;
 }
 
@@ -387,7 +478,8 @@ hw_engine_register (HwEngine *self,
     }
   else if (narrow (self, caller, bus, options->patterns, &narrowed, &refusal) && narrowed != NULL)
     owned.filter = filter = hw_filter_new_within (NULL, narrowed);
-  if (!pass (self, caller, bus->log->name, refusal, now, error))
+  if (!pass (self, caller, bus->log->name, HW_VERB_SUBSCRIBE, refusal, now, error) ||
+      !check_handler_share (self, caller, bus, error))
     return NULL;
   owned.uid = caller->uid;
   owned.program = caller->principal;
@@ -395,7 +487,7 @@ hw_engine_register (HwEngine *self,
   if (handler == NULL)
     return NULL;
   bus->last_used_us = now.monotonic_us;
-  hw_holders_remember (handler, caller);
+  hw_holders_add (self->holders, handler, caller);
   return handler;
 }
 
@@ -455,6 +547,7 @@ on_bus_published (HwBus *bus, HwEvent *event, HwInstant now, gpointer data)
 
   if (entry->engine->stats != NULL)
     hw_tally_add_event (&entry->tally, event);
+  spend_memory (entry->engine, hw_event_get_size (event), now);
   hw_dispatcher_offer (entry->engine->dispatcher, bus, event, now);
 }
 
@@ -586,13 +679,28 @@ answer (const Waiter *waiter, HwBus *bus, const GError *error)
     waiter->ready (error == NULL ? bus : NULL, error, waiter->user_data);
 }
 
+/* Whether the bus of @entry counts for the account of @creator. */
+static gboolean
+counts_for (const Entry *entry, guint32 creator)
+{
+  return entry->state != ENTRY_AWAITED &&
+         ((entry->bus->log->creator ^ creator) & ~HW_CREATOR_WITHOUT_RIGHTS) == 0;
+}
+
 /* Each durable bus keeps the room on the disk that it was promised, so new ones have a bound.
  * @bus: (nullable): is to get @options. */
 static gboolean
-check_keep_bytes (HwEngine *self, const HwBus *bus, const HwBusOptions *options, GError **error)
+check_keep_bytes (HwEngine *self,
+                  const HwBus *bus,
+                  const HwBusOptions *options,
+                  guint32 creator,
+                  gboolean may_all,
+                  GError **error)
 {
-  const guint64 max_bytes = self->limits.store_max_bytes / 4 * 3;
-  guint64 bytes = options->keep_bytes;
+  HwShare share = { "bytes that durable buses keep",
+                    "three quarters of the setting store-max-bytes",
+                    self->limits.store_max_bytes / 4 * 3, options->keep_bytes,
+                    options->keep_bytes };
   GHashTableIter iter;
   gpointer value;
 
@@ -613,30 +721,18 @@ check_keep_bytes (HwEngine *self, const HwBus *bus, const HwBusOptions *options,
 
       if (entry->state != ENTRY_AWAITED && entry->bus != bus &&
           other->storage == HW_STORAGE_DURABLE)
-        bytes += other->keep_bytes;
+        {
+          share.all += other->keep_bytes;
+          share.own += counts_for (entry, creator) ? other->keep_bytes : 0;
+        }
     }
-  if (bytes <= max_bytes)
-    return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, (gint64) max_bytes,
-                           "with this one, durable buses would keep %" G_GUINT64_FORMAT
-                           " bytes, at most %" G_GUINT64_FORMAT
-                           " are allowed (three quarters of the setting store-max-bytes)",
-                           bytes, max_bytes);
-  return FALSE;
+  return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error);
 }
 
-static gboolean
-is_sandboxed (const HwCaller *caller)
-{
-  return caller->standing != NULL && g_str_has_prefix (caller->standing->names[0], "app:");
-}
-
-/* Options of a new bus may lower the settings. Who raises them takes memory from everybody. */
 static gboolean
 check_options (HwEngine *self, const HwCaller *caller, const HwBusOptions *options, GError **error)
 {
-  if (options == NULL || caller->may_all ||
-      hw_rights_ask (&self->rights, caller, HW_VERB_MANAGE, "*", HW_UID_NOBODY)->is_all)
+  if (options == NULL || may_raise (self, caller))
     return TRUE;
   for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
     {
@@ -646,7 +742,7 @@ check_options (HwEngine *self, const HwCaller *caller, const HwBusOptions *optio
       /* A sandboxed application needs no rule for its buses, so it would take the disk unasked. */
       if (spec->words != NULL)
         {
-          if (value <= most || !is_sandboxed (caller))
+          if (value <= most || !hw_caller_is_sandboxed (caller))
             continue;
           g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                        "%s \"%s\" is not allowed to a sandboxed application without the right to "
@@ -679,15 +775,14 @@ check_opener (HwEngine *self,
          hw_engine_check_right (self, caller, name, right, now, error);
 }
 
-/* Returns: the user who owns a new bus. A sandboxed application has none, and who may only publish
- * makes a bus for headwayd. */
+/* A new bus counts for its caller. A caller who may only publish gets no further right by it. */
 static guint32
 choose_maker (HwEngine *self, const HwCaller *caller, const char *name)
 {
-  return !is_sandboxed (caller) &&
-             hw_rights_check (&self->rights, caller, HW_RIGHT_CREATE, name, HW_UID_NOBODY, NULL)
-           ? caller->uid
-           : HW_UID_NOBODY;
+  gboolean may_manage =
+    hw_rights_check (&self->rights, caller, HW_RIGHT_CREATE, name, HW_UID_NOBODY, NULL);
+
+  return hw_caller_get_account (caller) | (may_manage ? 0 : HW_CREATOR_WITHOUT_RIGHTS);
 }
 
 /* A caller who may only read makes no bus (decision 5). */
@@ -717,17 +812,19 @@ count_buses (HwEngine *self)
 }
 
 static gboolean
-check_create (HwEngine *self, const char *name, const HwBusOptions *options, GError **error)
+check_create (HwEngine *self, const char *name, const Waiter *waiter, GError **error)
 {
+  HwShare share = { "buses", "max-buses", self->limits.max_buses, count_buses (self) + 1, 1 };
+  GHashTableIter iter;
+  gpointer entry;
+
   if (!check_not_reserved (name, error) || !check_running (self, error) ||
-      !check_keep_bytes (self, NULL, options, error))
+      !check_keep_bytes (self, NULL, &waiter->options, waiter->uid, waiter->may_all, error))
     return FALSE;
-  if (count_buses (self) < self->limits.max_buses)
-    return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, self->limits.max_buses,
-                           "there are %u buses, at most %u are allowed", count_buses (self),
-                           self->limits.max_buses);
-  return FALSE;
+  g_hash_table_iter_init (&iter, self->entries);
+  while (!waiter->may_all && g_hash_table_iter_next (&iter, NULL, &entry))
+    share.own += counts_for (entry, waiter->uid) ? 1 : 0;
+  return hw_share_check (&share, waiter->may_all, HW_ERROR_QUOTA_EXCEEDED, error);
 }
 
 /* Adds a bus that nobody has made yet. Its epoch holds from now on, because readers have it. */
@@ -859,7 +956,7 @@ open_bus (HwEngine *self, const char *name, HwInstant now, const Waiter *waiter)
     }
   if ((entry == NULL || entry->state == ENTRY_AWAITED) && waiter->may_make)
     {
-      if (check_create (self, name, &waiter->options, &error))
+      if (check_create (self, name, waiter, &error))
         create (entry != NULL ? entry : await (self, name, now), now, waiter);
       else
         answer (waiter, NULL, error);
@@ -885,7 +982,8 @@ hw_engine_create (HwEngine *self,
                           choose_maker (self, caller, name),
                           options != NULL ? *options : self->limits.bus,
                           TRUE,
-                          TRUE };
+                          TRUE,
+                          caller->may_all };
   g_autoptr (GError) error = NULL;
 
   if (check_opener (self, caller, name, HW_RIGHT_CREATE, now, &error) &&
@@ -908,7 +1006,8 @@ hw_engine_ensure (HwEngine *self,
                           choose_maker (self, caller, name),
                           self->limits.bus,
                           may_make (self, caller, name),
-                          FALSE };
+                          FALSE,
+                          caller->may_all };
   g_autoptr (GError) error = NULL;
 
   if (check_opener (self, caller, name, HW_RIGHT_USE, now, &error))
@@ -1022,7 +1121,7 @@ check_change (
       hw_bus_options_set (&changed, spec, value, NULL);
     }
   return check_options (self, caller, &changed, error) &&
-         check_keep_bytes (self, bus, options, error);
+         check_keep_bytes (self, bus, options, bus->log->creator, caller->may_all, error);
 }
 
 void
@@ -1052,9 +1151,15 @@ hw_engine_set_snapshot (HwEngine *self,
                         HwInstant now,
                         GError **error)
 {
-  return hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_SNAPSHOT, now, error) &&
-         check_open (bus, error) &&
-         hw_log_set_snapshot (bus->log, text, length, self->limits.event_max_bytes, error);
+  gboolean grows = length > bus->log->snapshot_json.length;
+
+  if (!hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_SNAPSHOT, now, error) ||
+      !check_open (bus, error) ||
+      (grows && !hw_memory_check_values (&self->memory, caller, bus->log, error)) ||
+      !hw_log_set_snapshot (bus->log, text, length, self->limits.event_max_bytes, error))
+    return FALSE;
+  spend_memory (self, length, now);
+  return TRUE;
 }
 
 static gboolean
@@ -1265,6 +1370,7 @@ hw_engine_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
   for (GList *at = entries; at != NULL; at = at->next)
     tick_entry (self, at->data, now, drain_window_us);
   hw_dispatcher_tick (self->dispatcher, now);
+  shed_memory (self, now);
   hw_rate_limiter_reclaim (self->limiter, RECLAIM_PER_TICK, now);
   hw_security_monitor_tick (self->security, now);
   report (self, now);
@@ -1339,6 +1445,7 @@ hw_engine_collect (HwEngine *self)
   GHashTableIter iter;
   gpointer entry;
 
+  shed_memory (self, (HwInstant){ .monotonic_us = self->now_us });
   for (guint i = HW_METRIC_SUBSCRIPTIONS; i <= HW_METRIC_RING_BYTES; i++)
     hw_metrics_set (metrics, i, 0);
   for (guint i = HW_METRIC_ROUTE_ACTIVE_PRINCIPALS; i < HW_METRIC_DISPATCH_DROPS; i++)
@@ -1406,6 +1513,9 @@ hw_engine_finalize (GObject *object)
   g_object_unref (self->dispatcher);
   hw_rate_limiter_free (self->limiter);
   g_rc_box_release (self->pieces);
+  hw_memory_clear (&self->memory);
+  hw_holders_unref (self->holders);
+  hw_ledger_unref (self->sockets);
   hw_metrics_unref (self->metrics);
   hw_principal_table_unref (self->principals);
   G_OBJECT_CLASS (hw_engine_parent_class)->finalize (object);
@@ -1454,6 +1564,11 @@ hw_engine_init (HwEngine *self)
   self->entries =
     g_hash_table_new_full (g_str_hash, g_str_equal, NULL, (GDestroyNotify) entry_free);
   g_queue_init (&self->work);
+  self->holders = hw_holders_new ();
+  self->sockets = hw_ledger_new ();
+  self->memory =
+    (HwMemory){ &self->limits, self->principals, self->holders, self->metrics, self->security };
+  hw_memory_init (&self->memory);
 }
 
 HwEngine *

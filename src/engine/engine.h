@@ -7,6 +7,7 @@
 #include "engine/handlers/dispatcher.h"
 #include "engine/limits/rates.h"
 #include "engine/log/store.h"
+#include "engine/memory.h"
 #include "engine/rights.h"
 #include "engine/stats.h"
 #include "engine/watch/security.h"
@@ -42,9 +43,12 @@ struct _HwEngine
   HwSecurityMonitor *security; /* owned: for refusals that no verb can see, such as a wrong token */
   HwDispatcher *dispatcher;    /* owned */
   HwRights rights;
+  HwMemory memory;
+  HwLedger *sockets; /* owned: descriptors that headwayd has open for its clients */
 
   /* For engine.c. */
   HwStore *store;         /* owned, nullable */
+  HwHolders *holders;     /* owned */
   HwRateLimiter *limiter; /* owned */
   HwPieces *pieces;       /* owned GRcBox: of all logs */
   GHashTable *entries;    /* name (owned by the bus) → Entry (owned): all buses */
@@ -239,6 +243,10 @@ gboolean hw_engine_check_topic (HwEngine *self,
                                 GError **error);
 /* Whether @caller has any right on @bus, for lists. */
 gboolean hw_engine_may_use (HwEngine *self, const HwCaller *caller, const char *bus);
+
+/* Makes @claim one of @n descriptors, within the share of @caller. FALSE with QUOTA_EXCEEDED. */
+gboolean hw_engine_claim_sockets (
+  HwEngine *self, const HwCaller *caller, HwClaim *claim, guint n, GError **error);
 
 /* --- Running --------------------------------------------------------------------------------- */
 

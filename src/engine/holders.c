@@ -7,75 +7,122 @@
 
 #define HOLDER_KEY "headway-holder"
 
-void
-hw_holders_remember (gpointer object, const HwCaller *caller)
+HwHolders *
+hw_holders_new (void)
 {
+  return g_rc_box_new0 (HwHolders);
+}
+
+void
+hw_holders_unref (HwHolders *self)
+{
+  g_rc_box_release (self);
+}
+
+static void
+holder_free (gpointer data)
+{
+  HwHolder *holder = data;
+
+  g_queue_unlink (&holder->holders->all, &holder->link);
+  hw_holders_unref (holder->holders);
+  g_clear_pointer (&holder->standing, hw_standing_unref);
+  g_free (holder);
+}
+
+void
+hw_holders_add (HwHolders *self, gpointer object, const HwCaller *caller)
+{
+  HwHolder *holder = g_new0 (HwHolder, 1);
   HwStanding *standing = caller->standing;
 
-  /* The processes of root and of headwayd's own user never lose a right. */
+  holder->link.data = holder;
+  holder->holders = g_rc_box_acquire (self);
+  holder->object = object;
+  holder->account = hw_caller_get_account (caller);
   if (standing != NULL && (!caller->may_all || standing->proof != HW_PROOF_PROCESS))
-    g_object_set_data_full (object, HOLDER_KEY, hw_standing_ref (standing),
-                            (GDestroyNotify) hw_standing_unref);
+    holder->standing = hw_standing_ref (standing);
+  g_queue_push_tail_link (&self->all, &holder->link);
+  g_object_set_data_full (object, HOLDER_KEY, holder, holder_free);
+}
+
+guint
+hw_holders_count (const GPtrArray *objects, const HwCaller *caller)
+{
+  guint32 account = hw_caller_get_account (caller);
+  guint n = 0;
+
+  for (guint i = 0; objects != NULL && i < objects->len; i++)
+    {
+      const HwHolder *holder = g_object_get_data (objects->pdata[i], HOLDER_KEY);
+
+      if (holder != NULL && holder->account == account &&
+          (HW_IS_HANDLER (holder->object) || HW_SUBSCRIPTION (holder->object)->number > 0))
+        n++;
+    }
+  return n;
+}
+
+/* --- The end --------------------------------------------------------------------------------- */
+
+void
+hw_holders_end (gpointer object, HwClosedReason reason, HwInstant now)
+{
+  if (HW_IS_HANDLER (object))
+    hw_handler_revoke (object, now);
+  else if (!hw_subscription_is_finished (object))
+    hw_subscription_revoke (object, reason);
 }
 
 /* @patterns: empty: every topic. */
 static gboolean
-covers_all (const HwReach *reach, const char *const *patterns)
+may (const HwRights *rights,
+     const HwHolder *holder,
+     HwVerb verb,
+     const HwLog *log,
+     const char *const *patterns)
 {
+  const HwCaller caller = { .standing = holder->standing };
+  const HwReach *reach = hw_rights_ask (rights, &caller, verb, log->name, log->creator);
+
   for (guint i = 0; patterns[i] != NULL; i++)
     if (!hw_reach_covers (reach, patterns[i]))
       return FALSE;
   return reach->is_all || patterns[0] != NULL;
 }
 
-static void
-review_subscription (const HwRights *rights, HwSubscription *subscription, guint32 maker)
+static gboolean
+has_right (const HwRights *rights, const HwHolder *holder)
 {
-  const HwCaller holder = { .standing = g_object_get_data (G_OBJECT (subscription), HOLDER_KEY) };
-  const HwReach *reach =
-    hw_rights_ask (rights, &holder, HW_VERB_SUBSCRIBE, subscription->log->name, maker);
+  const HwSubscription *subscription = holder->object;
+  HwHandlerInfo info;
 
-  if (covers_all (reach, subscription->filter->patterns) ||
-      hw_subscription_is_finished (subscription))
-    return;
-  hw_subscription_revoke (subscription, holder.standing->validity == HW_EXPIRED ? HW_CLOSED_EXPIRED
-                                                                                : HW_CLOSED_ACCESS);
-}
-
-static void
-review_handler (const HwRights *rights, HwHandler *handler, guint32 maker, HwInstant now)
-{
-  const HwCaller holder = { .standing = g_object_get_data (G_OBJECT (handler), HOLDER_KEY) };
-  HwHandlerInfo info = hw_handler_get_info (handler);
-  HwVerb verb = info.phase == HW_PHASE_PRE ? HW_VERB_MANAGE : HW_VERB_SUBSCRIBE;
-
-  if (!covers_all (hw_rights_ask (rights, &holder, verb, info.bus->log->name, maker),
-                   info.patterns))
-    hw_handler_revoke (handler, now);
-}
-
-/* @objects: (nullable). */
-static void
-add_held (GPtrArray *held, const GPtrArray *objects)
-{
-  for (guint i = 0; objects != NULL && i < objects->len; i++)
-    if (g_object_get_data (objects->pdata[i], HOLDER_KEY) != NULL)
-      g_ptr_array_add (held, g_object_ref (objects->pdata[i]));
+  if (holder->standing == NULL)
+    return TRUE;
+  if (!HW_IS_HANDLER (holder->object))
+    return may (rights, holder, HW_VERB_SUBSCRIBE, subscription->log,
+                subscription->filter->patterns);
+  info = hw_handler_get_info (holder->object);
+  return may (rights, holder, info.phase == HW_PHASE_PRE ? HW_VERB_MANAGE : HW_VERB_SUBSCRIBE,
+              info.bus->log, info.patterns);
 }
 
 void
-hw_holders_review (
-  const HwRights *rights, HwDispatcher *dispatcher, HwBus *bus, guint32 maker, HwInstant now)
+hw_holders_review (HwHolders *self, const HwRights *rights, HwInstant now)
 {
-  /* Each end changes the lists of the bus, so the review works on a copy. */
-  g_autoptr (GPtrArray) held = g_ptr_array_new_with_free_func (g_object_unref);
+  /* An end may free other objects, so the list is read to its end first. */
+  g_autoptr (GPtrArray) ending = g_ptr_array_new_with_free_func (g_object_unref);
 
-  add_held (held, bus->subscriptions);
-  add_held (held, bus->draining);
-  add_held (held, hw_dispatcher_get_handlers (dispatcher, bus));
-  for (guint i = 0; i < held->len; i++)
-    if (HW_IS_HANDLER (held->pdata[i]))
-      review_handler (rights, held->pdata[i], maker, now);
-    else
-      review_subscription (rights, held->pdata[i], maker);
+  for (GList *at = self->all.head; at != NULL; at = at->next)
+    if (!has_right (rights, at->data))
+      g_ptr_array_add (ending, g_object_ref (((HwHolder *) at->data)->object));
+  for (guint i = 0; i < ending->len; i++)
+    {
+      const HwHolder *holder = g_object_get_data (ending->pdata[i], HOLDER_KEY);
+
+      hw_holders_end (holder->object,
+                      holder->standing->validity == HW_EXPIRED ? HW_CLOSED_EXPIRED
+                                                               : HW_CLOSED_ACCESS,
+                      now);
+    }
 }

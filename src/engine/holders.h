@@ -6,15 +6,36 @@
 
 G_BEGIN_DECLS
 
-/* Subscriptions and handlers outlive the call that made them. This file remembers the caller who
- * holds each, and ends them when his right ends (decision 152). */
+/**
+ * HwHolders:
+ *
+ * Subscriptions and handlers outlive the call that made them. HwHolders remembers the caller who
+ * holds each, so that they end with his right (decision 152) and count for his share. The engine
+ * and each HwHolder hold a reference.
+ */
+typedef struct
+{
+  GQueue all; /* HwHolder (borrowed): each leaves with its object */
+} HwHolders;
 
-/* @object: a new HwSubscription or HwHandler. */
-void hw_holders_remember (gpointer object, const HwCaller *caller);
+typedef struct
+{
+  GList link;
+  HwHolders *holders;   /* owned */
+  gpointer object;      /* borrowed, owns self: a HwSubscription or a HwHandler */
+  HwStanding *standing; /* owned, nullable: the caller never loses a right */
+  guint32 account;
+} HwHolder;
 
-/* Ends the subscriptions and handlers of @bus that their holders could not make now. @maker: as for
- * hw_rights_ask(). */
-void hw_holders_review (
-  const HwRights *rights, HwDispatcher *dispatcher, HwBus *bus, guint32 maker, HwInstant now);
+HwHolders *hw_holders_new (void);
+void hw_holders_unref (HwHolders *self);
+
+void hw_holders_add (HwHolders *self, gpointer object, const HwCaller *caller);
+/* How many of @objects, (nullable), the account of @caller holds. A fetch does not count. */
+guint hw_holders_count (const GPtrArray *objects, const HwCaller *caller);
+/* Ends the subscriptions and handlers that their holders could not make now. */
+void hw_holders_review (HwHolders *self, const HwRights *rights, HwInstant now);
+/* Ends @object at once, and drops all that waits there. */
+void hw_holders_end (gpointer object, HwClosedReason reason, HwInstant now);
 
 G_END_DECLS

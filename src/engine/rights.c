@@ -84,9 +84,23 @@ hw_account_of_name (const char *name)
 {
   g_autofree char *digest = g_compute_checksum_for_string (G_CHECKSUM_SHA256, name, -1);
 
-  /* Seven hexadecimal digits fit below the bits of HW_ACCOUNT_OF_NAMES. */
-  digest[7] = '\0';
+  /* Six hexadecimal digits fit below the bits of HW_ACCOUNT_OF_NAMES. */
+  digest[6] = '\0';
   return HW_ACCOUNT_OF_NAMES | (guint32) g_ascii_strtoull (digest, NULL, 16);
+}
+
+gboolean
+hw_caller_is_sandboxed (const HwCaller *self)
+{
+  return self->standing != NULL && g_str_has_prefix (self->standing->names[0], "app:");
+}
+
+guint32
+hw_caller_get_account (const HwCaller *self)
+{
+  return !self->may_all && hw_caller_is_sandboxed (self)
+           ? hw_account_of_name (self->standing->names[0])
+           : self->uid;
 }
 
 /* --- Grants ---------------------------------------------------------------------------------- */
@@ -212,6 +226,12 @@ get_name (const HwCaller *caller)
     return "this caller";
   return caller->standing->proof == HW_PROOF_TICKET ? "this ticket"
                                                     : hw_standing_get_name (caller->standing);
+}
+
+HwVerb
+hw_right_get_verb (HwRight right)
+{
+  return right == HW_RIGHT_USE ? HW_N_VERBS : actions[right].verb;
 }
 
 gboolean

@@ -57,6 +57,8 @@ void hw_standing_unref (HwStanding *self);
 const char *hw_standing_get_name (const HwStanding *self);
 /* The account of a token or application that is called @name. */
 guint32 hw_account_of_name (const char *name);
+gboolean hw_caller_is_sandboxed (const HwCaller *self);
+guint32 hw_caller_get_account (const HwCaller *self);
 
 void hw_grant_clear (HwGrant *self);
 /* Adds to @reach what @self allows. */
@@ -69,6 +71,8 @@ const HwReach *hw_rights_ask (
 /* Whether @self has every topic that @pattern matches, which may be a topic. */
 gboolean hw_reach_covers (const HwReach *self, const char *pattern);
 
+/* HW_N_VERBS: any verb is enough. */
+HwVerb hw_right_get_verb (HwRight right);
 /* FALSE with NOT_AUTHORIZED. */
 gboolean hw_rights_check (const HwRights *self,
                           const HwCaller *caller,

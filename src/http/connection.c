@@ -21,9 +21,13 @@
  * all. */
 #define FLUSH_BYTES 1024
 
-#define HEADERS_US (15 * G_USEC_PER_SEC)
+#define HEADERS_US (10 * G_USEC_PER_SEC)
 #define IDLE_US    (30 * G_USEC_PER_SEC)
 #define LINGER_US  (2 * G_USEC_PER_SEC)
+
+/* After BODY_GRACE_US a body has to come with so many bytes a second on average. */
+#define BODY_GRACE_US (10 * G_USEC_PER_SEC)
+#define BODY_RATE_MIN 1024
 
 struct _HwHttpConnection
 {
@@ -46,6 +50,7 @@ struct _HwHttpConnection
   GString *output;        /* owned, nullable */
   gsize written;          /* bytes of `output` */
 
+  gint64 began_us;    /* of the request */
   gint64 deadline_us; /* 0: none */
   gboolean is_hidden; /* a worker thread looks for the process behind the socket */
   gboolean is_idle;   /* between two requests */
@@ -202,6 +207,7 @@ begin_request (HwHttpConnection *self, const char *block, gsize length)
   HwHttpRequest *request = hw_http_request_new (self->context, self, &self->listener, self->uid);
 
   self->request = request;
+  self->began_us = g_source_get_time (&self->source);
   if (length == 0 || length > HW_HTTP_HEADER_MAX)
     {
       hw_http_request_answer_text (request, 431, NULL, "the header block is larger than %d bytes",
@@ -343,6 +349,18 @@ step (HwHttpConnection *self)
   return self->is_last ? leave (self) : read_request (self);
 }
 
+/* No timer runs while the answer is made, nor for a client that makes its lines as it goes. */
+static gint64
+get_body_deadline (const HwHttpConnection *self)
+{
+  const GByteArray *body = self->request->body;
+
+  if (!wants_body (self) || body == NULL)
+    return 0;
+  return MIN (g_get_monotonic_time () + IDLE_US,
+              self->began_us + BODY_GRACE_US + body->len * (gint64) G_USEC_PER_SEC / BODY_RATE_MIN);
+}
+
 static void
 run (HwHttpConnection *self)
 {
@@ -359,11 +377,8 @@ run (HwHttpConnection *self)
       g_clear_pointer (&self->request, hw_http_request_unref);
       return;
     }
-  /* No timer runs while the answer is made, nor for a client that makes its lines as it goes. */
   if (self->request != NULL)
-    self->deadline_us = wants_body (self) && self->request->klass->chunk == NULL
-                          ? g_get_monotonic_time () + IDLE_US
-                          : 0;
+    self->deadline_us = get_body_deadline (self);
   if (!flush_output (self))
     watch (self, G_IO_OUT);
   else
@@ -386,6 +401,13 @@ connection_dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
     self->tag != NULL && (g_source_query_unix_fd (source, self->tag) & ~G_IO_OUT) != 0;
   run (self);
   return G_SOURCE_CONTINUE;
+}
+
+void
+hw_http_connection_read_now (HwHttpConnection *self)
+{
+  self->may_read = TRUE;
+  run (self);
 }
 
 void
@@ -454,12 +476,6 @@ hw_http_connection_unref (gpointer self)
   g_source_unref (self);
 }
 
-guint32
-hw_http_connection_get_uid (const HwHttpConnection *self)
-{
-  return self->uid;
-}
-
 static void
 on_identity (HwStanding *standing, gpointer user_data)
 {
@@ -495,6 +511,15 @@ hw_http_connection_check (HwHttpConnection *self, gint64 now_us)
   if (self->request != NULL && !self->request->is_body_complete)
     hw_http_request_check_validity (self->request);
   self->is_late = self->deadline_us > 0 && now_us >= self->deadline_us;
+  if (self->is_late && self->request != NULL && hw_http_request_is_open (self->request))
+    {
+      self->is_late = FALSE;
+      hw_http_request_answer_text (self->request, 408, "timeout",
+                                   "the body is too slow: it needs %d bytes a second after the "
+                                   "first %d s, and no pause of %d s",
+                                   BODY_RATE_MIN, BODY_GRACE_US / G_USEC_PER_SEC,
+                                   IDLE_US / G_USEC_PER_SEC);
+    }
   /* The socket of a held request is not polled. A peer that has only shut down its writing side
    * still reads the answer. */
   if (self->request != NULL && self->request->is_held && poll (&watched, 1, 0) > 0)

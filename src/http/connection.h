@@ -41,13 +41,13 @@ HwHttpConnection *hw_http_connection_new (int fd,
 HwHttpConnection *hw_http_connection_ref (HwHttpConnection *self);
 void hw_http_connection_unref (gpointer self);
 
-guint32 hw_http_connection_get_uid (const HwHttpConnection *self);
-
 /* Finds the process behind a Unix socket. The connection reads nothing until it is known. */
 void hw_http_connection_identify (HwHttpConnection *self, gboolean is_session);
 /* (nullable): the names of that process; NULL: nobody knows it. */
 HwStanding *hw_http_connection_get_standing (const HwHttpConnection *self);
 
+/* Takes a turn at once. The caller holds a reference, because `closed` may come. */
+void hw_http_connection_read_now (HwHttpConnection *self);
 /* Ends the connection in the next turn of the main loop if its deadline is over at @now_us. */
 void hw_http_connection_check (HwHttpConnection *self, gint64 now_us);
 /* Ends the connection behind the present request, which is refused if its body is incomplete. */

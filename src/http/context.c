@@ -14,7 +14,6 @@ hw_http_settings_init (HwHttpSettings *self)
     .needs_token = TRUE,
     .is_session = TRUE,
     .max_connections = 1024,
-    .max_user_connections = 256,
     .heartbeat_ms = 15000,
     .writer_idle_timeout_ms = 60000,
     .drain_window_ms = 5000,

@@ -17,8 +17,7 @@ typedef struct
   gboolean needs_token;   /* over TCP; FALSE for --http-auth=none */
   gboolean is_session;    /* session instance: only its own user and root may use the Unix socket */
   guint max_connections;  /* open sockets of TCP, and as many Unix sockets; streams included */
-  guint max_user_connections;   /* Unix sockets of one user, but for root and our own; 0: no cap */
-  guint heartbeat_ms;           /* 0: none */
+  guint heartbeat_ms;     /* 0: none */
   guint writer_idle_timeout_ms; /* 0: off */
   guint drain_window_ms;
 } HwHttpSettings;
@@ -44,7 +43,6 @@ typedef struct
   HwCodes *codes;    /* owned: of links to the live page */
   char *socket_path; /* owned, nullable: of the first Unix socket */
   HwHttpSettings settings;
-  gsize bodies_bytes; /* held by all requests together */
   gboolean is_stopping;
   gint64 date_s; /* seconds since 1970 that `date` is made of */
   char *date;    /* owned, nullable */

@@ -294,7 +294,8 @@ refuse_credential (HwHttpRequest *request, const Credential *credential)
   const char *kind = credential->is_in_url || credential->origin != NULL ? "ticket" : "token";
 
   report (request, HW_SECURITY_AUTHENTICATION_FAILED);
-  if (has_expired && credential->is_in_url && hw_http_events_tell_expiry (request))
+  if (has_expired && credential->is_in_url &&
+      hw_http_events_tell_closed (request, HW_CLOSED_EXPIRED))
     return FALSE;
   hw_http_request_add_header (request, "WWW-Authenticate", "Bearer");
   hw_http_request_answer_text (request, 401, NULL,

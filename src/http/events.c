@@ -351,12 +351,12 @@ answer_closed (HwHttpRequest *request, HwClosedReason reason)
 }
 
 gboolean
-hw_http_events_tell_expiry (HwHttpRequest *request)
+hw_http_events_tell_closed (HwHttpRequest *request, HwClosedReason reason)
 {
   if (!request->dialect->tells_refusals || !hw_http_request_is_method (request, "GET") ||
       g_strv_length (request->segments) != 3 || !g_str_equal (request->segments[2], "events"))
     return FALSE;
-  answer_closed (request, HW_CLOSED_EXPIRED);
+  answer_closed (request, reason);
   return TRUE;
 }
 

@@ -10,8 +10,8 @@ void hw_http_events_handle (HwHttpRequest *request);
 /* Answers `GET …/{bus}/values` with an array of envelopes. */
 void hw_http_values_handle (HwHttpRequest *request);
 
-/* Tells an EventSource by `closed` that its ticket has expired. Returns: FALSE, without an answer,
+/* Tells an EventSource by `closed` why it gets no stream now. Returns: FALSE, without an answer,
  * if the request is for no stream under `/bus/`. */
-gboolean hw_http_events_tell_expiry (HwHttpRequest *request);
+gboolean hw_http_events_tell_closed (HwHttpRequest *request, HwClosedReason reason);
 
 G_END_DECLS

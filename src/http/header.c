@@ -105,12 +105,63 @@ read_target (HwHttpHeader *self, const char *target)
     self->query = g_strndup (target + length + 1, strcspn (target + length + 1, "#"));
 }
 
+/* --- Fields ---------------------------------------------------------------------------------- */
+
+/* The fields that headwayd reads. libsoup sees no other, so a fault of its parsers there is out of
+ * reach. */
+static const char *const known_fields[] = {
+  "Host:",
+  "Content-Type:",
+  "Content-Length:",
+  "Authorization:",
+  "Access-Control-Request-Method:",
+  "Connection:",
+  "Content-Encoding:",
+  "Expect:",
+  "Idempotency-Key:",
+  "Last-Event-ID:",
+  "Origin:",
+  "Sec-Fetch-Site:",
+  "Transfer-Encoding:",
+  "X-Qwen-Client-Id:",
+  "X-Qwen-Event-Epoch:",
+};
+
+static gboolean
+is_known (const char *line, gsize length)
+{
+  for (guint i = 0; i < G_N_ELEMENTS (known_fields); i++)
+    if (length > strlen (known_fields[i]) &&
+        g_ascii_strncasecmp (line, known_fields[i], strlen (known_fields[i])) == 0)
+      return TRUE;
+  return FALSE;
+}
+
+/* Returns: (transfer full): the first line of @block, its known fields, and its last line. */
+static GString *
+keep_known (const char *block, gsize length)
+{
+  GString *kept = g_string_sized_new (length);
+  const char *end = block + length;
+  const char *next;
+
+  for (const char *line = block; line < end; line = next)
+    {
+      next = memchr (line, '\n', (gsize) (end - line));
+      next = next != NULL ? next + 1 : end;
+      if (line == block || next == end || is_known (line, (gsize) (next - line)))
+        g_string_append_len (kept, line, next - line);
+    }
+  return kept;
+}
+
 /* --- The whole block ------------------------------------------------------------------------ */
 
 guint
 hw_http_header_parse (HwHttpHeader *self, const char *block, gsize length)
 {
   g_autofree char *target = NULL;
+  g_autoptr (GString) kept = keep_known (block, length);
   SoupHTTPVersion version;
   guint status;
 
@@ -119,8 +170,8 @@ hw_http_header_parse (HwHttpHeader *self, const char *block, gsize length)
     return SOUP_STATUS_BAD_REQUEST;
 
   self->fields = soup_message_headers_new (SOUP_MESSAGE_HEADERS_REQUEST);
-  status = soup_headers_parse_request (block, (int) length, self->fields, &self->method, &target,
-                                       &version);
+  status = soup_headers_parse_request (kept->str, (int) kept->len, self->fields, &self->method,
+                                       &target, &version);
   if (status != SOUP_STATUS_OK)
     return status;
   /* libsoup looks for the end of method and target on the next lines as well. */

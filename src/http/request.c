@@ -13,9 +13,6 @@
 
 #define CONTENT_TYPE "application/json; charset=utf-8"
 
-/* Bytes of bodies that all requests of a server may hold. */
-#define BODIES_BYTES_MAX (64 * 1024 * 1024)
-
 /* Allocated for a body before it comes. A client may claim any length, so that more would be waste.
  */
 #define BODY_BYTES_FIRST (8 * 1024)
@@ -56,7 +53,7 @@ hw_http_request_unref (gpointer data)
 
   if (self->free_data != NULL)
     self->free_data (self->data);
-  self->context->bodies_bytes -= self->held_bytes;
+  hw_claim_clear (&self->held);
   g_clear_pointer (&self->body, g_byte_array_unref);
   g_clear_pointer (&self->query, hw_http_query_free);
   g_strfreev (self->segments);
@@ -208,13 +205,7 @@ hw_http_request_read (HwHttpRequest *self, const HwHttpRequestClass *klass)
 gboolean
 hw_http_request_charge (HwHttpRequest *self, gsize bytes)
 {
-  gsize others = self->context->bodies_bytes - self->held_bytes;
-
-  if (bytes > 0 && others + bytes > BODIES_BYTES_MAX)
-    return FALSE;
-  self->context->bodies_bytes = others + bytes;
-  self->held_bytes = bytes;
-  return TRUE;
+  return hw_memory_claim_body (&self->context->engine->memory, &self->caller, &self->held, bytes);
 }
 
 gboolean
@@ -244,6 +235,7 @@ hw_http_request_add_body (HwHttpRequest *self, const char *bytes, gsize length)
     }
   if (!hw_http_request_charge (self, self->body->len + length))
     {
+      hw_http_request_add_header (self, "Retry-After", "1");
       hw_http_request_answer_text (self, 503, "unavailable", "too many large bodies are coming in");
       return;
     }
@@ -289,7 +281,7 @@ is_last (const HwHttpRequest *self)
 {
   const HwHttpHeader *header = &self->header;
 
-  return !self->is_body_complete || self->context->is_stopping || header->is_old ||
+  return self->is_last || !self->is_body_complete || self->context->is_stopping || header->is_old ||
          header->path == NULL ||
          soup_message_headers_header_contains (header->fields, "Connection", "close");
 }

@@ -54,8 +54,9 @@ struct _HwHttpRequest
   GDestroyNotify free_data;        /* nullable */
   GByteArray *body;                /* owned, nullable: for hw_http_request_collect() */
   gsize body_max;
-  gsize held_bytes; /* of the body, as hw_http_request_charge() was told */
+  HwClaim held; /* bytes of the body, as hw_http_request_charge() was told */
   gboolean is_body_complete;
+  gboolean is_last; /* the connection ends with the answer */
   gboolean is_held; /* the connection reads no more of the body */
 };
 
@@ -65,7 +66,8 @@ void hw_http_request_unref (gpointer self);
 /* TRUE while somebody waits for the answer. */
 gboolean hw_http_request_is_open (const HwHttpRequest *self);
 gboolean hw_http_request_is_method (const HwHttpRequest *self, const char *method);
-/* The value of a header, where repeated ones are joined by commas. (transfer none) (nullable) */
+/* The value of a header of `known_fields` in header.c, where repeated ones are joined by commas.
+ * (transfer none) (nullable) */
 const char *hw_http_request_get_header (const HwHttpRequest *self, const char *name);
 /* Whether Content-Type is @type, whatever its parameters. */
 gboolean hw_http_request_is_type (const HwHttpRequest *self, const char *type);
@@ -84,8 +86,7 @@ gboolean hw_http_request_check_parameters (HwHttpRequest *self, const char *cons
 void hw_http_request_collect (HwHttpRequest *self, gsize max, const HwHttpRequestClass *klass);
 /* Gives @klass the body as it arrives. */
 void hw_http_request_read (HwHttpRequest *self, const HwHttpRequestClass *klass);
-/* Says how many bytes of the body are held. Returns: FALSE if all requests together hold too many.
- */
+/* Says how many bytes of the body are held. Returns: see hw_memory_claim_body(). */
 gboolean hw_http_request_charge (HwHttpRequest *self, gsize bytes);
 /* Back-pressure: between the two calls no more of the body is read. */
 void hw_http_request_hold (HwHttpRequest *self);

@@ -8,9 +8,20 @@
 #include "http/routes.h"
 #include "http/connection.h"
 #include "http/entrance.h"
+#include "http/events.h"
 #include "http/listener.h"
 
 #include <unistd.h>
+
+/* The room that a connection takes. Until it has an account it is a stranger, who has to make way
+ * for the next one (decision 157). */
+typedef struct
+{
+  GList link; /* in `strangers` while `connection` is no claim */
+  HwClaim connection;
+  HwClaim sockets;
+  GError *refusal; /* owned, nullable: the answer to its first request */
+} Place;
 
 struct _HwHttpServer
 {
@@ -18,8 +29,9 @@ struct _HwHttpServer
 
   HwHttpContext *context;  /* owned */
   GPtrArray *listeners;    /* HwHttpListener (owned) */
-  GHashTable *connections; /* HwHttpConnection (owned) → itself */
-  GHashTable *users;       /* uid → number of its connections */
+  GHashTable *connections; /* HwHttpConnection (owned) → Place (owned) */
+  HwLedger *known[2];      /* owned: connections with an account, over TCP and over Unix sockets */
+  GQueue strangers;        /* HwHttpConnection (borrowed): the others, oldest first */
   guint tick_id;           /* while there are connections */
 };
 
@@ -35,45 +47,83 @@ G_DEFINE_FINAL_TYPE (HwHttpServer, hw_http_server, G_TYPE_OBJECT)
 
 /* --- Connections ---------------------------------------------------------------------------- */
 
-static guint
-count_user (HwHttpServer *self, guint32 uid, int change)
+static void
+place_free (gpointer data)
 {
-  gpointer key = GUINT_TO_POINTER (uid);
-  guint n = GPOINTER_TO_UINT (g_hash_table_lookup (self->users, key));
+  Place *place = data;
 
-  if (change == 0)
-    return n;
-  n = (guint) ((int) n + change);
-  if (n > 0)
-    g_hash_table_insert (self->users, key, GUINT_TO_POINTER (n));
-  else
-    g_hash_table_remove (self->users, key);
-  return n;
+  hw_claim_clear (&place->connection);
+  hw_claim_clear (&place->sockets);
+  g_clear_error (&place->refusal);
+  g_free (place);
 }
 
-/* TCP and Unix sockets have a cap each. Strangers can fill the one for TCP without a token, and
- * must not shut out the owner. */
 static gboolean
-has_room (HwHttpServer *self, guint32 uid)
+is_stranger (const Place *place)
 {
-  const HwHttpSettings *settings = &self->context->settings;
-  guint n_tcp = count_user (self, HW_UID_NOBODY, 0);
-  guint n_alike = uid == HW_UID_NOBODY ? n_tcp : g_hash_table_size (self->connections) - n_tcp;
+  return place->connection.ledger == NULL;
+}
 
-  if (n_alike >= settings->max_connections)
-    return FALSE;
-  if (uid == HW_UID_NOBODY || uid == 0 || uid == (guint32) getuid () ||
-      settings->max_user_connections == 0)
-    return TRUE;
-  return count_user (self, uid, 0) < settings->max_user_connections;
+static void
+report_limit (HwHttpServer *self, guint32 uid)
+{
+  hw_security_monitor_add (self->context->engine->security, HW_SECURITY_CONNECTION_LIMIT, uid, NULL,
+                           NULL, hw_clock_now ());
+}
+
+/* Charges @place to @caller, or sets its refusal. */
+static void
+charge (
+  HwHttpServer *self, Place *place, const HwCaller *caller, gboolean is_unix, guint n_descriptors)
+{
+  HwShare share = { "connections", "http-max-connections",
+                    self->context->settings.max_connections };
+  guint32 account = hw_caller_get_account (caller);
+
+  if (!is_stranger (place) && place->connection.account == account)
+    {
+      if (place->sockets.amount != n_descriptors)
+        hw_claim_set (&place->sockets, self->context->engine->sockets, account, n_descriptors);
+      return;
+    }
+  hw_claim_foresee (&place->connection, self->known[is_unix], account, 1, &share);
+  if (!hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, &place->refusal) ||
+      !hw_engine_claim_sockets (self->context->engine, caller, &place->sockets, n_descriptors,
+                                &place->refusal))
+    {
+      report_limit (self, caller->uid);
+      return;
+    }
+  if (is_stranger (place))
+    g_queue_unlink (&self->strangers, &place->link);
+  hw_claim_set (&place->connection, self->known[is_unix], account, 1);
+}
+
+static void
+refuse (HwHttpRequest *request, const GError *refusal)
+{
+  request->is_last = TRUE;
+  if (!hw_http_events_tell_closed (request, HW_CLOSED_LIMIT))
+    hw_http_request_answer_error (request, refusal);
 }
 
 static void
 connection_request (HwHttpRequest *request, gpointer server)
 {
+  HwHttpServer *self = server;
+  Place *place = g_hash_table_lookup (self->connections, request->connection);
+
   if (request->context->is_stopping)
     hw_http_request_answer_text (request, 503, "unavailable", "the server is stopping");
-  else if (hw_http_entrance_pass (request))
+  else if (place->refusal == NULL && hw_http_entrance_pass (request) &&
+           request->caller.standing != NULL)
+    charge (self, place, &request->caller, request->listener.is_unix, 1);
+
+  if (!hw_http_request_is_open (request))
+    return;
+  if (place->refusal != NULL)
+    refuse (request, place->refusal);
+  else
     hw_http_route (request);
 }
 
@@ -81,8 +131,10 @@ static void
 connection_closed (HwHttpConnection *connection, gpointer server)
 {
   HwHttpServer *self = server;
+  Place *place = g_hash_table_lookup (self->connections, connection);
 
-  count_user (self, hw_http_connection_get_uid (connection), -1);
+  if (is_stranger (place))
+    g_queue_unlink (&self->strangers, &place->link);
   g_hash_table_remove (self->connections, connection);
   if (g_hash_table_size (self->connections) > 0)
     return;
@@ -107,27 +159,58 @@ tick (gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
+/* Strangers borrow the room that is left, and at most the last eighth of the descriptors. */
+static gboolean
+has_too_many_strangers (HwHttpServer *self)
+{
+  const HwEngine *engine = self->context->engine;
+  guint n = self->strangers.length;
+
+  return n > 0 && (n + self->known[FALSE]->total > self->context->settings.max_connections ||
+                   n + engine->sockets->total > engine->limits.max_sockets ||
+                   n > engine->limits.max_sockets / 8);
+}
+
+/* The token of the oldest stranger may have come already, so its socket is read first. */
+static void
+remove_stranger (HwHttpServer *self)
+{
+  HwHttpConnection *oldest = hw_http_connection_ref (g_queue_peek_head (&self->strangers));
+
+  hw_http_connection_read_now (oldest);
+  if (oldest == g_queue_peek_head (&self->strangers))
+    {
+      report_limit (self, HW_UID_NOBODY);
+      hw_http_connection_abandon (oldest);
+      connection_closed (oldest, self);
+    }
+  hw_http_connection_unref (oldest);
+}
+
 static void
 accepted (HwHttpListener *listener, int fd, guint32 uid, gpointer user_data)
 {
   HwHttpServer *self = user_data;
   HwListenerKind kind = hw_http_listener_kind_of (fd);
-  HwHttpConnection *connection;
+  HwHttpConnection *connection =
+    hw_http_connection_new (fd, &kind, uid, self->context, &connection_class, self);
+  HwCaller peer = { .uid = kind.is_unix ? uid : (guint32) getuid () };
+  Place *place = g_new0 (Place, 1);
 
-  if (!has_room (self, uid))
-    {
-      hw_security_monitor_add (self->context->engine->security, HW_SECURITY_CONNECTION_LIMIT, uid,
-                               NULL, NULL, hw_clock_now ());
-      close (fd);
-      return;
-    }
-  count_user (self, uid, 1);
-  connection = hw_http_connection_new (fd, &kind, uid, self->context, &connection_class, self);
-  g_hash_table_add (self->connections, connection);
-  if (kind.is_unix)
-    hw_http_connection_identify (connection, self->context->settings.is_session);
+  place->link.data = connection;
+  g_queue_push_tail_link (&self->strangers, &place->link);
+  g_hash_table_insert (self->connections, connection, place);
   if (self->tick_id == 0)
     self->tick_id = g_timeout_add_seconds (1, tick, self);
+
+  /* The look at a local process takes a second descriptor. */
+  peer.may_all = peer.uid == 0 || peer.uid == (guint32) getuid ();
+  if (kind.is_unix || !self->context->settings.needs_token)
+    charge (self, place, &peer, kind.is_unix, kind.is_unix ? 2 : 1);
+  if (kind.is_unix && place->refusal == NULL)
+    hw_http_connection_identify (connection, self->context->settings.is_session);
+  while (has_too_many_strangers (self))
+    remove_stranger (self);
 }
 
 /* --- Construction --------------------------------------------------------------------------- */
@@ -156,7 +239,8 @@ hw_http_server_finalize (GObject *object)
 
   g_ptr_array_unref (self->listeners);
   g_hash_table_unref (self->connections);
-  g_hash_table_unref (self->users);
+  hw_ledger_unref (self->known[FALSE]);
+  hw_ledger_unref (self->known[TRUE]);
   G_OBJECT_CLASS (hw_http_server_parent_class)->finalize (object);
 }
 
@@ -175,8 +259,9 @@ static void
 hw_http_server_init (HwHttpServer *self)
 {
   self->listeners = g_ptr_array_new_with_free_func (g_object_unref);
-  self->connections = g_hash_table_new_full (NULL, NULL, hw_http_connection_unref, NULL);
-  self->users = g_hash_table_new (NULL, NULL);
+  self->connections = g_hash_table_new_full (NULL, NULL, hw_http_connection_unref, place_free);
+  self->known[FALSE] = hw_ledger_new ();
+  self->known[TRUE] = hw_ledger_new ();
 }
 
 static void

@@ -112,6 +112,40 @@ add (const char *path, int type, void (*test) (Fixture *, gconstpointer))
   g_test_add (path, Fixture, GINT_TO_POINTER (type), set_up, test, tear_down);
 }
 
+/* Sends @kib KiB of a larger body, which has to be refused after @seconds and no earlier. */
+static void
+assert_body_lasts (Fixture *self, guint kib, gint64 seconds)
+{
+  g_autofree char *body = g_strnfill (kib * 1024, ' ');
+  g_autofree char *text =
+    g_strconcat ("PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 99999\r\n\r\n", body, NULL);
+  gint64 before_us = g_get_monotonic_time ();
+  char answer[sizeof "HTTP/1.1 408"] = "";
+
+  send (self->server.peer, text, strlen (text), MSG_NOSIGNAL);
+  connection_fixture_run ();
+  hw_http_connection_check (self->server.connection, before_us + seconds * G_USEC_PER_SEC - 1);
+  connection_fixture_run ();
+  g_assert_cmpuint (receive (self), ==, 0);
+  hw_http_connection_check (self->server.connection,
+                            g_get_monotonic_time () + seconds * G_USEC_PER_SEC);
+  connection_fixture_run ();
+  recv (self->server.peer, answer, sizeof answer - 1, MSG_DONTWAIT);
+  g_assert_cmpstr (answer, ==, "HTTP/1.1 408");
+}
+
+static void
+test_slow_body (Fixture *self, gconstpointer type)
+{
+  assert_body_lasts (self, 2, 12);
+}
+
+static void
+test_silent_body (Fixture *self, gconstpointer type)
+{
+  assert_body_lasts (self, 64, 30);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -122,5 +156,7 @@ main (int argc, char **argv)
        test_many_answers_leave_in_pieces);
   add ("/http/connection/who-reads-no-answers-is-not-served", SOCK_STREAM,
        test_who_reads_no_answers_is_not_served);
+  add ("/http/connection/a-body-needs-1-kib-a-second-after-10-s", SOCK_STREAM, test_slow_body);
+  add ("/http/connection/a-body-may-pause-for-30-s", SOCK_STREAM, test_silent_body);
   return g_test_run ();
 }

@@ -141,7 +141,7 @@ def timers_of_headers_and_idle_connections():
                 assert read_answer(peer).status == 200
             again.sendall(b"GET /hea")
             began = time.monotonic()
-            for peer, least, most in ((silent, 14, 18), (partial, 14, 18), (again, 14, 18), (idle, 29, 33)):
+            for peer, least, most in ((silent, 9, 14), (partial, 9, 14), (again, 9, 14), (idle, 29, 33)):
                 peer.settimeout(40)
                 try:
                     assert peer.recv(1000) == b"", "an answer to nothing"

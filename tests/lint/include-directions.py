@@ -13,7 +13,7 @@ READING = EVENT | PARTS | {'engine/reading'}
 BUS = READING | {'engine/bus'}
 HANDLERS = BUS | {'engine/handlers'}
 STATS = HANDLERS | {'engine/stats'}
-ENGINE = STATS | {'engine/holders', 'engine/engine'}
+ENGINE = STATS | {'engine/holders', 'engine/memory', 'engine/engine'}
 WIRE = ENGINE | {'access', 'wire'}
 MAY_INCLUDE = {
     'base': {'base'},
@@ -22,6 +22,7 @@ MAY_INCLUDE = {
     'engine/reading': READING, 'engine/bus': BUS, 'engine/caller': EVENT, 'engine/rights': EVENT,
     'engine/handlers': HANDLERS, 'engine/stats': STATS, 'engine/engine': ENGINE,
     'engine/holders': HANDLERS | {'engine/holders'},
+    'engine/memory': HANDLERS | {'engine/holders', 'engine/memory'},
     'access': ENGINE | {'access'},
     'wire': WIRE,
     'store': ENGINE | {'store'},

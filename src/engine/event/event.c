@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "engine/event/topic.h"
 
+#include <malloc.h>
 #include <string.h>
 
 #define TYPE_DEFAULT "message"
@@ -268,6 +269,21 @@ event_init (HwEvent *self, const EnvelopeLayout *layout, const Names *names, gui
   put_names (self->bytes + layout->length, names);
 }
 
+/* The bytes that the allocator has given, and the word that it keeps before them. */
+static gsize
+measure (HwEvent *self)
+{
+  return malloc_usable_size (self) + sizeof (gsize);
+}
+
+/* Precondition: @self has its principal. hw_event_unref() takes the bytes off again. */
+static void
+count_memory (HwEvent *self)
+{
+  if (self->principal->table != NULL)
+    self->principal->table->event_bytes += measure (self);
+}
+
 static HwEvent *
 event_build (const HwPublication *publication, guint8 flags, HwInstant now)
 {
@@ -299,6 +315,7 @@ event_build (const HwPublication *publication, guint8 flags, HwInstant now)
   self->principal = hw_principal_ref (publication->principal);
   self->cost = publication->data_length + publication->meta_length +
                (publication->topic != NULL ? strlen (publication->topic) : 0);
+  count_memory (self);
   return self;
 }
 
@@ -504,6 +521,8 @@ hw_event_unref (HwEvent *self)
 {
   if (--self->ref_count > 0)
     return;
+  if (self->principal->table != NULL)
+    self->principal->table->event_bytes -= measure (self);
   hw_principal_unref (self->principal);
   g_free (self);
 }
@@ -703,6 +722,7 @@ hw_event_load (const char *line,
   self->timestamp_us = GINT64_FROM_LE (facts->timestamp_us);
   self->principal = principal;
   self->cost = GUINT32_FROM_LE (facts->cost);
+  count_memory (self);
   hw_event_set_id (self, saved.id);
   return self;
 }

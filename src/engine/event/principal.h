@@ -38,6 +38,7 @@ struct _HwPrincipalTable
   GHashTable *principals; /* name (owned by the value) → HwPrincipal (weak), without `system` */
   HwPrincipal *system;    /* owned: the system principal, which has no name (decision 1) */
   HwPrincipal *last;      /* weak, nullable: interned last, because publishers come in runs */
+  gsize event_bytes;      /* memory of all events of these principals; event.c counts it */
 };
 
 static inline HwPrincipal *

@@ -77,9 +77,8 @@ ring_drop_first (HwRing *self)
 }
 
 static void
-ring_grow (HwRing *self)
+ring_resize (HwRing *self, guint capacity)
 {
-  guint capacity = self->capacity > 0 ? self->capacity * 2 : CAPACITY_FIRST;
   HwEvent **events = g_new (HwEvent *, capacity);
 
   for (guint i = 0; i < self->length; i++)
@@ -96,7 +95,7 @@ ring_append (HwRing *self, HwEvent *event, const HwBusOptions *options)
   if (self->length > 0 && self->length >= options->ring_size)
     ring_drop_first (self);
   if (self->length == self->capacity)
-    ring_grow (self);
+    ring_resize (self, MAX (self->capacity * 2, CAPACITY_FIRST));
   if (self->length == 0)
     self->first_id = event->id;
 
@@ -197,6 +196,19 @@ hw_log_append (HwLog *self, HwEvent *event)
   grow_older (self, hw_event_get_size (event));
   if (hw_event_is_retained (event))
     hw_values_put (self->values, event);
+}
+
+gboolean
+hw_log_drop_oldest (HwLog *self)
+{
+  HwRing *ring = &self->ring;
+
+  if (ring->length == 0)
+    return FALSE;
+  ring_drop_first (ring);
+  if (ring->capacity > CAPACITY_FIRST && ring->length < ring->capacity / 4)
+    ring_resize (ring, ring->capacity / 2);
+  return TRUE;
 }
 
 void

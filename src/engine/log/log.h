@@ -50,7 +50,7 @@ struct _HwLog
   char *name;  /* owned: of the bus */
   char *epoch; /* owned: 1 … 64 of [A-Za-z0-9_-], different for each life of the bus */
   HwBusOptions options;
-  guint32 creator;     /* uid, G_MAXUINT32 where nobody created it */
+  guint32 creator;     /* see HW_CREATOR_WITHOUT_RIGHTS; G_MAXUINT32: nobody */
   HwPrincipal *system; /* owned: the system principal */
 
   HwRing ring;
@@ -101,6 +101,8 @@ void hw_log_set_store (HwLog *self, HwStore *store, guint64 granted_id);
 
 /* Gives @event the next id and keeps it. */
 void hw_log_append (HwLog *self, HwEvent *event);
+/* Takes the oldest event out of the ring, for want of memory. FALSE: the ring is empty. */
+gboolean hw_log_drop_oldest (HwLog *self);
 /* Gives @event the next id and empties the ring. A part of the history would hide that the rest is
  * missing (decision 38). */
 void hw_log_seed (HwLog *self, HwEvent *event);

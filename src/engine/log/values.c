@@ -7,6 +7,10 @@
 
 #include <string.h>
 
+/* Bytes of one value beside its cost: in the tables here, and in its event. */
+#define TABLES_EXTRA 160
+#define EVENT_EXTRA  160
+
 typedef struct
 {
   guint topics;
@@ -253,4 +257,11 @@ hw_values_next (HwValues *self, guint64 after)
   GTreeNode *node = g_tree_upper_bound (self->by_id, &after);
 
   return node != NULL ? g_tree_node_value (node) : NULL;
+}
+
+void
+hw_values_measure (const HwValues *self, guint64 *tables, guint64 *events)
+{
+  *tables = self->total.topics * (guint64) TABLES_EXTRA;
+  *events = self->total.topics * (guint64) EVENT_EXTRA + self->total.bytes;
 }

@@ -30,6 +30,9 @@ void hw_values_put (HwValues *self, HwEvent *event);
 /* Returns: (transfer none) (nullable): the value with the lowest id above @after. */
 HwEvent *hw_values_next (HwValues *self, guint64 after);
 
+/* Estimates the bytes of memory: of the @tables here, and of the @events. */
+void hw_values_measure (const HwValues *self, guint64 *tables, guint64 *events);
+
 /* Whether a retained event removes the value of its topic, as data `null` does. */
 gboolean hw_value_is_removal (const HwEvent *event);
 

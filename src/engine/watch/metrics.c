@@ -92,11 +92,25 @@ const char *const hw_security_kind_names[HW_N_SECURITY_KINDS] = {
   [HW_SECURITY_CONNECTION_LIMIT] = "connection_limit",
   [HW_SECURITY_EVENTS_LOST] = "events_lost",
   [HW_SECURITY_HANDLER_FAILED] = "handler_failed",
+  [HW_SECURITY_MEMORY_SHED] = "memory_shed",
 };
 static const char *const quota_levels[] = {
   [HW_QUOTA_LEVEL_PRINCIPAL] = "principal",
   [HW_QUOTA_LEVEL_UID] = "uid",
 };
+static const char *const memory_kinds[HW_N_MEMORY_KINDS] = {
+  [HW_MEMORY_RINGS] = "rings",
+  [HW_MEMORY_VALUES] = "values",
+  [HW_MEMORY_QUEUES] = "queues",
+  [HW_MEMORY_BODIES] = "bodies",
+};
+static const char *const verbs[] = {
+  [HW_VERB_PUBLISH] = "publish",
+  [HW_VERB_SUBSCRIBE] = "subscribe",
+  [HW_VERB_MANAGE] = "manage",
+  [HW_N_VERBS] = "any",
+};
+static const char *const results[] = { "allowed", "refused" };
 
 static const char *const versions[] = { PACKAGE_VERSION };
 
@@ -130,6 +144,9 @@ static const HwMetricLabel by_transport = LABEL ("transport", transports);
 static const HwMetricLabel by_quota_level = LABEL ("level", quota_levels);
 static const HwMetricLabel by_store_state = { "state", hw_store_state_names, HW_N_STORE_STATES };
 static const HwMetricLabel by_version = LABEL ("version", versions);
+static const HwMetricLabel by_memory_kind = LABEL ("kind", memory_kinds);
+static const HwMetricLabel by_verb = LABEL ("verb", verbs);
+static const HwMetricLabel by_result = LABEL ("result", results);
 static const HwMetricLabel by_security_kind = LABEL ("kind", hw_security_kind_names);
 
 /* --- Families -------------------------------------------------------------------------------- */
@@ -444,6 +461,27 @@ static const HwMetricFamily families[] = {
     HW_METRIC_START_TIME,
     { NULL },
     "When headwayd started, in seconds since 1970.",
+  },
+  {
+    "headway_memory_shed_bytes_total",
+    HW_METRIC_COUNTER,
+    HW_METRIC_MEMORY_SHED_BYTES,
+    { NULL },
+    "Memory taken from rings and queues to stay within memory-max-bytes.",
+  },
+  {
+    "headway_memory_bytes",
+    HW_METRIC_GAUGE,
+    HW_METRIC_MEMORY_BYTES,
+    { &by_memory_kind },
+    "Memory that counts for memory-max-bytes.",
+  },
+  {
+    "headway_access_decisions_total",
+    HW_METRIC_COUNTER,
+    HW_METRIC_DECISIONS,
+    { &by_verb, &by_result },
+    "Decisions about rights, by the verb that was needed. A call may take several.",
   },
   {
     "headway_security_events_total",

@@ -3,6 +3,7 @@
 
 #include "base/error.h"
 #include "engine/event/principal.h"
+#include "engine/caller.h"
 
 G_BEGIN_DECLS
 
@@ -128,10 +129,20 @@ typedef enum
   HW_SECURITY_CONNECTION_LIMIT,
   HW_SECURITY_EVENTS_LOST, /* a reader was too slow: decisions 33, 43 */
   HW_SECURITY_HANDLER_FAILED,
+  HW_SECURITY_MEMORY_SHED, /* decision 156 */
   HW_N_SECURITY_KINDS
 } HwSecurityKind;
 
 extern const char *const hw_security_kind_names[HW_N_SECURITY_KINDS];
+
+typedef enum
+{
+  HW_MEMORY_RINGS,
+  HW_MEMORY_VALUES, /* and snapshots */
+  HW_MEMORY_QUEUES, /* and all other events that wait */
+  HW_MEMORY_BODIES,
+  HW_N_MEMORY_KINDS
+} HwMemoryKind;
 
 /* --- Series ---------------------------------------------------------------------------------- */
 
@@ -210,8 +221,13 @@ typedef enum
   HW_METRIC_RESIDENT_BYTES,
   HW_METRIC_START_TIME,
 
+  /* Memory */
+  HW_METRIC_MEMORY_SHED_BYTES,
+  HW_METRIC_MEMORY_BYTES, /* + HwMemoryKind */
+
   /* Watching */
-  HW_METRIC_SECURITY_EVENTS, /* + HwSecurityKind */
+  HW_METRIC_DECISIONS = HW_METRIC_MEMORY_BYTES + HW_N_MEMORY_KINDS, /* hw_metric_decisions() */
+  HW_METRIC_SECURITY_EVENTS = HW_METRIC_DECISIONS + 2 * (HW_N_VERBS + 1), /* + HwSecurityKind */
   HW_N_METRICS = HW_METRIC_SECURITY_EVENTS + HW_N_SECURITY_KINDS
 } HwMetric;
 
@@ -242,6 +258,13 @@ static inline guint
 hw_metric_verdicts (HwPhase phase, HwVerdict verdict)
 {
   return HW_METRIC_VERDICTS + (guint) phase * HW_N_VERDICTS + (guint) verdict;
+}
+
+/* @verb: HW_N_VERBS: any verb is enough. */
+static inline guint
+hw_metric_decisions (HwVerb verb, gboolean is_allowed)
+{
+  return HW_METRIC_DECISIONS + 2 * (guint) verb + (is_allowed ? 0 : 1);
 }
 
 /* --- Values ---------------------------------------------------------------------------------- */

@@ -177,6 +177,8 @@ hw_security_monitor_add_refusal (HwSecurityMonitor *self,
 
   hw_metrics_add (self->metrics, HW_METRIC_PUBLISH_REJECTED + (guint) hw_reject_reason_of (error),
                   1);
+  if (g_error_matches (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED))
+    hw_metrics_add (self->metrics, hw_metric_decisions (HW_VERB_PUBLISH, FALSE), 1);
   if (security_kind_of (error, &kind))
     hw_security_monitor_add (self, kind, caller->uid, principal, bus, now);
 }

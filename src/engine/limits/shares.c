@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/limits/shares.h"
+
+gboolean
+hw_share_check (const HwShare *self, gboolean may_all, HwError code, GError **error)
+{
+  guint64 half = MAX (self->max / 2, 1);
+  guint64 common = self->max - self->max / 8;
+
+  if (!may_all && self->own > half)
+    hw_set_error_with_limit (error, code, (gint64) half,
+                             "one user or token may have at most %" G_GUINT64_FORMAT
+                             " %s, which is half of %s",
+                             half, self->what, self->setting);
+  else if (self->all > self->max)
+    hw_set_error_with_limit (error, code, (gint64) self->max,
+                             "at most %" G_GUINT64_FORMAT " %s are allowed (%s)", self->max,
+                             self->what, self->setting);
+  else if (!may_all && self->all > common)
+    hw_set_error_with_limit (error, code, (gint64) common,
+                             "beyond %" G_GUINT64_FORMAT
+                             " %s, the last eighth of %s is for root and the user of headwayd",
+                             common, self->what, self->setting);
+  else
+    return TRUE;
+  return FALSE;
+}
+
+/* --- Ledgers --------------------------------------------------------------------------------- */
+
+HwLedger *
+hw_ledger_new (void)
+{
+  HwLedger *self = g_rc_box_new0 (HwLedger);
+
+  self->amounts = g_hash_table_new (NULL, NULL);
+  return self;
+}
+
+static void
+ledger_clear (gpointer data)
+{
+  g_hash_table_unref (((HwLedger *) data)->amounts);
+}
+
+void
+hw_ledger_unref (HwLedger *self)
+{
+  g_rc_box_release_full (self, ledger_clear);
+}
+
+gsize
+hw_ledger_get (const HwLedger *self, guint32 account)
+{
+  return GPOINTER_TO_SIZE (g_hash_table_lookup (self->amounts, GUINT_TO_POINTER (account)));
+}
+
+void
+hw_ledger_add (HwLedger *self, guint32 account, gssize change)
+{
+  gsize amount = hw_ledger_get (self, account) + (gsize) change;
+
+  self->total += (gsize) change;
+  if (amount > 0)
+    g_hash_table_insert (self->amounts, GUINT_TO_POINTER (account), GSIZE_TO_POINTER (amount));
+  else
+    g_hash_table_remove (self->amounts, GUINT_TO_POINTER (account));
+}
+
+/* --- Claims ---------------------------------------------------------------------------------- */
+
+void
+hw_claim_foresee (
+  const HwClaim *self, const HwLedger *ledger, guint32 account, gsize amount, HwShare *share)
+{
+  share->all = ledger->total - self->amount + amount;
+  share->own =
+    hw_ledger_get (ledger, account) - (self->account == account ? self->amount : 0) + amount;
+}
+
+void
+hw_claim_set (HwClaim *self, HwLedger *ledger, guint32 account, gsize amount)
+{
+  hw_claim_clear (self);
+  hw_ledger_add (ledger, account, (gssize) amount);
+  *self = (HwClaim){ g_rc_box_acquire (ledger), account, amount };
+}
+
+void
+hw_claim_clear (HwClaim *self)
+{
+  if (self->ledger == NULL)
+    return;
+  hw_ledger_add (self->ledger, self->account, -(gssize) self->amount);
+  hw_ledger_unref (self->ledger);
+  *self = (HwClaim){ 0 };
+}

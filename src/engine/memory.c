@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/memory.h"
+
+#include "engine/handlers/dispatcher.h"
+
+#define BODIES_BYTES_MAX (64 * 1024 * 1024)
+
+/* A count comes after this part of the limit has been published. */
+#define CREDIT_PART 128
+#define CREDIT_MIN  (64 * 1024)
+#define CREDIT_MAX  (16 * 1024 * 1024)
+
+/* Rings and queues that one call takes from. The next call goes on. */
+#define STEPS_MAX 256
+
+/* Bytes of an event beside its envelope, roughly. They decide whose it is, but not the sum. */
+#define EVENT_EXTRA (sizeof (HwEvent) + 16)
+
+/* A ring, or the queue of a subscription or handler. */
+typedef struct
+{
+  gpointer object; /* owned: a HwBus, HwSubscription or HwHandler */
+  guint32 account;
+  guint64 bytes;
+} Holding;
+
+/* All rings, or all queues. */
+typedef struct
+{
+  GArray *list;   /* owned: Holding */
+  HwLedger *sums; /* owned */
+} Holdings;
+
+typedef struct
+{
+  Holdings rings;
+  Holdings queues;
+  guint64 bytes[HW_N_MEMORY_KINDS];
+} Census;
+
+void
+hw_memory_init (HwMemory *self)
+{
+  self->bodies = hw_ledger_new ();
+  self->values = hw_ledger_new ();
+}
+
+void
+hw_memory_clear (HwMemory *self)
+{
+  g_clear_pointer (&self->bodies, hw_ledger_unref);
+  g_clear_pointer (&self->values, hw_ledger_unref);
+}
+
+/* --- Counting -------------------------------------------------------------------------------- */
+
+static Holdings
+holdings_new (void)
+{
+  return (Holdings){ g_array_new (FALSE, FALSE, sizeof (Holding)), hw_ledger_new () };
+}
+
+static void
+holdings_add (Holdings *self, gpointer object, guint32 account, guint64 bytes)
+{
+  Holding holding = { g_object_ref (object), account, bytes };
+
+  g_array_append_val (self->list, holding);
+  hw_ledger_add (self->sums, account, (gssize) bytes);
+}
+
+static void
+holdings_lower (Holdings *self, Holding *holding, guint64 by)
+{
+  hw_ledger_add (self->sums, holding->account, -(gssize) MIN (by, holding->bytes));
+  holding->bytes -= MIN (by, holding->bytes);
+}
+
+static void
+holdings_clear (Holdings *self)
+{
+  for (guint i = 0; i < self->list->len; i++)
+    g_object_unref (g_array_index (self->list, Holding, i).object);
+  g_array_unref (self->list);
+  hw_ledger_unref (self->sums);
+}
+
+static guint32
+get_account (const HwLog *log)
+{
+  return log->creator & ~HW_CREATOR_WITHOUT_RIGHTS;
+}
+
+static guint64
+measure_events (const HwRing *ring)
+{
+  return ring->bytes + ring->length * (guint64) EVENT_EXTRA;
+}
+
+static guint64
+measure_ring (const HwRing *ring)
+{
+  return measure_events (ring) + ring->capacity * (guint64) sizeof (HwEvent *);
+}
+
+/* Returns: bytes of the events that neither a ring nor a value explains. */
+static guint64
+count_buses (HwMemory *self, Census *census, GPtrArray *buses)
+{
+  /* Small rings are left alone. Together they have at most a quarter of the limit. */
+  guint64 small = self->limits->memory_max_bytes / 4 / MAX (buses->len, 1);
+  guint64 rest = self->principals->event_bytes;
+  guint64 in_values = 0;
+
+  hw_ledger_unref (self->values);
+  self->values = hw_ledger_new ();
+  for (guint i = 0; i < buses->len; i++)
+    {
+      const HwLog *log = ((HwBus *) buses->pdata[i])->log;
+      guint64 ring = measure_ring (&log->ring);
+      guint64 tables, events;
+
+      hw_values_measure (log->values, &tables, &events);
+      tables += log->snapshot_json.length;
+      hw_ledger_add (self->values, get_account (log), (gssize) (tables + events));
+      census->bytes[HW_MEMORY_VALUES] += tables;
+      census->bytes[HW_MEMORY_RINGS] += ring;
+      rest -= MIN (rest, measure_events (&log->ring));
+      in_values += events;
+      if (ring > small)
+        holdings_add (&census->rings, buses->pdata[i], get_account (log), ring - small);
+    }
+  /* A value may still be in its ring, and counts there. */
+  census->bytes[HW_MEMORY_VALUES] += MIN (rest, in_values);
+  return rest - MIN (rest, in_values);
+}
+
+/* Returns: bytes that the end of @object might free. @nodes: grows by the bytes of its lists. */
+static guint64
+measure_queue (gpointer object, guint64 *nodes)
+{
+  HwSubscription *subscription = object;
+  HwSubscriptionStats stats;
+  guint64 own;
+
+  if (HW_IS_HANDLER (object))
+    {
+      HwHandlerInfo info = hw_handler_get_info (object);
+
+      /* A flood must not end a guard. The publishes that wait for one have their own bound. */
+      return info.phase == HW_PHASE_POST ? info.pending_bytes : 0;
+    }
+  stats = hw_subscription_get_stats (subscription);
+  if (stats.queued_bytes == 0)
+    return 0;
+  own = stats.queued * (guint64) (subscription->mode == HW_MODE_ROUTED ? sizeof (HwQueueNode)
+                                                                       : sizeof (HwEvent *));
+  *nodes += own;
+  if (stats.lag <= subscription->log->ring.length && !subscription->is_ended)
+    return own;
+  return own + stats.queued_bytes + stats.queued * (guint64) EVENT_EXTRA;
+}
+
+/* @rest: from count_buses(). */
+static void
+count_queues (HwMemory *self, Census *census, guint64 rest)
+{
+  Holdings *queues = &census->queues;
+  double shared;
+
+  for (GList *at = self->holders->all.head; at != NULL; at = at->next)
+    {
+      const HwHolder *holder = at->data;
+      guint64 bytes = measure_queue (holder->object, &rest);
+
+      if (bytes > 0)
+        holdings_add (queues, holder->object, holder->account, bytes);
+    }
+  census->bytes[HW_MEMORY_QUEUES] = rest;
+  if (queues->sums->total <= rest)
+    return;
+  /* Queues share events, so each answers for its part of the true sum only. */
+  shared = 1 - (double) rest / (double) queues->sums->total;
+  for (guint i = 0; i < queues->list->len; i++)
+    {
+      Holding *holding = &g_array_index (queues->list, Holding, i);
+
+      holdings_lower (queues, holding, (guint64) ((double) holding->bytes * shared));
+    }
+}
+
+/* --- Shedding -------------------------------------------------------------------------------- */
+
+/* Returns: the largest sum of one account, which is @account then. */
+static gsize
+find_heaviest (const Holdings *holdings, guint32 *account)
+{
+  GHashTableIter iter;
+  gpointer key, amount;
+  gsize most = 0;
+
+  g_hash_table_iter_init (&iter, holdings->sums->amounts);
+  while (g_hash_table_iter_next (&iter, &key, &amount))
+    if (GPOINTER_TO_SIZE (amount) > most)
+      {
+        most = GPOINTER_TO_SIZE (amount);
+        *account = GPOINTER_TO_UINT (key);
+      }
+  return most;
+}
+
+/* Precondition: @account has a holding. */
+static Holding *
+find_largest (const Holdings *holdings, guint32 account)
+{
+  Holding *largest = NULL;
+
+  for (guint i = 0; i < holdings->list->len; i++)
+    {
+      Holding *holding = &g_array_index (holdings->list, Holding, i);
+
+      if (holding->account == account && (largest == NULL || holding->bytes > largest->bytes))
+        largest = holding;
+    }
+  g_assert (largest != NULL);
+  return largest;
+}
+
+/* The next two return the bytes that they have freed. */
+
+static guint64
+shed_ring (HwMemory *self, Holdings *rings, guint32 account, guint64 excess, HwInstant now)
+{
+  Holding *holding = find_largest (rings, account);
+  HwLog *log = ((HwBus *) holding->object)->log;
+  guint64 before = measure_ring (&log->ring);
+  /* After half of this ring another one may be the largest. */
+  guint64 wanted = MIN (MIN (excess, holding->bytes), before / 2);
+  guint64 freed = 0;
+
+  while (freed < wanted && hw_log_drop_oldest (log))
+    freed = before - measure_ring (&log->ring);
+  holdings_lower (rings, holding, freed > 0 ? freed : holding->bytes);
+  if (freed > 0)
+    hw_security_monitor_add (self->security, HW_SECURITY_MEMORY_SHED, account, NULL, log->name,
+                             now);
+  return freed;
+}
+
+static guint64
+shed_queue (HwMemory *self, Holdings *queues, guint32 account, HwInstant now)
+{
+  Holding *holding = find_largest (queues, account);
+  guint64 freed = holding->bytes;
+
+  hw_holders_end (holding->object, HW_CLOSED_LIMIT, now);
+  holdings_lower (queues, holding, freed);
+  hw_security_monitor_add (self->security, HW_SECURITY_MEMORY_SHED, account, NULL, NULL, now);
+  return freed;
+}
+
+static void
+shed (HwMemory *self, Census *census, guint64 excess, HwInstant now)
+{
+  for (guint step = 0; step < STEPS_MAX && excess > 0; step++)
+    {
+      guint32 of_rings = 0, of_queues = 0;
+      gsize in_rings = find_heaviest (&census->rings, &of_rings);
+      gsize in_queues = find_heaviest (&census->queues, &of_queues);
+      /* The end of a reader is worse than a gap, so small queues are left alone too. */
+      gboolean is_queue = in_queues > MAX (in_rings, self->limits->memory_max_bytes / 16);
+      guint64 *bytes = &census->bytes[is_queue ? HW_MEMORY_QUEUES : HW_MEMORY_RINGS];
+      guint64 freed;
+
+      if (!is_queue && in_rings == 0)
+        return;
+      freed = is_queue ? shed_queue (self, &census->queues, of_queues, now)
+                       : shed_ring (self, &census->rings, of_rings, excess, now);
+      hw_metrics_add (self->metrics, HW_METRIC_MEMORY_SHED_BYTES, (gint64) freed);
+      *bytes -= MIN (*bytes, freed);
+      excess -= MIN (excess, freed);
+    }
+}
+
+void
+hw_memory_shed (HwMemory *self, GPtrArray *buses, HwInstant now)
+{
+  Census census = { holdings_new (),
+                    holdings_new (),
+                    { [HW_MEMORY_BODIES] = self->bodies->total } };
+  guint64 max = self->limits->memory_max_bytes;
+  guint64 needed;
+
+  self->credit = (gint64) CLAMP (max / CREDIT_PART, CREDIT_MIN, CREDIT_MAX);
+  count_queues (self, &census, count_buses (self, &census, buses));
+  /* The credit counts envelopes, and the smallest events take twice as much. */
+  needed = 2 * (guint64) self->credit;
+  for (guint kind = 0; kind < HW_N_MEMORY_KINDS; kind++)
+    needed += census.bytes[kind];
+  if (needed > max)
+    shed (self, &census, needed - max, now);
+  for (guint kind = 0; kind < HW_N_MEMORY_KINDS; kind++)
+    hw_metrics_set (self->metrics, HW_METRIC_MEMORY_BYTES + kind, (gint64) census.bytes[kind]);
+  holdings_clear (&census.rings);
+  holdings_clear (&census.queues);
+}
+
+/* --- Memory that nothing sheds --------------------------------------------------------------- */
+
+gboolean
+hw_memory_check_values (HwMemory *self, const HwCaller *caller, const HwLog *log, GError **error)
+{
+  const HwShare share = {
+    .what = "bytes of values and snapshots",
+    .setting = "the half of memory-max-bytes that these may have",
+    .max = self->limits->memory_max_bytes / 2,
+    .all = self->values->total,
+    .own = hw_ledger_get (self->values, get_account (log)),
+  };
+
+  return hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, error);
+}
+
+gboolean
+hw_memory_claim_body (HwMemory *self, const HwCaller *caller, HwClaim *claim, gsize bytes)
+{
+  guint32 account = claim->ledger != NULL ? claim->account : hw_caller_get_account (caller);
+  HwShare share = { .max = BODIES_BYTES_MAX };
+
+  hw_claim_foresee (claim, self->bodies, account, bytes, &share);
+  if (bytes > claim->amount &&
+      (!hw_share_check (&share, caller->may_all, HW_ERROR_UNAVAILABLE, NULL) ||
+       (!caller->may_all && share.own > share.max / 4)))
+    return FALSE;
+  hw_claim_set (claim, self->bodies, account, bytes);
+  return TRUE;
+}

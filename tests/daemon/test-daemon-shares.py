@@ -1,0 +1,309 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""No caller takes it all (docs/access.md): connections, buses, readers, memory, descriptors."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import itertools
+import json
+import os
+import random
+import socket
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+sys.dont_write_bytecode = True
+from access_case import IS_LONG, SECOND, AccessCase, as_user, bearer, next_event  # noqa: E402
+from daemon_harness import PATIENCE, SUBSCRIPTION, BUS, NAME, Client, GLib, Refused, ask, diagnose, main, path_of_bus, read_text, wait_until  # noqa: E402
+
+MIB = 1024 * 1024
+OPEN = "everyone publish,subscribe,manage u*"
+NO_RATES = "".join(f"{who}-{what}-per-second=0\n" for who in ("principal", "uid") for what in ("bytes", "events"))
+ROUTED = {"mode": GLib.Variant("s", "routed")}
+
+
+def text_of(size: int) -> str:
+    return json.dumps("x" * size)
+
+
+class SharesCase(AccessCase):
+    def take_all(self, take: Callable[[int], Any], word: str, setting: str) -> int:
+        """How often @take works before a refusal that names @setting."""
+        for number in range(100_000):
+            try:
+                take(number)
+            except Refused as refused:
+                self.assertEqual((refused.word, setting in refused.message), (word, True), refused)
+                return number
+        self.fail("no limit")
+
+    @contextlib.contextmanager
+    def owner_at_work(self) -> Iterator[Callable[[], bool]]:
+        """The owner publishes over TCP and D-Bus meanwhile. Yields whether his time, 60 s in the suite `long`, still runs."""
+        token, client, is_over = self.own_token(), self.client(), threading.Event()
+        end = time.monotonic() + (60 if IS_LONG else 0.2)
+        client.create("own")
+
+        def work() -> list[float]:
+            times: list[float] = []
+            while not times or not is_over.is_set() or time.monotonic() < end:
+                began = time.monotonic()
+                self.assertEqual(self.post(token, "own"), 200)
+                client.publish("own")
+                times.append(time.monotonic() - began)
+                time.sleep(0.05)
+            return times
+
+        with ThreadPoolExecutor() as pool:
+            result = pool.submit(work)
+            try:
+                yield lambda: time.monotonic() < end
+            finally:
+                is_over.set()
+        diagnose(f"the owner's slowest of {len(result.result())} rounds took {max(result.result()):.3f} s")
+        self.assertLess(max(result.result()), SECOND)
+
+    def status_bytes(self, key: str) -> int:
+        return int(read_text(f"/proc/{self.daemon.pid}/status").split(f"{key}:")[1].split()[0]) * 1024
+
+    def descriptors(self) -> int:
+        return len(os.listdir(f"/proc/{self.daemon.pid}/fd"))
+
+    def total(self, name: str) -> float:
+        return sum(value for key, value in self.root.metrics().items() if key[0] == name)
+
+    def silent(self) -> socket.socket:
+        return socket.create_connection(self.daemon.tcp_address(), PATIENCE)
+
+
+class ShareTest(SharesCase):
+    def test_silent_connections_shut_nobody_out(self) -> None:
+        self.run_system(settings="" if IS_LONG else "http-max-connections=64\n")
+        stream = self.get("/bus/own/events", **bearer(self.token("t", "subscribe own")))
+        strangers = collections.deque(self.connect() for _ in range(5000 if IS_LONG else 200))
+        with self.owner_at_work() as goes_on:
+            while IS_LONG and goes_on():
+                strangers.popleft().close()
+                strangers.append(self.connect())
+                time.sleep(0.001)
+        self.assertEqual(next_event(stream)["id"], 1)
+
+    def test_a_user_gets_half_and_the_last_eighth_is_the_owners(self) -> None:
+        most = 1024 if IS_LONG else 32
+        self.run_system(OPEN, settings=f"max-buses={most}\nhttp-max-connections={most}\n")
+        clients = {user: self.client_of(user) for user in (1, 2, 3)}
+
+        def connect(user: int) -> None:
+            connection = self.daemon.http()
+            self.addCleanup(connection.close)
+            with as_user(user):
+                status, answer = ask(connection, "GET", "/bus/u1.0")
+            if status != 200:
+                raise Refused(answer["code"], answer["error"])
+
+        with self.owner_at_work():
+            for take, word, setting, counts in (
+                    (lambda user, number: clients[user].create(f"u{user}.{number}"), "QuotaExceeded", "max-buses", [most // 2, most * 3 // 8 - 1, 0]),
+                    (lambda user, _: clients[user].subscribe("u1.0"), "SubscriberLimit", "max-subscribers", [32, 24, 0]),
+                    (lambda user, _: connect(user), "quota_exceeded", "http-max-connections", [most // 2, most * 3 // 8, 0])):
+                self.assertEqual([self.take_all(lambda number: take(user, number), word, setting) for user in clients], counts)  # noqa: B023
+            self.root.create("roots")
+            self.root.subscribe("u1.0")
+            connect(0)
+
+    def test_buses_count_for_who_made_them_by_publishing_after_a_restart_too(self) -> None:
+        for left in (4, 0):
+            self.run_system("everyone publish *", settings="max-buses=8\n")
+            user = self.client_of(1)
+            self.assertEqual(self.take_all(lambda number: user.manager("GetBus", "(s)", f"b{left}.{number}"), "QuotaExceeded", "max-buses"), left)  # noqa: B023
+            self.assert_refused("NotAuthorized", user.subscribe, "b4.0")
+            self.client_of(2).manager("GetBus", "(s)", f"other{left}")
+            self.assert_clean(self.daemon)
+
+    def test_tokens_do_not_multiply_the_share_of_a_user(self) -> None:
+        self.run_system(OPEN, settings="max-buses=8\n")
+        user = self.client_of(1)
+        self.assertEqual([self.post(self.token(f"t{number}", "publish u*", maker=user), f"u{number}") for number in range(5)], [200] * 4 + [413])
+
+    def test_each_token_of_the_owner_has_its_share_of_connections(self) -> None:
+        self.run_system(settings="http-max-connections=8\n")
+        first, second = (bearer(self.token(name, "subscribe a")) for name in "ab")
+        self.assertEqual([self.get("/bus", **headers).status for headers in [first] * 5 + [second]], [200] * 4 + [413, 200])
+        self.assert_closed(self.get("/bus/a/events", **first), "limit")
+
+    def test_options_do_not_raise_the_settings(self) -> None:
+        self.run_system(OPEN, "uid:2 manage *")
+        huge = GLib.Variant("t", 10**15)
+        for call in (lambda client: client.create("u", ring_max_bytes=huge), lambda client: client.bus("u", "Subscribe", "(asa{sv})", [], {**ROUTED, "budget-bytes": huge})):
+            self.assert_refused("InvalidOption", call, self.client_of(1))
+            call(self.client_of(2))
+
+    def test_64_descriptors_stay_free(self) -> None:
+        self.run_system(OPEN, settings=NO_RATES, wrapper=["prlimit", "--nofile=256"])
+        users, kept = [self.client_of(user) for user in (1, 2)], []
+
+        def open_socket(user: Client, number: int) -> None:
+            user.manager("GetBus", "(s)", f"u{number}")
+            target = (user.subscribe(f"u{number}"), SUBSCRIPTION, "OpenStream") if number % 2 else (path_of_bus(f"u{number}"), BUS, "OpenPublisher")
+            try:
+                kept.append(user.connection.call_with_unix_fd_list_sync(NAME, *target, GLib.Variant("(sa{sv})", ("ndjson", {})), None, 0, -1, None, None))
+            except GLib.Error as error:
+                raise Refused(error.message.split(":")[1], error.message) from None
+
+        self.assertEqual([self.take_all(lambda number: open_socket(user, number), "QuotaExceeded", "LimitNOFILE") for user in users], [80, 60])  # noqa: B023
+        for _ in range(300):
+            self.connect()
+        with self.owner_at_work():
+            # A first block of ids has 10 000.
+            self.root.create("fresh")
+            for _ in range(3):
+                self.assertEqual(self.ask("POST", "/bus/fresh/events", [{"topic": "a", "data": 1}] * 4000, **bearer(self.own_token()))[0], 200)
+            self.assertLessEqual(self.descriptors(), 256 - 64)
+        kept.clear()
+
+    def test_a_user_has_a_quarter_of_the_room_for_bodies(self) -> None:
+        self.run_system()
+        token = self.token("t", "publish a")
+        slow = self.enterContext(contextlib.closing(self.tcp()))
+        slow.request("POST", "/bus/a/events", b" " * (16 * MIB - 1), {"Content-Type": "application/json", "Content-Length": str(16 * MIB), **bearer(token)})
+        wait_until(lambda: self.root.metrics()["headway_memory_bytes", ("kind", "bodies")] == 16 * MIB - 1, "the body")
+        self.assertEqual([self.post(token, "a"), self.post(self.token("other", "publish a"), "a")], [503, 200])
+
+
+class MemoryTest(SharesCase):
+    def start_with_a_small_user(self, limit: int) -> None:
+        self.limit = limit
+        self.run_system(OPEN, settings=f"{NO_RATES}memory-max-bytes={limit}\nvalues-max-bytes={limit}\n")
+        self.small, self.large = self.client_of(1), self.client_of(2)
+        self.small.create("usmall")
+        for _ in range(8):
+            self.small.publish_many("usmall", 8, text_of(limit // 1024))
+
+    def assert_only_the_large_user_paid(self) -> None:
+        self.assertEqual(self.root.list_buses()["usmall"]["FirstEventId"], 1)
+        self.assertLessEqual(self.total("headway_memory_bytes"), self.limit)
+        diagnose(f"at most {self.status_bytes('VmHWM') // MIB} MiB were resident, memory-max-bytes is {self.limit // MIB} MiB")
+        if "libasan" not in read_text(f"/proc/{self.daemon.pid}/maps"):
+            self.assertLess(self.status_bytes("VmHWM"), self.limit + 64 * MIB)
+
+    def test_the_user_with_most_loses_his_oldest_events(self) -> None:
+        self.start_with_a_small_user((512 if IS_LONG else 8) * MIB)
+        reader, connection = self.large.subscribe("u0"), self.unix_of(2)
+        # Small events leave holes in memory that large ones cannot use.
+        phases = ((100, 500), (4000, 750), (500_000, 750)) if IS_LONG else ((100, 1), (100_000, 80))
+        buses = itertools.cycle(range(64))
+        with self.owner_at_work():
+            for size, megabytes in phases:
+                body = json.dumps([{"topic": "a", "data": "x" * size}] * max(1, 100_000 // size)).encode()
+                for _ in range(megabytes * 1_000_000 // max(size, 100_000)):
+                    self.assertEqual(ask(connection, "POST", f"/bus/u{next(buses)}/events", body, Content_Type="application/json")[0], 200)
+            self.assertEqual(self.large.receive(reader, 0)[0][2], "gap")
+        self.assert_only_the_large_user_paid()
+        self.assertGreater(self.total("headway_memory_shed_bytes_total"), self.limit)
+        self.assertIn("memory_shed by user 2", self.daemon.errors())
+
+    def test_a_user_who_holds_memory_in_queues_loses_these(self) -> None:
+        self.start_with_a_small_user(4 * MIB)
+        self.large.create("u", ring_size=GLib.Variant("u", 1))
+        readers = [self.large.bus("u", "Subscribe", "(asa{sv})", [f"t{number}"], ROUTED)[0] for number in range(16)]
+        for number in range(16):
+            self.large.publish("u", text_of(MIB // 2), f"t{number}")
+        self.assert_only_the_large_user_paid()
+        self.assertIn('{"reason":"limit"}', [self.large.receive(reader, 0)[0][5][:20] for reader in readers])
+
+    def test_an_event_in_many_queues_counts_once(self) -> None:
+        self.start_with_a_small_user(4 * MIB)
+        self.large.create("u", ring_size=GLib.Variant("u", 1))
+        for _ in range(32):
+            self.large.bus("u", "Subscribe", "(asa{sv})", [], ROUTED)
+        self.large.publish_many("u", 3, text_of(MIB // 4))
+        self.assertAlmostEqual(self.root.metrics()["headway_memory_bytes", ("kind", "queues")] / MIB, 0.5, delta=0.1)
+        self.assertEqual(self.total("headway_memory_shed_bytes_total"), 0)
+
+    def test_values_and_snapshots_are_refused_beyond_a_share(self) -> None:
+        self.start_with_a_small_user(4 * MIB)
+        self.large.create("u")
+
+        def retain(client: Client, bus: str, number: int, data: str = text_of(MIB // 8)) -> None:
+            client.bus(bus, "Publish", "(ssa{sv})", f"t{number}", data, {"retain": GLib.Variant("b", True)})
+
+        self.assertEqual(self.take_all(lambda number: retain(self.large, "u", number), "QuotaExceeded", "memory-max-bytes"), 8)
+        self.assert_refused("QuotaExceeded", self.large.bus, "u", "SetSnapshot", "(s)", "{}")
+        retain(self.large, "u", 0, "null")
+        retain(self.small, "usmall", 0)
+
+
+class WearTest(SharesCase):
+    def visit(self, number: int, token: str) -> Callable[[], None]:
+        """A client of one of four kinds comes. Returns how it goes."""
+        bus = f"b{number % 64}"
+        if number % 16 == 0:
+            client = Client(self.message_bus.address)
+            client.subscribe(bus)
+            client.bus(bus, "RegisterHandler", "(asoa{sv})", ["none"], "/handler", {})
+            client.publish(bus)
+            return client.leave
+        if number % 4 == 1:
+            return self.silent().close
+        connection = self.daemon.http() if number % 2 else self.tcp()
+        ticket = ask(connection, "POST", "/tickets", {"bus": bus, "origin": "http://page"}, **bearer(token))[1]["ticket"]
+        connection.request("GET", f"/bus/{bus}/events?ticket={ticket}", headers={"Origin": "http://page"})
+        self.assertNotIn("Retry-After", connection.getresponse().headers)
+        return connection.close
+
+    def test_clients_that_come_and_go_leave_nothing_behind(self) -> None:
+        self.run_system(settings="ring-size=4\nmax-subscribers=256\nhttp-max-connections=4096\n")
+        token, present = self.token("t", "subscribe *"), 2000 if IS_LONG else 32
+        for number in range(64):
+            self.root.create(f"b{number}")
+
+        def count() -> list[float]:
+            return [self.descriptors(), *(self.total(f"headway_{name}") for name in ("connections", "subscriptions", "handlers", "buses"))]
+
+        before, resident = count(), []
+        # The first minute brings the allocator to its working size.
+        for seconds in (60, 600) if IS_LONG else (0.2,):
+            end, clients = time.monotonic() + seconds, collections.deque()
+            for number in itertools.takewhile(lambda number: number < present or time.monotonic() < end, itertools.count()):  # noqa: B023
+                clients.append(self.visit(number, token))
+                if len(clients) > present:
+                    clients.popleft()()
+                    time.sleep(0.01)
+            for leave in clients:
+                leave()
+            wait_until(lambda: all(now <= then for now, then in zip(count(), before)), "the counts of the beginning")
+            resident.append(self.status_bytes("VmRSS"))
+            diagnose(f"{number} clients in {seconds} s: {resident[-1]} bytes resident; descriptors and objects {before}, now {count()}")
+        self.assertLess(resident[-1], resident[0] * 1.05)
+
+    def test_broken_requests_leave_no_critical(self) -> None:
+        self.run_system()
+        token = self.token("t", "publish,subscribe a")
+        ticket = self.root.manager("CreateTicket", "(sasss)", "a", ["b"], "http://page", "")[0]
+        host = "Host: %s:%d\r\nRange: bytes=0-1\r\n" % self.daemon.tcp_address()
+        requests = [f"GET /bus/a/events?ticket={ticket}&topic=b HTTP/1.1\r\n{host}Origin: http://page\r\nLast-Event-ID: 1\r\n\r\n"]
+        for path, body in (("/tickets", '{"bus":"a","topics":["b"],"origin":"http://page","expires":"1h"}'), ("/bus/a/events", '{"topic":"b","data":1}')):
+            requests.append(f"POST {path} HTTP/1.1\r\n{host}Authorization: Bearer {token}\r\nContent-Type: application/json; charset=\"utf-8\"\r\n"
+                            f"Expect: 100-continue\r\nContent-Length: {len(body)}\r\n\r\n{body}")
+        dice = random.Random(15)
+        for _ in range(10_000 if IS_LONG else 1000):
+            request = bytearray(dice.choice(requests).encode())
+            for _ in range(dice.randint(1, 3)):
+                at = dice.randrange(len(request))
+                request[at:at + dice.choice((0, 1, 1, 1, 9))] = [dice.choice(b'\0\r\n :;,.%/*="[]\\\xff\xc3a0')]
+            with self.silent() as peer, contextlib.suppress(OSError):
+                peer.sendall(request)
+                peer.shutdown(socket.SHUT_WR)
+                peer.recv(1)
+        self.assertEqual(self.post(token, "a"), 200)
+        self.assertNotRegex(self.daemon.errors(), "CRITICAL|WARNING|hw_|hwt_")
+
+
+if __name__ == "__main__":
+    main()
