@@ -450,10 +450,13 @@ on_saved (const GError *error, gpointer user_data)
       end_token (self, token);
       g_set_error (&failure, HW_ERROR, HW_ERROR_UNAVAILABLE, "token \"%s\" %s: %s", token->name,
                    change->is_first ? "cannot be kept"
-                                    : "has ended, but a restart would bring it back, so try again",
+                                    : "has ended, but a restart may bring it back, so try again",
                    error->message);
       g_warning ("%s", failure->message);
     }
+  /* The store tries again by itself, and must not keep a token that nobody has got. */
+  if (error != NULL && change->is_first)
+    self->save (token->name, NULL, NULL, NULL, self->save_data);
   /* The name stays as long as the disk has it, so that a second try finds the token. */
   if (error != NULL ? change->is_first : text == NULL)
     g_tree_remove (self->by_name, token->name);

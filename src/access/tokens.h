@@ -8,8 +8,8 @@ G_BEGIN_DECLS
 #define HW_TYPE_TOKENS (hw_tokens_get_type ())
 G_DECLARE_FINAL_TYPE (HwTokens, hw_tokens, HW, TOKENS, GObject)
 
-/* Keeps @record under @name for the next start, and calls @done when it is on the disk. @record:
- * (nullable) (transfer none): NULL deletes. */
+/* Keeps @record under @name for the next start, and calls @done, (nullable), when it is on the
+ * disk. @record: (nullable) (transfer none): NULL deletes. */
 typedef void (*HwTokenSave) (
   const char *name, GVariant *record, HwStoreDone done, gpointer done_data, gpointer user_data);
 

@@ -33,6 +33,9 @@
 #define DESCRIPTORS_KEPT (64 + 32)
 #define SOCKETS_MIN      8
 
+/* The kind of the records in which the store keeps tokens. */
+#define TOKEN_RECORDS "token"
+
 #define REPLACE_WAIT_US (10 * G_USEC_PER_SEC)
 /* Calls that came before headwayd gave up its name have so long to be handled. */
 #define LEAVE_US G_USEC_PER_SEC
@@ -380,6 +383,26 @@ open_bus (HwDaemon *self, GError **error)
          (!self->options->may_replace || replace_running (self, address, error));
 }
 
+static void
+save_token (
+  const char *name, GVariant *record, HwStoreDone done, gpointer done_data, gpointer store)
+{
+  hw_state_store_put_record (store, TOKEN_RECORDS, name, record, done, done_data);
+}
+
+static void
+restore_tokens (HwDaemon *self)
+{
+  g_autoptr (GHashTable) records = hw_state_store_list_records (self->store, TOKEN_RECORDS);
+  GHashTableIter iter;
+  gpointer name, record;
+
+  self->tokens = hw_tokens_new (self->engine, save_token, self->store);
+  g_hash_table_iter_init (&iter, records);
+  while (g_hash_table_iter_next (&iter, &name, &record))
+    hw_tokens_restore (self->tokens, name, record);
+}
+
 static gboolean
 open_state (HwDaemon *self, GError **error)
 {
@@ -391,7 +414,7 @@ open_state (HwDaemon *self, GError **error)
   if (self->store == NULL)
     return FALSE;
   self->engine = hw_engine_new (HW_STORE (self->store));
-  self->tokens = hw_tokens_new (self->engine, NULL, NULL);
+  restore_tokens (self);
   self->journal = hw_journal_new (self->engine);
   self->engine_loop = hw_loop_new (self->engine);
   self->hub = hw_stream_hub_new ();

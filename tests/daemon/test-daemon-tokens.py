@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import http.client
 import json
 import pathlib
@@ -85,6 +86,31 @@ class TokenTest(AccessCase):
         pathlib.Path(self.daemon.ready["tokenFile"]).write_text("a-token-of-my-own-choice\n", encoding="ascii")
         self.assert_closed(stream, "access")
         self.assertEqual([self.post(old, "a"), self.post(self.own_token(), "a")], [401, 200])
+
+    def test_tokens_and_tickets_outlive_a_crash_and_revocations_too(self) -> None:
+        self.run_system()
+        kept, revoked, replaced = (self.token(name, "publish,subscribe a", "1d") for name in ("kept", "revoked", "replaced"))
+        tickets = [self.ask("POST", "/tickets", {"bus": "a", "origin": PAGE}, **bearer(kept))[1]["ticket"], self.headway("ticket", f"--origin={PAGE}", "a")]
+        self.headway("token", "revoke", "revoked")
+        renewed, listed = self.headway("token", "renew", "replaced"), self.root.manager("ListTokens")
+        self.daemon.close()
+        self.run_system()
+        self.assertEqual([self.post(token, "a") for token in (kept, revoked, replaced, renewed)], [200, 401, 401, 200])
+        self.assertEqual([self.ask("GET", f"/bus/a?ticket={ticket}", Origin=PAGE)[0] for ticket in tickets], [200, 200])
+        self.assertEqual((self.post(kept, "b"), self.root.manager("ListTokens")), (403, listed))
+
+    def test_no_file_log_argument_or_error_has_a_token(self) -> None:
+        self.run_system()
+        token, ticket = self.token("wall", "subscribe a"), self.headway("ticket", f"--origin={PAGE}", "a")
+        errors = [self.headway("token", "revoke", token, status=1), self.headway("access", f"token:{token}", "subscribe", "a", status=1),
+                  self.ask("GET", f"/bus?ticket={token}"), self.ask("GET", f"/bus?token={token}", **bearer(token)), self.ask("GET", f"/bus?ticket={ticket}"),
+                  self.ask("PUT", "/bus/b", **bearer(token)), self.ask("GET", "/bus", **bearer(token + "x"))]
+        state = b"".join(path.read_bytes() for path in pathlib.Path(self.folder, "state").rglob("*") if path.is_file())
+        arguments = subprocess.run("cat /proc/[0-9]*/cmdline", shell=True, capture_output=True, check=False).stdout
+        self.assertIn(hashlib.sha256(token.encode()).hexdigest().encode(), state)
+        self.assertIn("token wall: made by", self.daemon.errors())
+        everything = state + arguments + f"{errors}{self.daemon.errors()}".encode()
+        self.assertEqual([secret for secret in (token, ticket, self.own_token()) if secret[-43:].encode() in everything], [])
 
     def test_one_command_explains_a_refusal(self) -> None:
         self.run_system()
