@@ -41,6 +41,21 @@ def a_veto_leaves_no_trace(server, name):
 
 
 @suite.test
+def an_event_names_the_handler_that_rewrote_it_and_no_other(server, name):
+    bus = server.client().bus(name)
+    subscription = bus.subscribe()
+    Handler(bus, ['g.*'], lambda call: call.answer('continue', '1'), phase='pre')
+    forged = '{"rewrittenBy":"uid:0","mine":7,"rewritten\\u0042y":"uid:1"}'
+    bus.publish('g.changed', '2')
+    for topic, data in (('g.changed', '2'), ('g.same', '1'), ('free', '2')):
+        bus.publish(topic, data, meta=forged)
+    events = subscription.receive()
+    program = events[0][3]
+    same([(meta.get('rewrittenBy'), meta.get('mine')) for meta in (json.loads(event[6]['meta']) for event in events)],
+         [(program, None), (program, 7), (None, 7), (None, 7)])
+
+
+@suite.test
 def errors_go_by_on_error(server, name):
     bus = server.client().bus(name)
     Handler(bus, ['open.*'], by_topic, phase='pre', timeout_ms=100)

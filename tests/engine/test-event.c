@@ -137,7 +137,7 @@ test_kept_names (Fixture *f, gconstpointer data)
       f->publication.topic = topics[i / 4 % 3];
       f->publication.client = clients[i / 12];
       event = build (f);
-      changed = hw_event_new_with_data (event, "[2]", 3, G_MAXUINT64, NULL);
+      changed = hw_event_new_with_data (event, "[2]", 3, NULL, G_MAXUINT64, NULL);
       both[0] = event;
       both[1] = changed;
       for (guint k = 0; k < 2; k++)
@@ -177,7 +177,7 @@ test_largest (Fixture *f, gconstpointer data)
   set_meta (f, meta);
   event = build (f);
   hw_event_set_id (event, HW_ID_MAX);
-  changed = hw_event_new_with_data (event, "[2]", 3, G_MAXUINT64, NULL);
+  changed = hw_event_new_with_data (event, "[2]", 3, NULL, G_MAXUINT64, NULL);
 
   g_assert_cmpuint (changed->id, ==, HW_ID_MAX);
   g_assert_cmpuint (hw_event_get_cost (changed), ==, 3 + 256 + 4096);

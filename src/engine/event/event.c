@@ -12,6 +12,9 @@
 
 #define TYPE_DEFAULT "message"
 
+/* The member of `_meta` that names the handler which has changed the data (decision 158). */
+#define REWRITTEN_BY "rewrittenBy"
+
 /* Bodies up to this size are written on the stack first. So the event gets a block of the exact
  * size. A block that shrinks afterwards would leave a hole behind every event of the ring. */
 #define BODY_ON_STACK 2048
@@ -26,7 +29,7 @@ G_STATIC_ASSERT (sizeof (HwEvent) == 40);
 G_STATIC_ASSERT (HW_TYPE_MAX + 24 <= G_MAXUINT8);
 /* The tail has topic, principal, client, meta, their names and a timestamp. An escaped topic is up
  * to twice as long. */
-#define TAIL_MAX (2 * HW_TOPIC_MAX + HW_PRINCIPAL_MAX + HW_CLIENT_MAX + HW_META_MAX + 192)
+#define TAIL_MAX (2 * HW_TOPIC_MAX + 2 * HW_PRINCIPAL_MAX + HW_CLIENT_MAX + HW_META_MAX + 192)
 G_STATIC_ASSERT (TAIL_MAX <= G_MAXUINT16);
 G_STATIC_ASSERT (HEAD_MAX + G_MAXUINT8 + HW_EVENT_CEILING + TAIL_MAX < 1 << HW_EVENT_SIZE_BITS);
 
@@ -407,6 +410,39 @@ check_json (HwPublication *publication, GError **error)
   return TRUE;
 }
 
+/* Builds the event with REWRITTEN_BY set to @rewriter, or without that member if @rewriter is NULL.
+ */
+static HwEvent *
+event_build_marked (HwPublication publication, const char *rewriter, guint8 flags, HwInstant now)
+{
+  g_autoptr (GString) meta = g_string_new ("{");
+  HwJson name, value;
+  HwJsonIter iter;
+
+  if (rewriter != NULL)
+    g_string_append_printf (meta, "\"" REWRITTEN_BY "\":\"%s\"", rewriter);
+  if (publication.meta != NULL)
+    hw_json_iter_init (&iter,
+                       &(HwJson){ publication.meta, publication.meta_length, HW_JSON_OBJECT });
+  while (publication.meta != NULL && hw_json_iter_next (&iter, &name, &value))
+    if (!hw_json_string_equals (&name, REWRITTEN_BY))
+      g_string_append_printf (meta, "%s%.*s:%.*s", meta->len > 1 ? "," : "", (int) name.length,
+                              name.text, (int) value.length, value.text);
+  g_string_append_c (meta, '}');
+  publication.meta = meta->str;
+  publication.meta_length = meta->len;
+  return event_build (&publication, flags | HW_EVENT_HAS_META, now);
+}
+
+static gboolean
+claims_rewriter (const HwPublication *publication)
+{
+  const HwJson meta = { publication->meta, publication->meta_length, HW_JSON_OBJECT };
+  HwJson value;
+
+  return meta.text != NULL && hw_json_get_member (&meta, REWRITTEN_BY, &value);
+}
+
 HwEvent *
 hw_event_new (const HwPublication *publication, guint64 cost_max, HwInstant now, GError **error)
 {
@@ -428,21 +464,27 @@ hw_event_new (const HwPublication *publication, guint64 cost_max, HwInstant now,
     flags |= HW_EVENT_RETAINED;
   if (checked.meta != NULL)
     flags |= HW_EVENT_HAS_META;
+  if (claims_rewriter (&checked))
+    return event_build_marked (checked, NULL, flags, now);
   return event_build (&checked, flags, now);
 }
 
 HwEvent *
-hw_event_new_with_data (
-  const HwEvent *self, const char *data, gsize length, guint64 cost_max, GError **error)
+hw_event_new_with_data (const HwEvent *self,
+                        const char *data,
+                        gsize length,
+                        const char *rewriter,
+                        guint64 cost_max,
+                        GError **error)
 {
   HwInstant stamped = { .real_us = self->timestamp_us };
   gsize old_length;
+  const char *old_data = hw_event_get_data (self, &old_length);
   guint64 rest;
   HwPublication publication;
   HwEvent *event;
   HwJson json;
 
-  hw_event_get_data (self, &old_length);
   rest = self->cost - old_length;
   cost_max = MIN (cost_max, HW_EVENT_CEILING);
   if (length + rest > cost_max)
@@ -467,7 +509,10 @@ hw_event_new_with_data (
   };
   /* This `_meta` has a serverTimestamp already, which stays the same. */
   publication.meta = hw_event_get_meta (self, &publication.meta_length);
-  event = event_build (&publication, self->flags, stamped);
+  if (json.length == old_length && memcmp (json.text, old_data, old_length) == 0)
+    event = event_build (&publication, self->flags, stamped);
+  else
+    event = event_build_marked (publication, rewriter, self->flags, stamped);
   event->cost = rest + json.length;
   if (self->id > 0)
     hw_event_set_id (event, self->id);

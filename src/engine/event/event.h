@@ -100,14 +100,19 @@ HwEvent *hw_event_new (const HwPublication *publication,
 /**
  * hw_event_new_with_data:
  * @data: JSON text of @length bytes
+ * @rewriter: (nullable): the principal of the handler, for `_meta.rewrittenBy`
  * @cost_max: bytes of data, topic and meta allowed
  *
  * Copies @self with other data, which a handler gave. An id stays the same.
  *
  * Returns: (transfer full) (nullable): NULL with INVALID_DATA or TOO_LARGE.
  */
-HwEvent *hw_event_new_with_data (
-  const HwEvent *self, const char *data, gsize length, guint64 cost_max, GError **error);
+HwEvent *hw_event_new_with_data (const HwEvent *self,
+                                 const char *data,
+                                 gsize length,
+                                 const char *rewriter,
+                                 guint64 cost_max,
+                                 GError **error);
 
 /* Makes an event that has no id (decision 52). @data: valid JSON. Returns: (transfer full). */
 HwEvent *hw_event_new_synthetic (

@@ -1949,8 +1949,11 @@ hw_handler_call_finish (
   else if (strcmp (verdict, "continue") == 0)
     {
       if (length > 0 && is_data_used (self->step))
-        event = hw_event_new_with_data (self->event, data, length,
-                                        self->dispatcher->limits->event_max_bytes, &error);
+        event =
+          hw_event_new_with_data (self->event, data, length,
+                                  self->handler->program != NULL ? self->handler->program->name
+                                                                 : NULL,
+                                  self->dispatcher->limits->event_max_bytes, &error);
       if (error != NULL)
         give_back (self, HW_VERDICT_ERROR, NULL, g_strdup (error->message), now);
       else
