@@ -9,7 +9,8 @@
 
 /* Stands in for libFuzzer, so that a target runs as an ordinary test with any compiler:
  *   fuzz-x FILE…    each file once (a corpus, or what made libFuzzer stop)
- *   fuzz-x          HEADWAY_FUZZ_RUNS mutations of the seeds, from HEADWAY_FUZZ_SEED on
+ *   fuzz-x          HEADWAY_FUZZ_RUNS mutations of the seeds, from HEADWAY_FUZZ_SEED on,
+ *                   and further ones until HEADWAY_FUZZ_SECONDS are over
  * Without this file the targets link with `clang -fsanitize=fuzzer,address,undefined`. */
 
 #define RUNS_DEFAULT 50000
@@ -74,12 +75,16 @@ mutate_once (GRand *random, char *text, gsize length, const char *other)
     }
 }
 
-static void
+/* Returns: how many have run. */
+static guint
 run_mutations (guint runs, guint seed)
 {
   g_autoptr (GRand) random = g_rand_new_with_seed (seed);
   g_autofree char *text = g_malloc (2 * MUTATED_MAX);
+  gint64 end_us =
+    g_get_monotonic_time () + get_number ("HEADWAY_FUZZ_SECONDS", 0) * G_TIME_SPAN_SECOND;
   gint32 n_seeds = 0;
+  guint i;
 
   while (fuzz_seeds[n_seeds] != NULL)
     {
@@ -87,7 +92,7 @@ run_mutations (guint runs, guint seed)
       n_seeds++;
     }
 
-  for (guint i = 0; i < runs; i++)
+  for (i = 0; i < runs || g_get_monotonic_time () < end_us; i++)
     {
       const char *start = fuzz_seeds[g_rand_int_range (random, 0, n_seeds)];
       gsize length = strlen (start);
@@ -99,6 +104,7 @@ run_mutations (guint runs, guint seed)
           mutate_once (random, text, length, fuzz_seeds[g_rand_int_range (random, 0, n_seeds)]);
       run (text, length);
     }
+  return i;
 }
 
 int
@@ -109,8 +115,8 @@ main (int argc, char **argv)
       guint runs = get_number ("HEADWAY_FUZZ_RUNS", RUNS_DEFAULT);
       guint seed = get_number ("HEADWAY_FUZZ_SEED", 1);
 
-      g_print ("%u mutations from seed %u\n", runs, seed);
-      run_mutations (runs, seed);
+      g_print ("seed %u\n", seed);
+      g_print ("%u mutations\n", run_mutations (runs, seed));
       return EXIT_SUCCESS;
     }
 

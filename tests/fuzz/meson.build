@@ -9,16 +9,28 @@ fuzz_targets = {
   'stream-request': ['fuzz-stream-request.c'],
   'topic': ['fuzz-topic.c'],
 }
+# The targets of docs/access.md write files or sign, so they run few mutations but in the suite `long`.
+access_targets = {
+  'flatpak-info': ['fuzz-flatpak-info.c', 'fixture-process.c'],
+  'rule': ['fuzz-rule.c'],
+  'ticket': ['fuzz-ticket.c'],
+  'token': ['fuzz-token.c'],
+  'unit': ['fuzz-unit.c', 'fixture-process.c'],
+}
 
-foreach name, sources : fuzz_targets
-  test('fuzz-' + name,
-    executable('fuzz-' + name, sources, 'fuzz-main.c',
-      include_directories: include_directories('../base', '../engine', '../http'),
-      dependencies: [dbus_dep, http_dep],
-    ),
+foreach name, sources : fuzz_targets + access_targets
+  target = executable('fuzz-' + name, sources, 'fuzz-main.c',
+    include_directories: include_directories('../base', '../engine', '../http'),
+    dependencies: [dbus_dep, http_dep],
+  )
+  fatal = 'G_DEBUG=gc-friendly,fatal-criticals'
+  test('fuzz-' + name, target,
     suite: 'fuzz',
     # Seconds under sanitizers; more by the environment of a hand-run.
-    env: ['G_DEBUG=gc-friendly,fatal-criticals', 'HEADWAY_FUZZ_RUNS=50000'],
+    env: [fatal, 'HEADWAY_FUZZ_RUNS=' + (name in access_targets ? '500' : '50000')],
     timeout: 120,
   )
+  if name in access_targets or name == 'http'
+    test('fuzz-' + name + '-long', target, suite: 'long', env: [fatal, 'HEADWAY_FUZZ_RUNS=0', 'HEADWAY_FUZZ_SECONDS=60'], timeout: 120)
+  endif
 endforeach
