@@ -8,3 +8,8 @@ foreach name : ['codes', 'identity', 'rules']
     env: isolated_env,
   )
 endforeach
+
+# Rules and engine together.
+readers = executable('test-access-readers', 'test-readers.c', dependencies: access_dep)
+test('access-readers', readers, protocol: 'tap', suite: 'unit', env: test_env)
+test('access-readers-long', readers, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', env: test_env, timeout: 600)
