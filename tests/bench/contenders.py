@@ -22,6 +22,8 @@ GENERATOR_CORE = str(min(1, (os.cpu_count() or 1) - 1))
 BIG = 2**40
 BUS_LIMITS = ('max_incoming_bytes', 'max_outgoing_bytes', 'max_replies_per_connection', 'max_connections_per_user', 'max_completed_connections')
 
+# A server has rules, and they must cost its clients nothing.
+HEADWAY_RULES = '[access]\n' + ''.join(f'r{n} = uid:{5000 + n} publish,subscribe bench t{n}.*\n' for n in range(100))
 HEADWAY_CONFIG = {
     'max-subscribers': 6000, 'http-max-connections': 7000, 'ring-size': 8000,
     # Metered, but with room: what is measured is the way, not the limit.
@@ -245,7 +247,7 @@ class Headway(OnBus):
 
     def start(self):
         self.start_bus()
-        config = self.write('config', '[headway]\n' + ''.join(f'{key}={value}\n' for key, value in self.config.items()))
+        config = self.write('config', '[headway]\n' + ''.join(f'{key}={value}\n' for key, value in self.config.items()) + HEADWAY_RULES)
         self.runtime = os.path.join(self.folder, 'run')
         # The tracer keeps aside, so that the process is headwayd all the same.
         self.trace = os.path.join(self.folder, 'trace')
