@@ -216,7 +216,7 @@
     <key name="http-addresses" type="as">
       <default>[]</default>
       <summary>TCP addresses of the HTTP server</summary>
-      <description>HOST:PORT of each TCP address to listen at; port 0 picks one. Empty: only the Unix socket. Applies when headwayd starts; --http-address replaces it.</description>
+      <description>HOST:PORT of each TCP address to listen at; port 0 picks one. An address outside loopback is written plain://HOST:PORT, because nothing encrypts it. Empty: only the Unix socket. Applies when headwayd starts; --http-address replaces it.</description>
     </key>
 
     <key name="http-host-names" type="as">

@@ -4,34 +4,49 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
+import pathlib
 import re
+import signal
+import socket as sockets
 import subprocess
 import sys
 from collections.abc import Callable
 from typing import Any
 
 sys.dont_write_bytecode = True
-from access_case import AccessCase  # noqa: E402
-from daemon_harness import BUS, Case, Client, Daemon, GLib, Refused, UnixConnection, ask, main, path_of_bus, wait_until  # noqa: E402
+from access_case import AccessCase, bearer, next_event  # noqa: E402
+from daemon_harness import BUS, Case, Client, Daemon, GLib, Refused, UnixConnection, ask, main, path_of_bus, read_text, wait_until  # noqa: E402
 
 EVENT = ("a.b", "1", {})
 NOBODY = 65534
+SOURCES = pathlib.Path(__file__).resolve().parents[2]
 
 
-def http(method: str, path: str, body: Any = None) -> Callable[[Client, str], Any]:
+def http(method: str, path: str, body: Any = None, content_type: str = "application/json") -> Callable[[Client, str], Any]:
     def call(_: Client, socket: str) -> Any:
-        status, answer = ask(UnixConnection(socket), method, path, body)
-        if status == 403:
-            raise Refused("NotAuthorized", str(answer))
-        return answer
+        with contextlib.closing(UnixConnection(socket)) as connection:
+            connection.request(method, path, None if body is None else json.dumps(body), {"Content-Type": content_type})
+            status = connection.getresponse().status
+        if status >= 300:
+            raise Refused("NotAuthorized" if status == 403 else str(status), path)
 
     return call
 
 
 def bus(method: str, signature: str = "()", *values: Any) -> Callable[[Client, str], Any]:
     return lambda client, _: client.bus("plant", method, signature, *values)
+
+
+def gated(method: str, *gates: str) -> Callable[[Client, str], Any]:
+    """A gate belongs to the connection that has subscribed with it."""
+    def call(client: Client, _: str) -> None:
+        client.bus("plant", "Subscribe", "(asa{sv})", [], {"gate": GLib.Variant("s", gates[-1])})
+        client.bus("plant", method, f"({'s' * len(gates)})", *gates)
+
+    return call
 
 
 # Every member and route, and the verbs of which it needs one. What ends the bus comes last.
@@ -58,6 +73,24 @@ CALLS: dict[str, tuple[str, Callable[[Client, str], Any]]] = {
     "POST events": ("publish", http("POST", "/session/plant/events", {"topic": "a.b", "data": 1})),
     "PUT snapshot": ("publish", http("PUT", "/session/plant/snapshot", {})),
     "HEAD events": ("subscribe", http("HEAD", "/session/plant/events")),
+    "Fetch values": ("subscribe", bus("Fetch", "(tua{sv})", 0, 10, {"values": GLib.Variant("b", True)})),
+    "ListHandlers": ("publish subscribe manage", bus("ListHandlers")),
+    "Introspect": ("publish subscribe manage", lambda client, _: client.call(path_of_bus("plant"), "org.freedesktop.DBus.Introspectable", "Introspect")),
+    "OpenGate": ("subscribe", gated("OpenGate", "a")),
+    "RetireGate": ("subscribe", gated("RetireGate", "b")),
+    "SwapGates": ("subscribe", gated("SwapGates", "a", "c")),
+    "SetStorage": ("manage", bus("SetStorage", "(a{sv})", {"storage": GLib.Variant("s", "memory")})),
+    "CreateToken": ("manage", lambda client, _: client.manager("CreateToken", "(sss)", "t", "manage plant", "")),
+    "CreateTicket": ("subscribe", lambda client, _: client.manager("CreateTicket", "(sasss)", "plant", [], "http://page", "")),
+    "OpenPage": ("", lambda client, _: client.manager("OpenPage")),
+    "GET /bus/": ("publish subscribe manage", http("GET", "/bus/plant")),
+    "GET /bus/ events": ("subscribe", http("GET", "/bus/plant/events")),
+    "GET events": ("subscribe", http("GET", "/session/plant/events")),
+    "GET values": ("subscribe", http("GET", "/bus/plant/values")),
+    "GET reports": ("", http("GET", "/bus/headway/events")),
+    "POST lines": ("publish", http("POST", "/bus/plant/events", {"topic": "a.b", "data": 1}, "application/x-ndjson")),
+    "POST /tickets": ("subscribe", http("POST", "/tickets", {"bus": "plant", "origin": "http://page"})),
+    "PATCH bus": ("manage", http("PATCH", "/bus/plant", {"storage": "memory"})),
     "CreateBus": ("manage", lambda client, _: client.create("plant.two")),
     "PUT bus": ("manage", http("PUT", "/session/plant.three", {})),
     "DELETE bus": ("manage", http("DELETE", "/session/plant.three")),
@@ -107,9 +140,44 @@ class ClosedTest(AccessCase):
         self.create_buses()
         for user, verb in ((1, "publish"), (2, "subscribe"), (3, "manage")):
             with self.subTest(verb):
-                answers = self.ask_as(daemon, user)
-                self.assertEqual([name for name, word in answers.items() if word != "NotAuthorized"],
-                                 [name for name, (verbs, _) in CALLS.items() if verb in verbs.split()], answers)
+                self.assertEqual(self.ask_as(daemon, user), {name: "ok" if verb in verbs.split() else "NotAuthorized" for name, (verbs, _) in CALLS.items()})
+
+    def test_the_line_of_the_news_opens_every_call(self) -> None:
+        daemon = self.run_system(*re.findall(r"`open = (.*?)`", read_text(f"{SOURCES}/NEWS.md")))
+        self.create_buses()
+        self.assertEqual(self.ask_as(daemon, NOBODY), dict.fromkeys(CALLS, "ok"))
+
+    def test_a_refusal_is_counted_and_logged_without_its_topic(self) -> None:
+        daemon = self.run_system("uid:1 publish plant a.*")
+        self.create_buses()
+        user = self.client_of(1)
+        user.publish("plant")
+        self.assertIn("rules allow there: a.*", self.assert_refused("NotAuthorized", user.publish, "plant", "1", "secret").message)
+        self.assertEqual([self.root.metrics()["headway_access_decisions_total", ("result", result), ("verb", "publish")] for result in ("allowed", "refused")], [1, 1])
+        self.assertRegex(daemon.errors(), r'(?s)rules loaded: 1.*not_authorized by user 1 .*on bus "plant"')
+        self.assertNotIn("secret", daemon.errors())
+
+    def test_the_heir_of_a_connection_has_the_names_of_the_dead_process(self) -> None:
+        daemon = self.run_system("uid:1 publish plant")
+        connection = self.enterContext(contextlib.closing(daemon.http()))
+        connection.sock = sockets.socket(sockets.AF_UNIX)
+        opener = f"import socket; s = socket.socket(fileno=0); s.connect({daemon.socket!r}); s.send(b'HEAD /health HTTP/1.1\\nHost: a\\n\\n'); s.recv(999)"
+        subprocess.run([sys.executable, "-c", opener], stdin=connection.sock, user=1, cwd="/", check=True)
+        self.assertEqual([ask(connection, "POST", f"/bus/{name}/events", {"topic": "a", "data": 1})[0] for name in ("plant", "other")], [200, 403])
+
+    def test_a_broken_file_gives_no_right(self) -> None:
+        daemon = self.run_system("uid:1 publish plant a")
+        self.create_buses()
+        user, path = self.client_of(1), pathlib.Path(self.folder, "headway.conf")
+        texts = ("", "[access]\nr = uid:1 publish plant", "[access]\nr = uid:1 publish,all plant\n", "[access]\nr = uid:1 publish plant a # not b\n")
+        # Root can read every file, but no folder.
+        for damage in (*(lambda text=text: path.write_text(text) for text in texts), path.unlink, path.mkdir):
+            before = daemon.errors().count("stay as they were")
+            damage()
+            daemon.kill(signal.SIGHUP)
+            wait_until(lambda: daemon.errors().count("stay as they were") > before, "a warning")  # noqa: B023
+            user.publish("plant", topic="a")
+            self.assert_refused("NotAuthorized", user.publish, "plant", "1", "b")
 
 
 class RulesTest(Case):
@@ -148,26 +216,6 @@ class RulesTest(Case):
             wait_until(lambda: not self.explain("uid:7", "publish", "b", "")[0], "no rule")
 
 
-    def test_the_set_ups_of_the_document(self) -> None:
-        with open(os.path.join(os.environ["G_TEST_SRCDIR"], "../docs/access.md"), encoding="utf-8") as file:
-            examples = "".join(line[4:] for line in file if line.startswith("    "))
-        setting = re.search(r'access-rules "(.*)"', examples)
-        assert setting is not None
-        path = self.config(f"access-rules={setting[1]}\n")
-        os.mkdir(f"{self.folder}/access.d")
-        with open(f"{self.folder}/access.d/plant.conf", "w", encoding="utf-8") as file:
-            file.writelines(f"{line}\n" for line in examples.split("\n") if re.match(r"[#\[]|sensors|staff", line))
-        self.run_daemon("--system", f"--config={path}")
-        for allowed, *question in ((True, "unit:sensord.service", "publish", "plant", "sensor.a"), (False, "unit:sensord.service", "publish", "plant", "alarm"),
-                                   (True, "group:staff", "subscribe", "plant", ""), (False, "group:staff", "publish", "plant", ""),
-                                   (True, "app:org.example.Player", "publish", "media", ""), (False, "uid:7", "publish", "media", "")):
-            with self.subTest(question):
-                self.assertEqual(self.explain(*question)[0], allowed)
-        with open(f"{self.folder}/access.d/open.conf", "w", encoding="utf-8") as file:
-            file.write("[access]\n" + examples.strip().split("\n")[-1] + "\n")
-        wait_until(lambda: all(self.explain("uid:7", verb, "any", "")[0] for verb in ("publish", "subscribe", "manage")), "an open instance")
-
-
 # Gives a program another root directory, which looks like that of a Flatpak.
 SANDBOX = """set -e
 root=$1; id=$2; shift 2
@@ -194,6 +242,52 @@ class SandboxTest(Case):
         self.client().create("plant")
         answers = self.ask_inside(daemon, "org.example.Player")
         self.assertEqual(answers, dict.fromkeys(CALLS, "NotAuthorized") | {"own": "ok"})
+
+
+class SetUpTest(AccessCase):
+    """Runs the blocks of docs/access.md. Only their paths are those of the test."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        os.mkdir(f"{self.folder}/access.d")
+        self.env = {**os.environ, "PATH": f"{os.path.dirname(os.environ['HEADWAY'])}:{os.environ['PATH']}", "no_proxy": "*",
+                    "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address, "DBUS_SYSTEM_BUS_ADDRESS": self.message_bus.address,
+                    "GSETTINGS_BACKEND": "keyfile", "XDG_CONFIG_HOME": self.folder}
+
+    def run_block(self, title: str) -> str:
+        block = re.findall(r"(?s)```sh\n(.*?)```", read_text(f"{SOURCES}/docs/access.md").split(f"### {title}\n")[1])[0]
+        block = block.replace("/etc/headway", self.folder).replace("/run/headway", f"{self.folder}/run")
+        return subprocess.check_output(["sh", "-ec", f'sudo() {{ "$@"; }}\n{block}'], env=self.env, text=True)
+
+    def test_a_desktop(self) -> None:
+        self.run_block("A desktop")
+        self.run_daemon(env=self.env)
+        os.mkdir(f"{self.folder}/root")
+        for name, status in (("org.example.Player", 0), ("org.example.Other", 1)):
+            self.assertEqual(subprocess.call(["unshare", "--mount", "sh", "-c", SANDBOX, "sh", f"{self.folder}/root", name, "headway", "pub", "media", "playing", "1"],
+                                             env=self.env, stdout=subprocess.DEVNULL), status)
+
+    def publish_as(self, unit: str, topic: str) -> int:
+        """No systemd runs here, so headwayd finds the unit in a file that covers the control group of this process."""
+        pathlib.Path(self.folder, unit).write_text(f"0::/system.slice/{unit}\n", encoding="ascii")
+        subprocess.run(["nsenter", f"--mount=/proc/{self.daemon.pid}/ns/mnt", "mount", "--bind", f"{self.folder}/{unit}", f"/proc/{os.getpid()}/cgroup"], check=True)
+        return ask(self.unix_of(1), "POST", "/bus/plant/events", {"topic": topic, "data": 1})[0]
+
+    def test_a_server(self) -> None:
+        self.run_system(wrapper=["unshare", "--mount"])
+        token = self.run_block("A server").split()[-1]
+        wait_until(lambda: "rules loaded: 1" in self.daemon.errors(), "the rule")
+        self.assertEqual([self.publish_as("other.service", "sensor.a"), self.publish_as("sensord.service", "alarm"), self.publish_as("sensord.service", "sensor.a")], [403, 403, 200])
+        self.assertEqual(next_event(self.get("/bus/plant/events?after=0", **bearer(token)))["principal"], "unit:sensord.service")
+        self.assertEqual(self.post(token, "plant", "sensor.a"), 403)
+
+    def test_a_web_page(self) -> None:
+        self.run_system()
+        path = "/bus/site/events?ticket=" + json.loads(self.run_block("A web page"))["ticket"]
+        stream = self.get(path, Origin="https://example.org")
+        for topic in ("orders.new", "news.today"):
+            self.post(self.own_token(), "site", topic)
+        self.assertEqual((next_event(stream)["topic"], self.get(path, Origin="https://example.com").status), ("news.today", 403))
 
 
 if __name__ == "__main__":
