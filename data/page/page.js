@@ -6,7 +6,9 @@ const KEPT_EVENTS = 5000
 const KEPT_CHARACTERS = 32e6
 const FIRST_EVENTS = 200 // of its history, when somebody chooses a bus
 const ROW_CHARACTERS = 160
+const WRAPPED_CHARACTERS = 50000 // a browser needs seconds to break a megabyte into lines
 const CURVE_ROUNDS = 30
+const BANNER_MS = 60000
 const RETRY_MS = 1000
 const RENEW_MS = 10 * 60 * 1000
 
@@ -315,8 +317,9 @@ function showFindings() {
   // A reader that loses has a card of its own, so a reader that is only slow comes first.
   showFinding('slow', 'warn', report => report.readers.filter(row => /slow|loses/.test(row.state)),
     row => row.state === 'slow' ? row.lag : 0, row => t('% behind', row.lag))
-  showFinding('lost', 'bad', report => [...report.readers, ...report.departed].filter(row => row.lostAt),
-    row => row.lostAt, describeLoss)
+  showFinding('lost', 'bad',
+    report => [...report.readers, ...report.departed, ...report.handlers].filter(row => row.lost || row.missed),
+    row => row.lostAt ?? 0, row => describeLoss(row) || t('% missed', row.missed))
   showFinding('hung', 'bad', report => report.handlers.filter(isHung),
     row => row.missed, row => join(nameOf(row), STATES[row.state][0]))
 }
@@ -448,7 +451,10 @@ function addEntry(entry) {
   drawSoon()
 }
 
+let bannerTimer = 0
 function showBanner(text, tone) {
+  clearTimeout(bannerTimer)
+  if (text) bannerTimer = setTimeout(showBanner, BANNER_MS, '')
   write($('missed'), text)
   $('missed').dataset.tone = tone
 }
@@ -707,7 +713,9 @@ async function copy(recipe, {bus, topic, text, type}) {
 function showDetail(event) {
   if (!event?.id) return
   write($('detail-title'), join(event.topic, `#${event.id}`))
-  write($('envelope'), indent(event.text))
+  const isHuge = event.text.length > WRAPPED_CHARACTERS
+  $('envelope').classList.toggle('huge', isHuge)
+  write($('envelope'), isHuge ? event.text : indent(event.text))
   write($('copied'), '')
   for (const button of document.querySelectorAll('.copy'))
     button.onclick = () => copy(RECIPES[button.value], event)

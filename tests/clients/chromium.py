@@ -74,6 +74,7 @@ class Page:
 
         element = f'document.querySelector({selector!r})'
         self.wait_text(selector, '.')
+        self.run(f'{element}.scrollIntoViewIfNeeded()')
         x, y = harness.wait_for(point, f'pointing at {selector}')
         for kind in ('mousePressed', 'mouseReleased'):
             self.command('Input.dispatchMouseEvent', type=kind, x=x, y=y, button='left', clickCount=1)

@@ -19,7 +19,7 @@ from browser_case import DOCS, BrowserCase  # noqa: E402
 from unittest_tap import diagnose  # noqa: E402
 
 PAGE = os.path.join(os.path.dirname(DOCS), 'data', 'page')
-TAKES_PICTURES = 'HEADWAY_SCREENSHOTS' in os.environ
+LOOKS = {'light': ('light',), 'dark': ('dark',), 'narrow': ('light', 360, 1390)}
 ATTACKS = [lead + markup for lead in ('', '">', "'></span></pre></textarea>", '\n\ndata: --></script></title>') for markup in (
     '<script>hacked=1</script>', '<img src=x onerror=hacked=1>', '<svg onload=hacked=1>', '<iframe srcdoc="<script>top.hacked=1</script>">',
     '<a href=javascript:hacked=1>x</a>', '<style>@import"/x"</style>', '<details open ontoggle=hacked=1>', '&lt;i&gt;${hacked=1}$&',
@@ -107,9 +107,17 @@ class EntranceTest(PageCase):
 
 
 class BoardTest(PageCase):
+    def take_pictures(self):
+        for name, look in LOOKS.items():
+            self.look(*look)
+            time.sleep(8)  # the curves need some history
+            with open(os.path.join(DOCS, 'images', f'page-{name}.png'), 'wb') as file:
+                file.write(base64.b64decode(self.page.command('Page.captureScreenshot')['data']))
+
     def test_flood_slow_reader_loss_and_hung_handler_show_without_a_click(self):
         self.shell('headway create desktop --ring-size=1000000 --ring-max-bytes=200000000; headway create mail; headway create sensors')
         self.open_page()
+        self.page.command('Network.disable')
         self.act('indexer.py', 'read', 'desktop', 100, '')
         self.act('wallboard.py', 'read', 'desktop', 30, 'mode=broadcast')
         self.act('panel.py', 'read', 'desktop', 1000, 'topic=music.*')
@@ -123,14 +131,13 @@ class BoardTest(PageCase):
         self.page.wait_text('#slow', r'prog:indexer.py\s+on desktop · [\d,]+ behind')
         self.page.wait_text('#lost', r'prog:wallboard.py\s+on desktop · [\d,]+ lost at \d\d:\d\d: the reader fell out of its window')
         self.page.wait_text('#hung', r'spam-filter\s+on mail · prog:postbox.py · hangs')
-        # The curves of a picture need some history.
-        time.sleep(12 if TAKES_PICTURES else 0)
-        for name, look in {'light': ('light',), 'dark': ('dark',), 'narrow': ('light', 360, 1390)}.items():
+        if 'HEADWAY_SCREENSHOTS' in os.environ:
+            self.take_pictures()
+        # axe-core needs rows that hold still.
+        self.page.click('#pause')
+        for look in LOOKS.values():
             self.look(*look)
             self.assert_accessible()
-            if TAKES_PICTURES:
-                with open(os.path.join(DOCS, 'images', f'page-{name}.png'), 'wb') as file:
-                    file.write(base64.b64decode(self.page.command('Page.captureScreenshot')['data']))
         self.assertEqual(self.page.run('document.documentElement.scrollWidth'), 360)
         self.page.click('#hung')
         self.page.wait_text('#readers', r'spam-filter\s+handler of prog:postbox.py')
@@ -267,7 +274,7 @@ class SpeedTest(PageCase):
         frames, events, heaps = zip(*spans)
         self.assertGreaterEqual(min(frames), 30)
         self.assertGreater(sum(events) / len(events), 9900)
-        self.assertLess(heaps[-1], heaps[0] * 1.25)
+        self.assertLess(heaps[-1] - heaps[0], 3 * 2**20)  # 6 bytes for each event
         self.assertEqual(self.page.text('#missed'), '')
 
 
