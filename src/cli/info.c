@@ -24,10 +24,21 @@ static const struct
 
 /* --- Handlers ------------------------------------------------------------------------------- */
 
-void
-hw_cli_handler_info_free (HwCliHandlerInfo *self)
+/* A handler, as ListHandlers() tells it. */
+typedef struct
 {
-  g_free (self->bus);
+  char *name;    /* owned, as are the texts below */
+  char *program; /* "": the system */
+  char *phase;
+  char *state;
+  guint32 number;
+  guint32 pending;
+  guint64 dropped;
+} HandlerInfo;
+
+static void
+handler_info_free (HandlerInfo *self)
+{
   g_free (self->name);
   g_free (self->program);
   g_free (self->phase);
@@ -35,8 +46,9 @@ hw_cli_handler_info_free (HwCliHandlerInfo *self)
   g_free (self);
 }
 
-guint
-hw_cli_handler_info_read (GPtrArray *infos, const char *bus, GVariant *handlers)
+/* Appends each of @handlers, the answer of ListHandlers(). Returns: how many did not fit it. */
+static guint
+handler_info_read (GPtrArray *infos, GVariant *handlers)
 {
   GVariantIter iter;
   GVariant *dict;
@@ -45,9 +57,8 @@ hw_cli_handler_info_read (GPtrArray *infos, const char *bus, GVariant *handlers)
   g_variant_iter_init (&iter, handlers);
   while (g_variant_iter_loop (&iter, "@a{sv}", &dict))
     {
-      HwCliHandlerInfo *info = g_new0 (HwCliHandlerInfo, 1);
+      HandlerInfo *info = g_new0 (HandlerInfo, 1);
 
-      info->bus = g_strdup (bus);
       info->name = hw_cli_dbus_dup_text (dict, "name");
       info->program = hw_cli_dbus_dup_text (dict, "program");
       info->phase = hw_cli_dbus_dup_text (dict, "phase");
@@ -62,13 +73,13 @@ hw_cli_handler_info_read (GPtrArray *infos, const char *bus, GVariant *handlers)
 }
 
 const char *
-hw_cli_handler_info_describe (const HwCliHandlerInfo *self)
+hw_cli_describe_handler_state (const char *state)
 {
-  if (g_str_equal (self->state, "suspended"))
+  if (g_str_equal (state, "suspended"))
     return _ ("suspended, it does not answer");
-  if (g_str_equal (self->state, "gone"))
+  if (g_str_equal (state, "gone"))
     return _ ("gone, its events are denied");
-  return g_str_equal (self->state, "ready") ? "" : self->state;
+  return g_str_equal (state, "ready") ? "" : state;
 }
 
 static void
@@ -77,7 +88,7 @@ append_handlers (const GPtrArray *handlers, GString *json)
   g_string_append (json, ",\"handlers\":[");
   for (guint i = 0; i < handlers->len; i++)
     {
-      const HwCliHandlerInfo *info = g_ptr_array_index (handlers, i);
+      const HandlerInfo *info = g_ptr_array_index (handlers, i);
       const char *const members[][2] = { { "name", info->name },
                                          { "program", info->program },
                                          { "phase", info->phase },
@@ -169,19 +180,19 @@ fetch (HwCliBusInfo *info, HwCli *cli, const char *name, GError **error)
   if (listed == NULL)
     return FALSE;
   handlers = g_variant_get_child_value (listed, 0);
-  info->handlers = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_cli_handler_info_free);
-  info->more_handlers = hw_cli_handler_info_read (info->handlers, name, handlers);
+  info->handlers = g_ptr_array_new_with_free_func ((GDestroyNotify) handler_info_free);
+  info->more_handlers = handler_info_read (info->handlers, handlers);
   return TRUE;
 }
 
 /* "handler      wind of prog:guard.py: suspended, it does not answer" */
 static void
-describe_handler (const HwCliHandlerInfo *handler, GString *text)
+describe_handler (const HandlerInfo *handler, GString *text)
 {
   g_autofree char *name = hw_cli_neutralise (handler->name, -1);
   g_autofree char *program =
     hw_cli_neutralise (*handler->program != '\0' ? handler->program : "system", -1);
-  const char *state = hw_cli_handler_info_describe (handler);
+  const char *state = hw_cli_describe_handler_state (handler->state);
 
   g_string_append_c (text, '\n');
   g_string_append_printf (text, _ ("handler      %s of %s, phase %s"), name, program,

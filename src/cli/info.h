@@ -6,25 +6,8 @@
 
 G_BEGIN_DECLS
 
-/* A handler, as ListHandlers() tells it. */
-typedef struct
-{
-  char *bus; /* owned, as are the texts below */
-  char *name;
-  char *program; /* "": the system */
-  char *phase;
-  char *state;
-  guint32 number;
-  guint32 pending;
-  guint64 dropped;
-} HwCliHandlerInfo;
-
-/* Appends a HwCliHandlerInfo (owned) for each of @handlers, the answer of ListHandlers(). Returns:
- * how many did not fit the answer. */
-guint hw_cli_handler_info_read (GPtrArray *infos, const char *bus, GVariant *handlers);
-void hw_cli_handler_info_free (HwCliHandlerInfo *self);
-/* The state in the language of the user; "" if all is well. */
-const char *hw_cli_handler_info_describe (const HwCliHandlerInfo *self);
+/* The state of a handler in the language of the user; "" if all is well. */
+const char *hw_cli_describe_handler_state (const char *state);
 
 /**
  * HwCliBusInfo:
@@ -41,7 +24,7 @@ typedef struct
   guint64 ring_size;   /* events */
   guint64 ring_bytes;  /* event size */
   guint64 subscribers; /* now */
-  GPtrArray *handlers; /* owned, nullable: of HwCliHandlerInfo (owned) */
+  GPtrArray *handlers; /* owned, nullable: for info.c */
   guint more_handlers;
 } HwCliBusInfo;
 

@@ -16,7 +16,6 @@ cli_lib = static_library('headway-cli', files(
     'output.c',
     'printer.c',
     'pub.c',
-    'sample.c',
     'sub.c',
     'token.c',
     'top-view.c',

@@ -4,6 +4,7 @@
 #include "config.h"
 
 #include "base/json-slice.h"
+#include "base/names.h"
 #include "base/position.h"
 #include "cli/cli.h"
 #include "cli/output.h"
@@ -96,7 +97,8 @@ on_state (Reader *self)
 static void
 on_awaited (Reader *self)
 {
-  if (headway_subscription_get_awaited (self->subscription))
+  if (headway_subscription_get_awaited (self->subscription) &&
+      !g_str_equal (self->options->words[0], HW_RESERVED_BUS))
     hw_cli_say (_ ("there is no bus \"%s\" yet; waiting for its first event"),
                 self->options->words[0]);
 }

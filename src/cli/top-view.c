@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The look of `headway top`: five tables, one below the other, worst rows first. On a low screen
+/* The look of `headway top`: four tables, one below the other, worst rows first. On a low screen
  * the tables share its lines evenly, and a short table leaves its rest to the others. */
 #include "config.h"
 
 #include "cli/top-view.h"
 
+#include "base/json.h"
+#include "base/limits.h"
+#include "cli/info.h"
+
 #include <glib/gi18n.h>
 #include <string.h>
 
-#define N_TABLES          5
-#define BUS_CELLS         20 /* of the name of a subscription's bus */
+#define BUS_CELLS         20 /* of the name of a bus, before that of a reader */
 #define FIRST_WIDTH_LEAST 8
 
 /* --- Tables --------------------------------------------------------------------------------- */
@@ -23,43 +26,51 @@ typedef struct
 
 typedef struct
 {
+  char **cells; /* owned, harmless: one for each column */
+  gboolean is_alarming;
+  guint64 weight;
+} Row;
+
+typedef struct
+{
   const Column *columns; /* static */
   guint n_columns;
-  GPtrArray *rows; /* GStrv (owned): n_columns cells, harmless */
-  GArray *alarms;  /* gboolean: one for each row */
+  GPtrArray *rows;  /* Row (owned) */
+  guint n_unlisted; /* rows that the reports only count */
 } Table;
 
-static Table *
-table_new (const Column *columns, guint n_columns)
-{
-  Table *self = g_new0 (Table, 1);
-
-  self->columns = columns;
-  self->n_columns = n_columns;
-  self->rows = g_ptr_array_new_with_free_func ((GDestroyNotify) g_strfreev);
-  self->alarms = g_array_new (FALSE, FALSE, sizeof (gboolean));
-  return self;
-}
-
 static void
-table_free (Table *self)
+row_free (Row *self)
 {
-  g_ptr_array_unref (self->rows);
-  g_array_unref (self->alarms);
+  g_strfreev (self->cells);
   g_free (self);
 }
-G_DEFINE_AUTOPTR_CLEANUP_FUNC (Table, table_free)
 
-/* @is_alarming: shows the row in red. @cells: n_columns texts from anywhere. */
-static void
-table_add_row (Table *self, gboolean is_alarming, const char *const *cells)
+static int
+compare_rows (gconstpointer a, gconstpointer b)
 {
-  char **row = g_new0 (char *, self->n_columns + 1);
+  const Row *first = *(Row *const *) a;
+  const Row *second = *(Row *const *) b;
 
+  if (first->is_alarming != second->is_alarming)
+    return first->is_alarming ? -1 : 1;
+  return (first->weight < second->weight) - (first->weight > second->weight);
+}
+
+/* @is_alarming: shows the row in red. @cells: n_columns texts from anywhere, (transfer full) each.
+ */
+static void
+table_add_row (Table *self, gboolean is_alarming, guint64 weight, char **cells)
+{
+  Row *row = g_new (Row, 1);
+
+  *row = (Row){ g_new0 (char *, self->n_columns + 1), is_alarming, weight };
   for (guint i = 0; i < self->n_columns; i++)
-    row[i] = hw_cli_neutralise (cells[i], -1);
+    {
+      row->cells[i] = hw_cli_neutralise (cells[i], -1);
+      g_free (cells[i]);
+    }
   g_ptr_array_add (self->rows, row);
-  g_array_append_val (self->alarms, is_alarming);
 }
 
 static guint
@@ -126,7 +137,8 @@ choose_widths (Table *self, guint width)
     {
       widths[i] = get_width (translate (self->columns[i].heading));
       for (guint j = 0; j < self->rows->len; j++)
-        widths[i] = MAX (widths[i], get_width (((char **) g_ptr_array_index (self->rows, j))[i]));
+        widths[i] =
+          MAX (widths[i], get_width (((Row *) g_ptr_array_index (self->rows, j))->cells[i]));
       others += widths[i] + 1;
     }
   widths[0] = width > others + FIRST_WIDTH_LEAST ? width - others : FIRST_WIDTH_LEAST;
@@ -167,14 +179,81 @@ table_append_lines (Table *self, GPtrArray *lines, guint width, guint n_rows, gb
   g_ptr_array_add (lines, create_line (self, headings, widths, width, colour ? "1" : NULL));
   for (guint i = 0; i < MIN (n_rows, self->rows->len); i++)
     {
-      gboolean is_alarming = g_array_index (self->alarms, gboolean, i);
+      const Row *row = g_ptr_array_index (self->rows, i);
 
-      g_ptr_array_add (lines, create_line (self, g_ptr_array_index (self->rows, i), widths, width,
-                                           colour && is_alarming ? "31" : NULL));
+      g_ptr_array_add (lines, create_line (self, (const char *const *) row->cells, widths, width,
+                                           colour && row->is_alarming ? "31" : NULL));
     }
 }
 
 /* --- Content -------------------------------------------------------------------------------- */
+
+enum
+{
+  BUSES,
+  PRINCIPALS,
+  READERS,
+  HANDLERS,
+  N_TABLES
+};
+
+static const Column bus_columns[] = {
+  { N_ ("BUS"), FALSE },  { N_ ("EVENTS/S"), TRUE }, { N_ ("LAST ID"), TRUE },
+  { N_ ("BYTES"), TRUE }, { N_ ("READERS"), TRUE },  { N_ ("LOST"), TRUE },
+};
+static const Column principal_columns[] = {
+  { N_ ("PRINCIPAL"), FALSE },
+  { N_ ("EVENTS/S"), TRUE },
+  { N_ ("BYTES/S"), TRUE },
+  { N_ ("QUEUED"), TRUE },
+  { "", FALSE },
+};
+static const Column reader_columns[] = {
+  { N_ ("SUBSCRIPTION"), FALSE }, { N_ ("SINK"), FALSE }, { N_ ("LAG"), TRUE },
+  { N_ ("LOST"), TRUE },          { N_ ("WHY"), FALSE },  { "", FALSE },
+};
+static const Column handler_columns[] = {
+  { N_ ("HANDLER"), FALSE }, { N_ ("PROGRAM"), FALSE }, { N_ ("PHASE"), FALSE },
+  { N_ ("QUEUED"), TRUE },   { N_ ("LOST"), TRUE },     { "", FALSE },
+};
+
+/* A member that is missing, or of another type, reads as 0, FALSE or "". */
+static HwJson
+get_member (const HwJson *object, const char *name)
+{
+  HwJson value;
+
+  if (object->type == HW_JSON_OBJECT && hw_json_get_member (object, name, &value))
+    return value;
+  return (HwJson){ "null", strlen ("null"), HW_JSON_NULL };
+}
+
+static guint64
+get_number (const HwJson *object, const char *name)
+{
+  HwJson value = get_member (object, name);
+  guint64 number;
+
+  return hw_json_get_uint (&value, G_MAXUINT64, &number) ? number : 0;
+}
+
+static gboolean
+get_flag (const HwJson *object, const char *name)
+{
+  HwJson value = get_member (object, name);
+  gboolean flag;
+
+  return hw_json_get_boolean (&value, &flag) && flag;
+}
+
+static char *
+dup_text (const HwJson *object, const char *name)
+{
+  HwJson value = get_member (object, name);
+  char *text = hw_json_dup_string (&value, NULL);
+
+  return text != NULL ? text : g_strdup ("");
+}
 
 static char *
 format_short (double value, double step)
@@ -193,196 +272,128 @@ format_short (double value, double step)
 }
 
 static char *
-format_count (double value)
+format_count (const HwJson *object, const char *name)
 {
-  return format_short (value, 1000);
+  return format_short ((double) get_number (object, name), 1000);
 }
 
 static char *
-format_bytes (double value)
+format_bytes (const HwJson *object, const char *name)
 {
-  return format_short (value, 1024);
+  return format_short ((double) get_number (object, name), 1024);
 }
 
 static char *
-format_rate (double rate)
+dup_principal (const HwJson *row)
 {
-  char number[32];
+  g_autofree char *name = dup_text (row, "principal");
 
-  if (rate < 0)
-    return g_strdup ("-");
-  if (rate > 0 && rate < 100)
-    return g_strdup (g_ascii_formatd (number, sizeof number, "%.1f", rate));
-  return format_count (rate);
+  return g_strdup (*name != '\0' ? name : "system");
 }
 
-static Table *
-create_buses (const HwCliSample *sample)
-{
-  static const Column columns[] = {
-    { N_ ("BUS"), FALSE },  { N_ ("EVENTS/S"), TRUE }, { N_ ("LAST ID"), TRUE },
-    { N_ ("BYTES"), TRUE }, { N_ ("READERS"), TRUE },
-  };
-  Table *table = table_new (columns, G_N_ELEMENTS (columns));
-
-  for (guint i = 0; i < sample->buses->len; i++)
-    {
-      const HwCliSampleBus *bus = g_ptr_array_index (sample->buses, i);
-      g_autofree char *rate = format_rate (bus->events_per_second);
-      g_autofree char *bytes = format_bytes ((double) bus->info.ring_bytes);
-      const char *cells[] = { bus->info.name != NULL ? bus->info.name : "", rate,
-                              HW_CLI_NUMBER (bus->info.last_event_id), bytes,
-                              HW_CLI_NUMBER (bus->info.subscribers) };
-
-      table_add_row (table, FALSE, cells);
-    }
-  return table;
-}
-
-static const char *
-describe_subscription (const HwCliSampleSubscription *subscription)
-{
-  if (subscription->dropped_per_second > 0)
-    return _ ("loses");
-  return subscription->is_slow ? _ ("slow") : "";
-}
-
-/* Cuts the name of the bus, because number and @name tell its subscriptions and handlers apart. */
+/* Cuts the name of the bus, because number and @name tell the rows apart. */
 static char *
-name_row (const char *bus, guint number, const char *name)
+name_row (const char *bus, const HwJson *row, const char *name)
 {
   gboolean is_long = strlen (bus) > BUS_CELLS;
+  guint64 number = get_number (row, "number");
 
-  return g_strdup_printf ("%.*s%s/%u %s", is_long ? BUS_CELLS - 1 : BUS_CELLS, bus,
-                          is_long ? "~" : "", number, name);
+  return g_strdup_printf ("%.*s%s%s%s %s", is_long ? BUS_CELLS - 1 : BUS_CELLS, bus,
+                          is_long ? "~" : "", number > 0 ? "/" : "",
+                          number > 0 ? HW_CLI_NUMBER (number) : "", name);
 }
 
-static Table *
-create_subscriptions (const HwCliSample *sample)
+static void
+add_principal (Table *table, const char *bus, const HwJson *row)
 {
-  static const Column columns[] = {
-    { N_ ("SUBSCRIPTION"), FALSE }, { N_ ("MODE"), FALSE },  { N_ ("SINK"), FALSE },
-    { N_ ("QUEUED"), TRUE },        { N_ ("BYTES"), TRUE },  { N_ ("LAG"), TRUE },
-    { N_ ("LOST"), TRUE },          { N_ ("LOST/S"), TRUE }, { "", FALSE },
-  };
-  Table *table = table_new (columns, G_N_ELEMENTS (columns));
+  g_autofree char *name = dup_principal (row);
+  gboolean floods = get_flag (row, "floods");
+  const char *state = get_flag (row, "limited") ? _ ("floods, limited") : _ ("floods");
+  char *cells[] = { name_row (bus, row, name), format_count (row, "events"),
+                    format_bytes (row, "bytes"), format_count (row, "queued"),
+                    g_strdup (floods ? state : "") };
 
-  for (guint i = 0; i < sample->subscriptions->len; i++)
-    {
-      const HwCliSampleSubscription *subscription = g_ptr_array_index (sample->subscriptions, i);
-      g_autofree char *name =
-        name_row (subscription->bus, subscription->number, subscription->owner);
-      g_autofree char *queued = format_count (subscription->queued);
-      g_autofree char *bytes = format_bytes ((double) subscription->queued_bytes);
-      g_autofree char *lag = format_count ((double) subscription->lag);
-      g_autofree char *dropped = format_count ((double) subscription->dropped);
-      g_autofree char *rate = format_rate (subscription->dropped_per_second);
-      const char *state = describe_subscription (subscription);
-      const char *cells[] = {
-        name, subscription->mode, subscription->sink, queued, bytes, lag, dropped, rate, state
-      };
-
-      table_add_row (table, *state != '\0', cells);
-    }
-  return table;
-}
-
-static Table *
-create_handlers (const HwCliSample *sample)
-{
-  static const Column columns[] = {
-    { N_ ("HANDLER"), FALSE }, { N_ ("PROGRAM"), FALSE }, { N_ ("PHASE"), FALSE },
-    { N_ ("QUEUED"), TRUE },   { N_ ("LOST"), TRUE },     { "", FALSE },
-  };
-  Table *table = table_new (columns, G_N_ELEMENTS (columns));
-
-  for (guint i = 0; i < sample->handlers->len; i++)
-    {
-      const HwCliHandlerInfo *handler = g_ptr_array_index (sample->handlers, i);
-      g_autofree char *name = name_row (handler->bus, handler->number, handler->name);
-      g_autofree char *pending = format_count (handler->pending);
-      g_autofree char *dropped = format_count ((double) handler->dropped);
-      const char *state = hw_cli_handler_info_describe (handler);
-      const char *cells[] = {
-        name,           *handler->program != '\0' ? handler->program : "system",
-        handler->phase, pending,
-        dropped,        state
-      };
-
-      table_add_row (table, *state != '\0', cells);
-    }
-  return table;
-}
-
-static Table *
-create_principals (const HwCliSample *sample)
-{
-  static const Column columns[] = {
-    { N_ ("PRINCIPAL"), FALSE },
-    { N_ ("WAITS IN"), TRUE },
-    { N_ ("QUEUED"), TRUE },
-    { N_ ("BYTES"), TRUE },
-    { N_ ("SHARE"), TRUE },
-    { N_ ("NEWLY LOST"), TRUE },
-    { "", FALSE },
-  };
-  Table *table = table_new (columns, G_N_ELEMENTS (columns));
-
-  for (guint i = 0; i < sample->principals->len; i++)
-    {
-      const HwCliSamplePrincipal *principal = g_ptr_array_index (sample->principals, i);
-      g_autofree char *queued = format_count ((double) principal->queued);
-      g_autofree char *bytes = format_bytes ((double) principal->queued_bytes);
-      g_autofree char *share = g_strdup_printf ("%.0f%%", principal->share * 100);
-      g_autofree char *untold = format_count ((double) principal->untold);
-      const char *cells[] = { *principal->name != '\0' ? principal->name : "system",
-                              HW_CLI_NUMBER (principal->n_subscriptions),
-                              queued,
-                              bytes,
-                              share,
-                              untold,
-                              principal->is_flooding ? _ ("floods") : "" };
-
-      table_add_row (table, principal->is_flooding, cells);
-    }
-  return table;
+  table_add_row (table, floods, get_number (row, "bytes"), cells);
 }
 
 static const char *
-describe_family (const char *family)
+describe_reader (const char *state)
 {
-  if (g_str_equal (family, "headway_route_drops_total"))
-    return _ ("events of a routed reader");
-  if (g_str_equal (family, "headway_receiver_lagged_total"))
-    return _ ("events of a reader that fell behind");
-  if (g_str_equal (family, "headway_stream_evictions_total"))
-    return _ ("stream readers cut off");
-  if (g_str_equal (family, "headway_dispatch_drops_total"))
-    return _ ("calls of a handler");
-  return _ ("publishes refused");
+  if (g_str_equal (state, "loses"))
+    return _ ("loses");
+  if (g_str_equal (state, "slow"))
+    return _ ("slow");
+  if (g_str_equal (state, "evicted"))
+    return _ ("cut off");
+  return g_str_equal (state, "ended") ? _ ("has left") : "";
 }
 
-static Table *
-create_losses (const HwCliSample *sample)
+static void
+add_reader (Table *table, const char *bus, const HwJson *row)
 {
-  static const Column columns[] = {
-    { N_ ("LOST SO FAR"), FALSE }, { N_ ("WHY"), FALSE },   { N_ ("WHOSE"), FALSE },
-    { N_ ("TOTAL"), TRUE },        { N_ ("LOST/S"), TRUE },
+  g_autofree char *name = dup_principal (row);
+  g_autofree char *state = dup_text (row, "state");
+  char *cells[] = { name_row (bus, row, name), dup_text (row, "way"),
+                    format_count (row, "lag"), format_count (row, "lost"),
+                    dup_text (row, "reason"),  g_strdup (describe_reader (state)) };
+
+  table_add_row (table, g_str_equal (state, "loses") || g_str_equal (state, "slow"),
+                 get_number (row, "lost") + get_number (row, "lag"), cells);
+}
+
+static void
+add_handler (Table *table, const char *bus, const HwJson *row)
+{
+  g_autofree char *name = dup_text (row, "name");
+  g_autofree char *state = dup_text (row, "state");
+  char *cells[] = {
+    name_row (bus, row, name),    dup_principal (row),
+    dup_text (row, "phase"),      format_count (row, "queued"),
+    format_count (row, "missed"), g_strdup (hw_cli_describe_handler_state (state))
   };
-  Table *table = table_new (columns, G_N_ELEMENTS (columns));
 
-  for (guint i = 0; i < sample->losses->len; i++)
-    {
-      const HwCliSampleLoss *loss = g_ptr_array_index (sample->losses, i);
-      g_autofree char *total = format_count (loss->total);
-      g_autofree char *rate = format_rate (loss->per_second);
-      const char *cells[] = { describe_family (loss->family), loss->reason, loss->whom, total,
-                              rate };
-
-      table_add_row (table, loss->per_second > 0, cells);
-    }
-  return table;
+  table_add_row (table, !g_str_equal (state, "ready"), get_number (row, "queued"), cells);
 }
+
+static void
+add_list (Table *table,
+          const HwJson *report,
+          const char *name,
+          void (*add) (Table *table, const char *bus, const HwJson *row))
+{
+  g_autofree char *bus = dup_text (report, "bus");
+  HwJson list = get_member (report, name);
+  HwJsonIter iter;
+  HwJson row;
+
+  if (list.type != HW_JSON_ARRAY)
+    return;
+  hw_json_iter_init (&iter, &list);
+  while (hw_json_iter_next (&iter, NULL, &row))
+    if (get_number (&row, "more") > 0)
+      table->n_unlisted += (guint) get_number (&row, "more");
+    else
+      add (table, bus, &row);
+}
+
+static void
+add_report (Table *tables, const HwJson *report)
+{
+  char *cells[] = { dup_text (report, "bus"),
+                    format_count (report, "events"),
+                    g_strdup (HW_CLI_NUMBER (get_number (report, "lastId"))),
+                    format_bytes (report, "ringBytes"),
+                    format_count (report, "subscribers"),
+                    format_count (report, "lost") };
+
+  table_add_row (&tables[BUSES], FALSE, get_number (report, "events"), cells);
+  add_list (&tables[PRINCIPALS], report, "principals", add_principal);
+  add_list (&tables[READERS], report, "readers", add_reader);
+  add_list (&tables[READERS], report, "departed", add_reader);
+  add_list (&tables[HANDLERS], report, "handlers", add_handler);
+}
+
+/* --- The screen ----------------------------------------------------------------------------- */
 
 /* Deals out @n_lines one by one to the tables that want more. */
 static void
@@ -415,14 +426,14 @@ hw_cli_top_view_add_note (GPtrArray *lines, const char *note, guint width)
 }
 
 static void
-add_title (GPtrArray *lines, const HwCliSample *sample, guint width)
+add_title (GPtrArray *lines, const HwJson *totals, guint width)
 {
-  g_autofree char *events = format_rate (sample->published_per_second);
-  g_autofree char *bytes =
-    sample->bytes_per_second < 0 ? g_strdup ("-") : format_bytes (sample->bytes_per_second);
+  g_autofree char *events = format_count (totals, "events");
+  g_autofree char *bytes = format_bytes (totals, "bytes");
   g_autofree char *title = g_strdup_printf (
     _ ("Headway: %s events/s and %s bytes/s published; buses: %s, subscriptions: %s"), events,
-    bytes, HW_CLI_NUMBER (sample->buses->len), HW_CLI_NUMBER (sample->subscriptions->len));
+    bytes, HW_CLI_NUMBER (get_number (totals, "buses")),
+    HW_CLI_NUMBER (get_number (totals, "subscribers")));
 
   hw_cli_top_view_add_note (lines, title, width);
 }
@@ -435,44 +446,64 @@ add_hidden (GPtrArray *lines, guint count, guint width)
   hw_cli_top_view_add_note (lines, text, width);
 }
 
-GPtrArray *
-hw_cli_top_view_create_lines (const HwCliSample *sample, guint width, guint height, gboolean colour)
+static void
+add_tables (GPtrArray *lines, Table *tables, guint width, guint height, gboolean colour)
 {
-  GPtrArray *lines = g_ptr_array_new_with_free_func (g_free);
-  g_autoptr (Table) buses = create_buses (sample);
-  g_autoptr (Table) subscriptions = create_subscriptions (sample);
-  g_autoptr (Table) handlers = create_handlers (sample);
-  g_autoptr (Table) principals = create_principals (sample);
-  g_autoptr (Table) losses = create_losses (sample);
-  Table *tables[N_TABLES] = { buses, subscriptions, handlers, principals, losses };
   guint wanted[N_TABLES];
   guint given[N_TABLES] = { 0 };
-  /* Handlers that the answers had no room for. */
-  guint unlisted[N_TABLES] = { 0, 0, sample->more_handlers };
-  /* Title, a blank line and headings for each table, notes. */
-  guint n_fixed = 1 + 2 * N_TABLES + (sample->more_handlers > 0) + sample->is_refused;
+  /* Each table has a blank line and its headings. */
+  guint n_fixed = lines->len + 2 * N_TABLES;
 
   for (guint i = 0; i < N_TABLES; i++)
-    wanted[i] = tables[i]->rows->len;
+    wanted[i] = tables[i].rows->len + (tables[i].n_unlisted > 0 ? 1 : 0);
   if (height == 0)
     share_lines (G_MAXUINT, wanted, given);
   else if (height > n_fixed)
     share_lines (height - n_fixed, wanted, given);
-  add_title (lines, sample, width);
   for (guint i = 0; i < N_TABLES; i++)
     {
+      Table *table = &tables[i];
       /* The last line of a cut table tells how many rows are missing. */
-      gboolean is_cut = given[i] > 0 && given[i] < wanted[i];
+      gboolean is_cut = given[i] > 0 && (given[i] < wanted[i] || table->n_unlisted > 0);
       guint n_shown = given[i] - (is_cut ? 1 : 0);
 
+      g_ptr_array_sort (table->rows, compare_rows);
       g_ptr_array_add (lines, g_strdup (""));
-      table_append_lines (tables[i], lines, width, n_shown, colour);
-      if (is_cut || unlisted[i] > 0)
-        add_hidden (lines, wanted[i] - n_shown + unlisted[i], width);
+      table_append_lines (table, lines, width, n_shown, colour);
+      if (is_cut)
+        add_hidden (lines, table->rows->len - n_shown + table->n_unlisted, width);
     }
-  if (sample->is_refused)
-    hw_cli_top_view_add_note (
-      lines, _ ("Subscriptions of some buses are only for their owner and administrators."), width);
+}
+
+GPtrArray *
+hw_cli_top_view_create_lines (const GPtrArray *reports, guint width, guint height, gboolean colour)
+{
+  GPtrArray *lines = g_ptr_array_new_with_free_func (g_free);
+  Table tables[N_TABLES] = {
+    [BUSES] = { bus_columns, G_N_ELEMENTS (bus_columns) },
+    [PRINCIPALS] = { principal_columns, G_N_ELEMENTS (principal_columns) },
+    [READERS] = { reader_columns, G_N_ELEMENTS (reader_columns) },
+    [HANDLERS] = { handler_columns, G_N_ELEMENTS (handler_columns) },
+  };
+
+  for (guint i = 0; i < N_TABLES; i++)
+    tables[i].rows = g_ptr_array_new_with_free_func ((GDestroyNotify) row_free);
+  for (guint i = 0; i < reports->len; i++)
+    {
+      const char *text = g_ptr_array_index (reports, i);
+      HwJson report;
+
+      if (!hw_json_validate (text, strlen (text), HW_JSON_DEPTH_MAX, &report, NULL) ||
+          report.type != HW_JSON_OBJECT)
+        continue;
+      if (i + 1 < reports->len)
+        add_report (tables, &report);
+      else
+        add_title (lines, &report, width);
+    }
+  add_tables (lines, tables, width, height, colour);
+  for (guint i = 0; i < N_TABLES; i++)
+    g_ptr_array_unref (tables[i].rows);
   if (height > 0 && lines->len > height)
     g_ptr_array_set_size (lines, (int) height);
   return lines;

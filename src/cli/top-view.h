@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "cli/sample.h"
+#include <glib.h>
 
 G_BEGIN_DECLS
 
 /**
  * hw_cli_top_view_create_lines:
+ * @reports: (element-type utf8): the data of one round of the bus `headway`, the totals last
  * @width: columns; no line is longer
  * @height: most lines; 0 for as many as there are
  * @colour: whether to use bold and red
@@ -14,7 +15,7 @@ G_BEGIN_DECLS
  * Returns: (transfer full) (element-type utf8): the lines of the screen. Their only control
  *   characters are those of colours.
  */
-GPtrArray *hw_cli_top_view_create_lines (const HwCliSample *sample,
+GPtrArray *hw_cli_top_view_create_lines (const GPtrArray *reports,
                                          guint width,
                                          guint height,
                                          gboolean colour);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway top`: asks headwayd once a second for its buses, subscriptions and metrics. The answers
- * fill the whole screen of the terminal. */
+/* `headway top`: reads the bus `headway`. Each round of reports fills the screen of the terminal.
+ */
 #include "config.h"
 
-#include "cli/dbus.h"
+#include "base/names.h"
+#include "cli/cli.h"
 #include "cli/output.h"
 #include "cli/top-view.h"
 
@@ -16,12 +17,6 @@
 #include <termios.h>
 #include <unistd.h>
 
-#define PERIOD_MS       1000
-#define CALL_TIMEOUT_MS 5000
-
-/* Calls at a time. The system bus allows 128 pending replies to one connection. */
-#define CALLS_MAX 16
-
 #define ENTER_SCREEN "\033[?1049h\033[?25l\033[2J" /* the other screen, no cursor, clean */
 #define LEAVE_SCREEN "\033[0m\033[?25h\033[?1049l"
 
@@ -30,43 +25,21 @@
 
 typedef struct
 {
-  GMainLoop *loop;             /* owned */
-  GDBusConnection *connection; /* owned */
-  GCancellable *cancellable;   /* owned: of all calls */
-  HwCliOutput *output;         /* owned */
-  HwCliSample *sample;         /* owned, nullable: on the screen */
-  HwCliSample *next_sample;    /* owned, nullable: being filled */
-  guint next_bus;              /* of next_sample, to ask for its subscriptions */
-  guint n_calls;               /* for subscriptions and handlers, under way */
-  guint n_samples;
-  gboolean was_answered;
-  GError *trouble; /* owned, nullable: why there is no sample now */
+  GMainLoop *loop;         /* owned */
+  HwCliOutput *output;     /* owned */
+  GPtrArray *reports;      /* owned, nullable, of JSON texts: the round on the screen */
+  GPtrArray *next_reports; /* owned: the round that is coming in */
+  GError *trouble;         /* owned, nullable: why no reports come now */
   gboolean is_live;
   gboolean is_screen_open;
   struct termios terminal; /* as it was before the screen was opened */
   gboolean colour;
   gboolean is_drawing;
   gboolean draw_again;
-  guint period_source;
   guint key_source;
   guint signal_sources[4];
   int status;
 } Top;
-
-/* A call for the subscriptions or the handlers of a bus. */
-typedef struct
-{
-  Top *top;  /* borrowed; gone if the call was cancelled */
-  char *bus; /* owned: name */
-} BusCall;
-
-static void
-bus_call_free (BusCall *call)
-{
-  g_free (call->bus);
-  g_free (call);
-}
-G_DEFINE_AUTOPTR_CLEANUP_FUNC (BusCall, bus_call_free)
 
 static void
 quit (Top *self, int status)
@@ -170,7 +143,7 @@ create_lines (Top *self, guint width, guint height)
   GPtrArray *lines;
 
   if (self->trouble == NULL)
-    return hw_cli_top_view_create_lines (self->sample, width, height, self->colour);
+    return hw_cli_top_view_create_lines (self->reports, width, height, self->colour);
   text = g_strdup_printf (_ ("%s; waiting to go on"), self->trouble->message);
   lines = g_ptr_array_new_with_free_func (g_free);
   hw_cli_top_view_add_note (lines, text, width);
@@ -257,7 +230,7 @@ on_key (int fd, GIOCondition condition, gpointer user_data)
   return G_SOURCE_REMOVE;
 }
 
-/* The screen opens with the first sample, so that a refusal is an ordinary message before that. */
+/* The screen opens with the first round, so that a refusal is an ordinary message before that. */
 static void
 go_live (Top *self)
 {
@@ -268,209 +241,47 @@ go_live (Top *self)
   self->signal_sources[3] = g_unix_signal_add (SIGWINCH, on_resize, self);
 }
 
-/* --- Sampling ------------------------------------------------------------------------------- */
+/* --- Reports -------------------------------------------------------------------------------- */
 
-/* @sample: (transfer full) (nullable). @error: (nullable): why there is none. */
 static void
-take_sample (Top *self, HwCliSample *sample, const GError *error)
+on_event (Top *self, HeadwayEvent *event)
 {
+  g_ptr_array_add (self->next_reports, g_strdup (headway_event_get_data (event)));
+  if (!g_str_equal (headway_event_get_topic (event), HW_STATS_TOTALS) ||
+      !g_main_loop_is_running (self->loop))
+    return;
   g_clear_error (&self->trouble);
-  if (sample == NULL && self->is_screen_open)
-    {
-      self->trouble = g_error_copy (error);
-      draw (self);
-      return;
-    }
-  if (sample == NULL)
-    {
-      quit (self, hw_cli_fail (error));
-      return;
-    }
-  hw_cli_sample_finish (sample, self->sample);
-  g_clear_pointer (&self->sample, hw_cli_sample_free);
-  self->sample = sample;
-  self->n_samples++;
+  g_clear_pointer (&self->reports, g_ptr_array_unref);
+  self->reports = self->next_reports;
+  self->next_reports = g_ptr_array_new_with_free_func (g_free);
   if (self->is_live && !self->is_screen_open)
     go_live (self);
   if (self->is_live)
     draw (self);
-  else if (self->n_samples == 2) /* the first one knows no rates */
+  else
     print_once (self);
 }
 
-/* The message bus may start the daemon for the first sample only, so that whoever stops it later
- * succeeds. */
+/* @error: (nullable). */
 static void
-call (Top *self,
-      const char *path,
-      const char *interface,
-      const char *method,
-      GVariant *parameters,
-      const char *reply_type,
-      GAsyncReadyCallback callback,
-      gpointer user_data)
+on_closed (Top *self, const GError *error)
 {
-  GDBusCallFlags flags =
-    self->was_answered ? G_DBUS_CALL_FLAGS_NO_AUTO_START : G_DBUS_CALL_FLAGS_NONE;
-
-  g_dbus_connection_call (self->connection, HW_DBUS_NAME, path, interface, method, parameters,
-                          G_VARIANT_TYPE (reply_type), flags, CALL_TIMEOUT_MS, self->cancellable,
-                          callback, user_data);
-}
-
-/* @value: (out) (transfer full) (nullable): the first value of the answer; NULL with @error.
- * Returns: FALSE if the view has ended, and with it what belonged to the call. */
-static gboolean
-finish_call (GObject *source, GAsyncResult *result, GVariant **value, GError **error)
-{
-  g_autoptr (GVariant) reply =
-               g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, error);
-
-  *value = reply != NULL ? g_variant_get_child_value (reply, 0) : NULL;
-  return !g_error_matches (*error, G_IO_ERROR, G_IO_ERROR_CANCELLED);
+  close_screen (self);
+  quit (self, error != NULL ? hw_cli_fail (error) : HW_CLI_EXIT_OK);
 }
 
 static void
-on_metrics (GObject *source, GAsyncResult *result, gpointer user_data)
+on_waiting (Top *self, const GError *reason)
 {
-  Top *self = user_data;
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) metrics = NULL;
-
-  if (!finish_call (source, result, &metrics, &error))
-    return;
-  if (metrics != NULL)
-    hw_cli_sample_add_metrics (self->next_sample, metrics);
-  take_sample (self, g_steal_pointer (&self->next_sample), NULL);
-}
-
-static void ask_for_subscriptions (Top *self);
-static void ask_for_page (BusCall *bus_call, guint from);
-
-static void
-on_handlers (GObject *source, GAsyncResult *result, gpointer user_data)
-{
-  g_autoptr (BusCall) bus_call = user_data;
-  Top *self = bus_call->top;
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) handlers = NULL;
-
-  if (!finish_call (source, result, &handlers, &error))
-    return;
-  if (handlers != NULL)
-    self->next_sample->more_handlers +=
-      hw_cli_handler_info_read (self->next_sample->handlers, bus_call->bus, handlers);
-  self->n_calls--;
-  ask_for_subscriptions (self);
-}
-
-/* @bus_call: (transfer full). */
-static void
-ask_for_handlers (BusCall *bus_call)
-{
-  g_autofree char *path = hw_dbus_path_of_bus (bus_call->bus);
-
-  call (bus_call->top, path, HW_DBUS_BUS_INTERFACE, "ListHandlers", NULL, "(aa{sv})", on_handlers,
-        bus_call);
-}
-
-static void
-on_subscriptions (GObject *source, GAsyncResult *result, gpointer user_data)
-{
-  g_autoptr (BusCall) bus_call = user_data;
-  Top *self = bus_call->top;
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) subscriptions = NULL;
-
-  if (!finish_call (source, result, &subscriptions, &error))
-    return;
-  if (subscriptions != NULL)
+  if (!self->is_screen_open)
     {
-      guint next =
-        hw_cli_sample_add_subscriptions (self->next_sample, bus_call->bus, subscriptions);
-
-      if (next > 0)
-        {
-          ask_for_page (g_steal_pointer (&bus_call), next);
-          return;
-        }
-    }
-  else
-    {
-      g_autofree char *name = g_dbus_error_get_remote_error (error);
-
-      if (name != NULL && g_str_has_suffix (name, ".NotAuthorized"))
-        self->next_sample->is_refused = TRUE;
-    }
-  ask_for_handlers (g_steal_pointer (&bus_call));
-}
-
-/* @bus_call: (transfer full). */
-static void
-ask_for_page (BusCall *bus_call, guint from)
-{
-  g_autofree char *path = hw_dbus_path_of_bus (bus_call->bus);
-
-  call (bus_call->top, path, HW_DBUS_BUS_INTERFACE, "ListSubscriptionsFrom",
-        g_variant_new ("(u)", from), "(aa{sv})", on_subscriptions, bus_call);
-}
-
-static void
-ask_for_subscriptions (Top *self)
-{
-  while (self->next_bus < self->next_sample->buses->len && self->n_calls < CALLS_MAX)
-    {
-      const HwCliSampleBus *bus = g_ptr_array_index (self->next_sample->buses, self->next_bus++);
-      BusCall *bus_call;
-
-      if (bus->info.name == NULL)
-        continue;
-      bus_call = g_new0 (BusCall, 1);
-      bus_call->top = self;
-      bus_call->bus = g_strdup (bus->info.name);
-      self->n_calls++;
-      ask_for_page (bus_call, 0);
-    }
-  if (self->n_calls == 0)
-    call (self, HW_DBUS_PATH, HW_DBUS_MANAGER_INTERFACE, "ListMetrics", NULL, "(a(sa{ss}d))",
-          on_metrics, self);
-}
-
-static void
-on_objects (GObject *source, GAsyncResult *result, gpointer user_data)
-{
-  Top *self = user_data;
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GError) converted = NULL;
-  g_autoptr (GVariant) objects = NULL;
-
-  if (!finish_call (source, result, &objects, &error))
-    return;
-  if (objects == NULL)
-    {
-      g_clear_pointer (&self->next_sample, hw_cli_sample_free);
-      converted = headway_error_from_dbus (error, NULL);
-      take_sample (self, NULL, converted);
+      on_closed (self, reason);
       return;
     }
-  self->was_answered = TRUE;
-  hw_cli_sample_add_buses (self->next_sample, objects);
-  ask_for_subscriptions (self);
-}
-
-static gboolean
-on_period (gpointer user_data)
-{
-  Top *self = user_data;
-
-  if (self->next_sample != NULL)
-    return G_SOURCE_CONTINUE; /* the daemon is slow */
-  self->next_sample = hw_cli_sample_new (g_get_monotonic_time ());
-  self->next_bus = 0;
-  self->n_calls = 0;
-  call (self, HW_DBUS_PATH, HW_DBUS_OBJECT_MANAGER_INTERFACE, "GetManagedObjects", NULL,
-        "(a{oa{sa{sv}}})", on_objects, self);
-  return G_SOURCE_CONTINUE;
+  g_ptr_array_set_size (self->next_reports, 0);
+  g_clear_error (&self->trouble);
+  self->trouble = g_error_copy (reason);
+  draw (self);
 }
 
 /* --- Command -------------------------------------------------------------------------------- */
@@ -478,34 +289,34 @@ on_period (gpointer user_data)
 static int
 run (HwCli *cli, gboolean once)
 {
-  g_autoptr (GError) error = NULL;
-  Top self = { .connection = hw_cli_dbus_connect (cli, &error) };
+  /* With a pattern, headwayd refuses a caller who may not read the totals, for which top waits. */
+  static const char *const patterns[] = { "stats.*", HW_STATS_TOTALS, NULL };
+  g_autoptr (HeadwaySubscription) subscription =
+               headway_subscription_new (hw_cli_get_client (cli), HW_RESERVED_BUS, patterns);
+  Top self = { .next_reports = g_ptr_array_new_with_free_func (g_free) };
 
-  if (self.connection == NULL)
-    return hw_cli_fail (error);
   self.loop = g_main_loop_new (NULL, FALSE);
-  self.cancellable = g_cancellable_new ();
   self.output = hw_cli_output_new (STDOUT_FILENO);
   self.is_live = !once && is_terminal_usable ();
   self.colour = hw_cli_output_has_colour (self.output);
   self.signal_sources[0] = g_unix_signal_add (SIGINT, on_end, &self);
   self.signal_sources[1] = g_unix_signal_add (SIGTERM, on_end, &self);
   self.signal_sources[2] = g_unix_signal_add (SIGHUP, on_end, &self);
-  self.period_source = g_timeout_add (PERIOD_MS, on_period, &self);
-  on_period (&self);
+  g_signal_connect_swapped (subscription, "event", G_CALLBACK (on_event), &self);
+  g_signal_connect_swapped (subscription, "waiting", G_CALLBACK (on_waiting), &self);
+  g_signal_connect_swapped (subscription, "closed", G_CALLBACK (on_closed), &self);
+  headway_subscription_start (subscription);
   g_main_loop_run (self.loop);
 
+  g_signal_handlers_disconnect_by_data (subscription, &self);
+  headway_subscription_close (subscription);
   g_clear_pointer (&self.output, hw_cli_output_free);
   close_screen (&self);
-  g_clear_handle_id (&self.period_source, g_source_remove);
   g_clear_handle_id (&self.key_source, g_source_remove);
   for (gsize i = 0; i < G_N_ELEMENTS (self.signal_sources); i++)
     g_clear_handle_id (&self.signal_sources[i], g_source_remove);
-  g_cancellable_cancel (self.cancellable);
-  g_clear_object (&self.cancellable);
-  g_clear_object (&self.connection);
-  g_clear_pointer (&self.next_sample, hw_cli_sample_free);
-  g_clear_pointer (&self.sample, hw_cli_sample_free);
+  g_ptr_array_unref (self.next_reports);
+  g_clear_pointer (&self.reports, g_ptr_array_unref);
   g_clear_error (&self.trouble);
   g_clear_pointer (&self.loop, g_main_loop_unref);
   return self.status;
@@ -531,10 +342,5 @@ hw_cli_top (HwCli *cli, char **argv)
 
   if (!hw_cli_parse (cli, &syntax, entries, argv, &words))
     return HW_CLI_EXIT_USAGE;
-  if (cli->http_url != NULL)
-    {
-      hw_cli_say (_ ("top asks over D-Bus, not over --http"));
-      return HW_CLI_EXIT_USAGE;
-    }
   return run (cli, once);
 }

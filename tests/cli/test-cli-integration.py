@@ -231,15 +231,13 @@ class Top(Case):
     def test_screen(self):
         self.make_trouble()
         screen = self.open_screen()
-        frame = screen.wait_frame(r"routed +stream .* slow")
+        frame = screen.wait_frame(r"demo/\d+ prog:\S+ +stream +\d+ +1[789]\d\d budget +slow")
         self.check_frame(frame)
         text = "\n".join(frame)
-        self.assertRegex(text, r"(?m)^demo +[\d.-]+ +2001 +[\d.]+[KM] +1$")
-        self.assertRegex(text, r"(?m)^agent:flood +1 +\d+ +[\d.]+K? +100% +\d+ +floods$")
-        self.assertRegex(text, r"(?m)^agent:quiet +1 +1 +6 +0% +0$")
-        self.assertRegex(text, r"(?m)^events of a routed reader +budget +stream, \w+ +1[789]\d\d ")
-        self.assertEqual(frame.index(next(line for line in frame if line.startswith("agent:flood"))) + 1,
-                         frame.index(next(line for line in frame if line.startswith("agent:quiet"))))
+        self.assertRegex(text, r"(?m)^demo +0 +2001 +[\d.]+[KM] +1 +1[789]\d\d$")
+        self.assertRegex(text, r"(?m)^demo agent:flood +0 +0 +9\d\ndemo agent:quiet +0 +0 +1$")
+        self.run_headway("pub", "demo", "t", "--lines", "--principal=agent:flood", stdin="x\n" * 10000)
+        screen.read_until(lambda: b"floods" in screen.bytes)
         os.write(screen.master, b"xq")
         self.assertEqual(screen.wait_exit(), 0)
         for frame in screen.frames():
@@ -283,12 +281,19 @@ class Top(Case):
 
     def test_once(self):
         self.make_trouble()
-        for arguments in (["top", "--once"], ["top"]):
+        for arguments in (["top", "--once"], ["top", f"--http={self.unix_url}"]):
             out, err = self.run_headway(*arguments)
             self.assertNotIn("\033", out)
             self.check_frame(out.rstrip("\n").split("\n"), height=1000)
-            self.assertRegex(out, r"(?m)^agent:flood .* floods$")
+            self.assertRegex(out, r"(?m)^demo/\d+ .* budget +slow$")
             self.assertEqual(err, "")
+
+    def test_a_second_one_shows_no_old_round(self):
+        screen = self.open_screen()
+        screen.wait_frame("buses: 0")
+        self.run_headway("create", "demo")
+        for connection in ([], [f"--http={self.unix_url}"]):
+            self.assertIn("buses: 1", self.run_headway("top", *connection)[0])
 
     def test_nothing_is_there(self):
         out = self.run_headway("top", "--once")[0]
