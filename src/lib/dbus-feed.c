@@ -31,7 +31,7 @@ typedef struct
   HwLineBuffer input;
 
   /* `signals` */
-  guint signal_subscription;
+  gboolean has_signals;
   guint64 unacknowledged; /* sequence number of the last signal; 0: all are acknowledged */
 } Feed;
 
@@ -209,14 +209,8 @@ start_signals (Feed *self)
 {
   HwRemote *remote = &self->remote;
 
-  hw_pump_enter (remote->pump);
-  /* Signals to one connection alone come without a match rule. */
-  self->signal_subscription =
-    g_dbus_connection_signal_subscribe (remote->connection, remote->daemon,
-                                        HW_DBUS_SUBSCRIPTION_INTERFACE, "Event", remote->object,
-                                        NULL, G_DBUS_SIGNAL_FLAGS_NO_MATCH_RULE, on_event, self,
-                                        NULL);
-  hw_pump_leave (remote->pump);
+  self->has_signals = TRUE;
+  hw_remote_listen (remote, remote->daemon, remote->object, "Event", NULL, NULL, on_event, self);
   hw_remote_watch (remote, remote->daemon);
   call (self, "StartSignals", g_variant_new ("(u)", self->options->fair ? FAIR_WINDOW : WINDOW),
         on_answered);
@@ -228,7 +222,7 @@ read_by_signals (HwFeed *feed)
 {
   Feed *self = (Feed *) feed;
 
-  if (self->signal_subscription == 0)
+  if (!self->has_signals)
     start_signals (self);
   if (self->remote.new_owner != NULL || self->remote.is_gone)
     hw_feed_end (feed, NULL);
@@ -320,8 +314,6 @@ close_feed (HwFeed *feed)
     hw_remote_await_object (&self->remote, &self->is_calling);
   if (feed->is_open)
     call (self, "Close", NULL, NULL);
-  if (self->signal_subscription != 0)
-    g_dbus_connection_signal_unsubscribe (self->remote.connection, self->signal_subscription);
   hw_remote_close (&self->remote);
   hw_source_clear (&self->read_source);
   hw_line_buffer_clear (&self->input);

@@ -5,8 +5,26 @@
 
 #include "lib/error.h"
 
+#include <fcntl.h>
 #include <gio/gunixfdlist.h>
+#include <glib-unix.h>
 #include <glib/gi18n-lib.h>
+
+typedef struct
+{
+  guint id;
+  char *rule; /* owned, nullable */
+} Listener;
+
+/* GDBus would send these itself, but prints a critical if the connection has just closed. */
+static void
+send_rule (HwRemote *self, const char *method, const char *rule)
+{
+  if (rule != NULL)
+    g_dbus_connection_call (self->connection, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_PATH,
+                            HW_DBUS_DRIVER_INTERFACE, method, g_variant_new ("(s)", rule), NULL,
+                            G_DBUS_CALL_FLAGS_NONE, -1, NULL, NULL, NULL);
+}
 
 gboolean
 hw_remote_open (HwRemote *self, HwPump *pump, const char *bus, gpointer user_data, GError **error)
@@ -27,9 +45,20 @@ void
 hw_remote_close (HwRemote *self)
 {
   hw_cancellable_clear (&self->cancellable);
-  hw_source_clear (&self->hangup_source);
-  if (self->watch != 0)
-    g_dbus_connection_signal_unsubscribe (self->connection, self->watch);
+  if (self->hangup_source != NULL)
+    {
+      hw_source_clear (&self->hangup_source);
+      close (self->hangup_fd);
+    }
+  for (GSList *at = self->listeners; at != NULL; at = at->next)
+    {
+      Listener *listener = at->data;
+
+      g_dbus_connection_signal_unsubscribe (self->connection, listener->id);
+      send_rule (self, "RemoveMatch", listener->rule);
+      g_free (listener->rule);
+    }
+  g_slist_free_full (self->listeners, g_free);
   g_clear_object (&self->connection);
   g_free (self->daemon);
   g_free (self->object);
@@ -38,6 +67,28 @@ hw_remote_close (HwRemote *self)
 }
 
 /* --- Watching ------------------------------------------------------------------------------- */
+
+void
+hw_remote_listen (HwRemote *self,
+                  const char *sender,
+                  const char *path,
+                  const char *signal,
+                  const char *arg0,
+                  const char *rule,
+                  GDBusSignalCallback callback,
+                  gpointer user_data)
+{
+  Listener *listener = g_new (Listener, 1);
+
+  hw_pump_enter (self->pump);
+  listener->id = g_dbus_connection_signal_subscribe (self->connection, sender, NULL, signal, path,
+                                                     arg0, G_DBUS_SIGNAL_FLAGS_NO_MATCH_RULE,
+                                                     callback, user_data, NULL);
+  hw_pump_leave (self->pump);
+  listener->rule = g_strdup (rule);
+  self->listeners = g_slist_prepend (self->listeners, listener);
+  send_rule (self, "AddMatch", rule);
+}
 
 static void
 on_owner_changed (GDBusConnection *connection,
@@ -55,34 +106,31 @@ on_owner_changed (GDBusConnection *connection,
 }
 
 static gboolean
-on_hangup (GSocket *socket, GIOCondition condition, gpointer user_data)
+on_hangup (int fd, GIOCondition condition, gpointer user_data)
 {
   ((HwRemote *) user_data)->is_gone = TRUE;
   return G_SOURCE_REMOVE;
 }
 
-/* Watches the socket, because the signal `closed` of the connection comes in another context. */
+/* Watches a copy of the socket, because the signal `closed` of the connection comes in another
+ * context. */
 void
 hw_remote_watch (HwRemote *self, const char *name)
 {
   GIOStream *stream = g_dbus_connection_get_stream (self->connection);
+  g_autofree char *rule =
+    g_strdup_printf ("sender='" HW_DBUS_DRIVER_NAME "',member='NameOwnerChanged',arg0='%s'", name);
+  int fd = -1;
 
-  hw_pump_enter (self->pump);
-  self->watch =
-    g_dbus_connection_signal_subscribe (self->connection, HW_DBUS_DRIVER_NAME,
-                                        HW_DBUS_DRIVER_INTERFACE, "NameOwnerChanged",
-                                        HW_DBUS_DRIVER_PATH, name, G_DBUS_SIGNAL_FLAGS_NONE,
-                                        on_owner_changed, self, NULL);
-  hw_pump_leave (self->pump);
+  hw_remote_listen (self, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_PATH, "NameOwnerChanged", name, rule,
+                    on_owner_changed, self);
+  if (G_IS_SOCKET_CONNECTION (stream))
+    fd = g_socket_get_fd (g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream)));
+  self->hangup_fd = fcntl (fd, F_DUPFD_CLOEXEC, 0);
   self->is_gone = g_dbus_connection_is_closed (self->connection);
-  if (!self->is_gone && G_IS_SOCKET_CONNECTION (stream))
-    {
-      GSocket *socket = g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream));
-
-      self->hangup_source =
-        hw_pump_add (self->pump, g_socket_create_source (socket, G_IO_HUP, NULL),
-                     G_SOURCE_FUNC (on_hangup), self);
-    }
+  if (self->hangup_fd >= 0)
+    self->hangup_source = hw_pump_add (self->pump, g_unix_fd_source_new (self->hangup_fd, G_IO_HUP),
+                                       G_SOURCE_FUNC (on_hangup), self);
 }
 
 /* --- Calls ---------------------------------------------------------------------------------- */

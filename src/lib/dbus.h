@@ -31,16 +31,27 @@ typedef struct
   char *object; /* owned, nullable: path */
 
   /* hw_remote_watch() sets these. */
-  char *new_owner;  /* owned: of the name; "": it has none; NULL: no change */
-  gboolean is_gone; /* the message bus is */
-  guint watch;
+  char *new_owner;        /* owned: of the name; "": it has none; NULL: no change */
+  gboolean is_gone;       /* the message bus is */
+  int hangup_fd;          /* owned while there is its source */
   GSource *hangup_source; /* owned, nullable */
+  GSList *listeners;      /* owned: of hw_remote_listen() */
 } HwRemote;
 
 gboolean hw_remote_open (
   HwRemote *self, HwPump *pump, const char *bus, gpointer user_data, GError **error);
 /* Idempotent. */
 void hw_remote_close (HwRemote *self);
+/* Hears a signal. @sender, @arg0: (nullable). @rule: (nullable): the match rule; signals to this
+ * connection alone need none. */
+void hw_remote_listen (HwRemote *self,
+                       const char *sender,
+                       const char *path,
+                       const char *signal,
+                       const char *arg0,
+                       const char *rule,
+                       GDBusSignalCallback callback,
+                       gpointer user_data);
 /* Wakes the pump when @name changes its owner, and when the message bus ends. */
 void hw_remote_watch (HwRemote *self, const char *name);
 

@@ -46,7 +46,6 @@ struct _HeadwayHandler
   HwRemote remote;
   char *path; /* owned: of the exported object */
   guint export;
-  guint bus_watch;
   gulong client_watch;
   GSource *retry_source; /* owned, nullable */
   guint delay_ms;
@@ -449,7 +448,6 @@ release (HeadwayHandler *self)
   if (self->export != 0)
     {
       g_dbus_connection_unregister_object (self->remote.connection, self->export);
-      g_dbus_connection_signal_unsubscribe (self->remote.connection, self->bus_watch);
       /* The program may end right after this. */
       g_dbus_connection_flush_sync (self->remote.connection, NULL, NULL);
     }
@@ -573,10 +571,6 @@ export_object (HeadwayHandler *self)
   hw_pump_enter (self->pump);
   self->export = g_dbus_connection_register_object (connection, self->path, info->interfaces[0],
                                                     &vtable, self, NULL, NULL);
-  self->bus_watch =
-    g_dbus_connection_signal_subscribe (connection, NULL, HW_DBUS_OBJECT_MANAGER_INTERFACE,
-                                        "InterfacesRemoved", HW_DBUS_PATH, NULL,
-                                        G_DBUS_SIGNAL_FLAGS_NONE, on_object_gone, self, NULL);
   hw_pump_leave (self->pump);
 }
 
@@ -600,6 +594,8 @@ headway_handler_start (HeadwayHandler *self)
   if (!hw_remote_open (&self->remote, self->pump, self->bus, self, &self->failure))
     return;
   export_object (self);
+  hw_remote_listen (&self->remote, NULL, HW_DBUS_PATH, "InterfacesRemoved", NULL,
+                    "sender='" HW_DBUS_NAME "',member='InterfacesRemoved'", on_object_gone, self);
   hw_remote_watch (&self->remote, HW_DBUS_NAME);
   call_register (self);
 }
