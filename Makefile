@@ -15,7 +15,7 @@ demo:
 
 shell:
 	@scripts/install-packages.sh build demo
-	@scripts/build.sh build programs
+	@scripts/build.sh build programs Headway-1.typelib headway-1.vapi
 	@scripts/shell.sh
 
 check:

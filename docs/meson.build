@@ -39,3 +39,7 @@ if docs_enabled
     install_dir: docdir,
   )
 endif
+
+if docs_enabled and has_bindings
+  subdir('library')
+endif

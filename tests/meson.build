@@ -8,6 +8,22 @@ test_env = environment({
   'HEADWAYD': headwayd_exe.full_path(),
   'HEADWAY': headway_exe.full_path(),
 })
+if has_bindings
+  # Interpreters and compilers find the library of this build.
+  bindings_dir = meson.project_source_root() / 'src/lib/bindings'
+  foreach name, folder : {
+    'GI_TYPELIB_PATH': lib_build_dir,
+    'LD_LIBRARY_PATH': lib_build_dir,
+    'PYTHONPATH': bindings_dir,
+    'CPATH': meson.project_source_root() / 'src/lib/include',
+    'GJS_PATH': bindings_dir,
+    'PKG_CONFIG_PATH': meson.project_build_root() / 'meson-uninstalled',
+  }
+    test_env.prepend(name, folder)
+  endforeach
+  test_env.set('LIBRARY_DIR', lib_build_dir)
+  test_env.set('PYTHONDONTWRITEBYTECODE', '1')
+endif
 # G_TEST_OPTION_ISOLATE_DIRS leaks, which scripts/lsan.supp knows by the whole stack only.
 isolated_env = test_env
 isolated_env.set('ASAN_OPTIONS', 'fast_unwind_on_malloc=0:detect_stack_use_after_return=1')

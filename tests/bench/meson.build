@@ -84,3 +84,16 @@ test('bench/burst', python,
   suite: 'long',
   timeout: 1800,
 )
+
+# libheadway against a bare socket, and under a window: `meson test -C build --benchmark library`.
+lib_load = executable('lib-load', 'lib-load.c', dependencies: lib_dep, build_by_default: false)
+lib_bench_env = test_env
+lib_bench_env.set('LIB_LOAD', lib_load.full_path())
+benchmark('library', python,
+  args: files('library.py'),
+  env: lib_bench_env,
+  depends: lib_programs + lib_bindings + lib_load,
+  suite: 'bench',
+  timeout: 300,
+  verbose: true,
+)

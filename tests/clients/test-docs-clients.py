@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The programs of docs/clients.md, run as they stand there, against a real headwayd.
+"""The programs of docs/clients.md without the library, run as they stand there, against a real headwayd.
 
 Each block of code in that page has a marker in front, `<!-- run NAME INTERPRETER -->`, and each is run here by its name.
 """
@@ -15,7 +15,7 @@ sys.dont_write_bytecode = True
 import harness  # noqa: E402
 
 PAGE = os.path.join(harness.HERE, '..', '..', 'docs', 'clients.md')
-INTERPRETERS = {'sh': (['sh'], ''), 'python3': (['/usr/bin/python3'], '.py'), 'gjs': (['gjs', '-m'], '.js'), 'node': (['node'], '.mjs')}
+INTERPRETERS = {'sh': (['sh'], ''), 'node': (['node'], '.mjs')}
 PROGRAM = re.compile(r'^<!-- run (\S+) (\S+) -->\n```\w+\n(.*?)^```$', re.MULTILINE | re.DOTALL)
 EVENTS = f'{harness.NAME}.Bus'
 FLOOD = 2000  # events at once; a bounded queue would hold 256
@@ -23,7 +23,7 @@ FLOOD = 2000  # events at once; a bounded queue would hold 256
 
 def read_page():
     with open(PAGE, encoding='utf-8') as file:
-        return file.read()
+        return file.read().partition('## Without the library')[2]
 
 
 def programs():
@@ -46,14 +46,6 @@ def as_text(event):
     return f'{event[0]} {event[1]} {event[5]}'
 
 
-def as_compact(event):
-    return f'{event[0]} {event[1]} {json.dumps(json.loads(event[5]), separators=(",", ":"))}'
-
-
-def as_python(event):
-    return f'{event[0]} {event[1]} {json.loads(event[5])}'
-
-
 def as_node(event):
     """console.log() of the data used here: a string as it is, an object with a number in the manner of node."""
     data = json.loads(event[5])
@@ -67,18 +59,10 @@ def as_node(event):
 READERS = {
     'gdbus-fetch': (as_gdbus, False),
     'busctl-fetch': (as_text, False),
-    'python-receive': (as_python, True),
-    'python-signals': (as_python, True),
-    'python-stream': (as_python, True),
-    'gjs-receive': (as_text, True),
-    'gjs-signals': (as_text, True),
-    'gjs-stream': (as_compact, True),
     'node-events': (as_node, True),
     'node-receive': (as_node, True),
-    'node-signals': (as_node, True),
 }
-PUBLISHERS = ('gdbus-publish', 'busctl-publish', 'python-publish', 'gjs-publish', 'node-publish', 'python-publisher', 'gjs-publisher')
-WITH_A_LOOP = ('python-command', 'python-latest')
+PUBLISHERS = ('gdbus-publish', 'busctl-publish', 'node-publish')
 
 
 class ClientCase(harness.Case):
@@ -107,7 +91,7 @@ class ClientCase(harness.Case):
 class Page(ClientCase):
     def test_every_block_of_code_is_run(self):
         text = read_page()
-        self.assertEqual(sorted(programs()), sorted([*READERS, *PUBLISHERS, *WITH_A_LOOP]))
+        self.assertEqual(sorted(programs()), sorted([*READERS, *PUBLISHERS]))
         self.assertEqual(text.count('\n```') // 2, len(programs()))
         self.assertNotRegex(text, r'\n    \$ ')
 
@@ -149,51 +133,8 @@ class Publishers(ClientCase):
                    for metric, labels, value in daemon.call(harness.ROOT, f'{harness.NAME}.Manager', 'ListMetrics')[0]}
         self.assertGreaterEqual(metrics['headway_publish_rejected_total', 'rate'], 1)
 
-    def test_python_publish(self):
-        self.judge_library('python-publish')
-
-    def judge_lines(self, name):
-        """Of a thousand lines one is refused; the others are more than a second's worth, and none is lost."""
-        _, lines, events = self.publish(name, 'principal-events-per-second=700\n')
-        self.assertEqual(lines, ['line 501 topic "weather..wind" has an empty segment', '999 published'])
-        self.assertEqual([(event[0], event[1], event[3], json.loads(event[5]), event[6]) for event in events],
-                         [(number, 'weather.wind', principal(name), {'knots': knots}, {'client': 'importer'})
-                          for number, knots in enumerate((knots for knots in range(1000) if knots != 500), 1)])
-
-    def test_python_publisher(self):
-        self.judge_lines('python-publisher')
-
-    def test_gjs_publisher(self):
-        self.judge_lines('gjs-publisher')
-
-    def test_gjs_publish(self):
-        self.judge_library('gjs-publish')
-
     def test_node_publish(self):
         self.judge_library('node-publish')
-
-
-class MainLoops(ClientCase):
-    def begin(self):
-        daemon = self.daemon()
-        daemon.bus('news')
-        for topic, data in ('weather.wind', {'knots': 17}), ('weather.report', 'calm'):
-            daemon.publish('news', topic, data)
-        return daemon
-
-    def test_python_command(self):
-        daemon = self.begin()
-        daemon.environment['PATH'] = os.path.dirname(os.environ['HEADWAY']) + ':' + os.environ['PATH']
-        reader = self.run_program(daemon, 'python-command')
-        reader.wait(lambda: len(reader.lines) == 2, 'two lines')
-        daemon.call(daemon.path('news'), EVENTS, 'Close')
-        self.assertEqual(reader.wait_exit(), 0, reader.errors)
-        self.assertEqual(reader.lines[:2], ["1 weather.wind {'knots': 17}", '2 weather.report calm'])
-
-    def test_python_latest(self):
-        program = self.run_program(self.begin(), 'python-latest')
-        self.assertEqual(program.wait_exit(), 0, program.errors)
-        self.assertEqual((program.lines, program.errors), (['2 weather.report calm'], []))
 
 
 class Readers(ClientCase):
@@ -253,8 +194,7 @@ class Readers(ClientCase):
         daemon = self.prepare(name)
         daemon.stop()
         reader = self.run_program(daemon, name)
-        if name not in ('python-signals', 'gjs-signals'):  # these watch the name and say nothing
-            reader.wait(lambda: reader.errors, 'a word about it')
+        reader.wait(lambda: reader.errors, 'a word about it')
         self.assertIsNone(reader.process.poll(), reader.errors)
         daemon.start()
         last = daemon.publish('news', 'weather.wind', {'knots': 18})
@@ -297,7 +237,7 @@ class Readers(ClientCase):
         self.end(daemon, reader)
 
     def test_gdbus_monitor_sees_buses_and_no_events(self):
-        daemon, reader = self.begin('python-signals')
+        daemon, reader = self.begin('node-receive')
         monitor = harness.Program(self, ['gdbus', 'monitor', '--session', '--dest', harness.NAME], daemon.environment)
         monitor.wait(lambda: any('is owned by' in line for line in monitor.lines), 'the monitor')
         last = daemon.publish('news', 'weather.wind', {'knots': 18})
@@ -323,4 +263,4 @@ def reader_tests():
 reader_tests()
 
 if __name__ == '__main__':
-    harness.main(harness.missing(('gdbus', 'libglib2.0-bin'), ('busctl', 'systemd'), ('jq', 'jq'), ('gjs', 'gjs'), ('node', 'nodejs'), has_packages=True))
+    harness.main(harness.missing(('gdbus', 'libglib2.0-bin'), ('busctl', 'systemd'), ('jq', 'jq'), ('node', 'nodejs'), has_packages=True))

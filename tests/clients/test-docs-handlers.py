@@ -14,7 +14,7 @@ import harness  # noqa: E402
 
 PAGE = os.path.join(harness.HERE, '..', '..', 'docs', 'handlers.md')
 PROGRAM = re.compile(r'^<!-- run (\S+) (\S+) -->\n```\w+\n(.*?)^```$', re.MULTILINE | re.DOTALL)
-SUFFIXES = {'sh': '.sh', 'python3': '.py', 'cc': '.c'}
+SUFFIXES = {'sh': '.sh', 'cc': '.c'}
 
 
 def read_page():
@@ -32,7 +32,7 @@ class Handlers(harness.Case):
         with open(os.path.join(self.folder, source), 'w', encoding='utf-8') as file:
             file.write(text)
         if interpreter != 'cc':
-            return [{'sh': 'sh', 'python3': '/usr/bin/python3'}[interpreter], source]
+            return [interpreter, source]
         flags = subprocess.run(['pkg-config', '--cflags', '--libs', 'gio-2.0'], capture_output=True, text=True, check=True).stdout.split()
         subprocess.run(['cc', '-Wall', '-Werror', source, *flags], cwd=self.folder, check=True)
         return ['./a.out']
@@ -95,11 +95,6 @@ class Handlers(harness.Case):
         with self.assertRaises(harness.Refused):
             daemon.publish('news', 'weather.wind', {})
 
-    def test_python_at_a_replacement(self):
-        daemon, _ = self.judge_replacement('python-handler', 3)
-        with self.assertRaises(harness.Refused):
-            daemon.publish('news', 'weather.wind', {})
-
     def test_c_at_a_replacement(self):
         daemon, program = self.judge_replacement('c-handler', 3)
         ids = [daemon.publish('news', 'weather.wind', {}) for _ in range(2)]
@@ -109,7 +104,7 @@ class Handlers(harness.Case):
     def test_without_a_bus(self):
         """What another owner of the name would not mend ends them."""
         daemon = self.daemon('auto-create-buses=false\n')
-        for name in ('shell-handler', 'python-handler', 'c-handler'):
+        for name in ('shell-handler', 'c-handler'):
             program = self.start_handler(daemon, name)
             self.assertEqual(program.wait_exit(), 1, name)
             self.assertIn('no bus', ''.join(program.errors))
@@ -131,9 +126,6 @@ class Handlers(harness.Case):
         subprocess.run(['sh', '-c', command], env=daemon.environment, stdout=subprocess.DEVNULL, check=True)
         self.assertEqual(daemon.publish('news', 'weather.wind', {'knots': 1}), 1)
 
-    def test_python(self):
-        self.judge_interceptor('python-handler')
-
     def test_c(self):
         daemon, program = self.run_handler('c-handler')
         for knots in range(3):
@@ -147,8 +139,8 @@ class Handlers(harness.Case):
         self.assertEqual(program.lines[:4], ['registered'] + [f'{knots + 1} weather.wind {{"knots": {knots}}}' for knots in range(3)])
 
     def test_every_program_is_run(self):
-        self.assertEqual(sorted(word for word, *_ in PROGRAM.findall(read_page())), ['c-handler', 'python-handler', 'shell-handler'])
-        self.assertEqual(read_page().count('\n```') // 2, 3)
+        self.assertEqual(sorted(word for word, *_ in PROGRAM.findall(read_page())), ['c-handler', 'shell-handler'])
+        self.assertEqual(read_page().partition('<!-- end -->')[2].count('\n```') // 2, 2)
 
 
 if __name__ == '__main__':

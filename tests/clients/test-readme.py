@@ -49,7 +49,7 @@ class ReadmeTest(unittest.TestCase):
 
     def test_the_python_lines_publish_and_read(self):
         lines = self.read_until(['/usr/bin/python3', '-c'], block('python'), 'weather.rain')
-        self.assertEqual(lines[-1], "weather.rain {'mm': 3}")
+        self.assertEqual(lines[-1], 'weather.rain {"mm": 3}')
 
 
 harness.main()

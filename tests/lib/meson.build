@@ -12,3 +12,35 @@ foreach unit : ['errors', 'event', 'line-window', 'metrics-text', 'seen', 'sse-p
     protocol: 'tap',
   )
 endforeach
+
+lib_programs = [headwayd_exe, headway_exe, http_module]
+lib_reader = executable('reader', 'reader.c', dependencies: lib_dep)
+lib_api = executable('test-lib-api', 'test-api.c', dependencies: lib_dep)
+lib_env = test_env
+lib_env.set('READER', lib_reader.full_path())
+# The allocator of GLib 2.74 would hide objects from the sanitizers.
+lib_env.set('G_SLICE', 'always-malloc')
+lib_long_env = lib_env
+lib_long_env.set('HEADWAY_TEST_LONG', '1')
+lib_test = { 'depends': lib_programs + lib_reader + lib_bindings, 'protocol': 'tap', 'timeout': 300 }
+
+test('lib-api', lib_api, env: lib_env, suite: 'integration', kwargs: lib_test)
+test('lib-breaks', python, args: files('test-lib-breaks.py'), env: lib_env, suite: 'integration', kwargs: lib_test)
+test('lib-breaks-long', python, args: files('test-lib-breaks.py'), env: lib_long_env, suite: 'long', kwargs: lib_test)
+test('lib-valgrind', find_program('env'),
+  args: [
+    'valgrind', '--quiet', '--error-exitcode=1', '--leak-check=full', '--show-leak-kinds=definite', '--errors-for-leak-kinds=definite',
+    '--suppressions=' + glib_dep.get_variable('prefix') / 'share/glib-2.0/valgrind/glib.supp', lib_api,
+  ],
+  env: lib_env,
+  suite: 'long',
+  kwargs: lib_test,
+)
+
+if has_bindings
+  test('lib-languages', python, args: files('test-lib-languages.py'), env: test_env, suite: 'clients', kwargs: lib_test)
+
+  abi_args = [files('abi/check.py'), libheadway, lib_gir[0], meson.project_build_root() / 'meson-private/headway-1.pc', headway_exe]
+  test('lint-abi', python, args: abi_args, suite: 'lint', kwargs: lib_test)
+  run_target('renew-abi', command: [python, abi_args, '--renew'])
+endif

@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The daemon of tests/cli for tests of libheadway, and a TCP line to it that breaks on demand."""
+
+import collections
+import contextlib
+import json
+import os
+import socket
+import sys
+import threading
+import time
+
+TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(1, os.path.join(TESTS, "cli"))
+import cli_case  # noqa: E402
+from cli_case import HEADWAYD, PATIENCE, Program, main  # noqa: E402, F401
+
+
+class Case(cli_case.Case):
+    def launch(self, *command):
+        program = Program(command, self.env)
+        self.programs.append(program)
+        return program
+
+    def configure(self, settings):
+        self.settings = settings
+        self.restart_daemon()
+
+    def wait(self, condition):
+        deadline = time.monotonic() + PATIENCE
+        while not condition():
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.02)
+
+    def open_line(self):
+        line = Line(self.unix_url.removeprefix("unix:"))
+        self.addCleanup(line.stop)
+        return line
+
+    def open_screen(self):
+        server = self.launch("Xvfb", "-displayfd", "1", "-nolisten", "tcp")
+        self.addCleanup(server.process.wait)
+        self.addCleanup(server.process.terminate)
+        self.env.update(DISPLAY=":" + server.wait_lines(1)[0], GDK_BACKEND="x11", GSK_RENDERER="cairo", GDK_DEBUG="gl-disable", GTK_A11Y="none")
+
+    def show_topics(self):
+        """Runs screen.py on a bus with 1000 topics."""
+        self.open_screen()
+        self.run_headway("pub", "news", "--ndjson", stdin=topic_lines(range(1000)))
+        screen = self.launch(sys.executable, os.path.join(TESTS, "lib/screen.py"))
+        look(screen)
+        return screen
+
+
+def topic_lines(numbers):
+    return "".join(f'{{"topic":"t.{number % 1000}","data":{number}}}\n' for number in numbers)
+
+
+def look(screen):
+    count = len(screen.out)
+    print(file=screen.process.stdin, flush=True)
+    return json.loads(screen.wait_lines(count + 1)[-1])
+
+
+class Line:
+    """A TCP port in front of a Unix socket."""
+
+    def __init__(self, target):
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.uri = f"http://127.0.0.1:{self.listener.getsockname()[1]}"
+        self.ends = [self.listener]
+        self.silent = set()  # ends that swallow all
+        self.heartbeats = collections.Counter()  # by end
+        self.answers_to_lose = 0
+        threading.Thread(target=self.accept, args=(target,), daemon=True).start()
+
+    def accept(self, target):
+        with contextlib.suppress(OSError):
+            while True:
+                client, server = self.listener.accept()[0], socket.socket(socket.AF_UNIX)
+                server.connect(target)
+                self.ends += [client, server]
+                for pair in (client, server), (server, client):
+                    threading.Thread(target=self.carry, args=pair, daemon=True).start()
+
+    def carry(self, source, target):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1000):
+                if data.startswith(b"HTTP/") and self.answers_to_lose > 0:
+                    self.answers_to_lose -= 1
+                    break
+                if target not in self.silent:
+                    target.sendall(data)
+                    self.heartbeats[target] += data.count(b": heartbeat")
+        self.cut([source, target])
+
+    def cut(self, ends=None):
+        for end in ends or self.ends[1:]:
+            with contextlib.suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
+
+    def stop(self):
+        self.cut(self.ends)
+        for end in self.ends:
+            end.close()

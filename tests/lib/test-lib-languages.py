@@ -1,0 +1,197 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""libheadway from Python, GJS, Vala and C: the programs of the documents as they stand, and what only a binding can show.
+
+Environment: LIBRARY_DIR: the folder of the built library. The variables of the interpreters lead there too.
+"""
+
+import functools
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+
+sys.dont_write_bytecode = True
+from lib_case import TESTS, Case, look, main, topic_lines  # noqa: E402
+
+PAGES = "".join(pathlib.Path(TESTS, "..", "docs", name).read_text("utf-8") for name in ("clients.md", "handlers.md"))
+PROGRAMS = dict(re.findall(r"(?ms)^<!-- (\w+\.\w+) -->\n```\w+\n(.*?)^```$", PAGES))
+FOLDER = tempfile.TemporaryDirectory(prefix="headway-programs-")
+WIND = 'weather.wind {"knots": 17}'
+PYTHON = "import gi\ngi.require_version('Headway', '1')\nfrom gi.repository import Gio, GLib, Headway\n"
+
+
+@functools.cache
+def build(name):
+    """Returns the command that runs a program of the documents."""
+    path = pathlib.Path(FOLDER.name, name)
+    path.write_text(PROGRAMS[name])
+    compilers = {".c": "cc -Wall -Werror $0 -o $0.out $(pkg-config --cflags --libs headway-1)",
+                 ".vala": "cp $LIBRARY_DIR/*.vapi $LIBRARY_DIR/../../meson-private/*.deps .; valac --quiet -X -w --vapidir . --pkg headway-1 $0 -o $0.out"}
+    if path.suffix not in compilers:
+        return {".py": [sys.executable, "-u", path], ".js": ["gjs", "-m", path]}[path.suffix]
+    subprocess.run(["sh", "-c", compilers[path.suffix], name], cwd=FOLDER.name, stdout=sys.stderr, check=True)
+    return [f"{path}.out"]
+
+
+class Programs(Case):
+    """On a bus that does not exist."""
+
+    def interrupt(self, program):
+        program.process.send_signal(signal.SIGINT)
+        self.assertEqual(program.wait_exit(), -signal.SIGINT, program.err)
+
+    def wind(self, data='{"knots": 17}', status=0):
+        return self.run_headway("pub", "news", "weather.wind", data, status=status)[1]
+
+    def expect(self, program, line):
+        self.assertEqual((program.wait_lines(1), program.err), ([line], []))
+        self.interrupt(program)
+
+    def test_hello_py(self):
+        self.expect(self.launch(*build("hello.py")), WIND)
+
+    def test_hello_js(self):
+        self.expect(self.launch(*build("hello.js")), WIND.replace(": ", ":"))
+
+    def test_hello_vala(self):
+        self.expect(self.launch(*build("hello.vala")), WIND)
+
+    def test_hello_c(self):
+        self.expect(self.launch(*build("hello.c")), WIND)
+
+    def wait_for_metric(self, name):
+        self.wait(lambda: re.search(rf"(?m)^headway_{name}\S* 1$", self.run_headway("metrics")[0]))
+
+    def test_read_py(self):
+        program = self.launch(*build("read.py"))
+        self.wait_for_metric("subscri")
+        self.wind()
+        self.expect(program, f"1 {WIND}")
+
+    def test_many_py(self):
+        program = self.launch(*build("many.py"))
+        self.assertEqual((program.wait_exit(), program.out, program.err), (0, ["1 1000"], []))
+
+    def test_guard_py(self):
+        program = self.launch(*build("guard.py"))
+        self.wait_for_metric("handlers")
+        self.wind()
+        self.assertIn("Denied: 100 knots is no weather", self.wind('{"knots": 100}', 1))
+        self.assertEqual(program.err, [])
+        self.assertIn("Denied: ", self.wind("{}", 1))
+        program.wait_error("KeyError")
+        self.interrupt(program)
+
+    def test_topics_py(self):
+        self.open_screen()
+        program = self.launch(*build("topics.py"))
+        self.wait_for_metric("subscri")
+        self.wind()
+        self.wait_for_metric("events_delivered")
+        self.interrupt(program)
+        self.assertNotRegex("\n".join(program.err), "CRITICAL|Error|Headway-")
+
+
+class ProgramsOnABus(Programs):
+    def setUp(self):
+        super().setUp()
+        self.run_headway("create", "news")
+
+    def test_every_program_has_a_test(self):
+        self.assertEqual([name for name in PROGRAMS if not hasattr(self, "test_" + name.replace(".", "_"))], [])
+
+
+class Bindings(Case):
+    def python(self, *lines):
+        return self.launch(sys.executable, "-u", "-c", PYTHON + "\n".join(lines))
+
+    def output(self, program):
+        self.assertEqual((program.wait_exit(), program.err), (0, []))
+        return program.out
+
+    def try_publish(self, client, *before):
+        return self.output(self.python(*before, f"try: print({client}.publish('b', 't', '1'))",
+                                       "except GLib.Error as error: print(Headway.Error(error.code).value_nick)"))
+
+    def test_beside_libsoup_2_only_http_fails(self):
+        soup = "gi.require_version('Soup', '2.4'); from gi.repository import Soup; Soup.get_major_version()"
+        self.assertEqual(self.try_publish("Headway.Client()", soup), ["1"])
+        self.assertEqual(self.try_publish(f"Headway.Client(uri='http+{self.unix_url}')", soup), ["not-supported"])
+
+    def test_a_publish_whose_answer_is_lost_is_there_once(self):
+        line = self.open_line()
+        line.answers_to_lose = 2
+        self.assertEqual(self.try_publish(f"Headway.Client(uri='{line.uri}')"), ["1"])
+        self.assertEqual((line.answers_to_lose, self.run_headway("pub", "b", "t", "2")[0]), (0, "2\n"))
+
+    def test_only_a_publish_that_was_sent_is_in_doubt(self):
+        line = self.open_line()
+        line.answers_to_lose = 1000
+        self.assertEqual(self.try_publish(f"Headway.Client(uri='{line.uri}', retry_ms=150)"), ["in-doubt"])
+        self.stop_daemon()
+        self.assertEqual(self.try_publish("Headway.Client(retry_ms=150)"), ["unavailable"])
+
+    def test_a_new_token_counts_from_the_next_request(self):
+        client = f"client = Headway.Client(uri='{self.tcp_url}', token='wrong')"
+        self.assertEqual(self.try_publish("client", client), ["not-authorized"])
+        self.assertEqual(self.try_publish("client", client, f"client.props.token = {self.run_headway('token')[0]!r}"), ["1"])
+
+    def test_the_shared_connection_is_left_alone(self):
+        program = self.python("shared, client = Gio.bus_get_sync(Gio.BusType.SESSION), Headway.Client()", "client.publish('b', 't', '1')",
+                              "client.close()", "print(shared.is_closed(), shared.get_exit_on_close(), shared.get_last_serial())")
+        self.assertEqual(self.output(program), ["False True 1"])
+
+    def test_the_end_of_the_message_bus_closes_and_does_not_exit(self):
+        program = self.python("for one in Headway.Subscription(bus='b'), Headway.Subscription(bus='b', via='signals'), Headway.Handler(bus='b'):",
+                              "    one.connect('closed', lambda _, error: print(error.message)); one.start()",
+                              "one.connect('notify::registered', lambda *_: one.props.registered and print())", "GLib.MainLoop().run()")
+        program.wait_lines(1)
+        self.bus.kill()
+        self.assertEqual((program.wait_lines(4)[1:], program.err), (["the message bus is gone"] * 3, []))
+
+    def test_a_thread_iterates_to_the_end_of_the_bus(self):
+        self.run_headway("pub", "b", "t", "1")
+        program = self.python("import threading", "events = Headway.Subscription(bus='b', position='0')",
+                              "threading.Thread(target=lambda: [print(event.props.topic) for event in events]).start()")
+        program.wait_lines(1)
+        self.run_headway("close", "b")
+        self.assertEqual(self.output(program), ["t", "session_closed"])
+
+    def test_a_loop_goes_on_after_ctrl_c(self):
+        self.run_headway("create", "b")
+        program = self.python("events = Headway.Subscription(bus='b')", "try: list(events)", "except KeyboardInterrupt: print('again')",
+                              "print(next(iter(events)).props.data)")
+        self.wait(lambda: self.subscribers("b") == 1)
+        program.process.send_signal(signal.SIGINT)
+        program.wait_lines(1)
+        self.run_headway("pub", "b", "t", "7")
+        self.assertEqual(self.output(program), ["again", "7"])
+
+    def test_the_garbage_collector_silences_no_subscription(self):
+        program = self.launch("gjs", "-c", """
+            const {GLib, Headway} = imports.gi;
+            (() => {
+                const subscription = new Headway.Subscription({client: new Headway.Client(), bus: 'b', position: '0'});
+                subscription.connect('event', (_, event) => print(event.data));
+                subscription.start();
+            })();
+            setTimeout(() => { imports.system.gc(); print('collected'); });
+            new GLib.MainLoop(null, false).run();""")
+        program.wait_lines(1)
+        self.run_headway("pub", "b", "t", "7")
+        self.assertEqual((program.wait_lines(2), program.err), (["collected", "7"], []))
+
+    def test_the_selected_row_stays_selected_and_follows_its_topic(self):
+        screen = self.show_topics()
+        self.run_headway("pub", "news", "--ndjson", stdin=topic_lines(range(1000, 11000)))
+        self.wait(lambda: look(screen)["texts"] == ["10003"])
+        self.assertEqual(look(screen)["topic"], "t.3")
+
+
+if __name__ == "__main__":
+    # A shell starts programs in the background with SIGINT ignored, and children would inherit that.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    main()
