@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # deb.sh
 #
-# Builds the Debian package in build/deb, from a copy of the sources as they are. Nothing is downloaded once the
+# Builds the Debian packages in build/deb, from a copy of the sources as they are. Nothing is downloaded once the
 # packages of packages.txt are there. DEB_BUILD_OPTIONS=nocheck leaves the tests out, which take many minutes.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -11,3 +11,5 @@ test('system', python,
   protocol: 'tap',
   timeout: 600,
 )
+
+test('packages', python, args: files('test-packages.py'), suite: 'long', protocol: 'tap', timeout: 1800)
