@@ -87,6 +87,7 @@ class Contender:
     """A `with` block around a server. Afterwards it has `port` or `address`, and `pids`."""
 
     protocol = 'plain-post'
+    cores = SERVER_CORE
 
     def __init__(self):
         self.processes = []
@@ -116,9 +117,9 @@ class Contender:
     def start(self):
         raise NotImplementedError
 
-    def run(self, *command, core=SERVER_CORE):
+    def run(self, *command, core=None):
         with open(os.path.join(self.folder, f'log{len(self.processes)}'), 'wb') as log:
-            process = subprocess.Popen(pinned(core, *command), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log)
+            process = subprocess.Popen(pinned(core or self.cores, *command), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log)
         self.processes.append(process)
         return process
 
@@ -201,11 +202,12 @@ class Nchan(Contender):
 
 class Redis(Contender):
     protocol = 'redis'
+    config = REDIS_CONFIG
 
     def start(self):
         server = program('redis-server')
         self.port = free_port()
-        self.wait_for_port(self.run(server, self.write('config', REDIS_CONFIG.format(port=self.port))))
+        self.wait_for_port(self.run(server, self.write('config', self.config.format(port=self.port, folder=self.folder))))
 
 
 class Nats(Contender):
@@ -247,20 +249,23 @@ class Headway(OnBus):
 
     def start(self):
         self.start_bus()
+        self.start_daemon()
+        status, text = self.ask('PUT', '/session/bench', self.options)
+        if status != 201:
+            raise Failed(f'PUT /session/bench: {status} {text}')
+
+    def start_daemon(self, *wrapper):
         config = self.write('config', '[headway]\n' + ''.join(f'{key}={value}\n' for key, value in self.config.items()) + HEADWAY_RULES)
         self.runtime = os.path.join(self.folder, 'run')
         # The tracer keeps aside, so that the process is headwayd all the same.
         self.trace = os.path.join(self.folder, 'trace')
         tracer = [program('strace'), '-D', '-f', '-c', '-o', self.trace] if self.is_traced else []
-        self.daemon = self.run(*tracer, os.environ['HEADWAYD'], f'--bus-address={self.address}', f'--config={config}',
+        self.daemon = self.run(*wrapper, *tracer, os.environ['HEADWAYD'], f'--bus-address={self.address}', f'--config={config}',
                                f'--state-dir={self.folder}/state', f'--runtime-dir={self.runtime}', '--http-address=127.0.0.1:0')
         ready = json.loads(self.first_line(self.daemon))
         self.port = int(next(uri for uri in ready['http'] if uri.startswith('http://')).rstrip('/').rpartition(':')[2])
         with open(os.path.join(self.runtime, 'token'), encoding='ascii') as file:
             self.token = file.read().strip()
-        status, text = self.ask('PUT', '/session/bench', self.options)
-        if status != 201:
-            raise Failed(f'PUT /session/bench: {status} {text}')
 
     def ask(self, method, path, body=None):
         connection = http.client.HTTPConnection('127.0.0.1', self.port, timeout=PATIENCE)
@@ -305,11 +310,11 @@ class Headway(OnBus):
                 f'--header=Authorization: Bearer {self.token}']
 
 
-def generate(name, *arguments, timeout=120):
+def generate(name, *arguments, timeout=120, pass_fds=()):
     """Runs a generator on the second core; the numbers that it prints."""
     try:
         done = subprocess.run(pinned(GENERATOR_CORE, tool(name), *arguments), stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                              timeout=timeout, check=False)
+                              timeout=timeout, pass_fds=pass_fds, check=False)
     except subprocess.TimeoutExpired:
         raise Failed(f'{name} did not end within {timeout} s') from None
     if done.returncode == 3:

@@ -40,6 +40,7 @@ foreach name, parts : {
   'bare-service': [['bare-service.c'], [gio_dep]],
   'bare-http': [['bare-http.c'], [glib_dep, soup_dep]],
   'bare-sync': [['bare-sync.c'], [glib_dep]],
+  'wait-load': [['wait-load.c'], [glib_dep]],
 }
   bench_tools += executable(name, parts[0],
     dependencies: parts[1],
@@ -54,6 +55,7 @@ if systemd_dep.found()
     build_by_default: false,
   )
 endif
+bench_tools += failing_disk
 alias_target('bench-tools', bench_tools)
 
 # `make bench`, or `meson test --benchmark`: not in a plain build, nor in `make check`.

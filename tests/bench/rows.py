@@ -9,6 +9,7 @@ import re
 import subprocess
 from collections.abc import Callable
 
+import durable
 import flood
 import memory
 from contenders import BareHttp, BareService, Failed, Headway, Nats, Nchan, RawSse, Redis, SERVER_CORE, generate, pinned, tool
@@ -188,21 +189,37 @@ def dbus_rows():
 
 # --- Events on the disk ---------------------------------------------------------------------------
 
-def publisher(storage, window):
-    """Publishes over the socket of OpenPublisher(), with so many events that wait for their answer."""
-    return dbus(lambda: Headway(options={'storage': storage}), 'headway', '--publish=publisher', f'--window={window}')
-
-
 def durable_rows():
     rate = 'events_per_s'
-    yield Row('durable-waiting', 'publish', 'a durable bus, by events that wait for their answer; a loop that writes and syncs one event',
-              {'bare': lambda scale: generate('bare-sync', str(scale.seconds)), **{f'waiting-{n}': publisher('durable', n) for n in (1, 16, 256)}}, (rate,),
-              [Goal('1 waiting: of a bare write and sync', ratio(rate, 'waiting-1', 'bare'), '>= 0.5'),
-               Goal('16 waiting: of 1', ratio(rate, 'waiting-16', 'waiting-1'), '>= 5'),
-               Goal('256 waiting: of 1', ratio(rate, 'waiting-256', 'waiting-1'), '>= 30')], is_quick=True)
-    yield Row('durable-memory', 'publish', 'streamed events, 4096 under way, on a durable bus and in memory',
-              {storage: publisher(storage, 4096) for storage in ('durable', 'memory')}, (rate, 'server_cpu_per_million_s'),
+    runs = {'bare': lambda scale: generate('bare-sync', str(scale.seconds))}
+    for n in (1, 16, 256):
+        runs |= {f'waiting-{n}': lambda scale, n=n: durable.waiting(scale, n), f'redis-{n}': lambda scale, n=n: durable.waiting_for_redis(scale, n)}
+    yield Row('durable-waiting', 'publish', 'publishers that each wait for the disk, 200 B; Redis streams; a loop that writes and syncs', runs, (rate,),
+              [Goal('durable, 1 waiting: of a bare write and sync', ratio(rate, 'waiting-1', 'bare'), '>= 0.5'),
+               *(Goal(f'durable, {n} waiting: of 1', ratio(rate, f'waiting-{n}', 'waiting-1'), f'>= {least}') for n, least in ((16, 5), (256, 30))),
+               *(Goal(f'durable, {n} waiting: of Redis', ratio(rate, f'waiting-{n}', f'redis-{n}'), f'>= {least}') for n, least in ((1, 0.9), (16, 2), (256, 1.5)))],
+              is_quick=True)
+    yield Row('durable-memory', 'publish', 'streamed events, 200 B, on a durable bus and in memory',
+              {storage: dbus(lambda storage=storage: durable.Durable(storage), 'headway', '--publish=publisher', '--window=16384', '--bytes=200')
+               for storage in ('durable', 'memory')}, (rate, 'server_cpu_per_million_s'),
               [Goal('streamed to the disk: of memory', ratio(rate, 'durable', 'memory'), '>= 0.5')], is_quick=True)
+    yield Row('durable-buses', 'publish', '64 publishers that wait, on one durable bus and on 64',
+              {f'buses-{n}': lambda scale, n=n: durable.waiting(scale, 64, n) for n in (1, 64)}, (rate, 'p99_us', 'slowest_us'),
+              [Goal('slowest answer of 64 durable buses: of one', ratio('slowest_us', 'buses-64', 'buses-1'), '<= 3')])
+    yield Row('durable-replay', 'publish', 'a million events to one SSE reader, from the disk and from the ring',
+              {storage: lambda scale, storage=storage: durable.replay(storage) for storage in ('durable', 'memory')}, (rate,),
+              [Goal('replay from the disk: of the ring', ratio(rate, 'durable', 'memory'), '>= 0.7')])
+    yield Row('durable-far', 'publish', 'a publisher that waits for the disk, while readers replay a million events each',
+              {f'readers-{n}': lambda scale, n=n: durable.beside_replays(scale, n) for n in (0, 64)}, ('p50_us', 'p99_us', 'grown_bytes'),
+              [Goal('64 far replays: p99 of a publisher, of none', ratio('p99_us', 'readers-64', 'readers-0'), '<= 3'),
+               Goal('64 far replays: growth', lambda of: of('readers-64', 'grown_bytes') / MIB, '<= 40', 'MiB')], repetitions=1)
+    yield Row('durable-start', 'publish', 'the start after kill -9',
+              {name: lambda scale, n=n: durable.start_after_a_crash(n) for name, n in (('empty', 0), ('1-gib', 3_900_000))}, ('start_ms',),
+              [Goal('start with 1 GiB of events: more than with none', lambda of: of('1-gib', 'start_ms') - of('empty', 'start_ms'), '<= 300', 'ms')], repetitions=1)
+    yield Row('durable-slow', 'publish', 'a bus in memory, while a sync of the disk takes 2 s',
+              {mode: lambda scale, mode=mode: durable.beside_a_disk(mode) for mode in ('well', 'slow')}, (rate, 'info_ms'),
+              [Goal('a slow disk: rate of a bus in memory', ratio(rate, 'slow', 'well'), '>= 0.95'),
+               Goal('a slow disk: headway info', lambda of: of('slow', 'info_ms'), '<= 10', 'ms')], repetitions=3)
 
 
 # --- Fairness, stalls, memory ---------------------------------------------------------------------

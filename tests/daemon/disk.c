@@ -3,7 +3,7 @@
  *
  * The folder HEADWAY_DISK holds what the disk has truly got of headway.db and its log. A file
  * `mode` in it says how the disk behaves: `full`, `broken` (writes fail), `unsynced` (syncs fail)
- * or `slow` (a sync takes half a second). As in Linux, a page whose sync has failed is clean
+ * or `slow` (a sync takes two seconds). As in Linux, a page whose sync has failed is clean
  * afterwards, and no later sync brings it to the disk. */
 #include <dlfcn.h>
 #include <errno.h>
@@ -127,7 +127,7 @@ fdatasync (int fd)
   if (file < 0)
     return 0;
   if (is_mode ("slow"))
-    usleep (500 * 1000);
+    sleep (2);
   if (is_mode ("unsynced"))
     {
       files[file].n = 0;

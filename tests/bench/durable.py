@@ -1,0 +1,145 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Runs with events on the disk, for rows.py. Each returns numbers by name.
+
+The servers have both cores here, because headwayd writes and reads the disk in a second thread.
+"""
+import contextlib
+import os
+import select
+import socket
+import statistics
+import subprocess
+import threading
+import time
+
+from gi.repository import Gio, GLib
+
+from contenders import GENERATOR_CORE, REDIS_CONFIG, SERVER_CORE, Failed, Headway, Redis, generate, tool
+
+DATA = 'x' * 200
+LINE = f'{{"type":"t","data":"{DATA}"}}\n'
+MILLION = 1_000_000
+
+
+class Durable(Headway):
+    cores = f'{SERVER_CORE},{GENERATOR_CORE}'
+
+    def __init__(self, storage='durable', **options):
+        super().__init__(options={'storage': storage, **options})
+        self.connections = []
+
+    def open_publisher(self, bus='bench'):
+        flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
+        self.connections.append(Gio.DBusConnection.new_for_address_sync(self.address, flags, None, None))
+        _, fds = self.connections[-1].call_with_unix_fd_list_sync(
+            'org.headway.Headway1', f'/org/headway/Headway1/bus/{bus}', 'org.headway.Headway1.Bus', 'OpenPublisher',
+            GLib.Variant('(sa{sv})', ('ndjson', {})), None, 0, -1, None, None)
+        return socket.socket(fileno=fds.steal_fds()[0])
+
+    def fill(self, count):
+        for _ in range(count // 50_000):
+            self.publish_lines([LINE.encode() * 50_000])
+
+    def restart(self, *wrapper):
+        """After kill -9. Returns the seconds until headwayd is ready."""
+        self.daemon.kill()
+        self.daemon.wait()
+        began = time.monotonic()
+        self.start_daemon(*wrapper)
+        return time.monotonic() - began
+
+    def open_replay(self):
+        stream = socket.create_connection(('127.0.0.1', self.port))
+        stream.sendall(f'GET /bus/bench/events?after=0 HTTP/1.0\r\nHost: localhost:{self.port}\r\nAuthorization: Bearer {self.token}\r\n\r\n'.encode())
+        return stream
+
+
+class SyncedRedis(Redis):
+    cores = Durable.cores
+    config = REDIS_CONFIG + 'dir {folder}\nappendonly yes\nappendfsync always\n'
+
+
+def publish_and_wait(seconds, sockets, request=LINE, answer='{"id"'):
+    with contextlib.ExitStack() as stack:
+        fds = [stack.enter_context(connected).fileno() for connected in sockets]
+        return generate('wait-load', str(seconds), request, answer, *map(str, fds), pass_fds=fds)
+
+
+def waiting(scale, publishers, buses=1):
+    with Durable() as server:
+        for number in range(buses):
+            server.ask('PUT', f'/bus/b{number}', server.options)
+        return publish_and_wait(scale.seconds, [server.open_publisher(f'b{number % buses}') for number in range(publishers)])
+
+
+def waiting_for_redis(scale, publishers):
+    with SyncedRedis() as server:
+        sockets = [socket.create_connection(('127.0.0.1', server.port)) for _ in range(publishers)]
+        return publish_and_wait(scale.seconds, sockets, f'*5\r\n$4\r\nXADD\r\n$1\r\nb\r\n$1\r\n*\r\n$1\r\nt\r\n$200\r\n{DATA}\r\n', '$')
+
+
+def read_replays(streams):
+    """Reads until each stream has told that it has replayed a million events."""
+    buffer = bytearray(1 << 20)
+    tails = dict.fromkeys(streams, b'')
+    while tails:
+        for stream in select.select(list(tails), [], [])[0]:
+            length = stream.recv_into(buffer)
+            tails[stream] = tail = tails[stream][-300:] + buffer[max(length - 300, 0):length]
+            if f'"replayedCount":{MILLION}'.encode() in tail:
+                del tails[stream]
+                stream.close()
+            elif length == 0 or b'heartbeat' in tail and b'replay_complete' in tail:
+                raise Failed(f'a replay ends with {tail}')
+
+
+def replay(storage):
+    with Durable(storage, **({'keepBytes': 1 << 30} if storage == 'durable' else {'ringSize': MILLION, 'ringMaxBytes': 1 << 30})) as server:
+        server.fill(MILLION)
+        began = time.monotonic()
+        read_replays([server.open_replay()])
+        return {'events_per_s': MILLION / (time.monotonic() - began)}
+
+
+def beside_replays(scale, readers):
+    """A publisher on another durable bus, while each reader replays a million events."""
+    with Durable(keepBytes=1 << 30) as server:
+        server.fill(MILLION)
+        server.ask('PUT', '/bus/quiet', {'storage': 'durable'})
+        numbers, publisher, before = {}, server.open_publisher('quiet'), server.resident()
+
+        def publish():
+            numbers.update(publish_and_wait(3 * scale.seconds, [publisher]), grown_bytes=server.resident() - before)
+
+        thread = threading.Thread(target=publish)
+        thread.start()
+        read_replays([server.open_replay() for _ in range(readers)])
+        thread.join()
+        return numbers
+
+
+def start_after_a_crash(events):
+    with Durable(keepBytes=2 << 30) as server:
+        server.fill(events)
+        return {'start_ms': 1000 * server.restart()}
+
+
+def beside_a_disk(mode):
+    """A bus in memory and `headway info`, while a durable bus writes to the disk of tests/daemon/disk.c."""
+    with Durable('memory') as server:
+        server.ask('PUT', '/bus/slow', {'storage': 'durable'})
+        server.restart('env', f'LD_PRELOAD={tool("../daemon/libfailing-disk.so")}', f'HEADWAY_DISK={server.folder}')
+        publish_and_wait(0.5, [server.open_publisher()])
+        server.write('mode', mode)
+        command = [os.path.join(os.path.dirname(os.environ['HEADWAYD']), '../cli/headway'), f'--bus-address={server.address}', 'info', 'slow']
+        with server.open_publisher('slow') as slow:
+            slow.sendall(LINE.encode())
+            times = []
+            for _ in range(21):
+                began = time.monotonic()
+                subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+                times.append(time.monotonic() - began)
+            slow.sendall(LINE.encode())
+            numbers = publish_and_wait(3, [server.open_publisher()])
+        server.write('mode', 'well')
+        return {**numbers, 'info_ms': 1000 * statistics.median(times)}
