@@ -20,7 +20,7 @@ import tempfile
 import threading
 import time
 import unittest
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 import gi
@@ -62,6 +62,7 @@ CONFIG = """<busconfig>
 <auth>EXTERNAL</auth>
 <policy context="default"><allow user="*"/><allow own="*"/><allow send_destination="*"/><allow receive_sender="*"/>
 <allow send_type="method_call"/><allow send_requested_reply="true"/></policy>
+<limit name="max_connections_per_user">4096</limit>
 </busconfig>
 """
 
@@ -300,14 +301,14 @@ def ask(connection: http.client.HTTPConnection, method: str, path: str, body: An
 class Stream:
     """A reader over HTTP, on a raw socket."""
 
-    def __init__(self, connected: socket.socket, bus: str, *headers: str, root: str = "session"):
+    def __init__(self, connected: socket.socket, bus: str, *headers: str, root: str = "session", query: str = ""):
         self.socket = connected
         self.socket.settimeout(PATIENCE)
         self.rest = b""
         self.body = b""
         self.is_complete = False  # the final chunk has come
         self.is_at_end = False    # and so has the end of the connection
-        self.socket.sendall("\r\n".join([f"GET /{root}/{bus}/events HTTP/1.1", "Host: localhost", *headers, "", ""]).encode())
+        self.socket.sendall("\r\n".join([f"GET /{root}/{bus}/events{query} HTTP/1.1", "Host: localhost", *headers, "", ""]).encode())
         while b"\r\n\r\n" not in self.rest:
             self.receive()
             if self.is_at_end:
@@ -317,11 +318,11 @@ class Stream:
         self.status = int(self.header.split(" ")[1])
 
     @classmethod
-    def over_unix(cls, path: str, bus: str, *headers: str, root: str = "session") -> Stream:
+    def over_unix(cls, path: str, bus: str, *headers: str, root: str = "session", query: str = "") -> Stream:
         connected = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
         try:
             connected.connect(path)
-            return cls(connected, bus, *headers, root=root)
+            return cls(connected, bus, *headers, root=root, query=query)
         except BaseException:
             connected.close()
             raise
@@ -370,6 +371,15 @@ class Stream:
                 raise AssertionError(f"the stream ended after {len(self.frames())} of {count} frames")
         return self.frames()
 
+    def follow(self) -> Iterator[dict[str, Any]]:
+        """The envelopes as they come, until the stream ends."""
+        while True:
+            frames = self.frames()
+            self.body = self.body.rpartition(b"\n\n")[2]
+            yield from frames
+            if not self.read():
+                return
+
     def close(self) -> None:
         self.socket.close()
 
@@ -415,8 +425,8 @@ class Case(unittest.TestCase):
         self.addCleanup(client.connection.close, None, None)
         return client
 
-    def stream(self, daemon: Daemon, bus: str, *headers: str, root: str = "session") -> Stream:
-        stream = Stream.over_unix(daemon.socket, bus, *headers, root=root)
+    def stream(self, daemon: Daemon, bus: str, *headers: str, root: str = "session", query: str = "") -> Stream:
+        stream = Stream.over_unix(daemon.socket, bus, *headers, root=root, query=query)
         self.addCleanup(stream.close)
         self.assertEqual(stream.status, 200, stream.header)
         return stream

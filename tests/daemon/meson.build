@@ -20,7 +20,7 @@ long_crash_env.set('HEADWAY_CRASHES', '5000')
 
 programs = {'daemon-start': test_env, 'daemon-watch': test_env, 'daemon-stream': test_env, 'daemon-crash': crash_env,
   'daemon-page': test_env,
-  'daemon-durable': test_env, 'daemon-access': test_env}
+  'daemon-durable': test_env, 'daemon-storage': test_env, 'daemon-access': test_env}
 programs += {'daemon-tokens': test_env, 'daemon-shares': test_env}
 # The library of a sanitizer must come first, so that no other one can be preloaded.
 if get_option('b_sanitize') == 'none'
@@ -68,14 +68,17 @@ endif
 
 durable_env = test_env
 durable_env.set('HEADWAY_CRASHES', '200')
-test('daemon-durable-long', python,
-  args: files('test-daemon-durable.py'),
-  env: durable_env,
-  depends: headwayd_exe,
-  suite: 'long',
-  protocol: 'tap',
-  timeout: 3600,
-)
+durable_env.set('HEADWAY_LONG', '1')
+foreach name : ['daemon-durable', 'daemon-storage']
+  test(name + '-long', python,
+    args: files('test-' + name + '.py'),
+    env: durable_env,
+    depends: [headwayd_exe, headway_exe],
+    suite: 'long',
+    protocol: 'tap',
+    timeout: 3600,
+  )
+endforeach
 
 long_access_env = test_env
 long_access_env.set('HEADWAY_LONG', '1')

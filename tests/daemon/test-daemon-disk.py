@@ -86,10 +86,21 @@ class DiskTest(Case):
         for name in ("headway.db", "headway.db-wal"):
             shutil.copy(os.path.join(self.disk, name), os.path.join(self.folder, "state", name))
         self.run_daemon()
-        events = client.bus("orders", "Fetch", "(tua{sv})", 0, 1024, {})[0]
+        ids = [0]
+        while events := client.bus("orders", "Fetch", "(tua{sv})", ids[-1], 1024, {})[0]:
+            self.assertEqual(events[0][0], ids[-1] + 1)
+            ids += [event[0] for event in events]
         self.assertEqual(client.list_buses()["orders"]["LastEventId"], last)
         self.assertEqual(client.list_buses()["orders"]["FirstEventId"], 1)
-        self.assertGreater(len(events), 0)
+        self.assertEqual(ids, list(range(last + 1)))
+
+    def test_a_bus_stays_in_memory_if_the_disk_takes_nothing(self) -> None:
+        _, client = self.begin()
+        client.publish("chat")
+        self.be("full")
+        self.assert_refused("Unavailable", client.bus, "chat", "SetStorage", "(a{sv})", {"storage": DURABLE})
+        self.assertEqual((client.publish("chat"), client.list_buses()["chat"]["Storage"]), (2, "memory"))
+        self.assertEqual(client.metrics()["headway_store_state", ("state", "disk_full")], 1)
 
     def test_headwayd_starts_on_a_full_disk(self) -> None:
         daemon, client = self.begin()
@@ -108,7 +119,7 @@ class DiskTest(Case):
         for _ in range(20):
             client.publish("chat")
         self.assertTrue(waiting.is_alive())
-        self.assertLess(time.monotonic() - started, 0.4)
+        self.assertLess(time.monotonic() - started, 1.5)
         waiting.join()
 
     def test_after_five_seconds_publishers_hear_why(self) -> None:

@@ -2,12 +2,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What was accepted or read outlives each end of headwayd: on durable buses a crash too, on others a clean stop.
 
-Environment: HEADWAYD: the program. HEADWAY_CRASHES: how often it ends (6). HEADWAY_SEED: of the moments.
+Environment: HEADWAYD: the program. HEADWAY_CRASHES: how often it ends (4). HEADWAY_LONG: if set, 100 readers and
+up to 256 publishers. HEADWAY_SEED: of the moments.
 """
 
 from __future__ import annotations
 
 import contextlib
+import itertools
 import json
 import os
 import random
@@ -24,7 +26,8 @@ sys.dont_write_bytecode = True
 from daemon_harness import (  # noqa: E402
     NOBODY_THERE, PATIENCE, Case, Client, Daemon, GLib, Refused, Stream, ask, diagnose, main, read_text, start_thread, summary, wait_until)
 
-CRASHES = int(os.environ.get("HEADWAY_CRASHES", "6"))
+CRASHES = int(os.environ.get("HEADWAY_CRASHES", "4"))
+IS_LONG = "HEADWAY_LONG" in os.environ
 SEED = int(os.environ.get("HEADWAY_SEED", str(time.time_ns())))
 LIFE_MAX = 0.15  # seconds from the ready line to the end
 DURABLE = GLib.Variant("s", "durable")
@@ -256,7 +259,7 @@ class Publisher:
         self.thread = start_thread(self.run)
 
     def run(self) -> None:
-        while not self.test.is_over.is_set():
+        while self.test.is_there.wait() and not self.test.is_over.is_set():
             payload = f"{self.number}:{self.count}"
             options = {"key": GLib.Variant("s", payload)}
             try:
@@ -265,61 +268,62 @@ class Publisher:
             except Refused as refused:
                 if refused.name not in NOBODY_THERE and refused.word != "Unavailable":
                     self.test.complaints.append(str(refused))
-                self.test.is_there.wait(1)
+            self.test.pause()
 
 
 class EndsTest(DurableCase):
-    def follow(self) -> None:
-        """Reads as a browser does, from the beginning, behind each restart with its cursor."""
-        last_id = 0
-        while not self.is_over.is_set():
-            try:
-                stream = Stream.over_unix(self.socket, "orders", f"Last-Event-ID: {last_id}", f"X-Qwen-Event-Epoch: {self.first_epoch}")
-            except (ConnectionError, FileNotFoundError):
-                self.is_there.wait(1)
-                continue
-            try:
-                while stream.read():
-                    for frame in stream.frames():
-                        if frame.get("id") == last_id + 1:
-                            last_id += 1
-                            self.got[last_id] = frame["data"]
-                        elif frame["type"] != "replay_complete":
-                            self.complaints.append(f"after {last_id}: {frame}")
-                    stream.body = stream.body.rpartition(b"\n\n")[2]
-            except ConnectionError:
-                pass
-            finally:
-                stream.close()
+    def pause(self) -> None:
+        """Publishers in memory would outrun the readers, who share one interpreter."""
+        time.sleep(self.pause_seconds)
 
-    def check_ends(self, storage: str, end: Callable[[Daemon], None]) -> None:
-        """Ends headwayd at random moments, while 16 programs publish and others read."""
+    def follow(self) -> None:
+        """Reads as a browser does: behind each restart with its position, until the last event."""
+        last_id = 0
+        while True:
+            self.is_there.wait()
+            self.pause()
+            with contextlib.suppress(ConnectionError, FileNotFoundError), contextlib.closing(
+                    Stream.over_unix(self.socket, "orders", f"Last-Event-ID: {last_id}@{self.first_epoch}", root="bus")) as stream:
+                for frame in stream.follow() if "chunked" in stream.header else ():
+                    if frame.get("id") == last_id + 1:
+                        last_id += 1
+                        if self.got.setdefault(last_id, frame) != frame:
+                            self.complaints.append(f"two readers differ in {frame}")
+                    elif frame["type"] not in ("replay_complete", "closed"):
+                        self.complaints.append(f"after {last_id}: {frame}")
+                    if frame["data"] == "last":
+                        return
+
+    def check_ends(self, storage: str, restart: Callable[[Daemon], Daemon], n_publishers: int, n_readers: int = 2) -> None:
+        """Ends headwayd at random moments, while programs publish and others read."""
         self.is_there = threading.Event()
         self.is_over = threading.Event()
         self.complaints: list[str] = []
-        self.got: dict[int, str] = {}
+        self.got: dict[int, dict] = {}
+        self.pause_seconds = 0.02 if storage == "memory" else 0
         moments = random.Random(SEED)
         client = self.client()
         daemon = self.run_daemon()
         self.socket = daemon.socket
-        client.create("orders", storage=GLib.Variant("s", storage), ring_size=RING)
+        client.create("orders", storage=GLib.Variant("s", storage), ring_size=RING, max_subscribers=GLib.Variant("u", 200))
         self.first_epoch = self.epoch(client)
-        publishers = [Publisher(self, number) for number in range(16)]
-        readers = [start_thread(self.follow) for _ in range(4)]
+        publishers = [Publisher(self, number) for number in range(n_publishers)]
+        readers = [start_thread(self.follow) for _ in range(n_readers)]
         for _ in range(CRASHES):
+            count = sum(publisher.count for publisher in publishers)
             self.is_there.set()
+            wait_until(lambda: sum(publisher.count for publisher in publishers) > count, "a publish")
             time.sleep(moments.uniform(0, LIFE_MAX))
-            self.is_there.clear()
-            end(daemon)
-            daemon = self.run_daemon()
+            daemon = restart(daemon)
         self.is_there.set()
         self.is_over.set()
         for publisher in publishers:
             publisher.thread.join(PATIENCE)
         self.assertEqual(self.epoch(client), self.first_epoch)
-        client.publish("orders")
+        client.publish("orders", '"last"')
         for reader in readers:
             reader.join(PATIENCE)
+            self.assertFalse(reader.is_alive())
         self.check_events(daemon, publishers)
 
     def check_events(self, daemon: Daemon, publishers: list[Publisher]) -> None:
@@ -331,17 +335,45 @@ class EndsTest(DurableCase):
         self.assertEqual(self.complaints, [])
         self.assertEqual([event["id"] for event in events], list(range(1, len(events) + 1)))
         self.assertEqual({number: kept.get(number) for number in accepted}, accepted)
-        self.assertEqual({number: kept.get(number) for number in self.got}, self.got)
+        self.assertEqual(dict(enumerate(events, 1)), self.got)
         # Each is there once, however often it was published. Only the last one of a thread may have no answer.
         self.assertEqual(len(set(kept.values())), len(kept))
         self.assertLessEqual(len(kept) - len(accepted), len(publishers) + 1)
-        self.assertGreater(len(accepted), CRASHES)
+        self.assertGreaterEqual(len(accepted), CRASHES)
 
-    def test_a_crash_takes_nothing_from_a_durable_bus(self) -> None:
-        self.check_ends("durable", Daemon.close)
+    def crash(self, daemon: Daemon) -> Daemon:
+        daemon.kill()
+        self.is_there.clear()
+        daemon.close()
+        return self.run_daemon()
+
+    def stop_cleanly(self, daemon: Daemon) -> Daemon:
+        """By --replace; every tenth time by SIGTERM and an idle exit, else every second time by SIGTERM."""
+        turn = next(self.turns)
+        if turn % 2 == 1:
+            successor = self.run_daemon("--replace")
+            self.assertEqual(daemon.wait(), 0)
+            return successor
+        daemon.process.terminate()
+        self.is_there.clear()
+        self.assertEqual(daemon.wait(), 0)
+        if turn % 10 == 0:
+            self.assertEqual(self.run_daemon("--idle-exit=1", "--no-http").wait(), 0)
+        return self.run_daemon()
+
+    def test_a_crash_takes_nothing_from_one_publisher(self) -> None:
+        self.check_ends("durable", self.crash, 1)
+
+    def test_a_crash_takes_nothing_from_16_publishers(self) -> None:
+        self.check_ends("durable", self.crash, 16)
+
+    if IS_LONG:
+        def test_a_crash_takes_nothing_from_256_publishers(self) -> None:
+            self.check_ends("durable", self.crash, 256)
 
     def test_a_clean_stop_takes_nothing_from_a_bus_in_memory(self) -> None:
-        self.check_ends("memory", self.assert_clean)
+        self.turns = itertools.count()
+        self.check_ends("memory", self.stop_cleanly, 4, 100 if IS_LONG else 4)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,306 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Values, retention, a change of storage, and the files of earlier versions.
+
+Environment: HEADWAYD: the program. HEADWAY_LONG: if set, the loads have their full size.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import json
+import os
+import shutil
+import sqlite3
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+sys.dont_write_bytecode = True
+from daemon_harness import Case, Client, GLib, ask, diagnose, main, start_thread, wait_until  # noqa: E402
+
+IS_LONG = "HEADWAY_LONG" in os.environ
+MIB = 1 << 20
+YES = GLib.Variant("b", True)
+NO_RATES = "".join(f"{who}-{what}-per-second=0\n" for who in ("principal", "uid") for what in ("bytes", "events"))
+
+
+class StorageCase(Case):
+    def begin(self, settings: str = "", **options: Any) -> None:
+        """Starts headwayd, with the bus `b`."""
+        self.options = [f"--config={self.config(NO_RATES + settings)}"]
+        self.daemon = self.run_daemon(*self.options)
+        self.call("PUT", "", options, 201)
+
+    def restart(self, is_crash: bool) -> None:
+        if is_crash:
+            self.daemon.close()
+        else:
+            self.assert_clean(self.daemon)
+        self.daemon = self.run_daemon(*self.options)
+
+    def call(self, method: str, path: str = "", body: Any = None, status: int = 200, bus: str = "b", **headers: str) -> Any:
+        with contextlib.closing(self.daemon.http()) as connection:
+            got, answer = ask(connection, method, f"/bus/{bus}{path}", body, **headers)
+        self.assertEqual(got, status, answer)
+        return answer
+
+    def post(self, *events: dict[str, Any], **arguments: Any) -> Any:
+        lines = "".join(json.dumps({"topic": "t", "data": 1, **event}) + "\n" for event in events)
+        return self.call("POST", "/events", lines.encode(), Content_Type="application/x-ndjson", **arguments)
+
+    def follow(self, query: str, bus: str = "b") -> Iterator[dict[str, Any]]:
+        return self.stream(self.daemon, bus, root="bus", query=query).follow()
+
+    def replay(self, query: str = "?after=0", bus: str = "b") -> list[Any]:
+        """The ids of the events, and in their place the reasons of the gaps."""
+        frames = itertools.takewhile(lambda frame: frame["type"] != "replay_complete", self.follow(query, bus))
+        return [frame.get("id") or frame["data"]["reason"] for frame in frames]
+
+    def values(self, query: str = "") -> dict[str, Any]:
+        return {event["topic"]: event["data"] for event in self.call("GET", "/values" + query)}
+
+    @contextlib.contextmanager
+    def meanwhile(self, work: Callable[[], Any]) -> Iterator[None]:
+        is_over, has_ended = threading.Event(), threading.Event()
+
+        def repeat() -> None:
+            while not is_over.is_set():
+                work()
+            has_ended.set()
+
+        thread = start_thread(repeat)
+        try:
+            yield
+        finally:
+            is_over.set()
+            thread.join()
+        self.assertTrue(has_ended.is_set())
+
+
+def value(topic: str, data: Any) -> dict[str, Any]:
+    return {"topic": topic, "data": data, "retain": True}
+
+
+class ValuesTest(StorageCase):
+    def check_restart(self, storage: str) -> None:
+        self.begin(storage=storage, ringSize=1)
+        self.post(value("track", "old"), value("gone", 1), {**value("track", "Blue"), "key": "k"}, value("gone", None), {})
+        self.call("PUT", "/snapshot", {"volume": 11}, 204)
+        self.post({})
+        before = self.call("GET", "/values")
+        self.restart(is_crash=storage == "durable")
+        self.assertEqual(self.values(), {"track": "Blue"})
+        self.assertEqual([next(self.follow("?values=1"))], before)
+        self.assertEqual(self.stream(self.daemon, "b", query="?snapshot=1").read_frames(1)[0]["data"]["volume"], 11)
+        self.assertEqual(self.post({**value("track", "Blue"), "key": "k"}), {"firstId": 3, "lastId": 3, "count": 1, "duplicates": 1})
+
+    def test_values_keys_and_snapshot_of_a_durable_bus_outlive_a_crash(self) -> None:
+        self.check_restart("durable")
+
+    def test_values_keys_and_snapshot_in_memory_outlive_a_clean_stop(self) -> None:
+        self.check_restart("memory")
+
+    def test_fetch_brings_the_values_page_by_page(self) -> None:
+        self.begin(ringSize=1)
+        client = self.client()
+        for topic in "abca":
+            client.bus("b", "Publish", "(ssa{sv})", topic, "1", {"retain": YES})
+            client.publish("b")
+        pages = [[event[0] for event in client.bus("b", "Fetch", "(tua{sv})", after, 2, {"values": YES})[0]] for after in (0, 5, 7)]
+        self.assertEqual(pages, [[3, 5], [7], []])
+        self.assertEqual(self.values("?topic=c"), {"c": 1})
+
+    def test_a_principal_may_hold_5000_values(self) -> None:
+        self.begin()
+        self.post(*(value(f"t{number}", 1) for number in range(5000)))
+        answer = self.post(value("more", 1), status=413)
+        self.assertEqual((answer["code"], answer["limit"]), ("quota_exceeded", 5000))
+
+    def test_readers_that_join_under_load_end_with_the_right_values(self) -> None:
+        count = 1000 if IS_LONG else 40
+        self.begin("http-max-connections=2000\nwriter-idle-timeout-ms=0\n", maxSubscribers=count)
+        numbers, client = itertools.count(1), self.client()
+        self.post(*(value(f"t{number}", next(numbers)) for number in range(count)))
+
+        def publish() -> None:
+            number = next(numbers)
+            client.bus("b", "Publish", "(ssa{sv})", f"t{number * number % count}", str(number), {"retain": YES})
+
+        with self.meanwhile(publish):
+            streams = [self.stream(self.daemon, "b", root="bus", query="?values=1") for _ in range(count)]
+        last, expected = self.post({"type": "end"})["lastId"], self.values()
+        for stream in streams:
+            frames = list(itertools.takewhile(lambda frame: frame["type"] != "end", stream.follow()))
+            ids = [frame.get("id") for frame in frames]
+            start = int(stream.header.partition("Headway-Last-Id: ")[2].split()[0])
+            self.assertEqual(ids[ids.index(None) + 1:], list(range(start + 1, last)))
+            self.assertEqual(len(set(ids)), len(ids))
+            self.assertEqual({frame["topic"]: frame["data"] for frame in frames if "id" in frame}, expected)
+
+    def test_a_line_with_a_reused_key_is_refused_alone(self) -> None:
+        self.begin()
+        answer = self.post({}, {"key": "k"}, {"key": "k"}, {"key": "k", "principal": "other"}, {"key": "k", "data": 2}, status=422)
+        self.assertEqual((answer["line"], answer["published"], answer["duplicates"], answer["lastId"]), (5, 4, 1, 3))
+
+
+class RetentionTest(StorageCase):
+    def test_events_expire_in_every_storage_and_values_stay(self) -> None:
+        self.begin(storage="durable", keepSeconds=2)
+        self.call("PUT", "", {"keepSeconds": 2}, 201, bus="memory")
+        self.call("PUT", "", {"keepSeconds": 600, "storage": "durable"}, 201, bus="longer")
+        for bus in ("b", "memory", "longer"):
+            self.post(value("track", 1), {}, {}, bus=bus)
+        expiry = time.monotonic() + 2
+        self.restart(is_crash=False)
+        time.sleep(max(0.0, expiry - time.monotonic()))
+        for bus in ("b", "memory"):
+            self.assertEqual([self.replay(query, bus) for query in ("?after=0", "?after=1", "?values=1")], [[], ["retention"], [1]])
+        self.assertEqual(self.replay(bus="longer"), [1, 2, 3])
+        wait_until(lambda: self.call("GET")["storeBytes"] == 0, "the deletion")
+
+    def test_keep_bytes_bounds_the_ring_too(self) -> None:
+        self.begin(storage="durable", keepBytes=MIB)
+        self.post(value("track", 1))
+        self.call("POST", "/events", [{"topic": "t", "data": "x" * 1000}] * 3000)
+        for _ in range(2):
+            frames = itertools.takewhile(lambda frame: "id" in frame, self.follow("?after=0"))
+            self.assertTrue(0.9 * MIB < sum(len(json.dumps(frame, separators=",:")) for frame in frames) <= MIB)
+            self.assertEqual((self.replay("?after=1")[0], self.values()), ("retention", {"track": 1}))
+            self.restart(is_crash=True)
+
+    def test_the_files_stay_within_store_max_bytes(self) -> None:
+        """Events of 2 KB in rows of their own fill only half of each page."""
+        bound = (32 if IS_LONG else 4) * MIB
+        self.begin(f"store-max-bytes={bound}\n", storage="durable", keepBytes=bound // 2)
+        self.call("PUT", "", {"storage": "durable", "keepBytes": bound // 4}, 201, bus="quiet")
+        self.post(*[{}] * 100, bus="quiet")
+        sizes, client = [], self.client()
+
+        def measure() -> None:
+            sizes.append(sum(os.stat(f"{self.folder}/state/headway.db{end}").st_blocks * 512 for end in ("", "-wal")))
+            time.sleep(0.01)
+
+        with self.meanwhile(measure):
+            for _ in range(bound // 3500):
+                client.publish("b", json.dumps("x" * 1950))
+            self.post(*[{"data": "x" * 1000}] * (bound // 1000))
+        diagnose(f"at most {max(sizes)} of {bound} bytes")
+        self.assertTrue(bound * 3 // 4 < max(sizes) <= bound)
+        self.assertEqual(len(self.replay(bus="quiet")), 100)
+        self.assertEqual(self.post({"data": "x" * 700_000}, status=200 if IS_LONG else 413).get("limit"), None if IS_LONG else bound // 16)
+
+    def test_a_closed_bus_is_read_to_its_end_and_then_deleted(self) -> None:
+        self.begin("drain-window-ms=60000\n", storage="durable", ringSize=1)
+        stream = self.stream(self.daemon, "b", root="bus")
+        self.post({**value("track", 1), "key": "k"}, *[{"data": "x" * 1000}] * 2000)
+        self.call("DELETE", status=204)
+        self.assertEqual([frame["id"] for frame in stream.follow() if "id" in frame], list(range(1, 2003)))
+        stream.close()
+        self.restart(is_crash=False)
+        self.assert_clean(self.daemon)
+        with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
+            self.assertEqual(file.execute("SELECT count (*) FROM commits").fetchone(), (0,))
+            self.assertEqual([name for name, in file.execute("SELECT name FROM records")], ["closed/b", "floor", "head/serial"])
+
+
+class ChangeTest(StorageCase):
+    def test_ring_values_and_keys_move_to_the_disk_and_back(self) -> None:
+        self.begin()
+        self.post({**value("track", 1), "key": "k"}, *[{"data": "x" * 50_000}] * 99)
+        epoch = self.call("GET")["epoch"]
+        for storage in ("durable", "memory"):
+            self.assertEqual(self.call("PATCH", "", {"storage": storage})["storage"], storage)
+            self.restart(is_crash=storage == "durable")
+            self.assertEqual((self.call("GET")["epoch"], self.replay(), self.values()), (epoch, list(range(1, 101)), {"track": 1}))
+            self.assertEqual(self.post({**value("track", 1), "key": "k"})["duplicates"], 1)
+
+    def test_publishers_and_readers_notice_nothing(self) -> None:
+        self.begin()
+        reader, client, ids = self.follow("?after=0"), self.client(), []
+        with self.meanwhile(lambda: ids.append(client.publish("b"))):
+            for storage in ("durable", "memory") * 10:
+                self.call("PATCH", "", {"storage": storage})
+        self.assertEqual(ids, list(range(1, len(ids) + 1)))
+        self.assertEqual([frame.get("id") for frame in itertools.islice(reader, len(ids) + 1)], [None, *ids])
+        self.restart(is_crash=True)
+        self.assertGreater(client.publish("b"), ids[-1])
+
+    def test_less_retention_holds_when_the_answer_comes(self) -> None:
+        self.begin(storage="durable")
+        self.post(*[{"data": "x" * 50_000}] * 50)
+        self.assertLessEqual(self.call("PATCH", "", {"keepBytes": MIB})["storeBytes"], MIB)
+
+    def test_a_refused_change_leaves_the_bus_as_it_was(self) -> None:
+        self.begin()
+        before = self.call("GET")
+        for options, status in ({"ringSize": 5}, 400), ({"keepBytes": MIB}, 400), ({"storage": "durable", "keepBytes": 4096 * MIB}, 413):
+            self.call("PATCH", "", options, status)
+        self.assertEqual(self.call("GET"), before)
+
+
+class FilesTest(StorageCase):
+    """tests/daemon/state/README.md says what each folder holds."""
+
+    def start_with(self, name: str) -> Client:
+        shutil.copytree(os.path.join(os.path.dirname(__file__), "state", name), f"{self.folder}/state")
+        self.options = []
+        self.daemon = self.run_daemon()
+        self.restart(is_crash=False)
+        client = self.client()
+        client.create("closed")
+        self.assertEqual((client.publish("chat"), client.publish("closed"), client.list_buses()["chat"]["RingSize"]), (4, 3, 77))
+        self.assertEqual(sorted(os.listdir(f"{self.folder}/state")), ["current", "headway.db", "headway.db-wal", "lock"])
+        self.assertNotIn("WARNING", self.daemon.errors())
+        return client
+
+    def check_events(self, name: str) -> None:
+        self.start_with(name)
+        self.assertEqual([frame["data"] for frame in itertools.islice(self.follow("?after=0"), 3)], [1, "é", {"topic": [3]}])
+        self.assertEqual(self.post({})["lastId"], 4)
+
+    def test_the_table_of_buses_is_taken_over(self) -> None:
+        self.start_with("table")
+
+    def test_format_1_is_read(self) -> None:
+        self.check_events("format-1")
+
+    def test_format_2_is_read(self) -> None:
+        self.check_events("format-2")
+        self.assertEqual(self.values(), {"a.b": {"topic": [3]}})
+
+    def test_a_later_format_ends_the_start(self) -> None:
+        self.begin()
+        self.assert_clean(self.daemon)
+        with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
+            file.execute("PRAGMA user_version = 3")
+        self.assert_fails(self.start(log="second"), 1, "later version")
+
+    def test_a_restored_copy_begins_a_new_epoch(self) -> None:
+        self.begin(storage="durable")
+        self.post({})
+        self.restart(is_crash=False)
+        shutil.copy(f"{self.folder}/state/headway.db", self.folder)
+        self.post({})
+        epoch = self.call("GET")["epoch"]
+        self.assert_clean(self.daemon)
+        shutil.copy(f"{self.folder}/headway.db", f"{self.folder}/state")
+        self.daemon = self.run_daemon()
+        last = self.post({})["lastId"]
+        self.assertNotEqual(self.call("GET")["epoch"], epoch)
+        self.assertEqual(self.replay(), [1, "restart", last])
+
+    def test_no_event_in_memory_reaches_the_state_directory(self) -> None:
+        self.begin()
+        self.post({**value("secret", "secret"), "key": "secret"})
+        self.call("PUT", "/snapshot", {"secret": 1}, 204)
+        self.restart(is_crash=False)
+        for name in os.listdir(f"{self.folder}/state"):
+            with open(f"{self.folder}/state/{name}", "rb") as file:
+                self.assertNotIn(b"secret", file.read())
+
+
+if __name__ == "__main__":
+    main()
