@@ -75,7 +75,10 @@ struct _HwSqlite
   sqlite3 *db;                            /* owned */
   sqlite3_stmt *statements[N_STATEMENTS]; /* owned */
   guint64 max_bytes;
-  guint64 wal_bytes;   /* since the last checkpoint */
+  guint64 wal_bytes;  /* since the last checkpoint */
+  guint64 file_bytes; /* of the database, when it was measured */
+  guint64 free_bytes;
+  guint64 unmeasured;  /* bytes that have changed since then, at most */
   gboolean is_copying; /* no checkpoint may change the database */
 };
 
@@ -180,8 +183,10 @@ static int
 on_committed (void *data, sqlite3 *db, const char *name, int n_pages)
 {
   HwSqlite *self = data;
+  guint64 bytes = (guint64) n_pages * PAGE_BYTES;
 
-  self->wal_bytes = (guint64) n_pages * PAGE_BYTES;
+  self->unmeasured += bytes > self->wal_bytes ? bytes - self->wal_bytes : bytes;
+  self->wal_bytes = bytes;
   if (!self->is_copying && (self->wal_bytes >= CHECKPOINT_BYTES || is_wal_full (self)))
     checkpoint (self, SQLITE_CHECKPOINT_PASSIVE);
   return SQLITE_OK;
@@ -260,6 +265,7 @@ hw_sqlite_open (const char *path, gboolean is_durable, GError **error)
   g_autoptr (HwSqlite) self = g_new0 (HwSqlite, 1);
 
   self->max_bytes = G_MAXUINT64;
+  self->unmeasured = CHECKPOINT_BYTES;
   return set_up (self, path, is_durable, error) ? g_steal_pointer (&self) : NULL;
 }
 
@@ -279,11 +285,15 @@ hw_sqlite_set_max_bytes (HwSqlite *self, guint64 max_bytes)
 guint64
 hw_sqlite_measure (HwSqlite *self, guint64 *used)
 {
-  guint64 bytes = select_number (self->statements[PAGES]) * PAGE_BYTES;
-  guint64 free_bytes = select_number (self->statements[FREE_PAGES]) * PAGE_BYTES;
-
-  *used = bytes - MIN (free_bytes, bytes);
-  return bytes + self->wal_bytes;
+  /* SQLite compiles these pragmas anew for each use, which would slow down small commits. */
+  if (self->unmeasured >= MIN (CHECKPOINT_BYTES, self->max_bytes / 256))
+    {
+      self->file_bytes = select_number (self->statements[PAGES]) * PAGE_BYTES;
+      self->free_bytes = select_number (self->statements[FREE_PAGES]) * PAGE_BYTES;
+      self->unmeasured = 0;
+    }
+  *used = self->file_bytes - MIN (self->free_bytes, self->file_bytes);
+  return self->file_bytes + self->wal_bytes;
 }
 
 gboolean
@@ -529,6 +539,7 @@ hw_sqlite_sweep (HwSqlite *self, const HwHead *head, gboolean *has_more, GError 
   if (!run (self, bind_log (self, SWEEP, head->number, head->first_id), error))
     return FALSE;
   *has_more = sqlite3_changes (self->db) == SWEPT_ROWS;
+  self->unmeasured = CHECKPOINT_BYTES;
   return TRUE;
 }
 

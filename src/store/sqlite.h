@@ -27,7 +27,8 @@ void hw_sqlite_free (HwSqlite *self);
 
 /* Keeps the file and its write-ahead log within @max_bytes together (decision 109). */
 void hw_sqlite_set_max_bytes (HwSqlite *self, guint64 max_bytes);
-/* Bytes of both files. @used: (out): those in the database that are not free for new rows. */
+/* Bytes of both files, roughly. @used: (out): those in the database that are not free for new rows.
+ */
 guint64 hw_sqlite_measure (HwSqlite *self, guint64 *used);
 
 gboolean hw_sqlite_begin (HwSqlite *self, GError **error);

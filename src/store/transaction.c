@@ -86,7 +86,6 @@ write_all (HwTransaction *self, HwSqlite *sqlite, GError **error)
   for (guint i = 0; i < self->parts->len; i++)
     if (!write_part (g_ptr_array_index (self->parts, i), heads, sqlite, error))
       return FALSE;
-  self->file_bytes = hw_sqlite_measure (sqlite, &self->used_bytes);
   return hw_sqlite_write_records (sqlite, heads, error);
 }
 
@@ -94,6 +93,9 @@ gboolean
 hw_transaction_commit (HwTransaction *self, HwSqlite *sqlite, GError **error)
 {
   hw_sqlite_set_max_bytes (sqlite, self->max_bytes);
-  return hw_sqlite_begin (sqlite, error) &&
-         hw_sqlite_end (sqlite, write_all (self, sqlite, error), error);
+  if (!hw_sqlite_begin (sqlite, error) ||
+      !hw_sqlite_end (sqlite, write_all (self, sqlite, error), error))
+    return FALSE;
+  self->file_bytes = hw_sqlite_measure (sqlite, &self->used_bytes);
+  return TRUE;
 }

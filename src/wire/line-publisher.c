@@ -78,7 +78,7 @@ struct _HwLinePublisher
   gboolean has_bus; /* the bus was open once */
   gboolean is_opening;
   gboolean is_running;
-  gboolean has_more;      /* the last turn ended before its work */
+  gboolean has_more;      /* another turn is due */
   gboolean is_input_over; /* no byte follows */
   gboolean is_exhausted;  /* no line follows */
   gboolean is_over;       /* no answer follows */
@@ -153,11 +153,12 @@ publisher_unref (HwLinePublisher *self)
   g_free (self);
 }
 
+/* A flag spares the system call that g_source_set_ready_time() makes. */
 static void
 wake (HwLinePublisher *self)
 {
-  if (self->source != NULL && !self->is_running)
-    g_source_set_ready_time (self->source, 0);
+  if (!self->is_running)
+    self->has_more = TRUE;
 }
 
 static void
@@ -609,6 +610,14 @@ step (HwLinePublisher *self)
   return FALSE;
 }
 
+/* Lines gather while the only flight waits for the disk, so that the next sync takes them all. */
+static gboolean
+is_gathering (HwLinePublisher *self)
+{
+  return get_flight_lines (self) == DURABLE_FLIGHT &&
+         self->input.end - self->input.start < FLIGHT_BYTES;
+}
+
 static HwLinesState
 get_state (HwLinePublisher *self)
 {
@@ -616,8 +625,9 @@ get_state (HwLinePublisher *self)
     return HW_LINES_FINISHED;
   if (self->has_more)
     return HW_LINES_BUSY;
-  return self->is_input_over || self->held != NULL || !has_window (self) ? HW_LINES_WAITING
-                                                                         : HW_LINES_HUNGRY;
+  if (self->is_input_over || self->held != NULL)
+    return HW_LINES_WAITING;
+  return has_window (self) || is_gathering (self) ? HW_LINES_HUNGRY : HW_LINES_WAITING;
 }
 
 void
@@ -634,11 +644,18 @@ hw_line_publisher_run (HwLinePublisher *self)
   self->is_running = FALSE;
 
   has_due = self->held != NULL && !self->is_opening;
-  g_source_set_ready_time (self->source, self->has_more ? 0 : has_due ? self->due_us : -1);
+  g_source_set_ready_time (self->source, has_due ? self->due_us : -1);
   if (!self->has_more && self->input.size > IDLE_INPUT_BYTES)
     hw_line_buffer_trim (&self->input);
   self->klass->turn_done (self->user_data, get_state (self));
   publisher_unref (self);
+}
+
+static gboolean
+prepare (GSource *source, int *timeout)
+{
+  *timeout = -1;
+  return ((TurnSource *) source)->publisher->has_more;
 }
 
 static gboolean
@@ -655,7 +672,7 @@ hw_line_publisher_new (const HwLinePublisherOptions *options,
                        const HwLinePublisherClass *klass,
                        gpointer user_data)
 {
-  static GSourceFuncs funcs = { .dispatch = dispatch };
+  static GSourceFuncs funcs = { .prepare = prepare, .dispatch = dispatch };
   HwLinePublisher *self = g_new0 (HwLinePublisher, 1);
 
   self->ref_count = 1;
