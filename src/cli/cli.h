@@ -127,6 +127,7 @@ int hw_cli_get (HwCli *cli, char **argv);
 int hw_cli_handle (HwCli *cli, char **argv);
 int hw_cli_buses (HwCli *cli, char **argv);
 int hw_cli_create (HwCli *cli, char **argv);
+int hw_cli_set (HwCli *cli, char **argv);
 int hw_cli_info (HwCli *cli, char **argv);
 int hw_cli_close (HwCli *cli, char **argv);
 int hw_cli_backup (HwCli *cli, char **argv);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway create NAME`: creates a bus. */
+/* `headway create NAME` and `headway set NAME`: the two commands that take the options of a bus. */
 #include "config.h"
 
 #include "base/limits.h"
@@ -53,53 +53,75 @@ collect_options (char **texts, GVariant **options, GError **error)
 }
 
 static int
-create (HwCli *cli, const char *name, char **texts, gboolean json)
+send_options (HwCli *cli, gboolean is_change, const char *name, char **texts, gboolean json)
 {
   g_autoptr (GVariant) options = NULL;
   g_autoptr (GError) error = NULL;
 
-  if (!collect_options (texts, &options, &error) ||
-      !headway_client_create_bus (hw_cli_get_client (cli), name, options, NULL, &error))
+  if (!collect_options (texts, &options, &error))
+    return hw_cli_fail (error);
+  if (is_change && g_variant_n_children (options) == 0)
+    {
+      hw_cli_say (_ ("set needs --storage, --keep-bytes or --keep-seconds"));
+      return HW_CLI_EXIT_USAGE;
+    }
+  if (is_change ? !headway_client_set_storage (hw_cli_get_client (cli), name, options, NULL, &error)
+                : !headway_client_create_bus (hw_cli_get_client (cli), name, options, NULL, &error))
     return hw_cli_fail (error);
   return json ? hw_cli_bus_info_show (cli, name, TRUE) : HW_CLI_EXIT_OK;
 }
 
-int
-hw_cli_create (HwCli *cli, char **argv)
+static const char *
+get_placeholder (const HwBusOptionSpec *spec)
 {
-  const HwCliSyntax syntax = {
-    "create",
-    "NAME",
-    _ ("Create a bus. Options that are left out have the values of the daemon's settings."),
-    NULL,
-    1,
-    1
-  };
+  if (spec->words != NULL)
+    return N_ ("KIND");
+  return g_str_has_suffix (spec->key, "-bytes") ? N_ ("BYTES") : N_ ("NUMBER");
+}
+
+static int
+run (HwCli *cli, char **argv, gboolean is_change, const char *summary)
+{
+  const HwCliSyntax syntax = { is_change ? "set" : "create", "NAME", summary, NULL, 1, 1 };
   const HwBusOptionSpec *specs = hw_bus_option_specs ();
   char *texts[N_BUS_OPTIONS] = { NULL };
   GOptionEntry entries[N_BUS_OPTIONS + 2] = { 0 };
   gboolean json = FALSE;
   g_auto (GStrv) words = NULL;
   int status = HW_CLI_EXIT_USAGE;
+  guint n = 0;
 
   g_assert (specs[N_BUS_OPTIONS].key == NULL);
 
   for (gsize i = 0; i < N_BUS_OPTIONS; i++)
-    entries[i] = (GOptionEntry){ specs[i].key,
-                                 0,
-                                 0,
-                                 G_OPTION_ARG_STRING,
-                                 &texts[i],
-                                 descriptions[i],
-                                 specs[i].words != NULL ? N_ ("KIND")
-                                 : specs[i].is_uint64   ? N_ ("BYTES")
-                                                        : N_ ("NUMBER") };
-  entries[N_BUS_OPTIONS] = (GOptionEntry){
-    "json", 0, 0, G_OPTION_ARG_NONE, &json, N_ ("Print the new bus as a JSON object"), NULL
-  };
+    if (!is_change || hw_bus_option_is_of_storage (&specs[i]))
+      entries[n++] = (GOptionEntry){ specs[i].key,
+                                     0,
+                                     0,
+                                     G_OPTION_ARG_STRING,
+                                     &texts[i],
+                                     descriptions[i],
+                                     get_placeholder (&specs[i]) };
+  entries[n] =
+    (GOptionEntry){ "json", 0, 0, G_OPTION_ARG_NONE, &json, N_ ("Print the bus as a JSON object"),
+                    NULL };
   if (hw_cli_parse (cli, &syntax, entries, argv, &words))
-    status = create (cli, words[0], texts, json);
+    status = send_options (cli, is_change, words[0], texts, json);
   for (gsize i = 0; i < N_BUS_OPTIONS; i++)
     g_free (texts[i]);
   return status;
+}
+
+int
+hw_cli_create (HwCli *cli, char **argv)
+{
+  return run (
+    cli, argv, FALSE,
+    _ ("Create a bus. Options that are left out have the values of the daemon's settings."));
+}
+
+int
+hw_cli_set (HwCli *cli, char **argv)
+{
+  return run (cli, argv, TRUE, _ ("Change where a living bus keeps its events, and how many."));
 }

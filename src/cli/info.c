@@ -13,13 +13,18 @@ static const struct
 {
   const char *json_name;
   const char *property;
-  gsize offset; /* in HwCliBusInfo */
+  gsize offset;         /* in HwCliBusInfo */
+  gboolean is_optional; /* JSON leaves out 0 */
 } numbers[] = {
   { "lastEventId", "last-event-id", G_STRUCT_OFFSET (HwCliBusInfo, last_event_id) },
   { "firstEventId", "first-event-id", G_STRUCT_OFFSET (HwCliBusInfo, first_event_id) },
   { "ringSize", "ring-size", G_STRUCT_OFFSET (HwCliBusInfo, ring_size) },
   { "ringBytes", "ring-bytes", G_STRUCT_OFFSET (HwCliBusInfo, ring_bytes) },
   { "subscribers", "subscriber-count", G_STRUCT_OFFSET (HwCliBusInfo, subscribers) },
+  { "keepSeconds", "keep-seconds", G_STRUCT_OFFSET (HwCliBusInfo, keep_seconds), TRUE },
+  { "keepBytes", "keep-bytes", G_STRUCT_OFFSET (HwCliBusInfo, keep_bytes), TRUE },
+  { "storeBytes", "store-bytes", G_STRUCT_OFFSET (HwCliBusInfo, store_bytes), TRUE },
+  { "firstEventTime", "first-event-time", G_STRUCT_OFFSET (HwCliBusInfo, first_event_time), TRUE },
 };
 
 /* --- Handlers ------------------------------------------------------------------------------- */
@@ -124,6 +129,10 @@ hw_cli_bus_info_init (HwCliBusInfo *info, GVariant *properties)
       else
         g_variant_lookup (properties, numbers[i].property, "t", number);
     }
+  if (g_strcmp0 (info->storage, "memory") == 0)
+    info->keep_bytes = info->first_event_time = 0;
+  else
+    g_variant_lookup (properties, "store-state", "s", &info->store_state);
 }
 
 void
@@ -133,6 +142,7 @@ hw_cli_bus_info_clear (HwCliBusInfo *info)
   g_clear_pointer (&info->epoch, g_free);
   g_clear_pointer (&info->handlers, g_ptr_array_unref);
   g_clear_pointer (&info->storage, g_free);
+  g_clear_pointer (&info->store_state, g_free);
 }
 
 static void
@@ -154,8 +164,14 @@ hw_cli_bus_info_append_json (const HwCliBusInfo *info, GString *json)
   g_string_append (json, ",\"storage\":");
   append_nullable (json, info->storage);
   for (gsize i = 0; i < G_N_ELEMENTS (numbers); i++)
-    g_string_append_printf (json, ",\"%s\":%" G_GUINT64_FORMAT, numbers[i].json_name,
-                            G_STRUCT_MEMBER (guint64, info, numbers[i].offset));
+    {
+      guint64 number = G_STRUCT_MEMBER (guint64, info, numbers[i].offset);
+
+      if (number > 0 || !numbers[i].is_optional)
+        g_string_append_printf (json, ",\"%s\":%" G_GUINT64_FORMAT, numbers[i].json_name, number);
+    }
+  if (info->store_state != NULL)
+    append_nullable (g_string_append (json, ",\"storeState\":"), info->store_state);
   if (info->handlers != NULL)
     append_handlers (info->handlers, json);
   g_string_append_c (json, '}');
@@ -201,6 +217,21 @@ describe_handler (const HandlerInfo *handler, GString *text)
     g_string_append_printf (text, ": %s", state);
 }
 
+static void
+describe_store (const HwCliBusInfo *info, GString *text)
+{
+  g_autofree char *bytes = g_format_size_full (info->store_bytes, G_FORMAT_SIZE_IEC_UNITS);
+  g_autofree char *most = g_format_size_full (info->keep_bytes, G_FORMAT_SIZE_IEC_UNITS);
+  g_autofree char *state = hw_cli_neutralise (info->store_state, -1);
+  g_autoptr (GDateTime) first =
+               g_date_time_new_from_unix_local ((gint64) (info->first_event_time / G_USEC_PER_SEC));
+  g_autofree char *time = first != NULL ? g_date_time_format (first, "%F %T") : NULL;
+
+  if (info->first_event_time > 0 && time != NULL)
+    g_string_append_printf (text, _ ("oldest event %s\n"), time);
+  g_string_append_printf (text, _ ("on the disk  %s of %s, state %s\n"), bytes, most, state);
+}
+
 static char *
 describe (const HwCliBusInfo *info)
 {
@@ -215,6 +246,10 @@ describe (const HwCliBusInfo *info)
   g_string_append_printf (text, _ ("storage      %s\n"), storage);
   g_string_append_printf (text, _ ("last event   %s\n"), HW_CLI_NUMBER (info->last_event_id));
   g_string_append_printf (text, _ ("first kept   %s\n"), HW_CLI_NUMBER (info->first_event_id));
+  if (info->store_state != NULL)
+    describe_store (info, text);
+  if (info->keep_seconds > 0)
+    g_string_append_printf (text, _ ("kept for     %s s\n"), HW_CLI_NUMBER (info->keep_seconds));
   g_string_append_printf (text, _ ("ring size    %s events\n"), HW_CLI_NUMBER (info->ring_size));
   g_string_append_printf (text, _ ("ring holds   %s\n"), bytes);
   g_string_append_printf (text, _ ("subscribers  %s"), HW_CLI_NUMBER (info->subscribers));

@@ -24,7 +24,12 @@ typedef struct
   guint64 ring_size;   /* events */
   guint64 ring_bytes;  /* event size */
   guint64 subscribers; /* now */
-  GPtrArray *handlers; /* owned, nullable: for info.c */
+  guint64 keep_seconds;
+  guint64 keep_bytes; /* this and the next three: not of a bus in memory */
+  guint64 store_bytes;
+  guint64 first_event_time; /* microseconds since 1970 */
+  char *store_state;        /* owned, nullable */
+  GPtrArray *handlers;      /* owned, nullable: for info.c */
   guint more_handlers;
 } HwCliBusInfo;
 

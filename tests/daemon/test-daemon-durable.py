@@ -175,8 +175,11 @@ class DurableTest(DurableCase):
             elif part == "start":
                 daemon = self.run_daemon(state=state)
             else:
-                output = subprocess.run(["sh", "-ec", part], env=environment, cwd=self.folder, check=True, stdout=subprocess.PIPE, text=True).stdout
-        self.assertRegex(output, r'^1 .* sold .*\{"item": 7\}')
+                output += subprocess.run(["sh", "-ec", part], env=environment, cwd=self.folder, check=True, stdout=subprocess.PIPE, text=True).stdout
+        self.assertEqual(len(re.findall(r'^1 .* sold .*\{"item": 7\}', output, re.MULTILINE)), 2, output)
+        self.assertEqual(output.count("Blue in Green"), 2, output)
+        self.assertRegex(output, r"oldest event 2.*\non the disk  1\d\d.bytes of 953.7.MiB, state ok\nkept for     86400 s")
+        self.assertIn("\n2\n2\n", output)
 
     def test_a_backup_is_whole_while_others_publish(self) -> None:
         self.run_daemon()

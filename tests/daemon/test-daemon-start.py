@@ -122,7 +122,7 @@ class CommandLineTest(Case):
                     assert process.stdout is not None
                     self.assertIn(f"unix:{runtime}/http.sock", process.stdout.readline())
                     machine = "" if "--system" in arguments else read_text("/etc/machine-id").strip()
-                wait_until(lambda: os.path.exists(f"{state}/{machine}/headway.db"), "the database")
+                    wait_until(lambda: os.path.exists(f"{state}/{machine}/headway.db"), "the database")
                     self.assertEqual(mode_of(runtime), 0o700)
                     process.terminate()
                     self.assertEqual(process.wait(30), 0)
@@ -960,12 +960,12 @@ class SettingsTest(Case):
 
 
 class FullDiskTest(Case):
-    """A daemon on a file system of 64 KiB, in a mount namespace of its own."""
+    """A daemon on a file system of 2 MiB, in a mount namespace of its own."""
 
     def mount(self) -> list[str]:
         """The words before a command that sees the small file system."""
         os.mkdir(f"{self.folder}/state")
-        script = f"mount -t tmpfs -o size=64k none {self.folder}/state && echo mounted && exec sleep infinity"
+        script = f"mount -t tmpfs -o size=2m none {self.folder}/state && echo mounted && exec sleep infinity"
         holder = subprocess.Popen(["unshare", "--mount", "sh", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         self.addCleanup(holder.wait)
         self.addCleanup(holder.kill)
@@ -974,6 +974,18 @@ class FullDiskTest(Case):
         if holder.stdout.readline() != "mounted\n":
             self.skipTest("no small file system can be mounted here")
         return ["nsenter", f"--mount=/proc/{holder.pid}/ns/mnt"]
+
+    def test_a_durable_bus_fills_the_disk_and_gets_room_again(self) -> None:
+        daemon = self.run_daemon(wrapper=self.mount())
+        client, ids, large = self.client(), [], '"' + "x" * 100_000 + '"'
+        with open(f"/proc/{daemon.pid}/root{self.folder}/state/filler", "wb", buffering=0) as filler:
+            filler.write(bytes(1 << 20))
+            client.create("orders", storage=GLib.Variant("s", "durable"), ring_size=GLib.Variant("u", 1))
+            refused = self.assert_refused("Unavailable", lambda: [ids.append(client.publish("orders", large)) for _ in range(30)])
+            self.assertTrue(refused.message.endswith("reason=disk_full"), refused.message)
+            self.assertEqual([event[0] for event in client.bus("orders", "Fetch", "(tua{sv})", 0, 100, {})[0]], ids)
+            filler.truncate(0)
+        self.assertEqual(client.publish("orders", large), ids[-1] + 1)
 
     def test_buses_go_on_while_the_disk_is_full(self) -> None:
         wrapper = self.mount()

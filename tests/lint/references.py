@@ -48,7 +48,7 @@ def python_comments(source):
 
 def prose(root, path):
     """What @path says to people; lines keep their numbers."""
-    if path.endswith('.png'):
+    if path.endswith(('.png', '.db')):
         return ''
     text = tap.read(root, path)
     if path.endswith(('.c', '.h')):
