@@ -12,6 +12,8 @@ void hw_caller_init_user (HwCaller *self,
                           HwPrincipalTable *principals);
 /* Makes the caller the bearer of a token or ticket. */
 void hw_caller_init_bearer (HwCaller *self, HwStanding *standing, HwPrincipalTable *principals);
+/* @self has no references yet. */
+void hw_caller_copy (HwCaller *self, const HwCaller *from);
 void hw_caller_clear (HwCaller *self);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwCaller, hw_caller_clear)

@@ -94,16 +94,15 @@ make_signature (const char *key, const char *text, gssize length)
                                     length);
 }
 
-/* The time of the comparison says nothing about where the two differ. */
-static gboolean
-is_same (const char *signature, const char *given)
+gboolean
+hw_secret_equal (const char *secret, const char *given)
 {
   volatile guchar difference = 0;
 
-  if (strlen (signature) != strlen (given))
+  if (strlen (secret) != strlen (given))
     return FALSE;
-  for (gsize i = 0; signature[i] != '\0'; i++)
-    difference |= (guchar) (signature[i] ^ given[i]);
+  for (gsize i = 0; secret[i] != '\0'; i++)
+    difference |= (guchar) (secret[i] ^ given[i]);
   return difference == 0;
 }
 
@@ -150,7 +149,7 @@ hw_secret_verify (const char *ticket, const char *key, const char *type)
   if (!split (ticket, &content, &signature))
     return NULL;
   expected = make_signature (key, ticket, signature - ticket);
-  if (!is_same (expected, signature + 1))
+  if (!hw_secret_equal (expected, signature + 1))
     return NULL;
   bytes = decode (content + 1, (gsize) (signature - content - 1));
   return g_variant_ref_sink (g_variant_new_from_bytes (G_VARIANT_TYPE (type), bytes, FALSE));

@@ -14,6 +14,8 @@ G_BEGIN_DECLS
 char *hw_secret_new_token (void);
 /* Returns: (transfer full): the SHA-256 of @token in hexadecimal digits. */
 char *hw_secret_digest (const char *token);
+/* Compares in a time that says nothing about where the two differ. */
+gboolean hw_secret_equal (const char *secret, const char *given);
 
 /* Reads the token in the file @path. Returns: (transfer full) (nullable): NULL if there is none. */
 char *hw_secret_read_token (const char *path);

@@ -38,6 +38,7 @@ struct _HwHttpConnection
   int fd; /* owned, -1 once closed or stolen */
   HwListenerKind listener;
   guint32 uid;
+  HwHttpBearer bearer;
   HwStanding *standing;               /* owned, nullable: of the process */
   HwHttpContext *context;             /* owned */
   const HwHttpConnectionClass *klass; /* nullable: once abandoned */
@@ -427,6 +428,8 @@ connection_finalize (GSource *source)
   g_clear_pointer (&self->input, g_byte_array_unref);
   clear_output (self);
   g_clear_pointer (&self->standing, hw_standing_unref);
+  g_free (self->bearer.token);
+  hw_caller_clear (&self->bearer.caller);
   hw_http_context_unref (self->context);
 }
 
@@ -474,6 +477,12 @@ void
 hw_http_connection_unref (gpointer self)
 {
   g_source_unref (self);
+}
+
+HwHttpBearer *
+hw_http_connection_get_bearer (HwHttpConnection *self)
+{
+  return &self->bearer;
 }
 
 static void

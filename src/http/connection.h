@@ -41,6 +41,17 @@ HwHttpConnection *hw_http_connection_new (int fd,
 HwHttpConnection *hw_http_connection_ref (HwHttpConnection *self);
 void hw_http_connection_unref (gpointer self);
 
+/* The last token of a connection. A client sends it again with each request, and its digest would
+ * cost a tenth of a publish. */
+typedef struct
+{
+  char *token; /* owned, nullable */
+  HwCaller caller;
+} HwHttpBearer;
+
+/* (transfer none): for the entrance to read and change. */
+HwHttpBearer *hw_http_connection_get_bearer (HwHttpConnection *self);
+
 /* Finds the process behind a Unix socket. The connection reads nothing until it is known. */
 void hw_http_connection_identify (HwHttpConnection *self, gboolean is_session);
 /* (nullable): the names of that process; NULL: nobody knows it. */

@@ -260,11 +260,30 @@ typedef struct
   const char *origin;   /* borrowed, nullable: see hw_tokens_identify() */
 } Credential;
 
+/* Asks hw_tokens_identify(), unless the connection remembers the token. */
+static HwStanding *
+find_standing (HwHttpRequest *request, const char *text, const char **origin)
+{
+  HwHttpBearer *last = hw_http_connection_get_bearer (request->connection);
+  HwStanding *standing;
+
+  if (last->token != NULL && last->caller.standing->validity == HW_VALID &&
+      hw_secret_equal (last->token, text))
+    return last->caller.standing;
+  standing = hw_tokens_identify (request->context->settings.tokens, text, origin);
+  if (standing == NULL || standing->proof != HW_PROOF_TOKEN)
+    return standing;
+  g_free (last->token);
+  last->token = g_strdup (text);
+  hw_caller_clear (&last->caller);
+  hw_caller_init_bearer (&last->caller, standing, request->context->engine->principals);
+  return standing;
+}
+
 /* A ticket in the URL comes first, because a proxy may add its own token to each request. */
 static Credential
 read_credential (HwHttpRequest *request)
 {
-  const HwHttpSettings *settings = &request->context->settings;
   const char *authorization = hw_http_request_get_header (request, "Authorization");
   const char *text = hw_http_entrance_get_bearer (authorization);
   guint n_tickets = hw_http_query_count (request->query, HW_HTTP_TICKET);
@@ -275,7 +294,7 @@ read_credential (HwHttpRequest *request)
     text = n_tickets == 1 ? hw_http_query_get (request->query, HW_HTTP_TICKET, 0) : NULL;
   /* URLs end up in logs, so a token never holds there. */
   if (text != NULL && (!credential.is_in_url || g_str_has_prefix (text, HW_TICKET_PREFIX)))
-    credential.standing = hw_tokens_identify (settings->tokens, text, &credential.origin);
+    credential.standing = find_standing (request, text, &credential.origin);
   return credential;
 }
 
@@ -342,7 +361,11 @@ identify (HwHttpRequest *request, const Credential *credential)
 
   if (credential->standing != NULL && credential->standing->validity == HW_VALID)
     {
-      hw_caller_init_bearer (&request->caller, credential->standing, get_principals (request));
+      if (credential->standing->proof == HW_PROOF_TOKEN)
+        hw_caller_copy (&request->caller,
+                        &hw_http_connection_get_bearer (request->connection)->caller);
+      else
+        hw_caller_init_bearer (&request->caller, credential->standing, get_principals (request));
       return TRUE;
     }
   if (request->listener.is_unix && !credential->is_given)

@@ -130,8 +130,10 @@ static const char *const known_fields[] = {
 static gboolean
 is_known (const char *line, gsize length)
 {
-  for (guint i = 0; i < G_N_ELEMENTS (known_fields); i++)
-    if (length > strlen (known_fields[i]) &&
+  const char *colon = memchr (line, ':', length);
+
+  for (guint i = 0; colon != NULL && i < G_N_ELEMENTS (known_fields); i++)
+    if (strlen (known_fields[i]) == (gsize) (colon + 1 - line) &&
         g_ascii_strncasecmp (line, known_fields[i], strlen (known_fields[i])) == 0)
       return TRUE;
   return FALSE;

@@ -3,6 +3,7 @@
 
 #include "http/request.h"
 
+#include "base/digits.h"
 #include "base/error.h"
 #include "http/connection.h"
 #include "engine/event/topic.h"
@@ -286,10 +287,21 @@ is_last (const HwHttpRequest *self)
          soup_message_headers_header_contains (header->fields, "Connection", "close");
 }
 
+static void
+append_field (GString *lines, const char *name, const char *value)
+{
+  g_string_append (lines, name);
+  g_string_append_c (lines, ':');
+  g_string_append_c (lines, ' ');
+  g_string_append (lines, value);
+  g_string_append_c (lines, '\r');
+  g_string_append_c (lines, '\n');
+}
+
 void
 hw_http_request_add_header (HwHttpRequest *self, const char *name, const char *value)
 {
-  g_string_append_printf (self->answer_headers, "%s: %s\r\n", name, value);
+  append_field (self->answer_headers, name, value);
 }
 
 void
@@ -311,14 +323,21 @@ hw_http_request_answer_as (HwHttpRequest *self,
 {
   gsize length = body != NULL ? body->len : 0;
   GString *answer = g_string_sized_new (length + 256);
+  char digits[HW_DIGITS_MAX + 1] = "";
 
-  g_string_append_printf (answer, "HTTP/1.%d %u %s\r\nDate: %s\r\n%s", self->header.is_old ? 0 : 1,
-                          status, hw_http_get_phrase (status),
-                          hw_http_context_get_date (self->context), self->answer_headers->str);
+  /* printf() would take a tenth of the time of a publish here. */
+  g_string_append (answer, self->header.is_old ? "HTTP/1.0 " : "HTTP/1.1 ");
+  g_string_append (answer, hw_digits_write_before (digits + HW_DIGITS_MAX, status));
+  g_string_append_c (answer, ' ');
+  g_string_append (answer, hw_http_get_phrase (status));
+  g_string_append (answer, "\r\n");
+  append_field (answer, "Date", hw_http_context_get_date (self->context));
+  g_string_append (answer, self->answer_headers->str);
   if (body != NULL)
-    g_string_append_printf (answer, "Content-Type: %s\r\n", content_type);
+    append_field (answer, "Content-Type", content_type);
   if (status != SOUP_STATUS_NO_CONTENT)
-    g_string_append_printf (answer, "Content-Length: %" G_GSIZE_FORMAT "\r\n", length);
+    append_field (answer, "Content-Length",
+                  hw_digits_write_before (digits + HW_DIGITS_MAX, length));
   if (is_last (self))
     g_string_append (answer, "Connection: close\r\n");
   g_string_append (answer, "\r\n");

@@ -72,6 +72,13 @@ class TokenTest(AccessCase):
         for token, status in ((self.token("t", "publish a"), 403), ("wrong", 401), (self.own_token(), 201)):
             self.assertEqual(ask(self.unix_of(0), "PUT", "/bus/a", **bearer(token))[0], status)
 
+    def test_each_request_of_a_connection_has_the_rights_of_its_own_token(self) -> None:
+        self.run_system()
+        proxy, strong, weak = self.unix_of(1), bearer(self.token("strong", "subscribe *")), bearer(self.token("weak", "subscribe a"))
+        self.assertEqual([ask(proxy, "GET", "/bus/b", **headers)[0] for headers in (strong, {}, strong, weak, bearer("hw_" + "x" * 43), strong)], [404, 403, 404, 403, 401, 404])
+        self.headway("token", "revoke", "strong")
+        self.assertEqual(ask(proxy, "GET", "/bus/b", **strong)[0], 401)
+
     def test_a_renewed_token_replaces_the_old_one(self) -> None:
         self.run_system()
         for old, name in ((self.token("t", "publish a"), ["t"]), (self.own_token(), [])):
