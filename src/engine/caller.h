@@ -8,7 +8,7 @@ G_BEGIN_DECLS
 /* A connection over TCP has no user until it has shown a token. */
 #define HW_UID_NOBODY ((guint32) -1)
 
-/* Rates and shares count by account: a user id, or a number that stands for a token or a sandboxed
+/* Shares count by account: a user id, or a number that stands for a token or a sandboxed
  * application. Linux distributions give no user an id from here on (decision 154). */
 #define HW_ACCOUNT_OF_NAMES 0x7e000000u
 /* The creator of a bus is the account that the bus counts for. With this bit it has no rights of a

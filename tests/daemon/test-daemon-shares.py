@@ -10,6 +10,7 @@ import itertools
 import json
 import os
 import random
+import select
 import socket
 import sys
 import threading
@@ -137,6 +138,24 @@ class ShareTest(SharesCase):
         self.assertEqual([self.get("/bus", **headers).status for headers in [first] * 5 + [second]], [200] * 4 + [413, 200])
         self.assert_closed(self.get("/bus/a/events", **first), "limit")
 
+    def test_a_user_gets_half_of_the_room_on_the_disk(self) -> None:
+        self.run_system(OPEN, settings=f"store-max-bytes={256 * MIB}\nstorage='durable'\n")
+        user = self.client_of(1)
+        self.assertEqual(self.take_all(lambda number: user.create(f"u{number}"), "QuotaExceeded", "store-max-bytes"), 3)
+        self.client_of(2).create("uother")
+
+    def test_unfinished_lines_on_sockets_count_as_bodies(self) -> None:
+        self.run_system(OPEN)
+        user = self.client_of(1)
+        user.create("u")
+        peers = []
+        for _ in range(17):
+            _, fds = user.connection.call_with_unix_fd_list_sync(NAME, path_of_bus("u"), BUS, "OpenPublisher", GLib.Variant("(sa{sv})", ("ndjson", {})), None, 0, -1, None, None)
+            peers.append(self.enterContext(socket.socket(fileno=fds.get(0))))
+            with contextlib.suppress(ConnectionError):
+                peers[-1].sendall(b"x" * (MIB - 1))
+        self.assertTrue(select.select(peers, [], [], PATIENCE)[0], "no socket has ended")
+
     def test_options_do_not_raise_the_settings(self) -> None:
         self.run_system(OPEN, "uid:2 manage *")
         huge = GLib.Variant("t", 10**15)
@@ -179,11 +198,11 @@ class ShareTest(SharesCase):
 class MemoryTest(SharesCase):
     def start_with_a_small_user(self, limit: int) -> None:
         self.limit = limit
-        self.run_system(OPEN, settings=f"{NO_RATES}memory-max-bytes={limit}\nvalues-max-bytes={limit}\n")
+        self.run_system(OPEN, settings=f"{NO_RATES}memory-max-bytes={limit}\nvalues-max-bytes={4 * MIB}\nwriter-idle-timeout-ms=0\n")
         self.small, self.large = self.client_of(1), self.client_of(2)
         self.small.create("usmall")
         for _ in range(8):
-            self.small.publish_many("usmall", 8, text_of(limit // 1024))
+            self.small.publish_many("usmall", 8, text_of(4096))
 
     def assert_only_the_large_user_paid(self) -> None:
         self.assertEqual(self.root.list_buses()["usmall"]["FirstEventId"], 1)
@@ -216,6 +235,25 @@ class MemoryTest(SharesCase):
             self.large.publish("u", text_of(MIB // 2), f"t{number}")
         self.assert_only_the_large_user_paid()
         self.assertIn('{"reason":"limit"}', [self.large.receive(reader, 0)[0][5][:20] for reader in readers])
+
+    def test_a_user_who_holds_memory_at_handlers_loses_these(self) -> None:
+        self.start_with_a_small_user(4 * MIB)
+        self.large.create("u", ring_size=GLib.Variant("u", 1))
+        self.large.hold_events("u", "post")
+        for number in range(16):
+            self.large.bus("u", "RegisterHandler", "(asoa{sv})", [f"t{number}"], "/handler", {"timeout-ms": GLib.Variant("u", 60_000)})
+            for data in ("1", text_of(MIB // 2)):
+                self.root.publish("u", data, f"t{number}")
+        self.assert_only_the_large_user_paid()
+        self.assertLess(self.total("headway_handlers"), 17)
+
+    def test_an_emptied_ring_is_a_gap_unless_the_disk_has_the_events(self) -> None:
+        self.run_system(settings="memory-max-bytes=1\n")
+        for storage, first in (("memory", "gap"), ("durable", "message")):
+            self.root.create(storage, storage=GLib.Variant("s", storage))
+            self.root.publish_many(storage, 3)
+            self.assertEqual(self.total("headway_ring_events"), 0)
+            self.assertEqual([next_event(self.get(f"/bus/{storage}/events?after={after}", self.daemon.http()))["type"] for after in (1, 3)], [first, "replay_complete"])
 
     def test_an_event_in_many_queues_counts_once(self) -> None:
         self.start_with_a_small_user(4 * MIB)

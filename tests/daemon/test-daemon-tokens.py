@@ -7,6 +7,7 @@ from __future__ import annotations
 import hashlib
 import http.client
 import json
+import os
 import pathlib
 import socket
 import subprocess
@@ -16,7 +17,7 @@ from typing import Any
 
 sys.dont_write_bytecode = True
 from access_case import IS_LONG, SECOND, AccessCase, bearer, next_event  # noqa: E402
-from daemon_harness import GLib, ask, diagnose, main, wait_until  # noqa: E402
+from daemon_harness import PATIENCE, GLib, ask, diagnose, main, wait_until  # noqa: E402
 
 PAGE = "https://page.example"
 
@@ -245,6 +246,15 @@ class EndTest(AccessCase):
         for subscription in ending:
             self.assertEqual([event[5] for event in user.receive(subscription, 0)], ['{"reason":"access"}'])
         self.assertEqual([event[0] for event in user.receive(staying, 0)], [2])
+
+    def test_the_command_fails_when_its_right_ends(self) -> None:
+        self.run_system()
+        reader = self.enterContext(subprocess.Popen([os.environ["HEADWAY"], "--http=http://%s:%d" % self.daemon.tcp_address(), "sub", "a"],
+                                                    env={**os.environ, "HEADWAY_TOKEN": self.token("t", "subscribe a")}))
+        self.addCleanup(reader.kill)
+        wait_until(lambda: self.root.metrics()["headway_subscriptions", ("mode", "stream")], "the reader")
+        self.headway("token", "revoke", "t")
+        self.assertEqual(reader.wait(PATIENCE), 1)
 
     def test_handlers_end_with_their_right(self) -> None:
         self.run_system("uid:1 subscribe,manage plant")
