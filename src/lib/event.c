@@ -444,13 +444,16 @@ headway_event_finalize (GObject *object)
 {
   HeadwayEvent *self = (HeadwayEvent *) object;
 
-  g_free (self->topic);
-  g_free (self->data);
-  g_free (self->event_type);
-  g_free (self->principal);
-  g_free (self->originator);
-  g_free (self->meta);
-  g_free (self->key);
+  if (self->envelope == NULL)
+    {
+      g_free (self->topic);
+      g_free (self->data);
+      g_free (self->event_type);
+      g_free (self->principal);
+      g_free (self->originator);
+      g_free (self->meta);
+      g_free (self->key);
+    }
   g_free (self->envelope);
   G_OBJECT_CLASS (headway_event_parent_class)->finalize (object);
 }
@@ -560,47 +563,103 @@ static gint64
 read_timestamp (const char *meta)
 {
   HwJsonSlice value;
+  guint64 whole;
   double milliseconds;
 
   if (meta == NULL ||
       !hw_json_slice_get_member (hw_json_slice_of (meta), "serverTimestamp", &value))
     return 0;
-  milliseconds = g_ascii_strtod (value.text, NULL);
+  milliseconds =
+    hw_json_slice_get_uint64 (value, &whole) ? (double) whole : g_ascii_strtod (value.text, NULL);
   return milliseconds > -1e14 && milliseconds < 1e14 ? (gint64) (milliseconds * 1000) : 0;
 }
 
+static gboolean
+is_utf8 (HwJsonSlice json)
+{
+  guint64 bits = 0, word;
+  gsize i = 0;
+
+  for (; i + sizeof word <= json.length; i += sizeof word)
+    {
+      memcpy (&word, json.text + i, sizeof word);
+      bits |= word;
+    }
+  /* Most envelopes are ASCII, and GLib looks at each byte. */
+  if ((bits & G_GUINT64_CONSTANT (0x8080808080808080)) != 0)
+    i = 0;
+  return g_utf8_validate_len (json.text + i, json.length - i, NULL);
+}
+
+/* Copies @value to *@room, and moves that behind the copy. */
+static char *
+keep_json (char **room, HwJsonSlice value)
+{
+  char *text = memcpy (*room, value.text, value.length);
+
+  text[value.length] = '\0';
+  *room += value.length + 1;
+  return text;
+}
+
+static char *
+keep_text (char **room, HwJsonSlice value)
+{
+  g_autofree char *decoded = NULL;
+
+  if (*value.text == '"' && memchr (value.text, '\\', value.length) == NULL)
+    return keep_json (room, (HwJsonSlice){ value.text + 1, value.length - 2 });
+  decoded = hw_json_slice_dup_string (value);
+  return keep_json (room, hw_json_slice_of (decoded != NULL ? decoded : ""));
+}
+
+static void
+keep_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, char **room)
+{
+  if (hw_json_slice_is (name, "\"id\"") && hw_json_slice_get_uint64 (value, &self->resume_id))
+    self->id = self->id != 0 ? self->id : self->resume_id;
+  else if (hw_json_slice_is (name, "\"resumeId\""))
+    hw_json_slice_get_uint64 (value, &self->resume_id);
+  else if (hw_json_slice_is (name, "\"seq\""))
+    hw_json_slice_get_uint64 (value, &self->id);
+  else if (hw_json_slice_is (name, "\"data\""))
+    self->data = keep_json (room, value);
+  else if (hw_json_slice_is (name, "\"_meta\""))
+    self->meta = keep_json (room, value);
+  else if (hw_json_slice_is (name, "\"topic\""))
+    self->topic = keep_text (room, value);
+  else if (hw_json_slice_is (name, "\"type\""))
+    self->event_type = keep_text (room, value);
+  else if (hw_json_slice_is (name, "\"principal\""))
+    self->principal = keep_text (room, value);
+  else if (hw_json_slice_is (name, "\"originatorClientId\""))
+    self->originator = keep_text (room, value);
+}
+
+/* All members together are no longer than the envelope, so twice its size holds both. */
 HeadwayEvent *
 hw_received_from_envelope (HwJsonSlice json)
 {
-  HeadwayEvent *self = headway_event_new (NULL, NULL);
+  HeadwayEvent *self = g_object_new (HEADWAY_TYPE_EVENT, NULL);
+  g_autofree char *repaired =
+    is_utf8 (json) ? NULL : g_utf8_make_valid (json.text, (gssize) json.length);
   HwJsonSliceIter iter;
   HwJsonSlice name, value;
-  guint64 seq = 0;
+  char *room, *empty;
 
+  if (repaired != NULL)
+    json = hw_json_slice_of (repaired);
+  room = g_malloc (2 * json.length + 1);
   self->is_received = TRUE;
-  self->envelope = g_utf8_make_valid (json.text, (gssize) json.length);
-  hw_json_slice_iter_init (&iter, hw_json_slice_of (self->envelope));
+  self->envelope = keep_json (&room, json);
+  self->topic = self->event_type = self->principal = self->data = empty = room - 1;
+  hw_json_slice_iter_init (&iter, json);
   while (hw_json_slice_iter_next (&iter, &name, &value))
-    {
-      if (hw_json_slice_is (name, "\"id\""))
-        hw_json_slice_get_uint64 (value, &self->id);
-      else if (hw_json_slice_is (name, "\"resumeId\""))
-        hw_json_slice_get_uint64 (value, &self->resume_id);
-      else if (hw_json_slice_is (name, "\"seq\""))
-        hw_json_slice_get_uint64 (value, &seq);
-      else
-        read_member (self, name, value, NULL);
-    }
-  if (self->id != 0)
-    self->resume_id = self->id;
-  if (seq != 0)
-    self->id = seq;
+    keep_member (self, name, value, &room);
   self->timestamp = read_timestamp (self->meta);
-  fill (&self->event_type, "");
   /* The envelope leaves out a topic that equals the type. */
-  fill (&self->topic, self->id != 0 ? self->event_type : "");
-  fill (&self->principal, "");
-  fill (&self->data, "");
+  if (self->topic == empty && self->id != 0)
+    self->topic = self->event_type;
   return self;
 }
 
@@ -678,12 +737,28 @@ headway_event_new_from_json (const char *json, HeadwayEvent *defaults, GError **
 
 /* --- Writing -------------------------------------------------------------------------------- */
 
+/* The functions of GString cost more than the short pieces that an event is made of. */
+static inline void
+append (GString *json, const char *text, gsize length)
+{
+  if (json->len + length >= json->allocated_len)
+    {
+      g_string_append_len (json, text, (gssize) length);
+      return;
+    }
+  memcpy (json->str + json->len, text, length);
+  json->len += length;
+  json->str[json->len] = '\0';
+}
+
 /* @start: the member up to its value. @text: (nullable). */
 static inline void
 append_text (GString *json, const char *start, const char *text)
 {
-  if (text != NULL)
-    hw_json_append_string (g_string_append (json, start), text, strlen (text));
+  if (text == NULL)
+    return;
+  append (json, start, strlen (start));
+  hw_json_append_string (json, text, strlen (text));
 }
 
 /* A line end between two tokens becomes a blank. */
@@ -694,7 +769,8 @@ append_json (GString *json, const char *start, const char *text)
 
   if (text == NULL)
     return;
-  g_string_append (g_string_append (json, start), text);
+  append (json, start, strlen (start));
+  append (json, text, strlen (text));
   if (strpbrk (text, "\r\n") != NULL)
     g_strdelimit (json->str + from, "\r\n", ' ');
 }
@@ -737,11 +813,10 @@ headway_event_to_json (HeadwayEvent *self)
 
   g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
 
-  json = g_string_new (NULL);
   if (self->envelope != NULL)
-    append_json (json, "", self->envelope);
-  else
-    append_envelope (self, json);
+    return g_strdup (self->envelope);
+  json = g_string_new (NULL);
+  append_envelope (self, json);
   return g_string_free (json, FALSE);
 }
 

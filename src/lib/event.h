@@ -20,7 +20,9 @@ struct _HeadwayEvent
   char *originator;
   char *meta;
   char *key;
-  char *envelope; /* as headwayd wrote it */
+  /* owned, nullable: as headwayd wrote it. The texts above then lie behind it, in the same block.
+   */
+  char *envelope;
   gboolean retain;
   gboolean final;
 
