@@ -60,13 +60,12 @@ choose_delay (HwCall *self, const GError *error)
 {
   gint64 now_us = g_get_monotonic_time ();
 
-  if (hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED))
+  if (!hw_failure_is_passing (error))
     {
       self->deadline_us = 0;
-      return hw_failure_of (error)->retry_ms;
+      return hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED) ? hw_failure_of (error)->retry_ms
+                                                               : 0;
     }
-  if (!hw_failure_is_passing (error))
-    return 0;
   self->is_in_doubt |= hw_failure_of (error)->is_unanswered;
   if (self->deadline_us == 0)
     self->deadline_us = now_us + hw_pump_get_link (self->pump)->retry_ms * G_TIME_SPAN_MILLISECOND;
@@ -81,6 +80,7 @@ fail (HwCall *self, GError *error)
   guint delay_ms = self->is_publish ? choose_delay (self, error) : 0;
 
   hw_call_stop (self);
+  g_debug ("a call has failed%s: %s", delay_ms > 0 ? " for now" : "", error->message);
   if (delay_ms > 0)
     set_timer (self, delay_ms, attempt);
   else if (self->is_in_doubt && hw_failure_is_passing (error))

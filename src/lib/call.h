@@ -45,6 +45,8 @@ struct _HwCall
   GVariant *result; /* owned, nullable */
   GError *error;    /* owned, nullable; a call that has one from its birth sends nothing */
 
+  gint64 deadline_us; /* of the wait for headwayd; 0: it is not away */
+
   /* The members below are private to call.c. */
   HwPump *pump; /* borrowed until the call stops */
   HwCallFunc func;
@@ -53,7 +55,6 @@ struct _HwCall
   const HwWebModule *module;
   GCancellable *cancellable; /* owned, nullable: the HTTP request */
   GSource *timer;            /* owned, nullable */
-  gint64 deadline_us;        /* of the wait for headwayd; 0: it is not away */
   guint delay_ms;
   gboolean has_made_bus;
   gboolean is_in_doubt;

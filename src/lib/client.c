@@ -276,7 +276,8 @@ headway_client_open_connection (HeadwayClient *self, GCancellable *cancellable, 
  * @self: a client
  *
  * Closes the connection. Calls that wait, and all later ones, fail with `HEADWAY_ERROR_CLOSED`.
- * Subscriptions and handlers close in the next turn of their main loop. Idempotent.
+ * Subscriptions and handlers close in the next turn of their main loop. Objects that are used
+ * without a main loop close at their next call. Idempotent.
  */
 void
 headway_client_close (HeadwayClient *self)

@@ -47,7 +47,8 @@ struct _HeadwayHandler
   char *path; /* owned: of the exported object */
   guint export;
   gulong client_watch;
-  GSource *retry_source; /* owned, nullable */
+  GSource *retry_source;  /* owned, nullable */
+  GSource *cancel_source; /* owned, nullable: of the last close_async() */
   guint delay_ms;
   GQueue calls;   /* GDBusMethodInvocation (owned) */
   GQueue closers; /* GTask (owned): of close_async() */
@@ -328,14 +329,31 @@ watch_client (HeadwayHandler *self, gboolean is_on)
     is_on ? g_cancellable_connect (closed, G_CALLBACK (unregister_now), self, NULL) : 0;
 }
 
+/* The error of GetBus says why there is no bus. */
+static void
+on_bus_made (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  HeadwayHandler *self = user_data;
+  GError **error = self->is_registering && self->failure == NULL ? &self->failure : NULL;
+  GVariant *reply = hw_remote_finish (&self->remote, result, "o", error);
+
+  g_clear_pointer (&reply, g_variant_unref);
+}
+
 static void
 on_registered (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   HeadwayHandler *self = user_data;
   g_autoptr (GVariant) reply = NULL;
+  g_autoptr (GError) error = NULL;
 
   watch_client (self, FALSE);
-  reply = hw_remote_finish_object (&self->remote, result, "o", &self->failure);
+  reply = hw_remote_finish_object (&self->remote, result, "o", &error);
+  if (self->failure == NULL || !hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS))
+    {
+      g_clear_error (&self->failure);
+      self->failure = g_steal_pointer (&error);
+    }
   watch_client (self, TRUE);
   self->is_registering = FALSE;
   self->has_registration = reply != NULL;
@@ -362,7 +380,7 @@ call_register (HeadwayHandler *self)
   self->is_registering = TRUE;
   self->has_registration = FALSE;
   hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",
-                  g_variant_new ("(s)", self->bus), NULL);
+                  g_variant_new ("(s)", self->bus), on_bus_made);
   hw_remote_call (&self->remote, HW_DBUS_BUS_INTERFACE, "RegisterHandler",
                   g_variant_new ("(^aso@a{sv})", self->patterns != NULL ? self->patterns : all,
                                  self->path, g_variant_dict_end (&dict)),
@@ -453,6 +471,7 @@ release (HeadwayHandler *self)
     }
   hw_remote_close (&self->remote);
   hw_source_clear (&self->retry_source);
+  hw_source_clear (&self->cancel_source);
   g_clear_pointer (&self->pump, hw_pump_free);
   g_queue_clear_full (&self->calls, refuse_call);
 }
@@ -616,7 +635,7 @@ headway_handler_close (HeadwayHandler *self)
 }
 
 static gboolean
-on_close_cancelled (GCancellable *cancellable, gpointer user_data)
+on_close_cancelled (gpointer user_data)
 {
   HEADWAY_HANDLER (user_data)->is_impatient = TRUE;
   return G_SOURCE_REMOVE;
@@ -649,8 +668,8 @@ headway_handler_close_async (HeadwayHandler *self,
       return;
     }
   g_queue_push_tail (&self->closers, g_steal_pointer (&task));
-  g_source_unref (hw_pump_add (self->pump, g_cancellable_source_new (cancellable),
-                               G_SOURCE_FUNC (on_close_cancelled), self));
+  hw_source_clear (&self->cancel_source);
+  self->cancel_source = hw_pump_watch (self->pump, cancellable, on_close_cancelled, self);
   hw_pump_wake (self->pump);
 }
 

@@ -19,6 +19,7 @@ typedef struct
   GTask *task;               /* owned, and owns the job; NULL: the caller waits */
   GCancellable *cancellable; /* nullable; held by the source below */
   GSource *cancel_source;    /* owned, nullable */
+  gint64 deadline_us;        /* counts if headwayd is away already when the job starts */
   GList link;
 } Job;
 
@@ -46,6 +47,9 @@ end_job (HwCall *call, gpointer user_data)
   hw_call_stop (call);
   hw_source_clear (&job->cancel_source);
   g_queue_unlink (&lane->jobs, &job->link);
+  /* Otherwise a hundred publishes would wait for headwayd a hundred times. */
+  if (next != NULL && call->error != NULL && call->deadline_us > 0)
+    next->call->deadline_us = MAX (next->deadline_us, call->deadline_us);
   if (next != NULL)
     start_job (next);
   g_atomic_int_add (&lane->n_users, -1);
@@ -59,7 +63,7 @@ end_job (HwCall *call, gpointer user_data)
 }
 
 static gboolean
-on_cancelled (GCancellable *cancellable, gpointer user_data)
+on_cancelled (gpointer user_data)
 {
   Job *job = user_data;
 
@@ -71,7 +75,7 @@ on_cancelled (GCancellable *cancellable, gpointer user_data)
 
 /* The calls behind the first one fail by themselves when they start. */
 static gboolean
-on_closed (GCancellable *cancellable, gpointer user_data)
+on_closed (gpointer user_data)
 {
   Lane *lane = user_data;
   Job *job = g_queue_peek_head (&lane->jobs);
@@ -89,11 +93,12 @@ add_job (Lane *lane, Job *job, GCancellable *cancellable)
   job->lane = lane;
   job->link.data = job;
   job->cancellable = cancellable;
+  job->deadline_us =
+    g_get_monotonic_time () + hw_pump_get_link (lane->pump)->retry_ms * G_TIME_SPAN_MILLISECOND;
   g_atomic_int_inc (&lane->n_users);
   g_queue_push_tail_link (&lane->jobs, &job->link);
   if (cancellable != NULL)
-    job->cancel_source = hw_pump_add (lane->pump, g_cancellable_source_new (cancellable),
-                                      G_SOURCE_FUNC (on_cancelled), job);
+    job->cancel_source = hw_pump_watch (lane->pump, cancellable, on_cancelled, job);
   if (lane->jobs.length == 1)
     start_job (job);
 }
@@ -118,8 +123,7 @@ take_lane (HwLanes *self)
     {
       lane = g_new0 (Lane, 1);
       lane->pump = hw_pump_new (self->link, self->client, self->tidy);
-      lane->closed_source = hw_pump_add (lane->pump, g_cancellable_source_new (self->link->closed),
-                                         G_SOURCE_FUNC (on_closed), lane);
+      lane->closed_source = hw_pump_watch (lane->pump, self->link->closed, on_closed, lane);
       self->lanes = g_slist_prepend (self->lanes, lane);
     }
   lane->thread = g_thread_self ();

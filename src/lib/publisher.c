@@ -614,7 +614,7 @@ headway_publisher_flush (HeadwayPublisher *self, GCancellable *cancellable, GErr
 /* --- Without blocking ----------------------------------------------------------------------- */
 
 static gboolean
-on_cancelled (GCancellable *cancellable, gpointer user_data)
+on_cancelled (gpointer user_data)
 {
   Waiter *waiter = user_data;
   HeadwayPublisher *self = g_task_get_source_object (waiter->task);
@@ -651,8 +651,7 @@ add_waiter (HeadwayPublisher *self,
       hw_draft_append_json (draft, draft->key, waiter->line);
     }
   if (cancellable != NULL)
-    waiter->cancel_source = hw_pump_add (self->pump, g_cancellable_source_new (cancellable),
-                                         G_SOURCE_FUNC (on_cancelled), waiter);
+    waiter->cancel_source = hw_pump_watch (self->pump, cancellable, on_cancelled, waiter);
   g_queue_push_tail (&self->waiters, waiter);
   serve_waiters (self);
   let_drive (self);

@@ -32,7 +32,7 @@ hw_pump_new (HwLink *link, gpointer owner, HwPumpFunc func)
   g_mutex_init (&self->drivers_lock);
   g_rec_mutex_init (&self->lock);
   g_weak_ref_init (&self->owner, owner);
-  self->closed_source = hw_pump_add (self, g_cancellable_source_new (link->closed), NULL, NULL);
+  self->closed_source = hw_pump_watch (self, link->closed, NULL, NULL);
   return self;
 }
 
@@ -257,7 +257,7 @@ hw_pump_wait (HwPump *self, GCancellable *cancellable, gint64 deadline_us)
 
   if (cancellable != NULL || deadline_us >= 0)
     {
-      alarm = hw_pump_add (self, g_cancellable_source_new (cancellable), NULL, NULL);
+      alarm = hw_pump_watch (self, cancellable, NULL, NULL);
       if (deadline_us >= 0)
         g_source_set_ready_time (alarm, deadline_us);
     }
@@ -282,6 +282,55 @@ hw_pump_add (HwPump *self, GSource *source, GSourceFunc func, gpointer user_data
   g_source_set_callback (source, func != NULL ? func : on_alarm, user_data, NULL);
   g_source_attach (source, self->context);
   return source;
+}
+
+/* The source of g_cancellable_source_new() leaks if it goes while another thread cancels. */
+typedef struct
+{
+  GSource source;
+  GCancellable *cancellable; /* owned, nullable */
+  gulong handler;
+} Watch;
+
+static gboolean
+watch_prepare (GSource *source, int *timeout_ms)
+{
+  *timeout_ms = -1;
+  return g_cancellable_is_cancelled (((Watch *) source)->cancellable);
+}
+
+static gboolean
+watch_dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
+{
+  return callback (user_data);
+}
+
+static void
+watch_finalize (GSource *source)
+{
+  Watch *self = (Watch *) source;
+
+  g_clear_signal_handler (&self->handler, self->cancellable);
+  g_clear_object (&self->cancellable);
+}
+
+static void
+drop_context (gpointer context, GClosure *closure)
+{
+  g_main_context_unref (context);
+}
+
+GSource *
+hw_pump_watch (HwPump *self, GCancellable *cancellable, GSourceFunc func, gpointer user_data)
+{
+  static GSourceFuncs funcs = { watch_prepare, NULL, watch_dispatch, watch_finalize };
+  Watch *watch = (Watch *) g_source_new (&funcs, sizeof *watch);
+
+  if (g_set_object (&watch->cancellable, cancellable))
+    watch->handler =
+      g_signal_connect_data (cancellable, "cancelled", G_CALLBACK (g_main_context_wakeup),
+                             g_main_context_ref (self->context), drop_context, G_CONNECT_SWAPPED);
+  return hw_pump_add (self, &watch->source, func, user_data);
 }
 
 void

@@ -48,6 +48,11 @@ void hw_pump_wait (HwPump *self, GCancellable *cancellable, gint64 deadline_us);
 /* @source: (transfer full). @func: (nullable): without one the source only wakes the pump, once.
  * Returns: (transfer full): @source, for hw_source_clear(). */
 GSource *hw_pump_add (HwPump *self, GSource *source, GSourceFunc func, gpointer user_data);
+/* The same with a source that is ready once @cancellable (nullable) is cancelled. */
+GSource *hw_pump_watch (HwPump *self,
+                        GCancellable *cancellable,
+                        GSourceFunc func,
+                        gpointer user_data);
 void hw_source_clear (GSource **source);
 
 /* Returns the user data for an operation whose callback is hw_pump_on_ready(). @callback is left

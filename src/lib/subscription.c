@@ -639,6 +639,7 @@ end_feed (HeadwaySubscription *self)
       return;
     }
   plan_retry (self);
+  g_debug ("bus %s: %s; next try in %u ms", self->options.bus, error->message, self->delay_ms);
   set_state (self, HEADWAY_STATE_CONNECTING);
   if (may_tell (self) && !self->is_evicted)
     g_signal_emit (self, signals[SIGNAL_WAITING], 0, error);
@@ -923,8 +924,7 @@ headway_subscription_next_async (HeadwaySubscription *self,
       return;
     }
   if (cancellable != NULL)
-    self->cancel_source =
-      hw_pump_add (self->pump, g_cancellable_source_new (cancellable), NULL, NULL);
+    self->cancel_source = hw_pump_watch (self->pump, cancellable, NULL, NULL);
   hw_pump_wake (self->pump);
 }
 

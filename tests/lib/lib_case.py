@@ -33,7 +33,8 @@ class Case(cli_case.Case):
             time.sleep(0.02)
 
     def open_line(self):
-        line = Line(self.unix_url.removeprefix("unix:"))
+        listener = socket.create_server(("127.0.0.1", 0))
+        line = Line(listener, f"http://127.0.0.1:{listener.getsockname()[1]}", self.unix_url.removeprefix("unix:"))
         self.addCleanup(line.stop)
         return line
 
@@ -63,11 +64,11 @@ def look(screen):
 
 
 class Line:
-    """A TCP port in front of a Unix socket."""
+    """A listening socket in front of a Unix socket. The line passes no descriptors, and spoils the request of D-Bus for them."""
 
-    def __init__(self, target):
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.uri = f"http://127.0.0.1:{self.listener.getsockname()[1]}"
+    def __init__(self, listener, uri, target):
+        self.listener = listener
+        self.uri = uri
         self.ends = [self.listener]
         self.silent = set()  # ends that swallow all
         self.heartbeats = collections.Counter()  # by end
@@ -90,7 +91,7 @@ class Line:
                     self.answers_to_lose -= 1
                     break
                 if target not in self.silent:
-                    target.sendall(data)
+                    target.sendall(data.replace(b"NEGOTIATE_UNIX_FD", b"UNKNOWN"))
                     self.heartbeats[target] += data.count(b": heartbeat")
         self.cut([source, target])
 

@@ -18,7 +18,7 @@ import time
 sys.dont_write_bytecode = True
 from lib_case import HEADWAYD, PATIENCE, Case, main  # noqa: E402
 
-ROUNDS, KILLS, STOP_SECONDS = (20, 50, 10) if os.environ.get("HEADWAY_TEST_LONG") else (2, 3, 0)
+ROUNDS, KILLS, STOP_SECONDS, EVENTS_A_SECOND = (20, 50, 10, 2000) if os.environ.get("HEADWAY_TEST_LONG") else (2, 3, 0, 100)
 WAYS = "start", "async", "next"
 
 
@@ -48,7 +48,7 @@ class Breaks(Case):
 
         def write():
             while not is_over.wait(0.01):
-                print("1\n" * 10, end="", file=writer.process.stdin, flush=True)
+                print("1\n" * (EVENTS_A_SECOND // 100), end="", file=writer.process.stdin, flush=True)
             writer.process.stdin.close()
 
         threading.Thread(target=write, daemon=True).start()
@@ -63,7 +63,7 @@ class Breaks(Case):
         with self.load():
             for _ in range(ROUNDS):
                 count = len(first.out)
-                first.wait_until(lambda: len(first.out) > count + 30, "the load")
+                first.wait_until(lambda: len(first.out) > count + EVENTS_A_SECOND / 20, "the load")
                 trouble()
                 self.catch_up()
 

@@ -9,12 +9,13 @@ import functools
 import pathlib
 import re
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
 
 sys.dont_write_bytecode = True
-from lib_case import TESTS, Case, look, main, topic_lines  # noqa: E402
+from lib_case import TESTS, Case, Line, look, main, topic_lines  # noqa: E402
 
 PAGES = "".join(pathlib.Path(TESTS, "..", "docs", name).read_text("utf-8") for name in ("clients.md", "handlers.md"))
 PROGRAMS = dict(re.findall(r"(?ms)^<!-- (\w+\.\w+) -->\n```\w+\n(.*?)^```$", PAGES))
@@ -133,6 +134,30 @@ class Bindings(Case):
         self.assertEqual(self.try_publish(f"Headway.Client(uri='{line.uri}', retry_ms=150)"), ["in-doubt"])
         self.stop_daemon()
         self.assertEqual(self.try_publish("Headway.Client(retry_ms=150)"), ["unavailable"])
+
+    def test_publishes_wait_for_headwayd_together(self):
+        self.stop_daemon()
+        many = "client = Headway.Client(retry_ms=300)", "for _ in range(200): client.publish_async('b', 't', '1')"
+        self.assertEqual(self.try_publish("client", *many), ["unavailable"])
+
+    def test_a_handler_is_told_why_its_bus_cannot_be_made(self):
+        program = self.python("handler = Headway.Handler(bus='a b')", "handler.start()",
+                              "handler.connect('closed', lambda _, error: print(Headway.Error(error.code).value_nick))", "GLib.MainLoop().run()")
+        self.assertEqual(program.wait_lines(1), ["invalid-name"])
+
+    def test_events_come_where_no_descriptors_pass(self):
+        self.run_headway("pub", "b", "t", "7")
+        path, target = f"{self.folder}/line", re.search("path=([^,]+)", self.env["DBUS_SESSION_BUS_ADDRESS"])[1]
+        line = Line(socket.create_server(path, family=socket.AF_UNIX), f"unix:path={path}", target)
+        self.addCleanup(line.stop)
+        program = self.python(f"client = Headway.Client(uri='{line.uri}')",
+                              "print(Headway.Subscription(client=client, bus='b', position='0').next().props.data)")
+        self.assertEqual(self.output(program), ["7"])
+
+    def test_values_are_a_list_of_events(self):
+        program = self.python("client = Headway.Client()", "client.publish_events('b', [Headway.Event(topic=t, data='1', retain=True) for t in 'xy'])",
+                              "print(*(event.props.topic for event in client.get_values('b')))")
+        self.assertEqual(self.output(program), ["x y"])
 
     def test_a_new_token_counts_from_the_next_request(self):
         client = f"client = Headway.Client(uri='{self.tcp_url}', token='wrong')"
