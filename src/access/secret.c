@@ -57,8 +57,8 @@ hw_secret_digest (const char *token)
   return g_compute_checksum_for_string (G_CHECKSUM_SHA256, token, -1);
 }
 
-char *
-hw_secret_read_token (const char *path)
+static char *
+read_token (const char *path)
 {
   g_autofree char *token = NULL;
   gsize length;
@@ -83,6 +83,17 @@ hw_secret_write_token (const char *path, GError **error)
     return g_steal_pointer (&token);
   g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE, problem->message);
   return NULL;
+}
+
+char *
+hw_secret_ensure (const char *path, GError **error)
+{
+  char *token = read_token (path);
+
+  if (token == NULL && g_file_test (path, G_FILE_TEST_EXISTS))
+    g_message ("%s gets a new secret: headwayd cannot read %d to %d printable characters there",
+               path, LENGTH_MIN, LENGTH_MAX);
+  return token != NULL ? token : hw_secret_write_token (path, error);
 }
 
 /* --- Tickets --------------------------------------------------------------------------------- */

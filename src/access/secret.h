@@ -17,8 +17,8 @@ char *hw_secret_digest (const char *token);
 /* Compares in a time that says nothing about where the two differ. */
 gboolean hw_secret_equal (const char *secret, const char *given);
 
-/* Reads the token in the file @path. Returns: (transfer full) (nullable): NULL if there is none. */
-char *hw_secret_read_token (const char *path);
+/* Reads the token or key in the file @path. Without one it does as hw_secret_write_token(). */
+char *hw_secret_ensure (const char *path, GError **error);
 /* Writes a new token into the file @path, which only its owner may read. Returns: (transfer full)
  * (nullable): NULL with UNAVAILABLE. */
 char *hw_secret_write_token (const char *path, GError **error);

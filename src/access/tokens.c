@@ -41,7 +41,7 @@
 typedef struct
 {
   char *name;           /* owned */
-  char *digest;         /* owned; signs the tickets of this token */
+  char *digest;         /* owned */
   char *rights;         /* owned, nullable: headwayd's own token has none */
   HwStanding *standing; /* owned */
   gint64 expires_us;    /* since 1970; 0: never */
@@ -64,6 +64,7 @@ struct _HwTokens
   HwEngine *engine;      /* owned */
   HwTokenSave save;      /* nullable */
   gpointer save_data;    /* borrowed */
+  char *key;             /* owned: signs tickets, together with the digest of their token */
   char *own_file;        /* owned, nullable */
   GTree *by_name;        /* owned: name (borrowed) → Token (owned) */
   GHashTable *by_digest; /* owned: digest (borrowed) → Token (borrowed) */
@@ -114,7 +115,14 @@ ticket_free (Ticket *ticket)
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (Ticket, ticket_free)
 
-/* The holder of a token can sign any content with it. */
+/* Returns: (transfer full). A backup has the digests but not the key, so it opens nothing. */
+static char *
+make_key (HwTokens *self, const Token *signer)
+{
+  return g_strconcat (self->key, signer->digest, NULL);
+}
+
+/* The matcher relies on checked patterns, even if the key has leaked. */
 static gboolean
 is_sound (const Ticket *ticket)
 {
@@ -126,9 +134,10 @@ is_sound (const Ticket *ticket)
 
 /* Returns: (transfer full) (nullable): NULL unless @signer has signed @text. */
 static Ticket *
-ticket_new (const char *text, const Token *signer)
+ticket_new (HwTokens *self, const char *text, const Token *signer)
 {
-  g_autoptr (GVariant) content = hw_secret_verify (text, signer->digest, TICKET_TYPE);
+  g_autofree char *key = make_key (self, signer);
+  g_autoptr (GVariant) content = hw_secret_verify (text, key, TICKET_TYPE);
   g_autoptr (Ticket) ticket = NULL;
   g_auto (GStrv) maker = NULL;
   HwStanding *issuer;
@@ -139,7 +148,7 @@ ticket_new (const char *text, const Token *signer)
   ticket = g_new0 (Ticket, 1);
   g_variant_get (content, "(xs^ass^as)", &ticket->expires_us, &grant.bus, &grant.topics,
                  &ticket->origin, &maker);
-  /* The holder of a token can compute its digest. So only headwayd's own token vouches for names.
+  /* Only headwayd's own token vouches for the names of others.
    */
   if (maker[0] != NULL && g_str_equal (signer->name, OWN_NAME))
     issuer = hw_standing_new (g_steal_pointer (&maker));
@@ -274,7 +283,7 @@ find_ticket (HwTokens *self, const char *text, const char *digest)
   Token *signer = name != NULL ? refresh (self, g_tree_lookup (self->by_name, name)) : NULL;
   Ticket *ticket = g_hash_table_lookup (self->tickets, digest);
 
-  if (ticket == NULL && signer != NULL && (ticket = ticket_new (text, signer)) != NULL)
+  if (ticket == NULL && signer != NULL && (ticket = ticket_new (self, text, signer)) != NULL)
     g_hash_table_insert (self->tickets, g_strdup (digest), ticket);
   if (ticket != NULL && update_ticket (self, ticket) && ticket->standing->ref_count > 1)
     hw_engine_review_rights (self->engine, hw_clock_now ());
@@ -629,6 +638,7 @@ sign (HwTokens *self,
   const Token *signer =
     g_tree_lookup (self->by_name, has_token ? maker->names[0] + strlen (NAME_PREFIX) : OWN_NAME);
   char *no_names[] = { NULL };
+  g_autofree char *key = NULL;
   g_autofree char *text = NULL;
 
   if (maker->proof == HW_PROOF_TICKET || maker->validity != HW_VALID)
@@ -637,8 +647,9 @@ sign (HwTokens *self,
                            "only a valid token or a local process may ask for a ticket");
       return NULL;
     }
+  key = make_key (self, signer);
   text =
-    hw_secret_sign (signer->name, signer->digest,
+    hw_secret_sign (signer->name, key,
                     g_variant_new ("(xs^ass^as)", g_get_real_time () + lifetime_us, bus, topics,
                                    origin, has_token || caller->may_all ? no_names : maker->names));
   return check_length ("the ticket", text, TICKET_LENGTH_MAX, error) ? g_steal_pointer (&text)
@@ -703,6 +714,13 @@ hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
 }
 
 void
+hw_tokens_set_key (HwTokens *self, const char *key)
+{
+  g_free (self->key);
+  self->key = g_strdup (key);
+}
+
+void
 hw_tokens_set_own (HwTokens *self, const char *text)
 {
   g_autoptr (Token) token = g_new0 (Token, 1);
@@ -722,10 +740,8 @@ hw_tokens_set_own (HwTokens *self, const char *text)
 gboolean
 hw_tokens_read_own (HwTokens *self, const char *path, GError **error)
 {
-  g_autofree char *text = hw_secret_read_token (path);
+  g_autofree char *text = hw_secret_ensure (path, error);
 
-  if (text == NULL)
-    text = hw_secret_write_token (path, error);
   if (text == NULL)
     return FALSE;
   hw_tokens_set_own (self, text);
@@ -743,6 +759,7 @@ hw_tokens_finalize (GObject *object)
   g_hash_table_unref (self->tickets);
   g_hash_table_unref (self->by_digest);
   g_tree_unref (self->by_name);
+  g_free (self->key);
   g_free (self->own_file);
   g_object_unref (self->engine);
   G_OBJECT_CLASS (hw_tokens_parent_class)->finalize (object);
@@ -776,6 +793,7 @@ hw_tokens_new (HwEngine *engine, HwTokenSave save, gpointer user_data)
   g_autofree char *unknown = hw_secret_new_token ();
 
   self->engine = g_object_ref (engine);
+  self->key = hw_secret_new_token ();
   self->save = save;
   self->save_data = user_data;
   /* Without a token file, a token that nobody knows signs the tickets of local processes. */

@@ -26,6 +26,8 @@ typedef void (*HwTokenSave) (
 HwTokens *hw_tokens_new (HwEngine *engine, HwTokenSave save, gpointer user_data);
 /* Takes a record of the last run. A damaged one gives no right, and a warning. */
 void hw_tokens_restore (HwTokens *self, const char *name, GVariant *record);
+/* Replaces the random key of tickets by one that outlives a restart. */
+void hw_tokens_set_key (HwTokens *self, const char *key);
 /* Makes @token that of headwayd's own user. An earlier one ends, with its streams and tickets. */
 void hw_tokens_set_own (HwTokens *self, const char *token);
 /* The same with the token in the file @path; writes a new one where there is none. */

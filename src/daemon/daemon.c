@@ -3,6 +3,7 @@
 
 #include "daemon/daemon.h"
 
+#include "access/secret.h"
 #include "access/tokens.h"
 #include "base/clock.h"
 #include "base/names.h"
@@ -440,11 +441,17 @@ static gboolean
 make_token (HwDaemon *self, GError **error)
 {
   HwHttpSettings *http = &self->http_settings;
+  g_autofree char *key_file = g_build_filename (self->options->runtime_dir, "ticket-key", NULL);
+  g_autofree char *key = NULL;
 
   http->needs_token = self->options->has_auth;
   http->tokens = g_object_ref (self->tokens);
   if (!http->needs_token)
     return TRUE;
+  key = hw_secret_ensure (key_file, error);
+  if (key == NULL)
+    return FALSE;
+  hw_tokens_set_key (self->tokens, key);
   self->token_file = g_build_filename (self->options->runtime_dir, "token", NULL);
   self->token_watch = hw_settings_watch_new (self->token_file, on_token_file_changed, self);
   return hw_tokens_read_own (self->tokens, self->token_file, error);

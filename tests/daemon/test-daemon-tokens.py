@@ -172,6 +172,12 @@ class TicketTest(AccessCase):
         ticket = self.order(topics=["a.x b"])[1]["ticket"]
         self.assertEqual([self.read(ticket, f"&topic={topic}").status for topic in ("a.x+b", "b")], [200, 403])
 
+    def test_the_state_directory_is_not_enough_to_sign_a_ticket(self) -> None:
+        ticket = self.order()[1]["ticket"]
+        self.assert_clean(self.daemon)
+        self.run_system(runtime="other")
+        self.assertEqual([self.read(ticket).status, self.order()[0]], [401, 200])
+
     def test_a_token_does_not_hold_in_a_url(self) -> None:
         self.assertEqual(self.ask("GET", f"/bus?ticket={self.server}")[0], 401)
 

@@ -10,10 +10,11 @@
 
 #include <string.h>
 
-/* The holder of a token can sign any content. Such a ticket never may more than the token, and a
+/* Whatever content is signed, a ticket never may more than its token, and a
  * ticket with one changed byte is none. The input is content as text, or else its raw bytes. */
 
 #define CONTENT_TYPE G_VARIANT_TYPE ("(xsassas)")
+#define KEY          "key"
 #define DIGEST       "digest"
 
 const char *const fuzz_seeds[] = {
@@ -35,6 +36,7 @@ set_up (void)
   engine = hw_engine_new (NULL);
   hw_engine_set_rules (engine, hw_rules_decide, hw_rules_new (0));
   tokens = hw_tokens_new (engine, NULL, NULL);
+  hw_tokens_set_key (tokens, KEY);
   hw_tokens_restore (tokens, "wall", record);
 }
 
@@ -61,7 +63,7 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
                                    ? g_variant_parse (CONTENT_TYPE, text, NULL, NULL, NULL)
                                    : NULL;
   g_autofree char *ticket =
-    hw_secret_sign ("wall", DIGEST,
+    hw_secret_sign ("wall", KEY DIGEST,
                     content != NULL ? content
                                     : g_variant_new_from_bytes (CONTENT_TYPE, bytes, FALSE));
   HwStanding *standing;
