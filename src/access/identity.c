@@ -11,6 +11,7 @@
 #include <grp.h>
 #include <poll.h>
 #include <pwd.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -519,12 +520,15 @@ is_same (const char *directory, const HwProcess *process)
          ticks * G_USEC_PER_SEC / (guint64) sysconf (_SC_CLK_TCK) <= (guint64) process->seen_us;
 }
 
+/* Old kernels and some containers give no pidfd. */
 static gboolean
-has_ended (int fd)
+has_ended (const HwProcess *process)
 {
-  struct pollfd watched = { .fd = fd, .events = POLLIN };
+  struct pollfd watched = { .fd = process->fd, .events = POLLIN };
 
-  return fd >= 0 && poll (&watched, 1, 0) > 0;
+  if (process->fd < 0)
+    return kill (process->pid, 0) < 0 && errno == ESRCH;
+  return poll (&watched, 1, 0) > 0;
 }
 
 typedef struct
@@ -601,7 +605,7 @@ look (HwProcess *process, gboolean is_session)
     close (self);
   names = hw_identity_read (directory, process, is_session, own_unit);
   /* As long as the process lives, its number is not given again. */
-  return has_ended (process->fd) ? name_gone (process, is_session) : g_steal_pointer (&names);
+  return has_ended (process) ? name_gone (process, is_session) : g_steal_pointer (&names);
 }
 
 static void

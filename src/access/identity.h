@@ -10,9 +10,10 @@ G_BEGIN_DECLS
  * @uid: from the kernel or the message bus
  * @pid: 0: the process lives in another pid namespace, or nobody has told
  * @fd: (owned): its pidfd; -1: none
- * @seen_us: when the process called, of hw_identity_now_us(); a later one has only its number
- * @may_hide: it called over D-Bus, where a hidden root is harmless: the proxy of a sandbox always
- * shows its own
+ * @seen_us: when the process called, of hw_identity_now_us(); a process that started later is
+ * another one
+ * @may_hide: it called over D-Bus, where a hidden root directory is harmless: the proxy of a
+ * sandbox always shows its own
  *
  * The peer behind a local connection.
  */
@@ -48,7 +49,7 @@ HwStanding *hw_identity_of_ended (guint32 uid, gboolean is_session);
 /**
  * hw_identity_read:
  * @directory: of the process, such as `/proc/42`
- * @own_unit: (nullable): the unit of headwayd itself, which tells its programs not apart
+ * @own_unit: (nullable): the unit of headwayd itself, whose programs get `prog:` names
  *
  * Reads the names of a process, the principal first. A sandboxed one has no other name. May block,
  * so only worker threads call it.

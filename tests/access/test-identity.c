@@ -4,7 +4,12 @@
 #include "access/identity.h"
 
 #include <glib/gstdio.h>
+#include <errno.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <string.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -338,6 +343,30 @@ test_ended_process (void)
   assert_found (&process, TRUE, NULL);
 }
 
+/* A filter stays for the life of its process, so the test runs in another one. */
+static void
+test_ended_without_pidfd (void)
+{
+  struct sock_filter steps[] = {
+    BPF_STMT (BPF_LD | BPF_W | BPF_ABS, offsetof (struct seccomp_data, nr)),
+    BPF_JUMP (BPF_JMP | BPF_JEQ | BPF_K, SYS_pidfd_open, 0, 1),
+    BPF_STMT (BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS),
+    BPF_STMT (BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+  };
+  const struct sock_fprog filter = { G_N_ELEMENTS (steps), steps };
+  const HwProcess gone = { .uid = getuid (), .pid = G_MAXINT32, .fd = -1 };
+
+  if (!g_test_subprocess ())
+    {
+      g_test_trap_subprocess (NULL, 0, G_TEST_SUBPROCESS_INHERIT_STDERR);
+      g_test_trap_assert_passed ();
+      return;
+    }
+  g_assert_no_errno (prctl (PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0));
+  g_assert_no_errno (prctl (PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter));
+  assert_found (&gone, TRUE, NULL);
+}
+
 static void
 test_other_namespace (void)
 {
@@ -365,5 +394,7 @@ main (int argc, char **argv)
   g_test_add_func ("/identity/number-that-was-given-again", test_number_given_again);
   g_test_add_func ("/identity/process-that-has-ended", test_ended_process);
   g_test_add_func ("/identity/process-of-another-namespace", test_other_namespace);
+  g_test_add_func ("/identity/an-ended-process-has-no-name-without-pidfds-either",
+                   test_ended_without_pidfd);
   return g_test_run ();
 }
