@@ -8,6 +8,7 @@ G_BEGIN_DECLS
 /**
  * HwHttpConnectionClass:
  * @request: a header block has come in: answers the request, or says how to read its body
+ * @identified: hw_http_connection_identify() has found the names of the process
  * @closed: the socket is closed: drops the server's reference
  *
  * The functions of a server that its connections call.
@@ -16,6 +17,7 @@ typedef struct
 {
   void (*request) (HwHttpRequest *request, gpointer server);
   void (*closed) (HwHttpConnection *connection, gpointer server);
+  void (*identified) (HwHttpConnection *connection, gpointer server);
 } HwHttpConnectionClass;
 
 /**

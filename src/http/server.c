@@ -17,7 +17,7 @@
  * for the next one (decision 157). */
 typedef struct
 {
-  GList link; /* in `strangers` while `connection` is no claim */
+  GList link; /* in `strangers` until the connection has an account */
   HwClaim connection;
   HwClaim sockets;
   GError *refusal; /* owned, nullable: the answer to its first request */
@@ -30,7 +30,7 @@ struct _HwHttpServer
   HwHttpContext *context;  /* owned */
   GPtrArray *listeners;    /* HwHttpListener (owned) */
   GHashTable *connections; /* HwHttpConnection (owned) → Place (owned) */
-  HwLedger *known[2];      /* owned: connections with an account, over TCP and over Unix sockets */
+  HwLedger *known[2];      /* owned, by `is_unix`: the connections that have an account */
   GQueue strangers;        /* HwHttpConnection (borrowed): the others, oldest first */
   guint tick_id;           /* while there are connections */
 };
@@ -143,7 +143,29 @@ connection_closed (HwHttpConnection *connection, gpointer server)
     g_signal_emit (self, signals[SIGNAL_DRAINED], 0);
 }
 
-static const HwHttpConnectionClass connection_class = { connection_request, connection_closed };
+static void
+throw_out (HwHttpServer *self, HwHttpConnection *connection)
+{
+  hw_http_connection_abandon (connection);
+  connection_closed (connection, self);
+}
+
+/* A sandboxed application connects as its user, and must not stay silent on his share. */
+static void
+connection_identified (HwHttpConnection *connection, gpointer server)
+{
+  HwHttpServer *self = server;
+  Place *place = g_hash_table_lookup (self->connections, connection);
+  const HwCaller peer = { .uid = place->connection.account,
+                          .standing = hw_http_connection_get_standing (connection) };
+
+  charge (self, place, &peer, TRUE, 1);
+  if (place->refusal != NULL)
+    throw_out (self, connection);
+}
+
+static const HwHttpConnectionClass connection_class = { connection_request, connection_closed,
+                                                        connection_identified };
 
 static gboolean
 tick (gpointer user_data)
@@ -181,8 +203,7 @@ remove_stranger (HwHttpServer *self)
   if (oldest == g_queue_peek_head (&self->strangers))
     {
       report_limit (self, HW_UID_NOBODY);
-      hw_http_connection_abandon (oldest);
-      connection_closed (oldest, self);
+      throw_out (self, oldest);
     }
   hw_http_connection_unref (oldest);
 }

@@ -237,6 +237,13 @@ class SandboxTest(Case):
                                "--be", "0", self.message_bus.address, daemon.socket, name], stdout=subprocess.PIPE, text=True, check=True)
         return json.loads(done.stdout)
 
+    def test_silent_connections_of_an_application_count_for_its_own_share(self) -> None:
+        daemon = self.run_daemon("--config=" + self.config("http-max-connections=8\n"))
+        os.mkdir(f"{self.folder}/root")
+        opener = f"import socket, sys; all = [socket.socket(socket.AF_UNIX) for _ in range(5)]; [s.connect({daemon.socket!r}) for s in all]; sys.stdin.read()"
+        with subprocess.Popen(["unshare", "--mount", "sh", "-c", SANDBOX, "sh", f"{self.folder}/root", "org.example.Player", sys.executable, "-c", opener], stdin=subprocess.PIPE):
+            wait_until(lambda: "connection_limit" in daemon.errors(), "the end of the fifth connection")
+
     def test_an_application_has_its_own_buses_only(self) -> None:
         daemon = self.run_daemon()
         self.client().create("plant")
