@@ -185,9 +185,10 @@ on_timer (gpointer user_data)
   hw_tokens_tick (self);
 }
 
-/* Starts the timer if the expiry is near. @expires_us: 0: never. */
+/* Returns whether the expiry has come, and starts the timer if it is near. @expires_us: 0: never.
+ */
 static gboolean
-is_over (HwTokens *self, gint64 expires_us)
+watch_expiry (HwTokens *self, gint64 expires_us)
 {
   gint64 now_us = g_get_real_time ();
 
@@ -201,7 +202,7 @@ is_over (HwTokens *self, gint64 expires_us)
 static gboolean
 update_token (HwTokens *self, Token *token)
 {
-  if (token->standing->validity != HW_VALID || !is_over (self, token->expires_us))
+  if (token->standing->validity != HW_VALID || !watch_expiry (self, token->expires_us))
     return FALSE;
   token->standing->validity = HW_EXPIRED;
   tell_journal (token->name, "expired", NULL);
@@ -214,7 +215,7 @@ update_ticket (HwTokens *self, Ticket *ticket)
   if (ticket->standing->validity != HW_VALID)
     return FALSE;
   ticket->standing->validity =
-    is_over (self, ticket->expires_us) ? HW_EXPIRED : ticket->signer->validity;
+    watch_expiry (self, ticket->expires_us) ? HW_EXPIRED : ticket->signer->validity;
   return ticket->standing->validity != HW_VALID;
 }
 
@@ -381,13 +382,18 @@ check_grant (HwTokens *self, const HwCaller *caller, const HwGrant *grant, GErro
 }
 
 static gboolean
-may_change (const HwCaller *caller, const Token *token)
+is_maker (const HwCaller *caller, const Token *token)
 {
   const HwStanding *maker = token->standing->issuer;
 
-  return maker != NULL &&
-         (caller->may_all || g_strv_contains ((const char *const *) caller->standing->names,
-                                              hw_standing_get_name (maker)));
+  return maker != NULL && g_strv_contains ((const char *const *) caller->standing->names,
+                                           hw_standing_get_name (maker));
+}
+
+static gboolean
+may_change (const HwCaller *caller, const Token *token)
+{
+  return caller->may_all ? !g_str_equal (token->name, OWN_NAME) : is_maker (caller, token);
 }
 
 static gboolean
@@ -403,7 +409,7 @@ check_room (HwTokens *self, const HwCaller *caller, const char *name, GError **e
       return FALSE;
     }
   for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
-    n += may_change (caller, g_tree_node_value (at)) ? 1 : 0;
+    n += is_maker (caller, g_tree_node_value (at)) ? 1 : 0;
   if (n < max)
     return TRUE;
   hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, max,
@@ -581,7 +587,8 @@ hw_tokens_renew (HwTokens *self,
       done (NULL, error, user_data);
       return;
     }
-  token = token_new (name, old->rights, old->standing->issuer->names, NULL);
+  token = token_new (name, old->rights,
+                     (caller->may_all ? old->standing->issuer : caller->standing)->names, NULL);
   g_assert (token != NULL);
   token->lifetime_us = old->lifetime_us;
   issue (self, caller, token, done, user_data);
@@ -641,7 +648,8 @@ sign (HwTokens *self,
   g_autofree char *key = NULL;
   g_autofree char *text = NULL;
 
-  if (maker->proof == HW_PROOF_TICKET || maker->validity != HW_VALID)
+  if (maker->proof == HW_PROOF_TICKET ||
+      (maker->proof == HW_PROOF_PAGE_TICKET && *origin != '\0') || maker->validity != HW_VALID)
     {
       g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
                            "only a valid token or a local process may ask for a ticket");
@@ -705,7 +713,7 @@ hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
     token = token_new (name, rights, maker, NULL);
   if (token == NULL)
     {
-      g_warning ("the record of a token is damaged, and the token does not hold any more");
+      g_warning ("the record of a token is damaged, and the token is not valid any more");
       return;
     }
   g_variant_get (record, RECORD_TYPE, &token->expires_us, &token->lifetime_us, &token->digest, NULL,

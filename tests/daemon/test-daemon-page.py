@@ -45,6 +45,10 @@ class PageTest(AccessCase):
         self.assertEqual(next_event(self.get(f"/bus/headway/events?ticket={ticket}"))["topic"], "stats.mine")
         self.assertEqual(self.get(f"/bus/mine?ticket={ticket}", Origin="http://evil.example").status, 403)
 
+    def test_a_page_ticket_gets_no_ticket_that_could_outlive_it(self) -> None:
+        self.run_system()
+        self.assertEqual(self.ask("POST", f"/tickets?ticket={self.ticket(self.root)}", {"bus": "a", "origin": "http://page"})[0], 403)
+
     def test_a_token_gets_no_page_ticket(self) -> None:
         self.run_system()
         self.assertEqual(self.ask("POST", "/page/ticket", **bearer(self.own_token()))[0], 403)
