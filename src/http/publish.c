@@ -4,6 +4,7 @@
 #include "http/publish.h"
 
 #include "base/clock.h"
+#include "base/digits.h"
 #include "base/error.h"
 #include "base/names.h"
 #include "engine/event/topic.h"
@@ -70,6 +71,7 @@ batch_done (HwBatch *batch, const GError *error, gpointer user_data)
   Publish *publish = request->data;
   guint64 first_id = batch->first_id;
   guint count = batch->events->len;
+  char digits[HW_DIGITS_MAX + 1] = "";
   GString *json;
 
   if (error != NULL)
@@ -84,7 +86,8 @@ batch_done (HwBatch *batch, const GError *error, gpointer user_data)
                      ",\"count\":%u",
                      first_id, first_id + count - 1, count);
   else
-    g_string_printf (json, "{\"id\":%" G_GUINT64_FORMAT, first_id);
+    g_string_append (g_string_append (json, "{\"id\":"),
+                     hw_digits_write_before (digits + HW_DIGITS_MAX, first_id));
   g_string_append (json, batch->is_repetition ? ",\"duplicate\":true}" : "}");
   hw_http_request_answer (request, 200, json);
 }
