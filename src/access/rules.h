@@ -32,7 +32,7 @@ guint hw_rules_get_size (const HwRules *self);
  * @maker: the creator of the bus, if that is a user; HW_UID_NOBODY: there is no such bus
  * @reach: (out): the caller frees its patterns
  *
- * Makes every decision about rights. It knows nothing but its arguments.
+ * Says what the rules allow, from its arguments alone. engine/rights.c cuts that down for tokens.
  */
 void hw_rules_decide (gconstpointer self,
                       const char *const *names,

@@ -23,7 +23,7 @@ typedef struct
   GList link;
   HwHolders *holders;   /* owned */
   gpointer object;      /* borrowed, owns self: a HwSubscription or a HwHandler */
-  HwStanding *standing; /* owned, nullable: the caller never loses a right */
+  HwStanding *standing; /* owned; NULL for a caller that never loses a right */
   guint32 account;
 } HwHolder;
 

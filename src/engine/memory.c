@@ -15,7 +15,8 @@
 /* Rings and queues that one call takes from. The next call goes on. */
 #define STEPS_MAX 256
 
-/* Bytes of an event beside its envelope, roughly. They decide whose it is, but not the sum. */
+/* Bytes of an event beside its envelope, roughly. The estimate only divides the exact sum among the
+ * accounts. */
 #define EVENT_EXTRA (sizeof (HwEvent) + 16)
 
 /* A ring, or the queue of a subscription or handler. */
@@ -149,7 +150,8 @@ measure_queue (gpointer object, guint64 *nodes)
     {
       HwHandlerInfo info = hw_handler_get_info (object);
 
-      /* A flood must not end a guard. The publishes that wait for one have their own bound. */
+      /* A flood must not end a handler of phase `pre`. The publishes that wait for one have their
+       * own bound. */
       return info.phase == HW_PHASE_POST ? info.pending_bytes : 0;
     }
   stats = hw_subscription_get_stats (subscription);
@@ -163,7 +165,7 @@ measure_queue (gpointer object, guint64 *nodes)
   return own + stats.queued_bytes + stats.queued * (guint64) EVENT_EXTRA;
 }
 
-/* @rest: from count_buses(). */
+/* @rest: from count_buses(); the lists of the queues are added to it. */
 static void
 count_queues (HwMemory *self, Census *census, guint64 rest)
 {
@@ -312,6 +314,7 @@ hw_memory_shed (HwMemory *self, GPtrArray *buses, HwInstant now)
 gboolean
 hw_memory_check_values (HwMemory *self, const HwCaller *caller, const HwLog *log, GError **error)
 {
+  /* The numbers are those of the last count, so a share may be exceeded by one credit. */
   const HwShare share = {
     .what = "bytes of values and snapshots",
     .setting = "the half of memory-max-bytes that these may have",

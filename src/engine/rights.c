@@ -169,7 +169,8 @@ add_within (HwReach *reach, const HwReach *from, const HwReach *bound)
       add_pattern (reach, from->patterns[i]);
 }
 
-/* Returns: (transfer full): the rules for a process; the line of a ticket; both for a token. */
+/* Returns: (transfer full): the rights of @standing. A process has its rules, a ticket its grant,
+ * and a token both. Tokens and tickets get no more than their issuer. */
 static HwReach
 decide (
   const HwRights *self, const HwStanding *standing, HwVerb verb, const char *bus, guint32 maker)

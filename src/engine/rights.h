@@ -53,7 +53,7 @@ typedef struct
 HwStanding *hw_standing_new (char **names);
 HwStanding *hw_standing_ref (HwStanding *self);
 void hw_standing_unref (HwStanding *self);
-/* The first name that is no mere label. */
+/* The first name that is proved, which a `prog:` name is not. */
 const char *hw_standing_get_name (const HwStanding *self);
 /* The account of a token or application that is called @name. */
 guint32 hw_account_of_name (const char *name);

@@ -28,7 +28,8 @@ report (HwHttpRequest *request, HwSecurityKind kind)
                            NULL, hw_clock_now ());
 }
 
-/* The routes under `/session/` keep their bytes, which have no code here (decision 85). */
+/* Under `/session/` these refusals never had a `code`, and answers there do not change (decision
+ * 85). */
 static const char *
 choose_code (const HwHttpRequest *request, const char *code)
 {

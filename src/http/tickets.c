@@ -7,6 +7,7 @@
 
 #define BODY_BYTES_MAX (16 * 1024)
 
+/* The members of the body. */
 typedef struct
 {
   char *bus;     /* owned, nullable */
