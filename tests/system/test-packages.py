@@ -52,7 +52,8 @@ class Packages(unittest.TestCase):
         return done.stdout
 
     def first_line(self, command):
-        return self.inside(f"head -n 1 <(timeout 60 dbus-run-session -- {command})").strip()
+        """The message bus starts headwayd, which prints a line of its own into the same output."""
+        return self.inside(f"grep -v -m 1 tokenFile <(timeout 60 dbus-run-session -- {command})").strip()
 
     def test_1_programs_need_no_development_files(self):
         self.inside(f"mkdir -m 700 run; apt-get update; {INSTALL} ./headway_*.deb ./libheadway-1-0_*.deb ./gir*.deb")
