@@ -48,7 +48,7 @@ dup_http_uri (const char *url)
   if (g_str_has_prefix (url, "http+unix:/") && (*host == '\0' || *host == '/'))
     return *host == '/' ? g_strconcat ("http+unix:", host, NULL) : g_strdup (url);
   if ((g_str_has_prefix (url, "http://") || g_str_has_prefix (url, "https://")) && *host != '\0' &&
-      g_uri_get_query (uri) == NULL)
+      strpbrk (url, "?#") == NULL)
     return g_strdup (url);
   return NULL;
 }

@@ -23,6 +23,7 @@
 #define PARALLEL_MAX       32
 
 #define READ_BYTES (64 * 1024)
+#define PIPE_READS 16
 #define REASON_MAX 1000
 
 /* Standard output of a command in phase `pre`. */
@@ -185,18 +186,21 @@ take_errors (Run *run, const char *bytes, gsize length)
   run->has_reason = line_end != NULL;
 }
 
-/* Reads until the pipe is empty. Returns FALSE at its end. */
+/* Reads no more than a pipe holds, so endless output starves no timer. Returns FALSE at its end. */
 static gboolean
 read_pipe (Run *run, GObject *stream, void (*take) (Run *run, const char *bytes, gsize length))
 {
   g_autofree char *buffer = g_malloc (READ_BYTES);
   g_autoptr (GError) error = NULL;
-  gssize n;
+  gssize n = 0;
 
-  while ((n = g_pollable_input_stream_read_nonblocking (G_POLLABLE_INPUT_STREAM (stream), buffer,
-                                                        READ_BYTES, NULL, &error)) > 0)
+  for (guint i = 0;
+       i < PIPE_READS &&
+       (n = g_pollable_input_stream_read_nonblocking (G_POLLABLE_INPUT_STREAM (stream), buffer,
+                                                      READ_BYTES, NULL, &error)) > 0;
+       i++)
     take (run, buffer, (gsize) n);
-  return n < 0 && g_error_matches (error, G_IO_ERROR, G_IO_ERROR_WOULD_BLOCK);
+  return n > 0 || g_error_matches (error, G_IO_ERROR, G_IO_ERROR_WOULD_BLOCK);
 }
 
 static gboolean

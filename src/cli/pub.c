@@ -23,7 +23,7 @@
  * middle of a line waits so long for a signal to this program. */
 #define SIGNAL_WAIT_US 100000
 
-/* More than the events that a publisher holds. */
+/* More than the 8192 events that headway_publisher_send() leaves without an answer. */
 #define LINES_UNANSWERED 16384
 
 typedef struct
@@ -282,7 +282,7 @@ typedef struct
   guint n_repaired;
   guint64 refused;  /* the first event that the daemon has refused; 0: none */
   GError *error;    /* owned, nullable: why not all lines are published */
-  gboolean is_over; /* the input is */
+  gboolean is_over; /* the input has ended */
 } Lines;
 
 #define LINE_OF(self, event) ((self)->numbers[(event) % LINES_UNANSWERED])

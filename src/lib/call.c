@@ -42,16 +42,13 @@ set_timer (HwCall *self, guint delay_ms, GSourceFunc func)
 
 /* --- Outcome -------------------------------------------------------------------------------- */
 
-static gboolean
-finish (gpointer user_data)
+static void
+finish (HwCall *self)
 {
-  HwCall *self = user_data;
-
   hw_call_stop (self);
   if (self->result == NULL && self->error == NULL)
-    self->error = hw_failure_new_stranger ();
+    self->error = hw_failure_new_bad_answer ();
   self->func (self, self->user_data);
-  return G_SOURCE_REMOVE;
 }
 
 /* Returns: the milliseconds until the next attempt of a publish; 0 if @error is the last word. */
@@ -60,13 +57,12 @@ choose_delay (HwCall *self, const GError *error)
 {
   gint64 now_us = g_get_monotonic_time ();
 
-  if (!hw_failure_is_passing (error))
+  if (!hw_failure_is_transient (error))
     {
       self->deadline_us = 0;
       return hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED) ? hw_failure_of (error)->retry_ms
                                                                : 0;
     }
-  self->is_in_doubt |= hw_failure_of (error)->is_unanswered;
   if (self->deadline_us == 0)
     self->deadline_us = now_us + hw_pump_get_link (self->pump)->retry_ms * G_TIME_SPAN_MILLISECOND;
   self->delay_ms = hw_next_delay (self->delay_ms, DELAY_MAX_MS);
@@ -80,10 +76,13 @@ fail (HwCall *self, GError *error)
   guint delay_ms = self->is_publish ? choose_delay (self, error) : 0;
 
   hw_call_stop (self);
+  self->is_in_doubt |= self->is_publish && hw_failure_of (error)->is_unanswered;
   g_debug ("a call has failed%s: %s", delay_ms > 0 ? " for now" : "", error->message);
   if (delay_ms > 0)
     set_timer (self, delay_ms, attempt);
-  else if (self->is_in_doubt && hw_failure_is_passing (error))
+  else if (self->is_in_doubt &&
+           (hw_failure_is_transient (error) || hw_failure_is (error, HEADWAY_ERROR_FAILED) ||
+            hw_failure_is (error, HEADWAY_ERROR_NOT_AUTHORIZED)))
     self->error = g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_IN_DOUBT,
                                _ ("%s; nobody knows whether this is published"), error->message);
   else
@@ -200,6 +199,17 @@ send_request (HwCall *self)
 /* --- Attempts ------------------------------------------------------------------------------- */
 
 static gboolean
+on_unsent (gpointer user_data)
+{
+  HwCall *self = user_data;
+
+  if (self->is_in_doubt)
+    self->error->code = HEADWAY_ERROR_IN_DOUBT;
+  finish (self);
+  return G_SOURCE_REMOVE;
+}
+
+static gboolean
 attempt (gpointer user_data)
 {
   HwCall *self = user_data;
@@ -214,7 +224,7 @@ attempt (gpointer user_data)
         call_method (self);
     }
   if (self->error != NULL)
-    set_timer (self, 0, finish);
+    set_timer (self, 0, on_unsent);
   return G_SOURCE_REMOVE;
 }
 

@@ -15,7 +15,8 @@ typedef void (*HwCallFunc) (HwCall *call, gpointer user_data);
  * HwCall:
  *
  * A request to headwayd and its answer, over D-Bus or HTTP. A call that publishes makes its bus,
- * waits over the rate, and asks again after a break (decision 172). methods.h makes calls.
+ * waits while its rate is used up, and asks again after a break (decision 172). methods.h makes
+ * calls.
  */
 struct _HwCall
 {
@@ -43,9 +44,9 @@ struct _HwCall
   } http;
 
   GVariant *result; /* owned, nullable */
-  GError *error;    /* owned, nullable; a call that has one from its birth sends nothing */
+  GError *error;    /* owned, nullable; a call that has one before its start sends nothing */
 
-  gint64 deadline_us; /* of the wait for headwayd; 0: it is not away */
+  gint64 deadline_us; /* of the wait for headwayd; 0 while headwayd answers */
 
   /* The members below are private to call.c. */
   HwPump *pump; /* borrowed until the call stops */

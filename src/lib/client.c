@@ -14,7 +14,7 @@
 /**
  * HeadwayClient:
  *
- * The way to one headwayd, over D-Bus or HTTP.
+ * A connection to one headwayd, over D-Bus or HTTP.
  *
  * The client connects at its first use, with a connection of its own. Any thread may call its
  * functions. The calls of one thread reach headwayd in their order, whether they block or not.
@@ -45,7 +45,8 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayClient:token:
      *
-     * The bearer token for HTTP. A new token counts from the next request on.
+     * The bearer token for HTTP. A new token counts from the next request on. Where several threads
+     * set it, read it with `g_object_get()`.
      */
     { "token", G_TYPE_STRING, offsetof (HeadwayClient, link.token), HW_WRITABLE },
     /**
@@ -362,10 +363,10 @@ finish (HeadwayClient *self, GAsyncResult *result, GError **error)
  *
  * Publishes one event, and makes the bus if it is missing.
  *
- * The call waits while the rate of the publisher is used up, and
- * [property@Headway.Client:retry-ms] for a headwayd that is away. If the connection breaks before
- * the answer, the library asks again under a key of its own, so the event is there once. If no
- * headwayd comes back, nobody knows: `HEADWAY_ERROR_IN_DOUBT`.
+ * The call waits while the rate of the publisher is used up. If headwayd is away, it waits for
+ * [property@Headway.Client:retry-ms]. A call that is cancelled may have published. If the
+ * connection breaks before the answer, the library asks again under a key of its own, so the event
+ * is there once. If no headwayd comes back, nobody knows: `HEADWAY_ERROR_IN_DOUBT`.
  *
  * Returns: the id of the event; 0 on error
  */

@@ -111,7 +111,7 @@ take_lines (Feed *self)
          HW_LINE_BLANK)
     g_queue_push_tail (&self->feed.events, hw_received_from_envelope (line));
   if (kind == HW_LINE_TOO_LONG)
-    hw_feed_end (&self->feed, hw_failure_new_stranger ());
+    hw_feed_end (&self->feed, hw_failure_new_bad_answer ());
 }
 
 /* Reads to the end of the socket even if headwayd has left: its successor may lack these events.

@@ -29,10 +29,9 @@ typedef struct
   int fd; /* owned, -1: closed */
   HwLineBuffer answers;
 
-  GError *held;     /* owned, nullable: an answer to the first line that does not count yet */
-  GError *refusal;  /* owned, nullable: has stopped the stream, with `stop_on_error` */
-  guint64 last_id;  /* of the last answer */
-  guint n_in_doubt; /* lines that were sent before the last break */
+  GError *held;    /* owned, nullable: an answer to the first line that does not count yet */
+  GError *refusal; /* owned, nullable: has stopped the stream, with `stop_on_error` */
+  guint64 last_id; /* of the last answer */
   gboolean was_open;
   gint64 away_since_us; /* 0: headwayd is there */
   guint delay_ms;
@@ -58,18 +57,23 @@ close_socket (Outlet *self)
 
 /* --- Breaks --------------------------------------------------------------------------------- */
 
+static guint
+count_in_doubt (Outlet *self)
+{
+  guint64 first = hw_line_window_get_number (self->outlet.window);
+
+  return (guint) (MAX (self->outlet.doubt_end, first) - first);
+}
+
 /* The next line begins anew, as the first one did. */
 static void
 give_up (Outlet *self, const GError *reason)
 {
   g_autoptr (GError) error = g_error_copy (reason);
 
-  if (self->n_in_doubt > 0 && hw_failure_is_passing (error))
-    error->code = HEADWAY_ERROR_IN_DOUBT;
   close_socket (self);
   self->was_open = FALSE;
   self->away_since_us = 0;
-  self->n_in_doubt = 0;
   hw_outlet_give_up (&self->outlet, error);
 }
 
@@ -82,7 +86,7 @@ retry (Outlet *self, const GError *reason)
 
   if (is_new)
     self->away_since_us = now_us;
-  if (!hw_failure_is_passing (reason) || now_us - self->away_since_us >= patience_us)
+  if (!hw_failure_is_transient (reason) || now_us - self->away_since_us >= patience_us)
     {
       give_up (self, reason);
       return;
@@ -102,7 +106,8 @@ take_break (Outlet *self)
 {
   g_autoptr (GError) stop = g_steal_pointer (&self->held);
 
-  self->n_in_doubt = stop == NULL ? hw_line_window_get_n_sent (self->outlet.window) : 0;
+  if (stop == NULL && self->refusal == NULL)
+    hw_outlet_doubt_sent (&self->outlet);
   close_socket (self);
   hw_line_window_rewind (self->outlet.window);
   if (self->refusal != NULL)
@@ -146,14 +151,14 @@ on_still_open (gpointer user_data)
   return G_SOURCE_REMOVE;
 }
 
-/* A line that is too long is refused before its end is sent. A headwayd that stops answers as one
- * with a full disk does, but then closes the socket. */
+/* A line that is too long is refused before its end is sent. `unavailable` means a stop of headwayd
+ * if the socket then closes, and else a refusal of this line, as on a full disk. */
 static void
 settle_held (Outlet *self)
 {
   if (self->held == NULL || hw_line_window_get_n_sent (self->outlet.window) == 0)
     return;
-  if (!hw_failure_is_passing (self->held))
+  if (!hw_failure_is_transient (self->held))
     refuse_line (self);
   else if (self->held_source == NULL)
     self->held_source =
@@ -223,9 +228,8 @@ on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
   self->read_source = hw_pump_add (self->outlet.pump, g_unix_fd_source_new (self->fd, G_IO_IN),
                                    G_SOURCE_FUNC (on_readable), self);
   if (self->away_since_us > 0)
-    self->outlet.resumed (self->outlet.publisher, self->n_in_doubt);
+    self->outlet.resumed (self->outlet.publisher, count_in_doubt (self));
   self->was_open = TRUE;
-  self->n_in_doubt = 0;
   push (&self->outlet);
 }
 
@@ -262,11 +266,13 @@ on_last_id (GObject *source, GAsyncResult *result, gpointer user_data)
   if (reply != NULL)
     g_variant_get (reply, "(v)", &id);
   if (id != NULL && g_variant_is_of_type (id, G_VARIANT_TYPE_UINT64))
-    self->n_in_doubt = (guint) MIN (self->n_in_doubt, g_variant_get_uint64 (id) - self->last_id);
+    self->outlet.doubt_end = hw_line_window_get_number (self->outlet.window) +
+                             MIN (count_in_doubt (self), g_variant_get_uint64 (id) - self->last_id);
   call_open_publisher (self);
 }
 
-/* A second socket neither starts headwayd nor makes the bus, so that an operator can end both. */
+/* Opening again after a break neither starts headwayd nor makes the bus, so that an operator can
+ * end both. */
 static gboolean
 open_socket (gpointer user_data)
 {

@@ -188,7 +188,7 @@ take_reply (HwRemote *self, GAsyncResult *result, const char *signature, GError 
   if (reply == NULL || g_dbus_message_to_gerror (reply, &failure))
     g_propagate_error (error, headway_error_from_dbus (failure, self->bus));
   else if (!g_str_equal (g_dbus_message_get_signature (reply), signature))
-    g_propagate_error (error, hw_failure_new_stranger ());
+    g_propagate_error (error, hw_failure_new_bad_answer ());
   else
     return g_steal_pointer (&reply);
   return NULL;

@@ -32,7 +32,7 @@ typedef struct
 
   /* hw_remote_watch() sets these. */
   char *new_owner;        /* owned: of the name; "": it has none; NULL: no change */
-  gboolean is_gone;       /* the message bus is */
+  gboolean is_gone;       /* the message bus has ended */
   int hangup_fd;          /* owned while there is its source */
   GSource *hangup_source; /* owned, nullable */
   GSList *listeners;      /* owned: of hw_remote_listen() */
@@ -74,7 +74,7 @@ GVariant *hw_remote_finish_object (HwRemote *self,
                                    GError **error);
 /* Returns: the descriptor of the reply, or -1. */
 int hw_remote_finish_fd (HwRemote *self, GAsyncResult *result, GError **error);
-/* Gives a call that makes an object a second to clear *@is_calling. Without its reply nobody
+/* Waits up to 1 s while *@is_calling, for a call that makes an object. Without its reply nobody
  * could end that object. */
 void hw_remote_await_object (HwRemote *self, const gboolean *is_calling);
 /* Fails with HEADWAY_ERROR_NOT_SUPPORTED if the connection passes no descriptors. */

@@ -58,7 +58,7 @@ get_name (guint index)
   return hw_error_table[index].dbus_name + strlen (HW_DBUS_ERROR_PREFIX);
 }
 
-/* @code: counts if @name is none of hw_error_table. */
+/* @code: used if @name is not in hw_error_table. */
 static GError *
 create_named (const char *name, HeadwayError code, const char *message)
 {
@@ -93,7 +93,7 @@ hw_failure_refuse (GError **error, HeadwayError code, const char *format, ...)
 }
 
 GError *
-hw_failure_new_absence (void)
+hw_failure_new_not_running (void)
 {
   return g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
                               _ ("headwayd is not running on this message bus"));
@@ -106,14 +106,14 @@ hw_failure_new_message_bus_gone (void)
 }
 
 GError *
-hw_failure_new_stranger (void)
+hw_failure_new_bad_answer (void)
 {
   return g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
                               _ ("the answer has an unknown form: is this a headwayd?"));
 }
 
 gboolean
-hw_failure_is_passing (const GError *error)
+hw_failure_is_transient (const GError *error)
 {
   return hw_failure_is (error, HEADWAY_ERROR_UNAVAILABLE) ||
          hw_failure_is (error, HEADWAY_ERROR_CLOSED);
@@ -167,10 +167,14 @@ headway_error_from_dbus (const GError *error, const char *bus)
   if (error->domain == HEADWAY_ERROR || g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
     return g_steal_pointer (&plain);
   if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CLOSED))
-    return hw_failure_new_message_bus_gone ();
+    {
+      converted = hw_failure_new_message_bus_gone ();
+      hw_failure_of (converted)->is_unanswered = TRUE;
+      return converted;
+    }
   if (is_dbus (error, G_DBUS_ERROR_SERVICE_UNKNOWN) ||
       is_dbus (error, G_DBUS_ERROR_NAME_HAS_NO_OWNER))
-    return hw_failure_new_absence ();
+    return hw_failure_new_not_running ();
   /* The message bus answers so when it could not activate headwayd. */
   if (is_dbus (error, G_DBUS_ERROR_TIMED_OUT) ||
       (remote != NULL && g_str_has_prefix (remote, "org.freedesktop.DBus.Error.Spawn.")))
@@ -219,6 +223,10 @@ code_of_status (guint status)
 {
   if (status == 400)
     return HEADWAY_ERROR_INVALID_OPTION;
+  if (status == 413)
+    return HEADWAY_ERROR_TOO_LARGE;
+  if (status == 429)
+    return HEADWAY_ERROR_RATE_LIMITED;
   if (status == 401 || status == 403)
     return HEADWAY_ERROR_NOT_AUTHORIZED;
   return status >= 502 && status <= 504 ? HEADWAY_ERROR_UNAVAILABLE : HEADWAY_ERROR_FAILED;

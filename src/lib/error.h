@@ -10,25 +10,25 @@ typedef struct
 {
   char name[48];          /* see headway_error_get_name(); "": none */
   guint retry_ms;         /* RATE_LIMITED: how long to wait */
-  gboolean is_unanswered; /* UNAVAILABLE: headwayd may have got the request */
+  gboolean is_unanswered; /* headwayd may have got the request */
 } HwFailure;
 
 /* Precondition: @error is of HEADWAY_ERROR. */
 HwFailure *hw_failure_of (const GError *error);
 
-/* Refuses as headwayd would, with the name of @code. Returns FALSE. */
+/* Refuses as headwayd would, with the name of @code, which is one of headwayd. Returns FALSE. */
 gboolean hw_failure_refuse (GError **error, HeadwayError code, const char *format, ...)
   G_GNUC_PRINTF (3, 4);
 /* @body: the answer to an HTTP request, or to a line of a publisher. */
 GError *hw_failure_from_json (guint status, const char *body);
 /* headwayd is not on the message bus. */
-GError *hw_failure_new_absence (void);
+GError *hw_failure_new_not_running (void);
 GError *hw_failure_new_message_bus_gone (void);
 /* The server has answered something that no headwayd says. */
-GError *hw_failure_new_stranger (void);
+GError *hw_failure_new_bad_answer (void);
 
 /* Whether headwayd is away or stops, so that the same request may succeed later. */
-gboolean hw_failure_is_passing (const GError *error);
+gboolean hw_failure_is_transient (const GError *error);
 
 /* @error: (nullable). */
 static inline gboolean

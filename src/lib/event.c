@@ -527,7 +527,8 @@ read_json (char **text, HwJsonSlice value)
 static gboolean
 read_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **error)
 {
-  if (hw_json_slice_is (name, "\"v\"") || hw_json_slice_is (name, "\"id\""))
+  if (hw_json_slice_is (name, "\"v\"") || hw_json_slice_is (name, "\"id\"") ||
+      hw_json_slice_is (name, "\"seq\""))
     return TRUE;
   if (hw_json_slice_is (name, "\"data\""))
     return read_json (&self->data, value);
@@ -652,6 +653,7 @@ hw_received_from_envelope (HwJsonSlice json)
   room = g_malloc (2 * json.length + 1);
   self->is_received = TRUE;
   self->envelope = keep_json (&room, json);
+  /* Missing members point at the NUL of the envelope. */
   self->topic = self->event_type = self->principal = self->data = empty = room - 1;
   hw_json_slice_iter_init (&iter, json);
   while (hw_json_slice_iter_next (&iter, &name, &value))
@@ -708,8 +710,8 @@ read_draft (HeadwayEvent *self, const char *json, GError **error)
  * @defaults: (nullable): has topic, type, principal, originator and flags where @json has none
  * @error: the place for an error
  *
- * Makes an event to publish from its JSON form. The members `id` and `v` are passed over, so the
- * result of [method@Headway.Event.to_json] can be published again.
+ * Makes an event to publish from its JSON form. The members `id`, `seq` and `v` are passed over, so
+ * the result of [method@Headway.Event.to_json] can be published again.
  *
  * Returns: (transfer full): the event
  */
@@ -720,6 +722,8 @@ headway_event_new_from_json (const char *json, HeadwayEvent *defaults, GError **
 
   g_return_val_if_fail (json != NULL, NULL);
 
+  self->retain = defaults != NULL && defaults->retain;
+  self->final = defaults != NULL && defaults->final;
   if (!read_draft (self, json, error))
     return NULL;
   if (defaults != NULL)
@@ -728,8 +732,6 @@ headway_event_new_from_json (const char *json, HeadwayEvent *defaults, GError **
       fill (&self->event_type, defaults->event_type);
       fill (&self->principal, defaults->principal);
       fill (&self->originator, defaults->originator);
-      self->retain |= defaults->retain;
-      self->final |= defaults->final;
     }
   fill (&self->topic, self->event_type);
   return g_steal_pointer (&self);

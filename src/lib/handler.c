@@ -57,8 +57,8 @@ struct _HeadwayHandler
   gboolean has_registration; /* `registered` follows it */
   GError *failure;           /* owned, nullable: of the last attempt to register */
   gboolean is_unregistering;
-  gboolean is_over;      /* the bus or the registration has ended */
-  gboolean is_impatient; /* close_async() is cancelled */
+  gboolean is_over;            /* the bus or the registration has ended */
+  gboolean is_close_cancelled; /* close_async() is cancelled */
   gboolean is_closed;
 };
 
@@ -83,7 +83,7 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayHandler:client:
      *
-     * The way to headwayd.
+     * The client that connects to headwayd.
      */
     { "client", HEADWAY_TYPE_CLIENT, offsetof (HeadwayHandler, client), HW_CONSTRUCT },
     /**
@@ -317,8 +317,9 @@ unregister_now (GCancellable *closed, gpointer user_data)
     hw_remote_call (&self->remote, HW_DBUS_REGISTRATION_INTERFACE, "Unregister", NULL, NULL);
 }
 
-/* A guard whose connection leaves goes on denying, so a client that closes unregisters it first.
- * Any thread may close the client, so the watch is off while the registration changes. */
+/* With `deny-on-error` headwayd denies for a handler that vanished, so a client that closes
+ * unregisters it first. Any thread may close the client, so the watch is off while the registration
+ * changes. */
 static void
 watch_client (HeadwayHandler *self, gboolean is_on)
 {
@@ -451,10 +452,10 @@ emit_request (HeadwayHandler *self, GDBusMethodInvocation *invocation)
     }
   request = hw_request_new (invocation);
   g_signal_emit (self, signals[SIGNAL_REQUEST], 0, request);
-  hw_method_settle (request);
+  hw_request_settle (request);
 }
 
-/* --- Course --------------------------------------------------------------------------------- */
+/* --- Progress ------------------------------------------------------------------------------- */
 
 static void
 release (HeadwayHandler *self)
@@ -501,7 +502,7 @@ take_failure (HeadwayHandler *self)
 {
   g_autoptr (GError) failure = g_steal_pointer (&self->failure);
 
-  if (!hw_failure_is_passing (failure))
+  if (!hw_failure_is_transient (failure))
     {
       finish (self, g_steal_pointer (&failure));
       return;
@@ -529,7 +530,7 @@ leave (HeadwayHandler *self)
 
 /* The news of a headwayd may come after the handler has registered with it. */
 static gboolean
-is_due (HeadwayHandler *self)
+must_register (HeadwayHandler *self)
 {
   if (self->remote.new_owner != NULL &&
       g_strcmp0 (self->remote.new_owner, self->remote.daemon) != 0)
@@ -541,7 +542,7 @@ is_due (HeadwayHandler *self)
 static gboolean
 step (HeadwayHandler *self)
 {
-  if (!hw_link_check (hw_link_of (self->client), NULL) || self->is_impatient ||
+  if (!hw_link_check (hw_link_of (self->client), NULL) || self->is_close_cancelled ||
       (self->is_over && self->calls.length == 0))
     finish (self, NULL);
   else if (self->registered != self->has_registration)
@@ -559,12 +560,12 @@ step (HeadwayHandler *self)
     finish (self, hw_failure_new_message_bus_gone ());
   else if (self->failure != NULL)
     take_failure (self);
-  else if (is_due (self) && self->has_registration)
+  else if (must_register (self) && self->has_registration)
     {
       self->has_registration = FALSE;
-      self->failure = hw_failure_new_absence ();
+      self->failure = hw_failure_new_not_running ();
     }
-  else if (is_due (self))
+  else if (must_register (self))
     call_register (self);
   else
     return FALSE;
@@ -637,7 +638,7 @@ headway_handler_close (HeadwayHandler *self)
 static gboolean
 on_close_cancelled (gpointer user_data)
 {
-  HEADWAY_HANDLER (user_data)->is_impatient = TRUE;
+  HEADWAY_HANDLER (user_data)->is_close_cancelled = TRUE;
   return G_SOURCE_REMOVE;
 }
 
@@ -766,7 +767,7 @@ headway_handler_init (HeadwayHandler *self)
 
 /**
  * headway_handler_new:
- * @client: the way to headwayd
+ * @client: a client
  * @bus: the name of a bus
  * @patterns: (nullable) (array zero-terminated=1): patterns of topics, such as `weather.*`; `NULL`
  *   for all events

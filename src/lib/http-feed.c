@@ -13,7 +13,7 @@
  * that buffer at some ten events. */
 #define FAIR_BYTES 2048
 
-/* A stream is dead after four heartbeats of silence. Until their pace is known, it is 15 s. */
+/* A stream is dead after four heartbeats of silence. Until their pace is known, after 60 s. */
 #define SILENT_HEARTBEATS 4
 #define SILENCE_LEAST_MS  1000
 #define SILENCE_MOST_MS   60000
@@ -131,7 +131,7 @@ take_headers (Feed *self, GObject *session, GAsyncResult *result)
   const char *last_id = self->module->get_header (session, result, "Headway-Last-Id");
 
   if (type == NULL || !g_str_has_prefix (type, "text/event-stream"))
-    hw_feed_end (&self->feed, hw_failure_new_stranger ());
+    hw_feed_end (&self->feed, hw_failure_new_bad_answer ());
   /* Only a stream that is refused for now has this header with the status 200. */
   else if (self->module->get_header (session, result, "Retry-After") != NULL)
     end_for_now (self, _ ("the daemon takes no further reader for now"));

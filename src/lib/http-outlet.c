@@ -31,7 +31,8 @@ is_about_one_event (const GError *error)
   for (gsize i = 0; i < G_N_ELEMENTS (general); i++)
     if (hw_failure_is (error, general[i]))
       return FALSE;
-  return !hw_failure_is_passing (error);
+  return !hw_failure_is_transient (error) &&
+         g_strcmp0 (headway_error_get_name (error), "HTTP 401") != 0;
 }
 
 static void
@@ -60,7 +61,7 @@ on_answered (HwCall *call, gpointer user_data)
   push (outlet);
 }
 
-/* The key of a request is a header. An array refuses the member, so such an event ends up alone. */
+/* The key of a request is a header. headwayd refuses keys in an array, so halving isolates them. */
 static HwCall *
 create_single (HwOutlet *outlet, const char *line, gsize length)
 {

@@ -192,7 +192,7 @@ hw_lanes_run_async (HwLanes *self,
   job->call = call;
   job->task = g_task_new (self->client, cancellable, callback, user_data);
   g_task_set_task_data (job->task, job, g_free);
-  /* An event that is published has its id, even if the caller cancels too late. */
+  /* A cancel that comes after the answer does not hide the id. */
   g_task_set_check_cancellable (job->task, FALSE);
   hw_pump_attach (lane->pump);
   hw_pump_enter (lane->pump);

@@ -71,6 +71,11 @@ hw_link_connect (HwLink *self, GCancellable *cancellable, GError **error)
                          _ ("this needs D-Bus, and the client speaks HTTP"));
       return NULL;
     }
+  if (self->connection != NULL && g_dbus_connection_is_closed (self->connection))
+    {
+      g_propagate_error (error, hw_failure_new_message_bus_gone ());
+      return NULL;
+    }
   if (self->connection != NULL || open_connection (self, cancellable, &failure))
     return g_object_ref (self->connection);
   if (!g_cancellable_set_error_if_cancelled (cancellable, error))

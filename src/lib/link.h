@@ -21,8 +21,7 @@ typedef struct
   GMutex lock;                 /* guards the members below */
   char *token;                 /* owned, nullable */
   GDBusConnection *connection; /* owned, nullable */
-  GMainContext
-    *context; /* owned: where the connection tells its end; NULL: it is the application's */
+  GMainContext *context;       /* owned: gets the signal `closed`; NULL for a given connection */
 } HwLink;
 
 void hw_link_init (HwLink *self);

@@ -18,7 +18,7 @@ create_call (const char *bus, const char *http_method, const char *path)
 {
   HwCall *call = g_new0 (HwCall, 1);
 
-  call->bus = g_strdup (bus);
+  call->bus = bus != NULL ? g_utf8_make_valid (bus, -1) : NULL;
   call->http.method = http_method;
   call->http.path = bus != NULL ? hw_web_dup_bus_path (bus, path) : g_strdup (path);
   /* In a URL these names would lead to another route. */
@@ -182,7 +182,8 @@ append_option (GString *json, const char *key, GVariant *value)
   if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
     hw_json_slice_append_string (json, g_variant_get_string (value, NULL),
                                  g_variant_get_size (value) - 1);
-  else if (strchr ("but", *g_variant_get_type_string (value)) != NULL)
+  else if (g_variant_is_of_type (value, G_VARIANT_TYPE_UINT32) ||
+           g_variant_is_of_type (value, G_VARIANT_TYPE_UINT64))
     g_variant_print_string (value, json, FALSE);
   else
     g_string_append (json, "null");
@@ -212,7 +213,7 @@ hw_method_create_bus (const char *name, GVariant *options)
   g_autoptr (GVariant) dict = take_options (call, options);
 
   return set_method (call, HW_DBUS_MANAGER_INTERFACE, "CreateBus",
-                     g_variant_new ("(s@a{sv})", name, dict), "o");
+                     g_variant_new ("(s@a{sv})", call->bus, dict), "o");
 }
 
 HwCall *
@@ -402,7 +403,8 @@ read_values (HwCall *call, GVariant *reply)
     }
   call->result = g_variant_ref_sink (g_variant_dict_end (values));
   fetch_behind (call, last_id, options);
-  return has_new_topic || g_variant_n_children (page) == HW_REPLY_EVENTS;
+  return has_new_topic || g_variant_n_children (page) == HW_REPLY_EVENTS ||
+         g_variant_get_size (page) > HW_REPLY_BYTES / 2;
 }
 
 static GVariant *

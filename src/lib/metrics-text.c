@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* D-Bus has the metrics as a list. This file writes them as `GET /metrics` does. */
+/* D-Bus has the metrics as a list. This file writes them as Prometheus text. */
 #include "config.h"
 
 #include "lib/metrics-text.h"

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "lib/error.h"
 #include "lib/line-window.h"
 #include "lib/pump.h"
 
@@ -21,6 +22,7 @@ struct _HwOutlet
   const char *bus;
   gpointer publisher;
   gboolean stop_on_error;
+  guint64 doubt_end; /* lines below this number were sent before a break, and may be published */
 
   /* The line @number has left the window, with @id or with @error. */
   void (*answered) (gpointer publisher, guint64 number, guint64 id, const GError *error);
@@ -28,7 +30,7 @@ struct _HwOutlet
   void (*waiting) (gpointer publisher, const GError *reason);
   void (*resumed) (gpointer publisher, guint n_in_doubt);
 
-  /* Sends what can be sent now. Returns: FALSE if the lines leave only while the pump runs. */
+  /* Sends what can be sent now. Returns: whether all lines have left. */
   gboolean (*push) (HwOutlet *self);
   void (*free) (HwOutlet *self);
 };
@@ -42,20 +44,32 @@ hw_outlet_answer (HwOutlet *self, guint64 id, const GError *error)
 {
   guint64 number = hw_line_window_get_number (self->window);
 
-  hw_line_window_pop (self->window);
-  self->answered (self->publisher, number, id, error);
+  if (hw_line_window_pop (self->window))
+    self->answered (self->publisher, number, id, error);
 }
 
-/* Refuses all lines. */
+/* No answer will come for the lines that are sent. */
+static inline void
+hw_outlet_doubt_sent (HwOutlet *self)
+{
+  guint64 end = hw_line_window_get_number (self->window) + hw_line_window_get_n_sent (self->window);
+
+  self->doubt_end = MAX (self->doubt_end, end);
+}
+
+/* Refuses all lines; with IN_DOUBT those that may be published. */
 static inline void
 hw_outlet_give_up (HwOutlet *self, const GError *error)
 {
+  g_autoptr (GError) doubt = g_error_copy (error);
   gsize length;
 
+  doubt->code = HEADWAY_ERROR_IN_DOUBT;
   hw_line_window_get_unsent (self->window, &length);
   hw_line_window_add_sent (self->window, length);
   while (hw_line_window_get_n_lines (self->window) > 0)
-    hw_outlet_answer (self, 0, error);
+    hw_outlet_answer (self, 0,
+                      hw_line_window_get_number (self->window) < self->doubt_end ? doubt : error);
 }
 
 G_END_DECLS

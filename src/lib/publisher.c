@@ -14,7 +14,7 @@
 #define BURST_US      1000
 #define BURST_SINGLES 16
 #define PIECE_BYTES   (32 * 1024)
-/* A program without a main loop waits so long for the way of a single event to open. */
+/* A program without a main loop waits at most this long for a single event to leave. */
 #define OPENING_US (250 * G_TIME_SPAN_MILLISECOND)
 
 /**
@@ -67,6 +67,7 @@ typedef struct
   GSource *cancel_source; /* owned, nullable */
   GString *line;          /* owned; NULL: a flush */
   guint64 number;         /* of the last event before a flush */
+  GError *error;          /* owned, nullable: the first refusal among the events of a flush */
 } Waiter;
 
 /* A signal that waits until the pump is left. */
@@ -99,7 +100,7 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayPublisher:client:
      *
-     * The way to headwayd.
+     * The client that connects to headwayd.
      */
     { "client", HEADWAY_TYPE_CLIENT, offsetof (HeadwayPublisher, client), HW_CONSTRUCT },
     /**
@@ -271,6 +272,22 @@ free_news (gpointer news)
   g_free (news);
 }
 
+/* A refusal belongs to the first flush after its event. */
+static void
+keep_refusal (HeadwayPublisher *self, guint64 number, const GError *error)
+{
+  GList *at = self->flushes.head;
+  Waiter *flush;
+
+  while (at != NULL && ((Waiter *) at->data)->number < number)
+    at = at->next;
+  flush = at != NULL ? at->data : NULL;
+  if (flush != NULL && flush->error == NULL)
+    flush->error = g_error_copy (error);
+  if ((flush == NULL || self->stop_on_error) && self->error == NULL)
+    self->error = g_error_copy (error);
+}
+
 static void
 on_answered (gpointer publisher, guint64 number, guint64 id, const GError *error)
 {
@@ -283,8 +300,7 @@ on_answered (gpointer publisher, guint64 number, guint64 id, const GError *error
       self->last_id = id;
       return;
     }
-  if (self->error == NULL)
-    self->error = g_error_copy (error);
+  keep_refusal (self, number, error);
   add_news (self, (News){ SIGNAL_REFUSED, number, g_error_copy (error) });
 }
 
@@ -318,7 +334,7 @@ tell_news (HeadwayPublisher *self)
     }
 }
 
-/* --- Course --------------------------------------------------------------------------------- */
+/* --- Progress ------------------------------------------------------------------------------- */
 
 static gboolean
 is_empty (HeadwayPublisher *self)
@@ -387,6 +403,7 @@ serve_waiters (HeadwayPublisher *self)
       if (waiter->line == NULL)
         {
           waiter->number = self->n_sent;
+          waiter->error = take_refusal (self);
           g_queue_push_tail (&self->flushes, waiter);
           continue;
         }
@@ -406,7 +423,7 @@ serve_flushes (HeadwayPublisher *self)
   Waiter *waiter;
 
   while ((waiter = g_queue_peek_head (&self->flushes)) != NULL && waiter->number <= n_answered)
-    end_waiter (g_queue_pop_head (&self->flushes), take_refusal (self));
+    end_waiter (g_queue_pop_head (&self->flushes), waiter->error);
 }
 
 static void
@@ -426,7 +443,10 @@ proceed (HeadwayPublisher *self)
   gboolean have_left = TRUE;
 
   if (!hw_link_check (hw_link_of (self->client), &closed) && self->outlet != NULL)
-    hw_outlet_give_up (self->outlet, closed);
+    {
+      hw_outlet_doubt_sent (self->outlet);
+      hw_outlet_give_up (self->outlet, closed);
+    }
   do
     {
       serve_waiters (self);
@@ -479,7 +499,7 @@ wait_until (HeadwayPublisher *self,
   return FALSE;
 }
 
-/* An absent headwayd costs the wait only once, because later events are not alone. */
+/* Waits only for an event that is alone in the window, so an absent headwayd costs one wait. */
 static void
 push_single (HeadwayPublisher *self, GCancellable *cancellable, gint64 deadline_us)
 {
@@ -621,6 +641,9 @@ on_cancelled (gpointer user_data)
 
   if (!g_queue_remove (&self->waiters, waiter))
     g_queue_remove (&self->flushes, waiter);
+  if (waiter->error != NULL)
+    keep_refusal (self, waiter->number, waiter->error);
+  g_clear_error (&waiter->error);
   end_waiter (waiter,
               g_error_new_literal (G_IO_ERROR, G_IO_ERROR_CANCELLED, g_strerror (ECANCELED)));
   return G_SOURCE_REMOVE;
@@ -865,7 +888,7 @@ headway_publisher_init (HeadwayPublisher *self)
 
 /**
  * headway_publisher_new:
- * @client: the way to headwayd
+ * @client: a client
  * @bus: the name of a bus
  *
  * Makes a publisher, which connects with its first event.

@@ -176,7 +176,7 @@ headway_request_defer (HeadwayRequest *self)
 }
 
 void
-hw_method_settle (HeadwayRequest *self)
+hw_request_settle (HeadwayRequest *self)
 {
   if (!self->is_deferred)
     headway_request_fail (self, NO_ANSWER);

@@ -8,6 +8,6 @@ G_BEGIN_DECLS
 /* @invocation: (transfer full): a call of HandleEvent. */
 HeadwayRequest *hw_request_new (GDBusMethodInvocation *invocation);
 /* The signal has returned: a request that is neither answered nor deferred fails. */
-void hw_method_settle (HeadwayRequest *self);
+void hw_request_settle (HeadwayRequest *self);
 
 G_END_DECLS

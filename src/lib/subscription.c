@@ -57,7 +57,7 @@ struct _HeadwaySubscription
   HwReadCursor cursor;
   gint64 lost;      /* since the last event */
   gint64 begun_us;  /* since 1970 */
-  gboolean is_late; /* the replay only stands in for the new events since `begun_us` */
+  gboolean is_late; /* headwayd was away at `begun_us`: older events are skipped */
 
   HwFeed *feed;        /* owned; NULL between two feeds */
   gboolean is_evicted; /* from this feed */
@@ -91,7 +91,7 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwaySubscription:client:
      *
-     * The way to headwayd.
+     * The client that connects to headwayd.
      */
     { "client", HEADWAY_TYPE_CLIENT, offsetof (HeadwaySubscription, client), HW_CONSTRUCT },
     /**
@@ -506,7 +506,7 @@ set_awaited (HeadwaySubscription *self, gboolean awaited)
 static void
 update_position (HeadwaySubscription *self)
 {
-  if (!self->cursor.is_set)
+  if (!self->cursor.is_set || self->is_late)
     return;
   self->position = g_realloc (self->position, HW_POSITION_SIZE);
   hw_read_cursor_print (&self->cursor, self->position);
@@ -627,13 +627,14 @@ end_feed (HeadwaySubscription *self)
 {
   g_autoptr (GError) error = g_steal_pointer (&self->feed->error);
   /* The last feed of this reader may still hold the place that it needs. */
-  gboolean is_crowded = self->was_open && hw_failure_is (error, HEADWAY_ERROR_SUBSCRIBER_LIMIT);
+  gboolean is_crowded = hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED) ||
+                        (self->was_open && hw_failure_is (error, HEADWAY_ERROR_SUBSCRIBER_LIMIT));
 
   g_clear_pointer (&self->feed, hw_feed_free);
   if (error == NULL)
     error =
       g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE, _ ("the stream has ended"));
-  if (self->is_bus_closed || !(is_crowded || hw_failure_is_passing (error)))
+  if (self->is_bus_closed || !(is_crowded || hw_failure_is_transient (error)))
     {
       finish (self, self->is_bus_closed ? NULL : g_steal_pointer (&error));
       return;
@@ -653,8 +654,8 @@ has_type (HeadwayEvent *event, const char *type)
   return strcmp (event->event_type, type) == 0;
 }
 
-/* Signals of D-Bus have no end of their own, so the last word ends the feed. After `access` the
- * next feed gets the refusal, unless the application has a new token by then. */
+/* Signals of D-Bus have no end of their own, so the last word ends the feed. If a right has ended,
+ * the next feed gets the refusal, unless the application has a new token by then. */
 static void
 heed_notice (HeadwaySubscription *self, HeadwayEvent *notice)
 {
@@ -708,6 +709,7 @@ take (HeadwaySubscription *self)
     {
       event->lost = self->lost;
       self->lost = 0;
+      self->is_late = FALSE;
     }
   lost = hw_read_cursor_pass (&self->cursor, event, self->feed->epoch);
   self->lost = lost < 0 || self->lost < 0 ? -1 : self->lost + lost;
@@ -768,8 +770,8 @@ emit_events (HeadwaySubscription *self)
     {
       g_autoptr (HeadwayEvent) event = take (self);
 
-      if (may_tell (self))
-        g_signal_emit (self, signals[SIGNAL_EVENT], 0, event);
+      /* The position has passed the event, so it comes even if a `notify` has closed self. */
+      g_signal_emit (self, signals[SIGNAL_EVENT], 0, event);
       if (may_tell (self) && g_get_monotonic_time () >= end_us)
         {
           hw_pump_wake (self->pump);
@@ -923,6 +925,7 @@ headway_subscription_next_async (HeadwaySubscription *self,
       complete_task (self);
       return;
     }
+  hw_pump_attach (self->pump);
   if (cancellable != NULL)
     self->cancel_source = hw_pump_watch (self->pump, cancellable, NULL, NULL);
   hw_pump_wake (self->pump);
@@ -967,7 +970,7 @@ headway_subscription_try_next (HeadwaySubscription *self)
 {
   g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), NULL);
 
-  if (self->way < WAY_ASYNC || is_busy (self))
+  if (self->way == WAY_NONE || self->way == WAY_SIGNALS || is_busy (self))
     return NULL;
   return peek (self, FALSE) ? take (self) : NULL;
 }
@@ -1061,7 +1064,7 @@ headway_subscription_init (HeadwaySubscription *self)
 
 /**
  * headway_subscription_new:
- * @client: the way to headwayd
+ * @client: a client
  * @bus: the name of a bus
  * @patterns: (nullable) (array zero-terminated=1): patterns of topics, such as `weather.*`; `NULL`
  *   for all events

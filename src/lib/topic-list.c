@@ -57,7 +57,7 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayTopicList:client:
      *
-     * The way to headwayd.
+     * The client that connects to headwayd.
      */
     { "client", HEADWAY_TYPE_CLIENT, offsetof (HeadwayTopicList, client), HW_CONSTRUCT },
     /**
@@ -382,7 +382,7 @@ headway_topic_list_init (HeadwayTopicList *self)
 
 /**
  * headway_topic_list_new:
- * @client: the way to headwayd
+ * @client: a client
  * @bus: the name of a bus
  * @patterns: (nullable) (array zero-terminated=1): patterns of topics, such as `weather.*`; `NULL`
  *   for all events

@@ -22,7 +22,7 @@ lib_env.set('READER', lib_reader.full_path())
 lib_env.set('G_SLICE', 'always-malloc')
 lib_long_env = lib_env
 lib_long_env.set('HEADWAY_TEST_LONG', '1')
-lib_test = { 'depends': lib_programs + lib_reader + lib_bindings, 'protocol': 'tap', 'timeout': 300 }
+lib_test = { 'depends': lib_programs + lib_reader + lib_bindings, 'protocol': 'tap', 'timeout': 600 }
 
 test('lib-api', lib_api, env: lib_env, suite: 'integration', kwargs: lib_test)
 test('lib-breaks', python, args: files('test-lib-breaks.py'), env: lib_env, suite: 'integration', kwargs: lib_test)

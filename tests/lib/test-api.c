@@ -528,6 +528,33 @@ test_publisher_stops_on_error (Fixture *f, gconstpointer uri)
 }
 
 static void
+test_flush_fails_only_for_its_own_events (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayPublisher) publisher = headway_publisher_new (f->client, f->bus);
+  g_autoptr (GAsyncResult) good = NULL;
+  g_autoptr (GAsyncResult) bad = NULL;
+
+  headway_publisher_send_async (publisher, "t", "1", NULL, NULL, NULL);
+  headway_publisher_flush_async (publisher, NULL, keep_result, &good);
+  headway_publisher_send_async (publisher, "a..b", "2", NULL, NULL, NULL);
+  headway_publisher_flush_async (publisher, NULL, keep_result, &bad);
+  WAIT_UNTIL (bad != NULL);
+  g_assert_true (headway_publisher_flush_finish (publisher, good, NULL));
+  g_assert_false (headway_publisher_flush_finish (publisher, bad, NULL));
+}
+
+static void
+test_close_leaves_sent_events_in_doubt (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayPublisher) publisher = send_three (f, FALSE, "t", "2");
+
+  headway_publisher_send (publisher, "t", "4", NULL, NULL);
+  headway_client_close (f->client);
+  headway_publisher_flush (publisher, NULL, &f->error);
+  assert_failed (f, IN_DOUBT);
+}
+
+static void
 test_publisher_heeds_keys (Fixture *f, gconstpointer uri)
 {
   g_autoptr (HeadwayPublisher) publisher = headway_publisher_new (f->client, f->bus);
@@ -773,6 +800,8 @@ main (int argc, char **argv)
   ADD ("dbus", early_close_gives_the_place_back);
   ADD ("both", publisher_goes_on_behind_a_refusal);
   ADD ("both", publisher_stops_on_error);
+  ADD ("both", flush_fails_only_for_its_own_events);
+  ADD ("both", close_leaves_sent_events_in_doubt);
   ADD ("both", publisher_heeds_keys);
   ADD ("both", publisher_holds_its_caller_at_8192_events);
   ADD ("dbus", handler_gives_each_verdict);

@@ -120,9 +120,10 @@ test_draft_is_one_line_with_its_defaults (void)
   g_autoptr (HeadwayEvent) draft = NULL;
   g_autoptr (GString) json = g_string_new (NULL);
 
-  draft = headway_event_new_from_json ("{\"id\":7,\"v\":1,\"type\":\"t\",\"data\":[\r\n1E400],"
-                                       "\"principal\":null,\"final\":true,\"_meta\":{\"a\":1}}",
-                                       defaults, NULL);
+  draft =
+    headway_event_new_from_json ("{\"id\":7,\"seq\":9,\"v\":1,\"type\":\"t\",\"data\":[\r\n1E400],"
+                                 "\"principal\":null,\"final\":true,\"_meta\":{\"a\":1}}",
+                                 defaults, NULL);
   hw_draft_append_json (draft, NULL, json);
   g_assert_cmpstr (
     json->str, ==,

@@ -45,10 +45,13 @@ class Breaks(Case):
     def load(self):
         writer = self.start("pub", "b", "t", "--json-lines")
         is_over = threading.Event()
+        self.steps = threading.Semaphore(0)
 
         def write():
             while not is_over.wait(0.01):
-                print("1\n" * (EVENTS_A_SECOND // 100), end="", file=writer.process.stdin, flush=True)
+                # A slow machine would never catch up with a load that has no end.
+                if self.steps.acquire(blocking=False):
+                    print("1\n" * (EVENTS_A_SECOND // 100), end="", file=writer.process.stdin, flush=True)
             writer.process.stdin.close()
 
         threading.Thread(target=write, daemon=True).start()
@@ -63,6 +66,7 @@ class Breaks(Case):
         with self.load():
             for _ in range(ROUNDS):
                 count = len(first.out)
+                self.steps.release(100)
                 first.wait_until(lambda: len(first.out) > count + EVENTS_A_SECOND / 20, "the load")
                 trouble()
                 self.catch_up()
