@@ -355,9 +355,8 @@ static gboolean
 replace_running (HwDaemon *self, const char *message_bus, GError **error)
 {
   g_auto (GStrv) addresses = get_http_addresses (self);
-  const char *socket = self->options->has_http ? self->options->http_socket : NULL;
 
-  if (!hw_takeover_check (self->connection, socket, addresses, error))
+  if (!hw_takeover_check (self->connection, self->options, addresses, error))
     return FALSE;
   self->holder = hw_name_holder_new (message_bus, HW_DBUS_NAME, error);
   return self->holder != NULL;

@@ -14,7 +14,8 @@
 #include <unistd.h>
 
 /* The signs that somebody has written a file in place, or moved one here. */
-#define FILE_EVENTS (IN_MODIFY | IN_CLOSE_WRITE | IN_MOVED_TO)
+#define FILE_EVENTS   (IN_MODIFY | IN_CLOSE_WRITE | IN_MOVED_TO)
+#define FOLDER_EVENTS (IN_MOVE_SELF | IN_DELETE_SELF)
 
 struct _HwSettingsWatch
 {
@@ -62,6 +63,9 @@ is_about_settings (HwSettingsWatch *self, const struct inotify_event *event)
 static void
 take_event (HwSettingsWatch *self, const struct inotify_event *event)
 {
+  if ((event->mask & FOLDER_EVENTS) != 0)
+    g_warning ("the folder of %s has left, so headwayd no longer notices changes by itself",
+               self->name);
   if (!is_about_settings (self, event))
     return;
   self->is_writing = (event->mask & IN_MODIFY) != 0;
@@ -96,7 +100,8 @@ watch_file (HwSettingsWatch *self, const char *file)
 
   self->name = g_path_get_basename (file);
   self->fd = inotify_init1 (IN_CLOEXEC | IN_NONBLOCK);
-  if (self->fd < 0 || inotify_add_watch (self->fd, folder, FILE_EVENTS | IN_CREATE) < 0)
+  if (self->fd < 0 ||
+      inotify_add_watch (self->fd, folder, FILE_EVENTS | FOLDER_EVENTS | IN_CREATE) < 0)
     {
       g_message ("%s is read again on SIGHUP only, its folder cannot be watched: %s", file,
                  g_strerror (errno));

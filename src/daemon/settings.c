@@ -52,6 +52,34 @@ hw_settings_free (HwSettings *self)
   g_free (self);
 }
 
+static gboolean
+check_list (const HwSettings *self,
+            const char *key,
+            gboolean (*check) (const char *text, GError **error),
+            GError **error)
+{
+  g_auto (GStrv) texts = hw_settings_get_strv (self, key);
+
+  for (guint i = 0; texts[i] != NULL; i++)
+    if (!check (texts[i], error))
+      {
+        g_prefix_error (error, "%s: ", key);
+        return FALSE;
+      }
+  return TRUE;
+}
+
+static gboolean
+check_lists (const HwSettings *self, GError **error)
+{
+  g_auto (GStrv) addresses = hw_settings_get_strv (self, "http-addresses");
+
+  return check_list (self, "http-allowed-origins", hw_origin_check, error) &&
+         check_list (self, "http-host-names", hw_http_entrance_check_host_name, error) &&
+         check_list (self, "http-addresses", hw_http_listener_check_address, error) &&
+         hw_http_listener_check_distinct (addresses, error);
+}
+
 /* --- The file ------------------------------------------------------------------------------- */
 
 /* Describes the type of a key, or its range. Returns: (transfer full). */
@@ -88,10 +116,26 @@ take_value (HwSettings *self, const HwConfigLine *line, GError **error)
   g_autoptr (GVariant) value = g_variant_parse (type, line->value, NULL, NULL, NULL);
   g_autofree char *allowed = NULL;
 
+  if (line->value[0] == '0' && g_ascii_isdigit (line->value[1]))
+    {
+      g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
+                   "%s: %s=%s begins with 0, which would make it octal", line->place, line->key,
+                   line->value);
+      return FALSE;
+    }
+  if (g_variant_type_equal (type, G_VARIANT_TYPE_STRING) && g_ascii_isalpha (line->value[0]))
+    {
+      g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "%s: %s=%s needs quotes: '%s'",
+                   line->place, line->key, line->value, line->value);
+      return FALSE;
+    }
   if (value != NULL && g_settings_schema_key_range_check (key, value))
     {
       g_hash_table_insert (self->values, g_strdup (line->key), g_steal_pointer (&value));
-      return TRUE;
+      if (check_lists (self, error))
+        return TRUE;
+      g_prefix_error (error, "%s: ", line->place);
+      return FALSE;
     }
   allowed = describe_allowed (key);
   g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "%s: %s=%s is not allowed, %s is",
@@ -161,23 +205,6 @@ add_defaults (HwSettings *self)
     }
 }
 
-static gboolean
-check_list (const HwSettings *self,
-            const char *key,
-            gboolean (*check) (const char *text, GError **error),
-            GError **error)
-{
-  g_auto (GStrv) texts = hw_settings_get_strv (self, key);
-
-  for (guint i = 0; texts[i] != NULL; i++)
-    if (!check (texts[i], error))
-      {
-        g_prefix_error (error, "%s: ", key);
-        return FALSE;
-      }
-  return TRUE;
-}
-
 static void
 warn_of_harm (const HwSettings *self)
 {
@@ -228,9 +255,7 @@ hw_settings_load (const char *file, gboolean is_optional, GError **error)
   if (file == NULL)
     read_gsettings (self);
   add_defaults (self);
-  if (!check_list (self, "http-allowed-origins", hw_origin_check, error) ||
-      !check_list (self, "http-host-names", hw_http_entrance_check_host_name, error) ||
-      !check_list (self, "http-addresses", hw_http_listener_check_address, error))
+  if (!check_lists (self, error))
     return NULL;
   rules = hw_settings_get_strv (self, "access-rules");
   self->rules = hw_access_load (rules, lines, file, error);
@@ -326,7 +351,10 @@ hw_settings_describe_changes (const HwSettings *self, const HwSettings *old)
       g_autofree char *now = g_variant_print (value, FALSE);
 
       if (!g_variant_equal (g_hash_table_lookup (old->values, keys[i]), value))
-        g_string_append_printf (text, "%s%s=%s", text->len > 0 ? ", " : "", keys[i], now);
+        g_string_append_printf (text, "%s%s=%s%s", text->len > 0 ? ", " : "", keys[i], now,
+                                g_str_equal (keys[i], "http-addresses")
+                                  ? " (from the next start on)"
+                                  : "");
     }
   return g_string_free (text, FALSE);
 }

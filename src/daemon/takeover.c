@@ -6,9 +6,11 @@
 #include "base/names.h"
 #include "http/listener.h"
 
+#include <errno.h>
 #include <gio/gunixsocketaddress.h>
 #include <glib/gi18n.h>
 #include <string.h>
+#include <unistd.h>
 
 /* A running instance that hangs answers nothing, and is replaced all the same. */
 #define ANSWER_MS 2000
@@ -76,6 +78,18 @@ check_address (const char *address, char **uris, GError **error)
   return FALSE;
 }
 
+static gboolean
+check_folder (const char *path, GError **error)
+{
+  int code;
+
+  if (g_mkdir_with_parents (path, 0700) == 0 && access (path, W_OK | X_OK) == 0)
+    return TRUE;
+  code = errno;
+  g_set_error (error, G_IO_ERROR, g_io_error_from_errno (code), "%s: %s", path, g_strerror (code));
+  return FALSE;
+}
+
 /* systemd goes on listening when the running instance has stopped. */
 static gboolean
 check_socket (const char *path, guint32 running, GError **error)
@@ -88,7 +102,11 @@ check_socket (const char *path, guint32 running, GError **error)
   pid_t pid = 0;
 
   if (connection == NULL)
-    return TRUE;
+    {
+      g_autoptr (HwHttpListener) trial = hw_http_listener_new_unix (path, 0600, error);
+
+      return trial != NULL;
+    }
   listener = g_socket_get_credentials (g_socket_connection_get_socket (connection), NULL);
   if (listener != NULL)
     pid = g_credentials_get_unix_pid (listener, NULL);
@@ -103,7 +121,7 @@ check_socket (const char *path, guint32 running, GError **error)
 
 gboolean
 hw_takeover_check (GDBusConnection *connection,
-                   const char *socket,
+                   const HwDaemonOptions *options,
                    char **addresses,
                    GError **error)
 {
@@ -112,7 +130,9 @@ hw_takeover_check (GDBusConnection *connection,
 
   if (running == 0)
     return TRUE;
-  if (socket != NULL && !check_socket (socket, running, error))
+  if (!check_folder (options->state_dir, error) || !check_folder (options->runtime_dir, error) ||
+      (options->has_http && !check_socket (options->http_socket, running, error)) ||
+      !hw_http_listener_check_distinct (addresses, error))
     return FALSE;
   if (addresses[0] != NULL)
     uris = ask_uris (connection);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "daemon/options.h"
+
 #include <gio/gio.h>
 
 G_BEGIN_DECLS
@@ -8,14 +10,14 @@ G_BEGIN_DECLS
 /**
  * hw_takeover_check:
  * @connection: to the message bus
- * @socket: (nullable): path of the Unix socket to listen at
+ * @options: name the folders and the Unix socket
  * @addresses: TCP addresses to listen at
  *
  * For `--replace`: whether a new instance could listen once the running one has stopped. Nothing
  * is stopped yet, so a refusal hurts nobody (decision 136). Blocks, during start only.
  */
 gboolean hw_takeover_check (GDBusConnection *connection,
-                            const char *socket,
+                            const HwDaemonOptions *options,
                             char **addresses,
                             GError **error);
 

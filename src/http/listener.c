@@ -257,6 +257,19 @@ hw_http_listener_check_address (const char *text, GError **error)
   return address != NULL;
 }
 
+gboolean
+hw_http_listener_check_distinct (char **addresses, GError **error)
+{
+  for (char **at = addresses; *at != NULL; at++)
+    if (!g_str_has_suffix (*at, ":0") && g_strv_contains ((const char *const *) at + 1, *at))
+      {
+        g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
+                     "the address \"%s\" is given twice", *at);
+        return FALSE;
+      }
+  return TRUE;
+}
+
 HwHttpListener *
 hw_http_listener_new_tcp (const char *address, GError **error)
 {

@@ -43,6 +43,8 @@ HwHttpListener *hw_http_listener_new_fd (int fd, GError **error);
 
 /* Whether hw_http_listener_new_tcp() understands @text. */
 gboolean hw_http_listener_check_address (const char *text, GError **error);
+/* Refuses a list that has an address twice, unless its port is 0. */
+gboolean hw_http_listener_check_distinct (char **addresses, GError **error);
 
 /* Starts accepting; @user_data outlives the listener. */
 void hw_http_listener_start (HwHttpListener *self, HwHttpAccepted accepted, gpointer user_data);

@@ -720,6 +720,14 @@ class ReplaceTest(Case):
         self.assertTrue(old.is_running())
         self.client().create("b")
 
+    def test_stops_nobody_for_a_bad_path_or_an_address_twice(self) -> None:
+        old = self.run_daemon("--http-address=127.0.0.1:0")
+        address = "--http-address=%s:%d" % old.tcp_address()
+        for number, options in enumerate(([f"--http-socket={self.folder}/missing/x"], [f"--http-socket={self.folder}"], [f"--state-dir={old.log}"],
+                                          [f"--runtime-dir={old.log}"], [address, address])):
+            self.assert_fails(self.start("--replace", *options, log=f"log{number}"), 1, options[0].partition("=")[2])
+            self.client().create(f"b{number}")
+
     def test_stops_nobody_where_systemd_holds_the_socket(self) -> None:
         path = f"{self.folder}/run/http.sock"
         os.mkdir(f"{self.folder}/run")
@@ -866,6 +874,18 @@ class SettingsTest(Case):
             wait_until(lambda: answer in daemon.errors(), answer)
         client.create("b")
         self.assert_clean(daemon)
+
+    def test_a_folder_that_leaves_is_told(self) -> None:
+        os.mkdir(f"{self.folder}/etc")
+        os.rename(self.config(""), f"{self.folder}/etc/headway.conf")
+        daemon = self.run_daemon(f"--config={self.folder}/etc/headway.conf")
+        os.rename(f"{self.folder}/etc", f"{self.folder}/old")
+        wait_until(lambda: "the folder of headway.conf has left" in daemon.errors(), "the warning")
+
+    def test_new_addresses_ask_for_a_restart(self) -> None:
+        daemon = self.run_daemon(f"--config={self.config('')}")
+        self.config("http-addresses=['127.0.0.1:0']\n")
+        wait_until(lambda: "http-addresses=['127.0.0.1:0'] (from the next start on)" in daemon.errors(), "the hint")
 
     def test_a_thousand_saves_in_place(self) -> None:
         """Not one of them applies halves, though each is written in three steps."""

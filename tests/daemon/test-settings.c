@@ -97,6 +97,11 @@ test_bad_values (void)
                   ":2: event-max-bytes=5242881 is not allowed, 1 to 5242880 is");
   assert_refused ("[headway]\nmax-buses='many'\n",
                   ":2: max-buses='many' is not allowed, 1 to 4294967295 is");
+  assert_refused ("[headway]\nstorage=durable\n", ":2: storage=durable needs quotes: 'durable'");
+  assert_refused ("[headway]\nmax-buses=010\n",
+                  ":2: max-buses=010 begins with 0, which would make it octal");
+  assert_refused ("[headway]\nhttp-addresses=['127.0.0.1:80', '127.0.0.1:80']\n",
+                  ":2: the address \"127.0.0.1:80\" is given twice");
   assert_refused ("[headway]\nauto-create-buses=1\n",
                   ":2: auto-create-buses=1 is not allowed, a value of type b is");
 }
