@@ -17,6 +17,9 @@
 #include <termios.h>
 #include <unistd.h>
 
+/* A round is due each second. */
+#define SILENCE_SECONDS 5
+
 #define ENTER_SCREEN "\033[?1049h\033[?25l\033[2J" /* the other screen, no cursor, clean */
 #define LEAVE_SCREEN "\033[0m\033[?25h\033[?1049l"
 
@@ -36,6 +39,7 @@ typedef struct
   gboolean colour;
   gboolean is_drawing;
   gboolean draw_again;
+  guint silence_source;
   guint key_source;
   guint signal_sources[4];
   int status;
@@ -244,6 +248,18 @@ go_live (Top *self)
 /* --- Reports -------------------------------------------------------------------------------- */
 
 static void
+on_silence (gpointer user_data)
+{
+  Top *self = user_data;
+
+  self->silence_source = 0;
+  if (self->trouble == NULL)
+    self->trouble =
+      g_error_new_literal (HW_CLI_ERROR, HW_CLI_ERROR_FAILED, _ ("headwayd does not answer"));
+  draw (self);
+}
+
+static void
 on_event (Top *self, HeadwayEvent *event)
 {
   g_ptr_array_add (self->next_reports, g_strdup (headway_event_get_data (event)));
@@ -251,6 +267,8 @@ on_event (Top *self, HeadwayEvent *event)
       !g_main_loop_is_running (self->loop))
     return;
   g_clear_error (&self->trouble);
+  g_clear_handle_id (&self->silence_source, g_source_remove);
+  self->silence_source = g_timeout_add_once (SILENCE_SECONDS * 1000, on_silence, self);
   g_clear_pointer (&self->reports, g_ptr_array_unref);
   self->reports = self->next_reports;
   self->next_reports = g_ptr_array_new_with_free_func (g_free);
@@ -312,6 +330,7 @@ run (HwCli *cli, gboolean once)
   headway_subscription_close (subscription);
   g_clear_pointer (&self.output, hw_cli_output_free);
   close_screen (&self);
+  g_clear_handle_id (&self.silence_source, g_source_remove);
   g_clear_handle_id (&self.key_source, g_source_remove);
   for (gsize i = 0; i < G_N_ELEMENTS (self.signal_sources); i++)
     g_clear_handle_id (&self.signal_sources[i], g_source_remove);

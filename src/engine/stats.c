@@ -477,7 +477,7 @@ add_handler (GString *json, const HwHandlerInfo *row, guint n_more)
 }
 
 static void
-add_handlers (const HwStats *self, GString *json, HwBus *bus)
+add_handlers (const HwStats *self, GString *json, HwBus *bus, Sums *sums)
 {
   const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
   g_autoptr (GArray) rows = g_array_new (FALSE, FALSE, sizeof (HwHandlerInfo));
@@ -489,6 +489,7 @@ add_handlers (const HwStats *self, GString *json, HwBus *bus)
     {
       HwHandlerInfo info = hw_handler_get_info (g_ptr_array_index (handlers, i));
 
+      sums->lost += info.dropped;
       g_array_append_val (rows, info);
     }
   g_array_sort (rows, compare_handlers);
@@ -576,7 +577,7 @@ hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally)
   add_publishers (self, json, tally);
   add_readers (self, json, bus, &sums);
   add_departed (json, tally);
-  add_handlers (self, json, bus);
+  add_handlers (self, json, bus, &sums);
   add_sums (self, json, &sums);
   close_with (json, "}");
   publish (self, topic, json->str);

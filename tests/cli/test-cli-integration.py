@@ -279,6 +279,13 @@ class Top(Case):
         os.write(screen.master, b"q")
         self.assertEqual(screen.wait_exit(), 0)
 
+    def test_a_frozen_daemon_shows_no_old_numbers(self):
+        screen = self.open_screen()
+        screen.wait_frame("buses: 0")
+        self.daemon.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
+        screen.read_until(lambda: b"headwayd does not answer" in screen.bytes)
+
     def test_once(self):
         self.make_trouble()
         for arguments in (["top", "--once"], ["top", f"--http={self.unix_url}"]):

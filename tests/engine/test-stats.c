@@ -18,6 +18,7 @@ typedef struct
 } Fixture;
 
 static const HwCaller root = { .may_all = TRUE };
+static const HwHandlerTransport never_called = { 0 };
 
 #define assert_has(f, text) g_assert_cmpstr (find ((f), (text)), ==, (text))
 
@@ -225,6 +226,22 @@ test_departed (Fixture *f, gconstpointer data)
 }
 
 static void
+test_handler (Fixture *f, gconstpointer data)
+{
+  g_autoptr (HwHandler) handler = NULL;
+  HwHandlerOptions options;
+
+  hw_handler_options_init (&options);
+  handler =
+    hw_engine_register (f->t.table, &root, f->bus, &options, &never_called, NULL, f->t.now, NULL);
+  hw_handler_set_room (handler, FALSE, f->t.now);
+  publish (f, "a", 70);
+  pass_ms (f, 1000);
+  assert_has (f, "'phase':'post','state':'ready','queued':64,'missed':6}");
+  assert_has (f, "'behind':0,'lost':6}");
+}
+
+static void
 test_rest (Fixture *f, gconstpointer data)
 {
   for (guint i = 0; i < 103; i++)
@@ -243,7 +260,6 @@ test_rest (Fixture *f, gconstpointer data)
 static void
 test_size (Fixture *f, gconstpointer data)
 {
-  static const HwHandlerTransport never_called = { 0 };
   g_autofree char *handler_name = g_strnfill (255, '\001');
   HwHandlerOptions options;
 
@@ -343,6 +359,7 @@ main (int argc, char **argv)
   add ("/stats/a-loss-counts-once-before-and-after-the-reader-hears-of-it", test_loss);
   add ("/stats/a-routed-reader-tells-whose-events-wait", test_routed);
   add ("/stats/a-loss-outlives-its-reader", test_departed);
+  add ("/stats/the-loss-of-a-handler-counts-too", test_handler);
   add ("/stats/one-row-sums-up-all-beyond-100", test_rest);
   add ("/stats/5000-readers-stay-under-64-kib", test_size);
   add ("/stats/the-longest-name-has-a-topic", test_long_name);
