@@ -213,7 +213,7 @@
         Makes a link to the live page, which may do all that the caller may. Without a TCP address on loopback, headwayd listens at a free port there from now on.
         The caller needs the right to subscribe to the bus ``headway``.
 
-        Errors: ``NotAuthorized``, ``NotSupported`` (headwayd runs without HTTP), ``Unavailable``.
+        Errors: ``NotAuthorized``, ``NotSupported`` (headwayd runs without HTTP, or has no TCP address and asks for no token), ``Unavailable``.
     -->
     <method name="OpenPage">
       <arg name="link" type="s" direction="out"/>

@@ -9,11 +9,11 @@ const ROW_CHARACTERS = 160
 const WRAPPED_CHARACTERS = 50000 // a browser needs seconds to break a megabyte into lines
 const CURVE_ROUNDS = 30
 const BANNER_MS = 60000
+const SILENCE_MS = 4000 // a round is due each second
 const RETRY_MS = 1000
 const RENEW_MS = 10 * 60 * 1000
 
 const $ = id => document.getElementById(id)
-const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
 
 // An unchanged text stays, so that a screen reader does not repeat it.
 function write(element, text) {
@@ -26,6 +26,7 @@ const GERMAN = {
   'connecting': 'verbindet',
   'live': 'live',
   'headwayd is away': 'headwayd ist fort',
+  'headwayd does not answer': 'headwayd antwortet nicht',
   'no access': 'kein Zugang',
   'This page needs a new link': 'Diese Seite braucht einen neuen Link',
   'A link works once, within a minute. This command makes one:':
@@ -169,16 +170,20 @@ const REASONS = {
 
 // --- Ticket and streams ---
 
-let instance = {} // host, system and socket of headwayd
+let instance = JSON.parse(sessionStorage.instance ?? '{}') // the ticket, and facts about headwayd
 let isLocked = false
+let silenceTimer = 0
 
 const url = (path, query) =>
-  `${path}?${new URLSearchParams({...query, ticket: sessionStorage.ticket})}`
+  `${path}?${new URLSearchParams({...query, ticket: instance.ticket})}`
 const eventsPath = bus => `bus/${encodeURIComponent(bus)}/events`
 const post = (address, body) =>
   fetch(address, {method: 'POST', headers: {'Content-Type': 'application/json'}, body})
 
 function showConnection(text, tone) {
+  clearTimeout(silenceTimer)
+  if (tone === 'good')
+    silenceTimer = setTimeout(showConnection, SILENCE_MS, t('headwayd does not answer'), 'bad')
   write($('connection'), text)
   $('connection').dataset.tone = tone
   $('board').classList.toggle('stale', tone !== 'good')
@@ -190,16 +195,31 @@ function showView(id) {
 
 function lock() {
   isLocked = true
-  sessionStorage.removeItem('ticket')
+  sessionStorage.removeItem('instance')
   reportStream.close()
   eventStream?.close()
   showConnection(t('no access'), 'bad')
   showView('locked')
 }
 
+// A stranger may take the port while headwayd is away, so the server proves that it knows the ticket
+// before it gets it (decision 189).
+async function isGenuine({ticket, listener}) {
+  if (!isSecureContext) return true // plain HTTP over a network keeps no secret anyway
+  const query = {stub: ticket.slice(0, ticket.lastIndexOf('.')), nonce: crypto.randomUUID()}
+  const answer = await post(`page/proof?${new URLSearchParams(query)}`)
+  if (!answer.ok) throw new Error(answer.statusText)
+  const text = new TextEncoder().encode(`${ticket} ${listener} ${query.nonce}`)
+  const bytes = [...new Uint8Array(await crypto.subtle.digest('SHA-256', text))]
+  return await answer.text() === bytes.map(byte => byte.toString(16).padStart(2, '0')).join('')
+}
+
 // Trades the code of the link, or the old ticket, for a new ticket. Returns whether that worked.
+// Each use of the ticket begins with this.
 async function fetchTicket(code) {
   try {
+    if (!isLocked && !code && !await isGenuine(instance)) lock()
+    if (isLocked) return false
     const answer = await post(code ? `page/code?${new URLSearchParams({code})}` : url('page/ticket'))
     if (!code && [401, 403].includes(answer.status)) lock()
     if (!answer.ok) return false
@@ -207,7 +227,7 @@ async function fetchTicket(code) {
   } catch {
     return false // headwayd is away, and the streams try again
   }
-  sessionStorage.ticket = instance.ticket
+  sessionStorage.instance = JSON.stringify(instance)
   write($('host'), instance.host)
   document.title = `Headway · ${instance.host}`
   return true
@@ -219,28 +239,32 @@ class Stream {
     Object.assign(this, {bus, query, onEvent, onBreak})
   }
 
-  open() {
+  async open() {
     this.close()
     // A browser has six connections for a server, so hidden tabs give theirs back.
-    if (document.hidden || isLocked) return
-    const source = this.source = new EventSource(url(eventsPath(this.bus), this.query))
-    source.onmessage = ({data, lastEventId}) => {
+    if (document.hidden) return
+    const attempt = this.attempt = {}
+    const isThere = await fetchTicket()
+    if (this.attempt !== attempt) return
+    if (!isThere) return this.retry(false)
+    this.source = new EventSource(url(eventsPath(this.bus), this.query))
+    this.source.onerror = () => this.retry(this.source.readyState === EventSource.CLOSED)
+    this.source.onmessage = ({data, lastEventId}) => {
       if (lastEventId && 'after' in this.query) this.query.after = lastEventId
       this.onEvent(JSON.parse(data), data)
     }
-    source.onerror = async () => {
-      const isRefused = source.readyState === EventSource.CLOSED
-      source.close()
-      const isThere = await fetchTicket()
-      if (this.source === source) this.onBreak(isRefused && isThere)
-      await sleep(isRefused ? 5 * RETRY_MS : RETRY_MS)
-      if (this.source === source) this.open()
-    }
+  }
+
+  retry(isRefused) {
+    this.close()
+    this.onBreak(isRefused)
+    this.timer = setTimeout(() => this.open(), isRefused ? 5 * RETRY_MS : RETRY_MS)
   }
 
   close() {
+    clearTimeout(this.timer)
     this.source?.close()
-    this.source = null
+    this.attempt = null
   }
 }
 
@@ -254,7 +278,15 @@ let chosenBus = null
 const reportStream = new Stream('headway', {}, ({topic, data}) => {
   if (topic === 'totals') endRound(data)
   else if (topic?.startsWith('stats.') && data) nextReports.set(topic, data)
-}, isRefused => showConnection(isRefused ? t('no access') : t('headwayd is away'), 'bad'))
+}, isRefused => {
+  // A reload might now run the script of a stranger, which must find no ticket.
+  if (!isLeaving) sessionStorage.removeItem('instance')
+  showConnection(isRefused ? t('no access') : t('headwayd is away'), 'bad')
+})
+
+// Some browsers break the streams of a page that reloads.
+let isLeaving = false
+onbeforeunload = () => { isLeaving = true }
 
 const nameOf = row => row.more ? t('% more', row.more) : row.principal || 'system'
 const keyOf = (bus, row) => `${bus} ${'number' in row ? `#${row.number}` : nameOf(row)}`
@@ -733,6 +765,7 @@ async function publish({bus, topic, data}) {
   } catch {
     return t('The data is no JSON. Text needs quotes: "calm"')
   }
+  if (!await fetchTicket()) return t('headwayd is away')
   try {
     const answer = await post(url(eventsPath(bus)), bodyOf(topic, data))
     return answer.ok ? '' : (await answer.json()).error
@@ -767,6 +800,8 @@ $('draft').onsubmit = async submission => {
 // --- Start ---
 
 function openStreams() {
+  if (isLocked) return
+  showConnection(t('connecting'), 'good')
   nextReports.clear()
   reportStream.open()
   eventStream?.open()
@@ -776,10 +811,9 @@ async function start() {
   const code = location.hash.slice(1)
   history.replaceState(null, '', location.pathname)
   translateDocument()
-  const isTraded = code && await fetchTicket(code)
-  if (!sessionStorage.ticket) return lock()
-  if (!isTraded) await fetchTicket()
-  setInterval(() => isLocked || fetchTicket(), RENEW_MS)
+  if (code) await fetchTicket(code)
+  if (!instance.ticket) return lock()
+  setInterval(() => fetchTicket(), RENEW_MS)
   document.onvisibilitychange = openStreams
   openStreams()
 }

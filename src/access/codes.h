@@ -16,7 +16,8 @@ typedef struct _HwCodes HwCodes;
 HwCodes *hw_codes_new (void);
 void hw_codes_free (HwCodes *self);
 
-/* The 17th open code of one @maker ends the oldest of them. Returns: (transfer full): a code. */
+/* A @maker has at most 16 unused codes; a further one ends the oldest. Returns: (transfer full): a
+ * code. */
 char *hw_codes_add (HwCodes *self, const char *maker, const char *ticket, gint64 now_us);
 /* Returns: (transfer full) (nullable): the ticket; NULL if @code is unknown, used or too old. */
 char *hw_codes_take (HwCodes *self, const char *code, gint64 now_us);

@@ -134,9 +134,16 @@ hw_secret_sign (const char *signer, const char *key, GVariant *content)
   g_autoptr (GVariant) owned = g_variant_ref_sink (content);
   g_autofree char *encoded = encode (g_variant_get_data (owned), g_variant_get_size (owned));
   g_autofree char *text = g_strconcat (HW_TICKET_PREFIX, signer, ".", encoded, NULL);
-  g_autofree char *signature = make_signature (key, text, -1);
 
-  return g_strconcat (text, ".", signature, NULL);
+  return hw_secret_complete (text, key);
+}
+
+char *
+hw_secret_complete (const char *stub, const char *key)
+{
+  g_autofree char *signature = make_signature (key, stub, -1);
+
+  return g_strconcat (stub, ".", signature, NULL);
 }
 
 char *

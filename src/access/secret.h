@@ -27,6 +27,8 @@ char *hw_secret_write_token (const char *path, GError **error);
  * URL. Anybody can read @content there. @signer: the name of @key. @content: (transfer floating).
  */
 char *hw_secret_sign (const char *signer, const char *key, GVariant *content);
+/* Returns: (transfer full): @stub, a ticket up to its last dot, with its signature. */
+char *hw_secret_complete (const char *stub, const char *key);
 /* Returns: (transfer full) (nullable): the signer that @ticket claims; NULL if it is no ticket. */
 char *hw_secret_get_signer (const char *ticket);
 /* Returns: (transfer full) (nullable): the content of @ticket; NULL unless @key has signed it. */

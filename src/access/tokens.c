@@ -698,6 +698,16 @@ hw_tokens_issue_page_ticket (HwTokens *self,
   return sign (self, caller, "*", every_topic, "", lifetime_us, error);
 }
 
+char *
+hw_tokens_prove (HwTokens *self, const char *stub, const char *challenge)
+{
+  g_autofree char *key = make_key (self, g_tree_lookup (self->by_name, OWN_NAME));
+  g_autofree char *ticket = hw_secret_complete (stub, key);
+  g_autofree char *text = g_strconcat (ticket, " ", challenge, NULL);
+
+  return hw_secret_digest (text);
+}
+
 /* --- Construction ---------------------------------------------------------------------------- */
 
 void

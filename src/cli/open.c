@@ -6,14 +6,22 @@
 
 #include <glib/gi18n.h>
 
-/* A failure is no error of the command, because people can still follow the printed link. */
-static void
+/* Every user can read the arguments of a browser. So the browser gets a private file, which leads
+ * on to @link. */
+static gboolean
 start_browser (const char *link)
 {
+  g_autoptr (GAppInfo) browser = g_app_info_get_default_for_uri_scheme ("http");
+  g_autoptr (GFile) file =
+               g_file_new_build_filename (g_get_user_runtime_dir (), "headway-open.html", NULL);
+  g_autofree char *html =
+    g_markup_printf_escaped ("<meta http-equiv=refresh content=\"0;url=%s\">\n", link);
   gboolean has_screen = g_getenv ("DISPLAY") != NULL || g_getenv ("WAYLAND_DISPLAY") != NULL;
 
-  if (!has_screen || !g_app_info_launch_default_for_uri (link, NULL, NULL))
-    hw_cli_say (_ ("no browser could be started; open this link within a minute"));
+  return has_screen && browser != NULL &&
+         g_file_set_contents_full (g_file_peek_path (file), html, -1,
+                                   G_FILE_SET_CONTENTS_CONSISTENT, 0600, NULL) &&
+         g_app_info_launch (browser, &(GList){ .data = file }, NULL, NULL);
 }
 
 int
@@ -50,7 +58,7 @@ hw_cli_open (HwCli *cli, char **argv)
     return hw_cli_fail (error);
   g_variant_get (reply, "(&s)", &link);
   status = hw_cli_print_line (link);
-  if (status == HW_CLI_EXIT_OK && !only_print)
-    start_browser (link);
+  if (status == HW_CLI_EXIT_OK && !only_print && !start_browser (link))
+    hw_cli_say (_ ("no browser could be started; open this link within a minute"));
   return status;
 }

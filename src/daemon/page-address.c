@@ -9,6 +9,13 @@
 
 #define PORT_FILE "page-port"
 
+/* With --http-auth=none a port gives every local user all rights, so only a setting opens one. */
+static gboolean
+may_open_port (HwHttpServer *http)
+{
+  return hw_http_server_get_context (http)->settings.needs_token;
+}
+
 const char *
 hw_page_address_ensure (HwHttpServer *http, const char *runtime_dir, GError **error)
 {
@@ -18,6 +25,13 @@ hw_page_address_ensure (HwHttpServer *http, const char *runtime_dir, GError **er
 
   if (uri != NULL)
     return uri;
+  if (!may_open_port (http))
+    {
+      g_set_error_literal (
+        error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+        "with --http-auth=none the live page needs an address in http-addresses");
+      return NULL;
+    }
   if (!hw_http_server_listen_tcp (http, "127.0.0.1:0", &cause))
     {
       g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "the live page gets no port: %s",
@@ -41,14 +55,12 @@ hw_page_address_restore (HwHttpServer *http, const char *runtime_dir)
   g_autofree char *address = NULL;
   g_autoptr (GError) error = NULL;
 
-  if (hw_http_server_get_loopback_uri (http) != NULL ||
+  if (hw_http_server_get_loopback_uri (http) != NULL || !may_open_port (http) ||
       !g_file_get_contents (path, &port, NULL, NULL))
     return FALSE;
   address = g_strconcat ("127.0.0.1:", port, NULL);
   if (hw_http_server_listen_tcp (http, address, &error))
     return TRUE;
-  g_warning ("open live pages need a new link; if a stranger has their port, end their tickets "
-             "with \"headway token renew\": %s",
-             error->message);
+  g_warning ("open live pages need a new link, and must not be reloaded: %s", error->message);
   return FALSE;
 }

@@ -33,7 +33,7 @@
 
 typedef struct
 {
-  HwPrincipal *principal; /* owned; NULL in the sum of the rest */
+  HwPrincipal *principal; /* owned; NULL in the row that sums up unlisted ones */
   guint64 events;
   guint64 bytes;
   guint64 queued;
@@ -45,16 +45,16 @@ typedef struct
 {
   guint number;
   HwPrincipal *program; /* owned, nullable */
-  HwFilter *filter;     /* owned; NULL in the sum of the rest */
-  const char *way;      /* static, as `state` is */
-  const char *state;
+  HwFilter *filter;     /* owned; NULL in the row that sums up unlisted ones */
+  const char *way;      /* static: how the reader gets its events, such as "sse" */
+  const char *state;    /* static */
   guint64 lag;
   guint64 lost;
   HwLoss loss;
   gboolean is_behind;
 } Reader;
 
-/* The sums over one bus, or over all. */
+/* The sums over one bus, or over all. JSON gets events and bytes as rates. */
 typedef struct
 {
   guint64 events;
@@ -72,7 +72,7 @@ struct _HwStats
   gint64 elapsed_us;        /* since the round before */
   Sums totals;              /* of the round */
   GHashTable *topics;       /* owned set of strings: the reports of this round */
-  GHashTable *stale_topics; /* owned set of strings: reports that this round has not renewed */
+  GHashTable *stale_topics; /* owned, during a round: those of the last one, until renewed */
 };
 
 /* --- Counting ------------------------------------------------------------------------------- */
@@ -274,6 +274,13 @@ floods (const HwStats *self, const Publisher *row, const HwTally *tally)
          (per_second (self, row->bytes) >= FLOOD_BYTES && row->bytes >= tally->bytes / 4);
 }
 
+/* Events weigh too, so that a flood of tiny ones gets a row. */
+static guint64
+weigh (const Publisher *row)
+{
+  return row->bytes + row->events * (FLOOD_BYTES / FLOOD_EVENTS);
+}
+
 static int
 compare_publishers (gconstpointer a, gconstpointer b)
 {
@@ -282,8 +289,8 @@ compare_publishers (gconstpointer a, gconstpointer b)
 
   if (first->is_limited != second->is_limited)
     return DESCENDING (first->is_limited, second->is_limited);
-  if (first->bytes != second->bytes)
-    return DESCENDING (first->bytes, second->bytes);
+  if (weigh (first) != weigh (second))
+    return DESCENDING (weigh (first), weigh (second));
   if (first->queued != second->queued)
     return DESCENDING (first->queued, second->queued);
   return strcmp (first->principal->name, second->principal->name);
@@ -308,7 +315,7 @@ add_publishers (const HwStats *self, GString *json, HwTally *tally)
 {
   g_autoptr (GList) rows = NULL;
   Publisher rest = { .events = tally->events, .bytes = tally->bytes };
-  gsize full = open_list (json, "principals");
+  gsize length_max = open_list (json, "principals");
   guint n_rows = 0;
   guint n_more = 0;
 
@@ -318,7 +325,7 @@ add_publishers (const HwStats *self, GString *json, HwTally *tally)
     {
       Publisher *row = at->data;
 
-      if (n_rows++ < LIST_ROWS && json->len < full)
+      if (n_rows++ < LIST_ROWS && json->len < length_max)
         {
           add_publisher (self, json, row, tally, 0);
           rest.events -= row->events;
@@ -409,7 +416,7 @@ add_readers (const HwStats *self, GString *json, HwBus *bus, Sums *sums)
   g_autoptr (GPtrArray) subscriptions = hw_bus_list_subscriptions (bus);
   g_autoptr (GPtrArray) rows = g_ptr_array_new_with_free_func ((GDestroyNotify) reader_free);
   Reader rest = { .way = "", .state = "" };
-  gsize full = open_list (json, "readers");
+  gsize length_max = open_list (json, "readers");
   guint n = 0;
 
   for (guint i = 0; i < subscriptions->len; i++)
@@ -422,7 +429,7 @@ add_readers (const HwStats *self, GString *json, HwBus *bus, Sums *sums)
       g_ptr_array_add (rows, row);
     }
   g_ptr_array_sort (rows, compare_readers);
-  for (; n < MIN (rows->len, LIST_ROWS) && json->len < full; n++)
+  for (; n < MIN (rows->len, LIST_ROWS) && json->len < length_max; n++)
     add_reader (json, g_ptr_array_index (rows, n), 0);
   for (guint i = n; i < rows->len; i++)
     {
@@ -482,7 +489,7 @@ add_handlers (const HwStats *self, GString *json, HwBus *bus, Sums *sums)
   const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
   g_autoptr (GArray) rows = g_array_new (FALSE, FALSE, sizeof (HwHandlerInfo));
   HwHandlerInfo rest = { .name = "" };
-  gsize full = open_list (json, "handlers");
+  gsize length_max = open_list (json, "handlers");
   guint n = 0;
 
   for (guint i = 0; handlers != NULL && i < handlers->len; i++)
@@ -493,7 +500,7 @@ add_handlers (const HwStats *self, GString *json, HwBus *bus, Sums *sums)
       g_array_append_val (rows, info);
     }
   g_array_sort (rows, compare_handlers);
-  for (; n < MIN (rows->len, LIST_ROWS) && json->len < full; n++)
+  for (; n < MIN (rows->len, LIST_ROWS) && json->len < length_max; n++)
     add_handler (json, &g_array_index (rows, HwHandlerInfo, n), 0);
   for (guint i = n; i < rows->len; i++)
     {
@@ -551,15 +558,13 @@ add_sums (const HwStats *self, GString *json, const Sums *sums)
 gboolean
 hw_stats_begin_round (HwStats *self, HwInstant now)
 {
-  GHashTable *empty = self->stale_topics;
-
   if (now.monotonic_us - self->now.monotonic_us < ROUND_LEAST_US)
     return FALSE;
   self->elapsed_us = now.monotonic_us - self->now.monotonic_us;
   self->now = now;
   self->totals = (Sums){ 0 };
   self->stale_topics = self->topics;
-  self->topics = empty;
+  self->topics = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   return TRUE;
 }
 
@@ -600,7 +605,7 @@ hw_stats_end_round (HwStats *self)
 
   for (GList *at = closed; at != NULL; at = at->next)
     publish (self, at->data, "null");
-  g_hash_table_remove_all (self->stale_topics);
+  g_clear_pointer (&self->stale_topics, g_hash_table_unref);
   add_number (json, "buses", g_hash_table_size (self->topics));
   add_sums (self, json, &self->totals);
   close_with (json, "}");
@@ -616,7 +621,6 @@ hw_stats_new (HwBus *bus, HwDispatcher *dispatcher, HwInstant now)
   self->dispatcher = dispatcher;
   self->now = now;
   self->topics = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
-  self->stale_topics = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   return self;
 }
 
@@ -624,6 +628,5 @@ void
 hw_stats_free (HwStats *self)
 {
   g_hash_table_unref (self->topics);
-  g_hash_table_unref (self->stale_topics);
   g_free (self);
 }

@@ -21,7 +21,7 @@ typedef struct
 } HwTally;
 
 void hw_tally_add_event (HwTally *self, const HwEvent *event);
-/* A rate has refused or delayed a publish of @principal. */
+/* Notes that a publish of @principal was refused or delayed, because it exceeded a rate. */
 void hw_tally_add_limit (HwTally *self, HwPrincipal *principal);
 /* Keeps the loss of a reader that ends, so that people still see it afterwards. */
 void hw_tally_add_departure (HwTally *self, HwSubscription *subscription);

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define CODE_PATH          "/page/code"
+#define PROOF_PATH         "/page/proof"
 #define TICKET_PATH        "/page/ticket"
 #define TICKET_LIFETIME_US (12 * G_TIME_SPAN_HOUR)
 
@@ -98,13 +99,45 @@ append_member (GString *json, const char *name, const char *text)
   g_string_append_c (json, ',');
 }
 
-/* The page needs the other members for its title, and for the commands that people copy. */
+/* Returns: (transfer full): a name for the listener at which @request has come in. */
+static char *
+name_listener (const HwHttpRequest *request)
+{
+  if (request->listener.is_unix)
+    return g_strdup ("unix");
+  return g_strdup_printf ("%s:%u", request->listener.address, request->listener.port);
+}
+
+/* The proof names the listener, so that a stranger cannot fetch it at another one and pass it on.
+ */
+static void
+answer_proof (HwHttpRequest *request)
+{
+  const char *stub = hw_http_query_get (request->query, "stub", 0);
+  const char *nonce = hw_http_query_get (request->query, "nonce", 0);
+  g_autofree char *listener = name_listener (request);
+  g_autofree char *challenge = NULL;
+  g_autofree char *proof = NULL;
+
+  if (stub == NULL || nonce == NULL)
+    {
+      hw_http_request_answer_text (request, 400, "invalid_option", "a proof needs stub and nonce");
+      return;
+    }
+  challenge = g_strconcat (listener, " ", nonce, NULL);
+  proof = hw_tokens_prove (request->context->settings.tokens, stub, challenge);
+  hw_http_request_answer_as (request, 200, "text/plain", g_string_new (proof));
+}
+
+/* The page needs the other members for proofs, its title, and the commands that people copy. */
 static void
 answer_ticket (HwHttpRequest *request, const char *ticket)
 {
+  g_autofree char *listener = name_listener (request);
   GString *json = g_string_new ("{");
 
   append_member (json, "ticket", ticket);
+  append_member (json, "listener", listener);
   append_member (json, "host", g_get_host_name ());
   append_member (json, "socket", request->context->socket_path);
   g_string_append_printf (json, "\"system\":%s}",
@@ -133,7 +166,8 @@ trade_code (HwHttpRequest *request)
     "a code works once, within 60 seconds; headway open makes a new one");
 }
 
-/* A token is not enough, because a proxy lends its token to all its visitors. */
+/* A request with a token gets no page ticket, because a proxy lends its token to all its visitors.
+ */
 static void
 renew_ticket (HwHttpRequest *request)
 {
@@ -156,7 +190,8 @@ renew_ticket (HwHttpRequest *request)
 gboolean
 hw_http_page_is_public (const HwHttpRequest *request)
 {
-  return find_file (request) != NULL || is_path (request, CODE_PATH);
+  return find_file (request) != NULL || is_path (request, CODE_PATH) ||
+         is_path (request, PROOF_PATH);
 }
 
 gboolean
@@ -166,12 +201,14 @@ hw_http_page_handle (HwHttpRequest *request)
 
   if (file != NULL)
     answer_file (request, file);
-  else if (!is_path (request, CODE_PATH) && !is_path (request, TICKET_PATH))
+  else if (!hw_http_page_is_public (request) && !is_path (request, TICKET_PATH))
     return FALSE;
   else if (!hw_http_request_is_method (request, "POST"))
     hw_http_request_answer_method (request, "POST");
   else if (is_path (request, CODE_PATH))
     trade_code (request);
+  else if (is_path (request, PROOF_PATH))
+    answer_proof (request);
   else
     renew_ticket (request);
   return TRUE;

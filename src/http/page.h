@@ -12,7 +12,7 @@ char *hw_http_page_create_code (HwHttpContext *context, const HwCaller *caller, 
 
 /* Whether a browser asks for the path of @request before it has a ticket. */
 gboolean hw_http_page_is_public (const HwHttpRequest *request);
-/* Returns: FALSE if the path is none of the page, and @request still open. */
+/* Returns: FALSE, without an answer, if the path does not belong to the page. */
 gboolean hw_http_page_handle (HwHttpRequest *request);
 
 G_END_DECLS

@@ -8,6 +8,7 @@ import os
 import re
 import shlex
 import signal
+import socket
 import sys
 import time
 import unittest
@@ -81,13 +82,46 @@ class EntranceTest(PageCase):
     def test_the_link_works_once_and_the_tab_goes_on(self):
         self.open_page()
         self.assertNotIn('#', self.page.run('location.href'))
-        ticket = self.page.run('sessionStorage.ticket')
+        ticket = self.page.run('JSON.parse(sessionStorage.instance).ticket')
         self.page.load(self.link.partition('#')[0])
         self.page.wait_text('#connection', '^live$')
-        self.assertNotEqual(self.page.run('sessionStorage.ticket'), ticket)
+        self.assertNotEqual(self.page.run('JSON.parse(sessionStorage.instance).ticket'), ticket)
         self.open(self.link)
         self.page.wait_text('#locked', 'needs a new link')
         self.assert_accessible()
+
+    def test_the_default_browser_gets_the_link_in_a_private_file(self):
+        self.shell('mkdir applications; cat > applications/browser.desktop', '[Desktop Entry]\nType=Application\nName=Browser\nExec=ln -s %f visited\n')
+        self.shell('cat > mimeapps.list', '[Default Applications]\nx-scheme-handler/http=browser.desktop\n')
+        self.shell('XDG_DATA_HOME=$PWD DISPLAY=:99 headway open')
+        harness.wait_for(lambda: os.path.exists(f'{self.folder}/visited'), 'the start of the browser')
+        self.assertEqual(os.stat(f'{self.folder}/visited').st_mode & 0o777, 0o600)
+        self.open('file://' + os.readlink(f'{self.folder}/visited'))
+        harness.wait_for(lambda: self.page.requests('/bus/headway/events'), 'the stream of reports')
+
+    def test_a_stranger_at_the_port_gets_no_ticket_even_with_the_help_of_headwayd(self):
+        self.open_page()
+        self.headwayd.stop()
+        stranger = self.enterContext(socket.create_server(('127.0.0.1', int(self.page.run('location.port')))))
+        stranger.settimeout(harness.PATIENCE)
+        self.headwayd.start()
+        self.page.wait_text('#connection', 'headwayd is away')
+        self.assertNotIn('hwt_', self.page.run('JSON.stringify(sessionStorage)'))
+        visitor = self.enterContext(stranger.accept()[0])
+        request = visitor.recv(65536)
+        self.assertRegex(request, rb'^POST /page/proof\?stub=hwt_\.[\w-]+&nonce=[\w-]+ ')
+        with socket.socket(socket.AF_UNIX) as helper:
+            helper.connect(f'{self.folder}/headway/http.sock')
+            helper.sendall(request.replace(b'keep-alive', b'close'))
+            visitor.sendall(helper.recv(65536, socket.MSG_WAITALL))
+        self.page.wait_text('#locked', 'needs a new link')
+
+    def test_a_frozen_headwayd_does_not_look_live(self):
+        self.open_page()
+        self.headwayd.process.send_signal(signal.SIGSTOP)
+        self.page.wait_text('#connection', 'does not answer')
+        self.headwayd.process.send_signal(signal.SIGCONT)
+        self.page.wait_text('#connection', '^live$')
 
     def test_a_new_token_locks_the_page(self):
         self.open_page()
@@ -205,12 +239,12 @@ class BoardTest(PageCase):
         self.browser.command('Browser.grantPermissions', permissions=['clipboardReadWrite', 'clipboardSanitizedWrite'])
         self.page.click('#event-0 .data')
         self.page.wait_text('#envelope', '12345678901234567890')
-        for recipe in ('headway', 'curl', 'gdbus'):
+        for recipe in ('headway', 'curl', 'gdbus', 'python'):
             self.page.click(f'[value={recipe}]')
             self.page.wait_text('#copied', 'Copied')
             self.shell(sys.executable if recipe == 'python' else 'sh', self.page.run('navigator.clipboard.readText()'))
-        events = self.shell('headway sub 1my.news --after=0 --count=4 --json')
-        self.assertEqual(events.count(f'"type":"note","data":{data},"topic":"a.b"'), 4, events)
+        events = self.shell('headway sub 1my.news --after=0 --count=5 --json')
+        self.assertEqual(events.count(f'"type":"note","data":{data},"topic":"a.b"'), 5, events)
 
     def test_40_payloads_stay_text_even_without_the_policy(self):
         self.headwayd.bus('news')

@@ -4,15 +4,15 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import pathlib
 import socket
 import sys
-import unittest.mock
 
 sys.dont_write_bytecode = True
 from access_case import AccessCase, bearer, next_event  # noqa: E402
-from daemon_harness import MANAGER, ROOT, Client, main, wait_until  # noqa: E402
+from daemon_harness import MANAGER, ROOT, Client, main  # noqa: E402
 
 
 class PageTest(AccessCase):
@@ -49,6 +49,15 @@ class PageTest(AccessCase):
         self.run_system()
         self.assertEqual(self.ask("POST", f"/tickets?ticket={self.ticket(self.root)}", {"bus": "a", "origin": "http://page"})[0], 403)
 
+    def test_headwayd_proves_that_it_knows_a_ticket(self) -> None:
+        self.run_system()
+        ticket = self.ticket()
+        connection = self.tcp()
+        self.addCleanup(connection.close)
+        connection.request("POST", f"/page/proof?stub={ticket.rpartition('.')[0]}&nonce=n")
+        self.assertEqual(connection.getresponse().read().decode(), hashlib.sha256(f"{ticket} 127.0.0.1:{connection.port} n".encode()).hexdigest())
+        self.assertEqual(self.ask("POST", "/page/proof?nonce=n")[0], 400)
+
     def test_a_token_gets_no_page_ticket(self) -> None:
         self.run_system()
         self.assertEqual(self.ask("POST", "/page/ticket", **bearer(self.own_token()))[0], 403)
@@ -78,17 +87,10 @@ class PageTest(AccessCase):
         self.run_daemon("--no-http")
         self.assertIn("--no-http", self.headway("open", status=1))
 
-    def test_the_default_browser_gets_the_printed_link(self) -> None:
-        self.run_daemon()
-        folder = pathlib.Path(self.folder)
-        (folder / "applications").mkdir()
-        (folder / "applications" / "browser.desktop").write_text(f"[Desktop Entry]\nType=Application\nName=Browser\nExec=ln -s %u {folder}/visited\n")
-        (folder / "mimeapps.list").write_text("[Default Applications]\nx-scheme-handler/http=browser.desktop\n")
-        with unittest.mock.patch.dict(os.environ, XDG_DATA_HOME=self.folder, XDG_CONFIG_HOME=self.folder, DISPLAY=":99",
-                                      DBUS_SESSION_BUS_ADDRESS=self.message_bus.address):
-            link = self.headway("open")
-        wait_until((folder / "visited").is_symlink, "the start of the browser")
-        self.assertEqual(os.readlink(folder / "visited"), link)
+    def test_without_tokens_it_opens_no_port(self) -> None:
+        self.run_daemon("--http-auth=none")
+        self.assert_refused("NotSupported", self.code)
+        self.assertEqual(self.tcp_uris(), [])
 
 
 if __name__ == "__main__":
