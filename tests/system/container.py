@@ -62,12 +62,20 @@ class Container:
         raise AssertionError(f"the container does not boot: {self.console()}")
 
     def enter(self, *command: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(["nsenter", f"--target={self.init}", "--all", *command], stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                              timeout=PATIENCE, check=False)
+        """A command that hangs fails with the jobs, the processes and the journal of that moment."""
+        def run(*words: str) -> subprocess.CompletedProcess[str]:
+            return subprocess.run(["nsenter", f"--target={self.init}", "--all", *words], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                                  timeout=PATIENCE, check=False)
+
+        try:
+            return run(*command)
+        except subprocess.TimeoutExpired:
+            state = run("sh", "-c", "systemctl list-jobs; systemd-cgls; journalctl --lines=50").stdout
+            raise AssertionError(f"{command[-1]}\nhangs for {PATIENCE} s\n{state}") from None
 
     def wait_booted(self) -> None:
         deadline = time.monotonic() + PATIENCE
-        while self.enter("systemctl", "is-system-running", "--wait").stdout.strip() not in ("running", "degraded"):
+        while self.enter("systemctl", "is-system-running").stdout.strip() not in ("running", "degraded"):
             if time.monotonic() > deadline:
                 raise AssertionError(f"the container does not boot: {self.console()}")
             time.sleep(0.1)

@@ -9,7 +9,7 @@ test('system', python,
   depends: [headwayd_exe, headway_exe],
   suite: 'long',
   protocol: 'tap',
-  timeout: 600,
+  timeout: 1200,
 )
 
 test('packages', python, args: files('test-packages.py'), suite: 'long', protocol: 'tap', timeout: 1800)

@@ -7,8 +7,10 @@ Environment: MESON_BUILD: the build folder, configured for the prefix /usr/local
 
 from __future__ import annotations
 
+import glob
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -31,7 +33,7 @@ def install_commands() -> list[str]:
     return found[1].splitlines()
 
 
-class SystemTest(unittest.TestCase):
+class ContainerCase(unittest.TestCase):
     """The tests run in the order of their names, in one container, as its life goes on."""
 
     machine: container.Container
@@ -45,6 +47,24 @@ class SystemTest(unittest.TestCase):
         cls.machine = container.Container(folder.name)
         cls.addClassCleanup(cls.machine.stop)
 
+    def assert_no_publish_is_lost(self, change: str) -> None:
+        """Runs the command @change three times while three programs publish."""
+        self.machine.run("""
+            publish() { while [ ! -e /tmp/enough ]; do headway --system pub load a 1; done; }
+            post() { while [ ! -e /tmp/enough ]; do
+                curl --silent --show-error --fail --unix-socket /run/headway/http.sock --json '{"topic":"a","data":1}' http://localhost/bus/load/events
+            done; }
+            publish > /root/1 2> /root/bad1 & publish > /root/2 2> /root/bad2 & post > /root/3 2> /root/bad3 &
+            for i in 1 2 3; do sleep 0.5; CHANGE; done
+            sleep 0.5; touch /tmp/enough; wait""".replace("CHANGE", change))
+        self.assertEqual(self.machine.run("cat /root/bad?"), "")
+        ids = [int(number) for number in re.findall(r"\d+", self.machine.run("cat /root/[123]"))]
+        self.assertGreater(len(ids), 30)
+        self.assertEqual(sorted(ids), list(range(1, len(ids) + 1)))
+        self.assertEqual(len(self.machine.run(f"headway --system sub load --after=0 --count={len(ids)} --json").splitlines()), len(ids))
+
+
+class SystemTest(ContainerCase):
     def install(self) -> None:
         """`make install` for a machine that has no compiler."""
         subprocess.run(["meson", "install", "-C", os.environ["MESON_BUILD"], "--no-rebuild", "--destdir", self.machine.root], check=True, capture_output=True)
@@ -64,12 +84,24 @@ class SystemTest(unittest.TestCase):
         for user in ("root", *container.USERS):
             self.machine.run("headway --system buses", user)
 
+    def test_1_within_its_unit_it_opens_a_port_for_the_live_page(self) -> None:
+        link = self.machine.run("headway --system open --print").strip()
+        self.restart()
+        self.assertIn("<title>Headway", self.machine.run(f"curl --silent '{link}'"))
+
     def test_2_it_starts_at_boot_and_stays_for_its_tcp_address(self) -> None:
         self.machine.run("printf '[headway]\\nhttp-addresses=[\"127.0.0.1:8787\"]\\n' > /etc/headway/headway.conf")
         self.machine.run("systemctl enable headwayd")
         self.machine.reboot()
         self.machine.run("systemctl is-active headwayd")
         self.assertEqual(self.machine.run("curl --silent http://127.0.0.1:8787/health"), '{"status":"ok"}')
+
+    def test_2_prometheus_finds_no_fault_in_its_metrics(self) -> None:
+        metrics = self.machine.run("headway --system metrics")
+        for name in ("resident_memory_bytes", "start_time_seconds", "version"):
+            self.assertIn(f"\nheadway_{name}", metrics)
+        done = subprocess.run(["promtool", "check", "metrics"], input=metrics, capture_output=True, text=True, check=False)
+        self.assertEqual((done.returncode, done.stdout + done.stderr), (0, ""))
 
     def test_3_reload_applies_good_settings_and_refuses_bad_ones(self) -> None:
         self.machine.run("echo max-buses=7 >> /etc/headway/headway.conf; systemctl reload headwayd")
@@ -92,32 +124,27 @@ class SystemTest(unittest.TestCase):
         self.assertEqual(self.machine.run(MODE + "/run/headway/http.sock"), "headway:alice 660\n")
         self.machine.run("curl --silent --fail --unix-socket /run/headway/http.sock http://localhost/health", "alice")
 
+    def test_5_the_live_page_uses_a_port_that_systemd_holds(self) -> None:
+        self.machine.run("mkdir -p /etc/systemd/system/headwayd.socket.d; systemctl stop headwayd.socket headwayd; "
+                         "printf '[Socket]\\nListenStream=127.0.0.1:8788\\n' > /etc/systemd/system/headwayd.socket.d/port.conf; systemctl daemon-reload")
+        self.restart()
+        self.assertIn("127.0.0.1:8788/#", self.machine.run("headway --system open --print"))
+
     def test_6_a_run_by_hand_stops_nobody_and_leaves_nothing_of_root(self) -> None:
         refused = self.machine.try_run("/usr/local/libexec/headwayd --system --replace")
         self.assertEqual(refused.returncode, 1)
         self.assertIn("systemctl restart headwayd", refused.stderr)
         self.machine.run("systemctl is-active headwayd; systemctl stop headwayd headwayd.socket")
-        by_hand = "timeout --preserve-status 2 /usr/local/libexec/headwayd --system & sleep 1; headway --system pub by-hand a 1; wait $!"
-        self.machine.run(by_hand)
+        # A call before the line that says "ready" would start the service beside it.
+        self.machine.run("mkfifo /tmp/ready; /usr/local/libexec/headwayd --system > /tmp/ready & read -r line < /tmp/ready; "
+                         "headway --system pub by-hand a 1; kill $!; wait $!")
         self.assertEqual(self.machine.run("find /var/lib/headway /run/headway -user root"), "")
         self.restart()
         self.assertIn("by-hand", self.machine.run("headway --system buses"))
 
     def test_7_restarts_under_load_lose_no_publish(self) -> None:
         self.restart()
-        self.machine.run("""
-            publish() { while [ ! -e /tmp/enough ]; do headway --system pub load a 1; done; }
-            post() { while [ ! -e /tmp/enough ]; do
-                curl --silent --show-error --fail --unix-socket /run/headway/http.sock --json '{"topic":"a","data":1}' http://localhost/bus/load/events
-            done; }
-            publish > /root/1 2> /root/bad1 & publish > /root/2 2> /root/bad2 & post > /root/3 2> /root/bad3 &
-            for i in 1 2 3; do sleep 0.5; systemctl restart headwayd; done
-            sleep 0.5; touch /tmp/enough; wait""")
-        self.assertEqual(self.machine.run("cat /root/bad?"), "")
-        ids = [int(number) for number in re.findall(r"\d+", self.machine.run("cat /root/[123]"))]
-        self.assertGreater(len(ids), 30)
-        self.assertEqual(sorted(ids), list(range(1, len(ids) + 1)))
-        self.assertEqual(len(self.machine.run(f"headway --system sub load --after=0 --count={len(ids)} --json").splitlines()), len(ids))
+        self.assert_no_publish_is_lost("systemctl restart headwayd")
 
     def test_8_an_error_stands_where_people_look(self) -> None:
         self.machine.run("systemctl stop headwayd headwayd.socket; cp /etc/headway/headway.conf /root; echo max=1 >> /etc/headway/headway.conf")
@@ -136,6 +163,28 @@ class SystemTest(unittest.TestCase):
             with self.subTest(block):
                 self.machine.run("systemctl reset-failed headwayd || true")
                 self.machine.run(block)
+
+
+class PackageTest(ContainerCase):
+    INSTALL = "dpkg --install /root/*.deb"
+
+    def test_1_the_package_works_for_all_users(self) -> None:
+        """`make deb` also fails for a warning of lintian."""
+        done = subprocess.run(["make", "-C", SOURCE, "deb"], env={"PATH": os.environ["PATH"], "DEB_BUILD_OPTIONS": "nocheck"},
+                              capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout[-3000:] + done.stderr[-3000:])
+        for path in glob.glob(os.path.join(SOURCE, "build", "deb", "*.deb")):
+            if re.match(r"(headway|libheadway-1-0)_", os.path.basename(path)):
+                shutil.copy(path, os.path.join(self.machine.root, "root"))
+        self.machine.run(self.INSTALL)
+        for user in ("root", *container.USERS):
+            self.machine.run("headway --system buses", user)
+
+    def test_2_upgrades_under_load_lose_no_publish(self) -> None:
+        ask = "systemctl show --property=MainPID headwayd"
+        before = self.machine.run(ask)
+        self.assert_no_publish_is_lost(self.INSTALL)
+        self.assertNotEqual(self.machine.run(ask), before)
 
 
 if __name__ == "__main__":
