@@ -219,7 +219,7 @@ hw_http_feed_new (HwPump *pump, const HwFeedOptions *options, const HwReadCursor
   watch_silence (self);
   if (options->via != NULL || options->budget_bytes > 0)
     hw_failure_refuse (&error, HEADWAY_ERROR_NOT_SUPPORTED, _ ("via and budget-bytes need D-Bus"));
-  else
+  else if (hw_web_check_bus (options->bus, &error))
     self->module = hw_web_send (pump, &request, self->cancellable, on_opened, self, &error);
   if (error != NULL)
     hw_feed_end (&self->feed, error);

@@ -114,6 +114,16 @@ hw_web_send (HwPump *pump,
   return module;
 }
 
+gboolean
+hw_web_check_bus (const char *bus, GError **error)
+{
+  if (*bus != '\0' && strchr (bus, '/') == NULL && !g_str_equal (bus, ".") &&
+      !g_str_equal (bus, ".."))
+    return TRUE;
+  return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_NAME, _ ("\"%s\" is no name of a bus"),
+                            bus);
+}
+
 char *
 hw_web_dup_bus_path (const char *bus, const char *suffix)
 {

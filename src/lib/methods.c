@@ -21,10 +21,8 @@ create_call (const char *bus, const char *http_method, const char *path)
   call->bus = bus != NULL ? g_utf8_make_valid (bus, -1) : NULL;
   call->http.method = http_method;
   call->http.path = bus != NULL ? hw_web_dup_bus_path (bus, path) : g_strdup (path);
-  /* In a URL these names would lead to another route. */
-  if (bus != NULL && (*bus == '\0' || g_str_equal (bus, ".") || g_str_equal (bus, "..")))
-    hw_failure_refuse (&call->error, HEADWAY_ERROR_INVALID_NAME, _ ("\"%s\" is no name of a bus"),
-                       bus);
+  if (bus != NULL)
+    hw_web_check_bus (call->bus, &call->error);
   return call;
 }
 

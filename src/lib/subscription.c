@@ -850,6 +850,9 @@ report_end (HeadwaySubscription *self, GError **error)
  *
  * Begins to emit [signal@Headway.Subscription::event], in the thread's default main context. The
  * subscription holds itself until it, its bus or its client is closed.
+ *
+ * Over D-Bus, the subscription gets all that its client publishes after this call. Over HTTP, new
+ * events count from the state `LIVE` on.
  */
 void
 headway_subscription_start (HeadwaySubscription *self)

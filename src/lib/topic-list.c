@@ -12,7 +12,8 @@
  *
  * The list starts by itself, with the last values and all that the bus keeps, and reads until its
  * last reference goes. A topic stays the same item, so its row keeps widget, focus and selection.
- * New topics come at the end.
+ * New topics come at the end. A topic keeps its latest event even if headwayd loses that event in a
+ * crash.
  */
 struct _HeadwayTopicList
 {

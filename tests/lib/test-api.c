@@ -411,6 +411,8 @@ test_refusal_closes_the_subscription (Fixture *f, gconstpointer uri)
   assert_log (f, "InvalidPattern ");
   start (f, NEW (f, SUBSCRIPTION, "position", "yesterday"));
   assert_log (f, "InvalidPattern InvalidOption ");
+  start (f, headway_subscription_new (f->client, "a/b", NULL));
+  assert_log (f, "InvalidPattern InvalidOption InvalidName ");
 }
 
 static void
