@@ -5,6 +5,8 @@
 
 #include "engine/handlers/dispatcher.h"
 
+#include <malloc.h>
+
 #define BODIES_BYTES_MAX (64 * 1024 * 1024)
 
 /* A count comes after this part of the limit has been published. */
@@ -14,6 +16,10 @@
 
 /* Rings and queues that one call takes from. The next call goes on. */
 #define STEPS_MAX 256
+#define STEP_PART 64
+
+/* Free pages go back to the kernel whenever so many bytes have been shed. */
+#define TRIM_BYTES (16 * 1024 * 1024)
 
 /* Bytes of an event beside its envelope, roughly. The estimate only divides the exact sum among the
  * accounts. */
@@ -238,8 +244,9 @@ shed_ring (HwMemory *self, Holdings *rings, guint32 account, guint64 excess, HwI
   Holding *holding = find_largest (rings, account);
   HwLog *log = ((HwBus *) holding->object)->log;
   guint64 before = measure_ring (&log->ring);
-  /* After half of this ring another one may be the largest. */
-  guint64 wanted = MIN (MIN (excess, holding->bytes), before / 2);
+  /* Small steps shorten equal rings evenly. Events of the same age are neighbours in memory, so
+   * their holes then join to whole pages. */
+  guint64 wanted = MIN (MIN (excess, holding->bytes), MAX (before, excess) / STEP_PART);
   guint64 freed = 0;
 
   while (freed < wanted && hw_log_drop_oldest (log))
@@ -282,8 +289,21 @@ shed (HwMemory *self, Census *census, guint64 excess, HwInstant now)
                        : shed_ring (self, &census->rings, of_rings, excess, now);
       hw_metrics_add (self->metrics, HW_METRIC_MEMORY_SHED_BYTES, (gint64) freed);
       *bytes -= MIN (*bytes, freed);
+      self->untrimmed += freed;
       excess -= MIN (excess, freed);
     }
+}
+
+/* Large events cannot use the holes that small ones leave, and glibc would keep these for ever. */
+static void
+trim (HwMemory *self)
+{
+  if (self->untrimmed < TRIM_BYTES)
+    return;
+  self->untrimmed = 0;
+#ifdef __GLIBC__
+  malloc_trim (0);
+#endif
 }
 
 void
@@ -307,6 +327,7 @@ hw_memory_shed (HwMemory *self, GPtrArray *buses, HwInstant now)
     hw_metrics_set (self->metrics, HW_METRIC_MEMORY_BYTES + kind, (gint64) census.bytes[kind]);
   holdings_clear (&census.rings);
   holdings_clear (&census.queues);
+  trim (self);
 }
 
 /* --- Memory that nothing sheds --------------------------------------------------------------- */

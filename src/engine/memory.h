@@ -20,9 +20,10 @@ typedef struct
   HwHolders *holders;
   HwMetrics *metrics;
   HwSecurityMonitor *security;
-  HwLedger *bodies; /* owned: bytes of bodies and lines that are coming in */
-  HwLedger *values; /* owned: bytes of values and snapshots, by the creator of their bus */
-  gint64 credit;    /* bytes that may be published before the next hw_memory_shed() */
+  HwLedger *bodies;  /* owned: bytes of bodies and lines that are coming in */
+  HwLedger *values;  /* owned: bytes of values and snapshots, by the creator of their bus */
+  gint64 credit;     /* bytes that may be published before the next hw_memory_shed() */
+  guint64 untrimmed; /* bytes shed since free pages last went back to the kernel */
 } HwMemory;
 
 /* Precondition: the borrowed members are set. */
