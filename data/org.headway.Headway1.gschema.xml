@@ -210,7 +210,7 @@
     <key name="access-rules" type="as">
       <default>[]</default>
       <summary>Who may do what</summary>
-      <description>Rules such as “player = app:org.example.Player publish media”: a name, who it is, what he may do, and on which bus. On your own desktop only sandboxed applications need one. Applies at once, but readers and handlers that exist stay.</description>
+      <description>Rules such as “player = app:org.example.Player publish media”: a name, who it is, what he may do, and on which bus. On your own desktop only sandboxed applications need one. Applies at once, to everything that lives.</description>
     </key>
 
     <key name="http-addresses" type="as">

@@ -23,6 +23,7 @@ typedef struct
 struct _HwRules
 {
   guint32 owner;
+  gboolean is_stale;
   GArray *list; /* owned: Rule */
 };
 
@@ -45,7 +46,7 @@ rule_clear (gpointer data)
 HwRules *
 hw_rules_new (guint32 owner)
 {
-  HwRules *self = g_new (HwRules, 1);
+  HwRules *self = g_new0 (HwRules, 1);
 
   self->owner = owner;
   self->list = g_array_new (FALSE, TRUE, sizeof (Rule));
@@ -254,6 +255,12 @@ hw_rules_decide (gconstpointer data,
     }
 }
 
+void
+hw_rules_mark_stale (HwRules *self)
+{
+  self->is_stale = TRUE;
+}
+
 guint
 hw_rules_get_size (const HwRules *self)
 {
@@ -272,5 +279,8 @@ hw_rules_describe (const HwRules *self, const char *const *names)
       if (is_for (rule, names))
         g_string_append_printf (lines, "%s: %s\n", rule->place, rule->text);
     }
+  if (self->is_stale)
+    g_string_append (lines, "the last change of the settings has a mistake, so the old rules still "
+                            "hold; the journal of headwayd names it\n");
   return g_string_free (lines, FALSE);
 }

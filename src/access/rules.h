@@ -22,6 +22,8 @@ void hw_rules_free (HwRules *self);
 gboolean hw_rules_add (HwRules *self, const char *place, const char *text, GError **error);
 /* Reads a rule without its WHO. @grant: all zero; the caller clears it on failure as well. */
 gboolean hw_rules_parse_grant (const char *text, HwGrant *grant, GError **error);
+/* Newer rules could not be read. hw_rules_describe() says so from now on. */
+void hw_rules_mark_stale (HwRules *self);
 guint hw_rules_get_size (const HwRules *self);
 
 /**

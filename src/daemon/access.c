@@ -54,8 +54,14 @@ add_lines (HwRules *rules, GPtrArray *lines, GError **error)
 static gboolean
 add_file (HwRules *rules, const char *path, GError **error)
 {
-  g_autoptr (GPtrArray) lines = hw_config_file_read (path, error);
+  g_autoptr (GPtrArray) lines = NULL;
 
+  /* A named pipe would hold up headwayd until somebody writes to it. */
+  if (g_file_test (path, G_FILE_TEST_IS_REGULAR))
+    lines = hw_config_file_read (path, error);
+  else
+    g_set_error (error, G_IO_ERROR, G_IO_ERROR_NOT_REGULAR_FILE, "%s: this is no regular file",
+                 path);
   for (guint i = 0; lines != NULL && i < lines->len; i++)
     {
       const HwConfigLine *line = g_ptr_array_index (lines, i);

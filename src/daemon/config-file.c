@@ -60,7 +60,8 @@ static gboolean
 check_whole (const char *path, const char *text, gsize length, GError **error)
 {
   if (length == 0)
-    return fail (error, path, "the file is empty, so it may be half-written; [headway] is enough");
+    return fail (error, path,
+                 "the file is empty, so it may be half-written; one comment line is enough");
   if (text[length - 1] != '\n')
     return fail (error, path, "the last line has no line end, so it may be half-written");
   if (!g_utf8_validate (text, (gssize) length, NULL))

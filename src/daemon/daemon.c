@@ -203,11 +203,12 @@ hw_daemon_reload (HwDaemon *self)
     return;
   if (settings == NULL)
     {
+      hw_rules_mark_stale (hw_settings_get_rules (self->settings));
       g_warning ("the settings stay as they were: %s", error->message);
       return;
     }
   changes = hw_settings_describe_changes (settings, self->settings);
-  g_message ("the settings were read again: %s", *changes != '\0' ? changes : "nothing changed");
+  g_message ("the settings were read again: %s", *changes != '\0' ? changes : "no value changed");
   old = self->settings;
   self->settings = g_steal_pointer (&settings);
   apply_settings (self);
@@ -498,7 +499,7 @@ open_http (HwDaemon *self, GError **error)
 
   if (!self->options->has_http)
     return TRUE;
-  if (g_mkdir_with_parents (self->options->runtime_dir, 0700) < 0)
+  if (g_mkdir_with_parents (self->options->runtime_dir, self->options->is_system ? 0755 : 0700) < 0)
     {
       int code = errno;
       g_set_error (error, G_IO_ERROR, g_io_error_from_errno (code),

@@ -16,6 +16,8 @@
 /* The signs that somebody has written a file in place, or moved one here. */
 #define FILE_EVENTS   (IN_MODIFY | IN_CLOSE_WRITE | IN_MOVED_TO)
 #define FOLDER_EVENTS (IN_MOVE_SELF | IN_DELETE_SELF)
+/* Files of rules, and their folder, may also come and go. */
+#define NAME_EVENTS (IN_CREATE | IN_MOVED_FROM | IN_DELETE)
 
 struct _HwSettingsWatch
 {
@@ -41,13 +43,19 @@ on_change_event (GSettings *settings, gpointer keys, int n_keys, HwSettingsWatch
 static void
 watch_rules (HwSettingsWatch *self)
 {
-  self->rules_watch =
-    inotify_add_watch (self->fd, self->rules, FILE_EVENTS | IN_MOVED_FROM | IN_DELETE);
+  self->rules_watch = inotify_add_watch (self->fd, self->rules, FILE_EVENTS | NAME_EVENTS);
 }
 
 static gboolean
 is_about_settings (HwSettingsWatch *self, const struct inotify_event *event)
 {
+  /* A new file is still empty, and its writer will close it. A new symbolic link is complete. */
+  if (event->wd == self->rules_watch && (event->mask & IN_CREATE) != 0)
+    {
+      g_autofree char *path = g_build_filename (self->rules, event->name, NULL);
+
+      return g_file_test (path, G_FILE_TEST_IS_SYMLINK);
+    }
   /* After an overflow the last events are unknown. */
   if ((event->mask & IN_Q_OVERFLOW) != 0 || event->wd == self->rules_watch)
     return TRUE;
@@ -101,7 +109,7 @@ watch_file (HwSettingsWatch *self, const char *file)
   self->name = g_path_get_basename (file);
   self->fd = inotify_init1 (IN_CLOEXEC | IN_NONBLOCK);
   if (self->fd < 0 ||
-      inotify_add_watch (self->fd, folder, FILE_EVENTS | FOLDER_EVENTS | IN_CREATE) < 0)
+      inotify_add_watch (self->fd, folder, FILE_EVENTS | FOLDER_EVENTS | NAME_EVENTS) < 0)
     {
       g_message ("%s is read again on SIGHUP only, its folder cannot be watched: %s", file,
                  g_strerror (errno));

@@ -289,7 +289,7 @@ hw_settings_get_strv (const HwSettings *self, const char *key)
   return value != NULL ? g_variant_dup_strv (value, NULL) : g_new0 (char *, 1);
 }
 
-const HwRules *
+HwRules *
 hw_settings_get_rules (const HwSettings *self)
 {
   return self->rules;

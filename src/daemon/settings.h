@@ -34,7 +34,7 @@ guint64 hw_settings_get_uint (const HwSettings *self, const char *key);
 char **hw_settings_get_strv (const HwSettings *self, const char *key);
 
 /* (transfer none): the rules of docs/access.md. */
-const HwRules *hw_settings_get_rules (const HwSettings *self);
+HwRules *hw_settings_get_rules (const HwSettings *self);
 
 /* Returns: (transfer full): `key=value` of each value in which @self differs from @old, for the
  * log. */

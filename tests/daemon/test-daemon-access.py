@@ -204,6 +204,22 @@ class RulesTest(Case):
         self.assertFalse(self.explain("uid:7", "publish", "b", "")[0])
 
 
+    def test_a_link_brings_rules_and_a_folder_that_is_moved_away_takes_them(self) -> None:
+        os.mkdir(f"{self.folder}/access.d")
+        pathlib.Path(self.folder, "rules").write_text("[access]\na = uid:7 publish b\n", encoding="ascii")
+        self.run_daemon(f"--config={self.config('')}")
+        os.symlink("../rules", f"{self.folder}/access.d/link.conf")
+        wait_until(lambda: self.explain("uid:7", "publish", "b", "")[0], "a new rule")
+        os.rename(f"{self.folder}/access.d", f"{self.folder}/off")
+        wait_until(lambda: not self.explain("uid:7", "publish", "b", "")[0], "no rule")
+
+    def test_a_pipe_among_the_rules_is_a_mistake_that_explain_tells(self) -> None:
+        daemon = self.run_daemon(f"--config={self.config('')}")
+        os.mkdir(f"{self.folder}/access.d")
+        os.mkfifo(f"{self.folder}/access.d/pipe.conf")
+        daemon.kill(signal.SIGHUP)
+        wait_until(lambda: "old rules still hold" in self.explain("", "", "", "")[1], "a word of the mistake")
+
     def test_files_of_the_folder_come_and_go(self) -> None:
         self.run_daemon(f"--config={self.config('')}")
         self.assertFalse(self.explain("uid:7", "publish", "b", "")[0])

@@ -868,7 +868,7 @@ class SettingsTest(Case):
         client = self.client()
         client.create("a")
         for text, answer in (("max-buses=0\n", "the settings stay as they were: "), ("max-buses=2\n", "the settings were read again: max-buses=2"),
-                             ("max-buses=2\n", "the settings were read again: nothing changed")):
+                             ("max-buses=2\n", "the settings were read again: no value changed")):
             self.config(text)
             daemon.kill(signal.SIGHUP)
             wait_until(lambda: answer in daemon.errors(), answer)
@@ -908,7 +908,7 @@ class SettingsTest(Case):
         wait_until(lambda: "max-buses=33" in daemon.errors(), "the last save")
         told = re.findall("the settings were read again: (.*)", daemon.errors())
         whole = {" ".join(sorted(changes.split(", "))) for changes in told}
-        self.assertLessEqual(whole, {*(f"heartbeat-ms={n} max-buses={n} ring-size={n}" for n in (11, 22)), "nothing changed",
+        self.assertLessEqual(whole, {*(f"heartbeat-ms={n} max-buses={n} ring-size={n}" for n in (11, 22)), "no value changed",
                                      "heartbeat-ms=15000 max-buses=33 ring-size=65536"})
         self.assertGreater(len(whole), 2)
         self.assert_clean(daemon)

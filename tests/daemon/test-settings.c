@@ -109,7 +109,7 @@ test_bad_values (void)
 static void
 test_half_a_file (void)
 {
-  assert_refused ("", ": the file is empty, so it may be half-written; [headway] is enough");
+  assert_refused ("", ": the file is empty, so it may be half-written; one comment line is enough");
   assert_refused ("[headway]\nring-size=12",
                   ": the last line has no line end, so it may be half-written");
   assert_refused ("[headway]\n# \xff\n", ": the file is not UTF-8");
