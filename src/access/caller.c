@@ -64,3 +64,14 @@ hw_caller_init_bearer (HwCaller *self, HwStanding *standing, HwPrincipalTable *p
 {
   hw_caller_init_user (self, get_account (standing), standing, principals);
 }
+
+gboolean
+hw_caller_has_rights (const HwCaller *self, HwEngine *engine)
+{
+  if (self->standing == NULL)
+    return FALSE;
+  return self->may_all || self->standing->proof != HW_PROOF_PROCESS ||
+         hw_caller_is_sandboxed (self) ||
+         hw_rules_mention (engine->rights.rules, (const char *const *) self->standing->names) ||
+         hw_engine_is_creator (engine, self->uid);
+}

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "engine/rights.h"
+#include "engine/engine.h"
 
 G_BEGIN_DECLS
 
@@ -15,6 +15,9 @@ void hw_caller_init_bearer (HwCaller *self, HwStanding *standing, HwPrincipalTab
 /* @self has no references yet. */
 void hw_caller_copy (HwCaller *self, const HwCaller *from);
 void hw_caller_clear (HwCaller *self);
+
+/* FALSE: every call of @self on any bus will be refused. */
+gboolean hw_caller_has_rights (const HwCaller *self, HwEngine *engine);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwCaller, hw_caller_clear)
 

@@ -261,6 +261,15 @@ hw_rules_mark_stale (HwRules *self)
   self->is_stale = TRUE;
 }
 
+gboolean
+hw_rules_mention (const HwRules *self, const char *const *names)
+{
+  for (guint i = 0; i < self->list->len; i++)
+    if (is_for (&g_array_index (self->list, Rule, i), names))
+      return TRUE;
+  return FALSE;
+}
+
 guint
 hw_rules_get_size (const HwRules *self)
 {

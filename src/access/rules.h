@@ -24,6 +24,8 @@ gboolean hw_rules_add (HwRules *self, const char *place, const char *text, GErro
 gboolean hw_rules_parse_grant (const char *text, HwGrant *grant, GError **error);
 /* Newer rules could not be read. hw_rules_describe() says so from now on. */
 void hw_rules_mark_stale (HwRules *self);
+/* Whether any rule is for one of @names. */
+gboolean hw_rules_mention (const HwRules *self, const char *const *names);
 guint hw_rules_get_size (const HwRules *self);
 
 /**

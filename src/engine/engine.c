@@ -89,6 +89,19 @@ hw_engine_review_rights (HwEngine *self, HwInstant now)
 }
 
 gboolean
+hw_engine_is_creator (HwEngine *self, guint32 uid)
+{
+  GHashTableIter iter;
+  gpointer entry;
+
+  g_hash_table_iter_init (&iter, self->entries);
+  while (g_hash_table_iter_next (&iter, NULL, &entry))
+    if (((Entry *) entry)->bus->log->creator == uid)
+      return TRUE;
+  return FALSE;
+}
+
+gboolean
 hw_engine_may_use (HwEngine *self, const HwCaller *caller, const char *bus)
 {
   return caller->may_all ||

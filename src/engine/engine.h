@@ -241,6 +241,8 @@ gboolean hw_engine_check_topic (HwEngine *self,
                                 const char *bus,
                                 const char *topic,
                                 GError **error);
+/* Whether the user has the rights of a creator on some bus. */
+gboolean hw_engine_is_creator (HwEngine *self, guint32 uid);
 /* Whether @caller has any right on @bus, for lists. */
 gboolean hw_engine_may_use (HwEngine *self, const HwCaller *caller, const char *bus);
 

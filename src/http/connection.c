@@ -493,7 +493,7 @@ on_identity (HwStanding *standing, gpointer user_data)
   self->standing = standing != NULL ? hw_standing_ref (standing) : NULL;
   self->is_hidden = FALSE;
   hw_http_connection_wake (self);
-  if (standing != NULL && self->fd >= 0)
+  if (self->fd >= 0)
     self->klass->identified (self, self->server);
   hw_http_connection_unref (self);
 }

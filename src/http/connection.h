@@ -8,7 +8,7 @@ G_BEGIN_DECLS
 /**
  * HwHttpConnectionClass:
  * @request: a header block has come in: answers the request, or says how to read its body
- * @identified: hw_http_connection_identify() has found the names of the process
+ * @identified: hw_http_connection_identify() has looked at the process
  * @closed: the socket is closed: drops the server's reference
  *
  * The functions of a server that its connections call.

@@ -116,7 +116,7 @@ connection_request (HwHttpRequest *request, gpointer server)
   if (request->context->is_stopping)
     hw_http_request_answer_text (request, 503, "unavailable", "the server is stopping");
   else if (place->refusal == NULL && hw_http_entrance_pass (request) &&
-           request->caller.standing != NULL)
+           hw_caller_has_rights (&request->caller, self->context->engine))
     charge (self, place, &request->caller, request->listener.is_unix, 1);
 
   if (!hw_http_request_is_open (request))
@@ -150,15 +150,26 @@ throw_out (HwHttpServer *self, HwHttpConnection *connection)
   connection_closed (connection, self);
 }
 
-/* A sandboxed application connects as its user, and must not stay silent on his share. */
+/* A sandboxed application must not stay silent on the share of its user. A process without any
+ * right has no share, and is a stranger until it shows a token. */
 static void
 connection_identified (HwHttpConnection *connection, gpointer server)
 {
   HwHttpServer *self = server;
   Place *place = g_hash_table_lookup (self->connections, connection);
-  const HwCaller peer = { .uid = place->connection.account,
-                          .standing = hw_http_connection_get_standing (connection) };
+  HwStanding *standing = hw_http_connection_get_standing (connection);
+  g_auto (HwCaller) peer = { 0 };
 
+  if (standing != NULL)
+    hw_caller_init_user (&peer, place->connection.account, standing,
+                         self->context->engine->principals);
+  if (!hw_caller_has_rights (&peer, self->context->engine))
+    {
+      hw_claim_clear (&place->connection);
+      hw_claim_clear (&place->sockets);
+      g_queue_push_tail_link (&self->strangers, &place->link);
+      return;
+    }
   charge (self, place, &peer, TRUE, 1);
   if (place->refusal != NULL)
     throw_out (self, connection);

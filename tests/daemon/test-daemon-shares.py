@@ -95,6 +95,12 @@ class ShareTest(SharesCase):
                 time.sleep(0.001)
         self.assertEqual(next_event(stream)["id"], 1)
 
+    def test_users_without_a_right_have_no_share_of_connections(self) -> None:
+        self.run_system("uid:3 subscribe a", settings="http-max-connections=8\n")
+        for user in (1, 2) * 8:
+            self.unix_of(user)
+        self.assertEqual([ask(self.unix_of(3), "GET", "/bus")[0], ask(self.unix_of(4), "GET", "/bus", **bearer(self.token("t", "subscribe a")))[0]], [200, 200])
+
     def test_a_user_gets_half_and_the_last_eighth_is_the_owners(self) -> None:
         most = 1024 if IS_LONG else 32
         self.run_system(OPEN, settings=f"max-buses={most}\nhttp-max-connections={most}\n")
