@@ -51,6 +51,13 @@ hw_secret_new_token (void)
   return g_strconcat (HW_TOKEN_PREFIX, text, NULL);
 }
 
+gboolean
+hw_secret_is_like_one (const char *text)
+{
+  return strlen (text) > RANDOM_BYTES &&
+         (g_str_has_prefix (text, HW_TOKEN_PREFIX) || g_str_has_prefix (text, HW_TICKET_PREFIX));
+}
+
 char *
 hw_secret_digest (const char *token)
 {

@@ -14,6 +14,8 @@ G_BEGIN_DECLS
 char *hw_secret_new_token (void);
 /* Returns: (transfer full): the SHA-256 of @token in hexadecimal digits. */
 char *hw_secret_digest (const char *token);
+/* Whether @text looks like a token or ticket. */
+gboolean hw_secret_is_like_one (const char *text);
 /* Compares in a time that says nothing about where the two differ. */
 gboolean hw_secret_equal (const char *secret, const char *given);
 

@@ -27,7 +27,9 @@
 /* Proxies refuse request lines of more than 8 KiB. */
 #define TICKET_LENGTH_MAX  4096
 #define TICKET_LIFETIME_US (12 * G_TIME_SPAN_HOUR)
-#define LIFETIME_DAYS_MAX  36500
+/* The ticket of a user has his groups, and no list shows it to the administrator. */
+#define USER_TICKET_DAYS_MAX 7
+#define LIFETIME_DAYS_MAX    36500
 
 /* An expiry that is nearer than two ticks gets a timer. Those within one step share a review. */
 #define SOON_US (2 * G_USEC_PER_SEC)
@@ -405,7 +407,7 @@ check_room (HwTokens *self, const HwCaller *caller, const char *name, GError **e
   if (g_tree_lookup (self->by_name, name) != NULL)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_NAME,
-                   "token \"%s\" exists already: renew it, revoke it, or take another name", name);
+                   "token \"%s\" exists already: revoke it, or take another name", name);
       return FALSE;
     }
   for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
@@ -653,6 +655,14 @@ sign (HwTokens *self,
     {
       g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
                            "only a valid token or a local process may ask for a ticket");
+      return NULL;
+    }
+  if (!has_token && !caller->may_all && lifetime_us > USER_TICKET_DAYS_MAX * G_TIME_SPAN_DAY)
+    {
+      g_set_error (
+        error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+        "the ticket of a user expires after at most %dd; that of a token may last longer",
+        USER_TICKET_DAYS_MAX);
       return NULL;
     }
   key = make_key (self, signer);

@@ -3,6 +3,7 @@
 
 #include "daemon/journal.h"
 
+#include "access/secret.h"
 #include "daemon/storms.h"
 
 #define FIELDS_MAX 8
@@ -162,7 +163,12 @@ on_bus_added (HwEngine *engine, HwBus *bus, gpointer user_data)
 static void
 on_security_report (HwEngine *engine, const HwSecurityReport *report, gpointer user_data)
 {
-  write_security (report);
+  HwSecurityReport shown = *report;
+
+  /* A script that mixes up its arguments sends its token as the name of a bus. */
+  if (shown.bus != NULL && hw_secret_is_like_one (shown.bus))
+    shown.bus = NULL;
+  write_security (&shown);
 }
 
 HwJournal *

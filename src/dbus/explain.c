@@ -106,7 +106,7 @@ decide (HwEngine *engine,
                                        bus, *topic != '\0' ? topic : NULL, &refusal);
   if (!*is_allowed)
     return g_strconcat (refusal->message, "\n", NULL);
-  return g_strdup_printf ("%s may %s \"%s\" on bus \"%s\"\n", caller->standing->names[0], verb,
+  return g_strdup_printf ("%s may %s %s on bus \"%s\"\n", caller->standing->names[0], verb,
                           *topic != '\0' ? topic : "every topic", bus);
 }
 

@@ -268,13 +268,15 @@ hw_rights_check_topic (const HwRights *self,
                        GError **error)
 {
   const HwReach *reach = hw_rights_ask (self, caller, verb, bus, maker);
+  const char *quote = topic != NULL ? "\"" : "";
   g_autofree char *allowed = NULL;
 
   if (topic != NULL ? hw_reach_covers (reach, topic) : reach->is_all)
     return TRUE;
   allowed = is_empty (reach) ? g_strdup ("nothing") : g_strjoinv (" ", reach->patterns);
   g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
-               "%s may not %s \"%s\" on bus \"%s\"; rules allow there: %.512s", get_name (caller),
-               hw_verb_names[verb], topic != NULL ? topic : "every topic", bus, allowed);
+               "%s may not %s %s%s%s on bus \"%s\"; rules allow there: %.512s", get_name (caller),
+               hw_verb_names[verb], quote, topic != NULL ? topic : "every topic", quote, bus,
+               allowed);
   return FALSE;
 }

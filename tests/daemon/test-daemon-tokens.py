@@ -110,6 +110,7 @@ class TokenTest(AccessCase):
     def test_no_file_log_argument_or_error_has_a_token(self) -> None:
         self.run_system()
         token, ticket = self.token("wall", "subscribe a"), self.headway("ticket", f"--origin={PAGE}", "a")
+        self.ask("GET", f"/bus/{token}", **bearer(token))
         errors = [self.headway("token", "revoke", token, status=1), self.headway("access", f"token:{token}", "subscribe", "a", status=1),
                   self.ask("GET", f"/bus?ticket={token}"), self.ask("GET", f"/bus?token={token}", **bearer(token)), self.ask("GET", f"/bus?ticket={ticket}"),
                   self.ask("PUT", "/bus/b", **bearer(token)), self.ask("GET", "/bus", **bearer(token + "x"))]
@@ -177,6 +178,11 @@ class TicketTest(AccessCase):
         self.assert_clean(self.daemon)
         self.run_system(runtime="other")
         self.assertEqual([self.read(ticket).status, self.order()[0]], [401, 200])
+
+    def test_the_ticket_of_a_user_lasts_a_week_at_most(self) -> None:
+        order = (self.client_of(1).manager, "CreateTicket", "(sasss)", "plant", [], PAGE)
+        self.assert_refused("InvalidOption", *order, "169h")
+        self.assertEqual(self.read(order[0](*order[1:], "7d")[0]).status, 200)
 
     def test_a_token_does_not_hold_in_a_url(self) -> None:
         self.assertEqual(self.ask("GET", f"/bus?ticket={self.server}")[0], 401)
