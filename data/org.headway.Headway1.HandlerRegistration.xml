@@ -8,6 +8,8 @@
       @since: 0.1
 
       The object belongs to the connection that called RegisterHandler() of org.headway.Headway1.Bus; others get ``NotOwner``. When that has left, and the handler goes on denying, the object is for whoever may close the bus.
+
+      headwayd ends the handler when its owner loses the right to it, or holds too much memory. The owner alone then gets ``InterfacesRemoved`` of the object manager, with the path of this object.
   -->
   <interface name="org.headway.Headway1.HandlerRegistration">
     <!--

@@ -198,12 +198,25 @@ transport_abandon (HwHandler *handler, HwHandlerCall *call, gpointer user_data)
   hw_handler_call_fail (call, NULL, now);
 }
 
+/* The owner has asked for nothing, and would wait for calls that never come. */
+static void
+tell_revoked (Registration *self)
+{
+  const char *names[] = { self->object.interface->info->name, NULL };
+
+  g_dbus_connection_emit_signal (self->object.door->connection, self->owner->name, HW_DBUS_PATH,
+                                 HW_DBUS_OBJECT_MANAGER_INTERFACE, "InterfacesRemoved",
+                                 g_variant_new ("(o^as)", self->object.path, names), NULL);
+}
+
 static void
 transport_ended (HwHandler *handler, gpointer user_data)
 {
   Registration *self = user_data;
   PendingUnregister *pending;
 
+  if (hw_handler_get_info (handler).is_revoked)
+    tell_revoked (self);
   hw_callee_remove (self->callee, &self->entry);
   hw_dbus_charge_release (&self->charge);
   while ((pending = g_queue_pop_head (&self->waiting)) != NULL)

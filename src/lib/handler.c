@@ -9,6 +9,8 @@
 #include "lib/properties.h"
 #include "lib/request.h"
 
+#include <glib/gi18n-lib.h>
+
 #define DELAY_MAX_MS 3000
 
 static const char handler_xml[] =
@@ -414,6 +416,10 @@ on_object_gone (GDBusConnection *connection,
     return;
   g_variant_get_child (parameters, 0, "&o", &object);
   self->is_over |= g_str_equal (object, bus_path);
+  if (g_strcmp0 (object, self->remote.object) == 0 && self->failure == NULL)
+    self->failure = g_error_new_literal (
+      HEADWAY_ERROR, HEADWAY_ERROR_NOT_AUTHORIZED,
+      _ ("headwayd has ended the handler: it has lost its right, or held too much memory"));
 }
 
 /* --- Requests ------------------------------------------------------------------------------- */

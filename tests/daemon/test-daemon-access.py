@@ -260,6 +260,18 @@ class SandboxTest(Case):
         with subprocess.Popen(["unshare", "--mount", "sh", "-c", SANDBOX, "sh", f"{self.folder}/root", "org.example.Player", sys.executable, "-c", opener], stdin=subprocess.PIPE):
             wait_until(lambda: "connection_limit" in daemon.errors(), "the end of the fifth connection")
 
+    def test_a_handler_hears_that_its_right_has_ended(self) -> None:
+        self.run_daemon("--config=" + self.config("[access]\na = app:org.example.Player subscribe plant\n"))
+        os.mkdir(f"{self.folder}/root")
+        client = self.client()
+        client.create("plant")
+        command = [os.environ["HEADWAY"], f"--bus-address={self.message_bus.address}", "handle", "plant", "--", "true"]
+        handler = self.enterContext(subprocess.Popen(["unshare", "--mount", "sh", "-c", SANDBOX, "sh", f"{self.folder}/root", "org.example.Player", *command]))
+        self.addCleanup(handler.kill)
+        wait_until(lambda: client.metrics()["headway_handlers", ("phase", "post")], "the handler")
+        self.config("")
+        self.assertEqual(handler.wait(30), 1)
+
     def test_an_application_has_its_own_buses_only(self) -> None:
         daemon = self.run_daemon()
         self.client().create("plant")

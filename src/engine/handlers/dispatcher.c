@@ -116,6 +116,7 @@ struct _HwHandler
 
   HwHandlerState state;
   gboolean is_matching; /* stands in the index of `set` */
+  gboolean is_revoked;  /* hw_handler_revoke() has ended it */
   gboolean is_told;     /* the transport has heard `ended` */
   guint64 last_pending; /* draining, phase `pre`: number of the last publish that asks it */
   HwHandlerQueues queues;
@@ -1697,6 +1698,7 @@ hw_handler_revoke (HwHandler *self, HwInstant now)
 
   if (self->state == HW_HANDLER_ENDED)
     return;
+  self->is_revoked = TRUE;
   end_handler (self, now);
   hw_dispatcher_run (dispatcher, now);
 }
@@ -1758,6 +1760,7 @@ hw_handler_get_info (HwHandler *self)
     .name = self->name,
     .program = self->program,
     .has_ended = self->is_told,
+    .is_revoked = self->is_revoked,
     .admitted = self->admitted,
     .handled = self->handled,
     .dropped = self->dropped,

@@ -139,6 +139,7 @@ void hw_handler_set_room (HwHandler *self, gboolean has_room, HwInstant now);
  * @patterns: ended by NULL; empty: every event
  * @program: (nullable): the principal of its owner
  * @has_ended: TRUE once the transport has heard `ended`
+ * @is_revoked: hw_handler_revoke() has ended it
  * @admitted: events that matched; = @handled + @dropped + @pending + @in_flight, always
  * @handled: events that need no more of this handler, whatever came of it
  * @dropped: events lost; it is told with its next call
@@ -160,6 +161,7 @@ typedef struct
   const char *name;
   const HwPrincipal *program;
   gboolean has_ended;
+  gboolean is_revoked;
 
   guint64 admitted;
   guint64 handled;
