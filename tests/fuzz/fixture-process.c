@@ -13,7 +13,8 @@ char **
 process_fixture_read (const char *name, const guint8 *data, gsize size, gboolean is_session)
 {
   static const HwProcess process = { .uid = 7, .pid = 1, .fd = -1 };
-  g_autofree char *directory = g_dir_make_tmp ("headway-fuzz-XXXXXX", NULL);
+  /* On a busy disk one input took 25 ms. */
+  g_autofree char *directory = g_mkdtemp (g_strdup ("/dev/shm/headway-fuzz-XXXXXX"));
   g_autofree char *root = g_build_filename (directory, "root", NULL);
   g_autofree char *path = g_build_filename (directory, name, NULL);
   char **names;
