@@ -52,22 +52,22 @@ class Library(Case):
             self.assertLessEqual(new / old, 2)
 
     def test_a_list_on_the_screen_leaves_the_main_loop_free(self):
-        """1000 topics, 10 000 events a second. Seconds with and without events take turns."""
+        """1000 topics, 10 000 events a second. The loads take turns. Events for hidden rows show the library without the drawing of GTK."""
         screen = self.show_topics()
         writer = self.start("pub", "news", "--ndjson").process.stdin
-        numbers = itertools.count(1000)
-        late = {0: [], 100: []}
+        loads = {"none": (), "hidden": (number for number in itertools.count() if number % 1000 >= 500), "all": itertools.count(1000)}
+        late = {name: [] for name in loads}
         time.sleep(1)
-        for count in [0, 100] * 3:
+        for name in list(loads) * 3:
             time.sleep(0.1)
             look(screen)
             start = time.monotonic()
             for step in range(1, 251):
-                print(topic_lines(itertools.islice(numbers, count)), end="", file=writer, flush=True)
+                print(topic_lines(itertools.islice(loads[name], 100)), end="", file=writer, flush=True)
                 time.sleep(max(0, start + step / 100 - time.monotonic()))
-            late[count] += look(screen)["late"]
-        idle, busy = (statistics.quantiles(times, n=100)[98] for times in late.values())
-        print(f"# 99th percentile of a timer of 16 ms: {idle:.2f} ms late without events, {busy:.2f} ms with them")
+            late[name] += look(screen)["late"]
+        idle, hidden, busy = (statistics.quantiles(times, n=100)[98] for times in late.values())
+        print(f"# 99th percentile of a timer of 16 ms: {idle:.2f} ms late without events, {hidden:.2f} ms with events for hidden rows, {busy:.2f} ms for all")
         self.assertEqual((look(screen)["topic"], len(look(screen)["texts"])), ("t.3", 1))
         self.assertLessEqual(busy, 2 * idle)
 
