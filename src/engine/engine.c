@@ -915,6 +915,7 @@ refuse_waiters (Entry *entry, const char *reason)
     {
       if (self->store != NULL)
         hw_store_forget (self->store, entry->bus->log);
+      hw_log_set_unstored (entry->bus->log);
       set_state (entry, ENTRY_AWAITED);
       remove_if_unread (self, entry);
     }

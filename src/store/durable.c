@@ -3,9 +3,6 @@
 
 #include "store/durable.h"
 
-/* A transaction takes no further batch once its events weigh so much. */
-#define TRANSACTION_BYTES (4 * 1024 * 1024)
-
 /* Bytes beside its envelope that an event takes in the file if it has a row of its own. */
 #define ROW_OVERHEAD 96
 
@@ -15,7 +12,6 @@ typedef struct
   HwLog *log;           /* owned, nullable: the rows are being deleted */
   HwHead head;          /* as on the disk */
   HwLogRecords changes; /* for the keys that the log forgets */
-  GPtrArray *ring;      /* owned, nullable, of HwEvent: the last events, while they are imported */
   HwPart *part;         /* borrowed, nullable: of the transaction that is under way */
   gboolean must_sweep;
   gboolean is_retired;
@@ -29,7 +25,6 @@ release_log (Stored *self)
   if (self->log != NULL)
     hw_keys_watch (self->log->keys, NULL, NULL);
   g_clear_pointer (&self->log, hw_log_unref);
-  g_clear_pointer (&self->ring, g_ptr_array_unref);
 }
 
 static void
@@ -79,7 +74,7 @@ hw_durable_clear (HwDurable *self)
   g_clear_pointer (&self->logs, g_ptr_array_unref);
 }
 
-/* A bus that is moving to the disk is still in memory, where readers know only its ring. */
+/* A bus that is moving to the disk still has its old storage. */
 static void
 tell_log (const Stored *self, HwStoreState state)
 {
@@ -97,25 +92,21 @@ hw_durable_add (HwDurable *self, HwLog *log, guint64 number)
   Stored *stored = ensure_stored (self, number > 0 ? number : self->last_number + 1);
 
   stored->log = hw_log_ref (log);
-  stored->head.last_id = log->last_id - log->ring.length;
+  stored->head.last_id = log->last_id;
   if (stored->head.first_id == 0)
     hw_head_empty (&stored->head);
-  if (log->ring.length > 0)
-    stored->ring = g_ptr_array_new_full (log->ring.length, (GDestroyNotify) hw_event_unref);
-  for (guint64 id = stored->head.last_id + 1; id <= log->last_id; id++)
-    g_ptr_array_add (stored->ring, hw_event_ref (hw_log_lookup (log, id)));
   g_hash_table_insert (self->open, log, stored);
   hw_keys_watch (log->keys, hw_log_records_put_key, &stored->changes);
   tell_log (stored, HW_STORE_OK);
   return stored->head.number;
 }
 
-const HwHead *
-hw_durable_get_head (HwDurable *self, HwLog *log)
+guint64
+hw_durable_get_number (HwDurable *self, HwLog *log)
 {
   const Stored *stored = g_hash_table_lookup (self->open, log);
 
-  return stored != NULL ? &stored->head : NULL;
+  return stored != NULL ? stored->head.number : 0;
 }
 
 void
@@ -123,11 +114,8 @@ hw_durable_remove (HwDurable *self, HwLog *log)
 {
   Stored *stored = g_hash_table_lookup (self->open, log);
 
-  if (!g_hash_table_remove (self->open, log))
-    return;
-  log->first_id = log->stored_bytes = 0;
-  log->store_state = HW_STORE_OK;
-  release_log (stored);
+  if (g_hash_table_remove (self->open, log))
+    release_log (stored);
 }
 
 void
@@ -219,14 +207,21 @@ make_room (HwDurable *self, HwTransaction *transaction)
 
 /* --- Transactions ---------------------------------------------------------------------------- */
 
-static void
-add_batches (HwDurable *self, HwTransaction *transaction, gssize room)
+HwPart *
+hw_durable_get_part (HwDurable *self, HwLog *log, HwTransaction *transaction)
 {
+  return ensure_part (g_hash_table_lookup (self->open, log), transaction);
+}
+
+static void
+add_batches (HwDurable *self, HwTransaction *transaction)
+{
+  gssize room = (gssize) hw_transaction_get_room (transaction);
   HwTurnsEntry *entry;
 
   while (room > 0 && (entry = hw_turns_pop (&self->turns)) != NULL)
     {
-      HwPart *part = ensure_part (g_hash_table_lookup (self->open, entry->log), transaction);
+      HwPart *part = hw_durable_get_part (self, entry->log, transaction);
 
       hw_rows_add_batch (part->rows, &part->head, transaction->records, entry->batch);
       part->must_sweep |= entry->batch->is_seed;
@@ -235,32 +230,10 @@ add_batches (HwDurable *self, HwTransaction *transaction, gssize room)
     }
 }
 
-static void
-add_imports (HwDurable *self, HwTransaction *transaction, gssize room)
-{
-  for (guint i = 0; i < self->logs->len; i++)
-    {
-      Stored *stored = g_ptr_array_index (self->logs, i);
-      guint64 left = stored->ring != NULL ? stored->log->last_id - stored->head.last_id : 0;
-
-      if (left == 0)
-        g_clear_pointer (&stored->ring, g_ptr_array_unref);
-      for (; left > 0 && room > 0; left--)
-        {
-          const HwEvent *event = g_ptr_array_index (stored->ring, stored->ring->len - left);
-          HwPart *part = ensure_part (stored, transaction);
-
-          hw_rows_add (part->rows, &part->head, event);
-          room -= (gssize) hw_event_get_weight (event);
-        }
-    }
-}
-
 void
 hw_durable_fill (HwDurable *self, HwTransaction *transaction, guint64 max_bytes)
 {
   guint64 promised = add_retention (self, transaction);
-  gssize room = (gssize) MIN (TRANSACTION_BYTES, max_bytes / 64);
 
   /* A setting that was lowered takes no promise back. */
   transaction->max_bytes = MAX (max_bytes, promised / 3 * 4);
@@ -272,8 +245,7 @@ hw_durable_fill (HwDurable *self, HwTransaction *transaction, guint64 max_bytes)
       if (transaction->parts->len > 0)
         return;
     }
-  add_imports (self, transaction, room);
-  add_batches (self, transaction, room);
+  add_batches (self, transaction);
 }
 
 GQueue

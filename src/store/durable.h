@@ -27,11 +27,10 @@ typedef struct
 void hw_durable_init (HwDurable *self, HwRecords *records, HwRecords *changes);
 void hw_durable_clear (HwDurable *self);
 
-/* Gives @log the events of log @number. With 0 it gets a new number, and the next transactions
- * import its ring. Returns: the number. */
+/* Gives @log the events of log @number, or a new number for 0. Returns: the number. */
 guint64 hw_durable_add (HwDurable *self, HwLog *log, guint64 number);
-/* Returns: (nullable): NULL if @log has no events on the disk. */
-const HwHead *hw_durable_get_head (HwDurable *self, HwLog *log);
+/* Returns: 0 if @log has no events on the disk. */
+guint64 hw_durable_get_number (HwDurable *self, HwLog *log);
 /* Deletes the events of @log, if there are any. */
 void hw_durable_remove (HwDurable *self, HwLog *log);
 /* Does the same once the readers of a closed bus have left. */
@@ -39,6 +38,8 @@ void hw_durable_retire (HwDurable *self, HwLog *log);
 
 /* Puts waiting batches and due deletions into @transaction. @max_bytes: store-max-bytes. */
 void hw_durable_fill (HwDurable *self, HwTransaction *transaction, guint64 max_bytes);
+/* Returns: (transfer none): the part of @log in @transaction, which is being filled. */
+HwPart *hw_durable_get_part (HwDurable *self, HwLog *log, HwTransaction *transaction);
 /* The transaction has ended. Returns: the HwTurnsEntry of each batch that is on the disk now. After
  * a failure the batches wait again. */
 GQueue hw_durable_settle (HwDurable *self, const HwTransaction *transaction, HwStoreState state);

@@ -5,6 +5,7 @@ store_lib = static_library('headway-store', files(
     'durable.c',
     'folder.c',
     'marks.c',
+    'move.c',
     'reads.c',
     'records.c',
     'repair.c',

@@ -48,6 +48,15 @@ hw_reads_cancel (HwReads *self, guint id)
 }
 
 gboolean
+hw_reads_has (const HwReads *self, guint64 number)
+{
+  for (GList *at = self->waiting.head; at != NULL; at = at->next)
+    if (((HwRead *) at->data)->number == number)
+      return TRUE;
+  return FALSE;
+}
+
+gboolean
 hw_reads_begin (HwReads *self)
 {
   if (self->current != NULL)

@@ -39,6 +39,8 @@ void hw_reads_clear (HwReads *self);
 /* @read: has the members up to `user_data`, all borrowed. Returns: an id for hw_reads_cancel(). */
 guint hw_reads_add (HwReads *self, const HwRead *read);
 void hw_reads_cancel (HwReads *self, guint id);
+/* Whether a read of the log with that number still waits. */
+gboolean hw_reads_has (const HwReads *self, guint64 number);
 
 /* Sets `current`. FALSE: a read is under way already, or none waits. */
 gboolean hw_reads_begin (HwReads *self);

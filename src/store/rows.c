@@ -84,6 +84,26 @@ hw_rows_add_batch (GArray *rows, HwHead *head, HwRecords *records, const HwBatch
     hw_rows_add (rows, head, g_ptr_array_index (batch->events, i));
 }
 
+gboolean
+hw_rows_copy (GArray *rows, HwHead *head, HwLogReader *reader, guint64 *next_id, gsize max_bytes)
+{
+  const HwEvent *event;
+  gsize bytes = 0;
+
+  while (bytes < max_bytes && (event = hw_log_reader_next (reader, next_id)) != NULL)
+    {
+      head->last_id = event->id - 1;
+      if (head->total == 0)
+        hw_head_empty (head);
+      hw_rows_add (rows, head, event);
+      bytes += hw_event_get_weight (event);
+    }
+  if (*next_id <= reader->log->last_id)
+    return FALSE;
+  head->last_id = reader->log->last_id;
+  return TRUE;
+}
+
 static gboolean
 load_row (const HwRow *row, GPtrArray *events, HwPrincipalTable *principals)
 {

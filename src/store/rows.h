@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "engine/log/reader.h"
 #include "store/records.h"
 
 G_BEGIN_DECLS
@@ -35,6 +36,10 @@ GArray *hw_rows_new (void);
 void hw_rows_add (GArray *rows, HwHead *head, const HwEvent *event);
 /* Appends the events of @batch, and saves its key and values in @records. */
 void hw_rows_add_batch (GArray *rows, HwHead *head, HwRecords *records, const HwBatch *batch);
+/* Appends about @max_bytes of the events that @reader has from @next_id on, (inout), with their own
+ * ids. TRUE: @head has reached the end of the log. */
+gboolean hw_rows_copy (
+  GArray *rows, HwHead *head, HwLogReader *reader, guint64 *next_id, gsize max_bytes);
 /* Makes the events of @rows again. Returns: (transfer full) (element-type HwEvent). */
 GPtrArray *hw_rows_load (const GArray *rows, HwPrincipalTable *principals);
 

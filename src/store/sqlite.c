@@ -44,7 +44,6 @@ typedef enum
   SWEEP,
   READ,
   OLDEST,
-  NEWEST,
   PAGES,
   FREE_PAGES,
   N_STATEMENTS
@@ -64,8 +63,6 @@ static const char *const texts[N_STATEMENTS] = {
   [READ] = "SELECT * FROM commits WHERE bus = ? AND last > ? ORDER BY last",
   [OLDEST] = "SELECT last, total - length (envelopes), time FROM commits"
              " WHERE bus = ? AND last >= ? ORDER BY last",
-  [NEWEST] = "SELECT last - count, total - length (envelopes) FROM commits"
-             " WHERE bus = ? AND last >= ? ORDER BY last DESC",
   [PAGES] = "PRAGMA page_count",
   [FREE_PAGES] = "PRAGMA freelist_count",
 };
@@ -474,23 +471,6 @@ hw_sqlite_read (
       bytes += last_bytes;
     }
   return finish (self, statement, error);
-}
-
-gboolean
-hw_sqlite_read_tail (
-  HwSqlite *self, const HwHead *head, const HwBusOptions *options, GArray *rows, GError **error)
-{
-  sqlite3_stmt *statement = bind_log (self, NEWEST, head->number, head->first_id);
-  guint64 after = head->last_id, bytes = 0;
-
-  while (head->last_id - after < options->ring_size && bytes < options->ring_max_bytes &&
-         sqlite3_step (statement) == SQLITE_ROW)
-    {
-      after = get_number (statement, 0);
-      bytes = head->total - get_number (statement, 1);
-    }
-  return finish (self, statement, error) &&
-         hw_sqlite_read (self, head->number, after, G_MAXSIZE, rows, error);
 }
 
 /* Lets @head begin with the first undamaged row behind @after. */

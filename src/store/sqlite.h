@@ -54,9 +54,6 @@ HwRecords *hw_sqlite_read_records (HwSqlite *self, GError **error);
  * follow while their ids go on without a hole, up to about @max_bytes. */
 gboolean hw_sqlite_read (
   HwSqlite *self, guint64 number, guint64 after, gsize max_bytes, GArray *rows, GError **error);
-/* Appends the last rows of @head, enough for the ring of a bus with @options. */
-gboolean hw_sqlite_read_tail (
-  HwSqlite *self, const HwHead *head, const HwBusOptions *options, GArray *rows, GError **error);
 
 /* Copies the next part of the database to @fd. The copy shows the moment of the first call.
  * @offset: (inout): 0 at first. @is_done: (out): the copy is complete, and on the disk. */

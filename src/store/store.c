@@ -9,6 +9,7 @@
 #include "store/disk.h"
 #include "store/durable.h"
 #include "store/marks.h"
+#include "store/move.h"
 #include "store/reads.h"
 #include "store/rings.h"
 
@@ -29,28 +30,6 @@ typedef struct
   gboolean is_under_way;
 } Waiter;
 
-typedef enum
-{
-  MOVE_QUEUED,
-  MOVE_READING,   /* the last events come from the disk into the ring */
-  MOVE_IMPORTING, /* the ring goes to the disk, if the bus is to become durable */
-  MOVE_SWITCHING, /* the transaction under way has the new options */
-  MOVE_TRIMMING,  /* the log has them, and the next transaction applies its retention */
-} MoveStep;
-
-/* A log gets other options. A crash before MOVE_SWITCHING has ended leaves the bus as it was. */
-typedef struct
-{
-  HwStateStore *store; /* borrowed */
-  HwLog *log;          /* owned */
-  HwBusOptions options;
-  MoveStep step;
-  HwHead head;  /* for MOVE_READING */
-  GArray *rows; /* owned, of HwRow: the same */
-  HwStoreDone done;
-  gpointer user_data; /* borrowed */
-} Move;
-
 struct _HwStateStore
 {
   GObject parent_instance;
@@ -68,7 +47,7 @@ struct _HwStateStore
   HwDurable durable;
   HwReads reads;
   GQueue waiters; /* Waiter (owned) */
-  GQueue moves;   /* Move (owned); the first one is under way */
+  GQueue moves;   /* HwMove (owned); the first one is under way */
 
   HwRecords *changes;         /* owned: for the next transaction */
   HwRecords *writing;         /* owned: changes in the present one, which a failure gives back */
@@ -86,15 +65,6 @@ G_DEFINE_FINAL_TYPE_WITH_CODE (HwStateStore,
                                hw_state_store,
                                G_TYPE_OBJECT,
                                G_IMPLEMENT_INTERFACE (HW_TYPE_STORE, store_iface_init))
-
-/* Returns: 0 if @log has no events on the disk. */
-static guint64
-get_number (HwStateStore *self, HwLog *log)
-{
-  const HwHead *head = hw_durable_get_head (&self->durable, log);
-
-  return head != NULL ? head->number : 0;
-}
 
 /* --- Ids and records ------------------------------------------------------------------------- */
 
@@ -185,7 +155,9 @@ store_save_snapshot (HwStore *store, HwLog *log)
 {
   HwStateStore *self = HW_STATE_STORE (store);
 
-  hw_log_records_put_snapshot (&(HwLogRecords){ self->changes, get_number (self, log) }, log);
+  hw_log_records_put_snapshot (&(HwLogRecords){ self->changes,
+                                                hw_durable_get_number (&self->durable, log) },
+                               log);
   commit (self);
 }
 
@@ -223,100 +195,47 @@ hw_state_store_put_record (HwStateStore *self,
 static void
 end_move (HwStateStore *self, const GError *error)
 {
-  g_autofree Move *move = g_queue_pop_head (&self->moves);
-
-  if (move->log->options.storage != HW_STORAGE_DURABLE)
-    hw_durable_remove (&self->durable, move->log);
-  move->done (error, move->user_data);
-  hw_log_unref (move->log);
-  g_array_unref (move->rows);
+  hw_move_end (g_queue_pop_head (&self->moves), &self->durable, error);
 }
 
+/* The end of a move deletes the rows of a bus that has left the disk. */
 static gboolean
-read_tail (HwSqlite *sqlite, gpointer data, GError **error)
+has_late_reads (HwStateStore *self, HwLog *log)
 {
-  Move *move = data;
-
-  g_array_set_size (move->rows, 0);
-  return hw_sqlite_read_tail (sqlite, &move->head, &move->options, move->rows, error);
+  return log->options.storage != HW_STORAGE_DURABLE &&
+         hw_reads_has (&self->reads, hw_durable_get_number (&self->durable, log));
 }
 
 static void
-on_tail_read (const GError *error, gpointer data)
+settle_move (HwStateStore *self, HwMove *move)
 {
-  Move *move = data;
-  HwStateStore *self = move->store;
-
-  if (error == NULL)
-    {
-      g_autoptr (GPtrArray) events = hw_rows_load (move->rows, move->log->system->table);
-
-      hw_log_fill (move->log, events);
-      move->step = MOVE_IMPORTING;
-    }
-  else
-    {
-      g_autoptr (GError) refusal = hw_error_new_unstored (HW_STORE_IO_ERROR, error->message);
-
-      end_move (self, refusal);
-    }
-  commit (self);
-}
-
-static void
-begin_move (HwStateStore *self, Move *move)
-{
-  const HwHead *head = hw_durable_get_head (&self->durable, move->log);
-
-  move->step = MOVE_IMPORTING;
-  if (head == NULL && move->options.storage == HW_STORAGE_DURABLE)
-    hw_durable_add (&self->durable, move->log, 0);
-  else if (head != NULL && move->options.storage == HW_STORAGE_MEMORY)
-    {
-      move->step = MOVE_READING;
-      move->head = *head;
-      hw_disk_run (self->disk, read_tail, on_tail_read, move);
-    }
-}
-
-static void
-add_move (HwStateStore *self, Move *move, HwRecords *records)
-{
-  HwLog *log = move->log;
-  guint64 mark = hw_marks_get (&self->marks, log->name);
-  const HwHead *head;
-  guint64 number;
-
-  if (move->step == MOVE_QUEUED)
-    begin_move (self, move);
-  head = hw_durable_get_head (&self->durable, log);
-  if (move->step != MOVE_IMPORTING || (head != NULL && head->last_id < log->last_id))
-    return;
-  move->step = MOVE_SWITCHING;
-  number = move->options.storage == HW_STORAGE_DURABLE ? head->number : 0;
-  hw_records_put_bus (records, log, &move->options, number, MAX (mark, log->last_id));
-  if (number > 0 && log->options.storage != HW_STORAGE_DURABLE)
-    hw_log_records_put_all (&(HwLogRecords){ records, number }, log);
-}
-
-static void
-settle_move (HwStateStore *self, Move *move)
-{
-  HwLog *log = move->log;
-
-  if (move->step == MOVE_TRIMMING)
+  if (move->step == HW_MOVE_SWITCHED && !has_late_reads (self, move->log))
     end_move (self, NULL);
-  else if (self->trouble != NULL && move->step >= MOVE_IMPORTING)
+  else if (move->step != HW_MOVE_SWITCHED && self->trouble != NULL)
     end_move (self, self->trouble);
-  else if (move->step == MOVE_SWITCHING)
+  else if (move->step >= HW_MOVE_SWITCHING)
     {
-      if (move->options.storage != log->options.storage)
-        log->granted_id = move->options.storage == HW_STORAGE_MEMORY ? log->last_id : HW_ID_MAX;
-      log->options = move->options;
-      hw_log_expire (log, hw_clock_now ());
-      move->step = MOVE_TRIMMING;
+      hw_move_switch (move);
+      /* An empty waiter asks for one more transaction. */
       add_waiter (self, &(Waiter){ 0 });
     }
+}
+
+/* Ends the present move with @error, (transfer full), unless it is too late for that. */
+static void
+abort_move (HwStateStore *self, GError *error)
+{
+  const HwMove *move = g_queue_peek_head (&self->moves);
+
+  if (move != NULL && move->step < HW_MOVE_SWITCHING)
+    end_move (self, error);
+  g_error_free (error);
+}
+
+static void
+on_move_ready (gpointer self)
+{
+  commit (self);
 }
 
 static void
@@ -324,16 +243,11 @@ store_change (
   HwStore *store, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data)
 {
   HwStateStore *self = HW_STATE_STORE (store);
-  const Move move = {
-    .store = self,
-    .log = hw_log_ref (log),
-    .options = *options,
-    .rows = hw_rows_new (),
-    .done = done,
-    .user_data = user_data,
-  };
+  HwMove *move = g_new (HwMove, 1);
 
-  g_queue_push_tail (&self->moves, g_memdup2 (&move, sizeof move));
+  *move = (HwMove){ hw_log_ref (log), *options, done, user_data };
+  hw_log_reader_init (&move->reader, log, on_move_ready, self);
+  g_queue_push_tail (&self->moves, move);
   commit (self);
 }
 
@@ -412,14 +326,15 @@ static void
 commit (HwStateStore *self)
 {
   g_autoptr (HwTransaction) transaction = NULL;
+  HwMove *move = g_queue_peek_head (&self->moves);
 
   if (self->transaction != NULL || self->retry_id != 0 || self->engine == NULL ||
       self->disk == NULL)
     return;
   transaction = hw_transaction_new ();
-  if (self->moves.length > 0)
-    add_move (self, g_queue_peek_head (&self->moves), transaction->records);
   hw_durable_fill (&self->durable, transaction, self->engine->limits.store_max_bytes);
+  if (move != NULL)
+    hw_move_fill (move, &self->durable, transaction, hw_marks_get (&self->marks, move->log->name));
   hw_records_complete (transaction->records, self->changes);
   if (transaction->parts->len == 0 && g_tree_nnodes (transaction->records) == 0 &&
       self->waiters.length == 0 && self->trouble == NULL)
@@ -502,7 +417,9 @@ store_read (HwStore *store,
             gpointer user_data)
 {
   HwStateStore *self = HW_STATE_STORE (store);
-  const HwRead read = { log, get_number (self, log), after, max_bytes, done, user_data };
+  const HwRead read = { log,   hw_durable_get_number (&self->durable, log),
+                        after, max_bytes,
+                        done,  user_data };
   guint id = hw_reads_add (&self->reads, &read);
 
   read_next (self);
@@ -678,14 +595,17 @@ hw_state_store_close (HwStateStore *self, guint64 rings_bytes, GError **error)
   if (self->disk == NULL || self->engine == NULL)
     return TRUE;
   while (self->moves.length > 0 || (self->durable.turns.weight > 0 && self->trouble == NULL))
-    flush (self);
+    {
+      abort_move (self, hw_error_new_stopping ());
+      flush (self);
+    }
   buses = hw_engine_list_all (self->engine);
   for (guint i = 0; i < buses->len; i++)
     {
       HwLog *log = ((HwBus *) g_ptr_array_index (buses, i))->log;
 
       if (g_tree_lookup (self->marks.open, log->name) != NULL)
-        hw_marks_put (&self->marks, log, get_number (self, log), log->last_id);
+        hw_marks_put (&self->marks, log, hw_durable_get_number (&self->durable, log), log->last_id);
     }
   hw_rings_save (self->rings_folder, self->engine, rings_bytes);
   flush (self);

@@ -39,6 +39,13 @@ void hw_transaction_free (HwTransaction *self);
 /* @part: has no `rows` yet. Returns: (transfer none): its copy. */
 HwPart *hw_transaction_add_part (HwTransaction *self, HwPart part);
 
+/* A transaction takes no further batch once its events weigh so much (decisions 101, 109). */
+static inline gsize
+hw_transaction_get_room (const HwTransaction *self)
+{
+  return MIN (4 * 1024 * 1024, self->max_bytes / 64);
+}
+
 /* Whether the log of @self is beyond its retention. */
 gboolean hw_part_must_trim (const HwPart *self);
 

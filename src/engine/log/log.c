@@ -241,6 +241,14 @@ hw_log_set_first (HwLog *self, guint64 first_id)
 }
 
 void
+hw_log_set_unstored (HwLog *self)
+{
+  self->first_id = self->stored_bytes = 0;
+  self->store_state = HW_STORE_OK;
+  self->granted_id = self->last_id;
+}
+
+void
 hw_log_expire (HwLog *self, HwInstant now)
 {
   gint64 keep_us = (gint64) self->options.keep_seconds * G_USEC_PER_SEC;

@@ -112,6 +112,8 @@ void hw_log_fill (HwLog *self, GPtrArray *events);
 
 /* The store keeps no event below @first_id. */
 void hw_log_set_first (HwLog *self, guint64 first_id);
+/* No store has events of this log any more. The log has to reserve its ids again. */
+void hw_log_set_unstored (HwLog *self);
 /* Drops the events of the ring that are older than keep-seconds. */
 void hw_log_expire (HwLog *self, HwInstant now);
 

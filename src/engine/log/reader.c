@@ -167,3 +167,21 @@ hw_log_reader_get (HwLogReader *self, guint64 id)
   hw_log_set_first (self->log, id);
   return NULL;
 }
+
+HwEvent *
+hw_log_reader_next (HwLogReader *self, guint64 *id)
+{
+  HwEvent *event = NULL;
+
+  while (event == NULL && !self->is_waiting)
+    {
+      guint64 first_id = hw_log_get_first_id (self->log);
+
+      *id = MAX (*id, first_id > 0 ? MAX (first_id, self->first_id) : self->log->last_id + 1);
+      if (*id > self->log->last_id)
+        return NULL;
+      event = hw_log_reader_get (self, *id);
+    }
+  *id += event != NULL ? 1 : 0;
+  return event;
+}

@@ -36,6 +36,9 @@ void hw_log_reader_clear (HwLogReader *self);
 /* Precondition: the log has event @id. Returns: (transfer none) (nullable): NULL until `ready`, or
  * if the event turns out to be beyond keep-seconds. */
 HwEvent *hw_log_reader_get (HwLogReader *self, guint64 id);
+/* Returns the first event from @id on that the log has, and moves @id behind it. NULL until
+ * `ready`, or with @id above the last id. */
+HwEvent *hw_log_reader_next (HwLogReader *self, guint64 *id);
 
 static inline gboolean
 hw_log_reader_is_waiting (const HwLogReader *self)

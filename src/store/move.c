@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "store/move.h"
+
+#include "base/clock.h"
+
+static gboolean
+goes_to (const HwMove *self, HwStorage storage)
+{
+  return self->options.storage == storage && self->log->options.storage != storage;
+}
+
+static void
+begin (HwMove *self, HwDurable *durable)
+{
+  guint64 last_id = self->log->last_id;
+
+  self->step = HW_MOVE_COPYING;
+  self->next_id = last_id + 1;
+  if (goes_to (self, HW_STORAGE_MEMORY))
+    self->next_id -= MIN (last_id, self->options.ring_size);
+  if (goes_to (self, HW_STORAGE_DURABLE))
+    {
+      self->next_id = 1;
+      hw_durable_add (durable, self->log, 0);
+    }
+}
+
+static void
+copy_to_memory (HwMove *self)
+{
+  HwEvent *event;
+
+  while ((event = hw_log_reader_next (&self->reader, &self->next_id)) != NULL)
+    {
+      g_queue_push_tail (&self->tail, hw_event_ref (event));
+      self->tail_bytes += hw_event_get_size (event);
+      while (self->tail_bytes > self->options.ring_max_bytes && self->tail.length > 1)
+        {
+          g_autoptr (HwEvent) oldest = g_queue_pop_head (&self->tail);
+
+          self->tail_bytes -= hw_event_get_size (oldest);
+        }
+    }
+}
+
+static void
+copy_to_disk (HwMove *self, HwDurable *durable, HwTransaction *transaction)
+{
+  HwPart *part;
+
+  if (hw_log_reader_is_waiting (&self->reader))
+    return;
+  part = hw_durable_get_part (durable, self->log, transaction);
+  if (hw_rows_copy (part->rows, &part->head, &self->reader, &self->next_id,
+                    hw_transaction_get_room (transaction)))
+    hw_log_records_put_all (&(HwLogRecords){ transaction->records, part->head.number }, self->log);
+}
+
+void
+hw_move_fill (HwMove *self, HwDurable *durable, HwTransaction *transaction, guint64 mark)
+{
+  HwLog *log = self->log;
+  guint64 number = 0;
+
+  if (self->step == HW_MOVE_QUEUED)
+    begin (self, durable);
+  if (self->step != HW_MOVE_COPYING)
+    return;
+  if (goes_to (self, HW_STORAGE_DURABLE))
+    copy_to_disk (self, durable, transaction);
+  if (goes_to (self, HW_STORAGE_MEMORY))
+    copy_to_memory (self);
+  if (self->next_id <= log->last_id)
+    return;
+  self->step = HW_MOVE_SWITCHING;
+  if (self->options.storage == HW_STORAGE_DURABLE)
+    number = hw_durable_get_number (durable, log);
+  /* Only a bus in memory has reserved ids. */
+  mark = self->options.storage == HW_STORAGE_MEMORY ? MAX (mark, log->last_id) : log->last_id;
+  hw_records_put_bus (transaction->records, log, &self->options, number, mark);
+}
+
+void
+hw_move_switch (HwMove *self)
+{
+  g_autoptr (GPtrArray) events = g_ptr_array_new ();
+  HwLog *log = self->log;
+
+  if (goes_to (self, HW_STORAGE_MEMORY))
+    {
+      for (GList *at = self->tail.head; at != NULL; at = at->next)
+        g_ptr_array_add (events, at->data);
+      hw_log_fill (log, events);
+      hw_log_set_unstored (log);
+    }
+  if (self->options.storage != HW_STORAGE_MEMORY)
+    log->granted_id = HW_ID_MAX;
+  log->options = self->options;
+  hw_log_expire (log, hw_clock_now ());
+  self->step = HW_MOVE_SWITCHED;
+}
+
+void
+hw_move_end (HwMove *self, HwDurable *durable, const GError *error)
+{
+  if (self->log->options.storage != HW_STORAGE_DURABLE)
+    hw_durable_remove (durable, self->log);
+  hw_log_reader_clear (&self->reader);
+  g_queue_clear_full (&self->tail, (GDestroyNotify) hw_event_unref);
+  self->done (error, self->user_data);
+  hw_log_unref (self->log);
+  g_free (self);
+}
