@@ -386,7 +386,7 @@
         Storage:
         @since: 0.1
 
-        Where events are kept: ``memory``, or ``durable`` for the disk too. See CreateBus().
+        Where events are kept: ``memory``, ``durable`` for the disk too, or ``cluster`` for PostgreSQL. See CreateBus().
     -->
     <property name="Storage" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -436,7 +436,7 @@
         StoreState:
         @since: 0.1
 
-        ``ok``, or why the disk takes no events of a ``durable`` bus at the moment: ``disk_full`` or ``io_error``. Publishes wait for 5 s then, and are refused with ``Unavailable``. No change signal; ask again.
+        ``ok``, or why the disk takes no events of a ``durable`` bus at the moment: ``disk_full`` or ``io_error``. Publishes wait for 5 s then, and are refused with ``Unavailable``. A ``cluster`` bus has ``cluster_away`` while its database takes no events, and publishes wait for 15 s. No change signal; ask again.
     -->
     <property name="StoreState" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>

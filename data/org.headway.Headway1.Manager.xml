@@ -42,7 +42,7 @@
         - ``max-queued-bytes`` (t): bytes (event size) that may wait in one ``stream`` subscription with ``max-queued``, 1 to 2^53-1; default 2097152
         - ``channel-capacity`` (u): events a ``broadcast`` subscription may fall behind, 1 to 1000000; default 1024
         - ``replay-budget-bytes`` (t): bytes (event size) of one replay, 0 to 2^53-1; 0, the default, is no budget
-        - ``storage`` (s): ``memory``, the default, or ``durable``. A publish to a ``durable`` bus is answered, and readers see its events, once they are on the disk. No crash and no power cut takes them back: ids and epoch go on
+        - ``storage`` (s): ``memory``, the default, ``durable``, or ``cluster``. A ``cluster`` bus is a durable one that several machines share in PostgreSQL; it is ``NotSupported`` without the setting ``cluster``. A publish to a ``durable`` bus is answered, and readers see its events, once they are on the disk. No crash and no power cut takes them back: ids and epoch go on
         - ``keep-bytes`` (t): bytes (event size) that a ``durable`` bus keeps on the disk, 1 MiB to 1 TiB; default 33554432. All durable buses together may promise three quarters of the setting ``store-max-bytes``. Not with ``memory``, whose bound is the ring
         - ``keep-seconds`` (t): readers get no event that is older, with every kind of storage; the values of topics stay. 0, the default, is no limit
 

@@ -33,6 +33,7 @@
       <choices>
         <choice value="memory"/>
         <choice value="durable"/>
+        <choice value="cluster"/>
       </choices>
       <default>'memory'</default>
       <summary>Where a bus keeps its events</summary>
@@ -72,6 +73,24 @@
       <default>10000</default>
       <summary>Topics with a value on a bus</summary>
       <description>How many topics of one bus may have a retained event. One principal may hold half of them. Applies at once; values beyond a lowered limit stay.</description>
+    </key>
+
+    <key name="cluster" type="s">
+      <default>''</default>
+      <summary>Database of the cluster</summary>
+      <description>A connection string of PostgreSQL, for buses with storage “cluster”. Other machines need sslmode=verify-full. Empty: there is no cluster. Applies at once.</description>
+    </key>
+
+    <key name="cluster-password-file" type="s">
+      <default>''</default>
+      <summary>Password file of the cluster</summary>
+      <description>A password file of libpq, with mode 0600. Empty: ~/.pgpass. Applies at once.</description>
+    </key>
+
+    <key name="cluster-node" type="s">
+      <default>''</default>
+      <summary>This machine in the cluster</summary>
+      <description>Up to 63 of A-Z a-z 0-9 -, different on each machine. On a bus of the cluster, prog:a.py becomes prog:a.py@NODE. Empty: the host name. Applies at once.</description>
     </key>
 
     <key name="ring-size" type="u">

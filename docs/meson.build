@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 docdir = datadir / 'doc' / 'headway'
 install_data(
-  'access.md', 'administration.md', 'architecture.md', 'clients.md', 'dbus-api.md', 'decisions.md', 'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'settings.md',
+  'access.md', 'administration.md', 'architecture.md', 'clients.md', 'cluster.md', 'dbus-api.md', 'decisions.md', 'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'settings.md',
   install_dir: docdir,
 )
 

@@ -9,7 +9,7 @@ cd "$(dirname "$0")/.."
 
 sections=(build check)
 plain=(--no-suite bench --no-suite long)
-sanitized=(--suite unit --suite integration --suite fuzz)
+sanitized=(--suite unit --suite integration --suite cluster --suite fuzz)
 if [[ ${1:-} == --long ]]; then
     sections+=(long)
     plain=(--suite long)

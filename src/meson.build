@@ -6,6 +6,10 @@ subdir('engine')
 subdir('access')
 subdir('wire')
 subdir('store')
+cluster_dep = []
+if libpq_dep.found()
+  subdir('cluster')
+endif
 subdir('dbus')
 subdir('http')
 subdir('daemon')

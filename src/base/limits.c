@@ -17,7 +17,7 @@ static const HwBusOptionSpec bus_option_specs[] = {
   { "max-queued-bytes", "maxQueuedBytes", OFFSET (max_queued_bytes), TRUE, 1, HW_ID_MAX },
   { "channel-capacity", "channelCapacity", OFFSET (channel_capacity), FALSE, 1, HW_RING_SIZE_MAX },
   { "replay-budget-bytes", "replayBudgetBytes", OFFSET (replay_budget_bytes), TRUE, 0, HW_ID_MAX },
-  { "storage", "storage", OFFSET (storage), FALSE, 0, HW_STORAGE_DURABLE, hw_storage_names },
+  { "storage", "storage", OFFSET (storage), FALSE, 0, HW_STORAGE_CLUSTER, hw_storage_names },
   { "keep-bytes", "keepBytes", OFFSET (keep_bytes), TRUE, HW_KEEP_BYTES_MIN, HW_KEEP_BYTES_MAX },
   { "keep-seconds", "keepSeconds", OFFSET (keep_seconds), TRUE, 0, G_MAXUINT32 },
   { NULL },

@@ -14,6 +14,7 @@ G_BEGIN_DECLS
 #define HW_CLIENT_MAX         128
 #define HW_META_MAX           4096
 #define HW_KEY_MAX            128
+#define HW_NODE_MAX           63
 #define HW_EVENT_CEILING      (5 * 1024 * 1024)
 #define HW_JSON_DEPTH_MAX     128
 #define HW_BATCH_EVENTS_MAX   4096
@@ -69,6 +70,7 @@ typedef struct
   guint handler_queue;
   guint handler_principals;
   guint handler_idle_grace_ms;
+  char node[HW_NODE_MAX + 1]; /* this machine in logs that it shares; "": it shares none */
 } HwLimits;
 
 /* Fills @limits with the defaults of docs/settings.md. */

@@ -32,10 +32,11 @@ const char *const hw_eviction_names[] = {
   NULL,
 };
 
-const char *const hw_store_state_names[] = { "ok", "disk_full", "io_error", NULL };
+const char *const hw_store_state_names[] = { "ok", "disk_full", "io_error", "cluster_away", NULL };
 const char *const hw_storage_names[] = {
   [HW_STORAGE_MEMORY] = "memory",
   [HW_STORAGE_DURABLE] = "durable",
+  [HW_STORAGE_CLUSTER] = "cluster",
   NULL,
 };
 
@@ -103,7 +104,7 @@ hw_dbus_path_of_subscription (guint number)
 }
 
 char **
-hw_names_dup_features (gboolean has_writer_idle_timeout)
+hw_names_dup_features (const HwLimits *limits, gboolean has_writer_idle_timeout)
 {
   const char *features[] = { "health",
                              "capabilities",
@@ -119,10 +120,16 @@ hw_names_dup_features (gboolean has_writer_idle_timeout)
                              "values",
                              "durable",
                              "handlers",
-                             has_writer_idle_timeout ? "writer_idle_timeout" : NULL,
-                             NULL };
 
-  return g_strdupv ((char **) features);
+                             NULL };
+  g_autoptr (GStrvBuilder) builder = g_strv_builder_new ();
+
+  g_strv_builder_addv (builder, features);
+  if (has_writer_idle_timeout)
+    g_strv_builder_add (builder, "writer_idle_timeout");
+  if (*limits->node != '\0')
+    g_strv_builder_add (builder, "cluster");
+  return g_strv_builder_end (builder);
 }
 
 char *

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "base/types.h"
+#include "base/limits.h"
 
 G_BEGIN_DECLS
 
@@ -57,7 +57,7 @@ extern const char *const hw_store_state_names[];
 
 /* Returns: (transfer full): what this version can do, for `GET /capabilities` and the property
  * Capabilities. */
-char **hw_names_dup_features (gboolean has_writer_idle_timeout);
+char **hw_names_dup_features (const HwLimits *limits, gboolean has_writer_idle_timeout);
 
 /* @name: (nullable). Returns its index in @names, or that of the NULL at the end. */
 guint hw_name_find (const char *const *names, const char *name);

@@ -71,6 +71,7 @@ typedef enum
 {
   HW_STORAGE_MEMORY,
   HW_STORAGE_DURABLE, /* on the disk too, before readers see them */
+  HW_STORAGE_CLUSTER, /* in a database that several machines share */
 } HwStorage;
 
 /* Whether a store takes events, or why not (decision 102). */
@@ -79,6 +80,7 @@ typedef enum
   HW_STORE_OK,
   HW_STORE_DISK_FULL,
   HW_STORE_IO_ERROR,
+  HW_STORE_AWAY,
   HW_N_STORE_STATES
 } HwStoreState;
 

@@ -8,16 +8,13 @@
 #include <glib/gi18n.h>
 #include <string.h>
 
-/* FALSE also where the caller may not know. */
+/* @bus: (nullable): NULL where the caller may not know. */
 static gboolean
-is_durable (HwCli *cli, const char *name)
+has (GVariant *bus, const char *key, const char *value)
 {
-  g_autoptr (GVariant) bus = NULL;
-  const char *storage;
+  const char *found;
 
-  bus = headway_client_describe_bus (hw_cli_get_client (cli), name, NULL, NULL);
-  return bus != NULL && g_variant_lookup (bus, "storage", "&s", &storage) &&
-         g_str_equal (storage, "durable");
+  return bus != NULL && g_variant_lookup (bus, key, "&s", &found) && g_str_equal (found, value);
 }
 
 int
@@ -31,7 +28,7 @@ hw_cli_close (HwCli *cli, char **argv)
                                1,
                                1 };
   gboolean json = FALSE;
-  gboolean was_durable;
+  g_autoptr (GVariant) bus = NULL;
   g_auto (GStrv) words = NULL;
   g_autoptr (GError) error = NULL;
   g_autoptr (GString) text = g_string_new ("{\"name\":");
@@ -41,10 +38,13 @@ hw_cli_close (HwCli *cli, char **argv)
 
   if (!hw_cli_parse (cli, &syntax, entries, argv, &words))
     return HW_CLI_EXIT_USAGE;
-  was_durable = is_durable (cli, words[0]);
+  bus = headway_client_describe_bus (hw_cli_get_client (cli), words[0], NULL, NULL);
   if (!headway_client_close_bus (hw_cli_get_client (cli), words[0], NULL, &error))
     return hw_cli_fail (error);
-  if (was_durable)
+  if (has (bus, "store-state", "cluster_away"))
+    hw_cli_say (_ ("the database is away, so bus \"%s\" may stay open on other machines"),
+                words[0]);
+  if (has (bus, "storage", "durable"))
     hw_cli_say (
       _ ("the events on the disk are deleted. A new bus \"%s\" keeps its events in memory, "
          "unless you make it with: headway create %s --storage=durable"),

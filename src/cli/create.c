@@ -16,7 +16,7 @@ static const char *const descriptions[] = {
   N_ ("Bytes that may wait for one reader"),
   N_ ("Events that a broadcast reader may lag behind"),
   N_ ("Bytes of one replay, 0 for no limit"),
-  N_ ("Where events are kept: memory, or durable for the disk too"),
+  N_ ("Where events are kept: memory, durable (on the disk) or cluster (in PostgreSQL)"),
   N_ ("Bytes that a durable bus keeps"),
   N_ ("Seconds that events are kept, 0 for no limit"),
 };

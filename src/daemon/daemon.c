@@ -7,6 +7,7 @@
 #include "access/tokens.h"
 #include "base/clock.h"
 #include "base/names.h"
+#include "cluster/postgresql.h"
 #include "daemon/journal.h"
 #include "daemon/loop.h"
 #include "daemon/name-holder.h"
@@ -49,6 +50,7 @@ struct _HwDaemon
   HwSettingsWatch *settings_watch; /* owned */
   HwSettings *settings;            /* owned */
   HwStateStore *store;             /* owned */
+  HwCluster *cluster;              /* owned, nullable: built without PostgreSQL */
   HwEngine *engine;                /* owned */
   HwTokens *tokens;                /* owned */
   HwSettingsWatch *token_watch;    /* owned, nullable: of `token_file` */
@@ -95,6 +97,7 @@ hw_daemon_dispose (GObject *object)
   g_clear_pointer (&self->engine_loop, hw_loop_free);
   g_clear_pointer (&self->journal, hw_journal_free);
   g_clear_object (&self->engine);
+  g_clear_object (&self->cluster);
   g_clear_object (&self->store);
   g_clear_pointer (&self->settings, hw_settings_free);
   g_clear_pointer (&self->settings_watch, hw_settings_watch_free);
@@ -169,6 +172,9 @@ apply_settings (HwDaemon *self)
   hw_engine_set_rules (self->engine, hw_rules_decide, hw_settings_get_rules (self->settings));
   hw_engine_review_rights (self->engine, hw_clock_now ());
   hw_settings_get_limits (self->settings, &self->engine->limits);
+  if (HAVE_POSTGRESQL)
+    hw_cluster_configure (self->cluster, hw_settings_get_string (self->settings, "cluster"),
+                          hw_settings_get_string (self->settings, "cluster-password-file"));
   apply_descriptor_limit (self);
   g_strfreev (http->host_names);
   http->host_names = hw_settings_get_strv (self->settings, "http-host-names");
@@ -414,7 +420,10 @@ open_state (HwDaemon *self, GError **error)
   self->store = hw_state_store_open (self->options->state_dir, wait_us, error);
   if (self->store == NULL)
     return FALSE;
-  self->engine = hw_engine_new (HW_STORE (self->store));
+  if (HAVE_POSTGRESQL)
+    self->cluster = hw_cluster_new (HW_STORE (self->store));
+  self->engine =
+    hw_engine_new (HAVE_POSTGRESQL ? HW_STORE (self->cluster) : HW_STORE (self->store));
   restore_tokens (self);
   self->journal = hw_journal_new (self->engine);
   self->engine_loop = hw_loop_new (self->engine);
@@ -556,7 +565,8 @@ static void
 open_service (HwDaemon *self)
 {
   g_auto (GStrv) uris = self->http != NULL ? hw_http_server_get_uris (self->http) : NULL;
-  g_auto (GStrv) features = hw_names_dup_features (self->http_settings.writer_idle_timeout_ms > 0);
+  g_auto (GStrv) features = hw_names_dup_features (&self->engine->limits,
+                                                   self->http_settings.writer_idle_timeout_ms > 0);
   HwDBusServiceInfo info = {
     .version = PACKAGE_VERSION,
     .capabilities = (const char *const *) features,
@@ -579,6 +589,8 @@ close_store (HwDaemon *self)
 {
   g_autoptr (GError) error = NULL;
 
+  if (HAVE_POSTGRESQL)
+    hw_cluster_close (self->cluster);
   if (!hw_state_store_close (self->store,
                              hw_settings_get_uint (self->settings, "restart-keep-bytes"), &error))
     g_warning ("the exact marks could not be written, the reserved ones hold: %s", error->message);
@@ -595,6 +607,8 @@ hw_daemon_start (HwDaemon *self, GError **error)
   apply_settings (self);
   /* Clients find all buses, because there is neither a listener nor the name yet (decision 3). */
   hw_state_store_restore (self->store, self->engine, self->options->runtime_dir);
+  if (HAVE_POSTGRESQL)
+    hw_cluster_start (self->cluster, self->engine);
   if (!open_http (self, error))
     {
       /* The store has taken the events that the last run left, and leaves them to the next one. */

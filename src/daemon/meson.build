@@ -19,12 +19,12 @@ daemon_lib = static_library('headway-daemon', files(
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,
-  dependencies: [dbus_dep, http_dep, store_dep, systemd_dep],
+  dependencies: [cluster_dep, dbus_dep, http_dep, store_dep, systemd_dep],
 )
 daemon_dep = declare_dependency(
   link_with: daemon_lib,
   include_directories: [root_inc, src_inc],
-  dependencies: [dbus_dep, http_dep, store_dep, systemd_dep],
+  dependencies: [cluster_dep, dbus_dep, http_dep, store_dep, systemd_dep],
 )
 headwayd_exe = executable('headwayd', 'main.c',
   implicit_include_directories: false,

@@ -205,6 +205,20 @@ add_defaults (HwSettings *self)
     }
 }
 
+#define NODE_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "-"
+
+static gboolean
+check_node (const HwSettings *self, GError **error)
+{
+  const char *node = hw_settings_get_string (self, "cluster-node");
+
+  if (strlen (node) <= HW_NODE_MAX && node[strspn (node, NODE_CHARACTERS)] == '\0')
+    return TRUE;
+  g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
+               "cluster-node takes 1 to %d of A-Z a-z 0-9 -", HW_NODE_MAX);
+  return FALSE;
+}
+
 static void
 warn_of_harm (const HwSettings *self)
 {
@@ -255,7 +269,7 @@ hw_settings_load (const char *file, gboolean is_optional, GError **error)
   if (file == NULL)
     read_gsettings (self);
   add_defaults (self);
-  if (!check_lists (self, error))
+  if (!check_node (self, error) || !check_lists (self, error))
     return NULL;
   rules = hw_settings_get_strv (self, "access-rules");
   self->rules = hw_access_load (rules, lines, file, error);
@@ -281,6 +295,14 @@ hw_settings_get_uint (const HwSettings *self, const char *key)
   g_return_val_if_reached (0);
 }
 
+const char *
+hw_settings_get_string (const HwSettings *self, const char *key)
+{
+  GVariant *value = g_hash_table_lookup (self->values, key);
+
+  return value != NULL ? g_variant_get_string (value, NULL) : "";
+}
+
 char **
 hw_settings_get_strv (const HwSettings *self, const char *key)
 {
@@ -304,6 +326,15 @@ get_bus_option (const HwSettings *self, const HwBusOptionSpec *spec)
                        g_variant_get_string (g_hash_table_lookup (self->values, spec->key), NULL));
 }
 
+static void
+get_node (const HwSettings *self, char *to)
+{
+  const char *node = hw_settings_get_string (self, "cluster-node");
+
+  g_strlcpy (to, *node != '\0' ? node : g_get_host_name (), HW_NODE_MAX + 1);
+  g_strcanon (to, NODE_CHARACTERS, '-');
+}
+
 void
 hw_settings_get_limits (const HwSettings *self, HwLimits *limits)
 {
@@ -315,6 +346,8 @@ hw_settings_get_limits (const HwSettings *self, HwLimits *limits)
     hw_bus_options_set (&limits->bus, spec, get_bus_option (self, spec), NULL);
   limits->auto_create_buses =
     g_variant_get_boolean (g_hash_table_lookup (self->values, "auto-create-buses"));
+  if (HAVE_POSTGRESQL && *hw_settings_get_string (self, "cluster") != '\0')
+    get_node (self, limits->node);
   limits->max_buses = hw_settings_get_uint (self, "max-buses");
   limits->memory_max_bytes = hw_settings_get_uint (self, "memory-max-bytes");
   limits->store_max_bytes = hw_settings_get_uint (self, "store-max-bytes");
@@ -348,7 +381,9 @@ hw_settings_describe_changes (const HwSettings *self, const HwSettings *old)
   for (guint i = 0; keys != NULL && keys[i] != NULL; i++)
     {
       GVariant *value = g_hash_table_lookup (self->values, keys[i]);
-      g_autofree char *now = g_variant_print (value, FALSE);
+      /* A connection string may hold a password. */
+      g_autofree char *now =
+        g_str_equal (keys[i], "cluster") ? g_strdup ("…") : g_variant_print (value, FALSE);
 
       if (!g_variant_equal (g_hash_table_lookup (old->values, keys[i]), value))
         g_string_append_printf (text, "%s%s=%s%s", text->len > 0 ? ", " : "", keys[i], now,

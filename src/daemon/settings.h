@@ -30,6 +30,8 @@ void hw_settings_free (HwSettings *self);
 void hw_settings_get_limits (const HwSettings *self, HwLimits *limits);
 /* A key of type `u` or `t`. */
 guint64 hw_settings_get_uint (const HwSettings *self, const char *key);
+/* (transfer none): a key of type `s`, whose default is "". */
+const char *hw_settings_get_string (const HwSettings *self, const char *key);
 /* (transfer full): a key of type `as`. */
 char **hw_settings_get_strv (const HwSettings *self, const char *key);
 

@@ -339,6 +339,19 @@ keep (HwBus *self, HwBatch *batch)
   finish (self, batch, NULL);
 }
 
+static void
+take_stored (HwBus *self, HwBatch *batch)
+{
+  if (self->is_closed)
+    {
+      keep (self, batch);
+      return;
+    }
+  g_queue_push_tail (&self->pending, batch);
+  if (self->hooks.work != NULL)
+    self->hooks.work (self, self->hooks.data);
+}
+
 static void enqueue (HwBus *self, HwBatch *batch);
 
 /* `session_closed` waits for all other batches, because the store takes batches in turns. */
@@ -355,16 +368,10 @@ on_stored (HwBus *self, HwBatch *batch, const GError *error)
   g_autoptr (HwBus) guard = g_object_ref (self);
 
   self->n_unstored--;
-  if (error != NULL)
+  if (error != NULL || batch->first_id > 0)
     finish (self, batch, error);
-  else if (self->is_closed)
-    keep (self, batch);
   else
-    {
-      g_queue_push_tail (&self->pending, batch);
-      if (self->hooks.work != NULL)
-        self->hooks.work (self, self->hooks.data);
-    }
+    take_stored (self, batch);
   enqueue_last (self);
   begin_change (self);
   if (is_done (self))
@@ -483,6 +490,13 @@ begin_change (HwBus *self)
   if (self->change == NULL || self->change->has_begun || self->pending.length > 0 ||
       self->n_unstored > 0)
     return;
+  if (self->is_closed)
+    {
+      g_autoptr (GError) error = hw_bus_new_closed_error (self, " is closed");
+
+      on_changed (error, self);
+      return;
+    }
   self->change->has_begun = TRUE;
   HW_STORE_GET_IFACE (store)->change (store, self->log, &self->change->options, on_changed, self);
 }
@@ -615,6 +629,12 @@ hw_bus_subscribe (HwBus *self, const HwSubscribeOptions *options, HwInstant now,
 
   if (!check_options (options, error) || (!options->is_fetch && !check_room (self, error)))
     return NULL;
+  if (options->cursor.wants_values && self->log->lacks_values)
+    {
+      g_propagate_error (error,
+                         hw_error_new_unstored (HW_STORE_AWAY, "the values are not here yet"));
+      return NULL;
+    }
   if (!options->is_fetch)
     host.number = self->hooks.next_number != NULL ? self->hooks.next_number (self->hooks.data)
                                                   : ++self->last_number;
@@ -666,6 +686,42 @@ GPtrArray *
 hw_bus_list_subscriptions (HwBus *self)
 {
   return list_subscriptions (self, FALSE);
+}
+
+/* --- A log that other machines share --------------------------------------------------------- */
+
+void
+hw_bus_take_foreign (HwBus *self, HwBatch *batch)
+{
+  /* The other machine has checked the quota, so there is no reservation to release. */
+  batch->has_values = FALSE;
+  take_stored (self, batch);
+}
+
+void
+hw_bus_skip (HwBus *self, guint64 last_id)
+{
+  g_autoptr (GPtrArray) subscriptions = list_subscriptions (self, TRUE);
+
+  if (last_id <= self->log->last_id)
+    return;
+  for (guint i = 0; i < subscriptions->len; i++)
+    hw_subscription_skip (g_ptr_array_index (subscriptions, i), last_id);
+  hw_log_jump (self->log, last_id);
+}
+
+void
+hw_bus_set_epoch (HwBus *self, const char *epoch, guint64 start_id)
+{
+  g_autoptr (GPtrArray) subscriptions = list_subscriptions (self, TRUE);
+  gboolean is_other = !g_str_equal (self->log->epoch, epoch);
+
+  for (guint i = 0; i < subscriptions->len && is_other; i++)
+    hw_subscription_end_with_bus (g_ptr_array_index (subscriptions, i), HW_CLOSED_STOP);
+  if (is_other || self->log->last_id < start_id)
+    hw_log_jump (self->log, start_id);
+  g_strlcpy (self->log->epoch, epoch, sizeof self->log->epoch);
+  self->log->start_id = start_id;
 }
 
 /* --- Closing -------------------------------------------------------------------------------- */

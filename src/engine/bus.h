@@ -105,6 +105,16 @@ void hw_bus_change (HwBus *self, const HwBusOptions *options, HwStoreDone done, 
 /* The options that the log has, or is about to get. */
 const HwBusOptions *hw_bus_get_next_options (const HwBus *self);
 
+/* --- A log that other machines share --------------------------------------------------------- */
+
+/* Publishes @batch, (transfer full), which another machine has appended to the log. */
+void hw_bus_take_foreign (HwBus *self, HwBatch *batch);
+/* Goes on behind @last_id without the events up to there, which readers get from the store.
+ * Precondition for this and the next: no batch is pending. */
+void hw_bus_skip (HwBus *self, guint64 last_id);
+/* Readers of another epoch end as at a stop, and learn the new one when they come back. */
+void hw_bus_set_epoch (HwBus *self, const char *epoch, guint64 start_id);
+
 /* --- Subscribing ---------------------------------------------------------------------------- */
 
 /**

@@ -177,6 +177,20 @@ check_batch (
   return TRUE;
 }
 
+/* Programs of different machines may have the same name. Returns: (transfer full). */
+static HwPrincipal *
+qualify (HwEngine *self, const char *bus, HwPrincipal *own)
+{
+  const Entry *entry = g_hash_table_lookup (self->entries, bus);
+  char name[HW_PRINCIPAL_MAX + 1];
+
+  if (entry == NULL || !entry->bus->log->is_shared || own == self->principals->system)
+    return hw_principal_ref (own);
+  g_strlcpy (name, own->name, HW_PRINCIPAL_MAX - strlen (self->limits.node));
+  strcat (strcat (name, "@"), self->limits.node);
+  return hw_principal_table_intern (self->principals, name, NULL);
+}
+
 HwPrincipal *
 hw_engine_choose_principal (HwEngine *self,
                             const HwCaller *caller,
@@ -190,7 +204,7 @@ hw_engine_choose_principal (HwEngine *self,
   g_autoptr (HwPrincipal) principal = NULL;
 
   if (!is_named || g_strcmp0 (name, own->name) == 0)
-    return hw_principal_ref (own);
+    return *self->limits.node != '\0' ? qualify (self, bus, own) : hw_principal_ref (own);
 
   if (name == NULL || *name == '\0')
     principal = hw_principal_ref (system);
@@ -717,6 +731,9 @@ check_keep_bytes (HwEngine *self,
   GHashTableIter iter;
   gpointer value;
 
+  /* Another storage takes no room on this disk. */
+  if (options->storage > HW_STORAGE_DURABLE)
+    return hw_store_check (self->store, options, error);
   if (options->storage == HW_STORAGE_MEMORY)
     {
       if (options->keep_bytes == (bus != NULL ? &bus->log->options : &self->limits.bus)->keep_bytes)
@@ -903,13 +920,12 @@ on_bus_granted (Entry *entry)
 
 /* A new bus goes, unless it has readers: these wait on. */
 static void
-refuse_waiters (Entry *entry, const char *reason)
+refuse_waiters (Entry *entry, HwError code, const char *reason)
 {
   g_autoptr (GArray) waiters = take_waiters (entry);
   HwEngine *self = entry->engine;
-  g_autoptr (GError) error =
-               g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE, "bus \"%s\" cannot be created: %s",
-                            entry->bus->log->name, reason);
+  g_autoptr (GError) error = g_error_new (HW_ERROR, code, "bus \"%s\" cannot be created: %s",
+                                          entry->bus->log->name, reason);
 
   if (entry->state == ENTRY_OPENING)
     {
@@ -1092,7 +1108,17 @@ hw_engine_ids_refused (HwEngine *self, HwLog *log, const char *reason)
     return;
   hw_bus_refuse_ids (entry->bus, reason);
   if (entry->state == ENTRY_OPENING)
-    refuse_waiters (entry, reason);
+    refuse_waiters (entry, HW_ERROR_UNAVAILABLE, reason);
+}
+
+void
+hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error)
+{
+  Entry *entry = find_entry (self, log);
+
+  log->is_reserving = FALSE;
+  if (entry != NULL && entry->state == ENTRY_OPENING)
+    refuse_waiters (entry, error->code, error->message);
 }
 
 gboolean
@@ -1402,7 +1428,7 @@ hw_engine_shut_down (HwEngine *self)
       Entry *entry = at->data;
       g_autoptr (HwBus) bus = g_object_ref (entry->bus);
 
-      refuse_waiters (entry, "headwayd is stopping");
+      refuse_waiters (entry, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
       /* The bus will be there again, so publishers hear UNAVAILABLE and not CLOSED. */
       if (!bus->is_closing)
         bus->is_stopping = TRUE;

@@ -289,6 +289,8 @@ void hw_engine_ids_granted (HwEngine *self, HwLog *log, guint64 up_to, HwInstant
 /* The store could reserve no ids. Publishes that wait for them fail with UNAVAILABLE and @reason.
  */
 void hw_engine_ids_refused (HwEngine *self, HwLog *log, const char *reason);
+/* The store cannot keep the new bus of @log. Its makers get @error. */
+void hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error);
 /* Says why the store cannot reserve ids at present; publishers hear it after 5 s. @reason:
  * (nullable): copied. */
 void hw_engine_set_ids_trouble (HwEngine *self, const char *reason);

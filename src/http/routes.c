@@ -327,7 +327,7 @@ answer_capabilities (HwHttpRequest *request)
 {
   const HwHttpSettings *settings = &request->context->settings;
   const HwLimits *limits = &request->context->engine->limits;
-  g_auto (GStrv) features = hw_names_dup_features (settings->writer_idle_timeout_ms > 0);
+  g_auto (GStrv) features = hw_names_dup_features (limits, settings->writer_idle_timeout_ms > 0);
   GString *json = g_string_new (
     "{\"v\":1,\"protocolVersions\":{\"current\":\"v1\",\"supported\":[\"v1\"]},\"features\":[");
 

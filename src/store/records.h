@@ -51,7 +51,7 @@ typedef struct
 {
   guint64 number;   /* of its log; 0: the store has no events of this bus */
   guint64 start_id; /* the last id when its epoch began */
-  char epoch[65];
+  char epoch[HW_EPOCH_MAX + 1];
   guint32 creator;
   guint64 mark; /* a bus in memory has used no id above this one */
   HwBusOptions options;

@@ -57,8 +57,9 @@ hw_rows_add (GArray *rows, HwHead *head, const HwEvent *event)
 {
   HwRow *row = ensure_row (rows, head, hw_event_get_size (event));
   gsize length = row->lines->len;
-  HwEventFacts facts = hw_event_save (event, ++head->last_id, row->lines);
+  HwEventFacts facts = hw_event_save (event, head->omits_ids ? 0 : head->last_id + 1, row->lines);
 
+  head->last_id++;
   g_string_append_len (row->facts, (const char *) &facts, sizeof facts);
   head->total += row->lines->len - length;
   row->count++;
@@ -118,6 +119,8 @@ load_row (const HwRow *row, GPtrArray *events, HwPrincipalTable *principals)
 
       if (event == NULL)
         return FALSE;
+      if (event->id == 0 && row->last_id > 0)
+        hw_event_set_id (event, row->last_id - row->count + 1 + i);
       g_ptr_array_add (events, event);
       line = end + 1;
     }

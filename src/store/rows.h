@@ -28,6 +28,7 @@ typedef struct
   guint64 first_total; /* `total` in front of the first event */
   guint64 total;       /* as in HwRow */
   gint64 first_us;     /* `time_us` of the first row */
+  gboolean omits_ids;  /* new lines get the id 0, because the database gives the ids */
 } HwHead;
 
 /* Returns: (transfer full) (element-type HwRow). */
@@ -40,7 +41,8 @@ void hw_rows_add_batch (GArray *rows, HwHead *head, HwRecords *records, const Hw
  * ids. TRUE: @head has reached the end of the log. */
 gboolean hw_rows_copy (
   GArray *rows, HwHead *head, HwLogReader *reader, guint64 *next_id, gsize max_bytes);
-/* Makes the events of @rows again. Returns: (transfer full) (element-type HwEvent). */
+/* Makes the events of @rows again. Lines without an id get theirs from `last_id`, unless that is 0.
+ * Returns: (transfer full) (element-type HwEvent). */
 GPtrArray *hw_rows_load (const GArray *rows, HwPrincipalTable *principals);
 
 /* The CRC-32 of all members. */

@@ -135,7 +135,7 @@ store_reserve (HwStore *store, HwLog *log, guint64 up_to)
       up_to = HW_ID_MAX;
     }
   else
-    hw_marks_put (&self->marks, log, 0, up_to);
+    hw_marks_put (&self->marks, log, 0, log->is_shared ? log->last_id : up_to);
   add_waiter (self, &(Waiter){ .log = hw_log_ref (log), .up_to = up_to });
 }
 
@@ -350,10 +350,25 @@ commit (HwStateStore *self)
 
 /* Events expire, and the readers of closed buses leave, without a word to the store. */
 static gboolean
-on_tick (gpointer self)
+on_tick (gpointer user_data)
 {
+  HwStateStore *self = user_data;
+  const HwMove *move = g_queue_peek_head (&self->moves);
+
+  if (move != NULL && move->log->store_state == HW_STORE_AWAY)
+    abort_move (self, hw_error_new_unstored (HW_STORE_AWAY, "the events cannot be read"));
   commit (self);
   return G_SOURCE_CONTINUE;
+}
+
+static gboolean
+store_check (HwStore *store, const HwBusOptions *options, GError **error)
+{
+  if (options->storage != HW_STORAGE_CLUSTER)
+    return TRUE;
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+                       "storage \"cluster\" needs a headwayd that was built with PostgreSQL");
+  return FALSE;
 }
 
 static gboolean
@@ -371,7 +386,8 @@ store_append (HwStore *store, HwLog *log, HwBatch *batch, GError **error)
                                batch->weight, max);
       return FALSE;
     }
-  if (!hw_turns_push (&self->durable.turns, log, batch, error))
+  if (!store_check (store, &log->options, error) ||
+      !hw_turns_push (&self->durable.turns, log, batch, error))
     return FALSE;
   commit (self);
   return TRUE;
@@ -521,6 +537,18 @@ restore_durable (HwStateStore *self, HwEngine *engine, const char *name, HwBusRe
   hw_log_expire (log, hw_clock_now ());
 }
 
+/* The events and values are in the database of the cluster. */
+static void
+restore_shared (HwStateStore *self, HwEngine *engine, const char *name, const HwBusRecord *record)
+{
+  HwLog *log = restore_log (engine, name, record, TRUE);
+
+  log->granted_id = HW_ID_MAX;
+  log->is_shared = log->lacks_values = TRUE;
+  hw_log_set_first (log, log->start_id + 1);
+  hw_marks_put (&self->marks, log, 0, log->last_id);
+}
+
 /* @rings: (nullable). */
 static void
 restore_in_memory (
@@ -554,6 +582,8 @@ hw_state_store_restore (HwStateStore *self, HwEngine *engine, const char *rings_
     {
       if (!hw_bus_record_parse (&record, at.text))
         g_warning ("the record of bus \"%s\" cannot be read: %s", at.name, at.text);
+      else if (record.options.storage == HW_STORAGE_CLUSTER)
+        restore_shared (self, engine, at.name, &record);
       else if (record.number > 0)
         restore_durable (self, engine, at.name, &record);
       else
@@ -658,6 +688,7 @@ hw_state_store_init (HwStateStore *self)
 static void
 store_iface_init (HwStoreInterface *iface)
 {
+  iface->check = store_check;
   iface->get_mark = store_get_mark;
   iface->reserve = store_reserve;
   iface->append = store_append;

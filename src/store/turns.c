@@ -185,6 +185,41 @@ may_spend (gsize *allowance, gsize cost, GQueue *queue)
   return FALSE;
 }
 
+/* Passes the turn on within @bus, until its first line may send. Returns: the weight of that batch.
+ */
+static gsize
+find_turn (Bus *bus)
+{
+  for (;;)
+    {
+      Line *line = g_queue_peek_head (&bus->lines);
+      const HwTurnsEntry *entry = g_queue_peek_head (&line->entries);
+
+      if (may_spend (&line->allowance, entry->batch->weight, &bus->lines))
+        return entry->batch->weight;
+    }
+}
+
+static HwTurnsEntry *
+pop_from (HwTurns *self, Bus *bus)
+{
+  gsize weight = find_turn (bus);
+  Line *line = g_queue_peek_head (&bus->lines);
+  HwTurnsEntry *entry = g_queue_pop_head (&line->entries);
+
+  line->allowance -= weight;
+  tidy (self, bus, line);
+  return entry;
+}
+
+HwTurnsEntry *
+hw_turns_pop_of (HwTurns *self, HwLog *log)
+{
+  Bus *bus = g_hash_table_lookup (self->by_log, log);
+
+  return bus != NULL ? pop_from (self, bus) : NULL;
+}
+
 HwTurnsEntry *
 hw_turns_pop (HwTurns *self)
 {
@@ -193,18 +228,12 @@ hw_turns_pop (HwTurns *self)
   while (self->buses.length > 0)
     {
       Bus *bus = g_queue_peek_head (&self->buses);
-      Line *line = g_queue_peek_head (&bus->lines);
-      HwTurnsEntry *entry = g_queue_peek_head (&line->entries);
-      gsize cost = entry->batch->weight;
+      gsize weight = find_turn (bus);
 
-      if (!may_spend (&bus->allowance, cost, &self->buses) ||
-          !may_spend (&line->allowance, cost, &bus->lines))
+      if (!may_spend (&bus->allowance, weight, &self->buses))
         continue;
-      bus->allowance -= cost;
-      line->allowance -= cost;
-      g_queue_pop_head (&line->entries);
-      tidy (self, bus, line);
-      return entry;
+      bus->allowance -= weight;
+      return pop_from (self, bus);
     }
   return NULL;
 }

@@ -34,8 +34,10 @@ void hw_turns_clear (HwTurns *self);
 
 /* @batch: (transfer full), unless the result is FALSE with RATE_LIMITED. */
 gboolean hw_turns_push (HwTurns *self, HwLog *log, HwBatch *batch, GError **error);
-/* Returns: (nullable): the next entry, for one of the two functions below. */
+/* Returns: (nullable): the next entry, for hw_turns_put_back() or hw_turns_answer(). */
 HwTurnsEntry *hw_turns_pop (HwTurns *self);
+/* The same among the batches of @log alone. Precondition: none was put back. */
+HwTurnsEntry *hw_turns_pop_of (HwTurns *self, HwLog *log);
 /* Empties @entries, which go in front of all others. */
 void hw_turns_put_back (HwTurns *self, GQueue *entries);
 /* Tells the log that the batch is accepted, or refused with @error. @entry: (transfer full). */

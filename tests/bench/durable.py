@@ -48,6 +48,19 @@ class Durable(Headway):
         self.start_daemon(*wrapper)
         return time.monotonic() - began
 
+    def measure_beside(self, bus):
+        """`headway info` and the rate of the bus `bench`, while a publish on @bus is under way."""
+        command = [os.path.join(os.path.dirname(os.environ['HEADWAYD']), '../cli/headway'), f'--bus-address={self.address}', 'info', bus]
+        with self.open_publisher(bus) as slow:
+            slow.sendall(LINE.encode())
+            times = []
+            for _ in range(21):
+                began = time.monotonic()
+                subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+                times.append(time.monotonic() - began)
+            slow.sendall(LINE.encode())
+            return {**publish_and_wait(3, [self.open_publisher()]), 'info_ms': 1000 * statistics.median(times)}
+
     def open_replay(self):
         stream = socket.create_connection(('127.0.0.1', self.port))
         stream.sendall(f'GET /bus/bench/events?after=0 HTTP/1.0\r\nHost: localhost:{self.port}\r\nAuthorization: Bearer {self.token}\r\n\r\n'.encode())
@@ -131,15 +144,6 @@ def beside_a_disk(mode):
         server.restart('env', f'LD_PRELOAD={tool("../daemon/libfailing-disk.so")}', f'HEADWAY_DISK={server.folder}')
         publish_and_wait(0.5, [server.open_publisher()])
         server.write('mode', mode)
-        command = [os.path.join(os.path.dirname(os.environ['HEADWAYD']), '../cli/headway'), f'--bus-address={server.address}', 'info', 'slow']
-        with server.open_publisher('slow') as slow:
-            slow.sendall(LINE.encode())
-            times = []
-            for _ in range(21):
-                began = time.monotonic()
-                subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
-                times.append(time.monotonic() - began)
-            slow.sendall(LINE.encode())
-            numbers = publish_and_wait(3, [server.open_publisher()])
+        numbers = server.measure_beside('slow')
         server.write('mode', 'well')
-        return {**numbers, 'info_ms': 1000 * statistics.median(times)}
+        return numbers

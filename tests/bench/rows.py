@@ -9,6 +9,7 @@ import re
 import subprocess
 from collections.abc import Callable
 
+import cluster
 import durable
 import flood
 import memory
@@ -222,6 +223,23 @@ def durable_rows():
                Goal('a slow disk: headway info', lambda of: of('slow', 'info_ms'), '<= 10', 'ms')], repetitions=3)
 
 
+def cluster_rows():
+    rate = 'events_per_s'
+    runs = {'across': lambda scale: cluster.across()}
+    for n in (1, 16, 256):
+        runs |= {f'waiting-{n}': lambda scale, n=n: cluster.waiting(scale, n), f'pgbench-{n}': lambda scale, n=n: cluster.pgbench(scale, n)}
+    yield Row('cluster-waiting', 'publish', 'publishers that each wait for two PostgreSQL servers, 200 B; pgbench with such batches', runs, (rate, 'mean_us'),
+              [*(Goal(f'cluster, {n} waiting: of pgbench', ratio(rate, f'waiting-{n}', f'pgbench-{n}'), f'>= {least}') for n, least in ((1, 0.8), (16, 0.7), (256, 0.5))),
+               Goal('to a reader on another machine: of one commit', ratio('mean_us', 'across', 'pgbench-1'), '<= 3')])
+    yield Row('cluster-readers', 'publish', 'a bus of the cluster and one in memory, 1000 readers, W=256',
+              {storage: fan(lambda storage=storage: cluster.with_readers(storage), '--readers=1000', '--window=256') for storage in ('cluster', 'memory')}, RATE,
+              [Goal('cluster, delivery to local readers: of memory', ratio('deliveries_per_s', 'cluster', 'memory'), '>= 0.95')])
+    yield Row('cluster-stopped', 'publish', 'a bus in memory, while the database is stopped by SIGSTOP',
+              {mode: lambda scale, mode=mode: cluster.beside_a_database(mode == 'stopped') for mode in ('well', 'stopped')}, (rate, 'info_ms'),
+              [Goal('a stopped database: rate of a bus in memory', ratio(rate, 'stopped', 'well'), '>= 0.95'),
+               Goal('a stopped database: headway info', lambda of: of('stopped', 'info_ms'), '<= 10', 'ms')], repetitions=3)
+
+
 # --- Fairness, stalls, memory ---------------------------------------------------------------------
 
 def fairness_rows():
@@ -320,7 +338,7 @@ def growth_rows():
 
 
 def all_rows():
-    return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *syscall_rows(), *growth_rows()]
+    return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *syscall_rows(), *growth_rows()]
 
 
 # The pictures: title → (what the points are over, points as (size, row, contender, number)).

@@ -445,7 +445,7 @@ test_damaged_line (Fixture *f, gconstpointer data)
   static const char *const lines[] = {
     "",
     "{\"id\":1,\"v\":1,\"type\":\"a\",\"data\":1",
-    "{\"id\":0,\"v\":1,\"type\":\"a\",\"data\":1,\"_meta\":{}}",
+    "{\"id\":-1,\"v\":1,\"type\":\"a\",\"data\":1,\"_meta\":{}}",
     "{\"id\":1,\"v\":1,\"data\":1,\"_meta\":{}}",
     "{\"id\":1,\"v\":1,\"type\":\"a\",\"_meta\":{}}",
     "{\"id\":1,\"v\":1,\"type\":\"a\",\"data\":1,\"more\":1}",

@@ -26,16 +26,17 @@ MAY_INCLUDE = {
     'access': ENGINE | {'access'},
     'wire': WIRE,
     'store': ENGINE | {'store'},
+    'cluster': ENGINE | {'store', 'cluster'},
     'dbus': WIRE | {'dbus'},
     'http': WIRE | {'http'},
-    'daemon': WIRE | {'store', 'dbus', 'http', 'daemon'},
+    'daemon': WIRE | {'store', 'cluster', 'dbus', 'http', 'daemon'},
     'lib': {'base', 'lib'},
     # The command sees the library as everybody does, through <headway.h>.
     'cli': {'base', 'cli'},
 }
 # Units, a .c and its .h, that may include each other in a circle.
 CIRCLE = 4
-GENERATED = ('dbus/info.h', 'http/page-resource.h')
+GENERATED = ('cluster/schema-text.h', 'dbus/info.h', 'http/page-resource.h')
 
 # Headers in angle brackets that a folder may not use; of all others anything goes.
 NOT_IN_ENGINE = re.compile(
@@ -48,6 +49,7 @@ NOT_ALLOWED = {
     'access': re.compile(r'libsoup/|systemd/'),
     'dbus': re.compile(r'libsoup/|systemd/'),
     'store': re.compile(r'libsoup/|systemd/'),
+    'cluster': re.compile(r'libsoup/|systemd/'),
     'http': re.compile(r'systemd/'),
     'daemon': re.compile(r'^$'),
     'lib': re.compile(r'json-glib/|systemd/'),

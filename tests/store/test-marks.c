@@ -310,7 +310,7 @@ test_durable_bus_is_refused_and_tried_again (void)
   test_life_end (&life);
 }
 
-/* The flood has batches that each fill a whole transaction. */
+/* The flood fills 17 transactions. */
 static void
 test_quiet_publisher_waits_for_two_commits (void)
 {
@@ -327,7 +327,7 @@ test_quiet_publisher_waits_for_two_commits (void)
       hw_batch_add (batch, test_event (flood, data));
       hw_bus_publish (bus, batch, hw_clock_now ());
     }
-  for (guint i = 0; i < 10; i++)
+  for (guint i = 0; i < 5; i++)
     {
       gint64 commits = test_life_count_commits (&life);
 

@@ -718,7 +718,7 @@ read_saved (Saved *self, const char *line, gsize length, gsize tail_length)
   for (self->id = 0; self->at < self->end && g_ascii_isdigit (*self->at); self->at++)
     self->id = self->id * 10 + (guint) (*self->at - '0');
   self->body = self->at;
-  if (self->id == 0 || self->id > HW_ID_MAX ||
+  if (self->id > HW_ID_MAX ||
       !read_string (self, ",\"v\":1,\"type\":\"", self->type, HW_TYPE_MAX) ||
       !skip (self, ",\"data\":") || tail_length >= (gsize) (self->end - self->at))
     return FALSE;
@@ -768,6 +768,7 @@ hw_event_load (const char *line,
   self->principal = principal;
   self->cost = GUINT32_FROM_LE (facts->cost);
   count_memory (self);
-  hw_event_set_id (self, saved.id);
+  if (saved.id > 0)
+    hw_event_set_id (self, saved.id);
   return self;
 }

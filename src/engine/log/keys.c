@@ -373,6 +373,8 @@ load_line (HwKeys *self, const char *line, HwPrincipalTable *principals)
     return;
   /* A key that was forgotten may have been used again. */
   key = find_key (self, principal, words[0]);
+  if (key != NULL && key->first_id == 0)
+    return;
   if (key != NULL)
     remove_key (self, key);
   make_room (self);

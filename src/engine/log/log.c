@@ -27,6 +27,13 @@ hw_store_default_init (HwStoreInterface *iface)
 {
 }
 
+gboolean
+hw_store_check (HwStore *self, const HwBusOptions *options, GError **error)
+{
+  return self == NULL || HW_STORE_GET_IFACE (self)->check == NULL ||
+         HW_STORE_GET_IFACE (self)->check (self, options, error);
+}
+
 guint64
 hw_store_get_mark (HwStore *self, const char *name)
 {
@@ -126,7 +133,7 @@ hw_log_new (const char *name,
 
   self->ref_count = 1;
   self->name = g_strdup (name);
-  self->epoch = g_strdup (epoch);
+  g_strlcpy (self->epoch, epoch, sizeof self->epoch);
   self->options = *options;
   self->creator = G_MAXUINT32;
   self->system = hw_principal_ref (system);
@@ -160,7 +167,6 @@ hw_log_unref (HwLog *self)
   g_rc_box_release (self->pieces);
   hw_principal_unref (self->system);
   g_free (self->snapshot);
-  g_free (self->epoch);
   g_free (self->name);
   g_free (self);
 }
@@ -233,6 +239,14 @@ hw_log_fill (HwLog *self, GPtrArray *events)
 }
 
 void
+hw_log_jump (HwLog *self, guint64 last_id)
+{
+  ring_clear (&self->ring);
+  self->last_id = last_id;
+  self->ages[0] = last_id + 1;
+}
+
+void
 hw_log_set_first (HwLog *self, guint64 first_id)
 {
   self->first_id = MAX (self->first_id, first_id);
@@ -245,6 +259,7 @@ hw_log_set_unstored (HwLog *self)
 {
   self->first_id = self->stored_bytes = 0;
   self->store_state = HW_STORE_OK;
+  self->is_shared = FALSE;
   self->granted_id = self->last_id;
 }
 
@@ -392,7 +407,7 @@ hw_log_set_snapshot (HwLog *self, const char *text, gsize length, guint64 max_by
   g_free (self->snapshot);
   self->snapshot = g_steal_pointer (&copy);
   self->snapshot_json = json;
-  if (self->store != NULL && self->options.storage != HW_STORAGE_MEMORY)
+  if (self->store != NULL && self->options.storage == HW_STORAGE_DURABLE)
     HW_STORE_GET_IFACE (self->store)->save_snapshot (self->store, self);
   return TRUE;
 }

@@ -3,6 +3,7 @@
 
 #include "base/json.h"
 #include "base/limits.h"
+#include "base/position.h"
 #include "engine/event/event.h"
 #include "engine/log/keys.h"
 #include "engine/log/values.h"
@@ -47,8 +48,8 @@ typedef struct
 struct _HwLog
 {
   guint ref_count;
-  char *name;  /* owned: of the bus */
-  char *epoch; /* owned: 1 … 64 of [A-Za-z0-9_-], different for each life of the bus */
+  char *name;                   /* owned: of the bus */
+  char epoch[HW_EPOCH_MAX + 1]; /* 1 … 64 of [A-Za-z0-9_-], different for each life of the bus */
   HwBusOptions options;
   guint32 creator;     /* see HW_CREATOR_WITHOUT_RIGHTS; G_MAXUINT32: nobody */
   HwPrincipal *system; /* owned: the system principal */
@@ -62,6 +63,8 @@ struct _HwLog
   guint64 old_id;
   guint64 ages[HW_LOG_AGES]; /* what `old_id` will be, the newest first: a sixteenth apart */
   guint64 age_bytes;         /* size of the events since the newest */
+  gboolean is_shared;        /* other machines append too, and may be ahead of this one */
+  gboolean lacks_values;     /* the store has not brought them yet */
   HwStoreState store_state;
   guint64 stored_bytes; /* size of the events in the store */
   gint64 stored_us;     /* when the oldest of them was published */
@@ -110,6 +113,8 @@ void hw_log_seed (HwLog *self, HwEvent *event);
 /* Replaces the ring by @events of HwEvent, as far back as their ids run on to the last id. */
 void hw_log_fill (HwLog *self, GPtrArray *events);
 
+/* Goes on behind @last_id, with an empty ring. */
+void hw_log_jump (HwLog *self, guint64 last_id);
 /* The store keeps no event below @first_id. */
 void hw_log_set_first (HwLog *self, guint64 first_id);
 /* No store has events of this log any more. The log has to reserve its ids again. */
@@ -117,7 +122,8 @@ void hw_log_set_unstored (HwLog *self);
 /* Drops the events of the ring that are older than keep-seconds. */
 void hw_log_expire (HwLog *self, HwInstant now);
 
-/* The store answers HwStoreInterface.append() with one of these. @batch: (transfer full). */
+/* The store answers HwStoreInterface.append() with one of these. @batch: (transfer full); if its
+ * `first_id` is set, the log has its events already. */
 void hw_log_accepted (HwLog *self, HwBatch *batch);
 void hw_log_refused (HwLog *self, HwBatch *batch, const GError *error);
 

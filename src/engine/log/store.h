@@ -17,6 +17,7 @@ typedef void (*HwStoreDone) (const GError *error, gpointer user_data);
 
 /**
  * HwStoreInterface:
+ * @check: (nullable): FALSE with NOT_SUPPORTED if the store cannot keep a bus with @options
  * @get_mark: returns the last id that an earlier bus of that name may have used
  * @reserve: makes ids up to @up_to safe to use, off the main loop. The store answers later with
  *   hw_engine_ids_granted() or hw_engine_ids_refused(), never from within this call
@@ -40,6 +41,7 @@ typedef void (*HwStoreDone) (const GError *error, gpointer user_data);
 struct _HwStoreInterface
 {
   GTypeInterface parent;
+  gboolean (*check) (HwStore *self, const HwBusOptions *options, GError **error);
   guint64 (*get_mark) (HwStore *self, const char *name);
   void (*reserve) (HwStore *self, HwLog *log, guint64 up_to);
   gboolean (*append) (HwStore *self, HwLog *log, HwBatch *batch, GError **error);
@@ -57,6 +59,8 @@ struct _HwStoreInterface
   void (*forget) (HwStore *self, HwLog *log);
 };
 
+/* @self: (nullable). */
+gboolean hw_store_check (HwStore *self, const HwBusOptions *options, GError **error);
 guint64 hw_store_get_mark (HwStore *self, const char *name);
 gboolean hw_store_append (HwStore *self, HwLog *log, HwBatch *batch, GError **error);
 guint hw_store_read (HwStore *self,

@@ -251,6 +251,21 @@ hw_values_put (HwValues *self, HwEvent *event)
   settle (self, topic);
 }
 
+void
+hw_values_clear (HwValues *self)
+{
+  const HwEvent *value;
+
+  while ((value = hw_values_next (self, 0)) != NULL)
+    {
+      Topic *topic = ensure_topic (self, value);
+
+      g_tree_remove (self->by_id, &value->id);
+      g_clear_pointer (&topic->value, hw_event_unref);
+      settle (self, topic);
+    }
+}
+
 HwEvent *
 hw_values_next (HwValues *self, guint64 after)
 {

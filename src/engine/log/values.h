@@ -27,6 +27,8 @@ void hw_values_release (HwValues *self, const HwBatch *batch);
 
 /* Makes @event, which has its id, the value of its topic. */
 void hw_values_put (HwValues *self, HwEvent *event);
+/* Removes all values. Reservations stay. */
+void hw_values_clear (HwValues *self);
 /* Returns: (transfer none) (nullable): the value with the lowest id above @after. */
 HwEvent *hw_values_next (HwValues *self, guint64 after);
 

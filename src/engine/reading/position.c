@@ -44,6 +44,17 @@ position_offer (HwSubscription *subscription, HwEvent *event, HwInstant now)
   return (HwOffer){ .is_admitted = TRUE };
 }
 
+static void
+position_skip (HwSubscription *subscription, guint64 first_id, guint64 last_id)
+{
+  HwPosition *self = (HwPosition *) subscription;
+
+  if (is_caught_up (self))
+    self->next_id = first_id;
+  self->last_id = last_id;
+  hw_subscription_wake (subscription);
+}
+
 /* The first id of the window, in which nothing is lost. */
 static guint64
 first_of_window (HwPosition *self)
@@ -150,6 +161,7 @@ static void
 hw_position_class_init (HwPositionClass *klass)
 {
   klass->offer = position_offer;
+  klass->skip = position_skip;
   klass->take = position_take;
   klass->is_ready = position_is_ready;
   klass->drop = position_drop;

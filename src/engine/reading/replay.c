@@ -5,11 +5,20 @@
 
 #include "base/position.h"
 
+guint64
+hw_replay_find_end (const HwLog *log, const HwCursor *cursor)
+{
+  if (log->is_shared && cursor->is_set && cursor->epoch != NULL &&
+      hw_epoch_equal (log->epoch, cursor->epoch))
+    return MAX (log->last_id, cursor->last_event_id);
+  return log->last_id;
+}
+
 /* The opening resync, first match wins (decision 53). */
 static void
 find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
 {
-  guint64 next_bus_id = self->log->last_id + 1;
+  guint64 next_bus_id = self->until + 1;
   guint64 first = hw_log_get_first_id (self->log);
   guint64 earliest = first > 0 ? first : next_bus_id;
   gboolean is_mismatch = cursor->epoch != NULL && !hw_epoch_equal (self->log->epoch, cursor->epoch);
@@ -25,6 +34,9 @@ find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
     }
   /* Ids never go back, so a reader with the last id of an earlier epoch has all of that epoch. */
   if (!is_session && cursor->last_event_id == self->log->start_id)
+    is_mismatch = FALSE;
+  /* A log that has kept events of the earlier epoch tells of the restart behind them. */
+  if (!is_session && first > 0 && MAX (first, cursor->last_event_id) < self->log->start_id)
     is_mismatch = FALSE;
   if (is_mismatch || cursor->last_event_id >= next_bus_id)
     reason = HW_RESYNC_EPOCH_RESET;
@@ -55,7 +67,7 @@ hw_replay_init (HwReplay *self, const HwCursor *cursor, HwLogReader *reader, gbo
     .log = reader->log,
     .reader = reader,
     .next_id = cursor->last_event_id + 1,
-    .until = reader->log->last_id,
+    .until = hw_replay_find_end (reader->log, cursor),
     .last_sent_id = cursor->last_event_id,
   };
   find_opening (self, cursor, is_session);

@@ -54,6 +54,10 @@ typedef enum
   HW_REPLAY_DONE,
 } HwReplayStep;
 
+/* Returns: the id behind which live events begin. A reader that comes from another machine may be
+ * ahead of this one. */
+guint64 hw_replay_find_end (const HwLog *log, const HwCursor *cursor);
+
 /* @is_session: tells of a loss also where the reader cannot have missed anything (decision 81). */
 void hw_replay_init (HwReplay *self,
                      const HwCursor *cursor,

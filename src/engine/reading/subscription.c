@@ -159,7 +159,7 @@ hw_subscription_setup (HwSubscription *self,
   self->is_selective = self->is_values_only || self->gate != NULL ||
                        self->scope.kind != HW_SCOPE_ALL || self->filter->types[0] != NULL;
   /* The replay has the event that is just being published, so the bus must not offer it too. */
-  self->stamp = self->log->last_id;
+  self->stamp = hw_replay_find_end (self->log, &options->cursor);
   self->joined_id =
     options->cursor.is_set ? MIN (options->cursor.last_event_id, self->stamp) : self->stamp;
   if (!self->is_session)
@@ -187,13 +187,27 @@ hw_subscription_offer (HwSubscription *self, HwEvent *event, HwInstant now)
 {
   guint64 id = event->id;
 
-  if (self->is_ended || self->stamp == id)
+  if (self->is_ended || self->stamp >= id)
     return (HwOffer){ 0 };
   self->stamp = id;
   if (self->is_selective && !is_selected (self, event))
     return (HwOffer){ 0 };
   self->admitted++;
   return self->offer (self, event, now);
+}
+
+void
+hw_subscription_skip (HwSubscription *self, guint64 last_id)
+{
+  HwSubscriptionClass *klass = HW_SUBSCRIPTION_GET_CLASS (self);
+
+  if (self->stamp >= last_id || self->is_values_only ||
+      (self->gate != NULL && self->gate->state != HW_GATE_OPEN))
+    return;
+  if (klass->skip != NULL)
+    klass->skip (self, MAX (self->stamp, self->log->last_id) + 1, last_id);
+  else
+    hw_subscription_end_with_bus (self, HW_CLOSED_STOP);
 }
 
 static void
@@ -312,7 +326,12 @@ hw_take_add_gap (HwTake *self, const HwGap *gap, guint64 resume_id)
   HwSubscription *subscription = self->subscription;
   HwGap told = *gap;
 
-  if (told.reason == HW_GAP_RING)
+  if (told.reason == HW_GAP_RING && told.last_id == subscription->log->start_id)
+    {
+      told.reason = HW_GAP_RESTART;
+      told.count = 0;
+    }
+  else if (told.reason == HW_GAP_RING)
     told.reason = explain_loss (subscription->log, told.place.id);
   subscription->gaps_told++;
   hw_subscription_count (subscription, HW_METRIC_GAPS_DELIVERED + (guint) subscription->subscriber,
@@ -488,7 +507,7 @@ static void
 take_last_words (HwSubscription *self, HwTake *take)
 {
   static const HwNotice position = { .kind = HW_NOTICE_POSITION };
-  guint64 last_id = MIN (self->end_id, self->log->last_id);
+  guint64 last_id = MAX (MIN (self->end_id, self->log->last_id), self->joined_id);
 
   if (is_position_due (self) && hw_take_fits_notice (take))
     hw_take_add_notice (take, &position, last_id);

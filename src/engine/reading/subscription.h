@@ -226,6 +226,9 @@ GArray *hw_subscription_list_principals (HwSubscription *self);
 
 /* Offers a live event whose topic matches. Never blocks, never fails the publish. */
 HwOffer hw_subscription_offer (HwSubscription *self, HwEvent *event, HwInstant now);
+/* The bus will not offer the events up to @last_id. A reader that cannot get them from the log ends
+ * as at a stop, and comes back with its cursor. */
+void hw_subscription_skip (HwSubscription *self, guint64 last_id);
 /* The bus closes it: what waits stays readable, and readers that know `closed` get that word. */
 void hw_subscription_end_with_bus (HwSubscription *self, HwClosedReason reason);
 /* The reader has lost its right: all that waits is dropped, and only `closed` still comes. */
@@ -272,6 +275,7 @@ void hw_take_from_route (HwTake *self, HwRoute *route, guint64 last_id);
  *   sink at once with hw_subscription_put()
  * @take: moves live events to @take, once the opening is read
  * @is_ready: whether live events or gaps wait
+ * @skip: (nullable): reads the events from @first_id to @last_id from the log
  * @drop: forgets what waits
  * @get_stats: fills in all but the state
  * @list_principals: (nullable): appends to @stats
@@ -285,6 +289,7 @@ typedef struct
   HwOffer (*offer) (HwSubscription *self, HwEvent *event, HwInstant now);
   void (*take) (HwSubscription *self, HwTake *take);
   gboolean (*is_ready) (HwSubscription *self);
+  void (*skip) (HwSubscription *self, guint64 first_id, guint64 last_id);
   void (*drop) (HwSubscription *self);
   void (*get_stats) (HwSubscription *self, HwSubscriptionStats *stats);
   void (*list_principals) (HwSubscription *self, GArray *stats);

@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cluster/link.h"
+
+#include "base/error.h"
+#include "cluster/connect.h"
+
+#include <gio/gio.h>
+
+/* schema.sql raises these. */
+#define STATE_BUS_EXISTS "HW001"
+#define STATE_CLOSED     "HW002"
+
+struct _HwLink
+{
+  const HwLinkClass *klass;
+  gpointer data; /* borrowed */
+
+  GCancellable *attempt; /* owned, nullable: a thread is connecting */
+  PGconn *connection;    /* owned, nullable */
+  GSource *source;       /* owned, nullable: watches `connection` */
+  gpointer tag;
+  gboolean is_flushing;
+  gint64 since_us;  /* of the attempt or the query; 0: neither is under way */
+  PGresult *result; /* owned, nullable: counts only once the commit has ended too */
+  GError *fault;    /* owned, nullable: ends the connection in the next dispatch */
+};
+
+HwLink *
+hw_link_new (const HwLinkClass *klass, gpointer data)
+{
+  HwLink *self = g_new0 (HwLink, 1);
+
+  self->klass = klass;
+  self->data = data;
+  return self;
+}
+
+void
+hw_link_close (HwLink *self)
+{
+  g_cancellable_cancel (self->attempt);
+  g_clear_object (&self->attempt);
+  if (self->source != NULL)
+    g_source_destroy (self->source);
+  g_clear_pointer (&self->source, g_source_unref);
+  g_clear_pointer (&self->result, PQclear);
+  g_clear_pointer (&self->connection, PQfinish);
+  g_clear_error (&self->fault);
+  self->is_flushing = FALSE;
+  self->since_us = 0;
+}
+
+void
+hw_link_free (HwLink *self)
+{
+  hw_link_close (self);
+  g_free (self);
+}
+
+gboolean
+hw_link_is_free (const HwLink *self)
+{
+  return self->connection != NULL && self->since_us == 0;
+}
+
+gint64
+hw_link_get_wait_us (const HwLink *self)
+{
+  return self->since_us > 0 ? g_get_monotonic_time () - self->since_us : 0;
+}
+
+/* --- Queries --------------------------------------------------------------------------------- */
+
+/* @message: (nullable): NULL for that of the connection. */
+static void
+set_fault (HwLink *self, const char *message)
+{
+  if (self->fault == NULL)
+    self->fault =
+      hw_cluster_error_new (message != NULL ? message : PQerrorMessage (self->connection));
+  g_source_set_ready_time (self->source, 0);
+}
+
+/* A commit that has not reached the second server succeeds, and only this warning says so. */
+static void
+on_warning (void *self, const PGresult *warning)
+{
+  set_fault (self, PQresultErrorField (warning, PG_DIAG_MESSAGE_PRIMARY));
+}
+
+static void
+flush (HwLink *self)
+{
+  int left = PQflush (self->connection);
+
+  if (left < 0)
+    set_fault (self, NULL);
+  if (self->is_flushing != (left > 0))
+    g_source_modify_unix_fd (self->source, self->tag, left > 0 ? G_IO_IN | G_IO_OUT : G_IO_IN);
+  self->is_flushing = left > 0;
+}
+
+void
+hw_link_send (HwLink *self, const HwQuery *query)
+{
+  self->since_us = g_get_monotonic_time ();
+  if (hw_query_send (query, self->connection))
+    flush (self);
+  else
+    set_fault (self, NULL);
+}
+
+static void
+answer (HwLink *self)
+{
+  g_autoptr (PGresult) result = g_steal_pointer (&self->result);
+  const char *state = PQresultErrorField (result, PG_DIAG_SQLSTATE);
+  const char *message = PQresultErrorField (result, PG_DIAG_MESSAGE_PRIMARY);
+  g_autoptr (GError) refusal = NULL;
+
+  self->since_us = 0;
+  if (g_strcmp0 (state, STATE_BUS_EXISTS) == 0)
+    refusal = g_error_new_literal (HW_ERROR, HW_ERROR_BUS_EXISTS, message);
+  else if (g_strcmp0 (state, STATE_CLOSED) == 0)
+    refusal = g_error_new_literal (HW_ERROR, HW_ERROR_CLOSED, message);
+  else if (PQresultStatus (result) != PGRES_TUPLES_OK ||
+           PQstatus (self->connection) != CONNECTION_OK)
+    set_fault (self, message);
+  if (self->fault == NULL)
+    self->klass->answered (self->data, result, refusal);
+}
+
+static void
+receive (HwLink *self)
+{
+  PGnotify *notification;
+
+  if (!PQconsumeInput (self->connection))
+    set_fault (self, NULL);
+  while (self->fault == NULL && self->since_us > 0 && !PQisBusy (self->connection))
+    {
+      PGresult *result = PQgetResult (self->connection);
+
+      if (result == NULL)
+        answer (self);
+      /* A failure of the commit comes behind the rows. */
+      PQclear (self->result);
+      self->result = result;
+    }
+  while ((notification = PQnotifies (self->connection)) != NULL)
+    {
+      if (notification->be_pid != PQbackendPID (self->connection))
+        self->klass->notified (self->data, notification->extra);
+      PQfreemem (notification);
+    }
+}
+
+static gboolean
+dispatch (GSource *source, GSourceFunc unused, gpointer user_data)
+{
+  HwLink *self = user_data;
+  g_autoptr (GError) fault = NULL;
+
+  if (self->is_flushing)
+    flush (self);
+  receive (self);
+  if (self->fault == NULL)
+    return G_SOURCE_CONTINUE;
+  fault = g_steal_pointer (&self->fault);
+  hw_link_close (self);
+  self->klass->lost (self->data, fault);
+  return G_SOURCE_REMOVE;
+}
+
+/* --- Connecting ------------------------------------------------------------------------------ */
+
+static void
+connect_in_thread (GTask *task, gpointer source, gpointer data, GCancellable *cancellable)
+{
+  char **settings = data;
+  GError *error = NULL;
+  g_autoptr (PGconn) connection = hw_cluster_connect (settings[0], settings[1], &error);
+
+  if (connection == NULL)
+    g_task_return_error (task, error);
+  else if (!hw_query_prepare (connection) || PQsetnonblocking (connection, TRUE) < 0)
+    g_task_return_error (task, hw_cluster_error_new (PQerrorMessage (connection)));
+  else
+    g_task_return_pointer (task, g_steal_pointer (&connection), (GDestroyNotify) PQfinish);
+}
+
+static void
+on_connected (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  static GSourceFuncs funcs = { .dispatch = dispatch };
+  g_autoptr (GError) error = NULL;
+  PGconn *connection = g_task_propagate_pointer (G_TASK (result), &error);
+  HwLink *self = user_data;
+
+  /* hw_link_free() cancels too, so `self` may be freed. */
+  if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
+    return;
+  hw_link_close (self);
+  if (connection == NULL)
+    {
+      self->klass->lost (self->data, error);
+      return;
+    }
+  self->connection = connection;
+  PQsetNoticeReceiver (connection, on_warning, self);
+  self->source = g_source_new (&funcs, sizeof (GSource));
+  self->tag = g_source_add_unix_fd (self->source, PQsocket (connection), G_IO_IN);
+  g_source_set_static_name (self->source, "headway cluster");
+  g_source_set_callback (self->source, NULL, self, NULL);
+  /* Without this, GLib takes the descriptor out of the loop for each dispatch. */
+  g_source_set_can_recurse (self->source, TRUE);
+  g_source_attach (self->source, NULL);
+  self->klass->connected (self->data);
+}
+
+void
+hw_link_open (HwLink *self, const char *address, const char *password_file)
+{
+  const char *settings[] = { address, password_file, NULL };
+  g_autoptr (GTask) task = NULL;
+
+  if (self->attempt != NULL || self->connection != NULL)
+    return;
+  self->attempt = g_cancellable_new ();
+  self->since_us = g_get_monotonic_time ();
+  task = g_task_new (NULL, self->attempt, on_connected, self);
+  g_task_set_task_data (task, g_strdupv ((char **) settings), (GDestroyNotify) g_strfreev);
+  g_task_run_in_thread (task, connect_in_thread);
+}

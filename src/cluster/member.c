@@ -1,0 +1,696 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cluster/member.h"
+
+#include "base/error.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* An append takes no further batch once its events weigh so much. */
+#define APPEND_BYTES (1024 * 1024)
+
+/* A member fetches no further events while the bus has so many bytes left to publish. */
+#define UNPUBLISHED_MAX (1024 * 1024)
+
+/* A member that the database turns away asks again after this time. */
+#define PAUSE_US (200 * 1000)
+
+/* The row of kind `bus` in an answer. */
+typedef struct
+{
+  char state[16];
+  char epoch[HW_EPOCH_MAX + 1];
+  guint64 start_id;
+  guint64 first_id;
+  guint64 last_id;
+  guint64 bytes;
+  gint64 first_us;
+  HwBusOptions options;
+} SharedBus;
+
+/* --- Construction ---------------------------------------------------------------------------- */
+
+static void
+wake (gpointer data)
+{
+  HwMember *self = data;
+
+  if (self->step != HW_MEMBER_GONE)
+    g_source_set_ready_time (self->machine->work, 0);
+}
+
+HwMember *
+hw_member_new (HwMachine *machine, HwLog *log, HwMemberStep step)
+{
+  HwMember *self = g_rc_box_new0 (HwMember);
+
+  self->machine = machine;
+  self->log = hw_log_ref (log);
+  self->step = step;
+  self->last_id = self->saved_id = log->last_id;
+  self->must_jump = TRUE;
+  self->sender = g_uuid_string_random ();
+  hw_log_reader_init (&self->reader, log, wake, self);
+  wake (self);
+  return self;
+}
+
+static void
+member_clear (gpointer data)
+{
+  HwMember *self = data;
+
+  hw_log_unref (self->log);
+  g_free (self->sender);
+}
+
+void
+hw_member_unref (HwMember *self)
+{
+  g_rc_box_release_full (self, member_clear);
+}
+
+/* The local store opens a new bus once it has its record. */
+static void
+save_locally (HwMember *self)
+{
+  self->saved_id = self->log->last_id;
+  HW_STORE_GET_IFACE (self->machine->local)->reserve (self->machine->local, self->log, HW_ID_MAX);
+}
+
+void
+hw_member_save (HwMember *self)
+{
+  if (self->step == HW_MEMBER_FOLLOWING && self->saved_id != self->log->last_id)
+    save_locally (self);
+}
+
+/* --- A change of storage --------------------------------------------------------------------- */
+
+void
+hw_member_change (HwMember *self, const HwBusOptions *options, HwStoreDone done, gpointer user_data)
+{
+  self->options = *options;
+  self->done = done;
+  self->user_data = user_data;
+  wake (self);
+}
+
+/* The storage that the log has now decides how the member goes on. @error: (nullable). */
+static void
+end_change (HwMember *self, const GError *error)
+{
+  HwStoreDone done = g_steal_pointer (&self->done);
+
+  hw_log_reader_clear (&self->reader);
+  self->log->is_shared = self->log->options.storage == HW_STORAGE_CLUSTER;
+  self->must_enter = TRUE;
+  if (self->step != HW_MEMBER_GONE)
+    self->step = self->log->is_shared ? HW_MEMBER_FOLLOWING : HW_MEMBER_DISCARDING;
+  wake (self);
+  done (error, self->user_data);
+}
+
+static void
+on_switched (const GError *error, gpointer user_data)
+{
+  g_autoptr (HwMember) self = user_data;
+
+  /* Other machines can join a bus that has moved in only after the next `enter`. */
+  if (error == NULL && self->step != HW_MEMBER_GONE && self->options.storage == HW_STORAGE_CLUSTER)
+    {
+      self->step = HW_MEMBER_ANNOUNCING;
+      wake (self);
+    }
+  else
+    end_change (self, error);
+}
+
+static void
+switch_locally (HwMember *self)
+{
+  HwStore *local = self->machine->local;
+
+  self->step = HW_MEMBER_SWITCHING;
+  HW_STORE_GET_IFACE (local)->change (local, self->log, &self->options, on_switched,
+                                      g_rc_box_acquire (self));
+}
+
+/* --- Own events ------------------------------------------------------------------------------ */
+
+/* Answers the batches of the append. @error: (nullable). */
+static void
+answer_sent (HwMember *self, const GError *error)
+{
+  GQueue sent = self->sent;
+
+  g_queue_init (&self->sent);
+  self->sent_id = 0;
+  while (sent.length > 0)
+    hw_turns_answer (&self->machine->turns, g_queue_pop_head (&sent), error);
+}
+
+/* Hands the accepted batches to the bus, once it has all events in front of them. */
+static void
+publish_sent (HwMember *self)
+{
+  gboolean has_jumped = self->sent_id <= self->last_id;
+  guint64 id = self->sent_id;
+
+  if (self->sent_id == 0 || self->sent_id > self->last_id + 1)
+    return;
+  for (GList *at = self->sent.head; at != NULL; at = at->next)
+    {
+      HwBatch *batch = ((HwTurnsEntry *) at->data)->batch;
+
+      /* After a jump readers find these events in the database. */
+      batch->first_id = has_jumped ? id : 0;
+      id += batch->events->len;
+    }
+  if (!has_jumped)
+    {
+      self->last_id = id - 1;
+      self->checksum = self->sent_checksum;
+    }
+  answer_sent (self, NULL);
+}
+
+/* Whether @result has a row of @kind for the batch at @place. @first_id: (out). */
+static gboolean
+find_key (const PGresult *result, const char *kind, guint64 place, guint64 *first_id)
+{
+  for (HwAnswer at = { result, kind }; hw_answer_next (&at);)
+    if (at.number == place)
+      {
+        *first_id = at.id;
+        return TRUE;
+      }
+  return FALSE;
+}
+
+/* The database has taken nothing if it knew a key. The other batches are sent again. */
+static void
+answer_known_keys (HwMember *self, const PGresult *result)
+{
+  GQueue sent = self->sent;
+  HwTurnsEntry *entry;
+  guint64 place = 1;
+
+  g_queue_init (&self->sent);
+  self->sequence++;
+  while ((entry = g_queue_pop_head (&sent)) != NULL)
+    {
+      g_autoptr (GError) error = NULL;
+      HwBatch *batch = entry->batch;
+
+      batch->is_repetition = find_key (result, "repeated", place, &batch->first_id);
+      if (find_key (result, "reused", place, &batch->first_id))
+        error = g_error_new (HW_ERROR, HW_ERROR_KEY_REUSED, "key \"%s\" was used for other events",
+                             batch->key);
+      place += batch->events->len;
+      if (batch->first_id > 0)
+        hw_turns_answer (&self->machine->turns, entry, error);
+      else
+        g_queue_push_tail (&self->sent, entry);
+    }
+}
+
+static void
+refuse_all (HwMember *self, const GError *error)
+{
+  HwTurnsEntry *entry;
+
+  answer_sent (self, error);
+  while ((entry = hw_turns_pop_of (&self->machine->turns, self->log)) != NULL)
+    hw_turns_answer (&self->machine->turns, entry, error);
+}
+
+/* The database works, but takes no events of this bus for now. */
+static void
+pause_bus (HwMember *self, const char *cause)
+{
+  g_autoptr (GError) error = hw_error_new_unstored (HW_STORE_AWAY, cause);
+
+  if (self->log->store_state == HW_STORE_OK)
+    g_message ("bus \"%s\" cannot publish: %s", self->log->name, cause);
+  self->log->store_state = HW_STORE_AWAY;
+  self->paused_until_us = g_get_monotonic_time () + PAUSE_US;
+  refuse_all (self, error);
+}
+
+void
+hw_member_refuse (HwMember *self, gint64 queued_us, const GError *error)
+{
+  for (GList *at = self->sent.head; at != NULL; at = at->next)
+    if (((HwTurnsEntry *) at->data)->batch->queued_us <= queued_us)
+      {
+        /* If the database has them after all, they come back as another machine's events do. */
+        self->is_behind = TRUE;
+        answer_sent (self, error);
+        return;
+      }
+}
+
+void
+hw_member_interrupt (HwMember *self, const GError *error)
+{
+  self->must_enter = TRUE;
+  /* The append is sent again, because the next server may not have it. */
+  self->sent_id = 0;
+  if (self->step == HW_MEMBER_CREATING)
+    hw_engine_refuse_bus (self->machine->engine, self->log, error);
+  else if (self->done != NULL && self->step != HW_MEMBER_SWITCHING && self->step != HW_MEMBER_GONE)
+    end_change (self, self->step == HW_MEMBER_ANNOUNCING ? NULL : error);
+}
+
+void
+hw_member_end (HwMember *self, const GError *error)
+{
+  gboolean has_change = self->done != NULL && self->step != HW_MEMBER_SWITCHING;
+
+  if (self->step == HW_MEMBER_GONE)
+    return;
+  wake (self);
+  self->step = HW_MEMBER_GONE;
+  if (has_change)
+    end_change (self, error);
+  refuse_all (self, error);
+}
+
+/* --- Queries --------------------------------------------------------------------------------- */
+
+static HwQuery *
+ask_enter (HwMember *self, const char *purpose, const HwBusOptions *options, guint64 seen)
+{
+  HwQuery *query = hw_query_new (HW_QUERY_ENTER, self->log);
+
+  hw_query_add (query, purpose);
+  hw_query_add (query, self->machine->engine->limits.node);
+  hw_query_add_options (query, options);
+  hw_query_add_number (query, self->log->start_id);
+  hw_query_add_number (query, seen);
+  hw_query_add_number (query, self->checksum);
+  hw_query_add_number (query, self->must_jump);
+  return query;
+}
+
+static HwQuery *
+ask_change (HwMember *self, const char *state)
+{
+  HwQuery *query = hw_query_new (HW_QUERY_CHANGE, self->log);
+
+  hw_query_add (query, self->machine->engine->limits.node);
+  hw_query_add_options (query, &self->options);
+  hw_query_add (query, state);
+  return query;
+}
+
+static HwQuery *
+ask_follow (HwMember *self)
+{
+  HwQuery *query = hw_query_new (HW_QUERY_FOLLOW, self->log);
+
+  hw_query_add_number (query, self->last_id);
+  hw_query_add_number (query, self->sent_id > 0 ? self->sent_id : G_MAXINT64);
+  return query;
+}
+
+static HwQuery *
+ask_append (
+  HwMember *self, guint64 n, const GArray *rows, HwRecords *records, const char *new_state)
+{
+  HwQuery *query = hw_query_new (HW_QUERY_APPEND, self->log);
+
+  hw_query_add_number (query, self->last_id);
+  hw_query_add (query, self->sender);
+  hw_query_add_number (query, self->sequence);
+  hw_query_add_number (query, n);
+  hw_query_add_events (query, rows, records);
+  hw_query_add_number (query, self->machine->engine->limits.key_seconds);
+  hw_query_add (query, self->step == HW_MEMBER_IMPORTING ? "importing" : "open");
+  hw_query_add (query, new_state);
+  return query;
+}
+
+/* Returns: (nullable): NULL while the reader waits for the disk. */
+static HwQuery *
+ask_import (HwMember *self)
+{
+  g_autoptr (GArray) rows = hw_rows_new ();
+  g_autoptr (HwRecords) records = hw_records_new ();
+  HwHead head = { .omits_ids = TRUE };
+  gboolean is_last = hw_rows_copy (rows, &head, &self->reader, &self->next_id, APPEND_BYTES);
+
+  if (is_last)
+    hw_log_records_put_all (&(HwLogRecords){ records, 0 }, self->log);
+  else if (rows->len == 0)
+    return NULL;
+  self->sequence++;
+  return ask_append (self, head.last_id, rows, records, is_last ? "imported" : "importing");
+}
+
+static HwQuery *
+ask_publish (HwMember *self)
+{
+  g_autoptr (GArray) rows = hw_rows_new ();
+  g_autoptr (HwRecords) records = hw_records_new ();
+  const HwBatch *last = ((HwTurnsEntry *) g_queue_peek_tail (&self->sent))->batch;
+  gboolean is_session_closed = hw_event_ignores_filters (g_ptr_array_index (last->events, 0));
+  HwHead head = { .omits_ids = TRUE };
+
+  for (GList *at = self->sent.head; at != NULL; at = at->next)
+    hw_rows_add_batch (rows, &head, records, ((HwTurnsEntry *) at->data)->batch);
+  self->sent_checksum = hw_query_compute_checksum (&g_array_index (rows, HwRow, rows->len - 1));
+  return ask_append (self, head.last_id, rows, records, is_session_closed ? "closed" : "open");
+}
+
+static void
+take_batches (HwMember *self)
+{
+  HwTurnsEntry *entry;
+  gsize weight = 0;
+
+  self->sequence++;
+  while (weight < APPEND_BYTES &&
+         (entry = hw_turns_pop_of (&self->machine->turns, self->log)) != NULL)
+    {
+      weight += entry->batch->weight;
+      g_queue_push_tail (&self->sent, entry);
+    }
+}
+
+/* Whether the bus has published all that it has got. */
+static gboolean
+is_settled (const HwMember *self)
+{
+  return self->log->last_id == self->last_id;
+}
+
+static HwQuery *
+ask_while_following (HwMember *self)
+{
+  if (self->unpublished > UNPUBLISHED_MAX || (self->must_jump && !is_settled (self)))
+    return NULL;
+  if (self->must_enter || self->must_jump)
+    return ask_enter (self, "return", &self->log->options, self->last_id);
+  if (self->done != NULL)
+    {
+      self->step =
+        self->options.storage == HW_STORAGE_CLUSTER ? HW_MEMBER_SETTING : HW_MEMBER_LEAVING;
+      return ask_change (self, self->step == HW_MEMBER_SETTING ? "open" : "left");
+    }
+  if (self->sent.length == 0)
+    take_batches (self);
+  /* No row is fetched while the fate of an append is unknown, because the row might be its own. */
+  if (self->sent.length > 0 && self->sent_id == 0)
+    return ask_publish (self);
+  return self->is_behind ? ask_follow (self) : NULL;
+}
+
+static HwQuery *
+choose_query (HwMember *self)
+{
+  guint64 first_id = hw_log_get_first_id (self->log);
+
+  switch (self->step)
+    {
+    case HW_MEMBER_CREATING:
+      return ask_enter (self, "create", &self->log->options, self->last_id);
+    case HW_MEMBER_FOLLOWING:
+    case HW_MEMBER_ANNOUNCING:
+      return ask_while_following (self);
+    case HW_MEMBER_ARRIVING:
+      return ask_enter (self, "import", &self->options,
+                        first_id > 0 ? first_id - 1 : self->last_id);
+    case HW_MEMBER_IMPORTING:
+      return ask_import (self);
+    case HW_MEMBER_DRAINING:
+      if (is_settled (self) && self->is_behind)
+        return ask_follow (self);
+      if (is_settled (self))
+        switch_locally (self);
+      return NULL;
+    case HW_MEMBER_DISCARDING:
+      return ask_change (self, "closed");
+    case HW_MEMBER_SETTING:
+    case HW_MEMBER_LEAVING:
+    case HW_MEMBER_SWITCHING:
+    case HW_MEMBER_GONE:
+    default:
+      return NULL;
+    }
+}
+
+HwQuery *
+hw_member_ask (HwMember *self)
+{
+  HwQuery *query = g_get_monotonic_time () < self->paused_until_us ? NULL : choose_query (self);
+
+  if (query == NULL)
+    return NULL;
+  self->asked = query->kind;
+  self->asked_in = self->step;
+  self->is_behind = FALSE;
+  return query;
+}
+
+/* --- Answers --------------------------------------------------------------------------------- */
+
+void
+hw_member_hear (HwMember *self, guint64 last_id)
+{
+  if (last_id <= self->last_id)
+    return;
+  self->is_behind = TRUE;
+  wake (self);
+}
+
+static gboolean
+read_bus (const PGresult *result, SharedBus *bus)
+{
+  HwAnswer row = { result, "bus" };
+  int length = 0;
+
+  if (!hw_answer_next (&row))
+    return FALSE;
+  bus->first_id = row.number;
+  bus->last_id = row.id;
+  return sscanf (row.text,
+                 "%15s %64s %" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %" G_GINT64_FORMAT " %n",
+                 bus->state, bus->epoch, &bus->start_id, &bus->bytes, &bus->first_us,
+                 &length) == 5 &&
+         hw_bus_options_from_text (&bus->options, row.text + length);
+}
+
+/* Returns: (nullable): an option in which @own differs from both @shared and @tolerated. */
+static const HwBusOptionSpec *
+find_difference (const HwBusOptions *own, const HwBusOptions *shared, const HwBusOptions *tolerated)
+{
+  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+    if (hw_bus_options_get (own, spec) != hw_bus_options_get (shared, spec) &&
+        hw_bus_options_get (own, spec) != hw_bus_options_get (tolerated, spec))
+      return spec;
+  return NULL;
+}
+
+/* Options that the caller has left at their defaults take the values of the cluster. */
+static gboolean
+check_options (HwMember *self, const SharedBus *bus, GError **error)
+{
+  const HwBusOptionSpec *spec =
+    find_difference (&self->log->options, &bus->options, &self->machine->engine->limits.bus);
+
+  if (spec == NULL)
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_BUS_EXISTS,
+               "the cluster has bus \"%s\" with %s=%" G_GUINT64_FORMAT "; leave that option out",
+               self->log->name, spec->key, hw_bus_options_get (&bus->options, spec));
+  return FALSE;
+}
+
+/* Goes on at the end of the log, with its values. Readers fetch the events in between. */
+static void
+jump (HwMember *self, const SharedBus *bus, const PGresult *result)
+{
+  HwLog *log = self->log;
+
+  if (self->step != HW_MEMBER_CREATING && strcmp (log->epoch, bus->epoch) != 0)
+    g_warning (
+      "the database has lost events of bus \"%s\". The bus goes on above id %" G_GUINT64_FORMAT,
+      log->name, bus->start_id);
+  hw_bus_set_epoch (log->bus, bus->epoch, bus->start_id);
+  hw_bus_skip (log->bus, bus->last_id);
+  hw_values_clear (log->values);
+  hw_answer_load_records (result, log);
+  log->options = bus->options;
+  log->first_id = bus->first_id;
+  log->is_shared = TRUE;
+  log->lacks_values = self->must_jump = FALSE;
+  self->last_id = log->last_id;
+  self->checksum = 0;
+  save_locally (self);
+}
+
+static void
+on_published (HwBatch *batch, const GError *error, gpointer user_data)
+{
+  g_autoptr (HwMember) self = user_data;
+
+  self->unpublished -= batch->weight;
+  if (self->is_behind || self->step != HW_MEMBER_FOLLOWING)
+    wake (self);
+}
+
+/* Hands the events of other machines to the bus. FALSE: they do not follow its last id. */
+static gboolean
+publish_row (HwMember *self, const HwAnswer *answer)
+{
+  g_autoptr (GArray) rows = hw_rows_new ();
+  g_autoptr (GPtrArray) events = NULL;
+  HwRow *row = hw_answer_take_row (answer, rows);
+  HwBatch *batch;
+
+  if (row == NULL || row->last_id - row->count != self->last_id)
+    return FALSE;
+  /* The bus gives the same ids again. */
+  row->last_id = 0;
+  events = hw_rows_load (rows, self->machine->engine->principals);
+  if (events->len != row->count)
+    return FALSE;
+  batch = hw_batch_new (events->len, on_published, g_rc_box_acquire (self));
+  for (guint i = 0; i < events->len; i++)
+    hw_batch_add (batch, hw_event_ref (g_ptr_array_index (events, i)));
+  self->unpublished += batch->weight;
+  self->last_id = answer->id;
+  self->checksum = answer->number;
+  hw_bus_take_foreign (self->log->bus, batch);
+  return TRUE;
+}
+
+static void
+publish_rows (HwMember *self, const SharedBus *bus, const PGresult *result)
+{
+  guint64 before = self->last_id;
+
+  self->must_jump |= strcmp (self->log->epoch, bus->epoch) != 0;
+  for (HwAnswer at = { result, "commit" }; !self->must_jump && hw_answer_next (&at);)
+    self->must_jump = !publish_row (self, &at);
+  publish_sent (self);
+  /* The rows that this machine lacks are deleted. */
+  if (self->last_id == before && before < bus->last_id &&
+      (self->asked == HW_QUERY_FOLLOW || before + 1 < bus->first_id))
+    self->must_jump = TRUE;
+  self->is_behind |= self->last_id < bus->last_id;
+}
+
+static void
+update_log (HwMember *self, const SharedBus *bus, const PGresult *result)
+{
+  HwAnswer accepted = { result, "accepted" };
+  HwLog *log = self->log;
+
+  if (self->asked == HW_QUERY_APPEND && hw_answer_next (&accepted) && self->sent.length > 0)
+    self->sent_id = accepted.id;
+  else if (self->asked == HW_QUERY_APPEND)
+    answer_known_keys (self, result);
+  if (self->step == HW_MEMBER_GONE)
+    return;
+  if (self->asked == HW_QUERY_ENTER && self->must_jump)
+    jump (self, bus, result);
+  self->must_enter &= self->asked != HW_QUERY_ENTER;
+  if (find_difference (&log->options, &bus->options, &bus->options) != NULL)
+    {
+      log->options = bus->options;
+      save_locally (self);
+    }
+  if (g_str_equal (bus->state, "open"))
+    log->store_state = HW_STORE_OK;
+  hw_log_set_first (log, bus->first_id);
+  log->stored_bytes = bus->bytes;
+  log->stored_us = bus->first_us;
+  publish_rows (self, bus, result);
+}
+
+/* Another machine has closed the bus, or taken it out of the cluster. */
+static void
+close_bus (HwMember *self)
+{
+  g_autoptr (HwBus) bus = g_object_ref (self->log->bus);
+  g_autoptr (GError) error = hw_bus_new_closed_error (bus, " is closed");
+
+  g_message ("bus \"%s\" of the cluster is closed", self->log->name);
+  hw_bus_close (bus);
+  hw_member_end (self, error);
+}
+
+static gboolean
+go_on_importing (HwMember *self, const SharedBus *bus, GError **error)
+{
+  if (g_str_equal (bus->state, "imported"))
+    switch_locally (self);
+  else if (g_str_equal (bus->state, "importing"))
+    self->step = HW_MEMBER_IMPORTING;
+  else
+    g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+                         "the move took too long; try again");
+  return *error == NULL;
+}
+
+static gboolean
+take_result (HwMember *self, const PGresult *result, GError **error)
+{
+  SharedBus bus;
+
+  if (!read_bus (result, &bus))
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+                           "the table headway.bus is damaged");
+      return FALSE;
+    }
+  if (self->step == HW_MEMBER_ARRIVING || self->step == HW_MEMBER_IMPORTING)
+    return go_on_importing (self, &bus, error);
+  if (self->step == HW_MEMBER_CREATING && !check_options (self, &bus, error))
+    return FALSE;
+  update_log (self, &bus, result);
+  if (self->step == HW_MEMBER_CREATING)
+    self->step = HW_MEMBER_FOLLOWING;
+  else if (self->step == HW_MEMBER_SETTING || self->step == HW_MEMBER_ANNOUNCING)
+    end_change (self, NULL);
+  else if (self->step == HW_MEMBER_LEAVING)
+    {
+      hw_answer_load_records (result, self->log);
+      self->step = HW_MEMBER_DRAINING;
+    }
+  else if (self->step == HW_MEMBER_DRAINING && self->must_jump)
+    g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+                         "this machine was too far behind; try again");
+  else if (self->step == HW_MEMBER_FOLLOWING && g_str_equal (bus.state, "left") &&
+           self->sent_id == 0)
+    pause_bus (self, "another machine is moving the bus out of the cluster");
+  else if (self->step == HW_MEMBER_FOLLOWING && g_str_equal (bus.state, "closed") &&
+           self->last_id >= bus.last_id)
+    close_bus (self);
+  return *error == NULL;
+}
+
+void
+hw_member_take_answer (HwMember *self, const PGresult *result, const GError *refusal)
+{
+  g_autoptr (GError) error = NULL;
+
+  /* The member has given up the step that asked. */
+  if (self->step != self->asked_in)
+    return;
+  if (self->step == HW_MEMBER_DISCARDING)
+    self->step = HW_MEMBER_GONE;
+  else if (refusal != NULL || !take_result (self, result, &error))
+    {
+      const GError *cause = refusal != NULL ? refusal : error;
+
+      if (self->step == HW_MEMBER_FOLLOWING)
+        pause_bus (self, cause->message);
+      hw_member_interrupt (self, cause);
+    }
+}

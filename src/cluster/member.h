@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "cluster/query.h"
+#include "engine/engine.h"
+#include "store/turns.h"
+
+G_BEGIN_DECLS
+
+/* All members of one machine share this. The cluster owns it. */
+typedef struct
+{
+  HwEngine *engine; /* borrowed */
+  HwStore *local;   /* owned: remembers which buses this machine takes part in */
+  HwTurns turns;    /* batches that are not sent yet */
+  GSource *work;    /* owned: its dispatch asks the members for the next query */
+} HwMachine;
+
+typedef enum
+{
+  HW_MEMBER_CREATING,  /* makes the log, or joins it */
+  HW_MEMBER_FOLLOWING, /* appends own events, and publishes those of all machines */
+
+  /* The steps of a change of storage (decision 116). */
+  HW_MEMBER_SETTING,    /* gives the log other retention */
+  HW_MEMBER_ARRIVING,   /* makes the log of a bus that moves in */
+  HW_MEMBER_IMPORTING,  /* copies its events there */
+  HW_MEMBER_LEAVING,    /* stops the log for all other machines */
+  HW_MEMBER_DRAINING,   /* publishes its last events */
+  HW_MEMBER_SWITCHING,  /* waits for the local store, whose commit decides where the bus is */
+  HW_MEMBER_ANNOUNCING, /* opens the log of a bus that has moved in */
+  HW_MEMBER_DISCARDING, /* lets the database delete the log */
+
+  HW_MEMBER_GONE,
+} HwMemberStep;
+
+/**
+ * HwMember:
+ *
+ * This machine's part in one bus of the cluster. A member says which query it needs next, and
+ * applies the answer to its log (decision 113). Counted by references; only member.c changes it.
+ */
+typedef struct
+{
+  HwMachine *machine; /* borrowed, outlives the last step */
+  HwLog *log;         /* owned */
+  HwMemberStep step;
+  HwQueryKind asked;     /* the last query */
+  HwMemberStep asked_in; /* the step that has sent it */
+  gint64 paused_until_us;
+
+  guint64 last_id;     /* the bus has got the events up to this id */
+  guint64 checksum;    /* of the row that ends there; 0: unknown */
+  guint64 saved_id;    /* the last id that the local store knows */
+  gsize unpublished;   /* weight of other machines' events that still wait in the bus */
+  gboolean is_behind;  /* the database has news */
+  gboolean must_enter; /* the connection is new */
+  gboolean must_jump;  /* to the end of the log, because the rows up to there cannot be followed */
+
+  /* The batches of one append. They are sent again until the database has answered. */
+  GQueue sent;  /* HwTurnsEntry (owned) */
+  char *sender; /* owned: names the append, with `sequence` */
+  guint64 sequence;
+  guint64 sent_id; /* of its first event; 0: not accepted yet */
+  guint64 sent_checksum;
+
+  /* A change of storage. */
+  HwBusOptions options;
+  HwStoreDone done;   /* nullable: none is under way */
+  gpointer user_data; /* borrowed */
+  HwLogReader reader;
+  guint64 next_id; /* to import */
+} HwMember;
+
+HwMember *hw_member_new (HwMachine *machine, HwLog *log, HwMemberStep step);
+void hw_member_unref (HwMember *self);
+
+/* As HwStoreInterface.change(). */
+void hw_member_change (HwMember *self,
+                       const HwBusOptions *options,
+                       HwStoreDone done,
+                       gpointer user_data);
+
+/* Returns: (transfer full) (nullable): the query to send now. */
+HwQuery *hw_member_ask (HwMember *self);
+/* As HwLinkClass.answered(). */
+void hw_member_take_answer (HwMember *self, const PGresult *result, const GError *refusal);
+/* The database has the log up to @last_id. */
+void hw_member_hear (HwMember *self, guint64 last_id);
+/* Saves the last id locally, so that a start after a crash notices a database that is older. */
+void hw_member_save (HwMember *self);
+
+/* Gives up a creation or a change of storage with @error. Publishes go on waiting. */
+void hw_member_interrupt (HwMember *self, const GError *error);
+/* Refuses the batches that are sent, if one of them has waited since @queued_us or longer. */
+void hw_member_refuse (HwMember *self, gint64 queued_us, const GError *error);
+/* Refuses all that waits, and asks nothing any more. */
+void hw_member_end (HwMember *self, const GError *error);
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwMember, hw_member_unref)
+
+G_END_DECLS

@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Buses whose log is in PostgreSQL, shared by several machines.
+schema_text = import('fs').read('schema.sql').replace('"', '\\"').replace('\n', '\\n')
+configure_file(output: 'schema-text.h', configuration: {'SCHEMA_TEXT': '"' + schema_text + '"'})
+install_data('schema.sql', install_dir: datadir / 'headway')
+
+cluster_lib = static_library('headway-cluster', files(
+    'connect.c',
+    'link.c',
+    'member.c',
+    'postgresql.c',
+    'query.c',
+  ),
+  include_directories: [root_inc, src_inc],
+  # Our limits.h and error.h must not hide those of the system.
+  implicit_include_directories: false,
+  dependencies: [store_dep, libpq_dep],
+)
+cluster_dep = declare_dependency(link_with: cluster_lib)

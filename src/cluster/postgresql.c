@@ -1,0 +1,603 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cluster/postgresql.h"
+
+#include "base/error.h"
+#include "cluster/link.h"
+#include "cluster/member.h"
+#include "store/reads.h"
+
+#include <string.h>
+
+/* The cluster looks after deadlines, and tries to connect again, at this interval. */
+#define TICK_MS 200
+
+/* A publish waits this long for the database (decision 114). */
+#define WAIT_US (15 * G_USEC_PER_SEC)
+
+/* A database that answers nothing for this long counts as away. The engine waits longer for a new
+ * bus, so `create` gets the message from here. */
+#define SILENCE_US (4 * G_USEC_PER_SEC)
+
+/* The kernel of a server that hangs keeps the connection alive, while another may have taken over.
+ */
+#define HANG_US (20 * G_USEC_PER_SEC)
+
+/* The cluster asks for news at this interval, in case it has missed a notification. */
+#define LOOK_US (30 * G_USEC_PER_SEC)
+
+/* Members save their last ids at this interval. */
+#define SAVE_US G_USEC_PER_SEC
+
+/* A read may be what breaks each connection. So publishers get this time before it is repeated. */
+#define REREAD_US G_USEC_PER_SEC
+
+/* Marks the ids of own reads, which those of the local store never have. */
+#define OWN_READ 0x80000000u
+
+struct _HwCluster
+{
+  GObject parent_instance;
+
+  char *address;       /* owned */
+  char *password_file; /* owned */
+  HwMachine machine;
+  HwLink *link;        /* owned */
+  GQueue members;      /* HwMember (owned), in turn */
+  GHashTable *by_name; /* owned: name of the bus → the newest of them (borrowed) */
+  HwReads reads;
+  HwQueryKind asked; /* the last query on this connection, or HW_N_QUERIES */
+  HwMember *asker;   /* owned, nullable: waits for its answer */
+  GError *trouble;   /* owned, nullable: why the database is away */
+  gint64 next_look_us;
+  gint64 next_read_us;
+  gint64 next_save_us;
+  guint tick_id;
+};
+
+static void store_iface_init (HwStoreInterface *iface);
+
+G_DEFINE_FINAL_TYPE_WITH_CODE (HwCluster,
+                               hw_cluster,
+                               G_TYPE_OBJECT,
+                               G_IMPLEMENT_INTERFACE (HW_TYPE_STORE, store_iface_init))
+
+static void
+wake (HwCluster *self)
+{
+  g_source_set_ready_time (self->machine.work, 0);
+}
+
+/* @cause: (nullable): NULL if the database is there. */
+static void
+set_trouble (HwCluster *self, const char *cause)
+{
+  if (cause != NULL && self->trouble == NULL)
+    g_warning ("buses of the cluster cannot publish: %s (cluster_away)", cause);
+  if (cause == NULL && self->trouble != NULL && self->members.length > 0)
+    g_message ("buses of the cluster can publish again");
+  g_clear_error (&self->trouble);
+  if (cause != NULL)
+    self->trouble = hw_error_new_unstored (HW_STORE_AWAY, cause);
+  hw_metrics_set (self->machine.engine->metrics, HW_METRIC_STORE_STATE + HW_STORE_AWAY,
+                  cause != NULL ? 1 : 0);
+  for (GList *at = self->members.head; at != NULL; at = at->next)
+    {
+      HwLog *log = ((HwMember *) at->data)->log;
+
+      if (log->options.storage == HW_STORAGE_CLUSTER)
+        log->store_state = cause != NULL ? HW_STORE_AWAY : HW_STORE_OK;
+    }
+}
+
+/* --- The next query -------------------------------------------------------------------------- */
+
+/* A read that a lost connection has interrupted is still the current one. */
+static HwQuery *
+ask_read (HwCluster *self)
+{
+  const HwRead *read;
+  HwQuery *query;
+
+  hw_reads_begin (&self->reads);
+  read = self->reads.current;
+  if (read == NULL || g_get_monotonic_time () < self->next_read_us)
+    return NULL;
+  query = hw_query_new (HW_QUERY_READ, read->log);
+  hw_query_add_number (query, read->after);
+  hw_query_add_number (query, G_MAXINT64);
+  hw_query_add_number (query, read->max_bytes);
+  return query;
+}
+
+static HwQuery *
+ask_members (HwCluster *self)
+{
+  for (guint n = self->members.length; n > 0; n--)
+    {
+      HwMember *member = g_queue_peek_head (&self->members);
+      HwQuery *query;
+
+      g_queue_push_tail_link (&self->members, g_queue_pop_head_link (&self->members));
+      query = hw_member_ask (member);
+      if (query == NULL)
+        continue;
+      self->asker = g_rc_box_acquire (member);
+      return query;
+    }
+  return NULL;
+}
+
+/* Reads and members take turns, so that far replays hold up no publisher. */
+static HwQuery *
+choose_query (HwCluster *self)
+{
+  HwQuery *query = NULL;
+
+  if (g_get_monotonic_time () >= self->next_look_us)
+    {
+      self->next_look_us = g_get_monotonic_time () + LOOK_US;
+      return hw_query_new (HW_QUERY_LOOK, NULL);
+    }
+  if (self->asked != HW_QUERY_READ)
+    query = ask_read (self);
+  if (query == NULL)
+    query = ask_members (self);
+  return query != NULL ? query : ask_read (self);
+}
+
+static gboolean
+send_next (GSource *source, GSourceFunc unused, gpointer user_data)
+{
+  HwCluster *self = user_data;
+  g_autoptr (HwQuery) query = NULL;
+
+  g_source_set_ready_time (source, -1);
+  if (hw_link_is_free (self->link) && (query = choose_query (self)) != NULL)
+    {
+      self->asked = query->kind;
+      hw_link_send (self->link, query);
+    }
+  return G_SOURCE_CONTINUE;
+}
+
+/* --- The link -------------------------------------------------------------------------------- */
+
+static void
+hear (HwCluster *self, const char *name, guint64 last_id)
+{
+  HwMember *member = g_hash_table_lookup (self->by_name, name);
+
+  if (member != NULL)
+    hw_member_hear (member, last_id);
+}
+
+static void
+on_notified (gpointer self, const char *text)
+{
+  g_autofree char *name = g_strndup (text, strcspn (text, " "));
+  const char *id = text + strlen (name);
+
+  hear (self, name, *id != '\0' ? g_ascii_strtoull (id, NULL, 10) : G_MAXUINT64);
+}
+
+/* The reader gets the rows up to the first hole. */
+static void
+take_read (HwCluster *self, const PGresult *result)
+{
+  HwRead *read = self->reads.current;
+  guint64 last_id = 0;
+
+  for (HwAnswer at = { result, "commit" }; hw_answer_next (&at);)
+    {
+      const HwRow *row = hw_answer_take_row (&at, read->rows);
+
+      if (row != NULL && read->rows->len > 1 && row->last_id - row->count != last_id)
+        g_array_set_size (read->rows, read->rows->len - 1);
+      else if (row != NULL || read->rows->len == 0)
+        last_id = at.id;
+    }
+  /* The read goes on behind rows that are all damaged. */
+  if (read->rows->len == 0 && last_id > 0)
+    read->after = last_id;
+  else
+    hw_reads_finish (&self->reads);
+}
+
+static void
+on_answered (gpointer data, const PGresult *result, const GError *refusal)
+{
+  HwCluster *self = data;
+  g_autoptr (HwMember) asker = g_steal_pointer (&self->asker);
+
+  if (self->trouble != NULL && asker != NULL)
+    set_trouble (self, NULL);
+  if (asker != NULL)
+    hw_member_take_answer (asker, result, refusal);
+  else if (self->asked == HW_QUERY_READ)
+    take_read (self, result);
+  else
+    for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
+      hear (self, at.text, at.id);
+  wake (self);
+}
+
+static void
+on_connected (gpointer self)
+{
+  wake (self);
+}
+
+static void
+interrupt (HwCluster *self, const char *cause)
+{
+  set_trouble (self, cause);
+  for (GList *at = self->members.head; at != NULL; at = at->next)
+    hw_member_interrupt (at->data, self->trouble);
+}
+
+static void
+on_lost (gpointer data, const GError *cause)
+{
+  HwCluster *self = data;
+
+  g_clear_pointer (&self->asker, hw_member_unref);
+  if (self->asked == HW_QUERY_READ)
+    self->next_read_us = g_get_monotonic_time () + REREAD_US;
+  self->asked = HW_N_QUERIES;
+  interrupt (self, cause->message);
+}
+
+static const HwLinkClass link_class = { on_connected, on_answered, on_notified, on_lost };
+
+static void
+disconnect (HwCluster *self)
+{
+  hw_link_close (self->link);
+  g_clear_pointer (&self->asker, hw_member_unref);
+}
+
+static void
+ensure_link (HwCluster *self)
+{
+  if (*self->address != '\0')
+    hw_link_open (self->link, self->address, self->password_file);
+  else
+    interrupt (self, "the setting cluster is empty");
+}
+
+/* --- Deadlines ------------------------------------------------------------------------------- */
+
+static void
+remove_gone (HwCluster *self)
+{
+  for (GList *at = self->members.head, *next; at != NULL; at = next)
+    {
+      HwMember *member = at->data;
+
+      next = at->next;
+      if (member->step != HW_MEMBER_GONE)
+        continue;
+      if (g_hash_table_lookup (self->by_name, member->log->name) == member)
+        g_hash_table_remove (self->by_name, member->log->name);
+      g_queue_delete_link (&self->members, at);
+      hw_member_unref (member);
+    }
+}
+
+static void
+refuse_overdue (HwCluster *self)
+{
+  gint64 queued_us = g_get_monotonic_time () - WAIT_US;
+
+  for (GList *at = self->members.head; at != NULL; at = at->next)
+    hw_member_refuse (at->data, queued_us, self->trouble);
+  hw_turns_refuse (&self->machine.turns, queued_us, self->trouble);
+}
+
+static void
+save_members (HwCluster *self)
+{
+  if (g_get_monotonic_time () < self->next_save_us)
+    return;
+  self->next_save_us = g_get_monotonic_time () + SAVE_US;
+  for (GList *at = self->members.head; at != NULL; at = at->next)
+    hw_member_save (at->data);
+}
+
+static gboolean
+on_tick (gpointer user_data)
+{
+  HwCluster *self = user_data;
+
+  remove_gone (self);
+  if (self->members.length == 0 && self->reads.current == NULL && self->reads.waiting.length == 0)
+    {
+      disconnect (self);
+      set_trouble (self, NULL);
+      self->tick_id = 0;
+      return G_SOURCE_REMOVE;
+    }
+  if (hw_link_get_wait_us (self->link) >= SILENCE_US)
+    interrupt (self, "the database in the setting cluster does not answer; it may wait for a "
+                     "server in its synchronous_standby_names");
+  if (hw_link_get_wait_us (self->link) >= HANG_US)
+    disconnect (self);
+  if (self->trouble != NULL)
+    refuse_overdue (self);
+  save_members (self);
+  ensure_link (self);
+  wake (self);
+  return G_SOURCE_CONTINUE;
+}
+
+/* A machine without a bus of the cluster has neither a timer nor a connection. */
+static void
+activate (HwCluster *self)
+{
+  wake (self);
+  if (self->tick_id != 0)
+    return;
+  self->next_look_us = 0;
+  self->tick_id = g_timeout_add (TICK_MS, on_tick, self);
+  if (*self->address != '\0')
+    ensure_link (self);
+}
+
+static HwMember *
+add_member (HwCluster *self, HwLog *log, HwMemberStep step)
+{
+  HwMember *member = hw_member_new (&self->machine, log, step);
+
+  g_queue_push_tail (&self->members, member);
+  g_hash_table_replace (self->by_name, log->name, member);
+  activate (self);
+  return member;
+}
+
+/* --- HwStore --------------------------------------------------------------------------------- */
+
+static HwStore *
+get_local (HwStore *store)
+{
+  return HW_CLUSTER (store)->machine.local;
+}
+
+/* Returns: (nullable): NULL if @log is not in the cluster. */
+static HwMember *
+find_member (HwCluster *self, const HwLog *log)
+{
+  HwMember *member = g_hash_table_lookup (self->by_name, log->name);
+
+  return member != NULL && member->log == log && member->step < HW_MEMBER_DISCARDING ? member
+                                                                                     : NULL;
+}
+
+static gboolean
+store_check (HwStore *store, const HwBusOptions *options, GError **error)
+{
+  if (options->storage != HW_STORAGE_CLUSTER || *HW_CLUSTER (store)->address != '\0')
+    return TRUE;
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+                       "storage \"cluster\" needs a database in the setting cluster");
+  return FALSE;
+}
+
+static guint64
+store_get_mark (HwStore *store, const char *name)
+{
+  return hw_store_get_mark (get_local (store), name);
+}
+
+static void
+store_reserve (HwStore *store, HwLog *log, guint64 up_to)
+{
+  if (log->options.storage == HW_STORAGE_CLUSTER)
+    add_member (HW_CLUSTER (store), log, HW_MEMBER_CREATING);
+  else
+    HW_STORE_GET_IFACE (get_local (store))->reserve (get_local (store), log, up_to);
+}
+
+static gboolean
+store_append (HwStore *store, HwLog *log, HwBatch *batch, GError **error)
+{
+  HwCluster *self = HW_CLUSTER (store);
+
+  if (log->options.storage != HW_STORAGE_CLUSTER)
+    return hw_store_append (self->machine.local, log, batch, error);
+  if (batch->is_seed)
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+                           "a bus of the cluster takes no seed events");
+      return FALSE;
+    }
+  if (hw_link_is_free (self->link))
+    wake (self);
+  return hw_turns_push (&self->machine.turns, log, batch, error);
+}
+
+static guint
+store_read (HwStore *store,
+            HwLog *log,
+            guint64 after,
+            gsize max_bytes,
+            HwStoreReadDone done,
+            gpointer user_data)
+{
+  HwCluster *self = HW_CLUSTER (store);
+
+  if (log->options.storage != HW_STORAGE_CLUSTER)
+    return hw_store_read (self->machine.local, log, after, max_bytes, done, user_data);
+  if (self->machine.engine != NULL)
+    activate (self);
+  return OWN_READ |
+         hw_reads_add (&self->reads, &(HwRead){ log, 0, after, max_bytes, done, user_data });
+}
+
+static void
+store_cancel (HwStore *store, guint read)
+{
+  if ((read & OWN_READ) != 0)
+    hw_reads_cancel (&HW_CLUSTER (store)->reads, read & ~OWN_READ);
+  else
+    hw_store_cancel (get_local (store), read);
+}
+
+static void
+store_change (
+  HwStore *store, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data)
+{
+  HwCluster *self = HW_CLUSTER (store);
+  HwMember *member = find_member (self, log);
+
+  if (member == NULL && options->storage == HW_STORAGE_CLUSTER)
+    member = add_member (self, log, HW_MEMBER_ARRIVING);
+  if (member != NULL)
+    hw_member_change (member, options, done, user_data);
+  else
+    HW_STORE_GET_IFACE (self->machine.local)
+      ->change (self->machine.local, log, options, done, user_data);
+}
+
+static void
+store_save_snapshot (HwStore *store, HwLog *log)
+{
+  HW_STORE_GET_IFACE (get_local (store))->save_snapshot (get_local (store), log);
+}
+
+static gboolean
+store_back_up (HwStore *store, int fd, HwStoreDone done, gpointer user_data, GError **error)
+{
+  return HW_STORE_GET_IFACE (get_local (store))
+    ->back_up (get_local (store), fd, done, user_data, error);
+}
+
+static void
+store_forget (HwStore *store, HwLog *log)
+{
+  HwMember *member = find_member (HW_CLUSTER (store), log);
+  g_autoptr (GError) error = hw_bus_new_closed_error (log->bus, " is closed");
+
+  if (member != NULL)
+    hw_member_end (member, error);
+  hw_store_forget (get_local (store), log);
+}
+
+static void
+store_iface_init (HwStoreInterface *iface)
+{
+  iface->check = store_check;
+  iface->get_mark = store_get_mark;
+  iface->reserve = store_reserve;
+  iface->append = store_append;
+  iface->read = store_read;
+  iface->cancel = store_cancel;
+  iface->change = store_change;
+  iface->save_snapshot = store_save_snapshot;
+  iface->back_up = store_back_up;
+  iface->forget = store_forget;
+}
+
+/* --- Start and end --------------------------------------------------------------------------- */
+
+void
+hw_cluster_configure (HwCluster *self, const char *address, const char *password_file)
+{
+  if (g_strcmp0 (address, self->address) == 0 &&
+      g_strcmp0 (password_file, self->password_file) == 0)
+    return;
+  g_free (self->address);
+  g_free (self->password_file);
+  self->address = g_strdup (address);
+  self->password_file = g_strdup (password_file);
+  disconnect (self);
+  if (self->members.length > 0)
+    interrupt (self, "the setting cluster has changed");
+}
+
+void
+hw_cluster_start (HwCluster *self, HwEngine *engine)
+{
+  g_autoptr (GPtrArray) buses = hw_engine_list_all (engine);
+  g_autoptr (GPtrArray) logs = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_log_unref);
+
+  self->machine.engine = engine;
+  for (guint i = 0; i < buses->len; i++)
+    {
+      HwLog *log = ((HwBus *) g_ptr_array_index (buses, i))->log;
+
+      if (log->options.storage != HW_STORAGE_CLUSTER)
+        continue;
+      add_member (self, log, HW_MEMBER_FOLLOWING);
+      g_ptr_array_add (logs, hw_log_ref (log));
+    }
+  for (guint i = 0; i < logs->len; i++)
+    {
+      const HwLog *log = g_ptr_array_index (logs, i);
+
+      while (log->lacks_values && log->store_state == HW_STORE_OK)
+        g_main_context_iteration (NULL, TRUE);
+    }
+}
+
+void
+hw_cluster_close (HwCluster *self)
+{
+  g_autoptr (GError) error = hw_error_new_stopping ();
+
+  disconnect (self);
+  for (GList *at = self->members.head; at != NULL; at = at->next)
+    hw_member_end (at->data, error);
+  remove_gone (self);
+  g_clear_handle_id (&self->tick_id, g_source_remove);
+  self->machine.engine = NULL;
+}
+
+static void
+hw_cluster_finalize (GObject *object)
+{
+  HwCluster *self = HW_CLUSTER (object);
+
+  hw_cluster_close (self);
+  hw_link_free (self->link);
+  hw_reads_clear (&self->reads);
+  hw_turns_clear (&self->machine.turns);
+  g_source_destroy (self->machine.work);
+  g_source_unref (self->machine.work);
+  g_object_unref (self->machine.local);
+  g_hash_table_unref (self->by_name);
+  g_clear_error (&self->trouble);
+  g_free (self->address);
+  g_free (self->password_file);
+  G_OBJECT_CLASS (hw_cluster_parent_class)->finalize (object);
+}
+
+static void
+hw_cluster_class_init (HwClusterClass *klass)
+{
+  G_OBJECT_CLASS (klass)->finalize = hw_cluster_finalize;
+}
+
+static void
+hw_cluster_init (HwCluster *self)
+{
+  static GSourceFuncs funcs = { .dispatch = send_next };
+
+  self->link = hw_link_new (&link_class, self);
+  self->by_name = g_hash_table_new (g_str_hash, g_str_equal);
+  hw_turns_init (&self->machine.turns);
+  self->machine.work = g_source_new (&funcs, sizeof (GSource));
+  g_source_set_static_name (self->machine.work, "headway cluster queries");
+  g_source_set_callback (self->machine.work, NULL, self, NULL);
+  g_source_attach (self->machine.work, NULL);
+}
+
+HwCluster *
+hw_cluster_new (HwStore *local)
+{
+  HwCluster *self = g_object_new (HW_TYPE_CLUSTER, NULL);
+
+  self->machine.local = g_object_ref (local);
+  return self;
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/engine.h"
+
+G_BEGIN_DECLS
+
+#define HW_TYPE_CLUSTER (hw_cluster_get_type ())
+G_DECLARE_FINAL_TYPE (HwCluster, hw_cluster, HW, CLUSTER, GObject)
+
+/**
+ * HwCluster:
+ *
+ * The HwStore of buses whose log is in PostgreSQL (decision 112). The cluster stands in front of
+ * the local store, and passes all other buses on to that. The daemon owns it.
+ */
+
+HwCluster *hw_cluster_new (HwStore *local);
+
+/* Takes the settings `cluster` and `cluster-password-file`, which may be "". */
+void hw_cluster_configure (HwCluster *self, const char *address, const char *password_file);
+
+/* Takes over the buses of the cluster that @engine has restored. Runs the main loop until they are
+ * up to date, for a few seconds at most; during start only. @engine: borrowed until the close. */
+void hw_cluster_start (HwCluster *self, HwEngine *engine);
+/* Refuses all that waits, and disconnects. */
+void hw_cluster_close (HwCluster *self);
+
+G_END_DECLS

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cluster/query.h"
+
+#include "cluster/connect.h"
+
+#include <string.h>
+
+/* The database has a table for the records of each log, so their names lose this prefix. */
+#define PREFIX "log/0/"
+
+static const struct
+{
+  const char *function;
+  const char *arguments;
+} calls[HW_N_QUERIES] = {
+  [HW_QUERY_ENTER] = { "enter", "$1, $2, $3, $4, $5, $6, $7, $8, $9" },
+  [HW_QUERY_FOLLOW] = { "follow", "$1, $2, $3, $4" },
+  [HW_QUERY_APPEND] = { "append", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13" },
+  [HW_QUERY_CHANGE] = { "change", "$1, $2, $3, $4, $5" },
+  [HW_QUERY_READ] = { "read", "headway.find ($1, $2), $3, $4, $5" },
+  [HW_QUERY_LOOK] = { "look", "" },
+};
+
+enum
+{
+  COLUMN_KIND,
+  COLUMN_ID,
+  COLUMN_NUMBER,
+  COLUMN_TEXT,
+  COLUMN_ENVELOPES,
+  COLUMN_FACTS
+};
+
+/* schema.sql cuts the facts by this size. */
+G_STATIC_ASSERT (sizeof (HwEventFacts) == 16);
+
+guint32
+hw_query_compute_checksum (const HwRow *row)
+{
+  return hw_row_compute_checksum (&(HwRow){ .lines = row->lines, .facts = row->facts });
+}
+
+/* --- Calls ----------------------------------------------------------------------------------- */
+
+gboolean
+hw_query_prepare (PGconn *connection)
+{
+  for (guint i = 0; i < HW_N_QUERIES; i++)
+    {
+      g_autofree char *sql =
+        g_strdup_printf ("SELECT * FROM headway.%s (%s)", calls[i].function, calls[i].arguments);
+      g_autoptr (PGresult) result = PQprepare (connection, calls[i].function, sql, 0, NULL);
+
+      if (PQresultStatus (result) != PGRES_COMMAND_OK)
+        return FALSE;
+    }
+  return TRUE;
+}
+
+HwQuery *
+hw_query_new (HwQueryKind kind, const HwLog *log)
+{
+  HwQuery *self = g_new0 (HwQuery, 1);
+
+  self->kind = kind;
+  if (log != NULL)
+    {
+      hw_query_add (self, log->name);
+      hw_query_add (self, log->epoch);
+    }
+  return self;
+}
+
+void
+hw_query_free (HwQuery *self)
+{
+  while (self->n > 0)
+    g_free (self->values[--self->n]);
+  g_free (self);
+}
+
+void
+hw_query_add (HwQuery *self, const char *text)
+{
+  self->values[self->n++] = g_strdup (text);
+}
+
+void
+hw_query_add_number (HwQuery *self, guint64 number)
+{
+  self->values[self->n++] = g_strdup_printf ("%" G_GUINT64_FORMAT, number);
+}
+
+void
+hw_query_add_options (HwQuery *self, const HwBusOptions *options)
+{
+  self->values[self->n++] = hw_bus_options_to_text (options);
+}
+
+/* @value: (transfer full). */
+static void
+add_string (HwQuery *self, GString *value, gboolean is_binary)
+{
+  self->lengths[self->n] = (int) value->len;
+  self->is_binary[self->n] = is_binary;
+  self->values[self->n++] = g_string_free (value, FALSE);
+}
+
+static void
+add_records (HwQuery *self, HwRecords *records)
+{
+  GString *json = g_string_new ("{");
+
+  for (HwRecordIter at = { records, PREFIX }; hw_record_iter_next (&at);)
+    {
+      if (json->len > 1)
+        g_string_append_c (json, ',');
+      hw_json_append_string (json, at.name, strlen (at.name));
+      g_string_append (json, at.text != NULL ? ":" : ":null");
+      if (at.text != NULL)
+        hw_json_append_string (json, at.text, strlen (at.text));
+    }
+  add_string (self, g_string_append_c (json, '}'), FALSE);
+}
+
+void
+hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records)
+{
+  GString *layout = g_string_new ("{");
+  GString *lines = g_string_new (NULL);
+  GString *facts = g_string_new (NULL);
+
+  for (guint i = 0; i < rows->len; i++)
+    {
+      const HwRow *row = &g_array_index (rows, HwRow, i);
+
+      g_string_append_printf (layout,
+                              "%s%" G_GUINT64_FORMAT ",%" G_GUINT64_FORMAT ",%" G_GINT64_FORMAT
+                              ",%u,%" G_GSIZE_FORMAT,
+                              i > 0 ? "," : "", row->last_id, row->count, row->time_us,
+                              hw_query_compute_checksum (row), row->lines->len);
+      g_string_append_len (lines, row->lines->str, (gssize) row->lines->len);
+      g_string_append_len (facts, row->facts->str, (gssize) row->facts->len);
+    }
+  add_string (self, g_string_append_c (layout, '}'), FALSE);
+  add_string (self, lines, TRUE);
+  add_string (self, facts, TRUE);
+  add_records (self, records);
+}
+
+gboolean
+hw_query_send (const HwQuery *self, PGconn *connection)
+{
+  return PQsendQueryPrepared (connection, calls[self->kind].function, self->n,
+                              (const char *const *) self->values, self->lengths, self->is_binary,
+                              TRUE);
+}
+
+/* --- Answers --------------------------------------------------------------------------------- */
+
+static guint64
+get_number (const PGresult *result, int row, int column)
+{
+  guint64 number = 0;
+
+  if (PQgetlength (result, row, column) == sizeof number)
+    memcpy (&number, PQgetvalue (result, row, column), sizeof number);
+  return GUINT64_FROM_BE (number);
+}
+
+static GString *
+copy_bytes (const HwAnswer *self, int column)
+{
+  return g_string_new_len (PQgetvalue (self->result, self->next - 1, column),
+                           PQgetlength (self->result, self->next - 1, column));
+}
+
+gboolean
+hw_answer_next (HwAnswer *self)
+{
+  while (self->next < PQntuples (self->result))
+    {
+      int row = self->next++;
+
+      if (strcmp (PQgetvalue (self->result, row, COLUMN_KIND), self->kind) != 0)
+        continue;
+      self->id = get_number (self->result, row, COLUMN_ID);
+      self->number = get_number (self->result, row, COLUMN_NUMBER);
+      self->text = PQgetvalue (self->result, row, COLUMN_TEXT);
+      return TRUE;
+    }
+  return FALSE;
+}
+
+HwRow *
+hw_answer_take_row (const HwAnswer *self, GArray *rows)
+{
+  HwRow row = { .last_id = self->id,
+                .lines = copy_bytes (self, COLUMN_ENVELOPES),
+                .facts = copy_bytes (self, COLUMN_FACTS) };
+
+  row.count = row.facts->len / sizeof (HwEventFacts);
+  g_array_append_val (rows, row);
+  if (hw_query_compute_checksum (&row) == self->number)
+    return &g_array_index (rows, HwRow, rows->len - 1);
+  g_array_set_size (rows, rows->len - 1);
+  return NULL;
+}
+
+void
+hw_answer_load_records (const PGresult *result, HwLog *log)
+{
+  g_autoptr (HwRecords) records = hw_records_new ();
+
+  for (HwAnswer at = { result, "record" }; hw_answer_next (&at);)
+    hw_records_put (records, g_string_free (copy_bytes (&at, COLUMN_ENVELOPES), FALSE), PREFIX "%s",
+                    at.text);
+  hw_log_records_load (&(HwLogRecords){ records, 0 }, log);
+}

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "store/rows.h"
+
+#include <libpq-fe.h>
+
+G_BEGIN_DECLS
+
+/* The calls of the functions in schema.sql, and their answers, as libpq takes and gives them. */
+
+typedef enum
+{
+  HW_QUERY_ENTER,
+  HW_QUERY_FOLLOW,
+  HW_QUERY_APPEND,
+  HW_QUERY_CHANGE,
+  HW_QUERY_READ,
+  HW_QUERY_LOOK,
+  HW_N_QUERIES
+} HwQueryKind;
+
+#define HW_QUERY_ARGUMENTS_MAX 13
+
+typedef struct
+{
+  HwQueryKind kind;
+  int n;
+  char *values[HW_QUERY_ARGUMENTS_MAX]; /* owned */
+  int lengths[HW_QUERY_ARGUMENTS_MAX];
+  int is_binary[HW_QUERY_ARGUMENTS_MAX];
+} HwQuery;
+
+/* The checksum covers no ids, because the database assigns them later. */
+guint32 hw_query_compute_checksum (const HwRow *row);
+
+/* Prepares all kinds on a new connection. Blocks. */
+gboolean hw_query_prepare (PGconn *connection);
+
+/* @log: (nullable): its name and epoch are the first arguments. */
+HwQuery *hw_query_new (HwQueryKind kind, const HwLog *log);
+void hw_query_free (HwQuery *self);
+void hw_query_add (HwQuery *self, const char *text);
+void hw_query_add_number (HwQuery *self, guint64 number);
+void hw_query_add_options (HwQuery *self, const HwBusOptions *options);
+/* Adds the arguments `layout` to `records` of headway.append(). @records: of log number 0. */
+void hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records);
+gboolean hw_query_send (const HwQuery *self, PGconn *connection);
+
+/* Walks over the rows of one kind; see the type headway.answer. */
+typedef struct
+{
+  const PGresult *result; /* borrowed */
+  const char *kind;       /* borrowed */
+  guint64 id;
+  guint64 number;
+  const char *text;
+  int next;
+} HwAnswer;
+
+/* Precondition: before the first call only `result` and `kind` are set. */
+gboolean hw_answer_next (HwAnswer *self);
+/* Appends the row of kind `commit` to @rows. Returns: (transfer none): NULL if it is damaged. */
+HwRow *hw_answer_take_row (const HwAnswer *self, GArray *rows);
+/* Gives the rows of kind `record` to @log. */
+void hw_answer_load_records (const PGresult *result, HwLog *log);
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwQuery, hw_query_free)
+
+G_END_DECLS

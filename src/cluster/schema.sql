@@ -1,0 +1,354 @@
+-- SPDX-License-Identifier: LGPL-2.1-or-later
+-- The logs of buses with storage=cluster. Each request of headwayd is one call of a function below.
+-- So a machine that is cut off never holds a lock while others wait for its next statement.
+
+CREATE SCHEMA IF NOT EXISTS headway;
+
+-- A bus is `open`, or:
+--   importing  a machine copies its own log in
+--   imported   the copy is complete, and that machine is about to use it
+--   left       the machine `holder` copies the log out; all others wait, because it may give up
+--   closed     for good; the row stays, because the next bus of that name counts on from `last`
+CREATE TABLE headway.bus (
+  number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+  name text NOT NULL,
+  state text NOT NULL,
+  epochs text[] NOT NULL,                -- the present one first
+  options text NOT NULL,
+  start bigint NOT NULL,                 -- the last id when the present epoch began
+  first bigint NOT NULL,
+  last bigint NOT NULL,
+  first_total bigint NOT NULL DEFAULT 0, -- bytes of all envelopes in front of `first`
+  total bigint NOT NULL DEFAULT 0,       -- and up to `last`
+  first_time bigint NOT NULL DEFAULT 0,
+  holder text,
+  touched timestamptz NOT NULL DEFAULT now()
+) WITH (fillfactor = 20);
+CREATE INDEX ON headway.bus (name);
+
+-- Events with consecutive ids up to `last`. Their envelopes have the id 0, because a machine writes
+-- them before the database gives out ids. Times are microseconds since 1970.
+CREATE TABLE headway.commit (
+  bus bigint, last bigint, count int, time bigint, first_total bigint, checksum bigint,
+  envelopes bytea, facts bytea,
+  PRIMARY KEY (bus, last)
+);
+ALTER TABLE headway.commit ALTER envelopes SET STORAGE EXTERNAL, ALTER facts SET STORAGE EXTERNAL;
+
+-- The keys of publishes, named `KEY PRINCIPAL`.
+CREATE TABLE headway.key (
+  bus bigint, name text, id bigint, time bigint, contents text, expires timestamptz,
+  PRIMARY KEY (bus, name)
+);
+CREATE INDEX ON headway.key (expires);
+
+CREATE TABLE headway.value (bus bigint, name text, text text, PRIMARY KEY (bus, name));
+
+-- The last append of each headwayd, so that it can send one again whose answer got lost.
+CREATE TABLE headway.sender (
+  bus bigint, name text, sequence bigint, first bigint, touched timestamptz,
+  PRIMARY KEY (bus, name)
+) WITH (fillfactor = 20);
+
+-- All functions answer with rows of this type.
+--   kind       id                 number       text
+--   bus        last id            first id     STATE EPOCH START BYTES FIRST_TIME OPTIONS
+--   commit     last id            checksum
+--   accepted   first id
+--   repeated   id it got before   place of the batch in the append
+--   reused                        place of the batch in the append
+--   record                                     name; `envelopes` has the text
+CREATE TYPE headway.answer AS (
+  kind text, id bigint, number bigint, text text, envelopes bytea, facts bytea
+);
+
+CREATE FUNCTION headway.version() RETURNS int RETURN 1;
+
+CREATE FUNCTION headway.say(kind text, id bigint, number bigint, text text = NULL, data text = NULL)
+RETURNS headway.answer STABLE
+RETURN (kind, id, number, text, convert_to(data, 'UTF8'), NULL)::headway.answer;
+
+CREATE FUNCTION headway.describe(b headway.bus) RETURNS headway.answer STABLE
+RETURN headway.say('bus', (b).last, (b).first, concat_ws(' ', (b).state, (b).epochs[1], (b).start,
+                   (b).total - (b).first_total, (b).first_time, (b).options));
+
+CREATE FUNCTION headway.option(options text, name text) RETURNS bigint IMMUTABLE
+RETURN split_part(split_part(options, ' ' || name || '=', 2), ' ', 1)::bigint;
+
+CREATE FUNCTION headway.find(bus_name text, epoch text) RETURNS bigint STABLE LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN (SELECT max(number) FILTER (WHERE epoch = ANY (epochs))
+          FROM headway.bus WHERE name = bus_name);
+END $$;
+
+-- Rows behind the id `after` and in front of `before`, up to about `bytes`.
+CREATE FUNCTION headway.read(log bigint, after bigint, before bigint, bytes bigint)
+RETURNS SETOF headway.answer STABLE LANGUAGE plpgsql AS $$
+DECLARE
+  c headway.commit;
+BEGIN
+  FOR c IN SELECT * FROM headway.commit
+           WHERE bus = log AND last > after AND last < before ORDER BY last LIMIT 1024 LOOP
+    RETURN NEXT ('commit', c.last, c.checksum, NULL, c.envelopes, c.facts)::headway.answer;
+    bytes := bytes - length(c.envelopes);
+    EXIT WHEN bytes <= 0;
+  END LOOP;
+END $$;
+
+-- The news of a bus for a machine that has it up to `after`.
+CREATE FUNCTION headway.follow(bus_name text, epoch text, after bigint, before bigint)
+RETURNS SETOF headway.answer STABLE LANGUAGE plpgsql AS $$
+DECLARE
+  log bigint := headway.find(bus_name, epoch);
+  b headway.bus;
+BEGIN
+  SELECT * INTO STRICT b FROM headway.bus WHERE number = log;
+  RETURN NEXT headway.describe(b);
+  RETURN QUERY SELECT * FROM headway.read(log, after, before, 1048576);
+END $$;
+
+-- Applies keep-bytes and keep-seconds. The caller has locked the bus, and saves the result.
+CREATE FUNCTION headway.trim(b headway.bus) RETURNS headway.bus LANGUAGE plpgsql AS $$
+DECLARE
+  keep bigint := headway.option(b.options, 'keep-bytes');
+  expired bigint := coalesce(
+    (extract(epoch FROM now()) - nullif(headway.option(b.options, 'keep-seconds'), 0)) * 1e6, 0);
+  c record;
+BEGIN
+  IF b.first > b.last OR (b.total - b.first_total <= keep AND b.first_time > expired) THEN
+    RETURN b;
+  END IF;
+  -- Removing a little more spares the next small commits this work.
+  SELECT last - count + 1 AS first, first_total, time INTO c FROM headway.commit
+  WHERE bus = b.number AND last >= b.first AND time > expired
+    AND b.total - first_total <= keep - 16384
+  ORDER BY last LIMIT 1;
+  DELETE FROM headway.commit
+  WHERE bus = b.number AND last >= b.first AND last < coalesce(c.first, b.last + 1);
+  b.first := coalesce(c.first, b.last + 1);
+  b.first_total := coalesce(c.first_total, b.total);
+  b.first_time := coalesce(c.time, 0);
+  RETURN b;
+END $$;
+
+-- Each function that locks a bus ends here, even if nothing has changed. Its commit then waits for
+-- the second server, which thereby has all that the answer tells.
+CREATE FUNCTION headway.save(b headway.bus) RETURNS headway.answer LANGUAGE plpgsql AS $$
+BEGIN
+  IF current_setting('synchronous_standby_names') = '' THEN
+    RAISE 'the database waits for no second server: set its synchronous_standby_names';
+  END IF;
+  b := headway.trim(b);
+  UPDATE headway.bus
+  SET state = b.state, epochs = b.epochs, options = b.options, start = b.start, first = b.first,
+      last = b.last, first_total = b.first_total, total = b.total, first_time = b.first_time,
+      holder = b.holder, touched = now()
+  WHERE number = b.number;
+  RETURN headway.describe(b);
+END $$;
+
+-- No machine has seen an id above the time in microseconds. The caller saves the result.
+CREATE FUNCTION headway.begin_epoch(b headway.bus, seen bigint)
+RETURNS headway.bus LANGUAGE plpgsql AS $$
+BEGIN
+  b.epochs := gen_random_uuid()::text || b.epochs;
+  b.last := greatest(seen, b.last, extract(epoch FROM now()) * 1e6);
+  b.start := b.last;
+  PERFORM pg_notify('headway', b.name);
+  RETURN b;
+END $$;
+
+-- An administrator calls this after he has restored a backup of the database.
+CREATE FUNCTION headway.restored() RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+  b headway.bus;
+BEGIN
+  FOR b IN SELECT * FROM headway.bus WHERE state = 'open' FOR UPDATE LOOP
+    PERFORM headway.save(headway.begin_epoch(b, 0));
+  END LOOP;
+END $$;
+
+-- A machine begins to use a bus. `purpose` is `create`, `import`, or `return` after a break. The
+-- machine has used the ids up to `seen`; `seen_checksum` is that of its last row, or 0.
+CREATE FUNCTION headway.enter(bus_name text, epoch text, purpose text, node text, wanted text,
+                              start_id bigint, seen bigint, seen_checksum bigint, with_values boolean)
+RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
+DECLARE
+  own bigint;
+  b headway.bus;
+  is_lost boolean;
+BEGIN
+  PERFORM pg_advisory_xact_lock(hashtext('headway'), hashtext(bus_name));
+  own := headway.find(bus_name, epoch);
+  UPDATE headway.bus SET state = 'closed'
+  WHERE purpose = 'import' AND number = own AND state <> 'open';
+  SELECT * INTO b FROM headway.bus
+  WHERE name = bus_name AND state <> 'closed' FOR UPDATE;
+
+  IF purpose = 'return' AND own IS NOT NULL THEN
+    -- The machine goes on with a move into the cluster, or gives up one out of it.
+    UPDATE headway.bus SET state = 'open' WHERE number = own AND holder = node
+      AND state IN ('imported', 'left');
+    PERFORM pg_notify('headway', bus_name) WHERE FOUND;
+    SELECT * INTO b FROM headway.bus WHERE number = own FOR UPDATE;
+  ELSIF b.number IS NULL THEN
+    IF purpose = 'create' THEN
+      SELECT greatest(seen, max(last)) INTO seen FROM headway.bus WHERE name = bus_name;
+      start_id := seen;
+    END IF;
+    INSERT INTO headway.bus (name, state, epochs, options, start, first, last, holder)
+    VALUES (bus_name, CASE purpose WHEN 'import' THEN 'importing' ELSE 'open' END, ARRAY[epoch],
+            wanted, start_id, seen + 1, seen, node)
+    RETURNING * INTO b;
+  ELSIF b.state <> 'open' THEN
+    RAISE 'the machine % has not finished moving bus "%"', b.holder, bus_name
+    USING ERRCODE = 'HW001';
+  ELSIF purpose = 'import' THEN
+    RAISE 'the cluster has another bus "%"; to join it, close this one and create it again', bus_name
+    USING ERRCODE = 'HW001';
+  END IF;
+
+  -- The log is shorter than the machine knows it, or was gone, or has other events at that id.
+  is_lost := seen > b.last OR (epoch = b.epochs[1] AND (own IS NULL OR (
+    seen_checksum <> 0 AND seen >= b.first AND NOT EXISTS (
+      SELECT FROM headway.commit WHERE bus = own AND last = seen AND checksum = seen_checksum))));
+  IF purpose = 'return' AND b.state = 'open' AND is_lost THEN
+    b := headway.begin_epoch(b, seen);
+  END IF;
+  RETURN NEXT headway.save(b);
+  RETURN QUERY SELECT a.* FROM headway.value v, headway.say('record', 0, 0, v.name, v.text) a
+               WHERE with_values AND v.bus = b.number;
+END $$;
+
+-- The keys among the records of an append: `KEY ID TIME CONTENTS PRINCIPAL`.
+CREATE FUNCTION headway.keys_of(records jsonb)
+RETURNS TABLE (name text, id bigint, "time" bigint, contents text) IMMUTABLE LANGUAGE sql AS $$
+  SELECT w[1] || ' ' || w[5], w[2]::bigint, w[3]::bigint, w[4]
+  FROM jsonb_each_text(records) r, string_to_array(r.value, ' ') w WHERE r.key LIKE 'key/%'
+$$;
+
+CREATE FUNCTION headway.put_records(log bigint, base bigint, records jsonb, key_seconds int)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  INSERT INTO headway.key
+  SELECT log, name, base + id, time, contents, now() + key_seconds * interval '1 s'
+  FROM headway.keys_of(records)
+  ON CONFLICT (bus, name) DO UPDATE SET id = excluded.id, time = excluded.time,
+    contents = excluded.contents, expires = excluded.expires;
+  DELETE FROM headway.value WHERE bus = log AND name = ANY (ARRAY(SELECT jsonb_object_keys(records)));
+  -- The envelope of a value begins with its id, which gets `base` added like all others.
+  INSERT INTO headway.value
+  SELECT log, r.key, '{"id":' || base + substr(split_part(r.value, ',', 1), 7)::bigint
+                     || substr(r.value, strpos(r.value, ','))
+  FROM jsonb_each_text(records) r WHERE r.key LIKE 'value/%' AND r.value IS NOT NULL;
+END $$;
+
+-- Appends events, all or none. Their ids count from 1 up to `n`, and the database adds its last id;
+-- in an import they are the real ones. `layout` cuts `lines` and `all_facts` into rows, with five
+-- numbers for each: last id, count, time, checksum, bytes.
+CREATE FUNCTION headway.append(bus_name text, epoch text, after bigint, sender_name text,
+                               sent bigint, n bigint, layout bigint[], lines bytea, all_facts bytea,
+                               records jsonb, key_seconds int, old_state text, new_state text)
+RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
+DECLARE
+  log bigint := headway.find(bus_name, epoch);
+  b headway.bus;
+  base bigint;
+  accepted bigint;
+  may_write boolean;
+  line_at int := 1;
+  fact_at int := 1;
+BEGIN
+  SELECT * INTO STRICT b FROM headway.bus WHERE number = log FOR UPDATE;
+  SELECT first INTO accepted FROM headway.sender
+  WHERE bus = log AND name = sender_name AND sequence >= sent;
+  may_write := accepted IS NULL AND b.state = old_state;
+  IF may_write AND records <> '{}' THEN
+    RETURN QUERY SELECT a.* FROM headway.keys_of(records) given,
+      LATERAL (SELECT * FROM headway.key WHERE bus = log AND name = given.name LIMIT 1) k,
+      headway.say(CASE k.contents WHEN given.contents THEN 'repeated' ELSE 'reused' END,
+                  k.id, given.id) a
+      WHERE k.expires > now();
+    may_write := NOT FOUND;
+  END IF;
+
+  IF may_write THEN
+    base := CASE b.state WHEN 'open' THEN b.last ELSE 0 END;
+    FOR i IN 1 .. cardinality(layout) BY 5 LOOP
+      INSERT INTO headway.commit
+      VALUES (log, base + layout[i], layout[i + 1], layout[i + 2], b.total, layout[i + 3],
+              substr(lines, line_at, layout[i + 4]::int),
+              substr(all_facts, fact_at, 16 * layout[i + 1]::int));
+      line_at := line_at + layout[i + 4];
+      fact_at := fact_at + 16 * layout[i + 1];
+      b.total := b.total + layout[i + 4] + layout[i + 1] * (length((base + n)::text) - 1);
+    END LOOP;
+    IF records <> '{}' THEN
+      PERFORM headway.put_records(log, base, records, key_seconds);
+    END IF;
+    accepted := b.last + 1;
+    b.last := base + n;
+    b.state := new_state;
+    INSERT INTO headway.sender VALUES (log, sender_name, sent, accepted, now())
+    ON CONFLICT (bus, name) DO UPDATE SET sequence = sent, first = accepted, touched = now();
+    PERFORM pg_notify('headway', bus_name || ' ' || b.last);
+  END IF;
+
+  IF accepted IS NOT NULL THEN
+    RETURN NEXT headway.say('accepted', accepted, 0);
+  END IF;
+  IF after + 1 < coalesce(accepted, b.last + 1) THEN
+    RETURN QUERY SELECT * FROM headway.read(log, after, coalesce(accepted, b.last + 1), 1048576);
+  END IF;
+  RETURN NEXT headway.save(b);
+END $$;
+
+-- Gives a bus other options or another state. A machine that takes the bus out gets its keys.
+CREATE FUNCTION headway.change(bus_name text, epoch text, node text, wanted text, new_state text)
+RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
+DECLARE
+  log bigint := headway.find(bus_name, epoch);
+  b headway.bus;
+BEGIN
+  SELECT * INTO b FROM headway.bus WHERE number = log FOR UPDATE;
+  IF (CASE new_state WHEN 'closed' THEN b.state <> 'open' AND b.holder = node
+                     ELSE b.state = 'open' END) IS NOT TRUE THEN
+    RAISE 'bus "%" is closed', bus_name USING ERRCODE = 'HW002';
+  END IF;
+  b.state := new_state;
+  b.holder := node;
+  b.options := CASE new_state WHEN 'open' THEN wanted ELSE b.options END;
+  PERFORM pg_notify('headway', bus_name);
+  RETURN NEXT headway.save(b);
+  RETURN QUERY SELECT a.* FROM
+    (SELECT * FROM headway.key WHERE new_state = 'left' AND bus = log AND expires > now()
+     ORDER BY id DESC LIMIT 65536) k,
+    headway.say('record', 0, 0, 'key/' || lpad(k.id::text, 16, '0'), concat_ws(' ',
+      split_part(k.name, ' ', 1), k.id, k.time, k.contents, split_part(k.name, ' ', 2))) a;
+END $$;
+
+-- Each machine calls this every 30 s, in case it has missed a notification: `text` is the name of a
+-- bus. The machine that gets the lock also deletes all that has expired.
+CREATE FUNCTION headway.look() RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
+DECLARE
+  b headway.bus;
+BEGIN
+  IF pg_try_advisory_xact_lock(hashtext('headway')) THEN
+    DELETE FROM headway.key WHERE ctid = ANY (ARRAY(
+      SELECT ctid FROM headway.key WHERE expires < now() FOR UPDATE SKIP LOCKED));
+    DELETE FROM headway.sender WHERE touched < now() - interval '1 day';
+    -- Other machines have a minute to read a closed bus to its end.
+    FOR b IN UPDATE headway.bus SET state = 'closed', first = last + 1, touched = 'infinity'
+             WHERE state IN ('closed', 'importing') AND touched < now() - interval '1 min'
+             RETURNING * LOOP
+      DELETE FROM headway.commit WHERE bus = b.number;
+      DELETE FROM headway.value WHERE bus = b.number;
+    END LOOP;
+    FOR b IN SELECT * FROM headway.bus WHERE state = 'open' AND first <= last
+             AND headway.option(options, 'keep-seconds') > 0 FOR UPDATE SKIP LOCKED LOOP
+      PERFORM headway.save(b);
+    END LOOP;
+  END IF;
+  RETURN QUERY SELECT a.* FROM headway.bus o, headway.say('bus', o.last, o.first, o.name) a
+               WHERE o.state = 'open';
+END $$;

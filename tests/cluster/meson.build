@@ -1,0 +1,25 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# These tests have a suite of their own, because they need a PostgreSQL server.
+foreach name : get_option('b_sanitize') == 'none' ? ['cluster', 'cluster-faults', 'cluster-docs'] : ['cluster']
+  test(name, python,
+    args: files('test-' + name + '.py'),
+    env: test_env,
+    depends: [headwayd_exe, headway_exe],
+    suite: 'cluster',
+    protocol: 'tap',
+    timeout: 300,
+    priority: 1,
+  )
+endforeach
+
+long_cluster_env = test_env
+long_cluster_env.set('HEADWAY_LONG', '1')
+test('cluster-faults-long', python,
+  args: files('test-cluster-faults.py'),
+  env: long_cluster_env,
+  depends: [headwayd_exe, headway_exe],
+  suite: 'long',
+  protocol: 'tap',
+  is_parallel: false,
+  timeout: 3600,
+)

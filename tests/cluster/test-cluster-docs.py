@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The commands of docs/cluster.md, with loopback addresses in the place of its servers.
+
+Environment: HEADWAYD, HEADWAY: the programs.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+
+sys.dont_write_bytecode = True
+from cluster_harness import Case, Machine, main, read_text  # noqa: E402
+from servers import AS_OWNER, NETWORK, PROGRAMS, make_folder, run  # noqa: E402
+
+SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
+
+
+class DocsTest(Case):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.files = make_folder()
+        cls.addClassCleanup(shutil.rmtree, cls.files)
+        page = read_text(f"{SOURCE}/docs/cluster.md").replace("192.0.2.", NETWORK).replace("/etc/headway", cls.files)
+        first, second, *cls.commands = re.findall(r"^```sh\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
+        cls.settings = page.partition("[headway]\n")[2].partition("```")[0]
+        cls.statements = re.findall(r"^```sql\n(.*)$", page, re.MULTILINE)
+        for name, commands in ("first", first), ("second", second):
+            cls.addClassCleanup(run, "pg_ctl", "stop", "--mode=immediate", "-D", f"{cls.files}/{name}", check=False)
+            subprocess.run(["sh", "-ec", commands], cwd=cls.files, env={"PATH": f"{PROGRAMS}:/usr/bin"}, check=True,
+                           stdout=subprocess.DEVNULL, **AS_OWNER)
+        # This commit waits for the second server.
+        cls.sql("CREATE USER clerk PASSWORD 'secret'")
+
+    @classmethod
+    def sql(cls, text: str, database: str = "postgres") -> None:
+        run("psql", "-Xqc", text, f"host={NETWORK}1 user=headway dbname={database} passfile={cls.files}/pgpass")
+
+    def refusal(self, settings: str) -> str:
+        return Machine(self, "a", settings).shell("! headway create jobs --storage=cluster 2>&1")
+
+    def test_the_commands_work(self) -> None:
+        a, b = (Machine(self, name, self.settings) for name in "ab")
+        outputs = [machine.shell(commands) for machine, commands in zip((a, b, a), self.commands, strict=True)]
+        self.assertRegex(outputs[1], r'1 .* new .*\{"print": "report.pdf"\}')
+        b.shell("headway create other --storage=cluster")
+        b.stop()
+        self.sql("".join(self.statements))
+        b.start()
+        self.assertGreater(int(b.shell("headway pub other t 1")), 10**15)
+
+    def test_an_administrator_makes_the_schema(self) -> None:
+        with open(f"{self.files}/first/pg_hba.conf", "a", encoding="utf-8") as file:
+            file.write("hostssl all clerk samenet scram-sha-256\n")
+        self.sql("SELECT pg_reload_conf()")
+        self.sql(read_text(f"{SOURCE}/src/cluster/schema.sql")
+                 + "GRANT USAGE ON SCHEMA headway TO clerk; GRANT ALL ON ALL TABLES IN SCHEMA headway TO clerk", "template1")
+        settings = self.settings.replace("headway@", "clerk:secret@").replace("/postgres?", "/template1?")
+        self.assertEqual(Machine(self, "a", settings).join().post({})["lastId"], 1)
+
+    def test_a_wrong_password_names_its_setting(self) -> None:
+        self.assertRegex(self.refusal(self.settings.replace("headway@", "headway:wrong@")), r"\A.*setting cluster-password-file.*\n\Z")
+
+    def test_an_unknown_authority_names_its_setting(self) -> None:
+        subprocess.run("openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=other -keyout other.key -out other.crt".split(),
+                       cwd=self.files, check=True, capture_output=True)
+        self.assertRegex(self.refusal(self.settings.replace("database.crt", "other.crt")), r"\A.*sslrootcert in the setting cluster.*\n\Z")
+
+
+if __name__ == "__main__":
+    main()

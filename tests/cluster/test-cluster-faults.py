@@ -1,0 +1,225 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""One bus on several machines, under load and while the database fails.
+
+Environment: HEADWAYD, HEADWAY: the programs. HEADWAY_LONG: if set, the loads have their full size,
+times are checked, and nftables cuts connections in a network namespace.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import itertools
+import os
+import random
+import re
+import signal
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, as_completed
+
+sys.dont_write_bytecode = True
+from cluster_harness import Client, ClusterCase, Machine, Stream, diagnose, main, tell, wait_until  # noqa: E402
+
+IS_LONG = "HEADWAY_LONG" in os.environ
+EVENT = re.compile(rb'^data: (\{"id":(\d+),.*"data":"([^"]*)".*)$', re.MULTILINE)
+OURS = "FROM pg_stat_activity WHERE application_name = 'headwayd'"
+
+
+class Load:
+    """Publishers that wait for each batch, and one reader on each machine."""
+
+    def __init__(self, batch: int):
+        self.batch = batch
+        self.accepted: dict[int, str] = {}  # first id → data of each event of the batch
+        self.answered = [0.0] * 16          # when each publisher had its last answer
+        self.is_over = threading.Event()
+
+    def publish(self, machine: Machine, number: int) -> None:
+        client = Client(machine.message_bus.address)
+        for data in (f"{number}/{count}" for count in itertools.count()):
+            self.accepted[client.publish_many("jobs", self.batch, f'"{data}"')] = data
+            self.answered[number] = time.monotonic()
+            if self.is_over.is_set():
+                return
+
+    def read(self, stream: Stream) -> tuple[dict[int, str], str]:
+        """Returns the batches as in `accepted`, and a digest of all envelopes."""
+        batches, digest, ids = {}, hashlib.sha256(), itertools.count(1)
+        while stream.read():
+            whole, _, stream.body = stream.body.rpartition(b"\n\n")
+            for envelope, text, data in EVENT.findall(whole):
+                assert int(text) == next(ids), envelope
+                if data == b"end":
+                    return batches, digest.hexdigest()
+                assert batches.setdefault(int(text) - (int(text) - 1) % self.batch, data.decode()) == data.decode(), envelope
+                digest.update(envelope)
+        raise AssertionError("a stream has ended")
+
+    def wait_for_answers(self) -> float:
+        """Returns the seconds until each publisher has had one."""
+        began = time.monotonic()
+        wait_until(lambda: min(self.answered) > began, "an answer for each publisher")
+        return time.monotonic() - began
+
+
+class LoadCase(ClusterCase):
+    @contextlib.contextmanager
+    def load(self, batch: int) -> Iterator[Load]:
+        """Afterwards each machine has shown each accepted batch once, whole, and with the same ids."""
+        machines, load = [self.machine(name).join(keepBytes=16 << 20) for name in "abcd"], Load(batch)
+        with ThreadPoolExecutor(20) as pool:
+            readers = [pool.submit(load.read, self.stream(machine.daemon, "jobs", root="bus")) for machine in machines]
+            publishers = [pool.submit(load.publish, machines[number % 4], number) for number in range(16)]
+            try:
+                yield load
+            finally:
+                load.is_over.set()
+                failures = [publisher.exception() for publisher in publishers]
+                machines[0].post({"data": "end"})
+                self.assertEqual(failures, [None] * 16)
+        for reader in readers:
+            self.assertTrue(reader.result() == (load.accepted, readers[0].result()[1]))
+        diagnose(f"{len(load.accepted) * batch} events")
+
+
+class OrderTest(LoadCase):
+    def test_all_machines_see_one_order(self) -> None:
+        with self.load(50) as load:
+            wait_until(lambda: len(load.accepted) * 50 >= (1_000_000 if IS_LONG else 5000), "the events", 900)
+
+
+class FailoverTest(LoadCase):
+    def test_the_death_of_the_first_server_loses_nothing(self) -> None:
+        waits = []
+        with self.load(3) as load:
+            for _ in range(100 if IS_LONG else 1):
+                load.wait_for_answers()
+                time.sleep(random.uniform(0, 0.3))
+                self.servers.first.kill()
+                self.servers.promote()
+                self.servers.add_second()
+                waits.append(load.wait_for_answers())
+        diagnose(f"longest wait once two servers were there: {max(waits):.2f} s")
+        if IS_LONG:
+            self.assertLess(max(waits), 2)
+
+    if IS_LONG:
+        def test_headwayd_leaves_a_first_server_that_hangs(self) -> None:
+            a, hung = self.machine("a").join(), self.servers.first
+            hung.signal_all(signal.SIGSTOP)
+            self.servers.promote()
+            a.post({}, status=503)
+            wait_until(lambda: "is not there" in str(a.ask("PATCH", "", {"keepSeconds": 5})), "a word from the new server")
+            hung.kill()
+            self.servers.add_second()
+            self.assertEqual(a.post({})["lastId"], 1)
+
+
+class CutTest(LoadCase):
+    def cut_by_nftables(self) -> None:
+        """Drops questions or answers of some machines. Then their connections break, or time out."""
+        ports = self.sql(f"SELECT string_agg(client_port::text, ',') FROM (SELECT * {OURS} ORDER BY random() LIMIT 2) chosen")
+        for rule, seconds in ((f"tcp {random.choice(('sport', 'dport'))} {{ {ports} }} drop", random.choice([0.05] * 19 + [5])),
+                              (f"tcp sport {{ {ports} }} reject with tcp reset", 0)):
+            subprocess.run(["nft", f"flush ruleset; table ip cut {{ chain in {{ type filter hook input priority 0; {rule}; }}; }}"], check=True)
+            time.sleep(seconds)
+
+    def test_cut_connections_lose_nothing(self) -> None:
+        with self.load(3) as load:
+            for _ in range(100 if IS_LONG else 5):
+                load.wait_for_answers()
+                if IS_LONG:
+                    self.cut_by_nftables()
+                else:
+                    self.sql(f"SELECT pg_terminate_backend(pid) {OURS}")
+
+
+class AwayTest(ClusterCase):
+    def test_a_commit_on_one_disk_is_not_accepted(self) -> None:
+        a, b = self.pair()
+        self.servers.second.signal_all(signal.SIGSTOP)
+        self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(a.post, {})
+            wait_until(lambda: self.sql(f"SELECT pg_cancel_backend(pid) {OURS} AND wait_event = 'SyncRep' AND query LIKE '%append%'"), "the commit")
+            a.wait_for_state("cluster_away")
+            self.assertEqual(self.sql("SELECT last FROM headway.bus"), "1")
+            self.assertRaises(TimeoutError, answer.result, 1)
+            self.assertEqual(a.call("GET")["lastEventId"], 0)
+            self.servers.second.signal_all(signal.SIGCONT)
+            self.assertEqual(answer.result()["lastId"], 1)
+        self.assertEqual(b.post({})["lastId"], 2)
+
+    def test_a_stopped_database_holds_up_only_its_publishers_and_for_15_seconds(self) -> None:
+        a, b = self.pair()
+        a.post({})
+        b.wait_for(1)
+        frames = b.follow("?after=1")
+        self.servers.first.signal_all(signal.SIGSTOP)
+        self.addCleanup(self.servers.first.signal_all, signal.SIGCONT)
+        began = time.monotonic()
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(a.post, {"key": "k"}, status=503)
+            a.wait_for_state("cluster_away")
+            self.assertEqual((a.shell("headway pub chat said 1"), a.replay()), ("1\n", [1]))
+            self.assertEqual(answer.result()["reason"], "cluster_away")
+        refused = time.monotonic()
+        self.servers.first.signal_all(signal.SIGCONT)
+        self.assertEqual(a.post({"key": "k"})["lastId"], 2)
+        diagnose(f"refused after {refused - began:.2f} s, back after {time.monotonic() - refused:.2f} s")
+        self.assertGreaterEqual(refused - began, 15)
+        if IS_LONG:
+            self.assertTrue(refused - began < 16 and time.monotonic() - refused < 1)
+        a.post({})
+        self.assertEqual(tell(frames, 2), [2, 3])
+
+    def test_one_principal_may_leave_16_mib_waiting(self) -> None:
+        a = self.machine("a").join()
+        self.servers.first.signal_all(signal.SIGSTOP)
+        with ThreadPoolExecutor(24) as pool:
+            answers = [pool.submit(a.ask, "POST", "/events", {"topic": "t", "data": "x" * 900_000}) for _ in range(24)]
+            first = next(as_completed(answers))
+            self.servers.first.signal_all(signal.SIGCONT)
+        self.assertEqual(first.result()[0], 429)
+        self.assertEqual(a.call("GET")["lastEventId"], sum(answer.result()[0] < 300 for answer in answers))
+
+    def test_headwayd_starts_without_the_database(self) -> None:
+        a, b = self.pair()
+        b.stop()
+        a.post({})
+        self.servers.first.kill()
+        b.start()
+        frames = b.follow("?after=0")
+        self.servers.first.start()
+        self.servers.wait_for_both()
+        b.post({})
+        self.assertEqual(tell(frames, 2), [1, 2])
+
+    def test_close_says_that_the_database_is_away(self) -> None:
+        a = self.machine("a").join()
+        self.addCleanup(self.servers.wait_for_both)
+        self.addCleanup(self.servers.first.start)
+        self.servers.first.kill()
+        a.wait_for_state("cluster_away")
+        self.assertIn("may stay open on other machines", a.shell("headway close jobs 2>&1"))
+
+    def test_an_idle_bus_asks_once_in_30_seconds(self) -> None:
+        self.machine("a").join().post({})
+        queries = set()
+        for _ in range(35 if IS_LONG else 2):
+            queries.add(self.sql(f"SELECT query_start {OURS} ORDER BY backend_start DESC LIMIT 1"))
+            time.sleep(1)
+        self.assertEqual(len(queries), 2 if IS_LONG else 1)
+
+
+if __name__ == "__main__":
+    if IS_LONG and "HEADWAY_OWN_NETWORK" not in os.environ:
+        os.environ["HEADWAY_OWN_NETWORK"] = "1"
+        os.environ["PATH"] += ":/usr/sbin"
+        os.execvp("unshare", ["unshare", "--net", *(["--map-current-user", "--keep-caps"] if os.geteuid() else []),
+                              "sh", "-c", 'ip link set lo up && exec "$@"', "sh", sys.executable, *sys.argv])
+    main()

@@ -1,0 +1,216 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""One bus on several machines, while the database works.
+
+Environment: HEADWAYD, HEADWAY: the programs.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+import threading
+
+sys.dont_write_bytecode = True
+from cluster_harness import Client, ClusterCase, main, start_thread, tell, wait_until  # noqa: E402
+
+MIB = 1 << 20
+LARGE = {"data": "x" * 10_000}
+KEYED = {"key": "k", "principal": "shop"}
+
+
+def value(topic: str, data: object) -> dict[str, object]:
+    return {"topic": topic, "data": data, "retain": True}
+
+
+class SharingTest(ClusterCase):
+    def test_each_machine_has_the_same_envelope(self) -> None:
+        a, b = self.pair()
+        client, stream = Client(b.message_bus.address), b.follow()
+        subscription = client.subscribe("jobs")
+        a.shell(r"""headway pub jobs new '{"n": 1.50, "é": "\u0000"}' --retain""")
+        here, there = (machine.shell("headway sub jobs --after=0 --count=1 --json") for machine in (a, b))
+        self.assertEqual(here, there)
+        self.assertEqual(next(frame for frame in stream if "id" in frame), json.loads(here))
+        self.assertRegex(json.loads(here)["principal"], "@a$")
+        self.assertEqual(client.receive(subscription, 20_000), Client(a.message_bus.address).bus("jobs", "Fetch", "(tua{sv})", 0, 1, {})[0])
+        self.assertEqual(self.machine("c").join().shell("headway sub jobs --after=0 --count=1 --json"), here)
+
+    def test_a_later_machine_takes_over_the_options(self) -> None:
+        a, b = self.machine("a").join(ringSize=77), self.machine("b")
+        self.assertIn("ring-size=77", str(b.call("PUT", "", {"storage": "cluster", "ringSize": 5}, 409)))
+        self.assertEqual(b.join().call("GET")["ringSize"], 77)
+        b.call("PATCH", "", {"keepSeconds": 1000})
+        wait_until(lambda: a.call("GET").get("keepSeconds") == 1000, "the new option")
+
+    def test_a_reader_moves_to_another_machine_beyond_the_ring(self) -> None:
+        a, b = self.pair(ringSize=2)
+        a.post(*[LARGE] * 300)
+        epoch = a.call("GET")["epoch"]
+        a.daemon.close()
+        frames = self.stream(b.daemon, "jobs", f"Last-Event-ID: 3@{epoch}", root="bus").follow()
+        self.assertEqual(tell(frames, 297), list(range(4, 301)))
+
+    def test_a_reader_may_be_ahead_of_its_new_machine(self) -> None:
+        a, b = self.pair()
+        frames = b.follow("?after=2@" + a.call("GET")["epoch"])
+        a.post({}, {}, {})
+        self.assertEqual(tell(frames, 1), [3])
+
+    def test_a_machine_catches_up_after_a_crash(self) -> None:
+        a, b = self.pair()
+        b.post(value("track", "old"), value("gone", 1))
+        b.daemon.close()
+        a.post(value("track", "new"), value("gone", None))
+        b.start()
+        self.assertEqual((b.replay(), b.values(), b.post({})["lastId"]), ([1, 2, 3, 4], {"track": (3, "new")}, 5))
+
+    def test_values_outlive_retention_on_each_machine(self) -> None:
+        a, b = self.pair(keepBytes=MIB)
+        a.post({}, value("track", "Blue"), *[LARGE] * 300)
+        b.wait_for(302)
+        c = self.machine("c").join()
+        self.assertEqual([machine.values() for machine in (a, b, c)], [{"track": (2, "Blue")}] * 3)
+        gap, *ids = c.replay("?after=1")
+        self.assertEqual((gap, ids), ("retention", list(range(ids[0], 303))))
+        self.assertTrue(0.8 * MIB < int(self.sql("SELECT sum(length(envelopes)) FROM headway.commit")) <= MIB)
+
+    def test_a_key_counts_on_each_machine(self) -> None:
+        a, b = self.pair()
+        a.post({}, KEYED)
+        b.post({**KEYED, "data": 2}, status=422)
+        self.assertEqual(b.post(KEYED), {"firstId": 2, "lastId": 2, "count": 1, "duplicates": 1})
+        self.assertEqual(b.post({**KEYED, "principal": "other"})["lastId"], 3)
+
+    def test_close_ends_the_bus_everywhere_and_its_ids_go_on(self) -> None:
+        a, b = self.pair()
+        streams = [a.follow(), b.follow()]
+        a.post({})
+        a.call("DELETE", status=204)
+        self.assertEqual([tell(frames)[-1] for frames in streams], ["bus", "bus"])
+        b.call("GET", status=404)
+        self.assertEqual(self.machine("c").join().post({})["lastId"], 3)
+
+    def test_a_machine_that_missed_a_close_refuses_its_publishers(self) -> None:
+        a = self.machine("a").join()
+        self.sql("UPDATE headway.bus SET state = 'closed', first = 6, last = 5")
+        self.assertIn("is closed", str(a.ask("POST", "/events", {"topic": "t", "data": 1})))
+
+    def test_a_damaged_row_becomes_a_gap(self) -> None:
+        a = self.machine("a").join(ringSize=1)
+        for _ in range(4):
+            a.post({})
+        self.sql("UPDATE headway.commit SET envelopes = set_bit(envelopes, 0, 0) WHERE last = 2")
+        self.assertEqual(a.replay(), [1, "damaged", 3, 4])
+
+    def test_a_lost_log_begins_a_new_epoch(self) -> None:
+        a, b = self.pair()
+        a.post({})
+        b.wait_for(1)
+        epoch = a.call("GET")["epoch"]
+        live = a.follow()
+        self.sql("SET client_min_messages = warning; DROP SCHEMA headway CASCADE")
+        first = a.post({})["lastId"]
+        self.assertEqual(b.post({})["lastId"], first + 1)
+        frames = self.stream(b.daemon, "jobs", f"Last-Event-ID: 1@{epoch}", root="bus").follow()
+        self.assertEqual(tell(frames, 3), ["restart", first, first + 1])
+        self.assertEqual(tell(live), ["stop"])
+
+
+class MovingTest(ClusterCase):
+    def test_a_living_bus_moves_in_and_out(self) -> None:
+        a, is_over = self.machine("a"), threading.Event()
+        epoch = a.call("PUT", "", {"storage": "durable", "ringSize": 10}, 201)["epoch"]
+        frames = a.follow()
+        a.post(KEYED, value("track", "Blue"), *[LARGE] * 300)
+
+        def publish() -> None:
+            while not is_over.wait(0.002):
+                a.post({})
+            a.post({"type": "end"})
+
+        publisher = start_thread(publish)
+        a.shell("headway set jobs --storage=cluster")
+        b = self.machine("b").join()
+        self.assertEqual((b.replay()[:302], b.values(), b.post(KEYED)["lastId"]), (list(range(1, 303)), {"track": (2, "Blue")}, 1))
+        foreign, left_behind = b.post({**KEYED, "key": "b"})["lastId"], b.follow()
+        a.shell("headway set jobs --storage=durable")
+        is_over.set()
+        publisher.join()
+        last = a.call("GET")["lastEventId"]
+        self.assertEqual((tell(frames, last - 1), next(frames)["type"]), (list(range(1, last)), "end"))
+        self.assertEqual(tell(left_behind)[-1], "bus")
+        a.daemon.close()
+        a.start()
+        self.assertEqual((a.replay(), a.call("GET")["epoch"], a.values()), (list(range(1, last + 1)), epoch, {"track": (2, "Blue")}))
+        self.assertEqual(a.post({**KEYED, "key": "b"})["lastId"], foreign)
+
+    def test_a_bus_in_memory_moves_back_and_forth(self) -> None:
+        a = self.machine("a")
+        a.call("PUT", "", {}, 201)
+        for storage in ("cluster", "memory") * 2:
+            a.call("PATCH", "", {"storage": storage})
+            a.post({})
+        self.assertEqual(a.replay(), [1, 2, 3, 4])
+
+    def test_a_bus_waits_for_a_machine_that_died_in_a_move(self) -> None:
+        a, b = self.pair()
+        frames = b.follow()
+        a.post({})
+        a.daemon.close()
+        self.sql("UPDATE headway.bus SET state = 'left', holder = 'a'")
+        b.post({}, status=503)
+        self.machine("c").call("PUT", "", {"storage": "cluster"}, 409)
+        a.start()
+        b.wait_for_state("ok")
+        b.post({})
+        self.assertEqual(tell(frames, 2), [1, 2])
+
+    def test_a_bus_does_not_move_onto_another(self) -> None:
+        a, b = self.machine("a").join(), self.machine("b")
+        b.call("PUT", "", {}, 201)
+        b.call("PATCH", "", {"storage": "cluster"}, 409)
+        self.assertEqual((a.post({})["lastId"], b.post({})["lastId"]), (1, 1))
+
+
+class ErrorsTest(ClusterCase):
+    def check(self, words: str, address: str | None = None) -> None:
+        machine = self.machine("refused", address)
+        self.assertRegex(machine.shell("! headway create jobs --storage=cluster 2>&1"), rf"\A.*{words}.*\n\Z")
+        machine.call("GET", status=404)
+
+    def test_no_database_is_set(self) -> None:
+        self.check("needs a database in the setting cluster", "")
+
+    def test_another_machine_needs_tls(self) -> None:
+        self.check("sslmode=verify-full", "postgresql://192.0.2.1/headway")
+
+    def test_the_user_lacks_a_right(self) -> None:
+        self.sql("CREATE USER guest")
+        self.check("setting cluster needs CREATE", self.servers.address(user="guest"))
+
+    def test_somebody_else_has_made_the_schema(self) -> None:
+        self.sql("CREATE SCHEMA headway; CREATE TABLE headway.bus ()")
+        self.check("not made by Headway.*setting cluster")
+
+    def test_a_newer_headway_has_made_the_schema(self) -> None:
+        self.sql("CREATE SCHEMA headway; CREATE TABLE headway.bus (); CREATE FUNCTION headway.version() RETURNS int RETURN 2")
+        self.check("newer Headway.*setting cluster")
+
+    def test_the_database_waits_for_no_second_server(self) -> None:
+        def ask_for(names: str) -> None:
+            self.sql(f"ALTER SYSTEM SET synchronous_standby_names = '{names}'")
+            self.sql("SELECT pg_reload_conf()")
+            wait_until(lambda: self.sql("SHOW synchronous_standby_names") == names, "the reload")
+
+        self.addCleanup(ask_for, "*")
+        ask_for("")
+        self.check("no second server: set its synchronous_standby_names")
+
+    def test_the_second_server_is_not_there(self) -> None:
+        self.addCleanup(self.servers.second.start)
+        self.servers.second.kill()
+        self.check("synchronous_standby_names")
+
+
+if __name__ == "__main__":
+    main()
