@@ -19,7 +19,7 @@
       <range min="0"/>
       <default>604800</default>
       <summary>When a forgotten bus goes</summary>
-      <description>A bus without publish, reader or handler for so many seconds is closed and leaves only its last id. 0: never. Applies at once, to everything that lives.</description>
+      <description>A bus in memory without publish, reader or handler for so many seconds is closed and leaves only its last id. 0: never. Applies at once, to everything that lives.</description>
     </key>
 
     <key name="key-seconds" type="u">

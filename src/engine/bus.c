@@ -15,6 +15,10 @@
 /* publish_event() loads the memory of a subscription so many offers ahead, in each of two steps. */
 #define PREFETCH_AHEAD 4
 
+/* Weight of the batches that may wait for a change of storage. */
+#define HELD_MAX      (64 * 1024 * 1024)
+#define HELD_RETRY_MS 100
+
 typedef struct
 {
   HwObserver func;
@@ -26,6 +30,7 @@ struct _HwBusChange
 {
   HwBusOptions options;
   GQueue held; /* HwBatch (owned): came after the change */
+  gsize held_weight;
   gboolean has_begun;
   HwStoreDone done;
   gpointer user_data; /* borrowed */
@@ -312,8 +317,10 @@ hw_bus_run (HwBus *self, HwInstant now)
 }
 
 static void
-run_or_ask (HwBus *self, HwInstant now)
+run_and_schedule (HwBus *self, HwInstant now)
 {
+  g_autoptr (HwBus) guard = g_object_ref (self);
+
   if (hw_bus_run (self, now) && self->hooks.work != NULL)
     self->hooks.work (self, self->hooks.data);
 }
@@ -328,7 +335,7 @@ hw_bus_new_closed_error (HwBus *self, const char *what)
 
 /* headwayd stops. Readers find the events on the disk after the next start. */
 static void
-keep (HwBus *self, HwBatch *batch)
+append_unseen (HwBus *self, HwBatch *batch)
 {
   batch->first_id = self->log->last_id + 1;
   for (guint i = 0; i < batch->events->len; i++)
@@ -344,7 +351,7 @@ take_stored (HwBus *self, HwBatch *batch)
 {
   if (self->is_closed)
     {
-      keep (self, batch);
+      append_unseen (self, batch);
       return;
     }
   g_queue_push_tail (&self->pending, batch);
@@ -387,6 +394,7 @@ enqueue (HwBus *self, HwBatch *batch)
   if (self->change != NULL)
     {
       g_queue_push_tail (&self->change->held, batch);
+      self->change->held_weight += batch->weight;
       return;
     }
   if (self->log->options.storage != HW_STORAGE_MEMORY && self->log->store != NULL)
@@ -406,6 +414,14 @@ admit (HwBus *self, const HwBatch *batch, GError **error)
   if (self->is_closed || self->is_closing)
     {
       g_propagate_error (error, hw_bus_new_closed_error (self, " is closed"));
+      return FALSE;
+    }
+  if (self->change != NULL && self->change->held_weight >= HELD_MAX)
+    {
+      g_set_error (error, HW_ERROR, HW_ERROR_RATE_LIMITED,
+                   "%d bytes wait for the change of storage already, retry-after-ms=%d", HELD_MAX,
+                   HELD_RETRY_MS);
+      hw_error_get_details (*error)->retry_after_ms = HELD_RETRY_MS;
       return FALSE;
     }
   if (!batch->has_values)
@@ -434,7 +450,7 @@ hw_bus_publish (HwBus *self, HwBatch *batch, HwInstant now)
   batch->queued_us = now.monotonic_us;
   enqueue (self, batch);
   if (self->pending.length == 1 && !self->is_running)
-    run_or_ask (self, now);
+    run_and_schedule (self, now);
 }
 
 /* @error: (transfer full). */
@@ -522,7 +538,7 @@ void
 hw_bus_grant_ids (HwBus *self, guint64 up_to, HwInstant now)
 {
   hw_log_grant_ids (self->log, up_to, now);
-  run_or_ask (self, now);
+  run_and_schedule (self, now);
 }
 
 void
@@ -783,7 +799,7 @@ hw_bus_start_closing (HwBus *self, HwInstant now)
   self->is_closing = TRUE;
   self->last = batch;
   enqueue_last (self);
-  run_or_ask (self, now);
+  run_and_schedule (self, now);
 }
 
 /* --- Observers ------------------------------------------------------------------------------ */

@@ -1127,6 +1127,13 @@ hw_engine_close (HwEngine *self, const HwCaller *caller, HwBus *bus, HwInstant n
   if (!hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_CLOSE, now, error) ||
       !check_open (bus, error))
     return FALSE;
+  /* The bus would be back after the next start. */
+  if (bus->log->store_state != HW_STORE_OK && !bus->log->is_shared)
+    {
+      g_propagate_error (error,
+                         hw_error_new_unstored (bus->log->store_state, "the bus stays open"));
+      return FALSE;
+    }
   hw_bus_start_closing (bus, now);
   return TRUE;
 }

@@ -11,8 +11,8 @@ G_BEGIN_DECLS
  * HwDisk:
  *
  * The store thread, which alone touches the state directory while headwayd serves. Jobs run in
- * their order, and answer on the main loop. Each user has one job under way at most, so commits,
- * reads and a backup take turns.
+ * their order, and answer on the main loop. Commits, reads and a backup take turns, because each
+ * of the three has one job under way at most.
  */
 typedef struct _HwDisk HwDisk;
 

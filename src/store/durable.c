@@ -158,7 +158,7 @@ ensure_part (Stored *self, HwTransaction *transaction)
   return self->part;
 }
 
-/* Returns: the bytes that all buses were promised. */
+/* Returns: the sum of keep-bytes. */
 static guint64
 add_retention (HwDurable *self, HwTransaction *transaction)
 {
@@ -181,12 +181,13 @@ add_retention (HwDurable *self, HwTransaction *transaction)
 }
 
 /* Small rows take more of the file than their envelopes. So the file can fill up before the buses
- * have reached keep-bytes. Then the bus that takes most beyond its promise keeps a little less. */
+ * have reached keep-bytes. Then the bus that takes most beyond keep-bytes keeps a little less. */
 static void
 make_room (HwDurable *self, HwTransaction *transaction)
 {
   Stored *fullest = NULL;
-  /* Rows fill half of their pages at least. A bus below this share is within its promise. */
+  /* Rows fill half of their pages at least. A bus below this share takes no more than keep-bytes.
+   */
   double most = 0.5;
 
   for (guint i = 0; i < self->logs->len; i++)
@@ -196,6 +197,13 @@ make_room (HwDurable *self, HwTransaction *transaction)
       guint64 overhead = (stored->head.last_id + 1 - stored->head.first_id) * ROW_OVERHEAD;
       double share = (double) (bytes + MIN (overhead, bytes)) / (double) plan (stored).keep_bytes;
 
+      /* The late readers of a closed bus give way first. */
+      if (stored->is_retired && stored->log != NULL)
+        {
+          hw_durable_remove (self, stored->log);
+          ensure_part (stored, transaction);
+          return;
+        }
       if (share <= most)
         continue;
       most = share;
@@ -235,7 +243,7 @@ hw_durable_fill (HwDurable *self, HwTransaction *transaction, guint64 max_bytes)
 {
   guint64 promised = add_retention (self, transaction);
 
-  /* A setting that was lowered takes no promise back. */
+  /* All keep-bytes fit into three quarters of the file, even if the setting was lowered. */
   transaction->max_bytes = MAX (max_bytes, promised / 3 * 4);
   if (self->used_bytes > transaction->max_bytes / 5 * 4)
     {

@@ -72,7 +72,8 @@ hw_folder_open (const char *path, gint64 wait_us, GError **error)
   if (!take_lock (self, wait_us, error))
     return NULL;
   self->is_current = faccessat (self->fd, CURRENT_FILE, F_OK, 0) == 0;
-  if (pread (self->lock_fd, &serial, sizeof serial, 0) == sizeof serial)
+  self->has_serial = pread (self->lock_fd, &serial, sizeof serial, 0) == sizeof serial;
+  if (self->has_serial)
     self->serial = GUINT64_FROM_LE (serial);
   return g_steal_pointer (&self);
 }
@@ -94,9 +95,11 @@ hw_folder_confirm (HwFolder *self, guint64 serial)
   guint64 bytes = GUINT64_TO_LE (serial);
 
   self->serial = serial;
-  /* The number needs no sync, because one that is too low raises no false alarm. */
+  /* Only the first number needs a sync, because one that is too low raises no false alarm. */
   if (pwrite (self->lock_fd, &bytes, sizeof bytes, 0) < 0)
     g_debug ("cannot write %s/" LOCK_FILE ": %s", self->path, g_strerror (errno));
+  else if (!self->has_serial)
+    self->has_serial = fdatasync (self->lock_fd) == 0;
   if (!self->is_current)
     create_current (self);
 }

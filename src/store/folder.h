@@ -24,6 +24,7 @@ typedef struct
   int lock_fd;
   gboolean is_new;     /* no earlier run has used the folder */
   gboolean is_current; /* `current` exists */
+  gboolean has_serial; /* in `lock` */
   guint64 serial;
 } HwFolder;
 
@@ -34,7 +35,7 @@ void hw_folder_free (HwFolder *self);
 
 /* The database has committed transaction @serial, and has all marks. */
 void hw_folder_confirm (HwFolder *self, guint64 serial);
-/* Tells the next start that ids are used above their marks. FALSE: even that cannot be told. */
+/* Tells the next start that ids are used above their marks. FALSE: the disk refuses that. */
 gboolean hw_folder_give_up_marks (HwFolder *self);
 
 /* Returns: (transfer full) (nullable): the file `buses`, in which earlier versions kept their

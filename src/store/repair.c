@@ -6,8 +6,11 @@
 #include "store/sqlite.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <glib/gstdio.h>
 #include <sqlite3.h>
+#include <string.h>
+#include <unistd.h>
 
 /* Behind a damaged page the search tries so many rows one by one, then in growing steps. */
 #define SINGLE_STEPS 1024
@@ -116,19 +119,51 @@ write_file (const char *path, sqlite3 *db, HwRecords *records, GError **error)
   return hw_sqlite_end (to, hw_sqlite_write_records (to, records, error), error);
 }
 
+/* SQLite reads nothing of a file with a wrong header. These fields are the same in all our files:
+ * magic, page size, versions and payload fractions; the schema format; the text encoding.
+ * FALSE: the disk fails, so a copy would lack events that are not lost. */
+static gboolean
+mend_header (const char *path, GError **error)
+{
+  static const guint8 begin[] = "SQLite format 3\0\x10\0\2\2\0\x40\x20\x20";
+  int fd = g_open (path, O_RDWR | O_CLOEXEC, 0);
+  guint32 header[16];
+  gssize length = fd >= 0 ? pread (fd, header, sizeof header, 0) : -1;
+
+  memcpy (header, begin, sizeof begin - 1);
+  header[11] = GUINT32_TO_BE (4);
+  header[14] = GUINT32_TO_BE (SQLITE_UTF8);
+  if (length == sizeof header)
+    length = pwrite (fd, header, sizeof header, 0);
+  if (length < 0)
+    g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_FAILED, g_strerror (errno));
+  if (fd >= 0)
+    g_close (fd, NULL);
+  return length >= 0;
+}
+
+/* An earlier damaged file stays, because it may have events that no other has. */
+static char *
+find_free_name (const char *path)
+{
+  char *name = g_strconcat (path, ".damaged", NULL);
+
+  for (guint n = 2; g_file_test (name, G_FILE_TEST_EXISTS); n++)
+    {
+      g_free (name);
+      name = g_strdup_printf ("%s.damaged-%u", path, n);
+    }
+  return name;
+}
+
 /* A link keeps the old file, so that @path has a database at every moment. */
 static gboolean
-replace_file (const char *path, const char *new_path, gboolean keeps_old, GError **error)
+replace_file (
+  const char *path, const char *new_path, const char *kept, gboolean keeps_old, GError **error)
 {
   g_autofree char *wal = g_strconcat (path, "-wal", NULL);
-  g_autofree char *kept = g_strconcat (path, ".damaged", NULL);
   g_autofree char *kept_wal = g_strconcat (kept, "-wal", NULL);
 
-  if (keeps_old)
-    {
-      g_unlink (kept);
-      g_unlink (kept_wal);
-    }
   if ((!keeps_old || link (path, kept) == 0 || g_rename (path, kept) == 0) &&
       (g_rename (wal, kept_wal) == 0 || errno == ENOENT) && g_rename (new_path, path) == 0)
     return TRUE;
@@ -141,10 +176,13 @@ gboolean
 hw_repair (const char *path, const char *cause, GError **error)
 {
   g_autofree char *new_path = g_strconcat (path, ".new", NULL);
+  g_autofree char *kept = find_free_name (path);
   g_autoptr (HwRecords) records = hw_records_new ();
   gboolean is_upgrade, is_written;
   sqlite3 *db = NULL;
 
+  if (!mend_header (path, error))
+    return FALSE;
   /* With writable_schema, SQLite reads a file that is cut short or has a damaged schema. */
   sqlite3_open_v2 (path, &db, SQLITE_OPEN_READWRITE, NULL);
   sqlite3_exec (db, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA writable_schema = ON", NULL, NULL,
@@ -155,14 +193,14 @@ hw_repair (const char *path, const char *cause, GError **error)
   g_unlink (new_path);
   is_written = write_file (new_path, db, records, error);
   sqlite3_close (db);
-  if (!is_written || !replace_file (path, new_path, !is_upgrade, error))
+  if (!is_written || !replace_file (path, new_path, kept, !is_upgrade, error))
     {
       g_unlink (new_path);
       g_prefix_error (error, "%s, and no new copy can be made: ", cause);
       return FALSE;
     }
   if (!is_upgrade)
-    g_warning ("%s: %s. A new file has all that could be read; the old one is %s.damaged", path,
-               cause, path);
+    g_warning ("%s: %s. A new file has all that could be read; the old one is %s", path, cause,
+               kept);
   return TRUE;
 }

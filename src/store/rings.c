@@ -36,7 +36,7 @@ list_logs (HwEngine *engine)
   return logs;
 }
 
-/* Returns: the bytes that each bus may leave, so that all together leave at most @max_bytes. Small
+/* Returns: the bytes that each bus may save, so that all together save at most @max_bytes. Small
  * rings stay whole, whatever a large one holds. */
 static guint64
 share (GPtrArray *logs, guint64 max_bytes)
@@ -144,12 +144,12 @@ gboolean
 hw_rings_find (HwRings *self, const char *name, HwBusRecord *record)
 {
   g_autofree char *key = g_strconcat ("bus/", name, NULL);
-  HwBusRecord left;
+  HwBusRecord saved;
 
-  if (!hw_bus_record_parse (&left, g_tree_lookup (self->records, key)) ||
-      strcmp (left.epoch, record->epoch) != 0)
+  if (!hw_bus_record_parse (&saved, g_tree_lookup (self->records, key)) ||
+      strcmp (saved.epoch, record->epoch) != 0)
     return FALSE;
-  *record = left;
+  *record = saved;
   return TRUE;
 }
 
@@ -163,5 +163,7 @@ hw_rings_fill (HwRings *self, guint64 number, HwLog *log)
   hw_sqlite_read (self->sqlite, number, 0, G_MAXSIZE, rows, NULL);
   events = hw_rows_load (rows, log->system->table);
   hw_log_fill (log, events);
+  if (log->last_id + 1 - log->ring.length > hw_head_load (self->records, number).first_id)
+    g_warning ("some events of bus \"%s\" from the last run are damaged", log->name);
   hw_log_records_load (&(HwLogRecords){ self->records, number }, log);
 }

@@ -211,20 +211,23 @@ static gboolean
 check_format (HwSqlite *self, GError **error)
 {
   sqlite3_stmt *statement = NULL;
+  gboolean is_flipped;
   gint64 format;
 
   if (sqlite3_prepare_v2 (self->db, "PRAGMA user_version", -1, &statement, NULL) != SQLITE_OK)
     return set_error (self, error);
   format = (gint64) select_number (statement);
   sqlite3_finalize (statement);
+  is_flipped =
+    format > HW_SQLITE_FORMAT + 1 && __builtin_popcount ((guint) format ^ HW_SQLITE_FORMAT) == 1;
   if (format == 0)
     return execute (self, schema, error);
-  if (format > HW_SQLITE_FORMAT)
+  if (format > HW_SQLITE_FORMAT && !is_flipped)
     g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_NOT_SUPPORTED,
                          "the file was written by a later version of Headway");
-  else if (format < HW_SQLITE_FORMAT)
+  else if (format != HW_SQLITE_FORMAT)
     g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
-                         "the file was written by an earlier version of Headway");
+                         "the file names another format");
   return format == HW_SQLITE_FORMAT;
 }
 
@@ -296,7 +299,14 @@ hw_sqlite_measure (HwSqlite *self, guint64 *used)
 gboolean
 hw_sqlite_begin (HwSqlite *self, GError **error)
 {
-  return run (self, self->statements[BEGIN], error);
+  int has_moved = 0;
+
+  sqlite3_file_control (self->db, "main", SQLITE_FCNTL_HAS_MOVED, &has_moved);
+  if (!has_moved)
+    return run (self, self->statements[BEGIN], error);
+  g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_NOT_FOUND,
+                       "the file was deleted or replaced; `headway backup` still copies it");
+  return FALSE;
 }
 
 /* The connection stays open after a failure, so that the next commit writes its pages anew. A new
@@ -503,7 +513,7 @@ hw_sqlite_trim (HwSqlite *self, HwHead *head, guint64 max_bytes, gint64 expired_
       if (head->total - get_number (statement, 1) <= max_bytes &&
           sqlite3_column_int64 (statement, 2) > expired_us)
         {
-          /* These columns are unchecked. Two rows bound the id, so that a damaged one cannot. */
+          /* Damage may have raised the id of the previous row, which no checksum has passed. */
           after = MIN (after, get_number (statement, 0) - 1);
           break;
         }
@@ -556,7 +566,11 @@ hw_sqlite_copy (HwSqlite *self, int fd, gint64 *offset, gboolean *is_done, GErro
   if (!self->is_copying)
     *offset = 0;
   if (*offset == 0 && checkpoint (self, SQLITE_CHECKPOINT_TRUNCATE) != SQLITE_OK)
-    return set_error (self, error);
+    {
+      set_error (self, error);
+      g_prefix_error (error, "cannot write in the state directory: ");
+      return FALSE;
+    }
   /* Commits stay in the write-ahead log meanwhile. They have to wait once that is full. */
   do
     is_good = copy_part (self, fd, offset, is_done, error);

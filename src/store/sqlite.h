@@ -16,7 +16,8 @@ G_BEGIN_DECLS
  */
 typedef struct _HwSqlite HwSqlite;
 
-/* `PRAGMA user_version` of the files that this version writes. */
+/* `PRAGMA user_version` of the files that this version writes. A later format must not be 6, 10,
+ * 18 and so on: these count as this one with a flipped bit. */
 #define HW_SQLITE_FORMAT 2
 
 /* Opens the file, or creates it. @is_durable: FALSE: the file need not outlive a crash. */

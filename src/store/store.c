@@ -15,8 +15,7 @@
 
 #include <string.h>
 
-/* A failed transaction is tried again after RETRY_MS. Publishers wait for WAIT_US (decision 102).
- */
+/* A failed commit or read is tried again after RETRY_MS, for WAIT_US (decision 102). */
 #define RETRY_MS 500
 #define WAIT_US  (5 * G_USEC_PER_SEC)
 
@@ -40,12 +39,14 @@ struct _HwStateStore
   char *rings_folder; /* owned, nullable: the same */
 
   HwRecords *loaded;    /* owned, nullable: of the last run, until the first transaction ends */
-  gboolean lacks_marks; /* these are too low for buses in memory */
-  gboolean lacks_heads; /* and for durable buses too */
+  gboolean lacks_marks; /* the last run has used ids in memory that `loaded` does not know */
+  gboolean lacks_heads; /* and ids of durable buses too */
 
   HwMarks marks;
   HwDurable durable;
   HwReads reads;
+  guint n_read_failures; /* in a row */
+  guint reread_id;
   GQueue waiters; /* Waiter (owned) */
   GQueue moves;   /* HwMove (owned); the first one is under way */
 
@@ -59,7 +60,7 @@ struct _HwStateStore
 };
 
 static void store_iface_init (HwStoreInterface *iface);
-static void commit (HwStateStore *self);
+static void begin_commit (HwStateStore *self);
 
 G_DEFINE_FINAL_TYPE_WITH_CODE (HwStateStore,
                                hw_state_store,
@@ -83,7 +84,7 @@ add_waiter (HwStateStore *self, const Waiter *waiter)
 {
   g_queue_push_tail (&self->waiters, g_memdup2 (waiter, sizeof *waiter));
   g_clear_handle_id (&self->retry_id, g_source_remove);
-  commit (self);
+  begin_commit (self);
 }
 
 /* The engine has given up on the ids that it asked for earlier. */
@@ -147,18 +148,19 @@ store_forget (HwStore *store, HwLog *log)
   cancel_reservation (self, log);
   hw_marks_close (&self->marks, log);
   hw_durable_retire (&self->durable, log);
-  commit (self);
+  begin_commit (self);
 }
 
 static void
 store_save_snapshot (HwStore *store, HwLog *log)
 {
   HwStateStore *self = HW_STATE_STORE (store);
+  HwLogRecords records = { self->changes, hw_durable_get_number (&self->durable, log) };
 
-  hw_log_records_put_snapshot (&(HwLogRecords){ self->changes,
-                                                hw_durable_get_number (&self->durable, log) },
-                               log);
-  commit (self);
+  if (records.number == 0)
+    return;
+  hw_log_records_put_snapshot (&records, log);
+  begin_commit (self);
 }
 
 GHashTable *
@@ -235,7 +237,7 @@ abort_move (HwStateStore *self, GError *error)
 static void
 on_move_ready (gpointer self)
 {
-  commit (self);
+  begin_commit (self);
 }
 
 static void
@@ -248,7 +250,7 @@ store_change (
   *move = (HwMove){ hw_log_ref (log), *options, done, user_data };
   hw_log_reader_init (&move->reader, log, on_move_ready, self);
   g_queue_push_tail (&self->moves, move);
-  commit (self);
+  begin_commit (self);
 }
 
 /* --- Transactions ---------------------------------------------------------------------------- */
@@ -294,7 +296,7 @@ on_retry (gpointer user_data)
   HwStateStore *self = user_data;
 
   self->retry_id = 0;
-  commit (self);
+  begin_commit (self);
   return G_SOURCE_REMOVE;
 }
 
@@ -318,12 +320,12 @@ on_committed (const GError *error, gpointer user_data)
   if (self->moves.length > 0)
     settle_move (self, g_queue_peek_head (&self->moves));
   g_clear_pointer (&self->transaction, hw_transaction_free);
-  commit (self);
+  begin_commit (self);
 }
 
 /* Begins the next transaction, if there is something to write and none is under way. */
 static void
-commit (HwStateStore *self)
+begin_commit (HwStateStore *self)
 {
   g_autoptr (HwTransaction) transaction = NULL;
   HwMove *move = g_queue_peek_head (&self->moves);
@@ -357,7 +359,7 @@ on_tick (gpointer user_data)
 
   if (move != NULL && move->log->store_state == HW_STORE_AWAY)
     abort_move (self, hw_error_new_unstored (HW_STORE_AWAY, "the events cannot be read"));
-  commit (self);
+  begin_commit (self);
   return G_SOURCE_CONTINUE;
 }
 
@@ -389,7 +391,7 @@ store_append (HwStore *store, HwLog *log, HwBatch *batch, GError **error)
   if (!store_check (store, &log->options, error) ||
       !hw_turns_push (&self->durable.turns, log, batch, error))
     return FALSE;
-  commit (self);
+  begin_commit (self);
   return TRUE;
 }
 
@@ -405,14 +407,32 @@ read_rows (HwSqlite *sqlite, gpointer data, GError **error)
 }
 
 static void read_next (HwStateStore *self);
+static void on_read (const GError *error, gpointer data);
+
+static gboolean
+read_again (gpointer data)
+{
+  HwStateStore *self = data;
+
+  self->reread_id = 0;
+  if (self->disk != NULL)
+    hw_disk_run (self->disk, read_rows, on_read, self);
+  return G_SOURCE_REMOVE;
+}
 
 static void
 on_read (const GError *error, gpointer data)
 {
   HwStateStore *self = data;
 
-  if (error != NULL)
-    g_debug ("events cannot be read: %s", error->message);
+  if (error != NULL && self->n_read_failures++ < WAIT_US / 1000 / RETRY_MS)
+    {
+      if (self->n_read_failures == 1)
+        g_warning ("events cannot be read: %s", error->message);
+      self->reread_id = g_timeout_add (RETRY_MS, read_again, self);
+      return;
+    }
+  self->n_read_failures = 0;
   hw_reads_finish (&self->reads);
   read_next (self);
 }
@@ -465,9 +485,11 @@ judge_records (HwStateStore *self)
   gboolean is_whole =
     g_tree_nnodes (self->loaded) == 0 || g_tree_lookup (self->loaded, HW_RECORD_SERIAL) != NULL;
   g_autofree char *old_table = serial == 0 ? hw_folder_read_old_table (folder) : NULL;
+  /* The folder has confirmed none of these commits. A crash explains that for the first one only.
+   */
+  gboolean is_restored = folder->serial == 0 && serial > (folder->is_new ? 0 : 1);
 
-  /* A database in a new folder is a restored backup. */
-  self->lacks_heads = !is_whole || serial < folder->serial || (serial > 0 && folder->is_new);
+  self->lacks_heads = !is_whole || serial < folder->serial || is_restored;
   self->lacks_marks = !folder->is_current;
   folder->serial = MAX (folder->serial, serial);
   if (old_table != NULL)
@@ -595,7 +617,7 @@ hw_state_store_restore (HwStateStore *self, HwEngine *engine, const char *rings_
   self->tick_id = g_timeout_add_seconds (1, on_tick, self);
   g_signal_connect_object (engine, "collect-metrics", G_CALLBACK (on_collect_metrics), self, 0);
   set_state (self, HW_STORE_OK);
-  commit (self);
+  begin_commit (self);
 }
 
 /* --- End ------------------------------------------------------------------------------------- */
@@ -638,7 +660,9 @@ hw_state_store_close (HwStateStore *self, guint64 rings_bytes, GError **error)
         hw_marks_put (&self->marks, log, hw_durable_get_number (&self->durable, log), log->last_id);
     }
   hw_rings_save (self->rings_folder, self->engine, rings_bytes);
-  flush (self);
+  do
+    flush (self);
+  while (self->durable.turns.weight > 0 && self->trouble == NULL);
   g_clear_pointer (&self->disk, hw_disk_free);
   if (self->trouble == NULL)
     return TRUE;
@@ -656,6 +680,7 @@ hw_state_store_finalize (GObject *object)
 
   g_clear_pointer (&self->disk, hw_disk_free);
   g_clear_handle_id (&self->retry_id, g_source_remove);
+  g_clear_handle_id (&self->reread_id, g_source_remove);
   g_clear_handle_id (&self->tick_id, g_source_remove);
   g_clear_weak_pointer (&self->engine);
   g_clear_pointer (&self->transaction, hw_transaction_free);

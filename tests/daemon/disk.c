@@ -2,9 +2,9 @@
 /* A disk that fails on demand, for LD_PRELOAD.
  *
  * The folder HEADWAY_DISK holds what the disk has truly got of headway.db and its log. A file
- * `mode` in it says how the disk behaves: `full`, `broken` (writes fail), `unsynced` (syncs fail)
- * or `slow` (a sync takes two seconds). As in Linux, a page whose sync has failed is clean
- * afterwards, and no later sync brings it to the disk. */
+ * `mode` in it says how the disk behaves: `full`, `broken` (writes fail), `unreadable`, `unsynced`
+ * (syncs fail) or `slow` (a sync takes two seconds). As in Linux, a page whose sync has failed is
+ * clean afterwards, and no later sync brings it to the disk. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -89,6 +89,17 @@ pwrite64 (int fd, const void *data, size_t length, off64_t offset)
     abort ();
   files[file].writes[files[file].n++] = (Write){ offset, length };
   return real (fd, data, length, offset);
+}
+
+ssize_t
+pread64 (int fd, void *data, size_t length, off64_t offset)
+{
+  ssize_t (*real) (int, void *, size_t, off64_t) = dlsym (RTLD_NEXT, "pread64");
+
+  if (find_file (fd) < 0 || !is_mode ("unreadable"))
+    return real (fd, data, length, offset);
+  errno = EIO;
+  return -1;
 }
 
 /* Brings what was written to the disk. */

@@ -111,6 +111,18 @@ class DiskTest(Case):
         self.be("well")
         self.assertEqual(client.publish("orders"), 2)
 
+    def test_a_reader_waits_for_a_disk_that_fails_to_read(self) -> None:
+        daemon, client = self.begin()
+        client.publish("orders", LARGE)
+        self.assert_clean(daemon)
+        daemon = self.run_on_disk()
+        client.publish("orders")
+        self.be("unreadable")
+        stream = self.stream(daemon, "orders", root="bus", query="?after=0")
+        wait_until(lambda: "events cannot be read" in daemon.errors(), "the warning")
+        self.be("well")
+        self.assertEqual([frame.get("id") for frame in stream.read_frames(3)[:3]], [1, 2, 3])
+
     def test_a_slow_disk_holds_nobody_else_up(self) -> None:
         _, client = self.begin()
         self.be("slow")

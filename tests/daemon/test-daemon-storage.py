@@ -278,6 +278,42 @@ class FilesTest(StorageCase):
             file.execute("PRAGMA user_version = 3")
         self.assert_fails(self.start(log="second"), 1, "later version")
 
+    def flip(self, path: str, offset: int, bit: int) -> None:
+        with open(f"{self.folder}/{path}", "r+b") as file:
+            os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, offset)[0] ^ bit]), offset)
+
+    def test_a_flipped_bit_in_the_header_costs_no_event_and_no_earlier_copy(self) -> None:
+        self.begin(storage="durable")
+        self.post({})
+        for offset, bit in (0, 1), (16, 1), (19, 4), (47, 1), (59, 2), (61, 1):
+            self.assert_clean(self.daemon)
+            self.flip("state/headway.db", offset, bit)
+            self.daemon = self.run_daemon()
+            self.assertEqual(self.replay(), [1], offset)
+        self.assertIn("headway.db.damaged-6", os.listdir(f"{self.folder}/state"))
+
+    def test_the_journal_names_a_damaged_ring(self) -> None:
+        self.begin()
+        self.post({"data": "here"})
+        self.assert_clean(self.daemon)
+        with open(f"{self.folder}/run/rings.db", "rb") as file:
+            self.flip("run/rings.db", file.read().index(b'"here"'), 1)
+        self.assertIn('bus "b" from the last run are damaged', self.run_daemon().errors())
+
+    def test_a_deleted_database_accepts_nothing(self) -> None:
+        self.begin(storage="durable")
+        os.unlink(f"{self.folder}/state/headway.db")
+        self.assertEqual(self.call("PATCH", "", {"keepSeconds": 5}, 503)["reason"], "io_error")
+        self.call("DELETE", status=503)
+
+    def test_a_restored_copy_is_noticed_after_a_start_that_died(self) -> None:
+        self.begin(storage="durable")
+        self.post({})
+        self.assert_clean(self.daemon)
+        os.truncate(f"{self.folder}/state/lock", 0)
+        self.daemon = self.run_daemon()
+        self.assertGreater(self.post({})["lastId"], 10**15)
+
     def test_a_restored_copy_begins_a_new_epoch(self) -> None:
         self.begin(storage="durable")
         self.post({})

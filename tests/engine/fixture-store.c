@@ -83,6 +83,11 @@ iface_cancel (HwStore *store, guint read)
 }
 
 static void
+iface_save_snapshot (HwStore *store, HwLog *log)
+{
+}
+
+static void
 iface_forget (HwStore *store, HwLog *log)
 {
   TestStore *self = TEST_STORE (store);
@@ -99,6 +104,7 @@ test_store_iface_init (HwStoreInterface *iface)
   iface->append = iface_append;
   iface->read = iface_read;
   iface->cancel = iface_cancel;
+  iface->save_snapshot = iface_save_snapshot;
   iface->forget = iface_forget;
 }
 

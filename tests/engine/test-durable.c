@@ -241,6 +241,37 @@ test_reader_leaves_while_the_disk_reads (void)
   events_clear (events);
 }
 
+static void
+test_reader_gives_up_its_piece (void)
+{
+  const gsize others = 32 * 1024 * 1024;
+  g_auto (Fixture) f = { 0 };
+  g_autoptr (TestStore) other_store = test_store_new ();
+  g_autoptr (HwSubscription) slow = NULL;
+  g_autoptr (HwSubscription) quick = NULL;
+  HwEvent *events[6];
+
+  set_up (&f, 1);
+  publish_six (&f, events);
+  slow = test_from (&f.t, 0);
+  assert_take (&f.t, slow, 1, "");
+  test_store_answer_read (f.store, events, 3);
+  assert_take (&f.t, slow, 1, "#1");
+
+  /* A test store takes one read at a time, and the first one reads ahead already. */
+  hw_log_set_store (f.log, HW_STORE (other_store), HW_ID_MAX);
+  quick = test_from (&f.t, 0);
+  assert_take (&f.t, quick, 1, "");
+  f.log->pieces->weight += others;
+  test_store_answer_read (other_store, events, 5);
+  f.log->pieces->weight -= others;
+  hw_log_set_store (f.log, HW_STORE (f.store), HW_ID_MAX);
+
+  assert_take (&f.t, slow, 1, "");
+  g_assert_true (test_store_is_reading (f.store, 1));
+  events_clear (events);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -254,6 +285,8 @@ main (int argc, char **argv)
   g_test_add_func ("/durable/replay/reads-from-the-disk", test_replay_from_the_disk);
   g_test_add_func ("/durable/replay/is-overtaken-by-retention", test_disk_drops_what_is_being_read);
   g_test_add_func ("/durable/replay/goes-on-behind-damage", test_damage_on_the_disk);
+  g_test_add_func ("/durable/replay/asks-again-for-a-piece-that-it-gave-up",
+                   test_reader_gives_up_its_piece);
   g_test_add_func ("/durable/replay/reader-leaves-meanwhile",
                    test_reader_leaves_while_the_disk_reads);
 

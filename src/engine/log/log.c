@@ -280,19 +280,26 @@ hw_log_expire (HwLog *self, HwInstant now)
     hw_log_set_first (self, self->expired_id + 1);
 }
 
-void
-hw_log_accepted (HwLog *self, HwBatch *batch)
-{
-  hw_log_refused (self, batch, NULL);
-}
-
-void
-hw_log_refused (HwLog *self, HwBatch *batch, const GError *error)
+/* @error: (nullable). */
+static void
+pass_answer (HwLog *self, HwBatch *batch, const GError *error)
 {
   if (self->bus != NULL)
     self->stored (self->bus, batch, error);
   else
     hw_batch_finish (batch, error);
+}
+
+void
+hw_log_accepted (HwLog *self, HwBatch *batch)
+{
+  pass_answer (self, batch, NULL);
+}
+
+void
+hw_log_refused (HwLog *self, HwBatch *batch, const GError *error)
+{
+  pass_answer (self, batch, error);
 }
 
 guint64
@@ -407,7 +414,7 @@ hw_log_set_snapshot (HwLog *self, const char *text, gsize length, guint64 max_by
   g_free (self->snapshot);
   self->snapshot = g_steal_pointer (&copy);
   self->snapshot_json = json;
-  if (self->store != NULL && self->options.storage == HW_STORAGE_DURABLE)
+  if (self->store != NULL)
     HW_STORE_GET_IFACE (self->store)->save_snapshot (self->store, self);
   return TRUE;
 }

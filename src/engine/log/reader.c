@@ -104,7 +104,7 @@ on_read (GPtrArray *events, gpointer user_data)
   if (!self->is_waiting)
     return;
   self->is_waiting = FALSE;
-  self->first_id = events->len > 0 ? get_first_id (events) : self->asked_id + 1;
+  self->first_id = events->len > 0 ? get_first_id (events) : self->end_id + 1;
   if (ring->length > 0)
     self->first_id = MIN (self->first_id, ring->first_id);
   self->ready (self->user_data);
@@ -115,7 +115,8 @@ ask (HwLogReader *self, guint64 id)
 {
   if (self->read != 0 || id > self->log->last_id || hw_log_lookup (self->log, id) != NULL)
     return;
-  self->asked_id = self->log->last_id;
+  self->asked_id = id;
+  self->end_id = self->log->last_id;
   self->read = hw_store_read (self->log->store, self->log, id - 1, PIECE_BYTES, on_read, self);
 }
 
@@ -127,6 +128,9 @@ turn_to (HwLogReader *self, guint64 id)
 
   if (event == NULL)
     {
+      /* The answer to a read further ahead would look like the loss of @id. */
+      if (self->asked_id != id)
+        hw_log_reader_clear (self);
       drop_pieces (self);
       self->is_waiting = TRUE;
       ask (self, id);

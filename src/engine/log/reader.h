@@ -20,7 +20,8 @@ typedef struct
   GList link;            /* in the HwPieces of the log while `data` is set */
   guint read;            /* of the store; 0: none is under way */
   gboolean is_waiting;   /* for that read */
-  guint64 asked_id;      /* the last id of the log when that read began */
+  guint64 asked_id;      /* the first event that it is to bring */
+  guint64 end_id;        /* the last id of the log when it began */
   guint64 first_id;      /* the store has lost the wanted events below this id */
   void (*ready) (gpointer user_data);
   gpointer user_data; /* borrowed */

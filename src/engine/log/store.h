@@ -8,8 +8,8 @@ G_BEGIN_DECLS
 #define HW_TYPE_STORE (hw_store_get_type ())
 G_DECLARE_INTERFACE (HwStore, hw_store, HW, STORE, GObject)
 
-/* @events: of HwEvent, with consecutive ids. The first may be in front of what was asked for. If it
- * is behind, the events in between are lost; if there is none, all that the ring does not have. */
+/* @events: of HwEvent, with consecutive ids. They may begin earlier than asked for. If they begin
+ * later, the events in between are lost. An empty array means that the store has lost the rest. */
 typedef void (*HwStoreReadDone) (GPtrArray *events, gpointer user_data);
 
 /* @error: (nullable). */
@@ -24,12 +24,11 @@ typedef void (*HwStoreDone) (const GError *error, gpointer user_data);
  * @append: writes @batch, (transfer full), of a durable bus, all or nothing. The store answers
  *   later with hw_log_accepted() or hw_log_refused(). FALSE, and nothing taken, with RATE_LIMITED:
  *   too much waits already
- * @read: reads events behind the id @after, up to @max_bytes but at least one, and calls @done
- * later
+ * @read: reads events behind the id @after, up to @max_bytes but at least one, and then calls @done
  * @cancel: @done of that read is not called any more
  * @change: gives @log other options, and moves its events if the storage differs. No batch of @log
  *   is under way until @done
- * @save_snapshot: the snapshot of a durable bus has changed
+ * @save_snapshot: the snapshot of @log has changed
  * @back_up: copies all durable buses into the regular file @fd, which stays open until @done. FALSE
  *   with BUSY: a copy is being made already
  * @forget: the bus of @log is closed for good; its last id becomes the mark of its name
