@@ -79,11 +79,11 @@ class Fair(Case):
         while self.subscribers("news") < len(ways):
             self.assertLess(time.monotonic(), deadline)
         self.publish("downloads.py", "file", "0.001", "1000000")
-        # The screen names who has events waiting when it looks, once a second.
+        # The screen names who publishes, the heaviest first.
         typing = self.publish("chat.py", "typing", "0.2", "1000000")
         screen = integration.Screen(self.env, height=50)
         self.addCleanup(screen.stop)
-        screen.wait_frame(r"(?s)\nprog:chat\.py .*\nprog:downloads\.py |\nprog:downloads\.py .*\nprog:chat\.py ")
+        screen.wait_frame(r"\nnews prog:downloads\.py .*\nnews prog:chat\.py ")
         typing.kill()
         chat = self.publish("chat.py", "chat", "0.2", str(MESSAGES))
         self.assertEqual(chat.wait(), 0)
