@@ -61,7 +61,7 @@ def pgbench(scale, batch):
     output = servers.run('pgbench', '--no-vacuum', '--protocol=prepared', f'--time={max(round(scale.seconds), 1)}', f'--file={script.name}',
                          '--define=envelopes=' + 'x' * (batch * ENVELOPE_BYTES), database.first.address())
     commits = float(re.search(r'tps = ([\d.]+)', output)[1])
-    return {'events_per_s': commits * batch, 'mean_us': 1e6 / commits}
+    return {'events_per_s': commits * batch}
 
 
 def waiting(scale, publishers):
@@ -70,7 +70,7 @@ def waiting(scale, publishers):
 
 
 def across():
-    """From a publish on one machine to the reader on another."""
+    """One event after the other, each from a publish on one machine to the reader on another."""
     address, times = empty_database(), []
     with machine(address) as here, machine(address) as there, here.open_publisher() as publisher, there.open_replay() as reader:
         for _ in range(1000):
@@ -80,7 +80,7 @@ def across():
                 pass
             times.append(time.monotonic() - began)
             publisher.recv(4096)
-    return {'mean_us': 1e6 * statistics.mean(times)}
+    return {'events_per_s': 1 / statistics.mean(times)}
 
 
 def beside_a_database(is_stopped):

@@ -228,9 +228,9 @@ def cluster_rows():
     runs = {'across': lambda scale: cluster.across()}
     for n in (1, 16, 256):
         runs |= {f'waiting-{n}': lambda scale, n=n: cluster.waiting(scale, n), f'pgbench-{n}': lambda scale, n=n: cluster.pgbench(scale, n)}
-    yield Row('cluster-waiting', 'publish', 'publishers that each wait for two PostgreSQL servers, 200 B; pgbench with such batches', runs, (rate, 'mean_us'),
+    yield Row('cluster-waiting', 'publish', 'publishers that each wait for two PostgreSQL servers, 200 B; pgbench with such batches', runs, (rate,),
               [*(Goal(f'cluster, {n} waiting: of pgbench', ratio(rate, f'waiting-{n}', f'pgbench-{n}'), f'>= {least}') for n, least in ((1, 0.8), (16, 0.7), (256, 0.5))),
-               Goal('to a reader on another machine: of one commit', ratio('mean_us', 'across', 'pgbench-1'), '<= 3')])
+               Goal('to a reader on another machine: of one commit', ratio(rate, 'pgbench-1', 'across'), '<= 3')])
     yield Row('cluster-readers', 'publish', 'a bus of the cluster and one in memory, 1000 readers, W=256',
               {storage: fan(lambda storage=storage: cluster.with_readers(storage), '--readers=1000', '--window=256') for storage in ('cluster', 'memory')}, RATE,
               [Goal('cluster, delivery to local readers: of memory', ratio('deliveries_per_s', 'cluster', 'memory'), '>= 0.95')])
