@@ -289,8 +289,9 @@ is_done (HwBus *self)
          self->last == NULL && self->change == NULL;
 }
 
+/* Returns: whether work is left. @schedules: the owner of the bus is told so. */
 static gboolean
-bus_run (HwBus *self, guint budget, HwInstant now)
+bus_run (HwBus *self, gboolean schedules, HwInstant now)
 {
   g_autoptr (HwBus) guard = NULL;
   HwBatch *first;
@@ -300,29 +301,24 @@ bus_run (HwBus *self, guint budget, HwInstant now)
   /* A publisher may drop the bus when it gets its answer. */
   guard = g_object_ref (self);
   self->is_running = TRUE;
-  run_pending (self, budget, now);
+  run_pending (self, HW_DISPATCH_EVENTS, now);
   self->is_running = FALSE;
   if (self->change != NULL)
     begin_change (self);
   if (self->must_close || is_done (self))
     hw_bus_close (self);
   first = g_queue_peek_head (&self->pending);
-  return first != NULL && (first->next > 0 || hw_log_has_ids (self->log, first->events->len, now));
+  if (first == NULL || (first->next == 0 && !hw_log_has_ids (self->log, first->events->len, now)))
+    return FALSE;
+  if (schedules && self->hooks.work != NULL)
+    self->hooks.work (self, self->hooks.data);
+  return TRUE;
 }
 
 gboolean
 hw_bus_run (HwBus *self, HwInstant now)
 {
-  return bus_run (self, HW_DISPATCH_EVENTS, now);
-}
-
-static void
-run_and_schedule (HwBus *self, HwInstant now)
-{
-  g_autoptr (HwBus) guard = g_object_ref (self);
-
-  if (hw_bus_run (self, now) && self->hooks.work != NULL)
-    self->hooks.work (self, self->hooks.data);
+  return bus_run (self, FALSE, now);
 }
 
 GError *
@@ -450,7 +446,7 @@ hw_bus_publish (HwBus *self, HwBatch *batch, HwInstant now)
   batch->queued_us = now.monotonic_us;
   enqueue (self, batch);
   if (self->pending.length == 1 && !self->is_running)
-    run_and_schedule (self, now);
+    bus_run (self, TRUE, now);
 }
 
 /* @error: (transfer full). */
@@ -538,7 +534,7 @@ void
 hw_bus_grant_ids (HwBus *self, guint64 up_to, HwInstant now)
 {
   hw_log_grant_ids (self->log, up_to, now);
-  run_and_schedule (self, now);
+  bus_run (self, TRUE, now);
 }
 
 void
@@ -799,7 +795,7 @@ hw_bus_start_closing (HwBus *self, HwInstant now)
   self->is_closing = TRUE;
   self->last = batch;
   enqueue_last (self);
-  run_and_schedule (self, now);
+  bus_run (self, TRUE, now);
 }
 
 /* --- Observers ------------------------------------------------------------------------------ */
