@@ -213,7 +213,11 @@ remove_stranger (HwHttpServer *self)
   hw_http_connection_read_now (oldest);
   if (oldest == g_queue_peek_head (&self->strangers))
     {
-      report_limit (self, HW_UID_NOBODY);
+      const Place *place = g_hash_table_lookup (self->connections, oldest);
+
+      /* charge() has reported a refusal already. */
+      if (place->refusal == NULL)
+        report_limit (self, HW_UID_NOBODY);
       throw_out (self, oldest);
     }
   hw_http_connection_unref (oldest);
