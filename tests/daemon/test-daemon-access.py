@@ -13,6 +13,7 @@ import signal
 import socket as sockets
 import subprocess
 import sys
+import unittest
 from collections.abc import Callable
 from typing import Any
 
@@ -245,11 +246,11 @@ exec chroot "$root" "$@"
 """
 
 
+@unittest.skipUnless(os.getuid() == 0, "only root can give a program another root directory")
 class SandboxTest(Case):
     def ask_inside(self, daemon: Daemon, name: str) -> dict[str, str]:
         os.makedirs(f"{self.folder}/root", exist_ok=True)
-        unshare = ["unshare", "--mount"] if os.getuid() == 0 else ["unshare", "--mount", "--map-root-user"]
-        done = subprocess.run([*unshare, "sh", "-c", SANDBOX, "sh", f"{self.folder}/root", name, sys.executable, os.path.abspath(__file__),
+        done = subprocess.run(["unshare", "--mount", "sh", "-c", SANDBOX, "sh", f"{self.folder}/root", name, sys.executable, os.path.abspath(__file__),
                                "--be", "0", self.message_bus.address, daemon.socket, name], stdout=subprocess.PIPE, text=True, check=True)
         return json.loads(done.stdout)
 
