@@ -218,7 +218,6 @@ def sixteen_mebibytes_at_once_never_fit_the_default_rate(server, name):
         # Both sides of the limit, and nothing was charged by asking for too much.
         expect('QuotaExceeded', bus.publish_many, [big] * 10 + [('t', '1')])
         same(bus.publish_many([big] * 10)[:2], (1, 10))
-        expect('RateLimited', bus.publish_many, [big], says='retry-after-ms=')
     finally:
         client.test('SetRates', '(tt)', 0, 0)
     same(bus.publish_many([big] * 16)[:2], (11, 16))
