@@ -51,6 +51,7 @@ struct _HwCluster
   HwMember *asker;   /* owned, nullable: waits for its answer */
   GError *trouble;   /* owned, nullable: why the database is away */
   gint64 next_look_us;
+  gint64 asked_us;
   gint64 next_read_us;
   gint64 next_save_us;
   guint tick_id;
@@ -152,11 +153,14 @@ send_next (GSource *source, GSourceFunc unused, gpointer user_data)
 {
   HwCluster *self = user_data;
   g_autoptr (HwQuery) query = NULL;
+  gint64 start_us = hw_turns_get_start_us (&self->machine.turns);
+  gboolean is_due = start_us <= g_source_get_time (source);
 
-  g_source_set_ready_time (source, -1);
-  if (hw_link_is_free (self->link) && (query = choose_query (self)) != NULL)
+  g_source_set_ready_time (source, is_due ? -1 : start_us);
+  if (is_due && hw_link_is_free (self->link) && (query = choose_query (self)) != NULL)
     {
       self->asked = query->kind;
+      self->asked_us = g_get_monotonic_time ();
       hw_link_send (self->link, query);
     }
   return G_SOURCE_CONTINUE;
@@ -213,6 +217,8 @@ on_answered (gpointer data, const PGresult *result, const GError *refusal)
 
   if (self->trouble != NULL && asker != NULL)
     set_trouble (self, NULL);
+  if (self->asked == HW_QUERY_APPEND)
+    hw_turns_expect (&self->machine.turns, self->asked_us, g_get_monotonic_time ());
   if (asker != NULL)
     hw_member_take_answer (asker, result, refusal);
   else if (self->asked == HW_QUERY_READ)

@@ -56,6 +56,7 @@ struct _HwStateStore
   gint64 begun_us;
   GError *trouble; /* owned, nullable: why the last transaction has failed */
   guint retry_id;
+  guint gather_id;
   guint tick_id;
 };
 
@@ -314,6 +315,7 @@ on_committed (const GError *error, gpointer user_data)
       hw_turns_refuse (&self->durable.turns, g_get_monotonic_time () - WAIT_US, self->trouble);
     }
   g_tree_remove_all (self->writing);
+  hw_turns_expect (&self->durable.turns, self->begun_us, g_get_monotonic_time ());
   while (written.length > 0)
     hw_turns_answer (&self->durable.turns, g_queue_pop_head (&written), NULL);
   answer_waiters (self, self->transaction->may_use_ids);
@@ -321,6 +323,29 @@ on_committed (const GError *error, gpointer user_data)
     settle_move (self, g_queue_peek_head (&self->moves));
   g_clear_pointer (&self->transaction, hw_transaction_free);
   begin_commit (self);
+}
+
+static gboolean
+on_gathered (gpointer user_data)
+{
+  HwStateStore *self = user_data;
+
+  self->gather_id = 0;
+  begin_commit (self);
+  return G_SOURCE_REMOVE;
+}
+
+/* Returns: TRUE if the next transaction waits for further batches. */
+static gboolean
+gather (HwStateStore *self)
+{
+  gint64 left_us = hw_turns_get_start_us (&self->durable.turns) - g_get_monotonic_time ();
+
+  if (left_us <= 0)
+    g_clear_handle_id (&self->gather_id, g_source_remove);
+  else if (self->gather_id == 0)
+    self->gather_id = g_timeout_add ((guint) (left_us / 1000 + 1), on_gathered, self);
+  return left_us > 0;
 }
 
 /* Begins the next transaction, if there is something to write and none is under way. */
@@ -331,7 +356,7 @@ begin_commit (HwStateStore *self)
   HwMove *move = g_queue_peek_head (&self->moves);
 
   if (self->transaction != NULL || self->retry_id != 0 || self->engine == NULL ||
-      self->disk == NULL)
+      self->disk == NULL || gather (self))
     return;
   transaction = hw_transaction_new ();
   hw_durable_fill (&self->durable, transaction, self->engine->limits.store_max_bytes);
@@ -681,6 +706,7 @@ hw_state_store_finalize (GObject *object)
   g_clear_pointer (&self->disk, hw_disk_free);
   g_clear_handle_id (&self->retry_id, g_source_remove);
   g_clear_handle_id (&self->reread_id, g_source_remove);
+  g_clear_handle_id (&self->gather_id, g_source_remove);
   g_clear_handle_id (&self->tick_id, g_source_remove);
   g_clear_weak_pointer (&self->engine);
   g_clear_pointer (&self->transaction, hw_transaction_free);

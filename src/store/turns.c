@@ -9,6 +9,13 @@
  * gets a quantum and goes to the back. */
 #define QUANTUM (64 * 1024)
 
+/* The main loop cannot wait for less than a millisecond, so it does not after a quicker commit. */
+#define SLOW_COMMIT_US 500
+/* A commit waits for further batches up to this time, number and weight. */
+#define GATHER_BATCHES 64
+#define GATHER_US      5000
+#define GATHER_WEIGHT  (256 * 1024)
+
 /* Weight of the batches that may wait: of all, and of one principal. */
 #define WEIGHT_MAX           (64 * 1024 * 1024)
 #define PRINCIPAL_WEIGHT_MAX (WEIGHT_MAX / 4)
@@ -139,6 +146,7 @@ hw_turns_push (HwTurns *self, HwLog *log, HwBatch *batch, GError **error)
       !check_room (self->weight, batch, WEIGHT_MAX, "all publishers", error))
     return FALSE;
   add_weight (self, principal, (gssize) batch->weight);
+  self->length++;
   entry = g_new (HwTurnsEntry, 1);
   *entry = (HwTurnsEntry){ hw_log_ref (log), batch };
   line_up (self, entry);
@@ -244,6 +252,7 @@ hw_turns_answer (HwTurns *self, HwTurnsEntry *entry, const GError *error)
   HwBatch *batch = g_steal_pointer (&entry->batch);
 
   add_weight (self, hw_batch_get_principal (batch), -(gssize) batch->weight);
+  self->length--;
   if (error == NULL)
     hw_log_accepted (entry->log, batch);
   else
@@ -263,4 +272,21 @@ hw_turns_refuse (HwTurns *self, gint64 queued_us, const GError *error)
     line_up (self, entry);
   while ((entry = g_queue_pop_head (&refused)) != NULL)
     hw_turns_answer (self, entry, error);
+}
+
+/* --- The start of a commit ------------------------------------------------------------------- */
+
+void
+hw_turns_expect (HwTurns *self, gint64 begun_us, gint64 now_us)
+{
+  self->expected = now_us - begun_us >= SLOW_COMMIT_US ? MIN (self->length, GATHER_BATCHES) : 0;
+  self->expected_us = now_us + MIN (now_us - begun_us, GATHER_US);
+}
+
+gint64
+hw_turns_get_start_us (const HwTurns *self)
+{
+  if (self->buses.length != 1 || self->length >= self->expected || self->weight >= GATHER_WEIGHT)
+    return 0;
+  return self->expected_us;
 }

@@ -27,6 +27,9 @@ typedef struct
   GHashTable *by_log;  /* owned: the same, by HwLog */
   GHashTable *weights; /* owned: HwPrincipal (owned) → gsize: of its batches without an answer */
   gsize weight;        /* the sum of these */
+  guint length;        /* the number of these batches */
+  guint expected;      /* the next commit waits for this `length` */
+  gint64 expected_us;  /* but only until this time */
 } HwTurns;
 
 void hw_turns_init (HwTurns *self);
@@ -42,8 +45,14 @@ HwTurnsEntry *hw_turns_pop_of (HwTurns *self, HwLog *log);
 void hw_turns_put_back (HwTurns *self, GQueue *entries);
 /* Tells the log that the batch is accepted, or refused with @error. @entry: (transfer full). */
 void hw_turns_answer (HwTurns *self, HwTurnsEntry *entry, const GError *error);
-/* Refuses the waiting batches that came up to @queued_us. */
+/* Refuses the waiting batches that were queued at @queued_us or earlier. */
 void hw_turns_refuse (HwTurns *self, gint64 queued_us, const GError *error);
+
+/* A commit has lasted from @begun_us to @now_us, and its batches are about to be answered. */
+void hw_turns_expect (HwTurns *self, gint64 begun_us, gint64 now_us);
+/* Returns: when the next commit should begin, or 0 for at once. Publishers that have just got their
+ * answers often send again, and one commit for all is cheaper than two (decision 117). */
+gint64 hw_turns_get_start_us (const HwTurns *self);
 
 static inline gboolean
 hw_turns_is_empty (const HwTurns *self)

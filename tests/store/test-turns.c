@@ -182,6 +182,21 @@ test_bounds (void)
   assert_no_room (&f, "fifth");
 }
 
+static void
+test_commit_waits_for_the_last_publishers (void)
+{
+  g_auto (Fixture) f = { 0 };
+
+  set_up (&f);
+  push (&f, "a", "one", 2, 10);
+  hw_turns_expect (&f.turns, 1000, 3000);
+  take (&f, LARGE, "a", "one");
+  push (&f, "a", "one", 1, 10);
+  g_assert_cmpint (hw_turns_get_start_us (&f.turns), ==, 5000);
+  push (&f, "a", "one", 1, 10);
+  g_assert_cmpint (hw_turns_get_start_us (&f.turns), ==, 0);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -191,6 +206,8 @@ main (int argc, char **argv)
   g_test_add_func ("/turns/buses-come-before-principals", test_buses_come_before_principals);
   g_test_add_func ("/turns/principal-keeps-its-order", test_order_of_a_principal);
   g_test_add_func ("/turns/overdue-ones-leave", test_overdue_ones_leave);
+  g_test_add_func ("/turns/a-commit-waits-for-the-last-publishers",
+                   test_commit_waits_for_the_last_publishers);
   g_test_add_func ("/turns/16-mib-of-a-principal-and-64-of-all-may-wait", test_bounds);
 
   return g_test_run ();
