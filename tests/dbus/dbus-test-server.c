@@ -116,7 +116,7 @@ reserve (HwStore *store, HwLog *log, guint64 up_to)
 }
 
 static void
-forget (HwStore *store, HwLog *log)
+ignore (HwStore *store, HwLog *log)
 {
 }
 
@@ -125,7 +125,8 @@ test_store_iface_init (HwStoreInterface *iface)
 {
   iface->get_mark = get_mark;
   iface->reserve = reserve;
-  iface->forget = forget;
+  iface->save_snapshot = ignore;
+  iface->forget = ignore;
 }
 
 static void

@@ -230,7 +230,8 @@ test_memory (Fixture *f, gconstpointer data)
     { "a.b", "t", "me", 2 + 4 + 3 },
   };
   /* malloc() gives steps of 16 bytes; a checking one tells what was asked for. */
-  gsize step = malloc_usable_size (f->table) % 16 == 8 ? 15 : 0;
+  g_autofree char *byte = g_malloc0 (1);
+  gsize step = malloc_usable_size (byte) > 1 ? 15 : 0;
 
   for (guint i = 0; i < G_N_ELEMENTS (cases); i++)
     {

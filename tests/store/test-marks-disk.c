@@ -254,13 +254,14 @@ test_close_without_ids (void)
 {
   TestLife life = test_life_new ();
   HwBus *bus = test_life_create (&life, "alpha");
-  HwInstant later = hw_clock_now ();
+  HwInstant later;
 
   test_life_block_writing ();
   test_life_expect_warning ("*event ids cannot be stored*");
   test_life_publish_until_left (&life, bus, 0);
   assert_cannot_publish (&life, bus);
-  hw_bus_start_closing (bus, hw_clock_now ());
+  later = hw_clock_now ();
+  hw_bus_start_closing (bus, later);
   later.monotonic_us += 6 * G_USEC_PER_SEC;
   hw_engine_tick (life.table, later, 0);
   while (g_hash_table_size (life.table->entries) > 0)
