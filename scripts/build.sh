@@ -11,7 +11,7 @@ folder=${1:-build}
 options=(--buildtype=debugoptimized -Ddocs=enabled -Dsystemd=enabled)
 case $folder in
     build) ;;
-    build-asan) options+=(-Db_sanitize=address,undefined -Db_lundef=false) ;;
+    build-asan) options+=(-Db_sanitize=address,undefined -Db_lundef=false -Doptimization=g) ;;
     *) echo "usage: build.sh [build|build-asan [TARGET...]]" >&2; exit 2 ;;
 esac
 [[ -n ${CI:-} ]] && options+=(--werror)
