@@ -77,7 +77,7 @@ static void
 save_locally (HwMember *self)
 {
   self->saved_id = self->log->last_id;
-  HW_STORE_GET_IFACE (self->machine->local)->reserve (self->machine->local, self->log, HW_ID_MAX);
+  hw_store_reserve (self->machine->local, self->log, HW_ID_MAX);
 }
 
 void
@@ -131,11 +131,9 @@ on_switched (const GError *error, gpointer user_data)
 static void
 switch_locally (HwMember *self)
 {
-  HwStore *local = self->machine->local;
-
   self->step = HW_MEMBER_SWITCHING;
-  HW_STORE_GET_IFACE (local)->change (local, self->log, &self->options, on_switched,
-                                      g_rc_box_acquire (self));
+  hw_store_change (self->machine->local, self->log, &self->options, on_switched,
+                   g_rc_box_acquire (self));
 }
 
 /* --- Own events ------------------------------------------------------------------------------ */

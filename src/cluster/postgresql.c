@@ -402,7 +402,7 @@ store_reserve (HwStore *store, HwLog *log, guint64 up_to)
   if (log->options.storage == HW_STORAGE_CLUSTER)
     add_member (HW_CLUSTER (store), log, HW_MEMBER_CREATING);
   else
-    HW_STORE_GET_IFACE (get_local (store))->reserve (get_local (store), log, up_to);
+    hw_store_reserve (get_local (store), log, up_to);
 }
 
 static gboolean
@@ -462,21 +462,19 @@ store_change (
   if (member != NULL)
     hw_member_change (member, options, done, user_data);
   else
-    HW_STORE_GET_IFACE (self->machine.local)
-      ->change (self->machine.local, log, options, done, user_data);
+    hw_store_change (self->machine.local, log, options, done, user_data);
 }
 
 static void
 store_save_snapshot (HwStore *store, HwLog *log)
 {
-  HW_STORE_GET_IFACE (get_local (store))->save_snapshot (get_local (store), log);
+  hw_store_save_snapshot (get_local (store), log);
 }
 
 static gboolean
 store_back_up (HwStore *store, int fd, HwStoreDone done, gpointer user_data, GError **error)
 {
-  return HW_STORE_GET_IFACE (get_local (store))
-    ->back_up (get_local (store), fd, done, user_data, error);
+  return hw_store_back_up (get_local (store), fd, done, user_data, error);
 }
 
 static void

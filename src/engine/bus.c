@@ -510,7 +510,7 @@ begin_change (HwBus *self)
       return;
     }
   self->change->has_begun = TRUE;
-  HW_STORE_GET_IFACE (store)->change (store, self->log, &self->change->options, on_changed, self);
+  hw_store_change (store, self->log, &self->change->options, on_changed, self);
 }
 
 void

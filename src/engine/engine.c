@@ -1219,7 +1219,7 @@ begin_backup (HwEngine *self,
               GError **error)
 {
   if (caller->may_all)
-    return HW_STORE_GET_IFACE (self->store)->back_up (self->store, fd, done, user_data, error);
+    return hw_store_back_up (self->store, fd, done, user_data, error);
   hw_security_monitor_add (self->security, HW_SECURITY_NOT_AUTHORIZED, caller->uid, NULL, NULL,
                            now);
   g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,

@@ -64,6 +64,31 @@ hw_store_cancel (HwStore *self, guint read)
 }
 
 void
+hw_store_reserve (HwStore *self, HwLog *log, guint64 up_to)
+{
+  HW_STORE_GET_IFACE (self)->reserve (self, log, up_to);
+}
+
+void
+hw_store_change (
+  HwStore *self, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data)
+{
+  HW_STORE_GET_IFACE (self)->change (self, log, options, done, user_data);
+}
+
+void
+hw_store_save_snapshot (HwStore *self, HwLog *log)
+{
+  HW_STORE_GET_IFACE (self)->save_snapshot (self, log);
+}
+
+gboolean
+hw_store_back_up (HwStore *self, int fd, HwStoreDone done, gpointer user_data, GError **error)
+{
+  return HW_STORE_GET_IFACE (self)->back_up (self, fd, done, user_data, error);
+}
+
+void
 hw_store_forget (HwStore *self, HwLog *log)
 {
   HW_STORE_GET_IFACE (self)->forget (self, log);
@@ -345,9 +370,8 @@ reserve_ids (HwLog *self, guint64 n, HwInstant now)
   if (elapsed_us > 0 && self->block_start_us > 0)
     block = MAX (block, used * ID_BLOCK_SECONDS * G_USEC_PER_SEC / (guint64) elapsed_us);
   self->is_reserving = TRUE;
-  HW_STORE_GET_IFACE (self->store)
-    ->reserve (self->store, self,
-               MIN (MAX (self->granted_id, self->last_id + n) + block, HW_ID_MAX));
+  hw_store_reserve (self->store, self,
+                    MIN (MAX (self->granted_id, self->last_id + n) + block, HW_ID_MAX));
 }
 
 gboolean
@@ -415,6 +439,6 @@ hw_log_set_snapshot (HwLog *self, const char *text, gsize length, guint64 max_by
   self->snapshot = g_steal_pointer (&copy);
   self->snapshot_json = json;
   if (self->store != NULL)
-    HW_STORE_GET_IFACE (self->store)->save_snapshot (self->store, self);
+    hw_store_save_snapshot (self->store, self);
   return TRUE;
 }

@@ -69,6 +69,12 @@ guint hw_store_read (HwStore *self,
                      HwStoreReadDone done,
                      gpointer user_data);
 void hw_store_cancel (HwStore *self, guint read);
+void hw_store_reserve (HwStore *self, HwLog *log, guint64 up_to);
+void hw_store_change (
+  HwStore *self, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data);
+void hw_store_save_snapshot (HwStore *self, HwLog *log);
+gboolean hw_store_back_up (
+  HwStore *self, int fd, HwStoreDone done, gpointer user_data, GError **error);
 void hw_store_forget (HwStore *self, HwLog *log);
 
 G_END_DECLS
