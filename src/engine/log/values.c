@@ -140,7 +140,8 @@ settle (HwValues *self, Topic *topic)
 
   if (topic->n_waiting > 0)
     return;
-  former = charge (self, topic, topic->value);
+  if (topic->charged != topic->value)
+    former = charge (self, topic, topic->value);
   if (topic->value == NULL)
     g_hash_table_remove (self->topics, topic->name);
 }
