@@ -99,10 +99,10 @@ hw_cli_access (HwCli *cli, char **argv)
     question[skipped + i] = words[i];
   if (words[0] != NULL && skipped == 0)
     question[0] = names = list_names (words[0]);
-  reply = hw_cli_dbus_call_once (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "Explain",
-                                 g_variant_new ("(ssss)", question[0], question[1], question[2],
-                                                question[3]),
-                                 "(bs)", &error);
+  reply =
+    hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "Explain",
+                      g_variant_new ("(ssss)", question[0], question[1], question[2], question[3]),
+                      "(bs)", &error);
   if (reply == NULL)
     return hw_cli_fail (error);
   g_variant_get (reply, "(b&s)", &is_allowed, &text);

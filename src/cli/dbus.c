@@ -10,7 +10,7 @@ hw_cli_dbus_connect (HwCli *cli, GError **error)
 }
 
 GVariant *
-hw_cli_dbus_call (GDBusConnection *connection,
+hw_cli_dbus_call (HwCli *cli,
                   const char *bus_name,
                   const char *interface,
                   const char *method,
@@ -18,35 +18,21 @@ hw_cli_dbus_call (GDBusConnection *connection,
                   const char *reply_type,
                   GError **error)
 {
+  g_autoptr (GVariant) sunk = parameters != NULL ? g_variant_ref_sink (parameters) : NULL;
+  g_autoptr (GDBusConnection) connection = hw_cli_dbus_connect (cli, error);
   g_autofree char *path =
     bus_name != NULL ? hw_dbus_path_of_bus (bus_name) : g_strdup (HW_DBUS_PATH);
   g_autoptr (GError) local_error = NULL;
   GVariant *reply;
 
-  reply =
-    g_dbus_connection_call_sync (connection, HW_DBUS_NAME, path, interface, method, parameters,
-                                 G_VARIANT_TYPE (reply_type), G_DBUS_CALL_FLAGS_NONE,
-                                 HW_CLI_CALL_TIMEOUT_MS, NULL, &local_error);
+  if (connection == NULL)
+    return NULL;
+  reply = g_dbus_connection_call_sync (connection, HW_DBUS_NAME, path, interface, method, sunk,
+                                       G_VARIANT_TYPE (reply_type), G_DBUS_CALL_FLAGS_NONE,
+                                       HW_CLI_CALL_TIMEOUT_MS, NULL, &local_error);
   if (reply == NULL)
     g_propagate_error (error, headway_error_from_dbus (local_error, bus_name));
   return reply;
-}
-
-GVariant *
-hw_cli_dbus_call_once (HwCli *cli,
-                       const char *bus_name,
-                       const char *interface,
-                       const char *method,
-                       GVariant *parameters,
-                       const char *reply_type,
-                       GError **error)
-{
-  g_autoptr (GVariant) sunk = parameters != NULL ? g_variant_ref_sink (parameters) : NULL;
-  g_autoptr (GDBusConnection) connection = hw_cli_dbus_connect (cli, error);
-
-  if (connection == NULL)
-    return NULL;
-  return hw_cli_dbus_call (connection, bus_name, interface, method, sunk, reply_type, error);
 }
 
 char *

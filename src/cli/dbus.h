@@ -19,25 +19,17 @@ GDBusConnection *hw_cli_dbus_connect (HwCli *cli, GError **error);
  * @parameters: (nullable) (transfer floating): arguments of the method
  * @reply_type: type of the answer, such as "(o)"
  *
- * Calls the daemon and waits. The message bus starts the daemon if it can.
+ * Connects, calls the daemon and waits. The message bus starts the daemon if it can.
  *
  * Returns: (transfer full): the answer, or NULL with an error of HEADWAY_ERROR
  */
-GVariant *hw_cli_dbus_call (GDBusConnection *connection,
+GVariant *hw_cli_dbus_call (HwCli *cli,
                             const char *bus_name,
                             const char *interface,
                             const char *method,
                             GVariant *parameters,
                             const char *reply_type,
                             GError **error);
-/* Connects, and calls once. */
-GVariant *hw_cli_dbus_call_once (HwCli *cli,
-                                 const char *bus_name,
-                                 const char *interface,
-                                 const char *method,
-                                 GVariant *parameters,
-                                 const char *reply_type,
-                                 GError **error);
 
 /* Returns: (transfer full): the string @key of @dict, an `a{sv}`; "" if there is none. */
 char *hw_cli_dbus_dup_text (GVariant *dict, const char *key);

@@ -191,8 +191,8 @@ fetch (HwCliBusInfo *info, HwCli *cli, const char *name, GError **error)
   hw_cli_bus_info_init (info, properties);
   if (cli->http_url != NULL)
     return TRUE;
-  listed = hw_cli_dbus_call_once (cli, name, HW_DBUS_BUS_INTERFACE, "ListHandlers", NULL,
-                                  "(aa{sv})", error);
+  listed =
+    hw_cli_dbus_call (cli, name, HW_DBUS_BUS_INTERFACE, "ListHandlers", NULL, "(aa{sv})", error);
   if (listed == NULL)
     return FALSE;
   handlers = g_variant_get_child_value (listed, 0);

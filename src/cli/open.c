@@ -52,8 +52,7 @@ hw_cli_open (HwCli *cli, char **argv)
       hw_cli_say (_ ("open asks over D-Bus, not over --http"));
       return HW_CLI_EXIT_USAGE;
     }
-  reply =
-    hw_cli_dbus_call_once (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "OpenPage", NULL, "(s)", &error);
+  reply = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "OpenPage", NULL, "(s)", &error);
   if (reply == NULL)
     return hw_cli_fail (error);
   g_variant_get (reply, "(&s)", &link);

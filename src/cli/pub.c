@@ -481,8 +481,8 @@ publish_lines (HwCli *cli, const PubOptions *options)
   if (cli->http_url == NULL)
     {
       cli->retry_ms = (guint) options->retry_s * 1000;
-      bus = hw_cli_dbus_call_once (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "GetBus",
-                                   g_variant_new ("(s)", options->words[0]), "(o)", &error);
+      bus = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "GetBus",
+                              g_variant_new ("(s)", options->words[0]), "(o)", &error);
       if (bus == NULL)
         return hw_cli_fail (error);
     }

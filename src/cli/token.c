@@ -14,9 +14,9 @@ static char *
 read_token (HwCli *cli, GError **error)
 {
   g_autoptr (GVariant) reply =
-      hw_cli_dbus_call_once (cli, NULL, HW_DBUS_PROPERTIES_INTERFACE, "Get",
-                             g_variant_new ("(ss)", HW_DBUS_MANAGER_INTERFACE, "HttpTokenFile"),
-                             "(v)", error);
+               hw_cli_dbus_call (cli, NULL, HW_DBUS_PROPERTIES_INTERFACE, "Get",
+                                 g_variant_new ("(ss)", HW_DBUS_MANAGER_INTERFACE, "HttpTokenFile"),
+                                 "(v)", error);
   g_autoptr (GVariant) value = NULL;
   g_autoptr (GError) local_error = NULL;
   char *token;
@@ -54,8 +54,8 @@ static int
 call (HwCli *cli, const char *method, GVariant *arguments, const char *reply_type)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) reply = hw_cli_dbus_call_once (cli, NULL, HW_DBUS_MANAGER_INTERFACE, method,
-                                                      arguments, reply_type, &error);
+  g_autoptr (GVariant) reply = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, method,
+                                                 arguments, reply_type, &error);
   const char *text;
 
   if (reply == NULL)
@@ -81,8 +81,8 @@ static int
 list (HwCli *cli)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) reply = hw_cli_dbus_call_once (cli, NULL, HW_DBUS_MANAGER_INTERFACE,
-                                                      "ListTokens", NULL, "(a(sssx))", &error);
+  g_autoptr (GVariant) reply = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "ListTokens",
+                                                 NULL, "(a(sssx))", &error);
   g_autoptr (GString) table = g_string_new (NULL);
   g_autoptr (GVariantIter) iter = NULL;
   const char *name, *rights, *maker;
