@@ -426,7 +426,7 @@ handle_stream (HwHttpRequest *request)
 void
 hw_http_events_handle (HwHttpRequest *request)
 {
-  if (hw_http_request_is_method (request, "GET") || hw_http_request_is_method (request, "HEAD"))
+  if (hw_http_request_is_get (request))
     {
       handle_stream (request);
       return;

@@ -53,7 +53,7 @@ answer_file (HwHttpRequest *request, const File *file)
   g_autoptr (GBytes) bytes = g_resource_lookup_data (hw_page_get_resource (), file->resource,
                                                      G_RESOURCE_LOOKUP_FLAGS_NONE, NULL);
 
-  if (!hw_http_request_is_method (request, "GET") && !hw_http_request_is_method (request, "HEAD"))
+  if (!hw_http_request_is_get (request))
     {
       hw_http_request_answer_method (request, "GET, HEAD");
       return;

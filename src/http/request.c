@@ -110,6 +110,12 @@ hw_http_request_is_open (const HwHttpRequest *self)
 }
 
 gboolean
+hw_http_request_is_get (const HwHttpRequest *self)
+{
+  return hw_http_request_is_method (self, "GET") || hw_http_request_is_method (self, "HEAD");
+}
+
+gboolean
 hw_http_request_is_method (const HwHttpRequest *self, const char *method)
 {
   return g_strcmp0 (self->header.method, method) == 0;

@@ -66,6 +66,8 @@ void hw_http_request_unref (gpointer self);
 /* TRUE while somebody waits for the answer. */
 gboolean hw_http_request_is_open (const HwHttpRequest *self);
 gboolean hw_http_request_is_method (const HwHttpRequest *self, const char *method);
+/* TRUE for HEAD too, which has the answer of GET without the body. */
+gboolean hw_http_request_is_get (const HwHttpRequest *self);
 /* The value of a header of `known_fields` in header.c, where repeated ones are joined by commas.
  * (transfer none) (nullable) */
 const char *hw_http_request_get_header (const HwHttpRequest *self, const char *name);

@@ -19,13 +19,6 @@
 
 #define OPTIONS_BYTES_MAX (64 * 1024)
 
-/* HEAD has the answer of GET, without the body. */
-static gboolean
-is_get (const HwHttpRequest *request)
-{
-  return hw_http_request_is_method (request, "GET") || hw_http_request_is_method (request, "HEAD");
-}
-
 static void
 append_bus (GString *json, HwBus *bus)
 {
@@ -235,7 +228,7 @@ handle_bus (HwHttpRequest *request)
     handle_patch (request);
   else if (hw_http_request_is_method (request, "DELETE"))
     handle_close (request);
-  else if (is_get (request))
+  else if (hw_http_request_is_get (request))
     handle_info (request);
   else
     hw_http_request_answer_method (request, "GET, HEAD, PUT, PATCH, DELETE");
@@ -247,7 +240,7 @@ handle_list (HwHttpRequest *request)
   g_autoptr (GPtrArray) buses = NULL;
   GString *json;
 
-  if (!is_get (request))
+  if (!hw_http_request_is_get (request))
     {
       hw_http_request_answer_method (request, "GET, HEAD");
       return;
@@ -371,7 +364,7 @@ handle_server (HwHttpRequest *request, const char *name)
   if (!is_health && !is_metrics && strcmp (name, "capabilities") != 0)
     return FALSE;
 
-  if (!is_get (request))
+  if (!hw_http_request_is_get (request))
     hw_http_request_answer_method (request, "GET, HEAD");
   else if (is_health)
     hw_http_request_answer (request, 200, g_string_new ("{\"status\":\"ok\"}"));
@@ -404,7 +397,7 @@ route_bus (HwHttpRequest *request, guint n_segments)
     request->bus_name = hw_http_unescape (name, strlen (name), FALSE);
   if (is_events)
     hw_http_events_handle (request);
-  else if (is_values && is_get (request))
+  else if (is_values && hw_http_request_is_get (request))
     hw_http_values_handle (request);
   else if (is_values)
     hw_http_request_answer_method (request, "GET, HEAD");
