@@ -48,6 +48,7 @@ HANDLER_XML = f"""<node><interface name="{HANDLER}"><method name="HandleEvent">
 <arg name="verdict" type="s" direction="out"/><arg name="data" type="s" direction="out"/>
 <arg name="details" type="a{{sv}}" direction="out"/></method></interface></node>"""
 ID_MAX = 2**53 - 1
+NO_RATES = "".join(f"{who}-{what}-per-second=0\n" for who in ("principal", "uid") for what in ("bytes", "events"))
 PATIENCE = 30.0  # seconds until something that must happen counts as missing
 # Of the message bus, where nobody owns the name or its owner has gone with the call.
 NOBODY_THERE = {

@@ -21,11 +21,10 @@ from typing import Any
 
 sys.dont_write_bytecode = True
 from access_case import IS_LONG, SECOND, AccessCase, as_user, bearer, next_event  # noqa: E402
-from daemon_harness import PATIENCE, SUBSCRIPTION, BUS, NAME, Client, GLib, Refused, ask, diagnose, main, path_of_bus, read_text, wait_until  # noqa: E402
+from daemon_harness import NO_RATES, PATIENCE, SUBSCRIPTION, BUS, NAME, Client, GLib, Refused, ask, diagnose, main, path_of_bus, read_text, wait_until  # noqa: E402
 
 MIB = 1024 * 1024
 OPEN = "everyone publish,subscribe,manage u*"
-NO_RATES = "".join(f"{who}-{what}-per-second=0\n" for who in ("principal", "uid") for what in ("bytes", "events"))
 ROUTED = {"mode": GLib.Variant("s", "routed")}
 
 

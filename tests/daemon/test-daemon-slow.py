@@ -15,7 +15,7 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
-from daemon_harness import Case, Daemon, GLib, Stream, ask, main, start_thread, wait_until  # noqa: E402
+from daemon_harness import NO_RATES, Case, Daemon, GLib, Stream, ask, main, start_thread, wait_until  # noqa: E402
 
 MIB = 1024 * 1024
 IS_LONG = "HEADWAY_LONG" in os.environ
@@ -24,7 +24,6 @@ SLOW_RATE = 1_000_000  # bytes a second
 DATA = json.dumps("x" * 400)
 TAIL = len(DATA) + 200  # bytes that have the beginning of the last event
 BATCH = 200
-NO_RATES = "".join(f"{who}-{what}-per-second=0\n" for who in ("principal", "uid") for what in ("bytes", "events"))
 
 
 def memory(daemon: Daemon, key: str) -> int:

@@ -19,12 +19,11 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 sys.dont_write_bytecode = True
-from daemon_harness import Case, Client, GLib, ask, diagnose, main, start_thread, wait_until  # noqa: E402
+from daemon_harness import NO_RATES, Case, Client, GLib, ask, diagnose, main, start_thread, wait_until  # noqa: E402
 
 IS_LONG = "HEADWAY_LONG" in os.environ
 MIB = 1 << 20
 YES = GLib.Variant("b", True)
-NO_RATES = "".join(f"{who}-{what}-per-second=0\n" for who in ("principal", "uid") for what in ("bytes", "events"))
 
 
 class StorageCase(Case):
