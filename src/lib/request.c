@@ -154,10 +154,11 @@ headway_request_fail (HeadwayRequest *self, const char *message)
 
   g_return_if_fail (HEADWAY_IS_REQUEST (self) && message != NULL);
 
+  if (self->invocation == NULL)
+    return;
   valid = g_utf8_make_valid (message, -1);
-  if (self->invocation != NULL)
-    g_dbus_method_invocation_return_error_literal (g_steal_pointer (&self->invocation),
-                                                   G_DBUS_ERROR, G_DBUS_ERROR_FAILED, valid);
+  g_dbus_method_invocation_return_error_literal (g_steal_pointer (&self->invocation), G_DBUS_ERROR,
+                                                 G_DBUS_ERROR_FAILED, valid);
 }
 
 /**

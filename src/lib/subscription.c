@@ -123,7 +123,7 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwaySubscription:state:
      *
-     * What the subscription is doing.
+     * The present state of the subscription.
      */
     { "state", HEADWAY_TYPE_STATE, offsetof (HeadwaySubscription, state), HW_READ_ONLY },
     /**
