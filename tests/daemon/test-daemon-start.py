@@ -1025,7 +1025,7 @@ class FullDiskTest(Case):
             self.assertEqual((status, answer.get("firstId")), (200, first), answer)
         self.assertEqual(ask(http, "POST", "/bus/b/events", events[0]), (200, {"id": 1}))
         self.assertEqual(daemon.errors().count("event ids cannot be stored"), 1)
-        daemon.kill()
+        daemon.close()
         before = time.time_ns() // 1000
         self.run_daemon(config, wrapper=wrapper, log="log2")
         client = self.client()
