@@ -143,6 +143,13 @@ hw_line_buffer_next (HwLineBuffer *self, gsize max, const char **text, gsize *le
   return is_blank (*text, *length) ? HW_LINE_BLANK : HW_LINE_TEXT;
 }
 
+gboolean
+hw_line_buffer_has_several (const HwLineBuffer *self)
+{
+  return self->searched < self->end &&
+         memchr (self->bytes + self->searched, '\n', self->end - self->searched - 1) != NULL;
+}
+
 void
 hw_line_buffer_give_back (HwLineBuffer *self)
 {

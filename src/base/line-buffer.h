@@ -69,6 +69,8 @@ void hw_line_buffer_end (HwLineBuffer *self);
 HwLineKind hw_line_buffer_next (HwLineBuffer *self, gsize max, const char **text, gsize *length);
 /* Undoes the last hw_line_buffer_next(), which returned a line. */
 void hw_line_buffer_give_back (HwLineBuffer *self);
+/* Whether further bytes wait behind the next line. */
+gboolean hw_line_buffer_has_several (const HwLineBuffer *self);
 /* Frees the memory if no bytes wait. */
 void hw_line_buffer_trim (HwLineBuffer *self);
 

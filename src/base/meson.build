@@ -7,6 +7,7 @@ base_lib = static_library('headway-base', files(
     'limits.c',
     'line-buffer.c',
     'names.c',
+    'poller.c',
     'position.c',
     'program.c',
   ),

@@ -14,19 +14,22 @@ struct _HwLoop
   gboolean has_work;        /* hw_engine_run() wants to be called */
 };
 
+typedef struct
+{
+  GSource source;
+  HwLoop *loop; /* borrowed: destroys the source */
+} LoopSource;
+
 static void
 wind (HwLoop *self)
 {
-  gint64 due_us = self->has_work ? 0 : hw_dispatcher_get_next_deadline_us (self->dispatcher);
-
-  g_source_set_ready_time (self->source, due_us);
+  g_source_set_ready_time (self->source, hw_dispatcher_get_next_deadline_us (self->dispatcher));
 }
 
 static void
 on_work_pending (HwLoop *self)
 {
   self->has_work = TRUE;
-  wind (self);
 }
 
 static gboolean
@@ -45,6 +48,14 @@ on_due (gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
+/* The flag spares the system calls that g_source_set_ready_time() makes. */
+static gboolean
+prepare (GSource *source, int *timeout)
+{
+  *timeout = -1;
+  return ((LoopSource *) source)->loop->has_work;
+}
+
 static gboolean
 dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
 {
@@ -54,12 +65,13 @@ dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
 HwLoop *
 hw_loop_new (HwEngine *engine)
 {
-  static GSourceFuncs funcs = { .dispatch = dispatch };
+  static GSourceFuncs funcs = { .prepare = prepare, .dispatch = dispatch };
   HwLoop *self = g_new0 (HwLoop, 1);
 
   self->engine = g_object_ref (engine);
   self->dispatcher = g_object_ref (engine->dispatcher);
-  self->source = g_source_new (&funcs, sizeof (GSource));
+  self->source = g_source_new (&funcs, sizeof (LoopSource));
+  ((LoopSource *) self->source)->loop = self;
   g_source_set_static_name (self->source, "headway engine");
   g_source_set_callback (self->source, on_due, self, NULL);
   g_source_attach (self->source, g_main_context_get_thread_default ());

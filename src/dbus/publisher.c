@@ -31,14 +31,11 @@ typedef struct
   HwClaim socket;
   HwClaim input; /* bytes of a line that is not complete */
 
-  int fd;       /* owned */
-  gpointer tag; /* of `fd` in the source of `lines`, nullable: not watched */
-  GIOCondition condition;
+  int fd;           /* owned */
   GString *answers; /* owned */
   gsize sent;       /* bytes of `answers` */
   gsize left_bytes; /* still to read, at most, of a client that has left */
   gboolean has_left;
-  gboolean is_dry;  /* the socket has nothing more to read in this turn */
   gboolean is_full; /* lines wait until the client has read answers */
   gboolean is_deaf; /* the client reads no answers any more */
   gboolean is_over; /* the bound of bodies has ended the input */
@@ -108,13 +105,12 @@ read_input (HwLinePublisher *lines, gpointer user_data)
   char *to;
   gssize n;
 
-  if (self->is_dry)
+  if (!self->has_left && !hw_polled_begin_read (hw_line_publisher_get_polled (lines)))
     return FALSE;
   to = hw_line_buffer_reserve (input, READ_BYTES, &room);
   do
     n = recv (self->fd, to, room, MSG_DONTWAIT);
   while (n < 0 && errno == EINTR);
-  self->is_dry = n < (gssize) room && !self->has_left;
   if (n > 0)
     hw_line_buffer_commit (input, (gsize) n);
   else if (n == 0 || errno != EAGAIN)
@@ -171,23 +167,6 @@ add_answer (
   g_string_append_printf (self->answers, ",\"line\":%" G_GUINT64_FORMAT "}\n", line);
 }
 
-static void
-watch (Publisher *self, GIOCondition condition)
-{
-  GSource *source = hw_line_publisher_get_source (self->lines);
-
-  if (condition == self->condition)
-    return;
-  /* A descriptor that is watched for nothing still wakes us when the other end is closed. */
-  if (condition == 0)
-    g_source_remove_unix_fd (source, g_steal_pointer (&self->tag));
-  else if (self->tag == NULL)
-    self->tag = g_source_add_unix_fd (source, self->fd, condition);
-  else
-    g_source_modify_unix_fd (source, self->tag, condition);
-  self->condition = condition;
-}
-
 /* Unread input in a closed socket would reset it. The client would find an error behind the last
  * answer, in place of the end. */
 static void
@@ -238,7 +217,6 @@ turn_done (gpointer user_data, HwLinesState state)
   Publisher *self = user_data;
   GIOCondition condition = 0;
 
-  self->is_dry = FALSE;
   flush (self);
   if (state == HW_LINES_FINISHED && (get_unsent (self) == 0 || self->has_left))
     {
@@ -251,7 +229,7 @@ turn_done (gpointer user_data, HwLinesState state)
     condition |= G_IO_IN;
   if (get_unsent (self) > 0 || self->is_full)
     condition |= G_IO_OUT;
-  watch (self, condition);
+  hw_polled_watch (hw_line_publisher_get_polled (self->lines), condition);
 }
 
 static const HwLinePublisherClass publisher_class = { read_input, has_room, add_answer, turn_done };
@@ -383,7 +361,12 @@ open_publisher (HwDBusDoor *door,
   self->fd = fds[0];
   self->answers = g_string_new (NULL);
   self->lines = hw_line_publisher_new (options, &publisher_class, self);
-  watch (self, G_IO_IN);
+  if (!hw_polled_set_socket (hw_line_publisher_get_polled (self->lines), self->fd, error))
+    {
+      publisher_close (self);
+      close (fds[1]);
+      return FALSE;
+    }
   *client_fd = fds[1];
   return TRUE;
 }

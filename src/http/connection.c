@@ -4,6 +4,7 @@
 #include "http/connection.h"
 
 #include "access/identity.h"
+#include "base/poller.h"
 #include "http/chunks.h"
 
 #include <errno.h>
@@ -31,11 +32,8 @@
 
 struct _HwHttpConnection
 {
-  GSource source; /* polls `fd`, and counts the references */
-  gpointer tag;   /* nullable: of `fd` in `source` */
-  GIOCondition condition;
-
-  int fd; /* owned, -1 once closed or stolen */
+  HwPolled polled; /* while `fd` is there */
+  int fd;          /* owned, -1 once closed or stolen */
   HwListenerKind listener;
   guint32 uid;
   HwHttpBearer bearer;
@@ -53,10 +51,10 @@ struct _HwHttpConnection
 
   gint64 began_us;    /* of the request */
   gint64 deadline_us; /* 0: none */
+  gint64 linger_us;   /* input is dropped until then; 0: not yet */
   gboolean is_hidden; /* a worker thread looks for the process behind the socket */
   gboolean is_idle;   /* between two requests */
   gboolean may_read;  /* the socket is readable, and this turn has not read it */
-  gboolean is_ready;  /* the next turn need not wait for the socket */
   gboolean is_ended;  /* the peer sends nothing more */
   gboolean is_last;   /* no further request is read */
   gboolean is_unread; /* the last answer came before the end of the body */
@@ -65,26 +63,12 @@ struct _HwHttpConnection
 
 /* --- The socket ----------------------------------------------------------------------------- */
 
-/* @condition: 0: do not poll. With no condition, poll() would still report a hang-up in each turn.
- */
-static void
-watch (HwHttpConnection *self, GIOCondition condition)
-{
-  if (condition == self->condition)
-    return;
-
-  if (self->tag != NULL)
-    g_source_remove_unix_fd (&self->source, self->tag);
-  self->tag = condition != 0 ? g_source_add_unix_fd (&self->source, self->fd, condition) : NULL;
-  self->condition = condition;
-}
-
 static void
 hang_up (HwHttpConnection *self)
 {
   if (self->request != NULL)
     self->request->connection = NULL;
-  g_source_destroy (&self->source);
+  hw_polled_clear (&self->polled);
   close (g_steal_fd (&self->fd));
   if (self->klass != NULL)
     self->klass->closed (self, self->server);
@@ -208,7 +192,7 @@ begin_request (HwHttpConnection *self, const char *block, gsize length)
   HwHttpRequest *request = hw_http_request_new (self->context, self, &self->listener, self->uid);
 
   self->request = request;
-  self->began_us = g_source_get_time (&self->source);
+  self->began_us = g_get_monotonic_time ();
   if (length == 0 || length > HW_HTTP_HEADER_MAX)
     {
       hw_http_request_answer_text (request, 431, NULL, "the header block is larger than %d bytes",
@@ -322,15 +306,14 @@ leave (HwHttpConnection *self)
   if (!flush_output (self))
     return FALSE;
 
-  if (self->is_unread && g_source_get_ready_time (&self->source) < 0)
+  if (self->is_unread && self->linger_us == 0)
     {
       shutdown (self->fd, SHUT_WR);
-      g_source_set_ready_time (&self->source, g_get_monotonic_time () + LINGER_US);
+      self->linger_us = g_get_monotonic_time () + LINGER_US;
     }
   fill_input (self);
   take_input (self, self->input != NULL ? self->input->len - self->taken : 0);
-  if (!self->is_unread || self->is_ended ||
-      g_get_monotonic_time () >= g_source_get_ready_time (&self->source))
+  if (!self->is_unread || self->is_ended || g_get_monotonic_time () >= self->linger_us)
     hang_up (self);
   return FALSE;
 }
@@ -366,10 +349,11 @@ static void
 run (HwHttpConnection *self)
 {
   guint steps = 0;
+  gboolean has_more;
 
   do
-    self->is_ready = step (self);
-  while (self->is_ready && ++steps < TURN_STEPS);
+    has_more = step (self);
+  while (has_more && ++steps < TURN_STEPS);
 
   if (self->is_late && self->fd >= 0)
     hang_up (self);
@@ -378,30 +362,28 @@ run (HwHttpConnection *self)
       g_clear_pointer (&self->request, hw_http_request_unref);
       return;
     }
+  if (has_more)
+    hw_http_connection_wake (self);
+  else
+    hw_polled_set_due (&self->polled, self->linger_us > 0 ? self->linger_us : -1);
   if (self->request != NULL)
     self->deadline_us = get_body_deadline (self);
   if (!flush_output (self))
-    watch (self, G_IO_OUT);
+    hw_polled_watch (&self->polled, G_IO_OUT);
   else
-    watch (self, !self->is_hidden && (self->request == NULL || wants_body (self)) ? G_IO_IN : 0);
+    hw_polled_watch (&self->polled, !self->is_hidden && (self->request == NULL || wants_body (self))
+                                      ? G_IO_IN
+                                      : 0);
 }
 
-static gboolean
-connection_prepare (GSource *source, int *timeout)
+static void
+take_turn (gpointer data)
 {
-  *timeout = -1;
-  return ((HwHttpConnection *) source)->is_ready;
-}
+  HwHttpConnection *self = hw_http_connection_ref (data);
 
-static gboolean
-connection_dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
-{
-  HwHttpConnection *self = (HwHttpConnection *) source;
-
-  self->may_read =
-    self->tag != NULL && (g_source_query_unix_fd (source, self->tag) & ~G_IO_OUT) != 0;
+  self->may_read = self->polled.watched == G_IO_IN && hw_polled_begin_read (&self->polled);
   run (self);
-  return G_SOURCE_CONTINUE;
+  hw_http_connection_unref (self);
 }
 
 void
@@ -414,15 +396,16 @@ hw_http_connection_read_now (HwHttpConnection *self)
 void
 hw_http_connection_wake (HwHttpConnection *self)
 {
-  self->is_ready = TRUE;
+  if (self->fd >= 0)
+    hw_polled_set_due (&self->polled, 0);
 }
 
 /* --- Life ----------------------------------------------------------------------------------- */
 
 static void
-connection_finalize (GSource *source)
+connection_clear (gpointer data)
 {
-  HwHttpConnection *self = (HwHttpConnection *) source;
+  HwHttpConnection *self = data;
 
   g_clear_pointer (&self->request, hw_http_request_unref);
   g_clear_pointer (&self->input, g_byte_array_unref);
@@ -433,12 +416,6 @@ connection_finalize (GSource *source)
   hw_http_context_unref (self->context);
 }
 
-static GSourceFuncs connection_funcs = {
-  .prepare = connection_prepare,
-  .dispatch = connection_dispatch,
-  .finalize = connection_finalize,
-};
-
 HwHttpConnection *
 hw_http_connection_new (int fd,
                         const HwListenerKind *listener,
@@ -447,13 +424,8 @@ hw_http_connection_new (int fd,
                         const HwHttpConnectionClass *klass,
                         gpointer server)
 {
-  GSource *source = g_source_new (&connection_funcs, sizeof (HwHttpConnection));
-  HwHttpConnection *self = (HwHttpConnection *) source;
+  HwHttpConnection *self = g_rc_box_new0 (HwHttpConnection);
 
-  g_source_set_static_name (source, "headway-http-connection");
-  /* No dispatch iterates the main context, so nothing recurses. Without this, GLib would block the
-   * source for each dispatch, and write to an eventfd each time. */
-  g_source_set_can_recurse (source, TRUE);
   self->fd = fd;
   self->listener = *listener;
   self->uid = uid;
@@ -461,22 +433,23 @@ hw_http_connection_new (int fd,
   self->klass = klass;
   self->server = server;
   self->deadline_us = g_get_monotonic_time () + HEADERS_US;
-  watch (self, G_IO_IN);
-  g_source_attach (source, NULL);
+  hw_polled_init (&self->polled, take_turn, self);
+  /* The next check closes a socket that cannot be watched. */
+  if (!hw_polled_set_socket (&self->polled, fd, NULL))
+    self->deadline_us = g_get_monotonic_time ();
   return self;
 }
 
 HwHttpConnection *
 hw_http_connection_ref (HwHttpConnection *self)
 {
-  g_source_ref (&self->source);
-  return self;
+  return g_rc_box_acquire (self);
 }
 
 void
 hw_http_connection_unref (gpointer self)
 {
-  g_source_unref (self);
+  g_rc_box_release_full (self, connection_clear);
 }
 
 HwHttpBearer *
@@ -504,7 +477,7 @@ hw_http_connection_identify (HwHttpConnection *self, gboolean is_session)
   HwProcess process = hw_identity_of_socket (self->fd);
 
   self->is_hidden = TRUE;
-  watch (self, 0);
+  hw_polled_watch (&self->polled, 0);
   hw_identity_find (&process, is_session, on_identity, hw_http_connection_ref (self));
 }
 
@@ -535,7 +508,8 @@ hw_http_connection_check (HwHttpConnection *self, gint64 now_us)
    * still reads the answer. */
   if (self->request != NULL && self->request->is_held && poll (&watched, 1, 0) > 0)
     self->is_late = self->is_late || (watched.revents & (POLLERR | POLLHUP)) != 0;
-  self->is_ready = self->is_ready || self->is_late;
+  if (self->is_late)
+    hw_http_connection_wake (self);
 }
 
 void
@@ -546,7 +520,7 @@ hw_http_connection_stop (HwHttpConnection *self)
     hw_http_request_stop (self->request);
   else
     self->deadline_us = g_get_monotonic_time () + LINGER_US;
-  self->is_ready = TRUE;
+  hw_http_connection_wake (self);
 }
 
 void
@@ -564,7 +538,7 @@ hw_http_connection_answer (HwHttpConnection *self, GString *answer, gboolean is_
 {
   add_output (self, answer);
   self->is_last = self->is_last || is_last;
-  self->is_ready = TRUE;
+  hw_http_connection_wake (self);
 }
 
 int
@@ -576,7 +550,7 @@ hw_http_connection_steal (HwHttpConnection *self)
     return -1;
 
   hw_http_connection_ref (self);
-  g_source_destroy (&self->source);
+  hw_polled_clear (&self->polled);
   return g_steal_fd (&self->fd);
 }
 

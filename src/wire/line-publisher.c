@@ -40,6 +40,7 @@ struct _Flight
   HwLinePublisher *publisher; /* owned, once for each thing that is pending */
   GList link;
   guint n_lines;
+  guint lines_max;
   guint n_pending; /* batches, and the wait for the bus or the rates */
   guint64 cost;
   gboolean is_repetition; /* its one event has a key that was used before */
@@ -61,7 +62,7 @@ struct _HwLinePublisher
   gboolean refuses_over_rate;
   HwRefusal refusal;
 
-  GSource *source; /* owned, nullable: until its user frees it */
+  HwPolled polled; /* until its user frees it */
   HwLineBuffer input;
   guint budget; /* lines that this turn may still take */
 
@@ -85,12 +86,6 @@ struct _HwLinePublisher
   gboolean is_stopping;
 };
 
-typedef struct
-{
-  GSource source;
-  HwLinePublisher *publisher; /* borrowed: destroys self */
-} TurnSource;
-
 /* --- Flights -------------------------------------------------------------------------------- */
 
 static Flight *
@@ -98,7 +93,7 @@ flight_new (HwLinePublisher *publisher, guint lines_max)
 {
   Flight *self = g_malloc (sizeof (Flight) + lines_max * sizeof (Line));
 
-  *self = (Flight){ .publisher = publisher, .link.data = self };
+  *self = (Flight){ .publisher = publisher, .link.data = self, .lines_max = lines_max };
   return self;
 }
 
@@ -153,12 +148,11 @@ publisher_unref (HwLinePublisher *self)
   g_free (self);
 }
 
-/* A flag spares the system call that g_source_set_ready_time() makes. */
 static void
 wake (HwLinePublisher *self)
 {
   if (!self->is_running)
-    self->has_more = TRUE;
+    hw_polled_set_due (&self->polled, 0);
 }
 
 static void
@@ -219,7 +213,7 @@ end_pending (Flight *flight)
   HwLinePublisher *self = flight->publisher;
 
   flight->n_pending--;
-  if (self->source != NULL)
+  if (self->engine != NULL)
     settle (self);
   publisher_unref (self);
 }
@@ -362,14 +356,14 @@ bus_ready (HwBus *bus, const GError *error, gpointer user_data)
   Flight *flight;
 
   self->is_opening = FALSE;
-  if (self->source != NULL && bus != NULL)
+  if (self->engine != NULL && bus != NULL)
     {
       g_set_weak_pointer (&self->bus, bus);
       self->has_bus = TRUE;
       self->due_us = 0;
       wake (self);
     }
-  else if (self->source != NULL)
+  else if (self->engine != NULL)
     {
       flight = g_steal_pointer (&self->held);
       g_clear_pointer (&self->held_batch, hw_batch_free);
@@ -498,7 +492,7 @@ add_line (HwLinePublisher *self,
       return FALSE;
     }
   if (*batch == NULL)
-    *batch = hw_batch_new (HW_DISPATCH_EVENTS, flight_done, flight);
+    *batch = hw_batch_new (flight->lines_max, flight_done, flight);
   hw_batch_add (*batch, event);
   flight_add (flight, self->input.line, NULL);
   (*batch)->key = g_steal_pointer (&key);
@@ -512,14 +506,13 @@ fill_flight (HwLinePublisher *self, Flight *flight, HwBatch **batch)
 {
   guint64 event_max = self->engine->limits.event_max_bytes;
   guint events_max = get_flight_events (self);
-  guint lines_max = get_flight_lines (self);
   HwInstant now = hw_clock_now ();
   gsize max = event_max + HW_LINE_SLACK;
   gboolean has_room = TRUE;
   guint n_taken = 0;
 
   self->maker.cost_max = event_max;
-  while (has_room && self->budget > 0 && n_taken < lines_max &&
+  while (has_room && self->budget > 0 && n_taken < flight->lines_max &&
          (*batch == NULL || (*batch)->events->len < events_max))
     {
       const char *text = NULL;
@@ -549,7 +542,8 @@ fill_flight (HwLinePublisher *self, Flight *flight, HwBatch **batch)
 static gboolean
 take_flight (HwLinePublisher *self)
 {
-  Flight *flight = flight_new (self, get_flight_lines (self));
+  guint lines_max = hw_line_buffer_has_several (&self->input) ? get_flight_lines (self) : 1;
+  Flight *flight = flight_new (self, lines_max);
   HwBatch *batch = NULL;
   guint n_taken = fill_flight (self, flight, &batch);
 
@@ -602,7 +596,7 @@ step (HwLinePublisher *self)
     return retry_held (self);
   if (self->is_exhausted || !has_window (self))
     return FALSE;
-  if (take_flight (self))
+  if (self->input.start < self->input.end && take_flight (self))
     return TRUE;
   if (!self->is_input_over)
     return read_input (self);
@@ -644,25 +638,20 @@ hw_line_publisher_run (HwLinePublisher *self)
   self->is_running = FALSE;
 
   has_due = self->held != NULL && !self->is_opening;
-  g_source_set_ready_time (self->source, has_due ? self->due_us : -1);
+  if (self->has_more)
+    wake (self);
+  else
+    hw_polled_set_due (&self->polled, has_due ? self->due_us : -1);
   if (!self->has_more && self->input.size > IDLE_INPUT_BYTES)
     hw_line_buffer_trim (&self->input);
   self->klass->turn_done (self->user_data, get_state (self));
   publisher_unref (self);
 }
 
-static gboolean
-prepare (GSource *source, int *timeout)
+static void
+take_turn (gpointer self)
 {
-  *timeout = -1;
-  return ((TurnSource *) source)->publisher->has_more;
-}
-
-static gboolean
-dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
-{
-  hw_line_publisher_run (((TurnSource *) source)->publisher);
-  return G_SOURCE_CONTINUE;
+  hw_line_publisher_run (self);
 }
 
 /* --- For its user --------------------------------------------------------------------------- */
@@ -672,7 +661,6 @@ hw_line_publisher_new (const HwLinePublisherOptions *options,
                        const HwLinePublisherClass *klass,
                        gpointer user_data)
 {
-  static GSourceFuncs funcs = { .prepare = prepare, .dispatch = dispatch };
   HwLinePublisher *self = g_new0 (HwLinePublisher, 1);
 
   self->ref_count = 1;
@@ -695,13 +683,7 @@ hw_line_publisher_new (const HwLinePublisherOptions *options,
     .client = self->client,
   };
   g_queue_init (&self->flights);
-
-  self->source = g_source_new (&funcs, sizeof (TurnSource));
-  ((TurnSource *) self->source)->publisher = self;
-  g_source_set_static_name (self->source, "headway-line-publisher");
-  /* Without this, GLib takes a descriptor out of the loop for each dispatch. */
-  g_source_set_can_recurse (self->source, TRUE);
-  g_source_attach (self->source, NULL);
+  hw_polled_init (&self->polled, take_turn, self);
   return self;
 }
 
@@ -710,8 +692,7 @@ hw_line_publisher_free (HwLinePublisher *self)
 {
   Flight *held = g_steal_pointer (&self->held);
 
-  g_source_destroy (self->source);
-  g_clear_pointer (&self->source, g_source_unref);
+  hw_polled_clear (&self->polled);
   g_clear_pointer (&self->held_batch, hw_batch_free);
   g_clear_weak_pointer (&self->bus);
   g_clear_object (&self->engine);
@@ -726,10 +707,10 @@ hw_line_publisher_get_input (HwLinePublisher *self)
   return &self->input;
 }
 
-GSource *
-hw_line_publisher_get_source (HwLinePublisher *self)
+HwPolled *
+hw_line_publisher_get_polled (HwLinePublisher *self)
 {
-  return self->source;
+  return &self->polled;
 }
 
 void

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/line-buffer.h"
+#include "base/poller.h"
 #include "engine/engine.h"
 #include "wire/json-body.h"
 
@@ -85,8 +86,8 @@ void hw_line_publisher_free (HwLinePublisher *self);
 
 /* (transfer none): to add bytes to. */
 HwLineBuffer *hw_line_publisher_get_input (HwLinePublisher *self);
-/* (transfer none): runs the turns. A user may add the descriptor that its bytes come from. */
-GSource *hw_line_publisher_get_source (HwLinePublisher *self);
+/* (transfer none): runs the turns. A user may set the socket that its bytes come from. */
+HwPolled *hw_line_publisher_get_polled (HwLinePublisher *self);
 
 /* Takes a turn now, because bytes have come. */
 void hw_line_publisher_run (HwLinePublisher *self);

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "base/poller.h"
+
+#include "base/error.h"
+
+#include <errno.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+/* Sockets of one dispatch. epoll reports the others first in the next one. */
+#define READY_MAX 64
+
+typedef struct
+{
+  GSource source;
+  guint n_polled;
+  guint n_sockets;
+  GQueue due;   /* HwPolled (borrowed), in turn */
+  int epoll_fd; /* owned; -1 without sockets */
+  gpointer tag; /* of `epoll_fd`, nullable */
+} Poller;
+
+/* Belongs to the default main context, and exists while something is polled. */
+static Poller *poller;
+
+/* --- Turns ----------------------------------------------------------------------------------- */
+
+static void
+enqueue (HwPolled *self)
+{
+  if (self->link.data != NULL)
+    return;
+  self->link.data = self;
+  g_queue_push_tail_link (&poller->due, &self->link);
+}
+
+static void
+dequeue (HwPolled *self)
+{
+  if (g_steal_pointer (&self->link.data) != NULL)
+    g_queue_unlink (&poller->due, &self->link);
+}
+
+static gboolean
+on_timer (gpointer data)
+{
+  HwPolled *self = data;
+
+  self->timer_id = 0;
+  enqueue (self);
+  return G_SOURCE_REMOVE;
+}
+
+void
+hw_polled_set_due (HwPolled *self, gint64 due_us)
+{
+  gint64 left_us = due_us > 0 ? due_us - g_get_monotonic_time () : 0;
+
+  g_clear_handle_id (&self->timer_id, g_source_remove);
+  if (due_us < 0 || left_us > 0)
+    dequeue (self);
+  else
+    enqueue (self);
+  if (left_us > 0)
+    self->timer_id = g_timeout_add ((guint) ((left_us + 999) / 1000), on_timer, self);
+}
+
+static void
+enqueue_ready (Poller *self)
+{
+  struct epoll_event events[READY_MAX];
+  int n = epoll_wait (self->epoll_fd, events, READY_MAX, 0);
+
+  for (int i = 0; i < n; i++)
+    {
+      HwPolled *polled = events[i].data.ptr;
+
+      polled->is_ready = TRUE;
+      enqueue (polled);
+    }
+}
+
+static gboolean
+prepare (GSource *source, int *timeout)
+{
+  *timeout = -1;
+  return ((Poller *) source)->due.length > 0;
+}
+
+static gboolean
+dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
+{
+  Poller *self = (Poller *) source;
+
+  if (self->tag != NULL && g_source_query_unix_fd (source, self->tag) != 0)
+    enqueue_ready (self);
+  /* Whoever asks for another turn meanwhile gets it in the next dispatch. */
+  for (guint n = self->due.length; n > 0 && self->due.length > 0; n--)
+    {
+      HwPolled *polled = g_queue_peek_head (&self->due);
+
+      dequeue (polled);
+      polled->take_turn (polled->data);
+    }
+  return G_SOURCE_CONTINUE;
+}
+
+/* --- Sockets --------------------------------------------------------------------------------- */
+
+static gboolean
+control (HwPolled *self, int operation, GIOCondition condition)
+{
+  /* epoll always reports a closed socket. EPOLLET lets it do that only once. */
+  struct epoll_event event = { .events = condition == 0 ? EPOLLET : 0, .data.ptr = self };
+
+  event.events |= (condition & G_IO_IN) != 0 ? EPOLLIN : 0;
+  event.events |= (condition & G_IO_OUT) != 0 ? EPOLLOUT : 0;
+  self->watched = condition;
+  return epoll_ctl (poller->epoll_fd, operation, self->fd, &event) == 0;
+}
+
+gboolean
+hw_polled_set_socket (HwPolled *self, int fd, GError **error)
+{
+  if (poller->epoll_fd < 0 && (poller->epoll_fd = epoll_create1 (EPOLL_CLOEXEC)) >= 0)
+    poller->tag = g_source_add_unix_fd (&poller->source, poller->epoll_fd, G_IO_IN);
+  self->fd = fd;
+  poller->n_sockets++;
+  if (poller->epoll_fd >= 0 && control (self, EPOLL_CTL_ADD, G_IO_IN))
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "cannot watch a socket: %s",
+               g_strerror (errno));
+  return FALSE;
+}
+
+static void
+remove_socket (HwPolled *self)
+{
+  control (self, EPOLL_CTL_DEL, 0);
+  if (--poller->n_sockets > 0 || poller->epoll_fd < 0)
+    return;
+  g_source_remove_unix_fd (&poller->source, g_steal_pointer (&poller->tag));
+  close (g_steal_fd (&poller->epoll_fd));
+}
+
+void
+hw_polled_watch (HwPolled *self, GIOCondition condition)
+{
+  if (condition != self->watched)
+    control (self, EPOLL_CTL_MOD, condition);
+}
+
+gboolean
+hw_polled_begin_read (HwPolled *self)
+{
+  gboolean was_ready = self->is_ready;
+
+  self->is_ready = FALSE;
+  return was_ready || (self->watched & G_IO_IN) == 0;
+}
+
+/* --- Construction ---------------------------------------------------------------------------- */
+
+static Poller *
+poller_new (void)
+{
+  static GSourceFuncs funcs = { .prepare = prepare, .dispatch = dispatch };
+  Poller *self = (Poller *) g_source_new (&funcs, sizeof (Poller));
+
+  self->epoll_fd = -1;
+  g_source_set_static_name (&self->source, "headway-poller");
+  /* Without this, GLib takes the descriptor out of the loop for each dispatch. */
+  g_source_set_can_recurse (&self->source, TRUE);
+  g_source_attach (&self->source, NULL);
+  return self;
+}
+
+static void
+poller_free (Poller *self)
+{
+  g_source_destroy (&self->source);
+  g_source_unref (&self->source);
+}
+
+void
+hw_polled_init (HwPolled *self, void (*take_turn) (gpointer data), gpointer data)
+{
+  if (poller == NULL)
+    poller = poller_new ();
+  poller->n_polled++;
+  *self = (HwPolled){ .take_turn = take_turn, .data = data, .fd = -1 };
+}
+
+void
+hw_polled_clear (HwPolled *self)
+{
+  hw_polled_set_due (self, -1);
+  if (self->fd >= 0)
+    remove_socket (self);
+  if (--poller->n_polled == 0)
+    g_clear_pointer (&poller, poller_free);
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <glib.h>
+
+G_BEGIN_DECLS
+
+/**
+ * HwPolled:
+ *
+ * Something that takes turns on the main loop: when it asks for one, at a given time, or when its
+ * socket is ready. One source with one epoll descriptor serves all of them. GLib looks at each of
+ * its sources in each turn, so a source for each client would let idle ones slow everybody down.
+ */
+typedef struct
+{
+  void (*take_turn) (gpointer data);
+  gpointer data; /* borrowed */
+  GList link;    /* among those that are due; its `data` is NULL elsewhere */
+  guint timer_id;
+  int fd;               /* borrowed; -1: none */
+  GIOCondition watched; /* of `fd` */
+  gboolean is_ready;    /* epoll has reported `fd` since the last read */
+} HwPolled;
+
+void hw_polled_init (HwPolled *self, void (*take_turn) (gpointer data), gpointer data);
+/* Precondition: the socket is still open. A turn may call this. */
+void hw_polled_clear (HwPolled *self);
+
+/* Sets the monotonic time of the next turn, as g_source_set_ready_time() does: 0 means at once, and
+ * -1 never. */
+void hw_polled_set_due (HwPolled *self, gint64 due_us);
+
+/* Watches @fd for input. FALSE: HW_ERROR_UNAVAILABLE. */
+gboolean hw_polled_set_socket (HwPolled *self, int fd, GError **error);
+/* @condition: G_IO_IN, G_IO_OUT, both or none. */
+void hw_polled_watch (HwPolled *self, GIOCondition condition);
+
+/* Whether a read of the socket is worth its system call. If not, new input will cause a turn. */
+gboolean hw_polled_begin_read (HwPolled *self);
+
+G_END_DECLS
