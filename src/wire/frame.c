@@ -18,13 +18,25 @@
 /* Bytes for an `id:` line, an `event:` line, and the beginning of an envelope with two ids. */
 #define HEAD_MAX (HW_TYPE_MAX + 128)
 
+/* Returns: the number of bytes. @to: CHUNK_HEAD_MAX bytes. printf() would double the cost of a
+ * frame. */
+static gsize
+write_chunk_head (char *to, gsize size)
+{
+  gsize n_digits = (g_bit_storage (size) + 3) / 4;
+
+  for (gsize i = n_digits; i > 0; i--, size /= 16)
+    to[i - 1] = "0123456789abcdef"[size % 16];
+  memcpy (to + n_digits, "\r\n", 2);
+  return n_digits + 2;
+}
+
 /* The caller fills in @body_length bytes at bytes + body_offset. */
 static HwFrame *
 frame_alloc (gsize body_length)
 {
   char head[CHUNK_HEAD_MAX];
-  gsize head_length =
-    (gsize) g_snprintf (head, sizeof head, "%" G_GSIZE_MODIFIER "x\r\n", body_length);
+  gsize head_length = write_chunk_head (head, body_length);
   gsize length = head_length + body_length + strlen (CHUNK_TAIL);
   HwFrame *self = g_malloc (sizeof *self + length);
 
@@ -132,8 +144,7 @@ hw_frame_new_headed (HwFrame *shared, const HwEvent *event, guint64 resume_id, c
   head_length = (gsize) (to - head);
 
   self = g_malloc (sizeof *self + CHUNK_HEAD_MAX + head_length);
-  offset = (gsize) g_snprintf (self->bytes, CHUNK_HEAD_MAX, "%" G_GSIZE_MODIFIER "x\r\n",
-                               head_length + rest_length);
+  offset = write_chunk_head (self->bytes, head_length + rest_length);
   memcpy (self->bytes + offset, head, head_length);
   self->ref = 1;
   self->is_last = shared->is_last;
@@ -234,12 +245,12 @@ hw_frame_cache_get_built (const HwFrameCache *self)
   return self->built;
 }
 
+/* Consecutive events get consecutive slots, so they push each other out oldest first. The principal
+ * keeps most buses apart that have reached the same ids. */
 static guint
 hash_event (const HwEvent *event)
 {
-  /* Fibonacci hashing; allocations differ in the middle bits. */
-  return (guint) (((guint64) (gsize) event * G_GUINT64_CONSTANT (0x9e3779b97f4a7c15)) >> 54) %
-         SLOTS;
+  return (guint) (event->id + (gsize) event->principal / 16) % SLOTS;
 }
 
 static HwFrame *
