@@ -57,7 +57,8 @@ gio_dep = dependency('gio-unix-2.0', version: '>= 2.74')
 soup_dep = dependency('libsoup-3.0', version: '>= 3.2')
 json_dep = dependency('json-glib-1.0', version: '>= 1.6')
 sqlite_dep = dependency('sqlite3', version: '>= 3.37')
-zlib_dep = dependency('zlib', version: '>= 1.2.9')
+# For its CRC-32, which uses the instructions that processors have for it.
+deflate_dep = dependency('libdeflate')
 libpq_dep = dependency('libpq', version: '>= 14', required: get_option('postgresql'))
 systemd_dep = dependency('libsystemd', required: get_option('systemd'))
 

@@ -19,7 +19,7 @@ store_lib = static_library('headway-store', files(
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,
-  dependencies: [engine_dep, gio_dep, sqlite_dep, zlib_dep],
+  dependencies: [engine_dep, gio_dep, sqlite_dep, deflate_dep],
 )
 store_dep = declare_dependency(
   link_with: store_lib,

@@ -3,9 +3,9 @@
 
 #include "store/rows.h"
 
+#include <libdeflate.h>
 #include <stdio.h>
 #include <string.h>
-#include <zlib.h>
 
 /* Reads, retention and damage take whole rows. Only a single event makes a row larger than this. */
 #define ROW_BYTES (64 * 1024)
@@ -145,10 +145,10 @@ hw_row_compute_checksum (const HwRow *self)
     GUINT64_TO_LE (self->number),  GUINT64_TO_LE (self->last_id), GUINT64_TO_LE (self->count),
     GUINT64_TO_LE (self->time_us), GUINT64_TO_LE (self->total),
   };
-  uLong checksum = crc32_z (0, (const Bytef *) numbers, sizeof numbers);
+  guint32 checksum = libdeflate_crc32 (0, numbers, sizeof numbers);
 
-  checksum = crc32_z (checksum, (const Bytef *) self->lines->str, self->lines->len);
-  return (guint32) crc32_z (checksum, (const Bytef *) self->facts->str, self->facts->len);
+  checksum = libdeflate_crc32 (checksum, self->lines->str, self->lines->len);
+  return libdeflate_crc32 (checksum, self->facts->str, self->facts->len);
 }
 
 /* --- Heads ----------------------------------------------------------------------------------- */

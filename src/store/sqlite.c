@@ -6,10 +6,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glib/gstdio.h>
+#include <libdeflate.h>
 #include <sqlite3.h>
 #include <string.h>
 #include <unistd.h>
-#include <zlib.h>
 
 #define PAGE_BYTES 4096
 
@@ -327,9 +327,9 @@ hw_sqlite_end (HwSqlite *self, gboolean is_complete, GError **error)
 static guint32
 checksum_record (const char *name, const char *text)
 {
-  uLong checksum = crc32_z (0, (const Bytef *) name, strlen (name) + 1);
+  guint32 checksum = libdeflate_crc32 (0, name, strlen (name) + 1);
 
-  return (guint32) crc32_z (checksum, (const Bytef *) text, strlen (text));
+  return libdeflate_crc32 (checksum, text, strlen (text));
 }
 
 /* Runs @statement on `records`, and the next statement on `spares`. */
@@ -446,12 +446,12 @@ hw_sqlite_take_row (sqlite3_stmt *statement, GArray *rows)
     .lines = copy_blob (statement, 6),
     .facts = copy_blob (statement, 7),
   };
-  uLong checksum = hw_row_compute_checksum (&row);
+  guint32 checksum = hw_row_compute_checksum (&row);
 
   /* The checksum of format 1 covers one more column. */
   if (sqlite3_column_count (statement) > 8 && sqlite3_column_type (statement, 8) == SQLITE_TEXT)
-    checksum = crc32_z (checksum, sqlite3_column_text (statement, 8),
-                        (gsize) sqlite3_column_bytes (statement, 8));
+    checksum = libdeflate_crc32 (checksum, sqlite3_column_text (statement, 8),
+                                 (gsize) sqlite3_column_bytes (statement, 8));
   g_array_append_val (rows, row);
   if (checksum == get_number (statement, 5))
     return TRUE;
