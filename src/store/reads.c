@@ -62,7 +62,12 @@ hw_reads_begin (HwReads *self)
   if (self->current != NULL)
     return FALSE;
   self->current = g_queue_pop_head (&self->waiting);
-  return self->current != NULL;
+  if (self->current == NULL)
+    return FALSE;
+  /* Shorter turns let publishes in sooner. */
+  if (self->waiting.length > 0)
+    self->current->max_bytes /= 2;
+  return TRUE;
 }
 
 /* The journal names damage once, however many readers meet it. A new epoch leaves a hole too. */

@@ -19,6 +19,9 @@
 #define RETRY_MS 500
 #define WAIT_US  (5 * G_USEC_PER_SEC)
 
+/* The longest break between two reads. */
+#define REST_MS 2
+
 /* A log waits for its ids, or a caller for his record. */
 typedef struct
 {
@@ -47,8 +50,9 @@ struct _HwStateStore
   HwReads reads;
   guint n_read_failures; /* in a row */
   guint reread_id;
-  GQueue waiters; /* Waiter (owned) */
-  GQueue moves;   /* HwMove (owned); the first one is under way */
+  guint rest_ids[2]; /* the next read waits for either of these */
+  GQueue waiters;    /* Waiter (owned) */
+  GQueue moves;      /* HwMove (owned); the first one is under way */
 
   HwRecords *changes;         /* owned: for the next transaction */
   HwRecords *writing;         /* owned: changes in the present one, which a failure gives back */
@@ -446,6 +450,30 @@ read_again (gpointer data)
 }
 
 static void
+end_rest (HwStateStore *self)
+{
+  for (guint i = 0; i < G_N_ELEMENTS (self->rest_ids); i++)
+    g_clear_handle_id (&self->rest_ids[i], g_source_remove);
+}
+
+static gboolean
+on_rested (gpointer self)
+{
+  end_rest (self);
+  read_next (self);
+  return G_SOURCE_REMOVE;
+}
+
+/* Several readers would keep both threads busy without a break, and publishes would wait at each
+ * step. So their next read begins when the main loop is idle, or after REST_MS. */
+static void
+rest (HwStateStore *self)
+{
+  self->rest_ids[0] = g_idle_add (on_rested, self);
+  self->rest_ids[1] = g_timeout_add (REST_MS, on_rested, self);
+}
+
+static void
 on_read (const GError *error, gpointer data)
 {
   HwStateStore *self = data;
@@ -458,14 +486,15 @@ on_read (const GError *error, gpointer data)
       return;
     }
   self->n_read_failures = 0;
+  if (self->reads.waiting.length > 0)
+    rest (self);
   hw_reads_finish (&self->reads);
-  read_next (self);
 }
 
 static void
 read_next (HwStateStore *self)
 {
-  if (self->disk != NULL && hw_reads_begin (&self->reads))
+  if (self->disk != NULL && self->rest_ids[0] == 0 && hw_reads_begin (&self->reads))
     hw_disk_run (self->disk, read_rows, on_read, self);
 }
 
@@ -705,6 +734,7 @@ hw_state_store_finalize (GObject *object)
 
   g_clear_pointer (&self->disk, hw_disk_free);
   g_clear_handle_id (&self->retry_id, g_source_remove);
+  end_rest (self);
   g_clear_handle_id (&self->reread_id, g_source_remove);
   g_clear_handle_id (&self->gather_id, g_source_remove);
   g_clear_handle_id (&self->tick_id, g_source_remove);
