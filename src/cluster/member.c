@@ -38,7 +38,7 @@ wake (gpointer data)
   HwMember *self = data;
 
   if (self->step != HW_MEMBER_GONE)
-    g_source_set_ready_time (self->machine->work, 0);
+    hw_polled_set_due (&self->machine->work, 0);
 }
 
 HwMember *
@@ -350,6 +350,23 @@ ask_import (HwMember *self)
 }
 
 static HwQuery *
+ask_extend (HwMember *self, const HwRow *row)
+{
+  HwQuery *query = hw_query_new (HW_QUERY_EXTEND, self->log);
+  guint64 bytes = row->lines->len;
+
+  /* Readers get the lines with real ids in place of the 0. */
+  for (guint64 id = self->last_id + row->count; id >= 10; id /= 10)
+    bytes += row->count;
+  hw_query_add_number (query, self->last_id);
+  hw_query_add (query, self->sender);
+  hw_query_add_number (query, self->sequence);
+  hw_query_add_number (query, bytes);
+  hw_query_add_row (query, row);
+  return query;
+}
+
+static HwQuery *
 ask_publish (HwMember *self)
 {
   g_autoptr (GArray) rows = hw_rows_new ();
@@ -361,6 +378,9 @@ ask_publish (HwMember *self)
   for (GList *at = self->sent.head; at != NULL; at = at->next)
     hw_rows_add_batch (rows, &head, records, ((HwTurnsEntry *) at->data)->batch);
   self->sent_checksum = hw_query_compute_checksum (&g_array_index (rows, HwRow, rows->len - 1));
+  if (self->may_extend && !self->is_behind && !is_session_closed && rows->len == 1 &&
+      g_tree_nnodes (records) == 0)
+    return ask_extend (self, &g_array_index (rows, HwRow, 0));
   return ask_append (self, head.last_id, rows, records, is_session_closed ? "closed" : "open");
 }
 
@@ -450,7 +470,7 @@ hw_member_ask (HwMember *self)
     return NULL;
   self->asked = query->kind;
   self->asked_in = self->step;
-  self->is_behind = FALSE;
+  self->is_behind = self->may_extend = FALSE;
   return query;
 }
 
@@ -593,6 +613,7 @@ update_log (HwMember *self, const SharedBus *bus, const PGresult *result)
     self->sent_id = accepted.id;
   else if (self->asked == HW_QUERY_APPEND)
     answer_known_keys (self, result);
+  self->may_extend = self->asked == HW_QUERY_APPEND && self->sent_id == self->last_id + 1;
   if (self->step == HW_MEMBER_GONE)
     return;
   if (self->asked == HW_QUERY_ENTER && self->must_jump)
@@ -673,6 +694,21 @@ take_result (HwMember *self, const PGresult *result, GError **error)
   return *error == NULL;
 }
 
+/* Without a row in @result the batches stay, and the next query is a whole append. */
+static void
+take_extension (HwMember *self, const PGresult *result)
+{
+  HwAnswer row = { result, "extended" };
+
+  /* Batches that were refused meanwhile come back as another machine's events do. */
+  if (!hw_answer_next (&row) || self->sent.length == 0)
+    return;
+  self->may_extend = TRUE;
+  self->log->stored_bytes += row.number;
+  self->sent_id = self->last_id + 1;
+  publish_sent (self);
+}
+
 void
 hw_member_take_answer (HwMember *self, const PGresult *result, const GError *refusal)
 {
@@ -683,6 +719,8 @@ hw_member_take_answer (HwMember *self, const PGresult *result, const GError *ref
     return;
   if (self->step == HW_MEMBER_DISCARDING)
     self->step = HW_MEMBER_GONE;
+  else if (self->asked == HW_QUERY_EXTEND)
+    take_extension (self, result);
   else if (refusal != NULL || !take_result (self, result, &error))
     {
       const GError *cause = refusal != NULL ? refusal : error;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/poller.h"
 #include "cluster/query.h"
 #include "engine/engine.h"
 #include "store/turns.h"
@@ -13,7 +14,7 @@ typedef struct
   HwEngine *engine; /* borrowed */
   HwStore *local;   /* owned: remembers which buses this machine takes part in */
   HwTurns turns;    /* batches that are not sent yet */
-  GSource *work;    /* owned: its dispatch asks the members for the next query */
+  HwPolled work;    /* its turn asks the members for the next query */
 } HwMachine;
 
 typedef enum
@@ -63,6 +64,7 @@ typedef struct
   guint64 sequence;
   guint64 sent_id; /* of its first event; 0: not accepted yet */
   guint64 sent_checksum;
+  gboolean may_extend; /* the last append was accepted, and met no events of other machines */
 
   /* A change of storage. */
   HwBusOptions options;

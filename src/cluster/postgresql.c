@@ -67,7 +67,7 @@ G_DEFINE_FINAL_TYPE_WITH_CODE (HwCluster,
 static void
 wake (HwCluster *self)
 {
-  g_source_set_ready_time (self->machine.work, 0);
+  hw_polled_set_due (&self->machine.work, 0);
 }
 
 /* @cause: (nullable): NULL if the database is there. */
@@ -148,22 +148,21 @@ choose_query (HwCluster *self)
   return query != NULL ? query : ask_read (self);
 }
 
-static gboolean
-send_next (GSource *source, GSourceFunc unused, gpointer user_data)
+static void
+send_next (gpointer user_data)
 {
   HwCluster *self = user_data;
   g_autoptr (HwQuery) query = NULL;
   gint64 start_us = hw_turns_get_start_us (&self->machine.turns);
-  gboolean is_due = start_us <= g_source_get_time (source);
 
-  g_source_set_ready_time (source, is_due ? -1 : start_us);
-  if (is_due && hw_link_is_free (self->link) && (query = choose_query (self)) != NULL)
+  if (start_us > g_get_monotonic_time ())
+    hw_polled_set_due (&self->machine.work, start_us);
+  else if (hw_link_is_free (self->link) && (query = choose_query (self)) != NULL)
     {
       self->asked = query->kind;
       self->asked_us = g_get_monotonic_time ();
       hw_link_send (self->link, query);
     }
-  return G_SOURCE_CONTINUE;
 }
 
 /* --- The link -------------------------------------------------------------------------------- */
@@ -217,7 +216,7 @@ on_answered (gpointer data, const PGresult *result, const GError *refusal)
 
   if (self->trouble != NULL && asker != NULL)
     set_trouble (self, NULL);
-  if (self->asked == HW_QUERY_APPEND)
+  if (self->asked == HW_QUERY_APPEND || self->asked == HW_QUERY_EXTEND)
     hw_turns_expect (&self->machine.turns, self->asked_us, g_get_monotonic_time ());
   if (asker != NULL)
     hw_member_take_answer (asker, result, refusal);
@@ -567,8 +566,7 @@ hw_cluster_finalize (GObject *object)
   hw_link_free (self->link);
   hw_reads_clear (&self->reads);
   hw_turns_clear (&self->machine.turns);
-  g_source_destroy (self->machine.work);
-  g_source_unref (self->machine.work);
+  hw_polled_clear (&self->machine.work);
   g_object_unref (self->machine.local);
   g_hash_table_unref (self->by_name);
   g_clear_error (&self->trouble);
@@ -586,15 +584,10 @@ hw_cluster_class_init (HwClusterClass *klass)
 static void
 hw_cluster_init (HwCluster *self)
 {
-  static GSourceFuncs funcs = { .dispatch = send_next };
-
   self->link = hw_link_new (&link_class, self);
   self->by_name = g_hash_table_new (g_str_hash, g_str_equal);
   hw_turns_init (&self->machine.turns);
-  self->machine.work = g_source_new (&funcs, sizeof (GSource));
-  g_source_set_static_name (self->machine.work, "headway cluster queries");
-  g_source_set_callback (self->machine.work, NULL, self, NULL);
-  g_source_attach (self->machine.work, NULL);
+  hw_polled_init (&self->machine.work, send_next, self);
 }
 
 HwCluster *

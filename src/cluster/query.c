@@ -10,17 +10,34 @@
 /* The database has a table for the records of each log, so their names lose this prefix. */
 #define PREFIX "log/0/"
 
+/* Adds one row to a log that still ends at the id $3 and needs no retention. Otherwise it changes
+ * and answers nothing. A function would take the database twice as long as this statement. */
+static const char extend[] =
+  "WITH b AS (UPDATE headway.bus SET last = last + $7::int, total = total + $6,"
+  "  extender = $4, extender_sequence = $5, extender_first = last + 1"
+  "  WHERE name = $1 AND epochs[1] = $2 AND last = $3 AND state = 'open' AND first <= last"
+  "  AND total - first_total + $6 <= headway.option (options, 'keep-bytes')"
+  "  AND current_setting ('synchronous_standby_names') <> '' RETURNING number, last, total)"
+  " INSERT INTO headway.commit SELECT number, last, $7, $8, total - $6, $9, $10, $11 FROM b"
+  " RETURNING 'extended', last, $6, pg_notify ('headway', $1 || ' ' || last)";
+
+#define CALL(function, arguments)                                                                  \
+  {                                                                                                \
+    function, "SELECT * FROM headway." function " (" arguments ")"                                 \
+  }
+
 static const struct
 {
-  const char *function;
-  const char *arguments;
+  const char *name;
+  const char *sql;
 } calls[HW_N_QUERIES] = {
-  [HW_QUERY_ENTER] = { "enter", "$1, $2, $3, $4, $5, $6, $7, $8, $9" },
-  [HW_QUERY_FOLLOW] = { "follow", "$1, $2, $3, $4" },
-  [HW_QUERY_APPEND] = { "append", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13" },
-  [HW_QUERY_CHANGE] = { "change", "$1, $2, $3, $4, $5" },
-  [HW_QUERY_READ] = { "read", "headway.find ($1, $2), $3, $4, $5" },
-  [HW_QUERY_LOOK] = { "look", "" },
+  [HW_QUERY_ENTER] = CALL ("enter", "$1, $2, $3, $4, $5, $6, $7, $8, $9"),
+  [HW_QUERY_FOLLOW] = CALL ("follow", "$1, $2, $3, $4"),
+  [HW_QUERY_APPEND] = CALL ("append", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13"),
+  [HW_QUERY_EXTEND] = { "extend", extend },
+  [HW_QUERY_CHANGE] = CALL ("change", "$1, $2, $3, $4, $5"),
+  [HW_QUERY_READ] = CALL ("read", "headway.find ($1, $2), $3, $4, $5"),
+  [HW_QUERY_LOOK] = CALL ("look", ""),
 };
 
 enum
@@ -49,9 +66,7 @@ hw_query_prepare (PGconn *connection)
 {
   for (guint i = 0; i < HW_N_QUERIES; i++)
     {
-      g_autofree char *sql =
-        g_strdup_printf ("SELECT * FROM headway.%s (%s)", calls[i].function, calls[i].arguments);
-      g_autoptr (PGresult) result = PQprepare (connection, calls[i].function, sql, 0, NULL);
+      g_autoptr (PGresult) result = PQprepare (connection, calls[i].name, calls[i].sql, 0, NULL);
 
       if (PQresultStatus (result) != PGRES_COMMAND_OK)
         return FALSE;
@@ -150,10 +165,20 @@ hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records)
   add_records (self, records);
 }
 
+void
+hw_query_add_row (HwQuery *self, const HwRow *row)
+{
+  hw_query_add_number (self, row->count);
+  hw_query_add_number (self, (guint64) row->time_us);
+  hw_query_add_number (self, hw_query_compute_checksum (row));
+  add_string (self, g_string_new_len (row->lines->str, (gssize) row->lines->len), TRUE);
+  add_string (self, g_string_new_len (row->facts->str, (gssize) row->facts->len), TRUE);
+}
+
 gboolean
 hw_query_send (const HwQuery *self, PGconn *connection)
 {
-  return PQsendQueryPrepared (connection, calls[self->kind].function, self->n,
+  return PQsendQueryPrepared (connection, calls[self->kind].name, self->n,
                               (const char *const *) self->values, self->lengths, self->is_binary,
                               TRUE);
 }

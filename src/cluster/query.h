@@ -14,6 +14,7 @@ typedef enum
   HW_QUERY_ENTER,
   HW_QUERY_FOLLOW,
   HW_QUERY_APPEND,
+  HW_QUERY_EXTEND, /* a short way for the most common append (decision 118) */
   HW_QUERY_CHANGE,
   HW_QUERY_READ,
   HW_QUERY_LOOK,
@@ -45,6 +46,8 @@ void hw_query_add_number (HwQuery *self, guint64 number);
 void hw_query_add_options (HwQuery *self, const HwBusOptions *options);
 /* Adds the arguments `layout` to `records` of headway.append(). @records: of log number 0. */
 void hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records);
+/* Adds count, time, checksum, lines and facts. */
+void hw_query_add_row (HwQuery *self, const HwRow *row);
 gboolean hw_query_send (const HwQuery *self, PGconn *connection);
 
 /* Walks over the rows of one kind; see the type headway.answer. */

@@ -1,6 +1,7 @@
 -- SPDX-License-Identifier: LGPL-2.1-or-later
--- The logs of buses with storage=cluster. Each request of headwayd is one call of a function below.
--- So a machine that is cut off never holds a lock while others wait for its next statement.
+-- The logs of buses with storage=cluster. Each request of headwayd is one statement: a call of a
+-- function below, or `extend` in query.c. So a machine that is cut off never holds a lock while
+-- others wait for its next statement.
 
 CREATE SCHEMA IF NOT EXISTS headway;
 
@@ -22,6 +23,8 @@ CREATE TABLE headway.bus (
   total bigint NOT NULL DEFAULT 0,       -- and up to `last`
   first_time bigint NOT NULL DEFAULT 0,
   holder text,
+  -- The statement `extend` spares itself a row of headway.sender. The next append() writes that.
+  extender text, extender_sequence bigint, extender_first bigint,
   touched timestamptz NOT NULL DEFAULT now()
 ) WITH (fillfactor = 20);
 CREATE INDEX ON headway.bus (name);
@@ -32,7 +35,7 @@ CREATE TABLE headway.commit (
   bus bigint, last bigint, count int, time bigint, first_total bigint, checksum bigint,
   envelopes bytea, facts bytea,
   PRIMARY KEY (bus, last)
-);
+) WITH (toast_tuple_target = 8160);
 ALTER TABLE headway.commit ALTER envelopes SET STORAGE EXTERNAL, ALTER facts SET STORAGE EXTERNAL;
 
 -- The keys of publishes, named `KEY PRINCIPAL`.
@@ -121,7 +124,7 @@ BEGIN
   -- Removing a little more spares the next small commits this work.
   SELECT last - count + 1 AS first, first_total, time INTO c FROM headway.commit
   WHERE bus = b.number AND last >= b.first AND time > expired
-    AND b.total - first_total <= keep - 16384
+    AND b.total - first_total <= keep - least(keep / 64, 524288)
   ORDER BY last LIMIT 1;
   DELETE FROM headway.commit
   WHERE bus = b.number AND last >= b.first AND last < coalesce(c.first, b.last + 1);
@@ -142,7 +145,7 @@ BEGIN
   UPDATE headway.bus
   SET state = b.state, epochs = b.epochs, options = b.options, start = b.start, first = b.first,
       last = b.last, first_total = b.first_total, total = b.total, first_time = b.first_time,
-      holder = b.holder, touched = now()
+      holder = b.holder, extender = b.extender, touched = now()
   WHERE number = b.number;
   RETURN headway.describe(b);
 END $$;
@@ -243,6 +246,13 @@ BEGIN
   FROM jsonb_each_text(records) r WHERE r.key LIKE 'value/%' AND r.value IS NOT NULL;
 END $$;
 
+CREATE FUNCTION headway.put_sender(log bigint, sender_name text, sent bigint, accepted bigint)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  INSERT INTO headway.sender VALUES (log, sender_name, sent, accepted, now())
+  ON CONFLICT (bus, name) DO UPDATE SET sequence = sent, first = accepted, touched = now();
+END $$;
+
 -- Appends events, all or none. Their ids count from 1 up to `n`, and the database adds its last id;
 -- in an import they are the real ones. `layout` cuts `lines` and `all_facts` into rows, with five
 -- numbers for each: last id, count, time, checksum, bytes.
@@ -260,6 +270,10 @@ DECLARE
   fact_at int := 1;
 BEGIN
   SELECT * INTO STRICT b FROM headway.bus WHERE number = log FOR UPDATE;
+  IF b.extender IS NOT NULL THEN
+    PERFORM headway.put_sender(log, b.extender, b.extender_sequence, b.extender_first);
+    b.extender := NULL;
+  END IF;
   SELECT first INTO accepted FROM headway.sender
   WHERE bus = log AND name = sender_name AND sequence >= sent;
   may_write := accepted IS NULL AND b.state = old_state;
@@ -289,8 +303,7 @@ BEGIN
     accepted := b.last + 1;
     b.last := base + n;
     b.state := new_state;
-    INSERT INTO headway.sender VALUES (log, sender_name, sent, accepted, now())
-    ON CONFLICT (bus, name) DO UPDATE SET sequence = sent, first = accepted, touched = now();
+    PERFORM headway.put_sender(log, sender_name, sent, accepted);
     PERFORM pg_notify('headway', bus_name || ' ' || b.last);
   END IF;
 

@@ -68,12 +68,12 @@ class Load:
 
 class LoadCase(ClusterCase):
     @contextlib.contextmanager
-    def load(self, batch: int) -> Iterator[Load]:
+    def load(self, batch: int, publishing_machines: int = 4) -> Iterator[Load]:
         """Afterwards each machine has shown each accepted batch once, whole, and with the same ids."""
         machines, load = [self.machine(name).join(keepBytes=16 << 20) for name in "abcd"], Load(batch)
         with ThreadPoolExecutor(20) as pool:
             readers = [pool.submit(load.read, self.stream(machine.daemon, "jobs", root="bus")) for machine in machines]
-            publishers = [pool.submit(load.publish, machines[number % 4], number) for number in range(16)]
+            publishers = [pool.submit(load.publish, machines[number % publishing_machines], number) for number in range(16)]
             try:
                 yield load
             finally:
@@ -129,7 +129,13 @@ class CutTest(LoadCase):
             time.sleep(seconds)
 
     def test_cut_connections_lose_nothing(self) -> None:
-        with self.load(3) as load:
+        self.cut_under_load(4)
+
+    def test_cut_connections_lose_nothing_of_a_machine_that_publishes_alone(self) -> None:
+        self.cut_under_load(1)
+
+    def cut_under_load(self, publishing_machines: int) -> None:
+        with self.load(3, publishing_machines) as load:
             for _ in range(100 if IS_LONG else 5):
                 load.wait_for_answers()
                 if IS_LONG:
@@ -153,6 +159,25 @@ class AwayTest(ClusterCase):
             self.servers.second.signal_all(signal.SIGCONT)
             self.assertEqual(answer.result()["lastId"], 1)
         self.assertEqual(b.post({})["lastId"], 2)
+
+    def test_a_short_append_that_lost_its_answer_is_there_once(self) -> None:
+        """The other machine makes short appends too, before the first one sends its own again."""
+        a, b = self.pair()
+        a.post({})
+        self.servers.second.signal_all(signal.SIGSTOP)
+        self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
+        self.addCleanup(a.daemon.process.send_signal, signal.SIGCONT)
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(a.post, {})
+            waiting = f"{OURS} AND wait_event = 'SyncRep' AND query LIKE '%extender%'"
+            wait_until(lambda: self.sql(f"SELECT pid {waiting}"), "the commit")
+            a.daemon.process.send_signal(signal.SIGSTOP)
+            self.sql(f"SELECT pg_terminate_backend(pid, 10000) {waiting}")
+            self.servers.second.signal_all(signal.SIGCONT)
+            self.assertEqual([b.post({})["lastId"] for _ in range(3)], [3, 4, 5])
+            a.daemon.process.send_signal(signal.SIGCONT)
+            self.assertEqual(answer.result()["lastId"], 2)
+        self.assertEqual(a.post({})["lastId"], 6)
 
     def test_a_stopped_database_holds_up_only_its_publishers_and_for_15_seconds(self) -> None:
         a, b = self.pair()

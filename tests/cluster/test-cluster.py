@@ -74,6 +74,13 @@ class SharingTest(ClusterCase):
         self.assertEqual((gap, ids), ("retention", list(range(ids[0], 303))))
         self.assertTrue(0.8 * MIB < int(self.sql("SELECT sum(length(envelopes)) FROM headway.commit")) <= MIB)
 
+    def test_single_events_of_one_machine_stay_within_keep_bytes(self) -> None:
+        a = self.machine("a").join(keepBytes=MIB)
+        for _ in range(250):
+            a.post({"data": "x" * 5000})
+            self.assertLessEqual(a.call("GET")["storeBytes"], MIB)
+        self.assertEqual(str(a.call("GET")["storeBytes"]), self.sql("SELECT sum(length(envelopes) + length(last::text) - 1) FROM headway.commit"))
+
     def test_a_key_counts_on_each_machine(self) -> None:
         a, b = self.pair()
         a.post({}, KEYED)
