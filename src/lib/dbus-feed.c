@@ -101,14 +101,16 @@ read_by_receive (HwFeed *feed)
 
 /* --- Stream --------------------------------------------------------------------------------- */
 
+/* Takes only some lines, so that the main loop of the application soon goes on. */
 static void
 take_lines (Feed *self)
 {
+  HwLineKind kind = HW_LINE_NONE;
   HwJsonSlice line;
-  HwLineKind kind;
 
-  while ((kind = hw_line_buffer_next (&self->input, HW_LINE_MAX, &line.text, &line.length)) >=
-         HW_LINE_BLANK)
+  while (self->feed.events.length < HW_DISPATCH_EVENTS &&
+         (kind = hw_line_buffer_next (&self->input, HW_LINE_MAX, &line.text, &line.length)) >=
+           HW_LINE_BLANK)
     g_queue_push_tail (&self->feed.events, hw_received_from_envelope (line));
   if (kind == HW_LINE_TOO_LONG)
     hw_feed_end (&self->feed, hw_failure_new_bad_answer ());
@@ -162,6 +164,9 @@ read_by_stream (HwFeed *feed)
 {
   Feed *self = (Feed *) feed;
 
+  take_lines (self);
+  if (feed->events.length > 0 || feed->is_over)
+    return;
   self->is_wanted = TRUE;
   if (self->fd < 0 && !self->is_calling)
     {

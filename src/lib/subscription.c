@@ -13,7 +13,7 @@
 
 #define DELAY_MAX_MS 3000
 /* The longest time of emitting in one turn of the main loop. */
-#define SLICE_US 2000
+#define SLICE_US 200
 
 typedef enum
 {
@@ -752,7 +752,7 @@ peek (HeadwaySubscription *self, gboolean may_read)
       else
         {
           feed->read (feed);
-          if (!feed->is_over)
+          if (!feed->is_over && feed->events.length == 0)
             return FALSE;
         }
     }

@@ -30,11 +30,12 @@ class Library(Case):
         return [int(word) for word in subprocess.check_output([os.environ["LIB_LOAD"], way, str(count)], env=self.env).split()]
 
     def test_publisher_is_as_fast_as_a_bare_socket(self):
-        runs = [self.load("socket", 500000) + self.load("library", 500000) for _ in range(7)]
+        runs = [self.load("socket", 500000) + self.load("library", 500000) for _ in range(15)]
         bare, _, library, _ = map(statistics.median, zip(*runs))
+        ratio = statistics.median(run[2] / run[0] for run in runs)
         kib = max(run[3] for run in runs)
-        print(f"# events/s: socket {bare}, library {library}: {library / bare:.2f}; {kib} KiB")
-        self.assertGreaterEqual(library / bare, 0.9)
+        print(f"# events/s: socket {bare}, library {library}: {ratio:.2f}; {kib} KiB")
+        self.assertGreaterEqual(ratio, 0.9)
         self.assertLessEqual(kib, 2048)
 
     def cost(self, command, count):
@@ -51,14 +52,14 @@ class Library(Case):
             print(f"# microseconds for an event: old {old:.2f}, new {new:.2f}: {new / old:.2f}")
             self.assertLessEqual(new / old, 2)
 
-    def test_a_list_on_the_screen_leaves_the_main_loop_free(self):
+    def measure_screen(self, *row):
         """1000 topics, 10 000 events a second. The loads take turns. Events for hidden rows show the library without the drawing of GTK."""
-        screen = self.show_topics()
+        screen = self.show_topics(row)
         writer = self.start("pub", "news", "--ndjson").process.stdin
         loads = {"none": (), "hidden": (number for number in itertools.count() if number % 1000 >= 500), "all": itertools.count(1000)}
         late = {name: [] for name in loads}
         time.sleep(1)
-        for name in list(loads) * 3:
+        for name in list(loads) * 5:
             time.sleep(0.1)
             look(screen)
             start = time.monotonic()
@@ -67,9 +68,16 @@ class Library(Case):
                 time.sleep(max(0, start + step / 100 - time.monotonic()))
             late[name] += look(screen)["late"]
         idle, hidden, busy = (statistics.quantiles(times, n=100)[98] for times in late.values())
-        print(f"# 99th percentile of a timer of 16 ms: {idle:.2f} ms late without events, {hidden:.2f} ms with events for hidden rows, {busy:.2f} ms for all")
+        print(f"# 99th percentile of a timer of 16 ms, {row[0]}: {idle:.2f} ms late without events, {hidden:.2f} ms with events for hidden rows, {busy:.2f} ms for all")
         self.assertEqual((look(screen)["topic"], len(look(screen)["texts"])), ("t.3", 1))
-        self.assertLessEqual(busy, 2 * idle)
+        return hidden / idle, busy / idle
+
+    def test_a_list_on_the_screen_leaves_the_main_loop_free(self):
+        self.assertLessEqual(max(self.measure_screen("GtkInscription", "text")), 2)
+
+    def test_a_list_of_labels_waits_only_for_their_layout(self):
+        """GTK keeps some 200 rows, and measures each label anew whose text has changed."""
+        self.assertLessEqual(self.measure_screen("GtkLabel", "label")[0], 2)
 
 
 if __name__ == "__main__":

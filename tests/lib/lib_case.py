@@ -44,11 +44,11 @@ class Case(cli_case.Case):
         self.addCleanup(server.process.terminate)
         self.env.update(DISPLAY=":" + server.wait_lines(1)[0], GDK_BACKEND="x11", GSK_RENDERER="cairo", GDK_DEBUG="gl-disable", GTK_A11Y="none")
 
-    def show_topics(self):
+    def show_topics(self, row=("GtkLabel", "label")):
         """Runs screen.py on a bus with 1000 topics."""
         self.open_screen()
         self.run_headway("pub", "news", "--ndjson", stdin=topic_lines(range(1000)))
-        screen = self.launch(sys.executable, os.path.join(TESTS, "lib/screen.py"))
+        screen = self.launch(sys.executable, os.path.join(TESTS, "lib/screen.py"), *row)
         look(screen)
         return screen
 

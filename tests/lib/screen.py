@@ -2,32 +2,36 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """A window with the topics of the bus `news`, and its fourth row selected.
 
+Arguments: the widget of a row, and its property for the text.
+
 For each line of input it prints one of JSON: the selected topic, the text of its row, and how late
 a timer of 16 ms was since the line before, in milliseconds.
 """
 
 import json
 import sys
-import time
 
 import gi
 
 gi.require_versions({"Gtk": "4.0", "Headway": "1"})
 from gi.repository import GLib, Gtk, Headway  # noqa: E402
 
-ROW = b"""<interface><template class="GtkListItem"><property name="child"><object class="GtkLabel"><binding name="label">
+ROW = f"""<interface><template class="GtkListItem"><property name="child"><object class="{sys.argv[1]}"><binding name="{sys.argv[2]}">
 <lookup name="data" type="HeadwayEvent"><lookup name="event" type="HeadwayTopic"><lookup name="item">GtkListItem</lookup></lookup></lookup>
-</binding></object></property></template></interface>"""
+</binding></object></property></template></interface>""".encode()
 
 
 def on_tick(due):
-    late.append(1000 * (time.monotonic() - due))
-    GLib.timeout_add(16, on_tick, time.monotonic() + 0.016)
+    """Keeps a fixed beat, as frames do. GLib sleeps whole milliseconds, so such a timer is up to 1 ms late even in an idle window."""
+    now = GLib.get_monotonic_time()
+    late.append((now - due) / 1000)
+    due += 16000 * ((now - due) // 16000 + 1)
+    GLib.MainContext.default().find_source_by_id(GLib.timeout_add(16, on_tick, due)).set_ready_time(due)
 
 
 def on_line(*_):
     line = sys.stdin.readline()
-    texts = [row.get_first_child().props.label for row in view if row.get_state_flags() & Gtk.StateFlags.SELECTED]
+    texts = [row.get_first_child().get_text() for row in view if row.get_state_flags() & Gtk.StateFlags.SELECTED]
     print(json.dumps({"topic": selection.props.selected_item.props.name, "texts": texts, "late": late}), flush=True)
     late.clear()
     return bool(line)
@@ -36,7 +40,7 @@ def on_line(*_):
 def on_ready(*_):
     selection.props.selected = 3
     GLib.io_add_watch(sys.stdin, GLib.PRIORITY_DEFAULT, GLib.IO_IN, on_line)
-    on_tick(time.monotonic())
+    on_tick(GLib.get_monotonic_time())
 
 
 late = []
