@@ -19,11 +19,21 @@ sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '../clu
 import servers  # noqa: E402
 
 ENVELOPE_BYTES = 300
-TABLES = """CREATE SCHEMA headway; CREATE TABLE headway.bus AS SELECT 0::bigint AS last;
-CREATE TABLE headway.commit (last bigint PRIMARY KEY, envelopes text); ALTER TABLE headway.commit ALTER envelopes SET STORAGE EXTERNAL"""
-# The least that a shared log takes, in one round trip.
-COMMIT = """WITH bus AS (UPDATE headway.bus SET last = last + 1 RETURNING last)
-INSERT INTO headway.commit SELECT last, :envelopes FROM bus RETURNING pg_notify('headway', last::text)"""
+TABLES = """CREATE SCHEMA headway;
+CREATE TABLE headway.bus (name text PRIMARY KEY, last bigint); INSERT INTO headway.bus VALUES ('bench', 0);
+CREATE TABLE headway.commit (bus text, last bigint, time timestamptz, checksum bigint, envelopes text, PRIMARY KEY (bus, last));
+ALTER TABLE headway.commit ALTER envelopes SET STORAGE EXTERNAL;
+CREATE TABLE headway.key (bus text, name text, id bigint, PRIMARY KEY (bus, name));
+CREATE TABLE headway.counter AS SELECT 0::bigint AS last;
+CREATE TABLE headway.bare (last bigint PRIMARY KEY, envelopes text); ALTER TABLE headway.bare ALTER envelopes SET STORAGE EXTERNAL"""
+# A commit as a shared bus needs it, in one round trip: ids from the row of the bus, the events, a key that makes it safe to send
+# them again, and a word to the other machines.
+COMMIT = """WITH bus AS (UPDATE headway.bus SET last = last + 1 WHERE name = 'bench' RETURNING name, last),
+key AS (INSERT INTO headway.key SELECT name, last, last FROM bus)
+INSERT INTO headway.commit SELECT name, last, now(), 0, :envelopes FROM bus RETURNING pg_notify('headway', bus || ' ' || last)"""
+# The least that any shared log takes. It knows no buses, and a commit whose answer is lost may be there twice.
+BARE_COMMIT = """WITH counter AS (UPDATE headway.counter SET last = last + 1 RETURNING last)
+INSERT INTO headway.bare SELECT last, :envelopes FROM counter RETURNING pg_notify('headway', last::text)"""
 
 
 @functools.cache
@@ -52,12 +62,12 @@ def machine(address, storage='cluster'):
     return server
 
 
-def pgbench(scale, batch):
+def pgbench(scale, batch, commit=COMMIT):
     empty_database()
     database = get_database()
     database.first.sql(TABLES)
     with open(f'{database.folder}/commit.sql', 'w', encoding='ascii') as script:
-        script.write(COMMIT)
+        script.write(commit)
     output = servers.run('pgbench', '--no-vacuum', '--protocol=prepared', f'--time={max(round(scale.seconds), 1)}', f'--file={script.name}',
                          '--define=envelopes=' + 'x' * (batch * ENVELOPE_BYTES), database.first.address())
     commits = float(re.search(r'tps = ([\d.]+)', output)[1])

@@ -5,16 +5,17 @@ The servers have both cores here, because headwayd writes and reads the disk in 
 """
 import contextlib
 import os
-import select
+import selectors
 import socket
 import statistics
 import subprocess
-import threading
+import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
 
 from gi.repository import Gio, GLib
 
-from contenders import GENERATOR_CORE, REDIS_CONFIG, SERVER_CORE, Failed, Headway, Redis, generate, tool
+from contenders import GENERATOR_CORE, REDIS_CONFIG, SERVER_CORE, Failed, Headway, Redis, generate, pinned, tool
 
 DATA = 'x' * 200
 LINE = f'{{"type":"t","data":"{DATA}"}}\n'
@@ -27,6 +28,11 @@ class Durable(Headway):
     def __init__(self, storage='durable', **options):
         super().__init__(options={'storage': storage, **options})
         self.connections = []
+
+    def __exit__(self, *_):
+        for connection in self.connections:
+            connection.close_sync(None)
+        super().__exit__()
 
     def open_publisher(self, bus='bench'):
         flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
@@ -59,7 +65,7 @@ class Durable(Headway):
                 subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
                 times.append(time.monotonic() - began)
             slow.sendall(LINE.encode())
-            return {**publish_and_wait(3, [self.open_publisher()]), 'info_ms': 1000 * statistics.median(times)}
+            return {**publish_and_wait(1, [self.open_publisher() for _ in range(16)]), 'info_ms': 1000 * statistics.median(times)}
 
     def open_replay(self):
         stream = socket.create_connection(('127.0.0.1', self.port))
@@ -91,16 +97,29 @@ def waiting_for_redis(scale, publishers):
         return publish_and_wait(scale.seconds, sockets, f'*5\r\n$4\r\nXADD\r\n$1\r\nb\r\n$1\r\n*\r\n$1\r\nt\r\n$200\r\n{DATA}\r\n', '$')
 
 
+def waiting_for_sqlite(scale, publishers):
+    ours, theirs = zip(*(socket.socketpair() for _ in range(publishers)))
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix='headway-bench-'))
+        fds = [stack.enter_context(end).fileno() for end in theirs]
+        stack.enter_context(subprocess.Popen(pinned(Durable.cores, tool('bare-store'), f'{folder}/db', *map(str, fds)), pass_fds=fds))
+        return publish_and_wait(scale.seconds, ours)
+
+
 def read_replays(streams):
     """Reads until each stream has told that it has replayed a million events."""
     buffer = bytearray(1 << 20)
     tails = dict.fromkeys(streams, b'')
+    selector = selectors.PollSelector()
+    for stream in streams:
+        selector.register(stream, selectors.EVENT_READ)
     while tails:
-        for stream in select.select(list(tails), [], [])[0]:
+        for stream in (key.fileobj for key, _ in selector.select()):
             length = stream.recv_into(buffer)
             tails[stream] = tail = tails[stream][-300:] + buffer[max(length - 300, 0):length]
             if f'"replayedCount":{MILLION}'.encode() in tail:
                 del tails[stream]
+                selector.unregister(stream)
                 stream.close()
             elif length == 0 or b'heartbeat' in tail and b'replay_complete' in tail:
                 raise Failed(f'a replay ends with {tail}')
@@ -119,16 +138,14 @@ def beside_replays(scale, readers):
     with Durable(keepBytes=1 << 30) as server:
         server.fill(MILLION)
         server.ask('PUT', '/bus/quiet', {'storage': 'durable'})
-        numbers, publisher, before = {}, server.open_publisher('quiet'), server.resident()
-
-        def publish():
-            numbers.update(publish_and_wait(3 * scale.seconds, [publisher]), grown_bytes=server.resident() - before)
-
-        thread = threading.Thread(target=publish)
-        thread.start()
-        read_replays([server.open_replay() for _ in range(readers)])
-        thread.join()
-        return numbers
+        publisher, sizes = server.open_publisher('quiet'), [server.resident()]
+        with ThreadPoolExecutor() as pool:
+            replays = pool.submit(read_replays, [server.open_replay() for _ in range(readers)])
+            numbers = publish_and_wait(5 * scale.seconds, [publisher])
+            while wait([replays], 0.2).not_done:
+                sizes.append(server.resident())
+            replays.result()
+        return {**numbers, 'grown_bytes': max(sizes) - sizes[0]}
 
 
 def start_after_a_crash(events):

@@ -39,6 +39,7 @@ foreach name, parts : {
   'raw-sse': [['raw-sse.c', 'load-meter.c'], [glib_dep]],
   'bare-service': [['bare-service.c'], [gio_dep]],
   'bare-http': [['bare-http.c'], [glib_dep, soup_dep]],
+  'bare-store': [['bare-store.c'], [glib_dep, sqlite_dep]],
   'bare-sync': [['bare-sync.c'], [glib_dep]],
   'wait-load': [['wait-load.c'], [glib_dep]],
 }

@@ -194,8 +194,9 @@ def durable_rows():
     rate = 'events_per_s'
     runs = {'bare': lambda scale: generate('bare-sync', str(scale.seconds))}
     for n in (1, 16, 256):
-        runs |= {f'waiting-{n}': lambda scale, n=n: durable.waiting(scale, n), f'redis-{n}': lambda scale, n=n: durable.waiting_for_redis(scale, n)}
-    yield Row('durable-waiting', 'publish', 'publishers that each wait for the disk, 200 B; Redis streams; a loop that writes and syncs', runs, (rate,),
+        runs |= {f'waiting-{n}': lambda scale, n=n: durable.waiting(scale, n), f'redis-{n}': lambda scale, n=n: durable.waiting_for_redis(scale, n),
+                 f'sqlite-{n}': lambda scale, n=n: durable.waiting_for_sqlite(scale, n)}
+    yield Row('durable-waiting', 'publish', 'publishers that each wait for the disk, 200 B; Redis streams; bare SQLite; a loop that writes and syncs', runs, (rate,),
               [Goal('durable, 1 waiting: of a bare write and sync', ratio(rate, 'waiting-1', 'bare'), '>= 0.5'),
                *(Goal(f'durable, {n} waiting: of 1', ratio(rate, f'waiting-{n}', 'waiting-1'), f'>= {least}') for n, least in ((16, 5), (256, 30))),
                *(Goal(f'durable, {n} waiting: of Redis', ratio(rate, f'waiting-{n}', f'redis-{n}'), f'>= {least}') for n, least in ((1, 0.9), (16, 2), (256, 1.5)))],
@@ -220,14 +221,15 @@ def durable_rows():
     yield Row('durable-slow', 'publish', 'a bus in memory, while a sync of the disk takes 2 s',
               {mode: lambda scale, mode=mode: durable.beside_a_disk(mode) for mode in ('well', 'slow')}, (rate, 'info_ms'),
               [Goal('a slow disk: rate of a bus in memory', ratio(rate, 'slow', 'well'), '>= 0.95'),
-               Goal('a slow disk: headway info', lambda of: of('slow', 'info_ms'), '<= 10', 'ms')], repetitions=3)
+               Goal('a slow disk: headway info', lambda of: of('slow', 'info_ms'), '<= 10', 'ms')], repetitions=9)
 
 
 def cluster_rows():
     rate = 'events_per_s'
     runs = {'across': lambda scale: cluster.across()}
     for n in (1, 16, 256):
-        runs |= {f'waiting-{n}': lambda scale, n=n: cluster.waiting(scale, n), f'pgbench-{n}': lambda scale, n=n: cluster.pgbench(scale, n)}
+        runs |= {f'waiting-{n}': lambda scale, n=n: cluster.waiting(scale, n), f'pgbench-{n}': lambda scale, n=n: cluster.pgbench(scale, n),
+                 f'bare-{n}': lambda scale, n=n: cluster.pgbench(scale, n, cluster.BARE_COMMIT)}
     yield Row('cluster-waiting', 'publish', 'publishers that each wait for two PostgreSQL servers, 200 B; pgbench with such batches', runs, (rate,),
               [*(Goal(f'cluster, {n} waiting: of pgbench', ratio(rate, f'waiting-{n}', f'pgbench-{n}'), f'>= {least}') for n, least in ((1, 0.8), (16, 0.7), (256, 0.5))),
                Goal('to a reader on another machine: of one commit', ratio(rate, 'pgbench-1', 'across'), '<= 3')])
@@ -237,7 +239,7 @@ def cluster_rows():
     yield Row('cluster-stopped', 'publish', 'a bus in memory, while the database is stopped by SIGSTOP',
               {mode: lambda scale, mode=mode: cluster.beside_a_database(mode == 'stopped') for mode in ('well', 'stopped')}, (rate, 'info_ms'),
               [Goal('a stopped database: rate of a bus in memory', ratio(rate, 'stopped', 'well'), '>= 0.95'),
-               Goal('a stopped database: headway info', lambda of: of('stopped', 'info_ms'), '<= 10', 'ms')], repetitions=3)
+               Goal('a stopped database: headway info', lambda of: of('stopped', 'info_ms'), '<= 10', 'ms')], repetitions=9)
 
 
 # --- Fairness, stalls, memory ---------------------------------------------------------------------
