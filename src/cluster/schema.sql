@@ -37,6 +37,11 @@ CREATE TABLE headway.commit (
   PRIMARY KEY (bus, last)
 ) WITH (toast_tuple_target = 8160);
 ALTER TABLE headway.commit ALTER envelopes SET STORAGE EXTERNAL, ALTER facts SET STORAGE EXTERNAL;
+-- Envelopes repeat much of each other. PostgreSQL's own compression would cost more than it saves.
+DO $$ BEGIN
+  ALTER TABLE headway.commit ALTER envelopes SET COMPRESSION lz4, ALTER envelopes SET STORAGE EXTENDED;
+EXCEPTION WHEN feature_not_supported THEN NULL;
+END $$;
 
 -- The keys of publishes, named `KEY PRINCIPAL`.
 CREATE TABLE headway.key (

@@ -8,9 +8,13 @@
 #include <unistd.h>
 
 /* wait-load SECONDS REQUEST ANSWER FD…: each inherited socket is a publisher, which sends REQUEST
- * and waits for a line that begins with ANSWER, again and again. Prints one line of JSON. */
+ * and waits for a line that begins with ANSWER, again and again. Prints one line of JSON.
+ * Each time, random letters stand for the `xxx…` in REQUEST, so that no server can compress them.
+ */
 
 #define WARM_US (300 * 1000)
+
+static char letters[256 * 1024];
 
 typedef struct
 {
@@ -19,8 +23,17 @@ typedef struct
 } Publisher;
 
 static void
-send_request (Publisher *self, const char *request)
+send_request (Publisher *self, const char *pattern)
 {
+  static gsize next;
+  char request[512];
+  char *data = request + strcspn (pattern, "x");
+  gsize length;
+
+  g_strlcpy (request, pattern, sizeof request);
+  length = strspn (data, "x");
+  next = (next + length) % (sizeof letters - length);
+  memcpy (data, letters + next, length);
   self->sent_us = g_get_monotonic_time ();
   if (write (self->fd, request, strlen (request)) != (gssize) strlen (request))
     g_error ("cannot send");
@@ -53,6 +66,8 @@ main (int argc, char **argv)
   int poller = epoll_create1 (EPOLL_CLOEXEC);
   struct epoll_event ready[256];
 
+  for (gsize i = 0; i < sizeof letters; i++)
+    letters[i] = (char) g_random_int_range ('a', 'z' + 1);
   for (int i = 4; i < argc; i++)
     {
       publishers[i].fd = atoi (argv[i]);
