@@ -17,7 +17,9 @@
 
 /* Bytes of answers that may wait for the client; beyond these no further line is taken from it. */
 #define ANSWERS_MAX (64 * 1024)
-#define READ_BYTES  (64 * 1024)
+/* A socket is read in small pieces until it has filled one, because most publishers send little. */
+#define FIRST_READ_BYTES 512
+#define READ_BYTES       (64 * 1024)
 /* Bytes that are still read of a client that has left: more than its socket holds. */
 #define LEFT_BYTES (1024 * 1024)
 
@@ -36,6 +38,7 @@ typedef struct
   gsize sent;       /* bytes of `answers` */
   gsize left_bytes; /* still to read, at most, of a client that has left */
   gboolean has_left;
+  gboolean sends_much;
   gboolean is_full; /* lines wait until the client has read answers */
   gboolean is_deaf; /* the client reads no answers any more */
   gboolean is_over; /* the bound of bodies has ended the input */
@@ -107,10 +110,11 @@ read_input (HwLinePublisher *lines, gpointer user_data)
 
   if (!self->has_left && !hw_polled_begin_read (hw_line_publisher_get_polled (lines)))
     return FALSE;
-  to = hw_line_buffer_reserve (input, READ_BYTES, &room);
+  to = hw_line_buffer_reserve (input, self->sends_much ? READ_BYTES : FIRST_READ_BYTES, &room);
   do
     n = recv (self->fd, to, room, MSG_DONTWAIT);
   while (n < 0 && errno == EINTR);
+  self->sends_much |= n == (gssize) room;
   if (n > 0)
     hw_line_buffer_commit (input, (gsize) n);
   else if (n == 0 || errno != EAGAIN)

@@ -24,11 +24,11 @@ hw_judges_new (void)
 HwBatch *
 hw_batch_new (guint reserve, HwBatchDone done, gpointer user_data)
 {
-  HwBatch *self = g_new0 (HwBatch, 1);
+  /* calloc() would pass by the cache of freed blocks. */
+  HwBatch *self = g_new (HwBatch, 1);
 
+  *self = (HwBatch){ .done = done, .user_data = user_data };
   self->events = g_ptr_array_new_full (reserve, (GDestroyNotify) hw_event_unref);
-  self->done = done;
-  self->user_data = user_data;
   return self;
 }
 
