@@ -56,16 +56,11 @@ class Durable(Headway):
 
     def measure_beside(self, bus):
         """`headway info` and the rate of the bus `bench`, while a publish on @bus is under way."""
-        command = [os.path.join(os.path.dirname(os.environ['HEADWAYD']), '../cli/headway'), f'--bus-address={self.address}', 'info', bus]
         with self.open_publisher(bus) as slow:
             slow.sendall(LINE.encode())
-            times = []
-            for _ in range(21):
-                began = time.monotonic()
-                subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
-                times.append(time.monotonic() - began)
+            times = {'info_ms': time_command(f'--bus-address={self.address}', 'info', bus), 'version_ms': time_command('--version')}
             slow.sendall(LINE.encode())
-            return {**publish_and_wait(1, [self.open_publisher() for _ in range(16)]), 'info_ms': 1000 * statistics.median(times)}
+            return {**publish_and_wait(1, [self.open_publisher() for _ in range(16)]), **times}
 
     def open_replay(self):
         stream = socket.create_connection(('127.0.0.1', self.port))
@@ -76,6 +71,19 @@ class Durable(Headway):
 class SyncedRedis(Redis):
     cores = Durable.cores
     config = REDIS_CONFIG + 'dir {folder}\nappendonly yes\nappendfsync always\n'
+
+
+def time_command(*arguments):
+    """The median of the milliseconds from the start of `headway` to its answer."""
+    times = []
+    for _ in range(21):
+        began = time.monotonic()
+        with subprocess.Popen([os.path.join(os.path.dirname(os.environ['HEADWAYD']), '../cli/headway'), *arguments], stdout=subprocess.PIPE) as command:
+            if not command.stdout.readline():
+                raise Failed(f'headway {arguments} does not answer')
+            times.append(time.monotonic() - began)
+            command.stdout.read()
+    return 1000 * statistics.median(times)
 
 
 def publish_and_wait(seconds, sockets, request=LINE, answer='{"id"'):

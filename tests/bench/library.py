@@ -27,9 +27,11 @@ class Library(Case):
         self.configure(NO_RATES)
 
     def load(self, way, count):
-        return [int(word) for word in subprocess.check_output([os.environ["LIB_LOAD"], way, str(count)], env=self.env).split()]
+        return [int(word) for word in subprocess.check_output(["taskset", "-c", str(max(os.sched_getaffinity(0))), os.environ["LIB_LOAD"], way, str(count)], env=self.env).split()]
 
     def test_publisher_is_as_fast_as_a_bare_socket(self):
+        """headwayd and the publisher have a core each, as in bench.py."""
+        os.sched_setaffinity(self.daemon.pid, {min(os.sched_getaffinity(0))})
         runs = [self.load("socket", 500000) + self.load("library", 500000) for _ in range(15)]
         bare, _, library, _ = map(statistics.median, zip(*runs))
         ratio = statistics.median(run[2] / run[0] for run in runs)

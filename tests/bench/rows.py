@@ -219,7 +219,7 @@ def durable_rows():
               {name: lambda scale, n=n: durable.start_after_a_crash(n) for name, n in (('empty', 0), ('1-gib', 3_900_000))}, ('start_ms',),
               [Goal('start with 1 GiB of events: more than with none', lambda of: of('1-gib', 'start_ms') - of('empty', 'start_ms'), '<= 300', 'ms')], repetitions=1)
     yield Row('durable-slow', 'publish', 'a bus in memory, while a sync of the disk takes 2 s',
-              {mode: lambda scale, mode=mode: durable.beside_a_disk(mode) for mode in ('well', 'slow')}, (rate, 'info_ms'),
+              {mode: lambda scale, mode=mode: durable.beside_a_disk(mode) for mode in ('well', 'slow')}, (rate, 'info_ms', 'version_ms'),
               [Goal('a slow disk: rate of a bus in memory', ratio(rate, 'slow', 'well'), '>= 0.95'),
                Goal('a slow disk: headway info', lambda of: of('slow', 'info_ms'), '<= 10', 'ms')], repetitions=9)
 
@@ -232,12 +232,12 @@ def cluster_rows():
                  f'bare-{n}': lambda scale, n=n: cluster.pgbench(scale, n, cluster.BARE_COMMIT)}
     yield Row('cluster-waiting', 'publish', 'publishers that each wait for two PostgreSQL servers, 200 B; pgbench with such batches', runs, (rate,),
               [*(Goal(f'cluster, {n} waiting: of pgbench', ratio(rate, f'waiting-{n}', f'pgbench-{n}'), f'>= {least}') for n, least in ((1, 0.8), (16, 0.7), (256, 0.5))),
-               Goal('to a reader on another machine: of one commit', ratio(rate, 'pgbench-1', 'across'), '<= 3')])
+               Goal('to a reader on another machine: of one commit', ratio(rate, 'pgbench-1', 'across'), '<= 3')], repetitions=11)
     yield Row('cluster-readers', 'publish', 'a bus of the cluster and one in memory, 1000 readers, W=256',
               {storage: fan(lambda storage=storage: cluster.with_readers(storage), '--readers=1000', '--window=256') for storage in ('cluster', 'memory')}, RATE,
-              [Goal('cluster, delivery to local readers: of memory', ratio('deliveries_per_s', 'cluster', 'memory'), '>= 0.95')])
+              [Goal('cluster, delivery to local readers: of memory', ratio('deliveries_per_s', 'cluster', 'memory'), '>= 0.95')], repetitions=15)
     yield Row('cluster-stopped', 'publish', 'a bus in memory, while the database is stopped by SIGSTOP',
-              {mode: lambda scale, mode=mode: cluster.beside_a_database(mode == 'stopped') for mode in ('well', 'stopped')}, (rate, 'info_ms'),
+              {mode: lambda scale, mode=mode: cluster.beside_a_database(mode == 'stopped') for mode in ('well', 'stopped')}, (rate, 'info_ms', 'version_ms'),
               [Goal('a stopped database: rate of a bus in memory', ratio(rate, 'stopped', 'well'), '>= 0.95'),
                Goal('a stopped database: headway info', lambda of: of('stopped', 'info_ms'), '<= 10', 'ms')], repetitions=9)
 
