@@ -11,7 +11,7 @@
 #include <string.h>
 
 /* The answer of headway.version() in schema.sql. */
-#define SCHEMA_VERSION "1"
+#define SCHEMA_VERSION "2"
 
 #define STATE_NO_RIGHT    "42501"
 #define STATE_NO_FUNCTION "42883"
@@ -191,8 +191,8 @@ set_up_schema (PGconn *connection, GError **error)
   version = ask (connection, sql, error);
   return version != NULL && (g_str_equal (version, SCHEMA_VERSION) ||
                              fail (error,
-                                   "the schema headway was made by a newer Headway; upgrade this "
-                                   "one, or name another database in the setting cluster",
+                                   "the schema headway was made by an older or newer Headway; use "
+                                   "that version, or name another database in the setting cluster",
                                    NULL));
 }
 

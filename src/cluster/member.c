@@ -355,7 +355,7 @@ ask_extend (HwMember *self, const HwRow *row)
   HwQuery *query = hw_query_new (HW_QUERY_EXTEND, self->log);
   guint64 bytes = row->lines->len;
 
-  /* Readers get the lines with real ids in place of the 0. */
+  /* The lines have the id 0, and keep-bytes counts the further digits of their real ids too. */
   for (guint64 id = self->last_id + row->count; id >= 10; id /= 10)
     bytes += row->count;
   hw_query_add_number (query, self->last_id);
@@ -378,8 +378,8 @@ ask_publish (HwMember *self)
   for (GList *at = self->sent.head; at != NULL; at = at->next)
     hw_rows_add_batch (rows, &head, records, ((HwTurnsEntry *) at->data)->batch);
   self->sent_checksum = hw_query_compute_checksum (&g_array_index (rows, HwRow, rows->len - 1));
-  if (self->may_extend && !self->is_behind && !is_session_closed && rows->len == 1 &&
-      g_tree_nnodes (records) == 0)
+  if (self->may_extend && self->log->options.keep_seconds == 0 && !self->is_behind &&
+      !is_session_closed && rows->len == 1 && g_tree_nnodes (records) == 0)
     return ask_extend (self, &g_array_index (rows, HwRow, 0));
   return ask_append (self, head.last_id, rows, records, is_session_closed ? "closed" : "open");
 }

@@ -10,8 +10,9 @@
 /* The database has a table for the records of each log, so their names lose this prefix. */
 #define PREFIX "log/0/"
 
-/* Adds one row to a log that still ends at the id $3 and needs no retention. Otherwise it changes
- * and answers nothing. A function would take the database twice as long as this statement. */
+/* Adds one row to a log that still ends at the id $3 and stays within keep-bytes. Otherwise it
+ * changes and answers nothing. $1: name, $2: epoch, $4: sender, $5: sequence, $6: bytes of the
+ * envelopes; hw_query_add_row() adds the others. */
 static const char extend[] =
   "WITH b AS (UPDATE headway.bus SET last = last + $7::int, total = total + $6,"
   "  extender = $4, extender_sequence = $5, extender_first = last + 1"

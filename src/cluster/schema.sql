@@ -23,7 +23,8 @@ CREATE TABLE headway.bus (
   total bigint NOT NULL DEFAULT 0,       -- and up to `last`
   first_time bigint NOT NULL DEFAULT 0,
   holder text,
-  -- The statement `extend` spares itself a row of headway.sender. The next append() writes that.
+  -- The statement `extend` leaves its row of headway.sender here, and the next append() moves it.
+  -- One place is enough, because another machine extends only behind an append() of its own.
   extender text, extender_sequence bigint, extender_first bigint,
   touched timestamptz NOT NULL DEFAULT now()
 ) WITH (fillfactor = 20);
@@ -35,9 +36,9 @@ CREATE TABLE headway.commit (
   bus bigint, last bigint, count int, time bigint, first_total bigint, checksum bigint,
   envelopes bytea, facts bytea,
   PRIMARY KEY (bus, last)
-) WITH (toast_tuple_target = 8160);
+) WITH (toast_tuple_target = 8160); -- a row that fits a page stays in one piece
 ALTER TABLE headway.commit ALTER envelopes SET STORAGE EXTERNAL, ALTER facts SET STORAGE EXTERNAL;
--- Envelopes repeat much of each other. PostgreSQL's own compression would cost more than it saves.
+-- Envelopes repeat much of each other. A server without lz4 keeps them plain, because pglz is slow.
 DO $$ BEGIN
   ALTER TABLE headway.commit ALTER envelopes SET COMPRESSION lz4, ALTER envelopes SET STORAGE EXTENDED;
 EXCEPTION WHEN feature_not_supported THEN NULL;
@@ -70,7 +71,7 @@ CREATE TYPE headway.answer AS (
   kind text, id bigint, number bigint, text text, envelopes bytea, facts bytea
 );
 
-CREATE FUNCTION headway.version() RETURNS int RETURN 1;
+CREATE FUNCTION headway.version() RETURNS int RETURN 2;
 
 CREATE FUNCTION headway.say(kind text, id bigint, number bigint, text text = NULL, data text = NULL)
 RETURNS headway.answer STABLE

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import sys
+import time
 import threading
 
 sys.dont_write_bytecode = True
@@ -80,6 +81,13 @@ class SharingTest(ClusterCase):
             a.post({"data": "x" * 5000})
             self.assertLessEqual(a.call("GET")["storeBytes"], MIB)
         self.assertEqual(str(a.call("GET")["storeBytes"]), self.sql("SELECT sum(length(envelopes) + length(last::text) - 1) FROM headway.commit"))
+
+    def test_single_events_of_one_machine_remove_those_that_have_expired(self) -> None:
+        a = self.machine("a").join(keepSeconds=1)
+        a.post({})
+        time.sleep(1.1)
+        a.post({})
+        self.assertEqual(self.sql("SELECT min(last) FROM headway.commit"), "2")
 
     def test_a_key_counts_on_each_machine(self) -> None:
         a, b = self.pair()
@@ -200,7 +208,7 @@ class ErrorsTest(ClusterCase):
         self.check("not made by Headway.*setting cluster")
 
     def test_a_newer_headway_has_made_the_schema(self) -> None:
-        self.sql("CREATE SCHEMA headway; CREATE TABLE headway.bus (); CREATE FUNCTION headway.version() RETURNS int RETURN 2")
+        self.sql("CREATE SCHEMA headway; CREATE TABLE headway.bus (); CREATE FUNCTION headway.version() RETURNS int RETURN 3")
         self.check("newer Headway.*setting cluster")
 
     def test_the_database_waits_for_no_second_server(self) -> None:
