@@ -9,7 +9,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-/* Sockets of one dispatch. epoll reports the others first in the next one. */
+/* One dispatch takes at most so many ready sockets. The others come first in the next one. */
 #define READY_MAX 64
 
 typedef struct
@@ -153,7 +153,7 @@ hw_polled_watch (HwPolled *self, GIOCondition condition)
 }
 
 gboolean
-hw_polled_begin_read (HwPolled *self)
+hw_polled_take_readable (HwPolled *self)
 {
   gboolean was_ready = self->is_ready;
 

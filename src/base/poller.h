@@ -10,7 +10,7 @@ G_BEGIN_DECLS
  *
  * Something that takes turns on the main loop: when it asks for one, at a given time, or when its
  * socket is ready. One source with one epoll descriptor serves all of them. GLib looks at each of
- * its sources in each turn, so a source for each client would let idle ones slow everybody down.
+ * its sources in each iteration, so with a source for each client the idle ones would cost time.
  */
 typedef struct
 {
@@ -27,16 +27,16 @@ void hw_polled_init (HwPolled *self, void (*take_turn) (gpointer data), gpointer
 /* Precondition: the socket is still open. A turn may call this. */
 void hw_polled_clear (HwPolled *self);
 
-/* Sets the monotonic time of the next turn, as g_source_set_ready_time() does: 0 means at once, and
- * -1 never. */
+/* Sets the monotonic time of the next turn, which may come 1 ms later. 0: at once. -1: never. */
 void hw_polled_set_due (HwPolled *self, gint64 due_us);
 
-/* Watches @fd for input. FALSE: HW_ERROR_UNAVAILABLE. */
+/* Watches @fd for input. After FALSE, with HW_ERROR_UNAVAILABLE, the socket causes no turn. */
 gboolean hw_polled_set_socket (HwPolled *self, int fd, GError **error);
 /* @condition: G_IO_IN, G_IO_OUT, both or none. */
 void hw_polled_watch (HwPolled *self, GIOCondition condition);
 
-/* Whether a read of the socket is worth its system call. If not, new input will cause a turn. */
-gboolean hw_polled_begin_read (HwPolled *self);
+/* Whether the socket may have input: epoll has said so since the last call, or does not watch for
+ * input. After FALSE, input causes a turn. */
+gboolean hw_polled_take_readable (HwPolled *self);
 
 G_END_DECLS

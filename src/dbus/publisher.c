@@ -17,7 +17,7 @@
 
 /* Bytes of answers that may wait for the client; beyond these no further line is taken from it. */
 #define ANSWERS_MAX (64 * 1024)
-/* A socket is read in small pieces until it has filled one, because most publishers send little. */
+/* Most publishers send little, so their buffer is small until a read fills it. */
 #define FIRST_READ_BYTES 512
 #define READ_BYTES       (64 * 1024)
 /* Bytes that are still read of a client that has left: more than its socket holds. */
@@ -108,7 +108,7 @@ read_input (HwLinePublisher *lines, gpointer user_data)
   char *to;
   gssize n;
 
-  if (!self->has_left && !hw_polled_begin_read (hw_line_publisher_get_polled (lines)))
+  if (!self->has_left && !hw_polled_take_readable (hw_line_publisher_get_polled (lines)))
     return FALSE;
   to = hw_line_buffer_reserve (input, self->sends_much ? READ_BYTES : FIRST_READ_BYTES, &room);
   do

@@ -49,16 +49,17 @@ struct _HwHttpConnection
   GString *output;        /* owned, nullable */
   gsize written;          /* bytes of `output` */
 
-  gint64 began_us;    /* of the request */
-  gint64 deadline_us; /* 0: none */
-  gint64 linger_us;   /* input is dropped until then; 0: not yet */
-  gboolean is_hidden; /* a worker thread looks for the process behind the socket */
-  gboolean is_idle;   /* between two requests */
-  gboolean may_read;  /* the socket is readable, and this turn has not read it */
-  gboolean is_ended;  /* the peer sends nothing more */
-  gboolean is_last;   /* no further request is read */
-  gboolean is_unread; /* the last answer came before the end of the body */
-  gboolean is_late;   /* the deadline is over */
+  gint64 began_us;        /* of the request */
+  gint64 deadline_us;     /* 0: none */
+  gint64 linger_until_us; /* input is dropped until then; 0: not yet */
+  gboolean is_hidden;     /* a worker thread looks for the process behind the socket */
+  gboolean is_idle;       /* between two requests */
+  gboolean may_read;      /* the socket is readable, and this turn has not read it */
+  gboolean was_full;      /* the socket has refused output in this turn */
+  gboolean is_ended;      /* the peer sends nothing more */
+  gboolean is_last;       /* no further request is read */
+  gboolean is_unread;     /* the last answer came before the end of the body */
+  gboolean is_late;       /* the deadline is over */
 };
 
 /* --- The socket ----------------------------------------------------------------------------- */
@@ -151,7 +152,8 @@ flush_output (HwHttpConnection *self)
       gssize n = send (self->fd, self->output->str + self->written,
                        self->output->len - self->written, MSG_DONTWAIT | MSG_NOSIGNAL);
 
-      if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
+      self->was_full = n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK);
+      if (self->was_full)
         return FALSE;
       if (n < 0 && errno == EINTR)
         continue;
@@ -306,14 +308,14 @@ leave (HwHttpConnection *self)
   if (!flush_output (self))
     return FALSE;
 
-  if (self->is_unread && self->linger_us == 0)
+  if (self->is_unread && self->linger_until_us == 0)
     {
       shutdown (self->fd, SHUT_WR);
-      self->linger_us = g_get_monotonic_time () + LINGER_US;
+      self->linger_until_us = g_get_monotonic_time () + LINGER_US;
     }
   fill_input (self);
   take_input (self, self->input != NULL ? self->input->len - self->taken : 0);
-  if (!self->is_unread || self->is_ended || g_get_monotonic_time () >= self->linger_us)
+  if (!self->is_unread || self->is_ended || g_get_monotonic_time () >= self->linger_until_us)
     hang_up (self);
   return FALSE;
 }
@@ -351,6 +353,7 @@ run (HwHttpConnection *self)
   guint steps = 0;
   gboolean has_more;
 
+  self->was_full = FALSE;
   do
     has_more = step (self);
   while (has_more && ++steps < TURN_STEPS);
@@ -365,10 +368,11 @@ run (HwHttpConnection *self)
   if (has_more)
     hw_http_connection_wake (self);
   else
-    hw_polled_set_due (&self->polled, self->linger_us > 0 ? self->linger_us : -1);
+    hw_polled_set_due (&self->polled, self->linger_until_us > 0 ? self->linger_until_us : -1);
   if (self->request != NULL)
     self->deadline_us = get_body_deadline (self);
-  if (!flush_output (self))
+  /* A step that has met a full socket needs another turn, even if there is room by now. */
+  if (self->was_full || !flush_output (self))
     hw_polled_watch (&self->polled, G_IO_OUT);
   else
     hw_polled_watch (&self->polled, !self->is_hidden && (self->request == NULL || wants_body (self))
@@ -381,7 +385,7 @@ take_turn (gpointer data)
 {
   HwHttpConnection *self = hw_http_connection_ref (data);
 
-  self->may_read = self->polled.watched == G_IO_IN && hw_polled_begin_read (&self->polled);
+  self->may_read = self->polled.watched == G_IO_IN && hw_polled_take_readable (&self->polled);
   run (self);
   hw_http_connection_unref (self);
 }

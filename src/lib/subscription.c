@@ -962,7 +962,7 @@ headway_subscription_next_finish (HeadwaySubscription *self, GAsyncResult *resul
  * headway_subscription_try_next:
  * @self: a subscription
  *
- * Takes an event that has arrived already. The function never waits and asks for no more, so a
+ * Takes an event that is decoded already. The function never waits and asks for no more, so a
  * loop behind [method@Headway.Subscription.next_async] or [method@Headway.Subscription.next] ends
  * soon.
  *

@@ -64,7 +64,7 @@ hw_reads_begin (HwReads *self)
   self->current = g_queue_pop_head (&self->waiting);
   if (self->current == NULL)
     return FALSE;
-  /* Shorter turns let publishes in sooner. */
+  /* A publish waits for the read under way (decision 119). */
   if (self->waiting.length > 0)
     self->current->max_bytes /= 2;
   return TRUE;

@@ -19,8 +19,8 @@
 #define RETRY_MS 500
 #define WAIT_US  (5 * G_USEC_PER_SEC)
 
-/* The longest break between two reads. */
-#define REST_MS 2
+/* The longest pause between two reads. */
+#define PAUSE_MS 2
 
 /* A log waits for its ids, or a caller for his record. */
 typedef struct
@@ -50,9 +50,10 @@ struct _HwStateStore
   HwReads reads;
   guint n_read_failures; /* in a row */
   guint reread_id;
-  guint rest_ids[2]; /* the next read waits for either of these */
-  GQueue waiters;    /* Waiter (owned) */
-  GQueue moves;      /* HwMove (owned); the first one is under way */
+  guint pause_idle_id;  /* the next read waits for this source */
+  guint pause_timer_id; /* or for this one */
+  GQueue waiters;       /* Waiter (owned) */
+  GQueue moves;         /* HwMove (owned); the first one is under way */
 
   HwRecords *changes;         /* owned: for the next transaction */
   HwRecords *writing;         /* owned: changes in the present one, which a failure gives back */
@@ -450,27 +451,27 @@ read_again (gpointer data)
 }
 
 static void
-end_rest (HwStateStore *self)
+end_pause (HwStateStore *self)
 {
-  for (guint i = 0; i < G_N_ELEMENTS (self->rest_ids); i++)
-    g_clear_handle_id (&self->rest_ids[i], g_source_remove);
+  g_clear_handle_id (&self->pause_idle_id, g_source_remove);
+  g_clear_handle_id (&self->pause_timer_id, g_source_remove);
 }
 
 static gboolean
-on_rested (gpointer self)
+on_pause_over (gpointer self)
 {
-  end_rest (self);
+  end_pause (self);
   read_next (self);
   return G_SOURCE_REMOVE;
 }
 
 /* Several readers would keep both threads busy without a break, and publishes would wait at each
- * step. So their next read begins when the main loop is idle, or after REST_MS. */
+ * step. So their next read begins when the main loop is idle, or after PAUSE_MS. */
 static void
-rest (HwStateStore *self)
+pause_reads (HwStateStore *self)
 {
-  self->rest_ids[0] = g_idle_add (on_rested, self);
-  self->rest_ids[1] = g_timeout_add (REST_MS, on_rested, self);
+  self->pause_idle_id = g_idle_add (on_pause_over, self);
+  self->pause_timer_id = g_timeout_add (PAUSE_MS, on_pause_over, self);
 }
 
 static void
@@ -487,14 +488,14 @@ on_read (const GError *error, gpointer data)
     }
   self->n_read_failures = 0;
   if (self->reads.waiting.length > 0)
-    rest (self);
+    pause_reads (self);
   hw_reads_finish (&self->reads);
 }
 
 static void
 read_next (HwStateStore *self)
 {
-  if (self->disk != NULL && self->rest_ids[0] == 0 && hw_reads_begin (&self->reads))
+  if (self->disk != NULL && self->pause_idle_id == 0 && hw_reads_begin (&self->reads))
     hw_disk_run (self->disk, read_rows, on_read, self);
 }
 
@@ -734,7 +735,7 @@ hw_state_store_finalize (GObject *object)
 
   g_clear_pointer (&self->disk, hw_disk_free);
   g_clear_handle_id (&self->retry_id, g_source_remove);
-  end_rest (self);
+  end_pause (self);
   g_clear_handle_id (&self->reread_id, g_source_remove);
   g_clear_handle_id (&self->gather_id, g_source_remove);
   g_clear_handle_id (&self->tick_id, g_source_remove);

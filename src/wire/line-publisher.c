@@ -52,7 +52,7 @@ struct _HwLinePublisher
   guint ref_count;
   const HwLinePublisherClass *klass;
   gpointer user_data;
-  HwEngine *engine; /* owned, nullable: until its user frees it */
+  HwEngine *engine; /* owned; NULL after hw_line_publisher_free() */
   HwBus *bus;       /* weak, nullable: not open yet, or gone */
   char *bus_name;   /* owned */
   HwEventMaker maker;
@@ -62,7 +62,7 @@ struct _HwLinePublisher
   gboolean refuses_over_rate;
   HwRefusal refusal;
 
-  HwPolled polled; /* until its user frees it */
+  HwPolled polled; /* cleared then too */
   HwLineBuffer input;
   guint budget; /* lines that this turn may still take */
 

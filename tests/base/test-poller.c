@@ -51,11 +51,11 @@ static void
 test_input (Fixture *self, gconstpointer data)
 {
   iterate (3);
-  g_assert_false (hw_polled_begin_read (&self->polled));
+  g_assert_false (hw_polled_take_readable (&self->polled));
   g_assert_no_errno (write (self->fds[1], "x", 1));
   iterate (1);
   g_assert_cmpuint (self->turns, ==, 1);
-  g_assert_true (hw_polled_begin_read (&self->polled));
+  g_assert_true (hw_polled_take_readable (&self->polled));
 }
 
 static void

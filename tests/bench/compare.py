@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Compares this build of headwayd with an earlier one, on the rows of bench.py that need no store.
 
-A shared machine changes its speed by a fifth from one second to the next, which hides a difference of some per cent between runs
-in turn. So both builds run at the same time, on the same cores. The kernel does not always give each of them half, so processor
+A shared machine changes its speed by a fifth from one second to the next, which hides a difference of some per cent between one run
+and the next. So both builds run at the same time, on the same cores. The kernel does not always give each of them half, so processor
 time tells more than the rate where the two disagree. A figure is the median of the rounds' ratios, with the least and the most of
 them. Above 1 this build is better. A build against itself shows what noise is left.
 """
@@ -34,10 +34,10 @@ def compare(pool, arguments, row, contender):
         order = -1 if turn % 2 else 1
         runs = [pool.submit(run, build, row.name, contender, scale) for build in (arguments.earlier, arguments.build)[::order]]
         earlier, now = (done.result() for done in runs[::order])
-        for number in (row.columns[0], 'server_cpu_per_million_s'):
-            if number in now:
-                ratios.setdefault(number, []).append((now[number] / earlier[number]) ** (1 if number.endswith('_per_s') else -1))
-    figures = (f'{number} {statistics.median(of):.3f} ({min(of):.2f} to {max(of):.2f})' for number, of in ratios.items())
+        for column in (row.columns[0], 'server_cpu_per_million_s'):
+            if column in now:
+                ratios.setdefault(column, []).append((now[column] / earlier[column]) ** (1 if column.endswith('_per_s') else -1))
+    figures = (f'{column} {statistics.median(values):.3f} ({min(values):.2f} to {max(values):.2f})' for column, values in ratios.items())
     print(f'{row.name:24} {contender:16}', ', '.join(figures), flush=True)
 
 

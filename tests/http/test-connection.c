@@ -146,6 +146,30 @@ test_silent_body (Fixture *self, gconstpointer type)
   assert_body_lasts (self, 64, 30);
 }
 
+static gboolean is_full_once;
+
+/* Stands in for send() of the C library: the peer makes room between two calls. */
+ssize_t
+send (int fd, const void *bytes, size_t length, int flags)
+{
+  if (!is_full_once)
+    return sendto (fd, bytes, length, flags, NULL, 0);
+  is_full_once = FALSE;
+  errno = EAGAIN;
+  return -1;
+}
+
+static void
+test_full_for_a_moment (Fixture *self, gconstpointer type)
+{
+  static const char text[] = "GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n";
+
+  send (self->server.peer, text, strlen (text), MSG_NOSIGNAL);
+  is_full_once = TRUE;
+  connection_fixture_run ();
+  g_assert_null (self->server.connection);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -158,5 +182,7 @@ main (int argc, char **argv)
        test_who_reads_no_answers_is_not_served);
   add ("/http/connection/a-body-needs-1-kib-a-second-after-10-s", SOCK_STREAM, test_slow_body);
   add ("/http/connection/a-body-may-pause-for-30-s", SOCK_STREAM, test_silent_body);
+  add ("/http/connection/goes-on-after-a-socket-was-full-for-a-moment", SOCK_STREAM,
+       test_full_for_a_moment);
   return g_test_run ();
 }
