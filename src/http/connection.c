@@ -285,8 +285,12 @@ read_body (HwHttpConnection *self)
     return TRUE;
   if (!self->is_ended)
     return FALSE;
-  /* The client has left in the middle of the body. */
-  request->connection = NULL;
+  /* The client has closed in the middle of the body. */
+  hw_http_request_hold (request);
+  if (request->klass->cut != NULL)
+    request->klass->cut (request);
+  else
+    request->connection = NULL;
   self->is_last = TRUE;
   return TRUE;
 }
@@ -508,10 +512,10 @@ hw_http_connection_check (HwHttpConnection *self, gint64 now_us)
                                    BODY_RATE_MIN, BODY_GRACE_US / G_USEC_PER_SEC,
                                    IDLE_US / G_USEC_PER_SEC);
     }
-  /* The socket of a held request is not polled. A peer that has only shut down its writing side
-   * still reads the answer. */
+  /* The socket of a held request is not polled. Only a reset ends the request, because the lines of
+   * a peer that has closed are still published. */
   if (self->request != NULL && self->request->is_held && poll (&watched, 1, 0) > 0)
-    self->is_late = self->is_late || (watched.revents & (POLLERR | POLLHUP)) != 0;
+    self->is_late = self->is_late || (watched.revents & POLLERR) != 0;
   if (self->is_late)
     hw_http_connection_wake (self);
 }

@@ -282,6 +282,7 @@ typedef struct
   guint64 last_id;
   guint64 failed_line;
   GError *failure; /* owned, nullable */
+  gboolean is_cut;
 } Lines;
 
 static void
@@ -341,7 +342,7 @@ answer_failure (Lines *self)
   hw_http_request_answer (self->request, hw_http_error_get_status (self->failure), json);
 }
 
-/* No line is published any more once the client has left. */
+/* No line is published any more once the client has reset the connection. */
 static gboolean
 is_wanted (gpointer user_data)
 {
@@ -379,6 +380,18 @@ ask_for_more (Lines *self)
     hw_line_publisher_stop (self->publisher);
 }
 
+/* Returns: (transfer full): why the lines have ended before the body. */
+static GError *
+explain_early_end (Lines *self)
+{
+  if (self->request->context->is_stopping)
+    return hw_error_new_stopping ();
+  if (self->is_cut)
+    return g_error_new_literal (HW_JSON_BODY_ERROR, HW_JSON_BODY_ERROR_INVALID_REQUEST,
+                                "the connection has ended before the body");
+  return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "too many large lines are coming in");
+}
+
 static void
 turn_done (gpointer user_data, HwLinesState state)
 {
@@ -397,14 +410,10 @@ turn_done (gpointer user_data, HwLinesState state)
       hw_http_request_hold (request);
       return;
     }
-  /* The lines end before the body if headwayd stops, or for want of memory. */
   if (self->failure == NULL && !request->is_body_complete)
     {
       self->failed_line = hw_line_publisher_get_input (self->publisher)->line + 1;
-      self->failure = request->context->is_stopping
-                        ? hw_error_new_stopping ()
-                        : g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
-                                               "too many large lines are coming in");
+      self->failure = explain_early_end (self);
       count_refusal (request, self->failure);
     }
   if (self->failure != NULL)
@@ -439,7 +448,17 @@ stop_lines (HwHttpRequest *request)
   hw_line_publisher_stop (((Lines *) request->data)->publisher);
 }
 
-static const HwHttpRequestClass lines_class = { add_lines, end_lines, stop_lines };
+static void
+cut_lines (HwHttpRequest *request)
+{
+  Lines *self = request->data;
+
+  self->is_cut = TRUE;
+  hw_line_publisher_end (self->publisher, FALSE);
+  hw_line_publisher_run (self->publisher);
+}
+
+static const HwHttpRequestClass lines_class = { add_lines, end_lines, stop_lines, cut_lines };
 
 static void
 read_lines (HwHttpRequest *request)

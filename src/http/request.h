@@ -18,6 +18,7 @@ typedef struct _HwHttpRequest HwHttpRequest;
  * @chunk: (nullable): a piece of the body has come; no timer runs for the next one
  * @body: (nullable): the body is complete
  * @stop: (nullable): headwayd stops; by default a request with an incomplete body is refused
+ * @cut: (nullable): the client has closed in the middle of the body; by default it counts as gone
  *
  * The functions with which a route reads a body. None is called once the request is answered or its
  * client gone.
@@ -27,6 +28,7 @@ typedef struct
   void (*chunk) (HwHttpRequest *request, const char *bytes, gsize length);
   void (*body) (HwHttpRequest *request);
   void (*stop) (HwHttpRequest *request);
+  void (*cut) (HwHttpRequest *request);
 } HwHttpRequestClass;
 
 /**

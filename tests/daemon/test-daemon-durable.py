@@ -49,6 +49,27 @@ class DurableCase(Case):
         return stream.body.partition(b"event: replay_complete")[0]
 
 
+class CutBodyTest(DurableCase):
+    def send_300_lines_and_a_half(self, daemon: Daemon) -> socket.socket:
+        self.client().create("orders", storage=DURABLE)
+        sender = self.enterContext(socket.socket(socket.AF_UNIX))
+        sender.settimeout(PATIENCE)
+        sender.connect(daemon.socket)
+        sender.sendall(b"POST /bus/orders/events HTTP/1.1\r\nHost: h\r\nContent-Type: application/x-ndjson\r\nContent-Length: 99999\r\n\r\n"
+                       + b'{"topic":"t","data":1}\n' * 300 + b'{"topic"')
+        return sender
+
+    def test_a_body_that_ends_early_has_its_whole_lines_published(self) -> None:
+        sender = self.send_300_lines_and_a_half(self.run_daemon())
+        sender.shutdown(socket.SHUT_WR)
+        self.assertRegex(sender.recv(4096), rb'(?s)^HTTP/1.1 400.*"line":301,"published":300,')
+
+    def test_lines_of_a_client_that_has_left_wait_for_the_rate(self) -> None:
+        self.send_300_lines_and_a_half(self.run_daemon("--config=" + self.config("principal-events-per-second=80\n"))).close()
+        client = self.client()
+        wait_until(lambda: client.list_buses()["orders"]["LastEventId"] == 300, "all lines")
+
+
 class DurableTest(DurableCase):
     def test_a_crash_takes_no_event(self) -> None:
         daemon = self.run_daemon()
