@@ -89,11 +89,11 @@ build_storm_message (const HwStormReport *report)
 
   g_string_append_printf (message,
                           "storm: %" G_GUINT64_FORMAT " events in %" G_GINT64_FORMAT
-                          " s, most of them on",
+                          " s, most of them from",
                           report->events, report->window_us / G_USEC_PER_SEC);
-  for (guint i = 0; i < report->n_topics; i++)
+  for (guint i = 0; i < report->n_principals; i++)
     g_string_append_printf (message, "%s %s (%" G_GUINT64_FORMAT ")", i > 0 ? "," : "",
-                            report->topics[i].topic, report->topics[i].count);
+                            report->principals[i].principal, report->principals[i].count);
   return g_string_free (message, FALSE);
 }
 
@@ -151,7 +151,8 @@ on_event (HwBus *bus, HwEvent *event, HwInstant now, gpointer user_data)
   HwJournal *self = user_data;
 
   if (self->monitor != NULL)
-    hw_storm_monitor_add (self->monitor, hw_event_get_topic (event), now);
+    hw_storm_monitor_add (self->monitor,
+                          *event->principal->name != '\0' ? event->principal->name : "system", now);
 }
 
 static void

@@ -5,8 +5,9 @@
 
 #include <string.h>
 
-/* Each window tells so many topics apart, so a peer that makes up topics cannot make it grow. */
-#define TOPICS_MAX 1024
+/* Each window tells so many principals apart, so a peer that makes up principals cannot make it
+ * grow. */
+#define PRINCIPALS_MAX 1024
 
 struct _HwStormMonitor
 {
@@ -18,7 +19,7 @@ struct _HwStormMonitor
   gint64 start_us;
   guint64 events;
   guint64 other;
-  GHashTable *topics; /* topic (owned) → guint64 (owned): events */
+  GHashTable *principals; /* principal (owned) → guint64 (owned): events */
 };
 
 HwStormMonitor *
@@ -30,35 +31,35 @@ hw_storm_monitor_new (guint rate, HwStormFunc func, gpointer user_data)
   self->threshold = (guint64) rate * HW_STORM_WINDOW_US / G_USEC_PER_SEC;
   self->func = func;
   self->user_data = user_data;
-  self->topics = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free);
+  self->principals = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free);
   return self;
 }
 
 void
 hw_storm_monitor_free (HwStormMonitor *self)
 {
-  g_hash_table_unref (self->topics);
+  g_hash_table_unref (self->principals);
   g_free (self);
 }
 
-/* Inserts @topic if it is among the busiest so far. */
+/* Inserts @principal if it is among the busiest so far. */
 static void
-rank (HwStormReport *report, const char *topic, guint64 count)
+rank (HwStormReport *report, const char *principal, guint64 count)
 {
-  guint at = report->n_topics;
+  guint at = report->n_principals;
 
   if (count == 0)
     return;
-  while (at > 0 && (report->topics[at - 1].count < count ||
-                    (report->topics[at - 1].count == count &&
-                     strcmp (report->topics[at - 1].topic, topic) > 0)))
+  while (at > 0 && (report->principals[at - 1].count < count ||
+                    (report->principals[at - 1].count == count &&
+                     strcmp (report->principals[at - 1].principal, principal) > 0)))
     at--;
-  if (at == HW_STORM_TOPICS)
+  if (at == HW_STORM_PRINCIPALS)
     return;
-  report->n_topics = MIN (report->n_topics + 1, HW_STORM_TOPICS);
-  memmove (&report->topics[at + 1], &report->topics[at],
-           (report->n_topics - 1 - at) * sizeof report->topics[0]);
-  report->topics[at] = (HwStormTopic){ topic, count };
+  report->n_principals = MIN (report->n_principals + 1, HW_STORM_PRINCIPALS);
+  memmove (&report->principals[at + 1], &report->principals[at],
+           (report->n_principals - 1 - at) * sizeof report->principals[0]);
+  report->principals[at] = (HwStormPrincipal){ principal, count };
 }
 
 static void
@@ -66,11 +67,11 @@ tell (HwStormMonitor *self)
 {
   HwStormReport report = { .events = self->events, .window_us = HW_STORM_WINDOW_US };
   GHashTableIter iter;
-  gpointer topic, count;
+  gpointer principal, count;
 
-  g_hash_table_iter_init (&iter, self->topics);
-  while (g_hash_table_iter_next (&iter, &topic, &count))
-    rank (&report, topic, *(guint64 *) count);
+  g_hash_table_iter_init (&iter, self->principals);
+  while (g_hash_table_iter_next (&iter, &principal, &count))
+    rank (&report, principal, *(guint64 *) count);
   rank (&report, HW_STORM_OTHER, self->other);
   self->func (&report, self->user_data);
 }
@@ -82,13 +83,13 @@ hw_storm_monitor_tick (HwStormMonitor *self, HwInstant now)
     return;
   if (self->events >= self->threshold)
     tell (self);
-  g_hash_table_remove_all (self->topics);
+  g_hash_table_remove_all (self->principals);
   self->events = self->other = 0;
   self->is_open = FALSE;
 }
 
 void
-hw_storm_monitor_add (HwStormMonitor *self, const char *topic, HwInstant now)
+hw_storm_monitor_add (HwStormMonitor *self, const char *principal, HwInstant now)
 {
   guint64 *count;
 
@@ -99,8 +100,8 @@ hw_storm_monitor_add (HwStormMonitor *self, const char *topic, HwInstant now)
       self->start_us = now.monotonic_us;
     }
   self->events++;
-  count = g_hash_table_lookup (self->topics, topic);
-  if (count == NULL && g_hash_table_size (self->topics) >= TOPICS_MAX)
+  count = g_hash_table_lookup (self->principals, principal);
+  if (count == NULL && g_hash_table_size (self->principals) >= PRINCIPALS_MAX)
     {
       self->other++;
       return;
@@ -108,7 +109,7 @@ hw_storm_monitor_add (HwStormMonitor *self, const char *topic, HwInstant now)
   if (count == NULL)
     {
       count = g_new0 (guint64, 1);
-      g_hash_table_insert (self->topics, g_strdup (topic), count);
+      g_hash_table_insert (self->principals, g_strdup (principal), count);
     }
   (*count)++;
 }

@@ -5,31 +5,31 @@
 
 G_BEGIN_DECLS
 
-/* A window has this length, and a storm at least this rate. A report names so many topics (decision
- * 48). */
-#define HW_STORM_WINDOW_US (5 * G_USEC_PER_SEC)
-#define HW_STORM_RATE      100
-#define HW_STORM_TOPICS    5
+/* A window has this length, and a storm at least this rate. A report names so many principals
+ * (decision 48). */
+#define HW_STORM_WINDOW_US  (5 * G_USEC_PER_SEC)
+#define HW_STORM_RATE       100
+#define HW_STORM_PRINCIPALS 5
 
-/* Stands for the topics beyond those that the monitor tells apart. */
+/* Stands for the principals beyond those that the monitor tells apart. */
 #define HW_STORM_OTHER "(other)"
 
 typedef struct
 {
-  const char *topic;
+  const char *principal;
   guint64 count;
-} HwStormTopic;
+} HwStormPrincipal;
 
 /**
  * HwStormReport:
- * @topics: the busiest first, by name where they are equal
+ * @principals: the busiest first, by name where they are equal
  */
 typedef struct
 {
   guint64 events;
   gint64 window_us;
-  HwStormTopic topics[HW_STORM_TOPICS];
-  guint n_topics;
+  HwStormPrincipal principals[HW_STORM_PRINCIPALS];
+  guint n_principals;
 } HwStormReport;
 
 typedef void (*HwStormFunc) (const HwStormReport *report, gpointer user_data);
@@ -37,8 +37,8 @@ typedef void (*HwStormFunc) (const HwStormReport *report, gpointer user_data);
 /**
  * HwStormMonitor:
  *
- * Names the busiest topics when events come faster than a person would expect. A window begins with
- * an event. The end of the window brings a report, if the events came at @rate or faster.
+ * Names the busiest principals when events come faster than a person would expect. A window begins
+ * with an event. The end of the window brings a report, if the events came at @rate or faster.
  */
 typedef struct _HwStormMonitor HwStormMonitor;
 
@@ -47,7 +47,7 @@ typedef struct _HwStormMonitor HwStormMonitor;
 HwStormMonitor *hw_storm_monitor_new (guint rate, HwStormFunc func, gpointer user_data);
 void hw_storm_monitor_free (HwStormMonitor *self);
 
-void hw_storm_monitor_add (HwStormMonitor *self, const char *topic, HwInstant now);
+void hw_storm_monitor_add (HwStormMonitor *self, const char *principal, HwInstant now);
 /* Ends a window that is over, as the next event would. */
 void hw_storm_monitor_tick (HwStormMonitor *self, HwInstant now);
 

@@ -70,7 +70,7 @@ class WatchTest(Case):
         self.assertRegex(daemon.errors(), r"security: authentication_failed \d+ times more within \d+ ms\n")
         self.assert_clean(daemon)
 
-    def test_case_158_a_storm_names_its_topics(self) -> None:
+    def test_case_158_a_storm_names_its_principals_and_no_topic(self) -> None:
         daemon = self.run_daemon()
         client = self.client()
         client.create("b")
@@ -80,7 +80,8 @@ class WatchTest(Case):
         client.publish_many("b", 400, topic="busy.topic")
         client.publish_many("b", 100, topic="other.topic")
         wait_until(lambda: "storm: " in daemon.errors(), "the report")
-        self.assertIn("storm: 500 events in 5 s, most of them on busy.topic (400), other.topic (100)", daemon.errors())
+        self.assertIn("storm: 500 events in 5 s, most of them from prog:test-daemon-watch.py (500)", daemon.errors())
+        self.assertNotIn("busy.topic", daemon.errors())
         self.assert_clean(daemon)
 
     def test_a_budget_under_one_event_is_raised(self) -> None:

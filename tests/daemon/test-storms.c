@@ -3,7 +3,7 @@
 
 #include "daemon/storms.h"
 
-/* `events: topic=n topic=n …` for each window that was told. */
+/* `events: principal=n principal=n …` for each window that was told. */
 static void
 on_report (const HwStormReport *report, gpointer user_data)
 {
@@ -11,9 +11,9 @@ on_report (const HwStormReport *report, gpointer user_data)
 
   g_assert_cmpint (report->window_us, ==, 5 * G_USEC_PER_SEC);
   g_string_append_printf (told, "%" G_GUINT64_FORMAT ":", report->events);
-  for (guint i = 0; i < report->n_topics; i++)
-    g_string_append_printf (told, " %s=%" G_GUINT64_FORMAT, report->topics[i].topic,
-                            report->topics[i].count);
+  for (guint i = 0; i < report->n_principals; i++)
+    g_string_append_printf (told, " %s=%" G_GUINT64_FORMAT, report->principals[i].principal,
+                            report->principals[i].count);
   g_string_append_c (told, '\n');
 }
 
@@ -24,10 +24,10 @@ at (gint64 ms)
 }
 
 static void
-add (HwStormMonitor *monitor, const char *topic, guint n, gint64 ms)
+add (HwStormMonitor *monitor, const char *principal, guint n, gint64 ms)
 {
   for (guint i = 0; i < n; i++)
-    hw_storm_monitor_add (monitor, topic, at (ms));
+    hw_storm_monitor_add (monitor, principal, at (ms));
 }
 
 static void
@@ -91,15 +91,15 @@ test_next_event_ends_a_window (void)
 }
 
 static void
-test_made_up_topics_do_not_grow_it (void)
+test_made_up_principals_do_not_grow_it (void)
 {
   g_autoptr (GString) told = g_string_new (NULL);
   g_autoptr (HwStormMonitor) monitor = hw_storm_monitor_new (HW_STORM_RATE, on_report, told);
 
   for (guint i = 0; i < 1024 + 500; i++)
     {
-      g_autofree char *topic = g_strdup_printf ("t.%04u", i);
-      add (monitor, topic, 1, 0);
+      g_autofree char *principal = g_strdup_printf ("t.%04u", i);
+      add (monitor, principal, 1, 0);
     }
   hw_storm_monitor_tick (monitor, at (5000));
   assert_told (told, "1524: (other)=500 t.0000=1 t.0001=1 t.0002=1 t.0003=1\n");
@@ -113,8 +113,8 @@ main (int argc, char **argv)
   g_test_add_func ("/storm-monitor/from-500-in-5-s", test_from_500_in_5_s);
   g_test_add_func ("/storm-monitor/five-busiest-are-named", test_five_busiest_are_named);
   g_test_add_func ("/storm-monitor/next-event-ends-a-window", test_next_event_ends_a_window);
-  g_test_add_func ("/storm-monitor/made-up-topics-do-not-grow-it",
-                   test_made_up_topics_do_not_grow_it);
+  g_test_add_func ("/storm-monitor/made-up-principals-do-not-grow-it",
+                   test_made_up_principals_do_not_grow_it);
 
   return g_test_run ();
 }
