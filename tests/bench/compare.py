@@ -14,6 +14,7 @@ import os
 import resource
 import statistics
 import sys
+import tempfile
 
 sys.dont_write_bytecode = True
 import bench  # noqa: E402
@@ -52,7 +53,8 @@ def main():
     os.environ.update(HEADWAY_BENCH_TOOLS=f'{arguments.build}/tests/bench', GSETTINGS_BACKEND='memory')
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    with concurrent.futures.ProcessPoolExecutor(2) as pool:
+    with tempfile.TemporaryDirectory() as folder, concurrent.futures.ProcessPoolExecutor(2) as pool:
+        os.environ['HEADWAY_BENCH_MEETING'] = f'{folder}/meeting'
         for row in ROWS.values():
             for contender in row.runs:
                 names = (row.name, f'{row.name}:{contender}')

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* fan-load: a load generator in one thread. It opens so many readers, waits until all stream, and
@@ -483,6 +484,19 @@ parse_options (FanLoad *self, int argc, char **argv)
   load_meter_init (&self->meter, pids);
 }
 
+/* compare.py runs two generators, which must begin together however long their readers took to
+ * connect. Each opens one end of a named pipe, and that waits for the other. */
+static void
+meet_other_generator (void)
+{
+  const char *path = g_getenv ("HEADWAY_BENCH_MEETING");
+
+  if (path == NULL)
+    return;
+  close (open (path, mkfifo (path, 0600) == 0 ? O_RDONLY : O_WRONLY));
+  unlink (path);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -504,6 +518,7 @@ main (int argc, char **argv)
   resident_first = load_meter_resident (&self.meter);
   open_readers (&self);
   resident_idle = load_meter_resident (&self.meter);
+  meet_other_generator ();
   open_publisher (&self);
   run (&self);
   print_result (&self, resident_first, resident_idle);
