@@ -6,7 +6,7 @@
 G_BEGIN_DECLS
 
 /* Bounds of the frames that one reader has taken and not written (decision 20). */
-#define HW_STREAM_OUTBOX_FRAMES 32
+#define HW_STREAM_OUTBOX_FRAMES 48
 #define HW_STREAM_OUTBOX_BYTES  (64 * 1024)
 
 /**

@@ -258,9 +258,9 @@ test_one_write (gconstpointer data)
 
   g_assert_cmpuint (writes (mode, 1), ==, ROUNDS * MANY);
   g_assert_cmpuint (writes (mode, 16), ==, ROUNDS * MANY);
-  g_assert_cmpuint (writes (mode, HW_DISPATCH_EVENTS), ==, ROUNDS * MANY);
+  g_assert_cmpuint (writes (mode, HW_STREAM_OUTBOX_FRAMES), ==, ROUNDS * MANY);
   /* A batch that is full goes out at once (decision 20), and the rest in the turn. */
-  g_assert_cmpuint (writes (mode, HW_DISPATCH_EVENTS + 1), ==, 2 * ROUNDS * MANY);
+  g_assert_cmpuint (writes (mode, HW_STREAM_OUTBOX_FRAMES + 1), ==, 2 * ROUNDS * MANY);
 }
 
 /* A reader whose socket is full is left alone until there is room again. */
