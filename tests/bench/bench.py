@@ -44,12 +44,20 @@ def parse_arguments():
     return arguments
 
 
+def count_ticks(pid):
+    """Of a process and all its descendants, living or ended. The database servers live through many runs."""
+    try:
+        with open(f'/proc/{pid}/stat', encoding='utf-8') as stat, open(f'/proc/{pid}/task/{pid}/children', encoding='ascii') as children:
+            return sum(map(int, stat.read().rpartition(')')[2].split()[11:15])) + sum(map(count_ticks, children.read().split()))
+    except OSError:
+        return 0
+
+
 def cpu_seconds():
-    """What the machine has worked, and what this process and its children that have ended."""
+    """What the machine has worked, and what this process with its descendants."""
     with open('/proc/stat', encoding='ascii') as file:
         user, nice, system, _, _, irq, softirq = (int(word) for word in file.readline().split()[1:8])
-    ours = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
-    return (user + nice + system + irq + softirq) / os.sysconf('SC_CLK_TCK'), sum(usage.ru_utime + usage.ru_stime for usage in ours)
+    return [ticks / os.sysconf('SC_CLK_TCK') for ticks in (user + nice + system + irq + softirq, count_ticks(os.getpid()))]
 
 
 def measure(run, scale, keep_dirty):
