@@ -190,7 +190,8 @@ wake_quiet_readers (HwBus *self)
     {
       HwSubscription *subscription = g_ptr_array_index (self->subscriptions, i);
 
-      if (hw_subscription_is_ready (subscription))
+      /* The first test spares the look at members that no publish keeps in the cache. */
+      if (subscription->sink != NULL && hw_subscription_is_ready (subscription))
         hw_subscription_wake (subscription);
     }
 }
