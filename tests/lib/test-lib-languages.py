@@ -117,6 +117,12 @@ class Bindings(Case):
         return self.output(self.python(*before, f"try: print({client}.publish('b', 't', '1'))",
                                        "except GLib.Error as error: print(Headway.Error(error.code).value_nick)"))
 
+    def test_ctrl_c_ends_an_iteration_whose_loop_is_about_to_run(self):
+        program = self.python("import signal", "set_wakeup_fd = signal.set_wakeup_fd",
+                              "signal.set_wakeup_fd = lambda fd: (fd < 0 or signal.raise_signal(signal.SIGINT), set_wakeup_fd(fd))[1]",
+                              "for event in Headway.Subscription(bus='b'): pass")
+        self.assertEqual(program.wait_exit(), -signal.SIGINT, program.err)
+
     def test_beside_libsoup_2_only_http_fails(self):
         soup = "gi.require_version('Soup', '2.4'); from gi.repository import Soup; Soup.get_major_version()"
         self.assertEqual(self.try_publish("Headway.Client()", soup), ["1"])

@@ -20,16 +20,24 @@ def _get_context():
     return _thread.context
 
 
+def _quit_soon(loop):
+    """Ctrl-C calls quit(), maybe just before the loop runs. The loop would forget a plain quit()."""
+    source = GLib.timeout_source_new(0)
+    source.set_callback(lambda *_: GLib.MainLoop.quit(loop))
+    source.attach(loop.get_context())
+
+
 def _wait(subscription):
     """Runs a main loop, because Ctrl-C cannot end the blocking next()."""
     context = _get_context()
     loop = GLib.MainLoop(context)
+    loop.quit = lambda: _quit_soon(loop)
     cancellable = Gio.Cancellable()
     results = []
 
     def on_ready(_, result):
         results.append(result)
-        loop.quit()
+        GLib.MainLoop.quit(loop)
 
     context.push_thread_default()
     try:
