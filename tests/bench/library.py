@@ -77,9 +77,9 @@ class Library(Case):
     def test_a_list_on_the_screen_leaves_the_main_loop_free(self):
         self.assertLessEqual(max(self.measure_screen("GtkInscription", "text")), 2)
 
-    def test_a_list_of_labels_waits_only_for_their_layout(self):
+    def test_a_list_of_labels_leaves_the_main_loop_free(self):
         """GTK keeps some 200 rows, and measures each label anew whose text has changed."""
-        self.assertLessEqual(self.measure_screen("GtkLabel", "label")[0], 2)
+        self.assertLessEqual(max(self.measure_screen("GtkLabel", "label")), 2)
 
 
 if __name__ == "__main__":
