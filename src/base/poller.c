@@ -9,7 +9,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-/* One dispatch takes at most so many ready sockets. The others come first in the next one. */
+/* A dispatch takes at most so many ready sockets. The others come first in the next one. */
 #define READY_MAX 64
 
 typedef struct
@@ -96,7 +96,7 @@ dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
 
   if (self->tag != NULL && g_source_query_unix_fd (source, self->tag) != 0)
     enqueue_ready (self);
-  /* Whoever asks for another turn meanwhile gets it in the next dispatch. */
+  /* A HwPolled that asks for another turn meanwhile gets it in the next dispatch. */
   for (guint n = self->due.length; n > 0 && self->due.length > 0; n--)
     {
       HwPolled *polled = g_queue_peek_head (&self->due);

@@ -18,8 +18,7 @@
 /* Bytes for an `id:` line, an `event:` line, and the beginning of an envelope with two ids. */
 #define HEAD_MAX (HW_TYPE_MAX + 128)
 
-/* Returns: the number of bytes. @to: CHUNK_HEAD_MAX bytes. printf() would double the cost of a
- * frame. */
+/* Returns: the number of bytes. @to: CHUNK_HEAD_MAX bytes. printf() is too slow for each frame. */
 static gsize
 write_chunk_head (char *to, gsize size)
 {
