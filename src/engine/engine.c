@@ -183,11 +183,14 @@ qualify (HwEngine *self, const char *bus, HwPrincipal *own)
 {
   const Entry *entry = g_hash_table_lookup (self->entries, bus);
   char name[HW_PRINCIPAL_MAX + 1];
+  gsize length;
 
   if (entry == NULL || !entry->bus->log->is_shared || own == self->principals->system)
     return hw_principal_ref (own);
-  g_strlcpy (name, own->name, HW_PRINCIPAL_MAX - strlen (self->limits.node));
-  strcat (strcat (name, "@"), self->limits.node);
+  length = strnlen (own->name, HW_PRINCIPAL_MAX - strlen (self->limits.node) - 1);
+  memcpy (name, own->name, length);
+  name[length] = '@';
+  strcpy (name + length + 1, self->limits.node);
   return hw_principal_table_intern (self->principals, name, NULL);
 }
 

@@ -356,6 +356,7 @@ struct _HwRateLimiter
   guint64 now_ns;         /* the latest time it was told */
 
   /* Scratch, which each call clears. */
+  HwCharge only;      /* of a batch with one principal */
   GArray *charges;    /* HwCharge, one for each principal of a batch */
   GHashTable *places; /* HwPrincipal (borrowed) → index in `charges` + 1 */
   GPtrArray *quotas;  /* Quota (borrowed), NULL: to be made; parallel to the charges */
@@ -685,9 +686,6 @@ get_charge (HwRateLimiter *self, HwPrincipal *principal)
   const HwCharge charge = { .principal = principal };
   guint place;
 
-  /* Nearly all batches have one principal, which needs no hash. */
-  if (self->charges->len > 0 && g_array_index (self->charges, HwCharge, 0).principal == principal)
-    return &g_array_index (self->charges, HwCharge, 0);
   place = GPOINTER_TO_UINT (g_hash_table_lookup (self->places, principal));
   if (place == 0)
     {
@@ -698,9 +696,27 @@ get_charge (HwRateLimiter *self, HwPrincipal *principal)
   return &g_array_index (self->charges, HwCharge, place - 1);
 }
 
+static gboolean
+has_one_principal (const HwBatch *batch)
+{
+  for (guint i = 1; i < batch->events->len; i++)
+    if (((HwEvent *) g_ptr_array_index (batch->events, i))->principal !=
+        hw_batch_get_principal (batch))
+      return FALSE;
+  return batch->events->len > 0;
+}
+
 HwCharges
 hw_rate_limiter_collect (HwRateLimiter *self, const HwBatch *batch)
 {
+  /* Nearly all batches have one principal, and need no table. */
+  if (has_one_principal (batch))
+    {
+      self->only = (HwCharge){ .principal = hw_batch_get_principal (batch),
+                               .bytes = batch->cost,
+                               .events = batch->events->len };
+      return (HwCharges){ &self->only, 1 };
+    }
   g_array_set_size (self->charges, 0);
   g_hash_table_remove_all (self->places);
   for (guint i = 0; i < batch->events->len; i++)
