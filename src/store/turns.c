@@ -23,6 +23,13 @@
 /* A publisher that is refused for these bounds may come back after this time. */
 #define CROWDED_RETRY_MS 100
 
+/* The weight of one principal's batches without an answer, on all buses. */
+struct _HwTurnsShare
+{
+  HwPrincipal *principal; /* borrowed from these batches */
+  gsize weight;           /* never 0 */
+};
+
 /* The batches of one principal on one bus. */
 typedef struct
 {
@@ -51,7 +58,7 @@ void
 hw_turns_init (HwTurns *self)
 {
   *self = (HwTurns){ 0 };
-  self->weights = g_hash_table_new_full (NULL, NULL, (GDestroyNotify) hw_principal_unref, NULL);
+  self->shares = g_hash_table_new_full (NULL, NULL, NULL, g_free);
   self->by_log = g_hash_table_new (NULL, NULL);
 }
 
@@ -60,7 +67,7 @@ hw_turns_clear (HwTurns *self)
 {
   while (!hw_turns_is_empty (self))
     entry_free (hw_turns_pop (self));
-  g_clear_pointer (&self->weights, g_hash_table_unref);
+  g_clear_pointer (&self->shares, g_hash_table_unref);
   g_clear_pointer (&self->by_log, g_hash_table_unref);
 }
 
@@ -103,22 +110,14 @@ line_up (HwTurns *self, HwTurnsEntry *entry)
   g_queue_push_tail (&ensure_line (ensure_bus (self, entry->log), principal)->entries, entry);
 }
 
-static gsize
-get_weight (HwTurns *self, HwPrincipal *principal)
+static HwTurnsShare *
+add_share (HwTurns *self, HwPrincipal *principal)
 {
-  return GPOINTER_TO_SIZE (g_hash_table_lookup (self->weights, principal));
-}
+  HwTurnsShare *share = g_new (HwTurnsShare, 1);
 
-static void
-add_weight (HwTurns *self, HwPrincipal *principal, gssize weight)
-{
-  gsize sum = get_weight (self, principal) + weight;
-
-  self->weight += weight;
-  if (sum > 0)
-    g_hash_table_replace (self->weights, hw_principal_ref (principal), GSIZE_TO_POINTER (sum));
-  else
-    g_hash_table_remove (self->weights, principal);
+  *share = (HwTurnsShare){ principal };
+  g_hash_table_insert (self->shares, principal, share);
+  return share;
 }
 
 /* A batch always fits if nothing else waits. */
@@ -139,16 +138,20 @@ gboolean
 hw_turns_push (HwTurns *self, HwLog *log, HwBatch *batch, GError **error)
 {
   HwPrincipal *principal = hw_batch_get_principal (batch);
+  HwTurnsShare *share = g_hash_table_lookup (self->shares, principal);
   HwTurnsEntry *entry;
 
-  if (!check_room (get_weight (self, principal), batch, PRINCIPAL_WEIGHT_MAX, "this principal",
+  if (!check_room (share != NULL ? share->weight : 0, batch, PRINCIPAL_WEIGHT_MAX, "this principal",
                    error) ||
       !check_room (self->weight, batch, WEIGHT_MAX, "all publishers", error))
     return FALSE;
-  add_weight (self, principal, (gssize) batch->weight);
+  if (share == NULL)
+    share = add_share (self, principal);
+  share->weight += batch->weight;
+  self->weight += batch->weight;
   self->length++;
   entry = g_new (HwTurnsEntry, 1);
-  *entry = (HwTurnsEntry){ hw_log_ref (log), batch };
+  *entry = (HwTurnsEntry){ hw_log_ref (log), batch, share };
   line_up (self, entry);
   return TRUE;
 }
@@ -251,7 +254,10 @@ hw_turns_answer (HwTurns *self, HwTurnsEntry *entry, const GError *error)
 {
   HwBatch *batch = g_steal_pointer (&entry->batch);
 
-  add_weight (self, hw_batch_get_principal (batch), -(gssize) batch->weight);
+  entry->share->weight -= batch->weight;
+  if (entry->share->weight == 0)
+    g_hash_table_remove (self->shares, entry->share->principal);
+  self->weight -= batch->weight;
   self->length--;
   if (error == NULL)
     hw_log_accepted (entry->log, batch);

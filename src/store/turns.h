@@ -6,11 +6,14 @@
 
 G_BEGIN_DECLS
 
+typedef struct _HwTurnsShare HwTurnsShare;
+
 /* A batch that waits for the disk. */
 typedef struct
 {
-  HwLog *log;     /* owned */
-  HwBatch *batch; /* owned */
+  HwLog *log;          /* owned */
+  HwBatch *batch;      /* owned */
+  HwTurnsShare *share; /* borrowed: counts the weight of the batch */
 } HwTurnsEntry;
 
 /**
@@ -22,14 +25,14 @@ typedef struct
  */
 typedef struct
 {
-  GQueue first;        /* HwTurnsEntry (owned): in front of all others */
-  GQueue buses;        /* of the struct in turns.c (owned): in turn */
-  GHashTable *by_log;  /* owned: the same, by HwLog */
-  GHashTable *weights; /* owned: HwPrincipal (owned) → gsize: of its batches without an answer */
-  gsize weight;        /* the sum of these */
-  guint length;        /* the number of these batches */
-  guint expected;      /* the next commit waits for this `length` */
-  gint64 expected_us;  /* but only until this time */
+  GQueue first;       /* HwTurnsEntry (owned): in front of all others */
+  GQueue buses;       /* of the struct in turns.c (owned): in turn */
+  GHashTable *by_log; /* owned: the same, by HwLog */
+  GHashTable *shares; /* owned: HwPrincipal → HwTurnsShare (owned) */
+  gsize weight;       /* of all batches without an answer */
+  guint length;       /* the number of these batches */
+  guint expected;     /* the next commit waits for this `length` */
+  gint64 expected_us; /* but only until this time */
 } HwTurns;
 
 void hw_turns_init (HwTurns *self);
