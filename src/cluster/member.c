@@ -350,7 +350,7 @@ ask_import (HwMember *self)
 }
 
 static HwQuery *
-ask_extend (HwMember *self, const HwRow *row)
+ask_extend (HwMember *self, HwRow *row)
 {
   HwQuery *query = hw_query_new (HW_QUERY_EXTEND, self->log);
   guint64 bytes = row->lines->len;
@@ -362,7 +362,11 @@ ask_extend (HwMember *self, const HwRow *row)
   hw_query_add (query, self->sender);
   hw_query_add_number (query, self->sequence);
   hw_query_add_number (query, bytes);
-  hw_query_add_row (query, row);
+  hw_query_add_number (query, row->count);
+  hw_query_add_number (query, (guint64) row->time_us);
+  hw_query_add_number (query, self->sent_checksum);
+  hw_query_take_bytes (query, &row->lines);
+  hw_query_take_bytes (query, &row->facts);
   return query;
 }
 

@@ -3,6 +3,7 @@
 
 #include "cluster/query.h"
 
+#include "base/digits.h"
 #include "cluster/connect.h"
 
 #include <string.h>
@@ -12,7 +13,7 @@
 
 /* Adds one row to a log that still ends at the id $3 and stays within keep-bytes. Otherwise it
  * changes and answers nothing. $1: name, $2: epoch, $4: sender, $5: sequence, $6: bytes of the
- * envelopes; hw_query_add_row() adds the others. */
+ * envelopes, $7: count, $8: time, $9: checksum, $10: envelopes, $11: facts. */
 static const char extend[] =
   "WITH b AS (UPDATE headway.bus SET last = last + $7::int, total = total + $6,"
   "  extender = $4, extender_sequence = $5, extender_first = last + 1"
@@ -106,7 +107,9 @@ hw_query_add (HwQuery *self, const char *text)
 void
 hw_query_add_number (HwQuery *self, guint64 number)
 {
-  self->values[self->n++] = g_strdup_printf ("%" G_GUINT64_FORMAT, number);
+  char digits[HW_DIGITS_MAX + 1] = "";
+
+  hw_query_add (self, hw_digits_write_before (digits + HW_DIGITS_MAX, number));
 }
 
 void
@@ -167,13 +170,10 @@ hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records)
 }
 
 void
-hw_query_add_row (HwQuery *self, const HwRow *row)
+hw_query_take_bytes (HwQuery *self, GString **bytes)
 {
-  hw_query_add_number (self, row->count);
-  hw_query_add_number (self, (guint64) row->time_us);
-  hw_query_add_number (self, hw_query_compute_checksum (row));
-  add_string (self, g_string_new_len (row->lines->str, (gssize) row->lines->len), TRUE);
-  add_string (self, g_string_new_len (row->facts->str, (gssize) row->facts->len), TRUE);
+  add_string (self, *bytes, TRUE);
+  *bytes = g_string_new (NULL);
 }
 
 gboolean

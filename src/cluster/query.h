@@ -46,8 +46,8 @@ void hw_query_add_number (HwQuery *self, guint64 number);
 void hw_query_add_options (HwQuery *self, const HwBusOptions *options);
 /* Adds the arguments `layout` to `records` of headway.append(). @records: of log number 0. */
 void hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records);
-/* Adds count, time, checksum, lines and facts. */
-void hw_query_add_row (HwQuery *self, const HwRow *row);
+/* Takes the bytes of @bytes, which is empty afterwards. */
+void hw_query_take_bytes (HwQuery *self, GString **bytes);
 gboolean hw_query_send (const HwQuery *self, PGconn *connection);
 
 /* Walks over the rows of one kind; see the type headway.answer. */
