@@ -79,7 +79,6 @@ struct _HwLinePublisher
   gboolean has_bus; /* the bus was open once */
   gboolean is_opening;
   gboolean is_running;
-  gboolean has_more;      /* another turn is due */
   gboolean is_input_over; /* no byte follows */
   gboolean is_exhausted;  /* no line follows */
   gboolean is_over;       /* no answer follows */
@@ -612,12 +611,13 @@ is_gathering (HwLinePublisher *self)
          self->input.end - self->input.start < FLIGHT_BYTES;
 }
 
+/* @has_more: another turn is due. */
 static HwLinesState
-get_state (HwLinePublisher *self)
+get_state (HwLinePublisher *self, gboolean has_more)
 {
   if (self->is_over || (self->is_exhausted && g_queue_is_empty (&self->flights)))
     return HW_LINES_FINISHED;
-  if (self->has_more)
+  if (has_more)
     return HW_LINES_BUSY;
   if (self->is_input_over || self->held != NULL)
     return HW_LINES_WAITING;
@@ -627,24 +627,25 @@ get_state (HwLinePublisher *self)
 void
 hw_line_publisher_run (HwLinePublisher *self)
 {
+  gboolean has_more = TRUE;
   gboolean has_due;
 
   publisher_ref (self);
-  self->is_running = self->has_more = TRUE;
+  self->is_running = TRUE;
   self->budget = (self->refusal == HW_REFUSAL_ENDS ? get_flight_lines (self) : WINDOW) +
                  (self->klass->read != NULL ? HW_DISPATCH_EVENTS : 0);
-  while (self->has_more && self->budget > 0)
-    self->has_more = step (self);
+  while (has_more && self->budget > 0)
+    has_more = step (self);
   self->is_running = FALSE;
 
   has_due = self->held != NULL && !self->is_opening;
-  if (self->has_more)
+  if (has_more)
     wake (self);
   else
     hw_polled_set_due (&self->polled, has_due ? self->due_us : -1);
-  if (!self->has_more && self->input.size > IDLE_INPUT_BYTES)
+  if (!has_more && self->input.size > IDLE_INPUT_BYTES)
     hw_line_buffer_trim (&self->input);
-  self->klass->turn_done (self->user_data, get_state (self));
+  self->klass->turn_done (self->user_data, get_state (self, has_more));
   publisher_unref (self);
 }
 
