@@ -22,20 +22,23 @@ typedef struct
   gint64 sent_us;
 } Publisher;
 
+typedef struct
+{
+  const char *text;
+  gsize length;
+  char *data; /* within `text` */
+  gsize data_length;
+} Request;
+
 static void
-send_request (Publisher *self, const char *pattern)
+send_request (Publisher *self, Request *request)
 {
   static gsize next;
-  char request[512];
-  char *data = request + strcspn (pattern, "x");
-  gsize length;
 
-  g_strlcpy (request, pattern, sizeof request);
-  length = strspn (data, "x");
-  next = (next + length) % (sizeof letters - length);
-  memcpy (data, letters + next, length);
+  next = (next + request->data_length) % (sizeof letters - request->data_length);
+  memcpy (request->data, letters + next, request->data_length);
   self->sent_us = g_get_monotonic_time ();
-  if (write (self->fd, request, strlen (request)) != (gssize) strlen (request))
+  if (write (self->fd, request->text, request->length) != (gssize) request->length)
     g_error ("cannot send");
 }
 
@@ -61,6 +64,8 @@ main (int argc, char **argv)
 {
   g_autofree Publisher *publishers = g_new0 (Publisher, argc);
   g_autoptr (GArray) waits = g_array_new (FALSE, FALSE, sizeof (int));
+  char *data = argv[2] + strcspn (argv[2], "x");
+  Request request = { argv[2], strlen (argv[2]), data, strspn (data, "x") };
   double seconds = g_ascii_strtod (argv[1], NULL);
   gint64 start_us = g_get_monotonic_time () + WARM_US;
   int poller = epoll_create1 (EPOLL_CLOEXEC);
@@ -73,14 +78,14 @@ main (int argc, char **argv)
       publishers[i].fd = atoi (argv[i]);
       epoll_ctl (poller, EPOLL_CTL_ADD, publishers[i].fd,
                  &(struct epoll_event){ EPOLLIN, { &publishers[i] } });
-      send_request (&publishers[i], argv[2]);
+      send_request (&publishers[i], &request);
     }
   while (g_get_monotonic_time () < start_us + seconds * G_USEC_PER_SEC || waits->len == 0)
     for (int n = epoll_wait (poller, ready, G_N_ELEMENTS (ready), -1), i = 0; i < n; i++)
       {
         int wait_us = (int) read_answer (ready[i].data.ptr, argv[3]);
 
-        send_request (ready[i].data.ptr, argv[2]);
+        send_request (ready[i].data.ptr, &request);
         if (g_get_monotonic_time () >= start_us)
           g_array_append_val (waits, wait_us);
       }
