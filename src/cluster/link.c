@@ -22,7 +22,8 @@ struct _HwLink
   GSource *source;       /* owned, nullable: watches `connection` */
   gpointer tag;
   gboolean is_flushing;
-  gint64 since_us;  /* of the attempt or the query; 0: neither is under way */
+  guint n_queries;  /* without an answer */
+  gint64 since_us;  /* of the attempt or the first query; 0: neither is under way */
   PGresult *result; /* owned, nullable: counts only once the commit has ended too */
   GError *fault;    /* owned, nullable: ends the connection in the next dispatch */
 };
@@ -49,6 +50,7 @@ hw_link_close (HwLink *self)
   g_clear_pointer (&self->connection, PQfinish);
   g_clear_error (&self->fault);
   self->is_flushing = FALSE;
+  self->n_queries = 0;
   self->since_us = 0;
 }
 
@@ -60,9 +62,9 @@ hw_link_free (HwLink *self)
 }
 
 gboolean
-hw_link_is_free (const HwLink *self)
+hw_link_is_connected (const HwLink *self)
 {
-  return self->connection != NULL && self->since_us == 0;
+  return self->connection != NULL;
 }
 
 gint64
@@ -105,31 +107,55 @@ flush (HwLink *self)
 void
 hw_link_send (HwLink *self, const HwQuery *query)
 {
-  self->since_us = g_get_monotonic_time ();
-  if (hw_query_send (query, self->connection))
+  if (self->n_queries++ == 0)
+    self->since_us = g_get_monotonic_time ();
+  if (hw_query_send (query, self->connection) && PQpipelineSync (self->connection))
     flush (self);
   else
     set_fault (self, NULL);
+}
+
+/* Returns: (transfer full) (nullable): the error in @result, if schema.sql has raised it. */
+static GError *
+read_refusal (const PGresult *result)
+{
+  const char *state = PQresultErrorField (result, PG_DIAG_SQLSTATE);
+  const char *message = PQresultErrorField (result, PG_DIAG_MESSAGE_PRIMARY);
+
+  if (g_strcmp0 (state, STATE_BUS_EXISTS) == 0)
+    return g_error_new_literal (HW_ERROR, HW_ERROR_BUS_EXISTS, message);
+  if (g_strcmp0 (state, STATE_CLOSED) == 0)
+    return g_error_new_literal (HW_ERROR, HW_ERROR_CLOSED, message);
+  return NULL;
 }
 
 static void
 answer (HwLink *self)
 {
   g_autoptr (PGresult) result = g_steal_pointer (&self->result);
-  const char *state = PQresultErrorField (result, PG_DIAG_SQLSTATE);
-  const char *message = PQresultErrorField (result, PG_DIAG_MESSAGE_PRIMARY);
-  g_autoptr (GError) refusal = NULL;
+  g_autoptr (GError) refusal = read_refusal (result);
 
-  self->since_us = 0;
-  if (g_strcmp0 (state, STATE_BUS_EXISTS) == 0)
-    refusal = g_error_new_literal (HW_ERROR, HW_ERROR_BUS_EXISTS, message);
-  else if (g_strcmp0 (state, STATE_CLOSED) == 0)
-    refusal = g_error_new_literal (HW_ERROR, HW_ERROR_CLOSED, message);
-  else if (PQresultStatus (result) != PGRES_TUPLES_OK ||
-           PQstatus (self->connection) != CONNECTION_OK)
-    set_fault (self, message);
-  if (self->fault == NULL)
-    self->klass->answered (self->data, result, refusal);
+  self->since_us = --self->n_queries > 0 ? g_get_monotonic_time () : 0;
+  self->klass->answered (self->data, result, refusal);
+}
+
+/* A query gives its rows, then maybe a failure of its commit, and last PGRES_PIPELINE_SYNC. */
+static void
+take_result (HwLink *self)
+{
+  g_autoptr (PGresult) result = PQgetResult (self->connection);
+  g_autoptr (GError) refusal = read_refusal (result);
+
+  if (PQstatus (self->connection) != CONNECTION_OK)
+    set_fault (self, NULL);
+  if (result == NULL || self->fault != NULL)
+    return;
+  if (PQresultStatus (result) == PGRES_PIPELINE_SYNC)
+    answer (self);
+  else if (self->result == NULL && (PQresultStatus (result) == PGRES_TUPLES_OK || refusal != NULL))
+    self->result = g_steal_pointer (&result);
+  else
+    set_fault (self, PQresultErrorField (result, PG_DIAG_MESSAGE_PRIMARY));
 }
 
 static void
@@ -139,16 +165,8 @@ receive (HwLink *self)
 
   if (!PQconsumeInput (self->connection))
     set_fault (self, NULL);
-  while (self->fault == NULL && self->since_us > 0 && !PQisBusy (self->connection))
-    {
-      PGresult *result = PQgetResult (self->connection);
-
-      if (result == NULL)
-        answer (self);
-      /* A failure of the commit comes behind the rows. */
-      PQclear (self->result);
-      self->result = result;
-    }
+  while (self->fault == NULL && self->n_queries > 0 && !PQisBusy (self->connection))
+    take_result (self);
   while ((notification = PQnotifies (self->connection)) != NULL)
     {
       if (notification->be_pid != PQbackendPID (self->connection))
@@ -185,7 +203,8 @@ connect_in_thread (GTask *task, gpointer source, gpointer data, GCancellable *ca
 
   if (connection == NULL)
     g_task_return_error (task, error);
-  else if (!hw_query_prepare (connection) || PQsetnonblocking (connection, TRUE) < 0)
+  else if (!hw_query_prepare (connection) || PQsetnonblocking (connection, TRUE) < 0 ||
+           !PQenterPipelineMode (connection))
     g_task_return_error (task, hw_cluster_error_new (PQerrorMessage (connection)));
   else
     g_task_return_pointer (task, g_steal_pointer (&connection), (GDestroyNotify) PQfinish);

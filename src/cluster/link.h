@@ -8,8 +8,9 @@ G_BEGIN_DECLS
 /**
  * HwLink:
  *
- * The connection to the database, on the main loop. One query is under way at a time, and none is
- * ever cancelled (decision 114). The cluster owns the link.
+ * The connection to the database, on the main loop. The database runs queries in their order, each
+ * in a transaction of its own. No query is ever cancelled (decision 114). The cluster owns the
+ * link.
  */
 typedef struct _HwLink HwLink;
 
@@ -21,7 +22,7 @@ typedef struct
   void (*answered) (gpointer data, const PGresult *result, const GError *refusal);
   /* Another machine has changed a bus. @text: its name, maybe with a blank and its last id. */
   void (*notified) (gpointer data, const char *text);
-  /* The connection is lost, or could not be made. A query under way may have been committed. */
+  /* The connection is lost, or could not be made. Queries under way may have been committed. */
   void (*lost) (gpointer data, const GError *cause);
 } HwLinkClass;
 
@@ -33,12 +34,11 @@ void hw_link_open (HwLink *self, const char *address, const char *password_file)
 /* Ends the connection, or gives up the attempt, without a call of `lost`. */
 void hw_link_close (HwLink *self);
 
-/* Whether the link is connected, and no query is under way. */
-gboolean hw_link_is_free (const HwLink *self);
-/* Microseconds for which a query or an attempt to connect has been under way. */
+gboolean hw_link_is_connected (const HwLink *self);
+/* Microseconds for which the next answer, or an attempt to connect, has been due. */
 gint64 hw_link_get_wait_us (const HwLink *self);
 
-/* Precondition: the link is free. */
+/* Precondition: the link is connected. */
 void hw_link_send (HwLink *self, const HwQuery *query);
 
 G_END_DECLS

@@ -142,10 +142,10 @@ switch_locally (HwMember *self)
 static void
 answer_sent (HwMember *self, const GError *error)
 {
-  GQueue sent = self->sent;
+  GQueue sent = self->sent.entries;
 
-  g_queue_init (&self->sent);
-  self->sent_id = 0;
+  self->sent = self->ahead;
+  self->ahead = (HwAppend){ 0 };
   while (sent.length > 0)
     hw_turns_answer (&self->machine->turns, g_queue_pop_head (&sent), error);
 }
@@ -154,12 +154,12 @@ answer_sent (HwMember *self, const GError *error)
 static void
 publish_sent (HwMember *self)
 {
-  gboolean has_jumped = self->sent_id <= self->last_id;
-  guint64 id = self->sent_id;
+  gboolean has_jumped = self->sent.first_id <= self->last_id;
+  guint64 id = self->sent.first_id;
 
-  if (self->sent_id == 0 || self->sent_id > self->last_id + 1)
+  if (self->sent.first_id == 0 || self->sent.first_id > self->last_id + 1)
     return;
-  for (GList *at = self->sent.head; at != NULL; at = at->next)
+  for (GList *at = self->sent.entries.head; at != NULL; at = at->next)
     {
       HwBatch *batch = ((HwTurnsEntry *) at->data)->batch;
 
@@ -170,7 +170,7 @@ publish_sent (HwMember *self)
   if (!has_jumped)
     {
       self->last_id = id - 1;
-      self->checksum = self->sent_checksum;
+      self->checksum = self->sent.checksum;
     }
   answer_sent (self, NULL);
 }
@@ -188,16 +188,18 @@ find_key (const PGresult *result, const char *kind, guint64 place, guint64 *firs
   return FALSE;
 }
 
-/* The database has taken nothing if it knew a key. The other batches are sent again. */
+/* The database has taken nothing if it knew a key. The other batches make a new append. */
 static void
 answer_known_keys (HwMember *self, const PGresult *result)
 {
-  GQueue sent = self->sent;
+  GQueue sent = self->sent.entries;
   HwTurnsEntry *entry;
   guint64 place = 1;
 
-  g_queue_init (&self->sent);
-  self->sequence++;
+  while (self->ahead.entries.length > 0)
+    g_queue_push_tail (&sent, g_queue_pop_head (&self->ahead.entries));
+  self->sent = (HwAppend){ .sequence = ++self->sequence };
+  self->ahead = (HwAppend){ 0 };
   while ((entry = g_queue_pop_head (&sent)) != NULL)
     {
       g_autoptr (GError) error = NULL;
@@ -211,7 +213,7 @@ answer_known_keys (HwMember *self, const PGresult *result)
       if (batch->first_id > 0)
         hw_turns_answer (&self->machine->turns, entry, error);
       else
-        g_queue_push_tail (&self->sent, entry);
+        g_queue_push_tail (&self->sent.entries, entry);
     }
 }
 
@@ -220,7 +222,8 @@ refuse_all (HwMember *self, const GError *error)
 {
   HwTurnsEntry *entry;
 
-  answer_sent (self, error);
+  while (self->sent.entries.length > 0)
+    answer_sent (self, error);
   while ((entry = hw_turns_pop_of (&self->machine->turns, self->log)) != NULL)
     hw_turns_answer (&self->machine->turns, entry, error);
 }
@@ -241,7 +244,7 @@ pause_bus (HwMember *self, const char *cause)
 void
 hw_member_refuse (HwMember *self, gint64 queued_us, const GError *error)
 {
-  for (GList *at = self->sent.head; at != NULL; at = at->next)
+  for (GList *at = self->sent.entries.head; at != NULL; at = at->next)
     if (((HwTurnsEntry *) at->data)->batch->queued_us <= queued_us)
       {
         /* If the database has them after all, they come back as another machine's events do. */
@@ -256,7 +259,7 @@ hw_member_interrupt (HwMember *self, const GError *error)
 {
   self->must_enter = TRUE;
   /* The append is sent again, because the next server may not have it. */
-  self->sent_id = 0;
+  self->sent.first_id = 0;
   if (self->step == HW_MEMBER_CREATING)
     hw_engine_refuse_bus (self->machine->engine, self->log, error);
   else if (self->done != NULL && self->step != HW_MEMBER_SWITCHING && self->step != HW_MEMBER_GONE)
@@ -311,7 +314,7 @@ ask_follow (HwMember *self)
   HwQuery *query = hw_query_new (HW_QUERY_FOLLOW, self->log);
 
   hw_query_add_number (query, self->last_id);
-  hw_query_add_number (query, self->sent_id > 0 ? self->sent_id : G_MAXINT64);
+  hw_query_add_number (query, self->sent.first_id > 0 ? self->sent.first_id : G_MAXINT64);
   return query;
 }
 
@@ -323,7 +326,7 @@ ask_append (
 
   hw_query_add_number (query, self->last_id);
   hw_query_add (query, self->sender);
-  hw_query_add_number (query, self->sequence);
+  hw_query_add_number (query, self->sent.sequence);
   hw_query_add_number (query, n);
   hw_query_add_events (query, rows, records);
   hw_query_add_number (query, self->machine->engine->limits.key_seconds);
@@ -345,28 +348,52 @@ ask_import (HwMember *self)
     hw_log_records_put_all (&(HwLogRecords){ records, 0 }, self->log);
   else if (rows->len == 0)
     return NULL;
-  self->sequence++;
+  self->sent.sequence = ++self->sequence;
   return ask_append (self, head.last_id, rows, records, is_last ? "imported" : "importing");
 }
 
+static gboolean
+closes_bus (const HwAppend *append)
+{
+  const HwTurnsEntry *last = append->entries.tail->data;
+
+  return hw_event_ignores_filters (g_ptr_array_index (last->batch->events, 0));
+}
+
+/* Fills @rows and @records. Returns: whether `extend` can take them (decision 118). */
+static gboolean
+write_rows (HwAppend *append, GArray *rows, HwRecords *records)
+{
+  HwHead head = { .omits_ids = TRUE };
+
+  for (GList *at = append->entries.head; at != NULL; at = at->next)
+    hw_rows_add_batch (rows, &head, records, ((HwTurnsEntry *) at->data)->batch);
+  append->count = head.last_id;
+  append->checksum = hw_query_compute_checksum (&g_array_index (rows, HwRow, rows->len - 1));
+  return rows->len == 1 && g_tree_nnodes (records) == 0 && !closes_bus (append);
+}
+
 static HwQuery *
-ask_extend (HwMember *self, HwRow *row)
+ask_extend (HwMember *self, HwAppend *append, HwRow *row)
 {
   HwQuery *query = hw_query_new (HW_QUERY_EXTEND, self->log);
-  guint64 bytes = row->lines->len;
+  gboolean is_ahead = append == &self->ahead;
+  guint64 after = self->last_id + (is_ahead ? self->sent.count : 0);
 
   /* The lines have the id 0, and keep-bytes counts the further digits of their real ids too. */
-  for (guint64 id = self->last_id + row->count; id >= 10; id /= 10)
-    bytes += row->count;
-  hw_query_add_number (query, self->last_id);
+  append->bytes = row->lines->len;
+  for (guint64 id = after + row->count; id >= 10; id /= 10)
+    append->bytes += row->count;
+  hw_query_add_number (query, after);
   hw_query_add (query, self->sender);
-  hw_query_add_number (query, self->sequence);
-  hw_query_add_number (query, bytes);
+  hw_query_add_number (query, append->sequence);
+  hw_query_add_number (query, append->bytes);
   hw_query_add_number (query, row->count);
   hw_query_add_number (query, (guint64) row->time_us);
-  hw_query_add_number (query, self->sent_checksum);
+  hw_query_add_number (query, append->checksum);
   hw_query_take_bytes (query, &row->lines);
   hw_query_take_bytes (query, &row->facts);
+  hw_query_add_number (query, is_ahead);
   return query;
 }
 
@@ -375,32 +402,30 @@ ask_publish (HwMember *self)
 {
   g_autoptr (GArray) rows = hw_rows_new ();
   g_autoptr (HwRecords) records = hw_records_new ();
-  const HwBatch *last = ((HwTurnsEntry *) g_queue_peek_tail (&self->sent))->batch;
-  gboolean is_session_closed = hw_event_ignores_filters (g_ptr_array_index (last->events, 0));
-  HwHead head = { .omits_ids = TRUE };
 
-  for (GList *at = self->sent.head; at != NULL; at = at->next)
-    hw_rows_add_batch (rows, &head, records, ((HwTurnsEntry *) at->data)->batch);
-  self->sent_checksum = hw_query_compute_checksum (&g_array_index (rows, HwRow, rows->len - 1));
-  if (self->may_extend && self->log->options.keep_seconds == 0 && !self->is_behind &&
-      !is_session_closed && rows->len == 1 && g_tree_nnodes (records) == 0)
-    return ask_extend (self, &g_array_index (rows, HwRow, 0));
-  return ask_append (self, head.last_id, rows, records, is_session_closed ? "closed" : "open");
+  if (write_rows (&self->sent, rows, records) && self->may_extend &&
+      self->log->options.keep_seconds == 0 && !self->is_behind)
+    return ask_extend (self, &self->sent, &g_array_index (rows, HwRow, 0));
+  return ask_append (self, self->sent.count, rows, records,
+                     closes_bus (&self->sent) ? "closed" : "open");
 }
 
-static void
-take_batches (HwMember *self)
+/* Fills @append, which is empty. FALSE: no batch waits. */
+static gboolean
+take_batches (HwMember *self, HwAppend *append)
 {
   HwTurnsEntry *entry;
   gsize weight = 0;
 
-  self->sequence++;
   while (weight < APPEND_BYTES &&
          (entry = hw_turns_pop_of (&self->machine->turns, self->log)) != NULL)
     {
       weight += entry->batch->weight;
-      g_queue_push_tail (&self->sent, entry);
+      g_queue_push_tail (&append->entries, entry);
     }
+  if (weight > 0)
+    append->sequence = ++self->sequence;
+  return weight > 0;
 }
 
 /* Whether the bus has published all that it has got. */
@@ -423,10 +448,10 @@ ask_while_following (HwMember *self)
         self->options.storage == HW_STORAGE_CLUSTER ? HW_MEMBER_SETTING : HW_MEMBER_LEAVING;
       return ask_change (self, self->step == HW_MEMBER_SETTING ? "open" : "left");
     }
-  if (self->sent.length == 0)
-    take_batches (self);
+  if (self->sent.entries.length == 0)
+    take_batches (self, &self->sent);
   /* No row is fetched while the fate of an append is unknown, because the row might be its own. */
-  if (self->sent.length > 0 && self->sent_id == 0)
+  if (self->sent.entries.length > 0 && self->sent.first_id == 0)
     return ask_publish (self);
   return self->is_behind ? ask_follow (self) : NULL;
 }
@@ -474,8 +499,23 @@ hw_member_ask (HwMember *self)
     return NULL;
   self->asked = query->kind;
   self->asked_in = self->step;
+  self->asked_sequence = self->sent.sequence;
   self->is_behind = self->may_extend = FALSE;
   return query;
+}
+
+HwQuery *
+hw_member_ask_ahead (HwMember *self)
+{
+  g_autoptr (GArray) rows = hw_rows_new ();
+  g_autoptr (HwRecords) records = hw_records_new ();
+
+  if (self->must_enter || self->is_behind || self->sent.entries.length == 0 ||
+      self->ahead.entries.length > 0)
+    return NULL;
+  if (!take_batches (self, &self->ahead) || !write_rows (&self->ahead, rows, records))
+    return NULL;
+  return ask_extend (self, &self->ahead, &g_array_index (rows, HwRow, 0));
 }
 
 /* --- Answers --------------------------------------------------------------------------------- */
@@ -611,13 +651,16 @@ static void
 update_log (HwMember *self, const SharedBus *bus, const PGresult *result)
 {
   HwAnswer accepted = { result, "accepted" };
+  /* The append that was asked may have been refused meanwhile. */
+  gboolean is_of_sent =
+    self->asked == HW_QUERY_APPEND && self->asked_sequence == self->sent.sequence;
   HwLog *log = self->log;
 
-  if (self->asked == HW_QUERY_APPEND && hw_answer_next (&accepted) && self->sent.length > 0)
-    self->sent_id = accepted.id;
-  else if (self->asked == HW_QUERY_APPEND)
+  if (is_of_sent && hw_answer_next (&accepted))
+    self->sent.first_id = accepted.id;
+  else if (is_of_sent)
     answer_known_keys (self, result);
-  self->may_extend = self->asked == HW_QUERY_APPEND && self->sent_id == self->last_id + 1;
+  self->may_extend = is_of_sent && self->sent.first_id == self->last_id + 1;
   if (self->step == HW_MEMBER_GONE)
     return;
   if (self->asked == HW_QUERY_ENTER && self->must_jump)
@@ -690,7 +733,7 @@ take_result (HwMember *self, const PGresult *result, GError **error)
     g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
                          "this machine was too far behind; try again");
   else if (self->step == HW_MEMBER_FOLLOWING && g_str_equal (bus.state, "left") &&
-           self->sent_id == 0)
+           self->sent.first_id == 0)
     pause_bus (self, "another machine is moving the bus out of the cluster");
   else if (self->step == HW_MEMBER_FOLLOWING && g_str_equal (bus.state, "closed") &&
            self->last_id >= bus.last_id)
@@ -705,11 +748,11 @@ take_extension (HwMember *self, const PGresult *result)
   HwAnswer row = { result, "extended" };
 
   /* Batches that were refused meanwhile come back as another machine's events do. */
-  if (!hw_answer_next (&row) || self->sent.length == 0)
+  self->may_extend = hw_answer_next (&row) && row.number == self->sent.sequence;
+  if (!self->may_extend)
     return;
-  self->may_extend = TRUE;
-  self->log->stored_bytes += row.number;
-  self->sent_id = self->last_id + 1;
+  self->log->stored_bytes += self->sent.bytes;
+  self->sent.first_id = row.id - self->sent.count + 1;
   publish_sent (self);
 }
 

@@ -35,6 +35,17 @@ typedef enum
   HW_MEMBER_GONE,
 } HwMemberStep;
 
+/* Batches that go to the database together. They are sent again until it has answered. */
+typedef struct
+{
+  GQueue entries;   /* HwTurnsEntry (owned) */
+  guint64 sequence; /* names the append, with the member's `sender` (decision 115) */
+  guint64 count;    /* of its events */
+  guint64 bytes;    /* as keep-bytes counts them */
+  guint64 checksum; /* of its last row */
+  guint64 first_id; /* 0: not accepted yet */
+} HwAppend;
+
 /**
  * HwMember:
  *
@@ -46,8 +57,9 @@ typedef struct
   HwMachine *machine; /* borrowed, outlives the last step */
   HwLog *log;         /* owned */
   HwMemberStep step;
-  HwQueryKind asked;     /* the last query */
-  HwMemberStep asked_in; /* the step that has sent it */
+  HwQueryKind asked;      /* the last query */
+  HwMemberStep asked_in;  /* the step that has sent it */
+  guint64 asked_sequence; /* of `sent` at that time */
   gint64 paused_until_us;
 
   guint64 last_id;     /* the bus has got the events up to this id */
@@ -58,12 +70,11 @@ typedef struct
   gboolean must_enter; /* the connection is new */
   gboolean must_jump;  /* to the end of the log, because the rows up to there cannot be followed */
 
-  /* The batches of one append. They are sent again until the database has answered. */
-  GQueue sent;  /* HwTurnsEntry (owned) */
-  char *sender; /* owned: names the append, with `sequence` */
-  guint64 sequence;
-  guint64 sent_id; /* of its first event; 0: not accepted yet */
-  guint64 sent_checksum;
+  /* Own events. */
+  HwAppend sent;
+  HwAppend ahead;   /* follows `sent`, and takes its place when that is answered (decision 118) */
+  char *sender;     /* owned: names this member in the database */
+  guint64 sequence; /* of the newest append */
   gboolean may_extend; /* the last append was accepted, and met no events of other machines */
 
   /* A change of storage. */
@@ -85,6 +96,8 @@ void hw_member_change (HwMember *self,
 
 /* Returns: (transfer full) (nullable): the query to send now. */
 HwQuery *hw_member_ask (HwMember *self);
+/* The same, while the member's HW_QUERY_EXTEND has no answer yet. */
+HwQuery *hw_member_ask_ahead (HwMember *self);
 /* As HwLinkClass.answered(). */
 void hw_member_take_answer (HwMember *self, const PGresult *result, const GError *refusal);
 /* The database has the log up to @last_id. */

@@ -36,6 +36,13 @@
 /* Marks the ids of own reads, which those of the local store never have. */
 #define OWN_READ 0x80000000u
 
+/* A query under way. */
+typedef struct
+{
+  HwQueryKind kind;
+  HwMember *member; /* owned, nullable: waits for the answer */
+} Asked;
+
 struct _HwCluster
 {
   GObject parent_instance;
@@ -47,11 +54,12 @@ struct _HwCluster
   GQueue members;      /* HwMember (owned), in turn */
   GHashTable *by_name; /* owned: name of the bus → the newest of them (borrowed) */
   HwReads reads;
-  HwQueryKind asked; /* the last query on this connection, or HW_N_QUERIES */
-  HwMember *asker;   /* owned, nullable: waits for its answer */
+  Asked asked[2]; /* in the order of their answers */
+  guint n_asked;
+  gboolean has_read; /* the last query on this connection was a read */
   GError *trouble;   /* owned, nullable: why the database is away */
   gint64 next_look_us;
-  gint64 asked_us;
+  gint64 begun_us; /* of the first query in `asked` */
   gint64 next_read_us;
   gint64 next_save_us;
   guint tick_id;
@@ -121,10 +129,11 @@ ask_members (HwCluster *self)
       HwQuery *query;
 
       g_queue_push_tail_link (&self->members, g_queue_pop_head_link (&self->members));
-      query = hw_member_ask (member);
+      query =
+        member == self->asked[0].member ? hw_member_ask_ahead (member) : hw_member_ask (member);
       if (query == NULL)
         continue;
-      self->asker = g_rc_box_acquire (member);
+      self->asked[self->n_asked].member = g_rc_box_acquire (member);
       return query;
     }
   return NULL;
@@ -141,11 +150,22 @@ choose_query (HwCluster *self)
       self->next_look_us = g_get_monotonic_time () + LOOK_US;
       return hw_query_new (HW_QUERY_LOOK, NULL);
     }
-  if (self->asked != HW_QUERY_READ)
+  if (!self->has_read)
     query = ask_read (self);
   if (query == NULL)
     query = ask_members (self);
   return query != NULL ? query : ask_read (self);
+}
+
+/* With many publishers, a second query waits in the database behind a short append (decision 118).
+ */
+static gboolean
+may_send (HwCluster *self)
+{
+  if (self->n_asked == 0)
+    return hw_link_is_connected (self->link);
+  return self->n_asked == 1 && self->asked[0].kind == HW_QUERY_EXTEND &&
+         hw_turns_is_crowd_back (&self->machine.turns);
 }
 
 static void
@@ -157,12 +177,22 @@ send_next (gpointer user_data)
 
   if (start_us > g_get_monotonic_time ())
     hw_polled_set_due (&self->machine.work, start_us);
-  else if (hw_link_is_free (self->link) && (query = choose_query (self)) != NULL)
+  else if (may_send (self) && (query = choose_query (self)) != NULL)
     {
-      self->asked = query->kind;
-      self->asked_us = g_get_monotonic_time ();
+      if (self->n_asked == 0)
+        self->begun_us = g_get_monotonic_time ();
+      self->asked[self->n_asked++].kind = query->kind;
+      self->has_read = query->kind == HW_QUERY_READ;
       hw_link_send (self->link, query);
     }
+}
+
+static void
+forget_queries (HwCluster *self)
+{
+  while (self->n_asked > 0)
+    g_clear_pointer (&self->asked[--self->n_asked].member, hw_member_unref);
+  self->has_read = FALSE;
 }
 
 /* --- The link -------------------------------------------------------------------------------- */
@@ -212,15 +242,20 @@ static void
 on_answered (gpointer data, const PGresult *result, const GError *refusal)
 {
   HwCluster *self = data;
-  g_autoptr (HwMember) asker = g_steal_pointer (&self->asker);
+  g_autoptr (HwMember) asker = self->asked[0].member;
+  HwQueryKind kind = self->asked[0].kind;
+  gint64 now_us = g_get_monotonic_time ();
 
+  self->asked[0] = self->asked[1];
+  self->asked[--self->n_asked].member = NULL;
   if (self->trouble != NULL && asker != NULL)
     set_trouble (self, NULL);
-  if (self->asked == HW_QUERY_APPEND || self->asked == HW_QUERY_EXTEND)
-    hw_turns_expect (&self->machine.turns, self->asked_us, g_get_monotonic_time ());
+  if (kind == HW_QUERY_APPEND || kind == HW_QUERY_EXTEND)
+    hw_turns_expect (&self->machine.turns, self->begun_us, now_us);
+  self->begun_us = now_us;
   if (asker != NULL)
     hw_member_take_answer (asker, result, refusal);
-  else if (self->asked == HW_QUERY_READ)
+  else if (kind == HW_QUERY_READ)
     take_read (self, result);
   else
     for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
@@ -247,10 +282,9 @@ on_lost (gpointer data, const GError *cause)
 {
   HwCluster *self = data;
 
-  g_clear_pointer (&self->asker, hw_member_unref);
-  if (self->asked == HW_QUERY_READ)
+  if (self->has_read)
     self->next_read_us = g_get_monotonic_time () + REREAD_US;
-  self->asked = HW_N_QUERIES;
+  forget_queries (self);
   interrupt (self, cause->message);
 }
 
@@ -260,7 +294,7 @@ static void
 disconnect (HwCluster *self)
 {
   hw_link_close (self->link);
-  g_clear_pointer (&self->asker, hw_member_unref);
+  forget_queries (self);
 }
 
 static void
@@ -417,9 +451,11 @@ store_append (HwStore *store, HwLog *log, HwBatch *batch, GError **error)
                            "a bus of the cluster takes no seed events");
       return FALSE;
     }
-  if (hw_link_is_free (self->link))
+  if (!hw_turns_push (&self->machine.turns, log, batch, error))
+    return FALSE;
+  if (may_send (self))
     wake (self);
-  return hw_turns_push (&self->machine.turns, log, batch, error);
+  return TRUE;
 }
 
 static guint

@@ -13,15 +13,17 @@
 
 /* Adds one row to a log that still ends at the id $3 and stays within keep-bytes. Otherwise it
  * changes and answers nothing. $1: name, $2: epoch, $4: sender, $5: sequence, $6: bytes of the
- * envelopes, $7: count, $8: time, $9: checksum, $10: envelopes, $11: facts. */
+ * envelopes, $7: count, $8: time, $9: checksum, $10: envelopes, $11: facts, $12: the log must
+ * end with the previous append of this sender. */
 static const char extend[] =
   "WITH b AS (UPDATE headway.bus SET last = last + $7::int, total = total + $6,"
   "  extender = $4, extender_sequence = $5, extender_first = last + 1"
   "  WHERE name = $1 AND epochs[1] = $2 AND last = $3 AND state = 'open' AND first <= last"
+  "  AND (NOT $12 OR extender = $4 AND extender_sequence = $5::bigint - 1)"
   "  AND total - first_total + $6 <= headway.option (options, 'keep-bytes')"
   "  AND current_setting ('synchronous_standby_names') <> '' RETURNING number, last, total)"
   " INSERT INTO headway.commit SELECT number, last, $7, $8, total - $6, $9, $10, $11 FROM b"
-  " RETURNING 'extended', last, $6, pg_notify ('headway', $1 || ' ' || last)";
+  " RETURNING 'extended', last, $5, pg_notify ('headway', $1 || ' ' || last)";
 
 #define CALL(function, arguments)                                                                  \
   {                                                                                                \

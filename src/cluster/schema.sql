@@ -71,7 +71,7 @@ CREATE TYPE headway.answer AS (
   kind text, id bigint, number bigint, text text, envelopes bytea, facts bytea
 );
 
-CREATE FUNCTION headway.version() RETURNS int RETURN 2;
+CREATE FUNCTION headway.version() RETURNS int RETURN 3;
 
 CREATE FUNCTION headway.say(kind text, id bigint, number bigint, text text = NULL, data text = NULL)
 RETURNS headway.answer STABLE
@@ -280,7 +280,8 @@ BEGIN
     PERFORM headway.put_sender(log, b.extender, b.extender_sequence, b.extender_first);
     b.extender := NULL;
   END IF;
-  SELECT first INTO accepted FROM headway.sender
+  -- A later append of this sender was sent ahead, and stands directly behind this one.
+  SELECT first - CASE WHEN sequence > sent THEN n ELSE 0 END INTO accepted FROM headway.sender
   WHERE bus = log AND name = sender_name AND sequence >= sent;
   may_write := accepted IS NULL AND b.state = old_state;
   IF may_write AND records <> '{}' THEN

@@ -285,6 +285,7 @@ hw_turns_refuse (HwTurns *self, gint64 queued_us, const GError *error)
 void
 hw_turns_expect (HwTurns *self, gint64 begun_us, gint64 now_us)
 {
+  self->last_length = self->length;
   self->expected = now_us - begun_us >= SLOW_COMMIT_US ? MIN (self->length, GATHER_BATCHES) : 0;
   self->expected_us = now_us + MIN (now_us - begun_us, GATHER_US);
 }
@@ -295,4 +296,10 @@ hw_turns_get_start_us (const HwTurns *self)
   if (self->buses.length != 1 || self->length >= self->expected || self->weight >= GATHER_WEIGHT)
     return 0;
   return self->expected_us;
+}
+
+gboolean
+hw_turns_is_crowd_back (const HwTurns *self)
+{
+  return self->last_length > GATHER_BATCHES && self->length >= self->last_length;
 }

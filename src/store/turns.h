@@ -33,6 +33,7 @@ typedef struct
   guint length;       /* the number of these batches */
   guint expected;     /* the next commit waits for this `length` */
   gint64 expected_us; /* but only until this time */
+  guint last_length;  /* at the end of the last commit */
 } HwTurns;
 
 void hw_turns_init (HwTurns *self);
@@ -56,6 +57,9 @@ void hw_turns_expect (HwTurns *self, gint64 begun_us, gint64 now_us);
 /* Returns: when the next commit should begin, or 0 for at once. Publishers that have just got their
  * answers often send again, and one commit for all is cheaper than two (decision 117). */
 gint64 hw_turns_get_start_us (const HwTurns *self);
+/* Whether many batches waited at the end of the last commit, and as many wait again. A commit that
+ * began later would then hardly have more. */
+gboolean hw_turns_is_crowd_back (const HwTurns *self);
 
 static inline gboolean
 hw_turns_is_empty (const HwTurns *self)

@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from typing import Any
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../daemon"))
-from daemon_harness import NO_RATES, Case, Client, Daemon, MessageBus, Stream, ask, diagnose, main, read_text, start_thread, wait_until  # noqa: E402, F401
+from daemon_harness import BUS, NAME, NO_RATES, Case, Client, Daemon, MessageBus, Stream, ask, diagnose, main, path_of_bus, read_text, start_thread, wait_until  # noqa: E402, F401
 from servers import Servers  # noqa: E402
 
 

@@ -21,21 +21,25 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, as_completed
 
+from gi.repository import Gio, GLib
+
 sys.dont_write_bytecode = True
-from cluster_harness import Client, ClusterCase, Machine, Stream, diagnose, main, tell, wait_until  # noqa: E402
+from cluster_harness import BUS, NAME, Client, ClusterCase, Machine, Stream, diagnose, main, path_of_bus, read_text, tell, wait_until  # noqa: E402
 
 IS_LONG = "HEADWAY_LONG" in os.environ
 EVENT = re.compile(rb'^data: (\{"id":(\d+),.*"data":"([^"]*)".*)$', re.MULTILINE)
 OURS = "FROM pg_stat_activity WHERE application_name = 'headwayd'"
+# With so many waiting publishers, headwayd sends an append ahead (decision 118).
+CROWD = 70
 
 
 class Load:
     """Publishers that wait for each batch, and one reader on each machine."""
 
-    def __init__(self, batch: int):
+    def __init__(self, batch: int, n_publishers: int):
         self.batch = batch
-        self.accepted: dict[int, str] = {}  # first id → data of each event of the batch
-        self.answered = [0.0] * 16          # when each publisher had its last answer
+        self.accepted: dict[int, str] = {}    # first id → data of each event of the batch
+        self.answered = [0.0] * n_publishers  # when each publisher had its last answer
         self.is_over = threading.Event()
 
     def publish(self, machine: Machine, number: int) -> None:
@@ -68,19 +72,19 @@ class Load:
 
 class LoadCase(ClusterCase):
     @contextlib.contextmanager
-    def load(self, batch: int, publishing_machines: int = 4) -> Iterator[Load]:
+    def load(self, batch: int, publishing_machines: int = 4, n_publishers: int = 16) -> Iterator[Load]:
         """Afterwards each machine has shown each accepted batch once, whole, and with the same ids."""
-        machines, load = [self.machine(name).join(keepBytes=16 << 20) for name in "abcd"], Load(batch)
-        with ThreadPoolExecutor(20) as pool:
+        machines, load = [self.machine(name).join(keepBytes=16 << 20) for name in "abcd"], Load(batch, n_publishers)
+        with ThreadPoolExecutor(n_publishers + 4) as pool:
             readers = [pool.submit(load.read, self.stream(machine.daemon, "jobs", root="bus")) for machine in machines]
-            publishers = [pool.submit(load.publish, machines[number % publishing_machines], number) for number in range(16)]
+            publishers = [pool.submit(load.publish, machines[number % publishing_machines], number) for number in range(n_publishers)]
             try:
                 yield load
             finally:
                 load.is_over.set()
                 failures = [publisher.exception() for publisher in publishers]
                 machines[0].post({"data": "end"})
-                self.assertEqual(failures, [None] * 16)
+                self.assertEqual(failures, [None] * n_publishers)
         for reader in readers:
             self.assertTrue(reader.result() == (load.accepted, readers[0].result()[1]))
         diagnose(f"{len(load.accepted) * batch} events")
@@ -134,14 +138,97 @@ class CutTest(LoadCase):
     def test_cut_connections_lose_nothing_of_a_machine_that_publishes_alone(self) -> None:
         self.cut_under_load(1)
 
-    def cut_under_load(self, publishing_machines: int) -> None:
-        with self.load(3, publishing_machines) as load:
+    def test_cut_connections_lose_nothing_of_a_crowd(self) -> None:
+        self.cut_under_load(1, 2 * CROWD)
+
+    def cut_under_load(self, publishing_machines: int, n_publishers: int = 16) -> None:
+        with self.load(3, publishing_machines, n_publishers) as load:
             for _ in range(100 if IS_LONG else 5):
                 load.wait_for_answers()
                 if IS_LONG:
                     self.cut_by_nftables()
                 else:
                     self.sql(f"SELECT pg_terminate_backend(pid) {OURS}")
+
+
+class AheadTest(ClusterCase):
+    """Each test begins with two appends of machine `a` that its stopped session has not read: one event, and the rest of a crowd."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.a = self.machine("a").join()
+        self.session = int(self.sql(f"SELECT pid {OURS} ORDER BY backend_start DESC LIMIT 1"))
+        self.addCleanup(self.servers.first.signal_all, signal.SIGCONT)
+        self.b = self.machine("b").join()
+        self.client = Client(self.a.message_bus.address)
+        self.a.post({})
+        os.kill(self.session, signal.SIGSTOP)
+        answers = self.publish(1, is_sent=True) + self.publish(CROWD)
+        os.kill(self.session, signal.SIGCONT)
+        self.base = self.wait_for_ids(answers)[-1]
+        os.kill(self.session, signal.SIGSTOP)
+        self.first = self.publish(1, is_sent=True)
+        # The two appends become overdue at different times.
+        time.sleep(1.5 if IS_LONG else 0)
+        self.rest = self.publish(CROWD - 1, is_sent=True)
+
+    def count_unread(self) -> int:
+        """Bytes of queries in the socket of the session."""
+        port = int(self.sql(f"SELECT client_port {OURS} AND pid = {self.session}"))
+        return int(re.findall(rf":{self.servers.first.port:04X} \w+:{port:04X} 01 \w+:(\w+)", read_text("/proc/net/tcp"))[0], 16)
+
+    def publish(self, count: int, is_sent: bool = False) -> list[list[Gio.AsyncResult]]:
+        """Returns a list for each publish, which will get its answer."""
+        answers: list[list[Gio.AsyncResult]] = [[] for _ in range(count)]
+        unread = self.count_unread()
+        for answer in answers:
+            self.client.connection.call(NAME, path_of_bus("jobs"), BUS, "Publish", GLib.Variant("(ssa{sv})", ("t", "1", {})), None, 0, -1, None,
+                                        lambda _, result, into: into.append(result), answer)
+        self.client.metrics()
+        wait_until(lambda: not is_sent or self.count_unread() > unread, "the query")
+        return answers
+
+    def wait_for_ids(self, answers: list[list[Gio.AsyncResult]]) -> list[int]:
+        while not all(answers):
+            GLib.MainContext.default().iteration(True)
+        return [self.client.connection.call_finish(answer[0])[0] for answer in answers]
+
+    def assert_ids(self, answers: list[list[Gio.AsyncResult]], first: int) -> None:
+        """The events have the ids from @first on, and both machines have one log that ends there."""
+        last = first + len(answers) - 1
+        self.assertEqual(self.wait_for_ids(answers), list(range(first, last + 1)))
+        self.assertEqual(self.a.post({})["lastId"], last + 1)
+        here, there = (machine.shell(f"headway sub jobs --after=0 --count={last + 1} --json") for machine in (self.a, self.b))
+        self.assertEqual(here, there)
+
+    def test_both_appends_are_accepted_in_order(self) -> None:
+        os.kill(self.session, signal.SIGCONT)
+        self.assert_ids(self.first + self.rest, self.base + 1)
+
+    def test_the_second_does_not_overtake_when_another_machine_takes_the_id_of_the_first(self) -> None:
+        self.b.post({})
+        os.kill(self.session, signal.SIGCONT)
+        self.assert_ids(self.first + self.rest, self.base + 2)
+
+    def test_both_are_there_once_if_their_answers_are_lost(self) -> None:
+        self.addCleanup(self.a.daemon.process.send_signal, signal.SIGCONT)
+        self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
+        self.a.daemon.process.send_signal(signal.SIGSTOP)
+        self.servers.second.signal_all(signal.SIGSTOP)
+        os.kill(self.session, signal.SIGCONT)
+        # The warning of a cancelled commit makes headwayd drop the connection.
+        wait_until(lambda: self.sql(f"SELECT pg_cancel_backend(pid) {OURS} AND wait_event = 'SyncRep'"), "the commit")
+        wait_until(lambda: int(self.sql("SELECT last FROM headway.bus")) > self.base, "the cancelled commit")
+        self.servers.second.signal_all(signal.SIGCONT)
+        self.b.wait_for(self.base + CROWD)
+        self.a.daemon.process.send_signal(signal.SIGCONT)
+        self.assert_ids(self.first + self.rest, self.base + 1)
+
+    if IS_LONG:
+        def test_the_second_goes_on_waiting_when_the_first_is_refused(self) -> None:
+            self.assertRaisesRegex(GLib.Error, "cluster_away", self.wait_for_ids, self.first)
+            os.kill(self.session, signal.SIGCONT)
+            self.assert_ids(self.rest, self.base + 2)
 
 
 class AwayTest(ClusterCase):

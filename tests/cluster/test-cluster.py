@@ -208,7 +208,7 @@ class ErrorsTest(ClusterCase):
         self.check("not made by Headway.*setting cluster")
 
     def test_a_newer_headway_has_made_the_schema(self) -> None:
-        self.sql("CREATE SCHEMA headway; CREATE TABLE headway.bus (); CREATE FUNCTION headway.version() RETURNS int RETURN 3")
+        self.sql("CREATE SCHEMA headway; CREATE TABLE headway.bus (); CREATE FUNCTION headway.version() RETURNS int RETURN 1000")
         self.check("newer Headway.*setting cluster")
 
     def test_the_database_waits_for_no_second_server(self) -> None:
