@@ -615,7 +615,7 @@ headway_handler_start (HeadwayHandler *self)
   if (self->pump != NULL || self->is_closed)
     return;
   self->pump = hw_pump_new (hw_link_of (self->client), g_object_ref (self), on_pumped);
-  hw_pump_attach (self->pump);
+  hw_pump_attach (self->pump, G_PRIORITY_DEFAULT);
   hw_pump_wake (self->pump);
   if (!hw_remote_open (&self->remote, self->pump, self->bus, self, &self->failure))
     return;

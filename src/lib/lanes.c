@@ -194,7 +194,7 @@ hw_lanes_run_async (HwLanes *self,
   g_task_set_task_data (job->task, job, g_free);
   /* A cancel that comes after the answer does not hide the id. */
   g_task_set_check_cancellable (job->task, FALSE);
-  hw_pump_attach (lane->pump);
+  hw_pump_attach (lane->pump, G_PRIORITY_DEFAULT);
   hw_pump_enter (lane->pump);
   add_job (lane, job, cancellable);
   leave_lane (self, lane);

@@ -472,7 +472,7 @@ static void
 let_drive (HeadwayPublisher *self)
 {
   self->is_driven = TRUE;
-  hw_pump_attach (self->pump);
+  hw_pump_attach (self->pump, G_PRIORITY_DEFAULT);
 }
 
 /* --- Blocking ------------------------------------------------------------------------------- */

@@ -206,7 +206,7 @@ driver_finalize (GSource *source)
 }
 
 void
-hw_pump_attach (HwPump *self)
+hw_pump_attach (HwPump *self, int priority)
 {
   static GSourceFuncs funcs = { driver_prepare, driver_check, driver_dispatch, driver_finalize };
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->drivers_lock);
@@ -222,6 +222,7 @@ hw_pump_attach (HwPump *self)
   driver->wanted = g_array_new (FALSE, TRUE, sizeof (GPollFD));
   driver->polled = g_array_new (FALSE, TRUE, sizeof (GPollFD));
   g_source_set_static_name (&driver->source, "Headway");
+  g_source_set_priority (&driver->source, priority);
   g_source_attach (&driver->source, context);
   self->drivers = g_slist_prepend (self->drivers, driver);
 }

@@ -34,7 +34,7 @@ void hw_pump_leave (HwPump *self);
 /* --- Driving -------------------------------------------------------------------------------- */
 
 /* Lets the thread's default context drive the pump. Idempotent. */
-void hw_pump_attach (HwPump *self);
+void hw_pump_attach (HwPump *self, int priority);
 void hw_pump_detach (HwPump *self);
 /* Causes one more iteration. */
 void hw_pump_wake (HwPump *self);

@@ -3,6 +3,8 @@
  * All three ways of reading are made of peek() and take(). */
 #include "config.h"
 
+#include "lib/subscription.h"
+
 #include "lib/client.h"
 #include "lib/dbus.h"
 #include "lib/error.h"
@@ -47,6 +49,7 @@ struct _HeadwaySubscription
   gboolean awaited;
   char *position; /* owned, nullable */
 
+  int priority; /* in the application's main loop */
   Way way;
   HwPump *pump;           /* owned; NULL before the first reading and after the end */
   GTask *task;            /* owned, nullable: of next_async() */
@@ -805,7 +808,7 @@ begin (HeadwaySubscription *self, Way way)
   if (way == WAY_SIGNALS)
     g_object_ref (self);
   if (way != WAY_BLOCKING)
-    hw_pump_attach (self->pump);
+    hw_pump_attach (self->pump, self->priority);
   if (hw_read_cursor_init (&self->cursor, self->position))
     open_feed (self);
   else
@@ -861,6 +864,13 @@ headway_subscription_start (HeadwaySubscription *self)
   g_return_if_fail (self->way == WAY_NONE || self->way == WAY_SIGNALS);
 
   begin (self, WAY_SIGNALS);
+}
+
+void
+hw_subscription_start_with_priority (HeadwaySubscription *self, int priority)
+{
+  self->priority = priority;
+  headway_subscription_start (self);
 }
 
 /**
@@ -928,7 +938,7 @@ headway_subscription_next_async (HeadwaySubscription *self,
       complete_task (self);
       return;
     }
-  hw_pump_attach (self->pump);
+  hw_pump_attach (self->pump, self->priority);
   if (cancellable != NULL)
     self->cancel_source = hw_pump_watch (self->pump, cancellable, NULL, NULL);
   hw_pump_wake (self->pump);

@@ -3,7 +3,17 @@
 
 #include "lib/client.h"
 #include "lib/properties.h"
+#include "lib/subscription.h"
 #include "lib/topic.h"
+
+/* Input, timers and drawing come first, so that no flood freezes the window. */
+#define PRIORITY G_PRIORITY_DEFAULT_IDLE
+
+/* GTK lays out all changed rows in one go. So within STEP_US the list notifies only STEP_TOPICS, or
+ * one in STEP_SHARE of the changed topics if that is more (decision 175). */
+#define STEP_US     (32 * 1000)
+#define STEP_TOPICS 16
+#define STEP_SHARE  16
 
 /**
  * HeadwayTopicList:
@@ -14,6 +24,8 @@
  * last reference goes. A topic stays the same item, so its row keeps widget, focus and selection.
  * New topics come at the end. A topic keeps its latest event even if headwayd loses that event in a
  * crash.
+ *
+ * The list works at `G_PRIORITY_DEFAULT_IDLE`, behind input, timers and drawing.
  */
 struct _HeadwayTopicList
 {
@@ -30,8 +42,10 @@ struct _HeadwayTopicList
   guint n_shown;                     /* the topics behind these are new, and no items yet */
   GHashTable *by_name;               /* HeadwayTopic (borrowed) */
   GQueue by_activity;                /* HeadwayTopic (borrowed); the first was quiet for longest */
-  GQueue changed;                    /* HeadwayTopic (owned) */
-  GSource *show_source;              /* owned: ready while there are changes */
+  GQueue changed;                    /* HeadwayTopic (owned): to be notified, oldest first */
+  gint64 step_end_us;
+  guint allowance;      /* notifications that this step has left */
+  GSource *show_source; /* owned: ready while there are changes */
 };
 
 enum
@@ -235,6 +249,31 @@ drop_quietest (HeadwayTopicList *self)
   g_list_model_items_changed (G_LIST_MODEL (self), position, 1, 0);
 }
 
+static void
+notify_oldest (HeadwayTopicList *self)
+{
+  g_autoptr (HeadwayTopic) topic = g_queue_pop_head (&self->changed);
+
+  topic->is_changed = FALSE;
+  g_object_notify (G_OBJECT (topic), "event");
+}
+
+static void
+notify_due (HeadwayTopicList *self)
+{
+  gint64 now_us = g_get_monotonic_time ();
+
+  if (now_us >= self->step_end_us)
+    {
+      self->step_end_us = now_us + STEP_US;
+      self->allowance = MAX (STEP_TOPICS, self->changed.length / STEP_SHARE);
+    }
+  for (; self->changed.length > 0 && self->allowance > 0; self->allowance--)
+    notify_oldest (self);
+  if (self->changed.length > 0)
+    g_source_set_ready_time (self->show_source, self->step_end_us);
+}
+
 static gboolean
 show_changes (gpointer user_data)
 {
@@ -248,12 +287,7 @@ show_changes (gpointer user_data)
   self->n_shown = self->topics->len;
   if (self->n_shown > n_before)
     g_list_model_items_changed (G_LIST_MODEL (self), n_before, 0, self->n_shown - n_before);
-  for (HeadwayTopic *topic; (topic = g_queue_pop_head (&self->changed)) != NULL;
-       g_object_unref (topic))
-    {
-      topic->is_changed = FALSE;
-      g_object_notify (G_OBJECT (topic), "event");
-    }
+  notify_due (self);
   if (!self->ready && headway_subscription_get_state (self->subscription) == HEADWAY_STATE_LIVE)
     {
       self->ready = TRUE;
@@ -266,6 +300,26 @@ static void
 show_soon (HeadwayTopicList *self)
 {
   g_source_set_ready_time (self->show_source, 0);
+}
+
+static gboolean
+is_watched (HeadwayTopic *topic)
+{
+  guint notify = g_signal_lookup ("notify", G_TYPE_OBJECT);
+
+  return g_signal_has_handler_pending (topic, notify, g_quark_from_static_string ("event"), TRUE) ||
+         g_signal_has_handler_pending (topic, notify, 0, TRUE);
+}
+
+/* A topic that nobody watches needs no notification, so it holds up no row on the screen. */
+static void
+notify_later (HeadwayTopicList *self, HeadwayTopic *topic)
+{
+  if (topic->is_changed || !is_watched (topic))
+    return;
+  topic->is_changed = TRUE;
+  g_queue_push_tail (&self->changed, g_object_ref (topic));
+  show_soon (self);
 }
 
 static void
@@ -281,23 +335,23 @@ on_event (HeadwayTopicList *self, HeadwayEvent *event)
       topic->name = g_strdup (headway_event_get_topic (event));
       g_ptr_array_add (self->topics, topic);
       g_hash_table_insert (self->by_name, topic->name, topic);
+      show_soon (self);
     }
   else
     {
       g_queue_unlink (&self->by_activity, &topic->link);
-      if (!topic->is_changed)
-        g_queue_push_tail (&self->changed, g_object_ref (topic));
-      topic->is_changed = TRUE;
+      notify_later (self, topic);
     }
   g_queue_push_tail_link (&self->by_activity, &topic->link);
   g_set_object (&topic->event, event);
-  show_soon (self);
 }
 
 static void
 on_closed (HeadwayTopicList *self, const GError *error)
 {
   show_changes (self);
+  while (self->changed.length > 0)
+    notify_oldest (self);
   g_source_destroy (self->show_source);
   g_signal_emit (self, signals[SIGNAL_CLOSED], 0, error);
 }
@@ -320,6 +374,7 @@ headway_topic_list_constructed (GObject *object)
   hw_client_fill_in (&self->client, &self->bus);
   self->show_source = g_source_new (&funcs, sizeof (GSource));
   g_source_set_callback (self->show_source, show_changes, self, NULL);
+  g_source_set_priority (self->show_source, PRIORITY);
   g_source_attach (self->show_source, g_main_context_get_thread_default ());
   self->subscription =
     g_object_new (HEADWAY_TYPE_SUBSCRIPTION, "client", self->client, "bus", self->bus, "patterns",
@@ -330,7 +385,7 @@ headway_topic_list_constructed (GObject *object)
                            G_CONNECT_SWAPPED);
   g_signal_connect_object (self->subscription, "closed", G_CALLBACK (on_closed), self,
                            G_CONNECT_SWAPPED);
-  headway_subscription_start (self->subscription);
+  hw_subscription_start_with_priority (self->subscription, PRIORITY);
 }
 
 static void

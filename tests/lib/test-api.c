@@ -734,6 +734,119 @@ test_quietest_topic_leaves_a_full_list (Fixture *f, gconstpointer uri)
   g_assert_cmpstr (headway_event_get_data (headway_topic_get_event (first)), ==, "3");
 }
 
+#define N_TOPICS        90
+#define REDRAW_PRIORITY (G_PRIORITY_HIGH_IDLE + 20) /* of GTK */
+
+static void
+count_call (Fixture *f)
+{
+  f->n_calls++;
+}
+
+/* Returns: the last id. */
+static guint64
+publish_all_topics (Fixture *f)
+{
+  g_autoptr (GPtrArray) events = g_ptr_array_new_with_free_func (g_object_unref);
+
+  for (guint i = 0; i < N_TOPICS; i++)
+    {
+      g_autofree char *topic = g_strdup_printf ("t.%u", i);
+
+      g_ptr_array_add (events, headway_event_new (topic, "1"));
+    }
+  return headway_client_publish_events (f->client, f->bus, (HeadwayEvent **) events->pdata,
+                                        N_TOPICS, NULL, NULL) +
+         N_TOPICS - 1;
+}
+
+/* Makes a list of N_TOPICS, and counts the emissions of @signal by the topics from @first on. */
+static HeadwayTopicList *
+watch_topics (Fixture *f, guint first, const char *signal)
+{
+  HeadwayTopicList *list = headway_topic_list_new (f->client, f->bus, NULL);
+
+  publish_all_topics (f);
+  WAIT_UNTIL (g_list_model_get_n_items (G_LIST_MODEL (list)) == N_TOPICS);
+  for (guint i = first; i < N_TOPICS; i++)
+    {
+      g_autoptr (HeadwayTopic) topic = g_list_model_get_item (G_LIST_MODEL (list), i);
+
+      g_signal_connect_swapped (topic, signal, G_CALLBACK (count_call), f);
+    }
+  return list;
+}
+
+/* Returns in the turn in which @list has read the last event. */
+static void
+change_all_topics (Fixture *f, HeadwayTopicList *list)
+{
+  g_autoptr (HeadwayTopic) last = g_list_model_get_item (G_LIST_MODEL (list), N_TOPICS - 1);
+  guint64 id = publish_all_topics (f);
+
+  WAIT_UNTIL (headway_event_get_id (headway_topic_get_event (last)) == id);
+}
+
+static void
+test_list_notifies_16_topics_in_32_ms (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayTopicList) list = watch_topics (f, 0, "notify::event");
+  gint64 begun_us = g_get_monotonic_time ();
+
+  change_all_topics (f, list);
+  WAIT_UNTIL (f->n_calls == N_TOPICS);
+  /* The first step may have begun earlier. */
+  g_assert_cmpint (g_get_monotonic_time () - begun_us, >=, (N_TOPICS / 16 - 1) * 32000);
+}
+
+static void
+test_unwatched_topics_delay_no_notification (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayTopicList) list = watch_topics (f, N_TOPICS - 16, "notify");
+
+  change_all_topics (f, list);
+  g_main_context_iteration (NULL, FALSE);
+  g_assert_cmpuint (f->n_calls, ==, 16);
+}
+
+static gboolean
+draw (gpointer data)
+{
+  Fixture *f = data;
+
+  g_string_append (f->log, "drawn ");
+  return G_SOURCE_REMOVE;
+}
+
+static void
+test_list_lets_the_window_draw_first (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayTopicList) list = watch_topics (f, 0, "notify::event");
+
+  publish_all_topics (f);
+  WAIT_UNTIL (f->n_calls > 0);
+  g_idle_add_full (REDRAW_PRIORITY, draw, f, NULL);
+  g_main_context_iteration (NULL, FALSE);
+  g_assert_cmpstr (f->log->str, ==, "drawn ");
+}
+
+static void
+note_calls (Fixture *f)
+{
+  g_string_append_printf (f->log, "%u ", f->n_calls);
+}
+
+static void
+test_list_notifies_all_topics_before_it_closes (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayTopicList) list = watch_topics (f, 0, "notify::event");
+
+  g_signal_connect_swapped (list, "closed", G_CALLBACK (note_calls), f);
+  change_all_topics (f, list);
+  headway_client_close (f->client);
+  assert_log (f, G_STRINGIFY (N_TOPICS) " ");
+}
+
 /* --- Main ----------------------------------------------------------------------------------- */
 
 /* @transports: "dbus", "http" or "both". */
@@ -812,6 +925,10 @@ main (int argc, char **argv)
   ADD ("http", handler_needs_dbus);
   ADD ("both", list_begins_with_values_and_log);
   ADD ("dbus", quietest_topic_leaves_a_full_list);
+  ADD ("dbus", list_notifies_16_topics_in_32_ms);
+  ADD ("dbus", unwatched_topics_delay_no_notification);
+  ADD ("dbus", list_lets_the_window_draw_first);
+  ADD ("dbus", list_notifies_all_topics_before_it_closes);
   status = g_test_run ();
   stop (headwayd, SIGTERM);
   stop (message_bus, SIGTERM);

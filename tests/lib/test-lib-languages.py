@@ -215,6 +215,22 @@ class Bindings(Case):
         self.run_headway("pub", "b", "t", "7")
         self.assertEqual((program.wait_lines(2), program.err), (["collected", "7"], []))
 
+    def test_a_list_notifies_a_sixteenth_of_many_changed_topics_in_a_step(self):
+        self.run_headway("pub", "news", "--ndjson", stdin=topic_lines(range(1000)))
+        program = self.python(
+            "import time", "from gi.repository import GLib",
+            "topics, notified, loop = Headway.TopicList(bus='news'), [], GLib.MainContext.default()",
+            "while len(topics) < 1000: loop.iteration(True)",
+            "for topic in topics: topic.connect('notify::event', lambda *_: notified.append(1))",
+            "print('watching'); input()",
+            "while topics[999].props.event.props.id < 2000: loop.iteration(True)",
+            "left = 1000 - len(notified); notified.clear(); time.sleep(0.032); loop.iteration(False)",
+            "print(len(notified) == max(min(left, 16), left // 16))")
+        program.wait_lines(1)
+        self.run_headway("pub", "news", "--ndjson", stdin=topic_lines(range(1000)))
+        print(file=program.process.stdin, flush=True)
+        self.assertEqual(self.output(program), ["watching", "True"])
+
     def test_the_selected_row_stays_selected_and_follows_its_topic(self):
         screen = self.show_topics()
         self.run_headway("pub", "news", "--ndjson", stdin=topic_lines(range(1000, 11000)))
