@@ -62,13 +62,13 @@ class Library(Case):
         late = {name: [] for name in loads}
         time.sleep(1)
         for name in list(loads) * 5:
-            time.sleep(0.1)
-            look(screen)
+            time.sleep(0.6)  # The rows of the last load must not count for this one.
+            look(screen, "late")
             start = time.monotonic()
             for step in range(1, 251):
                 print(topic_lines(itertools.islice(loads[name], 100)), end="", file=writer, flush=True)
                 time.sleep(max(0, start + step / 100 - time.monotonic()))
-            late[name] += look(screen)["late"]
+            late[name] += look(screen, "late")
         idle, hidden, busy = (statistics.quantiles(times, n=100)[98] for times in late.values())
         print(f"# 99th percentile of a timer of 16 ms, {row[0]}: {idle:.2f} ms late without events, {hidden:.2f} ms with events for hidden rows, {busy:.2f} ms for all")
         self.assertEqual((look(screen)["topic"], len(look(screen)["texts"])), ("t.3", 1))

@@ -57,9 +57,9 @@ def topic_lines(numbers):
     return "".join(f'{{"topic":"t.{number % 1000}","data":{number}}}\n' for number in numbers)
 
 
-def look(screen):
+def look(screen, question=""):
     count = len(screen.out)
-    print(file=screen.process.stdin, flush=True)
+    print(question, file=screen.process.stdin, flush=True)
     return json.loads(screen.wait_lines(count + 1)[-1])
 
 

@@ -4,8 +4,9 @@
 
 Arguments: the widget of a row, and its property for the text.
 
-For each line of input it prints one of JSON: the selected topic, the text of its row, and how late
-a timer of 16 ms was since the line before, in milliseconds.
+For each line of input it prints one of JSON. For the line `late`, that is how late a timer of 16 ms
+was since the last such line, in milliseconds. For others it is the selected topic and the text of its
+row, which take some milliseconds to find.
 """
 
 import json
@@ -31,9 +32,12 @@ def on_tick(due):
 
 def on_line(*_):
     line = sys.stdin.readline()
+    if line == "late\n":
+        print(json.dumps(late), flush=True)
+        late.clear()
+        return True
     texts = [row.get_first_child().get_text() for row in view if row.get_state_flags() & Gtk.StateFlags.SELECTED]
-    print(json.dumps({"topic": selection.props.selected_item.props.name, "texts": texts, "late": late}), flush=True)
-    late.clear()
+    print(json.dumps({"topic": selection.props.selected_item.props.name, "texts": texts}), flush=True)
     return bool(line)
 
 
