@@ -138,14 +138,14 @@ switch_locally (HwMember *self)
 
 /* --- Own events ------------------------------------------------------------------------------ */
 
-/* Answers the batches of the append. @error: (nullable). */
+/* Answers the batches of `sent`, and moves `next` up. @error: (nullable). */
 static void
 answer_sent (HwMember *self, const GError *error)
 {
   GQueue sent = self->sent.entries;
 
-  self->sent = self->ahead;
-  self->ahead = (HwAppend){ 0 };
+  self->sent = self->next;
+  self->next = (HwAppend){ 0 };
   while (sent.length > 0)
     hw_turns_answer (&self->machine->turns, g_queue_pop_head (&sent), error);
 }
@@ -163,7 +163,8 @@ publish_sent (HwMember *self)
     {
       HwBatch *batch = ((HwTurnsEntry *) at->data)->batch;
 
-      /* After a jump readers find these events in the database. */
+      /* The bus numbers and publishes a batch without an id. After a jump it only answers, because
+       * readers find these events in the database. */
       batch->first_id = has_jumped ? id : 0;
       id += batch->events->len;
     }
@@ -188,7 +189,8 @@ find_key (const PGresult *result, const char *kind, guint64 place, guint64 *firs
   return FALSE;
 }
 
-/* The database has taken nothing if it knew a key. The other batches make a new append. */
+/* The database has taken nothing, because it knew a key or the bus is not open. The batches without
+ * a known key make one new append with those of `next`. */
 static void
 answer_known_keys (HwMember *self, const PGresult *result)
 {
@@ -196,10 +198,10 @@ answer_known_keys (HwMember *self, const PGresult *result)
   HwTurnsEntry *entry;
   guint64 place = 1;
 
-  while (self->ahead.entries.length > 0)
-    g_queue_push_tail (&sent, g_queue_pop_head (&self->ahead.entries));
+  while (self->next.entries.length > 0)
+    g_queue_push_tail (&sent, g_queue_pop_head (&self->next.entries));
   self->sent = (HwAppend){ .sequence = ++self->sequence };
-  self->ahead = (HwAppend){ 0 };
+  self->next = (HwAppend){ 0 };
   while ((entry = g_queue_pop_head (&sent)) != NULL)
     {
       g_autoptr (GError) error = NULL;
@@ -282,14 +284,25 @@ hw_member_end (HwMember *self, const GError *error)
 
 /* --- Queries --------------------------------------------------------------------------------- */
 
+/* Begins a call of enter() or change(), which have the same first arguments. */
+static HwQuery *
+begin_step (HwMember *self, HwQueryKind kind, const HwBusOptions *options)
+{
+  HwQuery *query = hw_query_new (kind, self->log);
+
+  hw_query_add (query, self->sender);
+  hw_query_add_number (query, ++self->n_steps);
+  hw_query_add (query, self->machine->engine->limits.node);
+  hw_query_add_options (query, options);
+  return query;
+}
+
 static HwQuery *
 ask_enter (HwMember *self, const char *purpose, const HwBusOptions *options, guint64 seen)
 {
-  HwQuery *query = hw_query_new (HW_QUERY_ENTER, self->log);
+  HwQuery *query = begin_step (self, HW_QUERY_ENTER, options);
 
   hw_query_add (query, purpose);
-  hw_query_add (query, self->machine->engine->limits.node);
-  hw_query_add_options (query, options);
   hw_query_add_number (query, self->log->start_id);
   hw_query_add_number (query, seen);
   hw_query_add_number (query, self->checksum);
@@ -300,10 +313,8 @@ ask_enter (HwMember *self, const char *purpose, const HwBusOptions *options, gui
 static HwQuery *
 ask_change (HwMember *self, const char *state)
 {
-  HwQuery *query = hw_query_new (HW_QUERY_CHANGE, self->log);
+  HwQuery *query = begin_step (self, HW_QUERY_CHANGE, &self->options);
 
-  hw_query_add (query, self->machine->engine->limits.node);
-  hw_query_add_options (query, &self->options);
   hw_query_add (query, state);
   return query;
 }
@@ -352,6 +363,7 @@ ask_import (HwMember *self)
   return ask_append (self, head.last_id, rows, records, is_last ? "imported" : "importing");
 }
 
+/* Only `session_closed` ignores filters, and the bus sends it when no other batch waits. */
 static gboolean
 closes_bus (const HwAppend *append)
 {
@@ -377,7 +389,7 @@ static HwQuery *
 ask_extend (HwMember *self, HwAppend *append, HwRow *row)
 {
   HwQuery *query = hw_query_new (HW_QUERY_EXTEND, self->log);
-  gboolean is_ahead = append == &self->ahead;
+  gboolean is_ahead = append == &self->next;
   guint64 after = self->last_id + (is_ahead ? self->sent.count : 0);
 
   /* The lines have the id 0, and keep-bytes counts the further digits of their real ids too. */
@@ -504,6 +516,7 @@ hw_member_ask (HwMember *self)
   return query;
 }
 
+/* `asked` and `asked_in` hold for both queries. */
 HwQuery *
 hw_member_ask_ahead (HwMember *self)
 {
@@ -511,11 +524,12 @@ hw_member_ask_ahead (HwMember *self)
   g_autoptr (HwRecords) records = hw_records_new ();
 
   if (self->must_enter || self->is_behind || self->sent.entries.length == 0 ||
-      self->ahead.entries.length > 0)
+      self->next.entries.length > 0)
     return NULL;
-  if (!take_batches (self, &self->ahead) || !write_rows (&self->ahead, rows, records))
+  /* Batches that need a whole append stay in `next` until `sent` is answered. */
+  if (!take_batches (self, &self->next) || !write_rows (&self->next, rows, records))
     return NULL;
-  return ask_extend (self, &self->ahead, &g_array_index (rows, HwRow, 0));
+  return ask_extend (self, &self->next, &g_array_index (rows, HwRow, 0));
 }
 
 /* --- Answers --------------------------------------------------------------------------------- */

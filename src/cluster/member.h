@@ -60,6 +60,7 @@ typedef struct
   HwQueryKind asked;      /* the last query */
   HwMemberStep asked_in;  /* the step that has sent it */
   guint64 asked_sequence; /* of `sent` at that time */
+  guint64 n_steps;        /* calls of enter() and change() so far */
   gint64 paused_until_us;
 
   guint64 last_id;     /* the bus has got the events up to this id */
@@ -67,12 +68,12 @@ typedef struct
   guint64 saved_id;    /* the last id that the local store knows */
   gsize unpublished;   /* weight of other machines' events that still wait in the bus */
   gboolean is_behind;  /* the database has news */
-  gboolean must_enter; /* the connection is new */
+  gboolean must_enter; /* after a break, or a change of storage */
   gboolean must_jump;  /* to the end of the log, because the rows up to there cannot be followed */
 
   /* Own events. */
   HwAppend sent;
-  HwAppend ahead;   /* follows `sent`, and takes its place when that is answered (decision 118) */
+  HwAppend next;    /* follows `sent`, and takes its place when that is answered (decision 118) */
   char *sender;     /* owned: names this member in the database */
   guint64 sequence; /* of the newest append */
   gboolean may_extend; /* the last append was accepted, and met no events of other machines */
@@ -107,7 +108,7 @@ void hw_member_save (HwMember *self);
 
 /* Gives up a creation or a change of storage with @error. Publishes go on waiting. */
 void hw_member_interrupt (HwMember *self, const GError *error);
-/* Refuses the batches that are sent, if one of them has waited since @queued_us or longer. */
+/* Refuses the batches of `sent`, if one of them has waited since @queued_us or longer. */
 void hw_member_refuse (HwMember *self, gint64 queued_us, const GError *error);
 /* Refuses all that waits, and asks nothing any more. */
 void hw_member_end (HwMember *self, const GError *error);

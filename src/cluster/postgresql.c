@@ -41,7 +41,7 @@ typedef struct
 {
   HwQueryKind kind;
   HwMember *member; /* owned, nullable: waits for the answer */
-} Asked;
+} Pending;
 
 struct _HwCluster
 {
@@ -54,12 +54,12 @@ struct _HwCluster
   GQueue members;      /* HwMember (owned), in turn */
   GHashTable *by_name; /* owned: name of the bus → the newest of them (borrowed) */
   HwReads reads;
-  Asked asked[2]; /* in the order of their answers */
-  guint n_asked;
+  Pending pending[2]; /* in the order of their answers; a free place has no member */
+  guint n_pending;
   gboolean has_read; /* the last query on this connection was a read */
   GError *trouble;   /* owned, nullable: why the database is away */
   gint64 next_look_us;
-  gint64 begun_us; /* of the first query in `asked` */
+  gint64 begun_us; /* of the first query in `pending` */
   gint64 next_read_us;
   gint64 next_save_us;
   guint tick_id;
@@ -121,7 +121,7 @@ ask_read (HwCluster *self)
 }
 
 static HwQuery *
-ask_members (HwCluster *self)
+ask_members (HwCluster *self, HwMember **asker)
 {
   for (guint n = self->members.length; n > 0; n--)
     {
@@ -130,18 +130,19 @@ ask_members (HwCluster *self)
 
       g_queue_push_tail_link (&self->members, g_queue_pop_head_link (&self->members));
       query =
-        member == self->asked[0].member ? hw_member_ask_ahead (member) : hw_member_ask (member);
+        member == self->pending[0].member ? hw_member_ask_ahead (member) : hw_member_ask (member);
       if (query == NULL)
         continue;
-      self->asked[self->n_asked].member = g_rc_box_acquire (member);
+      *asker = g_rc_box_acquire (member);
       return query;
     }
   return NULL;
 }
 
-/* Reads and members take turns, so that far replays hold up no publisher. */
+/* Reads and members take turns, so that far replays hold up no publisher.
+ * @asker: (out) (transfer full): set if the query is a member's. */
 static HwQuery *
-choose_query (HwCluster *self)
+choose_query (HwCluster *self, HwMember **asker)
 {
   HwQuery *query = NULL;
 
@@ -153,7 +154,7 @@ choose_query (HwCluster *self)
   if (!self->has_read)
     query = ask_read (self);
   if (query == NULL)
-    query = ask_members (self);
+    query = ask_members (self, asker);
   return query != NULL ? query : ask_read (self);
 }
 
@@ -162,9 +163,9 @@ choose_query (HwCluster *self)
 static gboolean
 may_send (HwCluster *self)
 {
-  if (self->n_asked == 0)
+  if (self->n_pending == 0)
     return hw_link_is_connected (self->link);
-  return self->n_asked == 1 && self->asked[0].kind == HW_QUERY_EXTEND &&
+  return self->n_pending == 1 && self->pending[0].kind == HW_QUERY_EXTEND &&
          hw_turns_is_crowd_back (&self->machine.turns);
 }
 
@@ -173,15 +174,16 @@ send_next (gpointer user_data)
 {
   HwCluster *self = user_data;
   g_autoptr (HwQuery) query = NULL;
+  HwMember *asker = NULL;
   gint64 start_us = hw_turns_get_start_us (&self->machine.turns);
 
   if (start_us > g_get_monotonic_time ())
     hw_polled_set_due (&self->machine.work, start_us);
-  else if (may_send (self) && (query = choose_query (self)) != NULL)
+  else if (may_send (self) && (query = choose_query (self, &asker)) != NULL)
     {
-      if (self->n_asked == 0)
+      if (self->n_pending == 0)
         self->begun_us = g_get_monotonic_time ();
-      self->asked[self->n_asked++].kind = query->kind;
+      self->pending[self->n_pending++] = (Pending){ query->kind, asker };
       self->has_read = query->kind == HW_QUERY_READ;
       hw_link_send (self->link, query);
     }
@@ -190,8 +192,8 @@ send_next (gpointer user_data)
 static void
 forget_queries (HwCluster *self)
 {
-  while (self->n_asked > 0)
-    g_clear_pointer (&self->asked[--self->n_asked].member, hw_member_unref);
+  while (self->n_pending > 0)
+    g_clear_pointer (&self->pending[--self->n_pending].member, hw_member_unref);
   self->has_read = FALSE;
 }
 
@@ -242,12 +244,12 @@ static void
 on_answered (gpointer data, const PGresult *result, const GError *refusal)
 {
   HwCluster *self = data;
-  g_autoptr (HwMember) asker = self->asked[0].member;
-  HwQueryKind kind = self->asked[0].kind;
+  g_autoptr (HwMember) asker = self->pending[0].member;
+  HwQueryKind kind = self->pending[0].kind;
   gint64 now_us = g_get_monotonic_time ();
 
-  self->asked[0] = self->asked[1];
-  self->asked[--self->n_asked].member = NULL;
+  self->pending[0] = self->pending[1];
+  self->pending[--self->n_pending].member = NULL;
   if (self->trouble != NULL && asker != NULL)
     set_trouble (self, NULL);
   if (kind == HW_QUERY_APPEND || kind == HW_QUERY_EXTEND)

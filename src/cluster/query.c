@@ -35,11 +35,11 @@ static const struct
   const char *name;
   const char *sql;
 } calls[HW_N_QUERIES] = {
-  [HW_QUERY_ENTER] = CALL ("enter", "$1, $2, $3, $4, $5, $6, $7, $8, $9"),
+  [HW_QUERY_ENTER] = CALL ("enter", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11"),
   [HW_QUERY_FOLLOW] = CALL ("follow", "$1, $2, $3, $4"),
   [HW_QUERY_APPEND] = CALL ("append", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13"),
   [HW_QUERY_EXTEND] = { "extend", extend },
-  [HW_QUERY_CHANGE] = CALL ("change", "$1, $2, $3, $4, $5"),
+  [HW_QUERY_CHANGE] = CALL ("change", "$1, $2, $3, $4, $5, $6, $7"),
   [HW_QUERY_READ] = CALL ("read", "headway.find ($1, $2), $3, $4, $5"),
   [HW_QUERY_LOOK] = CALL ("look", ""),
 };

@@ -54,6 +54,7 @@ CREATE INDEX ON headway.key (expires);
 CREATE TABLE headway.value (bus bigint, name text, text text, PRIMARY KEY (bus, name));
 
 -- The last append of each headwayd, so that it can send one again whose answer got lost.
+-- The rows of bus 0 belong to refuse_late().
 CREATE TABLE headway.sender (
   bus bigint, name text, sequence bigint, first bigint, touched timestamptz,
   PRIMARY KEY (bus, name)
@@ -64,8 +65,9 @@ CREATE TABLE headway.sender (
 --   bus        last id            first id     STATE EPOCH START BYTES FIRST_TIME OPTIONS
 --   commit     last id            checksum
 --   accepted   first id
+--   extended   last id            sequence of the append
 --   repeated   id it got before   place of the batch in the append
---   reused                        place of the batch in the append
+--   reused     the same           place of the batch in the append
 --   record                                     name; `envelopes` has the text
 CREATE TYPE headway.answer AS (
   kind text, id bigint, number bigint, text text, envelopes bytea, facts bytea
@@ -177,9 +179,21 @@ BEGIN
   END LOOP;
 END $$;
 
+-- A session that headwayd has given up may still run its last query, and so undo a later step of a
+-- move. `step` counts the calls of enter() and change() of one sender.
+CREATE FUNCTION headway.refuse_late(sender_name text, step bigint) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  INSERT INTO headway.sender AS s VALUES (0, sender_name, step, NULL, now())
+  ON CONFLICT (bus, name) DO UPDATE SET sequence = step, touched = now() WHERE s.sequence < step;
+  IF NOT FOUND THEN
+    RAISE 'headwayd has given up this session';
+  END IF;
+END $$;
+
 -- A machine begins to use a bus. `purpose` is `create`, `import`, or `return` after a break. The
 -- machine has used the ids up to `seen`; `seen_checksum` is that of its last row, or 0.
-CREATE FUNCTION headway.enter(bus_name text, epoch text, purpose text, node text, wanted text,
+CREATE FUNCTION headway.enter(bus_name text, epoch text, sender_name text, step bigint, node text,
+                              wanted text, purpose text,
                               start_id bigint, seen bigint, seen_checksum bigint, with_values boolean)
 RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 DECLARE
@@ -187,6 +201,7 @@ DECLARE
   b headway.bus;
   is_lost boolean;
 BEGIN
+  PERFORM headway.refuse_late(sender_name, step);
   PERFORM pg_advisory_xact_lock(hashtext('headway'), hashtext(bus_name));
   own := headway.find(bus_name, epoch);
   UPDATE headway.bus SET state = 'closed'
@@ -280,7 +295,8 @@ BEGIN
     PERFORM headway.put_sender(log, b.extender, b.extender_sequence, b.extender_first);
     b.extender := NULL;
   END IF;
-  -- A later append of this sender was sent ahead, and stands directly behind this one.
+  -- `sent` is the sequence of this append. A higher one was sent before this one had its answer, and
+  -- `extend` has put it directly behind.
   SELECT first - CASE WHEN sequence > sent THEN n ELSE 0 END INTO accepted FROM headway.sender
   WHERE bus = log AND name = sender_name AND sequence >= sent;
   may_write := accepted IS NULL AND b.state = old_state;
@@ -324,12 +340,14 @@ BEGIN
 END $$;
 
 -- Gives a bus other options or another state. A machine that takes the bus out gets its keys.
-CREATE FUNCTION headway.change(bus_name text, epoch text, node text, wanted text, new_state text)
+CREATE FUNCTION headway.change(bus_name text, epoch text, sender_name text, step bigint, node text,
+                               wanted text, new_state text)
 RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 DECLARE
   log bigint := headway.find(bus_name, epoch);
   b headway.bus;
 BEGIN
+  PERFORM headway.refuse_late(sender_name, step);
   SELECT * INTO b FROM headway.bus WHERE number = log FOR UPDATE;
   IF (CASE new_state WHEN 'closed' THEN b.state <> 'open' AND b.holder = node
                      ELSE b.state = 'open' END) IS NOT TRUE THEN

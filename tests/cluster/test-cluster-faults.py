@@ -29,6 +29,7 @@ from cluster_harness import BUS, NAME, Client, ClusterCase, Machine, Stream, dia
 IS_LONG = "HEADWAY_LONG" in os.environ
 EVENT = re.compile(rb'^data: (\{"id":(\d+),.*"data":"([^"]*)".*)$', re.MULTILINE)
 OURS = "FROM pg_stat_activity WHERE application_name = 'headwayd'"
+NEWEST_SESSION = f"SELECT pid {OURS} ORDER BY backend_start DESC LIMIT 1"
 # With so many waiting publishers, headwayd sends an append ahead (decision 118).
 CROWD = 70
 
@@ -157,11 +158,12 @@ class AheadTest(ClusterCase):
     def setUp(self) -> None:
         super().setUp()
         self.a = self.machine("a").join()
-        self.session = int(self.sql(f"SELECT pid {OURS} ORDER BY backend_start DESC LIMIT 1"))
+        self.session = int(self.sql(NEWEST_SESSION))
         self.addCleanup(self.servers.first.signal_all, signal.SIGCONT)
         self.b = self.machine("b").join()
         self.client = Client(self.a.message_bus.address)
         self.a.post({})
+        # A first crowd makes headwayd expect the next one.
         os.kill(self.session, signal.SIGSTOP)
         answers = self.publish(1, is_sent=True) + self.publish(CROWD)
         os.kill(self.session, signal.SIGCONT)
@@ -184,6 +186,7 @@ class AheadTest(ClusterCase):
         for answer in answers:
             self.client.connection.call(NAME, path_of_bus("jobs"), BUS, "Publish", GLib.Variant("(ssa{sv})", ("t", "1", {})), None, 0, -1, None,
                                         lambda _, result, into: into.append(result), answer)
+        # headwayd takes the calls of a client in order, so it has all publishes when it answers this one.
         self.client.metrics()
         wait_until(lambda: not is_sent or self.count_unread() > unread, "the query")
         return answers
@@ -288,6 +291,18 @@ class AwayTest(ClusterCase):
             self.assertTrue(refused - began < 16 and time.monotonic() - refused < 1)
         a.post({})
         self.assertEqual(tell(frames, 2), [2, 3])
+
+    if IS_LONG:
+        def test_a_session_that_wakes_up_late_moves_no_bus(self) -> None:
+            a = self.machine("a").join()
+            session = int(self.sql(NEWEST_SESSION))
+            os.kill(session, signal.SIGSTOP)
+            self.addCleanup(self.servers.first.signal_all, signal.SIGCONT)
+            a.call("PATCH", "", {"storage": "durable"}, 503)
+            wait_until(lambda: a.call("GET")["storeState"] == "ok", "a new session", 60)
+            os.kill(session, signal.SIGCONT)
+            wait_until(lambda: not self.sql(f"SELECT pid {OURS} AND pid = {session}"), "the end of the old session")
+            self.assertEqual(a.post({})["lastId"], 1)
 
     def test_one_principal_may_leave_16_mib_waiting(self) -> None:
         a = self.machine("a").join()
