@@ -243,12 +243,15 @@ hw_pump_wake (HwPump *self)
   g_main_context_wakeup (self->context);
 }
 
-void
+gboolean
 hw_pump_poll (HwPump *self)
 {
+  gboolean has_dispatched;
+
   hw_pump_enter (self);
-  g_main_context_iteration (self->context, FALSE);
+  has_dispatched = g_main_context_iteration (self->context, FALSE);
   hw_pump_leave (self);
+  return has_dispatched;
 }
 
 void

@@ -38,8 +38,8 @@ void hw_pump_attach (HwPump *self, int priority);
 void hw_pump_detach (HwPump *self);
 /* Causes one more iteration. */
 void hw_pump_wake (HwPump *self);
-/* Iterates once, without waiting. */
-void hw_pump_poll (HwPump *self);
+/* Iterates once, without waiting. FALSE: no source was ready. */
+gboolean hw_pump_poll (HwPump *self);
 /* Iterates once. Waits for work, for @cancellable (nullable), or until @deadline_us (-1: none). */
 void hw_pump_wait (HwPump *self, GCancellable *cancellable, gint64 deadline_us);
 

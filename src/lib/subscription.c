@@ -16,6 +16,10 @@
 #define DELAY_MAX_MS 3000
 /* The longest time of emitting in one turn of the main loop. */
 #define SLICE_US 200
+/* A main loop that has kept events waiting for a whole frame gives few turns, so these are longer.
+ */
+#define FRAME_US      16000
+#define LONG_SLICE_US 2000
 
 typedef enum
 {
@@ -49,7 +53,8 @@ struct _HeadwaySubscription
   gboolean awaited;
   char *position; /* owned, nullable */
 
-  int priority; /* in the application's main loop */
+  int priority;      /* in the application's main loop */
+  gint64 yielded_us; /* when the last turn ran out of time; 0: it did not */
   Way way;
   HwPump *pump;           /* owned; NULL before the first reading and after the end */
   GTask *task;            /* owned, nullable: of next_async() */
@@ -764,23 +769,35 @@ peek (HeadwaySubscription *self, gboolean may_read)
 
 /* --- Reading -------------------------------------------------------------------------------- */
 
+/* Emits an event, or lets the feed read on. FALSE: neither is possible now. */
+static gboolean
+emit_next (HeadwaySubscription *self)
+{
+  g_autoptr (HeadwayEvent) event = NULL;
+
+  if (!peek (self, TRUE))
+    return may_tell (self) && hw_pump_poll (self->pump);
+  event = take (self);
+  /* The position has passed the event, so it comes even if a `notify` has closed self. */
+  g_signal_emit (self, signals[SIGNAL_EVENT], 0, event);
+  return may_tell (self);
+}
+
 static void
 emit_events (HeadwaySubscription *self)
 {
-  gint64 end_us = g_get_monotonic_time () + SLICE_US;
+  gint64 now_us = g_get_monotonic_time ();
+  gboolean has_waited = self->yielded_us > 0 && now_us - self->yielded_us >= FRAME_US;
+  gint64 end_us = now_us + (has_waited ? LONG_SLICE_US : SLICE_US);
 
-  while (peek (self, TRUE))
-    {
-      g_autoptr (HeadwayEvent) event = take (self);
-
-      /* The position has passed the event, so it comes even if a `notify` has closed self. */
-      g_signal_emit (self, signals[SIGNAL_EVENT], 0, event);
-      if (may_tell (self) && g_get_monotonic_time () >= end_us)
-        {
-          hw_pump_wake (self->pump);
-          return;
-        }
-    }
+  self->yielded_us = 0;
+  while (emit_next (self))
+    if (g_get_monotonic_time () >= end_us)
+      {
+        self->yielded_us = g_get_monotonic_time ();
+        hw_pump_wake (self->pump);
+        return;
+      }
 }
 
 static void
