@@ -231,6 +231,23 @@ class Bindings(Case):
         print(file=program.process.stdin, flush=True)
         self.assertEqual(self.output(program), ["watching", "True"])
 
+    def test_a_list_tells_a_loss_and_fetches_the_values_that_it_missed(self):
+        self.run_headway("create", "news", "--ring-size=10")
+        self.run_headway("pub", "news", "door", "1", "--retain")
+        program = self.python(
+            "from gi.repository import GLib",
+            "topics, losses, loop = Headway.TopicList(bus='news'), [], GLib.MainContext.default()",
+            "topics.props.subscription.connect('lost', lambda _, number: losses.append(number))",
+            "while not topics.props.ready: loop.iteration(True)",
+            "print('ready'); input()",
+            "while topics.lookup('door').props.event.props.data != '2': loop.iteration(True)",
+            "print(len(losses))")
+        program.wait_lines(1)
+        flood = topic_lines(range(10000))
+        self.run_headway("pub", "news", "--ndjson", stdin=flood + '{"topic":"door","data":2,"retain":true}\n' + flood)
+        print(file=program.process.stdin, flush=True)
+        self.assertEqual(self.output(program), ["ready", "1"])
+
     def test_the_selected_row_stays_selected_and_follows_its_topic(self):
         screen = self.show_topics()
         self.run_headway("pub", "news", "--ndjson", stdin=topic_lines(range(1000, 11000)))
