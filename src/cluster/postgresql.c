@@ -222,8 +222,11 @@ static void
 take_read (HwCluster *self, const PGresult *result)
 {
   HwRead *read = self->reads.current;
+  HwAnswer bus = { result, "bus" };
   guint64 last_id = 0;
 
+  if (hw_answer_next (&bus) && read->log->options.storage == HW_STORAGE_CLUSTER)
+    hw_log_set_first (read->log, bus.number);
   for (HwAnswer at = { result, "commit" }; hw_answer_next (&at);)
     {
       const HwRow *row = hw_answer_take_row (&at, read->rows);

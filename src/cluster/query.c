@@ -25,6 +25,11 @@ static const char extend[] =
   " INSERT INTO headway.commit SELECT number, last, $7, $8, total - $6, $9, $10, $11 FROM b"
   " RETURNING 'extended', last, $5, pg_notify ('headway', $1 || ' ' || last)";
 
+/* The row of the bus tells whether missing events have fallen to retention. */
+static const char read_rows[] =
+  "SELECT * FROM headway.read (headway.find ($1, $2), $3, $4, $5) UNION ALL"
+  " SELECT a.* FROM headway.bus b, headway.describe (b) a WHERE b.number = headway.find ($1, $2)";
+
 #define CALL(function, arguments)                                                                  \
   {                                                                                                \
     function, "SELECT * FROM headway." function " (" arguments ")"                                 \
@@ -40,7 +45,7 @@ static const struct
   [HW_QUERY_APPEND] = CALL ("append", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13"),
   [HW_QUERY_EXTEND] = { "extend", extend },
   [HW_QUERY_CHANGE] = CALL ("change", "$1, $2, $3, $4, $5, $6, $7"),
-  [HW_QUERY_READ] = CALL ("read", "headway.find ($1, $2), $3, $4, $5"),
+  [HW_QUERY_READ] = { "read", read_rows },
   [HW_QUERY_LOOK] = CALL ("look", ""),
 };
 

@@ -117,6 +117,13 @@ class SharingTest(ClusterCase):
         self.sql("UPDATE headway.commit SET envelopes = set_bit(envelopes, 0, 0) WHERE last = 2")
         self.assertEqual(a.replay(), [1, "damaged", 3, 4])
 
+    def test_rows_that_another_machine_has_just_removed_are_no_damage(self) -> None:
+        a = self.machine("a").join(ringSize=1)
+        for _ in range(4):
+            a.post({})
+        self.sql("DELETE FROM headway.commit WHERE last < 3; UPDATE headway.bus SET first = 3")
+        self.assertEqual(a.replay("?after=1"), ["retention", 3, 4])
+
     def test_a_lost_log_begins_a_new_epoch(self) -> None:
         a, b = self.pair()
         a.post({})
