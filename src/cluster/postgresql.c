@@ -588,7 +588,10 @@ hw_cluster_start (HwCluster *self, HwEngine *engine)
 void
 hw_cluster_close (HwCluster *self)
 {
-  g_autoptr (GError) error = hw_error_new_stopping ();
+  /* Unlike the usual error of a stop, this one leaves open whether the database has the events. */
+  g_autoptr (GError) error =
+               hw_error_new_unstored (HW_STORE_AWAY,
+                                      "headwayd stops before the database has answered");
 
   disconnect (self);
   for (GList *at = self->members.head; at != NULL; at = at->next)

@@ -3,6 +3,7 @@
  * headwayd leaves, its successor gets the lines without an answer (decision 173). */
 #include "config.h"
 
+#include "base/json-slice.h"
 #include "base/line-buffer.h"
 #include "lib/dbus.h"
 #include "lib/error.h"
@@ -171,6 +172,7 @@ take_answer (Outlet *self, const char *answer, gsize length)
 {
   guint64 id = read_id (answer, length);
   g_autofree char *json = NULL;
+  g_autofree char *reason = NULL;
 
   /* A further answer shows that nothing has stopped: headwayd refused that line alone. */
   if (self->held != NULL)
@@ -183,6 +185,10 @@ take_answer (Outlet *self, const char *answer, gsize length)
       return;
     }
   json = g_strndup (answer, length);
+  reason = hw_json_text_dup_string (json, "reason");
+  /* The database of a cluster may have the lines all the same. */
+  if (g_strcmp0 (reason, "cluster_away") == 0)
+    hw_outlet_doubt_sent (&self->outlet);
   self->held = hw_failure_from_json (400, json);
   settle_held (self);
 }
@@ -255,19 +261,21 @@ on_bus_made (GObject *source, GAsyncResult *result, gpointer user_data)
     retry (self, error);
 }
 
-/* No more lines can have been published than the bus has new ids. */
+/* No more lines can have been published than the bus has new ids. That is not so in a cluster,
+ * whose database may still commit them. */
 static void
-on_last_id (GObject *source, GAsyncResult *result, gpointer user_data)
+on_described (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   Outlet *self = user_data;
-  g_autoptr (GVariant) reply = hw_remote_finish (&self->remote, result, "v", NULL);
-  g_autoptr (GVariant) id = NULL;
+  g_autoptr (GVariant) reply = hw_remote_finish (&self->remote, result, "a{sv}", NULL);
+  g_autoptr (GVariant) bus = reply != NULL ? g_variant_get_child_value (reply, 0) : NULL;
+  const char *storage;
+  guint64 last_id;
 
-  if (reply != NULL)
-    g_variant_get (reply, "(v)", &id);
-  if (id != NULL && g_variant_is_of_type (id, G_VARIANT_TYPE_UINT64))
+  if (bus != NULL && g_variant_lookup (bus, "LastEventId", "t", &last_id) &&
+      g_variant_lookup (bus, "Storage", "&s", &storage) && !g_str_equal (storage, "cluster"))
     self->outlet.doubt_end = hw_line_window_get_number (self->outlet.window) +
-                             MIN (count_in_doubt (self), g_variant_get_uint64 (id) - self->last_id);
+                             MIN (count_in_doubt (self), last_id - self->last_id);
   call_open_publisher (self);
 }
 
@@ -288,8 +296,8 @@ open_socket (gpointer user_data)
     }
   self->remote.may_start = !self->was_open;
   if (self->was_open)
-    hw_remote_call (&self->remote, HW_DBUS_PROPERTIES_INTERFACE, "Get",
-                    g_variant_new ("(ss)", HW_DBUS_BUS_INTERFACE, "LastEventId"), on_last_id);
+    hw_remote_call (&self->remote, HW_DBUS_PROPERTIES_INTERFACE, "GetAll",
+                    g_variant_new ("(s)", HW_DBUS_BUS_INTERFACE), on_described);
   else
     hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",
                     g_variant_new ("(s)", self->outlet.bus), on_bus_made);

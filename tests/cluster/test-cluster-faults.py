@@ -326,6 +326,18 @@ class AwayTest(ClusterCase):
         b.post({})
         self.assertEqual(tell(frames, 2), [1, 2])
 
+    def test_pub_says_that_a_line_may_come_twice_if_headwayd_stops_during_its_commit(self) -> None:
+        a = self.machine("a").join()
+        self.servers.second.signal_all(signal.SIGSTOP)
+        self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
+        with ThreadPoolExecutor() as pool:
+            output = pool.submit(a.shell, "echo 1 | headway pub jobs t --lines 2>&1")
+            wait_until(lambda: self.sql(f"SELECT pid {OURS} AND wait_event = 'SyncRep'"), "the commit")
+            a.stop()
+            a.start()
+            self.servers.second.signal_all(signal.SIGCONT)
+            self.assertIn("may be published twice", output.result())
+
     def test_close_says_that_the_database_is_away(self) -> None:
         a = self.machine("a").join()
         self.addCleanup(self.servers.wait_for_both)
