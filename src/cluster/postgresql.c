@@ -158,8 +158,7 @@ choose_query (HwCluster *self, HwMember **asker)
   return query != NULL ? query : ask_read (self);
 }
 
-/* With many publishers, a second query waits in the database behind a short append (decision 118).
- */
+/* With many publishers, a second query may follow a short append at once (decision 118). */
 static gboolean
 may_send (HwCluster *self)
 {
@@ -589,9 +588,7 @@ void
 hw_cluster_close (HwCluster *self)
 {
   /* Unlike the usual error of a stop, this one leaves open whether the database has the events. */
-  g_autoptr (GError) error =
-               hw_error_new_unstored (HW_STORE_AWAY,
-                                      "headwayd stops before the database has answered");
+  g_autoptr (GError) error = hw_error_new_unstored (HW_STORE_AWAY, "headwayd is stopping");
 
   disconnect (self);
   for (GList *at = self->members.head; at != NULL; at = at->next)
