@@ -18,6 +18,8 @@ typedef struct
   guint n_polled;
   guint n_sockets;
   GQueue due;   /* HwPolled (borrowed), in turn */
+  GTree *timed; /* owned: HwPolled (borrowed), by `due_us` */
+  guint64 n_dispatches;
   int epoll_fd; /* owned; -1 without sockets */
   gpointer tag; /* of `epoll_fd`, nullable */
 } Poller;
@@ -43,28 +45,46 @@ dequeue (HwPolled *self)
     g_queue_unlink (&poller->due, &self->link);
 }
 
-static gboolean
-on_timer (gpointer data)
+static int
+compare_due (gconstpointer a, gconstpointer b)
 {
-  HwPolled *self = data;
+  const HwPolled *first = a, *second = b;
 
-  self->timer_id = 0;
-  enqueue (self);
-  return G_SOURCE_REMOVE;
+  if (first->due_us != second->due_us)
+    return first->due_us < second->due_us ? -1 : 1;
+  return (first > second) - (first < second);
 }
 
 void
 hw_polled_set_due (HwPolled *self, gint64 due_us)
 {
-  gint64 left_us = due_us > 0 ? due_us - g_get_monotonic_time () : 0;
-
-  g_clear_handle_id (&self->timer_id, g_source_remove);
-  if (due_us < 0 || left_us > 0)
-    dequeue (self);
-  else
+  if (self->due_us > 0)
+    g_tree_remove (poller->timed, self);
+  self->due_us = MAX (due_us, 0);
+  if (due_us > 0)
+    g_tree_insert (poller->timed, self, self);
+  if (due_us == 0)
     enqueue (self);
-  if (left_us > 0)
-    self->timer_id = g_timeout_add ((guint) ((left_us + 999) / 1000), on_timer, self);
+  else
+    dequeue (self);
+}
+
+/* Returns: the milliseconds until the next one is due, or -1. */
+static int
+enqueue_timed (Poller *self)
+{
+  GTreeNode *first;
+
+  while ((first = g_tree_node_first (self->timed)) != NULL)
+    {
+      HwPolled *polled = g_tree_node_key (first);
+      gint64 left_us = polled->due_us - g_source_get_time (&self->source);
+
+      if (left_us > 0)
+        return (int) MIN ((left_us + 999) / 1000, G_MAXINT);
+      hw_polled_set_due (polled, 0);
+    }
+  return -1;
 }
 
 static void
@@ -85,22 +105,24 @@ enqueue_ready (Poller *self)
 static gboolean
 prepare (GSource *source, int *timeout)
 {
-  *timeout = -1;
-  return ((Poller *) source)->due.length > 0;
+  Poller *self = (Poller *) source;
+
+  *timeout = enqueue_timed (self);
+  return self->due.length > 0;
 }
 
 static gboolean
 dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
 {
   Poller *self = (Poller *) source;
+  guint64 number = ++self->n_dispatches;
+  HwPolled *polled;
 
   if (self->tag != NULL && g_source_query_unix_fd (source, self->tag) != 0)
     enqueue_ready (self);
-  /* A HwPolled that asks for another turn meanwhile gets it in the next dispatch. */
-  for (guint n = self->due.length; n > 0 && self->due.length > 0; n--)
+  while ((polled = g_queue_peek_head (&self->due)) != NULL && polled->last_dispatch != number)
     {
-      HwPolled *polled = g_queue_peek_head (&self->due);
-
+      polled->last_dispatch = number;
       dequeue (polled);
       polled->take_turn (polled->data);
     }
@@ -169,6 +191,7 @@ poller_new (void)
   static GSourceFuncs funcs = { .prepare = prepare, .dispatch = dispatch };
   Poller *self = (Poller *) g_source_new (&funcs, sizeof (Poller));
 
+  self->timed = g_tree_new (compare_due);
   self->epoll_fd = -1;
   g_source_set_static_name (&self->source, "headway-poller");
   /* Without this, GLib takes the descriptor out of the loop for each dispatch. */
@@ -180,6 +203,7 @@ poller_new (void)
 static void
 poller_free (Poller *self)
 {
+  g_tree_unref (self->timed);
   g_source_destroy (&self->source);
   g_source_unref (&self->source);
 }

@@ -11,16 +11,20 @@ G_BEGIN_DECLS
  * Something that takes turns on the main loop: when it asks for one, at a given time, or when its
  * socket is ready. One source with one epoll descriptor serves all of them. GLib looks at each of
  * its sources in each iteration, so with a source for each client the idle ones would cost time.
+ *
+ * A dispatch gives each at most one turn. A turn that wakes another HwPolled usually has it run in
+ * the same dispatch, so the steps of a publish do not each cost an iteration of the main loop.
  */
 typedef struct
 {
   void (*take_turn) (gpointer data);
-  gpointer data; /* borrowed */
-  GList link;    /* among those that are due; its `data` is NULL elsewhere */
-  guint timer_id;
-  int fd;               /* borrowed; -1: none */
-  GIOCondition watched; /* of `fd` */
-  gboolean is_ready;    /* epoll has reported `fd` since the last read */
+  gpointer data;         /* borrowed */
+  GList link;            /* among those that are due; its `data` is NULL elsewhere */
+  gint64 due_us;         /* of a later turn; 0: none */
+  guint64 last_dispatch; /* that has given it a turn */
+  int fd;                /* borrowed; -1: none */
+  GIOCondition watched;  /* of `fd` */
+  gboolean is_ready;     /* epoll has reported `fd` since the last read */
 } HwPolled;
 
 void hw_polled_init (HwPolled *self, void (*take_turn) (gpointer data), gpointer data);

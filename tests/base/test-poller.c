@@ -11,7 +11,7 @@ typedef struct
   HwPolled polled;
   int fds[2];
   guint turns;
-  gboolean is_greedy;
+  HwPolled *wakes; /* borrowed, nullable: in each turn */
 } Fixture;
 
 static void
@@ -20,8 +20,8 @@ take_turn (gpointer data)
   Fixture *self = data;
 
   self->turns++;
-  if (self->is_greedy)
-    hw_polled_set_due (&self->polled, 0);
+  if (self->wakes != NULL)
+    hw_polled_set_due (self->wakes, 0);
 }
 
 static void
@@ -70,7 +70,7 @@ test_closed (Fixture *self, gconstpointer data)
 static void
 test_greedy (Fixture *self, gconstpointer data)
 {
-  self->is_greedy = TRUE;
+  self->wakes = &self->polled;
   g_assert_no_errno (write (self->fds[1], "x", 1));
   iterate (5);
   g_assert_cmpuint (self->turns, ==, 5);
@@ -86,6 +86,41 @@ test_due (Fixture *self, gconstpointer data)
   while (self->turns == 0)
     g_main_context_iteration (NULL, TRUE);
   g_assert_cmpint (g_get_monotonic_time (), >=, due_us);
+}
+
+static void
+test_woken (Fixture *self, gconstpointer data)
+{
+  Fixture other = { .wakes = &self->polled };
+
+  set_up (&other, NULL);
+  self->wakes = &other.polled;
+  hw_polled_set_due (&self->polled, 0);
+  iterate (3);
+  g_assert_cmpuint (self->turns, ==, 3);
+  g_assert_cmpuint (other.turns, ==, 3);
+  tear_down (&other, NULL);
+}
+
+static void
+test_times (void)
+{
+  gint64 now_us = g_get_monotonic_time ();
+  const gint64 times[] = { now_us + 100 * G_TIME_SPAN_DAY, now_us, now_us, now_us };
+  Fixture all[G_N_ELEMENTS (times)] = { 0 };
+
+  for (guint i = 0; i < G_N_ELEMENTS (all); i++)
+    {
+      set_up (&all[i], NULL);
+      hw_polled_set_due (&all[i].polled, times[i]);
+    }
+  hw_polled_set_due (&all[2].polled, -1);
+  iterate (3);
+  for (guint i = 0; i < G_N_ELEMENTS (all); i++)
+    {
+      g_assert_cmpuint (all[i].turns, ==, i == 1 || i == 3 ? 1 : 0);
+      tear_down (&all[i], NULL);
+    }
 }
 
 static void
@@ -116,6 +151,8 @@ main (int argc, char **argv)
   ADD ("/poller/a-closed-socket-that-is-not-watched-causes-one-turn", test_closed);
   ADD ("/poller/nobody-gets-two-turns-in-one-dispatch", test_greedy);
   ADD ("/poller/a-turn-comes-no-sooner-than-it-is-due", test_due);
+  ADD ("/poller/two-that-wake-each-other-share-each-dispatch", test_woken);
+  g_test_add_func ("/poller/each-keeps-its-own-time", test_times);
   g_test_add_func ("/poller/busy-sockets-starve-no-other", test_crowd);
   return g_test_run ();
 }
