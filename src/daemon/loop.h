@@ -10,7 +10,7 @@ G_BEGIN_DECLS
 /**
  * HwLoop:
  *
- * Runs an engine from the thread's default main context: its waiting publishes, and what its
+ * Runs an engine from the default main context: its waiting publishes, and what its
  * handlers wait for. hw_engine_tick() is left to the owner.
  */
 typedef struct _HwLoop HwLoop;

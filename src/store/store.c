@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/poller.h"
 #include "base/names.h"
 #include "store/disk.h"
 #include "store/durable.h"
@@ -61,7 +62,7 @@ struct _HwStateStore
   gint64 begun_us;
   GError *trouble; /* owned, nullable: why the last transaction has failed */
   guint retry_id;
-  guint gather_id;
+  HwPolled gathered; /* its turn ends the wait for further batches */
   guint tick_id;
 };
 
@@ -330,27 +331,21 @@ on_committed (const GError *error, gpointer user_data)
   begin_commit (self);
 }
 
-static gboolean
-on_gathered (gpointer user_data)
+static void
+on_gathered (gpointer self)
 {
-  HwStateStore *self = user_data;
-
-  self->gather_id = 0;
   begin_commit (self);
-  return G_SOURCE_REMOVE;
 }
 
 /* Returns: TRUE if the next transaction waits for further batches. */
 static gboolean
 gather (HwStateStore *self)
 {
-  gint64 left_us = hw_turns_get_start_us (&self->durable.turns) - g_get_monotonic_time ();
+  gint64 start_us = hw_turns_get_start_us (&self->durable.turns);
+  gboolean waits = start_us > g_get_monotonic_time ();
 
-  if (left_us <= 0)
-    g_clear_handle_id (&self->gather_id, g_source_remove);
-  else if (self->gather_id == 0)
-    self->gather_id = g_timeout_add ((guint) (left_us / 1000 + 1), on_gathered, self);
-  return left_us > 0;
+  hw_polled_set_due (&self->gathered, waits ? start_us : -1);
+  return waits;
 }
 
 /* Begins the next transaction, if there is something to write and none is under way. */
@@ -737,7 +732,7 @@ hw_state_store_finalize (GObject *object)
   g_clear_handle_id (&self->retry_id, g_source_remove);
   end_pause (self);
   g_clear_handle_id (&self->reread_id, g_source_remove);
-  g_clear_handle_id (&self->gather_id, g_source_remove);
+  hw_polled_clear (&self->gathered);
   g_clear_handle_id (&self->tick_id, g_source_remove);
   g_clear_weak_pointer (&self->engine);
   g_clear_pointer (&self->transaction, hw_transaction_free);
@@ -765,6 +760,7 @@ hw_state_store_init (HwStateStore *self)
 {
   self->changes = hw_records_new ();
   self->writing = hw_records_new ();
+  hw_polled_init (&self->gathered, on_gathered, self);
 }
 
 static void
