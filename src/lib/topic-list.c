@@ -58,6 +58,10 @@ enum
 
 static guint signals[N_SIGNALS];
 
+/* The two parts of `notify::event`, which is_watched() needs for each event. */
+static guint notify_signal;
+static GQuark event_detail;
+
 static void list_model_init (GListModelInterface *interface);
 
 G_DEFINE_FINAL_TYPE_WITH_CODE (HeadwayTopicList,
@@ -317,10 +321,8 @@ show_soon (HeadwayTopicList *self)
 static gboolean
 is_watched (HeadwayTopic *topic)
 {
-  guint notify = g_signal_lookup ("notify", G_TYPE_OBJECT);
-
-  return g_signal_has_handler_pending (topic, notify, g_quark_from_static_string ("event"), TRUE) ||
-         g_signal_has_handler_pending (topic, notify, 0, TRUE);
+  return g_signal_has_handler_pending (topic, notify_signal, event_detail, TRUE) ||
+         g_signal_has_handler_pending (topic, notify_signal, 0, TRUE);
 }
 
 /* A topic that nobody watches needs no notification, so it holds up no row on the screen. */
@@ -475,6 +477,8 @@ headway_topic_list_class_init (HeadwayTopicListClass *klass)
   object_class->constructed = headway_topic_list_constructed;
   object_class->finalize = headway_topic_list_finalize;
   install_properties (object_class);
+  notify_signal = g_signal_lookup ("notify", G_TYPE_OBJECT);
+  event_detail = g_quark_from_static_string ("event");
 
   /**
    * HeadwayTopicList::closed:
