@@ -191,6 +191,7 @@ def main():
     begin = time.monotonic()
     try:
         for number, row in enumerate(rows, 1):
+            row.repetitions = arguments.repetitions or row.repetitions
             results['rows'][row.name] = result = measure_row(row, scale, arguments.keep_dirty)
             print(f'[{number}/{len(rows)}, {time.monotonic() - begin:.0f} s] ' + report.row_text(row.name, result), flush=True)
     except KeyboardInterrupt:
