@@ -7,7 +7,7 @@ subdir('access')
 subdir('wire')
 subdir('store')
 cluster_dep = []
-if libpq_dep.found()
+if has_cluster
   subdir('cluster')
 endif
 subdir('dbus')

@@ -39,7 +39,7 @@ subdir('dbus')
 subdir('http')
 subdir('daemon')
 subdir('store')
-if libpq_dep.found()
+if has_cluster
   subdir('cluster')
 endif
 subdir('lib')

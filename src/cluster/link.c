@@ -145,14 +145,16 @@ take_result (HwLink *self)
 {
   g_autoptr (PGresult) result = PQgetResult (self->connection);
   g_autoptr (GError) refusal = read_refusal (result);
+  ExecStatusType status = PQresultStatus (result);
 
   if (PQstatus (self->connection) != CONNECTION_OK)
     set_fault (self, NULL);
   if (result == NULL || self->fault != NULL)
     return;
-  if (PQresultStatus (result) == PGRES_PIPELINE_SYNC)
+  if (status == PGRES_PIPELINE_SYNC)
     answer (self);
-  else if (self->result == NULL && (PQresultStatus (result) == PGRES_TUPLES_OK || refusal != NULL))
+  else if (self->result == NULL &&
+           (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK || refusal != NULL))
     self->result = g_steal_pointer (&result);
   else
     set_fault (self, PQresultErrorField (result, PG_DIAG_MESSAGE_PRIMARY));

@@ -3,6 +3,7 @@
 
 #include "cluster/member.h"
 
+#include "base/digits.h"
 #include "base/error.h"
 
 #include <stdio.h>
@@ -386,26 +387,27 @@ write_rows (HwAppend *append, GArray *rows, HwRecords *records)
 }
 
 static HwQuery *
-ask_extend (HwMember *self, HwAppend *append, HwRow *row)
+ask_extend (HwMember *self, HwAppend *append, const HwRow *row)
 {
-  HwQuery *query = hw_query_new (HW_QUERY_EXTEND, self->log);
-  gboolean is_ahead = append == &self->next;
-  guint64 after = self->last_id + (is_ahead ? self->sent.count : 0);
+  HwQuery *query = hw_query_new (HW_QUERY_EXTEND, NULL);
+  guint64 after = self->last_id + (append == &self->next ? self->sent.count : 0);
+  char digits[HW_DIGITS_MAX + 1] = "";
+  const char *last = hw_digits_write_before (digits + HW_DIGITS_MAX, after + row->count);
+  g_autofree char *notification = g_strconcat (self->log->name, " ", last, NULL);
 
   /* The lines have the id 0, and keep-bytes counts the further digits of their real ids too. */
-  append->bytes = row->lines->len;
-  for (guint64 id = after + row->count; id >= 10; id /= 10)
-    append->bytes += row->count;
-  hw_query_add_number (query, after);
+  append->bytes = row->lines->len + row->count * (strlen (last) - 1);
+  hw_query_add (query, self->log->name);
   hw_query_add (query, self->sender);
-  hw_query_add_number (query, append->sequence);
+  hw_query_add_number (query, append->sequence - 1);
+  hw_query_add_number (query, after);
+  hw_query_add (query, last);
   hw_query_add_number (query, append->bytes);
   hw_query_add_number (query, row->count);
   hw_query_add_number (query, (guint64) row->time_us);
   hw_query_add_number (query, append->checksum);
-  hw_query_take_bytes (query, &row->lines);
-  hw_query_take_bytes (query, &row->facts);
-  hw_query_add_number (query, is_ahead);
+  hw_query_add_row (query, row);
+  hw_query_add (query, notification);
   return query;
 }
 
@@ -755,18 +757,19 @@ take_result (HwMember *self, const PGresult *result, GError **error)
   return *error == NULL;
 }
 
-/* Without a row in @result the batches stay, and the next query is a whole append. */
+/* If the database has added no row, the batches stay, and the next query is a whole append. */
 static void
 take_extension (HwMember *self, const PGresult *result)
 {
-  HwAnswer row = { result, "extended" };
+  /* An append that was sent ahead has the next sequence, and gets the next answer. */
+  guint64 sequence = self->asked_sequence++;
 
   /* Batches that were refused meanwhile come back as another machine's events do. */
-  self->may_extend = hw_answer_next (&row) && row.number == self->sent.sequence;
+  self->may_extend = hw_answer_has_inserted (result) && sequence == self->sent.sequence;
   if (!self->may_extend)
     return;
   self->log->stored_bytes += self->sent.bytes;
-  self->sent.first_id = row.id - self->sent.count + 1;
+  self->sent.first_id = self->last_id + 1;
   publish_sent (self);
 }
 

@@ -5,6 +5,7 @@ configure_file(output: 'schema-text.h', configuration: {'SCHEMA_TEXT': '"' + sch
 install_data('schema.sql', install_dir: datadir / 'headway')
 
 cluster_lib = static_library('headway-cluster', files(
+    'compression.c',
     'connect.c',
     'link.c',
     'member.c',
@@ -14,6 +15,6 @@ cluster_lib = static_library('headway-cluster', files(
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,
-  dependencies: [store_dep, libpq_dep],
+  dependencies: [store_dep, libpq_dep, zstd_dep],
 )
 cluster_dep = declare_dependency(link_with: cluster_lib)

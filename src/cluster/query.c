@@ -4,6 +4,7 @@
 #include "cluster/query.h"
 
 #include "base/digits.h"
+#include "cluster/compression.h"
 #include "cluster/connect.h"
 
 #include <string.h>
@@ -11,19 +12,18 @@
 /* The database has a table for the records of each log, so their names lose this prefix. */
 #define PREFIX "log/0/"
 
-/* Adds one row to a log that still ends at the id $3 and stays within keep-bytes. Otherwise it
- * changes and answers nothing. $1: name, $2: epoch, $4: sender, $5: sequence, $6: bytes of the
- * envelopes, $7: count, $8: time, $9: checksum, $10: envelopes, $11: facts, $12: the log must
- * end with the previous append of this sender. */
+/* Adds one row directly behind the previous append of the same sender, or changes nothing. The
+ * server sets up each operator and each column of an answer anew for each call, so there are few.
+ * $1: bus, $2: sender, $3: sequence and $4: last id of its previous append,
+ * $5 to $11: columns of the new row, $12: text of the notification. */
 static const char extend[] =
-  "WITH b AS (UPDATE headway.bus SET last = last + $7::int, total = total + $6,"
-  "  extender = $4, extender_sequence = $5, extender_first = last + 1"
-  "  WHERE name = $1 AND epochs[1] = $2 AND last = $3 AND state = 'open' AND first <= last"
-  "  AND (NOT $12 OR extender = $4 AND extender_sequence = $5::bigint - 1)"
-  "  AND total - first_total + $6 <= headway.option (options, 'keep-bytes')"
-  "  AND current_setting ('synchronous_standby_names') <> '' RETURNING number, last, total)"
-  " INSERT INTO headway.commit SELECT number, last, $7, $8, total - $6, $9, $10, $11 FROM b"
-  " RETURNING 'extended', last, $5, pg_notify ('headway', $1 || ' ' || last)";
+  "WITH b AS (UPDATE headway.bus SET last = $5, total = total + $6, sender_after = last,"
+  "  sender_sequence = sender_sequence + 1::bigint"
+  "  WHERE name = $1 AND sender = $2 AND sender_sequence = $3 AND last = $4 AND state = 'open'"
+  "  AND total + $6 <= extend_max AND current_setting ('synchronous_standby_names') <> ''"
+  "  RETURNING number, total, pg_notify ('headway', $12))"
+  " INSERT INTO headway.commit (bus, total, last, bytes, count, time, checksum, envelopes, facts)"
+  " SELECT number, total, $5, $6, $7, $8, $9, $10, $11 FROM b";
 
 /* The row of the bus tells whether missing events have fallen to retention. */
 static const char read_rows[] =
@@ -161,13 +161,13 @@ hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records)
   for (guint i = 0; i < rows->len; i++)
     {
       const HwRow *row = &g_array_index (rows, HwRow, i);
+      gsize stored = hw_lines_compress (row->lines, lines);
 
       g_string_append_printf (layout,
                               "%s%" G_GUINT64_FORMAT ",%" G_GUINT64_FORMAT ",%" G_GINT64_FORMAT
-                              ",%u,%" G_GSIZE_FORMAT,
+                              ",%u,%" G_GSIZE_FORMAT ",%" G_GSIZE_FORMAT,
                               i > 0 ? "," : "", row->last_id, row->count, row->time_us,
-                              hw_query_compute_checksum (row), row->lines->len);
-      g_string_append_len (lines, row->lines->str, (gssize) row->lines->len);
+                              hw_query_compute_checksum (row), row->lines->len, stored);
       g_string_append_len (facts, row->facts->str, (gssize) row->facts->len);
     }
   add_string (self, g_string_append_c (layout, '}'), FALSE);
@@ -177,10 +177,13 @@ hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records)
 }
 
 void
-hw_query_take_bytes (HwQuery *self, GString **bytes)
+hw_query_add_row (HwQuery *self, const HwRow *row)
 {
-  add_string (self, *bytes, TRUE);
-  *bytes = g_string_new (NULL);
+  GString *lines = g_string_sized_new (row->lines->len);
+
+  hw_lines_compress (row->lines, lines);
+  add_string (self, lines, TRUE);
+  add_string (self, g_string_new_len (row->facts->str, (gssize) row->facts->len), TRUE);
 }
 
 gboolean
@@ -227,11 +230,19 @@ hw_answer_next (HwAnswer *self)
   return FALSE;
 }
 
+gboolean
+hw_answer_has_inserted (const PGresult *result)
+{
+  return g_str_equal (PQcmdTuples ((PGresult *) result), "1");
+}
+
 HwRow *
 hw_answer_take_row (const HwAnswer *self, GArray *rows)
 {
+  const char *stored = PQgetvalue (self->result, self->next - 1, COLUMN_ENVELOPES);
+  int length = PQgetlength (self->result, self->next - 1, COLUMN_ENVELOPES);
   HwRow row = { .last_id = self->id,
-                .lines = copy_bytes (self, COLUMN_ENVELOPES),
+                .lines = hw_lines_decompress (stored, (gsize) length),
                 .facts = copy_bytes (self, COLUMN_FACTS) };
 
   row.count = row.facts->len / sizeof (HwEventFacts);

@@ -46,8 +46,8 @@ void hw_query_add_number (HwQuery *self, guint64 number);
 void hw_query_add_options (HwQuery *self, const HwBusOptions *options);
 /* Adds the arguments `layout` to `records` of headway.append(). @records: of log number 0. */
 void hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records);
-/* Takes the bytes of @bytes, which is empty afterwards. */
-void hw_query_take_bytes (HwQuery *self, GString **bytes);
+/* Adds the columns `envelopes` and `facts` of @row. */
+void hw_query_add_row (HwQuery *self, const HwRow *row);
 gboolean hw_query_send (const HwQuery *self, PGconn *connection);
 
 /* Walks over the rows of one kind; see the type headway.answer. */
@@ -63,6 +63,8 @@ typedef struct
 
 /* Precondition: before the first call only `result` and `kind` are set. */
 gboolean hw_answer_next (HwAnswer *self);
+/* Whether HW_QUERY_EXTEND has added its row. */
+gboolean hw_answer_has_inserted (const PGresult *result);
 /* Appends the row of kind `commit` to @rows. Returns: (transfer none): NULL if it is damaged. */
 HwRow *hw_answer_take_row (const HwAnswer *self, GArray *rows);
 /* Gives the rows of kind `record` to @log. */

@@ -23,9 +23,9 @@ CREATE TABLE headway.bus (
   total bigint NOT NULL DEFAULT 0,       -- and up to `last`
   first_time bigint NOT NULL DEFAULT 0,
   holder text,
-  -- The statement `extend` leaves its row of headway.sender here, and the next append() moves it.
-  -- One place is enough, because another machine extends only behind an append() of its own.
-  extender text, extender_sequence bigint, extender_first bigint,
+  -- The last append. The next append() copies it to headway.sender, so `extend` need not.
+  sender text, sender_sequence bigint, sender_after bigint,
+  extend_max bigint,                     -- `extend` may raise `total` up to here; NULL forbids it
   touched timestamptz NOT NULL DEFAULT now()
 ) WITH (fillfactor = 20);
 CREATE INDEX ON headway.bus (name);
@@ -33,16 +33,14 @@ CREATE INDEX ON headway.bus (name);
 -- Events with consecutive ids up to `last`. Their envelopes have the id 0, because a machine writes
 -- them before the database gives out ids. Times are microseconds since 1970.
 CREATE TABLE headway.commit (
-  bus bigint, last bigint, count int, time bigint, first_total bigint, checksum bigint,
-  envelopes bytea, facts bytea,
+  bus bigint, last bigint, count int, time bigint, checksum bigint,
+  bytes bigint,    -- of these envelopes as readers get them
+  total bigint,    -- the same of all up to `last`
+  envelopes bytea, -- lines of JSON, plain or as a frame of Zstandard
+  facts bytea,
   PRIMARY KEY (bus, last)
 ) WITH (toast_tuple_target = 8160); -- a row that fits a page stays in one piece
 ALTER TABLE headway.commit ALTER envelopes SET STORAGE EXTERNAL, ALTER facts SET STORAGE EXTERNAL;
--- Envelopes repeat much of each other. A server without lz4 keeps them plain, because pglz is slow.
-DO $$ BEGIN
-  ALTER TABLE headway.commit ALTER envelopes SET COMPRESSION lz4, ALTER envelopes SET STORAGE EXTENDED;
-EXCEPTION WHEN feature_not_supported THEN NULL;
-END $$;
 
 -- The keys of publishes, named `KEY PRINCIPAL`.
 CREATE TABLE headway.key (
@@ -54,9 +52,9 @@ CREATE INDEX ON headway.key (expires);
 CREATE TABLE headway.value (bus bigint, name text, text text, PRIMARY KEY (bus, name));
 
 -- The last append of each headwayd, so that it can send one again whose answer got lost.
--- The rows of bus 0 belong to refuse_late().
+-- Its ids follow `after`. The rows of bus 0 belong to refuse_late().
 CREATE TABLE headway.sender (
-  bus bigint, name text, sequence bigint, first bigint, touched timestamptz,
+  bus bigint, name text, sequence bigint, after bigint, touched timestamptz,
   PRIMARY KEY (bus, name)
 ) WITH (fillfactor = 20);
 
@@ -65,7 +63,6 @@ CREATE TABLE headway.sender (
 --   bus        last id            first id     STATE EPOCH START BYTES FIRST_TIME OPTIONS
 --   commit     last id            checksum
 --   accepted   first id
---   extended   last id            sequence of the append
 --   repeated   id it got before   place of the batch in the append
 --   reused     the same           place of the batch in the append
 --   record                                     name; `envelopes` has the text
@@ -73,7 +70,7 @@ CREATE TYPE headway.answer AS (
   kind text, id bigint, number bigint, text text, envelopes bytea, facts bytea
 );
 
-CREATE FUNCTION headway.version() RETURNS int RETURN 3;
+CREATE FUNCTION headway.version() RETURNS int RETURN 4;
 
 CREATE FUNCTION headway.say(kind text, id bigint, number bigint, text text = NULL, data text = NULL)
 RETURNS headway.answer STABLE
@@ -101,7 +98,7 @@ BEGIN
   FOR c IN SELECT * FROM headway.commit
            WHERE bus = log AND last > after AND last < before ORDER BY last LIMIT 1024 LOOP
     RETURN NEXT ('commit', c.last, c.checksum, NULL, c.envelopes, c.facts)::headway.answer;
-    bytes := bytes - length(c.envelopes);
+    bytes := bytes - c.bytes;
     EXIT WHEN bytes <= 0;
   END LOOP;
 END $$;
@@ -130,9 +127,9 @@ BEGIN
     RETURN b;
   END IF;
   -- Removing a little more spares the next small commits this work.
-  SELECT last - count + 1 AS first, first_total, time INTO c FROM headway.commit
+  SELECT last - count + 1 AS first, total - bytes AS first_total, time INTO c FROM headway.commit
   WHERE bus = b.number AND last >= b.first AND time > expired
-    AND b.total - first_total <= keep - least(keep / 64, 524288)
+    AND b.total - total + bytes <= keep - least(keep / 64, 524288)
   ORDER BY last LIMIT 1;
   DELETE FROM headway.commit
   WHERE bus = b.number AND last >= b.first AND last < coalesce(c.first, b.last + 1);
@@ -143,8 +140,10 @@ BEGIN
 END $$;
 
 -- Each function that locks a bus ends here, even if nothing has changed. Its commit then waits for
--- the second server, which thereby has all that the answer tells.
-CREATE FUNCTION headway.save(b headway.bus) RETURNS headway.answer LANGUAGE plpgsql AS $$
+-- the second server, which thereby has all that the answer tells. Only an append allows `extend`, so
+-- that statement need not look at epoch and options.
+CREATE FUNCTION headway.save(b headway.bus, has_appended boolean = false)
+RETURNS headway.answer LANGUAGE plpgsql AS $$
 BEGIN
   IF current_setting('synchronous_standby_names') = '' THEN
     RAISE 'the database waits for no second server: set its synchronous_standby_names';
@@ -153,7 +152,10 @@ BEGIN
   UPDATE headway.bus
   SET state = b.state, epochs = b.epochs, options = b.options, start = b.start, first = b.first,
       last = b.last, first_total = b.first_total, total = b.total, first_time = b.first_time,
-      holder = b.holder, extender = b.extender, touched = now()
+      holder = b.holder, touched = now(),
+      sender = b.sender, sender_sequence = b.sender_sequence, sender_after = b.sender_after,
+      extend_max = CASE WHEN has_appended AND b.first <= b.last
+                        THEN b.first_total + headway.option(b.options, 'keep-bytes') END
   WHERE number = b.number;
   RETURN headway.describe(b);
 END $$;
@@ -267,16 +269,9 @@ BEGIN
   FROM jsonb_each_text(records) r WHERE r.key LIKE 'value/%' AND r.value IS NOT NULL;
 END $$;
 
-CREATE FUNCTION headway.put_sender(log bigint, sender_name text, sent bigint, accepted bigint)
-RETURNS void LANGUAGE plpgsql AS $$
-BEGIN
-  INSERT INTO headway.sender VALUES (log, sender_name, sent, accepted, now())
-  ON CONFLICT (bus, name) DO UPDATE SET sequence = sent, first = accepted, touched = now();
-END $$;
-
 -- Appends events, all or none. Their ids count from 1 up to `n`, and the database adds its last id;
--- in an import they are the real ones. `layout` cuts `lines` and `all_facts` into rows, with five
--- numbers for each: last id, count, time, checksum, bytes.
+-- in an import they are the real ones. `layout` cuts `lines` and `all_facts` into rows, with six
+-- numbers for each: last id, count, time, checksum, plain bytes, bytes in `lines`.
 CREATE FUNCTION headway.append(bus_name text, epoch text, after bigint, sender_name text,
                                sent bigint, n bigint, layout bigint[], lines bytea, all_facts bytea,
                                records jsonb, key_seconds int, old_state text, new_state text)
@@ -287,17 +282,19 @@ DECLARE
   base bigint;
   accepted bigint;
   may_write boolean;
+  bytes bigint;
   line_at int := 1;
   fact_at int := 1;
 BEGIN
   SELECT * INTO STRICT b FROM headway.bus WHERE number = log FOR UPDATE;
-  IF b.extender IS NOT NULL THEN
-    PERFORM headway.put_sender(log, b.extender, b.extender_sequence, b.extender_first);
-    b.extender := NULL;
+  IF b.sender IS NOT NULL THEN
+    INSERT INTO headway.sender VALUES (log, b.sender, b.sender_sequence, b.sender_after, now())
+    ON CONFLICT (bus, name) DO UPDATE
+    SET sequence = excluded.sequence, after = excluded.after, touched = now();
   END IF;
   -- `sent` is the sequence of this append. A higher one was sent before this one had its answer, and
   -- `extend` has put it directly behind.
-  SELECT first - CASE WHEN sequence > sent THEN n ELSE 0 END INTO accepted FROM headway.sender
+  SELECT s.after + 1 - CASE WHEN sequence > sent THEN n ELSE 0 END INTO accepted FROM headway.sender s
   WHERE bus = log AND name = sender_name AND sequence >= sent;
   may_write := accepted IS NULL AND b.state = old_state;
   IF may_write AND records <> '{}' THEN
@@ -311,22 +308,25 @@ BEGIN
 
   IF may_write THEN
     base := CASE b.state WHEN 'open' THEN b.last ELSE 0 END;
-    FOR i IN 1 .. cardinality(layout) BY 5 LOOP
+    FOR i IN 1 .. cardinality(layout) BY 6 LOOP
+      bytes := layout[i + 4] + layout[i + 1] * (length((base + n)::text) - 1);
+      b.total := b.total + bytes;
       INSERT INTO headway.commit
-      VALUES (log, base + layout[i], layout[i + 1], layout[i + 2], b.total, layout[i + 3],
-              substr(lines, line_at, layout[i + 4]::int),
+      VALUES (log, base + layout[i], layout[i + 1], layout[i + 2], layout[i + 3], bytes, b.total,
+              substr(lines, line_at, layout[i + 5]::int),
               substr(all_facts, fact_at, 16 * layout[i + 1]::int));
-      line_at := line_at + layout[i + 4];
+      line_at := line_at + layout[i + 5];
       fact_at := fact_at + 16 * layout[i + 1];
-      b.total := b.total + layout[i + 4] + layout[i + 1] * (length((base + n)::text) - 1);
     END LOOP;
     IF records <> '{}' THEN
       PERFORM headway.put_records(log, base, records, key_seconds);
     END IF;
     accepted := b.last + 1;
+    b.sender := sender_name;
+    b.sender_sequence := sent;
+    b.sender_after := b.last;
     b.last := base + n;
     b.state := new_state;
-    PERFORM headway.put_sender(log, sender_name, sent, accepted);
     PERFORM pg_notify('headway', bus_name || ' ' || b.last);
   END IF;
 
@@ -336,7 +336,7 @@ BEGIN
   IF after + 1 < coalesce(accepted, b.last + 1) THEN
     RETURN QUERY SELECT * FROM headway.read(log, after, coalesce(accepted, b.last + 1), 1048576);
   END IF;
-  RETURN NEXT headway.save(b);
+  RETURN NEXT headway.save(b, may_write);
 END $$;
 
 -- Gives a bus other options or another state. A machine that takes the bus out gets its keys.

@@ -9,7 +9,7 @@
 
 /* wait-load SECONDS REQUEST ANSWER FD…: each inherited socket is a publisher, which sends REQUEST
  * and waits for a line that begins with ANSWER, again and again. Prints one line of JSON.
- * Each time, random letters stand for the `xxx…` in REQUEST, so that no server can compress them.
+ * Each time, random letters stand for the `xxx…` in REQUEST, so that no two events are alike.
  */
 
 #define WARM_US (300 * 1000)

@@ -259,7 +259,7 @@ class AwayTest(ClusterCase):
         self.addCleanup(a.daemon.process.send_signal, signal.SIGCONT)
         with ThreadPoolExecutor() as pool:
             answer = pool.submit(a.post, {})
-            waiting = f"{OURS} AND wait_event = 'SyncRep' AND query LIKE '%extender%'"
+            waiting = f"{OURS} AND wait_event = 'SyncRep' AND query LIKE '%extend_max%'"
             wait_until(lambda: self.sql(f"SELECT pid {waiting}"), "the commit")
             a.daemon.process.send_signal(signal.SIGSTOP)
             self.sql(f"SELECT pg_terminate_backend(pid, 10000) {waiting}")

@@ -73,14 +73,23 @@ class SharingTest(ClusterCase):
         self.assertEqual([machine.values() for machine in (a, b, c)], [{"track": (2, "Blue")}] * 3)
         gap, *ids = c.replay("?after=1")
         self.assertEqual((gap, ids), ("retention", list(range(ids[0], 303))))
-        self.assertTrue(0.8 * MIB < int(self.sql("SELECT sum(length(envelopes)) FROM headway.commit")) <= MIB)
+        self.assertTrue(0.8 * MIB < int(self.sql("SELECT sum(bytes) FROM headway.commit")) <= MIB)
 
     def test_single_events_of_one_machine_stay_within_keep_bytes(self) -> None:
         a = self.machine("a").join(keepBytes=MIB)
         for _ in range(250):
             a.post({"data": "x" * 5000})
             self.assertLessEqual(a.call("GET")["storeBytes"], MIB)
-        self.assertEqual(str(a.call("GET")["storeBytes"]), self.sql("SELECT sum(length(envelopes) + length(last::text) - 1) FROM headway.commit"))
+        first = int(self.sql("SELECT min(last) FROM headway.commit"))
+        self.assertEqual(a.call("GET")["storeBytes"], len(a.shell(f"headway sub jobs --after={first - 1} --count={251 - first} --json")))
+
+    def test_single_events_stay_within_keep_bytes_that_the_machine_has_not_heard_of(self) -> None:
+        a = self.machine("a").join(keepBytes=4 * MIB)
+        a.post(*[LARGE] * 100)
+        self.sql(f"UPDATE headway.bus SET options = replace(options, 'keep-bytes={4 * MIB}', 'keep-bytes={MIB}');"
+                 "SELECT headway.save(b) FROM headway.bus b")
+        a.post({"data": "x" * 60_000})
+        self.assertLessEqual(int(self.sql("SELECT sum(bytes) FROM headway.commit")), MIB)
 
     def test_single_events_of_one_machine_remove_those_that_have_expired(self) -> None:
         a = self.machine("a").join(keepSeconds=1)
@@ -110,6 +119,12 @@ class SharingTest(ClusterCase):
         self.sql("UPDATE headway.bus SET state = 'closed', first = 6, last = 5")
         self.assertIn("is closed", str(a.ask("POST", "/events", {"topic": "t", "data": 1})))
 
+    def test_a_bus_that_an_administrator_has_closed_takes_no_short_append(self) -> None:
+        a = self.machine("a").join()
+        a.post({})
+        self.sql("UPDATE headway.bus SET state = 'closed'")
+        self.assertIn("is closed", str(a.ask("POST", "/events", {"topic": "t", "data": 1})))
+
     def test_a_damaged_row_becomes_a_gap(self) -> None:
         a = self.machine("a").join(ringSize=1)
         for _ in range(4):
@@ -136,6 +151,30 @@ class SharingTest(ClusterCase):
         frames = self.stream(b.daemon, "jobs", f"Last-Event-ID: 1@{epoch}", root="bus").follow()
         self.assertEqual(tell(frames, 3), ["restart", first, first + 1])
         self.assertEqual(tell(live), ["stop"])
+
+
+class CompressionTest(ClusterCase):
+    def test_rows_of_2_kib_to_1_mib_are_compressed_and_all_arrive_unchanged(self) -> None:
+        a, b = self.pair()
+        for size in (1800, 2048, 1_000_000, MIB - 20):
+            a.post({"data": "x" * size})
+        self.assertEqual(self.sql("SELECT array_agg(length(envelopes) < bytes / 2 ORDER BY last) FROM headway.commit"), "{f,t,t,f}")
+        self.assertEqual(*(machine.shell("headway sub jobs --after=0 --count=4 --json | cksum") for machine in (a, b)))
+
+    def test_a_read_is_bounded_by_the_plain_bytes(self) -> None:
+        a = self.machine("a").join()
+        for _ in range(5):
+            a.post(LARGE)
+        self.assertEqual(self.sql("SELECT count(*) FROM headway.read(1, 0, 6, 25000)"), "3")
+
+    def test_a_damaged_frame_becomes_a_gap(self) -> None:
+        a = self.machine("a").join(ringSize=1)
+        claims_a_terabyte = r"'\x28b52ffde00000000000010000'::bytea || substr(envelopes, 8)"
+        a.post(LARGE)
+        for damage in ("substr(envelopes, 1, 40)", "set_bit(envelopes, 300, 1 - get_bit(envelopes, 300))", claims_a_terabyte):
+            self.sql(f"UPDATE headway.commit SET envelopes = {damage} WHERE last = {a.post(LARGE)['lastId']}")
+            a.post(LARGE)
+        self.assertEqual(a.replay(), [1, "damaged", 3, "damaged", 5, "damaged", 7])
 
 
 class MovingTest(ClusterCase):

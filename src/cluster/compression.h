@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <glib.h>
+
+G_BEGIN_DECLS
+
+/* The envelopes of a row travel and rest as one frame of Zstandard, unless they are very short or
+ * very long (decision 118). Only the main loop may call these functions. */
+
+/* Appends @lines to @stored, as the database keeps them. Returns: the number of bytes appended. */
+gsize hw_lines_compress (const GString *lines, GString *stored);
+
+/* Returns: (transfer full): the lines. The caller tells damage by the checksum of the row. */
+GString *hw_lines_decompress (const char *stored, gsize length);
+
+G_END_DECLS
