@@ -428,10 +428,12 @@ ask_publish (HwMember *self)
 static gboolean
 take_batches (HwMember *self, HwAppend *append)
 {
+  gboolean is_alone = self->may_extend || append == &self->next;
+  guint max = is_alone ? hw_turns_get_group_max (&self->machine->turns) : G_MAXUINT;
   HwTurnsEntry *entry;
   gsize weight = 0;
 
-  while (weight < APPEND_BYTES &&
+  while (weight < APPEND_BYTES && append->entries.length < max &&
          (entry = hw_turns_pop_of (&self->machine->turns, self->log)) != NULL)
     {
       weight += entry->batch->weight;

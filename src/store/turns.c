@@ -285,15 +285,18 @@ hw_turns_refuse (HwTurns *self, gint64 queued_us, const GError *error)
 void
 hw_turns_expect (HwTurns *self, gint64 begun_us, gint64 now_us)
 {
+  gint64 took_us = now_us - begun_us;
+
   self->last_length = self->length;
-  self->expected = now_us - begun_us >= SLOW_COMMIT_US ? MIN (self->length, GATHER_BATCHES) : 0;
-  self->expected_us = now_us + MIN (now_us - begun_us, GATHER_US);
+  self->expected_us = took_us >= SLOW_COMMIT_US ? now_us + MIN (took_us, GATHER_US) : 0;
 }
 
 gint64
 hw_turns_get_start_us (const HwTurns *self)
 {
-  if (self->buses.length != 1 || self->length >= self->expected || self->weight >= GATHER_WEIGHT)
+  guint expected = MIN (self->last_length, GATHER_BATCHES);
+
+  if (self->buses.length != 1 || self->length >= expected || self->weight >= GATHER_WEIGHT)
     return 0;
   return self->expected_us;
 }
@@ -302,4 +305,12 @@ gboolean
 hw_turns_is_crowd_back (const HwTurns *self)
 {
   return self->last_length > GATHER_BATCHES && self->length >= self->last_length;
+}
+
+guint
+hw_turns_get_group_max (const HwTurns *self)
+{
+  guint crowd = MAX (self->length, self->last_length);
+
+  return crowd > 2 * GATHER_BATCHES ? (crowd + 1) / 2 : crowd;
 }

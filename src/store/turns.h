@@ -31,9 +31,8 @@ typedef struct
   GHashTable *shares; /* owned: HwPrincipal → HwTurnsShare (owned) */
   gsize weight;       /* of all batches without an answer */
   guint length;       /* the number of these batches */
-  guint expected;     /* the next commit waits for this `length` */
-  gint64 expected_us; /* but only until this time */
   guint last_length;  /* at the end of the last commit */
+  gint64 expected_us; /* the next commit waits for as many until this time; 0: not at all */
 } HwTurns;
 
 void hw_turns_init (HwTurns *self);
@@ -60,6 +59,9 @@ gint64 hw_turns_get_start_us (const HwTurns *self);
 /* Whether many batches waited at the end of the last commit, and as many wait again. A commit that
  * began later would then hardly have more. */
 gboolean hw_turns_is_crowd_back (const HwTurns *self);
+/* Returns: how many batches a commit should take if the next can follow at once. A large crowd goes
+ * in equal halves, because headwayd serves one half while the database commits the other. */
+guint hw_turns_get_group_max (const HwTurns *self);
 
 static inline gboolean
 hw_turns_is_empty (const HwTurns *self)
