@@ -37,6 +37,7 @@ struct _HwDBusPeers
   gpointer user_data;        /* borrowed, outlives self */
   GHashTable *peers;         /* unique name (borrowed from the peer) → HwDBusPeer (owned) */
   GCancellable *cancellable; /* owned: of all questions to the message bus */
+  guint watch;               /* signal subscription: tells who leaves */
 };
 
 G_DEFINE_FINAL_TYPE (HwDBusPeers, hw_dbus_peers, G_TYPE_OBJECT)
@@ -391,7 +392,6 @@ peer_forget (gpointer data)
   HwDBusPeer *peer = data;
 
   g_clear_handle_id (&peer->release, g_source_remove);
-  g_dbus_connection_signal_unsubscribe (peer->peers->connection, peer->watch);
   hw_dbus_waiter_cancel (&peer->held_waiter);
   hw_dbus_waiter_cancel (&peer->refused_waiter);
   if (!peer->is_known && !g_queue_is_empty (&peer->held))
@@ -501,12 +501,6 @@ meet (HwDBusPeers *self, const char *name)
   peer->held_waiter = (HwDBusWaiter){ .go = on_room, .expire = on_late };
   peer->refused_waiter = (HwDBusWaiter){ .go = on_room_to_refuse, .expire = on_late_to_refuse };
   hw_dbus_meter_add (self->meter, &peer->account, peer->name);
-  /* The watch comes first: a peer that leaves before the answer is noticed by either. */
-  peer->watch =
-    g_dbus_connection_signal_subscribe (self->connection, HW_DBUS_DRIVER_NAME,
-                                        HW_DBUS_DRIVER_INTERFACE, "NameOwnerChanged",
-                                        HW_DBUS_DRIVER_PATH, name, G_DBUS_SIGNAL_FLAGS_NONE,
-                                        on_name_owner_changed, self, NULL);
   /* A Flatpak reaches the message bus only through its proxy, which shows its root. */
   *question = (Question){ g_object_ref (self),
                           hw_dbus_peer_ref (peer),
@@ -606,6 +600,9 @@ hw_dbus_peers_clear (HwDBusPeers *self)
   gpointer name;
 
   g_cancellable_cancel (self->cancellable);
+  if (self->watch != 0)
+    g_dbus_connection_signal_unsubscribe (self->connection, self->watch);
+  self->watch = 0;
   hw_dbus_meter_stop (self->meter);
   for (g_hash_table_iter_init (&iter, self->peers); g_hash_table_iter_next (&iter, &name, NULL);
        g_hash_table_iter_init (&iter, self->peers))
@@ -663,5 +660,12 @@ hw_dbus_peers_new (GDBusConnection *connection,
   self->principals = hw_principal_table_ref (principals);
   self->handle = handle;
   self->user_data = user_data;
+  /* A single match rule serves all peers, because a system message bus allows only 512. A peer that
+   * has left before meet() is noticed by on_credentials(). */
+  self->watch =
+    g_dbus_connection_signal_subscribe (connection, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_INTERFACE,
+                                        "NameOwnerChanged", HW_DBUS_DRIVER_PATH, NULL,
+                                        G_DBUS_SIGNAL_FLAGS_NONE, on_name_owner_changed, self,
+                                        NULL);
   return self;
 }

@@ -46,7 +46,6 @@ typedef struct
   /* For HwDBusPeers alone. */
   HwDBusPeers *peers; /* borrowed, nullable: outlives the peer's time in it */
   gboolean is_known;
-  guint watch; /* signal subscription */
   GQueue held; /* HeldCall (owned) */
   guint64 held_bytes;
   guint release;   /* source: handles the next held calls */

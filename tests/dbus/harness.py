@@ -36,7 +36,6 @@ CONFIG = '''<busconfig>
 <allow user="*"/><allow own="*"/><allow send_destination="*"/><allow receive_sender="*"/>
 <allow send_type="method_call"/><allow send_requested_reply="true"/>
 </policy>
-{policy}
 <limit name="max_incoming_bytes">1000000000</limit>
 <limit name="max_outgoing_bytes">1000000000</limit>
 <limit name="max_message_size">1000000000</limit>
@@ -44,6 +43,7 @@ CONFIG = '''<busconfig>
 <limit name="max_completed_connections">100000</limit>
 <limit name="max_replies_per_connection">50000</limit>
 <limit name="max_match_rules_per_connection">50000</limit>
+{policy}
 </busconfig>
 '''
 
@@ -260,7 +260,7 @@ class Server:
     """The test server on a message bus of its own."""
 
     def __init__(self, *arguments, policy='', is_stock=False):
-        """@policy: more of the message bus's rules; @is_stock: those of a session as they are delivered."""
+        """@policy: more of the message bus's rules, or other limits; @is_stock: those of a session as they are delivered."""
         self.folder = tempfile.mkdtemp(prefix='headway-dbus-')
         os.chmod(self.folder, 0o755)
         path = os.path.join(self.folder, 'bus')

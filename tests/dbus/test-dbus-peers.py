@@ -156,6 +156,20 @@ def who_only_reads_properties_is_forgotten_when_it_leaves(server, name):
 
 
 @suite.test
+def more_peers_than_match_rules_all_free_their_slots(server, name):
+    """A system message bus allows 512 rules."""
+    own = Server(policy='<limit name="max_match_rules_per_connection">4</limit>')
+    bus = own.client().bus(name)
+    leavers = [own.client() for _ in range(8)]
+    for leaver in leavers:
+        bus.of(leaver).subscribe()
+    for leaver in leavers:
+        leaver.leave()
+    wait_until(lambda: bus.get('SubscriberCount') == 0)
+    same(own.stop(), 0)
+
+
+@suite.test
 def publishes_of_who_left_are_published(server, name):
     client, leaver = server.client(), server.client()
     bus = client.bus(name)
