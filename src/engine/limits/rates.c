@@ -100,6 +100,13 @@ get_tat (const Gcra *self, guint64 rate)
   return (Span){ add_saturated (self->tat_ns, 1), 0 };
 }
 
+/* TRUE if there is nothing to remember any more. */
+static gboolean
+gcra_is_idle (const Gcra *self, guint64 now_ns)
+{
+  return self->tat_ns < now_ns || (self->tat_ns == now_ns && self->rest == 0);
+}
+
 /* Returns 0 if @amount may pass at @now_ns, else nanoseconds until it may, rounded up, if nothing
  * else comes in between; GCRA_NEVER if @amount is over @burst. An amount of 0 may always.
  *
@@ -112,10 +119,11 @@ gcra_wait_ns (const Gcra *self, guint64 now_ns, guint64 amount, guint64 rate, gu
 
   g_return_val_if_fail (rate > 0, GCRA_NEVER);
 
-  if (amount == 0)
-    return 0;
   if (amount > burst)
     return GCRA_NEVER;
+  /* Most publishers stay below their rate, so their quota is idle and needs no division. */
+  if (amount == 0 || gcra_is_idle (self, now_ns))
+    return 0;
   allowed = burst == rate ? (Span){ NS_PER_SECOND, 0 } : span_of (burst, MIN (rate, GCRA_RATE_MAX));
   rate = MIN (rate, GCRA_RATE_MAX);
 
@@ -144,13 +152,6 @@ gcra_charge (Gcra *self, guint64 now_ns, guint64 amount, guint64 rate)
     tat = (Span){ now_ns, 0 };
   tat = span_add (tat, span_of (amount, rate), rate);
   *self = (Gcra){ tat.ns, tat.rest, rate };
-}
-
-/* TRUE if there is nothing to remember any more. */
-static gboolean
-gcra_is_idle (const Gcra *self, guint64 now_ns)
-{
-  return self->tat_ns < now_ns || (self->tat_ns == now_ns && self->rest == 0);
 }
 
 /* --- Quotas ---------------------------------------------------------------------------------- */
