@@ -325,10 +325,9 @@ publish_singly (
 
 /* @batch: (transfer full): the events of @flight, which is pending. */
 static void
-publish (HwLinePublisher *self, Flight *flight, HwBatch *batch)
+publish (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
 {
   gboolean is_divisible = batch->events->len > 1 && self->refusal != HW_REFUSAL_ENDS;
-  HwInstant now = hw_clock_now ();
   gint64 wait_us;
 
   /* Handlers and the quota of values may refuse a single line. The rates may pass a part. */
@@ -374,17 +373,17 @@ bus_ready (HwBus *bus, const GError *error, gpointer user_data)
 
 /* Publishes @flight as far as possible now. @batch: (transfer full) (nullable): its events. */
 static void
-start (HwLinePublisher *self, Flight *flight, HwBatch *batch)
+start (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
 {
   begin_pending (flight);
   if (batch != NULL && self->has_bus)
-    publish (self, flight, batch);
+    publish (self, flight, batch, now);
   else if (batch != NULL)
     {
       hold (self, flight, batch, 0, 0, 0);
       self->is_opening = TRUE;
-      hw_engine_ensure (self->engine, self->maker.caller, self->bus_name, hw_clock_now (),
-                        bus_ready, publisher_ref (self));
+      hw_engine_ensure (self->engine, self->maker.caller, self->bus_name, now, bus_ready,
+                        publisher_ref (self));
       return;
     }
   if (self->held == NULL)
@@ -411,7 +410,7 @@ retry_held (HwLinePublisher *self)
   else if (self->held_lines > 0)
     publish_singly (self, flight, g_steal_pointer (&batch), self->held_lines, self->held_events);
   else
-    publish (self, flight, g_steal_pointer (&batch));
+    publish (self, flight, g_steal_pointer (&batch), hw_clock_now ());
   if (self->held != NULL)
     return FALSE;
   end_pending (flight);
@@ -501,11 +500,10 @@ add_line (HwLinePublisher *self,
 
 /* Returns how many lines it took, blank ones included. @batch: (inout). */
 static guint
-fill_flight (HwLinePublisher *self, Flight *flight, HwBatch **batch)
+fill_flight (HwLinePublisher *self, Flight *flight, HwInstant now, HwBatch **batch)
 {
   guint64 event_max = self->engine->limits.event_max_bytes;
   guint events_max = get_flight_events (self);
-  HwInstant now = hw_clock_now ();
   gsize max = event_max + HW_LINE_SLACK;
   gboolean has_room = TRUE;
   guint n_taken = 0;
@@ -543,8 +541,9 @@ take_flight (HwLinePublisher *self)
 {
   guint lines_max = hw_line_buffer_has_several (&self->input) ? get_flight_lines (self) : 1;
   Flight *flight = flight_new (self, lines_max);
+  HwInstant now = hw_clock_now ();
   HwBatch *batch = NULL;
-  guint n_taken = fill_flight (self, flight, &batch);
+  guint n_taken = fill_flight (self, flight, now, &batch);
 
   if (flight->n_lines == 0)
     {
@@ -555,7 +554,7 @@ take_flight (HwLinePublisher *self)
   self->n_lines += flight->n_lines;
   self->cost += flight->cost;
   g_queue_push_tail_link (&self->flights, &flight->link);
-  start (self, flight, batch);
+  start (self, flight, batch, now);
   return TRUE;
 }
 
