@@ -139,6 +139,14 @@ switch_locally (HwMember *self)
 
 /* --- Own events ------------------------------------------------------------------------------ */
 
+/* @entry: (transfer full). */
+static void
+add_entry (HwAppend *append, HwTurnsEntry *entry)
+{
+  append->weight += entry->batch->weight;
+  g_queue_push_tail_link (&append->entries, &entry->link);
+}
+
 /* Answers the batches of `sent`, and moves `next` up. @error: (nullable). */
 static void
 answer_sent (HwMember *self, const GError *error)
@@ -148,7 +156,7 @@ answer_sent (HwMember *self, const GError *error)
   self->sent = self->next;
   self->next = (HwAppend){ 0 };
   while (sent.length > 0)
-    hw_turns_answer (&self->machine->turns, g_queue_pop_head (&sent), error);
+    hw_turns_answer (&self->machine->turns, hw_turns_entry_pop (&sent), error);
 }
 
 /* Hands the accepted batches to the bus, once it has all events in front of them. */
@@ -200,10 +208,10 @@ answer_known_keys (HwMember *self, const PGresult *result)
   guint64 place = 1;
 
   while (self->next.entries.length > 0)
-    g_queue_push_tail (&sent, g_queue_pop_head (&self->next.entries));
+    g_queue_push_tail_link (&sent, g_queue_pop_head_link (&self->next.entries));
   self->sent = (HwAppend){ .sequence = ++self->sequence };
   self->next = (HwAppend){ 0 };
-  while ((entry = g_queue_pop_head (&sent)) != NULL)
+  while ((entry = hw_turns_entry_pop (&sent)) != NULL)
     {
       g_autoptr (GError) error = NULL;
       HwBatch *batch = entry->batch;
@@ -216,7 +224,7 @@ answer_known_keys (HwMember *self, const PGresult *result)
       if (batch->first_id > 0)
         hw_turns_answer (&self->machine->turns, entry, error);
       else
-        g_queue_push_tail (&self->sent.entries, entry);
+        add_entry (&self->sent, entry);
     }
 }
 
@@ -377,7 +385,7 @@ closes_bus (const HwAppend *append)
 static gboolean
 write_rows (HwAppend *append, GArray *rows, HwRecords *records)
 {
-  HwHead head = { .omits_ids = TRUE };
+  HwHead head = { .omits_ids = TRUE, .expected = append->weight };
 
   for (GList *at = append->entries.head; at != NULL; at = at->next)
     hw_rows_add_batch (rows, &head, records, ((HwTurnsEntry *) at->data)->batch);
@@ -431,17 +439,13 @@ take_batches (HwMember *self, HwAppend *append)
   gboolean is_alone = self->may_extend || append == &self->next;
   guint max = is_alone ? hw_turns_get_group_max (&self->machine->turns) : G_MAXUINT;
   HwTurnsEntry *entry;
-  gsize weight = 0;
 
-  while (weight < APPEND_BYTES && append->entries.length < max &&
+  while (append->weight < APPEND_BYTES && append->entries.length < max &&
          (entry = hw_turns_pop_of (&self->machine->turns, self->log)) != NULL)
-    {
-      weight += entry->batch->weight;
-      g_queue_push_tail (&append->entries, entry);
-    }
-  if (weight > 0)
+    add_entry (append, entry);
+  if (append->weight > 0)
     append->sequence = ++self->sequence;
-  return weight > 0;
+  return append->weight > 0;
 }
 
 /* Whether the bus has published all that it has got. */

@@ -40,6 +40,7 @@ typedef struct
 {
   GQueue entries;   /* HwTurnsEntry (owned) */
   guint64 sequence; /* names the append, with the member's `sender` (decision 115) */
+  gsize weight;     /* of these batches */
   guint64 count;    /* of its events */
   guint64 bytes;    /* as keep-bytes counts them */
   guint64 checksum; /* of its last row */

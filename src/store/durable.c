@@ -234,7 +234,7 @@ add_batches (HwDurable *self, HwTransaction *transaction)
       hw_rows_add_batch (part->rows, &part->head, transaction->records, entry->batch);
       part->must_sweep |= entry->batch->is_seed;
       room -= (gssize) entry->batch->weight;
-      g_queue_push_tail (&self->writing, entry);
+      g_queue_push_tail_link (&self->writing, &entry->link);
     }
 }
 

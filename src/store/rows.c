@@ -39,13 +39,14 @@ ensure_row (GArray *rows, const HwHead *head, gsize size)
   HwRow *last = rows->len > 0 ? &g_array_index (rows, HwRow, rows->len - 1) : NULL;
   /* The event has no id in its size yet. */
   gsize slack = 32;
+  gsize room = last != NULL ? ROW_BYTES - 1 : MIN (head->expected, ROW_BYTES - 1);
   HwRow row;
 
   if (last != NULL && last->last_id == head->last_id && last->lines->len + size + slack < ROW_BYTES)
     return last;
   row = (HwRow){
     .number = head->number,
-    .lines = g_string_sized_new (last != NULL ? ROW_BYTES - 1 : size + slack),
+    .lines = g_string_sized_new (MAX (room, size + slack)),
     .facts = g_string_new (NULL),
   };
   g_array_append_val (rows, row);

@@ -29,6 +29,7 @@ typedef struct
   guint64 total;       /* as in HwRow */
   gint64 first_us;     /* `time_us` of the first row */
   gboolean omits_ids;  /* new lines get the id 0, because the database gives the ids */
+  gsize expected;      /* bytes to reserve in the first row, so that it need not grow; may be 0 */
 } HwHead;
 
 /* Returns: (transfer full) (element-type HwRow). */

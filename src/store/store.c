@@ -323,7 +323,7 @@ on_committed (const GError *error, gpointer user_data)
   g_tree_remove_all (self->writing);
   hw_turns_expect (&self->durable.turns, self->begun_us, g_get_monotonic_time ());
   while (written.length > 0)
-    hw_turns_answer (&self->durable.turns, g_queue_pop_head (&written), NULL);
+    hw_turns_answer (&self->durable.turns, hw_turns_entry_pop (&written), NULL);
   answer_waiters (self, self->transaction->may_use_ids);
   if (self->moves.length > 0)
     settle_move (self, g_queue_peek_head (&self->moves));

@@ -107,7 +107,8 @@ line_up (HwTurns *self, HwTurnsEntry *entry)
 {
   HwPrincipal *principal = hw_batch_get_principal (entry->batch);
 
-  g_queue_push_tail (&ensure_line (ensure_bus (self, entry->log), principal)->entries, entry);
+  g_queue_push_tail_link (&ensure_line (ensure_bus (self, entry->log), principal)->entries,
+                          &entry->link);
 }
 
 static HwTurnsShare *
@@ -151,7 +152,7 @@ hw_turns_push (HwTurns *self, HwLog *log, HwBatch *batch, GError **error)
   self->weight += batch->weight;
   self->length++;
   entry = g_new (HwTurnsEntry, 1);
-  *entry = (HwTurnsEntry){ hw_log_ref (log), batch, share };
+  *entry = (HwTurnsEntry){ { entry }, hw_log_ref (log), batch, share };
   line_up (self, entry);
   return TRUE;
 }
@@ -160,7 +161,7 @@ void
 hw_turns_put_back (HwTurns *self, GQueue *entries)
 {
   while (entries->length > 0)
-    g_queue_push_head (&self->first, g_queue_pop_tail (entries));
+    g_queue_push_head_link (&self->first, g_queue_pop_tail_link (entries));
 }
 
 /* --- Leaving -------------------------------------------------------------------------------- */
@@ -216,7 +217,7 @@ pop_from (HwTurns *self, Bus *bus)
 {
   gsize weight = find_turn (bus);
   Line *line = g_queue_peek_head (&bus->lines);
-  HwTurnsEntry *entry = g_queue_pop_head (&line->entries);
+  HwTurnsEntry *entry = hw_turns_entry_pop (&line->entries);
 
   line->allowance -= weight;
   tidy (self, bus, line);
@@ -235,7 +236,7 @@ HwTurnsEntry *
 hw_turns_pop (HwTurns *self)
 {
   if (self->first.length > 0)
-    return g_queue_pop_head (&self->first);
+    return hw_turns_entry_pop (&self->first);
   while (self->buses.length > 0)
     {
       Bus *bus = g_queue_peek_head (&self->buses);
@@ -273,10 +274,10 @@ hw_turns_refuse (HwTurns *self, gint64 queued_us, const GError *error)
   HwTurnsEntry *entry;
 
   while ((entry = hw_turns_pop (self)) != NULL)
-    g_queue_push_tail (entry->batch->queued_us <= queued_us ? &refused : &kept, entry);
-  while ((entry = g_queue_pop_head (&kept)) != NULL)
+    g_queue_push_tail_link (entry->batch->queued_us <= queued_us ? &refused : &kept, &entry->link);
+  while ((entry = hw_turns_entry_pop (&kept)) != NULL)
     line_up (self, entry);
-  while ((entry = g_queue_pop_head (&refused)) != NULL)
+  while ((entry = hw_turns_entry_pop (&refused)) != NULL)
     hw_turns_answer (self, entry, error);
 }
 

@@ -11,6 +11,7 @@ typedef struct _HwTurnsShare HwTurnsShare;
 /* A batch that waits for the disk. */
 typedef struct
 {
+  GList link;          /* in the one queue that has the entry; its `data` is the entry */
   HwLog *log;          /* owned */
   HwBatch *batch;      /* owned */
   HwTurnsShare *share; /* borrowed: counts the weight of the batch */
@@ -62,6 +63,15 @@ gboolean hw_turns_is_crowd_back (const HwTurns *self);
 /* Returns: how many batches a commit should take if the next can follow at once. A large crowd goes
  * in equal halves, because headwayd serves one half while the database commits the other. */
 guint hw_turns_get_group_max (const HwTurns *self);
+
+/* Takes the first HwTurnsEntry out of @entries. Returns: (transfer full) (nullable). */
+static inline HwTurnsEntry *
+hw_turns_entry_pop (GQueue *entries)
+{
+  GList *link = g_queue_pop_head_link (entries);
+
+  return link != NULL ? link->data : NULL;
+}
 
 static inline gboolean
 hw_turns_is_empty (const HwTurns *self)

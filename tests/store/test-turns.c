@@ -148,7 +148,7 @@ test_overdue_ones_leave (void)
 
   set_up (&f);
   push (&f, "a", "one", 10, 1);
-  g_queue_push_tail (&failed, hw_turns_pop (&f.turns));
+  g_queue_push_tail_link (&failed, &hw_turns_pop (&f.turns)->link);
   hw_turns_put_back (&f.turns, &failed);
   hw_turns_refuse (&f.turns, 3, error);
   g_assert_cmpuint (take (&f, LARGE, "a", "one"), ==, 6);
