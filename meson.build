@@ -20,6 +20,8 @@ add_project_arguments(
     '-Wwrite-strings',
     '-Wformat=2',
     '-fno-strict-aliasing',
+    # Hot paths call GLib and the C library often, and this saves a jump in each call.
+    '-fno-plt',
     # Of gcc on x86: structs of 100 to 200 bytes are cleared on every hot path (a queue, a publication, a quota), and
     # the string instruction it takes for them by itself costs more to start than they take to fill.
     '-mmemset-strategy=vector_loop:512:noalign,rep_8byte:8192:noalign,libcall:-1:noalign',
