@@ -13,7 +13,7 @@ import sys
 import time
 
 from contenders import Headway, Missing
-from durable import LINE, Durable, publish_and_wait
+from durable import LINE, Durable, publish_and_wait, waiting_for_bare_server
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '../cluster'))
 import servers  # noqa: E402
@@ -77,6 +77,13 @@ def pgbench(scale, batch, commit=COMMIT):
 def waiting(scale, publishers):
     with machine(empty_database()) as server:
         return publish_and_wait(scale.seconds, [server.open_publisher() for _ in range(publishers)])
+
+
+def waiting_for_bare_cluster(scale, publishers):
+    empty_database()
+    first = get_database().first
+    first.sql(TABLES + '; ALTER TABLE headway.bare ALTER envelopes TYPE bytea USING NULL, ALTER envelopes SET STORAGE EXTERNAL')
+    return waiting_for_bare_server(scale, publishers, 'bare-cluster', first.address(), BARE_COMMIT.replace(':envelopes', '$1'))
 
 
 def across():

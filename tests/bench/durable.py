@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 
 from gi.repository import Gio, GLib
 
-from contenders import GENERATOR_CORE, REDIS_CONFIG, SERVER_CORE, Failed, Headway, Redis, generate, pinned, tool
+from contenders import GENERATOR_CORE, REDIS_CONFIG, SERVER_CORE, Failed, Headway, Redis, generate, pinned, program, tool
 
 DATA = 'x' * 200
 LINE = f'{{"type":"t","data":"{DATA}"}}\n'
@@ -55,10 +55,16 @@ class Durable(Headway):
         return time.monotonic() - began
 
     def measure_beside(self, bus):
-        """`headway info` and the rate of the bus `bench`, while a publish on @bus is under way."""
+        """`headway info` and the rate of the bus `bench`, while a publish on @bus is under way.
+
+        For comparison, `gdbus` asks only the message bus.
+        """
+        headway = os.path.join(os.path.dirname(os.environ['HEADWAYD']), '../cli/headway')
         with self.open_publisher(bus) as slow:
             slow.sendall(LINE.encode())
-            times = {'info_ms': time_command(f'--bus-address={self.address}', 'info', bus), 'version_ms': time_command('--version')}
+            times = {'info_ms': time_command(headway, f'--bus-address={self.address}', 'info', bus),
+                     'gdbus_ms': time_command(program('gdbus'), 'call', f'--address={self.address}', '--dest=org.freedesktop.DBus',
+                                              '--object-path=/', '--method=org.freedesktop.DBus.GetId')}
             slow.sendall(LINE.encode())
             return {**publish_and_wait(1, [self.open_publisher() for _ in range(16)]), **times}
 
@@ -74,13 +80,13 @@ class SyncedRedis(Redis):
 
 
 def time_command(*arguments):
-    """The median of the milliseconds from the start of `headway` to its answer."""
+    """The median of the milliseconds from the start of a program to its answer."""
     times = []
     for _ in range(21):
         began = time.monotonic()
-        with subprocess.Popen([os.path.join(os.path.dirname(os.environ['HEADWAYD']), '../cli/headway'), *arguments], stdout=subprocess.PIPE) as command:
+        with subprocess.Popen(arguments, stdout=subprocess.PIPE) as command:
             if not command.stdout.readline():
-                raise Failed(f'headway {arguments} does not answer')
+                raise Failed(f'{arguments} does not answer')
             times.append(time.monotonic() - began)
             command.stdout.read()
     return 1000 * statistics.median(times)
@@ -105,13 +111,18 @@ def waiting_for_redis(scale, publishers):
         return publish_and_wait(scale.seconds, sockets, f'*5\r\n$4\r\nXADD\r\n$1\r\nb\r\n$1\r\n*\r\n$1\r\nt\r\n$200\r\n{DATA}\r\n', '$')
 
 
-def waiting_for_sqlite(scale, publishers):
+def waiting_for_bare_server(scale, publishers, name, *arguments):
+    """The program @name inherits a socket for each publisher."""
     ours, theirs = zip(*(socket.socketpair() for _ in range(publishers)))
     with contextlib.ExitStack() as stack:
-        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix='headway-bench-'))
         fds = [stack.enter_context(end).fileno() for end in theirs]
-        stack.enter_context(subprocess.Popen(pinned(Durable.cores, tool('bare-store'), f'{folder}/db', *map(str, fds)), pass_fds=fds))
+        stack.enter_context(subprocess.Popen(pinned(Durable.cores, tool(name), *arguments, *map(str, fds)), pass_fds=fds))
         return publish_and_wait(scale.seconds, ours)
+
+
+def waiting_for_sqlite(scale, publishers):
+    with tempfile.TemporaryDirectory(prefix='headway-bench-') as folder:
+        return waiting_for_bare_server(scale, publishers, 'bare-store', f'{folder}/db')
 
 
 def read_replays(streams):

@@ -49,6 +49,13 @@ foreach name, parts : {
     build_by_default: false,
   )
 endforeach
+if has_cluster
+  bench_tools += executable('bare-cluster', 'bare-cluster.c',
+    dependencies: [glib_dep, libpq_dep, zstd_dep],
+    include_directories: root_inc,
+    build_by_default: false,
+  )
+endif
 if systemd_dep.found()
   bench_tools += executable('dbus-load', 'dbus-load.c', 'load-meter.c',
     dependencies: [glib_dep, systemd_dep],

@@ -219,7 +219,7 @@ def durable_rows():
               {name: lambda scale, n=n: durable.start_after_a_crash(n) for name, n in (('empty', 0), ('1-gib', 3_900_000))}, ('start_ms',),
               [Goal('start with 1 GiB of events: more than with none', lambda of: of('1-gib', 'start_ms') - of('empty', 'start_ms'), '<= 300', 'ms')], repetitions=1)
     yield Row('durable-slow', 'publish', 'a bus in memory, while a sync of the disk takes 2 s',
-              {mode: lambda scale, mode=mode: durable.beside_a_disk(mode) for mode in ('well', 'slow')}, (rate, 'info_ms', 'version_ms'),
+              {mode: lambda scale, mode=mode: durable.beside_a_disk(mode) for mode in ('well', 'slow')}, (rate, 'info_ms', 'gdbus_ms'),
               [Goal('a slow disk: rate of a bus in memory', ratio(rate, 'slow', 'well'), '>= 0.95'),
                Goal('a slow disk: headway info', lambda of: of('slow', 'info_ms'), '<= 10', 'ms')], repetitions=9)
 
@@ -230,6 +230,7 @@ def cluster_rows():
     for n in (1, 16, 256):
         runs |= {f'waiting-{n}': lambda scale, n=n: cluster.waiting(scale, n), f'pgbench-{n}': lambda scale, n=n: cluster.pgbench(scale, n),
                  f'bare-{n}': lambda scale, n=n: cluster.pgbench(scale, n, cluster.BARE_COMMIT)}
+    runs['bare-server-256'] = lambda scale: cluster.waiting_for_bare_cluster(scale, 256)
     yield Row('cluster-waiting', 'publish', 'publishers that each wait for two PostgreSQL servers, 200 B; pgbench with such batches', runs, (rate,),
               [*(Goal(f'cluster, {n} waiting: of pgbench', ratio(rate, f'waiting-{n}', f'pgbench-{n}'), f'>= {least}') for n, least in ((1, 0.8), (16, 0.7), (256, 0.5))),
                Goal('to a reader on another machine: of one commit', ratio(rate, 'pgbench-1', 'across'), '<= 3')], repetitions=21)
@@ -237,7 +238,7 @@ def cluster_rows():
               {storage: fan(lambda storage=storage: cluster.with_readers(storage), '--readers=1000', '--window=256') for storage in ('cluster', 'memory')}, RATE,
               [Goal('cluster, delivery to local readers: of memory', ratio('deliveries_per_s', 'cluster', 'memory'), '>= 0.95')], repetitions=41)
     yield Row('cluster-stopped', 'publish', 'a bus in memory, while the database is stopped by SIGSTOP',
-              {mode: lambda scale, mode=mode: cluster.beside_a_database(mode == 'stopped') for mode in ('well', 'stopped')}, (rate, 'info_ms', 'version_ms'),
+              {mode: lambda scale, mode=mode: cluster.beside_a_database(mode == 'stopped') for mode in ('well', 'stopped')}, (rate, 'info_ms', 'gdbus_ms'),
               [Goal('a stopped database: rate of a bus in memory', ratio(rate, 'stopped', 'well'), '>= 0.95'),
                Goal('a stopped database: headway info', lambda of: of('stopped', 'info_ms'), '<= 10', 'ms')], repetitions=21)
 
