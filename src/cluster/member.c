@@ -403,6 +403,7 @@ ask_extend (HwMember *self, HwAppend *append, const HwRow *row)
   const char *last = hw_digits_write_before (digits + HW_DIGITS_MAX, after + row->count);
   g_autofree char *notification = g_strconcat (self->log->name, " ", last, NULL);
 
+  append->after = after;
   /* The lines have the id 0, and keep-bytes counts the further digits of their real ids too. */
   append->bytes = row->lines->len + row->count * (strlen (last) - 1);
   hw_query_add (query, self->log->name);
@@ -770,12 +771,13 @@ take_extension (HwMember *self, const PGresult *result)
   /* An append that was sent ahead has the next sequence, and gets the next answer. */
   guint64 sequence = self->asked_sequence++;
 
-  /* Batches that were refused meanwhile come back as another machine's events do. */
+  /* Batches that were refused meanwhile come back as another machine's events do. They keep their
+   * ids, so `sent` need not follow `last_id`. */
   self->may_extend = hw_answer_has_inserted (result) && sequence == self->sent.sequence;
   if (!self->may_extend)
     return;
   self->log->stored_bytes += self->sent.bytes;
-  self->sent.first_id = self->last_id + 1;
+  self->sent.first_id = self->sent.after + 1;
   publish_sent (self);
 }
 

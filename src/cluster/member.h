@@ -44,6 +44,7 @@ typedef struct
   guint64 count;    /* of its events */
   guint64 bytes;    /* as keep-bytes counts them */
   guint64 checksum; /* of its last row */
+  guint64 after;    /* the id that its last HW_QUERY_EXTEND has to follow */
   guint64 first_id; /* 0: not accepted yet */
 } HwAppend;
 

@@ -153,7 +153,7 @@ class CutTest(LoadCase):
 
 
 class AheadTest(ClusterCase):
-    """Each test begins with two appends of machine `a` that its stopped session has not read: one event, and the rest of a crowd."""
+    """The stopped session of machine `a` has not read its last append, which has one event. Each test sends a second one ahead."""
 
     def setUp(self) -> None:
         super().setUp()
@@ -170,9 +170,9 @@ class AheadTest(ClusterCase):
         self.base = self.wait_for_ids(answers)[-1]
         os.kill(self.session, signal.SIGSTOP)
         self.first = self.publish(1, is_sent=True)
-        # The two appends become overdue at different times.
-        time.sleep(1.5 if IS_LONG else 0)
-        self.rest = self.publish(CROWD - 1, is_sent=True)
+
+    def send_ahead(self) -> list[list[Gio.AsyncResult]]:
+        return self.publish(CROWD - 1, is_sent=True)
 
     def count_unread(self) -> int:
         """Bytes of queries in the socket of the session."""
@@ -205,15 +205,18 @@ class AheadTest(ClusterCase):
         self.assertEqual(here, there)
 
     def test_both_appends_are_accepted_in_order(self) -> None:
+        rest = self.send_ahead()
         os.kill(self.session, signal.SIGCONT)
-        self.assert_ids(self.first + self.rest, self.base + 1)
+        self.assert_ids(self.first + rest, self.base + 1)
 
     def test_the_second_does_not_overtake_when_another_machine_takes_the_id_of_the_first(self) -> None:
+        rest = self.send_ahead()
         self.b.post({})
         os.kill(self.session, signal.SIGCONT)
-        self.assert_ids(self.first + self.rest, self.base + 2)
+        self.assert_ids(self.first + rest, self.base + 2)
 
     def test_both_are_there_once_if_their_answers_are_lost(self) -> None:
+        rest = self.send_ahead()
         self.addCleanup(self.a.daemon.process.send_signal, signal.SIGCONT)
         self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
         self.a.daemon.process.send_signal(signal.SIGSTOP)
@@ -225,13 +228,15 @@ class AheadTest(ClusterCase):
         self.servers.second.signal_all(signal.SIGCONT)
         self.b.wait_for(self.base + CROWD)
         self.a.daemon.process.send_signal(signal.SIGCONT)
-        self.assert_ids(self.first + self.rest, self.base + 1)
+        self.assert_ids(self.first + rest, self.base + 1)
 
-    if IS_LONG:
-        def test_the_second_goes_on_waiting_when_the_first_is_refused(self) -> None:
-            self.assertRaisesRegex(GLib.Error, "cluster_away", self.wait_for_ids, self.first)
-            os.kill(self.session, signal.SIGCONT)
-            self.assert_ids(self.rest, self.base + 2)
+    def test_the_second_keeps_its_ids_when_the_first_is_refused(self) -> None:
+        # The two appends become overdue at different times.
+        time.sleep(2)
+        rest = self.send_ahead()
+        self.assertRaisesRegex(GLib.Error, "cluster_away", self.wait_for_ids, self.first)
+        os.kill(self.session, signal.SIGCONT)
+        self.assert_ids(rest, self.base + 2)
 
 
 class AwayTest(ClusterCase):
