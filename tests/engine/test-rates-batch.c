@@ -221,6 +221,20 @@ test_newcomers_share_what_is_left (void)
   g_assert_cmpint (charge (&self, batch, 1, 2000000, NULL), ==, 0);
 }
 
+static void
+test_uids_beyond_the_table_share_a_quota (void)
+{
+  g_auto (Fixture) self = { 0 };
+  g_autoptr (HwBatch) batch = hw_batch_new (1, NULL, NULL);
+
+  fixture_init (&self);
+  self.limits.uid_events_per_second = 1;
+  add (batch, self.names[0], 10);
+  for (guint32 uid = 0; uid <= HW_RATE_KEYS_MAX; uid++)
+    g_assert_cmpint (charge (&self, batch, uid, 0, NULL), ==, 0);
+  g_assert_cmpint (charge (&self, batch, HW_RATE_KEYS_MAX + 1, 0, NULL), ==, 1000);
+}
+
 /* --- Against a model ------------------------------------------------------------------------ */
 
 #ifdef __SIZEOF_INT128__
@@ -413,6 +427,8 @@ main (int argc, char **argv)
                    test_batch_may_be_over_the_ceiling_of_one);
   g_test_add_func ("/rate-limiter/batch/newcomers-share-what-is-left",
                    test_newcomers_share_what_is_left);
+  g_test_add_func ("/rate-limiter/batch/uids-beyond-the-table-share-a-quota",
+                   test_uids_beyond_the_table_share_a_quota);
 #ifdef __SIZEOF_INT128__
   g_test_add_func ("/rate-limiter/random/agrees-with-the-model",
                    test_random_run_agrees_with_the_model);

@@ -541,6 +541,8 @@ judge_request (HwRateLimiter *self, Request *request)
   if (level_is_limited (&request->uid_level))
     {
       request->uid_quota = quota_table_lookup (self->uids, NULL, GUINT_TO_POINTER (request->uid));
+      if (request->uid_quota == NULL && self->uids->keys.length >= self->uids->max_keys)
+        request->uid_quota = &self->uids->common;
       judge (&request->uid_level, request->uid_quota, self->now_ns, request->bytes, request->events,
              NULL, &worst);
     }
