@@ -437,10 +437,12 @@ read_credentials (GVariant *reply, GUnixFDList *fds, HwProcess *process)
   g_autoptr (GVariant) credentials = g_variant_get_child_value (reply, 0);
   gint32 handle;
 
+  if (!g_variant_lookup (credentials, "UnixUserID", "u", &process->uid))
+    return FALSE;
   g_variant_lookup (credentials, "ProcessID", "u", &process->pid);
   if (fds != NULL && g_variant_lookup (credentials, "ProcessFD", "h", &handle))
     process->fd = g_unix_fd_list_get (fds, handle, NULL);
-  return g_variant_lookup (credentials, "UnixUserID", "u", &process->uid);
+  return TRUE;
 }
 
 static void
