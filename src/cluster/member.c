@@ -295,12 +295,12 @@ hw_member_end (HwMember *self, const GError *error)
 
 /* Begins a call of enter() or change(), which have the same first arguments. */
 static HwQuery *
-begin_step (HwMember *self, HwQueryKind kind, const HwBusOptions *options)
+begin_call (HwMember *self, HwQueryKind kind, const HwBusOptions *options)
 {
   HwQuery *query = hw_query_new (kind, self->log);
 
   hw_query_add (query, self->sender);
-  hw_query_add_number (query, ++self->n_steps);
+  hw_query_add_number (query, ++self->n_calls);
   hw_query_add (query, self->machine->engine->limits.node);
   hw_query_add_options (query, options);
   return query;
@@ -309,7 +309,7 @@ begin_step (HwMember *self, HwQueryKind kind, const HwBusOptions *options)
 static HwQuery *
 ask_enter (HwMember *self, const char *purpose, const HwBusOptions *options, guint64 seen)
 {
-  HwQuery *query = begin_step (self, HW_QUERY_ENTER, options);
+  HwQuery *query = begin_call (self, HW_QUERY_ENTER, options);
 
   hw_query_add (query, purpose);
   hw_query_add_number (query, self->log->start_id);
@@ -322,7 +322,7 @@ ask_enter (HwMember *self, const char *purpose, const HwBusOptions *options, gui
 static HwQuery *
 ask_change (HwMember *self, const char *state)
 {
-  HwQuery *query = begin_step (self, HW_QUERY_CHANGE, &self->options);
+  HwQuery *query = begin_call (self, HW_QUERY_CHANGE, &self->options);
 
   hw_query_add (query, state);
   return query;
@@ -372,7 +372,8 @@ ask_import (HwMember *self)
   return ask_append (self, head.last_id, rows, records, is_last ? "imported" : "importing");
 }
 
-/* Only `session_closed` ignores filters, and the bus sends it when no other batch waits. */
+/* The event `session_closed` ends a bus. No other event ignores filters, and it always comes last.
+ */
 static gboolean
 closes_bus (const HwAppend *append)
 {
@@ -437,8 +438,8 @@ ask_publish (HwMember *self)
 static gboolean
 take_batches (HwMember *self, HwAppend *append)
 {
-  gboolean is_alone = self->may_extend || append == &self->next;
-  guint max = is_alone ? hw_turns_get_group_max (&self->machine->turns) : G_MAXUINT;
+  gboolean is_only_writer = self->may_extend || append == &self->next;
+  guint max = is_only_writer ? hw_turns_get_group_max (&self->machine->turns) : G_MAXUINT;
   HwTurnsEntry *entry;
 
   while (append->weight < APPEND_BYTES && append->entries.length < max &&

@@ -62,7 +62,7 @@ typedef struct
   HwQueryKind asked;      /* the last query */
   HwMemberStep asked_in;  /* the step that has sent it */
   guint64 asked_sequence; /* of `sent` at that time */
-  guint64 n_steps;        /* calls of enter() and change() so far */
+  guint64 n_calls;        /* of enter() and change() in schema.sql, for its refuse_late() */
   gint64 paused_until_us;
 
   guint64 last_id;     /* the bus has got the events up to this id */

@@ -37,7 +37,7 @@ struct _HwDBusPeers
   gpointer user_data;        /* borrowed, outlives self */
   GHashTable *peers;         /* unique name (borrowed from the peer) → HwDBusPeer (owned) */
   GCancellable *cancellable; /* owned: of all questions to the message bus */
-  guint watch;               /* signal subscription: tells who leaves */
+  guint watch;               /* subscription to NameOwnerChanged */
 };
 
 G_DEFINE_FINAL_TYPE (HwDBusPeers, hw_dbus_peers, G_TYPE_OBJECT)
@@ -373,10 +373,10 @@ typedef struct
   HwProcess process;
 } Question;
 
-/* The message bus tells nothing about connections that have left. That of a session lets in only
- * its own user. */
+/* Gives an identity to a peer that has left before the message bus told its user. A session message
+ * bus lets in only our own user. */
 static void
-name_ended (HwDBusPeer *peer)
+identify_ended (HwDBusPeer *peer)
 {
   HwDBusPeers *self = peer->peers;
   guint32 uid = peer->caller.uid != HW_UID_NOBODY ? peer->caller.uid : (guint32) getuid ();
@@ -395,7 +395,7 @@ peer_forget (gpointer data)
   hw_dbus_waiter_cancel (&peer->held_waiter);
   hw_dbus_waiter_cancel (&peer->refused_waiter);
   if (!peer->is_known && !g_queue_is_empty (&peer->held))
-    name_ended (peer);
+    identify_ended (peer);
   /* A call must not vanish in silence because its sender was quick. */
   while (!g_cancellable_is_cancelled (peer->peers->cancellable) && !g_queue_is_empty (&peer->held))
     handle_next (peer);
@@ -465,7 +465,8 @@ on_credentials (GObject *source, GAsyncResult *result, gpointer user_data)
   if (!peer->has_left)
     {
       g_debug ("no user behind %s: %s", peer->name, error != NULL ? error->message : "not told");
-      /* The message bus hides who is there, so nobody may guess. */
+      /* Only a peer that has left may get its identity from identify_ended(). The calls of a peer
+       * that the message bus hides are refused. */
       peer->is_known = !g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_NAME_HAS_NO_OWNER);
       forget (question->self, peer->name);
     }
@@ -503,7 +504,7 @@ meet (HwDBusPeers *self, const char *name)
   peer->held_waiter = (HwDBusWaiter){ .go = on_room, .expire = on_late };
   peer->refused_waiter = (HwDBusWaiter){ .go = on_room_to_refuse, .expire = on_late_to_refuse };
   hw_dbus_meter_add (self->meter, &peer->account, peer->name);
-  /* A Flatpak reaches the message bus only through its proxy, which shows its root. */
+  /* A Flatpak calls only through its proxy, whose /proc/PID/root we can always read. */
   *question = (Question){ g_object_ref (self),
                           hw_dbus_peer_ref (peer),
                           { .fd = -1, .seen_us = hw_identity_now_us (), .may_hide = TRUE } };

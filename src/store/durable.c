@@ -186,8 +186,8 @@ static void
 make_room (HwDurable *self, HwTransaction *transaction)
 {
   Stored *fullest = NULL;
-  /* Rows fill half of their pages at least. A bus below this share takes no more than keep-bytes.
-   */
+  /* A row takes at most twice its size in the file. So a bus whose rows reach only half of
+   * keep-bytes cannot exceed it, and is spared. */
   double most = 0.5;
 
   for (guint i = 0; i < self->logs->len; i++)

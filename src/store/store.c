@@ -40,11 +40,11 @@ struct _HwStateStore
   HwFolder *folder;   /* owned */
   HwDisk *disk;       /* owned, nullable: the store is closed */
   HwEngine *engine;   /* weak, nullable: not restored yet */
-  char *rings_folder; /* owned, nullable: the same */
+  char *rings_folder; /* owned, nullable: not restored yet */
 
   HwRecords *loaded;    /* owned, nullable: of the last run, until the first transaction ends */
   gboolean lacks_marks; /* the last run has used ids in memory that `loaded` does not know */
-  gboolean lacks_heads; /* and ids of durable buses too */
+  gboolean lacks_heads; /* `loaded` may also lack ids that durable buses have used */
 
   HwMarks marks;
   HwDurable durable;
@@ -85,7 +85,8 @@ waiter_free (gpointer data)
   g_free (self);
 }
 
-/* A waiter ends the pause after a failure, because buses in memory go on whatever the outcome. */
+/* A new waiter skips the pause after a failure. A bus in memory waits for the next transaction, and
+ * goes on even if that fails. */
 static void
 add_waiter (HwStateStore *self, const Waiter *waiter)
 {
@@ -535,8 +536,8 @@ judge_records (HwStateStore *self)
   gboolean is_whole =
     g_tree_nnodes (self->loaded) == 0 || g_tree_lookup (self->loaded, HW_RECORD_SERIAL) != NULL;
   g_autofree char *old_table = serial == 0 ? hw_folder_read_old_table (folder) : NULL;
-  /* The folder has confirmed none of these commits. A crash explains that for the first one only.
-   */
+  /* A database with commits that the file `lock` has never counted is a restored backup. The very
+   * first commit is exempt, because a crash can come before it is counted. */
   gboolean is_restored = folder->serial == 0 && serial > (folder->is_new ? 0 : 1);
 
   self->lacks_heads = !is_whole || serial < folder->serial || is_restored;

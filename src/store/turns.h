@@ -32,8 +32,8 @@ typedef struct
   GHashTable *shares; /* owned: HwPrincipal → HwTurnsShare (owned) */
   gsize weight;       /* of all batches without an answer */
   guint length;       /* the number of these batches */
-  guint last_length;  /* at the end of the last commit */
-  gint64 expected_us; /* the next commit waits for as many until this time; 0: not at all */
+  guint last_length;  /* `length` at the end of the last commit */
+  gint64 expected_us; /* the next commit waits until then for `last_length` batches; 0: not */
 } HwTurns;
 
 void hw_turns_init (HwTurns *self);

@@ -62,7 +62,7 @@ struct _HwLinePublisher
   gboolean refuses_over_rate;
   HwRefusal refusal;
 
-  HwPolled polled; /* cleared then too */
+  HwPolled polled; /* cleared by hw_line_publisher_free() */
   HwLineBuffer input;
   guint budget; /* lines that this turn may still take */
 
@@ -478,8 +478,8 @@ add_line (HwLinePublisher *self,
 
   if (event == NULL)
     return refuse_line (self, flight, error);
-  /* A key names a whole batch, so its line travels alone. The rates refuse more than a second's
-   * worth at once, and each line alone would only wait. */
+  /* A key names a whole batch, so its line travels alone. A batch also ends before it exceeds one
+   * second of the rates, because the limiter would never let it pass. */
   if (*batch != NULL &&
       (key != NULL ||
        !hw_engine_fits_rates (self->engine, (*batch)->cost + hw_event_get_cost (event),

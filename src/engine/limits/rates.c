@@ -522,8 +522,8 @@ judge_principals (HwRateLimiter *self, const Request *request, Obstacle *worst)
       common.bytes += charge->bytes;
       common_events += charge->events;
     }
-  /* Newcomers of one batch share the common quota. Each of them fits alone, so that together they
-   * are never refused for good. */
+  /* Newcomers of one batch share the common quota. Their sum counts as one second of the rate at
+   * most, so the batch may have to wait but can always pass. */
   if (common.principal != NULL)
     judge (level, &self->principals->common, self->now_ns,
            level->bytes_rate > 0 ? MIN (common.bytes, level->bytes_rate) : 0,
