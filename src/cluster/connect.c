@@ -11,7 +11,7 @@
 #include <string.h>
 
 /* The answer of headway.version() in schema.sql. */
-#define SCHEMA_VERSION "4"
+#define SCHEMA_VERSION "5"
 
 #define STATE_NO_RIGHT    "42501"
 #define STATE_NO_FUNCTION "42883"

@@ -18,6 +18,8 @@
 /* A member that the database turns away asks again after this time. */
 #define PAUSE_US (200 * 1000)
 
+#define IS_MOVING "another machine is moving the bus"
+
 /* The row of kind `bus` in an answer. */
 typedef struct
 {
@@ -715,6 +717,16 @@ close_bus (HwMember *self)
   hw_member_end (self, error);
 }
 
+/* This machine has missed a move out, and the copy that comes back is not complete. The batches are
+ * refused first, because the error `closed` would claim that the database does not have them. */
+static void
+close_after_missed_move (HwMember *self)
+{
+  pause_bus (self, IS_MOVING);
+  if (self->step != HW_MEMBER_GONE)
+    close_bus (self);
+}
+
 static gboolean
 go_on_importing (HwMember *self, const SharedBus *bus, GError **error)
 {
@@ -741,6 +753,11 @@ take_result (HwMember *self, const PGresult *result, GError **error)
     }
   if (self->step == HW_MEMBER_ARRIVING || self->step == HW_MEMBER_IMPORTING)
     return go_on_importing (self, &bus, error);
+  if (self->step == HW_MEMBER_FOLLOWING && g_str_equal (bus.state, "importing"))
+    {
+      close_after_missed_move (self);
+      return TRUE;
+    }
   if (self->step == HW_MEMBER_CREATING && !check_options (self, &bus, error))
     return FALSE;
   update_log (self, &bus, result);
@@ -756,9 +773,9 @@ take_result (HwMember *self, const PGresult *result, GError **error)
   else if (self->step == HW_MEMBER_DRAINING && self->must_jump)
     g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
                          "this machine was too far behind; try again");
-  else if (self->step == HW_MEMBER_FOLLOWING && g_str_equal (bus.state, "left") &&
-           self->sent.first_id == 0)
-    pause_bus (self, "another machine is moving the bus out of the cluster");
+  else if (self->step == HW_MEMBER_FOLLOWING && self->sent.first_id == 0 &&
+           (g_str_equal (bus.state, "left") || g_str_equal (bus.state, "imported")))
+    pause_bus (self, IS_MOVING);
   else if (self->step == HW_MEMBER_FOLLOWING && g_str_equal (bus.state, "closed") &&
            self->last_id >= bus.last_id)
     close_bus (self);

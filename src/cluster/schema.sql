@@ -70,7 +70,7 @@ CREATE TYPE headway.answer AS (
   kind text, id bigint, number bigint, text text, envelopes bytea, facts bytea
 );
 
-CREATE FUNCTION headway.version() RETURNS int RETURN 4;
+CREATE FUNCTION headway.version() RETURNS int RETURN 5;
 
 CREATE FUNCTION headway.say(kind text, id bigint, number bigint, text text = NULL, data text = NULL)
 RETURNS headway.answer STABLE
@@ -201,6 +201,7 @@ RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 DECLARE
   own bigint;
   b headway.bus;
+  moved bigint;
   is_lost boolean;
 BEGIN
   PERFORM headway.refuse_late(sender_name, step);
@@ -226,17 +227,26 @@ BEGIN
     VALUES (bus_name, CASE purpose WHEN 'import' THEN 'importing' ELSE 'open' END, ARRAY[epoch],
             wanted, start_id, seen + 1, seen, node)
     RETURNING * INTO b;
+    -- A bus that comes back keeps its senders, because one may still send an old append again.
+    INSERT INTO headway.sender
+    SELECT b.number, name, sequence, after, touched FROM headway.sender WHERE bus = own;
+    SELECT sender, sender_sequence, sender_after INTO b.sender, b.sender_sequence, b.sender_after
+    FROM headway.bus WHERE number = own;
   ELSIF b.state <> 'open' THEN
-    RAISE 'the machine % has not finished moving bus "%"', b.holder, bus_name
+    RAISE 'the machine % has not finished moving bus "%"; %', b.holder, bus_name,
+      CASE b.state WHEN 'importing' THEN 'try again in a minute' ELSE 'its headwayd has to run' END
     USING ERRCODE = 'HW001';
   ELSIF purpose = 'import' THEN
     RAISE 'the cluster has another bus "%"; to join it, close this one and create it again', bus_name
     USING ERRCODE = 'HW001';
   END IF;
 
+  -- A move out and back cuts the events into other rows, so their old checksums say nothing.
+  SELECT coalesce(max(last), 0) INTO moved FROM headway.bus
+  WHERE name = bus_name AND number < own AND epoch = ANY (epochs);
   -- The log is shorter than the machine knows it, or was gone, or has other events at that id.
   is_lost := seen > b.last OR (epoch = b.epochs[1] AND (own IS NULL OR (
-    seen_checksum <> 0 AND seen >= b.first AND NOT EXISTS (
+    seen_checksum <> 0 AND seen >= b.first AND seen > moved AND NOT EXISTS (
       SELECT FROM headway.commit WHERE bus = own AND last = seen AND checksum = seen_checksum))));
   IF purpose = 'return' AND b.state = 'open' AND is_lost THEN
     b := headway.begin_epoch(b, seen);

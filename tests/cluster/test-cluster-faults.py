@@ -239,6 +239,57 @@ class AheadTest(ClusterCase):
         self.assert_ids(rest, self.base + 2)
 
 
+class MissedMoveTest(ClusterCase):
+    """Machine `b` does not notice that `a` moves the bus out of the cluster, and meets it when it comes back."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.a, self.b = self.pair()
+        self.addCleanup(self.b.daemon.process.send_signal, signal.SIGCONT)
+        self.b.post({})
+
+    def move_out_and_back(self) -> None:
+        self.a.call("PATCH", "", {"storage": "durable"})
+        self.a.post({})
+        self.a.call("PATCH", "", {"storage": "cluster"})
+        self.b.daemon.process.send_signal(signal.SIGCONT)
+
+    def test_ids_and_epoch_go_on(self) -> None:
+        frames = self.b.follow("?after=1")
+        self.b.daemon.process.send_signal(signal.SIGSTOP)
+        self.move_out_and_back()
+        self.assertEqual(self.b.post({})["lastId"], 3)
+        self.assertEqual(tell(frames, 2), [2, 3])
+
+    def test_the_bus_closes_on_a_machine_that_meets_half_a_copy(self) -> None:
+        frames = self.b.follow("?after=1")
+        self.sql("UPDATE headway.bus SET state = 'importing', holder = 'a'")
+        self.assertIn("is moving the bus", self.b.post({}, status=503)["error"])
+        self.assertEqual(tell(frames), ["bus"])
+
+    def test_publishers_are_refused_until_a_whole_copy_is_opened(self) -> None:
+        self.sql("UPDATE headway.bus SET state = 'imported', holder = 'a'")
+        self.assertIn("is moving the bus", self.b.post({}, status=503)["error"])
+        self.sql("UPDATE headway.bus SET state = 'open'; NOTIFY headway, 'jobs'")
+        self.b.wait_for_state("ok")
+        self.assertEqual(self.b.post({})["lastId"], 2)
+
+    def test_an_append_that_lost_its_answer_is_there_once(self) -> None:
+        self.servers.second.signal_all(signal.SIGSTOP)
+        self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(self.b.post, {})
+            waiting = f"{OURS} AND wait_event = 'SyncRep' AND query LIKE '%extend_max%'"
+            wait_until(lambda: self.sql(f"SELECT pid {waiting}"), "the commit")
+            self.b.daemon.process.send_signal(signal.SIGSTOP)
+            self.sql(f"SELECT pg_terminate_backend(pid, 10000) {waiting}")
+            self.servers.second.signal_all(signal.SIGCONT)
+            self.move_out_and_back()
+            self.assertEqual(answer.result()["lastId"], 2)
+        self.assertEqual(self.b.post({})["lastId"], 4)
+        self.assertEqual(self.b.replay(), [1, 2, 3, 4])
+
+
 class AwayTest(ClusterCase):
     def test_a_commit_on_one_disk_is_not_accepted(self) -> None:
         a, b = self.pair()

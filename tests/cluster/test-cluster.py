@@ -226,6 +226,14 @@ class MovingTest(ClusterCase):
         b.post({})
         self.assertEqual(tell(frames, 2), [1, 2])
 
+    def test_a_move_in_whose_machine_has_died_is_given_up_after_a_minute(self) -> None:
+        a = self.machine("a").join()
+        a.daemon.close()
+        self.sql("UPDATE headway.bus SET state = 'importing'")
+        self.assertIn("try again in a minute", str(self.machine("b").call("PUT", "", {"storage": "cluster"}, 409)))
+        self.sql("UPDATE headway.bus SET touched = touched - interval '1 min'")
+        self.machine("c").join()
+
     def test_a_bus_does_not_move_onto_another(self) -> None:
         a, b = self.machine("a").join(), self.machine("b")
         b.call("PUT", "", {}, 201)
