@@ -29,7 +29,9 @@ static const char session[] =
   "SET plan_cache_mode = force_generic_plan;"
   "SET client_connection_check_interval = 1000;"
   "SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5; SET tcp_user_timeout = 30000;"
-  "SELECT CASE WHEN current_setting ('synchronous_standby_names') = ''"
+  "SELECT CASE WHEN current_setting ('server_encoding') <> 'UTF8'"
+  " THEN 'the database lacks the encoding UTF8; name another one in the setting cluster'"
+  " WHEN current_setting ('synchronous_standby_names') = ''"
   " THEN 'the database waits for no second server: set its synchronous_standby_names'"
   " WHEN NOT EXISTS (SELECT FROM pg_stat_replication)"
   " THEN 'the second server that synchronous_standby_names asks for is not there' END";

@@ -257,6 +257,10 @@ class ErrorsTest(ClusterCase):
         self.sql("CREATE USER guest")
         self.check("setting cluster needs CREATE", self.servers.address(user="guest"))
 
+    def test_the_database_has_another_encoding(self) -> None:
+        self.sql("CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0")
+        self.check("encoding UTF8.*setting cluster", self.servers.address("latin"))
+
     def test_somebody_else_has_made_the_schema(self) -> None:
         self.sql("CREATE SCHEMA headway; CREATE TABLE headway.bus ()")
         self.check("not made by Headway.*setting cluster")
