@@ -19,7 +19,8 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor, as_completed
+from concurrent.futures import Future, ThreadPoolExecutor, as_completed
+from typing import Any
 
 from gi.repository import Gio, GLib
 
@@ -239,7 +240,24 @@ class AheadTest(ClusterCase):
         self.assert_ids(rest, self.base + 2)
 
 
-class MissedMoveTest(ClusterCase):
+class LostAnswerCase(ClusterCase):
+    @contextlib.contextmanager
+    def lose_answer(self, machine: Machine) -> Iterator[Future[Any]]:
+        """Yields a publish whose short append is committed, but has lost its answer. @machine is stopped until it gets SIGCONT."""
+        self.servers.second.signal_all(signal.SIGSTOP)
+        self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
+        self.addCleanup(machine.daemon.process.send_signal, signal.SIGCONT)
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(machine.post, {})
+            waiting = f"{OURS} AND wait_event = 'SyncRep' AND query LIKE '%extend_max%'"
+            wait_until(lambda: self.sql(f"SELECT pid {waiting}"), "the commit")
+            machine.daemon.process.send_signal(signal.SIGSTOP)
+            self.sql(f"SELECT pg_terminate_backend(pid, 10000) {waiting}")
+            self.servers.second.signal_all(signal.SIGCONT)
+            yield answer
+
+
+class MissedMoveTest(LostAnswerCase):
     """Machine `b` does not notice that `a` moves the bus out of the cluster, and meets it when it comes back."""
 
     def setUp(self) -> None:
@@ -275,22 +293,14 @@ class MissedMoveTest(ClusterCase):
         self.assertEqual(self.b.post({})["lastId"], 2)
 
     def test_an_append_that_lost_its_answer_is_there_once(self) -> None:
-        self.servers.second.signal_all(signal.SIGSTOP)
-        self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
-        with ThreadPoolExecutor() as pool:
-            answer = pool.submit(self.b.post, {})
-            waiting = f"{OURS} AND wait_event = 'SyncRep' AND query LIKE '%extend_max%'"
-            wait_until(lambda: self.sql(f"SELECT pid {waiting}"), "the commit")
-            self.b.daemon.process.send_signal(signal.SIGSTOP)
-            self.sql(f"SELECT pg_terminate_backend(pid, 10000) {waiting}")
-            self.servers.second.signal_all(signal.SIGCONT)
+        with self.lose_answer(self.b) as answer:
             self.move_out_and_back()
             self.assertEqual(answer.result()["lastId"], 2)
         self.assertEqual(self.b.post({})["lastId"], 4)
         self.assertEqual(self.b.replay(), [1, 2, 3, 4])
 
 
-class AwayTest(ClusterCase):
+class AwayTest(LostAnswerCase):
     def test_a_commit_on_one_disk_is_not_accepted(self) -> None:
         a, b = self.pair()
         self.servers.second.signal_all(signal.SIGSTOP)
@@ -310,16 +320,7 @@ class AwayTest(ClusterCase):
         """The other machine makes short appends too, before the first one sends its own again."""
         a, b = self.pair()
         a.post({})
-        self.servers.second.signal_all(signal.SIGSTOP)
-        self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
-        self.addCleanup(a.daemon.process.send_signal, signal.SIGCONT)
-        with ThreadPoolExecutor() as pool:
-            answer = pool.submit(a.post, {})
-            waiting = f"{OURS} AND wait_event = 'SyncRep' AND query LIKE '%extend_max%'"
-            wait_until(lambda: self.sql(f"SELECT pid {waiting}"), "the commit")
-            a.daemon.process.send_signal(signal.SIGSTOP)
-            self.sql(f"SELECT pg_terminate_backend(pid, 10000) {waiting}")
-            self.servers.second.signal_all(signal.SIGCONT)
+        with self.lose_answer(a) as answer:
             self.assertEqual([b.post({})["lastId"] for _ in range(3)], [3, 4, 5])
             a.daemon.process.send_signal(signal.SIGCONT)
             self.assertEqual(answer.result()["lastId"], 2)
