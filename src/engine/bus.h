@@ -16,7 +16,7 @@ G_DECLARE_FINAL_TYPE (HwBus, hw_bus, HW, BUS, GObject)
  * A bus takes batches of events in, gives them one order, and offers them to its subscriptions.
  * HwLog holds all that a bus remembers. The engine owns the bus. Tests and benchmarks have buses
  * without an engine, which may use every id. Everybody may read the members; only bus.c and
- * engine.c change them.
+ * the registry change them.
  */
 
 /* A bus calls these functions of the engine. */

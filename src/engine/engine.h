@@ -46,12 +46,12 @@ struct _HwEngine
   HwMemory memory;
   HwLedger *sockets; /* owned: descriptors that headwayd has open for its clients */
 
-  /* For engine.c. */
+  /* For the files of this folder. */
   HwStore *store;         /* owned, nullable */
   HwHolders *holders;     /* owned */
   HwRateLimiter *limiter; /* owned */
   HwPieces *pieces;       /* owned GRcBox: of all logs */
-  GHashTable *entries;    /* name (owned by the bus) → Entry (owned): all buses */
+  GHashTable *entries;    /* name (owned by the bus) → HwBusEntry (owned): all buses */
   guint n_awaited;        /* of these are no buses yet */
   GQueue work;            /* HwBus (owned): wants hw_bus_run() */
   HwStats *stats;         /* owned, nullable: while the bus `headway` has readers */
@@ -294,5 +294,20 @@ void hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error);
 /* Says why the store cannot reserve ids at present; publishers hear it after 5 s. @reason:
  * (nullable): copied. */
 void hw_engine_set_ids_trouble (HwEngine *self, const char *reason);
+
+/* --- For the files of this folder ------------------------------------------------------------- */
+
+typedef enum
+{
+  HW_ENGINE_BUS_ADDED,
+  HW_ENGINE_BUS_REMOVED,
+  HW_ENGINE_WORK_PENDING,
+  HW_ENGINE_COLLECT_METRICS,
+  HW_ENGINE_SECURITY_REPORT,
+  HW_ENGINE_N_SIGNALS
+} HwEngineSignal;
+
+/* @argument: (nullable): ignored by signals that have none. */
+void hw_engine_emit (HwEngine *self, HwEngineSignal signal, gconstpointer argument);
 
 G_END_DECLS

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Buses, fairness and promises. No socket, file, clock or main loop.
 engine_lib = static_library('headway-engine', files(
+    'admission.c',
     'bus.c',
     'engine.c',
     'event/batch.c',
@@ -28,8 +29,10 @@ engine_lib = static_library('headway-engine', files(
     'reading/routed.c',
     'reading/stream.c',
     'reading/subscription.c',
+    'gauges.c',
     'holders.c',
     'memory.c',
+    'registry.c',
     'rights.c',
     'stats.c',
     'watch/metrics.c',

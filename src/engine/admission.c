@@ -1,0 +1,423 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/admission.h"
+
+#include "base/error.h"
+#include "engine/event/topic.h"
+#include "engine/registry.h"
+
+#include <string.h>
+
+/* --- Permissions ------------------------------------------------------------------------------ */
+
+void
+hw_engine_set_rules (HwEngine *self, HwDecide decide, gconstpointer rules)
+{
+  self->rights = (HwRights){ decide, rules, self->rights.generation + 1 };
+}
+
+/* Returns: HW_UID_NOBODY if no user has made the bus, or if there is none. */
+static guint32
+get_maker (HwEngine *self, const char *bus)
+{
+  const HwBusEntry *entry = g_hash_table_lookup (self->entries, bus);
+
+  return entry != NULL ? entry->bus->log->creator : HW_UID_NOBODY;
+}
+
+void
+hw_engine_review_rights (HwEngine *self, HwInstant now)
+{
+  hw_holders_review (self->holders, &self->rights, now);
+}
+
+gboolean
+hw_engine_is_creator (HwEngine *self, guint32 uid)
+{
+  GHashTableIter iter;
+  gpointer entry;
+
+  g_hash_table_iter_init (&iter, self->entries);
+  while (g_hash_table_iter_next (&iter, NULL, &entry))
+    if (((HwBusEntry *) entry)->bus->log->creator == uid)
+      return TRUE;
+  return FALSE;
+}
+
+gboolean
+hw_engine_may_use (HwEngine *self, const HwCaller *caller, const char *bus)
+{
+  return caller->may_all ||
+         hw_rights_check (&self->rights, caller, HW_RIGHT_USE, bus, get_maker (self, bus), NULL);
+}
+
+gboolean
+hw_admission_record (HwEngine *self,
+                     const HwCaller *caller,
+                     const char *bus,
+                     HwVerb verb,
+                     GError *refusal,
+                     HwInstant now,
+                     GError **error)
+{
+  /* Looking at the numbers must not change them. */
+  if (refusal != NULL || strcmp (bus, HW_RESERVED_BUS) != 0)
+    hw_metrics_add (self->metrics, hw_metric_decisions (verb, refusal == NULL), 1);
+  if (refusal == NULL)
+    return TRUE;
+  hw_security_monitor_add (self->security, HW_SECURITY_NOT_AUTHORIZED, caller->uid,
+                           caller->principal != NULL ? caller->principal->name : NULL, bus, now);
+  g_propagate_error (error, refusal);
+  return FALSE;
+}
+
+gboolean
+hw_engine_check_right (HwEngine *self,
+                       const HwCaller *caller,
+                       const char *bus,
+                       HwRight right,
+                       HwInstant now,
+                       GError **error)
+{
+  GError *refusal = NULL;
+
+  if (!caller->may_all)
+    hw_rights_check (&self->rights, caller, right, bus, get_maker (self, bus), &refusal);
+  if (refusal == NULL || right != HW_RIGHT_SEED)
+    return hw_admission_record (self, caller, bus, hw_right_get_verb (right), refusal, now, error);
+  /* This one is a publish that fails. */
+  hw_security_monitor_add_refusal (self->security, caller, bus, refusal, now);
+  g_propagate_error (error, refusal);
+  return FALSE;
+}
+
+gboolean
+hw_engine_check_topic (HwEngine *self,
+                       const HwCaller *caller,
+                       HwVerb verb,
+                       const char *bus,
+                       const char *topic,
+                       GError **error)
+{
+  return caller->may_all || hw_rights_check_topic (&self->rights, caller, verb, bus,
+                                                   get_maker (self, bus), topic, error);
+}
+
+gboolean
+hw_admission_check_batch (
+  HwEngine *self, const HwCaller *caller, const char *bus, const HwBatch *batch, GError **error)
+{
+  if (caller->may_all)
+    return TRUE;
+  if (batch->is_seed &&
+      !hw_rights_check (&self->rights, caller, HW_RIGHT_SEED, bus, get_maker (self, bus), error))
+    return FALSE;
+  for (guint i = 0; i < batch->events->len; i++)
+    if (!hw_engine_check_topic (self, caller, HW_VERB_PUBLISH, bus,
+                                hw_event_get_topic (g_ptr_array_index (batch->events, i)), error))
+      return FALSE;
+  return TRUE;
+}
+
+/* Programs of different machines may have the same name. Returns: (transfer full). */
+static HwPrincipal *
+qualify (HwEngine *self, const char *bus, HwPrincipal *own)
+{
+  const HwBusEntry *entry = g_hash_table_lookup (self->entries, bus);
+  char name[HW_PRINCIPAL_MAX + 1];
+  gsize length;
+
+  if (entry == NULL || !entry->bus->log->is_shared || own == self->principals->system)
+    return hw_principal_ref (own);
+  length = strnlen (own->name, HW_PRINCIPAL_MAX - strlen (self->limits.node) - 1);
+  memcpy (name, own->name, length);
+  name[length] = '@';
+  strcpy (name + length + 1, self->limits.node);
+  return hw_principal_table_intern (self->principals, name, NULL);
+}
+
+HwPrincipal *
+hw_engine_choose_principal (HwEngine *self,
+                            const HwCaller *caller,
+                            const char *bus,
+                            gboolean is_named,
+                            const char *name,
+                            GError **error)
+{
+  HwPrincipal *system = self->principals->system;
+  HwPrincipal *own = caller->principal != NULL ? caller->principal : system;
+  g_autoptr (HwPrincipal) principal = NULL;
+
+  if (!is_named || g_strcmp0 (name, own->name) == 0)
+    return *self->limits.node != '\0' ? qualify (self, bus, own) : hw_principal_ref (own);
+
+  if (name == NULL || *name == '\0')
+    principal = hw_principal_ref (system);
+  else if (hw_principal_check_named (name, error))
+    principal = hw_principal_table_intern (self->principals, name, error);
+  if (principal == NULL || caller->may_all ||
+      hw_rights_check (&self->rights, caller, HW_RIGHT_NAME, bus, get_maker (self, bus), error))
+    return g_steal_pointer (&principal);
+
+  g_prefix_error (error, "principal \"%s\": ", principal->name);
+  return NULL;
+}
+
+gboolean
+hw_admission_narrow (HwEngine *self,
+                     const HwCaller *caller,
+                     HwBus *bus,
+                     const char *const *patterns,
+                     const char *const **narrowed,
+                     GError **error)
+{
+  const char *name = bus->log->name;
+  guint32 maker = bus->log->creator;
+  const HwReach *reach = hw_rights_ask (&self->rights, caller, HW_VERB_SUBSCRIBE, name, maker);
+
+  *narrowed = NULL;
+  if (reach->is_all)
+    return TRUE;
+  if (!hw_rights_check (&self->rights, caller, HW_RIGHT_SUBSCRIBE, name, maker, error))
+    return FALSE;
+  for (guint i = 0; patterns != NULL && patterns[i] != NULL; i++)
+    if (!hw_rights_check_topic (&self->rights, caller, HW_VERB_SUBSCRIBE, name, maker, patterns[i],
+                                error))
+      return FALSE;
+  if (patterns == NULL || patterns[0] == NULL)
+    *narrowed = (const char *const *) reach->patterns;
+  return TRUE;
+}
+
+/* --- Quotas ----------------------------------------------------------------------------------- */
+
+/* Options may lower the settings. A caller who raises them takes memory from everybody. */
+static gboolean
+may_raise (HwEngine *self, const HwCaller *caller)
+{
+  return hw_rights_ask (&self->rights, caller, HW_VERB_MANAGE, "*", HW_UID_NOBODY)->is_all;
+}
+
+gboolean
+hw_admission_check_subscriber (HwEngine *self,
+                               const HwCaller *caller,
+                               HwBus *bus,
+                               const HwSubscribeOptions *options,
+                               GError **error)
+{
+  HwShare share = { "subscribers of this bus", "max-subscribers", bus->log->options.max_subscribers,
+                    bus->n_subscribers + 1 };
+  guint64 budget = MAX (self->limits.route_budget_bytes, self->limits.event_max_bytes);
+
+  if (caller->may_all || options->is_fetch)
+    return TRUE;
+  if (options->mode == HW_MODE_ROUTED && options->route.budget_bytes > budget &&
+      !may_raise (self, caller))
+    {
+      hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) budget,
+                               "budget-bytes is above route-budget-bytes, %" G_GUINT64_FORMAT
+                               ", which takes the right to manage all buses",
+                               budget);
+      return FALSE;
+    }
+  if (share.all > share.max / 2)
+    share.own = hw_holders_count (bus->subscriptions, caller) + 1;
+  return hw_share_check (&share, FALSE, HW_ERROR_SUBSCRIBER_LIMIT, error);
+}
+
+gboolean
+hw_admission_check_handler (HwEngine *self, const HwCaller *caller, HwBus *bus, GError **error)
+{
+  const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
+  HwShare share = { "handlers", "those of a bus", HW_HANDLERS_PER_BUS_MAX };
+
+  if (caller->may_all || handlers == NULL)
+    return TRUE;
+  share.all = handlers->len + 1;
+  share.own = hw_holders_count (handlers, caller) + 1;
+  return hw_share_check (&share, FALSE, HW_ERROR_QUOTA_EXCEEDED, error);
+}
+
+gboolean
+hw_admission_check_values (
+  HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, GError **error)
+{
+  for (guint i = 0; i < batch->events->len; i++)
+    if (hw_event_is_retained (batch->events->pdata[i]) &&
+        !hw_value_is_removal (batch->events->pdata[i]))
+      return hw_memory_check_values (&self->memory, caller, bus->log, error);
+  return TRUE;
+}
+
+gboolean
+hw_engine_claim_sockets (
+  HwEngine *self, const HwCaller *caller, HwClaim *claim, guint n, GError **error)
+{
+  HwShare share = { "sockets", "the open files that LimitNOFILE leaves to clients",
+                    self->limits.max_sockets };
+  guint32 account = hw_caller_get_account (caller);
+
+  hw_claim_foresee (claim, self->sockets, account, n, &share);
+  if (!hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, error))
+    return FALSE;
+  hw_claim_set (claim, self->sockets, account, n);
+  return TRUE;
+}
+
+/* --- New and changed buses -------------------------------------------------------------------- */
+
+/* Whether the bus of @entry counts for the account of @creator. */
+static gboolean
+counts_for (const HwBusEntry *entry, guint32 creator)
+{
+  return entry->state != HW_BUS_ENTRY_AWAITED &&
+         ((entry->bus->log->creator ^ creator) & ~HW_CREATOR_WITHOUT_RIGHTS) == 0;
+}
+
+/* Each durable bus keeps the room on the disk that it was promised, so new ones have a bound.
+ * @bus: (nullable): is to get @options. */
+static gboolean
+check_keep_bytes (HwEngine *self,
+                  const HwBus *bus,
+                  const HwBusOptions *options,
+                  guint32 creator,
+                  gboolean may_all,
+                  GError **error)
+{
+  HwShare share = { "bytes that durable buses keep",
+                    "three quarters of the setting store-max-bytes",
+                    self->limits.store_max_bytes / 4 * 3, options->keep_bytes,
+                    options->keep_bytes };
+  GHashTableIter iter;
+  gpointer value;
+
+  /* Another storage takes no room on this disk. */
+  if (options->storage > HW_STORAGE_DURABLE)
+    return hw_store_check (self->store, options, error);
+  if (options->storage == HW_STORAGE_MEMORY)
+    {
+      if (options->keep_bytes == (bus != NULL ? &bus->log->options : &self->limits.bus)->keep_bytes)
+        return TRUE;
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                           "option \"keep-bytes\" needs storage \"durable\"; a bus in memory has "
+                           "\"ring-max-bytes\"");
+      return FALSE;
+    }
+  g_hash_table_iter_init (&iter, self->entries);
+  while (g_hash_table_iter_next (&iter, NULL, &value))
+    {
+      const HwBusEntry *entry = value;
+      const HwBusOptions *other = hw_bus_get_next_options (entry->bus);
+
+      if (entry->state != HW_BUS_ENTRY_AWAITED && entry->bus != bus &&
+          other->storage == HW_STORAGE_DURABLE)
+        {
+          share.all += other->keep_bytes;
+          share.own += counts_for (entry, creator) ? other->keep_bytes : 0;
+        }
+    }
+  return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error);
+}
+
+gboolean
+hw_admission_check_bus_options (HwEngine *self,
+                                const HwCaller *caller,
+                                const HwBusOptions *options,
+                                GError **error)
+{
+  if (options == NULL || may_raise (self, caller))
+    return TRUE;
+  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+    {
+      guint64 value = hw_bus_options_get (options, spec);
+      guint64 most = hw_bus_options_get (&self->limits.bus, spec);
+
+      /* A sandboxed application needs no rule for its buses, so it would take the disk unasked. */
+      if (spec->words != NULL)
+        {
+          if (value <= most || !hw_caller_is_sandboxed (caller))
+            continue;
+          g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                       "%s \"%s\" is not allowed to a sandboxed application without the right to "
+                       "manage all buses",
+                       spec->key, spec->words[value]);
+          return FALSE;
+        }
+      /* 0 is no limit, where it is allowed. */
+      if (most == 0 || (value != 0 && value <= most))
+        continue;
+      hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) most,
+                               "%s is %" G_GUINT64_FORMAT ", at most %" G_GUINT64_FORMAT
+                               " is allowed without the right to manage all buses",
+                               spec->key, value, most);
+      return FALSE;
+    }
+  return TRUE;
+}
+
+guint32
+hw_admission_choose_creator (HwEngine *self, const HwCaller *caller, const char *name)
+{
+  gboolean may_manage =
+    hw_rights_check (&self->rights, caller, HW_RIGHT_CREATE, name, HW_UID_NOBODY, NULL);
+
+  return hw_caller_get_account (caller) | (may_manage ? 0 : HW_CREATOR_WITHOUT_RIGHTS);
+}
+
+gboolean
+hw_admission_may_create (HwEngine *self, const HwCaller *caller, const char *name)
+{
+  return self->limits.auto_create_buses &&
+         (hw_rights_check (&self->rights, caller, HW_RIGHT_PUBLISH, name, HW_UID_NOBODY, NULL) ||
+          hw_rights_check (&self->rights, caller, HW_RIGHT_CREATE, name, HW_UID_NOBODY, NULL));
+}
+
+gboolean
+hw_admission_check_new_bus (
+  HwEngine *self, const HwBusOptions *options, guint32 creator, gboolean may_all, GError **error)
+{
+  HwShare share = { "buses", "max-buses", self->limits.max_buses, hw_registry_count (self) + 1, 1 };
+  GHashTableIter iter;
+  gpointer entry;
+
+  if (!check_keep_bytes (self, NULL, options, creator, may_all, error))
+    return FALSE;
+  g_hash_table_iter_init (&iter, self->entries);
+  while (!may_all && g_hash_table_iter_next (&iter, NULL, &entry))
+    share.own += counts_for (entry, creator) ? 1 : 0;
+  return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error);
+}
+
+gboolean
+hw_admission_check_change (
+  HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBusOptions *options, GError **error)
+{
+  /* Only the options that change are held against the settings. */
+  HwBusOptions changed = self->limits.bus;
+
+  if (bus->change != NULL)
+    {
+      g_set_error (error, HW_ERROR, HW_ERROR_BUSY, "the storage of bus \"%s\" is being changed",
+                   bus->log->name);
+      return FALSE;
+    }
+  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+    {
+      guint64 value = hw_bus_options_get (options, spec);
+
+      if (value == hw_bus_options_get (&bus->log->options, spec))
+        continue;
+      if (!hw_bus_option_is_of_storage (spec))
+        {
+          g_set_error (
+            error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+            "%s of a living bus cannot change, only storage, keep-bytes and keep-seconds",
+            spec->key);
+          return FALSE;
+        }
+      hw_bus_options_set (&changed, spec, value, NULL);
+    }
+  return hw_admission_check_bus_options (self, caller, &changed, error) &&
+         check_keep_bytes (self, bus, options, bus->log->creator, caller->may_all, error);
+}

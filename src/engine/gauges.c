@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/registry.h"
+
+/* Gauges are computed when somebody asks for the metrics, so no publish pays for them. */
+
+static void
+collect_subscription (HwMetrics *metrics, HwSubscription *subscription)
+{
+  HwSubscriptionStats stats = hw_subscription_get_stats (subscription);
+  guint mode = (guint) subscription->mode;
+  guint subscriber = (guint) subscription->subscriber;
+
+  hw_metrics_add (metrics, HW_METRIC_SUBSCRIPTIONS + mode, 1);
+  hw_metrics_add (metrics, HW_METRIC_QUEUED_EVENTS + mode, stats.queued);
+  hw_metrics_add (metrics, HW_METRIC_QUEUED_BYTES + mode, (gint64) stats.queued_bytes);
+  hw_metrics_add (metrics, HW_METRIC_ROUTE_ACTIVE_PRINCIPALS + subscriber,
+                  stats.route.active_principals);
+  hw_metrics_add (metrics, HW_METRIC_ROUTE_BYTES + subscriber, (gint64) stats.route.bytes);
+}
+
+static void
+collect_bus (HwMetrics *metrics, HwBus *bus)
+{
+  g_autoptr (GPtrArray) subscriptions = hw_bus_list_subscriptions (bus);
+  const HwRing *ring = &bus->log->ring;
+
+  hw_metrics_add (metrics, HW_METRIC_RING_EVENTS, ring->length);
+  hw_metrics_add (metrics, HW_METRIC_RING_BYTES, (gint64) ring->bytes);
+  for (guint i = 0; i < subscriptions->len; i++)
+    collect_subscription (metrics, g_ptr_array_index (subscriptions, i));
+}
+
+void
+hw_engine_collect (HwEngine *self)
+{
+  HwMetrics *metrics = self->metrics;
+  GHashTableIter iter;
+  gpointer entry;
+
+  hw_registry_shed_memory (self, (HwInstant){ .monotonic_us = self->now_us });
+  for (guint i = HW_METRIC_SUBSCRIPTIONS; i <= HW_METRIC_RING_BYTES; i++)
+    hw_metrics_set (metrics, i, 0);
+  for (guint i = HW_METRIC_ROUTE_ACTIVE_PRINCIPALS; i < HW_METRIC_DISPATCH_DROPS; i++)
+    hw_metrics_set (metrics, i, 0);
+  g_hash_table_iter_init (&iter, self->entries);
+  while (g_hash_table_iter_next (&iter, NULL, &entry))
+    collect_bus (metrics, ((HwBusEntry *) entry)->bus);
+  hw_metrics_set (metrics, HW_METRIC_BUSES, hw_registry_count (self));
+  hw_metrics_set (metrics, HW_METRIC_PRINCIPALS, g_hash_table_size (self->principals->principals));
+  hw_metrics_set (metrics, HW_METRIC_QUOTA_KEYS + HW_QUOTA_LEVEL_PRINCIPAL,
+                  hw_rate_limiter_size (self->limiter));
+  hw_metrics_set (metrics, HW_METRIC_QUOTA_KEYS + HW_QUOTA_LEVEL_UID,
+                  hw_rate_limiter_n_uids (self->limiter));
+  hw_dispatcher_collect (self->dispatcher);
+  hw_engine_emit (self, HW_ENGINE_COLLECT_METRICS, NULL);
+}

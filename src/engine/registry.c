@@ -1,0 +1,762 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/registry.h"
+
+#include "base/error.h"
+#include "engine/admission.h"
+#include "engine/event/topic.h"
+
+#include <string.h>
+
+/* Publishes and new buses wait so long for ids (decision 4). */
+#define IDS_WAIT_US (5 * G_USEC_PER_SEC)
+
+/* A call of hw_engine_create() or hw_engine_ensure(). */
+typedef struct
+{
+  HwBusReady ready;
+  gpointer user_data;
+  guint32 uid;
+  HwBusOptions options;
+  gboolean may_make;
+  gboolean must_be_new; /* hw_engine_create() */
+  gboolean may_all;
+} Waiter;
+
+/* --- Memory ----------------------------------------------------------------------------------- */
+
+void
+hw_registry_shed_memory (HwEngine *self, HwInstant now)
+{
+  g_autoptr (GPtrArray) buses = g_ptr_array_new ();
+  GHashTableIter iter;
+  gpointer entry;
+
+  g_hash_table_iter_init (&iter, self->entries);
+  while (g_hash_table_iter_next (&iter, NULL, &entry))
+    if (((HwBusEntry *) entry)->state != HW_BUS_ENTRY_AWAITED)
+      g_ptr_array_add (buses, ((HwBusEntry *) entry)->bus);
+  hw_memory_shed (&self->memory, buses, now);
+}
+
+void
+hw_registry_spend_memory (HwEngine *self, gsize bytes, HwInstant now)
+{
+  self->memory.credit -= (gint64) bytes;
+  if (G_UNLIKELY (self->memory.credit < 0))
+    hw_registry_shed_memory (self, now);
+}
+
+/* --- Hooks of a bus ------------------------------------------------------------------------- */
+
+static void
+set_state (HwBusEntry *entry, HwBusEntryState state)
+{
+  entry->engine->n_awaited -= entry->state == HW_BUS_ENTRY_AWAITED ? 1 : 0;
+  entry->engine->n_awaited += state == HW_BUS_ENTRY_AWAITED ? 1 : 0;
+  entry->state = state;
+  entry->since_us = entry->engine->now_us;
+}
+
+static void
+on_bus_work (HwBus *bus, gpointer data)
+{
+  HwBusEntry *entry = data;
+
+  if (entry->has_work)
+    return;
+  entry->has_work = TRUE;
+  g_queue_push_tail (&entry->engine->work, g_object_ref (bus));
+  if (entry->engine->work.length == 1)
+    hw_engine_emit (entry->engine, HW_ENGINE_WORK_PENDING, NULL);
+}
+
+static void
+on_bus_closed (HwBus *bus, gpointer data)
+{
+  HwBusEntry *entry = data;
+  HwEngine *self = entry->engine;
+
+  set_state (entry, HW_BUS_ENTRY_DRAINING);
+  if (self->store != NULL && !self->is_shut_down)
+    hw_store_forget (self->store, bus->log);
+  hw_dispatcher_close_bus (self->dispatcher, bus, (HwInstant){ .monotonic_us = self->now_us });
+  /* hw_engine_run() removes a bus without readers, and frees its name. */
+  on_bus_work (bus, entry);
+}
+
+static void
+on_reader_left (HwBus *bus, HwSubscription *subscription, gpointer data)
+{
+  HwBusEntry *entry = data;
+
+  hw_tally_add_departure (&entry->tally, subscription);
+  /* hw_engine_run() removes the entry. */
+  if (entry->state == HW_BUS_ENTRY_AWAITED && bus->subscriptions->len == 0)
+    on_bus_work (bus, entry);
+}
+
+static void
+on_bus_published (HwBus *bus, HwEvent *event, HwInstant now, gpointer data)
+{
+  HwBusEntry *entry = data;
+
+  if (entry->engine->stats != NULL)
+    hw_tally_add_event (&entry->tally, event);
+  hw_registry_spend_memory (entry->engine, hw_event_get_size (event), now);
+  hw_dispatcher_offer (entry->engine->dispatcher, bus, event, now);
+}
+
+static guint
+on_next_number (gpointer data)
+{
+  return ++((HwBusEntry *) data)->engine->last_number;
+}
+
+/* Adds @bus, (transfer full), which nobody has made yet. */
+static HwBusEntry *
+add_entry (HwEngine *self, HwBus *bus)
+{
+  HwBusEntry *entry = g_new0 (HwBusEntry, 1);
+
+  bus->hooks = (HwBusHooks){
+    .work = on_bus_work,
+    .closed = on_bus_closed,
+    .left = on_reader_left,
+    .next_number = on_next_number,
+    .published = on_bus_published,
+    .data = entry,
+  };
+
+  entry->engine = self;
+  entry->bus = bus;
+  set_state (entry, HW_BUS_ENTRY_AWAITED);
+  self->n_awaited++;
+  entry->waiters = g_array_new (FALSE, FALSE, sizeof (Waiter));
+  g_rc_box_release (bus->log->pieces);
+  bus->log->pieces = g_rc_box_acquire (self->pieces);
+  bus->limits = &self->limits;
+  bus->metrics = hw_metrics_ref (self->metrics);
+  bus->security = hw_security_monitor_ref (self->security);
+  g_hash_table_insert (self->entries, (gpointer) bus->log->name, entry);
+  return entry;
+}
+
+/* --- Buses ---------------------------------------------------------------------------------- */
+
+static gboolean
+is_reserved (const char *name)
+{
+  return strcmp (name, HW_RESERVED_BUS) == 0;
+}
+
+static gboolean
+check_not_reserved (const char *name, GError **error)
+{
+  if (!is_reserved (name))
+    return TRUE;
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_NAME,
+                       "bus name \"" HW_RESERVED_BUS "\" is reserved for the reports of headwayd, "
+                       "which can only be subscribed to");
+  return FALSE;
+}
+
+/* Precondition: @name has passed its check. */
+static HwBus *
+lookup (HwEngine *self, const char *name, GError **error)
+{
+  HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
+
+  if (entry == NULL || entry->state < HW_BUS_ENTRY_OPEN)
+    {
+      if (check_not_reserved (name, error))
+        g_set_error (error, HW_ERROR, HW_ERROR_NO_SUCH_BUS, "there is no bus \"%s\"", name);
+      return NULL;
+    }
+  if (entry->state == HW_BUS_ENTRY_DRAINING || entry->bus->is_closing)
+    {
+      g_set_error (error, HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed", name);
+      return NULL;
+    }
+  return entry->bus;
+}
+
+HwBus *
+hw_engine_lookup (HwEngine *self, const HwCaller *caller, const char *name, GError **error)
+{
+  HwInstant now = { .monotonic_us = self->now_us };
+
+  if (!hw_bus_name_check (name, strlen (name), error) ||
+      (caller != NULL && !hw_engine_check_right (self, caller, name, HW_RIGHT_USE, now, error)))
+    return NULL;
+  return lookup (self, name, error);
+}
+
+/* The bus `headway` stays awaited for all its life, so that it goes with its last reader. */
+static void
+start_stats (HwEngine *self, HwBus *bus, HwInstant now)
+{
+  HwLimits defaults;
+
+  /* Ring and values hold a whole round, however small the settings make those of other buses. */
+  hw_limits_init (&defaults);
+  bus->log->options = defaults.bus;
+  bus->log->options.ring_size = MIN (2 * self->limits.max_buses + 1, HW_RING_SIZE_MAX);
+  bus->limits = NULL;
+  /* Looking at the numbers must not change them. */
+  g_clear_pointer (&bus->metrics, hw_metrics_unref);
+  self->stats = hw_stats_new (bus, self->dispatcher, now);
+}
+
+static void
+stop_stats (HwEngine *self)
+{
+  g_autoptr (GList) entries = g_hash_table_get_values (self->entries);
+
+  g_clear_pointer (&self->stats, hw_stats_free);
+  for (GList *at = entries; at != NULL; at = at->next)
+    hw_tally_forget_publishers (&((HwBusEntry *) at->data)->tally);
+}
+
+static void
+remove_if_unread (HwEngine *self, HwBusEntry *entry)
+{
+  if (entry->bus->subscriptions->len > 0)
+    return;
+  if (is_reserved (entry->bus->log->name))
+    stop_stats (self);
+  g_hash_table_remove (self->entries, entry->bus->log->name);
+}
+
+static void
+answer (const Waiter *waiter, HwBus *bus, const GError *error)
+{
+  if (waiter->ready != NULL)
+    waiter->ready (error == NULL ? bus : NULL, error, waiter->user_data);
+}
+
+/* Judges a name before anybody looks it up. */
+static gboolean
+check_opener (HwEngine *self,
+              const HwCaller *caller,
+              const char *name,
+              HwRight right,
+              HwInstant now,
+              GError **error)
+{
+  return hw_bus_name_check (name, strlen (name), error) &&
+         hw_engine_check_right (self, caller, name, right, now, error);
+}
+
+static gboolean
+check_running (HwEngine *self, GError **error)
+{
+  if (self->is_shut_down)
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
+      return FALSE;
+    }
+  return TRUE;
+}
+
+guint
+hw_registry_count (HwEngine *self)
+{
+  return g_hash_table_size (self->entries) - self->n_awaited;
+}
+
+static gboolean
+check_create (HwEngine *self, const char *name, const Waiter *waiter, GError **error)
+{
+  return check_not_reserved (name, error) && check_running (self, error) &&
+         hw_admission_check_new_bus (self, &waiter->options, waiter->uid, waiter->may_all, error);
+}
+
+/* Adds a bus that nobody has made yet. Its epoch holds from now on, because readers have it. */
+static HwBusEntry *
+await (HwEngine *self, const char *name, HwInstant now)
+{
+  g_autofree char *epoch = g_uuid_string_random ();
+  guint64 mark = self->store != NULL ? hw_store_get_mark (self->store, name) : 0;
+
+  self->now_us = now.monotonic_us;
+  return add_entry (self, hw_bus_new (name, epoch, mark, &self->limits.bus, self->principals));
+}
+
+HwBus *
+hw_engine_await (
+  HwEngine *self, const HwCaller *caller, const char *name, HwInstant now, GError **error)
+{
+  HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
+
+  if (!check_opener (self, caller, name, HW_RIGHT_SUBSCRIBE, now, error))
+    return NULL;
+  if (entry != NULL && entry->state >= HW_BUS_ENTRY_OPEN)
+    return lookup (self, name, error);
+  if (entry == NULL)
+    {
+      if (!check_running (self, error))
+        return NULL;
+      entry = await (self, name, now);
+      if (is_reserved (name))
+        start_stats (self, entry->bus, now);
+      /* hw_engine_run() removes it again if nobody subscribes. */
+      on_bus_work (entry->bus, entry);
+    }
+  return entry->bus;
+}
+
+/* Returns: (transfer full): the calls that wait for @entry. */
+static GArray *
+take_waiters (HwBusEntry *entry)
+{
+  GArray *waiters = entry->waiters;
+
+  entry->waiters = g_array_new (FALSE, FALSE, sizeof (Waiter));
+  return waiters;
+}
+
+static void
+on_bus_granted (HwBusEntry *entry)
+{
+  g_autoptr (GArray) waiters = take_waiters (entry);
+  HwBus *bus = entry->bus;
+  g_autoptr (GError) exists = g_error_new (HW_ERROR, HW_ERROR_BUS_EXISTS,
+                                           "bus \"%s\" exists already", bus->log->name);
+
+  set_state (entry, HW_BUS_ENTRY_OPEN);
+  hw_engine_emit (entry->engine, HW_ENGINE_BUS_ADDED, bus);
+  for (guint i = 0; i < waiters->len; i++)
+    {
+      Waiter *waiter = &g_array_index (waiters, Waiter, i);
+      answer (waiter, bus, i > 0 && waiter->must_be_new ? exists : NULL);
+    }
+}
+
+/* A new bus goes, unless it has readers: these wait on. */
+static void
+refuse_waiters (HwBusEntry *entry, HwError code, const char *reason)
+{
+  g_autoptr (GArray) waiters = take_waiters (entry);
+  HwEngine *self = entry->engine;
+  g_autoptr (GError) error = g_error_new (HW_ERROR, code, "bus \"%s\" cannot be created: %s",
+                                          entry->bus->log->name, reason);
+
+  if (entry->state == HW_BUS_ENTRY_OPENING)
+    {
+      if (self->store != NULL)
+        hw_store_forget (self->store, entry->bus->log);
+      hw_log_set_unstored (entry->bus->log);
+      set_state (entry, HW_BUS_ENTRY_AWAITED);
+      remove_if_unread (self, entry);
+    }
+  for (guint i = 0; i < waiters->len; i++)
+    answer (&g_array_index (waiters, Waiter, i), NULL, error);
+}
+
+/* Makes a bus of an awaited one. */
+static void
+create (HwBusEntry *entry, HwInstant now, const Waiter *waiter)
+{
+  HwEngine *self = entry->engine;
+  HwLog *log = entry->bus->log;
+
+  self->now_us = now.monotonic_us;
+  set_state (entry, HW_BUS_ENTRY_OPENING);
+  log->options = waiter->options;
+  log->creator = waiter->uid;
+  entry->bus->last_used_us = now.monotonic_us;
+  g_array_append_val (entry->waiters, *waiter);
+  if (self->store == NULL)
+    {
+      on_bus_granted (entry);
+      return;
+    }
+  hw_log_set_store (log, self->store, log->last_id);
+  hw_log_has_ids (log, 0, now);
+}
+
+/* Whether a call waits for a bus that is being made, or for the end of an old one. */
+static gboolean
+must_wait (const HwBusEntry *entry, gboolean may_create)
+{
+  if (entry == NULL || entry->state == HW_BUS_ENTRY_AWAITED)
+    return FALSE;
+  return entry->state == HW_BUS_ENTRY_OPENING || entry->waiters->len > 0 ||
+         (entry->bus->is_closing && may_create);
+}
+
+/* Answers @waiter now, or once the first ids of a new bus are safe. */
+static void
+open_bus (HwEngine *self, const char *name, HwInstant now, const Waiter *waiter)
+{
+  HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
+  g_autoptr (GError) error = NULL;
+  HwBus *bus = NULL;
+
+  if (!self->is_shut_down && must_wait (entry, waiter->may_make))
+    {
+      g_array_append_val (entry->waiters, *waiter);
+      return;
+    }
+  if ((entry == NULL || entry->state == HW_BUS_ENTRY_AWAITED) && waiter->may_make)
+    {
+      if (check_create (self, name, waiter, &error))
+        create (entry != NULL ? entry : await (self, name, now), now, waiter);
+      else
+        answer (waiter, NULL, error);
+      return;
+    }
+  bus = lookup (self, name, &error);
+  if (bus != NULL && waiter->must_be_new)
+    g_set_error (&error, HW_ERROR, HW_ERROR_BUS_EXISTS, "bus \"%s\" exists already", name);
+  answer (waiter, bus, error);
+}
+
+void
+hw_engine_create (HwEngine *self,
+                  const HwCaller *caller,
+                  const char *name,
+                  const HwBusOptions *options,
+                  HwInstant now,
+                  HwBusReady ready,
+                  gpointer user_data)
+{
+  const Waiter waiter = { ready,
+                          user_data,
+                          hw_admission_choose_creator (self, caller, name),
+                          options != NULL ? *options : self->limits.bus,
+                          TRUE,
+                          TRUE,
+                          caller->may_all };
+  g_autoptr (GError) error = NULL;
+
+  if (check_opener (self, caller, name, HW_RIGHT_CREATE, now, &error) &&
+      hw_admission_check_bus_options (self, caller, options, &error))
+    open_bus (self, name, now, &waiter);
+  else
+    answer (&waiter, NULL, error);
+}
+
+void
+hw_engine_ensure (HwEngine *self,
+                  const HwCaller *caller,
+                  const char *name,
+                  HwInstant now,
+                  HwBusReady ready,
+                  gpointer user_data)
+{
+  const Waiter waiter = { ready,
+                          user_data,
+                          hw_admission_choose_creator (self, caller, name),
+                          self->limits.bus,
+                          hw_admission_may_create (self, caller, name),
+                          FALSE,
+                          caller->may_all };
+  g_autoptr (GError) error = NULL;
+
+  if (check_opener (self, caller, name, HW_RIGHT_USE, now, &error))
+    open_bus (self, name, now, &waiter);
+  else
+    answer (&waiter, NULL, error);
+}
+
+HwBus *
+hw_engine_restore (HwEngine *self,
+                   const char *name,
+                   const char *epoch,
+                   guint64 last_id,
+                   guint64 granted_id,
+                   const HwBusOptions *options,
+                   guint32 creator,
+                   HwInstant now)
+{
+  g_autofree char *new_epoch = g_uuid_string_random ();
+  HwBus *bus =
+    hw_bus_new (name, epoch != NULL ? epoch : new_epoch, last_id, options, self->principals);
+
+  self->now_us = now.monotonic_us;
+  bus->log->creator = creator;
+  bus->last_used_us = now.monotonic_us;
+  set_state (add_entry (self, bus), HW_BUS_ENTRY_OPEN);
+  if (self->store != NULL)
+    hw_log_set_store (bus->log, self->store, granted_id);
+  hw_engine_emit (self, HW_ENGINE_BUS_ADDED, bus);
+  return bus;
+}
+
+HwBusEntry *
+hw_registry_find (HwEngine *self, const HwLog *log)
+{
+  HwBusEntry *entry = g_hash_table_lookup (self->entries, log->name);
+
+  return entry != NULL && entry->bus->log == log ? entry : NULL;
+}
+
+void
+hw_engine_ids_granted (HwEngine *self, HwLog *log, guint64 up_to, HwInstant now)
+{
+  HwBusEntry *entry = hw_registry_find (self, log);
+
+  self->now_us = now.monotonic_us;
+  if (entry == NULL)
+    return;
+  hw_bus_grant_ids (entry->bus, up_to, now);
+  if (entry->state == HW_BUS_ENTRY_OPENING)
+    on_bus_granted (entry);
+}
+
+void
+hw_engine_set_ids_trouble (HwEngine *self, const char *reason)
+{
+  g_free (self->ids_trouble);
+  self->ids_trouble = g_strdup (reason);
+}
+
+void
+hw_engine_ids_refused (HwEngine *self, HwLog *log, const char *reason)
+{
+  HwBusEntry *entry = hw_registry_find (self, log);
+
+  if (entry == NULL)
+    return;
+  hw_bus_refuse_ids (entry->bus, reason);
+  if (entry->state == HW_BUS_ENTRY_OPENING)
+    refuse_waiters (entry, HW_ERROR_UNAVAILABLE, reason);
+}
+
+void
+hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error)
+{
+  HwBusEntry *entry = hw_registry_find (self, log);
+
+  log->is_reserving = FALSE;
+  if (entry != NULL && entry->state == HW_BUS_ENTRY_OPENING)
+    refuse_waiters (entry, error->code, error->message);
+}
+
+static int
+compare_names (gconstpointer a, gconstpointer b)
+{
+  return strcmp ((*(HwBus *const *) a)->log->name, (*(HwBus *const *) b)->log->name);
+}
+
+static GPtrArray *
+list_buses (HwEngine *self, const HwCaller *caller, gboolean only_open)
+{
+  GPtrArray *list = g_ptr_array_new ();
+  GHashTableIter iter;
+  gpointer value;
+
+  g_hash_table_iter_init (&iter, self->entries);
+  while (g_hash_table_iter_next (&iter, NULL, &value))
+    {
+      HwBusEntry *entry = value;
+      gboolean is_open = entry->state == HW_BUS_ENTRY_OPEN && !entry->bus->is_closing;
+
+      if ((is_open || (!only_open && entry->state != HW_BUS_ENTRY_AWAITED)) &&
+          !is_reserved (entry->bus->log->name) &&
+          (caller == NULL || hw_engine_may_use (self, caller, entry->bus->log->name)))
+        g_ptr_array_add (list, entry->bus);
+    }
+  g_ptr_array_sort (list, compare_names);
+  return list;
+}
+
+GPtrArray *
+hw_engine_list (HwEngine *self, const HwCaller *caller)
+{
+  return list_buses (self, caller, TRUE);
+}
+
+GPtrArray *
+hw_engine_list_all (HwEngine *self)
+{
+  return list_buses (self, NULL, FALSE);
+}
+
+/* --- Running -------------------------------------------------------------------------------- */
+
+static gboolean
+has_handlers (HwEngine *self, HwBus *bus)
+{
+  const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
+
+  return handlers != NULL && handlers->len > 0;
+}
+
+static gboolean
+is_drained (HwEngine *self, HwBus *bus)
+{
+  if (bus->n_unstored > 0 || bus->change != NULL)
+    return FALSE;
+  for (guint i = 0; i < bus->draining->len; i++)
+    if (hw_subscription_has_events (g_ptr_array_index (bus->draining, i)))
+      return FALSE;
+  return !has_handlers (self, bus);
+}
+
+static gboolean
+is_in_use (HwEngine *self, HwBus *bus)
+{
+  return bus->n_subscribers > 0 || bus->change != NULL || has_handlers (self, bus);
+}
+
+static void
+remove_if_drained (HwEngine *self, HwBusEntry *entry, HwInstant now, gboolean is_window_over)
+{
+  g_autoptr (HwBus) bus = g_object_ref (entry->bus);
+  g_autoptr (GArray) waiters = NULL;
+
+  /* The store still needs the marks of all buses when the daemon stops. */
+  if (self->is_shut_down || (!is_window_over && !is_drained (self, bus)))
+    return;
+  waiters = take_waiters (entry);
+  hw_dispatcher_forget_bus (self->dispatcher, bus, now);
+  g_hash_table_remove (self->entries, bus->log->name);
+  hw_rate_limiter_forget_bus (self->limiter, bus);
+  hw_engine_emit (self, HW_ENGINE_BUS_REMOVED, bus);
+  for (guint i = 0; i < waiters->len; i++)
+    open_bus (self, bus->log->name, now, &g_array_index (waiters, Waiter, i));
+}
+
+gboolean
+hw_engine_run (HwEngine *self, HwInstant now)
+{
+  guint n = self->work.length;
+
+  self->now_us = now.monotonic_us;
+  for (; n > 0 && self->work.length > 0; n--)
+    {
+      g_autoptr (HwBus) bus = g_queue_pop_head (&self->work);
+      HwBusEntry *entry = g_hash_table_lookup (self->entries, bus->log->name);
+
+      if (entry == NULL || entry->bus != bus)
+        continue;
+      entry->has_work = FALSE;
+      if (entry->state == HW_BUS_ENTRY_AWAITED)
+        remove_if_unread (self, entry);
+      else if (entry->state == HW_BUS_ENTRY_DRAINING)
+        remove_if_drained (self, entry, now, FALSE);
+      else if (hw_bus_run (bus, now))
+        {
+          entry->has_work = TRUE;
+          g_queue_push_tail (&self->work, g_object_ref (bus));
+        }
+    }
+  return self->work.length > 0;
+}
+
+static gboolean
+is_forgotten (HwEngine *self, HwBus *bus, HwInstant now)
+{
+  gint64 expire_us = self->limits.bus_expire_seconds * (gint64) G_USEC_PER_SEC;
+
+  return expire_us > 0 && bus->log->options.storage == HW_STORAGE_MEMORY &&
+         !is_in_use (self, bus) && now.monotonic_us - bus->last_used_us >= expire_us;
+}
+
+static void
+tick_entry (HwEngine *self, HwBusEntry *entry, HwInstant now, gint64 drain_window_us)
+{
+  gint64 waiting_us = hw_bus_get_waiting_since_us (entry->bus);
+  gint64 since_us = entry->state == HW_BUS_ENTRY_OPENING ? entry->since_us : waiting_us;
+
+  hw_log_expire (entry->bus->log, now);
+  if (entry->state == HW_BUS_ENTRY_DRAINING)
+    {
+      remove_if_drained (self, entry, now, now.monotonic_us - entry->since_us >= drain_window_us);
+      return;
+    }
+  if (since_us > 0 && now.monotonic_us - since_us >= IDS_WAIT_US)
+    {
+      g_autofree char *reason =
+        g_strdup_printf ("no event ids could be reserved within 5 seconds%s%s",
+                         self->ids_trouble != NULL ? ": " : "",
+                         self->ids_trouble != NULL ? self->ids_trouble : "");
+
+      hw_engine_ids_refused (self, entry->bus->log, reason);
+      return;
+    }
+  if (is_in_use (self, entry->bus))
+    entry->bus->last_used_us = now.monotonic_us;
+  if (entry->state == HW_BUS_ENTRY_OPEN && is_forgotten (self, entry->bus, now))
+    hw_bus_close (entry->bus);
+}
+
+void
+hw_registry_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
+{
+  g_autoptr (GList) entries = g_hash_table_get_values (self->entries);
+
+  for (GList *at = entries; at != NULL; at = at->next)
+    tick_entry (self, at->data, now, drain_window_us);
+}
+
+void
+hw_engine_shut_down (HwEngine *self)
+{
+  g_autoptr (GList) entries = g_hash_table_get_values (self->entries);
+
+  self->is_shut_down = TRUE;
+  stop_stats (self);
+  for (GList *at = entries; at != NULL; at = at->next)
+    {
+      HwBusEntry *entry = at->data;
+      g_autoptr (HwBus) bus = g_object_ref (entry->bus);
+
+      refuse_waiters (entry, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
+      /* The bus will be there again, so publishers hear UNAVAILABLE and not CLOSED. */
+      if (!bus->is_closing)
+        bus->is_stopping = TRUE;
+      hw_bus_close (bus);
+    }
+}
+
+gboolean
+hw_engine_is_drained (HwEngine *self)
+{
+  GHashTableIter iter;
+  gpointer value;
+
+  g_hash_table_iter_init (&iter, self->entries);
+  while (g_hash_table_iter_next (&iter, NULL, &value))
+    if (!is_drained (self, ((HwBusEntry *) value)->bus))
+      return FALSE;
+  return TRUE;
+}
+
+/* --- Construction --------------------------------------------------------------------------- */
+
+static void
+entry_free (HwBusEntry *self)
+{
+  self->engine->n_awaited -= self->state == HW_BUS_ENTRY_AWAITED ? 1 : 0;
+  self->bus->hooks = (HwBusHooks){ 0 };
+  self->bus->limits = NULL;
+  hw_tally_clear (&self->tally);
+  g_array_unref (self->waiters);
+  g_object_unref (self->bus);
+  g_free (self);
+}
+
+void
+hw_registry_init (HwEngine *self)
+{
+  self->entries =
+    g_hash_table_new_full (g_str_hash, g_str_equal, NULL, (GDestroyNotify) entry_free);
+  g_queue_init (&self->work);
+}
+
+void
+hw_registry_clear (HwEngine *self)
+{
+  HwInstant now = { .monotonic_us = self->now_us };
+  g_autoptr (GList) entries = g_hash_table_get_values (self->entries);
+
+  for (GList *at = entries; at != NULL; at = at->next)
+    hw_dispatcher_forget_bus (self->dispatcher, ((HwBusEntry *) at->data)->bus, now);
+  g_queue_clear_full (&self->work, g_object_unref);
+  g_hash_table_remove_all (self->entries);
+}
