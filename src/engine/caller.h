@@ -24,6 +24,9 @@ typedef enum
   HW_N_VERBS
 } HwVerb;
 
+/* The names of the verbs, in the order of HwVerb. */
+#define HW_VERB_NAMES "publish", "subscribe", "manage"
+
 /* The topics for which a caller may do something: all, or those within @patterns. */
 typedef struct
 {

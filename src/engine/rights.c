@@ -30,7 +30,7 @@ static const struct
   [HW_RIGHT_TOKEN] = { HW_VERB_MANAGE, TRUE, "make a token for" },
 };
 
-const char *const hw_verb_names[] = { "publish", "subscribe", "manage", NULL };
+const char *const hw_verb_names[] = { HW_VERB_NAMES, NULL };
 
 G_STATIC_ASSERT (G_N_ELEMENTS (hw_verb_names) == HW_N_VERBS + 1);
 
