@@ -11,16 +11,19 @@ EVENT = {'base', 'engine/event', 'engine/caller', 'engine/rights'}
 PARTS = {'engine/fairness', 'engine/limits', 'engine/log', 'engine/match', 'engine/watch'}
 READING = EVENT | PARTS | {'engine/reading'}
 BUS = READING | {'engine/bus'}
-HANDLERS = BUS | {'engine/handlers'}
+GROUPS = BUS | {'engine/groups'}
+HANDLERS = GROUPS | {'engine/handlers'}
 STATS = HANDLERS | {'engine/stats'}
-ENGINE = STATS | {'engine/holders', 'engine/memory', 'engine/engine'}
+TOP = {'engine/engine', 'engine/registry', 'engine/admission', 'engine/gauges'}
+ENGINE = STATS | TOP | {'engine/holders', 'engine/memory'}
 WIRE = ENGINE | {'access', 'wire'}
 MAY_INCLUDE = {
     'base': {'base'},
     'engine/event': EVENT,
     **{part: EVENT | {part} for part in PARTS},
     'engine/reading': READING, 'engine/bus': BUS, 'engine/caller': EVENT, 'engine/rights': EVENT,
-    'engine/handlers': HANDLERS, 'engine/stats': STATS, 'engine/engine': ENGINE,
+    'engine/handlers': HANDLERS, 'engine/stats': STATS, 'engine/groups': GROUPS,
+    **{part: ENGINE for part in TOP},
     'engine/holders': HANDLERS | {'engine/holders'},
     'engine/memory': HANDLERS | {'engine/holders', 'engine/memory'},
     'access': ENGINE | {'access'},
