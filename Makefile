@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Thin: every target is a script, or a line of Meson. PREFIX= and DESTDIR= work as everywhere.
 
-.PHONY: build demo shell check check-long bench format install deb clean
+.PHONY: build demo shell check check-long lint bench format install deb clean
 
 build:
 	@scripts/install-packages.sh build
@@ -26,6 +26,12 @@ check-long:
 
 bench:
 	@scripts/bench.sh
+
+lint:
+	@scripts/install-packages.sh build check
+	@scripts/install-npm.sh
+	@scripts/build.sh build
+	@meson test -C build --no-rebuild --print-errorlogs --suite lint
 
 format:
 	@scripts/format.sh

@@ -23,6 +23,8 @@ lint_tests = {
   'install': [lint_root, meson.project_build_root(), prefix, docs_enabled ? 'yes' : 'no'],
   'hardening': lint_programs,
   'manuals': [lint_root] + lint_programs,
+  'linters': ['--build', meson.project_build_root()],
+  'test-linters': [],
 }
 foreach name, arguments : lint_tests
   test('lint-' + name, lint_python,
@@ -30,7 +32,7 @@ foreach name, arguments : lint_tests
     env: { 'PYTHONDONTWRITEBYTECODE': '1' },
     protocol: 'tap',
     suite: 'lint',
-    timeout: 120,
+    timeout: 400,
     # It reads the build folder, and configures another one.
     is_parallel: name != 'install',
   )

@@ -1,0 +1,188 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Runs clang-tidy, flake8, mypy, ShellCheck and ESLint on the files that tests/lint/exempt.txt does not list.
+
+    tests/lint/linters.py [--build FOLDER] [--tool NAME] [FILE...]
+
+clang-tidy takes its flags and generated headers from the build folder.
+"""
+import argparse
+import concurrent.futures
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+
+import tap
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+ROOT = os.path.dirname(os.path.dirname(HERE))
+EXEMPT = 'tests/lint/exempt.txt'
+LANGUAGES = {'.c': 'c', '.h': 'c', '.py': 'python', '.sh': 'shell', '.bash': 'shell', '.js': 'js', '.mjs': 'js'}
+# The analyzer's default of 225 000 nodes per function takes several times as long, almost all of it in loops.
+ANALYZER = ['-Xclang', '-analyzer-config', '-Xclang', 'max-nodes=10000']
+
+
+class Missing(Exception):
+    """A linter is not installed."""
+
+
+def language(root, path):
+    """The language of a file, by its extension or else by its first line; None if no linter knows it."""
+    extension = os.path.splitext(path)[1]
+    if extension:
+        return LANGUAGES.get(extension)
+    with open(os.path.join(root, path), 'rb') as file:
+        first = file.readline(200)
+    if re.match(rb'#!.*\b(ba|da)?sh\b|# shellcheck shell=', first):
+        return 'shell'
+    return 'python' if re.match(rb'#!.*\bpython', first) else None
+
+
+def entries(text):
+    return {line for line in text.split('\n') if line and not line.startswith('#')}
+
+
+def new_files(root):
+    exempt = entries(tap.read(root, EXEMPT))
+    paths = tap.files_under(root, '.')
+    return [path for path in paths if path not in exempt and os.path.isfile(os.path.join(root, path))]
+
+
+def run(root, *command):
+    """The tool's output if it fails, as a list of problems."""
+    done = subprocess.run(command, cwd=root, stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    return [done.stdout + done.stderr or f'{command[0]} exited with {done.returncode}'] if done.returncode else []
+
+
+def program(*names):
+    for name in names:
+        if shutil.which(name):
+            return shutil.which(name)
+    raise Missing(os.path.basename(names[0]))
+
+
+def compiler_flags(build):
+    """Maps each source file to the flags that affect parsing. The others may be specific to gcc."""
+    flags = {}
+    for entry in json.loads(tap.read(build, 'compile_commands.json')):
+        kept = []
+        for word in shlex.split(entry['command']):
+            if word.startswith('-I'):
+                kept.append('-I' + os.path.normpath(os.path.join(entry['directory'], word[2:])))
+            elif word.startswith(('-D', '-std=', '-pthread')) and '_FORTIFY_SOURCE' not in word:
+                kept.append(word)
+        flags.setdefault(os.path.realpath(os.path.join(entry['directory'], entry['file'])), kept)
+    return flags
+
+
+def flags_for(flags, path):
+    """A header, or a source that this configuration does not build, gets the flags of its nearest neighbour."""
+    return flags.get(path) or flags[max(flags, key=lambda other: len(os.path.commonprefix([path, other])))]
+
+
+def clang_tidy(root, build, paths):
+    tidy = program('clang-tidy-14', 'clang-tidy')
+    flags = compiler_flags(build)
+    sources = [path for path in paths if path.endswith('.c')]
+    headers = [path for path in paths if path.endswith('.h')]
+    # A header is checked along with a source that includes it, which saves parsing GLib once more.
+    included = {name for path in sources for name in re.findall(r'#include "(.*)"', tap.read(root, path))}
+    alone = [path for path in headers if not any(f'/{path}'.endswith(f'/{name}') for name in included)]
+    header_filter = '/(' + '|'.join(path.replace('.', r'\.') for path in headers) + ')$'
+
+    def check(path):
+        path = os.path.realpath(os.path.join(root, path))
+        return run(root, tidy, '--quiet', f'--config-file={ROOT}/.clang-tidy', f'--header-filter={header_filter}',
+                   path, '--', '-xc', '-w', *flags_for(flags, path), *ANALYZER)
+
+    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        return [problem for problems in pool.map(check, sources + alone) for problem in problems]
+
+
+def flake8(root, build, paths):
+    return run(root, program('flake8'), f'--config={ROOT}/.flake8', *paths)
+
+
+def mypy(root, build, paths):
+    # One run for each folder: scripts in different folders may have the same module name.
+    problems = []
+    for folder in sorted({os.path.dirname(path) for path in paths}):
+        problems += run(root, program('mypy'), f'--config-file={ROOT}/mypy.ini', f'--cache-dir={build}/mypy-cache',
+                        *[path for path in paths if os.path.dirname(path) == folder])
+    return problems
+
+
+def shellcheck(root, build, paths):
+    return run(root, program('shellcheck'), '--format=gcc', *paths)
+
+
+def eslint(root, build, paths):
+    return run(root, program(f'{ROOT}/tests/clients/node_modules/.bin/eslint'), '--max-warnings=0',
+               f'--config={HERE}/eslint.config.mjs', *paths)
+
+
+TOOLS = {
+    'clang-tidy': ('c', clang_tidy),
+    'flake8': ('python', flake8),
+    'mypy': ('python', mypy),
+    'shellcheck': ('shell', shellcheck),
+    'eslint': ('js', eslint),
+}
+
+
+def lint(tool, root, build, paths):
+    """Runs one tool on those of @paths that it applies to, and returns its complaints."""
+    wanted, function = TOOLS[tool]
+    paths = [path for path in paths if language(root, path) == wanted]
+    if tool == 'mypy':
+        paths = [path for path in paths if not path.startswith('tests/')]
+    return function(root, build, paths) if paths else []
+
+
+def additions(root):
+    """Entries that were added to the exempt list after the commit that created it. Needs the git history."""
+    def git(*arguments):
+        return subprocess.run(['git', '-C', root, *arguments], capture_output=True, text=True).stdout
+
+    commits = git('log', '--format=%H', '--', EXEMPT).split() if shutil.which('git') else []
+    current = entries(tap.read(root, EXEMPT))
+    return sorted({path for commit in commits for path in current - entries(git('show', f'{commit}:./{EXEMPT}'))})
+
+
+def exempt_problems(root):
+    for path in additions(root):
+        yield f'{EXEMPT}: {path} was added, but this list may only shrink'
+    for path in sorted(entries(tap.read(root, EXEMPT))):
+        if not os.path.exists(os.path.join(root, path)):
+            yield f'{EXEMPT}: {path} no longer exists; remove its line'
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument('--root', default=ROOT, help='the source tree')
+    parser.add_argument('--build', default=os.path.join(ROOT, 'build'), help='a configured build folder')
+    parser.add_argument('--tool', choices=TOOLS, action='append', help='run only this tool')
+    parser.add_argument('files', nargs='*', help='check only these files, unless they are exempt')
+    options = parser.parse_args()
+
+    out = tap.Tap()
+    paths = new_files(options.root)
+    if options.files:
+        chosen = {os.path.relpath(path, options.root) for path in options.files}
+        paths = [path for path in paths if path in chosen]
+    else:
+        out.check('the exempt list has only shrunk', exempt_problems(options.root))
+    for tool in options.tool or TOOLS:
+        try:
+            out.check(f'{tool} accepts the new files', lint(tool, options.root, os.path.abspath(options.build), paths))
+        except Missing as missing:
+            out.check(f'{tool} is installed', [f'{missing} not found: see scripts/packages.txt and scripts/install-npm.sh'])
+    return out.finish()
+
+
+if __name__ == '__main__':
+    sys.exit(main())
