@@ -25,37 +25,37 @@ function write(element, text) {
 const GERMAN = {
   'connecting': 'verbindet',
   'live': 'live',
-  'headwayd is away': 'headwayd ist fort',
-  'headwayd does not answer': 'headwayd antwortet nicht',
+  'headwayd is unreachable': 'headwayd ist nicht erreichbar',
+  'headwayd is not responding': 'headwayd antwortet nicht',
   'no access': 'kein Zugang',
   'This page needs a new link': 'Diese Seite braucht einen neuen Link',
-  'A link works once, within a minute. This command makes one:':
-    'Ein Link gilt einmal, eine Minute lang. Dieser Befehl erzeugt einen:',
-  'No bus yet': 'Noch kein Bus',
-  'The first event makes one. Try these lines in a terminal:':
-    'Das erste Ereignis legt einen an. Probieren Sie diese Zeilen in einem Terminal:',
-  'All buses at one look': 'Alle Busse auf einen Blick',
+  'A link can be used once and expires after a minute. To get a new one, run:':
+    'Ein Link kann einmal verwendet werden und läuft nach einer Minute ab. Einen neuen erhalten Sie mit:',
+  'No buses yet': 'Noch keine Busse',
+  'Publishing an event creates a bus. Try these commands in a terminal:':
+    'Ein Bus wird mit dem ersten Ereignis angelegt. Probieren Sie diese Befehle in einem Terminal aus:',
+  'Overview of all buses': 'Übersicht über alle Busse',
   'Floods': 'Fluten',
-  'Slow readers': 'Langsame Leser',
+  'Slow subscribers': 'Langsame Abonnenten',
   'Losses': 'Verluste',
   'Hung handlers': 'Hängende Handler',
   'None': 'Keine',
   'Buses': 'Busse',
-  'Who publishes': 'Wer veröffentlicht',
-  'Who reads': 'Wer liest',
-  'Nobody just now': 'Gerade niemand',
+  'Publishers': 'Absender',
+  'Subscribers': 'Abonnenten',
+  'None at the moment': 'Zurzeit keine',
   'Filter': 'Filter',
   'Filter: text or weather.*': 'Filter: Text oder weather.*',
   'Remove the filter %': 'Filter % entfernen',
   'Pause': 'Anhalten',
   'Resume (% new)': 'Fortsetzen (% neu)',
   'Events, newest first': 'Ereignisse, neueste zuerst',
-  'No events to show yet': 'Noch keine Ereignisse zu zeigen',
-  'The whole event': 'Das ganze Ereignis',
+  'No events to show': 'Keine Ereignisse vorhanden',
+  'Complete event': 'Vollständiges Ereignis',
   'Close': 'Schließen',
   'Copy as': 'Kopieren als',
   'Copied': 'Kopiert',
-  'Copy the text above by hand': 'Kopieren Sie den Text oben von Hand',
+  'Select and copy the text above': 'Markieren und kopieren Sie den Text oben',
   'Only this topic': 'Nur dieses Thema',
   'Only this publisher': 'Nur dieser Absender',
   'Publish…': 'Senden …',
@@ -65,14 +65,14 @@ const GERMAN = {
   'Topic': 'Thema',
   'Data, as JSON': 'Daten, als JSON',
   'Cancel': 'Abbrechen',
-  'The data is no JSON. Text needs quotes: "calm"':
-    'Die Daten sind kein JSON. Text braucht Anführungszeichen: "still"',
-  'No answer came, so the event may be published or not':
-    'Es kam keine Antwort: das Ereignis ist vielleicht veröffentlicht',
+  'The data is not valid JSON. Put text in quotes: "calm"':
+    'Die Daten sind kein gültiges JSON. Setzen Sie Text in Anführungszeichen: "still"',
+  'No response from headwayd. The event may or may not have been published':
+    'Keine Antwort von headwayd. Es ist unklar, ob das Ereignis veröffentlicht wurde',
   '% events/s': '% Ereignisse/s',
   '1 event/s': '1 Ereignis/s',
-  '% readers behind': '% Leser im Rückstand',
-  '1 reader behind': '1 Leser im Rückstand',
+  '% slow subscribers': '% langsame Abonnenten',
+  '1 slow subscriber': '1 langsamer Abonnent',
   '% behind': '% im Rückstand',
   '% lost': '% verloren',
   '% lost at %': '% verloren um %',
@@ -83,29 +83,31 @@ const GERMAN = {
   'handler of %': 'Handler von %',
   'live page': 'Live-Seite',
   'all topics': 'alle Themen',
-  'floods': 'flutet',
-  'limited': 'gebremst',
+  'flooding': 'flutet',
+  'rate-limited': 'gedrosselt',
   'replaying': 'holt auf',
   'slow': 'langsam',
-  'loses': 'verliert',
-  'cut off': 'getrennt',
-  'has left': 'gegangen',
+  'losing events': 'verliert Ereignisse',
+  'evicted': 'getrennt',
+  'disconnected': 'beendet',
   'ready': 'bereit',
-  'hangs': 'hängt',
-  'gone, denies all': 'fort, lehnt alles ab',
-  'leaving': 'geht',
-  'the ring was too small': 'der Ring war zu klein',
+  'not responding': 'antwortet nicht',
+  'disconnected, denying all events': 'getrennt, lehnt alle Ereignisse ab',
+  'finishing': 'wird beendet',
+  'the ring buffer was too small': 'der Ringpuffer war zu klein',
   'the queue was full': 'die Warteschlange war voll',
   'an event was too large': 'ein Ereignis war zu groß',
-  'the reader fell out of its window': 'der Leser fiel aus seinem Fenster',
-  'the bus began anew': 'der Bus begann von vorn',
-  'the disk is damaged': 'die Platte ist beschädigt',
+  'the subscriber fell too far behind': 'der Abonnent lag zu weit zurück',
+  'the bus was reset': 'der Bus wurde zurückgesetzt',
+  'the stored data is damaged': 'die gespeicherten Daten sind beschädigt',
   '% events are missing': '% Ereignisse fehlen',
   '1 event is missing': '1 Ereignis fehlt',
   'Events may be missing': 'Vielleicht fehlen Ereignisse',
-  'Connected again, and nothing is missing': 'Wieder verbunden, und nichts fehlt',
-  'This bus has no room for another reader': 'Dieser Bus hat keinen Platz für noch einen Leser',
-  'You may not read this bus': 'Sie dürfen diesen Bus nicht lesen',
+  'Reconnected without losing events': 'Wieder verbunden, keine Ereignisse verloren',
+  'This bus has reached its subscriber limit':
+    'Dieser Bus hat die Höchstzahl an Abonnenten erreicht',
+  'You do not have permission to read this bus':
+    'Sie haben keine Berechtigung, diesen Bus zu lesen',
 }
 
 const language = navigator.languages.map(tag => tag.slice(0, 2))
@@ -145,27 +147,27 @@ const STATES = {
   live: [t('live'), 'good'],
   replaying: [t('replaying'), 'good'],
   slow: [t('slow'), 'warn'],
-  loses: [t('loses'), 'bad'],
-  evicted: [t('cut off'), 'bad'],
-  ended: [t('has left'), 'warn'],
+  loses: [t('losing events'), 'bad'],
+  evicted: [t('evicted'), 'bad'],
+  ended: [t('disconnected'), 'warn'],
   ready: [t('ready'), 'good'],
-  suspended: [t('hangs'), 'bad'],
-  gone: [t('gone, denies all'), 'bad'],
-  leaving: [t('leaving'), 'good'],
+  suspended: [t('not responding'), 'bad'],
+  gone: [t('disconnected, denying all events'), 'bad'],
+  leaving: [t('finishing'), 'good'],
 }
 
 const WAYS = {sse: 'HTTP', dbus: 'D-Bus', stream: 'D-Bus', monitor: t('live page')}
 
 const REASONS = {
-  ring: t('the ring was too small'),
+  ring: t('the ring buffer was too small'),
   budget: t('the queue was full'),
   count_cap: t('the queue was full'),
   full: t('the queue was full'),
   oversize: t('an event was too large'),
-  lagged: t('the reader fell out of its window'),
-  restart: t('the bus began anew'),
-  unknown_position: t('the bus began anew'),
-  damaged: t('the disk is damaged'),
+  lagged: t('the subscriber fell too far behind'),
+  restart: t('the bus was reset'),
+  unknown_position: t('the bus was reset'),
+  damaged: t('the stored data is damaged'),
 }
 
 // --- Ticket and streams ---
@@ -183,7 +185,7 @@ const post = (address, body) =>
 function showConnection(text, tone) {
   clearTimeout(silenceTimer)
   if (tone === 'good')
-    silenceTimer = setTimeout(showConnection, SILENCE_MS, t('headwayd does not answer'), 'bad')
+    silenceTimer = setTimeout(showConnection, SILENCE_MS, t('headwayd is not responding'), 'bad')
   write($('connection'), text)
   $('connection').dataset.tone = tone
   $('board').classList.toggle('stale', tone !== 'good')
@@ -281,7 +283,7 @@ const reportStream = new Stream('headway', {}, ({topic, data}) => {
 }, isRefused => {
   // A reload might now run the script of a stranger, which must find no ticket.
   if (!isLeaving) sessionStorage.removeItem('instance')
-  showConnection(isRefused ? t('no access') : t('headwayd is away'), 'bad')
+  showConnection(isRefused ? t('no access') : t('headwayd is unreachable'), 'bad')
 })
 
 // Some browsers break the streams of a page that reloads.
@@ -312,7 +314,7 @@ function endRound(totals) {
   extendCurves()
   showConnection(t('live'), 'good')
   write($('totals'), join(eventRate(totals.events),
-    totals.behind === 1 ? t('1 reader behind') : t('% readers behind', totals.behind),
+    totals.behind === 1 ? t('1 slow subscriber') : t('% slow subscribers', totals.behind),
     t('% lost', totals.lost)))
   showView(reports.length > 0 ? 'board' : 'empty')
   if (reports.length === 0) return showFirstLines()
@@ -345,7 +347,7 @@ function showFinding(id, tone, pick, weigh, describe) {
 
 function showFindings() {
   showFinding('floods', 'warn', report => report.principals.filter(row => row.floods),
-    row => row.bytes, row => join(eventRate(row.events), row.limited && t('limited')))
+    row => row.bytes, row => join(eventRate(row.events), row.limited && t('rate-limited')))
   // A reader that loses has a card of its own, so a reader that is only slow comes first.
   showFinding('slow', 'warn', report => report.readers.filter(row => /slow|loses/.test(row.state)),
     row => row.state === 'slow' ? row.lag : 0, row => t('% behind', row.lag))
@@ -392,7 +394,7 @@ function showRows(list, rows) {
 function stateOfBus({readers, handlers, principals, behind}) {
   if (readers.some(row => row.state === 'loses')) return STATES.loses
   if (handlers.some(isHung)) return STATES.suspended
-  if (principals.some(row => row.floods)) return [t('floods'), 'warn']
+  if (principals.some(row => row.floods)) return [t('flooding'), 'warn']
   return behind > 0 ? STATES.slow : null
 }
 
@@ -423,7 +425,7 @@ function showParties({bus, principals, readers, departed, handlers}) {
     key: keyOf(bus, row),
     name: nameOf(row),
     detail: join(byteRate(row.bytes), row.queued && t('% queued', row.queued)),
-    state: row.floods ? [row.limited ? t('limited') : t('floods'), 'warn'] : null,
+    state: row.floods ? [row.limited ? t('rate-limited') : t('flooding'), 'warn'] : null,
     figure: `${number(row.events)}/s`,
     choose: row.more ? null : () => filterByPrincipal(nameOf(row)),
   })))
@@ -517,17 +519,17 @@ function readEvents({bus, lastId}) {
       addNote(describeGap(data), 'bad')
     } else if (type === 'replay_complete') {
       if ($('missed').dataset.tone === 'warn') showBanner('')
-      if (wasAway) addNote(t('Connected again, and nothing is missing'), 'good')
+      if (wasAway) addNote(t('Reconnected without losing events'), 'good')
       hasBegun = true
       wasAway = false
     } else if (type === 'closed' && data.reason === 'limit') {
-      showBanner(t('This bus has no room for another reader'), 'warn')
+      showBanner(t('This bus has reached its subscriber limit'), 'warn')
     }
   }
 
   function onBreak(isRefused) {
     wasAway = hasBegun
-    if (isRefused) showBanner(t('You may not read this bus'), 'warn')
+    if (isRefused) showBanner(t('You do not have permission to read this bus'), 'warn')
   }
 
   eventStream?.close()
@@ -738,7 +740,7 @@ async function copy(recipe, {bus, topic, text, type}) {
     write($('copied'), t('Copied'))
   } catch {
     write($('envelope'), code)
-    write($('copied'), t('Copy the text above by hand'))
+    write($('copied'), t('Select and copy the text above'))
   }
 }
 
@@ -763,14 +765,14 @@ async function publish({bus, topic, data}) {
   try {
     JSON.parse(data)
   } catch {
-    return t('The data is no JSON. Text needs quotes: "calm"')
+    return t('The data is not valid JSON. Put text in quotes: "calm"')
   }
-  if (!await fetchTicket()) return t('headwayd is away')
+  if (!await fetchTicket()) return t('headwayd is unreachable')
   try {
     const answer = await post(url(eventsPath(bus)), bodyOf(topic, data))
     return answer.ok ? '' : (await answer.json()).error
   } catch {
-    return t('No answer came, so the event may be published or not')
+    return t('No response from headwayd. The event may or may not have been published')
   }
 }
 

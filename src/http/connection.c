@@ -506,11 +506,11 @@ hw_http_connection_check (HwHttpConnection *self, gint64 now_us)
   if (self->is_late && self->request != NULL && hw_http_request_is_open (self->request))
     {
       self->is_late = FALSE;
-      hw_http_request_answer_text (self->request, 408, "timeout",
-                                   "the body is too slow: it needs %d bytes a second after the "
-                                   "first %d s, and no pause of %d s",
-                                   BODY_RATE_MIN, BODY_GRACE_US / G_USEC_PER_SEC,
-                                   IDLE_US / G_USEC_PER_SEC);
+      hw_http_request_answer_text (
+        self->request, 408, "timeout",
+        "the request body arrived too slowly; expected at least %d bytes "
+        "per second after the first %d s, and no pause of %d s or more",
+        BODY_RATE_MIN, BODY_GRACE_US / G_USEC_PER_SEC, IDLE_US / G_USEC_PER_SEC);
     }
   /* The socket of a held request is not polled. Only a reset ends the request, because the lines of
    * a peer that has closed are still published. */

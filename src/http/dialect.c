@@ -21,7 +21,7 @@ read_position (HwHttpRequest *request, HwCursor *cursor, GError **error)
   if (n > 0 && !cursor->is_set)
     {
       g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "after takes one position, such as 0, 17 or 17@1a2b3c4d");
+                           "after must be a single position, such as 0, 17 or 17@1a2b3c4d");
       return FALSE;
     }
   if (last == NULL || *last == '\0')
@@ -29,7 +29,7 @@ read_position (HwHttpRequest *request, HwCursor *cursor, GError **error)
   cursor->is_set = hw_position_parse (last, &cursor->last_event_id, &cursor->epoch);
   if (!cursor->is_set)
     g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                         "Last-Event-ID is no position, such as 0, 17 or 17@1a2b3c4d");
+                         "Last-Event-ID must be a position, such as 0, 17 or 17@1a2b3c4d");
   return cursor->is_set;
 }
 

@@ -90,7 +90,8 @@ hw_http_entrance_check_host_name (const char *text, GError **error)
       name[strspn (name, G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS ".-_:")] == '\0')
     return TRUE;
   g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
-               "\"%s\" is no host name, such as \"events.example.org\" or \"localhost:8080\"",
+               "\"%s\" is not a valid host name; expected a name such as "
+               "\"events.example.org\" or \"localhost:8080\"",
                text);
   return FALSE;
 }
@@ -141,9 +142,11 @@ check_host (HwHttpRequest *request)
   if (is_one)
     hw_http_request_answer_text (
       request, 403, code,
-      "Host does not name this server; the setting http-host-names allows further names");
+      "the Host header does not match this server; add the name to the setting "
+      "http-host-names to allow it");
   else
-    hw_http_request_answer_text (request, 400, code, "a request has exactly one Host");
+    hw_http_request_answer_text (request, 400, code,
+                                 "the request must have exactly one Host header");
   return FALSE;
 }
 
@@ -194,11 +197,12 @@ refuse_origin (HwHttpRequest *request, const char *wanted)
   if (wanted == NULL)
     hw_http_request_answer_text (
       request, 403, code,
-      "this origin is not allowed; it takes a ticket, or the setting http-allowed-origins");
+      "this origin is not allowed; use a ticket, or add the origin to the setting "
+      "http-allowed-origins");
   else
     hw_http_request_answer_text (
       request, 403, code,
-      "this ticket holds only with the Origin %s, whatever http-allowed-origins says",
+      "this ticket is only valid with the Origin %s, regardless of http-allowed-origins",
       *wanted != '\0' ? wanted : "of headwayd itself");
   return FALSE;
 }
@@ -319,7 +323,7 @@ refuse_credential (HwHttpRequest *request, const Credential *credential)
     return FALSE;
   hw_http_request_add_header (request, "WWW-Authenticate", "Bearer");
   hw_http_request_answer_text (request, 401, NULL,
-                               has_expired ? "the %s has expired" : "a valid %s is needed", kind);
+                               has_expired ? "the %s has expired" : "a valid %s is required", kind);
   return FALSE;
 }
 
@@ -347,7 +351,8 @@ pass_process (HwHttpRequest *request)
     {
       report (request, HW_SECURITY_NOT_AUTHORIZED);
       hw_http_request_answer_text (request, 403, "not_authorized",
-                                   "the process that opened this connection has ended, or hides");
+                                   "cannot identify the process that opened this connection; "
+                                   "it has exited, or its /proc entry is not readable");
       return FALSE;
     }
   hw_caller_init_user (&request->caller, uid, standing, get_principals (request));
@@ -394,11 +399,11 @@ find_bad_segment (char **segments)
       g_autoptr (GString) text = hw_http_unescape (segments[i], strlen (segments[i]), FALSE);
 
       if (strcmp (text->str, ".") == 0 || strcmp (text->str, "..") == 0)
-        return "the path has a segment \".\" or \"..\"";
+        return "the path must not contain the segment \".\" or \"..\"";
       if (!is_session && text->len == 0 && segments[1] != NULL)
-        return "the path has an empty segment";
+        return "the path must not contain an empty segment";
       if (!is_session && strchr (text->str, '/') != NULL)
-        return "the path has an escaped slash";
+        return "the path must not contain a percent-encoded slash";
     }
   return NULL;
 }
@@ -413,7 +418,7 @@ check_path (HwHttpRequest *request)
   if (path == NULL)
     fault = "the request is malformed";
   else if (decoded == NULL)
-    fault = "the path has a bad escape or is not UTF-8";
+    fault = "the path contains invalid percent-encoding or is not valid UTF-8";
   else if (strpbrk (path, ".%") != NULL || strstr (path, "//") != NULL)
     fault = find_bad_segment (request->segments);
 

@@ -227,7 +227,9 @@ parse_host_and_port (const char *text, GError **error)
     }
   if (address == NULL)
     g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_ARGUMENT,
-                 "\"%s\" is no address to listen on, such as 127.0.0.1:8787 or [::1]:0", text);
+                 "\"%s\" is not a valid listen address; expected HOST:PORT, such as "
+                 "127.0.0.1:8787 or [::1]:0",
+                 text);
   return address;
 }
 
@@ -243,8 +245,8 @@ parse_address (const char *text, GError **error)
         g_inet_socket_address_get_address (G_INET_SOCKET_ADDRESS (address))))
     return g_steal_pointer (&address);
   g_set_error (error, G_IO_ERROR, G_IO_ERROR_PERMISSION_DENIED,
-               "%s is reachable from outside, and nothing encrypts tokens and events there: put a "
-               "proxy in front, or write " HW_HTTP_PLAIN "%s",
+               "%s is reachable from other machines, and tokens and events would not be encrypted; "
+               "use a TLS proxy, or allow it by writing " HW_HTTP_PLAIN "%s",
                text, text);
   return NULL;
 }

@@ -121,7 +121,8 @@ answer_proof (HwHttpRequest *request)
 
   if (stub == NULL || nonce == NULL)
     {
-      hw_http_request_answer_text (request, 400, "invalid_option", "a proof needs stub and nonce");
+      hw_http_request_answer_text (request, 400, "invalid_option",
+                                   "the parameters stub and nonce are required");
       return;
     }
   challenge = g_strconcat (listener, " ", nonce, NULL);
@@ -161,9 +162,9 @@ trade_code (HwHttpRequest *request)
     }
   hw_security_monitor_add (request->context->engine->security, HW_SECURITY_AUTHENTICATION_FAILED,
                            request->caller.uid, NULL, NULL, now);
-  hw_http_request_answer_text (
-    request, 403, "not_authorized",
-    "a code works once, within 60 seconds; headway open makes a new one");
+  hw_http_request_answer_text (request, 403, "not_authorized",
+                               "this link was already used or is older than 60 seconds; "
+                               "run \"headway open\" to get a new one");
 }
 
 /* A request with a token gets no page ticket, because a proxy lends its token to all its visitors.
@@ -177,7 +178,7 @@ renew_ticket (HwHttpRequest *request)
   if (request->caller.standing->proof != HW_PROOF_PAGE_TICKET)
     {
       hw_http_request_answer_text (request, 403, "not_authorized",
-                                   "only a page ticket gets the next one");
+                                   "renewing requires the ticket of the live page");
       return;
     }
   ticket = issue_ticket (request->context, &request->caller, &error);

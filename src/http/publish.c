@@ -157,7 +157,8 @@ add_event (HwHttpRequest *request, const HwJson *json, HwInstant now)
 
   if (index >= HW_BATCH_EVENTS_MAX)
     hw_set_error_with_limit (&error, HW_ERROR_TOO_LARGE, HW_BATCH_EVENTS_MAX,
-                             "more than %d events in one call", HW_BATCH_EVENTS_MAX);
+                             "too many events: one request can publish at most %d",
+                             HW_BATCH_EVENTS_MAX);
   else
     event = hw_event_maker_make (&maker, json, now, NULL, &error);
   if (event == NULL)
@@ -388,8 +389,9 @@ explain_early_end (Lines *self)
     return hw_error_new_stopping ();
   if (self->is_cut)
     return g_error_new_literal (HW_JSON_BODY_ERROR, HW_JSON_BODY_ERROR_INVALID_REQUEST,
-                                "the connection has ended before the body");
-  return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "too many large lines are coming in");
+                                "the connection was closed before the end of the request body");
+  return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                              "too many large lines are being received at once; try again later");
 }
 
 static void
@@ -507,7 +509,7 @@ parse_seed (HwHttpRequest *request, gboolean *is_seed)
   *is_seed = n == 1 && g_strcmp0 (value, "1") == 0;
   if (n == 0 || *is_seed || (n == 1 && g_strcmp0 (value, "0") == 0))
     return TRUE;
-  hw_http_request_answer_text (request, 400, "invalid_option", "seed is neither 0 nor 1");
+  hw_http_request_answer_text (request, 400, "invalid_option", "the parameter seed must be 0 or 1");
   return FALSE;
 }
 
@@ -524,7 +526,7 @@ check_coding (HwHttpRequest *request)
   if (coding != NULL && g_ascii_strcasecmp (coding, "identity") != 0)
     {
       hw_http_request_answer_text (request, 415, "unsupported_media_type",
-                                   "Content-Encoding is not supported, send the body as it is");
+                                   "Content-Encoding is not supported; send the body uncompressed");
       return FALSE;
     }
   if (type != NULL && strchr (type, ';') != NULL &&
@@ -534,7 +536,7 @@ check_coding (HwHttpRequest *request)
       g_ascii_strcasecmp (charset, "utf8") != 0)
     {
       hw_http_request_answer_text (request, 415, "unsupported_media_type",
-                                   "the charset is not utf-8, which JSON is");
+                                   "unsupported charset; the body must be UTF-8");
       return FALSE;
     }
   return TRUE;
@@ -556,22 +558,21 @@ hw_http_publish_handle (HwHttpRequest *request)
     return;
   if (!is_ndjson && !hw_http_request_is_type (request, "application/json"))
     {
-      hw_http_request_answer_text (
-        request, 415, "unsupported_media_type",
-        "Content-Type is neither application/json nor application/x-ndjson");
+      hw_http_request_answer_text (request, 415, "unsupported_media_type",
+                                   "Content-Type must be application/json or application/x-ndjson");
       return;
     }
   if (is_ndjson && is_seed)
     {
       hw_http_request_answer_text (request, 400, "invalid_option",
-                                   "seed=1 takes a JSON array, not NDJSON");
+                                   "seed=1 requires a JSON array and cannot be used with NDJSON");
       return;
     }
   if (is_ndjson && hw_http_request_get_header (request, KEY_HEADER) != NULL)
     {
       hw_http_request_answer_text (
         request, 400, "invalid_option",
-        KEY_HEADER " takes a JSON object or array; a line of NDJSON has the member \"key\"");
+        KEY_HEADER " cannot be used with NDJSON; set the member \"key\" on each line instead");
       return;
     }
   if (is_ndjson)

@@ -175,8 +175,8 @@ hw_http_request_check_parameters (HwHttpRequest *self, const char *const *known)
     return TRUE;
   allowed = g_strjoinv (", ", (char **) known);
   hw_http_request_answer_text (self, 400, "invalid_option",
-                               "the parameter \"%.64s\" is unknown, this path takes: %s", unknown,
-                               *allowed != '\0' ? allowed : "none");
+                               "unknown parameter \"%.64s\"; valid parameters for this path: %s",
+                               unknown, *allowed != '\0' ? allowed : "none");
   return FALSE;
 }
 
@@ -221,7 +221,8 @@ hw_http_request_check_validity (HwHttpRequest *self)
   if (self->caller.standing == NULL || self->caller.standing->validity == HW_VALID)
     return TRUE;
   hw_http_request_add_header (self, "WWW-Authenticate", "Bearer");
-  hw_http_request_answer_text (self, 401, NULL, "the token has ended while the body came in");
+  hw_http_request_answer_text (
+    self, 401, NULL, "the token expired or was revoked while the body was being received");
   return FALSE;
 }
 
@@ -243,7 +244,9 @@ hw_http_request_add_body (HwHttpRequest *self, const char *bytes, gsize length)
   if (!hw_http_request_charge (self, self->body->len + length))
     {
       hw_http_request_add_header (self, "Retry-After", "1");
-      hw_http_request_answer_text (self, 503, "unavailable", "too many large bodies are coming in");
+      hw_http_request_answer_text (
+        self, 503, "unavailable",
+        "too many large request bodies are being received at once; try again later");
       return;
     }
   g_byte_array_append (self->body, (const guint8 *) bytes, (guint) length);
@@ -277,7 +280,7 @@ hw_http_request_stop (HwHttpRequest *self)
   if (self->klass != NULL && self->klass->stop != NULL)
     self->klass->stop (self);
   else if (!self->is_body_complete)
-    hw_http_request_answer_text (self, 503, "unavailable", "the server is stopping");
+    hw_http_request_answer_text (self, 503, "unavailable", "the server is shutting down");
 }
 
 /* --- Answers -------------------------------------------------------------------------------- */
@@ -412,7 +415,7 @@ hw_http_request_answer_text (
 void
 hw_http_request_answer_no_bus (HwHttpRequest *self)
 {
-  GString *json = hw_error_json_begin_text ("session_not_found", "no bus of this name");
+  GString *json = hw_error_json_begin_text ("session_not_found", "no such bus");
 
   g_string_append (json, ",\"sessionId\":");
   hw_json_append_string (json, self->bus_name->str, self->bus_name->len);
@@ -424,6 +427,7 @@ void
 hw_http_request_answer_method (HwHttpRequest *self, const char *allow)
 {
   hw_http_request_add_header (self, "Allow", allow);
-  hw_http_request_answer_text (self, 405, "method_not_allowed", "%s is not allowed here, %s are",
+  hw_http_request_answer_text (self, 405, "method_not_allowed",
+                               "method %s is not allowed for this path; allowed methods: %s",
                                self->header.method, allow);
 }

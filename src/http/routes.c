@@ -137,7 +137,7 @@ check_json (HwHttpRequest *request)
   if (request->is_body_complete || hw_http_request_is_type (request, "application/json"))
     return TRUE;
   hw_http_request_answer_text (request, 415, "unsupported_media_type",
-                               "Content-Type is not application/json");
+                               "Content-Type must be application/json");
   return FALSE;
 }
 
@@ -291,7 +291,7 @@ handle_snapshot (HwHttpRequest *request)
   if (request->is_body_complete)
     {
       hw_http_request_answer_text (request, 400, "invalid_request",
-                                   "the body is empty, a JSON object is needed");
+                                   "the body is empty; expected a JSON object");
       return;
     }
   hw_http_request_collect (request, (gsize) max, &klass);
@@ -380,7 +380,7 @@ handle_server (HwHttpRequest *request, const char *name)
 static void
 answer_nothing_here (HwHttpRequest *request)
 {
-  hw_http_request_answer_text (request, 404, "not_found", "there is nothing at this path");
+  hw_http_request_answer_text (request, 404, "not_found", "no such path");
 }
 
 static void

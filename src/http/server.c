@@ -114,7 +114,7 @@ connection_request (HwHttpRequest *request, gpointer server)
   Place *place = g_hash_table_lookup (self->connections, request->connection);
 
   if (request->context->is_stopping)
-    hw_http_request_answer_text (request, 503, "unavailable", "the server is stopping");
+    hw_http_request_answer_text (request, 503, "unavailable", "the server is shutting down");
   else if (place->refusal == NULL && hw_http_entrance_pass (request) &&
            hw_caller_has_rights (&request->caller, self->context->engine))
     charge (self, place, &request->caller, request->listener.is_unix, 1);
@@ -339,9 +339,10 @@ start_listener (HwHttpServer *self, HwHttpListener *listener, GError **error)
   kind = hw_http_listener_get_kind (listener);
   if (!self->context->settings.needs_token && !kind->is_unix && !kind->is_loopback)
     {
-      g_set_error (error, G_IO_ERROR, G_IO_ERROR_PERMISSION_DENIED,
-                   "%s is reachable from outside: not without a token",
-                   hw_http_listener_get_uri (listener));
+      g_set_error (
+        error, G_IO_ERROR, G_IO_ERROR_PERMISSION_DENIED,
+        "%s is reachable from other machines, so it cannot be used with --http-auth=none",
+        hw_http_listener_get_uri (listener));
       g_object_unref (listener);
       return FALSE;
     }
@@ -376,8 +377,8 @@ hw_http_server_listen_fd (HwHttpServer *self, int fd, gboolean may_be_plain, GEr
   if (kind == NULL || kind->is_unix || kind->is_loopback || may_be_plain)
     return start_listener (self, g_steal_pointer (&listener), error);
   g_set_error (error, G_IO_ERROR, G_IO_ERROR_PERMISSION_DENIED,
-               "the passed socket %s is reachable from outside, and nothing encrypts it: that "
-               "takes an address with " HW_HTTP_PLAIN " in http-addresses",
+               "the passed socket %s is reachable from other machines and is not encrypted; "
+               "to allow this, add an address that starts with " HW_HTTP_PLAIN " to http-addresses",
                hw_http_listener_get_uri (listener));
   return FALSE;
 }

@@ -89,8 +89,8 @@ read_order (Order *self, const GByteArray *body, GError **error)
     return TRUE;
   g_set_error_literal (
     error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-    "a ticket needs an object with the strings \"bus\" and \"origin\"; it takes also the string "
-    "\"expires\" and the array of strings \"topics\", each once, and nothing else");
+    "expected an object with the strings \"bus\" and \"origin\", and optionally the string "
+    "\"expires\" and the array of strings \"topics\"; other or repeated members are not allowed");
   return FALSE;
 }
 
@@ -128,7 +128,7 @@ hw_http_tickets_handle (HwHttpRequest *request)
     hw_http_request_answer_method (request, "POST");
   else if (!hw_http_request_is_type (request, "application/json"))
     hw_http_request_answer_text (request, 415, "unsupported_media_type",
-                                 "Content-Type is not application/json");
+                                 "Content-Type must be application/json");
   else
     hw_http_request_collect (request, BODY_BYTES_MAX, &klass);
 }

@@ -157,7 +157,7 @@ hw_stream_hub_open (HwStreamHub *self,
 
   if (socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
     {
-      g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "cannot make a socket pair: %s",
+      g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "cannot create a socket pair: %s",
                    g_strerror (errno));
       return NULL;
     }

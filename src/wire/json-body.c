@@ -119,7 +119,7 @@ take_string (
   char *to = self->room + self->used;
 
   if (value->type != HW_JSON_STRING)
-    return refuse (error, "\"%s\" is not a string", member_names[member]);
+    return refuse (error, "\"%s\" must be a string", member_names[member]);
 
   if (value->length <= sizeof self->room - self->used)
     self->used += (guint) value->length;
@@ -156,14 +156,14 @@ take_member (HwPublishBody *self, Member member, const HwJson *value, GError **e
       return take_string (self, value, member, &publication->client, error);
     case MEMBER_FINAL:
       return hw_json_get_boolean (value, &publication->is_final) ||
-             refuse (error, "\"final\" is neither true nor false");
+             refuse (error, "\"final\" must be true or false");
     case MEMBER_META:
       publication->meta = value->text;
       publication->meta_length = value->length;
-      return value->type == HW_JSON_OBJECT || refuse (error, "\"_meta\" is not an object");
+      return value->type == HW_JSON_OBJECT || refuse (error, "\"_meta\" must be an object");
     case MEMBER_RETAIN:
       return hw_json_get_boolean (value, &publication->is_retained) ||
-             refuse (error, "\"retain\" is neither true nor false");
+             refuse (error, "\"retain\" must be true or false");
     case MEMBER_KEY:
       return take_string (self, value, member, &self->key, error) &&
              hw_key_check (self->key, error);
@@ -185,7 +185,7 @@ hw_publish_body_parse (HwPublishBody *self, const HwJson *json, GError **error)
   memset (self, 0, G_STRUCT_OFFSET (HwPublishBody, room));
   self->publication.is_valid_json = TRUE;
   if (json->type != HW_JSON_OBJECT)
-    return refuse (error, "an event is not a JSON object");
+    return refuse (error, "an event must be a JSON object");
 
   hw_json_iter_init (&iter, json);
   while (hw_json_iter_next (&iter, &name, &value))
@@ -204,9 +204,9 @@ hw_publish_body_parse (HwPublishBody *self, const HwJson *json, GError **error)
         return FALSE;
     }
   if ((seen & (1u << MEMBER_DATA)) == 0)
-    return refuse (error, "\"data\" is missing");
+    return refuse (error, "the member \"data\" is missing");
   if ((seen & (1u << MEMBER_TOPIC | 1u << MEMBER_TYPE)) == 0)
-    return refuse (error, "\"topic\" or \"type\" is missing");
+    return refuse (error, "the member \"topic\" or \"type\" is missing");
   return TRUE;
 }
 
@@ -232,7 +232,7 @@ hw_event_maker_make (
     return NULL;
   if (body.key != NULL && key == NULL)
     {
-      refuse (error, "\"key\" is for a line of NDJSON; a request has the header Idempotency-Key");
+      refuse (error, "\"key\" is only valid in NDJSON; use the Idempotency-Key header instead");
       return NULL;
     }
   if (body.key != NULL)
@@ -323,12 +323,12 @@ get_option_value (const HwBusOptionSpec *spec,
 
   if (spec->words == NULL)
     return hw_json_get_uint (json, G_MAXUINT64, value) ||
-           refuse_option (name, "is not a whole number", error);
+           refuse_option (name, "must be a non-negative integer", error);
   for (*value = 0; spec->words[*value] != NULL; (*value)++)
     if (json->type == HW_JSON_STRING && hw_json_string_equals (json, spec->words[*value]))
       return TRUE;
   words = g_strjoinv ("\", \"", (char **) spec->words);
-  why = g_strdup_printf ("is none of \"%s\"", words);
+  why = g_strdup_printf ("must be one of \"%s\"", words);
   return refuse_option (name, why, error);
 }
 
@@ -347,7 +347,7 @@ hw_json_body_parse_bus_options (
   if (!hw_json_validate (text, length, HW_JSON_DEPTH_MAX, &json, error))
     return FALSE;
   if (json.type != HW_JSON_OBJECT)
-    return refuse (error, "the options are not a JSON object");
+    return refuse (error, "the options must be a JSON object");
 
   hw_json_iter_init (&iter, &json);
   while (hw_json_iter_next (&iter, &name, &value))
@@ -355,7 +355,7 @@ hw_json_body_parse_bus_options (
       HwNamedOption option = { find_option (&name), 0 };
 
       if (option.spec == NULL)
-        return refuse_option (&name, "is not known", error);
+        return refuse_option (&name, "is unknown", error);
       if (is_named (found, option.spec))
         return refuse_option (&name, "is given twice", error);
       if (!get_option_value (option.spec, &name, &value, &option.value, error) ||

@@ -105,7 +105,7 @@ class EntranceTest(PageCase):
         stranger = self.enterContext(socket.create_server(('127.0.0.1', int(self.page.run('location.port')))))
         stranger.settimeout(harness.PATIENCE)
         self.headwayd.start()
-        self.page.wait_text('#connection', 'headwayd is away')
+        self.page.wait_text('#connection', 'headwayd is unreachable')
         self.assertNotIn('hwt_', self.page.run('JSON.stringify(sessionStorage)'))
         visitor = self.enterContext(stranger.accept()[0])
         request = visitor.recv(65536)
@@ -119,7 +119,7 @@ class EntranceTest(PageCase):
     def test_a_frozen_headwayd_does_not_look_live(self):
         self.open_page()
         self.headwayd.process.send_signal(signal.SIGSTOP)
-        self.page.wait_text('#connection', 'does not answer')
+        self.page.wait_text('#connection', 'is not responding')
         self.headwayd.process.send_signal(signal.SIGCONT)
         self.page.wait_text('#connection', '^live$')
 
@@ -130,7 +130,7 @@ class EntranceTest(PageCase):
 
     def test_the_lines_of_the_empty_page_fill_it(self):
         self.open_page(language='de-DE')
-        self.page.wait_text('#empty', 'Noch kein Bus')
+        self.page.wait_text('#empty', 'Noch keine Busse')
         self.assert_accessible()
         first, flood, reader = self.page.text('#first-lines').splitlines()
         self.shell(first)
@@ -163,8 +163,8 @@ class BoardTest(PageCase):
         self.act('downloads.py', 'publish', 'desktop', 600, 'download.progress', '{"file": "debian-12.iso", "percent": $}')
         self.page.wait_text('#floods', r'prog:downloads.py\s+on desktop · [\d,]+ events/s')
         self.page.wait_text('#slow', r'prog:indexer.py\s+on desktop · [\d,]+ behind')
-        self.page.wait_text('#lost', r'prog:wallboard.py\s+on desktop · [\d,]+ lost at \d\d:\d\d: the reader fell out of its window')
-        self.page.wait_text('#hung', r'spam-filter\s+on mail · prog:postbox.py · hangs')
+        self.page.wait_text('#lost', r'prog:wallboard.py\s+on desktop · [\d,]+ lost at \d\d:\d\d: the subscriber fell too far behind')
+        self.page.wait_text('#hung', r'spam-filter\s+on mail · prog:postbox.py · not responding')
         if 'HEADWAY_SCREENSHOTS' in os.environ:
             self.take_pictures()
         # axe-core needs rows that hold still.
@@ -268,14 +268,14 @@ class BoardTest(PageCase):
         self.open_page()
         self.wait_ids(3, 2, 1)
         self.headwayd.stop()
-        self.page.wait_text('#connection', 'headwayd is away')
+        self.page.wait_text('#connection', 'headwayd is unreachable')
         self.headwayd.start()
         self.headwayd.publish('news')
-        self.page.wait_text('#missed', 'nothing is missing')
+        self.page.wait_text('#missed', 'without losing events')
         self.wait_ids(4, 3, 2, 1)
         self.headwayd.restart(signal.SIGKILL)
         self.wait_ids(self.headwayd.publish('news'), 4, 3, 2, 1)
-        self.assertEqual(self.page.text('#rows').count('Events may be missing: the bus began anew'), 1)
+        self.assertEqual(self.page.text('#rows').count('Events may be missing: the bus was reset'), 1)
 
     def test_a_hidden_tab_leaves_and_counts_what_it_missed(self):
         self.headwayd.bus('news', ring_size=2)
@@ -287,7 +287,7 @@ class BoardTest(PageCase):
         self.headwayd.wait_subscribers('news', 0)
         self.headwayd.publish_many('news', range(42))
         self.page.command('Page.bringToFront')
-        self.page.wait_text('#rows', r'#44\s+[\d:.]+\s+40 events are missing: the ring was too small\s+[\d:.]+\s+door')
+        self.page.wait_text('#rows', r'#44\s+[\d:.]+\s+40 events are missing: the ring buffer was too small\s+[\d:.]+\s+door')
 
 
 class SpeedTest(PageCase):
