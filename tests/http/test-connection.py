@@ -198,7 +198,7 @@ def listeners():
         assert code == 1 and "no address to listen on" in said, (bad, said)
     # Without a token nobody listens outside.
     code, said = run("--address", "plain://0.0.0.0:0")
-    assert code == 1 and "not without a token" in said, said
+    assert code == 1 and "cannot be used with --http-auth=none" in said, said
     with Server("--auth", "t" * 20, tcp="plain://0.0.0.0:0") as server:
         bearer = [("Authorization", "Bearer " + "t" * 20)]
         assert server.request("GET", "/session", headers=bearer).status == 200

@@ -78,16 +78,16 @@ test_refusals_name_the_member (void)
     const char *text;
     const char *said;
   } cases[] = {
-    { "1", "not a JSON object" },
-    { "[]", "not a JSON object" },
+    { "1", "must be a JSON object" },
+    { "[]", "must be a JSON object" },
     { "{}", "\"data\" is missing" },
     { "{\"type\":\"t\"}", "\"data\" is missing" },
     { "{\"data\":1}", "\"topic\" or \"type\" is missing" },
     { "{\"data\":1,\"type\":\"t\",\"dta\":1}", "\"dta\"" },
     { "{\"data\":1,\"type\":\"t\",\"data\":1}", "\"data\" is given twice" },
     { "{\"data\":1,\"type\":\"t\",\"d\\u0061ta\":1}", "\"data\" is given twice" },
-    { "{\"data\":1,\"type\":7}", "\"type\" is not a string" },
-    { "{\"data\":1,\"topic\":null}", "\"topic\" is not a string" },
+    { "{\"data\":1,\"type\":7}", "\"type\" must be a string" },
+    { "{\"data\":1,\"topic\":null}", "\"topic\" must be a string" },
     { "{\"data\":1,\"type\":\"t\",\"final\":\"true\"}", "\"final\"" },
     { "{\"data\":1,\"type\":\"t\",\"_meta\":7}", "\"_meta\"" },
     { "{\"data\":1,\"type\":\"t\",\"originatorClientId\":{}}", "\"originatorClientId\"" },
