@@ -10,6 +10,9 @@ base_lib = static_library('headway-base', files(
     'poller.c',
     'position.c',
     'program.c',
+    'text.c',
+    'timestamp.c',
+    'units.c',
   ),
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.

@@ -44,7 +44,7 @@ char *hw_dbus_path_of_subscription (guint number);
 #define HW_STATS_TOTALS "totals"
 
 /* The characters that the key of a publish may have. */
-#define HW_KEY_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:@/-"
+#define HW_KEY_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:@/+=-"
 
 /* The words that D-Bus and HTTP use for values of base/types.h. Each list is indexed by the value
  * and ends with NULL. */

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <glib.h>
+
+G_BEGIN_DECLS
+
+/* Text that was written on other systems. None of these functions needs a terminating NUL. */
+
+/**
+ * hw_text_skip_bom:
+ * @text: (inout): the start of a file or body, or the first line of a stream
+ * @length: (inout): bytes of @text
+ *
+ * Skips a UTF-8 byte order mark. Does not validate the rest as UTF-8.
+ *
+ * Returns: FALSE with HW_ERROR_INVALID_DATA if the text is UTF-16 or UTF-32, with or without a byte
+ *   order mark. The message names the encoding and the command that converts it.
+ */
+gboolean hw_text_skip_bom (const char **text, gsize *length, GError **error);
+
+/* Returns the length of @text without one trailing LF, CRLF or CR. */
+gsize hw_text_trim_line_end (const char *text, gsize length);
+
+G_END_DECLS

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <glib.h>
+
+G_BEGIN_DECLS
+
+/* What a flag or a setting measures. A number without a suffix is in this unit. */
+typedef enum
+{
+  HW_UNIT_COUNT,        /* digits only */
+  HW_UNIT_BYTES,        /* 4096, 512M, 1.5G, 64 KiB; every suffix is a power of 1024 */
+  HW_UNIT_SECONDS,      /* 90, 5m, 7d, 1h30m, 10 min */
+  HW_UNIT_MILLISECONDS, /* the same suffixes, and 250ms */
+} HwUnit;
+
+/* The unit that a name such as `keep-bytes`, `uid-bytes-per-second`, `keep-seconds` or
+ * `handler-idle-grace-ms` implies. */
+HwUnit hw_unit_from_name (const char *name);
+
+/**
+ * hw_unit_parse:
+ * @value: (out): in @unit; unchanged on failure
+ *
+ * Returns: FALSE with HW_ERROR_INVALID_OPTION. The message has the range and a valid form, as in
+ *   "expected a size from 1M to 1T, such as 512M". The caller prefixes the name and the text.
+ */
+gboolean hw_unit_parse (
+  const char *text, HwUnit unit, guint64 minimum, guint64 maximum, guint64 *value, GError **error);
+
+/* Returns: (transfer full): @value with the largest suffix that keeps it exact, such as `128M`. */
+char *hw_unit_format (guint64 value, HwUnit unit);
+
+/**
+ * hw_duration_parse:
+ * @bare_us: the unit of a number without a suffix, which may have a fraction; 0 requires a suffix
+ *
+ * Returns: FALSE if @text is not a duration, or is longer than G_MAXINT64 microseconds
+ */
+gboolean hw_duration_parse (const char *text, gint64 bare_us, gint64 *duration_us);
+
+G_END_DECLS
