@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Thin: every target is a script, or a line of Meson. PREFIX= and DESTDIR= work as everywhere.
 
-.PHONY: build demo shell check check-long lint bench format install deb clean
+.PHONY: build demo shell test coverage check check-long lint bench format install deb clean
 
 build:
 	@scripts/install-packages.sh build
@@ -17,6 +17,13 @@ shell:
 	@scripts/install-packages.sh build demo
 	@scripts/build.sh build programs Headway-1.typelib headway-1.vapi
 	@scripts/shell.sh
+
+# AREA is one or more folders below tests/.
+test:
+	@scripts/test.sh $(AREA)
+
+coverage:
+	@scripts/test.sh --coverage $(AREA)
 
 check:
 	@scripts/check.sh
@@ -43,4 +50,4 @@ deb:
 	@scripts/deb.sh
 
 clean:
-	@rm -rf build build-asan tests/clients/node_modules
+	@rm -rf build build-asan build-clang build-coverage tests/clients/node_modules

@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# test.sh [--coverage] [AREA...]
+#
+# Builds and runs the tests of these folders below tests/, without sanitizers. With --coverage it uses a separate build
+# with gcov, and reports which lines of src/ the tests reached.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+folder=build
+sections=(build check)
+if [[ ${1:-} == --coverage ]]; then
+    folder='build-coverage'
+    sections+=(coverage)
+    shift
+fi
+
+scripts/install-packages.sh "${sections[@]}"
+if [[ $# -eq 0 || " $* " =~ \ (clients|lib|lint)\  ]]; then
+    scripts/install-packages.sh clients
+    scripts/install-npm.sh
+    scripts/build.sh "$folder"
+else
+    # `meson test` builds the test programs that it needs.
+    scripts/build.sh "$folder" programs
+fi
+
+list=$(scripts/list-tests.py "$folder" "$@")
+mapfile -t names <<< "$list"
+if [[ $folder == build ]]; then
+    exec meson test -C build --print-errorlogs "${names[@]}"
+fi
+
+find "$folder" -name '*.gcda' -delete
+status=0
+meson test -C "$folder" --print-errorlogs --timeout-multiplier 3 "${names[@]}" || status=$?
+mkdir -p "$folder/coverage"
+gcovr --root . --filter src/ --gcov-ignore-parse-errors --print-summary --html-details "$folder/coverage/index.html" "$folder/src"
+echo "coverage: the report is $folder/coverage/index.html"
+exit "$status"
