@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """demo.py BUILD-FOLDER
 
-Runs headwayd on a private message bus and lets real events flow through it: three publishers (headway pub, curl,
-gdbus call) and three readers (headway sub, curl over SSE, gdbus call Fetch) at the same time. One reader is killed
-in the middle and resumes. Every event must come to every reader exactly once and in order. At the end headwayd itself is
-killed, and what was published to a durable bus is there again.
+Runs headwayd and sends real events through it, with three publishers (headway pub, curl, gdbus call) and three
+subscribers (headway sub, curl over SSE, gdbus call Fetch) at the same time. One subscriber is killed halfway and resumes.
+Every subscriber must get every event exactly once and in order. Finally headwayd itself is killed, and a durable bus
+must still have its event afterwards.
 """
 
 import json
@@ -49,7 +49,7 @@ def wait_for(condition, what, seconds=20):
     until = time.monotonic() + seconds
     while not condition():
         if time.monotonic() > until:
-            raise Failure(f"waited {seconds} s in vain for {what}")
+            raise Failure(f"timed out after {seconds} s waiting for {what}")
         time.sleep(0.02)
 
 
@@ -130,9 +130,9 @@ class Demo:
 
     def start_bus(self):
         if self.session_bus_is_usable():
-            say("A session bus is there: the demo uses it.")
+            say("Using the running session bus.")
             return
-        say("A message bus of its own, so that nothing of yours is touched:")
+        say("Starting a private message bus, so that your session is not affected:")
         process = self.start(["dbus-daemon", "--session", "--nofork", "--print-address=1"], subprocess.PIPE)
         self.env["DBUS_SESSION_BUS_ADDRESS"] = process.stdout.readline().decode().strip()
 
@@ -145,7 +145,7 @@ class Demo:
         return answer.returncode == 0 and "false" in answer.stdout
 
     def start_daemon(self):
-        say("\nThe daemon:")
+        say("\nStarting the daemon:")
         self.daemon = process = self.start([self.headwayd, "--http-address=127.0.0.1:0", "--state-dir=" + self.path("state"),
                               "--runtime-dir=" + self.path("run")], subprocess.PIPE)
         line = process.stdout.readline().decode()
@@ -178,7 +178,7 @@ class Demo:
             if last >= self.total:
                 return
             self.curl_runs += 1
-            say(f"\nThe curl reader comes back with Last-Event-ID: {last}")
+            say(f"\nThe curl subscriber reconnects with Last-Event-ID: {last}")
             self.start_curl(f"sse-{self.curl_runs}", last).wait()
 
     def fetch_all(self, total):
@@ -196,7 +196,7 @@ class Demo:
             events = GLib.Variant.parse(GLib.VariantType("(a(tsssxsa{sv}))"), answer.stdout, None, None).unpack()[0]
             for event in events:
                 if event[0] == 0:
-                    raise Failure(f"Fetch was told of a loss: {event}")
+                    raise Failure(f"Fetch reported a gap: {event}")
                 self.fetched.append({"id": event[0], "topic": event[1], "data": json.loads(event[5])})
                 last = event[0]
 
@@ -260,7 +260,7 @@ class Demo:
 
     def show_flow(self):
         self.run([self.headway, "create", BUS, "--ring-size=20000"])
-        say("\nThree readers:")
+        say("\nThree subscribers:")
         self.curl_runs, self.is_over = 1, False
         reader = self.start_curl("sse-1", None)
         self.start([self.headway, "sub", BUS, "--json", "--after=0", "--max-queued=65536"],
@@ -273,7 +273,7 @@ class Demo:
         publisher.start()
         fetcher.start()
         last = self.kill_reader_midway(reader)
-        say(f"\nThe curl reader was killed (SIGKILL) after event {last}.")
+        say(f"\nThe curl subscriber was killed (SIGKILL) after event {last}.")
         threading.Thread(target=self.resume_curl, daemon=True).start()
         publisher.join()
         if self.publish_failure:
@@ -319,7 +319,7 @@ class Demo:
             delivered += len(set(ids))
             lost += self.total - len(set(ids))
             say(f"  {name}: {len(ids)} events, "
-                f"{'every one once and in order' if in_order else 'NOT once and in order'}, "
+                f"{'each once and in order' if in_order else 'MISSING, REPEATED OR OUT OF ORDER'}, "
                 f"{'data intact' if intact else 'DATA DAMAGED'}")
             if not in_order or not intact:
                 raise Failure(f"{name} did not get what was published")
@@ -328,7 +328,7 @@ class Demo:
     def show_crash(self):
         """kill -9, and nothing is lost."""
         self.is_over = True
-        say("\nA bus that outlives a crash of headwayd:")
+        say("\nA durable bus survives a crash of headwayd:")
         self.run([self.headway, "create", "orders", "--storage=durable"])
         self.run([self.headway, "pub", "orders", "sold", '{"item": 7}'])
         say(f"  $ kill -9 {self.daemon.pid}")
@@ -338,7 +338,7 @@ class Demo:
         event = self.run([self.headway, "sub", "orders", "--after=0", "--count=1"])
         say("  " + event)
         if '{"item": 7}' not in event:
-            raise Failure("the event is gone")
+            raise Failure("the durable bus lost its event")
 
     def stop(self):
         self.is_over = True
@@ -368,7 +368,7 @@ def main():
     finally:
         demo.stop()
     say(f"\n{time.monotonic() - started:.1f} s: published {demo.total}, "
-        f"delivered {delivered} (3 readers), lost {lost}")
+        f"delivered {delivered} (3 subscribers), lost {lost}")
     return 0 if lost == 0 and delivered == 3 * demo.total else 1
 
 

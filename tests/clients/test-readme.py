@@ -15,10 +15,10 @@ SHELL = os.path.join(ROOT, 'scripts', 'shell.sh')
 BUILD = os.path.join(os.path.dirname(os.environ['HEADWAYD']), '..', '..')
 
 
-def block(language):
-    """The first block of code in that language."""
+def block(language, start=''):
+    """The first block of code in that language that begins with @start."""
     with open(os.path.join(ROOT, 'README.md'), encoding='utf-8') as file:
-        return re.search(rf'^```{language}\n(.*?)^```$', file.read(), re.MULTILINE | re.DOTALL)[1]
+        return re.search(rf'^```{language}\n({start}.*?)^```$', file.read(), re.MULTILINE | re.DOTALL)[1]
 
 
 class ReadmeTest(unittest.TestCase):
@@ -35,7 +35,7 @@ class ReadmeTest(unittest.TestCase):
             return lines
 
     def test_the_shell_lines_publish_and_read(self):
-        lines = self.read_until(['sh', '-c'], block('sh'), 'weather.wind')
+        lines = self.read_until(['sh', '-c'], block('sh', 'headway pub'), 'weather.wind')
         self.assertEqual(lines[0], '1')
         self.assertRegex(lines[1], r'^1  .*  weather\.wind  prog:headway  \{"knots": 17\}$')
 
