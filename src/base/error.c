@@ -81,7 +81,7 @@ GError *
 hw_error_new_stopping (void)
 {
   return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
-                              "headwayd is stopping, this was not published");
+                              "headwayd is stopping; the events were not published");
 }
 
 GError *
@@ -90,7 +90,7 @@ hw_error_new_unstored (HwStoreState state, const char *cause)
   const int retry_after_ms = 1000;
   const char *reason = hw_store_state_names[state];
   GError *error = g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE,
-                               "nothing can be stored: %s, retry-after-ms=%d, reason=%s", cause,
+                               "storage is unavailable: %s, retry-after-ms=%d, reason=%s", cause,
                                retry_after_ms, reason);
 
   hw_error_get_details (error)->retry_after_ms = retry_after_ms;

@@ -133,7 +133,7 @@ qualify (HwEngine *self, const char *bus, HwPrincipal *own)
   length = strnlen (own->name, HW_PRINCIPAL_MAX - strlen (self->limits.node) - 1);
   memcpy (name, own->name, length);
   name[length] = '@';
-  strcpy (name + length + 1, self->limits.node);
+  g_strlcpy (name + length + 1, self->limits.node, sizeof name - length - 1);
   return hw_principal_table_intern (self->principals, name, NULL);
 }
 
@@ -206,7 +206,7 @@ hw_admission_check_subscriber (HwEngine *self,
                                const HwSubscribeOptions *options,
                                GError **error)
 {
-  HwShare share = { "subscribers of this bus", "max-subscribers", bus->log->options.max_subscribers,
+  HwShare share = { "subscribers on this bus", "max-subscribers", bus->log->options.max_subscribers,
                     bus->n_subscribers + 1 };
   guint64 budget = MAX (self->limits.route_budget_bytes, self->limits.event_max_bytes);
 
@@ -215,10 +215,11 @@ hw_admission_check_subscriber (HwEngine *self,
   if (options->mode == HW_MODE_ROUTED && options->route.budget_bytes > budget &&
       !may_raise (self, caller))
     {
-      hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) budget,
-                               "budget-bytes is above route-budget-bytes, %" G_GUINT64_FORMAT
-                               ", which takes the right to manage all buses",
-                               budget);
+      hw_set_error_with_limit (
+        error, HW_ERROR_INVALID_OPTION, (gint64) budget,
+        "budget-bytes exceeds the setting route-budget-bytes (%" G_GUINT64_FORMAT
+        "); a larger budget requires permission to manage all buses",
+        budget);
       return FALSE;
     }
   if (share.all > share.max / 2)
@@ -230,7 +231,7 @@ gboolean
 hw_admission_check_handler (HwEngine *self, const HwCaller *caller, HwBus *bus, GError **error)
 {
   const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
-  HwShare share = { "handlers", "those of a bus", HW_HANDLERS_PER_BUS_MAX };
+  HwShare share = { "handlers", "the limit per bus", HW_HANDLERS_PER_BUS_MAX };
 
   if (caller->may_all || handlers == NULL)
     return TRUE;
@@ -254,7 +255,7 @@ gboolean
 hw_engine_claim_sockets (
   HwEngine *self, const HwCaller *caller, HwClaim *claim, guint n, GError **error)
 {
-  HwShare share = { "sockets", "the open files that LimitNOFILE leaves to clients",
+  HwShare share = { "sockets", "the file descriptors that LimitNOFILE leaves for clients",
                     self->limits.max_sockets };
   guint32 account = hw_caller_get_account (caller);
 
@@ -285,7 +286,7 @@ check_keep_bytes (HwEngine *self,
                   gboolean may_all,
                   GError **error)
 {
-  HwShare share = { "bytes that durable buses keep",
+  HwShare share = { "bytes of keep-bytes on all durable buses",
                     "three quarters of the setting store-max-bytes",
                     self->limits.store_max_bytes / 4 * 3, options->keep_bytes,
                     options->keep_bytes };
@@ -300,8 +301,8 @@ check_keep_bytes (HwEngine *self,
       if (options->keep_bytes == (bus != NULL ? &bus->log->options : &self->limits.bus)->keep_bytes)
         return TRUE;
       g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "option \"keep-bytes\" needs storage \"durable\"; a bus in memory has "
-                           "\"ring-max-bytes\"");
+                           "option \"keep-bytes\" requires storage \"durable\"; use "
+                           "\"ring-max-bytes\" for a bus in memory");
       return FALSE;
     }
   g_hash_table_iter_init (&iter, self->entries);
@@ -338,18 +339,18 @@ hw_admission_check_bus_options (HwEngine *self,
         {
           if (value <= most || !hw_caller_is_sandboxed (caller))
             continue;
-          g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                       "%s \"%s\" is not allowed to a sandboxed application without the right to "
-                       "manage all buses",
-                       spec->key, spec->words[value]);
+          g_set_error (
+            error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+            "a sandboxed application needs permission to manage all buses to use %s \"%s\"",
+            spec->key, spec->words[value]);
           return FALSE;
         }
       /* 0 is no limit, where it is allowed. */
       if (most == 0 || (value != 0 && value <= most))
         continue;
       hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) most,
-                               "%s is %" G_GUINT64_FORMAT ", at most %" G_GUINT64_FORMAT
-                               " is allowed without the right to manage all buses",
+                               "%s is %" G_GUINT64_FORMAT "; a value above %" G_GUINT64_FORMAT
+                               " requires permission to manage all buses",
                                spec->key, value, most);
       return FALSE;
     }
@@ -412,7 +413,7 @@ hw_admission_check_change (
         {
           g_set_error (
             error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-            "%s of a living bus cannot change, only storage, keep-bytes and keep-seconds",
+            "%s cannot be changed on an existing bus; only the storage and retention options can",
             spec->key);
           return FALSE;
         }

@@ -416,8 +416,9 @@ admit (HwBus *self, const HwBatch *batch, GError **error)
   if (self->change != NULL && self->change->held_weight >= HELD_MAX)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_RATE_LIMITED,
-                   "%d bytes wait for the change of storage already, retry-after-ms=%d", HELD_MAX,
-                   HELD_RETRY_MS);
+                   "the storage of the bus is being changed and %d bytes are already waiting, "
+                   "retry-after-ms=%d",
+                   HELD_MAX, HELD_RETRY_MS);
       hw_error_get_details (*error)->retry_after_ms = HELD_RETRY_MS;
       return FALSE;
     }
@@ -605,7 +606,7 @@ check_room (HwBus *self, GError **error)
     return TRUE;
   hw_set_error_with_limit (
     error, HW_ERROR_SUBSCRIBER_LIMIT, max,
-    "bus \"%s\" has %u subscribers, at most %u are allowed (max-subscribers)", self->log->name,
+    "bus \"%s\" already has %u subscribers; the limit is %u (max-subscribers)", self->log->name,
     self->n_subscribers, max);
   return FALSE;
 }
@@ -645,7 +646,8 @@ hw_bus_subscribe (HwBus *self, const HwSubscribeOptions *options, HwInstant now,
   if (options->cursor.wants_values && self->log->lacks_values)
     {
       g_propagate_error (error,
-                         hw_error_new_unstored (HW_STORE_AWAY, "the values are not here yet"));
+                         hw_error_new_unstored (HW_STORE_AWAY,
+                                                "the retained values have not been loaded yet"));
       return NULL;
     }
   if (!options->is_fetch)
@@ -755,7 +757,9 @@ hw_bus_close (HwBus *self)
   g_clear_pointer (&self->last, hw_batch_free);
   /* A durable bus still publishes the events that its store has accepted. */
   if (self->log->options.storage == HW_STORAGE_MEMORY)
-    bus_fail_pending (self, hw_bus_new_closed_error (self, ": closed while the publish waited"));
+    bus_fail_pending (self,
+                      hw_bus_new_closed_error (self,
+                                               " was closed before the events could be published"));
   while ((batch = g_queue_peek_head (&self->pending)) != NULL)
     {
       HwInstant queued = { .monotonic_us = batch->queued_us };

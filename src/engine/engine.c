@@ -212,7 +212,7 @@ hw_engine_close (HwEngine *self, const HwCaller *caller, HwBus *bus, HwInstant n
   if (bus->log->store_state != HW_STORE_OK && !bus->log->is_shared)
     {
       g_propagate_error (error,
-                         hw_error_new_unstored (bus->log->store_state, "the bus stays open"));
+                         hw_error_new_unstored (bus->log->store_state, "the bus was not closed"));
       return FALSE;
     }
   hw_bus_start_closing (bus, now);
@@ -270,9 +270,10 @@ begin_backup (HwEngine *self,
     return hw_store_back_up (self->store, fd, done, user_data, error);
   hw_security_monitor_add (self->security, HW_SECURITY_NOT_AUTHORIZED, caller->uid, NULL, NULL,
                            now);
-  g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
-               "user %u may not make a backup, only the user of headwayd and root may",
-               caller->uid);
+  g_set_error (
+    error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
+    "user %u is not allowed to make a backup; only root and the user that runs headwayd are",
+    caller->uid);
   return FALSE;
 }
 

@@ -337,8 +337,8 @@ hw_memory_check_values (HwMemory *self, const HwCaller *caller, const HwLog *log
 {
   /* The numbers are those of the last count, so a share may be exceeded by one credit. */
   const HwShare share = {
-    .what = "bytes of values and snapshots",
-    .setting = "the half of memory-max-bytes that these may have",
+    .what = "bytes of retained values and snapshots",
+    .setting = "the 50% of memory-max-bytes available for them",
     .max = self->limits->memory_max_bytes / 2,
     .all = self->values->total,
     .own = hw_ledger_get (self->values, get_account (log)),

@@ -156,9 +156,10 @@ check_not_reserved (const char *name, GError **error)
 {
   if (!is_reserved (name))
     return TRUE;
-  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_NAME,
-                       "bus name \"" HW_RESERVED_BUS "\" is reserved for the reports of headwayd, "
-                       "which can only be subscribed to");
+  g_set_error_literal (
+    error, HW_ERROR, HW_ERROR_INVALID_NAME,
+    "bus name \"" HW_RESERVED_BUS
+    "\" is reserved for the statistics of headwayd; you can only subscribe to it");
   return FALSE;
 }
 
@@ -323,7 +324,7 @@ on_bus_granted (HwBusEntry *entry)
   g_autoptr (GArray) waiters = take_waiters (entry);
   HwBus *bus = entry->bus;
   g_autoptr (GError) exists = g_error_new (HW_ERROR, HW_ERROR_BUS_EXISTS,
-                                           "bus \"%s\" exists already", bus->log->name);
+                                           "bus \"%s\" already exists", bus->log->name);
 
   set_state (entry, HW_BUS_ENTRY_OPEN);
   hw_engine_emit (entry->engine, HW_ENGINE_BUS_ADDED, bus);
@@ -410,7 +411,7 @@ open_bus (HwEngine *self, const char *name, HwInstant now, const Waiter *waiter)
     }
   bus = lookup (self, name, &error);
   if (bus != NULL && waiter->must_be_new)
-    g_set_error (&error, HW_ERROR, HW_ERROR_BUS_EXISTS, "bus \"%s\" exists already", name);
+    g_set_error (&error, HW_ERROR, HW_ERROR_BUS_EXISTS, "bus \"%s\" already exists", name);
   answer (waiter, bus, error);
 }
 

@@ -434,8 +434,8 @@ test_64_publishes_of_a_principal_wait (void)
     test_dispatch_pub (&f, "alice", i % 2 == 1 ? "foo.a" : "bar.a", "1");
   assert_dispatch (&f, "guard.alice.1");
   test_dispatch_pub (&f, "alice", "bar.a", "2");
-  assert_dispatch (&f, "-2:64 publishes of principal \"alice\" wait for handlers already, at most "
-                       "64 and 16777216 bytes may");
+  assert_dispatch (&f, "-2:64 publishes of principal \"alice\" are already waiting for handlers; "
+                       "the limit is 64 publishes and 16777216 bytes");
   test_dispatch_pub (&f, "bob", "foo.a", "3");
   assert_dispatch (&f, "guard.bob.3");
   g_assert_cmpuint (f.dispatcher->undecided, ==, 65);

@@ -232,10 +232,10 @@ test_over_the_burst_never_fits (void)
   g_assert_error (error, HW_ERROR, HW_ERROR_QUOTA_EXCEEDED);
   g_assert_cmpint (hw_error_get_details (error)->limit, ==, 100);
   g_assert_cmpint (hw_error_get_details (error)->retry_after_ms, ==, -1);
-  g_assert_cmpstr (
-    error->message, ==,
-    "principal \"alice\" may publish on this bus 100 bytes a second (principal-bytes-per-second), "
-    "101 at once never fit");
+  g_assert_cmpstr (error->message, ==,
+                   "principal \"alice\" may publish on this bus 100 bytes per second "
+                   "(principal-bytes-per-second), "
+                   "so 101 in one call can never be accepted");
   g_assert_cmpuint (hw_rate_limiter_size (self.limiter), ==, 0);
   g_assert_cmpint (send (&self, 0, 100), ==, 0);
   /* For good is said even while it would have to wait as well. */
@@ -398,8 +398,8 @@ test_parent_has_none_left (void)
   g_assert_cmpint (hw_error_get_details (error)->retry_after_ms, ==, 67);
   g_assert_cmpint (hw_error_get_details (error)->limit, ==, 150);
   g_assert_cmpstr (error->message, ==,
-                   "user 1000 may publish 150 bytes a second (uid-bytes-per-second), too little of "
-                   "it is left for 60, "
+                   "user 1000 may publish 150 bytes per second (uid-bytes-per-second), and 60 more "
+                   "would exceed that, "
                    "retry-after-ms=67");
   /* Bob has no key, and another user has the whole of bob's quota. */
   g_assert_cmpuint (hw_rate_limiter_size (self.limiter), ==, 1);
@@ -526,10 +526,10 @@ test_system_principal_has_a_quota (void)
   g_assert_cmpint (charge_at (&self, bus_a, system, 100, 1, at (0)), ==, 0);
   g_assert_false (hw_rate_limiter_charge (self.limiter, &self.limits, bus_a, UID,
                                           ONE (system, 1, 1), at (0), &error));
-  g_assert_cmpstr (
-    error->message, ==,
-    "the system principal may publish on this bus 100 bytes a second (principal-bytes-per-second), "
-    "too little of it is left for 1, retry-after-ms=10");
+  g_assert_cmpstr (error->message, ==,
+                   "the system principal may publish on this bus 100 bytes per second "
+                   "(principal-bytes-per-second), "
+                   "and 1 more would exceed that, retry-after-ms=10");
 }
 
 #define ADD(name, func) g_test_add_func ("/rate-limiter/" name, func)

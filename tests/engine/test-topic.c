@@ -194,9 +194,9 @@ test_check_patterns_of_other_brokers_name_the_right_one (void)
     { "weather.#", "\"weather.*\"" },  { "weather.>", "\"weather.*\"" },
     { "weather.**", "\"weather.*\"" }, { "weather*", "\"weather.*\"" },
     { "a.wea*r.b", "\"a.wea.*\"" },    { "a.*.#", "\"a.*.*\"" },
-    { "a.**.b", "\"a.*\"" },           { "#", "without a pattern" },
-    { ">", "without a pattern" },      { "**", "without a pattern" },
-    { "*.b*", "\"*.b.*\"" },           { "*b", "without a pattern" },
+    { "a.**.b", "\"a.*\"" },           { "#", "omit the pattern" },
+    { ">", "omit the pattern" },       { "**", "omit the pattern" },
+    { "*.b*", "\"*.b.*\"" },           { "*b", "omit the pattern" },
   };
 
   for (gsize i = 0; i < G_N_ELEMENTS (cases); i++)

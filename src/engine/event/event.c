@@ -357,7 +357,7 @@ check_sizes (const HwPublication *publication, guint64 cost_max, GError **error)
   if (publication->meta != NULL && publication->meta_length > HW_META_MAX)
     {
       hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, HW_META_MAX,
-                               "meta has %" G_GSIZE_FORMAT " bytes, at most %d are allowed",
+                               "meta is %" G_GSIZE_FORMAT " bytes long; the limit is %d bytes",
                                publication->meta_length, HW_META_MAX);
       return FALSE;
     }
@@ -367,9 +367,9 @@ check_sizes (const HwPublication *publication, guint64 cost_max, GError **error)
   if (cost > cost_max)
     {
       hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, cost_max,
-                               "the event costs %" G_GUINT64_FORMAT
-                               " bytes (data, topic and meta), at most "
-                               "%" G_GUINT64_FORMAT " are allowed",
+                               "the event is %" G_GUINT64_FORMAT
+                               " bytes long (data, topic and meta); the limit is %" G_GUINT64_FORMAT
+                               " bytes (event-max-bytes)",
                                cost, cost_max);
       return FALSE;
     }
@@ -402,7 +402,7 @@ check_json (HwPublication *publication, GError **error)
     }
   if (meta.type != HW_JSON_OBJECT)
     {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "meta is no JSON object");
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "meta must be a JSON object");
       return FALSE;
     }
   publication->meta = meta.text;
@@ -490,9 +490,9 @@ hw_event_new_with_data (const HwEvent *self,
   if (length + rest > cost_max)
     {
       hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, (gint64) cost_max,
-                               "with the new data the event costs %" G_GUINT64_FORMAT
-                               " bytes, at most "
-                               "%" G_GUINT64_FORMAT " are allowed",
+                               "with the handler's data the event is %" G_GUINT64_FORMAT
+                               " bytes long; the limit is %" G_GUINT64_FORMAT
+                               " bytes (event-max-bytes)",
                                length + rest, cost_max);
       return NULL;
     }

@@ -111,12 +111,12 @@ size_check (
   if (length == 0)
     {
       g_set_error (error, HW_ERROR, (int) code,
-                   "%s \"\" is empty, it takes 1 to %" G_GSIZE_FORMAT " bytes", what, maximum);
+                   "%s \"\" is empty; expected 1 to %" G_GSIZE_FORMAT " bytes", what, maximum);
       return FALSE;
     }
 
-  reason = g_strdup_printf ("has %" G_GSIZE_FORMAT " bytes, the limit is %" G_GSIZE_FORMAT, length,
-                            maximum);
+  reason = g_strdup_printf ("is %" G_GSIZE_FORMAT " bytes long; the limit is %" G_GSIZE_FORMAT,
+                            length, maximum);
 
   return refuse (error, code, what, text, length, reason);
 }
@@ -139,8 +139,9 @@ word_check (const WordGrammar *grammar, const char *text, gsize length, GError *
   if (good == length)
     return TRUE;
 
-  reason =
-    g_strdup_printf ("has a byte outside [A-Za-z0-9%s] at %" G_GSIZE_FORMAT, grammar->marks, good);
+  reason = g_strdup_printf ("has an invalid character at byte %" G_GSIZE_FORMAT
+                            "; expected only [A-Za-z0-9%s]",
+                            good, grammar->marks);
 
   return refuse (error, grammar->code, grammar->what, text, length, reason);
 }
@@ -154,7 +155,7 @@ hw_bus_name_check (const char *text, gsize length, GError **error)
   /* HTTP clients remove `.` and `..` from a path, so they could not reach such a bus. */
   if (text[0] == '.' && (length == 1 || (length == 2 && text[1] == '.')))
     return refuse (error, name_grammar.code, name_grammar.what, text, length,
-                   "is a step of a path, not a name");
+                   "is not allowed, because it has a special meaning in URLs");
 
   return TRUE;
 }
@@ -180,8 +181,8 @@ hw_principal_check_named (const char *text, GError **error)
 
       if (!g_str_has_prefix (text, given_prefixes[i]))
         continue;
-      reason = g_strdup_printf ("begins with \"%s\", which only headwayd gives: leave it out, or "
-                                "name another",
+      reason = g_strdup_printf ("starts with \"%s\", which is reserved for names that headwayd "
+                                "assigns; omit the principal or choose another name",
                                 given_prefixes[i]);
       return refuse (error, principal_grammar.code, principal_grammar.what, text, strlen (text),
                      reason);
@@ -309,11 +310,11 @@ wildcard_check (const char *text, gsize length, GError **error)
     return TRUE;
   if (good == 0)
     return refuse (error, HW_ERROR_INVALID_PATTERN, "pattern", text, length,
-                   "matches nothing; without a pattern every topic matches");
+                   "matches nothing; omit the pattern to match every topic");
 
   meant = g_strdup_printf ("%.*s.*", (int) (text[good - 1] == '.' ? good - 1 : good), text);
   shown = quote (meant, strlen (meant));
-  reason = g_strdup_printf ("matches nothing; %s matches everything below", shown);
+  reason = g_strdup_printf ("matches nothing; use %s to match all subtopics", shown);
   return refuse (error, HW_ERROR_INVALID_PATTERN, "pattern", text, length, reason);
 }
 
@@ -336,7 +337,7 @@ path_check (const char *what,
   if (reason == NULL)
     reason = find_bad_segment (text, length);
   if (reason == NULL && !is_pattern && memchr (text, '*', length) != NULL)
-    reason = "has a \"*\", which only patterns may have";
+    reason = "contains \"*\", which is only allowed in patterns";
   if (reason == NULL && !is_pattern && has_reserved_prefix (text, length))
     reason = "starts with \"" RESERVED_PREFIX "\", which is reserved";
   if (reason != NULL)

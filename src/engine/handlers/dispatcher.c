@@ -941,7 +941,7 @@ note_answer (HwHandler *self, HwInstant now)
     return;
   stop_trying (self, HW_HANDLER_READY);
   if (self->is_suspension_told)
-    tell_state (self, "answers again");
+    tell_state (self, "is answering again");
   self->is_suspension_told = FALSE;
 }
 
@@ -1339,7 +1339,7 @@ take_turn (HwChain *self, HwInstant now)
         }
       if (!is_over (step))
         break;
-      count_verdict (step, HW_VERDICT_ERROR, "it has left", now);
+      count_verdict (step, HW_VERDICT_ERROR, "the handler has disconnected", now);
       if (!advance (self, HW_VERDICT_ERROR, NULL, NULL, now))
         return;
     }
@@ -1487,10 +1487,10 @@ lose_handler (HwStep *self, HwInstant now)
     {
       abandon_call (self->chain->dispatcher, self);
       self->state = HW_STEP_QUEUED;
-      end_step (self, HW_VERDICT_ERROR, NULL, g_strdup ("it has left"), now);
+      end_step (self, HW_VERDICT_ERROR, NULL, g_strdup ("the handler has disconnected"), now);
     }
   else if (self->chain->phase == HW_PHASE_PRE)
-    end_step (self, HW_VERDICT_ERROR, NULL, g_strdup ("it has left"), now);
+    end_step (self, HW_VERDICT_ERROR, NULL, g_strdup ("the handler has disconnected"), now);
   else if (!is_over (self))
     lose_post (self, now);
 }
@@ -1554,8 +1554,8 @@ check_room (HwBus *bus, const HwHandlerSet *set, GError **error)
   if (n >= HW_HANDLERS_PER_BUS_MAX)
     {
       hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, HW_HANDLERS_PER_BUS_MAX,
-                               "bus \"%s\" has %u handlers, at most %d are allowed", bus->log->name,
-                               n, HW_HANDLERS_PER_BUS_MAX);
+                               "bus \"%s\" already has %u handlers; the limit is %d",
+                               bus->log->name, n, HW_HANDLERS_PER_BUS_MAX);
       return FALSE;
     }
   return TRUE;
@@ -1574,7 +1574,7 @@ new_from_options (const HwHandlerOptions *options, GError **error)
   if (options->timeout_ms < 1 || options->timeout_ms > HW_HANDLER_TIMEOUT_MS_MAX)
     {
       hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, HW_HANDLER_TIMEOUT_MS_MAX,
-                               "timeout-ms is %u, allowed is 1 to %d", options->timeout_ms,
+                               "timeout-ms is %u; expected 1 to %d", options->timeout_ms,
                                HW_HANDLER_TIMEOUT_MS_MAX);
       return NULL;
     }
@@ -1715,7 +1715,7 @@ hw_handler_drop (HwHandler *self, HwInstant now)
     {
       stop_trying (self, HW_HANDLER_GONE);
       expire_steps (self, now);
-      tell_state (self, "has left without Unregister(): its events are denied");
+      tell_state (self, "disconnected without calling Unregister(); its events are denied");
     }
   else
     end_handler (self, now);

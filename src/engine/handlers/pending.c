@@ -387,8 +387,8 @@ take_new_data (Entry *self, guint index, HwEvent *event, HwInstant now)
   if (pending->batch->events->len == 1 || pending->batch->cost <= MAX (before, HW_BATCH_BYTES_MAX))
     return TRUE;
   hw_set_error_with_limit (&error, HW_ERROR_TOO_LARGE, HW_BATCH_BYTES_MAX,
-                           "with what handlers made of it the publish has %" G_GUINT64_FORMAT
-                           " bytes, at most %d are allowed",
+                           "after the changes made by handlers the batch is %" G_GUINT64_FORMAT
+                           " bytes long; the limit is %d bytes",
                            pending->batch->cost, HW_BATCH_BYTES_MAX);
   fail_for (pending, index, error, now);
   return FALSE;
@@ -480,16 +480,18 @@ check_room (HwPending *self, GError **error)
       if (line->entries.length <= HW_PENDING_MAX &&
           (line->entries.length == 1 || line->bytes <= HW_PENDING_BYTES_MAX))
         continue;
-      g_set_error (
-        error, HW_ERROR, HW_ERROR_UNAVAILABLE,
-        "%u publishes of principal \"%s\" wait for handlers already, at most %d and %d bytes may",
-        line->entries.length - 1, line->principal->name, HW_PENDING_MAX, HW_PENDING_BYTES_MAX);
+      g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+                   "%u publishes of principal \"%s\" are already waiting for handlers; the limit "
+                   "is %d publishes and %d bytes",
+                   line->entries.length - 1, line->principal->name, HW_PENDING_MAX,
+                   HW_PENDING_BYTES_MAX);
       return FALSE;
     }
   if (account->n <= HW_PENDING_UID_MAX && account->bytes <= HW_PENDING_UID_BYTES_MAX)
     return TRUE;
   g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
-               "%u publishes of user %u wait for handlers already, at most %d and %d bytes may",
+               "%u publishes of user %u are already waiting for handlers; the limit is %d "
+               "publishes and %d bytes",
                account->n - 1, self->caller.uid, HW_PENDING_UID_MAX, HW_PENDING_UID_BYTES_MAX);
   return FALSE;
 }
@@ -609,7 +611,8 @@ hw_pending_close_bus (HwHandlerSet *set, HwInstant now)
       g_hash_table_iter_init (&iter, set->lines);
       if (g_hash_table_iter_next (&iter, &line, NULL))
         fail (((Entry *) ((Line *) line)->entries.head->data)->pending,
-              hw_bus_new_closed_error (set->bus, ": closed while the publish waited for handlers"),
+              hw_bus_new_closed_error (set->bus,
+                                       " was closed while the events were waiting for handlers"),
               now);
     }
 }

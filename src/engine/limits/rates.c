@@ -597,7 +597,7 @@ static char *
 describe_who (const Request *request, const Obstacle *obstacle)
 {
   if (obstacle->principal == NULL && request->uid == G_MAXUINT32)
-    return g_strdup ("clients without a user, over TCP, may together publish");
+    return g_strdup ("all anonymous TCP clients together may publish");
   if (obstacle->principal == NULL)
     return g_strdup_printf ("user %u may publish", request->uid);
   if (obstacle->principal->class == HW_PRINCIPAL_SYSTEM)
@@ -618,16 +618,15 @@ set_refusal (const Request *request, const Obstacle *obstacle, GError **error)
   if (obstacle->wait_ns == GCRA_NEVER)
     {
       hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, limit,
-                               "%s %" G_GUINT64_FORMAT " %s a second (%s), %" G_GUINT64_FORMAT
-                               " at once never fit",
+                               "%s %" G_GUINT64_FORMAT " %s per second (%s), so %" G_GUINT64_FORMAT
+                               " in one call can never be accepted",
                                who, obstacle->rate, obstacle->unit, obstacle->setting,
                                obstacle->amount);
       return;
     }
   hw_set_error_with_limit (error, HW_ERROR_RATE_LIMITED, limit,
-                           "%s %" G_GUINT64_FORMAT
-                           " %s a second (%s), too little of it is left for %" G_GUINT64_FORMAT
-                           ", retry-after-ms=%" G_GUINT64_FORMAT,
+                           "%s %" G_GUINT64_FORMAT " %s per second (%s), and %" G_GUINT64_FORMAT
+                           " more would exceed that, retry-after-ms=%" G_GUINT64_FORMAT,
                            who, obstacle->rate, obstacle->unit, obstacle->setting, obstacle->amount,
                            retry_ms);
   hw_error_get_details (*error)->retry_after_ms = (gint64) retry_ms;

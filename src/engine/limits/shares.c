@@ -16,12 +16,13 @@ hw_share_check (const HwShare *self, gboolean may_all, HwError code, GError **er
                              half, self->what, self->setting);
   else if (self->all > self->max)
     hw_set_error_with_limit (error, code, (gint64) self->max,
-                             "at most %" G_GUINT64_FORMAT " %s are allowed (%s)", self->max,
-                             self->what, self->setting);
+                             "the limit of %" G_GUINT64_FORMAT " %s has been reached (%s)",
+                             self->max, self->what, self->setting);
   else if (!may_all && self->all > common)
     hw_set_error_with_limit (error, code, (gint64) common,
-                             "beyond %" G_GUINT64_FORMAT
-                             " %s, the last eighth of %s is for root and the user of headwayd",
+                             "the limit of %" G_GUINT64_FORMAT
+                             " %s has been reached; the last eighth of %s is reserved for root and "
+                             "the user that runs headwayd",
                              common, self->what, self->setting);
   else
     return TRUE;

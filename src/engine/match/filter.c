@@ -19,8 +19,9 @@ dup_checked (const char *const *texts, guint max, const char *what, CheckFunc ch
     texts = nothing;
   if (g_strv_length ((char **) texts) > max)
     {
-      hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, max, "%u %s, at most %u are allowed",
-                               g_strv_length ((char **) texts), what, max);
+      hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, max,
+                               "%u %s were given; the limit is %u", g_strv_length ((char **) texts),
+                               what, max);
       return NULL;
     }
   for (guint i = 0; texts[i] != NULL; i++)
@@ -38,8 +39,8 @@ check_type (const char *text, gsize length, GError **error)
   if (!hw_type_is_reserved (text, length) || strcmp (text, "session_closed") == 0)
     return TRUE;
   g_set_error (error, HW_ERROR, HW_ERROR_INVALID_TYPE,
-               "type \"%s\" is reserved and matches nothing: every reader gets the events of "
-               "headwayd itself without a filter",
+               "type \"%s\" is reserved and cannot be used in a filter; every subscriber receives "
+               "the notices of headwayd",
                text);
   return FALSE;
 }

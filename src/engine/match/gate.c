@@ -67,7 +67,7 @@ hw_gate_swap (HwGate *from, HwGate *to, GError **error)
   if (to != NULL && to->state == HW_GATE_RETIRED)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "gate \"%s\" is retired and does not open again", to->name);
+                   "gate \"%s\" is retired and cannot be opened again", to->name);
       return FALSE;
     }
   if (to != NULL)
@@ -137,6 +137,6 @@ hw_gate_table_lookup (HwGateTable *self, const char *owner, const char *name, GE
 
   if (found == NULL)
     g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                 "no subscription of yours has a gate \"%s\"", name);
+                 "none of your subscriptions has the gate \"%s\"", name);
   return found;
 }

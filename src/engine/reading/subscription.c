@@ -594,7 +594,8 @@ hw_subscription_attach (HwSubscription *self, HwSink *sink, GError **error)
   if (self->sink != NULL)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_BUSY,
-                   "subscription %u already has a reader, one is allowed", self->number);
+                   "subscription %u is already being read; only one reader at a time is allowed",
+                   self->number);
       return FALSE;
     }
   self->sink = sink;
