@@ -74,8 +74,8 @@ reject_large (HwDBusCall *call, gsize bytes, gsize bytes_max)
   GError *error = NULL;
 
   hw_set_error_with_limit (&error, HW_ERROR_TOO_LARGE, (gint64) bytes_max,
-                           "the call of %s has %" G_GSIZE_FORMAT " bytes, at most %" G_GSIZE_FORMAT
-                           " are allowed",
+                           "the arguments of %s are %" G_GSIZE_FORMAT
+                           " bytes long, but the limit is %" G_GSIZE_FORMAT,
                            g_dbus_message_get_member (call->message), bytes, bytes_max);
   hw_dbus_call_fail (call, error);
 }
@@ -98,10 +98,11 @@ refuse_unknown (HwDBusCall *call)
 {
   hw_security_monitor_add (call->door->engine->security, HW_SECURITY_NOT_AUTHORIZED,
                            call->peer->caller.uid, NULL, NULL, hw_clock_now ());
-  hw_dbus_call_refuse (call, HW_ERROR_NOT_AUTHORIZED,
-                       "the process of connection %s ended before its call could be handled: a "
-                       "caller must wait for the answer",
-                       call->peer->name);
+  hw_dbus_call_refuse (
+    call, HW_ERROR_NOT_AUTHORIZED,
+    "cannot identify the process behind connection %s; a caller must keep running "
+    "until it has received the reply",
+    call->peer->name);
 }
 
 /* Returns: (transfer full) (nullable): the bus at @path, unless the caller may use every bus. */

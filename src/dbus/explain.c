@@ -18,10 +18,10 @@ static const struct
   const char *prefix;
   const char *proof;
 } proofs[] = {
-  { "app:", "its sandbox proves that, and it has no other name" },
-  { "unit:", "its system unit proves that" },
-  { "uid:", "the message bus proves that" },
-  { "prog:", "the program is only a label, and the message bus proves the rest" },
+  { "app:", "identified by its sandbox; it has no other names" },
+  { "unit:", "identified by its system unit" },
+  { "uid:", "identified by the message bus" },
+  { "prog:", "the user is identified by the message bus; the program name is only a label" },
 };
 
 /* Names of others are for those who may do everything. */
@@ -32,7 +32,8 @@ check_names (const HwCaller *caller, char **names, GError **error)
     if (!g_strv_contains ((const char *const *) caller->standing->names, names[i]))
       {
         g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
-                     "%s may not ask about others, only root and the user of headwayd may",
+                     "%s is not allowed to query the permissions of others; only root and the user "
+                     "that runs headwayd can",
                      caller->standing->names[0]);
         return FALSE;
       }
@@ -45,7 +46,7 @@ check_question (const char *verb, const char *bus, const char *topic, GError **e
   if (hw_verb_names[hw_name_find (hw_verb_names, verb)] == NULL)
     {
       g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "verb takes publish, subscribe or manage");
+                           "invalid verb; expected publish, subscribe, work or manage");
       return FALSE;
     }
   return hw_bus_name_check (bus, strlen (bus), error) &&
@@ -64,12 +65,12 @@ describe (const HwRules *rules, char **names)
     if (g_str_has_prefix (names[0], proofs[i].prefix))
       g_string_append_printf (text, ": %s", proofs[i].proof);
   if (hw_rules_is_owner ((const char *const *) names, (guint32) getuid ()))
-    g_string_append (text, "\nmay do everything, as root and the user of headwayd");
+    g_string_append (text, "\nmay do everything (root, or the user that runs headwayd)");
   else if (g_str_has_prefix (names[0], "app:"))
     g_string_append_printf (text, "\nmay do everything on the buses %s and %s.*", names[0] + 4,
                             names[0] + 4);
   else
-    g_string_append (text, "\nmay do everything on buses that this user has made");
+    g_string_append (text, "\nmay do everything on buses that this user created");
   if (*lines != '\0')
     g_string_append_printf (text, "\n%s", lines);
   return g_string_free (text, FALSE);
@@ -82,13 +83,13 @@ describe_token (const HwRules *rules, const char *who, const HwStanding *token)
   g_autofree char *lines = NULL;
 
   if (token == NULL || token->validity == HW_REVOKED)
-    return g_strdup ("there is no such token; \"headway token list\" shows the names");
+    return g_strdup ("there is no such token; \"headway token list\" lists the existing ones");
   if (token->validity == HW_EXPIRED)
-    return g_strdup_printf ("%s has expired; \"headway token renew\" makes a new one", who);
+    return g_strdup_printf ("%s has expired; \"headway token renew\" replaces it", who);
   lines = hw_rules_describe (rules, (const char *const *) token->names);
-  return g_strdup_printf (
-    "%s may do what \"headway token list\" shows, but never more than its maker %s\n%s", who,
-    hw_standing_get_name (token->issuer), lines);
+  return g_strdup_printf ("%s has the permissions that \"headway token list\" shows, but never "
+                          "more than its owner %s\n%s",
+                          who, hw_standing_get_name (token->issuer), lines);
 }
 
 /* Returns: (transfer full): the decision in words. */
@@ -106,8 +107,9 @@ decide (HwEngine *engine,
                                        bus, *topic != '\0' ? topic : NULL, &refusal);
   if (!*is_allowed)
     return g_strconcat (refusal->message, "\n", NULL);
-  return g_strdup_printf ("%s may %s %s on bus \"%s\"\n", caller->standing->names[0], verb,
-                          *topic != '\0' ? topic : "every topic", bus);
+  return g_strdup_printf ("%s has the \"%s\" permission for %s on bus \"%s\"\n",
+                          caller->standing->names[0], verb, *topic != '\0' ? topic : "all topics",
+                          bus);
 }
 
 void

@@ -80,7 +80,8 @@ give_back_answered (HwHandlerCall *call, GVariant *reply, HwInstant now)
 
   if (!g_variant_is_of_type (reply, G_VARIANT_TYPE (REPLY_TYPE)))
     {
-      reason = g_strdup_printf ("answered %s, not " REPLY_TYPE, g_variant_get_type_string (reply));
+      reason = g_strdup_printf ("the reply has type %s; expected " REPLY_TYPE,
+                                g_variant_get_type_string (reply));
       hw_handler_call_fail (call, reason, now);
       return;
     }

@@ -429,10 +429,11 @@ hw_dbus_account_new_error (HwDBusAccount *self)
 
   hw_set_error_with_limit (
     &error, HW_ERROR_QUOTA_EXCEEDED, UNREAD_MAX / 8,
-    "connection %s has %" G_GUINT64_FORMAT " bytes of replies that it has not been seen to read, "
-    "at most %d are allowed, fewer while others leave much unread; it must read its replies, "
-    "and answer org.freedesktop.DBus.Peer.Ping where the message bus tells no statistics",
-    self->name != NULL ? self->name : "that has left", hw_dbus_account_get_unread (self),
+    "connection %s has %" G_GUINT64_FORMAT
+    " bytes of unread replies, and the limit is %d (less while other connections have many unread "
+    "replies); it must read them, and answer org.freedesktop.DBus.Peer.Ping if the message bus "
+    "provides no statistics",
+    self->name != NULL ? self->name : "(disconnected)", hw_dbus_account_get_unread (self),
     UNREAD_MAX / 8);
   return error;
 }

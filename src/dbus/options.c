@@ -65,8 +65,8 @@ refuse_key (const HwOptionSpec *specs, const char *key, GError **error)
 
   for (guint i = 0; specs[i].key != NULL; i++)
     g_string_append_printf (known, "%s%s", i > 0 ? ", " : "", specs[i].key);
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "unknown option %s, known are: %s", quoted,
-               known->len > 0 ? known->str : "none");
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "unknown option %s; valid options: %s",
+               quoted, known->len > 0 ? known->str : "none");
   return FALSE;
 }
 
@@ -84,7 +84,7 @@ check_range (const HwOptionSpec *spec, const char *what, guint64 value, GError *
   if (value >= spec->minimum && value <= spec->maximum)
     return TRUE;
   hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) MIN (spec->maximum, G_MAXINT64),
-                           "option \"%s\" %s %" G_GUINT64_FORMAT "%s, it takes %" G_GUINT64_FORMAT
+                           "option \"%s\" %s %" G_GUINT64_FORMAT "%s; expected %" G_GUINT64_FORMAT
                            " to %" G_GUINT64_FORMAT "%s",
                            spec->key, what, value, unit_of (spec->type), spec->minimum,
                            spec->maximum, unit_of (spec->type));
@@ -121,7 +121,8 @@ check_characters (const HwOptionSpec *spec, const char *text, GError **error)
       {
         quoted = quote (text);
         g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                     "option \"%s\" is %s, it takes only %s", spec->key, quoted, spec->characters);
+                     "option \"%s\" is %s; expected only the characters %s", spec->key, quoted,
+                     spec->characters);
         return FALSE;
       }
   return TRUE;
@@ -141,7 +142,7 @@ parse_word (const HwOptionSpec *spec, const char *text, guint *index, GError **e
     }
   quoted = quote (text);
   words = g_strjoinv (", ", (char **) spec->words);
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "option \"%s\" is %s, it takes one of: %s",
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "option \"%s\" is %s; expected one of: %s",
                spec->key, quoted, words);
   return FALSE;
 }
@@ -201,7 +202,7 @@ parse_one (const HwOptionSpec *spec, GVariant *value, gpointer values, GError **
       g_autofree char *found = quote (g_variant_get_type_string (value));
 
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "option \"%s\" has the type %s, it takes \"%.*s\"", spec->key, found,
+                   "option \"%s\" has type %s; expected type \"%.*s\"", spec->key, found,
                    (int) g_variant_type_get_string_length (type_of (spec->type)),
                    g_variant_type_peek_string (type_of (spec->type)));
       return FALSE;

@@ -68,9 +68,9 @@ check_bytes (HwDBusPeer *peer, guint64 bytes, GError **error)
       bytes <= HW_DBUS_PUBLISH_BYTES_MAX - MIN (peer->publish_bytes, HW_DBUS_PUBLISH_BYTES_MAX))
     return TRUE;
   hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, HW_DBUS_PUBLISH_BYTES_MAX,
-                           "connection %s has publishes of %" G_GUINT64_FORMAT
-                           " bytes pending and this one has "
-                           "%" G_GUINT64_FORMAT ", at most %d are allowed",
+                           "connection %s has %" G_GUINT64_FORMAT
+                           " bytes of pending publishes, and %" G_GUINT64_FORMAT
+                           " more would exceed the limit of %d; wait for replies first",
                            peer->name, peer->publish_bytes, bytes, HW_DBUS_PUBLISH_BYTES_MAX);
   return FALSE;
 }
@@ -90,13 +90,14 @@ hw_dbus_charge_take (HwDBusCharge *self,
     return TRUE;
   if (peer->has_left)
     {
-      g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "connection %s has left", peer->name);
+      g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "connection %s has disconnected",
+                   peer->name);
       return FALSE;
     }
   if (peer->counts[kind] >= limits[kind].maximum)
     {
       hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, limits[kind].maximum,
-                               "connection %s has %u %s, at most %u are allowed", peer->name,
+                               "connection %s already has %u %s, and the limit is %u", peer->name,
                                peer->counts[kind], limits[kind].what, limits[kind].maximum);
       return FALSE;
     }
@@ -321,9 +322,10 @@ on_room_to_refuse (HwDBusWaiter *waiter)
   HwDBusPeer *peer = HW_DBUS_OWNER (waiter, HwDBusPeer, refused_waiter);
   guint n = MIN (peer->refused->len, HW_DISPATCH_EVENTS);
   g_autofree char *text =
-    g_strdup_printf ("%u calls of %" G_GUINT64_FORMAT
-                     " bytes are held, at most %d of %d bytes may be, for connection %s has "
-                     "%" G_GUINT64_FORMAT " bytes of replies that it has not been seen to read",
+    g_strdup_printf ("%u calls (%" G_GUINT64_FORMAT
+                     " bytes) are already queued, and the limit is %d calls or %d bytes; "
+                     "connection %s must first read its %" G_GUINT64_FORMAT
+                     " bytes of unread replies",
                      g_queue_get_length (&peer->held), peer->held_bytes, HELD_MAX, HELD_BYTES_MAX,
                      peer->name, hw_dbus_account_get_unread (&peer->account));
 

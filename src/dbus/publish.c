@@ -9,7 +9,7 @@
 #include <string.h>
 
 /* HW_KEY_CHARACTERS as HwOptionSpec takes them. */
-#define HW_KEY_RANGES "A-Z a-z 0-9 . _ : @ / -"
+#define HW_KEY_RANGES "A-Z a-z 0-9 . _ : @ / + = -"
 
 /* A call whose batch is on its way. */
 typedef struct
@@ -198,8 +198,9 @@ add_event (HwDBusCall *call,
     return FALSE;
   if (read.key != NULL && !may_have_key)
     {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "option \"key\" is for the whole call, not for one of its events");
+      g_set_error_literal (
+        error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+        "option \"key\" applies to the whole call and cannot be set on a single event");
       return FALSE;
     }
   if (may_have_key)
@@ -228,8 +229,8 @@ add_events (
       if (is_added && batch->cost > HW_BATCH_BYTES_MAX)
         {
           hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, HW_BATCH_BYTES_MAX,
-                                   "the events up to this one cost %" G_GUINT64_FORMAT
-                                   " bytes, at most %d are allowed",
+                                   "the events up to this one total %" G_GUINT64_FORMAT
+                                   " bytes, but the limit for one call is %d",
                                    batch->cost, HW_BATCH_BYTES_MAX);
           is_added = FALSE;
         }
@@ -291,13 +292,13 @@ check_count (gsize count, GError **error)
   if (count == 0)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "events is empty, it takes 1 to %d events", HW_BATCH_EVENTS_MAX);
+                   "the list of events is empty; expected 1 to %d events", HW_BATCH_EVENTS_MAX);
       return FALSE;
     }
   if (count > HW_BATCH_EVENTS_MAX)
     {
       hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, HW_BATCH_EVENTS_MAX,
-                               "events has %" G_GSIZE_FORMAT " events, at most %d are allowed",
+                               "the call has %" G_GSIZE_FORMAT " events, but the limit is %d",
                                count, HW_BATCH_EVENTS_MAX);
       return FALSE;
     }

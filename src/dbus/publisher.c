@@ -288,7 +288,7 @@ check_format (const char *format, GError **error)
     return TRUE;
   shown = g_strescape (format, NULL);
   g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-               "format \"%.64s\" is not known, it takes: " FORMAT, shown);
+               "unknown format \"%.64s\"; expected " FORMAT, shown);
   return FALSE;
 }
 
@@ -304,8 +304,9 @@ check_open (HwDBusDoor *door, HwBus *bus, GError **error)
     }
   if ((capabilities & G_DBUS_CAPABILITY_FLAGS_UNIX_FD_PASSING) == 0)
     {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
-                           "this message bus passes no file descriptors");
+      g_set_error_literal (
+        error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+        "this message bus cannot pass file descriptors; use PublishMany() or HTTP instead");
       return FALSE;
     }
   return TRUE;
@@ -333,7 +334,8 @@ make_pair (int fds[2], GError **error)
 {
   if (socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) == 0)
     return TRUE;
-  g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "no socket pair: %s", g_strerror (errno));
+  g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "cannot create a socket pair: %s",
+               g_strerror (errno));
   return FALSE;
 }
 

@@ -182,7 +182,7 @@ finish_closed (HwDBusReceive *self)
   GError *error =
     self->is_fetch
       ? g_error_new (HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed", subscription->log->name)
-      : g_error_new (HW_ERROR, HW_ERROR_CLOSED, "subscription %u has ended and is read out",
+      : g_error_new (HW_ERROR, HW_ERROR_CLOSED, "subscription %u has ended and has no events left",
                      subscription->number);
 
   finish_with_error (self, error, TRUE);
@@ -193,7 +193,8 @@ static void
 on_peer_left (HwDBusCharge *charge)
 {
   finish_with_error (HW_DBUS_OWNER (charge, HwDBusReceive, charge),
-                     g_error_new_literal (HW_ERROR, HW_ERROR_CLOSED, "the caller has left"), TRUE);
+                     g_error_new_literal (HW_ERROR, HW_ERROR_CLOSED, "the caller has disconnected"),
+                     TRUE);
 }
 
 /* Takes what the peer has room for. @is_last: one event goes out even where there is little room.
@@ -441,7 +442,7 @@ check_arguments (guint64 after_id, guint max_events, GError **error)
     {
       hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) HW_ID_MAX,
                                "after_id is %" G_GUINT64_FORMAT
-                               ", it takes 0 to %" G_GUINT64_FORMAT,
+                               "; expected 0 to %" G_GUINT64_FORMAT,
                                after_id, HW_ID_MAX);
       return FALSE;
     }
@@ -449,7 +450,7 @@ check_arguments (guint64 after_id, guint max_events, GError **error)
     {
       hw_set_error_with_limit (
         error, HW_ERROR_INVALID_OPTION, HW_REPLY_EVENTS,
-        "max_events is 0, it takes 1 or more, of which %d are returned at most", HW_REPLY_EVENTS);
+        "max_events is 0; expected 1 or more (a call returns at most %d events)", HW_REPLY_EVENTS);
       return FALSE;
     }
   return TRUE;

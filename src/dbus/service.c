@@ -177,7 +177,8 @@ handle_backup (HwDBusCall *call)
   file = caller->may_all ? take_file (call) : -1;
   if (file < 0 && caller->may_all)
     {
-      hw_dbus_call_refuse (call, HW_ERROR_INVALID_OPTION, "a backup needs a regular file");
+      hw_dbus_call_refuse (call, HW_ERROR_INVALID_OPTION,
+                           "the backup destination must be a regular file");
       return;
     }
   backup = g_new0 (Backup, 1);
@@ -221,7 +222,7 @@ handle_open_page (HwDBusCall *call)
   if (self->open_page == NULL)
     {
       hw_dbus_call_refuse (call, HW_ERROR_NOT_SUPPORTED,
-                           "the live page needs HTTP, and headwayd runs with --no-http");
+                           "the live page requires HTTP, but headwayd was started with --no-http");
       return;
     }
   link = self->open_page (&call->peer->caller, self->user_data, &error);

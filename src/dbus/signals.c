@@ -209,7 +209,7 @@ hw_dbus_signals_start (HwDBusSignals *self, guint window, GError **error)
 
   if (window < 1 || window > window_max)
     {
-      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "window is %u, it takes 1 to %u%s",
+      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "window is %u; expected 1 to %u%s",
                    window, window_max, self->subscription->is_fair ? " with option \"fair\"" : "");
       return FALSE;
     }
@@ -237,7 +237,7 @@ hw_dbus_signals_acknowledge (HwDBusSignals *self, guint64 sequence, GError **err
     {
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                    "sequence is %" G_GUINT64_FORMAT
-                   ", the last signal that was sent is %" G_GUINT64_FORMAT,
+                   ", but the last signal sent is %" G_GUINT64_FORMAT,
                    sequence, self->sequence);
       return FALSE;
     }

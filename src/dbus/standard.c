@@ -249,7 +249,7 @@ handle_get_machine_id (HwDBusCall *call)
     hw_dbus_call_return (call, g_variant_new ("(s)", call->door->machine_id));
   else
     hw_dbus_call_reject (call, "org.freedesktop.DBus.Error.Failed",
-                         "this machine has no id in /var/lib/dbus or /etc");
+                         "no machine id found in /var/lib/dbus/machine-id or /etc/machine-id");
 }
 
 static char *

@@ -195,7 +195,9 @@ refuse_busy (HwDBusCall *call)
 
   if (self->receive == NULL && self->stream == NULL && !hw_dbus_signals_is_on (self->signals))
     return FALSE;
-  hw_dbus_call_refuse (call, HW_ERROR_BUSY, "subscription %u already has a reader, one is allowed",
+  hw_dbus_call_refuse (call, HW_ERROR_BUSY,
+                       "subscription %u is already being read; only one call, stream or signal "
+                       "receiver can read it at a time",
                        self->subscription->number);
   return TRUE;
 }
@@ -244,11 +246,11 @@ handle_receive (HwDBusCall *call)
   g_variant_get (call->arguments, "(ui)", &max_events, &timeout_ms);
   if (max_events == 0)
     hw_dbus_call_refuse (call, HW_ERROR_INVALID_OPTION,
-                         "max_events is 0, it takes 1 or more, of which %d are returned at most",
+                         "max_events is 0; expected 1 or more (a call returns at most %d events)",
                          HW_REPLY_EVENTS);
   else if (timeout_ms < -1)
     hw_dbus_call_refuse (call, HW_ERROR_INVALID_OPTION,
-                         "timeout_ms is %d, it takes -1 or more, of which %d are waited at most",
+                         "timeout_ms is %d; expected -1 or more (a call waits at most %d ms)",
                          timeout_ms, HW_DBUS_WAIT_MAX_MS);
   else if (!refuse_busy (call))
     start_receive (call, max_events, G_MAXUINT64, MIN ((guint) timeout_ms, HW_DBUS_WAIT_MAX_MS));
@@ -285,7 +287,7 @@ refuse_read_out (HwDBusCall *call)
   if (!hw_subscription_is_finished (self->subscription))
     return FALSE;
   hw_dbus_object_ref (self);
-  hw_dbus_call_refuse (call, HW_ERROR_CLOSED, "subscription %u has ended and is read out",
+  hw_dbus_call_refuse (call, HW_ERROR_CLOSED, "subscription %u has ended and has no events left",
                        self->subscription->number);
   retire (self);
   hw_dbus_object_unref (self);
@@ -362,7 +364,7 @@ read_stream_arguments (HwDBusCall *call, HwStreamFormat *format, GError **error)
     {
       shown = g_strescape (word, NULL);
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "format \"%.64s\" is not known, it takes: sse, ndjson", shown);
+                   "unknown format \"%.64s\"; expected sse or ndjson", shown);
       return FALSE;
     }
   *format = *word == 's' ? HW_STREAM_FORMAT_SSE : HW_STREAM_FORMAT_NDJSON;
@@ -371,7 +373,7 @@ read_stream_arguments (HwDBusCall *call, HwStreamFormat *format, GError **error)
   if ((capabilities & G_DBUS_CAPABILITY_FLAGS_UNIX_FD_PASSING) != 0)
     return TRUE;
   g_set_error (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
-               "no descriptor can be passed over this message bus: use Receive(), or HTTP");
+               "this message bus cannot pass file descriptors; use Receive() or HTTP instead");
   return FALSE;
 }
 
@@ -664,7 +666,7 @@ check_in_mode (guint64 given, HwMode mode, GError **error)
     if (GIVEN (given, i) && (in_modes[i] & (1u << mode)) == 0)
       {
         g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                     "option \"%s\" means nothing in mode \"%s\"", specs[i].key,
+                     "option \"%s\" cannot be used in mode \"%s\"", specs[i].key,
                      hw_mode_names[mode]);
         return FALSE;
       }
@@ -716,7 +718,7 @@ set_scope (Request *self,
       if (!values->scope_system)
         return TRUE;
       g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "option \"scope-system\" needs option \"scope\"");
+                           "option \"scope-system\" requires option \"scope\"");
       return FALSE;
     }
   if (*values->scope == '\0')
@@ -739,7 +741,7 @@ set_gate (Request *self, const char *name, HwGateTable *gates, const char *owner
   if (gates == NULL)
     {
       g_set_error_literal (error, HW_ERROR, HW_ERROR_NO_SUCH_BUS,
-                           "there is no bus yet, and option \"gate\" needs one");
+                           "option \"gate\" requires an existing bus");
       return FALSE;
     }
   self->gate = hw_gate_table_ensure (gates, owner, name, error);
@@ -748,8 +750,8 @@ set_gate (Request *self, const char *name, HwGateTable *gates, const char *owner
   self->options.gate = self->gate;
   if (self->gate->state != HW_GATE_RETIRED)
     return TRUE;
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-               "gate \"%s\" is retired, it takes a new name", name);
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "gate \"%s\" is retired; use a new name",
+               name);
   return FALSE;
 }
 

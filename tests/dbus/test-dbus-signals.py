@@ -360,7 +360,7 @@ def signals_of_an_ended_one_may_begin_late(server, name):
     bus.publish()
     client.test('CloseBus', '(s)', name)
     same(short(empty.subscription.receive()), [1, over('bus')])
-    expect('Closed', empty.start, 1, says='read out')
+    expect('Closed', empty.start, 1, says='no events left')
     expect(UNKNOWN, empty.start, 1)
     full.start(1)
     full.exactly(1)

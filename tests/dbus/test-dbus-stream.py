@@ -506,7 +506,7 @@ def an_ended_subscription_is_read_out(server, name):
     read_out.receive()
     events = [json.loads(line) for line in lines_of(Reader(subscription.open_stream()).finish())]
     same([event['type'] for event in events], ['message', 'session_closed', 'closed'])
-    expect('Closed', read_out.open_stream, says=['read out'])
+    expect('Closed', read_out.open_stream, says=['no events left'])
     expect(UNKNOWN, read_out.open_stream)
 
 
@@ -537,7 +537,7 @@ def what_is_refused_changes_nothing(server, name):
     client = server.client()
     bus = client.bus(name)
     subscription = bus.subscribe()
-    expect('InvalidOption', subscription.open_stream, 'xml', says=['format "xml" is not known, it takes: sse, ndjson'])
+    expect('InvalidOption', subscription.open_stream, 'xml', says=['unknown format "xml"; expected sse or ndjson'])
     expect('InvalidOption', subscription.open_stream, '', says=['""', 'sse', 'ndjson'])
     expect('InvalidOption', subscription.open_stream, 'x\n' * 1000, says=['x\\n', 'sse'])
     expect('InvalidOption', subscription.open_stream, 'sse', {'colour': GLib.Variant('s', 'red')}, says=['colour'])
