@@ -455,7 +455,7 @@ set_error (Validator *self, GError **error)
   if (self->too_deep)
     local =
       g_error_new (HW_ERROR, HW_ERROR_INVALID_DATA,
-                   "expected at most %u nested containers at byte %" G_GSIZE_FORMAT ", found %s",
+                   "expected at most %u levels of nesting at byte %" G_GSIZE_FORMAT ", found %s",
                    self->max_depth, position, found);
   else
     local = g_error_new (HW_ERROR, HW_ERROR_INVALID_DATA,

@@ -55,21 +55,21 @@ check_words (HwCli *cli, gpointer options, GError **error)
   if (cli->http_url == NULL)
     return TRUE;
   g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                       _ ("access does not go with --http: headwayd explains rules over D-Bus"));
+                       _ ("access requires D-Bus and cannot be used with --http"));
   return FALSE;
 }
 
 int
 hw_cli_access (HwCli *cli, char **argv)
 {
-  static const char *const verbs[] = { "publish", "subscribe", "manage", NULL };
+  static const char *const verbs[] = { "publish", "subscribe", "work", "manage", NULL };
   const HwCliSyntax syntax = {
     "access",
     "[WHO] [VERB BUS [TOPIC]]",
-    _ ("Show what you may do, and why. Or what somebody else may do, or one decision."),
-    _ ("WHO is a name as in a rule, such as user:alice or unit:sensord.service, VERB is publish, "
-       "subscribe or\nmanage. A decision ends the command with 0 if it is allowed, and with 1 if "
-       "not."),
+    _ ("Show your permissions or those of another caller, or explain one access decision."),
+    _ ("WHO is a name as used in access rules, such as user:alice or unit:sensord.service.\n"
+       "VERB is publish, subscribe, work or manage.\n"
+       "The exit status is 0 if the action is allowed, and 1 if it is not."),
     0,
     4,
     check_words,
@@ -92,7 +92,7 @@ hw_cli_access (HwCli *cli, char **argv)
     words[0] != NULL && g_strv_length (words) < 4 && g_strv_contains (verbs, words[0]) ? 1 : 0;
   if (skipped + g_strv_length (words) == 2)
     {
-      hw_cli_say (_ ("the bus is missing; access takes WHO VERB BUS"));
+      hw_cli_say (_ ("BUS is missing; expected [WHO] VERB BUS [TOPIC]"));
       return HW_CLI_EXIT_USAGE;
     }
   for (guint i = 0; words[i] != NULL; i++)

@@ -36,7 +36,7 @@ hw_cli_backup (HwCli *cli, char **argv)
   const HwCliSyntax syntax = {
     "backup",
     "FILE",
-    _ ("Copy all durable buses with their events into a new file, while they go on."),
+    _ ("Copy all durable buses and their events to a new file. The buses stay available."),
     NULL,
     1,
     1
@@ -49,7 +49,7 @@ hw_cli_backup (HwCli *cli, char **argv)
     return HW_CLI_EXIT_USAGE;
   if (cli->http_url != NULL)
     {
-      hw_cli_say (_ ("a backup is asked for over D-Bus, not over --http"));
+      hw_cli_say (_ ("backup requires D-Bus and cannot be used with --http"));
       return HW_CLI_EXIT_USAGE;
     }
   fd = g_open (words[0], O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);

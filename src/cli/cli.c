@@ -25,9 +25,8 @@ hw_cli_describe_error (const GError *error)
   const char *name = headway_error_get_name (error);
 
   if (g_strcmp0 (name, "HTTP 401") == 0)
-    return g_strdup_printf (_ (
-                              "%s: %s. \"headway token\" prints it where headwayd runs; give it in "
-                              "$HEADWAY_TOKEN or with --token-file=FILE"),
+    return g_strdup_printf (_ ("%s: %s. Run \"headway token\" on the machine of headwayd, and pass "
+                               "the token in $HEADWAY_TOKEN or with --token-file=FILE"),
                             name, error->message);
   return name != NULL ? g_strdup_printf ("%s: %s", name, error->message)
                       : g_strdup (error->message);
@@ -86,15 +85,15 @@ hw_cli_add_global_options (HwCli *cli, GOptionContext *context)
     { "bus-address", 0, 0, G_OPTION_ARG_STRING, &cli->bus_address,
       N_ ("Use the message bus at this D-Bus address"), N_ ("ADDRESS") },
     { "http", 0, 0, G_OPTION_ARG_STRING, &cli->http_url,
-      N_ ("Talk HTTP instead: http://HOST:PORT or unix:/PATH"), N_ ("URL") },
+      N_ ("Use HTTP instead of D-Bus: http://HOST:PORT or unix:/PATH"), N_ ("URL") },
     { "token-file", 0, 0, G_OPTION_ARG_FILENAME, &cli->token_file,
-      N_ ("File with the HTTP token (default: $HEADWAY_TOKEN)"), N_ ("FILE") },
+      N_ ("Read the HTTP token from FILE (default: $HEADWAY_TOKEN)"), N_ ("FILE") },
     { NULL }
   };
   GOptionGroup *group;
 
   group = g_option_group_new ("connection", _ ("Connection options:"),
-                              _ ("Show how to choose the connection"), NULL, NULL);
+                              _ ("Show connection options"), NULL, NULL);
   g_option_group_set_translation_domain (group, GETTEXT_PACKAGE);
   g_option_group_add_entries (group, entries);
   g_option_context_add_group (context, group);
@@ -109,7 +108,7 @@ hw_cli_check_global_options (HwCli *cli, GError **error)
   if (cli->http_url != NULL && http == NULL)
     {
       g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                   _ ("--http=%s is none of http://HOST:PORT, https://HOST:PORT, unix:/PATH"),
+                   _ ("--http=%s: expected http://HOST:PORT, https://HOST:PORT or unix:/PATH"),
                    cli->http_url);
       return FALSE;
     }
@@ -141,7 +140,7 @@ check_words (const HwCliSyntax *syntax, char **words, GError **error)
       if (g_utf8_validate (words[i], -1, &end))
         continue;
       g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                   _ ("word %u is no valid UTF-8 at byte %s"), i + 1,
+                   _ ("argument %u is not valid UTF-8 at byte %s"), i + 1,
                    HW_CLI_NUMBER ((guint64) (end - words[i])));
       return FALSE;
     }
@@ -190,10 +189,9 @@ hw_cli_parse (
   if (!parse (cli, syntax, entries, argv, words, &error))
     {
       hw_cli_fail (error);
-      hw_cli_say (
-        _ (
-          "\"headway %s --help\" shows all options; words that start with a dash go behind \"--\""),
-        syntax->command);
+      hw_cli_say (_ (
+                    "see \"headway %s --help\"; put arguments that start with a dash after \"--\""),
+                  syntax->command);
       return FALSE;
     }
   if (syntax->check == NULL || syntax->check (cli, syntax->options, &error))
@@ -203,17 +201,65 @@ hw_cli_parse (
 }
 
 gboolean
-hw_cli_parse_uint64 (const char *option,
+hw_cli_parse_number (const char *option,
                      const char *text,
+                     HwUnit unit,
                      guint64 minimum,
                      guint64 maximum,
                      guint64 *value,
                      GError **error)
 {
-  if (text == NULL || g_ascii_string_to_unsigned (text, 10, minimum, maximum, value, NULL))
+  g_autoptr (GError) cause = NULL;
+
+  if (text == NULL || hw_unit_parse (text, unit, minimum, maximum, value, &cause))
     return TRUE;
-  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("--%s=%s is no number from %s to %s"),
-               option, text, HW_CLI_NUMBER (minimum), HW_CLI_NUMBER (maximum));
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, "--%s=%s: %s", option, text,
+               cause->message);
+  return FALSE;
+}
+
+/* Returns @text in plain decimal notation if all of it is a floating-point number, else a copy. */
+static char *
+dup_decimal (const char *text)
+{
+  char buffer[G_ASCII_DTOSTR_BUF_SIZE];
+  char *end;
+  double number = g_strtod (text, &end);
+
+  if (end == text || *end != '\0')
+    return g_strdup (text);
+  return g_strdup (g_ascii_formatd (buffer, sizeof buffer, "%.6f", number));
+}
+
+gboolean
+hw_cli_parse_seconds (const char *option,
+                      const char *text,
+                      guint64 minimum_ms,
+                      guint64 maximum_ms,
+                      guint64 *ms,
+                      GError **error)
+{
+  g_autofree char *decimal = NULL;
+  g_autofree char *from = NULL;
+  g_autofree char *to = NULL;
+  gint64 duration_us;
+
+  if (text == NULL)
+    return TRUE;
+  /* Scripts pass computed numbers, which may have an exponent or the decimal comma of the locale.
+   */
+  decimal = dup_decimal (text);
+  if (hw_duration_parse (decimal, G_TIME_SPAN_SECOND, &duration_us))
+    {
+      *ms = ((guint64) duration_us + 999) / 1000;
+      if (*ms >= minimum_ms && *ms <= maximum_ms)
+        return TRUE;
+    }
+  from = hw_unit_format (minimum_ms, HW_UNIT_MILLISECONDS);
+  to = hw_unit_format (maximum_ms, HW_UNIT_MILLISECONDS);
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+               _ ("--%s=%s: expected a duration from %s to %s, such as 30s or 5m"), option, text,
+               from, to);
   return FALSE;
 }
 
@@ -304,7 +350,7 @@ hw_cli_explain_patterns (char **patterns)
 {
   if (isatty (STDERR_FILENO) && g_strv_contains ((const char *const *) patterns, "*"))
     hw_cli_say (
-      _ ("the pattern * stands for topics of one segment; leave it out to get all events"));
+      _ ("the pattern * matches only topics with one segment; omit it to get all events"));
 }
 
 int

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/units.h"
+
 #include <headway.h>
 
 G_BEGIN_DECLS
@@ -12,6 +14,9 @@ G_BEGIN_DECLS
 #define HW_CLI_EXIT_FAILED  1
 #define HW_CLI_EXIT_USAGE   2
 #define HW_CLI_EXIT_TIMEOUT 4
+
+/* The longest --timeout, 24 days, fits a GLib timer. */
+#define HW_CLI_TIMEOUT_MS_MAX (24 * G_TIME_SPAN_DAY / G_TIME_SPAN_MILLISECOND)
 
 #define HW_CLI_ERROR (hw_cli_error_quark ())
 
@@ -90,12 +95,24 @@ gboolean hw_cli_parse (
   HwCli *cli, const HwCliSyntax *syntax, const GOptionEntry *entries, char **argv, char ***words);
 
 /* @option: name of the option, for the message. @text: NULL leaves @value as it is. */
-gboolean hw_cli_parse_uint64 (const char *option,
+gboolean hw_cli_parse_number (const char *option,
                               const char *text,
+                              HwUnit unit,
                               guint64 minimum,
                               guint64 maximum,
                               guint64 *value,
                               GError **error);
+
+/* A duration in which a number without a suffix is in seconds. */
+gboolean hw_cli_parse_seconds (const char *option,
+                               const char *text,
+                               guint64 minimum_ms,
+                               guint64 maximum_ms,
+                               guint64 *ms,
+                               GError **error);
+
+/* Returns: (transfer floating): the bus options that `create --queue` stands for. */
+GVariant *hw_cli_create_queue_options (void);
 
 /* Appends bytes from outside on one line, where they cannot control a terminal. A control character
  * becomes `\u001b`, and a byte that is no UTF-8 becomes `\xff`. @length: -1 up to the NUL. */

@@ -22,8 +22,9 @@ hw_cli_close (HwCli *cli, char **argv)
 {
   const HwCliSyntax syntax = { "close",
                                "NAME",
-                               _ ("Close a bus: its readers get what waits for them and one last "
-                                  "event, then their streams end. Its events and options go."),
+                               _ (
+                                 "Close a bus and delete its events, options and consumer groups.\n"
+                                 "Subscribers receive their pending events and a final event."),
                                NULL,
                                1,
                                1 };
@@ -42,13 +43,12 @@ hw_cli_close (HwCli *cli, char **argv)
   if (!headway_client_close_bus (hw_cli_get_client (cli), words[0], NULL, &error))
     return hw_cli_fail (error);
   if (has (bus, "store-state", "cluster_away"))
-    hw_cli_say (_ ("the database is away, so bus \"%s\" may stay open on other machines"),
+    hw_cli_say (_ ("the database is unreachable, so bus \"%s\" may remain open on other machines"),
                 words[0]);
   if (has (bus, "storage", "durable"))
-    hw_cli_say (
-      _ ("the events on the disk are deleted. A new bus \"%s\" keeps its events in memory, "
-         "unless you make it with: headway create %s --storage=durable"),
-      words[0], words[0]);
+    hw_cli_say (_ ("the events on disk were deleted. A new bus \"%s\" will keep its events in "
+                   "memory unless you create it with: headway create %s --storage=durable"),
+                words[0], words[0]);
   if (!json)
     return HW_CLI_EXIT_OK;
   hw_json_slice_append_string (text, words[0], strlen (words[0]));

@@ -8,75 +8,150 @@
 #include <glib/gi18n.h>
 #include <string.h>
 
+#define QUEUE_KEEP_BYTES ((guint64) 128 * 1024 * 1024)
+
 /* Marked for translation, in the order of hw_bus_option_specs(). */
 static const char *const descriptions[] = {
-  N_ ("Events that are kept for replay"),
-  N_ ("Bytes that are kept for replay"),
-  N_ ("Subscriptions at a time"),
-  N_ ("Bytes that may wait for one reader"),
-  N_ ("Events that a broadcast reader may lag behind"),
-  N_ ("Bytes of one replay, 0 for no limit"),
-  N_ ("Where events are kept: memory, durable (on the disk) or cluster (in PostgreSQL)"),
-  N_ ("Bytes that a durable bus keeps"),
-  N_ ("Seconds that events are kept, 0 for no limit"),
+  N_ ("Number of events to keep in memory for replay"),
+  N_ ("Total size of the events to keep in memory for replay"),
+  N_ ("Maximum number of subscribers"),
+  N_ ("Maximum size of one subscriber's queue"),
+  N_ ("Number of events that a broadcast subscriber may fall behind"),
+  N_ ("Maximum size of one replay (0: no limit)"),
+  N_ ("Where to store events: memory, durable (on disk) or cluster (in PostgreSQL)"),
+  N_ ("Total size of the events that a durable bus keeps, such as 512M"),
+  N_ ("How long to keep events, such as 7d (0: no limit)"),
+  N_ ("What a full bus does: drop old events (default), or refuse new ones"),
 };
 #define N_BUS_OPTIONS G_N_ELEMENTS (descriptions)
 
-/* Turns the texts of the command line into an a{sv}. The daemon checks the
- * ranges, because it may be of another version. */
-static gboolean
-collect_options (char **texts, GVariant **options, GError **error)
+typedef struct
 {
-  const HwBusOptionSpec *spec = hw_bus_option_specs ();
-  g_auto (GVariantDict) dict = G_VARIANT_DICT_INIT (NULL);
+  char *texts[N_BUS_OPTIONS]; /* owned, nullable */
+  gboolean is_change;
+  gboolean is_queue;
+  gboolean if_missing;
+  gboolean json;
+} Options;
 
-  for (; spec->key != NULL; spec++, texts++)
+GVariant *
+hw_cli_create_queue_options (void)
+{
+  return g_variant_new_parsed ("{'storage': <'durable'>, 'when-full': <'refuse'>, "
+                               "'keep-bytes': <%t>}",
+                               QUEUE_KEEP_BYTES);
+}
+
+/* headwayd checks the range, because it may be of another version. The range that this version
+ * knows only serves the message about a text that cannot be sent at all. */
+static gboolean
+parse_number (const HwBusOptionSpec *spec, const char *text, guint64 *value, GError **error)
+{
+  HwUnit unit = hw_unit_from_name (spec->key);
+
+  return hw_unit_parse (text, unit, 0, spec->is_uint64 ? G_MAXINT64 : G_MAXUINT32, value, NULL) ||
+         hw_cli_parse_number (spec->key, text, unit, spec->minimum, spec->maximum, value, error);
+}
+
+/* Returns: (transfer full) (nullable): the command line as an a{sv}. */
+static GVariant *
+collect_options (const Options *options, GError **error)
+{
+  g_autoptr (GVariant) queue = g_variant_ref_sink (hw_cli_create_queue_options ());
+  g_autoptr (GVariantDict) dict = g_variant_dict_new (options->is_queue ? queue : NULL);
+  const HwBusOptionSpec *spec = hw_bus_option_specs ();
+
+  for (gsize i = 0; i < N_BUS_OPTIONS && spec->key != NULL; i++, spec++)
     {
-      const guint64 maximum = spec->is_uint64 ? G_MAXINT64 : G_MAXUINT32;
+      const char *text = options->texts[i];
       guint64 value;
 
-      if (*texts == NULL)
+      if (text == NULL)
         continue;
       if (spec->words != NULL)
-        {
-          g_variant_dict_insert (&dict, spec->key, "s", *texts);
-          continue;
-        }
-      if (!hw_cli_parse_uint64 (spec->key, *texts, 0, maximum, &value, error))
-        return FALSE;
-      g_variant_dict_insert_value (&dict, spec->key,
-                                   spec->is_uint64 ? g_variant_new_uint64 (value)
-                                                   : g_variant_new_uint32 ((guint32) value));
+        g_variant_dict_insert (dict, spec->key, "s", text);
+      else if (!parse_number (spec, text, &value, error))
+        return NULL;
+      else
+        g_variant_dict_insert_value (dict, spec->key,
+                                     spec->is_uint64 ? g_variant_new_uint64 (value)
+                                                     : g_variant_new_uint32 ((guint32) value));
     }
-  *options = g_variant_ref_sink (g_variant_dict_end (&dict));
-  return TRUE;
+  return g_variant_ref_sink (g_variant_dict_end (dict));
+}
+
+/* Applies the options that can change to an existing bus. Leaves out those that it already has, so
+ * that a start script does not need the permission to manage a bus that is set up correctly. */
+static gboolean
+update_bus (HeadwayClient *client, const char *name, GVariant *wanted, GError **error)
+{
+  g_autoptr (GVariant) bus = headway_client_describe_bus (client, name, NULL, NULL);
+  g_autoptr (GVariantDict) dict = g_variant_dict_new (NULL);
+  g_autoptr (GVariant) changes = NULL;
+
+  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+    {
+      g_autoptr (GVariant) value = g_variant_lookup_value (wanted, spec->key, NULL);
+      g_autoptr (GVariant) current =
+                   bus != NULL ? g_variant_lookup_value (bus, spec->key, NULL) : NULL;
+
+      if (value == NULL || (current != NULL && g_variant_equal (value, current)))
+        continue;
+      if (hw_bus_option_is_of_storage (spec))
+        g_variant_dict_insert_value (dict, spec->key, value);
+      else if (current != NULL)
+        hw_cli_say (_ ("bus \"%s\" exists with a different --%s, which cannot be changed"), name,
+                    spec->key);
+    }
+  changes = g_variant_ref_sink (g_variant_dict_end (dict));
+  return g_variant_n_children (changes) == 0 ||
+         headway_client_set_storage (client, name, changes, NULL, error);
+}
+
+static gboolean
+apply (HwCli *cli, const Options *options, const char *name, GVariant *wanted, GError **error)
+{
+  HeadwayClient *client = hw_cli_get_client (cli);
+  g_autoptr (GError) failure = NULL;
+
+  if (options->is_change)
+    return headway_client_set_storage (client, name, wanted, NULL, error);
+  if (headway_client_create_bus (client, name, wanted, NULL, &failure))
+    return TRUE;
+  if (options->if_missing && g_error_matches (failure, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS))
+    return update_bus (client, name, wanted, error);
+  g_propagate_error (error, g_steal_pointer (&failure));
+  return FALSE;
 }
 
 static int
-send_options (HwCli *cli, gboolean is_change, const char *name, char **texts, gboolean json)
+send_options (HwCli *cli, const Options *options, const char *name)
 {
-  g_autoptr (GVariant) options = NULL;
   g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) wanted = collect_options (options, &error);
 
-  if (!collect_options (texts, &options, &error))
+  if (wanted == NULL)
     return hw_cli_fail (error);
-  if (is_change && g_variant_n_children (options) == 0)
+  if (options->is_change && g_variant_n_children (wanted) == 0)
     {
-      hw_cli_say (_ ("set needs --storage, --keep-bytes or --keep-seconds"));
+      hw_cli_say (_ ("set requires --storage, --keep-bytes, --keep-seconds or --when-full"));
       return HW_CLI_EXIT_USAGE;
     }
-  if (is_change ? !headway_client_set_storage (hw_cli_get_client (cli), name, options, NULL, &error)
-                : !headway_client_create_bus (hw_cli_get_client (cli), name, options, NULL, &error))
+  if (!apply (cli, options, name, wanted, &error))
     return hw_cli_fail (error);
-  return json ? hw_cli_bus_info_show (cli, name, TRUE) : HW_CLI_EXIT_OK;
+  return options->json ? hw_cli_bus_info_show (cli, name, TRUE) : HW_CLI_EXIT_OK;
 }
 
 static const char *
 get_placeholder (const HwBusOptionSpec *spec)
 {
+  HwUnit unit = hw_unit_from_name (spec->key);
+
   if (spec->words != NULL)
     return N_ ("KIND");
-  return g_str_has_suffix (spec->key, "-bytes") ? N_ ("BYTES") : N_ ("NUMBER");
+  if (unit == HW_UNIT_COUNT)
+    return N_ ("NUMBER");
+  return unit == HW_UNIT_BYTES ? N_ ("SIZE") : N_ ("DURATION");
 }
 
 static int
@@ -84,44 +159,45 @@ run (HwCli *cli, char **argv, gboolean is_change, const char *summary)
 {
   const HwCliSyntax syntax = { is_change ? "set" : "create", "NAME", summary, NULL, 1, 1 };
   const HwBusOptionSpec *specs = hw_bus_option_specs ();
-  char *texts[N_BUS_OPTIONS] = { NULL };
-  GOptionEntry entries[N_BUS_OPTIONS + 2] = { 0 };
-  gboolean json = FALSE;
+  Options options = { .is_change = is_change };
+  const GOptionEntry flags[] = {
+    { "json", 0, 0, G_OPTION_ARG_NONE, &options.json, N_ ("Print the bus as a JSON object") },
+    { "queue", 0, 0, G_OPTION_ARG_NONE, &options.is_queue,
+      N_ ("Create a job queue: --storage=durable --when-full=refuse --keep-bytes=128M") },
+    { "if-missing", 0, 0, G_OPTION_ARG_NONE, &options.if_missing,
+      N_ ("If the bus exists, apply the options that \"headway set\" can change") },
+  };
+  GOptionEntry entries[N_BUS_OPTIONS + G_N_ELEMENTS (flags) + 1] = { 0 };
   g_auto (GStrv) words = NULL;
   int status = HW_CLI_EXIT_USAGE;
   guint n = 0;
 
-  g_assert (specs[N_BUS_OPTIONS].key == NULL);
-
-  for (gsize i = 0; i < N_BUS_OPTIONS; i++)
+  for (gsize i = 0; i < N_BUS_OPTIONS && specs[i].key != NULL; i++)
     if (!is_change || hw_bus_option_is_of_storage (&specs[i]))
       entries[n++] = (GOptionEntry){ specs[i].key,
                                      0,
                                      0,
                                      G_OPTION_ARG_STRING,
-                                     &texts[i],
+                                     &options.texts[i],
                                      descriptions[i],
                                      get_placeholder (&specs[i]) };
-  entries[n] =
-    (GOptionEntry){ "json", 0, 0, G_OPTION_ARG_NONE, &json, N_ ("Print the bus as a JSON object"),
-                    NULL };
+  memcpy (entries + n, flags, is_change ? sizeof flags[0] : sizeof flags);
   if (hw_cli_parse (cli, &syntax, entries, argv, &words))
-    status = send_options (cli, is_change, words[0], texts, json);
+    status = send_options (cli, &options, words[0]);
   for (gsize i = 0; i < N_BUS_OPTIONS; i++)
-    g_free (texts[i]);
+    g_free (options.texts[i]);
   return status;
 }
 
 int
 hw_cli_create (HwCli *cli, char **argv)
 {
-  return run (
-    cli, argv, FALSE,
-    _ ("Create a bus. Options that are left out have the values of the daemon's settings."));
+  return run (cli, argv, FALSE,
+              _ ("Create a bus. Omitted options default to the settings of headwayd."));
 }
 
 int
 hw_cli_set (HwCli *cli, char **argv)
 {
-  return run (cli, argv, TRUE, _ ("Change where a living bus keeps its events, and how many."));
+  return run (cli, argv, TRUE, _ ("Change the storage and retention of an existing bus."));
 }

@@ -14,14 +14,14 @@ hw_cli_get (HwCli *cli, char **argv)
   const HwCliSyntax syntax = {
     "get",
     "BUS [PATTERN...]",
-    _ ("Print the last value of each topic, and end."),
-    _ ("A value is an event that was published with --retain."),
+    _ ("Print the retained value of each topic and exit."),
+    _ ("A retained value is the last event that was published to its topic with --retain."),
     1,
     1 + HW_PATTERNS_MAX,
   };
   gboolean json = FALSE;
   const GOptionEntry entries[] = { { "json", 0, 0, G_OPTION_ARG_NONE, &json,
-                                     N_ ("Print one JSON envelope a line"), NULL },
+                                     N_ ("Print each event as one line of JSON"), NULL },
                                    { NULL } };
   g_auto (GStrv) words = NULL;
   g_autoptr (GError) error = NULL;

@@ -107,13 +107,16 @@ answer_output (Run *run)
   if (output->len > OUTPUT_MAX)
     answer_error (run, g_strdup_printf (_ ("the command wrote more than %d bytes"), OUTPUT_MAX));
   else if (has_nul)
-    answer_error (run, g_strdup (_ ("the command wrote no JSON: it has a NUL byte")));
+    answer_error (run, g_strdup (_ (
+                         "the output of the command is not valid JSON: it contains a NUL byte")));
   else if (*data == '\0')
     headway_request_accept (run->request, NULL);
   else if (!g_utf8_validate (data, -1, NULL))
-    answer_error (run, g_strdup (_ ("the command wrote no JSON: it is no UTF-8")));
+    answer_error (run,
+                  g_strdup (_ ("the output of the command is not valid JSON: it is not UTF-8")));
   else if (!hw_json_validate (data, strlen (data), HW_JSON_DEPTH_MAX, &json, &error))
-    answer_error (run, g_strdup_printf (_ ("the command wrote no JSON: %s"), error->message));
+    answer_error (run, g_strdup_printf (_ ("the output of the command is not valid JSON: %s"),
+                                        error->message));
   else
     headway_request_accept (run->request, data);
 }
@@ -129,12 +132,12 @@ answer_end (Run *run)
     answer_error (run, g_strdup_printf (_ ("the command took longer than %u ms and was killed"),
                                         (guint) run->handler->options->timeout_ms));
   else if (!has_exited)
-    answer_error (run, g_strdup_printf (_ ("the command was ended by signal %d"),
+    answer_error (run, g_strdup_printf (_ ("the command was killed by signal %d"),
                                         g_subprocess_get_term_sig (run->process)));
   else if (status == 1)
     headway_request_deny (run->request, *reason != '\0' ? reason : _ ("the command denied it"));
   else if (status != 0)
-    answer_error (run, g_strdup_printf (_ ("the command ended with %d"), status));
+    answer_error (run, g_strdup_printf (_ ("the command exited with status %d"), status));
   else if (run->is_pre)
     answer_output (run);
   else
@@ -384,9 +387,9 @@ on_registered (HeadwayHandler *handler, GParamSpec *spec, Handler *self)
   if (!headway_handler_get_registered (handler))
     return;
   if (self->was_registered)
-    hw_cli_say (_ ("registered again at bus \"%s\""), bus);
+    hw_cli_say (_ ("registered again on bus \"%s\""), bus);
   else
-    hw_cli_say (_ ("registered at bus \"%s\""), bus);
+    hw_cli_say (_ ("registered on bus \"%s\""), bus);
   self->was_registered = TRUE;
   self->is_waiting = FALSE;
 }
@@ -395,7 +398,7 @@ static void
 on_waiting (HeadwayHandler *handler, const GError *reason, Handler *self)
 {
   if (!self->is_waiting)
-    hw_cli_say (_ ("%s; waiting to go on"), reason->message);
+    hw_cli_say (_ ("%s; waiting to reconnect"), reason->message);
   self->is_waiting = TRUE;
 }
 
@@ -425,7 +428,7 @@ on_signal (gpointer user_data)
 
   if (self->is_signalled)
     {
-      hw_cli_say (_ ("ended before all was handled; what was running is killed"));
+      hw_cli_say (_ ("exiting before all events were handled; running commands are killed"));
       end (self, HW_CLI_EXIT_FAILED);
     }
   self->is_signalled = TRUE;
@@ -516,7 +519,7 @@ check_word (
 {
   if (word == NULL || g_str_equal (word, first) || g_str_equal (word, second))
     return TRUE;
-  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("--%s=%s is neither %s nor %s"), option,
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("--%s=%s: expected %s or %s"), option,
                word, first, second);
   return FALSE;
 }
@@ -529,7 +532,7 @@ check_command (char **command, GError **error)
   if (command[0] == NULL)
     {
       g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                           _ ("the command is missing; it stands behind \"--\""));
+                           _ ("COMMAND is missing; put it after \"--\""));
       return FALSE;
     }
   program = g_find_program_in_path (command[0]);
@@ -537,10 +540,10 @@ check_command (char **command, GError **error)
     return TRUE;
   /* A name without a slash is looked up in $PATH, and is no file here. */
   if (strchr (command[0], '/') != NULL && g_file_test (command[0], G_FILE_TEST_EXISTS))
-    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("\"%s\" may not be executed"),
+    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("\"%s\" is not executable"),
                  command[0]);
   else
-    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("there is no program \"%s\""),
+    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("command \"%s\" not found"),
                  command[0]);
   return FALSE;
 }
@@ -553,15 +556,14 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   if (cli->http_url != NULL)
     {
       g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                           _ (
-                             "handle does not go with --http: headwayd calls handlers over D-Bus"));
+                           _ ("handle requires D-Bus and cannot be used with --http"));
       return FALSE;
     }
-  return hw_cli_parse_uint64 ("priority", options->priority_text, 0, G_MAXUINT32,
+  return hw_cli_parse_number ("priority", options->priority_text, HW_UNIT_COUNT, 0, G_MAXUINT32,
                               &options->priority, error) &&
-         hw_cli_parse_uint64 ("timeout", options->timeout_text, 1, TIMEOUT_MS_MAX,
-                              &options->timeout_ms, error) &&
-         hw_cli_parse_uint64 ("parallel", options->parallel_text, 1, PARALLEL_MAX,
+         hw_cli_parse_number ("timeout", options->timeout_text, HW_UNIT_MILLISECONDS, 1,
+                              TIMEOUT_MS_MAX, &options->timeout_ms, error) &&
+         hw_cli_parse_number ("parallel", options->parallel_text, HW_UNIT_COUNT, 1, PARALLEL_MAX,
                               &options->parallel, error) &&
          check_word ("phase", options->phase, "post", "pre", error) &&
          check_word ("on-error", options->on_error, "continue", "deny", error) &&
@@ -587,13 +589,13 @@ parse (HwCli *cli, char **argv, Options *options)
   const HwCliSyntax syntax = {
     "handle",
     "BUS [PATTERN...] -- COMMAND [ARGUMENT...]",
-    _ ("Run a command for each event of a bus. Without a pattern, for all of them."),
-    _ ("The command gets the event as JSON on standard input. Its exit status is the verdict: 0 "
-       "lets the event\n"
-       "go on, 1 denies it (the first line of standard error is the reason), anything else is an "
-       "error. In phase\n"
-       "pre, what it writes to standard output replaces the data. It ends with 0 when the bus is "
-       "closed."),
+    _ ("Run a command for each event of a bus. Without a pattern, all topics match."),
+    _ ("COMMAND receives the event as JSON on standard input. Exit status 0 accepts the event, 1 "
+       "denies it\n"
+       "(the first line of standard error is the reason), and any other status is an error.\n"
+       "In the pre phase, the output of COMMAND replaces the data of the event.\n"
+       "A handler that falls behind loses events. Use \"headway work\" if every event must be "
+       "processed."),
     1,
     1 + HW_PATTERNS_MAX,
     check_options,
@@ -601,18 +603,19 @@ parse (HwCli *cli, char **argv, Options *options)
   };
   const GOptionEntry entries[] = {
     { "phase", 0, 0, G_OPTION_ARG_STRING, &options->phase,
-      N_ ("post, after the event is out (the default), or pre, before: may change or deny it"),
+      N_ ("post (default): after publishing; pre: before publishing, to change or deny the event"),
       N_ ("PHASE") },
     { "priority", 0, 0, G_OPTION_ARG_STRING, &options->priority_text,
-      N_ ("Handlers with a lower one are asked first; 100 if not given"), N_ ("NUMBER") },
+      N_ ("Handlers with a lower number run first (default: 100)"), N_ ("NUMBER") },
     { "on-error", 0, 0, G_OPTION_ARG_STRING, &options->on_error,
-      N_ ("What an error or a timeout means: continue (the default) or deny"), N_ ("VERDICT") },
+      N_ ("What to do after an error or timeout: continue (default) or deny"), N_ ("VERDICT") },
     { "timeout", 0, 0, G_OPTION_ARG_STRING, &options->timeout_text,
-      N_ ("Kill the command after so long; 5000 if not given"), N_ ("MILLISECONDS") },
+      N_ ("Kill the command after DURATION, in milliseconds if it has no unit (default: 5s)"),
+      N_ ("DURATION") },
     { "name", 0, 0, G_OPTION_ARG_STRING, &options->name,
-      N_ ("Orders handlers of the same priority"), N_ ("NAME") },
+      N_ ("Name of the handler, which orders handlers of equal priority"), N_ ("NAME") },
     { "parallel", 0, 0, G_OPTION_ARG_STRING, &options->parallel_text,
-      N_ ("So many commands at a time, one for each principal at most; 1 if not given"),
+      N_ ("Run up to NUMBER commands at a time, at most one per principal (default: 1)"),
       N_ ("NUMBER") },
     { NULL }
   };

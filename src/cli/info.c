@@ -81,7 +81,7 @@ const char *
 hw_cli_describe_handler_state (const char *state)
 {
   if (g_str_equal (state, "suspended"))
-    return _ ("suspended, it does not answer");
+    return _ ("suspended, not responding");
   if (g_str_equal (state, "gone"))
     return _ ("gone, its events are denied");
   return g_str_equal (state, "ready") ? "" : state;
@@ -282,7 +282,7 @@ hw_cli_bus_info_show (HwCli *cli, const char *name, gboolean json)
 int
 hw_cli_info (HwCli *cli, char **argv)
 {
-  const HwCliSyntax syntax = { "info", "NAME", _ ("Show a bus."), NULL, 1, 1 };
+  const HwCliSyntax syntax = { "info", "NAME", _ ("Show the state of a bus."), NULL, 1, 1 };
   gboolean json = FALSE;
   g_auto (GStrv) words = NULL;
   const GOptionEntry entries[] = {

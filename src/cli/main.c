@@ -17,21 +17,21 @@ typedef struct
 
 static const Command commands[] = {
   { "pub", N_ ("Publish events"), hw_cli_pub },
-  { "sub", N_ ("Print events as they come"), hw_cli_sub },
-  { "get", N_ ("Print the last value of each topic"), hw_cli_get },
-  { "handle", N_ ("Run a command for each event"), hw_cli_handle },
+  { "sub", N_ ("Print events as they are published"), hw_cli_sub },
+  { "get", N_ ("Print the retained value of each topic"), hw_cli_get },
+  { "handle", N_ ("Observe, change or deny events with a command"), hw_cli_handle },
   { "buses", N_ ("List the buses"), hw_cli_buses },
   { "create", N_ ("Create a bus"), hw_cli_create },
   { "set", N_ ("Change the storage of a bus"), hw_cli_set },
-  { "info", N_ ("Show a bus"), hw_cli_info },
-  { "close", N_ ("Close a bus"), hw_cli_close },
+  { "info", N_ ("Show the state of a bus"), hw_cli_info },
+  { "close", N_ ("Close a bus and delete its events"), hw_cli_close },
   { "backup", N_ ("Copy all durable buses into a file"), hw_cli_backup },
-  { "top", N_ ("Show who is slow, who floods, and what is lost"), hw_cli_top },
+  { "top", N_ ("Monitor buses, publishers and subscribers"), hw_cli_top },
   { "open", N_ ("Open the live page in a browser"), hw_cli_open },
-  { "metrics", N_ ("Print what headwayd counts"), hw_cli_metrics },
-  { "access", N_ ("Show who may do what, and why"), hw_cli_access },
-  { "token", N_ ("Make, list and revoke tokens for HTTP clients"), hw_cli_token },
-  { "ticket", N_ ("Let a web page read a bus"), hw_cli_ticket },
+  { "metrics", N_ ("Print metrics in Prometheus format"), hw_cli_metrics },
+  { "access", N_ ("Show and explain permissions"), hw_cli_access },
+  { "token", N_ ("Create, list and revoke tokens for HTTP clients"), hw_cli_token },
+  { "ticket", N_ ("Create a ticket that lets a web page read a bus"), hw_cli_ticket },
 };
 
 static const Command *
@@ -94,13 +94,13 @@ run (HwCli *cli, char ***argv)
     return hw_cli_print_line ("headway " PACKAGE_VERSION);
   if ((*argv)[0] == NULL)
     {
-      hw_cli_say (_ ("a command is missing; \"headway --help\" lists them"));
+      hw_cli_say (_ ("no command given; see \"headway --help\""));
       return HW_CLI_EXIT_USAGE;
     }
   command = find_command ((*argv)[0]);
   if (command == NULL)
     {
-      hw_cli_say (_ ("there is no command \"%s\"; \"headway --help\" lists them"), (*argv)[0]);
+      hw_cli_say (_ ("unknown command \"%s\"; see \"headway --help\""), (*argv)[0]);
       return HW_CLI_EXIT_USAGE;
     }
   return command->run (cli, *argv);

@@ -13,7 +13,7 @@ hw_cli_metrics (HwCli *cli, char **argv)
     "metrics",
     "",
     _ ("Print the counters and gauges of headwayd as Prometheus text."),
-    _ ("Over HTTP it is what GET /metrics answers, which has longer explanations."),
+    _ ("With --http, this is the response to GET /metrics, which has longer descriptions."),
     0,
     0
   };

@@ -30,13 +30,13 @@ hw_cli_open (HwCli *cli, char **argv)
   const HwCliSyntax syntax = {
     "open",
     "",
-    _ ("Open the live page, which shows the events, who floods, who is slow, and what was lost."),
-    _ ("The link works once, within a minute. The page may do all that you may."),
+    _ ("Open the live page, which shows events, publishers, slow subscribers and losses."),
+    _ ("The link can be used once and expires after a minute. The page has your permissions."),
   };
   gboolean only_print = FALSE;
   const GOptionEntry entries[] = {
-    { "print", 0, 0, G_OPTION_ARG_NONE, &only_print, N_ ("Print the link, and start no browser"),
-      NULL },
+    { "print", 0, 0, G_OPTION_ARG_NONE, &only_print,
+      N_ ("Print the link without starting a browser"), NULL },
     { NULL },
   };
   g_auto (GStrv) words = NULL;
@@ -49,7 +49,7 @@ hw_cli_open (HwCli *cli, char **argv)
     return HW_CLI_EXIT_USAGE;
   if (cli->http_url != NULL)
     {
-      hw_cli_say (_ ("open asks over D-Bus, not over --http"));
+      hw_cli_say (_ ("open requires D-Bus and cannot be used with --http"));
       return HW_CLI_EXIT_USAGE;
     }
   reply = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "OpenPage", NULL, "(s)", &error);

@@ -116,14 +116,14 @@ describe_reason (const char *reason)
     const char *reason;
     const char *meaning; /* marked for translation */
   } meanings[] = {
-    { "budget", N_ ("too many bytes waited") },
-    { "count_cap", N_ ("too many events waited") },
-    { "oversize", N_ ("larger than this reader takes") },
-    { "lagged", N_ ("this reader was too slow") },
+    { "budget", N_ ("the queue exceeded its size limit") },
+    { "count_cap", N_ ("too many events were queued") },
+    { "oversize", N_ ("too large for this subscriber") },
+    { "lagged", N_ ("this subscriber was too slow") },
     { "ring", N_ ("the bus no longer keeps them") },
     { "full", N_ ("the queue was full") },
-    { "restart", N_ ("the bus began anew") },
-    { "damaged", N_ ("the disk has damaged them") },
+    { "restart", N_ ("headwayd restarted") },
+    { "damaged", N_ ("the stored events are damaged") },
   };
 
   for (gsize i = 0; i < G_N_ELEMENTS (meanings); i++)
@@ -144,11 +144,10 @@ describe_gap (HeadwayEvent *event)
   gulong number = (gulong) MIN (n_lost, G_MAXULONG);
 
   if (g_str_equal (word, "unknown_position"))
-    return g_strdup (_ ("this position is of another run of the bus, or of none: all that the bus "
-                        "keeps follows"));
+    return g_strdup (_ ("unknown position; replaying from the oldest stored event"));
   /* A crash skips ids, so their number says nothing about events. */
   if (g_str_equal (word, "restart"))
-    return g_strdup_printf (_ ("events behind %s may be missing, it goes on with %s (%s)"),
+    return g_strdup_printf (_ ("events after %s may be missing; continuing with %s (%s)"),
                             HW_CLI_NUMBER (get_number (event, "firstId") - 1),
                             HW_CLI_NUMBER (get_number (event, "lastId") + 1), reason);
   if (n_lost == 0)
@@ -178,7 +177,7 @@ describe_eviction (HeadwayEvent *event)
 {
   g_autofree char *reason = dup_text (event, "reason");
 
-  return g_strdup_printf (_ ("this reader was too slow (%s)"), reason);
+  return g_strdup_printf (_ ("this subscriber was too slow (%s)"), reason);
 }
 
 /* (nullable): people see the event `session_closed`, and that the command waits for the daemon. */
@@ -190,8 +189,8 @@ describe_last_word (HeadwayEvent *event)
   if (g_str_equal (reason, "bus") || g_str_equal (reason, "stop"))
     return NULL;
   if (g_str_equal (reason, "dead"))
-    return g_strdup (_ ("this reader took nothing for too long"));
-  return g_strdup_printf (_ ("the daemon has ended the stream (%s)"), reason);
+    return g_strdup (_ ("this subscriber stopped reading for too long"));
+  return g_strdup_printf (_ ("headwayd closed the stream (%s)"), reason);
 }
 
 static char *
@@ -199,7 +198,7 @@ describe_stream_error (HeadwayEvent *event)
 {
   g_autofree char *text = dup_text (event, "error");
 
-  return g_strdup_printf (_ ("the stream broke: %s"), text);
+  return g_strdup_printf (_ ("the stream failed: %s"), text);
 }
 
 char *
@@ -218,10 +217,10 @@ hw_cli_printer_describe_notice (HeadwayEvent *event)
   if (g_str_equal (type, "stream_error"))
     return describe_stream_error (event);
   if (g_str_equal (type, "replay_complete"))
-    return g_strdup_printf (_ ("%s older events replayed, live from here"),
+    return g_strdup_printf (_ ("replay complete (events: %s); live events follow"),
                             NUMBER (event, "replayedCount"));
   if (g_str_equal (type, "slow_client_warning"))
-    return g_strdup_printf (_ ("this reader is slow: %s of at most %s events wait"),
+    return g_strdup_printf (_ ("this subscriber is slow: %s of at most %s events are queued"),
                             NUMBER (event, "queueSize"), NUMBER (event, "maxQueued"));
   return g_strdup_printf ("%s: %s", type, headway_event_get_data (event));
 }

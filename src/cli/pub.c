@@ -63,11 +63,11 @@ check_retry (HwCli *cli, PubOptions *options, gboolean by_line, GError **error)
   if (options->retry_text == NULL)
     return TRUE;
   if (by_line && cli->http_url == NULL)
-    return hw_cli_parse_uint64 ("retry", options->retry_text, 0, RETRY_SECONDS_MAX,
+    return hw_cli_parse_number ("retry", options->retry_text, HW_UNIT_SECONDS, 0, RETRY_SECONDS_MAX,
                                 &options->retry_s, error);
   g_set_error_literal (
     error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-    _ ("--retry goes with --lines, --json-lines or --ndjson, and not with --http"));
+    _ ("--retry requires --lines, --json-lines or --ndjson, and cannot be used with --http"));
   return FALSE;
 }
 
@@ -85,10 +85,11 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
       _ ("only one of --string, --lines, --json-lines and --ndjson can be given"));
   else if (by_line && n_words > 2 && !g_str_equal (options->words[2], "-"))
     g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                         _ ("lines come from standard input: give no DATA"));
+                         _ ("DATA cannot be given, because lines are read from standard input"));
   else if (by_line && options->key != NULL)
-    g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                         _ ("--key names one event, not lines"));
+    g_set_error_literal (
+      error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+      _ ("--key identifies one event and cannot be used with --lines, --json-lines or --ndjson"));
   else if (n_words < 2 && !options->ndjson)
     g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("TOPIC is missing"));
   else
@@ -102,12 +103,11 @@ parse (HwCli *cli, char **argv, PubOptions *options)
   const HwCliSyntax syntax = {
     "pub",
     "BUS TOPIC [DATA]",
-    _ ("Publish JSON data. Without DATA, or with \"-\", standard input is the data."),
-    _ ("Prints the id of the event; with --lines, --json-lines and --ndjson one line \"first-last "
-       "count\" at the end.\n"
-       "With --ndjson TOPIC may be left out: each line is an object with \"data\", and \"topic\" "
-       "or \"type\".\n"
-       "DATA that starts with a dash goes behind \"--\"."),
+    _ ("Publish JSON data. If DATA is omitted or \"-\", it is read from standard input."),
+    _ ("Prints the id of the event. With --lines, --json-lines or --ndjson, prints \"FIRST-LAST "
+       "COUNT\" at the end.\n"
+       "With --ndjson, each line is an object with \"data\" and either \"topic\" or \"type\", so "
+       "TOPIC is optional."),
     1,
     3,
     check_options,
@@ -117,25 +117,27 @@ parse (HwCli *cli, char **argv, PubOptions *options)
     { "type", 0, 0, G_OPTION_ARG_STRING, &options->type,
       N_ ("Type of the event (default: message)"), N_ ("TYPE") },
     { "principal", 0, 0, G_OPTION_ARG_STRING, &options->principal,
-      N_ ("Publish for this principal; empty for the system"), N_ ("PRINCIPAL") },
+      N_ ("Publish as PRINCIPAL (empty: the system principal)"), N_ ("PRINCIPAL") },
     { "client", 0, 0, G_OPTION_ARG_STRING, &options->client,
-      N_ ("Name of the program that publishes"), N_ ("CLIENT") },
+      N_ ("Client name that subscribers see"), N_ ("CLIENT") },
     { "final", 0, 0, G_OPTION_ARG_NONE, &options->is_final,
-      N_ ("Routed readers lose this event last"), NULL },
+      N_ ("Drop this event last when a routed subscriber's queue is full"), NULL },
     { "retain", 0, 0, G_OPTION_ARG_NONE, &options->retain,
-      N_ ("Keep the event as the last value of its topic; the data null removes it"), NULL },
+      N_ ("Keep the event as the retained value of its topic (the data null removes it)"), NULL },
     { "key", 0, 0, G_OPTION_ARG_STRING, &options->key,
-      N_ ("Publish once: the same key again gets the first id again"), N_ ("KEY") },
-    { "string", 0, 0, G_OPTION_ARG_NONE, &options->is_string, N_ ("DATA is text: quote it"), NULL },
+      N_ ("Idempotency key: repeating the command publishes nothing and prints the same id"),
+      N_ ("KEY") },
+    { "string", 0, 0, G_OPTION_ARG_NONE, &options->is_string,
+      N_ ("Publish DATA as a string instead of parsing it as JSON"), NULL },
     { "lines", 0, 0, G_OPTION_ARG_NONE, &options->lines,
-      N_ ("Each line of standard input is an event, its data a string"), NULL },
+      N_ ("Publish each line of standard input as a string"), NULL },
     { "json-lines", 0, 0, G_OPTION_ARG_NONE, &options->json_lines,
-      N_ ("Each line of standard input is the JSON data of an event"), NULL },
+      N_ ("Publish each line of standard input as JSON data"), NULL },
     { "ndjson", 0, 0, G_OPTION_ARG_NONE, &options->ndjson,
-      N_ ("Each line of standard input is an event as over HTTP"), NULL },
+      N_ ("Read one whole event per line, as printed by --json"), NULL },
     { "retry", 0, 0, G_OPTION_ARG_STRING, &options->retry_text,
-      N_ ("With lines: how long to wait for a daemon that has gone (default: 30)"),
-      N_ ("SECONDS") },
+      N_ ("When publishing lines, wait this long for headwayd to come back (default: 30s)"),
+      N_ ("DURATION") },
     { NULL }
   };
 
@@ -194,8 +196,10 @@ static void
 say_repaired (guint n_repaired)
 {
   if (n_repaired > 0)
-    hw_cli_say (g_dngettext (GETTEXT_PACKAGE, "%u place was no UTF-8 and became U+FFFD",
-                             "%u places were no UTF-8 and became U+FFFD", n_repaired),
+    hw_cli_say (g_dngettext (GETTEXT_PACKAGE,
+                             "%u byte was not valid UTF-8 and was replaced with U+FFFD",
+                             "%u bytes were not valid UTF-8 and were replaced with U+FFFD",
+                             n_repaired),
                 n_repaired);
 }
 
@@ -259,7 +263,7 @@ publish_one (HwCli *cli, const PubOptions *options)
   if (!make_json (options, (HwJsonSlice){ text->str, text->len }, json, &n_repaired, &error))
     {
       hw_cli_fail (error);
-      hw_cli_say (_ ("DATA must be JSON; --string quotes a text for you"));
+      hw_cli_say (_ ("DATA must be JSON; use --string to publish plain text"));
       return HW_CLI_EXIT_USAGE;
     }
   say_repaired (n_repaired);
@@ -319,10 +323,9 @@ on_refused (HeadwayPublisher *publisher, guint64 number, const GError *error, Li
   g_clear_error (&self->error);
   if (error->code == HEADWAY_ERROR_IN_DOUBT ||
       (error->code == HEADWAY_ERROR_UNAVAILABLE && headway_error_get_name (error) == NULL))
-    self->error =
-      g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
-                   _ ("%s; given up after %u s: line %s and what follows it may be missing"),
-                   error->message, retry_s, HW_CLI_NUMBER (LINE_OF (self, number)));
+    self->error = g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                               _ ("%s; gave up after %u s: line %s and later lines may be missing"),
+                               error->message, retry_s, HW_CLI_NUMBER (LINE_OF (self, number)));
   else
     self->error = create_line_error (LINE_OF (self, number), error);
 }
@@ -332,8 +335,7 @@ on_waiting (HeadwayPublisher *publisher, guint64 number, const GError *reason, L
 {
   g_autofree char *text = hw_cli_describe_error (reason);
 
-  hw_cli_say (_ ("%s; waiting to go on with line %s"), text,
-              HW_CLI_NUMBER (LINE_OF (self, number)));
+  hw_cli_say (_ ("%s; waiting to resume at line %s"), text, HW_CLI_NUMBER (LINE_OF (self, number)));
 }
 
 static void
@@ -342,14 +344,13 @@ on_resumed (HeadwayPublisher *publisher, guint64 number, guint n_in_doubt, Lines
   const char *line = HW_CLI_NUMBER (LINE_OF (self, number));
 
   if (n_in_doubt == 0)
-    hw_cli_say (_ ("going on with line %s"), line);
+    hw_cli_say (_ ("resuming at line %s"), line);
   else
     hw_cli_say (
       g_dngettext (
         GETTEXT_PACKAGE,
-        "going on with line %s; %u line from there was not answered and may be published twice",
-        "going on with line %s; up to %u lines from there were not answered and may be published "
-        "twice",
+        "resuming at line %s; %u line was not acknowledged and may be published twice",
+        "resuming at line %s; up to %u lines were not acknowledged and may be published twice",
         n_in_doubt),
       line, n_in_doubt);
 }
@@ -434,13 +435,14 @@ report (Lines *self)
   if (self->error != NULL)
     status = hw_cli_fail (self->error);
   else if (has_half_line (self))
-    hw_cli_say (_ ("line %s has no end and is not published"),
+    hw_cli_say (_ ("line %s is incomplete and was not published"),
                 HW_CLI_NUMBER (self->input.line + 1));
   if (self->options->json_lines && status == HW_CLI_EXIT_USAGE)
-    hw_cli_say (_ ("--lines publishes each line as a string"));
+    hw_cli_say (_ ("use --lines to publish each line as a string"));
   if (n_behind > 0)
-    hw_cli_say (g_dngettext (GETTEXT_PACKAGE, "%u line behind it was under way and is published",
-                             "%u lines behind it were under way and are published", n_behind),
+    hw_cli_say (g_dngettext (GETTEXT_PACKAGE,
+                             "%u later line had already been sent and was published",
+                             "%u later lines had already been sent and were published", n_behind),
                 n_behind);
   return status;
 }
@@ -500,7 +502,7 @@ run (HwCli *cli, const PubOptions *options)
   const char *word = g_strv_length (options->words) > 2 ? options->words[2] : NULL;
 
   if ((by_line || word == NULL) && isatty (STDIN_FILENO))
-    hw_cli_say (_ ("reading standard input; Ctrl-D ends it"));
+    hw_cli_say (_ ("reading from standard input; press Ctrl-D to finish"));
   return by_line ? publish_lines (cli, options) : publish_one (cli, options);
 }
 

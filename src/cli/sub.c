@@ -27,10 +27,11 @@ typedef struct
   char *count_text;
   char *max_queued_text;
   char *budget_text;
+  char *timeout_text;
   guint64 count;      /* 0: no end */
   guint64 max_queued; /* 0: not given */
   guint64 budget;     /* 0: not given */
-  double timeout_s;   /* 0: none */
+  guint64 timeout_ms; /* 0: none */
   gboolean json;
   gboolean is_fair;
   gboolean values;
@@ -77,7 +78,7 @@ on_waiting (Reader *self, const GError *reason)
   if (!self->was_open)
     quit (self, hw_cli_fail (reason));
   else if (!self->is_waiting)
-    hw_cli_say (_ ("%s; waiting to go on"), text);
+    hw_cli_say (_ ("%s; waiting to reconnect"), text);
   self->is_waiting = TRUE;
 }
 
@@ -89,7 +90,7 @@ on_state (Reader *self)
   if (state != HEADWAY_STATE_REPLAYING && state != HEADWAY_STATE_LIVE)
     return;
   if (self->is_waiting)
-    hw_cli_say (_ ("resumed behind %s"), HW_CLI_NUMBER (get_last_id (self)));
+    hw_cli_say (_ ("resumed after event %s"), HW_CLI_NUMBER (get_last_id (self)));
   self->was_open = TRUE;
   self->is_waiting = FALSE;
 }
@@ -99,8 +100,7 @@ on_awaited (Reader *self)
 {
   if (headway_subscription_get_awaited (self->subscription) &&
       !g_str_equal (self->options->words[0], HW_RESERVED_BUS))
-    hw_cli_say (_ ("there is no bus \"%s\" yet; waiting for its first event"),
-                self->options->words[0]);
+    hw_cli_say (_ ("bus \"%s\" does not exist yet; waiting for it"), self->options->words[0]);
 }
 
 /* --- Printing ------------------------------------------------------------------------------- */
@@ -117,7 +117,7 @@ say_notice (Reader *self, HeadwayEvent *notice)
     hw_cli_say ("%s", text);
   if (g_str_equal (headway_event_get_event_type (notice), "client_evicted") ||
       g_strcmp0 (reason, "dead") == 0)
-    hw_cli_say (_ ("evicted by the daemon; going on behind %s"),
+    hw_cli_say (_ ("evicted by headwayd; resuming after event %s"),
                 HW_CLI_NUMBER (get_last_id (self)));
 }
 
@@ -227,8 +227,8 @@ run (HwCli *cli, const Options *options)
   if (options->is_fair)
     hw_cli_output_shorten (output);
   hw_cli_output_watch_reader (output, on_written, &self);
-  if (options->timeout_s > 0)
-    g_timeout_add ((guint) (options->timeout_s * 1000), on_timeout, &self);
+  if (options->timeout_ms > 0)
+    g_timeout_add ((guint) options->timeout_ms, on_timeout, &self);
   g_unix_signal_add (SIGINT, on_signal, &self);
   g_unix_signal_add (SIGTERM, on_signal, &self);
   g_signal_connect_swapped (subscription, "waiting", G_CALLBACK (on_waiting), &self);
@@ -257,6 +257,7 @@ options_clear (Options *options)
   g_free (options->count_text);
   g_free (options->max_queued_text);
   g_free (options->budget_text);
+  g_free (options->timeout_text);
 }
 
 static gboolean
@@ -267,19 +268,19 @@ check_way (HwCli *cli, Options *options, GError **error)
   if (options->via != NULL && cli->http_url != NULL)
     {
       g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                           _ ("--via is a way over D-Bus and does not go with --http"));
+                           _ ("--via applies only to D-Bus and cannot be used with --http"));
       return FALSE;
     }
   if (options->budget_text != NULL && cli->http_url != NULL)
     {
       g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                           _ ("--budget does not go with --http"));
+                           _ ("--budget cannot be used with --http"));
       return FALSE;
     }
   if (options->via == NULL || g_strv_contains (ways, options->via))
     return TRUE;
   g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-               _ ("--via=%s is none of stream, signals, receive"), options->via);
+               _ ("--via=%s: expected stream, signals or receive"), options->via);
   return FALSE;
 }
 
@@ -295,7 +296,7 @@ parse_after (Options *options, GError **error)
   if (!hw_position_parse (options->after_text, &id, &epoch))
     {
       g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                   _ ("--after=%s is no position, such as 0, 17 or 17@1a2b3c4d"),
+                   _ ("--after=%s: expected a position such as 0, 17 or 17@1a2b3c4d"),
                    options->after_text);
       return FALSE;
     }
@@ -312,8 +313,9 @@ check_fair (Options *options, GError **error)
   if (strcmp (options->mode, "routed") == 0 &&
       (options->eviction == NULL || strcmp (options->eviction, "fair") == 0))
     return TRUE;
-  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                       _ ("--fair means --mode=routed --eviction=fair"));
+  g_set_error_literal (
+    error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+    _ ("--fair implies --mode=routed --eviction=fair and cannot be used with other values"));
   return FALSE;
 }
 
@@ -323,20 +325,19 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   Options *options = user_data;
 
   if (!parse_after (options, error) || !check_fair (options, error) ||
-      !hw_cli_parse_uint64 ("count", options->count_text, 1, G_MAXINT64, &options->count, error) ||
-      !hw_cli_parse_uint64 ("max-queued", options->max_queued_text, 1, G_MAXUINT32,
+      !hw_cli_parse_number ("count", options->count_text, HW_UNIT_COUNT, 1, G_MAXINT64,
+                            &options->count, error) ||
+      !hw_cli_parse_number ("max-queued", options->max_queued_text, HW_UNIT_COUNT, 1, G_MAXUINT32,
                             &options->max_queued, error) ||
-      !hw_cli_parse_uint64 ("budget", options->budget_text, 1, G_MAXINT64, &options->budget, error))
+      !hw_cli_parse_number ("budget", options->budget_text, HW_UNIT_BYTES, 1, G_MAXINT64,
+                            &options->budget, error))
     return FALSE;
-  if (!(options->timeout_s >= 0 && options->timeout_s <= 2000000))
-    {
-      g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                           _ ("--timeout takes 0 to 2000000 seconds"));
-      return FALSE;
-    }
+  if (!hw_cli_parse_seconds ("timeout", options->timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
+                             &options->timeout_ms, error))
+    return FALSE;
   if (options->epoch != NULL && options->after_text == NULL)
     {
-      g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("--epoch needs --after"));
+      g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("--epoch requires --after"));
       return FALSE;
     }
   return check_way (cli, options, error);
@@ -348,47 +349,46 @@ parse (HwCli *cli, char **argv, Options *options)
   const HwCliSyntax syntax = {
     "sub",
     "BUS [PATTERN...]",
-    _ ("Print the events of a bus as they come. Without a pattern, all of them."),
-    _ (
-      "In a pattern, * stands for one segment of a topic, and at the end, behind a dot, for one or "
-      "more.\n"
-      "It goes on behind the last event when the daemon comes back, and ends with 0 when the bus "
-      "is closed."),
+    _ ("Print the events of a bus as they are published. Without a pattern, all topics match."),
+    _ ("In a pattern, * matches one segment of a topic, and a trailing .* matches one or more.\n"
+       "The command resumes after a restart of headwayd, and exits with status 0 when the bus is "
+       "closed."),
     1,
     1 + 64,
     check_options,
     options,
   };
   const GOptionEntry entries[] = {
-    { "json", 0, 0, G_OPTION_ARG_NONE, &options->json, N_ ("Print one JSON envelope a line"),
+    { "json", 0, 0, G_OPTION_ARG_NONE, &options->json, N_ ("Print each event as one line of JSON"),
       NULL },
     { "after", 0, 0, G_OPTION_ARG_STRING, &options->after_text,
-      N_ ("Start with the first event behind this one; 0 for all that are kept"), N_ ("ID") },
+      N_ ("Start after this position (0: all stored events)"), N_ ("ID") },
     { "values", 0, 0, G_OPTION_ARG_NONE, &options->values,
-      N_ ("Start with the last value of each topic"), NULL },
+      N_ ("Start with the retained value of each topic"), NULL },
     { "epoch", 0, 0, G_OPTION_ARG_STRING, &options->epoch,
-      N_ ("Epoch of the bus that ID belongs to"), N_ ("EPOCH") },
-    { "count", 0, 0, G_OPTION_ARG_STRING, &options->count_text, N_ ("End after so many events"),
+      N_ ("Epoch that the id in --after belongs to"), N_ ("EPOCH") },
+    { "count", 0, 0, G_OPTION_ARG_STRING, &options->count_text, N_ ("Exit after NUMBER events"),
       N_ ("NUMBER") },
-    { "timeout", 0, 0, G_OPTION_ARG_DOUBLE, &options->timeout_s,
-      N_ ("End after so long; with --count, 4 is then the exit status"), N_ ("SECONDS") },
+    { "timeout", 0, 0, G_OPTION_ARG_STRING, &options->timeout_text,
+      N_ ("Exit after DURATION (status 4 if --count was not reached)"), N_ ("DURATION") },
     { "type", 0, 0, G_OPTION_ARG_STRING_ARRAY, &options->types,
       N_ ("Only events of this type; may be repeated"), N_ ("TYPE") },
     { "scope", 0, 0, G_OPTION_ARG_STRING, &options->scope,
-      N_ ("Only events of this principal; empty for the system"), N_ ("PRINCIPAL") },
+      N_ ("Only events of this principal (empty: the system principal)"), N_ ("PRINCIPAL") },
     { "fair", 0, 0, G_OPTION_ARG_NONE, &options->is_fair,
-      N_ ("Publishers take turns: a flood of one delays no other, however slow the reader is"),
+      N_ ("Serve publishers round-robin, so that a flood from one does not delay the others"),
       NULL },
     { "mode", 0, 0, G_OPTION_ARG_STRING, &options->mode,
-      N_ ("How events wait: stream (the default), routed or broadcast"), N_ ("MODE") },
+      N_ ("Delivery mode: stream (default), routed or broadcast"), N_ ("MODE") },
     { "via", 0, 0, G_OPTION_ARG_STRING, &options->via,
-      N_ ("How events come over D-Bus: stream (the default), signals or receive"), N_ ("WAY") },
+      N_ ("Transport on D-Bus: stream (default), signals or receive"), N_ ("TRANSPORT") },
     { "max-queued", 0, 0, G_OPTION_ARG_STRING, &options->max_queued_text,
-      N_ ("Events that may wait before the daemon evicts this reader"), N_ ("NUMBER") },
+      N_ ("Have headwayd evict this subscriber when more than NUMBER events are queued"),
+      N_ ("NUMBER") },
     { "budget", 0, 0, G_OPTION_ARG_STRING, &options->budget_text,
-      N_ ("Bytes that may wait in mode routed"), N_ ("BYTES") },
+      N_ ("Maximum size of the queued events in routed mode"), N_ ("SIZE") },
     { "eviction", 0, 0, G_OPTION_ARG_STRING, &options->eviction,
-      N_ ("What mode routed drops: oldest (the default) or fair"), N_ ("RULE") },
+      N_ ("Which events routed mode drops: oldest (default) or fair"), N_ ("RULE") },
     { NULL }
   };
 

@@ -27,8 +27,9 @@ read_token (HwCli *cli, GError **error)
   if (!g_variant_is_of_type (value, G_VARIANT_TYPE_STRING) ||
       *g_variant_get_string (value, NULL) == '\0')
     {
-      g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
-                           _ ("this headwayd has no token: it speaks no HTTP, or wants none"));
+      g_set_error_literal (
+        error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+        _ ("headwayd has no token, because HTTP is disabled or does not require one"));
       return NULL;
     }
   if (!g_file_get_contents (g_variant_get_string (value, NULL), &token, NULL, &local_error))
@@ -90,7 +91,7 @@ list (HwCli *cli)
 
   if (reply == NULL)
     return hw_cli_fail (error);
-  g_string_printf (table, ROW, _ ("NAME"), _ ("MAKER"), _ ("EXPIRES"), _ ("RIGHTS"));
+  g_string_printf (table, ROW, _ ("NAME"), _ ("OWNER"), _ ("EXPIRES"), _ ("PERMISSIONS"));
   g_variant_get (reply, "(a(sssx))", &iter);
   while (g_variant_iter_next (iter, "(&s&s&sx)", &name, &rights, &maker, &expires_us))
     {
@@ -113,7 +114,7 @@ check_connection (HwCli *cli, gpointer options, GError **error)
   if (cli->http_url == NULL)
     return TRUE;
   g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                       _ ("tokens and tickets are asked for over D-Bus, not over --http"));
+                       _ ("token and ticket require D-Bus and cannot be used with --http"));
   return FALSE;
 }
 
@@ -124,7 +125,9 @@ check_words (char **words)
   for (guint i = 0; words[i] != NULL; i++)
     if (*words[i] == '\0' || strpbrk (words[i], " \t") != NULL)
       {
-        hw_cli_say (_ ("word %u is empty or has a blank, which no word of a rule can"), i + 1);
+        hw_cli_say (
+          _ ("argument %u is empty or contains white space, which an access rule does not allow"),
+          i + 1);
         return FALSE;
       }
   return TRUE;
@@ -150,7 +153,8 @@ run_token (HwCli *cli, char **words, const char *expires)
     return list (cli);
   if (n == 0 && expires == NULL)
     return print_own (cli);
-  hw_cli_say (_ ("token takes %s; --expires goes with create and renew"), TOKEN_WORDS);
+  hw_cli_say (_ ("usage: headway token %s; --expires applies only to create and renew"),
+              TOKEN_WORDS);
   return HW_CLI_EXIT_USAGE;
 }
 
@@ -160,10 +164,11 @@ hw_cli_token (HwCli *cli, char **argv)
   const HwCliSyntax syntax = {
     "token",
     TOKEN_WORDS,
-    _ ("Make, list, renew and revoke the tokens that HTTP clients send."),
-    _ ("VERBS are publish, subscribe and manage, with commas between. A new token is printed "
-       "once.\nWithout a word the command prints the token of headwayd's own user, which may do "
-       "everything."),
+    _ ("Create, list, renew and revoke tokens for HTTP clients."),
+    _ ("VERBS is a comma-separated list of publish, subscribe, work and manage. A new token is "
+       "printed only once.\n"
+       "Without arguments, prints the token of the user that headwayd runs as, which has all "
+       "permissions."),
     0,
     G_MAXUINT,
     check_connection,
@@ -171,7 +176,7 @@ hw_cli_token (HwCli *cli, char **argv)
   g_autofree char *expires = NULL;
   const GOptionEntry entries[] = {
     { "expires", 0, 0, G_OPTION_ARG_STRING, &expires,
-      N_ ("End the token after TIME, such as 30m, 12h or 90d"), N_ ("TIME") },
+      N_ ("Let the token expire after TIME, such as 30m, 12h or 90d"), N_ ("TIME") },
     { NULL },
   };
   g_auto (GStrv) words = NULL;
@@ -187,7 +192,7 @@ hw_cli_ticket (HwCli *cli, char **argv)
   const HwCliSyntax syntax = {
     "ticket",
     "--origin=ORIGIN BUS [TOPIC...]",
-    _ ("Print a ticket, with which a web page may read a bus."),
+    _ ("Print a ticket that lets a web page read a bus."),
     _ ("The page adds it to the URL of its EventSource: /bus/BUS/events?ticket=TICKET"),
     1,
     G_MAXUINT,
@@ -199,7 +204,7 @@ hw_cli_ticket (HwCli *cli, char **argv)
     { "origin", 0, 0, G_OPTION_ARG_STRING, &origin,
       N_ ("The origin of the page, such as https://example.org"), "ORIGIN" },
     { "expires", 0, 0, G_OPTION_ARG_STRING, &expires,
-      N_ ("End the ticket after TIME (default: 12h)"), N_ ("TIME") },
+      N_ ("Let the ticket expire after TIME (default: 12h)"), N_ ("TIME") },
     { NULL },
   };
   g_auto (GStrv) words = NULL;

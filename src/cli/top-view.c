@@ -308,7 +308,7 @@ add_principal (Table *table, const char *bus, const HwJson *row)
 {
   g_autofree char *name = dup_principal (row);
   gboolean floods = get_flag (row, "floods");
-  const char *state = get_flag (row, "limited") ? _ ("floods, limited") : _ ("floods");
+  const char *state = get_flag (row, "limited") ? _ ("flooding, limited") : _ ("flooding");
   char *cells[] = { name_row (bus, row, name), format_count (row, "events"),
                     format_bytes (row, "bytes"), format_count (row, "queued"),
                     g_strdup (floods ? state : "") };
@@ -320,12 +320,12 @@ static const char *
 describe_reader (const char *state)
 {
   if (g_str_equal (state, "loses"))
-    return _ ("loses");
+    return _ ("losing");
   if (g_str_equal (state, "slow"))
     return _ ("slow");
   if (g_str_equal (state, "evicted"))
-    return _ ("cut off");
-  return g_str_equal (state, "ended") ? _ ("has left") : "";
+    return _ ("evicted");
+  return g_str_equal (state, "ended") ? _ ("disconnected") : "";
 }
 
 static void

@@ -148,7 +148,7 @@ create_lines (Top *self, guint width, guint height)
 
   if (self->trouble == NULL)
     return hw_cli_top_view_create_lines (self->reports, width, height, self->colour);
-  text = g_strdup_printf (_ ("%s; waiting to go on"), self->trouble->message);
+  text = g_strdup_printf (_ ("%s; waiting to reconnect"), self->trouble->message);
   lines = g_ptr_array_new_with_free_func (g_free);
   hw_cli_top_view_add_note (lines, text, width);
   return lines;
@@ -255,7 +255,7 @@ on_silence (gpointer user_data)
   self->silence_source = 0;
   if (self->trouble == NULL)
     self->trouble =
-      g_error_new_literal (HW_CLI_ERROR, HW_CLI_ERROR_FAILED, _ ("headwayd does not answer"));
+      g_error_new_literal (HW_CLI_ERROR, HW_CLI_ERROR_FAILED, _ ("headwayd is not responding"));
   draw (self);
 }
 
@@ -347,8 +347,8 @@ hw_cli_top (HwCli *cli, char **argv)
   const HwCliSyntax syntax = {
     "top",
     "",
-    _ ("Show the buses, their readers, who floods, and what was lost and why, each second anew."),
-    _ ("q or Ctrl-C ends it. Where the output is no terminal, it prints the tables once."),
+    _ ("Show buses, publishers, subscribers, handlers, jobs and losses, updated every second."),
+    _ ("Press q or Ctrl-C to exit. If the output is not a terminal, the tables are printed once."),
     0,
     0
   };

@@ -376,7 +376,7 @@ test_depth_message_names_the_limit (void)
   g_autoptr (GError) error = NULL;
 
   g_assert_false (hw_json_validate ("[[[]]]", 6, 2, NULL, &error));
-  g_assert_cmpstr (error->message, ==, "expected at most 2 nested containers at byte 2, found '['");
+  g_assert_cmpstr (error->message, ==, "expected at most 2 levels of nesting at byte 2, found '['");
 }
 
 static void

@@ -58,26 +58,26 @@ class Arguments(unittest.TestCase):
                 self.check(2, *arguments)
 
     def test_ways(self):
-        self.check(2, "sub", "b", "--via=pigeon", says="--via=pigeon is none of stream, signals, receive")
+        self.check(2, "sub", "b", "--via=pigeon", says="--via=pigeon: expected stream, signals or receive")
         for way in ("stream", "signals", "receive"):
             self.check(1, "sub", "b", f"--via={way}", says="message bus")
 
     def test_positions(self):
         for after in ("x", "", "-1", "1@", "1@zzz", "1@a b", "9007199254740992"):
-            self.check(2, "sub", "b", f"--after={after}", says=f"--after={after} is no position")
+            self.check(2, "sub", "b", f"--after={after}", says=f"--after={after}: expected a position")
         for after in ("0", "9007199254740991", "17@1a2b3c4d"):
             self.check(1, "sub", "b", f"--after={after}", says="message bus")
 
     def test_fair(self):
         for option in ("--eviction=oldest", "--mode=stream"):
-            self.check(2, "sub", "b", "--fair", option, says="--fair means --mode=routed --eviction=fair")
+            self.check(2, "sub", "b", "--fair", option, says="--fair implies --mode=routed --eviction=fair")
         self.check(1, "sub", "b", "--fair", "--mode=routed", "--eviction=fair", says="message bus")
 
     def test_retry(self):
-        self.check(2, "pub", "b", "t", "1", "--retry=1", says="--retry goes with --lines")
-        self.check(2, "--http=unix:/x", "pub", "b", "t", "--lines", "--retry=1", says="not with --http")
+        self.check(2, "pub", "b", "t", "1", "--retry=1", says="--retry requires --lines")
+        self.check(2, "--http=unix:/x", "pub", "b", "t", "--lines", "--retry=1", says="cannot be used with --http")
         for seconds in ("-1", "86401", "x", ""):
-            self.check(2, "pub", "b", "t", "--lines", f"--retry={seconds}", says="no number from 0 to 86400")
+            self.check(2, "pub", "b", "t", "--lines", f"--retry={seconds}", says="from 0 to 1d")
         for seconds in ("0", "86400"):
             self.check(1, "pub", "b", "t", "--lines", f"--retry={seconds}", says="message bus")
 

@@ -28,7 +28,7 @@ class Handle(Case):
     def handle(self, *arguments, registered=True):
         program = self.start("handle", *arguments)
         if registered:
-            program.wait_error("registered at bus")
+            program.wait_error("registered on bus")
         return program
 
     def handle_into(self, reader, *arguments):
@@ -61,7 +61,7 @@ class Handle(Case):
         self.assertIn("not today", self.run_headway("pub", "demo", "g.deny", "2", f"--http={self.unix_url}", status=1, plain=True)[1])
         self.assertIn("the command denied it", self.run_headway("pub", "demo", "g.silent", "2", status=1)[1])
         self.run_headway("pub", "demo", "g.change", "3")
-        for topic, text in (("g.broken", "wrote no JSON"), ("g.fail", "ended with 3"), ("g.killed", "signal 15"), ("g.large", "more than 5242880 bytes")):
+        for topic, text in (("g.broken", "is not valid JSON"), ("g.fail", "exited with status 3"), ("g.killed", "signal 15"), ("g.large", "more than 5242880 bytes")):
             self.assertIn("Denied: ", self.run_headway("pub", "demo", topic, "4", status=1)[1])
             program.wait_error(text)
         self.run_headway("pub", "demo", "free", "5")
@@ -75,7 +75,7 @@ class Handle(Case):
             with open(f"{self.folder}/output", "w", encoding="utf-8") as file:
                 file.write(output)
             self.assertIn("Denied: ", self.run_headway("pub", "demo", "t", "4", status=1)[1])
-            program.wait_error("wrote no JSON: ", count)
+            program.wait_error("is not valid JSON: ", count)
 
     def test_a_command_that_hangs_is_killed(self):
         mark = f"{self.folder}/pid"
@@ -125,11 +125,11 @@ class Handle(Case):
         program.process.send_signal(signal.SIGINT)
         program.process.send_signal(signal.SIGTERM)
         self.assertEqual(program.wait_exit(), 1)
-        program.wait_error("ended before all was handled")
+        program.wait_error("exiting before all events were handled")
 
     def test_nobody_reads(self):
         program = self.handle_into("head -n 1", "demo", "--", "echo", "hi")
-        program.wait_error("registered at bus")
+        program.wait_error("registered on bus")
         self.run_headway("pub", "demo", "t", "1")
         self.assertEqual(program.wait_lines(1), ["hi"])
         program.wait_error("status 0")
@@ -142,7 +142,7 @@ class Handle(Case):
         go = f"{self.folder}/go"
         script = f'[ $HEADWAY_ID -gt 1 ] || echo hi; while [ ! -e {go} ]; do sleep 0.01; done; echo $HEADWAY_ID >> {self.folder}/seen'
         program = self.handle_into("{ head -n 1; exec 0<&-; echo gone >&2; }", "demo", "--timeout=60000", "--", "sh", "-c", script)
-        program.wait_error("registered at bus")
+        program.wait_error("registered on bus")
         self.run_headway("pub", "demo", "t", "--lines", stdin="a\nb\nc\n")
         program.wait_error("gone")
         os.kill(int(next(line for line in program.err if line.startswith("pid ")).split()[1]), signal.SIGTERM)
@@ -154,7 +154,7 @@ class Handle(Case):
 
     def test_nobody_reads_but_pre_needs_nobody(self):
         program = self.handle_into("true", "demo", "--phase=pre", "--", "echo", "2")
-        program.wait_error("registered at bus")
+        program.wait_error("registered on bus")
         for _ in range(2):
             self.run_headway("pub", "demo", "t", "1")
         self.assertEqual([event["data"] for event in self.events(2)], [2, 2])
@@ -173,8 +173,8 @@ class Handle(Case):
         self.run_headway("pub", "demo", "before", "1")
         program.wait_lines(1)
         self.restart_daemon(signal.SIGKILL)
-        program.wait_error("waiting to go on")
-        program.wait_error("registered again at bus")
+        program.wait_error("waiting to reconnect")
+        program.wait_error("registered again on bus")
         self.run_headway("pub", "demo", "after", "1")
         self.assertEqual(program.wait_lines(2), ["before", "after"])
         program.process.send_signal(signal.SIGTERM)
@@ -212,12 +212,12 @@ class Handle(Case):
     def test_errors(self):
         with open(f"{self.folder}/plain", "wb"):
             pass
-        for arguments, text in ((("demo",), 'behind "--"'), (("demo", "--"), 'behind "--"'), (("--", "true"), "BUS"),
-                                (("demo", "--", "no-such-program"), 'no program "no-such-program"'),
-                                (("demo", "--", "/no/such/program"), 'no program "/no/such/program"'),
-                                (("demo", "--", f"{self.folder}/plain"), f'"{self.folder}/plain" may not be executed'),
-                                (("demo", "--", self.folder), f'"{self.folder}" may not be executed'), (("demo", "--phase=during", "--", "true"), "during"),
-                                (("demo", "--on-error=panic", "--", "true"), "panic"), (("demo", "--timeout=0", "--", "true"), "60000"),
+        for arguments, text in ((("demo",), 'after "--"'), (("demo", "--"), 'after "--"'), (("--", "true"), "BUS"),
+                                (("demo", "--", "no-such-program"), '"no-such-program" not found'),
+                                (("demo", "--", "/no/such/program"), '"/no/such/program" not found'),
+                                (("demo", "--", f"{self.folder}/plain"), f'"{self.folder}/plain" is not executable'),
+                                (("demo", "--", self.folder), f'"{self.folder}" is not executable'), (("demo", "--phase=during", "--", "true"), "during"),
+                                (("demo", "--on-error=panic", "--", "true"), "panic"), (("demo", "--timeout=0", "--", "true"), "from 1ms to 1m"),
                                 (("demo", "--parallel=33", "--", "true"), "32"), (("demo", "--priority=-1", "--", "true"), "priority"),
                                 ((f"--http={self.unix_url}", "demo", "--", "true"), "--http")):
             self.assertIn(text, self.run_headway("handle", *arguments, status=2)[1])

@@ -54,7 +54,7 @@ class Commands(Case):
 
     def test_who_comes_first_gets_the_first_event(self):
         reader = self.start("sub", "new", "--count=1", "--json")
-        reader.wait_error('there is no bus "new" yet')
+        reader.wait_error('bus "new" does not exist yet')
         self.assertEqual(self.run_headway("buses", "--json")[0], "[]\n")
         self.assertIn("NoSuchBus: ", self.run_headway("info", "new", status=1)[1])
         self.run_headway("pub", "new", "t", "1")
@@ -122,7 +122,7 @@ class Commands(Case):
         for pattern in "a.*", "*":
             subprocess.run(self.command("sub", "demo", pattern, "--timeout=0.01"), env=self.env, stderr=slave, timeout=PATIENCE, check=True)
         os.close(slave)
-        self.assertEqual(os.read(master, 4096).count(b"the pattern * stands for topics of one segment"), 1)
+        self.assertEqual(os.read(master, 4096).count(b"the pattern * matches only topics with one segment"), 1)
         self.assertEqual(self.run_headway("sub", "demo", "*", "--timeout=0.01")[1], "")
 
     def test_buses(self):
@@ -237,7 +237,7 @@ class Top(Case):
         self.assertRegex(text, r"(?m)^demo +0 +2001 +[\d.]+[KM] +1 +1[789]\d\d$")
         self.assertRegex(text, r"(?m)^demo agent:flood +0 +0 +9\d\ndemo agent:quiet +0 +0 +1$")
         self.run_headway("pub", "demo", "t", "--lines", "--principal=agent:flood", stdin="x\n" * 10000)
-        screen.read_until(lambda: b"floods" in screen.bytes)
+        screen.read_until(lambda: b"flooding" in screen.bytes)
         os.write(screen.master, b"xq")
         self.assertEqual(screen.wait_exit(), 0)
         for frame in screen.frames():
@@ -284,7 +284,7 @@ class Top(Case):
         screen.wait_frame("buses: 0")
         self.daemon.send_signal(signal.SIGSTOP)
         self.addCleanup(self.daemon.send_signal, signal.SIGCONT)
-        screen.read_until(lambda: b"headwayd does not answer" in screen.bytes)
+        screen.read_until(lambda: b"headwayd is not responding" in screen.bytes)
 
     def test_once(self):
         self.make_trouble()

@@ -20,7 +20,7 @@ class Lines:
     def test_lines(self):
         out, err = self.run_headway("pub", "demo", "log", "--lines", stdin=b'one\n\n"\\\r\nbad \xff\nlast')
         self.assertEqual(out, "1-5 5\n")
-        self.assertIn("1 place was no UTF-8", err)
+        self.assertIn("1 byte was not valid UTF-8", err)
         events = self.data("demo", 5)
         self.assertEqual(events, ["one", "", '"\\\r', "bad \ufffd", "last"])
         self.assertEqual(self.run_headway("pub", "demo", "log", "--lines", stdin="")[0], "0-0 0\n")
@@ -103,7 +103,7 @@ class Lines:
                 writer.process.send_signal(number)
                 self.assertEqual(writer.wait_exit(), 0)
                 self.assertRegex(writer.wait_lines(1)[0], r"\A(\d+)-\1 1\Z")
-                writer.wait_error("line 2 has no end and is not published")
+                writer.wait_error("line 2 is incomplete and was not published")
 
 
 class DbusLines(Lines, Case):
@@ -171,10 +171,10 @@ class DbusLines(Lines, Case):
         first, last, count = map(int, re.fullmatch(r"(\d+)-(\d+) (\d+)", writer.wait_lines(1)[0]).groups())
         self.assertEqual(first, 1)
         self.assertGreater(count, 26000)
-        writer.wait_error("waiting to go on with line")
-        writer.wait_error("going on with line")
+        writer.wait_error("waiting to resume at line")
+        writer.wait_error("resuming at line")
         self.assertEqual(self.last_id(), last)
-        told = re.search(r"going on with line (\d+)(?:; (?:up to )?(\d+) line)?", " ".join(writer.err))
+        told = re.search(r"resuming at line (\d+)(?:; (?:up to )?(\d+) line)?", " ".join(writer.err))
         line = int(told.group(1))
         return line, int(told.group(2) or 0), count
 
@@ -197,8 +197,8 @@ class DbusLines(Lines, Case):
         writer.process.stdin.write("3\n")
         writer.process.stdin.flush()
         self.assertEqual(writer.wait_exit(), 1)
-        writer.wait_error(r"waiting to go on with line 3")
-        writer.wait_error(r"given up after 1 s: line 3 and what follows it may be missing")
+        writer.wait_error(r"waiting to resume at line 3")
+        writer.wait_error(r"gave up after 1 s: line 3 and later lines may be missing")
         self.assertEqual(writer.wait_lines(1), ["1-2 2"])
 
     def test_no_retry(self):
@@ -211,7 +211,7 @@ class DbusLines(Lines, Case):
         writer.process.stdin.flush()
         self.assertEqual(writer.wait_exit(), 1)
         self.assertEqual(writer.wait_lines(1), ["1-1 1"])
-        writer.wait_error("given up")
+        writer.wait_error("gave up")
 
     def wait_last_id_of_new_bus(self):
         deadline = time.monotonic() + PATIENCE
@@ -229,7 +229,7 @@ class DbusLines(Lines, Case):
         writer.process.stdin.write("2\n")
         writer.process.stdin.close()
         self.assertEqual(writer.wait_exit(), 0)
-        writer.wait_error("going on with line 2$")
+        writer.wait_error("resuming at line 2$")
         self.assertEqual(writer.wait_lines(1)[0].split()[1], "2")
 
     def test_nothing_behind_a_refused_line_is_published(self):

@@ -103,7 +103,7 @@ class Ways:
         for round_number in range(2):
             reader.wait_until(lambda: len(numbers(reader)) >= 2 + 3 * round_number, "events")
             self.restart_daemon(number)
-            reader.wait_error("resumed behind", round_number + 1)
+            reader.wait_error("resumed after event", round_number + 1)
             first = 2 + 3 * round_number
             self.run_headway("pub", "demo", "n", "--json-lines", stdin=f"{first}\n{first + 1}\n{first + 2}\n")
         reader.wait_until(lambda: len(numbers(reader)) >= 8, "events")
@@ -124,13 +124,13 @@ class Ways:
         self.restart_daemon(signal.SIGKILL)
         self.run_headway("pub", "b", "t", "2")
         self.restart_daemon()
-        self.assertIn("events behind 1 may be missing, it goes on with 10001 (restart", self.run_headway("sub", "b", "--after=1", "--count=1")[1])
+        self.assertIn("events after 1 may be missing; continuing with 10001 (restart", self.run_headway("sub", "b", "--after=1", "--count=1")[1])
 
     def test_resume_before_the_first_event(self):
         self.run_headway("create", "demo")
         reader = self.subscribe("demo", "--json")
         self.stop_daemon()
-        reader.wait_error("waiting to go on")
+        reader.wait_error("waiting to reconnect")
         self.start_daemon()
         self.run_headway("pub", "demo", "t", "7")
         reader.wait_until(lambda: numbers(reader) == [7], "the event")
@@ -157,7 +157,7 @@ class Ways:
         self.assertEqual(reader.wait(PATIENCE), 0)
         self.assertTrue(evicted)
         self.assertEqual(seen, list(range(2000)))
-        self.assertIn("evicted by the daemon; going on behind", reader.stderr.read())
+        self.assertIn("evicted by headwayd; resuming after event", reader.stderr.read())
         reader.stdout.close()
         reader.stderr.close()
 
@@ -195,7 +195,7 @@ class Ways:
     def test_routed_gaps_are_readable(self):
         self.run_headway("create", "demo")
         reader = self.stopped_reader("--mode=routed", "--eviction=fair", *self.budget(), principals=("agent:a",))
-        reader.wait_error(r"^headway: \d+ events of agent:a lost between \d+ and \d+ \(budget: too many bytes waited\)$")
+        reader.wait_error(r"^headway: \d+ events of agent:a lost between \d+ and \d+ \(budget: the queue exceeded its size limit\)$")
         self.assertEqual(sum(" agent:a " in line and " lost " in line for line in reader.out), 0)
 
     def test_broadcast_gaps(self):
@@ -218,7 +218,7 @@ class Ways:
             self.run_headway("pub", "demo", "n", "--json-lines", stdin="0\n1\n")
             reader.wait_until(lambda: len(numbers(reader)) == 2, "events")
             self.restart_daemon()
-            reader.wait_error("resumed behind")
+            reader.wait_error("resumed after event")
             self.run_headway("pub", "demo", "n", "--json-lines", stdin="2\n3\n")
             self.assertEqual(reader.wait_exit(), 0)
             self.assertEqual(numbers(reader), [0, 1, 2, 3])
@@ -237,7 +237,7 @@ class Kept:
         self.assertEqual(json.loads(self.run_headway("info", "demo", "--json")[0])["lastEventId"], 201)
         self.restart_daemon(signal.SIGKILL)
         reader.process.send_signal(signal.SIGCONT)
-        reader.wait_error("resumed behind 201")
+        reader.wait_error("resumed after event 201")
         self.run_headway("pub", "demo", "n", "201")
         self.assertEqual(reader.wait_exit(), 0)
         reader.wait_until(lambda: numbers(reader) == list(range(202)), "all of them")
@@ -298,7 +298,7 @@ class HttpWay(Ways, Kept, Bursts, Case):
         self.run_headway("pub", "demo", "--ndjson", stdin="".join(json.dumps(event) + "\n" for event in events))
         for size in (300000, 200000, 150000):
             line.release_and_break_after(size)
-            reader.wait_error("resumed behind", line.n_breaks)
+            reader.wait_error("resumed after event", line.n_breaks)
         line.release()
         self.assertEqual(reader.wait_exit(), 0)
         reader.wait_until(lambda: len(reader.out) >= 2400, "all lines")

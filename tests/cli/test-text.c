@@ -81,29 +81,28 @@ test_notices (void)
                  "{\"reason\":\"ring_evicted\",\"lastDeliveredId\":5,\"earliestAvailableId\":9}",
                  "events may be missing between 5 and 9 (ring_evicted)");
   assert_notice ("replay_complete", "{\"replayedCount\":3}",
-                 "3 older events replayed, live from here");
+                 "replay complete (events: 3); live events follow");
   assert_notice ("client_evicted", "{\"reason\":\"queue_overflow\"}",
-                 "this reader was too slow (queue_overflow)");
+                 "this subscriber was too slow (queue_overflow)");
   assert_notice ("gap", "{\"reason\":\"budget\",\"count\":2,\"firstId\":3,\"lastId\":7}",
-                 "2 events lost between 3 and 7 (budget: too many bytes waited)");
+                 "2 events lost between 3 and 7 (budget: the queue exceeded its size limit)");
   assert_notice (
     "gap",
     "{\"reason\":\"oversize\",\"principal\":\"agent:a\",\"count\":1,\"firstId\":3,\"lastId\":3}",
-    "1 event of agent:a lost between 3 and 3 (oversize: larger than this reader takes)");
+    "1 event of agent:a lost between 3 and 3 (oversize: too large for this subscriber)");
   assert_notice (
     "gap", "{\"reason\":\"lagged\",\"count\":9,\"firstId\":3,\"lastId\":11,\"filtered\":true}",
-    "at most 9 events lost between 3 and 11 (lagged: this reader was too slow)");
+    "at most 9 events lost between 3 and 11 (lagged: this subscriber was too slow)");
   assert_notice ("gap",
                  "{\"reason\":\"new\",\"count\":2,\"firstId\":3,\"lastId\":7,\"filtered\":false}",
                  "2 events lost between 3 and 7 (new)");
   assert_notice ("gap", "{\"reason\":\"restart\",\"firstId\":3,\"lastId\":7}",
-                 "events behind 2 may be missing, it goes on with 8 (restart: the bus began anew)");
+                 "events after 2 may be missing; continuing with 8 (restart: headwayd restarted)");
   assert_notice ("gap", "{\"reason\":\"unknown_position\"}",
-                 "this position is of another run of the bus, or of none: all that the bus keeps "
-                 "follows");
+                 "unknown position; replaying from the oldest stored event");
   assert_notice ("gap", "not json", "events may be missing between 0 and 0 (?)");
   assert_notice ("closed", "{\"reason\":\"bus\"}", NULL);
-  assert_notice ("closed", "{\"reason\":\"dead\"}", "this reader took nothing for too long");
+  assert_notice ("closed", "{\"reason\":\"dead\"}", "this subscriber stopped reading for too long");
   assert_notice ("new_kind", "{}", "new_kind: {}");
 }
 
