@@ -83,8 +83,9 @@ fail (HwCall *self, GError *error)
   else if (self->is_in_doubt &&
            (hw_failure_is_transient (error) || hw_failure_is (error, HEADWAY_ERROR_FAILED) ||
             hw_failure_is (error, HEADWAY_ERROR_NOT_AUTHORIZED)))
-    self->error = g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_IN_DOUBT,
-                               _ ("%s; nobody knows whether this is published"), error->message);
+    self->error =
+      g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_IN_DOUBT,
+                   _ ("%s; the event may or may not have been published"), error->message);
   else
     self->error = g_error_copy (error);
   g_error_free (error);

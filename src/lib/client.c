@@ -14,10 +14,11 @@
 /**
  * HeadwayClient:
  *
- * A connection to one headwayd, over D-Bus or HTTP.
+ * A connection to one instance of headwayd, over D-Bus or HTTP.
  *
- * The client connects at its first use, with a connection of its own. Any thread may call its
- * functions. The calls of one thread reach headwayd in their order, whether they block or not.
+ * The client opens its own connection when it is first used. Its functions can be called from any
+ * thread. Calls made by one thread reach headwayd in the order in which they were made, whether
+ * they are blocking or asynchronous.
  */
 struct _HeadwayClient
 {
@@ -38,35 +39,37 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayClient:uri:
      *
-     * Where headwayd is: `session` (or `NULL`), `system`, a D-Bus address, `http://HOST:PORT`,
-     * `https://HOST:PORT` or `http+unix:/PATH`.
+     * The address of headwayd: `session` (or `NULL`), `system`, a D-Bus address,
+     * `http://HOST:PORT`, `https://HOST:PORT` or `http+unix:/PATH`.
      */
     { "uri", G_TYPE_STRING, offsetof (HeadwayClient, link.uri), HW_CONSTRUCT },
     /**
      * HeadwayClient:token:
      *
-     * The bearer token for HTTP. A new token counts from the next request on. Where several threads
+     * The bearer token for HTTP. A change takes effect with the next request. If other threads may
      * set it, read it with `g_object_get()`.
      */
     { "token", G_TYPE_STRING, offsetof (HeadwayClient, link.token), HW_WRITABLE },
     /**
      * HeadwayClient:token-file:
      *
-     * A file with the token, in place of [property@Headway.Client:token]. The client reads it for
-     * each request, so a token may be replaced at any time.
+     * A file that contains the token, used instead of [property@Headway.Client:token]. The file is
+     * read for every request, so the token can be replaced at any time.
      */
     { "token-file", G_TYPE_STRING, offsetof (HeadwayClient, link.token_file), HW_CONSTRUCT },
     /**
      * HeadwayClient:retry-ms:
      *
-     * How long a publish waits for a headwayd that is away; 5000 by default.
+     * How long a publish keeps retrying while headwayd is unavailable, in milliseconds. The default
+     * is 5000.
      */
     { "retry-ms", G_TYPE_UINT, offsetof (HeadwayClient, link.retry_ms), HW_CONSTRUCT, 5000 },
     /**
      * HeadwayClient:connection:
      *
-     * The connection to the message bus, for members that the library does not wrap. `NULL` over
-     * HTTP and before the first use. The client never closes a connection that was given to it.
+     * The connection to the message bus, for calling D-Bus members that the library does not wrap.
+     * It is `NULL` over HTTP and before the client is first used. The client never closes a
+     * connection that the application supplied.
      */
     { "connection", G_TYPE_DBUS_CONNECTION, offsetof (HeadwayClient, link.connection),
       HW_CONSTRUCT },
@@ -228,7 +231,7 @@ headway_client_init (HeadwayClient *self)
  * headway_client_new:
  * @uri: (nullable): see [property@Headway.Client:uri]; `NULL` for the session bus
  *
- * Makes a client, which does not connect yet.
+ * Creates a client. It does not connect until it is first used.
  *
  * Returns: (transfer full): the client
  */
@@ -256,11 +259,11 @@ hw_client_fill_in (HeadwayClient **client, char **bus)
 /**
  * headway_client_open_connection:
  * @self: a client
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Connects to the message bus now, unless the client is connected. Only programs that call
- * headwayd by themselves need this.
+ * Connects to the message bus, unless the client is already connected. This is only needed by
+ * programs that make their own D-Bus calls to headwayd.
  *
  * Returns: (transfer full): [property@Headway.Client:connection]
  */
@@ -276,9 +279,9 @@ headway_client_open_connection (HeadwayClient *self, GCancellable *cancellable, 
  * headway_client_close:
  * @self: a client
  *
- * Closes the connection. Calls that wait, and all later ones, fail with `HEADWAY_ERROR_CLOSED`.
- * Subscriptions and handlers close in the next turn of their main loop. Objects that are used
- * without a main loop close at their next call. Idempotent.
+ * Closes the connection. Pending and later calls fail with `HEADWAY_ERROR_CLOSED`. Subscriptions
+ * and handlers close in the next iteration of their main loop, and objects that are used without a
+ * main loop close on their next call. Closing a client twice has no effect.
  */
 void
 headway_client_close (HeadwayClient *self)
@@ -358,17 +361,18 @@ finish (HeadwayClient *self, GAsyncResult *result, GError **error)
  * @bus: the name of a bus
  * @topic: a topic, such as `weather.wind`
  * @data: JSON text
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Publishes one event, and makes the bus if it is missing.
+ * Publishes one event, creating the bus if it does not exist.
  *
- * The call waits while the rate of the publisher is used up. If headwayd is away, it waits for
- * [property@Headway.Client:retry-ms]. A call that is cancelled may have published. If the
- * connection breaks before the answer, the library asks again under a key of its own, so the event
- * is there once. If no headwayd comes back, nobody knows: `HEADWAY_ERROR_IN_DOUBT`.
+ * The call waits while the publisher is over its rate limit. If headwayd is unavailable, it retries
+ * for up to [property@Headway.Client:retry-ms]. If the connection is lost before the reply arrives,
+ * the library repeats the request with an idempotency key, so the event is published only once. If
+ * headwayd does not come back in time, the outcome is unknown and the error is
+ * `HEADWAY_ERROR_IN_DOUBT`. A cancelled call may already have published the event.
  *
- * Returns: the id of the event; 0 on error
+ * Returns: the id of the event, or 0 on error
  */
 guint64
 headway_client_publish (HeadwayClient *self,
@@ -391,11 +395,11 @@ headway_client_publish (HeadwayClient *self,
  * @bus: the name of a bus
  * @topic: a topic, such as `weather.wind`
  * @data: JSON text
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Client.publish] without blocking.
+ * Asynchronous version of [method@Headway.Client.publish].
  */
 void
 headway_client_publish_async (HeadwayClient *self,
@@ -416,12 +420,12 @@ headway_client_publish_async (HeadwayClient *self,
 /**
  * headway_client_publish_finish:
  * @self: a client
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Client.publish_async].
  *
- * Returns: the id of the event; 0 on error
+ * Returns: the id of the event, or 0 on error
  */
 guint64
 headway_client_publish_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
@@ -434,14 +438,15 @@ headway_client_publish_finish (HeadwayClient *self, GAsyncResult *result, GError
  * @self: a client
  * @bus: the name of a bus
  * @events: (array length=n_events): 1 to 4096 events
- * @n_events: how many they are
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @n_events: the number of events
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Publishes all events with consecutive ids, or none. The key of the first event names the whole
- * call. All else is as with [method@Headway.Client.publish].
+ * Publishes a batch of events atomically: either all of them are published with consecutive ids, or
+ * none is. The idempotency key of the first event applies to the whole batch. Otherwise this
+ * behaves like [method@Headway.Client.publish].
  *
- * Returns: the id of the first event; 0 on error
+ * Returns: the id of the first event, or 0 on error
  */
 guint64
 headway_client_publish_events (HeadwayClient *self,
@@ -464,12 +469,12 @@ headway_client_publish_events (HeadwayClient *self,
  * @self: a client
  * @bus: the name of a bus
  * @events: (array length=n_events): 1 to 4096 events
- * @n_events: how many they are
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @n_events: the number of events
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Client.publish_events] without blocking.
+ * Asynchronous version of [method@Headway.Client.publish_events].
  */
 void
 headway_client_publish_events_async (HeadwayClient *self,
@@ -490,12 +495,12 @@ headway_client_publish_events_async (HeadwayClient *self,
 /**
  * headway_client_publish_events_finish:
  * @self: a client
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Client.publish_events_async].
  *
- * Returns: the id of the first event; 0 on error
+ * Returns: the id of the first event, or 0 on error
  */
 guint64
 headway_client_publish_events_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
@@ -508,12 +513,13 @@ headway_client_publish_events_finish (HeadwayClient *self, GAsyncResult *result,
  * @self: a client
  * @name: the name of a bus
  * @options: (nullable): an `a{sv}` with the options of the D-Bus method
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Makes a bus with the options of `CreateBus()`, such as `ring-size` (`u`) and `storage` (`s`).
+ * Creates a bus with the options of `CreateBus()`, such as `ring-size` (`u`), `storage` (`s`) and
+ * `when-full` (`s`).
  *
- * Returns: whether the bus was made
+ * Returns: `TRUE` if the bus was created
  */
 gboolean
 headway_client_create_bus (HeadwayClient *self,
@@ -536,11 +542,11 @@ headway_client_create_bus (HeadwayClient *self,
  * @self: a client
  * @name: the name of a bus
  * @options: (nullable): an `a{sv}` with the options of the D-Bus method
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Client.create_bus] without blocking.
+ * Asynchronous version of [method@Headway.Client.create_bus].
  */
 void
 headway_client_create_bus_async (HeadwayClient *self,
@@ -561,12 +567,12 @@ headway_client_create_bus_async (HeadwayClient *self,
 /**
  * headway_client_create_bus_finish:
  * @self: a client
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Client.create_bus_async].
  *
- * Returns: whether the bus was made
+ * Returns: `TRUE` if the bus was created
  */
 gboolean
 headway_client_create_bus_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
@@ -579,13 +585,13 @@ headway_client_create_bus_finish (HeadwayClient *self, GAsyncResult *result, GEr
  * @self: a client
  * @name: the name of a bus
  * @options: (nullable): an `a{sv}` with the options of the D-Bus method
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Changes where and how long a bus keeps events, with the options of `SetStorage()`: `storage`
- * (`s`), `keep-bytes` and `keep-seconds` (`t`).
+ * Changes where and for how long a bus stores its events. The options are those of `SetStorage()`:
+ * `storage` and `when-full` (`s`), `keep-bytes` and `keep-seconds` (`t`).
  *
- * Returns: whether the bus was changed
+ * Returns: `TRUE` if the bus was changed
  */
 gboolean
 headway_client_set_storage (HeadwayClient *self,
@@ -608,11 +614,11 @@ headway_client_set_storage (HeadwayClient *self,
  * @self: a client
  * @name: the name of a bus
  * @options: (nullable): an `a{sv}` with the options of the D-Bus method
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Client.set_storage] without blocking.
+ * Asynchronous version of [method@Headway.Client.set_storage].
  */
 void
 headway_client_set_storage_async (HeadwayClient *self,
@@ -633,12 +639,12 @@ headway_client_set_storage_async (HeadwayClient *self,
 /**
  * headway_client_set_storage_finish:
  * @self: a client
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Client.set_storage_async].
  *
- * Returns: whether the bus was changed
+ * Returns: `TRUE` if the bus was changed
  */
 gboolean
 headway_client_set_storage_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
@@ -650,12 +656,12 @@ headway_client_set_storage_finish (HeadwayClient *self, GAsyncResult *result, GE
  * headway_client_close_bus:
  * @self: a client
  * @name: the name of a bus
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Closes a bus. Readers get the events that wait for them, and end.
+ * Closes a bus. Its subscribers receive the remaining events, and then their subscriptions end.
  *
- * Returns: whether the bus was closed
+ * Returns: `TRUE` if the bus was closed
  */
 gboolean
 headway_client_close_bus (HeadwayClient *self,
@@ -673,11 +679,11 @@ headway_client_close_bus (HeadwayClient *self,
  * headway_client_close_bus_async:
  * @self: a client
  * @name: the name of a bus
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Client.close_bus] without blocking.
+ * Asynchronous version of [method@Headway.Client.close_bus].
  */
 void
 headway_client_close_bus_async (HeadwayClient *self,
@@ -695,12 +701,12 @@ headway_client_close_bus_async (HeadwayClient *self,
 /**
  * headway_client_close_bus_finish:
  * @self: a client
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Client.close_bus_async].
  *
- * Returns: whether the bus was closed
+ * Returns: `TRUE` if the bus was closed
  */
 gboolean
 headway_client_close_bus_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
@@ -712,12 +718,12 @@ headway_client_close_bus_finish (HeadwayClient *self, GAsyncResult *result, GErr
  * headway_client_describe_bus:
  * @self: a client
  * @name: the name of a bus
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
  * Gets the properties of a bus: `name`, `epoch` and `storage` (`s`); `last-event-id`,
- * `first-event-id` and `ring-bytes` (`t`); `ring-size` and `subscriber-count` (`u`). There may be
- * more.
+ * `first-event-id` and `ring-bytes` (`t`); `ring-size` and `subscriber-count` (`u`). Other keys may
+ * be present.
  *
  * Returns: (transfer full): an `a{sv}`
  */
@@ -737,11 +743,11 @@ headway_client_describe_bus (HeadwayClient *self,
  * headway_client_describe_bus_async:
  * @self: a client
  * @name: the name of a bus
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Client.describe_bus] without blocking.
+ * Asynchronous version of [method@Headway.Client.describe_bus].
  */
 void
 headway_client_describe_bus_async (HeadwayClient *self,
@@ -760,8 +766,8 @@ headway_client_describe_bus_async (HeadwayClient *self,
 /**
  * headway_client_describe_bus_finish:
  * @self: a client
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Client.describe_bus_async].
  *
@@ -776,10 +782,10 @@ headway_client_describe_bus_finish (HeadwayClient *self, GAsyncResult *result, G
 /**
  * headway_client_list_buses:
  * @self: a client
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Lists the buses, each as [method@Headway.Client.describe_bus] gives it.
+ * Lists the buses, each in the format of [method@Headway.Client.describe_bus].
  *
  * Returns: (transfer full): an `aa{sv}`
  */
@@ -794,11 +800,11 @@ headway_client_list_buses (HeadwayClient *self, GCancellable *cancellable, GErro
 /**
  * headway_client_list_buses_async:
  * @self: a client
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Client.list_buses] without blocking.
+ * Asynchronous version of [method@Headway.Client.list_buses].
  */
 void
 headway_client_list_buses_async (HeadwayClient *self,
@@ -814,8 +820,8 @@ headway_client_list_buses_async (HeadwayClient *self,
 /**
  * headway_client_list_buses_finish:
  * @self: a client
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Client.list_buses_async].
  *
@@ -830,10 +836,10 @@ headway_client_list_buses_finish (HeadwayClient *self, GAsyncResult *result, GEr
 /**
  * headway_client_get_metrics:
  * @self: a client
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Gets the counters and gauges of headwayd as Prometheus text.
+ * Gets the counters and gauges of headwayd in the Prometheus text format.
  *
  * Returns: (transfer full): the metrics
  */
@@ -848,11 +854,11 @@ headway_client_get_metrics (HeadwayClient *self, GCancellable *cancellable, GErr
 /**
  * headway_client_get_metrics_async:
  * @self: a client
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Client.get_metrics] without blocking.
+ * Asynchronous version of [method@Headway.Client.get_metrics].
  */
 void
 headway_client_get_metrics_async (HeadwayClient *self,
@@ -868,8 +874,8 @@ headway_client_get_metrics_async (HeadwayClient *self,
 /**
  * headway_client_get_metrics_finish:
  * @self: a client
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Client.get_metrics_async].
  *
@@ -885,12 +891,13 @@ headway_client_get_metrics_finish (HeadwayClient *self, GAsyncResult *result, GE
  * headway_client_get_values:
  * @self: a client
  * @bus: the name of a bus
- * @patterns: (nullable) (array zero-terminated=1): patterns of topics, such as `weather.*`; `NULL`
+ * @patterns: (nullable) (array zero-terminated=1): topic patterns, such as `weather.*`, or `NULL`
  *   for all events
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Gets the last value of each topic: its latest event with [property@Headway.Event:retain].
+ * Gets the retained value of each topic, which is the latest event that was published with
+ * [property@Headway.Event:retain].
  *
  * Returns: (transfer container) (element-type HeadwayEvent): the events, oldest first
  */
@@ -911,13 +918,13 @@ headway_client_get_values (HeadwayClient *self,
  * headway_client_get_values_async:
  * @self: a client
  * @bus: the name of a bus
- * @patterns: (nullable) (array zero-terminated=1): patterns of topics, such as `weather.*`; `NULL`
+ * @patterns: (nullable) (array zero-terminated=1): topic patterns, such as `weather.*`, or `NULL`
  *   for all events
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Client.get_values] without blocking.
+ * Asynchronous version of [method@Headway.Client.get_values].
  */
 void
 headway_client_get_values_async (HeadwayClient *self,
@@ -936,8 +943,8 @@ headway_client_get_values_async (HeadwayClient *self,
 /**
  * headway_client_get_values_finish:
  * @self: a client
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Client.get_values_async].
  *

@@ -303,7 +303,7 @@ choose_way (Feed *self, GError **error)
     self->feed.read = read_by_signals;
   else if (!g_str_equal (via, "stream"))
     hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
-                       _ ("via \"%s\" is none of stream, signals, receive"), via);
+                       _ ("invalid via \"%s\"; expected stream, signals or receive"), via);
   else if (hw_remote_check_fds (&self->remote, error))
     self->feed.read = read_by_stream;
   return self->feed.read != NULL;

@@ -346,7 +346,8 @@ push (HwOutlet *outlet)
     return FALSE;
   if (self->fd >= 0)
     return send_lines (self, lines, length);
-  absence = g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE, _ ("headwayd has gone"));
+  absence = g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
+                                 _ ("the connection to headwayd was lost"));
   if (self->was_open)
     retry (self, absence);
   else

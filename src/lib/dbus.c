@@ -226,7 +226,7 @@ static gboolean
 refuse_fds (GError **error)
 {
   return hw_failure_refuse (error, HEADWAY_ERROR_NOT_SUPPORTED,
-                            _ ("the message bus passes no descriptors"));
+                            _ ("the message bus cannot pass file descriptors"));
 }
 
 int

@@ -28,7 +28,9 @@ G_DEFINE_ENUM_TYPE (HeadwayError,
                     G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_UNAVAILABLE, "unavailable"),
                     G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_DENIED, "denied"),
                     G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_BUSY, "busy"),
-                    G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_KEY_REUSED, "key-reused"))
+                    G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_KEY_REUSED, "key-reused"),
+                    G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_NO_SUCH_GROUP, "no-such-group"),
+                    G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_GROUP_EXISTS, "group-exists"))
 
 G_DEFINE_ENUM_TYPE (HeadwayState,
                     headway_state,

@@ -14,9 +14,16 @@
 #define RETRY_DEFAULT_MS 100
 #define RETRY_MAX_MS     10000
 
-/* The codes of headwayd follow the library's own, in the order of hw_error_table. */
+/* The names of headwayd's errors, in the order of their codes, which follow the library's own. */
 #define FIRST_CODE HEADWAY_ERROR_INVALID_NAME
-G_STATIC_ASSERT (HEADWAY_ERROR_KEY_REUSED - FIRST_CODE == HW_N_ERRORS - 1);
+static const char *const names[] = {
+  "InvalidName",     "InvalidTopic",     "InvalidPattern", "InvalidType", "InvalidData",
+  "InvalidOption",   "InvalidPrincipal", "TooLarge",       "RateLimited", "QuotaExceeded",
+  "SubscriberLimit", "BusExists",        "NoSuchBus",      "Closed",      "NotOwner",
+  "NotAuthorized",   "NotSupported",     "Unavailable",    "Denied",      "Busy",
+  "KeyReused",       "NoSuchGroup",      "GroupExists"
+};
+G_STATIC_ASSERT (HEADWAY_ERROR_GROUP_EXISTS - FIRST_CODE == G_N_ELEMENTS (names) - 1);
 
 typedef HwFailure HeadwayErrorPrivate;
 
@@ -40,7 +47,7 @@ headway_error_private_clear (HwFailure *self)
 /**
  * headway_error_quark:
  *
- * Gets the domain of the errors of this library.
+ * Gets the error domain of this library.
  *
  * Returns: the domain
  */
@@ -58,7 +65,7 @@ get_name (guint index)
   return hw_error_table[index].dbus_name + strlen (HW_DBUS_ERROR_PREFIX);
 }
 
-/* @code: used if @name is not in hw_error_table. */
+/* @code: used if @name is unknown. */
 static GError *
 create_named (const char *name, HeadwayError code, const char *message)
 {
@@ -66,8 +73,8 @@ create_named (const char *name, HeadwayError code, const char *message)
   HwFailure *failure = hw_failure_of (error);
   const char *retry = g_strrstr (message, RETRY_PREFIX);
 
-  for (guint i = 0; i < HW_N_ERRORS; i++)
-    if (g_str_equal (get_name (i), name))
+  for (guint i = 0; i < G_N_ELEMENTS (names); i++)
+    if (g_str_equal (names[i], name))
       error->code = FIRST_CODE + (int) i;
   g_strlcpy (failure->name, name, sizeof failure->name);
   if (retry != NULL)
@@ -88,7 +95,7 @@ hw_failure_refuse (GError **error, HeadwayError code, const char *format, ...)
   va_start (arguments, format);
   message = g_strdup_vprintf (format, arguments);
   va_end (arguments);
-  g_propagate_error (error, create_named (get_name (code - FIRST_CODE), code, message));
+  g_propagate_error (error, create_named (names[code - FIRST_CODE], code, message));
   return FALSE;
 }
 
@@ -102,14 +109,16 @@ hw_failure_new_not_running (void)
 GError *
 hw_failure_new_message_bus_gone (void)
 {
-  return g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_FAILED, _ ("the message bus is gone"));
+  return g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
+                              _ ("the connection to the message bus was lost"));
 }
 
 GError *
 hw_failure_new_bad_answer (void)
 {
   return g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
-                              _ ("the answer has an unknown form: is this a headwayd?"));
+                              _ (
+                                "unexpected response; check that the address belongs to headwayd"));
 }
 
 gboolean
@@ -123,10 +132,11 @@ hw_failure_is_transient (const GError *error)
  * headway_error_get_name:
  * @error: any error
  *
- * Gets the name under which a request was refused, such as `InvalidTopic` or `HTTP 401`, for
- * messages in C. Programs decide by the code.
+ * Gets the name of the error with which a request was refused, such as `InvalidTopic` or `HTTP
+ * 401`, for use in messages. To handle an error, check its code instead.
  *
- * Returns: (nullable): the name; `NULL` if nobody refused, as when headwayd is away
+ * Returns: (nullable): the name, or `NULL` if the error is not a refusal, for example when headwayd
+ *   is not running
  */
 const char *
 headway_error_get_name (const GError *error)
@@ -149,9 +159,10 @@ is_dbus (const GError *error, GDBusError code)
 /**
  * headway_error_from_dbus:
  * @error: the error of a call on [property@Headway.Client:connection]
- * @bus: (nullable): the bus that was called; an unknown object then means `NO_SUCH_BUS`
+ * @bus: (nullable): the bus that was called; if given, an unknown object is reported as
+ *   `HEADWAY_ERROR_NO_SUCH_BUS`
  *
- * Converts the error of a D-Bus method that this library does not wrap.
+ * Converts an error from a D-Bus method that this library does not wrap.
  *
  * Returns: (transfer full): the error as the library would report it
  */
@@ -179,7 +190,7 @@ headway_error_from_dbus (const GError *error, const char *bus)
   if (is_dbus (error, G_DBUS_ERROR_TIMED_OUT) ||
       (remote != NULL && g_str_has_prefix (remote, "org.freedesktop.DBus.Error.Spawn.")))
     return g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
-                        _ ("headwayd does not start; “journalctl --unit=headwayd” says why, with "
+                        _ ("headwayd failed to start; see “journalctl --unit=headwayd”, with "
                            "--user for your own instance (%s)"),
                         plain->message);
   if (bus != NULL && (is_dbus (error, G_DBUS_ERROR_UNKNOWN_OBJECT) ||

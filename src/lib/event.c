@@ -18,9 +18,9 @@
 /**
  * HeadwayEvent:
  *
- * An event: a topic, JSON data, and who published it.
+ * An event: a topic, JSON data, and the principal that published it.
  *
- * An event that was received never changes, and may go to any thread.
+ * A received event is immutable and can be passed to any thread.
  */
 G_DEFINE_FINAL_TYPE (HeadwayEvent, headway_event, G_TYPE_OBJECT)
 
@@ -33,8 +33,8 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayEvent:id:
      *
-     * The number of the event on its bus, 1 to 2^53-1. A notice and an event that is not published
-     * have 0.
+     * The sequence number of the event on its bus, from 1 to 2^53-1. It is 0 for notices and for
+     * events that have not been published.
      */
     { "id", G_TYPE_UINT64, offsetof (HeadwayEvent, id), HW_READ_ONLY },
     /**
@@ -46,62 +46,65 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayEvent:data:
      *
-     * JSON text, byte for byte as it was published.
+     * The data as JSON text, exactly as it was published.
      */
     { "data", G_TYPE_STRING, offsetof (HeadwayEvent, data), HW_WRITABLE },
     /**
      * HeadwayEvent:event-type:
      *
-     * The type; `message` where none is given.
+     * The event type. The default is `message`.
      */
     { "event-type", G_TYPE_STRING, offsetof (HeadwayEvent, event_type), HW_WRITABLE },
     /**
      * HeadwayEvent:principal:
      *
-     * The publisher; empty for the system principal. `NULL` publishes as the caller.
+     * The publisher, or an empty string for the system principal. When publishing, `NULL` stands
+     * for the caller.
      */
     { "principal", G_TYPE_STRING, offsetof (HeadwayEvent, principal), HW_WRITABLE },
     /**
      * HeadwayEvent:originator:
      *
-     * A name that the publishing program gives itself.
+     * A name that the publishing program chose for itself.
      */
     { "originator", G_TYPE_STRING, offsetof (HeadwayEvent, originator), HW_WRITABLE },
     /**
      * HeadwayEvent:meta:
      *
-     * A JSON object with facts about the event.
+     * Metadata about the event, as a JSON object.
      */
     { "meta", G_TYPE_STRING, offsetof (HeadwayEvent, meta), HW_WRITABLE },
     /**
      * HeadwayEvent:retain:
      *
-     * Whether the bus keeps the event as the last value of its topic. Only for publishing.
+     * Whether the bus keeps the event as the retained value of its topic. Only used when
+     * publishing.
      */
     { "retain", G_TYPE_BOOLEAN, offsetof (HeadwayEvent, retain), HW_WRITABLE },
     /**
      * HeadwayEvent:key:
      *
-     * A name for the publish: a repetition with the same key publishes nothing.
+     * The idempotency key. Publishing again with the same key does not create a second event.
      */
     { "key", G_TYPE_STRING, offsetof (HeadwayEvent, key), HW_WRITABLE },
     /**
      * HeadwayEvent:final:
      *
-     * Whether readers in mode `routed` lose this event last.
+     * Whether subscriptions in `routed` mode drop this event only after all others.
      */
     { "final", G_TYPE_BOOLEAN, offsetof (HeadwayEvent, final), HW_WRITABLE },
     /**
      * HeadwayEvent:timestamp:
      *
-     * Microseconds since 1970 by the clock of headwayd, exact to the millisecond; 0 if unknown.
+     * The time at which headwayd accepted the event, in microseconds since 1970 with millisecond
+     * precision, or 0 if it is unknown.
      */
     { "timestamp", G_TYPE_INT64, offsetof (HeadwayEvent, timestamp), HW_READ_ONLY },
     /**
      * HeadwayEvent:lost:
      *
-     * How many events are missing right before this one; with a filter at most so many. -1 means
-     * that some may be missing, and nobody knows how many.
+     * The number of events that were lost immediately before this one. With a filter, this is an
+     * upper bound. -1 means that an unknown number of events may have been lost.
      */
     { "lost", G_TYPE_INT64, offsetof (HeadwayEvent, lost), HW_READ_ONLY },
   };
@@ -479,7 +482,7 @@ headway_event_init (HeadwayEvent *self)
  * @topic: a topic, such as `weather.wind`
  * @data: JSON text
  *
- * Makes an event to publish.
+ * Creates an event for publishing.
  *
  * Returns: (transfer full): the event
  */
@@ -502,8 +505,8 @@ read_text (char **text, HwJsonSlice name, HwJsonSlice value, GError **error)
   g_free (*text);
   *text = hw_json_slice_is (value, "null") ? g_strdup ("") : hw_json_slice_dup_string (value);
   return *text != NULL ||
-         hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("the member %.*s is no string"),
-                            (int) name.length, name.text);
+         hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                            _ ("the member %.*s must be a string"), (int) name.length, name.text);
 }
 
 static gboolean
@@ -512,7 +515,7 @@ read_flag (gboolean *flag, HwJsonSlice name, HwJsonSlice value, GError **error)
   *flag = hw_json_slice_is (value, "true");
   return *flag || hw_json_slice_is (value, "false") ||
          hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
-                            _ ("the member %.*s is neither true nor false"), (int) name.length,
+                            _ ("the member %.*s must be true or false"), (int) name.length,
                             name.text);
 }
 
@@ -548,9 +551,10 @@ read_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **e
     return read_flag (&self->retain, name, value, error);
   if (hw_json_slice_is (name, "\"final\""))
     return read_flag (&self->final, name, value, error);
-  return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
-                            _ ("there is no member %.*s in an event"), (int) name.length,
-                            name.text);
+  return hw_failure_refuse (
+    error, HEADWAY_ERROR_INVALID_DATA,
+    _ ("unknown member %.*s in an event; put your own members inside \"data\""), (int) name.length,
+    name.text);
 }
 
 static void
@@ -693,12 +697,12 @@ read_draft (HeadwayEvent *self, const char *json, GError **error)
 
   if (!g_utf8_validate (json, -1, NULL) ||
       !hw_json_slice_iter_init (&iter, hw_json_slice_of (json)) || iter.close != '}')
-    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("no JSON object"));
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("expected a JSON object"));
   while (hw_json_slice_iter_next (&iter, &name, &value))
     if (!read_member (self, name, value, error))
       return FALSE;
   if (!hw_json_slice_iter_is_complete (&iter))
-    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("no JSON at byte %u"),
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, _ ("invalid JSON at byte %u"),
                               (guint) (iter.cursor - json));
   return self->data != NULL || hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
                                                   _ ("the member \"data\" is missing"));
@@ -706,12 +710,12 @@ read_draft (HeadwayEvent *self, const char *json, GError **error)
 
 /**
  * headway_event_new_from_json:
- * @json: an object as `POST /bus/{bus}/events` takes it
- * @defaults: (nullable): has topic, type, principal, originator and flags where @json has none
- * @error: the place for an error
+ * @json: a JSON object in the format that `POST /bus/{bus}/events` accepts
+ * @defaults: (nullable): supplies the topic, type, principal, originator and flags that @json omits
+ * @error: return location for an error
  *
- * Makes an event to publish from its JSON form. The members `id`, `seq` and `v` are passed over, so
- * the result of [method@Headway.Event.to_json] can be published again.
+ * Creates an event for publishing from its JSON form. The members `id`, `seq` and `v` are ignored,
+ * so the output of [method@Headway.Event.to_json] can be published again.
  *
  * Returns: (transfer full): the event
  */
@@ -804,7 +808,7 @@ append_envelope (HeadwayEvent *self, GString *json)
  * headway_event_to_json:
  * @self: an event
  *
- * Writes the event as the JSON envelope that readers get over HTTP, on one line.
+ * Serializes the event on one line, as the JSON envelope that subscribers receive over HTTP.
  *
  * Returns: (transfer full): the envelope
  */
@@ -835,7 +839,7 @@ static inline gboolean
 check_text (const char *name, const char *text, HeadwayError code, GError **error)
 {
   return text == NULL || g_utf8_validate (text, -1, NULL) ||
-         hw_failure_refuse (error, code, _ ("\"%s\" of the event is no valid UTF-8"), name);
+         hw_failure_refuse (error, code, _ ("\"%s\" of the event is not valid UTF-8"), name);
 }
 
 gboolean
@@ -843,10 +847,11 @@ hw_draft_check (const HeadwayEvent *draft, GError **error)
 {
   if (draft->topic == NULL && draft->event_type == NULL)
     return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
-                              _ ("neither a topic nor a type is given"));
+                              _ ("an event needs a topic or a type"));
   if (draft->key != NULL && draft->key[strspn (draft->key, HW_KEY_CHARACTERS)] != '\0')
-    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
-                              _ ("a key has only the characters A-Z a-z 0-9 . _ : @ / -"));
+    return hw_failure_refuse (
+      error, HEADWAY_ERROR_INVALID_OPTION,
+      _ ("a key may contain only the characters A-Z a-z 0-9 . _ : @ / + = -"));
   return check_json (draft->data != NULL ? draft->data : "", error) &&
          (draft->meta == NULL || check_json (draft->meta, error)) &&
          check_text ("topic", draft->topic, HEADWAY_ERROR_INVALID_TOPIC, error) &&

@@ -22,12 +22,12 @@ static const char handler_xml[] =
 /**
  * HeadwayHandler:
  *
- * Judges the events of a bus. In the phase `PRE` a handler may change or deny an event before
- * anybody sees it.
+ * Asks headwayd to call the application for each event of a bus. In the `PRE` phase, a handler can
+ * change or deny an event before any subscriber sees it.
  *
- * The handler makes its bus if it is missing, and registers again with each new headwayd. It needs
- * D-Bus, and belongs to one thread. In the phase `PRE` it does not judge the events of its own
- * client.
+ * The handler creates its bus if it does not exist, and registers again whenever headwayd restarts.
+ * It requires D-Bus and must be used from one thread only. In the `PRE` phase it is not called for
+ * events that its own client publishes.
  */
 struct _HeadwayHandler
 {
@@ -97,50 +97,51 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayHandler:patterns:
      *
-     * Patterns of topics, such as `weather.*`; `NULL` for all events.
+     * Topic patterns, such as `weather.*`, or `NULL` for all events.
      */
     { "patterns", G_TYPE_STRV, offsetof (HeadwayHandler, patterns), HW_CONSTRUCT },
     /**
      * HeadwayHandler:phase:
      *
-     * When headwayd asks the handler.
+     * When headwayd calls the handler.
      */
     { "phase", HEADWAY_TYPE_PHASE, offsetof (HeadwayHandler, phase), HW_CONSTRUCT },
     /**
      * HeadwayHandler:deny-on-error:
      *
-     * Whether an error or a late answer denies the event. In the phase `PRE` events are then also
-     * denied after the program has ended without closing the handler, until it is back.
+     * Whether an error or a timeout denies the event. In the `PRE` phase, events are then also
+     * denied if the program exits without closing the handler, until it registers again.
      */
     { "deny-on-error", G_TYPE_BOOLEAN, offsetof (HeadwayHandler, deny_on_error), HW_CONSTRUCT },
     /**
      * HeadwayHandler:priority:
      *
-     * Handlers with a lower number are asked first; 100 by default.
+     * Handlers with a lower number are called first. The default is 100.
      */
     { "priority", G_TYPE_UINT, offsetof (HeadwayHandler, priority), HW_CONSTRUCT, 100 },
     /**
      * HeadwayHandler:timeout-ms:
      *
-     * The time for one answer, 1 to 60000; 5000 by default.
+     * The time limit for answering one request, from 1 to 60000 milliseconds. The default is 5000.
      */
     { "timeout-ms", G_TYPE_UINT, offsetof (HeadwayHandler, timeout_ms), HW_CONSTRUCT, 5000 },
     /**
      * HeadwayHandler:name:
      *
-     * A name for lists, which also orders handlers of the same priority.
+     * The name shown in listings. Handlers with the same priority are ordered by name.
      */
     { "name", G_TYPE_STRING, offsetof (HeadwayHandler, name), HW_CONSTRUCT },
     /**
      * HeadwayHandler:parallel:
      *
-     * How many requests may be open, 1 to 32 (the default). Each principal has one at most.
+     * The maximum number of unanswered requests, from 1 to 32 (the default). There is at most one
+     * per principal.
      */
     { "parallel", G_TYPE_UINT, offsetof (HeadwayHandler, parallel), HW_CONSTRUCT, 32 },
     /**
      * HeadwayHandler:registered:
      *
-     * Whether a headwayd knows the handler at the moment.
+     * Whether the handler is currently registered with headwayd.
      */
     { "registered", G_TYPE_BOOLEAN, offsetof (HeadwayHandler, registered), HW_READ_ONLY },
   };
@@ -419,7 +420,7 @@ on_object_gone (GDBusConnection *connection,
   if (g_strcmp0 (object, self->remote.object) == 0 && self->failure == NULL)
     self->failure = g_error_new_literal (
       HEADWAY_ERROR, HEADWAY_ERROR_NOT_AUTHORIZED,
-      _ ("headwayd has ended the handler: it has lost its right, or held too much memory"));
+      _ ("headwayd removed the handler because it lost its permission or used too much memory"));
 }
 
 /* --- Requests ------------------------------------------------------------------------------- */
@@ -604,8 +605,8 @@ export_object (HeadwayHandler *self)
  * headway_handler_start:
  * @self: a handler
  *
- * Registers the handler. [signal@Headway.Handler::request] comes in the thread's default main
- * context. The handler holds itself until it, its bus or its client is closed.
+ * Registers the handler. [signal@Headway.Handler::request] is emitted in the thread-default main
+ * context. The handler keeps a reference to itself until it, its bus or its client is closed.
  */
 void
 headway_handler_start (HeadwayHandler *self)
@@ -630,7 +631,8 @@ headway_handler_start (HeadwayHandler *self)
  * headway_handler_close:
  * @self: a handler
  *
- * Ends the handler at once. Events that still wait for it count as errors. Idempotent.
+ * Closes the handler immediately. Events that are still waiting for it are treated as errors.
+ * Closing it twice has no effect.
  */
 void
 headway_handler_close (HeadwayHandler *self)
@@ -651,11 +653,11 @@ on_close_cancelled (gpointer user_data)
 /**
  * headway_handler_close_async:
  * @self: a handler
- * @cancellable: (nullable): ends the handler at once
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable; cancelling closes the handler immediately
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Ends the handler when the events that wait for it are handled.
+ * Closes the handler once the events that are waiting for it have been handled.
  */
 void
 headway_handler_close_async (HeadwayHandler *self,
@@ -683,8 +685,8 @@ headway_handler_close_async (HeadwayHandler *self,
 /**
  * headway_handler_close_finish:
  * @self: a handler
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Handler.close_async].
  *
@@ -735,9 +737,9 @@ headway_handler_class_init (HeadwayHandlerClass *klass)
   /**
    * HeadwayHandler::request:
    * @self: the handler
-   * @request: the question
+   * @request: the request to answer
    *
-   * Asks about one event. Answer or defer the request before you return.
+   * Emitted for each event. Answer or defer the request before returning.
    */
   signals[SIGNAL_REQUEST] =
     g_signal_new ("request", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
@@ -745,18 +747,18 @@ headway_handler_class_init (HeadwayHandlerClass *klass)
   /**
    * HeadwayHandler::waiting:
    * @self: the handler
-   * @reason: why it waits
+   * @reason: the reason for waiting
    *
-   * Tells that headwayd is away. The handler registers again by itself.
+   * Emitted when headwayd is unavailable. The handler registers again automatically.
    */
   signals[SIGNAL_WAITING] = g_signal_new ("waiting", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST,
                                           0, NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_ERROR);
   /**
    * HeadwayHandler::closed:
    * @self: the handler
-   * @error: (nullable): the refusal; `NULL` if the bus, the handler or the client was closed
+   * @error: (nullable): the error, or `NULL` if the bus, the handler or the client was closed
    *
-   * Tells that no more requests will come.
+   * Emitted when the handler has been closed and will get no more requests.
    */
   signals[SIGNAL_CLOSED] = g_signal_new ("closed", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0,
                                          NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_ERROR);
@@ -775,11 +777,11 @@ headway_handler_init (HeadwayHandler *self)
  * headway_handler_new:
  * @client: a client
  * @bus: the name of a bus
- * @patterns: (nullable) (array zero-terminated=1): patterns of topics, such as `weather.*`; `NULL`
+ * @patterns: (nullable) (array zero-terminated=1): topic patterns, such as `weather.*`, or `NULL`
  *   for all events
- * @phase: when headwayd asks
+ * @phase: when headwayd calls the handler
  *
- * Makes a handler, which is not registered yet.
+ * Creates a handler. It is not registered until it is started.
  *
  * Returns: (transfer full): the handler
  */

@@ -44,7 +44,7 @@ end_for_now (Feed *self, const char *reason)
 static gboolean
 on_silence (gpointer user_data)
 {
-  end_for_now (user_data, _ ("the heartbeats have stopped"));
+  end_for_now (user_data, _ ("the connection timed out: no heartbeat from headwayd"));
   return G_SOURCE_REMOVE;
 }
 
@@ -134,7 +134,7 @@ take_headers (Feed *self, GObject *session, GAsyncResult *result)
     hw_feed_end (&self->feed, hw_failure_new_bad_answer ());
   /* Only a stream that is refused for now has this header with the status 200. */
   else if (self->module->get_header (session, result, "Retry-After") != NULL)
-    end_for_now (self, _ ("the daemon takes no further reader for now"));
+    end_for_now (self, _ ("headwayd is not accepting more subscribers at the moment"));
   self->feed.is_open = !self->feed.is_over;
   self->feed.is_awaited = last_id == NULL;
   self->feed.last_id = last_id != NULL ? g_ascii_strtoull (last_id, NULL, 10) : 0;
@@ -218,7 +218,8 @@ hw_http_feed_new (HwPump *pump, const HwFeedOptions *options, const HwReadCursor
   hw_read_cursor_print (cursor, position);
   watch_silence (self);
   if (options->via != NULL || options->budget_bytes > 0)
-    hw_failure_refuse (&error, HEADWAY_ERROR_NOT_SUPPORTED, _ ("via and budget-bytes need D-Bus"));
+    hw_failure_refuse (&error, HEADWAY_ERROR_NOT_SUPPORTED,
+                       _ ("via and budget-bytes are only available over D-Bus"));
   else if (hw_web_check_bus (options->bus, &error))
     self->module = hw_web_send (pump, &request, self->cancellable, on_opened, self, &error);
   if (error != NULL)

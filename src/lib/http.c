@@ -42,16 +42,17 @@ load_module (GError **error)
     return module;
   if (dlopen ("libsoup-2.4.so.1", RTLD_LAZY | RTLD_NOLOAD) != NULL)
     {
-      hw_failure_refuse (error, HEADWAY_ERROR_NOT_SUPPORTED,
-                         _ ("HTTP needs libsoup 3, and this process has libsoup 2; use D-Bus"));
+      hw_failure_refuse (
+        error, HEADWAY_ERROR_NOT_SUPPORTED,
+        _ ("HTTP requires libsoup 3, but this process has loaded libsoup 2; use D-Bus instead"));
       return NULL;
     }
   path = find_module ();
   handle = dlopen (path, RTLD_NOW | RTLD_LOCAL);
   module = handle != NULL ? dlsym (handle, "headway_http_module") : NULL;
   if (module == NULL)
-    hw_failure_refuse (error, HEADWAY_ERROR_NOT_SUPPORTED,
-                       _ ("cannot load the module for HTTP: %s"), dlerror ());
+    hw_failure_refuse (error, HEADWAY_ERROR_NOT_SUPPORTED, _ ("cannot load the HTTP module: %s"),
+                       dlerror ());
   g_atomic_pointer_set (&loaded, module);
   return module;
 }
@@ -73,9 +74,10 @@ create_uri (const char *address, const char *path, const char **socket_path, GEr
     uri = g_uri_parse (g_string_append (text, path)->str, G_URI_FLAGS_ENCODED, NULL);
   if (uri != NULL && *g_uri_get_host (uri) != '\0')
     return g_steal_pointer (&uri);
-  hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
-                     _ ("%s is none of http://HOST:PORT, https://HOST:PORT, http+unix:/PATH"),
-                     address);
+  hw_failure_refuse (
+    error, HEADWAY_ERROR_INVALID_OPTION,
+    _ ("invalid address %s; expected http://HOST:PORT, https://HOST:PORT or http+unix:/PATH"),
+    address);
   return NULL;
 }
 
@@ -120,7 +122,7 @@ hw_web_check_bus (const char *bus, GError **error)
   if (*bus != '\0' && strchr (bus, '/') == NULL && !g_str_equal (bus, ".") &&
       !g_str_equal (bus, ".."))
     return TRUE;
-  return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_NAME, _ ("\"%s\" is no name of a bus"),
+  return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_NAME, _ ("\"%s\" is not a valid bus name"),
                             bus);
 }
 
@@ -157,7 +159,7 @@ hw_web_convert_error (const GError *error)
   gboolean is_lasting = error->domain == G_TLS_ERROR && error->code != G_TLS_ERROR_EOF;
   GError *converted =
     g_error_new (HEADWAY_ERROR, is_lasting ? HEADWAY_ERROR_FAILED : HEADWAY_ERROR_UNAVAILABLE,
-                 _ ("no answer over HTTP: %s"), error->message);
+                 _ ("the HTTP request failed: %s"), error->message);
   gboolean was_sent = !is_lasting && error->domain != G_RESOLVER_ERROR;
 
   for (gsize i = 0; i < G_N_ELEMENTS (unconnected); i++)

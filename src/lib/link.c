@@ -3,6 +3,7 @@
 
 #include "lib/link.h"
 
+#include "base/text.h"
 #include "lib/error.h"
 
 #include <glib/gi18n-lib.h>
@@ -68,7 +69,8 @@ hw_link_connect (HwLink *self, GCancellable *cancellable, GError **error)
   if (hw_link_is_http (self))
     {
       hw_failure_refuse (error, HEADWAY_ERROR_NOT_SUPPORTED,
-                         _ ("this needs D-Bus, and the client speaks HTTP"));
+                         _ (
+                           "this operation requires D-Bus, but the client is connected over HTTP"));
       return NULL;
     }
   if (self->connection != NULL && g_dbus_connection_is_closed (self->connection))
@@ -84,25 +86,38 @@ hw_link_connect (HwLink *self, GCancellable *cancellable, GError **error)
   return NULL;
 }
 
+static char *
+read_token_file (const char *path, GError **error)
+{
+  g_autoptr (GError) failure = NULL;
+  g_autofree char *contents = NULL;
+  const char *text;
+  gsize length;
+
+  if (g_file_get_contents (path, &contents, &length, &failure))
+    {
+      text = contents;
+      if (hw_text_skip_bom (&text, &length, &failure))
+        return g_strndup (text, length);
+      g_prefix_error (&failure, "%s: ", path);
+    }
+  g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED, _ ("cannot read the token: %s"),
+               failure->message);
+  return NULL;
+}
+
 char *
 hw_link_dup_token (HwLink *self, GError **error)
 {
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
-  g_autoptr (GError) failure = NULL;
-  g_autofree char *token = NULL;
+  g_autofree char *token = self->token_file != NULL
+                             ? read_token_file (self->token_file, error)
+                             : g_strdup (self->token != NULL ? self->token : "");
 
-  if (self->token_file == NULL)
-    token = g_strdup (self->token != NULL ? self->token : "");
-  else if (!g_file_get_contents (self->token_file, &token, NULL, &failure))
-    {
-      g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED, _ ("cannot read the token: %s"),
-                   failure->message);
-      return NULL;
-    }
-  if (strpbrk (g_strstrip (token), "\r\n") == NULL)
+  if (token == NULL || strpbrk (g_strstrip (token), "\r\n") == NULL)
     return g_steal_pointer (&token);
   g_set_error_literal (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
-                       _ ("the token has more than one line"));
+                       _ ("the token contains a line break; expected a single line"));
   return NULL;
 }
 

@@ -36,6 +36,7 @@ lib_sources = lib_public_sources + files(
   '../base/line-buffer.c',
   '../base/names.c',
   '../base/position.c',
+  '../base/text.c',
 )
 lib_header = files('include/headway.h')
 lib_inc = [root_inc, src_inc, include_directories('include')]

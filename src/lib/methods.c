@@ -99,7 +99,7 @@ check_events (HeadwayEvent **events, gsize n_events, GError **error)
       if (i > 0 && events[i]->key != NULL)
         return hw_failure_refuse (
           error, HEADWAY_ERROR_INVALID_OPTION,
-          _ ("only the first event may have a key, which names the whole call"));
+          _ ("only the first event of a batch may have a key; it applies to the whole batch"));
       if (hw_draft_check (events[i], error))
         continue;
       if (n_events > 1)
@@ -155,7 +155,7 @@ hw_method_publish_events (HwLink *link, const char *bus, HeadwayEvent **events, 
                                 : write_parameters (call, events, n_events);
   if (size > MESSAGE_BYTES_MAX)
     hw_failure_refuse (&call->error, HEADWAY_ERROR_TOO_LARGE,
-                       _ ("the call is longer than %d bytes"), MESSAGE_BYTES_MAX);
+                       _ ("the request exceeds the limit of %d bytes"), MESSAGE_BYTES_MAX);
   return call;
 }
 

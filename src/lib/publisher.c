@@ -20,18 +20,19 @@
 /**
  * HeadwayPublisher:
  *
- * Publishes many events to one bus, fast and in order. Events go out ahead of their answers.
+ * Publishes many events to one bus, quickly and in order. Events are sent without waiting for the
+ * confirmation of earlier ones.
  *
- * A running main loop sends all that is left. A program without one calls
- * [method@Headway.Publisher.flush] after a burst, or the last events wait for its next call. Every
- * program flushes before it drops the publisher.
+ * A running main loop sends any events that are still buffered. A program without one must call
+ * [method@Headway.Publisher.flush] after a burst. Every program must flush before it drops the
+ * publisher.
  *
- * The publisher outlives a restart of headwayd within [property@Headway.Client:retry-ms]. After a
- * crash, events without an answer are sent again; give them a [property@Headway.Event:key] if a
- * durable bus must not have them twice.
+ * The publisher survives a restart of headwayd that takes less than
+ * [property@Headway.Client:retry-ms]. After a crash, unconfirmed events are sent again; give them a
+ * [property@Headway.Event:key] if a durable bus must not store them twice.
  *
- * A publisher belongs to one thread. Signals come from the main loop, or from the blocking call
- * that learns the news.
+ * A publisher must be used from one thread only. Its signals are emitted from the main loop, or
+ * during a blocking call.
  */
 struct _HeadwayPublisher
 {
@@ -106,38 +107,39 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayPublisher:bus:
      *
-     * The name of the bus. The first event makes it if it is missing.
+     * The name of the bus. It is created with the first event if it does not exist.
      */
     { "bus", G_TYPE_STRING, offsetof (HeadwayPublisher, bus), HW_CONSTRUCT },
     /**
      * HeadwayPublisher:stop-on-error:
      *
-     * Whether the first refusal ends the publisher. The events behind it are refused too, but for
-     * those that a handler was judging already.
+     * Whether the publisher stops at the first refused event. Later events are then refused too,
+     * except those that were already being checked by a handler.
      */
     { "stop-on-error", G_TYPE_BOOLEAN, offsetof (HeadwayPublisher, stop_on_error), HW_CONSTRUCT },
     /**
      * HeadwayPublisher:n-sent:
      *
-     * How many events the publisher has taken. The counters emit no `notify`.
+     * The number of events that the publisher has accepted for sending. The counters do not emit
+     * `notify`.
      */
     { "n-sent", G_TYPE_UINT64, offsetof (HeadwayPublisher, n_sent), HW_READ_ONLY },
     /**
      * HeadwayPublisher:n-published:
      *
-     * How many events headwayd has published.
+     * The number of events that headwayd has confirmed.
      */
     { "n-published", G_TYPE_UINT64, offsetof (HeadwayPublisher, n_published), HW_READ_ONLY },
     /**
      * HeadwayPublisher:first-id:
      *
-     * The id of the first published event; 0 if there is none.
+     * The id of the first published event, or 0 if there is none.
      */
     { "first-id", G_TYPE_UINT64, offsetof (HeadwayPublisher, first_id), HW_READ_ONLY },
     /**
      * HeadwayPublisher:last-id:
      *
-     * The id of the last published event; 0 if there is none.
+     * The id of the last published event, or 0 if there is none.
      */
     { "last-id", G_TYPE_UINT64, offsetof (HeadwayPublisher, last_id), HW_READ_ONLY },
   };
@@ -563,14 +565,14 @@ send_draft (HeadwayPublisher *self,
  * @self: a publisher
  * @topic: a topic, such as `weather.wind`
  * @data: JSON text
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Takes one event. The call waits while 8192 events or 1 MiB have no answer. Data that is no JSON
- * fails at once, and gets no number. [signal@Headway.Publisher::refused] and
- * [method@Headway.Publisher.flush] tell what headwayd refuses.
+ * Queues one event for sending. The call blocks while 8192 events or 1 MiB are unconfirmed. Data
+ * that is not valid JSON is rejected immediately and gets no sequence number. Events that headwayd
+ * refuses are reported by [signal@Headway.Publisher::refused] and [method@Headway.Publisher.flush].
  *
- * Returns: whether the event was taken
+ * Returns: `TRUE` if the event was queued for sending
  */
 gboolean
 headway_publisher_send (HeadwayPublisher *self,
@@ -590,12 +592,12 @@ headway_publisher_send (HeadwayPublisher *self,
  * headway_publisher_send_event:
  * @self: a publisher
  * @event: the event to publish
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Does [method@Headway.Publisher.send] with all properties of an event.
+ * Like [method@Headway.Publisher.send], but takes an event with all its properties.
  *
- * Returns: whether the event was taken
+ * Returns: `TRUE` if the event was queued for sending
  */
 gboolean
 headway_publisher_send_event (HeadwayPublisher *self,
@@ -611,12 +613,13 @@ headway_publisher_send_event (HeadwayPublisher *self,
 /**
  * headway_publisher_flush:
  * @self: a publisher
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Waits until all events are answered.
+ * Waits until headwayd has confirmed or refused every event.
  *
- * Returns: `FALSE` with the first refusal since the last flush
+ * Returns: `FALSE` if an event was refused since the previous flush; @error is then the first
+ *   refusal
  */
 gboolean
 headway_publisher_flush (HeadwayPublisher *self, GCancellable *cancellable, GError **error)
@@ -686,11 +689,11 @@ add_waiter (HeadwayPublisher *self,
  * @self: a publisher
  * @topic: a topic, such as `weather.wind`
  * @data: JSON text
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Publisher.send] without blocking.
+ * Asynchronous version of [method@Headway.Publisher.send].
  */
 void
 headway_publisher_send_async (HeadwayPublisher *self,
@@ -710,12 +713,12 @@ headway_publisher_send_async (HeadwayPublisher *self,
 /**
  * headway_publisher_send_finish:
  * @self: a publisher
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Publisher.send_async].
  *
- * Returns: whether the event was taken
+ * Returns: `TRUE` if the event was queued for sending
  */
 gboolean
 headway_publisher_send_finish (HeadwayPublisher *self, GAsyncResult *result, GError **error)
@@ -729,11 +732,11 @@ headway_publisher_send_finish (HeadwayPublisher *self, GAsyncResult *result, GEr
  * headway_publisher_send_event_async:
  * @self: a publisher
  * @event: the event to publish
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Publisher.send_event] without blocking.
+ * Asynchronous version of [method@Headway.Publisher.send_event].
  */
 void
 headway_publisher_send_event_async (HeadwayPublisher *self,
@@ -750,12 +753,12 @@ headway_publisher_send_event_async (HeadwayPublisher *self,
 /**
  * headway_publisher_send_event_finish:
  * @self: a publisher
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Publisher.send_event_async].
  *
- * Returns: whether the event was taken
+ * Returns: `TRUE` if the event was queued for sending
  */
 gboolean
 headway_publisher_send_event_finish (HeadwayPublisher *self, GAsyncResult *result, GError **error)
@@ -766,11 +769,11 @@ headway_publisher_send_event_finish (HeadwayPublisher *self, GAsyncResult *resul
 /**
  * headway_publisher_flush_async:
  * @self: a publisher
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Publisher.flush] without blocking.
+ * Asynchronous version of [method@Headway.Publisher.flush].
  */
 void
 headway_publisher_flush_async (HeadwayPublisher *self,
@@ -786,12 +789,13 @@ headway_publisher_flush_async (HeadwayPublisher *self,
 /**
  * headway_publisher_flush_finish:
  * @self: a publisher
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
  * Finishes [method@Headway.Publisher.flush_async].
  *
- * Returns: `FALSE` with the first refusal since the last flush
+ * Returns: `FALSE` if an event was refused since the previous flush; @error is then the first
+ *   refusal
  */
 gboolean
 headway_publisher_flush_finish (HeadwayPublisher *self, GAsyncResult *result, GError **error)
@@ -848,10 +852,11 @@ headway_publisher_class_init (HeadwayPublisherClass *klass)
   /**
    * HeadwayPublisher::refused:
    * @self: the publisher
-   * @number: the number of the event, from 1
+   * @number: the sequence number of the event in this publisher, starting at 1
    * @error: the reason
    *
-   * Tells that an event is not published; with `HEADWAY_ERROR_IN_DOUBT` nobody knows.
+   * Emitted when an event was not published. If the error is `HEADWAY_ERROR_IN_DOUBT`, the outcome
+   * is unknown.
    */
   signals[SIGNAL_REFUSED] =
     g_signal_new ("refused", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
@@ -859,10 +864,10 @@ headway_publisher_class_init (HeadwayPublisherClass *klass)
   /**
    * HeadwayPublisher::waiting:
    * @self: the publisher
-   * @number: the first event without an answer
-   * @reason: why it waits
+   * @number: the number of the first unconfirmed event
+   * @reason: the reason for waiting
    *
-   * Tells that headwayd has left the message bus, and events wait for the next one.
+   * Emitted when events have to wait because headwayd has left the message bus.
    */
   signals[SIGNAL_WAITING] =
     g_signal_new ("waiting", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
@@ -870,10 +875,10 @@ headway_publisher_class_init (HeadwayPublisherClass *klass)
   /**
    * HeadwayPublisher::resumed:
    * @self: the publisher
-   * @number: the event with which the publisher goes on
-   * @n_in_doubt: at most so many events from there on are published twice
+   * @number: the number of the event at which sending resumes
+   * @n_in_doubt: the maximum number of events, starting at @number, that may be published twice
    *
-   * Tells that the wait of [signal@Headway.Publisher::waiting] is over.
+   * Emitted when sending resumes after [signal@Headway.Publisher::waiting].
    */
   signals[SIGNAL_RESUMED] =
     g_signal_new ("resumed", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
@@ -891,7 +896,7 @@ headway_publisher_init (HeadwayPublisher *self)
  * @client: a client
  * @bus: the name of a bus
  *
- * Makes a publisher, which connects with its first event.
+ * Creates a publisher. It connects when the first event is sent.
  *
  * Returns: (transfer full): the publisher
  */

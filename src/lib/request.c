@@ -6,16 +6,16 @@
 #include "lib/cursor.h"
 #include "lib/properties.h"
 
-#define NO_ANSWER "the handler gave no answer"
+#define NO_ANSWER "the handler did not answer"
 
 /**
  * HeadwayRequest:
  *
- * The question of headwayd to a [class@Headway.Handler] about one event.
+ * A request from headwayd to a [class@Headway.Handler] about one event.
  *
- * The first answer counts. A request that is neither answered nor deferred when the signal returns
- * is an error, as after an exception in Python. [property@Headway.Handler:deny-on-error] says what
- * an error means.
+ * Only the first answer has an effect. A request that is neither answered nor deferred when the
+ * signal handler returns, for example because of a Python exception, is treated as an error.
+ * [property@Headway.Handler:deny-on-error] determines what happens to the event then.
  */
 struct _HeadwayRequest
 {
@@ -38,14 +38,15 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayRequest:event:
      *
-     * The event. In the phase `PRE` it has no id yet. [property@Headway.Event:lost] says how many
-     * events this handler has missed.
+     * The event. In the `PRE` phase it does not have an id yet. [property@Headway.Event:lost] is
+     * the number of events that this handler has missed.
      */
     { "event", HEADWAY_TYPE_EVENT, offsetof (HeadwayRequest, event), HW_READ_ONLY },
     /**
      * HeadwayRequest:gap:
      *
-     * The JSON data of a `gap` with ids and reason, if this handler has missed events.
+     * If this handler has missed events, the JSON data of a `gap` notice with their ids and the
+     * reason.
      */
     { "gap", G_TYPE_STRING, offsetof (HeadwayRequest, gap), HW_READ_ONLY },
   };
@@ -93,7 +94,7 @@ answer (HeadwayRequest *self, const char *verdict, const char *text)
   g_return_if_fail (HEADWAY_IS_REQUEST (self));
 
   if (!g_utf8_validate (text, -1, NULL))
-    headway_request_fail (self, "the answer is no valid UTF-8");
+    headway_request_fail (self, "the answer is not valid UTF-8");
   else if (self->invocation != NULL)
     g_dbus_method_invocation_return_value (g_steal_pointer (&self->invocation),
                                            g_variant_new ("(ssa{sv})", verdict, text, NULL));
@@ -104,7 +105,7 @@ answer (HeadwayRequest *self, const char *verdict, const char *text)
  * @self: a request
  * @data: (nullable): JSON text that replaces the data of the event
  *
- * Lets the event go on.
+ * Accepts the event and passes it on to the next handler.
  */
 void
 headway_request_accept (HeadwayRequest *self, const char *data)
@@ -116,7 +117,7 @@ headway_request_accept (HeadwayRequest *self, const char *data)
  * headway_request_conclude:
  * @self: a request
  *
- * Lets the event go on, and no later handler is asked.
+ * Accepts the event and skips the remaining handlers.
  */
 void
 headway_request_conclude (HeadwayRequest *self)
@@ -127,9 +128,9 @@ headway_request_conclude (HeadwayRequest *self)
 /**
  * headway_request_deny:
  * @self: a request
- * @reason: words for the publisher
+ * @reason: an explanation for the publisher
  *
- * Denies the event. In the phase `PRE` nobody sees it, and the publisher gets
+ * Denies the event. In the `PRE` phase, no subscriber sees it and the publisher gets
  * `HEADWAY_ERROR_DENIED`.
  */
 void
@@ -143,9 +144,10 @@ headway_request_deny (HeadwayRequest *self, const char *reason)
 /**
  * headway_request_fail:
  * @self: a request
- * @message: words for the journal of headwayd
+ * @message: a message for headwayd's journal
  *
- * Answers with an error, which means what [property@Headway.Handler:deny-on-error] says.
+ * Answers with an error. [property@Headway.Handler:deny-on-error] determines what happens to the
+ * event.
  */
 void
 headway_request_fail (HeadwayRequest *self, const char *message)
@@ -165,8 +167,9 @@ headway_request_fail (HeadwayRequest *self, const char *message)
  * headway_request_defer:
  * @self: a request
  *
- * Promises an answer from a later callback, within [property@Headway.Handler:timeout-ms]. Keep a
- * reference until then: a request that goes without an answer is an error.
+ * Postpones the answer to a later callback, which must come within
+ * [property@Headway.Handler:timeout-ms]. Keep a reference until then, because a request that is
+ * freed without an answer is treated as an error.
  */
 void
 headway_request_defer (HeadwayRequest *self)

@@ -170,7 +170,8 @@ hw_sse_parser_feed (HwSseParser *self, const char *bytes, gsize length, GError *
           HW_SSE_FRAME_MAX)
         {
           g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED,
-                       _ ("a frame of the stream is longer than %d bytes"), HW_SSE_FRAME_MAX);
+                       _ ("an event in the stream exceeds the limit of %d bytes"),
+                       HW_SSE_FRAME_MAX);
           return FALSE;
         }
       if (line_end == NULL)

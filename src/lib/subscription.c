@@ -32,15 +32,16 @@ typedef enum
 /**
  * HeadwaySubscription:
  *
- * Reads the events of a bus, each once and in order, through restarts of headwayd and broken
- * connections. The subscription says where events are missing, and how many.
+ * Delivers the events of a bus exactly once and in order, even across restarts of headwayd and lost
+ * connections. If events are missing, the subscription reports where and how many.
  *
- * There are three ways to read, and the first call chooses one:
- * [method@Headway.Subscription.start] emits signals, [method@Headway.Subscription.next_async]
- * gives one event a call, and [method@Headway.Subscription.next] blocks. Python has `for event in
- * subscription`, and GJS `for await (const event of subscription)`.
+ * There are three ways to read, and the first call selects one of them:
+ * [method@Headway.Subscription.start] emits a signal for each event,
+ * [method@Headway.Subscription.next_async] returns one event per call, and
+ * [method@Headway.Subscription.next] blocks until there is one. Python also has `for event in
+ * subscription` and `async for`, and GJS has `for await (const event of subscription)`.
  *
- * A subscription belongs to one thread.
+ * A subscription must be used from one thread only.
  */
 struct _HeadwaySubscription
 {
@@ -105,59 +106,61 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwaySubscription:bus:
      *
-     * The name of the bus, which need not exist yet.
+     * The name of the bus, which does not have to exist yet.
      */
     { "bus", G_TYPE_STRING, offsetof (HeadwaySubscription, options.bus), HW_CONSTRUCT },
     /**
      * HeadwaySubscription:patterns:
      *
-     * Patterns of topics, such as `weather.*`; `NULL` for all events.
+     * Topic patterns, such as `weather.*`, or `NULL` for all events.
      */
     { "patterns", G_TYPE_STRV, offsetof (HeadwaySubscription, options.patterns), HW_CONSTRUCT },
     /**
      * HeadwaySubscription:types:
      *
-     * The types of events to read; `NULL` for all.
+     * The event types to deliver, or `NULL` for all types.
      */
     { "types", G_TYPE_STRV, offsetof (HeadwaySubscription, options.types), HW_CONSTRUCT },
     /**
      * HeadwaySubscription:position:
      *
-     * Where to start, and how far the application has read: `ID@EPOCH` or `ID`. `NULL` starts with
-     * new events, and `0` with all that the bus keeps. The position moves when an event is handed
-     * over. Save it when the event is handled, and give it back next time.
+     * Where to start reading, and afterwards how far the application has read, as `ID@EPOCH` or
+     * `ID`. `NULL` starts with new events, and `0` with the oldest stored event. The position
+     * advances whenever an event is delivered. To resume later, save it after handling each event
+     * and pass it to the next subscription.
      */
     { "position", G_TYPE_STRING, offsetof (HeadwaySubscription, position), HW_CONSTRUCT },
     /**
      * HeadwaySubscription:state:
      *
-     * The present state of the subscription.
+     * The current state of the subscription.
      */
     { "state", HEADWAY_TYPE_STATE, offsetof (HeadwaySubscription, state), HW_READ_ONLY },
     /**
      * HeadwaySubscription:awaited:
      *
-     * Whether the subscription waits for a bus that nobody has made yet.
+     * Whether the subscription is waiting for a bus that has not been created yet.
      */
     { "awaited", G_TYPE_BOOLEAN, offsetof (HeadwaySubscription, awaited), HW_READ_ONLY },
     /**
      * HeadwaySubscription:fair:
      *
-     * Whether publishers take turns, so that the flood of one delays no other, however slow the
-     * reader is. The order then holds for each publisher.
+     * Whether to deliver events round-robin by publisher, so that a flood from one publisher does
+     * not delay the others, however slow the subscriber is. The events of each publisher stay in
+     * order.
      */
     { "fair", G_TYPE_BOOLEAN, offsetof (HeadwaySubscription, options.fair), HW_CONSTRUCT },
     /**
      * HeadwaySubscription:values:
      *
-     * Whether to begin with the last value of each topic.
+     * Whether to start with the retained value of each topic.
      */
     { "values", G_TYPE_BOOLEAN, offsetof (HeadwaySubscription, options.values), HW_CONSTRUCT },
     /**
      * HeadwaySubscription:notices:
      *
-     * Whether the events of headwayd itself (`gap`, `replay_complete`, `closed`) come too, in
-     * their place and with the id 0.
+     * Whether to also deliver the notices that headwayd inserts into the stream (`gap`,
+     * `replay_complete` and `closed`). They are events with the id 0.
      */
     { "notices", G_TYPE_BOOLEAN, offsetof (HeadwaySubscription, notices), HW_WRITABLE },
   };
@@ -173,40 +176,42 @@ install_tuning (GObjectClass *object_class)
     /**
      * HeadwaySubscription:mode:
      *
-     * How events wait in headwayd: `stream` (or `NULL`), `routed` or `broadcast`.
+     * How headwayd queues events for this subscription: `stream` (or `NULL`), `routed` or
+     * `broadcast`.
      */
     { "mode", G_TYPE_STRING, offsetof (HeadwaySubscription, options.mode), HW_CONSTRUCT },
     /**
      * HeadwaySubscription:scope:
      *
-     * In mode `routed`, the only principal whose events are read.
+     * In `routed` mode, restricts the subscription to the events of this principal.
      */
     { "scope", G_TYPE_STRING, offsetof (HeadwaySubscription, options.scope), HW_CONSTRUCT },
     /**
      * HeadwaySubscription:eviction:
      *
-     * The events that mode `routed` loses first: `oldest` (or `NULL`) or `fair`.
+     * Which events `routed` mode drops first: `oldest` (or `NULL`) or `fair`.
      */
     { "eviction", G_TYPE_STRING, offsetof (HeadwaySubscription, options.eviction), HW_CONSTRUCT },
     /**
      * HeadwaySubscription:max-queued:
      *
-     * The events that may wait before headwayd evicts the reader, who then subscribes again; 0 for
-     * no queue.
+     * The number of events that may be queued before headwayd evicts the subscriber, or 0 for no
+     * queue. After an eviction, the library subscribes again.
      */
     { "max-queued", G_TYPE_UINT, offsetof (HeadwaySubscription, options.max_queued), HW_CONSTRUCT },
     /**
      * HeadwaySubscription:budget-bytes:
      *
-     * The bytes that may wait in mode `routed`; 0 for the setting of headwayd. D-Bus only.
+     * The number of bytes that may be queued in `routed` mode, or 0 for headwayd's setting. Only
+     * available over D-Bus.
      */
     { "budget-bytes", G_TYPE_UINT64, offsetof (HeadwaySubscription, options.budget_bytes),
       HW_CONSTRUCT },
     /**
      * HeadwaySubscription:via:
      *
-     * How events come over D-Bus: `stream`, `receive` or `signals`. `NULL` means `stream`, and
-     * `receive` where the message bus passes no descriptors.
+     * How events are transferred over D-Bus: `stream`, `receive` or `signals`. `NULL` selects
+     * `stream`, or `receive` if the message bus cannot pass file descriptors.
      */
     { "via", G_TYPE_STRING, offsetof (HeadwaySubscription, options.via), HW_CONSTRUCT },
   };
@@ -568,7 +573,7 @@ finish (HeadwaySubscription *self, GError *error)
  * headway_subscription_close:
  * @self: a subscription
  *
- * Ends the subscription. No event comes afterwards. Idempotent.
+ * Closes the subscription. No further events are delivered. Closing it twice has no effect.
  */
 void
 headway_subscription_close (HeadwaySubscription *self)
@@ -829,8 +834,10 @@ begin (HeadwaySubscription *self, Way way)
   if (hw_read_cursor_init (&self->cursor, self->position))
     open_feed (self);
   else
-    hw_failure_refuse (&self->error, HEADWAY_ERROR_INVALID_OPTION,
-                       _ ("\"%s\" is no position, such as 0, 17 or 17@1a2b3c4d"), self->position);
+    hw_failure_refuse (
+      &self->error, HEADWAY_ERROR_INVALID_OPTION,
+      _ ("\"%s\" is not a valid position; expected a form such as 0, 17 or 17@1a2b3c4d"),
+      self->position);
   hw_pump_wake (self->pump);
   set_state (self, HEADWAY_STATE_CONNECTING);
 }
@@ -853,7 +860,7 @@ check_way (HeadwaySubscription *self, Way way, GError **error)
 {
   return ((self->way == WAY_NONE || self->way == way) && !is_busy (self)) ||
          hw_failure_refuse (error, HEADWAY_ERROR_BUSY,
-                            _ ("the subscription is being read by another call"));
+                            _ ("another call is already reading this subscription"));
 }
 
 static HeadwayEvent *
@@ -868,11 +875,11 @@ report_end (HeadwaySubscription *self, GError **error)
  * headway_subscription_start:
  * @self: a subscription
  *
- * Begins to emit [signal@Headway.Subscription::event], in the thread's default main context. The
- * subscription holds itself until it, its bus or its client is closed.
+ * Starts emitting [signal@Headway.Subscription::event] in the thread-default main context. The
+ * subscription keeps a reference to itself until it, its bus or its client is closed.
  *
- * Over D-Bus, the subscription gets all that its client publishes after this call. Over HTTP, new
- * events count from the state `LIVE` on.
+ * Over D-Bus, the subscription receives everything that its client publishes after this call. Over
+ * HTTP, it receives the events that are published after its state has become `LIVE`.
  */
 void
 headway_subscription_start (HeadwaySubscription *self)
@@ -893,14 +900,13 @@ hw_subscription_start_with_priority (HeadwaySubscription *self, int priority)
 /**
  * headway_subscription_next:
  * @self: a subscription
- * @cancellable: (nullable): cancels the call
- * @error: the place for an error
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
  *
- * Waits for the next event. This way needs no main loop, and emits no signals. Python cannot react
- * to Ctrl-C meanwhile; use `for event in subscription` there.
+ * Waits for the next event. This function needs no main loop and emits no signals.
  *
- * Returns: (transfer full) (nullable): the event; `NULL` without an error once the bus or the
- *   subscription is closed
+ * Returns: (transfer full) (nullable): the event, or `NULL` without an error once the subscription
+ *   has ended
  */
 HeadwayEvent *
 headway_subscription_next (HeadwaySubscription *self, GCancellable *cancellable, GError **error)
@@ -924,12 +930,12 @@ headway_subscription_next (HeadwaySubscription *self, GCancellable *cancellable,
 /**
  * headway_subscription_next_async:
  * @self: a subscription
- * @cancellable: (nullable): cancels the call
- * @callback: (scope async) (nullable): gets the result
- * @user_data: data for @callback
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
  *
- * Does [method@Headway.Subscription.next] without blocking. Only one call may wait at a time. A
- * cancelled call loses no event.
+ * Asynchronous version of [method@Headway.Subscription.next]. Only one call may be pending at a
+ * time. Cancelling the call does not lose an event.
  */
 void
 headway_subscription_next_async (HeadwaySubscription *self,
@@ -964,13 +970,13 @@ headway_subscription_next_async (HeadwaySubscription *self,
 /**
  * headway_subscription_next_finish:
  * @self: a subscription
- * @result: the result that the callback got
- * @error: the place for an error
+ * @result: the result passed to the callback
+ * @error: return location for an error
  *
- * Finishes [method@Headway.Subscription.next_async], and moves the position.
+ * Finishes [method@Headway.Subscription.next_async] and advances the position.
  *
- * Returns: (transfer full) (nullable): the event; `NULL` without an error once the bus or the
- *   subscription is closed
+ * Returns: (transfer full) (nullable): the event, or `NULL` without an error once the subscription
+ *   has ended
  */
 HeadwayEvent *
 headway_subscription_next_finish (HeadwaySubscription *self, GAsyncResult *result, GError **error)
@@ -989,9 +995,9 @@ headway_subscription_next_finish (HeadwaySubscription *self, GAsyncResult *resul
  * headway_subscription_try_next:
  * @self: a subscription
  *
- * Takes an event that is decoded already. The function never waits and asks for no more, so a
- * loop behind [method@Headway.Subscription.next_async] or [method@Headway.Subscription.next] ends
- * soon.
+ * Returns the next event if it has already been received. This function never waits and never
+ * requests more events, so a loop that calls it after [method@Headway.Subscription.next_async] or
+ * [method@Headway.Subscription.next] ends quickly.
  *
  * Returns: (transfer full) (nullable): the event, if there is one
  */
@@ -1053,35 +1059,36 @@ headway_subscription_class_init (HeadwaySubscriptionClass *klass)
    * @self: the subscription
    * @event: the event
    *
-   * Hands over each event, after [method@Headway.Subscription.start].
+   * Emitted for each event after [method@Headway.Subscription.start] has been called.
    */
   signals[SIGNAL_EVENT] = g_signal_new ("event", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0,
                                         NULL, NULL, NULL, G_TYPE_NONE, 1, HEADWAY_TYPE_EVENT);
   /**
    * HeadwaySubscription::lost:
    * @self: the subscription
-   * @number: how many events are missing; -1 if nobody knows
+   * @number: the number of lost events, or -1 if it is unknown
    *
-   * Tells of a loss as soon as it is known. [property@Headway.Event:lost] of the next event tells
-   * it again.
+   * Emitted as soon as events are known to be lost. The loss is reported again in
+   * [property@Headway.Event:lost] of the next event.
    */
   signals[SIGNAL_LOST] = g_signal_new ("lost", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0,
                                        NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_INT64);
   /**
    * HeadwaySubscription::waiting:
    * @self: the subscription
-   * @reason: why it waits
+   * @reason: the reason for waiting
    *
-   * Tells that headwayd is away or the connection broke. The subscription tries again by itself.
+   * Emitted when headwayd is unavailable or the connection was lost. The subscription reconnects
+   * automatically.
    */
   signals[SIGNAL_WAITING] = g_signal_new ("waiting", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST,
                                           0, NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_ERROR);
   /**
    * HeadwaySubscription::closed:
    * @self: the subscription
-   * @error: (nullable): the refusal; `NULL` if the bus, the subscription or the client was closed
+   * @error: (nullable): the error, or `NULL` if the bus, the subscription or the client was closed
    *
-   * Tells that nothing more will come.
+   * Emitted when the subscription has ended.
    */
   signals[SIGNAL_CLOSED] = g_signal_new ("closed", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0,
                                          NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_ERROR);
@@ -1096,11 +1103,11 @@ headway_subscription_init (HeadwaySubscription *self)
  * headway_subscription_new:
  * @client: a client
  * @bus: the name of a bus
- * @patterns: (nullable) (array zero-terminated=1): patterns of topics, such as `weather.*`; `NULL`
+ * @patterns: (nullable) (array zero-terminated=1): topic patterns, such as `weather.*`, or `NULL`
  *   for all events
  *
- * Makes a subscription for new events, which does not read yet. `g_object_new()` takes further
- * properties, such as [property@Headway.Subscription:position].
+ * Creates a subscription to new events. It does not connect until it is first read. Use
+ * `g_object_new()` to set other properties, such as [property@Headway.Subscription:position].
  *
  * Returns: (transfer full): the subscription
  */

@@ -18,15 +18,15 @@
 /**
  * HeadwayTopicList:
  *
- * The latest event of each topic, as a list model of [class@Headway.Topic] for the screen.
+ * A list model of [class@Headway.Topic] items that holds the latest event of each topic, for
+ * display in a user interface.
  *
- * The list starts by itself, with the last values and all that the bus keeps, and reads until its
- * last reference goes. A topic stays the same item, so its row keeps widget, focus and selection.
- * New topics come at the end. A topic keeps its latest event even if headwayd loses that event in a
- * crash. After a loss the list reads the last values again, so only a topic without a retained
- * value can stay behind.
+ * The list starts reading as soon as it is created, beginning with the retained values and all
+ * stored events, and stops when its last reference is dropped. Each topic remains the same item, so
+ * its row keeps its widget, focus and selection. New topics are appended. After a loss, the list
+ * catches up with the retained values, so only a topic without a retained value can be out of date.
  *
- * The list works at `G_PRIORITY_DEFAULT_IDLE`, behind input, timers and drawing.
+ * The list runs at `G_PRIORITY_DEFAULT_IDLE`, after input, timers and drawing.
  */
 struct _HeadwayTopicList
 {
@@ -84,32 +84,33 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayTopicList:bus:
      *
-     * The name of the bus, which need not exist yet.
+     * The name of the bus, which does not have to exist yet.
      */
     { "bus", G_TYPE_STRING, offsetof (HeadwayTopicList, bus), HW_CONSTRUCT },
     /**
      * HeadwayTopicList:patterns:
      *
-     * Patterns of topics, such as `weather.*`; `NULL` for all.
+     * Topic patterns, such as `weather.*`, or `NULL` for all topics.
      */
     { "patterns", G_TYPE_STRV, offsetof (HeadwayTopicList, patterns), HW_CONSTRUCT },
     /**
      * HeadwayTopicList:max-topics:
      *
-     * Beyond so many topics, the one that was quiet for longest leaves; 10000 by default.
+     * The maximum number of topics. Beyond it, the topic that has been inactive longest is removed.
+     * The default is 10000.
      */
     { "max-topics", G_TYPE_UINT, offsetof (HeadwayTopicList, max_topics), HW_CONSTRUCT, 10000 },
     /**
      * HeadwayTopicList:ready:
      *
-     * Whether the list has read all that the bus kept at its start.
+     * Whether the list has read all the events that were stored when it started.
      */
     { "ready", G_TYPE_BOOLEAN, offsetof (HeadwayTopicList, ready), HW_READ_ONLY },
     /**
      * HeadwayTopicList:subscription:
      *
-     * The subscription that the list reads. Its state and its signals tell whether headwayd is
-     * away, and whether events were lost.
+     * The subscription that feeds the list. Its state and signals show whether headwayd is
+     * available and whether events were lost.
      *
      * Since: 0.1
      */
@@ -235,7 +236,7 @@ list_model_init (GListModelInterface *interface)
  * @self: a topic list
  * @name: a topic
  *
- * Finds the item of a topic.
+ * Looks up the item for a topic.
  *
  * Returns: (transfer none) (nullable): the item, if the list has one
  */
@@ -483,9 +484,9 @@ headway_topic_list_class_init (HeadwayTopicListClass *klass)
   /**
    * HeadwayTopicList::closed:
    * @self: the topic list
-   * @error: (nullable): the refusal; `NULL` if the bus or the client was closed
+   * @error: (nullable): the error, or `NULL` if the bus or the client was closed
    *
-   * Tells that the list will not change any more.
+   * Emitted when the list has stopped updating for good.
    */
   signals[SIGNAL_CLOSED] = g_signal_new ("closed", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0,
                                          NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_ERROR);
@@ -502,10 +503,10 @@ headway_topic_list_init (HeadwayTopicList *self)
  * headway_topic_list_new:
  * @client: a client
  * @bus: the name of a bus
- * @patterns: (nullable) (array zero-terminated=1): patterns of topics, such as `weather.*`; `NULL`
+ * @patterns: (nullable) (array zero-terminated=1): topic patterns, such as `weather.*`, or `NULL`
  *   for all events
  *
- * Makes a list, which begins to read in the thread's default main context.
+ * Creates a list, which starts reading in the thread-default main context.
  *
  * Returns: (transfer full): the list
  */

@@ -27,10 +27,10 @@ install_properties (GObjectClass *object_class)
     /**
      * HeadwayTopic:event:
      *
-     * The latest event, notified at most once in a turn of the main loop.
+     * The latest event. A change is notified at most once per main loop iteration.
      *
-     * When many watched topics change together, the list spreads their notifications over time, so
-     * that a window stays smooth. 200 topics take 0.4 s, and 10 000 take 2.5 s.
+     * When many watched topics change at once, the list spreads their notifications over time to
+     * keep the user interface responsive: 200 topics take 0.4 s, and 10 000 take 2.5 s.
      */
     { "event", HEADWAY_TYPE_EVENT, offsetof (HeadwayTopic, event), HW_READ_ONLY },
   };

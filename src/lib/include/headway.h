@@ -9,31 +9,34 @@ G_BEGIN_DECLS
 
 /**
  * HeadwayError:
- * @HEADWAY_ERROR_FAILED: anything else, such as a message bus that is gone
- * @HEADWAY_ERROR_IN_DOUBT: the connection broke, and nobody knows whether the event is published
- * @HEADWAY_ERROR_INVALID_NAME: the name of the bus is wrong
- * @HEADWAY_ERROR_INVALID_TOPIC: the topic is wrong
- * @HEADWAY_ERROR_INVALID_PATTERN: a pattern is wrong
- * @HEADWAY_ERROR_INVALID_TYPE: the type is wrong or reserved
- * @HEADWAY_ERROR_INVALID_DATA: the data is no JSON
- * @HEADWAY_ERROR_INVALID_OPTION: an option or a property is wrong
- * @HEADWAY_ERROR_INVALID_PRINCIPAL: the principal is wrong
- * @HEADWAY_ERROR_TOO_LARGE: the event or the call is too large
- * @HEADWAY_ERROR_RATE_LIMITED: the rate is used up for now
- * @HEADWAY_ERROR_QUOTA_EXCEEDED: the caller has reached a limit
- * @HEADWAY_ERROR_SUBSCRIBER_LIMIT: the bus takes no further reader
- * @HEADWAY_ERROR_BUS_EXISTS: there is such a bus already
- * @HEADWAY_ERROR_NO_SUCH_BUS: there is no such bus
+ * @HEADWAY_ERROR_FAILED: any other failure, such as a lost connection to the message bus
+ * @HEADWAY_ERROR_IN_DOUBT: the connection was lost, and the event may or may not be published
+ * @HEADWAY_ERROR_INVALID_NAME: the name of the bus or group is not valid
+ * @HEADWAY_ERROR_INVALID_TOPIC: the topic is not valid
+ * @HEADWAY_ERROR_INVALID_PATTERN: a topic pattern is not valid
+ * @HEADWAY_ERROR_INVALID_TYPE: the event type is not valid, or is reserved
+ * @HEADWAY_ERROR_INVALID_DATA: the data is not valid JSON
+ * @HEADWAY_ERROR_INVALID_OPTION: an option or property has an invalid value
+ * @HEADWAY_ERROR_INVALID_PRINCIPAL: the principal is not valid
+ * @HEADWAY_ERROR_TOO_LARGE: the event or request exceeds a size limit
+ * @HEADWAY_ERROR_RATE_LIMITED: the caller has exceeded its rate limit and should retry later
+ * @HEADWAY_ERROR_QUOTA_EXCEEDED: the caller has reached a quota, or the bus is full
+ * @HEADWAY_ERROR_SUBSCRIBER_LIMIT: the bus has reached its maximum number of subscribers
+ * @HEADWAY_ERROR_BUS_EXISTS: a bus with this name already exists
+ * @HEADWAY_ERROR_NO_SUCH_BUS: the bus does not exist
  * @HEADWAY_ERROR_CLOSED: the bus or the client is closed
  * @HEADWAY_ERROR_NOT_OWNER: the object belongs to another connection
- * @HEADWAY_ERROR_NOT_AUTHORIZED: the caller may not do this, or the token is wrong
- * @HEADWAY_ERROR_NOT_SUPPORTED: this headwayd, transport or process cannot do it
- * @HEADWAY_ERROR_UNAVAILABLE: headwayd is away, or cannot answer now
- * @HEADWAY_ERROR_DENIED: a handler has denied the event
- * @HEADWAY_ERROR_BUSY: another call is at work
- * @HEADWAY_ERROR_KEY_REUSED: the key was used for other contents
+ * @HEADWAY_ERROR_NOT_AUTHORIZED: the caller lacks permission, or the token is not valid
+ * @HEADWAY_ERROR_NOT_SUPPORTED: this headwayd, transport or process does not support the operation
+ * @HEADWAY_ERROR_UNAVAILABLE: headwayd is not running, or is temporarily unable to respond
+ * @HEADWAY_ERROR_DENIED: a handler denied the event
+ * @HEADWAY_ERROR_BUSY: another call is already in progress
+ * @HEADWAY_ERROR_KEY_REUSED: the idempotency key was already used with different content
+ * @HEADWAY_ERROR_NO_SUCH_GROUP: the consumer group does not exist. Since: 0.2
+ * @HEADWAY_ERROR_GROUP_EXISTS: the consumer group exists with different options. Since: 0.2
  *
- * The codes of `HEADWAY_ERROR`, the same over D-Bus and HTTP. The list may grow.
+ * Error codes in the `HEADWAY_ERROR` domain. They are the same over D-Bus and HTTP. Later versions
+ * may add codes.
  */
 typedef enum
 {
@@ -60,6 +63,8 @@ typedef enum
   HEADWAY_ERROR_DENIED,
   HEADWAY_ERROR_BUSY,
   HEADWAY_ERROR_KEY_REUSED,
+  HEADWAY_ERROR_NO_SUCH_GROUP,
+  HEADWAY_ERROR_GROUP_EXISTS,
 } HeadwayError;
 
 #define HEADWAY_TYPE_ERROR (headway_error_get_type ())
@@ -67,13 +72,13 @@ GType headway_error_get_type (void);
 
 /**
  * HeadwayState:
- * @HEADWAY_STATE_IDLE: nobody reads yet
- * @HEADWAY_STATE_CONNECTING: the subscription waits for headwayd
- * @HEADWAY_STATE_REPLAYING: older events come
- * @HEADWAY_STATE_LIVE: new events come
- * @HEADWAY_STATE_CLOSED: nothing more will come
+ * @HEADWAY_STATE_IDLE: reading has not started
+ * @HEADWAY_STATE_CONNECTING: waiting for a connection to headwayd
+ * @HEADWAY_STATE_REPLAYING: delivering stored events
+ * @HEADWAY_STATE_LIVE: delivering new events as they are published
+ * @HEADWAY_STATE_CLOSED: closed; nothing more will be delivered
  *
- * The states of a subscription.
+ * The state of a subscription or worker.
  */
 typedef enum
 {
@@ -89,10 +94,10 @@ GType headway_state_get_type (void);
 
 /**
  * HeadwayPhase:
- * @HEADWAY_PHASE_POST: after readers got the event
- * @HEADWAY_PHASE_PRE: before the event has an id; the handler may change or deny it
+ * @HEADWAY_PHASE_POST: after the event has been delivered to subscribers
+ * @HEADWAY_PHASE_PRE: before the event is published; the handler can change or deny it
  *
- * The moments at which headwayd asks a handler.
+ * The point at which headwayd calls a handler.
  */
 typedef enum
 {
