@@ -42,9 +42,11 @@ hw_origin_check (const char *text, GError **error)
     return TRUE;
   if (origin != NULL)
     g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                 "\"%s\" never matches, browsers write \"%s\"", text, origin);
+                 "\"%s\" never matches, because browsers send this origin as \"%s\"", text, origin);
   else
     g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                 "\"%s\" is no origin, such as \"https://localhost:8443\"", text);
+                 "\"%s\" is not a valid origin; expected a scheme and host, such as "
+                 "\"https://localhost:8443\"",
+                 text);
   return FALSE;
 }

@@ -8,9 +8,12 @@
 #include "base/names.h"
 #include "engine/event/topic.h"
 
+#include <grp.h>
+#include <pwd.h>
 #include <string.h>
 
-#define EVERYONE "everyone"
+#define EVERYONE     "everyone"
+#define CALLER_FORMS "everyone, user:NAME, uid:NUMBER, group:NAME, unit:NAME, app:ID or token:NAME"
 
 typedef struct
 {
@@ -80,19 +83,16 @@ parse_who (Rule *rule, const char *word, GError **error)
 
   if (g_str_has_prefix (word, "prog:"))
     return refuse (error, word,
-                   "is a label that any program can give itself, so no rule can have it");
+                   "cannot be used in a rule, because any program can choose its own prog: name; "
+                   "use unit:, user: or group: instead");
   if (colon == NULL ? !g_str_equal (word, EVERYONE) : *name == '\0')
-    return refuse (error, word,
-                   "is nobody, it takes everyone or a name with app:, unit:, uid:, user:, group: "
-                   "or token: in front");
+    return refuse (error, word, "is not a valid caller; expected " CALLER_FORMS);
   if (g_str_has_prefix (word, "uid:") && name[strspn (name, "0123456789")] != '\0')
-    return refuse (error, word, "has no number, for a name it takes user:");
+    return refuse (error, word, "is not a numeric user id; for a user name, write user:NAME");
   for (guint i = 0; colon != NULL; i++)
     {
       if (i == G_N_ELEMENTS (kinds))
-        return refuse (error, word,
-                       "has an unknown beginning, it takes app:, unit:, uid:, user:, group: or "
-                       "token:");
+        return refuse (error, word, "has an unknown prefix; expected " CALLER_FORMS);
       if (g_str_has_prefix (word, kinds[i]))
         break;
     }
@@ -109,9 +109,14 @@ parse_verbs (HwGrant *grant, const char *word, GError **error)
     {
       guint verb = hw_name_find (hw_verb_names, verbs[i]);
 
+      if (*verbs[i] == '\0')
+        return refuse (
+          error, word,
+          "has a stray comma; separate verbs with commas and no spaces, as in publish,subscribe");
       if (hw_verb_names[verb] == NULL)
-        return refuse (error, verbs[i],
-                       "is no verb, it takes publish, subscribe and manage, with commas between");
+        return refuse (
+          error, verbs[i],
+          "is not a valid verb; expected publish, subscribe, work or manage, separated by commas");
       grant->verbs |= 1u << verb;
     }
   return TRUE;
@@ -130,8 +135,15 @@ static gboolean
 check_topic (const char *word, GError **error)
 {
   if (*word == '#')
-    return refuse (error, word, "begins a comment, which needs a line of its own");
-  return hw_pattern_check (word, strlen (word), error);
+    return refuse (error, word,
+                   "starts a comment; comments in rules must be on a line of their own");
+  if (hw_pattern_check (word, strlen (word), strpbrk (word, ",'\"") == NULL ? error : NULL))
+    return TRUE;
+  if (strpbrk (word, ",'\"") != NULL)
+    refuse (error, word,
+            "is not a valid pattern; write topics without quotes and separate them with spaces, as "
+            "in sensor.* alarm");
+  return FALSE;
 }
 
 /* @words: at least two. */
@@ -145,8 +157,9 @@ parse_grant (HwGrant *grant, char **words, GError **error)
     if (!check_topic (grant->topics[i], error))
       return FALSE;
   if (grant->topics[0] != NULL && (grant->verbs & 1u << HW_VERB_MANAGE) != 0)
-    return refuse (error, hw_verb_names[HW_VERB_MANAGE],
-                   "is about a whole bus and takes no topics, so it needs a rule of its own");
+    return refuse (
+      error, hw_verb_names[HW_VERB_MANAGE],
+      "applies to a whole bus and cannot be limited to topics; put it in a rule of its own");
   return TRUE;
 }
 
@@ -165,8 +178,7 @@ split_words (const char *text, guint least, const char *form, GError **error)
   if (g_strv_length (words) >= least)
     return g_steal_pointer (&words);
   g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-               "a rule has at least %u words, %s, and this one has %u", least, form,
-               g_strv_length (words));
+               "expected at least %u words (%s), but found %u", least, form, g_strv_length (words));
   return NULL;
 }
 
@@ -194,6 +206,89 @@ hw_rules_add (HwRules *self, const char *place, const char *text, GError **error
   rule.text = g_strstrip (g_strdup (text));
   g_array_append_val (self->list, rule);
   return TRUE;
+}
+
+/* --- Warnings ------------------------------------------------------------------------------- */
+
+/* A lookup that fails says nothing about the name, so only a clear "not found" counts. */
+static gboolean
+is_unknown_account (const char *name, gboolean is_group)
+{
+  struct passwd user, *found_user = NULL;
+  struct group group, *found_group = NULL;
+  char buffer[16384];
+
+  if (is_group)
+    return getgrnam_r (name, &group, buffer, sizeof buffer, &found_group) == 0 &&
+           found_group == NULL;
+  return getpwnam_r (name, &user, buffer, sizeof buffer, &found_user) == 0 && found_user == NULL;
+}
+
+/* Returns: (transfer full) (nullable): why @who matches no caller. */
+static char *
+check_who (const char *who)
+{
+  const char *name = strchr (who, ':') != NULL ? strchr (who, ':') + 1 : "";
+
+  if (g_str_has_prefix (who, "user:") && is_unknown_account (name, FALSE))
+    return g_strdup_printf ("user \"%s\" does not exist on this machine; expected user:NAME with a "
+                            "login name, or uid:NUMBER",
+                            name);
+  if (g_str_has_prefix (who, "group:") && is_unknown_account (name, TRUE))
+    return g_strdup_printf ("group \"%s\" does not exist on this machine; expected group:NAME with "
+                            "a name that \"getent group\" lists",
+                            name);
+  if (g_str_has_prefix (who, "uid:") && name[0] == '0' && name[1] != '\0')
+    return g_strdup_printf ("\"%s\" never matches; write the number without leading zeros", who);
+  if (g_str_has_prefix (who, "unit:") && !g_str_has_suffix (name, ".service") &&
+      !g_str_has_suffix (name, ".scope"))
+    return g_strdup_printf ("\"%s\" never matches; expected the full name of a service or scope, "
+                            "such as unit:%.*s.service",
+                            who, (int) strcspn (name, "."), name);
+  return NULL;
+}
+
+/* Returns: (transfer full) (nullable): why the topics of @grant are not what they look like. */
+static char *
+check_topics (const HwGrant *grant)
+{
+  g_autofree char *written = g_strjoinv (" ", grant->topics);
+  g_autofree char *bare = g_strdelimit (g_strdup (written), ",'\"", ' ');
+  g_auto (GStrv) words = split_words (bare, 0, "", NULL);
+  g_autofree char *meant = g_strjoinv (" ", words);
+
+  if (grant->topics[0] != NULL && hw_verb_names[hw_name_find (hw_verb_names, grant->bus)] != NULL)
+    return g_strdup_printf ("\"%s\" is read as the name of the bus; separate verbs with commas and "
+                            "no spaces, as in publish,subscribe",
+                            grant->bus);
+  if (g_str_equal (written, meant))
+    return NULL;
+  return g_strdup_printf ("%s are read as part of the topic in %s; write topics without quotes and "
+                          "separate them with spaces: %s",
+                          strchr (written, ',') != NULL ? "commas" : "quotes", written, meant);
+}
+
+char **
+hw_rules_list_warnings (const HwRules *self)
+{
+  g_autoptr (GStrvBuilder) warnings = g_strv_builder_new ();
+
+  for (guint i = 0; i < self->list->len; i++)
+    {
+      const Rule *rule = &g_array_index (self->list, Rule, i);
+      char *problems[] = { check_who (rule->who), check_topics (&rule->grant) };
+
+      for (guint j = 0; j < G_N_ELEMENTS (problems); j++)
+        {
+          g_autofree char *problem = problems[j];
+          g_autofree char *line =
+            problem != NULL ? g_strconcat (rule->place, ": ", problem, NULL) : NULL;
+
+          if (line != NULL)
+            g_strv_builder_add (warnings, line);
+        }
+    }
+  return g_strv_builder_end (warnings);
 }
 
 /* --- Decisions ------------------------------------------------------------------------------ */
@@ -250,7 +345,7 @@ hw_rules_decide (gconstpointer data,
     {
       const Rule *rule = &g_array_index (self->list, Rule, i);
 
-      if ((rule->grant.verbs & 1u << verb) != 0 && is_for (rule, names))
+      if (is_for (rule, names))
         hw_grant_widen (&rule->grant, verb, bus, reach);
     }
 }
@@ -289,7 +384,7 @@ hw_rules_describe (const HwRules *self, const char *const *names)
         g_string_append_printf (lines, "%s: %s\n", rule->place, rule->text);
     }
   if (self->is_stale)
-    g_string_append (lines, "the last change of the settings has a mistake, so the old rules still "
-                            "hold; the journal of headwayd names it\n");
+    g_string_append (lines, "the settings contain an error, so the previous rules still apply; "
+                            "see the journal of headwayd for details\n");
   return g_string_free (lines, FALSE);
 }

@@ -22,6 +22,9 @@ void hw_rules_free (HwRules *self);
 gboolean hw_rules_add (HwRules *self, const char *place, const char *text, GError **error);
 /* Reads a rule without its WHO. @grant: all zero; the caller clears it on failure as well. */
 gboolean hw_rules_parse_grant (const char *text, HwGrant *grant, GError **error);
+/* Finds rules that are valid but do not mean what they look like. Looks up users and groups, so it
+ * may block. Returns: (transfer full): one `PLACE: text` for each problem. */
+char **hw_rules_list_warnings (const HwRules *self);
 /* Newer rules could not be read. hw_rules_describe() says so from now on. */
 void hw_rules_mark_stale (HwRules *self);
 /* Whether any rule is for one of @names. */

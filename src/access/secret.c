@@ -4,6 +4,7 @@
 #include "access/secret.h"
 
 #include "base/error.h"
+#include "base/text.h"
 
 #include <errno.h>
 #include <string.h>
@@ -64,15 +65,13 @@ hw_secret_digest (const char *token)
   return g_compute_checksum_for_string (G_CHECKSUM_SHA256, token, -1);
 }
 
+/* Returns: (transfer full) (nullable): NULL if @text is not a usable token. */
 static char *
-read_token (const char *path)
+parse_token (const char *text)
 {
-  g_autofree char *token = NULL;
-  gsize length;
+  g_autofree char *token = g_strstrip (g_strdup (text));
+  gsize length = strlen (token);
 
-  if (!g_file_get_contents (path, &token, NULL, NULL))
-    return NULL;
-  length = strlen (g_strstrip (token));
   for (gsize i = 0; i < length; i++)
     if (!g_ascii_isgraph (token[i]))
       return NULL;
@@ -95,11 +94,30 @@ hw_secret_write_token (const char *path, GError **error)
 char *
 hw_secret_ensure (const char *path, GError **error)
 {
-  char *token = read_token (path);
+  g_autoptr (GError) problem = NULL;
+  g_autofree char *contents = NULL;
+  const char *text;
+  gsize length;
+  char *token;
 
-  if (token == NULL && g_file_test (path, G_FILE_TEST_EXISTS))
-    g_message ("%s gets a new secret: headwayd cannot read %d to %d printable characters there",
-               path, LENGTH_MIN, LENGTH_MAX);
+  /* A file that cannot be read at the moment may still hold the secret that clients use. */
+  if (!g_file_get_contents (path, &contents, &length, &problem))
+    {
+      if (g_error_matches (problem, G_FILE_ERROR, G_FILE_ERROR_NOENT))
+        return hw_secret_write_token (path, error);
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE, problem->message);
+      return NULL;
+    }
+  text = contents;
+  if (!hw_text_skip_bom (&text, &length, error))
+    {
+      g_prefix_error (error, "%s: ", path);
+      return NULL;
+    }
+  token = parse_token (text);
+  if (token == NULL)
+    g_message ("replacing %s with a new secret: expected %d to %d printable ASCII characters", path,
+               LENGTH_MIN, LENGTH_MAX);
   return token != NULL ? token : hw_secret_write_token (path, error);
 }
 

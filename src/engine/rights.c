@@ -18,16 +18,18 @@ static const struct
   [HW_RIGHT_USE] = { HW_VERB_PUBLISH, FALSE, "use" },
   [HW_RIGHT_PUBLISH] = { HW_VERB_PUBLISH, FALSE, "publish to" },
   [HW_RIGHT_SUBSCRIBE] = { HW_VERB_SUBSCRIBE, FALSE, "read" },
-  [HW_RIGHT_READ_ALL] = { HW_VERB_SUBSCRIBE, TRUE, "read all of" },
+  [HW_RIGHT_READ_ALL] = { HW_VERB_SUBSCRIBE, TRUE, "read every topic of" },
   [HW_RIGHT_SNAPSHOT] = { HW_VERB_PUBLISH, TRUE, "set the snapshot of" },
   [HW_RIGHT_CREATE] = { HW_VERB_MANAGE, TRUE, "create" },
   [HW_RIGHT_CLOSE] = { HW_VERB_MANAGE, TRUE, "close" },
   [HW_RIGHT_CHANGE] = { HW_VERB_MANAGE, TRUE, "change the storage of" },
   [HW_RIGHT_SEED] = { HW_VERB_MANAGE, TRUE, "publish with \"seed\" to" },
-  [HW_RIGHT_DECIDE] = { HW_VERB_MANAGE, TRUE, "register a handler of phase \"pre\" at" },
+  [HW_RIGHT_DECIDE] = { HW_VERB_MANAGE, TRUE, "register a \"pre\" handler on" },
   [HW_RIGHT_LIST] = { HW_VERB_MANAGE, TRUE, "list the subscriptions of" },
-  [HW_RIGHT_NAME] = { HW_VERB_MANAGE, TRUE, "name another principal on" },
-  [HW_RIGHT_TOKEN] = { HW_VERB_MANAGE, TRUE, "make a token for" },
+  [HW_RIGHT_NAME] = { HW_VERB_MANAGE, TRUE, "publish as another principal on" },
+  [HW_RIGHT_TOKEN] = { HW_VERB_MANAGE, TRUE, "create a token for" },
+  [HW_RIGHT_WORK] = { HW_VERB_WORK, FALSE, "take jobs from" },
+  [HW_RIGHT_MANAGE_GROUPS] = { HW_VERB_MANAGE, TRUE, "manage the groups of" },
 };
 
 const char *const hw_verb_names[] = { HW_VERB_NAMES, NULL };
@@ -136,7 +138,9 @@ is_about (const HwGrant *grant, const char *bus)
 void
 hw_grant_widen (const HwGrant *self, HwVerb verb, const char *bus, HwReach *reach)
 {
-  if ((self->verbs & 1u << verb) == 0 || !is_about (self, bus))
+  guint sufficient = 1u << verb | (verb == HW_VERB_WORK ? 1u << HW_VERB_MANAGE : 0);
+
+  if ((self->verbs & sufficient) == 0 || !is_about (self, bus))
     return;
   reach->is_all = reach->is_all || self->topics[0] == NULL;
   for (guint i = 0; self->topics[i] != NULL; i++)
@@ -251,10 +255,13 @@ hw_rights_check (const HwRights *self,
   if (reach->is_all || (!actions[right].is_whole && !is_empty (reach)))
     return TRUE;
   g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
-               "%s may not %s bus \"%s\": no rule allows it to %s there%s", get_name (caller),
-               actions[right].action, bus,
-               right == HW_RIGHT_USE ? "publish, subscribe or manage" : hw_verb_names[verb],
-               is_empty (reach) ? "" : " without naming topics");
+               "%s is not allowed to %s bus \"%s\": no access rule grants it %s%s%s%s on that bus "
+               "(see \"headway access\")",
+               get_name (caller), actions[right].action, bus,
+               right == HW_RIGHT_USE ? "any" : "the \"",
+               right == HW_RIGHT_USE ? "" : hw_verb_names[verb],
+               right == HW_RIGHT_USE ? " permission" : "\" permission",
+               is_empty (reach) ? "" : " for all topics");
   return FALSE;
 }
 
@@ -268,15 +275,16 @@ hw_rights_check_topic (const HwRights *self,
                        GError **error)
 {
   const HwReach *reach = hw_rights_ask (self, caller, verb, bus, maker);
-  const char *quote = topic != NULL ? "\"" : "";
+  g_autofree char *wanted = NULL;
   g_autofree char *allowed = NULL;
 
   if (topic != NULL ? hw_reach_covers (reach, topic) : reach->is_all)
     return TRUE;
-  allowed = is_empty (reach) ? g_strdup ("nothing") : g_strjoinv (" ", reach->patterns);
-  g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
-               "%s may not %s %s%s%s on bus \"%s\"; rules allow there: %.512s", get_name (caller),
-               hw_verb_names[verb], quote, topic != NULL ? topic : "every topic", quote, bus,
-               allowed);
+  allowed = is_empty (reach) ? g_strdup ("none") : g_strjoinv (" ", reach->patterns);
+  wanted = topic != NULL ? g_strdup_printf ("topic \"%s\"", topic) : g_strdup ("all topics");
+  g_set_error (
+    error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
+    "%s does not have the \"%s\" permission for %s on bus \"%s\"; allowed topics: %.512s",
+    get_name (caller), hw_verb_names[verb], wanted, bus, allowed);
   return FALSE;
 }

@@ -24,6 +24,8 @@ typedef enum
   HW_RIGHT_LIST,   /* see the subscriptions of others */
   HW_RIGHT_NAME,   /* publish for other principals, see hw_engine_choose_principal() */
   HW_RIGHT_TOKEN,  /* make tokens */
+  HW_RIGHT_WORK,   /* take jobs; some topic is enough, and each group checks its own topics */
+  HW_RIGHT_MANAGE_GROUPS,
 } HwRight;
 
 /* hw_rules_decide() of access/. */

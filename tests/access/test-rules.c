@@ -38,6 +38,7 @@ test_table (void)
     "group:engineers subscribe,manage plant*",
     "app:org.example.Player publish media",
     "everyone subscribe news",
+    "uid:9 work jobs image.*",
   };
   static const struct
   {
@@ -65,6 +66,13 @@ test_table (void)
     { "uid:8", HW_VERB_SUBSCRIBE, "news", NULL, TRUE },
     { "uid:8", HW_VERB_PUBLISH, "news", "a", FALSE },
     { "uid:8", HW_VERB_SUBSCRIBE, "other", "a", FALSE },
+    /* Working is a verb of its own, which managing includes. */
+    { "uid:9", HW_VERB_WORK, "jobs", "image.new", TRUE },
+    { "uid:9", HW_VERB_WORK, "jobs", NULL, FALSE },
+    { "uid:9", HW_VERB_SUBSCRIBE, "jobs", "image.new", FALSE },
+    { "uid:9", HW_VERB_MANAGE, "jobs", NULL, FALSE },
+    { "uid:9", HW_VERB_WORK, "news", "a", FALSE },
+    { "uid:8 group:engineers", HW_VERB_WORK, "plant", NULL, TRUE },
     /* Without a rule: root, headwayd's own user, and the maker of the bus. */
     { "uid:0", HW_VERB_MANAGE, "*", NULL, TRUE },
     { "uid:990", HW_VERB_MANAGE, "other", NULL, TRUE },
@@ -107,18 +115,21 @@ test_bad_lines (void)
   } cases[] = {
     { "", "0" },
     { "everyone publish", "WHO VERBS BUS" },
-    { "prog:cat publish plant", "label" },
+    { "prog:cat publish plant", "prog: name" },
     { "somebody publish plant", "everyone" },
     { "users:a publish plant", "users:a" },
     { "app: publish plant", "app:" },
     { "uid:alice publish plant", "user:" },
     { "everyone read plant", "\"read\"" },
-    { "everyone publish,, plant", "no verb" },
+    { "everyone publish,, plant", "stray comma" },
+    { "everyone publish, subscribe plant", "publish,subscribe" },
     { "everyone Publish plant", "\"Publish\"" },
     { "everyone publish pl*nt", "pl*nt" },
     { "everyone publish **", "*" },
     { "everyone publish ..", ".." },
     { "everyone publish plant sensor.#", "sensor.*" },
+    { "everyone publish plant 'sensor.*'", "without quotes" },
+    { "everyone publish plant a.*, b", "with spaces" },
     { "everyone publish,manage plant sensor.*", "rule of its own" },
   };
   g_autoptr (HwRules) rules = hw_rules_new (OWNER);
@@ -133,6 +144,45 @@ test_bad_lines (void)
       g_assert_nonnull (strstr (error->message, cases[i].says));
       for (HwVerb verb = 0; verb < HW_N_VERBS; verb++)
         g_assert_false (may (rules, "uid:8 group:a", verb, "plant", "a"));
+    }
+}
+
+static void
+test_warnings (void)
+{
+  static const struct
+  {
+    const char *line;
+    const char *says; /* NULL: no warning */
+  } cases[] = {
+    { "user:root publish,subscribe plant a.* b", NULL },
+    { "group:root work subscribe", NULL },
+    { "uid:0 publish plant", NULL },
+    { "unit:a@b.service publish plant", NULL },
+    { "uid:8 publish plant other, only", "spaces: other only" },
+    { "uid:8 publish plant a,b", "spaces: a b" },
+    { "uid:8 publish plant 'other'", "spaces: other" },
+    { "uid:8 publish plant \"a.b\" c", "spaces: a.b c" },
+    { "uid:8 publish subscribe plant", "publish,subscribe" },
+    { "user:headway-no-such-user publish plant", "\"headway-no-such-user\"" },
+    { "group:headway-no-such-group publish plant", "\"headway-no-such-group\"" },
+    { "uid:007 publish plant", "leading zeros" },
+    { "unit:sensord publish plant", "unit:sensord.service" },
+  };
+
+  for (guint i = 0; i < G_N_ELEMENTS (cases); i++)
+    {
+      g_autoptr (HwRules) rules = hw_rules_new (OWNER);
+      g_auto (GStrv) warnings = NULL;
+
+      g_test_message ("%s", cases[i].line);
+      g_assert_true (hw_rules_add (rules, "f:1", cases[i].line, NULL));
+      warnings = hw_rules_list_warnings (rules);
+      g_assert_cmpuint (g_strv_length (warnings), ==, cases[i].says != NULL ? 1 : 0);
+      if (cases[i].says == NULL)
+        continue;
+      g_assert_true (g_str_has_prefix (warnings[0], "f:1: "));
+      g_assert_nonnull (strstr (warnings[0], cases[i].says));
     }
 }
 
@@ -203,6 +253,7 @@ main (int argc, char **argv)
   g_test_init (&argc, &argv, NULL);
   g_test_add_func ("/rules/decide/allow-what-a-line-says-and-no-more", test_table);
   g_test_add_func ("/rules/add/refuses-bad-lines-and-adds-nothing", test_bad_lines);
+  g_test_add_func ("/rules/warnings/show-the-right-form", test_warnings);
   g_test_add_func ("/rules/describe/lists-the-rules-of-a-caller", test_describe);
   g_test_add_func ("/rules/random/nobody-reads-more-than-a-rule-allows", test_random);
   return g_test_run ();

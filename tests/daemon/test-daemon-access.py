@@ -153,7 +153,7 @@ class ClosedTest(AccessCase):
         self.create_buses()
         user = self.client_of(1)
         user.publish("plant")
-        self.assertIn("rules allow there: a.*", self.assert_refused("NotAuthorized", user.publish, "plant", "1", "secret").message)
+        self.assertIn("allowed topics: a.*", self.assert_refused("NotAuthorized", user.publish, "plant", "1", "secret").message)
         self.assertEqual([self.root.metrics()["headway_access_decisions_total", ("result", result), ("verb", "publish")] for result in ("allowed", "refused")], [1, 1])
         self.assertRegex(daemon.errors(), r'(?s)rules loaded: 1.*not_authorized by user 1 .*on bus "plant"')
         self.assertNotIn("secret", daemon.errors())
@@ -219,7 +219,7 @@ class RulesTest(Case):
         os.mkdir(f"{self.folder}/access.d")
         os.mkfifo(f"{self.folder}/access.d/pipe.conf")
         daemon.kill(signal.SIGHUP)
-        wait_until(lambda: "old rules still hold" in self.explain("", "", "", "")[1], "a word of the mistake")
+        wait_until(lambda: "previous rules still apply" in self.explain("", "", "", "")[1], "a word of the mistake")
 
     def test_files_of_the_folder_come_and_go(self) -> None:
         self.run_daemon(f"--config={self.config('')}")

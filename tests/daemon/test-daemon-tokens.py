@@ -62,7 +62,7 @@ class TokenTest(AccessCase):
         for word, *arguments in (("InvalidName", "", "publish a"), ("InvalidName", "a b", "publish a"), ("InvalidName", "x" * 65, "publish a"),
                                  ("InvalidOption", "t", "read a"), ("InvalidOption", "t", "publish"), ("InvalidPattern", "t", "publish a b..c"),
                                  ("InvalidOption", "t", "publish a b # not c"), ("TooLarge", "t", "publish a" + " b" * 512),
-                                 *(("InvalidOption", "t", "publish a", time) for time in ("0s", "5", "d", "-1d", "1w", "1dd", "36501d"))):
+                                 *(("InvalidOption", "t", "publish a", time) for time in ("0s", "5", "d", "-1d", "1x", "1dd", "36501d"))):
             self.assert_refused(word, self.token, *arguments)
         for topic in ("", "b c"):
             self.headway("token", "create", "t", "publish", "a", topic, status=2)
@@ -95,6 +95,44 @@ class TokenTest(AccessCase):
         self.assert_closed(stream, "access")
         self.assertEqual([self.post(old, "a"), self.post(self.own_token(), "a")], [401, 200])
 
+    def test_a_token_file_from_another_system(self) -> None:
+        self.run_system()
+        path, token = pathlib.Path(self.daemon.ready["tokenFile"]), "a-token-of-my-own-choice"
+
+        def save(contents: bytes) -> None:
+            path.with_suffix(".new").write_bytes(contents)
+            path.with_suffix(".new").replace(path)
+
+        save(f"{token}\r\n".encode("utf-8-sig"))
+        wait_until(lambda: self.post(token, "a") == 200, "the token after the byte order mark")
+        save(wide := f"another-{token}\r\n".encode("utf-16"))
+        wait_until(lambda: "UTF-16" in self.daemon.errors(), "the name of the encoding")
+        self.assertEqual((self.post(token, "a"), path.read_bytes()), (200, wide))
+
+    def test_nothing_empty_widens_a_permission(self) -> None:
+        self.run_system("uid:1 publish,subscribe plant a", "uid:2 manage plant", "uid:2 subscribe plant a")
+        user, manager = self.client_of(1), self.client_of(2)
+        for rights in ("", " ", "subscribe", " plant", ", plant"):
+            self.assert_refused("InvalidOption", self.token, "t", rights)
+        self.assert_refused("NotAuthorized", self.token, "t", "subscribe plant ", "", manager)
+        self.assert_refused("InvalidName", self.root.manager, "RevokeToken", "(s)", "")
+        # An empty origin marks the ticket of the live page, which can do everything.
+        for word, bus, topics, origin in (("InvalidOption", "plant", [], ""), ("InvalidName", "", [], PAGE), ("InvalidPattern", "plant", [""], PAGE)):
+            self.assert_refused(word, self.root.manager, "CreateTicket", "(sasss)", bus, topics, origin, "")
+        # An empty list means all topics that the caller may read.
+        ticket = user.manager("CreateTicket", "(sasss)", "plant", [], PAGE, "")[0]
+        for topic in ("secret", "a"):
+            self.post(self.own_token(), "plant", topic)
+        self.assertEqual(next_event(self.get(f"/bus/plant/events?after=0&ticket={ticket}", Origin=PAGE))["topic"], "a")
+        nothing = {"patterns": GLib.Variant("as", []), "types": GLib.Variant("as", [])}
+        self.assertEqual([event[1] for event in user.bus("plant", "Fetch", "(tua{sv})", 0, 10, nothing)[0]], ["a"])
+        self.assert_refused("NotAuthorized", user.bus, "plant", "Publish", "(ssa{sv})", "a", "1", {"principal": GLib.Variant("s", "")})
+        own = self.own_token()
+        for words in (("renew", ""), ("",), ("create", "t", "--expires=", "subscribe", "plant"), ("create", "t", "subscribe", "", "plant")):
+            self.headway("token", *words, status=2)
+        self.headway("ticket", f"--origin={PAGE}", "--expires=", "plant", status=2)
+        self.assertEqual((self.root.manager("ListTokens"), self.own_token()), (([],), own))
+
     def test_tokens_and_tickets_outlive_a_crash_and_revocations_too(self) -> None:
         self.run_system()
         kept, revoked, replaced = (self.token(name, "publish,subscribe a", "1d") for name in ("kept", "revoked", "replaced"))
@@ -117,7 +155,7 @@ class TokenTest(AccessCase):
         state = b"".join(path.read_bytes() for path in pathlib.Path(self.folder, "state").rglob("*") if path.is_file())
         arguments = subprocess.run("cat /proc/[0-9]*/cmdline", shell=True, capture_output=True, check=False).stdout
         self.assertIn(hashlib.sha256(token.encode()).hexdigest().encode(), state)
-        self.assertIn("token wall: made by", self.daemon.errors())
+        self.assertIn("token wall: created by", self.daemon.errors())
         everything = state + arguments + f"{errors}{self.daemon.errors()}".encode()
         self.assertEqual([secret for secret in (token, ticket, self.own_token()) if secret[-43:].encode() in everything], [])
 
