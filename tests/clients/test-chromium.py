@@ -70,7 +70,7 @@ class Tab:
         harness.wait_for(lambda: self.cursors()[-1:] == [cursor], f'a request with the cursor {cursor}')
 
 
-class Pages(harness.Case):
+class TabCase(harness.Case):
     @classmethod
     def setUpClass(cls):
         cls.browser = chromium.Chromium()
@@ -94,6 +94,16 @@ class Pages(harness.Case):
     def tab(self, origin=None):
         return Tab(self.browser, (origin or self.allowed) + '/')
 
+    def check_come_back(self, tab, daemon, count):
+        """Everything exactly once, whatever the daemon did; and the last connection began behind the last event before."""
+        daemon.publish('b', data=count)
+        tab.wait_sequenced(count + 1)
+        self.assertEqual(tab.data(), list(range(count + 1)))
+        self.assertEqual(tab.ids(), sorted(set(tab.ids())))
+        self.assertEqual({line['readyState'] for line in tab.of('error')}, {CONNECTING})
+
+
+class Pages(TabCase):
     def test_a_ticket_works_from_the_page_of_its_origin_and_from_no_other(self):
         daemon = self.start('--http-auth=token')
         ticket = daemon.http('POST', '/tickets', {'bus': 'b', 'origin': self.foreign}).json()['ticket']
@@ -129,49 +139,6 @@ class Pages(harness.Case):
         tab.wait_cursor(None)
         self.assertEqual(tab.cursors(), [None])
 
-    def check_come_back(self, tab, daemon, count):
-        """Everything exactly once, whatever the daemon did; and the last connection began behind the last event before."""
-        daemon.publish('b', data=count)
-        tab.wait_sequenced(count + 1)
-        self.assertEqual(tab.data(), list(range(count + 1)))
-        self.assertEqual(tab.ids(), sorted(set(tab.ids())))
-        self.assertEqual({line['readyState'] for line in tab.of('error')}, {CONNECTING})
-
-    def test_comes_back_after_a_clean_stop(self):
-        daemon = self.start()
-        tab = self.tab()
-        tab.listen(self.events)
-        tab.wait_open()
-        # The stop finds these on the way.
-        daemon.publish_many('b', range(200))
-        daemon.restart()
-        daemon.publish_many('b', range(200, 230))
-        tab.wait_open(2)
-        self.check_come_back(tab, daemon, 230)
-        self.assertEqual(tab.ids(), list(range(1, 232)))
-        tab.wait_cursor('200')
-        self.assertNotIn('state_resync_required', [line['type'] for line in tab.of('event')])
-
-    def test_comes_back_after_a_kill_and_again(self):
-        daemon = self.start()
-        tab = self.tab()
-        tab.listen(self.events)
-        tab.wait_open()
-        daemon.publish_many('b', range(200))
-        tab.wait_sequenced(200)
-        daemon.restart(signal.SIGKILL)
-        ids = daemon.publish_many('b', range(200, 230))
-        tab.wait_open(2)
-        tab.wait_sequenced(230)
-        tab.wait_cursor('200')
-        resync = [line for line in tab.of('event') if line['type'] == 'state_resync_required']
-        self.assertEqual([line['envelope']['data'] for line in resync],
-                         [{'reason': 'ring_evicted', 'lastDeliveredId': 200, 'earliestAvailableId': ids[0]}])
-        daemon.restart(signal.SIGKILL)
-        tab.wait_open(3)
-        tab.wait_cursor(str(ids[-1]))
-        self.check_come_back(tab, daemon, 230)
-
     def test_reads_a_bus_with_onmessage_alone(self):
         daemon = self.start()
         daemon.publish_many('b', range(300))
@@ -195,17 +162,6 @@ class Pages(harness.Case):
         tab.wait('count("event") >= 1 && count("error") >= 1')
         self.assertEqual([line['envelope']['type'] for line in tab.of('event')], ['closed'])
         self.assertEqual([line['readyState'] for line in tab.of('error')], [CONNECTING])
-
-    def test_does_not_come_back_to_a_closed_bus(self):
-        daemon = self.start()
-        tab = self.tab()
-        tab.listen(self.events)
-        tab.wait_open()
-        self.assertEqual(daemon.http('DELETE', '/session/b').status, 204)
-        tab.wait(f'source.readyState === {CLOSED}')
-        self.assertEqual([line['type'] for line in tab.sequenced()], ['session_closed'])
-        tab.wait_cursor('1')
-        self.assertEqual(tab.cursors(), [None, '1'])
 
     def check_refused(self, daemon, tab):
         tab.listen(self.events)
@@ -258,6 +214,56 @@ class Pages(harness.Case):
         tab.wait_cursor(None)
         self.assertEqual(tab.cursors(), [None])
         self.assertEqual(daemon.subscribers('b'), 0)
+
+
+class SlowPages(TabCase):
+    """Each reconnection takes Chromium 3 s. test-eventsource.py covers the same cases in every check."""
+
+    def test_comes_back_after_a_clean_stop(self):
+        daemon = self.start()
+        tab = self.tab()
+        tab.listen(self.events)
+        tab.wait_open()
+        # The stop finds these on the way.
+        daemon.publish_many('b', range(200))
+        daemon.restart()
+        daemon.publish_many('b', range(200, 230))
+        tab.wait_open(2)
+        self.check_come_back(tab, daemon, 230)
+        self.assertEqual(tab.ids(), list(range(1, 232)))
+        tab.wait_cursor('200')
+        self.assertNotIn('state_resync_required', [line['type'] for line in tab.of('event')])
+
+    def test_comes_back_after_a_kill_and_again(self):
+        daemon = self.start()
+        tab = self.tab()
+        tab.listen(self.events)
+        tab.wait_open()
+        daemon.publish_many('b', range(200))
+        tab.wait_sequenced(200)
+        daemon.restart(signal.SIGKILL)
+        ids = daemon.publish_many('b', range(200, 230))
+        tab.wait_open(2)
+        tab.wait_sequenced(230)
+        tab.wait_cursor('200')
+        resync = [line for line in tab.of('event') if line['type'] == 'state_resync_required']
+        self.assertEqual([line['envelope']['data'] for line in resync],
+                         [{'reason': 'ring_evicted', 'lastDeliveredId': 200, 'earliestAvailableId': ids[0]}])
+        daemon.restart(signal.SIGKILL)
+        tab.wait_open(3)
+        tab.wait_cursor(str(ids[-1]))
+        self.check_come_back(tab, daemon, 230)
+
+    def test_does_not_come_back_to_a_closed_bus(self):
+        daemon = self.start()
+        tab = self.tab()
+        tab.listen(self.events)
+        tab.wait_open()
+        self.assertEqual(daemon.http('DELETE', '/session/b').status, 204)
+        tab.wait(f'source.readyState === {CLOSED}')
+        self.assertEqual([line['type'] for line in tab.sequenced()], ['session_closed'])
+        tab.wait_cursor('1')
+        self.assertEqual(tab.cursors(), [None, '1'])
 
 
 if __name__ == '__main__':

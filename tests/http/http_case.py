@@ -277,6 +277,7 @@ class Stream:
 # -- TAP -----------------------------------------------------------------------------------------
 
 TESTS = []
+LONG_TESTS = []
 
 
 def test(function):
@@ -284,9 +285,15 @@ def test(function):
     return function
 
 
+def long_test(function):
+    """A test that waits in real time, and runs only when it is named."""
+    LONG_TESTS.append(function)
+    return function
+
+
 def main():
     wanted = sys.argv[1:]
-    tests = [t for t in TESTS if not wanted or t.__name__ in wanted]
+    tests = [t for t in TESTS + LONG_TESTS if t.__name__ in wanted] if wanted else TESTS
     failed = 0
     print("1..%d" % len(tests), flush=True)
     for number, function in enumerate(tests, 1):

@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 
-from http_case import PATIENCE, SERVER, Server, main, read_answer, test
+from http_case import PATIENCE, SERVER, Server, long_test, main, read_answer, test
 
 
 def run(*args):
@@ -131,7 +131,7 @@ def the_cap_on_connections():
             stream.close()
 
 
-@test
+@long_test
 def timers_of_headers_and_idle_connections():
     with Server() as server:
         with server.connect() as silent, server.connect() as partial, server.connect() as idle, server.connect() as again:
@@ -195,7 +195,7 @@ def listeners():
             assert code == 1 and str(server.port) in said and "in use" in said, (code, said)
     for bad in ("", "x", "127.0.0.1", "127.0.0.1:", "127.0.0.1:99999", "::1:80", "[127.0.0.1]:80", "example.org:80", "127.0.0.1:-1", ":80"):
         code, said = run("--address", bad)
-        assert code == 1 and "no address to listen on" in said, (bad, said)
+        assert code == 1 and "not a valid listen address" in said, (bad, said)
     # Without a token nobody listens outside.
     code, said = run("--address", "plain://0.0.0.0:0")
     assert code == 1 and "cannot be used with --http-auth=none" in said, said
