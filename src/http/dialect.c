@@ -70,8 +70,12 @@ append_session_headers (GString *head, const HwLog *log)
 
 /* --- Both ----------------------------------------------------------------------------------- */
 
+#define ALLOWED_HEADERS                                                                            \
+  "Authorization, Content-Type, X-Qwen-Client-Id, Last-Event-ID, X-Qwen-Event-Epoch"
+
 static const HwHttpDialect bus_dialect = {
   .root = "bus",
+  .allowed_headers = ALLOWED_HEADERS ", Idempotency-Key",
   .exposed_headers = "Retry-After, Headway-Epoch, Headway-Last-Id",
   .is_strict = TRUE,
   .formats = { HW_STREAM_FORMAT_SSE_CHUNKED, HW_STREAM_FORMAT_SSE },
@@ -84,6 +88,7 @@ static const HwHttpDialect bus_dialect = {
 
 static const HwHttpDialect session_dialect = {
   .root = "session",
+  .allowed_headers = ALLOWED_HEADERS,
   .exposed_headers = "Retry-After, X-Qwen-Event-Epoch, X-Qwen-SSE-Stream-Id",
   .max_queued = HW_MAX_QUEUED_DEFAULT,
   .formats = { HW_STREAM_FORMAT_SESSION_CHUNKED, HW_STREAM_FORMAT_SESSION },

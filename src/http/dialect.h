@@ -9,6 +9,7 @@ G_BEGIN_DECLS
 /**
  * HwHttpDialect:
  * @root: first segment of the paths
+ * @allowed_headers: of a request, that pages of other origins may set
  * @exposed_headers: of an answer, that pages of other origins may read
  * @is_strict: unknown parameters are refused, else ignored
  * @max_queued: of a reader that does not say; 0: it has no queue (decision 70)
@@ -25,6 +26,7 @@ G_BEGIN_DECLS
 struct _HwHttpDialect
 {
   const char *root;
+  const char *allowed_headers;
   const char *exposed_headers;
   gboolean is_strict;
   guint max_queued;

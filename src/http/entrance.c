@@ -15,8 +15,6 @@
 
 #define HTTP_PORT 80
 
-#define ALLOW_HEADERS                                                                              \
-  "Authorization, Content-Type, X-Qwen-Client-Id, Last-Event-ID, X-Qwen-Event-Epoch"
 #define ALLOW_METHODS "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"
 #define MAX_AGE       "86400"
 
@@ -127,8 +125,9 @@ check_host (HwHttpRequest *request)
   const char *host = hw_http_request_get_header (request, "Host");
   const char *authority = request->header.authority;
   const char *code;
-  /* libsoup joins repeated lines with commas. */
-  gboolean is_one = host != NULL && strchr (host, ',') == NULL;
+  /* A proxy may have joined repeated lines with commas. */
+  gboolean is_one =
+    host != NULL && !request->header.has_several_hosts && strchr (host, ',') == NULL;
 
   /* Browsers always send one; HTTP/1.0 has none. */
   if (host == NULL && request->header.is_old)
@@ -207,6 +206,14 @@ refuse_origin (HwHttpRequest *request, const char *wanted)
   return FALSE;
 }
 
+/* These routes accept a POST of any content type, which a form on any site can send without a
+ * preflight. */
+static gboolean
+accepts_forms (const HwHttpRequest *request)
+{
+  return hw_http_request_is_below_bus (request, "topics");
+}
+
 static gboolean
 check_origin (HwHttpRequest *request, const char *wanted)
 {
@@ -214,9 +221,10 @@ check_origin (HwHttpRequest *request, const char *wanted)
 
   if (origin != NULL)
     hw_http_request_add_header (request, "Vary", "Origin");
-  /* On the Unix socket the proxy judges origins, but for that of a ticket. */
+  /* On the Unix socket the proxy checks origins, except for tickets and forms. */
   if (!is_allowed_origin (request, origin, wanted))
-    return (request->listener.is_unix && wanted == NULL) || refuse_origin (request, wanted);
+    return (request->listener.is_unix && wanted == NULL && !accepts_forms (request)) ||
+           refuse_origin (request, wanted);
   if (origin == NULL)
     return TRUE;
   hw_http_request_add_header (request, "Access-Control-Allow-Origin", origin);
@@ -237,7 +245,8 @@ static void
 answer_preflight (HwHttpRequest *request)
 {
   hw_http_request_add_header (request, "Access-Control-Allow-Methods", ALLOW_METHODS);
-  hw_http_request_add_header (request, "Access-Control-Allow-Headers", ALLOW_HEADERS);
+  hw_http_request_add_header (request, "Access-Control-Allow-Headers",
+                              request->dialect->allowed_headers);
   hw_http_request_add_header (request, "Access-Control-Max-Age", MAX_AGE);
   hw_http_request_answer (request, 204, NULL);
 }
@@ -285,12 +294,36 @@ find_standing (HwHttpRequest *request, const char *text, const char **origin)
   return standing;
 }
 
+/* Many webhook senders only support Basic authentication. Browsers remember such a password and add
+ * it to requests from any site, so it is ignored in a request with an Origin.
+ * Returns: (transfer full) (nullable). */
+static char *
+dup_basic_password (HwHttpRequest *request, const char *authorization)
+{
+  static const char scheme[] = "basic ";
+  g_autofree guchar *decoded = NULL;
+  g_autofree char *pair = NULL;
+  const char *colon;
+  gsize length;
+
+  if (authorization == NULL || g_ascii_strncasecmp (authorization, scheme, strlen (scheme)) != 0 ||
+      !hw_http_request_is_below_bus (request, "topics") ||
+      hw_http_request_get_header (request, "Origin") != NULL)
+    return NULL;
+  decoded = g_base64_decode (authorization + strlen (scheme), &length);
+  pair = g_strndup ((const char *) decoded, length);
+  colon = strchr (pair, ':');
+  return colon != NULL && !g_str_has_prefix (colon + 1, HW_TICKET_PREFIX) ? g_strdup (colon + 1)
+                                                                          : NULL;
+}
+
 /* A ticket in the URL comes first, because a proxy may add its own token to each request. */
 static Credential
 read_credential (HwHttpRequest *request)
 {
   const char *authorization = hw_http_request_get_header (request, "Authorization");
-  const char *text = hw_http_entrance_get_bearer (authorization);
+  g_autofree char *password = dup_basic_password (request, authorization);
+  const char *text = password != NULL ? password : hw_http_entrance_get_bearer (authorization);
   guint n_tickets = hw_http_query_count (request->query, HW_HTTP_TICKET);
   Credential credential = { .is_given = n_tickets > 0 || authorization != NULL,
                             .is_in_url = n_tickets > 0 };

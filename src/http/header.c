@@ -61,7 +61,6 @@ parse_length (const char *text, guint64 *length)
 static guint
 read_framing (HwHttpHeader *self)
 {
-  /* libsoup joins repeated fields with commas, and no number has one. */
   const char *length = soup_message_headers_get_list (self->fields, "Content-Length");
   const char *coding = soup_message_headers_get_list (self->fields, "Transfer-Encoding");
 
@@ -107,12 +106,18 @@ read_target (HwHttpHeader *self, const char *target)
 
 /* --- Fields ---------------------------------------------------------------------------------- */
 
+enum
+{
+  FIELD_HOST,
+  FIELD_LENGTH,
+};
+
 /* The fields that headwayd reads. libsoup sees no other, so a fault of its parsers there is out of
  * reach. */
 static const char *const known_fields[] = {
-  "Host:",
+  [FIELD_HOST] = "Host:",
+  [FIELD_LENGTH] = "Content-Length:",
   "Content-Type:",
-  "Content-Length:",
   "Authorization:",
   "Access-Control-Request-Method:",
   "Connection:",
@@ -128,33 +133,78 @@ static const char *const known_fields[] = {
 };
 
 static gboolean
-is_known (const char *line, gsize length)
+starts_with (const char *line, gsize length, const char *prefix)
+{
+  return length >= strlen (prefix) && g_ascii_strncasecmp (line, prefix, strlen (prefix)) == 0;
+}
+
+/* Returns: the index in known_fields, or -1. */
+static int
+find_known (const char *line, gsize length)
 {
   const char *colon = memchr (line, ':', length);
 
   for (guint i = 0; colon != NULL && i < G_N_ELEMENTS (known_fields); i++)
     if (strlen (known_fields[i]) == (gsize) (colon + 1 - line) &&
-        g_ascii_strncasecmp (line, known_fields[i], strlen (known_fields[i])) == 0)
-      return TRUE;
-  return FALSE;
+        starts_with (line, length, known_fields[i]))
+      return (int) i;
+  return -1;
 }
 
-/* Returns: (transfer full): the first line of @block, its known fields, and its last line. */
+/* Newer versions of libsoup log a warning for these fields when they are repeated, which would let
+ * any client fill the journal. So libsoup sees only the first, and the request is refused. */
+#define SINGLE_FIELDS (1U << FIELD_HOST | 1U << FIELD_LENGTH)
+
+/* @repeated: (out): a bit for each of SINGLE_FIELDS that occurs more than once.
+ * Returns: (transfer full): the first line of @block, its known fields, and its last line. */
 static GString *
-keep_known (const char *block, gsize length)
+keep_known (const char *block, gsize length, guint *repeated)
 {
   GString *kept = g_string_sized_new (length);
   const char *end = block + length;
   const char *next;
+  guint seen = 0;
 
+  *repeated = 0;
   for (const char *line = block; line < end; line = next)
     {
+      gboolean is_field;
+      int known;
+      guint bit;
+
       next = memchr (line, '\n', (gsize) (end - line));
       next = next != NULL ? next + 1 : end;
-      if (line == block || next == end || is_known (line, (gsize) (next - line)))
+      is_field = line != block && next != end;
+      known = is_field ? find_known (line, (gsize) (next - line)) : -1;
+      bit = known >= 0 ? 1U << known : 0;
+      if ((bit & seen & SINGLE_FIELDS) != 0)
+        *repeated |= bit;
+      else if (!is_field || known >= 0)
         g_string_append_len (kept, line, next - line);
+      seen |= bit;
     }
   return kept;
+}
+
+char *
+hw_http_header_dup_field (const HwHttpHeader *self, const char *name)
+{
+  g_autofree char *prefix = g_strconcat (name, ":", NULL);
+  const char *line = self->block != NULL ? strchr (self->block, '\n') : NULL;
+  GString *joined = NULL;
+
+  for (; line != NULL; line = strchr (line, '\n'))
+    {
+      gsize length = strcspn (++line, "\n");
+      g_autofree char *value = NULL;
+
+      if (!starts_with (line, length, prefix))
+        continue;
+      value = g_strndup (line + strlen (prefix), length - strlen (prefix));
+      joined = joined != NULL ? g_string_append (joined, ", ") : g_string_new (NULL);
+      g_string_append (joined, g_strstrip (value));
+    }
+  return joined != NULL ? g_string_free (joined, FALSE) : NULL;
 }
 
 /* --- The whole block ------------------------------------------------------------------------ */
@@ -163,12 +213,14 @@ guint
 hw_http_header_parse (HwHttpHeader *self, const char *block, gsize length)
 {
   g_autofree char *target = NULL;
-  g_autoptr (GString) kept = keep_known (block, length);
+  guint repeated;
+  g_autoptr (GString) kept = keep_known (block, length, &repeated);
   SoupHTTPVersion version;
   guint status;
 
   /* libsoup drops U+0000 and joins what stands around it. */
-  if (memchr (block, '\0', length) != NULL || is_ambiguous (block, length))
+  if (memchr (block, '\0', length) != NULL || is_ambiguous (block, length) ||
+      (repeated & 1U << FIELD_LENGTH) != 0)
     return SOUP_STATUS_BAD_REQUEST;
 
   self->fields = soup_message_headers_new (SOUP_MESSAGE_HEADERS_REQUEST);
@@ -184,6 +236,9 @@ hw_http_header_parse (HwHttpHeader *self, const char *block, gsize length)
   /* HTTP/1.1 demands a Host. */
   if (self->is_old || soup_message_headers_get_one (self->fields, "Host") != NULL)
     read_target (self, target);
+  if (self->query != NULL)
+    self->block = g_strndup (block, length);
+  self->has_several_hosts = (repeated & 1U << FIELD_HOST) != 0;
   return read_framing (self);
 }
 
@@ -195,6 +250,7 @@ hw_http_header_clear (HwHttpHeader *self)
   g_clear_pointer (&self->authority, g_free);
   g_clear_pointer (&self->path, g_free);
   g_clear_pointer (&self->query, g_free);
+  g_clear_pointer (&self->block, g_free);
 }
 
 const char *

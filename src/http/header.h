@@ -21,6 +21,8 @@ typedef struct
   char *authority;            /* owned, nullable: host and port, where the target names them */
   char *path;                 /* owned, nullable: still escaped; NULL if the target has none */
   char *query;                /* owned, nullable: still escaped */
+  char *block;                /* owned, nullable: all lines, kept only if there is a query */
+  gboolean has_several_hosts; /* `fields` has the first of them */
   gboolean is_old;            /* HTTP/1.0 */
   gboolean is_chunked;
   guint64 body_length; /* bytes; 0 while `is_chunked` */
@@ -39,6 +41,10 @@ gsize hw_http_find_block (const char *text, gsize length);
  */
 guint hw_http_header_parse (HwHttpHeader *self, const char *block, gsize length);
 void hw_http_header_clear (HwHttpHeader *self);
+
+/* The value of any field, also one that `fields` omits, for a query that names it. Repeated fields
+ * are joined by commas. Returns: (transfer full) (nullable): arbitrary bytes. */
+char *hw_http_header_dup_field (const HwHttpHeader *self, const char *name);
 
 /* The reason phrase of a status, also of those that libsoup 3.2 does not know. */
 const char *hw_http_get_phrase (guint status);

@@ -13,6 +13,7 @@ http_lib = static_library('headway-http', page_resource, files(
     'entrance.c',
     'events.c',
     'header.c',
+    'lines.c',
     'listener.c',
     'page.c',
     'publish.c',
@@ -21,6 +22,7 @@ http_lib = static_library('headway-http', page_resource, files(
     'routes.c',
     'server.c',
     'tickets.c',
+    'topics.c',
   ),
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.

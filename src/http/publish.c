@@ -6,9 +6,11 @@
 #include "base/clock.h"
 #include "base/digits.h"
 #include "base/error.h"
+#include "base/line-buffer.h"
 #include "base/names.h"
 #include "engine/event/topic.h"
-#include "wire/line-publisher.h"
+#include "http/lines.h"
+#include "wire/json-body.h"
 
 #include <string.h>
 
@@ -16,8 +18,9 @@
 #define DEPTH_IN_OBJECT (HW_JSON_DEPTH_MAX + 1)
 #define DEPTH_IN_ARRAY  (HW_JSON_DEPTH_MAX + 2)
 
-#define CLIENT_HEADER "X-Qwen-Client-Id"
-#define KEY_HEADER    "Idempotency-Key"
+#define KEY_HEADER "Idempotency-Key"
+
+#define TOPIC_ROUTE_HINT "to publish an arbitrary body, use POST /bus/%s/topics/TOPIC"
 
 /* A body of JSON: one object or an array, published as one batch. */
 typedef struct
@@ -48,18 +51,20 @@ get_object_max (HwHttpRequest *request)
   return (gsize) get_limits (request)->event_max_bytes + HW_LINE_SLACK;
 }
 
-static void
-count_refusal (HwHttpRequest *request, const GError *error)
+void
+hw_http_publish_refuse (HwHttpRequest *request, const GError *error)
 {
-  hw_security_monitor_add_refusal (request->context->engine->security, &request->caller,
-                                   request->bus_name->str, error, hw_clock_now ());
+  hw_http_request_count_refusal (request, error);
+  hw_http_request_answer_error (request, error);
 }
 
+/* A body that is not an event may be a webhook's, whose sender cannot wrap it in one. */
 static void
-refuse (HwHttpRequest *request, const GError *error)
+suggest_topic_route (HwHttpRequest *request, GError *error)
 {
-  count_refusal (request, error);
-  hw_http_request_answer_error (request, error);
+  g_autofree char *cause = g_steal_pointer (&error->message);
+
+  error->message = g_strdup_printf ("%s; " TOPIC_ROUTE_HINT, cause, request->bus_name->str);
 }
 
 /* --- JSON ----------------------------------------------------------------------------------- */
@@ -103,7 +108,7 @@ bus_ready (HwBus *bus, const GError *error, gpointer user_data)
 
   if (bus == NULL)
     {
-      refuse (request, error);
+      hw_http_publish_refuse (request, error);
       return;
     }
   /* The client has left before the bus was there. */
@@ -127,7 +132,7 @@ refuse_event (HwHttpRequest *request, const GError *error, guint index)
   HwErrorDetails *details = hw_error_get_details (error);
   GString *json;
 
-  count_refusal (request, error);
+  hw_http_request_count_refusal (request, error);
   if (!publish->is_array || details != NULL)
     {
       if (publish->is_array)
@@ -140,16 +145,22 @@ refuse_event (HwHttpRequest *request, const GError *error, guint index)
   hw_http_request_answer (request, hw_http_error_get_status (error), json);
 }
 
-static gboolean
-add_event (HwHttpRequest *request, const HwJson *json, HwInstant now)
+static HwEventMaker
+get_maker (HwHttpRequest *request)
 {
-  HwEventMaker maker = {
+  return (HwEventMaker){
     .caller = &request->caller,
     .engine = request->context->engine,
     .bus_name = request->bus_name->str,
     .cost_max = get_limits (request)->event_max_bytes,
-    .client = hw_http_request_get_header (request, CLIENT_HEADER),
+    .client = hw_http_request_get_header (request, HW_HTTP_CLIENT_HEADER),
   };
+}
+
+static gboolean
+add_event (HwHttpRequest *request, const HwJson *json, HwInstant now)
+{
+  HwEventMaker maker = get_maker (request);
   Publish *publish = request->data;
   g_autoptr (GError) error = NULL;
   guint index = publish->batch->events->len;
@@ -163,6 +174,8 @@ add_event (HwHttpRequest *request, const HwJson *json, HwInstant now)
     event = hw_event_maker_make (&maker, json, now, NULL, &error);
   if (event == NULL)
     {
+      if (index == 0 && error->domain == HW_JSON_BODY_ERROR)
+        suggest_topic_route (request, error);
       refuse_event (request, error, index);
       return FALSE;
     }
@@ -175,17 +188,18 @@ static gboolean
 take_key (HwHttpRequest *request, HwBatch *batch)
 {
   const char *key = hw_http_request_get_header (request, KEY_HEADER);
+  gsize length = key != NULL ? strlen (key) : 0;
+  /* The IETF draft defines the value as a quoted string, but most clients send it bare. */
+  gboolean is_quoted = length >= 2 && key[0] == '"' && key[length - 1] == '"';
   g_autoptr (GError) error = NULL;
 
   if (key == NULL)
     return TRUE;
-  if (hw_key_check (key, &error))
-    {
-      batch->key = g_strdup (key);
-      return TRUE;
-    }
+  batch->key = is_quoted ? g_strndup (key + 1, length - 2) : g_strdup (key);
+  if (hw_key_check (batch->key, &error))
+    return TRUE;
   g_prefix_error_literal (&error, KEY_HEADER ": ");
-  refuse (request, error);
+  hw_http_publish_refuse (request, error);
   return FALSE;
 }
 
@@ -214,13 +228,13 @@ add_events (HwHttpRequest *request, const HwJson *json, HwInstant now)
 }
 
 static gboolean
-starts_array (const GByteArray *body)
+starts_array (const char *text, gsize length)
 {
   gsize at = 0;
 
-  while (at < body->len && g_ascii_isspace (body->data[at]))
+  while (at < length && g_ascii_isspace (text[at]))
     at++;
-  return at < body->len && body->data[at] == '[';
+  return at < length && text[at] == '[';
 }
 
 static void
@@ -228,22 +242,30 @@ publish_body (HwHttpRequest *request)
 {
   g_autoptr (GError) error = NULL;
   Publish *publish = request->data;
-  gboolean is_array = starts_array (request->body);
   HwInstant now = hw_clock_now ();
+  gboolean is_array;
+  const char *text;
+  gsize length;
   HwJson json;
 
-  if (!is_array && request->body->len > get_object_max (request))
+  if (!hw_http_request_get_text (request, &text, &length, &error))
+    {
+      hw_http_publish_refuse (request, error);
+      return;
+    }
+  is_array = starts_array (text, length);
+  if (!is_array && length > get_object_max (request))
     {
       gsize max = get_object_max (request);
       hw_set_error_with_limit (&error, HW_ERROR_TOO_LARGE, (gint64) max,
                                "the body is larger than %" G_GSIZE_FORMAT " bytes", max);
-      refuse (request, error);
+      hw_http_publish_refuse (request, error);
       return;
     }
-  if (!hw_json_validate ((const char *) request->body->data, request->body->len,
-                         is_array ? DEPTH_IN_ARRAY : DEPTH_IN_OBJECT, &json, &error))
+  if (!hw_json_validate (text, length, is_array ? DEPTH_IN_ARRAY : DEPTH_IN_OBJECT, &json, &error))
     {
-      refuse (request, error);
+      suggest_topic_route (request, error);
+      hw_http_publish_refuse (request, error);
       return;
     }
   if (!add_events (request, &json, now))
@@ -257,6 +279,29 @@ publish_body (HwHttpRequest *request)
                     bus_ready, hw_http_request_ref (request));
 }
 
+void
+hw_http_publish_one (HwHttpRequest *request, HwPublication *publication)
+{
+  HwEventMaker maker = get_maker (request);
+  HwInstant now = hw_clock_now ();
+  g_autoptr (GError) error = NULL;
+  HwEvent *event = hw_event_maker_make_from_publication (&maker, publication, now, &error);
+  Publish *publish;
+
+  if (event == NULL)
+    {
+      hw_http_publish_refuse (request, error);
+      return;
+    }
+  publish = g_new0 (Publish, 1);
+  hw_http_request_set_data (request, publish, publish_free);
+  publish->batch = hw_batch_new (1, batch_done, request);
+  hw_batch_add (publish->batch, event);
+  if (take_key (request, publish->batch))
+    hw_engine_ensure (request->context->engine, &request->caller, request->bus_name->str, now,
+                      bus_ready, hw_http_request_ref (request));
+}
+
 static void
 read_json (HwHttpRequest *request, gboolean is_seed)
 {
@@ -264,222 +309,8 @@ read_json (HwHttpRequest *request, gboolean is_seed)
   Publish *publish = g_new0 (Publish, 1);
 
   publish->is_seed = is_seed;
-  request->data = publish;
-  request->free_data = publish_free;
+  hw_http_request_set_data (request, publish, publish_free);
   hw_http_request_collect (request, HW_BATCH_BYTES_MAX, &klass);
-}
-
-/* --- NDJSON --------------------------------------------------------------------------------- */
-
-/* A body of NDJSON. The lines are published as they arrive, and the first refused line ends the
- * body (decision 13). */
-typedef struct
-{
-  HwHttpRequest *request;     /* borrowed: owns self */
-  HwLinePublisher *publisher; /* owned */
-  guint64 published;
-  guint64 duplicates;
-  guint64 first_id;
-  guint64 last_id;
-  guint64 failed_line;
-  GError *failure; /* owned, nullable */
-  gboolean is_cut;
-} Lines;
-
-static void
-lines_free (gpointer data)
-{
-  Lines *self = data;
-
-  hw_line_publisher_free (self->publisher);
-  g_clear_error (&self->failure);
-  g_free (self);
-}
-
-/* Precondition: a line is published. */
-static void
-append_ids (Lines *self, GString *json)
-{
-  g_string_append_printf (json, "\"firstId\":%" G_GUINT64_FORMAT ",\"lastId\":%" G_GUINT64_FORMAT,
-                          self->first_id, self->last_id);
-}
-
-static void
-close_answer (Lines *self, GString *json)
-{
-  if (self->duplicates > 0)
-    g_string_append_printf (json, ",\"duplicates\":%" G_GUINT64_FORMAT, self->duplicates);
-  g_string_append_c (json, '}');
-}
-
-static void
-answer_success (Lines *self)
-{
-  GString *json = g_string_new ("{");
-
-  if (self->published > 0)
-    {
-      append_ids (self, json);
-      g_string_append_c (json, ',');
-    }
-  g_string_append_printf (json, "\"count\":%" G_GUINT64_FORMAT, self->published);
-  close_answer (self, json);
-  hw_http_request_answer (self->request, 200, json);
-}
-
-static void
-answer_failure (Lines *self)
-{
-  GString *json = hw_error_json_begin (self->failure, NULL);
-
-  g_string_append_printf (json, ",\"line\":%" G_GUINT64_FORMAT ",\"published\":%" G_GUINT64_FORMAT,
-                          self->failed_line, self->published);
-  if (self->published > 0)
-    {
-      g_string_append_c (json, ',');
-      append_ids (self, json);
-    }
-  close_answer (self, json);
-  hw_http_request_answer (self->request, hw_http_error_get_status (self->failure), json);
-}
-
-/* No line is published any more once the client has reset the connection. */
-static gboolean
-is_wanted (gpointer user_data)
-{
-  return hw_http_request_is_open (((Lines *) user_data)->request);
-}
-
-static void
-add_answer (
-  gpointer user_data, guint64 line, guint64 id, gboolean is_repetition, const GError *error)
-{
-  Lines *self = user_data;
-
-  if (error != NULL)
-    {
-      self->failed_line = line;
-      self->failure = g_error_copy (error);
-      return;
-    }
-  if (self->published == 0)
-    self->first_id = id;
-  self->last_id = id;
-  self->published++;
-  self->duplicates += is_repetition ? 1 : 0;
-}
-
-/* Reads on, unless too much memory holds lines that are not complete. */
-static void
-ask_for_more (Lines *self)
-{
-  const HwLineBuffer *input = hw_line_publisher_get_input (self->publisher);
-
-  if (hw_http_request_charge (self->request, input->end - input->start))
-    hw_http_request_release (self->request);
-  else
-    hw_line_publisher_stop (self->publisher);
-}
-
-/* Returns: (transfer full): why the lines have ended before the body. */
-static GError *
-explain_early_end (Lines *self)
-{
-  if (self->request->context->is_stopping)
-    return hw_error_new_stopping ();
-  if (self->is_cut)
-    return g_error_new_literal (HW_JSON_BODY_ERROR, HW_JSON_BODY_ERROR_INVALID_REQUEST,
-                                "the connection was closed before the end of the request body");
-  return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
-                              "too many large lines are being received at once; try again later");
-}
-
-static void
-turn_done (gpointer user_data, HwLinesState state)
-{
-  Lines *self = user_data;
-  HwHttpRequest *request = self->request;
-
-  if (!hw_http_request_is_open (request))
-    return;
-  if (state == HW_LINES_HUNGRY)
-    {
-      ask_for_more (self);
-      return;
-    }
-  if (state != HW_LINES_FINISHED)
-    {
-      hw_http_request_hold (request);
-      return;
-    }
-  if (self->failure == NULL && !request->is_body_complete)
-    {
-      self->failed_line = hw_line_publisher_get_input (self->publisher)->line + 1;
-      self->failure = explain_early_end (self);
-      count_refusal (request, self->failure);
-    }
-  if (self->failure != NULL)
-    answer_failure (self);
-  else
-    answer_success (self);
-}
-
-static const HwLinePublisherClass publisher_class = { NULL, is_wanted, add_answer, turn_done };
-
-static void
-add_lines (HwHttpRequest *request, const char *bytes, gsize length)
-{
-  HwLinePublisher *publisher = ((Lines *) request->data)->publisher;
-
-  hw_line_buffer_append (hw_line_publisher_get_input (publisher), bytes, length);
-  hw_line_publisher_run (publisher);
-}
-
-static void
-end_lines (HwHttpRequest *request)
-{
-  HwLinePublisher *publisher = ((Lines *) request->data)->publisher;
-
-  hw_line_publisher_end (publisher, TRUE);
-  hw_line_publisher_run (publisher);
-}
-
-static void
-stop_lines (HwHttpRequest *request)
-{
-  hw_line_publisher_stop (((Lines *) request->data)->publisher);
-}
-
-static void
-cut_lines (HwHttpRequest *request)
-{
-  Lines *self = request->data;
-
-  self->is_cut = TRUE;
-  hw_line_publisher_end (self->publisher, FALSE);
-  hw_line_publisher_run (self->publisher);
-}
-
-static const HwHttpRequestClass lines_class = { add_lines, end_lines, stop_lines, cut_lines };
-
-static void
-read_lines (HwHttpRequest *request)
-{
-  Lines *self = g_new0 (Lines, 1);
-  HwLinePublisherOptions options = {
-    .engine = request->context->engine,
-    .bus_name = request->bus_name->str,
-    .caller = &request->caller,
-    .client = hw_http_request_get_header (request, CLIENT_HEADER),
-    .origin = request,
-    .refusal = HW_REFUSAL_ENDS,
-  };
-
-  self->request = request;
-  self->publisher = hw_line_publisher_new (&options, &publisher_class, self);
-  request->data = self;
-  request->free_data = lines_free;
-  hw_http_request_read (request, &lines_class);
 }
 
 /* --- The header block ----------------------------------------------------------------------- */
@@ -487,7 +318,7 @@ read_lines (HwHttpRequest *request)
 static gboolean
 check_client_id (HwHttpRequest *request)
 {
-  const char *client = hw_http_request_get_header (request, CLIENT_HEADER);
+  const char *client = hw_http_request_get_header (request, HW_HTTP_CLIENT_HEADER);
   g_autoptr (GError) error = NULL;
   GString *json;
 
@@ -500,68 +331,68 @@ check_client_id (HwHttpRequest *request)
   return FALSE;
 }
 
-static gboolean
-parse_seed (HwHttpRequest *request, gboolean *is_seed)
+gboolean
+hw_http_publish_check (HwHttpRequest *request)
 {
-  guint n = hw_http_query_count (request->query, "seed");
-  const char *value = hw_http_query_get (request->query, "seed", 0);
+  const char *coding = hw_http_request_get_header (request, "Content-Encoding");
 
-  *is_seed = n == 1 && g_strcmp0 (value, "1") == 0;
-  if (n == 0 || *is_seed || (n == 1 && g_strcmp0 (value, "0") == 0))
+  if (!hw_http_request_check_bus (request) || !check_client_id (request))
+    return FALSE;
+  /* A small compressed body can become very large. */
+  if (coding == NULL || g_ascii_strcasecmp (coding, "identity") == 0)
     return TRUE;
-  hw_http_request_answer_text (request, 400, "invalid_option", "the parameter seed must be 0 or 1");
+  hw_http_request_answer_text (request, 415, "unsupported_media_type",
+                               "Content-Encoding is not supported; send the body uncompressed");
   return FALSE;
 }
 
-/* JSON is UTF-8. Compressed bodies are refused, because a small one can become very large. */
 static gboolean
-check_coding (HwHttpRequest *request)
+check_charset (HwHttpRequest *request)
 {
   SoupMessageHeaders *headers = request->header.fields;
-  const char *coding = soup_message_headers_get_list (headers, "Content-Encoding");
   const char *type = soup_message_headers_get_one (headers, "Content-Type");
   g_autoptr (GHashTable) parameters = NULL;
   const char *charset = NULL;
 
-  if (coding != NULL && g_ascii_strcasecmp (coding, "identity") != 0)
-    {
-      hw_http_request_answer_text (request, 415, "unsupported_media_type",
-                                   "Content-Encoding is not supported; send the body uncompressed");
-      return FALSE;
-    }
   if (type != NULL && strchr (type, ';') != NULL &&
       soup_message_headers_get_content_type (headers, &parameters) != NULL)
     charset = g_hash_table_lookup (parameters, "charset");
-  if (charset != NULL && g_ascii_strcasecmp (charset, "utf-8") != 0 &&
-      g_ascii_strcasecmp (charset, "utf8") != 0)
-    {
-      hw_http_request_answer_text (request, 415, "unsupported_media_type",
-                                   "unsupported charset; the body must be UTF-8");
-      return FALSE;
-    }
-  return TRUE;
+  if (charset == NULL || g_ascii_strcasecmp (charset, "utf-8") == 0 ||
+      g_ascii_strcasecmp (charset, "utf8") == 0)
+    return TRUE;
+  hw_http_request_answer_text (request, 415, "unsupported_media_type",
+                               "unsupported charset \"%.32s\"; the body must be UTF-8", charset);
+  return FALSE;
 }
 
 void
 hw_http_publish_handle (HwHttpRequest *request)
 {
   static const char *const parameters[] = { "seed", NULL };
-  gboolean is_ndjson = hw_http_request_is_type (request, "application/x-ndjson");
+  gboolean is_json = hw_http_request_is_type (request, "application/json");
+  gboolean is_ndjson = !is_json && (hw_http_request_is_type (request, "application/x-ndjson") ||
+                                    hw_http_request_is_type (request, "application/ndjson") ||
+                                    hw_http_request_is_type (request, "application/jsonl"));
+  g_autoptr (GError) error = NULL;
   gboolean is_seed;
 
-  if (!hw_http_request_check_parameters (request, parameters))
+  if (!hw_http_request_check_parameters (request, parameters) || !hw_http_publish_check (request))
     return;
-  if (!hw_http_request_check_bus (request) || !check_client_id (request) ||
-      !parse_seed (request, &is_seed))
-    return;
-  if (!check_coding (request))
-    return;
-  if (!is_ndjson && !hw_http_request_is_type (request, "application/json"))
+  if (!hw_http_query_get_switch (request->query, "seed", &is_seed, &error))
     {
-      hw_http_request_answer_text (request, 415, "unsupported_media_type",
-                                   "Content-Type must be application/json or application/x-ndjson");
+      hw_http_request_answer_error (request, error);
       return;
     }
+  if (!is_ndjson && !is_json)
+    {
+      hw_http_request_answer_text (
+        request, 415, "unsupported_media_type",
+        "Content-Type must be application/json or application/x-ndjson; " TOPIC_ROUTE_HINT,
+        request->bus_name->str);
+      return;
+    }
+  if (!check_charset (request))
+    return;
   if (is_ndjson && is_seed)
     {
       hw_http_request_answer_text (request, 400, "invalid_option",
@@ -576,7 +407,7 @@ hw_http_publish_handle (HwHttpRequest *request)
       return;
     }
   if (is_ndjson)
-    read_lines (request);
+    hw_http_lines_read (request);
   else
     read_json (request, is_seed);
 }

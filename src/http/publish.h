@@ -8,4 +8,13 @@ G_BEGIN_DECLS
 /* Serves `POST /bus/{bus}/events`: publishes an object, an array of them, or NDJSON. */
 void hw_http_publish_handle (HwHttpRequest *request);
 
+/* The steps that other publishing routes share. */
+
+/* Checks the bus name and the headers. Returns: FALSE if the request has been answered. */
+gboolean hw_http_publish_check (HwHttpRequest *request);
+/* Publishes one event as the caller, and responds. Replaces the route's `data` of @request. */
+void hw_http_publish_one (HwHttpRequest *request, HwPublication *publication);
+/* Responds with @error and counts the refusal. */
+void hw_http_publish_refuse (HwHttpRequest *request, const GError *error);
+
 G_END_DECLS

@@ -28,22 +28,23 @@ parameter_clear (gpointer data)
 }
 
 /* g_utf8_validate_len() of GLib 2.74 stops at U+0000, which is allowed here. */
-static gboolean
-is_utf8 (const GString *text)
+gsize
+hw_http_count_utf8 (const char *text, gsize length)
 {
   gsize at = 0;
 
-  while (at < text->len)
+  while (at < length)
     {
       const char *end;
 
-      if (g_utf8_validate_len (text->str + at, text->len - at, &end))
-        return TRUE;
+      if (g_utf8_validate_len (text + at, length - at, &end))
+        break;
+      at = (gsize) (end - text);
       if (*end != '\0')
-        return FALSE;
-      at = (gsize) (end - text->str) + 1;
+        return at;
+      at++;
     }
-  return TRUE;
+  return length;
 }
 
 GString *
@@ -66,7 +67,9 @@ hw_http_unescape (const char *text, gsize length, gboolean is_form)
           g_string_append_c (decoded, is_form && text[i] == '+' ? ' ' : text[i]);
         }
     }
-  return is_utf8 (decoded) ? g_steal_pointer (&decoded) : NULL;
+  return hw_http_count_utf8 (decoded->str, decoded->len) == decoded->len
+           ? g_steal_pointer (&decoded)
+           : NULL;
 }
 
 /* Returns: (nullable): NULL for a bad escape, U+0000, or bytes that are not UTF-8. */
@@ -141,6 +144,35 @@ hw_http_query_get (const HwHttpQuery *self, const char *key, guint nth)
         return parameter->value;
     }
   return NULL;
+}
+
+gboolean
+hw_http_query_get_text (const HwHttpQuery *self, const char *key, const char **text, GError **error)
+{
+  guint n = hw_http_query_count (self, key);
+
+  *text = hw_http_query_get (self, key, 0);
+  if (n == 0 || (n == 1 && *text != NULL))
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+               n > 1 ? "the parameter %s is given more than once"
+                     : "the parameter %s needs a value in percent-encoded UTF-8",
+               key);
+  return FALSE;
+}
+
+gboolean
+hw_http_query_get_switch (const HwHttpQuery *self, const char *key, gboolean *is_on, GError **error)
+{
+  const char *text;
+
+  if (!hw_http_query_get_text (self, key, &text, error))
+    return FALSE;
+  *is_on = g_strcmp0 (text, "1") == 0;
+  if (text == NULL || *is_on || g_str_equal (text, "0"))
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "the parameter %s must be 0 or 1", key);
+  return FALSE;
 }
 
 const char *

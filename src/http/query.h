@@ -27,8 +27,22 @@ guint hw_http_query_count (const HwHttpQuery *self, const char *key);
  * or bytes that are not UTF-8. (transfer none) (nullable) */
 const char *hw_http_query_get (const HwHttpQuery *self, const char *key, guint nth);
 
+/* These two read an optional parameter, and fail with INVALID_OPTION if it is repeated or invalid.
+ * @text: (out) (transfer none) (nullable). */
+gboolean hw_http_query_get_text (const HwHttpQuery *self,
+                                 const char *key,
+                                 const char **text,
+                                 GError **error);
+gboolean hw_http_query_get_switch (const HwHttpQuery *self,
+                                   const char *key,
+                                   gboolean *is_on,
+                                   GError **error);
+
 /* Returns: (nullable) (transfer none): a key that is not in @known; "" if that is no text. */
 const char *hw_http_query_find_unknown (const HwHttpQuery *self, const char *const *known);
+
+/* Returns: how many bytes at the start of @text are valid UTF-8, in which U+0000 is allowed. */
+gsize hw_http_count_utf8 (const char *text, gsize length);
 
 /**
  * hw_http_unescape:

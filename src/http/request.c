@@ -3,8 +3,10 @@
 
 #include "http/request.h"
 
+#include "base/clock.h"
 #include "base/digits.h"
 #include "base/error.h"
+#include "base/text.h"
 #include "http/connection.h"
 #include "engine/event/topic.h"
 #include "http/dialect.h"
@@ -45,6 +47,15 @@ hw_http_request_ref (HwHttpRequest *self)
 }
 
 void
+hw_http_request_set_data (HwHttpRequest *self, gpointer data, GDestroyNotify free_data)
+{
+  if (self->free_data != NULL)
+    self->free_data (self->data);
+  self->data = data;
+  self->free_data = free_data;
+}
+
+void
 hw_http_request_unref (gpointer data)
 {
   HwHttpRequest *self = data;
@@ -52,8 +63,7 @@ hw_http_request_unref (gpointer data)
   if (--self->ref > 0)
     return;
 
-  if (self->free_data != NULL)
-    self->free_data (self->data);
+  hw_http_request_set_data (self, NULL, NULL);
   hw_claim_clear (&self->held);
   g_clear_pointer (&self->body, g_byte_array_unref);
   g_clear_pointer (&self->query, hw_http_query_free);
@@ -135,6 +145,13 @@ hw_http_request_is_type (const HwHttpRequest *self, const char *type)
   return given != NULL && g_ascii_strcasecmp (given, type) == 0;
 }
 
+gboolean
+hw_http_request_is_below_bus (const HwHttpRequest *self, const char *name)
+{
+  return g_strcmp0 (self->segments[0], "bus") == 0 && self->segments[1] != NULL &&
+         g_strcmp0 (self->segments[2], name) == 0;
+}
+
 HwBus *
 hw_http_request_lookup (HwHttpRequest *self)
 {
@@ -201,6 +218,17 @@ hw_http_request_collect (HwHttpRequest *self, gsize max, const HwHttpRequestClas
     answer_too_large (self);
   else
     self->body = g_byte_array_sized_new ((guint) MIN (self->header.body_length, BODY_BYTES_FIRST));
+}
+
+gboolean
+hw_http_request_get_text (const HwHttpRequest *self,
+                          const char **text,
+                          gsize *length,
+                          GError **error)
+{
+  *length = self->body->len;
+  *text = *length > 0 ? (const char *) self->body->data : "";
+  return hw_text_skip_bom (text, length, error);
 }
 
 void
@@ -361,6 +389,13 @@ void
 hw_http_request_answer (HwHttpRequest *self, guint status, GString *json)
 {
   hw_http_request_answer_as (self, status, CONTENT_TYPE, json);
+}
+
+void
+hw_http_request_count_refusal (HwHttpRequest *self, const GError *error)
+{
+  hw_security_monitor_add_refusal (self->context->engine->security, &self->caller,
+                                   self->bus_name->str, error, hw_clock_now ());
 }
 
 guint

@@ -9,6 +9,8 @@
 
 G_BEGIN_DECLS
 
+#define HW_HTTP_CLIENT_HEADER "X-Qwen-Client-Id"
+
 typedef struct _HwHttpConnection HwHttpConnection;
 typedef struct _HwHttpDialect HwHttpDialect;
 typedef struct _HwHttpRequest HwHttpRequest;
@@ -65,6 +67,9 @@ struct _HwHttpRequest
 HwHttpRequest *hw_http_request_ref (HwHttpRequest *self);
 void hw_http_request_unref (gpointer self);
 
+/* Sets the state of the route, and frees any previous one. */
+void hw_http_request_set_data (HwHttpRequest *self, gpointer data, GDestroyNotify free_data);
+
 /* TRUE while somebody waits for the answer. */
 gboolean hw_http_request_is_open (const HwHttpRequest *self);
 gboolean hw_http_request_is_method (const HwHttpRequest *self, const char *method);
@@ -75,6 +80,8 @@ gboolean hw_http_request_is_get (const HwHttpRequest *self);
 const char *hw_http_request_get_header (const HwHttpRequest *self, const char *name);
 /* Whether Content-Type is @type, whatever its parameters. */
 gboolean hw_http_request_is_type (const HwHttpRequest *self, const char *type);
+/* Whether the path is `/bus/{bus}/@name`, or starts with that. */
+gboolean hw_http_request_is_below_bus (const HwHttpRequest *self, const char *name);
 /* The bus that the path names. NULL: it is unknown, and the request answered. (transfer none) */
 HwBus *hw_http_request_lookup (HwHttpRequest *self);
 /* Refuses a bus that could not be made now: its name is none, or an old one drains. Over HTTP
@@ -88,6 +95,12 @@ gboolean hw_http_request_check_parameters (HwHttpRequest *self, const char *cons
 
 /* Collects the body in `body`, and refuses more than @max bytes with 413. */
 void hw_http_request_collect (HwHttpRequest *self, gsize max, const HwHttpRequestClass *klass);
+/* The collected body without a byte order mark. @text: (out) (transfer none): never NULL. Returns:
+ * FALSE with INVALID_DATA for UTF-16 and UTF-32. */
+gboolean hw_http_request_get_text (const HwHttpRequest *self,
+                                   const char **text,
+                                   gsize *length,
+                                   GError **error);
 /* Gives @klass the body as it arrives. */
 void hw_http_request_read (HwHttpRequest *self, const HwHttpRequestClass *klass);
 /* Says how many bytes of the body are held. Returns: see hw_memory_claim_body(). */
@@ -109,6 +122,8 @@ void hw_http_request_answer_as (HwHttpRequest *self,
                                 const char *content_type,
                                 GString *body);
 void hw_http_request_answer_error (HwHttpRequest *self, const GError *error);
+/* Counts a refused publish that has not reached the engine, for the journal and the metrics. */
+void hw_http_request_count_refusal (HwHttpRequest *self, const GError *error);
 /* 500 for an error that is neither of HW_ERROR nor of HW_JSON_BODY_ERROR. */
 guint hw_http_error_get_status (const GError *error);
 /* @code: (nullable). */

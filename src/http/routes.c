@@ -12,6 +12,7 @@
 #include "http/events.h"
 #include "http/page.h"
 #include "http/tickets.h"
+#include "http/topics.h"
 #include "wire/json-body.h"
 #include "wire/metrics.h"
 
@@ -117,11 +118,12 @@ create_body (HwHttpRequest *request)
 {
   Creation *creation = request->data;
   g_autoptr (GError) error = NULL;
-  GByteArray *body = request->body;
+  const char *text;
+  gsize length;
 
   creation->options = request->context->engine->limits.bus;
-  if (!hw_json_body_parse_bus_options ((const char *) body->data, body->len, &creation->options,
-                                       creation->named, &error))
+  if (!hw_http_request_get_text (request, &text, &length, &error) ||
+      !hw_json_body_parse_bus_options (text, length, &creation->options, creation->named, &error))
     {
       hw_http_request_answer_error (request, error);
       return;
@@ -151,8 +153,7 @@ handle_create (HwHttpRequest *request)
     return;
   creation = g_new0 (Creation, 1);
   creation->named = g_array_new (FALSE, FALSE, sizeof (HwNamedOption));
-  request->data = creation;
-  request->free_data = creation_free;
+  hw_http_request_set_data (request, creation, creation_free);
   hw_http_request_collect (request, OPTIONS_BYTES_MAX, &klass);
 }
 
@@ -198,12 +199,14 @@ patch_body (HwHttpRequest *request)
   HwBus *bus = hw_http_request_lookup (request);
   g_autoptr (GError) error = NULL;
   HwBusOptions options;
+  const char *text;
+  gsize length;
 
   if (bus == NULL)
     return;
   options = bus->log->options;
-  if (hw_json_body_parse_bus_options ((const char *) request->body->data, request->body->len,
-                                      &options, NULL, &error))
+  if (hw_http_request_get_text (request, &text, &length, &error) &&
+      hw_json_body_parse_bus_options (text, length, &options, NULL, &error))
     hw_engine_set_storage (request->context->engine, &request->caller, bus, &options,
                            hw_clock_now (), on_storage_set, hw_http_request_ref (request));
   else
@@ -264,11 +267,13 @@ snapshot_body (HwHttpRequest *request)
 {
   HwBus *bus = hw_http_request_lookup (request);
   g_autoptr (GError) error = NULL;
+  const char *text;
+  gsize length;
 
   if (bus == NULL)
     return;
-  if (hw_engine_set_snapshot (request->context->engine, &request->caller, bus,
-                              (const char *) request->body->data, request->body->len,
+  if (hw_http_request_get_text (request, &text, &length, &error) &&
+      hw_engine_set_snapshot (request->context->engine, &request->caller, bus, text, length,
                               hw_clock_now (), &error))
     hw_http_request_answer (request, 204, NULL);
   else
@@ -401,7 +406,9 @@ route_bus (HwHttpRequest *request, guint n_segments)
     hw_http_values_handle (request);
   else if (is_values)
     hw_http_request_answer_method (request, "GET, HEAD");
-  else if (n_segments == 3 && !is_snapshot)
+  else if (hw_http_request_is_below_bus (request, "topics"))
+    hw_http_topics_handle (request);
+  else if (n_segments >= 3 && !is_snapshot)
     answer_nothing_here (request);
   else if (!hw_http_request_check_parameters (request, no_parameters))
     return;
@@ -420,8 +427,7 @@ hw_http_route (HwHttpRequest *request)
 
   if (n_segments == 1 && handle_server (request, request->segments[0]))
     return;
-  if (n_segments >= 1 && n_segments <= 3 &&
-      strcmp (request->segments[0], request->dialect->root) == 0)
+  if (n_segments >= 1 && strcmp (request->segments[0], request->dialect->root) == 0)
     route_bus (request, n_segments);
   else if (n_segments == 1 && strcmp (request->segments[0], "tickets") == 0)
     hw_http_tickets_handle (request);

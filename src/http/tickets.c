@@ -70,15 +70,33 @@ read_member (Order *self, const HwJson *name, const HwJson *value)
   return hw_json_string_equals (name, "topics") && read_texts (value, &self->topics);
 }
 
+/* On D-Bus an empty value stands for an omitted one. In JSON it is more likely a visitor's empty
+ * list of topics or an unset variable, which must not result in a more powerful ticket. */
 static gboolean
-read_order (Order *self, const GByteArray *body, GError **error)
+check_not_empty (const Order *self, GError **error)
 {
+  const char *fault = NULL;
+
+  if (self->topics != NULL && self->topics[0] == NULL)
+    fault = "\"topics\" is empty; list at least one pattern, or omit it to allow every topic";
+  else if (self->expires != NULL && *self->expires == '\0')
+    fault = "\"expires\" is empty; give a duration such as \"1h\", or omit it for the default";
+  if (fault != NULL)
+    g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION, fault);
+  return fault == NULL;
+}
+
+static gboolean
+read_order (Order *self, HwHttpRequest *request, GError **error)
+{
+  const char *text;
+  gsize length;
   HwJson json, name, value;
   HwJsonIter iter;
   gboolean is_good;
 
-  if (!hw_json_validate (body->len > 0 ? (const char *) body->data : "", body->len,
-                         HW_JSON_DEPTH_MAX, &json, error))
+  if (!hw_http_request_get_text (request, &text, &length, error) ||
+      !hw_json_validate (text, length, HW_JSON_DEPTH_MAX, &json, error))
     return FALSE;
   is_good = json.type == HW_JSON_OBJECT;
   if (is_good)
@@ -86,7 +104,7 @@ read_order (Order *self, const GByteArray *body, GError **error)
   while (is_good && hw_json_iter_next (&iter, &name, &value))
     is_good = read_member (self, &name, &value);
   if (is_good && self->bus != NULL && self->origin != NULL)
-    return TRUE;
+    return check_not_empty (self, error);
   g_set_error_literal (
     error, HW_ERROR, HW_ERROR_INVALID_OPTION,
     "expected an object with the strings \"bus\" and \"origin\", and optionally the string "
@@ -103,7 +121,7 @@ on_body (HwHttpRequest *request)
   g_autofree char *ticket = NULL;
   GString *json;
 
-  if (read_order (&order, request->body, &error))
+  if (read_order (&order, request, &error))
     ticket =
       hw_tokens_issue_ticket (request->context->settings.tokens, &request->caller, order.bus,
                               order.topics != NULL ? (const char *const *) order.topics : no_topics,

@@ -18,6 +18,9 @@
 /* Bytes for an `id:` line, an `event:` line, and the beginning of an envelope with two ids. */
 #define HEAD_MAX (HW_TYPE_MAX + 128)
 
+/* The stored envelope does not say whether its event is retained, so frames add this member. */
+#define RETAIN_MARK ",\"retain\":true"
+
 /* Returns: the number of bytes. @to: CHUNK_HEAD_MAX bytes. printf() is too slow for each frame. */
 static gsize
 write_chunk_head (char *to, gsize size)
@@ -102,13 +105,14 @@ hw_frame_new (const HwEvent *event, guint64 resume_id, const char *epoch)
   gsize envelope_length = hw_event_get_size (event);
   char front[ID_MAX + 8]; /* a synthetic event has no id, but says from where to resume */
   gsize front_length = 0;
+  gsize mark_length = epoch != NULL && hw_event_is_retained (event) ? strlen (RETAIN_MARK) : 0;
   HwFrame *self;
   char *to;
 
   if (resume_id > 0 && event->id == 0)
     front_length = (gsize) g_snprintf (front, sizeof front, "{\"resumeId\":%" G_GUINT64_FORMAT,
                                        get_place (resume_id));
-  self = frame_alloc (head_length + front_length + envelope_length + 2);
+  self = frame_alloc (head_length + front_length + envelope_length + mark_length + 2);
   to = write_bytes (self->bytes + self->body_offset, head, head_length);
   self->is_last = hw_event_ignores_filters (event) && !hw_event_is_synthetic (event);
   self->line_offset = (gsize) (to - self->bytes);
@@ -121,6 +125,8 @@ hw_frame_new (const HwEvent *event, guint64 resume_id, const char *epoch)
     self->rest_offset =
       self->line_offset + (gsize) ((const char *) memchr (to, ',', envelope_length) - to);
   to += envelope_length;
+  if (mark_length > 0)
+    to = write_bytes (to - 1, RETAIN_MARK "}", mark_length + 1);
   write_bytes (to, "\n\n", 2);
   return self;
 }
@@ -173,6 +179,17 @@ hw_frame_new_raw (const char *bytes, gsize length)
   *self = (HwFrame){ .ref = 1, .length = length, .body_length = length };
   memcpy (self->bytes, bytes, length);
   return self;
+}
+
+void
+hw_frame_append_envelope (GString *json, const HwEvent *event)
+{
+  gsize start = json->len;
+
+  g_string_set_size (json, start + hw_event_get_size (event));
+  hw_event_write_envelope (event, json->str + start);
+  if (hw_event_is_retained (event))
+    g_string_insert (json, (gssize) json->len - 1, RETAIN_MARK);
 }
 
 void

@@ -84,6 +84,9 @@ HwFrame *hw_frame_new_text (const char *text, gsize length);
 HwFrame *hw_frame_new_raw (const char *bytes, gsize length);
 void hw_frame_free (HwFrame *self);
 
+/* Appends @event as a stream would show it, for a response that lists events. */
+void hw_frame_append_envelope (GString *json, const HwEvent *event);
+
 static inline HwFrame *
 hw_frame_ref (HwFrame *self)
 {

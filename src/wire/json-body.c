@@ -4,6 +4,7 @@
 #include "wire/json-body.h"
 
 #include "base/error.h"
+#include "base/text.h"
 
 #include <string.h>
 
@@ -210,22 +211,40 @@ hw_publish_body_parse (HwPublishBody *self, const HwJson *json, GError **error)
   return TRUE;
 }
 
-/* Returns: (transfer full) (nullable) */
-static HwPrincipal *
-choose_principal (const HwEventMaker *self, const HwPublishBody *body, GError **error)
+/* @is_named, @name: see hw_engine_choose_principal(). */
+static HwEvent *
+make (const HwEventMaker *self,
+      HwPublication *publication,
+      gboolean is_named,
+      const char *name,
+      HwInstant now,
+      GError **error)
 {
-  if (!body->names_principal && self->principal != NULL)
-    return hw_principal_ref (self->principal);
-  return hw_engine_choose_principal (self->engine, self->caller, self->bus_name,
-                                     body->names_principal, body->principal, error);
+  g_autoptr (HwPrincipal) principal = NULL;
+  g_autoptr (HwEvent) event = NULL;
+
+  if (!is_named && self->principal != NULL)
+    principal = hw_principal_ref (self->principal);
+  else
+    principal = hw_engine_choose_principal (self->engine, self->caller, self->bus_name, is_named,
+                                            name, error);
+  if (principal == NULL)
+    return NULL;
+
+  publication->principal = principal;
+  if (publication->client == NULL)
+    publication->client = self->client;
+  event = hw_event_new (publication, self->cost_max, now, error);
+  return event != NULL && hw_engine_check_topic (self->engine, self->caller, HW_VERB_PUBLISH,
+                                                 self->bus_name, hw_event_get_topic (event), error)
+           ? g_steal_pointer (&event)
+           : NULL;
 }
 
 HwEvent *
 hw_event_maker_make (
   const HwEventMaker *self, const HwJson *json, HwInstant now, char **key, GError **error)
 {
-  g_autoptr (HwPrincipal) principal = NULL;
-  g_autoptr (HwEvent) event = NULL;
   g_auto (HwPublishBody) body;
 
   if (!hw_publish_body_parse (&body, json, error))
@@ -237,18 +256,32 @@ hw_event_maker_make (
     }
   if (body.key != NULL)
     *key = g_strdup (body.key);
-  principal = choose_principal (self, &body, error);
-  if (principal == NULL)
-    return NULL;
+  return make (self, &body.publication, body.names_principal, body.principal, now, error);
+}
 
-  body.publication.principal = principal;
-  if (body.publication.client == NULL)
-    body.publication.client = self->client;
-  event = hw_event_new (&body.publication, self->cost_max, now, error);
-  return event != NULL && hw_engine_check_topic (self->engine, self->caller, HW_VERB_PUBLISH,
-                                                 self->bus_name, hw_event_get_topic (event), error)
-           ? g_steal_pointer (&event)
-           : NULL;
+HwEvent *
+hw_event_maker_make_from_publication (const HwEventMaker *self,
+                                      HwPublication *publication,
+                                      HwInstant now,
+                                      GError **error)
+{
+  return make (self, publication, FALSE, NULL, now, error);
+}
+
+/* Names the cause if a line is invalid because of the tool that wrote it. @error: (inout). */
+static void
+explain_invalid_line (const char *text, gsize length, GError **error)
+{
+  GError *encoding = NULL;
+
+  if (!hw_text_skip_bom (&text, &length, &encoding))
+    {
+      g_clear_error (error);
+      g_propagate_error (error, encoding);
+    }
+  else if (hw_text_trim_line_end (text, length) == 1 && (*text == '{' || *text == '['))
+    g_prefix_error_literal (error,
+                            "each line must be a complete JSON object, as \"jq -c\" writes it: ");
 }
 
 HwEvent *
@@ -261,9 +294,10 @@ hw_event_maker_make_from_text (const HwEventMaker *self,
 {
   HwJson json;
 
-  if (!hw_json_validate (text, length, DEPTH_IN_OBJECT, &json, error))
-    return NULL;
-  return hw_event_maker_make (self, &json, now, key, error);
+  if (hw_json_validate (text, length, DEPTH_IN_OBJECT, &json, error))
+    return hw_event_maker_make (self, &json, now, key, error);
+  explain_invalid_line (text, length, error);
+  return NULL;
 }
 
 /* --- Options of a bus ----------------------------------------------------------------------- */

@@ -84,7 +84,12 @@ typedef struct
  * HW_ERROR or HW_JSON_BODY_ERROR. */
 HwEvent *hw_event_maker_make (
   const HwEventMaker *self, const HwJson *json, HwInstant now, char **key, GError **error);
-/* Validates @text first. */
+/* For an event that is not a JSON object. Fills in the principal and client of @publication. */
+HwEvent *hw_event_maker_make_from_publication (const HwEventMaker *self,
+                                               HwPublication *publication,
+                                               HwInstant now,
+                                               GError **error);
+/* Validates @text first, which is one line. */
 HwEvent *hw_event_maker_make_from_text (const HwEventMaker *self,
                                         const char *text,
                                         gsize length,

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/text.h"
 #include "engine/limits/rates.h"
 
 /* A flight is a group of lines that are published together. take_flight() cuts and decodes some
@@ -498,6 +499,18 @@ add_line (HwLinePublisher *self,
          (*batch)->weight < self->engine->limits.store_max_bytes / HW_STORE_BATCH_SHARE / 2;
 }
 
+/* Any line can have a byte order mark, because a stream may be several files in a row. Returns:
+ * FALSE if the line has nothing else. */
+static gboolean
+skip_bom (const char **text, gsize *length)
+{
+  if (G_LIKELY (**text == '{'))
+    return TRUE;
+  /* An unsupported encoding is reported when the line is parsed. */
+  hw_text_skip_bom (text, length, NULL);
+  return hw_text_trim_line_end (*text, *length) > 0;
+}
+
 /* Returns how many lines it took, blank ones included. @batch: (inout). */
 static guint
 fill_flight (HwLinePublisher *self, Flight *flight, HwInstant now, HwBatch **batch)
@@ -520,7 +533,7 @@ fill_flight (HwLinePublisher *self, Flight *flight, HwInstant now, HwBatch **bat
         break;
       n_taken++;
       self->budget--;
-      if (kind == HW_LINE_BLANK)
+      if (kind == HW_LINE_BLANK || (kind == HW_LINE_TEXT && !skip_bom (&text, &length)))
         continue;
       if (self->is_stopping)
         {

@@ -27,12 +27,12 @@ foreach name, timeout : {
   'stream': 120,
   'bus': 120,
   'routed': 120,
+  'input': 120,
   'rates': 120,
   'entrance': 120,
   'limits': 180,
   'publish': 240,
   'connection': 240,
-  'heartbeat': 120,
   'cable': 60,
 }
   test('http/' + name + '-protocol',
@@ -42,7 +42,32 @@ foreach name, timeout : {
     suite: 'integration',
     protocol: 'tap',
     timeout: timeout,
-    priority: 'http/' + name in long_tests ? 1 : 0,
     env: http_protocol_env,
+  )
+endforeach
+
+# These wait for the default timers. The unit tests and `limits` check the same with shorter times.
+foreach name, cases : {'heartbeat': [], 'connection': ['timers_of_headers_and_idle_connections']}
+  test('http/' + name + '-long',
+    python,
+    args: [files('test-' + name + '.py'), cases],
+    depends: [http_test_server],
+    suite: 'long',
+    protocol: 'tap',
+    timeout: 120,
+    env: http_protocol_env,
+  )
+endforeach
+
+# These run against a real headwayd.
+foreach name : ['docs']
+  test('http/' + name,
+    python,
+    args: [files('test-' + name + '.py')],
+    depends: [headway_exe, headwayd_exe],
+    suite: 'integration',
+    protocol: 'tap',
+    timeout: 120,
+    env: test_env,
   )
 endforeach

@@ -20,7 +20,7 @@ SYNTHETIC = {
     "gap": ["reason", "?principal", "count", "bytes", "firstId", "lastId", "?filtered"],
 }
 
-ENVELOPE_ORDER = ["id", "seq", "v", "type", "data", "topic", "principal", "promptId", "originatorClientId", "_meta"]
+ENVELOPE_ORDER = ["id", "seq", "v", "type", "data", "topic", "principal", "promptId", "originatorClientId", "_meta", "retain"]
 
 HEADERS = [
     ("Content-Type", r"text/event-stream"),
@@ -255,9 +255,9 @@ class StrictStream:
 
 # The events that a bus makes itself, under `/bus/` (decision 80): fields of their data.
 OWN = {
-    "gap": ["reason", "?principal", "?count", "?bytes", "?firstId", "?lastId", "?filtered"],
-    "replay_complete": SYNTHETIC["replay_complete"],
-    "position": [],
+    "gap": ["reason", "?principal", "?count", "?bytes", "?firstId", "?lastId", "?filtered", "?valuesReset"],
+    "replay_complete": SYNTHETIC["replay_complete"] + ["?truncated"],
+    "position": ["?valuesComplete"],
     "closed": ["reason"],
     "session_snapshot": None,
 }

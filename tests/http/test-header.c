@@ -182,6 +182,20 @@ test_a_new_request_without_host_has_no_path (void)
   g_assert_null (new.path);
 }
 
+/* libsoup 3.6 logs a warning for a second Host, and older versions join the two with a comma. */
+static void
+test_libsoup_sees_only_the_first_host (void)
+{
+  g_auto (HwHttpHeader) one = { 0 };
+  g_auto (HwHttpHeader) two = { 0 };
+
+  parse (&one, "GET / HTTP/1.1\r\nHost: a\r\nX-Host: b\r\n\r\n");
+  parse (&two, "GET / HTTP/1.1\r\nHost: a\r\nOrigin: o\r\nhOST:b\r\n\r\n");
+  g_assert_false (one.has_several_hosts);
+  g_assert_true (two.has_several_hosts);
+  g_assert_cmpstr (soup_message_headers_get_list (two.fields, "Host"), ==, "a");
+}
+
 static void
 test_phrases (void)
 {
@@ -202,6 +216,8 @@ main (int argc, char **argv)
   g_test_add_func ("/http/header/request-lines", test_request_lines);
   g_test_add_func ("/http/header/a-new-request-without-host-has-no-path",
                    test_a_new_request_without_host_has_no_path);
+  g_test_add_func ("/http/header/libsoup-sees-only-the-first-host",
+                   test_libsoup_sees_only_the_first_host);
   g_test_add_func ("/http/header/phrases", test_phrases);
   return g_test_run ();
 }

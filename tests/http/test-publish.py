@@ -79,7 +79,7 @@ def objects_that_are_refused():
                            (b'{"type":"t\\u0000","data":1}', "invalid_json"), (b"[1]", "invalid_request"), (b"[[]]", "invalid_request"),
                            (b'{"type":"t","data":NaN}', "invalid_json"), (b'{"type":"t","data":01}', "invalid_json"),
                            (b"{'type':1}", "invalid_json"), (b'{"type":"t","data":"\xff"}', "invalid_json"),
-                           (b'{"type":"t","data":1}x', "invalid_json"), (b'\xef\xbb\xbf{"type":"t","data":1}', "invalid_json"),
+                           (b'{"type":"t","data":1}x', "invalid_json"), (b'{"type":"t","data":\xef\xbb\xbf1}', "invalid_json"),
                            (b'{"type":"t","data":1,/* */}', "invalid_json"), (b"[" * 200000, "invalid_json")):
             answer = post(server, "b", body)
             assert (answer.status, answer.code) == (400, code), (body[:60], answer)

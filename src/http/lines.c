@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "http/lines.h"
+
+#include "base/error.h"
+#include "wire/line-publisher.h"
+
+/* A body of NDJSON. The lines are published as they arrive, and the first refused line ends the
+ * body (decision 13). */
+typedef struct
+{
+  HwHttpRequest *request;     /* borrowed: owns self */
+  HwLinePublisher *publisher; /* owned */
+  guint64 published;
+  guint64 duplicates;
+  guint64 first_id;
+  guint64 last_id;
+  guint64 failed_line;
+  GError *failure; /* owned, nullable */
+  gboolean is_cut;
+} Lines;
+
+static void
+lines_free (gpointer data)
+{
+  Lines *self = data;
+
+  hw_line_publisher_free (self->publisher);
+  g_clear_error (&self->failure);
+  g_free (self);
+}
+
+/* Precondition: a line is published. */
+static void
+append_ids (Lines *self, GString *json)
+{
+  g_string_append_printf (json, "\"firstId\":%" G_GUINT64_FORMAT ",\"lastId\":%" G_GUINT64_FORMAT,
+                          self->first_id, self->last_id);
+}
+
+static void
+close_answer (Lines *self, GString *json)
+{
+  if (self->duplicates > 0)
+    g_string_append_printf (json, ",\"duplicates\":%" G_GUINT64_FORMAT, self->duplicates);
+  g_string_append_c (json, '}');
+}
+
+static void
+answer_success (Lines *self)
+{
+  GString *json = g_string_new ("{");
+
+  if (self->published > 0)
+    {
+      append_ids (self, json);
+      g_string_append_c (json, ',');
+    }
+  g_string_append_printf (json, "\"count\":%" G_GUINT64_FORMAT, self->published);
+  close_answer (self, json);
+  hw_http_request_answer (self->request, 200, json);
+}
+
+static void
+answer_failure (Lines *self)
+{
+  GString *json = hw_error_json_begin (self->failure, NULL);
+
+  g_string_append_printf (json, ",\"line\":%" G_GUINT64_FORMAT ",\"published\":%" G_GUINT64_FORMAT,
+                          self->failed_line, self->published);
+  if (self->published > 0)
+    {
+      g_string_append_c (json, ',');
+      append_ids (self, json);
+    }
+  close_answer (self, json);
+  hw_http_request_answer (self->request, hw_http_error_get_status (self->failure), json);
+}
+
+/* No line is published any more once the client has reset the connection. */
+static gboolean
+is_wanted (gpointer user_data)
+{
+  return hw_http_request_is_open (((Lines *) user_data)->request);
+}
+
+static void
+add_answer (
+  gpointer user_data, guint64 line, guint64 id, gboolean is_repetition, const GError *error)
+{
+  Lines *self = user_data;
+
+  if (error != NULL)
+    {
+      self->failed_line = line;
+      self->failure = g_error_copy (error);
+      return;
+    }
+  if (self->published == 0)
+    self->first_id = id;
+  self->last_id = id;
+  self->published++;
+  self->duplicates += is_repetition ? 1 : 0;
+}
+
+/* Reads on, unless too much memory holds lines that are not complete. */
+static void
+ask_for_more (Lines *self)
+{
+  const HwLineBuffer *input = hw_line_publisher_get_input (self->publisher);
+
+  if (hw_http_request_charge (self->request, input->end - input->start))
+    hw_http_request_release (self->request);
+  else
+    hw_line_publisher_stop (self->publisher);
+}
+
+/* Returns: (transfer full): why the lines have ended before the body. */
+static GError *
+explain_early_end (Lines *self)
+{
+  if (self->request->context->is_stopping)
+    return hw_error_new_stopping ();
+  if (self->is_cut)
+    return g_error_new_literal (HW_JSON_BODY_ERROR, HW_JSON_BODY_ERROR_INVALID_REQUEST,
+                                "the connection was closed before the end of the request body");
+  return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                              "too many large lines are being received at once; try again later");
+}
+
+static void
+turn_done (gpointer user_data, HwLinesState state)
+{
+  Lines *self = user_data;
+  HwHttpRequest *request = self->request;
+
+  if (!hw_http_request_is_open (request))
+    return;
+  if (state == HW_LINES_HUNGRY)
+    {
+      ask_for_more (self);
+      return;
+    }
+  if (state != HW_LINES_FINISHED)
+    {
+      hw_http_request_hold (request);
+      return;
+    }
+  if (self->failure == NULL && !request->is_body_complete)
+    {
+      self->failed_line = hw_line_publisher_get_input (self->publisher)->line + 1;
+      self->failure = explain_early_end (self);
+      hw_http_request_count_refusal (request, self->failure);
+    }
+  if (self->failure != NULL)
+    answer_failure (self);
+  else
+    answer_success (self);
+}
+
+static const HwLinePublisherClass publisher_class = { NULL, is_wanted, add_answer, turn_done };
+
+static void
+add_lines (HwHttpRequest *request, const char *bytes, gsize length)
+{
+  HwLinePublisher *publisher = ((Lines *) request->data)->publisher;
+
+  hw_line_buffer_append (hw_line_publisher_get_input (publisher), bytes, length);
+  hw_line_publisher_run (publisher);
+}
+
+static void
+end_lines (HwHttpRequest *request)
+{
+  HwLinePublisher *publisher = ((Lines *) request->data)->publisher;
+
+  hw_line_publisher_end (publisher, TRUE);
+  hw_line_publisher_run (publisher);
+}
+
+static void
+stop_lines (HwHttpRequest *request)
+{
+  hw_line_publisher_stop (((Lines *) request->data)->publisher);
+}
+
+static void
+cut_lines (HwHttpRequest *request)
+{
+  Lines *self = request->data;
+
+  self->is_cut = TRUE;
+  hw_line_publisher_end (self->publisher, FALSE);
+  hw_line_publisher_run (self->publisher);
+}
+
+static const HwHttpRequestClass lines_class = { add_lines, end_lines, stop_lines, cut_lines };
+
+void
+hw_http_lines_read (HwHttpRequest *request)
+{
+  Lines *self = g_new0 (Lines, 1);
+  HwLinePublisherOptions options = {
+    .engine = request->context->engine,
+    .bus_name = request->bus_name->str,
+    .caller = &request->caller,
+    .client = hw_http_request_get_header (request, HW_HTTP_CLIENT_HEADER),
+    .origin = request,
+    .refusal = HW_REFUSAL_ENDS,
+  };
+
+  self->request = request;
+  self->publisher = hw_line_publisher_new (&options, &publisher_class, self);
+  hw_http_request_set_data (request, self, lines_free);
+  hw_http_request_read (request, &lines_class);
+}

@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "http/topics.h"
+
+#include "base/error.h"
+#include "base/line-buffer.h"
+#include "http/publish.h"
+
+#include <string.h>
+
+/* RFC 9110, section 5.6.2. */
+#define HEADER_NAME_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "!#$%&'*+-.^_`|~"
+
+/* The deepest nesting that the validator can follow. A body that is JSON but nested too deeply for
+ * an event gets an error, instead of silently becoming a string. */
+#define DEPTH_RECOGNIZED 1024
+
+/* What the URL and the headers say about the event. */
+typedef struct
+{
+  char *topic;      /* owned */
+  const char *type; /* borrowed from the query, nullable */
+  char *meta;       /* owned, nullable */
+  gboolean is_retained;
+  gboolean is_raw;
+} Draft;
+
+static void
+draft_free (gpointer data)
+{
+  Draft *self = data;
+
+  g_free (self->topic);
+  g_free (self->meta);
+  g_free (self);
+}
+
+/* --- The body ------------------------------------------------------------------------------- */
+
+static gboolean
+has_json_type (HwHttpRequest *request)
+{
+  const char *type = soup_message_headers_get_content_type (request->header.fields, NULL);
+  g_autofree char *lower = g_ascii_strdown (type != NULL ? type : "", -1);
+
+  return g_str_equal (lower, "application/json") || g_str_has_suffix (lower, "+json");
+}
+
+static gboolean
+append_as_string (GString *data, const GByteArray *body, gsize start, GError **error)
+{
+  const char *text = (const char *) body->data;
+  gsize valid = hw_http_count_utf8 (text, body->len);
+
+  if (valid == body->len)
+    {
+      hw_json_append_string (data, body->len > 0 ? text + start : "", body->len - start);
+      return TRUE;
+    }
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_DATA,
+               "the body is not valid UTF-8: byte 0x%02x at offset %" G_GSIZE_FORMAT
+               "; convert text to UTF-8, or encode binary data as base64",
+               body->data[valid], valid);
+  hw_error_get_details (*error)->position = (gint64) valid;
+  return FALSE;
+}
+
+/* `curl -d` labels every body as a form, so the content type cannot rule out JSON. */
+static gboolean
+append_data (HwHttpRequest *request, GString *data, GError **error)
+{
+  const Draft *draft = request->data;
+  const GByteArray *body = request->body;
+  g_autoptr (GError) not_json = NULL;
+  const char *text;
+  gsize length;
+  HwJson json;
+
+  if (draft->is_raw)
+    return append_as_string (data, body, 0, error);
+  if (!hw_http_request_get_text (request, &text, &length, error))
+    return FALSE;
+  if (length == 0)
+    {
+      g_string_append (data, "null");
+      return TRUE;
+    }
+  if (hw_json_validate (text, length, DEPTH_RECOGNIZED, &json, &not_json) &&
+      (json.type == HW_JSON_OBJECT || json.type == HW_JSON_ARRAY || has_json_type (request)))
+    {
+      g_string_append_len (data, json.text, (gssize) json.length);
+      return TRUE;
+    }
+  if (!append_as_string (data, body, body->len - length, error))
+    return FALSE;
+  if (!has_json_type (request))
+    return TRUE;
+  g_propagate_error (error, g_steal_pointer (&not_json));
+  return FALSE;
+}
+
+static void
+publish_body (HwHttpRequest *request)
+{
+  const Draft *draft = request->data;
+  g_autoptr (GString) data = g_string_sized_new (request->body->len + 16);
+  g_autoptr (GError) error = NULL;
+  HwPublication publication = {
+    .topic = draft->topic,
+    .type = draft->type,
+    .meta = draft->meta,
+    .meta_length = draft->meta != NULL ? strlen (draft->meta) : 0,
+    .is_retained = draft->is_retained,
+  };
+
+  if (!append_data (request, data, &error))
+    {
+      hw_http_publish_refuse (request, error);
+      return;
+    }
+  publication.data = data->str;
+  publication.data_length = data->len;
+  hw_http_publish_one (request, &publication);
+}
+
+/* --- The URL -------------------------------------------------------------------------------- */
+
+/* The sender chooses the headers to copy and may be able to read the event. It must not learn the
+ * token or the addresses that a proxy adds on the way. */
+static gboolean
+is_private_header (const char *name)
+{
+  static const char *const names[] = { "authorization", "proxy-authorization", "cookie",
+                                       "forwarded", NULL };
+
+  return g_strv_contains (names, name) || g_str_has_prefix (name, "x-forwarded-");
+}
+
+static void
+append_header (GString *meta, const HwHttpHeader *header, const char *name)
+{
+  g_autofree char *value = hw_http_header_dup_field (header, name);
+  g_autofree char *valid = value != NULL ? g_utf8_make_valid (value, -1) : NULL;
+
+  if (valid == NULL)
+    return;
+  g_string_append_printf (meta, "%s\"%s\":", meta->str[meta->len - 1] == '{' ? "" : ",", name);
+  hw_json_append_string (meta, valid, strlen (valid));
+}
+
+static gboolean
+read_headers (HwHttpRequest *request, Draft *draft, GError **error)
+{
+  g_autoptr (GHashTable) seen = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  g_autoptr (GString) meta = g_string_new ("{\"headers\":{");
+  guint n = hw_http_query_count (request->query, "header");
+
+  for (guint i = 0; i < n; i++)
+    {
+      const char *given = hw_http_query_get (request->query, "header", i);
+      g_autofree char *name = g_ascii_strdown (given != NULL ? given : "", -1);
+
+      if (*name == '\0' || name[strspn (name, HEADER_NAME_CHARACTERS)] != '\0')
+        {
+          g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                               "the parameter header must be the name of one header; repeat it to "
+                               "copy several, as in header=X-Event&header=X-Signature");
+          return FALSE;
+        }
+      if (!is_private_header (name) && g_hash_table_add (seen, g_strdup (name)))
+        append_header (meta, &request->header, name);
+    }
+  if (n > 0)
+    draft->meta = g_strconcat (meta->str, "}}", NULL);
+  return TRUE;
+}
+
+/* A topic may contain slashes, so it is the whole rest of the path. */
+static gboolean
+read_topic (HwHttpRequest *request, Draft *draft, GError **error)
+{
+  g_autofree char *escaped = g_strjoinv ("/", request->segments + 3);
+  g_autoptr (GString) topic = hw_http_unescape (escaped, strlen (escaped), FALSE);
+
+  if (topic == NULL || topic->len == 0 || strlen (topic->str) != topic->len)
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_TOPIC,
+                           "the path must end in a topic, as in /bus/news/topics/backup.done");
+      return FALSE;
+    }
+  draft->topic = g_strdup (topic->str);
+  return TRUE;
+}
+
+static gboolean
+read_draft (HwHttpRequest *request, Draft *draft, GError **error)
+{
+  return read_topic (request, draft, error) && read_headers (request, draft, error) &&
+         hw_http_query_get_text (request->query, "type", &draft->type, error) &&
+         hw_http_query_get_switch (request->query, "retain", &draft->is_retained, error) &&
+         hw_http_query_get_switch (request->query, "raw", &draft->is_raw, error);
+}
+
+void
+hw_http_topics_handle (HwHttpRequest *request)
+{
+  static const char *const parameters[] = { "type", "retain", "raw", "header", NULL };
+  static const HwHttpRequestClass klass = { NULL, publish_body };
+  guint64 max = request->context->engine->limits.event_max_bytes;
+  g_autoptr (GError) error = NULL;
+
+  if (!hw_http_request_is_method (request, "POST") && !hw_http_request_is_method (request, "PUT"))
+    {
+      hw_http_request_answer_method (request, "POST, PUT");
+      return;
+    }
+  if (!hw_http_request_check_parameters (request, parameters) || !hw_http_publish_check (request))
+    return;
+  hw_http_request_set_data (request, g_new0 (Draft, 1), draft_free);
+  if (read_draft (request, request->data, &error))
+    hw_http_request_collect (request, (gsize) max + HW_LINE_SLACK, &klass);
+  else
+    hw_http_publish_refuse (request, error);
+}
