@@ -348,22 +348,330 @@ parse_lifetime (const char *text, gint64 *lifetime_us, GError **error)
       *lifetime_us = given_us;
       return TRUE;
     }
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-               "a ticket created by a user is valid for at most %dd; create it with a token if "
-               "it must last longer",
-               USER_TICKET_DAYS_MAX);
+  g_set_error (
+    error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+    "invalid value for \"expires\"; expected a duration from 1s to %dd, such as 30m, 12h or 90d",
+    LIFETIME_DAYS_MAX);
+  return FALSE;
+}
+
+static gboolean
+check_length (const char *what, const char *text, gsize max, GError **error)
+{
+  if (strlen (text) <= max)
+    return TRUE;
+  hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, (gint64) max,
+                           "%s would be %zu bytes long, but the limit is %zu; use fewer topics",
+                           what, strlen (text), max);
+  return FALSE;
+}
+
+/* Whether @caller may do all that @grant allows. */
+static gboolean
+check_grant (HwTokens *self, const HwCaller *caller, const HwGrant *grant, GError **error)
+{
+  /* Without topics the one question is about NULL, which stands for every topic. */
+  guint n_questions = MAX (g_strv_length (grant->topics), 1);
+
+  for (guint verb = 0; verb < HW_N_VERBS; verb++)
+    for (guint i = 0; (grant->verbs & 1u << verb) != 0 && i < n_questions; i++)
+      if (!hw_engine_check_topic (self->engine, caller, verb, grant->bus, grant->topics[i], error))
+        return FALSE;
+  return TRUE;
+}
+
+static gboolean
+is_maker (const HwCaller *caller, const Token *token)
+{
+  const HwStanding *maker = token->standing->issuer;
+
+  return maker != NULL && g_strv_contains ((const char *const *) caller->standing->names,
+                                           hw_standing_get_name (maker));
+}
+
+static gboolean
+may_change (const HwCaller *caller, const Token *token)
+{
+  return caller->may_all ? !g_str_equal (token->name, OWN_NAME) : is_maker (caller, token);
+}
+
+static gboolean
+check_room (HwTokens *self, const HwCaller *caller, const char *name, GError **error)
+{
+  guint max = caller->may_all ? TOKENS_OF_OWNER_MAX : TOKENS_MAX;
+  guint n = 0;
+
+  if (g_tree_lookup (self->by_name, name) != NULL)
+    {
+      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_NAME,
+                   "token \"%s\" already exists; revoke it or choose another name", name);
+      return FALSE;
+    }
+  for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
+    n += is_maker (caller, g_tree_node_value (at)) ? 1 : 0;
+  if (n < max)
+    return TRUE;
+  hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, max,
+                           "%s already has %u tokens, and the limit is %u; revoke one first",
+                           hw_standing_get_name (caller->standing), n, max);
+  return FALSE;
+}
+
+/* Returns: (transfer none) (nullable): the token @name, if @caller may change it now. */
+static Token *
+find_to_change (HwTokens *self, const HwCaller *caller, const char *name, GError **error)
+{
+  Token *token = g_tree_lookup (self->by_name, name);
+
+  if (!check_name (name, error))
+    return NULL;
+  if (token == NULL || !may_change (caller, token))
+    g_set_error (error, HW_ERROR, HW_ERROR_INVALID_NAME,
+                 "%s has no token named \"%s\" (see \"headway token list\")",
+                 hw_standing_get_name (caller->standing), name);
+  else if (token->is_saving)
+    g_set_error (error, HW_ERROR, HW_ERROR_BUSY,
+                 "the previous change to token \"%s\" is still being saved; try again", name);
+  else
+    return token;
   return NULL;
 }
-key = make_key (self, signer);
-text = hw_secret_sign (signer->name,
-                       key,
-                       g_variant_new ("(xs^ass^as)",
-                                      g_get_real_time () + lifetime_us,
-                                      bus,
-                                      topics,
-                                      origin,
-                                      has_token || caller->may_all ? no_names : maker->names));
-return check_length ("the ticket", text, TICKET_LENGTH_MAX, error) ? g_steal_pointer (&text) : NULL;
+
+/* --- Changes --------------------------------------------------------------------------------- */
+
+/* A change on its way to the disk. Each token has at most one. */
+typedef struct
+{
+  HwTokens *tokens;  /* owned */
+  Token *token;      /* borrowed: `is_saving` keeps it in the table */
+  char *text;        /* owned, nullable: the new token; NULL: a revocation */
+  gboolean is_first; /* the disk has no earlier token of this name */
+  HwTokenDone done;
+  gpointer user_data;
+} Change;
+
+static void
+on_saved (const GError *error, gpointer user_data)
+{
+  g_autofree Change *change = user_data;
+  g_autoptr (HwTokens) self = change->tokens;
+  g_autofree char *text = change->text;
+  g_autoptr (GError) failure = NULL;
+  Token *token = change->token;
+
+  token->is_saving = FALSE;
+  if (error != NULL)
+    {
+      end_token (self, token);
+      g_set_error (&failure, HW_ERROR, HW_ERROR_UNAVAILABLE, "token \"%s\" %s: %s", token->name,
+                   change->is_first ? "could not be saved"
+                                    : "is no longer valid, but this could not be saved and a "
+                                      "restart may restore it; try again",
+                   error->message);
+      g_warning ("%s", failure->message);
+    }
+  /* The store tries again by itself, and must not keep a token that nobody has got. */
+  if (error != NULL && change->is_first)
+    self->save (token->name, NULL, NULL, NULL, self->save_data);
+  /* The name stays as long as the disk has it, so that a second try finds the token. */
+  if (error != NULL ? change->is_first : text == NULL)
+    g_tree_remove (self->by_name, token->name);
+  change->done (error == NULL ? text : NULL, failure, change->user_data);
+}
+
+/* Takes the text of @wanted. */
+static void
+save_change (HwTokens *self, Change wanted)
+{
+  Change *change = g_memdup2 (&wanted, sizeof wanted);
+  Token *token = change->token;
+  g_autoptr (GVariant) record = g_variant_ref_sink (
+    g_variant_new ("(xxss^as)", token->expires_us, token->lifetime_us, token->digest, token->rights,
+                   token->standing->issuer->names));
+
+  change->tokens = g_object_ref (self);
+  token->is_saving = TRUE;
+  if (self->save != NULL)
+    self->save (token->name, change->text != NULL ? record : NULL, on_saved, change,
+                self->save_data);
+  else
+    on_saved (NULL, change);
+}
+
+/* Gives @token, (transfer full), its text and its expiry. */
+static void
+issue (HwTokens *self, const HwCaller *caller, Token *token, HwTokenDone done, gpointer user_data)
+{
+  const Change change = {
+    .token = token,
+    .text = hw_secret_new_token (),
+    .is_first = g_tree_lookup (self->by_name, token->name) == NULL,
+    .done = done,
+    .user_data = user_data,
+  };
+
+  token->digest = hw_secret_digest (change.text);
+  token->expires_us = token->lifetime_us > 0 ? g_get_real_time () + token->lifetime_us : 0;
+  put (self, token);
+  tell_journal (token->name, change.is_first ? "made" : "renewed", caller);
+  save_change (self, change);
+}
+
+void
+hw_tokens_create (HwTokens *self,
+                  const HwCaller *caller,
+                  const char *name,
+                  const char *rights,
+                  const char *expires,
+                  HwTokenDone done,
+                  gpointer user_data)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (Token) token = NULL;
+
+  g_return_if_fail (caller->standing->proof == HW_PROOF_PROCESS);
+
+  if (check_name (name, &error) &&
+      check_length ("the permissions", rights, RIGHTS_LENGTH_MAX, &error))
+    token = token_new (name, rights, caller->standing->names, &error);
+  if (token != NULL && parse_lifetime (expires, &token->lifetime_us, &error) &&
+      hw_engine_check_right (self->engine, caller, token->standing->grant.bus, HW_RIGHT_TOKEN,
+                             hw_clock_now (), &error) &&
+      check_grant (self, caller, &token->standing->grant, &error) &&
+      check_room (self, caller, name, &error))
+    issue (self, caller, g_steal_pointer (&token), done, user_data);
+  else
+    done (NULL, error, user_data);
+}
+
+static void
+renew_own (
+  HwTokens *self, const HwCaller *caller, const char *expires, HwTokenDone done, gpointer user_data)
+{
+  g_autoptr (GError) error = NULL;
+  g_autofree char *text = NULL;
+
+  if (!caller->may_all)
+    g_set_error_literal (&error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
+                         "only root and the user that runs headwayd can renew that user's token");
+  else if (self->own_file == NULL)
+    g_set_error_literal (&error, HW_ERROR, HW_ERROR_INVALID_NAME,
+                         "this headwayd has no token file");
+  else if (*expires != '\0')
+    g_set_error_literal (&error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                         "only named tokens can have an expiry time");
+  else
+    text = hw_secret_write_token (self->own_file, &error);
+  if (text != NULL)
+    hw_tokens_set_own (self, text);
+  done (text, error, user_data);
+}
+
+void
+hw_tokens_renew (HwTokens *self,
+                 const HwCaller *caller,
+                 const char *name,
+                 const char *expires,
+                 HwTokenDone done,
+                 gpointer user_data)
+{
+  g_autoptr (GError) error = NULL;
+  Token *old, *token;
+
+  if (g_str_equal (name, OWN_NAME))
+    {
+      renew_own (self, caller, expires, done, user_data);
+      return;
+    }
+  old = find_to_change (self, caller, name, &error);
+  if (old == NULL || !parse_lifetime (expires, &old->lifetime_us, &error))
+    {
+      done (NULL, error, user_data);
+      return;
+    }
+  token = token_new (name, old->rights,
+                     (caller->may_all ? old->standing->issuer : caller->standing)->names, NULL);
+  g_assert (token != NULL);
+  token->lifetime_us = old->lifetime_us;
+  issue (self, caller, token, done, user_data);
+}
+
+void
+hw_tokens_revoke (
+  HwTokens *self, const HwCaller *caller, const char *name, HwTokenDone done, gpointer user_data)
+{
+  g_autoptr (GError) error = NULL;
+  Token *token = find_to_change (self, caller, name, &error);
+
+  if (token == NULL)
+    {
+      done (NULL, error, user_data);
+      return;
+    }
+  end_token (self, token);
+  tell_journal (name, "revoked", caller);
+  save_change (self, (Change){ .token = token, .done = done, .user_data = user_data });
+}
+
+GVariant *
+hw_tokens_list (HwTokens *self, const HwCaller *caller)
+{
+  GVariantBuilder list;
+
+  g_variant_builder_init (&list, G_VARIANT_TYPE ("a(sssx)"));
+  for (GTreeNode *at = g_tree_node_first (self->by_name); at != NULL; at = g_tree_node_next (at))
+    {
+      const Token *token = g_tree_node_value (at);
+
+      if (may_change (caller, token))
+        g_variant_builder_add (&list, "(sssx)", token->name, token->rights,
+                               hw_standing_get_name (token->standing->issuer), token->expires_us);
+    }
+  return g_variant_builder_end (&list);
+}
+
+/* --- Tickets --------------------------------------------------------------------------------- */
+
+/* The token of @caller signs. For a local process headwayd's own token does. */
+static char *
+sign (HwTokens *self,
+      const HwCaller *caller,
+      const char *bus,
+      const char *const *topics,
+      const char *origin,
+      gint64 lifetime_us,
+      GError **error)
+{
+  const HwStanding *maker = caller->standing;
+  gboolean has_token = g_str_has_prefix (maker->names[0], NAME_PREFIX);
+  const Token *signer =
+    g_tree_lookup (self->by_name, has_token ? maker->names[0] + strlen (NAME_PREFIX) : OWN_NAME);
+  char *no_names[] = { NULL };
+  g_autofree char *key = NULL;
+  g_autofree char *text = NULL;
+
+  if (maker->proof == HW_PROOF_TICKET ||
+      (maker->proof == HW_PROOF_PAGE_TICKET && *origin != '\0') || maker->validity != HW_VALID)
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
+                           "only a valid token or a local process can request a ticket");
+      return NULL;
+    }
+  if (!has_token && !caller->may_all && lifetime_us > USER_TICKET_DAYS_MAX * G_TIME_SPAN_DAY)
+    {
+      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                   "a ticket created by a user is valid for at most %dd; create it with a token if "
+                   "it must last longer",
+                   USER_TICKET_DAYS_MAX);
+      return NULL;
+    }
+  key = make_key (self, signer);
+  text =
+    hw_secret_sign (signer->name, key,
+                    g_variant_new ("(xs^ass^as)", g_get_real_time () + lifetime_us, bus, topics,
+                                   origin, has_token || caller->may_all ? no_names : maker->names));
+  return check_length ("the ticket", text, TICKET_LENGTH_MAX, error) ? g_steal_pointer (&text)
+                                                                     : NULL;
 }
 
 char *
