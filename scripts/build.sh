@@ -11,7 +11,7 @@ folder=${1:-build}
 options=(--buildtype=debugoptimized -Ddocs=enabled -Dsystemd=enabled)
 case $folder in
     build) ;;
-    build-asan) options+=(-Db_sanitize=address,undefined -Db_lundef=false -Doptimization=g) ;;
+    build-asan) options+=(-Db_sanitize=address,undefined -Db_lundef=false -Doptimization=g -Ddocs=disabled) ;;
     build-clang) export CC=clang ;;
     build-coverage) options=(--buildtype=debug -Ddocs=disabled -Dsystemd=enabled -Db_coverage=true) ;;
     *) echo "usage: build.sh [build|build-asan|build-clang|build-coverage [TARGET...]]" >&2; exit 2 ;;

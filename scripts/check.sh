@@ -2,61 +2,95 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # check.sh [--long]
 #
-# Builds and tests Headway, plainly and under the address and undefined-behaviour sanitizers. The last line is
-# "N passed, N failed"; it counts test cases, not programs. With --long the long suite runs, and those
-# tests under sanitizers that take too long for each day.
+# Builds and tests Headway, without and with the address and undefined-behaviour sanitizers. The last line is
+# "N passed, N failed"; it counts test cases, not programs. With --long it runs the suite `long`, the tests that
+# are too slow under the sanitizers for every day, and the unit tests built with clang.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 sections=(build check)
-plain=(--no-suite bench --no-suite long)
-# These run plainly in each check, and under sanitizers with --long.
+folders=(build build-asan)
+# These run in every check, but under the sanitizers only with --long.
 slow='cli-(sub|integration|lines|handle)|daemon-(start|storage|watch)|dbus-(flood|burst|subscription)'
 slow+='|faults-dbus-.*|http/(heartbeat|connection)-protocol'
-choice=(--invert-match)
+# These mostly wait for timers, so they run beside the others instead of taking a processor's place.
+waiting='cluster-faults|daemon-(start|watch|disk)|dbus-(subscription|stream)|cli-(sub|integration)'
+waiting+='|http/(heartbeat|connection)-protocol|faults-dbus-.*'
+is_long=false
 if [[ ${1:-} == --long ]]; then
+    is_long=true
     sections+=(long)
-    plain=(--suite long)
-    choice=()
+    folders+=(build-clang)
 elif [[ $# -gt 0 ]]; then
     echo "usage: check.sh [--long]" >&2
     exit 2
 fi
 
-# Many tests wait for a time-out half of their life.
-processes=$(($(nproc) + 1))
-
-# test_folder FOLDER MESON-TEST-OPTION...
-test_folder()
+# list_tests FOLDER MESON-TEST-OPTION...
+list_tests()
 {
-    local folder=$1
-    shift
-    meson test -C "$folder" --no-rebuild --print-errorlogs --num-processes "$processes" "$@" < /dev/null || return 1
+    meson test -C "$@" --no-rebuild --list | sed 's|.* / ||'
+}
+
+# run_tests FOLDER MESON-TEST-OPTION...
+run_tests()
+{
+    meson test -C "$@" --no-rebuild --print-errorlogs < /dev/null
+}
+
+# run_in_two_lanes FOLDER MESON-TEST-OPTION... < NAMES
+run_in_two_lanes()
+{
+    local name lane result=0 busy=() idle=()
+    while read -r name; do
+        if [[ $name =~ ^($waiting)$ ]]; then idle+=("$name"); else busy+=("$name"); fi
+    done
+    # Without a name, Meson would run everything.
+    if [[ ${#idle[@]} -gt 0 ]]; then
+        run_tests "$@" --num-processes 4 --logbase testlog-waiting "${idle[@]}" &
+        lane=$!
+    fi
+    run_tests "$@" --num-processes $(($(nproc) + 1)) "${busy[@]}" || result=1
+    [[ -z ${lane:-} ]] || wait "$lane" || result=1
+    return "$result"
 }
 
 scripts/install-packages.sh "${sections[@]}"
-# A machine that lacks these skips their tests; CI does not let it.
-scripts/install-packages.sh clients || echo "check: the tests with published clients may be skipped" >&2
-scripts/install-npm.sh || echo "check: no published clients, their tests are skipped" >&2
+# A machine that lacks these skips their tests, which CI counts as failures.
+scripts/install-packages.sh clients || echo "check: the tests with third-party clients may be skipped" >&2
+scripts/install-npm.sh || echo "check: the npm packages are missing, so the tests that need them cannot run" >&2
 
-folders=(build build-asan)
-rm -f {build,build-asan}/meson-logs/testlog.{junit.xml,json}
+rm -f {build,build-asan,build-clang}/meson-logs/testlog*.{junit.xml,json}
 scripts/build.sh build
 
-# The second build takes the processor time that the first tests leave.
+# The second build uses the processor time that the first tests leave.
 nice -n 19 scripts/build.sh build-asan > build/asan.log 2>&1 &
+asan_build=$!
 status=0
-test_folder build "${plain[@]}" || status=1
-wait $! || { cat build/asan.log; exit 1; }
+if $is_long; then
+    run_tests build --suite long --num-processes $(($(nproc) + 1)) || status=1
+else
+    suites=(--no-suite bench --no-suite long)
+    list_tests build "${suites[@]}" | run_in_two_lanes build "${suites[@]}" || status=1
+fi
+wait "$asan_build" || { cat build/asan.log; exit 1; }
 
-# Whole stacks below GLib take ten times as long.
+if $is_long; then
+    scripts/build.sh build bench-tools
+    scripts/build.sh build-clang
+    run_tests build-clang --suite unit || status=1
+fi
+
+# Unwinding whole stacks through GLib would take ten times as long.
 export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_stack_use_after_return=1}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-halt_on_error=1:print_stacktrace=1}
 export LSAN_OPTIONS=${LSAN_OPTIONS:-suppressions=$PWD/scripts/lsan.supp:print_suppressions=0}
 suites=(--suite unit --suite integration --suite cluster --suite fuzz)
-mapfile -t names < <(meson test -C build-asan --no-rebuild --list "${suites[@]}" | sed 's|.* / ||' | grep -xE "${choice[@]}" "$slow")
-test_folder build-asan --timeout-multiplier 3 "${suites[@]}" "${names[@]}" || {
-    echo "check: the whole stack of a leak takes ASAN_OPTIONS=fast_unwind_on_malloc=0" >&2
+choice=(--invert-match)
+$is_long && choice=()
+list_tests build-asan "${suites[@]}" | grep -xE "${choice[@]}" "$slow" |
+    run_in_two_lanes build-asan --timeout-multiplier 3 "${suites[@]}" || {
+    echo "check: for the whole stack of a leak, set ASAN_OPTIONS=fast_unwind_on_malloc=0" >&2
     status=1
 }
 

@@ -2,12 +2,13 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """count-tests.py BUILD-FOLDER...
 
-Counts the test cases of the last `meson test` in each folder, prints those that did not pass and what they said, and as its last line
+Counts the test cases in the `meson test` logs of each folder, prints those that did not pass and what they said, and as its last line
 "N passed, N failed", with ", N skipped" if there are any. A program that fails although all of its cases passed (it
 crashed at its end, leaked, or timed out) counts as one failed case. With CI=true a skipped case is a failed one.
 Exits with 1 if any failed, or if a folder has no results at all.
 """
 import collections
+import glob
 import json
 import os
 import sys
@@ -22,9 +23,9 @@ def short(name):
     return name.rpartition(' / ')[2]
 
 
-def cases_of(folder):
+def cases_of(log):
     """Yields (program, case, outcome) for each test case; outcome is passed, failed or skipped."""
-    root = ElementTree.parse(os.path.join(folder, 'meson-logs', 'testlog.junit.xml')).getroot()
+    root = ElementTree.parse(f'{log}.junit.xml').getroot()
     for suite in root.iter('testsuite'):
         for case in suite.iter('testcase'):
             outcome = 'passed'
@@ -38,10 +39,10 @@ def cases_of(folder):
             yield short(program), short(case.get('name')), outcome
 
 
-def programs_of(folder):
+def programs_of(log):
     """Yields (program, result, output) for each test program, result in Meson's words."""
-    with open(os.path.join(folder, 'meson-logs', 'testlog.json'), encoding='utf-8') as log:
-        for line in log:
+    with open(f'{log}.json', encoding='utf-8') as file:
+        for line in file:
             entry = json.loads(line)
             yield short(entry['name']), entry['result'], entry.get('stdout', '') + entry.get('stderr', '')
 
@@ -51,9 +52,9 @@ def complaints(output):
     return [line for line in output.splitlines() if not line.startswith('ok ')][-LINES_MAX:]
 
 
-def count(folder, totals):
+def count(folder, log, totals):
     failed_programs = set()
-    for program, case, outcome in cases_of(folder):
+    for program, case, outcome in cases_of(log):
         if outcome == 'skipped' and os.environ.get('CI') == 'true':
             print(f'{folder}: {program}: {case}: skipped, which is a failure here')
             outcome = 'failed'
@@ -62,7 +63,7 @@ def count(folder, totals):
         if outcome == 'failed':
             failed_programs.add(program)
         totals[outcome] += 1
-    for program, result, output in programs_of(folder):
+    for program, result, output in programs_of(log):
         if result not in GOOD and result != 'SKIP' and program not in failed_programs:
             print(f'{folder}: {program}: the program as a whole: {result}')
             totals['failed'] += 1
@@ -81,7 +82,8 @@ def main(folders):
     for folder in folders:
         before = totals.total()
         try:
-            count(folder, totals)
+            for path in sorted(glob.glob(f'{glob.escape(folder)}/meson-logs/testlog*.json')):
+                count(folder, path.removesuffix('.json'), totals)
         except (OSError, ValueError, ElementTree.ParseError) as error:
             print(f'{folder}: no results: {error}')
             totals['failed'] += 1

@@ -31,6 +31,17 @@ isolated_env.set('ASAN_OPTIONS', 'fast_unwind_on_malloc=0:detect_stack_use_after
 long_tests = ['cli-sub', 'daemon-start', 'dbus-flood', 'http/connection', 'http/heartbeat']
 python = pymod.find_installation('/usr/bin/python3')
 
+# Test programs take as long to build as the product, unless their own code is optimised less and linked with mold.
+quick_build = declare_dependency(
+  compile_args: lto_link_args.length() > 0 ? ['-Og', '-fno-lto'] : [],
+  link_args: cc.get_supported_link_arguments('-fuse-ld=mold'),
+)
+optimised_engine_dep = engine_dep
+optimised_lib_dep = lib_dep
+foreach part : ['base', 'engine', 'access', 'wire', 'store', 'dbus', 'http', 'daemon', 'lib', 'cli']
+  set_variable(part + '_dep', declare_dependency(dependencies: [get_variable(part + '_dep'), quick_build]))
+endforeach
+
 subdir('base')
 subdir('engine')
 subdir('access')

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # What the engine costs, with tables that a person reads; bench.py reads them too. name: sources.
+engine_benches = []
 bench_tools = []
 foreach name, sources : {
   'json': ['bench-json.c'],
@@ -8,8 +9,8 @@ foreach name, sources : {
   'routed': ['bench-routed.c'],
   'topic-index': ['bench-topic-index.c'],
 }
-  bench_tools += executable('bench-' + name, sources,
-    dependencies: [engine_dep, json_dep],
+  engine_benches += executable('bench-' + name, sources,
+    dependencies: [optimised_engine_dep, json_dep],
     c_args: '-DHAVE_JSON_GLIB',
     link_args: lto_link_args,
     build_by_default: false,
@@ -20,7 +21,7 @@ endforeach
 if get_option('buildtype') == 'debugoptimized'
   hot_paths_args = [
     files('hot-paths.py'),
-    executable('hot-paths', 'hot-paths.c', dependencies: engine_dep, link_args: lto_link_args),
+    executable('hot-paths', 'hot-paths.c', dependencies: optimised_engine_dep, link_args: lto_link_args),
     files('budgets.json'),
     '@0@ @1@'.format(cc.get_id(), cc.version().split('.')[0]),
   ]
@@ -64,13 +65,13 @@ if systemd_dep.found()
   )
 endif
 bench_tools += failing_disk
-alias_target('bench-tools', bench_tools)
+alias_target('bench-tools', bench_tools, engine_benches)
 
 # `make bench`, or `meson test --benchmark`: not in a plain build, nor in `make check`.
 benchmark('bench', python,
   args: [files('bench.py'), '--build=' + meson.project_build_root()],
   env: test_env,
-  depends: [headwayd_exe] + bench_tools,
+  depends: [headwayd_exe, headway_exe] + bench_tools + engine_benches,
   suite: 'bench',
   timeout: 3600,
   verbose: true,
@@ -96,7 +97,7 @@ test('bench/burst', python,
 )
 
 # libheadway against a bare socket, and under a window: `meson test -C build --benchmark library`.
-lib_load = executable('lib-load', 'lib-load.c', dependencies: lib_dep, build_by_default: false)
+lib_load = executable('lib-load', 'lib-load.c', dependencies: optimised_lib_dep, build_by_default: false)
 lib_bench_env = test_env
 lib_bench_env.set('LIB_LOAD', lib_load.full_path())
 benchmark('library', python,
