@@ -1,19 +1,18 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Measures Headway beside its peers and the physical limits, and holds it to its goals.
+"""Measures Headway beside its peers and the physical limits, and compares the results with its goals.
 
-Servers run on the first core, generators on the second. The contenders of a row take turns with fresh servers, medians are told.
-A goal is judged round by round, and the median of its values counts: a shared machine is now fast and now slow, and what ran in
-turn within seconds had the same of it.
-A run in which other processes used more than 0.15 of a core is dirty: it is thrown away and repeated, up to three times; a row
-whose runs stay dirty gets no verdict, unless --keep-dirty says that this is a trial. Peers that are not installed are named.
-Writes results.json, report.txt and growth.svg. Ends with 1 if a goal is missed, with 130 if it was interrupted.
+docs/performance.md describes the method. Writes results.json, report.txt and growth.svg. Exits with 1 if a goal is missed, and
+with 130 if it was interrupted.
 """
 import argparse
+import dataclasses
 import fnmatch
 import json
+import math
 import os
 import resource
+import shlex
 import signal
 import statistics
 import sys
@@ -23,24 +22,26 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 DIRTY_SHARE = 0.15
 DIRTY_TRIES = 3
+QUICK_MINUTES = 7
 
 
 def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--build', default=os.path.join(ROOT, 'build'), help='the build folder')
     parser.add_argument('--output', help='folder for the results (BUILD/bench)')
-    parser.add_argument('--rows', help='names with commas between; * and ? work')
-    parser.add_argument('--list', action='store_true', help='name the rows and leave')
-    parser.add_argument('--quick', action='store_true', help='the rows that have goals, short')
-    parser.add_argument('--keep-dirty', action='store_true', help='other processes may work meanwhile; figures are worth nothing')
-    parser.add_argument('--seconds', type=float, help='how long to measure, each time')
-    parser.add_argument('--repetitions', type=int, help='how often')
-    parser.add_argument('--docs', metavar='RESULTS', help='measure nothing: write the tables and the picture of docs/performance.md from that results.json')
+    parser.add_argument('--rows', help='comma-separated row names, which may contain * and ?')
+    parser.add_argument('--list', action='store_true', help='list the rows and exit')
+    parser.add_argument('--quick', action='store_true', help=f'short runs of only what docs/performance.md shows, in {QUICK_MINUTES} minutes')
+    parser.add_argument('--minutes', type=float, help='after one round of each row, start no round that would end later than this')
+    parser.add_argument('--size', type=float, default=1, help='a trial with this fraction of the events in the history and backlog rows')
+    parser.add_argument('--keep-dirty', action='store_true', help='a trial that keeps the runs which other processes disturbed')
+    parser.add_argument('--seconds', type=float, help='the length of each timed run')
+    parser.add_argument('--repetitions', type=int, help='the number of rounds')
+    parser.add_argument('--docs', metavar='RESULTS', help='do not measure; write the figures of docs/performance.md and README.md from this results.json')
     arguments = parser.parse_args()
-    if arguments.seconds is not None and arguments.seconds <= 0:
-        parser.error('--seconds: more than 0')
-    if arguments.repetitions is not None and arguments.repetitions < 1:
-        parser.error('--repetitions: from 1')
+    for name in ('seconds', 'repetitions', 'minutes', 'size'):
+        if getattr(arguments, name) is not None and getattr(arguments, name) <= 0:
+            parser.error(f'--{name} must be greater than 0')
     return arguments
 
 
@@ -77,34 +78,58 @@ def median_of(all_numbers):
     return {key: statistics.median(numbers[key] for numbers in all_numbers) for key in all_numbers[0] if key != 'is_dirty'}
 
 
-def measure_row(row, scale, keep_dirty):
-    """What goes into results.json."""
-    from contenders import Failed, Missing  # pylint: disable=import-outside-toplevel
-    found = {name: [] for name in row.runs}
-    problems, dirty = {}, 0
-    for number in range(row.repetitions or (scale.goal_repetitions if row.goals else scale.repetitions)):
+class Measurement:
+    """The rounds of one row. In a round, each contender runs once."""
+
+    def __init__(self, row, scale, keep_dirty):
+        self.row, self.scale, self.keep_dirty = row, scale, keep_dirty
+        self.wanted = row.repetitions or (scale.goal_repetitions if row.goals else scale.repetitions)
+        self.rounds, self.problems, self.thrown_away, self.seconds = [], {}, 0, 0
+
+    def add_round(self):
+        from contenders import Failed, Missing  # pylint: disable=import-outside-toplevel
+        found, begin = {}, time.monotonic()
         # There and back: what comes last in one round comes first in the next.
-        for name, run in list(row.runs.items())[::-1 if number % 2 else 1]:
-            if name in problems:
+        for name, run in list(self.row.runs.items())[::-1 if len(self.rounds) % 2 else 1]:
+            if name in self.problems:
                 continue
             try:
-                numbers, thrown_away = measure(run, scale, keep_dirty)
-                found[name].append(numbers)
-                dirty += thrown_away
+                found[name], thrown_away = measure(run, self.scale, self.keep_dirty)
+                self.thrown_away += thrown_away
             except (Missing, Failed) as problem:
-                problems[name] = str(problem)
+                self.problems[name] = str(problem)
             except Exception as problem:  # pylint: disable=broad-except
-                problems[name] = f'{type(problem).__name__}: {problem}'
-    contenders = {}
-    for name, numbers in found.items():
-        if name in problems:
-            contenders[name] = {'problem': problems[name]}
-        elif any(n['is_dirty'] for n in numbers) and not keep_dirty:
-            contenders[name] = {'problem': 'other processes kept the machine busy', 'all': numbers}
-        else:
-            contenders[name] = {'median': median_of(numbers), 'all': numbers}
-    return {'group': row.group, 'title': row.title, 'columns': list(row.columns), 'contenders': contenders, 'thrown_away': dirty,
-            'goals': [judge(goal, contenders) for goal in row.goals]}
+                self.problems[name] = f'{type(problem).__name__}: {problem}'
+        self.rounds.append(found)
+        self.seconds = time.monotonic() - begin
+
+    def result(self):
+        """What goes into results.json. A round with a disturbed run is left out, unless there is no other."""
+        rounds = [found for found in self.rounds if self.keep_dirty or not any(n['is_dirty'] for n in found.values())] or self.rounds
+        contenders = {}
+        for name in self.row.runs:
+            numbers = [found[name] for found in rounds if name in found]
+            if name in self.problems:
+                contenders[name] = {'problem': self.problems[name]}
+            elif any(n['is_dirty'] for n in numbers) and not self.keep_dirty:
+                contenders[name] = {'problem': 'other processes kept the machine busy', 'all': numbers}
+            else:
+                contenders[name] = {'median': median_of(numbers), 'all': numbers}
+        return {'title': self.row.title, 'columns': list(self.row.columns), 'contenders': contenders, 'rounds': len(rounds),
+                'thrown_away': self.thrown_away, 'goals': [judge(goal, contenders) for goal in self.row.goals]}
+
+
+def measure_all(measurements, deadline):
+    """Gives every row its first round, and further ones while they fit before @deadline. Yields each after its round."""
+    while True:
+        candidates = [each for each in measurements
+                      if not each.rounds or len(each.rounds) < each.wanted and time.monotonic() + each.seconds < deadline]
+        if not candidates:
+            return
+        # The rows share the time equally, so that a few long ones do not take the rounds of many short ones.
+        measurement = min(candidates, key=lambda each: (len(each.rounds) + 1) * each.seconds)
+        measurement.add_round()
+        yield measurement
 
 
 def judge(goal, contenders):
@@ -122,17 +147,29 @@ def judge(goal, contenders):
     if unmeasured:
         return {**verdict, 'verdict': 'not measured: ' + '; '.join(dict.fromkeys(unmeasured))}
     value = statistics.median(values)
-    return {**verdict, 'value': value, 'lowest': min(values), 'highest': max(values), 'verdict': 'met' if goal.is_met(value) else 'missed'}
+    return {**verdict, 'value': value, 'lowest': min(values), 'highest': max(values),
+            'verdict': 'no goal' if not goal.limit else 'met' if goal.is_met(value) else 'missed'}
+
+
+def shown_on_page(rows):
+    """The rows that docs/performance.md takes figures from, each with only the contenders that it needs."""
+    import page  # pylint: disable=import-outside-toplevel
+    for row in rows:
+        names = row.contenders_of_goals() | page.contenders_shown(row.name)
+        if names:
+            yield dataclasses.replace(row, runs={name: run for name, run in row.runs.items() if name in names})
 
 
 def choose(rows, arguments):
+    if arguments.quick:
+        rows = list(shown_on_page(rows))
     if arguments.rows is not None:
         patterns = arguments.rows.split(',')
         unknown = [p for p in patterns if not any(fnmatch.fnmatch(row.name, p) for row in rows)]
         if unknown:
             sys.exit(f'bench: no row {", ".join(unknown)}; --list names them')
         return [row for row in rows if any(fnmatch.fnmatch(row.name, p) for p in patterns)]
-    return [row for row in rows if row.is_quick or not arguments.quick]
+    return rows
 
 
 def read_results(path):
@@ -159,14 +196,15 @@ def main():
     # Meson's tests look for mistakes; here they would be measured.
     for name in ('G_DEBUG', 'G_SLICE', 'MALLOC_PERTURB_', 'MALLOC_CHECK_'):
         os.environ.pop(name, None)
+    import page  # pylint: disable=import-outside-toplevel
     import report  # pylint: disable=import-outside-toplevel
     import rows as all_of  # pylint: disable=import-outside-toplevel
     if arguments.docs:
         results = read_results(arguments.docs)
-        missing = [row.name for row in all_of.all_rows() if row.name not in results['rows']]
+        missing = [row.name for row in shown_on_page(all_of.all_rows()) if row.name not in results['rows']]
         if missing:
-            sys.exit(f'bench: the page takes all rows, {arguments.docs} lacks {", ".join(missing)}')
-        report.write_docs(os.path.join(ROOT, 'docs'), results, all_of.GROWTH)
+            sys.exit(f'bench: the page needs one complete run, but {arguments.docs} lacks {", ".join(missing)}')
+        page.write(ROOT, results)
         return 0
     rows = choose(all_of.all_rows(), arguments)
     if arguments.list:
@@ -177,11 +215,13 @@ def main():
         signal.signal(number, on_terminate)
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    scale = all_of.Scale(0.4, 0.2, 1, 1) if arguments.quick else all_of.Scale()
+    scale = all_of.Scale(0.4, 0.2) if arguments.quick else all_of.Scale()
+    scale.size = arguments.size
     scale.seconds = arguments.seconds or scale.seconds
     scale.repetitions = arguments.repetitions or scale.repetitions
     scale.goal_repetitions = arguments.repetitions or scale.goal_repetitions
-    results = {'machine': report.machine(), 'seconds': scale.seconds, 'repetitions': scale.repetitions, 'goal_repetitions': scale.goal_repetitions, 'is_trial': arguments.keep_dirty, 'rows': {}}
+    results = {'machine': report.machine(), 'seconds': scale.seconds, 'is_trial': arguments.keep_dirty or scale.size != 1, 'rows': {},
+               'command': shlex.join(['scripts/bench.sh', *(word for word in sys.argv[1:] if not word.startswith(('--build', '--output')))])}
     output = arguments.output or os.path.join(arguments.build, 'bench')
     try:
         os.makedirs(output, exist_ok=True)
@@ -189,11 +229,13 @@ def main():
         sys.exit(f'bench: {problem}')
     is_interrupted = False
     begin = time.monotonic()
+    minutes = arguments.minutes or (QUICK_MINUTES if arguments.quick else math.inf)
+    for row in rows:
+        row.repetitions = arguments.repetitions or row.repetitions
     try:
-        for number, row in enumerate(rows, 1):
-            row.repetitions = arguments.repetitions or row.repetitions
-            results['rows'][row.name] = result = measure_row(row, scale, arguments.keep_dirty)
-            print(f'[{number}/{len(rows)}, {time.monotonic() - begin:.0f} s] ' + report.row_text(row.name, result), flush=True)
+        for done in measure_all([Measurement(row, scale, arguments.keep_dirty) for row in rows], begin + 60 * minutes):
+            results['rows'][done.row.name] = result = done.result()
+            print(f'[{time.monotonic() - begin:.0f} s, round {len(done.rounds)} of {done.wanted}] ' + report.row_text(done.row.name, result), flush=True)
     except KeyboardInterrupt:
         is_interrupted = True
         print('bench: interrupted; what was measured so far is kept', file=sys.stderr)

@@ -78,6 +78,12 @@ def free_port():
         return probe.getsockname()[1]
 
 
+def peak_memory(pid):
+    """The most resident bytes that a process has had; 0 once it has exited."""
+    with open(f'/proc/{pid}/status', encoding='utf-8') as file:
+        return next((int(line.split()[1]) * 1024 for line in file if line.startswith('VmHWM:')), 0)
+
+
 def pinned(core, *command):
     """@command on one core; it is killed when this process ends, however that ends."""
     return ['setpriv', '--pdeathsig', 'KILL', 'taskset', '-c', core, *command]
@@ -212,11 +218,12 @@ class Redis(Contender):
 
 class Nats(Contender):
     protocol = 'nats'
+    config = NATS_CONFIG
 
     def start(self):
         server = program('nats-server')
         self.port = free_port()
-        self.wait_for_port(self.run(server, '-c', self.write('config', NATS_CONFIG.format(port=self.port))))
+        self.wait_for_port(self.run(server, '-c', self.write('config', self.config.format(port=self.port, folder=self.folder))))
 
 
 class OnBus(Contender):

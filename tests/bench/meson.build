@@ -37,6 +37,7 @@ endif
 # What bench.py drives: generators, and the least that a server must do.
 foreach name, parts : {
   'fan-load': [['fan-load.c', 'fan-protocol.c', 'load-meter.c'], [glib_dep]],
+  'job-load': [['job-load.c', 'load-meter.c'], [glib_dep]],
   'raw-sse': [['raw-sse.c', 'load-meter.c'], [glib_dep]],
   'bare-service': [['bare-service.c'], [gio_dep]],
   'bare-http': [['bare-http.c'], [glib_dep, soup_dep]],
@@ -81,7 +82,7 @@ benchmark('bench', python,
 test('bench/harness', python,
   args: [files('test-bench.py'), meson.project_build_root()],
   env: test_env,
-  depends: [headwayd_exe] + bench_tools,
+  depends: [headwayd_exe, headway_exe] + bench_tools,
   suite: 'integration',
   protocol: 'tap',
   timeout: 150,

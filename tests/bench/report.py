@@ -1,18 +1,16 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Tables that a person reads, JSON, and the picture of growth; and the same in docs/performance.md, between its marks."""
+"""Tables that a person reads, JSON, and the picture of growth."""
 import json
 import math
 import os
-import re
 import subprocess
 
 HEADS = {
     'deliveries_per_s': 'deliveries/s', 'events_per_s': 'events/s', 'handled_per_s': 'events/s', 'p50_us': 'p50 µs', 'p99_us': 'p99 µs',
     'server_cpu_per_million_s': 'server s/M', 'total_cpu_per_million_s': 'total s/M', 'idle_bytes_per_reader': 'bytes/reader',
-    'slowest_us': 'slowest µs', 'start_ms': 'start ms', 'info_ms': 'info ms',
+    'jobs_per_s': 'jobs/s', 'slowest_us': 'slowest µs', 'start_ms': 'start ms', 'info_ms': 'info ms',
     'grown_bytes': 'grown bytes', 'writes_per_delivery': 'writes/delivery', 'calls_per_delivery': 'calls/delivery',
 }
-GROUPS = ('sse', 'publish', 'dbus', 'fairness', 'memory', 'engine')
 COLOURS = ('#1b6ca8', '#c0392b', '#2e8b57', '#8e44ad')
 
 
@@ -55,7 +53,7 @@ def row_text(name, result):
     heads, body = table_of(result)
     width = max(len(row[0]) for row in body)
     widths = [max([len(heads[i])] + [len(row[i]) for row in body if len(row) > 2]) if len(heads) > 2 else len(heads[i]) for i in range(len(heads))]
-    lines = [f'{name}: {result["title"]}' + (f' ({result["thrown_away"]} dirty runs)' if result['thrown_away'] else '')]
+    lines = [f'{name}: {result["title"]}' + (f' ({result["thrown_away"]} disturbed runs)' if result['thrown_away'] else '')]
     for row in [heads, *body]:
         cells = [row[0].ljust(width)] + [cell.rjust(widths[i]) for i, cell in enumerate(row[1:], 1)]
         lines.append('    ' + '  '.join(cells).rstrip())
@@ -76,6 +74,8 @@ def spread_text(goal, before=''):
 
 
 def goal_text(goal):
+    if not goal['limit']:
+        return f'{goal["work"]}: {value_text(goal) or goal["verdict"]}{spread_text(goal, ", ")}'
     return f'{goal["work"]}: {value_text(goal) or "-"} (goal {goal["limit"]} {goal["unit"]}'.rstrip() + f'{spread_text(goal, ", ")}) {goal["verdict"]}'
 
 
@@ -86,9 +86,9 @@ def all_goals(results):
 def goals_text(results):
     goals = all_goals(results)
     count = {word: sum(goal['verdict'].startswith(word) for goal in goals) for word in ('met', 'missed', 'not measured')}
-    trial = ' A TRIAL on a busy machine: the figures are worth nothing.' if results['is_trial'] else ''
+    trial = ' This was a TRIAL: the figures are not representative.' if results['is_trial'] else ''
     lines = [f'Goals: {count["met"]} met, {count["missed"]} missed, {count["not measured"]} not measured.{trial}']
-    return '\n'.join(lines + ['    ' + goal_text(goal) for goal in goals if goal['verdict'] != 'met'])
+    return '\n'.join(lines + ['    ' + goal_text(goal) for goal in goals if goal['verdict'] not in ('met', 'no goal')])
 
 
 # --- The picture ----------------------------------------------------------------------------------
@@ -146,41 +146,3 @@ def write(folder, results, growth):
     for name, content in (('results.json', json.dumps(results, indent=1, ensure_ascii=False) + '\n'), ('report.txt', text), ('growth.svg', picture(results, growth))):
         with open(os.path.join(folder, name), 'w', encoding='utf-8') as file:
             file.write(content)
-
-
-def markdown_table(heads, body):
-    lines = ['| ' + ' | '.join(heads) + ' |', '| --- ' + '| ---: ' * (len(heads) - 1) + '|']
-    return '\n'.join(lines + ['| ' + ' | '.join(row + [''] * (len(heads) - len(row))) + ' |' for row in body])
-
-
-def markdown(results, growth):
-    """Name of a mark in the document → what stands there."""
-    texts = {'machine': ', '.join(f'{name} {version}' for name, version in results['machine'].items()) +
-                        f'. Each run {results["seconds"]:g} s, medians of {results["repetitions"]}, of {results["goal_repetitions"]} where there is a goal.'}
-    texts['goals'] = markdown_table(['work', 'goal', 'measured', 'least to most', 'verdict'],
-                                    [[goal['work'], f'{goal["limit"]} {goal["unit"]}'.strip(), value_text(goal), spread_text(goal), goal['verdict']] for goal in all_goals(results)])
-    if curves_of(results, growth):
-        texts['growth'] = '![Cost relative to that of the smallest size](growth.svg)'
-    for group in GROUPS:
-        parts = [f'{result["title"]}:\n\n{markdown_table(*table_of(result))}' for result in results['rows'].values() if result['group'] == group]
-        if parts:
-            texts[group] = '\n\n'.join(parts)
-    return texts
-
-
-def write_docs(folder, results, growth):
-    """Rewrites what stands between `<!-- bench: NAME -->` and `<!-- end -->`; what was not measured stays."""
-    if results['is_trial']:
-        raise SystemExit('bench: these results are of a trial on a busy machine')
-    path = os.path.join(folder, 'performance.md')
-    with open(path, encoding='utf-8') as file:
-        text = file.read()
-    for name, content in markdown(results, growth).items():
-        text, count = re.subn(rf'(<!-- bench: {name} -->\n).*?(<!-- end -->)', lambda found: f'{found[1]}\n{content}\n\n{found[2]}', text, flags=re.S)
-        if count != 1:
-            raise SystemExit(f'bench: {path} has {count} marks for {name}')
-    with open(path, 'w', encoding='utf-8') as file:
-        file.write(text)
-    if curves_of(results, growth):
-        with open(os.path.join(folder, 'growth.svg'), 'w', encoding='utf-8') as file:
-            file.write(picture(results, growth))

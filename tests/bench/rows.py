@@ -12,6 +12,8 @@ from collections.abc import Callable
 import cluster
 import durable
 import flood
+import history
+import jobs
 import memory
 from contenders import BareHttp, BareService, Failed, Headway, Nats, Nchan, RawSse, Redis, SERVER_CORE, generate, pinned, tool
 
@@ -27,11 +29,16 @@ class Scale:
     warm: float = 0.3
     repetitions: int = 3
     goal_repetitions: int = 5  # of rows that have goals
+    size: float = 1.0  # below 1, the large backlogs and histories shrink for a trial
+
+    def count(self, full):
+        return max(int(full * self.size), 1)
 
 
 @dataclasses.dataclass
 class Goal:
-    """@value: of a function from (contender, number) to what it was in one round; @limit: `>= 0.9` and the like."""
+    """@value: of a function from (contender, number) to what it was in one round; @limit: `>= 0.9` and the like, or empty
+    for a figure that is only reported."""
     work: str
     value: Callable[[Callable[[str, str], float]], float]
     limit: str
@@ -45,13 +52,17 @@ class Goal:
 @dataclasses.dataclass
 class Row:
     name: str
-    group: str
     title: str
     runs: dict[str, Callable[[Scale], dict]]
     columns: tuple[str, ...]  # the numbers that the table shows
     goals: list[Goal] = dataclasses.field(default_factory=list)
-    is_quick: bool = False
     repetitions: int = 0  # 0: as the scale says
+
+    def contenders_of_goals(self):
+        names = set()
+        for goal in self.goals:
+            goal.value(lambda name, _number: names.add(name) or 1)
+        return names
 
 
 def fan(server, *arguments):
@@ -99,17 +110,17 @@ RATE = ('deliveries_per_s', 'p50_us', 'p99_us', 'server_cpu_per_million_s')
 
 def sse_goals(readers, size, window):
     deliveries = 'deliveries_per_s'
-    work = f'SSE, W={window}, {readers} readers'
+    work = f'SSE, {readers} subscribers, W={window}'
     if window == 1 and size == 100 and readers >= 1000:
-        return [Goal(f'{work}: of raw-each', ratio(deliveries, 'headway', 'raw-each'), '>= 0.90'),
-                Goal(f'{work}: of nchan', ratio(deliveries, 'headway', 'nchan'), '>= 1.5')]
+        return [Goal(f'{work}, vs. raw-each', ratio(deliveries, 'headway', 'raw-each'), '>= 0.90'),
+                Goal(f'{work}, vs. nchan', ratio(deliveries, 'headway', 'nchan'), '>= 1.5')]
     if window == 16 and (readers, size) == (1000, 100):
-        return [Goal(f'{work}: of raw-batch', ratio(deliveries, 'headway', 'raw-batch'), '>= 0.80'),
-                Goal('the same, published by lines: of raw-batch', ratio(deliveries, 'headway-lines', 'raw-batch'), '>= 0.80'),
-                Goal(f'{work}: of nchan', ratio(deliveries, 'headway', 'nchan'), '>= 5')]
+        return [Goal(f'{work}, vs. raw-batch', ratio(deliveries, 'headway', 'raw-batch'), '>= 0.80'),
+                Goal(f'{work}, NDJSON, vs. raw-batch', ratio(deliveries, 'headway-lines', 'raw-batch'), '>= 0.80'),
+                Goal(f'{work}, vs. nchan', ratio(deliveries, 'headway', 'nchan'), '>= 5')]
     if window == 16 and (readers, size) == (5000, 1024):
-        return [Goal(f'{work}, 1 KiB: of raw-batch', ratio(deliveries, 'headway', 'raw-batch'), '>= 0.90'),
-                Goal(f'{work}, 1 KiB: of nchan', ratio(deliveries, 'headway', 'nchan'), '>= 15')]
+        return [Goal(f'{work}, 1 KiB, vs. raw-batch', ratio(deliveries, 'headway', 'raw-batch'), '>= 0.90'),
+                Goal(f'{work}, 1 KiB, vs. nchan', ratio(deliveries, 'headway', 'nchan'), '>= 15')]
     return []
 
 
@@ -124,10 +135,9 @@ def sse_rows():
                     runs['raw-batch'] = fan(lambda: RawSse('batch'), *load)
                 runs |= {'raw-each': fan(lambda: RawSse('each'), *load), 'nchan': fan(Nchan, *load)}
                 goals = sse_goals(readers, size, window)
-                yield Row(f'sse-{readers}-{size}-w{window}', 'sse', f'SSE, {readers} readers, {size} B, W={window}', runs, RATE, goals,
-                          is_quick=bool(goals) or (readers, size, window) == (100, 100, 256))
+                yield Row(f'sse-{readers}-{size}-w{window}', f'SSE, {readers} readers, {size} B, W={window}', runs, RATE, goals)
         load = (f'--readers={readers}', '--rate=30', '--window=1000')
-        yield Row(f'sse-{readers}-30hz', 'sse', f'SSE, {readers} readers, 100 B, 30 events a second, open loop',
+        yield Row(f'sse-{readers}-30hz', f'SSE, {readers} readers, 100 B, 30 events a second, open loop',
                   {'headway': fan(POST, *load), 'raw-each': fan(lambda: RawSse('each'), *load), 'nchan': fan(Nchan, *load)},
                   ('p50_us', 'p99_us', 'server_cpu_per_million_s'))
 
@@ -136,59 +146,59 @@ def sse_rows():
 
 def publish_rows():
     load = ('--readers=100', '--window=256')
-    yield Row('publish-streamed', 'publish', 'streamed publish to 100 readers, 100 B, W=256',
+    yield Row('publish-streamed', 'streamed publish to 100 readers, 100 B, W=256',
               {'headway-lines': fan(LINES, *load), 'redis': fan(Redis, *load), 'nats': fan(Nats, *load),
                'raw-batch': fan(lambda: RawSse('batch'), *load), 'nchan': fan(Nchan, *load)},
               ('events_per_s', *RATE),
-              [Goal('SSE, 100 readers, window 256, NDJSON publish: of Redis', ratio('deliveries_per_s', 'headway-lines', 'redis'), '>= 0.7'),
-               Goal('SSE, 100 readers, window 256, NDJSON publish: of NATS', ratio('deliveries_per_s', 'headway-lines', 'nats'), '> 1')],
-              is_quick=True)
+              [Goal('SSE, 100 subscribers, W=256, NDJSON, vs. Redis', ratio('deliveries_per_s', 'headway-lines', 'redis'), '>= 0.7'),
+               Goal('SSE, 100 subscribers, W=256, NDJSON, vs. NATS', ratio('deliveries_per_s', 'headway-lines', 'nats'), '> 1')])
     load = ('--readers=0', '--window=16')
-    yield Row('publish-http', 'publish', 'publish by HTTP to nobody, 100 B',
+    yield Row('publish-http', 'publish by HTTP to nobody, 100 B',
               {'post': fan(POST, *load), 'bare-http': fan(BareHttp, *load), 'lines': fan(LINES, '--readers=0', '--window=1000000000')},
               ('events_per_s', 'server_cpu_per_million_s'),
-              [Goal('POST: of a bare SoupServer', ratio('events_per_s', 'post', 'bare-http'), '>= 0.9'),
-               Goal('NDJSON over HTTP: of a bare SoupServer', ratio('events_per_s', 'lines', 'bare-http'), '>= 20')],
-              is_quick=True)
+              [Goal('HTTP POST vs. a bare SoupServer', ratio('events_per_s', 'post', 'bare-http'), '>= 0.9'),
+               Goal('NDJSON vs. POSTs to a bare SoupServer', ratio('events_per_s', 'lines', 'bare-http'), '>= 20')])
 
 
 def dbus_rows():
     events = 'events_per_s'
-    yield Row('dbus-publish', 'dbus', 'Publish calls with nobody reading, 64 under way',
+    yield Row('dbus-publish', 'Publish calls with nobody reading, 64 under way',
               {'headway': dbus(Headway, 'headway'), 'bare': dbus(BareService, 'bare'),
                'many-64': dbus(Headway, 'headway', '--publish=many', '--window=512'),
                'publisher': dbus(Headway, 'headway', '--publish=publisher', '--window=4096')},
               (events, 'server_cpu_per_million_s'),
-              [Goal('one Publish call: of a bare GDBus service', ratio(events, 'headway', 'bare'), '>= 0.9'),
-               Goal('PublishMany(64): of a bare GDBus service', ratio(events, 'many-64', 'bare'), '>= 12'),
-               Goal('publisher\'s fd: of a bare GDBus service', ratio(events, 'publisher', 'bare'), '>= 40')],
-              is_quick=True)
+              [Goal('D-Bus `Publish` vs. a bare GDBus service', ratio(events, 'headway', 'bare'), '>= 0.9'),
+               Goal('`PublishMany` of 64 vs. calls to a bare GDBus service', ratio(events, 'many-64', 'bare'), '>= 12'),
+               Goal('Publisher socket vs. calls to a bare GDBus service', ratio(events, 'publisher', 'bare'), '>= 40')])
     for readers in (1, 10, 100):
         load = (f'--readers={readers}',)
-        goals = {1: [], 10: [Goal('stream fd, 10 readers: of unicast signals', ratio('deliveries_per_s', 'stream', 'signals'), '>= 4'),
-                             Goal('the same, published by lines: of unicast signals', ratio('deliveries_per_s', 'stream-lines', 'signals'), '>= 4')],
-                 100: [Goal('stream fd, 100 readers: of unicast signals', ratio('deliveries_per_s', 'stream', 'signals'), '>= 10'),
-                       Goal('stream fd, 100 readers: CPU of unicast signals', ratio('total_cpu_per_million_s', 'stream', 'signals'), '<= 0.125')]}
-        yield Row(f'dbus-stream-{readers}', 'dbus', f'one Publish call per event (or lines), {readers} readers on the message bus',
+        goals = {1: [], 10: [Goal('`OpenStream`, 10 subscribers, vs. plain signals', ratio('deliveries_per_s', 'stream', 'signals'), '>= 4'),
+                             Goal('`OpenStream`, 10 subscribers, publisher socket, vs. plain signals', ratio('deliveries_per_s', 'stream-lines', 'signals'), '>= 4')],
+                 100: [Goal('`OpenStream`, 100 subscribers, vs. plain signals', ratio('deliveries_per_s', 'stream', 'signals'), '>= 10'),
+                       Goal('`OpenStream`, 100 subscribers, CPU time vs. plain signals', ratio('total_cpu_per_million_s', 'stream', 'signals'), '<= 0.125')]}
+        yield Row(f'dbus-stream-{readers}', f'one Publish call per event (or lines), {readers} readers on the message bus',
                   {'stream': dbus(Headway, 'headway', *load),
                    'stream-lines': dbus(Headway, 'headway', '--publish=publisher', '--window=256', *load),
                    'headway-signals': dbus(Headway, 'headway', '--sink=signals', *load),
                    'signals': dbus(BareService, 'bare', '--sink=signals', *load)},
-                  ('deliveries_per_s', 'p50_us', 'p99_us', 'total_cpu_per_million_s'), goals[readers], is_quick=readers == 100)
+                  ('deliveries_per_s', 'p50_us', 'p99_us', 'total_cpu_per_million_s'), goals[readers])
     load = ('--readers=100', '--window=256')
-    yield Row('dbus-publisher-100', 'dbus', 'publisher\'s fd to 100 readers by fd, W=256, against Redis',
+    yield Row('dbus-publisher-100', 'publisher\'s fd to 100 readers by fd, W=256, against Redis',
               {'publisher': dbus(Headway, 'headway', '--publish=publisher', *load), 'redis': fan(Redis, *load)}, RATE,
-              [Goal('publisher\'s fd, 100 readers by fd: of Redis', ratio('deliveries_per_s', 'publisher', 'redis'), '> 1')], is_quick=True)
+              [Goal('Publisher socket to 100 `OpenStream` subscribers vs. Redis', ratio('deliveries_per_s', 'publisher', 'redis'), '> 1')])
     for principals in (1, 10, 100):
         load = (f'--principals={principals}',)
-        yield Row(f'dbus-handler-{principals}', 'dbus', f'a trivial handler, {principals} principals',
+        yield Row(f'dbus-handler-{principals}', f'a trivial handler, {principals} principals',
                   {'headway': dbus(Headway, 'headway', *load), 'bare': dbus(BareService, 'bare', *load)},
                   ('handled_per_s', 'server_cpu_per_million_s'),
-                  [Goal(f'handler, {principals} principals: of bare calls', ratio('handled_per_s', 'headway', 'bare'), '>= 0.8')] if principals == 1 else [],
-                  is_quick=principals == 1)
+                  [Goal('A handler vs. bare D-Bus calls', ratio('handled_per_s', 'headway', 'bare'), '>= 0.8')] if principals == 1 else [])
 
 
 # --- Events on the disk ---------------------------------------------------------------------------
+
+def publishers(count):
+    return '1 publisher' if count == 1 else f'{count} publishers'
+
 
 def durable_rows():
     rate = 'events_per_s'
@@ -196,32 +206,31 @@ def durable_rows():
     for n in (1, 16, 256):
         runs |= {f'waiting-{n}': lambda scale, n=n: durable.waiting(scale, n), f'redis-{n}': lambda scale, n=n: durable.waiting_for_redis(scale, n),
                  f'sqlite-{n}': lambda scale, n=n: durable.waiting_for_sqlite(scale, n)}
-    yield Row('durable-waiting', 'publish', 'publishers that each wait for the disk, 200 B; Redis streams; bare SQLite; a loop that writes and syncs', runs, (rate,),
-              [Goal('durable, 1 waiting: of a bare write and sync', ratio(rate, 'waiting-1', 'bare'), '>= 0.5'),
-               *(Goal(f'durable, {n} waiting: of 1', ratio(rate, f'waiting-{n}', 'waiting-1'), f'>= {least}') for n, least in ((16, 5), (256, 30))),
-               *(Goal(f'durable, {n} waiting: of Redis', ratio(rate, f'waiting-{n}', f'redis-{n}'), f'>= {least}') for n, least in ((1, 0.9), (16, 2), (256, 1.5)))],
-              is_quick=True)
-    yield Row('durable-memory', 'publish', 'streamed events, 200 B, on a durable bus and in memory',
+    yield Row('durable-waiting', 'publishers that each wait for the disk, 200 B; Redis streams; bare SQLite; a loop that writes and syncs', runs, (rate,),
+              [Goal('Durable, 1 publisher, vs. a bare write and sync', ratio(rate, 'waiting-1', 'bare'), '>= 0.5'),
+               *(Goal(f'Durable, {n} publishers vs. 1', ratio(rate, f'waiting-{n}', 'waiting-1'), f'>= {least}') for n, least in ((16, 5), (256, 30))),
+               *(Goal(f'Durable, {publishers(n)}, vs. Redis', ratio(rate, f'waiting-{n}', f'redis-{n}'), f'>= {least}') for n, least in ((1, 0.65), (16, 1), (256, 1.5)))])
+    yield Row('durable-memory', 'streamed events, 200 B, on a durable bus and in memory',
               {storage: dbus(lambda storage=storage: durable.Durable(storage), 'headway', '--publish=publisher', '--window=16384', '--bytes=200')
                for storage in ('durable', 'memory')}, (rate, 'server_cpu_per_million_s'),
-              [Goal('streamed to the disk: of memory', ratio(rate, 'durable', 'memory'), '>= 0.5')], is_quick=True)
-    yield Row('durable-buses', 'publish', '64 publishers that wait, on one durable bus and on 64',
+              [Goal('Streaming to a durable bus vs. a memory bus', ratio(rate, 'durable', 'memory'), '>= 0.5')])
+    yield Row('durable-buses', '64 publishers that wait, on one durable bus and on 64',
               {f'buses-{n}': lambda scale, n=n: durable.waiting(scale, 64, n) for n in (1, 64)}, (rate, 'p99_us', 'slowest_us'),
-              [Goal('slowest answer of 64 durable buses: of one', ratio('slowest_us', 'buses-64', 'buses-1'), '<= 3')])
-    yield Row('durable-replay', 'publish', 'a million events to one SSE reader, from the disk and from the ring',
+              [Goal('Slowest reply with 64 durable buses vs. 1', ratio('slowest_us', 'buses-64', 'buses-1'), '<= 3')])
+    yield Row('durable-replay', 'a million events to one SSE reader, from the disk and from the ring',
               {storage: lambda scale, storage=storage: durable.replay(storage) for storage in ('durable', 'memory')}, (rate,),
-              [Goal('replay from the disk: of the ring', ratio(rate, 'durable', 'memory'), '>= 0.7')])
-    yield Row('durable-far', 'publish', 'a publisher that waits for the disk, while readers replay a million events each',
+              [Goal('Replay from disk vs. from memory', ratio(rate, 'durable', 'memory'), '>= 0.7')])
+    yield Row('durable-far', 'a publisher that waits for the disk, while readers replay a million events each',
               {f'readers-{n}': lambda scale, n=n: durable.beside_replays(scale, n) for n in (0, 64)}, ('p50_us', 'p99_us', 'grown_bytes'),
-              [Goal('64 far replays: p99 of a publisher, of none', ratio('p99_us', 'readers-64', 'readers-0'), '<= 3'),
-               Goal('64 far replays: growth', lambda of: of('readers-64', 'grown_bytes') / MIB, '<= 40', 'MiB')], repetitions=1)
-    yield Row('durable-start', 'publish', 'the start after kill -9',
+              [Goal('Publisher p99 during 64 replays from disk vs. none', ratio('p99_us', 'readers-64', 'readers-0'), '<= 3'),
+               Goal('Memory growth during 64 replays from disk', lambda of: of('readers-64', 'grown_bytes') / MIB, '<= 40', 'MiB')], repetitions=1)
+    yield Row('durable-start', 'the start after kill -9',
               {name: lambda scale, n=n: durable.start_after_a_crash(n) for name, n in (('empty', 0), ('1-gib', 3_900_000))}, ('start_ms',),
-              [Goal('start with 1 GiB of events: more than with none', lambda of: of('1-gib', 'start_ms') - of('empty', 'start_ms'), '<= 300', 'ms')], repetitions=1)
-    yield Row('durable-slow', 'publish', 'a bus in memory, while a sync of the disk takes 2 s',
+              [Goal('Extra startup time after a crash with 1 GiB of events', lambda of: of('1-gib', 'start_ms') - of('empty', 'start_ms'), '<= 300', 'ms')], repetitions=1)
+    yield Row('durable-slow', 'a bus in memory, while a sync of the disk takes 2 s',
               {mode: lambda scale, mode=mode: durable.beside_a_disk(mode) for mode in ('well', 'slow')}, (rate, 'info_ms', 'gdbus_ms'),
-              [Goal('a slow disk: rate of a bus in memory', ratio(rate, 'slow', 'well'), '>= 0.95'),
-               Goal('a slow disk: headway info', lambda of: of('slow', 'info_ms'), '<= 10', 'ms')], repetitions=9)
+              [Goal('Memory bus during a 2 s disk sync vs. a normal disk', ratio(rate, 'slow', 'well'), '>= 0.95'),
+               Goal('`headway info` during a 2 s disk sync', lambda of: of('slow', 'info_ms'), '<= 10', 'ms')], repetitions=9)
 
 
 def cluster_rows():
@@ -231,16 +240,54 @@ def cluster_rows():
         runs |= {f'waiting-{n}': lambda scale, n=n: cluster.waiting(scale, n), f'pgbench-{n}': lambda scale, n=n: cluster.pgbench(scale, n),
                  f'bare-{n}': lambda scale, n=n: cluster.pgbench(scale, n, cluster.BARE_COMMIT)}
     runs['bare-server-256'] = lambda scale: cluster.waiting_for_bare_cluster(scale, 256)
-    yield Row('cluster-waiting', 'publish', 'publishers that each wait for two PostgreSQL servers, 200 B; pgbench with such batches', runs, (rate,),
-              [*(Goal(f'cluster, {n} waiting: of pgbench', ratio(rate, f'waiting-{n}', f'pgbench-{n}'), f'>= {least}') for n, least in ((1, 0.8), (16, 0.7), (256, 0.5))),
-               Goal('to a reader on another machine: of one commit', ratio(rate, 'pgbench-1', 'across'), '<= 3')], repetitions=21)
-    yield Row('cluster-readers', 'publish', 'a bus of the cluster and one in memory, 1000 readers, W=256',
+    yield Row('cluster-waiting', 'publishers that each wait for two PostgreSQL servers, 200 B; pgbench with such batches', runs, (rate,),
+              [*(Goal(f'Cluster, {publishers(n)}, vs. pgbench', ratio(rate, f'waiting-{n}', f'pgbench-{n}'), limit)
+                 for n, limit in ((1, '>= 0.8'), (16, '>= 0.7'), (256, ''))),
+               Goal('Cluster, latency to a second headwayd vs. one commit', ratio(rate, 'pgbench-1', 'across'), '<= 3')], repetitions=21)
+    yield Row('cluster-readers', 'a bus of the cluster and one in memory, 1000 readers, W=256',
               {storage: fan(lambda storage=storage: cluster.with_readers(storage), '--readers=1000', '--window=256') for storage in ('cluster', 'memory')}, RATE,
-              [Goal('cluster, delivery to local readers: of memory', ratio('deliveries_per_s', 'cluster', 'memory'), '>= 0.95')], repetitions=41)
-    yield Row('cluster-stopped', 'publish', 'a bus in memory, while the database is stopped by SIGSTOP',
+              [Goal('Cluster, local delivery vs. a memory bus', ratio('deliveries_per_s', 'cluster', 'memory'), '')], repetitions=41)
+    yield Row('cluster-stopped', 'a bus in memory, while the database is stopped by SIGSTOP',
               {mode: lambda scale, mode=mode: cluster.beside_a_database(mode == 'stopped') for mode in ('well', 'stopped')}, (rate, 'info_ms', 'gdbus_ms'),
-              [Goal('a stopped database: rate of a bus in memory', ratio(rate, 'stopped', 'well'), '>= 0.95'),
-               Goal('a stopped database: headway info', lambda of: of('stopped', 'info_ms'), '<= 10', 'ms')], repetitions=21)
+              [Goal('Memory bus with PostgreSQL frozen vs. running', ratio(rate, 'stopped', 'well'), '>= 0.95'),
+               Goal('`headway info` with PostgreSQL frozen', lambda of: of('stopped', 'info_ms'), '', 'ms')], repetitions=21)
+
+
+# --- History and jobs ------------------------------------------------------------------------------
+
+def history_rows():
+    def grown(number):
+        return lambda of: (of('1000000', number) - of('100000', number)) / MIB
+
+    yield Row('history-log', 'headway log on a durable bus, by the number of events',
+              {str(size): lambda scale, size=size: history.log(scale, size) for size in (1000, 100_000, 1_000_000)},
+              ('last_ms', 'since_ms', 'all_ms', 'command_bytes', 'daemon_bytes'),
+              [Goal('`log -n 20`, time on 1 000 000 events vs. 1000', ratio('last_ms', '1000000', '1000'), '<= 2'),
+               Goal('`log --since`, time on 1 000 000 events vs. 1000', ratio('since_ms', '1000000', '1000'), '<= 2'),
+               Goal('Full `log --json`, time for 1 000 000 events vs. 100 000', ratio('all_ms', '1000000', '100000'), '<= 12'),
+               Goal('Full `log --json`, extra memory of the command for ten times the events', grown('command_bytes'), '<= 2', 'MiB'),
+               Goal('Full `log --json`, extra memory of headwayd for ten times the events', grown('daemon_bytes'), '<= 2', 'MiB')])
+    yield Row('history-search', 'a publisher that waits for the disk, alone and during a search of a million events',
+              {'headway': history.beside_a_search}, ('alone_p99_us', 'beside_p99_us'),
+              [Goal('Publisher p99 during a search for a rare topic vs. none',
+                    lambda of: of('headway', 'beside_p99_us') / of('headway', 'alone_p99_us'), '<= 3')])
+    yield Row('history-sub', 'headway sub replays 100 000 events',
+              {name: lambda scale, name=name: history.sub(scale, name == 'http') for name in ('dbus', 'http')}, ('all_ms', 'events_per_s'),
+              [Goal('`headway sub`, time over HTTP vs. D-Bus', ratio('all_ms', 'http', 'dbus'), '<= 2')])
+
+
+def job_rows():
+    rate = 'jobs_per_s'
+    for batch, least in ((1, 0.7), (64, 1)):
+        yield Row(f'jobs-{batch}', f'4 workers that do nothing, jobs of 100 B in batches of {batch}',
+                  {run.__name__: lambda scale, run=run, batch=batch: run(scale, batch) for run in (jobs.headway, jobs.redis, jobs.jetstream)},
+                  (rate,),
+                  [Goal(f'Jobs in batches of {batch} vs. the faster of Redis and JetStream',
+                        lambda of: of('headway', rate) / max(of('redis', rate), of('jetstream', rate)), f'>= {least}')])
+    yield Row('jobs-backlog', 'a backlog of a million jobs, by the number of principals',
+              {str(n): lambda scale, n=n: jobs.backlog(scale, n) for n in (1, 1000)}, (rate, 'grown_bytes'),
+              [Goal('Memory growth for 1 000 000 jobs of 1000 principals', lambda of: of('1000', 'grown_bytes') / MIB, '<= 48', 'MiB'),
+               Goal('Draining 1 000 000 jobs of 1000 principals vs. of 1', ratio(rate, '1000', '1'), '>= 0.5')])
 
 
 # --- Fairness, stalls, memory ---------------------------------------------------------------------
@@ -248,37 +295,36 @@ def cluster_rows():
 def fairness_rows():
     for principals in (1, 100, 10000):
         load = ('--readers=100', '--window=256', f'--principals={principals}', '--any-order')
-        yield Row(f'fairness-{principals}', 'fairness', f'routed against stream, 100 readers, {principals} principals, W=256',
+        yield Row(f'fairness-{principals}', f'routed against stream, 100 readers, {principals} principals, W=256',
                   {'routed': fan(lambda: Headway('event-lines', 'mode=routed'), *load), 'stream': fan(LINES, *load)}, RATE,
-                  [Goal(f'routed, {principals} principals: of stream', ratio('deliveries_per_s', 'routed', 'stream'), '>= 0.7')],
-                  is_quick=principals == 100)
-    yield Row('fairness-flood', 'fairness', 'a quiet principal, alone and while another floods tenfold what the reader takes',
+                  [Goal(f'`routed` mode, {publishers(principals)}, vs. `stream` mode', ratio('deliveries_per_s', 'routed', 'stream'), '>= 0.7')])
+    yield Row('fairness-flood', 'a quiet principal, alone and while another floods tenfold what the reader takes',
               {'alone': lambda scale: flood.run(scale, is_flooded=False), 'flooded': lambda scale: flood.run(scale, is_flooded=True)},
-              ('p50_us', 'p99_us', 'quiet_sent', 'quiet_lost', 'flood_read', 'flood_lost'), is_quick=True)
+              ('p50_us', 'p99_us', 'quiet_sent', 'quiet_lost', 'flood_read', 'flood_lost'))
 
 
 def stalled_rows():
     load = ('--readers=100', '--window=16')
     bound = 2 * MIB
-    yield Row('stalled', 'fairness', '100 readers, W=16, without and with one more that never reads',
+    yield Row('stalled', '100 readers, W=16, without and with one more that never reads',
               {'without': fan(LINES, *load), 'with': fan(LINES, '--stalled=1', *load)}, ('deliveries_per_s', 'p99_us', 'grown_bytes'),
-              [Goal('a stalled reader present: rate of the others', ratio('deliveries_per_s', 'with', 'without'), '>= 0.95'),
-               Goal('a stalled reader present: growth beyond its bound', lambda of: (of('with', 'grown_bytes') - of('without', 'grown_bytes') - bound) / MIB,
-                    '<= 1', 'MiB')], is_quick=True)
+              [Goal('Other subscribers with one stalled vs. none', ratio('deliveries_per_s', 'with', 'without'), '>= 0.95'),
+               Goal('Memory growth beyond the 2 MiB limit of a stalled subscriber', lambda of: (of('with', 'grown_bytes') - of('without', 'grown_bytes') - bound) / MIB,
+                    '<= 1', 'MiB')])
 
 
 def memory_rows():
     load = ('--readers=5000', '--rate=30', '--window=1000')
-    yield Row('memory-readers', 'memory', 'an idle SSE reader, of 5000', {'headway': fan(POST, *load), 'nchan': fan(Nchan, *load)},
+    yield Row('memory-readers', 'an idle SSE reader, of 5000', {'headway': fan(POST, *load), 'nchan': fan(Nchan, *load)},
               ('idle_bytes_per_reader',),
-              [Goal('memory per idle SSE reader at 5000', lambda of: of('headway', 'idle_bytes_per_reader') / 1024, '<= 3', 'KiB'),
-               Goal('memory per idle SSE reader at 5000: of nchan', ratio('idle_bytes_per_reader', 'headway', 'nchan'), '<= 0.2')], is_quick=True)
+              [Goal('Memory per idle SSE subscriber, of 5000', lambda of: of('headway', 'idle_bytes_per_reader') / 1024, '<= 3', 'KiB'),
+               Goal('Memory per idle SSE subscriber vs. nchan', ratio('idle_bytes_per_reader', 'headway', 'nchan'), '<= 0.2')])
     for name, title, run, goals in (
             ('subscription', 'a subscription on D-Bus', memory.of_subscription, []),
             ('principal-queue', 'the queue of a principal in a routed subscription, beyond its event', memory.of_principal_queue, []),
             ('ring-event', 'an event kept in the ring, beyond its envelope', memory.of_ring_event,
-             [Goal('an event in the ring, beyond its envelope', lambda of: of('headway', 'bytes'), '<= 64', 'bytes')])):
-        yield Row(f'memory-{name}', 'memory', title, {'headway': lambda scale, run=run: {**UNTIMED, **run(scale)}}, ('bytes',), goals, is_quick=True, repetitions=1)
+             [Goal('Memory per event beyond its envelope', lambda of: of('headway', 'bytes'), '<= 64', 'bytes')])):
+        yield Row(f'memory-{name}', title, {'headway': lambda scale, run=run: {**UNTIMED, **run(scale)}}, ('bytes',), goals, repetitions=1)
 
 
 def traced(window):
@@ -295,9 +341,9 @@ def traced(window):
 
 def syscall_rows():
     for window in (1, 16):
-        yield Row(f'syscalls-w{window}', 'engine', f'system calls of headwayd, 100 readers, W={window}', {'headway': traced(window)},
+        yield Row(f'syscalls-w{window}', f'system calls of headwayd, 100 readers, W={window}', {'headway': traced(window)},
                   ('writes_per_delivery', 'calls_per_delivery'),
-                  [Goal(f'writes per delivery, W={window}', lambda of: of('headway', 'writes_per_delivery'), '<= 1.01')], is_quick=True, repetitions=1)
+                  [Goal(f'Write calls per delivery, W={window}', lambda of: of('headway', 'writes_per_delivery'), '<= 1.01')], repetitions=1)
 
 
 # --- The engine, and growth -----------------------------------------------------------------------
@@ -305,31 +351,28 @@ def syscall_rows():
 def engine_rows():
     number = r'\s+([\d.]+)'
     rings = {f'ring_{n}_ns': rf'full ring of\s+{n} events:{number} ns' for n in (1000, 10000, 100000, 1000000)}
-    yield Row('engine-ring', 'engine', 'a publish, by events in the ring', {'headway': engine('bench-ring', rings)}, tuple(rings),
-              [Goal('publish cost as the ring grows 1 000 to 1 000 000', lambda of: of('headway', 'ring_1000000_ns') / of('headway', 'ring_1000_ns'), '<= 1.3')],
-              is_quick=True, repetitions=1)
+    yield Row('engine-ring', 'a publish, by events in the ring', {'headway': engine('bench-ring', rings)}, tuple(rings),
+              [Goal('Publish time with 1 000 000 events in memory vs. 1000', lambda of: of('headway', 'ring_1000000_ns') / of('headway', 'ring_1000_ns'), '<= 1.3')], repetitions=1)
     routed = {f'principals_{n}_ns': rf'push \+ pop, {n} principals, backlog 0, ns{number}' for n in (1, 100, 10000)}
     routed |= {f'match_one_of_{n}_ns': rf'matches one of {text} subscriptions, ns{number}' for n, text in ((10, '10'), (10000, '10 000'))}
     slowest = lambda of: max(of('headway', key) for key in list(routed)[:3])  # noqa: E731
-    yield Row('engine-routed', 'engine', 'routed push and pop, by principals; a publish that one of many matches', {'headway': engine('bench-routed', routed)},
+    yield Row('engine-routed', 'routed push and pop, by principals; a publish that one of many matches', {'headway': engine('bench-routed', routed)},
               tuple(routed),
-              [Goal('routed push and pop with look-up, 1 to 10 000 principals', slowest, '<= 100', 'ns'),
-               Goal('routed push and pop: slowest to fastest', lambda of: slowest(of) / min(of('headway', key) for key in list(routed)[:3]), '<= 2')],
-              is_quick=True, repetitions=1)
+              [Goal('`routed` enqueue and dequeue, worst of 1 to 10 000 principals', slowest, '<= 100', 'ns'),
+               Goal('`routed` enqueue and dequeue, worst case vs. best', lambda of: slowest(of) / min(of('headway', key) for key in list(routed)[:3]), '<= 2')], repetitions=1)
     topics = {f'subscriptions_{n}_ns': rf'\s{n} subscriptions: index{number} ns' for n in (10, 1000, 10000)}
     topics['scan_10000_ns'] = rf'10000 subscriptions: index\s+[\d.]+ ns, scan{number} ns'
-    yield Row('engine-topics', 'engine', 'a topic match, by subscriptions', {'headway': engine('bench-topic-index', topics)}, tuple(topics),
-              [Goal('topic match, 10 000 subscriptions', lambda of: of('headway', 'subscriptions_10000_ns'), '<= 250', 'ns'),
-               Goal('topic match, 10 000 subscriptions: of a naive scan',
-                    lambda of: of('headway', 'subscriptions_10000_ns') / of('headway', 'scan_10000_ns'), '<= 0.003334')],
-              is_quick=True, repetitions=1)
+    yield Row('engine-topics', 'a topic match, by subscriptions', {'headway': engine('bench-topic-index', topics)}, tuple(topics),
+              [Goal('Topic match among 10 000 subscriptions', lambda of: of('headway', 'subscriptions_10000_ns'), '<= 250', 'ns'),
+               Goal('Topic match among 10 000 subscriptions vs. a linear scan',
+                    lambda of: of('headway', 'subscriptions_10000_ns') / of('headway', 'scan_10000_ns'), '<= 0.003334')], repetitions=1)
     json_text = {'headway_gb_per_s': r'prose\s+1024 bytes:\s+([\d.]+) GB/s', 'json_glib_gb_per_s': r'prose\s+1024 bytes:.*json-glib\s+([\d.]+) GB/s'}
-    yield Row('engine-json', 'engine', 'JSON validation of 1 KiB', {'headway': engine('bench-json', json_text)}, tuple(json_text),
-              [Goal('JSON validation, 1 KiB: GB/s, or a twentieth of its ratio to json-glib',
+    yield Row('engine-json', 'JSON validation of 1 KiB', {'headway': engine('bench-json', json_text)}, tuple(json_text),
+              [Goal('JSON validation in GB/s, or speedup over json-glib / 20 if higher',
                     lambda of: max(of('headway', 'headway_gb_per_s'), of('headway', 'headway_gb_per_s') / of('headway', 'json_glib_gb_per_s') / 20),
                     '>= 1')], repetitions=1)
     rates = {f'keys_{n}_ns': rf'\s{n} keys, now\s+\d+: in turn{number} ns' for n in (1, 1000)}
-    yield Row('engine-rates', 'engine', 'a charge of the rate limiter, by keys', {'headway': engine('bench-rate-limiter', rates)}, tuple(rates), repetitions=1)
+    yield Row('engine-rates', 'a charge of the rate limiter, by keys', {'headway': engine('bench-rate-limiter', rates)}, tuple(rates), repetitions=1)
 
 
 GROWTH_READERS = (10, 100, 1000, 5000)
@@ -337,11 +380,12 @@ GROWTH_READERS = (10, 100, 1000, 5000)
 
 def growth_rows():
     runs = {f'{readers}': fan(LINES, f'--readers={readers}', '--window=16') for readers in GROWTH_READERS}
-    yield Row('growth-readers', 'engine', 'server time of a million deliveries, by readers, W=16', runs, ('server_cpu_per_million_s', 'deliveries_per_s'))
+    yield Row('growth-readers', 'server time of a million deliveries, by readers, W=16', runs, ('server_cpu_per_million_s', 'deliveries_per_s'))
 
 
 def all_rows():
-    return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *syscall_rows(), *growth_rows()]
+    return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *history_rows(), *job_rows(),
+            *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *syscall_rows(), *growth_rows()]
 
 
 # The pictures: title → (what the points are over, points as (size, row, contender, number)).

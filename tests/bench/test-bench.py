@@ -2,7 +2,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """test-bench.py BUILD-FOLDER: that the harness works; what it measures here is worth nothing."""
 import json
+import math
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -12,6 +14,7 @@ sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), 'lint')]
 sys.dont_write_bytecode = True
 
 import bench  # noqa: E402
+import page  # noqa: E402
 import report  # noqa: E402
 import rows  # noqa: E402
 import tap  # noqa: E402
@@ -20,8 +23,18 @@ from contenders import Missing  # noqa: E402
 SCALE = rows.Scale(0.05, 0.02, 1, 1)
 
 
+class Sevens(dict):
+    def __missing__(self, _key):
+        return 7
+
+
+def measure_row(row, scale, keep_dirty):
+    *_, done = bench.measure_all([bench.Measurement(row, scale, keep_dirty)], math.inf)
+    return done.result()
+
+
 def row_of(runs, *goals):
-    return rows.Row('r', 'sse', 'a row', runs, ('n',), list(goals))
+    return rows.Row('r', 'a row', runs, ('n',), list(goals))
 
 
 def same(found, wanted):
@@ -42,7 +55,7 @@ def peers_that_are_missing(_build):
     def missing(_scale):
         raise Missing('nginx is not installed')
 
-    result = bench.measure_row(row_of({'a': lambda scale: {'n': 2, 'foreign_share': 0}, 'b': missing}, rows.Goal('work', rows.ratio('n', 'a', 'b'), '>= 1')), SCALE, False)
+    result = measure_row(row_of({'a': lambda scale: {'n': 2, 'foreign_share': 0}, 'b': missing}, rows.Goal('work', rows.ratio('n', 'a', 'b'), '>= 1')), SCALE, False)
     return (same(result['contenders']['b'], {'problem': 'nginx is not installed'}) + same(result['contenders']['a']['median']['n'], 2) +
             same(result['goals'][0]['verdict'], 'not measured: b: nginx is not installed'))
 
@@ -50,14 +63,14 @@ def peers_that_are_missing(_build):
 def dirty_runs(_build):
     shares = [0.9, 0.16, 0.15]
     numbers, thrown_away = bench.measure(lambda scale: {'n': 1, 'foreign_share': shares.pop(0)}, SCALE, False)
-    stays = bench.measure_row(row_of({'a': lambda scale: {'n': 1, 'foreign_share': 0.16}}), SCALE, False)
+    stays = measure_row(row_of({'a': lambda scale: {'n': 1, 'foreign_share': 0.16}}), SCALE, False)
     return (same((numbers['is_dirty'], thrown_away), (False, 2)) + same(stays['contenders']['a']['problem'], 'other processes kept the machine busy') +
             same(stays['thrown_away'], 3))
 
 
 def medians(_build):
     values = [5, 1, 3]
-    result = bench.measure_row(row_of({'a': lambda scale: {'n': values.pop(), 'foreign_share': 0}}), rows.Scale(0, 0, 3), False)
+    result = measure_row(row_of({'a': lambda scale: {'n': values.pop(), 'foreign_share': 0}}), rows.Scale(0, 0, 3), False)
     return same(result['contenders']['a']['median']['n'], 3)
 
 
@@ -72,15 +85,15 @@ def goals_compare_what_ran_in_the_same_round(_build):
             return {'n': speeds[name].pop(0), 'foreign_share': 0}
         return run
 
-    result = bench.measure_row(row_of({name: run_of(name) for name in speeds}, rows.Goal('work', rows.ratio('n', 'a', 'b'), '>= 0.8')),
+    result = measure_row(row_of({name: run_of(name) for name in speeds}, rows.Goal('work', rows.ratio('n', 'a', 'b'), '>= 0.8')),
                                rows.Scale(0, 0, 1, 3), False)
     goal = result['goals'][0]
     return (same((goal['value'], goal['lowest'], goal['highest'], goal['verdict']), (0.8, 0.3, 0.8, 'met')) + same(''.join(order), 'abbaab') +
             same(report.goal_text(goal), 'work: 0.8 (goal >= 0.8, 0.3 to 0.8) met'))
 
 
-def rows_and_documents(build):
-    """Runs real servers and generators, then writes the document from what they said."""
+def real_rows(build):
+    """Runs real servers and generators."""
     wanted = ('publish-http', 'stalled', 'dbus-publisher-100', 'dbus-handler-1')
     with tempfile.TemporaryDirectory() as folder:
         done = subprocess.run([sys.executable, os.path.join(HERE, 'bench.py'), f'--build={build}', '--keep-dirty', f'--output={folder}', '--seconds=0.05',
@@ -99,13 +112,33 @@ def rows_and_documents(build):
                                  capture_output=True, text=True, timeout=100, check=False)
         problems += same((refused.returncode, 'lacks' in refused.stderr), (1, True))
 
-        results['is_trial'] = False
-        with open(os.path.join(folder, 'performance.md'), 'w', encoding='utf-8') as file:
-            file.write(tap.read(os.path.dirname(os.path.dirname(HERE)), 'docs/performance.md'))
-        report.write_docs(folder, results, rows.GROWTH)
-        with open(os.path.join(folder, 'performance.md'), encoding='utf-8') as file:
-            text = file.read()
-        return problems + [f'performance.md lacks {title}' for title in (results['rows'][name]['title'] for name in wanted) if title not in text]
+        return problems
+
+
+def the_page(_build):
+    """Writes both pages from a run in which every number is 7, so that some goals are met and some missed."""
+    chosen = list(bench.shown_on_page(rows.all_rows()))
+    results = {'machine': report.machine(), 'seconds': 1, 'is_trial': False, 'command': 'bench', 'rows': {}}
+    for row in chosen:
+        row.runs = dict.fromkeys(row.runs, lambda scale: Sevens(foreign_share=0))
+        results['rows'][row.name] = result = measure_row(row, SCALE, False)
+        for contender in result['contenders'].values():
+            contender['median'] = Sevens(contender['median'])
+    root = os.path.dirname(os.path.dirname(HERE))
+    with tempfile.TemporaryDirectory() as folder:
+        os.mkdir(f'{folder}/docs')
+        for name in ('README.md', 'docs/performance.md'):
+            shutil.copy(f'{root}/{name}', f'{folder}/{name}')
+        page.write(folder, results)
+        text, readme = tap.read(folder, 'docs/performance.md'), tap.read(folder, 'README.md')
+    return ([f'the page lacks {goal.work}' for row in chosen for goal in row.goals if f'| {goal.work} |' not in text] +
+            same(('not measured' in text, text.index('| **missed** |') < text.index('| met |'), max(text.count('\n'), 200)), (False, True, 200)) +
+            same(readme.count('| 7 '), 5))
+
+
+def a_deadline_drops_only_further_rounds(_build):
+    measurements = [bench.Measurement(row_of({'a': lambda scale: {'n': 1, 'foreign_share': 0}}), rows.Scale(0, 0, 3), False) for _ in 'ab']
+    return same([len(done.rounds) for done in bench.measure_all(measurements, 0)], [1, 1])
 
 
 def arguments_that_mean_nothing(build):
@@ -120,7 +153,8 @@ def arguments_that_mean_nothing(build):
 
 def main(build):
     out = tap.Tap()
-    for check in (goals, peers_that_are_missing, dirty_runs, medians, goals_compare_what_ran_in_the_same_round, arguments_that_mean_nothing, rows_and_documents):
+    for check in (goals, peers_that_are_missing, dirty_runs, medians, goals_compare_what_ran_in_the_same_round, arguments_that_mean_nothing,
+                  a_deadline_drops_only_further_rounds, the_page, real_rows):
         out.check(check.__name__.replace('_', '-'), check(build))
     return out.finish()
 
