@@ -12,10 +12,10 @@ sections=(build check)
 folders=(build build-asan)
 # These run in every check, but under the sanitizers only with --long.
 slow='cli-(sub|integration|lines|handle)|daemon-(start|storage|watch)|dbus-(flood|burst|subscription)'
-slow+='|faults-dbus-.*|http/(heartbeat|connection)-protocol'
+slow+='|faults-dbus-.*'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
 waiting='cluster-faults|daemon-(start|watch|disk)|dbus-(subscription|stream)|cli-(sub|integration)'
-waiting+='|http/(heartbeat|connection)-protocol|faults-dbus-.*'
+waiting+='|faults-dbus-.*'
 is_long=false
 if [[ ${1:-} == --long ]]; then
     is_long=true

@@ -28,7 +28,7 @@ endif
 isolated_env = test_env
 isolated_env.set('ASAN_OPTIONS', 'fast_unwind_on_malloc=0:detect_stack_use_after_return=1')
 # Long ones start first, so that none is left alone at the end.
-long_tests = ['cli-sub', 'daemon-start', 'dbus-flood', 'http/connection', 'http/heartbeat']
+long_tests = ['cli-sub', 'daemon-start', 'dbus-flood']
 python = pymod.find_installation('/usr/bin/python3')
 
 # Test programs take as long to build as the product, unless their own code is optimised less and linked with mold.

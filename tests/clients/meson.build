@@ -2,7 +2,7 @@
 # Published clients against a real headwayd, and the programs of docs/clients.md and docs/handlers.md. scripts/install-npm.sh brings the clients;
 # without them, or without a program of the section [clients] of scripts/packages.txt, the tests are skipped.
 # Of these programs only some classes run in every check; the suite `long` has the others.
-short_cases = {'docs-web': ['FirstPageTest'], 'page': ['EntranceTest', 'BoardTest', 'SourceTest']}
+short_cases = {'chromium': ['Pages'], 'docs-web': ['FirstPageTest'], 'page': ['EntranceTest', 'BoardTest', 'SourceTest']}
 foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'docs-clients', 'docs-handlers', 'docs-web', 'page', 'readme']
   test('client-' + client, python,
     args: [files('test-@0@.py'.format(client)), short_cases.get(client, [])],
@@ -17,7 +17,7 @@ endforeach
 
 long_browser_env = test_env
 long_browser_env.set('HEADWAY_LONG', '1')
-foreach client, cases : {'docs-web': [], 'page': ['SpeedTest']}
+foreach client, cases : {'chromium': ['SlowPages'], 'docs-web': [], 'page': ['SpeedTest']}
   test('client-@0@-long'.format(client), python,
     args: [files('test-@0@.py'.format(client)), cases],
     env: long_browser_env,
