@@ -7,48 +7,48 @@
       @short_description: publish to a bus and subscribe to it
       @since: 0.1
 
-      A bus keeps one order of events and numbers them from 1; no id comes twice. A ring holds the last events for readers that come later or come back. The object path is ``/org/headway/Headway1/bus/`` and the escaped name.
+      A bus puts its events in a single order and numbers them from 1, never reusing an id. It keeps the most recent events in a ring buffer for subscribers that start later or reconnect. The object path is ``/org/headway/Headway1/bus/`` followed by the escaped name of the bus.
 
-      An event on the bus has the signature ``(tsssxsa{sv})``:
+      Events have the signature ``(tsssxsa{sv})``:
 
-      - ``t`` id: 1 to 2^53-1, rising on its bus; 0 for a synthetic event
-      - ``s`` topic: dotted topic; the empty string for a synthetic event
-      - ``s`` type: event type, as on the ``event:`` line of a stream
-      - ``s`` principal: the principal of the publish; the empty string is the system principal
-      - ``x`` timestamp: publish time by headwayd's clock, microseconds since 1970-01-01 UTC
-      - ``s`` data: payload, JSON text (UTF-8), as it was published; of a synthetic event the ``data`` of its envelope
-      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, JSON object), ``resume-id`` (t, in routed mode and of synthetic events: the id to resume from); ignore keys you do not know
+      - ``t`` id: 1 to 2^53-1, increasing within a bus; 0 for a synthetic event
+      - ``s`` topic: the dotted topic; empty for a synthetic event
+      - ``s`` type: the event type, as on the ``event:`` line of an HTTP stream
+      - ``s`` principal: who the event was published for; empty for the system principal
+      - ``x`` timestamp: when headwayd accepted the event, in microseconds since 1970-01-01 UTC
+      - ``s`` data: the payload as it was published, JSON text in UTF-8; for a synthetic event, the ``data`` member of its envelope
+      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, a JSON object) and ``resume-id`` (t, the id to resume from, in routed mode and for synthetic events). Ignore unknown keys
   -->
   <interface name="org.headway.Headway1.Bus">
     <!--
         Publish:
-        @topic: Topic of the event.
-        @data: Payload, JSON text. The error for other text names the position.
+        @topic: The topic of the event.
+        @data: The payload, as JSON text. If it is not valid JSON, the error gives the position.
         @options: See below.
-        @id: Id of the event, 1 to 2^53-1.
-        @outcome: How subscriptions took it; see below.
+        @id: The id of the event, 1 to 2^53-1.
+        @outcome: What happened to the event; see below.
         @since: 0.1
 
-        Publishes one event. The call never waits for a subscriber and never fails because of one. When it returns, the event is in the ring under @id, and each matching subscription has it or knows that it lost it.
+        Publishes one event. The call never waits for a subscriber and never fails because of one. When it returns, the event is stored under @id, and every matching subscription has either received it or recorded its loss.
 
-        - ``type`` (s): event type; default ``message``
-        - ``principal`` (s): the principal to publish for. Default: the caller's own, such as ``prog:player``, which headwayd finds out. The empty string: the system principal. Only root and the user of a session headwayd may name another principal than their own, and nobody one that begins with ``app:``, ``unit:``, ``prog:``, ``uid:`` or ``token:``
-        - ``client`` (s): 1 to 128 of ``A-Z a-z 0-9 . _ : -``; readers see it as ``client``, in JSON ``originatorClientId``
-        - ``meta`` (s): JSON object, at most 4096 bytes; its keys go into ``_meta`` of the envelope. A finite number ``serverTimestamp`` in it, milliseconds since 1970, is kept
-        - ``final`` (b): eviction in ``routed`` subscriptions spares the event, as long as such events of a principal stay within an eighth of the budget; default false
-        - ``retain`` (b): the event becomes the value of its topic, and stays until the next retained one. Data ``null`` removes the value. Beyond the settings ``values-max`` and ``values-max-bytes``, or half of them for one principal, the publish is refused with ``QuotaExceeded``
-        - ``key`` (s): names this publish, 1 to 128 of A-Z a-z 0-9 . _ : @ / -. Who publishes the same event again with the same key gets the first id again, and nothing is published: @outcome has ``duplicate`` (b). So a publisher that got no answer simply repeats. A key belongs to the bus and to the principal of the event, and counts for ``key-seconds``; with other contents it is refused with ``KeyReused``
+        - ``type`` (s): the event type; default ``message``
+        - ``principal`` (s): the principal to publish for, or the empty string for the system principal. By default headwayd identifies the caller, for example as ``prog:player``. Naming another principal requires the ``manage`` permission, and names that start with ``app:``, ``unit:``, ``prog:``, ``uid:`` or ``token:`` are reserved
+        - ``client`` (s): 1 to 128 characters from ``A-Z a-z 0-9 . _ : -``. Subscribers see it as ``client``, or as ``originatorClientId`` in JSON
+        - ``meta`` (s): a JSON object of at most 4096 bytes, whose members are added to ``_meta`` in the envelope. If it contains a finite number ``serverTimestamp`` (milliseconds since 1970), that value is kept
+        - ``final`` (b): protects the event from eviction in ``routed`` subscriptions, as long as the principal's final events use no more than an eighth of the budget; default false
+        - ``retain`` (b): makes the event the retained value of its topic until the next retained event. The data ``null`` removes the value. The publish fails with ``QuotaExceeded`` if it would exceed the settings ``values-max`` or ``values-max-bytes``, or half of either for one principal
+        - ``key`` (s): an idempotency key, 1 to 128 characters from A-Z a-z 0-9 . _ : @ / + = -. Publishing the same event again with the same key publishes nothing, returns the original id and sets ``duplicate`` (b) in @outcome, so a publisher that got no reply can safely retry. Keys are scoped to the bus and the principal, and are remembered for ``key-seconds``. Reusing a key for different contents fails with ``KeyReused``
 
-        @outcome has these keys; ignore those you do not know.
+        @outcome has the following keys. Ignore unknown keys.
 
-        - ``subscriptions`` (u): subscriptions that admitted the event
-        - ``refused`` (u): matching subscriptions that could not take the event
-        - ``evicted`` (u): older events that were lost to make room, by any limit
-        - ``handlers`` (aa{sv}): only if ``pre`` handlers were to decide: for each its ``number`` (u), ``name`` (s) and ``program`` (s), as ListHandlers() has them, and a ``result`` (s): ``asked``; ``skipped``: it is suspended, or does not judge such events; ``failed``: an error, or no answer in time. Of several events the worst
+        - ``subscriptions`` (u): the number of subscriptions that accepted the event
+        - ``refused`` (u): the number of matching subscriptions that could not accept it
+        - ``evicted`` (u): the number of older events that were dropped to make room, under any limit
+        - ``handlers`` (aa{sv}): present only if ``pre`` handlers matched. Each entry has the handler's ``number`` (u), ``name`` (s) and ``program`` (s), as in ListHandlers(), and a ``result`` (s): ``asked``, ``skipped`` (the handler is suspended or does not support the event) or ``failed`` (an error or a timeout). For several events, it is the worst result
 
-        Errors: ``InvalidTopic``, ``InvalidData``, ``InvalidType``, ``InvalidPrincipal``, ``InvalidOption``, ``TooLarge``, ``RateLimited`` (the message ends in ``retry-after-ms=`` and a number of milliseconds), ``QuotaExceeded`` (the event can never fit the rate), ``Closed``, ``NotAuthorized``, ``Denied`` (a ``pre`` handler denied the event; the message is its reason), ``Unavailable`` (no event ids within 5 s).
+        Errors: ``InvalidTopic``, ``InvalidData``, ``InvalidType``, ``InvalidPrincipal``, ``InvalidOption``, ``TooLarge``, ``RateLimited`` (the message ends with ``retry-after-ms=`` and a number of milliseconds), ``QuotaExceeded`` (the event can never fit the rate limit), ``Closed``, ``NotAuthorized``, ``Denied`` (by a ``pre`` handler, whose reason is the message), ``Unavailable`` (no event ids could be reserved within 5 s).
 
-        Wait for the answer. Who leaves the message bus before it hears of no error, and is refused if it might be a sandboxed program: on a system instance, and wherever a Flatpak has run or snapd is there.
+        Always wait for the reply. A caller that disconnects earlier misses any error, and its call is refused if it could have come from a sandbox: on a system instance, and on any machine where a Flatpak has run or snapd is installed.
     -->
     <method name="Publish">
       <arg name="topic" type="s" direction="in"/>
@@ -62,21 +62,21 @@
 
     <!--
         PublishMany:
-        @events: Topic, data and options of each event, as of Publish(); 1 to 4096 events and at most 16 MiB.
+        @events: The topic, data and options of each event, as for Publish(); 1 to 4096 events and at most 16 MiB.
         @options: See below.
-        @first_id: Id of the first event.
-        @count: How many were published.
-        @outcome: As of Publish(), summed.
+        @first_id: The id of the first event.
+        @count: The number of events published.
+        @outcome: As for Publish(), summed over all events.
         @since: 0.1
 
-        Publishes all events with consecutive ids, or none. The error for a bad event names its index, from 0. Other publishes to the bus wait meanwhile. The ids are @first_id to @first_id + @count - 1.
+        Publishes all events atomically, with the consecutive ids @first_id to @first_id + @count - 1. Other publishes to the bus wait until it is done. The error for an invalid event gives its index, starting at 0.
 
-        - ``seed`` (b): the events only take ids and empty the ring; nobody gets them and the bus keeps none. Only for who may manage the bus. Default false
-        - ``key`` (s): names the whole call, as the option of Publish()
+        - ``seed`` (b): the events only use up ids and empty the ring; they are neither delivered nor stored. Requires the ``manage`` permission. Default false
+        - ``key`` (s): an idempotency key for the whole call, as for Publish()
 
-        The rates hold for the whole call. A call that costs more than one second of a rate never fits, and is refused with ``QuotaExceeded``, which names the setting and its value. With the defaults this is so above 10 MiB (``principal-bytes-per-second``), though one call may bring 16 MiB. Divide the call, or raise the rate. The other rates are ``principal-events-per-second``, ``uid-bytes-per-second`` and ``uid-events-per-second``.
+        Rate limits apply to the call as a whole. A call that needs more than one second's worth of a rate can never succeed, and fails with ``QuotaExceeded``, naming the setting and its value. With the defaults this happens above 10 MiB (``principal-bytes-per-second``), although a call may carry 16 MiB. Split the call or raise the rate. The other rates are ``principal-events-per-second``, ``uid-bytes-per-second`` and ``uid-events-per-second``.
 
-        Errors: those of Publish(), ``TooLarge`` also for too many events; ``NotAuthorized`` for ``seed``.
+        Errors: those of Publish(); also ``TooLarge`` for too many events and ``NotAuthorized`` for ``seed``.
     -->
     <method name="PublishMany">
       <arg name="events" type="a(ssa{sv})" direction="in"/>
@@ -96,16 +96,16 @@
         @publisher: One end of a socket pair.
         @since: 0.1
 
-        Returns in @publisher one end of a stream socket pair, the fastest way to publish. Each line that you write to it is one event as a JSON object, as for ``POST`` in the HTTP interface: ``data``, ``topic`` or ``type`` or both, ``principal``, ``originatorClientId``, ``final``, ``retain``, ``key``, ``_meta``. The same socket answers each line, in order, with ``{"id":n}``, with ``{"id":n,"duplicate":true}`` for a repeated key, or ``{"error":text,"code":word,"line":n}``. The codes are those of the HTTP interface, with ``position``, ``limit``, ``retryAfterMs`` or ``reason`` where they apply. A refused line does not end the stream. You may write many lines before you read, but while 64 KiB of answers are unread, headwayd takes no more lines.
+        Returns a stream socket, which is the fastest way to publish. Each line written to it is one event as a JSON object, as for ``POST`` in the HTTP API: ``data``, ``topic`` or ``type`` or both, and optionally ``principal``, ``originatorClientId``, ``final``, ``retain``, ``key`` and ``_meta``. headwayd replies to each line on the same socket, in order, with ``{"id":n}``, with ``{"id":n,"duplicate":true}`` for a repeated key, or with ``{"error":text,"code":word,"line":n}``. The codes are those of the HTTP API, with ``position``, ``limit``, ``retryAfterMs`` or ``reason`` where they apply. You can write many lines before you read, but headwayd stops reading while 64 KiB of replies are unread.
 
-        - ``principal`` (s): the principal of lines that name none, under the rules of Publish(); the empty string is the system principal. Default: the caller's own
-        - ``client`` (s): ``originatorClientId`` of lines without one, 1 to 128 bytes of ``A-Z a-z 0-9 . _ : -``
-        - ``on-limit`` (s): for lines over the rates, and for lines of a principal that already has 64 publishes waiting for ``pre`` handlers. ``wait`` (default): the stream waits until there is room. ``refuse``: the answer is ``rate_limited`` or ``unavailable``
-        - ``on-error`` (s): for the lines behind a refused one. ``continue`` (default): the stream goes on. ``stop``: headwayd takes no further line, and closes the socket behind the last answer. Only lines that were already under way when a handler or the rates refused one are still published
+        - ``principal`` (s): the principal for lines that do not name one, as for Publish(); default: the caller's own
+        - ``client`` (s): the ``originatorClientId`` for lines that do not have one, 1 to 128 characters from ``A-Z a-z 0-9 . _ : -``
+        - ``on-limit`` (s): what happens to a line that exceeds a rate limit, or whose principal already has 64 publishes waiting for ``pre`` handlers. With ``wait`` (the default) the stream pauses. With ``refuse`` the reply is ``rate_limited`` or ``unavailable``
+        - ``on-error`` (s): what happens after a refused line. With ``continue`` (the default) the stream continues. With ``stop``, headwayd reads no further lines and closes the socket after the last reply. Lines that were already being processed when a handler or a rate limit refused an earlier one are still published
 
-        A line may be 64 KiB longer than the limit of one event; a longer one is answered with ``too_large`` and skipped. Blank lines get no answer, but count. After ``shutdown()``, or once all copies of the descriptor are closed, a last line may lack its LF, and the socket closes behind the last answer. If your connection leaves the message bus, complete lines that you had sent are published as far as the rates allow at once. Once the bus is closed, the next line is answered with ``closed`` and the socket closes. When headwayd stops, the first line that it read and did not publish is answered with ``unavailable`` or ``closed``, and the socket closes. A connection has at most 64 publishers.
+        A line can be up to 64 KiB longer than the size limit of an event; a longer line gets ``too_large`` and is skipped. Blank lines get no reply but count for line numbers. After ``shutdown()``, or once all copies of the descriptor are closed, the last line does not need a line feed, and headwayd closes the socket after the last reply. If your D-Bus connection closes, complete lines that were already sent are published as far as the rate limits allow without waiting. If the bus is closed, the next line gets ``closed`` and the socket is closed. If headwayd stops, the first line that it read but did not publish gets ``unavailable`` or ``closed``, and the socket is closed. A connection can have at most 64 publishers.
 
-        Errors: ``InvalidOption``, ``InvalidPrincipal``, ``NotAuthorized``, ``QuotaExceeded``, ``Closed``, ``Unavailable``, ``NotSupported`` on message buses that pass no file descriptors.
+        Errors: ``InvalidOption``, ``InvalidPrincipal``, ``NotAuthorized``, ``QuotaExceeded``, ``Closed``, ``Unavailable``, ``NotSupported`` (the message bus cannot pass file descriptors).
     -->
     <method name="OpenPublisher">
       <annotation name="org.gtk.GDBus.C.UnixFD" value="true"/>
@@ -117,36 +117,36 @@
 
     <!--
         Subscribe:
-        @patterns: Patterns of topics, at most 64. The subscription gets each event that one of them matches; an empty list matches every event.
+        @patterns: At most 64 topic patterns. The subscription receives every event that matches one of them; an empty list matches every event.
         @options: See below.
-        @subscription: Object path of the subscription, ``/org/headway/Headway1/subscription/`` and a number.
-        @info: Epoch, last id and limits in force; see below.
+        @subscription: The object path of the subscription: ``/org/headway/Headway1/subscription/`` and a number.
+        @info: The epoch, the last id and the limits in effect; see below.
         @since: 0.1
 
-        Subscribes the caller. When the call returns, every later event that matches reaches the subscription. The bus need not exist yet: then the subscription waits for its first event, and takes no option ``gate``. The subscription belongs to the calling connection, and closes when that connection leaves the message bus. Other connections get ``NotOwner`` from its object. A connection has at most 256 subscriptions.
+        Creates a subscription, which receives every matching event published after the call returns. You can subscribe to a bus before it exists, except with the ``gate`` option. The subscription belongs to the calling connection and ends when that connection closes; other connections get ``NotOwner`` from its object. A connection can have at most 256 subscriptions.
 
-        - ``mode`` (s): how events wait. ``stream`` (default): in the ring of the bus, in total order; the reader has a cursor into the ring, and a gap stands in the place of what the ring has dropped. With ``max-queued`` in one queue; the reader is warned at three quarters, and evicted with a last event when the queue is full. ``routed``: in a queue for each principal, served in turn, under one budget; gaps stand in the place of losses. ``broadcast``: in the ring too; the cursor skips ahead if it falls ``channel-capacity`` events behind
-        - ``last-event-id`` (t): the last id you have, at most 2^53-1; the subscription begins with the events after it. 0: all events in the ring. Absent: live events only
-        - ``epoch`` (s): the epoch of that id, 1 to 64 of ``A-Z a-z 0-9 _ -``; its first 8 characters are enough. If the bus has another one, a synthetic event says so and the replay starts at the beginning of the ring
-        - ``values`` (b): begin with the value of each topic, in the order of their ids; ``replay_complete`` and live events follow. With ``last-event-id``, only those values behind it come first that the replay no longer has
-        - ``types`` (as): only events of these types, at most 64
-        - ``max-queued`` (u): events that may wait in a queue, 1 to 65536; absent: no queue; ``stream`` only
-        - ``budget-bytes`` (t): bytes (cost) that may wait, 1 to 2^53-1; default: the setting ``route-budget-bytes``; an event that costs more is lost with a ``gap``, reason ``oversize``; ``routed`` only
-        - ``eviction`` (s): which events go when the budget is full. ``oldest`` (default): the oldest. ``fair``: those of principals over their share. ``routed`` only
-        - ``fair`` (b): several programs publish, and you may be slow. They take turns, and what does not fit is lost by who sends too much: ``routed`` with eviction ``fair``, and at most 16 events are handed to you ahead, in every way of reading. Default false
-        - ``scope`` (s): events of this principal only; the empty string is exactly the system principal; ``routed`` only
-        - ``scope-system`` (b): with ``scope``, events of the system principal as well; default false; ``routed`` only
-        - ``gate`` (s): name of a gate, 1 to 128 of ``A-Z a-z 0-9 . _ : -``. The subscription admits events only between OpenGate() and RetireGate(); a replay does not heed the gate. A gate belongs to the caller and this bus. It exists from the first subscription that names it to the end of the last one. A retired gate is refused
+        - ``mode`` (s): where events wait for the subscriber. ``stream`` (the default): the subscriber has a position in the ring of the bus and reads in id order; a gap replaces events that the ring has dropped. With ``max-queued`` it has its own queue instead, is warned when that is three quarters full, and is evicted when it is full. ``routed``: one queue per principal, served round-robin under a shared budget; gaps replace lost events. ``broadcast``: like ``stream``, but the position skips ahead when it falls ``channel-capacity`` events behind
+        - ``last-event-id`` (t): start after this id, at most 2^53-1. 0 starts at the oldest stored event. Without a start option, only new events are delivered
+        - ``epoch`` (s): the epoch of that id, 1 to 64 characters from ``A-Z a-z 0-9 _ -``; the first 8 are enough. If the bus has a different epoch, a synthetic event reports this and the replay starts at the oldest stored event
+        - ``values`` (b): start with the retained value of each topic, in id order, followed by ``replay_complete`` and live events. With ``last-event-id``, only the values after that id that are no longer part of the replay come first
+        - ``types`` (as): deliver only events of these types, at most 64
+        - ``max-queued`` (u): give the subscription a queue of this many events, 1 to 65536; ``stream`` only
+        - ``budget-bytes`` (t): how many bytes (cost) can wait, 1 to 2^53-1; default: the setting ``route-budget-bytes``. A larger event is lost, with a ``gap`` whose reason is ``oversize``; ``routed`` only
+        - ``eviction`` (s): which events are dropped when the budget is used up: ``oldest`` (the default), or ``fair`` for those of principals that exceed their share; ``routed`` only
+        - ``fair`` (b): for a slow subscriber with several publishers. Principals are served round-robin, and only those that send too much lose events. It selects ``routed`` with eviction ``fair``, and limits delivery to 16 events ahead in every way of reading. Default false
+        - ``scope`` (s): deliver only the events of this principal; the empty string is the system principal; ``routed`` only
+        - ``scope-system`` (b): with ``scope``, also deliver the events of the system principal; default false; ``routed`` only
+        - ``gate`` (s): the name of a gate, 1 to 128 characters from ``A-Z a-z 0-9 . _ : -``. The subscription accepts live events only between OpenGate() and RetireGate(); a replay ignores the gate. A gate belongs to the caller and this bus, and exists as long as a subscription names it. A retired gate is refused
 
-        @info has these keys; ignore those you do not know.
+        @info has the following keys. Ignore unknown keys.
 
-        - ``epoch`` (s): epoch of the bus
-        - ``last-id`` (t): last id of the bus at this moment; 0 if it had none
-        - ``awaited`` (b): TRUE if there is no bus of that name yet; otherwise absent
+        - ``epoch`` (s): the epoch of the bus
+        - ``last-id`` (t): the current last id of the bus, or 0 if it has had no events
+        - ``awaited`` (b): present and true if the bus does not exist yet
         - ``mode`` (s): the mode
-        - the limits in force, with the names and types of the options above, of CreateBus() and of the settings: ``replay-budget-bytes`` (t) always; ``ring-size`` (u) and ``ring-max-bytes`` (t) in ``stream`` mode, with ``max-queued`` instead ``max-queued`` (u) and ``max-queued-bytes`` (t); ``budget-bytes`` (t), ``eviction`` (s), ``route-quantum-bytes``, ``route-principal-messages``, ``route-messages`` and ``route-principals`` (u) in ``routed`` mode; ``channel-capacity`` (u) in ``broadcast`` mode
+        - the limits in effect, named and typed like the options above, those of CreateBus() and the settings: always ``replay-budget-bytes`` (t); in ``stream`` mode ``ring-size`` (u) and ``ring-max-bytes`` (t), or ``max-queued`` (u) and ``max-queued-bytes`` (t) if there is a queue; in ``routed`` mode ``budget-bytes`` (t), ``eviction`` (s), ``route-quantum-bytes``, ``route-principal-messages``, ``route-messages`` and ``route-principals`` (u); in ``broadcast`` mode ``channel-capacity`` (u)
 
-        Errors: ``InvalidPattern``, ``InvalidType``, ``InvalidPrincipal``, ``InvalidOption``, ``SubscriberLimit`` (the bus is full), ``QuotaExceeded`` (the connection has 256), ``Closed``, ``NotAuthorized``.
+        Errors: ``InvalidPattern``, ``InvalidType``, ``InvalidPrincipal``, ``InvalidOption``, ``SubscriberLimit`` (the bus has too many subscribers), ``QuotaExceeded`` (the connection has 256 subscriptions), ``Closed``, ``NotAuthorized``.
     -->
     <method name="Subscribe">
       <arg name="patterns" type="as" direction="in"/>
@@ -159,21 +159,21 @@
 
     <!--
         Fetch:
-        @after_id: Return the events after this id, 0 to 2^53-1; 0: all events in the ring.
-        @max_events: The most events to return, from 1; a number over 1024 counts as 1024.
+        @after_id: Return the events after this id, 0 to 2^53-1; 0 starts at the oldest stored event.
+        @max_events: The maximum number of events, at least 1. Values above 1024 are treated as 1024.
         @options: See below.
         @events: The events, oldest first.
         @since: 0.1
 
-        Reads the ring without a subscription, which suits programs that open a connection for each call. If events after @after_id are gone, @events begins with a ``gap``; id 0 asks for all that is kept. Then come at most 1024 events and 1 MiB, but at least one if there is any. While others leave many replies unread there may be fewer. Call again with the last id, or with the ``resume-id`` of a last event that has no id.
+        Reads stored events without a subscription, which suits programs that open a connection for each call. If some events after a nonzero @after_id are no longer stored, @events starts with a ``gap``. The reply has at most 1024 events and 1 MiB, and at least one event if there is any. It can be smaller while other connections have many unread replies. To continue, call again with the last id, or with the ``resume-id`` of the last event if that is synthetic.
 
-        - ``patterns`` (as): only topics that one of these matches, at most 64; default: all
-        - ``types`` (as): only these types, at most 64; default: all
-        - ``timeout-ms`` (u): how long to wait for a first event, in milliseconds, 0 to 20000; default 0. If none comes, @events is empty
-        - ``epoch`` (s): the epoch of @after_id. If the bus has another one by now and events may be missing, @events begins with a ``gap``, reason ``restart``
-        - ``values`` (b): only the values of topics whose ids are above @after_id. The call never waits. Call again with the last id until @events is empty
+        - ``patterns`` (as): return only topics that match one of these, at most 64; default: all
+        - ``types`` (as): return only these types, at most 64; default: all
+        - ``timeout-ms`` (u): how long to wait for the first event, 0 (the default) to 20000 milliseconds. If none arrives, @events is empty
+        - ``epoch`` (s): the epoch of @after_id. If the epoch of the bus has changed and events may be missing, @events starts with a ``gap`` whose reason is ``restart``
+        - ``values`` (b): return only the retained values whose ids are above @after_id, without waiting. Call again with the last id until @events is empty
 
-        Errors: ``InvalidPattern``, ``InvalidType``, ``InvalidOption``, ``QuotaExceeded`` (64 calls of the connection are waiting, or it does not read its replies), ``Closed``, ``NotAuthorized``.
+        Errors: ``InvalidPattern``, ``InvalidType``, ``InvalidOption``, ``QuotaExceeded`` (64 calls of this connection are already waiting, or it does not read its replies), ``Closed``, ``NotAuthorized``.
     -->
     <method name="Fetch">
       <arg name="after_id" type="t" direction="in"/>
@@ -186,22 +186,22 @@
 
     <!--
         ListSubscriptions:
-        @subscriptions: A dictionary for each.
+        @subscriptions: One dictionary per subscription.
         @since: 0.1
 
-        Lists the subscriptions of the bus. Only who may manage the bus may call it. Each entry of @subscriptions has these keys; ignore those you do not know.
+        Lists the subscriptions of the bus. Requires the ``manage`` permission. Each entry has the following keys. Ignore unknown keys.
 
         - ``number`` (u): the number in its object path
-        - ``owner`` (s): unique name of the owning connection, or the principal of an HTTP client
+        - ``owner`` (s): the unique name of its connection, or the principal of an HTTP client
         - ``mode`` (s): ``stream``, ``routed`` or ``broadcast``
-        - ``sink`` (s): the way it is read: ``dbus``, ``stream`` (OpenStream()) or ``sse`` (HTTP)
+        - ``sink`` (s): how it is read: ``dbus``, ``stream`` (OpenStream()) or ``sse`` (HTTP)
         - ``patterns`` (as): its patterns
-        - ``queued`` (u): events waiting
-        - ``queued-bytes`` (t): their bytes
-        - ``dropped`` (t): events lost so far
-        - ``lag`` (t): ids between its reader and the newest event of the bus
-        - ``principals`` (a(suttt)): the 32 heaviest principals, as ListPrincipals() of the subscription lists them
-        - ``more`` (u): only in the last entry, and only if 1 MiB was too small for the list: how many subscriptions are missing. ListSubscriptionsFrom() lists them
+        - ``queued`` (u): the number of waiting events
+        - ``queued-bytes`` (t): their size
+        - ``dropped`` (t): the number of events lost so far
+        - ``lag`` (t): the distance in ids between the subscriber and the newest event
+        - ``principals`` (a(suttt)): the 32 principals with the most queued, in the format of ListPrincipals()
+        - ``more`` (u): in the last entry, if the list did not fit into 1 MiB: the number of subscriptions left out. ListSubscriptionsFrom() returns them
 
         Errors: ``NotAuthorized``, ``Closed``.
     -->
@@ -212,11 +212,11 @@
 
     <!--
         ListSubscriptionsFrom:
-        @number: The lowest number to list: that of the last entry you have, and one.
-        @subscriptions: As in ListSubscriptions(), by number.
+        @number: The lowest number to list, usually one more than the last number received.
+        @subscriptions: As for ListSubscriptions(), sorted by number.
         @since: 0.1
 
-        Lists what ListSubscriptions() had no room for.
+        Continues a list that did not fit into the reply of ListSubscriptions().
 
         Errors: ``NotAuthorized``, ``Closed``.
     -->
@@ -228,28 +228,28 @@
 
     <!--
         RegisterHandler:
-        @patterns: Patterns of topics, at most 64; an empty list means every event.
-        @object_path: Object of the caller that implements org.headway.Headway1.Handler.
+        @patterns: At most 64 topic patterns; an empty list matches every event.
+        @object_path: An object of the caller that implements org.headway.Headway1.Handler.
         @options: See below.
-        @registration: Object path, ``/org/headway/Headway1/handler/`` and a number.
+        @registration: The object path of the registration: ``/org/headway/Headway1/handler/`` and a number.
         @since: 0.1
 
-        Registers an object of the caller as a handler. headwayd calls it for each matching event from now on, one event at a time for each principal. In the phase ``pre`` this includes events that already wait and are not being decided yet. The registration, whose path is in @registration, belongs to the calling connection. It ends when that connection leaves the message bus, but for the guards below, or the bus is closed. A connection may have 256 registrations, a bus 1024.
+        Registers an object of the caller as a handler. headwayd then calls it for each matching event, one event at a time per principal. In the ``pre`` phase this includes events that are already waiting for their turn. The registration belongs to the calling connection, and ends when the bus is closed or, with the exception below, when the connection closes. A connection can have 256 registrations, and a bus 1024.
 
-        If several handlers match an event and all have the same priority, they are called at the same time. Otherwise they are a chain: one is called after the other, in the order of priority, name and registration.
+        If several handlers match an event and all have the same priority, they are called concurrently. Otherwise they form a chain and are called one after another, ordered by priority, name and time of registration.
 
-        - ``priority`` (u): handlers with a lower number are asked first; default 100
-        - ``phase`` (s): ``post`` (default): headwayd calls after it has offered the event to readers. ``pre``: headwayd calls before the event has an id, and the handler may change or deny it; only for who may manage the bus
-        - ``on-error`` (s): the verdict for an error or a missed deadline: ``continue`` (default) or ``deny``
-        - ``timeout-ms`` (u): deadline of one call in milliseconds, 1 to 60000; default 5000
-        - ``name`` (s): 1 to 128 of ``A-Z a-z 0-9 . _ : @ / -``; orders handlers of the same priority. Default: @object_path
-        - ``parallel`` (u): calls of this handler that may be in flight, 1 to 32 (default). All handlers of a connection together have 32, those of all connections 96
+        - ``priority`` (u): handlers with a lower number are called first; default 100
+        - ``phase`` (s): with ``post`` (the default), the handler is called after the event has been offered to subscribers. With ``pre``, it is called before the event gets an id and can change or deny it; this requires the ``manage`` permission
+        - ``on-error`` (s): the verdict after an error or timeout: ``continue`` (the default) or ``deny``
+        - ``timeout-ms`` (u): the timeout of one call, 1 to 60000 milliseconds; default 5000
+        - ``name`` (s): orders handlers of equal priority; 1 to 128 characters from ``A-Z a-z 0-9 . _ : @ / -``; default: @object_path
+        - ``parallel`` (u): the maximum number of concurrent calls, 1 to 32 (the default). The limit is 32 for all handlers of a connection, and 96 for all connections
 
-        A handler that has missed three deadlines in a row is suspended: events pass without it at once, or are denied with ``on-error`` ``deny``. Every 5 s it gets one event for which nobody waits, and an answer brings it back. The log tells both.
+        A handler that times out three times in a row is suspended: events bypass it, or are denied if ``on-error`` is ``deny``. Every 5 s it gets one event whose verdict is ignored, and it is resumed as soon as it replies. Both changes are logged.
 
-        A ``pre`` handler with ``on-error`` ``deny`` whose connection leaves without Unregister() goes on denying what it judged (``Denied``, reason ``handler_gone``). It ends when a ``pre`` handler with the same ``name`` registers; without a ``name``, one of the same principal with the same @patterns. Whoever may close the bus may also call Unregister() of its registration, which stays.
+        If the connection of a ``pre`` handler with ``on-error`` set to ``deny`` closes without Unregister(), matching events continue to be denied (``Denied``, reason ``handler_gone``). This ends when a ``pre`` handler with the same ``name`` registers or, if it had no name, one with the same principal and @patterns. A caller that is allowed to close the bus can also call Unregister() on the old registration.
 
-        A connection may owe answers for 32 calls and 256 KiB of events, but always for one event. An event that is due but cannot be handed over is lost when ``timeout-ms`` is over.
+        A connection can have unanswered calls for 32 events or 256 KiB, and always for at least one event. An event that cannot be handed over within ``timeout-ms`` is lost.
 
         Errors: ``InvalidPattern``, ``InvalidOption``, ``NotAuthorized``, ``QuotaExceeded``, ``Closed``.
     -->
@@ -263,19 +263,19 @@
 
     <!--
         ListHandlers:
-        @handlers: A dictionary for each.
+        @handlers: One dictionary per handler.
         @since: 0.1
 
-        Lists the handlers of the bus, in the order of their registration, so that everybody sees whose handler hangs. Each entry of @handlers has these keys; ignore those you do not know.
+        Lists the handlers of the bus in the order of their registration, so that any client can see which handler is hanging. Each entry has the following keys. Ignore unknown keys.
 
-        - ``number`` (u), ``registration`` (o): its number and its registration, which has the number in its path
-        - ``name`` (s): its ``name``, or the object path of the application
+        - ``number`` (u), ``registration`` (o): its number, and its registration, whose path ends with that number
+        - ``name`` (s): its ``name``, or the object path in the application
         - ``program`` (s): the principal of the connection that registered it
-        - ``state`` (s): ``ready``; ``suspended``: it does not answer; ``gone``: its connection has left without Unregister(), and what it judged is denied; ``leaving``: it takes no new events
+        - ``state`` (s): ``ready``; ``suspended`` (it does not reply); ``gone`` (its connection closed without Unregister(), and matching events are denied); or ``leaving`` (it gets no new events)
         - ``phase`` (s), ``on-error`` (s), ``patterns`` (as): as registered
-        - ``pending`` (u): events that wait for it
-        - ``dropped`` (t): events that it has lost
-        - ``more`` (u): only in the last entry, and only if 1 MiB was too small for the list: how many handlers are missing
+        - ``pending`` (u): the number of events waiting for it
+        - ``dropped`` (t): the number of events it has lost
+        - ``more`` (u): in the last entry, if the list did not fit into 1 MiB: the number of handlers left out
 
         Errors: ``Closed``.
     -->
@@ -286,12 +286,12 @@
 
     <!--
         SetStorage:
-        @options: ``storage``, ``keep-bytes`` and ``keep-seconds``, as for CreateBus(). Absent ones stay as they are.
+        @options: ``storage``, ``keep-bytes`` and ``keep-seconds``, as for CreateBus(). Omitted options are left unchanged.
         @since: 0.1
 
-        Changes where a living bus keeps its events, and how many. Ids and epoch go on, and readers notice nothing. The events of the ring, the values and the keys move along; a bus that moves into memory keeps as many events as its ring holds. Publishes wait meanwhile.
+        Changes where an existing bus stores its events and how many it keeps. Ids and epoch continue, and subscribers are not affected. The events in the ring, the retained values and the idempotency keys are moved; a bus that moves to memory keeps as many events as fit into its ring. Publishes wait until the change is complete.
 
-        Errors: ``InvalidOption``, ``QuotaExceeded``, ``Busy`` (another change is under way), ``Unavailable`` (the disk fails; nothing has changed), ``Closed``, ``NotAuthorized``.
+        Errors: ``InvalidOption``, ``QuotaExceeded``, ``Busy`` (another change is in progress), ``Unavailable`` (a disk error; nothing has changed), ``Closed``, ``NotAuthorized``.
     -->
     <method name="SetStorage">
       <arg name="options" type="a{sv}" direction="in"/>
@@ -300,10 +300,10 @@
 
     <!--
         SetSnapshot:
-        @data: JSON object, at most the limit of one event.
+        @data: A JSON object, no larger than an event.
         @since: 0.1
 
-        Sets the one snapshot of the bus, which HTTP readers get with ``snapshot=1``. The members of @data replace or join ``sessionId``, ``currentModelId`` and ``currentApprovalMode`` of the ``session_snapshot`` event. The caller must be allowed to publish.
+        Sets the snapshot of the bus, which HTTP subscribers request with ``snapshot=1``. The members of @data are added to the ``session_snapshot`` event, and can replace its ``sessionId``, ``currentModelId`` and ``currentApprovalMode``. Requires the ``publish`` permission for all topics.
 
         Errors: ``InvalidData``, ``TooLarge``, ``Closed``, ``NotAuthorized``, ``NotSupported``.
     -->
@@ -313,12 +313,12 @@
 
     <!--
         OpenGate:
-        @gate: Name of a gate, private to the calling connection.
+        @gate: The name of a gate of the calling connection.
         @since: 0.1
 
-        Opens the gate: the subscriptions that name it admit events from now on. Earlier events do not come after all. Opening an open gate changes nothing.
+        Opens a gate, so that its subscriptions accept events from now on. Earlier events are not delivered. Opening a gate that is already open has no effect.
 
-        Errors: ``InvalidOption`` (no subscription of the caller to this bus has such a gate, or it is retired), ``Closed``.
+        Errors: ``InvalidOption`` (none of the caller's subscriptions to this bus uses the gate, or it is retired), ``Closed``.
     -->
     <method name="OpenGate">
       <arg name="gate" type="s" direction="in"/>
@@ -326,12 +326,12 @@
 
     <!--
         RetireGate:
-        @gate: Name of a gate, private to the calling connection.
+        @gate: The name of a gate of the calling connection.
         @since: 0.1
 
-        Closes the gate for good: its subscriptions admit no further event. Events that wait can still be read.
+        Closes a gate permanently, so that its subscriptions accept no further events. Events that are already waiting can still be read.
 
-        Errors: ``InvalidOption`` (no subscription of the caller to this bus has such a gate), ``Closed``.
+        Errors: ``InvalidOption`` (none of the caller's subscriptions to this bus uses the gate), ``Closed``.
     -->
     <method name="RetireGate">
       <arg name="gate" type="s" direction="in"/>
@@ -339,13 +339,13 @@
 
     <!--
         SwapGates:
-        @retire: Name of the gate to close.
-        @open: Name of the gate to open.
+        @retire: The name of the gate to close.
+        @open: The name of the gate to open.
         @since: 0.1
 
-        Closes one gate for good and opens another in one step, so that each event passes exactly one of them. If the call is refused, nothing changes.
+        Atomically retires one gate and opens another, so that every event passes exactly one of them. If the call fails, nothing changes.
 
-        Errors: ``InvalidOption`` (the caller has no such gate, @open is retired, or both are the same), ``Closed``.
+        Errors: ``InvalidOption`` (the caller has no such gate, @open is retired, or both names are the same), ``Closed``.
     -->
     <method name="SwapGates">
       <arg name="retire" type="s" direction="in"/>
@@ -356,7 +356,7 @@
         Close:
         @since: 0.1
 
-        Publishes a last event of type ``session_closed``, lets subscribers read the events that wait for them, and ends the bus. Only the user who created the bus, root and the user of headwayd may close it. Publishes fail with ``Closed`` while subscribers read; after that the bus is unknown.
+        Publishes a final event of type ``session_closed``, lets subscribers read their remaining events, and deletes the bus. Requires the ``manage`` permission. While subscribers are still reading, publishes fail with ``Closed``; after that the bus no longer exists.
 
         Errors: ``NotAuthorized``, ``Closed``.
     -->
@@ -366,7 +366,7 @@
         Name:
         @since: 0.1
 
-        Name of the bus.
+        The name of the bus.
     -->
     <property name="Name" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
@@ -376,7 +376,7 @@
         Epoch:
         @since: 0.1
 
-        Token of this run of ids, 1 to 64 of ``A-Z a-z 0-9 _ -``. As long as the epoch is the same, an id means the same event.
+        Identifies the current sequence of ids; 1 to 64 characters from ``A-Z a-z 0-9 _ -``. Within one epoch, an id always refers to the same event.
     -->
     <property name="Epoch" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
@@ -386,7 +386,7 @@
         Storage:
         @since: 0.1
 
-        Where events are kept: ``memory``, ``durable`` for the disk too, or ``cluster`` for PostgreSQL. See CreateBus().
+        Where events are stored: ``memory``, ``durable`` (on disk) or ``cluster`` (in PostgreSQL). See CreateBus().
     -->
     <property name="Storage" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -396,7 +396,7 @@
         StoreBytes:
         @since: 0.1
 
-        Bytes of envelopes that the bus has on the disk; 0 for a bus in memory. No change signal; ask again.
+        The size of the events on disk, or 0 for a memory bus. Changes are not signaled.
     -->
     <property name="StoreBytes" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -406,7 +406,7 @@
         KeepBytes:
         @since: 0.1
 
-        The option ``keep-bytes``, which counts unless the storage is ``memory``. No change signal; ask again.
+        The ``keep-bytes`` option, which has no effect on a memory bus. Changes are not signaled.
     -->
     <property name="KeepBytes" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -416,7 +416,7 @@
         KeepSeconds:
         @since: 0.1
 
-        The option ``keep-seconds``; 0: no limit. No change signal; ask again.
+        The ``keep-seconds`` option; 0 means no limit. Changes are not signaled.
     -->
     <property name="KeepSeconds" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -426,7 +426,7 @@
         FirstEventTime:
         @since: 0.1
 
-        When the oldest event was published, in microseconds since 1970; 0: there is none. No change signal; ask again.
+        When the oldest stored event was published, in microseconds since 1970, or 0 if there is none. Changes are not signaled.
     -->
     <property name="FirstEventTime" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -436,7 +436,7 @@
         StoreState:
         @since: 0.1
 
-        ``ok``, or why the disk takes no events of a ``durable`` bus at the moment: ``disk_full`` or ``io_error``. Publishes wait for 5 s then, and are refused with ``Unavailable``. A ``cluster`` bus has ``cluster_away`` while its database takes no events, and publishes wait for 15 s. No change signal; ask again.
+        ``ok``, or the reason why a ``durable`` bus cannot write to disk at present: ``disk_full`` or ``io_error``. Publishes then wait for 5 s before they fail with ``Unavailable``. A ``cluster`` bus reports ``cluster_away`` while its database accepts no events, and publishes wait for 15 s. Changes are not signaled.
     -->
     <property name="StoreState" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -446,7 +446,7 @@
         RingSize:
         @since: 0.1
 
-        Events the ring can hold, 1 to 1000000.
+        The capacity of the ring in events, 1 to 1000000.
     -->
     <property name="RingSize" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
@@ -456,7 +456,7 @@
         LastEventId:
         @since: 0.1
 
-        Id of the newest event; 0 if there never was one. No change signal; ask again.
+        The id of the newest event, or 0 if there has been none. Changes are not signaled.
     -->
     <property name="LastEventId" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -466,7 +466,7 @@
         FirstEventId:
         @since: 0.1
 
-        Id of the oldest event in the ring; 0 if the ring is empty. No change signal; ask again.
+        The id of the oldest stored event, or 0 if there is none. Changes are not signaled.
     -->
     <property name="FirstEventId" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -476,7 +476,7 @@
         RingBytes:
         @since: 0.1
 
-        Bytes (event size) in the ring. No change signal; ask again.
+        The total size of the events in the ring. Changes are not signaled.
     -->
     <property name="RingBytes" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -486,7 +486,7 @@
         SubscriberCount:
         @since: 0.1
 
-        Number of subscriptions; handlers do not count. No change signal; ask again.
+        The number of subscriptions, not counting handlers. Changes are not signaled.
     -->
     <property name="SubscriberCount" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>

@@ -4,38 +4,40 @@
 <node>
   <!--
       org.headway.Headway1.Handler:
-      @short_description: what an application implements to handle events
+      @short_description: implemented by applications that handle events
       @since: 0.1
 
-      An application implements this interface, at the object path that it gives to RegisterHandler() of org.headway.Headway1.Bus. headwayd calls it.
+      An application implements this interface at the object path that it passes to RegisterHandler() of org.headway.Headway1.Bus, and headwayd calls it.
 
-      An event on the bus has the signature ``(tsssxsa{sv})``:
+      Events have the signature ``(tsssxsa{sv})``:
 
-      - ``t`` id: 1 to 2^53-1, rising on its bus; 0 for a synthetic event
-      - ``s`` topic: dotted topic; the empty string for a synthetic event
-      - ``s`` type: event type, as on the ``event:`` line of a stream
-      - ``s`` principal: the principal of the publish; the empty string is the system principal
-      - ``x`` timestamp: publish time by headwayd's clock, microseconds since 1970-01-01 UTC
-      - ``s`` data: payload, JSON text (UTF-8), as it was published; of a synthetic event the ``data`` of its envelope
-      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, JSON object), ``resume-id`` (t, in routed mode and of synthetic events: the id to resume from); ignore keys you do not know
+      - ``t`` id: 1 to 2^53-1, increasing within a bus; 0 for a synthetic event
+      - ``s`` topic: the dotted topic; empty for a synthetic event
+      - ``s`` type: the event type, as on the ``event:`` line of an HTTP stream
+      - ``s`` principal: who the event was published for; empty for the system principal
+      - ``x`` timestamp: when headwayd accepted the event, in microseconds since 1970-01-01 UTC
+      - ``s`` data: the payload as it was published, JSON text in UTF-8; for a synthetic event, the ``data`` member of its envelope
+      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, a JSON object) and ``resume-id`` (t, the id to resume from, in routed mode and for synthetic events). Ignore unknown keys
   -->
   <interface name="org.headway.Headway1.Handler">
     <!--
         HandleEvent:
-        @event: The event. In the phase ``pre`` it has no id yet: 0.
+        @event: The event. In the ``pre`` phase its id is 0, because it has none yet.
         @context: See below.
         @verdict: ``continue``, ``final`` or ``deny``.
-        @data: With ``continue``: empty, or JSON that replaces the payload for later handlers of a chain and, in the phase ``pre``, for everybody. With ``deny``: the reason, of which 1024 bytes are kept. Else empty.
+        @data: With ``continue``: empty, or JSON that replaces the payload for later handlers in the chain and, in the ``pre`` phase, for all subscribers. With ``deny``: the reason, shortened to 1024 bytes. Otherwise empty.
         @details: An empty dictionary; no keys are defined.
         @since: 0.1
 
-        Handles one event. The next event of the same principal follows when this call has returned or its deadline (``timeout-ms``) is over. In the phase ``pre`` all later events of the same connection and principal on the bus wait, whatever their topic. In @verdict, ``continue`` lets the event go on to the next handler, ``final`` ends the chain, and ``deny`` refuses the event; @data is payload or reason. If several ``pre`` handlers of equal priority change the payload, the last in order wins. An error counts as ``on-error`` says. ``NotSupported``, of org.headway.Headway1.Error or org.freedesktop.DBus.Error, skips the handler. Events of ``seed`` are not handled.
+        Handles one event. The next event of the same principal follows when this call has returned or ``timeout-ms`` has passed. In the ``pre`` phase, all later events from the same connection and principal on the bus wait, regardless of their topic.
 
-        - ``bus`` (o): object path of the bus
-        - ``registration`` (o): object path of the registration
+        The verdict ``continue`` passes the event to the next handler, ``final`` ends the chain, and ``deny`` refuses the event. If several ``pre`` handlers of equal priority change the payload, the last one in order wins. An error is treated as the ``on-error`` option specifies, except that ``NotSupported`` (from org.headway.Headway1.Error or org.freedesktop.DBus.Error) skips the handler. Events published with ``seed`` are not passed to handlers.
+
+        - ``bus`` (o): the object path of the bus
+        - ``registration`` (o): the object path of the registration
         - ``phase`` (s): ``pre`` or ``post``
-        - ``copy`` (b): true if nobody waits for the verdict: the handler is suspended, and an answer shows that it works again. The event may have been published already
-        - ``lost`` (s): JSON ``data`` of a ``gap`` event, if events were lost since the last call. Their ids may lie behind this event
+        - ``copy`` (b): true if the handler is suspended and the call only tests whether it replies again. The verdict is ignored, and the event may already have been published
+        - ``lost`` (s): the JSON ``data`` of a ``gap`` event, if events were lost since the previous call. Their ids can be higher than that of this event
     -->
     <method name="HandleEvent">
       <arg name="event" type="(tsssxsa{sv})" direction="in"/>

@@ -7,20 +7,20 @@
       @short_description: one registered handler
       @since: 0.1
 
-      The object belongs to the connection that called RegisterHandler() of org.headway.Headway1.Bus; others get ``NotOwner``. When that has left, and the handler goes on denying, the object is for whoever may close the bus.
+      This object belongs to the connection that called RegisterHandler() of org.headway.Headway1.Bus; other connections get ``NotOwner``. If that connection has closed and the handler is still denying events, any caller that is allowed to close the bus can use the object.
 
-      headwayd ends the handler when its owner loses the right to it, or holds too much memory. The owner alone then gets ``InterfacesRemoved`` of the object manager, with the path of this object.
+      headwayd removes a handler when its owner loses the permission for it or uses too much memory. It then sends the object manager signal ``InterfacesRemoved``, with the path of this object, to the owner only.
   -->
   <interface name="org.headway.Headway1.HandlerRegistration">
     <!--
         Unregister:
         @since: 0.1
 
-        Ends the registration. The handler gets no later events, but is still called for those that wait. The call returns when the last of them is handled or its deadline is over. Then the object goes.
+        Ends the registration. The handler gets no new events, but is still called for those that are waiting. The call returns when the last of them has been handled or has timed out, and the object is then removed.
 
-        A second call meanwhile returns together with the first.
+        A second call during that time returns together with the first.
 
-        Errors: ``NotOwner``, ``NotAuthorized``, ``QuotaExceeded`` (too many calls of the connection wait).
+        Errors: ``NotOwner``, ``NotAuthorized``, ``QuotaExceeded`` (too many calls of this connection are waiting).
     -->
     <method name="Unregister"/>
 
@@ -28,7 +28,7 @@
         Patterns:
         @since: 0.1
 
-        The patterns; an empty list matches every event.
+        The topic patterns. An empty list matches every event.
     -->
     <property name="Patterns" type="as" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
@@ -38,7 +38,7 @@
         Priority:
         @since: 0.1
 
-        Handlers with a lower number are asked first.
+        Handlers with a lower number are called first.
     -->
     <property name="Priority" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
@@ -58,7 +58,7 @@
         Pending:
         @since: 0.1
 
-        Events that wait for the handler. In the phase ``pre``, events behind one that is being decided do not count yet. No change signal.
+        The number of events waiting for the handler. In the ``pre`` phase, events queued after the one being decided are not counted yet. Changes are not signaled.
     -->
     <property name="Pending" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -68,7 +68,7 @@
         Handled:
         @since: 0.1
 
-        Events that the handler is done with, whatever the verdict. No change signal.
+        The number of events that the handler has finished, with any verdict. Changes are not signaled.
     -->
     <property name="Handled" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -78,7 +78,7 @@
         Dropped:
         @since: 0.1
 
-        Events lost because a queue was full or the handler could not be called in time. The next call tells it. No change signal.
+        The number of events lost because a queue was full or the handler could not be called in time. The next call reports the loss. Changes are not signaled.
     -->
     <property name="Dropped" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -88,7 +88,7 @@
         ActivePrincipals:
         @since: 0.1
 
-        Principals whose events wait or are being handled. No change signal.
+        The number of principals whose events are waiting or being handled. Changes are not signaled.
     -->
     <property name="ActivePrincipals" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>

@@ -7,48 +7,48 @@
       @short_description: create and find buses
       @since: 0.1
 
-      The root object ``/org/headway/Headway1`` of the service ``org.headway.Headway1`` implements this interface and ``org.freedesktop.DBus.ObjectManager``, whose objects are the buses.
+      The root object ``/org/headway/Headway1`` of the service ``org.headway.Headway1`` implements this interface, and ``org.freedesktop.DBus.ObjectManager`` with the buses as its objects.
 
-      Names and limits that hold everywhere:
+      These definitions and limits apply to all interfaces:
 
-      - bus name: 1 to 255 bytes of ``A-Z a-z 0-9 . _ ~ -``, but not ``.``, ``..`` or ``headway``
-      - topic: 1 to 256 bytes of UTF-8, 1 to 20 segments divided by dots, no segment empty, no ``*``, no control characters (U+0000 to 001F, U+007F to 009F); not starting with ``headway.``
-      - pattern: a topic in which whole segments may be ``*``. As the last segment, after a dot, ``*`` stands for one or more further segments; anywhere else for exactly one. ``*`` inside of a segment and the segments ``#``, ``>`` and ``**`` are refused, since they would match nothing
-      - type: 1 to 128 bytes of ``A-Z a-z 0-9 . _ : / -``. Refused from publishers: the synthetic types ``gap``, ``state_resync_required``, ``replay_complete``, ``slow_client_warning``, ``client_evicted``, ``stream_error``, ``session_snapshot``, ``position``, ``closed``, the type ``session_closed``, ``open`` and ``error``, which an ``EventSource`` raises itself, and all that start with ``headway.``
-      - principal: 1 to 128 bytes of ``A-Z a-z 0-9 . _ :`` at sign ``/ -``; the empty string is the system principal. headwayd alone gives names with ``app:`` (Flatpak or snap), ``unit:`` (system unit), ``prog:`` (program or script), ``uid:`` (user) and ``token:`` in front. Metrics know its class: ``system``, ``agent`` for the prefixes ``agent.`` and ``agent:``, or ``user``
-      - data: JSON text of RFC 8259, valid UTF-8, no NUL, at most 128 levels deep; CR and LF between tokens become spaces, nothing else is changed
-      - cost of an event: bytes of data, topic and meta; at most the setting ``event-max-bytes`` (1 MiB; never over 5 MiB)
-      - size of an event: bytes of its JSON envelope
+      - bus name: 1 to 255 characters from ``A-Z a-z 0-9 . _ ~ -``, other than ``.``, ``..`` and ``headway``
+      - topic: 1 to 256 bytes of UTF-8, in 1 to 20 non-empty segments separated by dots. It must not contain ``*`` or control characters (U+0000 to 001F, U+007F to 009F), or start with ``headway.``
+      - pattern: a topic in which whole segments can be ``*``. As the last segment after a dot, ``*`` matches one or more segments; anywhere else it matches exactly one. A ``*`` inside a segment and the segments ``#``, ``>`` and ``**`` are refused, because they would match nothing
+      - type: 1 to 128 characters from ``A-Z a-z 0-9 . _ : / -``. Publishers cannot use the synthetic types ``gap``, ``state_resync_required``, ``replay_complete``, ``slow_client_warning``, ``client_evicted``, ``stream_error``, ``session_snapshot``, ``position`` and ``closed``; the type ``session_closed``; ``open`` and ``error``, which an ``EventSource`` raises itself; or any type that starts with ``headway.``
+      - principal: 1 to 128 characters from ``A-Z a-z 0-9 . _ : / -`` and the at sign; the empty string is the system principal. Only headwayd assigns names with the prefixes ``app:`` (Flatpak or snap), ``unit:`` (system unit), ``prog:`` (program or script), ``uid:`` (user) and ``token:``. Metrics group principals into the classes ``system``, ``agent`` (the prefixes ``agent.`` and ``agent:``) and ``user``
+      - data: JSON text as in RFC 8259, in valid UTF-8 without NUL, nested at most 128 levels deep. CR and LF between tokens become spaces; nothing else is changed
+      - cost of an event: the bytes of its data, topic and meta, limited by the setting ``event-max-bytes`` (default 1 MiB, at most 5 MiB)
+      - size of an event: the bytes of its JSON envelope
 
-      Errors are called ``org.headway.Headway1.Error.`` and one of ``InvalidName``, ``InvalidTopic``, ``InvalidPattern``, ``InvalidType``, ``InvalidData``, ``InvalidOption``, ``InvalidPrincipal``, ``TooLarge``, ``RateLimited``, ``QuotaExceeded``, ``SubscriberLimit``, ``BusExists``, ``NoSuchBus``, ``Closed``, ``NotOwner``, ``NotAuthorized``, ``NotSupported``, ``Unavailable``, ``Denied``, ``Busy``. A call to a path below ``/org/headway/Headway1/bus`` at which there is no bus is answered with ``NoSuchBus``, but for Subscribe(), which waits for the bus. Calls to a bus that follow CreateBus() or GetBus() on the same connection wait until it is made. The message names the offending value and the limit. A call that is refused changes nothing and uses no event id.
+      Error names are ``org.headway.Headway1.Error.`` followed by ``InvalidName``, ``InvalidTopic``, ``InvalidPattern``, ``InvalidType``, ``InvalidData``, ``InvalidOption``, ``InvalidPrincipal``, ``TooLarge``, ``RateLimited``, ``QuotaExceeded``, ``SubscriberLimit``, ``BusExists``, ``NoSuchBus``, ``Closed``, ``NotOwner``, ``NotAuthorized``, ``NotSupported``, ``Unavailable``, ``Denied``, ``Busy`` or ``KeyReused``. The message names the offending value and the limit. A refused call changes nothing and uses no event id. A call to a nonexistent bus below ``/org/headway/Headway1/bus`` fails with ``NoSuchBus``, except for Subscribe(), which waits for the bus. Calls to a bus that follow CreateBus() or GetBus() on the same connection wait until it has been created.
 
-      A connection may leave about 7 MiB of replies unread, less while other connections leave many unread. Beyond that, up to 1024 further calls wait, and are refused with ``QuotaExceeded`` after 20 s. headwayd learns from the statistics of the message bus (``org.freedesktop.DBus.Debug.Stats``) how much was read. If there are none, it sends an ``org.freedesktop.DBus.Peer.Ping`` and waits for the answer; a program without a main loop then gets at most 7 MiB in one connection.
+      A connection can have about 7 MiB of unread replies, or less while other connections have many. Beyond that, up to 1024 further calls are queued, and fail with ``QuotaExceeded`` after 20 s. headwayd learns what a connection has read from the statistics of the message bus (``org.freedesktop.DBus.Debug.Stats``). If there are none, it sends ``org.freedesktop.DBus.Peer.Ping`` and waits for the reply, so a program without a main loop can then receive at most 7 MiB per connection.
 
-      Options are ``a{sv}``, and all keys are optional. An unknown key, a value of another type and a value out of its range are refused with ``InvalidOption``, which names the key.
+      Options are passed as ``a{sv}``, and every key is optional. An unknown key, a value of the wrong type or a value out of range fails with ``InvalidOption``, which names the key.
   -->
   <interface name="org.headway.Headway1.Manager">
     <!--
         CreateBus:
-        @name: Name of the new bus, 1 to 255 bytes of A-Z a-z 0-9 . _ ~ -
-        @options: How large the bus may grow; see below.
-        @bus: Object path of the bus, ``/org/headway/Headway1/bus/`` and the name, in which every byte outside A-Z a-z 0-9, and a leading digit, is written as ``_`` and two lower-case hexadecimal digits.
+        @name: The name of the new bus, 1 to 255 characters from A-Z a-z 0-9 . _ ~ -
+        @options: The limits of the bus; see below.
+        @bus: The object path of the bus: ``/org/headway/Headway1/bus/`` and the name. Every byte outside A-Z a-z 0-9, and a leading digit, is escaped as ``_`` and two lowercase hexadecimal digits.
         @since: 0.1
 
-        Creates a bus, owned by the user of the caller, and returns its object path in @bus. The default of each option is the setting of the same name; only who may manage all buses may raise it.
+        Creates a bus that is owned by the calling user. Each option defaults to the setting of the same name, and raising it requires the ``manage`` permission on all buses.
 
-        - ``ring-size`` (u): events kept for replay, 1 to 1000000; default 65536
-        - ``ring-max-bytes`` (t): bytes (event size) kept for replay, 1 to 2^53-1; default 33554432. One event is always kept
-        - ``max-subscribers`` (u): subscriptions at a time, from 1; default 64. Handlers do not count
-        - ``max-queued-bytes`` (t): bytes (event size) that may wait in one ``stream`` subscription with ``max-queued``, 1 to 2^53-1; default 2097152
-        - ``channel-capacity`` (u): events a ``broadcast`` subscription may fall behind, 1 to 1000000; default 1024
-        - ``replay-budget-bytes`` (t): bytes (event size) of one replay, 0 to 2^53-1; 0, the default, is no budget
-        - ``storage`` (s): ``memory``, the default, ``durable``, or ``cluster``. A ``cluster`` bus is a durable one that several machines share in PostgreSQL; it is ``NotSupported`` without the setting ``cluster``. A publish to a ``durable`` bus is answered, and readers see its events, once they are on the disk. No crash and no power cut takes them back: ids and epoch go on
-        - ``keep-bytes`` (t): bytes (event size) that a ``durable`` bus keeps on the disk, 1 MiB to 1 TiB; default 33554432. All durable buses together may promise three quarters of the setting ``store-max-bytes``. Not with ``memory``, whose bound is the ring
-        - ``keep-seconds`` (t): readers get no event that is older, with every kind of storage; the values of topics stay. 0, the default, is no limit
+        - ``ring-size`` (u): the number of events kept for replay, 1 to 1000000; default 65536
+        - ``ring-max-bytes`` (t): the total size of the events kept for replay, 1 to 2^53-1; default 33554432. One event is always kept
+        - ``max-subscribers`` (u): the number of simultaneous subscriptions, at least 1; default 64. Handlers do not count
+        - ``max-queued-bytes`` (t): the total size of the events that can wait in a ``stream`` subscription with ``max-queued``, 1 to 2^53-1; default 2097152
+        - ``channel-capacity`` (u): how many events a ``broadcast`` subscription can fall behind, 1 to 1000000; default 1024
+        - ``replay-budget-bytes`` (t): the maximum size of one replay, 0 to 2^53-1; the default, 0, means no limit
+        - ``storage`` (s): ``memory`` (the default), ``durable`` or ``cluster``. On a ``durable`` bus, a publish returns and subscribers see its events only once they are on disk, so events, ids and epoch survive a crash or power failure. A ``cluster`` bus is a durable bus that several machines share through PostgreSQL; it fails with ``NotSupported`` without the setting ``cluster``
+        - ``keep-bytes`` (t): the total size of the events that a ``durable`` bus keeps on disk, 1 MiB to 1 TiB; default 33554432. All durable buses together can reserve three quarters of the setting ``store-max-bytes``. Not for ``memory`` buses, which are limited by their ring
+        - ``keep-seconds`` (t): subscribers get no events older than this, on any storage; retained values do not expire. The default, 0, means no limit
 
-        If an earlier bus had the same name, the ids go on where its ids ended, under a new epoch. While readers of a closed bus still take its last events, the call waits, for at most ``drain-window-ms`` and a second.
+        If an earlier bus had the same name, the new one continues its ids under a new epoch. While subscribers are still reading the last events of a closed bus of that name, the call waits for up to ``drain-window-ms`` plus one second.
 
-        Errors: ``InvalidName``, ``InvalidOption``, ``BusExists``, ``QuotaExceeded`` (there are ``max-buses`` buses), ``NotAuthorized``, ``Unavailable`` (no block of event ids could be stored).
+        Errors: ``InvalidName``, ``InvalidOption``, ``BusExists``, ``QuotaExceeded`` (``max-buses`` is reached), ``NotAuthorized``, ``Unavailable`` (no event ids could be reserved on disk).
     -->
     <method name="CreateBus">
       <arg name="name" type="s" direction="in"/>
@@ -59,13 +59,13 @@
 
     <!--
         GetBus:
-        @name: Name of a bus.
-        @bus: Object path of the bus, as of CreateBus().
+        @name: The name of a bus.
+        @bus: The object path of the bus, as for CreateBus().
         @since: 0.1
 
-        Returns the bus of that name in @bus. A missing bus is created with the default options, unless the setting ``auto-create-buses`` is off.
+        Looks up a bus. If it does not exist, it is created with the default options, unless the setting ``auto-create-buses`` is off.
 
-        Errors: ``InvalidName``, ``NoSuchBus`` (only if ``auto-create-buses`` is off), ``QuotaExceeded``, ``NotAuthorized``, ``Closed`` (the same, while an old bus of that name drains), ``Unavailable``.
+        Errors: ``InvalidName``, ``NoSuchBus`` (only if ``auto-create-buses`` is off), ``QuotaExceeded``, ``NotAuthorized``, ``Closed`` (also only then, while subscribers are still reading a closed bus of that name), ``Unavailable``.
     -->
     <method name="GetBus">
       <arg name="name" type="s" direction="in"/>
@@ -77,9 +77,9 @@
         @file: A regular file, open for writing.
         @since: 0.1
 
-        Copies all ``durable`` buses with their events into @file, and returns when the copy is on the disk. Publishers and readers go on meanwhile. Only root and headwayd's own user may do this.
+        Copies all ``durable`` buses and their events into @file, and returns when the copy is on disk. Publishers and subscribers can continue in the meantime. Only root and the user that runs headwayd can call this.
 
-        Errors: ``NotAuthorized``, ``InvalidOption`` (no regular file), ``Busy`` (another backup is being made), ``Unavailable`` (the disk refuses).
+        Errors: ``NotAuthorized``, ``InvalidOption`` (not a regular file), ``Busy`` (another backup is in progress), ``Unavailable`` (a disk error).
     -->
     <method name="Backup">
       <annotation name="org.gtk.GDBus.C.UnixFD" value="true"/>
@@ -88,12 +88,12 @@
 
     <!--
         ListMetrics:
-        @metrics: Name, labels and value of each metric.
+        @metrics: The name, labels and value of each metric.
         @since: 0.1
 
-        Returns each counter and gauge of ``GET /metrics``. An entry of @metrics is the name of a metric, its labels with their values, and its value. Counters end in ``_total``; units are in the names.
+        Returns the same counters and gauges as ``GET /metrics``. The names of counters end in ``_total``, and every name includes its unit.
 
-        Errors: ``NotSupported`` if this headwayd keeps no metrics.
+        Errors: ``NotAuthorized`` without the ``subscribe`` permission on the bus ``headway``.
     -->
     <method name="ListMetrics">
       <arg name="metrics" type="a(sa{ss}d)" direction="out"/>
@@ -102,15 +102,15 @@
 
     <!--
         Explain:
-        @who: Names such as ``uid:1000 group:audio``, with blanks between; the empty string is the caller.
-        @verb: ``publish``, ``subscribe`` or ``manage``.
-        @bus: Name of a bus, which need not exist.
-        @topic: A topic or a pattern; the empty string asks for every topic.
-        @allowed: Whether the rules allow it.
-        @text: The decision and the rules behind it, in words.
+        @who: Names such as ``uid:1000 group:audio``, separated by spaces; the empty string means the caller.
+        @verb: ``publish``, ``subscribe``, ``work`` or ``manage``.
+        @bus: The name of a bus, which does not have to exist.
+        @topic: A topic or pattern; the empty string means all topics.
+        @allowed: Whether the access rules allow it.
+        @text: The decision and the rules that apply, as readable text.
         @since: 0.1
 
-        Says who may do what, and why. With @verb, @bus and @topic empty, @text lists all that is allowed to @who. Only root and the user of headwayd may ask about others.
+        Explains an access decision. If @verb, @bus and @topic are empty, @text lists all permissions of @who. Only root and the user that runs headwayd can ask about other callers.
 
         Errors: ``NotAuthorized``, ``InvalidOption``, ``InvalidName``, ``InvalidPattern``.
     -->
@@ -125,13 +125,13 @@
 
     <!--
         CreateToken:
-        @name: 1 to 64 of ``A-Z a-z 0-9 . _ -``. The bearer of the token is ``token:`` and this name.
-        @rights: ``VERBS BUS [TOPIC …]`` as in a rule, such as ``subscribe plant sensor.*``; at most 1024 bytes.
-        @expires: A number with ``s``, ``m``, ``h`` or ``d``, such as ``90d``. The empty string: never.
-        @token: For ``Authorization: Bearer``. headwayd keeps only its digest, and cannot tell it again.
+        @name: 1 to 64 characters from ``A-Z a-z 0-9 . _ -``. A client that uses the token is known as ``token:`` and this name.
+        @rights: ``VERBS BUS [TOPIC …]`` as in an access rule, such as ``subscribe plant sensor.*``; at most 1024 bytes.
+        @expires: A duration such as ``30m``, ``12h`` or ``90d``, or the empty string for a token that never expires.
+        @token: The value for ``Authorization: Bearer``. headwayd stores only its hash and cannot show it again.
         @since: 0.1
 
-        Makes a token for HTTP clients, and answers when it is on the disk. The caller needs the right to manage the bus. The token never may more than the caller, also after a change of rules.
+        Creates a token for HTTP clients, and returns when it is on disk. Requires the ``manage`` permission on the bus. A token never has more permissions than the caller that created it, even after the rules change.
 
         Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``NotAuthorized``, ``QuotaExceeded``, ``TooLarge``, ``Unavailable``.
     -->
@@ -144,12 +144,12 @@
 
     <!--
         RenewToken:
-        @name: A token that ListTokens() shows. The empty string is the token in the file HttpTokenFile.
-        @expires: A number with ``s``, ``m``, ``h`` or ``d``, such as ``90d``. The empty string: as long as the old token lasted.
+        @name: A name from ListTokens(), or the empty string for the token in HttpTokenFile.
+        @expires: A duration such as ``90d``, or the empty string for the same lifetime as the old token.
         @token: The new token.
         @since: 0.1
 
-        Replaces a token by a new one with the same rights. The old one ends as by RevokeToken().
+        Replaces a token with a new one that has the same permissions. The old token is revoked as by RevokeToken().
 
         Errors: ``InvalidName``, ``InvalidOption``, ``NotAuthorized``, ``Busy``, ``Unavailable``.
     -->
@@ -161,10 +161,10 @@
 
     <!--
         RevokeToken:
-        @name: A token that ListTokens() shows.
+        @name: A name from ListTokens().
         @since: 0.1
 
-        Ends a token and its tickets. Their streams end with ``closed``, reason ``access``.
+        Revokes a token and its tickets. Their streams end with a ``closed`` event whose reason is ``access``.
 
         Errors: ``InvalidName``, ``Busy``, ``Unavailable``.
     -->
@@ -174,10 +174,10 @@
 
     <!--
         ListTokens:
-        @tokens: Name, rights, maker, and the expiry in microseconds since 1970 or 0; sorted by name.
+        @tokens: The name, permissions, owner and expiry time (microseconds since 1970, or 0 for never) of each token, sorted by name.
         @since: 0.1
 
-        Lists the tokens that the caller has made; for root and the user of headwayd all. Expired tokens stay until they are renewed or revoked.
+        Lists the tokens that the caller created, or all tokens for root and the user that runs headwayd. Expired tokens are listed until they are renewed or revoked.
     -->
     <method name="ListTokens">
       <arg name="tokens" type="a(sssx)" direction="out"/>
@@ -186,14 +186,14 @@
 
     <!--
         CreateTicket:
-        @bus: Name of a bus, which need not exist.
-        @topics: Patterns; none: all that the caller may read.
-        @origin: Origin of the web page, such as ``https://example.org``.
-        @expires: A number with ``s``, ``m``, ``h`` or ``d``, such as ``90d``. The empty string: 12 hours.
-        @ticket: For ``?ticket=`` in the URL of a stream.
+        @bus: The name of a bus, which does not have to exist.
+        @topics: Topic patterns. An empty list means all topics that the caller can read.
+        @origin: The origin of the web page, such as ``https://example.org``.
+        @expires: A duration such as ``30m`` or ``7d``, or the empty string for 12 hours.
+        @ticket: The value for ``?ticket=`` in the URL of a stream.
         @since: 0.1
 
-        Makes a ticket, with which the pages of one origin may read one bus. The ticket ends early when the token in HttpTokenFile is renewed.
+        Creates a ticket that lets the pages of one origin read one bus. The ticket becomes invalid early if the token in HttpTokenFile is renewed.
 
         Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``NotAuthorized``, ``TooLarge``.
     -->
@@ -207,13 +207,12 @@
 
     <!--
         OpenPage:
-        @link: A URL on loopback, which works once, within 60 seconds.
+        @link: A loopback URL that can be used once, within 60 seconds.
         @since: 0.1
 
-        Makes a link to the live page, which may do all that the caller may. Without a TCP address on loopback, headwayd listens at a free port there from now on.
-        The caller needs the right to subscribe to the bus ``headway``.
+        Creates a link to the live page, which gets the permissions of the caller. If headwayd has no TCP address on the loopback interface, it starts listening on a free port there. Requires the ``subscribe`` permission on the bus ``headway``.
 
-        Errors: ``NotAuthorized``, ``NotSupported`` (headwayd runs without HTTP, or has no TCP address and asks for no token), ``Unavailable``.
+        Errors: ``NotAuthorized``, ``NotSupported`` (headwayd runs without HTTP, or has no TCP address and does not require tokens), ``Unavailable``.
     -->
     <method name="OpenPage">
       <arg name="link" type="s" direction="out"/>
@@ -223,7 +222,7 @@
         Version:
         @since: 0.1
 
-        Version of headwayd, such as ``0.1.0``.
+        The version of headwayd, such as ``0.1.0``.
     -->
     <property name="Version" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
@@ -233,7 +232,7 @@
         Capabilities:
         @since: 0.1
 
-        The features of this headwayd, as in ``GET /capabilities``, such as ``session_events``, ``topic_filter``, ``publish_ndjson``. Members that need a missing feature answer ``NotSupported``.
+        The features of this headwayd, as in ``GET /capabilities``, such as ``session_events``, ``topic_filter`` and ``publish_ndjson``. Methods that need a missing feature fail with ``NotSupported``.
     -->
     <property name="Capabilities" type="as" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
@@ -243,7 +242,7 @@
         HttpUris:
         @since: 0.1
 
-        The addresses at which headwayd listens for HTTP: ``http://ADDRESS:PORT`` for TCP, ``unix:`` and the path for a Unix socket. Empty without HTTP. No change signal; ask again.
+        The addresses on which headwayd listens for HTTP: ``http://ADDRESS:PORT`` for TCP, and ``unix:`` and a path for a Unix socket. Empty if HTTP is disabled. Changes are not signaled.
     -->
     <property name="HttpUris" type="as" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -253,7 +252,7 @@
         HttpTokenFile:
         @since: 0.1
 
-        Path of the file with the token that TCP clients send (``Authorization: Bearer``); mode 0600. The empty string if no token is needed.
+        The path of the file (mode 0600) that contains the token for TCP clients, sent as ``Authorization: Bearer``. Empty if no token is required.
     -->
     <property name="HttpTokenFile" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>

@@ -7,47 +7,47 @@
       @short_description: read the events of one subscription
       @since: 0.1
 
-      The object belongs to the connection that called Subscribe() of org.headway.Headway1.Bus. Other connections get ``NotOwner`` from every member, reads of properties included, and an empty dictionary from GetAll.
+      This object belongs to the connection that called Subscribe() of org.headway.Headway1.Bus. Other connections get ``NotOwner`` from every method and property, and an empty dictionary from GetAll.
 
-      A subscription has one reader at a time, in one of the ways below; a second one gets ``Busy``. Synthetic events, whose id is 0, stand among the others. Each has a ``resume-id`` in @extra, from which to go on after a break:
+      A subscription can be read in one of the ways below at a time; a second attempt fails with ``Busy``. Synthetic events, whose id is 0, are delivered among the others. Their @extra has a ``resume-id``, from which to resume after an interruption.
 
-      - ``gap``: events are missing here. ``firstId``, ``lastId``; ``count`` where it is known, with ``filtered`` at most so many; ``reason``: ``ring`` (the bus no longer keeps them), ``retention`` (they are beyond ``keep-bytes`` or ``keep-seconds``), ``restart`` (the bus began anew; some ids in between may never have had an event), ``unknown_position`` (without ids: the position of the reader is of another run of the bus, or of none; all that is kept follows), ``damaged`` (the disk no longer gives them back), ``lagged`` (mode ``broadcast``), and with ``principal`` and ``bytes`` those of mode ``routed``: ``budget``, ``count_cap``, ``oversize``
-      - ``replay_complete``: all events from here on are new; ``replayedCount``, ``lastReplayedEventId``
-      - ``position``: a quarter of the ring has passed since your last event
-      - ``closed``: the last word; ``reason``: ``bus`` (it is closed), ``stop`` (headwayd stops), ``dead`` (you took nothing for too long), ``access`` (your right has ended)
+      - ``gap``: events are missing here. Its data has ``firstId`` and ``lastId``, ``count`` if it is known (an upper bound if ``filtered`` is set), and a ``reason``: ``ring`` (the bus no longer has them), ``retention`` (removed by ``keep-bytes`` or ``keep-seconds``), ``restart`` (the bus started a new epoch; some ids in the range may never have been used), ``unknown_position`` (no ids: the position is not from this epoch, and the replay starts at the oldest stored event), ``damaged`` (they cannot be read from disk) or ``lagged`` (in ``broadcast`` mode). In ``routed`` mode the reasons ``budget``, ``count_cap`` and ``oversize`` come with ``principal`` and ``bytes``
+      - ``replay_complete``: all further events are live. Its data has ``replayedCount`` and ``lastReplayedEventId``
+      - ``position``: a quarter of the ring has passed since the last matching event
+      - ``closed``: the final event. Its ``reason`` is ``bus`` (the bus was closed), ``stop`` (headwayd is stopping), ``dead`` (the subscriber read nothing for too long), ``access`` (it lost its permission) or ``limit`` (its queue was dropped to free memory)
 
-      With ``max-queued`` these come instead, without ``resume-id``:
+      A subscription with ``max-queued`` gets these instead, without ``resume-id``:
 
-      - ``state_resync_required``: some events that you asked for are gone; ``reason``, ``lastDeliveredId``, ``earliestAvailableId``
+      - ``state_resync_required``: some of the requested events are no longer stored; ``reason``, ``lastDeliveredId``, ``earliestAvailableId``
       - ``replay_complete``, as above
-      - ``slow_client_warning``: your queue is three quarters full; ``queueSize``, ``maxQueued``, ``queuedBytes``, ``maxQueuedBytes``, ``lastEventId``, ``threshold``
-      - ``client_evicted``: the last event of a subscription that took nothing for too long, or whose queue was full; ``reason``, ``droppedAfter``, ``lastDeliveredId``
+      - ``slow_client_warning``: the queue is three quarters full; ``queueSize``, ``maxQueued``, ``queuedBytes``, ``maxQueuedBytes``, ``lastEventId``, ``threshold``
+      - ``client_evicted``: the final event if the queue was full or the subscriber read nothing for too long; ``reason``, ``droppedAfter``, ``lastDeliveredId``
 
-      A subscription ends if events wait in it and nobody takes one for ``writer-idle-timeout-ms``, 60 s by default.
+      A subscription ends if events are waiting and none is read for ``writer-idle-timeout-ms`` (default 60 s).
 
-      After the end of a subscription its events can still be read. Then it answers ``Closed`` and its object goes, at the latest 60 s after the end.
+      The remaining events of a subscription that has ended can still be read. After that, or at most 60 s after the end, calls fail with ``Closed`` and the object is removed.
 
-      An event on the bus has the signature ``(tsssxsa{sv})``:
+      Events have the signature ``(tsssxsa{sv})``:
 
-      - ``t`` id: 1 to 2^53-1, rising on its bus; 0 for a synthetic event
-      - ``s`` topic: dotted topic; the empty string for a synthetic event
-      - ``s`` type: event type, as on the ``event:`` line of a stream
-      - ``s`` principal: the principal of the publish; the empty string is the system principal
-      - ``x`` timestamp: publish time by headwayd's clock, microseconds since 1970-01-01 UTC
-      - ``s`` data: payload, JSON text (UTF-8), as it was published; of a synthetic event the ``data`` of its envelope
-      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, JSON object), ``resume-id`` (t, in routed mode and of synthetic events: the id to resume from); ignore keys you do not know
+      - ``t`` id: 1 to 2^53-1, increasing within a bus; 0 for a synthetic event
+      - ``s`` topic: the dotted topic; empty for a synthetic event
+      - ``s`` type: the event type, as on the ``event:`` line of an HTTP stream
+      - ``s`` principal: who the event was published for; empty for the system principal
+      - ``x`` timestamp: when headwayd accepted the event, in microseconds since 1970-01-01 UTC
+      - ``s`` data: the payload as it was published, JSON text in UTF-8; for a synthetic event, the ``data`` member of its envelope
+      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, a JSON object) and ``resume-id`` (t, the id to resume from, in routed mode and for synthetic events). Ignore unknown keys
   -->
   <interface name="org.headway.Headway1.Subscription">
     <!--
         Receive:
-        @max_events: The most events to return, from 1; a number over 1024 counts as 1024.
-        @timeout_ms: How long to wait for the first, in milliseconds; 0: not at all; -1, and more than 20000: 20 s.
-        @events: The events in order; empty if nothing came in time.
+        @max_events: The maximum number of events, at least 1. Values above 1024 are treated as 1024.
+        @timeout_ms: How long to wait for the first event, in milliseconds. 0 does not wait; -1 and values above 20000 wait for 20 s.
+        @events: The events in order; empty if none arrived in time.
         @since: 0.1
 
-        Waits for events and returns them in @events: at most 1024 and 1 MiB, but at least one if there is any. Synthetic events count. While the connection leaves too many replies unread, its events stay in the subscription. If you give up a pending call, its events may be lost to you: subscribe again with ``last-event-id``.
+        Waits for events and returns at most 1024 events and 1 MiB, and at least one event if there is any. Synthetic events count toward the limit. While the connection has too many unread replies, events stay in the subscription. If you abandon a pending call, you may miss the events in its reply; subscribe again with ``last-event-id``.
 
-        Errors: ``NotOwner``, ``Busy``, ``Closed`` (the subscription has ended and is read out), ``InvalidOption`` (@max_events is 0), ``QuotaExceeded`` (64 calls of the connection are waiting, or it does not read its replies).
+        Errors: ``NotOwner``, ``Busy``, ``Closed`` (the subscription has ended and has no events left), ``InvalidOption`` (@max_events is 0), ``QuotaExceeded`` (64 calls of this connection are already waiting, or it does not read its replies).
     -->
     <method name="Receive">
       <arg name="max_events" type="u" direction="in"/>
@@ -58,11 +58,11 @@
 
     <!--
         Drain:
-        @budget_bytes: Bytes (cost) to return at most; 0 returns and changes nothing.
-        @events: The events in order; empty if none waits.
+        @budget_bytes: The maximum total cost of the events. With 0, nothing is returned or changed.
+        @events: The events in order; empty if none is waiting.
         @since: 0.1
 
-        Returns in @events the waiting events that fit the budget: at least one if there is any, and at most 1024 events and 1 MiB. The call does not wait. A gap costs nothing.
+        Returns the waiting events that fit into the budget, without waiting for more: at most 1024 events and 1 MiB, and at least one event if there is any. A gap costs nothing.
 
         Errors: ``NotOwner``, ``Busy``, ``Closed``, ``QuotaExceeded`` (the connection does not read its replies).
     -->
@@ -79,9 +79,11 @@
         @stream: One end of a socket pair.
         @since: 0.1
 
-        Returns in @stream one end of a stream socket pair to which headwayd writes from now on: with ``sse`` the body of an HTTP stream under ``/bus/``, heartbeats included; with ``ndjson`` the JSON envelope of each event and a line feed, synthetic events too. A full socket holds headwayd up, and events wait in the subscription. The stream ends between events. headwayd ignores what you write. Close the socket to end the subscription. If the subscription ends first, headwayd goes on writing for ``drain-window-ms`` and finishes the event that it has begun by then. Then it closes the socket, and the object goes.
+        Returns a stream socket to which headwayd writes all further events. With ``sse`` it carries the body of an HTTP stream under ``/bus/``, including heartbeats. With ``ndjson`` it carries one JSON envelope per line, including synthetic events. While the socket is full, events wait in the subscription. headwayd ignores anything you write. Close the socket to end the subscription.
 
-        Errors: ``NotOwner``, ``Busy``, ``Closed`` (the subscription has ended and is read out), ``InvalidOption`` (@format, @options), ``NotSupported`` (headwayd cannot pass descriptors over this message bus), ``Unavailable`` (headwayd is stopping or has no descriptor left).
+        If the subscription ends first, headwayd continues to write for ``drain-window-ms``, finishes the event it has started, closes the socket and removes the object.
+
+        Errors: ``NotOwner``, ``Busy``, ``Closed`` (the subscription has ended and has no events left), ``InvalidOption`` (@format, @options), ``NotSupported`` (the message bus cannot pass file descriptors), ``Unavailable`` (headwayd is stopping or out of file descriptors).
     -->
     <method name="OpenStream">
       <annotation name="org.gtk.GDBus.C.UnixFD" value="true"/>
@@ -93,14 +95,14 @@
 
     <!--
         StartSignals:
-        @window: Signals that may be unacknowledged, 1 to 1024; with the option ``fair`` 1 to 16.
+        @window: The maximum number of unacknowledged signals, 1 to 1024, or 1 to 16 with the ``fair`` option.
         @since: 0.1
 
-        Sends each event as a signal #org.headway.Headway1.Subscription::Event to the owner alone, beginning with those that wait. At most @window signals and 256 KiB are unacknowledged, but always one. Further events wait in the subscription, under the bounds of its mode.
+        Sends each event, starting with those that are waiting, to the owner as a #org.headway.Headway1.Subscription::Event signal. At most @window signals and 256 KiB can be unacknowledged, and always at least one signal. Further events wait in the subscription, within the limits of its mode.
 
-        When the subscription ends, its events are still sent within the window; the last one is ``client_evicted`` or ``session_closed``. The object goes once the last signal is acknowledged, or 60 s after the end.
+        When the subscription ends, its remaining events are still sent as the window allows. The last one is ``closed`` or, with ``max-queued``, ``client_evicted`` or ``session_closed``. The object is removed when the last signal is acknowledged, or 60 s after the end.
 
-        Errors: ``NotOwner``, ``Busy``, ``Closed`` (the subscription has ended and is read out), ``InvalidOption`` (@window), ``Unavailable`` (headwayd is stopping).
+        Errors: ``NotOwner``, ``Busy``, ``Closed`` (the subscription has ended and has no events left), ``InvalidOption`` (@window), ``Unavailable`` (headwayd is stopping).
     -->
     <method name="StartSignals">
       <arg name="window" type="u" direction="in"/>
@@ -110,7 +112,7 @@
         StopSignals:
         @since: 0.1
 
-        Ends the signals, so that another way of reading may follow. Unacknowledged events count as delivered. Without signals the call does nothing.
+        Stops the signals, so that the subscription can be read in another way. Unacknowledged events count as delivered. The call has no effect if signals are not started.
 
         Errors: ``NotOwner``, ``Closed``.
     -->
@@ -118,12 +120,12 @@
 
     <!--
         Acknowledge:
-        @sequence: Acknowledges all signals up to this one.
+        @sequence: Acknowledges all signals up to and including this one.
         @since: 0.1
 
-        Makes room for more signals. An older @sequence changes nothing.
+        Makes room for more signals. A @sequence that was already acknowledged has no effect.
 
-        Errors: ``NotOwner``, ``Closed``, ``InvalidOption`` (beyond the last that was sent).
+        Errors: ``NotOwner``, ``Closed``, ``InvalidOption`` (that signal has not been sent yet).
     -->
     <method name="Acknowledge">
       <arg name="sequence" type="t" direction="in"/>
@@ -131,10 +133,10 @@
 
     <!--
         DrainLagged:
-        @lagged: Events lost.
+        @lagged: The number of lost events.
         @since: 0.1
 
-        Returns in @lagged how many events this subscription has lost since the last call, by lag or eviction.
+        Returns how many events this subscription has lost through lag or eviction since the previous call.
 
         Errors: ``NotOwner``, ``Closed``.
     -->
@@ -144,10 +146,10 @@
 
     <!--
         ListPrincipals:
-        @principals: For each principal: its name, events queued, bytes queued, events lost and not yet told, id of the oldest event queued.
+        @principals: For each principal: its name, queued events, queued bytes, lost events not yet reported, and the id of its oldest queued event.
         @since: 0.1
 
-        Lists the principals whose events wait in a ``routed`` subscription, the heaviest first, at most 1000. In other modes @principals is empty.
+        Lists up to 1000 principals whose events are waiting in a ``routed`` subscription, those with the most queued first. In other modes the list is empty.
 
         Errors: ``NotOwner``, ``Closed``.
     -->
@@ -160,7 +162,7 @@
         Close:
         @since: 0.1
 
-        Ends the subscription and drops its events, except those that OpenStream() still has to write. The object goes.
+        Ends the subscription, discards its events except those that OpenStream() still has to write, and removes the object.
 
         Errors: ``NotOwner``.
     -->
@@ -168,11 +170,11 @@
 
     <!--
         Event:
-        @sequence: Number for Acknowledge(). It counts from 1 for each subscription, and goes on over StopSignals() and StartSignals().
+        @sequence: The number to pass to Acknowledge(). It starts at 1 for each subscription, and continues across StopSignals() and StartSignals().
         @event: The event.
         @since: 0.1
 
-        One event, sent to the owner alone after StartSignals(). The owner needs no match rule.
+        One event, sent only to the owner after StartSignals(). No match rule is needed.
     -->
     <signal name="Event">
       <arg name="sequence" type="t"/>
@@ -184,7 +186,7 @@
         Bus:
         @since: 0.1
 
-        Object path of the bus. Only the owner reads it; others get ``NotOwner``.
+        The object path of the bus.
     -->
     <property name="Bus" type="o" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
@@ -194,7 +196,7 @@
         Patterns:
         @since: 0.1
 
-        The patterns; an empty list matches every event. Only the owner reads it; others get ``NotOwner``.
+        The topic patterns. An empty list matches every event.
     -->
     <property name="Patterns" type="as" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
@@ -204,7 +206,7 @@
         Mode:
         @since: 0.1
 
-        ``stream``, ``routed`` or ``broadcast``. Only the owner reads it; others get ``NotOwner``.
+        ``stream``, ``routed`` or ``broadcast``.
     -->
     <property name="Mode" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
@@ -214,7 +216,7 @@
         State:
         @since: 0.1
 
-        ``replaying``, ``live``, ``evicted`` (it took nothing for too long, or its queue was full) or ``ended`` (the bus was closed). No change signal. Only the owner reads it; others get ``NotOwner``.
+        ``replaying``, ``live``, ``evicted`` (the subscriber read nothing for too long, or its queue was full) or ``ended`` (the bus was closed). Changes are not signaled.
     -->
     <property name="State" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -224,7 +226,7 @@
         Queued:
         @since: 0.1
 
-        Events that wait: the live ones, in ``routed`` mode those of all principals. No change signal. Only the owner reads it; others get ``NotOwner``.
+        The number of waiting live events; in ``routed`` mode, of all principals together. Changes are not signaled.
     -->
     <property name="Queued" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -234,7 +236,7 @@
         QueuedBytes:
         @since: 0.1
 
-        Bytes that wait: event size; cost in ``routed`` mode. No change signal. Only the owner reads it; others get ``NotOwner``.
+        The total size of the waiting events, or their cost in ``routed`` mode. Changes are not signaled.
     -->
     <property name="QueuedBytes" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -244,7 +246,7 @@
         Dropped:
         @since: 0.1
 
-        Events lost so far. No change signal. Only the owner reads it; others get ``NotOwner``.
+        The number of events lost so far. Changes are not signaled.
     -->
     <property name="Dropped" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
@@ -254,7 +256,7 @@
         ActivePrincipals:
         @since: 0.1
 
-        Queues with events in them, in ``routed`` mode; else 0. Each principal has a queue of its own; beyond the setting ``route-principals`` they share one. No change signal. Only the owner reads it; others get ``NotOwner``.
+        The number of non-empty queues in ``routed`` mode, otherwise 0. Each principal has its own queue up to the setting ``route-principals``; further principals share one. Changes are not signaled.
     -->
     <property name="ActivePrincipals" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
