@@ -35,6 +35,12 @@ add_project_arguments(
   language: 'c',
 )
 
+# clang takes a g_autoptr variable that only holds a reference or a lock for unused, and an SQL
+# statement that spans two lines of an array for a missing comma.
+if cc.get_id() == 'clang'
+  add_project_arguments('-Wno-unused-variable', '-Wno-string-concatenation', language: 'c')
+endif
+
 # The build type `plain` leaves these defences to the flags of a distribution. The C library checks sizes in
 # optimised code only, and its checks hide faults from the sanitizers.
 is_fortified = get_option('optimization') not in ['plain', '0'] and get_option('b_sanitize') == 'none'
