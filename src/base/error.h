@@ -31,6 +31,9 @@ typedef enum
   HW_ERROR_DENIED,
   HW_ERROR_BUSY,
   HW_ERROR_KEY_REUSED,
+  HW_ERROR_NO_SUCH_GROUP,
+  HW_ERROR_GROUP_EXISTS,
+  HW_ERROR_BUS_FULL, /* QuotaExceeded on D-Bus, but worth another attempt */
   HW_N_ERRORS
 } HwError;
 

@@ -16,7 +16,8 @@ test_names_every_code_has_its_own (void)
 
       g_assert_nonnull (name);
       g_assert_cmpstr (name, !=, "");
-      g_assert_true (g_hash_table_add (seen, (gpointer) name));
+      g_assert_true (g_hash_table_add (seen, (gpointer) hw_error_table[code].word));
+      g_assert_cmpint (g_hash_table_add (seen, (gpointer) name), ==, code != HW_ERROR_BUS_FULL);
     }
 }
 
