@@ -565,39 +565,6 @@ hw_bus_get_waiting_since_us (HwBus *self)
 /* --- Subscribing ---------------------------------------------------------------------------- */
 
 static gboolean
-check_options (const HwSubscribeOptions *options, GError **error)
-{
-  if (options->mode == HW_MODE_ROUTED && !hw_route_options_check (&options->route, error))
-    return FALSE;
-  if (options->mode != HW_MODE_ROUTED && options->scope.kind != HW_SCOPE_ALL)
-    {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "scope needs mode \"routed\"");
-      return FALSE;
-    }
-  if (options->is_fair && options->route.eviction != HW_EVICTION_FAIR)
-    {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "fair means eviction fair, mode routed alone takes others");
-      return FALSE;
-    }
-  /* Under `/session/` every reader has this option, whatever its mode. */
-  if (options->max_queued > 0 && options->mode != HW_MODE_STREAM && !options->is_session)
-    {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "max-queued (maxQueued) needs mode stream");
-      return FALSE;
-    }
-  if (options->max_queued > HW_MAX_QUEUED_MAX)
-    {
-      hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, HW_MAX_QUEUED_MAX,
-                               "max-queued is %u, allowed is 1 to %d", options->max_queued,
-                               HW_MAX_QUEUED_MAX);
-      return FALSE;
-    }
-  return TRUE;
-}
-
-static gboolean
 check_room (HwBus *self, GError **error)
 {
   guint max = self->log->options.max_subscribers;
@@ -641,7 +608,7 @@ hw_bus_subscribe (HwBus *self, const HwSubscribeOptions *options, HwInstant now,
   };
   HwSubscription *subscription;
 
-  if (!check_options (options, error) || (!options->is_fetch && !check_room (self, error)))
+  if (!options->is_fetch && !check_room (self, error))
     return NULL;
   if (options->cursor.wants_values && self->log->lacks_values)
     {

@@ -119,11 +119,12 @@ void hw_bus_set_epoch (HwBus *self, const char *epoch, guint64 start_id);
 
 /**
  * hw_bus_subscribe:
+ * @options: valid, as hw_subscribe_request_finish() leaves them
  *
  * Registers a subscription. An event that is published after this returns is never missed and never
  * comes twice. On a closed bus the subscription has ended already.
  *
- * Returns: (transfer full) (nullable): NULL with SUBSCRIBER_LIMIT or INVALID_OPTION.
+ * Returns: (transfer full) (nullable): NULL with SUBSCRIBER_LIMIT or UNAVAILABLE.
  */
 HwSubscription *hw_bus_subscribe (HwBus *self,
                                   const HwSubscribeOptions *options,

@@ -317,7 +317,7 @@ test_what_handlers_make_of_a_publish_has_its_bound (void)
       test_answer_call (guard, "continue", large);
     }
   g_assert_nonnull (
-    strstr (f.log->str, "-many:event 16: with what handlers made of it the publish has"));
+    strstr (f.log->str, "-many:event 16: after the changes made by handlers the batch is"));
   g_assert_cmpuint (f.bus->log->last_id, ==, 0);
   guard->is_quiet = FALSE;
   g_string_truncate (f.log, 0);
@@ -494,7 +494,7 @@ test_16_mib_of_a_principal_wait (void)
   g_assert_cmpstr (f.log->str, ==, "");
   test_dispatch_pub (&f, "alice", "foo.a", large);
   g_assert_cmpuint (f.dispatcher->undecided, ==, 3);
-  g_assert_nonnull (strstr (f.log->str, ":3 publishes of principal \"alice\" wait"));
+  g_assert_nonnull (strstr (f.log->str, ":3 publishes of principal \"alice\" are already waiting"));
   test_dispatch_pub (&f, "alice", "foo.a", "1");
   g_assert_cmpuint (f.dispatcher->undecided, ==, 4);
 }
@@ -519,7 +519,7 @@ test_a_user_has_a_bound_too (void)
       test_dispatch_pub (&f, name, "foo.a", large);
     }
   g_assert_cmpuint (f.dispatcher->undecided, ==, 12);
-  g_assert_nonnull (strstr (f.log->str, ":12 publishes of user 1000 wait"));
+  g_assert_nonnull (strstr (f.log->str, ":12 publishes of user 1000 are already waiting"));
 }
 
 /* Verdicts that come now have no effect, because nothing waits for them. */

@@ -19,27 +19,6 @@ typedef struct
 } Case;
 
 static const Case cases[] = {
-  { "/notice/resync/ring-evicted",
-    { .kind = HW_NOTICE_RESYNC, .resync = { HW_RESYNC_RING_EVICTED, FALSE, 0, 3 } },
-    "state_resync_required",
-    "{\"reason\":\"ring_evicted\",\"lastDeliveredId\":0,\"earliestAvailableId\":3}" },
-  { "/notice/resync/epoch-reset",
-    { .kind = HW_NOTICE_RESYNC, .resync = { HW_RESYNC_EPOCH_RESET, FALSE, HW_ID_MAX, 1 } },
-    "state_resync_required",
-    "{\"reason\":\"epoch_reset\",\"lastDeliveredId\":9007199254740991,\"earliestAvailableId\":1}" },
-  { "/notice/resync/epoch-mismatch",
-    { .kind = HW_NOTICE_RESYNC, .resync = { HW_RESYNC_EPOCH_RESET, TRUE, 2, 1 } },
-    "state_resync_required",
-    "{\"reason\":\"epoch_reset\",\"detail\":\"epoch_mismatch\",\"lastDeliveredId\":2,"
-    "\"earliestAvailableId\":1}" },
-  { "/notice/resync/seeded",
-    { .kind = HW_NOTICE_RESYNC, .resync = { HW_RESYNC_SEEDED_REPLAY_NOT_IN_RING, FALSE, 0, 3 } },
-    "state_resync_required",
-    "{\"reason\":\"seeded_replay_not_in_ring\",\"lastDeliveredId\":0,\"earliestAvailableId\":3}" },
-  { "/notice/resync/budget",
-    { .kind = HW_NOTICE_RESYNC, .resync = { HW_RESYNC_REPLAY_BUDGET_EXCEEDED, FALSE, 209, 210 } },
-    "state_resync_required",
-    "{\"reason\":\"replay_budget_exceeded\",\"lastDeliveredId\":209,\"earliestAvailableId\":210}" },
   { "/notice/replay-complete/some",
     { .kind = HW_NOTICE_REPLAY_COMPLETE, .replay_complete = { 3, 5, FALSE } },
     "replay_complete",
@@ -120,8 +99,7 @@ test_longest (void)
 {
   const HwQueueLevels most = { G_MAXUINT, G_MAXUINT, G_MAXUINT64, G_MAXUINT64 };
   const HwNotice longest[] = {
-    { .kind = HW_NOTICE_RESYNC, .resync = { HW_RESYNC_EPOCH_RESET, TRUE, HW_ID_MAX, HW_ID_MAX } },
-    { .kind = HW_NOTICE_REPLAY_COMPLETE, .replay_complete = { HW_ID_MAX, HW_ID_MAX, TRUE } },
+    { .kind = HW_NOTICE_REPLAY_COMPLETE, .replay_complete = { HW_ID_MAX, HW_ID_MAX, TRUE, TRUE } },
     { .kind = HW_NOTICE_SLOW_CLIENT_WARNING, .warning = { most, HW_ID_MAX, TRUE, TRUE } },
     { .kind = HW_NOTICE_EVICTED_OVERFLOW, .overflow = { most, HW_ID_MAX, TRUE, G_MAXSIZE } },
     { .kind = HW_NOTICE_EVICTED_IDLE_WRITER, .idle_writer = { G_MAXINT64, G_MAXINT64 } },

@@ -3,6 +3,8 @@
 
 #include "fixture-bus.h"
 
+#include "engine/reading/resync.h"
+
 #include <string.h>
 
 /* A replay by itself, without a subscription: how Fetch reads (decisions 22, 23). */
@@ -44,6 +46,14 @@ add_notice (Reader *self, TestBus *t, const HwNotice *notice)
   test_script_add (&self->script, event);
 }
 
+static void
+add_gap (Reader *self, TestBus *t, const HwReplayGap *gap)
+{
+  g_autoptr (HwEvent) event = hw_session_format_gap (gap, t->bus->log->system, t->now);
+
+  test_script_add (&self->script, event);
+}
+
 /* At most @n steps that show something. TRUE: not at the end. */
 static gboolean
 reader_step (Reader *self, TestBus *t, guint n, guint looks)
@@ -52,7 +62,7 @@ reader_step (Reader *self, TestBus *t, guint n, guint looks)
     {
       guint left = looks;
       HwEvent *event = NULL;
-      HwNotice notice;
+      HwReplayGap notice;
       HwReplayStep step;
 
       step = hw_replay_peek (&self->replay, self->filter, &left, &event, &notice);
@@ -68,7 +78,7 @@ reader_step (Reader *self, TestBus *t, guint n, guint looks)
       if (step == HW_REPLAY_EVENT)
         test_script_add (&self->script, event);
       else
-        add_notice (self, t, &notice);
+        add_gap (self, t, &notice);
       hw_replay_advance (&self->replay, step, event, &notice);
       i++;
     }
@@ -109,7 +119,7 @@ test_peek_consumes_nothing (void)
 {
   g_auto (TestBus) t = TEST_BUS (0);
   g_auto (Reader) r = { 0 };
-  HwNotice notice;
+  HwReplayGap notice;
 
   test_pub (&t, 2);
   reader_init (&r, &t, from (0), 0, NULL);
@@ -175,7 +185,7 @@ test_overtaken_twice (void)
     {
       guint looks = 32;
       HwEvent *event;
-      HwNotice notice;
+      HwReplayGap notice;
       g_assert_cmpint (hw_replay_peek (&r.replay, r.filter, &looks, &event, &notice), ==,
                        HW_REPLAY_LOOKED);
       test_pub (&t, 10);

@@ -198,59 +198,6 @@ test_session_closed_passes (void)
   g_assert_true (hw_subscription_is_finished (route));
 }
 
-/* A scope belongs to `routed`. */
-static void
-test_scope_outside_routed (void)
-{
-  g_auto (TestBus) t = TEST_BUS ();
-  HwSubscribeOptions options = test_route_options (0);
-  g_autoptr (GError) error = NULL;
-
-  options.mode = HW_MODE_BROADCAST;
-  options.scope = (HwScope){ HW_SCOPE_EXACT, test_principal (&t, "alice") };
-  g_assert_null (hw_bus_subscribe (t.bus, &options, t.now, &error));
-  g_assert_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION);
-}
-
-static void
-test_fair_has_one_eviction (void)
-{
-  g_auto (TestBus) t = TEST_BUS ();
-  HwSubscribeOptions options = test_route_options (0);
-  g_autoptr (GError) error = NULL;
-
-  hw_subscribe_options_be_fair (&options);
-  options.route.eviction = HW_EVICTION_OLDEST;
-  g_assert_null (hw_bus_subscribe (t.bus, &options, t.now, &error));
-  g_assert_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION);
-}
-
-/* Mode `routed` has a budget, and would ignore the other bound. */
-static void
-test_no_max_queued (void)
-{
-  g_auto (TestBus) t = TEST_BUS ();
-  HwSubscribeOptions options = test_route_options (0);
-  g_autoptr (GError) error = NULL;
-
-  options.is_session = FALSE;
-  options.max_queued = 100;
-  g_assert_null (hw_bus_subscribe (t.bus, &options, t.now, &error));
-  g_assert_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION);
-}
-
-static void
-test_budget_of_nothing (void)
-{
-  g_auto (TestBus) t = TEST_BUS ();
-  HwSubscribeOptions options = test_route_options (0);
-  g_autoptr (GError) error = NULL;
-
-  options.route.budget_bytes = 0;
-  g_assert_null (hw_bus_subscribe (t.bus, &options, t.now, &error));
-  g_assert_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION);
-}
-
 /* --- A reader that takes straight from the publish (decision 20) ------------------------ */
 
 static void
@@ -345,10 +292,6 @@ main (int argc, char *argv[])
   g_test_add_func ("/routed/admission/076-two-patterns-one-event", test_two_patterns_one_event);
   g_test_add_func ("/routed/admission/session-closed-passes-every-scope",
                    test_session_closed_passes);
-  g_test_add_func ("/routed/admission/scope-needs-routed", test_scope_outside_routed);
-  g_test_add_func ("/routed/admission/fair-has-one-eviction", test_fair_has_one_eviction);
-  g_test_add_func ("/routed/admission/max-queued-is-refused", test_no_max_queued);
-  g_test_add_func ("/routed/admission/budget-begins-at-one", test_budget_of_nothing);
   g_test_add_func ("/routed/sink/hands-over-while-nothing-waits", test_hand_over);
   g_test_add_func ("/routed/sink/not-past-a-gap", test_no_hand_over_past_a_gap);
   g_test_add_func ("/routed/end/abort-drops-and-counts", test_abort_drops);

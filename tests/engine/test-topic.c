@@ -420,7 +420,7 @@ test_message_names_value_and_limit (void)
   g_autofree char *too_long = g_strnfill (300, 'q');
   g_autofree char *shown = g_strnfill (64, 'q');
   g_autofree char *expected =
-    g_strdup_printf ("topic \"%s…\" has 300 bytes, the limit is 256", shown);
+    g_strdup_printf ("topic \"%s…\" is 300 bytes long; the limit is 256", shown);
   g_autoptr (GError) error = NULL;
 
   g_assert_false (hw_topic_check (too_long, 300, &error));
@@ -447,7 +447,7 @@ test_message_cuts_between_characters (void)
     g_string_append (text, "€");
   g_assert_false (hw_topic_check (text->str, text->len, &error));
   g_assert_true (g_utf8_validate (error->message, -1, NULL));
-  g_assert_nonnull (strstr (error->message, "€…\" has 600 bytes"));
+  g_assert_nonnull (strstr (error->message, "€…\" is 600 bytes"));
 }
 
 static void

@@ -7,16 +7,10 @@
 
 #include <string.h>
 
-static const char *const resync_reasons[] = {
-  [HW_RESYNC_RING_EVICTED] = "ring_evicted",
-  [HW_RESYNC_EPOCH_RESET] = "epoch_reset",
-  [HW_RESYNC_SEEDED_REPLAY_NOT_IN_RING] = "seeded_replay_not_in_ring",
-  [HW_RESYNC_REPLAY_BUDGET_EXCEEDED] = "replay_budget_exceeded",
-};
-
 static const char *const closed_reasons[] = {
   [HW_CLOSED_BUS] = "bus",     [HW_CLOSED_STOP] = "stop",     [HW_CLOSED_DEAD] = "dead",
   [HW_CLOSED_LIMIT] = "limit", [HW_CLOSED_ACCESS] = "access", [HW_CLOSED_EXPIRED] = "expired",
+  [HW_CLOSED_END] = "end",
 };
 
 static void
@@ -30,17 +24,6 @@ append_levels (GString *data, const HwQueueLevels *levels)
 }
 
 static void
-append_resync (GString *data, const HwNotice *self)
-{
-  g_string_append_printf (data,
-                          "{\"reason\":\"%s\",%s\"lastDeliveredId\":%" G_GUINT64_FORMAT
-                          ",\"earliestAvailableId\":%" G_GUINT64_FORMAT "}",
-                          resync_reasons[self->resync.reason],
-                          self->resync.is_epoch_mismatch ? "\"detail\":\"epoch_mismatch\"," : "",
-                          self->resync.last_delivered_id, self->resync.earliest_available_id);
-}
-
-static void
 append_replay_complete (GString *data, const HwNotice *self)
 {
   g_string_append_c (data, '{');
@@ -50,9 +33,10 @@ append_replay_complete (GString *data, const HwNotice *self)
                             ",\"lastEventId\":%" G_GUINT64_FORMAT ",",
                             self->replay_complete.last_replayed_id,
                             self->replay_complete.last_replayed_id);
-  g_string_append_printf (data, "\"replayedCount\":%" G_GUINT64_FORMAT "%s}",
+  g_string_append_printf (data, "\"replayedCount\":%" G_GUINT64_FORMAT "%s%s}",
                           self->replay_complete.replayed_count,
-                          self->replay_complete.is_filtered ? ",\"filtered\":true" : "");
+                          self->replay_complete.is_filtered ? ",\"filtered\":true" : "",
+                          self->replay_complete.is_truncated ? ",\"truncated\":true" : "");
 }
 
 static void
@@ -109,10 +93,6 @@ hw_notice_to_event (const HwNotice *self,
 
   switch (self->kind)
     {
-    case HW_NOTICE_RESYNC:
-      type = "state_resync_required";
-      append_resync (data, self);
-      break;
     case HW_NOTICE_REPLAY_COMPLETE:
       type = "replay_complete";
       append_replay_complete (data, self);
@@ -134,6 +114,10 @@ hw_notice_to_event (const HwNotice *self,
     case HW_NOTICE_POSITION:
       type = "position";
       g_string_append (data, "{}");
+      break;
+    case HW_NOTICE_VALUES_COMPLETE:
+      type = "position";
+      g_string_append (data, "{\"valuesComplete\":true}");
       break;
     case HW_NOTICE_CLOSED:
       type = "closed";

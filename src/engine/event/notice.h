@@ -7,14 +7,6 @@ G_BEGIN_DECLS
 
 /* Notices are synthetic events that tell one reader about its own stream. */
 
-typedef enum
-{
-  HW_RESYNC_RING_EVICTED,
-  HW_RESYNC_EPOCH_RESET,
-  HW_RESYNC_SEEDED_REPLAY_NOT_IN_RING,
-  HW_RESYNC_REPLAY_BUDGET_EXCEEDED,
-} HwResyncReason;
-
 /* Why a reader gets no more: the word of `closed` (decision 80). */
 typedef enum
 {
@@ -24,16 +16,17 @@ typedef enum
   HW_CLOSED_LIMIT,   /* headwayd has no place or no memory for the reader */
   HW_CLOSED_ACCESS,  /* the reader has lost its right (decision 152) */
   HW_CLOSED_EXPIRED, /* the token or ticket of the reader has expired */
+  HW_CLOSED_END,     /* the subscriber asked for history only, and has all of it */
 } HwClosedReason;
 
 typedef enum
 {
-  HW_NOTICE_RESYNC,
   HW_NOTICE_REPLAY_COMPLETE,
   HW_NOTICE_SLOW_CLIENT_WARNING,
   HW_NOTICE_EVICTED_OVERFLOW,
   HW_NOTICE_EVICTED_IDLE_WRITER,
   HW_NOTICE_POSITION,
+  HW_NOTICE_VALUES_COMPLETE,
   HW_NOTICE_CLOSED,
 } HwNoticeKind;
 
@@ -59,18 +52,10 @@ typedef struct
   {
     struct
     {
-      HwResyncReason reason;
-      gboolean is_epoch_mismatch;
-      guint64 last_delivered_id;
-      guint64 earliest_available_id;
-      guint64 first_lost_id; /* of what is missing, for the `gap` of decision 80 */
-      guint64 last_lost_id;
-    } resync;
-    struct
-    {
       guint64 replayed_count;
       guint64 last_replayed_id; /* 0: nothing was replayed */
       gboolean is_filtered;
+      gboolean is_truncated; /* the bus once had earlier events that were asked for */
     } replay_complete;
     struct
     {

@@ -76,6 +76,8 @@ hw_gap_to_event (const HwGap *self, HwPrincipal *system, HwInstant now)
     g_string_append_printf (data,
                             ",\"firstId\":%" G_GUINT64_FORMAT ",\"lastId\":%" G_GUINT64_FORMAT,
                             self->place.id, self->last_id);
+  if (self->resets_values)
+    g_string_append (data, ",\"valuesReset\":true");
   g_string_append (data, self->is_filtered ? ",\"filtered\":true}" : "}");
   return hw_event_new_synthetic ("gap", data->str, data->len, system, now);
 }

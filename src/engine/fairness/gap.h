@@ -48,6 +48,7 @@ typedef struct
   HwGapReason reason;     /* of the first loss */
   gboolean is_filtered;   /* `count` is an upper bound: it includes events that the filter hides */
   gboolean is_brief;      /* says nothing of bytes, instead of 0 */
+  gboolean resets_values; /* all retained values follow */
 } HwGap;
 
 /* @opened_at: id of the event that was being published when @event was lost. */

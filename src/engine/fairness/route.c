@@ -3,7 +3,6 @@
 
 #include "engine/fairness/route.h"
 
-#include "base/error.h"
 #include "base/links.h"
 
 /* A waiting event is a node in three lists. The scheduler takes events from the queue of a
@@ -33,21 +32,6 @@ hw_route_options_init (HwRouteOptions *self, const HwLimits *limits)
     .messages = limits->route_messages,
     .principals = limits->route_principals,
   };
-}
-
-gboolean
-hw_route_options_check (const HwRouteOptions *self, GError **error)
-{
-  g_return_val_if_fail (self->quantum_bytes > 0 && self->principal_messages > 0, FALSE);
-  g_return_val_if_fail (self->messages > 0 && self->principals > 0, FALSE);
-
-  if (self->budget_bytes >= 1 && self->budget_bytes <= HW_ID_MAX)
-    return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, HW_ID_MAX,
-                           "budget-bytes %" G_GUINT64_FORMAT
-                           " is out of range, 1 to %" G_GUINT64_FORMAT,
-                           self->budget_bytes, HW_ID_MAX);
-  return FALSE;
 }
 
 /* --- The resume id -------------------------------------------------------------------------- */

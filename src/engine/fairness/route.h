@@ -22,8 +22,6 @@ typedef struct
 } HwRouteOptions;
 
 void hw_route_options_init (HwRouteOptions *self, const HwLimits *limits);
-/* FALSE with INVALID_OPTION. */
-gboolean hw_route_options_check (const HwRouteOptions *self, GError **error);
 
 /* How one principal stands in a route (decision 25). */
 typedef struct

@@ -14,7 +14,7 @@ hw_replay_find_end (const HwLog *log, const HwCursor *cursor)
   return log->last_id;
 }
 
-/* The opening resync, first match wins (decision 53). */
+/* The opening gap, first match wins (decision 53). */
 static void
 find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
 {
@@ -22,7 +22,7 @@ find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
   guint64 first = hw_log_get_first_id (self->log);
   guint64 earliest = first > 0 ? first : next_bus_id;
   gboolean is_mismatch = cursor->epoch != NULL && !hw_epoch_equal (self->log->epoch, cursor->epoch);
-  HwResyncReason reason;
+  HwReplayGapCause reason;
 
   self->first_lost_id = MIN (cursor->last_event_id + 1, earliest);
   /* Cursor 0 without an epoch asks for all that is kept. */
@@ -30,6 +30,7 @@ find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
     {
       self->next_id = earliest;
       self->wants_all_kept = TRUE;
+      self->is_truncated = earliest > 1;
       return;
     }
   /* Ids never go back, so a reader with the last id of an earlier epoch has all of that epoch. */
@@ -39,24 +40,18 @@ find_opening (HwReplay *self, const HwCursor *cursor, gboolean is_session)
   if (!is_session && first > 0 && MAX (first, cursor->last_event_id) < self->log->start_id)
     is_mismatch = FALSE;
   if (is_mismatch || cursor->last_event_id >= next_bus_id)
-    reason = HW_RESYNC_EPOCH_RESET;
+    reason = HW_REPLAY_GAP_UNKNOWN_POSITION;
   else if (first == 0 && cursor->last_event_id < next_bus_id - 1)
-    reason = HW_RESYNC_SEEDED_REPLAY_NOT_IN_RING;
+    reason = HW_REPLAY_GAP_EMPTY_LOG;
   else if (first > cursor->last_event_id + 1)
-    reason = HW_RESYNC_RING_EVICTED;
+    reason = HW_REPLAY_GAP_DROPPED;
   else
     return;
 
   self->has_opening = TRUE;
-  self->opening = (HwNotice){
-    .kind = HW_NOTICE_RESYNC,
-    .resync = {
-      .reason = reason,
-      .is_epoch_mismatch = is_mismatch,
-      .last_delivered_id = cursor->last_event_id,
-      .earliest_available_id = earliest,
-    },
-  };
+  self->opening = (HwReplayGap){ .cause = reason,
+                                 .last_sent_id = cursor->last_event_id,
+                                 .is_other_epoch = is_mismatch };
   self->next_id = earliest;
 }
 
@@ -71,12 +66,32 @@ hw_replay_init (HwReplay *self, const HwCursor *cursor, HwLogReader *reader, gbo
     .last_sent_id = cursor->last_event_id,
   };
   find_opening (self, cursor, is_session);
-  if (!cursor->wants_values)
+  self->end_id = self->until;
+  self->wants_values = cursor->wants_values;
+  /* After a gap the subscription sends all values again, except to clients of `/session/`. */
+  if (!cursor->wants_values || (self->has_opening && !is_session))
     return;
   /* A reader that comes back too late still ends with the right value of every topic. */
   self->values_until = self->next_id - 1;
-  if (!self->has_opening || self->opening.resync.reason != HW_RESYNC_EPOCH_RESET)
+  if (!self->has_opening || self->opening.cause != HW_REPLAY_GAP_UNKNOWN_POSITION)
     self->values_after = cursor->last_event_id;
+}
+
+void
+hw_replay_narrow (HwReplay *self, const HwSpan *span)
+{
+  self->skip_id = span->first_id;
+  self->until = span->last_id;
+  self->end_id = span->end_id;
+  if (!span->is_covered)
+    return;
+  /* Nothing that the subscriber asked for is missing. */
+  self->wants_all_kept = self->is_truncated = FALSE;
+  if (self->has_opening && self->opening.cause == HW_REPLAY_GAP_UNKNOWN_POSITION)
+    return;
+  self->has_opening = FALSE;
+  if (self->wants_values)
+    self->values_until = span->first_id - 1;
 }
 
 void
@@ -99,33 +114,22 @@ next_kept_id (const HwReplay *self, guint64 first)
 }
 
 static HwReplayStep
-peek_resync (const HwReplay *self,
-             HwResyncReason reason,
-             guint64 first_lost_id,
-             guint64 last_lost_id,
-             HwNotice *notice)
+peek_overtaken (const HwReplay *self, HwReplayGap *gap)
 {
-  *notice = (HwNotice){
-    .kind = HW_NOTICE_RESYNC,
-    .resync = {
-      .reason = reason,
-      .last_delivered_id = self->last_sent_id,
-      .earliest_available_id = self->next_id,
-      .first_lost_id = first_lost_id,
-      .last_lost_id = last_lost_id,
-    },
-  };
-  return HW_REPLAY_NOTICE;
+  *gap = (HwReplayGap){ HW_REPLAY_GAP_DROPPED, self->first_lost_id, self->next_id - 1,
+                        self->last_sent_id };
+  return HW_REPLAY_GAP;
 }
 
 static HwReplayStep
-peek_overtaken (const HwReplay *self, HwNotice *notice)
+peek_over_budget (const HwReplay *self, HwReplayGap *gap)
 {
-  return peek_resync (self, HW_RESYNC_RING_EVICTED, self->first_lost_id, self->next_id - 1, notice);
+  *gap = (HwReplayGap){ HW_REPLAY_GAP_BUDGET, self->next_id, self->until, self->last_sent_id };
+  return HW_REPLAY_GAP;
 }
 
 /* The first event is sent whatever it costs. The first one that does not fit ends the replay,
- * with a resync behind the events that were sent. */
+ * with a gap behind the events that were sent. */
 static gboolean
 is_beyond_budget (const HwReplay *self, const HwEvent *event)
 {
@@ -137,6 +141,19 @@ static gboolean
 is_wanted (const HwReplay *self, HwFilter *filter, const HwEvent *event)
 {
   return hw_scope_admits (&self->scope, event) && hw_filter_matches (filter, event);
+}
+
+/* The span of a search is a little wider than the times that were asked for. */
+static gboolean
+is_in_range (HwReplay *self, const HwEvent *event)
+{
+  if (hw_range_is_late (&self->range, event))
+    {
+      self->end_id = MIN (self->end_id, event->id - 1);
+      return FALSE;
+    }
+  return hw_event_get_timestamp (event) >= self->range.since_us ||
+         (self->wants_values && hw_event_is_retained (event));
 }
 
 /* A value that was replaced meanwhile is not found. The reader gets its successor later. */
@@ -159,7 +176,7 @@ peek_value (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event)
 }
 
 HwReplayStep
-hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event, HwNotice *notice)
+hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event, HwReplayGap *gap)
 {
   guint64 first = hw_log_get_first_id (self->log);
   HwReplayStep step;
@@ -170,15 +187,19 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
     {
       /* The log may have dropped more events since, so the opening names the id that is next. */
       self->next_id = next_kept_id (self, first);
-      self->opening.resync.earliest_available_id = self->next_id;
-      self->opening.resync.first_lost_id = self->first_lost_id;
-      self->opening.resync.last_lost_id = self->next_id - 1;
-      *notice = self->opening;
-      return HW_REPLAY_NOTICE;
+      *gap = self->opening;
+      gap->first_id = self->first_lost_id;
+      gap->last_id = self->next_id - 1;
+      return HW_REPLAY_GAP;
     }
   /* Events that had expired before the reader came are no loss. */
-  if (self->wants_all_kept && self->log->options.keep_seconds > 0)
-    self->next_id = MAX (self->next_id, MIN (self->log->first_id, self->until + 1));
+  if (self->wants_all_kept && self->log->options.keep_seconds > 0 &&
+      self->log->first_id > self->next_id)
+    {
+      self->next_id = MAX (self->next_id, MIN (self->log->first_id, self->until + 1));
+      self->is_truncated = TRUE;
+    }
+  self->next_id = MAX (self->next_id, self->skip_id);
   for (; self->next_id <= self->until; self->next_id++)
     {
       /* The log has dropped the next event, or a seed has emptied it. The reader hears of
@@ -198,22 +219,21 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
       if (*event == NULL)
         return HW_REPLAY_LOOKED;
       self->wants_all_kept = FALSE;
-      if (is_wanted (self, filter, *event))
+      if (is_wanted (self, filter, *event) && is_in_range (self, *event))
         {
           if (self->is_overtaken)
-            return peek_overtaken (self, notice);
+            return peek_overtaken (self, gap);
           if (is_beyond_budget (self, *event))
-            return peek_resync (self, HW_RESYNC_REPLAY_BUDGET_EXCEEDED, self->next_id, self->until,
-                                notice);
+            return peek_over_budget (self, gap);
           return HW_REPLAY_EVENT;
         }
       (*looks)--;
     }
-  return self->is_overtaken ? peek_overtaken (self, notice) : HW_REPLAY_DONE;
+  return self->is_overtaken ? peek_overtaken (self, gap) : HW_REPLAY_DONE;
 }
 
 void
-hw_replay_advance (HwReplay *self, HwReplayStep step, HwEvent *event, const HwNotice *notice)
+hw_replay_advance (HwReplay *self, HwReplayStep step, HwEvent *event, const HwReplayGap *gap)
 {
   if (step == HW_REPLAY_EVENT)
     {
@@ -223,14 +243,14 @@ hw_replay_advance (HwReplay *self, HwReplayStep step, HwEvent *event, const HwNo
       self->spent += hw_event_get_size (event);
       return;
     }
-  g_return_if_fail (step == HW_REPLAY_NOTICE);
+  g_return_if_fail (step == HW_REPLAY_GAP);
   if (self->has_opening)
     {
       self->has_opening = FALSE;
       return;
     }
   self->is_overtaken = FALSE;
-  if (notice->resync.reason == HW_RESYNC_REPLAY_BUDGET_EXCEEDED)
+  if (gap->cause == HW_REPLAY_GAP_BUDGET)
     self->next_id = self->until + 1;
 }
 
@@ -243,6 +263,7 @@ hw_replay_complete (const HwReplay *self, gboolean is_filtered, HwNotice *notice
       .replayed_count = self->count,
       .last_replayed_id = self->last_replayed_id,
       .is_filtered = is_filtered,
+      .is_truncated = self->is_truncated,
     },
   };
 }

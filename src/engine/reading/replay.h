@@ -2,8 +2,7 @@
 #pragma once
 
 #include "engine/event/notice.h"
-#include "engine/log/reader.h"
-#include "engine/match/filter.h"
+#include "engine/reading/search.h"
 
 G_BEGIN_DECLS
 
@@ -17,12 +16,34 @@ typedef struct
   gboolean wants_values; /* the values that the replay would not bring come first */
 } HwCursor;
 
+typedef enum
+{
+  HW_REPLAY_GAP_DROPPED,          /* the log has dropped the events */
+  HW_REPLAY_GAP_UNKNOWN_POSITION, /* the log never had the position of the subscriber */
+  HW_REPLAY_GAP_EMPTY_LOG,        /* the log had no events at all when the replay began */
+  HW_REPLAY_GAP_BUDGET,           /* the events exceed replay-budget-bytes */
+} HwReplayGapCause;
+
+/* Ids that a replay leaves out. */
+typedef struct
+{
+  HwReplayGapCause cause;
+  guint64 first_id;
+  guint64 last_id;
+  guint64 last_sent_id; /* the last event before the gap, or else the cursor */
+  gboolean is_other_epoch;
+} HwReplayGap;
+
+/* Returns: (transfer full): the synthetic event by which a protocol reports @gap, of at most
+ * HW_NOTICE_SIZE_MAX bytes. */
+typedef HwEvent *(*HwGapFormat) (const HwReplayGap *gap, HwPrincipal *system, HwInstant now);
+
 /**
  * HwReplay:
  *
  * A replay is a position in a log, and copies no events (decision 22). The reader first
- * gets a resync if ids are missing. Then come the events up to @until that pass the filter. A
- * further resync stands wherever the log has dropped events since. `replay_complete` comes last.
+ * gets a gap if ids are missing. Then come the events up to @until that pass the filter. A
+ * further gap stands wherever the log has dropped events since. `replay_complete` comes last.
  */
 typedef struct
 {
@@ -42,13 +63,18 @@ typedef struct
   guint64 values_until;    /* up to this id */
   gboolean wants_all_kept; /* cursor 0, and no event was looked at yet */
   gboolean has_opening;
-  HwNotice opening;
+  HwReplayGap opening;
+  gboolean is_truncated; /* earlier events were asked for, but no gap reports them */
+  gboolean wants_values;
+  HwRange range;
+  guint64 skip_id; /* no event below this id is wanted */
+  guint64 end_id;  /* the position after the replay */
 } HwReplay;
 
 typedef enum
 {
   HW_REPLAY_EVENT,  /* @event is the next one */
-  HW_REPLAY_NOTICE, /* @notice comes next */
+  HW_REPLAY_GAP,    /* @gap comes next */
   HW_REPLAY_LOOKED, /* come again: enough events looked at without a match, or the next one is still
                        on the disk */
   HW_REPLAY_DONE,
@@ -64,6 +90,9 @@ void hw_replay_init (HwReplay *self,
                      HwLogReader *reader,
                      gboolean is_session);
 
+/* Limits a replay that has not begun to @span, where a search has found its `range`. */
+void hw_replay_narrow (HwReplay *self, const HwSpan *span);
+
 /* Replays the values behind the id @after up to @until, and no other event. */
 void hw_replay_init_values (HwReplay *self, HwLogReader *reader, guint64 after, guint64 until);
 
@@ -72,14 +101,14 @@ void hw_replay_init_values (HwReplay *self, HwLogReader *reader, guint64 after, 
  * @looks: (inout): events the filter holds back that may still be looked at; when it is 0 the
  *   answer is LOOKED
  * @event: (out) (transfer none): with HW_REPLAY_EVENT
- * @notice: (out): with HW_REPLAY_NOTICE
+ * @gap: (out): with HW_REPLAY_GAP
  *
  * Says what comes next and consumes nothing but events that the filter holds back;
  * hw_replay_advance() consumes it.
  */
 HwReplayStep hw_replay_peek (
-  HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event, HwNotice *notice);
-void hw_replay_advance (HwReplay *self, HwReplayStep step, HwEvent *event, const HwNotice *notice);
+  HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event, HwReplayGap *gap);
+void hw_replay_advance (HwReplay *self, HwReplayStep step, HwEvent *event, const HwReplayGap *gap);
 
 /* The closing notice, once the step is DONE. */
 void hw_replay_complete (const HwReplay *self, gboolean is_filtered, HwNotice *notice);

@@ -4,31 +4,14 @@
 #include "engine/reading/subscription.h"
 
 #include "base/error.h"
+#include "engine/reading/catch-up.h"
+#include "engine/reading/value-reset.h"
 
 #include <string.h>
-
-/* The opening is all that a reader gets before live events (decision 53). With a cursor, the replay
- * and `replay_complete` come first. The snapshot follows. The replay is a position in the ring, so
- * it takes no room from live events. */
-struct _HwOpening
-{
-  gboolean has_replay; /* `replay_complete` is not read yet */
-  gboolean is_silent;  /* see HwCursor */
-  gboolean is_replayed;
-  HwReplay replay;
-  HwEvent *snapshot; /* owned, nullable */
-};
 
 G_DEFINE_ABSTRACT_TYPE (HwSubscription, hw_subscription, G_TYPE_OBJECT)
 
 /* --- Construction --------------------------------------------------------------------------- */
-
-static void
-opening_free (HwOpening *self)
-{
-  g_clear_pointer (&self->snapshot, hw_event_unref);
-  g_free (self);
-}
 
 static void
 hw_subscription_dispose (GObject *object)
@@ -97,30 +80,6 @@ hw_subscribe_options_be_fair (HwSubscribeOptions *options)
   options->is_fair = TRUE;
 }
 
-static HwOpening *
-opening_new (HwSubscription *self, const HwSubscribeOptions *options, HwInstant now)
-{
-  HwLog *log = self->log;
-  const HwCursor *cursor = &options->cursor;
-  HwOpening *opening = g_new0 (HwOpening, 1);
-
-  if (options->wants_snapshot)
-    opening->snapshot =
-      hw_notice_snapshot (log->name, log->snapshot != NULL ? &log->snapshot_json : NULL,
-                          log->system, now);
-  opening->has_replay = cursor->is_set || cursor->wants_values;
-  opening->is_silent = cursor->is_silent;
-  if (self->is_values_only)
-    hw_replay_init_values (&opening->replay, &self->reader, cursor->last_event_id, HW_ID_MAX);
-  else if (cursor->is_set)
-    hw_replay_init (&opening->replay, cursor, &self->reader, self->is_session);
-  else if (cursor->wants_values)
-    hw_replay_init_values (&opening->replay, &self->reader, 0, log->last_id);
-  opening->replay.budget = log->options.replay_budget_bytes;
-  opening->replay.scope = self->scope;
-  return opening;
-}
-
 static void
 on_events_read (gpointer user_data)
 {
@@ -155,8 +114,10 @@ hw_subscription_setup (HwSubscription *self,
   self->scope = options->scope;
   if (self->scope.principal != NULL)
     hw_principal_ref (self->scope.principal);
-  self->is_values_only = options->is_fetch && options->cursor.wants_values;
-  self->is_selective = self->is_values_only || self->gate != NULL ||
+  self->is_history_only =
+    options->is_history_only || (options->is_fetch && options->cursor.wants_values);
+  self->wants_values = options->cursor.wants_values && !self->is_session;
+  self->is_selective = self->is_history_only || self->gate != NULL ||
                        self->scope.kind != HW_SCOPE_ALL || self->filter->types[0] != NULL;
   /* The replay has the event that is just being published, so the bus must not offer it too. */
   self->stamp = hw_replay_find_end (self->log, &options->cursor);
@@ -166,8 +127,7 @@ hw_subscription_setup (HwSubscription *self,
     self->last_delivered_id = self->joined_id;
   else if (options->cursor.is_set)
     self->last_delivered_id = options->cursor.last_event_id;
-  if (options->cursor.is_set || options->cursor.wants_values || options->wants_snapshot)
-    self->opening = opening_new (self, options, host->now);
+  self->opening = hw_catch_up_new (self, options, host->now);
 }
 
 /* --- Offers --------------------------------------------------------------------------------- */
@@ -177,7 +137,7 @@ hw_subscription_setup (HwSubscription *self,
 static gboolean
 is_selected (HwSubscription *self, HwEvent *event)
 {
-  if (self->is_values_only || (self->gate != NULL && self->gate->state != HW_GATE_OPEN))
+  if (self->is_history_only || (self->gate != NULL && self->gate->state != HW_GATE_OPEN))
     return FALSE;
   return hw_scope_admits (&self->scope, event) && hw_filter_matches_type (self->filter, event);
 }
@@ -201,7 +161,7 @@ hw_subscription_skip (HwSubscription *self, guint64 last_id)
 {
   HwSubscriptionClass *klass = HW_SUBSCRIPTION_GET_CLASS (self);
 
-  if (self->stamp >= last_id || self->is_values_only ||
+  if (self->stamp >= last_id || self->is_history_only ||
       (self->gate != NULL && self->gate->state != HW_GATE_OPEN))
     return;
   if (klass->skip != NULL)
@@ -223,7 +183,7 @@ hw_subscription_put (HwSubscription *self, HwEvent *event)
 {
   guint64 id = event->id;
 
-  if (self->sink == NULL || self->opening != NULL ||
+  if (self->sink == NULL || self->opening != NULL || self->is_resetting ||
       !self->sink->klass->put (self->sink, event, id))
     return FALSE;
   enter_delivery (self, id);
@@ -252,11 +212,16 @@ fits_strictly (const HwTake *self, gsize size)
 }
 
 gboolean
+hw_take_fits_synthetic (const HwTake *self, gsize size)
+{
+  return self->n < self->max_events && (self->n == 0 || self->bytes + size <= self->max_bytes) &&
+         fits_strictly (self, size);
+}
+
+gboolean
 hw_take_fits_notice (const HwTake *self)
 {
-  return self->n < self->max_events &&
-         (self->n == 0 || self->bytes + HW_NOTICE_SIZE_MAX <= self->max_bytes) &&
-         fits_strictly (self, HW_NOTICE_SIZE_MAX);
+  return hw_take_fits_synthetic (self, HW_NOTICE_SIZE_MAX);
 }
 
 /* Within events and bytes. The scheduler of a route keeps the budget itself. */
@@ -286,9 +251,8 @@ hw_take_add (HwTake *self, HwEvent *event, guint64 resume_id, gboolean is_replay
   self->cost += hw_event_get_cost (event);
 }
 
-/* @event: (transfer full). */
-static void
-add_synthetic (HwTake *self, HwEvent *event, guint64 resume_id)
+void
+hw_take_add_synthetic (HwTake *self, HwEvent *event, guint64 resume_id)
 {
   HwSubscription *subscription = self->subscription;
 
@@ -305,10 +269,10 @@ hw_take_add_notice (HwTake *self, const HwNotice *notice, guint64 resume_id)
 {
   HwSubscription *subscription = self->subscription;
 
-  add_synthetic (self,
-                 hw_notice_to_event (notice, subscription->last_delivered_id,
-                                     subscription->log->system, self->now),
-                 resume_id);
+  hw_take_add_synthetic (self,
+                         hw_notice_to_event (notice, subscription->last_delivered_id,
+                                             subscription->log->system, self->now),
+                         resume_id);
 }
 
 /* Returns: why @log lacks event @id. */
@@ -336,7 +300,19 @@ hw_take_add_gap (HwTake *self, const HwGap *gap, guint64 resume_id)
   subscription->gaps_told++;
   hw_subscription_count (subscription, HW_METRIC_GAPS_DELIVERED + (guint) subscription->subscriber,
                          1);
-  add_synthetic (self, hw_gap_to_event (&told, subscription->log->system, self->now), resume_id);
+  told.resets_values = subscription->wants_values;
+  /* A subscriber that loses its connection before the values arrive must not resume after the gap.
+   */
+  hw_take_add_synthetic (self, hw_gap_to_event (&told, subscription->log->system, self->now),
+                         told.resets_values ? 0 : resume_id);
+  if (!told.resets_values)
+    return;
+  subscription->last_delivered_id = resume_id;
+  /* A route may have delivered any later event before the gap. */
+  hw_value_reset_begin (subscription, subscription->mode == HW_MODE_ROUTED
+                                        ? subscription->log->last_id
+                                        : gap->last_id);
+  self->max_events = self->n;
 }
 
 void
@@ -366,132 +342,29 @@ hw_take_from_route (HwTake *self, HwRoute *route, guint64 last_id)
     }
 }
 
-static gboolean
-is_filtered (HwSubscription *self)
-{
-  return !hw_filter_is_empty (self->filter) || self->scope.kind != HW_SCOPE_ALL;
-}
-
-/* Tells what the replay misses. */
-static void
-add_loss (HwTake *take, const HwNotice *notice)
-{
-  static const HwGapReason reasons[] = {
-    [HW_RESYNC_RING_EVICTED] = HW_GAP_RING,
-    [HW_RESYNC_EPOCH_RESET] = HW_GAP_UNKNOWN_POSITION,
-    [HW_RESYNC_SEEDED_REPLAY_NOT_IN_RING] = HW_GAP_RING,
-    [HW_RESYNC_REPLAY_BUDGET_EXCEEDED] = HW_GAP_BUDGET,
-  };
-  HwSubscription *subscription = take->subscription;
-  HwGap gap = {
-    .reason = reasons[notice->resync.reason],
-    .place.id = notice->resync.first_lost_id,
-    .last_id = notice->resync.last_lost_id,
-    .is_brief = TRUE,
-  };
-
-  hw_subscription_count (subscription, HW_METRIC_RESYNCS + (guint) notice->resync.reason, 1);
-  if (subscription->is_session)
-    {
-      hw_take_add_notice (take, notice, 0);
-      return;
-    }
-  /* The log does not know how many events an earlier epoch had. */
-  if (gap.place.id <= MIN (gap.last_id, subscription->log->start_id))
-    gap.reason = HW_GAP_RESTART;
-  else if (gap.reason != HW_GAP_UNKNOWN_POSITION)
-    {
-      gap.count = gap.last_id + 1 - gap.place.id;
-      gap.is_filtered = is_filtered (subscription);
-    }
-  hw_take_add_gap (take, &gap, gap.last_id);
-}
-
-/* Returns: whether the replay is read to its end. */
-static gboolean
-take_replay (HwOpening *self, HwTake *take)
-{
-  HwSubscription *subscription = take->subscription;
-  guint looks = HW_DISPATCH_EVENTS;
-
-  while (!self->is_replayed)
-    {
-      HwEvent *event = NULL;
-      HwNotice notice;
-      HwReplayStep step;
-
-      if (take->n == take->max_events)
-        return FALSE;
-      step = hw_replay_peek (&self->replay, subscription->filter, &looks, &event, &notice);
-
-      if (step == HW_REPLAY_DONE)
-        {
-          self->is_replayed = TRUE;
-          break;
-        }
-      if (step == HW_REPLAY_LOOKED ||
-          (step == HW_REPLAY_EVENT ? !hw_take_fits (take, event) : !hw_take_fits_notice (take)))
-        return FALSE;
-      if (step == HW_REPLAY_EVENT)
-        hw_take_add (take, event, event->id, TRUE);
-      else
-        add_loss (take, &notice);
-      hw_replay_advance (&self->replay, step, event, &notice);
-    }
-  return TRUE;
-}
-
-static gboolean
-take_replay_complete (HwOpening *self, HwTake *take)
-{
-  HwSubscription *subscription = take->subscription;
-  HwNotice notice;
-
-  if (self->is_silent)
-    return TRUE;
-  if (take->cost >= take->max_cost || !hw_take_fits_notice (take))
-    return FALSE;
-  hw_replay_complete (&self->replay, is_filtered (subscription), &notice);
-  hw_take_add_notice (take, &notice, self->replay.until);
-  self->has_replay = FALSE;
-  return TRUE;
-}
-
-/* The snapshot holds the data of the moment of subscribing, and the time of reading. */
-static gboolean
-take_snapshot (HwOpening *self, HwTake *take)
-{
-  gsize size = hw_event_get_size (self->snapshot);
-  const char *data;
-  gsize length;
-
-  if (take->n == take->max_events || (take->n > 0 && take->bytes + size > take->max_bytes) ||
-      !fits_strictly (take, size))
-    return FALSE;
-  data = hw_event_get_data (self->snapshot, &length);
-  add_synthetic (take,
-                 hw_event_new_synthetic (hw_event_get_type (self->snapshot), data, length,
-                                         take->subscription->log->system, take->now),
-                 0);
-  g_clear_pointer (&self->snapshot, hw_event_unref);
-  return TRUE;
-}
-
 /* Returns: whether live events come next. */
 static gboolean
-take_opening (HwSubscription *self, HwTake *take)
+take_catch_up (HwSubscription *self, HwTake *take)
 {
-  HwOpening *opening = self->opening;
-
-  if (opening == NULL)
+  if (self->opening == NULL)
     return TRUE;
-  if (opening->has_replay &&
-      (!take_replay (opening, take) || !take_replay_complete (opening, take)))
+  if (!hw_catch_up_take (self->opening, take))
     return FALSE;
-  if (opening->snapshot != NULL && !take_snapshot (opening, take))
-    return FALSE;
-  g_clear_pointer (&self->opening, opening_free);
+  if (self->is_history_only)
+    {
+      /* A fetch has no number, and ends with its call. */
+      if (self->number > 0)
+        hw_subscription_end_with_bus (self, HW_CLOSED_END);
+      self->end_id = hw_catch_up_get_end_id (self->opening);
+    }
+  g_clear_pointer (&self->opening, hw_catch_up_free);
   return TRUE;
+}
+
+static gboolean
+is_idle (HwSubscription *self)
+{
+  return self->opening == NULL && !HW_SUBSCRIPTION_GET_CLASS (self)->is_ready (self);
 }
 
 /* A reader that nothing comes for would keep an old id. After a break nobody could tell whether it
@@ -500,7 +373,7 @@ static gboolean
 is_position_due (HwSubscription *self)
 {
   return self->last_delivered_id < self->log->old_id && !self->is_session && !self->is_ended &&
-         !self->is_values_only;
+         !self->is_history_only;
 }
 
 static void
@@ -538,10 +411,11 @@ hw_subscription_take (HwSubscription *self,
 
   g_return_val_if_fail (max_events > 0 && max_cost > 0, 0);
 
-  if (!take_opening (self, &take))
+  if ((self->is_resetting && !hw_value_reset_take (&take, is_idle (self))) ||
+      !take_catch_up (self, &take))
     return take.n;
   klass->take (self, &take);
-  if ((self->has_closing || is_position_due (self)) && !klass->is_ready (self))
+  if ((self->has_closing || is_position_due (self)) && !self->is_resetting && is_idle (self))
     take_last_words (self, &take);
   return take.n;
 }
@@ -568,8 +442,7 @@ hw_subscription_take_within (HwSubscription *self,
 gboolean
 hw_subscription_has_events (HwSubscription *self)
 {
-  return !hw_log_reader_is_waiting (&self->reader) &&
-         (self->opening != NULL || HW_SUBSCRIPTION_GET_CLASS (self)->is_ready (self));
+  return !hw_log_reader_is_waiting (&self->reader) && (self->is_resetting || !is_idle (self));
 }
 
 gboolean
@@ -638,9 +511,10 @@ hw_subscription_abort (HwSubscription *self)
   /* Events that the reader leaves behind count as dropped. */
   self->dropped += hw_subscription_get_stats (self).queued;
   HW_SUBSCRIPTION_GET_CLASS (self)->drop (self);
-  g_clear_pointer (&self->opening, opening_free);
+  g_clear_pointer (&self->opening, hw_catch_up_free);
   hw_log_reader_clear (&self->reader);
   self->has_closing = FALSE;
+  self->is_resetting = FALSE;
 }
 
 static void

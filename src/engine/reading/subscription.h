@@ -32,6 +32,9 @@ typedef struct
   HwMode mode;
   HwFilter *filter; /* nullable: every event */
   HwCursor cursor;
+  HwRange range;            /* narrows the replay of `cursor` */
+  gboolean is_history_only; /* no live events follow the replay */
+  gboolean ignores_replay_budget;
   guint max_queued;        /* `stream`: bound of a queue, at most HW_MAX_QUEUED_MAX events; 0: none,
                               the reader is a position in the log */
   gboolean wants_snapshot; /* `session_snapshot` behind the replay (decision 39) */
@@ -40,8 +43,10 @@ typedef struct
   HwRouteOptions route;    /* `routed` */
   gboolean is_fetch;       /* for one look: has no number, and is neither counted nor listed */
   gboolean is_fair;        /* at most HW_FAIR_AHEAD events ahead; `routed` */
+  gboolean uses_log;       /* what exceeds the budget waits in the log; with `is_fair` */
   gboolean is_session;     /* gets the synthetic events of `/session/`, as mode `stream` with
                               `max-queued` does; others get those of decision 80 */
+  HwGapFormat format_gap;  /* nullable: for the gaps in the replay of such a subscriber */
 
   const char *owner;    /* nullable: the reader, for ListSubscriptions() */
   guint32 uid;          /* of the reader; hw_engine_subscribe() sets it */
@@ -89,8 +94,16 @@ typedef struct
   guint n_evicted; /* older events that had to go */
 } HwOffer;
 
-/* The opening is all that a reader gets before live events; see subscription.c. */
-typedef struct _HwOpening HwOpening;
+/* See catch-up.h. */
+typedef struct _HwCatchUp HwCatchUp;
+
+/* See value-reset.h. */
+typedef struct
+{
+  guint64 after_id;    /* the last value that was examined */
+  guint64 last_id;     /* values up to this id are sent again */
+  guint64 complete_id; /* the reset is complete at this position; 0: not known yet */
+} HwValueReset;
 
 /**
  * HwSubscription:
@@ -129,6 +142,7 @@ struct _HwSubscription
   guint64 gaps_told;
   HwNotice closing; /* behind all that waits */
   gboolean has_closing;
+  HwValueReset reset;
 
   /* hw_subscription_take_within() sets these for the time of a call. */
   gsize strict_max; /* size that its events may have, the first one too */
@@ -138,11 +152,13 @@ struct _HwSubscription
   guint is_ended : 1;           /* the bus offers nothing any more */
   guint is_fair : 1;            /* its reader gets at most HW_FAIR_AHEAD events ahead */
   guint is_session : 1;         /* see HwSubscribeOptions */
-  guint is_values_only : 1;     /* a fetch of values: gets nothing behind its opening */
+  guint is_history_only : 1;    /* gets nothing after its catch-up */
+  guint wants_values : 1;       /* gets all values again after a gap */
+  guint is_resetting : 1;       /* `reset` is in progress */
   guint is_selective : 1;       /* has a gate, a scope or types: the index alone does not decide */
   HwSubscriberClass subscriber; /* who reads, for metrics and lists */
   HwMetrics *metrics;           /* owned, nullable */
-  HwOpening *opening;           /* owned, nullable: until all of it is read */
+  HwCatchUp *opening;           /* owned, nullable: until all of it is read */
   HwSink *sink;                 /* borrowed, nullable; detaches before it goes */
   HwOffer (*offer) (HwSubscription *self, HwEvent *event, HwInstant now); /* of the class */
   guint64 stamp; /* id of the last event offered: several patterns of one subscription match once */
@@ -265,6 +281,11 @@ gboolean hw_take_fits (const HwTake *self, const HwEvent *event);
 void hw_take_add (HwTake *self, HwEvent *event, guint64 resume_id, gboolean is_replayed);
 /* @resume_id: where the reader is now (decision 80); 0: no word of it. */
 void hw_take_add_notice (HwTake *self, const HwNotice *notice, guint64 resume_id);
+/* Adds a synthetic @event, (transfer full). */
+void hw_take_add_synthetic (HwTake *self, HwEvent *event, guint64 resume_id);
+/* Whether a synthetic event of @size fits. */
+gboolean hw_take_fits_synthetic (const HwTake *self, gsize size);
+/* @resume_id: the position after @gap. May fill the reply, so that retained values come next. */
 void hw_take_add_gap (HwTake *self, const HwGap *gap, guint64 resume_id);
 /* Takes what @route names next until the reply is full. @last_id: the last id that was offered. */
 void hw_take_from_route (HwTake *self, HwRoute *route, guint64 last_id);

@@ -54,7 +54,7 @@ typedef enum
   HW_N_EVICTIONS
 } HwEvictionReason;
 
-/* In the order of HwResyncReason. */
+/* In the order of HwReplayGapCause. */
 #define HW_N_RESYNCS 4
 
 /* Why a stream ended (decision 55). */
@@ -166,7 +166,7 @@ typedef enum
   HW_METRIC_GAPS_DELIVERED =
     HW_METRIC_EVENTS_DELIVERED + HW_N_SUBSCRIBERS,                         /* + HwSubscriberClass */
   HW_METRIC_RECEIVER_LAGGED = HW_METRIC_GAPS_DELIVERED + HW_N_SUBSCRIBERS, /* + HwSubscriberClass */
-  HW_METRIC_RESYNCS = HW_METRIC_RECEIVER_LAGGED + HW_N_READERS,            /* + HwResyncReason */
+  HW_METRIC_RESYNCS = HW_METRIC_RECEIVER_LAGGED + HW_N_READERS,            /* + HwReplayGapCause */
   HW_METRIC_STREAM_WARNINGS = HW_METRIC_RESYNCS + HW_N_RESYNCS,            /* + HwSubscriberClass */
   HW_METRIC_STREAM_EVICTIONS =
     HW_METRIC_STREAM_WARNINGS + HW_N_READERS, /* hw_metric_stream_evictions() */

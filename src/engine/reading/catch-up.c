@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/reading/catch-up.h"
+
+#include "engine/reading/resync.h"
+
+struct _HwCatchUp
+{
+  HwSearch *search;    /* owned, nullable: until it has found where the replay starts and ends */
+  gboolean has_replay; /* `replay_complete` has not been taken yet */
+  gboolean is_silent;  /* see HwCursor */
+  gboolean is_replayed;
+  HwReplay replay;
+  HwGapFormat format_gap; /* nullable */
+  HwEvent *snapshot;      /* owned, nullable */
+};
+
+static void
+init_replay (HwCatchUp *self, HwSubscription *subscription, const HwSubscribeOptions *options)
+{
+  const HwCursor *cursor = &options->cursor;
+  HwLogReader *reader = &subscription->reader;
+  HwReplay *replay = &self->replay;
+
+  if (options->is_fetch && cursor->wants_values)
+    hw_replay_init_values (replay, reader, cursor->last_event_id, HW_ID_MAX);
+  else if (cursor->is_set)
+    hw_replay_init (replay, cursor, reader, subscription->is_session);
+  else
+    hw_replay_init_values (replay, reader, 0, subscription->log->last_id);
+  if (!options->ignores_replay_budget)
+    replay->budget = subscription->log->options.replay_budget_bytes;
+  replay->scope = subscription->scope;
+  replay->range = options->range;
+  if (hw_range_is_set (&replay->range))
+    self->search = hw_search_new (reader, &replay->range, subscription->filter, &replay->scope,
+                                  replay->next_id, replay->until);
+}
+
+HwCatchUp *
+hw_catch_up_new (HwSubscription *subscription, const HwSubscribeOptions *options, HwInstant now)
+{
+  gboolean has_replay = options->cursor.is_set || options->cursor.wants_values;
+  const HwLog *log = subscription->log;
+  HwCatchUp *self;
+
+  if (!has_replay && !options->wants_snapshot)
+    return NULL;
+  self = g_new0 (HwCatchUp, 1);
+  self->has_replay = has_replay;
+  self->is_silent = options->cursor.is_silent;
+  if (subscription->is_session)
+    self->format_gap = options->format_gap != NULL ? options->format_gap : hw_session_format_gap;
+  if (has_replay)
+    init_replay (self, subscription, options);
+  if (options->wants_snapshot)
+    self->snapshot =
+      hw_notice_snapshot (log->name, log->snapshot != NULL ? &log->snapshot_json : NULL,
+                          log->system, now);
+  return self;
+}
+
+void
+hw_catch_up_free (HwCatchUp *self)
+{
+  g_clear_pointer (&self->search, hw_search_free);
+  g_clear_pointer (&self->snapshot, hw_event_unref);
+  g_free (self);
+}
+
+static gboolean
+is_filtered (const HwSubscription *subscription)
+{
+  return !hw_filter_is_empty (subscription->filter) || subscription->scope.kind != HW_SCOPE_ALL;
+}
+
+static void
+add_gap (HwCatchUp *self, HwTake *take, const HwReplayGap *missing)
+{
+  static const HwGapReason reasons[] = {
+    [HW_REPLAY_GAP_DROPPED] = HW_GAP_RING,
+    [HW_REPLAY_GAP_UNKNOWN_POSITION] = HW_GAP_UNKNOWN_POSITION,
+    [HW_REPLAY_GAP_EMPTY_LOG] = HW_GAP_RING,
+    [HW_REPLAY_GAP_BUDGET] = HW_GAP_BUDGET,
+  };
+  HwSubscription *subscription = take->subscription;
+  HwGap gap = {
+    .reason = reasons[missing->cause],
+    .place.id = missing->first_id,
+    .last_id = missing->last_id,
+    .is_brief = TRUE,
+  };
+
+  hw_subscription_count (subscription, HW_METRIC_RESYNCS + (guint) missing->cause, 1);
+  if (self->format_gap != NULL)
+    {
+      hw_take_add_synthetic (take, self->format_gap (missing, subscription->log->system, take->now),
+                             0);
+      return;
+    }
+  /* The log does not know how many events an earlier epoch had. */
+  if (gap.place.id <= MIN (gap.last_id, subscription->log->start_id))
+    gap.reason = HW_GAP_RESTART;
+  else if (gap.reason != HW_GAP_UNKNOWN_POSITION)
+    {
+      gap.count = gap.last_id + 1 - gap.place.id;
+      gap.is_filtered = is_filtered (subscription);
+    }
+  hw_take_add_gap (take, &gap, gap.last_id);
+}
+
+/* Returns: whether the replay knows where it starts and ends. */
+static gboolean
+find_span (HwCatchUp *self)
+{
+  HwSpan span;
+
+  if (self->search == NULL)
+    return TRUE;
+  if (!hw_search_run (self->search, &span))
+    return FALSE;
+  g_clear_pointer (&self->search, hw_search_free);
+  hw_replay_narrow (&self->replay, &span);
+  return TRUE;
+}
+
+/* Returns: whether the replay has reached its end. */
+static gboolean
+take_replay (HwCatchUp *self, HwTake *take)
+{
+  guint looks = HW_DISPATCH_EVENTS;
+
+  while (!self->is_replayed && take->n < take->max_events)
+    {
+      HwEvent *event = NULL;
+      HwReplayGap gap;
+      HwReplayStep step =
+        hw_replay_peek (&self->replay, take->subscription->filter, &looks, &event, &gap);
+
+      if (step == HW_REPLAY_EVENT && hw_take_fits (take, event))
+        hw_take_add (take, event, event->id, TRUE);
+      else if (step == HW_REPLAY_GAP && hw_take_fits_notice (take))
+        add_gap (self, take, &gap);
+      else
+        {
+          self->is_replayed = step == HW_REPLAY_DONE;
+          break;
+        }
+      hw_replay_advance (&self->replay, step, event, &gap);
+    }
+  return self->is_replayed;
+}
+
+static gboolean
+take_replay_complete (HwCatchUp *self, HwTake *take)
+{
+  HwNotice notice;
+
+  if (self->is_silent)
+    return TRUE;
+  if (take->cost >= take->max_cost || !hw_take_fits_notice (take))
+    return FALSE;
+  hw_replay_complete (&self->replay, is_filtered (take->subscription), &notice);
+  hw_take_add_notice (take, &notice, self->replay.end_id);
+  self->has_replay = FALSE;
+  return TRUE;
+}
+
+/* The snapshot has the data of the moment of subscribing, and the timestamp of its delivery. */
+static gboolean
+take_snapshot (HwCatchUp *self, HwTake *take)
+{
+  const char *data;
+  gsize length;
+
+  if (!hw_take_fits_synthetic (take, hw_event_get_size (self->snapshot)))
+    return FALSE;
+  data = hw_event_get_data (self->snapshot, &length);
+  hw_take_add_synthetic (take,
+                         hw_event_new_synthetic (hw_event_get_type (self->snapshot), data, length,
+                                                 take->subscription->log->system, take->now),
+                         0);
+  g_clear_pointer (&self->snapshot, hw_event_unref);
+  return TRUE;
+}
+
+gboolean
+hw_catch_up_take (HwCatchUp *self, HwTake *take)
+{
+  if (self->has_replay &&
+      (!find_span (self) || !take_replay (self, take) || !take_replay_complete (self, take)))
+    return FALSE;
+  return self->snapshot == NULL || take_snapshot (self, take);
+}
+
+guint64
+hw_catch_up_get_end_id (const HwCatchUp *self)
+{
+  return self->replay.end_id;
+}

@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/reading/search.h"
+
+/* An event is stamped when it arrives, but gets its id after `pre` handlers and the store have had
+ * it, so timestamps are only roughly in id order. The span is wider by this margin on both sides,
+ * and the replay checks the time of each event. */
+#define DISORDER_US (250 * G_GINT64_CONSTANT (1000))
+
+/* Events that one call of hw_search_run() examines. */
+#define LOOKS_PER_RUN 512
+
+/* Ids in a window of the backward scan, which bounds its memory. */
+#define WINDOW_MAX 16384
+
+/* Distance of the first probe from the newest event. */
+#define FIRST_STRIDE 64
+
+typedef enum
+{
+  PHASE_UNTIL,
+  PHASE_SINCE,
+  PHASE_OLDEST, /* does the oldest event predate `since`? */
+  PHASE_LAST,
+  PHASE_DONE,
+} Phase;
+
+struct _HwSearch
+{
+  HwLogReader *reader;  /* borrowed */
+  const HwRange *range; /* borrowed */
+  HwFilter *filter;     /* borrowed */
+  const HwScope *scope; /* borrowed */
+  HwSpan span;
+  guint64 oldest_id; /* where the span began */
+  Phase phase;
+  guint64 next_id; /* for the reader; 0: it has to seek */
+
+  /* The ids that the current phase still examines: from `low`, and below `high`. */
+  guint64 low;
+  guint64 high;
+  guint64 stride; /* distance of the next probe from `high`, or size of the window */
+
+  guint64 missing;    /* matches that the backward scan has still to find */
+  GArray *matches;    /* owned, circular: ids of the newest matches in the window */
+  guint64 n_matches;  /* in the window */
+  gboolean has_event; /* the window is not a hole in the ids */
+};
+
+/* Returns: (transfer none) (nullable): the first event from @id on, or after the previous call's
+ * unless `next_id` was reset. NULL at the end of the log, and while the reader waits. */
+static HwEvent *
+read_from (HwSearch *self, guint64 id)
+{
+  if (self->next_id == 0)
+    {
+      /* What the reader knows about a hole only holds for the place where it was reading. */
+      self->reader->first_id = 0;
+      self->next_id = id;
+    }
+  return hw_log_reader_next (self->reader, &self->next_id);
+}
+
+static void
+open_window (HwSearch *self, guint64 high)
+{
+  self->high = high;
+  self->low = high - MIN (self->stride, high - self->oldest_id);
+  self->next_id = self->n_matches = 0;
+  self->has_event = FALSE;
+  g_array_set_size (self->matches, 0);
+}
+
+static void
+begin_phase (HwSearch *self, Phase phase)
+{
+  self->phase = phase;
+  self->low = self->span.first_id;
+  self->high = self->span.last_id + 1;
+  self->stride = FIRST_STRIDE;
+  self->next_id = 0;
+  if (phase != PHASE_LAST || !self->range->has_last)
+    return;
+  self->oldest_id = self->span.first_id;
+  self->span.first_id = self->high;
+  self->missing = self->range->last;
+  self->stride = MIN (self->missing, WINDOW_MAX);
+  open_window (self, self->high);
+}
+
+/* --- By time --------------------------------------------------------------------------------- */
+
+/* Moves `low` to the first id whose event is not older than @time_us. The probes start near the
+ * newest event, where most searches end and the ring answers them. FALSE: the reader waits. */
+static gboolean
+bisect (HwSearch *self, gint64 time_us)
+{
+  while (self->low < self->high)
+    {
+      guint64 probe = self->high - MIN (self->stride, (self->high - self->low + 1) / 2);
+      const HwEvent *event = read_from (self, probe);
+
+      if (hw_log_reader_is_waiting (self->reader))
+        return FALSE;
+      if (event != NULL && event->id < self->high && hw_event_get_timestamp (event) < time_us)
+        self->low = event->id + 1;
+      else
+        self->high = probe;
+      self->stride = MIN (self->stride * 4, HW_ID_MAX);
+      self->next_id = 0;
+    }
+  return TRUE;
+}
+
+static gboolean
+find_until (HwSearch *self)
+{
+  gint64 until_us = MIN (self->range->until_us, G_MAXINT64 - DISORDER_US);
+
+  if (until_us == 0)
+    return TRUE;
+  if (!bisect (self, until_us + DISORDER_US))
+    return FALSE;
+  self->span.last_id = self->span.end_id = self->low - 1;
+  return TRUE;
+}
+
+static gboolean
+find_since (HwSearch *self)
+{
+  if (self->range->since_us == 0)
+    return TRUE;
+  if (!bisect (self, self->range->since_us - DISORDER_US))
+    return FALSE;
+  self->span.first_id = self->low;
+  self->span.is_covered = self->low > self->oldest_id;
+  return TRUE;
+}
+
+static gboolean
+check_oldest (HwSearch *self)
+{
+  const HwEvent *event;
+
+  if (self->range->since_us == 0 || self->span.is_covered)
+    return TRUE;
+  event = read_from (self, self->oldest_id);
+  self->span.is_covered = event != NULL && hw_event_get_timestamp (event) < self->range->since_us;
+  return !hw_log_reader_is_waiting (self->reader);
+}
+
+/* --- By count -------------------------------------------------------------------------------- */
+
+static void
+examine (HwSearch *self, const HwEvent *event)
+{
+  guint64 capacity = MIN (self->missing, WINDOW_MAX);
+
+  self->has_event = TRUE;
+  if (!hw_scope_admits (self->scope, event) || !hw_filter_matches (self->filter, event) ||
+      hw_event_get_timestamp (event) < self->range->since_us)
+    return;
+  if (hw_range_is_late (self->range, event))
+    {
+      self->span.end_id = MIN (self->span.end_id, event->id - 1);
+      return;
+    }
+  if (self->matches->len < capacity)
+    g_array_set_size (self->matches, self->matches->len + 1);
+  g_array_index (self->matches, guint64, self->n_matches++ % capacity) = event->id;
+}
+
+static void
+close_window (HwSearch *self)
+{
+  guint n = self->matches->len;
+  guint64 high = self->low;
+
+  if (n > 0)
+    {
+      /* The replay need not scan again what follows the newest match. */
+      if (self->missing == self->range->last)
+        self->span.last_id = g_array_index (self->matches, guint64, (self->n_matches - 1) % n);
+      self->span.first_id = g_array_index (self->matches, guint64, self->n_matches % n);
+      self->missing -= n;
+      if (self->n_matches > n)
+        high = self->span.first_id;
+    }
+  /* A hole may span millions of ids, so windows keep growing inside it. */
+  self->stride = MIN (self->stride * 2, self->has_event ? WINDOW_MAX : HW_ID_MAX);
+  open_window (self, high);
+}
+
+static gboolean
+find_last (HwSearch *self)
+{
+  if (!self->range->has_last)
+    return TRUE;
+  for (guint looks = 0; self->missing > 0 && self->low < self->high; looks++)
+    {
+      const HwEvent *event = read_from (self, self->low);
+
+      if (hw_log_reader_is_waiting (self->reader))
+        return FALSE;
+      if (event != NULL && event->id < self->high)
+        examine (self, event);
+      if (event == NULL || event->id + 1 >= self->high)
+        close_window (self);
+      if (looks == LOOKS_PER_RUN)
+        return FALSE;
+    }
+  self->span.is_covered = self->span.is_covered || self->missing == 0;
+  return TRUE;
+}
+
+/* --- The search ------------------------------------------------------------------------------ */
+
+HwSearch *
+hw_search_new (HwLogReader *reader,
+               const HwRange *range,
+               HwFilter *filter,
+               const HwScope *scope,
+               guint64 first_id,
+               guint64 last_id)
+{
+  HwSearch *self = g_new (HwSearch, 1);
+
+  if (range->before_id > 0)
+    last_id = MIN (last_id, range->before_id - 1);
+  last_id = MAX (last_id, first_id - 1);
+  *self = (HwSearch){
+    .reader = reader,
+    .range = range,
+    .filter = filter,
+    .scope = scope,
+    .span = { .first_id = first_id, .last_id = last_id, .end_id = last_id },
+    .oldest_id = first_id,
+    .matches = g_array_new (FALSE, FALSE, sizeof (guint64)),
+  };
+  begin_phase (self, PHASE_UNTIL);
+  return self;
+}
+
+void
+hw_search_free (HwSearch *self)
+{
+  g_array_unref (self->matches);
+  g_free (self);
+}
+
+gboolean
+hw_search_run (HwSearch *self, HwSpan *span)
+{
+  static gboolean (*const steps[]) (HwSearch * self) = {
+    [PHASE_UNTIL] = find_until,
+    [PHASE_SINCE] = find_since,
+    [PHASE_OLDEST] = check_oldest,
+    [PHASE_LAST] = find_last,
+  };
+
+  while (self->phase != PHASE_DONE)
+    {
+      if (!steps[self->phase](self))
+        return FALSE;
+      begin_phase (self, self->phase + 1);
+    }
+  self->reader->first_id = 0;
+  *span = self->span;
+  return TRUE;
+}

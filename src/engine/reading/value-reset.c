@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/reading/value-reset.h"
+
+void
+hw_value_reset_begin (HwSubscription *subscription, guint64 last_id)
+{
+  subscription->is_resetting = TRUE;
+  subscription->reset = (HwValueReset){ .last_id = last_id };
+}
+
+static void
+add_value (HwTake *take, HwEvent *value)
+{
+  HwSubscription *subscription = take->subscription;
+  guint64 position = subscription->last_delivered_id;
+
+  /* The resume id of a routed subscription never goes back. Any other subscriber that resumes from
+   * an old value runs into the gap again, and so gets the remaining values. */
+  hw_take_add (take, value, subscription->mode == HW_MODE_ROUTED ? position : value->id, TRUE);
+  subscription->last_delivered_id = position;
+}
+
+/* Returns: whether all values up to @last_id have been taken. */
+static gboolean
+take_values (HwTake *take, guint64 last_id)
+{
+  HwSubscription *subscription = take->subscription;
+  HwValueReset *self = &subscription->reset;
+
+  for (guint looks = 0; looks < HW_DISPATCH_EVENTS;)
+    {
+      HwEvent *value = hw_values_next (subscription->log->values, self->after_id);
+
+      if (value == NULL || value->id > last_id)
+        return TRUE;
+      if (!hw_scope_admits (&subscription->scope, value) ||
+          !hw_filter_matches (subscription->filter, value))
+        looks++;
+      else if (hw_take_fits (take, value))
+        add_value (take, value);
+      else
+        return FALSE;
+      self->after_id = value->id;
+    }
+  return FALSE;
+}
+
+gboolean
+hw_value_reset_take (HwTake *take, gboolean is_idle)
+{
+  static const HwNotice complete = { .kind = HW_NOTICE_VALUES_COMPLETE };
+  HwSubscription *subscription = take->subscription;
+  HwValueReset *self = &subscription->reset;
+  guint64 position = is_idle ? G_MAXUINT64 : subscription->last_delivered_id;
+
+  /* A value waits until the position has passed it, or an older event of its topic could follow. */
+  if (!take_values (take, MIN (self->last_id, position)))
+    return FALSE;
+  if (position < self->last_id)
+    return TRUE;
+  /* A value that was replaced before its turn has a successor among the events up to here. */
+  if (self->complete_id == 0)
+    self->complete_id = subscription->log->last_id;
+  if (position < self->complete_id)
+    return TRUE;
+  if (!hw_take_fits_notice (take))
+    return FALSE;
+  hw_take_add_notice (take, &complete, subscription->last_delivered_id);
+  subscription->is_resetting = FALSE;
+  return TRUE;
+}
