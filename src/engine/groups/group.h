@@ -16,7 +16,7 @@ G_BEGIN_DECLS
 typedef struct _HwGroup HwGroup;
 
 /* A request for jobs that has not been answered yet. */
-typedef struct _HwTake HwTake;
+typedef struct _HwJobTake HwJobTake;
 
 #define HW_GROUP_NAME_MAX         64
 #define HW_GROUPS_MAX             256
@@ -82,11 +82,11 @@ typedef struct
   char receipt[HW_RECEIPT_SIZE]; /* ASCII letters, digits and hyphens */
   guint attempt;                 /* from 1 */
   HwEvent *event;                /* borrowed */
-} HwDelivery;
+} HwLeasedJob;
 
 typedef struct
 {
-  const HwDelivery *jobs;
+  const HwLeasedJob *jobs;
   guint n_jobs;
   guint64 lost;          /* jobs lost since the previous answer to any worker */
   gboolean lost_unknown; /* likewise */
@@ -122,15 +122,15 @@ gboolean hw_take_options_check (const HwTakeOptions *self, GError **error);
 
 /* Calls @done exactly once, from hw_engine_run(), unless the take is cancelled. Returns: (nullable)
  * (transfer none): valid until @done; NULL with INVALID_OPTION or BUSY. */
-HwTake *hw_group_take (HwGroup *self,
-                       const HwCaller *caller,
-                       const HwTakeOptions *options,
-                       HwInstant now,
-                       HwTakeDone done,
-                       gpointer user_data,
-                       GError **error);
+HwJobTake *hw_group_take (HwGroup *self,
+                          const HwCaller *caller,
+                          const HwTakeOptions *options,
+                          HwInstant now,
+                          HwTakeDone done,
+                          gpointer user_data,
+                          GError **error);
 /* The client has gone. Jobs that were collected for it are released. */
-void hw_take_cancel (HwTake *self, HwInstant now);
+void hw_take_cancel (HwJobTake *self, HwInstant now);
 
 /* --- Settling jobs --------------------------------------------------------------------------- */
 
