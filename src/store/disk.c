@@ -193,7 +193,7 @@ hw_disk_back_up (HwDisk *self, int fd, HwStoreDone done, gpointer data, GError *
 {
   if (self->backup.done != NULL)
     {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_BUSY, "another backup is being made");
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_BUSY, "another backup is in progress");
       return FALSE;
     }
   self->backup = (Backup){ .fd = fd, .done = done, .data = data };
@@ -243,7 +243,7 @@ hw_disk_free (HwDisk *self)
 {
   g_thread_pool_free (self->thread, FALSE, TRUE);
   if (self->backup.done != NULL)
-    end_backup (self, "headwayd stops");
+    end_backup (self, "headwayd is shutting down");
   g_source_destroy (self->source);
   g_source_unref (self->source);
   g_async_queue_unref (self->finished);

@@ -54,7 +54,7 @@ take_lock (HwFolder *self, gint64 wait_us, GError **error)
       if (g_get_monotonic_time () >= until_us)
         {
           g_set_error (error, G_IO_ERROR, G_IO_ERROR_BUSY,
-                       "another headwayd uses the state directory %s", self->path);
+                       "the state directory %s is in use by another headwayd", self->path);
           return FALSE;
         }
       g_usleep (20 * 1000);

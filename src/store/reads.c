@@ -82,7 +82,8 @@ warn_of_damage (const HwRead *read, const GPtrArray *events)
   if (log->first_id == 0 || first_id > last_id || last_id == log->start_id)
     return;
   log->damaged_id = last_id;
-  g_warning ("the events %" G_GUINT64_FORMAT " to %" G_GUINT64_FORMAT " of bus \"%s\" are damaged",
+  g_warning ("stored events %" G_GUINT64_FORMAT " to %" G_GUINT64_FORMAT
+             " of bus \"%s\" are damaged",
              first_id, last_id, log->name);
 }
 

@@ -108,27 +108,11 @@ hw_log_records_put_snapshot (HwLogRecords *self, const HwLog *log)
                   HW_RECORDS_OF_LOG "snapshot", self->number);
 }
 
-/* Returns: (transfer full): a line with the envelope, then the HwEventFacts in Base64. */
-static char *
-save_value (const HwEvent *event, guint64 id)
-{
-  GString *text = g_string_new (NULL);
-  HwEventFacts facts = hw_event_save (event, id, text);
-  g_autofree char *encoded = g_base64_encode ((const guchar *) &facts, sizeof facts);
-
-  return g_string_free (g_string_append (text, encoded), FALSE);
-}
-
 static void
 load_value (HwLog *log, const char *text)
 {
-  gsize length = strcspn (text, "\n");
-  gsize size;
-  g_autofree HwEventFacts *facts = (HwEventFacts *) g_base64_decode (text + length, &size);
-  g_autoptr (HwEvent) event = NULL;
+  g_autoptr (HwEvent) event = hw_event_from_record (text, log->system->table);
 
-  if (size == sizeof *facts)
-    event = hw_event_load (text, length, facts, log->system->table);
   if (event != NULL)
     hw_values_put (log->values, event);
 }
@@ -136,7 +120,8 @@ load_value (HwLog *log, const char *text)
 static void
 put_value (HwLogRecords *self, const HwEvent *event, guint64 id)
 {
-  hw_records_put (self->records, hw_value_is_removal (event) ? NULL : save_value (event, id),
+  hw_records_put (self->records,
+                  hw_value_is_removal (event) ? NULL : hw_event_to_record (event, id),
                   HW_RECORDS_OF_LOG "value/%s", self->number, hw_event_get_topic (event));
 }
 

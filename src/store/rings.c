@@ -103,7 +103,7 @@ hw_rings_save (const char *folder, HwEngine *engine, guint64 max_bytes)
   sqlite = hw_sqlite_open (new_path, FALSE, &error);
   if (sqlite == NULL || !hw_transaction_commit (transaction, sqlite, &error) ||
       g_rename (new_path, path) < 0)
-    g_warning ("events in memory do not outlive this stop: %s",
+    g_warning ("cannot save the events of memory buses for the next start: %s",
                error != NULL ? error->message : g_strerror (errno));
   g_unlink (new_path);
 }
@@ -164,6 +164,6 @@ hw_rings_fill (HwRings *self, guint64 number, HwLog *log)
   events = hw_rows_load (rows, log->system->table);
   hw_log_fill (log, events);
   if (log->last_id + 1 - log->ring.length > hw_head_load (self->records, number).first_id)
-    g_warning ("some events of bus \"%s\" from the last run are damaged", log->name);
+    g_warning ("some events of bus \"%s\" that were saved at the last stop are damaged", log->name);
   hw_log_records_load (&(HwLogRecords){ self->records, number }, log);
 }

@@ -224,7 +224,7 @@ check_format (HwSqlite *self, GError **error)
     return execute (self, schema, error);
   if (format > HW_SQLITE_FORMAT && !is_flipped)
     g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_NOT_SUPPORTED,
-                         "the file was written by a later version of Headway");
+                         "the file was written by a newer version of Headway; upgrade headwayd");
   else if (format != HW_SQLITE_FORMAT)
     g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
                          "the file names another format");
@@ -304,8 +304,9 @@ hw_sqlite_begin (HwSqlite *self, GError **error)
   sqlite3_file_control (self->db, "main", SQLITE_FCNTL_HAS_MOVED, &has_moved);
   if (!has_moved)
     return run (self, self->statements[BEGIN], error);
-  g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_NOT_FOUND,
-                       "the file was deleted or replaced; `headway backup` still copies it");
+  g_set_error_literal (
+    error, G_IO_ERROR, G_IO_ERROR_NOT_FOUND,
+    "the database file was deleted or replaced; `headway backup` can still copy the original");
   return FALSE;
 }
 

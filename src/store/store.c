@@ -287,10 +287,10 @@ report (HwStateStore *self, const GError *error)
   else
     hw_metrics_set (metrics, HW_METRIC_STORE_BYTES, (gint64) self->transaction->file_bytes);
   if (error != NULL && !had_trouble)
-    g_warning ("durable buses cannot publish, and event ids cannot be stored: %s: %s (%s)",
+    g_warning ("durable buses cannot accept events, and event ids cannot be stored: %s: %s (%s)",
                self->folder->path, error->message, hw_store_state_names[state]);
   if (error == NULL && had_trouble)
-    g_message ("durable buses can publish again, and event ids are stored");
+    g_message ("the disk works again: durable buses accept events, and event ids are stored");
   hw_engine_set_ids_trouble (self->engine, error != NULL ? error->message : NULL);
   hw_metrics_add (metrics, error != NULL ? HW_METRIC_STORE_ERRORS : HW_METRIC_STORE_COMMITS, 1);
   hw_metrics_add (metrics, HW_METRIC_STORE_COMMIT_US, g_get_monotonic_time () - self->begun_us);
@@ -394,8 +394,9 @@ store_check (HwStore *store, const HwBusOptions *options, GError **error)
 {
   if (options->storage != HW_STORAGE_CLUSTER)
     return TRUE;
-  g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
-                       "storage \"cluster\" needs a headwayd that was built with PostgreSQL");
+  g_set_error_literal (
+    error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+    "storage \"cluster\" is not available: headwayd was built without PostgreSQL");
   return FALSE;
 }
 
@@ -408,9 +409,9 @@ store_append (HwStore *store, HwLog *log, HwBatch *batch, GError **error)
   if (batch->weight > max)
     {
       hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, (gint64) max,
-                               "the publish takes %" G_GUINT64_FORMAT
-                               " bytes on the disk, at most %" G_GUINT64_FORMAT
-                               " are allowed (a sixteenth of the setting store-max-bytes)",
+                               "this publish needs %" G_GUINT64_FORMAT
+                               " bytes on disk; the limit is %" G_GUINT64_FORMAT
+                               " (1/16 of the setting store-max-bytes)",
                                batch->weight, max);
       return FALSE;
     }
@@ -573,11 +574,12 @@ hw_state_store_open (const char *path, gint64 wait_us, GError **error)
   if (self->lacks_marks)
     {
       hw_marks_raise (&self->marks);
-      g_warning (
-        "%s/headway.db is older than the last ids, because %s. Ids go on above %" G_GUINT64_FORMAT
-        ", so that none comes twice",
-        path, self->lacks_heads ? "it was lost, damaged or restored" : "these could not be stored",
-        self->marks.floor);
+      g_warning ("%s/headway.db lacks the most recent event ids because %s. New ids start above "
+                 "%" G_GUINT64_FORMAT " so that no id is reused",
+                 path,
+                 self->lacks_heads ? "it was lost, damaged or restored"
+                                   : "they could not be stored",
+                 self->marks.floor);
     }
   return self;
 }

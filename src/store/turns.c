@@ -128,8 +128,9 @@ check_room (gsize waiting, const HwBatch *batch, gsize max, const char *whose, G
   if (waiting == 0 || waiting + batch->weight <= max)
     return TRUE;
   g_set_error (error, HW_ERROR, HW_ERROR_RATE_LIMITED,
-               "%" G_GSIZE_FORMAT " bytes of %s wait to be stored, at most %" G_GSIZE_FORMAT
-               " may, retry-after-ms=%d",
+               "%" G_GSIZE_FORMAT
+               " bytes from %s are already waiting to be stored; the limit is %" G_GSIZE_FORMAT
+               ", retry-after-ms=%d",
                waiting, whose, max, CROWDED_RETRY_MS);
   hw_error_get_details (*error)->retry_after_ms = CROWDED_RETRY_MS;
   return FALSE;

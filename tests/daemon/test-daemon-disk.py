@@ -53,14 +53,14 @@ class DiskTest(Case):
         daemon, client = self.begin()
         self.be(mode)
         waiting = self.publish_soon(self.client())
-        wait_until(lambda: "durable buses cannot publish" in daemon.errors(), "the warning")
+        wait_until(lambda: "durable buses cannot accept events" in daemon.errors(), "the warning")
         self.assertEqual(client.publish("chat"), 1)
         buses = client.list_buses()
         self.assertEqual((buses["orders"]["LastEventId"], buses["orders"]["StoreState"], buses["chat"]["StoreState"]), (1, state, "ok"))
         self.be("well")
         waiting.join()
         self.assertEqual(self.ids, [2])
-        self.assertIn("durable buses can publish again", daemon.errors())
+        self.assertIn("the disk works again", daemon.errors())
         self.assertEqual(client.list_buses()["orders"]["StoreState"], "ok")
 
     def test_full_disk_holds_publishers_up(self) -> None:
@@ -74,7 +74,7 @@ class DiskTest(Case):
         for data in ("1", LARGE):
             self.be("unsynced")
             waiting = self.publish_soon(self.client())
-            wait_until(lambda: daemon.errors().count("durable buses cannot publish") == (1 if data == "1" else 2), "the warning")
+            wait_until(lambda: daemon.errors().count("durable buses cannot accept events") == (1 if data == "1" else 2), "the warning")
             self.be("well")
             waiting.join()
             # Enough for the log to go into the database.

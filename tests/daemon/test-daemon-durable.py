@@ -241,7 +241,7 @@ class DurableTest(DurableCase):
                 self.assertTrue(stream.read())
             found = re.findall(r'^id: (\d+)|"reason":"(\w+)"', stream.body.decode(), re.MULTILINE)
             self.assertEqual(" ".join(map("".join, found)), "1 2 3 5 damaged 6 7 8 9 9")
-        self.assertEqual(re.findall("the events .* are damaged", daemon.errors()), ['the events 4 to 5 of bus "orders" are damaged'])
+        self.assertEqual(re.findall("stored events .* are damaged", daemon.errors()), ['stored events 4 to 5 of bus "orders" are damaged'])
 
     def test_a_publish_with_a_key_counts_once(self) -> None:
         daemon = self.run_daemon()

@@ -275,7 +275,7 @@ class FilesTest(StorageCase):
         self.assert_clean(self.daemon)
         with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
             file.execute("PRAGMA user_version = 3")
-        self.assert_fails(self.start(log="second"), 1, "later version")
+        self.assert_fails(self.start(log="second"), 1, "newer version")
 
     def flip(self, path: str, offset: int, bit: int) -> None:
         with open(f"{self.folder}/{path}", "r+b") as file:
@@ -297,7 +297,7 @@ class FilesTest(StorageCase):
         self.assert_clean(self.daemon)
         with open(f"{self.folder}/run/rings.db", "rb") as file:
             self.flip("run/rings.db", file.read().index(b'"here"'), 1)
-        self.assertIn('bus "b" from the last run are damaged', self.run_daemon().errors())
+        self.assertIn('bus "b" that were saved at the last stop are damaged', self.run_daemon().errors())
 
     def test_a_deleted_database_accepts_nothing(self) -> None:
         self.begin(storage="durable")

@@ -235,7 +235,7 @@ test_end_that_cannot_be_written_leaves_the_blocks (void)
   test_life_publish (&life, test_life_create (&life, "alpha"), 7);
   test_life_block_writing ();
   hw_engine_shut_down (life.table);
-  test_life_expect_warning ("events in memory do not outlive this stop*");
+  test_life_expect_warning ("cannot save the events of memory buses*");
   test_life_expect_warning ("*event ids cannot be stored*");
   g_assert_false (hw_state_store_close (life.store, 0, &error));
   g_assert_nonnull (error);

@@ -195,8 +195,10 @@ hw_key_check (const char *text, GError **error)
 
   if (length > 0 && length <= HW_KEY_MAX && strspn (text, HW_KEY_CHARACTERS) == length)
     return TRUE;
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-               "a key takes 1 to %d of A-Z a-z 0-9 . _ : @ / -", HW_KEY_MAX);
+  g_set_error (
+    error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+    "invalid idempotency key: expected 1 to %d characters from A-Z a-z 0-9 . _ : @ / - + =",
+    HW_KEY_MAX);
   return FALSE;
 }
 
@@ -302,15 +304,19 @@ hw_keys_claim (HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GErro
     }
   if (key->contents != contents)
     g_set_error (error, HW_ERROR, HW_ERROR_KEY_REUSED,
-                 "key \"%s\" was used for other events within %u seconds", batch->key, seconds);
+                 "idempotency key \"%s\" was already used for different events in the last %u "
+                 "seconds (setting key-seconds); use a new key",
+                 batch->key, seconds);
   else if (key->first_id > 0)
     answer_repetition (batch, key->first_id, NULL);
   else if (key->repetitions.length < REPETITIONS_MAX)
     g_queue_push_tail (&key->repetitions, batch);
   else
-    hw_set_error_with_limit (error, HW_ERROR_UNAVAILABLE, REPETITIONS_MAX,
-                             "%d repetitions of key \"%s\" wait for the first publish already",
-                             REPETITIONS_MAX, batch->key);
+    hw_set_error_with_limit (
+      error, HW_ERROR_UNAVAILABLE, REPETITIONS_MAX,
+      "%d retries with idempotency key \"%s\" are already waiting for the first "
+      "publish to complete",
+      REPETITIONS_MAX, batch->key);
   return FALSE;
 }
 

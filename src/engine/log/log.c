@@ -82,6 +82,18 @@ hw_store_save_snapshot (HwStore *self, HwLog *log)
   HW_STORE_GET_IFACE (self)->save_snapshot (self, log);
 }
 
+void
+hw_store_put_record (HwStore *self, HwLog *log, HwRecordKind kind, const char *name, char *text)
+{
+  HW_STORE_GET_IFACE (self)->put_record (self, log, kind, name, text);
+}
+
+void
+hw_store_commit (HwStore *self, HwLog *log, HwStoreDone done, gpointer user_data)
+{
+  HW_STORE_GET_IFACE (self)->commit (self, log, done, user_data);
+}
+
 gboolean
 hw_store_back_up (HwStore *self, int fd, HwStoreDone done, gpointer user_data, GError **error)
 {
@@ -121,11 +133,25 @@ ring_resize (HwRing *self, guint capacity)
   self->head = 0;
 }
 
-static void
-ring_append (HwRing *self, HwEvent *event, const HwBusOptions *options)
+/* Removes the first event of the ring. On a memory bus that is the last copy, so the bus is told.
+ */
+static inline void
+evict_first (HwLog *log)
 {
+  if (G_UNLIKELY (log->dropping != NULL) && log->bus != NULL &&
+      log->options.storage == HW_STORAGE_MEMORY)
+    log->dropping (log->bus, log->ring.events[log->ring.head]);
+  ring_drop_first (&log->ring);
+}
+
+static void
+ring_append (HwLog *log, HwEvent *event)
+{
+  const HwBusOptions *options = &log->options;
+  HwRing *self = &log->ring;
+
   if (self->length > 0 && self->length >= options->ring_size)
-    ring_drop_first (self);
+    evict_first (log);
   if (self->length == self->capacity)
     ring_resize (self, MAX (self->capacity * 2, CAPACITY_FIRST));
   if (self->length == 0)
@@ -135,7 +161,7 @@ ring_append (HwRing *self, HwEvent *event, const HwBusOptions *options)
   self->length++;
   self->bytes += hw_event_get_size (event);
   while (self->bytes > options->ring_max_bytes && self->length > 1)
-    ring_drop_first (self);
+    evict_first (log);
 }
 
 static void
@@ -169,6 +195,7 @@ hw_log_new (const char *name,
   self->ages[0] = last_id + 1;
   self->granted_id = HW_ID_MAX;
   self->block_size = ID_BLOCK_MIN;
+  self->hold_id = G_MAXUINT64;
   return self;
 }
 
@@ -223,7 +250,7 @@ void
 hw_log_append (HwLog *self, HwEvent *event)
 {
   hw_event_set_id (event, ++self->last_id);
-  ring_append (&self->ring, event, &self->options);
+  ring_append (self, event);
   grow_older (self, hw_event_get_size (event));
   if (hw_event_is_retained (event))
     hw_values_put (self->values, event);
@@ -236,7 +263,7 @@ hw_log_drop_oldest (HwLog *self)
 
   if (ring->length == 0)
     return FALSE;
-  ring_drop_first (ring);
+  evict_first (self);
   if (ring->capacity > CAPACITY_FIRST && ring->length < ring->capacity / 4)
     ring_resize (ring, ring->capacity / 2);
   return TRUE;
@@ -245,22 +272,26 @@ hw_log_drop_oldest (HwLog *self)
 void
 hw_log_seed (HwLog *self, HwEvent *event)
 {
+  while (self->ring.length > 0)
+    evict_first (self);
   hw_event_set_id (event, ++self->last_id);
-  ring_clear (&self->ring);
   self->old_id = self->last_id;
 }
 
 void
 hw_log_fill (HwLog *self, GPtrArray *events)
 {
+  void (*dropping) (HwBus * bus, HwEvent * event) = self->dropping;
   guint first = events->len;
   guint64 id = self->last_id;
 
   while (first > 0 && ((HwEvent *) g_ptr_array_index (events, first - 1))->id == id--)
     first--;
   ring_clear (&self->ring);
+  self->dropping = NULL;
   for (guint i = first; i < events->len; i++)
-    ring_append (&self->ring, g_ptr_array_index (events, i), &self->options);
+    ring_append (self, g_ptr_array_index (events, i));
+  self->dropping = dropping;
 }
 
 void
@@ -299,7 +330,7 @@ hw_log_expire (HwLog *self, HwInstant now)
          hw_event_get_timestamp (ring->events[ring->head]) <= self->expired_us)
     {
       self->expired_id = ring->first_id;
-      ring_drop_first (ring);
+      evict_first (self);
     }
   if (self->first_id > 0)
     hw_log_set_first (self, self->expired_id + 1);
@@ -396,6 +427,28 @@ hw_log_grant_ids (HwLog *self, guint64 up_to, HwInstant now)
   self->block_start_us = now.monotonic_us;
 }
 
+/* --- Events as records ---------------------------------------------------------------------- */
+
+char *
+hw_event_to_record (const HwEvent *event, guint64 id)
+{
+  GString *text = g_string_new (NULL);
+  HwEventFacts facts = hw_event_save (event, id, text);
+  g_autofree char *encoded = g_base64_encode ((const guchar *) &facts, sizeof facts);
+
+  return g_string_free (g_string_append (text, encoded), FALSE);
+}
+
+HwEvent *
+hw_event_from_record (const char *text, HwPrincipalTable *principals)
+{
+  gsize length = strcspn (text, "\n");
+  gsize size;
+  g_autofree HwEventFacts *facts = (HwEventFacts *) g_base64_decode (text + length, &size);
+
+  return size == sizeof *facts ? hw_event_load (text, length, facts, principals) : NULL;
+}
+
 /* --- The snapshot --------------------------------------------------------------------------- */
 
 /* Returns: (transfer full) (nullable): a copy of a valid JSON object, which is @json then. */
@@ -408,8 +461,9 @@ copy_snapshot (const char *text, gsize length, guint64 max_bytes, HwJson *json, 
   if (length > max_bytes)
     {
       hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, (gint64) max_bytes,
-                               "the snapshot has %" G_GSIZE_FORMAT
-                               " bytes, at most %" G_GUINT64_FORMAT " are allowed",
+                               "the snapshot is %" G_GSIZE_FORMAT
+                               " bytes; the limit is %" G_GUINT64_FORMAT
+                               " (setting event-max-bytes)",
                                length, max_bytes);
       return NULL;
     }
@@ -418,7 +472,7 @@ copy_snapshot (const char *text, gsize length, guint64 max_bytes, HwJson *json, 
   if (checked.type != HW_JSON_OBJECT)
     {
       g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_DATA,
-                           "the snapshot is no JSON object");
+                           "the snapshot must be a JSON object");
       return NULL;
     }
   copy = g_malloc (checked.length);

@@ -72,6 +72,11 @@ struct _HwLog
   gint64 expired_us;    /* events up to this time are beyond keep-seconds */
   guint64 expired_id;   /* the last of them that has left the log */
   HwPieces *pieces;     /* owned GRcBox */
+  /* The store keeps the events from this id on, even after retention has passed them. Only a reader
+   * with `reads_held` sees those. G_MAXUINT64: nothing is held. */
+  guint64 hold_id;
+  /* Reads of the store have been failing for several seconds. The store keeps retrying them. */
+  gboolean is_unreadable;
 
   HwKeys *keys;     /* owned */
   HwValues *values; /* owned */
@@ -88,6 +93,9 @@ struct _HwLog
 
   HwBus *bus; /* borrowed, nullable: gets what the store has accepted or refused */
   void (*stored) (HwBus *bus, HwBatch *batch, const GError *error);
+  /* Nullable: called just before an append, expiry, seed or hw_log_drop_oldest() removes @event
+   * from the ring of a memory bus. */
+  void (*dropping) (HwBus *bus, HwEvent *event);
 };
 
 /* The first event gets @last_id + 1. */
@@ -144,6 +152,12 @@ void hw_log_grant_ids (HwLog *self, guint64 up_to, HwInstant now);
  * Errors: INVALID_DATA if it is no object, TOO_LARGE over @max_bytes. */
 gboolean hw_log_set_snapshot (
   HwLog *self, const char *text, gsize length, guint64 max_bytes, GError **error);
+
+/* Returns: (transfer full): @event with the id @id as the text of a record: a line with the
+ * envelope, then the HwEventFacts in Base64. */
+char *hw_event_to_record (const HwEvent *event, guint64 id);
+/* Returns: (transfer full) (nullable): NULL if @text is not such a record. */
+HwEvent *hw_event_from_record (const char *text, HwPrincipalTable *principals);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwLog, hw_log_unref)
 

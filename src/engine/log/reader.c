@@ -3,6 +3,7 @@
 
 #include "engine/log/reader.h"
 
+#include "base/error.h"
 #include "engine/log/store.h"
 
 /* Bytes of envelopes that a read asks for. The events then take up to 256 KiB of memory. */
@@ -146,7 +147,8 @@ turn_to (HwLogReader *self, guint64 id)
 static gboolean
 is_expired (const HwLogReader *self, const HwEvent *event)
 {
-  return event != NULL && hw_event_get_timestamp (event) <= self->log->expired_us;
+  return event != NULL && !self->reads_held &&
+         hw_event_get_timestamp (event) <= self->log->expired_us;
 }
 
 HwEvent *
@@ -172,6 +174,13 @@ hw_log_reader_get (HwLogReader *self, guint64 id)
   return NULL;
 }
 
+/* Returns: the first id that the reader may ask for; 0: there is none. */
+static guint64
+get_oldest_id (const HwLogReader *self)
+{
+  return self->reads_held && self->log->first_id > 0 ? 1 : hw_log_get_first_id (self->log);
+}
+
 HwEvent *
 hw_log_reader_next (HwLogReader *self, guint64 *id)
 {
@@ -179,13 +188,35 @@ hw_log_reader_next (HwLogReader *self, guint64 *id)
 
   while (event == NULL && !self->is_waiting)
     {
-      guint64 first_id = hw_log_get_first_id (self->log);
+      guint64 first_id = get_oldest_id (self);
 
-      *id = MAX (*id, first_id > 0 ? MAX (first_id, self->first_id) : self->log->last_id + 1);
+      *id = MAX (*id, first_id > 0 ? first_id : self->log->last_id + 1);
+      /* Ids that a new epoch has skipped never belonged to an event. */
+      if (self->first_id > MAX (*id, self->log->start_id + 1))
+        self->damaged_id = self->first_id - 1;
+      *id = MAX (*id, self->first_id);
       if (*id > self->log->last_id)
         return NULL;
       event = hw_log_reader_get (self, *id);
     }
   *id += event != NULL ? 1 : 0;
   return event;
+}
+
+gboolean
+hw_log_reader_check (const HwLogReader *self, GError **error)
+{
+  if (self->is_waiting && self->log->is_unreadable)
+    {
+      g_propagate_error (error, hw_error_new_unstored (HW_STORE_IO_ERROR,
+                                                       "the stored events cannot be read"));
+      return FALSE;
+    }
+  if (self->damaged_id == 0)
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+               "stored event %" G_GUINT64_FORMAT " of bus \"%s\" is damaged; try again when "
+               "retention (--keep-bytes, --keep-seconds) has removed it",
+               self->damaged_id, self->log->name);
+  return FALSE;
 }

@@ -23,6 +23,10 @@ typedef struct
   guint64 asked_id;      /* the first event that it is to bring */
   guint64 end_id;        /* the last id of the log when it began */
   guint64 first_id;      /* the store has lost the wanted events below this id */
+  guint64 damaged_id;    /* the last id that hw_log_reader_next() skipped as damaged; 0: none */
+  /* Set this after hw_log_reader_init() to ignore retention. The reader then gets every event that
+   * the store still has (see `hold_id` of HwLog), and only `first_id` says which ones are gone. */
+  gboolean reads_held;
   void (*ready) (gpointer user_data);
   gpointer user_data; /* borrowed */
 } HwLogReader;
@@ -40,6 +44,10 @@ HwEvent *hw_log_reader_get (HwLogReader *self, guint64 id);
 /* Returns the first event from @id on that the log has, and moves @id behind it. NULL until
  * `ready`, or with @id above the last id. */
 HwEvent *hw_log_reader_next (HwLogReader *self, guint64 *id);
+
+/* For callers that must copy every event. FALSE with UNAVAILABLE: the reader has skipped damaged
+ * events, or is waiting for a store that cannot read. */
+gboolean hw_log_reader_check (const HwLogReader *self, GError **error);
 
 static inline gboolean
 hw_log_reader_is_waiting (const HwLogReader *self)

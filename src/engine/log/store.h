@@ -15,6 +15,13 @@ typedef void (*HwStoreReadDone) (GPtrArray *events, gpointer user_data);
 /* @error: (nullable). */
 typedef void (*HwStoreDone) (const GError *error, gpointer user_data);
 
+/* Where the store keeps a record that the engine attaches to a bus. */
+typedef enum
+{
+  HW_RECORD_OF_BUS, /* with the options of the bus, whatever its storage */
+  HW_RECORD_OF_LOG, /* with the events of a durable bus; ignored for other buses */
+} HwRecordKind;
+
 /**
  * HwStoreInterface:
  * @check: (nullable): FALSE with NOT_SUPPORTED if the store cannot keep a bus with @options
@@ -29,6 +36,10 @@ typedef void (*HwStoreDone) (const GError *error, gpointer user_data);
  * @change: gives @log other options, and moves its events if the storage differs. No batch of @log
  *   is under way until @done
  * @save_snapshot: the snapshot of @log has changed
+ * @put_record: adds a record to the next transaction, without starting one. @text is
+ *   (transfer full); NULL deletes the record. A failed transaction leaves the change pending
+ * @commit: starts a transaction. @done, (nullable), is called when all records so far
+ *   are on the disk or the transaction has failed, never from within this call
  * @back_up: copies all durable buses into the regular file @fd, which stays open until @done. FALSE
  *   with BUSY: a copy is being made already
  * @forget: the bus of @log is closed for good; its last id becomes the mark of its name
@@ -54,6 +65,8 @@ struct _HwStoreInterface
   void (*change) (
     HwStore *self, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data);
   void (*save_snapshot) (HwStore *self, HwLog *log);
+  void (*put_record) (HwStore *self, HwLog *log, HwRecordKind kind, const char *name, char *text);
+  void (*commit) (HwStore *self, HwLog *log, HwStoreDone done, gpointer user_data);
   gboolean (*back_up) (HwStore *self, int fd, HwStoreDone done, gpointer user_data, GError **error);
   void (*forget) (HwStore *self, HwLog *log);
 };
@@ -73,6 +86,9 @@ void hw_store_reserve (HwStore *self, HwLog *log, guint64 up_to);
 void hw_store_change (
   HwStore *self, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data);
 void hw_store_save_snapshot (HwStore *self, HwLog *log);
+void hw_store_put_record (
+  HwStore *self, HwLog *log, HwRecordKind kind, const char *name, char *text);
+void hw_store_commit (HwStore *self, HwLog *log, HwStoreDone done, gpointer user_data);
 gboolean hw_store_back_up (
   HwStore *self, int fd, HwStoreDone done, gpointer user_data, GError **error);
 void hw_store_forget (HwStore *self, HwLog *log);

@@ -159,8 +159,8 @@ check_usage (
   if (!is_topics && after.bytes <= MAX (before.bytes, max_bytes))
     return TRUE;
   hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, (gint64) limit,
-                           "%s may retain at most %" G_GUINT64_FORMAT " %s (%sthe setting %s); "
-                           "a retained null removes a value",
+                           "%s can retain at most %" G_GUINT64_FORMAT " %s (%sthe setting %s); "
+                           "publish a retained null to remove a value",
                            principal != NULL ? "a principal" : "a bus", limit,
                            is_topics ? "topics" : "bytes", principal != NULL ? "half of " : "",
                            is_topics ? "values-max" : "values-max-bytes");
