@@ -7,8 +7,8 @@ import xml.etree.ElementTree as ElementTree
 
 print('''\
 # Settings of headwayd --system, in /etc/headway/headway.conf.
-# Remove the # before a line to change it. headwayd reads the file when it is saved;
-# "headwayd --system --check-config" says whether it is good.
+# To change a setting, remove the # at the start of its line. headwayd reloads this file when
+# it is saved. Check it with "headwayd --system --check-config".
 
 [headway]''')
 for key in ElementTree.parse(sys.argv[1]).getroot().findall('./schema/key'):

@@ -1,33 +1,67 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: LGPL-2.1-or-later -->
+<!-- The reference in docs/settings.md and headwayd(8) is generated from this file. Each comment
+     between the keys starts a section there. Run "meson compile -C build renew-settings". -->
 <schemalist gettext-domain="headway">
   <schema id="org.headway.Headway1" path="/org/headway/Headway1/">
+    <!-- Buses -->
+
     <key name="auto-create-buses" type="b">
       <default>true</default>
-      <summary>Make buses on first use</summary>
-      <description>Whether GetBus, “headway pub” and HTTP POST make a bus that does not exist. Reading never makes one. Applies at once, to everything that lives.</description>
+      <summary>Create buses on first use</summary>
+      <description>Whether GetBus, “headway pub” and HTTP POST create a bus that does not exist. Subscribing never creates one. Takes effect immediately.</description>
     </key>
 
     <key name="max-buses" type="u">
       <range min="1"/>
       <default>1024</default>
-      <summary>Most buses at a time</summary>
-      <description>How many buses there may be. Making one more is refused with QuotaExceeded. Applies at once; buses beyond a lowered limit stay.</description>
+      <summary>Maximum number of buses</summary>
+      <description>Maximum number of buses. Creating another one fails with QuotaExceeded. Takes effect immediately, but a lower limit closes no bus.</description>
     </key>
 
     <key name="bus-expire-seconds" type="u">
       <range min="0"/>
       <default>604800</default>
-      <summary>When a forgotten bus goes</summary>
-      <description>A bus in memory without publish, reader or handler for so many seconds is closed and leaves only its last id. 0: never. Applies at once, to everything that lives.</description>
+      <summary>Expiry time of an unused bus</summary>
+      <description>A memory bus is closed after this time without a publish, a subscriber or a handler. Only its last event id is kept. 0 disables expiry. Takes effect immediately.</description>
     </key>
 
-    <key name="key-seconds" type="u">
-      <range min="1" max="604800"/>
-      <default>600</default>
-      <summary>How long keys of publishes count</summary>
-      <description>So many seconds headwayd remembers the keys of publishes: who repeats one with the same key gets its first answer again. Of one bus it remembers 65536. Applies at once, to everything that lives.</description>
+    <key name="ring-size" type="u">
+      <range min="1" max="1000000"/>
+      <default>65536</default>
+      <summary>Events in memory per bus</summary>
+      <description>Number of recent events that a bus keeps in memory for subscribers that join late or reconnect. Applies to new buses.</description>
     </key>
+
+    <key name="ring-max-bytes" type="t">
+      <range min="1" max="9007199254740991"/>
+      <default>33554432</default>
+      <summary>Bytes in memory per bus</summary>
+      <description>Total size of the events (JSON envelopes) that a bus keeps in memory. The newest event is always kept. Applies to new buses.</description>
+    </key>
+
+    <key name="memory-max-bytes" type="t">
+      <range min="1" max="9007199254740991"/>
+      <default>536870912</default>
+      <summary>Memory limit for all buses</summary>
+      <description>Total memory for the events, retained values, queues and request bodies of all buses. Above this limit, the oldest events of the user who uses the most memory are dropped. Takes effect immediately.</description>
+    </key>
+
+    <key name="values-max" type="u">
+      <range min="2" max="1000000"/>
+      <default>10000</default>
+      <summary>Retained values per bus</summary>
+      <description>Maximum number of topics with a retained value on one bus. One principal can use half of them. Takes effect immediately, but a lower limit removes no value.</description>
+    </key>
+
+    <key name="values-max-bytes" type="t">
+      <range min="2" max="67108864"/>
+      <default>1048576</default>
+      <summary>Size of retained values per bus</summary>
+      <description>Maximum total size (data, topic and meta) of the retained values of one bus. One principal can use half of it. Takes effect immediately, but a lower limit removes no value.</description>
+    </key>
+
+    <!-- Storage -->
 
     <key name="storage" type="s">
       <choices>
@@ -36,260 +70,242 @@
         <choice value="cluster"/>
       </choices>
       <default>'memory'</default>
-      <summary>Where a bus keeps its events</summary>
-      <description>“memory”, or “durable” for the disk too: a publish is then answered once its events are on the disk, and they outlive every crash. Applies to buses that are made later; a bus keeps what it was made with.</description>
+      <summary>Default storage of a bus</summary>
+      <description>Where a bus stores its events. With “memory”, they survive only a clean restart of headwayd. With “durable”, a publish returns once its events are on disk. With “cluster”, they are stored in PostgreSQL and shared between machines. Applies to new buses.</description>
     </key>
 
     <key name="keep-bytes" type="t">
       <range min="1048576" max="1099511627776"/>
       <default>33554432</default>
-      <summary>Bytes a durable bus keeps</summary>
-      <description>How many bytes of events (JSON envelopes) a durable bus keeps on the disk. Applies to buses that are made later; a bus keeps what it was made with.</description>
+      <summary>Retention by size</summary>
+      <description>Total size of the events (JSON envelopes) that a durable or cluster bus keeps. Applies to new buses.</description>
     </key>
 
     <key name="keep-seconds" type="t">
       <range min="0" max="4294967295"/>
       <default>0</default>
-      <summary>Seconds a bus keeps events</summary>
-      <description>Readers get no event that is older than so many seconds. The values of topics stay. 0: no limit. Applies to buses that are made later; a bus keeps what it was made with.</description>
+      <summary>Retention by age</summary>
+      <description>Events older than this are no longer delivered. Retained values are not affected. 0 means no limit. Applies to new buses.</description>
     </key>
 
     <key name="store-max-bytes" type="t">
       <range min="1048576" max="1099511627776"/>
       <default>4294967296</default>
-      <summary>Bytes of all durable buses</summary>
-      <description>How many bytes of events all durable buses may promise to keep, with a third more for the file itself. Making one more is refused with QuotaExceeded. Applies at once; durable buses beyond a lowered limit stay.</description>
+      <summary>Size limit of all durable buses</summary>
+      <description>Disk space for all durable buses. Their keep-bytes can add up to three quarters of it, and the rest is reserved for database overhead. Creating a bus that does not fit fails with QuotaExceeded. Takes effect immediately, but a lower limit closes no bus.</description>
     </key>
 
-    <key name="values-max-bytes" type="t">
-      <range min="2" max="67108864"/>
-      <default>1048576</default>
-      <summary>Bytes of values on a bus</summary>
-      <description>How many bytes (data, topic and meta) the retained events of one bus may have. One principal may hold half of them. Applies at once; values beyond a lowered limit stay.</description>
+    <key name="restart-keep-bytes" type="t">
+      <range min="0" max="9007199254740991"/>
+      <default>67108864</default>
+      <summary>Events kept across a clean restart</summary>
+      <description>Total size of the events (JSON envelopes) of memory buses that survive a clean restart. The newest events of each bus are saved in the runtime directory, which does not survive a reboot. Applies when headwayd stops.</description>
     </key>
 
-    <key name="values-max" type="u">
-      <range min="2" max="1000000"/>
-      <default>10000</default>
-      <summary>Topics with a value on a bus</summary>
-      <description>How many topics of one bus may have a retained event. One principal may hold half of them. Applies at once; values beyond a lowered limit stay.</description>
-    </key>
+    <!-- Cluster -->
 
     <key name="cluster" type="s">
       <default>''</default>
-      <summary>Database of the cluster</summary>
-      <description>A connection string of PostgreSQL, for buses with storage “cluster”. Other machines need sslmode=verify-full. Empty: there is no cluster. Applies at once.</description>
+      <summary>Cluster database</summary>
+      <description>PostgreSQL connection string for buses with storage “cluster”. A remote server requires TLS, such as sslmode=verify-full. If empty, cluster buses are not available. Takes effect immediately.</description>
     </key>
 
     <key name="cluster-password-file" type="s">
       <default>''</default>
-      <summary>Password file of the cluster</summary>
-      <description>A password file of libpq, with mode 0600. Empty: ~/.pgpass. Applies at once.</description>
+      <summary>Password file for the cluster database</summary>
+      <description>Path of a libpq password file with mode 0600. If empty, ~/.pgpass is used. Takes effect immediately.</description>
     </key>
 
     <key name="cluster-node" type="s">
       <default>''</default>
-      <summary>This machine in the cluster</summary>
-      <description>Up to 63 of A-Z a-z 0-9 -, different on each machine. On a bus of the cluster, prog:a.py becomes prog:a.py@NODE. Empty: the host name. Applies at once.</description>
+      <summary>Name of this machine in the cluster</summary>
+      <description>Name of this machine, which must be unique in the cluster: up to 63 letters, digits and hyphens. On a cluster bus, the principal prog:a.py becomes prog:a.py@NODE. If empty, the host name is used. Takes effect immediately.</description>
     </key>
 
-    <key name="ring-size" type="u">
-      <range min="1" max="1000000"/>
-      <default>65536</default>
-      <summary>Events a bus keeps</summary>
-      <description>How many events a bus keeps for readers that come later or come back. Applies to buses that are made later; a bus keeps what it was made with.</description>
+    <!-- Publishing -->
+
+    <key name="event-max-bytes" type="t">
+      <range min="1" max="5242880"/>
+      <default>1048576</default>
+      <summary>Maximum event size</summary>
+      <description>Maximum size (data, topic and meta) of one event. Takes effect immediately.</description>
     </key>
 
-    <key name="ring-max-bytes" type="t">
-      <range min="1" max="9007199254740991"/>
-      <default>33554432</default>
-      <summary>Bytes a bus keeps</summary>
-      <description>How many bytes of events (JSON envelopes) a bus keeps. One event is always kept. Applies to buses that are made later; a bus keeps what it was made with.</description>
+    <key name="key-seconds" type="u">
+      <range min="1" max="604800"/>
+      <default>600</default>
+      <summary>Lifetime of idempotency keys</summary>
+      <description>How long headwayd remembers an idempotency key. A publish that repeats a key within this time gets the result of the first one. At most 65536 keys are kept per bus. Takes effect immediately.</description>
     </key>
+
+    <key name="principal-bytes-per-second" type="t">
+      <range min="0" max="1099511627776"/>
+      <default>10485760</default>
+      <summary>Byte rate limit per principal</summary>
+      <description>Bytes (data, topic and meta) per second that one principal can publish to one bus. 0 means no limit. Takes effect immediately.</description>
+    </key>
+
+    <key name="principal-events-per-second" type="t">
+      <range min="0" max="1099511627776"/>
+      <default>20000</default>
+      <summary>Event rate limit per principal</summary>
+      <description>Events per second that one principal can publish to one bus. 0 means no limit. Takes effect immediately.</description>
+    </key>
+
+    <key name="uid-bytes-per-second" type="t">
+      <range min="0" max="1099511627776"/>
+      <default>104857600</default>
+      <summary>Byte rate limit per user</summary>
+      <description>Bytes (data, topic and meta) per second that all principals of one user can publish together. 0 means no limit. Takes effect immediately.</description>
+    </key>
+
+    <key name="uid-events-per-second" type="t">
+      <range min="0" max="1099511627776"/>
+      <default>200000</default>
+      <summary>Event rate limit per user</summary>
+      <description>Events per second that all principals of one user can publish together. 0 means no limit. Takes effect immediately.</description>
+    </key>
+
+    <!-- Subscriptions -->
 
     <key name="max-subscribers" type="u">
       <range min="1"/>
       <default>64</default>
-      <summary>Subscriptions of a bus</summary>
-      <description>How many subscriptions a bus may have at a time. Handlers do not count. Applies to buses that are made later; a bus keeps what it was made with.</description>
+      <summary>Subscriptions per bus</summary>
+      <description>Maximum number of simultaneous subscriptions to one bus. Handlers do not count. Applies to new buses.</description>
     </key>
 
     <key name="max-queued-bytes" type="t">
       <range min="1" max="9007199254740991"/>
       <default>2097152</default>
-      <summary>Bytes that may wait in a stream subscription</summary>
-      <description>How many bytes of events (JSON envelopes) may wait in the queue of one subscription before its reader is evicted. Only subscriptions with max-queued and those under /session/ have a queue. Applies to buses that are made later; a bus keeps what it was made with.</description>
+      <summary>Queue size of a stream subscription</summary>
+      <description>Total size of the events (JSON envelopes) that can wait in the queue of one subscription before its subscriber is evicted. Only subscriptions with max-queued and those under /session/ have a queue. Applies to new buses.</description>
     </key>
 
     <key name="channel-capacity" type="u">
       <range min="1" max="1000000"/>
       <default>1024</default>
-      <summary>Window of broadcast subscriptions</summary>
-      <description>How many events a subscription of mode “broadcast” may fall behind before it skips ahead. Applies to buses that are made later; a bus keeps what it was made with.</description>
+      <summary>Window of a broadcast subscription</summary>
+      <description>Number of events that a subscription in mode “broadcast” can fall behind before it skips ahead. Applies to new buses.</description>
     </key>
 
     <key name="replay-budget-bytes" type="t">
       <range min="0" max="9007199254740991"/>
       <default>0</default>
-      <summary>Bytes of one replay</summary>
-      <description>How many bytes of events (JSON envelopes) are replayed to one reader that comes back. 0: no limit. Applies to buses that are made later; a bus keeps what it was made with.</description>
+      <summary>Maximum size of a replay</summary>
+      <description>Maximum total size of the events (JSON envelopes) replayed to a subscriber that reconnects. 0 means no limit. Applies to new buses.</description>
     </key>
 
     <key name="route-budget-bytes" type="t">
       <range min="1" max="9007199254740991"/>
       <default>1048576</default>
-      <summary>Bytes that may wait in a routed subscription</summary>
-      <description>How many bytes of events (data, topic and meta) may wait in one subscription of mode “routed” that asks for no budget of its own. A value under event-max-bytes counts as event-max-bytes. Applies to subscriptions that are made later.</description>
+      <summary>Queue size of a routed subscription</summary>
+      <description>Total size of the events (data, topic and meta) that can wait in a subscription in mode “routed”, unless it sets its own budget. If event-max-bytes is larger, that value is used. Applies to new subscriptions.</description>
     </key>
 
     <key name="route-quantum-bytes" type="u">
       <range min="1"/>
       <default>4096</default>
-      <summary>Bytes of one turn of a principal</summary>
-      <description>How many bytes a principal may send to a routed reader in its turn, when events are read one at a time. Applies to subscriptions that are made later.</description>
+      <summary>Round-robin quantum of a routed subscription</summary>
+      <description>Bytes of one principal that a routed subscription delivers per round-robin turn when events are read one at a time. Applies to new subscriptions.</description>
     </key>
 
     <key name="route-principal-messages" type="u">
       <range min="1"/>
       <default>16384</default>
-      <summary>Events of one principal in a routed subscription</summary>
-      <description>How many events of one principal may wait in one routed subscription. Applies to subscriptions that are made later.</description>
+      <summary>Events per principal in a routed subscription</summary>
+      <description>Maximum number of events of one principal that can wait in a routed subscription. Applies to new subscriptions.</description>
     </key>
 
     <key name="route-messages" type="u">
       <range min="1"/>
       <default>65536</default>
       <summary>Events in a routed subscription</summary>
-      <description>How many events may wait in one routed subscription. Applies to subscriptions that are made later.</description>
+      <description>Maximum number of events that can wait in a routed subscription. Applies to new subscriptions.</description>
     </key>
 
     <key name="route-principals" type="u">
       <range min="1"/>
       <default>10000</default>
       <summary>Principals in a routed subscription</summary>
-      <description>How many principals may have events waiting in one routed subscription. Applies to subscriptions that are made later.</description>
-    </key>
-
-    <key name="event-max-bytes" type="t">
-      <range min="1" max="5242880"/>
-      <default>1048576</default>
-      <summary>Bytes of one event</summary>
-      <description>How many bytes (data, topic and meta) one event may have. Applies at once, to what is published from then on.</description>
-    </key>
-
-    <key name="principal-bytes-per-second" type="t">
-      <range min="0" max="1099511627776"/>
-      <default>10485760</default>
-      <summary>Bytes a principal may publish per second</summary>
-      <description>How many bytes (data, topic and meta) a principal may publish to one bus in a second. 0: no limit. Applies at once, to everything that lives.</description>
-    </key>
-
-    <key name="principal-events-per-second" type="t">
-      <range min="0" max="1099511627776"/>
-      <default>20000</default>
-      <summary>Events a principal may publish per second</summary>
-      <description>How many events a principal may publish to one bus in a second. 0: no limit. Applies at once, to everything that lives.</description>
-    </key>
-
-    <key name="uid-bytes-per-second" type="t">
-      <range min="0" max="1099511627776"/>
-      <default>104857600</default>
-      <summary>Bytes a user may publish per second</summary>
-      <description>How many bytes (data, topic and meta) all principals of one user together may publish in a second. 0: no limit. Applies at once, to everything that lives.</description>
-    </key>
-
-    <key name="uid-events-per-second" type="t">
-      <range min="0" max="1099511627776"/>
-      <default>200000</default>
-      <summary>Events a user may publish per second</summary>
-      <description>How many events all principals of one user together may publish in a second. 0: no limit. Applies at once, to everything that lives.</description>
-    </key>
-
-    <key name="handler-queue" type="u">
-      <range min="1"/>
-      <default>64</default>
-      <summary>Events that wait for a handler</summary>
-      <description>How many events of one principal may wait for one handler; more are lost and reported to it. Applies to handlers that are registered later.</description>
-    </key>
-
-    <key name="handler-principals" type="u">
-      <range min="1"/>
-      <default>10000</default>
-      <summary>Principals of a handler</summary>
-      <description>How many principals have a queue of their own at one handler; the others share one. Applies to handlers that are registered later.</description>
-    </key>
-
-    <key name="handler-idle-grace-ms" type="u">
-      <range min="0"/>
-      <default>60000</default>
-      <summary>How long an empty handler queue is kept</summary>
-      <description>After so many milliseconds without an event the queue of a principal at a handler is freed. Applies at once, to everything that lives.</description>
-    </key>
-
-    <key name="access-rules" type="as">
-      <default>[]</default>
-      <summary>Who may do what</summary>
-      <description>Rules such as “player = app:org.example.Player publish media”: a name, who it is, what he may do, and on which bus. On your own desktop only sandboxed applications need one. Applies at once, to everything that lives.</description>
-    </key>
-
-    <key name="http-addresses" type="as">
-      <default>[]</default>
-      <summary>TCP addresses of the HTTP server</summary>
-      <description>HOST:PORT of each TCP address to listen at; port 0 picks one. An address outside loopback is written plain://HOST:PORT, because nothing encrypts it. Empty: only the Unix socket. Applies when headwayd starts; --http-address replaces it.</description>
-    </key>
-
-    <key name="http-host-names" type="as">
-      <default>[]</default>
-      <summary>Names of this server</summary>
-      <description>Further names by which clients reach headwayd over TCP, such as “events.example.org” or “localhost:8080”. A request with another Host is refused. Applies at once, to everything that lives.</description>
-    </key>
-
-    <key name="http-allowed-origins" type="as">
-      <default>[]</default>
-      <summary>Web pages that may connect</summary>
-      <description>Origins, such as “https://localhost:8443”, whose pages may use the HTTP server from a browser, beside those of its own addresses. Applies at once, to everything that lives.</description>
-    </key>
-
-    <key name="http-max-connections" type="u">
-      <range min="1"/>
-      <default>1024</default>
-      <summary>Most HTTP connections</summary>
-      <description>How many HTTP connections there may be at a time over TCP, and as many again over Unix sockets. One user or token may have half of them. Applies at once, to new connections.</description>
+      <description>Maximum number of principals that can have events waiting in a routed subscription. Applies to new subscriptions.</description>
     </key>
 
     <key name="heartbeat-ms" type="u">
       <range min="0"/>
       <default>15000</default>
-      <summary>Time between heartbeats of a stream</summary>
-      <description>Every so many milliseconds an SSE stream carries a comment, so that proxies and readers see that it lives. 0: none. Applies at once, to everything that lives.</description>
+      <summary>Heartbeat interval</summary>
+      <description>Interval at which an SSE stream sends a comment, so that proxies and subscribers can tell that it is still open. 0 disables heartbeats. Takes effect immediately.</description>
     </key>
 
     <key name="writer-idle-timeout-ms" type="u">
       <range min="0" max="3600000"/>
       <default>60000</default>
-      <summary>When a stuck reader is cut off</summary>
-      <description>A stream on which no write has ended for so many milliseconds is cut off. Heartbeats are writes, so this must be well above heartbeat-ms, or every quiet reader goes. So is a D-Bus subscription if events wait in it and nobody takes one for so long. 0: never. Applies at once, to everything that lives.</description>
+      <summary>Timeout for a stalled subscriber</summary>
+      <description>A stream is disconnected when no write to it has completed for this long. Heartbeats count as writes, so keep this well above heartbeat-ms, or idle subscribers are disconnected too. A D-Bus subscription is closed when its waiting events are not read for this long. 0 disables the timeout. Takes effect immediately.</description>
     </key>
 
     <key name="drain-window-ms" type="u">
       <range min="0" max="3600000"/>
       <default>5000</default>
-      <summary>How long readers may finish</summary>
-      <description>For so many milliseconds after a bus is closed or headwayd is stopped, readers get what still waits for them. 0: not at all. Applies at once, to what is closed from then on.</description>
+      <summary>Time to read remaining events</summary>
+      <description>How long subscribers can read their remaining events after a bus is closed or headwayd is told to stop. 0 disconnects them at once. Applies to the next close or stop.</description>
     </key>
 
-    <key name="restart-keep-bytes" type="t">
-      <range min="0" max="9007199254740991"/>
-      <default>67108864</default>
-      <summary>Events that outlive a clean stop</summary>
-      <description>How many bytes of events (JSON envelopes) of buses in memory outlive a clean stop. They wait in the runtime directory, the newest of each bus, until headwayd starts again. Applies when headwayd stops.</description>
+    <!-- Handlers -->
+
+    <key name="handler-queue" type="u">
+      <range min="1"/>
+      <default>64</default>
+      <summary>Queue length of a handler</summary>
+      <description>Maximum number of events of one principal that can wait for one handler. Further events are dropped, and the handler is notified of the loss. Applies to new handlers.</description>
     </key>
 
-    <key name="memory-max-bytes" type="t">
-      <range min="1" max="9007199254740991"/>
-      <default>536870912</default>
-      <summary>Bytes of memory for all events</summary>
-      <description>How many bytes of memory the rings, values, queues and bodies of all buses may take. Beyond them the user who holds most loses his oldest events. Applies at once, to everything that lives.</description>
+    <key name="handler-principals" type="u">
+      <range min="1"/>
+      <default>10000</default>
+      <summary>Principals per handler</summary>
+      <description>Number of principals that get their own queue for one handler. Further principals share one queue. Applies to new handlers.</description>
+    </key>
+
+    <key name="handler-idle-grace-ms" type="u">
+      <range min="0"/>
+      <default>60000</default>
+      <summary>Lifetime of an empty handler queue</summary>
+      <description>How long the empty queue of a principal is kept for a handler before it is freed. Takes effect immediately.</description>
+    </key>
+
+    <!-- Access and HTTP -->
+
+    <key name="access-rules" type="as">
+      <default>[]</default>
+      <summary>Access rules</summary>
+      <description>Access rules, such as “player = app:org.example.Player publish media”. Each has a name, a caller, permissions and a bus. In a desktop session, only sandboxed applications need a rule. Takes effect immediately.</description>
+    </key>
+
+    <key name="http-addresses" type="as">
+      <default>[]</default>
+      <summary>TCP addresses of the HTTP server</summary>
+      <description>TCP addresses to listen on, each as HOST:PORT. Port 0 picks a free port. Write an address outside loopback as plain://HOST:PORT to confirm that its traffic is not encrypted. If empty, headwayd listens only on its Unix socket. The option --http-address overrides this setting. Takes effect after a restart.</description>
+    </key>
+
+    <key name="http-host-names" type="as">
+      <default>[]</default>
+      <summary>Host names of this server</summary>
+      <description>Additional names under which clients reach headwayd over TCP, such as “events.example.org” or “localhost:8080”. A request with any other Host header is refused. Takes effect immediately.</description>
+    </key>
+
+    <key name="http-allowed-origins" type="as">
+      <default>[]</default>
+      <summary>Allowed web origins</summary>
+      <description>Origins whose pages can use the HTTP API from a browser, such as “https://localhost:8443”. The addresses of headwayd itself are always allowed. Takes effect immediately.</description>
+    </key>
+
+    <key name="http-max-connections" type="u">
+      <range min="1"/>
+      <default>1024</default>
+      <summary>Maximum number of HTTP connections</summary>
+      <description>Maximum number of simultaneous HTTP connections, counted separately for TCP and for Unix sockets. One user or token can use half of them. Applies to new connections.</description>
     </key>
   </schema>
 </schemalist>

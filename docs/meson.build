@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 docdir = datadir / 'doc' / 'headway'
 install_data(
-  'access.md', 'administration.md', 'architecture.md', 'clients.md', 'cluster.md', 'dbus-api.md', 'decisions.md', 'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'settings.md',
+  'access.md', 'administration.md', 'architecture.md', 'clients.md', 'cluster.md', 'concepts.md', 'dbus-api.md', 'decisions.md',
+  'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md',
   install_dir: docdir,
 )
 
@@ -9,10 +10,22 @@ rst2man = find_program('rst2man', 'rst2man.py', required: get_option('docs'))
 gdbus_codegen = find_program('gdbus-codegen', required: get_option('docs'))
 docs_enabled = rst2man.found() and gdbus_codegen.found()
 
+settings_reference = [pymod.find_installation('python3'), files('../src/daemon/settings-reference.py')]
+run_target('renew-settings', command: [settings_reference, '--in-place', schema, files('settings.md')])
+
 if docs_enabled
+  manuals = {
+    '1': files('man/headway.1.rst'),
+    '8': custom_target('headwayd.8.rst',
+      input: [schema, 'man/headwayd.8.rst'],
+      output: 'headwayd.8.rst',
+      command: [settings_reference, '@INPUT@'],
+      capture: true,
+    ),
+  }
   foreach section, name : { '1': 'headway', '8': 'headwayd' }
     custom_target(name + '.' + section,
-      input: 'man' / name + '.' + section + '.rst',
+      input: manuals[section],
       output: name + '.' + section,
       command: [rst2man, '--report=2', '--halt=2', '@INPUT@', '@OUTPUT@'],
       install: true,

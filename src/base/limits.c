@@ -81,7 +81,7 @@ hw_bus_options_set (HwBusOptions *options,
   if (value < spec->minimum || value > spec->maximum)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "%s %" G_GUINT64_FORMAT " is out of range, %" G_GUINT64_FORMAT
+                   "%s %" G_GUINT64_FORMAT " is out of range; expected %" G_GUINT64_FORMAT
                    " to %" G_GUINT64_FORMAT,
                    spec->key, value, spec->minimum, spec->maximum);
       return FALSE;

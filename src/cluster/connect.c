@@ -30,7 +30,7 @@ static const char session[] =
   "SET client_connection_check_interval = 1000;"
   "SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5; SET tcp_user_timeout = 30000;"
   "SELECT CASE WHEN current_setting ('server_encoding') <> 'UTF8'"
-  " THEN 'the database lacks the encoding UTF8; name another one in the setting cluster'"
+  " THEN 'the database does not have the encoding UTF8; name another one in the setting cluster'"
   " WHEN current_setting ('synchronous_standby_names') = ''"
   " THEN 'the database waits for no second server: set its synchronous_standby_names'"
   " WHEN NOT EXISTS (SELECT FROM pg_stat_replication)"
@@ -101,16 +101,17 @@ check_address (const char *address, GError **error)
   const char *mode;
 
   if (options == NULL)
-    return fail (
-      error, "the setting cluster is no connection string, such as postgresql://USER@HOST/DATABASE",
-      NULL);
+    return fail (error,
+                 "the setting cluster is not a valid connection string; expected a form such as "
+                 "postgresql://USER@HOST/DATABASE",
+                 NULL);
   mode = get_option (options, "sslmode");
   if (g_str_equal (mode, "require") || g_str_has_prefix (mode, "verify-") ||
       (are_local (get_option (options, "host")) && are_local (get_option (options, "hostaddr")) &&
        *get_option (options, "service") == '\0'))
     return TRUE;
   return fail (error,
-               "the setting cluster names another machine without TLS; add sslmode=verify-full",
+               "the setting cluster names a remote host without TLS; add sslmode=verify-full",
                NULL);
 }
 
@@ -123,7 +124,8 @@ check_password_file (const char *path, GError **error)
          (g_access (path, R_OK) == 0 && g_stat (path, &status) == 0 &&
           (status.st_mode & 0077) == 0) ||
          fail (error,
-               "the setting cluster-password-file needs a file of headwayd's user with mode 0600",
+               "the setting cluster-password-file must name a file with mode 0600 that headwayd "
+               "can read",
                path);
 }
 
@@ -157,13 +159,13 @@ ask (PGconn *connection, const char *sql, GError **error)
     return g_strdup (PQntuples (result) > 0 ? PQgetvalue (result, 0, 0) : "");
   if (g_strcmp0 (state, STATE_NO_RIGHT) == 0)
     fail (error,
-          "the user in the setting cluster needs CREATE on the database, or has to own the schema "
+          "the user in the setting cluster needs CREATE on the database, or must own the schema "
           "headway",
           message);
   else if (g_strcmp0 (state, STATE_NO_FUNCTION) == 0)
     fail (
       error,
-      "the schema headway was not made by Headway; name another database in the setting cluster",
+      "the schema headway was not created by Headway; name another database in the setting cluster",
       NULL);
   else
     fail (error, "check the setting cluster",

@@ -220,8 +220,9 @@ answer_known_keys (HwMember *self, const PGresult *result)
 
       batch->is_repetition = find_key (result, "repeated", place, &batch->first_id);
       if (find_key (result, "reused", place, &batch->first_id))
-        error = g_error_new (HW_ERROR, HW_ERROR_KEY_REUSED, "key \"%s\" was used for other events",
-                             batch->key);
+        error =
+          g_error_new (HW_ERROR, HW_ERROR_KEY_REUSED,
+                       "idempotency key \"%s\" was already used for different events", batch->key);
       place += batch->events->len;
       if (batch->first_id > 0)
         hw_turns_answer (&self->machine->turns, entry, error);
@@ -248,7 +249,7 @@ pause_bus (HwMember *self, const char *cause)
   g_autoptr (GError) error = hw_error_new_unstored (HW_STORE_AWAY, cause);
 
   if (self->log->store_state == HW_STORE_OK)
-    g_message ("bus \"%s\" cannot publish: %s", self->log->name, cause);
+    g_message ("bus \"%s\" cannot accept events: %s", self->log->name, cause);
   self->log->store_state = HW_STORE_AWAY;
   self->paused_until_us = g_get_monotonic_time () + PAUSE_US;
   refuse_all (self, error);
@@ -593,7 +594,8 @@ check_options (HwMember *self, const SharedBus *bus, GError **error)
   if (spec == NULL)
     return TRUE;
   g_set_error (error, HW_ERROR, HW_ERROR_BUS_EXISTS,
-               "the cluster has bus \"%s\" with %s=%" G_GUINT64_FORMAT "; leave that option out",
+               "bus \"%s\" already exists in the cluster with %s=%" G_GUINT64_FORMAT
+               "; omit that option to join it",
                self->log->name, spec->key, hw_bus_options_get (&bus->options, spec));
   return FALSE;
 }
@@ -606,7 +608,7 @@ jump (HwMember *self, const SharedBus *bus, const PGresult *result)
 
   if (self->step != HW_MEMBER_CREATING && strcmp (log->epoch, bus->epoch) != 0)
     g_warning (
-      "the database has lost events of bus \"%s\". The bus goes on above id %" G_GUINT64_FORMAT,
+      "the database has lost events of bus \"%s\"; the bus continues after id %" G_GUINT64_FORMAT,
       log->name, bus->start_id);
   hw_bus_set_epoch (log->bus, bus->epoch, bus->start_id);
   hw_bus_skip (log->bus, bus->last_id);
@@ -712,7 +714,7 @@ close_bus (HwMember *self)
   g_autoptr (HwBus) bus = g_object_ref (self->log->bus);
   g_autoptr (GError) error = hw_bus_new_closed_error (bus, " is closed");
 
-  g_message ("bus \"%s\" of the cluster is closed", self->log->name);
+  g_message ("cluster bus \"%s\" was closed", self->log->name);
   hw_bus_close (bus);
   hw_member_end (self, error);
 }
@@ -736,7 +738,7 @@ go_on_importing (HwMember *self, const SharedBus *bus, GError **error)
     self->step = HW_MEMBER_IMPORTING;
   else
     g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
-                         "the move took too long; try again");
+                         "the move into the cluster timed out; try again");
   return *error == NULL;
 }
 
@@ -748,7 +750,7 @@ take_result (HwMember *self, const PGresult *result, GError **error)
   if (!read_bus (result, &bus))
     {
       g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
-                           "the table headway.bus is damaged");
+                           "cannot parse the row of this bus in the table headway.bus");
       return FALSE;
     }
   if (self->step == HW_MEMBER_ARRIVING || self->step == HW_MEMBER_IMPORTING)
@@ -772,7 +774,7 @@ take_result (HwMember *self, const PGresult *result, GError **error)
     }
   else if (self->step == HW_MEMBER_DRAINING && self->must_jump)
     g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
-                         "this machine was too far behind; try again");
+                         "this machine is too far behind the cluster to move the bus; try again");
   else if (self->step == HW_MEMBER_FOLLOWING && self->sent.first_id == 0 &&
            (g_str_equal (bus.state, "left") || g_str_equal (bus.state, "imported")))
     pause_bus (self, IS_MOVING);

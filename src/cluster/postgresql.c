@@ -83,9 +83,9 @@ static void
 set_trouble (HwCluster *self, const char *cause)
 {
   if (cause != NULL && self->trouble == NULL)
-    g_warning ("buses of the cluster cannot publish: %s (cluster_away)", cause);
+    g_warning ("cluster buses cannot accept events: %s (cluster_away)", cause);
   if (cause == NULL && self->trouble != NULL && self->members.length > 0)
-    g_message ("buses of the cluster can publish again");
+    g_message ("cluster buses accept events again");
   g_clear_error (&self->trouble);
   if (cause != NULL)
     self->trouble = hw_error_new_unstored (HW_STORE_AWAY, cause);
@@ -363,8 +363,8 @@ on_tick (gpointer user_data)
       return G_SOURCE_REMOVE;
     }
   if (hw_link_get_wait_us (self->link) >= SILENCE_US)
-    interrupt (self, "the database in the setting cluster does not answer; it may wait for a "
-                     "server in its synchronous_standby_names");
+    interrupt (self, "the database in the setting cluster is not responding; it may be waiting "
+                     "for a standby in its synchronous_standby_names");
   if (hw_link_get_wait_us (self->link) >= HANG_US)
     disconnect (self);
   if (self->trouble != NULL)
@@ -452,7 +452,7 @@ store_append (HwStore *store, HwLog *log, HwBatch *batch, GError **error)
   if (batch->is_seed)
     {
       g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
-                           "a bus of the cluster takes no seed events");
+                           "a cluster bus does not accept seed events");
       return FALSE;
     }
   if (!hw_turns_push (&self->machine.turns, log, batch, error))

@@ -22,7 +22,8 @@ add_settings (HwRules *rules, char **settings, GError **error)
       if (equals == NULL)
         {
           g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
-                       "access-rules: \"%s\" has no \"NAME = \" in front", settings[i]);
+                       "access-rules: the rule \"%s\" has no name; expected \"NAME = RULE\"",
+                       settings[i]);
           return FALSE;
         }
       if (!hw_rules_add (rules, g_strstrip (name), equals + 1, error))
@@ -60,8 +61,7 @@ add_file (HwRules *rules, const char *path, GError **error)
   if (g_file_test (path, G_FILE_TEST_IS_REGULAR))
     lines = hw_config_file_read (path, error);
   else
-    g_set_error (error, G_IO_ERROR, G_IO_ERROR_NOT_REGULAR_FILE, "%s: this is no regular file",
-                 path);
+    g_set_error (error, G_IO_ERROR, G_IO_ERROR_NOT_REGULAR_FILE, "%s: not a regular file", path);
   for (guint i = 0; lines != NULL && i < lines->len; i++)
     {
       const HwConfigLine *line = g_ptr_array_index (lines, i);
@@ -69,8 +69,8 @@ add_file (HwRules *rules, const char *path, GError **error)
       if (strcmp (line->group, HW_ACCESS_GROUP) == 0)
         continue;
       g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
-                   "%s: the group is [%s], and only [" HW_ACCESS_GROUP "] can be here", line->place,
-                   line->group);
+                   "%s: unexpected group [%s]; this file can only contain [" HW_ACCESS_GROUP "]",
+                   line->place, line->group);
       return FALSE;
     }
   return lines != NULL && add_lines (rules, lines, error);

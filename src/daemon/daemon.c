@@ -232,9 +232,8 @@ log_limits (HwDaemon *self)
 {
   const HwLimits *limits = &self->engine->limits;
 
-  g_message ("limits: %u buses, rings of %u events and %" G_GUINT64_FORMAT
-             " bytes, %u subscribers a bus, "
-             "%" G_GUINT64_FORMAT " bytes an event",
+  g_message ("limits: %u buses, each with up to %u events and %" G_GUINT64_FORMAT
+             " bytes in memory and %u subscribers; %" G_GUINT64_FORMAT " bytes per event",
              limits->max_buses, limits->bus.ring_size, limits->bus.ring_max_bytes,
              limits->bus.max_subscribers, limits->event_max_bytes);
 }
@@ -442,7 +441,8 @@ on_token_file_changed (gpointer user_data)
   g_autoptr (GError) error = NULL;
 
   if (!hw_tokens_read_own (self->tokens, self->token_file, &error))
-    g_warning ("the token of headwayd's user stays as it was: %s", error->message);
+    g_warning ("cannot reload the token file, the previous token remains valid: %s",
+               error->message);
 }
 
 /* The token of the last run stays valid, so that clients survive a restart. */
@@ -593,7 +593,8 @@ close_store (HwDaemon *self)
     hw_cluster_close (self->cluster);
   if (!hw_state_store_close (self->store,
                              hw_settings_get_uint (self->settings, "restart-keep-bytes"), &error))
-    g_warning ("the exact marks could not be written, the reserved ones hold: %s", error->message);
+    g_warning ("cannot save the last event ids, so ids will skip ahead after the next start: %s",
+               error->message);
 }
 
 gboolean
@@ -619,8 +620,7 @@ hw_daemon_start (HwDaemon *self, GError **error)
   log_limits (self);
   log_rules (self);
   if (self->http != NULL && !self->options->has_auth)
-    g_message (
-      "warning: with --http-auth=none every user of this machine may do everything over TCP");
+    g_message ("warning: --http-auth=none gives every user of this machine full access over TCP");
   return TRUE;
 }
 
@@ -688,7 +688,7 @@ on_name_lost (GDBusConnection *connection, const char *name, gpointer user_data)
   if (!self->has_name)
     {
       g_autofree char *message =
-        g_strdup_printf (_ ("the name %s is taken by a running instance; --replace takes it over"),
+        g_strdup_printf (_ ("another instance owns the D-Bus name %s; use --replace to replace it"),
                          name);
 
       hw_service_manager_tell_failure (message);
@@ -696,7 +696,7 @@ on_name_lost (GDBusConnection *connection, const char *name, gpointer user_data)
     }
   self->has_lost_name = self->has_name;
   if (self->has_name && self->leave_us == 0)
-    g_message ("the name %s is lost, stopping", name);
+    g_message ("lost the D-Bus name %s, exiting", name);
   hw_daemon_stop (self);
 }
 

@@ -56,7 +56,7 @@ build_security_message (const HwSecurityReport *report)
 
   if (!report->is_summary)
     return g_strdup_printf ("security: %s%s", kind, origin);
-  return g_strdup_printf ("security: %s %" G_GUINT64_FORMAT " times more within %" G_GINT64_FORMAT
+  return g_strdup_printf ("security: %s %" G_GUINT64_FORMAT " more times within %" G_GINT64_FORMAT
                           " ms%s%s",
                           kind, report->count, report->interval_us / 1000,
                           *origin != '\0' ? ", the first" : "", origin);

@@ -57,7 +57,7 @@ check_settings (const HwDaemonOptions *options)
 
   if (settings == NULL)
     return fail (error, 1);
-  g_print (_ ("The settings are good.\n"));
+  g_print (_ ("The settings are valid.\n"));
   return 0;
 }
 

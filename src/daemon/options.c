@@ -73,22 +73,24 @@ static gboolean
 check (HwDaemonOptions *self, const Raw *raw, GError **error)
 {
   if (raw->is_session && self->is_system)
-    return bad_usage (error, _ ("--session and --system exclude each other"));
+    return bad_usage (error, _ ("--session and --system cannot be used together"));
   if (raw->http_auth != NULL && strcmp (raw->http_auth, "token") != 0 &&
       strcmp (raw->http_auth, "none") != 0)
-    return bad_usage (error, _ ("--http-auth takes “token” or “none”"));
+    return bad_usage (error, _ ("--http-auth must be “token” or “none”"));
   if (raw->idle_exit < 0)
     return bad_usage (error, _ ("--idle-exit takes a number of seconds, 0 or more"));
   if (raw->no_http && (self->http_addresses != NULL || self->http_socket != NULL))
-    return bad_usage (error, _ ("--no-http excludes --http-address and --http-socket"));
+    return bad_usage (error, _ ("--no-http cannot be used with --http-address or --http-socket"));
   if (raw->no_dbus && (raw->no_http || self->may_replace || self->bus_address != NULL))
-    return bad_usage (error, _ ("--no-dbus excludes --no-http, --replace and --bus-address"));
+    return bad_usage (error,
+                      _ ("--no-dbus cannot be used with --no-http, --replace or --bus-address"));
   self->has_dbus = !raw->no_dbus;
   self->has_http = !raw->no_http;
   self->has_auth = raw->http_auth == NULL || strcmp (raw->http_auth, "token") == 0;
   if (!self->has_auth && self->is_system)
-    return bad_usage (error,
-                      _ ("--system excludes --http-auth=none, which would open it to every user"));
+    return bad_usage (
+      error,
+      _ ("--http-auth=none cannot be used with --system: every user would have full access"));
   self->idle_exit_seconds = raw->idle_exit;
   if (self->config_file == NULL && self->is_system)
     {
@@ -105,32 +107,34 @@ hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError 
   const GOptionEntry entries[] = {
     { "session", 0, 0, G_OPTION_ARG_NONE, &raw.is_session, N_ ("Use the session bus (default)"),
       NULL },
-    { "system", 0, 0, G_OPTION_ARG_NONE, &self->is_system, N_ ("Use the system bus and its rules"),
-      NULL },
+    { "system", 0, 0, G_OPTION_ARG_NONE, &self->is_system,
+      N_ ("Use the system bus and serve all users"), NULL },
     { "bus-address", 0, 0, G_OPTION_ARG_STRING, &self->bus_address,
       N_ ("Use the message bus at ADDRESS"), N_ ("ADDRESS") },
     { "no-dbus", 0, 0, G_OPTION_ARG_NONE, &raw.no_dbus,
-      N_ ("Serve HTTP alone, without a message bus"), NULL },
+      N_ ("Serve only HTTP, without a message bus"), NULL },
     { "config", 0, 0, G_OPTION_ARG_FILENAME, &self->config_file,
-      N_ ("Read the settings from the key file FILE"), N_ ("FILE") },
+      N_ ("Read the settings from FILE instead of GSettings"), N_ ("FILE") },
     { "check-config", 0, 0, G_OPTION_ARG_NONE, &self->is_check,
-      N_ ("Say whether the settings are good, and exit"), NULL },
+      N_ ("Check the settings, access rules and options, then exit"), NULL },
     { "http-address", 0, 0, G_OPTION_ARG_STRING_ARRAY, &self->http_addresses,
-      N_ ("Listen for HTTP on HOST:PORT (repeatable; port 0 picks one)"), N_ ("HOST:PORT") },
+      N_ ("Listen for HTTP on HOST:PORT (repeatable; port 0 picks a free port)"),
+      N_ ("HOST:PORT") },
     { "http-socket", 0, 0, G_OPTION_ARG_FILENAME, &self->http_socket,
       N_ ("Listen for HTTP on the Unix socket PATH"), N_ ("PATH") },
     { "no-http", 0, 0, G_OPTION_ARG_NONE, &raw.no_http, N_ ("Do not listen for HTTP"), NULL },
     { "http-auth", 0, 0, G_OPTION_ARG_STRING, &raw.http_auth,
-      N_ ("“token” (default), or “none” on loopback addresses only"), N_ ("token|none") },
-    { "state-dir", 0, 0, G_OPTION_ARG_FILENAME, &self->state_dir, N_ ("Keep buses and ids in DIR"),
-      N_ ("DIR") },
+      N_ ("Authentication over TCP: “token” (default), or “none” (loopback only)"),
+      N_ ("token|none") },
+    { "state-dir", 0, 0, G_OPTION_ARG_FILENAME, &self->state_dir,
+      N_ ("Store buses, tokens and durable events in DIR"), N_ ("DIR") },
     { "runtime-dir", 0, 0, G_OPTION_ARG_FILENAME, &self->runtime_dir,
-      N_ ("Put socket and token into DIR"), N_ ("DIR") },
+      N_ ("Create the HTTP socket and the token file in DIR"), N_ ("DIR") },
     { "idle-exit", 0, 0, G_OPTION_ARG_INT, &raw.idle_exit,
-      N_ ("Leave after SECONDS without clients (0: never)"), N_ ("SECONDS") },
-    { "replace", 0, 0, G_OPTION_ARG_NONE, &self->may_replace,
-      N_ ("Take over from a running instance"), NULL },
-    { "verbose", 'v', 0, G_OPTION_ARG_NONE, &self->is_verbose, N_ ("Log more"), NULL },
+      N_ ("Exit after SECONDS without clients (default 0: never)"), N_ ("SECONDS") },
+    { "replace", 0, 0, G_OPTION_ARG_NONE, &self->may_replace, N_ ("Replace a running instance"),
+      NULL },
+    { "verbose", 'v', 0, G_OPTION_ARG_NONE, &self->is_verbose, N_ ("Log debug messages"), NULL },
     { "version", 0, 0, G_OPTION_ARG_NONE, &self->is_version, N_ ("Show the version and exit"),
       NULL },
     { NULL }

@@ -34,12 +34,12 @@ hw_page_address_ensure (HwHttpServer *http, const char *runtime_dir, GError **er
     }
   if (!hw_http_server_listen_tcp (http, "127.0.0.1:0", &cause))
     {
-      g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "the live page gets no port: %s",
-                   cause->message);
+      g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+                   "cannot open a port for the live page: %s", cause->message);
       return NULL;
     }
   uri = hw_http_server_get_loopback_uri (http);
-  g_message ("listening at %s for the live page", uri);
+  g_message ("listening on %s for the live page", uri);
   /* The runtime directory lies in memory, so this write waits for no disk. */
   if (!g_file_set_contents_full (path, strrchr (uri, ':') + 1, -1, G_FILE_SET_CONTENTS_NONE, 0600,
                                  &cause))
@@ -61,6 +61,8 @@ hw_page_address_restore (HwHttpServer *http, const char *runtime_dir)
   address = g_strconcat ("127.0.0.1:", port, NULL);
   if (hw_http_server_listen_tcp (http, address, &error))
     return TRUE;
-  g_warning ("open live pages need a new link, and must not be reloaded: %s", error->message);
+  g_warning ("cannot reopen the port of the live page; open pages need a new link and must not be "
+             "reloaded: %s",
+             error->message);
   return FALSE;
 }

@@ -72,7 +72,7 @@ static void
 take_event (HwSettingsWatch *self, const struct inotify_event *event)
 {
   if ((event->mask & FOLDER_EVENTS) != 0)
-    g_warning ("the folder of %s has left, so headwayd no longer notices changes by itself",
+    g_warning ("the directory of %s was moved or deleted; changes are now read only on SIGHUP",
                self->name);
   if (!is_about_settings (self, event))
     return;
@@ -111,7 +111,7 @@ watch_file (HwSettingsWatch *self, const char *file)
   if (self->fd < 0 ||
       inotify_add_watch (self->fd, folder, FILE_EVENTS | FOLDER_EVENTS | NAME_EVENTS) < 0)
     {
-      g_message ("%s is read again on SIGHUP only, its folder cannot be watched: %s", file,
+      g_message ("cannot watch the directory of %s, so changes are read only on SIGHUP: %s", file,
                  g_strerror (errno));
       return;
     }

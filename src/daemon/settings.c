@@ -183,8 +183,8 @@ read_gsettings (HwSettings *self)
   g_auto (GStrv) keys = g_settings_schema_list_keys (self->schema);
 
   if (strcmp (G_OBJECT_TYPE_NAME (backend), "GMemorySettingsBackend") == 0)
-    g_printerr ("headwayd: there is neither dconf nor a settings file (--config); the built-in "
-                "defaults hold\n");
+    g_printerr ("headwayd: dconf is not available and no --config was given; "
+                "using the default settings\n");
   for (guint i = 0; keys[i] != NULL; i++)
     g_hash_table_insert (self->values, g_strdup (keys[i]),
                          g_settings_get_value (settings, keys[i]));
@@ -215,7 +215,8 @@ check_node (const HwSettings *self, GError **error)
   if (strlen (node) <= HW_NODE_MAX && node[strspn (node, NODE_CHARACTERS)] == '\0')
     return TRUE;
   g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
-               "cluster-node takes 1 to %d of A-Z a-z 0-9 -", HW_NODE_MAX);
+               "invalid cluster-node; expected at most %d letters, digits and hyphens",
+               HW_NODE_MAX);
   return FALSE;
 }
 
@@ -229,11 +230,12 @@ warn_of_harm (const HwSettings *self)
 
   if (budget < event)
     g_warning ("route-budget-bytes (%" G_GUINT64_FORMAT
-               ") is under event-max-bytes (%" G_GUINT64_FORMAT "); the latter holds",
+               ") is less than event-max-bytes (%" G_GUINT64_FORMAT "), which is used instead",
                budget, event);
   if (timeout > 0 && (heartbeat == 0 || heartbeat >= timeout))
     g_warning ("writer-idle-timeout-ms (%" G_GUINT64_FORMAT
-               ") is not above heartbeat-ms (%" G_GUINT64_FORMAT "): quiet readers are cut off",
+               ") expires before the next heartbeat (heartbeat-ms=%" G_GUINT64_FORMAT
+               "), so idle subscribers will be disconnected",
                timeout, heartbeat);
 }
 
@@ -251,12 +253,12 @@ hw_settings_load (const char *file, gboolean is_optional, GError **error)
   if (self->schema == NULL && has_file)
     {
       g_set_error (error, G_IO_ERROR, G_IO_ERROR_NOT_FOUND,
-                   "%s cannot be read: the settings schema %s is not installed", file, SCHEMA_ID);
+                   "cannot read %s: the settings schema %s is not installed", file, SCHEMA_ID);
       return NULL;
     }
   if (self->schema == NULL)
     {
-      g_printerr ("headwayd: the settings schema %s is not installed; the built-in defaults hold\n",
+      g_printerr ("headwayd: the settings schema %s is not installed; using the default settings\n",
                   SCHEMA_ID);
       self->rules = hw_access_load (NULL, NULL, file, error);
       return self->rules != NULL ? g_steal_pointer (&self) : NULL;
@@ -388,7 +390,7 @@ hw_settings_describe_changes (const HwSettings *self, const HwSettings *old)
       if (!g_variant_equal (g_hash_table_lookup (old->values, keys[i]), value))
         g_string_append_printf (text, "%s%s=%s%s", text->len > 0 ? ", " : "", keys[i], now,
                                 g_str_equal (keys[i], "http-addresses")
-                                  ? " (from the next start on)"
+                                  ? " (takes effect after a restart)"
                                   : "");
     }
   return g_string_free (text, FALSE);

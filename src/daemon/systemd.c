@@ -66,7 +66,8 @@ hw_service_manager_take_sockets (void)
       if (strcmp (names[i], "http") == 0)
         g_array_append_val (sockets, fd);
       else
-        g_warning ("systemd passed a socket named \"%s\", only \"http\" is known", names[i]);
+        g_warning ("ignoring the socket \"%s\" from systemd; expected FileDescriptorName=http",
+                   names[i]);
       free (names[i]);
     }
   free (names);

@@ -113,8 +113,8 @@ check_socket (const char *path, guint32 running, GError **error)
   if (pid == (pid_t) running)
     return TRUE;
   g_set_error (error, G_IO_ERROR, G_IO_ERROR_ADDRESS_IN_USE,
-               _ ("process %d listens at %s, for systemd it is headwayd.socket; "
-                  "“systemctl%s restart headwayd” replaces the running instance"),
+               _ ("process %d is listening on %s, probably for headwayd.socket; "
+                  "use “systemctl%s restart headwayd” instead of --replace"),
                (int) pid, path, pid == 1 ? "" : " --user");
   return FALSE;
 }

@@ -32,8 +32,8 @@ hw_user_become_owner (const HwDaemonOptions *options, GError **error)
       initgroups (owner->pw_name, owner->pw_gid) == 0 && setgid (owner->pw_gid) == 0 &&
       setuid (owner->pw_uid) == 0)
     return TRUE;
-  g_set_error (error, G_IO_ERROR, G_IO_ERROR_FAILED, _ ("cannot become user %u, who owns %s: %s"),
-               status.st_uid, options->state_dir,
-               errno != 0 ? g_strerror (errno) : _ ("there is no such user"));
+  g_set_error (error, G_IO_ERROR, G_IO_ERROR_FAILED,
+               _ ("cannot switch to user %u, the owner of %s: %s"), status.st_uid,
+               options->state_dir, errno != 0 ? g_strerror (errno) : _ ("there is no such user"));
   return FALSE;
 }

@@ -155,7 +155,7 @@ test_set_names_value_and_range (void)
   HwBusOptions options = { 0 };
 
   g_assert_false (hw_bus_options_set (&options, find_spec ("ring-size"), 1000001, &error));
-  g_assert_cmpstr (error->message, ==, "ring-size 1000001 is out of range, 1 to 1000000");
+  g_assert_cmpstr (error->message, ==, "ring-size 1000001 is out of range; expected 1 to 1000000");
 }
 
 static void

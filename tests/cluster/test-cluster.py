@@ -263,7 +263,7 @@ class ErrorsTest(ClusterCase):
 
     def test_somebody_else_has_made_the_schema(self) -> None:
         self.sql("CREATE SCHEMA headway; CREATE TABLE headway.bus ()")
-        self.check("not made by Headway.*setting cluster")
+        self.check("not created by Headway.*setting cluster")
 
     def test_a_newer_headway_has_made_the_schema(self) -> None:
         self.sql("CREATE SCHEMA headway; CREATE TABLE headway.bus (); CREATE FUNCTION headway.version() RETURNS int RETURN 1000")

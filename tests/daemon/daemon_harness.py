@@ -455,7 +455,7 @@ class Case(unittest.TestCase):
         self.assertEqual(daemon.wait(), status, daemon.errors())
         said = daemon.errors().splitlines()
         # Besides where its settings come from, and what it made of them.
-        lines = [line for line in said if line and "built-in defaults hold" not in line and ": limits: " not in line]
+        lines = [line for line in said if line and "using the default settings" not in line and ": limits: " not in line]
         self.assertEqual(len(lines), 1, said)
         self.assertTrue(lines[0].startswith("headwayd: "), said)
         for word in words:

@@ -880,12 +880,12 @@ class SettingsTest(Case):
         os.rename(self.config(""), f"{self.folder}/etc/headway.conf")
         daemon = self.run_daemon(f"--config={self.folder}/etc/headway.conf")
         os.rename(f"{self.folder}/etc", f"{self.folder}/old")
-        wait_until(lambda: "the folder of headway.conf has left" in daemon.errors(), "the warning")
+        wait_until(lambda: "the directory of headway.conf was moved" in daemon.errors(), "the warning")
 
     def test_new_addresses_ask_for_a_restart(self) -> None:
         daemon = self.run_daemon(f"--config={self.config('')}")
         self.config("http-addresses=['127.0.0.1:0']\n")
-        wait_until(lambda: "http-addresses=['127.0.0.1:0'] (from the next start on)" in daemon.errors(), "the hint")
+        wait_until(lambda: "http-addresses=['127.0.0.1:0'] (takes effect after a restart)" in daemon.errors(), "the hint")
 
     def test_a_thousand_saves_in_place(self) -> None:
         """Not one of them applies halves, though each is written in three steps."""
@@ -916,7 +916,7 @@ class SettingsTest(Case):
     def test_check_config(self) -> None:
         one, none = "max-buses=1\n", "max-buses=0\n"
         good = self.start(f"--config={self.config(one)}", "--check-config", log="log1")
-        self.assertEqual((good.read_line(), good.wait()), (b"The settings are good.", 0))
+        self.assertEqual((good.read_line(), good.wait()), (b"The settings are valid.", 0))
         self.assert_fails(self.start(f"--config={self.config(none)}", "--check-config", log="log2"), 1, "headway.conf:2: max-buses=0")
         self.assertFalse(os.path.exists(f"{self.folder}/state"))
 

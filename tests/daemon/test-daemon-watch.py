@@ -58,7 +58,7 @@ class WatchTest(Case):
             with self.assertRaises(Refused):
                 other.receive(subscription, 0)
         self.assertEqual(daemon.errors().count("security: not_owner"), 1, daemon.errors())
-        wait_until(lambda: "security: not_owner 19 times more within" in daemon.errors(), "the summary")
+        wait_until(lambda: "security: not_owner 19 more times within" in daemon.errors(), "the summary")
         self.assertIn('on bus "b"', daemon.errors())
         self.assert_clean(daemon)
 
@@ -66,8 +66,8 @@ class WatchTest(Case):
         daemon = self.run_daemon("--http-address=127.0.0.1:0")
         for _ in range(5):
             self.assertEqual(ask(http.client.HTTPConnection(*daemon.tcp_address(), timeout=PATIENCE), "GET", "/session")[0], 401)
-        wait_until(lambda: "times more within" in daemon.errors(), "the summary")
-        self.assertRegex(daemon.errors(), r"security: authentication_failed \d+ times more within \d+ ms\n")
+        wait_until(lambda: "more times within" in daemon.errors(), "the summary")
+        self.assertRegex(daemon.errors(), r"security: authentication_failed \d+ more times within \d+ ms\n")
         self.assert_clean(daemon)
 
     def test_case_158_a_storm_names_its_principals_and_no_topic(self) -> None:

@@ -71,7 +71,7 @@ test_a_budget_under_one_event (void)
   HwLimits limits;
 
   g_test_expect_message (G_LOG_DOMAIN, G_LOG_LEVEL_WARNING,
-                         "*route-budget-bytes (1999) is under event-max-bytes (2000)*");
+                         "*route-budget-bytes (1999) is less than event-max-bytes (2000)*");
   settings = load_text ("[headway]\nevent-max-bytes=2000\nroute-budget-bytes=1999\n");
   g_test_assert_expected_messages ();
   hw_settings_get_limits (settings, &limits);

@@ -10,7 +10,6 @@ import xml.etree.ElementTree as ElementTree
 import tap
 
 SCHEMA = 'data/org.headway.Headway1.gschema.xml'
-LISTED_IN = ('docs/settings.md', 'docs/man/headwayd.8.rst')
 
 # Every setting with its type and default: a change here is a change users see.
 PROMISED = {
@@ -43,6 +42,11 @@ def compile_problems(root):
         yield done.stderr or done.stdout
 
 
+def generate(root, page):
+    command = [sys.executable, 'src/daemon/settings-reference.py', SCHEMA, page]
+    return subprocess.run(command, cwd=root, check=True, stdout=subprocess.PIPE, encoding='utf-8').stdout
+
+
 def main(root):
     out = tap.Tap()
     out.check('glib-compile-schemas --strict accepts it', compile_problems(root))
@@ -57,10 +61,13 @@ def main(root):
               [key.get('name') for key in keys if not key.findtext('summary') or not key.findtext('description')])
     out.check('each says when a change applies',
               [key.get('name') for key in keys
-               if not re.search(r'\bApplies (at once|to|when)\b|Reading never makes one', key.findtext('description'))])
-    for path in LISTED_IN:
-        text = tap.read(root, path)
+               if not re.search(r'\b(Takes effect|Applies to|Applies when)\b', key.findtext('description'))])
+    pages = {path: generate(root, path) for path in ('docs/settings.md', 'docs/man/headwayd.8.rst')}
+    for path, text in pages.items():
         out.check(f'{path} lists them all', [name for name in sorted(present) if f'`{name}`' not in text])
+    out.check('docs/settings.md matches the schema',
+              [] if pages['docs/settings.md'] == tap.read(root, 'docs/settings.md')
+              else ['run "meson compile -C build renew-settings"'])
     return out.finish()
 
 
