@@ -10,6 +10,8 @@
 
 #define OFFSET(field) G_STRUCT_OFFSET (HwBusOptions, field)
 
+const char *const hw_when_full_names[] = { "drop", "refuse", NULL };
+
 static const HwBusOptionSpec bus_option_specs[] = {
   { "ring-size", "ringSize", OFFSET (ring_size), FALSE, 1, HW_RING_SIZE_MAX },
   { "ring-max-bytes", "ringMaxBytes", OFFSET (ring_max_bytes), TRUE, 1, HW_ID_MAX },
@@ -20,6 +22,8 @@ static const HwBusOptionSpec bus_option_specs[] = {
   { "storage", "storage", OFFSET (storage), FALSE, 0, HW_STORAGE_CLUSTER, hw_storage_names },
   { "keep-bytes", "keepBytes", OFFSET (keep_bytes), TRUE, HW_KEEP_BYTES_MIN, HW_KEEP_BYTES_MAX },
   { "keep-seconds", "keepSeconds", OFFSET (keep_seconds), TRUE, 0, G_MAXUINT32 },
+  { "when-full", "whenFull", OFFSET (when_full), FALSE, 0, HW_WHEN_FULL_REFUSE,
+    hw_when_full_names },
   { NULL },
 };
 

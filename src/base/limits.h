@@ -30,6 +30,15 @@ G_BEGIN_DECLS
 /* A batch of a durable bus may weigh store-max-bytes divided by this (decision 109). */
 #define HW_STORE_BATCH_SHARE 16
 
+/* What a bus does once it holds keep-bytes of events that a consumer group has not finished. */
+typedef enum
+{
+  HW_WHEN_FULL_DROP,   /* deletes the oldest events */
+  HW_WHEN_FULL_REFUSE, /* refuses new ones */
+} HwWhenFull;
+
+extern const char *const hw_when_full_names[];
+
 /* The options of one bus (docs/dbus-api.md, CreateBus). */
 typedef struct
 {
@@ -42,6 +51,7 @@ typedef struct
   guint storage;               /* HwStorage */
   guint64 keep_bytes;          /* event size on the disk */
   guint64 keep_seconds;        /* age of the oldest event; 0: no limit */
+  guint when_full;             /* HwWhenFull; no setting changes its default */
 } HwBusOptions;
 
 /* The settings of the engine (docs/settings.md). A rate or a time of 0 means no limit. */

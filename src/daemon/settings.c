@@ -345,7 +345,8 @@ hw_settings_get_limits (const HwSettings *self, HwLimits *limits)
     return;
   /* The schema has the ranges of these options. */
   for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
-    hw_bus_options_set (&limits->bus, spec, get_bus_option (self, spec), NULL);
+    if (g_hash_table_contains (self->values, spec->key))
+      hw_bus_options_set (&limits->bus, spec, get_bus_option (self, spec), NULL);
   limits->auto_create_buses =
     g_variant_get_boolean (g_hash_table_lookup (self->values, "auto-create-buses"));
   if (HAVE_POSTGRESQL && *hw_settings_get_string (self, "cluster") != '\0')
