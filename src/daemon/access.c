@@ -3,8 +3,6 @@
 
 #include "daemon/access.h"
 
-#include "daemon/config-file.h"
-
 #include <gio/gio.h>
 #include <string.h>
 #include <unistd.h>
@@ -36,14 +34,22 @@ add_settings (HwRules *rules, char **settings, GError **error)
 }
 
 static gboolean
-add_lines (HwRules *rules, GPtrArray *lines, GError **error)
+add_lines (HwConfigReader *reader, HwRules *rules, GPtrArray *lines, GError **error)
 {
   for (guint i = 0; i < lines->len; i++)
     {
       const HwConfigLine *line = g_ptr_array_index (lines, i);
 
-      if (strcmp (line->group, HW_ACCESS_GROUP) != 0 ||
-          hw_rules_add (rules, line->place, line->value, error))
+      if (strcmp (line->group, HW_ACCESS_GROUP) != 0)
+        continue;
+      if (line->key[0] == ';')
+        hw_config_reader_warn (reader,
+                               "%s: this rule is in effect; to disable it, start the line with #",
+                               line->place);
+      if (!g_utf8_validate (line->value, -1, NULL))
+        g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
+                             "the rule is not valid UTF-8");
+      else if (hw_rules_add (rules, line->place, line->value, error))
         continue;
       g_prefix_error (error, "%s: ", line->place);
       return FALSE;
@@ -53,13 +59,13 @@ add_lines (HwRules *rules, GPtrArray *lines, GError **error)
 
 /* Other groups than [access] are a mistake here. */
 static gboolean
-add_file (HwRules *rules, const char *path, GError **error)
+add_file (HwConfigReader *reader, HwRules *rules, const char *path, GError **error)
 {
   g_autoptr (GPtrArray) lines = NULL;
 
   /* A named pipe would hold up headwayd until somebody writes to it. */
   if (g_file_test (path, G_FILE_TEST_IS_REGULAR))
-    lines = hw_config_file_read (path, error);
+    lines = hw_config_reader_read (reader, path, error);
   else
     g_set_error (error, G_IO_ERROR, G_IO_ERROR_NOT_REGULAR_FILE, "%s: not a regular file", path);
   for (guint i = 0; lines != NULL && i < lines->len; i++)
@@ -73,7 +79,7 @@ add_file (HwRules *rules, const char *path, GError **error)
                    line->place, line->group);
       return FALSE;
     }
-  return lines != NULL && add_lines (rules, lines, error);
+  return lines != NULL && add_lines (reader, rules, lines, error);
 }
 
 static int
@@ -84,7 +90,7 @@ compare (gconstpointer a, gconstpointer b)
 
 /* The folder need not exist. */
 static gboolean
-add_folder (HwRules *rules, const char *path, GError **error)
+add_folder (HwConfigReader *reader, HwRules *rules, const char *path, GError **error)
 {
   g_autoptr (GError) problem = NULL;
   g_autoptr (GDir) folder = g_dir_open (path, 0, &problem);
@@ -103,21 +109,22 @@ add_folder (HwRules *rules, const char *path, GError **error)
       g_ptr_array_add (names, g_build_filename (path, name, NULL));
   g_ptr_array_sort (names, compare);
   for (guint i = 0; i < names->len; i++)
-    if (!add_file (rules, g_ptr_array_index (names, i), error))
+    if (!add_file (reader, rules, g_ptr_array_index (names, i), error))
       return FALSE;
   return TRUE;
 }
 
 HwRules *
-hw_access_load (char **settings, GPtrArray *lines, const char *file, GError **error)
+hw_access_load (
+  HwConfigReader *reader, char **settings, GPtrArray *lines, const char *file, GError **error)
 {
   g_autoptr (HwRules) rules = hw_rules_new ((guint32) getuid ());
   g_autofree char *parent = file != NULL ? g_path_get_dirname (file) : NULL;
   g_autofree char *folder = file != NULL ? g_build_filename (parent, HW_ACCESS_FOLDER, NULL) : NULL;
 
   if ((settings != NULL && !add_settings (rules, settings, error)) ||
-      (lines != NULL && !add_lines (rules, lines, error)) ||
-      (folder != NULL && !add_folder (rules, folder, error)))
+      (lines != NULL && !add_lines (reader, rules, lines, error)) ||
+      (folder != NULL && !add_folder (reader, rules, folder, error)))
     return NULL;
   return g_steal_pointer (&rules);
 }

@@ -2,12 +2,11 @@
 #pragma once
 
 #include "access/rules.h"
+#include "daemon/config-file.h"
 
 G_BEGIN_DECLS
 
-/* The group of a settings file that has rules. */
-#define HW_ACCESS_GROUP "access"
-/* The folder beside it, whose files have nothing else. */
+/* The folder beside the settings file, whose files have only rules. */
 #define HW_ACCESS_FOLDER "access.d"
 
 /**
@@ -19,6 +18,7 @@ G_BEGIN_DECLS
  * Blocks. Returns: (transfer full) (nullable): NULL if one rule is wrong (decision 122). The error
  * names its file and line.
  */
-HwRules *hw_access_load (char **settings, GPtrArray *lines, const char *file, GError **error);
+HwRules *hw_access_load (
+  HwConfigReader *reader, char **settings, GPtrArray *lines, const char *file, GError **error);
 
 G_END_DECLS

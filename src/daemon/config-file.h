@@ -5,24 +5,57 @@
 
 G_BEGIN_DECLS
 
+#define HW_CONFIG_BYTES_MAX (1024 * 1024)
+
+/* The group of a settings file that has rules. */
+#define HW_ACCESS_GROUP "access"
+
 /* A line `key=value` of a settings file, without the blanks around both. Strings are owned. */
 typedef struct
 {
   char *place; /* "FILE:LINE", for errors */
   char *group;
   char *key;
-  char *value;
+  char *value; /* with its trailing comment, which need not be UTF-8 */
 } HwConfigLine;
 
 /**
- * hw_config_file_read:
+ * HwConfigReader:
  *
- * Reads a settings file whole, or not at all: groups, lines `key=value`, and comments behind `#`.
- * An empty file, and one whose last line has no line end, may be half-written, and are errors
- * (decision 135). Blocks.
+ * Reads the files of one load of the settings. It compares them with those of the previous load,
+ * because only a file that has changed while headwayd runs can have been caught half-written.
+ */
+typedef struct
+{
+  GHashTable *contents; /* owned: path → GBytes, of the files read so far */
+  GHashTable *previous; /* borrowed, nullable: `contents` of the previous load; NULL at startup */
+  gboolean is_in_place; /* a file was written in place, and nobody has confirmed that it is whole */
+  GPtrArray *warnings;  /* owned: texts that are logged if the load succeeds */
+} HwConfigReader;
+
+void hw_config_reader_init (HwConfigReader *self, GHashTable *previous, gboolean is_in_place);
+void hw_config_reader_clear (HwConfigReader *self);
+void hw_config_reader_warn (HwConfigReader *self, const char *format, ...) G_GNUC_PRINTF (2, 3);
+
+/**
+ * hw_config_reader_read:
+ *
+ * Reads a settings file whole, or not at all (decision 135). Blocks.
  *
  * Returns: (element-type HwConfigLine) (transfer full): in their order. Errors name file and line.
+ *   G_IO_ERROR_NOT_FOUND means that the file does not exist.
  */
-GPtrArray *hw_config_file_read (const char *path, GError **error);
+GPtrArray *hw_config_reader_read (HwConfigReader *self, const char *path, GError **error);
+/* The same for a file that is in memory already. */
+GPtrArray *hw_config_reader_parse (HwConfigReader *self,
+                                   const char *path,
+                                   GBytes *contents,
+                                   GError **error);
+
+/* Removes a trailing comment and the blanks before it, in place. A `#` starts a comment if it is
+ * outside quotes, and comes first or after a blank. Returns: @text. */
+char *hw_config_strip_comment (char *text);
+
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwConfigReader, hw_config_reader_clear)
 
 G_END_DECLS

@@ -12,6 +12,7 @@
 #include "daemon/loop.h"
 #include "daemon/name-holder.h"
 #include "daemon/page-address.h"
+#include "daemon/preflight.h"
 #include "daemon/settings-watch.h"
 #include "daemon/settings.h"
 #include "daemon/systemd.h"
@@ -190,18 +191,14 @@ apply_settings (HwDaemon *self)
     hw_http_server_set_settings (self->http, http);
 }
 
-static HwSettings *
-load_settings (HwDaemon *self, GError **error)
-{
-  return hw_settings_load (self->options->config_file, self->options->is_config_optional, error);
-}
-
 /* Applies settings that are whole and valid, or nothing (decision 135). */
-void
-hw_daemon_reload (HwDaemon *self)
+static void
+reload (HwDaemon *self, gboolean is_in_place)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (HwSettings) settings = load_settings (self, &error);
+  g_autoptr (HwSettings) settings =
+               hw_settings_reload (self->settings, self->options->config_file,
+                                   self->options->is_config_optional, is_in_place, &error);
   g_autoptr (HwSettings) old = NULL;
   g_autofree char *changes = NULL;
 
@@ -219,12 +216,21 @@ hw_daemon_reload (HwDaemon *self)
   self->settings = g_steal_pointer (&settings);
   apply_settings (self);
   log_rules (self);
+  hw_settings_review_rules_in_background (self->settings);
+}
+
+void
+hw_daemon_reload (HwDaemon *self)
+{
+  reload (self, FALSE);
 }
 
 static void
 on_settings_changed (gpointer user_data)
 {
-  hw_daemon_reload (user_data);
+  HwDaemon *self = user_data;
+
+  reload (self, hw_settings_watch_is_in_place (self->settings_watch));
 }
 
 static void
@@ -345,22 +351,11 @@ on_tick (gpointer user_data)
 
 /* --- Start ---------------------------------------------------------------------------------- */
 
-/* The addresses to listen at. Returns: (transfer full). */
-static char **
-get_http_addresses (HwDaemon *self)
-{
-  if (!self->options->has_http)
-    return g_new0 (char *, 1);
-  return self->options->http_addresses != NULL
-           ? g_strdupv (self->options->http_addresses)
-           : hw_settings_get_strv (self->settings, "http-addresses");
-}
-
 /* Takes the name over from a running instance, which then stops. */
 static gboolean
 replace_running (HwDaemon *self, const char *message_bus, GError **error)
 {
-  g_auto (GStrv) addresses = get_http_addresses (self);
+  g_auto (GStrv) addresses = hw_preflight_list_addresses (self->options, self->settings);
 
   if (!hw_takeover_check (self->connection, self->options, addresses, error))
     return FALSE;
@@ -469,7 +464,7 @@ make_token (HwDaemon *self, GError **error)
 static gboolean
 has_plain_address (HwDaemon *self)
 {
-  g_auto (GStrv) addresses = get_http_addresses (self);
+  g_auto (GStrv) addresses = hw_preflight_list_addresses (self->options, self->settings);
 
   for (guint i = 0; addresses[i] != NULL; i++)
     if (g_str_has_prefix (addresses[i], HW_HTTP_PLAIN))
@@ -492,7 +487,7 @@ listens_at (HwDaemon *self, const char *scheme)
 static gboolean
 listen_on_addresses (HwDaemon *self, GError **error)
 {
-  g_auto (GStrv) addresses = get_http_addresses (self);
+  g_auto (GStrv) addresses = hw_preflight_list_addresses (self->options, self->settings);
 
   self->has_tcp = addresses[0] != NULL;
   for (guint i = 0; addresses[i] != NULL; i++)
@@ -602,8 +597,10 @@ hw_daemon_start (HwDaemon *self, GError **error)
 {
   self->settings_watch =
     hw_settings_watch_new (self->options->config_file, on_settings_changed, self);
-  self->settings = load_settings (self, error);
-  if (self->settings == NULL || !open_bus (self, error) || !open_state (self, error))
+  self->settings =
+    hw_settings_load (self->options->config_file, self->options->is_config_optional, error);
+  if (self->settings == NULL || !hw_preflight_check (self->options, self->settings, error) ||
+      !open_bus (self, error) || !open_state (self, error))
     return FALSE;
   apply_settings (self);
   /* Clients find all buses, because there is neither a listener nor the name yet (decision 3). */
@@ -619,6 +616,7 @@ hw_daemon_start (HwDaemon *self, GError **error)
   open_service (self);
   log_limits (self);
   log_rules (self);
+  hw_settings_review_rules (self->settings);
   if (self->http != NULL && !self->options->has_auth)
     g_message ("warning: --http-auth=none gives every user of this machine full access over TCP");
   return TRUE;

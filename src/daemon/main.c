@@ -4,6 +4,7 @@
 
 #include "base/program.h"
 #include "daemon/daemon.h"
+#include "daemon/preflight.h"
 #include "daemon/settings.h"
 #include "daemon/systemd.h"
 #include "daemon/user.h"
@@ -55,8 +56,9 @@ check_settings (const HwDaemonOptions *options)
   g_autoptr (HwSettings) settings =
                hw_settings_load (options->config_file, options->is_config_optional, &error);
 
-  if (settings == NULL)
+  if (settings == NULL || !hw_preflight_check (options, settings, &error))
     return fail (error, 1);
+  hw_settings_review_rules (settings);
   g_print (_ ("The settings are valid.\n"));
   return 0;
 }

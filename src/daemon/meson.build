@@ -9,6 +9,8 @@ daemon_lib = static_library('headway-daemon', files(
     'name-holder.c',
     'options.c',
     'page-address.c',
+    'preflight.c',
+    'setting-value.c',
     'settings-watch.c',
     'settings.c',
     'storms.c',

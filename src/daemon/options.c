@@ -3,6 +3,8 @@
 
 #include "daemon/options.h"
 
+#include "base/units.h"
+
 #include <glib/gi18n.h>
 #include <string.h>
 
@@ -15,7 +17,7 @@ typedef struct
   gboolean no_dbus;
   gboolean no_http;
   char *http_auth;
-  int idle_exit;
+  char *idle_exit;
 } Raw;
 
 /* systemd may name several directories, separated by colons. The daemon uses the first. */
@@ -72,13 +74,19 @@ bad_usage (GError **error, const char *text)
 static gboolean
 check (HwDaemonOptions *self, const Raw *raw, GError **error)
 {
+  guint64 idle_exit = 0;
+
   if (raw->is_session && self->is_system)
     return bad_usage (error, _ ("--session and --system cannot be used together"));
   if (raw->http_auth != NULL && strcmp (raw->http_auth, "token") != 0 &&
       strcmp (raw->http_auth, "none") != 0)
     return bad_usage (error, _ ("--http-auth must be “token” or “none”"));
-  if (raw->idle_exit < 0)
-    return bad_usage (error, _ ("--idle-exit takes a number of seconds, 0 or more"));
+  if (raw->idle_exit != NULL &&
+      !hw_unit_parse (raw->idle_exit, HW_UNIT_SECONDS, 0, G_MAXINT, &idle_exit, error))
+    {
+      g_prefix_error (error, "--idle-exit=%s: ", raw->idle_exit);
+      return FALSE;
+    }
   if (raw->no_http && (self->http_addresses != NULL || self->http_socket != NULL))
     return bad_usage (error, _ ("--no-http cannot be used with --http-address or --http-socket"));
   if (raw->no_dbus && (raw->no_http || self->may_replace || self->bus_address != NULL))
@@ -91,7 +99,7 @@ check (HwDaemonOptions *self, const Raw *raw, GError **error)
     return bad_usage (
       error,
       _ ("--http-auth=none cannot be used with --system: every user would have full access"));
-  self->idle_exit_seconds = raw->idle_exit;
+  self->idle_exit_seconds = (guint) idle_exit;
   if (self->config_file == NULL && self->is_system)
     {
       self->config_file = g_strdup (SYSTEM_CONFIG_FILE);
@@ -130,8 +138,9 @@ hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError 
       N_ ("Store buses, tokens and durable events in DIR"), N_ ("DIR") },
     { "runtime-dir", 0, 0, G_OPTION_ARG_FILENAME, &self->runtime_dir,
       N_ ("Create the HTTP socket and the token file in DIR"), N_ ("DIR") },
-    { "idle-exit", 0, 0, G_OPTION_ARG_INT, &raw.idle_exit,
-      N_ ("Exit after SECONDS without clients (default 0: never)"), N_ ("SECONDS") },
+    { "idle-exit", 0, 0, G_OPTION_ARG_STRING, &raw.idle_exit,
+      N_ ("Exit after DURATION without clients, such as 600 or 10m (default 0: never)"),
+      N_ ("DURATION") },
     { "replace", 0, 0, G_OPTION_ARG_NONE, &self->may_replace, N_ ("Replace a running instance"),
       NULL },
     { "verbose", 'v', 0, G_OPTION_ARG_NONE, &self->is_verbose, N_ ("Log debug messages"), NULL },
@@ -155,6 +164,7 @@ hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError 
     }
   is_good = is_good && check (self, &raw, error);
   g_free (raw.http_auth);
+  g_free (raw.idle_exit);
   if (is_good)
     choose_directories (self);
   return is_good;

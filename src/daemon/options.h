@@ -26,7 +26,7 @@ typedef struct
   guint idle_exit_seconds; /* 0: never */
 } HwDaemonOptions;
 
-/* Parses @argv and fills in the directories. Errors of G_OPTION_ERROR are one line for the user. */
+/* Parses @argv and fills in the directories. Errors are one line for the user. */
 gboolean hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError **error);
 void hw_daemon_options_clear (HwDaemonOptions *self);
 

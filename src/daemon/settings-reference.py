@@ -30,7 +30,7 @@ class Setting:
 
 
 def with_unit(name: str, number: str) -> str:
-    """The unit of a setting is part of its name, as in src/daemon/setting-value.c."""
+    """The unit of a setting is part of its name, as in hw_unit_from_name()."""
     units: tuple[tuple[str, int], ...] = ()
     if "-bytes" in name:
         units = SIZES

@@ -27,8 +27,9 @@ struct _HwSettingsWatch
   int rules_watch;     /* of inotify; -1: there is no such folder */
   int fd;              /* owned: of inotify; -1: none */
   guint source_id;
-  gboolean is_writing; /* somebody has written, and not closed yet */
-  gboolean is_due;     /* `changed` must be called when nobody writes */
+  gboolean is_writing;  /* somebody has written, and not closed yet */
+  gboolean is_in_place; /* a file was written in place since the settings file was last replaced */
+  gboolean is_due;      /* `changed` must be called when nobody writes */
   GSourceOnceFunc changed;
   gpointer user_data; /* borrowed, outlives self */
 };
@@ -77,6 +78,10 @@ take_event (HwSettingsWatch *self, const struct inotify_event *event)
   if (!is_about_settings (self, event))
     return;
   self->is_writing = (event->mask & IN_MODIFY) != 0;
+  if ((event->mask & IN_MOVED_TO) != 0 && event->wd != self->rules_watch)
+    self->is_in_place = FALSE;
+  if ((event->mask & (IN_CLOSE_WRITE | IN_Q_OVERFLOW)) != 0)
+    self->is_in_place = TRUE;
   self->is_due = TRUE;
 }
 
@@ -163,4 +168,10 @@ hw_settings_watch_confirm (HwSettingsWatch *self)
     return TRUE;
   self->is_due = TRUE;
   return FALSE;
+}
+
+gboolean
+hw_settings_watch_is_in_place (const HwSettingsWatch *self)
+{
+  return self->is_in_place;
 }

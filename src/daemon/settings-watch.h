@@ -23,6 +23,8 @@ void hw_settings_watch_free (HwSettingsWatch *self);
 /* Call this after reading the file. FALSE: somebody writes it, so forget what was read. `changed`
  * comes when it is whole. */
 gboolean hw_settings_watch_confirm (HwSettingsWatch *self);
+/* Whether a file was written in place, which a writer that dies can leave incomplete. */
+gboolean hw_settings_watch_is_in_place (const HwSettingsWatch *self);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwSettingsWatch, hw_settings_watch_free)
 

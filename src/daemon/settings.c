@@ -7,6 +7,7 @@
 #include "base/names.h"
 #include "daemon/access.h"
 #include "daemon/config-file.h"
+#include "daemon/setting-value.h"
 #include "http/entrance.h"
 #include "http/listener.h"
 
@@ -22,6 +23,7 @@ struct _HwSettings
   GSettingsSchema *schema; /* owned, nullable: not installed */
   GHashTable *values;      /* owned: key -> GVariant, of all keys of the schema */
   HwRules *rules;          /* owned */
+  GHashTable *contents;    /* owned, nullable: of the files, as in HwConfigReader */
 };
 
 /* Keys that HwLimits does not have, with their defaults for when the schema is not installed. */
@@ -43,140 +45,167 @@ hw_settings_find_schema (void)
   return source != NULL ? g_settings_schema_source_lookup (source, SCHEMA_ID, TRUE) : NULL;
 }
 
-void
-hw_settings_free (HwSettings *self)
+static void
+settings_clear (gpointer data)
 {
+  HwSettings *self = data;
+
   g_clear_pointer (&self->schema, g_settings_schema_unref);
   g_hash_table_unref (self->values);
   g_clear_pointer (&self->rules, hw_rules_free);
-  g_free (self);
+  g_clear_pointer (&self->contents, g_hash_table_unref);
+}
+
+void
+hw_settings_free (HwSettings *self)
+{
+  g_atomic_rc_box_release_full (self, settings_clear);
+}
+
+#define NODE_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "-"
+
+static gboolean
+check_node (const char *node, GError **error)
+{
+  if (strlen (node) <= HW_NODE_MAX && node[strspn (node, NODE_CHARACTERS)] == '\0')
+    return TRUE;
+  g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
+               "expected at most %d letters, digits and hyphens", HW_NODE_MAX);
+  return FALSE;
 }
 
 static gboolean
-check_list (const HwSettings *self,
-            const char *key,
-            gboolean (*check) (const char *text, GError **error),
-            GError **error)
+check_each (char **texts, gboolean (*check) (const char *text, GError **error), GError **error)
 {
-  g_auto (GStrv) texts = hw_settings_get_strv (self, key);
-
-  for (guint i = 0; texts[i] != NULL; i++)
-    if (!check (texts[i], error))
-      {
-        g_prefix_error (error, "%s: ", key);
-        return FALSE;
-      }
+  for (; *texts != NULL; texts++)
+    if (!check (*texts, error))
+      return FALSE;
   return TRUE;
 }
 
+/* Checks what the schema cannot express. */
 static gboolean
-check_lists (const HwSettings *self, GError **error)
+check_value (const char *key, GVariant *value, GError **error)
 {
-  g_auto (GStrv) addresses = hw_settings_get_strv (self, "http-addresses");
+  g_auto (GStrv) list = g_variant_is_of_type (value, G_VARIANT_TYPE_STRING_ARRAY)
+                          ? g_variant_dup_strv (value, NULL)
+                          : g_new0 (char *, 1);
 
-  return check_list (self, "http-allowed-origins", hw_origin_check, error) &&
-         check_list (self, "http-host-names", hw_http_entrance_check_host_name, error) &&
-         check_list (self, "http-addresses", hw_http_listener_check_address, error) &&
-         hw_http_listener_check_distinct (addresses, error);
+  if (g_str_equal (key, "cluster-node"))
+    return check_node (g_variant_get_string (value, NULL), error);
+  if (g_str_equal (key, "http-allowed-origins"))
+    return check_each (list, hw_origin_check, error);
+  if (g_str_equal (key, "http-host-names"))
+    return check_each (list, hw_http_entrance_check_host_name, error);
+  if (g_str_equal (key, "http-addresses"))
+    return check_each (list, hw_http_listener_check_address, error) &&
+           hw_http_listener_check_distinct (list, error);
+  return TRUE;
 }
 
 /* --- The file ------------------------------------------------------------------------------- */
 
-/* Describes the type of a key, or its range. Returns: (transfer full). */
-static char *
-describe_allowed (GSettingsSchemaKey *key)
-{
-  g_autoptr (GVariant) range = g_settings_schema_key_get_range (key);
-  const GVariantType *type = g_settings_schema_key_get_value_type (key);
-  g_autoptr (GVariant) limits = NULL;
-  g_autoptr (GVariant) minimum = NULL;
-  g_autoptr (GVariant) maximum = NULL;
-  g_autofree char *from = NULL;
-  g_autofree char *to = NULL;
-  const char *kind;
-
-  g_variant_get (range, "(&sv)", &kind, &limits);
-  if (strcmp (kind, "enum") == 0)
-    return g_variant_print (limits, FALSE);
-  if (strcmp (kind, "range") != 0)
-    return g_strdup_printf ("a value of type %.*s", (int) g_variant_type_get_string_length (type),
-                            g_variant_type_peek_string (type));
-  minimum = g_variant_get_child_value (limits, 0);
-  maximum = g_variant_get_child_value (limits, 1);
-  from = g_variant_print (minimum, FALSE);
-  to = g_variant_print (maximum, FALSE);
-  return g_strdup_printf ("%s to %s", from, to);
-}
-
 static gboolean
-take_value (HwSettings *self, const HwConfigLine *line, GError **error)
+take_value (HwSettings *self, HwConfigReader *reader, const HwConfigLine *line, GError **error)
 {
   g_autoptr (GSettingsSchemaKey) key = g_settings_schema_get_key (self->schema, line->key);
-  const GVariantType *type = g_settings_schema_key_get_value_type (key);
-  g_autoptr (GVariant) value = g_variant_parse (type, line->value, NULL, NULL, NULL);
-  g_autofree char *allowed = NULL;
+  g_autoptr (GVariant) value = hw_setting_value_parse (key, line->value, error);
+  g_autofree char *text = hw_config_strip_comment (g_utf8_make_valid (line->value, -1));
+  g_autofree char *meaning = NULL;
 
-  if (line->value[0] == '0' && g_ascii_isdigit (line->value[1]))
+  if (value == NULL || !check_value (line->key, value, error))
     {
-      g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
-                   "%s: %s=%s begins with 0, which would make it octal", line->place, line->key,
-                   line->value);
+      /* A connection string may hold a password. */
+      g_prefix_error (error, "%s: %s=%s: ", line->place, line->key,
+                      g_str_equal (line->key, "cluster") ? "…" : text);
       return FALSE;
     }
-  if (g_variant_type_equal (type, G_VARIANT_TYPE_STRING) && g_ascii_isalpha (line->value[0]))
-    {
-      g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "%s: %s=%s needs quotes: '%s'",
-                   line->place, line->key, line->value, line->value);
-      return FALSE;
-    }
-  if (value != NULL && g_settings_schema_key_range_check (key, value))
-    {
-      g_hash_table_insert (self->values, g_strdup (line->key), g_steal_pointer (&value));
-      if (check_lists (self, error))
-        return TRUE;
-      g_prefix_error (error, "%s: ", line->place);
-      return FALSE;
-    }
-  allowed = describe_allowed (key);
-  g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "%s: %s=%s is not allowed, %s is",
-               line->place, line->key, line->value, allowed);
-  return FALSE;
+  meaning = g_variant_print (value, FALSE);
+  if (text[0] == '0' && text[strspn (text, "01234567")] == '\0' && g_ascii_isdigit (*meaning) &&
+      g_ascii_strtoull (text, NULL, 10) != g_ascii_strtoull (meaning, NULL, 10))
+    hw_config_reader_warn (reader, "%s: %s=%s is octal and means %s; remove the leading 0",
+                           line->place, line->key, text, meaning);
+  g_hash_table_insert (self->values, g_strdup (line->key), g_steal_pointer (&value));
+  return TRUE;
 }
 
 static gboolean
-take_line (HwSettings *self, const HwConfigLine *line, GError **error)
+check_key (HwSettings *self, const HwConfigLine *line, GError **error)
 {
-  if (strcmp (line->group, GROUP_NAME) != 0)
-    g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "%s: there is no group [%s]",
-                 line->place, line->group);
-  else if (!g_settings_schema_has_key (self->schema, line->key))
-    g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "%s: there is no setting \"%s\"",
-                 line->place, line->key);
-  else if (g_hash_table_contains (self->values, line->key))
-    g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "%s: %s is set a second time",
-                 line->place, line->key);
-  else
-    return take_value (self, line, error);
+  g_autofree char *similar = g_strdelimit (g_ascii_strdown (line->key, -1), "_ ", '-');
+
+  if (g_settings_schema_has_key (self->schema, line->key))
+    return TRUE;
+  g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "%s: there is no setting \"%s\"; %s %s",
+               line->place, line->key,
+               g_settings_schema_has_key (self->schema, similar) ? "write" : "see",
+               g_settings_schema_has_key (self->schema, similar) ? similar : "headwayd(8)");
   return FALSE;
 }
 
+/* As in a GKeyFile, the last value of a key wins, and earlier ones need not even be valid. */
 static gboolean
-take_lines (HwSettings *self, GPtrArray *lines, GError **error)
+take_lines (HwSettings *self, HwConfigReader *reader, GPtrArray *lines, GError **error)
 {
+  g_autoptr (GHashTable) last = g_hash_table_new (g_str_hash, g_str_equal);
+  g_autoptr (GHashTable) repeated = g_hash_table_new (g_str_hash, g_str_equal);
+  g_autoptr (GHashTable) foreign = g_hash_table_new (g_str_hash, g_str_equal);
+
+  for (guint i = 0; i < lines->len; i++)
+    {
+      HwConfigLine *line = g_ptr_array_index (lines, i);
+
+      if (g_str_equal (line->group, GROUP_NAME))
+        {
+          if (!g_hash_table_insert (last, line->key, line))
+            g_hash_table_add (repeated, line->key);
+        }
+      else if (!g_str_equal (line->group, HW_ACCESS_GROUP) &&
+               g_hash_table_add (foreign, line->group))
+        hw_config_reader_warn (reader,
+                               "%s: ignoring the unknown group [%s]; expected [" GROUP_NAME
+                               "] or [" HW_ACCESS_GROUP "]",
+                               line->place, line->group);
+    }
   for (guint i = 0; i < lines->len; i++)
     {
       const HwConfigLine *line = g_ptr_array_index (lines, i);
 
-      if (strcmp (line->group, HW_ACCESS_GROUP) != 0 && !take_line (self, line, error))
+      if (g_hash_table_lookup (last, line->key) != line)
+        continue;
+      if (!check_key (self, line, error) || !take_value (self, reader, line, error))
         return FALSE;
+      if (g_hash_table_contains (repeated, line->key))
+        hw_config_reader_warn (reader, "%s: %s is set more than once; using this value",
+                               line->place, line->key);
     }
   return TRUE;
 }
 
+/* Returns: (transfer full) (nullable): no lines if an optional file does not exist. */
+static GPtrArray *
+read_file (
+  HwSettings *self, HwConfigReader *reader, const char *file, gboolean is_optional, GError **error)
+{
+  g_autoptr (GError) cause = NULL;
+  g_autoptr (GPtrArray) lines = hw_config_reader_read (reader, file, &cause);
+
+  if (is_optional && g_error_matches (cause, G_IO_ERROR, G_IO_ERROR_NOT_FOUND))
+    return g_ptr_array_new ();
+  if (lines == NULL)
+    g_propagate_error (error, g_steal_pointer (&cause));
+  else if (self->schema == NULL)
+    g_set_error (error, G_IO_ERROR, G_IO_ERROR_NOT_FOUND,
+                 "cannot read %s: the settings schema %s is not installed", file, SCHEMA_ID);
+  else if (take_lines (self, reader, lines, error))
+    return g_steal_pointer (&lines);
+  return NULL;
+}
+
 /* --- Loading -------------------------------------------------------------------------------- */
 
-static void
-read_gsettings (HwSettings *self)
+static gboolean
+read_gsettings (HwSettings *self, GError **error)
 {
   g_autoptr (GSettingsBackend) backend = g_settings_backend_get_default ();
   g_autoptr (GSettings) settings = g_settings_new_full (self->schema, backend, NULL);
@@ -186,8 +215,17 @@ read_gsettings (HwSettings *self)
     g_printerr ("headwayd: dconf is not available and no --config was given; "
                 "using the default settings\n");
   for (guint i = 0; keys[i] != NULL; i++)
-    g_hash_table_insert (self->values, g_strdup (keys[i]),
-                         g_settings_get_value (settings, keys[i]));
+    {
+      GVariant *value = g_settings_get_value (settings, keys[i]);
+
+      g_hash_table_insert (self->values, g_strdup (keys[i]), value);
+      if (!check_value (keys[i], value, error))
+        {
+          g_prefix_error (error, "%s: ", keys[i]);
+          return FALSE;
+        }
+    }
+  return TRUE;
 }
 
 static void
@@ -203,21 +241,6 @@ add_defaults (HwSettings *self)
         g_hash_table_insert (self->values, g_strdup (keys[i]),
                              g_settings_schema_key_get_default_value (key));
     }
-}
-
-#define NODE_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "-"
-
-static gboolean
-check_node (const HwSettings *self, GError **error)
-{
-  const char *node = hw_settings_get_string (self, "cluster-node");
-
-  if (strlen (node) <= HW_NODE_MAX && node[strspn (node, NODE_CHARACTERS)] == '\0')
-    return TRUE;
-  g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
-               "invalid cluster-node; expected at most %d letters, digits and hyphens",
-               HW_NODE_MAX);
-  return FALSE;
 }
 
 static void
@@ -239,46 +262,85 @@ warn_of_harm (const HwSettings *self)
                timeout, heartbeat);
 }
 
-HwSettings *
-hw_settings_load (const char *file, gboolean is_optional, GError **error)
+static HwSettings *
+load (HwConfigReader *reader, const char *file, gboolean is_optional, GError **error)
 {
-  g_autoptr (HwSettings) self = g_new0 (HwSettings, 1);
-  gboolean has_file = file != NULL && (!is_optional || g_file_test (file, G_FILE_TEST_EXISTS));
+  g_autoptr (HwSettings) self = g_atomic_rc_box_new0 (HwSettings);
   g_autoptr (GPtrArray) lines = NULL;
   g_auto (GStrv) rules = NULL;
 
   self->values =
     g_hash_table_new_full (g_str_hash, g_str_equal, g_free, (GDestroyNotify) g_variant_unref);
+  self->contents = g_hash_table_ref (reader->contents);
   self->schema = hw_settings_find_schema ();
-  if (self->schema == NULL && has_file)
-    {
-      g_set_error (error, G_IO_ERROR, G_IO_ERROR_NOT_FOUND,
-                   "cannot read %s: the settings schema %s is not installed", file, SCHEMA_ID);
-      return NULL;
-    }
-  if (self->schema == NULL)
-    {
-      g_printerr ("headwayd: the settings schema %s is not installed; using the default settings\n",
-                  SCHEMA_ID);
-      self->rules = hw_access_load (NULL, NULL, file, error);
-      return self->rules != NULL ? g_steal_pointer (&self) : NULL;
-    }
-
-  if (has_file)
-    lines = hw_config_file_read (file, error);
-  if (has_file && (lines == NULL || !take_lines (self, lines, error)))
+  if (file != NULL && (lines = read_file (self, reader, file, is_optional, error)) == NULL)
     return NULL;
-  if (file == NULL)
-    read_gsettings (self);
-  add_defaults (self);
-  if (!check_node (self, error) || !check_lists (self, error))
+  if (self->schema == NULL)
+    g_printerr ("headwayd: the settings schema %s is not installed; using the default settings\n",
+                SCHEMA_ID);
+  else if (file != NULL)
+    add_defaults (self);
+  else if (!read_gsettings (self, error))
     return NULL;
   rules = hw_settings_get_strv (self, "access-rules");
-  self->rules = hw_access_load (rules, lines, file, error);
+  self->rules = hw_access_load (reader, rules, lines, file, error);
   if (self->rules == NULL)
     return NULL;
-  warn_of_harm (self);
+  for (guint i = 0; i < reader->warnings->len; i++)
+    g_warning ("%s", (const char *) g_ptr_array_index (reader->warnings, i));
+  if (self->schema != NULL)
+    warn_of_harm (self);
   return g_steal_pointer (&self);
+}
+
+HwSettings *
+hw_settings_load (const char *file, gboolean is_optional, GError **error)
+{
+  g_auto (HwConfigReader) reader = { 0 };
+
+  hw_config_reader_init (&reader, NULL, FALSE);
+  return load (&reader, file, is_optional, error);
+}
+
+HwSettings *
+hw_settings_reload (const HwSettings *old,
+                    const char *file,
+                    gboolean is_optional,
+                    gboolean is_in_place,
+                    GError **error)
+{
+  g_auto (HwConfigReader) reader = { 0 };
+
+  hw_config_reader_init (&reader, old->contents, is_in_place);
+  return load (&reader, file, is_optional, error);
+}
+
+void
+hw_settings_review_rules (HwSettings *self)
+{
+  g_auto (GStrv) warnings = hw_rules_list_warnings (self->rules);
+
+  for (guint i = 0; warnings[i] != NULL; i++)
+    g_warning ("%s", warnings[i]);
+}
+
+static void
+review_in_thread (GTask *task, gpointer source, gpointer self, GCancellable *cancellable)
+{
+  hw_settings_review_rules (self);
+  g_task_return_boolean (task, TRUE);
+}
+
+void
+hw_settings_review_rules_in_background (HwSettings *self)
+{
+  g_autoptr (GTask) task = NULL;
+
+  if (hw_rules_get_size (self->rules) == 0)
+    return;
+  task = g_task_new (NULL, NULL, NULL, NULL);
+  g_task_set_task_data (task, g_atomic_rc_box_acquire (self), (GDestroyNotify) hw_settings_free);
+  g_task_run_in_thread (task, review_in_thread);
 }
 
 /* --- Values --------------------------------------------------------------------------------- */

@@ -25,7 +25,19 @@ typedef struct _HwSettings HwSettings;
  * and what is allowed.
  */
 HwSettings *hw_settings_load (const char *file, gboolean is_optional, GError **error);
+/* The same while headwayd runs, when a file that has changed since @old may be half-written.
+ * @is_in_place: as in HwConfigReader. */
+HwSettings *hw_settings_reload (const HwSettings *old,
+                                const char *file,
+                                gboolean is_optional,
+                                gboolean is_in_place,
+                                GError **error);
 void hw_settings_free (HwSettings *self);
+
+/* Warns of rules that do not mean what they look like. Looking up their users and groups can take
+ * seconds with a directory service, so the main loop calls the second form. */
+void hw_settings_review_rules (HwSettings *self);
+void hw_settings_review_rules_in_background (HwSettings *self);
 
 void hw_settings_get_limits (const HwSettings *self, HwLimits *limits);
 /* A key of type `u` or `t`. */

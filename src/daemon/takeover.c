@@ -131,8 +131,7 @@ hw_takeover_check (GDBusConnection *connection,
   if (running == 0)
     return TRUE;
   if (!check_folder (options->state_dir, error) || !check_folder (options->runtime_dir, error) ||
-      (options->has_http && !check_socket (options->http_socket, running, error)) ||
-      !hw_http_listener_check_distinct (addresses, error))
+      (options->has_http && !check_socket (options->http_socket, running, error)))
     return FALSE;
   if (addresses[0] != NULL)
     uris = ask_uris (connection);

@@ -82,7 +82,7 @@ endforeach
 
 long_access_env = test_env
 long_access_env.set('HEADWAY_LONG', '1')
-foreach name : ['daemon-tokens', 'daemon-shares']
+foreach name : ['daemon-start', 'daemon-tokens', 'daemon-shares']
   test(name + '-long', python,
     args: files('test-' + name + '.py'),
     env: long_access_env,

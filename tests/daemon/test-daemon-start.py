@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """headwayd as a process: its command line, start, stop, replacement, and settings while it runs.
 
-Environment: HEADWAYD: the program.
+Environment: HEADWAYD: the program. HEADWAY_LONG: if set, the loops have their full size.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ from daemon_harness import (  # noqa: E402
     BUS, HEADWAYD, MANAGER, NAME, NOBODY_THERE, ROOT, Case, Client, Daemon, GLib, MessageBus, Refused, Stream, UnixConnection, ask, main, path_of_bus, read_text,
     start_thread, wait_until)
 
+IS_LONG = "HEADWAY_LONG" in os.environ
 DRAIN_SECONDS = 5.0  # the default drain window
 OPTIONS = ("--session", "--system", "--bus-address", "--config", "--http-address", "--http-socket", "--no-dbus", "--no-http", "--http-auth", "--state-dir",
            "--runtime-dir", "--idle-exit", "--replace", "--check-config", "--verbose", "--version", "--help")
@@ -170,7 +171,7 @@ class RefusedStartTest(Case):
     def test_bad_settings(self) -> None:
         for number, (text, words) in enumerate((
                 ("ring-size=0\n", ("ring-size", "1", "1000000")),
-                ("event-max-bytes=uint64 5242881\n", ("event-max-bytes", "5242880")),
+                ("event-max-bytes=uint64 5242881\n", ("event-max-bytes", "to 5M")),
                 ("max-buses='many'\n", ("max-buses",)),
                 ("max-busses=3\n", ("max-busses",)),
                 ("http-addresses=12\n", ("http-addresses",)),
@@ -183,7 +184,7 @@ class RefusedStartTest(Case):
 
     def test_origin_that_never_matches(self) -> None:
         path = self.config("http-allowed-origins=['https://Example.org/']\n")
-        self.assert_fails(self.start(f"--config={path}"), 1, "http-allowed-origins", 'browsers write "https://example.org"')
+        self.assert_fails(self.start(f"--config={path}"), 1, "http-allowed-origins", 'as "https://example.org"')
 
     def test_missing_settings(self) -> None:
         self.assert_fails(self.start(f"--config={self.folder}/nothing.conf"), 1, f"{self.folder}/nothing.conf")
@@ -338,6 +339,7 @@ class StopTest(Case):
             stream.read_to_end()
             self.assertTrue(stream.is_complete)
             self.assertEqual([frame["id"] for frame in stream.frames()], list(range(1, 101)))
+            stream.close()
         self.assertEqual(daemon.wait(), 0)
 
     def test_stopped_reader_gets_the_drain_window(self) -> None:
@@ -375,6 +377,7 @@ class StopTest(Case):
         slow.read_to_end()
         self.assertTrue(slow.is_complete)
         self.assertEqual(len(slow.frames()), 20)
+        slow.close()
         self.assertEqual(daemon.wait(), 0)
 
     def is_stopping(self, client: Client) -> bool:
@@ -536,6 +539,7 @@ class StopTest(Case):
         self.message_bus.stop()
         stream.read_to_end()
         self.assertTrue(stream.is_complete)
+        stream.close()
         self.assertEqual(daemon.wait(), 0)
         other = MessageBus(self.folder)
         self.addCleanup(other.stop)
@@ -638,7 +642,7 @@ class RaceTest(Case):
         daemon = self.make().wait_ready()
         self.client().create("b")
         threads = self.start_callers()
-        for _ in range(20):
+        for _ in range(20 if IS_LONG else 6):
             seen = self.counts.get("ok Publish", 0)
             wait_until(lambda: self.counts.get("ok Publish", 0) > seen or self.wrong, "a publish")
             self.assert_clean(daemon)
@@ -650,7 +654,7 @@ class RaceTest(Case):
         daemon = self.make().wait_ready()
         self.client().create("b")
         threads = self.start_callers()
-        for _ in range(10):
+        for _ in range(10 if IS_LONG else 4):
             seen = self.counts.get("ok Publish", 0)
             wait_until(lambda: self.counts.get("ok Publish", 0) > seen or self.wrong, "a publish")
             new = self.make("--replace")
@@ -753,19 +757,20 @@ class ReplaceTest(Case):
         owners = {os.stat(os.path.join(folder, name)).st_uid for folder, _, names in os.walk(f"{self.folder}/state") for name in names}
         self.assertEqual(owners, {nobody.pw_uid})
 
-    def test_old_one_that_hangs(self) -> None:
-        """It is waited for, 10 s long, and then the new one says why it leaves."""
-        old = self.run_daemon()
-        client = self.client()
-        client.create("b")
-        old.kill(signal.SIGSTOP)
-        try:
-            started = time.monotonic()
-            self.assert_fails(self.start("--replace", log="log2"), 1, f"{self.folder}/state")
-            self.assertGreater(time.monotonic() - started, 9)
-        finally:
-            old.kill(signal.SIGCONT)
-        self.assertEqual(old.wait(), 0)
+    if IS_LONG:
+        def test_old_one_that_hangs(self) -> None:
+            """It is waited for, 10 s long, and then the new one says why it leaves."""
+            old = self.run_daemon()
+            client = self.client()
+            client.create("b")
+            old.kill(signal.SIGSTOP)
+            try:
+                started = time.monotonic()
+                self.assert_fails(self.start("--replace", log="log2"), 1, f"{self.folder}/state")
+                self.assertGreater(time.monotonic() - started, 9)
+            finally:
+                old.kill(signal.SIGCONT)
+            self.assertEqual(old.wait(), 0)
 
 
 class IdleTest(Case):
@@ -776,7 +781,7 @@ class IdleTest(Case):
         os.mkdir(folder)
         message_bus = MessageBus(folder)
         self.addCleanup(message_bus.stop)
-        daemon = self.run_daemon("--idle-exit=1", *options, address=message_bus.address, state=f"{name}/state", runtime=f"{name}/run", log=f"{name}/log")
+        daemon = self.run_daemon("--idle-exit=1s", *options, address=message_bus.address, state=f"{name}/state", runtime=f"{name}/run", log=f"{name}/log")
         return daemon, Client(message_bus.address)
 
     def test_leaves_when_nobody_is_there(self) -> None:
@@ -887,7 +892,7 @@ class SettingsTest(Case):
         self.config("http-addresses=['127.0.0.1:0']\n")
         wait_until(lambda: "http-addresses=['127.0.0.1:0'] (takes effect after a restart)" in daemon.errors(), "the hint")
 
-    def test_a_thousand_saves_in_place(self) -> None:
+    def test_many_saves_in_place(self) -> None:
         """Not one of them applies halves, though each is written in three steps."""
         texts = [f"[headway]\nmax-buses={n}\n# A long comment\nring-size={n}\nheartbeat-ms={n}\n" for n in (11, 22)]
         path = f"{self.folder}/headway.conf"
@@ -896,7 +901,7 @@ class SettingsTest(Case):
         daemon = self.run_daemon(f"--config={path}")
         client = self.client()
         client.create("load")
-        for i in range(1000):
+        for i in range(1000 if IS_LONG else 200):
             with open(path, "w", encoding="utf-8") as file:
                 for line in texts[i % 2].splitlines(keepends=True):
                     file.write(line)
@@ -919,6 +924,48 @@ class SettingsTest(Case):
         self.assertEqual((good.read_line(), good.wait()), (b"The settings are valid.", 0))
         self.assert_fails(self.start(f"--config={self.config(none)}", "--check-config", log="log2"), 1, "headway.conf:2: max-buses=0")
         self.assertFalse(os.path.exists(f"{self.folder}/state"))
+
+    def test_check_config_finds_what_the_start_would_find(self) -> None:
+        file = self.config("")
+        for number, (options, word) in enumerate((
+                (["--http-address=8787"], "HOST:PORT"), (["--http-address=192.0.2.1:80"], "plain://"),
+                (["--http-address=127.0.0.1:80"] * 2, "twice"), (["--http-auth=none", "--http-address=plain://192.0.2.1:80"], "token"),
+                ([f"--state-dir={file}"], "--state-dir"), ([f"--runtime-dir={file}/run"], "--runtime-dir"),
+                ([f"--http-socket={self.folder}/missing/s"], "--http-socket"), ([f"--http-socket={self.folder}/{'s' * 108}"], "too long"),
+                (["--bus-address=nonsense"], "--bus-address"))):
+            with self.subTest(options):
+                started, checked = (self.assert_fails(self.start(*options, *check, log=f"log{number}{check}"), 1, word)
+                                    for check in ([], ["--check-config"]))
+                self.assertEqual(checked, started)
+
+    def test_a_misleading_rule_gets_a_warning_at_check_start_and_reload(self) -> None:
+        path = self.config("[access]\nr = user:no-such-user publish plant\n")
+        check = self.start(f"--config={path}", "--check-config", log="check")
+        self.assertEqual(check.wait(), 0)
+        daemon = self.run_daemon(f"--config={path}")
+        for errors in check.errors(), daemon.errors():
+            self.assertRegex(errors, "headway.conf:3: .*no-such-user")
+        self.config("[access]\n\nr = uid:7 publish plant a, b\n")
+        wait_until(lambda: "headway.conf:4: " in daemon.errors(), "the warning")
+        self.assert_clean(daemon)
+
+    def test_a_file_without_a_final_newline_needs_sighup_if_it_was_saved_in_place(self) -> None:
+        path = self.config("max-buses=1")
+        daemon = self.run_daemon(f"--config={path}")
+        with open(path, "w", encoding="utf-8") as file:
+            file.write("[headway]\nmax-buses=2")
+        wait_until(lambda: "half-written" in daemon.errors(), "the warning")
+        self.assertNotIn("max-buses=2", daemon.errors())
+        daemon.kill(signal.SIGHUP)
+        wait_until(lambda: "max-buses=2" in daemon.errors(), "the confirmed file")
+        self.config("max-buses=3")
+        wait_until(lambda: "max-buses=3" in daemon.errors(), "the renamed file")
+
+    def test_the_example_of_the_manual_is_valid(self) -> None:
+        page = read_text(os.path.join(os.path.dirname(__file__), "../../docs/settings.md"))
+        daemon = self.run_daemon(f"--config={self.config('')}", "--no-http")
+        self.config(page.partition("[headway]\n")[2].partition("```")[0])
+        wait_until(lambda: "keep-bytes=1073741824" in daemon.errors(), "the example")
 
     def test_auto_create(self) -> None:
         daemon = self.run_daemon()

@@ -16,7 +16,7 @@ write_file (const char *text)
   char *path = g_build_filename (g_get_user_runtime_dir (), "headway.conf", NULL);
 
   g_assert_cmpint (g_mkdir_with_parents (g_get_user_runtime_dir (), 0700), ==, 0);
-  g_file_set_contents (path, text, -1, &error);
+  g_file_set_contents_full (path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600, &error);
   g_assert_no_error (error);
   return path;
 }
@@ -81,38 +81,215 @@ test_a_budget_under_one_event (void)
 static void
 test_bad_lines (void)
 {
-  assert_refused ("[headway]\nring-sise=12\n", ":2: there is no setting \"ring-sise\"");
-  assert_refused ("[headwy]\nring-size=12\n", ":2: there is no group [headwy]");
+  assert_refused ("[headway]\nring-sise=12\n",
+                  ":2: there is no setting \"ring-sise\"; see headwayd(8)");
+  assert_refused ("[headway]\nRing_Size=12\n",
+                  ":2: there is no setting \"Ring_Size\"; write ring-size");
   assert_refused ("[headway]\n\nring-size\n",
-                  ":3: this is neither [group] nor key=value, and no comment behind #");
-  assert_refused ("ring-size=12\n", ":1: a group has to come first, such as [headway]");
-  assert_refused ("[headway]\nmax-buses=1\nmax-buses=2\n", ":3: max-buses is set a second time");
+                  ":3: expected key=value, a group such as [headway], or a # comment");
+  assert_refused ("ring-size=12\n", ":1: expected a group such as [headway] before the first key");
+  assert_refused ("[access]\nr = everyone publish gr\xfcn\n", ":2: the rule is not valid UTF-8");
 }
 
 static void
 test_bad_values (void)
 {
-  assert_refused ("[headway]\nring-size=0\n", ":2: ring-size=0 is not allowed, 1 to 1000000 is");
-  assert_refused ("[headway]\nevent-max-bytes=5242881\n",
-                  ":2: event-max-bytes=5242881 is not allowed, 1 to 5242880 is");
-  assert_refused ("[headway]\nmax-buses='many'\n",
-                  ":2: max-buses='many' is not allowed, 1 to 4294967295 is");
-  assert_refused ("[headway]\nstorage=durable\n", ":2: storage=durable needs quotes: 'durable'");
-  assert_refused ("[headway]\nmax-buses=010\n",
-                  ":2: max-buses=010 begins with 0, which would make it octal");
-  assert_refused ("[headway]\nhttp-addresses=['127.0.0.1:80', '127.0.0.1:80']\n",
-                  ":2: the address \"127.0.0.1:80\" is given twice");
-  assert_refused ("[headway]\nauto-create-buses=1\n",
-                  ":2: auto-create-buses=1 is not allowed, a value of type b is");
+  static const char *const cases[][2] = {
+    { "ring-size=0", "expected a whole number from 1 to 1000000, such as 20" },
+    { "event-max-bytes=5242881", "expected a size from 1 to 5M, such as 5M" },
+    { "keep-bytes=7d", "expected a size from 1M to 1T, such as 64M" },
+    { "key-seconds=250ms", "expected a duration in whole seconds from 1s to 7d, such as 5m" },
+    { "max-buses='many'", "expected a whole number from 1 to 4294967295, such as 20" },
+    { "max-buses=1,000", "expected a whole number from 1 to 4294967295, such as 20" },
+    { "max-buses=", "expected a whole number from 1 to 4294967295, such as 20" },
+    { "storage=disk", "expected one of memory, durable, cluster" },
+    { "storage='durable", "expected a closing quote at the end of the value" },
+    { "auto-create-buses=maybe", "expected true or false" },
+    { "cluster-node=a.b", "expected at most 63 letters, digits and hyphens" },
+    { "http-host-names=['a', 'b]", "expected a list with matching quotes, such as ['a', 'b']" },
+    { "http-addresses=127.0.0.1:80 127.0.0.1:80", "the address \"127.0.0.1:80\" is given twice" },
+  };
+
+  for (guint i = 0; i < G_N_ELEMENTS (cases); i++)
+    {
+      g_autofree char *text = g_strdup_printf ("[headway]\n%s\n", cases[i][0]);
+      g_autofree char *message = g_strdup_printf (":2: %s: %s", cases[i][0], cases[i][1]);
+
+      assert_refused (text, message);
+    }
+  assert_refused ("[headway]\ncluster='password=secret\n",
+                  ":2: cluster=…: expected a closing quote at the end of the value");
+  assert_refused ("[headway]\naccess-rules=r = everyone publish b #a\n",
+                  ":2: access-rules=r = everyone publish b: "
+                  "expected quotes around a rule that is followed by a comment");
+}
+
+/* Returns: (transfer full): the settings in which @text differs from the defaults. */
+static char *
+describe (const char *text)
+{
+  g_autoptr (HwSettings) defaults = load_text ("");
+  g_autoptr (HwSettings) settings = load_text (text);
+
+  return hw_settings_describe_changes (settings, defaults);
+}
+
+static void
+test_informal_values (void)
+{
+  static const char *const cases[][2] = {
+    { "keep-bytes=1G", "keep-bytes=1073741824" },
+    { "keep-bytes = \"512 MiB\"", "keep-bytes=536870912" },
+    { "keep-seconds=7d # a week, isn't it", "keep-seconds=604800" },
+    { "drain-window-ms=2s", "drain-window-ms=2000" },
+    { "drain-window-ms=250", "drain-window-ms=250" },
+    { "max-buses=0x10", "max-buses=16" },
+    { "max-buses=09", "max-buses=9" },
+    { "auto-create-buses=False", "auto-create-buses=false" },
+    { "auto-create-buses=off", "auto-create-buses=false" },
+    { "auto-create-buses=YES", "" },
+    { "storage=Durable # gr\xfcn", "storage='durable'" },
+    { "cluster-node=01", "cluster-node='01'" },
+    { "cluster-node= # none", "" },
+    { "cluster-password-file=/etc/a#b c", "cluster-password-file='/etc/a#b c'" },
+    { "cluster-password-file='/a # b' # c", "cluster-password-file='/a # b'" },
+    { "http-host-names=a.example", "http-host-names=['a.example']" },
+    { "http-host-names=a, b c;d;", "http-host-names=['a', 'b', 'c', 'd']" },
+    { "http-host-names='a', \"b\"", "http-host-names=['a', 'b']" },
+    { "http-host-names=['a', b,] # c", "http-host-names=['a', 'b']" },
+    { "http-host-names=\"a, b\"", "http-host-names=['a', 'b']" },
+    { "http-host-names=[::1]", "http-host-names=['[::1]']" },
+    { "http-host-names=[::1]:80, [::2]", "http-host-names=['[::1]:80', '[::2]']" },
+    { "http-host-names=[[::1]:80, a]", "http-host-names=['[::1]:80', 'a']" },
+    { "http-host-names=", "" },
+    { "access-rules=r = everyone publish,subscribe b",
+      "access-rules=['r = everyone publish,subscribe b']" },
+  };
+
+  for (guint i = 0; i < G_N_ELEMENTS (cases); i++)
+    {
+      g_autofree char *text = g_strdup_printf ("[headway]\n%s\n", cases[i][0]);
+      g_autofree char *changes = describe (text);
+
+      g_assert_cmpstr (changes, ==, cases[i][1]);
+    }
+}
+
+static const char *
+pick (const char *const *choices, gsize n)
+{
+  return choices[g_test_rand_int_range (0, (int) n)];
+}
+
+#define PICK(...)                                                                                  \
+  pick ((const char *const[]){ __VA_ARGS__ }, G_N_ELEMENTS (((const char *const[]){ __VA_ARGS__ })))
+
+static void
+append_line (GString *text, const char *key, const char *value, const char *line_end)
+{
+  const char *quote = PICK ("", "", "'", "\"");
+
+  g_string_append_printf (text, "%s%s", PICK ("", "  ", "# Gr\xf6\xdf"), line_end);
+  g_string_append_printf (text, "%s%s%s%s%s%s%s%s", PICK ("", " ", "\t"), key,
+                          PICK ("=", " = ", "\t=\t"), quote, value, quote,
+                          PICK ("", "  ", " # it's \"so\"", "\t#\xe4"), line_end);
+}
+
+/* The seed of GTest chooses values and spellings. */
+static void
+test_any_spelling_means_the_same (void)
+{
+  for (guint round = 0; round < 200; round++)
+    {
+      const char *line_end = PICK ("\n", "\r\n", "\r");
+      g_autoptr (GString) text = g_string_new (PICK ("", "\xef\xbb\xbf"));
+      g_autoptr (HwSettings) settings = NULL;
+      guint megabytes = g_test_rand_int_range (1, 1 << 20);
+      guint minutes = g_test_rand_int_range (0, 1 << 20);
+      gboolean is_on = g_test_rand_bit ();
+      g_autofree char *size = g_strdup_printf ("%u%s", megabytes, PICK ("M", "m", " MiB", "MB"));
+      g_autofree char *age = g_strdup_printf ("%u%s", minutes, PICK ("m", "min", " minutes"));
+      HwLimits limits;
+
+      g_string_append_printf (text, "%s%s", PICK ("[headway]", " [ headway ] # a"), line_end);
+      append_line (text, "keep-bytes", size, line_end);
+      append_line (text, "auto-create-buses",
+                   is_on ? PICK ("true", "True", "yes", "ON", "1")
+                         : PICK ("false", "No", "off", "0"),
+                   line_end);
+      append_line (text, "keep-seconds", age, line_end);
+      g_string_truncate (text, text->len - (g_test_rand_bit () ? strlen (line_end) : 0));
+      settings = load_text (text->str);
+      hw_settings_get_limits (settings, &limits);
+      g_assert_cmpuint (limits.bus.keep_bytes, ==, (guint64) megabytes << 20);
+      g_assert_cmpuint (limits.bus.keep_seconds, ==, minutes * 60);
+      g_assert_cmpint (limits.auto_create_buses, ==, is_on);
+    }
+}
+
+/* The first version of headwayd read the file with GKeyFile, which accepts these. */
+static void
+test_warnings (void)
+{
+  static const char *const cases[][3] = {
+    { "[headway]\nmax-buses=none\nmax-buses=2\n", "*:3: max-buses is set more than once*",
+      "max-buses=2" },
+    { "[other]\nmax-buses=1\na=b\n[headway]\nring-size=2\n",
+      "*:2: ignoring the unknown group [other]*", "ring-size=2" },
+    { "[headway]\nmax-buses=010\n", "*:2: max-buses=010 is octal and means 8*", "max-buses=8" },
+    { "[headway]\n;max-buses=1\n[access]\n;r = everyone publish b\n",
+      "*:4: this rule is in effect*", "" },
+  };
+
+  for (guint i = 0; i < G_N_ELEMENTS (cases); i++)
+    {
+      g_autofree char *changes = NULL;
+
+      g_test_expect_message (G_LOG_DOMAIN, G_LOG_LEVEL_WARNING, cases[i][1]);
+      changes = describe (cases[i][0]);
+      g_test_assert_expected_messages ();
+      g_assert_cmpstr (changes, ==, cases[i][2]);
+    }
+}
+
+static gboolean
+reloads (const char *before, const char *after, gboolean is_in_place)
+{
+  g_autoptr (HwSettings) old = load_text (before);
+  g_autofree char *path = write_file (after);
+  g_autoptr (GError) error = NULL;
+  g_autoptr (HwSettings) settings = hw_settings_reload (old, path, FALSE, is_in_place, &error);
+
+  g_assert_true (settings != NULL || strstr (error->message, "half-written") != NULL);
+  return settings != NULL;
 }
 
 static void
 test_half_a_file (void)
 {
-  assert_refused ("", ": the file is empty, so it may be half-written; one comment line is enough");
-  assert_refused ("[headway]\nring-size=12",
-                  ": the last line has no line end, so it may be half-written");
-  assert_refused ("[headway]\n# \xff\n", ": the file is not UTF-8");
+  const char *whole = "[headway]\nring-size=1200\n", *half = "[headway]\nring-size=12";
+
+  g_assert_false (reloads (whole, "", FALSE));
+  g_assert_false (reloads (whole, half, TRUE));
+  g_assert_true (reloads (whole, half, FALSE));
+  /* Another file has changed. */
+  g_assert_true (reloads (half, half, TRUE));
+  g_assert_true (reloads ("", "", TRUE));
+  assert_refused (
+    "[access]\nr = everyone publish b",
+    ":2: the rule may be half-written, because it does not end with a newline; add one");
+}
+
+static void
+test_size_limit (void)
+{
+  g_autofree char *text = g_strnfill (1024 * 1024 + 1, '#');
+  g_autoptr (GError) error = NULL;
+
+  assert_refused (text, ": the file is larger than 1 MiB, the limit for a settings file");
+  hw_settings_free (load_text (text + 1));
+  g_assert_null (hw_settings_load ("/dev/zero", FALSE, &error));
+  g_assert_nonnull (strstr (error->message, "1 MiB"));
 }
 
 static void
@@ -124,6 +301,8 @@ test_missing_file (void)
   g_assert_nonnull (defaults);
   g_assert_null (hw_settings_load ("/nonexistent/headway.conf", FALSE, &error));
   g_assert_nonnull (error);
+  /* A file that cannot be read is not missing. */
+  g_assert_null (hw_settings_load ("/dev/null/headway.conf", TRUE, NULL));
 }
 
 static void
@@ -243,6 +422,10 @@ main (int argc, char **argv)
   g_test_add_func ("/settings/a-budget-under-one-event-is-raised", test_a_budget_under_one_event);
   g_test_add_func ("/settings/a-bad-line-is-named", test_bad_lines);
   g_test_add_func ("/settings/a-bad-value-is-named-with-what-is-allowed", test_bad_values);
+  g_test_add_func ("/settings/informal-values-mean-what-they-look-like", test_informal_values);
+  g_test_add_func ("/settings/any-spelling-means-the-same", test_any_spelling_means_the_same);
+  g_test_add_func ("/settings/a-doubtful-line-gets-a-warning", test_warnings);
+  g_test_add_func ("/settings/a-file-has-at-most-1-mib", test_size_limit);
   g_test_add_func ("/settings/half-a-file-is-refused", test_half_a_file);
   g_test_add_func ("/settings/only-the-default-file-may-be-missing", test_missing_file);
   g_test_add_func ("/settings/changes-are-told", test_changes);

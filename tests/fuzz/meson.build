@@ -6,6 +6,8 @@ fuzz_targets = {
   'lines': ['fuzz-lines.c'],
   'options': ['fuzz-options.c'],
   'publish': ['fuzz-publish.c'],
+  'quantities': ['fuzz-quantities.c'],
+  'settings': ['fuzz-settings.c'],
   'stream-request': ['fuzz-stream-request.c'],
   'topic': ['fuzz-topic.c'],
 }
@@ -18,19 +20,21 @@ access_targets = {
   'unit': ['fuzz-unit.c', 'fixture-process.c'],
 }
 
+fewer_runs = {'http': '15000', 'quantities': '10000', 'settings': '10000'}
+
 foreach name, sources : fuzz_targets + access_targets
   target = executable('fuzz-' + name, sources, 'fuzz-main.c',
     include_directories: include_directories('../base', '../engine', '../http'),
-    dependencies: [dbus_dep, http_dep],
+    dependencies: name == 'settings' ? daemon_dep : [dbus_dep, http_dep],
   )
-  fatal = 'G_DEBUG=gc-friendly,fatal-criticals'
+  common = ['G_DEBUG=gc-friendly,fatal-criticals', 'GSETTINGS_SCHEMA_DIR=' + schema_dir]
   test('fuzz-' + name, target,
     suite: 'fuzz',
     # Seconds under sanitizers; more by the environment of a hand-run.
-    env: [fatal, 'HEADWAY_FUZZ_RUNS=' + (name in access_targets ? '500' : '50000')],
+    env: common + ['HEADWAY_FUZZ_RUNS=' + (name in access_targets ? '500' : fewer_runs.get(name, '50000'))],
     timeout: 120,
   )
-  if name in access_targets or name == 'http'
-    test('fuzz-' + name + '-long', target, suite: 'long', env: [fatal, 'HEADWAY_FUZZ_RUNS=0', 'HEADWAY_FUZZ_SECONDS=60'], timeout: 120)
+  if name in access_targets or name in fewer_runs
+    test('fuzz-' + name + '-long', target, suite: 'long', env: common + ['HEADWAY_FUZZ_RUNS=0', 'HEADWAY_FUZZ_SECONDS=60'], timeout: 120)
   endif
 endforeach

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "daemon/preflight.h"
+
+#include "http/listener.h"
+
+#include <errno.h>
+#include <glib/gi18n.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+char **
+hw_preflight_list_addresses (const HwDaemonOptions *options, const HwSettings *settings)
+{
+  if (!options->has_http)
+    return g_new0 (char *, 1);
+  return options->http_addresses != NULL ? g_strdupv (options->http_addresses)
+                                         : hw_settings_get_strv (settings, "http-addresses");
+}
+
+static gboolean
+check_address (const char *address, gboolean has_auth, GError **error)
+{
+  if (!hw_http_listener_check_address (address, error))
+    return FALSE;
+  /* Only a loopback address is valid without its prefix. */
+  if (has_auth || !g_str_has_prefix (address, HW_HTTP_PLAIN) ||
+      hw_http_listener_check_address (address + strlen (HW_HTTP_PLAIN), NULL))
+    return TRUE;
+  g_set_error (error, G_IO_ERROR, G_IO_ERROR_PERMISSION_DENIED,
+               _ ("%s is reachable from other machines, so it requires --http-auth=token"),
+               address);
+  return FALSE;
+}
+
+static gboolean
+check_code (const char *option, const char *path, int code, GError **error)
+{
+  if (code == 0)
+    return TRUE;
+  g_set_error (error, G_IO_ERROR, (int) g_io_error_from_errno (code), _ ("cannot use %s=%s: %s"),
+               option, path, g_strerror (code));
+  return FALSE;
+}
+
+/* Returns 0 if @path is of @type, else an errno. Permissions are left to the start, because the
+ * check may run as another user. */
+static int
+find_problem (const char *path, mode_t type, gboolean may_be_missing)
+{
+  struct stat status;
+
+  if (stat (path, &status) < 0)
+    return errno == EACCES || (errno == ENOENT && may_be_missing) ? 0 : errno;
+  if ((status.st_mode & S_IFMT) == type)
+    return 0;
+  return type == S_IFDIR ? ENOTDIR : EEXIST;
+}
+
+static int
+find_socket_problem (const HwDaemonOptions *options)
+{
+  g_autofree char *parent = g_path_get_dirname (options->http_socket);
+  int code = find_problem (options->http_socket, S_IFSOCK, TRUE);
+
+  if (strlen (options->http_socket) >= sizeof ((struct sockaddr_un){ 0 }).sun_path)
+    return ENAMETOOLONG;
+  /* The start creates these two directories with their parents. */
+  return code != 0 ? code
+                   : find_problem (parent, S_IFDIR,
+                                   g_str_has_prefix (options->runtime_dir, parent) ||
+                                     g_str_has_prefix (options->state_dir, parent));
+}
+
+gboolean
+hw_preflight_check (const HwDaemonOptions *options, const HwSettings *settings, GError **error)
+{
+  g_auto (GStrv) addresses = hw_preflight_list_addresses (options, settings);
+
+  for (guint i = 0; addresses[i] != NULL; i++)
+    if (!check_address (addresses[i], options->has_auth, error))
+      return FALSE;
+  if (!hw_http_listener_check_distinct (addresses, error) ||
+      (options->bus_address != NULL && !g_dbus_is_address (options->bus_address) &&
+       !check_code ("--bus-address", options->bus_address, EINVAL, error)) ||
+      !check_code ("--state-dir", options->state_dir,
+                   find_problem (options->state_dir, S_IFDIR, TRUE), error))
+    return FALSE;
+  return !options->has_http ||
+         (check_code ("--runtime-dir", options->runtime_dir,
+                      find_problem (options->runtime_dir, S_IFDIR, TRUE), error) &&
+          check_code ("--http-socket", options->http_socket, find_socket_problem (options), error));
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "daemon/options.h"
+#include "daemon/settings.h"
+
+G_BEGIN_DECLS
+
+/* Returns: (transfer full): the TCP addresses to listen on. */
+char **hw_preflight_list_addresses (const HwDaemonOptions *options, const HwSettings *settings);
+
+/* Finds the mistakes in @options that would stop the start. It opens and creates nothing, so that
+ * --check-config can call it while another instance uses the same addresses and directories. */
+gboolean hw_preflight_check (const HwDaemonOptions *options,
+                             const HwSettings *settings,
+                             GError **error);
+
+G_END_DECLS
