@@ -510,6 +510,18 @@ store_save_snapshot (HwStore *store, HwLog *log)
   hw_store_save_snapshot (get_local (store), log);
 }
 
+static void
+store_put_record (HwStore *store, HwLog *log, HwRecordKind kind, const char *name, char *text)
+{
+  hw_store_put_record (get_local (store), log, kind, name, text);
+}
+
+static void
+store_commit (HwStore *store, HwLog *log, HwStoreDone done, gpointer user_data)
+{
+  hw_store_commit (get_local (store), log, done, user_data);
+}
+
 static gboolean
 store_back_up (HwStore *store, int fd, HwStoreDone done, gpointer user_data, GError **error)
 {
@@ -538,6 +550,8 @@ store_iface_init (HwStoreInterface *iface)
   iface->cancel = store_cancel;
   iface->change = store_change;
   iface->save_snapshot = store_save_snapshot;
+  iface->put_record = store_put_record;
+  iface->commit = store_commit;
   iface->back_up = store_back_up;
   iface->forget = store_forget;
 }
