@@ -3,6 +3,7 @@
 engine_fixtures_lib = static_library('engine-fixtures', files(
     'fixture-bus.c',
     'fixture-dispatch.c',
+    'fixture-history.c',
     'fixture-model.c',
     'fixture-route.c',
     'fixture-script.c',
@@ -28,6 +29,7 @@ unit_tests = [
   'routed-admission', 'routed-drr', 'routed-eviction', 'routed-model', 'routed-order', 'scheduler', 'security',
   'stream-close', 'stream-epoch', 'stream-live', 'stream-publish', 'stream-replay', 'stream-sink',
   'stats', 'subscription-take-one', 'timers', 'topic', 'values',
+  'history', 'request', 'value-reset',
 ]
 
 unit_env = environment()

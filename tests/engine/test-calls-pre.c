@@ -535,10 +535,10 @@ test_closing_fails_what_waits (void)
   test_dispatch_pub (&f, "alice", "foo.a", "1");
   test_dispatch_pub (&f, "alice", "bar.a", "2");
   hw_bus_close (f.bus);
-  assert_dispatch (&f,
-                   "equal.alice.1 guard.alice.1 ~guard.alice.1 ~equal.alice.1 "
-                   "-1:bus \"test\": closed while the publish waited for handlers "
-                   "-2:bus \"test\": closed while the publish waited for handlers /guard /equal");
+  assert_dispatch (
+    &f, "equal.alice.1 guard.alice.1 ~guard.alice.1 ~equal.alice.1 "
+        "-1:bus \"test\" was closed while the events were waiting for handlers "
+        "-2:bus \"test\" was closed while the events were waiting for handlers /guard /equal");
   g_assert_cmpuint (hw_dispatcher_get_handlers (f.dispatcher, f.bus)->len, ==, 0);
   g_assert_cmpint (test_dispatch_metric (&f, hw_metric_verdicts (HW_PHASE_PRE, HW_VERDICT_ERROR)),
                    ==, 0);
@@ -558,11 +558,11 @@ test_a_stop_fails_what_waits (void)
   test_dispatch_pub (&f, "alice", "foo.a", "1");
   test_dispatch_pub (&f, "alice", "bar.a", "2");
   hw_engine_shut_down (f.table);
-  assert_dispatch (&f,
-                   "guard.alice.1 ~guard.alice.1 -1:headwayd is stopping, this was not published "
-                   "-2:headwayd is stopping, this was not published /guard");
+  assert_dispatch (
+    &f, "guard.alice.1 ~guard.alice.1 -1:headwayd is stopping; the events were not published "
+        "-2:headwayd is stopping; the events were not published /guard");
   test_dispatch_pub (&f, "alice", "foo.a", "3");
-  assert_dispatch (&f, "-3:headwayd is stopping, this was not published");
+  assert_dispatch (&f, "-3:headwayd is stopping; the events were not published");
 }
 
 static void

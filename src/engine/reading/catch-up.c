@@ -149,6 +149,7 @@ take_replay (HwCatchUp *self, HwTake *take)
         }
       hw_replay_advance (&self->replay, step, event, &gap);
     }
+  take->subscription->is_truncated = self->replay.is_truncated;
   return self->is_replayed;
 }
 

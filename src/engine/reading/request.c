@@ -193,12 +193,9 @@ refuse_text (const Row *row, const char *text, const char *expected, GError **er
 static GVariant *
 convert_boolean (const Row *row, const char *text, GError **error)
 {
-  static const char *const words[] = { "0", "1", "false", "true", NULL };
-  guint found = hw_name_find (words, text);
-
-  if (words[found] == NULL)
+  if (!g_str_equal (text, "0") && !g_str_equal (text, "1"))
     return refuse_text (row, text, "expected 0 or 1", error);
-  return g_variant_new_boolean (found % 2 == 1);
+  return g_variant_new_boolean (*text == '1');
 }
 
 static GVariant *
@@ -325,6 +322,8 @@ hw_subscribe_request_resume (HwSubscribeRequest *self, guint64 id, const char *e
   self->options.cursor.is_set = TRUE;
   self->options.cursor.last_event_id = id;
   self->options.cursor.epoch = epoch;
+  /* A relative `since` would move forward with each reconnect, and skip events like `last`. */
+  self->options.range.since_us = 0;
   FORGET (self, options.range.last);
 }
 

@@ -142,6 +142,7 @@ struct _HwSubscription
   guint64 gaps_told;
   HwNotice closing; /* behind all that waits */
   gboolean has_closing;
+  gboolean is_truncated; /* as `replay_complete` will say; valid once an event has been taken */
   HwValueReset reset;
 
   /* hw_subscription_take_within() sets these for the time of a call. */
