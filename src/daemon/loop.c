@@ -18,8 +18,11 @@ struct _HwLoop
 static void
 wind (HwLoop *self)
 {
-  hw_polled_set_due (&self->polled,
-                     self->has_work ? 0 : hw_dispatcher_get_next_deadline_us (self->dispatcher));
+  /* As unsigned numbers, -1 for "never" is the latest time. */
+  guint64 due_us = MIN ((guint64) hw_dispatcher_get_next_deadline_us (self->dispatcher),
+                        (guint64) hw_tasks_get_deadline_us (&self->engine->tasks));
+
+  hw_polled_set_due (&self->polled, self->has_work ? 0 : (gint64) due_us);
 }
 
 static void
@@ -36,8 +39,7 @@ take_turn (gpointer user_data)
   HwInstant now = hw_clock_now ();
   gint64 deadline_us;
 
-  if (self->has_work)
-    self->has_work = hw_engine_run (self->engine, now);
+  self->has_work = hw_engine_run (self->engine, now);
   deadline_us = hw_dispatcher_get_next_deadline_us (self->dispatcher);
   if (deadline_us >= 0 && deadline_us <= now.monotonic_us)
     hw_dispatcher_run (self->dispatcher, now);

@@ -29,7 +29,17 @@ get_maker (HwEngine *self, const char *bus)
 void
 hw_engine_review_rights (HwEngine *self, HwInstant now)
 {
+  g_autoptr (GPtrArray) buses = hw_engine_list (self, NULL);
+
   hw_holders_review (self->holders, &self->rights, now);
+  for (guint i = 0; i < buses->len; i++)
+    {
+      guint n;
+      HwGroup *const *groups = hw_bus_get_groups (g_ptr_array_index (buses, i), &n);
+
+      for (guint k = 0; k < n; k++)
+        hw_group_review (groups[k], &self->rights);
+    }
 }
 
 gboolean
@@ -322,6 +332,38 @@ check_keep_bytes (HwEngine *self,
 }
 
 gboolean
+hw_admission_check_queue (const HwBusOptions *options, gboolean has_groups, GError **error)
+{
+  gboolean refuses = options->when_full == HW_WHEN_FULL_REFUSE;
+
+  if (options->storage == HW_STORAGE_CLUSTER && (refuses || has_groups))
+    g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+                         "a bus with storage \"cluster\" supports neither consumer groups nor "
+                         "when-full \"refuse\"; workers on several machines can share one "
+                         "headwayd over HTTP instead");
+  else if (options->storage == HW_STORAGE_MEMORY && refuses)
+    g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                         "when-full \"refuse\" requires storage \"durable\"; a bus in memory "
+                         "can only have when-full \"drop\"");
+  else
+    return TRUE;
+  return FALSE;
+}
+
+/* The default size of a queue is allowed to everybody, unless the setting has been lowered. */
+static guint64
+get_option_limit (HwEngine *self, const HwBusOptions *options, const HwBusOptionSpec *spec)
+{
+  HwBusOptions most = self->limits.bus;
+  HwLimits defaults;
+
+  hw_limits_init (&defaults);
+  if (options->when_full == HW_WHEN_FULL_REFUSE && most.keep_bytes >= defaults.bus.keep_bytes)
+    most.keep_bytes = MAX (most.keep_bytes, HW_QUEUE_KEEP_BYTES);
+  return hw_bus_options_get (&most, spec);
+}
+
+gboolean
 hw_admission_check_bus_options (HwEngine *self,
                                 const HwCaller *caller,
                                 const HwBusOptions *options,
@@ -332,7 +374,7 @@ hw_admission_check_bus_options (HwEngine *self,
   for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
     {
       guint64 value = hw_bus_options_get (options, spec);
-      guint64 most = hw_bus_options_get (&self->limits.bus, spec);
+      guint64 most = get_option_limit (self, options, spec);
 
       /* A sandboxed application needs no rule for its buses, so it would take the disk unasked. */
       if (spec->words != NULL)
@@ -382,7 +424,8 @@ hw_admission_check_new_bus (
   GHashTableIter iter;
   gpointer entry;
 
-  if (!check_keep_bytes (self, NULL, options, creator, may_all, error))
+  if (!hw_admission_check_queue (options, FALSE, error) ||
+      !check_keep_bytes (self, NULL, options, creator, may_all, error))
     return FALSE;
   g_hash_table_iter_init (&iter, self->entries);
   while (!may_all && g_hash_table_iter_next (&iter, NULL, &entry))
@@ -396,7 +439,11 @@ hw_admission_check_change (
 {
   /* Only the options that change are held against the settings. */
   HwBusOptions changed = self->limits.bus;
+  guint n_groups;
 
+  hw_bus_get_groups (bus, &n_groups);
+  if (!hw_admission_check_queue (options, n_groups > 0, error))
+    return FALSE;
   if (bus->change != NULL)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_BUSY, "the storage of bus \"%s\" is being changed",

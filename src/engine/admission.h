@@ -44,6 +44,11 @@ gboolean hw_admission_check_handler (HwEngine *self,
 gboolean hw_admission_check_values (
   HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, GError **error);
 
+/* Whether the storage of @options goes with `when-full`, and with consumer groups. */
+gboolean hw_admission_check_queue (const HwBusOptions *options,
+                                   gboolean has_groups,
+                                   GError **error);
+
 gboolean hw_admission_check_bus_options (HwEngine *self,
                                          const HwCaller *caller,
                                          const HwBusOptions *options,

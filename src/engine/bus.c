@@ -77,6 +77,7 @@ hw_bus_finalize (GObject *object)
   HwBus *self = HW_BUS (object);
 
   self->log->bus = NULL;
+  g_clear_pointer (&self->groups, hw_groups_unref);
   g_array_unref (self->observers);
   g_ptr_array_unref (self->subscriptions);
   hw_topic_index_free (self->index);
@@ -206,6 +207,8 @@ publish_event (HwBus *self, HwEvent *event, HwOutcome *outcome, HwInstant now)
   count_published (self, event,
                    hw_event_ignores_filters (event) ? HW_EVENT_KIND_SESSION_CLOSED
                                                     : HW_EVENT_KIND_EVENT);
+  if (G_UNLIKELY (self->groups != NULL))
+    hw_groups_offer (self->groups, event, FALSE, now);
   if (self->observers->len > 0)
     notify_observers (self, event, now);
   matches = find_matches (self, event);
@@ -245,6 +248,8 @@ finish (HwBus *self, HwBatch *batch, const GError *error)
     count_refusal (self, error);
   if (batch->has_values)
     hw_values_release (self->log->values, batch);
+  if (G_UNLIKELY (batch->is_reserved))
+    hw_groups_release (self->groups, batch);
   hw_batch_finish (batch, error);
 }
 
@@ -268,6 +273,8 @@ run_pending (HwBus *self, guint budget, HwInstant now)
           if (batch->is_seed)
             {
               hw_log_seed (self->log, event);
+              if (self->groups != NULL)
+                hw_groups_offer (self->groups, event, TRUE, now);
               wake_quiet_readers (self);
               count_published (self, event, HW_EVENT_KIND_SEED);
             }
@@ -422,6 +429,8 @@ admit (HwBus *self, const HwBatch *batch, GError **error)
       hw_error_get_details (*error)->retry_after_ms = HELD_RETRY_MS;
       return FALSE;
     }
+  if (G_UNLIKELY (self->groups != NULL) && !hw_groups_check_room (self->groups, batch, error))
+    return FALSE;
   if (!batch->has_values)
     return TRUE;
   if (!batch->is_seed)
@@ -438,12 +447,17 @@ hw_bus_publish (HwBus *self, HwBatch *batch, HwInstant now)
 
   g_return_if_fail (batch->events->len > 0);
 
+  if (G_UNLIKELY (self->groups != NULL) && !self->is_closing &&
+      hw_groups_defer (self->groups, batch, now))
+    return;
   if (!admit (self, batch, &error))
     {
       count_refusal (self, error);
       hw_batch_finish (batch, error);
       return;
     }
+  if (G_UNLIKELY (self->groups != NULL))
+    hw_groups_reserve (self->groups, batch);
   self->last_used_us = now.monotonic_us;
   batch->queued_us = now.monotonic_us;
   enqueue (self, batch);
@@ -474,6 +488,14 @@ bus_fail_pending (HwBus *self, GError *error)
 
 /* --- A change of storage --------------------------------------------------------------------- */
 
+/* @options: those that the log has, or is about to get. */
+static void
+configure_groups (HwBus *self, const HwBusOptions *options)
+{
+  if (!self->is_closed && (self->groups != NULL || options->when_full == HW_WHEN_FULL_REFUSE))
+    hw_groups_configure (hw_bus_ensure_groups (self), options);
+}
+
 static void
 on_changed (const GError *error, gpointer user_data)
 {
@@ -482,6 +504,7 @@ on_changed (const GError *error, gpointer user_data)
   g_autoptr (GError) closed = hw_bus_new_closed_error (self, " is closed");
   HwBatch *batch;
 
+  configure_groups (self, &self->log->options);
   while ((batch = g_queue_pop_head (&change->held)) != NULL)
     {
       if (self->is_closed)
@@ -512,6 +535,7 @@ begin_change (HwBus *self)
       return;
     }
   self->change->has_begun = TRUE;
+  configure_groups (self, &self->change->options);
   hw_store_change (store, self->log, &self->change->options, on_changed, self);
 }
 
@@ -738,6 +762,13 @@ hw_bus_close (HwBus *self)
   if (self->is_closed)
     return;
   self->is_closed = TRUE;
+  if (self->groups != NULL)
+    {
+      g_autoptr (GError) error = hw_bus_new_closed_error (self, " is closed");
+
+      self->log->dropping = NULL;
+      hw_groups_close (self->groups, error, self->is_stopping);
+    }
   begin_change (self);
 
   subscriptions = list_subscriptions (self, TRUE);

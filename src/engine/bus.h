@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/event/batch.h"
+#include "engine/groups/groups.h"
 #include "engine/log/store.h"
 #include "engine/reading/subscription.h"
 
@@ -43,6 +44,8 @@ struct _HwBus
   HwMetrics *metrics;          /* owned, nullable */
   HwSecurityMonitor *security; /* owned, nullable */
   const HwLimits *limits;      /* borrowed, nullable: bound the values */
+  HwTasks *tasks;              /* borrowed, nullable: the bus cannot have groups */
+  HwGroups *groups;            /* owned, nullable */
   HwBusHooks hooks;
   GArray *observers;   /* owned, see hw_bus_add_observer() */
   gint64 last_used_us; /* monotonic time of the last publish, reader or handler (decision 5) */
@@ -114,6 +117,24 @@ void hw_bus_take_foreign (HwBus *self, HwBatch *batch);
 void hw_bus_skip (HwBus *self, guint64 last_id);
 /* Readers of another epoch end as at a stop, and learn the new one when they come back. */
 void hw_bus_set_epoch (HwBus *self, const char *epoch, guint64 start_id);
+
+/* --- Consumer groups ------------------------------------------------------------------------- */
+
+/* Returns: (transfer none). */
+HwGroups *hw_bus_ensure_groups (HwBus *self);
+/* Returns: (transfer none) (element-type HwGroup): @n groups, sorted by name. */
+HwGroup *const *hw_bus_get_groups (const HwBus *self, guint *n);
+/* The sums over all groups, with the longest wait. @n_groups: (out) (optional). */
+HwGroupCounts hw_bus_count_jobs (HwBus *self, HwInstant now, guint *n_groups);
+/* Whether `when-full=refuse` would refuse @batch at present. TRUE with BUS_FULL. */
+gboolean hw_bus_is_full (HwBus *self, const HwBatch *batch, GError **error);
+
+/* The store passes each record of a restored bus, those of HW_RECORD_OF_BUS first. */
+void hw_bus_load_record (HwBus *self, const char *name, const char *text);
+/* The log has its options, and the events and records of the last run if there was one. */
+void hw_bus_resume (HwBus *self, HwInstant now);
+/* Passes the records of HW_RECORD_OF_LOG to @put, which a bus in memory has not stored. */
+void hw_bus_save_records (HwBus *self, HwRecordFunc put, gpointer user_data);
 
 /* --- Subscribing ---------------------------------------------------------------------------- */
 

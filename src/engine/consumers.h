@@ -54,10 +54,4 @@ gboolean hw_engine_delete_group (HwEngine *self,
  * (element-type HwGroup). */
 GPtrArray *hw_engine_list_groups (HwEngine *self, const HwCaller *caller, HwBus *bus);
 
-/* The sums over all groups of @bus, with the longest wait. @n_groups: (out) (optional). */
-HwGroupCounts hw_bus_count_jobs (HwBus *bus, HwInstant now, guint *n_groups);
-
-/* Whether @bus would refuse @batch at present because it is full. TRUE with BUS_FULL. */
-gboolean hw_bus_is_full (HwBus *bus, const HwBatch *batch, GError **error);
-
 G_END_DECLS

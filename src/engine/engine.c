@@ -11,6 +11,9 @@
 /* A publisher asks again after this time whether too much waits for handlers of phase `pre`. */
 #define HANDLERS_WAIT_US 5000
 
+/* Likewise whether a full bus has room again. */
+#define FULL_WAIT_US 20000
+
 /* Idle keys of the rate limiter that one tick looks at. */
 #define RECLAIM_PER_TICK 4096
 
@@ -91,6 +94,9 @@ hw_engine_get_wait_us (
     count_limit (self, bus, batch);
   if (wait_us == 0 && !hw_pending_has_room (self->dispatcher, caller, bus, batch))
     wait_us = HANDLERS_WAIT_US;
+  if (wait_us == 0 && bus->groups != NULL &&
+      (hw_groups_is_counting (bus->groups) || hw_bus_is_full (bus, batch, NULL)))
+    wait_us = FULL_WAIT_US;
   return wait_us;
 }
 
@@ -314,6 +320,7 @@ void
 hw_engine_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
 {
   self->now_us = now.monotonic_us;
+  self->tasks.now = now;
   hw_registry_tick (self, now, drain_window_us);
   hw_dispatcher_tick (self->dispatcher, now);
   hw_registry_shed_memory (self, now);
@@ -330,6 +337,9 @@ hw_engine_dispose (GObject *object)
   HwEngine *self = HW_ENGINE (object);
 
   hw_engine_shut_down (self);
+  /* Answers the takes that the shutdown has ended. */
+  while (hw_tasks_get_deadline_us (&self->tasks) == 0)
+    hw_tasks_run (&self->tasks, self->tasks.now);
   hw_registry_clear (self);
   g_clear_object (&self->store);
   if (self->security != NULL)
@@ -349,6 +359,7 @@ hw_engine_finalize (GObject *object)
   hw_rate_limiter_free (self->limiter);
   g_rc_box_release (self->pieces);
   hw_memory_clear (&self->memory);
+  hw_tasks_clear (&self->tasks);
   hw_holders_unref (self->holders);
   hw_ledger_unref (self->sockets);
   hw_metrics_unref (self->metrics);
@@ -387,6 +398,12 @@ on_security_report (const HwSecurityReport *report, gpointer user_data)
 }
 
 static void
+on_deadline_changed (gpointer self)
+{
+  hw_engine_emit (self, HW_ENGINE_WORK_PENDING, NULL);
+}
+
+static void
 hw_engine_init (HwEngine *self)
 {
   hw_limits_init (&self->limits);
@@ -402,6 +419,7 @@ hw_engine_init (HwEngine *self)
   self->memory =
     (HwMemory){ &self->limits, self->principals, self->holders, self->metrics, self->security };
   hw_memory_init (&self->memory);
+  self->tasks = (HwTasks){ .changed = on_deadline_changed, .data = self };
 }
 
 HwEngine *

@@ -44,6 +44,7 @@ struct _HwEngine
   HwDispatcher *dispatcher;    /* owned */
   HwRights rights;
   HwMemory memory;
+  HwTasks tasks;     /* call hw_engine_run() at its deadline */
   HwLedger *sockets; /* owned: descriptors that headwayd has open for its clients */
 
   /* For the files of this folder. */

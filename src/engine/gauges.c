@@ -21,13 +21,30 @@ collect_subscription (HwMetrics *metrics, HwSubscription *subscription)
 }
 
 static void
-collect_bus (HwMetrics *metrics, HwBus *bus)
+collect_jobs (HwMetrics *metrics, HwBus *bus, HwInstant now)
+{
+  guint n_groups;
+  HwGroupCounts counts = hw_bus_count_jobs (bus, now, &n_groups);
+
+  hw_metrics_add (metrics, HW_METRIC_GROUPS, n_groups);
+  hw_metrics_add (metrics, HW_METRIC_JOBS_WAITING, (gint64) counts.waiting);
+  hw_metrics_add (metrics, HW_METRIC_JOBS_IN_FLIGHT, (gint64) counts.in_flight);
+  hw_metrics_add (metrics, HW_METRIC_JOBS_RETRYING, (gint64) counts.retrying);
+  hw_metrics_add (metrics, HW_METRIC_JOBS_FAILED, (gint64) counts.failed);
+  hw_metrics_set (metrics, HW_METRIC_JOBS_OLDEST_SECONDS,
+                  MAX (metrics->values[HW_METRIC_JOBS_OLDEST_SECONDS],
+                       (gint64) counts.oldest_waiting_ms / 1000));
+}
+
+static void
+collect_bus (HwMetrics *metrics, HwBus *bus, HwInstant now)
 {
   g_autoptr (GPtrArray) subscriptions = hw_bus_list_subscriptions (bus);
   const HwRing *ring = &bus->log->ring;
 
   hw_metrics_add (metrics, HW_METRIC_RING_EVENTS, ring->length);
   hw_metrics_add (metrics, HW_METRIC_RING_BYTES, (gint64) ring->bytes);
+  collect_jobs (metrics, bus, now);
   for (guint i = 0; i < subscriptions->len; i++)
     collect_subscription (metrics, g_ptr_array_index (subscriptions, i));
 }
@@ -44,9 +61,11 @@ hw_engine_collect (HwEngine *self)
     hw_metrics_set (metrics, i, 0);
   for (guint i = HW_METRIC_ROUTE_ACTIVE_PRINCIPALS; i < HW_METRIC_DISPATCH_DROPS; i++)
     hw_metrics_set (metrics, i, 0);
+  for (guint i = HW_METRIC_GROUPS; i <= HW_METRIC_JOBS_OLDEST_SECONDS; i++)
+    hw_metrics_set (metrics, i, 0);
   g_hash_table_iter_init (&iter, self->entries);
   while (g_hash_table_iter_next (&iter, NULL, &entry))
-    collect_bus (metrics, ((HwBusEntry *) entry)->bus);
+    collect_bus (metrics, ((HwBusEntry *) entry)->bus, self->tasks.now);
   hw_metrics_set (metrics, HW_METRIC_BUSES, hw_registry_count (self));
   hw_metrics_set (metrics, HW_METRIC_PRINCIPALS, g_hash_table_size (self->principals->principals));
   hw_metrics_set (metrics, HW_METRIC_QUOTA_KEYS + HW_QUOTA_LEVEL_PRINCIPAL,

@@ -112,6 +112,25 @@ measure_ring (const HwRing *ring)
   return measure_events (ring) + ring->capacity * (guint64) sizeof (HwEvent *);
 }
 
+static guint64
+measure_copies (const HwBus *bus)
+{
+  return bus->groups != NULL ? hw_groups_measure (bus->groups) : 0;
+}
+
+/* The copies of unfinished jobs are shed with the ring of their bus, after its last event. */
+static guint64
+measure_bus (const HwBus *bus)
+{
+  return measure_ring (&bus->log->ring) + measure_copies (bus);
+}
+
+static gboolean
+drop_oldest (HwBus *bus)
+{
+  return hw_log_drop_oldest (bus->log) || (bus->groups != NULL && hw_groups_shed (bus->groups));
+}
+
 /* Returns: bytes of the events that neither a ring nor a value explains. */
 static guint64
 count_buses (HwMemory *self, Census *census, GPtrArray *buses)
@@ -126,7 +145,7 @@ count_buses (HwMemory *self, Census *census, GPtrArray *buses)
   for (guint i = 0; i < buses->len; i++)
     {
       const HwLog *log = ((HwBus *) buses->pdata[i])->log;
-      guint64 ring = measure_ring (&log->ring);
+      guint64 ring = measure_bus (buses->pdata[i]);
       guint64 tables, events;
 
       hw_values_measure (log->values, &tables, &events);
@@ -134,7 +153,7 @@ count_buses (HwMemory *self, Census *census, GPtrArray *buses)
       hw_ledger_add (self->values, get_account (log), (gssize) (tables + events));
       census->bytes[HW_MEMORY_VALUES] += tables;
       census->bytes[HW_MEMORY_RINGS] += ring;
-      rest -= MIN (rest, measure_events (&log->ring));
+      rest -= MIN (rest, measure_events (&log->ring) + measure_copies (buses->pdata[i]));
       in_values += events;
       if (ring > small)
         holdings_add (&census->rings, buses->pdata[i], get_account (log), ring - small);
@@ -242,18 +261,18 @@ static guint64
 shed_ring (HwMemory *self, Holdings *rings, guint32 account, guint64 excess, HwInstant now)
 {
   Holding *holding = find_largest (rings, account);
-  HwLog *log = ((HwBus *) holding->object)->log;
-  guint64 before = measure_ring (&log->ring);
+  HwBus *bus = holding->object;
+  guint64 before = measure_bus (bus);
   /* Small steps shorten equal rings evenly. Events of the same age are neighbours in memory, so
    * their holes then join to whole pages. */
   guint64 wanted = MIN (MIN (excess, holding->bytes), MAX (before, excess) / STEP_PART);
   guint64 freed = 0;
 
-  while (freed < wanted && hw_log_drop_oldest (log))
-    freed = before - measure_ring (&log->ring);
+  while (freed < wanted && drop_oldest (bus))
+    freed = before - MIN (before, measure_bus (bus));
   holdings_lower (rings, holding, freed > 0 ? freed : holding->bytes);
   if (freed > 0)
-    hw_security_monitor_add (self->security, HW_SECURITY_MEMORY_SHED, account, NULL, log->name,
+    hw_security_monitor_add (self->security, HW_SECURITY_MEMORY_SHED, account, NULL, bus->log->name,
                              now);
   return freed;
 }

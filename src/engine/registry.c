@@ -137,6 +137,7 @@ add_entry (HwEngine *self, HwBus *bus)
   g_rc_box_release (bus->log->pieces);
   bus->log->pieces = g_rc_box_acquire (self->pieces);
   bus->limits = &self->limits;
+  bus->tasks = &self->tasks;
   bus->metrics = hw_metrics_ref (self->metrics);
   bus->security = hw_security_monitor_ref (self->security);
   g_hash_table_insert (self->entries, (gpointer) bus->log->name, entry);
@@ -327,6 +328,7 @@ on_bus_granted (HwBusEntry *entry)
                                            "bus \"%s\" already exists", bus->log->name);
 
   set_state (entry, HW_BUS_ENTRY_OPEN);
+  hw_bus_resume (bus, entry->engine->tasks.now);
   hw_engine_emit (entry->engine, HW_ENGINE_BUS_ADDED, bus);
   for (guint i = 0; i < waiters->len; i++)
     {
@@ -480,6 +482,7 @@ hw_engine_restore (HwEngine *self,
   self->now_us = now.monotonic_us;
   bus->log->creator = creator;
   bus->last_used_us = now.monotonic_us;
+  self->tasks.now = now;
   set_state (add_entry (self, bus), HW_BUS_ENTRY_OPEN);
   if (self->store != NULL)
     hw_log_set_store (bus->log, self->store, granted_id);
@@ -601,7 +604,10 @@ is_drained (HwEngine *self, HwBus *bus)
 static gboolean
 is_in_use (HwEngine *self, HwBus *bus)
 {
-  return bus->n_subscribers > 0 || bus->change != NULL || has_handlers (self, bus);
+  guint n_groups;
+
+  hw_bus_get_groups (bus, &n_groups);
+  return bus->n_subscribers > 0 || n_groups > 0 || bus->change != NULL || has_handlers (self, bus);
 }
 
 static void
@@ -646,6 +652,7 @@ hw_engine_run (HwEngine *self, HwInstant now)
           g_queue_push_tail (&self->work, g_object_ref (bus));
         }
     }
+  hw_tasks_run (&self->tasks, now);
   return self->work.length > 0;
 }
 
@@ -665,6 +672,8 @@ tick_entry (HwEngine *self, HwBusEntry *entry, HwInstant now, gint64 drain_windo
   gint64 since_us = entry->state == HW_BUS_ENTRY_OPENING ? entry->since_us : waiting_us;
 
   hw_log_expire (entry->bus->log, now);
+  if (entry->bus->groups != NULL && !entry->bus->is_closed)
+    hw_groups_tick (entry->bus->groups, now);
   if (entry->state == HW_BUS_ENTRY_DRAINING)
     {
       remove_if_drained (self, entry, now, now.monotonic_us - entry->since_us >= drain_window_us);

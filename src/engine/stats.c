@@ -568,6 +568,26 @@ hw_stats_begin_round (HwStats *self, HwInstant now)
   return TRUE;
 }
 
+static void
+add_jobs (const HwStats *self, GString *json, HwBus *bus)
+{
+  guint n_groups;
+  HwGroupCounts counts = hw_bus_count_jobs (bus, self->now, &n_groups);
+
+  if (n_groups == 0)
+    return;
+  g_string_append (json, "\"jobs\":{");
+  add_number (json, "groups", n_groups);
+  add_number (json, "waiting", counts.waiting);
+  add_number (json, "inFlight", counts.in_flight);
+  add_number (json, "retrying", counts.retrying);
+  add_number (json, "done", counts.done);
+  add_number (json, "failed", counts.failed);
+  add_number (json, "lost", counts.lost);
+  add_number (json, "oldestWaitingMs", counts.oldest_waiting_ms);
+  close_with (json, "},");
+}
+
 void
 hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally)
 {
@@ -583,6 +603,7 @@ hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally)
   add_readers (self, json, bus, &sums);
   add_departed (json, tally);
   add_handlers (self, json, bus, &sums);
+  add_jobs (self, json, bus);
   add_sums (self, json, &sums);
   close_with (json, "}");
   publish (self, topic, json->str);

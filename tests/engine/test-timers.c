@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "engine/handlers/timers.h"
+#include "base/timers.h"
 
 #define N 200
 

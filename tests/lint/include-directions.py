@@ -10,18 +10,18 @@ import tap
 EVENT = {'base', 'engine/event', 'engine/caller', 'engine/rights'}
 PARTS = {'engine/fairness', 'engine/limits', 'engine/log', 'engine/match', 'engine/watch'}
 READING = EVENT | PARTS | {'engine/reading'}
-BUS = READING | {'engine/bus'}
-GROUPS = BUS | {'engine/groups'}
-HANDLERS = GROUPS | {'engine/handlers'}
+GROUPS = EVENT | PARTS | {'engine/groups'}
+BUS = READING | GROUPS | {'engine/bus'}
+HANDLERS = BUS | {'engine/handlers'}
 STATS = HANDLERS | {'engine/stats'}
-TOP = {'engine/engine', 'engine/registry', 'engine/admission', 'engine/gauges'}
+TOP = {'engine/engine', 'engine/registry', 'engine/admission', 'engine/gauges', 'engine/consumers'}
 ENGINE = STATS | TOP | {'engine/holders', 'engine/memory'}
 WIRE = ENGINE | {'access', 'wire'}
 MAY_INCLUDE = {
     'base': {'base'},
     'engine/event': EVENT,
     **{part: EVENT | {part} for part in PARTS},
-    'engine/reading': READING, 'engine/bus': BUS, 'engine/caller': EVENT, 'engine/rights': EVENT,
+    'engine/reading': READING, 'engine/bus': BUS, 'engine/bus-groups': BUS, 'engine/caller': EVENT, 'engine/rights': EVENT,
     'engine/handlers': HANDLERS, 'engine/stats': STATS, 'engine/groups': GROUPS,
     **{part: ENGINE for part in TOP},
     'engine/holders': HANDLERS | {'engine/holders'},

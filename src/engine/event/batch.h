@@ -67,6 +67,7 @@ struct _HwBatch
   HwOutcome outcome;
   guint next; /* index of the event to publish next */
   gint64 queued_us;
+  gboolean is_reserved; /* it counts as backlog, see hw_groups_reserve() */
 
   /* Of the log's keys. */
   gboolean is_repetition; /* nothing was published: the ids are those of the first time */

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "engine/bus.h"
-#include "engine/handlers/timers.h"
+#include "base/timers.h"
 
 G_BEGIN_DECLS
 

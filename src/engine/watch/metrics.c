@@ -98,6 +98,7 @@ static const char *const quota_levels[] = {
   [HW_QUOTA_LEVEL_PRINCIPAL] = "principal",
   [HW_QUOTA_LEVEL_UID] = "uid",
 };
+static const char *const job_states[] = { "waiting", "in_flight", "retrying", "failed" };
 static const char *const memory_kinds[HW_N_MEMORY_KINDS] = {
   [HW_MEMORY_RINGS] = "rings",
   [HW_MEMORY_VALUES] = "values",
@@ -140,6 +141,7 @@ static const HwMetricLabel by_quota_level = LABEL ("level", quota_levels);
 static const HwMetricLabel by_store_state = { "state", hw_store_state_names, HW_N_STORE_STATES };
 static const HwMetricLabel by_version = LABEL ("version", versions);
 static const HwMetricLabel by_memory_kind = LABEL ("kind", memory_kinds);
+static const HwMetricLabel by_job_state = LABEL ("state", job_states);
 static const HwMetricLabel by_verb = LABEL ("verb", verbs);
 static const HwMetricLabel by_result = LABEL ("result", results);
 static const HwMetricLabel by_security_kind = LABEL ("kind", hw_security_kind_names);
@@ -470,6 +472,48 @@ static const HwMetricFamily families[] = {
     HW_METRIC_MEMORY_BYTES,
     { &by_memory_kind },
     "Memory counted against memory-max-bytes.",
+  },
+  {
+    "headway_groups",
+    HW_METRIC_GAUGE,
+    HW_METRIC_GROUPS,
+    { NULL },
+    "Consumer groups on all buses.",
+  },
+  {
+    "headway_jobs",
+    HW_METRIC_GAUGE,
+    HW_METRIC_JOBS_WAITING,
+    { &by_job_state },
+    "Unfinished jobs of all consumer groups; failed jobs are dead letters.",
+  },
+  {
+    "headway_jobs_oldest_waiting_seconds",
+    HW_METRIC_GAUGE,
+    HW_METRIC_JOBS_OLDEST_SECONDS,
+    { NULL },
+    "Age of the oldest waiting job.",
+  },
+  {
+    "headway_jobs_done_total",
+    HW_METRIC_COUNTER,
+    HW_METRIC_JOBS_DONE,
+    { NULL },
+    "Jobs that were acknowledged or discarded.",
+  },
+  {
+    "headway_jobs_lost_total",
+    HW_METRIC_COUNTER,
+    HW_METRIC_JOBS_LOST,
+    { NULL },
+    "Jobs whose events were removed before they were done.",
+  },
+  {
+    "headway_jobs_unknown_losses_total",
+    HW_METRIC_COUNTER,
+    HW_METRIC_JOBS_LOST_UNKNOWN,
+    { NULL },
+    "Times that a consumer group lost an unknown number of jobs.",
   },
   {
     "headway_access_decisions_total",

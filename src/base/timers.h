@@ -18,7 +18,7 @@ typedef struct
  * HwTimers:
  *
  * A binary heap that knows which timer is due next. Timers know their place in it, so that taking
- * one out costs no more than putting it in. All zeros is empty. Plain, embedded in the dispatcher.
+ * one out costs no more than putting it in. All zeros is empty. Plain, embedded in its user.
  */
 typedef struct
 {

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "base/timers.h"
+#include "base/types.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwTasks:
+ *
+ * Runs tasks at their time, from hw_engine_run(). Callbacks of adapters run as tasks, so they never
+ * find the engine in the middle of a change. Embedded in the engine.
+ */
+typedef struct
+{
+  HwTimers timers;
+  HwInstant now;                   /* the latest time that a caller has passed in */
+  void (*changed) (gpointer data); /* the next deadline is earlier than before */
+  gpointer data;                   /* borrowed */
+  gboolean is_running;
+} HwTasks;
+
+/* Embedded in its owner, who cancels it before freeing it. All zeros is not scheduled. */
+typedef struct
+{
+  HwTimer timer;
+  void (*run) (gpointer owner, HwInstant now);
+} HwTask;
+
+void hw_tasks_clear (HwTasks *self);
+/* Runs a bounded number of the tasks that are due. */
+void hw_tasks_run (HwTasks *self, HwInstant now);
+/* Monotonic microseconds; -1 if no task is scheduled. */
+gint64 hw_tasks_get_deadline_us (const HwTasks *self);
+
+/* Has @run called for @owner at the monotonic time @at_us; 0 means as soon as possible. Replaces an
+ * earlier schedule of @task. */
+void hw_tasks_add (HwTasks *self,
+                   HwTask *task,
+                   gint64 at_us,
+                   void (*run) (gpointer owner, HwInstant now),
+                   gpointer owner);
+void hw_tasks_cancel (HwTasks *self, HwTask *task);
+
+static inline gboolean
+hw_task_is_due_by (const HwTask *task, gint64 at_us)
+{
+  return hw_timer_is_set (&task->timer) && task->timer.at_us <= at_us;
+}
+
+G_END_DECLS

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "base/error.h"
+#include "engine/bus.h"
+
+/* The functions of bus.h for consumer groups. Most buses have none, and no HwGroups either. */
+
+static void
+on_dropping (HwBus *self, HwEvent *event)
+{
+  hw_groups_rescue (self->groups, event);
+}
+
+HwGroups *
+hw_bus_ensure_groups (HwBus *self)
+{
+  if (self->groups == NULL)
+    {
+      self->groups = hw_groups_new (self->log, self->tasks, self->metrics, hw_bus_publish);
+      self->log->dropping = on_dropping;
+    }
+  return self->groups;
+}
+
+HwGroup *const *
+hw_bus_get_groups (const HwBus *self, guint *n)
+{
+  const GPtrArray *list = self->groups != NULL ? hw_groups_list (self->groups) : NULL;
+
+  *n = list != NULL ? list->len : 0;
+  return list != NULL ? (HwGroup *const *) list->pdata : NULL;
+}
+
+HwGroupCounts
+hw_bus_count_jobs (HwBus *self, HwInstant now, guint *n_groups)
+{
+  HwGroupCounts sums = { 0 };
+  guint n;
+  HwGroup *const *groups = hw_bus_get_groups (self, &n);
+
+  for (guint i = 0; i < n; i++)
+    {
+      HwGroupCounts counts = hw_group_get_counts (groups[i], now);
+
+      sums.waiting += counts.waiting;
+      sums.in_flight += counts.in_flight;
+      sums.retrying += counts.retrying;
+      sums.done += counts.done;
+      sums.failed += counts.failed;
+      sums.lost += counts.lost;
+      sums.lost_unknown |= counts.lost_unknown;
+      sums.is_scanning |= counts.is_scanning;
+      sums.oldest_waiting_ms = MAX (sums.oldest_waiting_ms, counts.oldest_waiting_ms);
+    }
+  if (n_groups != NULL)
+    *n_groups = n;
+  return sums;
+}
+
+gboolean
+hw_bus_is_full (HwBus *self, const HwBatch *batch, GError **error)
+{
+  g_autoptr (GError) refusal = NULL;
+
+  if (self->groups == NULL || hw_groups_check_room (self->groups, batch, &refusal) ||
+      refusal->code != HW_ERROR_BUS_FULL)
+    return FALSE;
+  g_propagate_error (error, g_steal_pointer (&refusal));
+  return TRUE;
+}
+
+void
+hw_bus_load_record (HwBus *self, const char *name, const char *text)
+{
+  hw_groups_load (hw_bus_ensure_groups (self), name, text);
+}
+
+void
+hw_bus_resume (HwBus *self, HwInstant now)
+{
+  if (self->groups != NULL || self->log->options.when_full == HW_WHEN_FULL_REFUSE)
+    hw_groups_resume (hw_bus_ensure_groups (self), now);
+}
+
+void
+hw_bus_save_records (HwBus *self, HwRecordFunc put, gpointer user_data)
+{
+  if (self->groups != NULL)
+    hw_groups_save (self->groups, put, user_data);
+}

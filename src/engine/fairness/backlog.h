@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <glib.h>
+
+G_BEGIN_DECLS
+
+/* An event that stays in the log while it waits. */
+typedef struct
+{
+  guint64 id;
+  guint64 size;   /* of its envelope */
+  gint64 time_ms; /* when it was published, since 1970 */
+} HwBacklogEntry;
+
+/**
+ * HwBacklog:
+ *
+ * A first-in, first-out list of references to events. Entries are stored as variable-length
+ * differences, so that a million of them take about 5 MB. All zeros is an empty list.
+ */
+typedef struct
+{
+  guint64 length;
+  HwBacklogEntry first; /* valid while `length` > 0, as `last` is */
+  HwBacklogEntry last;
+  guint8 *bytes; /* owned, nullable: the entries after `first`, from `start` to `end` */
+  gsize start;
+  gsize end;
+  gsize capacity;
+} HwBacklog;
+
+void hw_backlog_clear (HwBacklog *self);
+/* Precondition: the id is above all earlier ones. */
+void hw_backlog_push (HwBacklog *self, HwBacklogEntry entry);
+/* Removes `first`. */
+void hw_backlog_pop (HwBacklog *self);
+
+G_END_DECLS

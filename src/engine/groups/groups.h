@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/event/batch.h"
+#include "engine/groups/group.h"
+#include "base/tasks.h"
+#include "engine/log/log.h"
+#include "engine/rights.h"
+#include "engine/watch/metrics.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwGroups:
+ *
+ * The consumer groups of one bus, and what they share: the scan of the log, the room for copies of
+ * unfinished jobs, and the backlog quota of `when-full=refuse`. A bus that needs none of these has
+ * no HwGroups, so its publishers pay nothing for them.
+ */
+typedef struct _HwGroups HwGroups;
+
+/* @tasks, @metrics: borrowed until hw_groups_close(). @publish: gets the batches that
+ * hw_groups_defer() has taken. */
+HwGroups *hw_groups_new (HwLog *log,
+                         HwTasks *tasks,
+                         HwMetrics *metrics,
+                         void (*publish) (HwBus *bus, HwBatch *batch, HwInstant now));
+/* Ends all takes and deferred publishes with @error. With @is_kept the progress is saved for the
+ * next start. */
+void hw_groups_close (HwGroups *self, const GError *error, gboolean is_kept);
+/* Precondition: @self is closed. */
+void hw_groups_unref (HwGroups *self);
+
+/* --- The groups ------------------------------------------------------------------------------ */
+
+/* Returns: (transfer none) (element-type HwGroup): sorted by name. */
+const GPtrArray *hw_groups_list (const HwGroups *self);
+/* Returns: (transfer none) (nullable). */
+HwGroup *hw_groups_find (const HwGroups *self, const char *name);
+/* Precondition: @options have passed hw_group_options_check(), and the name is free. */
+HwGroup *hw_groups_add (
+  HwGroups *self, const char *name, const HwGroupOptions *options, guint32 account, HwInstant now);
+void hw_groups_delete (HwGroups *self, HwGroup *group, HwInstant now);
+
+/* FALSE with INVALID_OPTION, INVALID_PATTERN or INVALID_TYPE. */
+gboolean hw_group_options_check (const HwGroupOptions *options, GError **error);
+/* FALSE with GROUP_EXISTS if @options differ in something that cannot change. @would_change: (out):
+ * they differ in something that can. */
+gboolean hw_group_compare (const HwGroup *self,
+                           const HwGroupOptions *options,
+                           gboolean *would_change,
+                           GError **error);
+void hw_group_change (HwGroup *self, const HwGroupOptions *options);
+/* The account that has created the group. */
+guint32 hw_group_get_account (const HwGroup *self);
+/* FALSE with NOT_AUTHORIZED unless @caller may work on all of @topics, (nullable), in @log. */
+gboolean hw_group_check_topics (const HwRights *rights,
+                                const HwCaller *caller,
+                                const HwLog *log,
+                                const char *const *topics,
+                                GError **error);
+/* Ends the takes whose permission has ended. */
+void hw_group_review (HwGroup *self, const HwRights *rights);
+
+/* --- Events ---------------------------------------------------------------------------------- */
+
+gboolean hw_groups_is_counting (const HwGroups *self);
+/* Takes @batch, (transfer full), if the backlogs are being counted. It is published afterwards. */
+gboolean hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now);
+/* FALSE with BUS_FULL, TOO_LARGE or INVALID_OPTION if `when-full=refuse` rules out @batch. */
+gboolean hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error);
+/* Counts @batch as backlog on its way into the log, until hw_groups_release(). */
+void hw_groups_reserve (HwGroups *self, HwBatch *batch);
+void hw_groups_release (HwGroups *self, HwBatch *batch);
+
+/* The log has got @event. A seed event only takes its id. */
+void hw_groups_offer (HwGroups *self, HwEvent *event, gboolean is_seed, HwInstant now);
+/* @event is about to leave a log that is only in memory. */
+void hw_groups_rescue (HwGroups *self, HwEvent *event);
+/* The options of the log have changed, or are about to change to @options. */
+void hw_groups_configure (HwGroups *self, const HwBusOptions *options);
+
+/* Bytes of the copies that hw_groups_shed() can free. */
+guint64 hw_groups_measure (const HwGroups *self);
+/* Loses one copy for lack of memory. FALSE if there is none to lose. */
+gboolean hw_groups_shed (HwGroups *self);
+
+/* Call this about once a second. */
+void hw_groups_tick (HwGroups *self, HwInstant now);
+
+/* --- Storage --------------------------------------------------------------------------------- */
+
+/* @text: (transfer full). */
+typedef void (*HwRecordFunc) (const char *name, char *text, gpointer user_data);
+
+/* Takes one stored record. The definitions of the groups come first. */
+void hw_groups_load (HwGroups *self, const char *name, const char *text);
+/* All records have been loaded. */
+void hw_groups_resume (HwGroups *self, HwInstant now);
+/* Passes the progress of all groups to @put. */
+void hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data);
+
+G_END_DECLS

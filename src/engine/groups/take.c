@@ -1,0 +1,368 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "base/error.h"
+#include "engine/groups/private.h"
+
+#define TAKES_MAX 4096
+
+/* A job in flight stays in memory whatever retention does, so a group stops handing out here. */
+#define LEASES_MAX       65536
+#define LEASED_BYTES_MAX ((guint64) 64 * 1024 * 1024)
+
+/* How long a take waits for the disk after its own time is up. With the longest wait, that is still
+ * within the 25 seconds that D-Bus clients allow by default. */
+#define DISK_WAIT_US ((gint64) 4 * G_USEC_PER_SEC)
+
+struct _HwJobTake
+{
+  HwTasks *tasks; /* borrowed */
+  HwGroup *group; /* borrowed; NULL once the take has failed */
+  GQueue *list;   /* borrowed, nullable: of the group, has `link` */
+  GList link;
+  HwTask task;
+  HwTakeOptions options;
+  HwWorker *worker;     /* owned, as long as `group` is set */
+  HwStanding *standing; /* owned; NULL for a caller that never loses a permission */
+  GArray *jobs;         /* owned: HwLeasedJob, each with a reference to its event */
+  gsize bytes;
+  gboolean is_due; /* its time to wait for a job is up */
+  guint64 flush;   /* the number of the flush whose commit it waits for; 0: none */
+  GError *error;   /* owned, nullable */
+  HwTakeDone done;
+  gpointer user_data; /* borrowed */
+};
+
+typedef enum
+{
+  FILL_MORE,    /* another job may follow */
+  FILL_FULL,    /* this take cannot have the next job */
+  FILL_EMPTY,   /* no job is ready */
+  FILL_READING, /* the next job has to come from the disk */
+} Fill;
+
+/* --- The end of a take ----------------------------------------------------------------------- */
+
+/* @list: (nullable). */
+static void
+move_to (HwJobTake *self, GQueue *list)
+{
+  if (self->list != NULL)
+    g_queue_unlink (self->list, &self->link);
+  self->list = list;
+  if (list != NULL)
+    g_queue_push_tail_link (list, &self->link);
+}
+
+static void
+leave_group (HwJobTake *self)
+{
+  move_to (self, NULL);
+  g_clear_pointer (&self->worker, hw_worker_unref);
+  self->group = NULL;
+}
+
+static void
+release_jobs (HwJobTake *self)
+{
+  for (guint i = 0; self->group != NULL && i < self->jobs->len; i++)
+    {
+      HwJob *job =
+        hw_job_find_leased (self->group, g_array_index (self->jobs, HwLeasedJob, i).receipt);
+
+      if (job != NULL)
+        hw_job_release (job);
+    }
+  leave_group (self);
+}
+
+static void
+take_free (HwJobTake *self)
+{
+  hw_tasks_cancel (self->tasks, &self->task);
+  for (guint i = 0; i < self->jobs->len; i++)
+    hw_event_unref (g_array_index (self->jobs, HwLeasedJob, i).event);
+  g_array_unref (self->jobs);
+  g_clear_pointer (&self->standing, hw_standing_unref);
+  g_clear_error (&self->error);
+  g_free (self);
+}
+
+static gboolean
+is_empty (const HwGroup *group)
+{
+  const guint64 *n = group->n_jobs;
+
+  return !group->is_scanning &&
+         group->n_in_tails + n[HW_JOB_WAITING] + n[HW_JOB_IN_FLIGHT] + n[HW_JOB_RETRYING] == 0;
+}
+
+static void
+on_answer (gpointer owner, HwInstant now)
+{
+  HwJobTake *self = owner;
+  HwGroup *group = self->group;
+  HwTaken taken = { (const HwLeasedJob *) self->jobs->data, self->jobs->len };
+
+  if (group != NULL)
+    {
+      taken.lost = group->n_untold;
+      taken.lost_unknown = group->has_untold_loss;
+      taken.is_empty = is_empty (group);
+      if (taken.lost > 0 || taken.lost_unknown)
+        hw_group_touch (group);
+      group->n_untold = 0;
+      group->has_untold_loss = FALSE;
+      leave_group (self);
+    }
+  self->done (self->error == NULL ? &taken : NULL, self->error, self->user_data);
+  take_free (self);
+}
+
+static void
+answer (HwJobTake *self)
+{
+  self->flush = 0;
+  hw_tasks_add (self->tasks, &self->task, 0, on_answer, self);
+}
+
+static void
+fail (HwJobTake *self, const GError *error)
+{
+  release_jobs (self);
+  self->error = g_error_copy (error);
+  answer (self);
+}
+
+void
+hw_take_cancel (HwJobTake *self, HwInstant now)
+{
+  self->tasks->now = now;
+  release_jobs (self);
+  take_free (self);
+}
+
+void
+hw_group_end_takes (HwGroup *self, const GError *error)
+{
+  while (self->filled.length > 0)
+    fail (g_queue_peek_head (&self->filled), error);
+  while (self->takes.length > 0)
+    fail (g_queue_peek_head (&self->takes), error);
+}
+
+void
+hw_group_review (HwGroup *self, const HwRights *rights)
+{
+  GList *lists[] = { self->takes.head, self->filled.head };
+
+  for (guint i = 0; i < G_N_ELEMENTS (lists); i++)
+    for (GList *at = lists[i], *next; at != NULL; at = next)
+      {
+        HwJobTake *take = at->data;
+        g_autoptr (GError) error = NULL;
+
+        next = at->next;
+        if (take->standing != NULL &&
+            !hw_group_check_topics (rights, &(HwCaller){ .standing = take->standing },
+                                    self->groups->log, self->filter->patterns, &error))
+          fail (take, error);
+      }
+}
+
+static void
+on_disk_timeout (gpointer owner, HwInstant now)
+{
+  HwJobTake *self = owner;
+  g_autoptr (GError) error = g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                                          "group \"%s\" is still waiting for the disk; try again",
+                                          self->group->name);
+
+  fail (self, error);
+}
+
+/* An ordered group answers only when the lease, and with it the previous ack of its queue, is on
+ * the disk. Otherwise a crash could start a job beside its successor. */
+static void
+complete (HwJobTake *self)
+{
+  HwGroups *groups = self->group->groups;
+
+  move_to (self, &self->group->filled);
+  if (self->jobs->len == 0 || !self->group->is_ordered || !groups->is_durable)
+    {
+      answer (self);
+      return;
+    }
+  self->flush = groups->n_flushes + 1;
+  hw_tasks_add (self->tasks, &self->task, self->tasks->now.monotonic_us + DISK_WAIT_US,
+                on_disk_timeout, self);
+}
+
+/* --- Handing out jobs ------------------------------------------------------------------------ */
+
+static void
+start (HwJobTake *self, HwJob *job)
+{
+  HwGroup *group = self->group;
+  HwLeasedJob delivery = { .attempt = ++job->attempts, .event = hw_event_ref (job->event) };
+
+  hw_job_queue_unschedule (job->queue);
+  job->queue->turn = ++group->last_turn;
+  job->token = ++group->last_token;
+  job->lease_ms = (guint) self->options.lease_ms;
+  hw_job_set_state (job, HW_JOB_IN_FLIGHT);
+  hw_job_set_worker (job, self->worker);
+  hw_job_write_receipt (job, delivery.receipt);
+  g_array_append_val (self->jobs, delivery);
+  self->bytes += hw_event_get_size (job->event);
+}
+
+/* @job: (nullable): NULL for one from a tail. A worker that cannot have a solo job does not skip it
+ * either, because then a busy worker would never be free for it. */
+static gboolean
+can_have (const HwJobTake *self, const HwJob *job, gsize size)
+{
+  const HwJob *held = g_queue_peek_head (&self->worker->jobs);
+
+  if (held != NULL && (held->is_solo || (job != NULL && job->is_solo)))
+    return FALSE;
+  return self->jobs->len == 0 ||
+         (self->jobs->len < self->options.max && self->bytes + size <= (gsize) HW_REPLY_BYTES);
+}
+
+static Fill
+add_job (HwJobTake *self)
+{
+  HwGroup *group = self->group;
+  HwJobQueue *queue = hw_tree_peek (group->ready);
+  gboolean is_lost;
+  HwEvent *event;
+  HwJob *job;
+
+  if (queue == NULL || group->n_jobs[HW_JOB_IN_FLIGHT] >= LEASES_MAX ||
+      group->leased_bytes >= LEASED_BYTES_MAX)
+    return FILL_EMPTY;
+  job = hw_tree_peek (queue->waiting);
+  if (!can_have (self, job, job != NULL ? hw_event_get_size (job->event) : queue->tail.first.size))
+    return FILL_FULL;
+  if (job == NULL)
+    {
+      event = hw_job_queue_load (queue, &is_lost);
+      if (event == NULL)
+        return is_lost ? FILL_MORE : FILL_READING;
+      job = hw_job_new (queue, event->id, event);
+      hw_job_queue_pop (queue);
+    }
+  start (self, job);
+  return FILL_MORE;
+}
+
+static gboolean
+has_news (const HwJobTake *self)
+{
+  const HwGroup *group = self->group;
+
+  return self->jobs->len > 0 || group->n_untold > 0 || group->has_untold_loss ||
+         (self->options.until_empty && is_empty (group));
+}
+
+/* Returns: whether a take waits for a commit that has not begun. */
+static gboolean
+answer_committed (HwGroup *self)
+{
+  gboolean needs_flush = FALSE;
+
+  for (GList *at = self->filled.head; at != NULL; at = at->next)
+    {
+      HwJobTake *take = at->data;
+
+      if (take->flush > 0 && take->flush <= self->groups->n_committed)
+        answer (take);
+      needs_flush |= take->flush > self->groups->n_flushes;
+    }
+  return needs_flush;
+}
+
+void
+hw_group_dispatch (HwGroup *self)
+{
+  /* Until the scan has ended, a queue may be unknown that has the right to go first. */
+  Fill fill = self->is_scanning ? FILL_READING : FILL_MORE;
+
+  for (GList *at = self->takes.head, *next; at != NULL && fill != FILL_READING; at = next)
+    {
+      HwJobTake *take = at->data;
+
+      next = at->next;
+      while ((fill = add_job (take)) == FILL_MORE)
+        continue;
+      if (fill != FILL_READING && (take->is_due || has_news (take)))
+        complete (take);
+    }
+  if (answer_committed (self))
+    hw_groups_flush (self->groups);
+}
+
+/* --- A new take ------------------------------------------------------------------------------ */
+
+static void
+on_due (gpointer owner, HwInstant now)
+{
+  HwJobTake *self = owner;
+
+  self->is_due = TRUE;
+  hw_tasks_add (self->tasks, &self->task, now.monotonic_us + DISK_WAIT_US, on_disk_timeout, self);
+  hw_groups_wake (self->group->groups);
+}
+
+gboolean
+hw_take_options_check (const HwTakeOptions *self, GError **error)
+{
+  return hw_group_check_range ("max", self->max, 1, HW_TAKE_JOBS_MAX, error) &&
+         hw_group_check_range ("wait-ms (waitMs)", self->wait_ms, 0, HW_TAKE_WAIT_MS_MAX, error) &&
+         hw_group_check_range ("lease-ms (leaseMs)", self->lease_ms, 1, HW_LEASE_MS_MAX, error) &&
+         hw_worker_check_name (self->worker, error);
+}
+
+HwJobTake *
+hw_group_take (HwGroup *self,
+               const HwCaller *caller,
+               const HwTakeOptions *options,
+               HwInstant now,
+               HwTakeDone done,
+               gpointer user_data,
+               GError **error)
+{
+  HwStanding *standing = caller->standing;
+  HwJobTake *take;
+
+  if (!hw_take_options_check (options, error))
+    return NULL;
+  if (self->takes.length >= TAKES_MAX)
+    {
+      hw_set_error_with_limit (error, HW_ERROR_BUSY, TAKES_MAX,
+                               "%d requests are already waiting for jobs of group \"%s\"",
+                               TAKES_MAX, self->name);
+      return NULL;
+    }
+  take = g_new (HwJobTake, 1);
+  *take = (HwJobTake){
+    .tasks = self->groups->tasks,
+    .group = self,
+    .link.data = take,
+    .options = *options,
+    .worker = hw_worker_get (self, options->worker),
+    .jobs = g_array_new (FALSE, FALSE, sizeof (HwLeasedJob)),
+    .done = done,
+    .user_data = user_data,
+  };
+  take->options.worker = NULL;
+  if (standing != NULL && (!caller->may_all || standing->proof != HW_PROOF_PROCESS))
+    take->standing = hw_standing_ref (standing);
+  take->tasks->now = now;
+  move_to (take, &self->takes);
+  hw_tasks_add (take->tasks, &take->task, now.monotonic_us + options->wait_ms * 1000, on_due, take);
+  hw_groups_wake (self->groups);
+  return take;
+}

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/log/cache.h"
+
+/* Weight of the events in all caches. Beyond it, a cache keeps only the result of its last read. */
+#define CACHES_MAX ((gsize) 16 * 1024 * 1024)
+
+static void
+drop_oldest (HwLogCache *self)
+{
+  g_autoptr (HwEvent) event = g_queue_pop_head (&self->order);
+
+  g_hash_table_remove (self->events, &event->id);
+  self->weight -= hw_event_get_weight (event);
+  self->reader.log->pieces->cached -= hw_event_get_weight (event);
+}
+
+static void
+add (HwLogCache *self, HwEvent *event)
+{
+  if (self->events == NULL)
+    self->events = g_hash_table_new (g_int64_hash, g_int64_equal);
+  if (g_hash_table_contains (self->events, &event->id))
+    return;
+  g_hash_table_insert (self->events, &event->id, event);
+  g_queue_push_tail (&self->order, hw_event_ref (event));
+  self->weight += hw_event_get_weight (event);
+  self->reader.log->pieces->cached += hw_event_get_weight (event);
+}
+
+/* Keeps @first and the events that follow it in the reader's piece. Events that look like @first
+ * probably wait in the same queue, so they stop at that queue's part of the cache. Others are kept
+ * because their queues will ask for them in the same round. */
+static void
+keep (HwLogCache *self, HwEvent *first)
+{
+  const GPtrArray *piece = self->reader.piece;
+  gssize room = (gssize) (CACHES_MAX / 4 / MAX (self->n_queues, 1));
+
+  while (self->reader.log->pieces->cached > CACHES_MAX && self->order.length > 0)
+    drop_oldest (self);
+  add (self, first);
+  for (guint i = 0; piece != NULL && i < piece->len && room > 0; i++)
+    {
+      HwEvent *event = g_ptr_array_index (piece, i);
+
+      if (event->id <= first->id)
+        continue;
+      add (self, event);
+      if (event->principal == first->principal &&
+          g_str_equal (hw_event_get_topic (event), hw_event_get_topic (first)))
+        room -= (gssize) hw_event_get_weight (event);
+    }
+}
+
+static HwEvent *
+load (HwLogCache *self)
+{
+  HwEvent *event = hw_log_reader_get (&self->reader, self->wanted_id);
+
+  if (event != NULL)
+    keep (self, event);
+  return event;
+}
+
+static void
+on_read (gpointer user_data)
+{
+  HwLogCache *self = user_data;
+
+  if (self->wanted_id < self->reader.first_id)
+    {
+      self->lost_id = self->wanted_id;
+      self->found_id = self->reader.first_id;
+    }
+  else
+    load (self);
+  self->ready (self->user_data);
+}
+
+void
+hw_log_cache_init (HwLogCache *self,
+                   HwLog *log,
+                   void (*ready) (gpointer user_data),
+                   gpointer user_data)
+{
+  *self = (HwLogCache){ .ready = ready, .user_data = user_data };
+  hw_log_reader_init (&self->reader, log, on_read, self);
+}
+
+void
+hw_log_cache_clear (HwLogCache *self)
+{
+  hw_log_reader_clear (&self->reader);
+  while (self->order.length > 0)
+    drop_oldest (self);
+  g_clear_pointer (&self->events, g_hash_table_unref);
+}
+
+static gboolean
+is_gone (const HwLogCache *self, guint64 id)
+{
+  const HwLog *log = self->reader.log;
+
+  if (log->options.storage == HW_STORAGE_MEMORY || log->store == NULL)
+    return TRUE;
+  return (id < log->first_id && !self->reader.reads_held) ||
+         (id >= self->lost_id && id < self->found_id);
+}
+
+HwEvent *
+hw_log_cache_get (HwLogCache *self, guint64 id, guint n_queues, gboolean *is_lost)
+{
+  HwEvent *event = hw_log_lookup (self->reader.log, id);
+
+  if (event == NULL && self->events != NULL)
+    event = g_hash_table_lookup (self->events, &id);
+  if (event == NULL && !is_gone (self, id) && !hw_log_reader_is_waiting (&self->reader))
+    {
+      self->wanted_id = id;
+      self->n_queues = n_queues;
+      event = load (self);
+    }
+  *is_lost = event == NULL && is_gone (self, id);
+  return event;
+}
