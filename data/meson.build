@@ -8,6 +8,8 @@ dbus_interfaces = files(
 )
 install_data(dbus_interfaces, install_dir: datadir / 'dbus-1' / 'interfaces')
 
+install_data('openapi.json', install_dir: datadir / 'headway')
+
 # Settings. Tests find the compiled schema by GSETTINGS_SCHEMA_DIR=<schema_dir>.
 schema = files('org.headway.Headway1.gschema.xml')
 install_data(schema, install_dir: datadir / 'glib-2.0' / 'schemas')
