@@ -3,43 +3,45 @@
 
 #include "store/disk.h"
 
-#include "base/error.h"
 #include "store/repair.h"
+#include "store/rewrite.h"
 
+#include <errno.h>
 #include <glib/gstdio.h>
 
 /* A repair copies the whole file, so one that has failed is not repeated sooner. */
 #define REPAIR_PAUSE_US (60 * G_USEC_PER_SEC)
 
+/* The head records lag behind by at most so many rows, which a start has to read. */
+#define DEFERRED_ROWS_MAX 256
+
+/* One of the first three members is set. */
 typedef struct
 {
-  HwDiskWork work;            /* nullable: the job is a commit */
+  HwDiskWork work;            /* nullable */
+  HwCompaction *compaction;   /* borrowed, nullable */
   HwTransaction *transaction; /* borrowed, nullable */
   HwStoreDone done;
   gpointer data; /* borrowed */
   GError *error; /* owned, nullable */
 } Job;
 
-typedef struct
-{
-  int fd; /* borrowed */
-  gint64 offset;
-  gboolean is_done;
-  HwStoreDone done; /* nullable: no backup is being made */
-  gpointer data;    /* borrowed */
-} Backup;
-
 struct _HwDisk
 {
   GThreadPool *thread;   /* owned */
   GAsyncQueue *finished; /* owned, of Job (owned) */
   GSource *source;       /* owned: answers the finished jobs */
-  Backup backup;
 
   /* These belong to the thread. */
-  HwFolder *folder; /* borrowed */
-  char *path;       /* owned */
-  HwSqlite *sqlite; /* owned, nullable: the file could not be opened yet */
+  HwFolder *folder;         /* borrowed */
+  char *path;               /* owned */
+  HwSqlite *sqlite;         /* owned, nullable: the file could not be opened yet */
+  char *new_path;           /* owned */
+  HwRewrite *rewrite;       /* owned, nullable */
+  HwCompaction *compaction; /* borrowed, nullable: of the present job */
+  HwRecords *deferred;      /* owned: heads that the next transaction with records writes */
+  guint n_deferred_rows;
+  gboolean is_replaced; /* the file has a new inode, and the directory is not synced yet */
   gint64 next_repair_us;
   gboolean has_committed;
 };
@@ -49,6 +51,9 @@ struct _HwDisk
 static gboolean
 try_work (HwDisk *self, HwDiskWork work, gpointer data, GError **error)
 {
+  if (self->is_replaced && !hw_folder_sync (self->folder, error))
+    return FALSE;
+  self->is_replaced = FALSE;
   if (self->sqlite == NULL)
     self->sqlite = hw_sqlite_open (self->path, TRUE, error);
   return self->sqlite != NULL && work (self->sqlite, data, error);
@@ -67,7 +72,9 @@ work_or_repair (HwDisk *self, HwDiskWork work, gpointer data, GError **error)
       g_propagate_error (error, g_steal_pointer (&failure));
       return FALSE;
     }
+  g_clear_pointer (&self->rewrite, hw_rewrite_free);
   g_clear_pointer (&self->sqlite, hw_sqlite_free);
+  self->is_replaced = TRUE;
   if (hw_repair (self->path, failure->message, error) && try_work (self, work, data, error))
     return TRUE;
   self->next_repair_us = g_get_monotonic_time () + REPAIR_PAUSE_US;
@@ -85,17 +92,76 @@ commit (HwDisk *self, HwTransaction *transaction, GError **error)
 {
   guint64 serial = self->folder->serial + 1;
 
-  hw_records_put_number (transaction->records, "", HW_RECORD_SERIAL, serial);
+  transaction->omits_heads = self->has_committed && self->n_deferred_rows < DEFERRED_ROWS_MAX &&
+                             hw_transaction_is_append (transaction);
+  if (!transaction->omits_heads)
+    {
+      hw_records_complete (transaction->records, self->deferred);
+      hw_records_put_number (transaction->records, "", HW_RECORD_SERIAL, serial);
+    }
   if (!work_or_repair (self, write_transaction, transaction, error))
     {
       transaction->may_use_ids = hw_folder_give_up_marks (self->folder);
       return;
     }
   transaction->may_use_ids = TRUE;
+  self->n_deferred_rows = transaction->omits_heads ? self->n_deferred_rows + 1 : 0;
+  if (transaction->omits_heads)
+    hw_head_save (&((HwPart *) g_ptr_array_index (transaction->parts, 0))->head, self->deferred);
+  else
+    g_tree_remove_all (self->deferred);
+  if (self->rewrite != NULL)
+    hw_rewrite_repeat (self->rewrite, transaction);
   hw_folder_confirm (self->folder, serial);
   if (!self->has_committed)
     hw_folder_delete_old_table (self->folder);
   self->has_committed = TRUE;
+}
+
+/* The next job opens the new file. */
+static gboolean
+replace_file (HwDisk *self, GError **error)
+{
+  g_clear_pointer (&self->sqlite, hw_sqlite_free);
+  self->is_replaced = TRUE;
+  return g_rename (self->new_path, self->path) == 0 ||
+         hw_set_io_error (error, errno, "cannot replace the database");
+}
+
+static gboolean
+convert (HwDisk *self, GError **error)
+{
+  gboolean is_done = FALSE;
+  gboolean is_good;
+
+  if (self->rewrite == NULL)
+    self->rewrite = hw_rewrite_new (self->sqlite, self->new_path, error);
+  is_good = self->rewrite != NULL &&
+            hw_rewrite_step (self->rewrite, self->sqlite, &is_done, error) &&
+            (!is_done || replace_file (self, error));
+  if (!is_good || is_done)
+    g_clear_pointer (&self->rewrite, hw_rewrite_free);
+  return is_good;
+}
+
+static gboolean
+compact (HwSqlite *sqlite, gpointer data, GError **error)
+{
+  HwDisk *self = data;
+  HwCompaction *result = self->compaction;
+  guint64 used;
+
+  result->has_more = TRUE;
+  result->is_converted = hw_sqlite_can_shrink (sqlite);
+  if (!result->is_converted)
+    return convert (self, error);
+  if (!hw_sqlite_shrink (sqlite, &result->has_more, error))
+    return FALSE;
+  result->has_deleted |= result->has_more;
+  if (!result->has_more && result->has_deleted && !hw_sqlite_empty_wal (sqlite, error))
+    return FALSE;
+  result->file_bytes = hw_sqlite_measure (sqlite, &used);
+  return TRUE;
 }
 
 static void
@@ -104,8 +170,11 @@ run_job (gpointer data, gpointer user_data)
   HwDisk *self = user_data;
   Job *job = data;
 
+  self->compaction = job->compaction;
   if (job->work != NULL)
     work_or_repair (self, job->work, job->data, &job->error);
+  else if (job->compaction != NULL)
+    work_or_repair (self, compact, self, &job->error);
   else
     commit (self, job->transaction, &job->error);
   g_async_queue_push (self->finished, job);
@@ -155,50 +224,12 @@ hw_disk_commit (HwDisk *self, HwTransaction *transaction, HwStoreDone done, gpoi
   g_thread_pool_push (self->thread, g_memdup2 (&job, sizeof job), NULL);
 }
 
-/* --- Backup ---------------------------------------------------------------------------------- */
-
-/* @reason: (nullable): why there is no copy. */
-static void
-end_backup (HwDisk *self, const char *reason)
+void
+hw_disk_compact (HwDisk *self, HwCompaction *result, HwStoreDone done, gpointer data)
 {
-  HwStoreDone done = g_steal_pointer (&self->backup.done);
-  g_autoptr (GError) error = NULL;
+  const Job job = { .compaction = result, .done = done, .data = data };
 
-  if (reason != NULL)
-    error = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, reason);
-  done (error, self->backup.data);
-}
-
-static gboolean
-copy_part (HwSqlite *sqlite, gpointer data, GError **error)
-{
-  Backup *backup = &((HwDisk *) data)->backup;
-
-  return hw_sqlite_copy (sqlite, backup->fd, &backup->offset, &backup->is_done, error);
-}
-
-static void
-on_part_copied (const GError *error, gpointer data)
-{
-  HwDisk *self = data;
-
-  if (error != NULL || self->backup.is_done)
-    end_backup (self, error != NULL ? error->message : NULL);
-  else
-    hw_disk_run (self, copy_part, on_part_copied, self);
-}
-
-gboolean
-hw_disk_back_up (HwDisk *self, int fd, HwStoreDone done, gpointer data, GError **error)
-{
-  if (self->backup.done != NULL)
-    {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_BUSY, "another backup is in progress");
-      return FALSE;
-    }
-  self->backup = (Backup){ .fd = fd, .done = done, .data = data };
-  hw_disk_run (self, copy_part, on_part_copied, self);
-  return TRUE;
+  g_thread_pool_push (self->thread, g_memdup2 (&job, sizeof job), NULL);
 }
 
 /* --- Start and end --------------------------------------------------------------------------- */
@@ -208,8 +239,22 @@ read_records (HwSqlite *sqlite, gpointer data, GError **error)
 {
   HwRecords **records = data;
 
-  *records = hw_sqlite_read_records (sqlite, error);
+  *records = hw_load_records (sqlite, error);
   return *records != NULL;
+}
+
+static gboolean
+load (HwDisk *self, HwRecords **records, GError **error)
+{
+  GStatBuf status = { 0 };
+
+  if (g_stat (self->path, &status) < 0 && errno != ENOENT)
+    return hw_set_io_error (error, errno, "cannot access the database");
+  if (status.st_size > 0)
+    return work_or_repair (self, read_records, records, error);
+  /* The first commit creates the file, so that headwayd starts on a full disk too. */
+  *records = hw_records_new ();
+  return TRUE;
 }
 
 HwDisk *
@@ -217,20 +262,18 @@ hw_disk_open (HwFolder *folder, HwRecords **records, GError **error)
 {
   static GSourceFuncs funcs = { .dispatch = answer_jobs };
   HwDisk *self = g_new0 (HwDisk, 1);
-  GStatBuf status;
 
   self->folder = folder;
   self->path = g_build_filename (folder->path, "headway.db", NULL);
+  self->new_path = g_strconcat (self->path, ".new", NULL);
+  self->deferred = hw_records_new ();
   self->thread = g_thread_pool_new (run_job, self, 1, TRUE, NULL);
   self->finished = g_async_queue_new_full (job_free);
   self->source = g_source_new (&funcs, sizeof (GSource));
   g_source_set_static_name (self->source, "headway store");
   g_source_set_callback (self->source, NULL, self, NULL);
   g_source_attach (self->source, NULL);
-  /* The first commit creates the file, so that headwayd starts on a full disk too. */
-  if (g_stat (self->path, &status) < 0 || status.st_size == 0)
-    *records = hw_records_new ();
-  else if (!work_or_repair (self, read_records, records, error))
+  if (!load (self, records, error))
     {
       g_prefix_error (error, "%s: ", self->path);
       g_clear_pointer (&self, hw_disk_free);
@@ -242,12 +285,13 @@ void
 hw_disk_free (HwDisk *self)
 {
   g_thread_pool_free (self->thread, FALSE, TRUE);
-  if (self->backup.done != NULL)
-    end_backup (self, "headwayd is shutting down");
   g_source_destroy (self->source);
   g_source_unref (self->source);
   g_async_queue_unref (self->finished);
+  g_clear_pointer (&self->rewrite, hw_rewrite_free);
   g_clear_pointer (&self->sqlite, hw_sqlite_free);
+  g_tree_unref (self->deferred);
+  g_free (self->new_path);
   g_free (self->path);
   g_free (self);
 }

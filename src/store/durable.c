@@ -13,6 +13,7 @@ typedef struct
   HwHead head;          /* as on the disk */
   HwLogRecords changes; /* for the keys that the log forgets */
   HwPart *part;         /* borrowed, nullable: of the transaction that is under way */
+  guint64 swept_id;     /* no row ends before this id, unless `must_sweep` is set */
   gboolean must_sweep;
   gboolean is_retired;
 } Stored;
@@ -129,13 +130,24 @@ hw_durable_retire (HwDurable *self, HwLog *log)
     hw_durable_remove (self, log);
 }
 
+void
+hw_durable_keep_unclaimed (HwDurable *self)
+{
+  for (guint i = self->logs->len; i-- > 0;)
+    if (((Stored *) g_ptr_array_index (self->logs, i))->log == NULL)
+      g_ptr_array_remove_index_fast (self->logs, i);
+}
+
 /* --- Retention ------------------------------------------------------------------------------- */
 
 /* Returns: the part of a transaction that adds no events. */
 static HwPart
 plan (const Stored *self)
 {
-  HwPart part = { .head = self->head, .must_sweep = self->must_sweep, .keep_bytes = G_MAXUINT64 };
+  HwPart part = { .head = self->head,
+                  .must_sweep = self->must_sweep,
+                  .keep_bytes = G_MAXUINT64,
+                  .hold_id = G_MAXUINT64 };
 
   if (self->log == NULL)
     {
@@ -146,8 +158,23 @@ plan (const Stored *self)
     {
       part.keep_bytes = self->log->options.keep_bytes;
       part.expired_us = self->log->expired_us;
+      part.hold_id = self->is_retired ? G_MAXUINT64 : self->log->hold_id;
     }
+  part.must_sweep |= MIN (part.head.first_id, part.hold_id) > self->swept_id;
   return part;
+}
+
+gboolean
+hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired)
+{
+  for (guint i = 0; i < self->logs->len; i++)
+    {
+      const Stored *stored = g_ptr_array_index (self->logs, i);
+
+      if (stored->must_sweep || stored->log == NULL || (counts_retired && stored->is_retired))
+        return TRUE;
+    }
+  return FALSE;
 }
 
 static HwPart *
@@ -204,7 +231,8 @@ make_room (HwDurable *self, HwTransaction *transaction)
           ensure_part (stored, transaction);
           return;
         }
-      if (share <= most)
+      /* Trimming frees nothing while earlier rows are still held. */
+      if (share <= most || plan (stored).hold_id < stored->head.first_id)
         continue;
       most = share;
       fullest = stored;
@@ -271,6 +299,7 @@ hw_durable_settle (HwDurable *self, const HwTransaction *transaction, HwStoreSta
         {
           stored->head = part->head;
           stored->must_sweep = part->must_sweep;
+          stored->swept_id = MIN (part->head.first_id, part->hold_id);
         }
       tell_log (stored, state);
       if (part != NULL && part->is_deleted && !part->must_sweep)

@@ -35,6 +35,11 @@ guint64 hw_durable_get_number (HwDurable *self, HwLog *log);
 void hw_durable_remove (HwDurable *self, HwLog *log);
 /* Does the same once the readers of a closed bus have left. */
 void hw_durable_retire (HwDurable *self, HwLog *log);
+/* Leaves alone the logs of the last run that hw_durable_add() has not claimed. */
+void hw_durable_keep_unclaimed (HwDurable *self);
+/* Whether deleted events are still in the database. @counts_retired: also those of a closed bus
+ * that still has readers. */
+gboolean hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired);
 
 /* Puts waiting batches and due deletions into @transaction. @max_bytes: store-max-bytes. */
 void hw_durable_fill (HwDurable *self, HwTransaction *transaction, guint64 max_bytes);

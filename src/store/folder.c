@@ -3,10 +3,13 @@
 
 #include "store/folder.h"
 
+#include "store/vfs.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <glib/gstdio.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LOCK_FILE    "lock"
@@ -42,6 +45,8 @@ take_lock (HwFolder *self, gint64 wait_us, GError **error)
       (self->fd = open (self->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
     return set_error (self, error);
   self->is_new = faccessat (self->fd, LOCK_FILE, F_OK, 0) < 0;
+  if (self->is_new && errno != ENOENT)
+    return set_error (self, error);
   if (self->is_new)
     create_current (self);
   self->lock_fd = openat (self->fd, LOCK_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -62,20 +67,82 @@ take_lock (HwFolder *self, gint64 wait_us, GError **error)
   return TRUE;
 }
 
+static guint64
+make_stamp (const struct stat *lock, const struct stat *current)
+{
+  guint64 changed_ns =
+    (guint64) current->st_ctim.tv_sec * 1000000000 + (guint64) current->st_ctim.tv_nsec;
+
+  return changed_ns + ((guint64) lock->st_ino << 32);
+}
+
+static gboolean
+read_state (HwFolder *self, GError **error)
+{
+  guint64 words[2] = { 0 };
+  gssize length = pread (self->lock_fd, words, sizeof words, 0);
+  struct stat lock, current;
+
+  if (length < 0 || fstat (self->lock_fd, &lock) < 0)
+    return set_error (self, error);
+  self->is_current = fstatat (self->fd, CURRENT_FILE, &current, 0) == 0;
+  if (!self->is_current && errno != ENOENT)
+    return set_error (self, error);
+  self->has_serial = length >= (gssize) sizeof words[0];
+  self->serial = self->has_serial ? GUINT64_FROM_LE (words[0]) : 0;
+  self->has_stamp = length == sizeof words && words[1] != 0;
+  if (self->has_stamp && (!self->is_current || S_ISREG (current.st_mode)))
+    self->is_copy = !self->is_current || GUINT64_FROM_LE (words[1]) != make_stamp (&lock, &current);
+  return TRUE;
+}
+
+static gboolean
+write_stamp (HwFolder *self, guint64 stamp)
+{
+  guint64 bytes = GUINT64_TO_LE (stamp);
+
+  return pwrite (self->lock_fd, &bytes, sizeof bytes, sizeof bytes) == sizeof bytes;
+}
+
+/* Comes before each change of `current`, so that a crash leaves no stamp rather than a wrong one.
+ */
+static gboolean
+erase_stamp (HwFolder *self)
+{
+  if (self->has_stamp && ftruncate (self->lock_fd, sizeof self->serial) == 0 &&
+      fdatasync (self->lock_fd) == 0)
+    self->has_stamp = FALSE;
+  return !self->has_stamp;
+}
+
+/* Creates or touches `current`. */
+static void
+renew_stamp (HwFolder *self)
+{
+  struct stat lock, current;
+  int fd;
+
+  if (!erase_stamp (self))
+    return;
+  fd = openat (self->fd, CURRENT_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  if (fd < 0)
+    return;
+  self->is_current = self->is_stamped = TRUE;
+  self->is_copy = FALSE;
+  if (futimens (fd, NULL) == 0 && fsync (fd) == 0 && fstat (fd, &current) == 0 &&
+      fstat (self->lock_fd, &lock) == 0)
+    self->has_stamp = write_stamp (self, make_stamp (&lock, &current));
+  g_close (fd, NULL);
+}
+
 HwFolder *
 hw_folder_open (const char *path, gint64 wait_us, GError **error)
 {
   g_autoptr (HwFolder) self = g_new (HwFolder, 1);
-  guint64 serial;
 
   *self = (HwFolder){ .path = g_strdup (path), .fd = -1, .lock_fd = -1 };
-  if (!take_lock (self, wait_us, error))
-    return NULL;
-  self->is_current = faccessat (self->fd, CURRENT_FILE, F_OK, 0) == 0;
-  self->has_serial = pread (self->lock_fd, &serial, sizeof serial, 0) == sizeof serial;
-  if (self->has_serial)
-    self->serial = GUINT64_FROM_LE (serial);
-  return g_steal_pointer (&self);
+  return take_lock (self, wait_us, error) && read_state (self, error) ? g_steal_pointer (&self)
+                                                                      : NULL;
 }
 
 void
@@ -100,8 +167,21 @@ hw_folder_confirm (HwFolder *self, guint64 serial)
     g_debug ("cannot write %s/" LOCK_FILE ": %s", self->path, g_strerror (errno));
   else if (!self->has_serial)
     self->has_serial = fdatasync (self->lock_fd) == 0;
-  if (!self->is_current)
-    create_current (self);
+  if (!self->is_current || !self->is_stamped)
+    renew_stamp (self);
+}
+
+void
+hw_folder_finish (HwFolder *self)
+{
+  if (self->is_current && self->is_stamped)
+    renew_stamp (self);
+}
+
+gboolean
+hw_folder_sync (HwFolder *self, GError **error)
+{
+  return fsync (self->fd) == 0 || hw_set_io_error (error, errno, "cannot sync the state directory");
 }
 
 gboolean
@@ -109,19 +189,26 @@ hw_folder_give_up_marks (HwFolder *self)
 {
   struct stat status;
 
+  /* The stamp of a copy has to stay wrong until the new epochs are on the disk. */
+  if (!self->is_copy)
+    erase_stamp (self);
   self->is_current = FALSE;
   return (unlinkat (self->fd, CURRENT_FILE, 0) == 0 || errno == ENOENT) &&
          fstat (self->fd, &status) == 0 && status.st_nlink > 0 && fsync (self->fd) == 0;
 }
 
-char *
-hw_folder_read_old_table (HwFolder *self)
+gboolean
+hw_folder_read_old_table (HwFolder *self, char **text, GError **error)
 {
   g_autofree char *path = g_build_filename (self->path, OLD_FILE, NULL);
-  char *text = NULL;
+  g_autoptr (GError) failure = NULL;
 
-  g_file_get_contents (path, &text, NULL, NULL);
-  return text;
+  *text = NULL;
+  if (g_file_get_contents (path, text, NULL, &failure) ||
+      g_error_matches (failure, G_FILE_ERROR, G_FILE_ERROR_NOENT))
+    return TRUE;
+  g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_FAILED, failure->message);
+  return FALSE;
 }
 
 void

@@ -15,6 +15,10 @@ G_BEGIN_DECLS
  * - `current` exists while no bus in memory has used an id above its mark. Even a full disk can
  *   delete this file (decision 93).
  *
+ * A file backup restores all three files together. So `lock` also holds a stamp made of its own
+ * inode number and the change time of `current`, which no copy can reproduce. Each start and stop
+ * renews the stamp, so that a tool that skips unchanged files has to touch `current` too.
+ *
  * All functions block.
  */
 typedef struct
@@ -26,6 +30,9 @@ typedef struct
   gboolean is_current; /* `current` exists */
   gboolean has_serial; /* in `lock` */
   guint64 serial;
+  gboolean has_stamp;  /* in `lock` */
+  gboolean is_stamped; /* by this run */
+  gboolean is_copy;    /* the stamp does not match: the files were copied or restored */
 } HwFolder;
 
 /* Creates the folder if needed, and waits up to @wait_us for its lock. Errors are of G_IO_ERROR;
@@ -35,12 +42,16 @@ void hw_folder_free (HwFolder *self);
 
 /* The database has committed transaction @serial, and has all marks. */
 void hw_folder_confirm (HwFolder *self, guint64 serial);
+/* Renews the stamp at a stop, if this run has made one. */
+void hw_folder_finish (HwFolder *self);
+/* Makes the renaming of a file permanent. */
+gboolean hw_folder_sync (HwFolder *self, GError **error);
 /* Tells the next start that ids are used above their marks. FALSE: the disk refuses that. */
 gboolean hw_folder_give_up_marks (HwFolder *self);
 
-/* Returns: (transfer full) (nullable): the file `buses`, in which earlier versions kept their
- * marks. */
-char *hw_folder_read_old_table (HwFolder *self);
+/* @text: (out) (transfer full) (nullable): the file `buses`, in which earlier versions kept their
+ * marks; NULL if there is none. */
+gboolean hw_folder_read_old_table (HwFolder *self, char **text, GError **error);
 void hw_folder_delete_old_table (HwFolder *self);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwFolder, hw_folder_free)

@@ -1,20 +1,27 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Buses, their ids and their events on the disk, over the end of the daemon.
 store_lib = static_library('headway-store', files(
+    'cleanup.c',
+    'commits.c',
     'disk.c',
     'durable.c',
     'folder.c',
     'marks.c',
+    'migrations.c',
     'move.c',
+    'read-scheduler.c',
     'reads.c',
     'records.c',
     'repair.c',
+    'restore.c',
+    'rewrite.c',
     'rings.c',
     'rows.c',
     'sqlite.c',
     'store.c',
     'transaction.c',
     'turns.c',
+    'vfs.c',
   ),
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.

@@ -4,6 +4,7 @@
 #include "store/move.h"
 
 #include "base/clock.h"
+#include "engine/bus.h"
 
 static gboolean
 goes_to (const HwMove *self, HwStorage storage)
@@ -48,14 +49,19 @@ copy_to_memory (HwMove *self)
 static void
 copy_to_disk (HwMove *self, HwDurable *durable, HwTransaction *transaction)
 {
+  HwLogRecords records;
   HwPart *part;
 
   if (hw_log_reader_is_waiting (&self->reader))
     return;
   part = hw_durable_get_part (durable, self->log, transaction);
-  if (hw_rows_copy (part->rows, &part->head, &self->reader, &self->next_id,
-                    hw_transaction_get_room (transaction)))
-    hw_log_records_put_all (&(HwLogRecords){ transaction->records, part->head.number }, self->log);
+  records = (HwLogRecords){ transaction->records, part->head.number };
+  if (!hw_rows_copy (part->rows, &part->head, &self->reader, &self->next_id,
+                     hw_transaction_get_room (transaction)))
+    return;
+  hw_log_records_put_all (&records, self->log);
+  if (self->log->bus != NULL)
+    hw_bus_save_records (self->log->bus, hw_log_records_put_attached, &records);
 }
 
 void
@@ -72,7 +78,8 @@ hw_move_fill (HwMove *self, HwDurable *durable, HwTransaction *transaction, guin
     copy_to_disk (self, durable, transaction);
   if (goes_to (self, HW_STORAGE_MEMORY))
     copy_to_memory (self);
-  if (self->next_id <= log->last_id)
+  /* After the switch the events would be gone, so a move that has skipped some is aborted. */
+  if (self->next_id <= log->last_id || !hw_log_reader_check (&self->reader, NULL))
     return;
   self->step = HW_MOVE_SWITCHING;
   if (self->options.storage == HW_STORAGE_DURABLE)
@@ -80,6 +87,8 @@ hw_move_fill (HwMove *self, HwDurable *durable, HwTransaction *transaction, guin
   /* Only a bus in memory has reserved ids. */
   mark = self->options.storage == HW_STORAGE_MEMORY ? MAX (mark, log->last_id) : log->last_id;
   hw_records_put_bus (transaction->records, log, &self->options, number, mark);
+  if (goes_to (self, HW_STORAGE_CLUSTER) || log->options.storage == HW_STORAGE_CLUSTER)
+    hw_records_put_snapshot (transaction->records, log, self->options.storage);
 }
 
 void

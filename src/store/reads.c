@@ -17,6 +17,7 @@ void
 hw_reads_clear (HwReads *self)
 {
   g_queue_clear_full (&self->waiting, read_free);
+  g_queue_clear_full (&self->failed, read_free);
   g_clear_pointer (&self->current, read_free);
 }
 
@@ -33,18 +34,25 @@ hw_reads_add (HwReads *self, const HwRead *read)
   return copy->id;
 }
 
+static void
+remove_read (GQueue *reads, guint id)
+{
+  for (GList *at = reads->head; at != NULL; at = at->next)
+    if (((HwRead *) at->data)->id == id)
+      {
+        read_free (at->data);
+        g_queue_delete_link (reads, at);
+        return;
+      }
+}
+
 void
 hw_reads_cancel (HwReads *self, guint id)
 {
   if (self->current != NULL && self->current->id == id)
     self->current->done = NULL;
-  for (GList *at = self->waiting.head; at != NULL; at = at->next)
-    if (((HwRead *) at->data)->id == id)
-      {
-        read_free (at->data);
-        g_queue_delete_link (&self->waiting, at);
-        return;
-      }
+  remove_read (&self->waiting, id);
+  remove_read (&self->failed, id);
 }
 
 gboolean
@@ -65,9 +73,27 @@ hw_reads_begin (HwReads *self)
   if (self->current == NULL)
     return FALSE;
   /* A publish waits for the read under way (decision 119). */
-  if (self->waiting.length > 0)
+  if (self->waiting.length > 0 && self->current->failed_us == 0)
     self->current->max_bytes /= 2;
   return TRUE;
+}
+
+void
+hw_reads_postpone (HwReads *self)
+{
+  HwRead *read = g_steal_pointer (&self->current);
+
+  if (read->done != NULL)
+    g_queue_push_tail (&self->failed, read);
+  else
+    read_free (read);
+}
+
+void
+hw_reads_retry (HwReads *self)
+{
+  while (self->failed.length > 0)
+    g_queue_push_tail_link (&self->waiting, g_queue_pop_head_link (&self->failed));
 }
 
 /* The journal names damage once, however many readers meet it. A new epoch leaves a hole too. */

@@ -17,8 +17,9 @@ typedef struct
   gpointer user_data;   /* borrowed */
 
   guint id;
-  guint64 last_id; /* of the log when the reader asked */
-  GArray *rows;    /* owned, of HwRow: the store fills this in */
+  guint64 last_id;  /* of the log when the reader asked */
+  gint64 failed_us; /* when the first attempt failed; 0: none has */
+  GArray *rows;     /* owned, of HwRow: the store fills this in */
 } HwRead;
 
 /**
@@ -30,6 +31,7 @@ typedef struct
 typedef struct
 {
   GQueue waiting;  /* HwRead (owned) */
+  GQueue failed;   /* HwRead (owned): waiting for hw_reads_retry() */
   HwRead *current; /* owned, nullable: under way */
   guint last_id;
 } HwReads;
@@ -44,6 +46,10 @@ gboolean hw_reads_has (const HwReads *self, guint64 number);
 
 /* Sets `current`. FALSE: a read is under way already, or none waits. */
 gboolean hw_reads_begin (HwReads *self);
+/* Puts `current` aside after an error, so that it holds up no other read. */
+void hw_reads_postpone (HwReads *self);
+/* Lets the postponed reads wait in line again. */
+void hw_reads_retry (HwReads *self);
 /* Hands the rows of `current` to its reader, and tells the journal of missing ones. */
 void hw_reads_finish (HwReads *self);
 

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define VERSION_WORD " version="
+
 static int
 compare_names (gconstpointer a, gconstpointer b, gpointer user_data)
 {
@@ -69,18 +71,32 @@ hw_records_put_bus (
   HwRecords *self, const HwLog *log, const HwBusOptions *options, guint64 number, guint64 mark)
 {
   g_autofree char *words = hw_bus_options_to_text (options);
-  char *text =
-    g_strdup_printf ("%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %s %u %" G_GUINT64_FORMAT " %s",
-                     number, log->start_id, log->epoch, log->creator, mark, words);
+  char *text = g_strdup_printf ("%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT
+                                " %s %u %" G_GUINT64_FORMAT " %s" VERSION_WORD "%d",
+                                number, log->start_id, log->epoch, log->creator, mark, words,
+                                HW_BUS_RECORD_VERSION);
 
   hw_records_put (self, text, "bus/%s", log->name);
+}
+
+void
+hw_records_put_snapshot (HwRecords *self, const HwLog *log, HwStorage storage)
+{
+  char *text =
+    storage == HW_STORAGE_CLUSTER ? g_strndup (log->snapshot, log->snapshot_json.length) : NULL;
+
+  hw_records_put (self, text, "snapshot/%s", log->name);
 }
 
 gboolean
 hw_bus_record_parse (HwBusRecord *self, const char *text)
 {
+  const char *version = text != NULL ? strstr (text, VERSION_WORD) : NULL;
   int length = 0;
 
+  if (version != NULL &&
+      g_ascii_strtoull (version + strlen (VERSION_WORD), NULL, 10) > HW_BUS_RECORD_VERSION)
+    return FALSE;
   return text != NULL &&
          sscanf (text,
                  "%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %64s %u %" G_GUINT64_FORMAT " %n",
@@ -115,6 +131,8 @@ load_value (HwLog *log, const char *text)
 
   if (event != NULL)
     hw_values_put (log->values, event);
+  else
+    g_warning ("a retained value of bus \"%s\" cannot be parsed and is ignored", log->name);
 }
 
 static void
@@ -132,6 +150,14 @@ hw_log_records_put_batch (HwLogRecords *self, const HwBatch *batch, guint64 firs
   for (guint i = 0; batch->has_values && i < batch->events->len; i++)
     if (hw_event_is_retained (g_ptr_array_index (batch->events, i)))
       put_value (self, g_ptr_array_index (batch->events, i), first_id + i);
+}
+
+void
+hw_log_records_put_attached (const char *name, char *text, gpointer self)
+{
+  const HwLogRecords *to = self;
+
+  hw_records_put (to->records, text, HW_RECORDS_OF_LOG "group/%s", to->number, name);
 }
 
 void

@@ -15,6 +15,9 @@ G_BEGIN_DECLS
  *   closed/NAME, floor  the last ids of closed buses (marks.h)
  *   head/N              the range of the events of log number N (rows.h)
  *   head/serial         counts the transactions (folder.h)
+ *   group/NAME/…        records that the engine attaches to a bus (HW_RECORD_OF_BUS)
+ *   snapshot/NAME       the snapshot of a cluster bus
+ *   log/N/group/…       records that the engine attaches to log number N (HW_RECORD_OF_LOG)
  *   log/N/…             values, keys and snapshot of log number N
  *   KIND/NAME           records of other folders, such as tokens (store.h)
  */
@@ -47,6 +50,10 @@ gboolean hw_record_iter_next (HwRecordIter *self);
 
 /* --- Buses ----------------------------------------------------------------------------------- */
 
+/* A bus record names the version of its own layout, and that of the other records of its bus. Raise
+ * it when older versions must not open such a bus; they skip options that they do not know. */
+#define HW_BUS_RECORD_VERSION 1
+
 typedef struct
 {
   guint64 number;   /* of its log; 0: the store has no events of this bus */
@@ -59,7 +66,11 @@ typedef struct
 
 void hw_records_put_bus (
   HwRecords *self, const HwLog *log, const HwBusOptions *options, guint64 number, guint64 mark);
-/* @text: (nullable). */
+/* Saves the snapshot of @log under its name if @storage is the cluster, and else deletes that
+ * record.
+ */
+void hw_records_put_snapshot (HwRecords *self, const HwLog *log, HwStorage storage);
+/* @text: (nullable). FALSE also for a record of a newer version. */
 gboolean hw_bus_record_parse (HwBusRecord *self, const char *text);
 
 /* --- Values, keys and snapshots -------------------------------------------------------------- */
@@ -76,9 +87,12 @@ void hw_log_records_put_key (guint64 first_id, char *line, gpointer self);
 void hw_log_records_put_snapshot (HwLogRecords *self, const HwLog *log);
 /* Saves the key and the retained events of @batch, whose first event will get @first_id. */
 void hw_log_records_put_batch (HwLogRecords *self, const HwBatch *batch, guint64 first_id);
+/* Saves a record of the kind HW_RECORD_OF_LOG in a HwLogRecords. @text: (transfer full) (nullable).
+ */
+void hw_log_records_put_attached (const char *name, char *text, gpointer self);
 /* Saves all values and keys of @log, and its snapshot. */
 void hw_log_records_put_all (HwLogRecords *self, const HwLog *log);
-/* Gives them back to @log. */
+/* Gives values, keys and snapshot back to @log. */
 void hw_log_records_load (const HwLogRecords *self, HwLog *log);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRecords, g_tree_unref)

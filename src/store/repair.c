@@ -3,6 +3,7 @@
 
 #include "store/repair.h"
 
+#include "store/migrations.h"
 #include "store/sqlite.h"
 
 #include <errno.h>
@@ -48,20 +49,13 @@ rescue_records (sqlite3 *db, HwRecords *records)
     g_tree_remove (records, HW_RECORD_SERIAL);
 }
 
-/* Derives heads from the rows, for logs whose record is lost. The rows come oldest first. */
+/* Derives heads from the rows, for logs whose record is lost. */
 static void
 extend_head (HwRecords *heads, const HwRow *row)
 {
   HwHead head = hw_head_load (heads, row->number);
 
-  if (head.last_id == 0)
-    {
-      head.first_id = row->last_id - row->count + 1;
-      head.first_total = row->total - row->lines->len;
-      head.first_us = row->time_us;
-    }
-  head.last_id = MAX (head.last_id, row->last_id);
-  head.total = MAX (head.total, row->total);
+  hw_head_extend (&head, row);
   hw_head_save (&head, heads);
 }
 
@@ -85,7 +79,7 @@ copy_run (sqlite3_stmt *statement, gint64 *rowid, HwSqlite *to, HwRecords *heads
 
 /* Reads the table without its index, and searches for the next row behind each damaged place. */
 static gboolean
-copy_rows (sqlite3 *db, HwSqlite *to, HwRecords *heads, GError **error)
+copy_rows (sqlite3 *db, HwVfs *vfs, HwSqlite *to, HwRecords *heads, GError **error)
 {
   sqlite3_stmt *statement = NULL;
   gint64 last = 0, skipped = 0;
@@ -100,6 +94,7 @@ copy_rows (sqlite3 *db, HwSqlite *to, HwRecords *heads, GError **error)
       is_written = copy_run (statement, &reached, to, heads, error);
       if (sqlite3_reset (statement) == SQLITE_OK)
         break;
+      is_written = is_written && hw_vfs_check (vfs, error);
       skipped = reached > last ? 0 : skipped + 1 + skipped / SINGLE_STEPS;
       last = MAX (last, reached);
     }
@@ -108,12 +103,13 @@ copy_rows (sqlite3 *db, HwSqlite *to, HwRecords *heads, GError **error)
 }
 
 static gboolean
-write_file (const char *path, sqlite3 *db, HwRecords *records, GError **error)
+write_file (const char *path, sqlite3 *db, HwVfs *vfs, HwRecords *records, GError **error)
 {
-  g_autoptr (HwSqlite) to = hw_sqlite_open (path, FALSE, error);
+  g_autoptr (HwSqlite) to = hw_sqlite_create (path, error);
   g_autoptr (HwRecords) heads = hw_records_new ();
 
-  if (to == NULL || !hw_sqlite_begin (to, error) || !copy_rows (db, to, heads, error))
+  if (to == NULL || !hw_sqlite_begin (to, error) || !copy_rows (db, vfs, to, heads, error) ||
+      !hw_vfs_check (vfs, error))
     return FALSE;
   hw_records_complete (records, heads);
   return hw_sqlite_end (to, hw_sqlite_write_records (to, records, error), error);
@@ -136,7 +132,7 @@ mend_header (const char *path, GError **error)
   if (length == sizeof header)
     length = pwrite (fd, header, sizeof header, 0);
   if (length < 0)
-    g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_FAILED, g_strerror (errno));
+    hw_set_io_error (error, errno, "cannot access the database");
   if (fd >= 0)
     g_close (fd, NULL);
   return length >= 0;
@@ -144,19 +140,24 @@ mend_header (const char *path, GError **error)
 
 /* An earlier damaged file stays, because it may have events that no other has. */
 static char *
-find_free_name (const char *path)
+find_free_name (const char *path, GError **error)
 {
-  char *name = g_strconcat (path, ".damaged", NULL);
+  g_autofree char *name = g_strconcat (path, ".damaged", NULL);
+  GStatBuf status;
 
-  for (guint n = 2; g_file_test (name, G_FILE_TEST_EXISTS); n++)
+  for (guint n = 2; g_lstat (name, &status) == 0; n++)
     {
       g_free (name);
       name = g_strdup_printf ("%s.damaged-%u", path, n);
     }
-  return name;
+  if (errno == ENOENT)
+    return g_steal_pointer (&name);
+  hw_set_io_error (error, errno, "cannot access %s", name);
+  return NULL;
 }
 
-/* A link keeps the old file, so that @path has a database at every moment. */
+/* A link keeps the old file, so that @path has a database at every moment. Only a file system
+ * without links renames it instead. */
 static gboolean
 replace_file (
   const char *path, const char *new_path, const char *kept, gboolean keeps_old, GError **error)
@@ -164,43 +165,80 @@ replace_file (
   g_autofree char *wal = g_strconcat (path, "-wal", NULL);
   g_autofree char *kept_wal = g_strconcat (kept, "-wal", NULL);
 
-  if ((!keeps_old || link (path, kept) == 0 || g_rename (path, kept) == 0) &&
-      (g_rename (wal, kept_wal) == 0 || errno == ENOENT) && g_rename (new_path, path) == 0)
+  if (keeps_old && link (path, kept) < 0 &&
+      ((errno != EPERM && errno != EOPNOTSUPP) || g_rename (path, kept) < 0))
+    return hw_set_io_error (error, errno, "cannot keep the old file");
+  if ((g_rename (wal, kept_wal) == 0 || errno == ENOENT) && g_rename (new_path, path) == 0)
     return TRUE;
-  g_set_error (error, G_IO_ERROR, G_IO_ERROR_FAILED, "cannot replace the file: %s",
-               g_strerror (errno));
+  hw_set_io_error (error, errno, "cannot replace the file");
+  g_rename (kept_wal, wal);
+  /* Renaming a link onto its own file leaves both names. */
+  if (keeps_old && g_rename (kept, path) == 0)
+    g_unlink (kept);
   return FALSE;
+}
+
+/* A damaged header may have hidden that a newer version wrote the file. */
+static gboolean
+check_not_newer (sqlite3 *db, GError **error)
+{
+  g_autoptr (GError) refusal = NULL;
+  sqlite3_stmt *statement = NULL;
+
+  if (sqlite3_prepare_v2 (db, "PRAGMA user_version", -1, &statement, NULL) == SQLITE_OK &&
+      sqlite3_step (statement) == SQLITE_ROW)
+    hw_format_check (sqlite3_column_int64 (statement, 0), &refusal);
+  sqlite3_finalize (statement);
+  if (!g_error_matches (refusal, G_IO_ERROR, G_IO_ERROR_NOT_SUPPORTED))
+    return TRUE;
+  g_propagate_error (error, g_steal_pointer (&refusal));
+  return FALSE;
+}
+
+/* Fails if any system call does, because the copy would then lack events that are not lost. */
+static gboolean
+copy_file (const char *path, const char *new_path, gboolean *is_upgrade, GError **error)
+{
+  g_autoptr (HwVfs) vfs = hw_vfs_new ();
+  g_autoptr (HwRecords) records = hw_records_new ();
+  gboolean is_written;
+  sqlite3 *db = NULL;
+
+  if (sqlite3_open_v2 (path, &db, SQLITE_OPEN_READWRITE, hw_vfs_get_name (vfs)) != SQLITE_OK)
+    {
+      hw_set_io_error (error, sqlite3_system_errno (db), "cannot open the file");
+      sqlite3_close (db);
+      return FALSE;
+    }
+  /* With writable_schema, SQLite reads a file that is cut short or has a damaged schema. */
+  sqlite3_exec (db, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA writable_schema = ON", NULL, NULL,
+                NULL);
+  *is_upgrade = convert_records (db, records);
+  if (!*is_upgrade)
+    rescue_records (db, records);
+  is_written = check_not_newer (db, error) && write_file (new_path, db, vfs, records, error);
+  sqlite3_close (db);
+  return is_written;
 }
 
 gboolean
 hw_repair (const char *path, const char *cause, GError **error)
 {
   g_autofree char *new_path = g_strconcat (path, ".new", NULL);
-  g_autofree char *kept = find_free_name (path);
-  g_autoptr (HwRecords) records = hw_records_new ();
-  gboolean is_upgrade, is_written;
-  sqlite3 *db = NULL;
+  g_autofree char *kept = find_free_name (path, error);
+  gboolean is_upgrade = FALSE;
 
-  if (!mend_header (path, error))
-    return FALSE;
-  /* With writable_schema, SQLite reads a file that is cut short or has a damaged schema. */
-  sqlite3_open_v2 (path, &db, SQLITE_OPEN_READWRITE, NULL);
-  sqlite3_exec (db, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA writable_schema = ON", NULL, NULL,
-                NULL);
-  is_upgrade = convert_records (db, records);
-  if (!is_upgrade)
-    rescue_records (db, records);
-  g_unlink (new_path);
-  is_written = write_file (new_path, db, records, error);
-  sqlite3_close (db);
-  if (!is_written || !replace_file (path, new_path, kept, !is_upgrade, error))
+  if (kept == NULL || !mend_header (path, error) ||
+      !copy_file (path, new_path, &is_upgrade, error) ||
+      !replace_file (path, new_path, kept, !is_upgrade, error))
     {
       g_unlink (new_path);
-      g_prefix_error (error, "%s, and no new copy can be made: ", cause);
+      g_prefix_error (error, "%s, and the file cannot be repaired: ", cause);
       return FALSE;
     }
   if (!is_upgrade)
-    g_warning ("%s: %s. A new file has all that could be read; the old one is %s", path, cause,
-               kept);
+    g_warning (
+      "%s: %s. Everything readable was copied to a new file; the damaged file is kept as %s", path,
+      cause, kept);
   return TRUE;
 }

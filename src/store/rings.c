@@ -11,9 +11,13 @@
 
 #define FILE_NAME "rings.db"
 
+/* The events are lost if saving them fails, so one failed system call must not decide. */
+#define SAVE_ATTEMPTS 3
+
 struct _HwRings
 {
-  HwSqlite *sqlite;   /* owned */
+  char *path;         /* owned, nullable: there is no file */
+  HwSqlite *sqlite;   /* owned, nullable */
   HwRecords *records; /* owned */
 };
 
@@ -81,16 +85,33 @@ add_log (HwTransaction *transaction, const HwLog *log, guint64 max_bytes)
     hw_rows_add (part->rows, &part->head, hw_log_lookup (log, id));
   hw_records_put_bus (transaction->records, log, &log->options, head.number, log->last_id);
   hw_log_records_put_all (&(HwLogRecords){ transaction->records, head.number }, log);
+  hw_bus_save_records (log->bus, hw_log_records_put_attached,
+                       &(HwLogRecords){ transaction->records, head.number });
+}
+
+static gboolean
+write_file (const char *folder, HwTransaction *transaction, GError **error)
+{
+  g_autofree char *path = g_build_filename (folder, FILE_NAME, NULL);
+  g_autofree char *new_path = g_strconcat (path, ".new", NULL);
+  g_autoptr (HwSqlite) sqlite = NULL;
+  gboolean is_written;
+
+  if (g_mkdir_with_parents (folder, 0700) < 0)
+    return hw_set_io_error (error, errno, "cannot create %s", folder);
+  sqlite = hw_sqlite_create (new_path, error);
+  is_written =
+    sqlite != NULL && hw_transaction_commit (transaction, sqlite, error) &&
+    (g_rename (new_path, path) == 0 || hw_set_io_error (error, errno, "cannot create %s", path));
+  g_unlink (new_path);
+  return is_written;
 }
 
 void
 hw_rings_save (const char *folder, HwEngine *engine, guint64 max_bytes)
 {
-  g_autofree char *path = g_build_filename (folder, FILE_NAME, NULL);
-  g_autofree char *new_path = g_strconcat (path, ".new", NULL);
   g_autoptr (GPtrArray) logs = list_logs (engine);
   g_autoptr (HwTransaction) transaction = hw_transaction_new ();
-  g_autoptr (HwSqlite) sqlite = NULL;
   g_autoptr (GError) error = NULL;
   guint64 each = share (logs, max_bytes);
 
@@ -98,38 +119,59 @@ hw_rings_save (const char *folder, HwEngine *engine, guint64 max_bytes)
     return;
   for (guint i = 0; i < logs->len; i++)
     add_log (transaction, g_ptr_array_index (logs, i), each);
-  g_mkdir_with_parents (folder, 0700);
-  g_unlink (new_path);
-  sqlite = hw_sqlite_open (new_path, FALSE, &error);
-  if (sqlite == NULL || !hw_transaction_commit (transaction, sqlite, &error) ||
-      g_rename (new_path, path) < 0)
-    g_warning ("cannot save the events of memory buses for the next start: %s",
-               error != NULL ? error->message : g_strerror (errno));
-  g_unlink (new_path);
+  for (guint n = 1; n < SAVE_ATTEMPTS; n++)
+    if (write_file (folder, transaction, NULL))
+      return;
+  if (!write_file (folder, transaction, &error))
+    g_warning ("cannot save the events of memory buses for the next start: %s", error->message);
 }
 
 /* --- Taking them back ----------------------------------------------------------------------- */
 
+/* Damage is reported and costs events. Any other @failure, (transfer full), fails the start. */
+static gboolean
+tolerate_damage (const HwRings *self, GError *failure, GError **error)
+{
+  if (!g_error_matches (failure, G_IO_ERROR, G_IO_ERROR_INVALID_DATA))
+    {
+      g_propagate_prefixed_error (error, failure, "%s: ", self->path);
+      return FALSE;
+    }
+  g_warning ("%s: the events saved at the last stop are damaged: %s", self->path, failure->message);
+  g_error_free (failure);
+  return TRUE;
+}
+
 HwRings *
-hw_rings_take (const char *folder)
+hw_rings_open (const char *folder, GError **error)
 {
   g_autofree char *path = g_build_filename (folder, FILE_NAME, NULL);
-  g_autoptr (GError) error = NULL;
-  HwRings *self;
+  g_autoptr (HwRings) self = g_new0 (HwRings, 1);
+  GError *failure = NULL;
+  GStatBuf status;
 
-  if (!g_file_test (path, G_FILE_TEST_EXISTS))
-    return NULL;
-  self = g_new0 (HwRings, 1);
-  self->sqlite = hw_sqlite_open (path, FALSE, &error);
+  if (g_stat (path, &status) == 0)
+    {
+      self->path = g_steal_pointer (&path);
+      self->sqlite = hw_sqlite_open (self->path, FALSE, &failure);
+    }
+  else if (errno != ENOENT && errno != ENOTDIR)
+    {
+      hw_set_io_error (error, errno, "cannot access %s", path);
+      return NULL;
+    }
   if (self->sqlite != NULL)
-    self->records = hw_sqlite_read_records (self->sqlite, &error);
-  /* The open file can be read until it is closed. */
-  g_unlink (path);
-  if (error == NULL)
-    return self;
-  g_warning ("the events of the last run cannot be read: %s", error->message);
-  hw_rings_free (self);
-  return NULL;
+    self->records = hw_sqlite_read_records (self->sqlite, &failure);
+  if (self->records == NULL)
+    self->records = hw_records_new ();
+  return failure == NULL || tolerate_damage (self, failure, error) ? g_steal_pointer (&self) : NULL;
+}
+
+gboolean
+hw_rings_delete (HwRings *self, GError **error)
+{
+  return self->path == NULL || g_unlink (self->path) == 0 ||
+         hw_set_io_error (error, errno, "cannot delete %s", self->path);
 }
 
 void
@@ -137,7 +179,14 @@ hw_rings_free (HwRings *self)
 {
   g_clear_pointer (&self->records, g_tree_unref);
   g_clear_pointer (&self->sqlite, hw_sqlite_free);
+  g_free (self->path);
   g_free (self);
+}
+
+HwRecords *
+hw_rings_get_records (HwRings *self)
+{
+  return self->records;
 }
 
 gboolean
@@ -153,17 +202,20 @@ hw_rings_find (HwRings *self, const char *name, HwBusRecord *record)
   return TRUE;
 }
 
-void
-hw_rings_fill (HwRings *self, guint64 number, HwLog *log)
+gboolean
+hw_rings_fill (HwRings *self, guint64 number, HwLog *log, GError **error)
 {
   g_autoptr (GArray) rows = hw_rows_new ();
   g_autoptr (GPtrArray) events = NULL;
+  GError *failure = NULL;
 
-  /* After an error the ring stays empty, and readers are told of that. */
-  hw_sqlite_read (self->sqlite, number, 0, G_MAXSIZE, rows, NULL);
+  if (!hw_sqlite_read (self->sqlite, number, 0, G_MAXSIZE, rows, &failure) &&
+      !tolerate_damage (self, failure, error))
+    return FALSE;
   events = hw_rows_load (rows, log->system->table);
   hw_log_fill (log, events);
   if (log->last_id + 1 - log->ring.length > hw_head_load (self->records, number).first_id)
     g_warning ("some events of bus \"%s\" that were saved at the last stop are damaged", log->name);
   hw_log_records_load (&(HwLogRecords){ self->records, number }, log);
+  return TRUE;
 }

@@ -15,14 +15,18 @@ void hw_rings_save (const char *folder, HwEngine *engine, guint64 max_bytes);
 /* The rings that the last run has left. */
 typedef struct _HwRings HwRings;
 
-/* Takes the file away, so that no event comes back twice. Returns: (nullable): NULL if there is
- * none. */
-HwRings *hw_rings_take (const char *folder);
+/* Returns: (transfer full) (nullable): rings without buses if there is no file or it is damaged;
+ * NULL if it cannot be read. */
+HwRings *hw_rings_open (const char *folder, GError **error);
+/* Deletes the file, so that no event comes back twice. */
+gboolean hw_rings_delete (HwRings *self, GError **error);
 void hw_rings_free (HwRings *self);
 /* Replaces @record if the last run has left the ring of that bus and epoch. */
 gboolean hw_rings_find (HwRings *self, const char *name, HwBusRecord *record);
 /* Fills @log. @number: of the record that hw_rings_find() has given. */
-void hw_rings_fill (HwRings *self, guint64 number, HwLog *log);
+gboolean hw_rings_fill (HwRings *self, guint64 number, HwLog *log, GError **error);
+/* Returns: (transfer none). */
+HwRecords *hw_rings_get_records (HwRings *self);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwRings, hw_rings_free)
 

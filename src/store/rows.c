@@ -170,15 +170,49 @@ hw_head_save (const HwHead *self, HwRecords *records)
   hw_records_put (records, text, HEAD_NAME, self->number);
 }
 
+/* Leaves @self as it is if there is no record, or one that cannot be parsed. */
+static gboolean
+parse_head (HwHead *self, HwRecords *records)
+{
+  g_autofree char *name = g_strdup_printf (HEAD_NAME, self->number);
+  const char *text = g_tree_lookup (records, name);
+  HwHead head = *self;
+
+  if (text == NULL)
+    return TRUE;
+  if (sscanf (text, HEAD_TEXT, &head.first_id, &head.last_id, &head.first_total, &head.total,
+              &head.first_us) != 5)
+    return FALSE;
+  *self = head;
+  return TRUE;
+}
+
 HwHead
 hw_head_load (HwRecords *records, guint64 number)
 {
-  g_autofree char *name = g_strdup_printf (HEAD_NAME, number);
-  const char *text = g_tree_lookup (records, name);
   HwHead self = { .number = number, .first_id = 1 };
 
-  if (text != NULL)
-    sscanf (text, HEAD_TEXT, &self.first_id, &self.last_id, &self.first_total, &self.total,
-            &self.first_us);
+  parse_head (&self, records);
   return self;
+}
+
+gboolean
+hw_head_is_valid (HwRecords *records, guint64 number)
+{
+  return parse_head (&(HwHead){ .number = number }, records);
+}
+
+void
+hw_head_extend (HwHead *self, const HwRow *row)
+{
+  guint64 first_id = row->last_id - row->count + 1;
+
+  if (self->first_id > self->last_id || first_id < self->first_id)
+    {
+      self->first_id = first_id;
+      self->first_total = row->total - row->lines->len;
+      self->first_us = row->time_us;
+    }
+  self->last_id = MAX (self->last_id, row->last_id);
+  self->total = MAX (self->total, row->total);
 }

@@ -54,6 +54,10 @@ void hw_head_empty (HwHead *self);
 void hw_head_save (const HwHead *self, HwRecords *records);
 /* Returns: the head of log @number; one without events if there is no record. */
 HwHead hw_head_load (HwRecords *records, guint64 number);
+/* FALSE: the record exists, but this version cannot parse it. */
+gboolean hw_head_is_valid (HwRecords *records, guint64 number);
+/* Extends @self to a row that it may not know yet. */
+void hw_head_extend (HwHead *self, const HwRow *row);
 
 static inline guint64
 hw_head_get_bytes (const HwHead *self)

@@ -3,6 +3,8 @@
 
 #include "store/sqlite.h"
 
+#include "store/migrations.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <glib/gstdio.h>
@@ -11,25 +13,17 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PAGE_BYTES 4096
+#define PAGE_BYTES HW_PAGE_BYTES
 
 /* The write-ahead log moves into the database when it has so many bytes. */
 #define CHECKPOINT_BYTES (4 * 1024 * 1024)
 
 /* Bounds of one step, so that publishes wait for it only briefly. */
-#define SWEPT_ROWS   256
+#define SHRUNK_PAGES 256
 #define COPIED_BYTES (1024 * 1024)
 
-/* `commits` has the members of HwRow. Each record stands in two tables, because the loss of one
- * record can cost a whole bus (decision 110). */
-#define RECORD_COLUMNS " (name TEXT PRIMARY KEY, text TEXT, checksum INTEGER) WITHOUT ROWID;"
-static const char schema[] =
-  "BEGIN;"
-  "CREATE TABLE records" RECORD_COLUMNS "CREATE TABLE spares" RECORD_COLUMNS
-  "CREATE TABLE commits (bus INTEGER, last INTEGER, count INTEGER, time INTEGER, total INTEGER,"
-  " checksum INTEGER, envelopes BLOB, facts BLOB);"
-  "CREATE UNIQUE INDEX commits_by_id ON commits (bus, last);"
-  "PRAGMA user_version = " G_STRINGIFY (HW_SQLITE_FORMAT) "; COMMIT";
+/* Deleting a row or record counts as this many bytes more than its text. */
+#define DELETION_OVERHEAD 1024
 
 typedef enum
 {
@@ -41,11 +35,11 @@ typedef enum
   DELETE_RECORDS,
   DELETE_SPARES,
   ADD_ROW,
-  SWEEP,
+  DELETE_ROWS,
+  EXPIRED_ROWS,
+  EXPIRED_RECORDS,
   READ,
   OLDEST,
-  PAGES,
-  FREE_PAGES,
   N_STATEMENTS
 } Statement;
 
@@ -58,19 +52,23 @@ static const char *const texts[N_STATEMENTS] = {
   [DELETE_RECORDS] = "DELETE FROM records WHERE name BETWEEN ? AND ?",
   [DELETE_SPARES] = "DELETE FROM spares WHERE name BETWEEN ? AND ?",
   [ADD_ROW] = "REPLACE INTO commits VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
-  [SWEEP] = "DELETE FROM commits WHERE rowid IN (SELECT rowid FROM commits"
-            " WHERE bus = ? AND last < ? LIMIT " G_STRINGIFY (SWEPT_ROWS) ")",
+  [DELETE_ROWS] = "DELETE FROM commits WHERE bus = ? AND last <= ?",
+  [EXPIRED_ROWS] = "SELECT last, length (envelopes) FROM commits WHERE bus = ? AND last < ?"
+                   " ORDER BY last",
+  [EXPIRED_RECORDS] = "SELECT name, length (text) FROM records WHERE name BETWEEN ? AND ?"
+                      " ORDER BY name",
   [READ] = "SELECT * FROM commits WHERE bus = ? AND last > ? ORDER BY last",
   [OLDEST] = "SELECT last, total - length (envelopes), time FROM commits"
              " WHERE bus = ? AND last >= ? ORDER BY last",
-  [PAGES] = "PRAGMA page_count",
-  [FREE_PAGES] = "PRAGMA freelist_count",
 };
 
 struct _HwSqlite
 {
+  HwVfs *vfs;                             /* owned */
   sqlite3 *db;                            /* owned */
   sqlite3_stmt *statements[N_STATEMENTS]; /* owned */
+  gint64 format;                          /* of the file as it is committed */
+  gboolean can_shrink;
   guint64 max_bytes;
   guint64 wal_bytes;  /* since the last checkpoint */
   guint64 file_bytes; /* of the database, when it was measured */
@@ -92,17 +90,16 @@ set_error (HwSqlite *self, GError **error)
   GIOErrorEnum other = code == SQLITE_FULL ? G_IO_ERROR_NO_SPACE : G_IO_ERROR_FAILED;
   g_autofree char *message = g_utf8_make_valid (sqlite3_errmsg (self->db), -1);
 
-  g_set_error_literal (error, G_IO_ERROR, is_damage ? G_IO_ERROR_INVALID_DATA : other, message);
+  /* Whatever SQLite concludes after a failed system call says nothing about the file. */
+  if (hw_vfs_check (self->vfs, error))
+    g_set_error_literal (error, G_IO_ERROR, is_damage ? G_IO_ERROR_INVALID_DATA : other, message);
   return FALSE;
 }
 
 static gboolean
 set_system_error (GError **error, const char *what)
 {
-  int code = errno;
-
-  g_set_error (error, G_IO_ERROR, g_io_error_from_errno (code), "%s: %s", what, g_strerror (code));
-  return FALSE;
+  return hw_set_io_error (error, errno, "%s", what);
 }
 
 static gboolean
@@ -139,14 +136,20 @@ run (HwSqlite *self, sqlite3_stmt *statement, GError **error)
   return finish (self, statement, error);
 }
 
-/* Returns: the one number that @statement selects; 0 after an error. */
-static guint64
-select_number (sqlite3_stmt *statement)
+/* Runs a pragma that returns one number. */
+static gboolean
+query_number (HwSqlite *self, const char *sql, gint64 *number, GError **error)
 {
-  guint64 number = sqlite3_step (statement) == SQLITE_ROW ? get_number (statement, 0) : 0;
+  sqlite3_stmt *statement = NULL;
+  gboolean is_good;
 
-  sqlite3_reset (statement);
-  return number;
+  if (sqlite3_prepare_v2 (self->db, sql, -1, &statement, NULL) != SQLITE_OK)
+    return set_error (self, error);
+  if (sqlite3_step (statement) == SQLITE_ROW)
+    *number = sqlite3_column_int64 (statement, 0);
+  is_good = finish (self, statement, error);
+  sqlite3_finalize (statement);
+  return is_good;
 }
 
 /* --- The file -------------------------------------------------------------------------------- */
@@ -157,6 +160,7 @@ hw_sqlite_free (HwSqlite *self)
   for (guint i = 0; i < N_STATEMENTS; i++)
     sqlite3_finalize (self->statements[i]);
   sqlite3_close (self->db);
+  hw_vfs_free (self->vfs);
   g_free (self);
 }
 
@@ -203,32 +207,55 @@ be_durable (HwSqlite *self, GError **error)
     return FALSE;
   sqlite3_wal_hook (self->db, on_committed, self);
   code = checkpoint (self, SQLITE_CHECKPOINT_TRUNCATE);
-  return code == SQLITE_OK || code == SQLITE_FULL ||
-         sqlite3_extended_errcode (self->db) == SQLITE_IOERR_WRITE || set_error (self, error);
+  if (code != SQLITE_OK && code != SQLITE_FULL &&
+      sqlite3_extended_errcode (self->db) != SQLITE_IOERR_WRITE)
+    return set_error (self, error);
+  hw_vfs_check (self->vfs, NULL);
+  return TRUE;
+}
+
+/* Precondition: a transaction is open. */
+static gboolean
+migrate (HwSqlite *self, GError **error)
+{
+  g_autofree char *sql = hw_format_get_migration (self->format);
+
+  return execute (self, sql, error);
+}
+
+/* Nothing is written before the format is known, not even the checkpoint of sqlite3_close(). */
+static gboolean
+check_format (HwSqlite *self, const char *path, GError **error)
+{
+  g_autofree char *wal_path = g_strconcat (path, "-wal", NULL);
+  GStatBuf wal;
+  gboolean has_wal = g_stat (wal_path, &wal) == 0 || errno != ENOENT;
+
+  sqlite3_db_config (self->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, has_wal, NULL);
+  if (!execute (self, "PRAGMA locking_mode = EXCLUSIVE", error) ||
+      !query_number (self, "PRAGMA user_version", &self->format, error) ||
+      !hw_vfs_check (self->vfs, error) || !hw_format_check (self->format, error))
+    return FALSE;
+  sqlite3_db_config (self->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, FALSE, NULL);
+  return TRUE;
 }
 
 static gboolean
-check_format (HwSqlite *self, GError **error)
+configure (HwSqlite *self, gboolean is_durable, GError **error)
 {
-  sqlite3_stmt *statement = NULL;
-  gboolean is_flipped;
-  gint64 format;
+  gint64 auto_vacuum = 0;
 
-  if (sqlite3_prepare_v2 (self->db, "PRAGMA user_version", -1, &statement, NULL) != SQLITE_OK)
-    return set_error (self, error);
-  format = (gint64) select_number (statement);
-  sqlite3_finalize (statement);
-  is_flipped =
-    format > HW_SQLITE_FORMAT + 1 && __builtin_popcount ((guint) format ^ HW_SQLITE_FORMAT) == 1;
-  if (format == 0)
-    return execute (self, schema, error);
-  if (format > HW_SQLITE_FORMAT && !is_flipped)
-    g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_NOT_SUPPORTED,
-                         "the file was written by a newer version of Headway; upgrade headwayd");
-  else if (format != HW_SQLITE_FORMAT)
-    g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
-                         "the file names another format");
-  return format == HW_SQLITE_FORMAT;
+  if (!execute (self,
+                "PRAGMA secure_delete = ON; PRAGMA temp_store = MEMORY;"
+                "PRAGMA cell_size_check = ON; PRAGMA page_size = " G_STRINGIFY (PAGE_BYTES),
+                error) ||
+      (!is_durable && !execute (self, "PRAGMA journal_mode = OFF", error)) ||
+      (self->format == 0 && !execute (self, "PRAGMA auto_vacuum = INCREMENTAL", error)) ||
+      (is_durable && !be_durable (self, error)) ||
+      !query_number (self, "PRAGMA auto_vacuum", &auto_vacuum, error))
+    return FALSE;
+  self->can_shrink = auto_vacuum != 0;
+  return TRUE;
 }
 
 static gboolean
@@ -240,19 +267,19 @@ set_up (HwSqlite *self, const char *path, gboolean is_durable, GError **error)
   if (fd < 0)
     return set_system_error (error, "cannot open the file");
   g_close (fd, NULL);
-  if (sqlite3_open_v2 (path, &self->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL) !=
-      SQLITE_OK)
+  if (sqlite3_open_v2 (path, &self->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
+                       hw_vfs_get_name (self->vfs)) != SQLITE_OK)
     return set_error (self, error);
-  /* Debian's SQLite would overwrite each deleted event, which doubles the writing. */
-  if (!execute (self,
-                "PRAGMA locking_mode = EXCLUSIVE; PRAGMA secure_delete = FAST;"
-                "PRAGMA temp_store = MEMORY; PRAGMA cell_size_check = ON;"
-                "PRAGMA page_size = " G_STRINGIFY (PAGE_BYTES),
-                error) ||
-      !(is_durable ? be_durable (self, error)
-                   : execute (self, "PRAGMA journal_mode = OFF", error)) ||
-      !check_format (self, error))
+  if (!check_format (self, path, error) || !configure (self, is_durable, error))
     return FALSE;
+  /* Closing the file rolls back a migration that has failed. */
+  if (self->format < HW_SQLITE_FORMAT_READABLE)
+    {
+      if (!execute (self, texts[BEGIN], error) || !migrate (self, error) ||
+          !execute (self, texts[COMMIT], error))
+        return FALSE;
+      self->format = HW_SQLITE_FORMAT;
+    }
   for (guint i = 0; i < N_STATEMENTS; i++)
     if (sqlite3_prepare_v2 (self->db, texts[i], -1, &self->statements[i], NULL) != SQLITE_OK)
       return set_error (self, error);
@@ -264,9 +291,19 @@ hw_sqlite_open (const char *path, gboolean is_durable, GError **error)
 {
   g_autoptr (HwSqlite) self = g_new0 (HwSqlite, 1);
 
+  self->vfs = hw_vfs_new ();
   self->max_bytes = G_MAXUINT64;
   self->unmeasured = CHECKPOINT_BYTES;
   return set_up (self, path, is_durable, error) ? g_steal_pointer (&self) : NULL;
+}
+
+HwSqlite *
+hw_sqlite_create (const char *path, GError **error)
+{
+  if (g_unlink (path) == 0 || errno == ENOENT)
+    return hw_sqlite_open (path, FALSE, error);
+  hw_set_io_error (error, errno, "cannot delete %s", path);
+  return NULL;
 }
 
 void
@@ -276,38 +313,55 @@ hw_sqlite_set_max_bytes (HwSqlite *self, guint64 max_bytes)
 
   if (max_bytes == self->max_bytes)
     return;
-  self->max_bytes = max_bytes;
   sql =
     g_strdup_printf ("PRAGMA max_page_count = %" G_GUINT64_FORMAT, max_bytes / 8 * 7 / PAGE_BYTES);
-  execute (self, sql, NULL);
+  if (execute (self, sql, NULL))
+    self->max_bytes = max_bytes;
 }
 
 guint64
 hw_sqlite_measure (HwSqlite *self, guint64 *used)
 {
+  gint64 pages = 0, free_pages = 0;
+
   /* SQLite compiles these pragmas anew for each use, which would slow down small commits. */
-  if (self->unmeasured >= MIN (CHECKPOINT_BYTES, self->max_bytes / 256))
+  if (self->unmeasured >= MIN (CHECKPOINT_BYTES, self->max_bytes / 256) &&
+      query_number (self, "PRAGMA page_count", &pages, NULL) &&
+      query_number (self, "PRAGMA freelist_count", &free_pages, NULL))
     {
-      self->file_bytes = select_number (self->statements[PAGES]) * PAGE_BYTES;
-      self->free_bytes = select_number (self->statements[FREE_PAGES]) * PAGE_BYTES;
+      self->file_bytes = (guint64) pages * PAGE_BYTES;
+      self->free_bytes = (guint64) free_pages * PAGE_BYTES;
       self->unmeasured = 0;
     }
   *used = self->file_bytes - MIN (self->free_bytes, self->file_bytes);
   return self->file_bytes + self->wal_bytes;
 }
 
-gboolean
-hw_sqlite_begin (HwSqlite *self, GError **error)
+/* SQLite also reports a move when its stat() fails. */
+static gboolean
+check_not_moved (HwSqlite *self, GError **error)
 {
   int has_moved = 0;
 
+  errno = 0;
   sqlite3_file_control (self->db, "main", SQLITE_FCNTL_HAS_MOVED, &has_moved);
   if (!has_moved)
-    return run (self, self->statements[BEGIN], error);
-  g_set_error_literal (
-    error, G_IO_ERROR, G_IO_ERROR_NOT_FOUND,
-    "the database file was deleted or replaced; `headway backup` can still copy the original");
+    return TRUE;
+  if (errno != 0 && errno != ENOENT)
+    return set_system_error (error, "cannot access the database");
+  g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_NOT_FOUND,
+                       "the database file was deleted or replaced; "
+                       "`headway backup` can still copy the original");
   return FALSE;
+}
+
+gboolean
+hw_sqlite_begin (HwSqlite *self, GError **error)
+{
+  if (!check_not_moved (self, error) || !run (self, self->statements[BEGIN], error))
+    return FALSE;
+  return self->format == HW_SQLITE_FORMAT || migrate (self, error) ||
+         hw_sqlite_end (self, FALSE, NULL);
 }
 
 /* The connection stays open after a failure, so that the next commit writes its pages anew. A new
@@ -316,7 +370,10 @@ gboolean
 hw_sqlite_end (HwSqlite *self, gboolean is_complete, GError **error)
 {
   if (is_complete && run (self, self->statements[COMMIT], error))
-    return TRUE;
+    {
+      self->format = HW_SQLITE_FORMAT;
+      return TRUE;
+    }
   /* SQLite may have rolled back by itself. */
   if (!sqlite3_get_autocommit (self->db))
     run (self, self->statements[ROLLBACK], NULL);
@@ -360,13 +417,34 @@ hw_sqlite_write_records (HwSqlite *self, HwRecords *changes, GError **error)
   return TRUE;
 }
 
-gboolean
-hw_sqlite_delete_records (HwSqlite *self, guint64 number, GError **error)
+/* Spends @budget on the row that @statement stands at. FALSE: nothing was left. */
+static gboolean
+spend (gssize *budget, sqlite3_stmt *statement)
 {
-  g_autofree char *first = g_strdup_printf (HW_RECORDS_OF_LOG, number);
-  g_autofree char *last = g_strconcat (first, "~", NULL);
+  if (*budget <= 0)
+    return FALSE;
+  *budget -= sqlite3_column_int (statement, 1) + DELETION_OVERHEAD;
+  return TRUE;
+}
 
-  return run_on_both (self, DELETE_RECORDS, first, last, error);
+gboolean
+hw_sqlite_sweep_records (
+  HwSqlite *self, guint64 number, gssize *budget, gboolean *has_more, GError **error)
+{
+  sqlite3_stmt *statement = self->statements[EXPIRED_RECORDS];
+  g_autofree char *first = g_strdup_printf (HW_RECORDS_OF_LOG, number);
+  g_autofree char *end = g_strconcat (first, "~", NULL);
+  g_autofree char *last = g_strdup (first);
+
+  sqlite3_bind_text (statement, 1, first, -1, SQLITE_STATIC);
+  sqlite3_bind_text (statement, 2, end, -1, SQLITE_STATIC);
+  while ((*has_more = sqlite3_step (statement) == SQLITE_ROW) && spend (budget, statement))
+    {
+      g_free (last);
+      last = g_strdup ((const char *) sqlite3_column_text (statement, 0));
+    }
+  return finish (self, statement, error) &&
+         run_on_both (self, DELETE_RECORDS, first, *has_more ? last : end, error);
 }
 
 int
@@ -401,7 +479,8 @@ hw_sqlite_read_records (HwSqlite *self, GError **error)
 
   if (n == hw_sqlite_scan_records (self->db, "spares", records) && n == g_tree_nnodes (records))
     return g_steal_pointer (&records);
-  g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "some records are damaged");
+  if (hw_vfs_check (self->vfs, error))
+    g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "some records are damaged");
   return NULL;
 }
 
@@ -525,12 +604,66 @@ hw_sqlite_trim (HwSqlite *self, HwHead *head, guint64 max_bytes, gint64 expired_
 }
 
 gboolean
-hw_sqlite_sweep (HwSqlite *self, const HwHead *head, gboolean *has_more, GError **error)
+hw_sqlite_delete_rows (HwSqlite *self, guint64 number, guint64 last_id, GError **error)
 {
-  if (!run (self, bind_log (self, SWEEP, head->number, head->first_id), error))
-    return FALSE;
-  *has_more = sqlite3_changes (self->db) == SWEPT_ROWS;
   self->unmeasured = CHECKPOINT_BYTES;
+  return run (self, bind_log (self, DELETE_ROWS, number, last_id), error);
+}
+
+gboolean
+hw_sqlite_sweep (HwSqlite *self,
+                 guint64 number,
+                 guint64 before_id,
+                 gssize *budget,
+                 guint64 *swept_id,
+                 gboolean *has_more,
+                 GError **error)
+{
+  sqlite3_stmt *statement = bind_log (self, EXPIRED_ROWS, number, before_id);
+  gint64 last_id = G_MININT64;
+
+  /* A damaged index can yield any id. */
+  while ((*has_more = sqlite3_step (statement) == SQLITE_ROW) && spend (budget, statement))
+    last_id = CLAMP (sqlite3_column_int64 (statement, 0), last_id, (gint64) before_id - 1);
+  if (!finish (self, statement, error))
+    return FALSE;
+  if (last_id == G_MININT64)
+    return TRUE;
+  *swept_id = (guint64) MAX (last_id, (gint64) *swept_id);
+  return hw_sqlite_delete_rows (self, number, *swept_id, error);
+}
+
+/* --- Giving space back ----------------------------------------------------------------------- */
+
+gboolean
+hw_sqlite_can_shrink (const HwSqlite *self)
+{
+  return self->can_shrink;
+}
+
+gboolean
+hw_sqlite_shrink (HwSqlite *self, gboolean *has_more, GError **error)
+{
+  gint64 step = (gint64) CLAMP (self->max_bytes / 128 / PAGE_BYTES, 1, SHRUNK_PAGES);
+  g_autofree char *sql = g_strdup_printf ("PRAGMA incremental_vacuum (%d)", (int) step);
+  gint64 free_pages = 0;
+
+  if (!query_number (self, "PRAGMA freelist_count", &free_pages, error))
+    return FALSE;
+  *has_more = free_pages > step;
+  self->unmeasured = CHECKPOINT_BYTES;
+  return free_pages == 0 ||
+         (hw_sqlite_begin (self, error) && hw_sqlite_end (self, execute (self, sql, error), error));
+}
+
+gboolean
+hw_sqlite_empty_wal (HwSqlite *self, GError **error)
+{
+  if (checkpoint (self, SQLITE_CHECKPOINT_TRUNCATE) != SQLITE_OK)
+    return set_error (self, error);
+  /* HwVfs zeroes the unused space of a page in the file only. The cached page would bring it back
+   * into the write-ahead log. */
+  sqlite3_db_release_memory (self->db);
   return TRUE;
 }
 
@@ -552,7 +685,7 @@ copy_part (HwSqlite *self, int fd, gint64 *offset, gboolean *is_done, GError **e
   if (file->pMethods->xRead (file, data, (int) length, *offset) != SQLITE_OK)
     return set_system_error (error, "cannot read the database");
   length = pwrite (fd, data, (gsize) length, *offset);
-  *offset += length;
+  *offset += MAX (length, 0);
   *is_done = *offset == size;
   /* A single sync at the end would hold up all publishers for a long time. */
   return (length > 0 && fdatasync (fd) == 0) || set_system_error (error, "cannot write the copy");
@@ -566,10 +699,9 @@ hw_sqlite_copy (HwSqlite *self, int fd, gint64 *offset, gboolean *is_done, GErro
   /* A repair has replaced the connection if a copy goes on that never began here. */
   if (!self->is_copying)
     *offset = 0;
-  if (*offset == 0 && checkpoint (self, SQLITE_CHECKPOINT_TRUNCATE) != SQLITE_OK)
+  if (*offset == 0 && !hw_sqlite_empty_wal (self, error))
     {
-      set_error (self, error);
-      g_prefix_error (error, "cannot write in the state directory: ");
+      g_prefix_error (error, "cannot write to the state directory: ");
       return FALSE;
     }
   /* Commits stay in the write-ahead log meanwhile. They have to wait once that is full. */

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "store/rows.h"
+#include "store/vfs.h"
 
 #include <gio/gio.h>
 
@@ -16,12 +17,10 @@ G_BEGIN_DECLS
  */
 typedef struct _HwSqlite HwSqlite;
 
-/* `PRAGMA user_version` of the files that this version writes. A later format must not be 6, 10,
- * 18 and so on: these count as this one with a flipped bit. */
-#define HW_SQLITE_FORMAT 2
-
 /* Opens the file, or creates it. @is_durable: FALSE: the file need not outlive a crash. */
 HwSqlite *hw_sqlite_open (const char *path, gboolean is_durable, GError **error);
+/* Replaces the file at @path by an empty one that need not outlive a crash. */
+HwSqlite *hw_sqlite_create (const char *path, GError **error);
 void hw_sqlite_free (HwSqlite *self);
 
 /* --- Writing --------------------------------------------------------------------------------- */
@@ -42,10 +41,30 @@ gboolean hw_sqlite_write_rows (HwSqlite *self, const GArray *rows, GError **erro
  * @expired_us. */
 gboolean hw_sqlite_trim (
   HwSqlite *self, HwHead *head, guint64 max_bytes, gint64 expired_us, GError **error);
-/* Deletes some rows in front of @head. @has_more: (out): further ones may be left. */
-gboolean hw_sqlite_sweep (HwSqlite *self, const HwHead *head, gboolean *has_more, GError **error);
-/* Deletes the values, keys and snapshot of log @number. */
-gboolean hw_sqlite_delete_records (HwSqlite *self, guint64 number, GError **error);
+/* Deletes the oldest rows of log @number that end before @before_id, until @budget, (inout), bytes
+ * are spent. @swept_id: (inout): the last deleted id. @has_more: (out): such rows are left. */
+gboolean hw_sqlite_sweep (HwSqlite *self,
+                          guint64 number,
+                          guint64 before_id,
+                          gssize *budget,
+                          guint64 *swept_id,
+                          gboolean *has_more,
+                          GError **error);
+/* Deletes all rows of log @number that end at or before @last_id. */
+gboolean hw_sqlite_delete_rows (HwSqlite *self, guint64 number, guint64 last_id, GError **error);
+/* Deletes records of log @number, with @budget and @has_more as in hw_sqlite_sweep(). */
+gboolean hw_sqlite_sweep_records (
+  HwSqlite *self, guint64 number, gssize *budget, gboolean *has_more, GError **error);
+
+/* --- Giving space back ----------------------------------------------------------------------- */
+
+/* FALSE: the file was created without `auto_vacuum`, and needs a HwRewrite. */
+gboolean hw_sqlite_can_shrink (const HwSqlite *self);
+/* Cuts some free pages off the file. @has_more: (out): more may be left. */
+gboolean hw_sqlite_shrink (HwSqlite *self, gboolean *has_more, GError **error);
+/* Moves the write-ahead log into the database and truncates it. No file holds the text of a deleted
+ * row afterwards. Precondition: no hw_sqlite_copy() is under way. */
+gboolean hw_sqlite_empty_wal (HwSqlite *self, GError **error);
 
 /* --- Reading --------------------------------------------------------------------------------- */
 

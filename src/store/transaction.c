@@ -6,6 +6,10 @@
 /* Retention removes so much more than it must, so that few small commits have that work. */
 #define TRIM_AHEAD_BYTES (16 * 1024)
 
+/* A transaction deletes about this much more than it adds. Deleted pages are overwritten, so
+ * deleting takes as long as writing. */
+#define SWEPT_BYTES (1024 * 1024)
+
 static void
 part_free (gpointer data)
 {
@@ -52,49 +56,174 @@ hw_part_must_trim (const HwPart *self)
   return bytes > self->keep_bytes || (bytes > 0 && self->head.first_us < self->expired_us);
 }
 
+gboolean
+hw_transaction_is_append (const HwTransaction *self)
+{
+  const HwPart *part = self->parts->len == 1 ? g_ptr_array_index (self->parts, 0) : NULL;
+
+  return part != NULL && part->rows->len == 1 && !part->must_sweep && !hw_part_must_trim (part) &&
+         g_tree_nnodes (self->records) == 0;
+}
+
+/* Extends @head to the rows after it. @serial: (inout): counts them. */
 static gboolean
-write_part (HwPart *part, HwRecords *records, HwSqlite *sqlite, GError **error)
+catch_up (HwSqlite *sqlite, HwHead *head, guint64 *serial, GError **error)
+{
+  for (;;)
+    {
+      g_autoptr (GArray) rows = hw_rows_new ();
+
+      if (!hw_sqlite_read (sqlite, head->number, head->last_id, SWEPT_BYTES, rows, error))
+        return FALSE;
+      if (rows->len == 0)
+        return TRUE;
+      for (guint i = 0; i < rows->len; i++)
+        hw_head_extend (head, &g_array_index (rows, HwRow, i));
+      *serial += rows->len;
+    }
+}
+
+/* A missing or damaged row leaves the serial number too low, which starts new epochs. So its ids
+ * are not reused. */
+HwRecords *
+hw_load_records (HwSqlite *sqlite, GError **error)
+{
+  g_autoptr (HwRecords) records = hw_sqlite_read_records (sqlite, error);
+  g_autoptr (HwRecords) heads = hw_records_new ();
+  guint64 serial, number;
+
+  if (records == NULL)
+    return NULL;
+  serial = hw_records_get_number (records, HW_RECORD_SERIAL);
+  for (HwRecordIter at = { records, "head/" }; hw_record_iter_next (&at);)
+    {
+      HwHead head;
+
+      if (!g_ascii_string_to_unsigned (at.name, 10, 1, G_MAXINT64, &number, NULL) ||
+          !hw_head_is_valid (records, number))
+        continue;
+      head = hw_head_load (records, number);
+      if (!catch_up (sqlite, &head, &serial, error))
+        return NULL;
+      hw_head_save (&head, heads);
+    }
+  for (HwRecordIter at = { heads, "" }; hw_record_iter_next (&at);)
+    hw_records_put (records, g_strdup (at.text), "%s", at.name);
+  if (g_tree_lookup (records, HW_RECORD_SERIAL) != NULL)
+    hw_records_put_number (records, "", HW_RECORD_SERIAL, serial);
+  return g_steal_pointer (&records);
+}
+
+/* Moves the head past the rows that retention no longer keeps. @is_final: FALSE: the new rows are
+ * not written yet, so the head stays if no older row is left to start at. */
+static gboolean
+trim (HwPart *part, gboolean is_final, HwSqlite *sqlite, GError **error)
 {
   guint64 max_bytes = part->keep_bytes - MIN (part->keep_bytes, TRIM_AHEAD_BYTES);
+  HwHead head = part->head;
 
-  if (!hw_sqlite_write_rows (sqlite, part->rows, error))
+  if (!hw_part_must_trim (part))
+    return TRUE;
+  if (!hw_sqlite_trim (sqlite, &head, max_bytes, part->expired_us, error))
     return FALSE;
-  if (hw_part_must_trim (part))
-    {
-      part->must_sweep = TRUE;
-      if (!hw_sqlite_trim (sqlite, &part->head, max_bytes, part->expired_us, error))
-        return FALSE;
-    }
-  if (part->must_sweep && !hw_sqlite_sweep (sqlite, &part->head, &part->must_sweep, error))
-    return FALSE;
-  if (!part->is_deleted || part->must_sweep)
-    {
-      hw_head_save (&part->head, records);
-      return TRUE;
-    }
-  hw_records_put (records, NULL, "head/%" G_GUINT64_FORMAT, part->head.number);
-  return hw_sqlite_delete_records (sqlite, part->head.number, error);
+  part->must_sweep = TRUE;
+  if (is_final || hw_head_get_bytes (&head) > 0)
+    part->head = head;
+  return TRUE;
 }
 
 static gboolean
-write_all (HwTransaction *self, HwSqlite *sqlite, GError **error)
+sweep (HwPart *part, gssize *budget, HwSqlite *sqlite, GError **error)
 {
-  g_autoptr (HwRecords) heads = hw_records_new ();
+  guint64 before_id = part->is_deleted ? G_MAXINT64 : MIN (part->head.first_id, part->hold_id);
+
+  return !part->must_sweep || hw_sqlite_sweep (sqlite, part->head.number, before_id, budget,
+                                               &part->swept_id, &part->must_sweep, error);
+}
+
+/* Old rows are deleted first where possible. The new ones then take their pages, and each page is
+ * written once instead of being zeroed now and filled later. */
+static gboolean
+write_rows (HwPart *part, gssize *budget, HwSqlite *sqlite, GError **error)
+{
+  gboolean must_sweep = part->must_sweep;
+
+  if (part->rows->len == 0)
+    return trim (part, TRUE, sqlite, error) && sweep (part, budget, sqlite, error);
+  for (guint i = 0; i < part->rows->len; i++)
+    *budget += (gssize) g_array_index (part->rows, HwRow, i).lines->len;
+  if (!trim (part, FALSE, sqlite, error) || !sweep (part, budget, sqlite, error) ||
+      !hw_sqlite_write_rows (sqlite, part->rows, error))
+    return FALSE;
+  /* A seed in this transaction may have emptied the log after some of the new rows. */
+  part->must_sweep |= must_sweep;
+  return trim (part, TRUE, sqlite, error) && sweep (part, budget, sqlite, error);
+}
+
+static gboolean
+write_part (HwPart *part, gssize *budget, HwRecords *heads, HwSqlite *sqlite, GError **error)
+{
+  if (!write_rows (part, budget, sqlite, error))
+    return FALSE;
+  if (part->is_deleted && !part->must_sweep &&
+      !hw_sqlite_sweep_records (sqlite, part->head.number, budget, &part->must_sweep, error))
+    return FALSE;
+  if (part->is_deleted && !part->must_sweep)
+    hw_records_put (heads, NULL, "head/%" G_GUINT64_FORMAT, part->head.number);
+  else
+    hw_head_save (&part->head, heads);
+  return TRUE;
+}
+
+static gboolean
+has_records (HwRecords *records, const char *prefix)
+{
+  return hw_record_iter_next (&(HwRecordIter){ records, prefix });
+}
+
+/* Returns: the changed heads in @heads. */
+static gboolean
+write_all (HwTransaction *self, HwRecords *heads, HwSqlite *sqlite, GError **error)
+{
+  gssize budget = (gssize) MIN (SWEPT_BYTES, self->max_bytes / 128);
 
   if (!hw_sqlite_write_records (sqlite, self->records, error))
     return FALSE;
+  self->has_deleted = has_records (self->records, "log/") ||
+                      has_records (self->records, "group/") ||
+                      has_records (self->records, "snapshot/");
   for (guint i = 0; i < self->parts->len; i++)
-    if (!write_part (g_ptr_array_index (self->parts, i), heads, sqlite, error))
-      return FALSE;
-  return hw_sqlite_write_records (sqlite, heads, error);
+    {
+      HwPart *part = g_ptr_array_index (self->parts, i);
+
+      if (!write_part (part, &budget, heads, sqlite, error))
+        return FALSE;
+      self->has_deleted |= part->swept_id > 0 || part->is_deleted;
+    }
+  return self->omits_heads || hw_sqlite_write_records (sqlite, heads, error);
+}
+
+/* A repair may run the transaction again, which must then find its parts as they were. */
+static gboolean
+write_or_restore (HwTransaction *self, HwSqlite *sqlite, GError **error)
+{
+  g_autoptr (HwRecords) heads = hw_records_new ();
+  g_autofree HwPart *before = g_new (HwPart, self->parts->len);
+
+  for (guint i = 0; i < self->parts->len; i++)
+    before[i] = *(HwPart *) g_ptr_array_index (self->parts, i);
+  if (hw_sqlite_end (sqlite, write_all (self, heads, sqlite, error), error))
+    return TRUE;
+  for (guint i = 0; i < self->parts->len; i++)
+    *(HwPart *) g_ptr_array_index (self->parts, i) = before[i];
+  return FALSE;
 }
 
 gboolean
 hw_transaction_commit (HwTransaction *self, HwSqlite *sqlite, GError **error)
 {
   hw_sqlite_set_max_bytes (sqlite, self->max_bytes);
-  if (!hw_sqlite_begin (sqlite, error) ||
-      !hw_sqlite_end (sqlite, write_all (self, sqlite, error), error))
+  if (!hw_sqlite_begin (sqlite, error) || !write_or_restore (self, sqlite, error))
     return FALSE;
   self->file_bytes = hw_sqlite_measure (sqlite, &self->used_bytes);
   return TRUE;

@@ -12,7 +12,9 @@ typedef struct
   GArray *rows; /* owned, of HwRow */
   guint64 keep_bytes;
   gint64 expired_us;   /* rows up to this time go; 0: none */
+  guint64 hold_id;     /* rows from this id on stay, even in front of the head */
   gboolean must_sweep; /* (inout): rows in front of the head may be left */
+  guint64 swept_id;    /* (out): the rows up to this id were deleted; 0: none */
   gboolean is_deleted; /* the records of the log go with its last row */
 } HwPart;
 
@@ -24,12 +26,14 @@ typedef struct
  */
 typedef struct
 {
-  HwRecords *records; /* owned */
-  GPtrArray *parts;   /* owned, of HwPart */
-  guint64 max_bytes;  /* of the database and its write-ahead log */
+  HwRecords *records;   /* owned */
+  GPtrArray *parts;     /* owned, of HwPart */
+  guint64 max_bytes;    /* of the database and its write-ahead log */
+  gboolean omits_heads; /* see hw_transaction_is_append() */
 
   /* A commit fills these in. */
-  guint64 file_bytes; /* see hw_sqlite_measure() */
+  gboolean has_deleted; /* events, or records that may have held one */
+  guint64 file_bytes;   /* see hw_sqlite_measure() */
   guint64 used_bytes;
   gboolean may_use_ids; /* buses in memory may use their new ids, even if the commit has failed */
 } HwTransaction;
@@ -48,6 +52,14 @@ hw_transaction_get_room (const HwTransaction *self)
 
 /* Whether the log of @self is beyond its retention. */
 gboolean hw_part_must_trim (const HwPart *self);
+
+/* Whether @self only adds one row. Such a transaction need not write any record, which halves the
+ * pages to sync: hw_load_records() derives head and serial number from the rows after the head. */
+gboolean hw_transaction_is_append (const HwTransaction *self);
+
+/* Returns: (transfer full) (nullable): the records of @sqlite, as if every transaction had written
+ * its heads and serial number. */
+HwRecords *hw_load_records (HwSqlite *sqlite, GError **error);
 
 /* Writes rows and records, and applies retention. Blocks until all of it is on the disk. */
 gboolean hw_transaction_commit (HwTransaction *self, HwSqlite *sqlite, GError **error);

@@ -92,7 +92,7 @@ class ValuesTest(StorageCase):
         before = self.call("GET", "/values")
         self.restart(is_crash=storage == "durable")
         self.assertEqual(self.values(), {"track": "Blue"})
-        self.assertEqual([next(self.follow("?values=1"))], before)
+        self.assertEqual([next(self.follow("?values=1"))], [{**event, "retain": True} for event in before])
         self.assertEqual(self.stream(self.daemon, "b", query="?snapshot=1").read_frames(1)[0]["data"]["volume"], 11)
         self.assertEqual(self.post({**value("track", "Blue"), "key": "k"}), {"firstId": 3, "lastId": 3, "count": 1, "duplicates": 1})
 
@@ -274,7 +274,7 @@ class FilesTest(StorageCase):
         self.begin()
         self.assert_clean(self.daemon)
         with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
-            file.execute("PRAGMA user_version = 3")
+            file.execute("PRAGMA user_version = 4")
         self.assert_fails(self.start(log="second"), 1, "newer version")
 
     def flip(self, path: str, offset: int, bit: int) -> None:

@@ -31,7 +31,8 @@ test_life_new (void)
 
   g_assert_no_error (error);
   self.table = hw_engine_new (HW_STORE (self.store));
-  hw_state_store_restore (self.store, self.table, test_life_folder ());
+  hw_state_store_start (self.store, self.table, test_life_folder (), &error);
+  g_assert_no_error (error);
   while (test_life_count_commits (&self) == 0 &&
          hw_metrics_get (self.table->metrics, HW_METRIC_STORE_ERRORS) == 0)
     g_main_context_iteration (NULL, TRUE);

@@ -57,6 +57,8 @@ read_files (Fixture *f)
       f->files[i].path = test_life_path (names[i]);
       g_file_get_contents (f->files[i].path, &f->files[i].bytes, &f->files[i].length, NULL);
     }
+  /* With the stamp after its serial number, each rewritten `lock` would count as restored. */
+  f->files[LOCK].length = sizeof (guint64);
 }
 
 /* @is_crash: the files are those that a crash leaves. */
@@ -206,8 +208,8 @@ test_broken_page (Fixture *f, gconstpointer unused)
 {
   File *file = &f->files[DATABASE];
   g_autofree char *kept = test_life_path ("headway.db.damaged");
-  /* Page 4 is the root of the table of events. */
-  const gsize root = 3 * PAGE_BYTES;
+  /* Page 5 is the root of the table of events. */
+  const gsize root = 4 * PAGE_BYTES;
 
   for (gsize at = PAGE_BYTES; at < file->length; at += PAGE_BYTES * TEST_SLOWDOWN)
     g_assert_cmpuint (check_flip (f, file, at), >=, at == root ? 0 : N_EVENTS - 45);

@@ -112,7 +112,7 @@ check_full_disk (void (*fill) (void), void (*empty) (void))
   test_life_crash (&life);
 
   fill ();
-  test_life_expect_warning ("* lacks the most recent event ids*");
+  test_life_expect_warning ("* may lack the most recent event ids*");
   test_life_expect_warning ("*event ids cannot be stored*");
   life = test_life_new ();
   bus = test_life_lookup (&life, "alpha");

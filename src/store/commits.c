@@ -1,0 +1,324 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "store/store-private.h"
+
+#include "base/clock.h"
+#include "base/error.h"
+
+/* A log waits for its ids, or a caller for a transaction. */
+typedef struct
+{
+  HwLog *log; /* owned, nullable */
+  guint64 up_to;
+  HwStoreDone done;   /* nullable */
+  gpointer user_data; /* borrowed */
+  gboolean is_under_way;
+} Waiter;
+
+/* --- Waiting for a transaction --------------------------------------------------------------- */
+
+static void
+waiter_free (gpointer data)
+{
+  Waiter *self = data;
+
+  g_clear_pointer (&self->log, hw_log_unref);
+  g_free (self);
+}
+
+void
+hw_commits_wait (HwStateStore *self, gboolean is_urgent, HwStoreDone done, gpointer user_data)
+{
+  const Waiter waiter = { .done = done, .user_data = user_data };
+
+  if (is_urgent)
+    g_clear_handle_id (&self->retry_id, g_source_remove);
+  g_queue_push_tail (&self->waiters, g_memdup2 (&waiter, sizeof waiter));
+  hw_commits_begin (self);
+}
+
+void
+hw_commits_cancel_reservation (HwStateStore *self, HwLog *log)
+{
+  for (GList *at = self->waiters.head; at != NULL; at = at->next)
+    if (((Waiter *) at->data)->log == log)
+      g_clear_pointer (&((Waiter *) at->data)->log, hw_log_unref);
+}
+
+/* A bus in memory waits for the next transaction, and continues even if that fails. */
+void
+hw_commits_reserve (HwStateStore *self, HwLog *log, guint64 up_to)
+{
+  const Waiter waiter = { .log = hw_log_ref (log), .up_to = up_to };
+
+  hw_commits_cancel_reservation (self, log);
+  g_queue_push_tail (&self->waiters, g_memdup2 (&waiter, sizeof waiter));
+  g_clear_handle_id (&self->retry_id, g_source_remove);
+  hw_commits_begin (self);
+}
+
+static void
+refuse_bus (HwStateStore *self, HwLog *log)
+{
+  g_autoptr (GError) error = g_error_new_literal (
+    HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+    "a bus of this name is stored in a form that this version of headwayd cannot read; "
+    "upgrade headwayd or use another name");
+
+  hw_engine_refuse_bus (self->engine, log, error);
+}
+
+static void
+answer_waiters (HwStateStore *self, gboolean may_use_ids)
+{
+  for (guint n = self->waiters.length; n > 0; n--)
+    {
+      Waiter *waiter = g_queue_pop_head (&self->waiters);
+      gboolean has_ids = waiter->up_to == HW_ID_MAX ? self->trouble == NULL : may_use_ids;
+
+      if (!waiter->is_under_way || (waiter->log != NULL && !has_ids))
+        {
+          g_queue_push_tail (&self->waiters, waiter);
+          continue;
+        }
+      if (waiter->log != NULL && g_tree_lookup (self->unreadable, waiter->log->name) != NULL)
+        refuse_bus (self, waiter->log);
+      else if (waiter->log != NULL)
+        hw_engine_ids_granted (self->engine, waiter->log, waiter->up_to, hw_clock_now ());
+      if (waiter->done != NULL)
+        waiter->done (self->trouble, waiter->user_data);
+      waiter_free (waiter);
+    }
+}
+
+/* --- A change of storage --------------------------------------------------------------------- */
+
+static void
+end_move (HwStateStore *self, const GError *error)
+{
+  hw_move_end (g_queue_pop_head (&self->moves), &self->durable, error);
+}
+
+/* The end of a move deletes the rows of a bus that has left the disk. */
+static gboolean
+has_late_reads (HwStateStore *self, HwLog *log)
+{
+  return log->options.storage != HW_STORAGE_DURABLE &&
+         hw_reads_has (&self->reads, hw_durable_get_number (&self->durable, log));
+}
+
+static void
+settle_move (HwStateStore *self, HwMove *move)
+{
+  if (move->step == HW_MOVE_SWITCHED && !has_late_reads (self, move->log))
+    end_move (self, NULL);
+  else if (move->step != HW_MOVE_SWITCHED && self->trouble != NULL)
+    end_move (self, self->trouble);
+  else if (move->step >= HW_MOVE_SWITCHING)
+    {
+      hw_move_switch (move);
+      hw_commits_wait (self, TRUE, NULL, NULL);
+    }
+}
+
+void
+hw_commits_abort_move (HwStateStore *self, GError *error)
+{
+  const HwMove *move = g_queue_peek_head (&self->moves);
+
+  if (move != NULL && move->step < HW_MOVE_SWITCHING)
+    end_move (self, error);
+  g_error_free (error);
+}
+
+void
+hw_commits_check_move (HwStateStore *self)
+{
+  const HwMove *move = g_queue_peek_head (&self->moves);
+  GError *error = NULL;
+
+  if (move == NULL)
+    return;
+  if (move->log->store_state == HW_STORE_AWAY)
+    hw_commits_abort_move (self,
+                           hw_error_new_unstored (HW_STORE_AWAY, "the events cannot be read"));
+  else if (!hw_log_reader_check (&move->reader, &error))
+    hw_commits_abort_move (self, error);
+}
+
+static void
+on_move_ready (gpointer self)
+{
+  hw_commits_begin (self);
+}
+
+void
+hw_commits_change (
+  HwStore *store, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data)
+{
+  HwStateStore *self = HW_STATE_STORE (store);
+  HwMove *move = g_new (HwMove, 1);
+
+  *move = (HwMove){ hw_log_ref (log), *options, done, user_data };
+  hw_log_reader_init (&move->reader, log, on_move_ready, self);
+  g_queue_push_tail (&self->moves, move);
+  hw_commits_begin (self);
+}
+
+/* --- Transactions ---------------------------------------------------------------------------- */
+
+static void
+set_state (HwStateStore *self, HwStoreState state)
+{
+  for (guint i = HW_STORE_OK; i <= HW_STORE_IO_ERROR; i++)
+    hw_metrics_set (self->engine->metrics, HW_METRIC_STORE_STATE + i, i == state ? 1 : 0);
+}
+
+/* Tells journal and metrics how the transaction has ended. @error: (nullable). */
+static HwStoreState
+report (HwStateStore *self, const GError *error)
+{
+  HwMetrics *metrics = self->engine->metrics;
+  gboolean had_trouble = self->trouble != NULL;
+  HwStoreState state = HW_STORE_OK;
+
+  g_clear_error (&self->trouble);
+  if (error != NULL)
+    {
+      state = error->code == G_IO_ERROR_NO_SPACE ? HW_STORE_DISK_FULL : HW_STORE_IO_ERROR;
+      self->trouble = hw_error_new_unstored (state, error->message);
+    }
+  else
+    hw_metrics_set (metrics, HW_METRIC_STORE_BYTES, (gint64) self->transaction->file_bytes);
+  if (error != NULL && !had_trouble)
+    g_warning ("durable buses cannot accept events, and event ids cannot be stored: %s: %s (%s)",
+               self->folder->path, error->message, hw_store_state_names[state]);
+  if (error == NULL && had_trouble)
+    g_message ("the disk works again: durable buses accept events, and event ids are stored");
+  hw_engine_set_ids_trouble (self->engine, error != NULL ? error->message : NULL);
+  hw_metrics_add (metrics, error != NULL ? HW_METRIC_STORE_ERRORS : HW_METRIC_STORE_COMMITS, 1);
+  hw_metrics_add (metrics, HW_METRIC_STORE_COMMIT_US, g_get_monotonic_time () - self->begun_us);
+  set_state (self, state);
+  return state;
+}
+
+static gboolean
+on_retry (gpointer user_data)
+{
+  HwStateStore *self = user_data;
+
+  self->retry_id = 0;
+  hw_commits_begin (self);
+  return G_SOURCE_REMOVE;
+}
+
+static void
+on_committed (const GError *error, gpointer user_data)
+{
+  HwStateStore *self = user_data;
+  GQueue written = hw_durable_settle (&self->durable, self->transaction, report (self, error));
+
+  g_clear_pointer (&self->loaded, g_tree_unref);
+  if (error != NULL)
+    {
+      hw_records_complete (self->changes, self->writing);
+      self->retry_id = g_timeout_add (HW_STORE_RETRY_MS, on_retry, self);
+      hw_turns_refuse (&self->durable.turns, g_get_monotonic_time () - HW_STORE_WAIT_US,
+                       self->trouble);
+    }
+  g_tree_remove_all (self->writing);
+  hw_turns_expect (&self->durable.turns, self->begun_us, g_get_monotonic_time ());
+  while (written.length > 0)
+    hw_turns_answer (&self->durable.turns, hw_turns_entry_pop (&written), NULL);
+  answer_waiters (self, self->transaction->may_use_ids);
+  if (self->moves.length > 0)
+    settle_move (self, g_queue_peek_head (&self->moves));
+  hw_cleanup_note_commit (self, error);
+  g_clear_pointer (&self->transaction, hw_transaction_free);
+  hw_commits_begin (self);
+}
+
+static void
+on_gathered (gpointer self)
+{
+  hw_commits_begin (self);
+}
+
+/* Returns: TRUE if the next transaction waits for further batches. */
+static gboolean
+gather (HwStateStore *self)
+{
+  gint64 start_us = hw_turns_get_start_us (&self->durable.turns);
+  gboolean waits = start_us > g_get_monotonic_time ();
+
+  hw_polled_set_due (&self->gathered, waits ? start_us : -1);
+  return waits;
+}
+
+void
+hw_commits_begin (HwStateStore *self)
+{
+  g_autoptr (HwTransaction) transaction = NULL;
+  HwMove *move = g_queue_peek_head (&self->moves);
+
+  if (self->transaction != NULL || self->retry_id != 0 || self->engine == NULL ||
+      self->disk == NULL || gather (self))
+    return;
+  transaction = hw_transaction_new ();
+  hw_durable_fill (&self->durable, transaction, self->engine->limits.store_max_bytes);
+  if (move != NULL)
+    hw_move_fill (move, &self->durable, transaction, hw_marks_get (&self->marks, move->log->name));
+  hw_records_complete (transaction->records, self->changes);
+  if (transaction->parts->len == 0 && g_tree_nnodes (transaction->records) == 0 &&
+      self->waiters.length == 0 && self->trouble == NULL)
+    return;
+  hw_records_complete (self->writing, self->changes);
+  g_tree_remove_all (self->changes);
+  for (GList *at = self->waiters.head; at != NULL; at = at->next)
+    ((Waiter *) at->data)->is_under_way = TRUE;
+  self->transaction = g_steal_pointer (&transaction);
+  self->begun_us = g_get_monotonic_time ();
+  hw_disk_commit (self->disk, self->transaction, on_committed, self);
+}
+
+/* Events expire, and the readers of closed buses leave, without a word to the store. */
+static gboolean
+on_tick (gpointer user_data)
+{
+  HwStateStore *self = user_data;
+
+  hw_commits_check_move (self);
+  hw_cleanup_run (self);
+  hw_commits_begin (self);
+  return G_SOURCE_CONTINUE;
+}
+
+void
+hw_commits_init (HwStateStore *self)
+{
+  self->changes = hw_records_new ();
+  self->writing = hw_records_new ();
+  hw_polled_init (&self->gathered, on_gathered, self);
+}
+
+void
+hw_commits_start (HwStateStore *self)
+{
+  self->tick_id = g_timeout_add_seconds (1, on_tick, self);
+  set_state (self, HW_STORE_OK);
+  hw_commits_begin (self);
+}
+
+void
+hw_commits_clear (HwStateStore *self)
+{
+  g_clear_handle_id (&self->retry_id, g_source_remove);
+  g_clear_handle_id (&self->tick_id, g_source_remove);
+  hw_polled_clear (&self->gathered);
+  g_clear_pointer (&self->transaction, hw_transaction_free);
+  g_queue_clear_full (&self->waiters, waiter_free);
+  g_tree_unref (self->changes);
+  g_tree_unref (self->writing);
+  g_clear_error (&self->trouble);
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "store/migrations.h"
+
+#define FORMAT_MAX 255
+
+#define RECORD_COLUMNS " (name TEXT PRIMARY KEY, text TEXT, checksum INTEGER) WITHOUT ROWID;"
+
+/* The step to each format from the one before it. A new file takes all of them. A released step
+ * never changes; add one, and a fixture in tests/daemon/state. */
+static const char *const steps[HW_SQLITE_FORMAT + 1] = {
+  /* Format 1 had other tables and checksums, and hw_repair() converts it. */
+  [1] = "",
+  /* `commits` has the members of HwRow. Each record is in two tables, because the loss of one
+   * record can cost a whole bus. */
+  [2] = "CREATE TABLE records" RECORD_COLUMNS "CREATE TABLE spares" RECORD_COLUMNS
+        "CREATE TABLE commits (bus INTEGER, last INTEGER, count INTEGER, time INTEGER,"
+        " total INTEGER, checksum INTEGER, envelopes BLOB, facts BLOB);"
+        "CREATE UNIQUE INDEX commits_by_id ON commits (bus, last);",
+  /* The tables stay. A head record may lag behind its rows, and rows before a head may hold
+   * unfinished jobs, so a version that knows only format 2 would reuse ids and delete jobs. The
+   * application id, "Hdwy", lets file(1) and other tools recognize the database. */
+  [3] = "PRAGMA application_id = 0x48647779;",
+};
+
+gboolean
+hw_format_check (gint64 format, GError **error)
+{
+  /* A known format with one flipped bit in the bytes that no format uses. */
+  gboolean is_flipped = __builtin_popcount ((guint32) format & ~FORMAT_MAX) == 1 &&
+                        (format & FORMAT_MAX) >= 2 && (format & FORMAT_MAX) <= HW_SQLITE_FORMAT;
+
+  if (format == 1 || format < 0 || is_flipped)
+    g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
+                 "the file has the unexpected format number %" G_GINT64_FORMAT, format);
+  else if (format > HW_SQLITE_FORMAT)
+    g_set_error (error, G_IO_ERROR, G_IO_ERROR_NOT_SUPPORTED,
+                 "the file was written by a newer version of Headway (format %" G_GINT64_FORMAT
+                 ", this version reads up to %d); upgrade headwayd or restore a backup",
+                 format, HW_SQLITE_FORMAT);
+  else
+    return TRUE;
+  return FALSE;
+}
+
+char *
+hw_format_get_migration (gint64 format)
+{
+  GString *sql = g_string_new (NULL);
+
+  while (format < HW_SQLITE_FORMAT)
+    g_string_append (sql, steps[++format]);
+  g_string_append (sql, "PRAGMA user_version = " G_STRINGIFY (HW_SQLITE_FORMAT));
+  return g_string_free (sql, FALSE);
+}

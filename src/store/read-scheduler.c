@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "store/store-private.h"
+
+/* The longest pause between two reads. */
+#define PAUSE_MS 2
+
+static gboolean
+read_rows (HwSqlite *sqlite, gpointer data, GError **error)
+{
+  const HwRead *read = ((HwStateStore *) data)->reads.current;
+
+  g_array_set_size (read->rows, 0);
+  return hw_sqlite_read (sqlite, read->number, read->after, read->max_bytes, read->rows, error);
+}
+
+static void read_next (HwStateStore *self);
+
+static gboolean
+read_again (gpointer data)
+{
+  HwStateStore *self = data;
+
+  self->reread_id = 0;
+  hw_reads_retry (&self->reads);
+  read_next (self);
+  return G_SOURCE_REMOVE;
+}
+
+static void
+end_pause (HwStateStore *self)
+{
+  g_clear_handle_id (&self->pause_idle_id, g_source_remove);
+  g_clear_handle_id (&self->pause_timer_id, g_source_remove);
+}
+
+static gboolean
+on_pause_over (gpointer self)
+{
+  end_pause (self);
+  read_next (self);
+  return G_SOURCE_REMOVE;
+}
+
+/* Several readers would keep both threads busy without a break, and publishes would wait at each
+ * step. So their next read begins when the main loop is idle, or after PAUSE_MS. */
+static void
+pause_reads (HwStateStore *self)
+{
+  self->pause_idle_id = g_idle_add (on_pause_over, self);
+  self->pause_timer_id = g_timeout_add (PAUSE_MS, on_pause_over, self);
+}
+
+/* An error does not mean that the events are lost, so the reader waits until the disk works. */
+static void
+postpone (HwStateStore *self, const GError *error)
+{
+  HwRead *read = self->reads.current;
+  gint64 now_us = g_get_monotonic_time ();
+
+  if (!self->has_read_failed)
+    g_warning ("stored events cannot be read, and subscribers of bus \"%s\" wait for them: %s",
+               read->log->name, error->message);
+  self->has_read_failed = TRUE;
+  if (read->failed_us == 0)
+    read->failed_us = now_us;
+  if (read->done != NULL && now_us - read->failed_us >= HW_STORE_WAIT_US)
+    read->log->is_unreadable = TRUE;
+  hw_reads_postpone (&self->reads);
+  if (self->reread_id == 0)
+    self->reread_id = g_timeout_add (HW_STORE_RETRY_MS, read_again, self);
+  hw_commits_check_move (self);
+  read_next (self);
+}
+
+static void
+on_read (const GError *error, gpointer data)
+{
+  HwStateStore *self = data;
+
+  if (error != NULL)
+    {
+      postpone (self, error);
+      return;
+    }
+  if (self->reads.current->failed_us != 0)
+    {
+      self->reads.current->log->is_unreadable = FALSE;
+      self->has_read_failed = self->reads.failed.length > 0;
+    }
+  if (self->reads.waiting.length > 0)
+    pause_reads (self);
+  hw_reads_finish (&self->reads);
+}
+
+static void
+read_next (HwStateStore *self)
+{
+  if (self->disk != NULL && self->pause_idle_id == 0 && hw_reads_begin (&self->reads))
+    hw_disk_run (self->disk, read_rows, on_read, self);
+}
+
+guint
+hw_read_scheduler_add (HwStore *store,
+                       HwLog *log,
+                       guint64 after,
+                       gsize max_bytes,
+                       HwStoreReadDone done,
+                       gpointer user_data)
+{
+  HwStateStore *self = HW_STATE_STORE (store);
+  const HwRead read = { log,   hw_durable_get_number (&self->durable, log),
+                        after, max_bytes,
+                        done,  user_data };
+  guint id = hw_reads_add (&self->reads, &read);
+
+  log->is_unreadable = FALSE;
+  read_next (self);
+  return id;
+}
+
+void
+hw_read_scheduler_clear (HwStateStore *self)
+{
+  end_pause (self);
+  g_clear_handle_id (&self->reread_id, g_source_remove);
+  hw_reads_clear (&self->reads);
+}

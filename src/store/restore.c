@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "store/store-private.h"
+
+#include "base/clock.h"
+#include "base/names.h"
+
+#include <string.h>
+
+/* Finds out whether the records know all ids that earlier runs have used. */
+static gboolean
+judge_records (HwStateStore *self, GError **error)
+{
+  HwFolder *folder = self->folder;
+  guint64 serial = hw_records_get_number (self->loaded, HW_RECORD_SERIAL);
+  gboolean is_whole =
+    g_tree_nnodes (self->loaded) == 0 || g_tree_lookup (self->loaded, HW_RECORD_SERIAL) != NULL;
+  g_autofree char *old_table = NULL;
+  /* A database with commits that the file `lock` has never counted is a restored backup. The very
+   * first commit is exempt, because a crash can come before it is counted. */
+  gboolean is_restored = folder->serial == 0 && serial > (folder->is_new ? 0 : 1);
+
+  if (serial == 0 && !hw_folder_read_old_table (folder, &old_table, error))
+    return FALSE;
+  self->lacks_heads = !is_whole || serial < folder->serial || is_restored || folder->is_copy;
+  self->lacks_marks = !folder->is_current;
+  folder->serial = MAX (folder->serial, serial);
+  if (old_table != NULL)
+    {
+      /* The versions without the option `storage` had no file `current` either. */
+      self->lacks_marks &= strstr (old_table, " storage=") != NULL;
+      self->lacks_marks |= !hw_marks_import (old_table, self->changes);
+      hw_records_complete (self->loaded, self->changes);
+    }
+  self->lacks_marks |= self->lacks_heads;
+  return TRUE;
+}
+
+HwStateStore *
+hw_state_store_open (const char *path, gint64 wait_us, GError **error)
+{
+  g_autoptr (HwFolder) folder = hw_folder_open (path, wait_us, error);
+  HwRecords *records = NULL;
+  HwDisk *disk = folder != NULL ? hw_disk_open (folder, &records, error) : NULL;
+  g_autoptr (HwStateStore) self = NULL;
+
+  if (disk == NULL)
+    return NULL;
+  self = g_object_new (HW_TYPE_STATE_STORE, NULL);
+  self->folder = g_steal_pointer (&folder);
+  self->disk = disk;
+  self->loaded = records;
+  hw_durable_init (&self->durable, records, self->changes);
+  if (!judge_records (self, error))
+    return NULL;
+  hw_marks_init (&self->marks, records, self->changes);
+  if (self->lacks_marks)
+    {
+      hw_marks_raise (&self->marks);
+      g_warning ("%s/headway.db may lack the most recent event ids because %s. New ids start above "
+                 "%" G_GUINT64_FORMAT " so that no id is reused",
+                 path,
+                 self->lacks_heads ? "it was lost, damaged, copied or restored"
+                                   : "they could not be stored",
+                 self->marks.floor);
+    }
+  return g_steal_pointer (&self);
+}
+
+/* @is_whole: no event is lost, so the epoch goes on. */
+static HwLog *
+restore_log (HwEngine *engine, const char *name, const HwBusRecord *record, gboolean is_whole)
+{
+  HwBus *bus = hw_engine_restore (engine, name, is_whole ? record->epoch : NULL, record->mark,
+                                  record->mark, &record->options, record->creator, hw_clock_now ());
+
+  if (is_whole)
+    bus->log->start_id = record->start_id;
+  return bus->log;
+}
+
+/* Gives the bus of @log the records that it has attached to itself, and those in @records. */
+static void
+resume_bus (HwStateStore *self, HwLog *log, const HwLogRecords *records)
+{
+  g_autofree char *of_bus = g_strconcat ("group/", log->name, "/", NULL);
+  g_autofree char *of_log = g_strdup_printf (HW_RECORDS_OF_LOG "group/", records->number);
+
+  for (HwRecordIter at = { self->loaded, of_bus }; hw_record_iter_next (&at);)
+    hw_bus_load_record (log->bus, at.name, at.text);
+  for (HwRecordIter at = { records->records, of_log }; hw_record_iter_next (&at);)
+    hw_bus_load_record (log->bus, at.name, at.text);
+  hw_bus_resume (log->bus, hw_clock_now ());
+}
+
+/* The ring of a durable bus begins empty, so the start takes no longer with many events. */
+static void
+restore_durable (HwStateStore *self, HwEngine *engine, const char *name, HwBusRecord *record)
+{
+  HwHead head = hw_head_load (self->loaded, record->number);
+  HwLog *log;
+
+  record->mark = MAX (head.last_id, self->lacks_heads ? self->marks.floor : record->start_id);
+  log = restore_log (engine, name, record, !self->lacks_heads);
+  log->granted_id = HW_ID_MAX;
+  hw_marks_put (&self->marks, log, hw_durable_add (&self->durable, log, record->number),
+                log->last_id);
+  hw_log_records_load (&(HwLogRecords){ self->loaded, record->number }, log);
+  hw_log_expire (log, hw_clock_now ());
+  resume_bus (self, log, &(HwLogRecords){ self->loaded, record->number });
+}
+
+/* The events and values are in the database of the cluster. */
+static void
+restore_shared (HwStateStore *self, HwEngine *engine, const char *name, const HwBusRecord *record)
+{
+  HwLog *log = restore_log (engine, name, record, TRUE);
+  g_autofree char *snapshot_name = g_strconcat ("snapshot/", name, NULL);
+  const char *snapshot = g_tree_lookup (self->loaded, snapshot_name);
+
+  log->granted_id = HW_ID_MAX;
+  log->is_shared = log->lacks_values = TRUE;
+  hw_log_set_first (log, log->start_id + 1);
+  if (snapshot != NULL)
+    hw_log_set_snapshot (log, snapshot, strlen (snapshot), HW_EVENT_CEILING, NULL);
+  hw_marks_put (&self->marks, log, 0, log->last_id);
+}
+
+/* @stored_name: of the bus in the last run. */
+static gboolean
+restore_in_memory (HwStateStore *self,
+                   HwEngine *engine,
+                   const char *name,
+                   const char *stored_name,
+                   HwBusRecord *record,
+                   HwRings *rings,
+                   GError **error)
+{
+  gboolean is_whole = hw_rings_find (rings, stored_name, record);
+  HwLog *log;
+
+  if (!is_whole && self->lacks_marks)
+    record->mark = MAX (record->mark, self->marks.floor);
+  log = restore_log (engine, name, record, is_whole);
+  if (is_whole && !hw_rings_fill (rings, record->number, log, error))
+    return FALSE;
+  hw_log_has_ids (log, 0, hw_clock_now ());
+  resume_bus (self, log,
+              &(HwLogRecords){ hw_rings_get_records (rings), is_whole ? record->number : 0 });
+  return TRUE;
+}
+
+static gboolean
+is_name_used (HwStateStore *self, const char *name)
+{
+  g_autofree char *open = g_strconcat ("bus/", name, NULL);
+
+  return g_tree_lookup (self->loaded, open) != NULL ||
+         g_tree_lookup (self->marks.closed, name) != NULL;
+}
+
+/* Returns: (transfer full): @name, or another one if @name has become reserved. */
+static char *
+choose_name (HwStateStore *self, const char *name)
+{
+  char *chosen;
+
+  if (strcmp (name, HW_RESERVED_BUS) != 0)
+    return g_strdup (name);
+  chosen = g_strconcat (name, "-renamed", NULL);
+  for (guint n = 2; is_name_used (self, chosen); n++)
+    {
+      g_free (chosen);
+      chosen = g_strdup_printf ("%s-renamed-%u", name, n);
+    }
+  hw_records_put (self->changes, NULL, "bus/%s", name);
+  g_warning ("bus \"%s\" was renamed to \"%s\" because its name is reserved", name, chosen);
+  return chosen;
+}
+
+static gboolean
+restore_bus (
+  HwStateStore *self, HwEngine *engine, const HwRecordIter *at, HwRings *rings, GError **error)
+{
+  g_autofree char *name = NULL;
+  HwBusRecord record;
+
+  if (!hw_bus_record_parse (&record, at->text) || !hw_head_is_valid (self->loaded, record.number))
+    {
+      g_warning (
+        "bus \"%s\" is unavailable because its record cannot be parsed; a newer version of "
+        "Headway may have written it. Its events are kept. The record is: %s",
+        at->name, at->text);
+      hw_records_put (self->unreadable, g_strdup (""), "%s", at->name);
+      return TRUE;
+    }
+  name = choose_name (self, at->name);
+  if (record.options.storage == HW_STORAGE_CLUSTER)
+    restore_shared (self, engine, name, &record);
+  else if (record.number > 0)
+    restore_durable (self, engine, name, &record);
+  else
+    return restore_in_memory (self, engine, name, at->name, &record, rings, error);
+  return TRUE;
+}
+
+/* Records whose bus was lost to damage must not reach a later bus of that name. */
+static void
+index_attached_records (HwStateStore *self)
+{
+  for (HwRecordIter at = { self->loaded, "group/" }; hw_record_iter_next (&at);)
+    {
+      g_autofree char *bus = g_strdup_printf ("bus/%.*s", (int) strcspn (at.name, "/"), at.name);
+
+      if (g_tree_lookup (self->loaded, bus) != NULL)
+        hw_records_put (self->attached, NULL, "%s", at.name);
+      else
+        hw_records_put (self->changes, NULL, "group/%s", at.name);
+    }
+}
+
+static void
+on_collect_metrics (HwEngine *engine, HwStateStore *self)
+{
+  hw_metrics_set (engine->metrics, HW_METRIC_STORE_WAITING_BYTES,
+                  (gint64) self->durable.turns.weight);
+}
+
+gboolean
+hw_state_store_start (HwStateStore *self,
+                      HwEngine *engine,
+                      const char *rings_folder,
+                      GError **error)
+{
+  g_autoptr (HwRings) rings = hw_rings_open (rings_folder, error);
+
+  if (rings == NULL)
+    return FALSE;
+  index_attached_records (self);
+  for (HwRecordIter at = { self->loaded, "bus/" }; hw_record_iter_next (&at);)
+    if (!restore_bus (self, engine, &at, rings, error))
+      return FALSE;
+  if (!hw_rings_delete (rings, error))
+    return FALSE;
+  /* Any log that no bus has claimed may belong to one of these. */
+  if (g_tree_nnodes (self->unreadable) > 0)
+    hw_durable_keep_unclaimed (&self->durable);
+  /* Transactions begin only now, because they delete the logs that no bus has claimed. */
+  g_set_weak_pointer (&self->engine, engine);
+  self->rings_folder = g_strdup (rings_folder);
+  g_signal_connect_object (engine, "collect-metrics", G_CALLBACK (on_collect_metrics), self, 0);
+  hw_commits_start (self);
+  return TRUE;
+}
+
+void
+hw_state_store_restore (HwStateStore *self, HwEngine *engine, const char *rings_folder)
+{
+  g_autoptr (GError) error = NULL;
+
+  if (!hw_state_store_start (self, engine, rings_folder, &error))
+    g_error ("%s", error->message);
+}

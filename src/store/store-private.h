@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "base/poller.h"
+#include "store/disk.h"
+#include "store/durable.h"
+#include "store/marks.h"
+#include "store/move.h"
+#include "store/reads.h"
+#include "store/rings.h"
+#include "store/store.h"
+
+G_BEGIN_DECLS
+
+/* A failed commit or read is tried again after RETRY_MS. Publishers wait for WAIT_US. */
+#define HW_STORE_RETRY_MS 500
+#define HW_STORE_WAIT_US  (5 * G_TIME_SPAN_SECOND)
+
+typedef enum
+{
+  HW_BACKUP_NONE,
+  HW_BACKUP_QUEUED,   /* waits for a transaction that applies retention */
+  HW_BACKUP_SWEEPING, /* waits until deleted events have left the database */
+  HW_BACKUP_COMPACTING,
+  HW_BACKUP_COPYING,
+} HwBackupStep;
+
+/* The state of cleanup.c. */
+typedef struct
+{
+  gboolean is_running;   /* a step is under way in the store thread */
+  gboolean is_due;       /* something was deleted since the last pass began */
+  gboolean has_started;  /* the first pass of this run */
+  gboolean is_file_gone; /* somebody has deleted or replaced the database */
+  gboolean has_warned;
+  gint64 next_us; /* no pass begins earlier, except for a backup */
+  HwCompaction result;
+
+  HwBackupStep backup_step;
+  int fd; /* borrowed */
+  gint64 offset;
+  gboolean is_copied;
+  HwStoreDone done;
+  gpointer user_data; /* borrowed */
+} HwCleanup;
+
+struct _HwStateStore
+{
+  GObject parent_instance;
+
+  HwFolder *folder;   /* owned */
+  HwDisk *disk;       /* owned, nullable: the store is closed */
+  HwEngine *engine;   /* weak, nullable: not restored yet */
+  char *rings_folder; /* owned, nullable: not restored yet */
+
+  HwRecords *loaded;    /* owned, nullable: of the last run, until the first transaction ends */
+  gboolean lacks_marks; /* the last run has used ids in memory that `loaded` does not know */
+  gboolean lacks_heads; /* `loaded` may also lack ids that durable buses have used */
+
+  HwMarks marks;
+  HwDurable durable;
+  HwReads reads;
+  gboolean has_read_failed; /* the journal has said so */
+  guint reread_id;
+  guint pause_idle_id;  /* the next read waits for this source */
+  guint pause_timer_id; /* or for this one */
+  GQueue waiters;       /* Waiter (owned) */
+  GQueue moves;         /* HwMove (owned); the first one is under way */
+
+  HwRecords *changes;         /* owned: for the next transaction */
+  HwRecords *writing;         /* owned: changes in the present one, which a failure gives back */
+  HwTransaction *transaction; /* owned, nullable: under way */
+  gint64 begun_us;
+  GError *trouble; /* owned, nullable: why the last transaction has failed */
+  guint retry_id;
+  HwPolled gathered; /* its turn ends the wait for further batches */
+  guint tick_id;
+
+  HwRecords *unreadable; /* owned: the names of stored buses that this version cannot open */
+  HwRecords *attached;   /* owned: the names of all records of the kind HW_RECORD_OF_BUS */
+  HwCleanup cleanup;
+};
+
+/* --- commits.c: one transaction after the other ---------------------------------------------- */
+
+/* Begins the next transaction, if there is something to write and none is under way. */
+void hw_commits_begin (HwStateStore *self);
+/* Calls @done, (nullable), after a transaction with all changes so far. @is_urgent: skips the pause
+ * after a failure. */
+void hw_commits_wait (HwStateStore *self, gboolean is_urgent, HwStoreDone done, gpointer user_data);
+/* Grants @log its ids after such a transaction, instead of any that it asked for earlier. */
+void hw_commits_reserve (HwStateStore *self, HwLog *log, guint64 up_to);
+void hw_commits_cancel_reservation (HwStateStore *self, HwLog *log);
+/* As HwStoreInterface.change(). */
+void hw_commits_change (
+  HwStore *store, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data);
+/* Ends the present move with @error, (transfer full), unless it is too late for that. */
+void hw_commits_abort_move (HwStateStore *self, GError *error);
+/* Ends the present move if its events cannot be read. */
+void hw_commits_check_move (HwStateStore *self);
+void hw_commits_init (HwStateStore *self);
+/* Precondition: `engine` is set. */
+void hw_commits_start (HwStateStore *self);
+void hw_commits_clear (HwStateStore *self);
+
+/* --- read-scheduler.c: pacing and retrying reads --------------------------------------------- */
+
+/* As HwStoreInterface.read(). */
+guint hw_read_scheduler_add (HwStore *store,
+                             HwLog *log,
+                             guint64 after,
+                             gsize max_bytes,
+                             HwStoreReadDone done,
+                             gpointer user_data);
+void hw_read_scheduler_clear (HwStateStore *self);
+
+/* --- cleanup.c: removing deleted events from the files, and backups -------------------------- */
+
+/* The present transaction has ended with @error, (nullable). */
+void hw_cleanup_note_commit (HwStateStore *self, const GError *error);
+/* Takes the next step, if one is due. */
+void hw_cleanup_run (HwStateStore *self);
+/* As HwStoreInterface.back_up(). */
+gboolean hw_cleanup_back_up (
+  HwStore *store, int fd, HwStoreDone done, gpointer user_data, GError **error);
+/* Fails a backup. Precondition: the store thread has ended. */
+void hw_cleanup_clear (HwStateStore *self);
+
+G_END_DECLS

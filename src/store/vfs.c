@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "store/vfs.h"
+
+#include <errno.h>
+#include <gio/gio.h>
+#include <sqlite3.h>
+#include <string.h>
+#include <sys/stat.h>
+
+/* The first byte of a b-tree page; see "Database File Format" in the manual of SQLite. Overflow and
+ * freelist pages start with a page number instead, whose first byte is 0 or 1 in a file of fewer
+ * than 2^25 pages. */
+#define INDEX_INTERIOR  0x02
+#define INDEX_LEAF      0x0a
+#define TABLE_LEAF      0x0d
+#define SCRUB_BYTES_MAX ((sqlite3_int64) HW_PAGE_BYTES << 24)
+
+/* Page 2 and every so many pages after it are pointer maps, which can start with any of these. */
+#define POINTER_MAP_PERIOD (HW_PAGE_BYTES / 5 + 1)
+
+struct _HwVfs
+{
+  sqlite3_vfs base;
+  sqlite3_vfs *real; /* borrowed */
+  char *name;        /* owned */
+  int failure;       /* the errno of the last failed call; 0: none */
+};
+
+/* The file of the default VFS follows this struct. */
+typedef struct
+{
+  sqlite3_file base;
+  HwVfs *vfs;             /* borrowed */
+  int flags;              /* of xOpen() */
+  sqlite3_int64 unsynced; /* the lowest offset written since the last sync; -1: none */
+  sqlite3_int64 size;     /* as last seen */
+} File;
+
+gboolean
+hw_set_io_error (GError **error, int code, const char *format, ...)
+{
+  g_autofree char *what = NULL;
+  va_list args;
+
+  va_start (args, format);
+  what = g_strdup_vprintf (format, args);
+  va_end (args);
+  g_set_error (error, G_IO_ERROR,
+               code == ENOSPC || code == EDQUOT ? G_IO_ERROR_NO_SPACE : G_IO_ERROR_FAILED, "%s: %s",
+               what, g_strerror (code));
+  return FALSE;
+}
+
+/* Returns: @result. A short read is the end of the file, and no failure. */
+static int
+note (HwVfs *self, int result)
+{
+  if (result == SQLITE_FULL)
+    self->failure = ENOSPC;
+  else if (result != SQLITE_OK && result != SQLITE_IOERR_SHORT_READ &&
+           result != SQLITE_IOERR_DELETE_NOENT)
+    self->failure = errno != 0 ? errno : EIO;
+  return result;
+}
+
+/* --- Files ----------------------------------------------------------------------------------- */
+
+static sqlite3_file *
+real (sqlite3_file *file)
+{
+  return (sqlite3_file *) ((File *) file + 1);
+}
+
+static int
+file_close (sqlite3_file *file)
+{
+  return real (file)->pMethods->xClose (real (file));
+}
+
+static int
+file_read (sqlite3_file *file, void *data, int length, sqlite3_int64 offset)
+{
+  int result = real (file)->pMethods->xRead (real (file), data, length, offset);
+
+  return note (((File *) file)->vfs, result == SQLITE_IOERR_CORRUPTFS ? SQLITE_IOERR_READ : result);
+}
+
+/* Returns: @page, or @copy with zeros between the cell pointers and the cells. */
+static const guint8 *
+scrub (const guint8 *page, sqlite3_int64 offset, guint8 copy[HW_PAGE_BYTES])
+{
+  guint start = (page[0] == INDEX_INTERIOR ? 12 : 8) + 2 * (page[3] << 8 | page[4]);
+  guint end = page[5] << 8 | page[6];
+
+  if ((page[0] != TABLE_LEAF && page[0] != INDEX_LEAF && page[0] != INDEX_INTERIOR) ||
+      offset / HW_PAGE_BYTES % POINTER_MAP_PERIOD == 1 || start >= end || end > HW_PAGE_BYTES)
+    return page;
+  memcpy (copy, page, HW_PAGE_BYTES);
+  memset (copy + start, 0, end - start);
+  return copy;
+}
+
+static int
+file_write (sqlite3_file *file, const void *data, int length, sqlite3_int64 offset)
+{
+  File *self = (File *) file;
+  guint8 copy[HW_PAGE_BYTES];
+
+  self->size = MAX (self->size, offset + length);
+  if ((self->flags & SQLITE_OPEN_MAIN_DB) != 0 && length == HW_PAGE_BYTES &&
+      self->size < SCRUB_BYTES_MAX)
+    data = scrub (data, offset, copy);
+  if (self->unsynced < 0 || offset < self->unsynced)
+    self->unsynced = offset;
+  return note (self->vfs, real (file)->pMethods->xWrite (real (file), data, length, offset));
+}
+
+static int
+file_truncate (sqlite3_file *file, sqlite3_int64 size)
+{
+  return note (((File *) file)->vfs, real (file)->pMethods->xTruncate (real (file), size));
+}
+
+/* Every commit ends with a sync, so the frames since the last one belong to no commit yet. */
+static int
+file_sync (sqlite3_file *file, int flags)
+{
+  File *self = (File *) file;
+  int result = note (self->vfs, real (file)->pMethods->xSync (real (file), flags));
+
+  if (result != SQLITE_OK && (self->flags & SQLITE_OPEN_WAL) != 0 && self->unsynced >= 0)
+    real (file)->pMethods->xTruncate (real (file), self->unsynced);
+  self->unsynced = -1;
+  return result;
+}
+
+static int
+file_get_size (sqlite3_file *file, sqlite3_int64 *size)
+{
+  File *self = (File *) file;
+  int result = note (self->vfs, real (file)->pMethods->xFileSize (real (file), size));
+
+  if (result == SQLITE_OK)
+    self->size = *size;
+  return result;
+}
+
+static int
+file_lock (sqlite3_file *file, int level)
+{
+  return note (((File *) file)->vfs, real (file)->pMethods->xLock (real (file), level));
+}
+
+static int
+file_unlock (sqlite3_file *file, int level)
+{
+  return real (file)->pMethods->xUnlock (real (file), level);
+}
+
+static int
+file_check_lock (sqlite3_file *file, int *is_reserved)
+{
+  return real (file)->pMethods->xCheckReservedLock (real (file), is_reserved);
+}
+
+static int
+file_control (sqlite3_file *file, int operation, void *argument)
+{
+  return real (file)->pMethods->xFileControl (real (file), operation, argument);
+}
+
+static int
+file_get_sector_size (sqlite3_file *file)
+{
+  return real (file)->pMethods->xSectorSize (real (file));
+}
+
+static int
+file_get_characteristics (sqlite3_file *file)
+{
+  return real (file)->pMethods->xDeviceCharacteristics (real (file));
+}
+
+static const sqlite3_io_methods file_methods = {
+  .iVersion = 1,
+  .xClose = file_close,
+  .xRead = file_read,
+  .xWrite = file_write,
+  .xTruncate = file_truncate,
+  .xSync = file_sync,
+  .xFileSize = file_get_size,
+  .xLock = file_lock,
+  .xUnlock = file_unlock,
+  .xCheckReservedLock = file_check_lock,
+  .xFileControl = file_control,
+  .xSectorSize = file_get_sector_size,
+  .xDeviceCharacteristics = file_get_characteristics,
+};
+
+/* --- The file system ------------------------------------------------------------------------- */
+
+static int
+vfs_open (sqlite3_vfs *vfs, const char *path, sqlite3_file *file, int flags, int *out_flags)
+{
+  HwVfs *self = (HwVfs *) vfs;
+  int granted = 0;
+  int result;
+
+  *(File *) file = (File){ .vfs = self, .flags = flags, .unsynced = -1 };
+  result = note (self, self->real->xOpen (self->real, path, real (file), flags, &granted));
+  if (result != SQLITE_OK)
+    return result;
+  if ((flags & SQLITE_OPEN_READWRITE) != 0 && (granted & SQLITE_OPEN_READONLY) != 0)
+    {
+      result = note (self, SQLITE_CANTOPEN);
+      file_close (file);
+      return result;
+    }
+  file->pMethods = &file_methods;
+  if (out_flags != NULL)
+    *out_flags = granted;
+  return SQLITE_OK;
+}
+
+static int
+vfs_delete (sqlite3_vfs *vfs, const char *path, int syncs_directory)
+{
+  HwVfs *self = (HwVfs *) vfs;
+
+  return note (self, self->real->xDelete (self->real, path, syncs_directory));
+}
+
+/* As in the default VFS, an empty file counts as missing. */
+static int
+vfs_access (sqlite3_vfs *vfs, const char *path, int flags, int *result)
+{
+  HwVfs *self = (HwVfs *) vfs;
+  struct stat status = { 0 };
+
+  if (flags != SQLITE_ACCESS_EXISTS)
+    return self->real->xAccess (self->real, path, flags, result);
+  if (stat (path, &status) < 0 && errno != ENOENT)
+    return note (self, SQLITE_IOERR_ACCESS);
+  *result = status.st_size > 0;
+  return SQLITE_OK;
+}
+
+HwVfs *
+hw_vfs_new (void)
+{
+  HwVfs *self = g_new0 (HwVfs, 1);
+
+  self->real = sqlite3_vfs_find (NULL);
+  self->name = g_strdup_printf ("headway-%p", (void *) self);
+  self->base = *self->real;
+  self->base.zName = self->name;
+  self->base.szOsFile += (int) sizeof (File);
+  self->base.xOpen = vfs_open;
+  self->base.xDelete = vfs_delete;
+  self->base.xAccess = vfs_access;
+  sqlite3_vfs_register (&self->base, FALSE);
+  return self;
+}
+
+void
+hw_vfs_free (HwVfs *self)
+{
+  sqlite3_vfs_unregister (&self->base);
+  g_free (self->name);
+  g_free (self);
+}
+
+const char *
+hw_vfs_get_name (const HwVfs *self)
+{
+  return self->name;
+}
+
+gboolean
+hw_vfs_check (HwVfs *self, GError **error)
+{
+  int code = self->failure;
+
+  self->failure = 0;
+  return code == 0 || hw_set_io_error (error, code, "cannot access the database");
+}
