@@ -190,13 +190,15 @@ class BareHttp(Contender):
 
 
 class Nchan(Contender):
+    config = NCHAN_CONFIG
+
     def start(self):
         module = '/usr/lib/nginx/modules/ngx_nchan_module.so'
         nginx = program('nginx')
         if not os.path.exists(module):
             raise Missing('nginx has no nchan')
         self.port = free_port()
-        config = self.write('config', NCHAN_CONFIG.format(module=module, folder=self.folder, port=self.port, user='user root; ' if os.getuid() == 0 else ''))
+        config = self.write('config', self.config.format(module=module, folder=self.folder, port=self.port, user='user root; ' if os.getuid() == 0 else ''))
         self.wait_for_port(self.run(nginx, '-p', self.folder, '-e', os.path.join(self.folder, 'errors'), '-c', config))
         # The master listens, the worker works.
         deadline = time.monotonic() + PATIENCE
@@ -246,6 +248,8 @@ class BareService(OnBus):
 class Headway(OnBus):
     """headwayd with authentication on, as it comes, but for limits that are beyond what is measured."""
 
+    addresses = ('127.0.0.1:0',)
+
     def __init__(self, protocol='event-post', query='maxQueued=2048', options=None, is_traced=False, **config):
         super().__init__()
         self.protocol = protocol
@@ -268,8 +272,8 @@ class Headway(OnBus):
         self.trace = os.path.join(self.folder, 'trace')
         tracer = [program('strace'), '-D', '-f', '-c', '-o', self.trace] if self.is_traced else []
         self.daemon = self.run(*wrapper, *tracer, os.environ['HEADWAYD'], f'--bus-address={self.address}', f'--config={config}',
-                               f'--state-dir={self.folder}/state', f'--runtime-dir={self.runtime}', '--http-address=127.0.0.1:0')
-        ready = json.loads(self.first_line(self.daemon))
+                               f'--state-dir={self.folder}/state', f'--runtime-dir={self.runtime}', *(f'--http-address={address}' for address in self.addresses))
+        self.ready = ready = json.loads(self.first_line(self.daemon))
         self.port = int(next(uri for uri in ready['http'] if uri.startswith('http://')).rstrip('/').rpartition(':')[2])
         with open(os.path.join(self.runtime, 'token'), encoding='ascii') as file:
             self.token = file.read().strip()
@@ -282,11 +286,11 @@ class Headway(OnBus):
             answer = connection.getresponse()
             return answer.status, json.loads(answer.read() or b'null')
 
-    def publish_lines(self, lines):
+    def publish_lines(self, lines, root='/session'):
         """In one request; waits for its answer."""
         connection = http.client.HTTPConnection('127.0.0.1', self.port, timeout=60)
         with contextlib.closing(connection):
-            connection.request('POST', '/session/bench/events', b''.join(lines),
+            connection.request('POST', f'{root}/bench/events', b''.join(lines),
                                {'Authorization': f'Bearer {self.token}', 'Content-Type': 'application/x-ndjson'})
             answer = connection.getresponse()
             text = answer.read().decode()

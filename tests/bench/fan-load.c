@@ -16,6 +16,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#ifdef HAVE_OPENSSL
+#include <openssl/ssl.h>
+#endif
+
 /* fan-load: a load generator in one thread. It opens so many readers, waits until all stream, and
  * publishes over one connection in a closed loop: at most a window of events is published and has
  * not reached all of them. With a rate it is an open loop. Without readers the window is of
@@ -40,6 +44,7 @@ typedef struct
   char *rest;          /* owned: the beginning of a line */
   gsize rest_length;
   gsize rest_size;
+  gpointer tls; /* owned, nullable: SSL */
 } Reader;
 
 typedef struct
@@ -53,6 +58,7 @@ typedef struct
   double warm_seconds;
   double rate;
   gboolean is_any_order;
+  int tls_port; /* where readers connect with TLS, or 0 */
 
   LoadMeter meter;
   int epoll_fd;
@@ -109,6 +115,48 @@ send_all (int fd, const GString *text)
     }
 }
 
+/* --- TLS ------------------------------------------------------------------------------------ */
+
+#ifdef HAVE_OPENSSL
+static void
+start_tls (Reader *reader, const GString *request)
+{
+  static SSL_CTX *context;
+
+  if (context == NULL)
+    context = SSL_CTX_new (TLS_client_method ());
+  reader->tls = SSL_new (context);
+  SSL_set_fd (reader->tls, reader->fd);
+  /* One system call then reads many records, so that the generator keeps up with the server. */
+  SSL_set_read_ahead (reader->tls, 1);
+  if (SSL_connect (reader->tls) != 1 || SSL_write (reader->tls, request->str, request->len) <= 0)
+    load_fail (2, "the TLS handshake failed");
+  fcntl (reader->fd, F_SETFL, O_NONBLOCK);
+}
+
+/* Like recv(). It empties OpenSSL's buffer, which epoll cannot see and which fits in @size. */
+static gssize
+receive_tls (Reader *reader, char *buffer, int size)
+{
+  int length = 0;
+  int n;
+
+  do
+    {
+      n = SSL_read (reader->tls, buffer + length, size - length);
+      length += MAX (n, 0);
+    }
+  while (n > 0 && SSL_has_pending (reader->tls) && length < size);
+  if (length > 0 || SSL_get_error (reader->tls, n) != SSL_ERROR_WANT_READ)
+    return length;
+  errno = EAGAIN;
+  return -1;
+}
+#else
+#define start_tls(reader, request)        load_fail (3, "fan-load was built without OpenSSL")
+#define receive_tls(reader, buffer, size) 0
+#endif
+
 /* --- Readers -------------------------------------------------------------------------------- */
 
 static void
@@ -163,7 +211,10 @@ reader_read (FanLoad *self, Reader *reader)
     load_fail (2, "a line of over %d bytes", INPUT_BYTES);
   if (reader->rest_length > 0)
     memcpy (self->input, reader->rest, reader->rest_length);
-  n = recv (reader->fd, self->input + reader->rest_length, INPUT_BYTES, MSG_DONTWAIT);
+  if (reader->tls != NULL)
+    n = receive_tls (reader, self->input + reader->rest_length, INPUT_BYTES);
+  else
+    n = recv (reader->fd, self->input + reader->rest_length, INPUT_BYTES, MSG_DONTWAIT);
   if (n < 0 && errno == EAGAIN)
     return;
   if (n <= 0)
@@ -193,12 +244,18 @@ open_reader (FanLoad *self, Reader *reader)
   g_autoptr (GString) request = g_string_new (NULL);
   struct epoll_event event = { .events = EPOLLIN, .data.ptr = reader };
   int size = FRESH_BUFFER;
+  FanDialect dialect = self->dialect;
 
-  reader->fd = connect_to (self->dialect.port);
+  if (self->tls_port > 0)
+    dialect.port = (guint) self->tls_port;
+  reader->fd = connect_to (dialect.port);
   if (reader->is_stalled)
     setsockopt (reader->fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof size);
-  fan_append_subscribe (&self->dialect, request);
-  send_all (reader->fd, request);
+  fan_append_subscribe (&dialect, request);
+  if (self->tls_port > 0)
+    start_tls (reader, request);
+  else
+    send_all (reader->fd, request);
   epoll_ctl (self->epoll_fd, EPOLL_CTL_ADD, reader->fd, &event);
 }
 
@@ -446,6 +503,7 @@ parse_options (FanLoad *self, int argc, char **argv)
     { "protocol", 0, 0, G_OPTION_ARG_STRING, &protocol,
       "plain-post, event-post, event-lines, redis, nats", NULL },
     { "port", 0, 0, G_OPTION_ARG_INT, &port, "TCP port on the loopback", NULL },
+    { "tls-port", 0, 0, G_OPTION_ARG_INT, &self->tls_port, "readers use TLS on this port", NULL },
     { "publish-path", 0, 0, G_OPTION_ARG_STRING, &publish_path, "path of the POST", NULL },
     { "subscribe-path", 0, 0, G_OPTION_ARG_STRING, &subscribe_path, "path of the GET", NULL },
     { "header", 0, 0, G_OPTION_ARG_STRING, &header, "a line of header for both", NULL },

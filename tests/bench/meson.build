@@ -34,9 +34,14 @@ if get_option('buildtype') == 'debugoptimized' and cc.get_id() == 'gcc'
   run_target('renew-budgets', command: [python] + hot_paths_args + '--renew')
 endif
 
+openssl_dep = dependency('openssl', required: false)
+if openssl_dep.found()
+  openssl_dep = declare_dependency(dependencies: openssl_dep, compile_args: '-DHAVE_OPENSSL')
+endif
+
 # What bench.py drives: generators, and the least that a server must do.
 foreach name, parts : {
-  'fan-load': [['fan-load.c', 'fan-protocol.c', 'load-meter.c'], [glib_dep]],
+  'fan-load': [['fan-load.c', 'fan-protocol.c', 'load-meter.c'], [glib_dep, openssl_dep]],
   'job-load': [['job-load.c', 'load-meter.c'], [glib_dep]],
   'raw-sse': [['raw-sse.c', 'load-meter.c'], [glib_dep]],
   'bare-service': [['bare-service.c'], [gio_dep]],

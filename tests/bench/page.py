@@ -32,6 +32,7 @@ SUMMARY = [
     Figure('The same, median latency', 'sse-1000-100-w1', 'p50_us', 'µs', 'headway', {'nchan': 'nchan', 'raw-each': 'raw-each'}),
     Figure('SSE to 1000 subscribers, 16 events in flight', 'sse-1000-100-w16', *DELIVERIES, 'headway',
            {'nchan': 'nchan', 'raw-batch': 'raw-batch'}, is_headline=True),
+    Figure('The same over HTTPS', 'server-https-w16', *DELIVERIES, 'headway', {'nchan': 'nchan'}),
     Figure('Memory per idle SSE subscriber', 'memory-readers', 'idle_bytes_per_reader', 'bytes', 'headway', {'nchan': 'nchan'}),
     Figure('One HTTP POST per event', 'publish-http', *EVENTS, 'post', {'bare SoupServer': 'bare-http'}),
     Figure('NDJSON over one HTTP request', 'publish-http', *EVENTS, 'lines'),

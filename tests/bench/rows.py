@@ -15,6 +15,7 @@ import flood
 import history
 import jobs
 import memory
+import web
 from contenders import BareHttp, BareService, Failed, Headway, Nats, Nchan, RawSse, Redis, SERVER_CORE, generate, pinned, tool
 
 MIB = 2**20
@@ -253,7 +254,7 @@ def cluster_rows():
                Goal('`headway info` with PostgreSQL frozen', lambda of: of('stopped', 'info_ms'), '', 'ms')], repetitions=21)
 
 
-# --- History and jobs ------------------------------------------------------------------------------
+# --- History, jobs, servers ------------------------------------------------------------------------
 
 def history_rows():
     def grown(number):
@@ -288,6 +289,19 @@ def job_rows():
               {str(n): lambda scale, n=n: jobs.backlog(scale, n) for n in (1, 1000)}, (rate, 'grown_bytes'),
               [Goal('Memory growth for 1 000 000 jobs of 1000 principals', lambda of: of('1000', 'grown_bytes') / MIB, '<= 48', 'MiB'),
                Goal('Draining 1 000 000 jobs of 1000 principals vs. of 1', ratio(rate, '1000', '1'), '>= 0.5')])
+
+
+def server_rows():
+    yield Row('server-buses', 'creating 5000 durable buses from 64 connections', {'headway': web.create_buses}, ('seconds',),
+              [Goal('Creating 5000 durable buses from 64 connections', lambda of: of('headway', 'seconds'), '<= 2', 's')])
+    for window in (1, 16):
+        load = ('--readers=1000', f'--window={window}')
+        yield Row(f'server-https-w{window}', f'SSE over HTTPS, 1000 readers, 100 B, W={window}',
+                  {'headway': fan(web.HeadwayTls, *load), 'nchan': fan(web.NchanTls, *load)}, RATE,
+                  [Goal(f'SSE over HTTPS, 1000 subscribers, W={window}, vs. nchan', ratio('deliveries_per_s', 'headway', 'nchan'), '>= 1')])
+    yield Row('server-scheduled', '10 000 scheduled events on a durable bus: how late they arrive', {'headway': web.scheduled},
+              ('p50_ms', 'p99_ms', 'latest_ms'),
+              [Goal('Lateness of 10 000 scheduled events, p99', lambda of: of('headway', 'p99_ms'), '<= 50', 'ms')], repetitions=1)
 
 
 # --- Fairness, stalls, memory ---------------------------------------------------------------------
@@ -384,7 +398,7 @@ def growth_rows():
 
 
 def all_rows():
-    return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *history_rows(), *job_rows(),
+    return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *history_rows(), *job_rows(), *server_rows(),
             *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *syscall_rows(), *growth_rows()]
 
 
