@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "engine/match/index.h"
+#include "engine/reading/fair.h"
 #include "engine/reading/modes.h"
 
 /* hw_bus_publish() queues a batch, and hw_bus_run() publishes batches in order. The batches of a
@@ -644,9 +645,12 @@ hw_bus_subscribe (HwBus *self, const HwSubscribeOptions *options, HwInstant now,
   if (!options->is_fetch)
     host.number = self->hooks.next_number != NULL ? self->hooks.next_number (self->hooks.data)
                                                   : ++self->last_number;
-  subscription = options->mode == HW_MODE_STREAM && options->max_queued > 0
-                   ? hw_stream_new (&host, options)
-                   : constructors[options->mode](&host, options);
+  if (options->uses_log)
+    subscription = hw_fair_new (&host, options);
+  else if (options->mode == HW_MODE_STREAM && options->max_queued > 0)
+    subscription = hw_stream_new (&host, options);
+  else
+    subscription = constructors[options->mode](&host, options);
   self->last_used_us = now.monotonic_us;
   if (self->is_closed)
     {

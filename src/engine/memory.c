@@ -169,7 +169,7 @@ measure_queue (gpointer object, guint64 *nodes)
 {
   HwSubscription *subscription = object;
   HwSubscriptionStats stats;
-  guint64 own;
+  guint64 held, own;
 
   if (HW_IS_HANDLER (object))
     {
@@ -180,14 +180,15 @@ measure_queue (gpointer object, guint64 *nodes)
       return info.phase == HW_PHASE_POST ? info.pending_bytes : 0;
     }
   stats = hw_subscription_get_stats (subscription);
-  if (stats.queued_bytes == 0)
+  if (stats.queued_bytes == 0 && stats.index_bytes == 0)
     return 0;
-  own = stats.queued * (guint64) (subscription->mode == HW_MODE_ROUTED ? sizeof (HwQueueNode)
-                                                                       : sizeof (HwEvent *));
+  held = stats.queued - stats.queued_in_log;
+  own = stats.index_bytes +
+        held * (subscription->mode == HW_MODE_ROUTED ? sizeof (HwQueueNode) : sizeof (HwEvent *));
   *nodes += own;
   if (stats.lag <= subscription->log->ring.length && !subscription->is_ended)
     return own;
-  return own + stats.queued_bytes + stats.queued * (guint64) EVENT_EXTRA;
+  return own + stats.queued_bytes + held * EVENT_EXTRA;
 }
 
 /* @rest: from count_buses(); the lists of the queues are added to it. */

@@ -137,7 +137,11 @@ test_history_add (TestHistory *self, HwEvent *event)
   if (self->disk != NULL)
     g_ptr_array_add (self->disk->events, hw_event_ref (event));
   hw_batch_add (batch, event);
+  /* The event is on the disk already, so the bus need not wait for the store. */
+  self->t.bus->log->options.storage = HW_STORAGE_MEMORY;
   hw_bus_publish (self->t.bus, batch, self->t.now);
+  if (self->disk != NULL)
+    self->t.bus->log->options.storage = HW_STORAGE_DURABLE;
   return event;
 }
 

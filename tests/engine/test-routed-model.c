@@ -92,7 +92,7 @@ check_queue (Run *run, HwPrincipalQueue *queue, guint64 *untold)
   g_assert_cmpuint (queue->weight.spared_bytes, ==, spared);
   g_assert_true (queue->ordinary == ordinary);
   g_assert_cmpuint (queue->untold, ==, lost);
-  g_assert_cmpuint (queue->deficit, <, run->cost_max + run->quantum_max);
+  g_assert_cmpuint (queue->turn.deficit, <, run->cost_max + run->quantum_max);
   *untold += lost;
 }
 
@@ -160,8 +160,8 @@ check_model (Run *run)
       HwPrincipalQueue *queue = g_list_nth_data (run->route.scheduler.ring.head, i);
 
       g_assert_cmpint (number_of (run, queue->principal), ==, expected->principal);
-      g_assert_cmpuint (queue->deficit, ==, expected->deficit);
-      g_assert_cmpint (queue->is_in_turn, ==, expected->is_in_turn);
+      g_assert_cmpuint (queue->turn.deficit, ==, expected->deficit);
+      g_assert_cmpint (queue->turn.is_in_turn, ==, expected->is_in_turn);
     }
 }
 

@@ -48,7 +48,7 @@ ring_push (Ring *ring, guint queue, gsize cost)
   *node = (HwQueueNode){ .cost = cost };
   queue_push (&ring->queues[queue], node);
   if (ring->queues[queue].fifo.length == 1)
-    scheduler_add (&ring->scheduler, &ring->queues[queue]);
+    hw_scheduler_add (&ring->scheduler, &ring->queues[queue].turn);
 }
 
 /* The queues in the order in which a call serves them, as letters. */
@@ -59,13 +59,14 @@ ring_serve (Ring *ring, guint64 quantum, guint64 budget, guint max)
   HwSchedulerCall call = { .quantum = quantum, .budget = budget };
   HwPrincipalQueue *queue;
 
-  while (text->len < max && (queue = scheduler_next (&ring->scheduler, &call)) != NULL)
+  while (text->len < max &&
+         (queue = (HwPrincipalQueue *) hw_scheduler_next (&ring->scheduler, &call)) != NULL)
     {
       HwQueueNode *node = queue_head (queue);
 
-      g_assert_true (scheduler_next (&ring->scheduler, &call) == queue);
+      g_assert_true (hw_scheduler_next (&ring->scheduler, &call) == &queue->turn);
       queue_remove (queue, node);
-      scheduler_emitted (&ring->scheduler, &call, node->cost);
+      hw_scheduler_emitted (&ring->scheduler, &call, node->cost, queue->fifo.length == 0);
       g_string_append_c (text, (char) ('A' + (queue - ring->queues)));
     }
   return g_string_free (text, FALSE);
@@ -107,8 +108,8 @@ test_quantum (void)
     {
       HwScheduler scheduler = { .ring.length = cases[i].n };
 
-      g_assert_cmpuint (scheduler_drain_quantum (&scheduler, 4096, cases[i].budget), ==,
-                        cases[i].quantum);
+      g_assert_cmpuint (hw_scheduler_begin (&scheduler, 4096, 0, cases[i].budget, 0, FALSE).quantum,
+                        ==, cases[i].quantum);
     }
 }
 
@@ -129,9 +130,9 @@ test_blocked_drains_add_nothing (void)
         .quantum = 4096, .budget = 1000, .served = 900, .has_emitted = TRUE
       };
 
-      g_assert_null (scheduler_next (&ring.scheduler, &call));
+      g_assert_null (hw_scheduler_next (&ring.scheduler, &call));
       for (guint k = 0; k < 3; k++)
-        g_assert_cmpuint (ring.queues[k].deficit, <=, 5000 + 4096);
+        g_assert_cmpuint (ring.queues[k].turn.deficit, <=, 5000 + 4096);
     }
   assert_text (ring_serve (&ring, 4096, G_MAXUINT64, 10), "ABC");
 }
@@ -150,9 +151,9 @@ test_order_after_suspension (void)
   /* D goes out; A and C do not fit the 90 that are left; B's head exceeds its deficit twice. */
   assert_text (ring_serve (&ring, 300, 100, 10), "D");
   assert_text (ring_order (&ring), "ACB");
-  g_assert_true (ring.queues[0].is_in_turn);
-  g_assert_false (ring.queues[1].is_in_turn);
-  g_assert_true (ring.queues[2].is_in_turn);
+  g_assert_true (ring.queues[0].turn.is_in_turn);
+  g_assert_false (ring.queues[1].turn.is_in_turn);
+  g_assert_true (ring.queues[2].turn.is_in_turn);
   assert_text (ring_serve (&ring, 300, G_MAXUINT64, 10), "ACB");
 }
 

@@ -59,6 +59,17 @@ hw_gap_absorb (HwGap *self, const HwGap *other)
   self->reason = other->reason;
 }
 
+HwGap *
+hw_gap_merge (HwGap *gap, HwGap *other)
+{
+  if (gap == NULL || other == NULL)
+    return gap != NULL ? gap : other;
+  hw_gap_absorb (gap, other);
+  gap->place.id = MIN (gap->place.id, other->place.id);
+  hw_gap_free (other);
+  return gap;
+}
+
 HwEvent *
 hw_gap_to_event (const HwGap *self, HwPrincipal *system, HwInstant now)
 {

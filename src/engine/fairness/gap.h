@@ -58,6 +58,9 @@ void hw_gap_free (HwGap *self);
 void hw_gap_add (HwGap *self, const HwEvent *event);
 /* Adds the numbers of @other. The reason becomes that of the older gap. */
 void hw_gap_absorb (HwGap *self, const HwGap *other);
+/* @gap, @other: (transfer full) (nullable). Returns: (transfer full) (nullable): one gap for both.
+ */
+HwGap *hw_gap_merge (HwGap *gap, HwGap *other);
 
 /* Returns: (transfer full): the synthetic event `gap`, of at most HW_NOTICE_SIZE_MAX bytes. */
 HwEvent *hw_gap_to_event (const HwGap *self, HwPrincipal *system, HwInstant now);

@@ -75,7 +75,7 @@ queue_init (HwPrincipalQueue *self, HwPrincipal *principal)
 {
   *self = (HwPrincipalQueue){
     .principal = principal,
-    .ring.data = self,
+    .turn.class = principal != NULL ? principal->class : HW_PRINCIPAL_USER,
   };
   hw_weight_init (&self->weight, self);
 }
@@ -87,6 +87,8 @@ queue_push (HwPrincipalQueue *self, HwQueueNode *node)
   node->queue = self;
   node->fifo.data = node;
   hw_queue_push (&self->fifo, &node->fifo);
+  if (self->fifo.length == 1)
+    self->turn.cost = node->cost;
   self->weight.bytes += node->cost;
   if (node->is_spared)
     self->weight.spared_bytes += node->cost;
@@ -104,6 +106,8 @@ queue_remove (HwPrincipalQueue *self, HwQueueNode *node)
       self->ordinary = self->ordinary->next;
     while (self->ordinary != NULL && ((HwQueueNode *) self->ordinary->data)->is_spared);
   hw_queue_unlink (&self->fifo, &node->fifo);
+  if (self->fifo.length > 0)
+    self->turn.cost = queue_head (self)->cost;
   self->weight.bytes -= node->cost;
   if (node->is_spared)
     self->weight.spared_bytes -= node->cost;
@@ -218,130 +222,6 @@ map_remove (HwPrincipalMap *self, const HwPrincipal *principal)
   self->slots[hole] = (Slot){ NULL, NULL };
 }
 
-/* --- Turns ---------------------------------------------------------------------------------- */
-
-/* A round visits every queue that was in the ring at its start, once, from the front. The first
- * visit of a turn adds the quantum to the deficit of the queue. Then the queue sends events while
- * they fit its deficit. A visit ends in one of three ways:
- *
- *   the head exceeds the deficit             the turn is over, and the queue goes to the back;
- *   the head exceeds the rest of the budget  the queue is suspended: it keeps turn and position;
- *   the queue is empty                       it leaves the ring.
- *
- * Queues that keep their position stay in front of all queues whose turn is over. So after each
- * call the queue that comes next (decision 27) is in front already. */
-
-/* Puts @queue, which has its first event, at the back. */
-static void
-scheduler_add (HwScheduler *self, HwPrincipalQueue *queue)
-{
-  queue->deficit = 0;
-  queue->is_in_turn = FALSE;
-  hw_queue_push (&self->ring, &queue->ring);
-}
-
-/* Precondition: no call is under way. @queue loses its turn and its deficit. */
-static void
-scheduler_remove (HwScheduler *self, HwPrincipalQueue *queue)
-{
-  hw_queue_unlink (&self->ring, &queue->ring);
-}
-
-/* FALSE: the call ends. A round in which only deficits held queues back leads to another one. */
-static gboolean
-begin_round (HwScheduler *self, HwSchedulerCall *call)
-{
-  if (self->ring.length == 0 || (call->is_begun && !call->has_round_emitted && call->has_suspended))
-    return FALSE;
-  call->is_begun = TRUE;
-  call->has_round_emitted = call->has_visit_emitted = call->has_suspended = FALSE;
-  call->visits_left = self->ring.length;
-  call->at = self->ring.head;
-  return TRUE;
-}
-
-static void
-end_visit (HwSchedulerCall *call, GList *next)
-{
-  call->at = next;
-  call->visits_left--;
-  call->has_visit_emitted = FALSE;
-}
-
-static void
-count_starved (HwScheduler *self, const HwPrincipalQueue *queue)
-{
-  HwPrincipalClass class = queue->principal != NULL ? queue->principal->class : HW_PRINCIPAL_USER;
-
-  self->starved[class]++;
-}
-
-static void
-end_turn (HwScheduler *self, HwSchedulerCall *call, HwPrincipalQueue *queue)
-{
-  GList *next = queue->ring.next;
-
-  if (!call->has_visit_emitted)
-    count_starved (self, queue);
-  queue->is_in_turn = FALSE;
-  hw_queue_unlink (&self->ring, &queue->ring);
-  hw_queue_push (&self->ring, &queue->ring);
-  end_visit (call, next);
-}
-
-/* Returns: (nullable): the queue whose head comes next; NULL ends the call. The answer stays the
- * same until scheduler_emitted(). */
-static HwPrincipalQueue *
-scheduler_next (HwScheduler *self, HwSchedulerCall *call)
-{
-  if (call->has_emitted && call->served >= call->budget)
-    return NULL;
-  while (call->visits_left > 0 || begin_round (self, call))
-    {
-      HwPrincipalQueue *queue = call->at->data;
-      gsize cost = queue_head (queue)->cost;
-      gsize charge = MAX (cost, call->least_charge);
-
-      if (!queue->is_in_turn)
-        {
-          queue->deficit += call->quantum;
-          queue->is_in_turn = TRUE;
-        }
-      if (charge > queue->deficit)
-        end_turn (self, call, queue);
-      else if (call->has_emitted && cost > call->budget - call->served)
-        {
-          call->has_suspended = TRUE;
-          end_visit (call, queue->ring.next);
-        }
-      else
-        return queue;
-    }
-  return NULL;
-}
-
-/* Precondition: the head that scheduler_next() meant, of @cost, has left its queue. */
-static void
-scheduler_emitted (HwScheduler *self, HwSchedulerCall *call, gsize cost)
-{
-  HwPrincipalQueue *queue = call->at->data;
-
-  queue->deficit -= MAX (cost, call->least_charge);
-  call->served += cost;
-  call->has_emitted = call->has_round_emitted = call->has_visit_emitted = TRUE;
-  if (queue->fifo.length > 0)
-    return;
-  end_visit (call, queue->ring.next);
-  scheduler_remove (self, queue);
-}
-
-/* Bytes that a turn adds in a call with @budget: an equal part of it, but at least @quantum. */
-static guint64
-scheduler_drain_quantum (const HwScheduler *self, guint64 quantum, guint64 budget)
-{
-  return MAX (quantum, budget / MAX (self->ring.length, 1));
-}
-
 /* --- Construction --------------------------------------------------------------------------- */
 
 void
@@ -394,7 +274,7 @@ queue_new (HwRoute *self, HwPrincipal *principal)
       queue = link->data;
     }
   queue_init (queue, principal);
-  scheduler_add (&self->scheduler, queue);
+  hw_scheduler_add (&self->scheduler, &queue->turn);
   return queue;
 }
 
@@ -407,8 +287,8 @@ queue_free (HwRoute *self, HwPrincipalQueue *queue)
       g_free (queue);
       return;
     }
-  queue->ring = (GList){ .data = queue, .next = self->free_queues };
-  self->free_queues = &queue->ring;
+  queue->turn.link = (GList){ .data = queue, .next = self->free_queues };
+  self->free_queues = &queue->turn.link;
   self->n_free_queues++;
 }
 
@@ -544,7 +424,7 @@ lose (HwRoute *self, HwQueueNode *node, HwGapReason reason, const HwEvent *event
   is_gone = queue->fifo.length == 0;
   if (is_gone)
     {
-      scheduler_remove (&self->scheduler, queue);
+      hw_scheduler_remove (&self->scheduler, &queue->turn);
       slot = &self->gap;
     }
   else
@@ -774,17 +654,8 @@ hw_route_offer (HwRoute *self, HwEvent *event, guint *n_evicted)
 HwSchedulerCall
 hw_route_begin (const HwRoute *self, guint64 budget, guint64 served, gboolean has_emitted)
 {
-  HwSchedulerCall call = {
-    .quantum = self->options.quantum_bytes,
-    .least_charge = self->options.least_charge,
-    .budget = budget,
-    .served = served,
-    .has_emitted = has_emitted,
-  };
-
-  if (budget < G_MAXUINT64)
-    call.quantum = scheduler_drain_quantum (&self->scheduler, call.quantum, budget);
-  return call;
+  return hw_scheduler_begin (&self->scheduler, self->options.quantum_bytes,
+                             self->options.least_charge, budget, served, has_emitted);
 }
 
 HwRouteNext
@@ -795,7 +666,7 @@ hw_route_next (HwRoute *self, HwSchedulerCall *call)
 
   if (self->gap != NULL)
     return (HwRouteNext){ .gap = self->gap };
-  queue = scheduler_next (&self->scheduler, call);
+  queue = (HwPrincipalQueue *) hw_scheduler_next (&self->scheduler, call);
   if (queue == NULL)
     return (HwRouteNext){ NULL };
   node = queue_head (queue);
@@ -829,7 +700,7 @@ hw_route_pop_event (HwRoute *self, HwSchedulerCall *call)
 
   unlink_node (self, node);
   low_water_remove (&self->low_water, &node->place);
-  scheduler_emitted (&self->scheduler, call, node->cost);
+  hw_scheduler_emitted (&self->scheduler, call, node->cost, queue->fifo.length == 0);
   if (queue->fifo.length == 0)
     remove_queue (self, queue);
   node_free (self, node);
@@ -914,7 +785,7 @@ hw_route_drop (HwRoute *self)
       unlink_node (self, node);
       if (queue->fifo.length == 0)
         {
-          scheduler_remove (&self->scheduler, queue);
+          hw_scheduler_remove (&self->scheduler, &queue->turn);
           g_clear_pointer (&queue->gap, hw_gap_free);
           remove_queue (self, queue);
         }

@@ -3,6 +3,7 @@
 
 #include "base/limits.h"
 #include "engine/fairness/gap.h"
+#include "engine/fairness/scheduler.h"
 #include "engine/fairness/weights.h"
 
 G_BEGIN_DECLS
@@ -71,15 +72,12 @@ typedef struct
  */
 struct _HwPrincipalQueue
 {
+  HwTurn turn;
   GQueue fifo;            /* HwQueueNode, by id */
   HwPrincipal *principal; /* borrowed from its events, nullable: NULL for the overflow queue */
   GList *ordinary;        /* link in `fifo` of the first event that eviction does not spare */
   HwGap *gap;             /* owned, nullable: lost behind the last event */
   guint64 untold;         /* events in the gaps of this queue and its nodes */
-
-  GList ring;      /* in the scheduler */
-  guint64 deficit; /* bytes that it may still send in its turn */
-  gboolean is_in_turn;
 
   HwWeight weight;
 };
@@ -98,38 +96,6 @@ typedef struct
   gsize mask;
   guint length;
 } HwPrincipalMap;
-
-/**
- * HwScheduler:
- *
- * The order in which a route serves its principals: deficit round robin that continues from call to
- * call (decision 27). A queue keeps its turn until its deficit ends it, whichever way its reader
- * reads. `docs/fairness.md` derives from this how long an event waits at most. All zeros is empty.
- * Plain, embedded in its route.
- */
-typedef struct
-{
-  GQueue ring; /* HwPrincipalQueue (borrowed), by `ring`; the front is served next */
-  guint64 starved[HW_N_PRINCIPAL_CLASSES]; /* turns that sent nothing, because the head was larger
-                                              than the deficit */
-} HwScheduler;
-
-/* The state of one call of a reader. The caller sets the first five members; the others begin as
- * zeros. */
-typedef struct
-{
-  guint64 quantum;      /* bytes that a turn adds, from 1 */
-  guint64 least_charge; /* of the quantum, for each event; at most the quantum */
-  guint64 budget;       /* cost that the call may serve, from 1; G_MAXUINT64: no budget */
-  guint64 served;       /* cost that it has served so far */
-  gboolean has_emitted; /* an event; the first one may exceed the budget */
-  GList *at;            /* the queue that is visited */
-  guint visits_left;    /* of this round, with the present one */
-  gboolean is_begun;    /* at least one round */
-  gboolean has_round_emitted;
-  gboolean has_visit_emitted;
-  gboolean has_suspended;
-} HwSchedulerCall;
 
 /**
  * HwLowWater:
@@ -170,7 +136,7 @@ typedef struct
   guint64 losses[HW_N_GAP_REASONS][HW_N_PRINCIPAL_CLASSES];
   guint64 shared_losses[HW_N_PRINCIPAL_CLASSES];
   GList *free_nodes;  /* HwQueueNode by `fifo`, single links */
-  GList *free_queues; /* HwPrincipalQueue by `ring`, single links */
+  GList *free_queues; /* HwPrincipalQueue by `turn`, single links */
   guint n_free_nodes;
   guint n_free_queues;
 } HwRoute;

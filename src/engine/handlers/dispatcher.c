@@ -387,18 +387,6 @@ queue_free (gpointer data)
   g_free (self);
 }
 
-/* @gap, @other: (transfer full) (nullable). Returns: (transfer full) (nullable) */
-static HwGap *
-merge_gaps (HwGap *gap, HwGap *other)
-{
-  if (gap == NULL || other == NULL)
-    return gap != NULL ? gap : other;
-  hw_gap_absorb (gap, other);
-  gap->place.id = MIN (gap->place.id, other->place.id);
-  hw_gap_free (other);
-  return gap;
-}
-
 /* The next call for @self tells the handler that it has lost @event. */
 static void
 add_loss (HwHandlerQueue *self, HwGapReason reason, const HwEvent *event)
@@ -736,7 +724,7 @@ set_queue_idle (HwHandler *handler, HwHandlerQueue *queue, HwInstant now)
   if (queue->idle_since_us < 0)
     {
       /* The queue may be freed before it has another call to tell its loss with. */
-      queues->gap = merge_gaps (queues->gap, g_steal_pointer (&queue->gap));
+      queues->gap = hw_gap_merge (queues->gap, g_steal_pointer (&queue->gap));
       queue->idle_since_us = now.monotonic_us;
       hw_queue_push (&queues->idle, &queue->idle_link);
     }
@@ -1779,7 +1767,7 @@ start_call (HwDispatcher *self, HwStep *step, HwInstant now)
 {
   HwHandler *handler = step->handler;
   HwGap *gap =
-    merge_gaps (g_steal_pointer (&handler->queues.gap), g_steal_pointer (&step->queue->gap));
+    hw_gap_merge (g_steal_pointer (&handler->queues.gap), g_steal_pointer (&step->queue->gap));
 
   hw_queue_unlink (&handler->ready, &step->ready_link);
   handler->may_try = FALSE;
@@ -1999,7 +1987,7 @@ hw_handler_call_retry (HwHandlerCall *self, HwInstant now)
         {
           hw_metrics_add (dispatcher->metrics, HW_METRIC_GAPS_DELIVERED + HW_SUBSCRIBER_DISPATCHER,
                           -1);
-          step->queue->gap = merge_gaps (g_steal_pointer (&self->gap), step->queue->gap);
+          step->queue->gap = hw_gap_merge (g_steal_pointer (&self->gap), step->queue->gap);
         }
       hw_timers_set (&dispatcher->timers, &self->handler->pause, now.monotonic_us + RETRY_US);
       step->state = HW_STEP_READY;

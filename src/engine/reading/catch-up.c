@@ -3,7 +3,11 @@
 
 #include "engine/reading/catch-up.h"
 
+#include "engine/reading/fair.h"
 #include "engine/reading/resync.h"
+
+/* Events that one take of a fair replay sorts into queues. */
+#define SCANNED_PER_TAKE 512
 
 struct _HwCatchUp
 {
@@ -12,6 +16,7 @@ struct _HwCatchUp
   gboolean is_silent;  /* see HwCursor */
   gboolean is_replayed;
   HwReplay replay;
+  HwFairQueues *queues;   /* owned, nullable: a fair replay is scanned into these first */
   HwGapFormat format_gap; /* nullable */
   HwEvent *snapshot;      /* owned, nullable */
 };
@@ -33,6 +38,8 @@ init_replay (HwCatchUp *self, HwSubscription *subscription, const HwSubscribeOpt
     replay->budget = subscription->log->options.replay_budget_bytes;
   replay->scope = subscription->scope;
   replay->range = options->range;
+  if (options->uses_log && cursor->is_set)
+    self->queues = hw_fair_queues_new (&options->route, HW_GAP_RING);
   if (hw_range_is_set (&replay->range))
     self->search = hw_search_new (reader, &replay->range, subscription->filter, &replay->scope,
                                   replay->next_id, replay->until);
@@ -65,6 +72,7 @@ void
 hw_catch_up_free (HwCatchUp *self)
 {
   g_clear_pointer (&self->search, hw_search_free);
+  g_clear_pointer (&self->queues, hw_fair_queues_free);
   g_clear_pointer (&self->snapshot, hw_event_unref);
   g_free (self);
 }
@@ -107,7 +115,9 @@ add_gap (HwCatchUp *self, HwTake *take, const HwReplayGap *missing)
       gap.count = gap.last_id + 1 - gap.place.id;
       gap.is_filtered = is_filtered (subscription);
     }
-  hw_take_add_gap (take, &gap, gap.last_id);
+  hw_take_add_gap (take, &gap,
+                   self->queues != NULL ? hw_fair_queues_get_resume_id (self->queues, gap.last_id)
+                                        : gap.last_id);
 }
 
 /* Returns: whether the replay knows where it starts and ends. */
@@ -129,7 +139,7 @@ find_span (HwCatchUp *self)
 static gboolean
 take_replay (HwCatchUp *self, HwTake *take)
 {
-  guint looks = HW_DISPATCH_EVENTS;
+  guint looks = self->queues != NULL ? SCANNED_PER_TAKE : HW_DISPATCH_EVENTS;
 
   while (!self->is_replayed && take->n < take->max_events)
     {
@@ -138,7 +148,13 @@ take_replay (HwCatchUp *self, HwTake *take)
       HwReplayStep step =
         hw_replay_peek (&self->replay, take->subscription->filter, &looks, &event, &gap);
 
-      if (step == HW_REPLAY_EVENT && hw_take_fits (take, event))
+      /* Retained values come before the replay, and take no turns. */
+      if (step == HW_REPLAY_EVENT && self->queues != NULL && event->id > self->replay.values_until)
+        {
+          hw_fair_queues_push_id (self->queues, event);
+          looks--;
+        }
+      else if (step == HW_REPLAY_EVENT && hw_take_fits (take, event))
         hw_take_add (take, event, event->id, TRUE);
       else if (step == HW_REPLAY_GAP && hw_take_fits_notice (take))
         add_gap (self, take, &gap);
@@ -151,6 +167,25 @@ take_replay (HwCatchUp *self, HwTake *take)
     }
   take->subscription->is_truncated = self->replay.is_truncated;
   return self->is_replayed;
+}
+
+/* A principal whose only event is the newest gets a turn in the first round, so nothing is sent
+ * until the scan has reached the end. Returns: whether the queues are empty. */
+static gboolean
+take_queues (HwCatchUp *self, HwTake *take)
+{
+  HwFairStats stats;
+
+  if (self->queues == NULL)
+    return TRUE;
+  hw_take_from_fair_queues (take, self->queues, self->replay.end_id, TRUE);
+  if (!hw_fair_queues_is_idle (self->queues))
+    return FALSE;
+  stats = hw_fair_queues_get_stats (self->queues);
+  for (guint i = 0; i < HW_N_PRINCIPAL_CLASSES; i++)
+    self->replay.count -= stats.lost[i];
+  g_clear_pointer (&self->queues, hw_fair_queues_free);
+  return TRUE;
 }
 
 static gboolean
@@ -189,8 +224,8 @@ take_snapshot (HwCatchUp *self, HwTake *take)
 gboolean
 hw_catch_up_take (HwCatchUp *self, HwTake *take)
 {
-  if (self->has_replay &&
-      (!find_span (self) || !take_replay (self, take) || !take_replay_complete (self, take)))
+  if (self->has_replay && (!find_span (self) || !take_replay (self, take) ||
+                           !take_queues (self, take) || !take_replay_complete (self, take)))
     return FALSE;
   return self->snapshot == NULL || take_snapshot (self, take);
 }
@@ -199,4 +234,10 @@ guint64
 hw_catch_up_get_end_id (const HwCatchUp *self)
 {
   return self->replay.end_id;
+}
+
+guint64
+hw_catch_up_get_index_bytes (const HwCatchUp *self)
+{
+  return self->queues != NULL ? hw_fair_queues_get_stats (self->queues).index_bytes : 0;
 }

@@ -29,6 +29,7 @@ hw_subscription_finalize (GObject *object)
 {
   HwSubscription *self = HW_SUBSCRIPTION (object);
 
+  g_free (self->cache);
   g_clear_pointer (&self->log, hw_log_unref);
   g_clear_pointer (&self->metrics, hw_metrics_unref);
   g_clear_pointer (&self->security, hw_security_monitor_unref);
@@ -96,6 +97,11 @@ hw_subscription_setup (HwSubscription *self,
   self->log = hw_log_ref (host->log);
   hw_log_expire (self->log, host->now);
   hw_log_reader_init (&self->reader, self->log, on_events_read, self);
+  if (options->uses_log)
+    {
+      self->cache = g_new (HwLogCache, 1);
+      hw_log_cache_init (self->cache, self->log, on_events_read, self);
+    }
   self->metrics = host->metrics != NULL ? hw_metrics_ref (host->metrics) : NULL;
   self->security = host->security != NULL ? hw_security_monitor_ref (host->security) : NULL;
   self->number = host->number;
@@ -224,9 +230,8 @@ hw_take_fits_notice (const HwTake *self)
   return hw_take_fits_synthetic (self, HW_NOTICE_SIZE_MAX);
 }
 
-/* Within events and bytes. The scheduler of a route keeps the budget itself. */
-static gboolean
-has_room (const HwTake *self, const HwEvent *event)
+gboolean
+hw_take_has_room (const HwTake *self, const HwEvent *event)
 {
   return self->n < self->max_events &&
          (self->n_events == 0 || self->bytes + hw_event_get_size (event) <= self->max_bytes) &&
@@ -236,7 +241,7 @@ has_room (const HwTake *self, const HwEvent *event)
 gboolean
 hw_take_fits (const HwTake *self, const HwEvent *event)
 {
-  return has_room (self, event) &&
+  return hw_take_has_room (self, event) &&
          (self->n_events == 0 || self->cost + hw_event_get_cost (event) <= self->max_cost);
 }
 
@@ -325,7 +330,7 @@ hw_take_from_route (HwTake *self, HwRoute *route, guint64 last_id)
     {
       HwRouteNext next = hw_route_next (route, &call);
 
-      if (next.event != NULL && has_room (self, next.event))
+      if (next.event != NULL && hw_take_has_room (self, next.event))
         {
           g_autoptr (HwEvent) event = hw_route_pop_event (route, &call);
 
@@ -439,24 +444,31 @@ hw_subscription_take_within (HwSubscription *self,
   return n;
 }
 
+/* Whether the next event is being read from the store. */
+static gboolean
+is_waiting (const HwSubscription *self)
+{
+  return hw_log_reader_is_waiting (&self->reader) ||
+         (self->cache != NULL && hw_log_reader_is_waiting (&self->cache->reader));
+}
+
 gboolean
 hw_subscription_has_events (HwSubscription *self)
 {
-  return !hw_log_reader_is_waiting (&self->reader) && (self->is_resetting || !is_idle (self));
+  return !is_waiting (self) && (self->is_resetting || !is_idle (self));
 }
 
 gboolean
 hw_subscription_is_ready (HwSubscription *self)
 {
-  return !hw_log_reader_is_waiting (&self->reader) &&
+  return !is_waiting (self) &&
          (self->has_closing || hw_subscription_has_events (self) || is_position_due (self));
 }
 
 gboolean
 hw_subscription_is_finished (HwSubscription *self)
 {
-  return self->is_ended && !hw_subscription_is_ready (self) &&
-         !hw_log_reader_is_waiting (&self->reader);
+  return self->is_ended && !hw_subscription_is_ready (self) && !is_waiting (self);
 }
 
 /* --- The reader ----------------------------------------------------------------------------- */
@@ -513,6 +525,8 @@ hw_subscription_abort (HwSubscription *self)
   HW_SUBSCRIPTION_GET_CLASS (self)->drop (self);
   g_clear_pointer (&self->opening, hw_catch_up_free);
   hw_log_reader_clear (&self->reader);
+  if (self->cache != NULL)
+    hw_log_cache_clear (self->cache);
   self->has_closing = FALSE;
   self->is_resetting = FALSE;
 }
@@ -605,6 +619,8 @@ hw_subscription_get_stats (HwSubscription *self)
   HwSubscriptionStats stats = { .state = get_state (self), .loss = self->loss };
 
   HW_SUBSCRIPTION_GET_CLASS (self)->get_stats (self, &stats);
+  if (self->opening != NULL)
+    stats.index_bytes += hw_catch_up_get_index_bytes (self->opening);
   return stats;
 }
 

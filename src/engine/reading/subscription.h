@@ -3,7 +3,7 @@
 
 #include "engine/event/notice.h"
 #include "engine/fairness/route.h"
-#include "engine/log/log.h"
+#include "engine/log/cache.h"
 #include "engine/match/filter.h"
 #include "engine/match/gate.h"
 #include "engine/reading/replay.h"
@@ -71,6 +71,8 @@ typedef struct
   HwState state;
   guint queued;         /* live events that wait (decision 25) */
   guint64 queued_bytes; /* their size; in `routed` their cost */
+  guint queued_in_log;  /* of `queued`, those that a fair reader knows only by id */
+  guint64 index_bytes;  /* memory of such ids, including those of the replay */
   guint64 lag;          /* ids of the bus between what the reader has and the last one */
   guint64 overrun;      /* events that the reader will find lost when it reads on */
   HwLoss loss;
@@ -124,6 +126,7 @@ struct _HwSubscription
   void (*ended) (HwBus *bus, HwSubscription *self); /* how the bus hears of the end */
   HwLog *log;                                       /* owned */
   HwLogReader reader;                               /* of `log` */
+  HwLogCache *cache;                                /* owned, nullable: of `log`, with `uses_log` */
   HwSecurityMonitor *security;                      /* owned, nullable */
   HwFilter *filter;                                 /* owned */
   HwGate *gate;                                     /* owned, nullable */
@@ -276,6 +279,8 @@ typedef struct
 } HwTake;
 
 gboolean hw_take_fits_notice (const HwTake *self);
+/* Within events and bytes, for a scheduler that keeps the budget itself. */
+gboolean hw_take_has_room (const HwTake *self, const HwEvent *event);
 /* Within events, bytes and the budget. */
 gboolean hw_take_fits (const HwTake *self, const HwEvent *event);
 /* Hands @event over and counts it as delivered. @is_replayed: it was never offered. */

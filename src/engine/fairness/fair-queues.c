@@ -1,0 +1,498 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/fairness/fair-queues.h"
+
+#include "engine/fairness/backlog.h"
+
+#include <string.h>
+
+/* Principals beyond route-principals share so many queues, by hash. */
+#define SHARED_QUEUES 64
+
+/* Stale ids that one push removes from one lane, so that a publish does bounded work. */
+#define TRIM_MAX 32
+
+/* A lane is a sequence of events in id order. Memory is always taken from its oldest held event,
+ * so all ids in `backlog` precede all events in `held`. */
+typedef struct
+{
+  HwBacklog backlog; /* `size` is the cost */
+  GQueue held;       /* HwEvent (owned) */
+} Lane;
+
+/* Events flagged `final` stay in memory longer than newer ones, so they need their own lane. */
+enum
+{
+  ORDINARY,
+  SPARED,
+  N_LANES
+};
+
+/* A queue exists exactly while it has an event. */
+typedef struct
+{
+  HwTurn turn;
+  HwPrincipal *principal; /* owned, nullable: NULL for a shared queue */
+  guint slot;             /* of a shared queue */
+  Lane lanes[N_LANES];
+  HwGap *gap;           /* owned, nullable: comes before the next event */
+  HwWeight weight;      /* of the held events */
+  guint64 first_id;     /* of the gap or the next event */
+  GSequenceIter *place; /* in `by_first_id` */
+  GList sweep;
+} Queue;
+
+struct _HwFairQueues
+{
+  HwRouteOptions options;
+  HwGapReason reason;
+  HwScheduler scheduler;
+  GHashTable *queues; /* owned: HwPrincipal → Queue */
+  Queue *shared[SHARED_QUEUES];
+  GSequence *by_first_id; /* owned: Queue */
+  GQueue sweep;           /* Queue: the first is trimmed next */
+  HwWeights weights;
+  HwGap *gap; /* owned, nullable: of queues that are gone */
+  HwFairStats stats;
+};
+
+/* --- Lanes and queues ------------------------------------------------------------------------ */
+
+/* Returns: G_MAXUINT64 if @self is empty. */
+static guint64
+lane_first_id (const Lane *self)
+{
+  if (self->backlog.length > 0)
+    return self->backlog.first.id;
+  return self->held.head != NULL ? ((const HwEvent *) self->held.head->data)->id : G_MAXUINT64;
+}
+
+static Lane *
+next_lane (Queue *queue)
+{
+  gboolean is_spared =
+    lane_first_id (&queue->lanes[SPARED]) < lane_first_id (&queue->lanes[ORDINARY]);
+
+  return &queue->lanes[is_spared ? SPARED : ORDINARY];
+}
+
+static guint
+count_held (const Queue *queue)
+{
+  return queue->lanes[ORDINARY].held.length + queue->lanes[SPARED].held.length;
+}
+
+static guint64
+count_events (const Queue *queue)
+{
+  return count_held (queue) + queue->lanes[ORDINARY].backlog.length +
+         queue->lanes[SPARED].backlog.length;
+}
+
+static int
+compare_first_ids (gconstpointer a, gconstpointer b, gpointer user_data)
+{
+  guint64 first = ((const Queue *) a)->first_id;
+  guint64 second = ((const Queue *) b)->first_id;
+
+  return (first > second) - (first < second);
+}
+
+static Queue *
+add_queue (HwFairQueues *self, const HwEvent *first, HwPrincipalClass class)
+{
+  Queue *queue = g_new0 (Queue, 1);
+
+  queue->turn.class = class;
+  queue->turn.cost = hw_event_get_cost (first);
+  hw_scheduler_add (&self->scheduler, &queue->turn);
+  hw_weight_init (&queue->weight, queue);
+  /* Ids only grow, so the new queue sorts last. */
+  queue->first_id = queue->weight.first_id = first->id;
+  queue->place = g_sequence_append (self->by_first_id, queue);
+  queue->sweep.data = queue;
+  g_queue_push_tail_link (&self->sweep, &queue->sweep);
+  return queue;
+}
+
+/* A principal keeps using a shared queue while that exists, or its events could overtake each
+ * other. */
+static Queue *
+ensure_queue (HwFairQueues *self, const HwEvent *event)
+{
+  HwPrincipal *principal = event->principal;
+  Queue *queue = g_hash_table_lookup (self->queues, principal);
+  guint slot;
+
+  if (queue != NULL)
+    return queue;
+  slot = g_str_hash (principal->name) % SHARED_QUEUES;
+  if (self->shared[slot] != NULL)
+    return self->shared[slot];
+  if (g_hash_table_size (self->queues) >= self->options.principals)
+    {
+      queue = self->shared[slot] = add_queue (self, event, HW_PRINCIPAL_USER);
+      queue->slot = slot;
+      return queue;
+    }
+  queue = add_queue (self, event, principal->class);
+  queue->principal = hw_principal_ref (principal);
+  g_hash_table_insert (self->queues, principal, queue);
+  return queue;
+}
+
+static void
+free_queue (Queue *queue)
+{
+  for (guint i = 0; i < N_LANES; i++)
+    {
+      hw_backlog_clear (&queue->lanes[i].backlog);
+      g_queue_clear_full (&queue->lanes[i].held, (GDestroyNotify) hw_event_unref);
+    }
+  g_clear_pointer (&queue->gap, hw_gap_free);
+  g_clear_pointer (&queue->principal, hw_principal_unref);
+  g_free (queue);
+}
+
+/* Precondition: @queue is empty and has left the scheduler. */
+static void
+remove_queue (HwFairQueues *self, Queue *queue)
+{
+  self->gap = hw_gap_merge (self->gap, g_steal_pointer (&queue->gap));
+  if (queue->principal != NULL)
+    g_hash_table_remove (self->queues, queue->principal);
+  else
+    self->shared[queue->slot] = NULL;
+  g_sequence_remove (queue->place);
+  g_queue_unlink (&self->sweep, &queue->sweep);
+  free_queue (queue);
+}
+
+/* Call this when the front of @queue has changed. Precondition: it has an event. */
+static void
+update_front (Queue *queue)
+{
+  Lane *lane = next_lane (queue);
+
+  queue->turn.cost =
+    lane->backlog.length > 0 ? lane->backlog.first.size : hw_event_get_cost (lane->held.head->data);
+  queue->weight.first_id = lane_first_id (lane);
+  queue->first_id =
+    MIN (queue->weight.first_id, queue->gap != NULL ? queue->gap->place.id : G_MAXUINT64);
+  g_sequence_sort_changed (queue->place, compare_first_ids, NULL);
+}
+
+/* --- Memory ---------------------------------------------------------------------------------- */
+
+static void
+push_backlog (HwFairQueues *self, Lane *lane, const HwEvent *event)
+{
+  self->stats.index_bytes -= lane->backlog.capacity;
+  hw_backlog_push (&lane->backlog,
+                   (HwBacklogEntry){ .id = event->id, .size = hw_event_get_cost (event) });
+  self->stats.index_bytes += lane->backlog.capacity;
+}
+
+static void
+pop_backlog (HwFairQueues *self, Lane *lane)
+{
+  self->stats.index_bytes -= lane->backlog.capacity;
+  hw_backlog_pop (&lane->backlog);
+  self->stats.index_bytes += lane->backlog.capacity;
+}
+
+static void
+hold (HwFairQueues *self, Queue *queue, HwEvent *event)
+{
+  gsize cost = hw_event_get_cost (event);
+  gboolean is_spared = hw_event_is_final (event) &&
+                       queue->weight.spared_bytes + cost <= self->options.budget_bytes / 8;
+
+  g_queue_push_tail (&queue->lanes[is_spared ? SPARED : ORDINARY].held, hw_event_ref (event));
+  queue->weight.bytes += cost;
+  queue->weight.spared_bytes += is_spared ? cost : 0;
+  hw_weights_update (&self->weights, &queue->weight);
+  self->stats.held++;
+  self->stats.held_bytes += cost;
+}
+
+/* Returns: (transfer full): the oldest held event of @lane. */
+static HwEvent *
+release (HwFairQueues *self, Queue *queue, Lane *lane)
+{
+  HwEvent *event = g_queue_pop_head (&lane->held);
+  gsize cost = hw_event_get_cost (event);
+
+  queue->weight.bytes -= cost;
+  queue->weight.spared_bytes -= lane == &queue->lanes[SPARED] ? cost : 0;
+  hw_weights_update (&self->weights, &queue->weight);
+  self->stats.held--;
+  self->stats.held_bytes -= cost;
+  return event;
+}
+
+/* Leaves the oldest held event of @queue to the log, a `final` one only if there is no other. */
+static void
+spill (HwFairQueues *self, Queue *queue)
+{
+  Lane *lane = &queue->lanes[queue->lanes[ORDINARY].held.length > 0 ? ORDINARY : SPARED];
+  g_autoptr (HwEvent) event = release (self, queue, lane);
+
+  push_backlog (self, lane, event);
+}
+
+/* Only queues above an equal share of the budget give up memory, as with eviction `fair`. */
+static Queue *
+find_heaviest (HwFairQueues *self)
+{
+  guint64 share =
+    MIN (self->options.budget_bytes, self->stats.held_bytes - 1) / self->scheduler.ring.length;
+  Queue *queue = hw_weights_get_heaviest (&self->weights, share, NULL, TRUE);
+
+  return queue != NULL ? queue : hw_weights_get_heaviest (&self->weights, share, NULL, FALSE);
+}
+
+static void
+keep_limits (HwFairQueues *self, Queue *sender)
+{
+  const HwRouteOptions *options = &self->options;
+
+  if (count_held (sender) > options->principal_messages)
+    spill (self, sender);
+  if (self->stats.held > options->messages)
+    spill (self, count_held (sender) > options->messages / self->scheduler.ring.length
+                   ? sender
+                   : find_heaviest (self));
+  while (self->stats.held_bytes > options->budget_bytes)
+    spill (self, find_heaviest (self));
+}
+
+/* --- Losses ---------------------------------------------------------------------------------- */
+
+/* Moves the first id of the backlog of @lane into the gap of @queue. */
+static void
+lose_first (HwFairQueues *self, Queue *queue, Lane *lane)
+{
+  HwBacklogEntry entry = lane->backlog.first;
+  HwGap *gap = queue->gap;
+
+  if (gap == NULL)
+    {
+      gap = queue->gap = g_new0 (HwGap, 1);
+      gap->reason = self->reason;
+      gap->place.id = entry.id;
+      gap->principal = queue->principal != NULL ? hw_principal_ref (queue->principal) : NULL;
+    }
+  gap->place.id = MIN (gap->place.id, entry.id);
+  gap->last_id = MAX (gap->last_id, entry.id);
+  gap->count++;
+  gap->bytes += entry.size;
+  pop_backlog (self, lane);
+  self->stats.count--;
+  self->stats.lost[queue->turn.class]++;
+}
+
+/* Call this after losses. @queue may be gone afterwards. */
+static void
+settle (HwFairQueues *self, Queue *queue)
+{
+  if (count_events (queue) > 0)
+    {
+      update_front (queue);
+      return;
+    }
+  hw_scheduler_remove (&self->scheduler, &queue->turn);
+  remove_queue (self, queue);
+}
+
+/* Without this, the ids would grow without bound while the subscriber does not read. */
+static void
+trim (HwFairQueues *self, Queue *queue, guint64 first_id)
+{
+  guint64 count = self->stats.count;
+
+  for (Lane *lane = queue->lanes; lane < queue->lanes + N_LANES; lane++)
+    for (guint n = 0; n < TRIM_MAX && lane->backlog.length > 0 && lane->backlog.first.id < first_id;
+         n++)
+      lose_first (self, queue, lane);
+  if (self->stats.count != count)
+    settle (self, queue);
+}
+
+/* --- Adding ---------------------------------------------------------------------------------- */
+
+HwFairQueues *
+hw_fair_queues_new (const HwRouteOptions *options, HwGapReason reason)
+{
+  HwFairQueues *self = g_new0 (HwFairQueues, 1);
+
+  self->options = *options;
+  self->reason = reason;
+  self->queues = g_hash_table_new (NULL, NULL);
+  self->by_first_id = g_sequence_new (NULL);
+  return self;
+}
+
+void
+hw_fair_queues_free (HwFairQueues *self)
+{
+  while (self->sweep.length > 0)
+    free_queue (g_queue_pop_head_link (&self->sweep)->data);
+  g_hash_table_unref (self->queues);
+  g_sequence_free (self->by_first_id);
+  g_clear_pointer (&self->gap, hw_gap_free);
+  g_free (self);
+}
+
+void
+hw_fair_queues_push (HwFairQueues *self, HwEvent *event, guint64 first_id)
+{
+  Queue *queue = ensure_queue (self, event);
+  GList *other;
+
+  self->stats.count++;
+  hold (self, queue, event);
+  keep_limits (self, queue);
+  /* Each push also trims one further queue, because a principal may have stopped publishing. */
+  other = g_queue_pop_head_link (&self->sweep);
+  g_queue_push_tail_link (&self->sweep, other);
+  if (other->data != queue)
+    trim (self, other->data, first_id);
+  trim (self, queue, first_id);
+}
+
+void
+hw_fair_queues_push_id (HwFairQueues *self, const HwEvent *event)
+{
+  self->stats.count++;
+  push_backlog (self, &ensure_queue (self, event)->lanes[ORDINARY], event);
+}
+
+/* --- Serving --------------------------------------------------------------------------------- */
+
+HwSchedulerCall
+hw_fair_queues_begin (const HwFairQueues *self,
+                      guint64 budget,
+                      guint64 served,
+                      gboolean has_emitted)
+{
+  return hw_scheduler_begin (&self->scheduler, self->options.quantum_bytes,
+                             self->options.least_charge, budget, served, has_emitted);
+}
+
+HwFairNext
+hw_fair_queues_next (HwFairQueues *self, HwSchedulerCall *call)
+{
+  Queue *queue;
+  Lane *lane;
+
+  if (self->gap != NULL)
+    return (HwFairNext){ .has_gap = TRUE };
+  queue = (Queue *) hw_scheduler_next (&self->scheduler, call);
+  if (queue == NULL)
+    return (HwFairNext){ 0 };
+  lane = next_lane (queue);
+  return (HwFairNext){
+    .id = lane_first_id (lane),
+    .event = lane->backlog.length == 0 ? lane->held.head->data : NULL,
+    .has_gap = queue->gap != NULL,
+  };
+}
+
+HwGap *
+hw_fair_queues_pop_gap (HwFairQueues *self, const HwSchedulerCall *call)
+{
+  HwGap *gap = g_steal_pointer (&self->gap);
+
+  if (gap == NULL)
+    {
+      Queue *queue = call->at->data;
+
+      gap = g_steal_pointer (&queue->gap);
+      update_front (queue);
+    }
+  return gap;
+}
+
+void
+hw_fair_queues_pop_event (HwFairQueues *self, HwSchedulerCall *call)
+{
+  Queue *queue = call->at->data;
+  Lane *lane = next_lane (queue);
+  gboolean is_last = count_events (queue) == 1;
+
+  if (lane->backlog.length > 0)
+    pop_backlog (self, lane);
+  else
+    hw_event_unref (release (self, queue, lane));
+  self->stats.count--;
+  hw_scheduler_emitted (&self->scheduler, call, queue->turn.cost, is_last);
+  if (is_last)
+    remove_queue (self, queue);
+  else
+    update_front (queue);
+}
+
+void
+hw_fair_queues_lose_event (HwFairQueues *self, const HwSchedulerCall *call)
+{
+  Queue *queue = call->at->data;
+
+  lose_first (self, queue, next_lane (queue));
+  settle (self, queue);
+}
+
+/* --- State ----------------------------------------------------------------------------------- */
+
+gboolean
+hw_fair_queues_is_idle (const HwFairQueues *self)
+{
+  return self->stats.count == 0 && self->gap == NULL;
+}
+
+guint64
+hw_fair_queues_get_resume_id (const HwFairQueues *self, guint64 last_id)
+{
+  if (self->gap != NULL)
+    last_id = MIN (last_id, self->gap->place.id - 1);
+  if (self->stats.count > 0)
+    {
+      const Queue *oldest = g_sequence_get (g_sequence_get_begin_iter (self->by_first_id));
+
+      last_id = MIN (last_id, oldest->first_id - 1);
+    }
+  return last_id;
+}
+
+HwFairStats
+hw_fair_queues_get_stats (const HwFairQueues *self)
+{
+  HwFairStats stats = self->stats;
+
+  stats.n_queues = self->scheduler.ring.length;
+  stats.index_bytes += stats.n_queues * sizeof (Queue);
+  memcpy (stats.starved, self->scheduler.starved, sizeof stats.starved);
+  return stats;
+}
+
+void
+hw_fair_queues_list_principals (const HwFairQueues *self, GArray *stats)
+{
+  for (const GList *link = self->scheduler.ring.head; link != NULL; link = link->next)
+    {
+      const Queue *queue = link->data;
+      HwPrincipalStat stat = {
+        .principal = queue->principal,
+        .events = (guint) MIN (count_events (queue), G_MAXUINT),
+        .bytes = queue->weight.bytes,
+        .lost = queue->gap != NULL ? queue->gap->count : 0,
+        .oldest_id = queue->weight.first_id,
+      };
+
+      if (stat.principal == NULL)
+        continue;
+      hw_principal_ref (stat.principal);
+      g_array_append_val (stats, stat);
+    }
+}

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/fairness/route.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwFairQueues:
+ *
+ * One queue for each principal, served by deficit round robin like those of a route. Unlike a
+ * route, they drop nothing for lack of room. They hold the newest events in memory within the
+ * budget, and remember only the ids of the others, which the owner reads from the log. An event is
+ * lost when it is in neither place.
+ */
+typedef struct _HwFairQueues HwFairQueues;
+
+typedef struct
+{
+  guint64 count;       /* events that wait */
+  guint64 held;        /* of these are in memory */
+  guint64 held_bytes;  /* their cost */
+  guint64 index_bytes; /* memory of the queues and their ids */
+  guint n_queues;
+  guint64 lost[HW_N_PRINCIPAL_CLASSES];
+  guint64 starved[HW_N_PRINCIPAL_CLASSES];
+} HwFairStats;
+
+/* @reason: for the gaps. */
+HwFairQueues *hw_fair_queues_new (const HwRouteOptions *options, HwGapReason reason);
+void hw_fair_queues_free (HwFairQueues *self);
+
+/* Appends a live event. @first_id: the log has dropped everything below it. */
+void hw_fair_queues_push (HwFairQueues *self, HwEvent *event, guint64 first_id);
+/* Appends only the id of @event. Precondition: hw_fair_queues_push() is never used on @self. */
+void hw_fair_queues_push_id (HwFairQueues *self, const HwEvent *event);
+
+/* Neither an event nor a gap waits. */
+gboolean hw_fair_queues_is_idle (const HwFairQueues *self);
+/* Everything up to this id was delivered or reported as lost; at most @last_id. */
+guint64 hw_fair_queues_get_resume_id (const HwFairQueues *self, guint64 last_id);
+HwFairStats hw_fair_queues_get_stats (const HwFairQueues *self);
+/* Appends a HwPrincipalStat for each principal that has its own queue. */
+void hw_fair_queues_list_principals (const HwFairQueues *self, GArray *stats);
+
+/* What is due next. All zeros at the end of a call. */
+typedef struct
+{
+  guint64 id;       /* of the event; 0: there is none */
+  HwEvent *event;   /* borrowed, nullable: NULL if only the log has it */
+  gboolean has_gap; /* a gap comes first */
+} HwFairNext;
+
+/* As hw_route_begin(). */
+HwSchedulerCall hw_fair_queues_begin (const HwFairQueues *self,
+                                      guint64 budget,
+                                      guint64 served,
+                                      gboolean has_emitted);
+HwFairNext hw_fair_queues_next (HwFairQueues *self, HwSchedulerCall *call);
+/* These three remove what hw_fair_queues_next() has just returned. The gap is (transfer full). */
+HwGap *hw_fair_queues_pop_gap (HwFairQueues *self, const HwSchedulerCall *call);
+void hw_fair_queues_pop_event (HwFairQueues *self, HwSchedulerCall *call);
+/* The log no longer has the event. This ends @call. */
+void hw_fair_queues_lose_event (HwFairQueues *self, const HwSchedulerCall *call);
+
+G_END_DECLS

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/event/principal.h"
+
+G_BEGIN_DECLS
+
+/* A queue as the scheduler sees it. This is the first member of the queue, whose owner keeps `cost`
+ * and `class` current. */
+typedef struct
+{
+  GList link;      /* `data` is the turn itself */
+  gsize cost;      /* of the next event */
+  guint64 deficit; /* bytes that it may still send in its turn */
+  gboolean is_in_turn;
+  HwPrincipalClass class;
+} HwTurn;
+
+/**
+ * HwScheduler:
+ *
+ * The order in which queues of principals are served: deficit round robin that continues from call
+ * to call (decision 27). A queue keeps its turn until its deficit ends it, whichever way its reader
+ * reads. `docs/fairness.md` derives from this how long an event waits at most. All zeros is empty.
+ * Plain, embedded in the owner of the queues.
+ */
+typedef struct
+{
+  GQueue ring;                             /* HwTurn (borrowed); the front is served next */
+  guint64 starved[HW_N_PRINCIPAL_CLASSES]; /* turns that sent nothing, because the head was larger
+                                              than the deficit */
+} HwScheduler;
+
+/* The state of one call of a reader. */
+typedef struct
+{
+  guint64 quantum;      /* bytes that a turn adds, from 1 */
+  guint64 least_charge; /* of the quantum, for each event; at most the quantum */
+  guint64 budget;       /* cost that the call may serve, from 1; G_MAXUINT64: no budget */
+  guint64 served;       /* cost that it has served so far */
+  gboolean has_emitted; /* an event; the first one may exceed the budget */
+  GList *at;            /* the queue that is visited */
+  guint visits_left;    /* of this round, with the present one */
+  gboolean is_begun;    /* at least one round */
+  gboolean has_round_emitted;
+  gboolean has_visit_emitted;
+  gboolean has_suspended;
+} HwSchedulerCall;
+
+/* Puts a queue that has its first event at the back. */
+void hw_scheduler_add (HwScheduler *self, HwTurn *queue);
+/* Precondition: no call is in progress. @queue loses its turn and its deficit. */
+void hw_scheduler_remove (HwScheduler *self, HwTurn *queue);
+
+/* Begins a call. With a @budget, a turn adds an equal part of it, but at least @quantum. */
+HwSchedulerCall hw_scheduler_begin (const HwScheduler *self,
+                                    guint64 quantum,
+                                    guint64 least_charge,
+                                    guint64 budget,
+                                    guint64 served,
+                                    gboolean has_emitted);
+/* Returns: (nullable): the queue whose event comes next; NULL ends the call. The answer stays the
+ * same until hw_scheduler_emitted(). */
+HwTurn *hw_scheduler_next (HwScheduler *self, HwSchedulerCall *call);
+/* That event, of @cost, has left its queue. @is_last: the queue is empty, and leaves too. */
+void hw_scheduler_emitted (HwScheduler *self, HwSchedulerCall *call, gsize cost, gboolean is_last);
+
+G_END_DECLS
