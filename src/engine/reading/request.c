@@ -36,8 +36,11 @@ typedef struct
 #define IN_STREAM  (1U << HW_MODE_STREAM)
 #define IN_ROUTED  (1U << HW_MODE_ROUTED)
 
+/* The parameters of a URL are checked in this order, which decides between several errors. */
 /* clang-format off */
 static const Row rows[] = {
+  { { "max-queued", HW_OPTION_UINT32, AT (options.max_queued), 1, HW_MAX_QUEUED_MAX },
+    STREAMS, IN_STREAM, "maxQueued" },
   { { "mode", HW_OPTION_WORD, AT (options.mode), .words = hw_mode_names }, STREAMS },
   { { "last-event-id", HW_OPTION_UINT64, AT (options.cursor.last_event_id), 0, HW_ID_MAX },
     STREAMS | HW_READ_LOG, .parameter = "after", SYNTAX_POSITION },
@@ -56,8 +59,6 @@ static const Row rows[] = {
   { { "follow", HW_OPTION_BOOLEAN, AT (follow) }, STREAMS },
   { { "values", HW_OPTION_BOOLEAN, AT (options.cursor.wants_values) }, STREAMS | HW_READ_FETCH },
   { { "snapshot", HW_OPTION_BOOLEAN, AT (options.wants_snapshot) }, HW_READ_EVENTS },
-  { { "max-queued", HW_OPTION_UINT32, AT (options.max_queued), 1, HW_MAX_QUEUED_MAX },
-    STREAMS, IN_STREAM, "maxQueued" },
   { { "fair", HW_OPTION_BOOLEAN, AT (options.is_fair) }, STREAMS, IN_ROUTED },
   { { "budget-bytes", HW_OPTION_UINT64, AT (options.route.budget_bytes), 1, HW_ID_MAX },
     HW_READ_SUBSCRIBE, IN_ROUTED },
@@ -409,8 +410,7 @@ finish_scope (HwSubscribeRequest *self, HwPrincipalTable *principals, GError **e
 gboolean
 hw_subscribe_request_finish (HwSubscribeRequest *self, HwPrincipalTable *principals, GError **error)
 {
-  if (!finish_mode (self, error) || !finish_range (self, error))
-    return FALSE;
   self->options.filter = hw_filter_new (self->patterns, self->types, error);
-  return self->options.filter != NULL && finish_scope (self, principals, error);
+  return self->options.filter != NULL && finish_mode (self, error) && finish_range (self, error) &&
+         finish_scope (self, principals, error);
 }
