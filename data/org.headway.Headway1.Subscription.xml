@@ -35,7 +35,7 @@
       - ``s`` principal: who the event was published for; empty for the system principal
       - ``x`` timestamp: when headwayd accepted the event, in microseconds since 1970-01-01 UTC
       - ``s`` data: the payload as it was published, JSON text in UTF-8; for a synthetic event, the ``data`` member of its envelope
-      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, a JSON object) and ``resume-id`` (t, the id to resume from, in routed mode and for synthetic events). Ignore unknown keys
+      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, a JSON object), ``retain`` (b, if it was published as a retained value) and ``resume-id`` (t, the id to resume from, in routed mode and for synthetic events). Ignore unknown keys
   -->
   <interface name="org.headway.Headway1.Subscription">
     <!--

@@ -31,6 +31,14 @@
 #define STAT_PARENT 1
 #define STAT_START  19
 
+/* Fields of /proc/PID/mountinfo. */
+#define MOUNT_DEVICE 2
+#define MOUNT_ROOT   3
+#define MOUNT_POINT  4
+
+/* Parents that are looked at to find the program behind `headway`. */
+#define ANCESTORS_MAX 8
+
 /* Bytes that the name of a program keeps in a principal. */
 #define NAME_BYTES G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "._:@-"
 
@@ -159,6 +167,42 @@ is_unit (const char *step)
   return g_str_has_suffix (step, ".service") || g_str_has_suffix (step, ".scope");
 }
 
+/* Returns: (transfer full) (nullable): the device and directory that a process has at `/`. */
+static char *
+read_root_mount (int directory, const char *name)
+{
+  g_autoptr (GString) text = read_file (directory, name);
+  g_auto (GStrv) lines = g_strsplit (text != NULL ? text->str : "", "\n", -1);
+  char *found = NULL;
+
+  /* A later mount covers an earlier one. */
+  for (guint i = 0; lines[i] != NULL; i++)
+    {
+      g_auto (GStrv) fields = g_strsplit (lines[i], " ", MOUNT_POINT + 2);
+
+      if (g_strv_length (fields) > MOUNT_POINT + 1 && g_str_equal (fields[MOUNT_POINT], "/"))
+        {
+          g_free (found);
+          found = g_strconcat (fields[MOUNT_DEVICE], " ", fields[MOUNT_ROOT], NULL);
+        }
+    }
+  return found;
+}
+
+/* A confined snap has its base snap as its root directory, and an enforcing profile where there is
+ * AppArmor. A classic one has neither. In case of doubt, a snap counts as confined. */
+static gboolean
+is_classic_snap (int directory)
+{
+  g_autofree char *root = read_root_mount (directory, "mountinfo");
+  g_autofree char *own_root = read_root_mount (AT_FDCWD, "/proc/self/mountinfo");
+  g_autoptr (GString) label = read_file (directory, "attr/current");
+
+  if (label == NULL ? !is_hidden (errno) : strstr (label->str, "(enforce)") != NULL)
+    return FALSE;
+  return root != NULL && g_strcmp0 (root, own_root) == 0;
+}
+
 /* Returns: (transfer full) (nullable): the principal of a snap or of a system unit. @is_snap:
  * (out): with NULL: it may be any snap. */
 static char *
@@ -172,12 +216,16 @@ read_unit (int directory, gboolean is_session, gboolean *is_snap)
   *is_snap = path == NULL;
   for (guint i = 0; steps[i] != NULL; i++)
     {
-      if (is_unit (steps[i]) && g_str_has_prefix (steps[i], "snap."))
+      /* Users, and services to which systemd delegates, name the units below their own. */
+      gboolean is_system_unit = !is_users && unit == NULL;
+
+      /* Rules know the system services of any snap by its name. */
+      if (is_unit (steps[i]) && g_str_has_prefix (steps[i], "snap.") &&
+          (is_system_unit || !is_classic_snap (directory)))
         {
           steps[i][strlen ("snap.") + strcspn (steps[i] + strlen ("snap."), ".")] = '\0';
           *is_snap = TRUE;
-          /* Users, and services to which systemd delegates, name the units below their own. */
-          return is_session || (!is_users && unit == NULL) ? make_name ("app:", steps[i]) : NULL;
+          return is_session || is_system_unit ? make_name ("app:", steps[i]) : NULL;
         }
       is_users |= g_str_has_prefix (steps[i], "user-") && g_str_has_suffix (steps[i], ".slice");
       if (unit == NULL && is_unit (steps[i]))
@@ -328,6 +376,34 @@ read_program (int directory, gboolean *is_shell)
   return make_name ("prog:", program);
 }
 
+/* Whether a process only runs the command that it was given. Its first argument counts, because
+ * BusyBox and uutils have one file for all their commands. */
+static gboolean
+is_wrapper (int directory)
+{
+  static const char *const wrappers[] = {
+    "chrt",   "doas", "env",  "find",    "flock", "ionice",  "nice",  "nohup", "runuser", "setsid",
+    "stdbuf", "su",   "sudo", "taskset", "time",  "timeout", "watch", "xargs", NULL,
+  };
+  g_auto (GStrv) arguments = read_arguments (directory);
+  g_autofree char *name = g_path_get_basename (arguments[0] != NULL ? arguments[0] : "");
+
+  return g_strv_contains (wrappers, name);
+}
+
+/* Returns: the directory of the parent of a process, or -1. */
+static int
+open_parent (int directory)
+{
+  g_auto (GStrv) stat = read_stat (directory);
+  g_autofree char *path = NULL;
+
+  if (stat == NULL || g_strv_length (stat) <= STAT_PARENT)
+    return -1;
+  path = g_strconcat ("../", stat[STAT_PARENT], NULL);
+  return openat (directory, path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+}
+
 /* The command `headway` speaks for the program that runs it, or else all who use it would be one
  * principal. At a prompt it speaks for itself. Returns: (transfer full) (nullable). */
 static char *
@@ -335,15 +411,16 @@ read_speaker (int directory)
 {
   gboolean is_shell;
   g_autofree char *name = read_program (directory, &is_shell);
-  g_auto (GStrv) stat = g_strcmp0 (name, "prog:headway") == 0 ? read_stat (directory) : NULL;
-  g_autofree char *path = NULL;
   g_autofree char *parent = NULL;
-  int fd;
+  int fd = g_strcmp0 (name, "prog:headway") == 0 ? open_parent (directory) : -1;
 
-  if (stat == NULL || g_strv_length (stat) <= STAT_PARENT)
-    return g_steal_pointer (&name);
-  path = g_strconcat ("../", stat[STAT_PARENT], NULL);
-  fd = openat (directory, path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+  for (guint i = 1; i < ANCESTORS_MAX && fd >= 0 && is_wrapper (fd); i++)
+    {
+      int wrapper = fd;
+
+      fd = open_parent (wrapper);
+      close (wrapper);
+    }
   if (fd < 0)
     return g_steal_pointer (&name);
   parent = read_program (fd, &is_shell);

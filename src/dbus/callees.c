@@ -4,15 +4,22 @@
 #include "dbus/callees.h"
 
 #include "base/clock.h"
+#include "engine/rights.h"
 
 /* Bytes of calls that one connection may owe answers for. A single call may have more. */
 #define OWED_BYTES_MAX (256 * 1024)
+
+/* The same for all callees. With the unread replies it stays below the 127 MiB at which the system
+ * dbus-daemon stops reading from headwayd. Small calls are bounded by their number alone. */
+#define ALL_OWED_BYTES_MAX (24 * 1024 * 1024)
+#define SMALL_CALL_BYTES   (32 * 1024)
 
 struct _HwCallee
 {
   HwCallees *callees; /* owned */
   char *name;         /* owned */
   GPtrArray *entries; /* owned: HwCalleeHandler (borrowed) */
+  guint32 account;    /* HW_UID_NOBODY: it has no quota */
   guint owed;
   guint64 owed_bytes;
 };
@@ -63,7 +70,7 @@ get_share (const HwCallees *self)
 /* --- Construction --------------------------------------------------------------------------- */
 
 HwCallee *
-hw_callee_get (HwCallees *callees, const char *name)
+hw_callee_get (HwCallees *callees, const char *name, const HwCaller *caller)
 {
   HwCallee *self = g_hash_table_lookup (callees->callees, name);
 
@@ -72,6 +79,7 @@ hw_callee_get (HwCallees *callees, const char *name)
   self = g_rc_box_new0 (HwCallee);
   self->callees = g_rc_box_acquire (callees);
   self->name = g_strdup (name);
+  self->account = caller->may_all ? HW_UID_NOBODY : hw_caller_get_account (caller);
   self->entries = g_ptr_array_new ();
   g_hash_table_insert (callees->callees, self->name, self);
   return self;
@@ -150,15 +158,36 @@ static void
 add_owed (HwCallee *self, gint n, gint64 bytes)
 {
   self->callees->owed += (guint) n;
+  self->callees->owed_bytes += (guint64) bytes;
   self->owed += (guint) n;
   self->owed_bytes += (guint64) bytes;
+}
+
+/* An account may use half of what the others leave, however many connections it opens. */
+static gboolean
+fits_message_bus (const HwCallee *self, gsize bytes)
+{
+  guint owed = self->callees->owed;
+  guint64 owed_bytes = self->callees->owed_bytes;
+  GHashTableIter iter;
+  gpointer value;
+
+  g_hash_table_iter_init (&iter, self->callees->callees);
+  while (self->account != HW_UID_NOBODY && g_hash_table_iter_next (&iter, NULL, &value))
+    {
+      const HwCallee *other = value;
+
+      owed += other->account == self->account ? other->owed : 0;
+      owed_bytes += other->account == self->account ? other->owed_bytes : 0;
+    }
+  return owed < HW_CALLEES_OWED_MAX &&
+         (bytes <= SMALL_CALL_BYTES || owed_bytes + bytes <= ALL_OWED_BYTES_MAX);
 }
 
 gboolean
 hw_callee_begin_call (HwCallee *self, HwCalleeHandler *entry, gsize bytes, HwInstant now)
 {
-  if (!has_room (self) || entry->owed >= entry->owed_max ||
-      self->callees->owed >= HW_CALLEES_OWED_MAX ||
+  if (!has_room (self) || entry->owed >= entry->owed_max || !fits_message_bus (self, bytes) ||
       (self->owed > 0 && self->owed_bytes + bytes > OWED_BYTES_MAX))
     return FALSE;
   add_owed (self, 1, (gint64) bytes);

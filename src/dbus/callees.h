@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "engine/caller.h"
 #include "engine/handlers/dispatcher.h"
 
 #include <gio/gio.h>
@@ -34,6 +35,7 @@ typedef struct
   GCancellable *cancellable; /* owned */
   guint owed;
   guint overdue;
+  guint64 owed_bytes;
 } HwCallees;
 
 HwCallees *hw_callees_new (void);
@@ -66,7 +68,7 @@ typedef struct
  *
  * hw_callee_get() returns the callee with the unique @name, (transfer full).
  */
-HwCallee *hw_callee_get (HwCallees *callees, const char *name);
+HwCallee *hw_callee_get (HwCallees *callees, const char *name, const HwCaller *caller);
 void hw_callee_unref (HwCallee *self);
 
 /* Tells @handler from now on whether it has room (hw_handler_set_room()). */

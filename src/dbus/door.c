@@ -80,14 +80,35 @@ reject_large (HwDBusCall *call, gsize bytes, gsize bytes_max)
   hw_dbus_call_fail (call, error);
 }
 
+/* The specification allows a call without an interface. Only Close() exists in more than one. */
 static Method *
-lookup_method (HwDBusDoor *self, GDBusMessage *message)
+lookup_member (HwDBusDoor *self, const char *member, const HwDBusObject *object)
+{
+  Method *found = NULL;
+  GHashTableIter iter;
+  gpointer value;
+
+  g_hash_table_iter_init (&iter, self->methods);
+  while (g_hash_table_iter_next (&iter, NULL, &value))
+    {
+      Method *method = value;
+
+      if (g_str_equal (method->method->name, member) &&
+          (found == NULL || (object != NULL && method->interface == object->interface)))
+        found = method;
+    }
+  return found;
+}
+
+/* @object: (nullable). */
+static Method *
+lookup_method (HwDBusDoor *self, GDBusMessage *message, const HwDBusObject *object)
 {
   const char *interface = g_dbus_message_get_interface (message);
   g_autofree char *name = NULL;
 
   if (interface == NULL)
-    return NULL;
+    return lookup_member (self, g_dbus_message_get_member (message), object);
   name = g_strconcat (interface, ".", g_dbus_message_get_member (message), NULL);
   return g_hash_table_lookup (self->methods, name);
 }
@@ -139,7 +160,7 @@ hw_dbus_call_handle (HwDBusCall *call)
   HwDBusDoor *self = call->door;
   GDBusMessage *message = call->message;
   HwDBusObject *object = g_hash_table_lookup (self->objects, g_dbus_message_get_path (message));
-  Method *method = lookup_method (self, message);
+  Method *method = lookup_method (self, message, object);
   gsize bytes, bytes_max;
   GError *error = NULL;
 
@@ -409,9 +430,23 @@ answer (HwDBusCall *self, const char *error_name, GVariant *body, GUnixFDList *f
 }
 
 void
-hw_dbus_call_return (HwDBusCall *self, GVariant *value)
+hw_dbus_call_deliver (HwDBusCall *self, GVariant *value)
 {
   answer (self, NULL, value, NULL);
+}
+
+void
+hw_dbus_call_return (HwDBusCall *self, GVariant *value)
+{
+  g_autoptr (GVariant) owned = value != NULL ? g_variant_ref_sink (value) : NULL;
+
+  if (owned == NULL || hw_dbus_account_can_take (&self->peer->account, g_variant_get_size (owned)))
+    answer (self, NULL, owned, NULL);
+  else
+    hw_dbus_call_refuse (self, HW_ERROR_QUOTA_EXCEEDED,
+                         "the message bus has no room for a reply of %zu bytes, because clients "
+                         "are not reading theirs; try again later",
+                         g_variant_get_size (owned));
 }
 
 void

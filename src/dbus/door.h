@@ -158,8 +158,11 @@ void hw_dbus_call_handle (HwDBusCall *self);
 /* Whether the caller may know the object at @path. Everybody may know those that are no buses. */
 gboolean hw_dbus_call_may_see (const HwDBusCall *self, const char *path);
 
-/* Answers the call and frees it. @value: (transfer floating) (nullable): a tuple. */
+/* Answers the call and frees it. @value: (transfer floating) (nullable): a tuple. A large one is
+ * replaced by an error while the message bus is full of unread answers. */
 void hw_dbus_call_return (HwDBusCall *self, GVariant *value);
+/* The same, but never replaced: for events, which were taken after asking the meter for room. */
+void hw_dbus_call_deliver (HwDBusCall *self, GVariant *value);
 /* The same, with one descriptor, (transfer full). */
 void hw_dbus_call_return_fd (HwDBusCall *self, int fd);
 /* Answers with @error, (transfer full), and frees the call. The message ends in

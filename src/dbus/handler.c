@@ -301,7 +301,7 @@ registration_new (HwDBusCall *call, const char *called_path, guint parallel)
   self->owner = hw_dbus_peer_ref (call->peer);
   self->called_path = g_strdup (called_path);
   self->bus_path = g_strdup (call->object->path);
-  self->callee = hw_callee_get (call->door->callees, call->peer->name);
+  self->callee = hw_callee_get (call->door->callees, call->peer->name, &call->peer->caller);
   self->entry.owed_max = parallel;
   self->calls = g_hash_table_new (NULL, NULL);
   g_queue_init (&self->waiting);

@@ -20,6 +20,16 @@
 /* Bytes of a message in this process beside its arguments, until it is written. */
 #define MESSAGE_BYTES 1024
 
+/* The system dbus-daemon stops reading from a connection while it holds 64 of its descriptors
+ * (max_incoming_unix_fds). A user may fill half of what the others leave of FDS_MAX. Beyond
+ * FDS_OF_USER each of its connections gets only one, so that one stalled client blocks no other. */
+#define FDS_MAX     56
+#define FDS_OF_USER 8
+/* dbus-broker, which has no such statistics, charges descriptors to the receiving user instead, who
+ * can have about 2000 from headwayd. Clients without a main loop never confirm any there, so this
+ * is more than one connection can have open. */
+#define FDS_OF_PEER_WITHOUT_STATS 512
+
 /* Unread bytes of one peer, or of our own output, for which the meter asks at once. */
 #define ASK_BYTES  (1024 * 1024)
 #define ASK_OUTPUT (512 * 1024)
@@ -40,7 +50,11 @@ struct _HwDBusMeter
   guint64 unread;              /* of all accounts */
   guint64 output;              /* bytes handed to GDBus so far */
   guint64 output_gone;         /* of these, those that the message bus has read */
+  guint64 unread_fds;          /* of all accounts */
+  GHashTable *fds_by_user;     /* uid → unread descriptors, without zeros */
+  gboolean limits_fds;
   gboolean is_output_asked;
+  gboolean has_warned;
   gboolean has_no_stats;
   guint run;     /* source: lets the next waiter go */
   GSource *tick; /* owned: asks, ends what has waited too long */
@@ -52,6 +66,7 @@ typedef struct
   HwDBusMeter *self; /* owned */
   char *name;        /* owned, nullable: of the peer; NULL: about our own output */
   guint64 sent;      /* value of the account when the question was asked */
+  guint64 fds_sent;  /* likewise */
   guint64 output;
   gboolean is_stats;
 } Question;
@@ -116,6 +131,49 @@ hw_dbus_account_get_room (HwDBusAccount *self, gsize first_bytes)
   return room;
 }
 
+gboolean
+hw_dbus_account_can_take (HwDBusAccount *self, gsize bytes)
+{
+  return self->meter == NULL || bytes <= SMALL_REPLY || self->meter->unread < UNREAD_MAX;
+}
+
+/* --- File descriptors ----------------------------------------------------------------------- */
+
+static guint64
+get_fds_of_user (HwDBusAccount *account)
+{
+  return GPOINTER_TO_UINT (
+    g_hash_table_lookup (account->meter->fds_by_user, GUINT_TO_POINTER (account->uid)));
+}
+
+static void
+add_unread_fds (HwDBusAccount *account, gint64 n)
+{
+  HwDBusMeter *self = account->meter;
+  guint of_user = (guint) (get_fds_of_user (account) + (guint64) n);
+
+  self->unread_fds += (guint64) n;
+  if (of_user > 0)
+    g_hash_table_insert (self->fds_by_user, GUINT_TO_POINTER (account->uid),
+                         GUINT_TO_POINTER (of_user));
+  else
+    g_hash_table_remove (self->fds_by_user, GUINT_TO_POINTER (account->uid));
+}
+
+gboolean
+hw_dbus_account_has_fd_room (HwDBusAccount *self)
+{
+  guint64 own = self->fds_sent - self->fds_read;
+  guint64 of_user;
+
+  if (self->meter == NULL || !self->meter->limits_fds)
+    return TRUE;
+  if (self->meter->has_no_stats)
+    return own < FDS_OF_PEER_WITHOUT_STATS;
+  of_user = get_fds_of_user (self);
+  return self->meter->unread_fds + of_user < FDS_MAX && (own == 0 || of_user < FDS_OF_USER);
+}
+
 /* --- Running -------------------------------------------------------------------------------- */
 
 static void
@@ -140,7 +198,8 @@ on_run (gpointer user_data)
       HwDBusWaiter *waiter = g_queue_peek_head (&account->waiters);
 
       g_queue_push_tail_link (&self->waiting, link);
-      if (hw_dbus_account_get_room (account, waiter->first_bytes) == 0)
+      if (hw_dbus_account_get_room (account, waiter->first_bytes) == 0 ||
+          (waiter->needs_fd && !hw_dbus_account_has_fd_room (account)))
         continue;
       hw_dbus_waiter_cancel (waiter);
       waiter->go (waiter);
@@ -181,6 +240,7 @@ question_new (HwDBusMeter *self, HwDBusAccount *account)
   question->self = g_object_ref (self);
   question->name = account != NULL ? g_strdup (account->name) : NULL;
   question->sent = account != NULL ? account->sent : 0;
+  question->fds_sent = account != NULL ? account->fds_sent : 0;
   question->output = self->output;
   return question;
 }
@@ -225,10 +285,13 @@ static gint64
 get_ask_time (HwDBusMeter *self, HwDBusAccount *account)
 {
   guint64 unread = account->sent - account->read;
+  gboolean has_fds = account->fds_sent > account->fds_read;
 
-  if (account->is_asked || unread == 0)
+  if (account->is_asked || (unread == 0 && !has_fds))
     return -1;
-  if (unread >= ASK_BYTES || !g_queue_is_empty (&account->waiters))
+  /* Unconfirmed descriptors take room from other peers, unless there are no statistics. */
+  if (unread >= ASK_BYTES || !g_queue_is_empty (&account->waiters) ||
+      (has_fds && !self->has_no_stats))
     return account->ask_us;
   if (unread >= UNREAD_MIN || self->unread >= UNREAD_MAX / 4)
     return account->ask_us + PAUSE_MAX_US;
@@ -260,14 +323,38 @@ note_read (HwDBusAccount *account, guint64 sent, guint64 left)
     account->progress_us = g_get_monotonic_time ();
 }
 
-/* Returns: bytes that the message bus still holds for the peer; -1: it does not tell. */
+/* The peer has received the first @sent descriptors, but for the last @left of these. */
+static void
+note_fds_read (HwDBusAccount *account, guint64 sent, guint64 left)
+{
+  guint64 read = MAX (account->fds_read, sent - MIN (left, sent));
+
+  add_unread_fds (account, -(gint64) (read - account->fds_read));
+  account->fds_read = read;
+}
+
+static void
+warn_about_policy (HwDBusMeter *self)
+{
+  if (!self->has_warned)
+    g_warning ("the message bus does not let headwayd call " PEER_INTERFACE
+               ".Ping, so clients stall "
+               "after %d MiB of replies; install the current " HW_DBUS_NAME ".conf",
+               UNREAD_MAX / 9 / 1024 / 1024);
+  self->has_warned = TRUE;
+}
+
+/* Returns: bytes that the message bus still holds for the peer; -1: it does not tell. @fds_left:
+ * (inout): likewise, and unchanged if there are none or it does not tell. */
 static gint64
-get_left (Question *question, GVariant *reply, const GError *error)
+get_left (Question *question, GVariant *reply, const GError *error, guint *fds_left)
 {
   HwDBusMeter *self = question->self;
   g_autoptr (GVariant) stats = NULL;
   guint left;
 
+  if (!question->is_stats && g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_ACCESS_DENIED))
+    warn_about_policy (self);
   /* A peer that answers Ping() with an error has read its answers too. */
   if (!question->is_stats)
     return reply != NULL || g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_UNKNOWN_METHOD) ? 0
@@ -275,7 +362,10 @@ get_left (Question *question, GVariant *reply, const GError *error)
   if (reply != NULL && g_variant_is_of_type (reply, G_VARIANT_TYPE ("(a{sv})")))
     stats = g_variant_get_child_value (reply, 0);
   if (stats != NULL && g_variant_lookup (stats, "OutgoingBytes", "u", &left))
-    return left;
+    {
+      g_variant_lookup (stats, "OutgoingFDs", "u", fds_left);
+      return left;
+    }
   if (reply != NULL || (g_dbus_error_is_remote_error (error) &&
                         !g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_NAME_HAS_NO_OWNER) &&
                         !g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_LIMITS_EXCEEDED)))
@@ -292,15 +382,18 @@ on_peer_answer (GObject *source, GAsyncResult *result, gpointer user_data)
   g_autoptr (GVariant) reply =
                g_dbus_connection_call_finish (G_DBUS_CONNECTION (source), result, &error);
   HwDBusAccount *account = g_hash_table_lookup (self->accounts, question->name);
+  guint fds_left = 0;
   gint64 left;
 
   if (g_cancellable_is_cancelled (self->cancellable))
     return;
-  left = get_left (question, reply, error);
+  left = get_left (question, reply, error, &fds_left);
   note_output (self, question->output);
   if (account != NULL)
     {
       account->is_asked = FALSE;
+      if (left >= 0)
+        note_fds_read (account, question->fds_sent, fds_left);
       note_read (account, left >= 0 ? question->sent : account->read,
                  left >= 0 ? (guint64) left : 0);
       schedule_ask (account);
@@ -383,6 +476,7 @@ hw_dbus_account_close (HwDBusAccount *self)
   while (!g_queue_is_empty (&self->waiters))
     hw_dbus_waiter_cancel (g_queue_peek_head (&self->waiters));
   meter->unread -= hw_dbus_account_get_unread (self);
+  note_fds_read (self, self->fds_sent, 0);
   g_hash_table_remove (meter->accounts, self->name);
   self->meter = NULL;
   run (meter);
@@ -414,6 +508,16 @@ hw_dbus_account_send (HwDBusAccount *self, gsize bytes)
 }
 
 void
+hw_dbus_account_send_fd (HwDBusAccount *self)
+{
+  if (self->meter == NULL || !self->meter->limits_fds)
+    return;
+  self->fds_sent++;
+  add_unread_fds (self, 1);
+  schedule_ask (self);
+}
+
+void
 hw_dbus_account_claim (HwDBusAccount *self, guint64 sent)
 {
   if (self->meter == NULL || !self->meter->has_no_stats || sent <= self->read)
@@ -436,6 +540,17 @@ hw_dbus_account_new_error (HwDBusAccount *self)
     self->name != NULL ? self->name : "(disconnected)", hw_dbus_account_get_unread (self),
     UNREAD_MAX / 8);
   return error;
+}
+
+GError *
+hw_dbus_account_new_fd_error (HwDBusAccount *self)
+{
+  return g_error_new (HW_ERROR, HW_ERROR_QUOTA_EXCEEDED,
+                      "the message bus limits file descriptors in unread replies: connection %s "
+                      "has %" G_GUINT64_FORMAT " and its user %" G_GUINT64_FORMAT
+                      "; clients must read their replies, and answer " PEER_INTERFACE
+                      ".Ping if the message bus provides no statistics",
+                      self->name, self->fds_sent - self->fds_read, get_fds_of_user (self));
 }
 
 /* --- Waiters -------------------------------------------------------------------------------- */
@@ -490,6 +605,7 @@ hw_dbus_meter_finalize (GObject *object)
   g_source_destroy (self->tick);
   g_source_unref (self->tick);
   g_hash_table_unref (self->accounts);
+  g_hash_table_unref (self->fds_by_user);
   g_object_unref (self->cancellable);
   g_object_unref (self->connection);
   G_OBJECT_CLASS (hw_dbus_meter_parent_class)->finalize (object);
@@ -513,6 +629,7 @@ hw_dbus_meter_init (HwDBusMeter *self)
   static GSourceFuncs tick_funcs = { .dispatch = dispatch_tick };
 
   self->accounts = g_hash_table_new (g_str_hash, g_str_equal);
+  self->fds_by_user = g_hash_table_new (NULL, NULL);
   self->cancellable = g_cancellable_new ();
   g_queue_init (&self->waiting);
   self->tick = g_source_new (&tick_funcs, sizeof (GSource));
@@ -522,10 +639,11 @@ hw_dbus_meter_init (HwDBusMeter *self)
 }
 
 HwDBusMeter *
-hw_dbus_meter_new (GDBusConnection *connection)
+hw_dbus_meter_new (GDBusConnection *connection, gboolean limits_fds)
 {
   HwDBusMeter *self = g_object_new (HW_DBUS_TYPE_METER, NULL);
 
   self->connection = g_object_ref (connection);
+  self->limits_fds = limits_fds;
   return self;
 }

@@ -31,6 +31,9 @@ typedef struct
   guint64 sent;       /* bytes so far */
   guint64 read;       /* of these, as far as the meter has evidence */
   guint64 collecting; /* of answers that are being put together */
+  guint32 uid;        /* of the peer, once it is known */
+  guint64 fds_sent;   /* file descriptors so far */
+  guint64 fds_read;   /* of these, as far as the meter has evidence */
   gboolean is_asked;  /* a question for evidence is under way */
   gint64 ask_us;      /* when to ask next, at the earliest */
   gint64 pause_us;    /* between two questions */
@@ -51,6 +54,7 @@ struct _HwDBusWaiter
 {
   HwDBusAccount *account; /* borrowed, NULL while it does not wait */
   gsize first_bytes;
+  gboolean needs_fd; /* set by its owner: the answer will carry a file descriptor */
   gint64 since_us;
   GList link;
   void (*go) (HwDBusWaiter *self);
@@ -65,8 +69,11 @@ struct _HwDBusWaiter
  *
  * The statistics of the message bus tell what a peer has read. Where it tells none, the peer must
  * answer a Ping() behind its answers. Programs without a main loop do not.
+ *
+ * @limits_fds: whether the message bus has a low limit on unread file descriptors, as a system bus
+ *   does
  */
-HwDBusMeter *hw_dbus_meter_new (GDBusConnection *connection);
+HwDBusMeter *hw_dbus_meter_new (GDBusConnection *connection, gboolean limits_fds);
 /* Asks no further questions, and calls no waiter. */
 void hw_dbus_meter_stop (HwDBusMeter *self);
 void hw_dbus_meter_add (HwDBusMeter *self, HwDBusAccount *account, const char *name);
@@ -78,15 +85,23 @@ guint64 hw_dbus_account_get_unread (HwDBusAccount *self);
 gboolean hw_dbus_account_is_held (HwDBusAccount *self);
 /* How large an answer that begins with @first_bytes may be; 0: it must wait. */
 gsize hw_dbus_account_get_room (HwDBusAccount *self, gsize first_bytes);
+/* Whether an answer may carry a file descriptor now. */
+gboolean hw_dbus_account_has_fd_room (HwDBusAccount *self);
+/* FALSE if an answer of @bytes could make the message bus stop reading from headwayd. */
+gboolean hw_dbus_account_can_take (HwDBusAccount *self, gsize bytes);
 /* An answer that is being put together has grown by @bytes, which may be negative. */
 void hw_dbus_account_collect (HwDBusAccount *self, gssize bytes);
 /* GDBus has got @bytes for the peer. */
 void hw_dbus_account_send (HwDBusAccount *self, gsize bytes);
+/* GDBus has got a file descriptor for the peer. */
+void hw_dbus_account_send_fd (HwDBusAccount *self);
 /* The peer says that it has read all up to @sent, a former value of the account. Counts only where
  * the message bus tells no statistics, because a peer can lie. */
 void hw_dbus_account_claim (HwDBusAccount *self, guint64 sent);
 /* HW_ERROR_QUOTA_EXCEEDED, with advice. Returns: (transfer full). */
 GError *hw_dbus_account_new_error (HwDBusAccount *self);
+/* The same for a call that has waited in vain for hw_dbus_account_has_fd_room(). */
+GError *hw_dbus_account_new_fd_error (HwDBusAccount *self);
 
 /* Waits behind the other waiters of the peer, until there is room for @first_bytes. @since_us: when
  * the wait began; 0: now. */

@@ -215,7 +215,10 @@ hw_dbus_peer_answer (HwDBusPeer *self,
   if (body != NULL)
     g_dbus_message_set_body (message, body);
   if (fds != NULL)
-    g_dbus_message_set_unix_fd_list (message, fds);
+    {
+      g_dbus_message_set_unix_fd_list (message, fds);
+      hw_dbus_account_send_fd (&self->account);
+    }
   hw_dbus_account_send (&self->account,
                         HW_DBUS_CALL_BYTES + (body != NULL ? g_variant_get_size (body) : 0));
   /* Sending fails only where the message bus is gone. */
@@ -231,6 +234,29 @@ refuse (HwDBusPeer *peer, guint32 serial, HwError code, const char *text)
 }
 
 /* --- Held calls ----------------------------------------------------------------------------- */
+
+static gboolean
+returns_fd (GDBusMessage *message)
+{
+  const char *member = g_dbus_message_get_member (message);
+
+  return g_str_equal (member, "OpenStream") || g_str_equal (member, "OpenPublisher");
+}
+
+static gboolean
+must_wait (HwDBusPeer *peer, GDBusMessage *message)
+{
+  return hw_dbus_account_is_held (&peer->account) ||
+         (returns_fd (message) && !hw_dbus_account_has_fd_room (&peer->account));
+}
+
+static gboolean
+can_handle_next (HwDBusPeer *peer)
+{
+  HeldCall *next = g_queue_peek_head (&peer->held);
+
+  return next != NULL && !must_wait (peer, next->message);
+}
 
 /* Returns: (transfer full). */
 static GDBusMessage *
@@ -266,8 +292,10 @@ wait_for_room (HwDBusPeer *peer)
 {
   HeldCall *next = g_queue_peek_head (&peer->held);
 
-  if (next != NULL)
-    hw_dbus_waiter_wait (&peer->held_waiter, &peer->account, 0, next->since_us);
+  if (next == NULL)
+    return;
+  peer->held_waiter.needs_fd = returns_fd (next->message);
+  hw_dbus_waiter_wait (&peer->held_waiter, &peer->account, 0, next->since_us);
 }
 
 static void
@@ -284,7 +312,9 @@ on_late (HwDBusWaiter *waiter)
 {
   HwDBusPeer *peer = HW_DBUS_OWNER (waiter, HwDBusPeer, held_waiter);
   g_autoptr (GDBusMessage) message = pop_held (peer);
-  g_autoptr (GError) error = hw_dbus_account_new_error (&peer->account);
+  gboolean lacks_fd = waiter->needs_fd && !hw_dbus_account_has_fd_room (&peer->account);
+  g_autoptr (GError) error = lacks_fd ? hw_dbus_account_new_fd_error (&peer->account)
+                                      : hw_dbus_account_new_error (&peer->account);
 
   refuse (peer, hw_dbus_peer_get_serial (message), HW_ERROR_QUOTA_EXCEEDED, error->message);
   wait_for_room (peer);
@@ -296,11 +326,9 @@ release_held (gpointer user_data)
 {
   HwDBusPeer *peer = user_data;
 
-  for (guint i = 0; i < HW_DISPATCH_EVENTS && !g_queue_is_empty (&peer->held) &&
-                    !hw_dbus_account_is_held (&peer->account);
-       i++)
+  for (guint i = 0; i < HW_DISPATCH_EVENTS && can_handle_next (peer); i++)
     handle_next (peer);
-  if (!g_queue_is_empty (&peer->held) && !hw_dbus_account_is_held (&peer->account))
+  if (can_handle_next (peer))
     return G_SOURCE_CONTINUE;
   peer->release = 0;
   wait_for_room (peer);
@@ -460,7 +488,7 @@ on_credentials (GObject *source, GAsyncResult *result, gpointer user_data)
 
   if (reply != NULL && read_credentials (reply, fds, &question->process))
     {
-      peer->caller.uid = question->process.uid;
+      peer->caller.uid = peer->account.uid = question->process.uid;
       hw_identity_find (&question->process, question->self->is_session, on_identity, question);
       return;
     }
@@ -528,7 +556,7 @@ hw_dbus_peers_admit (HwDBusPeers *self, GDBusMessage *message)
   if (peer == NULL)
     peer = meet (self, sender);
   if (peer->is_known && peer->release == 0 && g_queue_is_empty (&peer->held) &&
-      !hw_dbus_account_is_held (&peer->account))
+      !must_wait (peer, message))
     {
       self->handle (peer, message, self->user_data);
       return;
@@ -660,7 +688,7 @@ hw_dbus_peers_new (GDBusConnection *connection,
   HwDBusPeers *self = g_object_new (HW_DBUS_TYPE_PEERS, NULL);
 
   self->connection = g_object_ref (connection);
-  self->meter = hw_dbus_meter_new (connection);
+  self->meter = hw_dbus_meter_new (connection, !is_session);
   self->is_session = is_session;
   self->principals = hw_principal_table_ref (principals);
   self->handle = handle;

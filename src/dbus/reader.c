@@ -98,7 +98,7 @@ reply_send (Reply *self, HwDBusCall *call)
 {
   GVariant *events = g_variant_builder_end (&self->builder);
 
-  hw_dbus_call_return (call, g_variant_new_tuple (&events, 1));
+  hw_dbus_call_deliver (call, g_variant_new_tuple (&events, 1));
   reply_clear (self);
 }
 

@@ -115,13 +115,33 @@ handle_introspect (HwDBusCall *call)
 
 /* --- Properties ----------------------------------------------------------------------------- */
 
+/* An empty name stands for any interface. */
+static gboolean
+is_own_interface (HwDBusCall *call, const char *name)
+{
+  return *name == '\0' || g_str_equal (call->object->interface->info->name, name);
+}
+
+/* These have no properties. */
+static gboolean
+is_standard_interface (HwDBusCall *call, const char *name)
+{
+  static const char *const everywhere[] = { "org.freedesktop.DBus.Properties",
+                                            "org.freedesktop.DBus.Introspectable",
+                                            "org.freedesktop.DBus.Peer", NULL };
+
+  return g_strv_contains (everywhere, name) ||
+         (g_str_equal (call->object->path, HW_DBUS_PATH) &&
+          g_str_equal (name, HW_DBUS_OBJECT_MANAGER_INTERFACE));
+}
+
 /* Returns: FALSE once @call is rejected: its object has no such interface. */
 static gboolean
 check_interface (HwDBusCall *call, const char *name)
 {
   if (call->object == NULL)
     hw_dbus_call_reject_path (call);
-  else if (!g_str_equal (call->object->interface->info->name, name))
+  else if (!is_own_interface (call, name) && !is_standard_interface (call, name))
     hw_dbus_call_reject (call, HW_DBUS_INVALID_ARGS, "No such interface \"%s\"", name);
   else
     return TRUE;
@@ -161,7 +181,8 @@ handle_get (HwDBusCall *call)
   if (!check_interface (call, interface))
     return;
   properties = read_properties (call->object);
-  value = g_variant_lookup_value (properties, name, NULL);
+  if (is_own_interface (call, interface))
+    value = g_variant_lookup_value (properties, name, NULL);
   if (value == NULL)
     hw_dbus_call_reject (call, HW_DBUS_INVALID_ARGS, "No such property \"%s\"", name);
   else if (!may_read (call, &error))
@@ -177,16 +198,10 @@ handle_get_all (HwDBusCall *call)
   const char *interface;
 
   g_variant_get (call->arguments, "(&s)", &interface);
-  if (g_str_equal (g_dbus_message_get_path (call->message), HW_DBUS_PATH) &&
-      g_str_equal (interface, HW_DBUS_OBJECT_MANAGER_INTERFACE))
-    {
-      hw_dbus_call_return (call, g_variant_new ("(a{sv})", NULL));
-      return;
-    }
   if (!check_interface (call, interface))
     return;
   /* A caller who may not read a property does not get it. */
-  if (may_read (call, NULL))
+  if (is_own_interface (call, interface) && may_read (call, NULL))
     properties = read_properties (call->object);
   hw_dbus_call_return (call, properties != NULL ? g_variant_new ("(@a{sv})", properties)
                                                 : g_variant_new ("(a{sv})", NULL));
@@ -202,7 +217,8 @@ handle_set (HwDBusCall *call)
   g_variant_get (call->arguments, "(&s&sv)", &interface, &name, NULL);
   if (!check_interface (call, interface))
     return;
-  if (g_dbus_interface_info_lookup_property ((GDBusInterfaceInfo *) call->object->interface->info,
+  if (is_own_interface (call, interface) &&
+      g_dbus_interface_info_lookup_property ((GDBusInterfaceInfo *) call->object->interface->info,
                                              name) != NULL)
     hw_dbus_call_reject (call, HW_DBUS_INVALID_ARGS, "Property \"%s\" is not writable", name);
   else

@@ -31,6 +31,8 @@ new_extra (HwEvent *event, guint64 resume_id)
     g_variant_builder_add (&builder, "{sv}", "client", g_variant_new_string (client));
   if (meta != NULL)
     g_variant_builder_add (&builder, "{sv}", "meta", new_string (meta, meta_length));
+  if (hw_event_is_retained (event))
+    g_variant_builder_add (&builder, "{sv}", "retain", g_variant_new_boolean (TRUE));
   if (resume_id > 0)
     g_variant_builder_add (&builder, "{sv}", "resume-id", g_variant_new_uint64 (resume_id));
   return g_variant_builder_end (&builder);

@@ -46,7 +46,8 @@ static void
 tear_down (Fixture *self, gconstpointer data)
 {
   static const char *const names[] = {
-    "root/.flatpak-info", "root", "cgroup", "cmdline", "exe", "stat", "status", ""
+    "root/.flatpak-info", "root",         "cgroup", "cmdline", "exe", "stat", "status",
+    "mountinfo",          "attr/current", "attr",   ""
   };
 
   for (guint i = 0; i < G_N_ELEMENTS (names); i++)
@@ -185,6 +186,38 @@ test_units (Fixture *self, gconstpointer data)
       assert_name (self, &somebody, FALSE, cases[i].in_system);
       assert_name (self, &somebody, TRUE, cases[i].in_session);
     }
+}
+
+static void
+test_classic_snap (Fixture *self, gconstpointer data)
+{
+  g_autofree char *attr = g_build_filename (self->path, "attr", NULL);
+  g_autofree char *own = NULL;
+
+  g_assert_true (g_file_get_contents ("/proc/self/mountinfo", &own, NULL, NULL));
+  g_assert_no_errno (g_mkdir (attr, 0700));
+  put (self, "cmdline", "p", 2);
+  put (self, "cgroup",
+       "0::/user.slice/user-7.slice/user@7.service/app.slice/snap.code.code-1.scope\n", -1);
+  put (self, "mountinfo", own, -1);
+  put (self, "attr/current", "snap.code.code (complain)\n", -1);
+  assert_names (self, &somebody, TRUE, "prog:p uid:7");
+  assert_name (self, &somebody, FALSE, "uid:7");
+
+  /* Either sign of confinement is enough, and so is a root directory that cannot be seen. */
+  put (self, "attr/current", "snap.code.code (enforce)\n", -1);
+  assert_names (self, &somebody, TRUE, "app:snap.code");
+  put (self, "attr/current", "unconfined\n", -1);
+  put (self, "mountinfo", "900 800 7:999 / / ro,nodev - squashfs /dev/loop999 ro\n", -1);
+  assert_names (self, &somebody, TRUE, "app:snap.code");
+  put (self, "mountinfo", "", -1);
+  assert_names (self, &somebody, TRUE, "app:snap.code");
+  assert_name (self, &somebody, FALSE, NULL);
+
+  /* Rules for the services of a classic snap use its name. */
+  put (self, "mountinfo", own, -1);
+  put (self, "cgroup", "0::/system.slice/snap.code.daemon.service\n", -1);
+  assert_names (self, &somebody, FALSE, "app:snap.code");
 }
 
 static void
@@ -381,6 +414,8 @@ main (int argc, char **argv)
   g_test_init (&argc, &argv, G_TEST_OPTION_ISOLATE_DIRS, NULL);
   g_test_add ("/identity/program-or-its-script", Fixture, NULL, set_up, test_programs, tear_down);
   g_test_add ("/identity/headway-speaks-for-who-runs-it", Fixture, NULL, set_up, test_command,
+              tear_down);
+  g_test_add ("/identity/classic-snap-is-no-sandbox", Fixture, NULL, set_up, test_classic_snap,
               tear_down);
   g_test_add ("/identity/snap-or-system-unit", Fixture, NULL, set_up, test_units, tear_down);
   g_test_add ("/identity/flatpak-has-one-name", Fixture, NULL, set_up, test_flatpak, tear_down);
