@@ -128,6 +128,10 @@
         - ``mode`` (s): where events wait for the subscriber. ``stream`` (the default): the subscriber has a position in the ring of the bus and reads in id order; a gap replaces events that the ring has dropped. With ``max-queued`` it has its own queue instead, is warned when that is three quarters full, and is evicted when it is full. ``routed``: one queue per principal, served round-robin under a shared budget; gaps replace lost events. ``broadcast``: like ``stream``, but the position skips ahead when it falls ``channel-capacity`` events behind
         - ``last-event-id`` (t): start after this id, at most 2^53-1. 0 starts at the oldest stored event. Without a start option, only new events are delivered
         - ``epoch`` (s): the epoch of that id, 1 to 64 characters from ``A-Z a-z 0-9 _ -``; the first 8 are enough. If the bus has a different epoch, a synthetic event reports this and the replay starts at the oldest stored event
+        - ``last`` (t): start with the last N stored events that match the patterns and types
+        - ``since`` (t), ``until`` (t): deliver only events that headwayd accepted at or after ``since`` and before ``until``, in microseconds since 1970
+        - ``before`` (t): deliver only events whose id is lower than this
+        - ``follow`` (b): if false, deliver the stored events up to the one that is newest now, then ``replay_complete``, then ``closed`` with the reason ``end``. The replay starts at the oldest event unless another option says otherwise. Default true, or false with ``until`` or ``before``
         - ``values`` (b): start with the retained value of each topic, in id order, followed by ``replay_complete`` and live events. With ``last-event-id``, only the values after that id that are no longer part of the replay come first
         - ``types`` (as): deliver only events of these types, at most 64
         - ``max-queued`` (u): give the subscription a queue of this many events, 1 to 65536; ``stream`` only
@@ -137,6 +141,8 @@
         - ``scope`` (s): deliver only the events of this principal; the empty string is the system principal; ``routed`` only
         - ``scope-system`` (b): with ``scope``, also deliver the events of the system principal; default false; ``routed`` only
         - ``gate`` (s): the name of a gate, 1 to 128 characters from ``A-Z a-z 0-9 . _ : -``. The subscription accepts live events only between OpenGate() and RetireGate(); a replay ignores the gate. A gate belongs to the caller and this bus, and exists as long as a subscription names it. A retired gate is refused
+
+        If several start options are given, an event must satisfy all of them. Omit ``last`` and ``since`` when you resume with ``last-event-id``.
 
         @info has the following keys. Ignore unknown keys.
 
@@ -169,6 +175,7 @@
 
         - ``patterns`` (as): return only topics that match one of these, at most 64; default: all
         - ``types`` (as): return only these types, at most 64; default: all
+        - ``last`` (t), ``since`` (t), ``until`` (t), ``before`` (t): limit the range, as for Subscribe(). Pass ``last`` only in the first call
         - ``timeout-ms`` (u): how long to wait for the first event, 0 (the default) to 20000 milliseconds. If none arrives, @events is empty
         - ``epoch`` (s): the epoch of @after_id. If the epoch of the bus has changed and events may be missing, @events starts with a ``gap`` whose reason is ``restart``
         - ``values`` (b): return only the retained values whose ids are above @after_id, without waiting. Call again with the last id until @events is empty

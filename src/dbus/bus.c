@@ -7,7 +7,7 @@
 #include "base/names.h"
 #include "dbus/handler.h"
 #include "dbus/info.h"
-#include "dbus/options.h"
+#include "engine/options.h"
 #include "dbus/publish.h"
 #include "dbus/publisher.h"
 #include "dbus/reader.h"

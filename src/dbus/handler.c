@@ -8,7 +8,7 @@
 #include "dbus/callees.h"
 #include "dbus/info.h"
 #include "dbus/listing.h"
-#include "dbus/options.h"
+#include "engine/options.h"
 #include "dbus/variant.h"
 
 #include <string.h>

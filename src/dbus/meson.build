@@ -27,7 +27,6 @@ dbus_lib = static_library('headway-dbus', dbus_info, files(
     'inbox.c',
     'listing.c',
     'meter.c',
-    'options.c',
     'peers.c',
     'promise.c',
     'publish.c',

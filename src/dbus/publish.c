@@ -4,7 +4,7 @@
 #include "dbus/publish.h"
 
 #include "base/clock.h"
-#include "dbus/options.h"
+#include "engine/options.h"
 
 #include <string.h>
 

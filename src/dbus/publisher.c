@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/digits.h"
 #include "wire/line-publisher.h"
-#include "dbus/options.h"
+#include "engine/options.h"
 
 #include <errno.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #include "dbus/reader.h"
 
 #include "base/clock.h"
-#include "dbus/options.h"
+#include "engine/reading/request.h"
 #include "dbus/variant.h"
 
 /* The events of one answer: at most HW_REPLY_EVENTS and HW_REPLY_BYTES of event size, but at least
@@ -233,12 +233,13 @@ pull (HwDBusReceive *self, gboolean is_last)
 
 static void look_in_next_turn (HwDBusReceive *self);
 
-/* A fetch goes on to the end of the replay, however far the filter makes it look. */
+/* A fetch goes on to the end of the replay, however far the filter makes it look. Its timeout is
+ * for new events, so an empty answer never means that the search was cut short. */
 static gboolean
 is_fetching (HwDBusReceive *self)
 {
   return self->is_fetch && self->subscription->opening != NULL && !self->reply.is_full &&
-         !self->is_expired;
+         (!self->is_expired || self->reply.count == 0);
 }
 
 /* The last word goes with the events before it, because there may be no further call. */
@@ -321,7 +322,7 @@ on_deadline (gpointer user_data)
 
   self->deadline = 0;
   self->is_expired = TRUE;
-  if (self->turn == 0)
+  if (self->turn == 0 && !is_fetching (self))
     finish_with_events (self);
   return G_SOURCE_REMOVE;
 }
@@ -371,34 +372,6 @@ hw_dbus_receive_end (HwDBusReceive *self)
 }
 
 /* --- Fetch() -------------------------------------------------------------------------------- */
-
-typedef struct
-{
-  const char **patterns; /* owned array */
-  const char **types;    /* owned array */
-  guint timeout_ms;
-  const char *epoch;
-  gboolean wants_values;
-} FetchOptions;
-
-static const HwOptionSpec fetch_specs[] = {
-  { "patterns", HW_OPTION_STRV, G_STRUCT_OFFSET (FetchOptions, patterns), 0, HW_PATTERNS_MAX },
-  { "types", HW_OPTION_STRV, G_STRUCT_OFFSET (FetchOptions, types), 0, HW_TYPES_MAX },
-  { "timeout-ms", HW_OPTION_UINT32, G_STRUCT_OFFSET (FetchOptions, timeout_ms), 0,
-    HW_DBUS_WAIT_MAX_MS },
-  { "epoch", HW_OPTION_STRING, G_STRUCT_OFFSET (FetchOptions, epoch), 1, 64, "A-Z a-z 0-9 _ -" },
-  { "values", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (FetchOptions, wants_values) },
-  { NULL },
-};
-
-static void
-fetch_options_clear (FetchOptions *options)
-{
-  g_clear_pointer (&options->patterns, g_free);
-  g_clear_pointer (&options->types, g_free);
-}
-
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (FetchOptions, fetch_options_clear)
 
 struct _HwDBusFetch
 {
@@ -460,28 +433,20 @@ check_arguments (guint64 after_id, guint max_events, GError **error)
 static HwSubscription *
 subscribe_once (HwDBusCall *call, HwBus *bus, guint *max_events, guint *timeout_ms, GError **error)
 {
-  g_auto (FetchOptions) options = { 0 };
+  HwEngine *engine = call->door->engine;
+  g_auto (HwSubscribeRequest) request = { 0 };
   g_autoptr (GVariant) arguments = NULL;
-  g_autoptr (HwFilter) filter = NULL;
-  HwSubscribeOptions subscribe;
+  guint64 *after_id = &request.options.cursor.last_event_id;
 
-  hw_subscribe_options_init (&subscribe);
-  g_variant_get (call->arguments, "(tu@a{sv})", &subscribe.cursor.last_event_id, max_events,
-                 &arguments);
-  if (!check_arguments (subscribe.cursor.last_event_id, *max_events, error) ||
-      !hw_options_parse (arguments, fetch_specs, &options, NULL, error))
+  hw_subscribe_request_init (&request, HW_READ_FETCH, &engine->limits);
+  g_variant_get (call->arguments, "(tu@a{sv})", after_id, max_events, &arguments);
+  if (!check_arguments (*after_id, *max_events, error) ||
+      !hw_subscribe_request_set_dict (&request, arguments, error) ||
+      !hw_subscribe_request_finish (&request, engine->principals, error))
     return NULL;
-  filter = hw_filter_new (options.patterns, options.types, error);
-  if (filter == NULL)
-    return NULL;
-  *timeout_ms = options.wants_values ? 0 : options.timeout_ms;
-  subscribe.filter = filter;
-  subscribe.cursor.is_set = subscribe.cursor.is_silent = TRUE;
-  subscribe.cursor.epoch = options.epoch;
-  subscribe.cursor.wants_values = options.wants_values;
-  subscribe.is_fetch = TRUE;
-  return hw_engine_subscribe (call->door->engine, &call->peer->caller, bus, &subscribe,
-                              hw_clock_now (), error);
+  *timeout_ms = request.timeout_ms;
+  return hw_engine_subscribe (engine, &call->peer->caller, bus, &request.options, hw_clock_now (),
+                              error);
 }
 
 void

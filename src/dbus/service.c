@@ -15,7 +15,7 @@
 #include "dbus/subscription.h"
 #include "dbus/tokens.h"
 #include "wire/metrics.h"
-#include "dbus/options.h"
+#include "engine/options.h"
 
 #include <gio/gunixfdlist.h>
 #include <glib/gstdio.h>

@@ -9,8 +9,9 @@
 #include "dbus/listing.h"
 #include "dbus/reader.h"
 #include "dbus/signals.h"
-#include "dbus/options.h"
+#include "engine/options.h"
 #include "dbus/variant.h"
+#include "engine/reading/request.h"
 
 typedef struct _Stream Stream;
 
@@ -580,161 +581,9 @@ const HwDBusInterface hw_dbus_subscription_interface = {
 
 /* --- Subscribe() ---------------------------------------------------------------------------- */
 
-#define EPOCH_MAX 64
-
-typedef struct
-{
-  HwMode mode;
-  guint64 last_event_id;
-  const char *epoch;
-  const char **types; /* owned array */
-  guint max_queued;
-  guint64 budget_bytes;
-  HwEviction eviction;
-  gboolean fair;
-  const char *scope;
-  gboolean scope_system;
-  const char *gate;
-  gboolean wants_values;
-} SubscribeOptions;
-
-/* An option has a meaning in some modes: a set of bits. */
-#define IN_STREAM            (1 << HW_MODE_STREAM)
-#define IN_ROUTED            (1 << HW_MODE_ROUTED)
-#define IN_BROADCAST         (1 << HW_MODE_BROADCAST)
-#define GIVEN(given, option) (((given) & (G_GUINT64_CONSTANT (1) << (option))) != 0)
-#define IN_ALL               (IN_STREAM | IN_ROUTED | IN_BROADCAST)
-
-#define OFFSET(member) G_STRUCT_OFFSET (SubscribeOptions, member)
-
-enum
-{
-  OPTION_MODE,
-  OPTION_LAST_EVENT_ID,
-  OPTION_EPOCH,
-  OPTION_TYPES,
-  OPTION_MAX_QUEUED,
-  OPTION_BUDGET_BYTES,
-  OPTION_EVICTION,
-  OPTION_FAIR,
-  OPTION_SCOPE,
-  OPTION_SCOPE_SYSTEM,
-  OPTION_GATE,
-  OPTION_VALUES,
-};
-
-static const HwOptionSpec specs[] = {
-  [OPTION_MODE] = { "mode", HW_OPTION_WORD, OFFSET (mode), 0, 0, NULL, hw_mode_names },
-  [OPTION_LAST_EVENT_ID] = { "last-event-id", HW_OPTION_UINT64, OFFSET (last_event_id), 0,
-                             HW_ID_MAX },
-  [OPTION_EPOCH] = { "epoch", HW_OPTION_STRING, OFFSET (epoch), 1, EPOCH_MAX, "A-Z a-z 0-9 _ -" },
-  [OPTION_TYPES] = { "types", HW_OPTION_STRV, OFFSET (types), 0, HW_TYPES_MAX },
-  [OPTION_MAX_QUEUED] = { "max-queued", HW_OPTION_UINT32, OFFSET (max_queued), 1,
-                          HW_MAX_QUEUED_MAX },
-  [OPTION_BUDGET_BYTES] = { "budget-bytes", HW_OPTION_UINT64, OFFSET (budget_bytes), 1, HW_ID_MAX },
-  [OPTION_EVICTION] = { "eviction", HW_OPTION_WORD, OFFSET (eviction), 0, 0, NULL,
-                        hw_eviction_names },
-  [OPTION_FAIR] = { "fair", HW_OPTION_BOOLEAN, OFFSET (fair) },
-  [OPTION_SCOPE] = { "scope", HW_OPTION_STRING, OFFSET (scope), 0, HW_PRINCIPAL_MAX },
-  [OPTION_SCOPE_SYSTEM] = { "scope-system", HW_OPTION_BOOLEAN, OFFSET (scope_system) },
-  [OPTION_GATE] = { "gate", HW_OPTION_STRING, OFFSET (gate), 1, HW_CLIENT_MAX,
-                    "A-Z a-z 0-9 . _ : -" },
-  [OPTION_VALUES] = { "values", HW_OPTION_BOOLEAN, OFFSET (wants_values) },
-  { NULL },
-};
-
-/* By option, as in `specs`. */
-static const guint in_modes[G_N_ELEMENTS (specs) - 1] = {
-  [OPTION_MODE] = IN_ALL,        [OPTION_LAST_EVENT_ID] = IN_ALL, [OPTION_EPOCH] = IN_ALL,
-  [OPTION_TYPES] = IN_ALL,       [OPTION_MAX_QUEUED] = IN_STREAM, [OPTION_BUDGET_BYTES] = IN_ROUTED,
-  [OPTION_EVICTION] = IN_ROUTED, [OPTION_SCOPE] = IN_ROUTED,      [OPTION_SCOPE_SYSTEM] = IN_ROUTED,
-  [OPTION_GATE] = IN_ALL,        [OPTION_FAIR] = IN_ROUTED,       [OPTION_VALUES] = IN_ALL,
-};
-
-static void
-subscribe_options_clear (SubscribeOptions *options)
-{
-  g_clear_pointer (&options->types, g_free);
-}
-
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (SubscribeOptions, subscribe_options_clear)
-
-static gboolean
-check_in_mode (guint64 given, HwMode mode, GError **error)
-{
-  for (guint i = 0; i < G_N_ELEMENTS (in_modes); i++)
-    if (GIVEN (given, i) && (in_modes[i] & (1u << mode)) == 0)
-      {
-        g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                     "option \"%s\" cannot be used in mode \"%s\"", specs[i].key,
-                     hw_mode_names[mode]);
-        return FALSE;
-      }
-  return TRUE;
-}
-
-/* The options of the engine, and what these borrow. */
-typedef struct
-{
-  HwSubscribeOptions options;
-  HwFilter *filter;   /* owned, nullable */
-  HwPrincipal *scope; /* owned, nullable */
-  HwGate *gate;       /* owned, nullable */
-} Request;
-
-static void
-request_clear (Request *self)
-{
-  g_clear_pointer (&self->filter, hw_filter_unref);
-  g_clear_pointer (&self->scope, hw_principal_unref);
-  g_clear_pointer (&self->gate, hw_gate_unref);
-}
-
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (Request, request_clear)
-
-static void
-set_route (Request *self, const SubscribeOptions *values, guint64 given, const HwLimits *limits)
-{
-  HwRouteOptions *route = &self->options.route;
-
-  hw_route_options_init (route, limits);
-  if (values->fair)
-    hw_subscribe_options_be_fair (&self->options);
-  if (GIVEN (given, OPTION_BUDGET_BYTES))
-    route->budget_bytes = values->budget_bytes;
-  if (GIVEN (given, OPTION_EVICTION))
-    route->eviction = values->eviction;
-}
-
-static gboolean
-set_scope (Request *self,
-           const SubscribeOptions *values,
-           guint64 given,
-           HwPrincipalTable *principals,
-           GError **error)
-{
-  if (!GIVEN (given, OPTION_SCOPE))
-    {
-      if (!values->scope_system)
-        return TRUE;
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "option \"scope-system\" requires option \"scope\"");
-      return FALSE;
-    }
-  if (*values->scope == '\0')
-    self->scope = hw_principal_ref (principals->system);
-  else
-    self->scope = hw_principal_table_intern (principals, values->scope, error);
-  if (self->scope == NULL)
-    return FALSE;
-  self->options.scope.kind = values->scope_system ? HW_SCOPE_PRINCIPAL_OR_SYSTEM : HW_SCOPE_EXACT;
-  self->options.scope.principal = self->scope;
-  return TRUE;
-}
-
 /* A retired gate is refused, because it keeps every event out for ever. */
 static gboolean
-set_gate (Request *self, const char *name, HwGateTable *gates, const char *owner, GError **error)
+find_gate (HwGate **gate, const char *name, HwGateTable *gates, const char *owner, GError **error)
 {
   if (name == NULL)
     return TRUE;
@@ -744,49 +593,14 @@ set_gate (Request *self, const char *name, HwGateTable *gates, const char *owner
                            "option \"gate\" requires an existing bus");
       return FALSE;
     }
-  self->gate = hw_gate_table_ensure (gates, owner, name, error);
-  if (self->gate == NULL)
+  *gate = hw_gate_table_ensure (gates, owner, name, error);
+  if (*gate == NULL)
     return FALSE;
-  self->options.gate = self->gate;
-  if (self->gate->state != HW_GATE_RETIRED)
+  if ((*gate)->state != HW_GATE_RETIRED)
     return TRUE;
   g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "gate \"%s\" is retired; use a new name",
                name);
   return FALSE;
-}
-
-static gboolean
-read_options (Request *self,
-              HwDBusCall *call,
-              HwGateTable *gates,
-              const char *const *patterns,
-              SubscribeOptions *values,
-              guint64 given,
-              GError **error)
-{
-  HwEngine *engine = call->door->engine;
-  HwSubscribeOptions *options = &self->options;
-
-  hw_subscribe_options_init (options);
-  options->owner = call->peer->name;
-  options->subscriber = HW_SUBSCRIBER_DBUS;
-  options->mode = values->fair && !GIVEN (given, OPTION_MODE) ? HW_MODE_ROUTED : values->mode;
-  /* FALSE is the default in every mode. */
-  if (!values->fair)
-    given &= ~(G_GUINT64_CONSTANT (1) << OPTION_FAIR);
-  if (!check_in_mode (given, options->mode, error))
-    return FALSE;
-  options->filter = self->filter = hw_filter_new (patterns, values->types, error);
-  if (self->filter == NULL)
-    return FALSE;
-  options->max_queued = values->max_queued;
-  options->cursor.is_set = GIVEN (given, OPTION_LAST_EVENT_ID);
-  options->cursor.last_event_id = values->last_event_id;
-  options->cursor.epoch = values->epoch;
-  options->cursor.wants_values = values->wants_values;
-  set_route (self, values, given, &engine->limits);
-  return set_scope (self, values, given, engine->principals, error) &&
-         set_gate (self, values->gate, gates, call->peer->name, error);
 }
 
 /* The limits in force are those of the mode. */
@@ -836,17 +650,23 @@ new_info (HwBus *bus, const HwSubscribeOptions *options, guint64 last_id, gboole
 /* Subscribes for the caller. Returns: (transfer full) (nullable). @request: (out): what the options
  * say. */
 static HwSubscription *
-subscribe (HwDBusCall *call, HwBus *bus, HwGateTable *gates, Request *request, GError **error)
+subscribe (
+  HwDBusCall *call, HwBus *bus, HwGateTable *gates, HwSubscribeRequest *request, GError **error)
 {
-  g_autofree const char **patterns = NULL;
-  g_autoptr (GVariant) arguments = NULL;
-  g_auto (SubscribeOptions) values = { 0 };
-  guint64 given = 0;
+  HwEngine *engine = call->door->engine;
+  g_autoptr (GVariant) patterns = g_variant_get_child_value (call->arguments, 0);
+  g_autoptr (GVariant) arguments = g_variant_get_child_value (call->arguments, 1);
+  g_autoptr (HwGate) gate = NULL;
 
-  g_variant_get (call->arguments, "(^a&s@a{sv})", &patterns, &arguments);
-  if (!hw_options_parse (arguments, specs, &values, &given, error) ||
-      !read_options (request, call, gates, patterns, &values, given, error))
+  hw_subscribe_request_init (request, HW_READ_SUBSCRIBE, &engine->limits);
+  hw_subscribe_request_set_patterns (request, patterns);
+  if (!hw_subscribe_request_set_dict (request, arguments, error) ||
+      !hw_subscribe_request_finish (request, engine->principals, error) ||
+      !find_gate (&gate, request->gate, gates, call->peer->name, error))
     return NULL;
+  request->options.gate = gate;
+  request->options.owner = call->peer->name;
+  request->options.subscriber = HW_SUBSCRIBER_DBUS;
   return hw_engine_subscribe (call->door->engine, &call->peer->caller, bus, &request->options,
                               hw_clock_now (), error);
 }
@@ -874,7 +694,7 @@ hw_dbus_subscribe (HwDBusCall *call, HwBus *bus, HwGateTable *gates)
   Reading *self = hw_dbus_object_new (call->door, &hw_dbus_subscription_interface, sizeof *self);
   HwSubscription *subscription = NULL;
   guint64 last_id = bus->log->last_id;
-  g_auto (Request) request = { 0 };
+  g_auto (HwSubscribeRequest) request = { 0 };
   GError *error = NULL;
 
   self->owner = hw_dbus_peer_ref (call->peer);

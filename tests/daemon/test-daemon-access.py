@@ -280,6 +280,17 @@ class SandboxTest(Case):
         self.assertEqual(answers, dict.fromkeys(CALLS, "NotAuthorized") | {"own": "ok"})
 
 
+class PrincipalTest(AccessCase):
+    def test_the_script_is_the_principal_and_not_its_wrappers(self) -> None:
+        self.run_daemon()
+        script = pathlib.Path(self.folder, "job.sh")
+        wrappers = ("", "timeout 60", "env A=1 nice timeout 60 xargs", f"flock {script}")
+        script.write_text("".join(f'{wrapper} "$@" </dev/null\n' for wrapper in wrappers) + "exit\n", encoding="ascii")
+        subprocess.run(["sh", "-e", script, os.environ["HEADWAY"], f"--bus-address={self.message_bus.address}", "pub", "b", "t", "1"],
+                       stdout=subprocess.DEVNULL, check=True)
+        self.assertEqual([event[3] for event in self.root.bus("b", "Fetch", "(tua{sv})", 0, 10, {})[0]], ["prog:job.sh"] * len(wrappers))
+
+
 class SetUpTest(AccessCase):
     """Runs the blocks of docs/access.md. Only their paths are those of the test."""
 

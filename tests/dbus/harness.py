@@ -28,6 +28,7 @@ PROPERTIES = 'org.freedesktop.DBus.Properties'
 OBJECT_MANAGER = 'org.freedesktop.DBus.ObjectManager'
 MAX_ID = 2 ** 53 - 1
 DEADLINE = 90  # seconds; the only timeout of a test
+IS_LONG = 'HEADWAY_LONG' in os.environ  # full sizes and real waits
 
 CONFIG = '''<busconfig>
 <listen>unix:path={socket}</listen>
@@ -242,6 +243,7 @@ OPTION_TYPES = {
     'budget-bytes': 't', 'eviction': 's', 'fair': 'b', 'scope': 's', 'scope-system': 'b', 'gate': 's',
     'ring-size': 'u', 'ring-max-bytes': 't', 'max-subscribers': 'u', 'max-queued-bytes': 't',
     'channel-capacity': 'u', 'replay-budget-bytes': 't',
+    'last': 't', 'since': 't', 'until': 't', 'before': 't', 'follow': 'b', 'values': 'b', 'retain': 'b',
 }
 
 
@@ -259,8 +261,9 @@ def variants(options):
 class Server:
     """The test server on a message bus of its own."""
 
-    def __init__(self, *arguments, policy='', is_stock=False):
-        """@policy: more of the message bus's rules, or other limits; @is_stock: those of a session as they are delivered."""
+    def __init__(self, *arguments, policy='', is_stock=False, message_bus=None):
+        """@policy: more of the message bus's rules, or other limits; @is_stock: those of a session as they are delivered;
+        @message_bus: a class of system_bus.py instead."""
         self.folder = tempfile.mkdtemp(prefix='headway-dbus-')
         os.chmod(self.folder, 0o755)
         path = os.path.join(self.folder, 'bus')
@@ -269,12 +272,15 @@ class Server:
             file.write(CONFIG.format(socket=path, policy=policy))
         # As root it complains about a limit that it cannot raise, on a standard error that it would keep open.
         rules = ['--session', '--address=unix:path=' + path] if is_stock else ['--config-file=' + config]
-        self.daemon = subprocess.Popen(['dbus-daemon', '--nofork', '--print-address=1', *rules],
-                                       stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        if message_bus is None:
+            self.daemon = subprocess.Popen(['dbus-daemon', '--nofork', '--print-address=1', *rules],
+                                           stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+            self.socket, self.address = path, self.daemon.stdout.readline().strip()
+        else:
+            started = message_bus(self.folder)
+            self.daemon, self.socket, self.address = started.process, started.socket, started.address
         self.is_stopped = False
         atexit.register(self.stop)
-        self.socket = path
-        self.address = self.daemon.stdout.readline().strip()
         self.environment = dict(os.environ, DBUS_SESSION_BUS_ADDRESS=self.address, XDG_RUNTIME_DIR=self.folder)
         self.process = subprocess.Popen([os.environ['HEADWAY_DBUS_TEST_SERVER'], *arguments], env=self.environment,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
@@ -307,7 +313,8 @@ class Server:
 
 
 class Suite:
-    """Tests of one program, and their TAP. Each gets the shared server and a name for a bus of its own."""
+    """Tests of one program, and their TAP. Each gets the shared server and a name for a bus of its own.
+    Arguments of the program select the tests whose names contain one of them."""
 
     def __init__(self, *arguments):
         self.arguments = arguments
@@ -317,12 +324,19 @@ class Suite:
         self.tests.append(function)
         return function
 
+    def long_test(self, function):
+        """For a test that has to wait in real time."""
+        return self.test(function) if IS_LONG else function
+
     def main(self):
         server = Server(*self.arguments)
+        if sys.argv[1:]:
+            self.tests = [test for test in self.tests if any(word in test.__name__ for word in sys.argv[1:])]
         print(f'1..{len(self.tests) + 1}')
         failed = 0
         for number, test in enumerate(self.tests, 1):
             name = test.__name__.replace('_', '-')
+            began = time.monotonic()
             try:
                 problem = test(server, f'bus{number}')
                 verdict = 'ok'
@@ -332,6 +346,8 @@ class Suite:
                 failed += 1
             skip = f' # SKIP {problem}' if verdict == 'ok' and problem else ''
             print(f'{verdict} {number} - {name}{skip}')
+            if time.monotonic() - began >= 1:
+                print(f'# {time.monotonic() - began:.1f} s')
             if verdict != 'ok':
                 for line in problem.rstrip().split('\n'):
                     print('# ' + line)

@@ -14,7 +14,7 @@ dbus_test_env = test_env
 dbus_test_env.set('HEADWAY_DBUS_TEST_SERVER', dbus_test_server.full_path())
 dbus_test_env.set('PYTHONDONTWRITEBYTECODE', '1')
 
-foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', 'dbus-signals', 'dbus-stream', 'dbus-routed', 'dbus-gates', 'dbus-handlers', 'dbus-pre-handlers', 'dbus-fetch', 'dbus-flood', 'dbus-peers', 'dbus-publisher', 'dbus-tools']
+foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', 'dbus-signals', 'dbus-stream', 'dbus-routed', 'dbus-gates', 'dbus-handlers', 'dbus-pre-handlers', 'dbus-fetch', 'dbus-flood', 'dbus-peers', 'dbus-publisher', 'dbus-tools', 'dbus-system-bus']
   test(name,
     python,
     args: files('test-' + name + '.py'),
@@ -24,5 +24,19 @@ foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', '
     env: dbus_test_env,
     timeout: 300,
     priority: name in long_tests ? 1 : 0,
+  )
+endforeach
+
+long_dbus_env = dbus_test_env
+long_dbus_env.set('HEADWAY_LONG', '1')
+foreach name : ['dbus-flood', 'dbus-subscription', 'dbus-system-bus']
+  test(name + '-long',
+    python,
+    args: files('test-' + name + '.py'),
+    depends: dbus_test_server,
+    protocol: 'tap',
+    suite: 'long',
+    env: long_dbus_env,
+    timeout: 600,
   )
 endforeach

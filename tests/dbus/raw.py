@@ -20,7 +20,9 @@ class Raw:
         self.socket = connected or socket.socket(socket.AF_UNIX)
         if connected is None:
             self.socket.connect(server.socket)
-        self.socket.sendall(b'\0AUTH EXTERNAL ' + str(os.getuid()).encode().hex().encode() + b'\r\n')
+        self.socket.sendall(b'\0AUTH EXTERNAL ' + str(os.geteuid()).encode().hex().encode() + b'\r\n')
+        self.socket.recv(100)
+        self.socket.sendall(b'NEGOTIATE_UNIX_FD\r\n')
         self.socket.recv(100)
         self.socket.sendall(b'BEGIN\r\n')
         self.buffer = b''
@@ -60,7 +62,7 @@ class Raw:
             self.buffer += more
         size = Gio.DBusMessage.bytes_needed(self.buffer[:16])
         blob, self.buffer = self.buffer[:size], self.buffer[size:]
-        return Gio.DBusMessage.new_from_blob(blob, Gio.DBusCapabilityFlags.NONE)
+        return Gio.DBusMessage.new_from_blob(blob, Gio.DBusCapabilityFlags.UNIX_FD_PASSING)
 
     def answer(self, serial):
         while True:

@@ -20,7 +20,7 @@ def arguments_have_limits(server, name):
             ('types', 'as', ['a'] * 65, '64'), ('epoch', 's', '', '64'), ('epoch', 's', 'a b', 'a b'),
             ('epoch', 's', 'x' * 65, '64'), ('epoch', 'u', 1, '"s"')):
         expect('InvalidOption', bus.fetch, says=(key, says), **{key: GLib.Variant(kind, bad)})
-    expect('InvalidOption', bus.fetch, mode='stream', says=('"mode"', 'patterns, types, timeout-ms, epoch'))
+    expect('InvalidOption', bus.fetch, mode='stream', says=('"mode"', 'patterns', 'types', 'timeout-ms', 'epoch'))
     expect('InvalidOption', bus.fetch, last_event_id=1, says='last-event-id')
     expect('InvalidPattern', bus.fetch, patterns=['a..b'])
     expect('InvalidType', bus.fetch, types=['a b'])
@@ -173,6 +173,34 @@ def it_needs_no_subscription(server, name):
     same(ids(bus.fetch()), [1])
     same(bus.get('SubscriberCount'), 1)
     same(complete(0)[0] not in [event[2] for event in bus.fetch()], True)
+
+
+@suite.test
+def fetch_and_subscribe_take_the_same_start_options(server, name):
+    bus = server.client().bus(name)
+    for number in range(6):
+        bus.publish('odd' if number % 2 == 0 else 'even')
+        settle(2)
+    times = [event[4] for event in bus.fetch()]
+    for options, wanted in (({'last': 2}, [5, 6]), ({'last': 0}, []), ({'last': 99}, [1, 2, 3, 4, 5, 6]), ({'since': times[3]}, [4, 5, 6]),
+                            ({'until': times[2]}, [1, 2]), ({'before': 5, 'last': 2}, [3, 4]), ({'since': times[1], 'until': times[3]}, [2, 3])):
+        same(ids(bus.fetch(**options)), wanted)
+        subscription, events = bus.subscribe(follow=False, **options), []
+        while not events or events[-1][2] != 'closed':
+            events += subscription.receive(timeout_ms=20000)
+        same((ids(events[:-2]), events[-2][2], short(events[-1:])), (wanted, 'replay_complete', [('closed', {'reason': 'end'})]))
+    same(ids(bus.fetch(last=2, patterns=['odd'])), [3, 5])
+    same(ids(bus.fetch(5, last=3)), [6])
+    for key, bad in (('last', MAX_ID + 1), ('until', 0), ('before', 0), ('since', GLib.Variant('s', '10m'))):
+        same(expect('InvalidOption', bus.fetch, says=key, **{key: bad}).message, expect('InvalidOption', bus.subscribe, **{key: bad}).message)
+
+
+@suite.test
+def a_retained_event_says_so(server, name):
+    bus = server.client().bus(name)
+    bus.publish(retain=True)
+    bus.publish()
+    same([event[6] for event in bus.fetch()], [{'retain': True}, {}])
 
 
 suite.main()

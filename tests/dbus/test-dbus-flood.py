@@ -5,7 +5,7 @@ import statistics
 import threading
 import time
 
-from harness import (BUS, MANAGER, NAME, OBJECT_MANAGER, PROPERTIES, ROOT, SUBSCRIPTION, Gio, GLib, Server, Suite, ids, same,
+from harness import (BUS, IS_LONG, MANAGER, NAME, OBJECT_MANAGER, PROPERTIES, ROOT, SUBSCRIPTION, Gio, GLib, Server, Suite, ids, same,
                      settle, wait_until)
 from raw import MIB, Raw, is_sanitized, memory
 
@@ -34,12 +34,12 @@ def check_dead_reader(own, name):
     big, small = client.bus(name), client.bus(name + 'small')
     big.publish(data=PAYLOAD)
     big.fetch()
-    unhindered = p99(small, 1)
+    unhindered = p99(small, 1 if IS_LONG else 0.2)
     before = memory(own.process, 'VmRSS')
     daemon_before = memory(own.daemon, 'VmRSS')
     dead = Raw(own)
     dead.fetch(big.path, times=1000)
-    hindered = p99(small, 3)
+    hindered = p99(small, 3 if IS_LONG else 0.7)
     same(len(big.fetch()), 1)
     if not is_sanitized(own.process):
         assert hindered < max(3 * unhindered, 0.25), (hindered, unhindered)
@@ -72,17 +72,18 @@ def check_pipelining(own, name):
     bus = client.bus(name)
     bus.publish(data=PAYLOAD)
     order = []
+    count = 200 if IS_LONG else 30
 
     def on_reply(connection, result, number):
         same(len(connection.call_finish(result).get_child_value(0).get_child_value(0).get_child_value(5).get_string()),
              len(PAYLOAD))
         order.append(number)
 
-    for number in range(200):
+    for number in range(count):
         client.connection.call(NAME, bus.path, BUS, 'Fetch', GLib.Variant('(tua{sv})', (0, 1024, {})), None,
                                Gio.DBusCallFlags.NONE, 60000, None, on_reply, number)
-    wait_until(lambda: len(order) == 200)
-    same(order, list(range(200)))
+    wait_until(lambda: len(order) == count)
+    same(order, list(range(count)))
 
 
 @suite.test
@@ -105,14 +106,14 @@ def who_reads_one_by_one_needs_no_main_loop(server, name):
     bus = own.client().bus(name)
     bus.publish(data=PAYLOAD)
     raw = Raw(own)
-    for _ in range(64):
+    for _ in range(64 if IS_LONG else 16):
         events = raw.call(NAME, bus.path, BUS, 'Fetch', '(tua{sv})', 0, 1024, {})[0]
         same(len(events[0][5]), len(PAYLOAD))
     raw.leave()
     same(own.stop(), 0)
 
 
-@suite.test
+@suite.long_test
 def what_waits_too_long_is_refused(server, name):
     own = Server(policy=NO_STATS)
     bus = own.client().bus(name)
@@ -233,22 +234,22 @@ AND_ALSO = (
 
 @suite.test
 def what_gdbus_would_answer_costs_little_too(server, name):
-    for number, call in enumerate(PIPELINED):
+    for number, call in enumerate(PIPELINED if IS_LONG else PIPELINED[:1]):
         own = Server(is_stock=True)
         client = own.client()
         for other in range(50):
             client.bus(f'{name}-{number}-{other}')
         client.leave()
         # The message bus looks at all calls without an answer at each call: more take it minutes.
-        check_flood(own, f'{name}-{number}', call, 2000 if is_sanitized(own.process) else 10000)
+        check_flood(own, f'{name}-{number}', call, 10000 if IS_LONG and not is_sanitized(own.process) else 2000)
         same(own.stop(), 0)
 
 
 @suite.test
 def nor_does_any_other_call(server, name):
     own = Server(is_stock=True)
-    for number, call in enumerate(AND_ALSO):
-        check_flood(own, f'{name}-{number}', call, 500 if is_sanitized(own.process) else 3000)
+    for number, call in enumerate(AND_ALSO if IS_LONG else PIPELINED[1:] + AND_ALSO):
+        check_flood(own, f'{name}-{number}', call, 3000 if IS_LONG and not is_sanitized(own.process) else 500)
     same(own.stop(), 0)
 
 

@@ -3,6 +3,7 @@
 """The Manager, the ObjectManager, the paths of buses."""
 from harness import (BUS, MANAGER, NAME, OBJECT_MANAGER, PROPERTIES, ROOT, SUBSCRIPTION, Gio, GLib, Server, Suite, expect,
                      same, wait_until)
+from raw import Raw
 
 suite = Suite()
 INTROSPECTABLE = 'org.freedesktop.DBus.Introspectable'
@@ -34,6 +35,35 @@ def no_property_can_be_set(server, name):
     for path, interface, key in ((ROOT, MANAGER, 'Version'), (bus.path, BUS, 'Name')):
         expect('org.freedesktop.DBus.Error.InvalidArgs', client.call, path, PROPERTIES, 'Set', '(ssv)', interface, key,
                GLib.Variant('s', 'x'))
+
+
+@suite.test
+def properties_take_an_empty_or_a_standard_interface(server, name):
+    client = server.client()
+    bus = client.bus(name)
+    for path, interface, key in ((ROOT, MANAGER, 'Version'), (bus.path, BUS, 'Name'), (bus.subscribe().path, NAME + '.Subscription', 'Mode')):
+        same(client.get(path, '', key), client.get(path, interface, key))
+        same(client.get_all(path, ''), client.get_all(path, interface))
+        for standard in ('Peer', 'Introspectable', 'Properties'):
+            same(client.get_all(path, f'org.freedesktop.DBus.{standard}'), {})
+            expect('org.freedesktop.DBus.Error.InvalidArgs', client.get, path, f'org.freedesktop.DBus.{standard}', key, says=key)
+        expect('org.freedesktop.DBus.Error.InvalidArgs', client.get_all, path, 'a.b', says='a.b')
+    expect('NotOwner', server.client().get, path, '', key)
+
+
+@suite.test
+def a_call_needs_no_interface(server, name):
+    raw = Raw(server)
+    bus = f'{ROOT}/bus/{name}'
+    early = raw.call(NAME, bus, None, 'Subscribe', '(asa{sv})', [], {})[0]
+    same(raw.call(NAME, ROOT, None, 'GetBus', '(s)', name), (bus,))
+    # Subscriptions and buses both have this method.
+    same(raw.answer(raw.send(NAME, early, None, 'Close')).get_error_name(), None)
+    same(raw.call(NAME, bus, None, 'Get', '(ss)', '', 'SubscriberCount'), (0,))
+    for method in ('Receive', 'Nothing'):
+        same(raw.answer(raw.send(NAME, bus, None, method)).get_error_name(), 'org.freedesktop.DBus.Error.UnknownMethod')
+    same(raw.answer(raw.send(NAME, bus, None, 'Close')).get_error_name(), None)
+    raw.leave()
 
 
 @suite.test
@@ -265,7 +295,6 @@ def what_is_not_there_is_refused_by_name(server, name):
             (invalid, '"z"', ROOT, PROPERTIES, 'Get', '(ss)', MANAGER, 'z'),
             (invalid, '"(ss)"', ROOT, PROPERTIES, 'Get', '(s)', MANAGER),
             (invalid, '"(s)"', ROOT, PROPERTIES, 'GetAll', '()'),
-            (invalid, '""', ROOT, PROPERTIES, 'GetAll', '(s)', ''),
             (invalid, '"1"', ROOT, PROPERTIES, 'GetAll', '(s)', '1'),
             (invalid, '"1"', bus.path, PROPERTIES, 'GetAll', '(s)', '1'),
             (invalid, '"1"', bus.path, PROPERTIES, 'Get', '(ss)', '1', '1'),

@@ -216,7 +216,7 @@ def receive_times_out_empty(server, name):
     assert 0.1 <= elapsed < 5, elapsed
 
 
-@suite.test
+@suite.long_test
 def receive_waits_at_most_20_seconds(server, name):
     bus = server.client().bus(name)
     before = time.monotonic()
@@ -491,7 +491,7 @@ def a_reader_without_a_queue_is_told_only_what_it_misses(server, name):
     bus.publish_count(5)
     epoch = bus.get('Epoch')
     for cursor, token, wanted in (
-            (0, {}, [3, 4, 5, complete(3, 5)]),
+            (0, {}, [3, 4, 5, complete(3, 5, truncated=True)]),
             (0, {'epoch': epoch}, [gap('ring', 1, 2, 2), 3, 4, 5, complete(3, 5)]),
             (1, {}, [gap('ring', 2, 2, 1), 3, 4, 5, complete(3, 5)]),
             (2, {}, [3, 4, 5, complete(3, 5)]),

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "dbus/options.h"
+#include "engine/options.h"
 
 #include "base/error.h"
 

@@ -28,3 +28,17 @@ test('faults-long', python,
   is_parallel: false,
   timeout: 1800,
 )
+
+# The tests of the system instance run under dbus-daemon in tests/daemon, and here under dbus-broker.
+broker_env = test_env
+broker_env.set('HEADWAY_MESSAGE_BUS', 'dbus-broker')
+foreach name, suite : { 'daemon-access': 'integration', 'daemon-tokens': 'long', 'daemon-shares': 'long' }
+  test(name + '-dbus-broker', python,
+    args: files('..' / 'daemon' / 'test-' + name + '.py'),
+    env: broker_env,
+    depends: [headwayd_exe, headway_exe],
+    suite: suite,
+    protocol: 'tap',
+    timeout: 240,
+  )
+endforeach

@@ -3,7 +3,7 @@
 
 #include "fuzz.h"
 
-#include "dbus/options.h"
+#include "engine/options.h"
 
 #include <string.h>
 
