@@ -1,0 +1,329 @@
+<!DOCTYPE node PUBLIC "-//freedesktop//DTD D-BUS Object Introspection 1.0//EN"
+  "http://www.freedesktop.org/standards/dbus/1.0/introspect.dtd">
+<!-- SPDX-License-Identifier: LGPL-2.1-or-later -->
+<node>
+  <!--
+      org.headway.Headway1.Group:
+      @short_description: take and acknowledge the jobs of a consumer group
+      @since: 0.2
+
+      A consumer group is a named set of workers on one bus. headwayd hands each matching event to one worker as a job, and delivers it again until it is acknowledged or has failed permanently. The object path is the path of the bus, followed by ``/group/`` and the name of the group, which is escaped like the name of a bus.
+
+      A job is identified by its receipt, an opaque string. Receipts do not belong to a connection and remain valid when headwayd restarts, so a shell script can take a job with one ``gdbus call`` and acknowledge it with another.
+
+      Taking and settling jobs and reading dead letters require the ``work`` permission for the topics of the group. The other methods require ``manage``, or ``work`` if the caller created the group on a bus with ``when-full`` set to ``drop``.
+
+      Events have the signature ``(tsssxsa{sv})``, which is described in org.headway.Headway1.Bus. Every method can fail with ``NoSuchBus``, ``NoSuchGroup``, ``NotAuthorized`` and ``Closed``.
+  -->
+  <interface name="org.headway.Headway1.Group">
+    <!--
+        Take:
+        @options: See below.
+        @jobs: The receipt, the attempt number (starting at 1) and the event of each job. Empty if no job became ready in time.
+        @info: See below.
+        @since: 0.2
+
+        Takes the jobs that are ready, up to ``max`` and 1 MiB, or waits for the first one. If the group does not exist, it is created with the default options.
+
+        - ``max`` (u): the maximum number of jobs, 1 to 1024; default 1
+        - ``wait-ms`` (u): how long to wait for a job, 0 to 20000 (the default). Even with 0, the call waits for jobs that have to be read from disk
+        - ``lease-ms`` (u): how long the caller has to settle each job before the attempt counts as failed, 1 to 86400000; default 60000
+        - ``ack`` (as): receipts to acknowledge first, as with Ack()
+        - ``until-empty`` (b): return as soon as no job of the group is waiting, in flight or retrying
+        - ``worker`` (s): any name of 1 to 64 bytes. It declares that the calling connection stays open while the jobs run: if the connection closes, its jobs are delivered again without waiting for their leases to expire. All workers on one connection count as one, because they die together. Omit it with programs such as ``gdbus`` that open a connection for each call
+
+        @info has the following keys. Ignore unknown keys.
+
+        - ``lost`` (t): the number of jobs lost since the previous reply to any worker
+        - ``lost-unknown`` (b): an unknown number of jobs was lost since then
+        - ``empty`` (b): no job of the group is waiting, in flight or retrying
+
+        Errors: ``InvalidName``, ``InvalidOption``, ``QuotaExceeded`` (too many groups, 64 calls of this connection are already waiting, or it does not read its replies), ``NotSupported`` (a ``cluster`` bus), ``Unavailable``.
+    -->
+    <method name="Take">
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="jobs" type="a(su(tsssxsa{sv}))" direction="out"/>
+      <arg name="info" type="a{sv}" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In0" value="QVariantMap"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.Out0" value="HeadwayJobs"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.Out1" value="QVariantMap"/>
+    </method>
+
+    <!--
+        CancelTake:
+        @since: 0.2
+
+        Makes every Take() call of this connection that is waiting on this group return without jobs. A worker calls this when it stops while its connection stays open.
+    -->
+    <method name="CancelTake"/>
+
+    <!--
+        Ack:
+        @receipts: At most 4096 receipts from Take().
+        @since: 0.2
+
+        Marks jobs as done. An acknowledgment that arrives after the lease has expired still counts, and removes the dead letter if the job has become one.
+
+        Errors: ``InvalidOption`` (a malformed receipt).
+    -->
+    <method name="Ack">
+      <arg name="receipts" type="as" direction="in"/>
+    </method>
+
+    <!--
+        Nack:
+        @receipts: At most 4096 receipts from Take().
+        @options: See below.
+        @since: 0.2
+
+        Reports that an attempt failed. The job is delivered again after the retry delay of the group, or becomes a dead letter if it has no attempts left. The receipt of an earlier attempt has no effect.
+
+        - ``reason`` (s): why the attempt failed; stored with the dead letter
+        - ``delay-ms`` (u): the delay before the next attempt, instead of the delay of the group
+        - ``retry`` (b): if false, the job becomes a dead letter immediately; default true
+        - ``release`` (b): return the job to the group immediately, without counting the attempt; default false
+
+        Errors: ``InvalidOption``.
+    -->
+    <method name="Nack">
+      <arg name="receipts" type="as" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In1" value="QVariantMap"/>
+    </method>
+
+    <!--
+        Extend:
+        @receipts: At most 4096 receipts from Take().
+        @options: See below.
+        @expired: The receipts whose lease has already ended.
+        @since: 0.2
+
+        Restarts the leases of jobs that need more time.
+
+        - ``lease-ms`` (u): the new length of the leases, as for Take(); by default each keeps its length
+        - ``worker`` (s): as for Take(). After a restart of headwayd, this tells it again which connection holds the jobs
+
+        Errors: ``InvalidOption``.
+    -->
+    <method name="Extend">
+      <arg name="receipts" type="as" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="expired" type="as" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In1" value="QVariantMap"/>
+    </method>
+
+    <!--
+        ListFailed:
+        @after_id: List the dead letters whose event id is greater than this; 0 starts at the first.
+        @max_jobs: The maximum number of entries, at least 1. Values above 1024 are treated as 1024.
+        @jobs: For each dead letter, in id order: the number of attempts, the last reason, the time of the failure in microseconds since 1970, and the event.
+        @since: 0.2
+
+        Lists the jobs that have failed permanently, at most 1 MiB at a time. Call it again with the last event id until @jobs is empty.
+
+        Errors: ``InvalidOption``, ``QuotaExceeded``.
+    -->
+    <method name="ListFailed">
+      <arg name="after_id" type="t" direction="in"/>
+      <arg name="max_jobs" type="u" direction="in"/>
+      <arg name="jobs" type="a(usx(tsssxsa{sv}))" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.Out0" value="HeadwayFailedJobs"/>
+    </method>
+
+    <!--
+        RetryFailed:
+        @ids: The event ids of dead letters. An empty list selects none.
+        @options: ``all`` (b) selects every dead letter; @ids must then be empty.
+        @count: The number of dead letters that were found.
+        @since: 0.2
+
+        Turns dead letters back into jobs, with a full set of attempts.
+
+        Errors: ``InvalidOption``.
+    -->
+    <method name="RetryFailed">
+      <arg name="ids" type="at" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="count" type="t" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In0" value="QList&lt;qulonglong&gt;"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In1" value="QVariantMap"/>
+    </method>
+
+    <!--
+        DiscardFailed:
+        @ids: The event ids of dead letters. An empty list selects none.
+        @options: ``all`` (b) selects every dead letter; @ids must then be empty.
+        @count: The number of dead letters that were found.
+        @since: 0.2
+
+        Deletes dead letters. They then count as done.
+
+        Errors: ``InvalidOption``.
+    -->
+    <method name="DiscardFailed">
+      <arg name="ids" type="at" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="count" type="t" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In0" value="QList&lt;qulonglong&gt;"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In1" value="QVariantMap"/>
+    </method>
+
+    <!--
+        Delete:
+        @since: 0.2
+
+        Deletes the group with its progress and its dead letters. Waiting Take() calls fail.
+    -->
+    <method name="Delete"/>
+
+    <!--
+        Name:
+        @since: 0.2
+
+        The name of the group.
+    -->
+    <property name="Name" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+
+    <!--
+        Topics:
+        @since: 0.2
+
+        The patterns that select the jobs. An empty list matches every topic.
+    -->
+    <property name="Topics" type="as" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+
+    <!--
+        Types:
+        @since: 0.2
+
+        The event types that select the jobs. An empty list matches every type.
+    -->
+    <property name="Types" type="as" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+
+    <!--
+        By:
+        @since: 0.2
+
+        What has its own queue: ``principal`` or ``topic``.
+    -->
+    <property name="By" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+
+    <!--
+        Ordered:
+        @since: 0.2
+
+        Whether each queue has at most one job in flight.
+    -->
+    <property name="Ordered" type="b" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+
+    <!--
+        Attempts:
+        @since: 0.2
+
+        How many attempts a job gets before it becomes a dead letter. Changes are not signaled.
+    -->
+    <property name="Attempts" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        RetryMs:
+        @since: 0.2
+
+        The delay before the first retry, in milliseconds. Each further delay is four times as long, up to an hour. Changes are not signaled.
+    -->
+    <property name="RetryMs" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Waiting:
+        @since: 0.2
+
+        The number of jobs that are waiting for a worker. Changes are not signaled.
+    -->
+    <property name="Waiting" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        InFlight:
+        @since: 0.2
+
+        The number of jobs that workers have taken and not yet settled. Changes are not signaled.
+    -->
+    <property name="InFlight" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Retrying:
+        @since: 0.2
+
+        The number of jobs that are waiting for their retry delay to pass. Changes are not signaled.
+    -->
+    <property name="Retrying" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Done:
+        @since: 0.2
+
+        The number of jobs that have been acknowledged. Changes are not signaled.
+    -->
+    <property name="Done" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Failed:
+        @since: 0.2
+
+        The number of dead letters. Changes are not signaled.
+    -->
+    <property name="Failed" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Lost:
+        @since: 0.2
+
+        The number of jobs that the bus dropped before they were done. Changes are not signaled.
+    -->
+    <property name="Lost" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        LostUnknown:
+        @since: 0.2
+
+        Whether an unknown number of jobs was lost as well, for example because headwayd crashed and the bus is stored in memory. Changes are not signaled.
+    -->
+    <property name="LostUnknown" type="b" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        OldestWaitingMs:
+        @since: 0.2
+
+        The age of the oldest waiting job in milliseconds, or 0 if no job is waiting. Changes are not signaled.
+    -->
+    <property name="OldestWaitingMs" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+  </interface>
+</node>
