@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 dbus_interfaces = files(
   'org.headway.Headway1.Bus.xml',
+  'org.headway.Headway1.Group.xml',
   'org.headway.Headway1.Handler.xml',
   'org.headway.Headway1.HandlerRegistration.xml',
   'org.headway.Headway1.Manager.xml',
