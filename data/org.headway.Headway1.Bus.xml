@@ -46,7 +46,7 @@
         - ``evicted`` (u): the number of older events that were dropped to make room, under any limit
         - ``handlers`` (aa{sv}): present only if ``pre`` handlers matched. Each entry has the handler's ``number`` (u), ``name`` (s) and ``program`` (s), as in ListHandlers(), and a ``result`` (s): ``asked``, ``skipped`` (the handler is suspended or does not support the event) or ``failed`` (an error or a timeout). For several events, it is the worst result
 
-        Errors: ``InvalidTopic``, ``InvalidData``, ``InvalidType``, ``InvalidPrincipal``, ``InvalidOption``, ``TooLarge``, ``RateLimited`` (the message ends with ``retry-after-ms=`` and a number of milliseconds), ``QuotaExceeded`` (the event can never fit the rate limit), ``Closed``, ``NotAuthorized``, ``Denied`` (by a ``pre`` handler, whose reason is the message), ``Unavailable`` (no event ids could be reserved within 5 s).
+        Errors: ``InvalidTopic``, ``InvalidData``, ``InvalidType``, ``InvalidPrincipal``, ``InvalidOption``, ``TooLarge``, ``RateLimited`` (the message ends with ``retry-after-ms=`` and a number of milliseconds), ``QuotaExceeded`` (the event can never fit the rate limit; or the bus is full and ``when-full`` is ``refuse``, in which case the message ends with ``retry-after-ms=``), ``Closed``, ``NotAuthorized``, ``Denied`` (by a ``pre`` handler, whose reason is the message), ``Unavailable`` (no event ids could be reserved within 5 s).
 
         Always wait for the reply. A caller that disconnects earlier misses any error, and its call is refused if it could have come from a sandbox: on a system instance, and on any machine where a Flatpak has run or snapd is installed.
     -->
@@ -100,7 +100,7 @@
 
         - ``principal`` (s): the principal for lines that do not name one, as for Publish(); default: the caller's own
         - ``client`` (s): the ``originatorClientId`` for lines that do not have one, 1 to 128 characters from ``A-Z a-z 0-9 . _ : -``
-        - ``on-limit`` (s): what happens to a line that exceeds a rate limit, or whose principal already has 64 publishes waiting for ``pre`` handlers. With ``wait`` (the default) the stream pauses. With ``refuse`` the reply is ``rate_limited`` or ``unavailable``
+        - ``on-limit`` (s): what happens to a line that exceeds a rate limit, that does not fit into a full bus, or whose principal already has 64 publishes waiting for ``pre`` handlers. With ``wait`` (the default) the stream pauses. With ``refuse`` the reply is ``rate_limited`` or ``unavailable``
         - ``on-error`` (s): what happens after a refused line. With ``continue`` (the default) the stream continues. With ``stop``, headwayd reads no further lines and closes the socket after the last reply. Lines that were already being processed when a handler or a rate limit refused an earlier one are still published
 
         A line can be up to 64 KiB longer than the size limit of an event; a longer line gets ``too_large`` and is skipped. Blank lines get no reply but count for line numbers. After ``shutdown()``, or once all copies of the descriptor are closed, the last line does not need a line feed, and headwayd closes the socket after the last reply. If your D-Bus connection closes, complete lines that were already sent are published as far as the rate limits allow without waiting. If the bus is closed, the next line gets ``closed`` and the socket is closed. If headwayd stops, the first line that it read but did not publish gets ``unavailable`` or ``closed``, and the socket is closed. A connection can have at most 64 publishers.
@@ -292,8 +292,48 @@
     </method>
 
     <!--
+        CreateGroup:
+        @name: The name of the consumer group, like a bus name but at most 64 characters long.
+        @options: See below.
+        @group: The object path of the group, which implements org.headway.Headway1.Group.
+        @info: The group as in ListGroups(), and ``created`` (b), which is false if it already existed.
+        @since: 0.2
+
+        Creates a consumer group, or returns the existing one. For an existing group, omitted options keep their values, ``attempts`` and ``retry-ms`` replace the stored ones, and ``from`` is ignored. Different ``topics``, ``types``, ``by`` or ``ordered`` fail with ``GroupExists``. A bus can have 256 groups.
+
+        - ``topics`` (as), ``types`` (as): which events are jobs, at most 64 each; default: all
+        - ``from`` (s): where a new group starts: ``oldest`` (the default) or ``now``
+        - ``by`` (s): what has its own queue: ``principal`` (the default) or ``topic``
+        - ``ordered`` (b): hand out only one job per queue at a time; default false
+        - ``attempts`` (u): how many attempts a job gets, 1 to 1000; default 8
+        - ``retry-ms`` (u): the delay before the first retry, at most an hour; default 1000
+
+        Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``InvalidType``, ``GroupExists``, ``QuotaExceeded``, ``NotAuthorized``, ``NotSupported`` (a ``cluster`` bus), ``Closed``.
+    -->
+    <method name="CreateGroup">
+      <arg name="name" type="s" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="group" type="o" direction="out"/>
+      <arg name="info" type="a{sv}" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In1" value="QVariantMap"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.Out1" value="QVariantMap"/>
+    </method>
+
+    <!--
+        ListGroups:
+        @groups: One dictionary per group, sorted by name.
+        @since: 0.2
+
+        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``lost-unknown`` and ``oldest-waiting-ms``. Ignore unknown keys.
+    -->
+    <method name="ListGroups">
+      <arg name="groups" type="aa{sv}" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.Out0" value="QList&lt;QVariantMap&gt;"/>
+    </method>
+
+    <!--
         SetStorage:
-        @options: ``storage``, ``keep-bytes`` and ``keep-seconds``, as for CreateBus(). Omitted options are left unchanged.
+        @options: ``storage``, ``keep-bytes``, ``keep-seconds`` and ``when-full``, as for CreateBus(). Omitted options are left unchanged.
         @since: 0.1
 
         Changes where an existing bus stores its events and how many it keeps. Ids and epoch continue, and subscribers are not affected. The events in the ring, the retained values and the idempotency keys are moved; a bus that moves to memory keeps as many events as fit into its ring. Publishes wait until the change is complete.
@@ -363,7 +403,7 @@
         Close:
         @since: 0.1
 
-        Publishes a final event of type ``session_closed``, lets subscribers read their remaining events, and deletes the bus. Requires the ``manage`` permission. While subscribers are still reading, publishes fail with ``Closed``; after that the bus no longer exists.
+        Publishes a final event of type ``session_closed``, lets subscribers read their remaining events, and deletes the bus with its consumer groups. Requires the ``manage`` permission. While subscribers are still reading, publishes fail with ``Closed``; after that the bus no longer exists.
 
         Errors: ``NotAuthorized``, ``Closed``.
     -->
@@ -426,6 +466,16 @@
         The ``keep-seconds`` option; 0 means no limit. Changes are not signaled.
     -->
     <property name="KeepSeconds" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        WhenFull:
+        @since: 0.2
+
+        The ``when-full`` option: ``drop`` or ``refuse``. Changes are not signaled.
+    -->
+    <property name="WhenFull" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
 

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/names.h"
+#include "dbus/group.h"
 #include "dbus/handler.h"
 #include "dbus/info.h"
 #include "engine/options.h"
@@ -128,6 +129,18 @@ handle_list_handlers (HwDBusCall *call)
                                       hw_dbus_list_handlers (call->door, get_self (call)->bus)));
 }
 
+static void
+handle_create_group (HwDBusCall *call)
+{
+  hw_dbus_create_group (call, get_self (call)->bus);
+}
+
+static void
+handle_list_groups (HwDBusCall *call)
+{
+  hw_dbus_list_groups (call, get_self (call)->bus);
+}
+
 /* --- Gates ---------------------------------------------------------------------------------- */
 
 /* Returns: (transfer none) (nullable): NULL with CLOSED, or INVALID_OPTION if the caller has no
@@ -144,15 +157,6 @@ find_gate (HwDBusCall *call, const char *name, GError **error)
 }
 
 static void
-return_or_fail (HwDBusCall *call, GError *error)
-{
-  if (error != NULL)
-    hw_dbus_call_fail (call, error);
-  else
-    hw_dbus_call_return (call, NULL);
-}
-
-static void
 handle_open_gate (HwDBusCall *call)
 {
   const char *name;
@@ -163,7 +167,7 @@ handle_open_gate (HwDBusCall *call)
   gate = find_gate (call, name, &error);
   if (gate != NULL)
     hw_gate_swap (NULL, gate, &error);
-  return_or_fail (call, error);
+  hw_dbus_call_finish (call, error);
 }
 
 static void
@@ -177,7 +181,7 @@ handle_retire_gate (HwDBusCall *call)
   gate = find_gate (call, name, &error);
   if (gate != NULL)
     hw_gate_swap (gate, NULL, &error);
-  return_or_fail (call, error);
+  hw_dbus_call_finish (call, error);
 }
 
 static void
@@ -193,7 +197,7 @@ handle_swap_gates (HwDBusCall *call)
   to = from != NULL ? find_gate (call, open, &error) : NULL;
   if (to != NULL)
     hw_gate_swap (from, to, &error);
-  return_or_fail (call, error);
+  hw_dbus_call_finish (call, error);
 }
 
 /* --- The bus as a whole --------------------------------------------------------------------- */
@@ -207,13 +211,13 @@ handle_set_snapshot (HwDBusCall *call)
   g_variant_get (call->arguments, "(&s)", &data);
   hw_engine_set_snapshot (call->door->engine, &call->peer->caller, get_self (call)->bus, data,
                           strlen (data), hw_clock_now (), &error);
-  return_or_fail (call, error);
+  hw_dbus_call_finish (call, error);
 }
 
 static void
 on_storage_set (const GError *error, gpointer call)
 {
-  return_or_fail (call, error != NULL ? g_error_copy (error) : NULL);
+  hw_dbus_call_finish (call, error != NULL ? g_error_copy (error) : NULL);
 }
 
 static void
@@ -238,7 +242,7 @@ handle_close (HwDBusCall *call)
 
   hw_engine_close (call->door->engine, &call->peer->caller, get_self (call)->bus, hw_clock_now (),
                    &error);
-  return_or_fail (call, error);
+  hw_dbus_call_finish (call, error);
 }
 
 static void
@@ -254,6 +258,7 @@ add_properties (HwDBusObject *object, GVariantBuilder *properties)
   hw_dbus_add (properties, "StoreBytes", "t", bus->log->stored_bytes);
   hw_dbus_add (properties, "KeepBytes", "t", bus->log->options.keep_bytes);
   hw_dbus_add (properties, "KeepSeconds", "t", bus->log->options.keep_seconds);
+  hw_dbus_add (properties, "WhenFull", "s", hw_when_full_names[bus->log->options.when_full]);
   hw_dbus_add (properties, "FirstEventTime", "t", (guint64) hw_log_get_first_time (bus->log));
   hw_dbus_add (properties, "RingSize", "u", bus->log->options.ring_size);
   hw_dbus_add (properties, "LastEventId", "t", bus->log->last_id);
@@ -288,6 +293,8 @@ static const HwDBusMethod methods[] = {
   { "ListSubscriptions", handle_list_subscriptions, 0, TRUE },
   { "ListSubscriptionsFrom", handle_list_subscriptions_from, 0, TRUE },
   { "ListHandlers", handle_list_handlers, 0, TRUE },
+  { "CreateGroup", handle_create_group, 0, TRUE },
+  { "ListGroups", handle_list_groups, 0, TRUE },
   { "OpenGate", handle_open_gate, 0, TRUE },
   { "RetireGate", handle_retire_gate, 0, TRUE },
   { "SwapGates", handle_swap_gates, 0, TRUE },
@@ -316,6 +323,16 @@ hw_dbus_bus_add (HwDBusDoor *door, HwBus *bus)
   g_queue_init (&self->fetches);
   hw_dbus_door_add (door, self, hw_dbus_path_of_bus (bus->log->name));
   hw_dbus_object_unref (self);
+}
+
+HwBus *
+hw_dbus_bus_find (HwDBusDoor *door, const char *path)
+{
+  g_autofree char *name = hw_dbus_path_find_bus (path);
+  g_autofree char *bus_path = name != NULL ? hw_dbus_path_of_bus (name) : NULL;
+  BusObject *self = bus_path != NULL ? g_hash_table_lookup (door->objects, bus_path) : NULL;
+
+  return self != NULL ? self->bus : NULL;
 }
 
 void

@@ -10,6 +10,8 @@ extern const HwDBusInterface hw_dbus_bus_interface;
 
 /* Exports @bus. */
 void hw_dbus_bus_add (HwDBusDoor *door, HwBus *bus);
+/* Returns: (transfer none) (nullable): the exported bus at or above @path. */
+HwBus *hw_dbus_bus_find (HwDBusDoor *door, const char *path);
 /* Ends pending calls of Fetch(), and takes the object away. Idempotent. */
 void hw_dbus_bus_remove (HwDBusDoor *door, HwBus *bus);
 

@@ -27,6 +27,39 @@ typedef struct
   char *signature;                  /* owned */
 } Method;
 
+/* --- Paths ---------------------------------------------------------------------------------- */
+
+/* Returns: (nullable): what follows the path of a bus in @path. */
+static const char *
+skip_bus (const char *path)
+{
+  return g_str_has_prefix (path, HW_DBUS_BUS_PREFIX)
+           ? strchrnul (path + strlen (HW_DBUS_BUS_PREFIX), '/')
+           : NULL;
+}
+
+char *
+hw_dbus_path_find_bus (const char *path)
+{
+  const char *rest = skip_bus (path);
+  g_autofree char *bus_path = rest != NULL ? g_strndup (path, (gsize) (rest - path)) : NULL;
+
+  return bus_path != NULL ? hw_dbus_path_to_bus (bus_path) : NULL;
+}
+
+char *
+hw_dbus_path_find_group (const char *path)
+{
+  const char *rest = skip_bus (path);
+  g_autofree char *as_bus = NULL;
+
+  if (rest == NULL || !g_str_has_prefix (rest, HW_DBUS_GROUP_INFIX))
+    return NULL;
+  /* Both kinds of name are escaped alike. */
+  as_bus = g_strconcat (HW_DBUS_BUS_PREFIX, rest + strlen (HW_DBUS_GROUP_INFIX), NULL);
+  return hw_dbus_path_to_bus (as_bus);
+}
+
 /* --- Methods -------------------------------------------------------------------------------- */
 
 static void
@@ -100,6 +133,17 @@ lookup_member (HwDBusDoor *self, const char *member, const HwDBusObject *object)
   return found;
 }
 
+/* Returns: (transfer full) (nullable). */
+static HwDBusObject *
+lookup_object (HwDBusDoor *self, const char *path)
+{
+  HwDBusObject *object = g_hash_table_lookup (self->objects, path);
+
+  if (object != NULL)
+    return hw_dbus_object_ref (object);
+  return self->find_object != NULL ? self->find_object (self, path) : NULL;
+}
+
 /* @object: (nullable). */
 static Method *
 lookup_method (HwDBusDoor *self, GDBusMessage *message, const HwDBusObject *object)
@@ -130,7 +174,7 @@ refuse_unknown (HwDBusCall *call)
 static char *
 get_judged_bus (const HwDBusCall *call, const char *path)
 {
-  g_autofree char *name = call->peer->caller.may_all ? NULL : hw_dbus_path_to_bus (path);
+  g_autofree char *name = call->peer->caller.may_all ? NULL : hw_dbus_path_find_bus (path);
 
   return name != NULL && hw_bus_name_check (name, strlen (name), NULL) ? g_steal_pointer (&name)
                                                                        : NULL;
@@ -159,12 +203,12 @@ hw_dbus_call_handle (HwDBusCall *call)
 {
   HwDBusDoor *self = call->door;
   GDBusMessage *message = call->message;
-  HwDBusObject *object = g_hash_table_lookup (self->objects, g_dbus_message_get_path (message));
+  HwDBusObject *object = lookup_object (self, g_dbus_message_get_path (message));
   Method *method = lookup_method (self, message, object);
   gsize bytes, bytes_max;
   GError *error = NULL;
 
-  call->object = object != NULL ? hw_dbus_object_ref (object) : NULL;
+  call->object = object;
   if (!check_path (call, &error))
     {
       hw_dbus_call_fail (call, error);
@@ -236,6 +280,7 @@ hw_dbus_door_new (GDBusConnection *connection,
   self->methods = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, method_free);
   self->objects = g_hash_table_new_full (g_str_hash, g_str_equal, NULL, hw_dbus_object_unref);
   g_queue_init (&self->publishers);
+  g_queue_init (&self->takes);
   self->linger_ms = LINGER_MS;
   return self;
 }
@@ -483,6 +528,15 @@ hw_dbus_call_fail (HwDBusCall *self, GError *error)
 }
 
 void
+hw_dbus_call_finish (HwDBusCall *self, GError *error)
+{
+  if (error != NULL)
+    hw_dbus_call_fail (self, error);
+  else
+    hw_dbus_call_return (self, NULL);
+}
+
+void
 hw_dbus_call_refuse (HwDBusCall *self, HwError code, const char *format, ...)
 {
   va_list args;
@@ -512,11 +566,15 @@ void
 hw_dbus_call_reject_path (HwDBusCall *self)
 {
   const char *path = g_dbus_message_get_path (self->message);
-  g_autofree char *name = hw_dbus_path_to_bus (path);
+  g_autofree char *group = hw_dbus_path_find_group (path);
+  g_autofree char *name = group != NULL ? hw_dbus_path_find_bus (path) : hw_dbus_path_to_bus (path);
 
   if (!g_str_has_prefix (path, HW_DBUS_BUS_PREFIX))
     hw_dbus_call_reject (self, HW_DBUS_UNKNOWN_METHOD, "Object does not exist at path \"%s\"",
                          path);
+  /* A worker exits when its bus is gone, but waits for a headwayd that restarts. */
+  else if (group != NULL && self->door->is_shut_down)
+    hw_dbus_call_refuse (self, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
   else if (name != NULL)
     hw_dbus_call_refuse (self, HW_ERROR_NO_SUCH_BUS, "there is no bus \"%s\"", name);
   else

@@ -15,6 +15,14 @@ G_BEGIN_DECLS
 #define HW_DBUS_INVALID_ARGS   "org.freedesktop.DBus.Error.InvalidArgs"
 #define HW_DBUS_UNKNOWN_METHOD "org.freedesktop.DBus.Error.UnknownMethod"
 
+/* Between the path of a bus and the name of one of its groups. */
+#define HW_DBUS_GROUP_INFIX "/group/"
+
+/* Returns: (transfer full) (nullable): the name of the bus at or above @path. */
+char *hw_dbus_path_find_bus (const char *path);
+/* Returns: (transfer full) (nullable): the name of the group at @path. */
+char *hw_dbus_path_find_group (const char *path);
+
 typedef struct _HwDBusDoor HwDBusDoor;
 typedef struct _HwDBusInterface HwDBusInterface;
 
@@ -70,6 +78,7 @@ typedef struct
  * @methods: all methods of the interface, ended by a name of NULL
  * @check_caller: (nullable): sets @error if @peer may not call and read @object; NULL: all peers
  * may
+ * @load: (nullable): prepares the object of @call for @add_properties, or sets @error
  * @add_properties: adds `{sv}` for each property, in the order of the XML
  * @stop: (nullable): answers what waits, because headwayd stops
  * @clear: frees the members of an object
@@ -82,6 +91,7 @@ struct _HwDBusInterface
   const GDBusInterfaceInfo *info;
   const HwDBusMethod *methods;
   gboolean (*check_caller) (HwDBusObject *object, const HwDBusPeer *peer, GError **error);
+  gboolean (*load) (HwDBusCall *call, GError **error);
   void (*add_properties) (HwDBusObject *object, GVariantBuilder *properties);
   void (*stop) (HwDBusObject *object);
   void (*clear) (HwDBusObject *object);
@@ -91,6 +101,8 @@ struct _HwDBusInterface
 /**
  * HwDBusDoor:
  * @publishers: the sockets of OpenPublisher(), of dbus/publisher (owned)
+ * @takes: the calls of Take() that wait, of dbus/take (owned)
+ * @find_object: (nullable): makes an object for a path that is not in @objects, or returns NULL
  * @is_shut_down: methods that begin something are refused
  * @linger_ms: how long an ended subscription stays that nobody reads out (decision 6)
  *
@@ -109,6 +121,8 @@ struct _HwDBusDoor
   GHashTable *methods;         /* owned: `interface.member` (owned) → Method (owned) */
   GHashTable *objects;         /* owned: object path (borrowed) → HwDBusObject (owned) */
   GQueue publishers;
+  GQueue takes;
+  HwDBusObject *(*find_object) (HwDBusDoor *self, const char *path);
   char *machine_id;   /* owned, nullable: of dbus/standard */
   HwDBusInbox *inbox; /* owned, NULL while the door is closed */
   gboolean is_shut_down;
@@ -168,7 +182,9 @@ void hw_dbus_call_return_fd (HwDBusCall *self, int fd);
 /* Answers with @error, (transfer full), and frees the call. The message ends in
  * `retry-after-ms=<n>` where the error knows it (decision 14). */
 void hw_dbus_call_fail (HwDBusCall *self, GError *error);
-/* The same with a new HW_ERROR. */
+/* The same, or answers without arguments if @error is NULL. */
+void hw_dbus_call_finish (HwDBusCall *self, GError *error);
+/* Answers with a new HW_ERROR. */
 void hw_dbus_call_refuse (HwDBusCall *self, HwError code, const char *format, ...)
   G_GNUC_PRINTF (3, 4);
 /* The same with an error of D-Bus itself, @name, such as HW_DBUS_INVALID_ARGS. */

@@ -56,6 +56,7 @@ static const struct
   [HW_DBUS_CHARGE_CALL] = { 64, "pending calls" },
   [HW_DBUS_CHARGE_PUBLISH] = { 1024, "pending publishes" },
   [HW_DBUS_CHARGE_PUBLISHER] = { 64, "publishers" },
+  [HW_DBUS_CHARGE_WORKER] = { 1, "workers" },
 };
 
 G_STATIC_ASSERT (G_N_ELEMENTS (limits) == HW_DBUS_N_CHARGES);

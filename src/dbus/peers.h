@@ -20,6 +20,7 @@ typedef enum
   HW_DBUS_CHARGE_CALL,    /* waits for its answer */
   HW_DBUS_CHARGE_PUBLISH, /* waits for its turn */
   HW_DBUS_CHARGE_PUBLISHER,
+  HW_DBUS_CHARGE_WORKER, /* its jobs come back when it leaves */
   HW_DBUS_N_CHARGES
 } HwDBusChargeKind;
 

@@ -3,6 +3,8 @@
 
 #include "dbus/promise.h"
 
+#include <string.h>
+
 /* A call that waits. It is charged like a publish, because most of them are. */
 typedef struct
 {
@@ -33,6 +35,12 @@ hw_dbus_promise_end (HwDBusPromise *self)
   hw_dbus_peer_unref (self->peer);
 }
 
+static gboolean
+is_at_or_below (const char *path, const char *top)
+{
+  return g_str_has_prefix (path, top) && (path[strlen (top)] == '\0' || path[strlen (top)] == '/');
+}
+
 gboolean
 hw_dbus_promise_hold (HwDBusCall *call)
 {
@@ -44,7 +52,7 @@ hw_dbus_promise_hold (HwDBusCall *call)
       HwDBusPromise *promise = at->data;
       Held *held;
 
-      if (!g_str_equal (g_dbus_message_get_path (call->message), promise->path))
+      if (!is_at_or_below (g_dbus_message_get_path (call->message), promise->path))
         continue;
       held = g_new0 (Held, 1);
       held->call = call;

@@ -7,12 +7,14 @@
 #include "base/names.h"
 #include "dbus/bus.h"
 #include "dbus/explain.h"
+#include "dbus/group.h"
 #include "dbus/handler.h"
 #include "dbus/info.h"
 #include "dbus/promise.h"
 #include "dbus/publisher.h"
 #include "dbus/standard.h"
 #include "dbus/subscription.h"
+#include "dbus/take.h"
 #include "dbus/tokens.h"
 #include "wire/metrics.h"
 #include "engine/options.h"
@@ -309,13 +311,15 @@ hw_dbus_service_new (GDBusConnection *connection,
 {
   const HwDBusInterface *const interfaces[] = { &manager_interface, &hw_dbus_bus_interface,
                                                 &hw_dbus_subscription_interface,
-                                                &hw_dbus_handler_interface };
+                                                &hw_dbus_handler_interface,
+                                                &hw_dbus_group_interface };
   HwDBusService *self = g_object_new (HW_DBUS_TYPE_SERVICE, NULL);
 
   self->door = hw_dbus_door_new (connection, engine, hub, tokens, info->is_session);
   for (guint i = 0; i < G_N_ELEMENTS (interfaces); i++)
     hw_dbus_door_learn (self->door, interfaces[i]->info, interfaces[i]->methods, interfaces[i]);
   hw_dbus_standard_install (self->door);
+  self->door->find_object = hw_dbus_group_find;
   self->manager = manager_new (self->door, info);
   return self;
 }
@@ -379,6 +383,7 @@ hw_dbus_service_shut_down (HwDBusService *self)
 {
   hw_dbus_door_stop (self->door);
   hw_dbus_publisher_stop_all (self->door);
+  hw_dbus_take_stop_all (self->door);
 }
 
 HwDBusDoor *

@@ -4,6 +4,7 @@
 #include "dbus/standard.h"
 
 #include "base/names.h"
+#include "dbus/group.h"
 #include "dbus/info.h"
 
 #include <string.h>
@@ -84,6 +85,8 @@ handle_introspect (HwDBusCall *call)
   const char *path = g_dbus_message_get_path (call->message);
   g_autofree char *bus_name = hw_dbus_path_to_bus (path);
   g_autoptr (GHashTable) children = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  g_autofree char *group_name = hw_dbus_path_find_group (path);
+  g_auto (GStrv) groups = hw_dbus_group_list_paths (call);
   g_autoptr (GList) names = NULL;
   g_autoptr (GString) xml = g_string_new (head);
   const GDBusInterfaceInfo *info = NULL;
@@ -95,6 +98,8 @@ handle_introspect (HwDBusCall *call)
     info = call->object->interface->info;
   else if (bus_name != NULL)
     info = &hw_dbus_info_bus_interface;
+  else if (group_name != NULL)
+    info = &hw_dbus_info_group_interface;
   if (info != NULL)
     g_string_append (xml, standard_interfaces);
   if (g_str_equal (path, HW_DBUS_PATH))
@@ -106,6 +111,8 @@ handle_introspect (HwDBusCall *call)
   while (g_hash_table_iter_next (&iter, &object_path, NULL))
     if (hw_dbus_call_may_see (call, object_path))
       add_child (children, path, object_path);
+  for (guint i = 0; groups[i] != NULL; i++)
+    add_child (children, path, groups[i]);
   names = g_list_sort (g_hash_table_get_keys (children), (GCompareFunc) strcmp);
   for (GList *at = names; at != NULL; at = at->next)
     g_string_append_printf (xml, "  <node name=\"%s\"/>\n", (const char *) at->data);
@@ -139,8 +146,12 @@ is_standard_interface (HwDBusCall *call, const char *name)
 static gboolean
 check_interface (HwDBusCall *call, const char *name)
 {
+  GError *error = NULL;
+
   if (call->object == NULL)
     hw_dbus_call_reject_path (call);
+  else if (call->object->interface->load != NULL && !call->object->interface->load (call, &error))
+    hw_dbus_call_fail (call, error);
   else if (!is_own_interface (call, name) && !is_standard_interface (call, name))
     hw_dbus_call_reject (call, HW_DBUS_INVALID_ARGS, "No such interface \"%s\"", name);
   else

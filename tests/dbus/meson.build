@@ -27,6 +27,15 @@ foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', '
   )
 endforeach
 
+test('dbus-groups', python,
+  args: files('test-dbus-groups.py'),
+  depends: [headwayd_exe, headway_exe],
+  protocol: 'tap',
+  suite: 'integration',
+  env: dbus_test_env,
+  timeout: 120,
+)
+
 long_dbus_env = dbus_test_env
 long_dbus_env.set('HEADWAY_LONG', '1')
 foreach name : ['dbus-flood', 'dbus-subscription', 'dbus-system-bus']

@@ -171,6 +171,18 @@
     <property name="SubscriberCount" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
+    <method name="CreateGroup">
+      <arg name="name" type="s" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="group" type="o" direction="out"/>
+      <arg name="info" type="a{sv}" direction="out"/>
+    </method>
+    <method name="ListGroups">
+      <arg name="groups" type="aa{sv}" direction="out"/>
+    </method>
+    <property name="WhenFull" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
   </interface>
   <interface name="org.headway.Headway1.Subscription">
     <method name="Receive">
@@ -263,5 +275,86 @@
       <arg name="data" type="s" direction="out"/>
       <arg name="details" type="a{sv}" direction="out"/>
     </method>
+  </interface>
+  <interface name="org.headway.Headway1.Group">
+    <method name="Take">
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="jobs" type="a(su(tsssxsa{sv}))" direction="out"/>
+      <arg name="info" type="a{sv}" direction="out"/>
+    </method>
+    <method name="CancelTake"/>
+    <method name="Ack">
+      <arg name="receipts" type="as" direction="in"/>
+    </method>
+    <method name="Nack">
+      <arg name="receipts" type="as" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+    </method>
+    <method name="Extend">
+      <arg name="receipts" type="as" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="expired" type="as" direction="out"/>
+    </method>
+    <method name="ListFailed">
+      <arg name="after_id" type="t" direction="in"/>
+      <arg name="max_jobs" type="u" direction="in"/>
+      <arg name="jobs" type="a(usx(tsssxsa{sv}))" direction="out"/>
+    </method>
+    <method name="RetryFailed">
+      <arg name="ids" type="at" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="count" type="t" direction="out"/>
+    </method>
+    <method name="DiscardFailed">
+      <arg name="ids" type="at" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="count" type="t" direction="out"/>
+    </method>
+    <method name="Delete"/>
+    <property name="Name" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+    <property name="Topics" type="as" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+    <property name="Types" type="as" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+    <property name="By" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+    <property name="Ordered" type="b" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+    <property name="Attempts" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="RetryMs" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="Waiting" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="InFlight" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="Retrying" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="Done" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="Failed" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="Lost" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="LostUnknown" type="b" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="OldestWaitingMs" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
   </interface>
 </node>

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "dbus/door.h"
+#include "engine/consumers.h"
+
+G_BEGIN_DECLS
+
+/* org.headway.Headway1.Group. Groups are not exported one by one: Take() creates a missing group,
+ * so every group path below an existing bus answers, with an object that lasts for one call. */
+extern const HwDBusInterface hw_dbus_group_interface;
+
+/* Returns: (transfer full) (nullable): NULL unless @path names a group on an existing bus. */
+HwDBusObject *hw_dbus_group_find (HwDBusDoor *door, const char *path);
+/* Returns: (transfer full): the paths of the groups that the caller can see on the bus at or above
+ * the path of @call. */
+char **hw_dbus_group_list_paths (HwDBusCall *call);
+
+/* The methods CreateGroup() and ListGroups() of a bus. */
+void hw_dbus_create_group (HwDBusCall *call, HwBus *bus);
+void hw_dbus_list_groups (HwDBusCall *call, HwBus *bus);
+
+G_END_DECLS
