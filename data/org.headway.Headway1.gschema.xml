@@ -14,7 +14,7 @@
 
     <key name="max-buses" type="u">
       <range min="1"/>
-      <default>1024</default>
+      <default>16384</default>
       <summary>Maximum number of buses</summary>
       <description>Maximum number of buses. Creating another one fails with QuotaExceeded. Takes effect immediately, but a lower limit closes no bus.</description>
     </key>
@@ -56,7 +56,7 @@
 
     <key name="values-max-bytes" type="t">
       <range min="2" max="67108864"/>
-      <default>1048576</default>
+      <default>8388608</default>
       <summary>Size of retained values per bus</summary>
       <description>Maximum total size (data, topic and meta) of the retained values of one bus. One principal can use half of it. Takes effect immediately, but a lower limit removes no value.</description>
     </key>
@@ -78,7 +78,7 @@
       <range min="1048576" max="1099511627776"/>
       <default>33554432</default>
       <summary>Retention by size</summary>
-      <description>Total size of the events (JSON envelopes) that a durable or cluster bus keeps. Applies to new buses.</description>
+      <description>Total size of the events (JSON envelopes) that a durable or cluster bus keeps. The default is only an upper bound; a value that you set is reserved on disk for each durable bus. Applies to new buses.</description>
     </key>
 
     <key name="keep-seconds" type="t">
@@ -92,7 +92,7 @@
       <range min="1048576" max="1099511627776"/>
       <default>4294967296</default>
       <summary>Size limit of all durable buses</summary>
-      <description>Disk space for all durable buses. Their keep-bytes can add up to three quarters of it, and the rest is reserved for database overhead. Creating a bus that does not fit fails with QuotaExceeded. Takes effect immediately, but a lower limit closes no bus.</description>
+      <description>Disk space for all durable buses. Events can use three quarters of it, and the rest is database overhead. When it is full, the largest bus without a reservation loses its oldest events. A reservation that does not fit fails with QuotaExceeded. Takes effect immediately, but a lower limit closes no bus.</description>
     </key>
 
     <key name="restart-keep-bytes" type="t">
@@ -170,9 +170,9 @@
 
     <key name="max-subscribers" type="u">
       <range min="1"/>
-      <default>64</default>
+      <default>16384</default>
       <summary>Subscriptions per bus</summary>
-      <description>Maximum number of simultaneous subscriptions to one bus. Handlers do not count. Applies to new buses.</description>
+      <description>Maximum number of simultaneous subscriptions to one bus. Handlers do not count. While this has its default value, /session/ allows 64. Applies to new buses.</description>
     </key>
 
     <key name="max-queued-bytes" type="t">
@@ -303,7 +303,7 @@
 
     <key name="http-max-connections" type="u">
       <range min="1"/>
-      <default>1024</default>
+      <default>16384</default>
       <summary>Maximum number of HTTP connections</summary>
       <description>Maximum number of simultaneous HTTP connections, counted separately for TCP and for Unix sockets. One user or token can use half of them. Applies to new connections.</description>
     </key>

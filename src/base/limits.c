@@ -36,21 +36,22 @@ hw_limits_init (HwLimits *limits)
     .bus = {
       .ring_size = 65536,
       .ring_max_bytes = 32 * 1024 * 1024,
-      .max_subscribers = 64,
+      .max_subscribers = HW_MAX_SUBSCRIBERS_DEFAULT,
       .max_queued_bytes = 2 * 1024 * 1024,
       .channel_capacity = 1024,
       .replay_budget_bytes = 0,
       .keep_bytes = 32 * 1024 * 1024,
+      .is_unreserved = TRUE,
     },
     .auto_create_buses = TRUE,
-    .max_buses = 1024,
+    .max_buses = 16384,
     .memory_max_bytes = 512 * 1024 * 1024,
     .max_sockets = G_MAXUINT,
     .store_max_bytes = G_GUINT64_CONSTANT (4) << 30,
     .bus_expire_seconds = 7 * 24 * 60 * 60,
     .key_seconds = 10 * 60,
     .values_max = 10000,
-    .values_max_bytes = 1024 * 1024,
+    .values_max_bytes = 8 * 1024 * 1024,
     .event_max_bytes = 1024 * 1024,
     .route_budget_bytes = 1024 * 1024,
     .route_quantum_bytes = 4096,
@@ -95,6 +96,8 @@ hw_bus_options_set (HwBusOptions *options,
     G_STRUCT_MEMBER (guint64, options, spec->offset) = value;
   else
     G_STRUCT_MEMBER (guint, options, spec->offset) = (guint) value;
+  if (spec->offset == OFFSET (keep_bytes))
+    options->is_unreserved = FALSE;
 
   return TRUE;
 }

@@ -28,6 +28,8 @@ G_BEGIN_DECLS
 #define HW_MAX_QUEUED_MAX     65536
 #define HW_MAX_QUEUED_DEFAULT 256
 
+#define HW_MAX_SUBSCRIBERS_DEFAULT 16384
+
 /* A batch of a durable bus may weigh store-max-bytes divided by this (decision 109). */
 #define HW_STORE_BATCH_SHARE 16
 
@@ -53,6 +55,7 @@ typedef struct
   guint64 keep_bytes;          /* event size on the disk */
   guint64 keep_seconds;        /* age of the oldest event; 0: no limit */
   guint when_full;             /* HwWhenFull; no setting changes its default */
+  gboolean is_unreserved;      /* nobody asked for keep_bytes, so it is only an upper bound */
 } HwBusOptions;
 
 /* The settings of the engine (docs/settings.md). A rate or a time of 0 means no limit. */
@@ -109,7 +112,7 @@ hw_bus_option_is_of_storage (const HwBusOptionSpec *spec)
   return spec->offset >= G_STRUCT_OFFSET (HwBusOptions, storage);
 }
 
-/* FALSE with HW_ERROR_INVALID_OPTION if @value is out of range. */
+/* FALSE with HW_ERROR_INVALID_OPTION if @value is out of range. Setting keep-bytes reserves it. */
 gboolean hw_bus_options_set (HwBusOptions *options,
                              const HwBusOptionSpec *spec,
                              guint64 value,

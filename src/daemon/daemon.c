@@ -604,7 +604,8 @@ hw_daemon_start (HwDaemon *self, GError **error)
     return FALSE;
   apply_settings (self);
   /* Clients find all buses, because there is neither a listener nor the name yet (decision 3). */
-  hw_state_store_restore (self->store, self->engine, self->options->runtime_dir);
+  if (!hw_state_store_start (self->store, self->engine, self->options->runtime_dir, error))
+    return FALSE;
   if (HAVE_POSTGRESQL)
     hw_cluster_start (self->cluster, self->engine);
   if (!open_http (self, error))

@@ -22,6 +22,7 @@ struct _HwSettings
 {
   GSettingsSchema *schema; /* owned, nullable: not installed */
   GHashTable *values;      /* owned: key -> GVariant, of all keys of the schema */
+  gboolean has_keep_bytes; /* the setting keep-bytes was given, whatever its value */
   HwRules *rules;          /* owned */
   GHashTable *contents;    /* owned, nullable: of the files, as in HwConfigReader */
 };
@@ -32,7 +33,7 @@ static const struct
   const char *key;
   guint64 fallback;
 } plain_keys[] = {
-  { "http-max-connections", 1024 },           { "heartbeat-ms", 15000 },
+  { "http-max-connections", 16384 },          { "heartbeat-ms", 15000 },
   { "writer-idle-timeout-ms", 60000 },        { "drain-window-ms", 5000 },
   { "restart-keep-bytes", 64 * 1024 * 1024 },
 };
@@ -210,7 +211,9 @@ read_gsettings (HwSettings *self, GError **error)
   g_autoptr (GSettingsBackend) backend = g_settings_backend_get_default ();
   g_autoptr (GSettings) settings = g_settings_new_full (self->schema, backend, NULL);
   g_auto (GStrv) keys = g_settings_schema_list_keys (self->schema);
+  g_autoptr (GVariant) keep_bytes = g_settings_get_user_value (settings, "keep-bytes");
 
+  self->has_keep_bytes = keep_bytes != NULL;
   if (strcmp (G_OBJECT_TYPE_NAME (backend), "GMemorySettingsBackend") == 0)
     g_printerr ("headwayd: dconf is not available and no --config was given; "
                 "using the default settings\n");
@@ -233,6 +236,7 @@ add_defaults (HwSettings *self)
 {
   g_auto (GStrv) keys = g_settings_schema_list_keys (self->schema);
 
+  self->has_keep_bytes = g_hash_table_contains (self->values, "keep-bytes");
   for (guint i = 0; keys[i] != NULL; i++)
     {
       g_autoptr (GSettingsSchemaKey) key = g_settings_schema_get_key (self->schema, keys[i]);
@@ -409,6 +413,7 @@ hw_settings_get_limits (const HwSettings *self, HwLimits *limits)
   for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
     if (g_hash_table_contains (self->values, spec->key))
       hw_bus_options_set (&limits->bus, spec, get_bus_option (self, spec), NULL);
+  limits->bus.is_unreserved = !self->has_keep_bytes;
   limits->auto_create_buses =
     g_variant_get_boolean (g_hash_table_lookup (self->values, "auto-create-buses"));
   if (HAVE_POSTGRESQL && *hw_settings_get_string (self, "cluster") != '\0')

@@ -20,7 +20,7 @@ typedef struct
 static const Expected expected_options[] = {
   { "ring-size", "ringSize", FALSE, 1, 1000000, 65536 },
   { "ring-max-bytes", "ringMaxBytes", TRUE, 1, HW_ID_MAX, 33554432 },
-  { "max-subscribers", "maxSubscribers", FALSE, 1, G_MAXUINT32, 64 },
+  { "max-subscribers", "maxSubscribers", FALSE, 1, G_MAXUINT32, 16384 },
   { "max-queued-bytes", "maxQueuedBytes", TRUE, 1, HW_ID_MAX, 2097152 },
   { "channel-capacity", "channelCapacity", FALSE, 1, 1000000, 1024 },
   { "replay-budget-bytes", "replayBudgetBytes", TRUE, 0, HW_ID_MAX, 0 },
@@ -51,7 +51,7 @@ test_defaults_are_those_of_the_settings (void)
   hw_limits_init (&limits);
 
   g_assert_true (limits.auto_create_buses);
-  g_assert_cmpuint (limits.max_buses, ==, 1024);
+  g_assert_cmpuint (limits.max_buses, ==, 16384);
   g_assert_cmpuint (limits.bus_expire_seconds, ==, 604800);
   g_assert_cmpuint (limits.event_max_bytes, ==, 1048576);
   g_assert_cmpuint (limits.route_budget_bytes, ==, 1048576);

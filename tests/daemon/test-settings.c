@@ -59,7 +59,8 @@ test_key_file (void)
   g_assert_cmpuint (limits.bus.ring_size, ==, 12);
   g_assert_cmpuint (limits.event_max_bytes, ==, 5242880);
   g_assert_false (limits.auto_create_buses);
-  g_assert_cmpuint (limits.max_buses, ==, 1024);
+  g_assert_cmpuint (limits.max_buses, ==, 16384);
+  g_assert_true (limits.bus.is_unreserved);
   g_assert_cmpstr (addresses[0], ==, "127.0.0.1:0");
 }
 
@@ -222,6 +223,7 @@ test_any_spelling_means_the_same (void)
       settings = load_text (text->str);
       hw_settings_get_limits (settings, &limits);
       g_assert_cmpuint (limits.bus.keep_bytes, ==, (guint64) megabytes << 20);
+      g_assert_false (limits.bus.is_unreserved);
       g_assert_cmpuint (limits.bus.keep_seconds, ==, minutes * 60);
       g_assert_cmpint (limits.auto_create_buses, ==, is_on);
     }
@@ -384,6 +386,8 @@ assert_same_limits (const HwLimits *a, const HwLimits *b)
 {
   for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
     g_assert_cmpuint (hw_bus_options_get (&a->bus, spec), ==, hw_bus_options_get (&b->bus, spec));
+  assert_same (a, b, bus.is_unreserved);
+  assert_same (a, b, values_max_bytes);
   assert_same (a, b, auto_create_buses);
   assert_same (a, b, max_buses);
   assert_same (a, b, bus_expire_seconds);

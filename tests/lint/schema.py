@@ -13,15 +13,15 @@ SCHEMA = 'data/org.headway.Headway1.gschema.xml'
 
 # Every setting with its type and default: a change here is a change users see.
 PROMISED = {
-    'auto-create-buses': ('b', 'true'), 'max-buses': ('u', '1024'), 'bus-expire-seconds': ('u', '604800'),
+    'auto-create-buses': ('b', 'true'), 'max-buses': ('u', '16384'), 'bus-expire-seconds': ('u', '604800'),
     'key-seconds': ('u', '600'), 'storage': ('s', "'memory'"), 'keep-bytes': ('t', '33554432'), 'store-max-bytes': ('t', '4294967296'),
-    'values-max-bytes': ('t', '1048576'),
+    'values-max-bytes': ('t', '8388608'),
     'values-max': ('u', '10000'),
     'keep-seconds': ('t', '0'),
     'cluster': ('s', "''"),
     'cluster-password-file': ('s', "''"),
     'cluster-node': ('s', "''"),
-    'ring-size': ('u', '65536'), 'ring-max-bytes': ('t', '33554432'), 'max-subscribers': ('u', '64'),
+    'ring-size': ('u', '65536'), 'ring-max-bytes': ('t', '33554432'), 'max-subscribers': ('u', '16384'),
     'max-queued-bytes': ('t', '2097152'), 'channel-capacity': ('u', '1024'), 'replay-budget-bytes': ('t', '0'),
     'route-budget-bytes': ('t', '1048576'), 'route-quantum-bytes': ('u', '4096'),
     'route-principal-messages': ('u', '16384'), 'route-messages': ('u', '65536'), 'route-principals': ('u', '10000'),
@@ -30,7 +30,7 @@ PROMISED = {
     'uid-events-per-second': ('t', '200000'), 'handler-queue': ('u', '64'), 'handler-principals': ('u', '10000'),
     'handler-idle-grace-ms': ('u', '60000'), 'access-rules': ('as', '[]'), 'http-addresses': ('as', '[]'),
     'http-allowed-origins': ('as', '[]'), 'http-host-names': ('as', '[]'),
-    'http-max-connections': ('u', '1024'), 'heartbeat-ms': ('u', '15000'), 'writer-idle-timeout-ms': ('u', '60000'),
+    'http-max-connections': ('u', '16384'), 'heartbeat-ms': ('u', '15000'), 'writer-idle-timeout-ms': ('u', '60000'),
     'drain-window-ms': ('u', '5000'), 'restart-keep-bytes': ('t', '67108864'), 'memory-max-bytes': ('t', '536870912'),
 }
 
