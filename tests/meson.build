@@ -55,6 +55,7 @@ if has_cluster
 endif
 subdir('lib')
 subdir('cli')
+subdir('groups')
 subdir('faults')
 subdir('clients')
 subdir('fuzz')

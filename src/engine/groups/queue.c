@@ -159,12 +159,11 @@ hw_job_queue_push (HwJobQueue *self, const HwEvent *event)
   hw_backlog_push (&self->tail, (HwBacklogEntry){ event->id, hw_event_get_size (event),
                                                   hw_event_get_timestamp (event) / 1000 });
   self->group->n_in_tails++;
-  if (self->principal != event->principal)
+  if (self->tail.length == 1 || self->principal != event->principal)
     g_clear_pointer (&self->principal, hw_principal_unref);
   if (self->tail.length > 1)
     return;
-  if (self->principal == NULL)
-    self->principal = hw_principal_ref (event->principal);
+  self->principal = hw_principal_ref (event->principal);
   g_tree_insert (self->group->tails, &self->tail.first.id, self);
   hw_job_queue_unschedule (self);
   hw_job_queue_schedule (self);

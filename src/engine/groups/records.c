@@ -276,9 +276,12 @@ hw_groups_flush (HwGroups *self)
         continue;
       hw_group_compact (group);
       group->seen_id = MAX (group->seen_id, group->next_id - 1);
-      save_deletions (group, put_progress, self);
+      /* A bus in memory keeps its changes, in case it is moving to the disk. */
       if (self->is_durable)
-        save_changes (group, put_progress, self);
+        {
+          save_deletions (group, put_progress, self);
+          save_changes (group, put_progress, self);
+        }
       group->is_dirty = FALSE;
       has_changes = TRUE;
     }

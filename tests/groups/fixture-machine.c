@@ -1,0 +1,574 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "fixture-machine.h"
+
+#include "base/error.h"
+
+#include <string.h>
+
+#define BUS "jobs"
+
+/* A read brings so few events that even small tests need several. */
+#define EVENTS_PER_READ 50
+
+typedef struct
+{
+  guint id;
+  guint64 after;
+  HwStoreReadDone done;
+  gpointer user_data;
+} Read;
+
+typedef struct
+{
+  HwStoreDone done;
+  gpointer user_data;
+} Waiter;
+
+struct _TestDisk
+{
+  GObject parent_instance;
+
+  /* What a crash leaves. */
+  HwBusOptions options;
+  char epoch[HW_EPOCH_MAX + 1];
+  GPtrArray *rows; /* the record of each event by id; NULL once it is deleted */
+  GArray *sizes;   /* gsize, likewise */
+  guint64 first_id;
+  guint64 swept_id;
+  guint64 bytes;
+  GTree *records[2]; /* by HwRecordKind */
+
+  HwLog *log;
+  GTree *changes[2];
+  GQueue batches;
+  GQueue waiters;
+  GQueue reads;
+  guint last_read;
+  gboolean wants_commit;
+};
+
+typedef GObjectClass TestDiskClass;
+
+static GType test_disk_get_type (void);
+static void test_disk_iface_init (HwStoreInterface *iface);
+
+G_DEFINE_FINAL_TYPE_WITH_CODE (TestDisk,
+                               test_disk,
+                               G_TYPE_OBJECT,
+                               G_IMPLEMENT_INTERFACE (HW_TYPE_STORE, test_disk_iface_init))
+
+/* --- The disk -------------------------------------------------------------------------------- */
+
+static guint64
+disk_get_mark (HwStore *store, const char *name)
+{
+  return 0;
+}
+
+static gboolean
+disk_append (HwStore *store, HwLog *log, HwBatch *batch, GError **error)
+{
+  g_queue_push_tail (&((TestDisk *) store)->batches, batch);
+  return TRUE;
+}
+
+static guint
+disk_read (
+  HwStore *store, HwLog *log, guint64 after, gsize max_bytes, HwStoreReadDone done, gpointer data)
+{
+  TestDisk *self = (TestDisk *) store;
+  Read read = { ++self->last_read, after, done, data };
+
+  g_queue_push_tail (&self->reads, g_memdup2 (&read, sizeof read));
+  return read.id;
+}
+
+static void
+disk_cancel (HwStore *store, guint id)
+{
+  TestDisk *self = (TestDisk *) store;
+
+  for (GList *at = self->reads.head; at != NULL; at = at->next)
+    if (((Read *) at->data)->id == id)
+      {
+        g_free (at->data);
+        g_queue_delete_link (&self->reads, at);
+        return;
+      }
+}
+
+static void
+disk_put_record (HwStore *store, HwLog *log, HwRecordKind kind, const char *name, char *text)
+{
+  g_tree_insert (((TestDisk *) store)->changes[kind], g_strdup (name), text);
+}
+
+static void
+disk_commit (HwStore *store, HwLog *log, HwStoreDone done, gpointer user_data)
+{
+  TestDisk *self = (TestDisk *) store;
+
+  self->wants_commit = TRUE;
+  if (done != NULL)
+    g_queue_push_tail (&self->waiters, g_memdup2 (&(Waiter){ done, user_data }, sizeof (Waiter)));
+}
+
+static void
+disk_forget (HwStore *store, HwLog *log)
+{
+}
+
+static void
+test_disk_iface_init (HwStoreInterface *iface)
+{
+  iface->get_mark = disk_get_mark;
+  iface->append = disk_append;
+  iface->read = disk_read;
+  iface->cancel = disk_cancel;
+  iface->put_record = disk_put_record;
+  iface->commit = disk_commit;
+  iface->forget = disk_forget;
+}
+
+static void
+test_disk_finalize (GObject *object)
+{
+  TestDisk *self = (TestDisk *) object;
+
+  g_ptr_array_unref (self->rows);
+  g_array_unref (self->sizes);
+  for (guint i = 0; i < 2; i++)
+    {
+      g_tree_unref (self->records[i]);
+      g_tree_unref (self->changes[i]);
+    }
+  G_OBJECT_CLASS (test_disk_parent_class)->finalize (object);
+}
+
+static void
+test_disk_class_init (TestDiskClass *klass)
+{
+  klass->finalize = test_disk_finalize;
+}
+
+static int
+compare_names (gconstpointer a, gconstpointer b, gpointer user_data)
+{
+  return strcmp (a, b);
+}
+
+static void
+test_disk_init (TestDisk *self)
+{
+  self->rows = g_ptr_array_new_with_free_func (g_free);
+  self->sizes = g_array_new (FALSE, TRUE, sizeof (gsize));
+  g_ptr_array_set_size (self->rows, 1);
+  g_array_set_size (self->sizes, 1);
+  self->first_id = self->swept_id = 1;
+  for (guint i = 0; i < 2; i++)
+    {
+      self->records[i] = g_tree_new_full (compare_names, NULL, g_free, g_free);
+      self->changes[i] = g_tree_new_full (compare_names, NULL, g_free, g_free);
+    }
+}
+
+static gboolean
+apply_change (gpointer name, gpointer text, gpointer records)
+{
+  if (text != NULL)
+    g_tree_insert (records, g_strdup (name), g_strdup (text));
+  else
+    g_tree_remove (records, name);
+  return FALSE;
+}
+
+static void
+add_row (TestDisk *self, const HwEvent *event)
+{
+  char *text = hw_event_to_record (event, self->rows->len);
+  gsize size = strcspn (text, "\n") + 1;
+
+  g_ptr_array_add (self->rows, text);
+  g_array_append_val (self->sizes, size);
+  self->bytes += size;
+}
+
+static void
+answer_waiters (TestDisk *self, const GError *error)
+{
+  for (guint n = self->waiters.length; n > 0; n--)
+    {
+      g_autofree Waiter *waiter = g_queue_pop_head (&self->waiters);
+
+      waiter->done (error, waiter->user_data);
+    }
+}
+
+gboolean
+test_commit (TestMachine *machine)
+{
+  TestDisk *self = machine->disk;
+  guint n_batches = self->batches.length;
+
+  if (!self->wants_commit && n_batches == 0)
+    return FALSE;
+  self->wants_commit = FALSE;
+  for (guint i = 0; i < 2; i++)
+    {
+      g_tree_foreach (self->changes[i], apply_change, self->records[i]);
+      g_tree_remove_all (self->changes[i]);
+    }
+  for (GList *at = self->batches.head; at != NULL; at = at->next)
+    for (guint i = 0; i < ((HwBatch *) at->data)->events->len; i++)
+      add_row (self, ((HwBatch *) at->data)->events->pdata[i]);
+  if (self->options.storage == HW_STORAGE_DURABLE)
+    {
+      while (self->bytes > self->log->options.keep_bytes)
+        self->bytes -= g_array_index (self->sizes, gsize, self->first_id++);
+      for (; self->swept_id < MIN (self->first_id, self->log->hold_id); self->swept_id++)
+        g_clear_pointer (&self->rows->pdata[self->swept_id], g_free);
+      hw_log_set_first (self->log, self->first_id);
+    }
+  for (; n_batches > 0; n_batches--)
+    hw_log_accepted (self->log, g_queue_pop_head (&self->batches));
+  answer_waiters (self, NULL);
+  return TRUE;
+}
+
+/* Returns: (transfer full): up to @max events with consecutive ids, the first above @after. */
+static GPtrArray *
+load_rows (TestMachine *machine, guint64 after, guint max)
+{
+  GPtrArray *events = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_event_unref);
+  const GPtrArray *rows = machine->disk->rows;
+
+  for (guint64 id = after + 1; id < rows->len && events->len < max; id++)
+    {
+      if (rows->pdata[id] != NULL)
+        g_ptr_array_add (events,
+                         hw_event_from_record (rows->pdata[id], machine->engine->principals));
+      else if (events->len > 0)
+        break;
+    }
+  return events;
+}
+
+gboolean
+test_read (TestMachine *machine)
+{
+  g_autofree Read *read = g_queue_pop_head (&machine->disk->reads);
+  g_autoptr (GPtrArray) events = NULL;
+
+  if (read == NULL)
+    return FALSE;
+  events = load_rows (machine, read->after, EVENTS_PER_READ);
+  read->done (events, read->user_data);
+  return TRUE;
+}
+
+void
+test_damage (TestMachine *self, guint64 first_id, guint64 last_id)
+{
+  for (guint64 id = first_id; id <= last_id; id++)
+    g_clear_pointer (&self->disk->rows->pdata[id], g_free);
+}
+
+guint
+test_count_rows (const TestMachine *self)
+{
+  return self->disk->rows->len - (guint) self->disk->swept_id;
+}
+
+guint
+test_count_records (const TestMachine *self)
+{
+  return (guint) (g_tree_nnodes (self->disk->records[0]) + g_tree_nnodes (self->disk->records[1]));
+}
+
+guint
+test_count_reads (const TestMachine *self)
+{
+  return self->disk->last_read;
+}
+
+/* --- Start and stop -------------------------------------------------------------------------- */
+
+static gboolean
+load_record (gpointer name, gpointer text, gpointer bus)
+{
+  hw_bus_load_record (bus, name, text);
+  return FALSE;
+}
+
+static void
+start (TestMachine *self)
+{
+  TestDisk *disk = self->disk;
+
+  self->engine = hw_engine_new (HW_STORE (disk));
+  self->engine->limits.principal_events_per_second = self->engine->limits.uid_events_per_second = 0;
+  self->engine->limits.principal_bytes_per_second = self->engine->limits.uid_bytes_per_second = 0;
+  self->bus = hw_engine_restore (self->engine, BUS, *disk->epoch != '\0' ? disk->epoch : NULL,
+                                 disk->rows->len - 1, HW_ID_MAX, &disk->options, 0, self->now);
+  disk->log = self->bus->log;
+  g_strlcpy (disk->epoch, disk->log->epoch, sizeof disk->epoch);
+  if (disk->options.storage == HW_STORAGE_DURABLE)
+    hw_log_set_first (disk->log, disk->first_id);
+  else
+    {
+      g_autoptr (GPtrArray) events = load_rows (self, 0, G_MAXUINT);
+
+      hw_log_fill (disk->log, events);
+    }
+  for (guint i = 0; i < 2; i++)
+    g_tree_foreach (disk->records[i], load_record, self->bus);
+  hw_bus_resume (self->bus, self->now);
+}
+
+static void
+save_record (const char *name, char *text, gpointer records)
+{
+  g_tree_insert (records, g_strdup (name), text);
+}
+
+static void
+save_ring (TestMachine *self, TestEnd end, guint n_kept)
+{
+  TestDisk *disk = self->disk;
+  const HwLog *log = disk->log;
+
+  g_ptr_array_set_size (disk->rows, 0);
+  g_ptr_array_set_size (disk->rows, (int) log->last_id + 1);
+  g_tree_remove_all (disk->records[HW_RECORD_OF_LOG]);
+  if (end == TEST_CRASH)
+    {
+      *disk->epoch = '\0';
+      return;
+    }
+  for (guint64 id = log->last_id; log->last_id - id < n_kept && hw_log_lookup (log, id) != NULL;
+       id--)
+    disk->rows->pdata[id] = hw_event_to_record (hw_log_lookup (log, id), id);
+  hw_bus_save_records (self->bus, save_record, disk->records[HW_RECORD_OF_LOG]);
+}
+
+static void
+stop (TestMachine *self, TestEnd end, guint n_kept)
+{
+  g_autoptr (GError) error = hw_error_new_stopping ();
+  TestDisk *disk = self->disk;
+
+  hw_engine_shut_down (self->engine);
+  if (end == TEST_STOP)
+    test_commit (self);
+  if (disk->options.storage == HW_STORAGE_MEMORY)
+    save_ring (self, end, n_kept);
+  while (disk->batches.length > 0)
+    hw_log_refused (disk->log, g_queue_pop_head (&disk->batches), error);
+  answer_waiters (disk, error);
+  for (guint i = 0; i < 2; i++)
+    g_tree_remove_all (disk->changes[i]);
+  g_clear_object (&self->engine);
+  g_assert_true (g_queue_is_empty (&disk->reads));
+}
+
+void
+test_restart (TestMachine *self, TestEnd end, guint n_kept)
+{
+  stop (self, end, n_kept);
+  start (self);
+}
+
+static void
+count_warning (const char *domain, GLogLevelFlags level, const char *message, gpointer self)
+{
+  ((TestMachine *) self)->n_warnings++;
+}
+
+void
+test_machine_init (TestMachine *self, HwBusOptions options)
+{
+  HwLimits defaults;
+
+  hw_limits_init (&defaults);
+  *self = (TestMachine){
+    .disk = g_object_new (test_disk_get_type (), NULL),
+    .now = { G_USEC_PER_SEC, G_GINT64_CONSTANT (1700000000) * G_USEC_PER_SEC },
+    .caller.may_all = TRUE,
+  };
+  self->disk->options = defaults.bus;
+  self->disk->options.storage = options.storage;
+  self->disk->options.when_full = options.when_full;
+  if (options.ring_size > 0)
+    self->disk->options.ring_size = options.ring_size;
+  if (options.keep_bytes > 0)
+    self->disk->options.keep_bytes = self->disk->options.ring_max_bytes = options.keep_bytes;
+  g_log_set_always_fatal (G_LOG_LEVEL_CRITICAL);
+  g_log_set_default_handler (count_warning, self);
+  start (self);
+  test_settle (self);
+}
+
+void
+test_machine_clear (TestMachine *self)
+{
+  stop (self, TEST_CRASH, 0);
+  g_clear_object (&self->disk);
+  g_clear_error (&self->refusal);
+  g_log_set_default_handler (g_log_default_handler, NULL);
+}
+
+/* --- Time ------------------------------------------------------------------------------------ */
+
+void
+test_run (TestMachine *self)
+{
+  gboolean has_more = TRUE;
+
+  while (has_more)
+    {
+      gint64 deadline_us;
+
+      self->now.monotonic_us++;
+      has_more = hw_engine_run (self->engine, self->now);
+      deadline_us = hw_tasks_get_deadline_us (&self->engine->tasks);
+      has_more |= deadline_us >= 0 && deadline_us <= self->now.monotonic_us + 1;
+    }
+}
+
+void
+test_settle (TestMachine *self)
+{
+  do
+    test_run (self);
+  while (test_read (self) || test_commit (self));
+}
+
+void
+test_pass (TestMachine *self, gint64 ms)
+{
+  self->now.monotonic_us += ms * 1000;
+  self->now.real_us += ms * 1000;
+  test_run (self);
+  hw_engine_tick (self->engine, self->now, 0);
+  test_run (self);
+}
+
+/* --- Publishers and workers ------------------------------------------------------------------ */
+
+static void
+on_published (HwBatch *batch, const GError *error, gpointer user_data)
+{
+  TestMachine *self = user_data;
+
+  g_clear_error (&self->refusal);
+  self->refusal = error != NULL ? g_error_copy (error) : NULL;
+}
+
+HwBatch *
+test_batch (TestMachine *self, const char *principal, const char *topic, guint n, gsize size)
+{
+  g_autoptr (HwPrincipal) who =
+               hw_principal_table_intern (self->engine->principals, principal, NULL);
+  g_autofree char *data = g_strnfill (size, '1');
+  const HwPublication publication = { topic, NULL, who, NULL, data, size };
+  HwBatch *batch = hw_batch_new (n, on_published, self);
+
+  for (guint i = 0; i < n; i++)
+    hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, self->now, NULL));
+  return batch;
+}
+
+gboolean
+test_publish (TestMachine *self, const char *principal, const char *topic, guint n)
+{
+  hw_engine_publish (self->engine, &self->caller, self->bus,
+                     test_batch (self, principal, topic, n, 1), self->now);
+  test_settle (self);
+  return self->refusal == NULL;
+}
+
+HwGroup *
+test_group (TestMachine *self, const char *name, const HwGroupOptions *options)
+{
+  g_autoptr (GError) error = NULL;
+  HwGroup *group = hw_engine_put_group (self->engine, &self->caller, self->bus, name, options,
+                                        self->now, NULL, &error);
+
+  g_assert_no_error (error);
+  return group;
+}
+
+HwGroupCounts
+test_count (TestMachine *self, const char *group)
+{
+  return hw_group_get_counts (test_group (self, group, NULL), self->now);
+}
+
+static void
+on_taken (const HwTaken *taken, const GError *error, gpointer user_data)
+{
+  TestTake *result = user_data;
+
+  g_assert_false (result->is_answered);
+  *result = (TestTake){ .is_answered = TRUE, .error = error != NULL ? error->code : -1 };
+  if (taken == NULL)
+    return;
+  result->taken = *taken;
+  for (; result->n < taken->n_jobs; result->n++)
+    {
+      const HwLeasedJob *from = &taken->jobs[result->n];
+      TestJob *job = &result->jobs[result->n];
+
+      *job = (TestJob){ from->event->id, from->attempt };
+      g_strlcpy (job->principal, from->event->principal->name, sizeof job->principal);
+      g_strlcpy (job->receipt, from->receipt, sizeof job->receipt);
+    }
+}
+
+HwJobTake *
+test_begin_take (TestMachine *self,
+                 const char *group,
+                 const HwTakeOptions *options,
+                 TestTake *result)
+{
+  HwJobTake *take;
+
+  *result = (TestTake){ 0 };
+  take = hw_group_take (test_group (self, group, NULL), &self->caller, options, self->now, on_taken,
+                        result, NULL);
+  g_assert_nonnull (take);
+  return take;
+}
+
+TestTake
+test_take (TestMachine *self, const char *group, const char *worker, guint max)
+{
+  TestTake result;
+
+  test_begin_take (self, group, &(HwTakeOptions){ max, 0, HW_LEASE_MS_DEFAULT, worker }, &result);
+  test_run (self);
+  while (!result.is_answered && (test_read (self) || test_commit (self)))
+    test_run (self);
+  g_assert_true (result.is_answered);
+  g_assert_cmpint (result.error, ==, -1);
+  return result;
+}
+
+void
+test_ack (TestMachine *self, const char *group, const TestJob *job)
+{
+  const char *receipts[] = { job->receipt, NULL };
+
+  g_assert_true (hw_group_ack (test_group (self, group, NULL), receipts, self->now, NULL));
+}
+
+void
+test_nack (TestMachine *self, const char *group, const TestJob *job, HwNackOptions options)
+{
+  const char *receipts[] = { job->receipt, NULL };
+
+  g_assert_true (
+    hw_group_nack (test_group (self, group, NULL), receipts, &options, self->now, NULL));
+}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/consumers.h"
+
+/* An engine with one bus, a clock that the test moves, and a simulated disk that outlives the
+ * engine. The disk commits and reads only when the test lets it. */
+
+typedef struct _TestDisk TestDisk;
+
+typedef struct
+{
+  HwEngine *engine; /* owned */
+  HwBus *bus;       /* borrowed */
+  TestDisk *disk;   /* owned */
+  HwInstant now;
+  HwCaller caller;
+  GError *refusal; /* owned, nullable: of the last publish that was answered */
+  guint n_warnings;
+} TestMachine;
+
+/* A job as a worker has got it. */
+typedef struct
+{
+  guint64 id;
+  guint attempt;
+  char principal[16];
+  char receipt[HW_RECEIPT_SIZE];
+} TestJob;
+
+typedef struct
+{
+  gboolean is_answered;
+  guint n;
+  TestJob jobs[64];
+  HwTaken taken; /* without its jobs */
+  int error;     /* a HwError, or -1 */
+} TestTake;
+
+typedef enum
+{
+  TEST_STOP,
+  TEST_CRASH,
+} TestEnd;
+
+/* Members of @options that are 0 get their defaults. */
+void test_machine_init (TestMachine *self, HwBusOptions options);
+void test_machine_clear (TestMachine *self);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (TestMachine, test_machine_clear)
+
+/* Ends the engine and starts another. A stop keeps the last @n_kept events of a bus in memory. */
+void test_restart (TestMachine *self, TestEnd end, guint n_kept);
+
+/* Runs the engine until it has nothing to do at this time. */
+void test_run (TestMachine *self);
+/* These two return whether the disk had something to do. */
+gboolean test_commit (TestMachine *self);
+gboolean test_read (TestMachine *self);
+/* Runs engine and disk until neither has anything to do. */
+void test_settle (TestMachine *self);
+/* Moves the clock and ticks the engine, without the disk. */
+void test_pass (TestMachine *self, gint64 ms);
+
+/* The disk loses the events from @first_id to @last_id. */
+void test_damage (TestMachine *self, guint64 first_id, guint64 last_id);
+guint test_count_rows (const TestMachine *self);
+guint test_count_records (const TestMachine *self);
+guint test_count_reads (const TestMachine *self);
+
+/* Returns: (transfer full): @n events with @size bytes of data. */
+HwBatch *test_batch (
+  TestMachine *self, const char *principal, const char *topic, guint n, gsize size);
+/* Publishes and settles. Returns: FALSE if the bus refused. */
+gboolean test_publish (TestMachine *self, const char *principal, const char *topic, guint n);
+
+/* Finds or creates a group. @options: (nullable). */
+HwGroup *test_group (TestMachine *self, const char *name, const HwGroupOptions *options);
+HwGroupCounts test_count (TestMachine *self, const char *group);
+
+HwJobTake *test_begin_take (TestMachine *self,
+                            const char *group,
+                            const HwTakeOptions *options,
+                            TestTake *result);
+/* Takes without waiting for new jobs. @worker: (nullable). */
+TestTake test_take (TestMachine *self, const char *group, const char *worker, guint max);
+void test_ack (TestMachine *self, const char *group, const TestJob *job);
+void test_nack (TestMachine *self, const char *group, const TestJob *job, HwNackOptions options);

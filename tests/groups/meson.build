@@ -1,0 +1,14 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+machine_dep = declare_dependency(
+  link_with: static_library('machine-fixture', 'fixture-machine.c', dependencies: engine_dep),
+  include_directories: include_directories('.'),
+  dependencies: engine_dep,
+)
+
+foreach name : ['jobs', 'model', 'retention']
+  program = executable('test-groups-' + name, 'test-' + name + '.c', dependencies: machine_dep)
+  test('groups-' + name, program, protocol: 'tap', suite: 'unit', env: unit_env, timeout: 120)
+  if name == 'model'
+    test('groups-model-long', program, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', timeout: 900)
+  endif
+endforeach

@@ -1,0 +1,446 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "fixture-machine.h"
+
+#include "base/error.h"
+
+/* Taking and settling jobs: fairness, leases, retries and dead letters. */
+
+#define G "g"
+
+static const HwBusOptions durable = { .ring_size = 16, .storage = HW_STORAGE_DURABLE };
+static const HwNackOptions failure = { "broken", HW_UNSET };
+
+static TestJob
+take_one (TestMachine *m, const char *worker)
+{
+  TestTake result = test_take (m, G, worker, 1);
+
+  g_assert_cmpuint (result.n, ==, 1);
+  return result.jobs[0];
+}
+
+static void
+assert_none_ready (TestMachine *m)
+{
+  g_assert_cmpuint (test_take (m, G, NULL, 1).n, ==, 0);
+}
+
+static void
+test_new_principal_passes_backlog (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  test_publish (&m, "flood", "a", 4000);
+  test_publish (&m, "urgent", "a", 1);
+  for (guint round = 0; round < 2; round++)
+    {
+      TestTake result = test_take (&m, G, NULL, 2);
+
+      g_assert_cmpuint (result.jobs[0].id, ==, 1);
+      g_assert_cmpuint (result.jobs[1].id, ==, 4001);
+      for (guint i = 0; i < 2; i++)
+        test_nack (&m, G, &result.jobs[i], (HwNackOptions){ NULL, HW_UNSET, .is_release = TRUE });
+      test_restart (&m, TEST_STOP, 0);
+    }
+}
+
+static void
+test_slow_queue_gets_half_of_the_workers (gconstpointer by)
+{
+  g_auto (TestMachine) m = { 0 };
+  HwGroupOptions options = HW_GROUP_OPTIONS_INIT;
+  gboolean is_by_topic = g_str_equal (by, "topic");
+  guint n_slow = 0;
+
+  test_machine_init (&m, durable);
+  options.by = by;
+  test_group (&m, G, &options);
+  test_publish (&m, "one", "slow", 100);
+  test_publish (&m, is_by_topic ? "one" : "other", "fast", 100);
+  /* Eight workers; the slow jobs never end. */
+  for (guint round = 0; round < 10; round++)
+    {
+      TestTake result = test_take (&m, G, NULL, 8 - n_slow);
+
+      for (guint i = 0; i < result.n; i++)
+        if (result.jobs[i].id <= 100)
+          n_slow++;
+        else
+          test_ack (&m, G, &result.jobs[i]);
+    }
+  g_assert_cmpuint (n_slow, ==, 4);
+  g_assert_cmpuint (test_count (&m, G).done, ==, 40);
+}
+
+/* Queues whose events lie far apart on the disk must not cost a read for each job. */
+static void
+test_reads_are_shared (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  guint before;
+  TestTake result;
+
+  test_machine_init (&m, durable);
+  for (guint i = 0; i < 20; i++)
+    {
+      g_autofree char *principal = g_strdup_printf ("p%u", i);
+
+      test_publish (&m, principal, "a", 100);
+    }
+  test_group (&m, G, NULL);
+  test_settle (&m);
+  before = test_count_reads (&m);
+  while ((result = test_take (&m, G, NULL, 64)).n > 0)
+    for (guint i = 0; i < result.n; i++)
+      test_ack (&m, G, &result.jobs[i]);
+  g_assert_cmpuint (test_count (&m, G).done, ==, 2000);
+  g_assert_cmpuint (test_count_reads (&m) - before, <, 200);
+}
+
+static void
+test_pauses_grow_until_dead_letter (void)
+{
+  static const gint64 pauses_ms[] = { 1000, 4000, 16000, 64000, 256000, 1024000, 3600000 };
+  g_auto (TestMachine) m = { 0 };
+  g_autoptr (GArray) letters = NULL;
+  gboolean has_more;
+  TestJob job;
+
+  test_machine_init (&m, durable);
+  test_publish (&m, "p", "a", 1);
+  for (guint i = 0; i < G_N_ELEMENTS (pauses_ms); i++)
+    {
+      job = take_one (&m, NULL);
+      g_assert_cmpuint (job.attempt, ==, i + 1);
+      test_nack (&m, G, &job, failure);
+      test_pass (&m, pauses_ms[i] - 1);
+      test_restart (&m, TEST_STOP, 0);
+      assert_none_ready (&m);
+      test_pass (&m, 1);
+    }
+  job = take_one (&m, NULL);
+  test_nack (&m, G, &job, (HwNackOptions){ "line\nbreak \"ü\"", HW_UNSET });
+  test_restart (&m, TEST_STOP, 0);
+  letters = hw_group_list_failed (test_group (&m, G, NULL), 0, 10, &has_more);
+  g_assert_cmpuint (letters->len, ==, 1);
+  g_assert_false (has_more);
+  g_assert_cmpuint (g_array_index (letters, HwDeadLetter, 0).attempts, ==, 8);
+  g_assert_cmpstr (g_array_index (letters, HwDeadLetter, 0).reason, ==, "line\nbreak \"ü\"");
+  g_assert_cmpint (g_array_index (letters, HwDeadLetter, 0).failed_at_ms, ==, m.now.real_us / 1000);
+  g_assert_cmpuint (hw_group_retry (test_group (&m, G, NULL), NULL, 0, m.now), ==, 1);
+  g_assert_cmpuint (take_one (&m, NULL).attempt, ==, 1);
+}
+
+static void
+test_dead_letters_by_page_and_id (void)
+{
+  static const guint64 ids[] = { 2, 2, 99 };
+  g_auto (TestMachine) m = { 0 };
+  g_autoptr (GArray) letters = NULL;
+  gboolean has_more;
+  TestTake result;
+
+  test_machine_init (&m, durable);
+  test_publish (&m, "p", "a", 4);
+  result = test_take (&m, G, NULL, 4);
+  for (guint i = 0; i < 4; i++)
+    test_nack (&m, G, &result.jobs[i], (HwNackOptions){ NULL, HW_UNSET, .is_final = TRUE });
+  letters = hw_group_list_failed (test_group (&m, G, NULL), 1, 2, &has_more);
+  g_assert_cmpuint (letters->len, ==, 2);
+  g_assert_cmpuint (g_array_index (letters, HwDeadLetter, 0).event->id, ==, 2);
+  g_assert_true (has_more);
+  g_assert_cmpuint (hw_group_discard (test_group (&m, G, NULL), ids, 3, m.now), ==, 1);
+  /* A late ack removes a dead letter too. */
+  test_ack (&m, G, &result.jobs[0]);
+  g_assert_cmpuint (test_count (&m, G).failed, ==, 2);
+  g_assert_cmpuint (test_count (&m, G).done, ==, 2);
+}
+
+static void
+test_lease_runs_out (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  g_autoptr (GPtrArray) kept = NULL;
+  g_autoptr (GPtrArray) expired = NULL;
+  TestJob first, second;
+  const char *receipts[] = { first.receipt, NULL };
+
+  test_machine_init (&m, durable);
+  test_publish (&m, "p", "a", 1);
+  first = take_one (&m, NULL);
+  test_pass (&m, 59000);
+  kept = hw_group_extend (test_group (&m, G, NULL), receipts, HW_UNSET, NULL, m.now, NULL);
+  g_assert_cmpuint (kept->len, ==, 0);
+  test_pass (&m, 59000);
+  test_restart (&m, TEST_STOP, 0);
+  test_pass (&m, 59999);
+  g_assert_cmpuint (test_count (&m, G).in_flight, ==, 1);
+  test_pass (&m, 1);
+  g_assert_cmpuint (test_count (&m, G).retrying, ==, 1);
+  test_pass (&m, 1000);
+  second = take_one (&m, NULL);
+  g_assert_cmpuint (second.attempt, ==, 2);
+
+  /* The old receipt can only acknowledge. */
+  expired = hw_group_extend (test_group (&m, G, NULL), receipts, HW_UNSET, NULL, m.now, NULL);
+  g_assert_cmpuint (expired->len, ==, 1);
+  test_nack (&m, G, &first, failure);
+  g_assert_cmpuint (test_count (&m, G).in_flight, ==, 1);
+  test_ack (&m, G, &first);
+  test_ack (&m, G, &second);
+  g_assert_cmpuint (test_count (&m, G).done, ==, 1);
+}
+
+static void
+test_killer_takes_no_other_job_with_it (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  HwGroupOptions options = HW_GROUP_OPTIONS_INIT;
+  TestTake result;
+
+  test_machine_init (&m, durable);
+  options.attempts = 1;
+  test_group (&m, G, &options);
+  test_publish (&m, "p", "a", 5);
+  g_assert_cmpuint (test_take (&m, G, "w", 3).n, ==, 3);
+  hw_group_abandon (test_group (&m, G, NULL), "w", m.now);
+  g_assert_cmpuint (test_count (&m, G).waiting, ==, 5);
+  for (guint64 id = 1; id <= 3; id++)
+    {
+      result = test_take (&m, G, "w", 3);
+      g_assert_cmpuint (result.n, ==, 1);
+      g_assert_cmpuint (result.jobs[0].id, ==, id);
+      g_assert_cmpuint (result.jobs[0].attempt, ==, 1);
+      g_assert_cmpuint (test_take (&m, G, "w", 3).n, ==, 0);
+      if (id == 2)
+        hw_group_abandon (test_group (&m, G, NULL), "w", m.now);
+      else
+        test_ack (&m, G, &result.jobs[0]);
+    }
+  g_assert_cmpuint (test_count (&m, G).failed, ==, 1);
+  g_assert_cmpuint (test_take (&m, G, "w", 3).n, ==, 2);
+}
+
+static void
+test_expired_batch_is_split (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  test_publish (&m, "p", "a", 3);
+  g_assert_cmpuint (test_take (&m, G, NULL, 3).n, ==, 3);
+  test_pass (&m, HW_LEASE_MS_DEFAULT);
+  test_pass (&m, HW_GROUP_RETRY_MS_DEFAULT);
+  g_assert_cmpuint (test_take (&m, G, NULL, 3).n, ==, 1);
+}
+
+static void
+test_ordered (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  HwGroupOptions options = HW_GROUP_OPTIONS_INIT;
+  TestJob first, second;
+  TestTake result;
+
+  test_machine_init (&m, durable);
+  options.ordered = TRUE;
+  test_group (&m, G, &options);
+  test_publish (&m, "p", "a", 3);
+  first = take_one (&m, NULL);
+  /* The lease was committed before the answer. */
+  test_restart (&m, TEST_CRASH, 0);
+  assert_none_ready (&m);
+  test_pass (&m, HW_LEASE_MS_DEFAULT);
+  assert_none_ready (&m);
+  test_publish (&m, "other", "a", 1);
+  g_assert_cmpuint (take_one (&m, NULL).id, ==, 4);
+  test_pass (&m, HW_GROUP_RETRY_MS_DEFAULT);
+  second = take_one (&m, NULL);
+  g_assert_cmpuint (second.id, ==, 1);
+
+  /* The first attempt succeeds late, while the second one still runs. */
+  test_ack (&m, G, &first);
+  g_assert_cmpuint (test_count (&m, G).done, ==, 1);
+  assert_none_ready (&m);
+  test_nack (&m, G, &second, failure);
+  test_begin_take (&m, G, &(HwTakeOptions) HW_TAKE_OPTIONS_INIT, &result);
+  test_run (&m);
+  g_assert_false (result.is_answered);
+  test_settle (&m);
+  g_assert_cmpuint (result.jobs[0].id, ==, 2);
+}
+
+static void
+test_take_waits (void)
+{
+  const HwTakeOptions waiting = HW_TAKE_OPTIONS_INIT;
+  g_auto (TestMachine) m = { 0 };
+  TestTake results[4];
+  HwJobTake *cancelled;
+
+  test_machine_init (&m, durable);
+  cancelled = test_begin_take (&m, G, &waiting, &results[0]);
+  test_begin_take (&m, G, &waiting, &results[1]);
+  test_begin_take (&m, G, &waiting, &results[2]);
+  test_settle (&m);
+  hw_take_cancel (cancelled, m.now);
+  test_publish (&m, "p", "a", 1);
+  g_assert_false (results[0].is_answered);
+  g_assert_cmpuint (results[1].n, ==, 1);
+  g_assert_false (results[2].is_answered);
+  test_pass (&m, HW_TAKE_WAIT_MS_MAX);
+  g_assert_true (results[2].is_answered);
+  g_assert_false (results[2].taken.is_empty);
+
+  test_begin_take (&m, G, &(HwTakeOptions){ 1, 1000, 1000, .until_empty = TRUE }, &results[3]);
+  test_settle (&m);
+  g_assert_false (results[3].is_answered);
+  test_ack (&m, G, &results[1].jobs[0]);
+  test_run (&m);
+  g_assert_true (results[3].taken.is_empty);
+}
+
+static void
+test_take_ends (void)
+{
+  const HwTakeOptions waiting = HW_TAKE_OPTIONS_INIT;
+  g_auto (TestMachine) m = { 0 };
+  TestTake result;
+  TestJob old;
+
+  test_machine_init (&m, durable);
+  test_publish (&m, "p", "a", 1);
+  old = take_one (&m, NULL);
+  test_begin_take (&m, G, &waiting, &result);
+  g_assert_true (hw_engine_delete_group (m.engine, &m.caller, m.bus, G, m.now, NULL));
+  test_settle (&m);
+  g_assert_cmpint (result.error, ==, HW_ERROR_NO_SUCH_GROUP);
+  g_assert_cmpuint (test_count_records (&m), ==, 0);
+
+  /* A receipt of the deleted group means nothing to its successor. */
+  take_one (&m, NULL);
+  test_ack (&m, G, &old);
+  g_assert_cmpuint (test_count (&m, G).done, ==, 0);
+
+  test_begin_take (&m, G, &waiting, &result);
+  test_restart (&m, TEST_STOP, 0);
+  g_assert_cmpint (result.error, ==, HW_ERROR_UNAVAILABLE);
+
+  /* The disk does not answer the scan. */
+  test_begin_take (&m, G, &waiting, &result);
+  test_pass (&m, HW_TAKE_WAIT_MS_MAX);
+  g_assert_false (result.is_answered);
+  test_pass (&m, 5000);
+  g_assert_cmpint (result.error, ==, HW_ERROR_UNAVAILABLE);
+}
+
+static void
+assert_put_fails (TestMachine *m, const char *name, HwGroupOptions options, HwError code)
+{
+  g_autoptr (GError) error = NULL;
+
+  g_assert_null (
+    hw_engine_put_group (m->engine, &m->caller, m->bus, name, &options, m->now, NULL, &error));
+  g_assert_error (error, HW_ERROR, (int) code);
+}
+
+static void
+test_options (void)
+{
+  const char *const topics[] = { "a", "b", NULL }, *const reversed[] = { "b", "a", NULL };
+  const char *const none[] = { NULL }, *const bad[] = { "r1-2", NULL };
+  g_autofree char *long_name = g_strnfill (HW_GROUP_NAME_MAX + 1, 'g');
+  g_auto (TestMachine) m = { 0 };
+  HwGroupOptions stored;
+
+  test_machine_init (&m, durable);
+  test_publish (&m, "p", "a", 2);
+  test_group (&m, G, &(HwGroupOptions){ topics, NULL, "now", "topic", TRUE, 3, 5 });
+  test_group (&m, G, &(HwGroupOptions){ reversed, NULL, "oldest", NULL, HW_UNSET, 4, HW_UNSET });
+  test_restart (&m, TEST_STOP, 0);
+  stored = hw_group_get_options (test_group (&m, G, NULL));
+  g_assert_true (g_strv_equal (stored.topics, topics));
+  g_assert_cmpstr (stored.by, ==, "topic");
+  g_assert_cmpint (stored.attempts, ==, 4);
+  g_assert_cmpint (stored.retry_ms, ==, 5);
+  assert_none_ready (&m);
+
+  assert_put_fails (&m, G, (HwGroupOptions){ none, NULL, NULL, NULL, TRUE, 4, 5 },
+                    HW_ERROR_GROUP_EXISTS);
+  assert_put_fails (&m, G, (HwGroupOptions){ NULL, NULL, NULL, NULL, FALSE, 4, 5 },
+                    HW_ERROR_GROUP_EXISTS);
+  assert_put_fails (&m, G, (HwGroupOptions){ NULL, NULL, NULL, "principal", TRUE, 4, 5 },
+                    HW_ERROR_GROUP_EXISTS);
+  assert_put_fails (&m, "h", (HwGroupOptions){ .attempts = 0 }, HW_ERROR_INVALID_OPTION);
+  assert_put_fails (&m, "h", (HwGroupOptions){ .attempts = 1001 }, HW_ERROR_INVALID_OPTION);
+  assert_put_fails (&m, "h", (HwGroupOptions){ .by = "x", .attempts = 1 }, HW_ERROR_INVALID_OPTION);
+  assert_put_fails (&m, long_name, (HwGroupOptions) HW_GROUP_OPTIONS_INIT, HW_ERROR_INVALID_NAME);
+  g_assert_false (hw_group_ack (test_group (&m, G, NULL), bad, m.now, NULL));
+  for (guint i = 1; i < HW_GROUPS_MAX; i++)
+    {
+      g_autofree char *name = g_strdup_printf ("g%u", i);
+
+      test_group (&m, name, NULL);
+    }
+  assert_put_fails (&m, "h", (HwGroupOptions) HW_GROUP_OPTIONS_INIT, HW_ERROR_QUOTA_EXCEEDED);
+}
+
+/* More topics than a group has queues, with a restart in the middle of the work. */
+static void
+test_shared_queues (void)
+{
+  const guint n_topics = 68000;
+  g_autofree guint8 *seen = g_malloc0 (n_topics + 1);
+  HwGroupOptions options = HW_GROUP_OPTIONS_INIT;
+  g_auto (TestMachine) m = { 0 };
+  TestTake result;
+
+  test_machine_init (&m, durable);
+  options.by = "topic";
+  test_group (&m, G, &options);
+  for (guint i = 0; i < n_topics; i++)
+    {
+      g_autofree char *topic = g_strdup_printf ("t%u", i);
+
+      test_publish (&m, "p", topic, 1);
+    }
+  for (guint round = 0; (result = test_take (&m, G, NULL, 64)).n > 0; round++)
+    {
+      for (guint i = 0; i < result.n; i++)
+        {
+          g_assert_cmpuint (seen[result.jobs[i].id]++, ==, 0);
+          test_ack (&m, G, &result.jobs[i]);
+        }
+      if (round == 1040)
+        test_restart (&m, TEST_STOP, 0);
+    }
+  g_assert_cmpuint (test_count (&m, G).done, ==, n_topics);
+}
+
+int
+main (int argc, char **argv)
+{
+  g_test_init (&argc, &argv, NULL);
+  g_test_add_func ("/groups/fair/new-principal-passes-backlog", test_new_principal_passes_backlog);
+  g_test_add_data_func ("/groups/fair/slow-principal-gets-half-of-the-workers", "principal",
+                        test_slow_queue_gets_half_of_the_workers);
+  g_test_add_data_func ("/groups/fair/slow-topic-gets-half-of-the-workers", "topic",
+                        test_slow_queue_gets_half_of_the_workers);
+  g_test_add_func ("/groups/fair/reads-are-shared", test_reads_are_shared);
+  g_test_add_func ("/groups/fair/shared-queues-survive-a-restart", test_shared_queues);
+  g_test_add_func ("/groups/retry/pauses-grow-until-dead-letter",
+                   test_pauses_grow_until_dead_letter);
+  g_test_add_func ("/groups/retry/dead-letters-by-page-and-id", test_dead_letters_by_page_and_id);
+  g_test_add_func ("/groups/lease/runs-out", test_lease_runs_out);
+  g_test_add_func ("/groups/lease/killer-takes-no-other-job-with-it",
+                   test_killer_takes_no_other_job_with_it);
+  g_test_add_func ("/groups/lease/expired-batch-is-split", test_expired_batch_is_split);
+  g_test_add_func ("/groups/ordered/one-job-of-a-queue-at-a-time", test_ordered);
+  g_test_add_func ("/groups/take/waits", test_take_waits);
+  g_test_add_func ("/groups/take/ends", test_take_ends);
+  g_test_add_func ("/groups/options/are-stored-and-checked", test_options);
+  return g_test_run ();
+}
