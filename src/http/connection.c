@@ -258,6 +258,27 @@ wants_body (const HwHttpConnection *self)
   return request->klass != NULL && !request->is_body_complete && !request->is_held;
 }
 
+/* A client that has already sent its next request is not watched, so that the input stays bounded.
+ */
+static gboolean
+watches_hang_up (const HwHttpConnection *self)
+{
+  const HwHttpRequest *request = self->request;
+
+  return request->is_body_complete && request->klass != NULL && request->klass->hang_up != NULL &&
+         !request->has_hung_up && self->input == NULL;
+}
+
+static gboolean
+look_for_hang_up (HwHttpConnection *self)
+{
+  if (!watches_hang_up (self) || fill_input (self) || !self->is_ended)
+    return FALSE;
+  self->request->has_hung_up = TRUE;
+  self->request->klass->hang_up (self->request);
+  return TRUE;
+}
+
 static gboolean
 read_body (HwHttpConnection *self)
 {
@@ -268,7 +289,7 @@ read_body (HwHttpConnection *self)
   gssize n;
 
   if (!wants_body (self))
-    return FALSE;
+    return look_for_hang_up (self);
 
   n = hw_http_chunks_next (&self->chunks, input, length, &skipped);
   if (n < 0)
@@ -351,6 +372,12 @@ get_body_deadline (const HwHttpConnection *self)
               self->began_us + BODY_GRACE_US + body->len * (gint64) G_USEC_PER_SEC / BODY_RATE_MIN);
 }
 
+static gboolean
+wants_input (const HwHttpConnection *self)
+{
+  return self->request == NULL || wants_body (self) || watches_hang_up (self);
+}
+
 static void
 run (HwHttpConnection *self)
 {
@@ -379,9 +406,7 @@ run (HwHttpConnection *self)
   if (self->was_full || !flush_output (self))
     hw_polled_watch (&self->polled, G_IO_OUT);
   else
-    hw_polled_watch (&self->polled, !self->is_hidden && (self->request == NULL || wants_body (self))
-                                      ? G_IO_IN
-                                      : 0);
+    hw_polled_watch (&self->polled, !self->is_hidden && wants_input (self) ? G_IO_IN : 0);
 }
 
 static void

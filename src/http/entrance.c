@@ -211,7 +211,8 @@ refuse_origin (HwHttpRequest *request, const char *wanted)
 static gboolean
 accepts_forms (const HwHttpRequest *request)
 {
-  return hw_http_request_is_below_bus (request, "topics");
+  return hw_http_request_is_below_bus (request, "topics") ||
+         hw_http_request_is_below_bus (request, "groups");
 }
 
 static gboolean

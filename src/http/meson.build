@@ -15,6 +15,7 @@ http_lib = static_library('headway-http', page_resource, files(
     'header.c',
     'lines.c',
     'listener.c',
+    'members.c',
     'page.c',
     'publish.c',
     'query.c',

@@ -4,6 +4,7 @@
 #include "http/query.h"
 
 #include "base/error.h"
+#include "base/units.h"
 
 #include <string.h>
 
@@ -172,6 +173,24 @@ hw_http_query_get_switch (const HwHttpQuery *self, const char *key, gboolean *is
   if (text == NULL || *is_on || g_str_equal (text, "0"))
     return TRUE;
   g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "the parameter %s must be 0 or 1", key);
+  return FALSE;
+}
+
+gboolean
+hw_http_query_get_number (const HwHttpQuery *self,
+                          const char *key,
+                          guint64 minimum,
+                          guint64 maximum,
+                          guint64 *number,
+                          GError **error)
+{
+  const char *text;
+
+  if (!hw_http_query_get_text (self, key, &text, error))
+    return FALSE;
+  if (text == NULL || hw_unit_parse (text, HW_UNIT_COUNT, minimum, maximum, number, error))
+    return TRUE;
+  g_prefix_error (error, "%s=%.64s: ", key, text);
   return FALSE;
 }
 

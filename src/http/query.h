@@ -27,7 +27,8 @@ guint hw_http_query_count (const HwHttpQuery *self, const char *key);
  * or bytes that are not UTF-8. (transfer none) (nullable) */
 const char *hw_http_query_get (const HwHttpQuery *self, const char *key, guint nth);
 
-/* These two read an optional parameter, and fail with INVALID_OPTION if it is repeated or invalid.
+/* These three read an optional parameter, and fail with INVALID_OPTION if it is repeated or
+ * invalid.
  * @text: (out) (transfer none) (nullable). */
 gboolean hw_http_query_get_text (const HwHttpQuery *self,
                                  const char *key,
@@ -36,6 +37,13 @@ gboolean hw_http_query_get_text (const HwHttpQuery *self,
 gboolean hw_http_query_get_switch (const HwHttpQuery *self,
                                    const char *key,
                                    gboolean *is_on,
+                                   GError **error);
+/* @number: (inout): has the default. */
+gboolean hw_http_query_get_number (const HwHttpQuery *self,
+                                   const char *key,
+                                   guint64 minimum,
+                                   guint64 maximum,
+                                   guint64 *number,
                                    GError **error);
 
 /* Returns: (nullable) (transfer none): a key that is not in @known; "" if that is no text. */

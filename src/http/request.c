@@ -459,6 +459,12 @@ hw_http_request_answer_no_bus (HwHttpRequest *self)
 }
 
 void
+hw_http_request_answer_no_path (HwHttpRequest *self)
+{
+  hw_http_request_answer_text (self, 404, "not_found", "no such path");
+}
+
+void
 hw_http_request_answer_method (HwHttpRequest *self, const char *allow)
 {
   hw_http_request_add_header (self, "Allow", allow);

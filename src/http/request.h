@@ -21,6 +21,8 @@ typedef struct _HwHttpRequest HwHttpRequest;
  * @body: (nullable): the body is complete
  * @stop: (nullable): headwayd stops; by default a request with an incomplete body is refused
  * @cut: (nullable): the client has closed in the middle of the body; by default it counts as gone
+ * @hang_up: (nullable): the client has closed its side after the body, while the request waits; by
+ *   default nobody notices
  *
  * The functions with which a route reads a body. None is called once the request is answered or its
  * client gone.
@@ -31,6 +33,7 @@ typedef struct
   void (*body) (HwHttpRequest *request);
   void (*stop) (HwHttpRequest *request);
   void (*cut) (HwHttpRequest *request);
+  void (*hang_up) (HwHttpRequest *request);
 } HwHttpRequestClass;
 
 /**
@@ -60,8 +63,9 @@ struct _HwHttpRequest
   gsize body_max;
   HwClaim held; /* bytes of the body, as hw_http_request_charge() was told */
   gboolean is_body_complete;
-  gboolean is_last; /* the connection ends with the answer */
-  gboolean is_held; /* the connection reads no more of the body */
+  gboolean has_hung_up; /* `hang_up` of the class has been called */
+  gboolean is_last;     /* the connection ends with the answer */
+  gboolean is_held;     /* the connection reads no more of the body */
 };
 
 HwHttpRequest *hw_http_request_ref (HwHttpRequest *self);
@@ -134,6 +138,8 @@ void hw_http_request_answer_text (HwHttpRequest *self,
                                   ...) G_GNUC_PRINTF (4, 5);
 /* Answers 404 with the name of the bus. */
 void hw_http_request_answer_no_bus (HwHttpRequest *self);
+/* Answers 404 for a path that no route has. */
+void hw_http_request_answer_no_path (HwHttpRequest *self);
 /* Answers 405 with `Allow: @allow`. */
 void hw_http_request_answer_method (HwHttpRequest *self, const char *allow);
 /* @answer: (transfer full): the whole answer, header block included. */

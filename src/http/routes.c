@@ -383,12 +383,6 @@ handle_server (HwHttpRequest *request, const char *name)
 /* --- Routes --------------------------------------------------------------------------------- */
 
 static void
-answer_nothing_here (HwHttpRequest *request)
-{
-  hw_http_request_answer_text (request, 404, "not_found", "no such path");
-}
-
-static void
 route_bus (HwHttpRequest *request, guint n_segments)
 {
   static const char *const no_parameters[] = { NULL };
@@ -409,7 +403,7 @@ route_bus (HwHttpRequest *request, guint n_segments)
   else if (hw_http_request_is_below_bus (request, "topics"))
     hw_http_topics_handle (request);
   else if (n_segments >= 3 && !is_snapshot)
-    answer_nothing_here (request);
+    hw_http_request_answer_no_path (request);
   else if (!hw_http_request_check_parameters (request, no_parameters))
     return;
   else if (is_snapshot)
@@ -432,5 +426,5 @@ hw_http_route (HwHttpRequest *request)
   else if (n_segments == 1 && strcmp (request->segments[0], "tickets") == 0)
     hw_http_tickets_handle (request);
   else if (!hw_http_page_handle (request))
-    answer_nothing_here (request);
+    hw_http_request_answer_no_path (request);
 }

@@ -4,6 +4,7 @@
 #include "http/tickets.h"
 
 #include "base/error.h"
+#include "http/members.h"
 
 #define BODY_BYTES_MAX (16 * 1024)
 
@@ -27,89 +28,29 @@ order_clear (Order *self)
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (Order, order_clear)
 
-/* The next two refuse another type, and a member that comes twice. */
-
 static gboolean
-read_text (const HwJson *value, char **text)
+read_order (Order *self, HwHttpRequest *request, GError **error)
 {
-  return *text == NULL && (*text = hw_json_dup_string (value, NULL)) != NULL;
-}
-
-static gboolean
-read_texts (const HwJson *value, char ***texts)
-{
-  g_autoptr (GStrvBuilder) builder = g_strv_builder_new ();
-  HwJsonIter iter;
-  HwJson element;
-
-  if (*texts != NULL || value->type != HW_JSON_ARRAY)
-    return FALSE;
-  hw_json_iter_init (&iter, value);
-  while (hw_json_iter_next (&iter, NULL, &element))
-    {
-      g_autofree char *text = NULL;
-
-      if (!read_text (&element, &text))
-        return FALSE;
-      g_strv_builder_add (builder, text);
-    }
-  *texts = g_strv_builder_end (builder);
-  return TRUE;
-}
-
-/* An unknown member is refused, because a misspelt `topics` would open the whole bus. */
-static gboolean
-read_member (Order *self, const HwJson *name, const HwJson *value)
-{
-  if (hw_json_string_equals (name, "bus"))
-    return read_text (value, &self->bus);
-  if (hw_json_string_equals (name, "origin"))
-    return read_text (value, &self->origin);
-  if (hw_json_string_equals (name, "expires"))
-    return read_text (value, &self->expires);
-  return hw_json_string_equals (name, "topics") && read_texts (value, &self->topics);
-}
-
-/* On D-Bus an empty value stands for an omitted one. In JSON it is more likely a visitor's empty
- * list of topics or an unset variable, which must not result in a more powerful ticket. */
-static gboolean
-check_not_empty (const Order *self, GError **error)
-{
+  const HwMember members[] = {
+    { "bus", HW_MEMBER_STRING, &self->bus },
+    { "origin", HW_MEMBER_STRING, &self->origin },
+    { "topics", HW_MEMBER_STRINGS, &self->topics },
+    { "expires", HW_MEMBER_STRING, &self->expires },
+    { NULL },
+  };
   const char *fault = NULL;
 
-  if (self->topics != NULL && self->topics[0] == NULL)
-    fault = "\"topics\" is empty; list at least one pattern, or omit it to allow every topic";
+  if (!hw_http_members_read (request, members, error) ||
+      !hw_http_members_check_filter ("topics", self->topics, error))
+    return FALSE;
+  if (self->bus == NULL || self->origin == NULL)
+    fault = "the members \"bus\" and \"origin\" are required";
+  /* An unset variable must not result in a ticket that lasts longer than intended. */
   else if (self->expires != NULL && *self->expires == '\0')
     fault = "\"expires\" is empty; give a duration such as \"1h\", or omit it for the default";
   if (fault != NULL)
     g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION, fault);
   return fault == NULL;
-}
-
-static gboolean
-read_order (Order *self, HwHttpRequest *request, GError **error)
-{
-  const char *text;
-  gsize length;
-  HwJson json, name, value;
-  HwJsonIter iter;
-  gboolean is_good;
-
-  if (!hw_http_request_get_text (request, &text, &length, error) ||
-      !hw_json_validate (text, length, HW_JSON_DEPTH_MAX, &json, error))
-    return FALSE;
-  is_good = json.type == HW_JSON_OBJECT;
-  if (is_good)
-    hw_json_iter_init (&iter, &json);
-  while (is_good && hw_json_iter_next (&iter, &name, &value))
-    is_good = read_member (self, &name, &value);
-  if (is_good && self->bus != NULL && self->origin != NULL)
-    return check_not_empty (self, error);
-  g_set_error_literal (
-    error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-    "expected an object with the strings \"bus\" and \"origin\", and optionally the string "
-    "\"expires\" and the array of strings \"topics\"; other or repeated members are not allowed");
-  return FALSE;
 }
 
 static void
