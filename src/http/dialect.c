@@ -8,29 +8,40 @@
 
 /* --- `/bus/` -------------------------------------------------------------------------------- */
 
+static gboolean
+read_parameter (HwHttpRequest *request,
+                const char *name,
+                HwInstant now,
+                HwSubscribeRequest *reading,
+                GError **error)
+{
+  guint n = hw_http_query_count (request->query, name);
+
+  for (guint i = 0; i < n; i++)
+    if (!hw_subscribe_request_set_text (reading, name, hw_http_query_get (request->query, name, i),
+                                        now, error))
+      return FALSE;
+  return TRUE;
+}
+
 /* `Last-Event-ID` wins, because a browser that comes back sends it with the first URL. */
 static gboolean
-read_position (HwHttpRequest *request, HwCursor *cursor, GError **error)
+read_position (HwHttpRequest *request, HwSubscribeRequest *reading, GError **error)
 {
-  const char *after = hw_http_query_get (request->query, "after", 0);
   const char *last = hw_http_request_get_header (request, "Last-Event-ID");
-  guint n = hw_http_query_count (request->query, "after");
+  const char *epoch = NULL;
+  guint64 id;
 
-  if (n > 0)
-    cursor->is_set = n == 1 && hw_position_parse (after, &cursor->last_event_id, &cursor->epoch);
-  if (n > 0 && !cursor->is_set)
-    {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "after must be a single position, such as 0, 17 or 17@1a2b3c4d");
-      return FALSE;
-    }
   if (last == NULL || *last == '\0')
     return TRUE;
-  cursor->is_set = hw_position_parse (last, &cursor->last_event_id, &cursor->epoch);
-  if (!cursor->is_set)
-    g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                         "Last-Event-ID must be a position, such as 0, 17 or 17@1a2b3c4d");
-  return cursor->is_set;
+  if (!hw_position_parse (last, &id, &epoch))
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                           "Last-Event-ID must be a position, such as 0, 17 or 17@1a2b3c4d");
+      return FALSE;
+    }
+  hw_subscribe_request_resume (reading, id, epoch);
+  return TRUE;
 }
 
 static void
@@ -44,10 +55,35 @@ append_bus_headers (GString *head, const HwLog *log)
 
 /* --- `/session/` ---------------------------------------------------------------------------- */
 
+/* The parameters of `/session/` are frozen. Newer ones are ignored like any unknown parameter. */
+static gboolean
+read_session_parameter (HwHttpRequest *request,
+                        const char *name,
+                        HwInstant now,
+                        HwSubscribeRequest *reading,
+                        GError **error)
+{
+  static const char *const shared[] = {
+    "topic", "types", "mode", "fair", "scope", "eviction", NULL
+  };
+  const char *text = hw_http_query_count (request->query, name) == 1
+                       ? hw_http_query_get (request->query, name, 0)
+                       : NULL;
+
+  if (g_str_equal (name, "maxQueued"))
+    return hw_http_parse_max_queued (text, &reading->options.max_queued, error);
+  if (g_strv_contains (shared, name) ||
+      ((g_str_equal (name, "snapshot") || g_str_equal (name, "values")) &&
+       g_strcmp0 (text, "1") == 0))
+    return read_parameter (request, name, now, reading, error);
+  return TRUE;
+}
+
 /* Ignores a malformed cursor, because a browser could not recover from an error (decision 49). */
 static gboolean
-read_session_cursor (HwHttpRequest *request, HwCursor *cursor, GError **error)
+read_session_cursor (HwHttpRequest *request, HwSubscribeRequest *reading, GError **error)
 {
+  HwCursor *cursor = &reading->options.cursor;
   const char *epoch = hw_http_request_get_header (request, "X-Qwen-Event-Epoch");
 
   cursor->is_set =
@@ -82,7 +118,8 @@ static const HwHttpDialect bus_dialect = {
   .waits = TRUE,
   .tells_position = TRUE,
   .tells_refusals = TRUE,
-  .read_cursor = read_position,
+  .read_parameter = read_parameter,
+  .read_resumption = read_position,
   .append_headers = append_bus_headers,
 };
 
@@ -92,7 +129,8 @@ static const HwHttpDialect session_dialect = {
   .exposed_headers = "Retry-After, X-Qwen-Event-Epoch, X-Qwen-SSE-Stream-Id",
   .max_queued = HW_MAX_QUEUED_DEFAULT,
   .formats = { HW_STREAM_FORMAT_SESSION_CHUNKED, HW_STREAM_FORMAT_SESSION },
-  .read_cursor = read_session_cursor,
+  .read_parameter = read_session_parameter,
+  .read_resumption = read_session_cursor,
   .append_headers = append_session_headers,
 };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "engine/reading/replay.h"
+#include "engine/reading/request.h"
 #include "http/request.h"
 
 G_BEGIN_DECLS
@@ -17,7 +17,8 @@ G_BEGIN_DECLS
  * @waits: a stream may begin before its bus is made (decision 91)
  * @tells_position: a stream of new events begins with its position (decision 89)
  * @tells_refusals: a stream that is refused for now has an event that says so (decision 87)
- * @read_cursor: where a stream begins. Returns FALSE with INVALID_OPTION
+ * @read_parameter: sets the subscribe option of a parameter that the query has
+ * @read_resumption: reads the headers of a client that reconnects. Both fail with INVALID_OPTION
  * @append_headers: those of a stream that say where the bus is
  *
  * The routes under `/bus/` and `/session/` have the same code, but for these members. `/session/`
@@ -34,7 +35,12 @@ struct _HwHttpDialect
   gboolean waits;
   gboolean tells_position;
   gboolean tells_refusals;
-  gboolean (*read_cursor) (HwHttpRequest *request, HwCursor *cursor, GError **error);
+  gboolean (*read_parameter) (HwHttpRequest *request,
+                              const char *name,
+                              HwInstant now,
+                              HwSubscribeRequest *reading,
+                              GError **error);
+  gboolean (*read_resumption) (HwHttpRequest *request, HwSubscribeRequest *reading, GError **error);
   void (*append_headers) (GString *head, const HwLog *log);
 };
 

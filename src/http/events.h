@@ -7,8 +7,6 @@ G_BEGIN_DECLS
 
 /* Serves `/bus/{bus}/events`: GET and HEAD for the stream, POST to publish, OPTIONS. */
 void hw_http_events_handle (HwHttpRequest *request);
-/* Answers `GET …/{bus}/values` with an array of envelopes. */
-void hw_http_values_handle (HwHttpRequest *request);
 
 /* Tells an EventSource by `closed` why it gets no stream now. Returns: FALSE, without an answer,
  * if the request is for no stream under `/bus/`. */

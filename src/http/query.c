@@ -264,15 +264,15 @@ hw_http_parse_max_queued (const char *text, guint *max_queued, GError **error)
   if (!is_decimal)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "maxQueued is not a decimal number, %d to %d is allowed",
-                   HW_HTTP_MAX_QUEUED_LEAST, HW_HTTP_MAX_QUEUED_MOST);
+                   "maxQueued must be a single number from %d to %d", HW_HTTP_MAX_QUEUED_LEAST,
+                   HW_HTTP_MAX_QUEUED_MOST);
       return FALSE;
     }
   if (!parse_digits (text, length, HW_HTTP_MAX_QUEUED_MOST, &value) ||
       value < HW_HTTP_MAX_QUEUED_LEAST)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "maxQueued %.32s is out of range, %d to %d is allowed", text,
+                   "maxQueued=%.32s is out of range; expected %d to %d", text,
                    HW_HTTP_MAX_QUEUED_LEAST, HW_HTTP_MAX_QUEUED_MOST);
       return FALSE;
     }

@@ -10,6 +10,8 @@
 #include "engine/log/log.h"
 #include "http/dialect.h"
 #include "http/events.h"
+#include "http/groups.h"
+#include "http/log.h"
 #include "http/page.h"
 #include "http/tickets.h"
 #include "http/topics.h"
@@ -19,6 +21,19 @@
 #include <string.h>
 
 #define OPTIONS_BYTES_MAX (64 * 1024)
+
+static void
+append_jobs (GString *json, HwBus *bus)
+{
+  guint n_groups;
+  HwGroupCounts counts = hw_bus_count_jobs (bus, hw_clock_now (), &n_groups);
+
+  if (n_groups == 0)
+    return;
+  g_string_append_printf (json, ",\"jobs\":{\"groups\":%u", n_groups);
+  hw_http_groups_append_counts (json, &counts);
+  g_string_append_c (json, '}');
+}
 
 static void
 append_bus (GString *json, HwBus *bus)
@@ -45,6 +60,10 @@ append_bus (GString *json, HwBus *bus)
                             bus->log->options.keep_bytes, bus->log->stored_bytes,
                             hw_log_get_first_time (bus->log),
                             hw_store_state_names[bus->log->store_state]);
+  if (bus->log->options.when_full != HW_WHEN_FULL_DROP)
+    g_string_append_printf (json, ",\"whenFull\":\"%s\"",
+                            hw_when_full_names[bus->log->options.when_full]);
+  append_jobs (json, bus);
   g_string_append_c (json, '}');
 }
 
@@ -164,13 +183,23 @@ handle_close (HwHttpRequest *request)
 {
   HwBus *bus = hw_http_request_lookup (request);
   g_autoptr (GError) error = NULL;
+  HwInstant now = hw_clock_now ();
+  HwGroupCounts jobs;
+  guint n_groups;
 
   if (bus == NULL)
     return;
-  if (hw_engine_close (request->context->engine, &request->caller, bus, hw_clock_now (), &error))
-    hw_http_request_answer (request, 204, NULL);
-  else
-    hw_http_request_answer_error (request, error);
+  jobs = hw_bus_count_jobs (bus, now, &n_groups);
+  if (!hw_engine_close (request->context->engine, &request->caller, bus, now, &error))
+    {
+      hw_http_request_answer_error (request, error);
+      return;
+    }
+  if (n_groups > 0)
+    g_string_append_printf (request->answer_headers,
+                            "Headway-Unfinished-Jobs: %" G_GUINT64_FORMAT "\r\n",
+                            jobs.waiting + jobs.in_flight + jobs.retrying + jobs.failed);
+  hw_http_request_answer (request, 204, NULL);
 }
 
 static void
@@ -389,6 +418,7 @@ route_bus (HwHttpRequest *request, guint n_segments)
   const char *name = request->segments[1];
   gboolean is_events = n_segments == 3 && strcmp (request->segments[2], "events") == 0;
   gboolean is_values = n_segments == 3 && strcmp (request->segments[2], "values") == 0;
+  gboolean is_log = n_segments == 3 && hw_http_request_is_below_bus (request, "log");
   gboolean is_snapshot = n_segments == 3 && strcmp (request->segments[2], "snapshot") == 0;
 
   /* The entrance has decoded the whole path, so that this cannot fail. */
@@ -396,12 +426,16 @@ route_bus (HwHttpRequest *request, guint n_segments)
     request->bus_name = hw_http_unescape (name, strlen (name), FALSE);
   if (is_events)
     hw_http_events_handle (request);
-  else if (is_values && hw_http_request_is_get (request))
-    hw_http_values_handle (request);
-  else if (is_values)
+  else if ((is_values || is_log) && !hw_http_request_is_get (request))
     hw_http_request_answer_method (request, "GET, HEAD");
+  else if (is_values)
+    hw_http_values_handle (request);
+  else if (is_log)
+    hw_http_log_handle (request);
   else if (hw_http_request_is_below_bus (request, "topics"))
     hw_http_topics_handle (request);
+  else if (hw_http_request_is_below_bus (request, "groups"))
+    hw_http_groups_handle (request);
   else if (n_segments >= 3 && !is_snapshot)
     hw_http_request_answer_no_path (request);
   else if (!hw_http_request_check_parameters (request, no_parameters))

@@ -227,6 +227,16 @@ check_idle (HwStreamHub *self, gint64 now_us)
     }
 }
 
+/* The drain window would cut off a reader that has asked for history and is merely slow. */
+static gboolean
+is_overdue (HwStreamHub *self, const HwStreamWriter *writer, gint64 now_us)
+{
+  if (writer->is_finite &&
+      (self->idle_timeout_us == 0 || now_us - writer->last_write_us < self->idle_timeout_us))
+    return FALSE;
+  return now_us >= writer->deadline_us;
+}
+
 static void
 check_draining (HwStreamHub *self, gint64 now_us)
 {
@@ -240,7 +250,7 @@ check_draining (HwStreamHub *self, gint64 now_us)
 
       /* A writer that begins to linger leaves this list. */
       next = l->next;
-      if (now_us >= writer->deadline_us && writer->state != HW_WRITER_GONE)
+      if (is_overdue (self, writer, now_us) && writer->state != HW_WRITER_GONE)
         hw_stream_writer_expire (writer);
     }
 }

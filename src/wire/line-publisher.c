@@ -22,6 +22,8 @@
 #define DURABLE_FLIGHT 1024
 /* A flight takes no further event beyond this cost. */
 #define FLIGHT_BYTES (WINDOW_BYTES / 4)
+/* A flight takes at most this fraction of a bus that refuses events when it is full. */
+#define FLIGHTS_PER_QUEUE 16
 /* An empty input that is larger than this gives its memory back. */
 #define IDLE_INPUT_BYTES (128 * 1024)
 
@@ -463,6 +465,15 @@ refuse_long_line (HwLinePublisher *self, Flight *flight, gsize max)
   return refuse_line (self, flight, error);
 }
 
+/* A full bus admits a batch as a whole, so a large one would wait for room that single lines do not
+ * need, or be refused for exceeding keep-bytes. */
+static gboolean
+exceeds_queue_share (HwLinePublisher *self, gsize weight)
+{
+  return self->bus != NULL && self->bus->log->options.when_full == HW_WHEN_FULL_REFUSE &&
+         weight > self->bus->log->options.keep_bytes / FLIGHTS_PER_QUEUE;
+}
+
 /* Adds the line that was taken last, or gives it back. @batch: (inout). FALSE: the flight is full.
  */
 static gboolean
@@ -482,7 +493,7 @@ add_line (HwLinePublisher *self,
   /* A key names a whole batch, so its line travels alone. A batch also ends before it exceeds one
    * second of the rates, because the limiter would never let it pass. */
   if (*batch != NULL &&
-      (key != NULL ||
+      (key != NULL || exceeds_queue_share (self, (*batch)->weight + hw_event_get_weight (event)) ||
        !hw_engine_fits_rates (self->engine, (*batch)->cost + hw_event_get_cost (event),
                               (*batch)->events->len + 1)))
     {

@@ -7,6 +7,7 @@ wire_lib = static_library('headway-wire', files(
     'line-publisher.c',
     'metrics.c',
     'outbox.c',
+    'resync.c',
     'writer.c',
   ),
   include_directories: [root_inc, src_inc],

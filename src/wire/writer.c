@@ -366,6 +366,7 @@ begin_drain (HwStreamWriter *self, gint64 now_us)
   move_to (self, &self->pool->draining);
   self->state = HW_WRITER_DRAINING;
   self->owes_heartbeat = FALSE;
+  self->is_finite = self->subscription->is_history_only && !self->was_idle;
   self->deadline_us = now_us + self->pool->drain_window_us;
   /* From now on the drain window alone bounds a peer that is silent. */
   if (!self->is_pair)
@@ -577,6 +578,7 @@ void
 hw_stream_writer_disown (HwStreamWriter *self)
 {
   self->may_linger = FALSE;
+  self->is_finite = FALSE;
   if (self->state == HW_WRITER_LINGERING || self->pool->draining.length >= ORPHANS_DRAINING_MAX)
     hw_stream_writer_expire (self);
 }

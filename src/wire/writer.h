@@ -109,6 +109,7 @@ typedef struct
   gint64 next_heartbeat_us;
   gint64 deadline_us; /* from HW_WRITER_DRAINING on */
   guint stray_bytes;
+  gboolean is_finite; /* history only: drains for as long as its reader makes progress */
   HwStreamCloseReason reason;
 } HwStreamWriter;
 

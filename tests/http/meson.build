@@ -60,7 +60,7 @@ foreach name, cases : {'heartbeat': [], 'connection': ['timers_of_headers_and_id
 endforeach
 
 # These run against a real headwayd.
-foreach name : ['docs']
+foreach name : ['docs', 'groups', 'log']
   test('http/' + name,
     python,
     args: [files('test-' + name + '.py')],

@@ -116,13 +116,13 @@ def positions_that_are_none_are_refused():
 def unknown_parameters_are_refused():
     with Server() as server:
         server.create("b")
-        for method, path in (("GET", "/bus/b/events?last=0"), ("HEAD", "/bus/b/events?after=0&Topic=a"),
+        for method, path in (("GET", "/bus/b/events?first=0"), ("HEAD", "/bus/b/events?after=0&Topic=a"),
                              ("GET", "/bus/b/events?%zz=1"), ("GET", "/bus/b?after=0"), ("GET", "/bus?x"),
                              ("PUT", "/bus/c?ringSize=5"), ("DELETE", "/bus/b?force=1"), ("POST", "/bus/b/events?after=0"),
                              ("PUT", "/bus/b/snapshot?x=1")):
             assert server.request(method, path).status == 400, (method, path)
-        answer = server.request("GET", "/bus/b/events?last=0")
-        assert '"last"' in answer.json["error"] and "after" in answer.json["error"], answer
+        answer = server.request("GET", "/bus/b/events?first=0")
+        assert '"first"' in answer.json["error"] and "after" in answer.json["error"], answer
         assert server.request("GET", "/session/b?after=0").status == 200
 
 

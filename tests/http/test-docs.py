@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Runs the examples of docs/http-api.md as they are written."""
+"""Runs the examples of docs/http-api.md and docs/webhooks.md as they are written."""
 
+import hashlib
+import hmac
 import json
 
 from daemon_case import DaemonCase, example, main, wait_for
@@ -29,8 +31,41 @@ class ReferenceTest(DaemonCase):
         self.assertEqual(self.run_example("backup done"), {"id": 1})
         self.assertIn('"backup done"', self.shell("headway sub news backup --after=0 --count=1"))
 
+    def test_the_last_events_are_read(self):
+        self.publish(*range(30), bus="demo", topic="build.done")
+        self.assertEqual([event["data"] for event in self.run_example("log?last=20")["events"]], list(range(10, 30)))
+
+    def test_the_loop_follows_the_log(self):
+        self.publish(1, 2, bus="demo")
+        loop = self.start(example("http-api.md", "while page="))
+        loop.wait_lines(2)
+        self.publish(3, bus="demo")
+        self.assertEqual([json.loads(line)["data"] for line in loop.wait_lines(3)], [1, 2, 3])
+
+    def test_a_job_is_taken_and_acknowledged(self):
+        self.publish("cat.jpg", bus="jobs")
+        self.shell(example("http-api.md", "RECEIPT"))
+        self.assertEqual(self.ask("GET", "/bus/jobs/groups/thumbnails")["done"], 1)
+
     def test_a_bus_is_created(self):
         self.assertEqual(self.run_example("ringSize")["ringSize"], 20000)
+
+
+class WebhookTest(DaemonCase):
+    def test_a_signed_webhook_reaches_the_worker_and_a_forged_one_does_not(self):
+        token = self.shell(example("webhooks.md", "token create") + "echo $TOKEN").split()[-1]
+        url = example("webhooks.md", "https://github").strip().replace("https", "http").replace("TOKEN", token)
+        url = url.replace("events.example.org", f"127.0.0.1:{self.headwayd.port}")
+        body = '\ufeff{\r\n  "ref": "refs/heads/grün"\n}\n'.encode()
+        (self.folder / "body").write_bytes(body)
+        (self.folder / "hook.py").write_text(example("webhooks.md", "hmac"))
+        for secret in (b"wrong", b"s3cret"):
+            signature = hmac.new(secret, body, hashlib.sha256).hexdigest()
+            self.shell(f"curl -fsS '{url}' --data-binary @body -H 'Content-Type: application/json' "
+                       f"-H 'X-GitHub-Event: push' -H 'X-Hub-Signature-256: sha256={signature}'")
+        self.environment["SECRET"] = "s3cret"
+        self.assertEqual(self.start(example("webhooks.md", "headway work")).wait_lines(1), ["push refs/heads/grün"])
+        self.assertIn("bad signature", self.shell("headway group failed hooks deploy"))
 
 
 if __name__ == "__main__":

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/reading/replay.h"
+
+G_BEGIN_DECLS
+
+/* The HwGapFormat of `/session/` and of subscriptions with `max-queued`. Their clients expect
+ * `state_resync_required` where a replay has a gap (decision 53). */
+HwEvent *hw_resync_format_gap (const HwReplayGap *gap, HwPrincipal *system, HwInstant now);
+
+G_END_DECLS
