@@ -5,6 +5,9 @@
 const KEPT_EVENTS = 5000
 const KEPT_CHARACTERS = 32e6
 const FIRST_EVENTS = 200 // of its history, when somebody chooses a bus
+const SCAN_EVENTS = 1000 // in one request of a search
+const SCAN_REQUESTS = 50 // before a search waits for another click
+const TYPING_MS = 250
 const ROW_CHARACTERS = 160
 const WRAPPED_CHARACTERS = 50000 // a browser needs seconds to break a megabyte into lines
 const CURVE_ROUNDS = 30
@@ -108,13 +111,43 @@ const GERMAN = {
     'Dieser Bus hat die Höchstzahl an Abonnenten erreicht',
   'You do not have permission to read this bus':
     'Sie haben keine Berechtigung, diesen Bus zu lesen',
+  'Load older events': 'Ältere Ereignisse laden',
+  'Searching…': 'Suche läuft …',
+  'Searched back to #%': 'Bis zurück zu #% durchsucht',
+  'No older events': 'Keine älteren Ereignisse',
+  'Time or id': 'Zeit oder ID',
+  '18:00, 10m or #123': '18:00, 10m oder #123',
+  'Go to': 'Gehe zu',
+  'No events from there on': 'Ab dort gibt es keine Ereignisse',
+  'Enter an id such as #123, or a time such as 18:00, 2026-12-24 18:00 or 10m':
+    'Geben Sie eine ID wie #123 oder eine Zeit wie 18:00, 2026-12-24 18:00 oder 10m ein',
+  'in memory': 'im Speicher',
+  'durable': 'dauerhaft',
+  'cluster': 'Cluster',
+  'Consumer groups': 'Consumer-Gruppen',
+  '% waiting': '% wartend',
+  '% in flight': '% in Arbeit',
+  '% retrying': '% in Wiederholung',
+  '% done': '% erledigt',
+  '% failed': '% fehlgeschlagen',
+  'oldest waiting for % s': 'ältester wartet seit % s',
+  'Dead letters of %': 'Fehlgeschlagene Aufträge von %',
+  'No dead letters': 'Keine fehlgeschlagenen Aufträge',
+  'attempts: %': 'Versuche: %',
+  'Jobs queued again: %': 'Erneut eingereihte Aufträge: %',
+  'Retry': 'Wiederholen',
+  'Retry all': 'Alle wiederholen',
+  'Show more': 'Mehr anzeigen',
 }
 
 const language = navigator.languages.map(tag => tag.slice(0, 2))
   .find(tag => tag === 'de' || tag === 'en') ?? 'en'
 const number = new Intl.NumberFormat(language).format
-const clock = (ms, length = 12) =>
-  new Date(ms - new Date(ms).getTimezoneOffset() * 60000).toJSON()?.slice(11, 11 + length) ?? '?'
+const localTime = ms => new Date(ms - new Date(ms).getTimezoneOffset() * 60000).toJSON() ?? ''
+const clock = (ms, length = 12) => localTime(ms).slice(11, 11 + length) || '?'
+const today = () => localTime(Date.now()).slice(0, 10)
+const dayOrClock = ms =>
+  localTime(ms).startsWith(today()) ? clock(ms) : `${localTime(ms).slice(5, 10)} ${clock(ms, 5)}`
 const join = (...parts) => parts.filter(Boolean).join(' · ')
 
 // Translates `text`, and puts one of `values` in the place of each %.
@@ -125,9 +158,8 @@ function t(text, ...values) {
   })
 }
 
-function translateDocument() {
-  document.documentElement.lang = language
-  for (const element of document.body.querySelectorAll('*')) {
+function translate(root) {
+  for (const element of root.querySelectorAll('*')) {
     for (const name of ['aria-label', 'placeholder'])
       if (element.hasAttribute(name)) element.setAttribute(name, t(element.getAttribute(name)))
     for (const node of element.childNodes)
@@ -158,6 +190,8 @@ const STATES = {
 
 const WAYS = {sse: 'HTTP', dbus: 'D-Bus', stream: 'D-Bus', monitor: t('live page')}
 
+const STORAGES = {memory: t('in memory'), durable: t('durable'), cluster: t('cluster')}
+
 const REASONS = {
   ring: t('the ring buffer was too small'),
   budget: t('the queue was full'),
@@ -178,7 +212,8 @@ let silenceTimer = 0
 
 const url = (path, query) =>
   `${path}?${new URLSearchParams({...query, ticket: instance.ticket})}`
-const eventsPath = bus => `bus/${encodeURIComponent(bus)}/events`
+const busPath = bus => `bus/${encodeURIComponent(bus)}`
+const eventsPath = bus => `${busPath(bus)}/events`
 const post = (address, body) =>
   fetch(address, {method: 'POST', headers: {'Content-Type': 'application/json'}, body})
 
@@ -235,6 +270,16 @@ async function fetchTicket(code) {
   return true
 }
 
+// Resolves to the text of the response, or rejects with a message for the user. A body means POST.
+async function request(path, query, body) {
+  const answer = await isGenuine(instance).then(isTrusted => {
+    if (!isTrusted || isLocked) return lock()
+    return body ? post(url(path, query), JSON.stringify(body)) : fetch(url(path, query))
+  }).catch(() => null)
+  if (answer?.ok) return answer.text()
+  throw new Error(answer?.status < 500 ? (await answer.json()).error : t('headwayd is unreachable'))
+}
+
 // A Stream reconnects by itself, because an EventSource would come back with its old ticket.
 class Stream {
   constructor(bus, query, onEvent, onBreak) {
@@ -252,7 +297,7 @@ class Stream {
     this.source = new EventSource(url(eventsPath(this.bus), this.query))
     this.source.onerror = () => this.retry(this.source.readyState === EventSource.CLOSED)
     this.source.onmessage = ({data, lastEventId}) => {
-      if (lastEventId && 'after' in this.query) this.query.after = lastEventId
+      if (lastEventId && Object.keys(this.query).length > 0) this.query = {after: lastEventId}
       this.onEvent(JSON.parse(data), data)
     }
   }
@@ -391,10 +436,11 @@ function showRows(list, rows) {
   old.forEach(item => item.remove())
 }
 
-function stateOfBus({readers, handlers, principals, behind}) {
+function stateOfBus({readers, handlers, principals, behind, jobs}) {
   if (readers.some(row => row.state === 'loses')) return STATES.loses
   if (handlers.some(isHung)) return STATES.suspended
   if (principals.some(row => row.floods)) return [t('flooding'), 'warn']
+  if (jobs?.failed) return [t('% failed', jobs.failed), 'bad']
   return behind > 0 ? STATES.slow : null
 }
 
@@ -417,7 +463,7 @@ function showParties({bus, principals, readers, departed, handlers}) {
   showRows($('buses'), reports.map(report => ({
     key: report.bus,
     name: report.bus,
-    detail: eventRate(report.events),
+    detail: join(eventRate(report.events), STORAGES[report.storage]),
     state: stateOfBus(report),
     choose: () => preferBus(report),
   })))
@@ -448,6 +494,80 @@ function chooseBus(report) {
     readEvents(report)
   }
   showParties(report)
+  showGroups(report)
+}
+
+// --- Consumer groups ---
+
+let groupsKey = '' // the bus and the sums for which the groups were last requested
+let letterRun = null
+
+const groupPath = (bus, name) => `${busPath(bus)}/groups/${encodeURIComponent(name)}`
+
+// A report has only sums, because not everybody who may read it may know the groups.
+async function showGroups({bus, jobs}) {
+  const key = `${bus} ${JSON.stringify(jobs)}`
+  if (key === groupsKey) return
+  if (!groupsKey.startsWith(`${bus} `)) $('work').hidden = true
+  groupsKey = key
+  const groups = !jobs ? [] : await request(`${busPath(bus)}/groups`).then(JSON.parse, () => null)
+  if (bus !== chosenBus) return
+  if (!groups) groupsKey = `${bus} `
+  $('work').hidden = !groups?.length
+  showRows($('groups'), (groups ?? []).map(group => ({
+    key: `group ${bus} ${group.name}`,
+    name: group.name,
+    detail: join(t('% waiting', group.waiting), t('% in flight', group.inFlight),
+      group.retrying && t('% retrying', group.retrying), t('% done', group.done),
+      (group.lost || group.lostUnknown) && t('% lost', group.lostUnknown ? `${number(group.lost)}+` : group.lost),
+      group.waiting && t('oldest waiting for % s', Math.round(group.oldestWaitingMs / 1000))),
+    state: group.failed ? [t('% failed', group.failed), 'bad'] : null,
+    choose: () => openLetters(bus, group.name),
+  })))
+}
+
+function openLetters(bus, name) {
+  const path = `${groupPath(bus, name)}/failed`
+  const run = letterRun = {}
+  const report = promise => promise.catch(error => write($('outcome'), error.message))
+
+  async function retry(selection, elements) {
+    const {count} = JSON.parse(await request(`${path}/retry`, {}, selection))
+    write($('outcome'), t('Jobs queued again: %', count))
+    for (const element of elements) element.remove()
+    $('more-letters').hidden ||= selection.all
+  }
+
+  function addLetter(text) {
+    const {attempts, reason, failedAt, event} = JSON.parse(text)
+    const item = $('letter').content.firstElementChild.cloneNode(true)
+    const envelope = text.slice(text.indexOf(',"event":') + ',"event":'.length, -1)
+    translate(item)
+    write(item.querySelector('b'), join(event.topic ?? event.type, `#${event.id}`))
+    write(item.querySelector('small'), join(dayOrClock(failedAt), t('attempts: %', attempts)))
+    write(item.querySelector('.reason'), reason)
+    showEnvelope(item.querySelector('pre'), envelope)
+    item.querySelector('button').onclick = () => report(retry({ids: [event.id]}, [item]))
+    $('letters').append(item)
+  }
+
+  async function load(after) {
+    $('more-letters').hidden = true
+    const text = await request(path, {after, limit: 50})
+    if (run !== letterRun) return
+    const {next, more} = JSON.parse(text)
+    elementsOf(text).forEach(addLetter)
+    $('retry-all').disabled = !$('letters').firstChild
+    if ($('retry-all').disabled) write($('outcome'), t('No dead letters'))
+    Object.assign($('more-letters'), {hidden: !more, onclick: () => report(load(next))})
+  }
+
+  write($('failed-title'), t('Dead letters of %', name))
+  write($('outcome'), '')
+  $('letters').replaceChildren()
+  $('retry-all').onclick = () => report(retry({all: true}, [...$('letters').children]))
+  $('failed').showModal()
+  report(load(0))
 }
 
 // --- Events ---
@@ -457,11 +577,35 @@ class Backlog {
   entries = []
   characters = 0
 
+  // Events with an id below `floor` have not been looked at. 0: there are none; null: not known yet.
+  constructor(floor = null) { this.floor = floor }
+
+  get isOverfull() { return this.entries.length > KEPT_EVENTS || this.characters > KEPT_CHARACTERS }
+
   add(entry) {
     this.entries.push(entry)
     this.characters += entry.text.length
-    while (this.entries.length > KEPT_EVENTS || this.characters > KEPT_CHARACTERS)
-      this.characters -= this.entries.shift().text.length
+    while (this.isOverfull) {
+      const dropped = this.entries.shift()
+      this.characters -= dropped.text.length
+      if (dropped.id) this.floor = dropped.id + 1
+    }
+  }
+
+  // Returns how many of the newest entries had to make room.
+  prepend(older) {
+    this.entries = [...older.entries, ...this.entries]
+    this.characters += older.characters
+    this.floor = older.floor
+    const length = this.entries.length
+    while (this.isOverfull) this.characters -= this.entries.pop().text.length
+    return length - this.entries.length
+  }
+
+  filter(test) {
+    const copy = new Backlog(this.floor)
+    for (const entry of this.entries.filter(test)) copy.add(entry)
+    return copy
   }
 }
 
@@ -470,12 +614,14 @@ let all = new Backlog()
 let matching = new Backlog() // apart from `all`, so that a flood pushes no rare match out
 let chipTest = null
 let searchTest = null
-let paused = null // the entries on the screen, and the number of newer ones
+let chipPattern, searchPattern // the same filters, where headwayd can apply them
+let paused = null // the backlog on the screen, the same unfiltered, and the number of newer entries
 let selected = -1 // counted from the newest entry
 let isDrawPending = false
 
 const passes = entry => entry.tone || [chipTest, searchTest].every(test => !test || test(entry))
-const shownEntries = () => (paused ?? matching).entries
+const shownBacklog = () => paused?.shown ?? matching
+const shownEntries = () => shownBacklog().entries
 
 function addEntry(entry) {
   all.add(entry)
@@ -504,16 +650,25 @@ function describeGap({count, reason}) {
   return `${count ? known : t('Events may be missing')}: ${REASONS[reason] ?? reason}`
 }
 
-function readEvents({bus, lastId}) {
+function entryOf(bus, {id, type, topic = type, principal = 'system', _meta}, text) {
+  // A publisher may put anything into _meta.
+  const time = Number.isFinite(_meta?.serverTimestamp) ? _meta.serverTimestamp : Date.now()
+  return {bus, id, type, topic, principal, text, time}
+}
+
+function readEvents({bus}) {
   let hasBegun = false // a gap in the history before the page's first event is no loss
   let wasAway = false
 
-  function onEvent({id, type, topic = type, principal = 'system', data, _meta}, text) {
+  function onEvent(event, text) {
+    const {id, type, data} = event
+    if (!hasBegun && (id || type === 'replay_complete')) {
+      for (const backlog of [all, matching, paused?.shown, paused?.unfiltered]) if (backlog) backlog.floor ??= id ?? 0
+      searchSoon()
+    }
     if (id) {
-      // A publisher may put anything into _meta.
-      const time = Number.isFinite(_meta?.serverTimestamp) ? _meta.serverTimestamp : Date.now()
       hasBegun = true
-      addEntry({bus, id, type, topic, principal, text, time})
+      addEntry(entryOf(bus, event, text))
     } else if (type === 'gap' && hasBegun) {
       wasAway = false
       addNote(describeGap(data), 'bad')
@@ -533,7 +688,7 @@ function readEvents({bus, lastId}) {
   }
 
   eventStream?.close()
-  eventStream = new Stream(bus, {after: Math.max(0, lastId - FIRST_EVENTS)}, onEvent, onBreak)
+  eventStream = new Stream(bus, {last: FIRST_EVENTS}, onEvent, onBreak)
   eventStream.open()
   all = new Backlog()
   setPaused(false)
@@ -552,23 +707,24 @@ function matchesPattern(pattern, topic) {
 }
 
 function applyFilters() {
-  matching = new Backlog()
-  for (const entry of all.entries.filter(passes)) matching.add(entry)
-  if (paused) paused.entries = paused.unfiltered.filter(passes)
+  matching = all.filter(passes)
+  if (paused) paused.shown = paused.unfiltered.filter(passes)
+  searchSoon()
   selected = -1
   $('events').scrollTop = 0
   drawSoon()
 }
 
-function setChip(label, test) {
+function setChip(label, test, pattern) {
   chipTest = test
+  chipPattern = pattern
   $('chip').hidden = !test
   write($('chip'), test ? `✕ ${label}` : '')
   $('chip').setAttribute('aria-label', t('Remove the filter %', label))
   applyFilters()
 }
 
-const filterByTopic = topic => setChip(topic, event => event.topic === topic)
+const filterByTopic = topic => setChip(topic, event => event.topic === topic, topic)
 const filterByPrincipal = name => setChip(name, event => event.principal === name)
 
 function filterByReader(row) {
@@ -586,7 +742,108 @@ $('search').oninput = () => {
   const hasText = event => [event.topic, event.principal, dataOf(event.text)]
     .some(text => text.toLowerCase().includes(wanted.toLowerCase()))
   searchTest = wanted.includes('*') ? event => matchesPattern(wanted, event.topic) : wanted && hasText
+  searchPattern = wanted.includes('*') && wanted.split('.').every(part => /^(\*|[^*\s]+)$/.test(part)) && wanted
   applyFilters()
+}
+
+// --- History ---
+
+let historyRun = null // identifies the current search, so that an earlier one stops
+let searchTimer = 0
+
+// Resolves to the matches among the `count` events below `floor`.
+async function scanBelow(bus, floor, count, run) {
+  const topic = chipPattern || searchPattern
+  const found = new Backlog()
+  let [start, seen] = [{last: count}, 0]
+  while (start && run === historyRun) {
+    const text = await request(`${busPath(bus)}/log`, {...start, before: floor, ...topic && {topic}})
+    const {events, next, more} = JSON.parse(text)
+    found.floor ??= events[0]?.id ?? null
+    elementsOf(text).map((envelope, index) => entryOf(bus, events[index], envelope)).filter(passes)
+      .forEach(entry => found.add(entry))
+    seen += events.length
+    start = more && {after: next}
+  }
+  // Nothing is older, unless the backlog had to drop some of it.
+  if (seen < count && found.characters < KEPT_CHARACTERS / 2) found.floor = 0
+  return found
+}
+
+// Extends the list into the past by about `wanted` entries. Resolves to false if it was superseded.
+async function loadOlder(wanted) {
+  const backlog = shownBacklog()
+  const run = historyRun = {backlog}
+  const count = chipTest || searchTest ? SCAN_EVENTS : wanted
+  write($('reach'), t('Searching…'))
+  try {
+    for (let requests = 0; wanted > 0 && backlog.floor > 1 && requests < SCAN_REQUESTS; requests++) {
+      const floor = backlog.floor
+      const found = await scanBelow(chosenBus, floor, count, run)
+      if (run !== historyRun) return false
+      // A list that is not paused makes room at its old end, and may have moved on meanwhile.
+      if (floor !== backlog.floor || !paused && backlog.entries.length + found.entries.length > KEPT_EVENTS) break
+      const dropped = backlog.prepend(found)
+      $('events').scrollTop -= dropped * rowHeight()
+      selected = Math.max(-1, selected - dropped)
+      wanted -= found.entries.length
+      drawSoon()
+    }
+    write($('reach'), backlog.floor > 1 ? t('Searched back to #%', `${backlog.floor}`) : t('No older events'))
+  } catch (error) {
+    if (run === historyRun) write($('reach'), error.message)
+  }
+  return run === historyRun
+}
+
+function stopSearch() {
+  historyRun = null
+  clearTimeout(searchTimer)
+  write($('reach'), '')
+}
+
+function searchSoon() {
+  stopSearch()
+  if ((chipTest || searchTest) && shownBacklog().floor !== null)
+    searchTimer = setTimeout(() => loadOlder(FIRST_EVENTS - shownEntries().length), TYPING_MS)
+}
+
+// headwayd does not know the time zone of the browser, so local times are converted here.
+function parseTarget(text) {
+  if (/^#?\d{1,15}$/.test(text)) return {after: Math.max(0, text.replace('#', '') - 1)}
+  if (/^-?(\d+ ?[a-z]+ ?)+$|^@\d+$/i.test(text)) return {since: text}
+  const parts = text && text.match(/^(\d{4}-\d\d-\d\d)?[ T]?(?:(\d\d?)(:\d\d.*))?$/)
+  const ms = parts && Date.parse(`${parts[1] ?? today()}T${(parts[2] ?? '').padStart(2, '0')}${parts[3] ?? ':00'}`)
+  if (Number.isFinite(ms)) return {since: `@${Math.max(0, ms) / 1000}`}
+  throw new Error(t('Enter an id such as #123, or a time such as 18:00, 2026-12-24 18:00 or 10m'))
+}
+
+async function jump(text) {
+  stopSearch()
+  const run = historyRun = {}
+  const {events: [first]} = JSON.parse(await request(`${busPath(chosenBus)}/log`, {...parseTarget(text), limit: 1}))
+  if (run !== historyRun) return
+  if (!first) throw new Error(t('No events from there on'))
+  const floor = first.id + FIRST_EVENTS / 2
+  paused = {shown: new Backlog(floor), unfiltered: new Backlog(floor), newer: paused?.newer ?? 0}
+  if (!await loadOlder(FIRST_EVENTS)) return
+  draw()
+  select(shownEntries().filter(entry => entry.id > first.id).length)
+  $('events').focus()
+}
+
+$('older').onclick = async () => {
+  setPaused(true)
+  stopSearch()
+  const oldest = shownEntries()[0]
+  if (!await loadOlder(FIRST_EVENTS)) return
+  draw()
+  $('events').scrollTop = oldest ? (shownEntries().length - 1 - shownEntries().indexOf(oldest)) * rowHeight() : 0
+}
+
+$('history').onsubmit = submission => {
+  submission.preventDefault()
+  jump($('target').value.trim()).catch(error => write($('reach'), error.message))
 }
 
 // --- The list ---
@@ -601,7 +858,7 @@ function drawSoon() {
 function drawRow(row, entry) {
   const cells = entry.tone ? ['', entry.text, '', '']
     : [entry.topic, dataOf(entry.text, ROW_CHARACTERS), entry.principal, `#${entry.id}`]
-  for (const [index, text] of [clock(entry.time), ...cells].entries()) write(row.children[index], text)
+  for (const [index, text] of [dayOrClock(entry.time), ...cells].entries()) write(row.children[index], text)
   row.dataset.tone = entry.tone ?? ''
   row.entry = entry
 }
@@ -629,13 +886,16 @@ function draw() {
   else list.removeAttribute('aria-activedescendant')
   write($('pause'), paused ? t('Resume (% new)', paused.newer) : t('Pause'))
   $('pause').dataset.tone = paused ? 'warn' : ''
+  $('older').disabled = !(shownBacklog().floor > 1)
 }
 
 function setPaused(wanted) {
-  if (wanted) {
-    paused ??= {entries: [...matching.entries], unfiltered: [...all.entries], newer: 0}
-  } else {
+  if (wanted && !paused) {
+    paused = {shown: matching.filter(Boolean), unfiltered: all.filter(Boolean), newer: 0}
+    if (historyRun?.backlog === matching) searchSoon()
+  } else if (!wanted) {
     paused = null
+    searchSoon()
     selected = -1
     $('events').scrollTop = 0
   }
@@ -689,6 +949,24 @@ function dataOf(envelope, most = Infinity) {
     depth += DEPTH_STEPS[token] ?? 0
   }
   return `${rest}…`
+}
+
+// The text of each object in the first array of a page.
+function elementsOf(page) {
+  const elements = []
+  let [depth, start] = [0, 0]
+  for (const {0: token, index} of page.matchAll(STRING_OR_SIGN)) {
+    depth += DEPTH_STEPS[token] ?? 0
+    if (token === '{' && depth === 3) start = index
+    else if (token === '}' && depth === 2) elements.push(page.slice(start, index + 1))
+    else if (token.endsWith(']') && depth === 1) break
+  }
+  return elements
+}
+
+function showEnvelope(element, text) {
+  element.classList.toggle('huge', text.length > WRAPPED_CHARACTERS)
+  write(element, text.length > WRAPPED_CHARACTERS ? text : indent(text))
 }
 
 function indent(json) {
@@ -747,9 +1025,7 @@ async function copy(recipe, {bus, topic, text, type}) {
 function showDetail(event) {
   if (!event?.id) return
   write($('detail-title'), join(event.topic, `#${event.id}`))
-  const isHuge = event.text.length > WRAPPED_CHARACTERS
-  $('envelope').classList.toggle('huge', isHuge)
-  write($('envelope'), isHuge ? event.text : indent(event.text))
+  showEnvelope($('envelope'), event.text)
   write($('copied'), '')
   for (const button of document.querySelectorAll('.copy'))
     button.onclick = () => copy(RECIPES[button.value], event)
@@ -812,7 +1088,8 @@ function openStreams() {
 async function start() {
   const code = location.hash.slice(1)
   history.replaceState(null, '', location.pathname)
-  translateDocument()
+  document.documentElement.lang = language
+  translate(document.body)
   if (code) await fetchTicket(code)
   if (!instance.ticket) return lock()
   setInterval(() => fetchTicket(), RENEW_MS)

@@ -73,7 +73,7 @@ class Page:
             return self.run(f'{element}.contains(document.elementFromPoint({x}, {y}))') and (x, y)
 
         element = f'document.querySelector({selector!r})'
-        self.wait_text(selector, '.')
+        self.wait_text(selector, '' if self.run(f'{element} instanceof HTMLInputElement') else '.')
         self.run(f'{element}.scrollIntoViewIfNeeded()')
         x, y = harness.wait_for(point, f'pointing at {selector}')
         for kind in ('mousePressed', 'mouseReleased'):

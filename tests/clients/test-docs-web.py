@@ -42,9 +42,9 @@ class WebCase(BrowserCase):
         harness.wait_for(is_listening, f'listening of {command[0]}')
         return server
 
-    def open_first_page(self, changes=None):
+    def open_first_page(self, changes=None, part='createElement'):
         port = harness.free_port()
-        self.write('page.html', example('html'))
+        self.write('page.html', example('html', part))
         self.serve(port, sys.executable, '-c', example('python', changes={'8000': port, **(changes or {})}))
         self.open(f'http://localhost:{port}')
         self.page.run('errors = 0; events.onerror = () => errors++; 0')
@@ -95,6 +95,16 @@ class FirstPageTest(WebCase):
             self.headwayd.restart()
         self.publish('after')
         self.assert_shows('before', 'gap', *['closed'] * IS_LONG, 'after')
+
+    def test_a_reload_after_a_crash_shows_that_the_answer_is_incomplete(self):
+        self.shell('echo first | headway pub news token --lines')
+        self.open_first_page(part='truncated')
+        harness.wait_for(lambda: 'replay_complete' in str(self.page.events('Network.eventSourceMessageReceived')), 'the replay')
+        self.assertEqual(self.page.text('body'), 'first')
+        self.headwayd.restart(signal.SIGKILL)
+        self.shell('echo second | headway pub news token --lines')
+        self.page.load(self.page.run('location.href'))
+        self.page.wait_text('body', r'^Part of this answer is missing.\s+second$')
 
     def test_one_reader_too_many_comes_back(self):
         self.headwayd.bus('news', max_subscribers=1)

@@ -290,6 +290,58 @@ class BoardTest(PageCase):
         self.page.wait_text('#rows', r'#44\s+[\d:.]+\s+40 events are missing: the ring buffer was too small\s+[\d:.]+\s+door')
 
 
+class HistoryTest(PageCase):
+    def test_older_events_are_loaded_searched_and_jumped_to(self):
+        self.shell('headway create news --storage=durable; headway pub news rare.one \'[12345678901234567890, "]}"]\'')
+        self.shell('seq 2 1500 | headway pub news count --lines')
+        middle = time.time()
+        time.sleep(0.01)
+        self.shell('seq 1501 3000 | headway pub news count --lines')
+        self.open_page()
+        self.page.wait_text('#buses', 'durable')
+        self.page.wait_text('#event-0', '#3000$')
+        self.page.click('#older')
+        self.page.wait_text('#rows', r'(?s)#2801\b.*#2800\b')
+        self.page.wait_text('#reach', '#2601$')
+        local = time.strftime('%F %T', time.localtime(middle)) + f'{middle % 1 + 0.005:.3f}'[1:]
+        for target, found in (('#700', 700), (local, 1501), ('1h', 1), ('2999', 2999)):
+            self.page.click('#target')
+            self.page.type(target)
+            self.page.press('Enter')
+            self.page.wait_text('[aria-selected=true]', f'#{found}$')
+        for target, said in (('9999', 'No events from there on'), ('teatime', 'such as 18:00')):
+            self.page.click('#target')
+            self.page.type(target)
+            self.page.press('Enter')
+            self.page.wait_text('#reach', said)
+        self.page.click('#pause')
+        for text, found in (('rare.*', [1]), ('1234', [1234, 1])):
+            self.page.click('#search')
+            self.page.type(text)
+            self.wait_ids(*found)
+        self.page.wait_text('#event-1', re.escape('[12345678901234567890, "]}"]'))
+        self.page.wait_text('#reach', 'No older events')
+
+    def test_a_dead_letter_is_read_and_retried(self):
+        def work(action, **body):
+            return self.shell(f'curl -fsS --unix-socket headway/http.sock localhost/bus/jobs/groups/thumbnails/{action} -d @-', json.dumps(body))
+
+        self.shell('headway create jobs --queue; printf "cat.jpg\\ndog.jpg\\nowl.jpg\\n" | headway pub jobs image.new --lines')
+        jobs = json.loads(work('take', max=2))['jobs']
+        work('nack', receipts=[job['receipt'] for job in jobs], retry=False, reason=ATTACKS[1])
+        self.open_page()
+        self.page.wait_text('#groups', r'thumbnails\s+1 waiting · 0 in flight · 0 done · oldest waiting for \d+ s\s+2 failed')
+        self.page.click('#groups button')
+        self.page.wait_text('#letters', rf'(?s)image.new · #1.*attempts: 1.*{re.escape(ATTACKS[1])}.*"cat.jpg".*#2')
+        self.assert_accessible()
+        self.page.click('#letters button')
+        self.page.wait_text('#outcome', 'queued again: 1')
+        self.assertNotIn('cat.jpg', self.page.text('#letters'))
+        self.page.click('#retry-all')
+        self.page.wait_text('#letters', '^$')
+        self.assertEqual(sorted(job['event']['data'] for job in json.loads(work('take', max=9))['jobs']), ['cat.jpg', 'dog.jpg', 'owl.jpg'])
+
+
 class SpeedTest(PageCase):
     def test_10000_events_a_second_keep_30_frames_and_flat_memory(self):
         self.open_page()
