@@ -78,47 +78,95 @@ parse_token (const char *text)
   return length >= LENGTH_MIN && length <= LENGTH_MAX ? g_steal_pointer (&token) : NULL;
 }
 
+static gboolean
+write_secret (const char *path, const char *secret, GError **error)
+{
+  g_autofree char *line = g_strconcat (secret, "\n", NULL);
+  g_autoptr (GError) problem = NULL;
+
+  if (g_file_set_contents_full (path, line, -1,
+                                G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE, 0600,
+                                &problem))
+    return TRUE;
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE, problem->message);
+  return FALSE;
+}
+
 char *
 hw_secret_write_token (const char *path, GError **error)
 {
   g_autofree char *token = hw_secret_new_token ();
-  g_autofree char *line = g_strconcat (token, "\n", NULL);
-  g_autoptr (GError) problem = NULL;
 
-  if (g_file_set_contents_full (path, line, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600, &problem))
-    return g_steal_pointer (&token);
-  g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE, problem->message);
-  return NULL;
+  return write_secret (path, token, error) ? g_steal_pointer (&token) : NULL;
+}
+
+/* @text: (out) (transfer full) (nullable): NULL if there is no such file. A file that cannot be
+ * read at the moment is an error, because it may still hold the secret that clients use. */
+static gboolean
+read_text (const char *path, char **text, GError **error)
+{
+  g_autoptr (GError) problem = NULL;
+  g_autofree char *contents = NULL;
+  const char *start;
+  gsize length;
+
+  *text = NULL;
+  if (!g_file_get_contents (path, &contents, &length, &problem))
+    {
+      if (g_error_matches (problem, G_FILE_ERROR, G_FILE_ERROR_NOENT))
+        return TRUE;
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE, problem->message);
+      return FALSE;
+    }
+  start = contents;
+  if (!hw_text_skip_bom (&start, &length, error))
+    {
+      g_prefix_error (error, "%s: ", path);
+      return FALSE;
+    }
+  *text = g_strdup (start);
+  return TRUE;
+}
+
+char *
+hw_secret_read (const char *path, GError **error)
+{
+  g_autofree char *text = NULL;
+  char *secret;
+
+  if (!read_text (path, &text, error))
+    return NULL;
+  secret = text != NULL ? parse_token (text) : NULL;
+  if (secret == NULL)
+    g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                 "%s %s; expected one line of %d to %d printable ASCII characters without spaces, "
+                 "such as the output of \"head -c 32 /dev/urandom | base64\"",
+                 path, text != NULL ? "does not contain a valid secret" : "does not exist",
+                 LENGTH_MIN, LENGTH_MAX);
+  return secret;
+}
+
+char *
+hw_secret_ensure_with (const char *path, const char *initial, GError **error)
+{
+  g_autofree char *text = NULL;
+  char *secret;
+
+  if (!read_text (path, &text, error))
+    return NULL;
+  if (text == NULL && initial != NULL)
+    return write_secret (path, initial, error) ? g_strdup (initial) : NULL;
+  secret = text != NULL ? parse_token (text) : NULL;
+  if (text != NULL && secret == NULL)
+    g_message ("replacing %s with a new secret: expected %d to %d printable ASCII characters", path,
+               LENGTH_MIN, LENGTH_MAX);
+  return secret != NULL ? secret : hw_secret_write_token (path, error);
 }
 
 char *
 hw_secret_ensure (const char *path, GError **error)
 {
-  g_autoptr (GError) problem = NULL;
-  g_autofree char *contents = NULL;
-  const char *text;
-  gsize length;
-  char *token;
-
-  /* A file that cannot be read at the moment may still hold the secret that clients use. */
-  if (!g_file_get_contents (path, &contents, &length, &problem))
-    {
-      if (g_error_matches (problem, G_FILE_ERROR, G_FILE_ERROR_NOENT))
-        return hw_secret_write_token (path, error);
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_UNAVAILABLE, problem->message);
-      return NULL;
-    }
-  text = contents;
-  if (!hw_text_skip_bom (&text, &length, error))
-    {
-      g_prefix_error (error, "%s: ", path);
-      return NULL;
-    }
-  token = parse_token (text);
-  if (token == NULL)
-    g_message ("replacing %s with a new secret: expected %d to %d printable ASCII characters", path,
-               LENGTH_MIN, LENGTH_MAX);
-  return token != NULL ? token : hw_secret_write_token (path, error);
+  return hw_secret_ensure_with (path, NULL, error);
 }
 
 /* --- Tickets --------------------------------------------------------------------------------- */

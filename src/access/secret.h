@@ -21,6 +21,11 @@ gboolean hw_secret_equal (const char *secret, const char *given);
 
 /* Reads the token or key in the file @path. Without one it does as hw_secret_write_token(). */
 char *hw_secret_ensure (const char *path, GError **error);
+/* The same, but a missing file gets @initial, (nullable), instead of a new secret. */
+char *hw_secret_ensure_with (const char *path, const char *initial, GError **error);
+/* Reads a secret that an administrator provides, and never writes the file. Returns: (transfer
+ * full) (nullable): NULL with UNAVAILABLE, INVALID_DATA or INVALID_OPTION. */
+char *hw_secret_read (const char *path, GError **error);
 /* Writes a new token into the file @path, which only its owner may read. Returns: (transfer full)
  * (nullable): NULL with UNAVAILABLE. */
 char *hw_secret_write_token (const char *path, GError **error);

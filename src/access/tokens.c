@@ -12,8 +12,11 @@
 #include "engine/event/topic.h"
 
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#define KEY_FILE        "ticket-key"
+#define PAGE_KEY_FILE   "page-key"
 #define OWN_NAME        ""
 #define NAME_PREFIX     "token:"
 #define NAME_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "._-"
@@ -67,6 +70,7 @@ struct _HwTokens
   HwTokenSave save;      /* nullable */
   gpointer save_data;    /* borrowed */
   char *key;             /* owned: signs tickets, together with the digest of their token */
+  char *page_key;        /* owned: the same for the tickets of the live page */
   char *own_file;        /* owned, nullable */
   GTree *by_name;        /* owned: name (borrowed) → Token (owned) */
   GHashTable *by_digest; /* owned: digest (borrowed) → Token (borrowed) */
@@ -119,9 +123,9 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC (Ticket, ticket_free)
 
 /* Returns: (transfer full). A backup has the digests but not the key, so it opens nothing. */
 static char *
-make_key (HwTokens *self, const Token *signer)
+make_key (HwTokens *self, const Token *signer, gboolean is_for_page)
 {
-  return g_strconcat (self->key, signer->digest, NULL);
+  return g_strconcat (is_for_page ? self->page_key : self->key, signer->digest, NULL);
 }
 
 /* The matcher relies on checked patterns, even if the key has leaked. */
@@ -134,12 +138,31 @@ is_sound (const Ticket *ticket)
   return filter != NULL && (*ticket->origin == '\0' || hw_origin_check (ticket->origin, NULL));
 }
 
+/* Each key vouches only for its own kind of ticket, which an empty origin marks as one of the live
+ * page. Returns: (transfer full) (nullable). */
+static GVariant *
+verify (HwTokens *self, const char *text, const Token *signer)
+{
+  for (int is_for_page = FALSE; is_for_page <= TRUE; is_for_page++)
+    {
+      g_autofree char *key = make_key (self, signer, is_for_page);
+      g_autoptr (GVariant) content = hw_secret_verify (text, key, TICKET_TYPE);
+      const char *origin;
+
+      if (content == NULL)
+        continue;
+      g_variant_get_child (content, 3, "&s", &origin);
+      if ((*origin == '\0') == is_for_page)
+        return g_steal_pointer (&content);
+    }
+  return NULL;
+}
+
 /* Returns: (transfer full) (nullable): NULL unless @signer has signed @text. */
 static Ticket *
 ticket_new (HwTokens *self, const char *text, const Token *signer)
 {
-  g_autofree char *key = make_key (self, signer);
-  g_autoptr (GVariant) content = hw_secret_verify (text, key, TICKET_TYPE);
+  g_autoptr (GVariant) content = verify (self, text, signer);
   g_autoptr (Ticket) ticket = NULL;
   g_auto (GStrv) maker = NULL;
   HwStanding *issuer;
@@ -665,7 +688,7 @@ sign (HwTokens *self,
                    USER_TICKET_DAYS_MAX);
       return NULL;
     }
-  key = make_key (self, signer);
+  key = make_key (self, signer, *origin == '\0');
   text =
     hw_secret_sign (signer->name, key,
                     g_variant_new ("(xs^ass^as)", g_get_real_time () + lifetime_us, bus, topics,
@@ -711,7 +734,7 @@ hw_tokens_issue_page_ticket (HwTokens *self,
 char *
 hw_tokens_prove (HwTokens *self, const char *stub, const char *challenge)
 {
-  g_autofree char *key = make_key (self, g_tree_lookup (self->by_name, OWN_NAME));
+  g_autofree char *key = make_key (self, g_tree_lookup (self->by_name, OWN_NAME), TRUE);
   g_autofree char *ticket = hw_secret_complete (stub, key);
   g_autofree char *text = g_strconcat (ticket, " ", challenge, NULL);
 
@@ -741,11 +764,71 @@ hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
   put (self, token);
 }
 
+static void
+set_keys (HwTokens *self, const char *key, const char *page_key)
+{
+  gboolean has_ended = FALSE;
+  GHashTableIter iter;
+  gpointer value;
+
+  g_hash_table_iter_init (&iter, self->tickets);
+  while (g_hash_table_iter_next (&iter, NULL, &value))
+    {
+      Ticket *ticket = value;
+
+      if (*ticket->origin != '\0' ? g_str_equal (key, self->key)
+                                  : g_str_equal (page_key, self->page_key))
+        continue;
+      ticket->standing->validity = HW_REVOKED;
+      g_hash_table_iter_remove (&iter);
+      has_ended = TRUE;
+    }
+  g_free (self->key);
+  g_free (self->page_key);
+  self->key = g_strdup (key);
+  self->page_key = g_strdup (page_key);
+  if (has_ended)
+    hw_engine_review_rights (self->engine, hw_clock_now ());
+}
+
 void
 hw_tokens_set_key (HwTokens *self, const char *key)
 {
-  g_free (self->key);
-  self->key = g_strdup (key);
+  set_keys (self, key, key);
+}
+
+/* In case of doubt it is. */
+static gboolean
+is_same_file (const char *path, const char *other_path)
+{
+  struct stat one, other;
+
+  return stat (path, &one) < 0 || stat (other_path, &other) < 0 || (one.st_dev == other.st_dev && one.st_ino == other.st_ino);
+}
+
+gboolean
+hw_tokens_read_keys (HwTokens *self,
+                     const char *runtime_dir,
+                     const char *state_dir,
+                     const char *key_file,
+                     GError **error)
+{
+  g_autofree char *path = g_build_filename (state_dir, KEY_FILE, NULL);
+  g_autofree char *page_path = g_build_filename (runtime_dir, PAGE_KEY_FILE, NULL);
+  /* Version 0.1 signs both kinds with this one. Both keys start from it, so that an upgrade ends no
+   * ticket. It is then removed, so that deleting a key does not bring the old one back. */
+  g_autofree char *old_path = g_build_filename (runtime_dir, KEY_FILE, NULL);
+  g_autofree char *old = hw_secret_read (old_path, NULL);
+  g_autofree char *key =
+    key_file != NULL ? hw_secret_read (key_file, error) : hw_secret_ensure_with (path, old, error);
+  g_autofree char *page_key = key != NULL ? hw_secret_ensure_with (page_path, old, error) : NULL;
+
+  if (page_key == NULL)
+    return FALSE;
+  if (old != NULL && !is_same_file (old_path, key_file != NULL ? key_file : path))
+    unlink (old_path);
+  set_keys (self, key, page_key);
+  return TRUE;
 }
 
 void
@@ -788,6 +871,7 @@ hw_tokens_finalize (GObject *object)
   g_hash_table_unref (self->by_digest);
   g_tree_unref (self->by_name);
   g_free (self->key);
+  g_free (self->page_key);
   g_free (self->own_file);
   g_object_unref (self->engine);
   G_OBJECT_CLASS (hw_tokens_parent_class)->finalize (object);
@@ -822,6 +906,7 @@ hw_tokens_new (HwEngine *engine, HwTokenSave save, gpointer user_data)
 
   self->engine = g_object_ref (engine);
   self->key = hw_secret_new_token ();
+  self->page_key = hw_secret_new_token ();
   self->save = save;
   self->save_data = user_data;
   /* Without a token file, a token that nobody knows signs the tickets of local processes. */

@@ -55,11 +55,13 @@ char **
 hw_dbus_group_list_paths (HwDBusCall *call)
 {
   HwBus *bus = hw_dbus_bus_find (call->door, g_dbus_message_get_path (call->message));
-  g_autoptr (GPtrArray) groups =
-               bus != NULL ? hw_engine_list_groups (call->door->engine, &call->peer->caller, bus)
-                           : g_ptr_array_new ();
-  char **paths = g_new0 (char *, groups->len + 1);
+  g_autoptr (GPtrArray) groups = NULL;
+  char **paths;
 
+  if (bus == NULL)
+    return g_new0 (char *, 1);
+  groups = hw_engine_list_groups (call->door->engine, &call->peer->caller, bus);
+  paths = g_new0 (char *, groups->len + 1);
   for (guint i = 0; i < groups->len; i++)
     paths[i] = new_path (bus, groups->pdata[i]);
   return paths;
