@@ -11,6 +11,7 @@
 #include "dbus/signals.h"
 #include "engine/options.h"
 #include "dbus/variant.h"
+#include "wire/resync.h"
 #include "engine/reading/request.h"
 
 typedef struct _Stream Stream;
@@ -667,6 +668,7 @@ subscribe (
   request->options.gate = gate;
   request->options.owner = call->peer->name;
   request->options.subscriber = HW_SUBSCRIBER_DBUS;
+  request->options.format_gap = hw_resync_format_gap;
   return hw_engine_subscribe (call->door->engine, &call->peer->caller, bus, &request->options,
                               hw_clock_now (), error);
 }
