@@ -3,6 +3,7 @@
 access_lib = static_library('headway-access', files(
     'caller.c',
     'codes.c',
+    'explain.c',
     'identity.c',
     'origin.c',
     'rules.c',

@@ -22,7 +22,6 @@ dbus_lib = static_library('headway-dbus', dbus_info, files(
     'bus.c',
     'callees.c',
     'door.c',
-    'explain.c',
     'group.c',
     'handler.c',
     'inbox.c',

@@ -3,10 +3,10 @@
 
 #include "dbus/service.h"
 
+#include "access/explain.h"
 #include "base/clock.h"
 #include "base/names.h"
 #include "dbus/bus.h"
-#include "dbus/explain.h"
 #include "dbus/group.h"
 #include "dbus/handler.h"
 #include "dbus/info.h"
@@ -215,6 +215,23 @@ handle_list_metrics (HwDBusCall *call)
 }
 
 static void
+handle_explain (HwDBusCall *call)
+{
+  const char *who, *verb, *bus, *topic;
+  g_autofree char *text = NULL;
+  gboolean is_allowed;
+  GError *error = NULL;
+
+  g_variant_get (call->arguments, "(&s&s&s&s)", &who, &verb, &bus, &topic);
+  text = hw_explain (call->door->engine, call->door->tokens, &call->peer->caller, who, verb, bus,
+                     topic, &is_allowed, &error);
+  if (text != NULL)
+    hw_dbus_call_return (call, g_variant_new ("(bs)", is_allowed, text));
+  else
+    hw_dbus_call_fail (call, error);
+}
+
+static void
 handle_open_page (HwDBusCall *call)
 {
   Manager *self = (Manager *) call->object;
@@ -261,7 +278,7 @@ static const HwDBusMethod manager_methods[] = {
   { "GetBus", handle_get_bus, 0, TRUE },
   { "Backup", handle_backup, 0, TRUE },
   { "ListMetrics", handle_list_metrics, 0, TRUE },
-  { "Explain", hw_dbus_explain, 4096 },
+  { "Explain", handle_explain, 4096 },
   { "CreateToken", hw_dbus_create_token, 4096, TRUE },
   { "RenewToken", hw_dbus_renew_token, 4096, TRUE },
   { "RevokeToken", hw_dbus_revoke_token, 4096, TRUE },

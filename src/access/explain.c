@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "dbus/explain.h"
+#include "access/explain.h"
 
 #include "access/caller.h"
 #include "access/rules.h"
+#include "base/error.h"
 #include "base/names.h"
 #include "engine/event/topic.h"
 
@@ -20,8 +21,8 @@ static const struct
 } proofs[] = {
   { "app:", "identified by its sandbox; it has no other names" },
   { "unit:", "identified by its system unit" },
-  { "uid:", "identified by the message bus" },
-  { "prog:", "the user is identified by the message bus; the program name is only a label" },
+  { "uid:", "identified by the operating system" },
+  { "prog:", "the user is identified by the operating system; the program name is only a label" },
 };
 
 /* Names of others are for those who may do everything. */
@@ -112,40 +113,48 @@ decide (HwEngine *engine,
                           bus);
 }
 
-void
-hw_dbus_explain (HwDBusCall *call)
+char *
+hw_explain (HwEngine *engine,
+            HwTokens *tokens,
+            const HwCaller *asker,
+            const char *who,
+            const char *verb,
+            const char *bus,
+            const char *topic,
+            gboolean *is_allowed,
+            GError **error)
 {
-  HwEngine *engine = call->door->engine;
-  const HwCaller *asker = &call->peer->caller;
-  const char *who, *verb, *bus, *topic;
   g_autofree char *decision = NULL;
   g_autofree char *rules = NULL;
-  g_autofree char *text = NULL;
   g_auto (HwCaller) caller = { 0 };
-  gboolean is_allowed = TRUE;
   gboolean is_question, is_token;
   g_auto (GStrv) names = NULL;
   HwStanding *token;
-  GError *error = NULL;
 
-  g_variant_get (call->arguments, "(&s&s&s&s)", &who, &verb, &bus, &topic);
+  *is_allowed = TRUE;
   is_question = *verb != '\0' || *bus != '\0' || *topic != '\0';
+  /* A ticket has the names of its creator, but not the permissions. */
+  if (asker->standing == NULL || asker->standing->proof == HW_PROOF_TICKET)
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
+                           "only a token or a local process can query permissions");
+      return NULL;
+    }
+  if (*who == '\0' && g_str_has_prefix (asker->standing->names[0], TOKEN))
+    who = asker->standing->names[0];
   names = *who != '\0' ? g_strsplit (who, " ", -1) : g_strdupv (asker->standing->names);
   is_token = g_str_has_prefix (who, TOKEN) && !g_str_equal (who, TOKEN);
-  token = is_token ? hw_tokens_lookup (call->door->tokens, who + strlen (TOKEN)) : NULL;
+  token = is_token ? hw_tokens_lookup (tokens, who + strlen (TOKEN)) : NULL;
   /* Rules may name a token that nobody has made. Such a caller has no standing, and no right. */
   if (token != NULL || !is_token)
     caller.standing = is_token ? hw_standing_ref (token) : hw_standing_new (g_strdupv (names));
-  if (!check_names (asker, token != NULL ? token->issuer->names : names, &error) ||
-      (is_question && !check_question (verb, bus, topic, &error)))
-    {
-      hw_dbus_call_fail (call, error);
-      return;
-    }
+  if (!check_names (asker, token != NULL && token != asker->standing ? token->issuer->names : names,
+                    error) ||
+      (is_question && !check_question (verb, bus, topic, error)))
+    return NULL;
   if (is_question)
-    decision = decide (engine, &caller, verb, bus, topic, &is_allowed);
+    decision = decide (engine, &caller, verb, bus, topic, is_allowed);
   rules = is_token ? describe_token (engine->rights.rules, who, token)
                    : describe (engine->rights.rules, names);
-  text = g_strconcat (decision != NULL ? decision : "", rules, NULL);
-  hw_dbus_call_return (call, g_variant_new ("(bs)", is_allowed, g_strchomp (text)));
+  return g_strchomp (g_strconcat (decision != NULL ? decision : "", rules, NULL));
 }

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "access/tokens.h"
+
+G_BEGIN_DECLS
+
+/**
+ * hw_explain:
+ * @who: names separated by spaces; "" for @asker
+ * @topic: "" for all topics
+ * @is_allowed: (out): TRUE if there was no question
+ *
+ * Explains an access decision or, with @verb, @bus and @topic empty, all permissions of @who.
+ *
+ * Returns: (transfer full) (nullable): NULL with NOT_AUTHORIZED, INVALID_OPTION, INVALID_NAME or
+ *   INVALID_PATTERN.
+ */
+char *hw_explain (HwEngine *engine,
+                  HwTokens *tokens,
+                  const HwCaller *asker,
+                  const char *who,
+                  const char *verb,
+                  const char *bus,
+                  const char *topic,
+                  gboolean *is_allowed,
+                  GError **error);
+
+G_END_DECLS
