@@ -63,7 +63,7 @@ extern const HwErrorEntry hw_error_table[HW_N_ERRORS];
 
 GQuark hw_error_quark (void);
 
-/* Facts beside the message. A member is -1 where it does not apply. */
+/* Facts beside the message. A number is -1 where it does not apply. */
 typedef struct
 {
   gint64 position;       /* InvalidData: byte offset of the JSON error */
@@ -72,6 +72,8 @@ typedef struct
   gint64 retry_after_ms; /* RateLimited: when to try again */
   gint64 reason_length;  /* Denied: bytes of the handler's words at the end of the message, -1: all;
                             Unavailable: bytes of a word that tells programs why */
+  gboolean
+    is_capacity; /* the server, or the quota of the caller, is full; the call itself is fine */
 } HwErrorDetails;
 
 /* The caller may write into the details. NULL if @error is not of HW_ERROR. */

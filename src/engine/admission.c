@@ -209,6 +209,17 @@ may_raise (HwEngine *self, const HwCaller *caller)
   return hw_rights_ask (&self->rights, caller, HW_VERB_MANAGE, "*", HW_UID_NOBODY)->is_all;
 }
 
+static gboolean
+check_subscriber_share (HwShare *share,
+                        const GPtrArray *subscriptions,
+                        const HwCaller *caller,
+                        GError **error)
+{
+  if (share->all > share->max / 2)
+    share->own = hw_holders_count (subscriptions, caller) + 1;
+  return hw_share_check (share, FALSE, HW_ERROR_SUBSCRIBER_LIMIT, error);
+}
+
 gboolean
 hw_admission_check_subscriber (HwEngine *self,
                                const HwCaller *caller,
@@ -218,6 +229,8 @@ hw_admission_check_subscriber (HwEngine *self,
 {
   HwShare share = { "subscribers on this bus", "max-subscribers", bus->log->options.max_subscribers,
                     bus->n_subscribers + 1 };
+  HwShare sessions = { "subscribers on this bus", "max-subscribers",
+                       hw_bus_get_session_limit (&bus->log->options), bus->sessions->len + 1 };
   guint64 budget = MAX (self->limits.route_budget_bytes, self->limits.event_max_bytes);
 
   if (caller->may_all || options->is_fetch)
@@ -232,9 +245,8 @@ hw_admission_check_subscriber (HwEngine *self,
         budget);
       return FALSE;
     }
-  if (share.all > share.max / 2)
-    share.own = hw_holders_count (bus->subscriptions, caller) + 1;
-  return hw_share_check (&share, FALSE, HW_ERROR_SUBSCRIBER_LIMIT, error);
+  return check_subscriber_share (&share, bus->subscriptions, caller, error) &&
+         (!options->is_session || check_subscriber_share (&sessions, bus->sessions, caller, error));
 }
 
 gboolean
@@ -286,7 +298,25 @@ counts_for (const HwBusEntry *entry, guint32 creator)
          ((entry->bus->log->creator ^ creator) & ~HW_CREATOR_WITHOUT_RIGHTS) == 0;
 }
 
-/* Each durable bus keeps the room on the disk that it was promised, so new ones have a bound.
+HwBusOptions
+hw_admission_complete_options (const HwBusOptions *options)
+{
+  HwBusOptions complete = *options;
+
+  if (complete.when_full == HW_WHEN_FULL_REFUSE)
+    complete.is_unreserved = FALSE;
+  return complete;
+}
+
+/* Returns: the room on this disk that a bus with @options is promised. */
+static guint64
+get_reserved_bytes (const HwBusOptions *options)
+{
+  return options->storage == HW_STORAGE_DURABLE && !options->is_unreserved ? options->keep_bytes
+                                                                           : 0;
+}
+
+/* A bus keeps the room on the disk that it was promised, so new promises have a bound.
  * @bus: (nullable): is to get @options. */
 static gboolean
 check_keep_bytes (HwEngine *self,
@@ -296,7 +326,7 @@ check_keep_bytes (HwEngine *self,
                   gboolean may_all,
                   GError **error)
 {
-  HwShare share = { "bytes of keep-bytes on all durable buses",
+  HwShare share = { "bytes reserved with keep-bytes",
                     "three quarters of the setting store-max-bytes",
                     self->limits.store_max_bytes / 4 * 3, options->keep_bytes,
                     options->keep_bytes };
@@ -315,17 +345,18 @@ check_keep_bytes (HwEngine *self,
                            "\"ring-max-bytes\" for a bus in memory");
       return FALSE;
     }
+  if (get_reserved_bytes (options) <= (bus != NULL ? get_reserved_bytes (&bus->log->options) : 0))
+    return TRUE;
   g_hash_table_iter_init (&iter, self->entries);
   while (g_hash_table_iter_next (&iter, NULL, &value))
     {
       const HwBusEntry *entry = value;
-      const HwBusOptions *other = hw_bus_get_next_options (entry->bus);
+      guint64 reserved = get_reserved_bytes (hw_bus_get_next_options (entry->bus));
 
-      if (entry->state != HW_BUS_ENTRY_AWAITED && entry->bus != bus &&
-          other->storage == HW_STORAGE_DURABLE)
+      if (entry->state != HW_BUS_ENTRY_AWAITED && entry->bus != bus)
         {
-          share.all += other->keep_bytes;
-          share.own += counts_for (entry, creator) ? other->keep_bytes : 0;
+          share.all += reserved;
+          share.own += counts_for (entry, creator) ? reserved : 0;
         }
     }
   return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error);
@@ -428,7 +459,8 @@ hw_admission_check_new_bus (
       !check_keep_bytes (self, NULL, options, creator, may_all, error))
     return FALSE;
   g_hash_table_iter_init (&iter, self->entries);
-  while (!may_all && g_hash_table_iter_next (&iter, NULL, &entry))
+  /* Counting looks at every bus, and nobody can exceed a half before all together do. */
+  while (!may_all && share.all > share.max / 2 && g_hash_table_iter_next (&iter, NULL, &entry))
     share.own += counts_for (entry, creator) ? 1 : 0;
   return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error);
 }
@@ -454,17 +486,8 @@ hw_admission_check_change (
     {
       guint64 value = hw_bus_options_get (options, spec);
 
-      if (value == hw_bus_options_get (&bus->log->options, spec))
-        continue;
-      if (!hw_bus_option_is_of_storage (spec))
-        {
-          g_set_error (
-            error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-            "%s cannot be changed on an existing bus; only the storage and retention options can",
-            spec->key);
-          return FALSE;
-        }
-      hw_bus_options_set (&changed, spec, value, NULL);
+      if (value != hw_bus_options_get (&bus->log->options, spec))
+        hw_bus_options_set (&changed, spec, value, NULL);
     }
   return hw_admission_check_bus_options (self, caller, &changed, error) &&
          check_keep_bytes (self, bus, options, bus->log->creator, caller->may_all, error);

@@ -20,6 +20,8 @@
 #define HELD_MAX      (64 * 1024 * 1024)
 #define HELD_RETRY_MS 100
 
+#define SESSIONS_DEFAULT 64
+
 typedef struct
 {
   HwObserver func;
@@ -81,6 +83,7 @@ hw_bus_finalize (GObject *object)
   g_clear_pointer (&self->groups, hw_groups_unref);
   g_array_unref (self->observers);
   g_ptr_array_unref (self->subscriptions);
+  g_ptr_array_unref (self->sessions);
   hw_topic_index_free (self->index);
   g_ptr_array_unref (self->matches);
   g_ptr_array_unref (self->draining);
@@ -104,6 +107,7 @@ hw_bus_init (HwBus *self)
 {
   g_queue_init (&self->pending);
   self->subscriptions = g_ptr_array_new ();
+  self->sessions = g_ptr_array_new ();
   self->index = hw_topic_index_new ();
   self->matches = g_ptr_array_new ();
   self->draining = g_ptr_array_new ();
@@ -234,8 +238,12 @@ publish_event (HwBus *self, HwEvent *event, HwOutcome *outcome, HwInstant now)
 }
 
 static void
-count_refusal (HwBus *self, const GError *error)
+count_refusal (HwBus *self, const HwBatch *batch, const GError *error)
 {
+  if (self->security != NULL)
+    hw_security_monitor_add_error (self->security, G_MAXUINT32, hw_batch_get_principal (batch),
+                                   self->log->name, error,
+                                   (HwInstant){ .monotonic_us = self->last_used_us });
   if (self->metrics != NULL)
     hw_metrics_add (self->metrics, HW_METRIC_PUBLISH_REJECTED + (guint) hw_reject_reason_of (error),
                     1);
@@ -246,7 +254,7 @@ static void
 finish (HwBus *self, HwBatch *batch, const GError *error)
 {
   if (error != NULL)
-    count_refusal (self, error);
+    count_refusal (self, batch, error);
   if (batch->has_values)
     hw_values_release (self->log->values, batch);
   if (G_UNLIKELY (batch->is_reserved))
@@ -453,7 +461,7 @@ hw_bus_publish (HwBus *self, HwBatch *batch, HwInstant now)
     return;
   if (!admit (self, batch, &error))
     {
-      count_refusal (self, error);
+      count_refusal (self, batch, error);
       hw_batch_finish (batch, error);
       return;
     }
@@ -497,6 +505,15 @@ configure_groups (HwBus *self, const HwBusOptions *options)
     hw_groups_configure (hw_bus_ensure_groups (self), options);
 }
 
+/* An append only makes room for itself, so it would never catch up with a lowered ring-size. */
+static void
+shrink_ring (HwLog *log)
+{
+  while (log->ring.length > 1 && (log->ring.length > log->options.ring_size ||
+                                  log->ring.bytes > log->options.ring_max_bytes))
+    hw_log_drop_oldest (log);
+}
+
 static void
 on_changed (const GError *error, gpointer user_data)
 {
@@ -506,6 +523,7 @@ on_changed (const GError *error, gpointer user_data)
   HwBatch *batch;
 
   configure_groups (self, &self->log->options);
+  shrink_ring (self->log);
   while ((batch = g_queue_pop_head (&change->held)) != NULL)
     {
       if (self->is_closed)
@@ -589,18 +607,33 @@ hw_bus_get_waiting_since_us (HwBus *self)
 
 /* --- Subscribing ---------------------------------------------------------------------------- */
 
-static gboolean
-check_room (HwBus *self, GError **error)
+guint
+hw_bus_get_session_limit (const HwBusOptions *options)
 {
-  guint max = self->log->options.max_subscribers;
+  return options->max_subscribers == HW_MAX_SUBSCRIBERS_DEFAULT ? SESSIONS_DEFAULT
+                                                                : options->max_subscribers;
+}
 
-  if (self->n_subscribers < max)
+static gboolean
+check_count (HwBus *self, guint n, guint max, GError **error)
+{
+  if (n < max)
     return TRUE;
   hw_set_error_with_limit (
     error, HW_ERROR_SUBSCRIBER_LIMIT, max,
-    "bus \"%s\" already has %u subscribers; the limit is %u (max-subscribers)", self->log->name,
-    self->n_subscribers, max);
+    "bus \"%s\" already has %u subscribers; the limit is %u (max-subscribers)", self->log->name, n,
+    max);
   return FALSE;
+}
+
+static gboolean
+check_room (HwBus *self, gboolean is_session, GError **error)
+{
+  const HwBusOptions *options = &self->log->options;
+
+  return check_count (self, self->n_subscribers, options->max_subscribers, error) &&
+         (!is_session ||
+          check_count (self, self->sessions->len, hw_bus_get_session_limit (options), error));
 }
 
 static void
@@ -608,6 +641,8 @@ on_subscription_ended (HwBus *self, HwSubscription *subscription)
 {
   if (!g_ptr_array_remove_fast (self->subscriptions, subscription))
     return;
+  if (subscription->is_session)
+    g_ptr_array_remove_fast (self->sessions, subscription);
   hw_topic_index_remove_filter (self->index, subscription->filter, subscription);
   self->n_subscribers -= subscription->number > 0 ? 1 : 0;
   if (self->hooks.left != NULL)
@@ -633,7 +668,7 @@ hw_bus_subscribe (HwBus *self, const HwSubscribeOptions *options, HwInstant now,
   };
   HwSubscription *subscription;
 
-  if (!options->is_fetch && !check_room (self, error))
+  if (!options->is_fetch && !check_room (self, options->is_session, error))
     return NULL;
   if (options->cursor.wants_values && self->log->lacks_values)
     {
@@ -662,6 +697,8 @@ hw_bus_subscribe (HwBus *self, const HwSubscribeOptions *options, HwInstant now,
       return subscription;
     }
   g_ptr_array_add (self->subscriptions, subscription);
+  if (options->is_session && !options->is_fetch)
+    g_ptr_array_add (self->sessions, subscription);
   hw_topic_index_add_filter (self->index, subscription->filter, subscription);
   self->n_subscribers += subscription->number > 0 ? 1 : 0;
   return subscription;

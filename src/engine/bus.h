@@ -61,6 +61,7 @@ struct _HwBus
   gboolean is_closed;   /* nothing waits any more, and subscriptions drain */
 
   GPtrArray *subscriptions; /* HwSubscription (borrowed): each leaves when it ends */
+  GPtrArray *sessions;      /* HwSubscription (borrowed): those of `/session/` */
   HwTopicIndex *index;      /* owned: the same, by what they want */
   GPtrArray *matches;       /* HwSubscription (borrowed): scratch of one publish */
   GPtrArray *draining; /* HwSubscription (weak): ended with the bus, maybe not read to the end */
@@ -151,6 +152,10 @@ HwSubscription *hw_bus_subscribe (HwBus *self,
                                   const HwSubscribeOptions *options,
                                   HwInstant now,
                                   GError **error);
+
+/* Clients of `/session/` expect a limit of 64, so the much larger default of max-subscribers does
+ * not apply to them. Any other value does. */
+guint hw_bus_get_session_limit (const HwBusOptions *options);
 
 /* Returns: (transfer container) (element-type HwSubscription): in order of registration. */
 GPtrArray *hw_bus_list_subscriptions (HwBus *self);

@@ -123,6 +123,20 @@ hw_engine_fits_rates (HwEngine *self, guint64 bytes, guint events)
 
 /* --- Reading and handling ------------------------------------------------------------------- */
 
+/* Passes @refusal, (transfer full), on to @error, and to the journal if it is about a limit. */
+static void
+refuse (HwEngine *self,
+        const HwCaller *caller,
+        HwBus *bus,
+        GError *refusal,
+        HwInstant now,
+        GError **error)
+{
+  hw_security_monitor_add_error (self->security, caller->uid, caller->principal, bus->log->name,
+                                 refusal, now);
+  g_propagate_error (error, refusal);
+}
+
 static gboolean
 check_open (HwBus *bus, GError **error)
 {
@@ -132,13 +146,13 @@ check_open (HwBus *bus, GError **error)
   return FALSE;
 }
 
-HwSubscription *
-hw_engine_subscribe (HwEngine *self,
-                     const HwCaller *caller,
-                     HwBus *bus,
-                     const HwSubscribeOptions *options,
-                     HwInstant now,
-                     GError **error)
+static HwSubscription *
+subscribe (HwEngine *self,
+           const HwCaller *caller,
+           HwBus *bus,
+           const HwSubscribeOptions *options,
+           HwInstant now,
+           GError **error)
 {
   HwSubscribeOptions owned = *options;
   HwSubscription *subscription;
@@ -169,15 +183,15 @@ hw_engine_subscribe (HwEngine *self,
   return subscription;
 }
 
-HwHandler *
-hw_engine_register (HwEngine *self,
-                    const HwCaller *caller,
-                    HwBus *bus,
-                    const HwHandlerOptions *options,
-                    const HwHandlerTransport *transport,
-                    gpointer user_data,
-                    HwInstant now,
-                    GError **error)
+static HwHandler *
+register_handler (HwEngine *self,
+                  const HwCaller *caller,
+                  HwBus *bus,
+                  const HwHandlerOptions *options,
+                  const HwHandlerTransport *transport,
+                  gpointer user_data,
+                  HwInstant now,
+                  GError **error)
 {
   HwHandlerOptions owned = *options;
   g_autoptr (HwFilter) filter = NULL;
@@ -203,6 +217,41 @@ hw_engine_register (HwEngine *self,
     return NULL;
   bus->last_used_us = now.monotonic_us;
   hw_holders_add (self->holders, handler, caller);
+  return handler;
+}
+
+HwSubscription *
+hw_engine_subscribe (HwEngine *self,
+                     const HwCaller *caller,
+                     HwBus *bus,
+                     const HwSubscribeOptions *options,
+                     HwInstant now,
+                     GError **error)
+{
+  GError *refusal = NULL;
+  HwSubscription *subscription = subscribe (self, caller, bus, options, now, &refusal);
+
+  if (subscription == NULL)
+    refuse (self, caller, bus, refusal, now, error);
+  return subscription;
+}
+
+HwHandler *
+hw_engine_register (HwEngine *self,
+                    const HwCaller *caller,
+                    HwBus *bus,
+                    const HwHandlerOptions *options,
+                    const HwHandlerTransport *transport,
+                    gpointer user_data,
+                    HwInstant now,
+                    GError **error)
+{
+  GError *refusal = NULL;
+  HwHandler *handler =
+    register_handler (self, caller, bus, options, transport, user_data, now, &refusal);
+
+  if (handler == NULL)
+    refuse (self, caller, bus, refusal, now, error);
   return handler;
 }
 
@@ -234,13 +283,18 @@ hw_engine_set_storage (HwEngine *self,
                        HwStoreDone done,
                        gpointer user_data)
 {
+  const HwBusOptions next = hw_admission_complete_options (options);
   g_autoptr (GError) error = NULL;
 
   if (hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_CHANGE, now, &error) &&
-      check_open (bus, &error) && hw_admission_check_change (self, caller, bus, options, &error))
-    hw_bus_change (bus, options, done, user_data);
-  else
-    done (error, user_data);
+      check_open (bus, &error) && hw_admission_check_change (self, caller, bus, &next, &error))
+    {
+      hw_bus_change (bus, &next, done, user_data);
+      return;
+    }
+  hw_security_monitor_add_error (self->security, caller->uid, caller->principal, bus->log->name,
+                                 error, now);
+  done (error, user_data);
 }
 
 gboolean
@@ -253,12 +307,17 @@ hw_engine_set_snapshot (HwEngine *self,
                         GError **error)
 {
   gboolean grows = length > bus->log->snapshot_json.length;
+  GError *refusal = NULL;
 
   if (!hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_SNAPSHOT, now, error) ||
-      !check_open (bus, error) ||
-      (grows && !hw_memory_check_values (&self->memory, caller, bus->log, error)) ||
-      !hw_log_set_snapshot (bus->log, text, length, self->limits.event_max_bytes, error))
+      !check_open (bus, error))
     return FALSE;
+  if ((grows && !hw_memory_check_values (&self->memory, caller, bus->log, &refusal)) ||
+      !hw_log_set_snapshot (bus->log, text, length, self->limits.event_max_bytes, &refusal))
+    {
+      refuse (self, caller, bus, refusal, now, error);
+      return FALSE;
+    }
   hw_registry_spend_memory (self, length, now);
   return TRUE;
 }

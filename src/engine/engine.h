@@ -155,8 +155,8 @@ void hw_engine_ensure (HwEngine *self,
 gboolean hw_engine_close (
   HwEngine *self, const HwCaller *caller, HwBus *bus, HwInstant now, GError **error);
 
-/* Changes storage and retention of a living bus, whose ids and epoch go on (decision 108). Calls
- * @done, maybe before this returns. @options: may differ from those of @bus in these only. Errors:
+/* Changes the options of an existing bus, whose ids and epoch continue (decision 108). Subscribers
+ * keep the limits that they started with. Calls @done, maybe before this returns. Errors:
  * NOT_AUTHORIZED, INVALID_OPTION, QUOTA_EXCEEDED, BUSY, CLOSED, UNAVAILABLE. */
 void hw_engine_set_storage (HwEngine *self,
                             const HwCaller *caller,

@@ -256,6 +256,17 @@ find_largest (const Holdings *holdings, guint32 account)
   return largest;
 }
 
+static void
+report_shed (HwMemory *self, guint32 account, const char *bus, HwInstant now)
+{
+  g_autofree char *detail =
+    g_strdup_printf ("the limit of %" G_GUINT64_FORMAT " bytes has been reached (memory-max-bytes)",
+                     self->limits->memory_max_bytes);
+
+  hw_security_monitor_add_limit (self->security, HW_SECURITY_MEMORY_SHED, account, NULL, bus,
+                                 detail, now);
+}
+
 /* The next two return the bytes that they have freed. */
 
 static guint64
@@ -273,8 +284,7 @@ shed_ring (HwMemory *self, Holdings *rings, guint32 account, guint64 excess, HwI
     freed = before - MIN (before, measure_bus (bus));
   holdings_lower (rings, holding, freed > 0 ? freed : holding->bytes);
   if (freed > 0)
-    hw_security_monitor_add (self->security, HW_SECURITY_MEMORY_SHED, account, NULL, bus->log->name,
-                             now);
+    report_shed (self, account, bus->log->name, now);
   return freed;
 }
 
@@ -286,7 +296,7 @@ shed_queue (HwMemory *self, Holdings *queues, guint32 account, HwInstant now)
 
   hw_holders_end (holding->object, HW_CLOSED_LIMIT, now);
   holdings_lower (queues, holding, freed);
-  hw_security_monitor_add (self->security, HW_SECURITY_MEMORY_SHED, account, NULL, NULL, now);
+  report_shed (self, account, NULL, now);
   return freed;
 }
 

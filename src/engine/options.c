@@ -267,5 +267,7 @@ hw_options_parse_bus (GVariant *options, HwBusOptions *values, GError **error)
         .maximum = bus_specs[i].maximum,
       };
     }
+  if (g_variant_lookup (options, "keep-bytes", "t", NULL))
+    values->is_unreserved = FALSE;
   return hw_options_parse (options, specs, values, NULL, error);
 }

@@ -406,9 +406,13 @@ open_bus (HwEngine *self, const char *name, HwInstant now, const Waiter *waiter)
   if ((entry == NULL || entry->state == HW_BUS_ENTRY_AWAITED) && waiter->may_make)
     {
       if (check_create (self, name, waiter, &error))
-        create (entry != NULL ? entry : await (self, name, now), now, waiter);
-      else
-        answer (waiter, NULL, error);
+        {
+          create (entry != NULL ? entry : await (self, name, now), now, waiter);
+          return;
+        }
+      hw_security_monitor_add_error (self->security, waiter->uid & ~HW_CREATOR_WITHOUT_RIGHTS, NULL,
+                                     name, error, now);
+      answer (waiter, NULL, error);
       return;
     }
   bus = lookup (self, name, &error);
@@ -429,7 +433,8 @@ hw_engine_create (HwEngine *self,
   const Waiter waiter = { ready,
                           user_data,
                           hw_admission_choose_creator (self, caller, name),
-                          options != NULL ? *options : self->limits.bus,
+                          hw_admission_complete_options (options != NULL ? options
+                                                                         : &self->limits.bus),
                           TRUE,
                           TRUE,
                           caller->may_all };

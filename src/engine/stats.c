@@ -596,6 +596,7 @@ hw_stats_report (HwStats *self, HwBus *bus, HwTally *tally)
   Sums sums = { tally->events, tally->bytes, bus->n_subscribers, 0, tally->departed_lost };
 
   add_text (json, "bus", bus->log->name);
+  add_text (json, "storage", hw_storage_names[bus->log->options.storage]);
   add_number (json, "lastId", bus->log->last_id);
   add_number (json, "ringBytes", bus->log->ring.bytes);
   count_queued (tally, bus);

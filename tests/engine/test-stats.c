@@ -133,7 +133,7 @@ test_round (Fixture *f, gconstpointer data)
   g_assert_cmpstr (f->round->str, ==, "");
   pass_ms (f, 1);
   g_assert_cmpstr (f->round->str, ==,
-                   "stats.my_2enews {'bus':'my.news','lastId':0,'ringBytes':0,"
+                   "stats.my_2enews {'bus':'my.news','storage':'memory','lastId':0,'ringBytes':0,"
                    "'principals':[],'readers':[],'departed':[],'handlers':[],"
                    "'events':0,'bytes':0,'subscribers':0,'behind':0,'lost':0}\n"
                    "totals {'buses':1,'events':0,'bytes':0,'subscribers':0,'behind':0,'lost':0}\n");

@@ -82,6 +82,18 @@ append_last_delivered (GString *data, guint64 last_delivered_id)
   g_string_append_printf (data, ",\"lastDeliveredId\":%" G_GUINT64_FORMAT "}", last_delivered_id);
 }
 
+static void
+append_closed (GString *data, const HwNotice *self)
+{
+  g_string_append_printf (data, "{\"reason\":\"%s\"", closed_reasons[self->closed]);
+  if (self->message != NULL)
+    {
+      g_string_append (data, ",\"message\":");
+      hw_json_append_string (data, self->message, strlen (self->message));
+    }
+  g_string_append_c (data, '}');
+}
+
 HwEvent *
 hw_notice_to_event (const HwNotice *self,
                     guint64 last_delivered_id,
@@ -121,7 +133,7 @@ hw_notice_to_event (const HwNotice *self,
       break;
     case HW_NOTICE_CLOSED:
       type = "closed";
-      g_string_append_printf (data, "{\"reason\":\"%s\"}", closed_reasons[self->closed]);
+      append_closed (data, self);
       break;
     default:
       g_assert_not_reached ();

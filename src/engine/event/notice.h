@@ -78,6 +78,7 @@ typedef struct
     } idle_writer;
     HwClosedReason closed;
   };
+  const char *message; /* borrowed, nullable: says which limit `closed` is about */
 } HwNotice;
 
 /* @last_delivered_id: of this reader, for `client_evicted`. Returns: (transfer full). */
@@ -93,7 +94,7 @@ HwEvent *hw_notice_snapshot (const char *bus_name,
                              HwPrincipal *system,
                              HwInstant now);
 
-/* Bytes of the longest envelope that hw_notice_to_event() makes. */
+/* Bytes of the longest envelope that hw_notice_to_event() makes, without a `message`. */
 #define HW_NOTICE_SIZE_MAX 512
 
 G_END_DECLS

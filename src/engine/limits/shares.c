@@ -12,8 +12,8 @@ hw_share_check (const HwShare *self, gboolean may_all, HwError code, GError **er
   if (!may_all && self->own > half)
     hw_set_error_with_limit (error, code, (gint64) half,
                              "one user or token may have at most %" G_GUINT64_FORMAT
-                             " %s, which is half of %s",
-                             half, self->what, self->setting);
+                             " %s, which is half of %s (%" G_GUINT64_FORMAT ")",
+                             half, self->what, self->setting, self->max);
   else if (self->all > self->max)
     hw_set_error_with_limit (error, code, (gint64) self->max,
                              "the limit of %" G_GUINT64_FORMAT " %s has been reached (%s)",
@@ -26,6 +26,8 @@ hw_share_check (const HwShare *self, gboolean may_all, HwError code, GError **er
                              common, self->what, self->setting);
   else
     return TRUE;
+  if (error != NULL)
+    hw_error_get_details (*error)->is_capacity = TRUE;
   return FALSE;
 }
 

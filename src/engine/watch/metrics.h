@@ -130,6 +130,7 @@ typedef enum
   HW_SECURITY_EVENTS_LOST, /* a reader was too slow: decisions 33, 43 */
   HW_SECURITY_HANDLER_FAILED,
   HW_SECURITY_MEMORY_SHED, /* decision 156 */
+  HW_SECURITY_SUBSCRIBER_LIMIT,
   HW_N_SECURITY_KINDS
 } HwSecurityKind;
 

@@ -23,6 +23,7 @@ typedef struct
   guint32 uid;        /* of the first event that waits */
   char *principal;    /* owned, nullable: of the same event */
   char *bus;          /* owned, nullable: of the same event */
+  char *detail;       /* owned, nullable: of the same event */
 } Kind;
 
 struct _HwSecurityMonitor
@@ -73,6 +74,7 @@ tell_waiting (HwSecurityMonitor *self, Kind *kind)
     .uid = kind->uid,
     .principal = kind->principal,
     .bus = kind->bus,
+    .detail = kind->detail,
   };
 
   kind->told_us = self->now_us;
@@ -81,6 +83,7 @@ tell_waiting (HwSecurityMonitor *self, Kind *kind)
   tell_report (self, &report);
   g_clear_pointer (&kind->principal, g_free);
   g_clear_pointer (&kind->bus, g_free);
+  g_clear_pointer (&kind->detail, g_free);
 }
 
 void
@@ -113,12 +116,13 @@ settle (HwSecurityMonitor *self, Kind *kind)
 }
 
 void
-hw_security_monitor_add (HwSecurityMonitor *self,
-                         HwSecurityKind kind_id,
-                         guint32 uid,
-                         const char *principal,
-                         const char *bus,
-                         HwInstant now)
+hw_security_monitor_add_limit (HwSecurityMonitor *self,
+                               HwSecurityKind kind_id,
+                               guint32 uid,
+                               const char *principal,
+                               const char *bus,
+                               const char *detail,
+                               HwInstant now)
 {
   Kind *kind;
 
@@ -131,7 +135,7 @@ hw_security_monitor_add (HwSecurityMonitor *self,
   kind->last_us = self->now_us;
   if (kind->interval_us == 0)
     {
-      const HwSecurityReport report = { kind_id, 1, FALSE, 0, uid, principal, bus };
+      const HwSecurityReport report = { kind_id, 1, FALSE, 0, uid, principal, bus, detail };
 
       kind->interval_us = INTERVAL_MIN_US;
       kind->told_us = self->now_us;
@@ -144,25 +148,50 @@ hw_security_monitor_add (HwSecurityMonitor *self,
   kind->uid = uid;
   kind->principal = g_strdup (principal);
   kind->bus = g_strdup (bus);
+  kind->detail = g_strdup (detail);
 }
 
-/* FALSE: the refusal says nothing about an attack. */
-static gboolean
-security_kind_of (const GError *error, HwSecurityKind *kind)
+void
+hw_security_monitor_add (HwSecurityMonitor *self,
+                         HwSecurityKind kind,
+                         guint32 uid,
+                         const char *principal,
+                         const char *bus,
+                         HwInstant now)
 {
-  if (g_error_matches (error, HW_ERROR, HW_ERROR_INVALID_DATA))
-    *kind = HW_SECURITY_MALFORMED;
-  else if (g_error_matches (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED))
-    *kind = HW_SECURITY_NOT_AUTHORIZED;
-  else if (g_error_matches (error, HW_ERROR, HW_ERROR_TOO_LARGE))
-    *kind = HW_SECURITY_TOO_LARGE;
-  else if (g_error_matches (error, HW_ERROR, HW_ERROR_RATE_LIMITED))
-    *kind = HW_SECURITY_RATE_LIMITED;
-  else if (g_error_matches (error, HW_ERROR, HW_ERROR_QUOTA_EXCEEDED))
-    *kind = HW_SECURITY_QUOTA_EXCEEDED;
-  else
-    return FALSE;
-  return TRUE;
+  hw_security_monitor_add_limit (self, kind, uid, principal, bus, NULL, now);
+}
+
+void
+hw_security_monitor_add_error (HwSecurityMonitor *self,
+                               guint32 uid,
+                               const HwPrincipal *principal,
+                               const char *bus,
+                               const GError *error,
+                               HwInstant now)
+{
+  static const struct
+  {
+    HwError code;
+    HwSecurityKind kind;
+  } limits[] = {
+    { HW_ERROR_TOO_LARGE, HW_SECURITY_TOO_LARGE },
+    { HW_ERROR_RATE_LIMITED, HW_SECURITY_RATE_LIMITED },
+    { HW_ERROR_QUOTA_EXCEEDED, HW_SECURITY_QUOTA_EXCEEDED },
+    { HW_ERROR_BUS_FULL, HW_SECURITY_QUOTA_EXCEEDED },
+    { HW_ERROR_SUBSCRIBER_LIMIT, HW_SECURITY_SUBSCRIBER_LIMIT },
+  };
+
+  for (guint i = 0; i < G_N_ELEMENTS (limits); i++)
+    if (g_error_matches (error, HW_ERROR, (int) limits[i].code))
+      {
+        /* A message that states a limit consists of numbers and checked names. */
+        const char *detail = hw_error_get_details (error)->limit >= 0 ? error->message : NULL;
+
+        hw_security_monitor_add_limit (self, limits[i].kind, uid,
+                                       principal != NULL ? principal->name : NULL, bus, detail,
+                                       now);
+      }
 }
 
 void
@@ -173,14 +202,18 @@ hw_security_monitor_add_refusal (HwSecurityMonitor *self,
                                  HwInstant now)
 {
   const char *principal = caller->principal != NULL ? caller->principal->name : NULL;
-  HwSecurityKind kind;
 
   hw_metrics_add (self->metrics, HW_METRIC_PUBLISH_REJECTED + (guint) hw_reject_reason_of (error),
                   1);
   if (g_error_matches (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED))
-    hw_metrics_add (self->metrics, hw_metric_decisions (HW_VERB_PUBLISH, FALSE), 1);
-  if (security_kind_of (error, &kind))
-    hw_security_monitor_add (self, kind, caller->uid, principal, bus, now);
+    {
+      hw_metrics_add (self->metrics, hw_metric_decisions (HW_VERB_PUBLISH, FALSE), 1);
+      hw_security_monitor_add (self, HW_SECURITY_NOT_AUTHORIZED, caller->uid, principal, bus, now);
+    }
+  else if (g_error_matches (error, HW_ERROR, HW_ERROR_INVALID_DATA))
+    hw_security_monitor_add (self, HW_SECURITY_MALFORMED, caller->uid, principal, bus, now);
+  else
+    hw_security_monitor_add_error (self, caller->uid, caller->principal, bus, error, now);
 }
 
 gint64

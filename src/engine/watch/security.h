@@ -16,6 +16,7 @@ G_BEGIN_DECLS
  * @uid: G_MAXUINT32 where it is not known; of a summary, that of the first event
  * @principal: (nullable): of the same event as @uid
  * @bus: (nullable): of the same event as @uid
+ * @detail: (nullable): of the same event: the limit that was reached, its value and its setting
  *
  * The journal gets one line for each report. Names have passed their checks, and a report holds no
  * other text of a peer.
@@ -29,6 +30,7 @@ typedef struct
   guint32 uid;
   const char *principal;
   const char *bus;
+  const char *detail;
 } HwSecurityReport;
 
 typedef void (*HwSecurityFunc) (const HwSecurityReport *report, gpointer user_data);
@@ -60,6 +62,23 @@ void hw_security_monitor_add (HwSecurityMonitor *self,
                               const char *principal,
                               const char *bus,
                               HwInstant now);
+
+/* The same for a limit. @detail: (nullable): see HwSecurityReport. */
+void hw_security_monitor_add_limit (HwSecurityMonitor *self,
+                                    HwSecurityKind kind,
+                                    guint32 uid,
+                                    const char *principal,
+                                    const char *bus,
+                                    const char *detail,
+                                    HwInstant now);
+
+/* Reports @error if it says that a limit was reached. @principal: (nullable). */
+void hw_security_monitor_add_error (HwSecurityMonitor *self,
+                                    guint32 uid,
+                                    const HwPrincipal *principal,
+                                    const char *bus,
+                                    const GError *error,
+                                    HwInstant now);
 
 /* Counts a refused publish, and reports it if @error is of interest here. The engine does this for
  * each batch that it refuses, and adapters do it for what they could not read. */
