@@ -43,7 +43,6 @@ engine_lib = static_library('headway-engine', files(
     'reading/position.c',
     'reading/replay.c',
     'reading/request.c',
-    'reading/resync.c',
     'reading/routed.c',
     'reading/search.c',
     'reading/stream.c',

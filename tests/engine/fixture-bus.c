@@ -3,6 +3,8 @@
 
 #include "fixture-bus.h"
 
+#include "wire/resync.h"
+
 #include <string.h>
 
 HwInstant
@@ -169,8 +171,11 @@ HwSubscription *
 test_subscribe (TestBus *self, const HwSubscribeOptions *options)
 {
   g_autoptr (GError) error = NULL;
-  HwSubscription *subscription = hw_bus_subscribe (self->bus, options, self->now, &error);
+  HwSubscribeOptions complete = *options;
+  HwSubscription *subscription;
 
+  complete.format_gap = hw_resync_format_gap;
+  subscription = hw_bus_subscribe (self->bus, &complete, self->now, &error);
   g_assert_no_error (error);
   g_assert_nonnull (subscription);
   return subscription;

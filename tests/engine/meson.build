@@ -12,6 +12,7 @@ engine_fixtures_lib = static_library('engine-fixtures', files(
     'fixture-stream-model.c',
     'fixture-table.c',
     'fixture-watcher.c',
+    '../../src/wire/resync.c',
   ),
   dependencies: engine_dep,
 )

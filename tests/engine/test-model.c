@@ -5,6 +5,7 @@
 #include "fixture-stream-model.h"
 
 #include "base/error.h"
+#include "wire/resync.h"
 
 #include <string.h>
 
@@ -376,6 +377,7 @@ step_subscribe (World *w)
   options.filter = pick (2) == 0 || !hw_filter_is_empty (filter) ? filter : NULL;
   options.cursor = (HwCursor){ wish.has_cursor, wish.cursor, wish.epoch };
   options.max_queued = wish.max_queued;
+  options.format_gap = hw_resync_format_gap;
   options.wants_snapshot = wish.wants_snapshot;
   slot->model = model_bus_subscribe (w->model, &wish);
   slot->real = hw_bus_subscribe (w->t.bus, &options, w->t.now, &error);

@@ -3,7 +3,7 @@
 
 #include "fixture-bus.h"
 
-#include "engine/reading/resync.h"
+#include "wire/resync.h"
 
 #include <string.h>
 
@@ -49,7 +49,7 @@ add_notice (Reader *self, TestBus *t, const HwNotice *notice)
 static void
 add_gap (Reader *self, TestBus *t, const HwReplayGap *gap)
 {
-  g_autoptr (HwEvent) event = hw_session_format_gap (gap, t->bus->log->system, t->now);
+  g_autoptr (HwEvent) event = hw_resync_format_gap (gap, t->bus->log->system, t->now);
 
   test_script_add (&self->script, event);
 }

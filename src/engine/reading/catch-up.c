@@ -4,7 +4,6 @@
 #include "engine/reading/catch-up.h"
 
 #include "engine/reading/fair.h"
-#include "engine/reading/resync.h"
 
 /* Events that one take of a fair replay sorts into queues. */
 #define SCANNED_PER_TAKE 512
@@ -58,7 +57,7 @@ hw_catch_up_new (HwSubscription *subscription, const HwSubscribeOptions *options
   self->has_replay = has_replay;
   self->is_silent = options->cursor.is_silent;
   if (subscription->is_session)
-    self->format_gap = options->format_gap != NULL ? options->format_gap : hw_session_format_gap;
+    self->format_gap = options->format_gap;
   if (has_replay)
     init_replay (self, subscription, options);
   if (options->wants_snapshot)
