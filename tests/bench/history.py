@@ -51,10 +51,10 @@ def log(scale, size):
         since = int(time.time()) + 1
         time.sleep(since + 0.01 - time.time())
         fill(server, LATEST)
+        # A new process has no events in memory, and its peak is not that of the filling.
+        server.restart()
         numbers = {'last_ms': median_ms(command(server, 'log', 'bench', '-n', str(LATEST)), LATEST),
                    'since_ms': median_ms(command(server, 'log', 'bench', f'--since=@{since}'), LATEST)}
-        # A new process, so that its peak is not that of the filling.
-        server.restart()
         numbers['all_ms'], numbers['command_bytes'] = read_all(command(server, 'log', 'bench', '--json'), count)
         return {**numbers, 'daemon_bytes': peak_memory(server.daemon.pid), 'events_per_s': 1000 * count / numbers['all_ms']}
 
@@ -83,6 +83,16 @@ def beside_a_search(scale):
                 done.set()
             searching.result()
         return {'alone_p99_us': alone, 'beside_p99_us': beside}
+
+
+def fair_replay(scale, principals):
+    count = scale.count(1_000_000)
+    lines = [LINE.replace('{', f'{{"principal":"p{n % principals}",').encode() for n in range(10_000)]
+    with Durable(keepBytes=1 << 30) as server:
+        for first in range(0, count, len(lines)):
+            server.publish_lines(lines[:count - first])
+        first_ms, all_ms = (read_all(command(server, 'sub', 'bench', '--fair', '--after=0', f'--count={n}'), n)[0] for n in (1, count))
+        return {'first_ms': first_ms, 'events_per_s': 1000 * count / all_ms}
 
 
 def sub(scale, is_http):

@@ -272,6 +272,8 @@ def history_rows():
               {'headway': history.beside_a_search}, ('alone_p99_us', 'beside_p99_us'),
               [Goal('Publisher p99 during a search for a rare topic vs. none',
                     lambda of: of('headway', 'beside_p99_us') / of('headway', 'alone_p99_us'), '<= 3')])
+    yield Row('history-fair', 'headway sub --fair replays a million events, by the number of principals',
+              {str(n): lambda scale, n=n: history.fair_replay(scale, n) for n in (1, 1000)}, ('first_ms', 'events_per_s'), repetitions=1)
     yield Row('history-sub', 'headway sub replays 100 000 events',
               {name: lambda scale, name=name: history.sub(scale, name == 'http') for name in ('dbus', 'http')}, ('all_ms', 'events_per_s'),
               [Goal('`headway sub`, time over HTTP vs. D-Bus', ratio('all_ms', 'http', 'dbus'), '<= 2')])

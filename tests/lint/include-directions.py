@@ -9,7 +9,7 @@ import tap
 
 EVENT = {'base', 'engine/event', 'engine/caller', 'engine/rights'}
 PARTS = {'engine/fairness', 'engine/limits', 'engine/log', 'engine/match', 'engine/watch'}
-READING = EVENT | PARTS | {'engine/reading'}
+READING = EVENT | PARTS | {'engine/options', 'engine/reading'}
 GROUPS = EVENT | PARTS | {'engine/groups'}
 BUS = READING | GROUPS | {'engine/bus'}
 HANDLERS = BUS | {'engine/handlers'}
@@ -19,7 +19,7 @@ ENGINE = STATS | TOP | {'engine/holders', 'engine/memory'}
 WIRE = ENGINE | {'access', 'wire'}
 MAY_INCLUDE = {
     'base': {'base'},
-    'engine/event': EVENT,
+    'engine/event': EVENT, 'engine/options': {'base', 'engine/options'},
     **{part: EVENT | {part} for part in PARTS},
     'engine/reading': READING, 'engine/bus': BUS, 'engine/bus-groups': BUS, 'engine/caller': EVENT, 'engine/rights': EVENT,
     'engine/handlers': HANDLERS, 'engine/stats': STATS, 'engine/groups': GROUPS,
