@@ -7,7 +7,8 @@
 
 #include <glib/gi18n-lib.h>
 
-#define DELAY_MAX_MS 500
+#define DELAY_MAX_MS     500
+#define THROTTLED_MAX_MS (5 * G_GINT64_CONSTANT (60000))
 
 static gboolean attempt (gpointer user_data);
 
@@ -24,6 +25,7 @@ hw_call_free (HwCall *self)
 {
   hw_call_stop (self);
   g_free (self->bus);
+  g_free (self->group);
   g_clear_pointer (&self->dbus.parameters, g_variant_unref);
   g_free (self->http.path);
   g_clear_pointer (&self->http.body, g_bytes_unref);
@@ -51,22 +53,42 @@ finish (HwCall *self)
   self->func (self, self->user_data);
 }
 
+/* headwayd's own rate limit always lets a publish through in the end. A proxy may never do so. */
+static guint
+choose_throttled_delay (HwCall *self, const GError *error, gint64 now_us)
+{
+  guint delay_ms = hw_failure_get_delay (error, self->delay_ms);
+
+  self->deadline_us = 0;
+  if (g_strcmp0 (headway_error_get_name (error), "RateLimited") == 0)
+    return delay_ms;
+  if (self->throttled_us == 0)
+    self->throttled_us = now_us;
+  return (now_us - self->throttled_us) / 1000 + delay_ms <= THROTTLED_MAX_MS ? delay_ms : 0;
+}
+
 /* Returns: the milliseconds until the next attempt of a publish; 0 if @error is the last word. */
 static guint
 choose_delay (HwCall *self, const GError *error)
 {
+  const HwFailure *failure = hw_failure_of (error);
   gint64 now_us = g_get_monotonic_time ();
+  gint64 left_ms;
 
+  self->delay_ms = hw_next_delay (self->delay_ms, DELAY_MAX_MS);
+  if (hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED))
+    return choose_throttled_delay (self, error, now_us);
   if (!hw_failure_is_transient (error))
     {
       self->deadline_us = 0;
-      return hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED) ? hw_failure_of (error)->retry_ms
-                                                               : 0;
+      return 0;
     }
   if (self->deadline_us == 0)
     self->deadline_us = now_us + hw_pump_get_link (self->pump)->retry_ms * G_TIME_SPAN_MILLISECOND;
-  self->delay_ms = hw_next_delay (self->delay_ms, DELAY_MAX_MS);
-  return (guint) CLAMP ((self->deadline_us - now_us) / 1000, 0, self->delay_ms);
+  left_ms = (self->deadline_us - now_us) / 1000;
+  if (failure->has_retry && failure->retry_ms > left_ms)
+    return 0;
+  return (guint) CLAMP (left_ms, 0, hw_failure_get_delay (error, self->delay_ms));
 }
 
 /* @error: (transfer full). */
@@ -100,6 +122,10 @@ static void on_reply (GObject *source, GAsyncResult *result, gpointer user_data)
 static void
 call_method (HwCall *self)
 {
+  self->remote.may_start = !self->is_passive;
+  /* Bus.CreateGroup() names a group too, but is a method of the bus. */
+  self->remote.group =
+    g_str_equal (self->dbus.interface, HW_DBUS_BUS_INTERFACE) ? NULL : self->group;
   hw_remote_call (&self->remote, self->dbus.interface, self->dbus.method, self->dbus.parameters,
                   on_reply);
 }
@@ -168,7 +194,8 @@ on_answer (GObject *session, GAsyncResult *result, gpointer user_data)
   body = g_utf8_make_valid (length > 0 ? data : "", (gssize) length);
   if (status / 100 != 2)
     {
-      fail (self, hw_failure_from_json (status, body));
+      fail (self, hw_failure_add_retry (hw_failure_from_json (status, body),
+                                        self->module->get_retry_after_ms (session, result)));
       return;
     }
   self->result = self->http.read != NULL ? self->http.read (body)

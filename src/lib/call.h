@@ -20,7 +20,9 @@ typedef void (*HwCallFunc) (HwCall *call, gpointer user_data);
  */
 struct _HwCall
 {
-  char *bus; /* owned, nullable */
+  char *bus;           /* owned, nullable */
+  char *group;         /* owned, nullable */
+  gboolean is_passive; /* the message bus may not start headwayd for it */
   gboolean is_publish;
   char *key; /* owned, nullable: of a publish */
 
@@ -57,6 +59,7 @@ struct _HwCall
   GCancellable *cancellable; /* owned, nullable: the HTTP request */
   GSource *timer;            /* owned, nullable */
   guint delay_ms;
+  gint64 throttled_us; /* when a proxy first answered with 429; 0: never */
   gboolean has_made_bus;
   gboolean is_in_doubt;
 };

@@ -247,6 +247,12 @@ hw_link_of (HeadwayClient *client)
   return &client->link;
 }
 
+HwLanes *
+hw_lanes_of (HeadwayClient *client)
+{
+  return &client->lanes;
+}
+
 void
 hw_client_fill_in (HeadwayClient **client, char **bus)
 {
@@ -296,16 +302,16 @@ headway_client_close (HeadwayClient *self)
 
 /* These take the result of a call: (transfer full) (nullable). */
 
-static guint64
-to_id (GVariant *result)
+guint64
+hw_result_to_number (GVariant *result)
 {
   g_autoptr (GVariant) id = result;
 
   return id != NULL ? g_variant_get_uint64 (id) : 0;
 }
 
-static gboolean
-to_success (GVariant *result)
+gboolean
+hw_result_to_success (GVariant *result)
 {
   g_autoptr (GVariant) any = result;
 
@@ -345,8 +351,8 @@ to_events (GVariant *result)
   return events;
 }
 
-static GVariant *
-finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+GVariant *
+hw_client_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
   g_return_val_if_fail (g_task_is_valid (result, self), NULL);
 
@@ -385,8 +391,9 @@ headway_client_publish (HeadwayClient *self,
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self), 0);
   g_return_val_if_fail (bus != NULL, 0);
 
-  return to_id (hw_lanes_run (&self->lanes, hw_method_publish (&self->link, bus, topic, data),
-                              cancellable, error));
+  return hw_result_to_number (hw_lanes_run (&self->lanes,
+                                            hw_method_publish (&self->link, bus, topic, data),
+                                            cancellable, error));
 }
 
 /**
@@ -430,7 +437,7 @@ headway_client_publish_async (HeadwayClient *self,
 guint64
 headway_client_publish_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return to_id (finish (self, result, error));
+  return hw_result_to_number (hw_client_finish (self, result, error));
 }
 
 /**
@@ -459,9 +466,9 @@ headway_client_publish_events (HeadwayClient *self,
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self), 0);
   g_return_val_if_fail (bus != NULL, 0);
 
-  return to_id (hw_lanes_run (&self->lanes,
-                              hw_method_publish_events (&self->link, bus, events, n_events),
-                              cancellable, error));
+  return hw_result_to_number (
+    hw_lanes_run (&self->lanes, hw_method_publish_events (&self->link, bus, events, n_events),
+                  cancellable, error));
 }
 
 /**
@@ -505,7 +512,7 @@ headway_client_publish_events_async (HeadwayClient *self,
 guint64
 headway_client_publish_events_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return to_id (finish (self, result, error));
+  return hw_result_to_number (hw_client_finish (self, result, error));
 }
 
 /**
@@ -533,7 +540,7 @@ headway_client_create_bus (HeadwayClient *self,
   g_return_val_if_fail (options == NULL || g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT),
                         FALSE);
 
-  return to_success (
+  return hw_result_to_success (
     hw_lanes_run (&self->lanes, hw_method_create_bus (name, options), cancellable, error));
 }
 
@@ -577,7 +584,7 @@ headway_client_create_bus_async (HeadwayClient *self,
 gboolean
 headway_client_create_bus_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return to_success (finish (self, result, error));
+  return hw_result_to_success (hw_client_finish (self, result, error));
 }
 
 /**
@@ -605,7 +612,7 @@ headway_client_set_storage (HeadwayClient *self,
   g_return_val_if_fail (options == NULL || g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT),
                         FALSE);
 
-  return to_success (
+  return hw_result_to_success (
     hw_lanes_run (&self->lanes, hw_method_set_storage (name, options), cancellable, error));
 }
 
@@ -649,7 +656,7 @@ headway_client_set_storage_async (HeadwayClient *self,
 gboolean
 headway_client_set_storage_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return to_success (finish (self, result, error));
+  return hw_result_to_success (hw_client_finish (self, result, error));
 }
 
 /**
@@ -672,7 +679,8 @@ headway_client_close_bus (HeadwayClient *self,
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self), FALSE);
   g_return_val_if_fail (name != NULL, FALSE);
 
-  return to_success (hw_lanes_run (&self->lanes, hw_method_close_bus (name), cancellable, error));
+  return hw_result_to_success (
+    hw_lanes_run (&self->lanes, hw_method_close_bus (name), cancellable, error));
 }
 
 /**
@@ -711,7 +719,7 @@ headway_client_close_bus_async (HeadwayClient *self,
 gboolean
 headway_client_close_bus_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return to_success (finish (self, result, error));
+  return hw_result_to_success (hw_client_finish (self, result, error));
 }
 
 /**
@@ -776,7 +784,7 @@ headway_client_describe_bus_async (HeadwayClient *self,
 GVariant *
 headway_client_describe_bus_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return finish (self, result, error);
+  return hw_client_finish (self, result, error);
 }
 
 /**
@@ -830,7 +838,7 @@ headway_client_list_buses_async (HeadwayClient *self,
 GVariant *
 headway_client_list_buses_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return finish (self, result, error);
+  return hw_client_finish (self, result, error);
 }
 
 /**
@@ -884,7 +892,7 @@ headway_client_get_metrics_async (HeadwayClient *self,
 char *
 headway_client_get_metrics_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return to_text (finish (self, result, error));
+  return to_text (hw_client_finish (self, result, error));
 }
 
 /**
@@ -953,5 +961,5 @@ headway_client_get_values_async (HeadwayClient *self,
 GPtrArray *
 headway_client_get_values_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return to_events (finish (self, result, error));
+  return to_events (hw_client_finish (self, result, error));
 }

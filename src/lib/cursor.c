@@ -32,7 +32,29 @@ hw_read_cursor_move (HwReadCursor *self, guint64 id, const char *epoch)
   self->id = id;
   if (strcmp (self->epoch, epoch) != 0)
     g_strlcpy (self->epoch, epoch, sizeof self->epoch);
-  hw_seen_forget_up_to (self->seen, id);
+  if (!self->is_held)
+    hw_seen_forget_up_to (self->seen, id);
+}
+
+void
+hw_read_cursor_hold (HwReadCursor *self, gboolean is_held)
+{
+  if (is_held && !self->is_held)
+    {
+      self->held_is_set = self->is_set;
+      self->held_id = self->id;
+      memcpy (self->held_epoch, self->epoch, sizeof self->epoch);
+    }
+  self->is_held = is_held;
+}
+
+void
+hw_read_cursor_rewind (HwReadCursor *self)
+{
+  if (!self->is_held)
+    return;
+  hw_read_cursor_move (self, self->held_id, self->held_epoch);
+  self->is_set = self->held_is_set;
 }
 
 gboolean
@@ -89,7 +111,7 @@ hw_read_cursor_pass (HwReadCursor *self, HeadwayEvent *event, const char *epoch)
     return pass_gap (self, event, epoch);
   if (event->id == 0 && g_str_equal (event->event_type, "state_resync_required"))
     return pass_resync (self, event, epoch);
-  if (event->id > event->resume_id)
+  if (event->id > event->resume_id || (self->is_held && event->id != 0))
     hw_seen_add (self->seen, event->id);
   /* A new epoch counts only behind the gap that tells of it. `closed` may come before that gap. */
   if (event->resume_id > self->id)

@@ -21,6 +21,11 @@ typedef struct
   guint64 id;
   char epoch[HW_EPOCH_MAX + 1]; /* "": unknown */
   HwSeen *seen;                 /* owned, nullable: ids above `id` that the application has */
+
+  gboolean is_held; /* a reconnect starts at the members below, not at `id` */
+  gboolean held_is_set;
+  guint64 held_id;
+  char held_epoch[HW_EPOCH_MAX + 1];
 } HwReadCursor;
 
 /* Bytes of a position with its NUL. */
@@ -31,6 +36,12 @@ gboolean hw_read_cursor_init (HwReadCursor *self, const char *position);
 void hw_read_cursor_clear (HwReadCursor *self);
 
 void hw_read_cursor_move (HwReadCursor *self, guint64 id, const char *epoch);
+/* While headwayd resends values after a gap, a reconnect must start before that gap, or the
+ * remaining values would never come. The cursor keeps moving, and remembers the events it passes.
+ */
+void hw_read_cursor_hold (HwReadCursor *self, gboolean is_held);
+/* Returns to where the cursor is held, if it is. */
+void hw_read_cursor_rewind (HwReadCursor *self);
 /* Whether the application got @event before a break. */
 gboolean hw_read_cursor_has_seen (HwReadCursor *self, HeadwayEvent *event);
 /* Moves behind an event or a notice of a stream with @epoch. Returns: the events that a notice

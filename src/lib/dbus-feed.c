@@ -269,8 +269,22 @@ collect_arguments (const HwFeedOptions *options, const HwReadCursor *cursor)
                                    { "mode", options->mode },
                                    { "scope", options->scope },
                                    { "eviction", options->eviction } };
+  const struct
+  {
+    const char *key;
+    guint64 value;
+  } numbers[] = {
+    { "budget-bytes", options->budget_bytes },
+    { "last", options->is_resuming ? 0 : options->last },
+    { "since", options->is_resuming ? 0 : (guint64) options->since_us },
+    { "until", (guint64) options->until_us },
+    { "before", options->before },
+  };
   char *all[] = { NULL };
 
+  for (gsize i = 0; i < G_N_ELEMENTS (numbers); i++)
+    if (numbers[i].value > 0)
+      g_variant_dict_insert (&dict, numbers[i].key, "t", numbers[i].value);
   for (gsize i = 0; i < G_N_ELEMENTS (texts); i++)
     if (texts[i][1] != NULL)
       g_variant_dict_insert (&dict, texts[i][0], "s", texts[i][1]);
@@ -282,8 +296,8 @@ collect_arguments (const HwFeedOptions *options, const HwReadCursor *cursor)
     g_variant_dict_insert (&dict, "values", "b", TRUE);
   if (options->max_queued > 0)
     g_variant_dict_insert (&dict, "max-queued", "u", options->max_queued);
-  if (options->budget_bytes > 0)
-    g_variant_dict_insert (&dict, "budget-bytes", "t", options->budget_bytes);
+  if (!options->follow)
+    g_variant_dict_insert (&dict, "follow", "b", FALSE);
   if (options->types != NULL)
     g_variant_dict_insert (&dict, "types", "^as", options->types);
   return g_variant_new ("(^as@a{sv})", options->patterns != NULL ? options->patterns : all,

@@ -36,6 +36,12 @@ typedef struct
   gboolean was_open;
   gint64 away_since_us; /* 0: headwayd is there */
   guint delay_ms;
+
+  /* The socket says nothing while the bus is full, so after a silence the outlet asks the bus. */
+  GSource *stall_source; /* owned, nullable */
+  guint64 stall_number;  /* the first line when that source started */
+  HwRemote probe;
+  gboolean is_full; /* the publisher has been told */
 } Outlet;
 
 static gboolean push (HwOutlet *outlet);
@@ -46,6 +52,9 @@ close_socket (Outlet *self)
 {
   hw_remote_close (&self->remote);
   hw_source_clear (&self->retry_source);
+  hw_remote_close (&self->probe);
+  hw_source_clear (&self->stall_source);
+  self->is_full = FALSE;
   hw_source_clear (&self->held_source);
   hw_source_clear (&self->read_source);
   hw_source_clear (&self->write_source);
@@ -97,7 +106,8 @@ retry (Outlet *self, const GError *reason)
   close_socket (self);
   self->delay_ms = hw_next_delay (is_new ? 0 : self->delay_ms, DELAY_MAX_MS);
   self->retry_source =
-    hw_pump_add (self->outlet.pump, g_timeout_source_new (self->delay_ms), open_socket, self);
+    hw_pump_add (self->outlet.pump, g_timeout_source_new (hw_add_jitter (self->delay_ms)),
+                 open_socket, self);
 }
 
 /* headwayd has closed the socket, behind all its answers. It publishes no line behind one that it
@@ -117,6 +127,64 @@ take_break (Outlet *self)
     retry (self, stop);
   else
     push (&self->outlet);
+}
+
+/* --- A full bus ----------------------------------------------------------------------------- */
+
+static void
+on_probed (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  Outlet *self = user_data;
+  g_autoptr (GVariant) reply = hw_remote_finish (&self->probe, result, "a{sv}", NULL);
+  g_autoptr (GVariant) bus = reply != NULL ? g_variant_get_child_value (reply, 0) : NULL;
+  g_autoptr (GError) reason = NULL;
+  const char *when_full;
+
+  if (bus == NULL || !g_variant_lookup (bus, "WhenFull", "&s", &when_full) ||
+      !g_str_equal (when_full, "refuse"))
+    return;
+  hw_failure_refuse (&reason, HEADWAY_ERROR_QUOTA_EXCEEDED,
+                     _ ("bus \"%s\" is not accepting events, probably because it is full; run "
+                        "workers to empty it, or raise keep-bytes"),
+                     self->outlet.bus);
+  self->is_full = TRUE;
+  self->outlet.waiting (self->outlet.publisher, reason);
+}
+
+static void watch_stall (Outlet *self);
+
+static gboolean
+on_stall_due (gpointer user_data)
+{
+  Outlet *self = user_data;
+
+  hw_source_clear (&self->stall_source);
+  if (hw_line_window_get_number (self->outlet.window) != self->stall_number)
+    watch_stall (self);
+  else if (self->probe.pump == NULL &&
+           hw_remote_open (&self->probe, self->outlet.pump, self->outlet.bus, self, NULL))
+    hw_remote_call (&self->probe, HW_DBUS_PROPERTIES_INTERFACE, "GetAll",
+                    g_variant_new ("(s)", HW_DBUS_BUS_INTERFACE), on_probed);
+  return G_SOURCE_REMOVE;
+}
+
+static void
+watch_stall (Outlet *self)
+{
+  if (self->stall_source != NULL || hw_line_window_get_n_lines (self->outlet.window) == 0)
+    return;
+  self->stall_number = hw_line_window_get_number (self->outlet.window);
+  self->stall_source =
+    hw_pump_add (self->outlet.pump, g_timeout_source_new (HW_FULL_NOTICE_MS), on_stall_due, self);
+}
+
+static void
+end_stall (Outlet *self)
+{
+  hw_remote_close (&self->probe);
+  if (self->is_full)
+    self->outlet.resumed (self->outlet.publisher, 0);
+  self->is_full = FALSE;
 }
 
 /* --- Answers -------------------------------------------------------------------------------- */
@@ -210,9 +278,11 @@ on_readable (int fd, GIOCondition condition, gpointer user_data)
       take_break (self);
       return G_SOURCE_REMOVE;
     }
+  end_stall (self);
   hw_line_buffer_commit (&self->answers, (gsize) size);
   while (hw_line_buffer_next (&self->answers, HW_LINE_MAX, &answer, &length) >= HW_LINE_BLANK)
     take_answer (self, answer, length);
+  watch_stall (self);
   return G_SOURCE_CONTINUE;
 }
 
@@ -325,6 +395,7 @@ send_lines (Outlet *self, const char *lines, gsize length)
   if (sent < 0 && errno != EAGAIN && errno != EINTR)
     return FALSE;
   hw_line_window_add_sent (self->outlet.window, (gsize) MAX (sent, 0));
+  watch_stall (self);
   settle_held (self);
   if (sent < (ssize_t) length)
     self->write_source = hw_pump_add (self->outlet.pump, g_unix_fd_source_new (self->fd, G_IO_OUT),

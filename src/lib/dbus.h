@@ -18,9 +18,10 @@ G_BEGIN_DECLS
  */
 typedef struct
 {
-  HwPump *pump;                /* borrowed, outlives self */
-  const char *bus;             /* borrowed, outlives self; nullable */
-  gpointer user_data;          /* of all callbacks */
+  HwPump *pump;       /* borrowed, outlives self */
+  const char *bus;    /* borrowed, outlives self; nullable */
+  const char *group;  /* borrowed, outlives self; nullable: calls go to this group of the bus */
+  gpointer user_data; /* of all callbacks */
   GDBusConnection *connection; /* owned */
   GCancellable *cancellable;   /* owned */
   gboolean may_start;          /* the message bus may start headwayd for a call */

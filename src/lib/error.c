@@ -7,12 +7,13 @@
 #include "base/error.h"
 #include "base/json-slice.h"
 #include "base/names.h"
+#include "lib/pump.h"
 
 #include <glib/gi18n-lib.h>
 
 #define RETRY_PREFIX     "retry-after-ms="
 #define RETRY_DEFAULT_MS 100
-#define RETRY_MAX_MS     10000
+#define RETRY_MAX_MS     (24 * 60 * 60 * 1000)
 
 /* The names of headwayd's errors, in the order of their codes, which follow the library's own. */
 #define FIRST_CODE HEADWAY_ERROR_INVALID_NAME
@@ -65,6 +66,13 @@ get_name (guint index)
   return hw_error_table[index].dbus_name + strlen (HW_DBUS_ERROR_PREFIX);
 }
 
+static void
+set_retry (HwFailure *self, guint64 wait_ms)
+{
+  self->retry_ms = (guint) CLAMP (wait_ms, 1, RETRY_MAX_MS);
+  self->has_retry = TRUE;
+}
+
 /* @code: used if @name is unknown. */
 static GError *
 create_named (const char *name, HeadwayError code, const char *message)
@@ -78,11 +86,7 @@ create_named (const char *name, HeadwayError code, const char *message)
       error->code = FIRST_CODE + (int) i;
   g_strlcpy (failure->name, name, sizeof failure->name);
   if (retry != NULL)
-    {
-      guint64 wait_ms = g_ascii_strtoull (retry + strlen (RETRY_PREFIX), NULL, 10);
-
-      failure->retry_ms = (guint) CLAMP (wait_ms, 1, RETRY_MAX_MS);
-    }
+    set_retry (failure, g_ascii_strtoull (retry + strlen (RETRY_PREFIX), NULL, 10));
   return error;
 }
 
@@ -126,6 +130,33 @@ hw_failure_is_transient (const GError *error)
 {
   return hw_failure_is (error, HEADWAY_ERROR_UNAVAILABLE) ||
          hw_failure_is (error, HEADWAY_ERROR_CLOSED);
+}
+
+gboolean
+hw_failure_is_bus_full (const GError *error)
+{
+  return hw_failure_is (error, HEADWAY_ERROR_QUOTA_EXCEEDED) && hw_failure_of (error)->has_retry;
+}
+
+guint
+hw_failure_get_delay (const GError *error, guint backoff_ms)
+{
+  return hw_add_jitter (hw_failure_of (error)->has_retry ? hw_failure_of (error)->retry_ms
+                                                         : backoff_ms);
+}
+
+/* headwayd answers every `unavailable` with the same `Retry-After`, for clients without a backoff.
+ * A restart takes a fraction of that time, so the header says nothing about this request. */
+GError *
+hw_failure_add_retry (GError *error, gint64 wait_ms)
+{
+  HwFailure *failure = hw_failure_of (error);
+  gboolean is_fixed = g_str_equal (failure->name, "Unavailable") &&
+                      wait_ms == (gint64) hw_error_table[HW_ERROR_UNAVAILABLE].retry_after_s * 1000;
+
+  if (wait_ms > 0 && !failure->has_retry && !is_fixed)
+    set_retry (failure, (guint64) wait_ms);
+  return error;
 }
 
 /**
@@ -183,16 +214,18 @@ headway_error_from_dbus (const GError *error, const char *bus)
       hw_failure_of (converted)->is_unanswered = TRUE;
       return converted;
     }
-  if (is_dbus (error, G_DBUS_ERROR_SERVICE_UNKNOWN) ||
-      is_dbus (error, G_DBUS_ERROR_NAME_HAS_NO_OWNER))
-    return hw_failure_new_not_running ();
-  /* The message bus answers so when it could not activate headwayd. */
+  /* The message bus answers so when it could not activate headwayd. dbus-broker has no error name
+   * for that, so only its message shows the difference. */
   if (is_dbus (error, G_DBUS_ERROR_TIMED_OUT) ||
+      g_str_has_prefix (plain->message, "Could not activate remote peer") ||
       (remote != NULL && g_str_has_prefix (remote, "org.freedesktop.DBus.Error.Spawn.")))
     return g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
                         _ ("headwayd failed to start; see “journalctl --unit=headwayd”, with "
                            "--user for your own instance (%s)"),
                         plain->message);
+  if (is_dbus (error, G_DBUS_ERROR_SERVICE_UNKNOWN) ||
+      is_dbus (error, G_DBUS_ERROR_NAME_HAS_NO_OWNER))
+    return hw_failure_new_not_running ();
   if (bus != NULL && (is_dbus (error, G_DBUS_ERROR_UNKNOWN_OBJECT) ||
                       is_dbus (error, G_DBUS_ERROR_UNKNOWN_METHOD) ||
                       is_dbus (error, G_DBUS_ERROR_UNKNOWN_INTERFACE)))
@@ -254,7 +287,7 @@ hw_failure_from_json (guint status, const char *body)
                                 text != NULL ? text : _ ("the server gave no reason"));
 
   if (wait_ms > 0)
-    hw_failure_of (error)->retry_ms = (guint) MIN (wait_ms, RETRY_MAX_MS);
+    set_retry (hw_failure_of (error), wait_ms);
   /* A proxy answers so when its own connection to headwayd broke. */
   hw_failure_of (error)->is_unanswered = status == 502 || status == 504;
   return error;

@@ -9,7 +9,8 @@ G_BEGIN_DECLS
 typedef struct
 {
   char name[48];          /* see headway_error_get_name(); "": none */
-  guint retry_ms;         /* RATE_LIMITED: how long to wait */
+  guint retry_ms;         /* how long to wait before another attempt */
+  gboolean has_retry;     /* the server has said so; otherwise `retry_ms` is a default */
   gboolean is_unanswered; /* headwayd may have got the request */
 } HwFailure;
 
@@ -21,6 +22,9 @@ gboolean hw_failure_refuse (GError **error, HeadwayError code, const char *forma
   G_GNUC_PRINTF (3, 4);
 /* @body: the answer to an HTTP request, or to a line of a publisher. */
 GError *hw_failure_from_json (guint status, const char *body);
+/* Adds what `Retry-After` or the `retry:` field of a stream says, unless the body was more exact.
+ * @wait_ms: -1 if there is none. Returns @error. */
+GError *hw_failure_add_retry (GError *error, gint64 wait_ms);
 /* headwayd is not on the message bus. */
 GError *hw_failure_new_not_running (void);
 GError *hw_failure_new_message_bus_gone (void);
@@ -29,6 +33,11 @@ GError *hw_failure_new_bad_answer (void);
 
 /* Whether headwayd is away or stops, so that the same request may succeed later. */
 gboolean hw_failure_is_transient (const GError *error);
+
+/* Whether a queue holds the publisher back until its workers have made room. */
+gboolean hw_failure_is_bus_full (const GError *error);
+/* The pause before another attempt: as long as the server has asked for, else @backoff_ms. */
+guint hw_failure_get_delay (const GError *error, guint backoff_ms);
 
 /* @error: (nullable). */
 static inline gboolean

@@ -75,10 +75,32 @@ install_properties (GObjectClass *object_class)
      */
     { "meta", G_TYPE_STRING, offsetof (HeadwayEvent, meta), HW_WRITABLE },
     /**
+     * HeadwayEvent:timestamp:
+     *
+     * The time at which headwayd accepted the event, in microseconds since 1970 with millisecond
+     * precision, or 0 if it is unknown.
+     */
+    { "timestamp", G_TYPE_INT64, offsetof (HeadwayEvent, timestamp), HW_READ_ONLY },
+    /**
+     * HeadwayEvent:lost:
+     *
+     * The number of events that were lost immediately before this one. With a filter, this is an
+     * upper bound. -1 means that an unknown number of events may have been lost.
+     */
+    { "lost", G_TYPE_INT64, offsetof (HeadwayEvent, lost), HW_READ_ONLY },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+static void
+install_publish_options (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
+    /**
      * HeadwayEvent:retain:
      *
-     * Whether the bus keeps the event as the retained value of its topic. Only used when
-     * publishing.
+     * Whether the bus keeps the event as the retained value of its topic.
      */
     { "retain", G_TYPE_BOOLEAN, offsetof (HeadwayEvent, retain), HW_WRITABLE },
     /**
@@ -93,20 +115,6 @@ install_properties (GObjectClass *object_class)
      * Whether subscriptions in `routed` mode drop this event only after all others.
      */
     { "final", G_TYPE_BOOLEAN, offsetof (HeadwayEvent, final), HW_WRITABLE },
-    /**
-     * HeadwayEvent:timestamp:
-     *
-     * The time at which headwayd accepted the event, in microseconds since 1970 with millisecond
-     * precision, or 0 if it is unknown.
-     */
-    { "timestamp", G_TYPE_INT64, offsetof (HeadwayEvent, timestamp), HW_READ_ONLY },
-    /**
-     * HeadwayEvent:lost:
-     *
-     * The number of events that were lost immediately before this one. With a filter, this is an
-     * upper bound. -1 means that an unknown number of events may have been lost.
-     */
-    { "lost", G_TYPE_INT64, offsetof (HeadwayEvent, lost), HW_READ_ONLY },
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
@@ -467,6 +475,7 @@ headway_event_class_init (HeadwayEventClass *klass)
   GObjectClass *object_class = G_OBJECT_CLASS (klass);
 
   install_properties (object_class);
+  install_publish_options (object_class);
   object_class->get_property = headway_event_get_property;
   object_class->set_property = headway_event_set_property;
   object_class->finalize = headway_event_finalize;
@@ -639,6 +648,8 @@ keep_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, char **roo
     self->principal = keep_text (room, value);
   else if (hw_json_slice_is (name, "\"originatorClientId\""))
     self->originator = keep_text (room, value);
+  else if (hw_json_slice_is (name, "\"retain\""))
+    self->retain = hw_json_slice_is (value, "true");
 }
 
 /* All members together are no longer than the envelope, so twice its size holds both. */
@@ -682,6 +693,7 @@ hw_received_from_variant (GVariant *tuple, gboolean is_routed)
   self->resume_id = is_routed ? 0 : self->id;
   self->timestamp -= self->timestamp % 1000;
   g_variant_lookup (extra, "client", "s", &self->originator);
+  g_variant_lookup (extra, "retain", "b", &self->retain);
   g_variant_lookup (extra, "resume-id", "t", &self->resume_id);
   if (!g_variant_lookup (extra, "meta", "s", &self->meta))
     self->meta =

@@ -29,7 +29,18 @@ struct _HeadwayEvent
   guint64 resume_id; /* a reader goes on behind it; below the id in mode `routed`; 0: unknown */
   gboolean is_routed;
   gboolean is_received;
+  gboolean is_inferred; /* made by the library, so it does not move a position */
 };
+
+/* Whether the JSON @object has the member @name with the value `true`. */
+static inline gboolean
+hw_json_text_is_true (const char *object, const char *name)
+{
+  HwJsonSlice value;
+
+  return hw_json_slice_get_member (hw_json_slice_of (object), name, &value) &&
+         hw_json_slice_is (value, "true");
+}
 
 /* Missing members and members of a wrong type are empty. */
 HeadwayEvent *hw_received_from_envelope (HwJsonSlice json);

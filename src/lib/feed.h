@@ -22,8 +22,20 @@ typedef struct
   gboolean fair;
   gboolean values;
   guint max_queued;     /* 0: not given */
-  guint64 budget_bytes; /* 0: not given */
+  guint64 budget_bytes; /* 0: not given, as for the four members below */
+  guint64 last;
+  gint64 since_us;
+  gint64 until_us;
+  guint64 before; /* an id; the end of a history that is being resumed */
+  gboolean follow;
+  gboolean is_resuming; /* the cursor has replaced `last` and `since_us` */
 } HwFeedOptions;
+
+static inline gboolean
+hw_feed_options_follow (const HwFeedOptions *self)
+{
+  return self->follow && self->until_us == 0;
+}
 
 typedef struct _HwFeed HwFeed;
 
@@ -48,6 +60,7 @@ struct _HwFeed
   GQueue events;    /* HeadwayEvent (owned): events and notices that have arrived */
   gboolean is_over; /* no more will arrive */
   GError *error;    /* owned, nullable: why */
+  gint64 retry_ms;  /* how long the server wants the next feed to wait; 0: it has not said */
 };
 
 /* Both subscribe behind @cursor. @pump and @options outlive the feed. @may_start: whether the

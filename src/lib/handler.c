@@ -42,7 +42,9 @@ struct _HeadwayHandler
   guint priority;
   guint timeout_ms;
   guint parallel;
+  gboolean wait_for_bus;
   gboolean registered;
+  gboolean awaited;
 
   HwPump *pump; /* owned; NULL before the start and after the end */
   HwRemote remote;
@@ -58,16 +60,26 @@ struct _HeadwayHandler
   gboolean is_registering;
   gboolean has_registration; /* `registered` follows it */
   GError *failure;           /* owned, nullable: of the last attempt to register */
+  gboolean is_bus_missing;   /* `awaited` follows it */
   gboolean is_unregistering;
   gboolean is_over;            /* the bus or the registration has ended */
   gboolean is_close_cancelled; /* close_async() is cancelled */
   gboolean is_closed;
+
+  /* Events that wait for a handler are not stored. The ids of the bus show whether a restart of
+   * headwayd may have cost some: all ids up to `base_id` and `n_offered` others are accounted for.
+   */
+  gboolean has_base_id;
+  guint64 base_id;
+  guint64 n_offered;
+  gboolean has_loss;
 };
 
 enum
 {
   SIGNAL_REQUEST,
   SIGNAL_WAITING,
+  SIGNAL_LOST,
   SIGNAL_CLOSED,
   N_SIGNALS
 };
@@ -144,6 +156,31 @@ install_properties (GObjectClass *object_class)
      * Whether the handler is currently registered with headwayd.
      */
     { "registered", G_TYPE_BOOLEAN, offsetof (HeadwayHandler, registered), HW_READ_ONLY },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+static void
+install_waiting (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
+    /**
+     * HeadwayHandler:wait-for-bus:
+     *
+     * Whether to wait for a bus that does not exist yet, instead of creating it.
+     *
+     * Since: 0.2
+     */
+    { "wait-for-bus", G_TYPE_BOOLEAN, offsetof (HeadwayHandler, wait_for_bus), HW_CONSTRUCT },
+    /**
+     * HeadwayHandler:awaited:
+     *
+     * Whether the handler is waiting for a bus that has not been created yet.
+     *
+     * Since: 0.2
+     */
+    { "awaited", G_TYPE_BOOLEAN, offsetof (HeadwayHandler, awaited), HW_READ_ONLY },
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
@@ -309,6 +346,42 @@ headway_handler_get_registered (HeadwayHandler *self)
   return self->registered;
 }
 
+/**
+ * headway_handler_get_wait_for_bus:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:wait-for-bus].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+gboolean
+headway_handler_get_wait_for_bus (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), FALSE);
+
+  return self->wait_for_bus;
+}
+
+/**
+ * headway_handler_get_awaited:
+ * @self: a handler
+ *
+ * Gets [property@Headway.Handler:awaited].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+gboolean
+headway_handler_get_awaited (HeadwayHandler *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_HANDLER (self), FALSE);
+
+  return self->awaited;
+}
+
 /* --- Registration --------------------------------------------------------------------------- */
 
 static void
@@ -316,7 +389,7 @@ unregister_now (GCancellable *closed, gpointer user_data)
 {
   HeadwayHandler *self = user_data;
 
-  if (self->remote.object != NULL)
+  if (self->remote.object != NULL && !hw_pump_is_inherited (self->remote.pump))
     hw_remote_call (&self->remote, HW_DBUS_REGISTRATION_INTERFACE, "Unregister", NULL, NULL);
 }
 
@@ -365,6 +438,26 @@ on_registered (GObject *source, GAsyncResult *result, gpointer user_data)
     self->delay_ms = 0;
 }
 
+static void
+on_described (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  HeadwayHandler *self = user_data;
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) reply = hw_remote_finish (&self->remote, result, "a{sv}", &error);
+  g_autoptr (GVariant) bus = reply != NULL ? g_variant_get_child_value (reply, 0) : NULL;
+  guint64 last_id = 0;
+
+  self->is_bus_missing = self->wait_for_bus && hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS);
+  if (!self->is_bus_missing && (bus == NULL || !self->has_registration ||
+                                !g_variant_lookup (bus, "LastEventId", "t", &last_id)))
+    return;
+  self->has_loss |= self->phase == HEADWAY_PHASE_POST && self->has_base_id &&
+                    last_id - self->base_id > self->n_offered;
+  self->has_base_id = TRUE;
+  self->base_id = last_id;
+  self->n_offered = 0;
+}
+
 /* headwayd lets RegisterHandler wait for the bus that GetBus makes. */
 static void
 call_register (HeadwayHandler *self)
@@ -383,12 +476,15 @@ call_register (HeadwayHandler *self)
   g_clear_pointer (&self->remote.new_owner, g_free);
   self->is_registering = TRUE;
   self->has_registration = FALSE;
-  hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",
-                  g_variant_new ("(s)", self->bus), on_bus_made);
+  if (!self->wait_for_bus)
+    hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",
+                    g_variant_new ("(s)", self->bus), on_bus_made);
   hw_remote_call (&self->remote, HW_DBUS_BUS_INTERFACE, "RegisterHandler",
                   g_variant_new ("(^aso@a{sv})", self->patterns != NULL ? self->patterns : all,
                                  self->path, g_variant_dict_end (&dict)),
                   on_registered);
+  hw_remote_call (&self->remote, HW_DBUS_PROPERTIES_INTERFACE, "GetAll",
+                  g_variant_new ("(s)", HW_DBUS_BUS_INTERFACE), on_described);
   /* The message bus starts headwayd only once, so that an operator can stop it. */
   self->remote.may_start = FALSE;
 }
@@ -423,6 +519,29 @@ on_object_gone (GDBusConnection *connection,
       _ ("headwayd removed the handler because it lost its permission or used too much memory"));
 }
 
+static void
+on_object_added (GDBusConnection *connection,
+                 const char *sender,
+                 const char *path,
+                 const char *interface,
+                 const char *signal,
+                 GVariant *parameters,
+                 gpointer user_data)
+{
+  HeadwayHandler *self = user_data;
+  g_autofree char *bus_path = hw_dbus_path_of_bus (self->bus);
+  const char *object;
+
+  if (!g_variant_is_of_type (parameters, G_VARIANT_TYPE ("(oa{sa{sv}})")))
+    return;
+  g_variant_get_child (parameters, 0, "&o", &object);
+  if (!g_str_equal (object, bus_path))
+    return;
+  self->is_bus_missing = FALSE;
+  if (self->retry_source != NULL)
+    g_source_destroy (self->retry_source);
+}
+
 /* --- Requests ------------------------------------------------------------------------------- */
 
 static void
@@ -435,7 +554,13 @@ on_call (GDBusConnection *connection,
          GDBusMethodInvocation *invocation,
          gpointer user_data)
 {
-  g_queue_push_tail (&HEADWAY_HANDLER (user_data)->calls, invocation);
+  HeadwayHandler *self = user_data;
+  g_autoptr (GVariant) event = g_variant_get_child_value (parameters, 0);
+  guint64 id;
+
+  g_variant_get_child (event, 0, "t", &id);
+  self->n_offered += id > self->base_id ? 1 : 0;
+  g_queue_push_tail (&self->calls, invocation);
 }
 
 static void
@@ -467,6 +592,12 @@ emit_request (HeadwayHandler *self, GDBusMethodInvocation *invocation)
 static void
 release (HeadwayHandler *self)
 {
+  if (self->pump != NULL && hw_pump_is_inherited (self->pump))
+    {
+      watch_client (self, FALSE);
+      g_clear_pointer (&self->pump, hw_pump_free);
+      return;
+    }
   hw_remote_await_object (&self->remote, &self->is_registering);
   watch_client (self, FALSE);
   if (!self->is_over)
@@ -508,15 +639,18 @@ static void
 take_failure (HeadwayHandler *self)
 {
   g_autoptr (GError) failure = g_steal_pointer (&self->failure);
+  gboolean is_awaited = self->wait_for_bus && hw_failure_is (failure, HEADWAY_ERROR_NO_SUCH_BUS);
 
-  if (!hw_failure_is_transient (failure))
+  if (!is_awaited && !hw_failure_is_transient (failure))
     {
       finish (self, g_steal_pointer (&failure));
       return;
     }
   self->delay_ms = hw_next_delay (self->delay_ms, DELAY_MAX_MS);
-  self->retry_source = hw_pump_add (self->pump, g_timeout_source_new (self->delay_ms), NULL, NULL);
-  g_signal_emit (self, signals[SIGNAL_WAITING], 0, failure);
+  self->retry_source =
+    hw_pump_add (self->pump, g_timeout_source_new (hw_add_jitter (self->delay_ms)), NULL, NULL);
+  if (!is_awaited)
+    g_signal_emit (self, signals[SIGNAL_WAITING], 0, failure);
 }
 
 /* headwayd answers Unregister when all events that wait are handled. */
@@ -552,6 +686,13 @@ step (HeadwayHandler *self)
   if (!hw_link_check (hw_link_of (self->client), NULL) || self->is_close_cancelled ||
       (self->is_over && self->calls.length == 0))
     finish (self, NULL);
+  else if (hw_pump_is_inherited (self->pump))
+    finish (self, hw_process_new_inherited_error ());
+  else if (self->awaited != self->is_bus_missing)
+    {
+      self->awaited = self->is_bus_missing;
+      g_object_notify (G_OBJECT (self), "awaited");
+    }
   else if (self->registered != self->has_registration)
     {
       self->registered = self->has_registration;
@@ -559,6 +700,11 @@ step (HeadwayHandler *self)
     }
   else if (self->is_registering)
     return FALSE;
+  else if (self->has_loss)
+    {
+      self->has_loss = FALSE;
+      g_signal_emit (self, signals[SIGNAL_LOST], 0, G_GINT64_CONSTANT (-1));
+    }
   else if (self->calls.length > 0)
     emit_request (self, g_queue_pop_head (&self->calls));
   else if (self->closers.length > 0)
@@ -623,6 +769,9 @@ headway_handler_start (HeadwayHandler *self)
   export_object (self);
   hw_remote_listen (&self->remote, NULL, HW_DBUS_PATH, "InterfacesRemoved", NULL,
                     "sender='" HW_DBUS_NAME "',member='InterfacesRemoved'", on_object_gone, self);
+  if (self->wait_for_bus)
+    hw_remote_listen (&self->remote, NULL, HW_DBUS_PATH, "InterfacesAdded", NULL,
+                      "sender='" HW_DBUS_NAME "',member='InterfacesAdded'", on_object_added, self);
   hw_remote_watch (&self->remote, HW_DBUS_NAME);
   call_register (self);
 }
@@ -733,6 +882,7 @@ headway_handler_class_init (HeadwayHandlerClass *klass)
   object_class->constructed = headway_handler_constructed;
   object_class->finalize = headway_handler_finalize;
   install_properties (object_class);
+  install_waiting (object_class);
 
   /**
    * HeadwayHandler::request:
@@ -753,6 +903,20 @@ headway_handler_class_init (HeadwayHandlerClass *klass)
    */
   signals[SIGNAL_WAITING] = g_signal_new ("waiting", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST,
                                           0, NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_ERROR);
+  /**
+   * HeadwayHandler::lost:
+   * @self: the handler
+   * @number: the number of missed events, or -1 if it is unknown
+   *
+   * Emitted in the `POST` phase after the handler has registered again, if the bus has events that
+   * the handler was not called for. They were waiting when headwayd restarted, or were published
+   * before the handler was back. Events that do not match its patterns also cause this signal. Use
+   * a [class@Headway.Worker] if every event must be processed.
+   *
+   * Since: 0.2
+   */
+  signals[SIGNAL_LOST] = g_signal_new ("lost", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0,
+                                       NULL, NULL, NULL, G_TYPE_NONE, 1, G_TYPE_INT64);
   /**
    * HeadwayHandler::closed:
    * @self: the handler

@@ -18,6 +18,10 @@
 #define SILENCE_LEAST_MS  1000
 #define SILENCE_MOST_MS   60000
 
+/* headwayd begins every stream with this `retry:`, which is what browsers wait anyway. It is not a
+ * request to stay away, so the library's own backoff applies, which ends at the same value. */
+#define BROWSER_RETRY_MS 3000
+
 typedef struct
 {
   HwFeed feed;
@@ -88,6 +92,43 @@ take_refusal (Feed *self, const char *bytes, gsize size)
     hw_feed_end (&self->feed, hw_failure_from_json (self->status, self->refusal->str));
 }
 
+/* @size: 0 at the end of the stream. Returns: whether the stream continues. */
+static gboolean
+parse (Feed *self, const char *bytes, gsize size)
+{
+  GError *error = NULL;
+  gint64 retry_ms;
+
+  if (size == 0 || !hw_sse_parser_feed (self->parser, bytes, size, &error))
+    hw_feed_end (&self->feed, error);
+  retry_ms = hw_sse_parser_get_retry_ms (self->parser);
+  if (retry_ms != BROWSER_RETRY_MS)
+    self->feed.retry_ms = MAX (self->feed.retry_ms, retry_ms);
+  return !self->feed.is_over;
+}
+
+/* libsoup returns one HTTP chunk per read, and a chunk is one event. A trip through the main
+ * context for each of them would cost far more than the event itself. */
+static void
+read_available (Feed *self, gsize room)
+{
+  char bytes[HW_FEED_BYTES / 4];
+
+  while (room > 0 && G_IS_POLLABLE_INPUT_STREAM (self->stream))
+    {
+      g_autoptr (GError) error = NULL;
+      gssize size =
+        g_pollable_input_stream_read_nonblocking (G_POLLABLE_INPUT_STREAM (self->stream), bytes,
+                                                  MIN (room, sizeof bytes), NULL, &error);
+
+      if (size < 0 && !g_error_matches (error, G_IO_ERROR, G_IO_ERROR_WOULD_BLOCK))
+        hw_feed_end (&self->feed, hw_web_convert_error (error));
+      if (size < 0 || !parse (self, bytes, (gsize) size))
+        return;
+      room -= (gsize) size;
+    }
+}
+
 static void
 on_piece (GObject *source, GAsyncResult *result, gpointer user_data)
 {
@@ -102,8 +143,8 @@ on_piece (GObject *source, GAsyncResult *result, gpointer user_data)
     take_refusal (self, bytes, size);
   else if (piece == NULL)
     hw_feed_end (&self->feed, hw_web_convert_error (error));
-  else if (size == 0 || !hw_sse_parser_feed (self->parser, bytes, size, &error))
-    hw_feed_end (&self->feed, g_steal_pointer (&error));
+  else if (parse (self, bytes, size))
+    read_available (self, self->piece_bytes - size);
 }
 
 static void
@@ -151,6 +192,7 @@ on_opened (GObject *session, GAsyncResult *result, gpointer user_data)
   self->opened_us = g_get_monotonic_time ();
   self->stream = self->module->finish_stream (session, result, &error);
   self->status = self->module->get_status (session, result);
+  self->feed.retry_ms = self->module->get_retry_after_ms (session, result);
   if (self->stream == NULL)
     hw_feed_end (&self->feed, hw_web_convert_error (error));
   else if (self->status == 200)
@@ -162,11 +204,27 @@ on_opened (GObject *session, GAsyncResult *result, gpointer user_data)
     }
 }
 
+static void
+append_number (GString *path, const char *name, guint64 number)
+{
+  g_autofree char *text = g_strdup_printf ("%" G_GUINT64_FORMAT, number);
+
+  hw_web_append_parameter (path, name, number > 0 ? text : NULL);
+}
+
+static void
+append_time (GString *path, const char *name, gint64 time_us)
+{
+  g_autofree char *text = g_strdup_printf ("@%" G_GINT64_FORMAT ".%06d", time_us / G_USEC_PER_SEC,
+                                           (int) (time_us % G_USEC_PER_SEC));
+
+  hw_web_append_parameter (path, name, time_us > 0 ? text : NULL);
+}
+
 static char *
 dup_path (const HwFeedOptions *options)
 {
   g_autofree char *route = hw_web_dup_bus_path (options->bus, "/events");
-  g_autofree char *max_queued = g_strdup_printf ("%u", options->max_queued);
   GString *path = g_string_new (route);
 
   hw_web_append_parameters (path, "topic", (const char *const *) options->patterns);
@@ -176,7 +234,12 @@ dup_path (const HwFeedOptions *options)
   hw_web_append_parameter (path, "values", options->values ? "1" : NULL);
   hw_web_append_parameter (path, "scope", options->scope);
   hw_web_append_parameter (path, "eviction", options->eviction);
-  hw_web_append_parameter (path, "maxQueued", options->max_queued > 0 ? max_queued : NULL);
+  hw_web_append_parameter (path, "follow", options->follow ? NULL : "0");
+  append_number (path, "maxQueued", options->max_queued);
+  append_number (path, "last", options->is_resuming ? 0 : options->last);
+  append_number (path, "before", options->before);
+  append_time (path, "since", options->is_resuming ? 0 : options->since_us);
+  append_time (path, "until", options->until_us);
   return g_string_free (path, FALSE);
 }
 

@@ -97,6 +97,22 @@ get_header (GObject *session, GAsyncResult *result, const char *name)
   return soup_message_headers_get_one (soup_message_get_response_headers (message), name);
 }
 
+static gint64
+get_retry_after_ms (GObject *session, GAsyncResult *result)
+{
+  const char *value = get_header (session, result, "Retry-After");
+  g_autoptr (GDateTime) date = NULL;
+  guint64 seconds;
+
+  if (value == NULL)
+    return -1;
+  if (g_ascii_string_to_unsigned (value, 10, 0, G_MAXUINT32, &seconds, NULL))
+    return (gint64) seconds * 1000;
+  date = soup_date_time_new_from_http_string (value);
+  return date != NULL ? MAX (g_date_time_to_unix (date) * 1000 - g_get_real_time () / 1000, 0) : -1;
+}
+
 const HwWebModule headway_http_module = {
-  create_session, send_request, finish_body, finish_stream, get_status, get_header,
+  create_session, send_request, finish_body,        finish_stream,
+  get_status,     get_header,   get_retry_after_ms,
 };

@@ -34,6 +34,8 @@ typedef struct
   GInputStream *(*finish_stream) (GObject *session, GAsyncResult *result, GError **error);
   guint (*get_status) (GObject *session, GAsyncResult *result);
   const char *(*get_header) (GObject *session, GAsyncResult *result, const char *name);
+  /* `Retry-After` in either of its forms; -1 if it is absent or invalid. */
+  gint64 (*get_retry_after_ms) (GObject *session, GAsyncResult *result);
 } HwWebModule;
 
 extern const HwWebModule headway_http_module;

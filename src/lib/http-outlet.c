@@ -16,6 +16,10 @@ typedef struct
   HwOutlet outlet;
   HwCall *call; /* owned, nullable: the batch under way */
   guint limit;  /* events of the next batch */
+
+  GSource *retry_source; /* owned, nullable: while the bus is full */
+  gint64 full_since_us;  /* 0: it is not */
+  gboolean is_waiting;   /* the publisher has been told */
 } Outlet;
 
 static gboolean push (HwOutlet *outlet);
@@ -24,15 +28,49 @@ static gboolean push (HwOutlet *outlet);
 static gboolean
 is_about_one_event (const GError *error)
 {
-  const HeadwayError general[] = { HEADWAY_ERROR_FAILED, HEADWAY_ERROR_IN_DOUBT,
-                                   HEADWAY_ERROR_INVALID_NAME, HEADWAY_ERROR_NO_SUCH_BUS,
-                                   HEADWAY_ERROR_NOT_SUPPORTED };
+  const HeadwayError general[] = { HEADWAY_ERROR_FAILED,        HEADWAY_ERROR_IN_DOUBT,
+                                   HEADWAY_ERROR_INVALID_NAME,  HEADWAY_ERROR_NO_SUCH_BUS,
+                                   HEADWAY_ERROR_NOT_SUPPORTED, HEADWAY_ERROR_RATE_LIMITED };
 
   for (gsize i = 0; i < G_N_ELEMENTS (general); i++)
     if (hw_failure_is (error, general[i]))
       return FALSE;
   return !hw_failure_is_transient (error) &&
          g_strcmp0 (headway_error_get_name (error), "HTTP 401") != 0;
+}
+
+static gboolean
+on_retry (gpointer user_data)
+{
+  Outlet *self = user_data;
+
+  hw_source_clear (&self->retry_source);
+  push (&self->outlet);
+  return G_SOURCE_REMOVE;
+}
+
+/* A smaller batch fits sooner, and may fit at once. */
+static void
+wait_for_room (Outlet *self, const GError *error)
+{
+  guint n_sent = hw_line_window_get_n_sent (self->outlet.window);
+  gint64 now_us = g_get_monotonic_time ();
+
+  self->limit = MAX (n_sent / 2, 1);
+  hw_line_window_rewind (self->outlet.window);
+  if (n_sent > 1)
+    return;
+  if (self->full_since_us == 0)
+    self->full_since_us = now_us;
+  if (!self->is_waiting &&
+      now_us - self->full_since_us >= HW_FULL_NOTICE_MS * G_TIME_SPAN_MILLISECOND)
+    {
+      self->is_waiting = TRUE;
+      self->outlet.waiting (self->outlet.publisher, error);
+    }
+  self->retry_source =
+    hw_pump_add (self->outlet.pump, g_timeout_source_new (hw_failure_get_delay (error, 0)),
+                 on_retry, self);
 }
 
 static void
@@ -44,10 +82,16 @@ on_answered (HwCall *call, gpointer user_data)
 
   if (call->error == NULL)
     {
+      if (self->is_waiting)
+        outlet->resumed (outlet->publisher, 0);
+      self->is_waiting = FALSE;
+      self->full_since_us = 0;
       for (guint i = 0; i < n_sent; i++)
         hw_outlet_answer (outlet, g_variant_get_uint64 (call->result) + i, NULL);
       self->limit = MIN (2 * self->limit, BATCH_EVENTS_MAX);
     }
+  else if (hw_failure_is_bus_full (call->error))
+    wait_for_room (self, call->error);
   else if (!is_about_one_event (call->error) || (n_sent == 1 && outlet->stop_on_error))
     hw_outlet_give_up (outlet, call->error);
   else if (n_sent == 1)
@@ -90,8 +134,10 @@ push (HwOutlet *outlet)
   const char *lines = hw_line_window_get_unsent (outlet->window, &length);
   guint n = 0;
 
-  if (self->call != NULL || length == 0)
-    return self->call == NULL;
+  if (self->call != NULL || self->retry_source != NULL)
+    return FALSE;
+  if (length == 0)
+    return TRUE;
   for (; n < self->limit && taken < MIN (length, BATCH_BYTES_MAX); n++)
     taken += strcspn (lines + taken, "\n") + 1;
   self->call = n == 1 ? create_single (outlet, lines, taken) : create_batch (outlet, lines, taken);
@@ -104,6 +150,7 @@ static void
 free_outlet (HwOutlet *outlet)
 {
   g_clear_pointer (&((Outlet *) outlet)->call, hw_call_free);
+  hw_source_clear (&((Outlet *) outlet)->retry_source);
   g_free (outlet);
 }
 

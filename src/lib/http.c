@@ -104,12 +104,16 @@ hw_web_send (HwPump *pump,
   g_autoptr (GUri) uri = create_uri (link->uri, request->path, &socket_path, error);
   g_autofree char *token = uri != NULL ? hw_link_dup_token (link, error) : NULL;
   const HwWebModule *module = token != NULL ? load_module (error) : NULL;
+  gboolean is_direct = module != NULL && is_local (g_uri_get_host (uri));
 
   if (module == NULL)
     return NULL;
+  if ((!is_direct || g_str_equal (g_uri_get_scheme (uri), "https")) &&
+      !hw_process_claim_thread_pool (error))
+    return NULL;
   hw_pump_enter (pump);
   if (*session == NULL)
-    *session = module->create_session (socket_path, !is_local (g_uri_get_host (uri)));
+    *session = module->create_session (socket_path, !is_direct);
   module->send (*session, uri, token, request, cancellable, hw_pump_on_ready,
                 hw_pump_track (pump, cancellable, callback, user_data));
   hw_pump_leave (pump);

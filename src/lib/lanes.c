@@ -105,12 +105,24 @@ add_job (Lane *lane, Job *job, GCancellable *cancellable)
 
 /* --- Lanes ---------------------------------------------------------------------------------- */
 
+/* After a fork(), the lanes and their calls belong to the parent. */
+static void
+forget_inherited (HwLanes *self)
+{
+  if (self->lanes == NULL || !hw_pump_is_inherited (((Lane *) self->lanes->data)->pump))
+    return;
+  for (GSList *at = self->lanes; at != NULL; at = at->next)
+    hw_pump_detach (((Lane *) at->data)->pump);
+  g_clear_slist (&self->lanes, NULL);
+}
+
 static Lane *
 take_lane (HwLanes *self)
 {
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
   Lane *lane = NULL;
 
+  forget_inherited (self);
   for (GSList *at = self->lanes; at != NULL; at = at->next)
     {
       Lane *other = at->data;
@@ -144,6 +156,7 @@ hw_lanes_tidy (HwLanes *self)
 {
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
 
+  forget_inherited (self);
   for (GSList *at = self->lanes, *next; at != NULL; at = next)
     {
       Lane *lane = at->data;

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "lib/error.h"
+#include "lib/process.h"
 
 #include <glib/gi18n-lib.h>
 
@@ -13,6 +14,7 @@ hw_link_init (HwLink *self)
 {
   g_mutex_init (&self->lock);
   self->closed = g_cancellable_new ();
+  self->generation = hw_process_get_generation ();
 }
 
 gboolean
@@ -49,6 +51,7 @@ open_connection (HwLink *self, GCancellable *cancellable, GError **error)
 
   if (address == NULL)
     return FALSE;
+  self->generation = hw_process_get_generation ();
   if (self->context == NULL)
     self->context = g_main_context_new ();
   g_main_context_push_thread_default (self->context);
@@ -73,6 +76,8 @@ hw_link_connect (HwLink *self, GCancellable *cancellable, GError **error)
                            "this operation requires D-Bus, but the client is connected over HTTP"));
       return NULL;
     }
+  if (!hw_process_check_dbus (error))
+    return NULL;
   if (self->connection != NULL && g_dbus_connection_is_closed (self->connection))
     {
       g_propagate_error (error, hw_failure_new_message_bus_gone ());
@@ -147,6 +152,12 @@ hw_link_close (HwLink *self)
   connection = g_steal_pointer (&self->connection);
   context = g_steal_pointer (&self->context);
   g_mutex_unlock (&self->lock);
+  /* Closing or freeing the connection of a parent would wait for a thread that is gone. */
+  if (self->generation != hw_process_get_generation ())
+    {
+      connection = NULL;
+      context = NULL;
+    }
   if (connection != NULL && context != NULL)
     close_connection (connection, context);
 }

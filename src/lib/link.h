@@ -22,6 +22,7 @@ typedef struct
   char *token;                 /* owned, nullable */
   GDBusConnection *connection; /* owned, nullable */
   GMainContext *context;       /* owned: gets the signal `closed`; NULL for a given connection */
+  int generation;              /* of the process that made the link or its connection */
 } HwLink;
 
 void hw_link_init (HwLink *self);

@@ -1,16 +1,20 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # libheadway, the public client library. docs/architecture.md says how its files work together.
 lib_public_sources = files(
+  'client-groups.c',
   'client.c',
   'enums.c',
   'error.c',
   'event.c',
   'handler.c',
+  'job.c',
+  'poller.c',
   'publisher.c',
   'request.c',
   'subscription.c',
   'topic-list.c',
   'topic.c',
+  'worker.c',
 )
 lib_sources = lib_public_sources + files(
   'call.c',
@@ -18,18 +22,23 @@ lib_sources = lib_public_sources + files(
   'dbus-feed.c',
   'dbus-outlet.c',
   'dbus.c',
+  'flusher.c',
+  'group-methods.c',
   'http-feed.c',
   'http-outlet.c',
   'http.c',
   'lanes.c',
+  'leases.c',
   'line-window.c',
   'link.c',
   'methods.c',
   'metrics-text.c',
+  'process.c',
   'properties.c',
   'pump.c',
   'seen.c',
   'sse-parser.c',
+  'values.c',
   '../base/error.c',
   '../base/json-slice.c',
   '../base/json.c',
@@ -73,8 +82,8 @@ import('pkgconfig').generate(libheadway,
 
 # Interpreters cannot load a library that is built with sanitizers.
 introspection = get_option('introspection').disable_auto_if(get_option('b_sanitize') != 'none')
-has_bindings = (dependency('gobject-introspection-1.0', required: introspection).found()
-  and find_program('vapigen', required: introspection).found())
+has_bindings = dependency('gobject-introspection-1.0', required: introspection).found()
+has_vapi = has_bindings and find_program('vapigen', required: false).found()
 lib_bindings = []
 if has_bindings
   lib_gir = gnome.generate_gir(libheadway,
@@ -89,13 +98,14 @@ if has_bindings
     install: true,
   )
   lib_bindings = [lib_gir[0], lib_gir[1]]
-  gnome.generate_vapi('headway-1', sources: lib_gir[0], packages: 'gio-2.0', install: true)
+  if has_vapi
+    gnome.generate_vapi('headway-1', sources: lib_gir[0], packages: 'gio-2.0', install: true)
+  endif
 
-  # The Python of Debian looks into dist-packages, below /usr/local with its version in the path.
   python_dir = get_option('python_dir')
   if python_dir == ''
-    python_version = prefix == '/usr/local' ? pymod.find_installation('/usr/bin/python3').language_version() : '3'
-    python_dir = prefix / 'lib' / 'python' + python_version / 'dist-packages'
+    system_python = find_program('/usr/bin/python3', 'python3')
+    python_dir = run_command(system_python, files('bindings/python-dir.py'), prefix, check: true).stdout().strip()
   endif
   install_data('bindings/gi/overrides/Headway.py', install_dir: python_dir / 'gi' / 'overrides')
   install_data('bindings/overrides/Headway.js', install_dir: datadir / 'gjs-1.0' / 'overrides')

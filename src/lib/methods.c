@@ -6,15 +6,15 @@
 #include "lib/error.h"
 #include "lib/event.h"
 #include "lib/metrics-text.h"
+#include "lib/process.h"
 
 #include <glib/gi18n-lib.h>
 
 /* A message bus drops the connection of a program that sends much more in one message. */
 #define MESSAGE_BYTES_MAX (16 * 1024 * 1024)
 
-/* @bus: (nullable): @path follows the path of this bus. */
-static HwCall *
-create_call (const char *bus, const char *http_method, const char *path)
+HwCall *
+hw_call_new (const char *bus, const char *http_method, const char *path)
 {
   HwCall *call = g_new0 (HwCall, 1);
 
@@ -26,12 +26,12 @@ create_call (const char *bus, const char *http_method, const char *path)
   return call;
 }
 
-static HwCall *
-set_method (HwCall *call,
-            const char *interface,
-            const char *method,
-            GVariant *parameters,
-            const char *signature)
+HwCall *
+hw_call_set_method (HwCall *call,
+                    const char *interface,
+                    const char *method,
+                    GVariant *parameters,
+                    const char *signature)
 {
   call->dbus.interface = interface;
   call->dbus.method = method;
@@ -42,8 +42,8 @@ set_method (HwCall *call,
 
 /* --- Publishing ----------------------------------------------------------------------------- */
 
-static GVariant *
-read_id (GVariant *reply)
+GVariant *
+hw_read_first (GVariant *reply)
 {
   return g_variant_get_child_value (reply, 0);
 }
@@ -62,21 +62,18 @@ read_json_id (const char *body)
 static char *
 create_key (void)
 {
-  guint64 random[2];
-
-  arc4random_buf (random, sizeof random);
-  return g_strdup_printf ("%016" G_GINT64_MODIFIER "x%016" G_GINT64_MODIFIER "x", random[0],
-                          random[1]);
+  return g_strdup_printf ("%016" G_GINT64_MODIFIER "x%016" G_GINT64_MODIFIER "x",
+                          hw_process_random (), hw_process_random ());
 }
 
 /* A client that never asks again needs no key of its own. */
 static HwCall *
 create_publish (HwLink *link, const char *bus, const char *key)
 {
-  HwCall *call = create_call (bus, "POST", "/events");
+  HwCall *call = hw_call_new (bus, "POST", "/events");
 
   call->is_publish = TRUE;
-  call->dbus.read = read_id;
+  call->dbus.read = hw_read_first;
   call->http.read = read_json_id;
   call->key = key == NULL && link->retry_ms > 0 ? create_key () : g_strdup (key);
   return call;
@@ -127,8 +124,8 @@ write_parameters (HwCall *call, HeadwayEvent **events, gsize n_events)
   GVariantBuilder list;
 
   if (n_events == 1)
-    set_method (call, HW_DBUS_BUS_INTERFACE, "Publish", hw_draft_to_variant (events[0], call->key),
-                "ta{sv}");
+    hw_call_set_method (call, HW_DBUS_BUS_INTERFACE, "Publish",
+                        hw_draft_to_variant (events[0], call->key), "ta{sv}");
   else
     {
       g_variant_builder_init (&list, G_VARIANT_TYPE ("a(ssa{sv})"));
@@ -136,9 +133,10 @@ write_parameters (HwCall *call, HeadwayEvent **events, gsize n_events)
         g_variant_builder_add_value (&list, hw_draft_to_variant (events[i], NULL));
       if (call->key != NULL)
         g_variant_dict_insert (&options, "key", "s", call->key);
-      set_method (call, HW_DBUS_BUS_INTERFACE, "PublishMany",
-                  g_variant_new ("(a(ssa{sv})@a{sv})", &list, g_variant_dict_end (&options)),
-                  "tua{sv}");
+      hw_call_set_method (call, HW_DBUS_BUS_INTERFACE, "PublishMany",
+                          g_variant_new ("(a(ssa{sv})@a{sv})", &list,
+                                         g_variant_dict_end (&options)),
+                          "tua{sv}");
     }
   return g_variant_get_size (call->dbus.parameters);
 }
@@ -169,6 +167,20 @@ hw_method_publish (HwLink *link, const char *bus, const char *topic, const char 
 
 /* --- Options of a bus ----------------------------------------------------------------------- */
 
+static void
+append_scalar (GString *json, GVariant *value)
+{
+  if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
+    hw_json_slice_append_string (json, g_variant_get_string (value, NULL),
+                                 g_variant_get_size (value) - 1);
+  else if (g_variant_is_of_type (value, G_VARIANT_TYPE_UINT32) ||
+           g_variant_is_of_type (value, G_VARIANT_TYPE_UINT64) ||
+           g_variant_is_of_type (value, G_VARIANT_TYPE_BOOLEAN))
+    g_variant_print_string (value, json, FALSE);
+  else
+    g_string_append (json, "null");
+}
+
 /* Other types become `null`, which headwayd refuses with the name of the option. */
 static void
 append_option (GString *json, const char *key, GVariant *value)
@@ -177,19 +189,23 @@ append_option (GString *json, const char *key, GVariant *value)
 
   hw_json_slice_append_string (json, name, strlen (name));
   g_string_append_c (json, ':');
-  if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
-    hw_json_slice_append_string (json, g_variant_get_string (value, NULL),
-                                 g_variant_get_size (value) - 1);
-  else if (g_variant_is_of_type (value, G_VARIANT_TYPE_UINT32) ||
-           g_variant_is_of_type (value, G_VARIANT_TYPE_UINT64))
-    g_variant_print_string (value, json, FALSE);
-  else
-    g_string_append (json, "null");
+  if (!g_variant_is_of_type (value, G_VARIANT_TYPE_ARRAY))
+    {
+      append_scalar (json, value);
+      return;
+    }
+  g_string_append_c (json, '[');
+  for (gsize i = 0; i < g_variant_n_children (value); i++)
+    {
+      g_autoptr (GVariant) element = g_variant_get_child_value (value, i);
+
+      append_scalar (g_string_append (json, i > 0 ? "," : ""), element);
+    }
+  g_string_append_c (json, ']');
 }
 
-/* Makes @options the body of @call. Returns: (transfer full): the same as an `a{sv}`. */
-static GVariant *
-take_options (HwCall *call, GVariant *options)
+GVariant *
+hw_call_take_options (HwCall *call, GVariant *options)
 {
   GVariant *dict = g_variant_ref_sink (options != NULL ? options : g_variant_new ("a{sv}", NULL));
   GString *json = g_string_new ("{");
@@ -207,27 +223,28 @@ take_options (HwCall *call, GVariant *options)
 HwCall *
 hw_method_create_bus (const char *name, GVariant *options)
 {
-  HwCall *call = create_call (name, "PUT", "");
-  g_autoptr (GVariant) dict = take_options (call, options);
+  HwCall *call = hw_call_new (name, "PUT", "");
+  g_autoptr (GVariant) dict = hw_call_take_options (call, options);
 
-  return set_method (call, HW_DBUS_MANAGER_INTERFACE, "CreateBus",
-                     g_variant_new ("(s@a{sv})", call->bus, dict), "o");
+  return hw_call_set_method (call, HW_DBUS_MANAGER_INTERFACE, "CreateBus",
+                             g_variant_new ("(s@a{sv})", call->bus, dict), "o");
 }
 
 HwCall *
 hw_method_set_storage (const char *name, GVariant *options)
 {
-  HwCall *call = create_call (name, "PATCH", "");
-  g_autoptr (GVariant) dict = take_options (call, options);
+  HwCall *call = hw_call_new (name, "PATCH", "");
+  g_autoptr (GVariant) dict = hw_call_take_options (call, options);
 
-  return set_method (call, HW_DBUS_BUS_INTERFACE, "SetStorage", g_variant_new ("(@a{sv})", dict),
-                     "");
+  return hw_call_set_method (call, HW_DBUS_BUS_INTERFACE, "SetStorage",
+                             g_variant_new ("(@a{sv})", dict), "");
 }
 
 HwCall *
 hw_method_close_bus (const char *name)
 {
-  return set_method (create_call (name, "DELETE", ""), HW_DBUS_BUS_INTERFACE, "Close", NULL, "");
+  return hw_call_set_method (hw_call_new (name, "DELETE", ""), HW_DBUS_BUS_INTERFACE, "Close", NULL,
+                             "");
 }
 
 /* --- Properties of buses -------------------------------------------------------------------- */
@@ -261,6 +278,26 @@ bus_of_properties (GVariant *properties)
   return g_variant_builder_end (&bus);
 }
 
+/* Returns: (nullable): NULL unless @json is an array of strings. */
+static GVariant *
+strings_of_json (HwJsonSlice json)
+{
+  g_auto (GVariantBuilder) strings = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_STRING_ARRAY);
+  HwJsonSliceIter iter;
+  HwJsonSlice key, value;
+
+  hw_json_slice_iter_init (&iter, json);
+  while (hw_json_slice_iter_next (&iter, &key, &value))
+    {
+      char *text = hw_json_slice_dup_string (value);
+
+      if (text == NULL)
+        return NULL;
+      g_variant_builder_add_value (&strings, g_variant_new_take_string (text));
+    }
+  return g_variant_builder_end (&strings);
+}
+
 /* Numbers get the types that they have on D-Bus. */
 static GVariant *
 bus_of_json (HwJsonSlice json)
@@ -274,15 +311,21 @@ bus_of_json (HwJsonSlice json)
     {
       g_autofree char *name = g_strndup (key.text + 1, key.length - 2);
       char *text = hw_json_slice_dup_string (value);
+      GVariant *strings = *value.text == '[' ? strings_of_json (value) : NULL;
       guint64 number;
 
       if (text != NULL)
         add_property (&bus, name, g_variant_new_take_string (text));
+      else if (strings != NULL)
+        add_property (&bus, name, strings);
+      else if (hw_json_slice_is (value, "true") || hw_json_slice_is (value, "false"))
+        add_property (&bus, name, g_variant_new_boolean (*value.text == 't'));
       else if (!hw_json_slice_get_uint64 (value, &number))
         continue;
       else if (g_str_equal (name, "subscribers"))
         add_property (&bus, "subscriberCount", g_variant_new_uint32 ((guint32) number));
-      else if (g_str_equal (name, "ringSize"))
+      else if (g_str_equal (name, "ringSize") || g_str_equal (name, "attempts") ||
+               g_str_equal (name, "retryMs"))
         add_property (&bus, name, g_variant_new_uint32 ((guint32) number));
       else
         add_property (&bus, name, g_variant_new_uint64 (number));
@@ -290,16 +333,16 @@ bus_of_json (HwJsonSlice json)
   return g_variant_builder_end (&bus);
 }
 
-static GVariant *
-read_bus (GVariant *reply)
+GVariant *
+hw_read_properties (GVariant *reply)
 {
   g_autoptr (GVariant) properties = g_variant_get_child_value (reply, 0);
 
   return g_variant_ref_sink (bus_of_properties (properties));
 }
 
-static GVariant *
-read_json_bus (const char *body)
+GVariant *
+hw_read_json_object (const char *body)
 {
   return *body == '{' ? g_variant_ref_sink (bus_of_json (hw_json_slice_of (body))) : NULL;
 }
@@ -307,12 +350,12 @@ read_json_bus (const char *body)
 HwCall *
 hw_method_describe_bus (const char *name)
 {
-  HwCall *call = create_call (name, "GET", "");
+  HwCall *call = hw_call_new (name, "GET", "");
 
-  call->dbus.read = read_bus;
-  call->http.read = read_json_bus;
-  return set_method (call, HW_DBUS_PROPERTIES_INTERFACE, "GetAll",
-                     g_variant_new ("(s)", HW_DBUS_BUS_INTERFACE), "a{sv}");
+  call->dbus.read = hw_read_properties;
+  call->http.read = hw_read_json_object;
+  return hw_call_set_method (call, HW_DBUS_PROPERTIES_INTERFACE, "GetAll",
+                             g_variant_new ("(s)", HW_DBUS_BUS_INTERFACE), "a{sv}");
 }
 
 static GVariant *
@@ -333,8 +376,8 @@ read_buses (GVariant *reply)
   return g_variant_ref_sink (g_variant_builder_end (&buses));
 }
 
-static GVariant *
-read_json_buses (const char *body)
+GVariant *
+hw_read_json_objects (const char *body)
 {
   GVariantBuilder buses = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("aa{sv}"));
   HwJsonSliceIter iter;
@@ -350,12 +393,12 @@ read_json_buses (const char *body)
 HwCall *
 hw_method_list_buses (void)
 {
-  HwCall *call = create_call (NULL, "GET", "/bus");
+  HwCall *call = hw_call_new (NULL, "GET", "/bus");
 
   call->dbus.read = read_buses;
-  call->http.read = read_json_buses;
-  return set_method (call, HW_DBUS_OBJECT_MANAGER_INTERFACE, "GetManagedObjects", NULL,
-                     "a{oa{sa{sv}}}");
+  call->http.read = hw_read_json_objects;
+  return hw_call_set_method (call, HW_DBUS_OBJECT_MANAGER_INTERFACE, "GetManagedObjects", NULL,
+                             "a{oa{sa{sv}}}");
 }
 
 /* --- Values --------------------------------------------------------------------------------- */
@@ -375,8 +418,8 @@ static void
 fetch_behind (HwCall *call, guint64 id, GVariant *options)
 {
   g_clear_pointer (&call->dbus.parameters, g_variant_unref);
-  set_method (call, HW_DBUS_BUS_INTERFACE, "Fetch",
-              g_variant_new ("(tu@a{sv})", id, HW_REPLY_EVENTS, options), "a(tsssxsa{sv})");
+  hw_call_set_method (call, HW_DBUS_BUS_INTERFACE, "Fetch",
+                      g_variant_new ("(tu@a{sv})", id, HW_REPLY_EVENTS, options), "a(tsssxsa{sv})");
 }
 
 /* A value that changes all the time never lets an empty page come. So a page that brings no new
@@ -430,7 +473,7 @@ hw_method_get_values (const char *bus, const char *const *patterns)
   HwCall *call;
 
   hw_web_append_parameters (path, "topic", patterns);
-  call = create_call (bus, "GET", path->str);
+  call = hw_call_new (bus, "GET", path->str);
   call->dbus.read_page = read_values;
   call->http.read = read_json_values;
   fetch_behind (call, 0,
@@ -454,8 +497,8 @@ read_metrics (GVariant *reply)
 HwCall *
 hw_method_get_metrics (void)
 {
-  HwCall *call = create_call (NULL, "GET", "/metrics");
+  HwCall *call = hw_call_new (NULL, "GET", "/metrics");
 
   call->dbus.read = read_metrics;
-  return set_method (call, HW_DBUS_MANAGER_INTERFACE, "ListMetrics", NULL, HW_METRICS_TYPE);
+  return hw_call_set_method (call, HW_DBUS_MANAGER_INTERFACE, "ListMetrics", NULL, HW_METRICS_TYPE);
 }

@@ -30,4 +30,23 @@ HwCall *hw_method_get_values (const char *bus, const char *const *patterns);
 /* Result: `s`. */
 HwCall *hw_method_get_metrics (void);
 
+/* --- Parts of calls, for group-methods.c ------------------------------------------------------ */
+
+/* @bus: (nullable): @path follows the path of this bus. */
+HwCall *hw_call_new (const char *bus, const char *http_method, const char *path);
+/* Returns @call. */
+HwCall *hw_call_set_method (HwCall *call,
+                            const char *interface,
+                            const char *method,
+                            GVariant *parameters,
+                            const char *signature);
+/* Makes @options the body of @call. Returns: (transfer full): the same as an `a{sv}`. */
+GVariant *hw_call_take_options (HwCall *call, GVariant *options);
+
+/* Readers of answers. Objects become `a{sv}` with keys such as `last-event-id`. */
+GVariant *hw_read_first (GVariant *reply);
+GVariant *hw_read_properties (GVariant *reply);
+GVariant *hw_read_json_object (const char *body);
+GVariant *hw_read_json_objects (const char *body);
+
 G_END_DECLS

@@ -7,6 +7,9 @@
 
 G_BEGIN_DECLS
 
+/* A publisher is told that its bus is full after waiting this long. */
+#define HW_FULL_NOTICE_MS 1000
+
 typedef struct _HwOutlet HwOutlet;
 
 /**

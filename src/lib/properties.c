@@ -13,7 +13,7 @@ create_spec (const HwProperty *property)
   switch (G_TYPE_FUNDAMENTAL (property->type))
     {
     case G_TYPE_BOOLEAN:
-      return g_param_spec_boolean (name, NULL, NULL, FALSE, flags);
+      return g_param_spec_boolean (name, NULL, NULL, property->initial != 0, flags);
     case G_TYPE_UINT:
       return g_param_spec_uint (name, NULL, NULL, 0, G_MAXUINT, property->initial, flags);
     case G_TYPE_UINT64:
@@ -90,6 +90,9 @@ hw_properties_set (GObject *object, guint id, const GValue *value, GParamSpec *s
       break;
     case G_TYPE_UINT64:
       *(guint64 *) member = g_value_get_uint64 (value);
+      break;
+    case G_TYPE_INT64:
+      *(gint64 *) member = g_value_get_int64 (value);
       break;
     case G_TYPE_ENUM:
       *(int *) member = g_value_get_enum (value);

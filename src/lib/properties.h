@@ -16,7 +16,7 @@ typedef struct
   GType type;
   gsize offset;
   GParamFlags flags;
-  guint initial; /* of a G_TYPE_UINT; all other types begin as 0 */
+  guint initial; /* of a G_TYPE_UINT or G_TYPE_BOOLEAN; all other types begin as 0 */
 } HwProperty;
 
 /* Also makes the two functions below those of the class. */

@@ -6,8 +6,11 @@
 #include "lib/client.h"
 #include "lib/error.h"
 #include "lib/event.h"
+#include "lib/flusher.h"
 #include "lib/outlet.h"
 #include "lib/properties.h"
+
+#include <glib/gi18n-lib.h>
 
 /* Events that follow each other within BURST_US are a burst. The first ones leave one by one, the
  * others in pieces, because a system call costs more than ten events (decision 173). */
@@ -16,6 +19,9 @@
 #define PIECE_BYTES   (32 * 1024)
 /* A program without a main loop waits at most this long for a single event to leave. */
 #define OPENING_US (250 * G_TIME_SPAN_MILLISECOND)
+/* The final flush gives up after `retry-ms` without an answer, and in any case after this long.
+ * After a cancelled wait, as with Ctrl-C, it gets only a second. */
+#define FINAL_FLUSH_MAX_US (30 * G_TIME_SPAN_SECOND)
 
 /**
  * HeadwayPublisher:
@@ -23,13 +29,16 @@
  * Publishes many events to one bus, quickly and in order. Events are sent without waiting for the
  * confirmation of earlier ones.
  *
- * A running main loop sends any events that are still buffered. A program without one must call
- * [method@Headway.Publisher.flush] after a burst. Every program must flush before it drops the
- * publisher.
+ * Events leave without any further call, even if the program blocks or has no main loop. Dropping
+ * the publisher, or a normal exit of the program, waits for the remaining confirmations: for up to
+ * [property@Headway.Client:retry-ms] without progress, and 30 seconds in all. If events are then
+ * unconfirmed, or were refused without the program being told, the library logs a warning. Call
+ * [method@Headway.Publisher.flush] to get the error instead.
  *
  * The publisher survives a restart of headwayd that takes less than
  * [property@Headway.Client:retry-ms]. After a crash, unconfirmed events are sent again; give them a
- * [property@Headway.Event:key] if a durable bus must not store them twice.
+ * [property@Headway.Event:key] if a durable bus must not store them twice. While a bus with
+ * `when-full` set to `refuse` is full, events wait.
  *
  * A publisher must be used from one thread only. Its signals are emitted from the main loop, or
  * during a blocking call.
@@ -46,16 +55,19 @@ struct _HeadwayPublisher
   guint64 first_id;
   guint64 last_id;
 
+  HwPump *pump;         /* owned; its lock guards the counters above and all members below */
+  HwFlusher *flusher;   /* owned; NULL before the first event */
   HwLineWindow *window; /* owned */
-  HwPump *pump;         /* owned; NULL once the client is closed */
   HwOutlet *outlet;     /* owned; NULL once the client is closed */
   GError *error;        /* owned, nullable: the first refusal since the last flush */
   GQueue waiters;       /* Waiter (owned), in the order of their calls */
   GQueue flushes;       /* Waiter (owned): flushes whose events are all in the window */
   GQueue news;          /* News (owned) */
+  guint64 n_unreported; /* refusals that neither a signal handler nor a call has seen */
 
-  gboolean is_driven; /* by a main loop of the application */
-  gint64 sent_us;     /* when the last send ended */
+  gboolean is_impatient; /* the application has cancelled a wait since its last event */
+  gboolean is_driven;    /* by a main loop of the application */
+  gint64 sent_us;        /* when the last send ended */
   gint64 pushed_us;
   guint n_in_burst;
   gsize n_unpushed; /* bytes */
@@ -147,6 +159,19 @@ install_properties (GObjectClass *object_class)
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
 }
 
+static void lock (HeadwayPublisher *self);
+
+static guint64
+read_counter (HeadwayPublisher *self, const guint64 *counter)
+{
+  guint64 value;
+
+  lock (self);
+  value = *counter;
+  hw_pump_unlock (self->pump);
+  return value;
+}
+
 /**
  * headway_publisher_get_client:
  * @self: a publisher
@@ -224,7 +249,7 @@ headway_publisher_get_n_published (HeadwayPublisher *self)
 {
   g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), 0);
 
-  return self->n_published;
+  return read_counter (self, &self->n_published);
 }
 
 /**
@@ -240,7 +265,7 @@ headway_publisher_get_first_id (HeadwayPublisher *self)
 {
   g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), 0);
 
-  return self->first_id;
+  return read_counter (self, &self->first_id);
 }
 
 /**
@@ -256,7 +281,7 @@ headway_publisher_get_last_id (HeadwayPublisher *self)
 {
   g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), 0);
 
-  return self->last_id;
+  return read_counter (self, &self->last_id);
 }
 
 /* --- News ----------------------------------------------------------------------------------- */
@@ -302,6 +327,7 @@ on_answered (gpointer publisher, guint64 number, guint64 id, const GError *error
       self->last_id = id;
       return;
     }
+  self->n_unreported++;
   keep_refusal (self, number, error);
   add_news (self, (News){ SIGNAL_REFUSED, number, g_error_copy (error) });
 }
@@ -329,6 +355,9 @@ tell_news (HeadwayPublisher *self)
 {
   for (News *news; (news = g_queue_pop_head (&self->news)) != NULL; free_news (news))
     {
+      if (news->signal == SIGNAL_REFUSED &&
+          g_signal_has_handler_pending (self, signals[SIGNAL_REFUSED], 0, FALSE))
+        self->n_unreported = 0;
       if (news->signal == SIGNAL_RESUMED)
         g_signal_emit (self, signals[SIGNAL_RESUMED], 0, news->number, news->n_in_doubt);
       else
@@ -349,6 +378,7 @@ check_open (HeadwayPublisher *self, GError **error)
 {
   if (!self->stop_on_error || self->error == NULL)
     return hw_link_check (hw_link_of (self->client), error);
+  self->n_unreported = 0;
   g_propagate_error (error, g_error_copy (self->error));
   return FALSE;
 }
@@ -357,6 +387,7 @@ check_open (HeadwayPublisher *self, GError **error)
 static GError *
 take_refusal (HeadwayPublisher *self)
 {
+  self->n_unreported = 0;
   if (self->stop_on_error && self->error != NULL)
     return g_error_copy (self->error);
   return g_steal_pointer (&self->error);
@@ -382,8 +413,10 @@ end_waiter (Waiter *waiter, GError *error)
   g_autoptr (GSource) source = g_idle_source_new ();
 
   g_task_set_task_data (waiter->task, error, NULL);
-  g_task_attach_source (waiter->task, source, on_task_due);
-  g_object_unref (waiter->task);
+  /* The source takes over the reference, so the flusher never drops the last one. */
+  g_source_set_priority (source, G_PRIORITY_DEFAULT);
+  g_source_set_callback (source, on_task_due, waiter->task, g_object_unref);
+  g_source_attach (source, g_task_get_context (waiter->task));
   hw_source_clear (&waiter->cancel_source);
   if (waiter->line != NULL)
     g_string_free (waiter->line, TRUE);
@@ -425,7 +458,11 @@ serve_flushes (HeadwayPublisher *self)
   Waiter *waiter;
 
   while ((waiter = g_queue_peek_head (&self->flushes)) != NULL && waiter->number <= n_answered)
-    end_waiter (g_queue_pop_head (&self->flushes), waiter->error);
+    {
+      if (waiter->error != NULL && (self->error == NULL || self->stop_on_error))
+        self->n_unreported = 0;
+      end_waiter (g_queue_pop_head (&self->flushes), waiter->error);
+    }
 }
 
 static void
@@ -434,7 +471,146 @@ release (HeadwayPublisher *self)
   if (self->outlet != NULL)
     self->outlet->free (self->outlet);
   self->outlet = NULL;
-  g_clear_pointer (&self->pump, hw_pump_free);
+  hw_pump_detach (self->pump);
+}
+
+/* Runs in the flusher. Callbacks and signals are left to the application's thread. */
+static HwFlushResult
+flush_in_background (gpointer data)
+{
+  HeadwayPublisher *self = data;
+  gboolean has_progress;
+
+  if (is_empty (self) || !hw_link_check (hw_link_of (self->client), NULL))
+    return HW_FLUSH_DONE;
+  has_progress = hw_pump_poll (self->pump) || self->n_unpushed > 0;
+  self->outlet->push (self->outlet);
+  self->n_unpushed = 0;
+  /* The poll may have consumed a wakeup that was meant for the main loop. */
+  if (self->is_driven)
+    hw_pump_wake (self->pump);
+  return has_progress ? HW_FLUSH_PROGRESS : HW_FLUSH_STALLED;
+}
+
+/* Precondition: the pump is locked. */
+static void
+flush_finally (HeadwayPublisher *self, gint64 start_us)
+{
+  HwLink *link = hw_link_of (self->client);
+  gint64 patience_us = MAX (link->retry_ms, 1000) * G_TIME_SPAN_MILLISECOND;
+  gint64 limit_us = start_us + (self->is_impatient ? G_TIME_SPAN_SECOND : FINAL_FLUSH_MAX_US);
+  gint64 deadline_us = MIN (start_us + patience_us, limit_us);
+
+  while (!is_empty (self) && hw_link_check (link, NULL))
+    {
+      guint n_lines = hw_line_window_get_n_lines (self->window);
+
+      self->outlet->push (self->outlet);
+      if (is_empty (self) || g_get_monotonic_time () >= deadline_us)
+        return;
+      hw_pump_wait (self->pump, NULL, deadline_us);
+      if (hw_line_window_get_n_lines (self->window) < n_lines)
+        deadline_us = MIN (g_get_monotonic_time () + patience_us, limit_us);
+    }
+}
+
+/* There is no call left that could return an error. */
+static void
+warn_of_losses (HeadwayPublisher *self)
+{
+  guint64 n_lost = self->n_unreported + hw_line_window_get_n_lines (self->window);
+  g_autoptr (GError) closed = NULL;
+  const GError *cause = self->n_unreported > 0 ? self->error : NULL;
+
+  if (cause == NULL && !hw_link_check (hw_link_of (self->client), &closed))
+    cause = closed;
+  for (GList *at = self->waiters.head; at != NULL; at = at->next)
+    n_lost += ((Waiter *) at->data)->line != NULL ? 1 : 0;
+  if (n_lost > 0)
+    g_warning (_ ("%u of the events sent to bus \"%s\" were not confirmed: %s; call flush() to "
+                  "handle this error"),
+               (guint) n_lost, self->bus,
+               cause != NULL ? cause->message : _ ("headwayd did not answer in time"));
+}
+
+static void
+flush_at_exit (gpointer data, gint64 start_us)
+{
+  HeadwayPublisher *self = data;
+
+  /* Another thread may be blocked in a call, which then sends the events itself. */
+  while (!hw_pump_trylock (self->pump))
+    {
+      if (g_get_monotonic_time () - start_us > G_TIME_SPAN_SECOND)
+        {
+          g_warning (_ ("the program exits while a thread is still publishing to bus \"%s\""),
+                     self->bus);
+          return;
+        }
+      g_usleep (1000);
+    }
+  do
+    {
+      serve_waiters (self);
+      flush_finally (self, start_us);
+    }
+  while (self->waiters.length > 0 && is_empty (self));
+  warn_of_losses (self);
+  hw_pump_unlock (self->pump);
+}
+
+static void on_pumped (gpointer owner);
+
+static void
+open_outlet (HeadwayPublisher *self)
+{
+  HwLink *link = hw_link_of (self->client);
+  const HwOutlet outlet = {
+    .pump = hw_pump_new (link, self, on_pumped),
+    .window = hw_line_window_new (),
+    .bus = self->bus,
+    .publisher = self,
+    .stop_on_error = self->stop_on_error,
+    .answered = on_answered,
+    .waiting = on_waiting,
+    .resumed = on_resumed,
+  };
+
+  self->pump = outlet.pump;
+  self->window = outlet.window;
+  self->outlet =
+    hw_link_is_http (link) ? hw_http_outlet_new (&outlet) : hw_dbus_outlet_new (&outlet);
+  hw_process_add_exit_hook (flush_at_exit, self);
+}
+
+/* After a fork(), the parent sends the events that are under way, and the child starts afresh. */
+static void
+restart_if_inherited (HeadwayPublisher *self)
+{
+  const gsize start = offsetof (HeadwayPublisher, n_sent);
+
+  if (G_LIKELY (!hw_pump_is_inherited (self->pump)))
+    return;
+  hw_pump_free (self->pump);
+  memset ((char *) self + start, 0, sizeof *self - start);
+  open_outlet (self);
+}
+
+static void
+lock (HeadwayPublisher *self)
+{
+  restart_if_inherited (self);
+  hw_pump_lock (self->pump);
+}
+
+static void
+unlock (HeadwayPublisher *self)
+{
+  if (G_UNLIKELY (self->flusher == NULL) && self->n_sent > 0)
+    self->flusher = hw_flusher_new (self->pump, flush_in_background, self);
+  if (!is_empty (self))
+    hw_flusher_arm (self->flusher);
+  hw_pump_unlock (self->pump);
 }
 
 /* Does all that is possible without waiting. Returns: whether all lines have left. */
@@ -467,7 +643,9 @@ proceed (HeadwayPublisher *self)
 static void
 on_pumped (gpointer owner)
 {
+  lock (owner);
   proceed (owner);
+  unlock (owner);
 }
 
 static void
@@ -498,6 +676,7 @@ wait_until (HeadwayPublisher *self,
         return TRUE;
       hw_pump_wait (self->pump, cancellable, -1);
     }
+  self->is_impatient = TRUE;
   return FALSE;
 }
 
@@ -507,6 +686,7 @@ push_single (HeadwayPublisher *self, GCancellable *cancellable, gint64 deadline_
 {
   g_autoptr (GMainContext) context = g_main_context_ref_thread_default ();
 
+  self->is_driven = self->is_driven && hw_pump_is_attached (self->pump);
   if (!self->is_driven && g_main_context_is_owner (context) && g_main_depth () > 0)
     let_drive (self);
   while (!proceed (self) && !self->is_driven && hw_line_window_get_n_lines (self->window) == 1 &&
@@ -535,10 +715,10 @@ push_in_time (HeadwayPublisher *self, gsize size, GCancellable *cancellable)
 }
 
 static gboolean
-send_draft (HeadwayPublisher *self,
-            const HeadwayEvent *draft,
-            GCancellable *cancellable,
-            GError **error)
+queue_draft (HeadwayPublisher *self,
+             const HeadwayEvent *draft,
+             GCancellable *cancellable,
+             GError **error)
 {
   GString *lines = hw_line_window_begin (self->window);
   gsize before;
@@ -554,10 +734,49 @@ send_draft (HeadwayPublisher *self,
   if (!check_open (self, error))
     return FALSE;
   before = lines->len;
+  self->is_impatient = FALSE;
   hw_draft_append_json (draft, draft->key, lines);
   hw_line_window_end (self->window, ++self->n_sent);
   push_in_time (self, lines->len - before, cancellable);
   return TRUE;
+}
+
+static gboolean
+send_draft (HeadwayPublisher *self,
+            const HeadwayEvent *draft,
+            GCancellable *cancellable,
+            GError **error)
+{
+  gboolean is_queued;
+
+  lock (self);
+  is_queued = queue_draft (self, draft, cancellable, error);
+  unlock (self);
+  return is_queued;
+}
+
+/**
+ * headway_publisher_would_block:
+ * @self: a publisher
+ *
+ * Checks whether [method@Headway.Publisher.send] would have to wait because too many events are
+ * unconfirmed.
+ *
+ * Returns: `TRUE` if the call might block
+ *
+ * Since: 0.2
+ */
+gboolean
+headway_publisher_would_block (HeadwayPublisher *self)
+{
+  gboolean would_block;
+
+  g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), FALSE);
+
+  lock (self);
+  would_block = !has_room (self);
+  unlock (self);
+  return would_block;
 }
 
 /**
@@ -624,13 +843,17 @@ headway_publisher_send_event (HeadwayPublisher *self,
 gboolean
 headway_publisher_flush (HeadwayPublisher *self, GCancellable *cancellable, GError **error)
 {
+  GError *failure = NULL;
+
   g_return_val_if_fail (HEADWAY_IS_PUBLISHER (self), FALSE);
 
-  if (!wait_until (self, is_empty, cancellable, error))
-    return FALSE;
-  if (self->error == NULL)
+  lock (self);
+  if (wait_until (self, is_empty, cancellable, &failure))
+    failure = take_refusal (self);
+  unlock (self);
+  if (failure == NULL)
     return TRUE;
-  g_propagate_error (error, take_refusal (self));
+  g_propagate_error (error, failure);
   return FALSE;
 }
 
@@ -642,6 +865,7 @@ on_cancelled (gpointer user_data)
   Waiter *waiter = user_data;
   HeadwayPublisher *self = g_task_get_source_object (waiter->task);
 
+  self->is_impatient = TRUE;
   if (!g_queue_remove (&self->waiters, waiter))
     g_queue_remove (&self->flushes, waiter);
   if (waiter->error != NULL)
@@ -676,12 +900,14 @@ add_waiter (HeadwayPublisher *self,
       waiter->line = g_string_new (NULL);
       hw_draft_append_json (draft, draft->key, waiter->line);
     }
+  lock (self);
   if (cancellable != NULL)
     waiter->cancel_source = hw_pump_watch (self->pump, cancellable, on_cancelled, waiter);
   g_queue_push_tail (&self->waiters, waiter);
   serve_waiters (self);
   let_drive (self);
   hw_pump_wake (self->pump);
+  unlock (self);
 }
 
 /**
@@ -809,21 +1035,10 @@ static void
 headway_publisher_constructed (GObject *object)
 {
   HeadwayPublisher *self = HEADWAY_PUBLISHER (object);
-  HwOutlet outlet = {
-    .window = self->window,
-    .publisher = self,
-    .stop_on_error = self->stop_on_error,
-    .answered = on_answered,
-    .waiting = on_waiting,
-    .resumed = on_resumed,
-  };
 
   G_OBJECT_CLASS (headway_publisher_parent_class)->constructed (object);
   hw_client_fill_in (&self->client, &self->bus);
-  outlet.bus = self->bus;
-  outlet.pump = self->pump = hw_pump_new (hw_link_of (self->client), self, on_pumped);
-  self->outlet = hw_link_is_http (hw_link_of (self->client)) ? hw_http_outlet_new (&outlet)
-                                                             : hw_dbus_outlet_new (&outlet);
+  open_outlet (self);
 }
 
 static void
@@ -831,7 +1046,15 @@ headway_publisher_finalize (GObject *object)
 {
   HeadwayPublisher *self = HEADWAY_PUBLISHER (object);
 
+  restart_if_inherited (self);
+  hw_process_remove_exit_hook (self);
+  hw_pump_lock (self->pump);
+  g_clear_pointer (&self->flusher, hw_flusher_free);
+  flush_finally (self, g_get_monotonic_time ());
+  warn_of_losses (self);
   release (self);
+  hw_pump_unlock (self->pump);
+  hw_pump_free (self->pump);
   hw_line_window_free (self->window);
   g_queue_clear_full (&self->news, free_news);
   g_clear_error (&self->error);
@@ -867,7 +1090,8 @@ headway_publisher_class_init (HeadwayPublisherClass *klass)
    * @number: the number of the first unconfirmed event
    * @reason: the reason for waiting
    *
-   * Emitted when events have to wait because headwayd has left the message bus.
+   * Emitted when events have to wait, because headwayd has left the message bus or because the bus
+   * has been full for a second. In the second case the error is `HEADWAY_ERROR_QUOTA_EXCEEDED`.
    */
   signals[SIGNAL_WAITING] =
     g_signal_new ("waiting", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
@@ -888,7 +1112,6 @@ headway_publisher_class_init (HeadwayPublisherClass *klass)
 static void
 headway_publisher_init (HeadwayPublisher *self)
 {
-  self->window = hw_line_window_new ();
 }
 
 /**

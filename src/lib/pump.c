@@ -19,6 +19,7 @@ struct _HwPump
   GSource *closed_source; /* owned */
   GObject *session;       /* owned, nullable */
   guint n_operations;
+  int generation;
 };
 
 HwPump *
@@ -29,6 +30,7 @@ hw_pump_new (HwLink *link, gpointer owner, HwPumpFunc func)
   self->link = link;
   self->context = g_main_context_new_with_flags (G_MAIN_CONTEXT_FLAGS_OWNERLESS_POLLING);
   self->func = func;
+  self->generation = hw_process_get_generation ();
   g_mutex_init (&self->drivers_lock);
   g_rec_mutex_init (&self->lock);
   g_weak_ref_init (&self->owner, owner);
@@ -58,6 +60,8 @@ void
 hw_pump_free (HwPump *self)
 {
   hw_pump_detach (self);
+  if (hw_pump_is_inherited (self))
+    return;
   hw_pump_enter (self);
   hw_source_clear (&self->closed_source);
   drain (self);
@@ -65,6 +69,12 @@ hw_pump_free (HwPump *self)
   drain (self);
   hw_pump_leave (self);
   g_atomic_rc_box_release_full (self, clear);
+}
+
+gboolean
+hw_pump_is_inherited (HwPump *self)
+{
+  return self->generation != hw_process_get_generation ();
 }
 
 HwLink *
@@ -93,6 +103,24 @@ hw_pump_leave (HwPump *self)
   g_rec_mutex_unlock (&self->lock);
 }
 
+void
+hw_pump_lock (HwPump *self)
+{
+  g_rec_mutex_lock (&self->lock);
+}
+
+gboolean
+hw_pump_trylock (HwPump *self)
+{
+  return g_rec_mutex_trylock (&self->lock);
+}
+
+void
+hw_pump_unlock (HwPump *self)
+{
+  g_rec_mutex_unlock (&self->lock);
+}
+
 /* --- Driving -------------------------------------------------------------------------------- */
 
 /* A source in a context of the application. The driver waits for all that the pump waits for. */
@@ -106,9 +134,8 @@ typedef struct
   gint64 deadline_us;
 } Driver;
 
-/* Returns: the milliseconds that the pump may sleep, or -1. */
-static int
-query (GMainContext *context, GArray *fds)
+int
+hw_context_query (GMainContext *context, GArray *fds)
 {
   int priority, timeout_ms, room;
 
@@ -150,9 +177,11 @@ driver_prepare (GSource *source, int *timeout_ms)
 {
   Driver *self = (Driver *) source;
 
+  if (hw_pump_is_inherited (self->pump))
+    return TRUE;
   if (g_rec_mutex_trylock (&self->pump->lock))
     {
-      *timeout_ms = query (self->pump->context, self->wanted);
+      *timeout_ms = hw_context_query (self->pump->context, self->wanted);
       g_rec_mutex_unlock (&self->pump->lock);
     }
   else
@@ -186,6 +215,13 @@ driver_dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
   HwPump *pump = ((Driver *) source)->pump;
   g_autoptr (GObject) owner = g_weak_ref_get (&pump->owner);
 
+  /* The owner learns once that it is in a child, and ends or starts afresh. */
+  if (hw_pump_is_inherited (pump))
+    {
+      if (owner != NULL)
+        pump->func (owner);
+      return G_SOURCE_REMOVE;
+    }
   if (owner != NULL && g_rec_mutex_trylock (&pump->lock))
     {
       hw_pump_poll (pump);
@@ -205,6 +241,25 @@ driver_finalize (GSource *source)
   g_atomic_rc_box_release_full (self->pump, clear);
 }
 
+/* A driver dies with its context. Python makes a new context for each blocking call. */
+static void
+forget_dead_drivers (HwPump *self)
+{
+  for (GSList *at = self->drivers; at != NULL; at = at->next)
+    if (g_source_is_destroyed (at->data))
+      g_clear_pointer (&at->data, g_source_unref);
+  self->drivers = g_slist_remove_all (self->drivers, NULL);
+}
+
+gboolean
+hw_pump_is_attached (HwPump *self)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->drivers_lock);
+
+  forget_dead_drivers (self);
+  return self->drivers != NULL;
+}
+
 void
 hw_pump_attach (HwPump *self, int priority)
 {
@@ -213,8 +268,9 @@ hw_pump_attach (HwPump *self, int priority)
   GMainContext *context = g_main_context_get_thread_default ();
   Driver *driver;
 
+  forget_dead_drivers (self);
   for (GSList *at = self->drivers; at != NULL; at = at->next)
-    if (((Driver *) at->data)->context == context && !g_source_is_destroyed (at->data))
+    if (((Driver *) at->data)->context == context)
       return;
   driver = (Driver *) g_source_new (&funcs, sizeof *driver);
   driver->pump = g_atomic_rc_box_acquire (self);
@@ -335,6 +391,21 @@ hw_pump_watch (HwPump *self, GCancellable *cancellable, GSourceFunc func, gpoint
       g_signal_connect_data (cancellable, "cancelled", G_CALLBACK (g_main_context_wakeup),
                              g_main_context_ref (self->context), drop_context, G_CONNECT_SWAPPED);
   return hw_pump_add (self, &watch->source, func, user_data);
+}
+
+static gboolean
+alarm_dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
+{
+  g_source_set_ready_time (source, -1);
+  return G_SOURCE_CONTINUE;
+}
+
+GSource *
+hw_pump_add_alarm (HwPump *self)
+{
+  static GSourceFuncs funcs = { .dispatch = alarm_dispatch };
+
+  return hw_pump_add (self, g_source_new (&funcs, sizeof (GSource)), NULL, NULL);
 }
 
 void

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "lib/link.h"
+#include "lib/process.h"
 
 G_BEGIN_DECLS
 
@@ -23,6 +24,10 @@ HwPump *hw_pump_new (HwLink *link, gpointer owner, HwPumpFunc func);
 /* Lets cancelled operations end. Precondition: all are cancelled, and the pump is not iterating. */
 void hw_pump_free (HwPump *self);
 
+/* Whether the pump was made before a fork(), in the parent. Its owner must then leave everything
+ * in the pump alone; hw_pump_free() only detaches it. */
+gboolean hw_pump_is_inherited (HwPump *self);
+
 HwLink *hw_pump_get_link (HwPump *self);
 /* The place for a session of libsoup, which belongs to one main context. The pump drops it. */
 GObject **hw_pump_get_session (HwPump *self);
@@ -31,10 +36,17 @@ GObject **hw_pump_get_session (HwPump *self);
 void hw_pump_enter (HwPump *self);
 void hw_pump_leave (HwPump *self);
 
+/* The same without changing the default context, for an owner that shares its state with a thread
+ * of the library. The lock is recursive. */
+void hw_pump_lock (HwPump *self);
+gboolean hw_pump_trylock (HwPump *self);
+void hw_pump_unlock (HwPump *self);
+
 /* --- Driving -------------------------------------------------------------------------------- */
 
 /* Lets the thread's default context drive the pump. Idempotent. */
 void hw_pump_attach (HwPump *self, int priority);
+gboolean hw_pump_is_attached (HwPump *self);
 void hw_pump_detach (HwPump *self);
 /* Causes one more iteration. */
 void hw_pump_wake (HwPump *self);
@@ -42,6 +54,10 @@ void hw_pump_wake (HwPump *self);
 gboolean hw_pump_poll (HwPump *self);
 /* Iterates once. Waits for work, for @cancellable (nullable), or until @deadline_us (-1: none). */
 void hw_pump_wait (HwPump *self, GCancellable *cancellable, gint64 deadline_us);
+
+/* Fills @fds (GPollFD) with what @context waits for. Returns: how long it may sleep in ms, or -1.
+ */
+int hw_context_query (GMainContext *context, GArray *fds);
 
 /* --- Sources and operations ----------------------------------------------------------------- */
 
@@ -53,6 +69,8 @@ GSource *hw_pump_watch (HwPump *self,
                         GCancellable *cancellable,
                         GSourceFunc func,
                         gpointer user_data);
+/* A source that any thread can use to wake the pump, with g_source_set_ready_time(). */
+GSource *hw_pump_add_alarm (HwPump *self);
 void hw_source_clear (GSource **source);
 
 /* Returns the user data for an operation whose callback is hw_pump_on_ready(). @callback is left
@@ -70,6 +88,13 @@ static inline guint
 hw_next_delay (guint last_ms, guint most_ms)
 {
   return CLAMP (2 * last_ms, 100, most_ms);
+}
+
+/* Adds up to a tenth at random, so that clients which failed together do not return together. */
+static inline guint
+hw_add_jitter (guint delay_ms)
+{
+  return delay_ms + (guint) (hw_process_random () % (delay_ms / 10 + 1));
 }
 
 G_END_DECLS

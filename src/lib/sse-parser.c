@@ -24,6 +24,7 @@ struct _HwSseParser
   gboolean after_cr;   /* an LF now belongs to the line end before */
   gboolean first_line; /* a byte order mark may come */
   guint64 n_comments;
+  gint64 retry_ms;
 };
 
 HwSseParser *
@@ -38,6 +39,7 @@ hw_sse_parser_new (HwSseFunc func, gpointer user_data)
   self->event = g_string_new (NULL);
   self->id = g_string_new (NULL);
   self->first_line = TRUE;
+  self->retry_ms = -1;
   return self;
 }
 
@@ -91,6 +93,14 @@ take_field (HwSseParser *self, const char *name, gsize name_length, const char *
       g_string_truncate (self->id, 0);
       g_string_append_len (self->id, value, (gssize) length);
       self->has_id = TRUE;
+    }
+  else if (name_length == 5 && memcmp (name, "retry", 5) == 0)
+    {
+      g_autofree char *digits = g_strndup (value, length);
+      guint64 retry_ms;
+
+      if (g_ascii_string_to_unsigned (digits, 10, 0, G_MAXINT64, &retry_ms, NULL))
+        self->retry_ms = (gint64) retry_ms;
     }
 }
 
@@ -184,6 +194,12 @@ hw_sse_parser_feed (HwSseParser *self, const char *bytes, gsize length, GError *
       p = line_end + 1;
     }
   return TRUE;
+}
+
+gint64
+hw_sse_parser_get_retry_ms (HwSseParser *self)
+{
+  return self->retry_ms;
 }
 
 guint64

@@ -34,6 +34,8 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwSseParser, hw_sse_parser_free)
  * a frame over HW_SSE_FRAME_MAX; the parser is useless then. */
 gboolean hw_sse_parser_feed (HwSseParser *self, const char *bytes, gsize length, GError **error);
 
+/* The last `retry:` field; -1 if there was none. */
+gint64 hw_sse_parser_get_retry_ms (HwSseParser *self);
 /* Comments so far. Heartbeats are comments. */
 guint64 hw_sse_parser_get_n_comments (HwSseParser *self);
 

@@ -10,6 +10,7 @@
 #include "lib/error.h"
 #include "lib/feed.h"
 #include "lib/properties.h"
+#include "lib/values.h"
 
 #include <glib/gi18n-lib.h>
 
@@ -52,6 +53,7 @@ struct _HeadwaySubscription
   gboolean notices;
   HeadwayState state;
   gboolean awaited;
+  gboolean truncated;
   char *position; /* owned, nullable */
 
   int priority;      /* in the application's main loop */
@@ -64,13 +66,16 @@ struct _HeadwaySubscription
   GError *error;          /* owned, nullable: why the subscription is closed */
 
   HwReadCursor cursor;
-  gint64 lost;      /* since the last event */
-  gint64 begun_us;  /* since 1970 */
-  gboolean is_late; /* headwayd was away at `begun_us`: older events are skipped */
+  HwValueTracker *values; /* owned; NULL without the property `values` */
+  gint64 lost;            /* since the last event */
+  gint64 begun_us;        /* since 1970 */
+  gboolean is_late;       /* headwayd was away at `begun_us`: older events are skipped */
 
-  HwFeed *feed;        /* owned; NULL between two feeds */
-  gboolean is_evicted; /* from this feed */
-  gboolean is_bus_closed;
+  HwFeed *feed;          /* owned; NULL between two feeds */
+  gboolean is_evicted;   /* from this feed */
+  gboolean is_complete;  /* the bus is closed, or the requested history is read */
+  gboolean has_progress; /* this feed has delivered an event */
+  gboolean is_paused;
   gboolean was_open;     /* any feed */
   GSource *retry_source; /* owned, nullable */
   guint delay_ms;
@@ -154,6 +159,9 @@ install_properties (GObjectClass *object_class)
      * HeadwaySubscription:values:
      *
      * Whether to start with the retained value of each topic.
+     *
+     * After a loss, the subscription also delivers the values that have changed in the meantime,
+     * and an event with the data `null` for each value that has been removed.
      */
     { "values", G_TYPE_BOOLEAN, offsetof (HeadwaySubscription, options.values), HW_CONSTRUCT },
     /**
@@ -163,6 +171,73 @@ install_properties (GObjectClass *object_class)
      * `replay_complete` and `closed`). They are events with the id 0.
      */
     { "notices", G_TYPE_BOOLEAN, offsetof (HeadwaySubscription, notices), HW_WRITABLE },
+  };
+
+  hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
+}
+
+static void
+install_history (GObjectClass *object_class)
+{
+  const HwProperty properties[] = {
+    /**
+     * HeadwaySubscription:last:
+     *
+     * Start with only the last N stored events that match the patterns and types. 0 means no limit.
+     *
+     * Since: 0.2
+     */
+    { "last", G_TYPE_UINT64, offsetof (HeadwaySubscription, options.last), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:since:
+     *
+     * Start with the events that headwayd accepted at or after this time, in microseconds since
+     * 1970. 0 means no limit.
+     *
+     * Since: 0.2
+     */
+    { "since", G_TYPE_INT64, offsetof (HeadwaySubscription, options.since_us), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:until:
+     *
+     * Deliver only the stored events that headwayd accepted before this time, in microseconds since
+     * 1970. The subscription then ends, as if [property@Headway.Subscription:follow] were `FALSE`.
+     * 0 means no limit.
+     *
+     * Since: 0.2
+     */
+    { "until", G_TYPE_INT64, offsetof (HeadwaySubscription, options.until_us), HW_CONSTRUCT },
+    /**
+     * HeadwaySubscription:follow:
+     *
+     * Whether to continue with live events after the stored ones. The default is `TRUE`.
+     *
+     * If `FALSE`, the subscription starts at the oldest stored event unless another start is given,
+     * and ends after the event that was the newest when it started. It does not wait for a bus that
+     * does not exist or for a headwayd that is unavailable, but fails with an error.
+     *
+     * Since: 0.2
+     */
+    { "follow", G_TYPE_BOOLEAN, offsetof (HeadwaySubscription, options.follow), HW_CONSTRUCT,
+      TRUE },
+    /**
+     * HeadwaySubscription:truncated:
+     *
+     * Whether the requested history began before the oldest stored event, so that its start is
+     * missing. This is known once the stored events have been read.
+     *
+     * Since: 0.2
+     */
+    { "truncated", G_TYPE_BOOLEAN, offsetof (HeadwaySubscription, truncated), HW_READ_ONLY },
+    /**
+     * HeadwaySubscription:lost:
+     *
+     * The number of events lost since the last delivered event, or -1 if it is unknown. This is
+     * what [property@Headway.Event:lost] of the next event will be. It does not emit `notify`.
+     *
+     * Since: 0.2
+     */
+    { "lost", G_TYPE_INT64, offsetof (HeadwaySubscription, lost), HW_READ_ONLY },
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
@@ -488,6 +563,114 @@ headway_subscription_get_via (HeadwaySubscription *self)
   return self->options.via;
 }
 
+/**
+ * headway_subscription_get_last:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:last].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+guint64
+headway_subscription_get_last (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), 0);
+
+  return self->options.last;
+}
+
+/**
+ * headway_subscription_get_since:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:since].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+gint64
+headway_subscription_get_since (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), 0);
+
+  return self->options.since_us;
+}
+
+/**
+ * headway_subscription_get_until:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:until].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+gint64
+headway_subscription_get_until (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), 0);
+
+  return self->options.until_us;
+}
+
+/**
+ * headway_subscription_get_follow:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:follow].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+gboolean
+headway_subscription_get_follow (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), FALSE);
+
+  return self->options.follow;
+}
+
+/**
+ * headway_subscription_get_truncated:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:truncated].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+gboolean
+headway_subscription_get_truncated (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), FALSE);
+
+  return self->truncated;
+}
+
+/**
+ * headway_subscription_get_lost:
+ * @self: a subscription
+ *
+ * Gets [property@Headway.Subscription:lost].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+gint64
+headway_subscription_get_lost (HeadwaySubscription *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_SUBSCRIPTION (self), 0);
+
+  return self->lost;
+}
+
 /* No callback of the application runs inside next(). Elsewhere any callback may close the
  * subscription, so each function below tells its news last. */
 static gboolean
@@ -519,7 +702,7 @@ set_awaited (HeadwaySubscription *self, gboolean awaited)
 static void
 update_position (HeadwaySubscription *self)
 {
-  if (!self->cursor.is_set || self->is_late)
+  if (!self->cursor.is_set || self->cursor.is_held || self->is_late)
     return;
   self->position = g_realloc (self->position, HW_POSITION_SIZE);
   hw_read_cursor_print (&self->cursor, self->position);
@@ -529,12 +712,26 @@ update_position (HeadwaySubscription *self)
 
 /* --- Closing -------------------------------------------------------------------------------- */
 
+static gboolean
+is_inherited (HeadwaySubscription *self)
+{
+  return self->pump != NULL && hw_pump_is_inherited (self->pump);
+}
+
 static void
-release (HeadwaySubscription *self)
+disconnect (HeadwaySubscription *self)
 {
   g_clear_pointer (&self->feed, hw_feed_free);
   hw_remote_close (&self->watch);
   hw_source_clear (&self->retry_source);
+}
+
+static void
+release (HeadwaySubscription *self)
+{
+  if (self->pump != NULL && !is_inherited (self))
+    disconnect (self);
+  self->feed = NULL;
   hw_source_clear (&self->cancel_source);
   g_clear_pointer (&self->pump, hw_pump_free);
 }
@@ -592,7 +789,8 @@ open_feed (HeadwaySubscription *self)
 {
   hw_source_clear (&self->retry_source);
   g_clear_pointer (&self->watch.new_owner, g_free);
-  self->is_evicted = FALSE;
+  self->is_evicted = self->has_progress = self->is_paused = FALSE;
+  hw_read_cursor_rewind (&self->cursor);
   if (hw_link_is_http (hw_link_of (self->client)))
     self->feed = hw_http_feed_new (self->pump, &self->options, &self->cursor);
   else
@@ -600,13 +798,24 @@ open_feed (HeadwaySubscription *self)
                                    self->state == HEADWAY_STATE_IDLE);
 }
 
+static gboolean
+starts_in_history (HeadwaySubscription *self)
+{
+  const HwFeedOptions *options = &self->options;
+
+  return self->cursor.is_set || options->values || options->last > 0 || options->since_us > 0 ||
+         !hw_feed_options_follow (options);
+}
+
 static void
 accept_feed (HeadwaySubscription *self)
 {
-  gboolean is_replaying = self->cursor.is_set || self->options.values;
+  gboolean is_replaying = starts_in_history (self);
   gboolean is_awaited = self->feed->is_awaited;
 
   hw_remote_close (&self->watch);
+  if (!self->was_open && !hw_feed_options_follow (&self->options))
+    self->options.before = self->feed->last_id + 1;
   self->was_open = TRUE;
   if (!is_replaying)
     {
@@ -618,16 +827,18 @@ accept_feed (HeadwaySubscription *self)
 }
 
 static void
-plan_retry (HeadwaySubscription *self)
+plan_retry (HeadwaySubscription *self, const GError *error)
 {
   self->delay_ms = self->is_evicted ? 0 : hw_next_delay (self->delay_ms, DELAY_MAX_MS);
-  self->retry_source = hw_pump_add (self->pump, g_timeout_source_new (self->delay_ms), NULL, NULL);
+  self->retry_source =
+    hw_pump_add (self->pump, g_timeout_source_new (hw_failure_get_delay (error, self->delay_ms)),
+                 NULL, NULL);
   if (hw_link_is_http (hw_link_of (self->client)))
     return;
   if (self->watch.pump == NULL && hw_remote_open (&self->watch, self->pump, NULL, self, NULL))
     hw_remote_watch (&self->watch, HW_DBUS_NAME);
   /* A publisher may reach the next headwayd first. On one machine the clock tells what is new. */
-  if (!self->cursor.is_set && !self->options.values)
+  if (!starts_in_history (self))
     {
       self->is_late = TRUE;
       hw_read_cursor_move (&self->cursor, 0, "");
@@ -642,20 +853,25 @@ end_feed (HeadwaySubscription *self)
   /* The last feed of this reader may still hold the place that it needs. */
   gboolean is_crowded = hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED) ||
                         (self->was_open && hw_failure_is (error, HEADWAY_ERROR_SUBSCRIBER_LIMIT));
+  /* A history is resumed only while that gets it further. headwayd cannot always say that it has
+   * dropped a slow reader, because the notice has to fit into the socket. */
+  gboolean may_retry =
+    hw_feed_options_follow (&self->options) || self->is_evicted || self->has_progress;
+  gint64 retry_ms = self->feed->retry_ms;
 
   g_clear_pointer (&self->feed, hw_feed_free);
   if (error == NULL)
     error =
       g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE, _ ("the stream has ended"));
-  if (self->is_bus_closed || !(is_crowded || hw_failure_is_transient (error)))
+  if (self->is_complete || !may_retry || !(is_crowded || hw_failure_is_transient (error)))
     {
-      finish (self, self->is_bus_closed ? NULL : g_steal_pointer (&error));
+      finish (self, self->is_complete ? NULL : g_steal_pointer (&error));
       return;
     }
-  plan_retry (self);
+  plan_retry (self, hw_failure_add_retry (error, retry_ms));
   g_debug ("bus %s: %s; next try in %u ms", self->options.bus, error->message, self->delay_ms);
   set_state (self, HEADWAY_STATE_CONNECTING);
-  if (may_tell (self) && !self->is_evicted)
+  if (may_tell (self) && !self->is_evicted && hw_feed_options_follow (&self->options))
     g_signal_emit (self, signals[SIGNAL_WAITING], 0, error);
 }
 
@@ -673,20 +889,30 @@ static void
 heed_notice (HeadwaySubscription *self, HeadwayEvent *notice)
 {
   g_autofree char *reason = hw_json_text_dup_string (notice->data, "reason");
+  gboolean follows = hw_feed_options_follow (&self->options);
 
   if (has_type (notice, "closed") || has_type (notice, "client_evicted"))
     {
       self->is_evicted = has_type (notice, "client_evicted") || g_strcmp0 (reason, "dead") == 0;
-      self->is_bus_closed |= g_strcmp0 (reason, "bus") == 0;
+      self->is_complete |= g_strcmp0 (reason, "bus") == 0 || g_strcmp0 (reason, "end") == 0;
       hw_feed_end (self->feed, NULL);
     }
   else if (has_type (notice, "replay_complete"))
     {
       self->is_late = FALSE;
       self->delay_ms = 0;
-      hw_read_cursor_move (&self->cursor, MAX (self->cursor.id, self->feed->last_id),
+      self->options.is_resuming = TRUE;
+      self->is_complete |= !follows;
+      hw_read_cursor_move (&self->cursor, MAX (self->cursor.id, follows ? self->feed->last_id : 0),
                            self->feed->epoch);
-      set_state (self, HEADWAY_STATE_LIVE);
+      if (!self->truncated && hw_json_text_is_true (notice->data, "truncated"))
+        {
+          self->truncated = TRUE;
+          if (may_tell (self))
+            g_object_notify (G_OBJECT (self), "truncated");
+        }
+      if (follows)
+        set_state (self, HEADWAY_STATE_LIVE);
     }
 }
 
@@ -694,9 +920,11 @@ static void
 heed_event (HeadwaySubscription *self, HeadwayEvent *event)
 {
   self->delay_ms = 0;
-  self->is_bus_closed = has_type (event, "session_closed");
+  self->has_progress = TRUE;
+  self->options.is_resuming |= self->cursor.is_set;
+  self->is_complete = has_type (event, "session_closed");
   /* A reader with a queue gets no `closed`. */
-  if (self->is_bus_closed && self->options.max_queued > 0)
+  if (self->is_complete && self->options.max_queued > 0)
     hw_feed_end (self->feed, NULL);
   set_awaited (self, FALSE);
 }
@@ -706,6 +934,10 @@ is_for_application (HeadwaySubscription *self, HeadwayEvent *event)
 {
   if (event->id == 0)
     return self->notices && !has_type (event, "position");
+  if (event->is_inferred)
+    return TRUE;
+  if (self->values != NULL && hw_value_tracker_has (self->values, event))
+    return FALSE;
   if (self->is_late && event->timestamp / 1000 < self->begun_us / 1000)
     return FALSE;
   return !hw_read_cursor_has_seen (&self->cursor, event);
@@ -724,7 +956,12 @@ take (HeadwaySubscription *self)
       self->lost = 0;
       self->is_late = FALSE;
     }
-  lost = hw_read_cursor_pass (&self->cursor, event, self->feed->epoch);
+  if (self->values != NULL)
+    {
+      hw_value_tracker_update (self->values, event);
+      hw_read_cursor_hold (&self->cursor, hw_value_tracker_is_resetting (self->values));
+    }
+  lost = event->is_inferred ? 0 : hw_read_cursor_pass (&self->cursor, event, self->feed->epoch);
   self->lost = lost < 0 || self->lost < 0 ? -1 : self->lost + lost;
   if (event->id != 0)
     heed_event (self, event);
@@ -734,6 +971,15 @@ take (HeadwaySubscription *self)
   if (lost != 0 && may_tell (self))
     g_signal_emit (self, signals[SIGNAL_LOST], 0, lost);
   return event;
+}
+
+/* Precondition: the feed has an event. */
+static gboolean
+is_next_for_application (HeadwaySubscription *self)
+{
+  if (self->values != NULL)
+    hw_value_tracker_insert_removals (self->values, &self->feed->events, self->cursor.id);
+  return is_for_application (self, self->feed->events.head->data);
 }
 
 /* Does all that is possible without waiting. Returns: whether take() has an event for the
@@ -747,14 +993,21 @@ peek (HeadwaySubscription *self, gboolean may_read)
 
       if (self->error != NULL || !hw_link_check (hw_link_of (self->client), NULL))
         finish (self, self->error);
-      else if (feed == NULL && self->watch.new_owner == NULL &&
+      else if (is_inherited (self))
+        finish (self, hw_process_new_inherited_error ());
+      else if (self->is_paused && !may_read)
+        return FALSE;
+      else if (feed == NULL && !self->is_paused && self->watch.new_owner == NULL &&
                !g_source_is_destroyed (self->retry_source))
         return FALSE;
       else if (feed == NULL)
         open_feed (self);
+      else if (feed->is_open && feed->is_awaited && !hw_feed_options_follow (&self->options))
+        hw_failure_refuse (&self->error, HEADWAY_ERROR_NO_SUCH_BUS, _ ("there is no bus \"%s\""),
+                           self->options.bus);
       else if (feed->is_open && self->state == HEADWAY_STATE_CONNECTING)
         accept_feed (self);
-      else if (feed->events.length > 0 && is_for_application (self, feed->events.head->data))
+      else if (feed->events.length > 0 && is_next_for_application (self))
         return TRUE;
       else if (feed->events.length > 0)
         g_object_unref (take (self));
@@ -827,11 +1080,16 @@ begin (HeadwaySubscription *self, Way way)
   self->way = way;
   self->begun_us = g_get_real_time ();
   self->pump = hw_pump_new (hw_link_of (self->client), self, on_pumped);
+  if (self->options.values)
+    self->values = hw_value_tracker_new ();
   if (way == WAY_SIGNALS)
     g_object_ref (self);
   if (way != WAY_BLOCKING)
     hw_pump_attach (self->pump, self->priority);
-  if (hw_read_cursor_init (&self->cursor, self->position))
+  if (self->options.since_us < 0 || self->options.until_us < 0)
+    hw_failure_refuse (&self->error, HEADWAY_ERROR_INVALID_OPTION,
+                       _ ("since and until are microseconds since 1970 and cannot be negative"));
+  else if (hw_read_cursor_init (&self->cursor, self->position))
     open_feed (self);
   else
     hw_failure_refuse (
@@ -956,6 +1214,9 @@ headway_subscription_next_async (HeadwaySubscription *self,
     }
   self->task = g_task_new (self, cancellable, callback, user_data);
   begin (self, WAY_ASYNC);
+  /* Resuming at once keeps the order with a publish that follows, as begin() does. */
+  if (self->is_paused || is_inherited (self))
+    peek (self, TRUE);
   if (self->state == HEADWAY_STATE_CLOSED)
     {
       complete_task (self);
@@ -1011,6 +1272,45 @@ headway_subscription_try_next (HeadwaySubscription *self)
   return peek (self, FALSE) ? take (self) : NULL;
 }
 
+/**
+ * headway_subscription_pause:
+ * @self: a subscription
+ *
+ * Frees the subscription in headwayd, so that it no longer counts as a subscriber, but keeps the
+ * position. The next call of [method@Headway.Subscription.next] or
+ * [method@Headway.Subscription.next_async] subscribes again and continues from there.
+ *
+ * Python and GJS call this when a loop is left. It has no effect after
+ * [method@Headway.Subscription.start], or while a call is pending.
+ *
+ * Since: 0.2
+ */
+void
+headway_subscription_pause (HeadwaySubscription *self)
+{
+  gint64 deadline_us = g_get_monotonic_time () + G_USEC_PER_SEC;
+
+  g_return_if_fail (HEADWAY_IS_SUBSCRIPTION (self));
+
+  if (self->pump == NULL || is_inherited (self) || self->way == WAY_SIGNALS || is_busy (self))
+    return;
+  /* A subscription to new events has no position until headwayd has answered. */
+  while (!starts_in_history (self) && self->feed != NULL && !self->feed->is_open &&
+         !self->feed->is_over && g_get_monotonic_time () < deadline_us)
+    hw_pump_wait (self->pump, NULL, deadline_us);
+  peek (self, FALSE);
+  if (self->is_complete)
+    headway_subscription_close (self);
+  if (self->state == HEADWAY_STATE_CLOSED)
+    return;
+  disconnect (self);
+  self->is_paused = TRUE;
+  /* libsoup closes its socket from the main context. */
+  while (hw_pump_poll (self->pump))
+    continue;
+  set_state (self, HEADWAY_STATE_CONNECTING);
+}
+
 /* --- Construction --------------------------------------------------------------------------- */
 
 static void
@@ -1030,6 +1330,7 @@ headway_subscription_finalize (GObject *object)
   release (self);
   g_clear_weak_pointer (&self->answered);
   hw_read_cursor_clear (&self->cursor);
+  g_clear_pointer (&self->values, hw_value_tracker_free);
   g_clear_error (&self->error);
   g_free (self->position);
   g_free (self->options.bus);
@@ -1051,6 +1352,7 @@ headway_subscription_class_init (HeadwaySubscriptionClass *klass)
   object_class->constructed = headway_subscription_constructed;
   object_class->finalize = headway_subscription_finalize;
   install_properties (object_class);
+  install_history (object_class);
   install_tuning (object_class);
   position_spec = g_object_class_find_property (object_class, "position");
 

@@ -39,7 +39,6 @@ struct _HeadwayTopicList
   gboolean ready;
 
   HeadwaySubscription *subscription; /* owned */
-  HeadwaySubscription *refresh;      /* owned, nullable: reads the last values after a loss */
   GPtrArray *topics;                 /* HeadwayTopic (owned) */
   guint n_shown;                     /* the topics behind these are new, and no items yet */
   GHashTable *by_name;               /* HeadwayTopic (borrowed) */
@@ -337,21 +336,12 @@ notify_later (HeadwayTopicList *self, HeadwayTopic *topic)
   show_soon (self);
 }
 
-/* Ids alone cannot tell, because they begin anew if headwayd loses its state folder. */
-static gboolean
-is_newer (HeadwayEvent *event, HeadwayEvent *other)
-{
-  return headway_event_get_id (event) > headway_event_get_id (other) ||
-         headway_event_get_timestamp (event) > headway_event_get_timestamp (other);
-}
-
 static void
 on_event (HeadwayTopicList *self, HeadwayEvent *event)
 {
   HeadwayTopic *topic = headway_topic_list_lookup (self, headway_event_get_topic (event));
 
-  if (g_str_equal (headway_event_get_event_type (event), "session_closed") ||
-      (topic != NULL && !is_newer (event, topic->event)))
+  if (g_str_equal (headway_event_get_event_type (event), "session_closed"))
     return;
   if (topic == NULL)
     {
@@ -370,48 +360,9 @@ on_event (HeadwayTopicList *self, HeadwayEvent *event)
   g_set_object (&topic->event, event);
 }
 
-/* --- Subscriptions -------------------------------------------------------------------------- */
-
-/* @position: (nullable). Returns: (transfer full): started. Its signals come in later turns. */
-static HeadwaySubscription *
-subscribe (HeadwayTopicList *self, const char *position)
-{
-  HeadwaySubscription *subscription =
-    g_object_new (HEADWAY_TYPE_SUBSCRIPTION, "client", self->client, "bus", self->bus, "patterns",
-                  self->patterns, "position", position, "values", TRUE, NULL);
-
-  g_signal_connect_object (subscription, "event", G_CALLBACK (on_event), self, G_CONNECT_SWAPPED);
-  hw_subscription_start_with_priority (subscription, PRIORITY);
-  return subscription;
-}
-
-static void
-end_refresh (HeadwayTopicList *self)
-{
-  if (self->refresh != NULL)
-    headway_subscription_close (self->refresh);
-  g_clear_object (&self->refresh);
-}
-
-static void
-close_when_live (HeadwaySubscription *subscription)
-{
-  if (headway_subscription_get_state (subscription) == HEADWAY_STATE_LIVE)
-    headway_subscription_close (subscription);
-}
-
-static void
-on_lost (HeadwayTopicList *self)
-{
-  end_refresh (self);
-  self->refresh = subscribe (self, NULL);
-  g_signal_connect (self->refresh, "notify::state", G_CALLBACK (close_when_live), NULL);
-}
-
 static void
 on_closed (HeadwayTopicList *self, const GError *error)
 {
-  end_refresh (self);
   show_changes (self);
   while (self->changed.length > 0)
     notify_oldest (self);
@@ -439,8 +390,11 @@ headway_topic_list_constructed (GObject *object)
   g_source_set_callback (self->show_source, show_changes, self, NULL);
   g_source_set_priority (self->show_source, PRIORITY);
   g_source_attach (self->show_source, g_main_context_get_thread_default ());
-  self->subscription = subscribe (self, "0");
-  g_signal_connect_object (self->subscription, "lost", G_CALLBACK (on_lost), self,
+  self->subscription =
+    g_object_new (HEADWAY_TYPE_SUBSCRIPTION, "client", self->client, "bus", self->bus, "patterns",
+                  self->patterns, "position", "0", "values", TRUE, NULL);
+  hw_subscription_start_with_priority (self->subscription, PRIORITY);
+  g_signal_connect_object (self->subscription, "event", G_CALLBACK (on_event), self,
                            G_CONNECT_SWAPPED);
   g_signal_connect_object (self->subscription, "notify::state", G_CALLBACK (show_soon), self,
                            G_CONNECT_SWAPPED);
@@ -453,7 +407,6 @@ headway_topic_list_finalize (GObject *object)
 {
   HeadwayTopicList *self = HEADWAY_TOPIC_LIST (object);
 
-  end_refresh (self);
   headway_subscription_close (self->subscription);
   g_object_unref (self->subscription);
   g_source_destroy (self->show_source);

@@ -7,6 +7,7 @@ import json
 import os
 import socket
 import sys
+import textwrap
 import threading
 import time
 
@@ -15,8 +16,38 @@ sys.path.insert(1, os.path.join(TESTS, "cli"))
 import cli_case  # noqa: E402
 from cli_case import HEADWAYD, PATIENCE, Program, main  # noqa: E402, F401
 
+PYTHON = "import gi\ngi.require_version('Headway', '1')\nfrom gi.repository import Gio, GLib, Headway\n"
+
 
 class Case(cli_case.Case):
+    @property
+    def uri(self):
+        return "http+" + self.unix_url if self.http else "session"
+
+    def python(self, *lines):
+        return self.launch(sys.executable, "-u", "-c", PYTHON + "\n".join(lines))
+
+    def script(self, text):
+        """Runs an indented Python program that has a `client` for the transport of this case."""
+        return self.python("import asyncio, json, os, signal, sys, time", f"client = Headway.Client(uri={self.uri!r})", textwrap.dedent(text))
+
+    def gjs(self, text):
+        path = f"{self.folder}/program{len(self.programs)}.js"
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(f"import Headway from 'gi://Headway?version=1';\nconst client = new Headway.Client({{uri: {self.uri!r}}});\n{text}")
+        return self.launch("gjs", "-m", path)
+
+    def output(self, program):
+        self.assertEqual((program.wait_exit(), program.err), (0, []))
+        return program.out
+
+    def proceed(self, program):
+        """Ends an input() of the program."""
+        print(file=program.process.stdin, flush=True)
+
+    def last_id(self, bus):
+        return json.loads(self.run_headway("info", bus, "--json", status=None)[0] or "{}").get("lastEventId", 0)
+
     def launch(self, *command):
         program = Program(command, self.env)
         self.programs.append(program)

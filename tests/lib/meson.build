@@ -38,7 +38,9 @@ test('lib-valgrind', find_program('env'),
 )
 
 if has_bindings
-  test('lib-languages', python, args: files('test-lib-languages.py'), env: test_env, suite: 'clients', kwargs: lib_test)
+  foreach name : ['history', 'languages', 'programs', 'workers']
+    test('lib-' + name, python, args: files('test-lib-@0@.py'.format(name)), env: test_env, suite: 'clients', kwargs: lib_test)
+  endforeach
 
   abi_args = [files('abi/check.py'), libheadway, lib_gir[0], meson.project_build_root() / 'meson-private/headway-1.pc', headway_exe]
   test('lint-abi', python, args: abi_args, suite: 'lint', kwargs: lib_test)

@@ -587,6 +587,10 @@ test_publisher_holds_its_caller_at_8192_events (Fixture *f, gconstpointer uri)
   g_assert_error (f->error, G_IO_ERROR, G_IO_ERROR_CANCELLED);
   g_thread_join (thread);
   signal_headwayd (SIGCONT);
+  headway_client_close (f->client);
+  g_test_expect_message ("Headway", G_LOG_LEVEL_WARNING, "* not confirmed: the client is closed*");
+  g_clear_object (&publisher);
+  g_test_assert_expected_messages ();
 }
 
 /* --- Handler -------------------------------------------------------------------------------- */
@@ -831,32 +835,6 @@ test_list_lets_the_window_draw_first (Fixture *f, gconstpointer uri)
 }
 
 static void
-test_list_keeps_a_newer_event_over_the_value_after_a_loss (Fixture *f, gconstpointer uri)
-{
-  g_autoptr (HeadwayTopicList) list = NULL;
-  g_autoptr (HeadwayEvent) door = headway_event_new ("door", "1");
-  g_autoptr (HeadwayEvent) light = headway_event_new ("light", "1");
-  g_autoptr (HeadwaySubscription) subscription = NULL;
-  HeadwayEvent *values[] = { door, light };
-
-  headway_event_set_retain (door, TRUE);
-  headway_event_set_retain (light, TRUE);
-  headway_client_publish_events (f->client, f->bus, values, 2, NULL, NULL);
-  publish (f, "other", "1");
-  publish (f, "door", "2");
-  list = NEW (f, TOPIC_LIST, "max-topics", 2);
-  WAIT_UNTIL (headway_topic_list_get_ready (list));
-  /* `light` has left the list, so its return shows that the values are read again. */
-  g_assert_null (headway_topic_list_lookup (list, "light"));
-  g_object_get (list, "subscription", &subscription, NULL);
-  g_signal_emit_by_name (subscription, "lost", (gint64) 1);
-  WAIT_UNTIL (headway_topic_list_lookup (list, "light") != NULL);
-  g_assert_cmpstr (headway_event_get_data (
-                     headway_topic_get_event (headway_topic_list_lookup (list, "door"))),
-                   ==, "2");
-}
-
-static void
 note_calls (Fixture *f)
 {
   g_string_append_printf (f->log, "%u ", f->n_calls);
@@ -954,7 +932,6 @@ main (int argc, char **argv)
   ADD ("dbus", list_notifies_16_topics_in_32_ms);
   ADD ("dbus", unwatched_topics_delay_no_notification);
   ADD ("dbus", list_lets_the_window_draw_first);
-  ADD ("both", list_keeps_a_newer_event_over_the_value_after_a_loss);
   ADD ("dbus", list_notifies_all_topics_before_it_closes);
   status = g_test_run ();
   stop (headwayd, SIGTERM);

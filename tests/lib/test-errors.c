@@ -23,6 +23,19 @@ from_dbus (const char *name, const char *message)
   return headway_error_from_dbus (error, "demo");
 }
 
+static const GEnumValue *
+find_code (GEnumClass *codes, const char *name)
+{
+  for (guint i = 0; i < codes->n_values; i++)
+    {
+      g_autofree char *camel = hw_name_to_camel_case (codes->values[i].value_nick);
+
+      if (g_ascii_strcasecmp (camel, name) == 0)
+        return &codes->values[i];
+    }
+  g_error ("the library has no code for %s", name);
+}
+
 static void
 test_each_name_has_its_code_on_both_transports (void)
 {
@@ -30,12 +43,11 @@ test_each_name_has_its_code_on_both_transports (void)
 
   for (guint i = 0; i < HW_N_ERRORS; i++)
     {
-      const GEnumValue *code = g_enum_get_value (codes, HEADWAY_ERROR_INVALID_NAME + (int) i);
-      g_autofree char *name = hw_name_to_camel_case (code->value_nick);
+      const char *name = strrchr (hw_error_table[i].dbus_name, '.') + 1;
+      const GEnumValue *code = find_code (codes, name);
       g_autofree char *body =
         g_strdup_printf ("{\"error\":\"why\",\"code\":\"%s\"}", hw_error_table[i].word);
 
-      *name = g_ascii_toupper (*name);
       assert_error (from_dbus (hw_error_table[i].dbus_name, "why"), code->value, name, "why");
       assert_error (hw_failure_from_json (hw_error_table[i].http_status, body), code->value, name,
                     "why");
@@ -70,7 +82,7 @@ test_wait_is_told_and_bounded (void)
   g_autoptr (GError) silent = from_dbus ("a.RateLimited", "x");
 
   g_assert_cmpuint (hw_failure_of (http)->retry_ms, ==, 250);
-  g_assert_cmpuint (hw_failure_of (endless)->retry_ms, ==, 10000);
+  g_assert_cmpuint (hw_failure_of (endless)->retry_ms, ==, 24 * 60 * 60 * 1000);
   g_assert_cmpuint (hw_failure_of (silent)->retry_ms, ==, 100);
 }
 

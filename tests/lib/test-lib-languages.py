@@ -21,7 +21,6 @@ PAGES = "".join(pathlib.Path(TESTS, "..", "docs", name).read_text("utf-8") for n
 PROGRAMS = dict(re.findall(r"(?ms)^<!-- (\w+\.\w+) -->\n```\w+\n(.*?)^```$", PAGES))
 FOLDER = tempfile.TemporaryDirectory(prefix="headway-programs-")
 WIND = 'weather.wind {"knots": 17}'
-PYTHON = "import gi\ngi.require_version('Headway', '1')\nfrom gi.repository import Gio, GLib, Headway\n"
 
 
 @functools.cache
@@ -106,13 +105,6 @@ class ProgramsOnABus(Programs):
 
 
 class Bindings(Case):
-    def python(self, *lines):
-        return self.launch(sys.executable, "-u", "-c", PYTHON + "\n".join(lines))
-
-    def output(self, program):
-        self.assertEqual((program.wait_exit(), program.err), (0, []))
-        return program.out
-
     def try_publish(self, client, *before):
         return self.output(self.python(*before, f"try: print({client}.publish('b', 't', '1'))",
                                        "except GLib.Error as error: print(Headway.Error(error.code).value_nick)"))

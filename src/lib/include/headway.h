@@ -292,6 +292,7 @@ HeadwaySubscription *headway_subscription_new (HeadwayClient *client,
 
 void headway_subscription_close (HeadwaySubscription *self);
 void headway_subscription_start (HeadwaySubscription *self);
+void headway_subscription_pause (HeadwaySubscription *self);
 HeadwayEvent *headway_subscription_next (HeadwaySubscription *self,
                                          GCancellable *cancellable,
                                          GError **error);
@@ -321,6 +322,12 @@ const char *headway_subscription_get_eviction (HeadwaySubscription *self);
 guint headway_subscription_get_max_queued (HeadwaySubscription *self);
 guint64 headway_subscription_get_budget_bytes (HeadwaySubscription *self);
 const char *headway_subscription_get_via (HeadwaySubscription *self);
+guint64 headway_subscription_get_last (HeadwaySubscription *self);
+gint64 headway_subscription_get_since (HeadwaySubscription *self);
+gint64 headway_subscription_get_until (HeadwaySubscription *self);
+gboolean headway_subscription_get_follow (HeadwaySubscription *self);
+gboolean headway_subscription_get_truncated (HeadwaySubscription *self);
+gint64 headway_subscription_get_lost (HeadwaySubscription *self);
 
 /* --- HeadwayPublisher ----------------------------------------------------------------------- */
 
@@ -373,6 +380,7 @@ guint64 headway_publisher_get_n_sent (HeadwayPublisher *self);
 guint64 headway_publisher_get_n_published (HeadwayPublisher *self);
 guint64 headway_publisher_get_first_id (HeadwayPublisher *self);
 guint64 headway_publisher_get_last_id (HeadwayPublisher *self);
+gboolean headway_publisher_would_block (HeadwayPublisher *self);
 
 /* --- HeadwayRequest ------------------------------------------------------------------------- */
 
@@ -416,6 +424,8 @@ guint headway_handler_get_timeout_ms (HeadwayHandler *self);
 const char *headway_handler_get_name (HeadwayHandler *self);
 guint headway_handler_get_parallel (HeadwayHandler *self);
 gboolean headway_handler_get_registered (HeadwayHandler *self);
+gboolean headway_handler_get_wait_for_bus (HeadwayHandler *self);
+gboolean headway_handler_get_awaited (HeadwayHandler *self);
 
 /* --- HeadwayTopic --------------------------------------------------------------------------- */
 
@@ -441,5 +451,177 @@ const char *headway_topic_list_get_bus (HeadwayTopicList *self);
 const char *const *headway_topic_list_get_patterns (HeadwayTopicList *self);
 guint headway_topic_list_get_max_topics (HeadwayTopicList *self);
 gboolean headway_topic_list_get_ready (HeadwayTopicList *self);
+
+/* --- HeadwayJob ------------------------------------------------------------------------------- */
+
+#define HEADWAY_TYPE_JOB (headway_job_get_type ())
+G_DECLARE_FINAL_TYPE (HeadwayJob, headway_job, HEADWAY, JOB, GObject)
+
+void headway_job_ack (HeadwayJob *self);
+void headway_job_nack (HeadwayJob *self, const char *reason);
+void headway_job_nack_with_delay (HeadwayJob *self, const char *reason, guint delay_ms);
+void headway_job_fail (HeadwayJob *self, const char *reason);
+void headway_job_release (HeadwayJob *self);
+
+HeadwayEvent *headway_job_get_event (HeadwayJob *self);
+guint headway_job_get_attempt (HeadwayJob *self);
+const char *headway_job_get_reason (HeadwayJob *self);
+gint64 headway_job_get_failed_at (HeadwayJob *self);
+
+/* --- HeadwayWorker ---------------------------------------------------------------------------- */
+
+#define HEADWAY_TYPE_WORKER (headway_worker_get_type ())
+G_DECLARE_FINAL_TYPE (HeadwayWorker, headway_worker, HEADWAY, WORKER, GObject)
+
+HeadwayWorker *headway_worker_new (HeadwayClient *client, const char *bus, const char *group);
+
+HeadwayJob *headway_worker_next (HeadwayWorker *self, GCancellable *cancellable, GError **error);
+void headway_worker_next_async (HeadwayWorker *self,
+                                GCancellable *cancellable,
+                                GAsyncReadyCallback callback,
+                                gpointer user_data);
+HeadwayJob *headway_worker_next_finish (HeadwayWorker *self, GAsyncResult *result, GError **error);
+HeadwayJob *headway_worker_try_next (HeadwayWorker *self);
+gboolean headway_worker_flush (HeadwayWorker *self, GCancellable *cancellable, GError **error);
+void headway_worker_flush_async (HeadwayWorker *self,
+                                 GCancellable *cancellable,
+                                 GAsyncReadyCallback callback,
+                                 gpointer user_data);
+gboolean headway_worker_flush_finish (HeadwayWorker *self, GAsyncResult *result, GError **error);
+void headway_worker_pause (HeadwayWorker *self);
+void headway_worker_close (HeadwayWorker *self);
+
+HeadwayClient *headway_worker_get_client (HeadwayWorker *self);
+const char *headway_worker_get_bus (HeadwayWorker *self);
+const char *headway_worker_get_group (HeadwayWorker *self);
+HeadwayState headway_worker_get_state (HeadwayWorker *self);
+gboolean headway_worker_get_awaited (HeadwayWorker *self);
+gint64 headway_worker_get_lost (HeadwayWorker *self);
+
+/* --- Managing consumer groups ----------------------------------------------------------------- */
+
+GVariant *headway_client_create_group (HeadwayClient *self,
+                                       const char *bus,
+                                       const char *group,
+                                       GVariant *options,
+                                       GCancellable *cancellable,
+                                       GError **error);
+void headway_client_create_group_async (HeadwayClient *self,
+                                        const char *bus,
+                                        const char *group,
+                                        GVariant *options,
+                                        GCancellable *cancellable,
+                                        GAsyncReadyCallback callback,
+                                        gpointer user_data);
+GVariant *headway_client_create_group_finish (HeadwayClient *self,
+                                              GAsyncResult *result,
+                                              GError **error);
+GVariant *headway_client_describe_group (HeadwayClient *self,
+                                         const char *bus,
+                                         const char *group,
+                                         GCancellable *cancellable,
+                                         GError **error);
+void headway_client_describe_group_async (HeadwayClient *self,
+                                          const char *bus,
+                                          const char *group,
+                                          GCancellable *cancellable,
+                                          GAsyncReadyCallback callback,
+                                          gpointer user_data);
+GVariant *headway_client_describe_group_finish (HeadwayClient *self,
+                                                GAsyncResult *result,
+                                                GError **error);
+GVariant *headway_client_list_groups (HeadwayClient *self,
+                                      const char *bus,
+                                      GCancellable *cancellable,
+                                      GError **error);
+void headway_client_list_groups_async (HeadwayClient *self,
+                                       const char *bus,
+                                       GCancellable *cancellable,
+                                       GAsyncReadyCallback callback,
+                                       gpointer user_data);
+GVariant *headway_client_list_groups_finish (HeadwayClient *self,
+                                             GAsyncResult *result,
+                                             GError **error);
+gboolean headway_client_delete_group (HeadwayClient *self,
+                                      const char *bus,
+                                      const char *group,
+                                      GCancellable *cancellable,
+                                      GError **error);
+void headway_client_delete_group_async (HeadwayClient *self,
+                                        const char *bus,
+                                        const char *group,
+                                        GCancellable *cancellable,
+                                        GAsyncReadyCallback callback,
+                                        gpointer user_data);
+gboolean headway_client_delete_group_finish (HeadwayClient *self,
+                                             GAsyncResult *result,
+                                             GError **error);
+GPtrArray *headway_client_list_failed (HeadwayClient *self,
+                                       const char *bus,
+                                       const char *group,
+                                       guint64 after_id,
+                                       GCancellable *cancellable,
+                                       GError **error);
+void headway_client_list_failed_async (HeadwayClient *self,
+                                       const char *bus,
+                                       const char *group,
+                                       guint64 after_id,
+                                       GCancellable *cancellable,
+                                       GAsyncReadyCallback callback,
+                                       gpointer user_data);
+GPtrArray *headway_client_list_failed_finish (HeadwayClient *self,
+                                              GAsyncResult *result,
+                                              GError **error);
+guint64 headway_client_retry_failed (HeadwayClient *self,
+                                     const char *bus,
+                                     const char *group,
+                                     const guint64 *ids,
+                                     gsize n_ids,
+                                     gboolean all,
+                                     GCancellable *cancellable,
+                                     GError **error);
+void headway_client_retry_failed_async (HeadwayClient *self,
+                                        const char *bus,
+                                        const char *group,
+                                        const guint64 *ids,
+                                        gsize n_ids,
+                                        gboolean all,
+                                        GCancellable *cancellable,
+                                        GAsyncReadyCallback callback,
+                                        gpointer user_data);
+guint64 headway_client_retry_failed_finish (HeadwayClient *self,
+                                            GAsyncResult *result,
+                                            GError **error);
+guint64 headway_client_discard_failed (HeadwayClient *self,
+                                       const char *bus,
+                                       const char *group,
+                                       const guint64 *ids,
+                                       gsize n_ids,
+                                       gboolean all,
+                                       GCancellable *cancellable,
+                                       GError **error);
+void headway_client_discard_failed_async (HeadwayClient *self,
+                                          const char *bus,
+                                          const char *group,
+                                          const guint64 *ids,
+                                          gsize n_ids,
+                                          gboolean all,
+                                          GCancellable *cancellable,
+                                          GAsyncReadyCallback callback,
+                                          gpointer user_data);
+guint64 headway_client_discard_failed_finish (HeadwayClient *self,
+                                              GAsyncResult *result,
+                                              GError **error);
+
+/* --- HeadwayPoller ---------------------------------------------------------------------------- */
+
+#define HEADWAY_TYPE_POLLER (headway_poller_get_type ())
+G_DECLARE_FINAL_TYPE (HeadwayPoller, headway_poller, HEADWAY, POLLER, GObject)
+
+HeadwayPoller *headway_poller_new (GError **error);
+
+GMainContext *headway_poller_get_context (HeadwayPoller *self);
+int headway_poller_get_fd (HeadwayPoller *self);
+int headway_poller_dispatch (HeadwayPoller *self);
 
 G_END_DECLS

@@ -48,7 +48,9 @@ def members(parent, prefix=""):
     for element in parent:
         kind = element.tag.rpartition("}")[2]
         name = f"{prefix}{kind} {element.get('name')}"
-        since = element.get("version") or (prefix and parent.get("version"))
+        # The class struct of a final type has no comment of its own.
+        is_class_struct = any(key.endswith("is-gtype-struct-for") for key in [*element.attrib, *parent.attrib])
+        since = element.get("version") or (prefix and parent.get("version")) or is_class_struct
         element.attrib = {key: value for key, value in element.items() if not key.startswith("deprecated")}
         if kind in CONTAINERS:
             yield name, element.attrib, since

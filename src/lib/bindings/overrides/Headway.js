@@ -1,14 +1,95 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// Adds `for await (const event of subscription)` to the introspected libheadway.
+// Makes the introspected libheadway behave like a JavaScript library: objects as data, optional
+// arguments, promises and `for await`.
 
-function wait(subscription) {
-    return new Promise(resolve => subscription.next_async(null, (_, result) => resolve(result)));
+// For each class, the methods that have an asynchronous variant, with their number of arguments
+// before the cancellable.
+const METHODS = {
+    Client: {
+        publish_events: 2, create_bus: 2, set_storage: 2, close_bus: 1, describe_bus: 1, list_buses: 0,
+        get_metrics: 0, get_values: 2, create_group: 3, describe_group: 2, list_groups: 1,
+        delete_group: 2, list_failed: 3, retry_failed: 4, discard_failed: 4,
+    },
+    Subscription: {next: 0},
+    Publisher: {send_event: 1, flush: 0},
+    Worker: {next: 0, flush: 0},
+    Handler: {close: 0},
+};
+
+function pad(args, length) {
+    return Array.from({length}, (_, i) => args[i] ?? null);
+}
+
+function toJson(data) {
+    return typeof data === 'string' ? data : JSON.stringify(data);
+}
+
+function wrapPair(prototype, name, nArguments, isBlockingCancellable) {
+    const blocking = prototype[name];
+    const start = prototype[`${name}_async`];
+
+    if (isBlockingCancellable) {
+        prototype[name] = function (...args) {
+            return blocking.apply(this, pad(args, nArguments + 1));
+        };
+    }
+    prototype[`${name}_async`] = function (...args) {
+        if (args[nArguments + 1] !== undefined)
+            return start.apply(this, args);
+        return new Promise(resolve => {
+            start.call(this, ...pad(args, nArguments + 1), (_, result) => resolve(result));
+        }).then(result => this[`${name}_finish`](result));
+    };
+}
+
+// `rest` may begin with a plain object that has further properties of the event.
+function takeEvent(Headway, topic, data, rest) {
+    const {meta = null, ...options} = rest[0]?.constructor === Object ? rest.shift() : {};
+
+    return new Headway.Event({...options, topic, data: toJson(data), meta: meta === null ? null : toJson(meta)});
+}
+
+async function* iterate() {
+    try {
+        let item;
+        while ((item = this.try_next() ?? await this.next_async()))
+            yield item;
+    } finally {
+        this.pause();
+    }
 }
 
 function _init() {
-    this.Subscription.prototype[Symbol.asyncIterator] = async function* () {
-        let event;
-        while ((event = this.try_next() ?? this.next_finish(await wait(this))))
-            yield event;
-    };
+    const Headway = this;
+
+    for (const [cls, methods] of Object.entries(METHODS)) {
+        for (const [name, nArguments] of Object.entries(methods))
+            wrapPair(Headway[cls].prototype, name, nArguments, cls !== 'Handler');
+    }
+    const send = Headway.Publisher.prototype.send;
+    for (const suffix of ['', '_async']) {
+        Headway.Client.prototype[`publish${suffix}`] = function (bus, topic, data, ...rest) {
+            const event = takeEvent(Headway, topic, data, rest);
+            return this[`publish_events${suffix}`](bus, [event], ...rest);
+        };
+        Headway.Publisher.prototype[`send${suffix}`] = function (topic, data, ...rest) {
+            if (suffix === '' && rest[0]?.constructor !== Object)
+                return send.call(this, topic, toJson(data), rest[0] ?? null);
+            const event = takeEvent(Headway, topic, data, rest);
+            return this[`send_event${suffix}`](event, ...rest);
+        };
+    }
+    for (const name of ['nack', 'fail']) {
+        const settle = Headway.Job.prototype[name];
+        Headway.Job.prototype[name] = function (reason = null) {
+            settle.call(this, reason === null ? null : String(reason));
+        };
+    }
+    Object.defineProperty(Headway.Event.prototype, 'json', {
+        get() {
+            return JSON.parse(this.data);
+        },
+    });
+    Headway.Subscription.prototype[Symbol.asyncIterator] = iterate;
+    Headway.Worker.prototype[Symbol.asyncIterator] = iterate;
 }

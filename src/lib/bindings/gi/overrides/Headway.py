@@ -1,60 +1,456 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Adds `for event in subscription` to the introspected libheadway."""
+"""Makes the introspected libheadway behave like a Python library: objects as data, attributes, exceptions, `with`,
+loops, signal handlers and asyncio.
 
+Python runs signal handlers only between bytecodes, and PyGObject discards an exception that is raised in a callback.
+So a blocking call is made of the asynchronous one and a loop in Python, and its callback is a built-in function.
+"""
+
+import collections.abc
+import contextlib
+import datetime
+import functools
+import json
+import os
+import signal
+import sys
 import threading
+import time
+import warnings
+import weakref
+from typing import Any, AsyncIterator, Callable, Iterator, Optional
 
 from gi.module import get_introspection_module
-from gi.repository import Gio, GLib
+from gi.repository import Gio, GLib, GObject
 
-__all__ = []
+__all__ = ['Error', 'LossWarning']
 
-_thread = threading.local()
+_module = get_introspection_module('Headway')
+_Code = _module.Error
+_DOMAIN = GLib.quark_to_string(_Code.quark())
 
-
-def _get_context():
-    """Python hears Ctrl-C only in the default context, which belongs to the main thread."""
-    if threading.current_thread() is threading.main_thread() or GLib.MainContext.get_thread_default():
-        return GLib.MainContext.ref_thread_default()
-    if not hasattr(_thread, 'context'):
-        _thread.context = GLib.MainContext()
-    return _thread.context
+_Function = Callable[..., Any]
 
 
-def _quit_soon(loop):
-    """Ctrl-C calls quit(), maybe just before the loop runs. The loop would forget a plain quit()."""
-    source = GLib.timeout_source_new(0)
-    source.set_callback(lambda *_: GLib.MainLoop.quit(loop))
-    source.attach(loop.get_context())
+# --- Errors ---------------------------------------------------------------------------------------------------------
+
+class _ErrorType(type):
+    """`Headway.Error` also names the enumeration of the codes, as in `Headway.Error.CLOSED` and `Headway.Error(code)`."""
+
+    def __call__(cls, *arguments: Any, **keywords: Any) -> Any:
+        if len(arguments) == 1 and isinstance(arguments[0], int):
+            return _Code(arguments[0])
+        return super().__call__(*arguments, **keywords)
+
+    def __getattr__(cls, name: str) -> Any:
+        return getattr(_Code, name)
+
+    def __instancecheck__(cls, instance: Any) -> bool:
+        return isinstance(instance, _Code) or super().__instancecheck__(instance)
 
 
-def _wait(subscription):
-    """Runs a main loop, because Ctrl-C cannot end the blocking next()."""
-    context = _get_context()
-    loop = GLib.MainLoop(context)
-    loop.quit = lambda: _quit_soon(loop)
-    cancellable = Gio.Cancellable()
-    results = []
+class Error(GLib.Error, metaclass=_ErrorType):
+    """A failed call. Compare its `code` with constants such as `Headway.Error.NO_SUCH_BUS`."""
 
-    def on_ready(_, result):
-        results.append(result)
-        GLib.MainLoop.quit(loop)
+    __module__ = 'gi.repository.Headway'
 
-    context.push_thread_default()
+    def __init__(self, message: str = 'unknown error', domain: str = _DOMAIN, code: int = 0) -> None:
+        super().__init__(message, domain, code)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Error, (self.message, self.domain, self.code)
+
+
+class LossWarning(RuntimeWarning):
+    """A loop has lost `count` events or jobs (-1: an unknown number), and no event has come yet to say so."""
+
+    __module__ = 'gi.repository.Headway'
+    count = -1
+
+
+def _raising(function: _Function) -> _Function:
+    def call(*arguments: Any, **keywords: Any) -> Any:
+        try:
+            return function(*arguments, **keywords)
+        except GLib.Error as error:
+            if error.domain != _DOMAIN:
+                raise
+            raise Error(error.message, error.domain, error.code) from None
+
+    call.__doc__ = function.__doc__
+    return call
+
+
+def _watch_losses(source: Any) -> Callable[[], None]:
+    """Returns a function that warns of each new loss, unless the program learns of it in another way."""
+    reported = 0
+
+    def check() -> None:
+        nonlocal reported
+        count = source.get_lost()
+        if count in (0, reported) or getattr(source, 'notices', False):
+            return
+        reported = count
+        if not GObject.signal_has_handler_pending(source, GObject.signal_lookup('lost', source), 0, False):
+            warning = LossWarning(f'{"an unknown number" if count < 0 else count} of the events on bus "{source.get_bus()}" were lost')
+            warning.count = count
+            # No registry, because Python would otherwise show a second loss of the same size only once.
+            warnings.warn_explicit(warning, LossWarning, 'Headway', 0)
+
+    return check
+
+
+# --- Waiting --------------------------------------------------------------------------------------------------------
+
+class _Call:
+    """An asynchronous call of the library that is under way in `context`."""
+
+    def __init__(self, context: Any, start: _Function, cancellable: Any) -> None:
+        self.results: dict[Any, Any] = {}
+        self.cancellable = own = Gio.Cancellable()
+        if cancellable is not None:
+            weakref.finalize(self, cancellable.disconnect, cancellable.connect(lambda *_: own.cancel()))
+        context.push_thread_default()
+        try:
+            start(cancellable=own, callback=self.results.__setitem__)
+        finally:
+            context.pop_thread_default()
+
+    def take_result(self) -> Any:
+        return self.results.popitem()[1]
+
+
+@contextlib.contextmanager
+def _waking_on_signals(context: Any) -> Iterator[Callable[[], None]]:
+    """Lets a signal end an iteration of `context`. Yields the function to call after each iteration."""
+    if threading.current_thread() is not threading.main_thread():
+        yield lambda: None
+        return
+    with contextlib.ExitStack() as stack:
+        read_end, write_end = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+        stack.callback(os.close, read_end)
+        stack.callback(os.close, write_end)
+        previous = signal.set_wakeup_fd(write_end)
+
+        def drain() -> None:
+            with contextlib.suppress(BlockingIOError):
+                numbers = os.read(read_end, 4096)
+                if previous >= 0:
+                    os.write(previous, numbers)  # asyncio learns of signals in this way
+
+        stack.callback(drain)
+        stack.callback(signal.set_wakeup_fd, previous)
+        poll = GLib.PollFD(read_end, GLib.IOCondition.IN)
+        context.add_poll(poll, GLib.PRIORITY_HIGH)
+        stack.callback(context.remove_poll, poll)
+        yield drain
+
+
+def _block(start: _Function, finish: _Function, cancellable: Any = None, shared: Any = None, check: Optional[_Function] = None) -> Any:
+    """Waits for an asynchronous call in a context of its own, or in the application's context `shared`."""
+    context = shared or GLib.MainContext()
+    call = _Call(context, start, cancellable)
     try:
-        subscription.next_async(cancellable, on_ready)
-        loop.run()
+        with _waking_on_signals(context) as drain:
+            while not call.results:
+                context.iteration(True)
+                drain()
+                if check and not call.results:
+                    check()
     except BaseException:
-        # A cancelled call leaves its event to the next loop.
-        cancellable.cancel()
+        call.cancellable.cancel()
+        while shared is None and not call.results:
+            context.iteration(True)
         raise
+    return finish(call.take_result())
+
+
+class _AsyncioBridge:
+    """Runs the library's main context inside the running asyncio loop, without a thread."""
+
+    bridges: 'weakref.WeakKeyDictionary[Any, _AsyncioBridge]' = weakref.WeakKeyDictionary()
+
+    def __init__(self, loop: Any) -> None:
+        self.loop = weakref.proxy(loop)
+        self.poller = _module.Poller.new()
+        self.waiters: set[Any] = set()  # futures that are resolved after each dispatch
+        self.timer: Any = None
+        loop.add_reader(self.poller.get_fd(), self.dispatch)
+
+    @classmethod
+    def find(cls) -> Optional['_AsyncioBridge']:
+        try:
+            loop = sys.modules['asyncio'].get_running_loop()
+        except (KeyError, RuntimeError):
+            return None
+        if loop not in cls.bridges:
+            cls.bridges[loop] = cls(loop)
+        return cls.bridges[loop]
+
+    def schedule(self, delay_ms: int) -> None:
+        if self.timer and (timer := self.timer()):
+            timer.cancel()
+        self.timer = weakref.ref(self.loop.call_later(delay_ms / 1000, self.dispatch)) if delay_ms >= 0 else None
+
+    def dispatch(self) -> None:
+        self.schedule(self.poller.dispatch())
+        for operation in list(self.waiters):
+            operation.poll()
+
+
+class _Operation(collections.abc.Coroutine[Any, Any, Any]):
+    """An asynchronous call as a coroutine. It starts at once, so calls keep their order and need not be awaited. It is
+    finished only when its caller resumes, so a cancelled task does not swallow an event."""
+
+    def __init__(self, bridge: _AsyncioBridge, start: _Function, finish: _Function, cancellable: Any = None,
+                 check: Optional[_Function] = None) -> None:
+        self.bridge, self.finish, self.check = bridge, finish, check
+        self.call = _Call(bridge.poller.get_context(), start, cancellable)
+        self.ready = bridge.loop.create_future()
+        self.waiting = self.ready.__await__()
+        bridge.waiters.add(self)
+        bridge.schedule(0)
+
+    def poll(self) -> None:
+        try:
+            if self.call.results and not self.ready.done():
+                self.ready.set_result(None)
+            elif self.check and not self.ready.done():
+                self.check()
+        except Exception as error:
+            self.ready.set_exception(error)
+        if self.ready.done():
+            self.bridge.waiters.discard(self)
+
+    def send(self, value: Any) -> Any:
+        try:
+            return next(self.waiting)
+        except StopIteration:
+            pass
+        except BaseException:
+            self.close()
+            raise
+        raise StopIteration(self.finish(self.call.take_result()))
+
+    def throw(self, error: Any, value: Any = None, traceback: Any = None) -> Any:
+        self.close()
+        raise error if value is None else value
+
+    def close(self) -> None:
+        self.call.cancellable.cancel()
+        self.bridge.waiters.discard(self)
+
+    def __next__(self) -> Any:
+        return self.send(None)
+
+    def __await__(self) -> Any:
+        return self
+
+
+# --- Methods --------------------------------------------------------------------------------------------------------
+
+def _to_json(data: Any) -> str:
+    return data if isinstance(data, str) else json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(',', ':'))
+
+
+def _wrap_pair(cls: Any, name: str) -> None:
+    """Makes `name` interruptible, and `name_async` awaitable if it gets no callback."""
+    start, finish = getattr(cls, f'{name}_async'), _raising(getattr(cls, f'{name}_finish'))
+    names = [argument.get_name() for argument in start.get_arguments() if not argument.get_name().startswith('n_')]
+    names = names[:names.index('callback')]
+
+    def bind(arguments: tuple[Any, ...], keywords: dict[str, Any]) -> dict[str, Any]:
+        if len(arguments) > len(names):
+            raise TypeError(f'{name}() takes at most {len(names)} arguments ({len(arguments)} given)')
+        return {'cancellable': None, **dict(zip(names, arguments)), **keywords}
+
+    def blocking(self: Any, *arguments: Any, **keywords: Any) -> Any:
+        keywords = bind(arguments, keywords)
+        return _block(functools.partial(start, self, **keywords), functools.partial(finish, self), keywords['cancellable'])
+
+    def asynchronous(self: Any, *arguments: Any, **keywords: Any) -> Any:
+        bridge = None if len(arguments) > len(names) or 'callback' in keywords else _AsyncioBridge.find()
+        if bridge is None:
+            return start(self, *arguments, **keywords)
+        keywords = bind(arguments, keywords)
+        return _Operation(bridge, functools.partial(start, self, **keywords), functools.partial(finish, self), keywords['cancellable'])
+
+    asynchronous.__doc__ = start.__doc__
+    if hasattr(cls, name) and cls is not _module.Handler:
+        blocking.__doc__ = getattr(cls, name).__doc__
+        setattr(cls, name, blocking)
+    setattr(cls, f'{name}_async', asynchronous)
+    setattr(cls, f'{name}_finish', finish)
+
+
+class _Reader:
+    """Reads a property as an attribute. An attribute of the same name that the program sets takes precedence."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+
+    def __get__(self, instance: Any, owner: Any = None) -> Any:
+        return self if instance is None else instance.get_property(self.name)
+
+
+class _Accessor(_Reader):
+    def __set__(self, instance: Any, value: Any) -> None:
+        instance.set_property(self.name, _to_json(value) if self.name == 'data' or (self.name == 'meta' and value is not None) else value)
+
+
+def _add_attributes(cls: Any) -> None:
+    for spec in cls.list_properties():
+        is_writable = spec.flags & GObject.ParamFlags.WRITABLE and not spec.flags & GObject.ParamFlags.CONSTRUCT_ONLY
+        if not hasattr(cls, spec.name.replace('-', '_')):
+            setattr(cls, spec.name.replace('-', '_'), (_Accessor if is_writable else _Reader)(spec.name))
+
+
+def _convert_keywords(cls: Any, **converters: _Function) -> None:
+    def init(self: Any, *arguments: Any, **keywords: Any) -> None:
+        GObject.Object.__init__(self, *arguments, **{name: converters[name](value) if name in converters else value
+                                                     for name, value in keywords.items()})
+
+    cls.__init__ = init
+
+
+def _to_microseconds(moment: Any) -> Any:
+    if isinstance(moment, datetime.timedelta):
+        return round((time.time() - abs(moment.total_seconds())) * 1e6)
+    return round(moment.timestamp() * 1e6) if isinstance(moment, datetime.datetime) else moment
+
+
+# --- Publishing -----------------------------------------------------------------------------------------------------
+
+_EVENT_OPTIONS = 'retain', 'key', 'event_type', 'meta', 'principal', 'originator', 'final'
+_send_now = _raising(_module.Publisher.send)
+_send_event_now = _raising(_module.Publisher.send_event)
+
+
+def _take_event(topic: str, data: Any, keywords: dict[str, Any]) -> Any:
+    """Makes an event, and removes its options from `keywords`."""
+    event = _module.Event.new(topic, _to_json(data))
+    for name in _EVENT_OPTIONS:
+        if name in keywords:
+            setattr(event, name, keywords.pop(name))
+    return event
+
+
+def _publish(self: Any, bus: str, topic: str, data: Any, *arguments: Any, **keywords: Any) -> Any:
+    """Publishes `data`: a string is JSON text, and anything else is serialized. Takes properties of Event as keywords."""
+    return self.publish_events(bus, [_take_event(topic, data, keywords)], *arguments, **keywords)
+
+
+def _publish_async(self: Any, bus: str, topic: str, data: Any, *arguments: Any, **keywords: Any) -> Any:
+    return self.publish_events_async(bus, [_take_event(topic, data, keywords)], *arguments, **keywords)
+
+
+def _send(self: Any, topic: str, data: Any, cancellable: Any = None, **keywords: Any) -> Any:
+    """Like Client.publish(), without waiting for the confirmation."""
+    if not keywords and not self.would_block():
+        return _send_now(self, topic, _to_json(data), cancellable)
+    return self.send_event(_take_event(topic, data, keywords), cancellable, **keywords)
+
+
+def _send_async(self: Any, topic: str, data: Any, *arguments: Any, **keywords: Any) -> Any:
+    return self.send_event_async(_take_event(topic, data, keywords), *arguments, **keywords)
+
+
+def _send_event(self: Any, event: Any, cancellable: Any = None) -> Any:
+    return (_send_event_later if self.would_block() else _send_event_now)(self, event, cancellable)
+
+
+# --- Loops ----------------------------------------------------------------------------------------------------------
+
+def _next(self: Any, cancellable: Any = None) -> Any:
+    """Waits for the next event or job. Returns None at the end."""
+    ready = None if cancellable is not None and cancellable.is_cancelled() else self.try_next()
+    return ready or _block(self.next_async, self.next_finish, cancellable)
+
+
+def _iterate(source: Any) -> Iterator[Any]:
+    """Runs the thread's main context while it waits, so timers and signals of the application keep working."""
+    def wait() -> Any:
+        is_shared = threading.current_thread() is threading.main_thread() or GLib.MainContext.get_thread_default()
+        check = _watch_losses(source)
+        item = _block(source.next_async, source.next_finish, None, GLib.MainContext.ref_thread_default() if is_shared else None, check)
+        check()
+        return item
+
+    try:
+        # No variable may keep a job alive, because dropping it is what reports a forgotten one.
+        yield from iter(lambda: source.try_next() or wait(), None)
     finally:
-        context.pop_thread_default()
-    return subscription.next_finish(results[0])
+        source.pause()
+        if isinstance(source, _module.Worker):
+            _flush_worker(source)
 
 
-def _iterate(subscription):
-    while event := subscription.try_next() or _wait(subscription):
-        yield event
+async def _iterate_async(source: Any) -> AsyncIterator[Any]:
+    async def wait() -> Any:
+        bridge = _AsyncioBridge.find()
+        if bridge is None:
+            raise RuntimeError('`async for` needs a running asyncio loop')
+        check = _watch_losses(source)
+        item = await _Operation(bridge, source.next_async, source.next_finish, None, check)
+        check()
+        return item
+
+    try:
+        while (items := [source.try_next() or await wait()])[0]:
+            yield items.pop()
+    finally:
+        source.pause()
+        if isinstance(source, _module.Worker):
+            await source.flush_async()
 
 
-get_introspection_module('Headway').Subscription.__iter__ = _iterate
+_flush_worker = _raising(_module.Worker.flush)
+
+
+# --- with -----------------------------------------------------------------------------------------------------------
+
+def _exit_publisher(self: Any, kind: Any, error: Any, traceback: Any) -> None:
+    if error is None:
+        self.flush()
+
+
+def _exit_job(self: Any, kind: Any, error: Any, traceback: Any) -> bool:
+    """Acknowledges the job. An exception fails this attempt, and the program continues; Ctrl-C and sys.exit() release it."""
+    if error is None:
+        self.ack()
+    elif not isinstance(error, Exception):
+        self.release()
+    else:
+        import logging  # only needed here, and slow to import
+        self.nack(f'{kind.__name__}: {error}'.replace('\0', ' ').encode(errors='replace').decode())
+        logging.getLogger('headway').error('attempt %d of job %d failed', self.attempt, self.event.id, exc_info=error)
+    return isinstance(error, Exception)
+
+
+# --- Installation ---------------------------------------------------------------------------------------------------
+
+for _cls in _module.Client, _module.Subscription, _module.Publisher, _module.Worker, _module.Handler:
+    for _name in [name for name in vars(_cls) if name.endswith('_async')]:
+        _wrap_pair(_cls, _name.removesuffix('_async'))
+    _cls.__exit__ = lambda self, *_: self.close()
+
+for _cls in (_module.Client, _module.Subscription, _module.Publisher, _module.Worker, _module.Handler, _module.Job):
+    _cls.__enter__ = lambda self: self
+
+for _cls in (_module.Client, _module.Subscription, _module.Publisher, _module.Worker, _module.Handler, _module.Job,
+             _module.Event, _module.Request, _module.Topic, _module.TopicList):
+    _add_attributes(_cls)
+
+for _cls in _module.Subscription, _module.Worker:
+    _cls.next, _cls.__iter__, _cls.__aiter__ = _next, _iterate, _iterate_async
+
+_send_event_later = _module.Publisher.send_event
+_module.Publisher.send, _module.Publisher.send_async, _module.Publisher.send_event = _send, _send_async, _send_event
+_module.Publisher.__exit__ = _exit_publisher
+_module.Job.__exit__ = _exit_job
+_module.Client.publish, _module.Client.publish_async = _publish, _publish_async
+_module.Client.open_connection = _raising(_module.Client.open_connection)
+_module.Event.new_from_json = staticmethod(_raising(functools.partial(_module.Event.new_from_json)))
+_module.Event.json = property(lambda self: json.loads(self.get_property('data')), doc='The data, parsed.')
+_convert_keywords(_module.Event, data=_to_json, meta=lambda meta: meta if meta is None else _to_json(meta))
+_convert_keywords(_module.Subscription, since=_to_microseconds, until=_to_microseconds)

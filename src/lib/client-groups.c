@@ -1,0 +1,566 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The methods of HeadwayClient that manage consumer groups. */
+#include "config.h"
+
+#include "lib/client.h"
+#include "lib/group-methods.h"
+#include "lib/job.h"
+
+/* @result: (transfer full) (nullable). */
+static GPtrArray *
+to_jobs (GVariant *result)
+{
+  g_autoptr (GVariant) entries = result;
+  GPtrArray *jobs = entries != NULL ? g_ptr_array_new_with_free_func (g_object_unref) : NULL;
+
+  for (gsize i = 0; entries != NULL && i < g_variant_n_children (entries); i++)
+    {
+      g_autoptr (GVariant) entry = g_variant_get_child_value (entries, i);
+
+      g_ptr_array_add (jobs, hw_job_new_failed (entry));
+    }
+  return jobs;
+}
+
+/**
+ * headway_client_create_group:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @options: (nullable): an `a{sv}` with the options of `CreateGroup()`
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Creates a consumer group, or updates the `attempts` and `retry-ms` of an existing one. The
+ * options are `topics` and `types` (`as`), `from` and `by` (`s`), `ordered` (`b`), and `attempts`
+ * and `retry-ms` (`u`). A [class@Headway.Worker] creates its group by itself.
+ *
+ * Returns: (transfer full): the group, as from [method@Headway.Client.describe_group]
+ *
+ * Since: 0.2
+ */
+GVariant *
+headway_client_create_group (HeadwayClient *self,
+                             const char *bus,
+                             const char *group,
+                             GVariant *options,
+                             GCancellable *cancellable,
+                             GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL, NULL);
+  g_return_val_if_fail (options == NULL || g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT),
+                        NULL);
+
+  return hw_lanes_run (hw_lanes_of (self), hw_method_create_group (bus, group, options),
+                       cancellable, error);
+}
+
+/**
+ * headway_client_create_group_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @options: (nullable): an `a{sv}` with the options of `CreateGroup()`
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.create_group].
+ *
+ * Since: 0.2
+ */
+void
+headway_client_create_group_async (HeadwayClient *self,
+                                   const char *bus,
+                                   const char *group,
+                                   GVariant *options,
+                                   GCancellable *cancellable,
+                                   GAsyncReadyCallback callback,
+                                   gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
+  g_return_if_fail (options == NULL || g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT));
+
+  hw_lanes_run_async (hw_lanes_of (self), hw_method_create_group (bus, group, options), cancellable,
+                      callback, user_data);
+}
+
+/**
+ * headway_client_create_group_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.create_group_async].
+ *
+ * Returns: (transfer full): the group, as from [method@Headway.Client.describe_group]
+ *
+ * Since: 0.2
+ */
+GVariant *
+headway_client_create_group_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_client_finish (self, result, error);
+}
+
+/**
+ * headway_client_describe_group:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Gets the `name` (`s`), the options and the counters of a consumer group. The counters are
+ * `waiting`, `in-flight`, `retrying`, `done`, `failed`, `lost` and `oldest-waiting-ms` (`t`).
+ * `lost-unknown` (`b`) is true if an unknown number of jobs was lost as well.
+ *
+ * Returns: (transfer full): an `a{sv}`
+ *
+ * Since: 0.2
+ */
+GVariant *
+headway_client_describe_group (HeadwayClient *self,
+                               const char *bus,
+                               const char *group,
+                               GCancellable *cancellable,
+                               GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL, NULL);
+
+  return hw_lanes_run (hw_lanes_of (self), hw_method_describe_group (bus, group), cancellable,
+                       error);
+}
+
+/**
+ * headway_client_describe_group_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.describe_group].
+ *
+ * Since: 0.2
+ */
+void
+headway_client_describe_group_async (HeadwayClient *self,
+                                     const char *bus,
+                                     const char *group,
+                                     GCancellable *cancellable,
+                                     GAsyncReadyCallback callback,
+                                     gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
+
+  hw_lanes_run_async (hw_lanes_of (self), hw_method_describe_group (bus, group), cancellable,
+                      callback, user_data);
+}
+
+/**
+ * headway_client_describe_group_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.describe_group_async].
+ *
+ * Returns: (transfer full): an `a{sv}`
+ *
+ * Since: 0.2
+ */
+GVariant *
+headway_client_describe_group_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_client_finish (self, result, error);
+}
+
+/**
+ * headway_client_list_groups:
+ * @self: a client
+ * @bus: the name of a bus
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Lists the consumer groups of a bus, each in the format of [method@Headway.Client.describe_group].
+ *
+ * Returns: (transfer full): an `aa{sv}`
+ *
+ * Since: 0.2
+ */
+GVariant *
+headway_client_list_groups (HeadwayClient *self,
+                            const char *bus,
+                            GCancellable *cancellable,
+                            GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL, NULL);
+
+  return hw_lanes_run (hw_lanes_of (self), hw_method_list_groups (bus), cancellable, error);
+}
+
+/**
+ * headway_client_list_groups_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.list_groups].
+ *
+ * Since: 0.2
+ */
+void
+headway_client_list_groups_async (HeadwayClient *self,
+                                  const char *bus,
+                                  GCancellable *cancellable,
+                                  GAsyncReadyCallback callback,
+                                  gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL);
+
+  hw_lanes_run_async (hw_lanes_of (self), hw_method_list_groups (bus), cancellable, callback,
+                      user_data);
+}
+
+/**
+ * headway_client_list_groups_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.list_groups_async].
+ *
+ * Returns: (transfer full): an `aa{sv}`
+ *
+ * Since: 0.2
+ */
+GVariant *
+headway_client_list_groups_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_client_finish (self, result, error);
+}
+
+/**
+ * headway_client_delete_group:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Deletes a consumer group with its progress and its dead letters.
+ *
+ * Returns: `TRUE` if the group was deleted
+ *
+ * Since: 0.2
+ */
+gboolean
+headway_client_delete_group (HeadwayClient *self,
+                             const char *bus,
+                             const char *group,
+                             GCancellable *cancellable,
+                             GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL, FALSE);
+
+  return hw_result_to_success (
+    hw_lanes_run (hw_lanes_of (self), hw_method_delete_group (bus, group), cancellable, error));
+}
+
+/**
+ * headway_client_delete_group_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.delete_group].
+ *
+ * Since: 0.2
+ */
+void
+headway_client_delete_group_async (HeadwayClient *self,
+                                   const char *bus,
+                                   const char *group,
+                                   GCancellable *cancellable,
+                                   GAsyncReadyCallback callback,
+                                   gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
+
+  hw_lanes_run_async (hw_lanes_of (self), hw_method_delete_group (bus, group), cancellable,
+                      callback, user_data);
+}
+
+/**
+ * headway_client_delete_group_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.delete_group_async].
+ *
+ * Returns: `TRUE` if the group was deleted
+ *
+ * Since: 0.2
+ */
+gboolean
+headway_client_delete_group_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_result_to_success (hw_client_finish (self, result, error));
+}
+
+/**
+ * headway_client_list_failed:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @after_id: list only dead letters whose event id is greater than this
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Gets one page of the dead letters of a group, in id order. Start with 0, and call it again with
+ * the id of the last event until the result is empty.
+ *
+ * Returns: (transfer container) (element-type HeadwayJob): the dead letters
+ *
+ * Since: 0.2
+ */
+GPtrArray *
+headway_client_list_failed (HeadwayClient *self,
+                            const char *bus,
+                            const char *group,
+                            guint64 after_id,
+                            GCancellable *cancellable,
+                            GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL, NULL);
+
+  return to_jobs (hw_lanes_run (hw_lanes_of (self), hw_method_list_failed (bus, group, after_id),
+                                cancellable, error));
+}
+
+/**
+ * headway_client_list_failed_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @after_id: list only dead letters whose event id is greater than this
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.list_failed].
+ *
+ * Since: 0.2
+ */
+void
+headway_client_list_failed_async (HeadwayClient *self,
+                                  const char *bus,
+                                  const char *group,
+                                  guint64 after_id,
+                                  GCancellable *cancellable,
+                                  GAsyncReadyCallback callback,
+                                  gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
+
+  hw_lanes_run_async (hw_lanes_of (self), hw_method_list_failed (bus, group, after_id), cancellable,
+                      callback, user_data);
+}
+
+/**
+ * headway_client_list_failed_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.list_failed_async].
+ *
+ * Returns: (transfer container) (element-type HeadwayJob): the dead letters
+ *
+ * Since: 0.2
+ */
+GPtrArray *
+headway_client_list_failed_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return to_jobs (hw_client_finish (self, result, error));
+}
+
+/**
+ * headway_client_retry_failed:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @ids: (array length=n_ids) (nullable): the event ids of dead letters
+ * @n_ids: the number of ids
+ * @all: whether to select every dead letter; @ids must then be empty
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Turns dead letters back into jobs, with a full set of attempts.
+ *
+ * Returns: the number of dead letters that were found, or 0 on error
+ *
+ * Since: 0.2
+ */
+guint64
+headway_client_retry_failed (HeadwayClient *self,
+                             const char *bus,
+                             const char *group,
+                             const guint64 *ids,
+                             gsize n_ids,
+                             gboolean all,
+                             GCancellable *cancellable,
+                             GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL, 0);
+
+  return hw_result_to_number (
+    hw_lanes_run (hw_lanes_of (self), hw_method_resolve_failed (bus, group, TRUE, ids, n_ids, all),
+                  cancellable, error));
+}
+
+/**
+ * headway_client_retry_failed_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @ids: (array length=n_ids) (nullable): the event ids of dead letters
+ * @n_ids: the number of ids
+ * @all: whether to select every dead letter; @ids must then be empty
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.retry_failed].
+ *
+ * Since: 0.2
+ */
+void
+headway_client_retry_failed_async (HeadwayClient *self,
+                                   const char *bus,
+                                   const char *group,
+                                   const guint64 *ids,
+                                   gsize n_ids,
+                                   gboolean all,
+                                   GCancellable *cancellable,
+                                   GAsyncReadyCallback callback,
+                                   gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
+
+  hw_lanes_run_async (hw_lanes_of (self),
+                      hw_method_resolve_failed (bus, group, TRUE, ids, n_ids, all), cancellable,
+                      callback, user_data);
+}
+
+/**
+ * headway_client_retry_failed_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.retry_failed_async].
+ *
+ * Returns: the number of dead letters that were found, or 0 on error
+ *
+ * Since: 0.2
+ */
+guint64
+headway_client_retry_failed_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_result_to_number (hw_client_finish (self, result, error));
+}
+
+/**
+ * headway_client_discard_failed:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @ids: (array length=n_ids) (nullable): the event ids of dead letters
+ * @n_ids: the number of ids
+ * @all: whether to select every dead letter; @ids must then be empty
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Deletes dead letters.
+ *
+ * Returns: the number of dead letters that were found, or 0 on error
+ *
+ * Since: 0.2
+ */
+guint64
+headway_client_discard_failed (HeadwayClient *self,
+                               const char *bus,
+                               const char *group,
+                               const guint64 *ids,
+                               gsize n_ids,
+                               gboolean all,
+                               GCancellable *cancellable,
+                               GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL, 0);
+
+  return hw_result_to_number (
+    hw_lanes_run (hw_lanes_of (self), hw_method_resolve_failed (bus, group, FALSE, ids, n_ids, all),
+                  cancellable, error));
+}
+
+/**
+ * headway_client_discard_failed_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @ids: (array length=n_ids) (nullable): the event ids of dead letters
+ * @n_ids: the number of ids
+ * @all: whether to select every dead letter; @ids must then be empty
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.discard_failed].
+ *
+ * Since: 0.2
+ */
+void
+headway_client_discard_failed_async (HeadwayClient *self,
+                                     const char *bus,
+                                     const char *group,
+                                     const guint64 *ids,
+                                     gsize n_ids,
+                                     gboolean all,
+                                     GCancellable *cancellable,
+                                     GAsyncReadyCallback callback,
+                                     gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
+
+  hw_lanes_run_async (hw_lanes_of (self),
+                      hw_method_resolve_failed (bus, group, FALSE, ids, n_ids, all), cancellable,
+                      callback, user_data);
+}
+
+/**
+ * headway_client_discard_failed_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.discard_failed_async].
+ *
+ * Returns: the number of dead letters that were found, or 0 on error
+ *
+ * Since: 0.2
+ */
+guint64
+headway_client_discard_failed_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_result_to_number (hw_client_finish (self, result, error));
+}

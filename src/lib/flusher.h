@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "lib/pump.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwFlusher:
+ *
+ * A thread that keeps a pump going while the application neither calls the library nor runs a main
+ * loop. It polls instead of waiting for the pump's descriptors: that way it never holds the lock
+ * when the application comes back, and does not compete with it for every answer during a burst.
+ */
+typedef struct _HwFlusher HwFlusher;
+
+typedef enum
+{
+  HW_FLUSH_DONE,
+  HW_FLUSH_PROGRESS,
+  HW_FLUSH_STALLED,
+} HwFlushResult;
+
+/* Runs in the thread, with the pump locked. */
+typedef HwFlushResult (*HwFlushFunc) (gpointer data);
+
+/* @pump: outlives the flusher. */
+HwFlusher *hw_flusher_new (HwPump *pump, HwFlushFunc func, gpointer data);
+void hw_flusher_free (HwFlusher *self);
+
+/* Calls the function from time to time until it is done. Precondition: the pump is locked. */
+void hw_flusher_arm (HwFlusher *self);
+
+G_END_DECLS

@@ -1,0 +1,698 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* At most two calls are under way: one that gets jobs, which may wait for 20 s, and one that
+ * settles or extends leases. All of them are idempotent, so a call that fails while headwayd is
+ * unavailable is simply made again. The callers only change the state; step() acts on it. */
+#include "config.h"
+
+#include "lib/leases.h"
+
+#include "lib/client.h"
+#include "lib/error.h"
+#include "lib/group-methods.h"
+
+#include <glib/gi18n-lib.h>
+
+#define DELAY_MAX_MS         1000
+#define RECEIPTS_MAX         1024
+#define EXTENSIONS_PER_LEASE 3
+/* An ack waits this long for the next take to carry it, which saves a request per job. */
+#define ACK_DELAY_US (2 * G_TIME_SPAN_MILLISECOND)
+/* HTTP can end a take only by disconnecting, and the jobs in an answer that is on its way would
+ * then wait for their leases to expire. A take of this age is probably just waiting. */
+#define TAKE_GRACE_US (250 * G_TIME_SPAN_MILLISECOND)
+
+/* Receipts that get the same call. */
+typedef struct
+{
+  HwLeaseAction action;
+  GPtrArray *receipts; /* owned */
+  GVariant *options;   /* owned, nullable */
+} Update;
+
+struct _HwLeases
+{
+  HeadwayClient *client; /* owned */
+  HwLeaseOptions options;
+  char *name;      /* owned: identifies this worker to headwayd */
+  HwPump *pump;    /* owned; only the thread iterates it */
+  GSource *alarm;  /* owned: makes the thread call step() */
+  GThread *thread; /* owned */
+
+  GMutex lock; /* guards all members below */
+  GCond changed;
+  GSource *listener; /* owned, nullable */
+  HwLeaseStatus status;
+  HwLeaseStatus reported; /* only its flags are used */
+  gboolean is_watched;    /* a flush is waiting for confirmations */
+  gboolean has_given_up;  /* a flush has failed, and there has been no outcome since */
+  gboolean is_wanted;
+  gboolean is_flushing;
+  gboolean is_stopping;
+  GQueue ready;     /* HwLease (owned): not yet handed to the application */
+  GHashTable *held; /* owned: the receipts of all unsettled jobs */
+  GPtrArray *acks;  /* owned: receipts */
+  gint64 acks_due_us;
+  GQueue updates;       /* Update (owned); the first may be under way */
+  GError *update_error; /* owned, nullable: outcomes were dropped for this reason */
+  guint n_dropped;
+
+  GVariant *group_options; /* owned; NULL once the group exists */
+  HwCall *take;            /* owned, nullable */
+  GPtrArray *carried_acks; /* owned: sent with that take, and confirmed only by its answer */
+  gint64 take_started_us;
+  HwCall *cancel; /* owned, nullable */
+  HwCall *update; /* owned, nullable */
+  gint64 extend_due_us;
+  gboolean was_connected;
+  gboolean has_called;
+  gboolean is_unavailable;
+  guint delay_ms;
+  gint64 retry_due_us;
+  HwRemote watch; /* tells of a new headwayd */
+};
+
+static HwLink *
+get_link (HwLeases *self)
+{
+  return hw_link_of (self->client);
+}
+
+static void
+wake (HwLeases *self)
+{
+  g_source_set_ready_time (self->alarm, 0);
+}
+
+/* --- Outcomes ------------------------------------------------------------------------------- */
+
+static void
+free_update (gpointer data)
+{
+  Update *update = data;
+
+  g_ptr_array_unref (update->receipts);
+  g_clear_pointer (&update->options, g_variant_unref);
+  g_free (update);
+}
+
+/* @options: (nullable). Joins the last update if that is the same call and not under way. */
+static void
+add_update (HwLeases *self, HwLeaseAction action, const char *receipt, GVariant *options)
+{
+  Update *last =
+    self->updates.length > (self->update != NULL ? 1 : 0) ? self->updates.tail->data : NULL;
+
+  if (last == NULL || last->action != action || last->receipts->len == RECEIPTS_MAX ||
+      (options != NULL && !g_variant_equal (last->options, options)))
+    {
+      last = g_new (Update, 1);
+      *last = (Update){ action, g_ptr_array_new_with_free_func (g_free),
+                        options != NULL ? g_variant_ref (options) : NULL };
+      g_queue_push_tail (&self->updates, last);
+    }
+  g_ptr_array_add (last->receipts, g_strdup (receipt));
+}
+
+static void
+queue_acks (HwLeases *self, GPtrArray *receipts)
+{
+  for (guint i = 0; i < receipts->len; i++)
+    add_update (self, HW_LEASE_ACK, receipts->pdata[i], NULL);
+  g_ptr_array_set_size (receipts, 0);
+}
+
+static void
+release_ready (HwLeases *self)
+{
+  g_autoptr (GVariant) release = g_variant_ref_sink (g_variant_new_parsed ("{'release': <true>}"));
+
+  for (HwLease *lease; (lease = g_queue_pop_head (&self->ready)) != NULL; g_free (lease))
+    {
+      g_hash_table_remove (self->held, lease->receipt);
+      add_update (self, HW_LEASE_NACK, lease->receipt, release);
+      g_free (lease->receipt);
+      g_object_unref (lease->event);
+    }
+}
+
+static guint
+count_unconfirmed (HwLeases *self)
+{
+  guint count = self->acks->len + self->carried_acks->len;
+
+  for (GList *at = self->updates.head; at != NULL; at = at->next)
+    if (((Update *) at->data)->action != HW_LEASE_EXTEND)
+      count += ((Update *) at->data)->receipts->len;
+  return count;
+}
+
+static void
+queue_extensions (HwLeases *self)
+{
+  g_autoptr (GVariant) options =
+               g_variant_ref_sink (g_variant_new_parsed ("{'lease-ms': <%u>, 'worker': <%s>}",
+                                                         self->options.lease_ms, self->name));
+  GHashTableIter iter;
+  gpointer receipt;
+
+  for (GList *at = self->updates.head; at != NULL; at = at->next)
+    if (((Update *) at->data)->action == HW_LEASE_EXTEND)
+      return;
+  g_hash_table_iter_init (&iter, self->held);
+  while (g_hash_table_iter_next (&iter, &receipt, NULL))
+    add_update (self, HW_LEASE_EXTEND, receipt, options);
+}
+
+/* --- Answers -------------------------------------------------------------------------------- */
+
+/* @error: (nullable). */
+static void
+end (HwLeases *self, const GError *error)
+{
+  if (!self->status.is_over && error != NULL)
+    self->status.error = g_error_copy (error);
+  self->status.is_over = TRUE;
+  release_ready (self);
+}
+
+static gboolean
+is_bus_gone (const GError *error)
+{
+  return hw_failure_is (error, HEADWAY_ERROR_CLOSED) ||
+         hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS);
+}
+
+/* Returns: whether the call is to be made again. If not, the worker ends. */
+static gboolean
+handle_failure (HwLeases *self, const GError *error)
+{
+  gboolean is_awaited = !self->was_connected && is_bus_gone (error);
+
+  self->status.is_connected = FALSE;
+  self->status.is_awaited = is_awaited;
+  if (!is_awaited && !hw_failure_is (error, HEADWAY_ERROR_UNAVAILABLE) &&
+      !hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED))
+    {
+      end (self, is_bus_gone (error) ? NULL : error);
+      return FALSE;
+    }
+  if (!is_awaited && !self->is_unavailable && self->status.waiting == NULL)
+    self->status.waiting = g_error_copy (error);
+  self->is_unavailable = !is_awaited;
+  self->delay_ms = hw_next_delay (self->delay_ms, DELAY_MAX_MS);
+  self->retry_due_us = g_get_monotonic_time () +
+                       hw_failure_get_delay (error, self->delay_ms) * G_TIME_SPAN_MILLISECOND;
+  return TRUE;
+}
+
+static void
+handle_success (HwLeases *self)
+{
+  self->status.is_connected = self->was_connected = TRUE;
+  self->status.is_awaited = self->is_unavailable = FALSE;
+  self->delay_ms = 0;
+}
+
+static void
+add_jobs (HwLeases *self, GVariant *taken)
+{
+  g_autoptr (GVariantIter) jobs = NULL;
+  g_autoptr (GVariant) info = NULL;
+  gboolean is_unknown = FALSE, is_empty = FALSE;
+  guint64 lost = 0;
+  GVariant *event;
+  HwLease lease;
+
+  if (g_hash_table_size (self->held) == 0)
+    self->extend_due_us = g_get_monotonic_time () +
+                          self->options.lease_ms * G_TIME_SPAN_MILLISECOND / EXTENSIONS_PER_LEASE;
+  g_variant_get (taken, "(a(suv)@a{sv})", &jobs, &info);
+  while (g_variant_iter_next (jobs, "(suv)", &lease.receipt, &lease.attempt, &event))
+    {
+      lease.event = hw_received_from_result (event);
+      g_variant_unref (event);
+      g_hash_table_add (self->held, g_strdup (lease.receipt));
+      g_queue_push_tail (&self->ready, g_memdup2 (&lease, sizeof lease));
+    }
+  g_variant_lookup (info, "lost", "t", &lost);
+  g_variant_lookup (info, "lost-unknown", "b", &is_unknown);
+  g_variant_lookup (info, "empty", "b", &is_empty);
+  self->status.lost = is_unknown || self->status.lost < 0 ? -1 : self->status.lost + (gint64) lost;
+  if (!self->is_wanted || self->status.is_over)
+    release_ready (self);
+  else if (is_empty && self->options.until_empty && self->ready.length == 0)
+    end (self, NULL);
+}
+
+static void
+on_taken (HwCall *call, gpointer user_data)
+{
+  HwLeases *self = user_data;
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+
+  if (call->error != NULL)
+    {
+      queue_acks (self, self->carried_acks);
+      handle_failure (self, call->error);
+    }
+  else
+    {
+      handle_success (self);
+      g_ptr_array_set_size (self->carried_acks, 0);
+      if (self->group_options == NULL)
+        add_jobs (self, call->result);
+      g_clear_pointer (&self->group_options, g_variant_unref);
+    }
+  g_clear_pointer (&self->take, hw_call_free);
+}
+
+static void
+on_updated (HwCall *call, gpointer user_data)
+{
+  HwLeases *self = user_data;
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+  Update *update = self->updates.head->data;
+
+  if (call->error == NULL)
+    handle_success (self);
+  if (call->error == NULL || !handle_failure (self, call->error))
+    {
+      /* The jobs of a closed bus are gone, so their outcomes are not missed. */
+      if (call->error != NULL && !is_bus_gone (call->error) && update->action != HW_LEASE_EXTEND)
+        {
+          self->n_dropped += update->receipts->len;
+          if (self->update_error == NULL)
+            self->update_error = g_error_copy (call->error);
+        }
+      free_update (g_queue_pop_head (&self->updates));
+    }
+  g_clear_pointer (&self->update, hw_call_free);
+}
+
+static void
+on_cancelled (HwCall *call, gpointer user_data)
+{
+}
+
+/* --- Calls ---------------------------------------------------------------------------------- */
+
+/* The message bus starts headwayd only for the first call, so that an operator can stop it. */
+static HwCall *
+start_call (HwLeases *self, HwCall *call, HwCallFunc func)
+{
+  call->is_passive = self->has_called;
+  self->has_called = TRUE;
+  hw_call_start (call, self->pump, func, self);
+  return call;
+}
+
+static HwCall *
+create_take (HwLeases *self)
+{
+  g_auto (GVariantDict) options = G_VARIANT_DICT_INIT (NULL);
+
+  g_variant_dict_insert (&options, "max", "u", self->options.batch);
+  g_variant_dict_insert (&options, "lease-ms", "u", self->options.lease_ms);
+  g_variant_dict_insert (&options, "worker", "s", self->name);
+  if (self->options.until_empty)
+    g_variant_dict_insert (&options, "until-empty", "b", TRUE);
+  /* A prompt answer shows that the worker is connected. */
+  if (!self->status.is_connected)
+    g_variant_dict_insert (&options, "wait-ms", "u", 0);
+  if (self->acks->len > RECEIPTS_MAX)
+    queue_acks (self, self->acks);
+  if (self->acks->len > 0)
+    {
+      GPtrArray *empty = self->carried_acks;
+
+      g_variant_dict_insert_value (&options, "ack",
+                                   g_variant_new_strv ((const char *const *) self->acks->pdata,
+                                                       self->acks->len));
+      self->carried_acks = self->acks;
+      self->acks = empty;
+    }
+  return hw_method_take (self->options.bus, self->options.group, g_variant_dict_end (&options));
+}
+
+static void
+start_update (HwLeases *self)
+{
+  const Update *update = g_queue_peek_head (&self->updates);
+
+  if (update != NULL && self->update == NULL)
+    self->update =
+      start_call (self,
+                  hw_method_update_leases (self->options.bus, self->options.group, update->action,
+                                           update->receipts, update->options),
+                  on_updated);
+}
+
+static void
+start_take (HwLeases *self, gint64 now_us)
+{
+  if (self->take != NULL || !self->is_wanted || self->ready.length > 0 || self->status.is_over)
+    return;
+  self->take_started_us = now_us;
+  self->take = start_call (self,
+                           self->group_options != NULL
+                             ? hw_method_create_group (self->options.bus, self->options.group,
+                                                       self->group_options)
+                             : create_take (self),
+                           on_taken);
+}
+
+static void
+stop_take (HwLeases *self, gint64 now_us)
+{
+  if (!hw_link_is_http (get_link (self)))
+    {
+      if (self->cancel == NULL)
+        self->cancel =
+          start_call (self, hw_method_cancel_take (self->options.bus, self->options.group),
+                      on_cancelled);
+    }
+  else if (now_us >= self->take_started_us + TAKE_GRACE_US)
+    {
+      queue_acks (self, self->carried_acks);
+      g_clear_pointer (&self->take, hw_call_free);
+    }
+}
+
+/* --- The thread ----------------------------------------------------------------------------- */
+
+/* A new headwayd has the leases, but learns from an extension which connection holds them. */
+static void
+watch_daemon (HwLeases *self)
+{
+  if (self->watch.pump == NULL && !hw_link_is_http (get_link (self)) &&
+      hw_remote_open (&self->watch, self->pump, NULL, self, NULL))
+    hw_remote_watch (&self->watch, HW_DBUS_NAME);
+  if (self->watch.new_owner != NULL && *self->watch.new_owner != '\0')
+    self->retry_due_us = self->extend_due_us = 0;
+  g_clear_pointer (&self->watch.new_owner, g_free);
+}
+
+static void
+consider (gint64 *next_us, gboolean is_pending, gint64 due_us, gint64 now_us)
+{
+  if (is_pending && due_us > now_us && (*next_us < 0 || due_us < *next_us))
+    *next_us = due_us;
+}
+
+/* Starts what is due. Returns: when to look again; -1: only after a change. */
+static gint64
+step (HwLeases *self)
+{
+  gint64 now_us = g_get_monotonic_time ();
+  gint64 next_us = -1;
+
+  if (!hw_link_check (get_link (self), NULL))
+    {
+      end (self, NULL);
+      return -1;
+    }
+  watch_daemon (self);
+  if (self->status.is_over && self->take != NULL)
+    stop_take (self, now_us);
+  if (g_hash_table_size (self->held) > 0 && now_us >= self->extend_due_us)
+    {
+      queue_extensions (self);
+      self->extend_due_us =
+        now_us + self->options.lease_ms * G_TIME_SPAN_MILLISECOND / EXTENSIONS_PER_LEASE + 1;
+    }
+  if (now_us >= self->retry_due_us)
+    {
+      start_update (self);
+      start_take (self, now_us);
+    }
+  if (self->is_flushing)
+    queue_acks (self, self->carried_acks);
+  if (self->is_flushing || now_us >= self->acks_due_us)
+    queue_acks (self, self->acks);
+  self->is_flushing = FALSE;
+  if (now_us >= self->retry_due_us)
+    start_update (self);
+  consider (&next_us, TRUE, self->retry_due_us, now_us);
+  consider (&next_us, self->acks->len > 0, self->acks_due_us, now_us);
+  consider (&next_us, g_hash_table_size (self->held) > 0, self->extend_due_us, now_us);
+  consider (&next_us, self->status.is_over && self->take != NULL,
+            self->take_started_us + TAKE_GRACE_US, now_us);
+  return next_us;
+}
+
+static gboolean
+has_news (HwLeases *self)
+{
+  const HwLeaseStatus *status = &self->status;
+
+  return (self->is_wanted && self->ready.length > 0) || self->is_watched || status->is_over ||
+         status->waiting != NULL || status->lost != 0 ||
+         status->is_connected != self->reported.is_connected ||
+         status->is_awaited != self->reported.is_awaited;
+}
+
+static gpointer
+run (gpointer data)
+{
+  HwLeases *self = data;
+
+  g_mutex_lock (&self->lock);
+  while (!self->is_stopping)
+    {
+      g_source_set_ready_time (self->alarm, step (self));
+      g_cond_broadcast (&self->changed);
+      if (self->listener != NULL && has_news (self))
+        g_source_set_ready_time (self->listener, 0);
+      g_mutex_unlock (&self->lock);
+      hw_pump_wait (self->pump, NULL, -1);
+      g_mutex_lock (&self->lock);
+    }
+  g_mutex_unlock (&self->lock);
+  return NULL;
+}
+
+/* --- Callers -------------------------------------------------------------------------------- */
+
+void
+hw_leases_set_wanted (HwLeases *self, gboolean is_wanted)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+
+  if (is_wanted && (self->is_wanted || self->ready.length > 0))
+    return;
+  self->is_wanted = is_wanted;
+  if (!is_wanted)
+    release_ready (self);
+  wake (self);
+}
+
+gboolean
+hw_leases_pop (HwLeases *self, HwLease *lease)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+  g_autofree HwLease *first = g_queue_pop_head (&self->ready);
+
+  if (first == NULL)
+    return FALSE;
+  *lease = *first;
+  self->is_wanted = FALSE;
+  return TRUE;
+}
+
+HwLeaseStatus
+hw_leases_take_status (HwLeases *self)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+  HwLeaseStatus status = self->status;
+
+  status.has_job = self->ready.length > 0;
+  status.error = status.error != NULL ? g_error_copy (status.error) : NULL;
+  self->status.waiting = NULL;
+  self->status.lost = 0;
+  self->reported = self->status;
+  return status;
+}
+
+void
+hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack)
+{
+  g_autoptr (GVariant) options = nack != NULL ? g_variant_ref_sink (nack) : NULL;
+  g_autoptr (GMutexLocker) locker = NULL;
+
+  /* After a fork(), the job belongs to the parent. */
+  if (hw_pump_is_inherited (self->pump))
+    return;
+  locker = g_mutex_locker_new (&self->lock);
+  self->has_given_up = FALSE;
+  g_hash_table_remove (self->held, receipt);
+  if (options != NULL)
+    add_update (self, HW_LEASE_NACK, receipt, options);
+  else
+    g_ptr_array_add (self->acks, g_strdup (receipt));
+  if (options == NULL && self->acks->len == 1)
+    self->acks_due_us = g_get_monotonic_time () + ACK_DELAY_US;
+  if (options != NULL || self->acks->len == 1)
+    wake (self);
+}
+
+gint64
+hw_leases_get_deadline (HwLeases *self, gint64 start_us)
+{
+  return start_us + MAX (get_link (self)->retry_ms, 1000) * G_TIME_SPAN_MILLISECOND;
+}
+
+static gboolean
+check_flushed (HwLeases *self, gint64 start_us, GError **error)
+{
+  gboolean is_pending = count_unconfirmed (self) > 0;
+
+  self->is_watched = is_pending;
+  if (self->acks->len > 0 || self->carried_acks->len > 0)
+    {
+      self->is_flushing = TRUE;
+      wake (self);
+    }
+  if (is_pending && !hw_link_check (get_link (self), error))
+    return TRUE;
+  if (is_pending && g_get_monotonic_time () < hw_leases_get_deadline (self, start_us))
+    return FALSE;
+  if (is_pending)
+    g_set_error_literal (error, HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
+                         _ ("headwayd did not answer in time"));
+  else if (self->update_error != NULL)
+    g_propagate_error (error, g_steal_pointer (&self->update_error));
+  return TRUE;
+}
+
+gboolean
+hw_leases_check_flushed (HwLeases *self, gint64 start_us, GError **error)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+  gboolean is_done = check_flushed (self, start_us, error);
+
+  if (is_done)
+    {
+      self->n_dropped = 0;
+      self->has_given_up = count_unconfirmed (self) > 0;
+    }
+  return is_done;
+}
+
+/* Also waits for the last take, whose jobs have to be released. There is no call left that could
+ * return an error, so a failure is logged. */
+static void
+flush_finally (gpointer data, gint64 start_us)
+{
+  HwLeases *self = data;
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+  gint64 deadline_us = hw_leases_get_deadline (self, start_us);
+  g_autoptr (GError) error = NULL;
+
+  end (self, NULL);
+  wake (self);
+  while (self->take != NULL && hw_link_check (get_link (self), NULL) &&
+         g_cond_wait_until (&self->changed, &self->lock, deadline_us))
+    continue;
+  if (self->has_given_up)
+    return;
+  while (!check_flushed (self, start_us, &error))
+    g_cond_wait_until (&self->changed, &self->lock, deadline_us);
+  if (error != NULL)
+    g_warning (_ ("the outcome of %u of the jobs of group \"%s\" was not confirmed, so they may "
+                  "run again: %s"),
+               self->n_dropped + count_unconfirmed (self), self->options.group, error->message);
+  self->n_dropped = 0;
+  self->has_given_up = count_unconfirmed (self) > 0;
+}
+
+void
+hw_leases_close (HwLeases *self)
+{
+  flush_finally (self, g_get_monotonic_time ());
+}
+
+void
+hw_leases_drop_listener (HwLeases *self)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+
+  g_clear_pointer (&self->listener, g_source_unref);
+}
+
+/* --- Construction --------------------------------------------------------------------------- */
+
+HwLeases *
+hw_leases_new (HeadwayClient *client,
+               const HwLeaseOptions *options,
+               GVariant *group_options,
+               GSource *listener)
+{
+  HwLeases *self = g_atomic_rc_box_new0 (HwLeases);
+
+  self->client = g_object_ref (client);
+  self->options = *options;
+  self->options.bus = g_strdup (options->bus);
+  self->options.group = g_strdup (options->group);
+  self->name = g_strdup_printf ("%016" G_GINT64_MODIFIER "x", hw_process_random ());
+  self->group_options = g_variant_ref (group_options);
+  self->listener = g_source_ref (listener);
+  self->held = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  self->acks = g_ptr_array_new_with_free_func (g_free);
+  self->carried_acks = g_ptr_array_new_with_free_func (g_free);
+  g_mutex_init (&self->lock);
+  g_cond_init (&self->changed);
+  self->pump = hw_pump_new (get_link (self), NULL, NULL);
+  self->alarm = hw_pump_add_alarm (self->pump);
+  self->thread = hw_process_start_thread ("headway-worker", run, self);
+  hw_process_add_exit_hook (flush_finally, self);
+  return self;
+}
+
+HwLeases *
+hw_leases_ref (HwLeases *self)
+{
+  return g_atomic_rc_box_acquire (self);
+}
+
+static void
+clear (gpointer data)
+{
+  HwLeases *self = data;
+
+  if (hw_pump_is_inherited (self->pump))
+    return;
+  hw_process_remove_exit_hook (self);
+  hw_leases_close (self);
+  g_mutex_lock (&self->lock);
+  self->is_stopping = TRUE;
+  wake (self);
+  g_mutex_unlock (&self->lock);
+  g_thread_join (self->thread);
+
+  g_clear_pointer (&self->take, hw_call_free);
+  g_clear_pointer (&self->cancel, hw_call_free);
+  g_clear_pointer (&self->update, hw_call_free);
+  hw_remote_close (&self->watch);
+  hw_source_clear (&self->alarm);
+  hw_pump_free (self->pump);
+  g_queue_clear_full (&self->updates, free_update);
+  g_ptr_array_unref (self->acks);
+  g_ptr_array_unref (self->carried_acks);
+  g_hash_table_unref (self->held);
+  g_clear_pointer (&self->group_options, g_variant_unref);
+  g_clear_error (&self->update_error);
+  g_clear_error (&self->status.error);
+  g_clear_error (&self->status.waiting);
+  g_cond_clear (&self->changed);
+  g_mutex_clear (&self->lock);
+  g_free (self->name);
+  g_free (self->options.bus);
+  g_free (self->options.group);
+  g_object_unref (self->client);
+}
+
+void
+hw_leases_unref (HwLeases *self)
+{
+  g_atomic_rc_box_release_full (self, clear);
+}

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <headway.h>
+
+G_BEGIN_DECLS
+
+/**
+ * HwLeases:
+ *
+ * The part of a HeadwayWorker that talks to headwayd. It takes jobs, extends their leases and sends
+ * their outcomes from a thread of its own, so that none of this depends on what the application is
+ * doing. The worker and each of its jobs hold a reference. Any thread may call these functions.
+ */
+typedef struct _HwLeases HwLeases;
+
+typedef struct
+{
+  char *bus;   /* owned */
+  char *group; /* owned */
+  guint batch;
+  guint lease_ms;
+  gboolean until_empty;
+} HwLeaseOptions;
+
+/* A job that has been taken from headwayd. */
+typedef struct
+{
+  char *receipt; /* owned */
+  guint attempt;
+  HeadwayEvent *event; /* owned */
+} HwLease;
+
+typedef struct
+{
+  gboolean is_connected;
+  gboolean is_awaited;
+  gboolean has_job;
+  gboolean is_over; /* no further job will be taken */
+  GError *error;    /* owned, nullable: why */
+  /* The two members below report each occurrence once. */
+  GError *waiting; /* owned, nullable: headwayd has become unavailable */
+  gint64 lost;     /* -1: an unknown number */
+} HwLeaseStatus;
+
+/* @group_options: an `a{sv}` to create the group with. @listener: becomes ready
+ * whenever the status or the result of hw_leases_check_flushed() may have changed. */
+HwLeases *hw_leases_new (HeadwayClient *client,
+                         const HwLeaseOptions *options,
+                         GVariant *group_options,
+                         GSource *listener);
+HwLeases *hw_leases_ref (HwLeases *self);
+/* The last one waits for the remaining outcomes to be confirmed, with a time limit. */
+void hw_leases_unref (HwLeases *self);
+
+/* Jobs are only taken while they are wanted. FALSE releases those that nobody has popped. */
+void hw_leases_set_wanted (HwLeases *self, gboolean is_wanted);
+/* Hands a job to the application, which then has to ask for the next one. */
+gboolean hw_leases_pop (HwLeases *self, HwLease *lease);
+HwLeaseStatus hw_leases_take_status (HwLeases *self);
+
+/* @nack: (transfer floating): the options of Nack(), or NULL to acknowledge. */
+void hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack);
+/* Sends the outcomes so far without delay. Returns: whether none is unconfirmed any more, or
+ * waiting is pointless or has taken too long since @start_us; @error tells these apart. */
+gboolean hw_leases_check_flushed (HwLeases *self, gint64 start_us, GError **error);
+/* When hw_leases_check_flushed() gives up. */
+gint64 hw_leases_get_deadline (HwLeases *self, gint64 start_us);
+/* Stops taking jobs for good, and flushes. Jobs that the application holds keep
+ * their leases and can still be settled. */
+void hw_leases_close (HwLeases *self);
+void hw_leases_drop_listener (HwLeases *self);
+
+G_END_DECLS

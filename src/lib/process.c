@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/process.h"
+
+#include <headway.h>
+
+#include <glib/gi18n-lib.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+static int generation;
+
+/* Each `uses_` flag describes this process, and becomes a `lost_` flag in a child. */
+static gboolean uses_dbus, lost_dbus;
+static gboolean uses_thread_pool, lost_thread_pool;
+
+static GMutex hooks_lock;
+static GHashTable *hooks; /* owned, nullable: data -> HwExitFunc */
+
+/* GDBus registers this type when it first connects, also for a connection of the application. */
+static void
+before_fork (void)
+{
+  if (g_type_from_name ("GDBusAuth") != 0)
+    g_atomic_int_set (&uses_dbus, TRUE);
+}
+
+static void
+after_fork_in_child (void)
+{
+  generation++;
+  lost_dbus = uses_dbus;
+  lost_thread_pool = uses_thread_pool;
+  hooks = NULL;
+  g_mutex_init (&hooks_lock);
+}
+
+__attribute__ ((constructor)) static void
+watch_forks (void)
+{
+  pthread_atfork (before_fork, NULL, after_fork_in_child);
+}
+
+int
+hw_process_get_generation (void)
+{
+  return generation;
+}
+
+GError *
+hw_process_new_inherited_error (void)
+{
+  return g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_NOT_SUPPORTED,
+                              _ ("this object was in use before fork() and belongs to the parent "
+                                 "process; create a new one in the child"));
+}
+
+gboolean
+hw_process_check_dbus (GError **error)
+{
+  if (!lost_dbus)
+    {
+      g_atomic_int_set (&uses_dbus, TRUE);
+      return TRUE;
+    }
+  g_set_error_literal (error, HEADWAY_ERROR, HEADWAY_ERROR_NOT_SUPPORTED,
+                       _ ("D-Bus does not work after fork() because the parent process had already "
+                          "used it; connect only after the fork, start the child with exec (the "
+                          "\"spawn\" method of multiprocessing), or use an http+unix: address"));
+  return FALSE;
+}
+
+gboolean
+hw_process_claim_thread_pool (GError **error)
+{
+  if (!lost_thread_pool)
+    {
+      g_atomic_int_set (&uses_thread_pool, TRUE);
+      return TRUE;
+    }
+  g_set_error_literal (error, HEADWAY_ERROR, HEADWAY_ERROR_NOT_SUPPORTED,
+                       _ ("HTTPS and remote hosts do not work after fork() because the parent "
+                          "process had already used them; connect only after the fork, or start "
+                          "the child with exec (the \"spawn\" method of multiprocessing)"));
+  return FALSE;
+}
+
+/* --- Exit ----------------------------------------------------------------------------------- */
+
+static void
+run_hooks (void)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&hooks_lock);
+  gint64 start_us = g_get_monotonic_time ();
+  GHashTableIter iter;
+  gpointer data, func;
+
+  if (hooks == NULL)
+    return;
+  g_hash_table_iter_init (&iter, hooks);
+  while (g_hash_table_iter_next (&iter, &data, &func))
+    {
+      ((HwExitFunc) func) (data, start_us);
+      g_hash_table_iter_remove (&iter);
+    }
+}
+
+void
+hw_process_add_exit_hook (HwExitFunc func, gpointer data)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&hooks_lock);
+
+  if (hooks == NULL)
+    {
+      hooks = g_hash_table_new (NULL, NULL);
+      if (atexit (run_hooks) != 0)
+        g_warning ("cannot register an exit handler; flush before the program exits");
+    }
+  g_hash_table_insert (hooks, data, (gpointer) func);
+}
+
+void
+hw_process_remove_exit_hook (gpointer data)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&hooks_lock);
+
+  if (hooks != NULL)
+    g_hash_table_remove (hooks, data);
+}
+
+/* --- Threads and random numbers ------------------------------------------------------------- */
+
+GThread *
+hw_process_start_thread (const char *name, GThreadFunc func, gpointer data)
+{
+  sigset_t all, before;
+  GThread *thread;
+
+  sigfillset (&all);
+  pthread_sigmask (SIG_SETMASK, &all, &before);
+  thread = g_thread_new (name, func, data);
+  pthread_sigmask (SIG_SETMASK, &before, NULL);
+  return thread;
+}
+
+guint64
+hw_process_random (void)
+{
+  g_autoptr (GRand) fallback = NULL;
+  guint64 number;
+
+  if (getentropy (&number, sizeof number) == 0)
+    return number;
+  /* A seccomp filter may forbid the system call. GRand seeds itself from /dev/urandom. */
+  fallback = g_rand_new ();
+  number = g_rand_int (fallback);
+  return number << 32 | g_rand_int (fallback);
+}

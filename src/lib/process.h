@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <glib.h>
+
+G_BEGIN_DECLS
+
+/* What the library has to do when the process forks or exits. Any thread may call these. */
+
+/* Changes in the child of every fork(). State from another generation belongs to the parent: its
+ * threads are gone and its descriptors are shared, so the child must neither use nor free it. */
+int hw_process_get_generation (void);
+/* The error for an object that the parent was using. */
+GError *hw_process_new_inherited_error (void);
+
+/* GDBus has one I/O thread per process and does not start it again in a child. */
+gboolean hw_process_check_dbus (GError **error);
+/* The same holds for the thread pool that GIO uses for name lookups, proxies and TLS. Call this
+ * before every use of the pool. */
+gboolean hw_process_claim_thread_pool (GError **error);
+
+/* Sends what is still buffered. All hooks count their time limit from the same @start_us. */
+typedef void (*HwExitFunc) (gpointer data, gint64 start_us);
+
+/* Calls @func when this process, but not a child of it, exits normally. */
+void hw_process_add_exit_hook (HwExitFunc func, gpointer data);
+/* Waits for the hook if it is running. */
+void hw_process_remove_exit_hook (gpointer data);
+
+/* Starts a thread that leaves all signals to the threads of the application. */
+GThread *hw_process_start_thread (const char *name, GThreadFunc func, gpointer data);
+
+/* Independent of any seed that the application has set, and different in every child. */
+guint64 hw_process_random (void);
+
+G_END_DECLS

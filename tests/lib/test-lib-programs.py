@@ -1,0 +1,284 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The library in real programs: exit, fork, signals, loops, asyncio, and servers that ask for patience."""
+
+import email.utils
+import http.server
+import itertools
+import signal
+import sys
+import threading
+import time
+
+sys.dont_write_bytecode = True
+from lib_case import Case, main, topic_lines  # noqa: E402
+
+
+class Programs(Case):
+    def test_sent_events_leave_while_the_program_blocks(self):
+        program = self.script("""
+            publishers = [Headway.Publisher(client=client, bus=f'b{count}') for count in (17, 3000)]
+            for publisher in publishers:
+                for n in range(int(publisher.bus[1:])): publisher.send('t', n)
+            input()""")
+        self.wait(lambda: (self.last_id("b17"), self.last_id("b3000")) == (17, 3000))
+        self.proceed(program)
+        self.output(program)
+
+    def test_dropping_the_publisher_and_exit_flush(self):
+        program = self.script("""
+            import ctypes
+            for bus in 'dropped', 'kept':
+                publisher = Headway.Publisher(client=client, bus=bus)
+                for n in range(3000): publisher.send('t', n)
+            print(client.describe_bus('dropped')['last-event-id'])
+            for n in range(3000): publisher.send('t', n)
+            ctypes.CDLL(None).exit(0)""")
+        self.assertEqual((self.output(program), self.last_id("kept")), (["3000"], 6000))
+
+    def test_a_final_flush_that_fails_is_logged(self):
+        program = self.script("""
+            Headway.Publisher(client=client, bus='b').send('a..b', 1)
+            print('refused'); input()
+            Headway.Publisher(client=Headway.Client(uri=client.uri, retry_ms=100), bus='b').send('t', 1)""")
+        program.wait_lines(1)
+        self.stop_daemon()
+        self.proceed(program)
+        program.wait_exit()
+        self.assertRegex("\n".join(program.err), '(?s)1 of the events sent to bus "b" were not confirmed: [^\n]*topic.*1 of the events')
+
+    def test_a_child_works_or_is_told_of_the_fork(self):
+        program = self.script("""
+            publisher = Headway.Publisher(client=client, bus='b')
+            events, worker = Headway.Subscription(client=client, bus='b', position='0'), Headway.Worker(client=client, bus='b', group='g')
+            client.publish('b', 't', 0)
+            events.next()
+            job = worker.next()
+            for n in range(100): publisher.send('t', n)
+            if os.fork() == 0:
+                for call in (lambda: client.publish('c', 't', 1), lambda: Headway.Client(uri=client.uri).publish('c', 't', 1),
+                             lambda: (publisher.send('t', 1), publisher.flush()), events.next, worker.next):
+                    try: call(); print('works')
+                    except Headway.Error as error: print('told' if 'fork()' in error.message else error.message)
+                sys.exit()
+            print(os.wait()[1])
+            publisher.flush(); job.ack(); worker.flush()
+            print(events.next().id, client.describe_bus('b')['last-event-id'], client.describe_group('b', 'g')['done'])""")
+        expected = ["works" if self.http else "told"] * 3 + ["told", "told", "0", f"2 {102 if self.http else 101} 1"]
+        self.assertEqual(self.output(program), expected)
+
+    def test_a_client_that_was_not_used_before_the_fork_works_in_a_pool(self):
+        program = self.script("""
+            import multiprocessing
+            def publish(topic): return client.publish('b', topic, 1)
+            with multiprocessing.get_context('fork').Pool(2) as pool:
+                print(sorted(pool.map(publish, 'abcd')))
+                try: pool.map(publish, ['a..b'])
+                except Headway.Error as error: print(error.code == Headway.Error.INVALID_TOPIC)""")
+        self.assertEqual(self.output(program), ["[1, 2, 3, 4]", "True"])
+
+    def test_signal_handlers_interrupt_every_wait(self):
+        self.run_headway("create", "b")
+        program = self.script(f"""
+            def stop(*_): raise InterruptedError
+            def interrupt(call):
+                signal.setitimer(signal.ITIMER_REAL, 0.05)
+                try: call()
+                except InterruptedError: print('left')
+            signal.signal(signal.SIGALRM, stop)
+            events, worker = Headway.Subscription(client=client, bus='b'), Headway.Worker(client=client, bus='b', group='g')
+            for call in events.next, lambda: list(events), worker.next, lambda: list(worker): interrupt(call)
+            os.kill({self.daemon.pid}, signal.SIGSTOP)
+            publisher = Headway.Publisher(client=client, bus='c')
+            for call in lambda: client.publish('c', 't', 1), lambda: any(not publisher.send('t', 1) for _ in range(9000)), publisher.flush:
+                interrupt(call)
+            os.kill({self.daemon.pid}, signal.SIGCONT)
+            publisher.flush()
+            signal.signal(signal.SIGALRM, lambda *_: None)
+            signal.setitimer(signal.ITIMER_REAL, 0.01, 0.01)
+            signal.signal(signal.SIGTERM, lambda *_: sys.exit(7))
+            try:
+                print('waiting')
+                list(events)
+            finally:
+                signal.setitimer(signal.ITIMER_REAL, 0)
+                print('finally')""")
+        program.wait_lines(8)
+        self.wait(lambda: self.subscribers("b") == 1)
+        program.process.terminate()
+        self.assertEqual((program.wait_exit(), program.out, program.err), (7, ["left"] * 7 + ["waiting", "finally"], []))
+
+    def test_leaving_a_loop_frees_the_subscription_and_keeps_the_position(self):
+        self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(4)))
+        python = self.script("""
+            def wait_until_free():
+                while client.describe_bus('b')['subscriber-count']: time.sleep(0.01)
+            events = Headway.Subscription(client=client, bus='b', position='0')
+            for event in events: break
+            wait_until_free()
+            async def main():
+                async for event in events: break
+                await asyncio.to_thread(wait_until_free)
+                print(event.json)
+            asyncio.run(main())
+            print(events.next().json)""")
+        self.assertEqual(self.output(python), ["1", "2"])
+        javascript = self.gjs("""
+            const events = new Headway.Subscription({client, bus: 'b', position: '0'});
+            for (let i = 0; i < 2; i++) {
+                for await (const event of events) { print(event.json); break; }
+                while ((await client.describe_bus_async('b')).recursiveUnpack()['subscriber-count'] > 0);
+            }""")
+        self.assertEqual(self.output(javascript), ["0", "1"])
+
+    def test_a_loop_learns_of_a_loss_that_no_event_follows(self):
+        self.run_headway("pub", "b", "t", "1")
+        program = self.script("""
+            import warnings
+            warnings.simplefilter('error', Headway.LossWarning)
+            first, second = (Headway.Subscription(client=client, bus='b', position='0') for _ in range(2))
+            print(first.next().id, second.next().id)
+            async def read():
+                async for event in second: pass
+            for call in lambda: list(first), lambda: asyncio.run(read()):
+                try: call()
+                except Headway.LossWarning as loss: print(loss.count)""")
+        program.wait_lines(1)
+        self.restart_daemon(signal.SIGKILL)
+        self.assertEqual(self.output(program), ["1 1", "-1", "-1"])
+
+    def test_python_has_objects_attributes_with_and_exceptions(self):
+        program = self.script("""
+            print(client.publish('b', 't', {'a': 'ü'}, retain=True, key='k', meta={'m': 1}, event_type='x'),
+                  client.publish('b', 't', {'a': 'ü'}, retain=True, key='k', meta={'m': 1}, event_type='x'),
+                  client.publish('b', 't', '"text"', None), client.publish('b', 't', None))
+            event, = client.get_values('b')
+            print(event.topic, event.json, event.event_type, json.loads(event.meta)['m'])
+            for data, options in ('text', {}), (float('nan'), {}), (1, {'retian': True}):
+                try: client.publish('b', 't', data, **options)
+                except Headway.Error as error: print(error.matches(Headway.Error.quark(), Headway.Error.INVALID_DATA))
+                except (ValueError, TypeError) as error: print(type(error).__name__)
+            cancellable = Gio.Cancellable(); cancellable.cancel()
+            try: client.publish('b', 't', 1, cancellable=cancellable)
+            except GLib.Error as error: print(isinstance(error, Headway.Error), isinstance(Headway.Error.BUSY, Headway.Error))
+            loop = GLib.MainLoop()
+            client.publish_async('b', 't', [1], None, lambda _, result, data: (print(client.publish_finish(result), data), loop.quit()), 'mine')
+            loop.run()
+            with client: pass
+            try: client.list_buses()
+            except Headway.Error as error: print(error.code == Headway.Error.CLOSED)""")
+        self.assertEqual(self.output(program), ["1 1 2 3", "t {'a': 'ü'} x 1", "True", "ValueError", "TypeError", "False True", "4 mine", "True"])
+
+    def test_asyncio_awaits_cancels_and_hears_ctrl_c(self):
+        program = self.script("""
+            async def main():
+                events = Headway.Subscription(client=client, bus='b', position='0')
+                try: await asyncio.wait_for(events.next_async(), 0.05)
+                except asyncio.TimeoutError: print('timeout')
+                print(await asyncio.gather(*(client.publish_async('b', 't', n) for n in range(3))),
+                      await asyncio.create_task(client.publish_async('b', 't', 3, retain=True)))
+                try: await client.describe_bus_async('missing')
+                except Headway.Error as error: print(error.code == Headway.Error.NO_SUCH_BUS)
+                publisher = Headway.Publisher(client=client, bus='b')
+                await publisher.send_async('t', 4)
+                await publisher.flush_async()
+                try:
+                    async for event in events: print(event.json)
+                finally:
+                    print('finally')
+            asyncio.run(main())""")
+        program.wait_lines(8)
+        program.process.send_signal(signal.SIGINT)
+        self.assertEqual((program.wait_exit(), program.out), (-signal.SIGINT, ["timeout", "[1, 2, 3] 4", "True", *"01234", "finally"]))
+
+    def test_gjs_has_objects_optional_arguments_and_promises(self):
+        program = self.gjs("""
+            print(client.publish('b', 't', {a: 1}, {retain: true, key: 'k'}), await client.publish_async('b', 't', '"text"'));
+            print((await client.get_values_async('b'))[0].json.a, client.get_values('b').length);
+            await client.publish_async('b', 'a..b', 1).catch(error => print(error.matches(Headway.Error, Headway.Error.INVALID_TOPIC)));
+            await new Promise(resolve => client.publish_async('b', 't', '1', null, (_, result) => resolve(print(client.publish_finish(result)))));
+            const publisher = new Headway.Publisher({client, bus: 'b'});
+            for (let n = 0; n < 1000; n++) publisher.send('t', [n]);""")
+        self.assertEqual((self.output(program), self.last_id("b")), (["1 2", "1 1", "true", "3"], 1003))
+
+
+class ProgramsOverHttp(Programs):
+    http = True
+
+    def test_a_token_file_may_come_from_windows(self):
+        token = self.run_headway("token", plain=True)[0].strip()
+        for encoding, expected in ("utf-8-sig", "^1$"), ("utf-16", "UTF-16"):
+            with open(f"{self.folder}/token.txt", "w", encoding=encoding, newline="\r\n") as file:
+                print(token, file=file)
+            program = self.script(f"""
+                try: print(Headway.Client(uri={self.tcp_url!r}, token_file={file.name!r}).publish('b', 't', 1))
+                except Headway.Error as error: print(error.message)""")
+            self.assertRegex(self.output(program)[0], expected)
+
+
+class Handlers(Case):
+    def test_a_handler_waits_for_its_bus_and_reports_what_a_restart_cost(self):
+        program = self.script("""
+            handler, held = Headway.Handler(client=client, bus='b', wait_for_bus=True), []
+            for name in 'awaited', 'registered':
+                handler.connect('notify::' + name, lambda _, spec: handler.get_property(spec.name) and print(spec.name))
+            handler.connect('lost', lambda _, count: print('lost', count))
+            handler.connect('request', lambda _, request: (request.defer(), held.append(request), print('request')))
+            handler.start()
+            GLib.MainLoop().run()""")
+        program.wait_lines(1)
+        self.run_headway("create", "b", "--storage=durable")
+        program.wait_lines(2)
+        self.restart_daemon()
+        program.wait_lines(3)
+        self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(3)))
+        program.wait_lines(4)
+        self.restart_daemon(signal.SIGKILL)
+        self.assertEqual(program.wait_lines(6), ["awaited", "registered", "registered", "request", "registered", "lost -1"])
+
+
+class Patience(Case):
+    """A proxy answers every request itself."""
+
+    def serve(self, status, headers, body):
+        times = []
+
+        class Proxy(http.server.BaseHTTPRequestHandler):
+            def answer(self):
+                times.append(time.monotonic())
+                self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                lines = [f"HTTP/1.0 {status} X", *headers(), f"Content-Length: {len(body)}", "", body]
+                self.wfile.write("\r\n".join(lines).encode())
+
+            do_GET = do_POST = do_PUT = answer
+
+        server = http.server.HTTPServer(("127.0.0.1", 0), Proxy)
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        return f"Headway.Client(uri='http://127.0.0.1:{server.server_port}')", times
+
+    def test_the_next_request_comes_no_sooner_than_asked(self):
+        publish, subscribe, work = "{}.publish('b', 't', 1)", "Headway.Subscription(client={}, bus='b').next()", \
+            "Headway.Worker(client={}, bus='b', group='g').next()"
+        cases = [(call, status, lambda: ["Retry-After: 1"], "busy") for call in (publish, subscribe, work) for status in (429, 503)]
+        cases += [(publish, 429, lambda: ["Retry-After: " + email.utils.formatdate(time.time() + 2.1, usegmt=True)], "busy"),
+                  (subscribe, 200, lambda: ["Content-Type: text/event-stream"], "retry: 1000\n\n")]
+        servers = [(call, *self.serve(*answer)) for call, *answer in cases]
+        self.python("import threading", *(f"threading.Thread(target=lambda: {call.format(client)}).start()" for call, client, _ in servers))
+        for call, _, times in servers:
+            self.wait(lambda: len(times) >= 2)
+            self.assertGreaterEqual(min(later - earlier for earlier, later in itertools.pairwise(times)), 1, call)
+
+    def test_a_publish_fails_at_once_if_the_wait_would_pass_its_deadline(self):
+        for status, seconds, code in (429, 3600, "rate-limited"), (503, 20, "unavailable"):
+            client, times = self.serve(status, lambda: [f"Retry-After: {seconds}"], "busy")
+            program = self.python(f"try: {client}.publish('b', 't', 1)",
+                                  "except Headway.Error as error: print(Headway.Error(error.code).value_nick)")
+            self.assertEqual((self.output(program), len(times)), ([code], 1))
+
+
+if __name__ == "__main__":
+    # A shell starts programs in the background with SIGINT ignored, and children would inherit that.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    main()
