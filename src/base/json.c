@@ -766,6 +766,25 @@ hw_json_dup_string (const HwJson *string, GError **error)
   return g_steal_pointer (&decoded);
 }
 
+void
+hw_json_append_decoded (GString *out, const HwJson *string)
+{
+  const char *at = string->text + 1;
+  const char *end = string->text + string->length - 1;
+
+  g_return_if_fail (string->type == HW_JSON_STRING);
+
+  while (at < end)
+    {
+      const char *stop = find_special (at, end, 0);
+
+      g_string_append_len (out, at, stop - at);
+      at = stop;
+      if (at < end)
+        g_string_append_unichar (out, read_escape (&at, end));
+    }
+}
+
 gboolean
 hw_json_get_uint (const HwJson *number, guint64 maximum, guint64 *value)
 {

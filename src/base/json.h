@@ -63,6 +63,9 @@ gboolean hw_json_decode_string (const HwJson *string, char *to, GError **error);
 /* Does the same into a new string. (transfer full) (nullable) */
 char *hw_json_dup_string (const HwJson *string, GError **error);
 
+/* Appends the decoded @string to @out, where U+0000 is a NUL byte. */
+void hw_json_append_decoded (GString *out, const HwJson *string);
+
 /* FALSE if @number is over @maximum, or no integer without sign, fraction and exponent. */
 gboolean hw_json_get_uint (const HwJson *number, guint64 maximum, guint64 *value);
 /* FALSE if @json is no boolean. */

@@ -43,6 +43,9 @@ char *hw_dbus_path_of_subscription (guint number);
 #define HW_RESERVED_BUS "headway"
 #define HW_STATS_TOTALS "totals"
 
+/* Only headwayd assigns principals that start like this. */
+#define HW_RESERVED_PRINCIPAL_PREFIXES "app:", "unit:", "prog:", "uid:", "token:"
+
 /* The characters that the key of a publish may have. */
 #define HW_KEY_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:@/+=-"
 

@@ -49,16 +49,6 @@ list_names (const char *who)
   return g_string_free (names, FALSE);
 }
 
-static gboolean
-check_words (HwCli *cli, gpointer options, GError **error)
-{
-  if (cli->http_url == NULL)
-    return TRUE;
-  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                       _ ("access requires D-Bus and cannot be used with --http"));
-  return FALSE;
-}
-
 int
 hw_cli_access (HwCli *cli, char **argv)
 {
@@ -72,8 +62,7 @@ hw_cli_access (HwCli *cli, char **argv)
        "The exit status is 0 if the action is allowed, and 1 if it is not."),
     0,
     4,
-    check_words,
-    NULL,
+    .needs_dbus = TRUE,
   };
   g_auto (GStrv) words = NULL;
   g_autofree char *names = NULL;

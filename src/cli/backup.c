@@ -39,7 +39,8 @@ hw_cli_backup (HwCli *cli, char **argv)
     _ ("Copy all durable buses and their events to a new file. The buses stay available."),
     NULL,
     1,
-    1
+    1,
+    .needs_dbus = TRUE,
   };
   g_auto (GStrv) words = NULL;
   g_autoptr (GError) error = NULL;
@@ -47,11 +48,6 @@ hw_cli_backup (HwCli *cli, char **argv)
 
   if (!hw_cli_parse (cli, &syntax, NULL, argv, &words))
     return HW_CLI_EXIT_USAGE;
-  if (cli->http_url != NULL)
-    {
-      hw_cli_say (_ ("backup requires D-Bus and cannot be used with --http"));
-      return HW_CLI_EXIT_USAGE;
-    }
   fd = g_open (words[0], O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (fd < 0)
     {

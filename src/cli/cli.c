@@ -11,6 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
+/* Hides a negative number from GOption. */
+#define NUMBER_MARK "\1"
+
 /* --- Errors --------------------------------------------------------------------------------- */
 
 GQuark
@@ -72,6 +75,7 @@ hw_cli_clear (HwCli *cli)
   g_clear_pointer (&cli->bus_address, g_free);
   g_clear_pointer (&cli->http_url, g_free);
   g_clear_pointer (&cli->token_file, g_free);
+  g_clear_pointer (&cli->missing_bus, g_free);
 }
 
 void
@@ -122,6 +126,85 @@ hw_cli_check_global_options (HwCli *cli, GError **error)
   return FALSE;
 }
 
+/* cron and ssh start a command without the variables of the user's session. */
+static void
+find_session (HwCli *cli, const HwCliSyntax *syntax)
+{
+  const char *variable = g_getenv ("XDG_RUNTIME_DIR");
+  g_autofree char *folder = variable != NULL && *variable != '\0'
+                              ? g_strdup (variable)
+                              : g_strdup_printf ("/run/user/%u", (guint) geteuid ());
+  g_autofree char *bus = g_build_filename (folder, "bus", NULL);
+  g_autofree char *http = g_build_filename (folder, "headway", "http.sock", NULL);
+  g_autofree char *escaped = NULL;
+
+  if (cli->use_system || cli->bus_address != NULL || cli->http_url != NULL ||
+      g_getenv ("DBUS_SESSION_BUS_ADDRESS") != NULL)
+    return;
+  if (g_file_test (bus, G_FILE_TEST_EXISTS))
+    {
+      escaped = g_dbus_address_escape_value (bus);
+      cli->bus_address = g_strconcat ("unix:path=", escaped, NULL);
+      return;
+    }
+  if (!cli->use_session && !syntax->needs_dbus && g_file_test (http, G_FILE_TEST_EXISTS))
+    {
+      escaped = g_uri_escape_string (http, "/", FALSE);
+      cli->http_url = g_strconcat ("unix:", escaped, NULL);
+      return;
+    }
+  /* With a display, GLib can still find a message bus through dbus-launch. */
+  if (g_getenv ("DISPLAY") == NULL)
+    cli->missing_bus = g_steal_pointer (&bus);
+}
+
+static gboolean
+is_negative_number (const char *argument)
+{
+  return argument[0] == '-' && g_ascii_isdigit (argument[1]);
+}
+
+/* Whether the argument after @argument is the value of an option. */
+static gboolean
+takes_value (const GOptionEntry *entries, const char *argument)
+{
+  const char *const global[] = { "--bus-address", "--http", "--token-file", NULL };
+
+  for (; argument[0] == '-' && entries != NULL && entries->long_name != NULL; entries++)
+    if (argument[1] == '-' ? g_str_equal (argument + 2, entries->long_name)
+                           : argument[strlen (argument) - 1] == entries->short_name)
+      return entries->arg != G_OPTION_ARG_NONE;
+  return g_strv_contains (global, argument);
+}
+
+/* GOption would take the number `-5` for an option, and cannot read `-n20`. */
+static char **
+prepare_arguments (const GOptionEntry *entries, char **argv)
+{
+  g_autoptr (GStrvBuilder) builder = g_strv_builder_new ();
+
+  for (; *argv != NULL && !g_str_equal (*argv, "--"); argv++)
+    {
+      gsize n_letters = strcspn (*argv, "0123456789");
+      g_autofree char *letters = g_strndup (*argv, n_letters);
+      g_autofree char *marked = g_strconcat (NUMBER_MARK, *argv, NULL);
+
+      if (is_negative_number (*argv))
+        g_strv_builder_add (builder, marked);
+      else if ((*argv)[n_letters] != '\0' && !g_str_has_prefix (letters, "--") &&
+               takes_value (entries, letters))
+        g_strv_builder_add_many (builder, letters, *argv + n_letters, NULL);
+      else
+        {
+          g_strv_builder_add (builder, *argv);
+          if (argv[1] != NULL && takes_value (entries, *argv))
+            g_strv_builder_add (builder, *++argv);
+        }
+    }
+  g_strv_builder_addv (builder, (const char **) argv);
+  return g_strv_builder_end (builder);
+}
+
 static gboolean
 check_words (const HwCliSyntax *syntax, char **words, GError **error)
 {
@@ -156,7 +239,7 @@ parse (HwCli *cli,
        GError **error)
 {
   g_autoptr (GOptionContext) context = g_option_context_new (syntax->parameters);
-  g_auto (GStrv) arguments = g_strdupv (argv);
+  g_auto (GStrv) arguments = prepare_arguments (entries, argv);
   g_auto (GStrv) remaining = NULL;
   g_autofree char *program = g_strconcat ("headway ", syntax->command, NULL);
   const GOptionEntry rest[] = {
@@ -174,8 +257,18 @@ parse (HwCli *cli,
     return FALSE;
   if (remaining == NULL)
     remaining = g_new0 (char *, 1);
+  for (char **word = remaining; *word != NULL; word++)
+    if (**word == NUMBER_MARK[0] && is_negative_number (*word + 1))
+      memmove (*word, *word + 1, strlen (*word));
   if (!hw_cli_check_global_options (cli, error) || !check_words (syntax, remaining, error))
     return FALSE;
+  if (syntax->needs_dbus && cli->http_url != NULL)
+    {
+      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+                   _ ("%s requires D-Bus and cannot be used with --http"), syntax->command);
+      return FALSE;
+    }
+  find_session (cli, syntax);
   *words = g_steal_pointer (&remaining);
   return TRUE;
 }
@@ -263,6 +356,25 @@ hw_cli_parse_seconds (const char *option,
   return FALSE;
 }
 
+gboolean
+hw_cli_check_choice (
+  const char *option, const char *word, const char *first, const char *second, GError **error)
+{
+  if (word == NULL || g_str_equal (word, first) || g_str_equal (word, second))
+    return TRUE;
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("--%s=%s: expected %s or %s"), option,
+               word, first, second);
+  return FALSE;
+}
+
+char **
+hw_cli_split_lists (char **lists)
+{
+  g_autofree char *list = lists != NULL ? g_strjoinv (",", lists) : NULL;
+
+  return list != NULL ? g_strsplit (list, ",", -1) : NULL;
+}
+
 /* --- Text for people ------------------------------------------------------------------------ */
 
 /* Whether a terminal might do something else with @c than show it. Controls do, separators of lines
@@ -346,6 +458,12 @@ hw_cli_say (const char *format, ...)
 }
 
 void
+hw_cli_say_awaited (const char *bus)
+{
+  hw_cli_say (_ ("bus \"%s\" does not exist yet; waiting for it"), bus);
+}
+
+void
 hw_cli_explain_patterns (char **patterns)
 {
   if (isatty (STDERR_FILENO) && g_strv_contains ((const char *const *) patterns, "*"))
@@ -370,7 +488,15 @@ hw_cli_fail (const GError *error)
 int
 hw_cli_print_line (const char *text)
 {
-  if (fputs (text, stdout) >= 0 && fputc ('\n', stdout) >= 0 && fflush (stdout) == 0)
+  g_autofree char *line = g_strconcat (text, "\n", NULL);
+
+  return hw_cli_print (line, strlen (line));
+}
+
+int
+hw_cli_print (const char *bytes, gsize length)
+{
+  if (fwrite (bytes, 1, length, stdout) == length && fflush (stdout) == 0)
     return HW_CLI_EXIT_OK;
   if (errno == EPIPE)
     return HW_CLI_EXIT_OK;

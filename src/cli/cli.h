@@ -13,6 +13,7 @@ G_BEGIN_DECLS
 #define HW_CLI_EXIT_OK      0
 #define HW_CLI_EXIT_FAILED  1
 #define HW_CLI_EXIT_USAGE   2
+#define HW_CLI_EXIT_LOST    3
 #define HW_CLI_EXIT_TIMEOUT 4
 
 /* The longest --timeout, 24 days, fits a GLib timer. */
@@ -49,6 +50,7 @@ typedef struct
   char *bus_address;     /* owned, nullable */
   char *http_url;        /* owned, nullable: HTTP instead of D-Bus */
   char *token_file;      /* owned, nullable */
+  char *missing_bus;     /* owned, nullable: where a session bus was looked for in vain */
   guint retry_ms;        /* of publishes; counts when the client is made */
   HeadwayClient *client; /* owned, nullable */
 } HwCli;
@@ -74,6 +76,7 @@ typedef struct
   /* (nullable): judges what @entries have written into @options. */
   gboolean (*check) (HwCli *cli, gpointer options, GError **error);
   gpointer options; /* borrowed */
+  gboolean needs_dbus;
 } HwCliSyntax;
 
 /* @cli outlives the parsing. */
@@ -111,6 +114,13 @@ gboolean hw_cli_parse_seconds (const char *option,
                                guint64 *ms,
                                GError **error);
 
+/* @word: (nullable): the value of @option, which must be @first or @second. */
+gboolean hw_cli_check_choice (
+  const char *option, const char *word, const char *first, const char *second, GError **error);
+/* Returns: (transfer full) (nullable): the items of a repeated option whose values may have commas.
+ */
+char **hw_cli_split_lists (char **lists);
+
 /* Returns: (transfer floating): the bus options that `create --queue` stands for. */
 GVariant *hw_cli_create_queue_options (void);
 
@@ -127,6 +137,8 @@ const char *hw_cli_print_number (guint64 number, char *buffer);
 
 /* Prints one line on standard error. Text from outside cannot control the terminal. */
 void hw_cli_say (const char *format, ...) G_GNUC_PRINTF (1, 2);
+/* Says that the command waits for @bus to be created. */
+void hw_cli_say_awaited (const char *bus);
 /* Says at a terminal that the pattern `*` matches less than in a shell. */
 void hw_cli_explain_patterns (char **patterns);
 /* The message of @error, behind its name if it has one. */
@@ -135,12 +147,17 @@ char *hw_cli_describe_error (const GError *error);
 int hw_cli_fail (const GError *error);
 /* Prints a line on standard output. Returns the exit status; a reader that left is no failure. */
 int hw_cli_print_line (const char *text);
+/* Does the same for any bytes, and adds no newline. */
+int hw_cli_print (const char *bytes, gsize length);
 
 /* The commands. @argv is NULL-terminated and starts with the name of the command. Each returns
  * the exit status of the program. */
 int hw_cli_pub (HwCli *cli, char **argv);
 int hw_cli_sub (HwCli *cli, char **argv);
+int hw_cli_log (HwCli *cli, char **argv);
 int hw_cli_get (HwCli *cli, char **argv);
+int hw_cli_work (HwCli *cli, char **argv);
+int hw_cli_group (HwCli *cli, char **argv);
 int hw_cli_handle (HwCli *cli, char **argv);
 int hw_cli_buses (HwCli *cli, char **argv);
 int hw_cli_create (HwCli *cli, char **argv);

@@ -2,15 +2,37 @@
 /* `headway get BUS [PATTERN...]`: prints the last value of each topic. */
 #include "config.h"
 
+#include "base/json-slice.h"
 #include "base/limits.h"
 #include "cli/cli.h"
 #include "cli/printer.h"
 
 #include <glib/gi18n.h>
+#include <unistd.h>
+
+static gboolean
+check_options (HwCli *cli, gpointer format, GError **error)
+{
+  return hw_cli_printer_check_format (format, error);
+}
+
+/* With "retain", `pub --ndjson` publishes the line as a value again. */
+static void
+append_json (GString *out, HeadwayEvent *value)
+{
+  g_autofree char *json = headway_event_to_json (value);
+  HwJsonSlice member;
+
+  g_string_append_len (out, json, (gssize) strlen (json) - 1);
+  if (!hw_json_slice_get_member (hw_json_slice_of (json), "retain", &member))
+    g_string_append (out, ",\"retain\":true");
+  g_string_append (out, "}\n");
+}
 
 int
 hw_cli_get (HwCli *cli, char **argv)
 {
+  HwCliFormat format = { .is_terminal = isatty (STDOUT_FILENO) };
   const HwCliSyntax syntax = {
     "get",
     "BUS [PATTERN...]",
@@ -18,11 +40,10 @@ hw_cli_get (HwCli *cli, char **argv)
     _ ("A retained value is the last event that was published to its topic with --retain."),
     1,
     1 + HW_PATTERNS_MAX,
+    check_options,
+    &format,
   };
-  gboolean json = FALSE;
-  const GOptionEntry entries[] = { { "json", 0, 0, G_OPTION_ARG_NONE, &json,
-                                     N_ ("Print each event as one line of JSON"), NULL },
-                                   { NULL } };
+  const GOptionEntry entries[] = { HW_CLI_FORMAT_ENTRIES (&format), { NULL } };
   g_auto (GStrv) words = NULL;
   g_autoptr (GError) error = NULL;
   g_autoptr (GPtrArray) values = NULL;
@@ -37,10 +58,13 @@ hw_cli_get (HwCli *cli, char **argv)
     return hw_cli_fail (error);
   for (guint i = 0; i < values->len; i++)
     {
-      if (json)
-        hw_cli_printer_append_json (text, values->pdata[i]);
+      if (format.json)
+        append_json (text, values->pdata[i]);
       else
-        hw_cli_printer_append_event (text, values->pdata[i], FALSE);
+        hw_cli_printer_append (text, values->pdata[i], &format);
     }
-  return values->len > 0 ? hw_cli_print_line (g_strchomp (text->str)) : HW_CLI_EXIT_OK;
+  if (values->len == 0 && isatty (STDERR_FILENO))
+    hw_cli_say (_ (
+      "no retained values found; publish one with --retain, or read events with \"headway log\""));
+  return hw_cli_print (text->str, text->len);
 }

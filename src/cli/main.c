@@ -15,9 +15,12 @@ typedef struct
   int (*run) (HwCli *cli, char **argv);
 } Command;
 
+static int show_help (HwCli *cli, char **argv);
+
 static const Command commands[] = {
   { "pub", N_ ("Publish events"), hw_cli_pub },
   { "sub", N_ ("Print events as they are published"), hw_cli_sub },
+  { "log", N_ ("Print stored events"), hw_cli_log },
   { "get", N_ ("Print the retained value of each topic"), hw_cli_get },
   { "handle", N_ ("Observe, change or deny events with a command"), hw_cli_handle },
   { "buses", N_ ("List the buses"), hw_cli_buses },
@@ -32,6 +35,7 @@ static const Command commands[] = {
   { "access", N_ ("Show and explain permissions"), hw_cli_access },
   { "token", N_ ("Create, list and revoke tokens for HTTP clients"), hw_cli_token },
   { "ticket", N_ ("Create a ticket that lets a web page read a bus"), hw_cli_ticket },
+  { "help", N_ ("Show the help of a command"), show_help },
 };
 
 static const Command *
@@ -82,11 +86,41 @@ parse_global_options (HwCli *cli, char ***argv, gboolean *show_version, GError *
 }
 
 static int
+refuse_command (const char *name)
+{
+  hw_cli_say (_ ("unknown command \"%s\"; see \"headway --help\""), name);
+  return HW_CLI_EXIT_USAGE;
+}
+
+/* GOption prints the help and exits. */
+static int
+show_help (HwCli *cli, char **argv)
+{
+  const HwCliSyntax syntax = { "help", "[COMMAND]", _ ("Show the help of a command."), NULL, 0, 1 };
+  const char *const request[] = { "headway", "--help", NULL };
+  g_auto (GStrv) arguments = g_strdupv ((char **) request);
+  g_auto (GStrv) words = NULL;
+  const Command *command;
+
+  if (!hw_cli_parse (cli, &syntax, NULL, argv, &words))
+    return HW_CLI_EXIT_USAGE;
+  if (words[0] == NULL)
+    {
+      g_set_prgname ("headway");
+      return parse_global_options (cli, &arguments, &(gboolean){ FALSE }, NULL) ? HW_CLI_EXIT_OK
+                                                                                : HW_CLI_EXIT_USAGE;
+    }
+  command = find_command (words[0]);
+  return command != NULL ? command->run (cli, arguments) : refuse_command (words[0]);
+}
+
+static int
 run (HwCli *cli, char ***argv)
 {
   gboolean show_version = FALSE;
   g_autoptr (GError) error = NULL;
   const Command *command;
+  int status;
 
   if (!parse_global_options (cli, argv, &show_version, &error))
     return hw_cli_fail (error);
@@ -99,11 +133,14 @@ run (HwCli *cli, char ***argv)
     }
   command = find_command ((*argv)[0]);
   if (command == NULL)
-    {
-      hw_cli_say (_ ("unknown command \"%s\"; see \"headway --help\""), (*argv)[0]);
-      return HW_CLI_EXIT_USAGE;
-    }
-  return command->run (cli, *argv);
+    return refuse_command ((*argv)[0]);
+  status = command->run (cli, *argv);
+  if (status == HW_CLI_EXIT_FAILED && cli->missing_bus != NULL)
+    hw_cli_say (
+      _ ("DBUS_SESSION_BUS_ADDRESS is not set and %s does not exist; set the variable, use "
+         "--system or --http, or keep a session running with \"loginctl enable-linger\""),
+      cli->missing_bus);
+  return status;
 }
 
 int

@@ -32,6 +32,7 @@ hw_cli_open (HwCli *cli, char **argv)
     "",
     _ ("Open the live page, which shows events, publishers, slow subscribers and losses."),
     _ ("The link can be used once and expires after a minute. The page has your permissions."),
+    .needs_dbus = TRUE,
   };
   gboolean only_print = FALSE;
   const GOptionEntry entries[] = {
@@ -47,11 +48,6 @@ hw_cli_open (HwCli *cli, char **argv)
 
   if (!hw_cli_parse (cli, &syntax, entries, argv, &words))
     return HW_CLI_EXIT_USAGE;
-  if (cli->http_url != NULL)
-    {
-      hw_cli_say (_ ("open requires D-Bus and cannot be used with --http"));
-      return HW_CLI_EXIT_USAGE;
-    }
   reply = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "OpenPage", NULL, "(s)", &error);
   if (reply == NULL)
     return hw_cli_fail (error);

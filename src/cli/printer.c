@@ -6,6 +6,7 @@
 #include "cli/printer.h"
 
 #include "base/json-slice.h"
+#include "base/json.h"
 #include "cli/cli.h"
 
 #include <glib/gi18n.h>
@@ -24,20 +25,30 @@ append_coloured (GString *out, const char *text, const char *colour)
     g_string_append (out, "\033[0m");
 }
 
+static gboolean
+is_today (GDateTime *time)
+{
+  g_autoptr (GDateTime) now = g_date_time_new_now (g_date_time_get_timezone (time));
+
+  return g_date_time_get_year (time) == g_date_time_get_year (now) &&
+         g_date_time_get_day_of_year (time) == g_date_time_get_day_of_year (now);
+}
+
 static void
-append_time (GString *out, gint64 timestamp_us)
+append_time (GString *out, gint64 timestamp_us, gboolean dates)
 {
   g_autoptr (GDateTime) utc = g_date_time_new_from_unix_utc (timestamp_us / G_USEC_PER_SEC);
   g_autoptr (GDateTime) local = utc != NULL ? g_date_time_to_local (utc) : NULL;
-  g_autofree char *text = local != NULL ? g_date_time_format (local, "%H:%M:%S") : NULL;
+  g_autofree char *text =
+    local != NULL ? g_date_time_format (local, dates && !is_today (local) ? "%F %T" : "%T") : NULL;
   gint64 milliseconds = timestamp_us / 1000 % 1000;
 
   g_string_append_printf (out, "%s.%03d  ", text != NULL ? text : "--:--:--",
                           (int) ABS (milliseconds));
 }
 
-void
-hw_cli_printer_append_event (GString *out, HeadwayEvent *event, gboolean colour)
+static void
+append_line (GString *out, HeadwayEvent *event, gboolean colour, gboolean dates)
 {
   const char *topic = headway_event_get_topic (event);
   const char *type = headway_event_get_event_type (event);
@@ -46,7 +57,7 @@ hw_cli_printer_append_event (GString *out, HeadwayEvent *event, gboolean colour)
   if (colour)
     g_string_append (out, "\033[2m");
   g_string_append_printf (out, "%" G_GUINT64_FORMAT "  ", headway_event_get_id (event));
-  append_time (out, headway_event_get_timestamp (event));
+  append_time (out, headway_event_get_timestamp (event), dates);
   if (colour)
     g_string_append (out, "\033[0m");
   append_coloured (out, topic, colour ? "1;36" : NULL);
@@ -70,6 +81,83 @@ hw_cli_printer_append_json (GString *out, HeadwayEvent *event)
 
   g_string_append (out, json);
   g_string_append_c (out, '\n');
+}
+
+/* Appends @text as hw_cli_append_neutralised() does, but keeps its line breaks and tabs. */
+static void
+append_for_terminal (GString *out, const GString *text)
+{
+  gsize start = 0;
+
+  for (gsize i = 0; i < text->len; i++)
+    if (text->str[i] == '\n' || text->str[i] == '\t')
+      {
+        hw_cli_append_neutralised (out, text->str + start, (gssize) (i - start));
+        g_string_append_c (out, text->str[i]);
+        start = i + 1;
+      }
+  hw_cli_append_neutralised (out, text->str + start, (gssize) (text->len - start));
+}
+
+static void
+append_data (GString *out, HeadwayEvent *event)
+{
+  const char *data = headway_event_get_data (event);
+  HwJson string;
+
+  if (*data == '"' && hw_json_validate (data, strlen (data), 1, &string, NULL))
+    hw_json_append_decoded (out, &string);
+  else
+    g_string_append (out, data);
+  g_string_append_c (out, '\n');
+}
+
+void
+hw_cli_printer_append (GString *out, HeadwayEvent *event, const HwCliFormat *format)
+{
+  g_autoptr (GString) raw = NULL;
+
+  if (format->json)
+    hw_cli_printer_append_json (out, event);
+  else if (!format->data)
+    append_line (out, event, format->colour, format->dates);
+  else if (!format->is_terminal)
+    append_data (out, event);
+  else
+    {
+      raw = g_string_new (NULL);
+      append_data (raw, event);
+      append_for_terminal (out, raw);
+    }
+}
+
+GOptionEntry
+hw_cli_printer_get_json_entry (HwCliFormat *format)
+{
+  return (GOptionEntry){
+    "json", 0, 0, G_OPTION_ARG_NONE, &format->json, N_ ("Print each event as one line of JSON")
+  };
+}
+
+GOptionEntry
+hw_cli_printer_get_data_entry (HwCliFormat *format)
+{
+  return (GOptionEntry){ "data",
+                         0,
+                         0,
+                         G_OPTION_ARG_NONE,
+                         &format->data,
+                         N_ ("Print only the data, and strings without quotes") };
+}
+
+gboolean
+hw_cli_printer_check_format (const HwCliFormat *format, GError **error)
+{
+  if (!format->json || !format->data)
+    return TRUE;
+  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+                       _ ("only one of --json and --data can be given"));
+  return FALSE;
 }
 
 /* Members of the data of a notice. A missing number is 0, a missing text "?". */
@@ -186,7 +274,7 @@ describe_last_word (HeadwayEvent *event)
 {
   g_autofree char *reason = dup_text (event, "reason");
 
-  if (g_str_equal (reason, "bus") || g_str_equal (reason, "stop"))
+  if (g_str_equal (reason, "bus") || g_str_equal (reason, "stop") || g_str_equal (reason, "end"))
     return NULL;
   if (g_str_equal (reason, "dead"))
     return g_strdup (_ ("this subscriber stopped reading for too long"));
@@ -199,6 +287,14 @@ describe_stream_error (HeadwayEvent *event)
   g_autofree char *text = dup_text (event, "error");
 
   return g_strdup_printf (_ ("the stream failed: %s"), text);
+}
+
+char *
+hw_cli_printer_describe_gap (const char *data)
+{
+  g_autoptr (HeadwayEvent) event = headway_event_new (NULL, data);
+
+  return describe_gap (event);
 }
 
 char *

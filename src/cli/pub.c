@@ -2,12 +2,12 @@
 /* `headway pub`: publishes one event, or each line of standard input. */
 #include "config.h"
 
-#include "base/error.h"
 #include "base/json-slice.h"
-#include "base/json.h"
 #include "base/limits.h"
 #include "base/line-buffer.h"
+#include "base/text.h"
 #include "cli/dbus.h"
+#include "cli/input.h"
 
 #include <errno.h>
 #include <glib-unix.h>
@@ -155,41 +155,16 @@ create_event (const PubOptions *options)
                        options->key, "final", options->is_final, "retain", options->retain, NULL);
 }
 
-/* Finds where @text is wrong, also at a NUL, which would hide the rest from the library. */
+/* @text: (inout): the start of the input. */
 static gboolean
-check_json (const char *text, gsize length, GError **error)
+skip_bom (HwJsonSlice *text, GError **error)
 {
-  g_autoptr (GError) failure = NULL;
-  const char *end;
-  gsize position;
+  g_autoptr (GError) cause = NULL;
 
-  if (hw_json_validate (text, length, HW_JSON_DEPTH_MAX + 1, NULL, &failure))
+  if (hw_text_skip_bom (&text->text, &text->length, &cause))
     return TRUE;
-  if (hw_json_slice_is_one_value ((HwJsonSlice){ text, length }, &position))
-    position = (gsize) hw_error_get_details (failure)->position;
-  if (g_utf8_validate_len (text, length, &end))
-    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_DATA, _ ("no JSON at byte %s"),
-                 HW_CLI_NUMBER (position));
-  else
-    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_DATA, _ ("no valid UTF-8 at byte %s"),
-                 HW_CLI_NUMBER ((guint64) (end - text)));
-  g_prefix_error (error, "InvalidData: ");
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_DATA, "InvalidData: %s", cause->message);
   return FALSE;
-}
-
-/* Makes @json of @text. @n_repaired: (inout): grows by the places that are no UTF-8. */
-static gboolean
-make_json (
-  const PubOptions *options, HwJsonSlice text, GString *json, guint *n_repaired, GError **error)
-{
-  g_string_truncate (json, 0);
-  if (options->is_string || options->lines)
-    {
-      *n_repaired += hw_json_slice_append_string (json, text.text, text.length);
-      return TRUE;
-    }
-  g_string_append_len (json, text.text, (gssize) text.length);
-  return check_json (text.text, text.length, error);
 }
 
 static void
@@ -244,7 +219,7 @@ get_text (const PubOptions *options, GError **error)
     return g_string_new (word);
   text = read_input (error);
   if (text != NULL && text->len > 0 && text->str[text->len - 1] == '\n')
-    g_string_truncate (text, text->len - 1);
+    g_string_truncate (text, hw_text_trim_line_end (text->str, text->len));
   return text;
 }
 
@@ -255,18 +230,25 @@ publish_one (HwCli *cli, const PubOptions *options)
   g_autoptr (GString) text = get_text (options, &error);
   g_autoptr (GString) json = g_string_new (NULL);
   g_autoptr (HeadwayEvent) event = create_event (options);
-  guint n_repaired = 0;
+  HwJsonSlice data;
   guint64 id;
 
   if (text == NULL)
     return hw_cli_fail (error);
-  if (!make_json (options, (HwJsonSlice){ text->str, text->len }, json, &n_repaired, &error))
+  data = (HwJsonSlice){ text->str, text->len };
+  if (!skip_bom (&data, &error))
+    return hw_cli_fail (error);
+  if (options->is_string)
+    say_repaired (hw_json_slice_append_string (json, data.text, data.length));
+  else if (hw_cli_input_check_json (data, 1, FALSE, &error))
+    g_string_append_len (json, data.text, (gssize) data.length);
+  else
     {
       hw_cli_fail (error);
-      hw_cli_say (_ ("DATA must be JSON; use --string to publish plain text"));
+      hw_cli_say (_ ("DATA must be one JSON value; use --string for plain text, or --json-lines "
+                     "for several values"));
       return HW_CLI_EXIT_USAGE;
     }
-  say_repaired (n_repaired);
   headway_event_set_data (event, json->str);
   id = headway_client_publish_events (hw_cli_get_client (cli), options->words[0], &event, 1, NULL,
                                       &error);
@@ -282,6 +264,7 @@ typedef struct
   HeadwayEvent *event; /* what the command line says */
   GString *json;       /* of the present line */
   guint64 *numbers;    /* the line of each event without an answer; blank lines make no event */
+  HwCliJsonJoiner joiner;
   HwLineBuffer input;
   guint n_repaired;
   guint64 refused;  /* the first event that the daemon has refused; 0: none */
@@ -356,19 +339,42 @@ on_resumed (HeadwayPublisher *publisher, guint64 number, guint n_in_doubt, Lines
 }
 
 static gboolean
+is_blank (HwJsonSlice line)
+{
+  for (gsize i = 0; i < line.length; i++)
+    if (!g_ascii_isspace (line.text[i]))
+      return FALSE;
+  return TRUE;
+}
+
+/* The line in which the current event starts. */
+static guint64
+get_first_line (Lines *self)
+{
+  return self->options->lines ? self->input.line : self->joiner.first_line;
+}
+
+static gboolean
 send_line (Lines *self, HwJsonSlice line, GError **error)
 {
   g_autoptr (HeadwayEvent) event = NULL;
 
-  if (!make_json (self->options, line, self->json, &self->n_repaired, error))
+  if (self->options->lines)
+    self->n_repaired +=
+      hw_json_slice_append_string (g_string_truncate (self->json, 0), line.text, line.length);
+  else if (self->joiner.n_lines == 0 && is_blank (line))
+    return TRUE;
+  else if (!hw_cli_json_joiner_add (&self->joiner, line, self->input.line, error))
     return FALSE;
-  LINE_OF (self, headway_publisher_get_n_sent (self->publisher) + 1) = self->input.line;
+  if (self->joiner.n_lines > 0)
+    return TRUE;
+  LINE_OF (self, headway_publisher_get_n_sent (self->publisher) + 1) = get_first_line (self);
   if (!self->options->ndjson)
     {
       headway_event_set_data (self->event, self->json->str);
       return headway_publisher_send_event (self->publisher, self->event, NULL, error);
     }
-  event = headway_event_new_from_json (self->json->str, self->event, error);
+  event = hw_cli_input_parse_event (self->json->str, self->event, error);
   return event != NULL && headway_publisher_send_event (self->publisher, event, NULL, error);
 }
 
@@ -383,14 +389,21 @@ send_lines (Lines *self)
                                                              &line.length)) != HW_LINE_NONE)
     {
       if (kind == HW_LINE_TOO_LONG)
-        self->error = g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
-                                   _ ("line %s: TooLarge: the line is longer than %d bytes"),
-                                   HW_CLI_NUMBER (self->input.line), HW_LINE_MAX);
-      else if (kind == HW_LINE_BLANK && !self->options->lines)
-        continue;
-      else if (!send_line (self, line, &error) && self->error == NULL)
-        self->error = create_line_error (self->input.line, error);
+        {
+          self->error = g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                                     _ ("line %s: TooLarge: the line is longer than %d bytes"),
+                                     HW_CLI_NUMBER (self->input.line), HW_LINE_MAX);
+          return;
+        }
+      if (self->input.line == 1 && !skip_bom (&line, &self->error))
+        return;
+      line.length = hw_text_trim_line_end (line.text, line.length);
+      if (!send_line (self, line, &error) && self->error == NULL)
+        self->error = create_line_error (get_first_line (self), error);
     }
+  if (self->is_over && !is_interrupted && self->error == NULL &&
+      !hw_cli_json_joiner_finish (&self->joiner, &error))
+    self->error = create_line_error (get_first_line (self), error);
 }
 
 static gboolean
@@ -434,10 +447,10 @@ report (Lines *self)
   say_repaired (self->n_repaired);
   if (self->error != NULL)
     status = hw_cli_fail (self->error);
-  else if (has_half_line (self))
+  else if (has_half_line (self) || self->joiner.n_lines > 0)
     hw_cli_say (_ ("line %s is incomplete and was not published"),
-                HW_CLI_NUMBER (self->input.line + 1));
-  if (self->options->json_lines && status == HW_CLI_EXIT_USAGE)
+                HW_CLI_NUMBER (self->input.line + 1 - self->joiner.n_lines));
+  if (self->options->json_lines && self->joiner.first_line > 0 && status == HW_CLI_EXIT_USAGE)
     hw_cli_say (_ ("use --lines to publish each line as a string"));
   if (n_behind > 0)
     hw_cli_say (g_dngettext (GETTEXT_PACKAGE,
@@ -453,7 +466,7 @@ read_lines (const PubOptions *options, HeadwayPublisher *publisher)
   g_autoptr (HeadwayEvent) event = create_event (options);
   g_autoptr (GString) json = g_string_new (NULL);
   g_autofree guint64 *numbers = g_new0 (guint64, LINES_UNANSWERED);
-  Lines self = { options, publisher, event, json, numbers };
+  Lines self = { options, publisher, event, json, numbers, { json, options->ndjson } };
   guint source = g_unix_fd_add (STDIN_FILENO, G_IO_IN, on_input, &self);
   int status;
 

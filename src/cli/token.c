@@ -2,6 +2,7 @@
 /* `headway token` and `headway ticket`: the secrets with which HTTP clients come in. */
 #include "config.h"
 
+#include "base/text.h"
 #include "cli/dbus.h"
 
 #include <glib/gi18n.h>
@@ -19,7 +20,9 @@ read_token (HwCli *cli, GError **error)
                                  "(v)", error);
   g_autoptr (GVariant) value = NULL;
   g_autoptr (GError) local_error = NULL;
-  char *token;
+  g_autofree char *contents = NULL;
+  const char *token;
+  gsize length;
 
   if (reply == NULL)
     return NULL;
@@ -32,13 +35,14 @@ read_token (HwCli *cli, GError **error)
         _ ("headwayd has no token, because HTTP is disabled or does not require one"));
       return NULL;
     }
-  if (!g_file_get_contents (g_variant_get_string (value, NULL), &token, NULL, &local_error))
+  if (!g_file_get_contents (g_variant_get_string (value, NULL), &contents, &length, &local_error))
     {
       g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED, _ ("cannot read the token: %s"),
                    local_error->message);
       return NULL;
     }
-  return g_strstrip (token);
+  token = contents;
+  return hw_text_skip_bom (&token, &length, error) ? g_strstrip (g_strdup (token)) : NULL;
 }
 
 static int
@@ -108,13 +112,13 @@ or_empty (const char *text)
   return text != NULL ? text : "";
 }
 
+/* An empty value, as of a variable that is not set, would mean "never". */
 static gboolean
-check_connection (HwCli *cli, gpointer options, GError **error)
+check_expiry (const char *expires)
 {
-  if (cli->http_url == NULL)
+  if (expires == NULL || *expires != '\0')
     return TRUE;
-  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                       _ ("token and ticket require D-Bus and cannot be used with --http"));
+  hw_cli_say (_ ("--expires is empty; expected a duration such as 30m, 12h or 90d"));
   return FALSE;
 }
 
@@ -171,17 +175,18 @@ hw_cli_token (HwCli *cli, char **argv)
        "permissions."),
     0,
     G_MAXUINT,
-    check_connection,
+    .needs_dbus = TRUE,
   };
   g_autofree char *expires = NULL;
   const GOptionEntry entries[] = {
     { "expires", 0, 0, G_OPTION_ARG_STRING, &expires,
-      N_ ("Let the token expire after TIME, such as 30m, 12h or 90d"), N_ ("TIME") },
+      N_ ("Let the token expire after DURATION, such as 30m, 12h or 90d"), N_ ("DURATION") },
     { NULL },
   };
   g_auto (GStrv) words = NULL;
 
-  if (!hw_cli_parse (cli, &syntax, entries, argv, &words) || !check_words (words))
+  if (!hw_cli_parse (cli, &syntax, entries, argv, &words) || !check_words (words) ||
+      !check_expiry (expires))
     return HW_CLI_EXIT_USAGE;
   return run_token (cli, words, expires);
 }
@@ -196,7 +201,7 @@ hw_cli_ticket (HwCli *cli, char **argv)
     _ ("The page adds it to the URL of its EventSource: /bus/BUS/events?ticket=TICKET"),
     1,
     G_MAXUINT,
-    check_connection,
+    .needs_dbus = TRUE,
   };
   g_autofree char *origin = NULL;
   g_autofree char *expires = NULL;
@@ -204,12 +209,12 @@ hw_cli_ticket (HwCli *cli, char **argv)
     { "origin", 0, 0, G_OPTION_ARG_STRING, &origin,
       N_ ("The origin of the page, such as https://example.org"), "ORIGIN" },
     { "expires", 0, 0, G_OPTION_ARG_STRING, &expires,
-      N_ ("Let the ticket expire after TIME (default: 12h)"), N_ ("TIME") },
+      N_ ("Let the ticket expire after DURATION (default: 12h)"), N_ ("DURATION") },
     { NULL },
   };
   g_auto (GStrv) words = NULL;
 
-  if (!hw_cli_parse (cli, &syntax, entries, argv, &words))
+  if (!hw_cli_parse (cli, &syntax, entries, argv, &words) || !check_expiry (expires))
     return HW_CLI_EXIT_USAGE;
   if (origin == NULL)
     {

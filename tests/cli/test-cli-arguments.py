@@ -41,12 +41,30 @@ class Arguments(unittest.TestCase):
             text = self.check(0, command, "--help").stdout.decode()
             self.assertIn(f"headway {command} [OPTION", text)
 
+    def test_help_command(self):
+        self.assertEqual(self.check(0, "help").stdout, self.check(0, "--help").stdout)
+        self.assertEqual(self.check(0, "help", "log").stdout, self.check(0, "log", "--help").stdout)
+        self.check(2, "help", "nope", says="unknown command")
+
+    def test_history(self):
+        for command in ("log", "sub"):
+            self.check(2, command, "b", "--since=01/02/2026", says="such as 10m")
+            self.check(2, command, "b", "-n", "-1", says="such as 20")
+            self.check(2, command, "b", "--after=x", says="such as 0, 17")
+            self.check(2, command, "b", "--json", "--data", says="only one of")
+        self.check(2, "log", "b", "--since=1m", "--until=2m", says="later than")
+        self.check(2, "log", "b", "--until=1m", "-f", says="only one of")
+
+    def test_empty_expiry(self):
+        self.check(2, "token", "create", "n", "publish", "b", "--expires=", says="--expires is empty")
+        self.check(2, "ticket", "b", "--origin=http://localhost", "--expires=", says="--expires is empty")
+
     def test_version(self):
         self.assertRegex(self.check(0, "--version").stdout.decode(), r"\Aheadway \d+\.\d+\.\d+\n\Z")
 
     def test_usage_errors(self):
         for arguments in (
-            [], ["nope"], ["--nope"], ["pub"], ["pub", "b"], ["pub", "b", "t", "1", "2"], ["pub", "b", "t", "-5"],
+            [], ["nope"], ["--nope"], ["pub"], ["pub", "b"], ["pub", "b", "t", "1", "2"], ["pub", "b", "t", "-x"],
             ["pub", "b", "t", "1", "--nope"], ["pub", "b", "t", "--lines", "--ndjson"], ["pub", "b", "t", "1", "--lines"],
             ["sub"], ["sub", "b", "--count=0"], ["sub", "b", "--count=x"], ["sub", "b", "--after=-1"], ["sub", "b", "--timeout=-1"],
             ["sub", "b", "--epoch=x"], ["sub", "b", "--via=pigeon"], ["buses", "x"], ["create"], ["create", "a", "b"],
@@ -83,10 +101,10 @@ class Arguments(unittest.TestCase):
 
     def test_data_must_be_json(self):
         self.check(2, "pub", "b", "t", "hello world", says="--string")
-        self.check(2, "pub", "b", "t", "hello world", says="byte 6")
-        self.check(2, "pub", "b", "t", '1,"topic":"x"', says="byte 1")
-        self.check(2, "pub", "b", "t", stdin=b"", says="byte 0")
-        self.check(2, "pub", "b", "t", stdin=b"\"a\xff\"", says="byte 2")
+        self.check(2, "pub", "b", "t", "hello world", says="expected a value at line 1, column 1")
+        self.check(2, "pub", "b", "t", '1,"topic":"x"', says="column 2")
+        self.check(2, "pub", "b", "t", stdin=b"", says="found the end of the text")
+        self.check(2, "pub", "b", "t", stdin=b"\"a\xff\"", says="valid UTF-8 at line 1, column 3")
 
     def test_no_message_bus(self):
         for arguments in (["buses"], ["info", "b"], ["sub", "b"], ["pub", "b", "t", "1"], ["metrics"], ["top"], ["top", "--once"], ["token"]):
@@ -95,7 +113,7 @@ class Arguments(unittest.TestCase):
 
     def test_no_http(self):
         for arguments in (["buses"], ["info", "b"], ["sub", "b"], ["pub", "b", "t", "1"], ["create", "b"], ["close", "b"], ["metrics"]):
-            self.check(1, "--http=unix:/nonexistent.sock", *arguments, says="no answer over HTTP")
+            self.check(1, "--http=unix:/nonexistent.sock", *arguments, says="the HTTP request failed")
 
     def test_missing_token_file(self):
         self.check(1, "--http=unix:/nonexistent.sock", "--token-file=/nonexistent", "buses", says="cannot read the token")

@@ -4,6 +4,7 @@
 
 import json
 import os
+import re
 import signal
 import sys
 import time
@@ -204,6 +205,34 @@ class Handle(Case):
         self.handle(*guard)
         self.run_headway("pub", "demo", "g.a", "1")
 
+    def test_a_missing_bus_is_awaited(self):
+        program = self.handle("new", "--", "sh", "-c", 'echo "$HEADWAY_ID"', registered=False)
+        program.wait_error('bus "new" does not exist yet')
+        self.assertIn("NoSuchBus: ", self.run_headway("info", "new", status=1)[1])
+        self.run_headway("create", "new")
+        program.wait_error("registered on bus")
+        self.run_headway("pub", "new", "t", "1")
+        self.assertEqual(program.wait_lines(1), ["1"])
+
+    def test_every_loss_is_reported(self):
+        go = f"{self.folder}/go"
+        program = self.handle("demo", "--timeout=1m", "--", "sh", "-c", f'while [ ! -e {go} ]; do sleep 0.01; done; echo "$HEADWAY_ID"')
+        for principal in "ab":
+            self.run_headway("pub", "demo", "t", "--lines", f"--principal={principal}", stdin="x\n" * 250)
+        with open(go, "wb"):
+            pass
+        program.process.terminate()
+        self.assertEqual(program.wait_exit(), 0)
+        lost = re.findall(r'(\d+) events? .*lost.*"headway work"', "\n".join(program.err))
+        self.assertEqual(len(program.out) + sum(map(int, lost)), 500, program.err)
+
+    def test_a_restart_reports_the_events_that_were_waiting(self):
+        program = self.handle("demo", "--timeout=1m", "--", "sh", "-c", "echo start; exec sleep 1000")
+        self.run_headway("pub", "demo", "t", "--lines", stdin="a\nb\nc\n")
+        program.wait_lines(1)
+        self.restart_daemon(signal.SIGKILL)
+        program.wait_error('not handled; use "headway work"')
+
     def test_the_bus_is_closed(self):
         program = self.handle("demo", "--", "true")
         self.run_headway("close", "demo")
@@ -221,7 +250,6 @@ class Handle(Case):
                                 (("demo", "--parallel=33", "--", "true"), "32"), (("demo", "--priority=-1", "--", "true"), "priority"),
                                 ((f"--http={self.unix_url}", "demo", "--", "true"), "--http")):
             self.assertIn(text, self.run_headway("handle", *arguments, status=2)[1])
-        self.assertIn("NoSuchBus: ", self.run_headway("handle", "nope", "--", "true", status=1)[1])
         self.assertIn("InvalidPattern: ", self.run_headway("handle", "demo", "a..b", "--", "true", status=1)[1])
         self.assertIn("InvalidOption: ", self.run_headway("handle", "demo", "--name=a b", "--", "true", status=1)[1])
 

@@ -22,7 +22,7 @@ class Lines:
         self.assertEqual(out, "1-5 5\n")
         self.assertIn("1 byte was not valid UTF-8", err)
         events = self.data("demo", 5)
-        self.assertEqual(events, ["one", "", '"\\\r', "bad \ufffd", "last"])
+        self.assertEqual(events, ["one", "", '"\\', "bad \ufffd", "last"])
         self.assertEqual(self.run_headway("pub", "demo", "log", "--lines", stdin="")[0], "0-0 0\n")
 
     def test_standard_files_that_are_closed(self):
@@ -250,7 +250,7 @@ class DbusLines(Lines, Case):
 
     def test_position_is_that_of_the_line(self):
         err = self.run_headway("pub", "demo", "n", "--json-lines", stdin="[1,01]\n", status=2)[1]
-        self.assertIn("line 1: InvalidData: no JSON at byte 4", err)
+        self.assertIn("line 1: InvalidData: expected ',' or ']' at line 1, column 5", err)
 
     def test_bus_is_closed(self):
         self.run_headway("create", "demo")

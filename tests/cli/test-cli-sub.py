@@ -277,7 +277,7 @@ class HttpWay(Ways, Kept, Bursts, Case):
         late = Program(self.command("sub", "demo"), self.env)
         self.programs.append(late)
         self.assertEqual(late.wait_exit(), 1)
-        self.assertEqual((late.out, late.err), ([], ["headway: the daemon takes no further reader for now"]))
+        self.assertEqual((late.out, late.err), ([], ["headway: headwayd is not accepting more subscribers at the moment"]))
 
     def test_exactly_once_through_a_line_that_breaks(self):
         """Routed events come out of order, so that the daemon repeats some of them after each break."""

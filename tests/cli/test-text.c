@@ -17,7 +17,7 @@ assert_ends (HeadwayEvent *event, gboolean colour, const char *expected)
   g_autoptr (GString) out = g_string_new (NULL);
   const char *rest;
 
-  hw_cli_printer_append_event (out, event, colour);
+  hw_cli_printer_append (out, event, &(HwCliFormat){ .colour = colour });
   rest = strstr (out->str, ".000  ");
   g_assert_nonnull (rest);
   g_assert_cmpstr (rest + 6, ==, expected);
@@ -37,6 +37,26 @@ test_readable_line (void)
   headway_event_set_event_type (event, "foo");
   assert_ends (event, TRUE,
                "\033[0m\033[1;36ma.b\033[0m  [\033[33mfoo\033[0m]  \033[32muid:1000\033[0m  1\n");
+}
+
+static void
+test_dates_of_other_days (void)
+{
+  g_autoptr (HeadwayEvent) event = create_sample ();
+  g_autoptr (GString) out = g_string_new (NULL);
+
+  hw_cli_printer_append (out, event, &(HwCliFormat){ .dates = TRUE });
+  g_assert_true (g_regex_match_simple ("^0  19(70-01-01|69-12-31) \\d\\d:", out->str, 0, 0));
+}
+
+static void
+test_data_cannot_control_the_terminal (void)
+{
+  g_autoptr (HeadwayEvent) event = headway_event_new ("t", "\"a\\n\\u001b[2J\\tb\"");
+  g_autoptr (GString) out = g_string_new (NULL);
+
+  hw_cli_printer_append (out, event, &(HwCliFormat){ .data = TRUE, .is_terminal = TRUE });
+  g_assert_cmpstr (out->str, ==, "a\n\\u001b[2J\tb\n");
 }
 
 static void
@@ -130,6 +150,9 @@ main (int argc, char **argv)
   g_test_add_func ("/cli/text/events-cannot-control-the-terminal",
                    test_events_cannot_control_the_terminal);
   g_test_add_func ("/cli/text/neutralise-takes-any-bytes", test_neutralise_takes_any_bytes);
+  g_test_add_func ("/cli/text/dates-of-other-days", test_dates_of_other_days);
+  g_test_add_func ("/cli/text/data-cannot-control-the-terminal",
+                   test_data_cannot_control_the_terminal);
   g_test_add_func ("/cli/text/notices", test_notices);
   g_test_add_func ("/cli/text/http-urls", test_http_urls);
   return g_test_run ();

@@ -1,0 +1,345 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/child.h"
+
+#include "cli/cli.h"
+
+#include <gio/gfiledescriptorbased.h>
+#include <glib-unix.h>
+#include <glib/gi18n.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#define READ_BYTES ((gsize) 64 * 1024)
+#define PIPE_READS 16
+#define REASON_MAX 1000
+
+struct _HwCliChild
+{
+  guint ref_count; /* one until the command has exited, one until its input is written */
+  HwCliChildFunc func;
+  gpointer user_data;              /* borrowed, outlives the callback */
+  GSubprocess *process;            /* owned */
+  GCancellable *input_cancellable; /* owned */
+  GString *input;                  /* owned, as are the next four */
+  GString *output;
+  GString *line; /* the start of the current line of standard error */
+  GString *last_line;
+  GString *first_line; /* nullable until it is complete */
+  gsize output_max;
+  GSource *output_source; /* owned, nullable */
+  GSource *error_source;  /* owned, nullable */
+  guint timeout_ms;
+  guint timeout;
+  gboolean is_late;
+};
+
+typedef void (*TakeFunc) (HwCliChild *self, const char *bytes, gsize length);
+
+static void
+unref (HwCliChild *self)
+{
+  if (--self->ref_count > 0)
+    return;
+  g_object_unref (self->process);
+  g_object_unref (self->input_cancellable);
+  g_string_free (self->input, TRUE);
+  g_string_free (self->output, TRUE);
+  g_string_free (self->line, TRUE);
+  g_string_free (self->last_line, TRUE);
+  g_string_free (self->first_line, TRUE);
+  g_free (self);
+}
+
+/* --- Pipes ---------------------------------------------------------------------------------- */
+
+static void
+take_output (HwCliChild *self, const char *bytes, gsize length)
+{
+  gsize room = self->output_max + 1 - self->output->len;
+
+  g_string_append_len (self->output, bytes, (gssize) MIN (length, room));
+}
+
+static void
+end_line (HwCliChild *self)
+{
+  if (self->first_line == NULL)
+    self->first_line = g_string_new_len (self->line->str, (gssize) self->line->len);
+  if (strspn (self->line->str, " \t\r") < self->line->len)
+    g_string_append_len (g_string_truncate (self->last_line, 0), self->line->str,
+                         (gssize) self->line->len);
+  g_string_truncate (self->line, 0);
+}
+
+static void
+take_errors (HwCliChild *self, const char *bytes, gsize length)
+{
+  (void) fwrite (bytes, 1, length, stderr);
+  for (gsize i = 0; i < length; i++)
+    {
+      if (bytes[i] == '\n')
+        end_line (self);
+      else if (self->line->len < REASON_MAX)
+        g_string_append_c (self->line, bytes[i]);
+    }
+}
+
+/* Reads no more than a pipe holds, so endless output starves no timer. Returns FALSE at its end. */
+static gboolean
+read_pipe (HwCliChild *self, gpointer stream, TakeFunc take)
+{
+  g_autofree char *buffer = g_malloc (READ_BYTES);
+  g_autoptr (GError) error = NULL;
+  gssize n = 1;
+
+  for (guint i = 0; i < PIPE_READS && n > 0; i++)
+    {
+      n = g_pollable_input_stream_read_nonblocking (stream, buffer, READ_BYTES, NULL, &error);
+      if (n > 0)
+        take (self, buffer, (gsize) n);
+    }
+  return n > 0 || g_error_matches (error, G_IO_ERROR, G_IO_ERROR_WOULD_BLOCK);
+}
+
+static gboolean
+on_output (GObject *stream, gpointer user_data)
+{
+  return read_pipe (user_data, stream, take_output);
+}
+
+static gboolean
+on_errors (GObject *stream, gpointer user_data)
+{
+  return read_pipe (user_data, stream, take_errors);
+}
+
+static GSource *
+watch_pipe (HwCliChild *self, GInputStream *stream, GPollableSourceFunc func)
+{
+  GSource *source = g_pollable_input_stream_create_source (G_POLLABLE_INPUT_STREAM (stream), NULL);
+
+  g_source_set_callback (source, G_SOURCE_FUNC (func), self, NULL);
+  g_source_attach (source, NULL);
+  return source;
+}
+
+static void
+clear_source (GSource **source)
+{
+  if (*source != NULL)
+    g_source_destroy (*source);
+  g_clear_pointer (source, g_source_unref);
+}
+
+/* Ignores errors, because a command need not read its input. */
+static void
+on_written (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  g_output_stream_write_all_finish (G_OUTPUT_STREAM (source), result, NULL, NULL);
+  g_output_stream_close (G_OUTPUT_STREAM (source), NULL, NULL);
+  unref (user_data);
+}
+
+static void
+write_input (HwCliChild *self)
+{
+  GOutputStream *stream = g_subprocess_get_stdin_pipe (self->process);
+
+  /* GLib leaves the pipe blocking, so a command that does not read would stop the main loop. */
+  g_unix_set_fd_nonblocking (g_file_descriptor_based_get_fd (G_FILE_DESCRIPTOR_BASED (stream)),
+                             TRUE, NULL);
+  g_output_stream_write_all_async (stream, self->input->str, self->input->len, G_PRIORITY_DEFAULT,
+                                   self->input_cancellable, on_written, self);
+}
+
+/* --- Start and exit ------------------------------------------------------------------------- */
+
+void
+hw_cli_child_kill (HwCliChild *self)
+{
+  const char *id = g_subprocess_get_identifier (self->process);
+  guint64 pid;
+
+  if (id != NULL && g_ascii_string_to_unsigned (id, 10, 2, G_MAXINT, &pid, NULL))
+    kill (-(pid_t) pid, SIGKILL);
+}
+
+static void
+on_timeout (gpointer user_data)
+{
+  HwCliChild *self = user_data;
+
+  self->timeout = 0;
+  self->is_late = TRUE;
+  hw_cli_child_kill (self);
+}
+
+static char *
+describe_failure (HwCliChild *self, int status, int signal)
+{
+  if (signal != 0 && self->is_late)
+    return g_strdup_printf (_ ("the command took longer than %u ms and was killed"),
+                            self->timeout_ms);
+  if (signal != 0)
+    return g_strdup_printf (_ ("the command was killed by signal %d"), signal);
+  return status != 0 ? g_strdup_printf (_ ("the command exited with status %d"), status) : NULL;
+}
+
+static void
+report (HwCliChild *self)
+{
+  gboolean has_exited = g_subprocess_get_if_exited (self->process);
+  int status = has_exited ? g_subprocess_get_exit_status (self->process) : -1;
+  int signal = has_exited ? 0 : g_subprocess_get_term_sig (self->process);
+  g_autofree char *failure = describe_failure (self, status, signal);
+  g_autofree char *first =
+    g_utf8_make_valid (self->first_line->str, (gssize) self->first_line->len);
+  g_autofree char *last = g_utf8_make_valid (self->last_line->str, (gssize) self->last_line->len);
+  const HwCliChildResult result = {
+    status, signal, failure, first, g_strstrip (last), self->output
+  };
+
+  self->func (self, &result, self->user_data);
+}
+
+/* All output of the command is in the pipes by now. Programs that it left running may keep them
+ * open, so this does not wait for their end. */
+static void
+on_exited (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  HwCliChild *self = user_data;
+
+  g_subprocess_wait_finish (self->process, result, NULL);
+  g_clear_handle_id (&self->timeout, g_source_remove);
+  if (self->output_source != NULL)
+    read_pipe (self, g_subprocess_get_stdout_pipe (self->process), take_output);
+  read_pipe (self, g_subprocess_get_stderr_pipe (self->process), take_errors);
+  end_line (self);
+  clear_source (&self->output_source);
+  clear_source (&self->error_source);
+  g_cancellable_cancel (self->input_cancellable);
+  report (self);
+  unref (self);
+}
+
+/* The command gets a process group of its own, so that Ctrl-C on the terminal lets it finish. The
+ * kernel kills the command when this process dies. */
+static void
+set_up_child (gpointer user_data)
+{
+  const pid_t *parent = user_data;
+
+  setpgid (0, 0);
+  prctl (PR_SET_PDEATHSIG, SIGKILL);
+  /* The parent may have died before the line above. */
+  if (getppid () != *parent)
+    _exit (1);
+}
+
+static GSubprocess *
+spawn (const HwCliChildOptions *options, GError **error)
+{
+  GSubprocessFlags flags = G_SUBPROCESS_FLAGS_STDIN_PIPE | G_SUBPROCESS_FLAGS_STDERR_PIPE;
+  g_autoptr (GSubprocessLauncher) launcher = NULL;
+  pid_t parent = getpid ();
+
+  if (options->output_max > 0)
+    flags |= G_SUBPROCESS_FLAGS_STDOUT_PIPE;
+  launcher = g_subprocess_launcher_new (flags);
+  g_subprocess_launcher_set_environ (launcher, options->environment);
+  g_subprocess_launcher_set_child_setup (launcher, set_up_child, &parent, NULL);
+  return g_subprocess_launcher_spawnv (launcher, (const char *const *) options->command, error);
+}
+
+HwCliChild *
+hw_cli_child_start (const HwCliChildOptions *options,
+                    HwCliChildFunc func,
+                    gpointer user_data,
+                    GError **error)
+{
+  GSubprocess *process = spawn (options, error);
+  HwCliChild *self;
+
+  if (process == NULL)
+    return NULL;
+  self = g_new (HwCliChild, 1);
+  *self = (HwCliChild){
+    .ref_count = 2,
+    .func = func,
+    .user_data = user_data,
+    .process = process,
+    .input_cancellable = g_cancellable_new (),
+    .input = g_string_new_len (options->input->str, (gssize) options->input->len),
+    .output = g_string_new (NULL),
+    .line = g_string_new (NULL),
+    .last_line = g_string_new (NULL),
+    .output_max = options->output_max,
+    .timeout_ms = options->timeout_ms,
+  };
+  if (self->output_max > 0)
+    self->output_source = watch_pipe (self, g_subprocess_get_stdout_pipe (process), on_output);
+  self->error_source = watch_pipe (self, g_subprocess_get_stderr_pipe (process), on_errors);
+  if (self->timeout_ms > 0)
+    self->timeout = g_timeout_add_once (self->timeout_ms, on_timeout, self);
+  g_subprocess_wait_async (process, NULL, on_exited, self);
+  write_input (self);
+  return self;
+}
+
+/* --- The command line ----------------------------------------------------------------------- */
+
+char **
+hw_cli_child_dup_environment (HeadwayEvent *event)
+{
+  const char *const variables[][2] = {
+    { "HEADWAY_ID", HW_CLI_NUMBER (headway_event_get_id (event)) },
+    { "HEADWAY_TOPIC", headway_event_get_topic (event) },
+    { "HEADWAY_TYPE", headway_event_get_event_type (event) },
+    { "HEADWAY_PRINCIPAL", headway_event_get_principal (event) },
+  };
+  char **environment = g_environ_unsetenv (g_get_environ (), "HEADWAY_LOST");
+
+  for (gsize i = 0; i < G_N_ELEMENTS (variables); i++)
+    environment = g_environ_setenv (environment, variables[i][0], variables[i][1], TRUE);
+  return environment;
+}
+
+char **
+hw_cli_child_split_command (char **argv, char ***command)
+{
+  g_autoptr (GStrvBuilder) ours = g_strv_builder_new ();
+  guint i = 0;
+
+  for (; argv[i] != NULL && !g_str_equal (argv[i], "--"); i++)
+    g_strv_builder_add (ours, argv[i]);
+  *command = g_strdupv (argv + i + (argv[i] != NULL ? 1 : 0));
+  return g_strv_builder_end (ours);
+}
+
+gboolean
+hw_cli_child_check_command (char **command, GError **error)
+{
+  g_autofree char *program = NULL;
+
+  if (command[0] == NULL)
+    {
+      g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+                           _ ("COMMAND is missing; put it after \"--\""));
+      return FALSE;
+    }
+  program = g_find_program_in_path (command[0]);
+  if (program != NULL)
+    return TRUE;
+  /* A name without a slash is looked up in $PATH, not in the working directory. */
+  if (strchr (command[0], '/') != NULL && g_file_test (command[0], G_FILE_TEST_EXISTS))
+    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("\"%s\" is not executable"),
+                 command[0]);
+  else
+    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("command \"%s\" not found"),
+                 command[0]);
+  return FALSE;
+}

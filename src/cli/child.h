@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <headway.h>
+
+G_BEGIN_DECLS
+
+/**
+ * HwCliChild:
+ *
+ * A command that `handle` or `work` runs for one event. Its standard error is passed through. It
+ * frees itself after it has exited and its callback has returned.
+ */
+typedef struct _HwCliChild HwCliChild;
+
+/* The texts live as long as the callback runs. */
+typedef struct
+{
+  int status;              /* the exit status, or -1 after a signal */
+  int signal;              /* 0 if it exited */
+  const char *failure;     /* a description of the status, the signal or the timeout; NULL for 0 */
+  const char *first_error; /* the first line of standard error as valid UTF-8, or "" */
+  const char *last_error;  /* the last line that is not blank, likewise */
+  const GString *output;   /* at most one byte more than output_max */
+} HwCliChildResult;
+
+typedef void (*HwCliChildFunc) (HwCliChild *child,
+                                const HwCliChildResult *result,
+                                gpointer user_data);
+
+typedef struct
+{
+  char **command;
+  char **environment;
+  const GString *input;
+  guint timeout_ms; /* 0: no limit */
+  gsize output_max; /* 0: standard output is inherited */
+} HwCliChildOptions;
+
+/* Returns: (transfer none) (nullable): NULL if the command could not be started. */
+HwCliChild *hw_cli_child_start (const HwCliChildOptions *options,
+                                HwCliChildFunc func,
+                                gpointer user_data,
+                                GError **error);
+/* Kills the command and its process group. The callback follows from the main loop. */
+void hw_cli_child_kill (HwCliChild *self);
+
+/* Returns: (transfer full): the environment of this process with the variables that describe
+ * @event. */
+char **hw_cli_child_dup_environment (HeadwayEvent *event);
+
+/* Returns: (transfer full): the arguments before "--". @command: (out): those after it. */
+char **hw_cli_child_split_command (char **argv, char ***command);
+/* Fails with HW_CLI_ERROR_USAGE if @command is empty or cannot be executed. */
+gboolean hw_cli_child_check_command (char **command, GError **error);
+
+G_END_DECLS

@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/input.h"
+
+#include "base/error.h"
+#include "base/json.h"
+#include "base/line-buffer.h"
+#include "base/names.h"
+#include "cli/cli.h"
+
+#include <glib/gi18n.h>
+
+/* --- Errors --------------------------------------------------------------------------------- */
+
+static gboolean
+validate (HwJsonSlice text, gboolean is_envelope, GError **error)
+{
+  return hw_json_validate (text.text, text.length, HW_JSON_DEPTH_MAX + (is_envelope ? 1 : 0), NULL,
+                           error);
+}
+
+static gsize
+get_position (const GError *error)
+{
+  return (gsize) hw_error_get_details (error)->position;
+}
+
+/* Columns count characters, as editors do. */
+static char *
+describe_position (HwJsonSlice text, guint64 line, gsize position)
+{
+  guint64 column = 1;
+
+  for (gsize i = 0; i < position; i++)
+    {
+      if (text.text[i] == '\n')
+        {
+          line++;
+          column = 1;
+        }
+      else if (((guchar) text.text[i] & 0xc0) != 0x80)
+        column++;
+    }
+  return g_strdup_printf ("line %s, column %s", HW_CLI_NUMBER (line), HW_CLI_NUMBER (column));
+}
+
+gboolean
+hw_cli_input_check_json (HwJsonSlice text, guint64 line, gboolean is_envelope, GError **error)
+{
+  g_autoptr (GError) cause = NULL;
+  g_autoptr (GString) message = NULL;
+  g_autofree char *offset = NULL;
+  g_autofree char *place = NULL;
+
+  if (validate (text, is_envelope, &cause))
+    return TRUE;
+  message = g_string_new (cause->message);
+  offset = g_strconcat ("byte ", HW_CLI_NUMBER (get_position (cause)), NULL);
+  place = describe_position (text, line, get_position (cause));
+  g_string_replace (message, offset, place, 1);
+  if (is_envelope)
+    {
+      g_autofree char *limit = g_strdup_printf ("%d levels", HW_JSON_DEPTH_MAX + 1);
+
+      /* The documented limit is that of the data, without the envelope around it. */
+      g_string_replace (message, limit, G_STRINGIFY (HW_JSON_DEPTH_MAX) " levels", 1);
+    }
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_DATA, "InvalidData: %s", message->str);
+  return FALSE;
+}
+
+/* --- Values of several lines ---------------------------------------------------------------- */
+
+/* Returns the length of the string or the single other byte at @at. */
+static gsize
+measure_token (const char *at, const char *end)
+{
+  const char *next = at + 1;
+
+  if (*at != '"')
+    return 1;
+  while (next < end && *next != '"')
+    next += *next == '\\' && next + 1 < end ? 2 : 1;
+  return (gsize) (next - at) + (next < end ? 1 : 0);
+}
+
+/* Returns how many more brackets @line opens than it closes. A string cannot span lines. */
+static gint64
+count_brackets (HwJsonSlice line)
+{
+  const char *end = line.text + line.length;
+  gint64 depth = 0;
+
+  for (const char *at = line.text; at < end; at += measure_token (at, end))
+    depth += (*at == '{' || *at == '[') - (*at == '}' || *at == ']');
+  return depth;
+}
+
+static void
+remove_white_space (GString *json)
+{
+  const char *end = json->str + json->len;
+  gsize length = 0;
+
+  for (const char *at = json->str; at < end;)
+    {
+      gsize size = measure_token (at, end);
+
+      if (!g_ascii_isspace (*at))
+        {
+          memmove (json->str + length, at, size);
+          length += size;
+        }
+      at += size;
+    }
+  g_string_truncate (json, length);
+}
+
+static HwJsonSlice
+get_text (HwCliJsonJoiner *self)
+{
+  return (HwJsonSlice){ self->text->str, self->text->len };
+}
+
+/* Whether the text so far is the start of a valid value. It is validated only when the number of
+ * lines has doubled, which finds errors early and still takes linear time. */
+static gboolean
+may_continue (HwCliJsonJoiner *self)
+{
+  g_autoptr (GError) error = NULL;
+
+  if (self->depth <= 0)
+    return FALSE;
+  return (self->n_lines & (self->n_lines - 1)) != 0 ||
+         (!validate (get_text (self), self->is_envelope, &error) &&
+          get_position (error) == self->text->len);
+}
+
+gboolean
+hw_cli_json_joiner_add (HwCliJsonJoiner *self, HwJsonSlice line, guint64 number, GError **error)
+{
+  if (self->n_lines == 0)
+    {
+      g_string_truncate (self->text, 0);
+      self->first_line = number;
+      self->depth = 0;
+    }
+  else
+    g_string_append_c (self->text, '\n');
+  g_string_append_len (self->text, line.text, (gssize) line.length);
+  if (self->n_lines == 0 && validate (line, self->is_envelope, NULL))
+    return TRUE;
+  self->n_lines++;
+  self->depth += count_brackets (line);
+  if (self->text->len > HW_LINE_MAX)
+    {
+      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                   _ ("TooLarge: the JSON value is longer than %d bytes"), HW_LINE_MAX);
+      return FALSE;
+    }
+  if (may_continue (self))
+    return TRUE;
+  if (!hw_cli_json_joiner_finish (self, error))
+    return FALSE;
+  remove_white_space (self->text);
+  self->n_lines = 0;
+  return TRUE;
+}
+
+gboolean
+hw_cli_json_joiner_finish (HwCliJsonJoiner *self, GError **error)
+{
+  return self->n_lines == 0 ||
+         hw_cli_input_check_json (get_text (self), self->first_line, self->is_envelope, error);
+}
+
+/* --- Copied events -------------------------------------------------------------------------- */
+
+static gboolean
+is_reserved (const char *principal)
+{
+  static const char *const prefixes[] = { HW_RESERVED_PRINCIPAL_PREFIXES };
+
+  for (gsize i = 0; principal != NULL && i < G_N_ELEMENTS (prefixes); i++)
+    if (g_str_has_prefix (principal, prefixes[i]))
+      return TRUE;
+  return FALSE;
+}
+
+static void
+set_copied_from (HeadwayEvent *event, const char *principal)
+{
+  const char *old = headway_event_get_meta (event);
+  g_autoptr (GString) meta = g_string_new ("{");
+  HwJsonSliceIter iter;
+  HwJsonSlice name, value;
+
+  if (old == NULL || g_str_equal (old, "null"))
+    old = "{}";
+  /* headwayd reports a _meta that is not an object. */
+  if (*old != '{' || !hw_json_slice_iter_init (&iter, hw_json_slice_of (old)))
+    return;
+  while (hw_json_slice_iter_next (&iter, &name, &value))
+    if (!hw_json_slice_is (name, "\"copiedFrom\""))
+      g_string_append_printf (meta, "%.*s:%.*s,", (int) name.length, name.text, (int) value.length,
+                              value.text);
+  g_string_append (meta, "\"copiedFrom\":");
+  hw_json_slice_append_string (meta, principal, strlen (principal));
+  headway_event_set_meta (event, g_string_append_c (meta, '}')->str);
+}
+
+HeadwayEvent *
+hw_cli_input_parse_event (const char *json, HeadwayEvent *defaults, GError **error)
+{
+  HeadwayEvent *event = headway_event_new_from_json (json, defaults, error);
+
+  if (event != NULL && is_reserved (headway_event_get_principal (event)))
+    {
+      set_copied_from (event, headway_event_get_principal (event));
+      headway_event_set_principal (event, headway_event_get_principal (defaults));
+    }
+  return event;
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "base/json-slice.h"
+
+#include <headway.h>
+
+G_BEGIN_DECLS
+
+/* JSON as `headway pub` gets it from people and other programs. */
+
+/**
+ * hw_cli_input_check_json:
+ * @line: the number of the first line of @text, for the message
+ * @is_envelope: @text is a whole event, so its data is one level deeper
+ *
+ * Returns: FALSE with HW_CLI_ERROR_DATA, whose message has the line and the column
+ */
+gboolean hw_cli_input_check_json (HwJsonSlice text,
+                                  guint64 line,
+                                  gboolean is_envelope,
+                                  GError **error);
+
+/**
+ * HwCliJsonJoiner:
+ * @text: the value, once it is complete
+ * @first_line: the line in which the value starts
+ * @n_lines: the lines of an incomplete value, or 0 between values
+ *
+ * Assembles JSON values from lines, so that pretty-printed objects and arrays can be published.
+ */
+typedef struct
+{
+  GString *text; /* borrowed, outlives self */
+  gboolean is_envelope;
+  guint64 first_line;
+  guint64 n_lines;
+  gint64 depth;
+} HwCliJsonJoiner;
+
+/* Adds @line, which has the @number. The value is complete if @n_lines is 0 afterwards. */
+gboolean hw_cli_json_joiner_add (HwCliJsonJoiner *self,
+                                 HwJsonSlice line,
+                                 guint64 number,
+                                 GError **error);
+/* Fails if the input ended inside a value. */
+gboolean hw_cli_json_joiner_finish (HwCliJsonJoiner *self, GError **error);
+
+/* Like headway_event_new_from_json(), but accepts events that were read from a bus: only headwayd
+ * may assign a reserved principal, so such a principal moves to `_meta.copiedFrom`. */
+HeadwayEvent *hw_cli_input_parse_event (const char *json, HeadwayEvent *defaults, GError **error);
+
+G_END_DECLS

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* `headway log`: prints the stored events of a bus. */
+#include "config.h"
+
+#include "base/limits.h"
+#include "cli/cursor-file.h"
+#include "cli/info.h"
+#include "cli/reader.h"
+
+#include <glib/gi18n.h>
+
+/* A saved position replaces the other start options, which would skip events of later runs. */
+static gboolean
+load_cursor (HwCliReadOptions *options, GError **error)
+{
+  char *position = NULL;
+
+  if (options->cursor_file != NULL &&
+      !hw_cli_cursor_file_load (options->cursor_file, &position, error))
+    return FALSE;
+  if (position == NULL)
+    return TRUE;
+  g_free (options->after);
+  options->after = position;
+  g_clear_pointer (&options->last_text, g_free);
+  options->last = 0;
+  options->since_us = 0;
+  return TRUE;
+}
+
+/* `-n 0` prints no stored event, but still checks the bus and saves its current position. */
+static int
+skip_to_end (HwCli *cli, const HwCliReadOptions *options)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) bus = headway_client_describe_bus (hw_cli_get_client (cli),
+                                                          options->words[0], NULL, &error);
+  g_auto (HwCliBusInfo) info = { 0 };
+  g_autofree char *position = NULL;
+
+  if (bus == NULL)
+    return hw_cli_fail (error);
+  hw_cli_bus_info_init (&info, bus);
+  position = g_strconcat (HW_CLI_NUMBER (info.last_event_id), "@", info.epoch, NULL);
+  if (options->cursor_file != NULL &&
+      !hw_cli_cursor_file_save (options->cursor_file, position, &error))
+    return hw_cli_fail (error);
+  return HW_CLI_EXIT_OK;
+}
+
+static int
+run (HwCli *cli, HwCliReadOptions *options)
+{
+  g_autoptr (HeadwaySubscription) subscription = NULL;
+  g_autoptr (GError) error = NULL;
+
+  if (!load_cursor (options, &error))
+    return hw_cli_fail (error);
+  if (options->last_text != NULL && options->last == 0 && !options->follow)
+    return skip_to_end (cli, options);
+  if (options->after == NULL && options->last_text == NULL && options->since_us == 0)
+    options->after = g_strdup ("0");
+  subscription =
+    g_object_new (HEADWAY_TYPE_SUBSCRIPTION, HW_CLI_READ_PROPERTIES (cli, options), NULL);
+  return hw_cli_read (subscription, options);
+}
+
+static gboolean
+check_options (HwCli *cli, gpointer user_data, GError **error)
+{
+  HwCliReadOptions *options = user_data;
+
+  if (!options->follow || options->until_text == NULL)
+    return hw_cli_read_options_check (options, error);
+  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+                       _ ("only one of --until and --follow can be given"));
+  return FALSE;
+}
+
+int
+hw_cli_log (HwCli *cli, char **argv)
+{
+  HwCliReadOptions options = { .format.dates = TRUE, .is_log = TRUE };
+  const HwCliSyntax syntax = {
+    "log",
+    "BUS [PATTERN...]",
+    _ ("Print the stored events of a bus and exit. Without a pattern, all topics match."),
+    _ ("TIME is a duration ago (10m, 2h, 7d), today, yesterday, 18:00, \"2026-12-24 18:00\", RFC "
+       "3339 or @SECONDS.\n"
+       "The exit status is 0 if the output is complete, 3 if events were lost, and 1 on an error."),
+    1,
+    1 + HW_PATTERNS_MAX,
+    check_options,
+    &options,
+  };
+  const GOptionEntry entries[] = {
+    { "last", 'n', 0, G_OPTION_ARG_STRING, &options.last_text,
+      N_ ("Only the last NUMBER matching events"), N_ ("NUMBER") },
+    { "since", 0, 0, G_OPTION_ARG_STRING, &options.since_text, N_ ("Only events at or after TIME"),
+      N_ ("TIME") },
+    { "until", 0, 0, G_OPTION_ARG_STRING, &options.until_text, N_ ("Only events before TIME"),
+      N_ ("TIME") },
+    { "after", 0, 0, G_OPTION_ARG_STRING, &options.after, N_ ("Only events after this position"),
+      N_ ("POSITION") },
+    { "type", 0, 0, G_OPTION_ARG_STRING_ARRAY, &options.types,
+      N_ ("Only events of this type; may be repeated"), N_ ("TYPE") },
+    { "cursor-file", 0, 0, G_OPTION_ARG_FILENAME, &options.cursor_file,
+      N_ ("Start after the position in FILE, and save the new position there"), N_ ("FILE") },
+    { "follow", 'f', 0, G_OPTION_ARG_NONE, &options.follow, N_ ("Continue with live events") },
+    HW_CLI_FORMAT_ENTRIES (&options.format),
+    { NULL },
+  };
+  int status = HW_CLI_EXIT_USAGE;
+
+  if (hw_cli_parse (cli, &syntax, entries, argv, &options.words))
+    status = run (cli, &options);
+  hw_cli_read_options_clear (&options);
+  return status;
+}

@@ -1,0 +1,358 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Prints the events of a subscription. It asks for more only when the output has taken everything,
+ * so no events pile up in front of a slow pipe. */
+#include "config.h"
+
+#include "cli/reader.h"
+
+#include "base/json-slice.h"
+#include "base/names.h"
+#include "base/position.h"
+#include "base/timestamp.h"
+#include "cli/cursor-file.h"
+#include "cli/output.h"
+
+#include <errno.h>
+#include <glib-unix.h>
+#include <glib/gi18n.h>
+
+#define SAVE_INTERVAL_MS 1000
+
+typedef struct
+{
+  const HwCliReadOptions *options;   /* borrowed, outlives self */
+  HeadwaySubscription *subscription; /* borrowed, outlives self */
+  HwCliOutput *output;               /* owned */
+  HwCliFormat format;
+  char *printed_position; /* owned, nullable: after the events in the output buffer */
+  char *unsaved_position; /* owned, nullable: written to the output, but not to the cursor file */
+  guint64 n_printed;
+  gboolean was_open;
+  gboolean is_waiting;     /* the user has been told that the connection is lost */
+  gboolean is_replay_read; /* the output buffer has no replayed events after those in it */
+  gboolean is_replay_written;
+  gboolean has_lost;
+  int status; /* -1 until the command exits */
+} Reader;
+
+/* The first status counts. */
+static void
+quit (Reader *self, int status)
+{
+  if (self->status < 0)
+    self->status = status;
+}
+
+/* --- Options -------------------------------------------------------------------------------- */
+
+static gboolean
+parse_time (const char *option, const char *text, gint64 now_us, gint64 *time_us, GError **error)
+{
+  g_autoptr (GTimeZone) zone = text != NULL ? g_time_zone_new_local () : NULL;
+  g_autoptr (GError) cause = NULL;
+
+  if (text == NULL || hw_timestamp_parse (text, now_us, zone, time_us, &cause))
+    return TRUE;
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, "--%s=%s: %s", option, text,
+               cause->message);
+  return FALSE;
+}
+
+gboolean
+hw_cli_read_options_check (HwCliReadOptions *options, GError **error)
+{
+  g_auto (GStrv) lists = options->types;
+  gint64 now_us = g_get_real_time ();
+  const char *epoch;
+  guint64 id;
+
+  options->types = hw_cli_split_lists (lists);
+  if (options->after != NULL && !hw_position_parse (options->after, &id, &epoch))
+    {
+      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+                   _ ("--after=%s: expected a position such as 0, 17 or 17@1a2b3c4d"),
+                   options->after);
+      return FALSE;
+    }
+  if (!hw_cli_printer_check_format (&options->format, error) ||
+      !hw_cli_parse_number ("last", options->last_text, HW_UNIT_COUNT, 0, HW_ID_MAX, &options->last,
+                            error) ||
+      !parse_time ("since", options->since_text, now_us, &options->since_us, error) ||
+      !parse_time ("until", options->until_text, now_us, &options->until_us, error))
+    return FALSE;
+  if (options->until_us > 0 && options->since_us > options->until_us)
+    {
+      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+                   _ ("--since=%s is later than --until=%s"), options->since_text,
+                   options->until_text);
+      return FALSE;
+    }
+  /* The library takes 0 for "not given", and without a start it replays nothing. */
+  if (options->last_text != NULL && options->last == 0)
+    {
+      g_clear_pointer (&options->after, g_free);
+      options->since_us = 0;
+    }
+  return TRUE;
+}
+
+void
+hw_cli_read_options_clear (HwCliReadOptions *options)
+{
+  g_strfreev (options->words);
+  g_strfreev (options->types);
+  g_free (options->after);
+  g_free (options->last_text);
+  g_free (options->since_text);
+  g_free (options->until_text);
+  g_free (options->cursor_file);
+}
+
+/* --- The connection ------------------------------------------------------------------------- */
+
+static guint64
+get_last_id (Reader *self)
+{
+  const char *epoch;
+  guint64 id;
+
+  hw_position_parse (headway_subscription_get_position (self->subscription), &id, &epoch);
+  return id;
+}
+
+/* An unreachable daemon at the start is an error, because the user may have named the wrong one. */
+static void
+on_waiting (Reader *self, const GError *reason)
+{
+  g_autofree char *text = hw_cli_describe_error (reason);
+
+  if (!self->was_open)
+    quit (self, hw_cli_fail (reason));
+  else if (!self->is_waiting)
+    hw_cli_say (_ ("%s; waiting to reconnect"), text);
+  self->is_waiting = TRUE;
+}
+
+static void
+on_state (Reader *self)
+{
+  HeadwayState state = headway_subscription_get_state (self->subscription);
+
+  if (state != HEADWAY_STATE_REPLAYING && state != HEADWAY_STATE_LIVE)
+    return;
+  if (self->is_waiting)
+    hw_cli_say (_ ("resumed after event %s"), HW_CLI_NUMBER (get_last_id (self)));
+  self->was_open = TRUE;
+  self->is_waiting = FALSE;
+}
+
+static void
+on_awaited (Reader *self)
+{
+  if (headway_subscription_get_awaited (self->subscription) &&
+      !g_str_equal (self->options->words[0], HW_RESERVED_BUS))
+    hw_cli_say_awaited (self->options->words[0]);
+}
+
+/* --- The cursor file ------------------------------------------------------------------------ */
+
+static void
+note_printed (Reader *self)
+{
+  if (self->options->cursor_file == NULL)
+    return;
+  g_free (self->printed_position);
+  self->printed_position = g_strdup (headway_subscription_get_position (self->subscription));
+}
+
+static void
+note_written (Reader *self)
+{
+  self->is_replay_written = self->is_replay_read;
+  if (self->printed_position == NULL)
+    return;
+  g_free (self->unsaved_position);
+  self->unsaved_position = g_steal_pointer (&self->printed_position);
+}
+
+static gboolean
+save_position (gpointer user_data)
+{
+  Reader *self = user_data;
+  g_autofree char *position = g_steal_pointer (&self->unsaved_position);
+  g_autoptr (GError) error = NULL;
+
+  if (position != NULL && !hw_cli_cursor_file_save (self->options->cursor_file, position, &error))
+    self->status = hw_cli_fail (error);
+  return G_SOURCE_CONTINUE;
+}
+
+/* --- Printing ------------------------------------------------------------------------------- */
+
+static void on_next (GObject *source, GAsyncResult *result, gpointer user_data);
+
+static void
+print_notice (Reader *self, HeadwayEvent *notice)
+{
+  const char *type = headway_event_get_event_type (notice);
+  g_autofree char *reason = hw_json_text_dup_string (headway_event_get_data (notice), "reason");
+  g_autofree char *text = NULL;
+  gboolean is_loss = g_str_equal (type, "gap") || g_str_equal (type, "state_resync_required");
+
+  self->has_lost = self->has_lost || is_loss;
+  self->is_replay_read = self->is_replay_read || g_str_equal (type, "replay_complete");
+  if (self->options->is_log && !is_loss)
+    return;
+  if (self->format.json && !self->options->is_log)
+    hw_cli_printer_append_json (hw_cli_output_get_buffer (self->output), notice);
+  else
+    text = hw_cli_printer_describe_notice (notice);
+  if (text != NULL)
+    hw_cli_say ("%s", text);
+  if (g_str_equal (type, "client_evicted") || g_strcmp0 (reason, "dead") == 0)
+    hw_cli_say (_ ("evicted by headwayd; resuming after event %s"),
+                HW_CLI_NUMBER (get_last_id (self)));
+}
+
+static void
+print (Reader *self, HeadwayEvent *event)
+{
+  if (headway_event_get_id (event) == 0)
+    print_notice (self, event);
+  /* Without its type, the final event of a bus would look like published data. */
+  else if (!self->format.data ||
+           !g_str_equal (headway_event_get_event_type (event), "session_closed"))
+    {
+      hw_cli_printer_append (hw_cli_output_get_buffer (self->output), event, &self->format);
+      self->n_printed++;
+    }
+}
+
+static gboolean
+is_enough (Reader *self)
+{
+  return self->options->count > 0 && self->n_printed >= self->options->count;
+}
+
+static void
+on_written (int error_number, gpointer user_data)
+{
+  Reader *self = user_data;
+
+  if (error_number != 0 && (error_number != EPIPE || self->options->cursor_file != NULL))
+    {
+      hw_cli_say (_ ("cannot write to standard output: %s"), g_strerror (error_number));
+      /* A reader that has exited may not have processed what it was sent. */
+      if (error_number == EPIPE)
+        g_clear_pointer (&self->unsaved_position, g_free);
+      quit (self, HW_CLI_EXIT_FAILED);
+    }
+  else if (error_number == EPIPE || is_enough (self))
+    quit (self, HW_CLI_EXIT_OK);
+  else
+    {
+      note_written (self);
+      headway_subscription_next_async (self->subscription, NULL, on_next, self);
+    }
+}
+
+static void
+on_next (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  Reader *self = user_data;
+  g_autoptr (GError) error = NULL;
+  HeadwayEvent *event = headway_subscription_next_finish (self->subscription, result, &error);
+
+  if (error != NULL)
+    {
+      quit (self, hw_cli_fail (error));
+      return;
+    }
+  if (event == NULL)
+    {
+      note_printed (self);
+      note_written (self);
+      quit (self, HW_CLI_EXIT_OK);
+      return;
+    }
+  while (event != NULL)
+    {
+      print (self, event);
+      g_object_unref (event);
+      event = is_enough (self) ? NULL : headway_subscription_try_next (self->subscription);
+    }
+  note_printed (self);
+  hw_cli_output_flush (self->output, on_written, self);
+}
+
+/* --- Start and exit ------------------------------------------------------------------------- */
+
+static gboolean
+is_replay_incomplete (Reader *self)
+{
+  const HwCliReadOptions *options = self->options;
+
+  if (headway_subscription_get_awaited (self->subscription) || self->is_replay_written)
+    return FALSE;
+  return options->after != NULL || options->last > 0 || options->since_us > 0 ||
+         self->is_replay_read ||
+         headway_subscription_get_state (self->subscription) == HEADWAY_STATE_REPLAYING;
+}
+
+static void
+on_timeout (gpointer user_data)
+{
+  Reader *self = user_data;
+
+  if (is_replay_incomplete (self))
+    hw_cli_say (_ ("--timeout expired before the end of the replay; use \"headway log\" to read "
+                   "all stored events"));
+  quit (self, self->options->count > 0 ? HW_CLI_EXIT_TIMEOUT : HW_CLI_EXIT_OK);
+}
+
+static gboolean
+on_signal (gpointer user_data)
+{
+  quit (user_data, HW_CLI_EXIT_OK);
+  return G_SOURCE_CONTINUE;
+}
+
+/* A read that ends by itself dies of a signal as usual, since status 0 would mean "complete". */
+static void
+watch_for_exit (Reader *self)
+{
+  hw_cli_output_watch_reader (self->output, on_written, self);
+  g_unix_signal_add (SIGINT, on_signal, self);
+  g_unix_signal_add (SIGTERM, on_signal, self);
+  if (self->options->timeout_ms > 0)
+    g_timeout_add_once ((guint) self->options->timeout_ms, on_timeout, self);
+  if (self->options->cursor_file != NULL)
+    g_timeout_add (SAVE_INTERVAL_MS, save_position, self);
+}
+
+int
+hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options)
+{
+  g_autoptr (HwCliOutput) output = hw_cli_output_new (STDOUT_FILENO);
+  Reader self = { options, subscription, output, options->format, .status = -1 };
+
+  self.format.colour = hw_cli_output_has_colour (output);
+  self.format.is_terminal = isatty (STDOUT_FILENO);
+  hw_cli_explain_patterns (options->words + 1);
+  if (headway_subscription_get_fair (subscription))
+    hw_cli_output_shorten (output);
+  if (options->follow)
+    watch_for_exit (&self);
+  g_signal_connect_swapped (subscription, "waiting", G_CALLBACK (on_waiting), &self);
+  g_signal_connect_swapped (subscription, "notify::state", G_CALLBACK (on_state), &self);
+  g_signal_connect_swapped (subscription, "notify::awaited", G_CALLBACK (on_awaited), &self);
+  headway_subscription_next_async (subscription, NULL, on_next, &self);
+  while (self.status < 0)
+    g_main_context_iteration (NULL, TRUE);
+  g_signal_handlers_disconnect_by_data (subscription, &self);
+  headway_subscription_close (subscription);
+  save_position (&self);
+  g_free (self.printed_position);
+  return self.status == HW_CLI_EXIT_OK && options->is_log && self.has_lost ? HW_CLI_EXIT_LOST
+                                                                           : self.status;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "cli/cli.h"
+#include "cli/printer.h"
+
+G_BEGIN_DECLS
+
+/* The options that `sub` and `log` share. The texts are as GOption wrote them. */
+typedef struct
+{
+  char **words; /* owned: the bus, then the patterns */
+  char **types; /* owned, nullable, as are the texts below */
+  char *after;
+  char *last_text;
+  char *since_text;
+  char *until_text;
+  char *cursor_file;
+  guint64 last; /* 0: not given, as for the next four */
+  gint64 since_us;
+  gint64 until_us;
+  guint64 count;
+  guint64 timeout_ms;
+  HwCliFormat format;
+  gboolean follow;
+  gboolean is_log; /* standard output has only events, and a gap changes the exit status */
+} HwCliReadOptions;
+
+/* Parses the texts. Fails with HW_CLI_ERROR_USAGE. */
+gboolean hw_cli_read_options_check (HwCliReadOptions *options, GError **error);
+void hw_cli_read_options_clear (HwCliReadOptions *options);
+
+/* The properties of a HeadwaySubscription for @options, as arguments of g_object_new(). */
+#define HW_CLI_READ_PROPERTIES(cli, options)                                                       \
+  "client", hw_cli_get_client (cli), "bus", (options)->words[0], "patterns", (options)->words + 1, \
+    "types", (options)->types, "position", (options)->after, "last", (options)->last, "since",     \
+    (options)->since_us, "until", (options)->until_us, "follow", (options)->follow, "notices",     \
+    TRUE
+
+/* Prints the events of @subscription until it ends. Returns the exit status. */
+int hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options);
+
+G_END_DECLS

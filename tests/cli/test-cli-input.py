@@ -1,0 +1,139 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Input as people type it and other programs write it, and `headway` in start scripts."""
+
+import json
+import os
+import pty
+import subprocess
+import sys
+
+sys.dont_write_bytecode = True
+from cli_case import HEADWAY, PATIENCE, Case, main  # noqa: E402
+
+BOM = "\ufeff"
+
+
+class Input(Case):
+    def events(self, bus="b"):
+        return [json.loads(line) for line in self.run_headway("log", bus, "--json")[0].splitlines()]
+
+    def data(self, bus="b"):
+        return [event["data"] for event in self.events(bus)]
+
+    def test_byte_order_mark_and_crlf(self):
+        self.run_headway("pub", "b", "t", stdin=BOM + '{"a":\r\n1}\r\n')
+        self.run_headway("pub", "b", "t", BOM + "2")
+        self.run_headway("pub", "b", "t", "--string", stdin=BOM + "text\r\n")
+        self.run_headway("pub", "b", "t", "--lines", stdin=BOM + "one\r\n\r\nt\rwo\r\n")
+        self.run_headway("pub", "b", "t", "--json-lines", stdin=BOM + "\r\n3\r\n4")
+        self.run_headway("pub", "b", "t", "--ndjson", stdin=BOM + '{"data":5}\r\n')
+        self.assertEqual(self.data(), [{"a": 1}, 2, "text", "one", "", "t\rwo", 3, 4, 5])
+
+    def test_utf16_is_refused_by_name(self):
+        self.run_headway("create", "b")
+        for encoding in "utf-16", "utf-16-le", "utf-16-be":
+            for form in [], ["--string"], ["--lines"], ["--json-lines"], ["--ndjson"]:
+                for text in '{"data":1}\r\n', "1\n2\n3\n":
+                    err = self.run_headway("pub", "b", "t", *form, stdin=text.encode(encoding), status=2)[1]
+                    self.assertIn("iconv -f UTF-16", err)
+        self.assertEqual(self.data(), [])
+
+    def test_output_of_jq(self):
+        values = [{"data": {"s": 'a } " [ b\\', "list": [1, [], {}]}}, {"data": list(range(40))}, {"data": 3}]
+        compact = "".join(json.dumps(value, separators=(",", ":")) + "\n" for value in values)
+        pretty = subprocess.run(["jq", "."], input=compact, text=True, capture_output=True, check=True).stdout
+        self.assertEqual(self.run_headway("pub", "b", "t", "--json-lines", stdin=pretty)[0], "1-3 3\n")
+        self.assertEqual(self.run_headway("log", "b", "--data")[0], compact)
+        self.run_headway("pub", "c", "t", "--ndjson", stdin=pretty)
+        self.assertEqual(self.data("c"), [value["data"] for value in values])
+
+    def test_errors_have_line_and_column(self):
+        for form, text, message in (
+            ([], '{\n  "ä": tru\n}', "expected true at line 2, column 11"),
+            (["--json-lines"], '1\n\n{\n  "a": 1\n  "b": 2\n}\n', "expected ',' or '}' at line 5, column 3"),
+            (["--json-lines"], '1\n{"a": 1\n{"a": 2}\n', "expected ',' or '}' at line 3, column 1"),
+            (["--json-lines"], '[\n1,\n', "expected a value at line 2, column 3, found the end of the text"),
+            ([], "[" * 129 + "]" * 129, "at most 128 levels of nesting at line 1, column 129"),
+            (["--ndjson"], '{"data":' + "[" * 129 + "]" * 129 + "}", "at most 128 levels of nesting"),
+        ):
+            self.assertIn(message, self.run_headway("pub", "b", "t", *form, stdin=text, status=2)[1])
+        self.run_headway("pub", "b", "t", "--ndjson", stdin='{"data":' + "[" * 128 + "]" * 128 + "}")
+
+    def test_a_broken_line_does_not_swallow_a_live_stream(self):
+        writer = self.start("pub", "b", "t", "--json-lines")
+        writer.process.stdin.write('{"a": 1\n{"a": 2}\n')
+        writer.process.stdin.flush()
+        self.assertEqual(writer.wait_exit(), 2)
+
+    def test_negative_numbers(self):
+        self.run_headway("pub", "b", "t", "-5")
+        self.run_headway("pub", "b", "-1", "-0.5e1", "--client", "-7")
+        self.run_headway("pub", "b", "t", "--string", "-5 degrees")
+        self.assertEqual([(event["topic"], event["data"], event.get("originatorClientId")) for event in self.events()],
+                         [("t", -5, None), ("-1", -5.0, "-7"), ("t", "-5 degrees", None)])
+
+    def test_output_can_be_published_again(self):
+        subprocess.run(["sh", "-c", 'printf "%s\\n" "$@" > other.sh; sh other.sh', "sh", f"{HEADWAY} pub a x 1 --retain", "true"],
+                       cwd=self.folder, env=self.env, check=True, stdout=subprocess.DEVNULL)
+        self.run_headway("pub", "a", "--ndjson", stdin='{"data":2,"type":"y","principal":"agent:q","_meta":{"k":1}}')
+        own = f"prog:{os.path.basename(__file__)}"
+        for connection, copy in ([], "dbus"), ([f"--http={self.unix_url}"], "http"):
+            self.run_headway("pub", copy, "--ndjson", *connection, stdin=self.run_headway("get", "a", "--json", *connection)[0])
+            self.assertEqual(self.run_headway("get", copy, "--data")[0], "1\n")
+            self.run_headway("pub", copy, "--ndjson", *connection, stdin=self.run_headway("log", "a", "--json", *connection)[0])
+            self.assertEqual([(event["data"], event["principal"], event["_meta"].get("copiedFrom")) for event in self.events(copy)],
+                             [(1, own, "prog:other.sh")] * 2 + [(2, "agent:q", None)])
+        for form in ["1"], ["--ndjson"]:
+            err = self.run_headway("pub", "a", "t", *form, "--principal=unit:x.service", stdin='{"data":1}', status=1)[1]
+            self.assertIn("InvalidPrincipal", err)
+
+    def test_units(self):
+        bus = json.loads(self.run_headway("create", "b", "--storage=durable", "--keep-bytes=1G", "--keep-seconds=7d", "--json")[0])
+        self.assertEqual((bus["keepBytes"], bus["keepSeconds"]), (2 ** 30, 7 * 86400))
+        self.assertIn("from 1M to 1T", self.run_headway("set", "b", "--keep-bytes=much", status=2)[1])
+        for timeout in "20ms", "0.02", "2e-2":
+            self.run_headway("sub", "b", "--count=1", f"--timeout={timeout}", status=4)
+
+    def test_create_if_missing(self):
+        for connection, name in ([], "dbus"), ([f"--http={self.unix_url}"], "http"):
+            self.run_headway("create", name, "--if-missing", "--ring-size=5", *connection)
+            self.run_headway("pub", name, "t", "1")
+            self.assertEqual(self.run_headway("create", name, "--if-missing", "--ring-size=5", *connection), ("", ""))
+            out, err = self.run_headway("create", name, "--if-missing", "--ring-size=6", "--storage=durable", "--json", *connection)
+            self.assertEqual([json.loads(out)[key] for key in ("storage", "ringSize", "lastEventId")], ["durable", 5, 1])
+            self.assertIn("different --ring-size", err)
+
+    def test_get_mentions_retain_on_a_terminal(self):
+        master, slave = pty.openpty()
+        self.addCleanup(os.close, master)
+        self.run_headway("pub", "b", "t", "1")
+        subprocess.run([HEADWAY, "get", "b"], env=self.env, stderr=slave, timeout=PATIENCE, check=True)
+        os.close(slave)
+        self.assertIn(b"--retain", os.read(master, 4096))
+        self.assertEqual(self.run_headway("get", "b"), ("", ""))
+
+    def test_without_a_session_bus(self):
+        self.run_headway("pub", "b", "t", "1")
+        del self.env["DBUS_SESSION_BUS_ADDRESS"]
+        self.env.pop("DISPLAY", None)
+        self.env["XDG_RUNTIME_DIR"] = runtime = f"{self.folder}/user"
+        os.mkdir(runtime)
+        self.assertIn("DBUS_SESSION_BUS_ADDRESS is not set", self.run_headway("buses", status=1)[1])
+        os.symlink(f"{self.folder}/run", f"{runtime}/headway")
+        self.assertEqual(self.data(), [1])
+        self.assertIn("DBUS_SESSION_BUS_ADDRESS is not set", self.run_headway("token", status=1)[1])
+
+    def test_under_cron(self):
+        """cron sets no XDG_RUNTIME_DIR either. The test has a /run of its own."""
+        private = ["unshare", "--map-root-user", "--mount", "sh", "-ec"]
+        if subprocess.run([*private, "mount -t tmpfs none /run"], capture_output=True, check=False).returncode != 0:
+            self.skipTest("no mount namespace")
+        script = 'mount -t tmpfs none /run; mkdir -p /run/user/0; ln -s "$1" /run/user/0/bus; exec "$2" token'
+        env = {key: value for key, value in self.env.items() if key not in ("DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR")}
+        done = subprocess.run([*private, script, "sh", self.bus_socket, HEADWAY], env=env, capture_output=True, text=True, check=False)
+        self.assertEqual((done.stdout, done.stderr), self.run_headway("token"))
+
+
+if __name__ == "__main__":
+    main()
