@@ -3,7 +3,7 @@
 #include "config.h"
 
 #include "base/json-slice.h"
-#include "cli/cli.h"
+#include "cli/group.h"
 
 #include <glib/gi18n.h>
 #include <string.h>
@@ -30,6 +30,8 @@ hw_cli_close (HwCli *cli, char **argv)
                                1 };
   gboolean json = FALSE;
   g_autoptr (GVariant) bus = NULL;
+  g_autoptr (GVariant) groups = NULL;
+  guint64 n_unfinished;
   g_auto (GStrv) words = NULL;
   g_autoptr (GError) error = NULL;
   g_autoptr (GString) text = g_string_new ("{\"name\":");
@@ -40,18 +42,25 @@ hw_cli_close (HwCli *cli, char **argv)
   if (!hw_cli_parse (cli, &syntax, entries, argv, &words))
     return HW_CLI_EXIT_USAGE;
   bus = headway_client_describe_bus (hw_cli_get_client (cli), words[0], NULL, NULL);
+  groups = headway_client_list_groups (hw_cli_get_client (cli), words[0], NULL, NULL);
+  n_unfinished = groups != NULL ? hw_cli_groups_count_unfinished (groups) : 0;
   if (!headway_client_close_bus (hw_cli_get_client (cli), words[0], NULL, &error))
     return hw_cli_fail (error);
+  hw_cli_groups_say_deleted (n_unfinished);
   if (has (bus, "store-state", "cluster_away"))
     hw_cli_say (_ ("the database is unreachable, so bus \"%s\" may remain open on other machines"),
                 words[0]);
   if (has (bus, "storage", "durable"))
     hw_cli_say (_ ("the events on disk were deleted. A new bus \"%s\" will keep its events in "
-                   "memory unless you create it with: headway create %s --storage=durable"),
-                words[0], words[0]);
+                   "memory unless you create it with: headway create %s %s"),
+                words[0], words[0],
+                has (bus, "when-full", "refuse") ? "--queue" : "--storage=durable");
   if (!json)
     return HW_CLI_EXIT_OK;
   hw_json_slice_append_string (text, words[0], strlen (words[0]));
-  g_string_append (text, ",\"closed\":true}");
+  g_string_append (text, ",\"closed\":true");
+  if (groups != NULL && g_variant_n_children (groups) > 0)
+    g_string_append_printf (text, ",\"unfinished\":%s", HW_CLI_NUMBER (n_unfinished));
+  g_string_append_c (text, '}');
   return hw_cli_print_line (text->str);
 }

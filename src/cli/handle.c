@@ -179,6 +179,20 @@ on_registered (HeadwayHandler *handler, GParamSpec *spec, Handler *self)
 }
 
 static void
+on_awaited (HeadwayHandler *handler, GParamSpec *spec, Handler *self)
+{
+  if (headway_handler_get_awaited (handler))
+    hw_cli_say_awaited (headway_handler_get_bus (handler));
+}
+
+static void
+on_lost (HeadwayHandler *handler, gint64 n_lost, Handler *self)
+{
+  say_loss (
+    _ ("events that were queued or published while the handler was disconnected were not handled"));
+}
+
+static void
 on_waiting (HeadwayHandler *handler, const GError *reason, Handler *self)
 {
   if (!self->is_waiting)
@@ -256,8 +270,9 @@ handle (HwCli *cli, const Options *options)
   g_autoptr (GVariant) bus = headway_client_describe_bus (client, options->words[0], NULL, &error);
   Handler self = { .options = options };
 
-  /* The library would make the bus, and hide a name that is typed wrong. */
-  if (bus == NULL)
+  /* An unreachable daemon at the start is an error, because the user may have named the wrong one.
+   */
+  if (bus == NULL && !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
     return hw_cli_fail (error);
   hw_cli_explain_patterns (options->words + 1);
   self.loop = g_main_loop_new (NULL, FALSE);
@@ -267,7 +282,9 @@ handle (HwCli *cli, const Options *options)
                   options->words + 1, "phase", phase, "deny-on-error",
                   g_strcmp0 (options->on_error, "deny") == 0, "name", options->name, "priority",
                   (guint) options->priority, "timeout-ms", (guint) options->timeout_ms, "parallel",
-                  (guint) options->parallel, NULL);
+                  (guint) options->parallel, "wait-for-bus", TRUE, NULL);
+  g_signal_connect (self.handler, "notify::awaited", G_CALLBACK (on_awaited), &self);
+  g_signal_connect (self.handler, "lost", G_CALLBACK (on_lost), &self);
   g_signal_connect (self.handler, "request", G_CALLBACK (on_request), &self);
   g_signal_connect (self.handler, "notify::registered", G_CALLBACK (on_registered), &self);
   g_signal_connect (self.handler, "waiting", G_CALLBACK (on_waiting), &self);

@@ -5,6 +5,7 @@
 #include "cli/info.h"
 
 #include "cli/dbus.h"
+#include "cli/group.h"
 
 #include <glib/gi18n.h>
 #include <string.h>
@@ -119,6 +120,7 @@ hw_cli_bus_info_init (HwCliBusInfo *info, GVariant *properties)
   g_variant_lookup (properties, "name", "s", &info->name);
   g_variant_lookup (properties, "epoch", "s", &info->epoch);
   g_variant_lookup (properties, "storage", "s", &info->storage);
+  g_variant_lookup (properties, "when-full", "s", &info->when_full);
   for (gsize i = 0; i < G_N_ELEMENTS (numbers); i++)
     {
       guint64 *number = &G_STRUCT_MEMBER (guint64, info, numbers[i].offset);
@@ -143,6 +145,8 @@ hw_cli_bus_info_clear (HwCliBusInfo *info)
   g_clear_pointer (&info->handlers, g_ptr_array_unref);
   g_clear_pointer (&info->storage, g_free);
   g_clear_pointer (&info->store_state, g_free);
+  g_clear_pointer (&info->when_full, g_free);
+  g_clear_pointer (&info->groups, g_variant_unref);
 }
 
 static void
@@ -172,6 +176,10 @@ hw_cli_bus_info_append_json (const HwCliBusInfo *info, GString *json)
     }
   if (info->store_state != NULL)
     append_nullable (g_string_append (json, ",\"storeState\":"), info->store_state);
+  if (info->when_full != NULL)
+    append_nullable (g_string_append (json, ",\"whenFull\":"), info->when_full);
+  if (info->groups != NULL && g_variant_n_children (info->groups) > 0)
+    hw_cli_groups_append_json (info->groups, g_string_append (json, ",\"groups\":"));
   if (info->handlers != NULL)
     append_handlers (info->handlers, json);
   g_string_append_c (json, '}');
@@ -189,6 +197,8 @@ fetch (HwCliBusInfo *info, HwCli *cli, const char *name, GError **error)
   if (properties == NULL)
     return FALSE;
   hw_cli_bus_info_init (info, properties);
+  /* The caller may be allowed to see the bus, but not its groups. */
+  info->groups = headway_client_list_groups (hw_cli_get_client (cli), name, NULL, NULL);
   if (cli->http_url != NULL)
     return TRUE;
   listed =
@@ -250,9 +260,13 @@ describe (const HwCliBusInfo *info)
     describe_store (info, text);
   if (info->keep_seconds > 0)
     g_string_append_printf (text, _ ("kept for     %s s\n"), HW_CLI_NUMBER (info->keep_seconds));
+  if (g_strcmp0 (info->when_full, "refuse") == 0)
+    g_string_append_printf (text, _ ("when full    %s\n"), info->when_full);
   g_string_append_printf (text, _ ("ring size    %s events\n"), HW_CLI_NUMBER (info->ring_size));
   g_string_append_printf (text, _ ("ring holds   %s\n"), bytes);
   g_string_append_printf (text, _ ("subscribers  %s"), HW_CLI_NUMBER (info->subscribers));
+  if (info->groups != NULL)
+    hw_cli_groups_append_summary (info->groups, text);
   for (guint i = 0; info->handlers != NULL && i < info->handlers->len; i++)
     describe_handler (g_ptr_array_index (info->handlers, i), text);
   if (info->more_handlers > 0)

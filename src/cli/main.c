@@ -22,6 +22,8 @@ static const Command commands[] = {
   { "sub", N_ ("Print events as they are published"), hw_cli_sub },
   { "log", N_ ("Print stored events"), hw_cli_log },
   { "get", N_ ("Print the retained value of each topic"), hw_cli_get },
+  { "work", N_ ("Run a command for each job of a queue"), hw_cli_work },
+  { "group", N_ ("Show consumer groups and manage failed jobs"), hw_cli_group },
   { "handle", N_ ("Observe, change or deny events with a command"), hw_cli_handle },
   { "buses", N_ ("List the buses"), hw_cli_buses },
   { "create", N_ ("Create a bus"), hw_cli_create },

@@ -11,6 +11,7 @@ cli_lib = static_library('headway-cli', files(
     'cursor-file.c',
     'dbus.c',
     'get.c',
+    'group.c',
     'handle.c',
     'info.c',
     'input.c',
@@ -25,6 +26,7 @@ cli_lib = static_library('headway-cli', files(
     'token.c',
     'top-view.c',
     'top.c',
+    'work.c',
   ),
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.

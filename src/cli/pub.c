@@ -378,6 +378,15 @@ send_line (Lines *self, HwJsonSlice line, GError **error)
   return event != NULL && headway_publisher_send_event (self->publisher, event, NULL, error);
 }
 
+/* The first line alone may be too short to be recognized as UTF-16. */
+static gboolean
+skip_bom_of_line (Lines *self, HwJsonSlice *line)
+{
+  HwJsonSlice start = { line->text, (gsize) (self->input.bytes + self->input.end - line->text) };
+
+  return skip_bom (&start, &self->error) && skip_bom (line, &self->error);
+}
+
 static void
 send_lines (Lines *self)
 {
@@ -395,7 +404,7 @@ send_lines (Lines *self)
                                      HW_CLI_NUMBER (self->input.line), HW_LINE_MAX);
           return;
         }
-      if (self->input.line == 1 && !skip_bom (&line, &self->error))
+      if (self->input.line == 1 && !skip_bom_of_line (self, &line))
         return;
       line.length = hw_text_trim_line_end (line.text, line.length);
       if (!send_line (self, line, &error) && self->error == NULL)

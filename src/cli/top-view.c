@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The look of `headway top`: four tables, one below the other, worst rows first. On a low screen
+/* The look of `headway top`: tables, one below the other, worst rows first. On a low screen
  * the tables share its lines evenly, and a short table leaves its rest to the others. */
 #include "config.h"
 
@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "base/limits.h"
+#include "cli/group.h"
 #include "cli/info.h"
 
 #include <glib/gi18n.h>
@@ -194,6 +195,7 @@ enum
   PRINCIPALS,
   READERS,
   HANDLERS,
+  JOBS, /* last, because it is shown only if there are consumer groups */
   N_TABLES
 };
 
@@ -215,6 +217,11 @@ static const Column reader_columns[] = {
 static const Column handler_columns[] = {
   { N_ ("HANDLER"), FALSE }, { N_ ("PROGRAM"), FALSE }, { N_ ("PHASE"), FALSE },
   { N_ ("QUEUED"), TRUE },   { N_ ("LOST"), TRUE },     { "", FALSE },
+};
+static const Column job_columns[] = {
+  { N_ ("JOBS"), FALSE },    { N_ ("WAITING"), TRUE }, { N_ ("IN FLIGHT"), TRUE },
+  { N_ ("RETRYING"), TRUE }, { N_ ("FAILED"), TRUE },  { N_ ("LOST"), TRUE },
+  { N_ ("OLDEST"), TRUE },
 };
 
 /* A member that is missing, or of another type, reads as 0, FALSE or "". */
@@ -356,6 +363,23 @@ add_handler (Table *table, const char *bus, const HwJson *row)
 }
 
 static void
+add_jobs (Table *table, const HwJson *report, const HwJson *jobs)
+{
+  guint64 n_waiting = get_number (jobs, "waiting");
+  char *cells[] = { dup_text (report, "bus"),
+                    format_count (jobs, "waiting"),
+                    format_count (jobs, "inFlight"),
+                    format_count (jobs, "retrying"),
+                    format_count (jobs, "failed"),
+                    format_count (jobs, "lost"),
+                    n_waiting > 0 ? hw_cli_format_age (get_number (jobs, "oldestWaitingMs"))
+                                  : g_strdup ("-") };
+
+  table_add_row (table, get_number (jobs, "failed") + get_number (jobs, "lost") > 0, n_waiting,
+                 cells);
+}
+
+static void
 add_list (Table *table,
           const HwJson *report,
           const char *name,
@@ -385,7 +409,10 @@ add_report (Table *tables, const HwJson *report)
                     format_bytes (report, "ringBytes"),
                     format_count (report, "subscribers"),
                     format_count (report, "lost") };
+  HwJson jobs = get_member (report, "jobs");
 
+  if (jobs.type == HW_JSON_OBJECT)
+    add_jobs (&tables[JOBS], report, &jobs);
   table_add_row (&tables[BUSES], FALSE, get_number (report, "events"), cells);
   add_list (&tables[PRINCIPALS], report, "principals", add_principal);
   add_list (&tables[READERS], report, "readers", add_reader);
@@ -451,8 +478,9 @@ add_tables (GPtrArray *lines, Table *tables, guint width, guint height, gboolean
 {
   guint wanted[N_TABLES];
   guint given[N_TABLES] = { 0 };
+  guint n_tables = tables[JOBS].rows->len > 0 ? N_TABLES : JOBS;
   /* Each table has a blank line and its headings. */
-  guint n_fixed = lines->len + 2 * N_TABLES;
+  guint n_fixed = lines->len + 2 * n_tables;
 
   for (guint i = 0; i < N_TABLES; i++)
     wanted[i] = tables[i].rows->len + (tables[i].n_unlisted > 0 ? 1 : 0);
@@ -460,7 +488,7 @@ add_tables (GPtrArray *lines, Table *tables, guint width, guint height, gboolean
     share_lines (G_MAXUINT, wanted, given);
   else if (height > n_fixed)
     share_lines (height - n_fixed, wanted, given);
-  for (guint i = 0; i < N_TABLES; i++)
+  for (guint i = 0; i < n_tables; i++)
     {
       Table *table = &tables[i];
       /* The last line of a cut table tells how many rows are missing. */
@@ -484,6 +512,7 @@ hw_cli_top_view_create_lines (const GPtrArray *reports, guint width, guint heigh
     [PRINCIPALS] = { principal_columns, G_N_ELEMENTS (principal_columns) },
     [READERS] = { reader_columns, G_N_ELEMENTS (reader_columns) },
     [HANDLERS] = { handler_columns, G_N_ELEMENTS (handler_columns) },
+    [JOBS] = { job_columns, G_N_ELEMENTS (job_columns) },
   };
 
   for (guint i = 0; i < N_TABLES; i++)

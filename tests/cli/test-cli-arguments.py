@@ -55,6 +55,18 @@ class Arguments(unittest.TestCase):
         self.check(2, "log", "b", "--since=1m", "--until=2m", says="later than")
         self.check(2, "log", "b", "--until=1m", "-f", says="only one of")
 
+    def test_work_and_group(self):
+        self.check(2, "work", "b", "g", "--", "no-such-program", says="not found")
+        self.check(2, "work", "b", "g", says="COMMAND is missing")
+        self.check(2, "work", "b", "--", "true", says="BUS GROUP")
+        for option, text in (("--from=then", "oldest or now"), ("--by=x", "principal or topic"), ("--attempts=1001", "1 to 1000"),
+                             ("--parallel=0", "1 to 256"), ("--retry-delay=2h", "1ms to 1h"), ("--timeout=x", "such as 30s")):
+            self.check(2, "work", "b", "g", option, "--", "true", says=text)
+        for arguments in (["list"], ["list", "b", "g"], ["retry", "b"], ["delete", "b", "g", "1"], ["discard", "b", "g", ""], ["x", "b"]):
+            self.check(2, "group", *arguments)
+        for patterns in [], ["t"]:
+            self.check(1, "work", "b", "g", *patterns, "--", "true", says="message bus")
+
     def test_empty_expiry(self):
         self.check(2, "token", "create", "n", "publish", "b", "--expires=", says="--expires is empty")
         self.check(2, "ticket", "b", "--origin=http://localhost", "--expires=", says="--expires is empty")
@@ -120,7 +132,7 @@ class Arguments(unittest.TestCase):
         with tempfile.NamedTemporaryFile() as file:
             file.write(b"a\nb\n")
             file.flush()
-            self.check(1, "--http=unix:/nonexistent.sock", f"--token-file={file.name}", "buses", says="more than one line")
+            self.check(1, "--http=unix:/nonexistent.sock", f"--token-file={file.name}", "buses", says="expected a single line")
 
     def test_messages_cannot_control_the_terminal(self):
         done = self.check(2, "\033]0;x\007")

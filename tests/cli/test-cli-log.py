@@ -180,6 +180,9 @@ class Log(Case):
 
 class HttpLog(Log):
     http = True
+    # These do not depend on the transport.
+    test_cursor_file_that_cannot_be_used = test_cursor_stays_when_the_reader_exits = test_data = test_status_bar = None
+    test_timeout_says_that_the_replay_is_incomplete = None
 
 
 if __name__ == "__main__":

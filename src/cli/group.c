@@ -1,0 +1,416 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* `headway group`: shows consumer groups, and retries or discards their dead letters. */
+#include "config.h"
+
+#include "cli/group.h"
+
+#include "base/json-slice.h"
+#include "base/names.h"
+#include "cli/printer.h"
+
+#include <glib/gi18n.h>
+
+#define WORDS "list BUS | failed|retry|discard BUS GROUP [ID...] | delete BUS GROUP"
+
+typedef struct
+{
+  HeadwayClient *client; /* borrowed, outlives self, as do the others */
+  const char *bus;
+  const char *group;
+  GArray *ids; /* of guint64, each once; empty for all */
+  gboolean json;
+} Request;
+
+/* --- Describing groups ---------------------------------------------------------------------- */
+
+static guint64
+get_number (GVariant *group, const char *key)
+{
+  guint64 number = 0;
+
+  g_variant_lookup (group, key, "t", &number);
+  return number;
+}
+
+static char *
+dup_name (GVariant *group)
+{
+  const char *name = "";
+
+  g_variant_lookup (group, "name", "&s", &name);
+  return hw_cli_neutralise (name, -1);
+}
+
+static char *
+format_lost (GVariant *group)
+{
+  gboolean is_unknown = FALSE;
+
+  g_variant_lookup (group, "lost-unknown", "b", &is_unknown);
+  return g_strconcat (HW_CLI_NUMBER (get_number (group, "lost")), is_unknown ? "+" : "", NULL);
+}
+
+char *
+hw_cli_format_age (guint64 ms)
+{
+  guint seconds = (guint) MIN (ms / 1000, G_MAXUINT);
+
+  if (seconds >= 86400)
+    return g_strdup_printf ("%ud%uh", seconds / 86400, seconds / 3600 % 24);
+  if (seconds >= 3600)
+    return g_strdup_printf ("%uh%um", seconds / 3600, seconds / 60 % 60);
+  if (seconds >= 60)
+    return g_strdup_printf ("%um%us", seconds / 60, seconds % 60);
+  return g_strdup_printf ("%us", seconds);
+}
+
+static char *
+format_oldest (GVariant *group)
+{
+  return get_number (group, "waiting") > 0
+           ? hw_cli_format_age (get_number (group, "oldest-waiting-ms"))
+           : g_strdup ("-");
+}
+
+static void
+append_string (GString *json, const char *text)
+{
+  hw_json_slice_append_string (json, text, strlen (text));
+}
+
+/* @value: a string, a list of strings, a boolean or a number. */
+static void
+append_value (GString *json, GVariant *value)
+{
+  g_autofree const char **list = NULL;
+  g_autofree char *text = NULL;
+
+  if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
+    append_string (json, g_variant_get_string (value, NULL));
+  else if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING_ARRAY))
+    {
+      list = g_variant_get_strv (value, NULL);
+      g_string_append_c (json, '[');
+      for (gsize i = 0; list[i] != NULL; i++)
+        append_string (g_string_append (json, i > 0 ? "," : ""), list[i]);
+      g_string_append_c (json, ']');
+    }
+  else
+    {
+      text = g_variant_print (value, FALSE);
+      g_string_append (json, text);
+    }
+}
+
+static void
+append_group (GString *json, GVariant *group)
+{
+  static const char *const keys[] = { "name",     "topics",       "types",
+                                      "by",       "ordered",      "attempts",
+                                      "retry-ms", "waiting",      "in-flight",
+                                      "retrying", "done",         "failed",
+                                      "lost",     "lost-unknown", "oldest-waiting-ms" };
+  const char *separator = "";
+
+  g_string_append_c (json, '{');
+  for (gsize i = 0; i < G_N_ELEMENTS (keys); i++)
+    {
+      g_autoptr (GVariant) value = g_variant_lookup_value (group, keys[i], NULL);
+      g_autofree char *name = hw_name_to_camel_case (keys[i]);
+
+      if (value == NULL)
+        continue;
+      g_string_append_printf (json, "%s\"%s\":", separator, name);
+      append_value (json, value);
+      separator = ",";
+    }
+  g_string_append_c (json, '}');
+}
+
+void
+hw_cli_groups_append_json (GVariant *groups, GString *json)
+{
+  g_string_append_c (json, '[');
+  for (gsize i = 0; i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+
+      append_group (g_string_append (json, i > 0 ? "," : ""), group);
+    }
+  g_string_append_c (json, ']');
+}
+
+#define COUNT(key) HW_CLI_NUMBER (get_number (group, key))
+
+void
+hw_cli_groups_append_summary (GVariant *groups, GString *text)
+{
+  for (gsize i = 0; i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+      g_autofree char *name = dup_name (group);
+      g_autofree char *lost = format_lost (group);
+      g_autofree char *oldest = format_oldest (group);
+
+      g_string_append_c (text, '\n');
+      g_string_append_printf (
+        text, _ ("group        %s: %s waiting, %s in flight, %s retrying, %s failed, %s lost"),
+        name, COUNT ("waiting"), COUNT ("in-flight"), COUNT ("retrying"), COUNT ("failed"), lost);
+      if (get_number (group, "waiting") > 0)
+        g_string_append_printf (text, _ ("; the oldest job has waited %s"), oldest);
+    }
+}
+
+static guint64
+count_unfinished (GVariant *group)
+{
+  return get_number (group, "waiting") + get_number (group, "in-flight") +
+         get_number (group, "retrying") + get_number (group, "failed");
+}
+
+guint64
+hw_cli_groups_count_unfinished (GVariant *groups)
+{
+  guint64 n_jobs = 0;
+
+  for (gsize i = 0; i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+
+      n_jobs += count_unfinished (group);
+    }
+  return n_jobs;
+}
+
+void
+hw_cli_groups_say_deleted (guint64 n_jobs)
+{
+  if (n_jobs > 0)
+    hw_cli_say (g_dngettext (GETTEXT_PACKAGE, "%s unfinished job was deleted",
+                             "%s unfinished jobs were deleted", (gulong) MIN (n_jobs, G_MAXULONG)),
+                HW_CLI_NUMBER (n_jobs));
+}
+
+/* --- Actions -------------------------------------------------------------------------------- */
+
+#define ROW "%-*s  %9s  %9s  %9s  %9s  %9s  %9s  %7s"
+
+static void
+append_table (GVariant *groups, GString *table)
+{
+  int width = (int) strlen (_ ("GROUP"));
+
+  for (gsize i = 0; i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+      g_autofree char *name = dup_name (group);
+
+      width = MAX (width, (int) strlen (name));
+    }
+  g_string_printf (table, ROW, width, _ ("GROUP"), _ ("WAITING"), _ ("IN FLIGHT"), _ ("RETRYING"),
+                   _ ("DONE"), _ ("FAILED"), _ ("LOST"), _ ("OLDEST"));
+  for (gsize i = 0; i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+      g_autofree char *name = dup_name (group);
+      g_autofree char *lost = format_lost (group);
+      g_autofree char *oldest = format_oldest (group);
+
+      g_string_append_printf (table, "\n" ROW, width, name, COUNT ("waiting"), COUNT ("in-flight"),
+                              COUNT ("retrying"), COUNT ("done"), COUNT ("failed"), lost, oldest);
+    }
+}
+
+static int
+list_groups (const Request *request)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) groups =
+               headway_client_list_groups (request->client, request->bus, NULL, &error);
+  g_autoptr (GString) text = g_string_new (NULL);
+
+  if (groups == NULL)
+    return hw_cli_fail (error);
+  if (request->json)
+    hw_cli_groups_append_json (groups, text);
+  else
+    append_table (groups, text);
+  return hw_cli_print_line (text->str);
+}
+
+static int
+delete_group (const Request *request)
+{
+  g_autoptr (GVariant) group = headway_client_describe_group (request->client, request->bus,
+                                                              request->group, NULL, NULL);
+  guint64 n_jobs = group != NULL ? count_unfinished (group) : 0;
+  g_autoptr (GString) json = g_string_new ("{\"name\":");
+  g_autoptr (GError) error = NULL;
+
+  if (!headway_client_delete_group (request->client, request->bus, request->group, NULL, &error))
+    return hw_cli_fail (error);
+  hw_cli_groups_say_deleted (n_jobs);
+  append_string (json, request->group);
+  g_string_append_printf (json, ",\"deleted\":true,\"unfinished\":%s}", HW_CLI_NUMBER (n_jobs));
+  return request->json ? hw_cli_print_line (json->str) : HW_CLI_EXIT_OK;
+}
+
+static gboolean
+contains (GArray *ids, guint64 id)
+{
+  for (guint i = 0; i < ids->len; i++)
+    if (g_array_index (ids, guint64, i) == id)
+      return TRUE;
+  return FALSE;
+}
+
+static int
+check_all_found (const Request *request, guint64 n_found)
+{
+  if (n_found >= request->ids->len)
+    return HW_CLI_EXIT_OK;
+  hw_cli_say (_ ("not every ID is a dead letter of group \"%s\" (found %s of %u)"), request->group,
+              HW_CLI_NUMBER (n_found), request->ids->len);
+  return HW_CLI_EXIT_FAILED;
+}
+
+static void
+append_dead_letter (GString *out, HeadwayJob *job, gboolean json)
+{
+  const char *reason = headway_job_get_reason (job) != NULL ? headway_job_get_reason (job) : "";
+  g_autoptr (GDateTime) time =
+               g_date_time_new_from_unix_local (headway_job_get_failed_at (job) / G_USEC_PER_SEC);
+  g_autofree char *when = time != NULL ? g_date_time_format (time, "%F %T") : g_strdup ("?");
+  g_autofree char *text =
+    json ? headway_event_to_json (headway_job_get_event (job)) : hw_cli_neutralise (reason, -1);
+
+  if (json)
+    {
+      g_string_append_printf (out, "{\"attempts\":%u,\"reason\":", headway_job_get_attempt (job));
+      append_string (out, reason);
+      g_string_append_printf (out, ",\"failedAt\":%" G_GINT64_FORMAT ",\"event\":%s}\n",
+                              headway_job_get_failed_at (job) / 1000, text);
+      return;
+    }
+  hw_cli_printer_append (out, headway_job_get_event (job), &(HwCliFormat){ .dates = TRUE });
+  g_string_append_printf (out, _ ("    failed at %s in attempt %u: %s\n"), when,
+                          headway_job_get_attempt (job), text);
+}
+
+static int
+list_failed (const Request *request)
+{
+  guint64 last_id = 0;
+  guint64 n_found = 0;
+
+  for (;;)
+    {
+      g_autoptr (GError) error = NULL;
+      g_autoptr (GPtrArray) jobs =
+                   headway_client_list_failed (request->client, request->bus, request->group,
+                                               last_id, NULL, &error);
+      g_autoptr (GString) text = g_string_new (NULL);
+
+      if (jobs == NULL)
+        return hw_cli_fail (error);
+      if (jobs->len == 0)
+        return check_all_found (request, n_found);
+      for (guint i = 0; i < jobs->len; i++)
+        {
+          last_id = headway_event_get_id (headway_job_get_event (jobs->pdata[i]));
+          if (request->ids->len > 0 && !contains (request->ids, last_id))
+            continue;
+          append_dead_letter (text, jobs->pdata[i], request->json);
+          n_found++;
+        }
+      if (hw_cli_print (text->str, text->len) != HW_CLI_EXIT_OK)
+        return HW_CLI_EXIT_FAILED;
+    }
+}
+
+static int
+settle_failed (const Request *request, gboolean is_retry)
+{
+  g_autoptr (GError) error = NULL;
+  guint64 count =
+    (is_retry ? headway_client_retry_failed
+              : headway_client_discard_failed) (request->client, request->bus, request->group,
+                                                (const guint64 *) (gpointer) request->ids->data,
+                                                request->ids->len, request->ids->len == 0, NULL,
+                                                &error);
+  g_autofree char *json = g_strdup_printf ("{\"count\":%s}", HW_CLI_NUMBER (count));
+
+  if (error != NULL)
+    return hw_cli_fail (error);
+  if (hw_cli_print_line (request->json ? json : HW_CLI_NUMBER (count)) != HW_CLI_EXIT_OK)
+    return HW_CLI_EXIT_FAILED;
+  return check_all_found (request, count);
+}
+
+static gboolean
+parse_ids (char **words, GArray *ids)
+{
+  for (; *words != NULL; words++)
+    {
+      guint64 id;
+
+      if (!g_ascii_string_to_unsigned (*words, 10, 1, HW_ID_MAX, &id, NULL))
+        {
+          hw_cli_say (_ ("\"%s\" is not a valid ID; expected the id of an event, such as 17"),
+                      *words);
+          return FALSE;
+        }
+      if (!contains (ids, id))
+        g_array_append_val (ids, id);
+    }
+  return TRUE;
+}
+
+static int
+run (Request *request, char **words)
+{
+  static const char *const with_ids[] = { "failed", "retry", "discard", NULL };
+  const char *action = words[0];
+  guint n_words = g_strv_length (words);
+
+  request->bus = words[1];
+  request->group = words[2];
+  if (g_str_equal (action, "list") && n_words == 2)
+    return list_groups (request);
+  if (g_str_equal (action, "delete") && n_words == 3)
+    return delete_group (request);
+  if (!g_strv_contains (with_ids, action) || n_words < 3)
+    {
+      hw_cli_say (_ ("usage: headway %s [OPTION...] %s"), "group", WORDS);
+      return HW_CLI_EXIT_USAGE;
+    }
+  if (!parse_ids (words + 3, request->ids))
+    return HW_CLI_EXIT_USAGE;
+  return g_str_equal (action, "failed") ? list_failed (request)
+                                        : settle_failed (request, g_str_equal (action, "retry"));
+}
+
+int
+hw_cli_group (HwCli *cli, char **argv)
+{
+  const HwCliSyntax syntax = {
+    "group",
+    WORDS,
+    _ ("List the consumer groups of a bus, show, retry or discard failed jobs, or delete a group."),
+    _ ("Without an ID, failed, retry and discard apply to all dead letters of the group."),
+    2,
+    G_MAXUINT,
+  };
+  g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
+  Request request = { .ids = ids };
+  const GOptionEntry entries[] = {
+    { "json", 0, 0, G_OPTION_ARG_NONE, &request.json, N_ ("Print JSON") },
+    { NULL },
+  };
+  g_auto (GStrv) words = NULL;
+
+  if (!hw_cli_parse (cli, &syntax, entries, argv, &words))
+    return HW_CLI_EXIT_USAGE;
+  request.client = hw_cli_get_client (cli);
+  return run (&request, words);
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "cli/cli.h"
+
+G_BEGIN_DECLS
+
+/* Consumer groups for the commands that show them. @groups is the `aa{sv}` of
+ * headway_client_list_groups(). */
+
+/* Appends an array of the objects that `GET /bus/{bus}/groups/{group}` returns. */
+void hw_cli_groups_append_json (GVariant *groups, GString *json);
+/* Appends a newline and one line for each group. */
+void hw_cli_groups_append_summary (GVariant *groups, GString *text);
+/* Returns the jobs that are waiting, in flight, retrying or failed, summed over the groups. */
+guint64 hw_cli_groups_count_unfinished (GVariant *groups);
+/* Reports on standard error that @n_jobs unfinished jobs were deleted, unless it is 0. */
+void hw_cli_groups_say_deleted (guint64 n_jobs);
+
+/* Returns: (transfer full): an age in its two largest units, such as `3m20s`. */
+char *hw_cli_format_age (guint64 ms);
+
+G_END_DECLS

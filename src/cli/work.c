@@ -1,0 +1,468 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* `headway work`: runs a command for each job of a consumer group. A job is taken only when its
+ * command can start, so that no job waits here while another worker is idle. */
+#include "config.h"
+
+#include "base/limits.h"
+#include "cli/child.h"
+#include "cli/cli.h"
+#include "cli/output.h"
+#include "cli/printer.h"
+
+#include <glib-unix.h>
+#include <glib/gi18n.h>
+#include <sysexits.h>
+
+#define PARALLEL_MAX 256
+#define ATTEMPTS_MAX 1000
+#define RETRY_MS_MAX (G_TIME_SPAN_HOUR / G_TIME_SPAN_MILLISECOND)
+
+/* How long the last results may wait for a headwayd that is away, normally and after the second
+ * signal. headwayd delivers those jobs again. */
+#define FLUSH_MS        30000
+#define FLUSH_KILLED_MS 2000
+
+typedef struct
+{
+  char **words;   /* owned: the bus, the group, then patterns */
+  char **command; /* owned */
+  char **types;   /* owned, nullable, as are the texts below */
+  char *from;
+  char *by;
+  char *attempts_text;
+  char *retry_text;
+  char *parallel_text;
+  char *timeout_text;
+  guint64 attempts; /* 0: not given, as for the next two */
+  guint64 retry_ms;
+  guint64 timeout_ms;
+  guint64 parallel;
+  gboolean is_ordered;
+  gboolean until_empty;
+  gboolean json;
+} Options;
+
+typedef struct
+{
+  const Options *options; /* borrowed, outlives self */
+  HeadwayWorker *worker;  /* borrowed, outlives self, as do the next three */
+  GHashTable *running;    /* HwCliChild (borrowed) to HeadwayJob (owned) */
+  GCancellable *stop;     /* cancelled once no further job is wanted */
+  GCancellable *give_up;  /* cancelled when the last results cannot wait any longer */
+  guint n_signals;
+  guint give_up_source;
+  gboolean is_taking;
+  gboolean is_flushed;
+  gboolean was_open;
+  gboolean is_waiting; /* the user has been told that the connection is lost */
+  int status;
+} Work;
+
+static void take (Work *self);
+
+static void
+fail (Work *self, const GError *error)
+{
+  self->status = hw_cli_fail (error);
+  g_cancellable_cancel (self->stop);
+}
+
+/* --- Jobs ----------------------------------------------------------------------------------- */
+
+/* systemd signals every process of a unit, and a closed pipe kills whatever writes to it. Neither
+ * is the fault of the job. */
+static gboolean
+was_interrupted (Work *self, const HwCliChildResult *result)
+{
+  return g_cancellable_is_cancelled (self->stop) &&
+         (result->signal == SIGTERM || result->signal == SIGINT || result->signal == SIGPIPE ||
+          (result->signal == SIGKILL && self->n_signals > 1));
+}
+
+static void
+report_failure (HeadwayJob *job, const HwCliChildResult *result)
+{
+  const char *id = HW_CLI_NUMBER (headway_event_get_id (headway_job_get_event (job)));
+  g_autofree char *reason = g_strconcat (result->failure, *result->last_error != '\0' ? ": " : "",
+                                         result->last_error, NULL);
+
+  if (result->status == EX_DATAERR)
+    {
+      hw_cli_say (_ ("job %s failed and will not be retried: %s"), id, result->failure);
+      headway_job_fail (job, reason);
+      return;
+    }
+  hw_cli_say (_ ("job %s failed in attempt %u: %s"), id, headway_job_get_attempt (job),
+              result->failure);
+  headway_job_nack (job, reason);
+}
+
+static void
+on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data)
+{
+  Work *self = user_data;
+  HeadwayJob *job = g_hash_table_lookup (self->running, child);
+
+  if (result->failure == NULL)
+    headway_job_ack (job);
+  else if (was_interrupted (self, result))
+    headway_job_release (job);
+  else
+    report_failure (job, result);
+  g_hash_table_remove (self->running, child);
+  take (self);
+}
+
+static gboolean
+start_job (Work *self, HeadwayJob *job, GError **error)
+{
+  HeadwayEvent *event = headway_job_get_event (job);
+  g_auto (GStrv) environment =
+            g_environ_setenv (hw_cli_child_dup_environment (event), "HEADWAY_ATTEMPT",
+                              HW_CLI_NUMBER (headway_job_get_attempt (job)), TRUE);
+  g_autoptr (GString) input = g_string_new (NULL);
+  const HwCliChildOptions options = { self->options->command, environment, input,
+                                      (guint) self->options->timeout_ms };
+  HwCliChild *child;
+
+  hw_cli_printer_append (input, event, &(HwCliFormat){ .json = self->options->json, .data = TRUE });
+  child = hw_cli_child_start (&options, on_exited, self, error);
+  if (child != NULL)
+    g_hash_table_insert (self->running, child, g_object_ref (job));
+  return child != NULL;
+}
+
+static void
+on_taken (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  Work *self = user_data;
+  g_autoptr (GError) error = NULL;
+  g_autoptr (HeadwayJob) job = headway_worker_next_finish (self->worker, result, &error);
+
+  self->is_taking = FALSE;
+  /* A command that cannot start here would use up the attempts of every job. */
+  if (job != NULL && (g_cancellable_is_cancelled (self->stop) || !start_job (self, job, &error)))
+    headway_job_release (job);
+  if (error != NULL && !g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
+    fail (self, error);
+  if (job == NULL)
+    g_cancellable_cancel (self->stop);
+  take (self);
+}
+
+static void
+take (Work *self)
+{
+  if (self->is_taking || g_cancellable_is_cancelled (self->stop) ||
+      g_hash_table_size (self->running) >= self->options->parallel)
+    return;
+  self->is_taking = TRUE;
+  headway_worker_next_async (self->worker, self->stop, on_taken, self);
+}
+
+/* --- The bus -------------------------------------------------------------------------------- */
+
+static GVariant *
+describe_bus (HeadwayWorker *worker, GError **error)
+{
+  return headway_client_describe_bus (headway_worker_get_client (worker),
+                                      headway_worker_get_bus (worker), NULL, error);
+}
+
+/* Patterns or --from=now suggest that the bus belongs to another program, which will create it. */
+static gboolean
+create_missing_bus (HeadwayWorker *worker, const Options *options, GError **error)
+{
+  g_autoptr (GError) absence = NULL;
+  g_autoptr (GError) refusal = NULL;
+  g_autoptr (GVariant) bus = NULL;
+  g_autoptr (GVariant) queue = g_variant_ref_sink (hw_cli_create_queue_options ());
+
+  if (options->words[2] != NULL || g_strcmp0 (options->from, "now") == 0)
+    return TRUE;
+  bus = describe_bus (worker, &absence);
+  if (bus != NULL || !g_error_matches (absence, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS) ||
+      headway_client_create_bus (headway_worker_get_client (worker), options->words[0], queue, NULL,
+                                 &refusal) ||
+      g_error_matches (refusal, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS) ||
+      g_error_matches (refusal, HEADWAY_ERROR, HEADWAY_ERROR_NOT_AUTHORIZED))
+    return TRUE;
+  g_propagate_error (error, g_steal_pointer (&refusal));
+  return FALSE;
+}
+
+static void
+warn_if_lossy (HeadwayWorker *worker)
+{
+  g_autoptr (GVariant) bus = describe_bus (worker, NULL);
+  const char *name = headway_worker_get_bus (worker);
+  const char *when_full = "drop";
+
+  if (bus == NULL)
+    return;
+  g_variant_lookup (bus, "when-full", "&s", &when_full);
+  if (g_str_equal (when_full, "drop"))
+    hw_cli_say (_ ("bus \"%s\" drops jobs when it is full; to keep them all, run: headway set %s "
+                   "--storage=durable --when-full=refuse"),
+                name, name);
+}
+
+static void
+on_state (Work *self)
+{
+  if (headway_worker_get_state (self->worker) != HEADWAY_STATE_LIVE ||
+      headway_worker_get_awaited (self->worker))
+    return;
+  if (!self->was_open)
+    warn_if_lossy (self->worker);
+  else if (self->is_waiting)
+    hw_cli_say (_ ("reconnected to headwayd"));
+  self->was_open = TRUE;
+  self->is_waiting = FALSE;
+}
+
+static void
+on_awaited (Work *self)
+{
+  if (headway_worker_get_awaited (self->worker))
+    hw_cli_say_awaited (self->options->words[0]);
+  else
+    on_state (self);
+}
+
+/* An unreachable daemon at the start is an error, because the user may have named the wrong one. */
+static void
+on_waiting (Work *self, const GError *reason)
+{
+  g_autofree char *text = hw_cli_describe_error (reason);
+
+  if (self->is_waiting)
+    return;
+  self->is_waiting = TRUE;
+  if (self->was_open || headway_worker_get_awaited (self->worker))
+    hw_cli_say (_ ("%s; waiting to reconnect"), text);
+  else
+    fail (self, reason);
+}
+
+static void
+on_lost (Work *self, gint64 n_lost)
+{
+  if (n_lost < 0)
+    hw_cli_say (_ ("an unknown number of jobs was lost"));
+  else
+    hw_cli_say (g_dngettext (GETTEXT_PACKAGE, "%s job was lost before a worker finished it",
+                             "%s jobs were lost before a worker finished them", (gulong) n_lost),
+                HW_CLI_NUMBER ((guint64) n_lost));
+}
+
+/* --- Start and exit ------------------------------------------------------------------------- */
+
+static void
+on_give_up (gpointer user_data)
+{
+  Work *self = user_data;
+
+  self->give_up_source = 0;
+  g_cancellable_cancel (self->give_up);
+}
+
+static void
+give_up_after (Work *self, guint ms)
+{
+  g_clear_handle_id (&self->give_up_source, g_source_remove);
+  self->give_up_source = g_timeout_add_once (ms, on_give_up, self);
+}
+
+static gboolean
+on_signal (gpointer user_data)
+{
+  Work *self = user_data;
+  guint n_running = g_hash_table_size (self->running);
+  GHashTableIter iter;
+  gpointer child;
+
+  g_cancellable_cancel (self->stop);
+  if (++self->n_signals == 1 && n_running > 0)
+    hw_cli_say (_ ("waiting for running jobs to finish; a second signal kills them"));
+  if (self->n_signals != 2)
+    return G_SOURCE_CONTINUE;
+  if (n_running > 0)
+    self->status = HW_CLI_EXIT_FAILED;
+  g_hash_table_iter_init (&iter, self->running);
+  while (g_hash_table_iter_next (&iter, &child, NULL))
+    hw_cli_child_kill (child);
+  give_up_after (self, FLUSH_KILLED_MS);
+  return G_SOURCE_CONTINUE;
+}
+
+static void
+on_reader_gone (int error_number, gpointer user_data)
+{
+  Work *self = user_data;
+
+  g_cancellable_cancel (self->stop);
+}
+
+static void
+on_flushed (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  Work *self = user_data;
+  g_autoptr (GError) error = NULL;
+
+  self->is_flushed = TRUE;
+  if (headway_worker_flush_finish (self->worker, result, &error) ||
+      g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_CLOSED) ||
+      g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS) ||
+      self->status != HW_CLI_EXIT_OK)
+    return;
+  if (error->domain != G_IO_ERROR)
+    hw_cli_fail (error);
+  hw_cli_say (_ ("headwayd did not receive the last results, so those jobs may run again"));
+  self->status = HW_CLI_EXIT_FAILED;
+}
+
+static void
+run_loop (Work *self)
+{
+  g_autoptr (HwCliOutput) output = hw_cli_output_new (STDOUT_FILENO);
+  guint terminate = g_unix_signal_add (SIGTERM, on_signal, self);
+  guint interrupt = g_unix_signal_add (SIGINT, on_signal, self);
+
+  hw_cli_output_watch_reader (output, on_reader_gone, self);
+  take (self);
+  while (self->is_taking || g_hash_table_size (self->running) > 0)
+    g_main_context_iteration (NULL, TRUE);
+  if (self->n_signals < 2)
+    give_up_after (self, FLUSH_MS);
+  headway_worker_flush_async (self->worker, self->give_up, on_flushed, self);
+  while (!self->is_flushed)
+    g_main_context_iteration (NULL, TRUE);
+  g_clear_handle_id (&self->give_up_source, g_source_remove);
+  g_source_remove (interrupt);
+  g_source_remove (terminate);
+}
+
+static int
+run (HwCli *cli, const Options *options)
+{
+  g_auto (GStrv) types = hw_cli_split_lists (options->types);
+  g_autoptr (HeadwayWorker) worker =
+               g_object_new (HEADWAY_TYPE_WORKER, "client", hw_cli_get_client (cli), "bus",
+                             options->words[0], "group", options->words[1], "patterns",
+                             options->words[2] != NULL ? options->words + 2 : NULL, "types", types,
+                             "from-now", g_strcmp0 (options->from, "now") == 0, "by", options->by,
+                             "ordered", options->is_ordered, "attempts", (guint) options->attempts,
+                             "retry-ms", (guint) options->retry_ms, "until-empty",
+                             options->until_empty, NULL);
+  g_autoptr (GHashTable) running = g_hash_table_new_full (NULL, NULL, NULL, g_object_unref);
+  g_autoptr (GCancellable) stop = g_cancellable_new ();
+  g_autoptr (GCancellable) give_up = g_cancellable_new ();
+  g_autoptr (GError) error = NULL;
+  Work self = { options, worker, running, stop, give_up };
+
+  if (!create_missing_bus (worker, options, &error))
+    return hw_cli_fail (error);
+  hw_cli_explain_patterns (options->words + 2);
+  g_signal_connect_swapped (worker, "notify::state", G_CALLBACK (on_state), &self);
+  g_signal_connect_swapped (worker, "notify::awaited", G_CALLBACK (on_awaited), &self);
+  g_signal_connect_swapped (worker, "waiting", G_CALLBACK (on_waiting), &self);
+  g_signal_connect_swapped (worker, "lost", G_CALLBACK (on_lost), &self);
+  run_loop (&self);
+  g_signal_handlers_disconnect_by_data (worker, &self);
+  headway_worker_close (worker);
+  return self.status;
+}
+
+/* --- Options -------------------------------------------------------------------------------- */
+
+static void
+options_clear (Options *options)
+{
+  g_strfreev (options->words);
+  g_strfreev (options->command);
+  g_strfreev (options->types);
+  g_free (options->from);
+  g_free (options->by);
+  g_free (options->attempts_text);
+  g_free (options->retry_text);
+  g_free (options->parallel_text);
+  g_free (options->timeout_text);
+}
+
+static gboolean
+check_options (HwCli *cli, gpointer user_data, GError **error)
+{
+  Options *options = user_data;
+
+  return hw_cli_check_choice ("from", options->from, "oldest", "now", error) &&
+         hw_cli_check_choice ("by", options->by, "principal", "topic", error) &&
+         hw_cli_parse_number ("attempts", options->attempts_text, HW_UNIT_COUNT, 1, ATTEMPTS_MAX,
+                              &options->attempts, error) &&
+         hw_cli_parse_number ("parallel", options->parallel_text, HW_UNIT_COUNT, 1, PARALLEL_MAX,
+                              &options->parallel, error) &&
+         hw_cli_parse_seconds ("retry-delay", options->retry_text, 1, RETRY_MS_MAX,
+                               &options->retry_ms, error) &&
+         hw_cli_parse_seconds ("timeout", options->timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
+                               &options->timeout_ms, error) &&
+         hw_cli_child_check_command (options->command, error);
+}
+
+static gboolean
+parse (HwCli *cli, char **argv, Options *options)
+{
+  const HwCliSyntax syntax = {
+    "work",
+    "BUS GROUP [PATTERN...] -- COMMAND [ARGUMENT...]",
+    _ ("Run a command for each job of a consumer group. Each matching event is a job for one "
+       "worker."),
+    _ ("COMMAND receives the data of the event on standard input. Exit status 0 acknowledges the "
+       "job,\n"
+       "65 fails it permanently, and after any other status it is retried later.\n"
+       "The first worker creates the group. Use \"headway group\" to see its state and its failed "
+       "jobs."),
+    2,
+    2 + HW_PATTERNS_MAX,
+    check_options,
+    options,
+  };
+  const GOptionEntry entries[] = {
+    { "json", 0, 0, G_OPTION_ARG_NONE, &options->json,
+      N_ ("Pass the whole event as JSON instead of its data") },
+    { "parallel", 0, 0, G_OPTION_ARG_STRING, &options->parallel_text,
+      N_ ("Run up to NUMBER jobs at a time (default: 1)"), N_ ("NUMBER") },
+    { "timeout", 0, 0, G_OPTION_ARG_STRING, &options->timeout_text,
+      N_ ("Kill the command after DURATION (default: no limit)"), N_ ("DURATION") },
+    { "until-empty", 0, 0, G_OPTION_ARG_NONE, &options->until_empty,
+      N_ ("Exit when no job is waiting, in flight or retrying") },
+    { "type", 0, 0, G_OPTION_ARG_STRING_ARRAY, &options->types,
+      N_ ("Only events of this type; may be repeated"), N_ ("TYPE") },
+    { "from", 0, 0, G_OPTION_ARG_STRING, &options->from,
+      N_ ("Where a new group starts: oldest (default) or now"), "START" },
+    { "by", 0, 0, G_OPTION_ARG_STRING, &options->by,
+      N_ ("What has its own queue: principal (default) or topic"), N_ ("KEY") },
+    { "ordered", 0, 0, G_OPTION_ARG_NONE, &options->is_ordered,
+      N_ ("Run the jobs of each queue one at a time and in order") },
+    { "attempts", 0, 0, G_OPTION_ARG_STRING, &options->attempts_text,
+      N_ ("Give up on a job after NUMBER attempts (default: 8)"), N_ ("NUMBER") },
+    { "retry-delay", 0, 0, G_OPTION_ARG_STRING, &options->retry_text,
+      N_ ("Pause before the first retry; each further one is four times as long (default: 1s)"),
+      N_ ("DURATION") },
+    { NULL },
+  };
+  g_auto (GStrv) ours = hw_cli_child_split_command (argv, &options->command);
+
+  return hw_cli_parse (cli, &syntax, entries, ours, &options->words);
+}
+
+int
+hw_cli_work (HwCli *cli, char **argv)
+{
+  Options options = { .parallel = 1 };
+  int status = HW_CLI_EXIT_USAGE;
+
+  if (parse (cli, argv, &options))
+    status = run (cli, &options);
+  options_clear (&options);
+  return status;
+}

@@ -1,0 +1,189 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""`headway work` and `headway group`, and consumer groups in the other commands."""
+
+import json
+import os
+import signal
+import sys
+import time
+
+sys.dont_write_bytecode = True
+from cli_case import Case, main  # noqa: E402
+
+# Runs until the file $0 exists.
+HOLD = 'echo "start $HEADWAY_ID $HEADWAY_ATTEMPT"; while [ ! -e "$0" ]; do sleep 0.02; done; echo "end $HEADWAY_ID"'
+
+
+class Work(Case):
+    def setUp(self):
+        super().setUp()
+        self.run_headway("create", "jobs", "--queue")
+
+    def publish(self, count, bus="jobs"):
+        self.run_headway("pub", bus, "t", "--json-lines", stdin="".join(f"{n}\n" for n in range(1, count + 1)))
+
+    def drain(self, *options, script="cat", bus="jobs", status=0):
+        return self.run_headway("work", bus, "g", "--until-empty", *options, "--", "sh", "-c", script, status=status)
+
+    def hold(self, *options):
+        return self.start("work", "jobs", "g", *options, "--", "sh", "-c", HOLD, f"{self.folder}/go")
+
+    def let_go(self):
+        with open(f"{self.folder}/go", "wb"):
+            pass
+
+    def counts(self, bus="jobs"):
+        """The counters of the only group that are not 0."""
+        group, = json.loads(self.run_headway("group", "list", bus, "--json")[0])
+        return {key: group[key] for key in ("waiting", "inFlight", "retrying", "done", "failed", "lost") if group[key]}
+
+    def failed(self, *ids):
+        return [json.loads(line) for line in self.run_headway("group", "failed", "jobs", "g", *ids, "--json")[0].splitlines()]
+
+    def test_input_and_environment(self):
+        self.run_headway("pub", "jobs", "image.new", '"$(cat).jpg"', "--type=kind", "--principal=alice")
+        script = 'cat; echo "$HEADWAY_ID $HEADWAY_ATTEMPT $HEADWAY_TOPIC $HEADWAY_TYPE $HEADWAY_PRINCIPAL"'
+        self.assertEqual(self.drain(script=script), ("$(cat).jpg\n1 1 image.new kind alice\n", ""))
+        self.run_headway("pub", "jobs", "t", '"a"')
+        event = json.loads(self.drain("--json")[0])
+        self.assertEqual((event["id"], event["data"], self.counts()), (2, "a", {"done": 2}))
+
+    def test_workers_share_the_jobs(self):
+        self.publish(40)
+        workers = [self.start("work", "jobs", "g", "--until-empty", "--parallel=2", "--", "cat") for _ in range(3)]
+        self.assertEqual([worker.wait_exit() for worker in workers], [0, 0, 0])
+        self.assertEqual(sorted(int(line) for worker in workers for line in worker.out), list(range(1, 41)))
+
+    def test_failures_and_dead_letters(self):
+        self.publish(4)
+        script = 'read n; printf "first\\nno $n\\n\\n" >&2; case $n in 1) exit 65;; 2) exit 3;; 3) kill $$;; esac; [ $HEADWAY_ATTEMPT = 2 ]'
+        self.assertIn("job 2 failed in attempt 3", self.drain("--attempts=3", "--retry-delay=5ms", script=script)[1])
+        self.assertEqual([(job["event"]["id"], job["attempts"], job["reason"]) for job in self.failed()],
+                         [(1, 1, "the command exited with status 65: no 1"), (2, 3, "the command exited with status 3: no 2"),
+                          (3, 3, "the command was killed by signal 15: no 3")])
+        self.assertAlmostEqual(self.failed("2")[0]["failedAt"] / 1000, time.time(), delta=60)
+        self.assertRegex(self.run_headway("group", "failed", "jobs", "g", "2")[0], r"\A2  .*  2\n +failed at .* in attempt 3: .*no 2\n\Z")
+        self.assertEqual(self.run_headway("group", "discard", "jobs", "g", "1", "4", status=1)[0], "1\n")
+        self.assertEqual(self.run_headway("group", "retry", "jobs", "g", "--json")[0], '{"count":2}\n')
+        self.assertEqual(sorted(self.drain()[0].split()), ["2", "3"])
+        self.assertEqual(self.failed(), [])
+
+    def test_timeout_of_a_command_that_does_not_read_its_input(self):
+        self.run_headway("pub", "jobs", "t", "--string", stdin="x" * 500000)
+        self.drain("--timeout=100ms", "--attempts=1", script="sleep 1000")
+        self.assertIn("longer than 100 ms", self.failed()[0]["reason"])
+
+    def test_first_signal_lets_jobs_finish(self):
+        self.publish(5)
+        worker = self.hold("--parallel=2")
+        worker.wait_lines(2)
+        self.assertEqual(self.counts(), {"waiting": 3, "inFlight": 2})
+        worker.process.send_signal(signal.SIGINT)
+        worker.wait_error("waiting for running jobs")
+        self.let_go()
+        self.assertEqual((worker.wait_exit(), self.counts()), (0, {"waiting": 3, "done": 2}))
+
+    def test_second_signal_releases_jobs(self):
+        self.publish(1)
+        worker = self.hold()
+        worker.wait_lines(1)
+        worker.process.terminate()
+        worker.wait_error("waiting for running jobs")
+        worker.process.terminate()
+        self.assertEqual(worker.wait_exit(), 1)
+        self.assertEqual(self.drain(script="echo $HEADWAY_ATTEMPT")[0], "1\n")
+
+    def test_restart_repeats_nothing(self):
+        self.publish(2)
+        worker = self.hold("--until-empty")
+        worker.wait_lines(1)
+        self.stop_daemon()
+        self.let_go()
+        worker.wait_lines(2)
+        self.start_daemon()
+        self.assertEqual((worker.wait_exit(), worker.out), (0, ["start 1 1", "end 1", "start 2 1", "end 2"]))
+
+    def test_command_that_cannot_start_costs_no_attempt(self):
+        self.publish(1)
+        with open(f"{self.folder}/script", "w", encoding="utf-8", opener=lambda path, flags: os.open(path, flags, 0o700)) as file:
+            file.write("#!/no/such/interpreter\n")
+        self.run_headway("work", "jobs", "g", "--", f"{self.folder}/script", status=1)
+        self.assertEqual(self.drain(script="echo $HEADWAY_ATTEMPT")[0], "1\n")
+
+    def test_missing_bus_becomes_a_queue(self):
+        self.assertEqual(self.drain(bus="new"), ("", ""))
+        bus = json.loads(self.run_headway("info", "new", "--json")[0])
+        self.assertEqual((bus["storage"], bus["whenFull"], bus["keepBytes"]), ("durable", "refuse", 128 << 20))
+
+    def test_pattern_waits_for_the_bus(self):
+        worker = self.start("work", "news", "g", "t", "--", "cat")
+        worker.wait_error('bus "news" does not exist yet')
+        self.publish(1, "news")
+        self.assertEqual(worker.wait_lines(1), ["1"])
+        worker.wait_error("headway set news --storage=durable --when-full=refuse")
+        self.run_headway("close", "news")
+        self.assertEqual((worker.wait_exit(), worker.out), (0, ["1"]))
+
+    def test_options_of_the_group(self):
+        self.publish(1)
+        self.assertEqual(self.drain("t", "--from=now", "--by=topic", "--ordered", "--type=message,b", "--retry-delay=2m")[0], "")
+        group, = json.loads(self.run_headway("group", "list", "jobs", "--json")[0])
+        self.assertEqual([group["topics"], sorted(group["types"]), group["by"], group["ordered"], group["attempts"], group["retryMs"]],
+                         [["t"], ["b", "message"], "topic", True, 8, 120000])
+        self.assertIn("GroupExists", self.drain("other", status=1)[1])
+        self.publish(1)
+        self.assertEqual(self.drain()[0], "1\n")
+
+    def test_losses_are_reported(self):
+        self.run_headway("create", "small", "--ring-size=2", "--ring-max-bytes=4K")
+        self.drain(bus="small")
+        self.publish(100, "small")
+        out, err = self.drain(bus="small")
+        self.assertIn(f"{100 - len(out.split())} jobs were lost", err)
+
+    def test_info_delete_and_close(self):
+        self.drain()
+        self.run_headway("work", "jobs", "other", "--until-empty", "--", "true")
+        self.publish(3)
+        self.assertRegex(self.run_headway("group", "list", "jobs")[0], r"\AGROUP +WAITING .*\ng +3( +0){5} +\d+s\nother +3 ")
+        self.assertRegex(self.run_headway("info", "jobs")[0], r"(?m)^group +g: 3 waiting, 0 in flight.*oldest job has waited \d+s$")
+        self.assertEqual([group["waiting"] for group in json.loads(self.run_headway("info", "jobs", "--json")[0])["groups"]], [3, 3])
+        self.assertRegex(self.run_headway("top", "--once")[0], r"\nJOBS +WAITING.*\njobs +6( +0){4} +\d+s\n")
+        self.assertIn("3 unfinished jobs were deleted", self.run_headway("group", "delete", "jobs", "other")[1])
+        self.assertIn("NoSuchGroup", self.run_headway("group", "failed", "jobs", "other", status=1)[1])
+        out, err = self.run_headway("close", "jobs", "--json")
+        self.assertIn("3 unfinished jobs were deleted", err)
+        self.assertEqual(json.loads(out)["unfinished"], 3)
+
+    def test_publisher_says_why_it_waits(self):
+        self.run_headway("set", "jobs", "--keep-bytes=1M")
+        self.drain()
+        writer = self.start("pub", "jobs", "t", "--lines")
+        writer.process.stdin.write(("x" * 100000 + "\n") * 7)
+        writer.process.stdin.close()
+        writer.wait_error("QuotaExceeded: .*full.*waiting to resume")
+        worker = self.start("work", "jobs", "g", "--", "wc", "-c")
+        self.assertEqual((writer.wait_exit(), writer.out), (0, ["1-7 7"]))
+        self.assertEqual(worker.wait_lines(7), ["100001"] * 7)
+
+
+class HttpWork(Work):
+    http = True
+    # These do not depend on the transport.
+    test_command_that_cannot_start_costs_no_attempt = test_timeout_of_a_command_that_does_not_read_its_input = None
+
+
+class Death(Case):
+    def test_job_of_a_killed_worker_goes_to_another(self):
+        self.run_headway("create", "jobs", "--queue")
+        self.run_headway("pub", "jobs", "t", "1")
+        first = self.start("work", "jobs", "g", "--retry-delay=1ms", "--", "sh", "-c", "cat; exec sleep 1000")
+        first.wait_lines(1)
+        second = self.start("work", "jobs", "g", "--until-empty", "--", "sh", "-c", "echo $HEADWAY_ATTEMPT")
+        first.kill()
+        self.assertEqual((second.wait_exit(), second.out), (0, ["2"]))
+
+
+if __name__ == "__main__":
+    main()
