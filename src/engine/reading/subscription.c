@@ -82,6 +82,13 @@ hw_subscribe_options_be_fair (HwSubscribeOptions *options)
 }
 
 static void
+clear_opening (HwSubscription *self)
+{
+  g_clear_pointer (&self->opening, hw_catch_up_free);
+  self->has_opening = FALSE;
+}
+
+static void
 on_events_read (gpointer user_data)
 {
   hw_subscription_wake (user_data);
@@ -134,6 +141,7 @@ hw_subscription_setup (HwSubscription *self,
   else if (options->cursor.is_set)
     self->last_delivered_id = options->cursor.last_event_id;
   self->opening = hw_catch_up_new (self, options, host->now);
+  self->has_opening = self->opening != NULL;
 }
 
 /* --- Offers --------------------------------------------------------------------------------- */
@@ -189,7 +197,7 @@ hw_subscription_put (HwSubscription *self, HwEvent *event)
 {
   guint64 id = event->id;
 
-  if (self->sink == NULL || self->opening != NULL || self->is_resetting ||
+  if (self->sink == NULL || self->has_opening || self->is_resetting ||
       !self->sink->klass->put (self->sink, event, id))
     return FALSE;
   enter_delivery (self, id);
@@ -362,7 +370,7 @@ take_catch_up (HwSubscription *self, HwTake *take)
         hw_subscription_end_with_bus (self, HW_CLOSED_END);
       self->end_id = hw_catch_up_get_end_id (self->opening);
     }
-  g_clear_pointer (&self->opening, hw_catch_up_free);
+  clear_opening (self);
   return TRUE;
 }
 
@@ -523,7 +531,7 @@ hw_subscription_abort (HwSubscription *self)
   /* Events that the reader leaves behind count as dropped. */
   self->dropped += hw_subscription_get_stats (self).queued;
   HW_SUBSCRIPTION_GET_CLASS (self)->drop (self);
-  g_clear_pointer (&self->opening, hw_catch_up_free);
+  clear_opening (self);
   hw_log_reader_clear (&self->reader);
   if (self->cache != NULL)
     hw_log_cache_clear (self->cache);

@@ -158,6 +158,7 @@ struct _HwSubscription
   guint is_session : 1;         /* see HwSubscribeOptions */
   guint is_history_only : 1;    /* gets nothing after its catch-up */
   guint wants_values : 1;       /* gets all values again after a gap */
+  guint has_opening : 1;        /* `opening` is set; an offer tests this and the next bit at once */
   guint is_resetting : 1;       /* `reset` is in progress */
   guint is_selective : 1;       /* has a gate, a scope or types: the index alone does not decide */
   HwSubscriberClass subscriber; /* who reads, for metrics and lists */
