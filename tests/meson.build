@@ -56,6 +56,7 @@ endif
 subdir('lib')
 subdir('cli')
 subdir('groups')
+subdir('timed')
 subdir('faults')
 subdir('clients')
 subdir('fuzz')

@@ -18,7 +18,6 @@
 #define KEY_FILE        "ticket-key"
 #define PAGE_KEY_FILE   "page-key"
 #define OWN_NAME        ""
-#define NAME_PREFIX     "token:"
 #define NAME_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "._-"
 #define NAME_LENGTH_MAX 64
 
@@ -103,7 +102,7 @@ token_new (const char *name, const char *rights, char **maker, GError **error)
   token->name = g_strdup (name);
   token->rights = g_strdup (rights);
   token->standing = hw_standing_new (g_new0 (char *, 2));
-  token->standing->names[0] = g_strconcat (NAME_PREFIX, name, NULL);
+  token->standing->names[0] = g_strconcat (HW_TOKEN_NAME_PREFIX, name, NULL);
   token->standing->proof = HW_PROOF_TOKEN;
   token->standing->issuer = hw_standing_new (g_strdupv (maker));
   return hw_rules_parse_grant (rights, &token->standing->grant, error) ? g_steal_pointer (&token)
@@ -666,9 +665,10 @@ sign (HwTokens *self,
       GError **error)
 {
   const HwStanding *maker = caller->standing;
-  gboolean has_token = g_str_has_prefix (maker->names[0], NAME_PREFIX);
+  gboolean has_token = g_str_has_prefix (maker->names[0], HW_TOKEN_NAME_PREFIX);
   const Token *signer =
-    g_tree_lookup (self->by_name, has_token ? maker->names[0] + strlen (NAME_PREFIX) : OWN_NAME);
+    g_tree_lookup (self->by_name,
+                   has_token ? maker->names[0] + strlen (HW_TOKEN_NAME_PREFIX) : OWN_NAME);
   char *no_names[] = { NULL };
   g_autofree char *key = NULL;
   g_autofree char *text = NULL;
@@ -803,7 +803,8 @@ is_same_file (const char *path, const char *other_path)
 {
   struct stat one, other;
 
-  return stat (path, &one) < 0 || stat (other_path, &other) < 0 || (one.st_dev == other.st_dev && one.st_ino == other.st_ino);
+  return stat (path, &one) < 0 || stat (other_path, &other) < 0 ||
+         (one.st_dev == other.st_dev && one.st_ino == other.st_ino);
 }
 
 gboolean
@@ -873,6 +874,7 @@ hw_tokens_finalize (GObject *object)
   g_free (self->key);
   g_free (self->page_key);
   g_free (self->own_file);
+  self->engine->find_token = NULL;
   g_object_unref (self->engine);
   G_OBJECT_CLASS (hw_tokens_parent_class)->finalize (object);
 }
@@ -898,6 +900,12 @@ hw_tokens_init (HwTokens *self)
     g_hash_table_new_full (g_str_hash, g_str_equal, g_free, (GDestroyNotify) ticket_free);
 }
 
+static HwStanding *
+find_token (gpointer self, const char *name)
+{
+  return hw_tokens_lookup (self, name);
+}
+
 HwTokens *
 hw_tokens_new (HwEngine *engine, HwTokenSave save, gpointer user_data)
 {
@@ -905,6 +913,8 @@ hw_tokens_new (HwEngine *engine, HwTokenSave save, gpointer user_data)
   g_autofree char *unknown = hw_secret_new_token ();
 
   self->engine = g_object_ref (engine);
+  engine->find_token = find_token;
+  engine->tokens = self;
   self->key = hw_secret_new_token ();
   self->page_key = hw_secret_new_token ();
   self->save = save;

@@ -14,9 +14,9 @@ G_BEGIN_DECLS
  */
 typedef struct
 {
-  HwTimers timers;
+  HwTimers timers[2];              /* on the monotonic clock, and on the wall clock */
   HwInstant now;                   /* the latest time that a caller has passed in */
-  void (*changed) (gpointer data); /* the next deadline is earlier than before */
+  void (*changed) (gpointer data); /* the next deadline may be earlier than before */
   gpointer data;                   /* borrowed */
   gboolean is_running;
 } HwTasks;
@@ -41,8 +41,17 @@ void hw_tasks_add (HwTasks *self,
                    gint64 at_us,
                    void (*run) (gpointer owner, HwInstant now),
                    gpointer owner);
+/* The same at the time @real_us since 1970, wherever the clock jumps meanwhile. */
+void hw_tasks_add_real (HwTasks *self,
+                        HwTask *task,
+                        gint64 real_us,
+                        void (*run) (gpointer owner, HwInstant now),
+                        gpointer owner);
+/* Notices a jump of the wall clock, or a suspend. Call this about once a second. */
+void hw_tasks_check_clock (HwTasks *self, HwInstant now);
 void hw_tasks_cancel (HwTasks *self, HwTask *task);
 
+/* For tasks on the monotonic clock. */
 static inline gboolean
 hw_task_is_due_by (const HwTask *task, gint64 at_us)
 {

@@ -297,7 +297,7 @@ is_idle (HwDaemon *self)
   return (self->service == NULL || hw_dbus_service_is_idle (self->service)) &&
          (self->http == NULL || hw_http_server_is_idle (self->http)) &&
          hw_stream_hub_get_stats (self->hub)->streams == 0 &&
-         self->engine->dispatcher->n_handlers == 0;
+         self->engine->dispatcher->n_handlers == 0 && hw_engine_count_scheduled (self->engine) == 0;
 }
 
 static void

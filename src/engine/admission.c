@@ -5,7 +5,7 @@
 
 #include "base/error.h"
 #include "engine/event/topic.h"
-#include "engine/registry.h"
+#include "engine/timed/timed.h"
 
 #include <string.h>
 
@@ -34,9 +34,12 @@ hw_engine_review_rights (HwEngine *self, HwInstant now)
   hw_holders_review (self->holders, &self->rights, now);
   for (guint i = 0; i < buses->len; i++)
     {
+      const HwBusEntry *entry = ((HwBus *) g_ptr_array_index (buses, i))->hooks.data;
       guint n;
-      HwGroup *const *groups = hw_bus_get_groups (g_ptr_array_index (buses, i), &n);
+      HwGroup *const *groups = hw_bus_get_groups (entry->bus, &n);
 
+      if (entry->expiries != NULL)
+        hw_expiries_review (entry->expiries, &self->rights);
       for (guint k = 0; k < n; k++)
         hw_group_review (groups[k], &self->rights);
     }
@@ -474,7 +477,8 @@ hw_admission_check_change (
   guint n_groups;
 
   hw_bus_get_groups (bus, &n_groups);
-  if (!hw_admission_check_queue (options, n_groups > 0, error))
+  if (!hw_admission_check_queue (options, n_groups > 0, error) ||
+      !hw_timed_check_move (bus->hooks.data, options, error))
     return FALSE;
   if (bus->change != NULL)
     {

@@ -4,7 +4,7 @@
 #include "base/error.h"
 #include "engine/bus.h"
 
-/* The functions of bus.h for consumer groups. Most buses have none, and no HwGroups either. */
+/* The functions of bus.h for consumer groups and stored records. Most buses have neither. */
 
 static void
 on_dropping (HwBus *self, HwEvent *event)
@@ -73,12 +73,17 @@ hw_bus_is_full (HwBus *self, const HwBatch *batch, GError **error)
 void
 hw_bus_load_record (HwBus *self, const char *name, const char *text)
 {
-  hw_groups_load (hw_bus_ensure_groups (self), name, text);
+  if (self->hooks.load == NULL || !self->hooks.load (name, text, self->hooks.data))
+    hw_groups_load (hw_bus_ensure_groups (self), name, text);
 }
 
 void
 hw_bus_resume (HwBus *self, HwInstant now)
 {
+  HwEvent *value;
+
+  for (guint64 id = 0; (value = hw_values_next (self->log->values, id)) != NULL; id = value->id)
+    self->hooks.retained (value, NULL, self->hooks.data);
   if (self->groups != NULL || self->log->options.when_full == HW_WHEN_FULL_REFUSE)
     hw_groups_resume (hw_bus_ensure_groups (self), now);
 }
@@ -88,4 +93,6 @@ hw_bus_save_records (HwBus *self, HwRecordFunc put, gpointer user_data)
 {
   if (self->groups != NULL)
     hw_groups_save (self->groups, put, user_data);
+  if (self->hooks.save != NULL)
+    self->hooks.save (put, user_data, self->hooks.data);
 }

@@ -289,6 +289,8 @@ run_pending (HwBus *self, guint budget, HwInstant now)
             }
           else
             publish_event (self, event, &batch->outcome, now);
+          if (hw_event_is_retained (event) && self->hooks.retained != NULL)
+            self->hooks.retained (event, batch->presence, self->hooks.data);
         }
       if (batch->next < batch->events->len)
         return;

@@ -30,6 +30,11 @@ typedef struct
   void (*left) (HwBus *bus, HwSubscription *subscription, gpointer data);
   /* Subscriptions were offered @event. */
   void (*published) (HwBus *bus, HwEvent *event, HwInstant now, gpointer data);
+  /* @event has become the value of its topic, or has removed it. @presence: (nullable). */
+  void (*retained) (HwEvent *event, HwPresence *presence, gpointer data);
+  /* For the records that the engine keeps with the bus. FALSE: that is not one of them. */
+  gboolean (*load) (const char *name, const char *text, gpointer data);
+  void (*save) (HwRecordFunc put, gpointer user_data, gpointer data);
   gpointer data; /* borrowed */
 } HwBusHooks;
 

@@ -43,6 +43,9 @@ typedef struct
   char **topics; /* owned; empty: every topic */
 } HwGrant;
 
+/* The first name of a caller with a named token begins with this. */
+#define HW_TOKEN_NAME_PREFIX "token:"
+
 /* How a caller has proved its names. */
 typedef enum
 {

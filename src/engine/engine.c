@@ -6,7 +6,7 @@
 #include "base/error.h"
 #include "engine/admission.h"
 #include "engine/handlers/pending.h"
-#include "engine/registry.h"
+#include "engine/timed/timed.h"
 
 /* A publisher asks again after this time whether too much waits for handlers of phase `pre`. */
 #define HANDLERS_WAIT_US 5000
@@ -38,46 +38,94 @@ count_limit (HwEngine *self, HwBus *bus, const HwBatch *batch)
     hw_tally_add_limit (&entry->tally, hw_batch_get_principal (batch));
 }
 
-void
-hw_engine_publish (
-  HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
+static void
+refuse_batch (
+  HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, GError *error, HwInstant now)
 {
-  g_autoptr (GError) error = NULL;
+  hw_security_monitor_add_refusal (self->security, caller, bus->log->name, error, now);
+  hw_batch_finish (batch, error);
+  g_error_free (error);
+}
 
-  if (!hw_admission_check_batch (self, caller, bus->log->name, batch, &error) ||
-      (batch->has_values && !hw_admission_check_values (self, caller, bus, batch, &error)))
-    {
-      hw_security_monitor_add_refusal (self->security, caller, bus->log->name, error, now);
-      hw_batch_finish (batch, error);
-      return;
-    }
+static gboolean
+check_batch (HwEngine *self,
+             const HwCaller *caller,
+             HwBus *bus,
+             const HwBatch *batch,
+             HwInstant now,
+             GError **error)
+{
+  if (!hw_admission_check_batch (self, caller, bus->log->name, batch, error) ||
+      (batch->has_values && !hw_admission_check_values (self, caller, bus, batch, error)) ||
+      (G_UNLIKELY (hw_batch_is_timed (batch)) && !hw_timed_check (bus, batch, now, error)))
+    return FALSE;
   hw_metrics_add (self->metrics, hw_metric_decisions (HW_VERB_PUBLISH, TRUE), 1);
-  /* A closed bus answers by itself, and charges nothing. */
-  if (bus->is_closing)
-    {
-      hw_bus_publish (bus, batch, now);
-      return;
-    }
-  if (!hw_rate_limiter_charge (self->limiter, &self->limits, bus, caller->uid,
-                               hw_rate_limiter_collect (self->limiter, batch), now, &error))
-    {
-      count_limit (self, bus, batch);
-      hw_security_monitor_add_refusal (self->security, caller, bus->log->name, error, now);
-      hw_batch_finish (batch, error);
-      return;
-    }
+  return TRUE;
+}
+
+static void
+submit (HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
+{
+  GError *error = NULL;
+
   bus->last_used_us = now.monotonic_us;
   if (batch->key != NULL &&
       !hw_keys_claim (bus->log->keys, batch, self->limits.key_seconds, now, &error))
     {
-      if (error == NULL)
-        return;
-      hw_security_monitor_add_refusal (self->security, caller, bus->log->name, error, now);
-      hw_batch_finish (batch, error);
-      return;
+      if (error != NULL)
+        refuse_batch (self, caller, bus, batch, error, now);
     }
-  if (!hw_pending_submit (self->dispatcher, caller, bus, batch, now))
+  else if (!hw_pending_submit (self->dispatcher, caller, bus, batch, now))
     hw_bus_publish (bus, batch, now);
+}
+
+void
+hw_engine_publish (
+  HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
+{
+  GError *error = NULL;
+
+  if (!check_batch (self, caller, bus, batch, now, &error))
+    refuse_batch (self, caller, bus, batch, error, now);
+  /* A closed bus answers by itself, and charges nothing. */
+  else if (bus->is_closing)
+    hw_bus_publish (bus, batch, now);
+  else if (!hw_rate_limiter_charge (self->limiter, &self->limits, bus, caller->uid,
+                                    hw_rate_limiter_collect (self->limiter, batch), now, &error))
+    {
+      count_limit (self, bus, batch);
+      refuse_batch (self, caller, bus, batch, error, now);
+    }
+  else if (G_UNLIKELY (batch->at_ms != 0))
+    hw_schedule_add (hw_timed_ensure_schedule (bus->hooks.data), caller, batch, now);
+  else
+    submit (self, caller, bus, batch, now);
+}
+
+void
+hw_engine_publish_due (
+  HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
+{
+  GError *error = NULL;
+
+  if (check_batch (self, caller, bus, batch, now, &error))
+    submit (self, caller, bus, batch, now);
+  else
+    refuse_batch (self, caller, bus, batch, error, now);
+}
+
+gint64
+hw_engine_get_backlog_wait_us (HwEngine *self,
+                               const HwCaller *caller,
+                               HwBus *bus,
+                               const HwBatch *batch)
+{
+  if (!hw_pending_has_room (self->dispatcher, caller, bus, batch))
+    return HANDLERS_WAIT_US;
+  if (bus->groups != NULL &&
+      (hw_groups_is_counting (bus->groups) || hw_bus_is_full (bus, batch, NULL)))
+    return FULL_WAIT_US;
+  return 0;
 }
 
 gint64
@@ -92,11 +140,8 @@ hw_engine_get_wait_us (
                                      hw_rate_limiter_collect (self->limiter, batch), now);
   if (wait_us > 0)
     count_limit (self, bus, batch);
-  if (wait_us == 0 && !hw_pending_has_room (self->dispatcher, caller, bus, batch))
-    wait_us = HANDLERS_WAIT_US;
-  if (wait_us == 0 && bus->groups != NULL &&
-      (hw_groups_is_counting (bus->groups) || hw_bus_is_full (bus, batch, NULL)))
-    wait_us = FULL_WAIT_US;
+  else if (batch->at_ms == 0)
+    wait_us = hw_engine_get_backlog_wait_us (self, caller, bus, batch);
   return wait_us;
 }
 
@@ -379,7 +424,7 @@ void
 hw_engine_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
 {
   self->now_us = now.monotonic_us;
-  self->tasks.now = now;
+  hw_tasks_check_clock (&self->tasks, now);
   hw_registry_tick (self, now, drain_window_us);
   hw_dispatcher_tick (self->dispatcher, now);
   hw_registry_shed_memory (self, now);

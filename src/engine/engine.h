@@ -10,6 +10,7 @@
 #include "engine/memory.h"
 #include "engine/rights.h"
 #include "engine/stats.h"
+#include "engine/timed/schedule.h"
 #include "engine/watch/security.h"
 
 G_BEGIN_DECLS
@@ -44,7 +45,10 @@ struct _HwEngine
   HwDispatcher *dispatcher;    /* owned */
   HwRights rights;
   HwMemory memory;
-  HwTasks tasks;     /* call hw_engine_run() at its deadline */
+  HwTasks tasks; /* call hw_engine_run() at its deadline */
+  /* Nullable: returns (transfer none) (nullable) the standing that a named token has now. */
+  HwStanding *(*find_token) (gpointer tokens, const char *name);
+  gpointer tokens;   /* borrowed */
   HwLedger *sockets; /* owned: descriptors that headwayd has open for its clients */
 
   /* For the files of this folder. */
@@ -99,6 +103,35 @@ HwPrincipal *hw_engine_choose_principal (HwEngine *self,
                                          gboolean is_named,
                                          const char *name,
                                          GError **error);
+
+/* --- Scheduled events ------------------------------------------------------------------------ */
+
+/* hw_engine_publish() schedules a batch that has `at_ms`. A caller lists and cancels the events of
+ * its own account, or all with the permission to manage the bus. Both fail with NOT_AUTHORIZED. */
+
+/* Lists at most @limit events and 1 MiB, but at least one. @has_more: (out). Returns: (transfer
+ * full) (element-type HwScheduled) (nullable). */
+GArray *hw_engine_list_scheduled (HwEngine *self,
+                                  const HwCaller *caller,
+                                  HwBus *bus,
+                                  HwSchedulePosition after,
+                                  guint limit,
+                                  HwInstant now,
+                                  gboolean *has_more,
+                                  GError **error);
+
+/* @key: (nullable): NULL cancels all. Calls @done once that is on the disk, maybe before this
+ * returns. */
+void hw_engine_cancel_scheduled (HwEngine *self,
+                                 const HwCaller *caller,
+                                 HwBus *bus,
+                                 const char *key,
+                                 HwInstant now,
+                                 HwCancelDone done,
+                                 gpointer user_data);
+
+/* On all buses. */
+guint hw_engine_count_scheduled (HwEngine *self);
 
 /* --- Buses ----------------------------------------------------------------------------------- */
 
@@ -310,5 +343,14 @@ typedef enum
 
 /* @argument: (nullable): ignored by signals that have none. */
 void hw_engine_emit (HwEngine *self, HwEngineSignal signal, gconstpointer argument);
+
+/* hw_engine_publish() and hw_engine_get_wait_us() without the rates, which a scheduled event has
+ * paid when it was scheduled. */
+void hw_engine_publish_due (
+  HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now);
+gint64 hw_engine_get_backlog_wait_us (HwEngine *self,
+                                      const HwCaller *caller,
+                                      HwBus *bus,
+                                      const HwBatch *batch);
 
 G_END_DECLS

@@ -66,6 +66,7 @@ hw_engine_collect (HwEngine *self)
   g_hash_table_iter_init (&iter, self->entries);
   while (g_hash_table_iter_next (&iter, NULL, &entry))
     collect_bus (metrics, ((HwBusEntry *) entry)->bus, self->tasks.now);
+  hw_metrics_set (metrics, HW_METRIC_SCHEDULED, hw_engine_count_scheduled (self));
   hw_metrics_set (metrics, HW_METRIC_BUSES, hw_registry_count (self));
   hw_metrics_set (metrics, HW_METRIC_PRINCIPALS, g_hash_table_size (self->principals->principals));
   hw_metrics_set (metrics, HW_METRIC_QUOTA_KEYS + HW_QUOTA_LEVEL_PRINCIPAL,

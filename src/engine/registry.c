@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "engine/admission.h"
 #include "engine/event/topic.h"
+#include "engine/timed/timed.h"
 
 #include <string.h>
 
@@ -131,6 +132,7 @@ add_entry (HwEngine *self, HwBus *bus)
 
   entry->engine = self;
   entry->bus = bus;
+  hw_timed_init (entry);
   set_state (entry, HW_BUS_ENTRY_AWAITED);
   self->n_awaited++;
   entry->waiters = g_array_new (FALSE, FALSE, sizeof (Waiter));
@@ -612,7 +614,9 @@ is_in_use (HwEngine *self, HwBus *bus)
   guint n_groups;
 
   hw_bus_get_groups (bus, &n_groups);
-  return bus->n_subscribers > 0 || n_groups > 0 || bus->change != NULL || has_handlers (self, bus);
+  return bus->n_subscribers > 0 || n_groups > 0 ||
+         hw_schedule_count (((HwBusEntry *) bus->hooks.data)->schedule) > 0 ||
+         bus->change != NULL || has_handlers (self, bus);
 }
 
 static void
@@ -694,6 +698,8 @@ tick_entry (HwEngine *self, HwBusEntry *entry, HwInstant now, gint64 drain_windo
       hw_engine_ids_refused (self, entry->bus->log, reason);
       return;
     }
+  if (entry->schedule != NULL)
+    hw_schedule_tick (entry->schedule, now);
   if (is_in_use (self, entry->bus))
     entry->bus->last_used_us = now.monotonic_us;
   if (entry->state == HW_BUS_ENTRY_OPEN && is_forgotten (self, entry->bus, now))
@@ -748,6 +754,7 @@ static void
 entry_free (HwBusEntry *self)
 {
   self->engine->n_awaited -= self->state == HW_BUS_ENTRY_AWAITED ? 1 : 0;
+  hw_timed_clear (self);
   self->bus->hooks = (HwBusHooks){ 0 };
   self->bus->limits = NULL;
   hw_tally_clear (&self->tally);

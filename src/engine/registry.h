@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/engine.h"
+#include "engine/timed/expiry.h"
 
 G_BEGIN_DECLS
 
@@ -24,6 +25,8 @@ typedef struct
   gint64 since_us; /* of the state */
   GArray *waiters; /* calls that wait until the bus is open, or an old one has drained */
   HwTally tally;
+  HwExpiries *expiries; /* owned, nullable */
+  HwSchedule *schedule; /* owned, nullable */
   gboolean has_work;
 } HwBusEntry;
 

@@ -196,6 +196,15 @@ add_row (TestDisk *self, const HwEvent *event)
 }
 
 static void
+add_batch (TestDisk *self, const HwBatch *batch)
+{
+  for (guint i = 0; i < batch->events->len; i++)
+    add_row (self, batch->events->pdata[i]);
+  if (batch->ends_record != NULL)
+    g_tree_remove (self->records[HW_RECORD_OF_LOG], batch->ends_record);
+}
+
+static void
 answer_waiters (TestDisk *self, const GError *error)
 {
   for (guint n = self->waiters.length; n > 0; n--)
@@ -221,8 +230,7 @@ test_commit (TestMachine *machine)
       g_tree_remove_all (self->changes[i]);
     }
   for (GList *at = self->batches.head; at != NULL; at = at->next)
-    for (guint i = 0; i < ((HwBatch *) at->data)->events->len; i++)
-      add_row (self, ((HwBatch *) at->data)->events->pdata[i]);
+    add_batch (self, at->data);
   if (self->options.storage == HW_STORAGE_DURABLE)
     {
       while (self->bytes > self->log->options.keep_bytes)
@@ -462,8 +470,15 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
 {
   TestMachine *self = user_data;
 
+  self->at_ms = batch->at_ms;
   g_clear_error (&self->refusal);
   self->refusal = error != NULL ? g_error_copy (error) : NULL;
+}
+
+HwBatch *
+test_empty_batch (TestMachine *self)
+{
+  return hw_batch_new (1, on_published, self);
 }
 
 HwBatch *
@@ -473,7 +488,7 @@ test_batch (TestMachine *self, const char *principal, const char *topic, guint n
                hw_principal_table_intern (self->engine->principals, principal, NULL);
   g_autofree char *data = g_strnfill (size, '1');
   const HwPublication publication = { topic, NULL, who, NULL, data, size };
-  HwBatch *batch = hw_batch_new (n, on_published, self);
+  HwBatch *batch = test_empty_batch (self);
 
   for (guint i = 0; i < n; i++)
     hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, self->now, NULL));

@@ -15,6 +15,7 @@ typedef struct
   TestDisk *disk;   /* owned */
   HwInstant now;
   HwCaller caller;
+  gint64 at_ms;    /* of the last publish that was answered */
   GError *refusal; /* owned, nullable: of the last publish that was answered */
   guint n_warnings;
 } TestMachine;
@@ -67,6 +68,8 @@ guint test_count_rows (const TestMachine *self);
 guint test_count_records (const TestMachine *self);
 guint test_count_reads (const TestMachine *self);
 
+/* Returns: (transfer full): a batch without events that reports to `refusal`. */
+HwBatch *test_empty_batch (TestMachine *self);
 /* Returns: (transfer full): @n events with @size bytes of data. */
 HwBatch *test_batch (
   TestMachine *self, const char *principal, const char *topic, guint n, gsize size);

@@ -37,6 +37,8 @@ hw_batch_free (HwBatch *self)
 {
   g_ptr_array_unref (self->events);
   g_clear_pointer (&self->judges, g_array_unref);
+  g_clear_pointer (&self->presence, hw_presence_unref);
+  g_clear_pointer (&self->ends_record, g_free);
   g_free (self->key);
   g_free (self);
 }
@@ -47,6 +49,7 @@ hw_batch_add (HwBatch *self, HwEvent *event)
   self->cost += hw_event_get_cost (event);
   self->weight += hw_event_get_weight (event);
   self->has_values |= hw_event_is_retained (event);
+  self->has_expiring |= hw_event_expires (event);
   g_ptr_array_add (self->events, event);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/event/event.h"
+#include "engine/event/presence.h"
 
 G_BEGIN_DECLS
 
@@ -60,6 +61,15 @@ struct _HwBatch
   HwBatchDone done;     /* nullable */
   gpointer user_data;   /* of `done`, borrowed */
 
+  gboolean has_expiring; /* some value is transient or has a time to live */
+  HwPresence *presence;  /* owned, nullable: the connection that transient values end with */
+  /* Not 0: the one event is scheduled for this time, in milliseconds since 1970. `done` then finds
+   * no ids, but the time here. */
+  gint64 at_ms;
+  gboolean replaces;      /* the key names a scheduled event, which this one replaces */
+  gboolean ignores_quota; /* a full bus takes it too */
+  char *ends_record;      /* owned, nullable: a record of the log that its commit deletes */
+
   GArray *judges; /* owned, nullable, of HwJudge: the handlers that were to decide */
 
   /* The bus fills these in. */
@@ -83,6 +93,13 @@ void hw_batch_add (HwBatch *self, HwEvent *event);
 void hw_batch_replace (HwBatch *self, guint index, HwEvent *event);
 /* Calls `done` and frees @self. */
 void hw_batch_finish (HwBatch *self, const GError *error);
+
+/* Whether it is scheduled, or has values that expire. */
+static inline gboolean
+hw_batch_is_timed (const HwBatch *self)
+{
+  return self->has_expiring || self->at_ms != 0 || self->replaces;
+}
 
 /* The principal who answers for a batch: that of its first event, because one caller has published
  * them all. Returns: (transfer none). */

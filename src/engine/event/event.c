@@ -14,6 +14,7 @@
 
 /* The member of `_meta` that names the handler which has changed the data (decision 158). */
 #define REWRITTEN_BY "rewrittenBy"
+#define TTL_MS       "ttlMs"
 
 /* Bodies up to this size are written on the stack first. So the event gets a block of the exact
  * size. A block that shrinks afterwards would leave a hole behind every event of the ring. */
@@ -29,8 +30,8 @@ G_STATIC_ASSERT (sizeof (HwEvent) == 40);
 G_STATIC_ASSERT (HW_TYPE_MAX + 24 <= G_MAXUINT8);
 /* The tail has topic, principal, client, meta, their names and a timestamp. An escaped topic is up
  * to twice as long. */
-#define TAIL_MAX (2 * HW_TOPIC_MAX + 2 * HW_PRINCIPAL_MAX + HW_CLIENT_MAX + HW_META_MAX + 192)
-G_STATIC_ASSERT (TAIL_MAX <= G_MAXUINT16);
+#define TAIL_MAX (2 * HW_TOPIC_MAX + 2 * HW_PRINCIPAL_MAX + HW_CLIENT_MAX + HW_META_MAX + 224)
+G_STATIC_ASSERT (TAIL_MAX < 1 << 14);
 G_STATIC_ASSERT (HEAD_MAX + G_MAXUINT8 + HW_EVENT_CEILING + TAIL_MAX < 1 << HW_EVENT_SIZE_BITS);
 
 /* --- The envelope --------------------------------------------------------------------------- */
@@ -223,7 +224,7 @@ typedef struct
 {
   const char *texts[3]; /* type, topic, client */
   gsize sizes[3];       /* with NUL; 0: not kept */
-  guint8 flags;
+  guint flags;
 } Names;
 
 static inline void
@@ -259,7 +260,7 @@ put_names (char *to, const Names *names)
 
 /* Precondition: @self has its body, and room for @names behind it. */
 static inline void
-event_init (HwEvent *self, const EnvelopeLayout *layout, const Names *names, guint8 flags)
+event_init (HwEvent *self, const EnvelopeLayout *layout, const Names *names, guint flags)
 {
   self->ref_count = 1;
   self->flags = flags | names->flags;
@@ -288,7 +289,7 @@ count_memory (HwEvent *self)
 }
 
 static HwEvent *
-event_build (const HwPublication *publication, guint8 flags, HwInstant now)
+event_build (const HwPublication *publication, guint flags, HwInstant now)
 {
   gboolean is_synthetic = (flags & HW_EVENT_SYNTHETIC) != 0;
   gsize body_max = envelope_size_max (publication);
@@ -410,28 +411,67 @@ check_json (HwPublication *publication, GError **error)
   return TRUE;
 }
 
-/* Builds the event with REWRITTEN_BY set to @rewriter, or without that member if @rewriter is NULL.
- */
-static HwEvent *
-event_build_marked (HwPublication publication, const char *rewriter, guint8 flags, HwInstant now)
+/* Gives @publication a `_meta` in which the member @member is the JSON text @json, or is missing if
+ * @json is NULL. Returns: (transfer full): the memory of that `_meta`. */
+static char *
+set_meta_member (HwPublication *publication, const char *member, const char *json)
 {
-  g_autoptr (GString) meta = g_string_new ("{");
+  GString *meta = g_string_new ("{");
   HwJson name, value;
   HwJsonIter iter;
 
-  if (rewriter != NULL)
-    g_string_append_printf (meta, "\"" REWRITTEN_BY "\":\"%s\"", rewriter);
-  if (publication.meta != NULL)
+  if (json != NULL)
+    g_string_append_printf (meta, "\"%s\":%s", member, json);
+  if (publication->meta != NULL)
     hw_json_iter_init (&iter,
-                       &(HwJson){ publication.meta, publication.meta_length, HW_JSON_OBJECT });
-  while (publication.meta != NULL && hw_json_iter_next (&iter, &name, &value))
-    if (!hw_json_string_equals (&name, REWRITTEN_BY))
+                       &(HwJson){ publication->meta, publication->meta_length, HW_JSON_OBJECT });
+  while (publication->meta != NULL && hw_json_iter_next (&iter, &name, &value))
+    if (!hw_json_string_equals (&name, member))
       g_string_append_printf (meta, "%s%.*s:%.*s", meta->len > 1 ? "," : "", (int) name.length,
                               name.text, (int) value.length, value.text);
   g_string_append_c (meta, '}');
-  publication.meta = meta->str;
-  publication.meta_length = meta->len;
+  publication->meta = meta->str;
+  publication->meta_length = meta->len;
+  return g_string_free (meta, FALSE);
+}
+
+/* Builds the event with REWRITTEN_BY set to @rewriter, or without that member if @rewriter is NULL.
+ */
+static HwEvent *
+event_build_marked (HwPublication publication, const char *rewriter, guint flags, HwInstant now)
+{
+  g_autofree char *json = rewriter != NULL ? g_strconcat ("\"", rewriter, "\"", NULL) : NULL;
+  G_GNUC_UNUSED g_autofree char *meta = set_meta_member (&publication, REWRITTEN_BY, json);
+
   return event_build (&publication, flags | HW_EVENT_HAS_META, now);
+}
+
+/* The time to live is kept in `_meta`, so every store has it wherever it has the value. */
+static HwEvent *
+event_build_expiring (HwPublication publication, guint flags, HwInstant now, GError **error)
+{
+  g_autofree char *json = g_strdup_printf ("%" G_GINT64_FORMAT, publication.ttl_ms);
+  G_GNUC_UNUSED g_autofree char *meta = NULL;
+
+  if (!publication.is_retained)
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                           "only a retained value can be transient or have a time to live; set "
+                           "\"retain\" (--retain) as well");
+      return NULL;
+    }
+  if (publication.ttl_ms < 0 || publication.ttl_ms > HW_SCHEDULE_MS_MAX)
+    {
+      hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, HW_SCHEDULE_MS_MAX,
+                               "the time to live is %s ms; expected 1 ms to a year (366 days)",
+                               json);
+      return NULL;
+    }
+  if (publication.ttl_ms > 0)
+    meta = set_meta_member (&publication, TTL_MS, json);
+  flags |= (publication.ttl_ms > 0 ? HW_EVENT_HAS_TTL : 0) |
+           (publication.is_transient ? HW_EVENT_TRANSIENT : 0);
+  return event_build_marked (publication, NULL, flags, now);
 }
 
 static gboolean
@@ -447,7 +487,7 @@ HwEvent *
 hw_event_new (const HwPublication *publication, guint64 cost_max, HwInstant now, GError **error)
 {
   HwPublication checked = *publication;
-  guint8 flags = 0;
+  guint flags = 0;
 
   g_return_val_if_fail (publication->principal != NULL, NULL);
   g_return_val_if_fail (publication->data != NULL, NULL);
@@ -464,6 +504,8 @@ hw_event_new (const HwPublication *publication, guint64 cost_max, HwInstant now,
     flags |= HW_EVENT_RETAINED;
   if (checked.meta != NULL)
     flags |= HW_EVENT_HAS_META;
+  if (G_UNLIKELY (checked.ttl_ms != 0 || checked.is_transient))
+    return event_build_expiring (checked, flags, now, error);
   if (claims_rewriter (&checked))
     return event_build_marked (checked, NULL, flags, now);
   return event_build (&checked, flags, now);
@@ -517,6 +559,38 @@ hw_event_new_with_data (const HwEvent *self,
   if (self->id > 0)
     hw_event_set_id (event, self->id);
   return event;
+}
+
+HwEvent *
+hw_event_new_restamped (const HwEvent *self, HwInstant now)
+{
+  HwPublication publication = {
+    .topic = hw_event_get_topic (self),
+    .type = hw_event_get_type (self),
+    .principal = self->principal,
+    .client = hw_event_get_client (self),
+  };
+  G_GNUC_UNUSED g_autofree char *meta = NULL;
+  HwEvent *event;
+
+  publication.data = hw_event_get_data (self, &publication.data_length);
+  publication.meta = hw_event_get_meta (self, &publication.meta_length);
+  meta = set_meta_member (&publication, "serverTimestamp", NULL);
+  event = event_build (&publication, self->flags, now);
+  event->cost = self->cost;
+  return event;
+}
+
+gint64
+hw_event_get_ttl_ms (const HwEvent *self)
+{
+  HwJson meta = { .type = HW_JSON_OBJECT };
+  HwJson value;
+
+  if ((self->flags & HW_EVENT_HAS_TTL) == 0)
+    return 0;
+  meta.text = hw_event_get_meta (self, &meta.length);
+  return hw_json_get_member (&meta, TTL_MS, &value) ? g_ascii_strtoll (value.text, NULL, 10) : 0;
 }
 
 HwEvent *
@@ -636,7 +710,8 @@ hw_event_get_meta (const HwEvent *self, gsize *length)
 
 /* The flags that the envelope does not tell. */
 #define SAVED_FLAGS                                                                                \
-  (HW_EVENT_FINAL | HW_EVENT_IGNORES_FILTERS | HW_EVENT_HAS_META | HW_EVENT_RETAINED)
+  (HW_EVENT_FINAL | HW_EVENT_IGNORES_FILTERS | HW_EVENT_HAS_META | HW_EVENT_RETAINED |             \
+   HW_EVENT_HAS_TTL | HW_EVENT_TRANSIENT)
 
 HwEventFacts
 hw_event_save (const HwEvent *self, guint64 id, GString *lines)

@@ -17,6 +17,8 @@ G_BEGIN_DECLS
  * @meta: (nullable): JSON object, @meta_length bytes
  * @is_final: eviction of `routed` subscriptions spares the event (decision 29)
  * @is_retained: the event becomes the value of its topic (decision 106)
+ * @ttl_ms: 0, or the time after which that value is removed
+ * @is_transient: that value is removed when the connection of its publisher ends
  * @is_valid_json: hw_json_validate() has passed @data already
  *
  * The event as its publisher gives it, still unchecked. Everything is borrowed.
@@ -34,6 +36,8 @@ typedef struct
   gboolean is_final;
   gboolean is_retained;
   gboolean is_valid_json;
+  gboolean is_transient;
+  gint64 ttl_ms;
 } HwPublication;
 
 /* Only event.c and the readers below know them. */
@@ -47,6 +51,8 @@ typedef enum
   HW_EVENT_TYPE_DEFAULT = 1 << 5, /* "message", which is not kept */
   HW_EVENT_OWN_TOPIC = 1 << 6,    /* the topic is not the type, and kept */
   HW_EVENT_HAS_CLIENT = 1 << 7,
+  HW_EVENT_HAS_TTL = 1 << 8, /* headwayd has written `_meta.ttlMs` */
+  HW_EVENT_TRANSIENT = 1 << 9,
 } HwEventFlags;
 
 /* Bits that hold any size or cost: HW_EVENT_CEILING bounds data, and the snapshot of a bus. */
@@ -68,9 +74,9 @@ typedef enum
 struct _HwEvent
 {
   guint ref_count;
-  guint8 flags;                      /* HwEventFlags */
-  guint8 data_offset;                /* in the body, behind the type */
-  guint16 meta_length;               /* of `_meta`, the last member of the body */
+  guint data_offset : 8;             /* in the body, behind the type */
+  guint flags : 10;                  /* HwEventFlags */
+  guint meta_length : 14;            /* of `_meta`, the last member of the body */
   guint64 id;                        /* 0: synthetic, or not published yet */
   gint64 timestamp_us : 56;          /* enough for a thousand years, and read the least */
   guint64 head_length : 8;           /* of `{"id":…`; 0: no id */
@@ -113,6 +119,9 @@ HwEvent *hw_event_new_with_data (const HwEvent *self,
                                  const char *rewriter,
                                  guint64 cost_max,
                                  GError **error);
+
+/* Copies @self, which has no id, as if it were published at @now. Returns: (transfer full). */
+HwEvent *hw_event_new_restamped (const HwEvent *self, HwInstant now);
 
 /* Makes an event that has no id (decision 52). @data: valid JSON. Returns: (transfer full). */
 HwEvent *hw_event_new_synthetic (
@@ -210,6 +219,22 @@ hw_event_is_retained (const HwEvent *self)
 {
   return (self->flags & HW_EVENT_RETAINED) != 0;
 }
+
+static inline gboolean
+hw_event_is_transient (const HwEvent *self)
+{
+  return (self->flags & HW_EVENT_TRANSIENT) != 0;
+}
+
+/* Whether the value of this retained event is transient or has a time to live. */
+static inline gboolean
+hw_event_expires (const HwEvent *self)
+{
+  return (self->flags & (HW_EVENT_HAS_TTL | HW_EVENT_TRANSIENT)) != 0;
+}
+
+/* 0 if it has no time to live. */
+gint64 hw_event_get_ttl_ms (const HwEvent *self);
 
 static inline gboolean
 hw_event_is_synthetic (const HwEvent *self)

@@ -12,7 +12,7 @@ G_BEGIN_DECLS
  *
  * A waiting job is normally just an entry in the tail of its queue, which points into the log. It
  * becomes an HwJob when it starts, or when retention reaches it. So the stored state of a group is
- * small: a floor, a mark for each queue, and the HwJobs. A scan of the log rebuilds the tails. */
+ * small: a floor, a mark for each queue, and each HwJob. A scan of the log rebuilds the tails. */
 
 typedef struct _HwCopyShare HwCopyShare;
 

@@ -202,7 +202,7 @@ hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error)
   const HwPrincipal *checked = NULL;
   guint64 total = 0;
 
-  if (self->quota.backlogs == NULL)
+  if (self->quota.backlogs == NULL || batch->ignores_quota)
     return TRUE;
   if (batch->is_seed)
     {
@@ -273,7 +273,7 @@ hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now)
   HwQuota *quota = &self->quota;
   g_autoptr (GError) error = NULL;
 
-  if (!hw_groups_is_counting (self) || batch == quota->resumed)
+  if (!hw_groups_is_counting (self) || batch == quota->resumed || batch->ignores_quota)
     return FALSE;
   if (quota->deferred_weight < DEFERRED_MAX)
     {

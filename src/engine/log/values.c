@@ -225,6 +225,14 @@ hw_values_release (HwValues *self, const HwBatch *batch)
       release_event (self, g_ptr_array_index (batch->events, i));
 }
 
+gboolean
+hw_values_is_changing (HwValues *self, const char *topic)
+{
+  const Topic *found = g_hash_table_lookup (self->topics, topic);
+
+  return found != NULL && found->n_waiting > 0;
+}
+
 /* --- Values ---------------------------------------------------------------------------------- */
 
 gboolean

@@ -25,6 +25,9 @@ gboolean hw_values_reserve (HwValues *self,
 /* Ends the reservation, once @batch is published or refused. */
 void hw_values_release (HwValues *self, const HwBatch *batch);
 
+/* Whether a retained event of @topic is waiting to be published. */
+gboolean hw_values_is_changing (HwValues *self, const char *topic);
+
 /* Makes @event, which has its id, the value of its topic. */
 void hw_values_put (HwValues *self, HwEvent *event);
 /* Removes all values. Reservations stay. */

@@ -517,6 +517,20 @@ static const HwMetricFamily families[] = {
     "Times that a consumer group lost an unknown number of jobs.",
   },
   {
+    "headway_scheduled_events",
+    HW_METRIC_GAUGE,
+    HW_METRIC_SCHEDULED,
+    { NULL },
+    "Events that are waiting for their time.",
+  },
+  {
+    "headway_scheduled_refused_total",
+    HW_METRIC_COUNTER,
+    HW_METRIC_SCHEDULED_REFUSED,
+    { NULL },
+    "Scheduled events that were refused when they became due.",
+  },
+  {
     "headway_access_decisions_total",
     HW_METRIC_COUNTER,
     HW_METRIC_DECISIONS,

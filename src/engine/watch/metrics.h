@@ -237,6 +237,10 @@ typedef enum
   HW_METRIC_JOBS_LOST,
   HW_METRIC_JOBS_LOST_UNKNOWN,
 
+  /* Scheduled events */
+  HW_METRIC_SCHEDULED,
+  HW_METRIC_SCHEDULED_REFUSED,
+
   /* Watching */
   HW_METRIC_DECISIONS, /* hw_metric_decisions() */
   HW_METRIC_SECURITY_EVENTS = HW_METRIC_DECISIONS + 2 * (HW_N_VERBS + 1), /* + HwSecurityKind */

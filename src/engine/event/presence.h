@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/rights.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwPresence:
+ *
+ * Stands for a D-Bus connection or a stream of lines, so that its transient values can end with it.
+ * The adapter creates it when the first such value comes, and gives each batch a reference.
+ */
+typedef struct
+{
+  HwCaller caller; /* owns its standing, has no principal */
+  gboolean has_ended;
+  GHookList watchers; /* called once, when it ends */
+} HwPresence;
+
+HwPresence *hw_presence_new (const HwCaller *caller);
+HwPresence *hw_presence_ref (HwPresence *self);
+void hw_presence_unref (HwPresence *self);
+/* The connection has ended. Drops the adapter's reference. */
+void hw_presence_end (HwPresence *self);
+
+G_END_DECLS

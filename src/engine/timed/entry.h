@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/caller.h"
+#include "engine/event/event.h"
+
+G_BEGIN_DECLS
+
+/* Names of the stored records begin with this. No group has such a name. */
+#define HW_SCHEDULE_RECORD " at "
+
+/* One scheduled event, with all that is stored about it. */
+typedef struct
+{
+  gint64 at_ms;
+  guint64 number;    /* orders events with the same time, and names the record */
+  HwEvent *event;    /* owned */
+  char *key;         /* owned, nullable */
+  gboolean is_named; /* the key is a name for `replace`, not an idempotency key */
+
+  /* The caller, whose permission is checked again when the event is due. */
+  guint32 account;
+  guint32 uid;
+  gboolean may_all;
+  char *names; /* owned GRefString: separated by newlines */
+} HwScheduleEntry;
+
+/* Fills in the caller. */
+void hw_schedule_entry_set_caller (HwScheduleEntry *self, const HwCaller *caller);
+void hw_schedule_entry_clear (HwScheduleEntry *self);
+
+/* These two return (transfer full) the name and the text of the record. */
+char *hw_schedule_entry_name (const HwScheduleEntry *self);
+char *hw_schedule_entry_print (const HwScheduleEntry *self);
+/* @self: all zeros; to be cleared also after FALSE. */
+gboolean hw_schedule_entry_parse (HwScheduleEntry *self,
+                                  const char *name,
+                                  const char *text,
+                                  HwPrincipalTable *principals);
+
+G_END_DECLS

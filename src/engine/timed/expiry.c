@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/timed/expiry.h"
+
+#include <string.h>
+
+/* A removal is tried again after this time, if another value of its topic is on its way or the disk
+ * has refused it. */
+#define RETRY_US 200000
+
+struct _HwExpiries
+{
+  HwBus *bus;         /* borrowed */
+  GHashTable *topics; /* owned: topic (owned by the event) → Expiry (owned) */
+};
+
+typedef struct
+{
+  HwExpiries *expiries; /* borrowed */
+  HwEvent *value;       /* owned */
+  HwPresence *presence; /* owned, nullable */
+  GHook *watcher;       /* borrowed, nullable: in `presence` */
+  const char *cause;    /* for `_meta.expired` */
+  HwTask task;
+} Expiry;
+
+static void
+expiry_free (gpointer data)
+{
+  Expiry *self = data;
+
+  hw_tasks_cancel (self->expiries->bus->tasks, &self->task);
+  if (self->watcher != NULL)
+    g_hook_destroy_link (&self->presence->watchers, self->watcher);
+  g_clear_pointer (&self->presence, hw_presence_unref);
+  hw_event_unref (self->value);
+  g_free (self);
+}
+
+static HwBatch *
+new_removal (const Expiry *self, HwInstant now)
+{
+  g_autofree char *meta = g_strdup_printf ("{\"expired\":\"%s\"}", self->cause);
+  const HwPublication publication = {
+    .topic = hw_event_get_topic (self->value),
+    .type = hw_event_get_type (self->value),
+    .principal = self->value->principal,
+    .data = "null",
+    .data_length = strlen ("null"),
+    .meta = meta,
+    .meta_length = strlen (meta),
+    .is_retained = TRUE,
+  };
+  HwBatch *batch = hw_batch_new (1, NULL, NULL);
+
+  hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, now, NULL));
+  batch->ignores_quota = TRUE;
+  return batch;
+}
+
+/* The removal frees @owner when it is published, which may be before this returns. */
+static void
+on_due (gpointer owner, HwInstant now)
+{
+  Expiry *self = owner;
+  HwBus *bus = self->expiries->bus;
+
+  if (bus->is_closing)
+    return;
+  hw_tasks_add (self->expiries->bus->tasks, &self->task, now.monotonic_us + RETRY_US, on_due, self);
+  /* The removal would be published after a newer value, and take that away. */
+  if (!hw_values_is_changing (bus->log->values, hw_event_get_topic (self->value)))
+    hw_bus_publish (bus, new_removal (self, now), now);
+}
+
+static void
+on_disconnected (gpointer data)
+{
+  Expiry *self = data;
+
+  self->cause = "disconnected";
+  hw_tasks_add (self->expiries->bus->tasks, &self->task, 0, on_due, self);
+}
+
+void
+hw_expiries_update (HwExpiries *self, HwEvent *event, HwPresence *presence)
+{
+  gint64 ttl_ms = hw_event_get_ttl_ms (event);
+  Expiry *expiry;
+
+  g_hash_table_remove (self->topics, hw_event_get_topic (event));
+  if (!hw_event_expires (event) || hw_value_is_removal (event))
+    return;
+  expiry = g_new (Expiry, 1);
+  *expiry = (Expiry){ self, hw_event_ref (event), .cause = "ttl" };
+  g_hash_table_insert (self->topics, (gpointer) hw_event_get_topic (event), expiry);
+  if (ttl_ms > 0)
+    hw_tasks_add_real (self->bus->tasks, &expiry->task,
+                       hw_event_get_timestamp (event) + ttl_ms * 1000, on_due, expiry);
+  if (!hw_event_is_transient (event))
+    return;
+  if (presence == NULL || presence->has_ended)
+    {
+      on_disconnected (expiry);
+      return;
+    }
+  expiry->presence = hw_presence_ref (presence);
+  expiry->watcher = g_hook_alloc (&presence->watchers);
+  expiry->watcher->func = on_disconnected;
+  expiry->watcher->data = expiry;
+  g_hook_prepend (&presence->watchers, expiry->watcher);
+}
+
+static gboolean
+may_publish (const Expiry *self, const HwRights *rights)
+{
+  const HwCaller *caller = &self->presence->caller;
+  const HwLog *log = self->expiries->bus->log;
+
+  return (caller->standing == NULL || caller->standing->validity == HW_VALID) &&
+         hw_rights_check_topic (rights, caller, HW_VERB_PUBLISH, log->name, log->creator,
+                                hw_event_get_topic (self->value), NULL);
+}
+
+void
+hw_expiries_review (HwExpiries *self, const HwRights *rights)
+{
+  GHashTableIter iter;
+  gpointer expiry;
+
+  g_hash_table_iter_init (&iter, self->topics);
+  while (g_hash_table_iter_next (&iter, NULL, &expiry))
+    if (((Expiry *) expiry)->presence != NULL && !may_publish (expiry, rights))
+      on_disconnected (expiry);
+}
+
+guint
+hw_expiries_count (const HwExpiries *self)
+{
+  return self != NULL ? g_hash_table_size (self->topics) : 0;
+}
+
+HwExpiries *
+hw_expiries_new (HwBus *bus)
+{
+  HwExpiries *self = g_new (HwExpiries, 1);
+
+  *self = (HwExpiries){ bus, g_hash_table_new_full (g_str_hash, g_str_equal, NULL, expiry_free) };
+  return self;
+}
+
+void
+hw_expiries_free (HwExpiries *self)
+{
+  g_hash_table_unref (self->topics);
+  g_free (self);
+}

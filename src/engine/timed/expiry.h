@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/bus.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwExpiries:
+ *
+ * Removes the retained values of one bus that have a time to live, or that are transient. The
+ * events say so themselves, so nothing else has to be stored. The entry of the bus owns it.
+ */
+typedef struct _HwExpiries HwExpiries;
+
+HwExpiries *hw_expiries_new (HwBus *bus);
+void hw_expiries_free (HwExpiries *self);
+
+/* @event has become the value of its topic, or has removed it. @presence: (nullable): of its
+ * publisher; a transient value without one is removed at once. */
+void hw_expiries_update (HwExpiries *self, HwEvent *event, HwPresence *presence);
+/* Removes the transient values whose publishers may not publish them any more. */
+void hw_expiries_review (HwExpiries *self, const HwRights *rights);
+/* @self: (nullable). */
+guint hw_expiries_count (const HwExpiries *self);
+
+G_END_DECLS

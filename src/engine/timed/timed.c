@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/timed/timed.h"
+
+#include "base/error.h"
+#include "engine/timed/entry.h"
+
+static gboolean
+refuse_cluster (GError **error)
+{
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+                       "a bus with storage \"cluster\" supports neither scheduled events nor "
+                       "values that expire (ttl, transient); use a durable bus for them");
+  return FALSE;
+}
+
+gboolean
+hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, GError **error)
+{
+  if (bus->log->options.storage == HW_STORAGE_CLUSTER ||
+      hw_bus_get_next_options (bus)->storage == HW_STORAGE_CLUSTER)
+    return refuse_cluster (error);
+  if (batch->at_ms != 0 || batch->replaces)
+    return hw_schedule_check (batch, now, error);
+  for (guint i = 0; batch->presence == NULL && i < batch->events->len; i++)
+    if (hw_event_is_transient (g_ptr_array_index (batch->events, i)))
+      {
+        g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                             "a transient value would end with this request; publish it on a "
+                             "stream of lines, or give it a time to live (ttlMs, --ttl) instead");
+        return FALSE;
+      }
+  return TRUE;
+}
+
+gboolean
+hw_timed_check_move (const HwBusEntry *entry, const HwBusOptions *options, GError **error)
+{
+  return options->storage != HW_STORAGE_CLUSTER ||
+         hw_expiries_count (entry->expiries) + hw_schedule_count (entry->schedule) == 0 ||
+         refuse_cluster (error);
+}
+
+static HwStanding *
+find_token (HwEngine *engine, const char *name)
+{
+  return engine->find_token != NULL ? engine->find_token (engine->tokens, name) : NULL;
+}
+
+HwSchedule *
+hw_timed_ensure_schedule (HwBusEntry *entry)
+{
+  static const HwScheduleHost host = { find_token, hw_engine_get_backlog_wait_us,
+                                       hw_engine_publish_due };
+
+  if (entry->schedule == NULL)
+    entry->schedule = hw_schedule_new (&host, entry->engine, entry->bus);
+  return entry->schedule;
+}
+
+/* --- Hooks of a bus -------------------------------------------------------------------------- */
+
+static void
+on_retained (HwEvent *event, HwPresence *presence, gpointer data)
+{
+  HwBusEntry *entry = data;
+
+  if (entry->expiries == NULL && hw_event_expires (event))
+    entry->expiries = hw_expiries_new (entry->bus);
+  if (entry->expiries != NULL)
+    hw_expiries_update (entry->expiries, event, presence);
+}
+
+static gboolean
+on_load (const char *name, const char *text, gpointer entry)
+{
+  if (!g_str_has_prefix (name, HW_SCHEDULE_RECORD))
+    return FALSE;
+  hw_schedule_load (hw_timed_ensure_schedule (entry), name, text);
+  return TRUE;
+}
+
+static void
+on_save (HwRecordFunc put, gpointer user_data, gpointer data)
+{
+  const HwBusEntry *entry = data;
+
+  if (entry->schedule != NULL)
+    hw_schedule_save (entry->schedule, put, user_data);
+}
+
+void
+hw_timed_init (HwBusEntry *entry)
+{
+  entry->bus->hooks.retained = on_retained;
+  entry->bus->hooks.load = on_load;
+  entry->bus->hooks.save = on_save;
+}
+
+void
+hw_timed_clear (HwBusEntry *entry)
+{
+  g_clear_pointer (&entry->expiries, hw_expiries_free);
+  g_clear_pointer (&entry->schedule, hw_schedule_free);
+}
+
+/* --- Verbs ----------------------------------------------------------------------------------- */
+
+/* @own: (out): the account of @caller. Returns: (nullable): @own; NULL if the caller sees all. */
+static const guint32 *
+choose_account (HwEngine *self, const HwCaller *caller, const HwBus *bus, guint32 *own)
+{
+  *own = hw_caller_get_account (caller);
+  return hw_rights_ask (&self->rights, caller, HW_VERB_MANAGE, bus->log->name, bus->log->creator)
+             ->is_all
+           ? NULL
+           : own;
+}
+
+GArray *
+hw_engine_list_scheduled (HwEngine *self,
+                          const HwCaller *caller,
+                          HwBus *bus,
+                          HwSchedulePosition after,
+                          guint limit,
+                          HwInstant now,
+                          gboolean *has_more,
+                          GError **error)
+{
+  guint32 own;
+  const guint32 *account = choose_account (self, caller, bus, &own);
+
+  if (account != NULL &&
+      !hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_PUBLISH, now, error))
+    return NULL;
+  return hw_schedule_list (hw_timed_ensure_schedule (bus->hooks.data), account, after, limit,
+                           has_more);
+}
+
+void
+hw_engine_cancel_scheduled (HwEngine *self,
+                            const HwCaller *caller,
+                            HwBus *bus,
+                            const char *key,
+                            HwInstant now,
+                            HwCancelDone done,
+                            gpointer user_data)
+{
+  g_autoptr (GError) error = NULL;
+  guint32 own;
+  const guint32 *account = choose_account (self, caller, bus, &own);
+
+  if ((account == NULL ||
+       hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_PUBLISH, now, &error)) &&
+      (key == NULL || hw_key_check (key, &error)))
+    hw_schedule_cancel (hw_timed_ensure_schedule (bus->hooks.data), account, key, done, user_data);
+  else
+    done (0, error, user_data);
+}
+
+guint
+hw_engine_count_scheduled (HwEngine *self)
+{
+  GHashTableIter iter;
+  gpointer entry;
+  guint n = 0;
+
+  g_hash_table_iter_init (&iter, self->entries);
+  while (g_hash_table_iter_next (&iter, NULL, &entry))
+    n += hw_schedule_count (((HwBusEntry *) entry)->schedule);
+  return n;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/registry.h"
+
+G_BEGIN_DECLS
+
+/* Connects values that expire and scheduled events to the buses of the engine. A bus gets its
+ * HwExpiries and its HwSchedule when it first needs them. */
+
+/* FALSE with INVALID_OPTION or NOT_SUPPORTED. Precondition: hw_batch_is_timed(). */
+gboolean hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, GError **error);
+/* FALSE with NOT_SUPPORTED if the bus of @entry has something that the storage of @options lacks.
+ */
+gboolean hw_timed_check_move (const HwBusEntry *entry, const HwBusOptions *options, GError **error);
+
+HwSchedule *hw_timed_ensure_schedule (HwBusEntry *entry);
+
+/* Sets the hooks of the bus. */
+void hw_timed_init (HwBusEntry *entry);
+void hw_timed_clear (HwBusEntry *entry);
+
+G_END_DECLS

@@ -1,0 +1,447 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "fixture-machine.h"
+
+#include "base/error.h"
+
+#include <string.h>
+
+/* Values that expire and scheduled events, on a clock that the test moves. */
+
+#define HOUR_MS ((gint64) 60 * 60 * 1000)
+
+static const HwBusOptions memory = { 0 };
+static const HwBusOptions durable = { .storage = HW_STORAGE_DURABLE };
+static const HwBusOptions queue = { .storage = HW_STORAGE_DURABLE,
+                                    .keep_bytes = 100000,
+                                    .when_full = HW_WHEN_FULL_REFUSE };
+
+static HwBatch *
+new_value (TestMachine *m, const char *topic, gint64 ttl_ms, HwPresence *presence)
+{
+  g_autoptr (HwPrincipal) who = hw_principal_table_intern (m->engine->principals, "p", NULL);
+  const HwPublication publication = {
+    topic,           NULL, who, NULL, "1", 1, .is_retained = TRUE, .is_transient = presence != NULL,
+    .ttl_ms = ttl_ms
+  };
+  HwBatch *batch = test_empty_batch (m);
+
+  hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, m->now, NULL));
+  batch->presence = presence != NULL ? hw_presence_ref (presence) : NULL;
+  return batch;
+}
+
+static void
+publish (TestMachine *m, HwBatch *batch)
+{
+  hw_engine_publish (m->engine, &m->caller, m->bus, batch, m->now);
+  test_settle (m);
+}
+
+static void
+pass (TestMachine *m, gint64 ms)
+{
+  test_pass (m, ms);
+  test_settle (m);
+}
+
+/* A suspend, or somebody sets the clock. */
+static void
+jump (TestMachine *m, gint64 ms)
+{
+  m->now.real_us += ms * 1000;
+  pass (m, 0);
+}
+
+static gboolean
+has_value (const TestMachine *m)
+{
+  return hw_values_next (m->bus->log->values, 0) != NULL;
+}
+
+static HwEvent *
+get_last (const TestMachine *m)
+{
+  return hw_log_lookup (m->bus->log, m->bus->log->last_id);
+}
+
+static void
+assert_removed (const TestMachine *m, const char *meta)
+{
+  gsize length;
+  const char *text = hw_event_get_meta (get_last (m), &length);
+
+  g_assert_false (has_value (m));
+  g_assert_cmpstr (get_last (m)->principal->name, ==, "p");
+  g_assert_nonnull (g_strstr_len (text, (gssize) length, meta));
+}
+
+/* --- Values ---------------------------------------------------------------------------------- */
+
+static void
+test_ttl (gconstpointer options)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, *(const HwBusOptions *) options);
+  publish (&m, new_value (&m, "a", 1000, NULL));
+  pass (&m, 600);
+  publish (&m, new_value (&m, "a", 1000, NULL));
+  pass (&m, 999);
+  g_assert_true (has_value (&m));
+  pass (&m, 1);
+  assert_removed (&m, "\"expired\":\"ttl\"");
+
+  publish (&m, new_value (&m, "a", HOUR_MS, NULL));
+  jump (&m, HOUR_MS);
+  assert_removed (&m, "\"expired\":\"ttl\"");
+
+  publish (&m, new_value (&m, "a", 1000, NULL));
+  publish (&m, new_value (&m, "a", 0, NULL));
+  pass (&m, 2000);
+  g_assert_true (has_value (&m));
+}
+
+static void
+test_removal_spares_a_value_on_its_way (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  publish (&m, new_value (&m, "a", 1000, NULL));
+  hw_engine_publish (m.engine, &m.caller, m.bus, new_value (&m, "a", 0, NULL), m.now);
+  pass (&m, 1000);
+  pass (&m, 1000);
+  g_assert_true (has_value (&m));
+}
+
+static void
+test_transient (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  HwPresence *first, *second;
+  HwBatch *batch;
+
+  test_machine_init (&m, queue);
+  first = hw_presence_new (&m.caller);
+  second = hw_presence_new (&m.caller);
+  publish (&m, new_value (&m, "a", 0, first));
+  publish (&m, new_value (&m, "a", 0, second));
+  hw_presence_end (first);
+  pass (&m, 1000);
+  g_assert_true (has_value (&m));
+
+  /* A full bus takes the removal all the same. */
+  while (test_publish (&m, "p", "other", 1))
+    continue;
+  hw_presence_end (second);
+  test_settle (&m);
+  assert_removed (&m, "\"expired\":\"disconnected\"");
+
+  batch = new_value (&m, "a", 0, first = hw_presence_new (&m.caller));
+  g_clear_pointer (&batch->presence, hw_presence_unref);
+  hw_presence_end (first);
+  publish (&m, batch);
+  g_assert_error (m.refusal, HW_ERROR, HW_ERROR_INVALID_OPTION);
+}
+
+static void
+test_connection_ends_before_the_commit (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  HwPresence *presence;
+
+  test_machine_init (&m, durable);
+  presence = hw_presence_new (&m.caller);
+  hw_engine_publish (m.engine, &m.caller, m.bus, new_value (&m, "a", 0, presence), m.now);
+  hw_presence_end (presence);
+  test_settle (&m);
+  assert_removed (&m, "disconnected");
+}
+
+static void
+allow_everything (gconstpointer rules,
+                  const char *const *names,
+                  HwVerb verb,
+                  const char *bus,
+                  guint32 maker,
+                  HwReach *reach)
+{
+  reach->is_all = verb == HW_VERB_PUBLISH;
+}
+
+static HwCaller
+new_user (TestMachine *m, guint32 uid)
+{
+  hw_engine_set_rules (m->engine, allow_everything, NULL);
+  return (HwCaller){ .uid = uid, .standing = hw_standing_new (g_strsplit ("uid:1", " ", -1)) };
+}
+
+static void
+test_transient_ends_with_the_permission (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  HwPresence *presence;
+
+  test_machine_init (&m, memory);
+  m.caller = new_user (&m, 1);
+  presence = hw_presence_new (&m.caller);
+  publish (&m, new_value (&m, "a", 0, presence));
+  hw_engine_review_rights (m.engine, m.now);
+  test_settle (&m);
+  g_assert_true (has_value (&m));
+  hw_engine_set_rules (m.engine, NULL, NULL);
+  hw_engine_review_rights (m.engine, m.now);
+  test_settle (&m);
+  assert_removed (&m, "disconnected");
+  hw_presence_end (presence);
+  hw_standing_unref (m.caller.standing);
+}
+
+/* --- Scheduled events ------------------------------------------------------------------------ */
+
+static void
+schedule (
+  TestMachine *m, const char *principal, gint64 delay_ms, const char *key, gboolean replaces)
+{
+  HwBatch *batch = test_batch (m, principal, "a", 1, 1);
+
+  batch->at_ms = m->now.real_us / 1000 + delay_ms;
+  batch->key = g_strdup (key);
+  batch->replaces = replaces;
+  publish (m, batch);
+}
+
+static guint
+count_listed (TestMachine *m)
+{
+  gboolean has_more;
+  g_autoptr (GArray) list =
+               hw_engine_list_scheduled (m->engine, &m->caller, m->bus, (HwSchedulePosition){ 0 },
+                                         1000, m->now, &has_more, NULL);
+
+  return list->len;
+}
+
+static void
+test_arrives_once (gconstpointer options)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, *(const HwBusOptions *) options);
+  schedule (&m, "p", 2 * HOUR_MS, NULL, FALSE);
+  g_assert_no_error (m.refusal);
+  test_restart (&m, TEST_STOP, G_MAXUINT);
+  jump (&m, -HOUR_MS);
+  pass (&m, 3 * HOUR_MS - 1);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 0);
+  pass (&m, 1);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 1);
+  g_assert_cmpint (hw_event_get_timestamp (get_last (&m)), ==, m.now.real_us);
+  jump (&m, -HOUR_MS);
+  test_restart (&m, TEST_STOP, G_MAXUINT);
+  pass (&m, 2 * HOUR_MS);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 1);
+}
+
+static void
+test_crash_neither_loses_nor_repeats (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  schedule (&m, "p", 1000, NULL, FALSE);
+  test_restart (&m, TEST_CRASH, 0);
+  test_pass (&m, 1000);
+  test_restart (&m, TEST_CRASH, 0);
+  test_run (&m);
+  test_commit (&m);
+  test_restart (&m, TEST_CRASH, 0);
+  pass (&m, 1000);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 1);
+  g_assert_cmpuint (test_count_records (&m), ==, 0);
+}
+
+static void
+test_overdue_events_keep_their_order (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  for (guint i = 1000; i > 0; i--)
+    {
+      g_autofree char *topic = g_strdup_printf ("t%u", i);
+      HwBatch *batch = test_batch (&m, i < 700 || i % 2 == 0 ? "p" : "q", topic, 1, 1);
+
+      batch->at_ms = m.now.real_us / 1000 + i;
+      publish (&m, batch);
+    }
+  jump (&m, HOUR_MS);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 1000);
+  for (guint i = 1; i <= 1000; i++)
+    g_assert_cmpuint (g_ascii_strtoull (hw_event_get_topic (hw_log_lookup (m.bus->log, i)) + 1,
+                                        NULL, 10),
+                      ==, i);
+}
+
+static void
+on_cancelled (guint count, const GError *error, gpointer result)
+{
+  g_assert_no_error (error);
+  *(guint *) result = count;
+}
+
+static guint
+cancel (TestMachine *m, const char *key)
+{
+  guint count = G_MAXUINT;
+
+  hw_engine_cancel_scheduled (m->engine, &m->caller, m->bus, key, m->now, on_cancelled, &count);
+  test_settle (m);
+  return count;
+}
+
+static void
+test_keys (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  HwCaller owner, user;
+  gint64 at_ms;
+
+  test_machine_init (&m, durable);
+  owner = m.caller;
+  schedule (&m, "p", 1000, "once", FALSE);
+  at_ms = m.at_ms;
+  schedule (&m, "p", 5000, "once", FALSE);
+  g_assert_cmpint (m.at_ms, ==, at_ms);
+  schedule (&m, "p", 1000, "switch", TRUE);
+  schedule (&m, "another-program", 3000, "switch", TRUE);
+  test_restart (&m, TEST_CRASH, 0);
+  g_assert_cmpuint (count_listed (&m), ==, 2);
+  pass (&m, 2000);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 1);
+
+  /* Another user has keys of its own, and sees only its own events. */
+  m.caller = user = new_user (&m, 7);
+  g_assert_cmpuint (cancel (&m, "switch"), ==, 0);
+  schedule (&m, "p", 1000, "switch", TRUE);
+  g_assert_cmpuint (count_listed (&m), ==, 1);
+  m.caller = owner;
+  g_assert_cmpuint (cancel (&m, "switch"), ==, 2);
+  test_restart (&m, TEST_CRASH, 0);
+  pass (&m, HOUR_MS);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 1);
+  hw_standing_unref (user.standing);
+}
+
+static void
+test_permission_is_checked_again (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  m.caller = new_user (&m, 7);
+  schedule (&m, "p", 1000, NULL, FALSE);
+  schedule (&m, "p", 2000, NULL, FALSE);
+  pass (&m, 1000);
+  /* The new engine has no rules. */
+  test_restart (&m, TEST_STOP, 0);
+  pass (&m, 1000);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 1);
+  g_assert_cmpint (m.engine->metrics->values[HW_METRIC_SCHEDULED_REFUSED], ==, 1);
+  g_assert_cmpuint (m.n_warnings, ==, 1);
+  g_assert_cmpuint (test_count_records (&m), ==, 0);
+  hw_standing_unref (m.caller.standing);
+}
+
+static void
+test_full_bus_holds_back_one_principal (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  guint64 last_id;
+  TestTake result;
+
+  test_machine_init (&m, queue);
+  while (test_publish (&m, "flood", "a", 1))
+    continue;
+  last_id = m.bus->log->last_id;
+  schedule (&m, "flood", 1000, NULL, FALSE);
+  schedule (&m, "quiet", 2000, NULL, FALSE);
+  pass (&m, 3000);
+  g_assert_cmpuint (m.bus->log->last_id, ==, last_id + 1);
+  g_assert_cmpstr (get_last (&m)->principal->name, ==, "quiet");
+  result = test_take (&m, "g", NULL, 10);
+  for (guint i = 0; i < result.n; i++)
+    test_ack (&m, "g", &result.jobs[i]);
+  pass (&m, 200);
+  g_assert_cmpuint (m.bus->log->last_id, ==, last_id + 2);
+  /* Both have become jobs. */
+  g_assert_cmpuint (test_count (&m, "g").waiting, ==, last_id + 2 - result.n);
+}
+
+static void
+test_limits (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  gsize bytes = 0;
+
+  test_machine_init (&m, queue);
+  schedule (&m, "p", HW_SCHEDULE_MS_MAX + 1, NULL, FALSE);
+  g_assert_error (m.refusal, HW_ERROR, HW_ERROR_INVALID_OPTION);
+  schedule (&m, "p", 1000, NULL, TRUE);
+  g_assert_error (m.refusal, HW_ERROR, HW_ERROR_INVALID_OPTION);
+  schedule (&m, "p", HW_SCHEDULE_MS_MAX, "k", TRUE);
+  while (m.refusal == NULL)
+    {
+      g_autoptr (HwBatch) sample = test_batch (&m, "p", "a", 1, 1);
+
+      bytes += hw_event_get_size (sample->events->pdata[0]);
+      schedule (&m, "p", 1000, NULL, FALSE);
+    }
+  g_assert_error (m.refusal, HW_ERROR, HW_ERROR_QUOTA_EXCEEDED);
+  g_assert_cmpuint (bytes, >, queue.keep_bytes / 8 - 200);
+  g_assert_cmpuint (bytes, <=, queue.keep_bytes / 8);
+  schedule (&m, "p", 1000, "k", TRUE);
+  g_assert_no_error (m.refusal);
+  schedule (&m, "q", 1000, NULL, FALSE);
+  g_assert_no_error (m.refusal);
+}
+
+static void
+test_keeps_its_bus (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, memory);
+  schedule (&m, "p", HOUR_MS * 24 * 30, NULL, FALSE);
+  pass (&m, HOUR_MS * 24 * 29);
+  g_assert_nonnull (hw_engine_lookup (m.engine, NULL, "jobs", NULL));
+}
+
+int
+main (int argc, char **argv)
+{
+  g_test_init (&argc, &argv, NULL);
+  g_test_add_data_func ("/timed/ttl/in-memory", &memory, test_ttl);
+  g_test_add_data_func ("/timed/ttl/on-disk", &durable, test_ttl);
+  g_test_add_func ("/timed/ttl/spares-a-value-on-its-way", test_removal_spares_a_value_on_its_way);
+  g_test_add_func ("/timed/transient/ends-with-its-connection", test_transient);
+  g_test_add_func ("/timed/transient/ends-before-the-commit",
+                   test_connection_ends_before_the_commit);
+  g_test_add_func ("/timed/transient/ends-with-the-permission",
+                   test_transient_ends_with_the_permission);
+  g_test_add_data_func ("/timed/schedule/arrives-once-in-memory", &memory, test_arrives_once);
+  g_test_add_data_func ("/timed/schedule/arrives-once-on-disk", &durable, test_arrives_once);
+  g_test_add_func ("/timed/schedule/crash-neither-loses-nor-repeats",
+                   test_crash_neither_loses_nor_repeats);
+  g_test_add_func ("/timed/schedule/overdue-events-keep-their-order",
+                   test_overdue_events_keep_their_order);
+  g_test_add_func ("/timed/schedule/keys-repeat-replace-and-cancel", test_keys);
+  g_test_add_func ("/timed/schedule/permission-is-checked-again", test_permission_is_checked_again);
+  g_test_add_func ("/timed/schedule/full-bus-holds-back-one-principal",
+                   test_full_bus_holds_back_one_principal);
+  g_test_add_func ("/timed/schedule/limits", test_limits);
+  g_test_add_func ("/timed/schedule/keeps-its-bus", test_keeps_its_bus);
+  return g_test_run ();
+}
