@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "base/json.h"
 #include "base/limits.h"
+#include "base/names.h"
 
 #include <string.h>
 
@@ -48,7 +49,7 @@ static const char *const reserved_types[] = {
 };
 
 /* Beginnings of the names that headwayd gives to its callers. */
-static const char *const given_prefixes[] = { "app:", "unit:", "prog:", "uid:", "token:" };
+static const char *const given_prefixes[] = { HW_RESERVED_PRINCIPAL_PREFIXES };
 
 static gboolean
 is_control (gunichar character)
