@@ -5,5 +5,6 @@
     <file>index.html</file>
     <file>page.css</file>
     <file>page.js</file>
+    <file alias="openapi.json">../openapi.json</file>
   </gresource>
 </gresources>

@@ -13,7 +13,10 @@
 #include <unistd.h>
 
 /* Read from the socket in one turn of the main loop. */
-#define READ_BYTES (16 * 1024)
+#define READ_BYTES HW_TLS_RECORD_BYTES
+
+/* Read from an attached file at a time. */
+#define FILE_BYTES (256 * 1024)
 
 /* Bound of one turn. A request takes two or three steps. */
 #define TURN_STEPS (2 * HW_DISPATCH_EVENTS)
@@ -34,6 +37,7 @@ struct _HwHttpConnection
 {
   HwPolled polled; /* while `fd` is there */
   int fd;          /* owned, -1 once closed or stolen */
+  HwTls *tls;      /* owned, nullable */
   HwListenerKind listener;
   guint32 uid;
   HwHttpBearer bearer;
@@ -42,12 +46,14 @@ struct _HwHttpConnection
   const HwHttpConnectionClass *klass; /* nullable: once abandoned */
   gpointer server;                    /* borrowed */
 
-  HwHttpRequest *request; /* owned, nullable */
-  HwHttpChunks chunks;    /* of its body */
-  GByteArray *input;      /* owned, nullable */
-  gsize taken;            /* bytes of `input` */
-  GString *output;        /* owned, nullable */
-  gsize written;          /* bytes of `output` */
+  HwHttpRequest *request;   /* owned, nullable */
+  HwHttpChunks chunks;      /* of its body */
+  HwSoupExchange *exchange; /* owned, nullable: has the request on HTTPS */
+  GInputStream *file;       /* owned, nullable: follows the output */
+  GByteArray *input;        /* owned, nullable */
+  gsize taken;              /* bytes of `input` */
+  GString *output;          /* owned, nullable */
+  gsize written;            /* bytes of `output` */
 
   gint64 began_us;        /* of the request */
   gint64 deadline_us;     /* 0: none */
@@ -57,6 +63,7 @@ struct _HwHttpConnection
   gboolean may_read;      /* the socket is readable, and this turn has not read it */
   gboolean was_full;      /* the socket has refused output in this turn */
   gboolean is_ended;      /* the peer sends nothing more */
+  gboolean is_broken;     /* the peer takes nothing more */
   gboolean is_last;       /* no further request is read */
   gboolean is_unread;     /* the last answer came before the end of the body */
   gboolean is_late;       /* the deadline is over */
@@ -70,6 +77,9 @@ hang_up (HwHttpConnection *self)
   if (self->request != NULL)
     self->request->connection = NULL;
   hw_polled_clear (&self->polled);
+  if (self->tls != NULL)
+    hw_tls_shut (self->tls);
+  g_clear_pointer (&self->tls, hw_tls_free);
   close (g_steal_fd (&self->fd));
   if (self->klass != NULL)
     self->klass->closed (self, self->server);
@@ -105,7 +115,8 @@ fill_input (HwHttpConnection *self)
 
   self->may_read = FALSE;
   do
-    n = recv (self->fd, bytes, sizeof bytes, MSG_DONTWAIT);
+    n = self->tls != NULL ? hw_tls_recv (self->tls, bytes, sizeof bytes)
+                          : recv (self->fd, bytes, sizeof bytes, MSG_DONTWAIT);
   while (n < 0 && errno == EINTR);
   if (n <= 0)
     {
@@ -149,8 +160,10 @@ flush_output (HwHttpConnection *self)
 {
   while (self->output != NULL)
     {
-      gssize n = send (self->fd, self->output->str + self->written,
-                       self->output->len - self->written, MSG_DONTWAIT | MSG_NOSIGNAL);
+      struct iovec rest = { self->output->str + self->written, self->output->len - self->written };
+      gssize n = self->tls != NULL
+                   ? hw_tls_send (self->tls, &rest, 1)
+                   : send (self->fd, rest.iov_base, rest.iov_len, MSG_DONTWAIT | MSG_NOSIGNAL);
 
       self->was_full = n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK);
       if (self->was_full)
@@ -158,6 +171,7 @@ flush_output (HwHttpConnection *self)
       if (n < 0 && errno == EINTR)
         continue;
       self->written += (gsize) MAX (n, 0);
+      self->is_broken = self->is_broken || n < 0;
       if (n < 0 || self->written == self->output->len)
         clear_output (self);
       else
@@ -187,6 +201,23 @@ expects_continue (const HwHttpHeader *header)
          (soup_message_headers_get_expectations (header->fields) & SOUP_EXPECTATION_CONTINUE) != 0;
 }
 
+/* The checks of header.c come first, so that both kinds of listener refuse the same requests. The
+ * entrance refuses a second Host, for which libsoup would log a warning. */
+static gboolean
+begin_exchange (HwHttpConnection *self, const char *block, gsize length)
+{
+  if (self->context->soup == NULL)
+    self->context->soup = hw_soup_server_new ();
+  if (self->request->header.has_several_hosts)
+    return TRUE;
+  self->exchange = hw_soup_exchange_new (self->context->soup, block, length);
+  if (self->exchange != NULL)
+    return TRUE;
+  self->request->is_last = TRUE;
+  hw_http_request_answer_text (self->request, 400, "invalid_request", "the request is malformed");
+  return FALSE;
+}
+
 /* @length: of @block; 0 if HW_HTTP_HEADER_MAX bytes have no end of it. */
 static void
 begin_request (HwHttpConnection *self, const char *block, gsize length)
@@ -201,7 +232,8 @@ begin_request (HwHttpConnection *self, const char *block, gsize length)
                                    HW_HTTP_HEADER_MAX);
       return;
     }
-  if (!hw_http_request_parse (request, block, length))
+  if (!hw_http_request_parse (request, block, length) ||
+      (self->tls != NULL && !begin_exchange (self, block, length)))
     return;
 
   take_input (self, length);
@@ -279,6 +311,22 @@ look_for_hang_up (HwHttpConnection *self)
   return TRUE;
 }
 
+/* Has SoupServer decode @length bytes of a body, whose framing chunks.c has accepted. libsoup 3.2
+ * would take a malformed size for the end of the body, and a second trailer for the next request.
+ */
+static gboolean
+feed_exchange (HwHttpConnection *self, const char *input, gsize length)
+{
+  g_autoptr (GByteArray) body = g_byte_array_new ();
+
+  if (!hw_soup_exchange_feed (self->exchange, input, length, body) ||
+      (self->chunks.state == HW_HTTP_CHUNKS_DONE && !hw_soup_exchange_is_complete (self->exchange)))
+    return FALSE;
+  if (body->len > 0)
+    hw_http_request_add_body (self->request, (const char *) body->data, body->len);
+  return TRUE;
+}
+
 static gboolean
 read_body (HwHttpConnection *self)
 {
@@ -292,12 +340,12 @@ read_body (HwHttpConnection *self)
     return look_for_hang_up (self);
 
   n = hw_http_chunks_next (&self->chunks, input, length, &skipped);
-  if (n < 0)
+  if (n < 0 || (self->exchange != NULL && !feed_exchange (self, input, skipped + (gsize) n)))
     {
       hw_http_request_answer_text (request, 400, "invalid_request", "the request is malformed");
       return TRUE;
     }
-  if (n > 0)
+  if (n > 0 && self->exchange == NULL)
     hw_http_request_add_body (request, input + skipped, (gsize) n);
   take_input (self, skipped + (gsize) n);
   if (self->chunks.state == HW_HTTP_CHUNKS_DONE && hw_http_request_is_open (request))
@@ -321,8 +369,36 @@ end_request (HwHttpConnection *self)
 {
   self->is_unread = !self->request->is_body_complete;
   g_clear_pointer (&self->request, hw_http_request_unref);
+  g_clear_pointer (&self->exchange, hw_soup_exchange_free);
   self->is_idle = TRUE;
   self->deadline_us = g_get_monotonic_time () + IDLE_US;
+}
+
+void
+hw_http_file_free (gpointer file)
+{
+  g_input_stream_close_async (file, G_PRIORITY_DEFAULT, NULL, NULL, NULL);
+  g_object_unref (file);
+}
+
+/* After an error the body is shorter than its Content-Length, which tells the client. */
+static void
+on_file_read (GObject *file, GAsyncResult *result, gpointer user_data)
+{
+  HwHttpConnection *self = user_data;
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GBytes) bytes = g_input_stream_read_bytes_finish (self->file, result, &error);
+
+  if (bytes == NULL)
+    g_warning ("cannot read the body of a response: %s", error->message);
+  if (bytes != NULL && g_bytes_get_size (bytes) > 0 && self->fd >= 0 && !self->is_broken)
+    add_output (self, g_string_new_len (g_bytes_get_data (bytes, NULL),
+                                        (gssize) g_bytes_get_size (bytes)));
+  else
+    g_clear_pointer (&self->file, hw_http_file_free);
+  self->deadline_us = g_get_monotonic_time () + IDLE_US;
+  hw_http_connection_wake (self);
+  hw_http_connection_unref (self);
 }
 
 /* Closes the socket once the answers are written. With unread input the kernel would reset the
@@ -333,8 +409,19 @@ leave (HwHttpConnection *self)
   if (!flush_output (self))
     return FALSE;
 
+  if (self->file != NULL)
+    {
+      if (!g_input_stream_has_pending (self->file))
+        g_input_stream_read_bytes_async (self->file, FILE_BYTES, G_PRIORITY_DEFAULT, NULL,
+                                         on_file_read, hw_http_connection_ref (self));
+      return FALSE;
+    }
   if (self->is_unread && self->linger_until_us == 0)
     {
+      if (self->tls != NULL)
+        hw_tls_shut (self->tls);
+      /* From here on the input is dropped without being decrypted. */
+      g_clear_pointer (&self->tls, hw_tls_free);
       shutdown (self->fd, SHUT_WR);
       self->linger_until_us = g_get_monotonic_time () + LINGER_US;
     }
@@ -375,7 +462,7 @@ get_body_deadline (const HwHttpConnection *self)
 static gboolean
 wants_input (const HwHttpConnection *self)
 {
-  return self->request == NULL || wants_body (self) || watches_hang_up (self);
+  return self->request == NULL ? self->file == NULL : wants_body (self) || watches_hang_up (self);
 }
 
 static void
@@ -394,6 +481,7 @@ run (HwHttpConnection *self)
   if (self->fd < 0)
     {
       g_clear_pointer (&self->request, hw_http_request_unref);
+      g_clear_pointer (&self->exchange, hw_soup_exchange_free);
       return;
     }
   if (has_more)
@@ -441,6 +529,8 @@ connection_clear (gpointer data)
   HwHttpConnection *self = data;
 
   g_clear_pointer (&self->request, hw_http_request_unref);
+  g_clear_pointer (&self->exchange, hw_soup_exchange_free);
+  g_clear_pointer (&self->file, hw_http_file_free);
   g_clear_pointer (&self->input, g_byte_array_unref);
   clear_output (self);
   g_clear_pointer (&self->standing, hw_standing_unref);
@@ -470,6 +560,10 @@ hw_http_connection_new (int fd,
   /* The next check closes a socket that cannot be watched. */
   if (!hw_polled_set_socket (&self->polled, fd, NULL))
     self->deadline_us = g_get_monotonic_time ();
+  if (listener->is_tls && context->settings.tls != NULL)
+    self->tls = hw_tls_new (context->settings.tls, fd);
+  /* Without a session nothing may be read, or it would be served unencrypted. */
+  self->is_ended = listener->is_tls && self->tls == NULL;
   return self;
 }
 
@@ -569,13 +663,22 @@ hw_http_connection_abandon (HwHttpConnection *self)
 void
 hw_http_connection_answer (HwHttpConnection *self, GString *answer, gboolean is_last)
 {
+  /* SoupServer cannot respond before it has read the whole body, which may never end. */
+  if (self->exchange != NULL && hw_soup_exchange_is_complete (self->exchange) && self->file == NULL)
+    answer = hw_soup_exchange_respond (self->exchange, answer);
   add_output (self, answer);
   self->is_last = self->is_last || is_last;
   hw_http_connection_wake (self);
 }
 
+void
+hw_http_connection_attach_file (HwHttpConnection *self, GInputStream *file)
+{
+  self->file = file;
+}
+
 int
-hw_http_connection_steal (HwHttpConnection *self)
+hw_http_connection_steal (HwHttpConnection *self, HwTls **tls)
 {
   self->request->connection = NULL;
   self->is_late = !flush_output (self);
@@ -584,6 +687,7 @@ hw_http_connection_steal (HwHttpConnection *self)
 
   hw_http_connection_ref (self);
   hw_polled_clear (&self->polled);
+  *tls = g_steal_pointer (&self->tls);
   return g_steal_fd (&self->fd);
 }
 

@@ -27,6 +27,9 @@ typedef struct
  * come, and writes the answers in order. A turn of the main loop does a bounded part of that.
  * Timers end the connection of a peer that is too slow (decision 19).
  *
+ * On an https:// listener the bytes pass through TLS, and each request and its answer through
+ * SoupServer (exchange.h). Routes cannot tell the difference.
+ *
  * The server owns it until `closed`. An event stream takes the socket, and the connection still
  * counts until the stream has closed that.
  *
@@ -73,12 +76,17 @@ void hw_http_connection_abandon (HwHttpConnection *self);
 /* @answer: (transfer full): to the present request, header block included. @is_last: no request is
  * read behind this one. */
 void hw_http_connection_answer (HwHttpConnection *self, GString *answer, gboolean is_last);
+/* Sends the rest of @file, (transfer full), after the next answer, which has to be the last. */
+void hw_http_connection_attach_file (HwHttpConnection *self, GInputStream *file);
+/* Drops such a file without blocking, because closing it may free gigabytes. */
+void hw_http_file_free (gpointer file);
 /* Gives the connection the next turn of the main loop, because a body can go on. */
 void hw_http_connection_wake (HwHttpConnection *self);
 
 /* Hands the socket to an event stream, which answers the request. Once the stream has closed the
- * socket, it calls hw_http_connection_released(). Returns: -1 if earlier answers are not read. */
-int hw_http_connection_steal (HwHttpConnection *self);
+ * socket, it calls hw_http_connection_released(). Returns: -1 if earlier answers are not read.
+ * @tls: (out) (transfer full) (nullable): the session on that socket. */
+int hw_http_connection_steal (HwHttpConnection *self, HwTls **tls);
 void hw_http_connection_released (gpointer self);
 
 G_END_DECLS

@@ -27,6 +27,7 @@ hw_http_settings_copy (HwHttpSettings *self, const HwHttpSettings *from)
   self->allowed_origins = g_strdupv (from->allowed_origins);
   self->host_names = g_strdupv (from->host_names);
   self->tokens = g_object_ref (from->tokens);
+  self->tls = from->tls != NULL ? hw_tls_identity_ref (from->tls) : NULL;
 }
 
 void
@@ -35,6 +36,7 @@ hw_http_settings_clear (HwHttpSettings *self)
   g_clear_pointer (&self->allowed_origins, g_strfreev);
   g_clear_pointer (&self->host_names, g_strfreev);
   g_clear_object (&self->tokens);
+  g_clear_pointer (&self->tls, hw_tls_identity_unref);
 }
 
 /* --- Context -------------------------------------------------------------------------------- */
@@ -65,6 +67,7 @@ context_clear (gpointer data)
   g_clear_object (&self->hub);
   g_clear_object (&self->engine);
   hw_codes_free (self->codes);
+  g_clear_pointer (&self->soup, hw_soup_server_free);
   g_free (self->socket_path);
   g_free (self->date);
 }

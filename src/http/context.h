@@ -4,7 +4,9 @@
 #include "access/codes.h"
 #include "access/tokens.h"
 #include "engine/engine.h"
+#include "http/exchange.h"
 #include "wire/hub.h"
+#include "wire/tls.h"
 
 G_BEGIN_DECLS
 
@@ -20,6 +22,12 @@ typedef struct
   guint heartbeat_ms;     /* 0: none */
   guint writer_idle_timeout_ms; /* 0: off */
   guint drain_window_ms;
+  HwTlsIdentity *tls;     /* owned, nullable: for new connections to https:// addresses */
+  const char *state_dir;  /* borrowed, nullable: has room for a backup */
+  const char *token_file; /* borrowed, nullable: has the token of headwayd's user */
+  /* (nullable): returns a link to the live page. */
+  char *(*open_page) (const HwCaller *caller, gpointer user_data, GError **error);
+  gpointer open_page_data;
 } HwHttpSettings;
 
 /* Defaults of the settings schema, without `tokens`. */
@@ -38,10 +46,11 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwHttpSettings, hw_http_settings_clear)
  */
 typedef struct
 {
-  HwEngine *engine;  /* owned */
-  HwStreamHub *hub;  /* owned */
-  HwCodes *codes;    /* owned: of links to the live page */
-  char *socket_path; /* owned, nullable: of the first Unix socket */
+  HwEngine *engine;   /* owned */
+  HwStreamHub *hub;   /* owned */
+  HwCodes *codes;     /* owned: of links to the live page */
+  HwSoupServer *soup; /* owned, nullable: until the first HTTPS connection */
+  char *socket_path;  /* owned, nullable: of the first Unix socket */
   HwHttpSettings settings;
   gboolean is_stopping;
   gint64 date_s; /* seconds since 1970 that `date` is made of */

@@ -111,12 +111,24 @@ is_listed_host (HwHttpRequest *request, const char *host)
   return FALSE;
 }
 
+/* A browser sends no request unless the certificate matches, so its names cannot be rebound. */
+static gboolean
+is_certified_host (HwHttpRequest *request, const char *host)
+{
+  const HwTlsIdentity *identity = request->context->settings.tls;
+  g_autofree char *name = NULL;
+  guint port;
+
+  return request->listener.is_tls && identity != NULL && split_host (host, &name, &port) &&
+         hw_tls_identity_covers (identity, name);
+}
+
 /* No browser reaches the Unix socket but through a proxy, which judges the name. */
 static gboolean
 is_own_host (HwHttpRequest *request, const char *host)
 {
   return request->listener.is_unix || hw_http_entrance_is_host (host, &request->listener) ||
-         is_listed_host (request, host);
+         is_listed_host (request, host) || is_certified_host (request, host);
 }
 
 static gboolean
@@ -131,6 +143,9 @@ check_host (HwHttpRequest *request)
 
   /* Browsers always send one; HTTP/1.0 has none. */
   if (host == NULL && request->header.is_old)
+    return TRUE;
+  /* Probes of containers and load balancers use any name, and this path reveals nothing. */
+  if (is_one && g_strcmp0 (request->header.path, "/health") == 0)
     return TRUE;
   /* The target may name another host than the header does. */
   if (is_one && is_own_host (request, host) &&
@@ -163,6 +178,9 @@ is_origin_of_host (HwHttpRequest *request, const char *origin)
 static gboolean
 is_own_origin (HwHttpRequest *request, const char *origin)
 {
+  /* check_host() has accepted the Host. */
+  if (request->listener.is_tls)
+    return g_str_has_prefix (origin, HW_HTTP_TLS) && is_origin_of_host (request, origin);
   if (g_str_has_prefix (origin, "http://") &&
       hw_http_entrance_is_host (origin + strlen ("http://"), &request->listener))
     return TRUE;
@@ -211,8 +229,11 @@ refuse_origin (HwHttpRequest *request, const char *wanted)
 static gboolean
 accepts_forms (const HwHttpRequest *request)
 {
+  static const char *const roots[] = { "token", "tokens", "page", "backup", NULL };
+
   return hw_http_request_is_below_bus (request, "topics") ||
-         hw_http_request_is_below_bus (request, "groups");
+         hw_http_request_is_below_bus (request, "groups") ||
+         (request->segments[0] != NULL && g_strv_contains (roots, request->segments[0]));
 }
 
 static gboolean
@@ -220,8 +241,6 @@ check_origin (HwHttpRequest *request, const char *wanted)
 {
   const char *origin = hw_http_request_get_header (request, "Origin");
 
-  if (origin != NULL)
-    hw_http_request_add_header (request, "Vary", "Origin");
   /* On the Unix socket the proxy checks origins, except for tickets and forms. */
   if (!is_allowed_origin (request, origin, wanted))
     return (request->listener.is_unix && wanted == NULL && !accepts_forms (request)) ||
@@ -353,7 +372,7 @@ refuse_credential (HwHttpRequest *request, const Credential *credential)
 
   report (request, HW_SECURITY_AUTHENTICATION_FAILED);
   if (has_expired && credential->is_in_url &&
-      hw_http_events_tell_closed (request, HW_CLOSED_EXPIRED))
+      hw_http_events_tell_closed (request, HW_CLOSED_EXPIRED, NULL))
     return FALSE;
   hw_http_request_add_header (request, "WWW-Authenticate", "Bearer");
   hw_http_request_answer_text (request, 401, NULL,
@@ -462,6 +481,18 @@ check_path (HwHttpRequest *request)
   return FALSE;
 }
 
+/* A cache must not give a page the response to a request without an Origin, which lacks the CORS
+ * headers. The frozen headers of `/session/` only grow where another origin may read a response. */
+static gboolean
+varies_by_origin (HwHttpRequest *request, const Credential *credential)
+{
+  char **allowed = request->context->settings.allowed_origins;
+
+  return g_strcmp0 (request->segments[0], "session") != 0 || credential->is_in_url ||
+         credential->origin != NULL || (allowed != NULL && allowed[0] != NULL) ||
+         hw_http_request_get_header (request, "Origin") != NULL;
+}
+
 gboolean
 hw_http_entrance_pass (HwHttpRequest *request)
 {
@@ -470,6 +501,8 @@ hw_http_entrance_pass (HwHttpRequest *request)
   if (!check_host (request))
     return FALSE;
   credential = read_credential (request);
+  if (varies_by_origin (request, &credential))
+    hw_http_request_add_header (request, "Vary", "Origin");
   /* Without its ticket nobody knows the right origin, and a refusal of that would mislead. */
   if (credential.is_in_url && credential.standing == NULL)
     return refuse_credential (request, &credential);

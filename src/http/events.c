@@ -72,7 +72,8 @@ start_stream (HwHttpRequest *request, HwSubscription *subscription, gboolean has
 {
   HwHttpConnection *connection = request->connection;
   g_autoptr (GString) head = build_head (request);
-  int fd = hw_http_connection_steal (connection);
+  HwTls *tls = NULL;
+  int fd = hw_http_connection_steal (connection, &tls);
   HwStreamWriter *writer;
 
   if (fd < 0)
@@ -83,6 +84,7 @@ start_stream (HwHttpRequest *request, HwSubscription *subscription, gboolean has
   writer = hw_stream_hub_adopt (request->context->hub, fd, subscription, head,
                                 request->dialect->formats[request->header.is_old],
                                 hw_http_connection_released, connection);
+  writer->outbox.tls = tls;
   if (request->dialect->tells_position && !has_cursor)
     hw_stream_writer_queue (writer, build_position (request, subscription->log));
 }
@@ -91,7 +93,10 @@ start_stream (HwHttpRequest *request, HwSubscription *subscription, gboolean has
 static gboolean
 get_passing_reason (const GError *error, HwClosedReason *reason)
 {
-  if (g_error_matches (error, HW_ERROR, HW_ERROR_SUBSCRIBER_LIMIT))
+  const HwErrorDetails *details = hw_error_get_details (error);
+
+  if (g_error_matches (error, HW_ERROR, HW_ERROR_SUBSCRIBER_LIMIT) ||
+      (details != NULL && details->is_capacity))
     *reason = HW_CLOSED_LIMIT;
   else if (g_error_matches (error, HW_ERROR, HW_ERROR_CLOSED))
     *reason = HW_CLOSED_BUS;
@@ -103,9 +108,9 @@ get_passing_reason (const GError *error, HwClosedReason *reason)
 /* Answers with one event, `closed`. An EventSource gives up for good at any status but 200, and
  * comes back after `retry:` (decision 87). */
 static void
-answer_closed (HwHttpRequest *request, HwClosedReason reason)
+answer_closed (HwHttpRequest *request, HwClosedReason reason, const char *message)
 {
-  const HwNotice notice = { .kind = HW_NOTICE_CLOSED, .closed = reason };
+  const HwNotice notice = { .kind = HW_NOTICE_CLOSED, .closed = reason, .message = message };
   g_autoptr (HwFrame) frame = build_notice (request, &notice, 0, "");
   int retry_ms = g_random_int_range (RETRY_LEAST_MS, RETRY_MOST_MS + 1);
   g_autofree char *retry_s = g_strdup_printf ("%d", (retry_ms + 999) / 1000);
@@ -119,12 +124,12 @@ answer_closed (HwHttpRequest *request, HwClosedReason reason)
 }
 
 gboolean
-hw_http_events_tell_closed (HwHttpRequest *request, HwClosedReason reason)
+hw_http_events_tell_closed (HwHttpRequest *request, HwClosedReason reason, const char *message)
 {
   if (!request->dialect->tells_refusals || !hw_http_request_is_method (request, "GET") ||
       g_strv_length (request->segments) != 3 || !g_str_equal (request->segments[2], "events"))
     return FALSE;
-  answer_closed (request, reason);
+  answer_closed (request, reason, message);
   return TRUE;
 }
 
@@ -134,7 +139,7 @@ refuse_stream (HwHttpRequest *request, const GError *error)
   HwClosedReason reason;
 
   if (request->dialect->tells_refusals && get_passing_reason (error, &reason))
-    answer_closed (request, reason);
+    answer_closed (request, reason, reason == HW_CLOSED_LIMIT ? error->message : NULL);
   else
     hw_http_request_answer_error (request, error);
 }

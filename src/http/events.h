@@ -9,7 +9,9 @@ G_BEGIN_DECLS
 void hw_http_events_handle (HwHttpRequest *request);
 
 /* Tells an EventSource by `closed` why it gets no stream now. Returns: FALSE, without an answer,
- * if the request is for no stream under `/bus/`. */
-gboolean hw_http_events_tell_closed (HwHttpRequest *request, HwClosedReason reason);
+ * if the request is for no stream under `/bus/`. @message: (nullable): names the limit. */
+gboolean hw_http_events_tell_closed (HwHttpRequest *request,
+                                     HwClosedReason reason,
+                                     const char *message);
 
 G_END_DECLS

@@ -18,24 +18,20 @@
 /* Leaves room for the account in HW_WORKER_NAME_MAX. */
 #define WORKER_BYTES_MAX 96
 
-/* Returns: FALSE with @error, which becomes the response. Otherwise the function has responded, or
- * will do so later. @name: (nullable): of the group. */
-typedef gboolean (*Serve) (HwHttpRequest *request, HwBus *bus, const char *name, GError **error);
-
-typedef struct
-{
-  const char *action; /* the path after the name of the group; NULL: there is no name */
-  const char *method;
-  Serve serve;
-} Route;
-
 /* The state of a request, which owns it. */
 typedef struct
 {
-  const Route *route;
+  const HwHttpRoute *route;
+  HwBus *bus;      /* borrowed while the route serves */
   char *name;      /* owned, nullable */
   HwJobTake *take; /* borrowed, nullable: while it waits */
 } Call;
+
+static Call *
+get_call (HwHttpRequest *request)
+{
+  return request->data;
+}
 
 static void
 cancel_take (Call *self)
@@ -55,11 +51,10 @@ call_free (gpointer data)
 }
 
 static HwGroup *
-find_group (
-  HwHttpRequest *request, HwBus *bus, const char *name, HwGroupAccess access, GError **error)
+find_group (HwHttpRequest *request, HwGroupAccess access, GError **error)
 {
-  return hw_engine_find_group (request->context->engine, &request->caller, bus, name, access,
-                               hw_clock_now (), error);
+  return hw_engine_find_group (request->context->engine, &request->caller, get_call (request)->bus,
+                               get_call (request)->name, access, hw_clock_now (), error);
 }
 
 static gboolean
@@ -128,10 +123,10 @@ append_group (GString *json, const HwGroup *group)
 }
 
 static gboolean
-serve_list (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
+serve_list (HwHttpRequest *request, GError **error)
 {
-  g_autoptr (GPtrArray) groups =
-               hw_engine_list_groups (request->context->engine, &request->caller, bus);
+  g_autoptr (GPtrArray) groups = hw_engine_list_groups (request->context->engine, &request->caller,
+                                                        get_call (request)->bus);
   GString *json = g_string_new ("[");
 
   for (guint i = 0; i < groups->len; i++)
@@ -140,15 +135,15 @@ serve_list (HwHttpRequest *request, HwBus *bus, const char *name, GError **error
 }
 
 static gboolean
-serve_get (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
+serve_get (HwHttpRequest *request, GError **error)
 {
-  HwGroup *group = find_group (request, bus, name, HW_GROUP_ACCESS_WORK, error);
+  HwGroup *group = find_group (request, HW_GROUP_ACCESS_WORK, error);
 
   return group != NULL && respond (request, 200, append_group (g_string_new (NULL), group));
 }
 
 static gboolean
-serve_put (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
+serve_put (HwHttpRequest *request, GError **error)
 {
   HwGroupOptions options = HW_GROUP_OPTIONS_INIT;
   g_auto (GStrv) topics = NULL;
@@ -176,17 +171,18 @@ serve_put (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
   options.types = (const char *const *) types;
   options.from = from;
   options.by = by;
-  group = hw_engine_put_group (request->context->engine, &request->caller, bus, name, &options,
-                               hw_clock_now (), &is_new, error);
+  group = hw_engine_put_group (request->context->engine, &request->caller, get_call (request)->bus,
+                               get_call (request)->name, &options, hw_clock_now (), &is_new, error);
   return group != NULL &&
          respond (request, is_new ? 201 : 200, append_group (g_string_new (NULL), group));
 }
 
 static gboolean
-serve_delete (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
+serve_delete (HwHttpRequest *request, GError **error)
 {
-  return hw_engine_delete_group (request->context->engine, &request->caller, bus, name,
-                                 hw_clock_now (), error) &&
+  return hw_engine_delete_group (request->context->engine, &request->caller,
+                                 get_call (request)->bus, get_call (request)->name, hw_clock_now (),
+                                 error) &&
          respond (request, 204, NULL);
 }
 
@@ -213,7 +209,7 @@ take_done (const HwTaken *taken, const GError *error, gpointer user_data)
   HwHttpRequest *request = user_data;
   GString *json;
 
-  ((Call *) request->data)->take = NULL;
+  get_call (request)->take = NULL;
   if (taken == NULL)
     {
       hw_http_request_answer_error (request, error);
@@ -243,7 +239,7 @@ client_hung_up (HwHttpRequest *request)
 }
 
 static gboolean
-serve_take (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
+serve_take (HwHttpRequest *request, GError **error)
 {
   HwTakeOptions options = HW_TAKE_OPTIONS_INIT;
   g_auto (GStrv) receipts = NULL;
@@ -266,8 +262,13 @@ serve_take (HwHttpRequest *request, HwBus *bus, const char *name, GError **error
   options.worker = worker;
   if (!hw_take_options_check (&options, error))
     return FALSE;
-  group = hw_engine_put_group (request->context->engine, &request->caller, bus, name, NULL, now,
-                               NULL, error);
+  /* A named worker has created the group with options of its own, which the defaults must not
+   * replace after a deletion. */
+  if (worker != NULL)
+    group = find_group (request, HW_GROUP_ACCESS_WORK, error);
+  else
+    group = hw_engine_put_group (request->context->engine, &request->caller, call->bus, call->name,
+                                 NULL, now, NULL, error);
   if (group == NULL ||
       (receipts != NULL && !hw_group_ack (group, (const char *const *) receipts, now, error)))
     return FALSE;
@@ -279,10 +280,9 @@ serve_take (HwHttpRequest *request, HwBus *bus, const char *name, GError **error
 
 /* @members: the first is `receipts`, which is required. Returns: (nullable) (transfer none). */
 static HwGroup *
-begin_settling (
-  HwHttpRequest *request, HwBus *bus, const char *name, const HwMember *members, GError **error)
+begin_settling (HwHttpRequest *request, const HwMember *members, GError **error)
 {
-  HwGroup *group = find_group (request, bus, name, HW_GROUP_ACCESS_WORK, error);
+  HwGroup *group = find_group (request, HW_GROUP_ACCESS_WORK, error);
 
   if (group == NULL || !hw_http_members_read (request, members, error))
     return NULL;
@@ -293,11 +293,11 @@ begin_settling (
 }
 
 static gboolean
-serve_ack (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
+serve_ack (HwHttpRequest *request, GError **error)
 {
   g_auto (GStrv) receipts = NULL;
   const HwMember members[] = { { "receipts", HW_MEMBER_STRINGS, &receipts }, { NULL } };
-  HwGroup *group = begin_settling (request, bus, name, members, error);
+  HwGroup *group = begin_settling (request, members, error);
 
   return group != NULL &&
          hw_group_ack (group, (const char *const *) receipts, hw_clock_now (), error) &&
@@ -305,7 +305,7 @@ serve_ack (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
 }
 
 static gboolean
-serve_nack (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
+serve_nack (HwHttpRequest *request, GError **error)
 {
   HwNackOptions options = { .delay_ms = HW_UNSET };
   g_auto (GStrv) receipts = NULL;
@@ -319,7 +319,7 @@ serve_nack (HwHttpRequest *request, HwBus *bus, const char *name, GError **error
     { "release", HW_MEMBER_BOOLEAN, &options.is_release },
     { NULL },
   };
-  HwGroup *group = begin_settling (request, bus, name, members, error);
+  HwGroup *group = begin_settling (request, members, error);
 
   options.reason = reason;
   options.is_final = !may_retry;
@@ -329,7 +329,7 @@ serve_nack (HwHttpRequest *request, HwBus *bus, const char *name, GError **error
 }
 
 static gboolean
-serve_extend (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
+serve_extend (HwHttpRequest *request, GError **error)
 {
   g_auto (GStrv) receipts = NULL;
   g_autofree char *worker = NULL;
@@ -340,7 +340,7 @@ serve_extend (HwHttpRequest *request, HwBus *bus, const char *name, GError **err
     { "worker", HW_MEMBER_STRING, &worker },
     { NULL },
   };
-  HwGroup *group = begin_settling (request, bus, name, members, error);
+  HwGroup *group = begin_settling (request, members, error);
   g_autoptr (GPtrArray) expired = NULL;
   GString *json;
 
@@ -358,9 +358,9 @@ serve_extend (HwHttpRequest *request, HwBus *bus, const char *name, GError **err
 /* --- Dead letters --------------------------------------------------------------------------- */
 
 static gboolean
-serve_failed (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
+serve_failed (HwHttpRequest *request, GError **error)
 {
-  HwGroup *group = find_group (request, bus, name, HW_GROUP_ACCESS_WORK, error);
+  HwGroup *group = find_group (request, HW_GROUP_ACCESS_WORK, error);
   guint64 limit = FAILED_LIMIT_DEFAULT;
   g_autoptr (GArray) letters = NULL;
   guint64 after = 0;
@@ -422,71 +422,46 @@ change_failed (HwHttpRequest *request,
 }
 
 static gboolean
-serve_retry (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
+serve_retry (HwHttpRequest *request, GError **error)
 {
-  HwGroup *group = find_group (request, bus, name, HW_GROUP_ACCESS_MANAGE, error);
+  HwGroup *group = find_group (request, HW_GROUP_ACCESS_MANAGE, error);
 
   return group != NULL && change_failed (request, group, hw_group_retry, error);
 }
 
 static gboolean
-serve_discard (HwHttpRequest *request, HwBus *bus, const char *name, GError **error)
+serve_discard (HwHttpRequest *request, GError **error)
 {
-  HwGroup *group = find_group (request, bus, name, HW_GROUP_ACCESS_MANAGE, error);
+  HwGroup *group = find_group (request, HW_GROUP_ACCESS_MANAGE, error);
 
   return group != NULL && change_failed (request, group, hw_group_discard, error);
 }
 
 /* --- Routing -------------------------------------------------------------------------------- */
 
-static const Route routes[] = {
-  { "take", "POST", serve_take },
-  { "ack", "POST", serve_ack },
-  { "nack", "POST", serve_nack },
-  { "extend", "POST", serve_extend },
-  { "failed", "GET", serve_failed },
-  { "failed/retry", "POST", serve_retry },
-  { "failed/discard", "POST", serve_discard },
-  { "", "GET", serve_get },
-  { "", "PUT", serve_put },
-  { "", "DELETE", serve_delete },
-  { NULL, "GET", serve_list },
+static const HwHttpRoute routes[] = {
+  { "*/take", "POST", serve_take },
+  { "*/ack", "POST", serve_ack },
+  { "*/nack", "POST", serve_nack },
+  { "*/extend", "POST", serve_extend },
+  { "*/failed", "GET", serve_failed },
+  { "*/failed/retry", "POST", serve_retry },
+  { "*/failed/discard", "POST", serve_discard },
+  { "*", "GET", serve_get },
+  { "*", "PUT", serve_put },
+  { "*", "DELETE", serve_delete },
+  { "", "GET", serve_list },
+  { NULL },
 };
-
-/* Returns: (nullable): NULL if the request has been answered. */
-static const Route *
-find_route (HwHttpRequest *request)
-{
-  g_autofree char *action =
-    request->segments[3] != NULL ? g_strjoinv ("/", request->segments + 4) : NULL;
-  const char *method = hw_http_request_is_get (request) ? "GET" : request->header.method;
-  g_autoptr (GString) allowed = g_string_new (NULL);
-
-  for (guint i = 0; i < G_N_ELEMENTS (routes); i++)
-    {
-      if (g_strcmp0 (routes[i].action, action) != 0)
-        continue;
-      if (g_str_equal (routes[i].method, method))
-        return &routes[i];
-      g_string_append_printf (allowed, "%s%s", allowed->len > 0 ? ", " : "",
-                              g_str_equal (routes[i].method, "GET") ? "GET, HEAD"
-                                                                    : routes[i].method);
-    }
-  if (allowed->len > 0)
-    hw_http_request_answer_method (request, allowed->str);
-  else
-    hw_http_request_answer_no_path (request);
-  return NULL;
-}
 
 static void
 serve (HwHttpRequest *request)
 {
-  const Call *call = request->data;
-  HwBus *bus = hw_http_request_lookup (request);
+  Call *call = request->data;
   g_autoptr (GError) error = NULL;
 
-  if (bus != NULL && !call->route->serve (request, bus, call->name, &error))
+  call->bus = hw_http_request_lookup (request);
+  if (call->bus != NULL && !call->route->serve (request, &error))
     hw_http_request_answer_error (request, error);
 }
 
@@ -496,20 +471,19 @@ hw_http_groups_handle (HwHttpRequest *request)
   static const char *const paging[] = { "after", "limit", NULL };
   static const char *const none[] = { NULL };
   static const HwHttpRequestClass klass = { .body = serve, .hang_up = client_hung_up };
-  const Route *route = find_route (request);
-  const char *escaped = request->segments[3];
+  const HwHttpRoute *route = hw_http_request_find_route (request, routes, 3);
   Call *call;
 
-  if (route == NULL ||
-      !hw_http_request_check_parameters (request, route->serve == serve_failed ? paging : none))
+  if (route == NULL)
+    {
+      hw_http_request_answer_no_path (request);
+      return;
+    }
+  if (!hw_http_request_check_parameters (request, route->serve == serve_failed ? paging : none))
     return;
   call = g_new0 (Call, 1);
   call->route = route;
-  /* A name with U+0000 stays escaped, so that the engine refuses it for its percent sign. */
-  if (escaped != NULL)
-    call->name = g_uri_unescape_string (escaped, NULL);
-  if (escaped != NULL && call->name == NULL)
-    call->name = g_strdup (escaped);
+  call->name = request->segments[3] != NULL ? hw_http_request_dup_segment (request, 3) : NULL;
   hw_http_request_set_data (request, call, call_free);
   hw_http_request_collect (request, BODY_BYTES_MAX, &klass);
 }

@@ -126,19 +126,20 @@ hw_http_listener_kind_of (int fd)
 
 /* Fills in kind and URI from the address that the socket has. */
 static void
-read_kind (HwHttpListener *self)
+read_kind (HwHttpListener *self, gboolean is_tls)
 {
   Address address = { 0 };
   socklen_t length = sizeof address;
   const char *host = self->kind.address;
 
   self->kind = hw_http_listener_kind_of (self->fd);
+  self->kind.is_tls = is_tls;
   if (self->kind.is_unix && getsockname (self->fd, &address.any, &length) == 0)
     self->uri =
       g_strdup_printf ("unix:%.*s", (int) sizeof address.local.sun_path, address.local.sun_path);
   else
-    self->uri = g_strdup_printf (strchr (host, ':') != NULL ? "http://[%s]:%u" : "http://%s:%u",
-                                 host, self->kind.port);
+    self->uri = g_strdup_printf (strchr (host, ':') != NULL ? "%s://[%s]:%u" : "%s://%s:%u",
+                                 is_tls ? "https" : "http", host, self->kind.port);
 }
 
 /* --- Unix ----------------------------------------------------------------------------------- */
@@ -200,7 +201,7 @@ hw_http_listener_new_unix (const char *path, mode_t mode, GError **error)
   self->path = g_strdup (path);
   if (listen (self->fd, BACKLOG) < 0)
     return fail (error, errno, path);
-  read_kind (self);
+  read_kind (self, FALSE);
   return g_steal_pointer (&self);
 }
 
@@ -236,18 +237,19 @@ parse_host_and_port (const char *text, GError **error)
 static GSocketAddress *
 parse_address (const char *text, GError **error)
 {
-  gboolean is_plain = g_str_has_prefix (text, HW_HTTP_PLAIN);
+  gboolean has_scheme =
+    g_str_has_prefix (text, HW_HTTP_PLAIN) || g_str_has_prefix (text, HW_HTTP_TLS);
   g_autoptr (GSocketAddress) address =
-               parse_host_and_port (text + (is_plain ? strlen (HW_HTTP_PLAIN) : 0), error);
+               parse_host_and_port (has_scheme ? strchr (text, '/') + 2 : text, error);
 
-  if (address == NULL || is_plain ||
+  if (address == NULL || has_scheme ||
       g_inet_address_get_is_loopback (
         g_inet_socket_address_get_address (G_INET_SOCKET_ADDRESS (address))))
     return g_steal_pointer (&address);
   g_set_error (error, G_IO_ERROR, G_IO_ERROR_PERMISSION_DENIED,
                "%s is reachable from other machines, and tokens and events would not be encrypted; "
-               "use a TLS proxy, or allow it by writing " HW_HTTP_PLAIN "%s",
-               text, text);
+               "write " HW_HTTP_TLS "%s for TLS, or " HW_HTTP_PLAIN "%s behind a proxy",
+               text, text, text);
   return NULL;
 }
 
@@ -297,7 +299,7 @@ hw_http_listener_new_tcp (const char *address, GError **error)
   set_tcp_options (self->fd);
   if (bind (self->fd, &native.any, (socklen_t) length) < 0 || listen (self->fd, BACKLOG) < 0)
     return fail (error, errno, address);
-  read_kind (self);
+  read_kind (self, g_str_has_prefix (address, HW_HTTP_TLS));
   return g_steal_pointer (&self);
 }
 
@@ -329,7 +331,7 @@ hw_http_listener_new_fd (int fd, GError **error)
   g_unix_set_fd_nonblocking (fd, TRUE, NULL);
   if (domain != AF_UNIX)
     set_tcp_options (fd);
-  read_kind (self);
+  read_kind (self, FALSE);
   return g_steal_pointer (&self);
 }
 

@@ -8,11 +8,13 @@ G_BEGIN_DECLS
 
 /* An address outside loopback needs this beginning, because nothing encrypts its traffic. */
 #define HW_HTTP_PLAIN "plain://"
+#define HW_HTTP_TLS   "https://"
 
 /* Where connections come from: the entrance asks more of some than of others. */
 typedef struct
 {
   gboolean is_unix;
+  gboolean is_tls;                /* only in the kind of a listener and of its connections */
   gboolean is_loopback;           /* TCP: bound to a loopback address */
   guint16 port;                   /* TCP */
   char address[INET6_ADDRSTRLEN]; /* TCP */

@@ -152,3 +152,14 @@ hw_http_members_check_filter (const char *name, char **list, GError **error)
                name);
   return FALSE;
 }
+
+gboolean
+hw_http_members_check_expires (const char *expires, GError **error)
+{
+  if (expires == NULL || *expires != '\0')
+    return TRUE;
+  g_set_error_literal (
+    error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+    "\"expires\" is empty; give a duration such as \"1h\", or omit it for the default");
+  return FALSE;
+}

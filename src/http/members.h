@@ -39,5 +39,8 @@ gboolean hw_http_members_read (const HwHttpRequest *request,
  * everything. In JSON it is more likely the computed list of somebody who may read nothing.
  * @list: (nullable). */
 gboolean hw_http_members_check_filter (const char *name, char **list, GError **error);
+/* Refuses an empty lifetime, so that an unset variable does not select a longer one than intended.
+ * @expires: (nullable). */
+gboolean hw_http_members_check_expires (const char *expires, GError **error);
 
 G_END_DECLS

@@ -6,12 +6,15 @@ page_resource = gnome.compile_resources('page-resource', page_dir / 'page.gresou
   c_name: 'hw_page',
 )
 http_lib = static_library('headway-http', page_resource, files(
+    'admin.c',
+    'backup.c',
     'chunks.c',
     'connection.c',
     'context.c',
     'dialect.c',
     'entrance.c',
     'events.c',
+    'exchange.c',
     'groups.c',
     'header.c',
     'lines.c',

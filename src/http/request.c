@@ -145,6 +145,49 @@ hw_http_request_is_type (const HwHttpRequest *self, const char *type)
   return given != NULL && g_ascii_strcasecmp (given, type) == 0;
 }
 
+char *
+hw_http_request_dup_segment (const HwHttpRequest *self, guint index)
+{
+  char *text = g_uri_unescape_string (self->segments[index], NULL);
+
+  return text != NULL ? text : g_strdup (self->segments[index]);
+}
+
+static gboolean
+matches_path (const char *pattern, char **segments)
+{
+  for (; *segments != NULL && *pattern != '\0'; segments++)
+    {
+      gsize length = strcspn (pattern, "/");
+
+      if (*pattern != '*' &&
+          (strlen (*segments) != length || strncmp (*segments, pattern, length) != 0))
+        return FALSE;
+      pattern += length + (pattern[length] == '/' ? 1 : 0);
+    }
+  return *segments == NULL && *pattern == '\0';
+}
+
+const HwHttpRoute *
+hw_http_request_find_route (HwHttpRequest *self, const HwHttpRoute *routes, guint first)
+{
+  const char *method = hw_http_request_is_get (self) ? "GET" : self->header.method;
+  g_autoptr (GString) allowed = g_string_new (NULL);
+
+  for (const HwHttpRoute *route = routes; route->path != NULL; route++)
+    {
+      if (!matches_path (route->path, self->segments + first))
+        continue;
+      if (g_str_equal (route->method, method))
+        return route;
+      g_string_append_printf (allowed, "%s%s", allowed->len > 0 ? ", " : "",
+                              g_str_equal (route->method, "GET") ? "GET, HEAD" : route->method);
+    }
+  if (allowed->len > 0)
+    hw_http_request_answer_method (self, allowed->str);
+  return NULL;
+}
+
 gboolean
 hw_http_request_is_below_bus (const HwHttpRequest *self, const char *name)
 {
@@ -352,14 +395,11 @@ hw_http_request_answer_raw (HwHttpRequest *self, GString *answer)
     g_string_free (answer, TRUE);
 }
 
-void
-hw_http_request_answer_as (HwHttpRequest *self,
-                           guint status,
-                           const char *content_type,
-                           GString *body)
+/* @content_type: (nullable). */
+static void
+append_head (
+  HwHttpRequest *self, GString *answer, guint status, const char *content_type, guint64 length)
 {
-  gsize length = body != NULL ? body->len : 0;
-  GString *answer = g_string_sized_new (length + 256);
   char digits[HW_DIGITS_MAX + 1] = "";
 
   /* printf() would take a tenth of the time of a publish here. */
@@ -370,7 +410,7 @@ hw_http_request_answer_as (HwHttpRequest *self,
   g_string_append (answer, "\r\n");
   append_field (answer, "Date", hw_http_context_get_date (self->context));
   g_string_append (answer, self->answer_headers->str);
-  if (body != NULL)
+  if (content_type != NULL)
     append_field (answer, "Content-Type", content_type);
   if (status != SOUP_STATUS_NO_CONTENT)
     append_field (answer, "Content-Length",
@@ -378,6 +418,35 @@ hw_http_request_answer_as (HwHttpRequest *self,
   if (is_last (self))
     g_string_append (answer, "Connection: close\r\n");
   g_string_append (answer, "\r\n");
+}
+
+void
+hw_http_request_answer_file (HwHttpRequest *self,
+                             const char *content_type,
+                             GInputStream *file,
+                             guint64 size)
+{
+  GString *head = g_string_new (NULL);
+
+  self->is_last = TRUE;
+  append_head (self, head, 200, content_type, size);
+  if (self->connection != NULL && !hw_http_request_is_method (self, "HEAD"))
+    hw_http_connection_attach_file (self->connection, file);
+  else
+    hw_http_file_free (file);
+  hw_http_request_answer_raw (self, head);
+}
+
+void
+hw_http_request_answer_as (HwHttpRequest *self,
+                           guint status,
+                           const char *content_type,
+                           GString *body)
+{
+  gsize length = body != NULL ? body->len : 0;
+  GString *answer = g_string_sized_new (length + 256);
+
+  append_head (self, answer, status, body != NULL ? content_type : NULL, length);
   if (body != NULL && !hw_http_request_is_method (self, "HEAD"))
     g_string_append_len (answer, body->str, (gssize) length);
   if (body != NULL)
@@ -401,6 +470,9 @@ hw_http_request_count_refusal (HwHttpRequest *self, const GError *error)
 guint
 hw_http_error_get_status (const GError *error)
 {
+  if (g_error_matches (error, HW_ERROR, HW_ERROR_QUOTA_EXCEEDED) &&
+      hw_error_get_details (error)->is_capacity)
+    return 429;
   if (error->domain == HW_ERROR)
     return hw_error_table[error->code].http_status;
   return error->domain == HW_JSON_BODY_ERROR ? 400 : 500;
@@ -415,7 +487,7 @@ get_retry_after (const GError *error)
   if (details == NULL)
     return 0;
   if (details->retry_after_ms < 0)
-    return hw_error_table[error->code].retry_after_s;
+    return MAX (hw_error_table[error->code].retry_after_s, details->is_capacity ? 1 : 0);
   return (guint) MIN ((details->retry_after_ms + 999) / 1000, G_MAXINT);
 }
 

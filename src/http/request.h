@@ -84,6 +84,24 @@ gboolean hw_http_request_is_get (const HwHttpRequest *self);
 const char *hw_http_request_get_header (const HwHttpRequest *self, const char *name);
 /* Whether Content-Type is @type, whatever its parameters. */
 gboolean hw_http_request_is_type (const HwHttpRequest *self, const char *type);
+/* The decoded segment @index of the path. One with U+0000 stays escaped, so that it is refused as a
+ * name. (transfer full) */
+char *hw_http_request_dup_segment (const HwHttpRequest *self, guint index);
+
+/* @serve responds, now or later, or returns FALSE with the error to respond with. */
+typedef struct
+{
+  const char *path; /* `*` stands for any one segment */
+  const char *method;
+  gboolean (*serve) (HwHttpRequest *request, GError **error);
+} HwHttpRoute;
+
+/* Matches the path from the segment @first on. Responds with 405 if only the method is wrong.
+ * @routes: followed by one without a path. Returns: (nullable). */
+const HwHttpRoute *hw_http_request_find_route (HwHttpRequest *self,
+                                               const HwHttpRoute *routes,
+                                               guint first);
+
 /* Whether the path is `/bus/{bus}/@name`, or starts with that. */
 gboolean hw_http_request_is_below_bus (const HwHttpRequest *self, const char *name);
 /* The bus that the path names. NULL: it is unknown, and the request answered. (transfer none) */
@@ -142,6 +160,11 @@ void hw_http_request_answer_no_bus (HwHttpRequest *self);
 void hw_http_request_answer_no_path (HwHttpRequest *self);
 /* Answers 405 with `Allow: @allow`. */
 void hw_http_request_answer_method (HwHttpRequest *self, const char *allow);
+/* Answers 200 with @size bytes of @file, (transfer full), and ends the connection. */
+void hw_http_request_answer_file (HwHttpRequest *self,
+                                  const char *content_type,
+                                  GInputStream *file,
+                                  guint64 size);
 /* @answer: (transfer full): the whole answer, header block included. */
 void hw_http_request_answer_raw (HwHttpRequest *self, GString *answer);
 

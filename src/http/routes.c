@@ -8,6 +8,7 @@
 #include "base/names.h"
 #include "engine/event/topic.h"
 #include "engine/log/log.h"
+#include "http/admin.h"
 #include "http/dialect.h"
 #include "http/events.h"
 #include "http/groups.h"
@@ -338,14 +339,15 @@ append_limits (GString *json, const HwLimits *limits, const HwHttpSettings *sett
 {
   g_string_append_printf (
     json,
-    ",\"limits\":{\"maxSubscribers\":%u,\"maxQueued\":%d,\"maxQueuedLeast\":%d,\"maxQueuedMost\":%d"
+    ",\"limits\":{\"maxSubscribers\":%u,\"maxSessionSubscribers\":%u"
+    ",\"maxQueued\":%d,\"maxQueuedLeast\":%d,\"maxQueuedMost\":%d"
     ",\"maxQueuedBytes\":%" G_GUINT64_FORMAT ",\"ringSize\":%u,\"ringMaxBytes\":%" G_GUINT64_FORMAT
     ",\"eventMaxBytes\":%" G_GUINT64_FORMAT ",\"batchMaxEvents\":%d,\"batchMaxBytes\":%d"
     ",\"maxBuses\":%u,\"maxConnections\":%u,\"heartbeatMs\":%u,\"writerIdleTimeoutMs\":%u}",
-    limits->bus.max_subscribers, HW_MAX_QUEUED_DEFAULT, HW_HTTP_MAX_QUEUED_LEAST,
-    HW_HTTP_MAX_QUEUED_MOST, limits->bus.max_queued_bytes, limits->bus.ring_size,
-    limits->bus.ring_max_bytes, limits->event_max_bytes, HW_BATCH_EVENTS_MAX, HW_BATCH_BYTES_MAX,
-    limits->max_buses, settings->max_connections, settings->heartbeat_ms,
+    limits->bus.max_subscribers, hw_bus_get_session_limit (&limits->bus), HW_MAX_QUEUED_DEFAULT,
+    HW_HTTP_MAX_QUEUED_LEAST, HW_HTTP_MAX_QUEUED_MOST, limits->bus.max_queued_bytes,
+    limits->bus.ring_size, limits->bus.ring_max_bytes, limits->event_max_bytes, HW_BATCH_EVENTS_MAX,
+    HW_BATCH_BYTES_MAX, limits->max_buses, settings->max_connections, settings->heartbeat_ms,
     settings->writer_idle_timeout_ms);
 }
 
@@ -459,6 +461,6 @@ hw_http_route (HwHttpRequest *request)
     route_bus (request, n_segments);
   else if (n_segments == 1 && strcmp (request->segments[0], "tickets") == 0)
     hw_http_tickets_handle (request);
-  else if (!hw_http_page_handle (request))
+  else if (!hw_http_page_handle (request) && !hw_http_admin_handle (request))
     hw_http_request_answer_no_path (request);
 }

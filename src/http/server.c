@@ -13,6 +13,11 @@
 
 #include <unistd.h>
 
+/* This many strangers may stay this long on a full server, so that they can finish their handshake
+ * and learn from a response why they are refused. */
+#define GRACE_STRANGERS 64
+#define GRACE_US        G_USEC_PER_SEC
+
 /* The room that a connection takes. Until it has an account it is a stranger, who has to make way
  * for the next one (decision 157). */
 typedef struct
@@ -20,6 +25,7 @@ typedef struct
   GList link; /* in `strangers` until the connection has an account */
   HwClaim connection;
   HwClaim sockets;
+  gint64 accepted_us;
   GError *refusal; /* owned, nullable: the answer to its first request */
 } Place;
 
@@ -65,10 +71,42 @@ is_stranger (const Place *place)
 }
 
 static void
-report_limit (HwHttpServer *self, guint32 uid)
+report_limit (HwHttpServer *self, guint32 uid, const char *detail)
 {
-  hw_security_monitor_add (self->context->engine->security, HW_SECURITY_CONNECTION_LIMIT, uid, NULL,
-                           NULL, hw_clock_now ());
+  hw_security_monitor_add_limit (self->context->engine->security, HW_SECURITY_CONNECTION_LIMIT, uid,
+                                 NULL, NULL, detail, hw_clock_now ());
+}
+
+/* Tickets count for the token that issued them. They leave it a sixteenth of the limit, so that the
+ * back end can still publish and issue tickets however many pages are open. */
+static gboolean
+check_reserve (
+  HwShare share, const HwClaim *claim, const HwLedger *ledger, guint32 account, GError **error)
+{
+  guint64 reserve = share.max >= 4 ? MAX (share.max / 16, 1) : 0;
+
+  hw_claim_foresee (claim, ledger, account, 1, &share);
+  share.own += reserve;
+  share.all += reserve;
+  if (hw_share_check (&share, FALSE, HW_ERROR_QUOTA_EXCEEDED, error))
+    return TRUE;
+  g_prefix_error (error,
+                  "tickets must leave %" G_GUINT64_FORMAT " %s for tokens and programs: ", reserve,
+                  share.what);
+  return FALSE;
+}
+
+static gboolean
+check_ticket (
+  HwHttpServer *self, Place *place, const HwShare *connections, gboolean is_unix, guint32 account)
+{
+  const HwEngine *engine = self->context->engine;
+  HwShare sockets = { "sockets", "the file descriptors that LimitNOFILE leaves for clients",
+                      engine->limits.max_sockets };
+
+  return check_reserve (*connections, &place->connection, self->known[is_unix], account,
+                        &place->refusal) &&
+         check_reserve (sockets, &place->sockets, engine->sockets, account, &place->refusal);
 }
 
 /* Charges @place to @caller, or sets its refusal. */
@@ -80,6 +118,13 @@ charge (
                     self->context->settings.max_connections };
   guint32 account = hw_caller_get_account (caller);
 
+  /* A proxy may send a ticket on a connection that it has used with the token. */
+  if (caller->standing != NULL && caller->standing->proof == HW_PROOF_TICKET &&
+      !check_ticket (self, place, &share, is_unix, account))
+    {
+      report_limit (self, caller->uid, place->refusal->message);
+      return;
+    }
   if (!is_stranger (place) && place->connection.account == account)
     {
       if (place->sockets.amount != n_descriptors)
@@ -91,7 +136,7 @@ charge (
       !hw_engine_claim_sockets (self->context->engine, caller, &place->sockets, n_descriptors,
                                 &place->refusal))
     {
-      report_limit (self, caller->uid);
+      report_limit (self, caller->uid, place->refusal->message);
       return;
     }
   if (is_stranger (place))
@@ -103,7 +148,7 @@ static void
 refuse (HwHttpRequest *request, const GError *refusal)
 {
   request->is_last = TRUE;
-  if (!hw_http_events_tell_closed (request, HW_CLOSED_LIMIT))
+  if (!hw_http_events_tell_closed (request, HW_CLOSED_LIMIT, refusal->message))
     hw_http_request_answer_error (request, refusal);
 }
 
@@ -178,30 +223,22 @@ connection_identified (HwHttpConnection *connection, gpointer server)
 static const HwHttpConnectionClass connection_class = { connection_request, connection_closed,
                                                         connection_identified };
 
-static gboolean
-tick (gpointer user_data)
-{
-  HwHttpServer *self = user_data;
-  gint64 now_us = g_get_monotonic_time ();
-  GHashTableIter iter;
-  gpointer connection;
-
-  g_hash_table_iter_init (&iter, self->connections);
-  while (g_hash_table_iter_next (&iter, &connection, NULL))
-    hw_http_connection_check (connection, now_us);
-  return G_SOURCE_CONTINUE;
-}
-
 /* Strangers borrow the room that is left, and at most the last eighth of the descriptors. */
 static gboolean
 has_too_many_strangers (HwHttpServer *self)
 {
   const HwEngine *engine = self->context->engine;
   guint n = self->strangers.length;
+  const Place *oldest;
+  guint grace;
 
-  return n > 0 && (n + self->known[FALSE]->total > self->context->settings.max_connections ||
-                   n + engine->sockets->total > engine->limits.max_sockets ||
-                   n > engine->limits.max_sockets / 8);
+  if (n == 0)
+    return FALSE;
+  oldest = g_hash_table_lookup (self->connections, self->strangers.head->data);
+  grace = g_get_monotonic_time () - oldest->accepted_us < GRACE_US ? GRACE_STRANGERS : 0;
+  return n + self->known[FALSE]->total > self->context->settings.max_connections + grace ||
+         n + engine->sockets->total > engine->limits.max_sockets ||
+         n > engine->limits.max_sockets / 8;
 }
 
 /* The token of the oldest stranger may have come already, so its socket is read first. */
@@ -214,13 +251,33 @@ remove_stranger (HwHttpServer *self)
   if (oldest == g_queue_peek_head (&self->strangers))
     {
       const Place *place = g_hash_table_lookup (self->connections, oldest);
+      g_autofree char *detail = g_strdup_printf (
+        "closed the oldest connection without a token; the limits are %u connections "
+        "(http-max-connections) and %u sockets (LimitNOFILE), an eighth of them without a token",
+        self->context->settings.max_connections, self->context->engine->limits.max_sockets);
 
       /* charge() has reported a refusal already. */
       if (place->refusal == NULL)
-        report_limit (self, HW_UID_NOBODY);
+        report_limit (self, HW_UID_NOBODY, detail);
       throw_out (self, oldest);
     }
   hw_http_connection_unref (oldest);
+}
+
+static gboolean
+tick (gpointer user_data)
+{
+  HwHttpServer *self = user_data;
+  gint64 now_us = g_get_monotonic_time ();
+  GHashTableIter iter;
+  gpointer connection;
+
+  g_hash_table_iter_init (&iter, self->connections);
+  while (g_hash_table_iter_next (&iter, &connection, NULL))
+    hw_http_connection_check (connection, now_us);
+  while (has_too_many_strangers (self))
+    remove_stranger (self);
+  return G_SOURCE_CONTINUE;
 }
 
 static void
@@ -228,12 +285,14 @@ accepted (HwHttpListener *listener, int fd, guint32 uid, gpointer user_data)
 {
   HwHttpServer *self = user_data;
   HwListenerKind kind = hw_http_listener_kind_of (fd);
-  HwHttpConnection *connection =
-    hw_http_connection_new (fd, &kind, uid, self->context, &connection_class, self);
   HwCaller peer = { .uid = kind.is_unix ? uid : (guint32) getuid () };
   Place *place = g_new0 (Place, 1);
+  HwHttpConnection *connection;
 
+  kind.is_tls = hw_http_listener_get_kind (listener)->is_tls;
+  connection = hw_http_connection_new (fd, &kind, uid, self->context, &connection_class, self);
   place->link.data = connection;
+  place->accepted_us = g_get_monotonic_time ();
   g_queue_push_tail_link (&self->strangers, &place->link);
   g_hash_table_insert (self->connections, connection, place);
   if (self->tick_id == 0)
@@ -365,6 +424,12 @@ hw_http_server_listen_unix (HwHttpServer *self, const char *path, GError **error
 gboolean
 hw_http_server_listen_tcp (HwHttpServer *self, const char *address, GError **error)
 {
+  if (g_str_has_prefix (address, HW_HTTP_TLS) && self->context->settings.tls == NULL)
+    {
+      g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_ARGUMENT,
+                   "%s requires the settings tls-certificate and tls-key", address);
+      return FALSE;
+    }
   return start_listener (self, hw_http_listener_new_tcp (address, error), error);
 }
 
@@ -399,8 +464,9 @@ hw_http_server_get_loopback_uri (HwHttpServer *self)
   for (guint i = 0; i < self->listeners->len; i++)
     {
       HwHttpListener *listener = g_ptr_array_index (self->listeners, i);
+      const HwListenerKind *kind = hw_http_listener_get_kind (listener);
 
-      if (hw_http_listener_get_kind (listener)->is_loopback)
+      if (kind->is_loopback && !kind->is_tls)
         return hw_http_listener_get_uri (listener);
     }
   return NULL;

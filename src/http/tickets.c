@@ -38,19 +38,16 @@ read_order (Order *self, HwHttpRequest *request, GError **error)
     { "expires", HW_MEMBER_STRING, &self->expires },
     { NULL },
   };
-  const char *fault = NULL;
 
   if (!hw_http_members_read (request, members, error) ||
-      !hw_http_members_check_filter ("topics", self->topics, error))
+      !hw_http_members_check_filter ("topics", self->topics, error) ||
+      !hw_http_members_check_expires (self->expires, error))
     return FALSE;
-  if (self->bus == NULL || self->origin == NULL)
-    fault = "the members \"bus\" and \"origin\" are required";
-  /* An unset variable must not result in a ticket that lasts longer than intended. */
-  else if (self->expires != NULL && *self->expires == '\0')
-    fault = "\"expires\" is empty; give a duration such as \"1h\", or omit it for the default";
-  if (fault != NULL)
-    g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION, fault);
-  return fault == NULL;
+  if (self->bus != NULL && self->origin != NULL)
+    return TRUE;
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                       "the members \"bus\" and \"origin\" are required");
+  return FALSE;
 }
 
 static void

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Formats and sockets that D-Bus and HTTP share.
+gnutls_dep = dependency('gnutls', version: '>= 3.7')
 wire_lib = static_library('headway-wire', files(
     'frame.c',
     'hub.c',
@@ -8,15 +9,16 @@ wire_lib = static_library('headway-wire', files(
     'metrics.c',
     'outbox.c',
     'resync.c',
+    'tls.c',
     'writer.c',
   ),
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,
-  dependencies: [access_dep, gio_dep, json_dep],
+  dependencies: [access_dep, gio_dep, gnutls_dep, json_dep],
 )
 wire_dep = declare_dependency(
   link_with: wire_lib,
   include_directories: [root_inc, src_inc],
-  dependencies: [access_dep, gio_dep, json_dep],
+  dependencies: [access_dep, gio_dep, gnutls_dep, json_dep],
 )

@@ -135,6 +135,8 @@ send_pieces (const HwStreamOutbox *self, guint n, int fd, HwStreamFormat format,
   *offered = 0;
   for (guint i = 0; i < message.msg_iovlen; i++)
     *offered += message.msg_iov[i].iov_len;
+  if (self->tls != NULL)
+    return hw_tls_send (self->tls, message.msg_iov, message.msg_iovlen);
   return sendmsg (fd, &message, SEND_FLAGS);
 }
 
@@ -149,6 +151,8 @@ send_once (const HwStreamOutbox *self,
 {
   const GByteArray *whole;
 
+  if (G_UNLIKELY (self->tls != NULL))
+    return send_pieces (self, n, fd, format, offered);
   if (n == 1 && self->frames[0]->rest == NULL)
     {
       struct iovec pieces[HW_FRAME_PIECES];

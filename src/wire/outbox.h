@@ -2,6 +2,7 @@
 #pragma once
 
 #include "wire/frame.h"
+#include "wire/tls.h"
 
 G_BEGIN_DECLS
 
@@ -19,6 +20,7 @@ typedef struct
   guint count;
   gsize bytes;  /* of all frames, the written part of the first one included */
   gsize offset; /* bytes of the first frame that are written */
+  HwTls *tls;   /* nullable: encrypts the frames; a writer owns that of its outbox */
   HwFrame *frames[HW_STREAM_OUTBOX_FRAMES]; /* owned */
 } HwStreamOutbox;
 

@@ -333,6 +333,7 @@ hw_stream_writer_free (HwStreamWriter *self, gboolean is_reset)
   push_rest (self);
   if (is_reset || self->outbox.count > 0)
     setsockopt (self->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+  g_clear_pointer (&self->outbox.tls, hw_tls_free);
   close (self->fd);
   hw_stream_outbox_clear (&self->outbox);
   if (self->released != NULL)
@@ -415,6 +416,8 @@ shut (HwStreamWriter *self)
     }
   self->state = HW_WRITER_SHUT;
   self->stray_bytes = 0;
+  if (self->outbox.tls != NULL)
+    hw_tls_shut (self->outbox.tls);
   if (shutdown (self->fd, SHUT_WR) < 0)
     {
       set_gone (self, reason_of_errno (errno));

@@ -204,7 +204,7 @@ main (int argc, char **argv)
   g_auto (GStrv) sets = NULL;
   g_auto (GStrv) lines = NULL;
   g_autoptr (HwRules) rules = NULL;
-  g_autofree char *path = NULL, *token = NULL;
+  g_autofree char *path = NULL, *token = NULL, *pem = NULL;
   g_autoptr (GOptionContext) context = g_option_context_new (NULL);
   g_autoptr (GError) error = NULL;
   TestServer self = { 0 };
@@ -217,6 +217,7 @@ main (int argc, char **argv)
     { "address", 0, 0, G_OPTION_ARG_STRING_ARRAY, &addresses, "TCP listener", "HOST:PORT" },
     { "socket", 0, 0, G_OPTION_ARG_FILENAME, &path, "Unix listener", "PATH" },
     { "auth", 0, 0, G_OPTION_ARG_STRING, &token, "token that TCP needs", "TOKEN" },
+    { "tls", 0, 0, G_OPTION_ARG_FILENAME, &pem, "certificate and key", "FILE" },
     { "origin", 0, 0, G_OPTION_ARG_STRING_ARRAY, &origins, "allowed origin", "ORIGIN" },
     { "max-connections", 0, 0, G_OPTION_ARG_INT, &max_connections, NULL, "N" },
     { "max-subscribers", 0, 0, G_OPTION_ARG_INT, &max_subscribers, NULL, "N" },
@@ -240,6 +241,7 @@ main (int argc, char **argv)
   setrlimit (RLIMIT_NOFILE, &(struct rlimit){ 20000, 20000 });
   hw_http_settings_init (&settings);
   settings.allowed_origins = g_steal_pointer (&origins);
+  settings.tls = pem != NULL ? hw_tls_identity_load (pem, pem, NULL) : NULL;
   settings.needs_token = token != NULL;
   settings.is_session = !is_system;
   settings.max_connections = (guint) max_connections;

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What the HTTP tests share: the server under test, raw requests, streams, TAP."""
 
+import functools
 import json
 import os
 import select
 import signal
 import socket
+import ssl
 import struct
 import subprocess
 import sys
@@ -20,6 +22,20 @@ SERVER = os.environ.get("HTTP_TEST_SERVER", "http-test-server")
 # Only bounds a test that hangs; nothing waits this long when all is well. Sanitizers are slow.
 PATIENCE = float(os.environ.get("HTTP_TEST_PATIENCE", "20"))
 
+# With this, every TCP listener is an https:// one.
+USES_TLS = "HTTP_TEST_TLS" in os.environ
+WOULD_BLOCK = (BlockingIOError, ssl.SSLWantWriteError)
+
+
+@functools.cache
+def identity():
+    """A PEM file with a certificate and its key, and a client context that trusts it."""
+    pem = tempfile.NamedTemporaryFile(prefix="headway-http-", suffix=".pem")
+    pem.write(subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout - "
+                             "-subj /CN=events.example".split(), check=True, capture_output=True).stdout)
+    pem.flush()
+    return pem, ssl.create_default_context(cafile=pem.name)
+
 
 class Server:
     """One http-test-server on a port of its own."""
@@ -28,7 +44,9 @@ class Server:
         self.folder = tempfile.TemporaryDirectory(prefix="headway-http-")
         self.socket_path = socket_path or os.path.join(self.folder.name, "http.sock")
         command = [SERVER, "--socket", self.socket_path] + list(args)
-        if tcp:
+        if tcp and USES_TLS:
+            command += ["--tls", identity()[0].name, "--address", "https://" + tcp]
+        elif tcp:
             command += ["--address", tcp]
         environment = dict(os.environ, G_DEBUG="fatal-criticals,fatal-warnings", TMPDIR=self.folder.name)
         environment.update(env)
@@ -40,8 +58,9 @@ class Server:
             raise AssertionError("no ready line: %r" % self.stderr.read())
         self.uris = json.loads(line)["http"]
         self.port = None
+        self.scheme = "https" if USES_TLS else "http"
         for uri in self.uris:
-            if uri.startswith("http://"):
+            if uri.startswith("http"):
                 self.port = int(uri.rsplit(":", 1)[1])
 
     def __enter__(self):
@@ -87,7 +106,10 @@ class Server:
             peer.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, rcvbuf)
         peer.settimeout(PATIENCE)
         peer.connect(self.socket_path if unix else ("127.0.0.1", self.port))
-        return peer
+        if unix or not USES_TLS:
+            return peer
+        peer.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return identity()[1].wrap_socket(peer, server_hostname="events.example")
 
     # -- Requests --------------------------------------------------------------------------------
 
@@ -283,6 +305,11 @@ LONG_TESTS = []
 def test(function):
     TESTS.append(function)
     return function
+
+
+def plain_test(function):
+    """A test of what a socket reports, which the TLS layer of Python hides."""
+    return function if USES_TLS else test(function)
 
 
 def long_test(function):

@@ -46,6 +46,28 @@ foreach name, timeout : {
   )
 endforeach
 
+# The same routes, served by SoupServer on an https:// listener.
+foreach name, suite : {
+  'input': 'integration',
+  'entrance': 'integration',
+  'stream': 'integration',
+  'publish': 'integration',
+  'bus': 'long',
+  'routed': 'long',
+  'rates': 'long',
+  'limits': 'long',
+}
+  test('http/' + name + '-tls',
+    python,
+    args: [files('test-' + name + '.py')],
+    depends: [http_test_server],
+    suite: suite,
+    protocol: 'tap',
+    timeout: 240,
+    env: http_protocol_env + {'HTTP_TEST_TLS': '1'},
+  )
+endforeach
+
 # These wait for the default timers. The unit tests and `limits` check the same with shorter times.
 foreach name, cases : {'heartbeat': [], 'connection': ['timers_of_headers_and_idle_connections']}
   test('http/' + name + '-long',

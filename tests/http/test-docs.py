@@ -47,6 +47,9 @@ class ReferenceTest(DaemonCase):
         self.shell(example("http-api.md", "RECEIPT"))
         self.assertEqual(self.ask("GET", "/bus/jobs/groups/thumbnails")["done"], 1)
 
+    def test_a_token_is_created(self):
+        self.ask("POST", "/bus/orders/topics/t", Authorization="Bearer " + self.run_example("localhost/tokens")["token"])
+
     def test_a_bus_is_created(self):
         self.assertEqual(self.run_example("ringSize")["ringSize"], 20000)
 

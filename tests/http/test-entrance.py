@@ -146,22 +146,25 @@ def case_75_order_of_checks_pairwise():
 def hosts():
     with Server() as server:
         for host in ("127.0.0.1:%d", "localhost:%d", "LocalHost:%d", "[::1]:%d"):
-            assert server.request("GET", "/health", host=host % server.port).status == 200, host
+            assert server.request("GET", "/capabilities", host=host % server.port).status == 200, host
         for host in ("127.0.0.1", "localhost", "evil.example:%d" % server.port, "localhost:1", "localhost:", "",
                      "127.0.0.1:%dx" % server.port, "localhost.evil.example:%d" % server.port, "[::1]", "::1",
                      "a b", "127.0.0.2:%d" % server.port, "user@localhost:%d" % server.port):
-            answer = server.request("GET", "/health", host=host or False, headers=[] if host else [("Host", "")])
-            assert answer.status == 403 and answer.code == "host_refused", (host, answer)
-        assert server.request("GET", "/health", host=False).status == 400
+            answer = server.request("GET", "/capabilities", host=host or False, headers=[] if host else [("Host", "")])
+            # SoupServer refuses a Host that cannot be part of a URL.
+            if server.scheme == "http" or answer.status != 400:
+                assert answer.status == 403 and answer.code == "host_refused", (host, answer)
+        assert server.request("GET", "/health", host="10.0.0.7:8080").status == 200
+        assert server.request("GET", "/capabilities", host=False).status == 400
         for unix in (False, True):
-            answer = server.request("GET", "/health", headers=[("Host", "localhost:%d" % server.port)], unix=unix)
+            answer = server.request("GET", "/capabilities", headers=[("Host", "localhost:%d" % server.port)], unix=unix)
             assert (answer.status, answer.code) == (400, "host_refused"), answer
         # The target may not name another host than the header.
-        answer = server.request("GET", "http://evil.example/health")
+        answer = server.request("GET", "http://evil.example/capabilities")
         assert answer.status == 403, answer
-        assert server.request("GET", "http://localhost:%d/health" % server.port).status == 200
+        assert server.request("GET", "http://localhost:%d/capabilities" % server.port).status == 200
         # None of that on the Unix socket.
-        assert server.request("GET", "/health", host="evil.example", unix=True).status == 200
+        assert server.request("GET", "/capabilities", host="evil.example", unix=True).status == 200
         assert server.request("GET", "/health", headers=[("Origin", "null")], unix=True).status == 200
 
 
@@ -226,7 +229,7 @@ def origins_and_preflight():
         assert server.request("OPTIONS", "/session/b/events", headers=bad).status == 403
         # Without a request method it is no preflight, and needs the token.
         assert server.request("OPTIONS", "/session/b/events", headers=[("Origin", ORIGIN)]).status == 401
-        own = "http://127.0.0.1:%d" % server.port
+        own = "%s://127.0.0.1:%d" % (server.scheme, server.port)
         assert server.request("GET", "/session", headers=[BEARER, ("Origin", own)]).status == 200
 
 

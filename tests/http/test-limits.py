@@ -6,7 +6,7 @@ import struct
 import sys
 import time
 
-from http_case import Server, main, read_answer, test
+from http_case import WOULD_BLOCK, Server, main, plain_test, read_answer, test
 
 
 def stall(server, bus, query="?maxQueued=16", **rest):
@@ -157,7 +157,7 @@ def eviction_by_bytes():
             assert data["eventBytes"] > 20000 and data["queuedBytes"] + data["eventBytes"] > 100000
 
 
-@test
+@plain_test
 def case_85_a_reader_that_stays_dead():
     with Server("--drain-window-ms", "700", "--max-subscribers", "1") as server:
         server.create("b")
@@ -180,7 +180,7 @@ def case_85_a_reader_that_stays_dead():
                 pass
 
 
-@test
+@plain_test
 def a_dead_reader_when_the_bus_closes():
     with Server("--drain-window-ms", "500") as server:
         server.create("b")
@@ -262,7 +262,7 @@ def case_88_a_reader_that_reads_single_bytes():
             assert stream.next().data == "\U0001F600 \u20ac"
 
 
-@test
+@plain_test
 def case_89_resets_in_the_middle():
     with Server() as server:
         server.create("b", maxSubscribers=1000)
@@ -320,7 +320,7 @@ def a_client_that_floods_behind_its_stream_is_not_read_for_ever():
             while time.monotonic() < end:
                 try:
                     sent += stream.peer.send(b"x" * 65536)
-                except BlockingIOError:
+                except WOULD_BLOCK:
                     time.sleep(0.01)
             assert sent < 20 * 1024 * 1024, sent
             stream.peer.settimeout(20)

@@ -10,7 +10,7 @@ import struct
 import sys
 import time
 
-from http_case import PATIENCE, Server, main, read_answer, test
+from http_case import WOULD_BLOCK, PATIENCE, Server, main, read_answer, test
 
 NDJSON = "application/x-ndjson"
 
@@ -490,7 +490,7 @@ def one_publisher_does_not_starve_the_others():
                     pending = pending or chunk
                     try:
                         pending = pending[peer.send(pending):]
-                    except BlockingIOError:
+                    except WOULD_BLOCK:
                         break
                 began = time.monotonic()
                 assert server.request("GET", "/health").status == 200

@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "http/admin.h"
+
+#include "access/explain.h"
+#include "base/clock.h"
+#include "base/error.h"
+#include "http/backup.h"
+#include "http/members.h"
+
+#include <string.h>
+
+#define BODY_BYTES_MAX ((gsize) 16 * 1024)
+
+/* Returns: @json. */
+static GString *
+append_member (GString *json, const char *name, const char *text)
+{
+  g_autofree char *valid = g_utf8_make_valid (text, -1);
+
+  g_string_append_printf (json, "%s\"%s\":", json->str[json->len - 1] == '{' ? "" : ",", name);
+  hw_json_append_string (json, valid, strlen (valid));
+  return json;
+}
+
+static void
+respond_with (HwHttpRequest *request, guint status, const char *name, const char *text)
+{
+  hw_http_request_answer (request, status,
+                          g_string_append_c (append_member (g_string_new ("{"), name, text), '}'));
+}
+
+/* --- Tokens --------------------------------------------------------------------------------- */
+
+static HwTokens *
+get_tokens (HwHttpRequest *request)
+{
+  return request->context->settings.tokens;
+}
+
+/* Returns: (transfer full): the token that the path names; "" for `/token`, that of our own user.
+ */
+static char *
+dup_name (HwHttpRequest *request)
+{
+  return g_str_equal (request->segments[0], "token") ? g_strdup ("")
+                                                     : hw_http_request_dup_segment (request, 1);
+}
+
+static void
+token_done (const char *token, const GError *error, gpointer user_data)
+{
+  g_autoptr (HwHttpRequest) request = user_data;
+
+  if (error != NULL)
+    hw_http_request_answer_error (request, error);
+  else if (token == NULL)
+    hw_http_request_answer (request, 204, NULL);
+  else
+    respond_with (request, request->segments[1] == NULL ? 201 : 200, "token", token);
+}
+
+static gboolean
+serve_list (HwHttpRequest *request, GError **error)
+{
+  g_autoptr (GVariant) list =
+               g_variant_ref_sink (hw_tokens_list (get_tokens (request), &request->caller));
+  GString *json = g_string_new ("[");
+  const char *name, *rights, *owner;
+  GVariantIter iter;
+  gint64 expires_us;
+
+  g_variant_iter_init (&iter, list);
+  while (g_variant_iter_next (&iter, "(&s&s&sx)", &name, &rights, &owner, &expires_us))
+    {
+      g_string_append (json, json->len > 1 ? ",{" : "{");
+      append_member (json, "name", name);
+      append_member (json, "rights", rights);
+      append_member (json, "owner", owner);
+      if (expires_us > 0)
+        g_string_append_printf (json, ",\"expiresAt\":%" G_GINT64_FORMAT "}", expires_us / 1000);
+      else
+        g_string_append (json, ",\"expiresAt\":null}");
+    }
+  hw_http_request_answer (request, 200, g_string_append_c (json, ']'));
+  return TRUE;
+}
+
+static gboolean
+serve_create (HwHttpRequest *request, GError **error)
+{
+  g_autofree char *name = NULL;
+  g_autofree char *rights = NULL;
+  g_autofree char *expires = NULL;
+  const HwMember members[] = {
+    { "name", HW_MEMBER_STRING, &name },
+    { "rights", HW_MEMBER_STRING, &rights },
+    { "expires", HW_MEMBER_STRING, &expires },
+    { NULL },
+  };
+
+  if (!hw_http_members_read (request, members, error) ||
+      !hw_http_members_check_expires (expires, error))
+    return FALSE;
+  if (name == NULL || rights == NULL)
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                           "the members \"name\" and \"rights\" are required, as in "
+                           "{\"name\":\"shop\",\"rights\":\"publish orders\"}");
+      return FALSE;
+    }
+  hw_tokens_create (get_tokens (request), &request->caller, name, rights,
+                    expires != NULL ? expires : "", token_done, hw_http_request_ref (request));
+  return TRUE;
+}
+
+static gboolean
+serve_renew (HwHttpRequest *request, GError **error)
+{
+  g_autofree char *name = dup_name (request);
+  g_autofree char *expires = NULL;
+  const HwMember members[] = { { "expires", HW_MEMBER_STRING, &expires }, { NULL } };
+
+  if (!hw_http_members_read (request, members, error) ||
+      !hw_http_members_check_expires (expires, error))
+    return FALSE;
+  hw_tokens_renew (get_tokens (request), &request->caller, name, expires != NULL ? expires : "",
+                   token_done, hw_http_request_ref (request));
+  return TRUE;
+}
+
+static gboolean
+serve_revoke (HwHttpRequest *request, GError **error)
+{
+  g_autofree char *name = dup_name (request);
+
+  hw_tokens_revoke (get_tokens (request), &request->caller, name, token_done,
+                    hw_http_request_ref (request));
+  return TRUE;
+}
+
+/* The file's permissions decide who can read the token itself. */
+static gboolean
+serve_token_file (HwHttpRequest *request, GError **error)
+{
+  const char *path = request->context->settings.token_file;
+
+  respond_with (request, 200, "tokenFile", path != NULL ? path : "");
+  return TRUE;
+}
+
+/* --- The rest ------------------------------------------------------------------------------- */
+
+static gboolean
+serve_link (HwHttpRequest *request, GError **error)
+{
+  const HwHttpSettings *settings = &request->context->settings;
+  g_autofree char *link = NULL;
+
+  if (settings->open_page == NULL)
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED, "this server has no live page");
+      return FALSE;
+    }
+  link = settings->open_page (&request->caller, settings->open_page_data, error);
+  if (link != NULL)
+    respond_with (request, 200, "link", link);
+  return link != NULL;
+}
+
+static gboolean
+serve_backup (HwHttpRequest *request, GError **error)
+{
+  hw_http_backup_start (request);
+  return TRUE;
+}
+
+static const char *const question[] = { "who", "verb", "bus", "topic", NULL };
+
+static gboolean
+serve_access (HwHttpRequest *request, GError **error)
+{
+  const char *words[G_N_ELEMENTS (question)];
+  g_autofree char *text = NULL;
+  gboolean is_allowed;
+  GString *json;
+
+  for (guint i = 0; question[i] != NULL; i++)
+    {
+      if (!hw_http_query_get_text (request->query, question[i], &words[i], error))
+        return FALSE;
+      words[i] = words[i] != NULL ? words[i] : "";
+    }
+  text = hw_explain (request->context->engine, get_tokens (request), &request->caller, words[0],
+                     words[1], words[2], words[3], &is_allowed, error);
+  if (text == NULL)
+    return FALSE;
+  json = g_string_new (is_allowed ? "{\"allowed\":true" : "{\"allowed\":false");
+  hw_http_request_answer (request, 200,
+                          g_string_append_c (append_member (json, "text", text), '}'));
+  return TRUE;
+}
+
+/* --- Routing -------------------------------------------------------------------------------- */
+
+static const HwHttpRoute routes[] = {
+  { "tokens", "GET", serve_list },        { "tokens", "POST", serve_create },
+  { "tokens/*", "DELETE", serve_revoke }, { "tokens/*/renew", "POST", serve_renew },
+  { "token", "GET", serve_token_file },   { "token/renew", "POST", serve_renew },
+  { "page/link", "POST", serve_link },    { "backup", "GET", serve_backup },
+  { "access", "GET", serve_access },      { NULL },
+};
+
+/* A proxy lends its named token to every visitor, and --http-auth=none lets in every local user. */
+static gboolean
+check_administrator (HwHttpRequest *request, GError **error)
+{
+  const HwStanding *standing = request->caller.standing;
+  gboolean has_own_token =
+    standing == hw_tokens_lookup (get_tokens (request), "") && request->caller.principal != NULL;
+
+  if (standing->proof == HW_PROOF_PROCESS || has_own_token)
+    return TRUE;
+  g_set_error_literal (
+    error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED,
+    "this request requires the Unix socket without a token, or the token of the "
+    "user that runs headwayd; named tokens, tickets and --http-auth=none are not "
+    "sufficient");
+  hw_security_monitor_add (request->context->engine->security, HW_SECURITY_NOT_AUTHORIZED,
+                           request->caller.uid, NULL, NULL, hw_clock_now ());
+  return FALSE;
+}
+
+static void
+serve (HwHttpRequest *request)
+{
+  const HwHttpRoute *route = request->data;
+  g_autoptr (GError) error = NULL;
+
+  if (!route->serve (request, &error))
+    hw_http_request_answer_error (request, error);
+}
+
+gboolean
+hw_http_admin_handle (HwHttpRequest *request)
+{
+  static const char *const none[] = { NULL };
+  static const HwHttpRequestClass klass = { .body = serve };
+  const HwHttpRoute *route = hw_http_request_find_route (request, routes, 0);
+  gboolean is_question = route != NULL && route->serve == serve_access;
+  g_autoptr (GError) error = NULL;
+
+  if (route == NULL)
+    return !hw_http_request_is_open (request);
+  hw_http_request_add_header (request, "Cache-Control", "no-store");
+  if (!is_question && !check_administrator (request, &error))
+    hw_http_request_answer_error (request, error);
+  else if (hw_http_request_check_parameters (request, is_question ? question : none))
+    {
+      hw_http_request_set_data (request, (gpointer) route, NULL);
+      hw_http_request_collect (request, BODY_BYTES_MAX, &klass);
+    }
+  return TRUE;
+}

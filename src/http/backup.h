@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "http/request.h"
+
+G_BEGIN_DECLS
+
+/* Responds with a copy of the database. The copy is complete before its first byte is sent, so a
+ * failure is an ordinary error response. */
+void hw_http_backup_start (HwHttpRequest *request);
+
+G_END_DECLS

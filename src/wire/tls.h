@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <gio/gio.h>
+#include <sys/uio.h>
+
+G_BEGIN_DECLS
+
+/* The server side of TLS on a non-blocking socket. This uses GnuTLS directly, because GIO runs each
+ * handshake in a thread of its shared pool, which a few clients that stall would exhaust. */
+
+/* A certificate chain with its key. Sessions keep the identity that they started with. */
+typedef struct _HwTlsIdentity HwTlsIdentity;
+
+/* Reads two PEM files, which may be the same, and so may block. Returns: (transfer full)
+ * (nullable): NULL with an error that names the setting and the file. */
+HwTlsIdentity *hw_tls_identity_load (const char *certificate_path,
+                                     const char *key_path,
+                                     GError **error);
+HwTlsIdentity *hw_tls_identity_ref (HwTlsIdentity *self);
+void hw_tls_identity_unref (HwTlsIdentity *self);
+
+/* Whether the certificate is for the host name or IP address @host. */
+gboolean hw_tls_identity_covers (const HwTlsIdentity *self, const char *host);
+
+/* One session. */
+typedef struct _HwTls HwTls;
+
+/* @fd: borrowed, outlives the session. Returns: (nullable): NULL if GnuTLS fails. */
+HwTls *hw_tls_new (HwTlsIdentity *identity, int fd);
+void hw_tls_free (HwTls *self);
+
+/* Bytes of the largest record. */
+#define HW_TLS_RECORD_BYTES 16384
+
+/* Like recv(), and performs the handshake first. With room for HW_TLS_RECORD_BYTES, no data is left
+ * in the session where poll() would not see it. */
+gssize hw_tls_recv (HwTls *self, void *bytes, gsize size);
+/* Like writev(). The next call has to start with the bytes that this one did not report as written,
+ * because some of them may be encrypted already. */
+gssize hw_tls_send (HwTls *self, const struct iovec *pieces, gsize n_pieces);
+/* Tells the peer that nothing follows, if the socket has room for that. */
+void hw_tls_shut (HwTls *self);
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwTlsIdentity, hw_tls_identity_unref)
+
+G_END_DECLS
