@@ -40,6 +40,8 @@ foreach name, fallback : {
   'dbus_system_services_dir': datadir / 'dbus-1' / 'system-services',
   'dbus_policy_dir': policy_fallback,
   'bash_completion_dir': datadir / 'bash-completion' / 'completions',
+  'zsh_completion_dir': datadir / 'zsh' / 'site-functions',
+  'fish_completion_dir': datadir / 'fish' / 'vendor_completions.d',
 }
   chosen = get_option(name)
   install_dirs += { name: chosen == '' ? fallback : chosen }
@@ -47,6 +49,8 @@ endforeach
 
 install_data('org.headway.Headway1.conf', install_dir: install_dirs['dbus_policy_dir'])
 install_data('headway', install_dir: install_dirs['bash_completion_dir'])
+install_data('completion' / '_headway', install_dir: install_dirs['zsh_completion_dir'])
+install_data('completion' / 'headway.fish', install_dir: install_dirs['fish_completion_dir'])
 
 unit_conf = configuration_data({ 'libexecdir': libexecdir })
 foreach template : [

@@ -5,7 +5,8 @@
 Runs headwayd and sends real events through it, with three publishers (headway pub, curl, gdbus call) and three
 subscribers (headway sub, curl over SSE, gdbus call Fetch) at the same time. One subscriber is killed halfway and resumes.
 Every subscriber must get every event exactly once and in order. Finally headwayd itself is killed, and a durable bus
-must still have its event afterwards.
+must still have its event afterwards. Two workers then share a queue, one of them is killed in the middle of a job, and every
+job must be done.
 """
 
 import json
@@ -16,6 +17,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import textwrap
 import threading
 import time
 
@@ -30,6 +32,7 @@ BUS_PATH = "/org/headway/Headway1/bus/demo"
 LOG_LINES = 4000
 NDJSON_EVENTS = 3000
 SINGLE_EVENTS = 40
+JOBS = 20
 DEADLINE = 50
 
 
@@ -340,6 +343,25 @@ class Demo:
         if '{"item": 7}' not in event:
             raise Failure("the durable bus lost its event")
 
+    def show_workers(self):
+        say("\nA job queue with two workers. The first one hangs in its first job:")
+        self.run([self.headway, "create", "jobs", "--queue"])
+        with open(self.path("jobs"), "w", encoding="utf-8") as file:
+            file.write("".join(f"photo-{n}.jpg\n" for n in range(JOBS)))
+        self.run([self.headway, "pub", "jobs", "image.new", "--lines"], self.path("jobs"))
+        work = [self.headway, "work", "jobs", "thumbnails"]
+        # The loop ends when its worker is gone.
+        first = self.start([*work, "--", "sh", "-c", "cat; while kill -0 $PPID; do sleep 0.1; done"], subprocess.PIPE)
+        interrupted = first.stdout.readline().decode().strip()
+        second = self.start([*work, "--until-empty", "--", "sh", "-c", 'echo "$(cat) $HEADWAY_ATTEMPT"'], subprocess.PIPE)
+        say(f"  $ kill -9 {first.pid}    # the first worker, in the middle of {interrupted}")
+        first.kill()
+        done = [line.split() for line in second.communicate(timeout=DEADLINE)[0].decode().splitlines()]
+        if sorted(name for name, _ in done) != sorted(f"photo-{n}.jpg" for n in range(JOBS)):
+            raise Failure(f"the second worker did not do each job once: {done}")
+        say(f"  The second worker did all {JOBS} jobs, {interrupted} as attempt {dict(done)[interrupted]}.")
+        say(textwrap.indent(self.run([self.headway, "group", "list", "jobs"]), "  "))
+
     def stop(self):
         self.is_over = True
         for process in reversed(self.processes):
@@ -362,6 +384,7 @@ def main():
         fetcher = demo.show_flow()
         delivered, lost = demo.check(fetcher)
         demo.show_crash()
+        demo.show_workers()
     except Failure as failure:
         say(f"\nThe demo failed: {failure}")
         return 1

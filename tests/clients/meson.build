@@ -15,6 +15,15 @@ foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'docs-clients', 
   )
 endforeach
 
+test('client-demo', python,
+  args: [files('../../scripts/demo.py'), meson.project_build_root()],
+  # Without an address, the demo starts a private message bus.
+  env: {'DBUS_SESSION_BUS_ADDRESS': ''},
+  depends: [headway_exe, headwayd_exe],
+  suite: 'clients',
+  timeout: 120,
+)
+
 long_browser_env = test_env
 long_browser_env.set('HEADWAY_LONG', '1')
 foreach client, cases : {'chromium': ['SlowPages'], 'docs-web': [], 'page': ['SpeedTest']}
