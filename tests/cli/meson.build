@@ -16,7 +16,7 @@ test('cli-arguments', python,
   suite: 'unit',
   protocol: 'tap',
 )
-foreach script : ['completion', 'fair', 'handle', 'input', 'integration', 'lines', 'log', 'sub', 'work']
+foreach script : ['completion', 'fair', 'handle', 'input', 'integration', 'lines', 'log', 'manual', 'sub', 'work']
   test('cli-' + script, python,
     args: files('test-cli-@0@.py'.format(script)),
     env: test_env,
@@ -25,5 +25,18 @@ foreach script : ['completion', 'fair', 'handle', 'input', 'integration', 'lines
     protocol: 'tap',
     timeout: 300,
     priority: 'cli-' + script in long_tests ? 1 : 0,
+  )
+endforeach
+
+long_cli_env = test_env
+long_cli_env.set('HEADWAY_LONG', '1')
+foreach script : ['fair', 'handle', 'sub']
+  test('cli-@0@-long'.format(script), python,
+    args: files('test-cli-@0@.py'.format(script)),
+    env: long_cli_env,
+    depends: [headway_exe, headwayd_exe, http_module],
+    suite: 'long',
+    protocol: 'tap',
+    timeout: 300,
   )
 endforeach

@@ -11,7 +11,7 @@ import sys
 import threading
 import time
 
-from cli_case import HEADWAY, Case, main
+from cli_case import HEADWAY, LONG, Case, main
 
 spec = importlib.util.spec_from_file_location("integration", os.path.join(os.path.dirname(__file__), "test-cli-integration.py"))
 integration = importlib.util.module_from_spec(spec)
@@ -28,7 +28,7 @@ for number in range(count):
                          GLib.Variant('(ssa{sv})', (topic, json.dumps(time.monotonic()), {})), None, 0, -1, None)
     time.sleep(max(0, start + (number + 1) * pause - time.monotonic()))
 """
-MESSAGES = 25
+MESSAGES = 25 if LONG else 9
 
 
 class SlowReader(threading.Thread):

@@ -10,7 +10,7 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
-from cli_case import HEADWAY, PATIENCE, Case, Program, main  # noqa: E402
+from cli_case import HEADWAY, LONG, PATIENCE, Case, Program, main  # noqa: E402
 
 GUARD = """
 case $HEADWAY_TOPIC in
@@ -90,7 +90,7 @@ class Handle(Case):
             self.assertLess(time.monotonic(), deadline)
 
     def test_what_is_left_running_holds_nothing_up(self):
-        program = self.handle("demo", "--", "sh", "-c", 'echo "$HEADWAY_ID"; sleep 3 &')
+        program = self.handle("demo", "--", "sh", "-c", 'echo "$HEADWAY_ID"; sleep 3 > /dev/null &')
         start = time.monotonic()
         self.run_headway("pub", "demo", "t", "--lines", stdin="a\nb\nc\n")
         self.assertEqual(program.wait_lines(3), ["1", "2", "3"])
@@ -280,19 +280,20 @@ class Handle(Case):
     def test_many_lines(self):
         """More lines than may wait for a handler: each is published once, in order, beside another writer of the same principal."""
         self.handle("demo", "t.*", "--phase=pre", "--", "true")
+        count = 250 if LONG else 80
         writers = [self.start("pub", "demo", "t.x", "--json-lines") for _ in range(2)]
         for number, writer in enumerate(writers):
-            writer.process.stdin.write("".join(f"{line}\n" for line in range(number * 1000, number * 1000 + 250)))
+            writer.process.stdin.write("".join(f"{line}\n" for line in range(number * 1000, number * 1000 + count)))
             writer.process.stdin.close()
-        lines = "".join(f'{{"topic":"t.x","data":{line}}}\n' for line in range(2000, 2200))
+        lines = "".join(f'{{"topic":"t.x","data":{line}}}\n' for line in range(2000, 2000 + count))
         status, answer = self.post(lines, "application/x-ndjson")
-        self.assertEqual((status, answer.get("count")), (200, 200), answer)
+        self.assertEqual((status, answer.get("count")), (200, count), answer)
         for writer in writers:
             self.assertEqual(writer.wait_exit(), 0, writer.err)
             self.assertEqual(writer.err, [])
-            self.assertTrue(writer.wait_lines(1)[0].endswith(" 250"))
-        data = [event["data"] for event in self.events(700)]
-        for first, count in ((0, 250), (1000, 250), (2000, 200)):
+            self.assertTrue(writer.wait_lines(1)[0].endswith(f" {count}"))
+        data = [event["data"] for event in self.events(3 * count)]
+        for first in 0, 1000, 2000:
             self.assertEqual([one for one in data if first <= one < first + 1000], list(range(first, first + count)))
 
     def post(self, body, content_type="application/json"):

@@ -106,7 +106,7 @@ class Commands(Case):
 
     def test_patterns_that_can_never_match(self):
         self.run_headway("create", "demo")
-        for pattern, right in (("weather.#", '"weather.*"'), ("weather*", '"weather.*"'), ("**", "without a pattern")):
+        for pattern, right in (("weather.#", '"weather.*"'), ("weather*", '"weather.*"'), ("**", "omit the pattern")):
             err = self.run_headway("sub", "demo", pattern, status=1)[1]
             self.assertIn("InvalidPattern: ", err)
             self.assertIn(right, err)
@@ -188,8 +188,17 @@ class Screen:
         frames = text.split("\033[H")[1:None if left else -1]
         return [[re.sub(r"\033\[[\d;]*[mKJ]", "", line) for line in re.split("\r+\n", frame)] for frame in frames]
 
+    def finish_frame(self):
+        """A frame counts once the next one has begun. SIGWINCH draws that without waiting for the next report."""
+        if not select.select([self.master], [], [], 0.05)[0]:
+            self.process.send_signal(signal.SIGWINCH)
+
     def wait_frame(self, pattern):
-        self.read_until(lambda: any(re.search(pattern, "\n".join(frame)) for frame in self.frames()))
+        def is_drawn():
+            self.finish_frame()
+            return any(re.search(pattern, "\n".join(frame)) for frame in self.frames())
+
+        self.read_until(is_drawn)
         return next(frame for frame in self.frames() if re.search(pattern, "\n".join(frame)))
 
     def wait_exit(self):
@@ -261,7 +270,7 @@ class Top(Case):
         for width, height in ((40, 10), (10, 2), (1, 1), (132, 60)):
             seen = len(screen.frames())
             screen.resize(width, height)
-            screen.read_until(lambda: len(screen.frames()) >= seen + 2)
+            screen.read_until(lambda: screen.finish_frame() or len(screen.frames()) >= seen + 3)
             self.check_frame(screen.frames()[-1], width, height)
         self.assertIn("bus-with-a-long-name-39", "\n".join(screen.frames()[-1]))
         os.write(screen.master, b"q")

@@ -12,7 +12,7 @@ import threading
 import time
 
 sys.dont_write_bytecode = True
-from cli_case import HEADWAY, PATIENCE, Case, Program, main, numbers, own_id, weigh  # noqa: E402
+from cli_case import HEADWAY, LONG, PATIENCE, Case, Program, main, numbers, own_id, weigh  # noqa: E402
 
 
 class Ways:
@@ -43,13 +43,14 @@ class Ways:
         self.run_headway("create", "b")
         reader = self.subscribe("b", "--fair", "--json")
         reader.process.send_signal(signal.SIGSTOP)
-        self.run_headway("pub", "b", "t", "--lines", stdin="x\n" * 5000)
+        count = 5000 if LONG else 300
+        self.run_headway("pub", "b", "t", "--lines", stdin="x\n" * count)
         self.run_headway("close", "b")
         reader.process.send_signal(signal.SIGCONT)
         self.assertEqual(reader.wait_exit(), 0)
         lines = [line for line in reader.out if json.loads(line)["type"] != "closed"]
         self.assertEqual(json.loads(lines[-1])["type"], "session_closed")
-        self.assertEqual(sum(map(weigh, lines)), 5001)
+        self.assertEqual(sum(map(weigh, lines)), count + 1)
 
     def test_large_events(self):
         """One that waits for room beside what was read before, and many that fill the room before any count."""
@@ -62,8 +63,8 @@ class Ways:
 
     def test_timeout(self):
         self.run_headway("create", "demo")
-        self.run_headway("sub", "demo", "--timeout=0.3", "--count=1", status=4)
-        self.run_headway("sub", "demo", "--timeout=0.3", status=0)
+        self.run_headway("sub", "demo", "--timeout=0.1", "--count=1", status=4)
+        self.run_headway("sub", "demo", "--timeout=0.1", status=0)
         self.run_headway("pub", "demo", "t", "1")
         out = self.run_headway("sub", "demo", "--after=0", "--timeout=1", "--count=2", "--json", status=4)[0]
         self.assertEqual(json.loads(out.splitlines()[0])["id"], 1)
@@ -142,7 +143,8 @@ class Ways:
         while self.subscribers("demo") == 0:
             self.assertLess(time.monotonic(), deadline)
         # Nobody reads: first the pipe fills, then the socket, then the queue.
-        lines = "".join(f'{{"n":{number},"pad":"{"x" * 4000}"}}\n' for number in range(2000))
+        count = 2000 if LONG else 700
+        lines = "".join(f'{{"n":{number},"pad":"{"x" * 4000}"}}\n' for number in range(count))
         self.run_headway("pub", "demo", "n", "--json-lines", stdin=lines)
         seen = []
         evicted = False
@@ -151,12 +153,12 @@ class Ways:
             evicted = evicted or event["type"] == "client_evicted"
             if "id" in event:
                 seen.append(event["data"]["n"])
-            if seen and seen[-1] == 1999:
+            if seen and seen[-1] == count - 1:
                 break
         reader.send_signal(signal.SIGINT)
         self.assertEqual(reader.wait(PATIENCE), 0)
         self.assertTrue(evicted)
-        self.assertEqual(seen, list(range(2000)))
+        self.assertEqual(seen, list(range(count)))
         self.assertIn("evicted by headwayd; resuming after event", reader.stderr.read())
         reader.stdout.close()
         reader.stderr.close()
@@ -249,10 +251,11 @@ class Bursts:
     def test_burst(self):
         self.run_headway("create", "demo")
         reader = self.subscribe("demo", "--json")
-        lines = "".join(f"{number:060}\n" for number in range(20000))
+        count = 20000 if LONG else 4000
+        lines = "".join(f"{number:060}\n" for number in range(count))
         self.run_headway("pub", "demo", "t", "--lines", stdin=lines)
-        reader.wait_until(lambda: len(reader.out) >= 20000, "all of them")
-        self.assertEqual([int(event["data"]) for event in map(json.loads, reader.out)], list(range(20000)))
+        reader.wait_until(lambda: len(reader.out) >= count, "all of them")
+        self.assertEqual([int(event["data"]) for event in map(json.loads, reader.out)], list(range(count)))
         self.assertEqual(reader.err, [])
 
 
