@@ -216,7 +216,9 @@ on_silence (gpointer user_data)
 static void
 send_request (HwCall *self)
 {
-  const HwWebRequest request = { self->http.method, self->http.path, self->http.body, self->key };
+  const HwWebRequest request = {
+    .method = self->http.method, .path = self->http.path, .body = self->http.body, .key = self->key
+  };
 
   self->cancellable = g_cancellable_new ();
   self->module =

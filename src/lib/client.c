@@ -58,6 +58,15 @@ install_properties (GObjectClass *object_class)
      */
     { "token-file", G_TYPE_STRING, offsetof (HeadwayClient, link.token_file), HW_CONSTRUCT },
     /**
+     * HeadwayClient:ca-file:
+     *
+     * For `https://`, a PEM file with the certificate authorities to trust instead of those of the
+     * system. The certificate of the server is always verified.
+     *
+     * Since: 0.2
+     */
+    { "ca-file", G_TYPE_STRING, offsetof (HeadwayClient, link.ca_file), HW_CONSTRUCT },
+    /**
      * HeadwayClient:retry-ms:
      *
      * How long a publish keeps retrying while headwayd is unavailable, in milliseconds. The default
@@ -137,6 +146,24 @@ headway_client_get_token_file (HeadwayClient *self)
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self), NULL);
 
   return self->link.token_file;
+}
+
+/**
+ * headway_client_get_ca_file:
+ * @self: a client
+ *
+ * Gets [property@Headway.Client:ca-file].
+ *
+ * Returns: (nullable): the value
+ *
+ * Since: 0.2
+ */
+const char *
+headway_client_get_ca_file (HeadwayClient *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), NULL);
+
+  return self->link.ca_file;
 }
 
 /**

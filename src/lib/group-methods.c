@@ -40,35 +40,10 @@ set_method (HwCall *call, const char *method, GVariant *parameters, const char *
   return hw_call_set_method (call, GROUP_INTERFACE, method, parameters, signature);
 }
 
-/* A missing member reads as `null`. */
-static HwJsonSlice
-get_member (HwJsonSlice object, const char *name)
-{
-  HwJsonSlice value;
-
-  return hw_json_slice_get_member (object, name, &value) ? value : hw_json_slice_of ("null");
-}
-
-static guint64
-get_number (HwJsonSlice object, const char *name)
-{
-  guint64 number;
-
-  return hw_json_slice_get_uint64 (get_member (object, name), &number) ? number : 0;
-}
-
-static GVariant *
-get_text (HwJsonSlice object, const char *name)
-{
-  char *text = hw_json_slice_dup_string (get_member (object, name));
-
-  return text != NULL ? g_variant_new_take_string (text) : g_variant_new_string ("");
-}
-
 static GVariant *
 get_envelope (HwJsonSlice job)
 {
-  HwJsonSlice event = get_member (job, "event");
+  HwJsonSlice event = hw_answer_get_member (job, "event");
 
   return g_variant_new_take_string (g_strndup (event.text, event.length));
 }
@@ -153,11 +128,12 @@ read_json_failed (const char *body)
   HwJsonSliceIter iter;
   HwJsonSlice key, job;
 
-  if (!hw_json_slice_iter_init (&iter, get_member (hw_json_slice_of (body), "jobs")))
+  if (!hw_json_slice_iter_init (&iter, hw_answer_get_member (hw_json_slice_of (body), "jobs")))
     return NULL;
   while (hw_json_slice_iter_next (&iter, &key, &job))
-    g_variant_builder_add (&jobs, "(u@sxv)", (guint) get_number (job, "attempts"),
-                           get_text (job, "reason"), (gint64) (get_number (job, "failedAt") * 1000),
+    g_variant_builder_add (&jobs, "(u@sxv)", (guint) hw_answer_get_number (job, "attempts"),
+                           hw_answer_get_text (job, "reason"),
+                           (gint64) (hw_answer_get_number (job, "failedAt") * 1000),
                            get_envelope (job));
   return g_variant_ref_sink (g_variant_builder_end (&jobs));
 }
@@ -179,7 +155,7 @@ read_json_count (const char *body)
 {
   guint64 count;
 
-  if (!hw_json_slice_get_uint64 (get_member (hw_json_slice_of (body), "count"), &count))
+  if (!hw_json_slice_get_uint64 (hw_answer_get_member (hw_json_slice_of (body), "count"), &count))
     return NULL;
   return g_variant_ref_sink (g_variant_new_uint64 (count));
 }
@@ -234,12 +210,12 @@ read_json_taken (const char *body)
   HwJsonSliceIter iter;
   HwJsonSlice key, job;
 
-  if (!hw_json_slice_iter_init (&iter, get_member (hw_json_slice_of (body), "jobs")) ||
+  if (!hw_json_slice_iter_init (&iter, hw_answer_get_member (hw_json_slice_of (body), "jobs")) ||
       (info = hw_read_json_object (body)) == NULL)
     return NULL;
   while (hw_json_slice_iter_next (&iter, &key, &job))
-    g_variant_builder_add (&jobs, "(@suv)", get_text (job, "receipt"),
-                           (guint) get_number (job, "attempt"), get_envelope (job));
+    g_variant_builder_add (&jobs, "(@suv)", hw_answer_get_text (job, "receipt"),
+                           (guint) hw_answer_get_number (job, "attempt"), get_envelope (job));
   return g_variant_ref_sink (g_variant_new ("(a(suv)@a{sv})", &jobs, info));
 }
 

@@ -268,6 +268,7 @@ hw_http_feed_new (HwPump *pump, const HwFeedOptions *options, const HwReadCursor
     .method = "GET",
     .path = path,
     .position = cursor->is_set ? position : NULL,
+    .accept = "text/event-stream",
     .is_stream = TRUE,
     .receive_bytes = options->fair ? FAIR_BYTES : 0,
   };

@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 
 static GObject *
-create_session (const char *socket_path, gboolean may_use_proxy)
+create_session (const char *socket_path, gboolean may_use_proxy, GTlsDatabase *authorities)
 {
   g_autoptr (GSocketAddress) address = NULL;
   SoupSession *session;
@@ -21,6 +21,8 @@ create_session (const char *socket_path, gboolean may_use_proxy)
                                    "user-agent", "headway/" PACKAGE_VERSION, NULL);
   if (!may_use_proxy)
     soup_session_set_proxy_resolver (session, NULL);
+  if (authorities != NULL)
+    soup_session_set_tls_database (session, authorities);
   return G_OBJECT (session);
 }
 
@@ -56,7 +58,7 @@ send_request (GObject *session,
   add_header (message, "Authorization", bearer);
   add_header (message, "Idempotency-Key", request->key);
   add_header (message, "Last-Event-ID", request->position);
-  add_header (message, "Accept", request->is_stream ? "text/event-stream" : NULL);
+  add_header (message, "Accept", request->accept);
   if (request->body != NULL)
     soup_message_set_request_body_from_bytes (message, "application/json", request->body);
   if (request->receive_bytes > 0)
@@ -110,6 +112,17 @@ get_retry_after_ms (GObject *session, GAsyncResult *result)
     return (gint64) seconds * 1000;
   date = soup_date_time_new_from_http_string (value);
   return date != NULL ? MAX (g_date_time_to_unix (date) * 1000 - g_get_real_time () / 1000, 0) : -1;
+}
+
+/* GIOModule needs these two. */
+void
+g_io_module_load (GIOModule *module)
+{
+}
+
+void
+g_io_module_unload (GIOModule *module)
+{
 }
 
 const HwWebModule headway_http_module = {

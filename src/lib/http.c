@@ -29,6 +29,16 @@ find_module (void)
   return g_build_filename (folder, "headway-1", module_name, NULL);
 }
 
+static GTypeModule *
+keep_module (const char *path)
+{
+  static GIOModule *module;
+
+  if (g_once_init_enter (&module))
+    g_once_init_leave (&module, g_io_module_new (path));
+  return G_TYPE_MODULE (module);
+}
+
 /* The module stays for good, because it has registered types. */
 static const HwWebModule *
 load_module (GError **error)
@@ -48,6 +58,10 @@ load_module (GError **error)
       return NULL;
     }
   path = find_module ();
+  /* libsoup's constructor takes the lock of GModule while dlopen() holds that of the loader. Other
+   * threads take them in the opposite order, so the first load has to go through GModule too. */
+  if (g_file_test (path, G_FILE_TEST_EXISTS))
+    g_type_module_use (keep_module (path));
   handle = dlopen (path, RTLD_NOW | RTLD_LOCAL);
   module = handle != NULL ? dlsym (handle, "headway_http_module") : NULL;
   if (module == NULL)
@@ -90,6 +104,41 @@ is_local (const char *host)
                          : g_str_equal (host, "localhost");
 }
 
+/* The database itself would read the file only during the handshake, and ignore errors. */
+static GTlsDatabase *
+open_ca_file (const char *path, GError **error)
+{
+  g_autofree char *absolute = g_canonicalize_filename (path, NULL);
+  g_autoptr (GError) failure = NULL;
+  g_autolist (GTlsCertificate) certificates =
+                g_tls_certificate_list_new_from_file (absolute, &failure);
+  GTlsDatabase *database =
+    certificates != NULL ? g_tls_file_database_new (absolute, &failure) : NULL;
+
+  if (database == NULL)
+    g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED, _ ("cannot use the CA file %s: %s"),
+                 path,
+                 failure != NULL ? failure->message
+                                 : _ ("it contains no certificate in PEM format"));
+  return database;
+}
+
+static GObject *
+create_session (
+  const HwWebModule *module, HwLink *link, GUri *uri, const char *socket_path, GError **error)
+{
+  gboolean is_direct = is_local (g_uri_get_host (uri));
+  gboolean is_tls = g_str_equal (g_uri_get_scheme (uri), "https");
+  g_autoptr (GTlsDatabase) authorities = NULL;
+
+  if ((!is_direct || is_tls) && !hw_process_claim_thread_pool (error))
+    return NULL;
+  if (is_tls && link->ca_file != NULL &&
+      (authorities = open_ca_file (link->ca_file, error)) == NULL)
+    return NULL;
+  return module->create_session (socket_path, !is_direct, authorities);
+}
+
 const HwWebModule *
 hw_web_send (HwPump *pump,
              const HwWebRequest *request,
@@ -104,20 +153,17 @@ hw_web_send (HwPump *pump,
   g_autoptr (GUri) uri = create_uri (link->uri, request->path, &socket_path, error);
   g_autofree char *token = uri != NULL ? hw_link_dup_token (link, error) : NULL;
   const HwWebModule *module = token != NULL ? load_module (error) : NULL;
-  gboolean is_direct = module != NULL && is_local (g_uri_get_host (uri));
 
   if (module == NULL)
     return NULL;
-  if ((!is_direct || g_str_equal (g_uri_get_scheme (uri), "https")) &&
-      !hw_process_claim_thread_pool (error))
-    return NULL;
   hw_pump_enter (pump);
   if (*session == NULL)
-    *session = module->create_session (socket_path, !is_direct);
-  module->send (*session, uri, token, request, cancellable, hw_pump_on_ready,
-                hw_pump_track (pump, cancellable, callback, user_data));
+    *session = create_session (module, link, uri, socket_path, error);
+  if (*session != NULL)
+    module->send (*session, uri, token, request, cancellable, hw_pump_on_ready,
+                  hw_pump_track (pump, cancellable, callback, user_data));
   hw_pump_leave (pump);
-  return module;
+  return *session != NULL ? module : NULL;
 }
 
 gboolean
@@ -166,6 +212,13 @@ hw_web_convert_error (const GError *error)
                  _ ("the HTTP request failed: %s"), error->message);
   gboolean was_sent = !is_lasting && error->domain != G_RESOLVER_ERROR;
 
+  if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_BAD_CERTIFICATE))
+    {
+      g_free (converted->message);
+      converted->message =
+        g_strdup (_ ("the server's certificate is not trusted, has expired or is for another host; "
+                     "for a private certificate authority, use --ca-file or the ca-file property"));
+    }
   for (gsize i = 0; i < G_N_ELEMENTS (unconnected); i++)
     was_sent &= !g_error_matches (error, G_IO_ERROR, (int) unconnected[i]);
   hw_failure_of (converted)->is_unanswered = was_sent;

@@ -167,6 +167,7 @@ hw_link_clear (HwLink *self)
 {
   g_free (self->uri);
   g_free (self->token_file);
+  g_free (self->ca_file);
   g_free (self->token);
   g_object_unref (self->closed);
   g_mutex_clear (&self->lock);

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # libheadway, the public client library. docs/architecture.md says how its files work together.
 lib_public_sources = files(
+  'client-admin.c',
+  'client-backup.c',
   'client-groups.c',
   'client.c',
   'enums.c',

@@ -40,6 +40,30 @@ hw_call_set_method (HwCall *call,
   return call;
 }
 
+HwJsonSlice
+hw_answer_get_member (HwJsonSlice object, const char *name)
+{
+  HwJsonSlice value;
+
+  return hw_json_slice_get_member (object, name, &value) ? value : hw_json_slice_of ("null");
+}
+
+guint64
+hw_answer_get_number (HwJsonSlice object, const char *name)
+{
+  guint64 number;
+
+  return hw_json_slice_get_uint64 (hw_answer_get_member (object, name), &number) ? number : 0;
+}
+
+GVariant *
+hw_answer_get_text (HwJsonSlice object, const char *name)
+{
+  char *text = hw_json_slice_dup_string (hw_answer_get_member (object, name));
+
+  return text != NULL ? g_variant_new_take_string (text) : g_variant_new_string ("");
+}
+
 /* --- Publishing ----------------------------------------------------------------------------- */
 
 GVariant *

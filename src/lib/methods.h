@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/json-slice.h"
 #include "lib/call.h"
 #include <headway.h>
 
@@ -30,7 +31,7 @@ HwCall *hw_method_get_values (const char *bus, const char *const *patterns);
 /* Result: `s`. */
 HwCall *hw_method_get_metrics (void);
 
-/* --- Parts of calls, for group-methods.c ------------------------------------------------------ */
+/* --- Parts of calls, for the other files ------------------------------------------------------ */
 
 /* @bus: (nullable): @path follows the path of this bus. */
 HwCall *hw_call_new (const char *bus, const char *http_method, const char *path);
@@ -42,6 +43,11 @@ HwCall *hw_call_set_method (HwCall *call,
                             const char *signature);
 /* Makes @options the body of @call. Returns: (transfer full): the same as an `a{sv}`. */
 GVariant *hw_call_take_options (HwCall *call, GVariant *options);
+
+/* A missing member reads as `null`, 0, or a floating empty string. */
+HwJsonSlice hw_answer_get_member (HwJsonSlice object, const char *name);
+guint64 hw_answer_get_number (HwJsonSlice object, const char *name);
+GVariant *hw_answer_get_text (HwJsonSlice object, const char *name);
 
 /* Readers of answers. Objects become `a{sv}` with keys such as `last-event-id`. */
 GVariant *hw_read_first (GVariant *reply);

@@ -191,6 +191,25 @@ class Programs(Case):
         program.process.send_signal(signal.SIGINT)
         self.assertEqual((program.wait_exit(), program.out), (-signal.SIGINT, ["timeout", "[1, 2, 3] 4", "True", *"01234", "finally"]))
 
+    def test_administration_is_the_same_on_both_transports(self):
+        self.run_headway("create", "b", "--storage=durable")
+        program = self.script(f"""
+            def call(method, signature='()', *arguments): return client.call_manager(method, GLib.Variant(signature, arguments)).unpack()
+            first, = call('CreateToken', '(sss)', 'app', 'publish b', '1h')
+            print(call('RenewToken', '(ss)', 'app', '')[0] != first, [(name, rights) for name, rights, *_ in call('ListTokens')[0]])
+            print(call('RevokeToken', '(s)', 'app'), call('ListTokens'), call('Explain', '(ssss)', '', 'publish', 'b', '')[0])
+            print(call('CreateTicket', '(sasss)', 'b', [], 'https://example.org', '')[0][:4], call('OpenPage')[0][:5])
+            print(call('RenewToken', '(ss)', '', '')[0] == open(call('HttpTokenFile')[0]).read().strip())
+            for arguments in ('RevokeToken', '(s)', '..'), ('Explain',):
+                try: call(*arguments)
+                except Headway.Error as error: print(Headway.Error(error.code).value_nick)
+            with open('{self.folder}/backup', 'w+b') as file:
+                print(client.backup(file.fileno()), os.pread(file.fileno(), 6, 0))
+            try: Headway.Client(uri='{self.tcp_url}', token='wrong').backup(1)
+            except Headway.Error as error: print(Headway.Error(error.code).value_nick)""")
+        self.assertEqual(self.output(program), ["True [('app', 'publish b')]", "() ([],) True", "hwt_ http:", "True", "invalid-name",
+                                                "not-supported", "True b'SQLite'", "not-authorized"])
+
     def test_gjs_has_objects_optional_arguments_and_promises(self):
         program = self.gjs("""
             print(client.publish('b', 't', {a: 1}, {retain: true, key: 'k'}), await client.publish_async('b', 't', '"text"'));

@@ -274,10 +274,16 @@ GPtrArray *headway_client_get_values_finish (HeadwayClient *self,
                                              GAsyncResult *result,
                                              GError **error);
 
+GVariant *headway_client_call_manager (HeadwayClient *self, const char *method, GVariant *parameters, GCancellable *cancellable, GError **error);
+void headway_client_call_manager_async (HeadwayClient *self, const char *method, GVariant *parameters, GCancellable *cancellable, GAsyncReadyCallback callback, gpointer user_data);
+GVariant *headway_client_call_manager_finish (HeadwayClient *self, GAsyncResult *result, GError **error);
+gboolean headway_client_backup (HeadwayClient *self, int fd, GCancellable *cancellable, GError **error);
+
 const char *headway_client_get_uri (HeadwayClient *self);
 const char *headway_client_get_token (HeadwayClient *self);
 void headway_client_set_token (HeadwayClient *self, const char *value);
 const char *headway_client_get_token_file (HeadwayClient *self);
+const char *headway_client_get_ca_file (HeadwayClient *self);
 guint headway_client_get_retry_ms (HeadwayClient *self);
 GDBusConnection *headway_client_get_connection (HeadwayClient *self);
 

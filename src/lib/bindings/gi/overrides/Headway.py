@@ -450,6 +450,7 @@ _module.Publisher.__exit__ = _exit_publisher
 _module.Job.__exit__ = _exit_job
 _module.Client.publish, _module.Client.publish_async = _publish, _publish_async
 _module.Client.open_connection = _raising(_module.Client.open_connection)
+_module.Client.backup = _raising(_module.Client.backup)
 _module.Event.new_from_json = staticmethod(_raising(functools.partial(_module.Event.new_from_json)))
 _module.Event.json = property(lambda self: json.loads(self.get_property('data')), doc='The data, parsed.')
 _convert_keywords(_module.Event, data=_to_json, meta=lambda meta: meta if meta is None else _to_json(meta))
