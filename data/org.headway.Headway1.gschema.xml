@@ -110,6 +110,13 @@
       <description>PostgreSQL connection string for buses with storage “cluster”. A remote server requires TLS, such as sslmode=verify-full. If empty, cluster buses are not available. Takes effect immediately.</description>
     </key>
 
+    <key name="cluster-copies" type="u">
+      <range min="1" max="2"/>
+      <default>2</default>
+      <summary>Copies of an accepted event</summary>
+      <description>Number of PostgreSQL servers that must have an event before it is accepted. 2 requires a synchronous standby. With 1, an event is accepted when the server has committed it. Takes effect immediately.</description>
+    </key>
+
     <key name="cluster-password-file" type="s">
       <default>''</default>
       <summary>Password file for the cluster database</summary>

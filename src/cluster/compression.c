@@ -4,6 +4,7 @@
 #include "cluster/compression.h"
 
 #include <zstd.h>
+#include <zstd_errors.h>
 
 /* Shorter lines take longer to compress than to store. */
 #define LINES_MIN 2048
@@ -60,12 +61,15 @@ hw_lines_decompress (const char *stored, gsize length)
 {
   guint64 size = ZSTD_getFrameContentSize (stored, length);
   GString *lines;
+  gsize written;
 
   /* Plain lines begin with a brace, which no frame does. */
   if (size == ZSTD_CONTENTSIZE_ERROR || size > LINES_MAX)
     return g_string_new_len (stored, (gssize) length);
   lines = g_string_sized_new (size);
-  if (ZSTD_decompress (lines->str, size, stored, length) != size)
-    size = 0;
-  return g_string_set_size (lines, size);
+  written = ZSTD_decompress (lines->str, size, stored, length);
+  /* As in g_malloc(). Otherwise healthy events would be reported as damaged. */
+  if (ZSTD_getErrorCode (written) == ZSTD_error_memory_allocation)
+    g_error ("out of memory while decompressing events");
+  return g_string_set_size (lines, written == size ? size : 0);
 }

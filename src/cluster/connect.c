@@ -3,63 +3,57 @@
 
 #include "cluster/connect.h"
 
-#include "base/error.h"
-#include "cluster/schema-text.h"
+#include "cluster/migration.h"
+#include "cluster/query.h"
 
+#include <errno.h>
 #include <gio/gio.h>
 #include <glib/gstdio.h>
 #include <string.h>
 
-/* The answer of headway.version() in schema.sql. */
-#define SCHEMA_VERSION "5"
-
-#define STATE_NO_RIGHT    "42501"
-#define STATE_NO_FUNCTION "42883"
-
-G_DEFINE_AUTOPTR_CLEANUP_FUNC (PQconninfoOption, PQconninfoFree)
+/* A notification from a second connection to the same server arrives within this time. */
+#define PROBE_US G_USEC_PER_SEC
 
 /* A commit that is cancelled while it waits for the second server stays on the first one alone.
  * So the session turns all time limits off. It also forces the use of indexes, because plans are
  * made once, while the tables may still be empty. */
-static const char session[] =
-  "SET synchronous_commit = on; SET statement_timeout = 0; SET lock_timeout = 0;"
+static const char session_settings[] =
+  "SET statement_timeout = 0; SET lock_timeout = 0;"
   "SET idle_session_timeout = 0; SET client_min_messages = warning;"
   "SET default_transaction_isolation = 'read committed';"
   "SET enable_seqscan = off; SET enable_bitmapscan = off; SET jit = off;"
   "SET plan_cache_mode = force_generic_plan;"
   "SET client_connection_check_interval = 1000;"
   "SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5; SET tcp_user_timeout = 30000;"
-  "SELECT CASE WHEN current_setting ('server_encoding') <> 'UTF8'"
-  " THEN 'the database does not have the encoding UTF8; name another one in the setting cluster'"
-  " WHEN current_setting ('synchronous_standby_names') = ''"
-  " THEN 'the database waits for no second server: set its synchronous_standby_names'"
-  " WHEN NOT EXISTS (SELECT FROM pg_stat_replication)"
-  " THEN 'the second server that synchronous_standby_names asks for is not there' END";
+  "SET headway.news = '';"
+  "SELECT CASE WHEN current_setting ('server_encoding') <> 'UTF8' THEN"
+  " 'the database does not have the encoding UTF8; name another one in the setting cluster' END";
 
-/* Machines that start together take turns, because only one of them may make the schema. */
-static const char find_schema[] =
-  "BEGIN; SET LOCAL idle_in_transaction_session_timeout = 2000;"
-  "SELECT pg_advisory_xact_lock (hashtext ('headway schema'));"
-  "SELECT EXISTS (SELECT FROM pg_class WHERE relnamespace = to_regnamespace ('headway'))";
+static const char one_copy[] = "SET synchronous_commit = local; SET headway.copies = 1";
 
-GError *
-hw_cluster_error_new (const char *message)
+/* Only the sender of a logical consumer is connected to a database. */
+static const char two_copies[] =
+  "SET synchronous_commit = on; SET headway.copies = 2;"
+  "SELECT CASE WHEN current_setting ('synchronous_standby_names') = ''"
+  " THEN 'the database has no synchronous standby, which cluster-copies=2 requires;"
+  " to use a single server, set cluster-copies=1'"
+  " WHEN NOT EXISTS (SELECT FROM pg_stat_replication JOIN pg_stat_activity a USING (pid)"
+  "                  WHERE a.datid IS NULL)"
+  " THEN 'the standby in synchronous_standby_names is not connected, and cluster-copies=2"
+  " requires it' END";
+
+void
+hw_cluster_settings_copy (HwClusterSettings *to, const HwClusterSettings *from)
 {
-  g_autofree char *valid = g_utf8_make_valid (message, -1);
-  g_auto (GStrv) words = g_regex_split_simple ("\\s+", g_strstrip (valid), 0, 0);
-  g_autofree char *line = g_strjoinv (" ", words);
-
-  return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, line);
+  *to =
+    (HwClusterSettings){ g_strdup (from->address), g_strdup (from->password_file), from->copies };
 }
 
-/* @message: (nullable): of libpq. */
-static gboolean
-fail (GError **error, const char *advice, const char *message)
+void
+hw_cluster_settings_clear (HwClusterSettings *self)
 {
-  g_autofree char *text = g_strjoin (": ", advice, message, NULL);
-
-  g_propagate_error (error, hw_cluster_error_new (text));
-  return FALSE;
+  g_clear_pointer (&self->address, g_free);
+  g_clear_pointer (&self->password_file, g_free);
 }
 
 /* --- Before the connection ------------------------------------------------------------------- */
@@ -101,32 +95,67 @@ check_address (const char *address, GError **error)
   const char *mode;
 
   if (options == NULL)
-    return fail (error,
-                 "the setting cluster is not a valid connection string; expected a form such as "
-                 "postgresql://USER@HOST/DATABASE",
-                 NULL);
+    return hw_cluster_fail (
+      error,
+      "the setting cluster is not a valid connection string; expected a form such as "
+      "postgresql://USER@HOST/DATABASE",
+      NULL);
   mode = get_option (options, "sslmode");
   if (g_str_equal (mode, "require") || g_str_has_prefix (mode, "verify-") ||
       (are_local (get_option (options, "host")) && are_local (get_option (options, "hostaddr")) &&
        *get_option (options, "service") == '\0'))
     return TRUE;
-  return fail (error,
-               "the setting cluster names a remote host without TLS; add sslmode=verify-full",
-               NULL);
+  return hw_cluster_fail (
+    error, "the setting cluster names a remote host without TLS; add sslmode=verify-full", NULL);
 }
 
 static gboolean
 check_password_file (const char *path, GError **error)
 {
+  g_autofree char *problem = NULL;
   GStatBuf status;
 
-  return *path == '\0' ||
-         (g_access (path, R_OK) == 0 && g_stat (path, &status) == 0 &&
-          (status.st_mode & 0077) == 0) ||
-         fail (error,
-               "the setting cluster-password-file must name a file with mode 0600 that headwayd "
-               "can read",
-               path);
+  if (*path == '\0')
+    return TRUE;
+  if (g_access (path, R_OK) < 0 || g_stat (path, &status) < 0)
+    problem = g_strdup_printf ("%s: %s", path, g_strerror (errno));
+  else if ((status.st_mode & 0077) != 0)
+    problem = g_strdup_printf ("%s has mode %04o", path, status.st_mode & 0777);
+  return problem == NULL || hw_cluster_fail (error,
+                                             "the setting cluster-password-file must name a file "
+                                             "with mode 0600 that headwayd can read",
+                                             problem);
+}
+
+/* --- The connection -------------------------------------------------------------------------- */
+
+static gboolean
+is_per_server (const PQconninfoOption *option)
+{
+  return option->val != NULL &&
+         g_strv_contains ((const char *[]){ "host", "hostaddr", "port", NULL }, option->keyword);
+}
+
+/* Lists that do not fit together stay whole, so that libpq reports them. */
+guint
+hw_cluster_count_servers (const HwClusterSettings *settings)
+{
+  g_autoptr (PQconninfoOption) options = PQconninfoParse (settings->address, NULL);
+  guint n_servers = 0;
+
+  /* libpq lists the port after the hosts, and one port may serve them all. */
+  for (const PQconninfoOption *at = options; at != NULL && at->keyword != NULL; at++)
+    {
+      g_auto (GStrv) items = g_strsplit (is_per_server (at) ? at->val : "", ",", -1);
+      guint n = g_strv_length (items);
+
+      if (n == 0 || (n == 1 && g_str_equal (at->keyword, "port")))
+        continue;
+      if (n_servers > 0 ? n != n_servers : g_str_equal (at->keyword, "port"))
+        return 1;
+      n_servers = n;
+    }
+  return MAX (n_servers, 1);
 }
 
 static gboolean
@@ -142,93 +171,172 @@ check_connected (PGconn *connection, GError **error)
     advice = "check sslrootcert in the setting cluster";
   else if (strstr (message, "password") != NULL)
     advice = "check the setting cluster-password-file";
-  return fail (error, advice, message);
+  return hw_cluster_fail (error, advice, message);
 }
 
-/* --- The database ---------------------------------------------------------------------------- */
-
-/* Returns: (transfer full) (nullable): the first value that @sql selects, or "". */
-static char *
-ask (PGconn *connection, const char *sql, GError **error)
+/* Precondition: the address is valid. */
+static PGconn *
+open_connection (const HwClusterSettings *settings, guint server, GError **error)
 {
-  g_autoptr (PGresult) result = PQexec (connection, sql);
-  const char *state = PQresultErrorField (result, PG_DIAG_SQLSTATE);
-  const char *message = PQresultErrorField (result, PG_DIAG_MESSAGE_PRIMARY);
-
-  if (PQresultStatus (result) == PGRES_COMMAND_OK || PQresultStatus (result) == PGRES_TUPLES_OK)
-    return g_strdup (PQntuples (result) > 0 ? PQgetvalue (result, 0, 0) : "");
-  if (g_strcmp0 (state, STATE_NO_RIGHT) == 0)
-    fail (error,
-          "the user in the setting cluster needs CREATE on the database, or must own the schema "
-          "headway",
-          message);
-  else if (g_strcmp0 (state, STATE_NO_FUNCTION) == 0)
-    fail (
-      error,
-      "the schema headway was not created by Headway; name another database in the setting cluster",
-      NULL);
-  else
-    fail (error, "check the setting cluster",
-          message != NULL ? message : PQerrorMessage (connection));
-  return NULL;
-}
-
-static gboolean
-set_up_session (PGconn *connection, GError **error)
-{
-  g_autofree char *fault = ask (connection, session, error);
-
-  return fault != NULL && (*fault == '\0' || fail (error, fault, NULL));
-}
-
-static gboolean
-set_up_schema (PGconn *connection, GError **error)
-{
-  g_autofree char *exists = ask (connection, find_schema, error);
-  g_autofree char *sql = NULL;
-  g_autofree char *version = NULL;
-
-  if (exists == NULL)
-    return FALSE;
-  sql = g_strconcat (*exists == 't' ? "" : SCHEMA_TEXT,
-                     "COMMIT; LISTEN headway; SELECT headway.version ()", NULL);
-  version = ask (connection, sql, error);
-  return version != NULL && (g_str_equal (version, SCHEMA_VERSION) ||
-                             fail (error,
-                                   "the schema headway was made by an older or newer Headway; use "
-                                   "that version, or name another database in the setting cluster",
-                                   NULL));
-}
-
-PGconn *
-hw_cluster_connect (const char *address, const char *password_file, GError **error)
-{
-  /* The address overrides the options above it. Their timeouts find a dead link within seconds. */
-  const char *const options[][2] = {
+  /* The address overrides these. Their timeouts find a dead link within seconds. */
+  const char *const defaults[][2] = {
     { "connect_timeout", "2" },
     { "tcp_user_timeout", "3000" },
     { "keepalives_idle", "1" },
     { "keepalives_interval", "1" },
     { "target_session_attrs", "read-write" },
     { "application_name", "headwayd" },
-    { "passfile", password_file },
-    { "dbname", address },
-    { "client_encoding", "UTF8" },
-    { NULL, NULL },
+    { "passfile", settings->password_file },
   };
-  const char *keywords[G_N_ELEMENTS (options)], *values[G_N_ELEMENTS (options)];
+  g_autoptr (PQconninfoOption) options = PQconninfoParse (settings->address, NULL);
+  g_autoptr (GPtrArray) keywords = g_ptr_array_new_null_terminated (0, NULL, TRUE);
+  g_autoptr (GPtrArray) values = g_ptr_array_new_null_terminated (0, g_free, TRUE);
+  gboolean is_split = hw_cluster_count_servers (settings) > 1;
   g_autoptr (PGconn) connection = NULL;
 
-  if (!check_address (address, error) || !check_password_file (password_file, error))
-    return NULL;
-  for (guint i = 0; i < G_N_ELEMENTS (options); i++)
+  for (guint i = 0; i < G_N_ELEMENTS (defaults); i++)
     {
-      keywords[i] = options[i][0];
-      values[i] = options[i][1];
+      g_ptr_array_add (keywords, (char *) defaults[i][0]);
+      g_ptr_array_add (values, g_strdup (defaults[i][1]));
     }
-  connection = PQconnectdbParams (keywords, values, TRUE);
-  if (!check_connected (connection, error) || !set_up_session (connection, error) ||
-      !set_up_schema (connection, error))
+  /* libpq ignores an option whose value is NULL or empty. */
+  for (const PQconninfoOption *at = options; at != NULL && at->keyword != NULL; at++)
+    {
+      g_auto (GStrv) items = g_strsplit (is_split && is_per_server (at) ? at->val : "", ",", -1);
+      const char *value = g_strv_length (items) > 1 ? items[server] : at->val;
+
+      g_ptr_array_add (keywords, at->keyword);
+      g_ptr_array_add (values,
+                       g_strdup (g_str_equal (at->keyword, "client_encoding") ? "UTF8" : value));
+    }
+  connection = PQconnectdbParams ((const char *const *) keywords->pdata,
+                                  (const char *const *) values->pdata, FALSE);
+  return check_connected (connection, error) ? g_steal_pointer (&connection) : NULL;
+}
+
+/* --- Poolers --------------------------------------------------------------------------------- */
+
+static gboolean
+has_succeeded (PGconn *connection)
+{
+  g_autoptr (PGresult) result = PQisBusy (connection) ? NULL : PQgetResult (connection);
+
+  return PQresultStatus (result) == PGRES_COMMAND_OK;
+}
+
+static gboolean
+has_notification (PGconn *connection)
+{
+  PGnotify *notification = PQnotifies (connection);
+  gboolean has_one = notification != NULL;
+
+  PQfreemem (notification);
+  return has_one;
+}
+
+static gboolean
+await (PGconn *connection, gboolean (*condition) (PGconn *connection))
+{
+  gint64 until_us = g_get_monotonic_time () + PROBE_US;
+  GPollFD fd = { .fd = PQsocket (connection), .events = G_IO_IN };
+
+  while (PQconsumeInput (connection))
+    {
+      gint64 left_us = until_us - g_get_monotonic_time ();
+
+      if (condition (connection))
+        return TRUE;
+      if (left_us <= 0)
+        break;
+      g_poll (&fd, 1, (int) (left_us / 1000) + 1);
+    }
+  return FALSE;
+}
+
+/* A pooler in transaction mode gives each transaction any server process, which lacks the settings
+ * that make a commit safe. An idle client has no process there, so it gets no notifications. This
+ * runs before the first SET, which would affect the other clients of the pool. */
+static gboolean
+check_pooler (HwSession *session, const HwClusterSettings *settings, guint server, GError **error)
+{
+  g_autofree char *pid = hw_session_ask (session, "SELECT pg_backend_pid ()", error);
+  g_autofree char *listening = NULL;
+  g_autofree char *done = NULL;
+  g_autoptr (PGconn) other = NULL;
+  gboolean is_deaf;
+
+  if (pid == NULL)
+    return FALSE;
+  session->pid = (int) g_ascii_strtoll (pid, NULL, 10);
+  if (session->pid == PQbackendPID (session->connection))
+    return TRUE;
+  other = open_connection (settings, server, error);
+  listening = other != NULL ? hw_session_ask (session, "LISTEN headway_probe", error) : NULL;
+  if (listening == NULL)
+    return FALSE;
+  /* If the second client has to wait, the pool is full because the first keeps its process. */
+  is_deaf = PQsendQuery (other, "NOTIFY headway_probe") && await (other, has_succeeded) &&
+            !await (session->connection, has_notification);
+  done = hw_session_ask (session, "UNLISTEN headway_probe", error);
+  return done != NULL &&
+         (!is_deaf ||
+          hw_cluster_fail (error,
+                           "the setting cluster names a pooler in transaction mode, which loses "
+                           "notifications and session settings; connect to PostgreSQL directly, or "
+                           "use pool_mode=session",
+                           NULL));
+}
+
+/* --- The database ---------------------------------------------------------------------------- */
+
+/* @sql: selects nothing, or what is wrong. */
+static gboolean
+run_checked (HwSession *session, const char *sql, GError **error)
+{
+  g_autofree char *fault = hw_session_ask (session, sql, error);
+
+  return fault != NULL && (*fault == '\0' || hw_cluster_fail (error, fault, NULL));
+}
+
+/* The name of a WAL file starts with the timeline. Some managed services do not tell it. */
+static guint64
+ask_timeline (HwSession *session)
+{
+  g_autofree char *text =
+    hw_session_ask (session, "SELECT left (pg_walfile_name (pg_current_wal_lsn ()), 8)", NULL);
+
+  return text != NULL ? g_ascii_strtoull (text, NULL, 16) : 0;
+}
+
+static gboolean
+set_up (HwSession *session, GError **error)
+{
+  PGconn *connection = session->connection;
+
+  if (!run_checked (session, session_settings, error) ||
+      !run_checked (session, session->copies == 1 ? one_copy : two_copies, error) ||
+      !hw_migration_run (session, error) || !run_checked (session, "LISTEN headway", error))
+    return FALSE;
+  session->timeline = ask_timeline (session);
+  return (hw_query_prepare (session) && PQsetnonblocking (connection, TRUE) == 0 &&
+          PQenterPipelineMode (connection)) ||
+         hw_cluster_fail (error, "check the setting cluster", PQerrorMessage (connection));
+}
+
+HwSession *
+hw_cluster_connect (const HwClusterSettings *settings,
+                    guint server,
+                    gboolean *is_primary,
+                    GError **error)
+{
+  g_autoptr (HwSession) session = g_new0 (HwSession, 1);
+
+  session->copies = settings->copies;
+  if (check_address (settings->address, error) &&
+      check_password_file (settings->password_file, error))
+    session->connection = open_connection (settings, server, error);
+  *is_primary = session->connection != NULL;
+  if (!*is_primary || !check_pooler (session, settings, server, error) || !set_up (session, error))
     return NULL;
-  return g_steal_pointer (&connection);
+  return g_steal_pointer (&session);
 }

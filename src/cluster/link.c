@@ -4,9 +4,8 @@
 #include "cluster/link.h"
 
 #include "base/error.h"
-#include "cluster/connect.h"
-
-#include <gio/gio.h>
+#include "cluster/failover.h"
+#include "cluster/migration.h"
 
 /* schema.sql raises these. */
 #define STATE_BUS_EXISTS "HW001"
@@ -21,8 +20,12 @@ struct _HwLink
   PGconn *connection;    /* owned, nullable */
   GSource *source;       /* owned, nullable: watches `connection` */
   gpointer tag;
+  int pid; /* of the server process */
   gboolean is_flushing;
-  guint n_queries;  /* without an answer */
+  gboolean has_warned;                    /* of an outdated schema */
+  guint n_queries;                        /* without an answer */
+  HwQueryKind kinds[HW_LINK_QUERIES_MAX]; /* of these queries */
+  gboolean is_confirming;                 /* `result` waits for the transaction that follows it */
   gint64 since_us;  /* of the attempt or the first query; 0: neither is under way */
   PGresult *result; /* owned, nullable: counts only once the commit has ended too */
   GError *fault;    /* owned, nullable: ends the connection in the next dispatch */
@@ -49,7 +52,7 @@ hw_link_close (HwLink *self)
   g_clear_pointer (&self->result, PQclear);
   g_clear_pointer (&self->connection, PQfinish);
   g_clear_error (&self->fault);
-  self->is_flushing = FALSE;
+  self->is_flushing = self->is_confirming = FALSE;
   self->n_queries = 0;
   self->since_us = 0;
 }
@@ -107,9 +110,11 @@ flush (HwLink *self)
 void
 hw_link_send (HwLink *self, const HwQuery *query)
 {
+  g_assert (self->n_queries < HW_LINK_QUERIES_MAX);
+  self->kinds[self->n_queries] = query->kind;
   if (self->n_queries++ == 0)
     self->since_us = g_get_monotonic_time ();
-  if (hw_query_send (query, self->connection) && PQpipelineSync (self->connection))
+  if (hw_query_send (query, self->connection))
     flush (self);
   else
     set_fault (self, NULL);
@@ -135,11 +140,14 @@ answer (HwLink *self)
   g_autoptr (PGresult) result = g_steal_pointer (&self->result);
   g_autoptr (GError) refusal = read_refusal (result);
 
+  self->is_confirming = FALSE;
+  self->kinds[0] = self->kinds[1];
   self->since_us = --self->n_queries > 0 ? g_get_monotonic_time () : 0;
   self->klass->answered (self->data, result, refusal);
 }
 
-/* A query gives its rows, then maybe a failure of its commit, and last PGRES_PIPELINE_SYNC. */
+/* A query gives its rows, then maybe a failure of its commit, and last PGRES_PIPELINE_SYNC. Its
+ * confirmation does the same. */
 static void
 take_result (HwLink *self)
 {
@@ -151,8 +159,18 @@ take_result (HwLink *self)
     set_fault (self, NULL);
   if (result == NULL || self->fault != NULL)
     return;
-  if (status == PGRES_PIPELINE_SYNC)
+  if (status == PGRES_PIPELINE_SYNC && !self->is_confirming &&
+      hw_query_is_confirmed (self->kinds[0]))
+    self->is_confirming = TRUE;
+  else if (status == PGRES_PIPELINE_SYNC)
     answer (self);
+  else if (self->is_confirming && status == PGRES_TUPLES_OK)
+    {
+      if (PQntuples (result) == 0)
+        set_fault (
+          self,
+          "cannot confirm the second copy that cluster-copies=2 requires; " HW_MIGRATION_ADVICE);
+    }
   else if (self->result == NULL &&
            (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK || refusal != NULL))
     self->result = g_steal_pointer (&result);
@@ -165,13 +183,16 @@ receive (HwLink *self)
 {
   PGnotify *notification;
 
-  if (!PQconsumeInput (self->connection))
-    set_fault (self, NULL);
+  /* libpq before 15.19 can leave part of a large TLS record in the buffer of OpenSSL, where no poll
+   * sees it. A second read usually gets that part, and hw_link_poll() does otherwise. */
+  for (int n = PQsslInUse (self->connection) ? 2 : 1; n > 0 && self->fault == NULL; n--)
+    if (!PQconsumeInput (self->connection))
+      set_fault (self, NULL);
   while (self->fault == NULL && self->n_queries > 0 && !PQisBusy (self->connection))
     take_result (self);
   while ((notification = PQnotifies (self->connection)) != NULL)
     {
-      if (notification->be_pid != PQbackendPID (self->connection))
+      if (notification->be_pid != self->pid)
         self->klass->notified (self->data, notification->extra);
       PQfreemem (notification);
     }
@@ -183,6 +204,8 @@ dispatch (GSource *source, GSourceFunc unused, gpointer user_data)
   HwLink *self = user_data;
   g_autoptr (GError) fault = NULL;
 
+  if (g_source_get_ready_time (source) == 0)
+    g_source_set_ready_time (source, -1);
   if (self->is_flushing)
     flush (self);
   receive (self);
@@ -194,45 +217,40 @@ dispatch (GSource *source, GSourceFunc unused, gpointer user_data)
   return G_SOURCE_REMOVE;
 }
 
-/* --- Connecting ------------------------------------------------------------------------------ */
-
-static void
-connect_in_thread (GTask *task, gpointer source, gpointer data, GCancellable *cancellable)
+void
+hw_link_poll (HwLink *self)
 {
-  char **settings = data;
-  GError *error = NULL;
-  g_autoptr (PGconn) connection = hw_cluster_connect (settings[0], settings[1], &error);
-
-  if (connection == NULL)
-    g_task_return_error (task, error);
-  else if (!hw_query_prepare (connection) || PQsetnonblocking (connection, TRUE) < 0 ||
-           !PQenterPipelineMode (connection))
-    g_task_return_error (task, hw_cluster_error_new (PQerrorMessage (connection)));
-  else
-    g_task_return_pointer (task, g_steal_pointer (&connection), (GDestroyNotify) PQfinish);
+  if (self->connection != NULL && PQsslInUse (self->connection))
+    g_source_set_ready_time (self->source, 0);
 }
+
+/* --- Connecting ------------------------------------------------------------------------------ */
 
 static void
 on_connected (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   static GSourceFuncs funcs = { .dispatch = dispatch };
   g_autoptr (GError) error = NULL;
-  PGconn *connection = g_task_propagate_pointer (G_TASK (result), &error);
+  g_autoptr (HwSession) session = hw_failover_connect_finish (result, &error);
   HwLink *self = user_data;
 
   /* hw_link_free() cancels too, so `self` may be freed. */
   if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
     return;
   hw_link_close (self);
-  if (connection == NULL)
+  if (session == NULL)
     {
       self->klass->lost (self->data, error);
       return;
     }
-  self->connection = connection;
-  PQsetNoticeReceiver (connection, on_warning, self);
+  if (session->is_outdated && !self->has_warned)
+    g_warning ("the schema headway is out of date; " HW_MIGRATION_ADVICE);
+  self->has_warned = session->is_outdated;
+  self->connection = g_steal_pointer (&session->connection);
+  self->pid = session->pid;
+  PQsetNoticeReceiver (self->connection, on_warning, self);
   self->source = g_source_new (&funcs, sizeof (GSource));
-  self->tag = g_source_add_unix_fd (self->source, PQsocket (connection), G_IO_IN);
+  self->tag = g_source_add_unix_fd (self->source, PQsocket (self->connection), G_IO_IN);
   g_source_set_static_name (self->source, "headway cluster");
   g_source_set_callback (self->source, NULL, self, NULL);
   /* Without this, GLib takes the descriptor out of the loop for each dispatch. */
@@ -242,16 +260,11 @@ on_connected (GObject *source, GAsyncResult *result, gpointer user_data)
 }
 
 void
-hw_link_open (HwLink *self, const char *address, const char *password_file)
+hw_link_open (HwLink *self, const HwClusterSettings *settings)
 {
-  const char *settings[] = { address, password_file, NULL };
-  g_autoptr (GTask) task = NULL;
-
   if (self->attempt != NULL || self->connection != NULL)
     return;
   self->attempt = g_cancellable_new ();
   self->since_us = g_get_monotonic_time ();
-  task = g_task_new (NULL, self->attempt, on_connected, self);
-  g_task_set_task_data (task, g_strdupv ((char **) settings), (GDestroyNotify) g_strfreev);
-  g_task_run_in_thread (task, connect_in_thread);
+  hw_failover_connect_async (settings, self->attempt, on_connected, self);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "cluster/connect.h"
 #include "cluster/query.h"
 
 G_BEGIN_DECLS
@@ -30,7 +31,7 @@ HwLink *hw_link_new (const HwLinkClass *klass, gpointer data);
 void hw_link_free (HwLink *self);
 
 /* Begins to connect, unless the link is connected or about to be. */
-void hw_link_open (HwLink *self, const char *address, const char *password_file);
+void hw_link_open (HwLink *self, const HwClusterSettings *settings);
 /* Ends the connection, or gives up the attempt, without a call of `lost`. */
 void hw_link_close (HwLink *self);
 
@@ -38,7 +39,13 @@ gboolean hw_link_is_connected (const HwLink *self);
 /* Microseconds for which the next answer, or an attempt to connect, has been due. */
 gint64 hw_link_get_wait_us (const HwLink *self);
 
-/* Precondition: the link is connected. */
+/* Looks for input that libpq has left in its TLS buffer. Call this several times a second. */
+void hw_link_poll (HwLink *self);
+
+#define HW_LINK_QUERIES_MAX 2
+
+/* Precondition: the link is connected, and fewer than HW_LINK_QUERIES_MAX queries lack an answer.
+ */
 void hw_link_send (HwLink *self, const HwQuery *query);
 
 G_END_DECLS

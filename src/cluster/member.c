@@ -358,15 +358,22 @@ ask_append (
   return query;
 }
 
-/* Returns: (nullable): NULL while the reader waits for the disk. */
+/* Returns: (nullable): NULL while the reader waits for the disk, or if the move has failed. */
 static HwQuery *
 ask_import (HwMember *self)
 {
   g_autoptr (GArray) rows = hw_rows_new ();
   g_autoptr (HwRecords) records = hw_records_new ();
+  g_autoptr (GError) error = NULL;
   HwHead head = { .omits_ids = TRUE };
   gboolean is_last = hw_rows_copy (rows, &head, &self->reader, &self->next_id, APPEND_BYTES);
 
+  /* The local events are deleted after the move, so the copy must not lack any. */
+  if (!hw_log_reader_check (&self->reader, &error))
+    {
+      end_change (self, error);
+      return NULL;
+    }
   if (is_last)
     hw_log_records_put_all (&(HwLogRecords){ records, 0 }, self->log);
   else if (rows->len == 0)
@@ -405,7 +412,6 @@ ask_extend (HwMember *self, HwAppend *append, const HwRow *row)
   guint64 after = self->last_id + (append == &self->next ? self->sent.count : 0);
   char digits[HW_DIGITS_MAX + 1] = "";
   const char *last = hw_digits_write_before (digits + HW_DIGITS_MAX, after + row->count);
-  g_autofree char *notification = g_strconcat (self->log->name, " ", last, NULL);
 
   append->after = after;
   /* The lines have the id 0, and keep-bytes counts the further digits of their real ids too. */
@@ -420,7 +426,7 @@ ask_extend (HwMember *self, HwAppend *append, const HwRow *row)
   hw_query_add_number (query, (guint64) row->time_us);
   hw_query_add_number (query, append->checksum);
   hw_query_add_row (query, row);
-  hw_query_add (query, notification);
+  query->news = g_strconcat (self->log->name, " ", last, NULL);
   return query;
 }
 

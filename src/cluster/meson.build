@@ -7,10 +7,13 @@ install_data('schema.sql', install_dir: datadir / 'headway')
 cluster_lib = static_library('headway-cluster', files(
     'compression.c',
     'connect.c',
+    'failover.c',
     'link.c',
     'member.c',
+    'migration.c',
     'postgresql.c',
     'query.c',
+    'session.c',
   ),
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.

@@ -10,8 +10,14 @@
 
 #include <string.h>
 
-/* The cluster looks after deadlines, and tries to connect again, at this interval. */
+/* The cluster looks after deadlines at this interval. */
 #define TICK_MS 200
+
+/* The pause between attempts to connect doubles up to the first limit while publishers may be
+ * waiting, and up to the second otherwise. */
+#define BACKOFF_MIN_US  (100 * G_TIME_SPAN_MILLISECOND)
+#define BACKOFF_BUSY_US G_USEC_PER_SEC
+#define BACKOFF_IDLE_US (5 * G_USEC_PER_SEC)
 
 /* A publish waits this long for the database (decision 114). */
 #define WAIT_US (15 * G_USEC_PER_SEC)
@@ -26,6 +32,9 @@
 
 /* The cluster asks for news at this interval, in case it has missed a notification. */
 #define LOOK_US (30 * G_USEC_PER_SEC)
+
+/* While expired rows are left, the next batch of them is deleted after this pause. */
+#define SWEEP_US (200 * G_TIME_SPAN_MILLISECOND)
 
 /* Members save their last ids at this interval. */
 #define SAVE_US G_USEC_PER_SEC
@@ -47,17 +56,21 @@ struct _HwCluster
 {
   GObject parent_instance;
 
-  char *address;       /* owned */
-  char *password_file; /* owned */
+  HwClusterSettings settings;
   HwMachine machine;
   HwLink *link;        /* owned */
   GQueue members;      /* HwMember (owned), in turn */
   GHashTable *by_name; /* owned: name of the bus → the newest of them (borrowed) */
   HwReads reads;
-  Pending pending[2]; /* in the order of their answers; a free place has no member */
+  Pending
+    pending[HW_LINK_QUERIES_MAX]; /* in the order of their answers; a free place has no member */
   guint n_pending;
   gboolean has_read; /* the last query on this connection was a read */
   GError *trouble;   /* owned, nullable: why the database is away */
+  gint64 trouble_us; /* when the database went away */
+  gint64 wanted_us;  /* the same, or when a client last asked for it since */
+  gint64 lost_us;    /* when the last connection or attempt failed */
+  gint64 backoff_us;
   gint64 next_look_us;
   gint64 begun_us; /* of the first query in `pending` */
   gint64 next_read_us;
@@ -83,7 +96,12 @@ static void
 set_trouble (HwCluster *self, const char *cause)
 {
   if (cause != NULL && self->trouble == NULL)
-    g_warning ("cluster buses cannot accept events: %s (cluster_away)", cause);
+    {
+      g_warning ("cluster buses cannot accept events: %s (cluster_away)", cause);
+      self->trouble_us = self->wanted_us = g_get_monotonic_time ();
+    }
+  if (cause == NULL)
+    self->backoff_us = 0;
   if (cause == NULL && self->trouble != NULL && self->members.length > 0)
     g_message ("cluster buses accept events again");
   g_clear_error (&self->trouble);
@@ -95,8 +113,10 @@ set_trouble (HwCluster *self, const char *cause)
     {
       HwLog *log = ((HwMember *) at->data)->log;
 
-      if (log->options.storage == HW_STORAGE_CLUSTER)
-        log->store_state = cause != NULL ? HW_STORE_AWAY : HW_STORE_OK;
+      if (log->options.storage != HW_STORAGE_CLUSTER)
+        continue;
+      log->store_state = cause != NULL ? HW_STORE_AWAY : HW_STORE_OK;
+      log->is_unreadable = cause != NULL && g_get_monotonic_time () - self->trouble_us >= WAIT_US;
     }
 }
 
@@ -243,6 +263,15 @@ take_read (HwCluster *self, const PGresult *result)
 }
 
 static void
+take_look (HwCluster *self, const PGresult *result)
+{
+  for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
+    hear (self, at.text, at.id);
+  if (hw_answer_next (&(HwAnswer){ result, "more" }))
+    self->next_look_us = g_get_monotonic_time () + SWEEP_US;
+}
+
+static void
 on_answered (gpointer data, const PGresult *result, const GError *refusal)
 {
   HwCluster *self = data;
@@ -262,8 +291,7 @@ on_answered (gpointer data, const PGresult *result, const GError *refusal)
   else if (kind == HW_QUERY_READ)
     take_read (self, result);
   else
-    for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
-      hear (self, at.text, at.id);
+    take_look (self, result);
   wake (self);
 }
 
@@ -288,6 +316,8 @@ on_lost (gpointer data, const GError *cause)
 
   if (self->has_read)
     self->next_read_us = g_get_monotonic_time () + REREAD_US;
+  self->lost_us = g_get_monotonic_time ();
+  self->backoff_us = CLAMP (2 * self->backoff_us, BACKOFF_MIN_US, BACKOFF_IDLE_US);
   forget_queries (self);
   interrupt (self, cause->message);
 }
@@ -304,10 +334,13 @@ disconnect (HwCluster *self)
 static void
 ensure_link (HwCluster *self)
 {
-  if (*self->address != '\0')
-    hw_link_open (self->link, self->address, self->password_file);
-  else
+  gint64 now_us = g_get_monotonic_time ();
+  gint64 limit_us = now_us - self->wanted_us < WAIT_US ? BACKOFF_BUSY_US : BACKOFF_IDLE_US;
+
+  if (*self->settings.address == '\0')
     interrupt (self, "the setting cluster is empty");
+  else if (now_us - self->lost_us >= MIN (self->backoff_us, limit_us))
+    hw_link_open (self->link, &self->settings);
 }
 
 /* --- Deadlines ------------------------------------------------------------------------------- */
@@ -371,6 +404,7 @@ on_tick (gpointer user_data)
     refuse_overdue (self);
   save_members (self);
   ensure_link (self);
+  hw_link_poll (self->link);
   wake (self);
   return G_SOURCE_CONTINUE;
 }
@@ -379,12 +413,13 @@ on_tick (gpointer user_data)
 static void
 activate (HwCluster *self)
 {
+  self->wanted_us = g_get_monotonic_time ();
   wake (self);
   if (self->tick_id != 0)
     return;
   self->next_look_us = 0;
   self->tick_id = g_timeout_add (TICK_MS, on_tick, self);
-  if (*self->address != '\0')
+  if (*self->settings.address != '\0')
     ensure_link (self);
 }
 
@@ -420,7 +455,7 @@ find_member (HwCluster *self, const HwLog *log)
 static gboolean
 store_check (HwStore *store, const HwBusOptions *options, GError **error)
 {
-  if (options->storage != HW_STORAGE_CLUSTER || *HW_CLUSTER (store)->address != '\0')
+  if (options->storage != HW_STORAGE_CLUSTER || *HW_CLUSTER (store)->settings.address != '\0')
     return TRUE;
   g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
                        "storage \"cluster\" needs a database in the setting cluster");
@@ -457,6 +492,8 @@ store_append (HwStore *store, HwLog *log, HwBatch *batch, GError **error)
     }
   if (!hw_turns_push (&self->machine.turns, log, batch, error))
     return FALSE;
+  if (self->trouble != NULL)
+    self->wanted_us = g_get_monotonic_time ();
   if (may_send (self))
     wake (self);
   return TRUE;
@@ -498,10 +535,13 @@ store_change (
 
   if (member == NULL && options->storage == HW_STORAGE_CLUSTER)
     member = add_member (self, log, HW_MEMBER_ARRIVING);
-  if (member != NULL)
-    hw_member_change (member, options, done, user_data);
-  else
-    hw_store_change (self->machine.local, log, options, done, user_data);
+  if (member == NULL)
+    {
+      hw_store_change (self->machine.local, log, options, done, user_data);
+      return;
+    }
+  activate (self);
+  hw_member_change (member, options, done, user_data);
 }
 
 static void
@@ -559,15 +599,15 @@ store_iface_init (HwStoreInterface *iface)
 /* --- Start and end --------------------------------------------------------------------------- */
 
 void
-hw_cluster_configure (HwCluster *self, const char *address, const char *password_file)
+hw_cluster_configure (HwCluster *self, const char *address, const char *password_file, guint copies)
 {
-  if (g_strcmp0 (address, self->address) == 0 &&
-      g_strcmp0 (password_file, self->password_file) == 0)
+  if (g_strcmp0 (address, self->settings.address) == 0 &&
+      g_strcmp0 (password_file, self->settings.password_file) == 0 &&
+      copies == self->settings.copies)
     return;
-  g_free (self->address);
-  g_free (self->password_file);
-  self->address = g_strdup (address);
-  self->password_file = g_strdup (password_file);
+  hw_cluster_settings_clear (&self->settings);
+  self->settings = (HwClusterSettings){ g_strdup (address), g_strdup (password_file), copies };
+  self->backoff_us = 0;
   disconnect (self);
   if (self->members.length > 0)
     interrupt (self, "the setting cluster has changed");
@@ -625,8 +665,7 @@ hw_cluster_finalize (GObject *object)
   g_object_unref (self->machine.local);
   g_hash_table_unref (self->by_name);
   g_clear_error (&self->trouble);
-  g_free (self->address);
-  g_free (self->password_file);
+  hw_cluster_settings_clear (&self->settings);
   G_OBJECT_CLASS (hw_cluster_parent_class)->finalize (object);
 }
 

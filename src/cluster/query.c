@@ -5,7 +5,6 @@
 
 #include "base/digits.h"
 #include "cluster/compression.h"
-#include "cluster/connect.h"
 
 #include <string.h>
 
@@ -15,15 +14,29 @@
 /* Adds one row directly behind the previous append of the same sender, or changes nothing. The
  * server sets up each operator and each column of an answer anew for each call, so there are few.
  * $1: bus, $2: sender, $3: sequence and $4: last id of its previous append,
- * $5 to $11: columns of the new row, $12: text of the notification. */
-static const char extend[] =
-  "WITH b AS (UPDATE headway.bus SET last = $5, total = total + $6, sender_after = last,"
-  "  sender_sequence = sender_sequence + 1::bigint"
-  "  WHERE name = $1 AND sender = $2 AND sender_sequence = $3 AND last = $4 AND state = 'open'"
-  "  AND total + $6 <= extend_max AND current_setting ('synchronous_standby_names') <> ''"
-  "  RETURNING number, total, pg_notify ('headway', $12))"
-  " INSERT INTO headway.commit (bus, total, last, bytes, count, time, checksum, envelopes, facts)"
-  " SELECT number, total, $5, $6, $7, $8, $9, $10, $11 FROM b";
+ * $5 to $11: columns of the new row. */
+#define EXTEND(condition)                                                                          \
+  "WITH b AS (UPDATE headway.bus SET last = $5, total = total + $6, sender_after = last,"          \
+  "  sender_sequence = sender_sequence + 1::bigint"                                                \
+  "  WHERE name = $1 AND sender = $2 AND sender_sequence = $3 AND last = $4 AND state = 'open'"    \
+  "  AND total + $6 <= extend_max" condition " RETURNING number, total)"                           \
+  " INSERT INTO headway.commit (bus, total, last, bytes, count, time, checksum, envelopes, facts)" \
+  " SELECT number, total, $5, $6, $7, $8, $9, $10, $11 FROM b"
+
+#define HAS_STANDBY_NAMES "current_setting ('synchronous_standby_names') <> ''"
+
+/* A statement of its own follows each write, and returns a row if the write counts as accepted.
+ * PostgreSQL also ends the wait for a standby when synchronous_standby_names is cleared, or when a
+ * logical consumer has answered, and only a look after the commit can tell.
+ *
+ * That statement also notifies the other machines. NOTIFY holds a server-wide lock until its commit
+ * has ended, and a transaction that writes nothing else waits for neither disk nor standby. */
+#define CONFIRM "SELECT WHERE "
+#define ANNOUNCE                                                                                   \
+  "SELECT pg_notify ('headway', coalesce ($1, current_setting ('headway.news'))) WHERE "
+#define IS_REPLICATED                                                                              \
+  HAS_STANDBY_NAMES                                                                                \
+    " AND NOT EXISTS (SELECT FROM pg_get_replication_slots () WHERE slot_type = 'logical')"
 
 /* The row of the bus tells whether missing events have fallen to retention. */
 static const char read_rows[] =
@@ -43,7 +56,7 @@ static const struct
   [HW_QUERY_ENTER] = CALL ("enter", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11"),
   [HW_QUERY_FOLLOW] = CALL ("follow", "$1, $2, $3, $4"),
   [HW_QUERY_APPEND] = CALL ("append", "$1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13"),
-  [HW_QUERY_EXTEND] = { "extend", extend },
+  [HW_QUERY_EXTEND] = { "extend", NULL },
   [HW_QUERY_CHANGE] = CALL ("change", "$1, $2, $3, $4, $5, $6, $7"),
   [HW_QUERY_READ] = { "read", read_rows },
   [HW_QUERY_LOOK] = CALL ("look", ""),
@@ -70,17 +83,29 @@ hw_query_compute_checksum (const HwRow *row)
 
 /* --- Calls ----------------------------------------------------------------------------------- */
 
-gboolean
-hw_query_prepare (PGconn *connection)
+static gboolean
+prepare (PGconn *connection, const char *name, const char *start, const char *end)
 {
-  for (guint i = 0; i < HW_N_QUERIES; i++)
-    {
-      g_autoptr (PGresult) result = PQprepare (connection, calls[i].name, calls[i].sql, 0, NULL);
+  g_autofree char *sql = g_strconcat (start, end, NULL);
+  g_autoptr (PGresult) result = PQprepare (connection, name, sql, 0, NULL);
 
-      if (PQresultStatus (result) != PGRES_COMMAND_OK)
-        return FALSE;
-    }
-  return TRUE;
+  return PQresultStatus (result) == PGRES_COMMAND_OK;
+}
+
+gboolean
+hw_query_prepare (const HwSession *session)
+{
+  const char *extend = session->copies == 1 ? EXTEND ("") : EXTEND (" AND " HAS_STANDBY_NAMES);
+  const char *condition = session->copies == 1   ? "true"
+                          : session->is_outdated ? IS_REPLICATED
+                                                 : IS_REPLICATED " OR headway.await_standby ()";
+
+  for (guint i = 0; i < HW_N_QUERIES; i++)
+    if (!prepare (session->connection, calls[i].name, i == HW_QUERY_EXTEND ? extend : calls[i].sql,
+                  ""))
+      return FALSE;
+  return prepare (session->connection, "confirm", CONFIRM, condition) &&
+         prepare (session->connection, "announce", ANNOUNCE, condition);
 }
 
 HwQuery *
@@ -102,6 +127,7 @@ hw_query_free (HwQuery *self)
 {
   while (self->n > 0)
     g_free (self->values[--self->n]);
+  g_free (self->news);
   g_free (self);
 }
 
@@ -187,11 +213,26 @@ hw_query_add_row (HwQuery *self, const HwRow *row)
 }
 
 gboolean
+hw_query_is_confirmed (HwQueryKind kind)
+{
+  return kind != HW_QUERY_FOLLOW && kind != HW_QUERY_READ && kind != HW_QUERY_LOOK;
+}
+
+gboolean
 hw_query_send (const HwQuery *self, PGconn *connection)
 {
-  return PQsendQueryPrepared (connection, calls[self->kind].name, self->n,
-                              (const char *const *) self->values, self->lengths, self->is_binary,
-                              TRUE);
+  gboolean has_news = self->kind == HW_QUERY_APPEND || self->kind == HW_QUERY_EXTEND;
+  const char *news = self->news;
+
+  if (!PQsendQueryPrepared (connection, calls[self->kind].name, self->n,
+                            (const char *const *) self->values, self->lengths, self->is_binary,
+                            TRUE) ||
+      !PQpipelineSync (connection))
+    return FALSE;
+  return !hw_query_is_confirmed (self->kind) ||
+         (PQsendQueryPrepared (connection, has_news ? "announce" : "confirm", has_news ? 1 : 0,
+                               &news, NULL, NULL, TRUE) &&
+          PQpipelineSync (connection));
 }
 
 /* --- Answers --------------------------------------------------------------------------------- */

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "cluster/session.h"
 #include "store/rows.h"
-
-#include <libpq-fe.h>
 
 G_BEGIN_DECLS
 
@@ -30,13 +29,14 @@ typedef struct
   char *values[HW_QUERY_ARGUMENTS_MAX]; /* owned */
   int lengths[HW_QUERY_ARGUMENTS_MAX];
   int is_binary[HW_QUERY_ARGUMENTS_MAX];
+  char *news; /* owned, nullable: the notification after HW_QUERY_EXTEND */
 } HwQuery;
 
 /* The checksum covers no ids, because the database assigns them later. */
 guint32 hw_query_compute_checksum (const HwRow *row);
 
 /* Prepares all kinds on a new connection. Blocks. */
-gboolean hw_query_prepare (PGconn *connection);
+gboolean hw_query_prepare (const HwSession *session);
 
 /* @log: (nullable): its name and epoch are the first arguments. */
 HwQuery *hw_query_new (HwQueryKind kind, const HwLog *log);
@@ -48,6 +48,9 @@ void hw_query_add_options (HwQuery *self, const HwBusOptions *options);
 void hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records);
 /* Adds the columns `envelopes` and `facts` of @row. */
 void hw_query_add_row (HwQuery *self, const HwRow *row);
+/* Whether a second transaction follows a query of @kind. The query has succeeded only if that one
+ * returns a row. */
+gboolean hw_query_is_confirmed (HwQueryKind kind);
 gboolean hw_query_send (const HwQuery *self, PGconn *connection);
 
 /* Walks over the rows of one kind; see the type headway.answer. */

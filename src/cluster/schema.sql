@@ -2,99 +2,147 @@
 -- The logs of buses with storage=cluster. Each request of headwayd is one statement: a call of a
 -- function below, or `extend` in query.c. So a machine that is cut off never holds a lock while
 -- others wait for its next statement.
+--
+-- This script creates the schema or brings it up to date, in one transaction, while headwayds of
+-- earlier versions go on using it. Three numbers describe a schema; migration.c has them too.
+--   revision.tables     the last step below that was applied. To change a table, add a step.
+--   revision.functions  raise it with every change to a function. All are replaced together.
+--   version()           what headwayd must understand: the arguments and answers of the functions,
+--                       and the format of the rows. Every headwayd refuses a version that it does
+--                       not know, so raise it only for a change that running ones cannot survive.
 
-CREATE SCHEMA IF NOT EXISTS headway;
+BEGIN;
 
--- A bus is `open`, or:
---   importing  a machine copies its own log in
---   imported   the copy is complete, and that machine is about to use it
---   left       the machine `holder` copies the log out; all others wait, because it may give up
---   closed     for good; the row stays, because the next bus of that name counts on from `last`
-CREATE TABLE headway.bus (
-  number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-  name text NOT NULL,
-  state text NOT NULL,
-  epochs text[] NOT NULL,                -- the present one first
-  options text NOT NULL,
-  start bigint NOT NULL,                 -- the last id when the present epoch began
-  first bigint NOT NULL,
-  last bigint NOT NULL,
-  first_total bigint NOT NULL DEFAULT 0, -- bytes of all envelopes in front of `first`
-  total bigint NOT NULL DEFAULT 0,       -- and up to `last`
-  first_time bigint NOT NULL DEFAULT 0,
-  holder text,
-  -- The last append. The next append() copies it to headway.sender, so `extend` need not.
-  sender text, sender_sequence bigint, sender_after bigint,
-  extend_max bigint,                     -- `extend` may raise `total` up to here; NULL forbids it
-  touched timestamptz NOT NULL DEFAULT now()
-) WITH (fillfactor = 20);
-CREATE INDEX ON headway.bus (name);
+DO $steps$
+DECLARE
+  step int := 0;
+  functions_found int := 0;
+BEGIN
+  -- Machines that start together take turns. Reading pg_class makes the work of the last one visible.
+  PERFORM pg_advisory_xact_lock(hashtext('headway schema'));
+  IF EXISTS (SELECT FROM pg_class WHERE relnamespace = to_regnamespace('headway')) THEN
+    step := headway.version();
+    IF step <> 5 THEN
+      RAISE 'the schema headway has version %, and this script needs 5', step;
+    END IF;
+  END IF;
+  IF to_regclass('headway.revision') IS NOT NULL THEN
+    SELECT tables, functions INTO STRICT step, functions_found FROM headway.revision;
+  END IF;
+  IF step > 6 OR functions_found > 1 THEN
+    RAISE 'the schema headway was created by a newer Headway';
+  END IF;
 
--- Events with consecutive ids up to `last`. Their envelopes have the id 0, because a machine writes
--- them before the database gives out ids. Times are microseconds since 1970.
-CREATE TABLE headway.commit (
-  bus bigint, last bigint, count int, time bigint, checksum bigint,
-  bytes bigint,    -- of these envelopes as readers get them
-  total bigint,    -- the same of all up to `last`
-  envelopes bytea, -- lines of JSON, plain or as a frame of Zstandard
-  facts bytea,
-  PRIMARY KEY (bus, last)
-) WITH (toast_tuple_target = 8160); -- a row that fits a page stays in one piece
-ALTER TABLE headway.commit ALTER envelopes SET STORAGE EXTERNAL, ALTER facts SET STORAGE EXTERNAL;
+  IF step < 5 THEN
+    IF to_regnamespace('headway') IS NULL THEN
+      CREATE SCHEMA headway;
+    END IF;
 
--- The keys of publishes, named `KEY PRINCIPAL`.
-CREATE TABLE headway.key (
-  bus bigint, name text, id bigint, time bigint, contents text, expires timestamptz,
-  PRIMARY KEY (bus, name)
-);
-CREATE INDEX ON headway.key (expires);
+    -- A bus is `open`, or:
+    --   importing  a machine copies its own log in
+    --   imported   the copy is complete, and that machine is about to use it
+    --   left       the machine `holder` copies the log out; all others wait, because it may give up
+    --   closed     for good; the row stays, because the next bus of that name counts on from `last`
+    CREATE TABLE headway.bus (
+      number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+      name text NOT NULL,
+      state text NOT NULL,
+      epochs text[] NOT NULL,                -- the present one first
+      options text NOT NULL,
+      start bigint NOT NULL,                 -- the last id when the present epoch began
+      first bigint NOT NULL,
+      last bigint NOT NULL,
+      first_total bigint NOT NULL DEFAULT 0, -- bytes of all envelopes in front of `first`
+      total bigint NOT NULL DEFAULT 0,       -- and up to `last`
+      first_time bigint NOT NULL DEFAULT 0,
+      holder text,
+      -- The last append. The next append() copies it to headway.sender, so `extend` need not.
+      sender text, sender_sequence bigint, sender_after bigint,
+      extend_max bigint,                     -- `extend` may raise `total` up to here; NULL forbids it
+      touched timestamptz NOT NULL DEFAULT now()
+    ) WITH (fillfactor = 20);
+    CREATE INDEX ON headway.bus (name);
 
-CREATE TABLE headway.value (bus bigint, name text, text text, PRIMARY KEY (bus, name));
+    -- Events with consecutive ids up to `last`. Their envelopes have the id 0, because a machine writes
+    -- them before the database gives out ids. Times are microseconds since 1970.
+    CREATE TABLE headway.commit (
+      bus bigint, last bigint, count int, time bigint, checksum bigint,
+      bytes bigint,    -- of these envelopes as readers get them
+      total bigint,    -- the same of all up to `last`
+      envelopes bytea, -- lines of JSON, plain or as a frame of Zstandard
+      facts bytea,
+      PRIMARY KEY (bus, last)
+    ) WITH (toast_tuple_target = 8160); -- a row that fits a page stays in one piece
+    ALTER TABLE headway.commit ALTER envelopes SET STORAGE EXTERNAL, ALTER facts SET STORAGE EXTERNAL;
 
--- The last append of each headwayd, so that it can send one again whose answer got lost.
--- Its ids follow `after`. The rows of bus 0 belong to refuse_late().
-CREATE TABLE headway.sender (
-  bus bigint, name text, sequence bigint, after bigint, touched timestamptz,
-  PRIMARY KEY (bus, name)
-) WITH (fillfactor = 20);
+    -- The keys of publishes, named `KEY PRINCIPAL`.
+    CREATE TABLE headway.key (
+      bus bigint, name text, id bigint, time bigint, contents text, expires timestamptz,
+      PRIMARY KEY (bus, name)
+    );
+    CREATE INDEX ON headway.key (expires);
 
--- All functions answer with rows of this type.
---   kind       id                 number       text
---   bus        last id            first id     STATE EPOCH START BYTES FIRST_TIME OPTIONS
---   commit     last id            checksum
---   accepted   first id
---   repeated   id it got before   place of the batch in the append
---   reused     the same           place of the batch in the append
---   record                                     name; `envelopes` has the text
-CREATE TYPE headway.answer AS (
-  kind text, id bigint, number bigint, text text, envelopes bytea, facts bytea
-);
+    CREATE TABLE headway.value (bus bigint, name text, text text, PRIMARY KEY (bus, name));
 
-CREATE FUNCTION headway.version() RETURNS int RETURN 5;
+    -- The last append of each headwayd, so that it can send one again whose answer got lost.
+    -- Its ids follow `after`. The rows of bus 0 belong to refuse_late().
+    CREATE TABLE headway.sender (
+      bus bigint, name text, sequence bigint, after bigint, touched timestamptz,
+      PRIMARY KEY (bus, name)
+    ) WITH (fillfactor = 20);
 
-CREATE FUNCTION headway.say(kind text, id bigint, number bigint, text text = NULL, data text = NULL)
+    -- All functions answer with rows of this type.
+    --   kind       id                 number       text
+    --   bus        last id            first id     STATE EPOCH START BYTES FIRST_TIME OPTIONS
+    --   commit     last id            checksum
+    --   accepted   first id
+    --   repeated   id it got before   place of the batch in the append
+    --   reused     the same           place of the batch in the append
+    --   more                                       look() has left expired rows
+    --   record                                     name; `envelopes` has the text
+    CREATE TYPE headway.answer AS (
+      kind text, id bigint, number bigint, text text, envelopes bytea, facts bytea
+    );
+  END IF;
+
+  IF step < 6 THEN
+    CREATE TABLE headway.revision AS SELECT 0 AS tables, 0 AS functions;
+    -- A publication of all tables refuses updates of a table without an identity.
+    ALTER TABLE headway.revision REPLICA IDENTITY FULL;
+    -- Users who were granted the tables of step 5 need no further grant.
+    GRANT SELECT ON headway.revision TO PUBLIC;
+  END IF;
+
+  UPDATE headway.revision SET tables = 6, functions = 1;
+END $steps$;
+
+CREATE OR REPLACE FUNCTION headway.version() RETURNS int RETURN 5;
+
+CREATE OR REPLACE FUNCTION headway.say(kind text, id bigint, number bigint, text text = NULL, data text = NULL)
 RETURNS headway.answer STABLE
 RETURN (kind, id, number, text, convert_to(data, 'UTF8'), NULL)::headway.answer;
 
-CREATE FUNCTION headway.describe(b headway.bus) RETURNS headway.answer STABLE
+CREATE OR REPLACE FUNCTION headway.describe(b headway.bus) RETURNS headway.answer STABLE
 RETURN headway.say('bus', (b).last, (b).first, concat_ws(' ', (b).state, (b).epochs[1], (b).start,
                    (b).total - (b).first_total, (b).first_time, (b).options));
 
-CREATE FUNCTION headway.option(options text, name text) RETURNS bigint IMMUTABLE
+CREATE OR REPLACE FUNCTION headway.option(options text, name text) RETURNS bigint IMMUTABLE
 RETURN split_part(split_part(options, ' ' || name || '=', 2), ' ', 1)::bigint;
 
-CREATE FUNCTION headway.find(bus_name text, epoch text) RETURNS bigint STABLE LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION headway.find(bus_name text, epoch text) RETURNS bigint STABLE LANGUAGE plpgsql AS $$
 BEGIN
   RETURN (SELECT max(number) FILTER (WHERE epoch = ANY (epochs))
           FROM headway.bus WHERE name = bus_name);
 END $$;
 
 -- Rows behind the id `after` and in front of `before`, up to about `bytes`.
-CREATE FUNCTION headway.read(log bigint, after bigint, before bigint, bytes bigint)
+CREATE OR REPLACE FUNCTION headway.read(log bigint, after bigint, before bigint, bytes bigint)
 RETURNS SETOF headway.answer STABLE LANGUAGE plpgsql AS $$
 DECLARE
   c headway.commit;
 BEGIN
+  -- Rows in front of `first` only wait for sweep().
+  after := greatest(after, (SELECT first - 1 FROM headway.bus WHERE number = log));
   FOR c IN SELECT * FROM headway.commit
            WHERE bus = log AND last > after AND last < before ORDER BY last LIMIT 1024 LOOP
     RETURN NEXT ('commit', c.last, c.checksum, NULL, c.envelopes, c.facts)::headway.answer;
@@ -104,7 +152,7 @@ BEGIN
 END $$;
 
 -- The news of a bus for a machine that has it up to `after`.
-CREATE FUNCTION headway.follow(bus_name text, epoch text, after bigint, before bigint)
+CREATE OR REPLACE FUNCTION headway.follow(bus_name text, epoch text, after bigint, before bigint)
 RETURNS SETOF headway.answer STABLE LANGUAGE plpgsql AS $$
 DECLARE
   log bigint := headway.find(bus_name, epoch);
@@ -116,7 +164,7 @@ BEGIN
 END $$;
 
 -- Applies keep-bytes and keep-seconds. The caller has locked the bus, and saves the result.
-CREATE FUNCTION headway.trim(b headway.bus) RETURNS headway.bus LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION headway.trim(b headway.bus) RETURNS headway.bus LANGUAGE plpgsql AS $$
 DECLARE
   keep bigint := headway.option(b.options, 'keep-bytes');
   expired bigint := coalesce(
@@ -131,22 +179,67 @@ BEGIN
   WHERE bus = b.number AND last >= b.first AND time > expired
     AND b.total - total + bytes <= keep - least(keep / 64, 524288)
   ORDER BY last LIMIT 1;
-  DELETE FROM headway.commit
-  WHERE bus = b.number AND last >= b.first AND last < coalesce(c.first, b.last + 1);
+  -- A lower limit can expire millions of rows at once. sweep() deletes those beyond the first 4 MiB.
+  DELETE FROM headway.commit WHERE ctid = ANY (ARRAY(
+    SELECT ctid FROM (SELECT ctid, total - bytes AS start FROM headway.commit
+                      WHERE bus = b.number AND last >= b.first AND last < coalesce(c.first, b.last + 1)
+                      ORDER BY last LIMIT 16384) oldest
+    WHERE start < b.first_total + 4194304));
   b.first := coalesce(c.first, b.last + 1);
   b.first_total := coalesce(c.first_total, b.total);
   b.first_time := coalesce(c.time, 0);
   RETURN b;
 END $$;
 
+-- Raises an error unless the session can get the copies that it asks for. The setting headway.copies
+-- is that of headwayd; versions that do not have it always want two.
+CREATE OR REPLACE FUNCTION headway.check_standby_names() RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  IF current_setting('synchronous_standby_names') = ''
+     AND current_setting('headway.copies', true) IS DISTINCT FROM '1' THEN
+    RAISE 'the database has no synchronous standby, which cluster-copies=2 requires; '
+          'to use a single server, set cluster-copies=1';
+  END IF;
+END $$;
+
+-- headwayd calls this after a commit that something other than a standby may have released: the
+-- clearing of synchronous_standby_names, or a logical consumer. Returns true, or raises an error.
+CREATE OR REPLACE FUNCTION headway.await_standby() RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+  names text := current_setting('synchronous_standby_names');
+  wanted pg_lsn := pg_current_wal_flush_lsn();
+  deadline timestamptz := clock_timestamp() + interval '2 s';
+BEGIN
+  PERFORM headway.check_standby_names();
+  IF strpos(names, '*') = 0 AND NOT EXISTS (
+    SELECT FROM pg_replication_slots s JOIN pg_stat_activity a ON a.pid = s.active_pid
+    WHERE slot_type = 'logical' AND strpos(lower(names), lower(application_name)) > 0) THEN
+    RETURN true;
+  END IF;
+  IF NOT pg_has_role('pg_read_all_stats', 'USAGE') THEN
+    RAISE 'a logical consumer can match synchronous_standby_names, which cluster-copies=2 cannot '
+          'count as a copy; list the standbys there by name, or grant pg_read_all_stats to %', user;
+  END IF;
+  WHILE NOT EXISTS (SELECT FROM pg_stat_get_wal_senders() w
+                    WHERE flush_lsn >= wanted AND NOT EXISTS (
+                      SELECT FROM pg_replication_slots WHERE active_pid = w.pid AND slot_type = 'logical')) LOOP
+    IF clock_timestamp() > deadline THEN
+      RAISE 'no standby has confirmed the commit, which cluster-copies=2 requires; '
+            'a logical consumer does not count';
+    END IF;
+    PERFORM pg_sleep(0.001);
+  END LOOP;
+  RETURN true;
+END $$;
+
 -- Each function that locks a bus ends here, even if nothing has changed. Its commit then waits for
 -- the second server, which thereby has all that the answer tells. Only an append allows `extend`, so
 -- that statement need not look at epoch and options.
-CREATE FUNCTION headway.save(b headway.bus, has_appended boolean = false)
+CREATE OR REPLACE FUNCTION headway.save(b headway.bus, has_appended boolean = false)
 RETURNS headway.answer LANGUAGE plpgsql AS $$
 BEGIN
   IF current_setting('synchronous_standby_names') = '' THEN
-    RAISE 'the database waits for no second server: set its synchronous_standby_names';
+    PERFORM headway.check_standby_names();
   END IF;
   b := headway.trim(b);
   UPDATE headway.bus
@@ -161,7 +254,7 @@ BEGIN
 END $$;
 
 -- No machine has seen an id above the time in microseconds. The caller saves the result.
-CREATE FUNCTION headway.begin_epoch(b headway.bus, seen bigint)
+CREATE OR REPLACE FUNCTION headway.begin_epoch(b headway.bus, seen bigint)
 RETURNS headway.bus LANGUAGE plpgsql AS $$
 BEGIN
   b.epochs := gen_random_uuid()::text || b.epochs;
@@ -172,10 +265,12 @@ BEGIN
 END $$;
 
 -- An administrator calls this after he has restored a backup of the database.
-CREATE FUNCTION headway.restored() RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION headway.restored() RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
   b headway.bus;
 BEGIN
+  -- A database that was just restored has no standby yet.
+  PERFORM set_config('headway.copies', '1', true);
   FOR b IN SELECT * FROM headway.bus WHERE state = 'open' FOR UPDATE LOOP
     PERFORM headway.save(headway.begin_epoch(b, 0));
   END LOOP;
@@ -183,7 +278,7 @@ END $$;
 
 -- A session that headwayd has given up may still run its last query, and so undo a later step of a
 -- move. `step` counts the calls of enter() and change() of one sender.
-CREATE FUNCTION headway.refuse_late(sender_name text, step bigint) RETURNS void LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION headway.refuse_late(sender_name text, step bigint) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   INSERT INTO headway.sender AS s VALUES (0, sender_name, step, NULL, now())
   ON CONFLICT (bus, name) DO UPDATE SET sequence = step, touched = now() WHERE s.sequence < step;
@@ -194,7 +289,7 @@ END $$;
 
 -- A machine begins to use a bus. `purpose` is `create`, `import`, or `return` after a break. The
 -- machine has used the ids up to `seen`; `seen_checksum` is that of its last row, or 0.
-CREATE FUNCTION headway.enter(bus_name text, epoch text, sender_name text, step bigint, node text,
+CREATE OR REPLACE FUNCTION headway.enter(bus_name text, epoch text, sender_name text, step bigint, node text,
                               wanted text, purpose text,
                               start_id bigint, seen bigint, seen_checksum bigint, with_values boolean)
 RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
@@ -233,11 +328,11 @@ BEGIN
     SELECT sender, sender_sequence, sender_after INTO b.sender, b.sender_sequence, b.sender_after
     FROM headway.bus WHERE number = own;
   ELSIF b.state <> 'open' THEN
-    RAISE 'the machine % has not finished moving bus "%"; %', b.holder, bus_name,
-      CASE b.state WHEN 'importing' THEN 'try again in a minute' ELSE 'its headwayd has to run' END
+    RAISE 'machine % has not finished moving bus "%"; %', b.holder, bus_name,
+      CASE b.state WHEN 'importing' THEN 'try again in a minute' ELSE 'start its headwayd' END
     USING ERRCODE = 'HW001';
   ELSIF purpose = 'import' THEN
-    RAISE 'the cluster has another bus "%"; to join it, close this one and create it again', bus_name
+    RAISE 'bus "%" already exists in the cluster; to join it, close the local bus and create it again', bus_name
     USING ERRCODE = 'HW001';
   END IF;
 
@@ -257,13 +352,13 @@ BEGIN
 END $$;
 
 -- The keys among the records of an append: `KEY ID TIME CONTENTS PRINCIPAL`.
-CREATE FUNCTION headway.keys_of(records jsonb)
+CREATE OR REPLACE FUNCTION headway.keys_of(records jsonb)
 RETURNS TABLE (name text, id bigint, "time" bigint, contents text) IMMUTABLE LANGUAGE sql AS $$
   SELECT w[1] || ' ' || w[5], w[2]::bigint, w[3]::bigint, w[4]
   FROM jsonb_each_text(records) r, string_to_array(r.value, ' ') w WHERE r.key LIKE 'key/%'
 $$;
 
-CREATE FUNCTION headway.put_records(log bigint, base bigint, records jsonb, key_seconds int)
+CREATE OR REPLACE FUNCTION headway.put_records(log bigint, base bigint, records jsonb, key_seconds int)
 RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   INSERT INTO headway.key
@@ -282,7 +377,7 @@ END $$;
 -- Appends events, all or none. Their ids count from 1 up to `n`, and the database adds its last id;
 -- in an import they are the real ones. `layout` cuts `lines` and `all_facts` into rows, with six
 -- numbers for each: last id, count, time, checksum, plain bytes, bytes in `lines`.
-CREATE FUNCTION headway.append(bus_name text, epoch text, after bigint, sender_name text,
+CREATE OR REPLACE FUNCTION headway.append(bus_name text, epoch text, after bigint, sender_name text,
                                sent bigint, n bigint, layout bigint[], lines bytea, all_facts bytea,
                                records jsonb, key_seconds int, old_state text, new_state text)
 RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
@@ -337,6 +432,11 @@ BEGIN
     b.sender_after := b.last;
     b.last := base + n;
     b.state := new_state;
+  END IF;
+  -- headwayd sends the notification after the commit; see query.c. Earlier versions rely on this one.
+  IF current_setting('headway.news', true) IS NOT NULL THEN
+    PERFORM set_config('headway.news', bus_name || ' ' || b.last, false);
+  ELSIF may_write THEN
     PERFORM pg_notify('headway', bus_name || ' ' || b.last);
   END IF;
 
@@ -350,7 +450,7 @@ BEGIN
 END $$;
 
 -- Gives a bus other options or another state. A machine that takes the bus out gets its keys.
-CREATE FUNCTION headway.change(bus_name text, epoch text, sender_name text, step bigint, node text,
+CREATE OR REPLACE FUNCTION headway.change(bus_name text, epoch text, sender_name text, step bigint, node text,
                                wanted text, new_state text)
 RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 DECLARE
@@ -375,23 +475,62 @@ BEGIN
       split_part(k.name, ' ', 1), k.id, k.time, k.contents, split_part(k.name, ' ', 2))) a;
 END $$;
 
+-- Deletes expired rows in batches. Returns false if some are left after 100 ms, because the other
+-- queries of the calling machine wait meanwhile.
+CREATE OR REPLACE FUNCTION headway.sweep() RETURNS boolean LANGUAGE plpgsql AS $$
+DECLARE
+  deadline timestamptz := clock_timestamp() + interval '100 ms';
+  b headway.bus;
+  done bigint;
+BEGIN
+  LOOP
+    DELETE FROM headway.key WHERE ctid = ANY (ARRAY(
+      SELECT ctid FROM headway.key WHERE expires < now() LIMIT 4096 FOR UPDATE SKIP LOCKED));
+    EXIT WHEN NOT FOUND;
+    IF clock_timestamp() > deadline THEN
+      RETURN false;
+    END IF;
+  END LOOP;
+  FOR b IN SELECT * FROM headway.bus WHERE touched <> 'infinity' LOOP
+    done := 0;
+    LOOP
+      WITH deleted AS (DELETE FROM headway.commit WHERE ctid = ANY (ARRAY(
+        SELECT ctid FROM headway.commit WHERE bus = b.number AND last > done AND last < b.first
+        ORDER BY last LIMIT 64)) RETURNING last)
+      SELECT max(last) INTO done FROM deleted;
+      EXIT WHEN done IS NULL;
+      IF clock_timestamp() > deadline THEN
+        RETURN false;
+      END IF;
+    END LOOP;
+    CONTINUE WHEN b.state <> 'closed' OR b.touched >= now() - interval '1 min';
+    LOOP
+      DELETE FROM headway.value WHERE ctid = ANY (ARRAY(
+        SELECT ctid FROM headway.value WHERE bus = b.number LIMIT 1024));
+      EXIT WHEN NOT FOUND;
+      IF clock_timestamp() > deadline THEN
+        RETURN false;
+      END IF;
+    END LOOP;
+    UPDATE headway.bus SET touched = 'infinity' WHERE number = b.number;
+  END LOOP;
+  RETURN true;
+END $$;
+
 -- Each machine calls this every 30 s, in case it has missed a notification: `text` is the name of a
 -- bus. The machine that gets the lock also deletes all that has expired.
-CREATE FUNCTION headway.look() RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION headway.look() RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 DECLARE
   b headway.bus;
 BEGIN
   IF pg_try_advisory_xact_lock(hashtext('headway')) THEN
-    DELETE FROM headway.key WHERE ctid = ANY (ARRAY(
-      SELECT ctid FROM headway.key WHERE expires < now() FOR UPDATE SKIP LOCKED));
     DELETE FROM headway.sender WHERE touched < now() - interval '1 day';
     -- Other machines have a minute to read a closed bus to its end.
-    FOR b IN UPDATE headway.bus SET state = 'closed', first = last + 1, touched = 'infinity'
-             WHERE state IN ('closed', 'importing') AND touched < now() - interval '1 min'
-             RETURNING * LOOP
-      DELETE FROM headway.commit WHERE bus = b.number;
-      DELETE FROM headway.value WHERE bus = b.number;
-    END LOOP;
+    UPDATE headway.bus SET state = 'closed', first = last + 1
+    WHERE state IN ('closed', 'importing') AND touched < now() - interval '1 min';
+    IF NOT headway.sweep() THEN
+      RETURN NEXT headway.say('more', 0, 0);
+    END IF;
     FOR b IN SELECT * FROM headway.bus WHERE state = 'open' AND first <= last
              AND headway.option(options, 'keep-seconds') > 0 FOR UPDATE SKIP LOCKED LOOP
       PERFORM headway.save(b);
@@ -400,3 +539,5 @@ BEGIN
   RETURN QUERY SELECT a.* FROM headway.bus o, headway.say('bus', o.last, o.first, o.name) a
                WHERE o.state = 'open';
 END $$;
+
+COMMIT;

@@ -175,7 +175,8 @@ apply_settings (HwDaemon *self)
   hw_settings_get_limits (self->settings, &self->engine->limits);
   if (HAVE_POSTGRESQL)
     hw_cluster_configure (self->cluster, hw_settings_get_string (self->settings, "cluster"),
-                          hw_settings_get_string (self->settings, "cluster-password-file"));
+                          hw_settings_get_string (self->settings, "cluster-password-file"),
+                          hw_settings_get_uint (self->settings, "cluster-copies"));
   apply_descriptor_limit (self);
   g_strfreev (http->host_names);
   http->host_names = hw_settings_get_strv (self->settings, "http-host-names");

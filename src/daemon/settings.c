@@ -35,7 +35,7 @@ static const struct
 } plain_keys[] = {
   { "http-max-connections", 16384 },          { "heartbeat-ms", 15000 },
   { "writer-idle-timeout-ms", 60000 },        { "drain-window-ms", 5000 },
-  { "restart-keep-bytes", 64 * 1024 * 1024 },
+  { "restart-keep-bytes", 64 * 1024 * 1024 }, { "cluster-copies", 2 },
 };
 
 GSettingsSchema *

@@ -78,7 +78,9 @@ class Machine:
         return self.case.stream(self.daemon, "jobs", root="bus", query=query).follow()
 
     def replay(self, query: str = "?after=0") -> list[Any]:
-        return tell(itertools.takewhile(lambda frame: frame["type"] != "replay_complete", self.follow(query)))
+        # An open stream would hold up the next stop.
+        with contextlib.closing(self.case.stream(self.daemon, "jobs", root="bus", query=query)) as stream:
+            return tell(itertools.takewhile(lambda frame: frame["type"] != "replay_complete", stream.follow()))
 
     def values(self) -> dict[str, Any]:
         return {event["topic"]: (event["id"], event["data"]) for event in self.call("GET", "/values")}

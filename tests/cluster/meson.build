@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # These tests have a suite of their own, because they need a PostgreSQL server.
-foreach name : get_option('b_sanitize') == 'none' ? ['cluster', 'cluster-faults', 'cluster-docs'] : ['cluster']
+foreach name : get_option('b_sanitize') == 'none' ? ['cluster', 'cluster-faults', 'cluster-setups', 'cluster-docs'] : ['cluster']
   test(name, python,
     args: files('test-' + name + '.py'),
     env: test_env,

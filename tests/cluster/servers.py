@@ -31,6 +31,7 @@ unix_socket_directories = ''
 synchronous_standby_names = '*'
 dynamic_shared_memory_type = mmap
 wal_keep_size = 256MB
+wal_level = logical
 wal_retrieve_retry_interval = 100ms
 recovery_init_sync_method = syncfs
 """
@@ -114,7 +115,7 @@ class Servers:
         shutil.rmtree(self.folder)
 
     def address(self, database: str = "postgres", user: str = "postgres") -> str:
-        return f"postgresql://{user}@{HOST}:{PORTS[0]},{HOST}:{PORTS[1]}/{database}"
+        return f"postgresql://{user}@{','.join(f'{HOST}:{port}' for port in sorted((self.first.port, self.second.port)))}/{database}"
 
     def add_second(self) -> None:
         shutil.rmtree(self.second.folder, ignore_errors=True)
@@ -124,7 +125,11 @@ class Servers:
         self.wait_for_both()
 
     def wait_for_both(self) -> None:
-        while self.first.sql("SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming'") != "sync":
+        deadline = time.monotonic() + 60
+        while not self.first.sql("SELECT 1 FROM pg_stat_replication WHERE state = 'streaming' AND sync_priority > 0 "
+                                 "AND application_name = 'walreceiver'"):
+            if time.monotonic() > deadline:
+                raise TimeoutError("the second server does not follow the first")
             time.sleep(0.02)
 
     def promote(self) -> None:

@@ -25,8 +25,10 @@ class DocsTest(Case):
         cls.files = make_folder()
         cls.addClassCleanup(shutil.rmtree, cls.files)
         page = read_text(f"{SOURCE}/docs/cluster.md").replace("192.0.2.", NETWORK).replace("/etc/headway", cls.files)
-        first, second, *cls.commands = re.findall(r"^```sh\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
-        cls.settings = page.partition("[headway]\n")[2].partition("```")[0]
+        single, *cls.commands, first, second, moving = re.findall(r"^```sh\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
+        cls.commands.append(moving)
+        cls.single, cls.settings = re.findall(r"^\[headway\]\n(.*?)^```$", page, re.MULTILINE | re.DOTALL)
+        cls.create_database = single
         cls.statements = re.findall(r"^```sql\n(.*)$", page, re.MULTILINE)
         for name, commands in ("first", first), ("second", second):
             cls.addClassCleanup(run, "pg_ctl", "stop", "--mode=immediate", "-D", f"{cls.files}/{name}", check=False)
@@ -51,6 +53,18 @@ class DocsTest(Case):
         self.sql("".join(self.statements))
         b.start()
         self.assertGreater(int(b.shell("headway pub other t 1")), 10**15)
+
+    def test_the_commands_for_one_server_work(self) -> None:
+        """The server is as initdb makes it, and has its socket in the folder of the test."""
+        folder = f"{self.files}/single"
+        run("initdb", "--no-sync", "--auth=trust", "--encoding=UTF8", "--no-locale", folder)
+        self.addCleanup(run, "pg_ctl", "stop", "--mode=immediate", "-D", folder)
+        run("pg_ctl", "start", "-D", folder, "-l", f"{folder}/log", "-o", f"-h '' -k {folder}")
+        subprocess.run(["sh", "-ec", self.create_database], cwd="/", env={"PATH": f"{PROGRAMS}:/usr/bin", "PGHOST": folder},
+                       check=True, **AS_OWNER)
+        a, b = (Machine(self, name, self.single.replace(":///headway", f":///headway?host={folder}&user=headway")) for name in "ab")
+        a.shell(self.commands[0])
+        self.assertIn("report.pdf", b.shell(self.commands[1]))
 
     def test_an_administrator_makes_the_schema(self) -> None:
         with open(f"{self.files}/first/pg_hba.conf", "a", encoding="utf-8") as file:

@@ -119,7 +119,7 @@ class FailoverTest(LoadCase):
             hung.signal_all(signal.SIGSTOP)
             self.servers.promote()
             a.post({}, status=503)
-            wait_until(lambda: "is not there" in str(a.ask("PATCH", "", {"keepSeconds": 5})), "a word from the new server")
+            wait_until(lambda: "is not connected" in str(a.ask("PATCH", "", {"keepSeconds": 5})), "a word from the new server")
             hung.kill()
             self.servers.add_second()
             self.assertEqual(a.post({})["lastId"], 1)
@@ -401,7 +401,7 @@ class AwayTest(LostAnswerCase):
         self.addCleanup(self.servers.first.start)
         self.servers.first.kill()
         a.wait_for_state("cluster_away")
-        self.assertIn("may stay open on other machines", a.shell("headway close jobs 2>&1"))
+        self.assertIn("may remain open on other machines", a.shell("headway close jobs 2>&1"))
 
     def test_an_idle_bus_asks_once_in_30_seconds(self) -> None:
         self.machine("a").join().post({})

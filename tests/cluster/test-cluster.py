@@ -6,7 +6,9 @@ Environment: HEADWAYD, HEADWAY: the programs.
 
 from __future__ import annotations
 
+import itertools
 import json
+import pathlib
 import sys
 import time
 import threading
@@ -77,11 +79,11 @@ class SharingTest(ClusterCase):
 
     def test_single_events_of_one_machine_stay_within_keep_bytes(self) -> None:
         a = self.machine("a").join(keepBytes=MIB)
-        for _ in range(250):
-            a.post({"data": "x" * 5000})
+        for _ in range(100):
+            a.post({"data": "x" * 12_000})
             self.assertLessEqual(a.call("GET")["storeBytes"], MIB)
         first = int(self.sql("SELECT min(last) FROM headway.commit"))
-        self.assertEqual(a.call("GET")["storeBytes"], len(a.shell(f"headway sub jobs --after={first - 1} --count={251 - first} --json")))
+        self.assertEqual(a.call("GET")["storeBytes"], len(a.shell(f"headway sub jobs --after={first - 1} --count={101 - first} --json")))
 
     def test_single_events_stay_within_keep_bytes_that_the_machine_has_not_heard_of(self) -> None:
         a = self.machine("a").join(keepBytes=4 * MIB)
@@ -97,6 +99,13 @@ class SharingTest(ClusterCase):
         time.sleep(1.1)
         a.post({})
         self.assertEqual(self.sql("SELECT min(last) FROM headway.commit"), "2")
+
+    def test_the_snapshot_survives_a_restart(self) -> None:
+        a = self.machine("a").join()
+        a.call("PUT", "/snapshot", {"page": 7}, 204)
+        a.stop()
+        a.start()
+        self.assertIn("'page': 7", str(list(itertools.islice(a.follow("?snapshot=1"), 2))))
 
     def test_a_key_counts_on_each_machine(self) -> None:
         a, b = self.pair()
@@ -234,6 +243,27 @@ class MovingTest(ClusterCase):
         self.sql("UPDATE headway.bus SET touched = touched - interval '1 min'")
         self.machine("c").join()
 
+    def test_a_bus_with_a_damaged_row_stays_where_it_is(self) -> None:
+        a = self.machine("a").join(ringSize=1)
+        for _ in range(3):
+            a.post({})
+        self.sql("UPDATE headway.commit SET checksum = checksum + 1 WHERE last = 2")
+        self.assertIn("damaged", a.call("PATCH", "", {"storage": "durable"}, 503)["error"])
+        self.sql("UPDATE headway.commit SET checksum = checksum - 1 WHERE last = 2")
+        self.assertEqual((a.post({})["lastId"], self.machine("b").join().replay()), (4, [1, 2, 3, 4]))
+
+    def test_a_damaged_local_bus_does_not_move_in(self) -> None:
+        a = self.machine("a")
+        a.call("PUT", "", {"storage": "durable", "ringSize": 1}, 201)
+        for data in "first", "second", "third":
+            a.post({"data": data * 2000})
+        a.stop()
+        database = pathlib.Path(a.folder, "state/headway.db")
+        database.write_bytes(database.read_bytes().replace(b"secondsecond", b"secondbroken"))
+        a.start()
+        self.assertIn("damaged", a.call("PATCH", "", {"storage": "cluster"}, 503)["error"])
+        self.assertEqual((a.call("GET")["storage"], a.replay()), ("durable", [1, "damaged", 3]))
+
     def test_a_bus_does_not_move_onto_another(self) -> None:
         a, b = self.machine("a").join(), self.machine("b")
         b.call("PUT", "", {}, 201)
@@ -277,7 +307,7 @@ class ErrorsTest(ClusterCase):
 
         self.addCleanup(ask_for, "*")
         ask_for("")
-        self.check("no second server: set its synchronous_standby_names")
+        self.check("no synchronous standby.*set cluster-copies=1")
 
     def test_the_second_server_is_not_there(self) -> None:
         self.addCleanup(self.servers.second.start)

@@ -20,6 +20,7 @@ PROMISED = {
     'keep-seconds': ('t', '0'),
     'cluster': ('s', "''"),
     'cluster-password-file': ('s', "''"),
+    'cluster-copies': ('u', '2'),
     'cluster-node': ('s', "''"),
     'ring-size': ('u', '65536'), 'ring-max-bytes': ('t', '33554432'), 'max-subscribers': ('u', '16384'),
     'max-queued-bytes': ('t', '2097152'), 'channel-capacity': ('u', '1024'), 'replay-budget-bytes': ('t', '0'),

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cluster/migration.h"
+
+#include "base/error.h"
+#include "cluster/schema-text.h"
+
+/* The three numbers that the top of schema.sql explains. */
+#define PROTOCOL  5
+#define TABLES    "6"
+#define FUNCTIONS "1"
+
+#define OTHER_DATABASE ", or name another database in the setting cluster"
+
+/* This reads the catalog and not its caches, because another machine may just have changed it. */
+static const char find_schema[] =
+  "SELECT CASE WHEN count (c.oid) = 0 THEN 'missing'"
+  " WHEN NOT EXISTS (SELECT FROM pg_proc WHERE pronamespace = min (n.oid) AND proname = 'version')"
+  " THEN 'foreign' WHEN bool_or (c.relname = 'revision') THEN 'numbered' ELSE 'unnumbered' END"
+  " FROM pg_namespace n JOIN pg_class c ON c.relnamespace = n.oid WHERE n.nspname = 'headway'";
+
+/* The functions of a later version are never replaced with these. */
+static const char is_behind[] =
+  "SELECT tables <= " TABLES " AND functions <= " FUNCTIONS " AND (tables, functions) <> (" TABLES
+  ", " FUNCTIONS ") FROM headway.revision";
+
+static gboolean
+check_protocol (HwSession *session, GError **error)
+{
+  g_autofree char *text = hw_session_ask (session, "SELECT headway.version ()", error);
+  guint64 version = text != NULL ? g_ascii_strtoull (text, NULL, 10) : 0;
+
+  if (text == NULL || version == PROTOCOL)
+    return text != NULL;
+  g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+               "the schema headway has version %s, from %s Headway, and this headwayd needs %d; "
+               "use that version of Headway" OTHER_DATABASE,
+               text, version > PROTOCOL ? "a newer" : "an older", PROTOCOL);
+  return FALSE;
+}
+
+/* The functions of schema 5 serve every request of this version, but insist on two servers. So a
+ * user who may only use the schema need not wait for the administrator. */
+static gboolean
+run_script (HwSession *session, gboolean exists, GError **error)
+{
+  g_autoptr (GError) cause = NULL;
+  g_autofree char *done = hw_session_ask (session, SCHEMA_TEXT, &cause);
+
+  if (done != NULL)
+    return TRUE;
+  if (!exists || !g_error_matches (cause, HW_ERROR, HW_ERROR_NOT_AUTHORIZED))
+    {
+      g_propagate_error (error, g_steal_pointer (&cause));
+      return FALSE;
+    }
+  if (session->copies == 1)
+    return hw_cluster_fail (error, "cluster-copies=1 needs a newer schema; " HW_MIGRATION_ADVICE,
+                            NULL);
+  session->is_outdated = TRUE;
+  done = hw_session_ask (session, "ROLLBACK", error);
+  return done != NULL;
+}
+
+gboolean
+hw_migration_run (HwSession *session, GError **error)
+{
+  g_autofree char *state = hw_session_ask (session, find_schema, error);
+  g_autofree char *behind = NULL;
+
+  if (state == NULL)
+    return FALSE;
+  if (g_str_equal (state, "missing"))
+    return run_script (session, FALSE, error);
+  if (g_str_equal (state, "foreign"))
+    return hw_cluster_fail (
+      error, "the schema headway was not created by Headway; rename it" OTHER_DATABASE, NULL);
+  if (!check_protocol (session, error))
+    return FALSE;
+  if (g_str_equal (state, "unnumbered"))
+    return run_script (session, TRUE, error);
+  behind = hw_session_ask (session, is_behind, error);
+  return behind != NULL && (*behind != 't' || run_script (session, TRUE, error));
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "cluster/session.h"
+
+G_BEGIN_DECLS
+
+#define HW_MIGRATION_ADVICE "run schema.sql of this version as the owner of the schema headway"
+
+/* Creates the schema `headway`, or brings it up to date, in one transaction. A schema that is
+ * foreign, or too new for this version, is refused and left as it is. Blocks. */
+gboolean hw_migration_run (HwSession *session, GError **error);
+
+G_END_DECLS

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <glib.h>
+#include <libpq-fe.h>
+
+G_BEGIN_DECLS
+
+/* A connection to one PostgreSQL server that is ready for the queries of query.h. */
+typedef struct
+{
+  PGconn *connection; /* owned */
+  guint copies;       /* the setting cluster-copies */
+  int pid;            /* of the server process; libpq knows only the one that a pooler makes up */
+  guint64 timeline;   /* grows with each promotion; 0: unknown */
+  gboolean
+    is_outdated; /* the schema is that of an earlier version, and this user cannot change it */
+} HwSession;
+
+void hw_session_free (HwSession *self);
+
+/* Runs @sql and blocks. Returns: (transfer full) (nullable): the first value that it selects, or
+ * "". An error is NOT_AUTHORIZED if the user lacks a privilege, else UNAVAILABLE. */
+char *hw_session_ask (HwSession *self, const char *sql, GError **error);
+
+/* Makes one line of a message of libpq. (transfer full) */
+GError *hw_cluster_error_new (const char *message);
+/* Sets @error to "@advice: @message". @message: (nullable). Returns: FALSE. */
+gboolean hw_cluster_fail (GError **error, const char *advice, const char *message);
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwSession, hw_session_free)
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (PGconn, PQfinish)
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (PGresult, PQclear)
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (PQconninfoOption, PQconninfoFree)
+
+G_END_DECLS

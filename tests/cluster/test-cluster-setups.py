@@ -1,0 +1,367 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Cluster buses on the databases that people have: one server, upgrades, poolers, proxies and other consumers.
+
+Environment: HEADWAYD, HEADWAY: the programs. HEADWAYD_PREVIOUS: if set, the headwayd of the previous release, which then
+shares a bus with this one. Its compiled schema must be in ../../data, as in a build directory.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import select
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from unittest import mock
+
+sys.dont_write_bytecode = True
+from cluster_harness import ClusterCase, Machine, main, start_thread, wait_until  # noqa: E402
+from servers import AS_OWNER, HOST, PROGRAMS, Server, run  # noqa: E402
+
+HERE = Path(__file__).resolve().parent
+SCRIPT = HERE / "../../src/cluster/schema.sql"
+OURS = "FROM pg_stat_activity WHERE application_name = 'headwayd'"
+FUNCTIONS = "SELECT md5(string_agg(xmin::text, '' ORDER BY oid)) FROM pg_proc WHERE pronamespace = 'headway'::regnamespace"
+
+
+class SetupCase(ClusterCase):
+    def single(self, name: str, address: str | None = None) -> Machine:
+        return Machine(self, name, f"cluster={address or self.servers.address()}\ncluster-copies=1\n")
+
+    def refusal(self, machine: Machine) -> str:
+        return machine.call("PUT", "", {"storage": "cluster"}, 503)["error"]
+
+    def set_standby_names(self, names: str) -> None:
+        self.sql(f"ALTER SYSTEM SET synchronous_standby_names = '{names}'")
+        self.sql("SELECT pg_reload_conf()")
+        wait_until(lambda: self.sql("SHOW synchronous_standby_names") == names, "the reload")
+
+    def use_standby_names(self, names: str) -> None:
+        self.addCleanup(self.servers.wait_for_both)
+        self.addCleanup(self.set_standby_names, "*")
+        self.set_standby_names(names)
+
+    @contextlib.contextmanager
+    def frozen_standby(self) -> Iterator[None]:
+        self.servers.second.signal_all(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self.servers.second.signal_all(signal.SIGCONT)
+
+    def add_user(self, name: str) -> str:
+        """Returns the address for a user who may use the schema, but not change it."""
+        self.sql(f"CREATE USER {name}; GRANT USAGE ON SCHEMA headway TO {name}; GRANT ALL ON ALL TABLES IN SCHEMA headway TO {name}")
+        return self.servers.address(user=name)
+
+    def run_file(self, path: Path) -> subprocess.CompletedProcess[bytes]:
+        return subprocess.run([f"{PROGRAMS}/psql", "-Xq", self.servers.first.address()], input=path.read_bytes(), capture_output=True)
+
+    def spawn(self, *command: str) -> subprocess.Popen[bytes]:
+        process = subprocess.Popen(command, cwd="/", env={}, stderr=subprocess.DEVNULL, **AS_OWNER)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+
+class OneCopyTest(SetupCase):
+    def test_one_server_is_enough_once_the_setting_says_so(self) -> None:
+        self.use_standby_names("")
+        a = self.machine("a")
+        self.assertIn("set cluster-copies=1", self.refusal(a))
+        with open(f"{a.folder}/conf", "a", encoding="utf-8") as file:
+            file.write("cluster-copies=1\n")
+        wait_until(lambda: "read again" in a.daemon.errors(), "the reload")
+        a.join(keepSeconds=1000)
+        b = self.single("b").join()
+        self.assertEqual([machine.post({})["lastId"] for machine in (a, a, b, a)], [1, 2, 3, 4])
+        b.wait_for(4)
+        self.sql("SELECT headway.restored()")
+        self.assertGreater(b.post({})["lastId"], 10**15)
+
+    def test_one_copy_does_not_wait_for_a_standby(self) -> None:
+        a = self.single("a").join()
+        with self.frozen_standby():
+            self.assertEqual([a.post({})["lastId"] for _ in range(2)], [1, 2])
+
+
+class TwoCopiesTest(SetupCase):
+    def assert_waits_for_the_standby(self, machine: Machine, release: str = "") -> None:
+        """With @release, the test ends the wait of the commit. Otherwise a logical consumer does."""
+        last = machine.post({})["lastId"]
+        with ThreadPoolExecutor() as pool:
+            with self.frozen_standby():
+                answer = pool.submit(machine.post, {})
+                if release:
+                    wait_until(lambda: self.sql(f"SELECT pid {OURS} AND wait_event = 'SyncRep'"), "the commit")
+                    self.use_standby_names("")
+                wait_until(lambda: self.sql("SELECT last FROM headway.bus") == str(last + 1), "the commit on one server")
+                machine.wait_for_state("cluster_away")
+                self.assertFalse(answer.done())
+                self.assertEqual(machine.call("GET")["lastEventId"], last)
+            if release:
+                self.set_standby_names(release)
+            self.assertEqual(answer.result()["lastId"], last + 1)
+        self.assertEqual(machine.post({})["lastId"], last + 2)
+
+    def add_consumer(self) -> None:
+        command = ["-d", self.servers.first.address(), "--slot=changes"]
+        run("pg_recvlogical", *command, "--create-slot")
+        self.addCleanup(self.sql, "SELECT pg_drop_replication_slot('changes')")
+        self.addCleanup(wait_until, lambda: self.sql("SELECT active FROM pg_replication_slots") == "f", "the end of the consumer")
+        self.spawn(f"{PROGRAMS}/pg_recvlogical", *command, "--start", "--no-loop", "-F1", "-s1", "-f", f"{self.servers.folder}/changes")
+        wait_until(lambda: self.sql("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == "2", "the consumer")
+
+    def test_clearing_the_standby_names_during_a_commit_accepts_nothing(self) -> None:
+        self.assert_waits_for_the_standby(self.machine("a").join(), release="*")
+
+    def test_a_logical_consumer_is_no_copy(self) -> None:
+        self.use_standby_names("ANY 1 (*)")
+        a = self.machine("a").join()
+        self.add_consumer()
+        self.assert_waits_for_the_standby(a)
+
+    def test_a_user_who_cannot_see_the_standby_needs_it_named(self) -> None:
+        self.run_file(SCRIPT)
+        a = self.machine("a", self.add_user("blind"))
+        self.add_consumer()
+        self.assertRegex(self.refusal(a), "logical consumer.*by name.*pg_read_all_stats")
+        self.use_standby_names("walreceiver")
+        self.assertEqual(a.join().post({})["lastId"], 1)
+
+    def test_different_buses_commit_together(self) -> None:
+        a, b = self.machine("a").join(), self.machine("b")
+        b.shell("headway create other --storage=cluster")
+        waiting = f"SELECT count(*) {OURS} AND wait_event = 'SyncRep'"
+        # The first publish is a full append, and the second a short one.
+        for number in 1, 2:
+            with ThreadPoolExecutor() as pool:
+                with self.frozen_standby():
+                    here, there = pool.submit(a.post, {}), pool.submit(b.shell, "headway pub other t 1")
+                    wait_until(lambda: self.sql(waiting) == "2", "both commits", 3)
+                self.assertEqual((here.result()["lastId"], int(there.result())), (number, number))
+
+
+class UpgradeTest(SetupCase):
+    def load_fixture(self) -> None:
+        self.assertEqual(self.run_file(HERE / "schema-5.sql").stderr, b"")
+        self.sql("UPDATE headway.key SET expires = now() + interval '1 h'")
+
+    def assert_has_the_fixture(self, machine: Machine) -> None:
+        self.assertEqual((machine.join().replay(), machine.values()), ([1, 2, 3], {"track": (1, "Blue")}))
+        self.assertEqual(machine.shell("headway sub jobs --after=2 --count=1 --json").count("x" * 3000), 1)
+        self.assertEqual((machine.call("GET")["ringSize"], machine.post({"key": "k", "principal": "shop"})["lastId"]), (77, 2))
+        self.assertEqual([machine.post({})["lastId"] for _ in range(2)], [4, 5])
+        self.assertEqual(machine.shell("headway create closed --storage=cluster; headway pub closed t 1"), "3\n")
+
+    def test_schema_5_is_migrated_once(self) -> None:
+        self.load_fixture()
+        self.assert_has_the_fixture(self.machine("a"))
+        # Machines of the first release insist on version 5.
+        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "5|6|1")
+        functions = self.sql(FUNCTIONS)
+        self.machine("b").join()
+        self.assertEqual(self.sql(FUNCTIONS), functions)
+
+    def test_a_user_who_cannot_migrate_goes_on_until_the_administrator_does(self) -> None:
+        self.load_fixture()
+        address = self.add_user("clerk")
+        a, b = self.machine("a", address), self.single("b", address)
+        self.assert_has_the_fixture(a)
+        self.assertIn("run schema.sql", a.daemon.errors())
+        self.assertIn("run schema.sql", self.refusal(b))
+        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
+        b.join()
+        self.assertEqual(a.post({})["lastId"], 6)
+        b.wait_for(6)
+
+    def test_a_failed_migration_changes_nothing(self) -> None:
+        self.load_fixture()
+        self.sql("CREATE FUNCTION headway.sweep() RETURNS int RETURN 1")
+        functions = self.sql(FUNCTIONS)
+        self.assertIn("return type", self.refusal(self.machine("a")))
+        self.assertEqual((self.sql(FUNCTIONS), self.sql("SELECT to_regclass('headway.revision')")), (functions, ""))
+
+    def test_functions_are_replaced_apart_from_the_tables(self) -> None:
+        a = self.machine("a").join()
+        a.post({})
+        self.sql("UPDATE headway.revision SET functions = 0; DROP FUNCTION headway.sweep")
+        self.assertEqual(self.machine("b").join().replay(), [1])
+        self.assertEqual((self.sql("SELECT headway.sweep()"), a.post({})["lastId"]), ("t", 2))
+
+    def test_a_newer_schema_is_used_if_it_is_compatible_and_never_changed(self) -> None:
+        self.run_file(SCRIPT)
+        self.sql("UPDATE headway.revision SET functions = functions + 1")
+        functions = self.sql(FUNCTIONS)
+        self.assertIn(b"newer Headway", self.run_file(SCRIPT).stderr)
+        self.machine("a").join().stop()
+        self.assertEqual(self.sql(FUNCTIONS), functions)
+        self.sql("CREATE OR REPLACE FUNCTION headway.version() RETURNS int RETURN 6")
+        before = self.sql(f"SELECT ({FUNCTIONS}), xmin FROM headway.bus")
+        self.assertIn("version 6, from a newer Headway", self.refusal(self.machine("b")))
+        self.assertIn(b"has version 6", self.run_file(SCRIPT).stderr)
+        self.assertEqual(self.sql(f"SELECT ({FUNCTIONS}), xmin FROM headway.bus"), before)
+
+    def test_machines_that_start_together_create_one_schema(self) -> None:
+        with ThreadPoolExecutor() as pool:
+            machines = list(pool.map(Machine.join, [self.machine(name) for name in "abc"]))
+        self.assertEqual([machine.post({})["lastId"] for machine in machines], [1, 2, 3])
+
+    def test_the_append_of_an_earlier_version_still_notifies(self) -> None:
+        """Such a machine sends only this call. The test repeats the first event through it."""
+        a = self.machine("a").join()
+        a.post({})
+        self.sql("""SELECT count(*) FROM headway.bus b, headway.commit c, headway.append('jobs', epochs[1], 1, 'old', 1, 1,
+                    ARRAY[1, 1, time, checksum, bytes, length(envelopes)], envelopes, facts, '{}', 1, 'open', 'open')""")
+        wait_until(lambda: a.call("GET")["lastEventId"] == 2, "the notification", 5)
+
+    if "HEADWAYD_PREVIOUS" in os.environ:
+        def test_machines_are_upgraded_one_at_a_time(self) -> None:
+            program = os.environ["HEADWAYD_PREVIOUS"]
+            with mock.patch("daemon_harness.HEADWAYD", program), \
+                    mock.patch.dict(os.environ, GSETTINGS_SCHEMA_DIR=str(Path(program).parents[2] / "data")):
+                a, b = self.pair()
+            for upgraded in a, b:
+                upgraded.stop()
+                upgraded.start()
+                for here, there in (a, b), (a, b), (b, a), (b, a):
+                    last = here.post({})["lastId"]
+                    wait_until(lambda: there.call("GET")["lastEventId"] == last, "the notification", 5)
+            self.assertEqual((a.replay(), b.replay()), (list(range(1, 9)),) * 2)
+
+
+class ServerListTest(SetupCase):
+    def address(self, *ports: int) -> str:
+        return f"postgresql://postgres@{','.join(f'{HOST}:{port}' for port in ports)}/postgres"
+
+    def listen(self) -> socket.socket:
+        return self.enterContext(socket.create_server((HOST, 0)))
+
+    def test_silent_servers_are_passed_over(self) -> None:
+        silent = [self.listen().getsockname()[1] for _ in range(3)]
+        self.machine("a", self.address(*silent, self.servers.first.port)).join()
+
+    def test_a_former_primary_is_passed_over(self) -> None:
+        self.machine("a").join().stop()
+        former = self.servers.first
+        former.kill()
+        self.servers.promote()
+        self.servers.second = Server(self.servers.folder, former.port + 10)
+        self.servers.add_second()
+        self.addCleanup(former.kill)
+        former.start()
+        address = self.address(former.port, self.servers.first.port)
+        for machine in self.machine("b", address), self.single("c", address):
+            last = machine.join().post({})["lastId"]
+            self.assertEqual((self.sql("SELECT last FROM headway.bus"), former.sql("SELECT last FROM headway.bus")), (str(last), "0"))
+
+    def test_attempts_back_off(self) -> None:
+        a, listener, times = self.machine("a").join(), self.listen(), []
+        listener.settimeout(30)
+        Path(a.folder, "conf").write_text(f"[headway]\ncluster={self.address(listener.getsockname()[1])}\n", encoding="utf-8")
+        while len(times) < 6:
+            listener.accept()[0].close()
+            times.append(time.monotonic())
+        self.assertGreater(times[-1] - times[-2], 0.9)
+
+
+class ProxyTest(SetupCase):
+    def pooler(self, mode: str) -> str:
+        program = shutil.which("pgbouncer", path="/usr/sbin:/usr/bin") or self.skipTest("PgBouncer is not installed")
+        port, users, settings = 6432 + len(mode), Path(self.servers.folder, "users"), Path(self.servers.folder, "pooler.ini")
+        users.write_text('"postgres" ""\n', encoding="ascii")
+        settings.write_text(f"[databases]\npostgres = host={HOST} port={self.servers.first.port}\n[pgbouncer]\nlisten_addr={HOST}\n"
+                            f"listen_port={port}\nunix_socket_dir=\nauth_type=trust\nauth_file={users}\npool_mode={mode}\n")
+        self.spawn(program, str(settings))
+        address = f"postgresql://postgres@{HOST}:{port}/postgres"
+        wait_until(lambda: "accepting" in run("pg_isready", "-d", address, check=False), "the pooler")
+        return address
+
+    def test_a_transaction_pooler_is_refused_and_left_as_it_was(self) -> None:
+        address = self.pooler("transaction")
+        self.assertRegex(self.refusal(self.machine("a", address)), "transaction mode.*pool_mode=session")
+        self.assertEqual(run("psql", "-XAtc", "SHOW enable_seqscan", address), "on")
+
+    def test_a_session_pooler_works(self) -> None:
+        address = self.pooler("session")
+        a, b = (self.machine(name, address).join() for name in "ab")
+        a.post({})
+        wait_until(lambda: b.call("GET")["lastEventId"] == 1, "the notification", 5)
+
+    def relay(self, listener: socket.socket, context: ssl.SSLContext) -> None:
+        """Ends TLS for one client. The pause fills the records to 16 KiB, which PostgreSQL itself never does."""
+        with contextlib.suppress(OSError), listener.accept()[0] as plain:
+            plain.recv(8)
+            plain.sendall(b"S")
+            with context.wrap_socket(plain, server_side=True) as client, \
+                    socket.create_connection((HOST, self.servers.first.port)) as server:
+                while True:
+                    source = client if client.pending() else select.select([client, server], [], [])[0][0]
+                    time.sleep(0.004 if source is server else 0)
+                    if not (data := source.recv(1 << 20)):
+                        return
+                    (client if source is server else server).sendall(data)
+
+    def test_large_tls_records_do_not_stall_a_replay(self) -> None:
+        subprocess.run("openssl req -x509 -newkey ed25519 -noenc -subj /CN=proxy -keyout key -out certificate".split(),
+                       cwd=self.folder, check=True, capture_output=True)
+        context, listener = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), self.enterContext(socket.create_server((HOST, 0)))
+        context.load_cert_chain(f"{self.folder}/certificate", f"{self.folder}/key")
+        a = self.machine("a").join(ringSize=1)
+        b = self.machine("b", f"postgresql://postgres@{HOST}:{listener.getsockname()[1]}/postgres?sslmode=require")
+        # libpq grows its buffer, so only the first large answer of a connection shows the fault.
+        for count in range(1, 20):
+            a.post({"data": "x" * 1700})
+            if count >= 9 and count % 2 == 1:
+                start_thread(lambda: self.relay(listener, context))
+                if count == 9:
+                    b.join()
+                else:
+                    b.stop()
+                    b.start()
+                self.assertEqual(b.replay(), list(range(1, count + 1)))
+                self.assertNotIn("cluster_away", b.daemon.errors())
+
+
+class DeletionTest(SetupCase):
+    def slow_down_deletes(self) -> None:
+        """A few hundred rows then take as long as a few hundred thousand."""
+        self.sql("""CREATE FUNCTION headway.slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.002); RETURN OLD; END';
+                    CREATE TRIGGER slow BEFORE DELETE ON headway.commit FOR EACH ROW EXECUTE FUNCTION headway.slow()""")
+
+    def test_a_closed_bus_is_deleted_in_batches(self) -> None:
+        a = self.machine("a").join()
+        a.stop()
+        self.sql("""INSERT INTO headway.bus (name, state, epochs, options, start, first, last, touched)
+                    SELECT 'old', 'closed', '{e}', options, 0, 1, 320, now() - interval '2 min' FROM headway.bus;
+                    INSERT INTO headway.commit (bus, last) SELECT 2, generate_series(1, 320);
+                    INSERT INTO headway.value SELECT 2, generate_series(1, 3000), ''""")
+        self.slow_down_deletes()
+        a.start()
+        a.post({})
+        self.assertNotEqual(self.sql("SELECT count(*) FROM headway.commit WHERE bus = 2"), "0")
+        wait_until(lambda: self.sql("SELECT touched FROM headway.bus WHERE number = 2") == "infinity", "the last batch", 20)
+        self.assertEqual(self.sql("SELECT array_agg(bus), (SELECT count(*) FROM headway.value) FROM headway.commit"), "{1}|0")
+
+    def test_a_lower_limit_hides_at_once_what_is_deleted_later(self) -> None:
+        a = self.machine("a").join(ringSize=1)
+        for _ in range(16):
+            a.post({"data": "x" * 600_000})
+        a.call("PATCH", "", {"keepBytes": 1 << 20})
+        self.assertGreater(int(self.sql("SELECT count(*) FROM headway.commit")), 1)
+        self.assertEqual((self.sql("SELECT id FROM headway.read(1, 0, 17, 1)"), a.replay("?after=1")), ("16", ["retention", 16]))
+        a.stop()
+        a.start()
+        wait_until(lambda: self.sql("SELECT count(*) FROM headway.commit") == "1", "the rest")
+
+
+if __name__ == "__main__":
+    main()
