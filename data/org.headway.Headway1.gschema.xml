@@ -293,7 +293,7 @@
     <key name="http-addresses" type="as">
       <default>[]</default>
       <summary>TCP addresses of the HTTP server</summary>
-      <description>TCP addresses to listen on, each as HOST:PORT. Port 0 picks a free port. Write an address outside loopback as plain://HOST:PORT to confirm that its traffic is not encrypted. If empty, headwayd listens only on its Unix socket. The option --http-address overrides this setting. Takes effect after a restart.</description>
+      <description>TCP addresses to listen on, each as HOST:PORT. Port 0 picks a free port. Write https://HOST:PORT for TLS. Without TLS, write an address outside loopback as plain://HOST:PORT to confirm that its traffic is not encrypted. If empty, headwayd listens only on its Unix socket. The option --http-address overrides this setting. Takes effect after a restart.</description>
     </key>
 
     <key name="http-host-names" type="as">
@@ -313,6 +313,24 @@
       <default>16384</default>
       <summary>Maximum number of HTTP connections</summary>
       <description>Maximum number of simultaneous HTTP connections, counted separately for TCP and for Unix sockets. One user or token can use half of them. Applies to new connections.</description>
+    </key>
+
+    <key name="tls-certificate" type="s">
+      <default>''</default>
+      <summary>TLS certificate</summary>
+      <description>Path of a PEM file with the certificate chain for https:// addresses. It is read again at every reload, so a renewed certificate needs no restart. Applies to new connections.</description>
+    </key>
+
+    <key name="tls-key" type="s">
+      <default>''</default>
+      <summary>TLS private key</summary>
+      <description>Path of a PEM file with the private key of tls-certificate. Applies to new connections.</description>
+    </key>
+
+    <key name="ticket-key-file" type="s">
+      <default>''</default>
+      <summary>File with the secret that signs tickets</summary>
+      <description>Path of a file with the secret that signs tickets. Machines with the same secret and the same --token-file accept the tickets of that token from each other. If empty, headwayd creates ticket-key in its state directory. Takes effect immediately, and invalidates the tickets of the previous secret.</description>
     </key>
   </schema>
 </schemalist>

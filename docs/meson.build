@@ -2,7 +2,7 @@
 docdir = datadir / 'doc' / 'headway'
 install_data(
   'access.md', 'administration.md', 'architecture.md', 'clients.md', 'cluster.md', 'concepts.md', 'dbus-api.md', 'decisions.md',
-  'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md',
+  'durable.md', 'fairness.md', 'handlers.md', 'http-api.md', 'performance.md', 'settings.md', 'web.md', 'webhooks.md',
   install_dir: docdir,
 )
 
@@ -35,7 +35,7 @@ if docs_enabled
 
   # The reference of the D-Bus interfaces, from the comments in data/*.xml.
   dbus_reference = []
-  foreach interface : ['Bus', 'Handler', 'HandlerRegistration', 'Manager', 'Subscription']
+  foreach interface : ['Bus', 'Group', 'Handler', 'HandlerRegistration', 'Manager', 'Subscription']
     dbus_reference += 'dbus-org.headway.Headway1.' + interface + '.rst'
   endforeach
   custom_target('dbus-reference',

@@ -3,11 +3,11 @@
 
 #include "daemon/daemon.h"
 
-#include "access/secret.h"
 #include "access/tokens.h"
 #include "base/clock.h"
 #include "base/names.h"
 #include "cluster/postgresql.h"
+#include "daemon/credentials.h"
 #include "daemon/journal.h"
 #include "daemon/loop.h"
 #include "daemon/name-holder.h"
@@ -15,6 +15,7 @@
 #include "daemon/preflight.h"
 #include "daemon/settings-watch.h"
 #include "daemon/settings.h"
+#include "daemon/state-directory.h"
 #include "daemon/systemd.h"
 #include "daemon/takeover.h"
 #include "dbus/service.h"
@@ -54,7 +55,7 @@ struct _HwDaemon
   HwCluster *cluster;              /* owned, nullable: built without PostgreSQL */
   HwEngine *engine;                /* owned */
   HwTokens *tokens;                /* owned */
-  HwSettingsWatch *token_watch;    /* owned, nullable: of `token_file` */
+  HwCredentials *credentials;      /* owned, nullable: --no-http */
   HwJournal *journal;              /* owned */
   HwLoop *engine_loop;             /* owned */
   HwStreamHub *hub;                /* owned: of all streams */
@@ -64,7 +65,6 @@ struct _HwDaemon
   HwDBusService *service;          /* owned, nullable: the same */
   HwNameHolder *holder;            /* owned, nullable: while --replace takes over */
   GMainLoop *loop;                 /* owned */
-  char *token_file;                /* owned, nullable: clients need no token */
   guint owner_id;
   guint tick_id;
   gint64 idle_since_us;
@@ -91,8 +91,8 @@ hw_daemon_dispose (GObject *object)
   g_clear_object (&self->holder);
   g_clear_object (&self->service);
   g_clear_object (&self->http);
+  g_clear_pointer (&self->credentials, hw_credentials_free);
   hw_http_settings_clear (&self->http_settings);
-  g_clear_pointer (&self->token_watch, hw_settings_watch_free);
   g_clear_object (&self->tokens);
   g_clear_object (&self->hub);
   g_clear_pointer (&self->engine_loop, hw_loop_free);
@@ -112,7 +112,6 @@ hw_daemon_finalize (GObject *object)
   HwDaemon *self = HW_DAEMON (object);
 
   g_main_loop_unref (self->loop);
-  g_free (self->token_file);
   G_OBJECT_CLASS (hw_daemon_parent_class)->finalize (object);
 }
 
@@ -198,8 +197,7 @@ reload (HwDaemon *self, gboolean is_in_place)
 {
   g_autoptr (GError) error = NULL;
   g_autoptr (HwSettings) settings =
-               hw_settings_reload (self->settings, self->options->config_file,
-                                   self->options->is_config_optional, is_in_place, &error);
+               hw_settings_reload (self->settings, &self->options->settings, is_in_place, &error);
   g_autoptr (HwSettings) old = NULL;
   g_autofree char *changes = NULL;
 
@@ -215,6 +213,8 @@ reload (HwDaemon *self, gboolean is_in_place)
   g_message ("the settings were read again: %s", *changes != '\0' ? changes : "no value changed");
   old = self->settings;
   self->settings = g_steal_pointer (&settings);
+  if (self->credentials != NULL)
+    hw_credentials_reload (self->credentials, self->settings);
   apply_settings (self);
   log_rules (self);
   hw_settings_review_rules_in_background (self->settings);
@@ -374,15 +374,19 @@ open_bus (HwDaemon *self, GError **error)
     return TRUE;
   if (address == NULL)
     address = g_dbus_address_get_for_bus_sync (type, NULL, error);
-  if (address == NULL)
-    return FALSE;
-  self->connection =
-    g_dbus_connection_new_for_address_sync (address,
-                                            G_DBUS_CONNECTION_FLAGS_AUTHENTICATION_CLIENT |
-                                              G_DBUS_CONNECTION_FLAGS_MESSAGE_BUS_CONNECTION,
-                                            NULL, NULL, error);
-  return self->connection != NULL &&
-         (!self->options->may_replace || replace_running (self, address, error));
+  if (address != NULL)
+    self->connection =
+      g_dbus_connection_new_for_address_sync (address,
+                                              G_DBUS_CONNECTION_FLAGS_AUTHENTICATION_CLIENT |
+                                                G_DBUS_CONNECTION_FLAGS_MESSAGE_BUS_CONNECTION,
+                                              NULL, NULL, error);
+  if (self->connection == NULL)
+    {
+      g_prefix_error (error, "%s: ",
+                      _ ("cannot connect to the message bus (use --no-dbus to serve only HTTP)"));
+      return FALSE;
+    }
+  return !self->options->may_replace || replace_running (self, address, error);
 }
 
 static void
@@ -430,38 +434,6 @@ open_state (HwDaemon *self, GError **error)
   return TRUE;
 }
 
-static void
-on_token_file_changed (gpointer user_data)
-{
-  HwDaemon *self = user_data;
-  g_autoptr (GError) error = NULL;
-
-  if (!hw_tokens_read_own (self->tokens, self->token_file, &error))
-    g_warning ("cannot reload the token file, the previous token remains valid: %s",
-               error->message);
-}
-
-/* The token of the last run stays valid, so that clients survive a restart. */
-static gboolean
-make_token (HwDaemon *self, GError **error)
-{
-  HwHttpSettings *http = &self->http_settings;
-  g_autofree char *key_file = g_build_filename (self->options->runtime_dir, "ticket-key", NULL);
-  g_autofree char *key = NULL;
-
-  http->needs_token = self->options->has_auth;
-  http->tokens = g_object_ref (self->tokens);
-  if (!http->needs_token)
-    return TRUE;
-  key = hw_secret_ensure (key_file, error);
-  if (key == NULL)
-    return FALSE;
-  hw_tokens_set_key (self->tokens, key);
-  self->token_file = g_build_filename (self->options->runtime_dir, "token", NULL);
-  self->token_watch = hw_settings_watch_new (self->token_file, on_token_file_changed, self);
-  return hw_tokens_read_own (self->tokens, self->token_file, error);
-}
-
 static gboolean
 has_plain_address (HwDaemon *self)
 {
@@ -489,46 +461,17 @@ static gboolean
 listen_on_addresses (HwDaemon *self, GError **error)
 {
   g_auto (GStrv) addresses = hw_preflight_list_addresses (self->options, self->settings);
+  gboolean has_passed_socket = listens_at (self, "http:");
 
-  self->has_tcp = addresses[0] != NULL;
   for (guint i = 0; addresses[i] != NULL; i++)
-    if (!hw_http_server_listen_tcp (self->http, addresses[i], error))
-      return FALSE;
-  return TRUE;
-}
-
-static gboolean
-open_http (HwDaemon *self, GError **error)
-{
-  g_autoptr (GArray) sockets = NULL;
-
-  if (!self->options->has_http)
-    return TRUE;
-  if (g_mkdir_with_parents (self->options->runtime_dir, self->options->is_system ? 0755 : 0700) < 0)
     {
-      int code = errno;
-      g_set_error (error, G_IO_ERROR, g_io_error_from_errno (code),
-                   _ ("cannot use the runtime directory %s: %s"), self->options->runtime_dir,
-                   g_strerror (code));
-      return FALSE;
+      /* A passed socket has no TLS, so it stands for none of those addresses. */
+      if (has_passed_socket && !g_str_has_prefix (addresses[i], HW_HTTP_TLS))
+        continue;
+      if (!hw_http_server_listen_tcp (self->http, addresses[i], error))
+        return FALSE;
+      self->has_tcp = TRUE;
     }
-  if (!make_token (self, error))
-    return FALSE;
-  self->http_settings.is_session = !self->options->is_system;
-  self->http = hw_http_server_new (self->engine, self->hub, &self->http_settings);
-
-  sockets = hw_service_manager_take_sockets ();
-  for (guint i = 0; i < sockets->len; i++)
-    if (!hw_http_server_listen_fd (self->http, g_array_index (sockets, int, i),
-                                   has_plain_address (self), error))
-      return FALSE;
-  /* Passed sockets stand for headwayd's own ones of their kind. */
-  if (!listens_at (self, "unix:") &&
-      !hw_http_server_listen_unix (self->http, self->options->http_socket, error))
-    return FALSE;
-  if (!listens_at (self, "http:") && !listen_on_addresses (self, error))
-    return FALSE;
-  self->has_tcp |= hw_page_address_restore (self->http, self->options->runtime_dir);
   return TRUE;
 }
 
@@ -553,8 +496,50 @@ open_page (const HwCaller *caller, gpointer user_data, GError **error)
     return NULL;
   self->has_tcp = TRUE;
   uris = hw_http_server_get_uris (self->http);
-  hw_dbus_service_set_http_uris (self->service, (const char *const *) uris);
+  if (self->service != NULL)
+    hw_dbus_service_set_http_uris (self->service, (const char *const *) uris);
   return g_strconcat (address, "/#", code, NULL);
+}
+
+static gboolean
+open_http (HwDaemon *self, GError **error)
+{
+  g_autoptr (GArray) sockets = NULL;
+
+  if (!self->options->has_http)
+    return TRUE;
+  if (g_mkdir_with_parents (self->options->runtime_dir, self->options->is_system ? 0755 : 0700) < 0)
+    {
+      int code = errno;
+      g_set_error (error, G_IO_ERROR, g_io_error_from_errno (code),
+                   _ ("cannot use the runtime directory %s: %s"), self->options->runtime_dir,
+                   g_strerror (code));
+      return FALSE;
+    }
+  self->http_settings.tokens = g_object_ref (self->tokens);
+  self->credentials =
+    hw_credentials_new (self->options, self->settings, &self->http_settings, error);
+  if (self->credentials == NULL)
+    return FALSE;
+  self->http_settings.state_dir = self->options->state_dir;
+  self->http_settings.open_page = open_page;
+  self->http_settings.open_page_data = self;
+  self->http_settings.is_session = !self->options->is_system;
+  self->http = hw_http_server_new (self->engine, self->hub, &self->http_settings);
+
+  sockets = hw_service_manager_take_sockets ();
+  for (guint i = 0; i < sockets->len; i++)
+    if (!hw_http_server_listen_fd (self->http, g_array_index (sockets, int, i),
+                                   has_plain_address (self), error))
+      return FALSE;
+  /* Passed sockets stand for headwayd's own ones of their kind. */
+  if (!listens_at (self, "unix:") &&
+      !hw_http_server_listen_unix (self->http, self->options->http_socket, error))
+    return FALSE;
+  if (!listen_on_addresses (self, error))
+    return FALSE;
+  self->has_tcp |= hw_page_address_restore (self->http, self->options->runtime_dir);
+  return TRUE;
 }
 
 static void
@@ -567,7 +552,7 @@ open_service (HwDaemon *self)
     .version = PACKAGE_VERSION,
     .capabilities = (const char *const *) features,
     .http_uris = (const char *const *) uris,
-    .http_token_file = self->token_file,
+    .http_token_file = self->http_settings.token_file,
     .is_session = !self->options->is_system,
     .open_page = self->http != NULL ? open_page : NULL,
     .user_data = self,
@@ -597,9 +582,8 @@ gboolean
 hw_daemon_start (HwDaemon *self, GError **error)
 {
   self->settings_watch =
-    hw_settings_watch_new (self->options->config_file, on_settings_changed, self);
-  self->settings =
-    hw_settings_load (self->options->config_file, self->options->is_config_optional, error);
+    hw_settings_watch_new (self->options->settings.file, on_settings_changed, self);
+  self->settings = hw_settings_load (&self->options->settings, error);
   if (self->settings == NULL || !hw_preflight_check (self->options, self->settings, error) ||
       !open_bus (self, error) || !open_state (self, error))
     return FALSE;
@@ -616,6 +600,8 @@ hw_daemon_start (HwDaemon *self, GError **error)
       return FALSE;
     }
   open_service (self);
+  if (self->options->state_parent != NULL)
+    hw_state_directory_report_others (self->options->state_parent, self->options->state_dir);
   log_limits (self);
   log_rules (self);
   hw_settings_review_rules (self->settings);
@@ -651,10 +637,10 @@ print_ready_line (HwDaemon *self)
       json_builder_add_string_value (builder, HW_DBUS_NAME);
     }
   append_uris (builder, uris);
-  if (self->token_file != NULL)
+  if (self->http_settings.token_file != NULL)
     {
       json_builder_set_member_name (builder, "tokenFile");
-      json_builder_add_string_value (builder, self->token_file);
+      json_builder_add_string_value (builder, self->http_settings.token_file);
     }
   json_builder_end_object (builder);
   root = json_builder_get_root (builder);

@@ -45,6 +45,8 @@ describe_origin (const HwSecurityReport *report)
     g_string_append_printf (origin, " for principal \"%s\"", report->principal);
   if (report->bus != NULL)
     g_string_append_printf (origin, " on bus \"%s\"", report->bus);
+  if (report->detail != NULL)
+    g_string_append_printf (origin, ": %s", report->detail);
   return g_string_free (origin, FALSE);
 }
 
@@ -168,7 +170,7 @@ on_security_report (HwEngine *engine, const HwSecurityReport *report, gpointer u
 
   /* A script that mixes up its arguments sends its token as the name of a bus. */
   if (shown.bus != NULL && hw_secret_is_like_one (shown.bus))
-    shown.bus = NULL;
+    shown.bus = shown.detail = NULL;
   write_security (&shown);
 }
 

@@ -53,8 +53,7 @@ static int
 check_settings (const HwDaemonOptions *options)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (HwSettings) settings =
-               hw_settings_load (options->config_file, options->is_config_optional, &error);
+  g_autoptr (HwSettings) settings = hw_settings_load (&options->settings, &error);
 
   if (settings == NULL || !hw_preflight_check (options, settings, &error))
     return fail (error, 1);
@@ -76,7 +75,7 @@ main (int argc, char **argv)
   hw_service_manager_name_log ();
 
   if (!hw_daemon_options_parse (&options, &argc, &argv, &error))
-    return fail (error, EXIT_USAGE);
+    return fail (error, error->domain == G_FILE_ERROR ? 1 : EXIT_USAGE);
   if (options.is_version)
     {
       g_print ("headwayd %s\n", PACKAGE_VERSION);

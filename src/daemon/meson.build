@@ -3,6 +3,7 @@
 daemon_lib = static_library('headway-daemon', files(
     'access.c',
     'config-file.c',
+    'credentials.c',
     'daemon.c',
     'journal.c',
     'loop.c',
@@ -13,6 +14,7 @@ daemon_lib = static_library('headway-daemon', files(
     'setting-value.c',
     'settings-watch.c',
     'settings.c',
+    'state-directory.c',
     'storms.c',
     'systemd.c',
     'takeover.c',

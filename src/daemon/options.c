@@ -4,6 +4,7 @@
 #include "daemon/options.h"
 
 #include "base/units.h"
+#include "daemon/state-directory.h"
 
 #include <glib/gi18n.h>
 #include <string.h>
@@ -31,29 +32,24 @@ directory_from (const char *variable)
   return g_strndup (value, strcspn (value, ":"));
 }
 
-/* Machines may share a home directory, so each has a folder of its own there. A directory that an
- * earlier version has used without such folders stays in use. */
-static char *
-choose_state_directory (gboolean is_system)
+static gboolean
+choose_state_directory (HwDaemonOptions *self, GError **error)
 {
   g_autofree char *folder = directory_from ("STATE_DIRECTORY");
-  g_autofree char *machine = NULL;
-  g_autofree char *lock = NULL;
 
+  if (self->state_dir != NULL || self->is_version)
+    return TRUE;
   if (folder == NULL)
-    folder = g_build_filename (is_system ? "/var/lib" : g_get_user_state_dir (), "headway", NULL);
-  lock = g_build_filename (folder, "lock", NULL);
-  if (is_system || g_file_test (lock, G_FILE_TEST_EXISTS) ||
-      !g_file_get_contents ("/etc/machine-id", &machine, NULL, NULL))
-    return g_steal_pointer (&folder);
-  return g_build_filename (folder, g_strstrip (machine), NULL);
+    folder =
+      g_build_filename (self->is_system ? "/var/lib" : g_get_user_state_dir (), "headway", NULL);
+  self->state_dir = self->is_system ? g_strdup (folder) : hw_state_directory_choose (folder, error);
+  self->state_parent = self->is_system ? NULL : g_steal_pointer (&folder);
+  return self->state_dir != NULL;
 }
 
 static void
-choose_directories (HwDaemonOptions *self)
+choose_runtime_paths (HwDaemonOptions *self)
 {
-  if (self->state_dir == NULL)
-    self->state_dir = choose_state_directory (self->is_system);
   if (self->runtime_dir == NULL)
     self->runtime_dir = directory_from ("RUNTIME_DIRECTORY");
   if (self->runtime_dir == NULL)
@@ -99,11 +95,13 @@ check (HwDaemonOptions *self, const Raw *raw, GError **error)
     return bad_usage (
       error,
       _ ("--http-auth=none cannot be used with --system: every user would have full access"));
+  if (self->token_file != NULL && (!self->has_auth || !self->has_http))
+    return bad_usage (error, _ ("--token-file cannot be used with --no-http or --http-auth=none"));
   self->idle_exit_seconds = (guint) idle_exit;
-  if (self->config_file == NULL && self->is_system)
+  if (self->settings.file == NULL && self->is_system)
     {
-      self->config_file = g_strdup (SYSTEM_CONFIG_FILE);
-      self->is_config_optional = TRUE;
+      self->settings.file = g_strdup (SYSTEM_CONFIG_FILE);
+      self->settings.is_optional = TRUE;
     }
   return TRUE;
 }
@@ -121,8 +119,10 @@ hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError 
       N_ ("Use the message bus at ADDRESS"), N_ ("ADDRESS") },
     { "no-dbus", 0, 0, G_OPTION_ARG_NONE, &raw.no_dbus,
       N_ ("Serve only HTTP, without a message bus"), NULL },
-    { "config", 0, 0, G_OPTION_ARG_FILENAME, &self->config_file,
+    { "config", 0, 0, G_OPTION_ARG_FILENAME, &self->settings.file,
       N_ ("Read the settings from FILE instead of GSettings"), N_ ("FILE") },
+    { "set", 0, 0, G_OPTION_ARG_FILENAME_ARRAY, &self->settings.overrides,
+      N_ ("Override a setting (repeatable)"), N_ ("KEY=VALUE") },
     { "check-config", 0, 0, G_OPTION_ARG_NONE, &self->is_check,
       N_ ("Check the settings, access rules and options, then exit"), NULL },
     { "http-address", 0, 0, G_OPTION_ARG_STRING_ARRAY, &self->http_addresses,
@@ -134,6 +134,8 @@ hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError 
     { "http-auth", 0, 0, G_OPTION_ARG_STRING, &raw.http_auth,
       N_ ("Authentication over TCP: “token” (default), or “none” (loopback only)"),
       N_ ("token|none") },
+    { "token-file", 0, 0, G_OPTION_ARG_FILENAME, &self->token_file,
+      N_ ("Use the token in FILE instead of generating one"), N_ ("FILE") },
     { "state-dir", 0, 0, G_OPTION_ARG_FILENAME, &self->state_dir,
       N_ ("Store buses, tokens and durable events in DIR"), N_ ("DIR") },
     { "runtime-dir", 0, 0, G_OPTION_ARG_FILENAME, &self->runtime_dir,
@@ -166,17 +168,20 @@ hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError 
   g_free (raw.http_auth);
   g_free (raw.idle_exit);
   if (is_good)
-    choose_directories (self);
-  return is_good;
+    choose_runtime_paths (self);
+  return is_good && choose_state_directory (self, error);
 }
 
 void
 hw_daemon_options_clear (HwDaemonOptions *self)
 {
   g_free (self->bus_address);
-  g_free (self->config_file);
+  g_free (self->settings.file);
   g_strfreev (self->http_addresses);
   g_free (self->http_socket);
+  g_strfreev (self->settings.overrides);
+  g_free (self->token_file);
+  g_free (self->state_parent);
   g_free (self->state_dir);
   g_free (self->runtime_dir);
 }

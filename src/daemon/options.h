@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include <glib.h>
+#include "daemon/settings.h"
 
 G_BEGIN_DECLS
 
@@ -16,17 +16,19 @@ typedef struct
   gboolean has_dbus;
   gboolean has_http;
   gboolean has_auth;
-  gboolean is_config_optional; /* the file that a system instance reads by default */
-  char *bus_address;           /* nullable: the session or system bus */
-  char *config_file;           /* nullable: GSettings */
-  char **http_addresses;       /* nullable: as the settings say */
-  char *http_socket;           /* nullable: in the runtime directory */
+  HwSettingsSource settings;
+  char *bus_address;     /* nullable: the session or system bus */
+  char *token_file;      /* nullable: `token` in the runtime directory */
+  char **http_addresses; /* nullable: as the settings say */
+  char *http_socket;     /* nullable: in the runtime directory */
   char *state_dir;
+  char *state_parent; /* nullable: where other machine ids may have their state */
   char *runtime_dir;
   guint idle_exit_seconds; /* 0: never */
 } HwDaemonOptions;
 
-/* Parses @argv and fills in the directories. Errors are one line for the user. */
+/* Parses @argv and fills in the directories. Errors are one line for the user; all but
+ * those of G_FILE_ERROR mean that the command line is wrong. */
 gboolean hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError **error);
 void hw_daemon_options_clear (HwDaemonOptions *self);
 

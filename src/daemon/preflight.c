@@ -3,6 +3,7 @@
 
 #include "daemon/preflight.h"
 
+#include "daemon/credentials.h"
 #include "http/listener.h"
 
 #include <errno.h>
@@ -23,11 +24,13 @@ hw_preflight_list_addresses (const HwDaemonOptions *options, const HwSettings *s
 static gboolean
 check_address (const char *address, gboolean has_auth, GError **error)
 {
+  const char *scheme_end = strstr (address, "://");
+
   if (!hw_http_listener_check_address (address, error))
     return FALSE;
-  /* Only a loopback address is valid without its prefix. */
-  if (has_auth || !g_str_has_prefix (address, HW_HTTP_PLAIN) ||
-      hw_http_listener_check_address (address + strlen (HW_HTTP_PLAIN), NULL))
+  /* Only a loopback address is valid without its scheme. */
+  if (has_auth || scheme_end == NULL ||
+      hw_http_listener_check_address (scheme_end + strlen ("://"), NULL))
     return TRUE;
   g_set_error (error, G_IO_ERROR, G_IO_ERROR_PERMISSION_DENIED,
                _ ("%s is reachable from other machines, so it requires --http-auth=token"),
@@ -83,6 +86,7 @@ hw_preflight_check (const HwDaemonOptions *options, const HwSettings *settings, 
     if (!check_address (addresses[i], options->has_auth, error))
       return FALSE;
   if (!hw_http_listener_check_distinct (addresses, error) ||
+      !hw_credentials_check (options, settings, error) ||
       (options->bus_address != NULL && !g_dbus_is_address (options->bus_address) &&
        !check_code ("--bus-address", options->bus_address, EINVAL, error)) ||
       !check_code ("--state-dir", options->state_dir,

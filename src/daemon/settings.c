@@ -203,10 +203,68 @@ read_file (
   return NULL;
 }
 
+/* --- The command line ------------------------------------------------------------------------- */
+
+/* Returns: (transfer full): the items of both lists. */
+static GVariant *
+concatenate (GVariant *first, GVariant *second)
+{
+  g_autoptr (GStrvBuilder) builder = g_strv_builder_new ();
+  g_autofree const char **head = g_variant_get_strv (first, NULL);
+  g_autofree const char **tail = g_variant_get_strv (second, NULL);
+  g_auto (GStrv) all = NULL;
+
+  g_strv_builder_addv (builder, head);
+  g_strv_builder_addv (builder, tail);
+  all = g_strv_builder_end (builder);
+  return g_variant_ref_sink (g_variant_new_strv ((const char *const *) all, -1));
+}
+
+/* @given: the keys of the earlier overrides. Several overrides of a list add up. */
+static gboolean
+take_override (
+  HwSettings *self, HwConfigReader *reader, const char *text, GHashTable *given, GError **error)
+{
+  gsize length = strcspn (text, "=");
+  g_autofree char *key = g_strstrip (g_utf8_make_valid (text, (gssize) length));
+  g_autofree char *value = text[length] == '=' ? g_strstrip (g_strdup (text + length + 1)) : NULL;
+  const HwConfigLine line = { (char *) "--set", (char *) GROUP_NAME, key, value };
+  GVariant *found =
+    g_hash_table_contains (given, key) ? g_hash_table_lookup (self->values, key) : NULL;
+  g_autoptr (GVariant) earlier = found != NULL ? g_variant_ref (found) : NULL;
+
+  if (value == NULL || self->schema == NULL)
+    {
+      g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "--set %s: %s", key,
+                   value == NULL ? "expected KEY=VALUE, such as keep-bytes=1G"
+                                 : "the settings schema " SCHEMA_ID " is not installed");
+      return FALSE;
+    }
+  if (!check_key (self, &line, error) || !take_value (self, reader, &line, error))
+    return FALSE;
+  if (earlier != NULL && g_variant_is_of_type (earlier, G_VARIANT_TYPE_STRING_ARRAY))
+    g_hash_table_insert (self->values, g_strdup (key),
+                         concatenate (earlier, g_hash_table_lookup (self->values, key)));
+  g_hash_table_add (given, g_steal_pointer (&key));
+  return TRUE;
+}
+
+static gboolean
+take_overrides (HwSettings *self, HwConfigReader *reader, char **overrides, GError **error)
+{
+  g_autoptr (GHashTable) given = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+
+  for (guint i = 0; overrides != NULL && overrides[i] != NULL; i++)
+    if (!take_override (self, reader, overrides[i], given, error))
+      return FALSE;
+  self->has_keep_bytes |= g_hash_table_contains (given, "keep-bytes");
+  return TRUE;
+}
+
 /* --- Loading -------------------------------------------------------------------------------- */
 
 static gboolean
-read_gsettings (HwSettings *self, GError **error)
+read_gsettings (HwSettings *self, gboolean has_overrides, GError **error)
 {
   g_autoptr (GSettingsBackend) backend = g_settings_backend_get_default ();
   g_autoptr (GSettings) settings = g_settings_new_full (self->schema, backend, NULL);
@@ -214,7 +272,7 @@ read_gsettings (HwSettings *self, GError **error)
   g_autoptr (GVariant) keep_bytes = g_settings_get_user_value (settings, "keep-bytes");
 
   self->has_keep_bytes = keep_bytes != NULL;
-  if (strcmp (G_OBJECT_TYPE_NAME (backend), "GMemorySettingsBackend") == 0)
+  if (!has_overrides && strcmp (G_OBJECT_TYPE_NAME (backend), "GMemorySettingsBackend") == 0)
     g_printerr ("headwayd: dconf is not available and no --config was given; "
                 "using the default settings\n");
   for (guint i = 0; keys[i] != NULL; i++)
@@ -267,24 +325,27 @@ warn_of_harm (const HwSettings *self)
 }
 
 static HwSettings *
-load (HwConfigReader *reader, const char *file, gboolean is_optional, GError **error)
+load (HwConfigReader *reader, const HwSettingsSource *source, GError **error)
 {
   g_autoptr (HwSettings) self = g_atomic_rc_box_new0 (HwSettings);
   g_autoptr (GPtrArray) lines = NULL;
   g_auto (GStrv) rules = NULL;
+  const char *file = source->file;
 
   self->values =
     g_hash_table_new_full (g_str_hash, g_str_equal, g_free, (GDestroyNotify) g_variant_unref);
   self->contents = g_hash_table_ref (reader->contents);
   self->schema = hw_settings_find_schema ();
-  if (file != NULL && (lines = read_file (self, reader, file, is_optional, error)) == NULL)
+  if (file != NULL && (lines = read_file (self, reader, file, source->is_optional, error)) == NULL)
     return NULL;
   if (self->schema == NULL)
     g_printerr ("headwayd: the settings schema %s is not installed; using the default settings\n",
                 SCHEMA_ID);
   else if (file != NULL)
     add_defaults (self);
-  else if (!read_gsettings (self, error))
+  else if (!read_gsettings (self, source->overrides != NULL, error))
+    return NULL;
+  if (!take_overrides (self, reader, source->overrides, error))
     return NULL;
   rules = hw_settings_get_strv (self, "access-rules");
   self->rules = hw_access_load (reader, rules, lines, file, error);
@@ -298,25 +359,24 @@ load (HwConfigReader *reader, const char *file, gboolean is_optional, GError **e
 }
 
 HwSettings *
-hw_settings_load (const char *file, gboolean is_optional, GError **error)
+hw_settings_load (const HwSettingsSource *source, GError **error)
 {
   g_auto (HwConfigReader) reader = { 0 };
 
   hw_config_reader_init (&reader, NULL, FALSE);
-  return load (&reader, file, is_optional, error);
+  return load (&reader, source, error);
 }
 
 HwSettings *
 hw_settings_reload (const HwSettings *old,
-                    const char *file,
-                    gboolean is_optional,
+                    const HwSettingsSource *source,
                     gboolean is_in_place,
                     GError **error)
 {
   g_auto (HwConfigReader) reader = { 0 };
 
   hw_config_reader_init (&reader, old->contents, is_in_place);
-  return load (&reader, file, is_optional, error);
+  return load (&reader, source, error);
 }
 
 void

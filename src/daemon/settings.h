@@ -16,20 +16,21 @@ G_BEGIN_DECLS
  */
 typedef struct _HwSettings HwSettings;
 
-/**
- * hw_settings_load:
- * @file: (nullable): a settings file; NULL: GSettings
- * @is_optional: the defaults hold if there is no @file
- *
- * Blocks. Warns of values that are allowed but do harm together. Errors name the bad line or key,
- * and what is allowed.
- */
-HwSettings *hw_settings_load (const char *file, gboolean is_optional, GError **error);
+/* Where the settings come from. */
+typedef struct
+{
+  char *file;           /* nullable: GSettings */
+  gboolean is_optional; /* the defaults hold if there is no `file` */
+  char **overrides;     /* nullable: `KEY=VALUE` of each --set */
+} HwSettingsSource;
+
+/* Blocks. Warns of values that are allowed but do harm together. Errors name the bad line or key,
+ * and what is allowed. */
+HwSettings *hw_settings_load (const HwSettingsSource *source, GError **error);
 /* The same while headwayd runs, when a file that has changed since @old may be half-written.
  * @is_in_place: as in HwConfigReader. */
 HwSettings *hw_settings_reload (const HwSettings *old,
-                                const char *file,
-                                gboolean is_optional,
+                                const HwSettingsSource *source,
                                 gboolean is_in_place,
                                 GError **error);
 void hw_settings_free (HwSettings *self);

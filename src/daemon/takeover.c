@@ -57,7 +57,7 @@ has_port (char **uris, const char *address)
   const char *port = strrchr (address, ':');
 
   for (guint i = 0; uris[i] != NULL; i++)
-    if (g_str_has_prefix (uris[i], "http:") && g_str_has_suffix (uris[i], port))
+    if (g_str_has_prefix (uris[i], "http") && g_str_has_suffix (uris[i], port))
       return TRUE;
   return FALSE;
 }

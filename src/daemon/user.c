@@ -24,7 +24,19 @@ hw_user_become_owner (const HwDaemonOptions *options, GError **error)
   struct stat status;
   const struct passwd *owner;
 
-  if (geteuid () != 0 || stat (options->state_dir, &status) < 0 || status.st_uid == 0)
+  if (geteuid () != 0)
+    return TRUE;
+  if (stat (options->state_dir, &status) < 0)
+    {
+      int code = errno;
+
+      if (code != ENOENT)
+        g_set_error (error, G_IO_ERROR, (int) g_io_error_from_errno (code),
+                     _ ("cannot use the state directory %s: %s"), options->state_dir,
+                     g_strerror (code));
+      return code == ENOENT;
+    }
+  if (status.st_uid == 0)
     return TRUE;
   errno = 0;
   owner = getpwuid (status.st_uid);

@@ -7,6 +7,7 @@ Environment: HEADWAYD: the program. HEADWAY_LONG: if set, the loops have their f
 
 from __future__ import annotations
 
+import contextlib
 import http.client
 import json
 import os
@@ -15,6 +16,7 @@ import re
 import shutil
 import signal
 import socket
+import ssl
 import stat
 import subprocess
 import sys
@@ -32,7 +34,7 @@ from daemon_harness import (  # noqa: E402
 IS_LONG = "HEADWAY_LONG" in os.environ
 DRAIN_SECONDS = 5.0  # the default drain window
 OPTIONS = ("--session", "--system", "--bus-address", "--config", "--http-address", "--http-socket", "--no-dbus", "--no-http", "--http-auth", "--state-dir",
-           "--runtime-dir", "--idle-exit", "--replace", "--check-config", "--verbose", "--version", "--help")
+           "--set", "--token-file", "--runtime-dir", "--idle-exit", "--replace", "--check-config", "--verbose", "--version", "--help")
 # Makes of a listening socket, descriptor 3, one that systemd has passed, and becomes headwayd.
 ACTIVATE = "import os, sys; os.environ['LISTEN_PID'] = str(os.getpid()); os.execv(sys.argv[1], sys.argv[1:])"
 
@@ -146,7 +148,7 @@ class RefusedStartTest(Case):
         self.assertTrue(first.is_running())
 
     def test_no_message_bus(self) -> None:
-        self.assert_fails(self.start(address=f"unix:path={self.folder}/nothing"), 1)
+        self.assert_fails(self.start(address=f"unix:path={self.folder}/nothing"), 1, "--no-dbus")
 
     def test_port_is_taken(self) -> None:
         taken = socket.create_server(("127.0.0.1", 0))
@@ -252,6 +254,82 @@ class ListenerTest(Case):
         self.assert_clean(daemon)
         daemon = self.run_daemon(f"--config={path}", "--http-address=127.0.0.1:0")
         self.assertEqual(len(daemon.ready["http"]), 2)
+
+
+class ContainerTest(Case):
+    def write(self, name: str, text: str) -> str:
+        with open(f"{self.folder}/{name}", "w", encoding="utf-8") as file:
+            file.write(text)
+        return file.name
+
+    def status_with(self, daemon: Daemon, token: str) -> int:
+        with contextlib.closing(http.client.HTTPConnection(*daemon.tcp_address(), timeout=30)) as connection:
+            return ask(connection, "GET", "/session", Authorization=f"Bearer {token}")[0]
+
+    def test_set_overrides_the_file_also_after_a_reload(self) -> None:
+        daemon = self.run_daemon(f"--config={self.config('ring-size=1')}", "--set", "ring-size=2", "--set=ring-size = 3",
+                                 "--set", "http-addresses=127.0.0.1:0", "--set", "http-addresses=[::1]:0")
+        self.assertEqual(len(daemon.ready["http"]), 3)
+        self.config("ring-size=4\nmax-subscribers=5\n")
+        wait_until(lambda: "read again: max-subscribers=5\n" in daemon.errors(), "the reload")
+        self.client().create("b")
+        self.assertEqual(self.client().list_buses()["b"]["RingSize"], 3)
+
+    def test_a_bad_override_is_named(self) -> None:
+        for number, (text, words) in enumerate((("keep-bytes", "KEY=VALUE"), ("keep-bytes=1x", "from 1M to 1T"), ("keep=1", "no setting"),
+                                                ("access-rules=r = everyone fly b", '"fly"'), ("ticket-key-file=/missing", "ticket-key-file: /missing"))):
+            self.assert_fails(self.start("--set", text, "--check-config", log=f"log{number}"), 1, words)
+
+    def test_a_given_token_is_used_followed_and_never_written(self) -> None:
+        first, second = "a" * 20, "b" * 20
+        path = self.write("secret", f"\ufeff{first}\r\n")
+        daemon = self.run_daemon(f"--token-file={path}", "--http-address=127.0.0.1:0")
+        self.assertEqual((daemon.ready["tokenFile"], self.status_with(daemon, first)), (path, 200))
+        self.write("secret", "short")
+        wait_until(lambda: "previous token remains valid" in daemon.errors(), "the warning")
+        self.assertEqual((read_text(path), self.status_with(daemon, first)), ("short", 200))
+        self.assert_fails(self.start(f"--token-file={path}", "--check-config", log="check"), 1, "--token-file", "16 to 512")
+        self.write("secret", second)
+        wait_until(lambda: self.status_with(daemon, second) == 200, "the new token")
+        self.assertEqual(self.status_with(daemon, first), 401)
+        self.assert_clean(daemon)
+
+    def test_the_state_of_another_machine_id_is_reported(self) -> None:
+        other = f"headway/{'0123456789abcdef' * 2}"
+        self.assert_clean(self.run_daemon(state=other))
+        env = {**os.environ, "XDG_RUNTIME_DIR": f"{self.folder}/run", "XDG_STATE_HOME": self.folder}
+        with subprocess.Popen([HEADWAYD, "--no-dbus"], env=env, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+            assert process.stdout is not None
+            process.stdout.readline()
+            process.terminate()
+            self.assertEqual(re.findall(r"another machine id.*--state-dir=(.*)", process.communicate()[1]), [f"{self.folder}/{other}"])
+
+    def test_a_state_directory_that_cannot_be_examined_is_not_taken_for_new(self) -> None:
+        os.mkdir(f"{self.folder}/headway")
+        os.symlink("lock", f"{self.folder}/headway/lock")
+        env = {**os.environ, "XDG_RUNTIME_DIR": f"{self.folder}/run", "XDG_STATE_HOME": self.folder}
+        done = subprocess.run([HEADWAYD, "--no-dbus"], env=env, capture_output=True, timeout=30, check=False)
+        self.assertEqual((done.returncode, os.listdir(f"{self.folder}/headway")), (1, ["lock"]))
+
+    def make_certificate(self) -> bytes:
+        subprocess.run("openssl req -x509 -newkey ed25519 -noenc -subj /CN=localhost -keyout key -out certificate".split(),
+                       cwd=self.folder, check=True, capture_output=True)
+        return ssl.PEM_cert_to_DER_cert(read_text(f"{self.folder}/certificate"))
+
+    def test_a_reload_takes_a_renewed_certificate_but_no_broken_one(self) -> None:
+        options = ["--http-address=https://127.0.0.1:0", f"--set=tls-certificate={self.folder}/certificate", f"--set=tls-key={self.folder}/key"]
+        self.make_certificate()
+        daemon = self.run_daemon(*options)
+        address = "127.0.0.1", int(daemon.ready["http"][1].rpartition(":")[2])
+        renewed = self.make_certificate()
+        daemon.kill(signal.SIGHUP)
+        wait_until(lambda: ssl.PEM_cert_to_DER_cert(ssl.get_server_certificate(address)) == renewed, "the new certificate")
+        self.write("key", "half")
+        daemon.kill(signal.SIGHUP)
+        wait_until(lambda: "cannot reload the TLS certificate" in daemon.errors(), "the warning")
+        self.assertEqual(ssl.PEM_cert_to_DER_cert(ssl.get_server_certificate(address)), renewed)
+        self.assert_fails(self.start(*options, "--check-config", log="check"), 1, "tls-key")
+        self.assert_clean(daemon)
 
 
 class SocketActivationTest(Case):
@@ -996,7 +1074,7 @@ class SettingsTest(Case):
         self.assertIn("3", self.assert_refused("QuotaExceeded", client.create, "d").message)
         self.assert_refused("QuotaExceeded", client.manager, "GetBus", "(s)", "d")
         status, answer = ask(daemon.http(), "PUT", "/session/d", {})
-        self.assertEqual((status, answer["code"]), (413, "quota_exceeded"))
+        self.assertEqual((status, answer["code"]), (429, "quota_exceeded"))
         # All three outlive it, even where fewer are allowed now.
         self.assert_clean(daemon)
         self.config("max-buses=1\n")

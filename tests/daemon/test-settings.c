@@ -9,6 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define SOURCE(file, is_optional) (&(HwSettingsSource){ (char *) (file), is_optional })
+
 static char *
 write_file (const char *text)
 {
@@ -26,7 +28,7 @@ load_text (const char *text)
 {
   g_autofree char *path = write_file (text);
   g_autoptr (GError) error = NULL;
-  HwSettings *settings = hw_settings_load (path, FALSE, &error);
+  HwSettings *settings = hw_settings_load (SOURCE (path, FALSE), &error);
 
   g_assert_no_error (error);
   return settings;
@@ -40,7 +42,7 @@ assert_refused (const char *text, const char *words)
   g_autofree char *message = g_strconcat (path, words, NULL);
   g_autoptr (GError) error = NULL;
 
-  g_assert_null (hw_settings_load (path, FALSE, &error));
+  g_assert_null (hw_settings_load (SOURCE (path, FALSE), &error));
   g_assert_nonnull (error);
   g_assert_cmpstr (error->message, ==, message);
 }
@@ -260,7 +262,8 @@ reloads (const char *before, const char *after, gboolean is_in_place)
   g_autoptr (HwSettings) old = load_text (before);
   g_autofree char *path = write_file (after);
   g_autoptr (GError) error = NULL;
-  g_autoptr (HwSettings) settings = hw_settings_reload (old, path, FALSE, is_in_place, &error);
+  g_autoptr (HwSettings) settings =
+               hw_settings_reload (old, SOURCE (path, FALSE), is_in_place, &error);
 
   g_assert_true (settings != NULL || strstr (error->message, "half-written") != NULL);
   return settings != NULL;
@@ -290,7 +293,7 @@ test_size_limit (void)
 
   assert_refused (text, ": the file is larger than 1 MiB, the limit for a settings file");
   hw_settings_free (load_text (text + 1));
-  g_assert_null (hw_settings_load ("/dev/zero", FALSE, &error));
+  g_assert_null (hw_settings_load (SOURCE ("/dev/zero", FALSE), &error));
   g_assert_nonnull (strstr (error->message, "1 MiB"));
 }
 
@@ -298,13 +301,14 @@ static void
 test_missing_file (void)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (HwSettings) defaults = hw_settings_load ("/nonexistent/headway.conf", TRUE, NULL);
+  g_autoptr (HwSettings) defaults =
+               hw_settings_load (SOURCE ("/nonexistent/headway.conf", TRUE), NULL);
 
   g_assert_nonnull (defaults);
-  g_assert_null (hw_settings_load ("/nonexistent/headway.conf", FALSE, &error));
+  g_assert_null (hw_settings_load (SOURCE ("/nonexistent/headway.conf", FALSE), &error));
   g_assert_nonnull (error);
   /* A file that cannot be read is not missing. */
-  g_assert_null (hw_settings_load ("/dev/null/headway.conf", TRUE, NULL));
+  g_assert_null (hw_settings_load (SOURCE ("/dev/null/headway.conf", TRUE), NULL));
 }
 
 static void
@@ -409,7 +413,7 @@ assert_same_limits (const HwLimits *a, const HwLimits *b)
 static void
 test_defaults_agree_with_the_schema (void)
 {
-  g_autoptr (HwSettings) settings = hw_settings_load (NULL, FALSE, NULL);
+  g_autoptr (HwSettings) settings = hw_settings_load (SOURCE (NULL, FALSE), NULL);
   HwLimits from_schema, built_in;
 
   hw_settings_get_limits (settings, &from_schema);

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "daemon/credentials.h"
+
+#include "access/secret.h"
+#include "access/tokens.h"
+#include "daemon/preflight.h"
+#include "daemon/settings-watch.h"
+#include "http/listener.h"
+
+struct _HwCredentials
+{
+  const HwDaemonOptions *options; /* borrowed, outlives self */
+  HwHttpSettings *http;           /* borrowed, outlives self */
+  char *token_file;               /* owned, nullable: clients need no token */
+  HwSettingsWatch *token_watch;   /* owned, nullable: of `token_file` */
+};
+
+static gboolean
+needs_tls (const HwDaemonOptions *options, const HwSettings *settings)
+{
+  g_auto (GStrv) addresses = hw_preflight_list_addresses (options, settings);
+
+  for (guint i = 0; addresses[i] != NULL; i++)
+    if (g_str_has_prefix (addresses[i], HW_HTTP_TLS))
+      return TRUE;
+  return FALSE;
+}
+
+static HwTlsIdentity *
+load_tls (const HwSettings *settings, GError **error)
+{
+  return hw_tls_identity_load (hw_settings_get_string (settings, "tls-certificate"),
+                               hw_settings_get_string (settings, "tls-key"), error);
+}
+
+/* Returns: (nullable): NULL if the key is in the state directory. */
+static const char *
+get_key_file (const HwSettings *settings)
+{
+  const char *path = hw_settings_get_string (settings, "ticket-key-file");
+
+  return *path != '\0' ? path : NULL;
+}
+
+/* @name: of the option or setting. @path: (nullable). */
+static gboolean
+check_secret (const char *name, const char *path, GError **error)
+{
+  g_autofree char *secret = path != NULL ? hw_secret_read (path, error) : NULL;
+
+  if (path == NULL || secret != NULL)
+    return TRUE;
+  g_prefix_error (error, "%s: ", name);
+  return FALSE;
+}
+
+gboolean
+hw_credentials_check (const HwDaemonOptions *options, const HwSettings *settings, GError **error)
+{
+  g_autoptr (HwTlsIdentity) tls = NULL;
+
+  if (needs_tls (options, settings) && (tls = load_tls (settings, error)) == NULL)
+    return FALSE;
+  return !options->has_http || !options->has_auth ||
+         (check_secret ("--token-file", options->token_file, error) &&
+          check_secret ("ticket-key-file", get_key_file (settings), error));
+}
+
+static gboolean
+read_tls (HwCredentials *self, const HwSettings *settings, GError **error)
+{
+  HwTlsIdentity *tls = load_tls (settings, error);
+
+  if (tls == NULL)
+    return FALSE;
+  g_clear_pointer (&self->http->tls, hw_tls_identity_unref);
+  self->http->tls = tls;
+  return TRUE;
+}
+
+static gboolean
+read_keys (HwCredentials *self, const HwSettings *settings, GError **error)
+{
+  return hw_tokens_read_keys (self->http->tokens, self->options->runtime_dir,
+                              self->options->state_dir, get_key_file (settings), error);
+}
+
+/* The token of the last run stays valid, so that clients survive a restart. A file that was named
+ * with --token-file is never written, because other machines or a secret store may share it. */
+static gboolean
+read_token (HwCredentials *self, GError **error)
+{
+  g_autofree char *token = NULL;
+
+  if (self->options->token_file == NULL)
+    return hw_tokens_read_own (self->http->tokens, self->token_file, error);
+  token = hw_secret_read (self->token_file, error);
+  if (token != NULL)
+    hw_tokens_set_own (self->http->tokens, token);
+  return token != NULL;
+}
+
+static void
+reload_token (gpointer self)
+{
+  g_autoptr (GError) error = NULL;
+
+  if (!read_token (self, &error))
+    g_warning ("cannot reload the token file, the previous token remains valid: %s",
+               error->message);
+}
+
+HwCredentials *
+hw_credentials_new (const HwDaemonOptions *options,
+                    const HwSettings *settings,
+                    HwHttpSettings *http,
+                    GError **error)
+{
+  g_autoptr (HwCredentials) self = g_new0 (HwCredentials, 1);
+
+  self->options = options;
+  self->http = http;
+  http->needs_token = options->has_auth;
+  if (needs_tls (options, settings) && !read_tls (self, settings, error))
+    return NULL;
+  if (!http->needs_token)
+    return g_steal_pointer (&self);
+  self->token_file = options->token_file != NULL
+                       ? g_canonicalize_filename (options->token_file, NULL)
+                       : g_build_filename (options->runtime_dir, "token", NULL);
+  self->token_watch = hw_settings_watch_new (self->token_file, reload_token, self);
+  if (!read_keys (self, settings, error) || !read_token (self, error))
+    return NULL;
+  http->token_file = self->token_file;
+  return g_steal_pointer (&self);
+}
+
+void
+hw_credentials_free (HwCredentials *self)
+{
+  self->http->token_file = NULL;
+  g_clear_pointer (&self->token_watch, hw_settings_watch_free);
+  g_free (self->token_file);
+  g_free (self);
+}
+
+void
+hw_credentials_reload (HwCredentials *self, const HwSettings *settings)
+{
+  g_autoptr (GError) error = NULL;
+
+  if (self->http->tls != NULL && !read_tls (self, settings, &error))
+    g_warning ("cannot reload the TLS certificate, the previous one remains in use: %s",
+               error->message);
+  g_clear_error (&error);
+  if (self->token_file == NULL)
+    return;
+  if (!read_keys (self, settings, &error))
+    g_warning ("cannot reload the ticket key, the previous one remains in use: %s", error->message);
+  /* The watch does not see a change behind a symbolic link. */
+  reload_token (self);
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "daemon/options.h"
+#include "daemon/settings.h"
+#include "http/context.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwCredentials:
+ *
+ * Keeps the secrets of the HTTP server in step with their files: the token of headwayd's user, the
+ * keys that sign tickets, and the TLS certificate. The daemon owns it. All functions block.
+ */
+typedef struct _HwCredentials HwCredentials;
+
+/* Reads the files that an administrator provides, and creates nothing. */
+gboolean hw_credentials_check (const HwDaemonOptions *options,
+                               const HwSettings *settings,
+                               GError **error);
+
+/* Reads or creates all files. @options and @http: borrowed, outlive the result. `tokens` of @http
+ * must be set; this sets its `needs_token`, `token_file` and `tls`. */
+HwCredentials *hw_credentials_new (const HwDaemonOptions *options,
+                                   const HwSettings *settings,
+                                   HwHttpSettings *http,
+                                   GError **error);
+void hw_credentials_free (HwCredentials *self);
+
+/* A file that has become unusable gets a warning, and its previous secret stays in use. */
+void hw_credentials_reload (HwCredentials *self, const HwSettings *settings);
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwCredentials, hw_credentials_free)
+
+G_END_DECLS

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <glib.h>
+
+G_BEGIN_DECLS
+
+/* Machines may share a home directory, so a session instance keeps its state in a subdirectory of
+ * @parent that is named after the machine id. If @parent itself has state, that stays in use.
+ * Returns: (transfer full) (nullable): NULL with G_FILE_ERROR, because a wrong guess would start
+ * headwayd without its buses. */
+char *hw_state_directory_choose (const char *parent, GError **error);
+
+/* Logs each subdirectory of @parent, other than @own, that has the state of a machine id. A
+ * container that is created anew may get another id, and would otherwise just seem empty. */
+void hw_state_directory_report_others (const char *parent, const char *own);
+
+G_END_DECLS
