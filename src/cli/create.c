@@ -61,7 +61,7 @@ collect_options (const Options *options, GError **error)
   g_autoptr (GVariantDict) dict = g_variant_dict_new (options->is_queue ? queue : NULL);
   const HwBusOptionSpec *spec = hw_bus_option_specs ();
 
-  for (gsize i = 0; i < N_BUS_OPTIONS && spec->key != NULL; i++, spec++)
+  for (gsize i = 0; i < N_BUS_OPTIONS; i++, spec++)
     {
       const char *text = options->texts[i];
       guint64 value;
@@ -80,34 +80,6 @@ collect_options (const Options *options, GError **error)
   return g_variant_ref_sink (g_variant_dict_end (dict));
 }
 
-/* Applies the options that can change to an existing bus. Leaves out those that it already has, so
- * that a start script does not need the permission to manage a bus that is set up correctly. */
-static gboolean
-update_bus (HeadwayClient *client, const char *name, GVariant *wanted, GError **error)
-{
-  g_autoptr (GVariant) bus = headway_client_describe_bus (client, name, NULL, NULL);
-  g_autoptr (GVariantDict) dict = g_variant_dict_new (NULL);
-  g_autoptr (GVariant) changes = NULL;
-
-  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
-    {
-      g_autoptr (GVariant) value = g_variant_lookup_value (wanted, spec->key, NULL);
-      g_autoptr (GVariant) current =
-                   bus != NULL ? g_variant_lookup_value (bus, spec->key, NULL) : NULL;
-
-      if (value == NULL || (current != NULL && g_variant_equal (value, current)))
-        continue;
-      if (hw_bus_option_is_of_storage (spec))
-        g_variant_dict_insert_value (dict, spec->key, value);
-      else if (current != NULL)
-        hw_cli_say (_ ("bus \"%s\" exists with a different --%s, which cannot be changed"), name,
-                    spec->key);
-    }
-  changes = g_variant_ref_sink (g_variant_dict_end (dict));
-  return g_variant_n_children (changes) == 0 ||
-         headway_client_set_storage (client, name, changes, NULL, error);
-}
-
 static gboolean
 apply (HwCli *cli, const Options *options, const char *name, GVariant *wanted, GError **error)
 {
@@ -119,7 +91,8 @@ apply (HwCli *cli, const Options *options, const char *name, GVariant *wanted, G
   if (headway_client_create_bus (client, name, wanted, NULL, &failure))
     return TRUE;
   if (options->if_missing && g_error_matches (failure, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS))
-    return update_bus (client, name, wanted, error);
+    return g_variant_n_children (wanted) == 0 ||
+           headway_client_set_storage (client, name, wanted, NULL, error);
   g_propagate_error (error, g_steal_pointer (&failure));
   return FALSE;
 }
@@ -134,7 +107,7 @@ send_options (HwCli *cli, const Options *options, const char *name)
     return hw_cli_fail (error);
   if (options->is_change && g_variant_n_children (wanted) == 0)
     {
-      hw_cli_say (_ ("set requires --storage, --keep-bytes, --keep-seconds or --when-full"));
+      hw_cli_say (_ ("no option to change was given; see \"headway set --help\""));
       return HW_CLI_EXIT_USAGE;
     }
   if (!apply (cli, options, name, wanted, &error))
@@ -165,23 +138,23 @@ run (HwCli *cli, char **argv, gboolean is_change, const char *summary)
     { "queue", 0, 0, G_OPTION_ARG_NONE, &options.is_queue,
       N_ ("Create a job queue: --storage=durable --when-full=refuse --keep-bytes=128M") },
     { "if-missing", 0, 0, G_OPTION_ARG_NONE, &options.if_missing,
-      N_ ("If the bus exists, apply the options that \"headway set\" can change") },
+      N_ ("If the bus exists, apply the given options to it") },
   };
   GOptionEntry entries[N_BUS_OPTIONS + G_N_ELEMENTS (flags) + 1] = { 0 };
   g_auto (GStrv) words = NULL;
   int status = HW_CLI_EXIT_USAGE;
-  guint n = 0;
 
-  for (gsize i = 0; i < N_BUS_OPTIONS && specs[i].key != NULL; i++)
-    if (!is_change || hw_bus_option_is_of_storage (&specs[i]))
-      entries[n++] = (GOptionEntry){ specs[i].key,
-                                     0,
-                                     0,
-                                     G_OPTION_ARG_STRING,
-                                     &options.texts[i],
-                                     descriptions[i],
-                                     get_placeholder (&specs[i]) };
-  memcpy (entries + n, flags, is_change ? sizeof flags[0] : sizeof flags);
+  g_assert (specs[N_BUS_OPTIONS].key == NULL);
+
+  for (gsize i = 0; i < N_BUS_OPTIONS; i++)
+    entries[i] = (GOptionEntry){ specs[i].key,
+                                 0,
+                                 0,
+                                 G_OPTION_ARG_STRING,
+                                 &options.texts[i],
+                                 descriptions[i],
+                                 get_placeholder (&specs[i]) };
+  memcpy (entries + N_BUS_OPTIONS, flags, is_change ? sizeof flags[0] : sizeof flags);
   if (hw_cli_parse (cli, &syntax, entries, argv, &words))
     status = send_options (cli, &options, words[0]);
   for (gsize i = 0; i < N_BUS_OPTIONS; i++)
@@ -199,5 +172,5 @@ hw_cli_create (HwCli *cli, char **argv)
 int
 hw_cli_set (HwCli *cli, char **argv)
 {
-  return run (cli, argv, TRUE, _ ("Change the storage and retention of an existing bus."));
+  return run (cli, argv, TRUE, _ ("Change the storage and limits of an existing bus."));
 }

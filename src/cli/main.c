@@ -27,7 +27,7 @@ static const Command commands[] = {
   { "handle", N_ ("Observe, change or deny events with a command"), hw_cli_handle },
   { "buses", N_ ("List the buses"), hw_cli_buses },
   { "create", N_ ("Create a bus"), hw_cli_create },
-  { "set", N_ ("Change the storage of a bus"), hw_cli_set },
+  { "set", N_ ("Change the storage and limits of a bus"), hw_cli_set },
   { "info", N_ ("Show the state of a bus"), hw_cli_info },
   { "close", N_ ("Close a bus and delete its events"), hw_cli_close },
   { "backup", N_ ("Copy all durable buses into a file"), hw_cli_backup },

@@ -461,6 +461,9 @@ report (Lines *self)
                 HW_CLI_NUMBER (self->input.line + 1 - self->joiner.n_lines));
   if (self->options->json_lines && self->joiner.first_line > 0 && status == HW_CLI_EXIT_USAGE)
     hw_cli_say (_ ("use --lines to publish each line as a string"));
+  if (self->options->ndjson && status == HW_CLI_EXIT_USAGE &&
+      self->json->str[strspn (self->json->str, " \t")] == '[')
+    hw_cli_say (_ ("to publish the elements of an array, pipe it through: jq -c '.[]'"));
   if (n_behind > 0)
     hw_cli_say (g_dngettext (GETTEXT_PACKAGE,
                              "%u later line had already been sent and was published",

@@ -57,6 +57,7 @@ class Arguments(unittest.TestCase):
 
     def test_work_and_group(self):
         self.check(2, "work", "b", "g", "--", "no-such-program", says="not found")
+        self.check(2, "work", "b", "image.*", "--", "true", says="not a valid group name")
         self.check(2, "work", "b", "g", says="COMMAND is missing")
         self.check(2, "work", "b", "--", "true", says="BUS GROUP")
         for option, text in (("--from=then", "oldest or now"), ("--by=x", "principal or topic"), ("--attempts=1001", "1 to 1000"),

@@ -100,9 +100,18 @@ class Input(Case):
             self.run_headway("create", name, "--if-missing", "--ring-size=5", *connection)
             self.run_headway("pub", name, "t", "1")
             self.assertEqual(self.run_headway("create", name, "--if-missing", "--ring-size=5", *connection), ("", ""))
-            out, err = self.run_headway("create", name, "--if-missing", "--ring-size=6", "--storage=durable", "--json", *connection)
-            self.assertEqual([json.loads(out)[key] for key in ("storage", "ringSize", "lastEventId")], ["durable", 5, 1])
-            self.assertIn("different --ring-size", err)
+            self.run_headway("create", name, "--if-missing", *connection)
+            out = self.run_headway("create", name, "--if-missing", "--ring-size=6", "--storage=durable", "--json", *connection)[0]
+            self.assertEqual([json.loads(out)[key] for key in ("storage", "ringSize", "lastEventId")], ["durable", 6, 1])
+
+    def test_set_changes_limits(self):
+        for connection, name in ([], "dbus"), ([f"--http={self.unix_url}"], "http"):
+            self.run_headway("pub", name, "t", "--json-lines", stdin="1\n2\n3\n")
+            self.run_headway("set", name, "--ring-size=2", "--ring-max-bytes=1M", "--max-subscribers=9", *connection)
+            self.assertEqual(self.data(name), [2, 3])
+
+    def test_array_instead_of_lines(self):
+        self.assertIn("jq -c", self.run_headway("pub", "b", "t", "--ndjson", stdin='[{"data":1}]', status=2)[1])
 
     def test_get_mentions_retain_on_a_terminal(self):
         master, slave = pty.openpty()
