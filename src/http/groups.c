@@ -405,7 +405,6 @@ change_failed (HwHttpRequest *request,
     { NULL },
   };
   guint64 count = 0;
-  GString *json;
 
   if (!hw_http_members_read (request, members, error))
     return FALSE;
@@ -416,9 +415,8 @@ change_failed (HwHttpRequest *request,
     count = change (group, NULL, 0, hw_clock_now ());
   else if (ids->len > 0)
     count = change (group, &g_array_index (ids, guint64, 0), ids->len, hw_clock_now ());
-  json = g_string_new (NULL);
-  g_string_printf (json, "{\"count\":%" G_GUINT64_FORMAT "}", count);
-  return respond (request, 200, json);
+  hw_http_request_answer_count (request, count);
+  return TRUE;
 }
 
 static gboolean

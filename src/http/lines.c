@@ -14,6 +14,7 @@ typedef struct
   HwLinePublisher *publisher; /* owned */
   guint64 published;
   guint64 duplicates;
+  guint64 scheduled; /* of `published` */
   guint64 first_id;
   guint64 last_id;
   guint64 failed_line;
@@ -31,7 +32,7 @@ lines_free (gpointer data)
   g_free (self);
 }
 
-/* Precondition: a line is published. */
+/* Precondition: a line has an id. */
 static void
 append_ids (Lines *self, GString *json)
 {
@@ -42,6 +43,8 @@ append_ids (Lines *self, GString *json)
 static void
 close_answer (Lines *self, GString *json)
 {
+  if (self->scheduled > 0)
+    g_string_append_printf (json, ",\"scheduled\":%" G_GUINT64_FORMAT, self->scheduled);
   if (self->duplicates > 0)
     g_string_append_printf (json, ",\"duplicates\":%" G_GUINT64_FORMAT, self->duplicates);
   g_string_append_c (json, '}');
@@ -52,7 +55,7 @@ answer_success (Lines *self)
 {
   GString *json = g_string_new ("{");
 
-  if (self->published > 0)
+  if (self->first_id > 0)
     {
       append_ids (self, json);
       g_string_append_c (json, ',');
@@ -69,7 +72,7 @@ answer_failure (Lines *self)
 
   g_string_append_printf (json, ",\"line\":%" G_GUINT64_FORMAT ",\"published\":%" G_GUINT64_FORMAT,
                           self->failed_line, self->published);
-  if (self->published > 0)
+  if (self->first_id > 0)
     {
       g_string_append_c (json, ',');
       append_ids (self, json);
@@ -97,10 +100,20 @@ add_answer (
       self->failure = g_error_copy (error);
       return;
     }
-  if (self->published == 0)
+  if (self->first_id == 0)
     self->first_id = id;
   self->last_id = id;
   self->published++;
+  self->duplicates += is_repetition ? 1 : 0;
+}
+
+static void
+add_scheduled (gpointer user_data, gint64 at_ms, gboolean is_repetition)
+{
+  Lines *self = user_data;
+
+  self->published++;
+  self->scheduled++;
   self->duplicates += is_repetition ? 1 : 0;
 }
 
@@ -159,7 +172,8 @@ turn_done (gpointer user_data, HwLinesState state)
     answer_success (self);
 }
 
-static const HwLinePublisherClass publisher_class = { NULL, is_wanted, add_answer, turn_done };
+static const HwLinePublisherClass publisher_class = { NULL, is_wanted, add_answer, turn_done,
+                                                      add_scheduled };
 
 static void
 add_lines (HwHttpRequest *request, const char *bytes, gsize length)

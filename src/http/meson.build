@@ -27,6 +27,7 @@ http_lib = static_library('headway-http', page_resource, files(
     'reading.c',
     'request.c',
     'routes.c',
+    'scheduled.c',
     'server.c',
     'tickets.c',
     'topics.c',

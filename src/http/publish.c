@@ -85,7 +85,9 @@ batch_done (HwBatch *batch, const GError *error, gpointer user_data)
       return;
     }
   json = g_string_sized_new (96);
-  if (publish->is_array)
+  if (batch->at_ms != 0)
+    g_string_printf (json, "{\"at\":%" G_GINT64_FORMAT, batch->at_ms);
+  else if (publish->is_array)
     g_string_printf (json,
                      "{\"firstId\":%" G_GUINT64_FORMAT ",\"lastId\":%" G_GUINT64_FORMAT
                      ",\"count\":%u",
@@ -157,6 +159,22 @@ get_maker (HwHttpRequest *request)
   };
 }
 
+/* The member `key` names a scheduled event. Otherwise a request has its key in a header. */
+static gboolean
+apply_options (HwBatch *batch, const HwBatchOptions *options, HwInstant now, GError **error)
+{
+  if (options->key != NULL && (batch->key != NULL || (options->delay_ms < 0 && options->at_ms < 0)))
+    {
+      g_set_error_literal (
+        error, HW_JSON_BODY_ERROR, HW_JSON_BODY_ERROR_INVALID_REQUEST,
+        "\"key\" is only valid in NDJSON and in a scheduled event without an " KEY_HEADER
+        " header; use that header instead");
+      return FALSE;
+    }
+  hw_batch_options_apply (options, batch, now);
+  return TRUE;
+}
+
 static gboolean
 add_event (HwHttpRequest *request, const HwJson *json, HwInstant now)
 {
@@ -164,14 +182,19 @@ add_event (HwHttpRequest *request, const HwJson *json, HwInstant now)
   Publish *publish = request->data;
   g_autoptr (GError) error = NULL;
   guint index = publish->batch->events->len;
+  g_auto (HwPublishBody) body;
   HwEvent *event = NULL;
 
+  body.n_owned = 0;
   if (index >= HW_BATCH_EVENTS_MAX)
     hw_set_error_with_limit (&error, HW_ERROR_TOO_LARGE, HW_BATCH_EVENTS_MAX,
                              "too many events: one request can publish at most %d",
                              HW_BATCH_EVENTS_MAX);
   else
-    event = hw_event_maker_make (&maker, json, now, NULL, &error);
+    event = hw_event_maker_make (&maker, json, now, &body, &error);
+  if (event != NULL && hw_batch_options_are_set (&body.options) &&
+      !apply_options (publish->batch, &body.options, now, &error))
+    g_clear_pointer (&event, hw_event_unref);
   if (event == NULL)
     {
       if (index == 0 && error->domain == HW_JSON_BODY_ERROR)
@@ -272,7 +295,7 @@ publish_body (HwHttpRequest *request)
     return;
   if (publish->batch->events->len == 0)
     {
-      hw_http_request_answer (request, 200, g_string_new ("{\"count\":0}"));
+      hw_http_request_answer_count (request, 0);
       return;
     }
   hw_engine_ensure (request->context->engine, &request->caller, request->bus_name->str, now,
@@ -280,7 +303,9 @@ publish_body (HwHttpRequest *request)
 }
 
 void
-hw_http_publish_one (HwHttpRequest *request, HwPublication *publication)
+hw_http_publish_one (HwHttpRequest *request,
+                     HwPublication *publication,
+                     const HwBatchOptions *options)
 {
   HwEventMaker maker = get_maker (request);
   HwInstant now = hw_clock_now ();
@@ -294,9 +319,10 @@ hw_http_publish_one (HwHttpRequest *request, HwPublication *publication)
       return;
     }
   publish = g_new0 (Publish, 1);
-  hw_http_request_set_data (request, publish, publish_free);
   publish->batch = hw_batch_new (1, batch_done, request);
   hw_batch_add (publish->batch, event);
+  hw_batch_options_apply (options, publish->batch, now);
+  hw_http_request_set_data (request, publish, publish_free);
   if (take_key (request, publish->batch))
     hw_engine_ensure (request->context->engine, &request->caller, request->bus_name->str, now,
                       bus_ready, hw_http_request_ref (request));

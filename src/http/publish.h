@@ -2,6 +2,7 @@
 #pragma once
 
 #include "http/request.h"
+#include "wire/json-body.h"
 
 G_BEGIN_DECLS
 
@@ -13,7 +14,9 @@ void hw_http_publish_handle (HwHttpRequest *request);
 /* Checks the bus name and the headers. Returns: FALSE if the request has been answered. */
 gboolean hw_http_publish_check (HwHttpRequest *request);
 /* Publishes one event as the caller, and responds. Replaces the route's `data` of @request. */
-void hw_http_publish_one (HwHttpRequest *request, HwPublication *publication);
+void hw_http_publish_one (HwHttpRequest *request,
+                          HwPublication *publication,
+                          const HwBatchOptions *options);
 /* Responds with @error and counts the refusal. */
 void hw_http_publish_refuse (HwHttpRequest *request, const GError *error);
 

@@ -14,6 +14,7 @@
 #include "http/groups.h"
 #include "http/log.h"
 #include "http/page.h"
+#include "http/scheduled.h"
 #include "http/tickets.h"
 #include "http/topics.h"
 #include "wire/json-body.h"
@@ -438,6 +439,8 @@ route_bus (HwHttpRequest *request, guint n_segments)
     hw_http_topics_handle (request);
   else if (hw_http_request_is_below_bus (request, "groups"))
     hw_http_groups_handle (request);
+  else if (hw_http_request_is_below_bus (request, "scheduled"))
+    hw_http_scheduled_handle (request);
   else if (n_segments >= 3 && !is_snapshot)
     hw_http_request_answer_no_path (request);
   else if (!hw_http_request_check_parameters (request, no_parameters))

@@ -22,6 +22,9 @@ typedef struct
   char *topic;      /* owned */
   const char *type; /* borrowed from the query, nullable */
   char *meta;       /* owned, nullable */
+  HwBatchOptions options;
+  gint64 ttl_ms;
+  gboolean is_transient;
   gboolean is_retained;
   gboolean is_raw;
 } Draft;
@@ -112,6 +115,8 @@ publish_body (HwHttpRequest *request)
     .meta = draft->meta,
     .meta_length = draft->meta != NULL ? strlen (draft->meta) : 0,
     .is_retained = draft->is_retained,
+    .is_transient = draft->is_transient,
+    .ttl_ms = draft->ttl_ms,
   };
 
   if (!append_data (request, data, &error))
@@ -121,7 +126,7 @@ publish_body (HwHttpRequest *request)
     }
   publication.data = data->str;
   publication.data_length = data->len;
-  hw_http_publish_one (request, &publication);
+  hw_http_publish_one (request, &publication, &draft->options);
 }
 
 /* --- The URL -------------------------------------------------------------------------------- */
@@ -193,10 +198,31 @@ read_topic (HwHttpRequest *request, Draft *draft, GError **error)
   return TRUE;
 }
 
+/* @ms: (inout): has the default. */
+static gboolean
+read_milliseconds (
+  HwHttpRequest *request, const char *key, guint minimum, gint64 *ms, GError **error)
+{
+  return hw_http_query_get_number (request->query, key, minimum, HW_ID_MAX, (guint64 *) ms, error);
+}
+
+static gboolean
+read_times (HwHttpRequest *request, Draft *draft, GError **error)
+{
+  draft->options = (HwBatchOptions) HW_BATCH_OPTIONS_INIT;
+  return read_milliseconds (request, "ttlMs", 1, &draft->ttl_ms, error) &&
+         read_milliseconds (request, "delayMs", 0, &draft->options.delay_ms, error) &&
+         read_milliseconds (request, "at", 0, &draft->options.at_ms, error) &&
+         hw_http_query_get_switch (request->query, "transient", &draft->is_transient, error) &&
+         hw_http_query_get_switch (request->query, "replace", &draft->options.replaces, error) &&
+         hw_batch_options_check (&draft->options, error);
+}
+
 static gboolean
 read_draft (HwHttpRequest *request, Draft *draft, GError **error)
 {
   return read_topic (request, draft, error) && read_headers (request, draft, error) &&
+         read_times (request, draft, error) &&
          hw_http_query_get_text (request->query, "type", &draft->type, error) &&
          hw_http_query_get_switch (request->query, "retain", &draft->is_retained, error) &&
          hw_http_query_get_switch (request->query, "raw", &draft->is_raw, error);
@@ -205,7 +231,8 @@ read_draft (HwHttpRequest *request, Draft *draft, GError **error)
 void
 hw_http_topics_handle (HwHttpRequest *request)
 {
-  static const char *const parameters[] = { "type", "retain", "raw", "header", NULL };
+  static const char *const parameters[] = { "type",      "retain",  "raw", "header",  "ttlMs",
+                                            "transient", "delayMs", "at",  "replace", NULL };
   static const HwHttpRequestClass klass = { NULL, publish_body };
   guint64 max = request->context->engine->limits.event_max_bytes;
   g_autoptr (GError) error = NULL;

@@ -184,10 +184,16 @@ hw_frame_new_raw (const char *bytes, gsize length)
 void
 hw_frame_append_envelope (GString *json, const HwEvent *event)
 {
-  gsize start = json->len;
+  gsize start;
 
+  /* The opening brace is written with the id, which a scheduled event does not have yet. */
+  if (event->id == 0)
+    g_string_append_c (json, '{');
+  start = json->len;
   g_string_set_size (json, start + hw_event_get_size (event));
   hw_event_write_envelope (event, json->str + start);
+  if (event->id == 0)
+    g_string_erase (json, (gssize) start, 1);
   if (hw_event_is_retained (event))
     g_string_insert (json, (gssize) json->len - 1, RETAIN_MARK);
 }

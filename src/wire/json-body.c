@@ -39,6 +39,32 @@ refuse (GError **error, const char *format, ...)
 
 /* --- Events --------------------------------------------------------------------------------- */
 
+gboolean
+hw_batch_options_check (const HwBatchOptions *self, GError **error)
+{
+  if (self->delay_ms < 0 || self->at_ms < 0)
+    return TRUE;
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                       "an event cannot have both \"delayMs\" and \"at\"");
+  return FALSE;
+}
+
+void
+hw_batch_options_apply (const HwBatchOptions *self, HwBatch *batch, HwInstant now)
+{
+  if (self->key != NULL)
+    {
+      g_free (batch->key);
+      batch->key = g_strdup (self->key);
+    }
+  if (self->delay_ms >= 0)
+    batch->at_ms = now.real_us / 1000 + self->delay_ms;
+  /* In a batch, 0 means that it is not scheduled. */
+  if (self->at_ms >= 0)
+    batch->at_ms = MAX (self->at_ms, 1);
+  batch->replaces = batch->replaces || self->replaces;
+}
+
 void
 hw_publish_body_clear (HwPublishBody *self)
 {
@@ -57,6 +83,11 @@ typedef enum
   MEMBER_META,
   MEMBER_RETAIN,
   MEMBER_KEY,
+  MEMBER_TTL,
+  MEMBER_TRANSIENT,
+  MEMBER_DELAY,
+  MEMBER_AT,
+  MEMBER_REPLACE,
   N_MEMBERS,
 } Member;
 
@@ -70,6 +101,11 @@ static const char *const member_names[N_MEMBERS] = {
   [MEMBER_META] = "_meta",
   [MEMBER_RETAIN] = "retain",
   [MEMBER_KEY] = "key",
+  [MEMBER_TTL] = "ttlMs",
+  [MEMBER_TRANSIENT] = "transient",
+  [MEMBER_DELAY] = "delayMs",
+  [MEMBER_AT] = "at",
+  [MEMBER_REPLACE] = "replace",
 };
 
 static const gsize member_lengths[N_MEMBERS] = {
@@ -82,6 +118,11 @@ static const gsize member_lengths[N_MEMBERS] = {
   [MEMBER_META] = sizeof "_meta" - 1,
   [MEMBER_RETAIN] = sizeof "retain" - 1,
   [MEMBER_KEY] = sizeof "key" - 1,
+  [MEMBER_TTL] = sizeof "ttlMs" - 1,
+  [MEMBER_TRANSIENT] = sizeof "transient" - 1,
+  [MEMBER_DELAY] = sizeof "delayMs" - 1,
+  [MEMBER_AT] = sizeof "at" - 1,
+  [MEMBER_REPLACE] = sizeof "replace" - 1,
 };
 
 static Member
@@ -135,6 +176,26 @@ take_string (
 }
 
 static gboolean
+take_boolean (const HwJson *value, Member member, gboolean *flag, GError **error)
+{
+  return hw_json_get_boolean (value, flag) ||
+         refuse (error, "\"%s\" must be true or false", member_names[member]);
+}
+
+/* The engine checks the upper bound, which is far lower. */
+static gboolean
+take_milliseconds (const HwJson *value, Member member, guint minimum, gint64 *ms, GError **error)
+{
+  guint64 number;
+
+  if (!hw_json_get_uint (value, HW_ID_MAX, &number) || number < minimum)
+    return refuse (error, "\"%s\" must be a whole number of milliseconds, at least %u",
+                   member_names[member], minimum);
+  *ms = (gint64) number;
+  return TRUE;
+}
+
+static gboolean
 take_member (HwPublishBody *self, Member member, const HwJson *value, GError **error)
 {
   HwPublication *publication = &self->publication;
@@ -156,18 +217,28 @@ take_member (HwPublishBody *self, Member member, const HwJson *value, GError **e
     case MEMBER_CLIENT:
       return take_string (self, value, member, &publication->client, error);
     case MEMBER_FINAL:
-      return hw_json_get_boolean (value, &publication->is_final) ||
-             refuse (error, "\"final\" must be true or false");
+      return take_boolean (value, member, &publication->is_final, error);
     case MEMBER_META:
       publication->meta = value->text;
       publication->meta_length = value->length;
       return value->type == HW_JSON_OBJECT || refuse (error, "\"_meta\" must be an object");
     case MEMBER_RETAIN:
-      return hw_json_get_boolean (value, &publication->is_retained) ||
-             refuse (error, "\"retain\" must be true or false");
+      return take_boolean (value, member, &publication->is_retained, error);
     case MEMBER_KEY:
-      return take_string (self, value, member, &self->key, error) &&
-             hw_key_check (self->key, error);
+      return take_string (self, value, member, &self->options.key, error) &&
+             hw_key_check (self->options.key, error);
+    case MEMBER_TTL:
+      return take_milliseconds (value, member, 1, &publication->ttl_ms, error);
+    case MEMBER_TRANSIENT:
+      return take_boolean (value, member, &publication->is_transient, error);
+    case MEMBER_DELAY:
+      return take_milliseconds (value, member, 0, &self->options.delay_ms, error) &&
+             hw_batch_options_check (&self->options, error);
+    case MEMBER_AT:
+      return take_milliseconds (value, member, 0, &self->options.at_ms, error) &&
+             hw_batch_options_check (&self->options, error);
+    case MEMBER_REPLACE:
+      return take_boolean (value, member, &self->options.replaces, error);
     case N_MEMBERS:
     default:
       g_assert_not_reached ();
@@ -185,6 +256,7 @@ hw_publish_body_parse (HwPublishBody *self, const HwJson *json, GError **error)
   /* `room` needs no zeros. */
   memset (self, 0, G_STRUCT_OFFSET (HwPublishBody, room));
   self->publication.is_valid_json = TRUE;
+  self->options = (HwBatchOptions) HW_BATCH_OPTIONS_INIT;
   if (json->type != HW_JSON_OBJECT)
     return refuse (error, "an event must be a JSON object");
 
@@ -243,20 +315,11 @@ make (const HwEventMaker *self,
 
 HwEvent *
 hw_event_maker_make (
-  const HwEventMaker *self, const HwJson *json, HwInstant now, char **key, GError **error)
+  const HwEventMaker *self, const HwJson *json, HwInstant now, HwPublishBody *body, GError **error)
 {
-  g_auto (HwPublishBody) body;
-
-  if (!hw_publish_body_parse (&body, json, error))
+  if (!hw_publish_body_parse (body, json, error))
     return NULL;
-  if (body.key != NULL && key == NULL)
-    {
-      refuse (error, "\"key\" is only valid in NDJSON; use the Idempotency-Key header instead");
-      return NULL;
-    }
-  if (body.key != NULL)
-    *key = g_strdup (body.key);
-  return make (self, &body.publication, body.names_principal, body.principal, now, error);
+  return make (self, &body->publication, body->names_principal, body->principal, now, error);
 }
 
 HwEvent *
@@ -289,13 +352,14 @@ hw_event_maker_make_from_text (const HwEventMaker *self,
                                const char *text,
                                gsize length,
                                HwInstant now,
-                               char **key,
+                               HwPublishBody *body,
                                GError **error)
 {
   HwJson json;
 
   if (hw_json_validate (text, length, DEPTH_IN_OBJECT, &json, error))
-    return hw_event_maker_make (self, &json, now, key, error);
+    return hw_event_maker_make (self, &json, now, body, error);
+  body->n_owned = 0;
   explain_invalid_line (text, length, error);
   return NULL;
 }

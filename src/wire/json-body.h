@@ -22,6 +22,32 @@ GQuark hw_json_body_error_quark (void);
 
 /* --- Events --------------------------------------------------------------------------------- */
 
+/* The options of a publish that concern its batch rather than its event. Everything is borrowed. */
+typedef struct
+{
+  const char *key; /* nullable */
+  gint64 delay_ms; /* -1: not given */
+  gint64 at_ms;    /* likewise */
+  gboolean replaces;
+} HwBatchOptions;
+
+#define HW_BATCH_OPTIONS_INIT                                                                      \
+  {                                                                                                \
+    .delay_ms = -1, .at_ms = -1                                                                    \
+  }
+
+/* Whether an event with these options needs a batch of its own. */
+static inline gboolean
+hw_batch_options_are_set (const HwBatchOptions *self)
+{
+  return self->key != NULL || self->delay_ms >= 0 || self->at_ms >= 0 || self->replaces;
+}
+
+/* Sets the members of @batch that @self has. */
+void hw_batch_options_apply (const HwBatchOptions *self, HwBatch *batch, HwInstant now);
+/* FALSE with INVALID_OPTION if they contradict each other. */
+gboolean hw_batch_options_check (const HwBatchOptions *self, GError **error);
+
 /**
  * HwPublishBody:
  * @publication: all of the event but its principal
@@ -37,8 +63,8 @@ typedef struct
   HwPublication publication;
   gboolean names_principal;
   const char *principal;
-  const char *key; /* nullable */
-  char *owned[5];  /* strings that @room does not hold */
+  HwBatchOptions options;
+  char *owned[5]; /* strings that @room does not hold */
   guint n_owned;
   guint used; /* bytes of `room` */
   char room[HW_TOPIC_MAX + HW_TYPE_MAX + HW_PRINCIPAL_MAX + HW_CLIENT_MAX + 8];
@@ -79,11 +105,11 @@ typedef struct
   const char *client;
 } HwEventMaker;
 
-/* @json: a slice that hw_json_validate() has passed. @key: (out) (transfer full): the member `key`,
- * which is refused if @key is NULL. Returns: (transfer full) (nullable): NULL with an error of
- * HW_ERROR or HW_JSON_BODY_ERROR. */
+/* @json: a slice that hw_json_validate() has passed. @body: (out caller-allocates): has the options
+ * of the batch; to be cleared, also after a failure. Returns: (transfer full) (nullable): NULL with
+ * an error of HW_ERROR or HW_JSON_BODY_ERROR. */
 HwEvent *hw_event_maker_make (
-  const HwEventMaker *self, const HwJson *json, HwInstant now, char **key, GError **error);
+  const HwEventMaker *self, const HwJson *json, HwInstant now, HwPublishBody *body, GError **error);
 /* For an event that is not a JSON object. Fills in the principal and client of @publication. */
 HwEvent *hw_event_maker_make_from_publication (const HwEventMaker *self,
                                                HwPublication *publication,
@@ -94,7 +120,7 @@ HwEvent *hw_event_maker_make_from_text (const HwEventMaker *self,
                                         const char *text,
                                         gsize length,
                                         HwInstant now,
-                                        char **key,
+                                        HwPublishBody *body,
                                         GError **error);
 
 /* --- Options of a bus ----------------------------------------------------------------------- */

@@ -46,6 +46,7 @@ struct _Flight
   guint lines_max;
   guint n_pending; /* batches, and the wait for the bus or the rates */
   guint64 cost;
+  gint64 at_ms;           /* not 0: its one event is scheduled */
   gboolean is_repetition; /* its one event has a key that was used before */
   Line lines[];
 };
@@ -61,6 +62,7 @@ struct _HwLinePublisher
   HwEventMaker maker;
   HwPrincipal *principal; /* owned, nullable */
   char *client;           /* owned, nullable */
+  HwPresence *presence;   /* owned, nullable: until the first value that expires */
   gconstpointer origin;   /* never followed */
   gboolean refuses_over_rate;
   HwRefusal refusal;
@@ -180,8 +182,11 @@ answer_line (HwLinePublisher *self, const Line *line)
         g_error_matches (line->error, HW_ERROR, HW_ERROR_CLOSED) ||
         (self->is_stopping && g_error_matches (line->error, HW_ERROR, HW_ERROR_UNAVAILABLE));
     }
-  self->klass->answer (self->user_data, line->number, line->id, line->flight->is_repetition,
-                       line->error);
+  if (line->error == NULL && line->flight->at_ms != 0 && self->klass->scheduled != NULL)
+    self->klass->scheduled (self->user_data, line->flight->at_ms, line->flight->is_repetition);
+  else
+    self->klass->answer (self->user_data, line->number, line->id, line->flight->is_repetition,
+                         line->error);
 }
 
 /* Answers the flights that have landed, up to the first one that is pending. */
@@ -229,6 +234,7 @@ flight_done (HwBatch *batch, const GError *error, gpointer user_data)
   guint64 id = batch->first_id;
 
   flight->is_repetition = batch->is_repetition;
+  flight->at_ms = batch->at_ms;
   if (error != NULL)
     flight_refuse (flight, 0, error, TRUE);
   for (guint i = 0; i < flight->n_lines; i++)
@@ -258,6 +264,12 @@ hand_over (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
 {
   g_autoptr (HwBus) bus = g_object_ref (self->bus);
 
+  if (batch->has_expiring)
+    {
+      if (self->presence == NULL)
+        self->presence = hw_presence_new (self->maker.caller);
+      batch->presence = hw_presence_ref (self->presence);
+    }
   begin_pending (flight);
   hw_engine_publish (self->engine, self->maker.caller, bus, batch, now);
 }
@@ -485,15 +497,16 @@ add_line (HwLinePublisher *self,
           HwBatch **batch)
 {
   GError *error = NULL;
-  g_autofree char *key = NULL;
-  HwEvent *event = hw_event_maker_make_from_text (&self->maker, text, length, now, &key, &error);
+  g_auto (HwPublishBody) body;
+  HwEvent *event = hw_event_maker_make_from_text (&self->maker, text, length, now, &body, &error);
+  gboolean is_alone = event != NULL && hw_batch_options_are_set (&body.options);
 
   if (event == NULL)
     return refuse_line (self, flight, error);
-  /* A key names a whole batch, so its line travels alone. A batch also ends before it exceeds one
-   * second of the rates, because the limiter would never let it pass. */
+  /* A key or a time applies to a whole batch, so its line travels alone. A batch also ends before
+   * it exceeds one second of the rates, because the limiter would never let it pass. */
   if (*batch != NULL &&
-      (key != NULL || exceeds_queue_share (self, (*batch)->weight + hw_event_get_weight (event)) ||
+      (is_alone || exceeds_queue_share (self, (*batch)->weight + hw_event_get_weight (event)) ||
        !hw_engine_fits_rates (self->engine, (*batch)->cost + hw_event_get_cost (event),
                               (*batch)->events->len + 1)))
     {
@@ -505,8 +518,9 @@ add_line (HwLinePublisher *self,
     *batch = hw_batch_new (flight->lines_max, flight_done, flight);
   hw_batch_add (*batch, event);
   flight_add (flight, self->input.line, NULL);
-  (*batch)->key = g_steal_pointer (&key);
-  return (*batch)->key == NULL && (*batch)->cost < FLIGHT_BYTES &&
+  if (is_alone)
+    hw_batch_options_apply (&body.options, *batch, now);
+  return !is_alone && (*batch)->cost < FLIGHT_BYTES &&
          (*batch)->weight < self->engine->limits.store_max_bytes / HW_STORE_BATCH_SHARE / 2;
 }
 
@@ -718,6 +732,7 @@ hw_line_publisher_free (HwLinePublisher *self)
 
   hw_polled_clear (&self->polled);
   g_clear_pointer (&self->held_batch, hw_batch_free);
+  g_clear_pointer (&self->presence, hw_presence_end);
   g_clear_weak_pointer (&self->bus);
   g_clear_object (&self->engine);
   if (held != NULL)

@@ -66,6 +66,7 @@ typedef struct
  * @answer: line @line, from 1, has become event @id, or was refused with @error. Blank lines count,
  *   and have no answer
  * @turn_done: the last call of each turn: the time to send answers, and maybe to free the publisher
+ * @scheduled: (nullable): replaces @answer for a line that was scheduled for @at_ms, and has no id
  *
  * The functions of a user.
  */
@@ -76,12 +77,14 @@ typedef struct
   void (*answer) (
     gpointer user_data, guint64 line, guint64 id, gboolean is_repetition, const GError *error);
   void (*turn_done) (gpointer user_data, HwLinesState state);
+  void (*scheduled) (gpointer user_data, gint64 at_ms, gboolean is_repetition);
 } HwLinePublisherClass;
 
 HwLinePublisher *hw_line_publisher_new (const HwLinePublisherOptions *options,
                                         const HwLinePublisherClass *klass,
                                         gpointer user_data);
-/* Takes no further line and calls no function of the user. Lines under way are still published. */
+/* Takes no further line and calls no function of the user. Lines under way are still published,
+ * and transient values end. */
 void hw_line_publisher_free (HwLinePublisher *self);
 
 /* (transfer none): to add bytes to. */

@@ -82,7 +82,7 @@ foreach name, cases : {'heartbeat': [], 'connection': ['timers_of_headers_and_id
 endforeach
 
 # These run against a real headwayd.
-foreach name : ['docs', 'groups', 'log']
+foreach name : ['docs', 'groups', 'log', 'timed']
   test('http/' + name,
     python,
     args: [files('test-' + name + '.py')],

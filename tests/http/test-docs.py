@@ -50,6 +50,9 @@ class ReferenceTest(DaemonCase):
     def test_a_token_is_created(self):
         self.ask("POST", "/bus/orders/topics/t", Authorization="Bearer " + self.run_example("localhost/tokens")["token"])
 
+    def test_an_event_is_scheduled(self):
+        self.assertEqual(self.run_example("reminders")["at"], self.ask("GET", "/bus/reminders/scheduled")["events"][0]["at"])
+
     def test_a_bus_is_created(self):
         self.assertEqual(self.run_example("ringSize")["ringSize"], 20000)
 
