@@ -108,6 +108,15 @@ has_late_reads (HwStateStore *self, HwLog *log)
          hw_reads_has (&self->reads, hw_durable_get_number (&self->durable, log));
 }
 
+/* Removes the claim that hw_move_fill() has left in the record of a bus that is now in memory. */
+static void
+release_events (HwStateStore *self, HwLog *log)
+{
+  if (log->options.storage == HW_STORAGE_MEMORY &&
+      g_tree_lookup (self->marks.open, log->name) != NULL)
+    hw_marks_put (&self->marks, log, 0, MAX (hw_marks_get (&self->marks, log->name), log->last_id));
+}
+
 static void
 settle_move (HwStateStore *self, HwMove *move)
 {
@@ -118,6 +127,8 @@ settle_move (HwStateStore *self, HwMove *move)
   else if (move->step >= HW_MOVE_SWITCHING)
     {
       hw_move_switch (move);
+      release_events (self, move->log);
+      hw_durable_review (&self->durable, move->log);
       hw_commits_wait (self, TRUE, NULL, NULL);
     }
 }
@@ -288,6 +299,7 @@ on_tick (gpointer user_data)
 {
   HwStateStore *self = user_data;
 
+  hw_durable_review (&self->durable, NULL);
   hw_commits_check_move (self);
   hw_cleanup_run (self);
   hw_commits_begin (self);

@@ -51,7 +51,7 @@ struct _HwDisk
 static gboolean
 try_work (HwDisk *self, HwDiskWork work, gpointer data, GError **error)
 {
-  if (self->is_replaced && !hw_folder_sync (self->folder, error))
+  if (self->is_replaced && !hw_folder_flush (self->folder, error))
     return FALSE;
   self->is_replaced = FALSE;
   if (self->sqlite == NULL)

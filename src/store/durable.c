@@ -6,6 +6,9 @@
 /* Bytes beside its envelope that an event takes in the file if it has a row of its own. */
 #define ROW_OVERHEAD 96
 
+/* A full file trims at most so many buses in one transaction. */
+#define TRIMMED_MAX 64
+
 /* A log on the disk. */
 typedef struct
 {
@@ -16,6 +19,8 @@ typedef struct
   guint64 swept_id;     /* no row ends before this id, unless `must_sweep` is set */
   gboolean must_sweep;
   gboolean is_retired;
+  gboolean is_active;
+  guint64 reserved_bytes; /* its part of that sum */
 } Stored;
 
 /* --- Logs ------------------------------------------------------------------------------------ */
@@ -36,20 +41,34 @@ stored_free (gpointer self)
 }
 
 static Stored *
+activate (HwDurable *self, Stored *stored)
+{
+  if (!stored->is_active)
+    g_ptr_array_add (self->active, stored);
+  stored->is_active = TRUE;
+  return stored;
+}
+
+static gboolean
+next_stored (GHashTableIter *iter, Stored **stored)
+{
+  return g_hash_table_iter_next (iter, NULL, (gpointer *) stored);
+}
+
+static Stored *
 ensure_stored (HwDurable *self, guint64 number)
 {
-  Stored *stored;
+  Stored *stored = g_hash_table_lookup (self->logs, &number);
 
-  for (guint i = 0; i < self->logs->len; i++)
-    if (((Stored *) g_ptr_array_index (self->logs, i))->head.number == number)
-      return g_ptr_array_index (self->logs, i);
+  if (stored != NULL)
+    return activate (self, stored);
   stored = g_new (Stored, 1);
   /* A sweep brings the head to the disk, and ends what the last run has left undone. */
   *stored =
     (Stored){ .head.number = number, .changes = { self->changes, number }, .must_sweep = TRUE };
   self->last_number = MAX (self->last_number, number);
-  g_ptr_array_add (self->logs, stored);
-  return stored;
+  g_hash_table_insert (self->logs, &stored->changes.number, stored);
+  return activate (self, stored);
 }
 
 void
@@ -58,7 +77,8 @@ hw_durable_init (HwDurable *self, HwRecords *records, HwRecords *changes)
   guint64 number;
 
   self->changes = changes;
-  self->logs = g_ptr_array_new_with_free_func (stored_free);
+  self->logs = g_hash_table_new_full (g_int64_hash, g_int64_equal, NULL, stored_free);
+  self->active = g_ptr_array_new ();
   self->open = g_hash_table_new (NULL, NULL);
   hw_turns_init (&self->turns);
   for (HwRecordIter at = { records, "head/" }; hw_record_iter_next (&at);)
@@ -72,7 +92,8 @@ hw_durable_clear (HwDurable *self)
   hw_turns_put_back (&self->turns, &self->writing);
   hw_turns_clear (&self->turns);
   g_clear_pointer (&self->open, g_hash_table_unref);
-  g_clear_pointer (&self->logs, g_ptr_array_unref);
+  g_clear_pointer (&self->active, g_ptr_array_unref);
+  g_clear_pointer (&self->logs, g_hash_table_unref);
 }
 
 /* A bus that is moving to the disk still has its old storage. */
@@ -98,7 +119,7 @@ hw_durable_add (HwDurable *self, HwLog *log, guint64 number)
     hw_head_empty (&stored->head);
   g_hash_table_insert (self->open, log, stored);
   hw_keys_watch (log->keys, hw_log_records_put_key, &stored->changes);
-  tell_log (stored, HW_STORE_OK);
+  tell_log (stored, self->state);
   return stored->head.number;
 }
 
@@ -116,7 +137,7 @@ hw_durable_remove (HwDurable *self, HwLog *log)
   Stored *stored = g_hash_table_lookup (self->open, log);
 
   if (g_hash_table_remove (self->open, log))
-    release_log (stored);
+    release_log (activate (self, stored));
 }
 
 void
@@ -125,17 +146,37 @@ hw_durable_retire (HwDurable *self, HwLog *log)
   Stored *stored = g_hash_table_lookup (self->open, log);
 
   if (stored != NULL && hw_head_get_bytes (&stored->head) > 0)
-    stored->is_retired = TRUE;
+    activate (self, stored)->is_retired = TRUE;
   else
     hw_durable_remove (self, log);
 }
 
+/* No transaction has run yet, so all logs are active. */
 void
 hw_durable_keep_unclaimed (HwDurable *self)
 {
-  for (guint i = self->logs->len; i-- > 0;)
-    if (((Stored *) g_ptr_array_index (self->logs, i))->log == NULL)
-      g_ptr_array_remove_index_fast (self->logs, i);
+  for (guint i = self->active->len; i-- > 0;)
+    {
+      Stored *stored = g_ptr_array_index (self->active, i);
+
+      if (stored->log != NULL)
+        continue;
+      g_ptr_array_remove_index_fast (self->active, i);
+      g_hash_table_remove (self->logs, &stored->changes.number);
+    }
+}
+
+void
+hw_durable_review (HwDurable *self, HwLog *log)
+{
+  Stored *stored = log != NULL ? g_hash_table_lookup (self->open, log) : NULL;
+  GHashTableIter iter;
+
+  if (stored != NULL)
+    activate (self, stored);
+  g_hash_table_iter_init (&iter, self->logs);
+  while (log == NULL && next_stored (&iter, &stored))
+    activate (self, stored);
 }
 
 /* --- Retention ------------------------------------------------------------------------------- */
@@ -167,9 +208,9 @@ plan (const Stored *self)
 gboolean
 hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired)
 {
-  for (guint i = 0; i < self->logs->len; i++)
+  for (guint i = 0; i < self->active->len; i++)
     {
-      const Stored *stored = g_ptr_array_index (self->logs, i);
+      const Stored *stored = g_ptr_array_index (self->active, i);
 
       if (stored->must_sweep || stored->log == NULL || (counts_retired && stored->is_retired))
         return TRUE;
@@ -178,67 +219,121 @@ hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired)
 }
 
 static HwPart *
-ensure_part (Stored *self, HwTransaction *transaction)
+ensure_part (HwDurable *self, Stored *stored, HwTransaction *transaction)
 {
-  if (self->part == NULL)
-    self->part = hw_transaction_add_part (transaction, plan (self));
-  return self->part;
+  if (activate (self, stored)->part == NULL)
+    stored->part = hw_transaction_add_part (transaction, plan (stored));
+  return stored->part;
 }
 
-/* Returns: the sum of keep-bytes. */
-static guint64
+static gboolean
+is_unreserved (const Stored *self)
+{
+  return self->log != NULL && self->log->options.is_unreserved;
+}
+
+static void
 add_retention (HwDurable *self, HwTransaction *transaction)
 {
-  guint64 promised = 0;
-
-  for (guint i = 0; i < self->logs->len; i++)
+  for (guint i = self->active->len; i-- > 0;)
     {
-      Stored *stored = g_ptr_array_index (self->logs, i);
+      Stored *stored = g_ptr_array_index (self->active, i);
+      gboolean is_reserved;
       HwPart part;
 
       if (stored->is_retired && stored->log != NULL && stored->log->bus == NULL)
         hw_durable_remove (self, stored->log);
       part = plan (stored);
+      is_reserved = part.keep_bytes < G_MAXUINT64 && !stored->is_retired && !is_unreserved (stored);
+      self->reserved_bytes -= stored->reserved_bytes;
+      stored->reserved_bytes = is_reserved ? part.keep_bytes : 0;
+      self->reserved_bytes += stored->reserved_bytes;
       if (part.must_sweep || hw_part_must_trim (&part))
-        ensure_part (stored, transaction);
-      if (part.keep_bytes < G_MAXUINT64 && !stored->is_retired)
-        promised += part.keep_bytes;
+        ensure_part (self, stored, transaction);
+      else if (!stored->is_retired)
+        ((Stored *) g_ptr_array_remove_index_fast (self->active, i))->is_active = FALSE;
     }
-  return promised;
 }
 
-/* Small rows take more of the file than their envelopes. So the file can fill up before the buses
- * have reached keep-bytes. Then the bus that takes most beyond keep-bytes keeps a little less. */
+/* --- A full file ----------------------------------------------------------------------------- */
+
+/* Trimming frees nothing while earlier rows are still held. */
+static gboolean
+is_held (const Stored *self)
+{
+  return plan (self).hold_id < self->head.first_id;
+}
+
+/* Estimates the part of its reservation that a log takes in the file, where small rows take more
+ * than their envelopes. */
+static double
+get_share (const Stored *self)
+{
+  guint64 bytes = hw_head_get_bytes (&self->head);
+  guint64 overhead = (self->head.last_id + 1 - self->head.first_id) * ROW_OVERHEAD;
+
+  return (double) (bytes + MIN (overhead, bytes)) / (double) plan (self).keep_bytes;
+}
+
+/* Trims the unreserved logs that are nearly as large as @largest to one level. */
+static void
+trim_unreserved (HwDurable *self, const Stored *largest, HwTransaction *transaction)
+{
+  guint64 level = hw_head_get_bytes (&largest->head) / 64 * 63;
+  GHashTableIter iter;
+  Stored *stored;
+
+  g_hash_table_iter_init (&iter, self->logs);
+  while (transaction->parts->len < TRIMMED_MAX && next_stored (&iter, &stored))
+    if (is_unreserved (stored) && hw_head_get_bytes (&stored->head) > level && !is_held (stored))
+      ensure_part (self, stored, transaction)->keep_bytes = level;
+  if (transaction->parts->len == 0 || g_get_monotonic_time () < self->next_warning_us)
+    return;
+  self->next_warning_us = g_get_monotonic_time () + G_TIME_SPAN_MINUTE;
+  g_warning (
+    "the database is nearly full (setting store-max-bytes): deleting the oldest events of "
+    "the largest buses without a reservation, such as \"%s\"; set --keep-bytes on a bus to "
+    "reserve space for it",
+    largest->log->name);
+}
+
+/* Space is taken first from the late readers of a closed bus, then from a bus that exceeds its
+ * reservation, then from the largest buses without one. */
 static void
 make_room (HwDurable *self, HwTransaction *transaction)
 {
-  Stored *fullest = NULL;
+  Stored *stored, *fullest = NULL, *largest = NULL;
+  guint64 most_bytes = 0;
   /* A row takes at most twice its size in the file. So a bus whose rows reach only half of
    * keep-bytes cannot exceed it, and is spared. */
   double most = 0.5;
+  GHashTableIter iter;
 
-  for (guint i = 0; i < self->logs->len; i++)
+  g_hash_table_iter_init (&iter, self->logs);
+  while (next_stored (&iter, &stored))
     {
-      Stored *stored = g_ptr_array_index (self->logs, i);
-      guint64 bytes = hw_head_get_bytes (&stored->head);
-      guint64 overhead = (stored->head.last_id + 1 - stored->head.first_id) * ROW_OVERHEAD;
-      double share = (double) (bytes + MIN (overhead, bytes)) / (double) plan (stored).keep_bytes;
-
-      /* The late readers of a closed bus give way first. */
       if (stored->is_retired && stored->log != NULL)
         {
           hw_durable_remove (self, stored->log);
-          ensure_part (stored, transaction);
+          ensure_part (self, stored, transaction);
           return;
         }
-      /* Trimming frees nothing while earlier rows are still held. */
-      if (share <= most || plan (stored).hold_id < stored->head.first_id)
-        continue;
-      most = share;
-      fullest = stored;
+      if (is_unreserved (stored) && hw_head_get_bytes (&stored->head) > most_bytes)
+        {
+          most_bytes = hw_head_get_bytes (&stored->head);
+          largest = stored;
+        }
+      else if (!is_unreserved (stored) && get_share (stored) > most && !is_held (stored))
+        {
+          most = get_share (stored);
+          fullest = stored;
+        }
     }
-  if (fullest != NULL)
-    ensure_part (fullest, transaction)->keep_bytes = hw_head_get_bytes (&fullest->head) / 64 * 63;
+  if (largest != NULL && most <= 1)
+    trim_unreserved (self, largest, transaction);
+  else if (fullest != NULL)
+    ensure_part (self, fullest, transaction)->keep_bytes =
+      hw_head_get_bytes (&fullest->head) / 64 * 63;
 }
 
 /* --- Transactions ---------------------------------------------------------------------------- */
@@ -246,7 +341,7 @@ make_room (HwDurable *self, HwTransaction *transaction)
 HwPart *
 hw_durable_get_part (HwDurable *self, HwLog *log, HwTransaction *transaction)
 {
-  return ensure_part (g_hash_table_lookup (self->open, log), transaction);
+  return ensure_part (self, g_hash_table_lookup (self->open, log), transaction);
 }
 
 static void
@@ -269,10 +364,9 @@ add_batches (HwDurable *self, HwTransaction *transaction)
 void
 hw_durable_fill (HwDurable *self, HwTransaction *transaction, guint64 max_bytes)
 {
-  guint64 promised = add_retention (self, transaction);
-
-  /* All keep-bytes fit into three quarters of the file, even if the setting was lowered. */
-  transaction->max_bytes = MAX (max_bytes, promised / 3 * 4);
+  add_retention (self, transaction);
+  /* All reservations fit into three quarters of the file, even if the setting was lowered. */
+  transaction->max_bytes = MAX (max_bytes, self->reserved_bytes / 3 * 4);
   if (self->used_bytes > transaction->max_bytes / 5 * 4)
     {
       if (transaction->parts->len == 0)
@@ -289,9 +383,12 @@ hw_durable_settle (HwDurable *self, const HwTransaction *transaction, HwStoreSta
 {
   GQueue written;
 
-  for (guint i = self->logs->len; i-- > 0;)
+  if (state != self->state)
+    hw_durable_review (self, NULL);
+  self->state = state;
+  for (guint i = self->active->len; i-- > 0;)
     {
-      Stored *stored = g_ptr_array_index (self->logs, i);
+      Stored *stored = g_ptr_array_index (self->active, i);
       const HwPart *part = state == HW_STORE_OK ? stored->part : NULL;
 
       stored->part = NULL;
@@ -302,8 +399,11 @@ hw_durable_settle (HwDurable *self, const HwTransaction *transaction, HwStoreSta
           stored->swept_id = MIN (part->head.first_id, part->hold_id);
         }
       tell_log (stored, state);
-      if (part != NULL && part->is_deleted && !part->must_sweep)
-        g_ptr_array_remove_index_fast (self->logs, i);
+      if (part == NULL || !part->is_deleted || part->must_sweep)
+        continue;
+      g_ptr_array_remove_index_fast (self->active, i);
+      self->reserved_bytes -= stored->reserved_bytes;
+      g_hash_table_remove (self->logs, &stored->changes.number);
     }
   if (state == HW_STORE_OK)
     self->used_bytes = transaction->used_bytes;

@@ -15,9 +15,14 @@ G_BEGIN_DECLS
 typedef struct
 {
   HwRecords *changes; /* borrowed: the next transaction writes them */
-  GPtrArray *logs;    /* owned: of the struct in durable.c, also of closed buses with rows left */
-  GHashTable *open;   /* owned: HwLog → the same struct */
+  GHashTable
+    *logs; /* owned: number → the struct in durable.c, also of closed buses with rows left */
+  GHashTable *open;  /* owned: HwLog → the same struct */
+  GPtrArray *active; /* owned: those that may have work. A transaction looks at no others */
   guint64 last_number;
+  guint64 reserved_bytes; /* the sum of the keep-bytes that are reserved */
+  HwStoreState state;     /* as the logs know it */
+  gint64 next_warning_us; /* that the file is full */
   HwTurns turns;
   GQueue writing;     /* HwTurnsEntry (owned): in the transaction that is under way */
   guint64 used_bytes; /* of the database */
@@ -40,6 +45,9 @@ void hw_durable_keep_unclaimed (HwDurable *self);
 /* Whether deleted events are still in the database. @counts_retired: also those of a closed bus
  * that still has readers. */
 gboolean hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired);
+
+/* Lets the next transaction apply the retention of @log, (nullable): of all logs. */
+void hw_durable_review (HwDurable *self, HwLog *log);
 
 /* Puts waiting batches and due deletions into @transaction. @max_bytes: store-max-bytes. */
 void hw_durable_fill (HwDurable *self, HwTransaction *transaction, guint64 max_bytes);

@@ -179,7 +179,7 @@ hw_folder_finish (HwFolder *self)
 }
 
 gboolean
-hw_folder_sync (HwFolder *self, GError **error)
+hw_folder_flush (HwFolder *self, GError **error)
 {
   return fsync (self->fd) == 0 || hw_set_io_error (error, errno, "cannot sync the state directory");
 }
@@ -190,8 +190,8 @@ hw_folder_give_up_marks (HwFolder *self)
   struct stat status;
 
   /* The stamp of a copy has to stay wrong until the new epochs are on the disk. */
-  if (!self->is_copy)
-    erase_stamp (self);
+  if (!self->is_copy && !erase_stamp (self))
+    return FALSE;
   self->is_current = FALSE;
   return (unlinkat (self->fd, CURRENT_FILE, 0) == 0 || errno == ENOENT) &&
          fstat (self->fd, &status) == 0 && status.st_nlink > 0 && fsync (self->fd) == 0;

@@ -45,7 +45,7 @@ void hw_folder_confirm (HwFolder *self, guint64 serial);
 /* Renews the stamp at a stop, if this run has made one. */
 void hw_folder_finish (HwFolder *self);
 /* Makes the renaming of a file permanent. */
-gboolean hw_folder_sync (HwFolder *self, GError **error);
+gboolean hw_folder_flush (HwFolder *self, GError **error);
 /* Tells the next start that ids are used above their marks. FALSE: the disk refuses that. */
 gboolean hw_folder_give_up_marks (HwFolder *self);
 

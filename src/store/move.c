@@ -82,7 +82,9 @@ hw_move_fill (HwMove *self, HwDurable *durable, HwTransaction *transaction, guin
   if (self->next_id <= log->last_id || !hw_log_reader_check (&self->reader, NULL))
     return;
   self->step = HW_MOVE_SWITCHING;
-  if (self->options.storage == HW_STORAGE_DURABLE)
+  /* A commit that is reported as failed can still reach the disk. So a bus that moves into memory
+   * claims its events until the transaction after the switch. */
+  if (self->options.storage != HW_STORAGE_CLUSTER)
     number = hw_durable_get_number (durable, log);
   /* Only a bus in memory has reserved ids. */
   mark = self->options.storage == HW_STORAGE_MEMORY ? MAX (mark, log->last_id) : log->last_id;

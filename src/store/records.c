@@ -6,7 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define VERSION_WORD " version="
+#define UNRESERVED_WORD " unreserved=1"
+#define VERSION_WORD    " version="
 
 static int
 compare_names (gconstpointer a, gconstpointer b, gpointer user_data)
@@ -71,10 +72,11 @@ hw_records_put_bus (
   HwRecords *self, const HwLog *log, const HwBusOptions *options, guint64 number, guint64 mark)
 {
   g_autofree char *words = hw_bus_options_to_text (options);
-  char *text = g_strdup_printf ("%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT
-                                " %s %u %" G_GUINT64_FORMAT " %s" VERSION_WORD "%d",
-                                number, log->start_id, log->epoch, log->creator, mark, words,
-                                HW_BUS_RECORD_VERSION);
+  char *text =
+    g_strdup_printf ("%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %s %u %" G_GUINT64_FORMAT
+                     " %s%s" VERSION_WORD "%d",
+                     number, log->start_id, log->epoch, log->creator, mark, words,
+                     options->is_unreserved ? UNRESERVED_WORD : "", HW_BUS_RECORD_VERSION);
 
   hw_records_put (self, text, "bus/%s", log->name);
 }
@@ -97,12 +99,14 @@ hw_bus_record_parse (HwBusRecord *self, const char *text)
   if (version != NULL &&
       g_ascii_strtoull (version + strlen (VERSION_WORD), NULL, 10) > HW_BUS_RECORD_VERSION)
     return FALSE;
-  return text != NULL &&
-         sscanf (text,
-                 "%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %64s %u %" G_GUINT64_FORMAT " %n",
-                 &self->number, &self->start_id, self->epoch, &self->creator, &self->mark,
-                 &length) == 5 &&
-         hw_bus_options_from_text (&self->options, text + length);
+  if (text == NULL ||
+      sscanf (text, "%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %64s %u %" G_GUINT64_FORMAT " %n",
+              &self->number, &self->start_id, self->epoch, &self->creator, &self->mark,
+              &length) != 5 ||
+      !hw_bus_options_from_text (&self->options, text + length))
+    return FALSE;
+  self->options.is_unreserved = strstr (text, UNRESERVED_WORD) != NULL;
+  return TRUE;
 }
 
 /* --- Values, keys and snapshots -------------------------------------------------------------- */

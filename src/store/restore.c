@@ -99,10 +99,14 @@ static void
 restore_durable (HwStateStore *self, HwEngine *engine, const char *name, HwBusRecord *record)
 {
   HwHead head = hw_head_load (self->loaded, record->number);
+  /* A move into memory that was not completed is undone. The bus may have used ids there. */
+  gboolean lacks_ids =
+    record->options.storage == HW_STORAGE_MEMORY ? self->lacks_marks : self->lacks_heads;
   HwLog *log;
 
-  record->mark = MAX (head.last_id, self->lacks_heads ? self->marks.floor : record->start_id);
-  log = restore_log (engine, name, record, !self->lacks_heads);
+  record->options.storage = HW_STORAGE_DURABLE;
+  record->mark = MAX (head.last_id, lacks_ids ? self->marks.floor : record->start_id);
+  log = restore_log (engine, name, record, !lacks_ids);
   log->granted_id = HW_ID_MAX;
   hw_marks_put (&self->marks, log, hw_durable_add (&self->durable, log, record->number),
                 log->last_id);
@@ -180,6 +184,12 @@ choose_name (HwStateStore *self, const char *name)
 }
 
 static gboolean
+is_in_rings (HwRings *rings, const char *name, HwBusRecord record)
+{
+  return record.options.storage == HW_STORAGE_MEMORY && hw_rings_find (rings, name, &record);
+}
+
+static gboolean
 restore_bus (
   HwStateStore *self, HwEngine *engine, const HwRecordIter *at, HwRings *rings, GError **error)
 {
@@ -198,7 +208,7 @@ restore_bus (
   name = choose_name (self, at->name);
   if (record.options.storage == HW_STORAGE_CLUSTER)
     restore_shared (self, engine, name, &record);
-  else if (record.number > 0)
+  else if (record.number > 0 && !is_in_rings (rings, at->name, record))
     restore_durable (self, engine, name, &record);
   else
     return restore_in_memory (self, engine, name, at->name, &record, rings, error);
@@ -252,13 +262,4 @@ hw_state_store_start (HwStateStore *self,
   g_signal_connect_object (engine, "collect-metrics", G_CALLBACK (on_collect_metrics), self, 0);
   hw_commits_start (self);
   return TRUE;
-}
-
-void
-hw_state_store_restore (HwStateStore *self, HwEngine *engine, const char *rings_folder)
-{
-  g_autoptr (GError) error = NULL;
-
-  if (!hw_state_store_start (self, engine, rings_folder, &error))
-    g_error ("%s", error->message);
 }

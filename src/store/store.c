@@ -115,6 +115,7 @@ store_put_record (HwStore *store, HwLog *log, HwRecordKind kind, const char *nam
 static void
 store_commit (HwStore *store, HwLog *log, HwStoreDone done, gpointer user_data)
 {
+  hw_durable_review (&HW_STATE_STORE (store)->durable, log);
   if (done != NULL)
     hw_commits_wait (HW_STATE_STORE (store), FALSE, done, user_data);
   else

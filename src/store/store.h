@@ -29,8 +29,6 @@ gboolean hw_state_store_start (HwStateStore *self,
                                HwEngine *engine,
                                const char *rings_folder,
                                GError **error);
-/* The same, but an error is fatal. */
-void hw_state_store_restore (HwStateStore *self, HwEngine *engine, const char *rings_folder);
 
 /* Writes the exact marks, and leaves up to @rings_bytes of the rings for the next run (decision
  * 103). Blocks, at the end only. After a failure the reserved marks hold. */

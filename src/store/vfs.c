@@ -125,7 +125,7 @@ file_truncate (sqlite3_file *file, sqlite3_int64 size)
 
 /* Every commit ends with a sync, so the frames since the last one belong to no commit yet. */
 static int
-file_sync (sqlite3_file *file, int flags)
+file_flush (sqlite3_file *file, int flags)
 {
   File *self = (File *) file;
   int result = note (self->vfs, real (file)->pMethods->xSync (real (file), flags));
@@ -189,7 +189,7 @@ static const sqlite3_io_methods file_methods = {
   .xRead = file_read,
   .xWrite = file_write,
   .xTruncate = file_truncate,
-  .xSync = file_sync,
+  .xSync = file_flush,
   .xFileSize = file_get_size,
   .xLock = file_lock,
   .xUnlock = file_unlock,

@@ -2,7 +2,7 @@
 /* A disk that fails on demand, for LD_PRELOAD.
  *
  * The folder HEADWAY_DISK holds what the disk has truly got of headway.db and its log. A file
- * `mode` in it says how the disk behaves: `full`, `broken` (writes fail), `unreadable`, `unsynced`
+ * `mode` in it says how the disk behaves: `full`, `quota`, `broken` (writes fail), `unreadable`, `unsynced`
  * (syncs fail) or `slow` (a sync takes two seconds). As in Linux, a page whose sync has failed is
  * clean afterwards, and no later sync brings it to the disk. */
 #include <dlfcn.h>
@@ -80,9 +80,9 @@ pwrite64 (int fd, const void *data, size_t length, off64_t offset)
     real = dlsym (RTLD_NEXT, "pwrite64");
   if (file < 0)
     return real (fd, data, length, offset);
-  if (is_mode ("full") || is_mode ("broken"))
+  if (is_mode ("full") || is_mode ("quota") || is_mode ("broken"))
     {
-      errno = is_mode ("full") ? ENOSPC : EIO;
+      errno = is_mode ("full") ? ENOSPC : is_mode ("quota") ? EDQUOT : EIO;
       return -1;
     }
   if (files[file].n == N_WRITES)

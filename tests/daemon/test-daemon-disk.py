@@ -7,6 +7,7 @@ Environment: HEADWAYD: the program. HEADWAY_FAILING_DISK: what disk.c became.
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import shutil
@@ -66,6 +67,9 @@ class DiskTest(Case):
     def test_full_disk_holds_publishers_up(self) -> None:
         self.check_waits("full", "disk_full")
 
+    def test_an_exceeded_quota_is_a_full_disk(self) -> None:
+        self.check_waits("quota", "disk_full")
+
     def test_failing_writes_hold_publishers_up(self) -> None:
         self.check_waits("broken", "io_error")
 
@@ -94,6 +98,16 @@ class DiskTest(Case):
         self.assertEqual(client.list_buses()["orders"]["FirstEventId"], 1)
         self.assertEqual(ids, list(range(last + 1)))
 
+    def test_an_event_whose_sync_failed_does_not_appear_after_a_crash(self) -> None:
+        daemon, client = self.begin()
+        self.be("unsynced")
+        with contextlib.closing(daemon.http()) as connection:
+            connection.request("POST", "/bus/orders/events", '{"topic":"t","data":1}', {"Content-Type": "application/json"})
+            wait_until(lambda: "durable buses cannot accept events" in daemon.errors(), "the warning")
+            daemon.close()
+        self.run_daemon()
+        self.assertEqual(client.publish("orders"), 2)
+
     def test_a_bus_stays_in_memory_if_the_disk_takes_nothing(self) -> None:
         _, client = self.begin()
         client.publish("chat")
@@ -111,7 +125,7 @@ class DiskTest(Case):
         self.be("well")
         self.assertEqual(client.publish("orders"), 2)
 
-    def test_a_reader_waits_for_a_disk_that_fails_to_read(self) -> None:
+    def test_a_move_that_cannot_read_fails_and_a_reader_keeps_waiting(self) -> None:
         daemon, client = self.begin()
         client.publish("orders", LARGE)
         self.assert_clean(daemon)
@@ -119,9 +133,10 @@ class DiskTest(Case):
         client.publish("orders")
         self.be("unreadable")
         stream = self.stream(daemon, "orders", root="bus", query="?after=0")
-        wait_until(lambda: "events cannot be read" in daemon.errors(), "the warning")
+        self.assert_refused("Unavailable", client.bus, "orders", "SetStorage", "(a{sv})", {"storage": GLib.Variant("s", "memory")})
         self.be("well")
         self.assertEqual([frame.get("id") for frame in stream.read_frames(3)[:3]], [1, 2, 3])
+        self.assertEqual(client.list_buses()["orders"]["Storage"], "durable")
 
     def test_a_slow_disk_holds_nobody_else_up(self) -> None:
         _, client = self.begin()
@@ -138,13 +153,16 @@ class DiskTest(Case):
         daemon, client = self.begin()
         for mode, reason in {"full": "disk_full", "broken": "io_error"}.items():
             self.be(mode)
+            answers: list[tuple[int, dict]] = []
+            over_http = start_thread(lambda: answers.append(ask(daemon.http(), "POST", "/session/orders/events", {"topic": "a", "data": 1})))
             started = time.monotonic()
             with self.assertRaises(Refused) as raised:
                 client.publish("orders")
             self.assertEqual(raised.exception.word, "Unavailable")
             self.assertTrue(raised.exception.message.endswith(f"reason={reason}"), raised.exception.message)
             self.assertTrue(5 <= time.monotonic() - started <= 6.5)
-            status, answer = ask(daemon.http(), "POST", "/session/orders/events", {"topic": "a", "data": 1})
+            over_http.join()
+            (status, answer), = answers
             self.assertEqual((status, answer["code"], answer["reason"]), (503, "unavailable", reason))
             self.be("well")
             self.assertGreater(client.publish("orders"), 0)

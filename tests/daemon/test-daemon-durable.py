@@ -176,7 +176,7 @@ class DurableTest(DurableCase):
         client = self.client()
         mega = GLib.Variant("t", 1 << 20)
         self.assert_refused("InvalidOption", lambda: client.create("a", keep_bytes=mega))
-        self.assert_refused("QuotaExceeded", lambda: client.create("a", storage=DURABLE))
+        self.assert_refused("QuotaExceeded", lambda: client.create("a", storage=DURABLE, keep_bytes=GLib.Variant("t", 32 << 20)))
         for name in "abc":
             client.create(name, storage=DURABLE, keep_bytes=mega)
         self.assert_refused("QuotaExceeded", lambda: client.create("d", storage=DURABLE, keep_bytes=mega))

@@ -7,14 +7,19 @@ Environment: HEADWAYD: the program. HEADWAY_LONG: if set, the loads have their f
 from __future__ import annotations
 
 import contextlib
+import hashlib
 import itertools
 import json
 import os
+import pathlib
+import random
 import shutil
 import sqlite3
+import subprocess
 import sys
 import threading
 import time
+import zlib
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -27,6 +32,16 @@ YES = GLib.Variant("b", True)
 
 
 class StorageCase(Case):
+    def setUp(self) -> None:
+        super().setUp()
+        self.streams: list[Any] = []
+
+    def assert_clean(self, *arguments: Any) -> None:
+        """headwayd would wait for open streams before it exits."""
+        while self.streams:
+            self.streams.pop().close()
+        super().assert_clean(*arguments)
+
     def begin(self, settings: str = "", **options: Any) -> None:
         """Starts headwayd, with the bus `b`."""
         self.options = [f"--config={self.config(NO_RATES + settings)}"]
@@ -51,7 +66,8 @@ class StorageCase(Case):
         return self.call("POST", "/events", lines.encode(), Content_Type="application/x-ndjson", **arguments)
 
     def follow(self, query: str, bus: str = "b") -> Iterator[dict[str, Any]]:
-        return self.stream(self.daemon, bus, root="bus", query=query).follow()
+        self.streams.append(self.stream(self.daemon, bus, root="bus", query=query))
+        return self.streams[-1].follow()
 
     def replay(self, query: str = "?after=0", bus: str = "b") -> list[Any]:
         """The ids of the events, and in their place the reasons of the gaps."""
@@ -60,6 +76,22 @@ class StorageCase(Case):
 
     def values(self, query: str = "") -> dict[str, Any]:
         return {event["topic"]: event["data"] for event in self.call("GET", "/values" + query)}
+
+    def files(self) -> dict[str, bytes]:
+        """The contents of the state directory. A conversion may rename a file meanwhile."""
+        while True:
+            with contextlib.suppress(FileNotFoundError):
+                return {path.name: path.read_bytes() for path in pathlib.Path(self.folder, "state").iterdir()}
+
+    def sql(self, script: str, *values: Any, path: str = "state/headway.db") -> list[Any]:
+        with contextlib.closing(sqlite3.connect(f"{self.folder}/{path}", isolation_level=None)) as file:
+            return [row for statement in script.split(";") for row in file.execute(statement, values)]
+
+    def back_up(self) -> bytes:
+        path = pathlib.Path(self.folder, "copy.db")
+        path.unlink(missing_ok=True)
+        subprocess.run([os.environ["HEADWAY"], f"--bus-address={self.message_bus.address}", "backup", path], check=True)
+        return path.read_bytes()
 
     @contextlib.contextmanager
     def meanwhile(self, work: Callable[[], Any]) -> Iterator[None]:
@@ -191,6 +223,18 @@ class RetentionTest(StorageCase):
         self.assertEqual(len(self.replay(bus="quiet")), 100)
         self.assertEqual(self.post({"data": "x" * 700_000}, status=200 if IS_LONG else 413).get("limit"), None if IS_LONG else bound // 16)
 
+    def test_the_largest_unreserved_bus_gives_way(self) -> None:
+        self.begin(f"store-max-bytes={4 * MIB}\n", storage="durable")
+        self.call("PUT", "", {"storage": "durable", "keepBytes": 2 * MIB}, 201, bus="reserved")
+        self.call("PUT", "", {"storage": "durable"}, 201, bus="small")
+        self.restart(is_crash=True)
+        for bus, count in ("small", 2), ("b", 80), ("reserved", 36):
+            for _ in range(count):
+                self.post(*[{"data": "x" * 5000}] * 10, bus=bus)
+        self.assertEqual([len(self.replay(bus=bus)) for bus in ("small", "reserved")], [20, 360])
+        self.assertTrue(100 < len(self.replay()) < 300)
+        self.assertEqual(self.daemon.errors().count('without a reservation, such as "b"'), 1)
+
     def test_a_closed_bus_is_read_to_its_end_and_then_deleted(self) -> None:
         self.begin("drain-window-ms=60000\n", storage="durable", ringSize=1)
         stream = self.stream(self.daemon, "b", root="bus")
@@ -203,6 +247,66 @@ class RetentionTest(StorageCase):
         with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
             self.assertEqual(file.execute("SELECT count (*) FROM commits").fetchone(), (0,))
             self.assertEqual([name for name, in file.execute("SELECT name FROM records")], ["closed/b", "floor", "head/serial"])
+
+
+class ErasingTest(StorageCase):
+    def fill(self) -> None:
+        """Rows of three buses share pages, so that deleting some of them moves the others."""
+        sizes = random.Random(1)
+        for bus in ("first", "second"):
+            self.call("PUT", "", {"storage": "durable"}, 201, bus=bus)
+        client = self.client()
+        for number in range(900):
+            bus = sizes.choice(["b", "first", "second"])
+            client.bus(bus, "Publish", "(ssa{sv})", f"t{number}", json.dumps(f"<{bus}>" * sizes.randint(1, 80)),
+                       {"retain": YES} if number % 9 == 0 else {})
+        self.post(*[{"data": "<second>" * 5000}] * 80, bus="second")
+
+    def assert_erased(self, text: bytes) -> None:
+        wait_until(lambda: all(text not in data for data in self.files().values()), f"the erasing of {text!r}")
+
+    def test_closed_buses_leave_the_backup_and_the_files(self) -> None:
+        self.begin(storage="durable")
+        self.fill()
+        kept = self.replay()
+        self.call("DELETE", status=204, bus="first")
+        self.assertNotIn(b"<first>", self.back_up())
+        self.call("DELETE", status=204, bus="second")
+        self.assert_erased(b"<second>")
+        wait_until(lambda: sum(map(len, self.files().values())) < MIB // 2, "a small file")
+        self.post({})
+        self.assertFalse(any(b"<first>" in data or b"<second>" in data for data in self.files().values()))
+        self.assertEqual(self.replay()[:-1], kept)
+
+    def test_retention_erases(self) -> None:
+        self.begin(storage="durable", keepBytes=MIB)
+        self.post(*[{"data": "<old>" * 200}] * 900)
+        self.post(*[{"data": "<new>" * 200}] * 1100)
+        self.assert_erased(b"<old>")
+        self.post(*[{"data": "<newer>" * 200}] * 900)
+        self.assertNotIn(b"<new>", self.back_up())
+
+    def test_a_file_of_format_2_is_converted_while_others_publish(self) -> None:
+        self.begin(storage="durable", keepBytes=8 * MIB)
+        self.call("PUT", "", {"storage": "durable"}, 201, bus="other")
+        for bus in ("b", "other"):
+            self.post(*[{"data": "x" * 50_000}] * 160, bus=bus)
+        self.assert_clean(self.daemon)
+        self.sql("PRAGMA auto_vacuum = NONE; VACUUM; PRAGMA user_version = 2; PRAGMA secure_delete = OFF;"
+                 "CREATE TABLE deleted AS SELECT printf ('%.*c<deleted>', 9000, 'x'); DROP TABLE deleted")
+        self.assertIn(b"<deleted>", self.files()["headway.db"])
+        self.daemon = self.run_daemon(*self.options)
+        epoch, ids = self.call("GET")["epoch"], []
+        with self.meanwhile(lambda: ids.append(self.post({"data": "y" * 50_000})["lastId"])):
+            self.assertNotIn(b"<deleted>", self.back_up())
+        self.assert_erased(b"<deleted>")
+        first = self.call("GET")["firstEventId"]
+        self.restart(is_crash=True)
+        self.assertEqual((self.call("GET")["epoch"], self.replay()), (epoch, list(range(first, ids[-1] + 1))))
+        self.assertEqual(self.replay(bus="other"), list(range(1, 161)))
+        self.assert_clean(self.daemon)
+        self.assertEqual(self.sql("PRAGMA integrity_check; PRAGMA auto_vacuum; SELECT min (last - count) + 1 FROM commits WHERE bus = 1"),
+                         [("ok",), (2,), (first,)])
 
 
 class ChangeTest(StorageCase):
@@ -232,10 +336,20 @@ class ChangeTest(StorageCase):
         self.post(*[{"data": "x" * 50_000}] * 50)
         self.assertLessEqual(self.call("PATCH", "", {"keepBytes": MIB})["storeBytes"], MIB)
 
+    def test_a_bus_with_damaged_events_does_not_move(self) -> None:
+        self.begin(storage="durable")
+        for _ in range(3):
+            self.post({})
+        self.assert_clean(self.daemon)
+        self.sql("UPDATE commits SET time = time + 1 WHERE last = 2")
+        self.daemon = self.run_daemon()
+        self.assertIn("event 2 of bus", self.call("PATCH", "", {"storage": "memory"}, 503)["error"])
+        self.assertEqual((self.call("GET")["storage"], self.replay()), ("durable", [1, "damaged", 3]))
+
     def test_a_refused_change_leaves_the_bus_as_it_was(self) -> None:
         self.begin()
         before = self.call("GET")
-        for options, status in ({"ringSize": 5}, 400), ({"keepBytes": MIB}, 400), ({"storage": "durable", "keepBytes": 4096 * MIB}, 413):
+        for options, status in ({"ringSize": 0}, 400), ({"keepBytes": MIB}, 400), ({"storage": "durable", "keepBytes": 4096 * MIB}, 413):
             self.call("PATCH", "", options, status)
         self.assertEqual(self.call("GET"), before)
 
@@ -270,12 +384,109 @@ class FilesTest(StorageCase):
         self.check_events("format-2")
         self.assertEqual(self.values(), {"a.b": {"topic": [3]}})
 
-    def test_a_later_format_ends_the_start(self) -> None:
+    def test_a_later_format_ends_the_start_and_stays_untouched(self) -> None:
         self.begin()
         self.assert_clean(self.daemon)
-        with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
-            file.execute("PRAGMA user_version = 4")
-        self.assert_fails(self.start(log="second"), 1, "newer version")
+        for number in (4, 7):
+            with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
+                file.executescript(f"PRAGMA locking_mode = EXCLUSIVE; PRAGMA user_version = {number}")
+                after_crash = self.files()
+            for before in (self.files(), after_crash):
+                for name, data in before.items():
+                    pathlib.Path(self.folder, "state", name).write_bytes(data)
+                self.assert_fails(self.start(log=f"log-{number}-{len(before)}"), 1, "newer version", f"format {number}")
+                self.assertEqual(self.files(), before)
+
+    def check_full_fixture(self, first_new_id: int) -> None:
+        self.assertEqual((self.replay()[:13], self.replay(bus="other")[:12]), (list(range(1, 14)), list(range(1, 13))))
+        self.assertEqual([frame["data"] for frame in itertools.islice(self.follow("?after=0"), 12)],
+                         [f"b-text {number} {0:0600}" for number in range(1, 13)])
+        self.assertEqual(self.values(), {"track": "é"})
+        self.assertGreaterEqual(self.post({})["lastId"], first_new_id)
+        self.assertNotIn(b"private-text", self.back_up())
+        self.assertFalse(any(b"private-text" in data for data in self.files().values()))
+        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(3,)])
+
+    def copy_full_fixture(self, **targets: str) -> None:
+        for name in ("state", "run"):
+            os.mkdir(f"{self.folder}/{name}", 0o700)
+        for name, target in targets.items():
+            shutil.copy(pathlib.Path(__file__).parent / "state/format-2-full" / name.replace("_", "."), f"{self.folder}/{target}")
+
+    def test_the_files_of_9c37676_are_migrated(self) -> None:
+        self.copy_full_fixture(headway_db="state", lock="state", current="state", rings_db="run")
+        self.daemon = self.run_daemon()
+        self.check_full_fixture(14)
+        self.assertEqual((self.replay(bus="chat"), self.call("GET", "/values", bus="chat")[0]["data"]), ([1, 2, 3], 3))
+        self.assertEqual(self.post({})["lastId"], 15)
+        self.assertNotIn("WARNING", self.daemon.errors())
+
+    def test_a_backup_of_9c37676_is_restored(self) -> None:
+        self.copy_full_fixture(backup_db="state/headway.db")
+        self.daemon = self.run_daemon()
+        self.check_full_fixture(10**15)
+
+    def test_a_record_that_cannot_be_parsed_keeps_its_events(self) -> None:
+        def put(name: str, text: str) -> None:
+            self.sql("REPLACE INTO records VALUES (?, ?, ?); REPLACE INTO spares VALUES (?, ?, ?)",
+                     name, text, zlib.crc32(f"{name}\0{text}".encode()))
+
+        self.begin(storage="durable")
+        self.post({}, {})
+        self.assert_clean(self.daemon)
+        records = dict(self.sql("SELECT name, text FROM records"))
+        for number, (name, text) in enumerate([("bus/b", records["bus/b"].replace("storage=1", "storage=9")), ("bus/b", "?"),
+                                               ("bus/b", records["bus/b"].replace("version=1", "version=2")), ("head/1", "?")]):
+            put(name, text)
+            self.daemon = self.run_daemon(log=f"log{number}")
+            self.assertIn('bus "b" is unavailable', self.daemon.errors())
+            for storage in ("memory", "durable"):
+                self.assertIn("cannot read", self.call("PUT", "", {"storage": storage}, 501)["error"])
+            self.call("PUT", "", {"storage": "durable"}, 201, bus=f"other{number}")
+            self.post({}, bus=f"other{number}")
+            self.assert_clean(self.daemon)
+            put(name, records[name])
+        self.daemon = self.run_daemon()
+        self.assertEqual((self.replay(), self.replay(bus="other0")), ([1, 2], [1]))
+
+    def test_a_bus_with_a_reserved_name_is_renamed(self) -> None:
+        table = (pathlib.Path(__file__).parent / "state/table/buses").read_text().replace(" chat ", " headway ")
+        lines = [line.partition(" ")[2] if " headway " in line else None for line in table.splitlines()]
+        os.mkdir(f"{self.folder}/state")
+        pathlib.Path(self.folder, "state/buses").write_text("".join(
+            f"{hashlib.sha256(new.encode()).hexdigest()[:16]} {new}\n" if new else old + "\n" for new, old in zip(lines, table.splitlines())))
+        self.options = []
+        self.daemon = self.run_daemon()
+        self.restart(is_crash=False)
+        self.assertEqual(self.daemon.errors().count('bus "headway" was renamed to "headway-renamed"'), 1)
+        self.assertEqual((self.post({}, bus="headway-renamed")["lastId"], self.call("GET", bus="headway-renamed")["ringSize"]), (4, 77))
+
+    def test_a_restored_state_directory_begins_a_new_epoch(self) -> None:
+        state, saved = f"{self.folder}/state", f"{self.folder}/saved"
+        self.begin(storage="durable")
+        for is_in_place in (False, True):
+            self.assert_clean(self.daemon)
+            shutil.copytree(state, saved, dirs_exist_ok=True)
+            self.daemon = self.run_daemon()
+            last, epoch = self.post({})["lastId"], self.call("GET")["epoch"]
+            self.assert_clean(self.daemon)
+            if not is_in_place:
+                shutil.rmtree(state)
+            shutil.copytree(saved, state, dirs_exist_ok=True)
+            self.daemon = self.run_daemon()
+            self.assertGreater(self.post({})["lastId"], last)
+            self.assertNotEqual(self.call("GET")["epoch"], epoch)
+
+    def test_the_id_of_a_damaged_last_event_is_not_reused_after_a_crash(self) -> None:
+        self.begin(storage="durable")
+        self.call("PUT", "", {"storage": "durable"}, 201, bus="other")
+        for bus in ("b", "b", "other"):
+            self.post({}, bus=bus)
+        self.daemon.close()
+        self.sql("UPDATE commits SET time = time + 1 WHERE last = 2")
+        self.daemon = self.run_daemon()
+        self.assertGreater(self.post({})["lastId"], 2)
+        self.assertEqual((self.replay()[0], self.replay(bus="other")[0]), (1, 1))
 
     def flip(self, path: str, offset: int, bit: int) -> None:
         with open(f"{self.folder}/{path}", "r+b") as file:

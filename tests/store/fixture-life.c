@@ -106,6 +106,7 @@ test_life_create_durable (TestLife *life, const char *name)
   HwBusOptions options = life->table->limits.bus;
 
   options.storage = HW_STORAGE_DURABLE;
+  options.is_unreserved = FALSE;
   return create (life, name, &options);
 }
 

@@ -14,3 +14,13 @@ foreach name : ['damage', 'marks', 'marks-disk', 'turns']
     timeout: 120,
   )
 endforeach
+
+# fixture-syscalls.c replaces functions of the C library, and relies on a 64-bit ABI.
+if cc.sizeof('void *') == 8
+  io_errors = executable('test-store-io-errors', ['test-io-errors.c', 'fixture-life.c', 'fixture-syscalls.c'],
+    dependencies: [store_dep, engine_fixtures_dep, cc.find_library('dl')],
+    export_dynamic: true,
+  )
+  test('store-io-errors', io_errors, protocol: 'tap', suite: 'unit', env: test_env, timeout: 120)
+  test('store-io-errors-long', io_errors, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', env: test_env, timeout: 900)
+endif

@@ -436,7 +436,7 @@ test_second_instance_waits_for_the_first (void)
   life.store = g_thread_join (thread);
   g_assert_nonnull (life.store);
   life.table = hw_engine_new (HW_STORE (life.store));
-  hw_state_store_restore (life.store, life.table, test_life_folder ());
+  g_assert_true (hw_state_store_start (life.store, life.table, test_life_folder (), NULL));
   g_assert_cmpuint (test_life_publish (&life, test_life_lookup (&life, "alpha"), 1), ==, 8);
   test_life_end (&life);
 }

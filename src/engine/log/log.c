@@ -150,7 +150,7 @@ ring_append (HwLog *log, HwEvent *event)
   const HwBusOptions *options = &log->options;
   HwRing *self = &log->ring;
 
-  if (self->length > 0 && self->length >= options->ring_size)
+  while (self->length > 0 && self->length >= options->ring_size)
     evict_first (log);
   if (self->length == self->capacity)
     ring_resize (self, MAX (self->capacity * 2, CAPACITY_FIRST));

@@ -32,7 +32,7 @@ typedef struct
 {
   GQueue readers; /* HwLogReader (borrowed): the first one got its last piece longest ago */
   gsize weight;   /* of their events */
-  gsize cached;   /* weight of the events in all HwLogCaches */
+  gsize cached;   /* weight of the events in the caches of cache.h */
 } HwPieces;
 
 /* Steps in which a quarter of the ring passes. */

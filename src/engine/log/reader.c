@@ -208,7 +208,9 @@ hw_log_reader_check (const HwLogReader *self, GError **error)
 {
   if (self->is_waiting && self->log->is_unreadable)
     {
-      g_propagate_error (error, hw_error_new_unstored (HW_STORE_IO_ERROR,
+      g_propagate_error (error, hw_error_new_unstored (self->log->store_state == HW_STORE_AWAY
+                                                         ? HW_STORE_AWAY
+                                                         : HW_STORE_IO_ERROR,
                                                        "the stored events cannot be read"));
       return FALSE;
     }
