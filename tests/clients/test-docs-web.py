@@ -42,10 +42,15 @@ class WebCase(BrowserCase):
         harness.wait_for(is_listening, f'listening of {command[0]}')
         return server
 
+    def serve_nginx(self, port, server):
+        folders = ''.join(f'{kind}_temp_path temp;' for kind in ('client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'))
+        self.write('nginx.conf', f'daemon off; master_process off; pid pid; error_log error.log; events {{}} http {{ access_log error.log; {folders} {server} }}')
+        self.serve(port, 'nginx', '-p', self.folder, '-c', 'nginx.conf', '-e', 'stderr')
+
     def open_first_page(self, changes=None, part='createElement'):
         port = harness.free_port()
         self.write('page.html', example('html', part))
-        self.serve(port, sys.executable, '-c', example('python', changes={'8000': port, **(changes or {})}))
+        self.serve(port, sys.executable, '-c', example('python', 'http.server', changes={'8000': port, **(changes or {})}))
         self.open(f'http://localhost:{port}')
         self.page.run('errors = 0; events.onerror = () => errors++; 0')
 
@@ -74,7 +79,7 @@ class WebCase(BrowserCase):
 
 class FirstPageTest(WebCase):
     def test_it_waits_for_a_bus_that_nobody_has_made(self):
-        self.assertEqual(len(example('python').splitlines()), 5)
+        self.assertEqual(len(example('python', 'http.server').splitlines()), 5)
         self.open_first_page()
         self.page.wait_text('body', 'replay_complete')
         self.shell(example('sh', 'headway pub'))
@@ -152,11 +157,46 @@ class FirstPageTest(WebCase):
         self.assertIn('"buses":0', self.shell(example('sh', 'totals')))
 
 
+class SiteTest(WebCase):
+    def restart_with(self, settings):
+        self.write('site.conf', settings)
+        self.headwayd.arguments += [f'--config={self.folder}/site.conf']
+        self.headwayd.restart()
+
+    def test_each_user_of_the_chat_sees_only_their_conversations_once(self):
+        site, daemon, application = (harness.free_port() for _ in range(3))
+        changes = {'8787': daemon, '8000': application, 'https://chat.example.org': f'http://localhost:{site}'}
+        self.restart_with(f'[headway]\nhttp-addresses=127.0.0.1:{daemon}\nhttp-host-names=localhost\n')
+        self.environment.update(TOKEN=self.shell(example('sh', 'create chat') + 'echo $TOKEN').split()[-1], no_proxy='*')
+        self.serve(application, sys.executable, '-m', 'http.server', '--bind=127.0.0.1', str(application))
+        self.serve_nginx(site, f'server {{ listen 127.0.0.1:{site}; {example("nginx", "location /bus/", changes)} }}')
+
+        def back_end(code):
+            return self.shell(sys.executable, example('python', 'def say', changes) + code)
+
+        ticket = back_end("say(1, 'ann', 'hello', 'a'); say(1, 'ann', 'hello', 'a'); say(2, 'bob', 'secret', 'a'); print(ticket_for([1, 3]))")
+        self.headwayd.restart(signal.SIGKILL)
+        self.write('index.html', f'<body><script>const ticket = "{ticket}"\n{example("js")}</script>')
+        self.open(f'http://localhost:{site}/')
+        self.page.wait_text('body', 'hello')
+        back_end("say(2, 'bob', 'secret', 'b'); say(3, 'cy', '<b>hi', 'a')")
+        self.page.wait_text('body', r'^ann: hello\s+cy: <b>hi\s*$')
+
+    def test_both_pages_work_over_https(self):
+        port = harness.free_port()
+        self.shell('openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost -keyout privkey.pem -out fullchain.pem')
+        self.restart_with(example('ini', changes={'0.0.0.0:8443': f'127.0.0.1:{port}', '/etc/headway': self.folder}))
+        self.open_first_page({'{address}': f'https://localhost:{port}'})
+        self.publish('encrypted')
+        self.open(f'https://localhost:{port}/#{self.shell("headway open --print").partition("#")[2]}')
+        self.page.wait_text('#rows', 'encrypted')
+
+
 class ProxyTest(WebCase):
     def setUp(self):
         super().setUp()
         self.port = harness.free_port()
-        self.changes = {'/run/headway': f'{self.folder}/headway', 'TOKEN': self.shell(example('sh', 'token create', {' --system': ''}))}
+        self.changes = {'/run/headway': f'{self.folder}/headway', 'TOKEN': self.shell(example('sh', 'create visitors', {' --system': ''}))}
         self.shell('openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=localhost -keyout events.key -out events.crt')
 
     def assert_serves_both_pages(self):
@@ -169,10 +209,8 @@ class ProxyTest(WebCase):
         self.assertEqual(self.page.run('Promise.all(["/bus/news", "/metrics"].map(async path => (await fetch(path)).status))'), [200, 403])
 
     def test_behind_nginx(self):
-        server = example('nginx', changes={**self.changes, '443': f'127.0.0.1:{self.port}', '/etc/ssl': self.folder, '/var/log/nginx': self.folder})
-        folders = ''.join(f'{kind}_temp_path temp;' for kind in ('client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'))
-        self.write('nginx.conf', f'daemon off; master_process off; pid pid; error_log error.log; events {{}} http {{ access_log error.log; {folders} {server} }}')
-        self.serve(self.port, 'nginx', '-p', self.folder, '-c', 'nginx.conf', '-e', 'stderr')
+        server = example('nginx', 'listen', changes={**self.changes, '443': f'127.0.0.1:{self.port}', '/etc/ssl': self.folder, '/var/log/nginx': self.folder})
+        self.serve_nginx(self.port, server)
         self.assert_serves_both_pages()
         with open(f'{self.folder}/error.log', encoding='utf-8') as log:
             self.assert_no_ticket_in(log)

@@ -25,9 +25,11 @@ def example(page, part):
 
 class DaemonCase(harness.Case):
     settings = ""
+    arguments = []
+    has_tcp = True
 
     def setUp(self):
-        self.headwayd = self.daemon(self.settings)
+        self.headwayd = self.daemon(self.settings, self.arguments, has_tcp=self.has_tcp)
         self.folder = pathlib.Path(self.headwayd.folder)
         self.environment = dict(self.headwayd.environment, PATH=f"{os.path.dirname(os.environ['HEADWAY'])}:{os.environ['PATH']}",
                                 S=f"{self.folder}/headway/http.sock", no_proxy="*")

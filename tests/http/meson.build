@@ -82,12 +82,20 @@ foreach name, cases : {'heartbeat': [], 'connection': ['timers_of_headers_and_id
 endforeach
 
 # These run against a real headwayd.
-foreach name : ['docs', 'groups', 'log', 'timed']
+foreach name, cases : {
+  'admin': [],
+  'docs': [],
+  'groups': [],
+  'https': ['HttpsTest'],
+  'https-long': ['TimeoutTest'],
+  'log': [],
+  'timed': [],
+}
   test('http/' + name,
     python,
-    args: [files('test-' + name + '.py')],
+    args: [files('test-' + name.split('-')[0] + '.py'), cases],
     depends: [headway_exe, headwayd_exe],
-    suite: 'integration',
+    suite: name.endswith('-long') ? 'long' : 'integration',
     protocol: 'tap',
     timeout: 120,
     env: test_env,

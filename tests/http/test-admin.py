@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Administration without D-Bus, and what a full server answers."""
+
+import http.client
+import json
+import os
+import sqlite3
+
+from daemon_case import DaemonCase, main
+
+ORIGIN = "https://app.example"
+PRIVILEGED = (("GET", "/tokens"), ("POST", "/tokens"), ("POST", "/tokens/shop/renew"), ("DELETE", "/tokens/shop"), ("GET", "/token"),
+              ("POST", "/token/renew"), ("POST", "/page/link"), ("GET", "/backup"))
+
+
+class AdminCase(DaemonCase):
+    arguments = ["--no-dbus"]
+
+    def create_token(self, rights="publish,subscribe b", **members):
+        return "Bearer " + self.ask("POST", "/tokens", {"name": "shop", "rights": rights, **members}, 201)["token"]
+
+
+class AdminTest(AdminCase):
+    def test_a_token_is_created_listed_renewed_and_revoked(self):
+        first = self.create_token(expires="1d")
+        listed, = self.ask("GET", "/tokens")
+        self.assertEqual((listed["name"], listed["rights"], type(listed["expiresAt"])), ("shop", "publish,subscribe b", int))
+        second = "Bearer " + self.ask("POST", "/tokens/shop/renew")["token"]
+        self.ask("GET", "/bus", status=401, Authorization=first)
+        self.assertIs(self.ask("GET", "/access?verb=publish&bus=b", Authorization=second)["allowed"], True)
+        self.assertIs(self.ask("GET", "/access?who=token:shop&verb=manage&bus=b")["allowed"], False)
+        self.ask("DELETE", "/tokens/shop", status=204)
+        self.ask("GET", "/bus", status=401, Authorization=second)
+        for body in ({"name": "x"}, {"name": "x", "rights": "publish b", "expires": ""}, {"name": "", "rights": "publish b"},
+                     {"name": "x", "rights": ""}):
+            self.ask("POST", "/tokens", body, 400)
+
+    def test_the_own_token_is_renewed_on_the_unix_socket(self):
+        token = json.loads(self.shell("curl -fsS --unix-socket $S -X POST localhost/token/renew"))["token"]
+        self.ask("GET", "/token", status=401)
+        with open(self.ask("GET", "/token", Authorization=f"Bearer {token}")["tokenFile"], encoding="ascii") as file:
+            self.assertEqual(file.read().strip(), token)
+
+    def test_named_tokens_tickets_and_other_sites_are_refused(self):
+        named = self.create_token("manage,subscribe,publish *")
+        ticket = self.ask("POST", "/tickets", {"bus": "b", "origin": ORIGIN})["ticket"]
+        page = self.ask("POST", "/page/code?code=" + self.ask("POST", "/page/link")["link"].partition("#")[2])["ticket"]
+        for method, path in PRIVILEGED:
+            self.ask(method, path, status=403, Authorization=named)
+            self.ask(method, f"{path}?ticket={ticket}", status=403, Origin=ORIGIN)
+            self.ask(method, f"{path}?ticket={page}", status=403)
+            self.assertIn("not_authorized", self.shell(f"curl -s --unix-socket $S -X {method} -H 'Authorization: {named}' localhost{path}"))
+            self.assertIn("origin_refused", self.shell(f"curl -s --unix-socket $S -X {method} -H 'Origin: {ORIGIN}' localhost{path}"))
+
+    def test_a_backup_is_the_response_body(self):
+        self.ask("PUT", "/bus/b", {"storage": "durable"}, 201)
+        self.publish(*(os.urandom(2000).hex() for _ in range(300)), "the last one")
+        before = sorted(self.folder.glob("state/**/*"))
+        self.shell("curl -sS --unix-socket $S localhost/backup | head -c 100 > part; curl -fsS --unix-socket $S localhost/backup -o copy")
+        self.assertIn(b"the last one", (self.folder / "copy").read_bytes())
+        database = sqlite3.connect(self.folder / "copy")
+        self.addCleanup(database.close)
+        self.assertEqual(database.execute("PRAGMA integrity_check").fetchall(), [("ok",)])
+        self.assertEqual(sorted(self.folder.glob("state/**/*")), before)
+
+    def test_health_and_the_description_need_no_token(self):
+        self.ask("GET", "/health", Authorization="", Host="10.1.2.3:80")
+        self.assertRegex(self.ask("GET", "/openapi.json", Authorization="")["openapi"], r"^3\.1")
+        self.assertEqual(self.headwayd.http("GET", "/bus").headers["Vary"], "Origin")
+
+
+class NoAuthenticationTest(AdminCase):
+    arguments = ["--no-dbus", "--http-auth=none"]
+
+    def test_tcp_without_a_token_is_refused(self):
+        for method, path in PRIVILEGED:
+            self.assertEqual(self.ask(method, path, status=403)["code"], "not_authorized")
+        self.assertEqual(self.shell("curl -fsS --unix-socket $S localhost/tokens"), "[]")
+
+
+class FullServerTest(AdminCase):
+    settings = "http-max-connections=32\n"
+
+    def get(self, path, **headers):
+        connection = http.client.HTTPConnection("127.0.0.1", self.headwayd.port, timeout=20)
+        self.addCleanup(connection.close)
+        connection.request("GET", path, headers=headers)
+        return connection.getresponse()
+
+    def test_pages_leave_connections_to_their_token(self):
+        token = self.create_token()
+        ticket = self.ask("POST", "/tickets", {"bus": "b", "origin": ORIGIN}, Authorization=token)["ticket"]
+        pages = [self.get(f"/bus/b/events?ticket={ticket}", Origin=ORIGIN) for _ in range(20)]
+        refused = [page for page in pages if page.headers["Retry-After"]]
+        self.assertIn(len(refused), (6, 7))
+        self.assertRegex(refused[-1].read(), rb'"reason":"limit","message":"tickets must leave 2 .*http-max-connections \(32\)')
+        self.ask("POST", "/bus/b/topics/t", 1, Authorization=token)
+        self.assertIn('kind="connection_limit"} ' + str(len(refused)), self.headwayd.http("GET", "/metrics").body.decode())
+
+    def test_a_connection_too_many_is_told_to_retry(self):
+        token = self.create_token()
+        last = [self.get("/bus", Authorization=token) for _ in range(17)][-1]
+        self.assertEqual((last.status, last.headers["Retry-After"], json.load(last)["code"]), (429, "1", "quota_exceeded"))
+
+    def test_a_refused_subscriber_learns_the_limit_and_gets_in_once_it_is_raised(self):
+        self.ask("PUT", "/bus/b", {"maxSubscribers": 1}, 201)
+        own = {"Authorization": f"Bearer {self.headwayd.token}"}
+        streams = [self.get("/bus/b/events", **own) for _ in range(2)]
+        self.assertIn(b"max-subscribers", streams[1].read())
+        self.ask("PATCH", "/bus/b", {"maxSubscribers": 2})
+        self.assertIsNone(self.get("/bus/b/events", **own).headers["Retry-After"])
+
+
+if __name__ == "__main__":
+    main()

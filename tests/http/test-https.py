@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""HTTPS in a real headwayd. The route tests also run over TLS, with HTTP_TEST_TLS."""
+
+import contextlib
+import http.client
+import json
+import pathlib
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import tempfile
+import time
+
+from daemon_case import DaemonCase, example, harness, main, wait_for
+
+
+class HttpsCase(DaemonCase):
+    has_tcp = False
+
+    def setUp(self):
+        self.keys = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.port = harness.free_port()
+        self.url = f"https://localhost:{self.port}"
+        self.issue()
+        text = example("web.md", "tls-certificate").removeprefix("[headway]\n")
+        self.settings = text.replace("0.0.0.0:8443", f"127.0.0.1:{self.port}").replace("/etc/headway", str(self.keys))
+        super().setUp()
+        self.headers = {"Authorization": f"Bearer {self.headwayd.token}"}
+
+    def issue(self):
+        subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test -keyout privkey.pem "
+                       "-out fullchain.pem -addext subjectAltName=DNS:localhost,DNS:events.example".split(),
+                       cwd=self.keys, check=True, capture_output=True)
+        self.trust = ssl.create_default_context(cafile=self.keys / "fullchain.pem")
+
+    def request(self, method, path, body=None, **headers):
+        connection = http.client.HTTPSConnection("localhost", self.port, timeout=20, context=self.trust)
+        self.addCleanup(connection.close)
+        connection.request(method, path, body, {**self.headers, **headers})
+        return connection.getresponse()
+
+    def is_trusted(self):
+        with contextlib.suppress(ssl.SSLCertVerificationError):
+            return self.request("GET", "/health").status == 200
+        return False
+
+
+class HttpsTest(HttpsCase):
+    def test_curl_and_node_publish_and_read(self):
+        curl = f"curl -fsS --cacert {self.keys}/fullchain.pem -H 'Authorization: {self.headers['Authorization']}' {self.url}"
+        self.shell(f"{curl}/bus/b -X PUT --json '{{\"storage\":\"durable\"}}'")
+        self.shell(f"""yes '{{"topic":"t","data":"{"x" * 100}"}}' | head -5000 |
+                       {curl}/bus/b/events -X POST -T - -H 'Content-Type: application/x-ndjson'""")
+        self.assertEqual(self.shell(f"{curl}/bus/b/events?follow=0 | grep -c xxx"), "5000")
+        self.assertEqual(self.shell(f"{curl}/backup -o copy; head -c 6 copy"), "SQLite")
+        if shutil.which("node"):
+            (self.folder / "read.mjs").write_text(f"""
+                const headers = {json.dumps(self.headers)}
+                await fetch('{self.url}/bus/b/topics/t', {{method: 'POST', headers, body: 'from node'}})
+                console.log(await (await fetch('{self.url}/bus/b/events?last=1&follow=0', {{headers}})).text())""")
+            self.assertIn('"data":"from node"', self.shell(f"NODE_EXTRA_CA_CERTS={self.keys}/fullchain.pem node read.mjs"))
+
+    def test_the_names_of_the_certificate_are_valid_hosts(self):
+        for headers, status in (({"Host": "events.example"}, 200), ({"Host": "other.example"}, 403),
+                                ({"Host": "events.example", "Origin": "https://events.example"}, 200),
+                                ({"Host": "events.example", "Origin": "http://events.example"}, 403)):
+            self.assertEqual(self.request("GET", "/bus", **headers).status, status, headers)
+
+    def test_a_reload_renews_the_certificate_and_keeps_streams(self):
+        stream = self.request("GET", "/bus/b/events")
+        self.issue()
+        self.assertFalse(self.is_trusted())
+        self.headwayd.process.send_signal(signal.SIGHUP)
+        wait_for(self.is_trusted, "the new certificate")
+        (self.keys / "privkey.pem").write_text("half a fi")
+        self.headwayd.process.send_signal(signal.SIGHUP)
+        self.assertEqual(self.request("POST", "/bus/b/topics/t", "still here").status, 200)
+        self.assertTrue(any(b"still here" in line for line in stream))
+
+    def test_a_bad_certificate_or_key_is_named(self):
+        old_key = (self.keys / "privkey.pem").read_text()
+        self.issue()
+        for name, text, said in (("privkey.pem", old_key, "does not belong"), ("privkey.pem", "x", "tls-key=.*PEM"),
+                                 ("fullchain.pem", old_key, "tls-certificate=.*PEM")):
+            (self.keys / name).write_text(text)
+            self.assertRegex(self.shell("! $HEADWAYD --check-config --config=headway.conf 2>&1"), said)
+
+    def test_unfinished_handshakes_delay_nobody(self):
+        hello = ssl.MemoryBIO()
+        with contextlib.suppress(ssl.SSLWantReadError):
+            self.trust.wrap_bio(ssl.MemoryBIO(), hello, server_hostname="localhost").do_handshake()
+        whole = hello.read()
+        for sent in (b"", whole[:20], whole, b"GET / HTTP/1.1\r\n\r\n") * 50:
+            self.enterContext(socket.create_connection(("127.0.0.1", self.port))).sendall(sent)
+        self.assertTrue(self.is_trusted())
+
+    def test_a_waiting_worker_that_leaves_gets_no_job(self):
+        self.request("PUT", "/bus/b")
+        gone = http.client.HTTPSConnection("localhost", self.port, context=self.trust)
+        gone.request("POST", "/bus/b/groups/g/take", headers=self.headers)
+        wait_for(lambda: self.request("GET", "/bus/b/groups/g").status == 200, "the take")
+        gone.close()
+        self.request("POST", "/bus/b/topics/t", "job")
+        self.assertEqual(len(json.load(self.request("POST", "/bus/b/groups/g/take", '{"waitMs":0}'))["jobs"]), 1)
+
+
+class TimeoutTest(HttpsCase):
+    def test_silent_connections_are_closed_after_10_seconds(self):
+        began = time.monotonic()
+        peers = [self.enterContext(socket.create_connection(("127.0.0.1", self.port), 20)) for _ in range(3)]
+        peers[1].sendall(b"\x16\x03\x01")
+        peers[2] = self.enterContext(self.trust.wrap_socket(peers[2], server_hostname="localhost"))
+        self.assertEqual([peer.recv(1) for peer in peers], [b""] * 3)
+        self.assertGreater(time.monotonic() - began, 9)
+
+
+if __name__ == "__main__":
+    main()
