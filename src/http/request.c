@@ -49,7 +49,7 @@ hw_http_request_ref (HwHttpRequest *self)
 void
 hw_http_request_set_data (HwHttpRequest *self, gpointer data, GDestroyNotify free_data)
 {
-  if (self->free_data != NULL)
+  if (self->data != NULL && self->free_data != NULL)
     self->free_data (self->data);
   self->data = data;
   self->free_data = free_data;
