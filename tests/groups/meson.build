@@ -12,3 +12,21 @@ foreach name : ['jobs', 'model', 'retention']
     test('groups-model-long', program, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', timeout: 900)
   endif
 endforeach
+
+# A Python process cannot load a library that was built with a sanitizer.
+if has_bindings and get_option('b_sanitize') == 'none'
+  long_env = test_env
+  long_env.set('HEADWAY_LONG', '1')
+  foreach name, arguments : {
+      'groups-workers': {'env': test_env, 'suite': 'integration'},
+      'groups-workers-long': {'env': long_env, 'suite': 'long'},
+    }
+    test(name, python,
+      args: files('test-workers.py'),
+      depends: [headway_exe, headwayd_exe],
+      protocol: 'tap',
+      timeout: 900,
+      kwargs: arguments,
+    )
+  endforeach
+endif

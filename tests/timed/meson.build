@@ -5,3 +5,13 @@ test('timed-engine',
   suite: 'unit',
   env: unit_env,
 )
+
+# The library of a sanitizer must be loaded first, which rules out libfaketime.
+test('timed-daemon', python,
+  args: [files('test-daemon.py'), get_option('b_sanitize') == 'none' ? [] : ['RestartTest', 'ExamplesTest']],
+  env: test_env,
+  depends: [headway_exe, headwayd_exe, http_module],
+  protocol: 'tap',
+  suite: 'integration',
+  timeout: 300,
+)

@@ -1,0 +1,124 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Values that expire and scheduled events in a real headwayd: restarts, crashes, a clock that jumps, and docs/scheduled.md."""
+import glob
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import time
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path[1:1] = [os.path.join(HERE, "..", "cli"), os.path.join(HERE, "..", "daemon")]
+from cli_case import HEADWAY, Case, main  # noqa: E402
+from daemon_harness import read_text, wait_until  # noqa: E402
+
+
+class TimedCase(Case):
+    def events(self, bus="b"):
+        return [json.loads(line) for line in self.run_headway("log", bus, "--json")[0].splitlines()]
+
+    def value(self):
+        return self.run_headway("get", "b", "--data", status=None)[0]
+
+    def schedule(self, delays_ms):
+        lines = "".join(json.dumps({"topic": "t", "data": n, "delayMs": delay}) + "\n" for n, delay in enumerate(delays_ms))
+        self.run_headway("pub", "b", "--ndjson", stdin=lines)
+
+    def assert_arrive_once(self, count):
+        wait_until(lambda: len(self.events()) >= count and not self.run_headway("scheduled", "b", "--json")[0].strip("[]\n"), "all events")
+        self.assertEqual([event["data"] for event in self.events()], list(range(count)))
+
+
+class RestartTest(TimedCase):
+    def test_events_arrive_once_over_clean_restarts(self):
+        self.schedule(range(300, 1500, 2))
+        for _ in range(4):
+            time.sleep(0.25)
+            self.restart_daemon()
+        self.assert_arrive_once(600)
+
+    def test_events_arrive_once_over_crashes_on_a_durable_bus(self):
+        self.run_headway("create", "b", "--storage=durable")
+        self.schedule(range(300, 1500, 2))
+        for _ in range(8):
+            time.sleep(0.12)
+            self.restart_daemon(signal.SIGKILL)
+        self.assert_arrive_once(600)
+
+    def test_a_schedule_moves_with_its_bus(self):
+        self.schedule([1500])
+        self.run_headway("set", "b", "--storage=durable")
+        self.restart_daemon(signal.SIGKILL)
+        self.assert_arrive_once(1)
+
+    def test_a_revoked_token_publishes_nothing(self):
+        self.run_headway("create", "b", "--storage=durable")
+        for name in "kept", "revoked":
+            self.env["HEADWAY_TOKEN"] = self.run_headway("token", "create", name, "publish", "b")[0].strip()
+            self.run_headway(f"--http={self.tcp_url}", "pub", "b", name, "1", "--in=2s")
+        self.run_headway("token", "revoke", "revoked")
+        self.restart_daemon()
+        wait_until(lambda: "headway_scheduled_refused_total 1" in self.run_headway("metrics")[0], "the refusal")
+        self.assertEqual([event["topic"] for event in self.events()], ["kept"])
+
+    def test_values_expire_across_a_restart(self):
+        for storage, number in ("memory", signal.SIGTERM), ("durable", signal.SIGKILL):
+            with self.subTest(storage):
+                self.run_headway("create", "b", f"--storage={storage}")
+                lines = self.start("pub", "b", "passing", "--lines", "--retain", "--transient")
+                print("a", file=lines.process.stdin, flush=True)
+                wait_until(self.value, "the transient value")
+                self.run_headway("pub", "b", "brief", "1", "--retain", "--ttl=800ms")
+                self.run_headway("pub", "b", "lasting", "2", "--retain", "--ttl=1h")
+                lines.process.send_signal(signal.SIGSTOP)
+                self.restart_daemon(number)
+                wait_until(lambda: self.value() == "2\n", "both removals")
+                self.assertEqual({event["topic"]: event["_meta"]["expired"] for event in self.events() if event["data"] is None},
+                                 {"passing": "disconnected", "brief": "ttl"})
+                lines.stop()
+                self.run_headway("close", "b")
+
+
+class ClockTest(TimedCase):
+    """libfaketime sets the wall clock of headwayd and leaves its monotonic clock alone, as a suspend does."""
+
+    def set_clock(self, offset):
+        with open(f"{self.folder}/clock.new", "w", encoding="utf-8") as file:
+            file.write(offset)
+        os.rename(file.name, f"{self.folder}/clock")
+
+    def start_daemon(self):
+        plain = self.env
+        self.set_clock("+0")
+        self.env = dict(plain, LD_PRELOAD=glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0],
+                        FAKETIME_TIMESTAMP_FILE=f"{self.folder}/clock", FAKETIME_NO_CACHE="1", FAKETIME_DONT_FAKE_MONOTONIC="1")
+        super().start_daemon()
+        self.env = plain
+
+    def test_the_clock_jumps_an_hour_either_way(self):
+        self.schedule([1000, 1_800_000, 1_800_001])
+        self.set_clock("-1h")
+        time.sleep(1.5)
+        self.assertEqual(self.events(), [])
+        self.set_clock("+1h")
+        self.assert_arrive_once(3)
+        self.set_clock("+0")
+        time.sleep(1.1)
+        self.assertEqual(len(self.events()), 3)
+
+
+class ExamplesTest(TimedCase):
+    def test_the_page(self):
+        blocks = re.findall(r"^```sh\n(.*?)^```$", read_text(os.path.join(HERE, "..", "..", "docs", "scheduled.md")), re.M | re.S)
+        env = {**self.env, "PATH": os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]}
+        done = subprocess.run(["sh", "-ec", "".join(blocks)], env=env, capture_output=True, text=True, check=True)
+        self.assertIn("backup.missing", done.stdout)
+        self.assertEqual(self.events("bar")[0]["_meta"]["ttlMs"], 60_000)
+        self.assertIn("tea", self.run_headway("scheduled", "reminders")[0])
+        self.assertNotIn("backup", self.run_headway("scheduled", "alarms")[0])
+
+
+main()
