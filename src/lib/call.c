@@ -198,8 +198,14 @@ on_answer (GObject *session, GAsyncResult *result, gpointer user_data)
                                         self->module->get_retry_after_ms (session, result)));
       return;
     }
-  self->result = self->http.read != NULL ? self->http.read (body)
-                                         : g_variant_ref_sink (g_variant_new_string (body));
+  if (self->http.read_page == NULL)
+    self->result = self->http.read != NULL ? self->http.read (body)
+                                           : g_variant_ref_sink (g_variant_new_string (body));
+  else if (self->http.read_page (self, body))
+    {
+      attempt (self);
+      return;
+    }
   finish (self);
 }
 

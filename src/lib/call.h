@@ -43,6 +43,7 @@ struct _HwCall
     char *path;                           /* owned */
     GBytes *body;                         /* owned, nullable */
     GVariant *(*read) (const char *body); /* nullable */
+    gboolean (*read_page) (HwCall *call, const char *body); /* nullable: as for D-Bus */
   } http;
 
   GVariant *result; /* owned, nullable */

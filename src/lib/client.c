@@ -4,10 +4,12 @@
 
 #include "lib/client.h"
 
+#include "lib/error.h"
 #include "lib/event.h"
 #include "lib/lanes.h"
 #include "lib/properties.h"
 #include "lib/methods.h"
+#include "lib/transient.h"
 
 #include <glib/gi18n-lib.h>
 
@@ -26,6 +28,7 @@ struct _HeadwayClient
 
   HwLink link;
   HwLanes lanes;
+  HwTransients *transients; /* owned, atomic; NULL before the first transient value */
 };
 
 G_DEFINE_FINAL_TYPE (HeadwayClient, headway_client, G_TYPE_OBJECT)
@@ -222,6 +225,7 @@ headway_client_finalize (GObject *object)
   HeadwayClient *self = HEADWAY_CLIENT (object);
 
   headway_client_close (self);
+  g_clear_pointer (&self->transients, hw_transients_free);
   hw_link_clear (&self->link);
   g_mutex_clear (&self->lanes.lock);
   G_OBJECT_CLASS (headway_client_parent_class)->finalize (object);
@@ -388,6 +392,39 @@ hw_client_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 
 /* --- Calls ---------------------------------------------------------------------------------- */
 
+static HwTransients *
+ensure_transients (HeadwayClient *self)
+{
+  HwTransients *created =
+    g_atomic_pointer_get (&self->transients) == NULL ? hw_transients_new (&self->link) : NULL;
+
+  if (created != NULL && !g_atomic_pointer_compare_and_exchange (&self->transients, NULL, created))
+    hw_transients_free (created);
+  return g_atomic_pointer_get (&self->transients);
+}
+
+static HwCall *
+create_publish (HeadwayClient *self, const char *bus, HeadwayEvent **events, gsize n_events)
+{
+  HwCall *call = hw_method_publish_events (&self->link, bus, events, n_events);
+
+  for (gsize i = 0; i < n_events && call->error == NULL; i++)
+    if (hw_draft_is_scheduled (events[i]))
+      hw_failure_refuse (
+        &call->error, HEADWAY_ERROR_INVALID_OPTION,
+        _ ("an event with delay-ms or at has no id yet; use schedule() instead of publish()"));
+  for (gsize i = 0; i < n_events && call->error == NULL; i++)
+    {
+      HwTransients *transients = hw_draft_is_transient_value (events[i])
+                                   ? ensure_transients (self)
+                                   : g_atomic_pointer_get (&self->transients);
+
+      if (transients != NULL && events[i]->retain)
+        hw_transients_note (transients, call->bus, events[i], n_events == 1 ? call->key : NULL);
+    }
+  return call;
+}
+
 /**
  * headway_client_publish:
  * @self: a client
@@ -494,8 +531,7 @@ headway_client_publish_events (HeadwayClient *self,
   g_return_val_if_fail (bus != NULL, 0);
 
   return hw_result_to_number (
-    hw_lanes_run (&self->lanes, hw_method_publish_events (&self->link, bus, events, n_events),
-                  cancellable, error));
+    hw_lanes_run (&self->lanes, create_publish (self, bus, events, n_events), cancellable, error));
 }
 
 /**
@@ -522,8 +558,8 @@ headway_client_publish_events_async (HeadwayClient *self,
   g_return_if_fail (HEADWAY_IS_CLIENT (self));
   g_return_if_fail (bus != NULL);
 
-  hw_lanes_run_async (&self->lanes, hw_method_publish_events (&self->link, bus, events, n_events),
-                      cancellable, callback, user_data);
+  hw_lanes_run_async (&self->lanes, create_publish (self, bus, events, n_events), cancellable,
+                      callback, user_data);
 }
 
 /**

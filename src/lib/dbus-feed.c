@@ -12,7 +12,6 @@
 #include <glib/gi18n-lib.h>
 #include <sys/socket.h>
 
-#define EVENT_TYPE      "(tsssxsa{sv})"
 #define RECEIVE_WAIT_MS 20000
 #define WINDOW          256
 #define FAIR_WINDOW     16 /* headwayd allows no more */
@@ -68,7 +67,7 @@ on_received (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   Feed *self = user_data;
   GError *error = NULL;
-  g_autoptr (GVariant) reply = hw_remote_finish (&self->remote, result, "a" EVENT_TYPE, &error);
+  g_autoptr (GVariant) reply = hw_remote_finish (&self->remote, result, "a" HW_EVENT_TUPLE, &error);
   g_autoptr (GVariantIter) events = NULL;
   GVariant *event;
 
@@ -77,8 +76,8 @@ on_received (GObject *source, GAsyncResult *result, gpointer user_data)
       fail_call (self, error);
       return;
     }
-  g_variant_get (reply, "(a" EVENT_TYPE ")", &events);
-  while (g_variant_iter_loop (events, "@" EVENT_TYPE, &event))
+  g_variant_get (reply, "(a" HW_EVENT_TUPLE ")", &events);
+  while (g_variant_iter_loop (events, "@" HW_EVENT_TUPLE, &event))
     add_event (self, event);
   self->is_calling = self->feed.events.length == 0;
   if (self->is_calling)
@@ -203,9 +202,9 @@ on_event (GDBusConnection *connection,
   Feed *self = user_data;
   g_autoptr (GVariant) event = NULL;
 
-  if (!g_variant_is_of_type (parameters, G_VARIANT_TYPE ("(t" EVENT_TYPE ")")))
+  if (!g_variant_is_of_type (parameters, G_VARIANT_TYPE ("(t" HW_EVENT_TUPLE ")")))
     return;
-  g_variant_get (parameters, "(t@" EVENT_TYPE ")", &self->unacknowledged, &event);
+  g_variant_get (parameters, "(t@" HW_EVENT_TUPLE ")", &self->unacknowledged, &event);
   add_event (self, event);
 }
 

@@ -17,6 +17,7 @@
 #define DELAY_MAX_MS 1000
 #define CLOSING_MS   2000
 #define PIECE_BYTES  (64 * 1024)
+#define AT_PREFIX    "{\"at\":"
 #define ID_PREFIX    "{\"id\":"
 
 typedef struct
@@ -29,6 +30,8 @@ typedef struct
   GSource *write_source;
   int fd; /* owned, -1: closed */
   HwLineBuffer answers;
+  GString *restored; /* owned: the unsent part of the transient values that start this socket */
+  guint n_restoring; /* answers to those that are still to come */
 
   GError *held;    /* owned, nullable: an answer to the first line that does not count yet */
   GError *refusal; /* owned, nullable: has stopped the stream, with `stop_on_error` */
@@ -59,6 +62,8 @@ close_socket (Outlet *self)
   hw_source_clear (&self->read_source);
   hw_source_clear (&self->write_source);
   hw_line_buffer_clear (&self->answers);
+  g_string_truncate (self->restored, 0);
+  self->n_restoring = 0;
   g_clear_error (&self->held);
   if (self->fd >= 0)
     close (self->fd);
@@ -75,6 +80,12 @@ count_in_doubt (Outlet *self)
   return (guint) (MAX (self->outlet.doubt_end, first) - first);
 }
 
+static gboolean
+has_transients (Outlet *self)
+{
+  return g_hash_table_size (self->outlet.transients) > 0;
+}
+
 /* The next line begins anew, as the first one did. */
 static void
 give_up (Outlet *self, const GError *reason)
@@ -85,6 +96,15 @@ give_up (Outlet *self, const GError *reason)
   self->was_open = FALSE;
   self->away_since_us = 0;
   hw_outlet_give_up (&self->outlet, error);
+  /* Events have a deadline, but transient values return whenever headwayd does. */
+  if (has_transients (self) && hw_failure_is_transient (error) && self->refusal == NULL)
+    {
+      self->was_open = TRUE;
+      self->retry_source =
+        hw_pump_add (self->outlet.pump, g_timeout_source_new (DELAY_MAX_MS), open_socket, self);
+    }
+  else
+    g_hash_table_remove_all (self->outlet.transients);
 }
 
 static void
@@ -242,12 +262,22 @@ take_answer (Outlet *self, const char *answer, gsize length)
   g_autofree char *json = NULL;
   g_autofree char *reason = NULL;
 
+  if (self->n_restoring > 0)
+    {
+      self->n_restoring--;
+      self->away_since_us = id > 0 ? 0 : self->away_since_us;
+      if (id == 0)
+        g_message ("cannot restore a transient value on bus \"%s\": %.*s", self->outlet.bus,
+                   (int) length, answer);
+      return;
+    }
   /* A further answer shows that nothing has stopped: headwayd refused that line alone. */
   if (self->held != NULL)
     refuse_line (self);
-  if (id > 0)
+  if (id > 0 ||
+      (length > strlen (AT_PREFIX) && memcmp (answer, AT_PREFIX, strlen (AT_PREFIX)) == 0))
     {
-      self->last_id = id;
+      self->last_id = id > 0 ? id : self->last_id;
       self->away_since_us = 0;
       hw_outlet_answer (&self->outlet, id, NULL);
       return;
@@ -289,6 +319,15 @@ on_readable (int fd, GIOCondition condition, gpointer user_data)
 /* --- Opening -------------------------------------------------------------------------------- */
 
 static void
+add_restored (gpointer topic, gpointer line, gpointer user_data)
+{
+  Outlet *self = user_data;
+
+  g_string_append_c (g_string_append (self->restored, line), '\n');
+  self->n_restoring++;
+}
+
+static void
 on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
 {
   Outlet *self = user_data;
@@ -305,6 +344,8 @@ on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
                                    G_SOURCE_FUNC (on_readable), self);
   if (self->away_since_us > 0)
     self->outlet.resumed (self->outlet.publisher, count_in_doubt (self));
+  if (self->was_open)
+    g_hash_table_foreach (self->outlet.transients, add_restored, self);
   self->was_open = TRUE;
   push (&self->outlet);
 }
@@ -350,7 +391,7 @@ on_described (GObject *source, GAsyncResult *result, gpointer user_data)
 }
 
 /* Opening again after a break neither starts headwayd nor makes the bus, so that an operator can
- * end both. */
+ * end both. Only transient values bring their bus back. */
 static gboolean
 open_socket (gpointer user_data)
 {
@@ -365,7 +406,7 @@ open_socket (gpointer user_data)
       return G_SOURCE_REMOVE;
     }
   self->remote.may_start = !self->was_open;
-  if (self->was_open)
+  if (self->was_open && !has_transients (self))
     hw_remote_call (&self->remote, HW_DBUS_PROPERTIES_INTERFACE, "GetAll",
                     g_variant_new ("(s)", HW_DBUS_BUS_INTERFACE), on_described);
   else
@@ -394,7 +435,10 @@ send_lines (Outlet *self, const char *lines, gsize length)
 
   if (sent < 0 && errno != EAGAIN && errno != EINTR)
     return FALSE;
-  hw_line_window_add_sent (self->outlet.window, (gsize) MAX (sent, 0));
+  if (lines == self->restored->str)
+    g_string_erase (self->restored, 0, MAX (sent, 0));
+  else
+    hw_line_window_add_sent (self->outlet.window, (gsize) MAX (sent, 0));
   watch_stall (self);
   settle_held (self);
   if (sent < (ssize_t) length)
@@ -411,12 +455,14 @@ push (HwOutlet *outlet)
   gsize length;
   const char *lines = hw_line_window_get_unsent (outlet->window, &length);
 
-  if (length == 0 || self->refusal != NULL)
+  if ((length == 0 && self->restored->len == 0 && !has_transients (self)) || self->refusal != NULL)
     return TRUE;
   if (self->write_source != NULL || self->retry_source != NULL || self->remote.pump != NULL)
     return FALSE;
+  if (self->restored->len > 0 && !send_lines (self, self->restored->str, self->restored->len))
+    return FALSE;
   if (self->fd >= 0)
-    return send_lines (self, lines, length);
+    return length == 0 || send_lines (self, lines, length);
   absence = g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
                                  _ ("the connection to headwayd was lost"));
   if (self->was_open)
@@ -432,6 +478,7 @@ free_outlet (HwOutlet *outlet)
   Outlet *self = (Outlet *) outlet;
 
   close_socket (self);
+  g_string_free (self->restored, TRUE);
   g_clear_error (&self->refusal);
   g_free (self);
 }
@@ -441,7 +488,7 @@ hw_dbus_outlet_new (const HwOutlet *outlet)
 {
   Outlet *self = g_new (Outlet, 1);
 
-  *self = (Outlet){ .outlet = *outlet, .fd = -1 };
+  *self = (Outlet){ .outlet = *outlet, .fd = -1, .restored = g_string_new (NULL) };
   self->outlet.push = push;
   self->outlet.free = free_outlet;
   return &self->outlet;

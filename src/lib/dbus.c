@@ -90,6 +90,19 @@ hw_remote_listen (HwRemote *self,
   send_rule (self, "AddMatch", rule);
 }
 
+void
+hw_remote_listen_for_owner (HwRemote *self,
+                            const char *name,
+                            GDBusSignalCallback callback,
+                            gpointer user_data)
+{
+  g_autofree char *rule =
+    g_strdup_printf ("sender='" HW_DBUS_DRIVER_NAME "',member='NameOwnerChanged',arg0='%s'", name);
+
+  hw_remote_listen (self, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_PATH, "NameOwnerChanged", name, rule,
+                    callback, user_data);
+}
+
 static void
 on_owner_changed (GDBusConnection *connection,
                   const char *sender,
@@ -118,12 +131,9 @@ void
 hw_remote_watch (HwRemote *self, const char *name)
 {
   GIOStream *stream = g_dbus_connection_get_stream (self->connection);
-  g_autofree char *rule =
-    g_strdup_printf ("sender='" HW_DBUS_DRIVER_NAME "',member='NameOwnerChanged',arg0='%s'", name);
   int fd = -1;
 
-  hw_remote_listen (self, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_PATH, "NameOwnerChanged", name, rule,
-                    on_owner_changed, self);
+  hw_remote_listen_for_owner (self, name, on_owner_changed, self);
   if (G_IS_SOCKET_CONNECTION (stream))
     fd = g_socket_get_fd (g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream)));
   self->hangup_fd = fcntl (fd, F_DUPFD_CLOEXEC, 0);

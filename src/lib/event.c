@@ -115,6 +115,52 @@ install_publish_options (GObjectClass *object_class)
      * Whether subscriptions in `routed` mode drop this event only after all others.
      */
     { "final", G_TYPE_BOOLEAN, offsetof (HeadwayEvent, final), HW_WRITABLE },
+    /**
+     * HeadwayEvent:ttl-ms:
+     *
+     * With [property@Headway.Event:retain], removes the value after this many milliseconds unless
+     * it has been replaced. 0 means never.
+     *
+     * Since: 0.2
+     */
+    { "ttl-ms", G_TYPE_UINT64, offsetof (HeadwayEvent, ttl_ms), HW_WRITABLE },
+    /**
+     * HeadwayEvent:transient:
+     *
+     * With [property@Headway.Event:retain], removes the value when the client or the
+     * [class@Headway.Publisher] that sent it disconnects. The library publishes it again after a
+     * restart of headwayd. This requires D-Bus.
+     *
+     * Since: 0.2
+     */
+    { "transient", G_TYPE_BOOLEAN, offsetof (HeadwayEvent, transient), HW_WRITABLE },
+    /**
+     * HeadwayEvent:delay-ms:
+     *
+     * Schedules the event for this many milliseconds from now. See
+     * [method@Headway.Client.schedule].
+     *
+     * Since: 0.2
+     */
+    { "delay-ms", G_TYPE_UINT64, offsetof (HeadwayEvent, delay_ms), HW_WRITABLE },
+    /**
+     * HeadwayEvent:at:
+     *
+     * Schedules the event for this time, in microseconds since 1970. See
+     * [method@Headway.Client.schedule].
+     *
+     * Since: 0.2
+     */
+    { "at", G_TYPE_INT64, offsetof (HeadwayEvent, at), HW_WRITABLE },
+    /**
+     * HeadwayEvent:replace:
+     *
+     * Whether a scheduled event replaces the waiting one with the same
+     * [property@Headway.Event:key].
+     *
+     * Since: 0.2
+     */
+    { "replace", G_TYPE_BOOLEAN, offsetof (HeadwayEvent, replace), HW_WRITABLE },
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
@@ -429,6 +475,171 @@ headway_event_get_lost (HeadwayEvent *self)
   return self->lost;
 }
 
+/**
+ * headway_event_get_ttl_ms:
+ * @self: a event
+ *
+ * Gets [property@Headway.Event:ttl-ms].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+guint64
+headway_event_get_ttl_ms (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), 0);
+
+  return self->ttl_ms;
+}
+
+/**
+ * headway_event_set_ttl_ms:
+ * @self: an event
+ * @value: the new value
+ *
+ * Sets [property@Headway.Event:ttl-ms].
+ *
+ * Since: 0.2
+ */
+void
+headway_event_set_ttl_ms (HeadwayEvent *self, guint64 value)
+{
+  g_object_set (self, "ttl-ms", value, NULL);
+}
+
+/**
+ * headway_event_get_transient:
+ * @self: a event
+ *
+ * Gets [property@Headway.Event:transient].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+gboolean
+headway_event_get_transient (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), FALSE);
+
+  return self->transient;
+}
+
+/**
+ * headway_event_set_transient:
+ * @self: an event
+ * @value: the new value
+ *
+ * Sets [property@Headway.Event:transient].
+ *
+ * Since: 0.2
+ */
+void
+headway_event_set_transient (HeadwayEvent *self, gboolean value)
+{
+  g_object_set (self, "transient", value, NULL);
+}
+
+/**
+ * headway_event_get_delay_ms:
+ * @self: a event
+ *
+ * Gets [property@Headway.Event:delay-ms].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+guint64
+headway_event_get_delay_ms (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), 0);
+
+  return self->delay_ms;
+}
+
+/**
+ * headway_event_set_delay_ms:
+ * @self: an event
+ * @value: the new value
+ *
+ * Sets [property@Headway.Event:delay-ms].
+ *
+ * Since: 0.2
+ */
+void
+headway_event_set_delay_ms (HeadwayEvent *self, guint64 value)
+{
+  g_object_set (self, "delay-ms", value, NULL);
+}
+
+/**
+ * headway_event_get_at:
+ * @self: a event
+ *
+ * Gets [property@Headway.Event:at].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+gint64
+headway_event_get_at (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), 0);
+
+  return self->at;
+}
+
+/**
+ * headway_event_set_at:
+ * @self: an event
+ * @value: the new value
+ *
+ * Sets [property@Headway.Event:at].
+ *
+ * Since: 0.2
+ */
+void
+headway_event_set_at (HeadwayEvent *self, gint64 value)
+{
+  g_object_set (self, "at", value, NULL);
+}
+
+/**
+ * headway_event_get_replace:
+ * @self: a event
+ *
+ * Gets [property@Headway.Event:replace].
+ *
+ * Returns: the value
+ *
+ * Since: 0.2
+ */
+gboolean
+headway_event_get_replace (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), FALSE);
+
+  return self->replace;
+}
+
+/**
+ * headway_event_set_replace:
+ * @self: an event
+ * @value: the new value
+ *
+ * Sets [property@Headway.Event:replace].
+ *
+ * Since: 0.2
+ */
+void
+headway_event_set_replace (HeadwayEvent *self, gboolean value)
+{
+  g_object_set (self, "replace", value, NULL);
+}
+
 static void
 headway_event_set_property (GObject *object, guint id, const GValue *value, GParamSpec *spec)
 {
@@ -529,6 +740,31 @@ read_flag (gboolean *flag, HwJsonSlice name, HwJsonSlice value, GError **error)
 }
 
 static gboolean
+read_number (guint64 *number, HwJsonSlice name, HwJsonSlice value, GError **error)
+{
+  return (hw_json_slice_get_uint64 (value, number) && *number <= G_MAXINT64 / 1000) ||
+         hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                            _ ("the member %.*s must be a whole number of milliseconds"),
+                            (int) name.length, name.text);
+}
+
+/* As a property 0 means "not set", so a time of 0 becomes the next earliest one. */
+static gboolean
+read_time (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **error)
+{
+  gboolean is_delay = hw_json_slice_is (name, "\"delayMs\"");
+  guint64 time_ms;
+
+  if (!read_number (&time_ms, name, value, error))
+    return FALSE;
+  if (is_delay)
+    self->delay_ms = MAX (time_ms, 1);
+  else
+    self->at = (gint64) MAX (time_ms, 1) * 1000;
+  return TRUE;
+}
+
+static gboolean
 read_json (char **text, HwJsonSlice value)
 {
   g_free (*text);
@@ -560,6 +796,16 @@ read_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **e
     return read_flag (&self->retain, name, value, error);
   if (hw_json_slice_is (name, "\"final\""))
     return read_flag (&self->final, name, value, error);
+  if (hw_json_slice_is (name, "\"transient\""))
+    return read_flag (&self->transient, name, value, error);
+  if (hw_json_slice_is (name, "\"replace\""))
+    return read_flag (&self->replace, name, value, error);
+  if (hw_json_slice_is (name, "\"ttlMs\""))
+    return read_number (&self->ttl_ms, name, value, error) &&
+           (self->ttl_ms > 0 || hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
+                                                   _ ("the member \"ttlMs\" must be at least 1")));
+  if (hw_json_slice_is (name, "\"delayMs\"") || hw_json_slice_is (name, "\"at\""))
+    return read_time (self, name, value, error);
   return hw_failure_refuse (
     error, HEADWAY_ERROR_INVALID_DATA,
     _ ("unknown member %.*s in an event; put your own members inside \"data\""), (int) name.length,
@@ -571,6 +817,32 @@ fill (char **text, const char *otherwise)
 {
   if (*text == NULL)
     *text = g_strdup (otherwise);
+}
+
+static void
+copy_options (HeadwayEvent *self, const HeadwayEvent *other)
+{
+  self->retain = other->retain;
+  self->final = other->final;
+  self->transient = other->transient;
+  self->replace = other->replace;
+  self->ttl_ms = other->ttl_ms;
+}
+
+HeadwayEvent *
+hw_draft_copy (const HeadwayEvent *draft, const char *key)
+{
+  HeadwayEvent *self = headway_event_new (draft->topic, draft->data);
+
+  copy_options (self, draft);
+  self->delay_ms = draft->delay_ms;
+  self->at = draft->at;
+  self->event_type = g_strdup (draft->event_type);
+  self->principal = g_strdup (draft->principal);
+  self->originator = g_strdup (draft->originator);
+  self->meta = g_strdup (draft->meta);
+  self->key = g_strdup (key);
+  return self;
 }
 
 static gint64
@@ -723,7 +995,8 @@ read_draft (HeadwayEvent *self, const char *json, GError **error)
 /**
  * headway_event_new_from_json:
  * @json: a JSON object in the format that `POST /bus/{bus}/events` accepts
- * @defaults: (nullable): supplies the topic, type, principal, originator and flags that @json omits
+ * @defaults: (nullable): supplies the topic, type, principal, originator, flags and times that
+ * @json omits
  * @error: return location for an error
  *
  * Creates an event for publishing from its JSON form. The members `id`, `seq` and `v` are ignored,
@@ -738,12 +1011,17 @@ headway_event_new_from_json (const char *json, HeadwayEvent *defaults, GError **
 
   g_return_val_if_fail (json != NULL, NULL);
 
-  self->retain = defaults != NULL && defaults->retain;
-  self->final = defaults != NULL && defaults->final;
+  if (defaults != NULL)
+    copy_options (self, defaults);
   if (!read_draft (self, json, error))
     return NULL;
   if (defaults != NULL)
     {
+      if (!hw_draft_is_scheduled (self))
+        {
+          self->delay_ms = defaults->delay_ms;
+          self->at = defaults->at;
+        }
       fill (&self->topic, defaults->topic);
       fill (&self->event_type, defaults->event_type);
       fill (&self->principal, defaults->principal);
@@ -872,6 +1150,20 @@ hw_draft_check (const HeadwayEvent *draft, GError **error)
          check_text ("originator", draft->originator, HEADWAY_ERROR_INVALID_OPTION, error);
 }
 
+/* Rounds up, so that an event is never early. */
+static guint64
+get_at_ms (const HeadwayEvent *draft)
+{
+  return draft->at == 0 ? 0 : ((guint64) MAX (draft->at, 1) + 999) / 1000;
+}
+
+static inline void
+append_number (GString *json, const char *name, guint64 number)
+{
+  if (number > 0)
+    g_string_append_printf (json, ",\"%s\":%" G_GUINT64_FORMAT, name, number);
+}
+
 void
 hw_draft_append_json (const HeadwayEvent *draft, const char *key, GString *json)
 {
@@ -883,6 +1175,11 @@ hw_draft_append_json (const HeadwayEvent *draft, const char *key, GString *json)
   append_text (json, ",\"key\":", key);
   append_json (json, ",\"retain\":", draft->retain ? "true" : NULL);
   append_json (json, ",\"final\":", draft->final ? "true" : NULL);
+  append_json (json, ",\"transient\":", draft->transient ? "true" : NULL);
+  append_json (json, ",\"replace\":", draft->replace ? "true" : NULL);
+  append_number (json, "ttlMs", draft->ttl_ms);
+  append_number (json, "delayMs", draft->delay_ms);
+  append_number (json, "at", get_at_ms (draft));
   append_json (json, ",\"_meta\":", draft->meta);
   g_string_append_c (json, '}');
 }
@@ -904,6 +1201,16 @@ hw_draft_to_variant (const HeadwayEvent *draft, const char *key)
     g_variant_dict_insert (&options, "retain", "b", TRUE);
   if (draft->final)
     g_variant_dict_insert (&options, "final", "b", TRUE);
-  return g_variant_new ("(ss@a{sv})", draft->topic != NULL ? draft->topic : draft->event_type,
-                        draft->data, g_variant_dict_end (&options));
+  if (draft->transient)
+    g_variant_dict_insert (&options, "transient", "b", TRUE);
+  if (draft->replace)
+    g_variant_dict_insert (&options, "replace", "b", TRUE);
+  if (draft->ttl_ms > 0)
+    g_variant_dict_insert (&options, "ttl-ms", "t", draft->ttl_ms);
+  if (draft->delay_ms > 0)
+    g_variant_dict_insert (&options, "delay-ms", "t", draft->delay_ms);
+  if (draft->at != 0)
+    g_variant_dict_insert (&options, "at", "t", get_at_ms (draft));
+  return g_variant_new ("(ss@a{sv})", hw_draft_get_topic (draft), draft->data,
+                        g_variant_dict_end (&options));
 }

@@ -6,6 +6,8 @@
 
 G_BEGIN_DECLS
 
+#define HW_EVENT_TUPLE "(tsssxsa{sv})"
+
 struct _HeadwayEvent
 {
   GObject parent_instance;
@@ -25,6 +27,11 @@ struct _HeadwayEvent
   char *envelope;
   gboolean retain;
   gboolean final;
+  gboolean transient;
+  gboolean replace;
+  guint64 ttl_ms;
+  guint64 delay_ms;
+  gint64 at;
 
   guint64 resume_id; /* a reader goes on behind it; below the id in mode `routed`; 0: unknown */
   gboolean is_routed;
@@ -42,6 +49,13 @@ hw_json_text_is_true (const char *object, const char *name)
          hw_json_slice_is (value, "true");
 }
 
+/* Precondition: @json is valid. */
+static inline gboolean
+hw_json_text_is_null (const char *json)
+{
+  return json[strspn (json, " \t\r\n")] == 'n';
+}
+
 /* Missing members and members of a wrong type are empty. */
 HeadwayEvent *hw_received_from_envelope (HwJsonSlice json);
 /* @tuple: (tsssxsa{sv}). */
@@ -49,6 +63,27 @@ HeadwayEvent *hw_received_from_variant (GVariant *tuple, gboolean is_routed);
 
 /* A draft is an event on its way to headwayd. These functions read only its members. */
 
+static inline const char *
+hw_draft_get_topic (const HeadwayEvent *draft)
+{
+  return draft->topic != NULL ? draft->topic : draft->event_type;
+}
+
+static inline gboolean
+hw_draft_is_scheduled (const HeadwayEvent *draft)
+{
+  return draft->delay_ms > 0 || draft->at != 0;
+}
+
+/* Whether it sets a value that has to be published again after a restart of headwayd. */
+static inline gboolean
+hw_draft_is_transient_value (const HeadwayEvent *draft)
+{
+  return draft->retain && draft->transient && !hw_json_text_is_null (draft->data);
+}
+
+/* Returns: (transfer full): a copy with @key (nullable). */
+HeadwayEvent *hw_draft_copy (const HeadwayEvent *draft, const char *key);
 /* Checks all that could break the message around the draft. headwayd checks the rest. */
 gboolean hw_draft_check (const HeadwayEvent *draft, GError **error);
 /* Appends the object of `POST /bus/{bus}/events`, on one line. @key: (nullable). */

@@ -3,8 +3,9 @@
 
 #include "lib/flusher.h"
 
-#define PAUSE_MIN_US (2 * G_TIME_SPAN_MILLISECOND)
-#define PAUSE_MAX_US (64 * G_TIME_SPAN_MILLISECOND)
+#define PAUSE_MIN_US   (2 * G_TIME_SPAN_MILLISECOND)
+#define PAUSE_MAX_US   (64 * G_TIME_SPAN_MILLISECOND)
+#define WATCH_PAUSE_US (500 * G_TIME_SPAN_MILLISECOND)
 
 struct _HwFlusher
 {
@@ -15,16 +16,18 @@ struct _HwFlusher
 
   GMutex lock;
   GCond changed;
-  gboolean is_armed; /* written with both locks held, so either is enough to read it */
+  gboolean is_armed;    /* written with both locks held, so either is enough to read it */
+  gboolean is_watching; /* likewise */
   gboolean is_stopping;
 };
 
 static void
-set_armed (HwFlusher *self, gboolean is_armed)
+set_armed (HwFlusher *self, gboolean is_armed, gboolean is_watching)
 {
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
 
   self->is_armed = is_armed;
+  self->is_watching = is_watching;
   g_cond_signal (&self->changed);
 }
 
@@ -37,7 +40,8 @@ sleep_until_due (HwFlusher *self, gint64 pause_us)
   while (!self->is_armed && !self->is_stopping)
     g_cond_wait (&self->changed, &self->lock);
   if (!self->is_stopping)
-    g_cond_wait_until (&self->changed, &self->lock, g_get_monotonic_time () + pause_us);
+    g_cond_wait_until (&self->changed, &self->lock,
+                       g_get_monotonic_time () + (self->is_watching ? WATCH_PAUSE_US : pause_us));
   return !self->is_stopping;
 }
 
@@ -54,8 +58,7 @@ run (gpointer data)
       if (hw_pump_trylock (self->pump))
         {
           result = self->func (self->data);
-          if (result == HW_FLUSH_DONE)
-            set_armed (self, FALSE);
+          set_armed (self, result != HW_FLUSH_DONE, result == HW_FLUSH_WATCHING);
           hw_pump_unlock (self->pump);
         }
       pause_us = result == HW_FLUSH_STALLED ? MIN (2 * pause_us, PAUSE_MAX_US) : PAUSE_MIN_US;
@@ -89,8 +92,8 @@ hw_flusher_free (HwFlusher *self)
 }
 
 void
-hw_flusher_arm (HwFlusher *self)
+hw_flusher_arm (HwFlusher *self, gboolean is_urgent)
 {
-  if (!self->is_armed)
-    set_armed (self, TRUE);
+  if (!self->is_armed || (self->is_watching && is_urgent))
+    set_armed (self, TRUE, FALSE);
 }

@@ -19,6 +19,7 @@ typedef enum
   HW_FLUSH_DONE,
   HW_FLUSH_PROGRESS,
   HW_FLUSH_STALLED,
+  HW_FLUSH_WATCHING, /* nothing is waiting, but a lost connection has to be noticed */
 } HwFlushResult;
 
 /* Runs in the thread, with the pump locked. */
@@ -28,7 +29,7 @@ typedef HwFlushResult (*HwFlushFunc) (gpointer data);
 HwFlusher *hw_flusher_new (HwPump *pump, HwFlushFunc func, gpointer data);
 void hw_flusher_free (HwFlusher *self);
 
-/* Calls the function from time to time until it is done. Precondition: the pump is locked. */
-void hw_flusher_arm (HwFlusher *self);
+/* Calls the function from time to time until it is done. @is_urgent: ends a long pause of HW_FLUSH_WATCHING. Precondition: the pump is locked. */
+void hw_flusher_arm (HwFlusher *self, gboolean is_urgent);
 
 G_END_DECLS

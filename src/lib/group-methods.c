@@ -8,7 +8,6 @@
 #include <glib/gi18n-lib.h>
 
 #define GROUP_INTERFACE HW_DBUS_NAME ".Group"
-#define EVENT_TYPE      "(tsssxsa{sv})"
 
 /* headwayd checks the name. These few would select another route. */
 static gboolean
@@ -38,22 +37,6 @@ static HwCall *
 set_method (HwCall *call, const char *method, GVariant *parameters, const char *signature)
 {
   return hw_call_set_method (call, GROUP_INTERFACE, method, parameters, signature);
-}
-
-static GVariant *
-get_envelope (HwJsonSlice job)
-{
-  HwJsonSlice event = hw_answer_get_member (job, "event");
-
-  return g_variant_new_take_string (g_strndup (event.text, event.length));
-}
-
-HeadwayEvent *
-hw_received_from_result (GVariant *event)
-{
-  if (g_variant_is_of_type (event, G_VARIANT_TYPE_STRING))
-    return hw_received_from_envelope (hw_json_slice_of (g_variant_get_string (event, NULL)));
-  return hw_received_from_variant (event, FALSE);
 }
 
 /* --- Groups --------------------------------------------------------------------------------- */
@@ -115,8 +98,9 @@ read_failed (GVariant *reply)
   guint attempts;
   gint64 time_us;
 
-  g_variant_get (reply, "(a(usx" EVENT_TYPE "))", &iter);
-  while (g_variant_iter_loop (iter, "(u&sx@" EVENT_TYPE ")", &attempts, &reason, &time_us, &event))
+  g_variant_get (reply, "(a(usx" HW_EVENT_TUPLE "))", &iter);
+  while (
+    g_variant_iter_loop (iter, "(u&sx@" HW_EVENT_TUPLE ")", &attempts, &reason, &time_us, &event))
     g_variant_builder_add (&jobs, "(usxv)", attempts, reason, time_us, event);
   return g_variant_ref_sink (g_variant_builder_end (&jobs));
 }
@@ -134,7 +118,7 @@ read_json_failed (const char *body)
     g_variant_builder_add (&jobs, "(u@sxv)", (guint) hw_answer_get_number (job, "attempts"),
                            hw_answer_get_text (job, "reason"),
                            (gint64) (hw_answer_get_number (job, "failedAt") * 1000),
-                           get_envelope (job));
+                           hw_answer_get_envelope (job));
   return g_variant_ref_sink (g_variant_builder_end (&jobs));
 }
 
@@ -147,17 +131,7 @@ hw_method_list_failed (const char *bus, const char *group, guint64 after_id)
   call->dbus.read = read_failed;
   call->http.read = read_json_failed;
   return set_method (call, "ListFailed", g_variant_new ("(tu)", after_id, HW_REPLY_EVENTS),
-                     "a(usx" EVENT_TYPE ")");
-}
-
-static GVariant *
-read_json_count (const char *body)
-{
-  guint64 count;
-
-  if (!hw_json_slice_get_uint64 (hw_answer_get_member (hw_json_slice_of (body), "count"), &count))
-    return NULL;
-  return g_variant_ref_sink (g_variant_new_uint64 (count));
+                     "a(usx" HW_EVENT_TUPLE ")");
 }
 
 HwCall *
@@ -179,7 +153,7 @@ hw_method_resolve_failed (const char *bus,
     g_variant_dict_insert_value (&body, "ids", list);
   g_variant_unref (hw_call_take_options (call, g_variant_dict_end (&body)));
   call->dbus.read = hw_read_first;
-  call->http.read = read_json_count;
+  call->http.read = hw_read_json_count;
   return set_method (call, is_retry ? "RetryFailed" : "DiscardFailed",
                      g_variant_new_parsed ("(%@at, {'all': <%b>})", list, all), "t");
 }
@@ -196,8 +170,8 @@ read_taken (GVariant *reply)
   GVariant *event;
   guint attempt;
 
-  g_variant_get (reply, "(a(su" EVENT_TYPE ")@a{sv})", &iter, &info);
-  while (g_variant_iter_loop (iter, "(&su@" EVENT_TYPE ")", &receipt, &attempt, &event))
+  g_variant_get (reply, "(a(su" HW_EVENT_TUPLE ")@a{sv})", &iter, &info);
+  while (g_variant_iter_loop (iter, "(&su@" HW_EVENT_TUPLE ")", &receipt, &attempt, &event))
     g_variant_builder_add (&jobs, "(suv)", receipt, attempt, event);
   return g_variant_ref_sink (g_variant_new ("(a(suv)@a{sv})", &jobs, info));
 }
@@ -215,7 +189,8 @@ read_json_taken (const char *body)
     return NULL;
   while (hw_json_slice_iter_next (&iter, &key, &job))
     g_variant_builder_add (&jobs, "(@suv)", hw_answer_get_text (job, "receipt"),
-                           (guint) hw_answer_get_number (job, "attempt"), get_envelope (job));
+                           (guint) hw_answer_get_number (job, "attempt"),
+                           hw_answer_get_envelope (job));
   return g_variant_ref_sink (g_variant_new ("(a(suv)@a{sv})", &jobs, info));
 }
 
@@ -227,7 +202,8 @@ hw_method_take (const char *bus, const char *group, GVariant *options)
 
   call->dbus.read = read_taken;
   call->http.read = read_json_taken;
-  return set_method (call, "Take", g_variant_new ("(@a{sv})", dict), "a(su" EVENT_TYPE ")a{sv}");
+  return set_method (call, "Take", g_variant_new ("(@a{sv})", dict),
+                     "a(su" HW_EVENT_TUPLE ")a{sv}");
 }
 
 HwCall *

@@ -41,7 +41,4 @@ typedef enum
 HwCall *hw_method_update_leases (
   const char *bus, const char *group, HwLeaseAction action, GPtrArray *receipts, GVariant *options);
 
-/* @event: the `v` of a result above, which holds the form that the transport uses. */
-HeadwayEvent *hw_received_from_result (GVariant *event);
-
 G_END_DECLS

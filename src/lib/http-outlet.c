@@ -5,6 +5,7 @@
 #include "config.h"
 
 #include "lib/error.h"
+#include "lib/event.h"
 #include "lib/outlet.h"
 #include "lib/methods.h"
 
@@ -14,8 +15,9 @@
 typedef struct
 {
   HwOutlet outlet;
-  HwCall *call; /* owned, nullable: the batch under way */
-  guint limit;  /* events of the next batch */
+  HwCall *call;          /* owned, nullable: the batch under way */
+  guint limit;           /* events of the next batch */
+  gboolean is_scheduled; /* the batch is one scheduled event, which gets no id */
 
   GSource *retry_source; /* owned, nullable: while the bus is full */
   gint64 full_since_us;  /* 0: it is not */
@@ -87,7 +89,8 @@ on_answered (HwCall *call, gpointer user_data)
       self->is_waiting = FALSE;
       self->full_since_us = 0;
       for (guint i = 0; i < n_sent; i++)
-        hw_outlet_answer (outlet, g_variant_get_uint64 (call->result) + i, NULL);
+        hw_outlet_answer (outlet, self->is_scheduled ? 0 : g_variant_get_uint64 (call->result) + i,
+                          NULL);
       self->limit = MIN (2 * self->limit, BATCH_EVENTS_MAX);
     }
   else if (hw_failure_is_bus_full (call->error))
@@ -112,6 +115,7 @@ create_single (HwOutlet *outlet, const char *line, gsize length)
   g_autofree char *json = g_strndup (line, length);
   g_autoptr (HeadwayEvent) event = headway_event_new_from_json (json, NULL, NULL);
 
+  ((Outlet *) outlet)->is_scheduled = hw_draft_is_scheduled (event);
   return hw_method_publish_events (hw_pump_get_link (outlet->pump), outlet->bus, &event, 1);
 }
 
@@ -140,6 +144,7 @@ push (HwOutlet *outlet)
     return TRUE;
   for (; n < self->limit && taken < MIN (length, BATCH_BYTES_MAX); n++)
     taken += strcspn (lines + taken, "\n") + 1;
+  self->is_scheduled = FALSE;
   self->call = n == 1 ? create_single (outlet, lines, taken) : create_batch (outlet, lines, taken);
   hw_line_window_add_sent (outlet->window, taken);
   hw_call_start (self->call, outlet->pump, on_answered, self);

@@ -64,6 +64,32 @@ hw_answer_get_text (HwJsonSlice object, const char *name)
   return text != NULL ? g_variant_new_take_string (text) : g_variant_new_string ("");
 }
 
+GVariant *
+hw_read_json_count (const char *body)
+{
+  guint64 count;
+
+  if (!hw_json_slice_get_uint64 (hw_answer_get_member (hw_json_slice_of (body), "count"), &count))
+    return NULL;
+  return g_variant_ref_sink (g_variant_new_uint64 (count));
+}
+
+GVariant *
+hw_answer_get_envelope (HwJsonSlice object)
+{
+  HwJsonSlice event = hw_answer_get_member (object, "event");
+
+  return g_variant_new_take_string (g_strndup (event.text, event.length));
+}
+
+HeadwayEvent *
+hw_received_from_result (GVariant *event)
+{
+  if (g_variant_is_of_type (event, G_VARIANT_TYPE_STRING))
+    return hw_received_from_envelope (hw_json_slice_of (g_variant_get_string (event, NULL)));
+  return hw_received_from_variant (event, FALSE);
+}
+
 /* --- Publishing ----------------------------------------------------------------------------- */
 
 GVariant *
@@ -80,6 +106,22 @@ read_json_id (const char *body)
   if (id == 0)
     id = hw_json_text_get_uint64 (body, "firstId");
   return id > 0 ? g_variant_ref_sink (g_variant_new_uint64 (id)) : NULL;
+}
+
+static GVariant *
+read_time (GVariant *reply)
+{
+  g_autoptr (GVariant) info = g_variant_get_child_value (reply, 1);
+
+  return g_variant_lookup_value (info, "at", G_VARIANT_TYPE_UINT64);
+}
+
+static GVariant *
+read_json_time (const char *body)
+{
+  guint64 at_ms = hw_json_text_get_uint64 (body, "at");
+
+  return at_ms > 0 ? g_variant_ref_sink (g_variant_new_uint64 (at_ms)) : NULL;
 }
 
 /* g_uuid_string_random() would follow a seed that the application has set, and repeat itself. */
@@ -171,6 +213,14 @@ hw_method_publish_events (HwLink *link, const char *bus, HeadwayEvent **events, 
   HwCall *call = create_publish (link, bus, n_events > 0 ? events[0]->key : NULL);
   gsize size;
 
+  if (n_events == 1 && hw_draft_is_scheduled (events[0]))
+    {
+      call->dbus.read = read_time;
+      call->http.read = read_json_time;
+    }
+  /* With `replace` the key is a name, which only the application can choose. */
+  if (n_events > 0 && events[0]->replace && events[0]->key == NULL)
+    g_clear_pointer (&call->key, g_free);
   if (call->error != NULL || !check_events (events, n_events, &call->error))
     return call;
   size = hw_link_is_http (link) ? write_body (call, events, n_events)

@@ -3,6 +3,7 @@
 
 #include "base/json-slice.h"
 #include "lib/call.h"
+#include "lib/event.h"
 #include <headway.h>
 
 G_BEGIN_DECLS
@@ -10,7 +11,7 @@ G_BEGIN_DECLS
 /* Each function makes the call for one method of HeadwayClient. A result is the same over D-Bus and
  * HTTP. @options: (transfer floating) (nullable). */
 
-/* Result: `t`, the first id. */
+/* Result: `t`, the first id; for a scheduled event, its time in milliseconds. */
 HwCall *hw_method_publish (HwLink *link, const char *bus, const char *topic, const char *data);
 HwCall *hw_method_publish_events (HwLink *link,
                                   const char *bus,
@@ -48,9 +49,14 @@ GVariant *hw_call_take_options (HwCall *call, GVariant *options);
 HwJsonSlice hw_answer_get_member (HwJsonSlice object, const char *name);
 guint64 hw_answer_get_number (HwJsonSlice object, const char *name);
 GVariant *hw_answer_get_text (HwJsonSlice object, const char *name);
+/* The member `event`, as a floating string. */
+GVariant *hw_answer_get_envelope (HwJsonSlice object);
+/* @event: such a string, or the tuple of D-Bus. */
+HeadwayEvent *hw_received_from_result (GVariant *event);
 
 /* Readers of answers. Objects become `a{sv}` with keys such as `last-event-id`. */
 GVariant *hw_read_first (GVariant *reply);
+GVariant *hw_read_json_count (const char *body);
 GVariant *hw_read_properties (GVariant *reply);
 GVariant *hw_read_json_object (const char *body);
 GVariant *hw_read_json_objects (const char *body);

@@ -27,7 +27,10 @@ struct _HwOutlet
   gboolean stop_on_error;
   guint64 doubt_end; /* lines below this number were sent before a break, and may be published */
 
-  /* The line @number has left the window, with @id or with @error. */
+  /* borrowed, outlives self: topic -> line. The transient values, which end with a socket and start the next one. */
+  GHashTable *transients;
+
+  /* The line @number has left the window, with @id (0 if it is scheduled) or with @error. */
   void (*answered) (gpointer publisher, guint64 number, guint64 id, const GError *error);
   /* The signals of the same names. */
   void (*waiting) (gpointer publisher, const GError *reason);

@@ -55,15 +55,16 @@ struct _HeadwayPublisher
   guint64 first_id;
   guint64 last_id;
 
-  HwPump *pump;         /* owned; its lock guards the counters above and all members below */
-  HwFlusher *flusher;   /* owned; NULL before the first event */
-  HwLineWindow *window; /* owned */
-  HwOutlet *outlet;     /* owned; NULL once the client is closed */
-  GError *error;        /* owned, nullable: the first refusal since the last flush */
-  GQueue waiters;       /* Waiter (owned), in the order of their calls */
-  GQueue flushes;       /* Waiter (owned): flushes whose events are all in the window */
-  GQueue news;          /* News (owned) */
-  guint64 n_unreported; /* refusals that neither a signal handler nor a call has seen */
+  HwPump *pump;           /* owned; its lock guards the counters above and all members below */
+  HwFlusher *flusher;     /* owned; NULL before the first event */
+  HwLineWindow *window;   /* owned */
+  HwOutlet *outlet;       /* owned; NULL once the client is closed */
+  GError *error;          /* owned, nullable: the first refusal since the last flush */
+  GHashTable *transients; /* owned: see HwOutlet */
+  GQueue waiters;         /* Waiter (owned), in the order of their calls */
+  GQueue flushes;         /* Waiter (owned): flushes whose events are all in the window */
+  GQueue news;            /* News (owned) */
+  guint64 n_unreported;   /* refusals that neither a signal handler nor a call has seen */
 
   gboolean is_impatient; /* the application has cancelled a wait since its last event */
   gboolean is_driven;    /* by a main loop of the application */
@@ -322,9 +323,11 @@ on_answered (gpointer publisher, guint64 number, guint64 id, const GError *error
 
   if (error == NULL)
     {
-      if (self->n_published++ == 0)
+      self->n_published++;
+      if (self->first_id == 0)
         self->first_id = id;
-      self->last_id = id;
+      if (id != 0)
+        self->last_id = id;
       return;
     }
   self->n_unreported++;
@@ -371,6 +374,13 @@ static gboolean
 is_empty (HeadwayPublisher *self)
 {
   return hw_line_window_get_n_lines (self->window) == 0;
+}
+
+/* Transient values need a watch for a restart of headwayd. */
+static gboolean
+is_idle (HeadwayPublisher *self)
+{
+  return is_empty (self) && g_hash_table_size (self->transients) == 0;
 }
 
 static gboolean
@@ -481,7 +491,7 @@ flush_in_background (gpointer data)
   HeadwayPublisher *self = data;
   gboolean has_progress;
 
-  if (is_empty (self) || !hw_link_check (hw_link_of (self->client), NULL))
+  if (is_idle (self) || !hw_link_check (hw_link_of (self->client), NULL))
     return HW_FLUSH_DONE;
   has_progress = hw_pump_poll (self->pump) || self->n_unpushed > 0;
   self->outlet->push (self->outlet);
@@ -489,7 +499,9 @@ flush_in_background (gpointer data)
   /* The poll may have consumed a wakeup that was meant for the main loop. */
   if (self->is_driven)
     hw_pump_wake (self->pump);
-  return has_progress ? HW_FLUSH_PROGRESS : HW_FLUSH_STALLED;
+  if (has_progress)
+    return HW_FLUSH_PROGRESS;
+  return is_empty (self) ? HW_FLUSH_WATCHING : HW_FLUSH_STALLED;
 }
 
 /* Precondition: the pump is locked. */
@@ -568,6 +580,7 @@ open_outlet (HeadwayPublisher *self)
   const HwOutlet outlet = {
     .pump = hw_pump_new (link, self, on_pumped),
     .window = hw_line_window_new (),
+    .transients = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free),
     .bus = self->bus,
     .publisher = self,
     .stop_on_error = self->stop_on_error,
@@ -578,6 +591,7 @@ open_outlet (HeadwayPublisher *self)
 
   self->pump = outlet.pump;
   self->window = outlet.window;
+  self->transients = outlet.transients;
   self->outlet =
     hw_link_is_http (link) ? hw_http_outlet_new (&outlet) : hw_dbus_outlet_new (&outlet);
   hw_process_add_exit_hook (flush_at_exit, self);
@@ -608,8 +622,8 @@ unlock (HeadwayPublisher *self)
 {
   if (G_UNLIKELY (self->flusher == NULL) && self->n_sent > 0)
     self->flusher = hw_flusher_new (self->pump, flush_in_background, self);
-  if (!is_empty (self))
-    hw_flusher_arm (self->flusher);
+  if (self->flusher != NULL && !is_idle (self))
+    hw_flusher_arm (self->flusher, !is_empty (self));
   hw_pump_unlock (self->pump);
 }
 
@@ -714,6 +728,22 @@ push_in_time (HeadwayPublisher *self, gsize size, GCancellable *cancellable)
   self->sent_us = self->pushed_us = g_get_monotonic_time ();
 }
 
+static void
+note_value (HeadwayPublisher *self, const HeadwayEvent *draft)
+{
+  GString *line;
+
+  if (!hw_draft_is_transient_value (draft) || hw_link_is_http (hw_link_of (self->client)))
+    {
+      g_hash_table_remove (self->transients, hw_draft_get_topic (draft));
+      return;
+    }
+  line = g_string_new (NULL);
+  hw_draft_append_json (draft, NULL, line);
+  g_hash_table_insert (self->transients, g_strdup (hw_draft_get_topic (draft)),
+                       g_string_free (line, FALSE));
+}
+
 static gboolean
 queue_draft (HeadwayPublisher *self,
              const HeadwayEvent *draft,
@@ -733,6 +763,8 @@ queue_draft (HeadwayPublisher *self,
     }
   if (!check_open (self, error))
     return FALSE;
+  if (draft->retain && !hw_draft_is_scheduled (draft))
+    note_value (self, draft);
   before = lines->len;
   self->is_impatient = FALSE;
   hw_draft_append_json (draft, draft->key, lines);
@@ -901,6 +933,8 @@ add_waiter (HeadwayPublisher *self,
       hw_draft_append_json (draft, draft->key, waiter->line);
     }
   lock (self);
+  if (draft != NULL && draft->retain && !hw_draft_is_scheduled (draft))
+    note_value (self, draft);
   if (cancellable != NULL)
     waiter->cancel_source = hw_pump_watch (self->pump, cancellable, on_cancelled, waiter);
   g_queue_push_tail (&self->waiters, waiter);
@@ -1056,6 +1090,7 @@ headway_publisher_finalize (GObject *object)
   hw_pump_unlock (self->pump);
   hw_pump_free (self->pump);
   hw_line_window_free (self->window);
+  g_hash_table_unref (self->transients);
   g_queue_clear_full (&self->news, free_news);
   g_clear_error (&self->error);
   g_free (self->bus);

@@ -56,12 +56,6 @@ is_notice_with (HeadwayEvent *event, const char *flag)
   return event->id == 0 && hw_json_text_is_true (event->data, flag);
 }
 
-static gboolean
-is_null (const char *json)
-{
-  return g_str_has_prefix (json + strspn (json, " \t\r\n"), "null");
-}
-
 void
 hw_value_tracker_update (HwValueTracker *self, HeadwayEvent *event)
 {
@@ -72,7 +66,7 @@ hw_value_tracker_update (HwValueTracker *self, HeadwayEvent *event)
     }
   else if (is_notice_with (event, "valuesComplete"))
     self->is_resetting = FALSE;
-  else if (event->retain && is_null (event->data))
+  else if (event->retain && hw_json_text_is_null (event->data))
     g_hash_table_remove (self->values, event->topic);
   else if (event->retain)
     {

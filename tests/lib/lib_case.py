@@ -38,7 +38,7 @@ class Case(cli_case.Case):
         return self.launch("gjs", "-m", path)
 
     def output(self, program):
-        self.assertEqual((program.wait_exit(), program.err), (0, []))
+        self.assertEqual((program.wait_exit(), program.err), (0, []), f"\n{program.out}\n{program.err}")
         return program.out
 
     def proceed(self, program):

@@ -6,6 +6,7 @@ Environment: LIBRARY_DIR: the folder of the built library. The variables of the 
 """
 
 import functools
+import os
 import pathlib
 import re
 import signal
@@ -13,6 +14,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import unittest
 
 sys.dont_write_bytecode = True
 from lib_case import TESTS, Case, Line, look, main, topic_lines  # noqa: E402
@@ -27,6 +29,8 @@ WIND = 'weather.wind {"knots": 17}'
 def build(name):
     """Returns the command that runs a program of the documents."""
     path = pathlib.Path(FOLDER.name, name)
+    if path.suffix == ".vala" and not any(pathlib.Path(os.environ["LIBRARY_DIR"]).glob("*.vapi")):
+        raise unittest.SkipTest("built without vapigen")
     path.write_text(PROGRAMS[name])
     compilers = {".c": "cc -Wall -Werror $0 -o $0.out $(pkg-config --cflags --libs headway-1)",
                  ".vala": "cp $LIBRARY_DIR/*.vapi $LIBRARY_DIR/../../meson-private/*.deps .; valac --quiet -X -w --vapidir . --pkg headway-1 $0 -o $0.out"}
@@ -51,7 +55,7 @@ class Programs(Case):
         self.interrupt(program)
 
     def test_hello_py(self):
-        self.expect(self.launch(*build("hello.py")), WIND)
+        self.expect(self.launch(*build("hello.py")), WIND.replace(": ", ":"))
 
     def test_hello_js(self):
         self.expect(self.launch(*build("hello.js")), WIND.replace(": ", ":"))
@@ -69,11 +73,31 @@ class Programs(Case):
         program = self.launch(*build("read.py"))
         self.wait_for_metric("subscri")
         self.wind()
-        self.expect(program, f"1 {WIND}")
+        self.expect(program, "1 weather.wind {'knots': 17}")
 
     def test_many_py(self):
         program = self.launch(*build("many.py"))
         self.assertEqual((program.wait_exit(), program.out, program.err), (0, ["1 1000"], []))
+
+    def work(self, name):
+        self.wind()
+        self.expect(self.launch(*build(name)), WIND)
+
+    def test_worker_py(self):
+        self.work("worker.py")
+
+    def test_worker_js(self):
+        self.work("worker.js")
+
+    def test_worker_vala(self):
+        self.work("worker.vala")
+
+    def test_history_py(self):
+        self.wind()
+        self.assertEqual(self.output(self.launch(*build("history.py"))), [WIND])
+
+    def test_asyncio_hello_py(self):
+        self.expect(self.launch(*build("asyncio_hello.py")), "weather.wind 17")
 
     def test_guard_py(self):
         program = self.launch(*build("guard.py"))
@@ -99,6 +123,9 @@ class ProgramsOnABus(Programs):
     def setUp(self):
         super().setUp()
         self.run_headway("create", "news")
+
+    # These publish first, so the bus makes no difference to them.
+    test_worker_py = test_worker_js = test_worker_vala = test_history_py = test_asyncio_hello_py = None
 
     def test_every_program_has_a_test(self):
         self.assertEqual([name for name in PROGRAMS if not hasattr(self, "test_" + name.replace(".", "_"))], [])

@@ -147,6 +147,16 @@ const char *headway_event_get_key (HeadwayEvent *self);
 void headway_event_set_key (HeadwayEvent *self, const char *value);
 gboolean headway_event_get_final (HeadwayEvent *self);
 void headway_event_set_final (HeadwayEvent *self, gboolean value);
+guint64 headway_event_get_ttl_ms (HeadwayEvent *self);
+void headway_event_set_ttl_ms (HeadwayEvent *self, guint64 value);
+gboolean headway_event_get_transient (HeadwayEvent *self);
+void headway_event_set_transient (HeadwayEvent *self, gboolean value);
+guint64 headway_event_get_delay_ms (HeadwayEvent *self);
+void headway_event_set_delay_ms (HeadwayEvent *self, guint64 value);
+gint64 headway_event_get_at (HeadwayEvent *self);
+void headway_event_set_at (HeadwayEvent *self, gint64 value);
+gboolean headway_event_get_replace (HeadwayEvent *self);
+void headway_event_set_replace (HeadwayEvent *self, gboolean value);
 gint64 headway_event_get_timestamp (HeadwayEvent *self);
 gint64 headway_event_get_lost (HeadwayEvent *self);
 
@@ -274,6 +284,15 @@ GPtrArray *headway_client_get_values_finish (HeadwayClient *self,
                                              GAsyncResult *result,
                                              GError **error);
 
+gint64 headway_client_schedule (HeadwayClient *self, const char *bus, HeadwayEvent *event, GCancellable *cancellable, GError **error);
+void headway_client_schedule_async (HeadwayClient *self, const char *bus, HeadwayEvent *event, GCancellable *cancellable, GAsyncReadyCallback callback, gpointer user_data);
+gint64 headway_client_schedule_finish (HeadwayClient *self, GAsyncResult *result, GError **error);
+GPtrArray * headway_client_list_scheduled (HeadwayClient *self, const char *bus, GCancellable *cancellable, GError **error);
+void headway_client_list_scheduled_async (HeadwayClient *self, const char *bus, GCancellable *cancellable, GAsyncReadyCallback callback, gpointer user_data);
+GPtrArray * headway_client_list_scheduled_finish (HeadwayClient *self, GAsyncResult *result, GError **error);
+guint64 headway_client_cancel_scheduled (HeadwayClient *self, const char *bus, const char *key, GCancellable *cancellable, GError **error);
+void headway_client_cancel_scheduled_async (HeadwayClient *self, const char *bus, const char *key, GCancellable *cancellable, GAsyncReadyCallback callback, gpointer user_data);
+guint64 headway_client_cancel_scheduled_finish (HeadwayClient *self, GAsyncResult *result, GError **error);
 GVariant *headway_client_call_manager (HeadwayClient *self, const char *method, GVariant *parameters, GCancellable *cancellable, GError **error);
 void headway_client_call_manager_async (HeadwayClient *self, const char *method, GVariant *parameters, GCancellable *cancellable, GAsyncReadyCallback callback, gpointer user_data);
 GVariant *headway_client_call_manager_finish (HeadwayClient *self, GAsyncResult *result, GError **error);

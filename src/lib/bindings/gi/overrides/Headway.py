@@ -321,7 +321,7 @@ def _to_microseconds(moment: Any) -> Any:
 
 # --- Publishing -----------------------------------------------------------------------------------------------------
 
-_EVENT_OPTIONS = 'retain', 'key', 'event_type', 'meta', 'principal', 'originator', 'final'
+_EVENT_OPTIONS = 'retain', 'key', 'event_type', 'meta', 'principal', 'originator', 'final', 'ttl_ms', 'transient', 'delay_ms', 'replace'
 _send_now = _raising(_module.Publisher.send)
 _send_event_now = _raising(_module.Publisher.send_event)
 
@@ -332,6 +332,9 @@ def _take_event(topic: str, data: Any, keywords: dict[str, Any]) -> Any:
     for name in _EVENT_OPTIONS:
         if name in keywords:
             setattr(event, name, keywords.pop(name))
+    if 'at' in keywords:
+        at = keywords.pop('at')
+        event.at = _to_microseconds(datetime.datetime.now() + at if isinstance(at, datetime.timedelta) else at)
     return event
 
 
@@ -342,6 +345,16 @@ def _publish(self: Any, bus: str, topic: str, data: Any, *arguments: Any, **keyw
 
 def _publish_async(self: Any, bus: str, topic: str, data: Any, *arguments: Any, **keywords: Any) -> Any:
     return self.publish_events_async(bus, [_take_event(topic, data, keywords)], *arguments, **keywords)
+
+
+def _taking_data(schedule: _Function) -> _Function:
+    """Lets schedule() take a topic and data, like publish(), as well as an Event."""
+    def call(self: Any, bus: str, event: Any, *arguments: Any, **keywords: Any) -> Any:
+        if isinstance(event, str):
+            event, arguments = _take_event(event, arguments[0] if arguments else keywords.pop('data'), keywords), arguments[1:]
+        return schedule(self, bus, event, *arguments, **keywords)
+
+    return call
 
 
 def _send(self: Any, topic: str, data: Any, cancellable: Any = None, **keywords: Any) -> Any:
@@ -449,6 +462,7 @@ _module.Publisher.send, _module.Publisher.send_async, _module.Publisher.send_eve
 _module.Publisher.__exit__ = _exit_publisher
 _module.Job.__exit__ = _exit_job
 _module.Client.publish, _module.Client.publish_async = _publish, _publish_async
+_module.Client.schedule, _module.Client.schedule_async = map(_taking_data, (_module.Client.schedule, _module.Client.schedule_async))
 _module.Client.open_connection = _raising(_module.Client.open_connection)
 _module.Client.backup = _raising(_module.Client.backup)
 _module.Event.new_from_json = staticmethod(_raising(functools.partial(_module.Event.new_from_json)))

@@ -1,0 +1,363 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The methods of HeadwayClient for scheduled events. */
+#include "config.h"
+
+#include "lib/client.h"
+#include "lib/error.h"
+#include "lib/methods.h"
+
+#include <glib/gi18n-lib.h>
+
+/* A list is an array of these pages, which have the time, key and event of each entry. */
+#define PAGE_TYPE "a(tsv)"
+
+static HwCall *
+create_schedule (HeadwayClient *self, const char *bus, HeadwayEvent *event)
+{
+  HwCall *call = hw_method_publish_events (hw_link_of (self), bus, &event, 1);
+
+  if (call->error == NULL && !hw_draft_is_scheduled (event))
+    hw_failure_refuse (&call->error, HEADWAY_ERROR_INVALID_OPTION,
+                       _ ("a scheduled event needs delay-ms or at"));
+  return call;
+}
+
+static GVariant *
+read_count (GVariant *reply)
+{
+  guint count;
+
+  g_variant_get (reply, "(u)", &count);
+  return g_variant_ref_sink (g_variant_new_uint64 (count));
+}
+
+static HwCall *
+create_cancel (const char *bus, const char *key)
+{
+  g_autoptr (GString) path = g_string_new ("/scheduled");
+  g_autofree char *valid = key != NULL ? g_utf8_make_valid (key, -1) : NULL;
+  HwCall *call;
+
+  hw_web_append_parameter (path, key != NULL ? "key" : "all", key != NULL ? valid : "1");
+  call = hw_call_new (bus, "DELETE", path->str);
+  call->dbus.read = read_count;
+  call->http.read = hw_read_json_count;
+  return hw_call_set_method (call, HW_DBUS_BUS_INTERFACE, "CancelScheduled",
+                             g_variant_new_parsed ("(%s, {'all': <%b>})", key != NULL ? valid : "",
+                                                   key == NULL),
+                             "u");
+}
+
+/* @page: (transfer floating). @next: "" after the last page. Returns: whether to call again. */
+static gboolean
+add_page (HwCall *call, GVariant *page, const char *next)
+{
+  GVariantBuilder pages = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("a" PAGE_TYPE));
+  g_autoptr (GVariant) before = call->result;
+  g_autoptr (GString) route = g_string_new ("/scheduled");
+
+  for (gsize i = 0; before != NULL && i < g_variant_n_children (before); i++)
+    {
+      g_autoptr (GVariant) earlier = g_variant_get_child_value (before, i);
+
+      g_variant_builder_add_value (&pages, earlier);
+    }
+  g_variant_builder_add_value (&pages, page);
+  call->result = g_variant_ref_sink (g_variant_builder_end (&pages));
+
+  hw_web_append_parameter (route, "after", next);
+  g_free (call->http.path);
+  call->http.path = hw_web_dup_bus_path (call->bus, route->str);
+  g_variant_unref (call->dbus.parameters);
+  call->dbus.parameters = g_variant_ref_sink (g_variant_new ("(su)", next, HW_REPLY_EVENTS));
+  return *next != '\0';
+}
+
+static gboolean
+read_page (HwCall *call, GVariant *reply)
+{
+  GVariantBuilder page = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE (PAGE_TYPE));
+  g_autoptr (GVariantIter) iter = NULL;
+  const char *key, *next;
+  GVariant *event;
+  guint64 at;
+
+  g_variant_get (reply, "(a(ts" HW_EVENT_TUPLE ")&s)", &iter, &next);
+  while (g_variant_iter_loop (iter, "(t&s@" HW_EVENT_TUPLE ")", &at, &key, &event))
+    g_variant_builder_add (&page, "(tsv)", at, key, event);
+  return add_page (call, g_variant_builder_end (&page), next);
+}
+
+static gboolean
+read_json_page (HwCall *call, const char *body)
+{
+  GVariantBuilder page = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE (PAGE_TYPE));
+  g_autofree char *next =
+    hw_json_text_is_true (body, "more") ? hw_json_text_dup_string (body, "next") : NULL;
+  HwJsonSliceIter iter;
+  HwJsonSlice name, entry;
+
+  if (!hw_json_slice_iter_init (&iter, hw_answer_get_member (hw_json_slice_of (body), "events")))
+    {
+      call->error = hw_failure_new_bad_answer ();
+      return FALSE;
+    }
+  while (hw_json_slice_iter_next (&iter, &name, &entry))
+    g_variant_builder_add (&page, "(t@sv)", hw_answer_get_number (entry, "at"),
+                           hw_answer_get_text (entry, "key"), hw_answer_get_envelope (entry));
+  return add_page (call, g_variant_builder_end (&page), next != NULL ? next : "");
+}
+
+static HwCall *
+create_list (const char *bus)
+{
+  HwCall *call = hw_call_new (bus, "GET", "/scheduled");
+
+  call->dbus.read_page = read_page;
+  call->http.read_page = read_json_page;
+  return hw_call_set_method (call, HW_DBUS_BUS_INTERFACE, "ListScheduled",
+                             g_variant_new ("(su)", "", HW_REPLY_EVENTS),
+                             "a(ts" HW_EVENT_TUPLE ")s");
+}
+
+/* @result: (transfer full) (nullable). */
+static GPtrArray *
+to_events (GVariant *result)
+{
+  g_autoptr (GVariant) pages = result;
+  GPtrArray *events = pages != NULL ? g_ptr_array_new_with_free_func (g_object_unref) : NULL;
+
+  for (gsize i = 0; pages != NULL && i < g_variant_n_children (pages); i++)
+    {
+      g_autoptr (GVariant) page = g_variant_get_child_value (pages, i);
+      GVariantIter iter;
+      GVariant *form;
+      const char *key;
+      guint64 at;
+
+      g_variant_iter_init (&iter, page);
+      while (g_variant_iter_loop (&iter, "(t&sv)", &at, &key, &form))
+        {
+          g_autoptr (HeadwayEvent) received = hw_received_from_result (form);
+          HeadwayEvent *event = hw_draft_copy (received, *key != '\0' ? key : NULL);
+
+          event->at = (gint64) at * 1000;
+          /* An envelope leaves out a topic that equals the type. */
+          if (*event->topic == '\0')
+            headway_event_set_topic (event, event->event_type);
+          g_ptr_array_add (events, event);
+        }
+    }
+  return events;
+}
+
+/**
+ * headway_client_schedule:
+ * @self: a client
+ * @bus: the name of a bus
+ * @event: an event with [property@Headway.Event:delay-ms] or [property@Headway.Event:at]
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Hands an event to headwayd, which publishes it when it is due. Otherwise this behaves like
+ * [method@Headway.Client.publish]. An event without a [property@Headway.Event:key] gets a random
+ * one.
+ *
+ * Returns: the time at which it is due, in microseconds since 1970, or 0 on error
+ *
+ * Since: 0.2
+ */
+gint64
+headway_client_schedule (HeadwayClient *self,
+                         const char *bus,
+                         HeadwayEvent *event,
+                         GCancellable *cancellable,
+                         GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && HEADWAY_IS_EVENT (event), 0);
+
+  return 1000 * (gint64) hw_result_to_number (hw_lanes_run (hw_lanes_of (self),
+                                                            create_schedule (self, bus, event),
+                                                            cancellable, error));
+}
+
+/**
+ * headway_client_schedule_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @event: an event with [property@Headway.Event:delay-ms] or [property@Headway.Event:at]
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.schedule].
+ *
+ * Since: 0.2
+ */
+void
+headway_client_schedule_async (HeadwayClient *self,
+                               const char *bus,
+                               HeadwayEvent *event,
+                               GCancellable *cancellable,
+                               GAsyncReadyCallback callback,
+                               gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && HEADWAY_IS_EVENT (event));
+
+  hw_lanes_run_async (hw_lanes_of (self), create_schedule (self, bus, event), cancellable, callback,
+                      user_data);
+}
+
+/**
+ * headway_client_schedule_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.schedule_async].
+ *
+ * Returns: the time at which it is due, in microseconds since 1970, or 0 on error
+ *
+ * Since: 0.2
+ */
+gint64
+headway_client_schedule_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return 1000 * (gint64) hw_result_to_number (hw_client_finish (self, result, error));
+}
+
+/**
+ * headway_client_list_scheduled:
+ * @self: a client
+ * @bus: the name of a bus
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Lists the scheduled events that the caller may see, soonest first. Each has its
+ * [property@Headway.Event:at] and its [property@Headway.Event:key].
+ *
+ * Returns: (transfer container) (element-type HeadwayEvent): the events
+ *
+ * Since: 0.2
+ */
+GPtrArray *
+headway_client_list_scheduled (HeadwayClient *self,
+                               const char *bus,
+                               GCancellable *cancellable,
+                               GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL, NULL);
+
+  return to_events (hw_lanes_run (hw_lanes_of (self), create_list (bus), cancellable, error));
+}
+
+/**
+ * headway_client_list_scheduled_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.list_scheduled].
+ *
+ * Since: 0.2
+ */
+void
+headway_client_list_scheduled_async (HeadwayClient *self,
+                                     const char *bus,
+                                     GCancellable *cancellable,
+                                     GAsyncReadyCallback callback,
+                                     gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL);
+
+  hw_lanes_run_async (hw_lanes_of (self), create_list (bus), cancellable, callback, user_data);
+}
+
+/**
+ * headway_client_list_scheduled_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.list_scheduled_async].
+ *
+ * Returns: (transfer container) (element-type HeadwayEvent): the events
+ *
+ * Since: 0.2
+ */
+GPtrArray *
+headway_client_list_scheduled_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return to_events (hw_client_finish (self, result, error));
+}
+
+/**
+ * headway_client_cancel_scheduled:
+ * @self: a client
+ * @bus: the name of a bus
+ * @key: (nullable): the key of the event, or `NULL` for all that the caller may see
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Cancels scheduled events.
+ *
+ * Returns: the number of cancelled events, or 0 on error
+ *
+ * Since: 0.2
+ */
+guint64
+headway_client_cancel_scheduled (
+  HeadwayClient *self, const char *bus, const char *key, GCancellable *cancellable, GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL, 0);
+
+  return hw_result_to_number (
+    hw_lanes_run (hw_lanes_of (self), create_cancel (bus, key), cancellable, error));
+}
+
+/**
+ * headway_client_cancel_scheduled_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @key: (nullable): the key of the event, or `NULL` for all that the caller may see
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.cancel_scheduled].
+ *
+ * Since: 0.2
+ */
+void
+headway_client_cancel_scheduled_async (HeadwayClient *self,
+                                       const char *bus,
+                                       const char *key,
+                                       GCancellable *cancellable,
+                                       GAsyncReadyCallback callback,
+                                       gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL);
+
+  hw_lanes_run_async (hw_lanes_of (self), create_cancel (bus, key), cancellable, callback,
+                      user_data);
+}
+
+/**
+ * headway_client_cancel_scheduled_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.cancel_scheduled_async].
+ *
+ * Returns: the number of cancelled events, or 0 on error
+ *
+ * Since: 0.2
+ */
+guint64
+headway_client_cancel_scheduled_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_result_to_number (hw_client_finish (self, result, error));
+}

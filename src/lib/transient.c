@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/transient.h"
+
+#include "lib/error.h"
+#include "lib/methods.h"
+
+typedef struct
+{
+  char *bus;           /* owned */
+  HeadwayEvent *event; /* owned: the latest retained event of the topic */
+  gboolean is_due;
+} Value;
+
+struct _HwTransients
+{
+  HwPump *pump;    /* owned; only the thread iterates it */
+  GSource *alarm;  /* owned */
+  GThread *thread; /* owned */
+  HwRemote watch;
+  HwCall *call; /* owned, nullable */
+
+  GMutex lock;        /* guards the members below */
+  GHashTable *values; /* owned: "BUS TOPIC" -> Value */
+  GQueue due;         /* names (owned) of values that were due when they were added */
+  char *sending;      /* owned, nullable: the name of the value in `call` */
+  gboolean is_stopping;
+};
+
+static void
+free_value (gpointer data)
+{
+  Value *value = data;
+
+  g_free (value->bus);
+  g_object_unref (value->event);
+  g_free (value);
+}
+
+static void
+make_due (HwTransients *self, const char *name, Value *value)
+{
+  if (!value->is_due)
+    g_queue_push_tail (&self->due, g_strdup (name));
+  value->is_due = TRUE;
+}
+
+void
+hw_transients_note (HwTransients *self, const char *bus, const HeadwayEvent *draft, const char *key)
+{
+  g_autofree char *name = g_strconcat (bus, " ", hw_draft_get_topic (draft), NULL);
+  g_autoptr (GMutexLocker) locker = NULL;
+  gboolean is_racing;
+  Value *value;
+
+  if (hw_pump_is_inherited (self->pump))
+    return;
+  locker = g_mutex_locker_new (&self->lock);
+  /* The old value that is under way may arrive after this event, which then has to follow it. */
+  is_racing = g_strcmp0 (name, self->sending) == 0;
+  if (!is_racing && !hw_draft_is_transient_value (draft))
+    {
+      g_hash_table_remove (self->values, name);
+      return;
+    }
+  value = g_new (Value, 1);
+  *value = (Value){ g_strdup (bus), hw_draft_copy (draft, is_racing ? NULL : key) };
+  if (is_racing)
+    make_due (self, name, value);
+  g_hash_table_insert (self->values, g_steal_pointer (&name), value);
+}
+
+/* A value that was noted while no headwayd was running keeps its key, because the application's own
+ * call may still deliver it. An older key would make a durable bus skip the value. */
+static void
+on_owner_changed (GDBusConnection *connection,
+                  const char *sender,
+                  const char *path,
+                  const char *interface,
+                  const char *signal,
+                  GVariant *parameters,
+                  gpointer user_data)
+{
+  HwTransients *self = user_data;
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+  const char *old_owner, *new_owner;
+  GHashTableIter iter;
+  gpointer name, value;
+
+  g_variant_get (parameters, "(&s&s&s)", NULL, &old_owner, &new_owner);
+  g_hash_table_iter_init (&iter, self->values);
+  while (g_hash_table_iter_next (&iter, &name, &value))
+    {
+      if (*old_owner != '\0')
+        g_clear_pointer (&((Value *) value)->event->key, g_free);
+      if (*new_owner != '\0')
+        make_due (self, name, value);
+    }
+}
+
+/* No call of the application could return this error. */
+static void
+on_published (HwCall *call, gpointer user_data)
+{
+  HwTransients *self = user_data;
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+
+  if (call->error != NULL && !hw_failure_is_transient (call->error))
+    g_message ("cannot restore the transient value \"%s\": %s", self->sending,
+               call->error->message);
+  g_clear_pointer (&self->sending, g_free);
+  g_clear_pointer (&self->call, hw_call_free);
+}
+
+static void
+publish_next (HwTransients *self)
+{
+  while (self->call == NULL && self->due.length > 0)
+    {
+      g_autofree char *name = g_queue_pop_head (&self->due);
+      Value *value = g_hash_table_lookup (self->values, name);
+
+      if (value == NULL || !value->is_due)
+        continue;
+      value->is_due = FALSE;
+      self->call =
+        hw_method_publish_events (hw_pump_get_link (self->pump), value->bus, &value->event, 1);
+      self->call->is_passive = TRUE;
+      if (!hw_draft_is_transient_value (value->event))
+        g_hash_table_remove (self->values, name);
+      self->sending = g_steal_pointer (&name);
+      hw_call_start (self->call, self->pump, on_published, self);
+    }
+}
+
+static gpointer
+run (gpointer data)
+{
+  HwTransients *self = data;
+
+  g_mutex_lock (&self->lock);
+  while (!self->is_stopping && hw_link_check (hw_pump_get_link (self->pump), NULL))
+    {
+      publish_next (self);
+      g_mutex_unlock (&self->lock);
+      hw_pump_wait (self->pump, NULL, -1);
+      g_mutex_lock (&self->lock);
+    }
+  g_mutex_unlock (&self->lock);
+  g_clear_pointer (&self->call, hw_call_free);
+  hw_remote_close (&self->watch);
+  return NULL;
+}
+
+HwTransients *
+hw_transients_new (HwLink *link)
+{
+  g_autoptr (GDBusConnection) connection = hw_link_connect (link, NULL, NULL);
+  HwTransients *self;
+
+  if (connection == NULL)
+    return NULL;
+  self = g_new0 (HwTransients, 1);
+  self->pump = hw_pump_new (link, NULL, NULL);
+  self->alarm = hw_pump_add_alarm (self->pump);
+  self->values = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, free_value);
+  g_mutex_init (&self->lock);
+  if (hw_remote_open (&self->watch, self->pump, NULL, self, NULL))
+    hw_remote_listen_for_owner (&self->watch, HW_DBUS_NAME, on_owner_changed, self);
+  self->thread = hw_process_start_thread ("headway-values", run, self);
+  return self;
+}
+
+void
+hw_transients_free (HwTransients *self)
+{
+  if (hw_pump_is_inherited (self->pump))
+    return;
+  g_mutex_lock (&self->lock);
+  self->is_stopping = TRUE;
+  g_source_set_ready_time (self->alarm, 0);
+  g_mutex_unlock (&self->lock);
+  g_thread_join (self->thread);
+  hw_source_clear (&self->alarm);
+  hw_pump_free (self->pump);
+  g_hash_table_unref (self->values);
+  g_queue_clear_full (&self->due, g_free);
+  g_free (self->sending);
+  g_mutex_clear (&self->lock);
+  g_free (self);
+}

@@ -1,0 +1,69 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Values that expire, transient values and scheduled events in the library."""
+
+import json
+import signal
+import sys
+
+sys.dont_write_bytecode = True
+from lib_case import Case, main  # noqa: E402
+
+
+class Timed(Case):
+    def test_a_value_expires_and_a_scheduled_event_arrives(self):
+        program = self.script("""
+            client.publish('b', 'value', 1, retain=True, ttl_ms=50)
+            print(0 < client.schedule('b', 'later', 2, delay_ms=100) / 1e6 - time.time() + 5 < 5.2)
+            with Headway.Publisher(client=client, bus='b') as publisher:
+                publisher.send('line', 3, delay_ms=150)
+                publisher.send_event(Headway.Event.new_from_json('{"topic":"line","data":4,"delayMs":200}'))
+            print(publisher.n_published, publisher.last_id)
+            events = Headway.Subscription(client=client, bus='b', position='0')
+            print(sorted((event.topic, event.data) for event in (events.next() for _ in range(5))))""")
+        self.assertEqual(self.output(program), ["True", "2 0", "[('later', '2'), ('line', '3'), ('line', '4'), ('value', '1'), "
+                                                               "('value', 'null')]"])
+
+    def test_scheduled_events_are_replaced_listed_and_cancelled(self):
+        program = self.script("""
+            at = (int(time.time()) + 3600) * 1000000
+            for data in 1, 2: print(client.schedule('b', 'message', data, at=at, key='k', replace=True) == at)
+            for _ in range(5): client.schedule('b', 'big', ['x' * 200000], delay_ms=7200000)
+            first, *others = client.list_scheduled('b')
+            print(first.topic, first.json, first.key, first.at == at, len(others))
+            print(client.cancel_scheduled('b', 'k'), client.cancel_scheduled('b', 'k'), client.cancel_scheduled('b', None))
+            for call in lambda: client.publish('b', 't', 1, delay_ms=5), lambda: client.schedule('b', 't', 1):
+                try: call()
+                except Headway.Error as error: print(Headway.Error(error.code).value_nick)""")
+        self.assertEqual(self.output(program), ["True", "True", "message 2 k True 5", "1 0 5", "invalid-option", "invalid-option"])
+
+
+class TimedOverHttp(Timed):
+    http = True
+
+
+class Transient(Case):
+    def values(self, bus):
+        lines = self.run_headway("get", bus, "--json", status=None)[0].splitlines()
+        return {event["topic"]: event["data"] for event in map(json.loads, lines)}
+
+    def test_values_return_after_each_restart_and_end_with_their_program(self):
+        self.run_headway("create", "client", "--storage=durable")
+        program = self.script("""
+            publisher = Headway.Publisher(client=Headway.Client(retry_ms=100), bus='stream')
+            for publish in lambda *a, **k: client.publish('client', *a, **k), publisher.send:
+                for topic, data in ('kept', 1), ('kept', 2), ('removed', 1), ('removed', None):
+                    publish(topic, data, retain=True, transient=True)
+            publisher.flush()
+            print('ready'); input()""")
+        program.wait_lines(1)
+        for number in signal.SIGTERM, signal.SIGKILL:
+            self.restart_daemon(number)
+            self.wait(lambda: [self.values("client"), self.values("stream")] == [{"kept": 2}] * 2)
+        program.kill()
+        self.wait(lambda: [self.values("client"), self.values("stream")] == [{}] * 2)
+        self.assertEqual(program.err, [])
+
+
+if __name__ == "__main__":
+    main()
