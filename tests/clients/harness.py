@@ -247,7 +247,7 @@ class Daemon:
 
     def http(self, method, path, body=None, **headers):
         connection = http.client.HTTPConnection('127.0.0.1', self.port, timeout=PATIENCE)
-        headers = {'Authorization': f'Bearer {self.token}', **headers}
+        headers = {name: value for name, value in {'Authorization': f'Bearer {self.token}', **headers}.items() if value is not None}
         if body is not None:
             headers['Content-Type'] = 'application/json'
             body = json.dumps(body)

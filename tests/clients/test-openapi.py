@@ -1,0 +1,226 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""data/openapi.json against a real headwayd: it is valid, complete and true, and a generated client works."""
+import contextlib
+import copy
+import glob
+import http.client
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+import urllib.parse
+
+sys.dont_write_bytecode = True
+import harness
+
+ROOT = os.path.join(harness.HERE, '..', '..')
+MODULES = os.path.join(harness.HERE, 'node_modules')
+METHODS = ('get', 'put', 'post', 'patch', 'delete')
+# Fills every path parameter while routes are searched. No route has a segment of this name.
+ANY = 'x0'
+with open(os.path.join(ROOT, 'data', 'openapi.json'), encoding='utf-8') as description:
+    DOCUMENT = json.load(description)
+
+
+def resolve(node):
+    if '$ref' not in node:
+        return node
+    _, _, section, name = node['$ref'].split('/')
+    return DOCUMENT['components'][section][name]
+
+
+def operations(document):
+    return {(method.upper(), path) for path, item in document['paths'].items() for method in METHODS if method in item}
+
+
+def validate(document, samples=()):
+    done = subprocess.run(['node', os.path.join(harness.HERE, 'openapi', 'validate.mjs')], check=True, text=True,
+                          input=json.dumps({'document': document, 'samples': samples}), stdout=subprocess.PIPE)
+    return done.stdout.splitlines()
+
+
+def source_words():
+    """Every word in the server's string literals that could be a segment of a path."""
+    words = set()
+    for name in glob.glob(os.path.join(ROOT, 'src', 'http', '*.[ch]')):
+        with open(name, encoding='utf-8') as file:
+            for literal in re.findall(r'(?m)^(?!#include).*', file.read()):
+                words.update(word for path in re.findall(r'"([a-z./*{}-]+)"', literal) for word in path.split('/'))
+    return {word for word in words if word[:1].isalpha()}
+
+
+def served_operations(daemon):
+    """Finds the routes without the description: a path exists if an unused method gets 405, whose Allow has its methods."""
+    connection = http.client.HTTPConnection('127.0.0.1', daemon.port, timeout=harness.PATIENCE)
+
+    def methods(path):
+        connection.request('PROPFIND', path, headers={'Authorization': f'Bearer {daemon.token}'})
+        answer = harness.Answer(connection.getresponse())
+        return set(answer.headers['Allow'].split(', ')) - {'HEAD', 'OPTIONS'} if answer.status == 405 else set()
+
+    words, found = source_words(), {'/': methods('/')}
+    # `/page` and `…/topics` are no routes, but have some below them.
+    prefixes = ['', '/page', f'/bus/{ANY}/topics']
+    with contextlib.closing(connection):
+        for prefix in prefixes:
+            for word in [ANY] if methods(f'{prefix}/{ANY}') else words:
+                if allowed := methods(f'{prefix}/{word}'):
+                    found[f'{prefix}/{word}'] = allowed
+                    # All of the remaining path is the topic.
+                    prefixes += [] if prefix.endswith('/topics') else [f'{prefix}/{word}']
+                    assert prefix.count('/') < 8, f'every path below {prefix} seems to be a route'
+    # This one only reports that the topic is missing.
+    found.pop(f'/bus/{ANY}/topics', None)
+    return {(method, path) for path, allowed in found.items() for method in allowed}
+
+
+@unittest.skipIf(*[harness.missing(('node', 'nodejs'), has_packages=True)] * 2)
+class OpenApiTest(harness.Case):
+    def setUp(self):
+        self.server = self.daemon()
+        self.samples, self.succeeded = [], set()
+
+    def call(self, method, template, body=None, status=None, query=None, headers=None, **names):
+        """Sends a request that the description must allow, and records it and its response for validation."""
+        item, query, name = DOCUMENT['paths'][template], query or {}, f'{method} {template}'
+        operation = item[method.lower()]
+        parameters = {parameter['name']: parameter for parameter in map(resolve, operation.get('parameters', []))}
+        for key in query.keys() - {'ticket'}:
+            self.samples.append({'name': f'{name}?{key}', 'schema': parameters[key]['schema'], 'value': query[key]})
+        if body is not None and status is None:
+            self.samples.append({'name': name, 'schema': operation['requestBody']['content']['application/json']['schema'], 'value': body})
+        path = template.format(**{'bus': 'b', 'group': 'g', **names}) + '?' * bool(query) + urllib.parse.urlencode(query, doseq=True)
+        answer = self.server.http(method, path, body, **headers or {})
+        self.assertIn(answer.status, [status] if status else (200, 201, 204), f'{name}: {answer.body}')
+        content = resolve(operation['responses']['default' if status else str(answer.status)]).get('content', {})
+        if status is None:
+            self.succeeded.add((method, template))
+        if not content:
+            return self.assertEqual(answer.body, b'')
+        schema = content[answer.headers.get_content_type()]['schema']
+        if answer.headers.get_content_type() != 'application/json':
+            return answer.body
+        self.samples.append({'name': f'{name} {answer.status}', 'schema': schema, 'value': answer.json()})
+        return answer.json()
+
+    def use_buses(self, root):
+        bus, other = f'{root}/{{bus}}', f'other-{root[1:]}'
+        self.call('PUT', bus, {'storage': 'durable', 'keepSeconds': 600}, bus=other)
+        self.call('PUT', bus, {'storage': 'durable'}, bus=other)
+        self.call('PUT', bus, {'storage': 'memory'}, 409, bus=other)
+        self.call('PATCH', bus, {'keepBytes': 1 << 24}, bus=other)
+        self.call('GET', bus, bus=other)
+        self.call('GET', bus, status=404, bus='missing')
+        self.call('POST', f'{bus}/events', {'topic': 'a.b', 'data': {'n': 1}, 'retain': True, 'originatorClientId': 'c', '_meta': {}})
+        for _ in range(2):
+            self.call('POST', f'{bus}/events', [{'type': 't', 'data': None, 'principal': None}] * 2, headers={'Idempotency-Key': root[1:]})
+        self.call('POST', f'{bus}/events', {'data': 1}, 400)
+        self.assertEqual(len(self.call('GET', f'{bus}/values', query={'topic': ['a.*', 'c'], 'types': 'message'})), 1)
+        self.call('PUT', f'{bus}/snapshot', {'state': 1})
+        self.call('GET', root)
+        self.call('DELETE', bus, bus=other)
+
+    def use_history(self):
+        for method in ('POST', 'PUT'):
+            self.call(method, '/bus/{bus}/topics/{topic}', 'text', topic='c',
+                      query={'type': 't', 'retain': 1, 'raw': 1, 'header': ['Host']})
+        everything = {'since': '1h', 'until': '@9999999999', 'before': 99, 'topic': ['a.*'], 'types': 'message'}
+        self.assertTrue(self.call('GET', '/bus/{bus}/log', query={**everything, 'last': 5, 'limit': 1, 'wait': 0})['events'])
+        self.assertTrue(self.call('GET', '/bus/{bus}/log', query={'after': '3@00000000'})['gaps'])
+        self.assertIn(b'"a.b"', self.call('GET', '/bus/{bus}/events', query={**everything, 'follow': 0}))
+        # This stream never ends, so only its header is read.
+        self.server.open_stream('b').close()
+        self.succeeded.add(('GET', '/session/{bus}/events'))
+
+    def use_timers(self):
+        self.call('POST', '/bus/{bus}/events', {'topic': 'brief', 'data': 1, 'retain': True, 'ttlMs': 60000}, bus='timed')
+        self.call('POST', '/bus/{bus}/events', {'topic': 'later', 'data': 1, 'delayMs': 60000}, bus='timed')
+        self.call('POST', '/bus/{bus}/events', {'topic': 'later', 'data': 2, 'delayMs': 90000, 'replace': True}, bus='timed',
+                  headers={'Idempotency-Key': 'k'})
+        first = self.call('GET', '/bus/{bus}/scheduled', query={'limit': 1}, bus='timed')
+        self.assertEqual(len(self.call('GET', '/bus/{bus}/scheduled', query={'after': first['next']}, bus='timed')['events']), 1)
+        for query in ({'key': 'k'}, {'all': 1}):
+            self.assertEqual(self.call('DELETE', '/bus/{bus}/scheduled', query=query, bus='timed'), {'count': 1})
+
+    def use_groups(self):
+        group = '/bus/{bus}/groups/{group}'
+        for _ in range(2):
+            self.call('PUT', group, {'topics': ['*', 'a.*'], 'from': 'oldest', 'by': 'topic', 'attempts': 2, 'retryMs': 5})
+        jobs = self.call('POST', f'{group}/take', {'max': 3, 'waitMs': 0, 'leaseMs': 9000, 'worker': 'w', 'untilEmpty': True})['jobs']
+        first, *others = (job['receipt'] for job in jobs)
+        self.call('POST', f'{group}/ack', {'receipts': [first]})
+        self.call('POST', f'{group}/extend', {'receipts': [first, *others], 'leaseMs': 9000, 'worker': 'w'})
+        self.call('POST', f'{group}/nack', {'receipts': others, 'reason': 'no', 'retry': False})
+        letter, = self.call('GET', f'{group}/failed', query={'after': 0, 'limit': 1})['jobs']
+        self.call('POST', f'{group}/failed/retry', {'ids': [letter['event']['id']]})
+        self.call('POST', f'{group}/failed/discard', {'all': True})
+        self.call('GET', group)
+        self.call('GET', '/bus/{bus}/groups')
+        self.call('DELETE', group)
+
+    def use_server(self):
+        for path in ('/capabilities', '/health', '/metrics', '/', '/page/page.css', '/page/page.js'):
+            self.call('GET', path)
+        self.assertEqual(self.call('GET', '/openapi.json'), DOCUMENT)
+        self.call('GET', '/bus', status=401, headers={'Authorization': 'Bearer wrong'})
+        self.call('POST', '/tickets', {'bus': 'b', 'origin': 'https://example.org', 'topics': ['a.*'], 'expires': '1h'})
+        link = self.call('POST', '/page/link')['link']
+        ticket = self.call('POST', '/page/code', query={'code': re.search(r'([\w-]+)$', link)[1]})['ticket']
+        self.call('POST', '/page/proof', query={'stub': ticket.rpartition('.')[0], 'nonce': '1'})
+        self.call('POST', '/page/ticket', query={'ticket': ticket}, headers={'Authorization': None})
+
+    def use_administration(self):
+        self.call('POST', '/tokens', {'name': 'reader', 'rights': 'subscribe b a.*', 'expires': '1d'})
+        self.call('POST', '/tokens', {'name': 'writer', 'rights': 'publish b'})
+        self.call('GET', '/tokens')
+        self.call('POST', '/tokens/{name}/renew', {'expires': '2d'}, name='reader')
+        self.call('GET', '/access', query={'who': 'token:reader', 'verb': 'subscribe', 'bus': 'b', 'topic': 'a.b'})
+        self.call('DELETE', '/tokens/{name}', name='reader')
+        self.assertTrue(self.call('GET', '/backup').startswith(b'SQLite format 3'))
+        self.call('GET', '/token')
+        self.call('POST', '/token/renew')
+
+    def test_it_is_valid_and_describes_the_real_answers(self):
+        self.use_buses('/bus')
+        self.use_buses('/session')
+        self.use_history()
+        self.use_timers()
+        self.use_groups()
+        self.use_server()
+        self.use_administration()
+        self.assertEqual(operations(DOCUMENT) - self.succeeded, set(), 'these operations are not tested')
+        self.assertEqual(validate(DOCUMENT, self.samples), [])
+
+    def test_validation_finds_mistakes(self):
+        document = copy.deepcopy(DOCUMENT)
+        del document['info']['title']
+        samples = [{'name': name, 'schema': {'$ref': '#/components/schemas/Count'}, 'value': value}
+                   for name, value in {'right': {'count': 1}, 'type': {'count': '1'}, 'undocumented': {'count': 1, 'new': 2}}.items()]
+        self.assertEqual([line.partition(':')[0] for line in validate(document, samples)], ['document', 'type', 'undocumented'])
+
+    def test_it_has_exactly_the_routes_of_the_server(self):
+        described = {(method, re.sub(r'\{\w+\}', ANY, path)) for method, path in operations(DOCUMENT)}
+        self.assertEqual(served_operations(self.server), described)
+
+    def test_a_generated_client_publishes_pages_and_takes_a_job(self):
+        with tempfile.TemporaryDirectory() as folder:
+            def run(*command, **options):
+                done = subprocess.run(command, cwd=folder, capture_output=True, text=True, **options)
+                self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+                return done.stdout
+
+            os.symlink(MODULES, f'{folder}/node_modules')
+            shutil.copy(os.path.join(harness.HERE, 'openapi', 'client.ts'), f'{folder}/client.mts')
+            served = self.server.http('GET', '/openapi.json').body.decode()
+            run(f'{MODULES}/.bin/openapi-typescript', '--output=generated.d.ts', input=served)
+            run(f'{MODULES}/.bin/tsc', '--strict', '--skipLibCheck', '--module', 'nodenext', '--target', 'es2022', 'client.mts')
+            self.assertEqual(json.loads(run('node', 'client.mjs', self.server.url, self.server.token)),
+                             {'pages': [[1, 2], [3, 4], [5]], 'job': 1, 'done': 1, 'waiting': 4})
+
+
+harness.main()
