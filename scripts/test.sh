@@ -34,7 +34,9 @@ fi
 find "$folder" -name '*.gcda' -delete
 status=0
 meson test -C "$folder" --print-errorlogs --timeout-multiplier 3 "${names[@]}" || status=$?
-mkdir -p "$folder/coverage"
-gcovr --root . --filter src/ --gcov-ignore-parse-errors --print-summary --html-details "$folder/coverage/index.html" "$folder/src"
+# The initial capture adds the files that no test has run.
+lcov --quiet --capture --initial --directory "$folder/src" --include "$PWD/src/*" --output-file "$folder/all.info"
+lcov --quiet --capture --directory "$folder" --include "$PWD/src/*" --output-file "$folder/run.info"
+genhtml --output-directory "$folder/coverage" "$folder/all.info" "$folder/run.info" | tail -n 3
 echo "coverage: the report is $folder/coverage/index.html"
 exit "$status"

@@ -263,7 +263,7 @@ static void
 open_readers (FanLoad *self)
 {
   struct epoll_event events[EVENTS_MAX];
-  gint64 begin_ns = load_now_ns ();
+  gint64 begin_ns;
   guint n_all = self->n_readers + self->n_stalled;
 
   self->readers = g_new0 (Reader, n_all);
@@ -272,6 +272,7 @@ open_readers (FanLoad *self)
       self->readers[i].is_stalled = i >= self->n_readers;
       open_reader (self, &self->readers[i]);
     }
+  begin_ns = load_now_ns ();
   while (self->n_ready < n_all)
     {
       int n = epoll_wait (self->epoll_fd, events, EVENTS_MAX, 1000);
