@@ -551,7 +551,9 @@ hw_tokens_create (HwTokens *self,
   g_autoptr (GError) error = NULL;
   g_autoptr (Token) token = NULL;
 
-  g_return_if_fail (caller->standing->proof == HW_PROOF_PROCESS);
+  /* A named token must not have offspring that outlive it. */
+  g_return_if_fail (caller->standing->proof == HW_PROOF_PROCESS ||
+                    (caller->standing->proof == HW_PROOF_TOKEN && caller->may_all));
 
   if (check_name (name, &error) &&
       check_length ("the permissions", rights, RIGHTS_LENGTH_MAX, &error))
@@ -578,7 +580,8 @@ renew_own (
                          "only root and the user that runs headwayd can renew that user's token");
   else if (self->own_file == NULL)
     g_set_error_literal (&error, HW_ERROR, HW_ERROR_INVALID_NAME,
-                         "this headwayd has no token file");
+                         "this headwayd was started with --token-file or without tokens; to renew "
+                         "the token, replace that file");
   else if (*expires != '\0')
     g_set_error_literal (&error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                          "only named tokens can have an expiry time");
@@ -797,7 +800,7 @@ hw_tokens_set_key (HwTokens *self, const char *key)
   set_keys (self, key, key);
 }
 
-/* In case of doubt it is. */
+/* TRUE in case of doubt. */
 static gboolean
 is_same_file (const char *path, const char *other_path)
 {

@@ -12,7 +12,7 @@ import resource
 import socket
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from daemon_harness import PATIENCE, Case, Client, Daemon, ask, read_text, wait_until
@@ -75,8 +75,8 @@ class AccessCase(Case):
         self.rules(*lines, settings=settings)
         wait_until(lambda: self.daemon.errors().count("were read again") > before, "the new rules")
 
-    def run_system(self, *lines: str, settings: str = "", **arguments: Any) -> Daemon:
-        self.daemon = self.run_daemon("--system", "--http-address=127.0.0.1:0", f"--config={self.rules(*lines, settings=settings)}", **arguments)
+    def run_system(self, *lines: str, settings: str = "", options: Iterable[str] = (), **arguments: Any) -> Daemon:
+        self.daemon = self.run_daemon("--system", "--http-address=127.0.0.1:0", f"--config={self.rules(*lines, settings=settings)}", *options, **arguments)
         os.chmod(f"{self.folder}/run", 0o755)
         # Sanitizers report leaks when headwayd ends by itself.
         self.addCleanup(lambda daemon: daemon.process.returncode is not None or self.assert_clean(daemon), self.daemon)

@@ -102,7 +102,7 @@ class ShareTest(SharesCase):
 
     def test_a_user_gets_half_and_the_last_eighth_is_the_owners(self) -> None:
         most = 1024 if IS_LONG else 32
-        self.run_system(OPEN, settings=f"max-buses={most}\nhttp-max-connections={most}\n")
+        self.run_system(OPEN, settings=f"max-buses={most}\nhttp-max-connections={most}\nmax-subscribers=64\n")
         clients = {user: self.client_of(user) for user in (1, 2, 3)}
 
         def connect(user: int) -> None:
@@ -135,19 +135,29 @@ class ShareTest(SharesCase):
     def test_tokens_do_not_multiply_the_share_of_a_user(self) -> None:
         self.run_system(OPEN, settings="max-buses=8\n")
         user = self.client_of(1)
-        self.assertEqual([self.post(self.token(f"t{number}", "publish u*", maker=user), f"u{number}") for number in range(5)], [200] * 4 + [413])
+        self.assertEqual([self.post(self.token(f"t{number}", "publish u*", maker=user), f"u{number}") for number in range(5)], [200] * 4 + [429])
 
     def test_each_token_of_the_owner_has_its_share_of_connections(self) -> None:
         self.run_system(settings="http-max-connections=8\n")
         first, second = (bearer(self.token(name, "subscribe a")) for name in "ab")
-        self.assertEqual([self.get("/bus", **headers).status for headers in [first] * 5 + [second]], [200] * 4 + [413, 200])
+        self.assertEqual([self.get("/bus", **headers).status for headers in [first] * 5 + [second]], [200] * 4 + [429, 200])
         self.assert_closed(self.get("/bus/a/events", **first), "limit")
 
     def test_a_user_gets_half_of_the_room_on_the_disk(self) -> None:
         self.run_system(OPEN, settings=f"store-max-bytes={256 * MIB}\nstorage='durable'\n")
         user = self.client_of(1)
-        self.assertEqual(self.take_all(lambda number: user.create(f"u{number}"), "QuotaExceeded", "store-max-bytes"), 3)
-        self.client_of(2).create("uother")
+        reserved = {"keep_bytes": GLib.Variant("t", 32 * MIB)}
+        self.assertEqual(self.take_all(lambda number: user.create(f"u{number}", **reserved), "QuotaExceeded", "store-max-bytes"), 3)
+        self.client_of(2).create("uother", **reserved)
+
+    def test_a_refusal_is_logged_and_its_limit_can_be_raised(self) -> None:
+        self.run_system()
+        self.root.create("b", max_subscribers=GLib.Variant("u", 1))
+        self.root.subscribe("b")
+        self.assert_refused("SubscriberLimit", self.root.subscribe, "b")
+        self.root.bus("b", "SetStorage", "(a{sv})", {"max-subscribers": GLib.Variant("u", 1000)})
+        self.assertEqual(self.take_all(lambda _: self.root.subscribe("b"), "QuotaExceeded", "per connection"), 255)
+        wait_until(lambda: all(text in self.daemon.errors() for text in ("max-subscribers", "256 subscriptions")), "both refusals")
 
     def test_unfinished_lines_on_sockets_count_as_bodies(self) -> None:
         self.run_system(OPEN)

@@ -9,6 +9,7 @@ import http.client
 import json
 import os
 import pathlib
+import signal
 import socket
 import subprocess
 import sys
@@ -211,11 +212,48 @@ class TicketTest(AccessCase):
         ticket = self.order(topics=["a.x b"])[1]["ticket"]
         self.assertEqual([self.read(ticket, f"&topic={topic}").status for topic in ("a.x+b", "b")], [200, 403])
 
-    def test_the_state_directory_is_not_enough_to_sign_a_ticket(self) -> None:
-        ticket = self.order()[1]["ticket"]
+    def page_ticket(self) -> str:
+        return self.ask("POST", f"/page/code?code={self.root.manager('OpenPage')[0].partition('#')[2]}")[1]["ticket"]
+
+    def test_a_ticket_survives_a_reboot_but_not_that_of_the_live_page(self) -> None:
+        token = pathlib.Path(self.folder, "known-token")
+        token.write_text("the-same-token-after-a-reboot\n", encoding="ascii")
         self.assert_clean(self.daemon)
-        self.run_system(runtime="other")
+        self.run_system(options=[f"--token-file={token}"])
+        tickets = [self.order()[1]["ticket"], self.headway("ticket", f"--origin={PAGE}", "plant")]
+        page = self.page_ticket()
+        self.assertEqual(self.ask("GET", f"/bus?ticket={page}")[0], 200)
+        self.assert_clean(self.daemon)
+        self.run_system(options=[f"--token-file={token}"], runtime="other")
+        self.assertEqual([*(self.read(ticket).status for ticket in tickets), self.ask("GET", f"/bus?ticket={page}")[0]], [200, 200, 401])
+        self.assertEqual(os.stat(f"{self.folder}/state/ticket-key").st_mode & 0o777, 0o600)
+
+    def test_an_upgrade_adopts_the_key_once(self) -> None:
+        ticket, key = self.order()[1]["ticket"], pathlib.Path(self.folder, "state", "ticket-key")
+        self.assert_clean(self.daemon)
+        key.rename(f"{self.folder}/run/ticket-key")
+        self.run_system()
+        self.assertEqual(self.read(ticket).status, 200)
+        self.assert_clean(self.daemon)
+        key.unlink()
+        self.run_system()
         self.assertEqual([self.read(ticket).status, self.order()[0]], [401, 200])
+
+    def test_machines_that_share_key_and_token_share_tickets_until_the_key_changes(self) -> None:
+        key, token = pathlib.Path(self.folder, "shared-key"), pathlib.Path(self.folder, "shared-token")
+        for path in (key, token):
+            path.write_text(f"the-secret-of-{path.name}\n", encoding="ascii")
+        tickets = []
+        for machine in ("one", "two"):
+            self.assert_clean(self.daemon)
+            self.run_system(settings=f"ticket-key-file={key}\n", options=[f"--token-file={token}"], state=machine, runtime=f"{machine}-run")
+            tickets.append(self.headway("ticket", f"--origin={PAGE}", "plant"))
+        stream = self.read(tickets[0])
+        self.assertEqual((stream.status, os.path.exists(f"{self.folder}/two/ticket-key")), (200, False))
+        key.write_text("a-new-secret-for-all-machines\n", encoding="ascii")
+        self.daemon.kill(signal.SIGHUP)
+        self.assert_closed(stream, "access")
+        self.assertEqual(self.read(tickets[1]).status, 401)
 
     def test_the_ticket_of_a_user_lasts_a_week_at_most(self) -> None:
         order = (self.client_of(1).manager, "CreateTicket", "(sasss)", "plant", [], PAGE)
@@ -342,7 +380,7 @@ class HostTest(AccessCase):
             table = [(host, origin, None if is_host and is_origin else "origin_refused" if is_host else "host_refused")
                      for host, is_host in (hosts | both).items()
                      for origin, is_origin in (("", True), (f"http://{host}", True), (PAGE, True), ("http://6.6.6.6", False), (f"http://{address}:81", False), ("null", False))]
-            requests = [word for host, origin, _ in table for word in ("--next", "-s", "--noproxy", "*", "-w", "\n", f"-HHost:{host}", f"-HOrigin:{origin}", f"http://{address}/health")]
+            requests = [word for host, origin, _ in table for word in ("--next", "-s", "--noproxy", "*", "-w", "\n", f"-HHost:{host}", f"-HOrigin:{origin}", f"-HAuthorization:Bearer {self.own_token()}", f"http://{address}/capabilities")]
             answers = subprocess.check_output(["nsenter", f"--net=/proc/{self.daemon.pid}/ns/net", "curl", *requests[1:]]).splitlines()
             self.assertEqual([(host, origin, json.loads(answer).get("code")) for (host, origin, _), answer in zip(table, answers)], table)
 
