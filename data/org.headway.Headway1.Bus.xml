@@ -38,6 +38,10 @@
         - ``final`` (b): protects the event from eviction in ``routed`` subscriptions, as long as the principal's final events use no more than an eighth of the budget; default false
         - ``retain`` (b): makes the event the retained value of its topic until the next retained event. The data ``null`` removes the value. The publish fails with ``QuotaExceeded`` if it would exceed the settings ``values-max`` or ``values-max-bytes``, or half of either for one principal
         - ``key`` (s): an idempotency key, 1 to 128 characters from A-Z a-z 0-9 . _ : @ / + = -. Publishing the same event again with the same key publishes nothing, returns the original id and sets ``duplicate`` (b) in @outcome, so a publisher that got no reply can safely retry. Keys are scoped to the bus and the principal, and are remembered for ``key-seconds``. Reusing a key for different contents fails with ``KeyReused``
+        - ``ttl-ms`` (t): with ``retain``, remove the value after this many milliseconds unless it has been replaced
+        - ``transient`` (b): with ``retain``, remove the value when the calling connection closes or headwayd restarts
+        - ``delay-ms`` (t), ``at`` (t): schedule the event for this many milliseconds from now, or for this time in milliseconds since 1970, at most a year ahead. @id is then 0, and @outcome has only the time as ``at`` (t)
+        - ``replace`` (b): for a scheduled event, treat ``key`` as its name, and replace the waiting event that has this name
 
         @outcome has the following keys. Ignore unknown keys.
 
@@ -73,6 +77,7 @@
 
         - ``seed`` (b): the events only use up ids and empty the ring; they are neither delivered nor stored. Requires the ``manage`` permission. Default false
         - ``key`` (s): an idempotency key for the whole call, as for Publish()
+        - ``delay-ms`` (t), ``at`` (t), ``replace`` (b): as for Publish(); @events must then have exactly one event
 
         Rate limits apply to the call as a whole. A call that needs more than one second's worth of a rate can never succeed, and fails with ``QuotaExceeded``, naming the setting and its value. With the defaults this happens above 10 MiB (``principal-bytes-per-second``), although a call may carry 16 MiB. Split the call or raise the rate. The other rates are ``principal-events-per-second``, ``uid-bytes-per-second`` and ``uid-events-per-second``.
 
@@ -96,7 +101,7 @@
         @publisher: One end of a socket pair.
         @since: 0.1
 
-        Returns a stream socket, which is the fastest way to publish. Each line written to it is one event as a JSON object, as for ``POST`` in the HTTP API: ``data``, ``topic`` or ``type`` or both, and optionally ``principal``, ``originatorClientId``, ``final``, ``retain``, ``key`` and ``_meta``. headwayd replies to each line on the same socket, in order, with ``{"id":n}``, with ``{"id":n,"duplicate":true}`` for a repeated key, or with ``{"error":text,"code":word,"line":n}``. The codes are those of the HTTP API, with ``position``, ``limit``, ``retryAfterMs`` or ``reason`` where they apply. You can write many lines before you read, but headwayd stops reading while 64 KiB of replies are unread.
+        Returns a stream socket, which is the fastest way to publish. Each line written to it is one event as a JSON object, as for ``POST`` in the HTTP API: ``data``, ``topic`` or ``type`` or both, and optionally ``principal``, ``originatorClientId``, ``final``, ``retain``, ``ttlMs``, ``transient`` (the value ends with this stream), ``delayMs``, ``at``, ``replace``, ``key`` and ``_meta``. headwayd replies to each line on the same socket, in order, with ``{"id":n}``, with ``{"id":n,"duplicate":true}`` for a repeated key, with ``{"at":ms}`` for a scheduled event, or with ``{"error":text,"code":word,"line":n}``. The codes are those of the HTTP API, with ``position``, ``limit``, ``retryAfterMs`` or ``reason`` where they apply. You can write many lines before you read, but headwayd stops reading while 64 KiB of replies are unread.
 
         - ``principal`` (s): the principal for lines that do not name one, as for Publish(); default: the caller's own
         - ``client`` (s): the ``originatorClientId`` for lines that do not have one, 1 to 128 characters from ``A-Z a-z 0-9 . _ : -``
@@ -137,7 +142,7 @@
         - ``max-queued`` (u): give the subscription a queue of this many events, 1 to 65536; ``stream`` only
         - ``budget-bytes`` (t): how many bytes (cost) can wait, 1 to 2^53-1; default: the setting ``route-budget-bytes``. A larger event is lost, with a ``gap`` whose reason is ``oversize``; ``routed`` only
         - ``eviction`` (s): which events are dropped when the budget is used up: ``oldest`` (the default), or ``fair`` for those of principals that exceed their share; ``routed`` only
-        - ``fair`` (b): for a slow subscriber with several publishers. Principals are served round-robin, and only those that send too much lose events. It selects ``routed`` with eviction ``fair``, and limits delivery to 16 events ahead in every way of reading. Default false
+        - ``fair`` (b): for a slow subscriber with several publishers. Principals are served round-robin, also during the replay. Without ``budget-bytes``, an event is lost only if the bus has dropped it too. It selects ``routed`` with eviction ``fair``, and limits delivery to 16 events ahead in every way of reading. Default false
         - ``scope`` (s): deliver only the events of this principal; the empty string is the system principal; ``routed`` only
         - ``scope-system`` (b): with ``scope``, also deliver the events of the system principal; default false; ``routed`` only
         - ``gate`` (s): the name of a gate, 1 to 128 characters from ``A-Z a-z 0-9 . _ : -``. The subscription accepts live events only between OpenGate() and RetireGate(); a replay ignores the gate. A gate belongs to the caller and this bus, and exists as long as a subscription names it. A retired gate is refused
@@ -292,6 +297,44 @@
     </method>
 
     <!--
+        ListScheduled:
+        @after: The empty string for the first page, or @next from the previous call.
+        @max_events: The maximum number of events, at least 1. Values above 1024 are treated as 1024.
+        @events: For each event, soonest first: its time in milliseconds since 1970, its key or the empty string, and the event with the id 0.
+        @next: The value of @after for the next page, or the empty string if this is the last.
+        @since: 0.2
+
+        Lists the scheduled events of the calling user, application or token, at most 1 MiB at a time. With the ``manage`` permission it lists all.
+
+        Errors: ``InvalidOption``, ``NotAuthorized``.
+    -->
+    <method name="ListScheduled">
+      <arg name="after" type="s" direction="in"/>
+      <arg name="max_events" type="u" direction="in"/>
+      <arg name="events" type="a(ts(tsssxsa{sv}))" direction="out"/>
+      <arg name="next" type="s" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.Out0" value="HeadwayScheduledEvents"/>
+    </method>
+
+    <!--
+        CancelScheduled:
+        @key: The key of the events to cancel.
+        @options: ``all`` (b) cancels every event that ListScheduled() shows; @key must then be empty.
+        @count: The number of events cancelled.
+        @since: 0.2
+
+        Cancels scheduled events among those that ListScheduled() shows. On a ``durable`` bus, it returns when the change is on disk.
+
+        Errors: ``InvalidOption``, ``NotAuthorized``, ``QuotaExceeded``, ``Unavailable``.
+    -->
+    <method name="CancelScheduled">
+      <arg name="key" type="s" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="count" type="u" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In1" value="QVariantMap"/>
+    </method>
+
+    <!--
         CreateGroup:
         @name: The name of the consumer group, like a bus name but at most 64 characters long.
         @options: See below.
@@ -333,10 +376,10 @@
 
     <!--
         SetStorage:
-        @options: ``storage``, ``keep-bytes``, ``keep-seconds`` and ``when-full``, as for CreateBus(). Omitted options are left unchanged.
+        @options: Any options of CreateBus(). Omitted options are left unchanged.
         @since: 0.1
 
-        Changes where an existing bus stores its events and how many it keeps. Ids and epoch continue, and subscribers are not affected. The events in the ring, the retained values and the idempotency keys are moved; a bus that moves to memory keeps as many events as fit into its ring. Publishes wait until the change is complete.
+        Changes the storage and the limits of an existing bus. Ids and epoch continue, and existing subscribers keep the limits they started with. The events in the ring, the retained values and the idempotency keys are moved; a bus that moves to memory keeps as many events as fit into its ring. Publishes wait until the change is complete.
 
         Errors: ``InvalidOption``, ``QuotaExceeded``, ``Busy`` (another change is in progress), ``Unavailable`` (a disk error; nothing has changed), ``Closed``, ``NotAuthorized``.
     -->
@@ -503,7 +546,7 @@
         RingSize:
         @since: 0.1
 
-        The capacity of the ring in events, 1 to 1000000.
+        The capacity of the ring in events, 1 to 1000000. It changes only through SetStorage(), which is not signaled.
     -->
     <property name="RingSize" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>

@@ -23,7 +23,7 @@
         @info: See below.
         @since: 0.2
 
-        Takes the jobs that are ready, up to ``max`` and 1 MiB, or waits for the first one. If the group does not exist, it is created with the default options.
+        Takes the jobs that are ready, up to ``max`` and 1 MiB, or waits for the first one. If the group does not exist, it is created with the default options, unless ``worker`` is given.
 
         - ``max`` (u): the maximum number of jobs, 1 to 1024; default 1
         - ``wait-ms`` (u): how long to wait for a job, 0 to 20000 (the default). Even with 0, the call waits for jobs that have to be read from disk

@@ -38,12 +38,12 @@
 
         - ``ring-size`` (u): the number of events kept for replay, 1 to 1000000; default 65536
         - ``ring-max-bytes`` (t): the total size of the events kept for replay, 1 to 2^53-1; default 33554432. One event is always kept
-        - ``max-subscribers`` (u): the number of simultaneous subscriptions, at least 1; default 64. Handlers do not count
+        - ``max-subscribers`` (u): the number of simultaneous subscriptions, at least 1; default 16384. Handlers do not count
         - ``max-queued-bytes`` (t): the total size of the events that can wait in a ``stream`` subscription with ``max-queued``, 1 to 2^53-1; default 2097152
         - ``channel-capacity`` (u): how many events a ``broadcast`` subscription can fall behind, 1 to 1000000; default 1024
         - ``replay-budget-bytes`` (t): the maximum size of one replay, 0 to 2^53-1; the default, 0, means no limit
         - ``storage`` (s): ``memory`` (the default), ``durable`` or ``cluster``. On a ``durable`` bus, a publish returns and subscribers see its events only once they are on disk, so events, ids and epoch survive a crash or power failure. A ``cluster`` bus is a durable bus that several machines share through PostgreSQL; it fails with ``NotSupported`` without the setting ``cluster``
-        - ``keep-bytes`` (t): the total size of the events that a ``durable`` bus keeps on disk, 1 MiB to 1 TiB; default 33554432. All durable buses together can reserve three quarters of the setting ``store-max-bytes``. Not for ``memory`` buses, which are limited by their ring
+        - ``keep-bytes`` (t): the total size of the events that a ``durable`` bus keeps on disk, 1 MiB to 1 TiB; default 33554432. The default is only an upper bound, but a value that you give is reserved. All buses together can reserve three quarters of the setting ``store-max-bytes``. Not for ``memory`` buses, which are limited by their ring
         - ``keep-seconds`` (t): subscribers get no events older than this, on any storage; retained values do not expire. The default, 0, means no limit
         - ``when-full`` (s): with ``drop`` (the default), a full bus deletes its oldest events. With ``refuse``, which requires ``durable``, it never deletes an unfinished job and refuses publishes instead
 
@@ -194,7 +194,7 @@
         @ticket: The value for ``?ticket=`` in the URL of a stream.
         @since: 0.1
 
-        Creates a ticket that lets the pages of one origin read one bus. The ticket becomes invalid early if the token in HttpTokenFile is renewed.
+        Creates a ticket that lets the pages of one origin read one bus. The ticket becomes invalid early if the token in HttpTokenFile changes.
 
         Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``NotAuthorized``, ``TooLarge``.
     -->

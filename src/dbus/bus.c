@@ -12,6 +12,7 @@
 #include "dbus/publish.h"
 #include "dbus/publisher.h"
 #include "dbus/reader.h"
+#include "dbus/scheduled.h"
 #include "dbus/subscription.h"
 
 #include <string.h>
@@ -139,6 +140,18 @@ static void
 handle_list_groups (HwDBusCall *call)
 {
   hw_dbus_list_groups (call, get_self (call)->bus);
+}
+
+static void
+handle_list_scheduled (HwDBusCall *call)
+{
+  hw_dbus_list_scheduled (call, get_self (call)->bus);
+}
+
+static void
+handle_cancel_scheduled (HwDBusCall *call)
+{
+  hw_dbus_cancel_scheduled (call, get_self (call)->bus);
 }
 
 /* --- Gates ---------------------------------------------------------------------------------- */
@@ -295,6 +308,8 @@ static const HwDBusMethod methods[] = {
   { "ListHandlers", handle_list_handlers, 0, TRUE },
   { "CreateGroup", handle_create_group, 0, TRUE },
   { "ListGroups", handle_list_groups, 0, TRUE },
+  { "ListScheduled", handle_list_scheduled, 0, TRUE },
+  { "CancelScheduled", handle_cancel_scheduled, 0, TRUE },
   { "OpenGate", handle_open_gate, 0, TRUE },
   { "RetireGate", handle_retire_gate, 0, TRUE },
   { "SwapGates", handle_swap_gates, 0, TRUE },

@@ -16,6 +16,10 @@
 /* Bytes that the arguments of a call may have, unless its method allows more. */
 #define CALL_BYTES_MAX (1024 * 1024)
 
+/* The system bus disconnects the sender of a message over 32 MiB, and a message takes more bytes on
+ * the wire than in a GVariant. */
+#define REPLY_BYTES_MAX (20 * 1024 * 1024)
+
 /* Bytes of an error message, which may quote an argument of any length. */
 #define TEXT_MAX 2048
 
@@ -110,6 +114,7 @@ reject_large (HwDBusCall *call, gsize bytes, gsize bytes_max)
                            "the arguments of %s are %" G_GSIZE_FORMAT
                            " bytes long, but the limit is %" G_GSIZE_FORMAT,
                            g_dbus_message_get_member (call->message), bytes, bytes_max);
+  hw_dbus_peer_report (call->peer, error);
   hw_dbus_call_fail (call, error);
 }
 
@@ -275,7 +280,8 @@ hw_dbus_door_new (GDBusConnection *connection,
   self->hub = g_object_ref (hub);
   self->tokens = g_object_ref (tokens);
   self->is_session = is_session;
-  self->peers = hw_dbus_peers_new (connection, is_session, engine->principals, handle, self);
+  self->peers =
+    hw_dbus_peers_new (connection, is_session, engine->principals, engine->security, handle, self);
   self->callees = hw_callees_new ();
   self->methods = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, method_free);
   self->objects = g_hash_table_new_full (g_str_hash, g_str_equal, NULL, hw_dbus_object_unref);
@@ -460,6 +466,18 @@ hw_dbus_door_remove (HwDBusDoor *self, gpointer object)
   g_hash_table_remove (self->objects, removed->path);
 }
 
+gboolean
+hw_dbus_door_claim_socket (HwDBusDoor *self, HwDBusPeer *peer, HwClaim *claim, GError **error)
+{
+  GError *refusal = NULL;
+
+  if (hw_engine_claim_sockets (self->engine, &peer->caller, claim, 1, &refusal))
+    return TRUE;
+  hw_dbus_peer_report (peer, refusal);
+  g_propagate_error (error, refusal);
+  return FALSE;
+}
+
 /* --- Answers -------------------------------------------------------------------------------- */
 
 static void
@@ -484,14 +502,26 @@ void
 hw_dbus_call_return (HwDBusCall *self, GVariant *value)
 {
   g_autoptr (GVariant) owned = value != NULL ? g_variant_ref_sink (value) : NULL;
+  gsize bytes = owned != NULL ? g_variant_get_size (owned) : 0;
+  GError *error = NULL;
 
-  if (owned == NULL || hw_dbus_account_can_take (&self->peer->account, g_variant_get_size (owned)))
-    answer (self, NULL, owned, NULL);
-  else
-    hw_dbus_call_refuse (self, HW_ERROR_QUOTA_EXCEEDED,
-                         "the message bus has no room for a reply of %zu bytes, because clients "
-                         "are not reading theirs; try again later",
-                         g_variant_get_size (owned));
+  if (bytes > REPLY_BYTES_MAX)
+    hw_set_error_with_limit (
+      &error, HW_ERROR_TOO_LARGE, REPLY_BYTES_MAX,
+      "the reply would be %zu bytes long, but the limit on D-Bus is %d; use HTTP instead", bytes,
+      REPLY_BYTES_MAX);
+  else if (!hw_dbus_account_can_take (&self->peer->account, bytes))
+    hw_set_error_with_limit (&error, HW_ERROR_QUOTA_EXCEEDED, 0,
+                             "the message bus has no room for a reply of %zu bytes, because "
+                             "clients are not reading theirs; try again later",
+                             bytes);
+  if (error == NULL)
+    {
+      answer (self, NULL, owned, NULL);
+      return;
+    }
+  hw_dbus_peer_report (self->peer, error);
+  hw_dbus_call_fail (self, error);
 }
 
 void

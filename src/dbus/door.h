@@ -167,6 +167,12 @@ void hw_dbus_door_add (HwDBusDoor *self, gpointer object, char *path);
 /* Idempotent. */
 void hw_dbus_door_remove (HwDBusDoor *self, gpointer object);
 
+/* Counts one socket for @peer in @claim. FALSE with QUOTA_EXCEEDED, which is also reported. */
+gboolean hw_dbus_door_claim_socket (HwDBusDoor *self,
+                                    HwDBusPeer *peer,
+                                    HwClaim *claim,
+                                    GError **error);
+
 /* Finds the object and the method of a call that has waited, and calls it. */
 void hw_dbus_call_handle (HwDBusCall *self);
 /* Whether the caller may know the object at @path. Everybody may know those that are no buses. */

@@ -32,6 +32,7 @@ dbus_lib = static_library('headway-dbus', dbus_info, files(
     'publish.c',
     'publisher.c',
     'reader.c',
+    'scheduled.c',
     'service.c',
     'signals.c',
     'standard.c',

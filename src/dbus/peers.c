@@ -4,6 +4,7 @@
 #include "dbus/peers.h"
 
 #include "access/identity.h"
+#include "base/clock.h"
 #include "base/error.h"
 #include "base/names.h"
 
@@ -32,6 +33,7 @@ struct _HwDBusPeers
   GDBusConnection *connection;  /* owned */
   HwDBusMeter *meter;           /* owned */
   HwPrincipalTable *principals; /* owned */
+  HwSecurityMonitor *security;  /* owned */
   gboolean is_session;
   HwDBusHandle handle;
   gpointer user_data;        /* borrowed, outlives self */
@@ -61,6 +63,26 @@ static const struct
 
 G_STATIC_ASSERT (G_N_ELEMENTS (limits) == HW_DBUS_N_CHARGES);
 
+void
+hw_dbus_peer_report (HwDBusPeer *self, const GError *error)
+{
+  if (self->peers != NULL)
+    hw_security_monitor_add_error (self->peers->security, self->caller.uid, self->caller.principal,
+                                   NULL, error, hw_clock_now ());
+}
+
+static gboolean
+check_count (HwDBusPeer *peer, HwDBusChargeKind kind, GError **error)
+{
+  if (peer->counts[kind] < limits[kind].maximum)
+    return TRUE;
+  hw_set_error_with_limit (
+    error, HW_ERROR_QUOTA_EXCEEDED, limits[kind].maximum,
+    "connection %s already has %u %s, and the fixed limit per connection is %u", peer->name,
+    peer->counts[kind], limits[kind].what, limits[kind].maximum);
+  return FALSE;
+}
+
 static gboolean
 check_bytes (HwDBusPeer *peer, guint64 bytes, GError **error)
 {
@@ -84,6 +106,8 @@ hw_dbus_charge_take (HwDBusCharge *self,
                      void (*peer_left) (HwDBusCharge *self),
                      GError **error)
 {
+  GError *refusal = NULL;
+
   g_return_val_if_fail (self->peer == NULL, FALSE);
 
   /* Events that it sent before it left are published. */
@@ -95,15 +119,13 @@ hw_dbus_charge_take (HwDBusCharge *self,
                    peer->name);
       return FALSE;
     }
-  if (peer->counts[kind] >= limits[kind].maximum)
+  if (!check_count (peer, kind, &refusal) ||
+      (kind == HW_DBUS_CHARGE_PUBLISH && !check_bytes (peer, bytes, &refusal)))
     {
-      hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, limits[kind].maximum,
-                               "connection %s already has %u %s, and the limit is %u", peer->name,
-                               peer->counts[kind], limits[kind].what, limits[kind].maximum);
+      hw_dbus_peer_report (peer, refusal);
+      g_propagate_error (error, refusal);
       return FALSE;
     }
-  if (kind == HW_DBUS_CHARGE_PUBLISH && !check_bytes (peer, bytes, error))
-    return FALSE;
 
   *self = (HwDBusCharge){ hw_dbus_peer_ref (peer), kind, bytes, { self, NULL, NULL }, peer_left };
   peer->counts[kind]++;
@@ -179,6 +201,21 @@ hw_dbus_peer_leave (HwDBusPeer *self)
       if (peer_left != NULL)
         peer_left (charge);
     }
+  g_clear_pointer (&self->presence, hw_presence_end);
+}
+
+HwPresence *
+hw_dbus_peer_ref_presence (HwDBusPeer *self)
+{
+  HwPresence *presence;
+
+  if (self->presence == NULL)
+    self->presence = hw_presence_new (&self->caller);
+  presence = hw_presence_ref (self->presence);
+  /* A call that has waited for its bus can be handled after its sender has left. */
+  if (self->has_left)
+    g_clear_pointer (&self->presence, hw_presence_end);
+  return presence;
 }
 
 /* --- Answers -------------------------------------------------------------------------------- */
@@ -317,6 +354,7 @@ on_late (HwDBusWaiter *waiter)
   g_autoptr (GError) error = lacks_fd ? hw_dbus_account_new_fd_error (&peer->account)
                                       : hw_dbus_account_new_error (&peer->account);
 
+  hw_dbus_peer_report (peer, error);
   refuse (peer, hw_dbus_peer_get_serial (message), HW_ERROR_QUOTA_EXCEEDED, error->message);
   wait_for_room (peer);
 }
@@ -359,7 +397,11 @@ on_room_to_refuse (HwDBusWaiter *waiter)
                      peer->name, hw_dbus_account_get_unread (&peer->account));
 
   for (guint i = 0; i < n; i++)
-    refuse (peer, g_array_index (peer->refused, guint32, i), HW_ERROR_QUOTA_EXCEEDED, text);
+    {
+      hw_security_monitor_add_limit (peer->peers->security, HW_SECURITY_QUOTA_EXCEEDED,
+                                     peer->caller.uid, NULL, NULL, text, hw_clock_now ());
+      refuse (peer, g_array_index (peer->refused, guint32, i), HW_ERROR_QUOTA_EXCEEDED, text);
+    }
   g_array_remove_range (peer->refused, 0, n);
   wait_to_refuse (peer);
 }
@@ -580,7 +622,8 @@ hw_dbus_peers_is_idle (HwDBusPeers *self)
     {
       HwDBusPeer *peer = value;
 
-      if (!g_queue_is_empty (&peer->held) || !g_queue_is_empty (&peer->charges))
+      if (!g_queue_is_empty (&peer->held) || !g_queue_is_empty (&peer->charges) ||
+          peer->presence != NULL)
         return FALSE;
     }
   return TRUE;
@@ -660,6 +703,7 @@ hw_dbus_peers_finalize (GObject *object)
   g_object_unref (self->cancellable);
   g_object_unref (self->connection);
   hw_principal_table_unref (self->principals);
+  hw_security_monitor_unref (self->security);
   G_OBJECT_CLASS (hw_dbus_peers_parent_class)->finalize (object);
 }
 
@@ -683,6 +727,7 @@ HwDBusPeers *
 hw_dbus_peers_new (GDBusConnection *connection,
                    gboolean is_session,
                    HwPrincipalTable *principals,
+                   HwSecurityMonitor *security,
                    HwDBusHandle handle,
                    gpointer user_data)
 {
@@ -692,6 +737,7 @@ hw_dbus_peers_new (GDBusConnection *connection,
   self->meter = hw_dbus_meter_new (connection, !is_session);
   self->is_session = is_session;
   self->principals = hw_principal_table_ref (principals);
+  self->security = hw_security_monitor_ref (security);
   self->handle = handle;
   self->user_data = user_data;
   /* A single match rule serves all peers, because a system message bus allows only 512. A peer that

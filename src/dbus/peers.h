@@ -3,6 +3,7 @@
 
 #include "access/caller.h"
 #include "dbus/meter.h"
+#include "engine/event/presence.h"
 
 G_BEGIN_DECLS
 
@@ -43,6 +44,7 @@ typedef struct
   GQueue charges;  /* HwDBusCharge (borrowed) */
   GQueue promises; /* HwDBusPromise (borrowed) */
   gboolean has_left;
+  HwPresence *presence; /* owned, nullable */
 
   /* For HwDBusPeers alone. */
   HwDBusPeers *peers; /* borrowed, nullable: outlives the peer's time in it */
@@ -78,6 +80,9 @@ void hw_dbus_peer_unref (HwDBusPeer *self);
 /* Releases all charges, and calls their @peer_left. */
 void hw_dbus_peer_leave (HwDBusPeer *self);
 
+/* Returns: (transfer full): what the transient values of the peer end with. */
+HwPresence *hw_dbus_peer_ref_presence (HwDBusPeer *self);
+
 /* The serial to answer @message by; 0 if its sender expects no answer. */
 guint32 hw_dbus_peer_get_serial (GDBusMessage *message);
 
@@ -96,6 +101,10 @@ void hw_dbus_peer_answer (HwDBusPeer *self,
                           const char *error_name,
                           GVariant *body,
                           GUnixFDList *fds);
+
+/* Reports to the journal and the metrics that the peer has reached a limit that the engine does not
+ * report itself. */
+void hw_dbus_peer_report (HwDBusPeer *self, const GError *error);
 
 /* @bytes: for HW_DBUS_CHARGE_PUBLISH. HW_ERROR_QUOTA_EXCEEDED if the peer has enough. */
 gboolean hw_dbus_charge_take (HwDBusCharge *self,
@@ -124,6 +133,7 @@ typedef void (*HwDBusHandle) (HwDBusPeer *peer, GDBusMessage *message, gpointer 
 HwDBusPeers *hw_dbus_peers_new (GDBusConnection *connection,
                                 gboolean is_session,
                                 HwPrincipalTable *principals,
+                                HwSecurityMonitor *security,
                                 HwDBusHandle handle,
                                 gpointer user_data);
 

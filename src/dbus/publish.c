@@ -11,6 +11,9 @@
 /* HW_KEY_CHARACTERS as HwOptionSpec takes them. */
 #define HW_KEY_RANGES "A-Z a-z 0-9 . _ : @ / + = -"
 
+#define NO_TIME   G_MAXUINT64
+#define NO_TIMING ((HwDBusTiming){ NO_TIME, NO_TIME, FALSE })
+
 /* A call whose batch is on its way. */
 typedef struct
 {
@@ -24,11 +27,15 @@ typedef struct
 {
   gboolean is_seed;
   const char *key;
+  HwDBusTiming timing;
 } ManyOptions;
 
 static const HwOptionSpec many_specs[] = {
   { "seed", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (ManyOptions, is_seed) },
   { "key", HW_OPTION_STRING, G_STRUCT_OFFSET (ManyOptions, key), 1, HW_KEY_MAX, HW_KEY_RANGES },
+  { "delay-ms", HW_OPTION_UINT64, G_STRUCT_OFFSET (ManyOptions, timing.delay_ms), 0, HW_ID_MAX },
+  { "at", HW_OPTION_UINT64, G_STRUCT_OFFSET (ManyOptions, timing.at_ms), 0, HW_ID_MAX },
+  { "replace", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (ManyOptions, timing.replaces) },
   { NULL },
 };
 
@@ -87,14 +94,17 @@ get_value (HwDBusLastOutcome *last, const HwBatch *batch)
   return last->value;
 }
 
-/* (transfer floating): tells that nothing was published. */
+/* (transfer floating): tells why nothing was published. */
 static GVariant *
-new_repetition (void)
+new_unpublished (const HwBatch *batch)
 {
   GVariantBuilder builder;
 
   g_variant_builder_init (&builder, G_VARIANT_TYPE_VARDICT);
-  hw_dbus_add (&builder, "duplicate", "b", TRUE);
+  if (batch->at_ms != 0)
+    hw_dbus_add (&builder, "at", "t", (guint64) batch->at_ms);
+  if (batch->is_repetition)
+    hw_dbus_add (&builder, "duplicate", "b", TRUE);
   return g_variant_builder_end (&builder);
 }
 
@@ -114,7 +124,8 @@ on_done (HwBatch *batch, const GError *error, gpointer user_data)
   values[n++] = g_variant_new_uint64 (batch->first_id);
   if (pending->is_many)
     values[n++] = g_variant_new_uint32 (batch->events->len);
-  values[n++] = batch->is_repetition ? new_repetition () : get_value (pending->last, batch);
+  values[n++] = batch->is_repetition || batch->at_ms != 0 ? new_unpublished (batch)
+                                                          : get_value (pending->last, batch);
   hw_dbus_call_return (pending->call, g_variant_new_tuple (values, n));
 }
 
@@ -127,6 +138,9 @@ typedef struct
   const char *key;
   gboolean is_final;
   gboolean is_retained;
+  guint64 ttl_ms;
+  gboolean is_transient;
+  HwDBusTiming timing;
 } PublishOptions;
 
 /* The engine checks type and principal, because it has an error of its own for each. */
@@ -139,6 +153,11 @@ static const HwOptionSpec publish_specs[] = {
   { "key", HW_OPTION_STRING, G_STRUCT_OFFSET (PublishOptions, key), 1, HW_KEY_MAX, HW_KEY_RANGES },
   { "final", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_final) },
   { "retain", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_retained) },
+  { "ttl-ms", HW_OPTION_UINT64, G_STRUCT_OFFSET (PublishOptions, ttl_ms), 1, HW_ID_MAX },
+  { "transient", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_transient) },
+  { "delay-ms", HW_OPTION_UINT64, G_STRUCT_OFFSET (PublishOptions, timing.delay_ms), 0, HW_ID_MAX },
+  { "at", HW_OPTION_UINT64, G_STRUCT_OFFSET (PublishOptions, timing.at_ms), 0, HW_ID_MAX },
+  { "replace", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, timing.replaces) },
   { NULL },
 };
 
@@ -146,7 +165,7 @@ gboolean
 hw_dbus_read_publication (
   HwDBusPublication *self, const char *topic, const char *data, GVariant *options, GError **error)
 {
-  PublishOptions values = { 0 };
+  PublishOptions values = { .timing = NO_TIMING };
 
   if (!hw_options_parse (options, publish_specs, &values, NULL, error))
     return FALSE;
@@ -162,12 +181,57 @@ hw_dbus_read_publication (
       .meta_length = values.meta != NULL ? strlen (values.meta) : 0,
       .is_final = values.is_final,
       .is_retained = values.is_retained,
+      .is_transient = values.is_transient,
+      .ttl_ms = (gint64) values.ttl_ms,
     },
     .names_principal = values.principal != NULL,
     .principal = values.principal,
     .key = values.key,
+    .timing = values.timing,
   };
   return TRUE;
+}
+
+static gboolean
+set_timing (HwBatch *batch, const HwDBusTiming *timing, HwInstant now, GError **error)
+{
+  if (timing->delay_ms != NO_TIME && timing->at_ms != NO_TIME)
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                           "options \"delay-ms\" and \"at\" cannot be used together");
+      return FALSE;
+    }
+  if (timing->delay_ms != NO_TIME)
+    batch->at_ms = now.real_us / 1000 + (gint64) timing->delay_ms;
+  /* In a batch, 0 means that it is not scheduled. */
+  if (timing->at_ms != NO_TIME)
+    batch->at_ms = MAX ((gint64) timing->at_ms, 1);
+  batch->replaces = timing->replaces;
+  return TRUE;
+}
+
+/* Takes the options that concern the batch, which only the one event of Publish() can have. */
+static gboolean
+set_batch_options (
+  HwBatch *batch, const HwDBusPublication *read, gboolean is_alone, HwInstant now, GError **error)
+{
+  const char *given = read->key != NULL                  ? "key"
+                      : read->timing.delay_ms != NO_TIME ? "delay-ms"
+                      : read->timing.at_ms != NO_TIME    ? "at"
+                      : read->timing.replaces            ? "replace"
+                                                         : NULL;
+
+  if (given == NULL)
+    return TRUE;
+  if (!is_alone)
+    {
+      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                   "option \"%s\" applies to the whole call and cannot be set on a single event",
+                   given);
+      return FALSE;
+    }
+  batch->key = g_strdup (read->key);
+  return set_timing (batch, &read->timing, now, error);
 }
 
 /* Checks @event, a `(ssa{sv})`, and adds it to @batch. A format string for g_variant_get() would
@@ -177,7 +241,7 @@ add_event (HwDBusCall *call,
            HwBus *bus,
            HwBatch *batch,
            GVariant *event,
-           gboolean may_have_key,
+           gboolean is_alone,
            HwInstant now,
            GError **error)
 {
@@ -194,22 +258,15 @@ add_event (HwDBusCall *call,
     return FALSE;
   principal = hw_engine_choose_principal (call->door->engine, &call->peer->caller, bus->log->name,
                                           read.names_principal, read.principal, error);
-  if (principal == NULL)
+  if (principal == NULL || !set_batch_options (batch, &read, is_alone, now, error))
     return FALSE;
-  if (read.key != NULL && !may_have_key)
-    {
-      g_set_error_literal (
-        error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-        "option \"key\" applies to the whole call and cannot be set on a single event");
-      return FALSE;
-    }
-  if (may_have_key)
-    batch->key = g_strdup (read.key);
   read.publication.principal = principal;
   added = hw_event_new (&read.publication, cost_max, now, error);
   if (added == NULL)
     return FALSE;
   hw_batch_add (batch, added);
+  if (read.publication.is_transient && batch->presence == NULL)
+    batch->presence = hw_dbus_peer_ref_presence (call->peer);
   return hw_engine_check_topic (call->door->engine, &call->peer->caller, HW_VERB_PUBLISH,
                                 bus->log->name, hw_event_get_topic (added), error);
 }
@@ -311,7 +368,7 @@ hw_dbus_publish_many (HwDBusCall *call, HwBus *bus, HwDBusLastOutcome *last)
   g_autoptr (GVariant) events = NULL;
   g_autoptr (GVariant) options = NULL;
   HwInstant now = hw_clock_now ();
-  ManyOptions values = { 0 };
+  ManyOptions values = { .timing = NO_TIMING };
   Pending *pending;
   HwBatch *batch;
   GError *error = NULL;
@@ -336,6 +393,7 @@ hw_dbus_publish_many (HwDBusCall *call, HwBus *bus, HwDBusLastOutcome *last)
   batch = hw_batch_new ((guint) g_variant_n_children (events), on_done, pending);
   batch->is_seed = values.is_seed;
   batch->key = g_strdup (values.key);
-  add_events (call, bus, batch, events, now, &error);
+  if (set_timing (batch, &values.timing, now, &error))
+    add_events (call, bus, batch, events, now, &error);
   publish (pending, bus, batch, now, error);
 }

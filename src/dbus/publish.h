@@ -17,6 +17,14 @@ typedef struct
   HwOutcome outcome;
 } HwDBusLastOutcome;
 
+/* When to publish, in milliseconds. G_MAXUINT64 marks a time that was not given. */
+typedef struct
+{
+  guint64 delay_ms;
+  guint64 at_ms;
+  gboolean replaces;
+} HwDBusTiming;
+
 /**
  * HwDBusPublication:
  * @publication: all of the event but its principal; borrowed from the arguments
@@ -32,6 +40,7 @@ typedef struct
   gboolean names_principal;
   const char *principal;
   const char *key;
+  HwDBusTiming timing;
 } HwDBusPublication;
 
 /* Reads the arguments of Publish(), or one event of PublishMany(), without a copy. FALSE with

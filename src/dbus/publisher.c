@@ -171,6 +171,16 @@ add_answer (
   g_string_append_printf (self->answers, ",\"line\":%" G_GUINT64_FORMAT "}\n", line);
 }
 
+static void
+add_scheduled (gpointer user_data, gint64 at_ms, gboolean is_repetition)
+{
+  Publisher *self = user_data;
+
+  if (!self->is_deaf)
+    g_string_append_printf (self->answers, "{\"at\":%" G_GINT64_FORMAT "%s}\n", at_ms,
+                            is_repetition ? ",\"duplicate\":true" : "");
+}
+
 /* Unread input in a closed socket would reset it. The client would find an error behind the last
  * answer, in place of the end. */
 static void
@@ -236,7 +246,8 @@ turn_done (gpointer user_data, HwLinesState state)
   hw_polled_watch (hw_line_publisher_get_polled (self->lines), condition);
 }
 
-static const HwLinePublisherClass publisher_class = { read_input, has_room, add_answer, turn_done };
+static const HwLinePublisherClass publisher_class = { read_input, has_room, add_answer, turn_done,
+                                                      add_scheduled };
 
 /* Lines that the client has sent are still published, as far as the rates allow at once (decision
  * 13). */
@@ -352,8 +363,7 @@ open_publisher (HwDBusDoor *door,
 
   if (!hw_dbus_charge_take (&self->charge, peer, HW_DBUS_CHARGE_PUBLISHER, 0, on_peer_left,
                             error) ||
-      !hw_engine_claim_sockets (door->engine, &peer->caller, &self->socket, 1, error) ||
-      !make_pair (fds, error))
+      !hw_dbus_door_claim_socket (door, peer, &self->socket, error) || !make_pair (fds, error))
     {
       hw_claim_clear (&self->socket);
       hw_dbus_charge_release (&self->charge);

@@ -387,8 +387,7 @@ open_stream (Reading *self, HwStreamFormat format, GError **error)
   int fd = -1;
 
   hw_subscription_detach (self->subscription, &self->sink);
-  if (hw_engine_claim_sockets (self->object.door->engine, &self->owner->caller, &stream->socket, 1,
-                               error))
+  if (hw_dbus_door_claim_socket (self->object.door, self->owner, &stream->socket, error))
     stream->writer = hw_stream_hub_open (self->object.door->hub, self->subscription, format,
                                          on_released, stream, &fd, error);
   if (stream->writer == NULL)

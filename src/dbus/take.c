@@ -271,14 +271,20 @@ ask_engine (Take *self, const Options *given, GError **error)
                             .wait_ms = given->wait_ms,
                             .lease_ms = given->lease_ms,
                             .until_empty = given->until_empty };
+  HwEngine *engine = self->call->door->engine;
   const HwCaller *caller = &self->call->peer->caller;
   HwInstant now = hw_clock_now ();
   HwGroup *group;
 
   if (!hw_take_options_check (&options, error))
     return FALSE;
-  group = hw_engine_put_group (self->call->door->engine, caller, self->bus, self->group, NULL, now,
-                               NULL, error);
+  /* A worker has created its group with options, which a deleted group must not come back without.
+   */
+  if (given->worker != NULL)
+    group = hw_engine_find_group (engine, caller, self->bus, self->group, HW_GROUP_ACCESS_WORK, now,
+                                  error);
+  else
+    group = hw_engine_put_group (engine, caller, self->bus, self->group, NULL, now, NULL, error);
   if (group == NULL || (given->ack != NULL && !hw_group_ack (group, given->ack, now, error)))
     return FALSE;
   options.worker = hw_dbus_watch_worker (self->call, given->worker);

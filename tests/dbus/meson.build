@@ -27,14 +27,16 @@ foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', '
   )
 endforeach
 
-test('dbus-groups', python,
-  args: files('test-dbus-groups.py'),
-  depends: [headwayd_exe, headway_exe],
-  protocol: 'tap',
-  suite: 'integration',
-  env: dbus_test_env,
-  timeout: 120,
-)
+foreach name : ['dbus-groups', 'dbus-timed']
+  test(name, python,
+    args: files('test-' + name + '.py'),
+    depends: [headwayd_exe, headway_exe],
+    protocol: 'tap',
+    suite: 'integration',
+    env: dbus_test_env,
+    timeout: 240,
+  )
+endforeach
 
 long_dbus_env = dbus_test_env
 long_dbus_env.set('HEADWAY_LONG', '1')
@@ -42,9 +44,10 @@ foreach name : ['dbus-flood', 'dbus-subscription', 'dbus-system-bus']
   test(name + '-long',
     python,
     args: files('test-' + name + '.py'),
-    depends: dbus_test_server,
+    depends: [dbus_test_server, headwayd_exe, headway_exe],
     protocol: 'tap',
     suite: 'long',
+    is_parallel: false,
     env: long_dbus_env,
     timeout: 600,
   )

@@ -42,7 +42,12 @@ class Raw:
 
     def flood(self, path, interface, method, signature, *values, times):
         """As send(), of so many that are alike, each with a serial of its own."""
-        message = Gio.DBusMessage.new_method_call(NAME, path, interface, method)
+        self.repeat(Gio.DBusMessage.new_method_call(NAME, path, interface, method), signature, values, times)
+
+    def flood_signals(self, path, interface, member, signature, *values, times):
+        self.repeat(Gio.DBusMessage.new_signal(path, interface, member), signature, values, times)
+
+    def repeat(self, message, signature, values, times):
         message.set_serial(1)
         if values:
             message.set_body(GLib.Variant(signature, values))

@@ -117,7 +117,8 @@ class GroupTest(Case):
         self.assert_refused("InvalidName", create_group, self.own, "x" * 65)
 
     def test_only_take_creates_a_group(self) -> None:
-        for call in (self.group.counts, lambda: self.group.call("Ack", "(as)", []), lambda: self.group.call("Delete")):
+        for call in (self.group.counts, lambda: self.group.call("Ack", "(as)", []), lambda: self.group.call("Delete"),
+                     lambda: self.group.take(worker="w")):
             self.assert_refused("NoSuchGroup", call)
         for given in ({"max": 0}, {"max": 1025}, {"wait_ms": 20001}, {"lease_ms": 0}, {"worker": ""}):
             self.assert_refused("InvalidOption", lambda: self.group.take(**given))

@@ -84,6 +84,23 @@ def a_connection_has_256_subscriptions(server, name):
 
 
 @suite.test
+def a_refusal_of_a_connection_is_counted(server, name):
+    client = server.client()
+    bus = client.bus(name)
+
+    def count():
+        return sum(value for metric, labels, value in client.manager('ListMetrics')[0]
+                   if metric == 'headway_security_events_total' and 'quota_exceeded' in labels.values())
+
+    for _ in range(64):
+        bus.start_fetch(timeout_ms=20000)
+    before = count()
+    expect('QuotaExceeded', bus.fetch, timeout_ms=20000, says='limit per connection is 64')
+    same(count(), before + 1)
+    client.leave()
+
+
+@suite.test
 def a_connection_has_64_pending_calls(server, name):
     client = server.client()
     bus = client.bus(name, max_subscribers=100)

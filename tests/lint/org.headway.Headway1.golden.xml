@@ -171,6 +171,17 @@
     <property name="SubscriberCount" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
+    <method name="ListScheduled">
+      <arg name="after" type="s" direction="in"/>
+      <arg name="max_events" type="u" direction="in"/>
+      <arg name="events" type="a(ts(tsssxsa{sv}))" direction="out"/>
+      <arg name="next" type="s" direction="out"/>
+    </method>
+    <method name="CancelScheduled">
+      <arg name="key" type="s" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="count" type="u" direction="out"/>
+    </method>
     <method name="CreateGroup">
       <arg name="name" type="s" direction="in"/>
       <arg name="options" type="a{sv}" direction="in"/>
