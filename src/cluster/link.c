@@ -25,7 +25,7 @@ struct _HwLink
   gboolean has_warned;                    /* of an outdated schema */
   guint n_queries;                        /* without an answer */
   HwQueryKind kinds[HW_LINK_QUERIES_MAX]; /* of these queries */
-  gboolean is_confirming;                 /* `result` waits for the transaction that follows it */
+  guint n_parts;                          /* of the first query, which have got their results */
   gint64 since_us;  /* of the attempt or the first query; 0: neither is under way */
   PGresult *result; /* owned, nullable: counts only once the commit has ended too */
   GError *fault;    /* owned, nullable: ends the connection in the next dispatch */
@@ -52,7 +52,8 @@ hw_link_close (HwLink *self)
   g_clear_pointer (&self->result, PQclear);
   g_clear_pointer (&self->connection, PQfinish);
   g_clear_error (&self->fault);
-  self->is_flushing = self->is_confirming = FALSE;
+  self->is_flushing = FALSE;
+  self->n_parts = 0;
   self->n_queries = 0;
   self->since_us = 0;
 }
@@ -140,42 +141,36 @@ answer (HwLink *self)
   g_autoptr (PGresult) result = g_steal_pointer (&self->result);
   g_autoptr (GError) refusal = read_refusal (result);
 
-  self->is_confirming = FALSE;
+  self->n_parts = 0;
   self->kinds[0] = self->kinds[1];
   self->since_us = --self->n_queries > 0 ? g_get_monotonic_time () : 0;
   self->klass->answered (self->data, result, refusal);
 }
 
-/* A query gives its rows, then maybe a failure of its commit, and last PGRES_PIPELINE_SYNC. Its
- * confirmation does the same. */
+/* A commit that fails gives an error in place of the result of the next part. */
 static void
 take_result (HwLink *self)
 {
   g_autoptr (PGresult) result = PQgetResult (self->connection);
   g_autoptr (GError) refusal = read_refusal (result);
+  const HwQueryPart *part = hw_query_list_parts (self->kinds[0]) + self->n_parts;
   ExecStatusType status = PQresultStatus (result);
+  gboolean is_good = status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK || refusal != NULL;
 
   if (PQstatus (self->connection) != CONNECTION_OK)
     set_fault (self, NULL);
   if (result == NULL || self->fault != NULL)
     return;
-  if (status == PGRES_PIPELINE_SYNC && !self->is_confirming &&
-      hw_query_is_confirmed (self->kinds[0]))
-    self->is_confirming = TRUE;
-  else if (status == PGRES_PIPELINE_SYNC)
-    answer (self);
-  else if (self->is_confirming && status == PGRES_TUPLES_OK)
-    {
-      if (PQntuples (result) == 0)
-        set_fault (
-          self,
-          "cannot confirm the second copy that cluster-copies=2 requires; " HW_MIGRATION_ADVICE);
-    }
-  else if (self->result == NULL &&
-           (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK || refusal != NULL))
-    self->result = g_steal_pointer (&result);
-  else
+  self->n_parts++;
+  if (*part == HW_PART_SYNC ? status != PGRES_PIPELINE_SYNC : !is_good)
     set_fault (self, PQresultErrorField (result, PG_DIAG_MESSAGE_PRIMARY));
+  else if (hw_query_part_confirms (*part) && PQntuples (result) == 0)
+    set_fault (
+      self, "cannot confirm the second copy that cluster-copies=2 requires; " HW_MIGRATION_ADVICE);
+  else if (*part == HW_PART_CALL)
+    self->result = g_steal_pointer (&result);
+  else if (part[1] == HW_PART_END)
+    answer (self);
 }
 
 static void

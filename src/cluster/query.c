@@ -31,12 +31,21 @@
  *
  * That statement also notifies the other machines. NOTIFY holds a server-wide lock until its commit
  * has ended, and a transaction that writes nothing else waits for neither disk nor standby. */
-#define CONFIRM "SELECT WHERE "
-#define ANNOUNCE                                                                                   \
-  "SELECT pg_notify ('headway', coalesce ($1, current_setting ('headway.news'))) WHERE "
+static const struct
+{
+  const char *name;
+  const char *sql;
+} statements[] = {
+  [HW_PART_CONFIRM] = { "confirm", "SELECT WHERE " },
+  [HW_PART_ANNOUNCE] = { "announce", "SELECT pg_notify ('headway', coalesce ($1, current_setting "
+                                     "('headway.news'))) WHERE " },
+  [HW_PART_BEGIN] = { "begin", "BEGIN" },
+  [HW_PART_COMMIT] = { "commit", "COMMIT" },
+};
+
 #define IS_REPLICATED                                                                              \
   HAS_STANDBY_NAMES                                                                                \
-    " AND NOT EXISTS (SELECT FROM pg_get_replication_slots () WHERE slot_type = 'logical')"
+  " AND NOT EXISTS (SELECT FROM pg_get_replication_slots () WHERE slot_type = 'logical')"
 
 /* The row of the bus tells whether missing events have fallen to retention. */
 static const char read_rows[] =
@@ -104,8 +113,11 @@ hw_query_prepare (const HwSession *session)
     if (!prepare (session->connection, calls[i].name, i == HW_QUERY_EXTEND ? extend : calls[i].sql,
                   ""))
       return FALSE;
-  return prepare (session->connection, "confirm", CONFIRM, condition) &&
-         prepare (session->connection, "announce", ANNOUNCE, condition);
+  for (guint i = 0; i < G_N_ELEMENTS (statements); i++)
+    if (!prepare (session->connection, statements[i].name, statements[i].sql,
+                  hw_query_part_confirms (i) ? condition : ""))
+      return FALSE;
+  return TRUE;
 }
 
 HwQuery *
@@ -212,27 +224,44 @@ hw_query_add_row (HwQuery *self, const HwRow *row)
   add_string (self, g_string_new_len (row->facts->str, (gssize) row->facts->len), TRUE);
 }
 
-gboolean
-hw_query_is_confirmed (HwQueryKind kind)
+/* An explicit COMMIT lets the server answer with one packet instead of two. It is only for queries
+ * without refusals, after which the transaction would have to be rolled back. */
+const HwQueryPart *
+hw_query_list_parts (HwQueryKind kind)
 {
-  return kind != HW_QUERY_FOLLOW && kind != HW_QUERY_READ && kind != HW_QUERY_LOOK;
+  static const HwQueryPart read[] = { HW_PART_CALL, HW_PART_SYNC, HW_PART_END };
+  static const HwQueryPart append[] = { HW_PART_BEGIN,    HW_PART_CALL, HW_PART_COMMIT,
+                                        HW_PART_ANNOUNCE, HW_PART_SYNC, HW_PART_END };
+  static const HwQueryPart change[] = { HW_PART_CALL, HW_PART_SYNC, HW_PART_CONFIRM, HW_PART_SYNC,
+                                        HW_PART_END };
+
+  if (kind == HW_QUERY_APPEND || kind == HW_QUERY_EXTEND)
+    return append;
+  return kind == HW_QUERY_ENTER || kind == HW_QUERY_CHANGE ? change : read;
+}
+
+static gboolean
+send_part (const HwQuery *self, HwQueryPart part, PGconn *connection)
+{
+  const char *news = self->news;
+
+  if (part == HW_PART_SYNC)
+    return PQpipelineSync (connection);
+  if (part == HW_PART_CALL)
+    return PQsendQueryPrepared (connection, calls[self->kind].name, self->n,
+                                (const char *const *) self->values, self->lengths, self->is_binary,
+                                TRUE);
+  return PQsendQueryPrepared (connection, statements[part].name, part == HW_PART_ANNOUNCE ? 1 : 0,
+                              &news, NULL, NULL, TRUE);
 }
 
 gboolean
 hw_query_send (const HwQuery *self, PGconn *connection)
 {
-  gboolean has_news = self->kind == HW_QUERY_APPEND || self->kind == HW_QUERY_EXTEND;
-  const char *news = self->news;
-
-  if (!PQsendQueryPrepared (connection, calls[self->kind].name, self->n,
-                            (const char *const *) self->values, self->lengths, self->is_binary,
-                            TRUE) ||
-      !PQpipelineSync (connection))
-    return FALSE;
-  return !hw_query_is_confirmed (self->kind) ||
-         (PQsendQueryPrepared (connection, has_news ? "announce" : "confirm", has_news ? 1 : 0,
-                               &news, NULL, NULL, TRUE) &&
-          PQpipelineSync (connection));
+  for (const HwQueryPart *part = hw_query_list_parts (self->kind); *part != HW_PART_END; part++)
+    if (!send_part (self, *part, connection))
+      return FALSE;
+  return TRUE;
 }
 
 /* --- Answers --------------------------------------------------------------------------------- */

@@ -20,6 +20,27 @@ typedef enum
   HW_N_QUERIES
 } HwQueryKind;
 
+/* A query is a pipeline of these messages, each of which gets one result. */
+typedef enum
+{
+  HW_PART_CONFIRM,  /* returns a row if the commit before it has the required copies */
+  HW_PART_ANNOUNCE, /* the same, and notifies the other machines */
+  HW_PART_BEGIN,
+  HW_PART_COMMIT,
+  HW_PART_CALL,
+  HW_PART_SYNC,
+  HW_PART_END,
+} HwQueryPart;
+
+/* Returns: (transfer none): ended by HW_PART_END. */
+const HwQueryPart *hw_query_list_parts (HwQueryKind kind);
+
+static inline gboolean
+hw_query_part_confirms (HwQueryPart part)
+{
+  return part == HW_PART_CONFIRM || part == HW_PART_ANNOUNCE;
+}
+
 #define HW_QUERY_ARGUMENTS_MAX 13
 
 typedef struct
@@ -48,9 +69,6 @@ void hw_query_add_options (HwQuery *self, const HwBusOptions *options);
 void hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records);
 /* Adds the columns `envelopes` and `facts` of @row. */
 void hw_query_add_row (HwQuery *self, const HwRow *row);
-/* Whether a second transaction follows a query of @kind. The query has succeeded only if that one
- * returns a row. */
-gboolean hw_query_is_confirmed (HwQueryKind kind);
 gboolean hw_query_send (const HwQuery *self, PGconn *connection);
 
 /* Walks over the rows of one kind; see the type headway.answer. */

@@ -249,7 +249,7 @@ class LostAnswerCase(ClusterCase):
         self.addCleanup(machine.daemon.process.send_signal, signal.SIGCONT)
         with ThreadPoolExecutor() as pool:
             answer = pool.submit(machine.post, {})
-            waiting = f"{OURS} AND wait_event = 'SyncRep' AND query LIKE '%extend_max%'"
+            waiting = f"{OURS} AND wait_event = 'SyncRep' AND query = 'COMMIT'"
             wait_until(lambda: self.sql(f"SELECT pid {waiting}"), "the commit")
             machine.daemon.process.send_signal(signal.SIGSTOP)
             self.sql(f"SELECT pg_terminate_backend(pid, 10000) {waiting}")
@@ -307,7 +307,7 @@ class AwayTest(LostAnswerCase):
         self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
         with ThreadPoolExecutor() as pool:
             answer = pool.submit(a.post, {})
-            wait_until(lambda: self.sql(f"SELECT pg_cancel_backend(pid) {OURS} AND wait_event = 'SyncRep' AND query LIKE '%append%'"), "the commit")
+            wait_until(lambda: self.sql(f"SELECT pg_cancel_backend(pid) {OURS} AND wait_event = 'SyncRep' AND query = 'COMMIT'"), "the commit")
             a.wait_for_state("cluster_away")
             self.assertEqual(self.sql("SELECT last FROM headway.bus"), "1")
             self.assertRaises(TimeoutError, answer.result, 1)
