@@ -15,6 +15,7 @@ import threading
 
 sys.dont_write_bytecode = True
 from cluster_harness import Client, ClusterCase, main, start_thread, tell, wait_until  # noqa: E402
+from servers import HOST  # noqa: E402
 
 MIB = 1 << 20
 LARGE = {"data": "x" * 10_000}
@@ -162,6 +163,78 @@ class SharingTest(ClusterCase):
         self.assertEqual(tell(live), ["stop"])
 
 
+class HistoryTest(ClusterCase):
+    def test_a_later_machine_searches_the_database(self) -> None:
+        a = self.machine("a").join(ringSize=2)
+        a.post({"topic": "rare"}, *[{"principal": "flood"}] * 3000)
+        time.sleep(0.01)
+        since = f"@{time.time():.6f}"
+        a.post({"topic": "rare", "principal": "quiet"}, {}, {}, {})
+        b = self.machine("b").join()
+        b.wait_for(3005)
+        for query, ids in (("last=3", [3003, 3004, 3005]), ("last=5&topic=rare", [1, 3002]),
+                           (f"since={since}", [3002, 3003, 3004, 3005]), (f"until={since}&last=1", [3001])):
+            page = b.call("GET", f"/log?{query}")
+            self.assertEqual(([event["id"] for event in page["events"]], page["gaps"], page.get("truncated")), (ids, [], None))
+        fair = [frame["seq"] for frame in itertools.islice(b.follow("?fair=1&after=0"), 3005)]
+        self.assertEqual(sorted(fair), list(range(1, 3006)))
+        self.assertLess(fair.index(3002), 32)
+        b.call("PATCH", "", {"ringSize": 9})
+        wait_until(lambda: a.call("GET")["ringSize"] == 9, "the new ring size")
+
+    def test_the_command_reads_the_last_events_and_those_since_a_time(self) -> None:
+        a, b = self.pair(ringSize=2)
+        a.post(*({"topic": f"t.{n % 2}", "data": n} for n in range(50)))
+        time.sleep(0.01)
+        since = f"@{time.time():.6f}"
+        b.post(*({"topic": f"t.{n % 2}", "data": n} for n in range(50, 55)))
+        a.wait_for(55)
+        for options, numbers in (("", range(55)), ("t.1 -n 4", [47, 49, 51, 53]), (f"--since={since}", range(50, 55))):
+            for command in "headway log", f"headway --http=unix:{a.daemon.socket} log":
+                self.assertEqual(a.shell(f"{command} jobs --data {options}").split(), [str(n) for n in numbers])
+
+    def test_the_last_events_are_counted_across_a_jump_of_the_ids(self) -> None:
+        a = self.machine("a").join(ringSize=1)
+        a.post({"data": 1}, {"data": 2})
+        self.sql("SELECT headway.restored()")
+        a.post({"data": 3}, {"data": 4})
+        self.assertEqual(a.shell("headway log jobs -n 2 --data"), "3\n4\n")
+        # The restore may have lost events in between, which the exit status says.
+        self.assertEqual(a.shell("headway log jobs -n 3 --data || echo status $?"), "2\n3\n4\nstatus 3\n")
+
+    def test_paging_moves_between_machines_and_gets_each_event_once(self) -> None:
+        machines, ids, after = self.pair(ringSize=2), [], "0"
+        for machine, other in [machines, machines[::-1]] * 4:
+            other.post(*[{}] * 10)
+            page = machine.call("GET", f"/log?after={after}&limit=7&wait=10")
+            self.assertEqual(page["gaps"], [])
+            ids, after = ids + [event["id"] for event in page["events"]], page["next"]
+        machines[0].wait_for(80)
+        page = machines[0].call("GET", f"/log?after={after}")
+        self.assertEqual((ids + [event["id"] for event in page["events"]], page["more"]), (list(range(1, 81)), False))
+
+
+class UnsupportedTest(ClusterCase):
+    def test_groups_and_refusing_are_refused(self) -> None:
+        a = self.machine("a").join()
+        a.shell("headway create queue --queue; headway create grouped --storage=durable")
+        a.shell("headway pub grouped t 1; headway work grouped g --until-empty -- true")
+        for command in ("work jobs g -- true", "set jobs --when-full=refuse", "set grouped --storage=cluster",
+                        "create new --storage=cluster --when-full=refuse", "set queue --storage=cluster"):
+            with self.subTest(command):
+                self.assertIn("share one headwayd over HTTP", a.shell(f"timeout 20 headway {command}", 1))
+        self.assertEqual(self.sql("SELECT array_agg(name) FROM headway.bus"), "{jobs}")
+
+    def test_expiring_and_scheduled_events_are_refused(self) -> None:
+        a = self.machine("a").join()
+        for members in {"retain": True, "ttlMs": 1000}, {"retain": True, "transient": True}, {"delayMs": 1000}:
+            with self.subTest(members):
+                status, answer = a.ask("POST", "/events", json.dumps({"topic": "t", "data": 1, **members}).encode() + b"\n",
+                                       Content_Type="application/x-ndjson")
+                self.assertTrue(status >= 400 and "cluster" in answer["error"], answer)
+        self.assertEqual(a.post({})["lastId"], 1)
+
+
 class CompressionTest(ClusterCase):
     def test_rows_of_2_kib_to_1_mib_are_compressed_and_all_arrive_unchanged(self) -> None:
         a, b = self.pair()
@@ -281,7 +354,7 @@ class ErrorsTest(ClusterCase):
         self.check("needs a database in the setting cluster", "")
 
     def test_another_machine_needs_tls(self) -> None:
-        self.check("sslmode=verify-full", "postgresql://192.0.2.1/headway")
+        self.check("sslmode=verify-full", f"host=remote.invalid hostaddr={HOST} port={self.servers.first.port} user=postgres")
 
     def test_the_user_lacks_a_right(self) -> None:
         self.sql("CREATE USER guest")

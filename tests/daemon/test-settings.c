@@ -289,17 +289,23 @@ static void
 test_size_limit (void)
 {
   g_autofree char *text = g_strnfill (1024 * 1024 + 1, '#');
+  g_autofree char *path = NULL;
   g_autoptr (GError) error = NULL;
 
   assert_refused (text, ": the file is larger than 1 MiB, the limit for a settings file");
   hw_settings_free (load_text (text + 1));
-  g_assert_null (hw_settings_load (SOURCE ("/dev/zero", FALSE), &error));
+  /* A sparse file that no machine could read into its memory. */
+  path = write_file ("");
+  g_assert_cmpint (truncate (path, (off_t) 1 << 40), ==, 0);
+  g_assert_null (hw_settings_load (SOURCE (path, FALSE), &error));
   g_assert_nonnull (strstr (error->message, "1 MiB"));
 }
 
 static void
 test_missing_file (void)
 {
+  g_autofree char *file = write_file ("");
+  g_autofree char *below_file = g_build_filename (file, "headway.conf", NULL);
   g_autoptr (GError) error = NULL;
   g_autoptr (HwSettings) defaults =
                hw_settings_load (SOURCE ("/nonexistent/headway.conf", TRUE), NULL);
@@ -308,7 +314,7 @@ test_missing_file (void)
   g_assert_null (hw_settings_load (SOURCE ("/nonexistent/headway.conf", FALSE), &error));
   g_assert_nonnull (error);
   /* A file that cannot be read is not missing. */
-  g_assert_null (hw_settings_load (SOURCE ("/dev/null/headway.conf", TRUE), NULL));
+  g_assert_null (hw_settings_load (SOURCE (below_file, TRUE), NULL));
 }
 
 static void
