@@ -3,7 +3,7 @@
 
 #include "engine/log/cache.h"
 
-/* Weight of the events in all caches. Beyond it, a cache keeps only the result of its last read. */
+/* Weight of the events in all caches. Beyond it, the cache that has read longest ago gives way. */
 #define CACHES_MAX ((gsize) 16 * 1024 * 1024)
 
 static void
@@ -12,7 +12,8 @@ drop_oldest (HwLogCache *self)
   g_autoptr (HwEvent) event = g_queue_pop_head (&self->order);
 
   g_hash_table_remove (self->events, &event->id);
-  self->weight -= hw_event_get_weight (event);
+  if (self->order.length == 0)
+    g_queue_unlink (&self->reader.log->pieces->caches, &self->link);
   self->reader.log->pieces->cached -= hw_event_get_weight (event);
 }
 
@@ -25,7 +26,6 @@ add (HwLogCache *self, HwEvent *event)
     return;
   g_hash_table_insert (self->events, &event->id, event);
   g_queue_push_tail (&self->order, hw_event_ref (event));
-  self->weight += hw_event_get_weight (event);
   self->reader.log->pieces->cached += hw_event_get_weight (event);
 }
 
@@ -36,10 +36,15 @@ static void
 keep (HwLogCache *self, HwEvent *first)
 {
   const GPtrArray *piece = self->reader.piece;
+  HwPieces *pieces = self->reader.log->pieces;
   gssize room = (gssize) (CACHES_MAX / 4 / MAX (self->n_queues, 1));
 
-  while (self->reader.log->pieces->cached > CACHES_MAX && self->order.length > 0)
-    drop_oldest (self);
+  while (pieces->cached > CACHES_MAX)
+    drop_oldest (g_queue_peek_head (&pieces->caches));
+  if (self->order.length > 0)
+    g_queue_unlink (&pieces->caches, &self->link);
+  self->link.data = self;
+  g_queue_push_tail_link (&pieces->caches, &self->link);
   add (self, first);
   for (guint i = 0; piece != NULL && i < piece->len && room > 0; i++)
     {

@@ -17,10 +17,10 @@ typedef struct
   HwLogReader reader;
   GHashTable *events; /* owned, nullable: id → HwEvent (borrowed from `order`) */
   GQueue order;       /* HwEvent (owned), oldest entry first */
-  gsize weight;
-  guint64 wanted_id; /* of the read that is under way */
-  guint n_queues;    /* likewise */
-  guint64 lost_id;   /* the store lacks the events from here to before `found_id` */
+  GList link;         /* in the HwPieces of the log while `order` has events */
+  guint64 wanted_id;  /* of the read that is under way */
+  guint n_queues;     /* likewise */
+  guint64 lost_id;    /* the store lacks the events from here to before `found_id` */
   guint64 found_id;
   void (*ready) (gpointer user_data);
   gpointer user_data; /* borrowed */

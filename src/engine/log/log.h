@@ -32,7 +32,8 @@ typedef struct
 {
   GQueue readers; /* HwLogReader (borrowed): the first one got its last piece longest ago */
   gsize weight;   /* of their events */
-  gsize cached;   /* weight of the events in the caches of cache.h */
+  GQueue caches;  /* see cache.h; those with events: the first one has read longest ago */
+  gsize cached;   /* weight of their events */
 } HwPieces;
 
 /* Steps in which a quarter of the ring passes. */
