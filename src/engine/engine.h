@@ -143,8 +143,9 @@ HwBus *hw_engine_lookup (HwEngine *self, const HwCaller *caller, const char *nam
 /**
  * hw_engine_await:
  *
- * A bus for hw_engine_subscribe() and nothing else: the open one, or the one that somebody will
- * make. Until then it is a list of readers, which goes with the last of them (decision 91).
+ * A bus for hw_engine_subscribe() and hw_engine_register() only: the open one, or the one that
+ * somebody will make. Until then it is a list of readers and handlers, which goes with the last of
+ * them (decision 91).
  *
  * Returns: (transfer none) (nullable): NULL with INVALID_NAME, NOT_AUTHORIZED, UNAVAILABLE, or
  * CLOSED while an old bus of that name drains.

@@ -223,11 +223,20 @@ stop_stats (HwEngine *self)
     hw_tally_forget_publishers (&((HwBusEntry *) at->data)->tally);
 }
 
+static gboolean
+has_handlers (HwEngine *self, HwBus *bus)
+{
+  const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
+
+  return handlers != NULL && handlers->len > 0;
+}
+
 static void
 remove_if_unread (HwEngine *self, HwBusEntry *entry)
 {
-  if (entry->bus->subscriptions->len > 0)
+  if (entry->bus->subscriptions->len > 0 || has_handlers (self, entry->bus))
     return;
+  hw_dispatcher_forget_bus (self->dispatcher, entry->bus, self->tasks.now);
   if (is_reserved (entry->bus->log->name))
     stop_stats (self);
   g_hash_table_remove (self->entries, entry->bus->log->name);
@@ -590,14 +599,6 @@ hw_engine_list_all (HwEngine *self)
 /* --- Running -------------------------------------------------------------------------------- */
 
 static gboolean
-has_handlers (HwEngine *self, HwBus *bus)
-{
-  const GPtrArray *handlers = hw_dispatcher_get_handlers (self->dispatcher, bus);
-
-  return handlers != NULL && handlers->len > 0;
-}
-
-static gboolean
 is_drained (HwEngine *self, HwBus *bus)
 {
   if (bus->n_unstored > 0 || bus->change != NULL)
@@ -686,6 +687,12 @@ tick_entry (HwEngine *self, HwBusEntry *entry, HwInstant now, gint64 drain_windo
   if (entry->state == HW_BUS_ENTRY_DRAINING)
     {
       remove_if_drained (self, entry, now, now.monotonic_us - entry->since_us >= drain_window_us);
+      return;
+    }
+  /* Its last handler may have left. */
+  if (entry->state == HW_BUS_ENTRY_AWAITED && entry->bus->subscriptions->len == 0)
+    {
+      remove_if_unread (self, entry);
       return;
     }
   if (since_us > 0 && now.monotonic_us - since_us >= IDS_WAIT_US)

@@ -61,6 +61,26 @@ test_its_ids_go_on_behind_an_earlier_bus (void)
 }
 
 static void
+test_a_handler_keeps_it (void)
+{
+  static const HwHandlerTransport transport = { 0 };
+  g_auto (TestTable) f = { 0 };
+  g_autoptr (HwHandler) handler = NULL;
+  HwHandlerOptions options;
+
+  test_table_set_up (&f, TRUE);
+  hw_handler_options_init (&options);
+  handler = hw_engine_register (f.table, &(HwCaller){ .may_all = TRUE }, await (&f, "a"), &options,
+                                &transport, NULL, f.now, NULL);
+  hw_engine_run (f.table, f.now);
+  hw_engine_tick (f.table, f.now, 0);
+  g_assert_cmpuint (f.table->n_awaited, ==, 1);
+  hw_handler_revoke (handler, f.now);
+  hw_engine_tick (f.table, f.now, 0);
+  g_assert_cmpuint (f.table->n_awaited, ==, 0);
+}
+
+static void
 test_a_list_of_readers_is_no_bus (void)
 {
   g_auto (TestTable) f = { 0 };
@@ -175,6 +195,7 @@ main (int argc, char **argv)
   g_test_add_func ("/await/its-ids-go-on-behind-an-earlier-bus",
                    test_its_ids_go_on_behind_an_earlier_bus);
   g_test_add_func ("/await/a-list-of-readers-is-no-bus", test_a_list_of_readers_is_no_bus);
+  g_test_add_func ("/await/a-handler-keeps-it", test_a_handler_keeps_it);
   g_test_add_func ("/await/it-goes-with-its-last-reader", test_it_goes_with_its_last_reader);
   g_test_add_func ("/await/readers-wait-on-when-a-bus-cannot-be-made",
                    test_readers_wait_on_when_a_bus_cannot_be_made);
