@@ -51,9 +51,9 @@ function __headway_complete
                     complete -C (string join ' ' -- (string escape -- $words) "$current")
                     return
                 end
-            case --session --system '--bus-address=*' '--http=*' '--token-file=*'
+            case --session --system '--bus-address=*' '--http=*' '--token-file=*' '--ca-file=*'
                 set -a connection $words[1]
-            case --bus-address --http --token-file
+            case --bus-address --http --token-file --ca-file
                 set -a connection $words[1..2]
                 set -e words[1]
             case -n

@@ -2,7 +2,7 @@
 /* `headway access`: says who may do what, and why. */
 #include "config.h"
 
-#include "cli/dbus.h"
+#include "cli/cli.h"
 
 #include <glib/gi18n.h>
 #include <grp.h>
@@ -62,7 +62,6 @@ hw_cli_access (HwCli *cli, char **argv)
        "The exit status is 0 if the action is allowed, and 1 if it is not."),
     0,
     4,
-    .needs_dbus = TRUE,
   };
   g_auto (GStrv) words = NULL;
   g_autofree char *names = NULL;
@@ -88,10 +87,10 @@ hw_cli_access (HwCli *cli, char **argv)
     question[skipped + i] = words[i];
   if (words[0] != NULL && skipped == 0)
     question[0] = names = list_names (words[0]);
-  reply =
-    hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "Explain",
-                      g_variant_new ("(ssss)", question[0], question[1], question[2], question[3]),
-                      "(bs)", &error);
+  reply = hw_cli_call_manager (cli, "Explain",
+                               g_variant_new ("(ssss)", question[0], question[1], question[2],
+                                              question[3]),
+                               &error);
   if (reply == NULL)
     return hw_cli_fail (error);
   g_variant_get (reply, "(b&s)", &is_allowed, &text);

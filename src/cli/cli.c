@@ -64,8 +64,14 @@ hw_cli_get_client (HwCli *cli)
   if (cli->client == NULL)
     cli->client = g_object_new (HEADWAY_TYPE_CLIENT, "uri", http != NULL ? http : dbus, "token",
                                 g_getenv ("HEADWAY_TOKEN"), "token-file", cli->token_file,
-                                "retry-ms", cli->retry_ms, NULL);
+                                "ca-file", cli->ca_file, "retry-ms", cli->retry_ms, NULL);
   return cli->client;
+}
+
+GVariant *
+hw_cli_call_manager (HwCli *cli, const char *method, GVariant *parameters, GError **error)
+{
+  return headway_client_call_manager (hw_cli_get_client (cli), method, parameters, NULL, error);
 }
 
 void
@@ -75,6 +81,7 @@ hw_cli_clear (HwCli *cli)
   g_clear_pointer (&cli->bus_address, g_free);
   g_clear_pointer (&cli->http_url, g_free);
   g_clear_pointer (&cli->token_file, g_free);
+  g_clear_pointer (&cli->ca_file, g_free);
   g_clear_pointer (&cli->missing_bus, g_free);
 }
 
@@ -89,9 +96,12 @@ hw_cli_add_global_options (HwCli *cli, GOptionContext *context)
     { "bus-address", 0, 0, G_OPTION_ARG_STRING, &cli->bus_address,
       N_ ("Use the message bus at this D-Bus address"), N_ ("ADDRESS") },
     { "http", 0, 0, G_OPTION_ARG_STRING, &cli->http_url,
-      N_ ("Use HTTP instead of D-Bus: http://HOST:PORT or unix:/PATH"), N_ ("URL") },
+      N_ ("Use HTTP instead of D-Bus: http://HOST:PORT, https://HOST:PORT or unix:/PATH"),
+      N_ ("URL") },
     { "token-file", 0, 0, G_OPTION_ARG_FILENAME, &cli->token_file,
       N_ ("Read the HTTP token from FILE (default: $HEADWAY_TOKEN)"), N_ ("FILE") },
+    { "ca-file", 0, 0, G_OPTION_ARG_FILENAME, &cli->ca_file,
+      N_ ("Verify https:// with the certificates in FILE instead of the system's"), N_ ("FILE") },
     { NULL }
   };
   GOptionGroup *group;
@@ -114,6 +124,13 @@ hw_cli_check_global_options (HwCli *cli, GError **error)
       g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
                    _ ("--http=%s: expected http://HOST:PORT, https://HOST:PORT or unix:/PATH"),
                    cli->http_url);
+      return FALSE;
+    }
+  /* The user would believe that the connection is verified. */
+  if (cli->ca_file != NULL && http != NULL && !g_str_has_prefix (http, "https:"))
+    {
+      g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+                           _ ("--ca-file requires --http=https://HOST:PORT"));
       return FALSE;
     }
   ways += cli->bus_address != NULL;
@@ -168,7 +185,7 @@ is_negative_number (const char *argument)
 static gboolean
 takes_value (const GOptionEntry *entries, const char *argument)
 {
-  const char *const global[] = { "--bus-address", "--http", "--token-file", NULL };
+  const char *const global[] = { "--bus-address", "--http", "--token-file", "--ca-file", NULL };
 
   for (; argument[0] == '-' && entries != NULL && entries->long_name != NULL; entries++)
     if (argument[1] == '-' ? g_str_equal (argument + 2, entries->long_name)

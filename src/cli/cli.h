@@ -50,6 +50,7 @@ typedef struct
   char *bus_address;     /* owned, nullable */
   char *http_url;        /* owned, nullable: HTTP instead of D-Bus */
   char *token_file;      /* owned, nullable */
+  char *ca_file;         /* owned, nullable */
   char *missing_bus;     /* owned, nullable: where a session bus was looked for in vain */
   guint retry_ms;        /* of publishes; counts when the client is made */
   HeadwayClient *client; /* owned, nullable */
@@ -57,6 +58,11 @@ typedef struct
 
 /* Returns: (transfer none): the client for the headwayd that the options name. */
 HeadwayClient *hw_cli_get_client (HwCli *cli);
+/* Calls an administrative method; see headway_client_call_manager(). */
+GVariant *hw_cli_call_manager (HwCli *cli,
+                               const char *method,
+                               GVariant *parameters,
+                               GError **error);
 void hw_cli_clear (HwCli *cli);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwCli, hw_cli_clear)
 

@@ -2,7 +2,7 @@
 /* `headway open`: asks headwayd for a link to the live page, and gives it to the browser. */
 #include "config.h"
 
-#include "cli/dbus.h"
+#include "cli/cli.h"
 
 #include <glib/gi18n.h>
 
@@ -32,7 +32,6 @@ hw_cli_open (HwCli *cli, char **argv)
     "",
     _ ("Open the live page, which shows events, publishers, slow subscribers and losses."),
     _ ("The link can be used once and expires after a minute. The page has your permissions."),
-    .needs_dbus = TRUE,
   };
   gboolean only_print = FALSE;
   const GOptionEntry entries[] = {
@@ -48,7 +47,7 @@ hw_cli_open (HwCli *cli, char **argv)
 
   if (!hw_cli_parse (cli, &syntax, entries, argv, &words))
     return HW_CLI_EXIT_USAGE;
-  reply = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "OpenPage", NULL, "(s)", &error);
+  reply = hw_cli_call_manager (cli, "OpenPage", NULL, &error);
   if (reply == NULL)
     return hw_cli_fail (error);
   g_variant_get (reply, "(&s)", &link);

@@ -3,7 +3,7 @@
 #include "config.h"
 
 #include "base/text.h"
-#include "cli/dbus.h"
+#include "cli/cli.h"
 
 #include <glib/gi18n.h>
 #include <string.h>
@@ -12,37 +12,46 @@
 #define ROW         "%-20s  %-12s  %-16s  %s"
 
 static char *
-read_token (HwCli *cli, GError **error)
+read_file (const char *path, GError **error)
 {
-  g_autoptr (GVariant) reply =
-               hw_cli_dbus_call (cli, NULL, HW_DBUS_PROPERTIES_INTERFACE, "Get",
-                                 g_variant_new ("(ss)", HW_DBUS_MANAGER_INTERFACE, "HttpTokenFile"),
-                                 "(v)", error);
-  g_autoptr (GVariant) value = NULL;
-  g_autoptr (GError) local_error = NULL;
+  g_autoptr (GError) cause = NULL;
   g_autofree char *contents = NULL;
   const char *token;
   gsize length;
 
-  if (reply == NULL)
-    return NULL;
-  g_variant_get (reply, "(v)", &value);
-  if (!g_variant_is_of_type (value, G_VARIANT_TYPE_STRING) ||
-      *g_variant_get_string (value, NULL) == '\0')
-    {
-      g_set_error_literal (
-        error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
-        _ ("headwayd has no token, because HTTP is disabled or does not require one"));
-      return NULL;
-    }
-  if (!g_file_get_contents (g_variant_get_string (value, NULL), &contents, &length, &local_error))
+  if (!g_file_get_contents (path, &contents, &length, &cause))
     {
       g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED, _ ("cannot read the token: %s"),
-                   local_error->message);
+                   cause->message);
       return NULL;
     }
   token = contents;
   return hw_text_skip_bom (&token, &length, error) ? g_strstrip (g_strdup (token)) : NULL;
+}
+
+static char *
+read_token (HwCli *cli, GError **error)
+{
+  g_autoptr (GVariant) reply = hw_cli_call_manager (cli, "HttpTokenFile", NULL, error);
+  const char *uri = headway_client_get_uri (hw_cli_get_client (cli));
+  const char *path;
+
+  if (reply == NULL)
+    return NULL;
+  g_variant_get (reply, "(&s)", &path);
+  /* Over TCP the path belongs to another machine, and only the token itself gets this answer. */
+  if (cli->http_url != NULL && !g_str_has_prefix (uri, "http+unix:"))
+    {
+      path = cli->token_file != NULL ? cli->token_file : "";
+      if (*path == '\0' && g_getenv ("HEADWAY_TOKEN") != NULL)
+        return g_strdup (g_getenv ("HEADWAY_TOKEN"));
+    }
+  if (*path != '\0')
+    return read_file (path, error);
+  g_set_error_literal (
+    error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+    _ ("headwayd has no token, because HTTP is disabled or does not require one"));
+  return NULL;
 }
 
 static int
@@ -56,11 +65,10 @@ print_own (HwCli *cli)
 
 /* Calls a method of the Manager, and prints the token or ticket if it answers with one. */
 static int
-call (HwCli *cli, const char *method, GVariant *arguments, const char *reply_type)
+call (HwCli *cli, const char *method, GVariant *arguments)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) reply = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, method,
-                                                 arguments, reply_type, &error);
+  g_autoptr (GVariant) reply = hw_cli_call_manager (cli, method, arguments, &error);
   const char *text;
 
   if (reply == NULL)
@@ -86,8 +94,7 @@ static int
 list (HwCli *cli)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) reply = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "ListTokens",
-                                                 NULL, "(a(sssx))", &error);
+  g_autoptr (GVariant) reply = hw_cli_call_manager (cli, "ListTokens", NULL, &error);
   g_autoptr (GString) table = g_string_new (NULL);
   g_autoptr (GVariantIter) iter = NULL;
   const char *name, *rights, *maker;
@@ -146,13 +153,12 @@ run_token (HwCli *cli, char **words, const char *expires)
   g_autofree char *rights = n >= 4 ? g_strjoinv (" ", words + 2) : NULL;
 
   if (g_str_equal (action, "create") && n >= 4)
-    return call (cli, "CreateToken", g_variant_new ("(sss)", words[1], rights, or_empty (expires)),
-                 "(s)");
+    return call (cli, "CreateToken", g_variant_new ("(sss)", words[1], rights, or_empty (expires)));
   if (g_str_equal (action, "renew") && n <= 2)
-    return call (cli, "RenewToken", g_variant_new ("(ss)", or_empty (words[1]), or_empty (expires)),
-                 "(s)");
+    return call (cli, "RenewToken",
+                 g_variant_new ("(ss)", or_empty (words[1]), or_empty (expires)));
   if (g_str_equal (action, "revoke") && n == 2 && expires == NULL)
-    return call (cli, "RevokeToken", g_variant_new ("(s)", words[1]), "()");
+    return call (cli, "RevokeToken", g_variant_new ("(s)", words[1]));
   if (g_str_equal (action, "list") && n == 1 && expires == NULL)
     return list (cli);
   if (n == 0 && expires == NULL)
@@ -175,7 +181,6 @@ hw_cli_token (HwCli *cli, char **argv)
        "permissions."),
     0,
     G_MAXUINT,
-    .needs_dbus = TRUE,
   };
   g_autofree char *expires = NULL;
   const GOptionEntry entries[] = {
@@ -201,7 +206,6 @@ hw_cli_ticket (HwCli *cli, char **argv)
     _ ("The page adds it to the URL of its EventSource: /bus/BUS/events?ticket=TICKET"),
     1,
     G_MAXUINT,
-    .needs_dbus = TRUE,
   };
   g_autofree char *origin = NULL;
   g_autofree char *expires = NULL;
@@ -223,5 +227,5 @@ hw_cli_ticket (HwCli *cli, char **argv)
       return HW_CLI_EXIT_USAGE;
     }
   return call (cli, "CreateTicket",
-               g_variant_new ("(s^asss)", words[0], words + 1, origin, or_empty (expires)), "(s)");
+               g_variant_new ("(s^asss)", words[0], words + 1, origin, or_empty (expires)));
 }

@@ -27,6 +27,7 @@ PATIENCE = 20  # seconds until something that must happen counts as missing
 
 class Case(unittest.TestCase):
     http = False
+    flags = ()  # of headwayd
     via = None  # of `sub`, where it is not the default
 
     def setUp(self):
@@ -57,7 +58,7 @@ class Case(unittest.TestCase):
         self.stop_daemon(signal.SIGKILL)
 
     def start_daemon(self):
-        command = [HEADWAYD, "--state-dir", f"{self.folder}/state", "--runtime-dir", f"{self.folder}/run", "--http-address", "127.0.0.1:0"]
+        command = [HEADWAYD, "--state-dir", f"{self.folder}/state", "--runtime-dir", f"{self.folder}/run", "--http-address", "127.0.0.1:0", *self.flags]
         if self.settings:
             with open(f"{self.folder}/headway.conf", "w", encoding="utf-8") as file:
                 file.write("[headway]\n" + self.settings)

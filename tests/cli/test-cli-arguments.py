@@ -81,8 +81,8 @@ class Arguments(unittest.TestCase):
             ["pub", "b", "t", "1", "--nope"], ["pub", "b", "t", "--lines", "--ndjson"], ["pub", "b", "t", "1", "--lines"],
             ["sub"], ["sub", "b", "--count=0"], ["sub", "b", "--count=x"], ["sub", "b", "--after=-1"], ["sub", "b", "--timeout=-1"],
             ["sub", "b", "--epoch=x"], ["sub", "b", "--via=pigeon"], ["buses", "x"], ["create"], ["create", "a", "b"],
-            ["create", "a", "--ring-size=4294967296"], ["info"], ["close"], ["backup"], ["--http=unix:/x", "backup", "f"], ["token", "x"], ["access", "everyone", "publish"], ["access", "a", "b", "c", "d", "e"], ["metrics", "x"], ["top", "x"], ["--http=unix:/x", "open"], ["--session", "--system", "buses"],
-            ["--http=unix:/x", "--session", "buses"], ["buses", "--http=ftp://x"], ["--http=unix:/x", "token"],
+            ["create", "a", "--ring-size=4294967296"], ["info"], ["close"], ["backup"], ["token", "x"], ["access", "everyone", "publish"], ["access", "a", "b", "c", "d", "e"], ["metrics", "x"], ["top", "x"], ["--http=unix:/x", "--ca-file=f", "buses"], ["--session", "--system", "buses"],
+            ["--http=unix:/x", "--session", "buses"], ["buses", "--http=ftp://x"],
             ["--http=unix:/x", "sub", "b", "--via=receive"], ["--http=unix:/x", "sub", "b", "--budget=1"],
         ):
             with self.subTest(arguments):

@@ -131,17 +131,18 @@ class Input(Case):
         self.assertIn("DBUS_SESSION_BUS_ADDRESS is not set", self.run_headway("buses", status=1)[1])
         os.symlink(f"{self.folder}/run", f"{runtime}/headway")
         self.assertEqual(self.data(), [1])
-        self.assertIn("DBUS_SESSION_BUS_ADDRESS is not set", self.run_headway("token", status=1)[1])
+        self.assertIn("DBUS_SESSION_BUS_ADDRESS is not set", self.run_headway("handle", "b", "--", "true", status=1)[1])
 
     def test_under_cron(self):
         """cron sets no XDG_RUNTIME_DIR either. The test has a /run of its own."""
+        self.run_headway("create", "b")
         private = ["unshare", "--map-root-user", "--mount", "sh", "-ec"]
         if subprocess.run([*private, "mount -t tmpfs none /run"], capture_output=True, check=False).returncode != 0:
             self.skipTest("no mount namespace")
-        script = 'mount -t tmpfs none /run; mkdir -p /run/user/0; ln -s "$1" /run/user/0/bus; exec "$2" token'
+        script = 'mount -t tmpfs none /run; mkdir -p /run/user/0; ln -s "$1" /run/user/0/bus; exec "$2" info b'
         env = {key: value for key, value in self.env.items() if key not in ("DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR")}
         done = subprocess.run([*private, script, "sh", self.bus_socket, HEADWAY], env=env, capture_output=True, text=True, check=False)
-        self.assertEqual((done.stdout, done.stderr), self.run_headway("token"))
+        self.assertEqual((done.stdout, done.stderr), self.run_headway("info", "b"))
 
 
 if __name__ == "__main__":
