@@ -79,7 +79,7 @@ function __headway_complete
                 string join \n list failed retry discard delete
             case '1 backup'
                 __fish_complete_path $current
-            case '1 '{pub,sub,log,get,work,handle,set,info,close,ticket} '2 group *'
+            case '1 '{pub,sub,log,get,work,handle,scheduled,set,info,close,ticket} '2 group *'
                 __headway_names $program $connection buses
             case '2 work *' '3 group '{failed,retry,discard,delete}' *'
                 __headway_names $program $connection group list $arguments[-1]

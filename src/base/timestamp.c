@@ -11,7 +11,7 @@
 
 /* Optional date, time of day, seconds and offset, in lower case. GLib checks the ranges. */
 #define CALENDAR_PATTERN                                                                           \
-  "^(?<date>\\d{4}-\\d\\d-\\d\\d|today|yesterday)?"                                                \
+  "^(?<date>\\d{4}-\\d\\d-\\d\\d|today|yesterday|tomorrow)?"                                       \
   "(?:(?:^|(?<=.)(?:t| +))(?<time>\\d?\\d:\\d\\d)(?<seconds>:\\d\\d(?:[.,]\\d+)?)?"                \
   " *(?<offset>z|utc|[+-]\\d\\d(?::?\\d\\d)?)?)?$"
 
@@ -49,13 +49,13 @@ dup_group (const GMatchInfo *match, const char *name)
   return text != NULL ? text : g_strdup ("");
 }
 
-/* Returns: (nullable): the date in @zone, @days_ago calendar days before @now_us. */
+/* Returns: (nullable): the date in @zone, @days calendar days after @now_us. */
 static char *
-dup_date (gint64 now_us, GTimeZone *zone, int days_ago)
+dup_date (gint64 now_us, GTimeZone *zone, int days)
 {
   g_autoptr (GDateTime) utc = g_date_time_new_from_unix_utc (now_us / G_TIME_SPAN_SECOND);
   g_autoptr (GDateTime) now = utc != NULL ? g_date_time_to_timezone (utc, zone) : NULL;
-  g_autoptr (GDateTime) day = now != NULL ? g_date_time_add_days (now, -days_ago) : NULL;
+  g_autoptr (GDateTime) day = now != NULL ? g_date_time_add_days (now, days) : NULL;
 
   return day != NULL ? g_date_time_format (day, "%F") : NULL;
 }
@@ -73,7 +73,7 @@ complete (const GMatchInfo *match, gint64 now_us, GTimeZone *zone)
   if (g_ascii_isdigit (*date) && (zone != NULL || *offset != '\0'))
     day = g_strdup (date);
   else if (zone != NULL && *offset == '\0')
-    day = dup_date (now_us, zone, g_str_equal (date, "yesterday") ? 1 : 0);
+    day = dup_date (now_us, zone, g_str_equal (date, "tomorrow") - g_str_equal (date, "yesterday"));
   if (day == NULL)
     return NULL;
   return g_strconcat (day, strlen (time) == strlen ("9:00") ? "T0" : "T",

@@ -5,6 +5,8 @@
 
 #include "cli/cli.h"
 
+#include "base/timestamp.h"
+
 #include <errno.h>
 #include <glib/gi18n.h>
 #include <stdio.h>
@@ -374,6 +376,20 @@ hw_cli_parse_seconds (const char *option,
 }
 
 gboolean
+hw_cli_parse_time (
+  const char *option, const char *text, gint64 now_us, gint64 *time_us, GError **error)
+{
+  g_autoptr (GTimeZone) zone = text != NULL ? g_time_zone_new_local () : NULL;
+  g_autoptr (GError) cause = NULL;
+
+  if (text == NULL || hw_timestamp_parse (text, now_us, zone, time_us, &cause))
+    return TRUE;
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, "--%s=%s: %s", option, text,
+               cause->message);
+  return FALSE;
+}
+
+gboolean
 hw_cli_check_choice (
   const char *option, const char *word, const char *first, const char *second, GError **error)
 {
@@ -460,6 +476,14 @@ hw_cli_print_number (guint64 number, char *buffer)
   return buffer;
 }
 
+char *
+hw_cli_format_time (gint64 time_us)
+{
+  g_autoptr (GDateTime) time = g_date_time_new_from_unix_local (time_us / G_USEC_PER_SEC);
+
+  return time != NULL ? g_date_time_format (time, "%FT%T%:z") : g_strdup ("?");
+}
+
 void
 hw_cli_say (const char *format, ...)
 {
@@ -508,6 +532,14 @@ hw_cli_print_line (const char *text)
   g_autofree char *line = g_strconcat (text, "\n", NULL);
 
   return hw_cli_print (line, strlen (line));
+}
+
+int
+hw_cli_print_count (guint64 count, gboolean json)
+{
+  g_autofree char *object = g_strdup_printf ("{\"count\":%s}", HW_CLI_NUMBER (count));
+
+  return hw_cli_print_line (json ? object : HW_CLI_NUMBER (count));
 }
 
 int

@@ -120,6 +120,9 @@ gboolean hw_cli_parse_seconds (const char *option,
                                guint64 *ms,
                                GError **error);
 
+/* A TIME as hw_timestamp_parse() reads it, in the local time zone. */
+gboolean hw_cli_parse_time (
+  const char *option, const char *text, gint64 now_us, gint64 *time_us, GError **error);
 /* @word: (nullable): the value of @option, which must be @first or @second. */
 gboolean hw_cli_check_choice (
   const char *option, const char *word, const char *first, const char *second, GError **error);
@@ -141,6 +144,9 @@ char *hw_cli_neutralise (const char *text, gssize length);
 #define HW_CLI_NUMBER_SIZE    21
 const char *hw_cli_print_number (guint64 number, char *buffer);
 
+/* Returns: (transfer full): the local time in RFC 3339, which is also a valid TIME. */
+char *hw_cli_format_time (gint64 time_us);
+
 /* Prints one line on standard error. Text from outside cannot control the terminal. */
 void hw_cli_say (const char *format, ...) G_GNUC_PRINTF (1, 2);
 /* Says that the command waits for @bus to be created. */
@@ -155,6 +161,8 @@ int hw_cli_fail (const GError *error);
 int hw_cli_print_line (const char *text);
 /* Does the same for any bytes, and adds no newline. */
 int hw_cli_print (const char *bytes, gsize length);
+/* Prints @count alone, or as a JSON object. */
+int hw_cli_print_count (guint64 count, gboolean json);
 
 /* The commands. @argv is NULL-terminated and starts with the name of the command. Each returns
  * the exit status of the program. */
@@ -165,6 +173,7 @@ int hw_cli_get (HwCli *cli, char **argv);
 int hw_cli_work (HwCli *cli, char **argv);
 int hw_cli_group (HwCli *cli, char **argv);
 int hw_cli_handle (HwCli *cli, char **argv);
+int hw_cli_scheduled (HwCli *cli, char **argv);
 int hw_cli_buses (HwCli *cli, char **argv);
 int hw_cli_create (HwCli *cli, char **argv);
 int hw_cli_set (HwCli *cli, char **argv);

@@ -338,11 +338,10 @@ settle_failed (const Request *request, gboolean is_retry)
                                                 (const guint64 *) (gpointer) request->ids->data,
                                                 request->ids->len, request->ids->len == 0, NULL,
                                                 &error);
-  g_autofree char *json = g_strdup_printf ("{\"count\":%s}", HW_CLI_NUMBER (count));
 
   if (error != NULL)
     return hw_cli_fail (error);
-  if (hw_cli_print_line (request->json ? json : HW_CLI_NUMBER (count)) != HW_CLI_EXIT_OK)
+  if (hw_cli_print_count (count, request->json) != HW_CLI_EXIT_OK)
     return HW_CLI_EXIT_FAILED;
   return check_all_found (request, count);
 }

@@ -25,6 +25,7 @@ static const Command commands[] = {
   { "work", N_ ("Run a command for each job of a queue"), hw_cli_work },
   { "group", N_ ("Show consumer groups and manage failed jobs"), hw_cli_group },
   { "handle", N_ ("Observe, change or deny events with a command"), hw_cli_handle },
+  { "scheduled", N_ ("List or cancel scheduled events"), hw_cli_scheduled },
   { "buses", N_ ("List the buses"), hw_cli_buses },
   { "create", N_ ("Create a bus"), hw_cli_create },
   { "set", N_ ("Change the storage and limits of a bus"), hw_cli_set },
@@ -57,7 +58,7 @@ describe_commands (void)
   GString *text = g_string_new (_ ("Commands:"));
 
   for (gsize i = 0; i < G_N_ELEMENTS (commands); i++)
-    g_string_append_printf (text, "\n  %-8s %s", commands[i].name, _ (commands[i].summary));
+    g_string_append_printf (text, "\n  %-10s %s", commands[i].name, _ (commands[i].summary));
   g_string_append_c (text, '\n');
   g_string_append (text, _ ("\"headway COMMAND --help\" shows the options of a command."));
   return g_string_free (text, FALSE);

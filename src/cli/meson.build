@@ -22,6 +22,7 @@ cli_lib = static_library('headway-cli', files(
     'printer.c',
     'pub.c',
     'reader.c',
+    'scheduled.c',
     'sub.c',
     'token.c',
     'top-view.c',

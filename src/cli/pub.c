@@ -41,6 +41,14 @@ typedef struct
   gboolean ndjson;
   char *retry_text; /* owned, nullable */
   guint64 retry_s;
+  char *ttl_text; /* owned, nullable, as are the next two */
+  char *in_text;
+  char *at_text;
+  guint64 ttl_ms; /* 0: not given, as for the next two */
+  guint64 delay_ms;
+  gint64 at_us;
+  gboolean is_transient;
+  gboolean replace;
 } PubOptions;
 
 /* --- Options -------------------------------------------------------------------------------- */
@@ -54,6 +62,9 @@ options_clear (PubOptions *options)
   g_free (options->key);
   g_strfreev (options->words);
   g_free (options->retry_text);
+  g_free (options->ttl_text);
+  g_free (options->in_text);
+  g_free (options->at_text);
 }
 
 static gboolean
@@ -69,6 +80,60 @@ check_retry (HwCli *cli, PubOptions *options, gboolean by_line, GError **error)
     error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
     _ ("--retry requires --lines, --json-lines or --ndjson, and cannot be used with --http"));
   return FALSE;
+}
+
+static gboolean
+refuse (GError **error, const char *message)
+{
+  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, message);
+  return FALSE;
+}
+
+static gboolean
+check_expiry (HwCli *cli, PubOptions *options, gboolean by_line, GError **error)
+{
+  if (options->is_transient && (!by_line || cli->http_url != NULL))
+    return refuse (error, _ ("--transient requires a connection that stays open: --lines, "
+                             "--json-lines or --ndjson over D-Bus; otherwise use --ttl"));
+  if ((options->is_transient || options->ttl_text != NULL) && !options->retain && !options->ndjson)
+    return refuse (error, _ ("--ttl and --transient require --retain"));
+  return hw_cli_parse_seconds ("ttl", options->ttl_text, 1, HW_SCHEDULE_MS_MAX, &options->ttl_ms,
+                               error);
+}
+
+static gboolean
+parse_at (const char *text, gint64 *at_us, GError **error)
+{
+  g_autofree char *tomorrow = g_strconcat ("tomorrow ", text, NULL);
+  gint64 now_us = g_get_real_time ();
+  gint64 duration_us;
+
+  /* As a TIME, a duration would be in the past. */
+  if (hw_duration_parse (text, 0, &duration_us))
+    return refuse (error, _ ("--at expects a time such as 18:00; use --in for a duration"));
+  if (!hw_cli_parse_time ("at", text, now_us, at_us, error))
+    return FALSE;
+  /* Only a time of day without a date is valid after "tomorrow". */
+  if (*at_us <= now_us)
+    hw_cli_parse_time ("at", tomorrow, now_us, at_us, NULL);
+  return TRUE;
+}
+
+static gboolean
+check_schedule (PubOptions *options, GError **error)
+{
+  if (options->in_text != NULL && options->at_text != NULL)
+    return refuse (error, _ ("only one of --in and --at can be given"));
+  if (options->replace && !options->ndjson &&
+      (options->key == NULL || (options->in_text == NULL && options->at_text == NULL)))
+    return refuse (error, _ ("--replace requires --key, and --in or --at"));
+  if (!hw_cli_parse_seconds ("in", options->in_text, 0, HW_SCHEDULE_MS_MAX, &options->delay_ms,
+                             error))
+    return FALSE;
+  /* The library takes 0 for "not scheduled", but --in=0 must still replace an event. */
+  if (options->in_text != NULL)
+    options->delay_ms = MAX (options->delay_ms, 1);
+  return options->at_text == NULL || parse_at (options->at_text, &options->at_us, error);
 }
 
 static gboolean
@@ -93,7 +158,8 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   else if (n_words < 2 && !options->ndjson)
     g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("TOPIC is missing"));
   else
-    return check_retry (cli, options, by_line, error);
+    return check_retry (cli, options, by_line, error) &&
+           check_expiry (cli, options, by_line, error) && check_schedule (options, error);
   return FALSE;
 }
 
@@ -127,6 +193,16 @@ parse (HwCli *cli, char **argv, PubOptions *options)
     { "key", 0, 0, G_OPTION_ARG_STRING, &options->key,
       N_ ("Idempotency key: repeating the command publishes nothing and prints the same id"),
       N_ ("KEY") },
+    { "ttl", 0, 0, G_OPTION_ARG_STRING, &options->ttl_text,
+      N_ ("Remove the retained value after DURATION, unless it is replaced"), N_ ("DURATION") },
+    { "transient", 0, 0, G_OPTION_ARG_NONE, &options->is_transient,
+      N_ ("When publishing lines, remove the retained values when the command exits"), NULL },
+    { "in", 0, 0, G_OPTION_ARG_STRING, &options->in_text,
+      N_ ("Schedule the event for after DURATION, such as 4m"), N_ ("DURATION") },
+    { "at", 0, 0, G_OPTION_ARG_STRING, &options->at_text,
+      N_ ("Schedule the event for TIME, such as 18:00"), N_ ("TIME") },
+    { "replace", 0, 0, G_OPTION_ARG_NONE, &options->replace,
+      N_ ("Replace the scheduled event that has the same --key"), NULL },
     { "string", 0, 0, G_OPTION_ARG_NONE, &options->is_string,
       N_ ("Publish DATA as a string instead of parsing it as JSON"), NULL },
     { "lines", 0, 0, G_OPTION_ARG_NONE, &options->lines,
@@ -152,7 +228,9 @@ create_event (const PubOptions *options)
 {
   return g_object_new (HEADWAY_TYPE_EVENT, "topic", options->words[1], "event-type", options->type,
                        "principal", options->principal, "originator", options->client, "key",
-                       options->key, "final", options->is_final, "retain", options->retain, NULL);
+                       options->key, "final", options->is_final, "retain", options->retain,
+                       "ttl-ms", options->ttl_ms, "transient", options->is_transient, "delay-ms",
+                       options->delay_ms, "at", options->at_us, "replace", options->replace, NULL);
 }
 
 /* @text: (inout): the start of the input. */
@@ -224,6 +302,16 @@ get_text (const PubOptions *options, GError **error)
 }
 
 static int
+schedule (HwCli *cli, const char *bus, HeadwayEvent *event)
+{
+  g_autoptr (GError) error = NULL;
+  gint64 at_us = headway_client_schedule (hw_cli_get_client (cli), bus, event, NULL, &error);
+  g_autofree char *time = hw_cli_format_time (at_us);
+
+  return error == NULL ? hw_cli_print_line (time) : hw_cli_fail (error);
+}
+
+static int
 publish_one (HwCli *cli, const PubOptions *options)
 {
   g_autoptr (GError) error = NULL;
@@ -250,6 +338,8 @@ publish_one (HwCli *cli, const PubOptions *options)
       return HW_CLI_EXIT_USAGE;
     }
   headway_event_set_data (event, json->str);
+  if (options->delay_ms > 0 || options->at_us > 0)
+    return schedule (cli, options->words[0], event);
   id = headway_client_publish_events (hw_cli_get_client (cli), options->words[0], &event, 1, NULL,
                                       &error);
   return id > 0 ? hw_cli_print_line (HW_CLI_NUMBER (id)) : hw_cli_fail (error);

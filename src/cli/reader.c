@@ -8,7 +8,6 @@
 #include "base/json-slice.h"
 #include "base/names.h"
 #include "base/position.h"
-#include "base/timestamp.h"
 #include "cli/cursor-file.h"
 #include "cli/output.h"
 
@@ -45,19 +44,6 @@ quit (Reader *self, int status)
 
 /* --- Options -------------------------------------------------------------------------------- */
 
-static gboolean
-parse_time (const char *option, const char *text, gint64 now_us, gint64 *time_us, GError **error)
-{
-  g_autoptr (GTimeZone) zone = text != NULL ? g_time_zone_new_local () : NULL;
-  g_autoptr (GError) cause = NULL;
-
-  if (text == NULL || hw_timestamp_parse (text, now_us, zone, time_us, &cause))
-    return TRUE;
-  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, "--%s=%s: %s", option, text,
-               cause->message);
-  return FALSE;
-}
-
 gboolean
 hw_cli_read_options_check (HwCliReadOptions *options, GError **error)
 {
@@ -77,8 +63,8 @@ hw_cli_read_options_check (HwCliReadOptions *options, GError **error)
   if (!hw_cli_printer_check_format (&options->format, error) ||
       !hw_cli_parse_number ("last", options->last_text, HW_UNIT_COUNT, 0, HW_ID_MAX, &options->last,
                             error) ||
-      !parse_time ("since", options->since_text, now_us, &options->since_us, error) ||
-      !parse_time ("until", options->until_text, now_us, &options->until_us, error))
+      !hw_cli_parse_time ("since", options->since_text, now_us, &options->since_us, error) ||
+      !hw_cli_parse_time ("until", options->until_text, now_us, &options->until_us, error))
     return FALSE;
   if (options->until_us > 0 && options->since_us > options->until_us)
     {

@@ -49,6 +49,7 @@ test_accepts_usual_forms (void)
     { "today", 1800, TRUE },
     { "Yesterday", 88200, TRUE },
     { "yesterday 23:00", 5400, TRUE },
+    { "tomorrow 0:30", -86400, TRUE },
     { "2026-12-24", 88200, TRUE },
     { "2026-12-24 18:00", 23400, TRUE },
     { "2026-12-24T18:00:30", 23370, TRUE },

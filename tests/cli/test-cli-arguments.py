@@ -68,6 +68,13 @@ class Arguments(unittest.TestCase):
         for patterns in [], ["t"]:
             self.check(1, "work", "b", "g", *patterns, "--", "true", says="message bus")
 
+    def test_expiry_and_schedule(self):
+        for options, text in ((["--retain", "--transient"], "use --ttl"), (["--ttl=1s"], "require --retain"), (["--retain", "--ttl=0"], "from 1ms"),
+                              (["--at=10m"], "use --in"), (["--at=soon"], "18:00"), (["--in=1m", "--at=18:00"], "only one of"),
+                              (["--in="], "such as 30s"), (["--in=1m", "--replace"], "requires --key"), (["--key=k", "--replace"], "--in or --at")):
+            self.check(2, "pub", "b", "t", "1", *options, says=text)
+        self.check(2, "scheduled", "b", "--cancel=", says="not empty")
+
     def test_empty_expiry(self):
         self.check(2, "token", "create", "n", "publish", "b", "--expires=", says="--expires is empty")
         self.check(2, "ticket", "b", "--origin=http://localhost", "--expires=", says="--expires is empty")

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* `headway scheduled BUS`: lists and cancels the events that wait for their time. */
+#include "config.h"
+
+#include "base/json-slice.h"
+#include "cli/cli.h"
+
+#include <glib/gi18n.h>
+
+typedef struct
+{
+  char *key; /* owned, nullable */
+  gboolean cancel_all;
+  gboolean json;
+} Options;
+
+static void
+append_json (GString *out, HeadwayEvent *event)
+{
+  const char *key = headway_event_get_key (event);
+  g_autofree char *envelope = headway_event_to_json (event);
+
+  g_string_append_printf (out, "{\"at\":%" G_GINT64_FORMAT, headway_event_get_at (event) / 1000);
+  if (key != NULL)
+    hw_json_slice_append_string (g_string_append (out, ",\"key\":"), key, strlen (key));
+  g_string_append_printf (out, ",\"event\":%s}\n", envelope);
+}
+
+static void
+append_line (GString *out, HeadwayEvent *event)
+{
+  g_autofree char *time = hw_cli_format_time (headway_event_get_at (event));
+  const char *key = headway_event_get_key (event);
+  const char *principal = headway_event_get_principal (event);
+  g_autofree char *line =
+    g_strjoin ("  ", time, key != NULL ? key : "-", headway_event_get_topic (event),
+               *principal != '\0' ? principal : "system", headway_event_get_data (event), NULL);
+
+  hw_cli_append_neutralised (out, line, -1);
+  g_string_append_c (out, '\n');
+}
+
+static int
+list (HwCli *cli, const char *bus, const Options *options)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GPtrArray) events =
+               headway_client_list_scheduled (hw_cli_get_client (cli), bus, NULL, &error);
+  g_autoptr (GString) text = g_string_new (NULL);
+
+  if (events == NULL)
+    return hw_cli_fail (error);
+  for (guint i = 0; i < events->len; i++)
+    (options->json ? append_json : append_line) (text, events->pdata[i]);
+  return hw_cli_print (text->str, text->len);
+}
+
+static int
+cancel (HwCli *cli, const char *bus, const Options *options)
+{
+  g_autoptr (GError) error = NULL;
+  guint64 count =
+    headway_client_cancel_scheduled (hw_cli_get_client (cli), bus, options->key, NULL, &error);
+  int status;
+
+  if (error != NULL)
+    return hw_cli_fail (error);
+  status = hw_cli_print_count (count, options->json);
+  if (count > 0 || options->cancel_all)
+    return status;
+  hw_cli_say (_ ("no scheduled event has the key \"%s\""), options->key);
+  return HW_CLI_EXIT_FAILED;
+}
+
+/* An empty key, as of a variable that is not set, must not cancel everything. */
+static gboolean
+check_options (HwCli *cli, gpointer user_data, GError **error)
+{
+  const Options *options = user_data;
+
+  if (options->key == NULL || (*options->key != '\0' && !options->cancel_all))
+    return TRUE;
+  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+                       _ (
+                         "expected either --cancel with a key that is not empty, or --cancel-all"));
+  return FALSE;
+}
+
+int
+hw_cli_scheduled (HwCli *cli, char **argv)
+{
+  Options options = { 0 };
+  const HwCliSyntax syntax = {
+    "scheduled",
+    "BUS",
+    _ ("List or cancel the events that were scheduled with \"headway pub --in\" or \"--at\"."),
+    _ ("Each line has the time, the key, the topic, the principal and the data."),
+    1,
+    1,
+    check_options,
+    &options,
+  };
+  const GOptionEntry entries[] = {
+    { "cancel", 0, 0, G_OPTION_ARG_STRING, &options.key, N_ ("Cancel the event with this key"),
+      N_ ("KEY") },
+    { "cancel-all", 0, 0, G_OPTION_ARG_NONE, &options.cancel_all, N_ ("Cancel all listed events") },
+    { "json", 0, 0, G_OPTION_ARG_NONE, &options.json, N_ ("Print JSON") },
+    { NULL },
+  };
+  g_auto (GStrv) words = NULL;
+  int status = HW_CLI_EXIT_USAGE;
+
+  if (hw_cli_parse (cli, &syntax, entries, argv, &words))
+    status = (options.key != NULL || options.cancel_all ? cancel : list) (cli, words[0], &options);
+  g_free (options.key);
+  return status;
+}
