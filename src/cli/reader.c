@@ -177,6 +177,12 @@ save_position (gpointer user_data)
 
 static void on_next (GObject *source, GAsyncResult *result, gpointer user_data);
 
+static gboolean
+has_position (const HwCliReadOptions *options)
+{
+  return options->after != NULL && !g_str_equal (options->after, "0");
+}
+
 static void
 print_notice (Reader *self, HeadwayEvent *notice)
 {
@@ -185,7 +191,10 @@ print_notice (Reader *self, HeadwayEvent *notice)
   g_autofree char *text = NULL;
   gboolean is_loss = g_str_equal (type, "gap") || g_str_equal (type, "state_resync_required");
 
-  self->has_lost = self->has_lost || is_loss;
+  /* The gap of an old crash or restore stays in the log. It hides nothing that is stored, so it
+   * matters only to a reader that continues from a position. */
+  if (is_loss && (g_strcmp0 (reason, "restart") != 0 || has_position (self->options)))
+    self->has_lost = TRUE;
   self->is_replay_read = self->is_replay_read || g_str_equal (type, "replay_complete");
   if (self->options->is_log && !is_loss)
     return;

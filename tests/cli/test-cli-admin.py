@@ -56,6 +56,7 @@ class Admin(Case):
         os.replace(f"{self.folder}/copy", next(path for path in stores if path.endswith("/headway.db")))
         self.start_daemon()
         self.assertEqual(self.run_headway("log", "b", "--data")[0], "1\n")
+        self.assertIn("may be missing", self.run_headway("log", "b", "--after=1", status=3)[1])
 
     def test_https(self):
         certificate, key = f"{self.folder}/tls.crt", f"{self.folder}/tls.key"
