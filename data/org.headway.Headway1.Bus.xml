@@ -256,6 +256,7 @@
         - ``timeout-ms`` (u): the timeout of one call, 1 to 60000 milliseconds; default 5000
         - ``name`` (s): orders handlers of equal priority; 1 to 128 characters from ``A-Z a-z 0-9 . _ : @ / -``; default: @object_path
         - ``parallel`` (u): the maximum number of concurrent calls, 1 to 32 (the default). The limit is 32 for all handlers of a connection, and 96 for all connections
+        - ``await`` (b): register even if the bus does not exist yet, so that the handler also gets the event that creates it; default false
 
         A handler that times out three times in a row is suspended: events bypass it, or are denied if ``on-error`` is ``deny``. Every 5 s it gets one event whose verdict is ignored, and it is resumed as soon as it replies. Both changes are logged.
 

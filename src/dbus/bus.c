@@ -56,36 +56,52 @@ handle_open_publisher (HwDBusCall *call)
   hw_dbus_publisher_open (call, get_self (call)->bus);
 }
 
-static void
-handle_subscribe (HwDBusCall *call)
+/* For a bus that does not exist yet (decision 91). Returns: (transfer none) (nullable): NULL once
+ * @call is refused. */
+static HwBus *
+await_bus (HwDBusCall *call)
 {
-  g_autofree char *name = NULL;
+  g_autofree char *name = hw_dbus_path_to_bus (g_dbus_message_get_path (call->message));
   GError *error = NULL;
   HwBus *bus;
 
-  if (call->object != NULL)
-    {
-      hw_dbus_subscribe (call, get_self (call)->bus, get_self (call)->gates);
-      return;
-    }
-  /* The bus may not exist yet (decision 91). */
-  name = hw_dbus_path_to_bus (g_dbus_message_get_path (call->message));
   if (name == NULL)
     {
       hw_dbus_call_reject_path (call);
-      return;
+      return NULL;
     }
   bus = hw_engine_await (call->door->engine, &call->peer->caller, name, hw_clock_now (), &error);
-  if (bus != NULL)
-    hw_dbus_subscribe (call, bus, NULL);
-  else
+  if (bus == NULL)
     hw_dbus_call_fail (call, error);
+  return bus;
+}
+
+static void
+handle_subscribe (HwDBusCall *call)
+{
+  HwBus *bus;
+
+  if (call->object != NULL)
+    hw_dbus_subscribe (call, get_self (call)->bus, get_self (call)->gates);
+  else if ((bus = await_bus (call)) != NULL)
+    hw_dbus_subscribe (call, bus, NULL);
 }
 
 static void
 handle_register_handler (HwDBusCall *call)
 {
-  hw_dbus_register_handler (call, get_self (call)->bus);
+  g_autoptr (GVariant) options = g_variant_get_child_value (call->arguments, 2);
+  g_autofree char *name = hw_dbus_path_to_bus (g_dbus_message_get_path (call->message));
+  gboolean awaits = FALSE;
+  HwBus *bus;
+
+  g_variant_lookup (options, "await", "b", &awaits);
+  if (call->object != NULL)
+    hw_dbus_register_handler (call, get_self (call)->bus);
+  else if (!awaits || g_strcmp0 (name, HW_RESERVED_BUS) == 0)
+    hw_dbus_call_reject_path (call);
+  else if ((bus = await_bus (call)) != NULL)
+    hw_dbus_register_handler (call, bus);
 }
 
 static void
@@ -301,7 +317,7 @@ static const HwDBusMethod methods[] = {
   { "PublishMany", handle_publish_many, HW_BATCH_BYTES_MAX + PUBLISH_MANY_SLACK, TRUE },
   { "OpenPublisher", handle_open_publisher, 0, TRUE },
   { "Subscribe", handle_subscribe, 0, TRUE, TRUE },
-  { "RegisterHandler", handle_register_handler, 0, TRUE },
+  { "RegisterHandler", handle_register_handler, 0, TRUE, TRUE },
   { "Fetch", handle_fetch, 0, TRUE },
   { "ListSubscriptions", handle_list_subscriptions, 0, TRUE },
   { "ListSubscriptionsFrom", handle_list_subscriptions_from, 0, TRUE },

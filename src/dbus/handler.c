@@ -241,6 +241,7 @@ typedef struct
   guint timeout_ms;
   const char *name;
   guint parallel;
+  gboolean awaits; /* bus.c has acted on it */
 } RegisterOptions;
 
 /* In the order of HwOnError. */
@@ -255,6 +256,7 @@ static const HwOptionSpec specs[] = {
   { "timeout-ms", HW_OPTION_UINT32, OFFSET (timeout_ms), 1, HW_HANDLER_TIMEOUT_MS_MAX },
   { "name", HW_OPTION_STRING, OFFSET (name), 1, HW_PRINCIPAL_MAX, "A-Z a-z 0-9 . _ : @ / -" },
   { "parallel", HW_OPTION_UINT32, OFFSET (parallel), 1, HW_HANDLER_PARALLEL_MAX },
+  { "await", HW_OPTION_BOOLEAN, OFFSET (awaits) },
   { NULL },
 };
 
@@ -300,7 +302,7 @@ registration_new (HwDBusCall *call, const char *called_path, guint parallel)
 
   self->owner = hw_dbus_peer_ref (call->peer);
   self->called_path = g_strdup (called_path);
-  self->bus_path = g_strdup (call->object->path);
+  self->bus_path = g_strdup (g_dbus_message_get_path (call->message));
   self->callee = hw_callee_get (call->door->callees, call->peer->name, &call->peer->caller);
   self->entry.owed_max = parallel;
   self->calls = g_hash_table_new (NULL, NULL);

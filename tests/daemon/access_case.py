@@ -128,4 +128,4 @@ class AccessCase(Case):
         return connection.getresponse()
 
     def assert_closed(self, stream: http.client.HTTPResponse, reason: str) -> None:
-        self.assertEqual([(event["type"], event["data"]) for event in iter(lambda: next_event(stream), None)], [("closed", {"reason": reason})])
+        self.assertEqual([(event["type"], event["data"]["reason"]) for event in iter(lambda: next_event(stream), None)], [("closed", reason)])

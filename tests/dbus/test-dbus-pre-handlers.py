@@ -6,7 +6,7 @@ import signal
 import time
 
 from handlers import Handler, Program, verdict
-from harness import NAME, Suite, expect, ids, same, settle, wait_until
+from harness import NAME, ROOT, Bus, Suite, expect, ids, same, settle, wait_until
 from raw import is_sanitized, memory
 
 suite = Suite()
@@ -23,6 +23,20 @@ def by_topic(call):
         call.fail()
     elif word != 'hold':
         call.answer()
+
+
+@suite.test
+def a_handler_that_awaits_its_bus_gets_the_first_event(server, name):
+    missing = Bus(server.client(), f'{ROOT}/bus/{name}')
+    expect('NoSuchBus', Handler, missing)
+    expect('NoSuchBus', Handler, Bus(missing.client, f'{ROOT}/bus/headway'), **{'await': True})
+    guard = Handler(missing, [], by_topic, phase='pre', **{'await': True})
+    observer = Handler(missing, [], verdict(), **{'await': True})
+    expect('NoSuchBus', missing.get, 'Name')
+    bus = server.client().bus(name)
+    expect('Denied', bus.publish, 'g.deny')
+    bus.publish()
+    same((observer.wait(1)[0].id, guard.calls[0].context['bus']), (1, bus.path))
 
 
 @suite.test
