@@ -27,7 +27,7 @@ foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', '
   )
 endforeach
 
-foreach name : ['dbus-groups', 'dbus-timed']
+foreach name : ['dbus-bridge', 'dbus-groups', 'dbus-timed']
   test(name, python,
     args: files('test-' + name + '.py'),
     depends: [headwayd_exe, headway_exe],
@@ -40,7 +40,7 @@ endforeach
 
 long_dbus_env = dbus_test_env
 long_dbus_env.set('HEADWAY_LONG', '1')
-foreach name : ['dbus-flood', 'dbus-subscription', 'dbus-system-bus']
+foreach name : ['dbus-bridge', 'dbus-flood', 'dbus-subscription', 'dbus-system-bus']
   test(name + '-long',
     python,
     args: files('test-' + name + '.py'),

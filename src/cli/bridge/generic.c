@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/bridge/generic.h"
+
+#include "cli/bridge/convert.h"
+
+#include <string.h>
+
+static const char *
+get_last (const char *name, char separator)
+{
+  const char *last = strrchr (name, separator);
+
+  return last != NULL ? last + 1 : name;
+}
+
+/* @member: (nullable). */
+static char *
+make_topic (const HwGenericBridge *self,
+            const char *service,
+            const char *path,
+            const char *interface,
+            const char *member)
+{
+  return g_strjoin (".", self->prefix != NULL ? self->prefix : get_last (service, '.'),
+                    path[1] != '\0' ? get_last (path, '/') : "root", get_last (interface, '.'),
+                    member, NULL);
+}
+
+/* D-Bus names and paths have no character that JSON would escape. @member: (nullable). */
+static char *
+make_meta (const char *service, const char *path, const char *interface, const char *member)
+{
+  return g_strdup_printf (
+    "{\"dbus\":{\"service\":\"%s\",\"path\":\"%s\",\"interface\":\"%s%s%s\"}}", service, path,
+    interface, member != NULL ? "\",\"signal\":\"" : "", member != NULL ? member : "");
+}
+
+/* Returns: (transfer full): an object if @info gives each argument a name of its own, otherwise an
+ * array. */
+static char *
+describe_arguments (GVariant *arguments, const GDBusSignalInfo *info)
+{
+  g_autoptr (GHashTable) names = g_hash_table_new (g_str_hash, g_str_equal);
+  g_auto (GVariantBuilder) object = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
+  gsize n = g_variant_n_children (arguments);
+
+  for (gsize i = 0; info != NULL && i < n && info->args[i] != NULL; i++)
+    {
+      g_autoptr (GVariant) value = g_variant_get_child_value (arguments, i);
+      char *name = info->args[i]->name;
+
+      /* GDBus makes up arg_0, arg_1 and so on for arguments without a name. */
+      if (g_str_has_prefix (name, "arg_") && name[4 + strspn (name + 4, G_CSET_DIGITS)] == '\0')
+        break;
+      g_hash_table_add (names, name);
+      g_variant_builder_add (&object, "{sv}", name, value);
+    }
+  if (info == NULL || g_hash_table_size (names) != n || info->args[n] != NULL)
+    return hw_bridge_to_json (arguments);
+  return hw_bridge_to_json (g_variant_builder_end (&object));
+}
+
+static void
+on_started (HwMirror *mirror, gpointer user_data)
+{
+  hw_mirror_explore (mirror, ((HwGenericBridge *) user_data)->paths);
+}
+
+static void
+on_changed (HwMirror *mirror,
+            const char *path,
+            const char *interface,
+            GVariant *properties,
+            gpointer user_data)
+{
+  HwGenericBridge *self = user_data;
+  const char *service = hw_mirror_get_name (mirror);
+  g_autofree char *topic = make_topic (self, service, path, interface, NULL);
+  g_autofree char *meta = make_meta (service, path, interface, NULL);
+  g_autofree char *data = properties != NULL ? hw_bridge_to_json (properties) : NULL;
+
+  hw_bridge_queue_set (self->queue, service, topic, data, meta);
+}
+
+static void
+on_signaled (HwMirror *mirror,
+             const char *path,
+             const char *interface,
+             const char *member,
+             GVariant *arguments,
+             const GDBusSignalInfo *info,
+             gpointer user_data)
+{
+  HwGenericBridge *self = user_data;
+  const char *service = hw_mirror_get_name (mirror);
+  g_autofree char *topic = make_topic (self, service, path, interface, member);
+  g_autofree char *meta = make_meta (service, path, interface, member);
+  g_autofree char *data = describe_arguments (arguments, info);
+
+  hw_bridge_queue_emit (self->queue, service, topic, data, meta);
+}
+
+HwWatch *
+hw_generic_bridge_watch (HwGenericBridge *self, GDBusConnection *connection, const char *pattern)
+{
+  static const HwMirrorListener listener = { on_started, on_changed, on_signaled };
+
+  return hw_watch_new (connection, pattern, TRUE, &listener, self);
+}

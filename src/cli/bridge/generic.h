@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "cli/bridge/queue.h"
+#include "cli/bridge/watch.h"
+
+G_BEGIN_DECLS
+
+/* `headway bridge BUS NAME`: the properties and signals of any service, as they are. All members
+ * are borrowed. */
+typedef struct
+{
+  HwBridgeQueue *queue;
+  const char *const *paths; /* empty: all objects */
+  const char *prefix;       /* nullable: replaces the service in topics */
+} HwGenericBridge;
+
+/* @self outlives the watch. */
+HwWatch *hw_generic_bridge_watch (HwGenericBridge *self,
+                                  GDBusConnection *connection,
+                                  const char *pattern);
+
+G_END_DECLS

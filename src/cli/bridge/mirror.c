@@ -1,0 +1,741 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/bridge/mirror.h"
+
+#include "cli/cli.h"
+
+#include <glib/gi18n.h>
+#include <string.h>
+
+#define STANDARD       "org.freedesktop.DBus."
+#define PROPERTIES     STANDARD "Properties"
+#define INTROSPECTABLE STANDARD "Introspectable"
+#define OBJECT_MANAGER STANDARD "ObjectManager"
+
+/* The system bus lets a connection wait for 128 replies, and counts a call that has timed out. So
+ * calls have no timeout, and a service that hangs holds only this many. */
+#define CALLS_MAX 2
+/* Bytes of paths, properties, interface descriptions and waiting calls of one service. */
+#define BYTES_MAX   (8 * 1024 * 1024)
+#define ENTRY_BYTES 256
+
+/* A token bucket for signals, each of which costs one token and another per KiB. When it is empty,
+ * the match rule is removed for a while, so that the flood stays in the message bus. */
+#define TOKENS_MAX        10000
+#define TOKENS_PER_SECOND 4000
+#define PAUSE_MS          500
+
+/* A signal of a new object waits this long for the names of its arguments. */
+#define HOLD_MS 300
+/* Some services take their name before they export their objects. */
+#define RETRY_MS    250
+#define RETRIES_MAX 3
+
+typedef struct
+{
+  GHashTable *interfaces; /* owned: name (owned) → a{sv} (owned), or NULL until it has been read */
+  gboolean is_known;      /* it needs no introspection, or that has ended */
+} Object;
+
+typedef struct
+{
+  HwMirror *mirror; /* borrowed, unless the call is cancelled */
+  char *key;        /* owned: the next three, for finding duplicates */
+  char *path;       /* owned */
+  char *interface;  /* owned: for GetAll(), its argument */
+  const char *method;
+  HwMirrorReply on_reply;
+  gboolean wants_errors; /* as a reply of NULL */
+} Call;
+
+struct _HwMirror
+{
+  GDBusConnection *connection; /* owned */
+  char *name;                  /* owned */
+  char *owner;                 /* owned */
+  const HwMirrorListener *listener;
+  gpointer user_data;
+  gboolean introspects;
+  gboolean finds_objects;
+
+  GHashTable *objects; /* owned: path (owned) → Object (owned) */
+  GHashTable *infos;   /* owned: interface name (borrowed) → GDBusInterfaceInfo (owned) */
+  gsize bytes;
+  gboolean has_overflowed;
+
+  GQueue calls;     /* Call (owned): not sent yet */
+  GHashTable *keys; /* owned: their keys (borrowed) */
+  guint n_sent;
+  GCancellable *cancellable; /* owned */
+  guint n_retries;
+  guint retry; /* source */
+
+  guint subscription;
+  gint64 empty_us; /* when the token bucket was, or would have been, empty */
+  gint64 flooded_us;
+  guint pause; /* source */
+  GQueue held; /* `(sssv)` (owned): signals, in order, the first of which is of an unknown object */
+  guint hold;  /* source */
+  gboolean is_mute; /* it has let signals wait in vain, and has not replied since */
+};
+
+static void send_calls (HwMirror *self);
+static void introspect (HwMirror *self, const char *path);
+static void release_signals (HwMirror *self);
+
+/* --- The copy -------------------------------------------------------------------------------- */
+
+static gboolean
+reserve (HwMirror *self, gsize bytes)
+{
+  if (self->bytes + bytes <= BYTES_MAX)
+    {
+      self->bytes += bytes;
+      return TRUE;
+    }
+  if (!self->has_overflowed)
+    hw_cli_say (_ ("%s has more than %d MiB of objects and properties; ignoring the rest. Name the "
+                   "objects you need as PATH"),
+                self->name, BYTES_MAX / 1024 / 1024);
+  self->has_overflowed = TRUE;
+  return FALSE;
+}
+
+static gsize
+weigh (const char *name, GVariant *properties)
+{
+  return ENTRY_BYTES + strlen (name) + (properties != NULL ? g_variant_get_size (properties) : 0);
+}
+
+static void
+properties_free (gpointer properties)
+{
+  if (properties != NULL)
+    g_variant_unref (properties);
+}
+
+static void
+object_free (gpointer data)
+{
+  g_hash_table_unref (((Object *) data)->interfaces);
+  g_free (data);
+}
+
+/* Returns: (transfer none) (nullable): NULL if there is no room. */
+static Object *
+ensure_object (HwMirror *self, const char *path)
+{
+  Object *object = g_hash_table_lookup (self->objects, path);
+
+  if (object != NULL || !reserve (self, weigh (path, NULL)))
+    return object;
+  object = g_new0 (Object, 1);
+  object->interfaces = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, properties_free);
+  object->is_known = !self->introspects;
+  g_hash_table_insert (self->objects, g_strdup (path), object);
+  return object;
+}
+
+/* Returns: (transfer none) (nullable). */
+static GVariant *
+get_properties (HwMirror *self, const char *path, const char *interface)
+{
+  Object *object = g_hash_table_lookup (self->objects, path);
+
+  return object != NULL ? g_hash_table_lookup (object->interfaces, interface) : NULL;
+}
+
+/* Changes an interface that is being mirrored. @properties: (transfer full) (nullable). */
+static void
+store (HwMirror *self, const char *path, const char *interface, GVariant *properties)
+{
+  Object *object = g_hash_table_lookup (self->objects, path);
+  GVariant *old = get_properties (self, path, interface);
+  gboolean had_value = old != NULL;
+
+  if (object == NULL || !g_hash_table_contains (object->interfaces, interface))
+    {
+      properties_free (properties);
+      return;
+    }
+  self->bytes -= had_value ? g_variant_get_size (old) : 0;
+  if (properties != NULL && !reserve (self, g_variant_get_size (properties)))
+    g_clear_pointer (&properties, g_variant_unref);
+  g_hash_table_insert (object->interfaces, g_strdup (interface), properties);
+  if (had_value || properties != NULL)
+    self->listener->changed (self, path, interface, properties, self->user_data);
+}
+
+static void
+remove_interface (HwMirror *self, const char *path, const char *interface)
+{
+  Object *object = g_hash_table_lookup (self->objects, path);
+
+  store (self, path, interface, NULL);
+  if (object != NULL && g_hash_table_remove (object->interfaces, interface))
+    self->bytes -= weigh (interface, NULL);
+}
+
+/* Returns: (transfer full): the keys of @table, which can then be changed. */
+static char **
+dup_keys (GHashTable *table)
+{
+  g_autofree char **keys = (char **) g_hash_table_get_keys_as_array (table, NULL);
+
+  return g_strdupv (keys);
+}
+
+static void
+remove_object (HwMirror *self, const char *path)
+{
+  Object *object = g_hash_table_lookup (self->objects, path);
+  g_auto (GStrv) interfaces = object != NULL ? dup_keys (object->interfaces) : NULL;
+
+  for (guint i = 0; interfaces != NULL && interfaces[i] != NULL; i++)
+    remove_interface (self, path, interfaces[i]);
+  /* An object that the user has named may come back. */
+  if (object != NULL && (self->finds_objects || !self->introspects))
+    {
+      self->bytes -= weigh (path, NULL);
+      g_hash_table_remove (self->objects, path);
+    }
+}
+
+static void
+add_to_tree (GTree *tree, GVariant *dictionary)
+{
+  GVariantIter iter;
+  GVariant *value;
+  char *name;
+
+  g_variant_iter_init (&iter, dictionary);
+  while (g_variant_iter_next (&iter, "{sv}", &name, &value))
+    g_tree_replace (tree, name, value);
+}
+
+static int
+compare_names (gconstpointer a, gconstpointer b, gpointer user_data)
+{
+  return strcmp (a, b);
+}
+
+/* Sorts, so that equal properties give equal JSON. @old: (nullable). Returns: (transfer full). */
+static GVariant *
+merge (GVariant *old, GVariant *changes)
+{
+  g_autoptr (GTree) tree = g_tree_new_full (compare_names, NULL, g_free, properties_free);
+  g_autoptr (GVariant) merged = NULL;
+  GVariantBuilder builder;
+
+  if (old != NULL)
+    add_to_tree (tree, old);
+  add_to_tree (tree, changes);
+  g_variant_builder_init (&builder, G_VARIANT_TYPE_VARDICT);
+  for (GTreeNode *at = g_tree_node_first (tree); at != NULL; at = g_tree_node_next (at))
+    g_variant_builder_add (&builder, "{sv}", g_tree_node_key (at), g_tree_node_value (at));
+  merged = g_variant_ref_sink (g_variant_builder_end (&builder));
+  /* Serializing makes its memory match its size, and lets go of the messages. */
+  g_variant_get_data (merged);
+  return g_steal_pointer (&merged);
+}
+
+/* --- Calls ----------------------------------------------------------------------------------- */
+
+static void
+call_free (Call *call)
+{
+  g_free (call->key);
+  g_free (call->path);
+  g_free (call->interface);
+  g_free (call);
+}
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (Call, call_free)
+
+static void
+queue_call (HwMirror *self,
+            const char *path,
+            const char *interface,
+            const char *method,
+            HwMirrorReply on_reply,
+            gboolean wants_errors)
+{
+  g_autoptr (Call) call = g_new (Call, 1);
+
+  *call = (Call){ self,
+                  g_strjoin (" ", path, interface, method, NULL),
+                  g_strdup (path),
+                  g_strdup (interface),
+                  method,
+                  on_reply,
+                  wants_errors };
+  if (g_hash_table_contains (self->keys, call->key) || !reserve (self, weigh (call->key, NULL)))
+    return;
+  g_hash_table_add (self->keys, call->key);
+  g_queue_push_tail (&self->calls, g_steal_pointer (&call));
+  send_calls (self);
+}
+
+void
+hw_mirror_call (HwMirror *self,
+                const char *path,
+                const char *interface,
+                const char *method,
+                HwMirrorReply on_reply)
+{
+  queue_call (self, path, interface, method, on_reply, FALSE);
+}
+
+static void
+on_retry (gpointer user_data)
+{
+  HwMirror *self = user_data;
+
+  self->retry = 0;
+  self->listener->started (self, self->user_data);
+}
+
+static void
+retry_soon (HwMirror *self)
+{
+  if (self->retry == 0 && self->n_retries++ < RETRIES_MAX)
+    self->retry = g_timeout_add_once (RETRY_MS, on_retry, self);
+}
+
+static void
+on_reply (GObject *connection, GAsyncResult *result, gpointer user_data)
+{
+  g_autoptr (Call) call = user_data;
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) reply =
+               g_dbus_connection_call_finish (G_DBUS_CONNECTION (connection), result, &error);
+  HwMirror *self = call->mirror;
+
+  if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
+    return;
+  self->n_sent--;
+  self->is_mute = FALSE;
+  if (reply == NULL && !self->finds_objects)
+    retry_soon (self);
+  if (reply != NULL || call->wants_errors)
+    call->on_reply (self, call->path, call->interface, reply);
+  release_signals (self);
+  send_calls (self);
+}
+
+static void
+send_calls (HwMirror *self)
+{
+  while (self->n_sent < CALLS_MAX && !g_queue_is_empty (&self->calls))
+    {
+      Call *call = g_queue_pop_head (&self->calls);
+      gboolean is_get_all = g_str_equal (call->method, "GetAll");
+
+      g_hash_table_remove (self->keys, call->key);
+      self->bytes -= weigh (call->key, NULL);
+      self->n_sent++;
+      g_dbus_connection_call (self->connection, self->owner, call->path,
+                              is_get_all ? PROPERTIES : call->interface, call->method,
+                              is_get_all ? g_variant_new ("(s)", call->interface) : NULL, NULL,
+                              G_DBUS_CALL_FLAGS_NO_AUTO_START, G_MAXINT, self->cancellable,
+                              on_reply, call);
+    }
+}
+
+static gboolean
+has_type (GVariant *value, const char *type)
+{
+  return value != NULL && g_variant_is_of_type (value, G_VARIANT_TYPE (type));
+}
+
+static void
+on_properties (HwMirror *self, const char *path, const char *interface, GVariant *reply)
+{
+  g_autoptr (GVariant) properties =
+               has_type (reply, "(a{sv})") ? g_variant_get_child_value (reply, 0) : NULL;
+
+  store (self, path, interface,
+         properties != NULL && g_variant_n_children (properties) > 0 ? merge (NULL, properties)
+                                                                     : NULL);
+}
+
+void
+hw_mirror_follow (HwMirror *self, const char *path, const char *interface)
+{
+  Object *object = g_dbus_is_interface_name (interface) ? ensure_object (self, path) : NULL;
+
+  if (object == NULL)
+    return;
+  if (!g_hash_table_contains (object->interfaces, interface))
+    {
+      if (!reserve (self, weigh (interface, NULL)))
+        return;
+      g_hash_table_insert (object->interfaces, g_strdup (interface), NULL);
+    }
+  queue_call (self, path, interface, "GetAll", on_properties, TRUE);
+}
+
+/* --- Finding objects ------------------------------------------------------------------------- */
+
+/* Whether the object at @path is to be mirrored. Starts to explore a new one. */
+static gboolean
+admit (HwMirror *self, const char *path)
+{
+  if (self->finds_objects && !g_hash_table_contains (self->objects, path))
+    introspect (self, path);
+  return g_hash_table_contains (self->objects, path);
+}
+
+/* @interfaces: an `a{sa{sv}}` of an object manager. */
+static void
+add_interfaces (HwMirror *self, const char *path, GVariant *interfaces)
+{
+  GVariant *properties;
+  const char *interface;
+  GVariantIter iter;
+
+  if (!self->introspects || !admit (self, path))
+    return;
+  g_variant_iter_init (&iter, interfaces);
+  while (g_variant_iter_loop (&iter, "{&s@a{sv}}", &interface, &properties))
+    if (g_variant_n_children (properties) > 0)
+      hw_mirror_follow (self, path, interface);
+}
+
+static void
+on_managed_objects (HwMirror *self, const char *manager, const char *interface, GVariant *reply)
+{
+  g_autoptr (GVariantIter) iter = NULL;
+  GVariant *interfaces;
+  const char *path;
+
+  if (!has_type (reply, "(a{oa{sa{sv}}})"))
+    return;
+  g_variant_get (reply, "(a{oa{sa{sv}}})", &iter);
+  while (g_variant_iter_loop (iter, "{&o@a{sa{sv}}}", &path, &interfaces))
+    add_interfaces (self, path, interfaces);
+}
+
+/* @bytes: an upper bound of what @info takes. */
+static void
+learn_interface (HwMirror *self, const char *path, GDBusInterfaceInfo *info, gsize bytes)
+{
+  if (g_str_equal (info->name, OBJECT_MANAGER) && self->finds_objects)
+    hw_mirror_call (self, path, OBJECT_MANAGER, "GetManagedObjects", on_managed_objects);
+  if (!g_hash_table_contains (self->infos, info->name) && reserve (self, bytes))
+    g_hash_table_insert (self->infos, info->name, g_dbus_interface_info_ref (info));
+  /* Some services list no properties although they have some. */
+  if (!g_str_has_prefix (info->name, STANDARD))
+    hw_mirror_follow (self, path, info->name);
+}
+
+static void
+on_introspected (HwMirror *self, const char *path, const char *interface, GVariant *reply)
+{
+  Object *object = g_hash_table_lookup (self->objects, path);
+  g_autoptr (GDBusNodeInfo) node = NULL;
+  const char *xml = "";
+  guint n = 0;
+
+  if (object == NULL)
+    return;
+  object->is_known = TRUE;
+  if (has_type (reply, "(s)"))
+    g_variant_get (reply, "(&s)", &xml);
+  node = *xml != '\0' ? g_dbus_node_info_new_for_xml (xml, NULL) : NULL;
+  while (node != NULL && node->interfaces[n] != NULL)
+    n++;
+  /* Nothing is here yet: at a path that the user has named, or in the whole service. */
+  if (n == 0 && (!self->finds_objects ||
+                 (g_str_equal (path, "/") && (node == NULL || node->nodes[0] == NULL))))
+    retry_soon (self);
+  for (guint i = 0; i < n; i++)
+    learn_interface (self, path, node->interfaces[i], strlen (xml) / n);
+  for (guint i = 0; node != NULL && self->finds_objects && node->nodes[i] != NULL; i++)
+    {
+      g_autofree char *child = g_build_path ("/", path, node->nodes[i]->path, NULL);
+
+      if (g_variant_is_object_path (child) && !g_str_equal (child, path))
+        introspect (self, child);
+    }
+}
+
+static void
+introspect (HwMirror *self, const char *path)
+{
+  if (ensure_object (self, path) != NULL)
+    queue_call (self, path, INTROSPECTABLE, "Introspect", on_introspected, TRUE);
+}
+
+void
+hw_mirror_explore (HwMirror *self, const char *const *paths)
+{
+  self->introspects = TRUE;
+  self->finds_objects = paths[0] == NULL;
+  if (self->finds_objects)
+    introspect (self, "/");
+  for (guint i = 0; paths[i] != NULL; i++)
+    introspect (self, paths[i]);
+}
+
+/* --- Signals --------------------------------------------------------------------------------- */
+
+static void
+apply_changes (HwMirror *self, const char *path, GVariant *arguments)
+{
+  Object *object = g_hash_table_lookup (self->objects, path);
+  g_autoptr (GVariant) changes = NULL;
+  g_autoptr (GVariant) invalidated = NULL;
+  const char *interface;
+  GVariant *old;
+
+  g_variant_get (arguments, "(&s@a{sv}@as)", &interface, &changes, &invalidated);
+  if (!self->introspects && !g_hash_table_contains (object->interfaces, interface))
+    return;
+  old = get_properties (self, path, interface);
+  if (old != NULL)
+    store (self, path, interface, merge (old, changes));
+  if (old == NULL || g_variant_n_children (invalidated) > 0)
+    hw_mirror_follow (self, path, interface);
+}
+
+static void
+apply_manager_signal (HwMirror *self, const char *member, GVariant *arguments)
+{
+  g_autoptr (GVariant) added = NULL;
+  g_autofree const char **removed = NULL;
+  const char *path;
+  Object *object;
+
+  if (g_str_equal (member, "InterfacesAdded") && has_type (arguments, "(oa{sa{sv}})"))
+    {
+      g_variant_get (arguments, "(&o@a{sa{sv}})", &path, &added);
+      add_interfaces (self, path, added);
+    }
+  if (!g_str_equal (member, "InterfacesRemoved") || !has_type (arguments, "(oas)"))
+    return;
+  g_variant_get (arguments, "(&o^a&s)", &path, &removed);
+  for (guint i = 0; removed[i] != NULL; i++)
+    remove_interface (self, path, removed[i]);
+  object = g_hash_table_lookup (self->objects, path);
+  if (object != NULL && g_hash_table_size (object->interfaces) == 0)
+    remove_object (self, path);
+}
+
+/* Services without an object manager announce objects in signals such as DeviceAdded(o) and
+ * SessionRemoved(s, o). An object that is said to be gone is not asked, because systemd would load
+ * it again. */
+static void
+apply_announcement (HwMirror *self, const char *member, GVariant *arguments)
+{
+  for (gsize i = 0; i < g_variant_n_children (arguments); i++)
+    {
+      g_autoptr (GVariant) argument = g_variant_get_child_value (arguments, i);
+
+      if (!has_type (argument, "o"))
+        continue;
+      if (g_str_has_suffix (member, "Removed"))
+        remove_object (self, g_variant_get_string (argument, NULL));
+      else if (g_str_has_suffix (member, "Added") && self->introspects &&
+               admit (self, g_variant_get_string (argument, NULL)))
+        introspect (self, g_variant_get_string (argument, NULL));
+      return;
+    }
+}
+
+static void
+release_signals (HwMirror *self)
+{
+  while (!g_queue_is_empty (&self->held))
+    {
+      GVariant *held = g_queue_peek_head (&self->held);
+      g_autoptr (GVariant) arguments = NULL;
+      const char *path, *interface, *member;
+      GDBusInterfaceInfo *info;
+      Object *object;
+
+      g_variant_get (held, "(&s&s&sv)", &path, &interface, &member, &arguments);
+      object = g_hash_table_lookup (self->objects, path);
+      info = g_hash_table_lookup (self->infos, interface);
+      if (info == NULL && object != NULL && !object->is_known && !self->is_mute)
+        return;
+      self->listener->signaled (self, path, interface, member, arguments,
+                                info != NULL ? g_dbus_interface_info_lookup_signal (info, member)
+                                             : NULL,
+                                self->user_data);
+      g_variant_unref (g_queue_pop_head (&self->held));
+    }
+  g_clear_handle_id (&self->hold, g_source_remove);
+}
+
+static void
+on_held_too_long (gpointer user_data)
+{
+  HwMirror *self = user_data;
+
+  self->hold = 0;
+  self->is_mute = TRUE;
+  release_signals (self);
+}
+
+static void subscribe (HwMirror *self);
+
+/* Reads everything again, because changes have been missed. */
+static void
+on_pause_over (gpointer user_data)
+{
+  HwMirror *self = user_data;
+  g_auto (GStrv) paths = dup_keys (self->objects);
+
+  self->pause = 0;
+  subscribe (self);
+  for (guint i = 0; paths[i] != NULL; i++)
+    {
+      Object *object = g_hash_table_lookup (self->objects, paths[i]);
+      g_auto (GStrv) interfaces = dup_keys (object->interfaces);
+
+      for (guint j = 0; interfaces[j] != NULL; j++)
+        hw_mirror_follow (self, paths[i], interfaces[j]);
+    }
+  self->listener->started (self, self->user_data);
+}
+
+static gboolean
+take_tokens (HwMirror *self, gsize n)
+{
+  const gint64 token_us = G_USEC_PER_SEC / TOKENS_PER_SECOND;
+  gint64 now_us = g_get_monotonic_time ();
+
+  self->empty_us = MAX (self->empty_us, now_us - TOKENS_MAX * token_us);
+  if (self->empty_us + (gint64) n * token_us <= now_us)
+    {
+      self->empty_us += (gint64) n * token_us;
+      return TRUE;
+    }
+  if (self->flooded_us == 0 || now_us - self->flooded_us > 10 * G_TIME_SPAN_SECOND)
+    hw_cli_say (_ ("%s sends more than %d signals per second; some are lost, and its properties "
+                   "are read again"),
+                self->name, TOKENS_PER_SECOND);
+  self->flooded_us = now_us;
+  g_dbus_connection_signal_unsubscribe (self->connection, self->subscription);
+  self->subscription = 0;
+  self->pause = g_timeout_add_once (PAUSE_MS, on_pause_over, self);
+  return FALSE;
+}
+
+static void
+on_signal (GDBusConnection *connection,
+           const char *sender,
+           const char *path,
+           const char *interface,
+           const char *member,
+           GVariant *arguments,
+           gpointer user_data)
+{
+  HwMirror *self = user_data;
+
+  if (!take_tokens (self, 1 + g_variant_get_size (arguments) / 1024))
+    return;
+  if (g_str_equal (interface, OBJECT_MANAGER))
+    {
+      apply_manager_signal (self, member, arguments);
+      return;
+    }
+  apply_announcement (self, member, arguments);
+  if (!admit (self, path))
+    return;
+  if (g_str_equal (interface, PROPERTIES))
+    {
+      if (has_type (arguments, "(sa{sv}as)"))
+        apply_changes (self, path, arguments);
+    }
+  else if (self->listener->signaled != NULL)
+    {
+      g_queue_push_tail (&self->held, g_variant_ref_sink (g_variant_new ("(sssv)", path, interface,
+                                                                         member, arguments)));
+      release_signals (self);
+      if (!g_queue_is_empty (&self->held) && self->hold == 0)
+        self->hold = g_timeout_add_once (HOLD_MS, on_held_too_long, self);
+    }
+}
+
+static void
+subscribe (HwMirror *self)
+{
+  self->subscription =
+    g_dbus_connection_signal_subscribe (self->connection, self->owner, NULL, NULL, NULL, NULL,
+                                        G_DBUS_SIGNAL_FLAGS_NONE, on_signal, self, NULL);
+}
+
+/* --- The mirror ------------------------------------------------------------------------------ */
+
+const char *
+hw_mirror_get_name (const HwMirror *self)
+{
+  return self->name;
+}
+
+GHashTable *
+hw_mirror_list (HwMirror *self, const char *interface)
+{
+  GHashTable *found = g_hash_table_new (g_str_hash, g_str_equal);
+  GHashTableIter iter;
+  gpointer path;
+
+  g_hash_table_iter_init (&iter, self->objects);
+  while (g_hash_table_iter_next (&iter, &path, NULL))
+    if (get_properties (self, path, interface) != NULL)
+      g_hash_table_insert (found, path, get_properties (self, path, interface));
+  return found;
+}
+
+HwMirror *
+hw_mirror_new (GDBusConnection *connection,
+               const char *name,
+               const char *owner,
+               const HwMirrorListener *listener,
+               gpointer user_data)
+{
+  HwMirror *self = g_new0 (HwMirror, 1);
+
+  self->connection = g_object_ref (connection);
+  self->name = g_strdup (name);
+  self->owner = g_strdup (owner);
+  self->listener = listener;
+  self->user_data = user_data;
+  self->objects = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, object_free);
+  self->infos = g_hash_table_new_full (g_str_hash, g_str_equal, NULL,
+                                       (GDestroyNotify) g_dbus_interface_info_unref);
+  self->keys = g_hash_table_new (g_str_hash, g_str_equal);
+  self->cancellable = g_cancellable_new ();
+  self->empty_us = G_MININT64;
+  subscribe (self);
+  listener->started (self, user_data);
+  return self;
+}
+
+void
+hw_mirror_free (HwMirror *self)
+{
+  g_auto (GStrv) paths = dup_keys (self->objects);
+
+  self->is_mute = TRUE;
+  release_signals (self);
+  for (guint i = 0; paths[i] != NULL; i++)
+    remove_object (self, paths[i]);
+  if (self->subscription != 0)
+    g_dbus_connection_signal_unsubscribe (self->connection, self->subscription);
+  g_clear_handle_id (&self->pause, g_source_remove);
+  g_clear_handle_id (&self->retry, g_source_remove);
+  g_cancellable_cancel (self->cancellable);
+  g_object_unref (self->cancellable);
+  g_hash_table_unref (self->keys);
+  g_queue_clear_full (&self->calls, (GDestroyNotify) call_free);
+  g_hash_table_unref (self->infos);
+  g_hash_table_unref (self->objects);
+  g_object_unref (self->connection);
+  g_free (self->owner);
+  g_free (self->name);
+  g_free (self);
+}

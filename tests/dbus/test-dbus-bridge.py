@@ -1,0 +1,340 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""`headway bridge` on private message buses: against python3-dbusmock, mpv, and services that misbehave."""
+
+from __future__ import annotations
+
+import importlib.util
+import json
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import time
+import types
+import unittest
+from typing import Any
+
+sys.dont_write_bytecode = True
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "daemon"))
+from daemon_harness import PATIENCE, Case, Client, GLib, MessageBus, Refused, main, wait_until  # noqa: E402
+from bridged_service import STANDARD, Service  # noqa: E402
+from raw import MIB, Raw, is_sanitized, memory  # noqa: E402
+
+# Only the suite `long` holds the bridge to its second, which a loaded machine could not.
+SECOND = 1.0 if "HEADWAY_LONG" in os.environ else PATIENCE
+V = GLib.Variant
+MOCK = "org.freedesktop.DBus.Mock"
+UPOWER, LOGIND, NETWORK = (f"org.freedesktop.{name}" for name in ("UPower", "login1", "NetworkManager"))
+DISPLAY = "/org/freedesktop/UPower/devices/DisplayDevice"
+MPRIS, PLAYER = "/org/mpris/MediaPlayer2", "org.mpris.MediaPlayer2.Player"
+THING = "org.example.Thing"
+MPV_PLUGIN = "/usr/lib/mpv-mpris/mpris.so"
+needs_mocks = unittest.skipUnless(importlib.util.find_spec("dbusmock"), "python3-dbusmock is missing")
+
+
+class BridgeCase(Case):
+    def setUp(self) -> None:
+        super().setUp()
+        os.mkdir(f"{self.folder}/system")
+        self.system_bus = MessageBus(f"{self.folder}/system")
+        self.addCleanup(self.system_bus.stop)
+        self.environment = {**os.environ, "LC_ALL": "C.UTF-8", "HOME": self.folder, "XDG_SESSION_ID": "",
+                            "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address, "DBUS_SYSTEM_BUS_ADDRESS": self.system_bus.address}
+        self.daemon = self.run_daemon()
+        self.own = self.client()
+        self.system = Client(self.system_bus.address)
+        self.addCleanup(self.system.connection.close, None, None)
+        self.log = pathlib.Path(self.folder, "bridge.log")
+        self.bus = "b"
+
+    def spawn(self, *command: str, errors: Any = subprocess.DEVNULL) -> subprocess.Popen[bytes]:
+        process = subprocess.Popen(command, env=self.environment, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=errors)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def start_bridge(self, *words: str) -> subprocess.Popen[bytes]:
+        with self.log.open("ab") as errors:
+            self.bridge = bridge = self.spawn(os.environ["HEADWAY"], "bridge", self.bus, *words, errors=errors)
+        self.addCleanup(lambda: bridge.poll() is not None or self.stop_bridge(bridge))
+        return bridge
+
+    def stop_bridge(self, bridge: subprocess.Popen[bytes]) -> None:
+        bridge.terminate()
+        self.assertEqual(bridge.wait(PATIENCE), 0, self.log.read_text())
+
+    def service(self, name: str, objects: dict[str, Any], address: str | None = None, **more: Any) -> Service:
+        service = Service(address or self.message_bus.address, name, objects, **more)
+        self.addCleanup(service.stop)
+        return service
+
+    def fetch(self, after: int = 0, **options: GLib.Variant) -> list[Any]:
+        try:
+            return [event for event in self.own.bus(self.bus, "Fetch", "(tua{sv})", after, 1024, options)[0] if event[0]]
+        except Refused as refused:
+            self.assertEqual(refused.word, "NoSuchBus")
+            return []
+
+    def values(self) -> dict[str, Any]:
+        return {event[1]: json.loads(event[5]) for event in self.fetch(values=V("b", True))}
+
+    def events(self, *patterns: str) -> list[tuple[str, Any]]:
+        return [(event[1], json.loads(event[5])) for event in self.fetch(patterns=V("as", patterns))]
+
+    def expect(self, look: Any, wanted: Any, patience: float = SECOND) -> None:
+        deadline = time.monotonic() + patience
+        while look() != wanted and time.monotonic() < deadline:
+            time.sleep(0.01)
+        self.assertEqual(look(), wanted, self.log.read_text())
+
+
+class DesktopTest(BridgeCase):
+    def mock(self, template: str, name: str) -> subprocess.Popen[bytes]:
+        process = self.spawn(sys.executable, "-m", "dbusmock", "--system", "--template", template)
+        wait_until(lambda: self.system.call("/", "org.freedesktop.DBus", "NameHasOwner", "(s)", name,
+                                            destination="org.freedesktop.DBus")[0], name)
+        return process
+
+    def control(self, name: str, method: str, signature: str, *values: Any, path: str | None = None) -> Any:
+        return self.system.call(path or "/" + name.replace(".", "/"), MOCK, method, signature, *values, destination=name)
+
+    def set_battery(self, percent: float, state: int) -> None:
+        self.control(UPOWER, "SetupDisplayDevice", "(uuddddxxbsu)", 2, state, percent, 1.0, 2.0, 1.0, 60, 0, True, "battery", 1)
+
+    @needs_mocks
+    def test_power_follows_upower_through_restarts_of_both_sides(self) -> None:
+        self.start_bridge()
+        upower = self.mock("upower", UPOWER)
+        self.expect(self.values, {"power.source": "ac"})
+        self.set_battery(41.4, 2)
+        self.control(UPOWER, "UpdateProperties", "(sa{sv})", UPOWER, {"OnBattery": V("b", True)})
+        wanted = {"power.source": "battery", "power.battery": {"percent": 41, "state": "discharging"}}
+        self.expect(self.values, wanted)
+        before = self.events("power.battery")
+        for percent in (41.2, 40.6, 39.5):
+            self.control(UPOWER, "UpdateProperties", "(sa{sv})", UPOWER + ".Device", {"Percentage": V("d", percent)}, path=DISPLAY)
+        wanted["power.battery"]["percent"] = 40
+        self.expect(lambda: self.events("power.battery"), [*before, ("power.battery", wanted["power.battery"])])
+        for number in (signal.SIGTERM, signal.SIGKILL):
+            self.daemon.stop(number)
+            self.daemon = self.run_daemon()
+            self.expect(self.values, wanted)
+        upower.kill()
+        self.expect(self.values, {})
+        self.mock("upower", UPOWER)
+        self.expect(self.values, {"power.source": "ac"})
+        self.assertEqual(self.log.read_text(), "")
+
+    @needs_mocks
+    def test_lock_sleep_and_network(self) -> None:
+        self.mock("logind", LOGIND)
+        self.mock("networkmanager", NETWORK)
+        sessions = [self.control(LOGIND, "AddSession", "(ssusb)", name, "seat0", uid, "user", True)[0]
+                    for name, uid in (("c1", os.getuid() + 1), ("c2", os.getuid()))]
+
+        def lock(session: str, is_locked: bool) -> None:
+            self.system.call(session, LOGIND + ".Session", "SetLockedHint", "(b)", is_locked, destination=LOGIND)
+
+        def emit(member: str, signature: str, *values: GLib.Variant) -> None:
+            self.control(LOGIND, "EmitSignal", "(sssav)", LOGIND + ".Manager", member, signature, values)
+
+        lock(sessions[0], True)
+        self.start_bridge()
+        self.expect(self.values, {"session.locked": False, "network.state": "online"})
+        lock(sessions[1], True)
+        for state, word in ((60, "limited"), (20, "offline"), (50, "limited"), (40, "offline"), (70, "online")):
+            self.control(NETWORK, "SetGlobalConnectionState", "(u)", state, path="/org/freedesktop")
+            self.expect(self.values, {"session.locked": True, "network.state": word})
+        emit("PrepareForSleep", "s", V("s", "wrong type"))
+        for is_starting in (True, False):
+            emit("PrepareForSleep", "b", V("b", is_starting))
+        self.expect(lambda: self.events("system.*"), [("system.sleep", None), ("system.wake", None)])
+        # A graphical session that starts later is the one that counts, for as long as it lasts.
+        later = self.control(LOGIND, "AddSession", "(ssusb)", "c3", "seat0", os.getuid(), "user", True)[0]
+        self.control(LOGIND, "UpdateProperties", "(sa{sv})", LOGIND + ".Session", {"Type": V("s", "wayland")}, path=later)
+        for member, is_locked in (("SessionNew", False), ("SessionRemoved", True)):
+            emit(member, "so", V("s", "c3"), V("o", later))
+            self.expect(lambda: self.values()["session.locked"], is_locked)
+
+    @unittest.skipUnless(shutil.which("mpv") and os.path.exists(MPV_PLUGIN), "mpv-mpris is missing")
+    def test_a_real_player(self) -> None:
+        self.start_bridge()
+        player = self.spawn("mpv", "--no-config", "--no-terminal", "--ao=null", "--vo=null", f"--script={MPV_PLUGIN}",
+                            '--force-media-title=Ä "sine"', "av://lavfi:sine")
+        wanted = {"status": "playing", "title": 'Ä "sine"', "artist": "", "album": ""}
+        self.expect(self.values, {"media.mpv": wanted}, PATIENCE)
+        self.own.call(MPRIS, PLAYER, "Pause", destination="org.mpris.MediaPlayer2.mpv")
+        self.expect(self.values, {"media.mpv": {**wanted, "status": "paused"}})
+        player.kill()
+        self.expect(self.values, {})
+
+    def test_values_of_the_wrong_type_count_as_missing(self) -> None:
+        device = {"IsPresent": V("b", True), "Percentage": V("s", "41"), "State": V("u", 99)}
+        upower = self.service(UPOWER, {"/org/freedesktop/UPower": {UPOWER: {"OnBattery": V("i", 1)}},
+                                       DISPLAY: {UPOWER + ".Device": device}}, self.system_bus.address).start()
+        self.service(NETWORK, {"/org/freedesktop/NetworkManager": {NETWORK: {"State": V("s", "70")}}}, self.system_bus.address).start()
+        metadata = {"xesam:title": V("i", 5), "xesam:artist": V("as", ["A", "B"]), "xesam:album": V("s", "C")}
+        player = self.service("org.mpris.MediaPlayer2.odd.instance7",
+                              {MPRIS: {PLAYER: {"PlaybackStatus": V("u", 1), "Metadata": V("a{sv}", metadata)}}}).start()
+        self.start_bridge()
+        self.expect(self.values, {"media.odd.instance7": {"status": "stopped", "title": "", "artist": "A, B", "album": "C"}})
+        player.emit(MPRIS, STANDARD + "Properties", "PropertiesChanged", "(i)", 1)
+        player.change(MPRIS, PLAYER, Metadata=V("s", "none"), PlaybackStatus=V("s", "Playing"))
+        upower.change(DISPLAY, UPOWER + ".Device", Percentage=V("d", 1e300))
+        wanted = {"media.odd.instance7": {"status": "playing", "title": "", "artist": "", "album": ""}}
+        self.expect(self.values, {**wanted, "power.battery": {"percent": 100, "state": "unknown"}})
+        upower.change(DISPLAY, UPOWER + ".Device", Percentage=V("d", float("nan")))
+        self.expect(self.values, wanted)
+
+    def test_values_go_when_the_bridge_is_killed_and_it_needs_no_system_bus(self) -> None:
+        self.environment["DBUS_SYSTEM_BUS_ADDRESS"] = f"unix:path={self.folder}/missing"
+        self.service("org.mpris.MediaPlayer2.p", {MPRIS: {PLAYER: {"PlaybackStatus": V("s", "Paused")}}}).start()
+        self.start_bridge()
+        self.expect(lambda: list(self.values()), ["media.p"], PATIENCE)
+        self.bridge.kill()
+        self.expect(lambda: self.events()[1:], [("media.p", None)])
+        self.assertIn("system bus", self.log.read_text())
+
+    @needs_mocks
+    def test_the_command_of_the_page(self) -> None:
+        page = (HERE.parents[1] / "docs" / "bridge.md").read_text("utf-8")
+        self.bus, *words = shlex.split(re.search(r"(?m)^headway bridge (.*)", page)[1])
+        self.mock("upower", UPOWER)
+        self.set_battery(41, 2)
+        self.start_bridge(*words)
+        self.expect(lambda: self.values().get("UPower.DisplayDevice.Device", {}).get("Percentage"), 41, PATIENCE)
+        mouse = self.control(UPOWER, "AddDischargingBattery", "(ssdx)", "mouse", "Mouse", 30.0, 60)[0]
+        self.expect(lambda: self.values().get("UPower.mouse.Device", {}).get("Model"), "Mouse")
+        self.control(UPOWER, "RemoveDevice", "(o)", mouse)
+        self.expect(lambda: "UPower.mouse.Device" in self.values(), False)
+
+
+class AnyServiceTest(BridgeCase):
+    def test_every_type_becomes_plain_json(self) -> None:
+        cases = {
+            "y": (255, 255), "b": (True, True), "n": (-32768, -32768), "q": (65535, 65535), "i": (-2 ** 31, -2 ** 31),
+            "u": (2 ** 32 - 1, 2 ** 32 - 1), "x": (-2 ** 63, -2 ** 63), "t": (2 ** 64 - 1, 2 ** 64 - 1), "h": (0, None),
+            "s": ('"\\\n\x01ü😀', '"\\\n\x01ü😀'), "o": ("/a", "/a"), "g": ("a{sv}", "a{sv}"), "ay": (b"a\0", [97, 0]), "as": ([], []),
+            "ad": ([0.1, 1 / 3, 1e308, float("inf"), float("nan")], [0.1, 1 / 3, 1e308, None, None]), "(sb)": (("a", False), ["a", False]),
+            "v": (V("v", V("i", 1)), 1), "a{sv}": ({}, {}), "a{tb}": ({2 ** 63: True}, {str(2 ** 63): True}),
+            "a{ba{oi}}": ({False: {"/": 1}}, {"false": {"/": 1}}),
+        }
+        properties = {kind: V(kind, value) for kind, (value, _) in cases.items() if kind != "h"}
+        self.service("org.example.Types", {"/": {THING: {**properties, "h": V("h", 0)}}}).start()
+        self.start_bridge("org.example.Types")
+        self.expect(self.values, {"Types.root.Thing": {kind: wanted for kind, (_, wanted) in cases.items()}}, PATIENCE)
+        event, = self.fetch()
+        self.assertIn("[0.1,", event[5])
+        self.assertEqual(json.loads(event[6]["meta"])["dbus"], {"service": "org.example.Types", "path": "/", "interface": THING})
+
+    def test_properties_and_signals_of_the_named_objects(self) -> None:
+        signals = '<signal name="Named"><arg name="a" type="i"/><arg name="b" type="s"/></signal><signal name="Empty"/>' \
+                  '<signal name="Bare"><arg type="i"/></signal>'
+        objects = {path: {THING: {"A": V("i", 1), "B": V("i", 2)}} for path in ("/x/one", "/x/two")}
+        service = self.service("org.example.S", objects, signals=signals).start()
+        self.start_bridge("--as=my.s", "org.example.S", "/x/one")
+        self.expect(self.values, {"my.s.one.Thing": {"A": 1, "B": 2}}, PATIENCE)
+        service.change("/x/two", THING, A=V("i", 5))
+        service.change("/x/one", THING, A=V("i", 3))
+        objects["/x/one"][THING]["B"] = V("i", 4)
+        service.emit("/x/one", STANDARD + "Properties", "PropertiesChanged", "(sa{sv}as)", THING, {}, ["B"])
+        self.expect(self.values, {"my.s.one.Thing": {"A": 3, "B": 4}})
+        service.emit("/x/two", THING, "Empty")
+        sent = (("Named", "(is)", (1, "x"), {"a": 1, "b": "x"}), ("Named", "(i)", (1,), [1]), ("Named", "(iii)", (1, 2, 3), [1, 2, 3]),
+                ("Bare", "(i)", (1,), [1]), ("Empty", "()", (), {}), ("Undeclared", "(b)", (True,), [True]))
+        for member, signature, values, _ in sent:
+            service.emit("/x/one", THING, member, signature, *values)
+        self.expect(lambda: self.events("my.s.*.Thing.*"), [(f"my.s.one.Thing.{member}", wanted) for member, _, _, wanted in sent])
+
+    def test_objects_come_and_go(self) -> None:
+        objects: dict[str, Any] = {"/deep/one": {THING: {"A": V("i", 1)}}}
+        signals = '<signal name="Hello"><arg name="n" type="i"/></signal>'
+        service = self.service("org.example.S", objects, signals=signals, is_manager=True).start()
+        self.start_bridge("org.example.*")
+        self.expect(self.values, {"S.one.Thing": {"A": 1}}, PATIENCE)
+        for path in ("/deep/two", "/other/one"):
+            objects[path] = {THING: {"A": V("i", 2)}}
+            service.emit("/", STANDARD + "ObjectManager", "InterfacesAdded", "(oa{sa{sv}})", path, objects[path])
+        wait_until(lambda: "/other/one" in self.log.read_text(), "a word about the second object with one topic")
+        self.expect(self.values, {"S.one.Thing": {"A": 1}, "S.two.Thing": {"A": 2}})
+        for path in ("/other/one", "/deep/two"):
+            del objects[path]
+            service.emit("/", STANDARD + "ObjectManager", "InterfacesRemoved", "(oas)", path, [THING])
+        self.expect(self.values, {"S.one.Thing": {"A": 1}})
+        objects["/unannounced"] = {"org.example.New": {}}
+        service.emit("/unannounced", "org.example.New", "Hello", "(i)", 7)
+        self.expect(lambda: [data in ({"n": 7}, [7]) for _, data in self.events("S.unannounced.*")], [True])
+
+    def test_a_service_that_hangs_delays_no_other(self) -> None:
+        hanging = self.service("org.example.Hangs", {"/o": {THING: {"A": V("i", 1)}}}).hang().start()
+        self.service("org.example.Works", {"/o": {THING: {"A": V("i", 2)}}}).start()
+        self.start_bridge("org.example.*")
+        self.expect(self.values, {"Works.o.Thing": {"A": 2}}, PATIENCE)
+        for number in range(20):
+            hanging.emit(f"/o{number}", THING, "Alive", "(i)", number)
+        self.expect(lambda: [data for _, data in self.events("Hangs.*")], [[number] for number in range(20)])
+        self.assertEqual(len(hanging.unanswered or []), 2)
+        hanging.resume()
+        self.expect(self.values, {"Works.o.Thing": {"A": 2}, "Hangs.o.Thing": {"A": 1}})
+
+    def test_a_service_that_floods_delays_no_other_and_costs_bounded_memory(self) -> None:
+        quiet = self.service("org.example.Quiet", {"/o": {THING: {"A": V("i", 0)}}}).start()
+        self.start_bridge("org.example.*")
+        self.expect(self.values, {"Quiet.o.Thing": {"A": 0}}, PATIENCE)
+        before = memory(self.bridge, "VmRSS")
+        flooder = Raw(types.SimpleNamespace(socket=f"{self.folder}/message-bus"))
+        self.addCleanup(flooder.leave)
+        flooder.call("org.freedesktop.DBus", "/", "org.freedesktop.DBus", "RequestName", "(su)", "org.example.Floods", 0)
+        # The bridge has subscribed once it calls.
+        while flooder.read().get_member() != "Introspect":
+            pass
+        for number in range(1, 11):
+            flooder.flood_signals("/o", THING, "Noise", "(s)", "x" * 2000, times=4000)
+            quiet.change("/o", THING, A=V("i", number))
+            self.expect(self.values, {"Quiet.o.Thing": {"A": number}})
+        self.assertIn("org.example.Floods sends more than", self.log.read_text())
+        if not is_sanitized(self.bridge):
+            self.assertLess(memory(self.bridge, "VmHWM") - before, 40 * MIB)
+
+    def test_a_value_that_grows_too_large_is_removed_and_reported(self) -> None:
+        service = self.service("org.example.S", {"/o": {THING: {"A": V("s", "")}}}).start()
+        self.start_bridge("org.example.S")
+        self.expect(self.values, {"S.o.Thing": {"A": ""}}, PATIENCE)
+        service.change("/o", THING, A=V("s", "x" * MIB))
+        self.expect(self.values, {})
+        service.change("/o", THING, A=V("s", "small"))
+        self.expect(self.values, {"S.o.Thing": {"A": "small"}})
+        self.stop_bridge(self.bridge)
+        self.assertRegex(self.log.read_text(), r"not published: 1.*S\.o\.Thing")
+
+    def test_it_waits_for_headwayd_and_exits_without_its_message_bus(self) -> None:
+        self.service("org.example.S", {"/o": {THING: {"A": V("i", 1)}}}, self.system_bus.address).start()
+        self.assert_clean(self.daemon)
+        self.start_bridge("--from=system", "org.example.S")
+        self.assertRaises(subprocess.TimeoutExpired, self.bridge.wait, 0.3)
+        self.run_daemon()
+        self.expect(self.values, {"S.o.Thing": {"A": 1}})
+        self.system_bus.stop()
+        self.assertEqual(self.bridge.wait(PATIENCE), 1)
+
+    def test_bad_arguments_are_named(self) -> None:
+        for says, *words in (("--from", "--from=system"), ("--from=both", "--from=both", "a.b"), ('"UPower"', "UPower"), ('"a*"', "a*"),
+                             ('"o"', "a.b", "o"), ("--as=a..b", "--as=a..b", "a.b"), ("--as=", "--as=", "a.b"),
+                             ("--http", f"--http=unix:{self.daemon.socket}")):
+            self.log.write_text("")
+            self.assertEqual(self.start_bridge(*words).wait(PATIENCE), 2, words)
+            self.assertIn(says, self.log.read_text())
+        self.bus = "no bus"
+        self.log.write_text("")
+        self.assertNotEqual(self.start_bridge().wait(PATIENCE), 0)
+        self.assertIn("no bus", self.log.read_text())
+
+
+if __name__ == "__main__":
+    main()
