@@ -90,11 +90,11 @@ const GERMAN = {
   'rate-limited': 'gedrosselt',
   'replaying': 'holt auf',
   'slow': 'langsam',
-  'losing events': 'verliert Ereignisse',
+  'losing': 'verliert',
   'evicted': 'getrennt',
   'disconnected': 'beendet',
   'ready': 'bereit',
-  'not responding': 'antwortet nicht',
+  'hung': 'hängt',
   'disconnected, denying all events': 'getrennt, lehnt alle Ereignisse ab',
   'finishing': 'wird beendet',
   'the ring buffer was too small': 'der Ringpuffer war zu klein',
@@ -179,11 +179,11 @@ const STATES = {
   live: [t('live'), 'good'],
   replaying: [t('replaying'), 'good'],
   slow: [t('slow'), 'warn'],
-  loses: [t('losing events'), 'bad'],
+  loses: [t('losing'), 'bad'],
   evicted: [t('evicted'), 'bad'],
   ended: [t('disconnected'), 'warn'],
   ready: [t('ready'), 'good'],
-  suspended: [t('not responding'), 'bad'],
+  suspended: [t('hung'), 'bad'],
   gone: [t('disconnected, denying all events'), 'bad'],
   leaving: [t('finishing'), 'good'],
 }
@@ -821,9 +821,9 @@ function parseTarget(text) {
 async function jump(text) {
   stopSearch()
   const run = historyRun = {}
-  const {events: [first]} = JSON.parse(await request(`${busPath(chosenBus)}/log`, {...parseTarget(text), limit: 1}))
+  const {events: [first], gaps} = JSON.parse(await request(`${busPath(chosenBus)}/log`, {...parseTarget(text), limit: 1}))
   if (run !== historyRun) return
-  if (!first) throw new Error(t('No events from there on'))
+  if (!first || gaps[0]?.reason === 'unknown_position') throw new Error(t('No events from there on'))
   const floor = first.id + FIRST_EVENTS / 2
   paused = {shown: new Backlog(floor), unfiltered: new Backlog(floor), newer: paused?.newer ?? 0}
   if (!await loadOlder(FIRST_EVENTS)) return

@@ -164,7 +164,7 @@ class BoardTest(PageCase):
         self.page.wait_text('#floods', r'prog:downloads.py\s+on desktop · [\d,]+ events/s')
         self.page.wait_text('#slow', r'prog:indexer.py\s+on desktop · [\d,]+ behind')
         self.page.wait_text('#lost', r'prog:wallboard.py\s+on desktop · [\d,]+ lost at \d\d:\d\d: the subscriber fell too far behind')
-        self.page.wait_text('#hung', r'spam-filter\s+on mail · prog:postbox.py · not responding')
+        self.page.wait_text('#hung', r'spam-filter\s+on mail · prog:postbox.py · hung')
         if 'HEADWAY_SCREENSHOTS' in os.environ:
             self.take_pictures()
         # axe-core needs rows that hold still.

@@ -83,7 +83,8 @@ endforeach
 
 # These run against a real headwayd.
 foreach name, cases : {
-  'admin': [],
+  'admin': ['AdminTest', 'NoAuthenticationTest', 'FullServerTest'],
+  'admin-long': ['ManyPagesTest'],
   'docs': [],
   'groups': [],
   'https': ['HttpsTest'],

@@ -4,6 +4,8 @@
 import http.client
 import json
 import os
+import resource
+import socket
 import sqlite3
 
 from daemon_case import DaemonCase, main
@@ -109,6 +111,22 @@ class FullServerTest(AdminCase):
         self.assertIn(b"max-subscribers", streams[1].read())
         self.ask("PATCH", "/bus/b", {"maxSubscribers": 2})
         self.assertIsNone(self.get("/bus/b/events", **own).headers["Retry-After"])
+
+
+class ManyPagesTest(AdminCase):
+    def test_5000_pages_read_with_the_default_settings_while_their_token_publishes(self):
+        resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+        token = self.create_token()
+        self.ask("POST", "/bus/b/topics/t", "first", Authorization=token)
+        pages = []
+        for _ in range(5000):
+            ticket = self.ask("POST", "/tickets", {"bus": "b", "origin": ORIGIN}, Authorization=token)["ticket"]
+            pages.append(self.enterContext(socket.create_connection(("127.0.0.1", self.headwayd.port), 20)))
+            pages[-1].sendall(f"GET /bus/b/events?after=1&ticket={ticket} HTTP/1.0\r\nOrigin: {ORIGIN}\r\n\r\n".encode())
+        self.ask("POST", "/bus/b/topics/t", "to all", Authorization=token)
+        for page in pages:
+            with page.makefile("rb") as stream:
+                self.assertTrue(any(b"to all" in line for line in stream))
 
 
 if __name__ == "__main__":
