@@ -52,11 +52,12 @@ install_data('headway', install_dir: install_dirs['bash_completion_dir'])
 install_data('completion' / '_headway', install_dir: install_dirs['zsh_completion_dir'])
 install_data('completion' / 'headway.fish', install_dir: install_dirs['fish_completion_dir'])
 
-unit_conf = configuration_data({ 'libexecdir': libexecdir })
+unit_conf = configuration_data({ 'bindir': bindir, 'libexecdir': libexecdir })
 foreach template : [
   ['dbus', 'org.headway.Headway1', 'session.service', 'dbus_session_services_dir'],
   ['dbus', 'org.headway.Headway1', 'system.service', 'dbus_system_services_dir'],
   ['systemd', 'headwayd', 'user.service', 'systemduserunitdir'],
+  ['systemd', 'headway-bridge', 'user.service', 'systemduserunitdir'],
   ['systemd', 'headwayd', 'user.socket', 'systemduserunitdir'],
   ['systemd', 'headwayd', 'system.service', 'systemdsystemunitdir'],
   ['systemd', 'headwayd', 'system.socket', 'systemdsystemunitdir'],
