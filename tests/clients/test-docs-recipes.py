@@ -1,0 +1,191 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The recipes of docs/recipes.md and the jobs of README.md, run as they stand there."""
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import time
+import unittest
+
+sys.dont_write_bytecode = True
+import harness
+
+ROOT = os.path.join(harness.HERE, '..', '..')
+JOURNAL_REMOTE = '/lib/systemd/systemd-journal-remote'
+
+
+def blocks(page, heading):
+    """The code blocks of the section with this heading."""
+    with open(os.path.join(ROOT, page), encoding='utf-8') as file:
+        section = re.search(rf'^## {re.escape(heading)}\n(.*?)^## ', file.read(), re.M | re.S)[1]
+    return re.findall(r'^```\w+\n(.*?)^```$', section, re.M | re.S)
+
+
+def recipe(heading):
+    return blocks('docs/recipes.md', heading)
+
+
+class RecipeCase(harness.Case):
+    def setUp(self):
+        self.server = self.daemon()
+        self.folder = self.server.folder
+        path = f'{self.folder}/bin:{os.path.dirname(os.environ["HEADWAY"])}:{os.environ["PATH"]}'
+        self.environment = dict(self.server.environment, PATH=path)
+        os.mkdir(f'{self.folder}/bin')
+
+    def start(self, text):
+        return harness.Program(self, ['sh', '-c', text], self.environment, self.folder)
+
+    def run_shell(self, text):
+        return subprocess.check_output(['sh', '-ec', text], env=self.environment, cwd=self.folder, text=True, timeout=harness.PATIENCE)
+
+    def script(self, name, text):
+        with open(f'{self.folder}/{name}', 'w', encoding='utf-8') as file:
+            file.write(f'#!/bin/sh\n{text}\n')
+        os.chmod(file.name, 0o755)
+
+    def start_worker(self, text, bus, group):
+        """A group with `--from=now` gets only the events after it exists."""
+        self.run_shell(f'headway create {bus} --if-missing')
+        worker = self.start(text)
+        harness.wait_for(lambda: self.server.http('GET', f'/bus/{bus}/groups/{group}').status == 200, f'the group {group}')
+        return worker
+
+    def start_mock(self, template):
+        """The system bus of the programs under test is the private session bus."""
+        self.environment['DBUS_SYSTEM_BUS_ADDRESS'] = self.server.address
+        return self.start(f'exec /usr/bin/python3 -u -m dbusmock --template {template}')
+
+    def wait_for_name(self, name):
+        self.run_shell(f'gdbus wait --session --timeout {harness.PATIENCE} {name}')
+
+    def start_bridge_with_battery(self, percent):
+        self.start_mock('upower')
+        self.wait_for_name('org.freedesktop.UPower')
+        self.set_battery(percent)
+        return self.start('exec headway bridge desktop')
+
+    def set_battery(self, percent):
+        self.run_shell('gdbus call --session -d org.freedesktop.UPower -o /org/freedesktop/UPower '
+                       f'-m org.freedesktop.DBus.Mock.SetupDisplayDevice 2 2 {percent}.0 40.0 80.0 2.5 3600 0 true battery 1')
+
+    def wake(self):
+        for is_sleeping in ('true', 'false'):
+            self.run_shell('gdbus call --session -d org.freedesktop.login1 -o /org/freedesktop/login1 '
+                           '-m org.freedesktop.DBus.Mock.EmitSignal org.freedesktop.login1.Manager PrepareForSleep b '
+                           f'"[<{is_sleeping}>]"')
+
+    def check_wake(self, text):
+        self.script('sync.sh', 'echo "$HEADWAY_TOPIC $HEADWAY_ATTEMPT"')
+        worker = self.start_worker(text, 'desktop', 'on-wake')
+        self.start_mock('logind')
+        self.wait_for_name('org.freedesktop.login1')
+        self.start('exec headway bridge desktop')
+        # Nothing tells when the bridge has begun to listen.
+        harness.wait_for(lambda: self.wake() or worker.lines, 'the script')
+        self.assertEqual(worker.lines[0], 'system.wake 1')
+
+
+@unittest.skipIf(*[harness.missing(('jq', 'jq'), ('notify-send', 'libnotify-bin'), (JOURNAL_REMOTE, 'systemd-journal-remote'))] * 2)
+class Recipes(RecipeCase):
+    def start_module(self, name):
+        return self.start(json.loads('{' + recipe('Battery and track in Waybar')[0] + '}')[name]['exec'])
+
+    def test_the_battery_module_follows_upower_and_hides_without_the_bridge(self):
+        bridge = self.start_bridge_with_battery(41)
+        module = self.start_module('custom/battery')
+        module.wait(lambda: module.lines[-1:] == ['41%'], 'the value')
+        self.set_battery(40)
+        module.wait(lambda: module.lines[-1] == '40%', 'the change')
+        bridge.kill()
+        module.wait(lambda: module.lines[-1] == '', 'the empty line')
+
+    def test_the_track_module_shows_only_what_is_playing(self):
+        self.run_shell('''headway pub desktop media.mpv '{"status":"playing","title":"Blue in Green"}' --retain''')
+        module = self.start_module('custom/track')
+        module.wait_lines(1)
+        self.run_shell('''headway pub desktop media.mpv '{"status":"paused","title":"Blue in Green"}' --retain
+                          headway pub desktop media.mpv null --retain''')
+        self.assertEqual(module.wait_lines(3), ['Blue in Green', '', ''])
+
+    def test_a_script_runs_on_wake(self):
+        self.check_wake(recipe('A script on wake')[0])
+
+    def test_events_and_reminders_become_notifications(self):
+        desktop = self.start_mock('notification_daemon')
+        self.wait_for_name('org.freedesktop.Notifications')
+        worker, alert = recipe('A desktop notification for a topic')
+        reminder, = recipe('A reminder')
+        self.start_worker(worker, 'news', 'notify')
+        self.run_shell(alert + '''headway pub news alert.x '"-u $(touch injected)"'\n''' + reminder)
+        self.assert_scheduled('news', 4 * 60)
+        self.run_shell(reminder.replace('=4m', '=50ms'))
+        for text in ('"alert.disk" "/home is 95% full"', '"alert.x" "-u $(touch injected)"', '"alert.tea" "Tea is ready"'):
+            desktop.wait(lambda: any(text in line for line in desktop.lines), text)
+        self.assertFalse(os.path.exists(f'{self.folder}/injected'))
+
+    def test_warnings_of_the_journal_become_events(self):
+        def log(priority, message):
+            entry = f'__REALTIME_TIMESTAMP={time.time_ns() // 1000}\n__MONOTONIC_TIMESTAMP={time.monotonic_ns() // 1000}\n'
+            entry += f'_BOOT_ID={"1" * 32}\nPRIORITY={priority}\nMESSAGE={message}\n\n'
+            subprocess.run([JOURNAL_REMOTE, f'--output={self.folder}/journal/test.journal', '-'], input=entry, text=True,
+                           capture_output=True, check=True)
+
+        os.mkdir(f'{self.folder}/journal')
+        self.script('bin/journalctl', f'exec {shutil.which("journalctl")} --directory={self.folder}/journal "$@"')
+        log(4, 'before the start')
+        publisher, reader = recipe('The journal as a bus')
+        self.run_shell('headway create system')
+        self.start(publisher)
+        # Nothing tells when journalctl has begun to follow.
+        lines = harness.wait_for(lambda: log(6, 'only information') or log(4, 'disk "a" is full') or self.run_shell(reader), 'an event')
+        self.assertEqual(set(lines.splitlines()), {'disk "a" is full'})
+
+    def assert_scheduled(self, bus, seconds):
+        event, = map(json.loads, self.run_shell(f'headway scheduled {bus} --json').splitlines())
+        self.assertAlmostEqual(event['at'] / 1000, time.time() + seconds, delta=harness.PATIENCE)
+        return event['at']
+
+    def test_the_dead_mans_switch_is_postponed_survives_a_crash_and_fires(self):
+        lines, = recipe("A dead man's switch")
+        self.run_shell(lines)
+        first = self.assert_scheduled('alarms', 25 * 3600)
+        self.run_shell(lines)
+        self.server.restart(9)
+        self.assertGreater(self.assert_scheduled('alarms', 25 * 3600), first)
+        self.run_shell(lines.replace('=25h', '=50ms'))
+        self.assertIn('backup.missing', self.run_shell('headway sub alarms --after=0 --count=1'))
+        self.assertEqual(self.run_shell('headway scheduled alarms --json'), '')
+
+
+class Readme(RecipeCase):
+    def job(self, number):
+        """The lines of one of the three jobs, which blank lines separate."""
+        with open(os.path.join(ROOT, 'README.md'), encoding='utf-8') as file:
+            text = re.search(r'^```sh\n(.*?)^```$', file.read(), re.M | re.S)[1]
+        return [line for line in text.split('\n\n')[number].splitlines() if not line.startswith('#')]
+
+    def test_live_state(self):
+        unit, bar = self.job(0)
+        self.assertIn(' headway-bridge ', unit)
+        self.start_bridge_with_battery(41)
+        module = self.start(bar)
+        module.wait(lambda: '{"percent":41,"state":"discharging"}' in module.lines, 'the battery')
+
+    def test_a_script_when_something_happens(self):
+        self.check_wake(self.job(1)[0])
+
+    def test_jobs(self):
+        create, work, publish = self.job(2)
+        self.script('resize.sh', 'echo "resizing $(cat)"')
+        self.run_shell(create)
+        worker = self.start(work)
+        self.run_shell(publish)
+        self.assertEqual(worker.wait_lines(1), ['resizing cat.jpg'])
+        harness.wait_for(lambda: self.server.http('GET', '/bus/jobs/groups/thumbnails').json()['done'] == 1, 'the acknowledgment')
+
+
+harness.main()
