@@ -70,8 +70,9 @@ static gboolean
 refuse (GError **error, const char *word, const char *reason)
 {
   g_autofree char *shown = g_utf8_make_valid (word, -1);
+  const char *quote = *word == '"' ? "" : "\"";
 
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "\"%s\" %s", shown, reason);
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "%s%s%s %s", quote, shown, quote, reason);
   return FALSE;
 }
 
@@ -261,6 +262,11 @@ check_topics (const HwGrant *grant)
     return g_strdup_printf ("\"%s\" is read as the name of the bus; separate verbs with commas and "
                             "no spaces, as in publish,subscribe",
                             grant->bus);
+  for (guint i = 0; grant->topics[i] != NULL; i++)
+    if (*grant->topics[i] == ';' || g_str_has_prefix (grant->topics[i], "//"))
+      return g_strdup_printf ("\"%s\" and the words after it are read as topics; put a comment on "
+                              "a line of its own that starts with #",
+                              grant->topics[i]);
   if (g_str_equal (written, meant))
     return NULL;
   return g_strdup_printf ("%s are read as part of the topic in %s; write topics without quotes and "

@@ -166,6 +166,7 @@ test_warnings (void)
     { "uid:8 publish subscribe plant", "publish,subscribe" },
     { "user:headway-no-such-user publish plant", "\"headway-no-such-user\"" },
     { "group:headway-no-such-group publish plant", "\"headway-no-such-group\"" },
+    { "uid:8 publish plant ; a note", "line of its own" },
     { "uid:007 publish plant", "leading zeros" },
     { "unit:sensord publish plant", "unit:sensord.service" },
   };

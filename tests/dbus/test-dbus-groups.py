@@ -11,13 +11,15 @@ import subprocess
 import sys
 import textwrap
 import time
+import types
 from typing import Any
 
 sys.dont_write_bytecode = True
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "daemon"))
 from access_case import AccessCase  # noqa: E402
-from daemon_harness import BUS, NAME, Case, Client, Gio, GLib, main, path_of_bus, wait_until  # noqa: E402
+from daemon_harness import BUS, MANAGER, NAME, ROOT, Case, Client, Gio, GLib, main, path_of_bus, wait_until  # noqa: E402
+from raw import Raw  # noqa: E402
 
 GROUP = NAME + ".Group"
 PROPERTIES = "org.freedesktop.DBus.Properties"
@@ -194,6 +196,18 @@ class GroupTest(Case):
         self.assert_refused("QuotaExceeded", self.group.take)
         self.group.call("CancelTake")
         self.assertEqual([wait() for wait in waiting], [[]] * 64)
+
+    def test_jobs_that_a_stalled_client_was_never_sent_come_back_without_an_attempt(self) -> None:
+        create_group(self.own)
+        stalled = Raw(types.SimpleNamespace(socket=f"{self.folder}/message-bus"))
+        stalled.send(NAME, self.group.path, GROUP, "Take", "(a{sv})", {}, times=12)
+        stalled.call(NAME, ROOT, MANAGER, "ListTokens")
+        for _ in range(12):
+            self.own.publish("jobs", '"' + "x" * 800000 + '"')
+        wait_until(lambda: self.group.counts() == {"InFlight": 12}, "all takes")
+        stalled.leave()
+        wait_until(lambda: "Waiting" in self.group.counts(), "the jobs that were held back")
+        self.assertEqual(self.group.take()[0][1], 1)
 
     def test_a_restart_costs_a_worker_no_attempt(self) -> None:
         create_group(self.own, retry_ms=1)

@@ -313,7 +313,7 @@ class FaultCase(Case):
             self.assert_hardly_slower(way, unhindered, hindered)
         self.assertLess(hindered.bus_grown, BUS_BOUND, way)
 
-    def check(self, message_bus: Any) -> None:
+    def check(self, message_bus: Any, ways: tuple[str, ...] = (*WAYS, "handler")) -> None:
         self.begin(message_bus)
         self.publish_mark("begin")
         unhindered = self.flood()
@@ -321,7 +321,7 @@ class FaultCase(Case):
         self.assert_healthy("begin", "end")
         diagnose(f"unhindered: {unhindered}")
         before = self.memory.reset()[0]
-        for way in (*WAYS, "handler"):
+        for way in ways:
             with self.subTest(way=way):
                 self.check_way(way, unhindered)
         if self.judges_memory:
@@ -338,7 +338,8 @@ class FaultCase(Case):
     def test_dbus_broker(self) -> None:
         if not Broker.is_installed():
             self.skipTest("dbus-broker is missing")
-        self.check(Broker(self.folder))
+        # Streams do not pass through the message bus.
+        self.check(Broker(self.folder), (*WAYS, "handler") if IS_LONG else ("receive", "signals", "handler"))
 
 
 if __name__ == "__main__":
