@@ -60,7 +60,8 @@ class Admin(Case):
 
     def test_https(self):
         certificate, key = f"{self.folder}/tls.crt", f"{self.folder}/tls.key"
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=test",
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
+                        "-subj", "/CN=test",
                         "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate, "-keyout", key], capture_output=True, check=True)
         self.settings = f"tls-certificate={certificate}\ntls-key={key}\n"
         self.flags += ("--http-address=https://127.0.0.1:0",)

@@ -35,7 +35,7 @@ def commands_of(text):
 def not_named(root, manual, options):
     text = tap.read(root, manual)
     return [f'{option} has no entry in {manual}' for option in options
-            if not re.search(rf'(?m)^(-\S+, )?{option}(?![a-z-])', text)]
+            if not re.search(rf'(?m)^(-\w(?: [A-Z]+)?, )?{option}(?![a-z-])', text)]
 
 
 def complete(root, *words):
