@@ -14,7 +14,11 @@ function __headway_values --argument-names option typed
         case --eviction
             string join \n oldest fair
         case --from
-            string join \n oldest now
+            if contains -- bridge (commandline -opc)
+                string join \n session system
+            else
+                string join \n oldest now
+            end
         case --mode
             string join \n stream routed broadcast
         case --on-error
@@ -79,7 +83,7 @@ function __headway_complete
                 string join \n list failed retry discard delete
             case '1 backup'
                 __fish_complete_path $current
-            case '1 '{pub,sub,log,get,work,handle,scheduled,set,info,close,ticket} '2 group *'
+            case '1 '{pub,sub,log,get,work,handle,scheduled,bridge,set,info,close,ticket} '2 group *'
                 __headway_names $program $connection buses
             case '2 work *' '3 group '{failed,retry,discard,delete}' *'
                 __headway_names $program $connection group list $arguments[-1]

@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include "base/program.h"
+#include "cli/bridge/bridge.h"
 #include "cli/cli.h"
 
 #include <glib/gi18n.h>
@@ -26,6 +27,7 @@ static const Command commands[] = {
   { "group", N_ ("Show consumer groups and manage failed jobs"), hw_cli_group },
   { "handle", N_ ("Observe, change or deny events with a command"), hw_cli_handle },
   { "scheduled", N_ ("List or cancel scheduled events"), hw_cli_scheduled },
+  { "bridge", N_ ("Publish desktop events and D-Bus services"), hw_cli_bridge },
   { "buses", N_ ("List the buses"), hw_cli_buses },
   { "create", N_ ("Create a bus"), hw_cli_create },
   { "set", N_ ("Change the storage and limits of a bus"), hw_cli_set },

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # The command headway: one file a command. It talks to the daemon through libheadway.
-cli_lib = static_library('headway-cli', files(
+subdir('bridge')
+cli_lib = static_library('headway-cli', bridge_sources, files(
     'access.c',
     'backup.c',
     'buses.c',

@@ -24,6 +24,7 @@ CASES = [
     ("headway log news --foll", "--follow"),
     ("headway create x --storage=du", "--storage=durable"),
     ("headway create x --when-full r", "refuse"),
+    ("headway bridge news --from=sy", "--from=system"),
     ("headway group disc", "discard"),
     ("headway group list ne", "news"),
 ]
