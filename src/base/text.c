@@ -10,7 +10,11 @@
 #define UTF8_BOM "\xef\xbb\xbf"
 
 /* Bytes that are examined in a text without a byte order mark. */
-#define SAMPLE_BYTES 64
+#define SAMPLE_BYTES 1024
+
+/* In UTF-16, Latin, Greek, Cyrillic, Hebrew and Arabic letters have a high byte below this. In
+ * UTF-8, such bytes are control characters that text does not use. */
+#define HIGH_BYTE_LIMIT '\t'
 
 static gboolean
 starts_with (const char *text, gsize length, const char *prefix, gsize prefix_length)
@@ -18,23 +22,58 @@ starts_with (const char *text, gsize length, const char *prefix, gsize prefix_le
   return length >= prefix_length && memcmp (text, prefix, prefix_length) == 0;
 }
 
-/* Whether at least two code units of @width bytes, and three quarters of all, are a non-zero byte
- * at the offset @low with zeros around it. ASCII looks like that in UTF-16 and UTF-32. */
+/* Whether at least two code units of @width bytes, and three quarters of all, look like letters
+ * whose low byte is at the offset @low. */
 static gboolean
-is_wide_ascii (const char *text, gsize length, gsize width, gsize low)
+has_wide_letters (const guchar *text, gsize length, gsize width, gsize low)
 {
-  gsize n_units = MIN (length, SAMPLE_BYTES) / width;
-  gsize n_ascii = 0;
+  gsize n_units = length / width;
+  gsize n_letters = 0;
 
   for (gsize unit = 0; unit < n_units; unit++)
     {
-      gboolean is_ascii = TRUE;
+      gboolean is_letter = TRUE;
 
       for (gsize i = 0; i < width; i++)
-        is_ascii = is_ascii && (text[unit * width + i] != '\0') == (i == low);
-      n_ascii += is_ascii ? 1 : 0;
+        is_letter = is_letter && (text[unit * width + i] >= HIGH_BYTE_LIMIT) == (i == low);
+      n_letters += is_letter ? 1 : 0;
     }
-  return n_ascii >= 2 && 4 * n_ascii >= 3 * n_units;
+  return n_letters >= 2 && 4 * n_letters >= 3 * n_units;
+}
+
+/* Chinese or Japanese in UTF-16 can look like anything, except for its line ends. A run of NUL
+ * bytes, as a crash leaves in a log file, is not a sign. */
+static gboolean
+has_wide_newline (const guchar *text, gsize length, gsize low)
+{
+  gboolean is_found = FALSE;
+
+  for (gsize i = 0; i + 1 < length; i += 2)
+    {
+      if (text[i] == '\0' && text[i + 1] == '\0')
+        return FALSE;
+      is_found = is_found || (text[i + low] == '\n' && text[i + 1 - low] == '\0');
+    }
+  return is_found;
+}
+
+static const char *
+guess_wide_encoding (const guchar *text, gsize length)
+{
+  if (length < 4 || (MIN (MIN (text[0], text[1]), MIN (text[2], text[3])) >= HIGH_BYTE_LIMIT &&
+                     memchr (text, '\0', length) == NULL))
+    return NULL;
+  if (has_wide_letters (text, length, 4, 0))
+    return "UTF-32LE";
+  if (has_wide_letters (text, length, 4, 3))
+    return "UTF-32BE";
+  if (has_wide_letters (text, length, 2, 0))
+    return "UTF-16LE";
+  if (has_wide_letters (text, length, 2, 1))
+    return "UTF-16BE";
+  if (has_wide_newline (text, length, 0))
+    return "UTF-16LE";
+  return has_wide_newline (text, length, 1) ? "UTF-16BE" : NULL;
 }
 
 /* Returns: (nullable): the name that iconv has for the encoding. */
@@ -46,15 +85,7 @@ detect_wide_encoding (const char *text, gsize length)
     return "UTF-32";
   if (starts_with (text, length, "\xff\xfe", 2) || starts_with (text, length, "\xfe\xff", 2))
     return "UTF-16";
-  if (length == 0 || memchr (text, '\0', MIN (length, SAMPLE_BYTES)) == NULL)
-    return NULL;
-  if (is_wide_ascii (text, length, 4, 0))
-    return "UTF-32LE";
-  if (is_wide_ascii (text, length, 4, 3))
-    return "UTF-32BE";
-  if (is_wide_ascii (text, length, 2, 0))
-    return "UTF-16LE";
-  return is_wide_ascii (text, length, 2, 1) ? "UTF-16BE" : NULL;
+  return guess_wide_encoding ((const guchar *) text, MIN (length, SAMPLE_BYTES));
 }
 
 gboolean

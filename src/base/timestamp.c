@@ -114,7 +114,10 @@ hw_timestamp_parse (
       return TRUE;
     }
   g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-               "expected a time such as 10m (ago), %s2026-12-24T18:00:00Z or @1798135200",
-               zone != NULL ? "yesterday, 18:00, \"2026-12-24 18:00\", " : "");
+               "expected a time such as 10m (ago), %s2026-12-24T18:00:00Z or @1798135200%s",
+               zone != NULL ? "yesterday, 18:00, \"2026-12-24 18:00\", " : "",
+               *stripped != '\0' && stripped[strspn (stripped, "0123456789")] == '\0'
+                 ? "; a number needs a unit, or a leading @ if it is seconds since 1970"
+                 : "");
   return FALSE;
 }

@@ -8,8 +8,10 @@
 #include "cli/cli.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <glib/gi18n.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -32,8 +34,75 @@ refuse (const char *path, const char *cause, GError **error)
   return FALSE;
 }
 
-static gboolean
-read_position (const char *path, char **position, GError **error)
+/* The lock is on a file of its own, because saving replaces the cursor file. */
+struct _HwCliCursorLock
+{
+  char *path; /* owned */
+  int fd;     /* owned */
+};
+
+/* Returns a descriptor, or -1 with errno. */
+static int
+lock_file (const char *path)
+{
+  for (;;)
+    {
+      int fd = open (path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0666);
+      struct stat status = { 0 };
+      int failure;
+
+      if (fd < 0)
+        return -1;
+      failure = flock (fd, LOCK_EX | LOCK_NB) != 0 || fstat (fd, &status) != 0 ? errno : 0;
+      /* The previous holder may have removed the file after it was opened here. */
+      if (failure == 0 && status.st_nlink > 0)
+        return fd;
+      close (fd);
+      errno = failure;
+      if (failure != 0)
+        return -1;
+    }
+}
+
+HwCliCursorLock *
+hw_cli_cursor_lock_new (const char *path, GError **error)
+{
+  g_autofree char *target = resolve (path);
+  g_autofree char *lock_path = g_strconcat (target, ".headway-lock", NULL);
+  HwCliCursorLock *self;
+  struct stat status;
+  int fd;
+
+  if (*path == '\0' || (stat (target, &status) == 0 &&
+                        (!S_ISREG (status.st_mode) || status.st_size > FILE_BYTES_MAX)))
+    {
+      refuse (path, _ ("expected a regular file with a position such as 17@1a2b3c4d"), error);
+      return NULL;
+    }
+  fd = lock_file (lock_path);
+  if (fd < 0)
+    {
+      refuse (path,
+              errno == EWOULDBLOCK ? _ ("another \"headway log\" is using it") : g_strerror (errno),
+              error);
+      return NULL;
+    }
+  self = g_new (HwCliCursorLock, 1);
+  *self = (HwCliCursorLock){ g_steal_pointer (&lock_path), fd };
+  return self;
+}
+
+void
+hw_cli_cursor_lock_free (HwCliCursorLock *self)
+{
+  unlink (self->path);
+  close (self->fd);
+  g_free (self->path);
+  g_free (self);
+}
+
+gboolean
+hw_cli_cursor_file_load (const char *path, char **position, GError **error)
 {
   g_autoptr (GError) cause = NULL;
   g_autofree char *contents = NULL;
@@ -42,8 +111,10 @@ read_position (const char *path, char **position, GError **error)
   gsize length;
   guint64 id;
 
+  *position = NULL;
   if (!g_file_get_contents (path, &contents, &length, &cause))
-    return refuse (path, cause->message, error);
+    return g_error_matches (cause, G_FILE_ERROR, G_FILE_ERROR_NOENT) ||
+           refuse (path, cause->message, error);
   text = contents;
   if (!hw_text_skip_bom (&text, &length, &cause))
     return refuse (path, cause->message, error);
@@ -54,25 +125,6 @@ read_position (const char *path, char **position, GError **error)
     return refuse (path, _ ("expected a position such as 17@1a2b3c4d"), error);
   *position = g_steal_pointer (&stripped);
   return TRUE;
-}
-
-gboolean
-hw_cli_cursor_file_load (const char *path, char **position, GError **error)
-{
-  g_autofree char *target = resolve (path);
-  g_autofree char *folder = g_path_get_dirname (target);
-  struct stat status;
-
-  *position = NULL;
-  if (*path == '\0')
-    return refuse (path, g_strerror (ENOENT), error);
-  if (access (folder, W_OK) != 0)
-    return refuse (path, g_strerror (errno), error);
-  if (stat (target, &status) != 0)
-    return errno == ENOENT || refuse (path, g_strerror (errno), error);
-  if (!S_ISREG (status.st_mode) || status.st_size > FILE_BYTES_MAX)
-    return refuse (path, _ ("expected a regular file with a position such as 17@1a2b3c4d"), error);
-  return read_position (path, position, error);
 }
 
 gboolean

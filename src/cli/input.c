@@ -8,6 +8,7 @@
 #include "base/line-buffer.h"
 #include "base/names.h"
 #include "cli/cli.h"
+#include "cli/printer.h"
 
 #include <glib/gi18n.h>
 
@@ -208,6 +209,40 @@ set_copied_from (HeadwayEvent *event, const char *principal)
   g_string_append (meta, "\"copiedFrom\":");
   hw_json_slice_append_string (meta, principal, strlen (principal));
   headway_event_set_meta (event, g_string_append_c (meta, '}')->str);
+}
+
+gboolean
+hw_cli_input_skip_notice (const char *json)
+{
+  static const char *const types[] = { "gap",
+                                       "replay_complete",
+                                       "position",
+                                       "closed",
+                                       "session_closed",
+                                       "client_evicted",
+                                       "slow_client_warning",
+                                       "state_resync_required",
+                                       "stream_error",
+                                       NULL };
+  g_autofree char *type = NULL;
+  g_autofree char *data = NULL;
+  g_autofree char *text = NULL;
+  HwJsonSlice value;
+
+  /* Only envelopes from headwayd have a version. */
+  if (strstr (json, "\"v\"") == NULL || hw_json_text_get_uint64 (json, "v") == 0)
+    return FALSE;
+  type = hw_json_text_dup_string (json, "type");
+  if (type == NULL || !g_strv_contains (types, type))
+    return FALSE;
+  if (g_str_equal (type, "gap") &&
+      hw_json_slice_get_member (hw_json_slice_of (json), "data", &value))
+    {
+      data = g_strndup (value.text, value.length);
+      text = hw_cli_printer_describe_gap (data);
+      hw_cli_say (_ ("the input has a gap: %s"), text);
+    }
+  return TRUE;
 }
 
 HeadwayEvent *

@@ -53,8 +53,11 @@ run (HwCli *cli, HwCliReadOptions *options)
 {
   g_autoptr (HeadwaySubscription) subscription = NULL;
   g_autoptr (GError) error = NULL;
+  g_autoptr (HwCliCursorLock) lock = options->cursor_file != NULL
+                                       ? hw_cli_cursor_lock_new (options->cursor_file, &error)
+                                       : NULL;
 
-  if (!load_cursor (options, &error))
+  if (error != NULL || !load_cursor (options, &error))
     return hw_cli_fail (error);
   if (options->last_text != NULL && options->last == 0 && !options->follow)
     return skip_to_end (cli, options);

@@ -11,9 +11,13 @@
 #include <glib-unix.h>
 #include <limits.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+/* The kernel has no event for a pipe that has become empty. */
+#define DRAIN_POLL_MS 10
 
 struct _HwCliOutput
 {
@@ -129,6 +133,25 @@ hw_cli_output_flush (HwCliOutput *self, HwCliOutputFunc func, gpointer user_data
     self->source = g_unix_fd_add (self->fd, G_IO_OUT | G_IO_ERR | G_IO_HUP, on_writable, self);
   else
     answer (self, error_number);
+}
+
+gsize
+hw_cli_output_count_unread (HwCliOutput *self)
+{
+  int n_bytes;
+
+  return self->kind == S_IFIFO && ioctl (self->fd, FIONREAD, &n_bytes) == 0 ? (gsize) n_bytes : 0;
+}
+
+gboolean
+hw_cli_output_drain (HwCliOutput *self)
+{
+  struct pollfd gone = { .fd = self->fd };
+
+  while (hw_cli_output_count_unread (self) > 0)
+    if (poll (&gone, 1, DRAIN_POLL_MS) > 0)
+      return hw_cli_output_count_unread (self) == 0;
+  return TRUE;
 }
 
 void

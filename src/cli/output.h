@@ -28,6 +28,10 @@ GString *hw_cli_output_get_buffer (HwCliOutput *self);
 /* Writes the buffer as fast as the other side reads. Calls @func once, perhaps before it returns.
  */
 void hw_cli_output_flush (HwCliOutput *self, HwCliOutputFunc func, gpointer user_data);
+/* Returns the bytes that were written to a pipe but not yet read from it; 0 for other files. */
+gsize hw_cli_output_count_unread (HwCliOutput *self);
+/* Blocks until a pipe is empty. Returns FALSE if its reader exits before that. */
+gboolean hw_cli_output_drain (HwCliOutput *self);
 /* Lets a pipe hold one page, which its reader empties before more is written. */
 void hw_cli_output_shorten (HwCliOutput *self);
 /* Calls @func with EPIPE when the reader of a pipe leaves, even while there is nothing to write. */

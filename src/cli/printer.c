@@ -210,7 +210,8 @@ describe_reason (const char *reason)
     { "lagged", N_ ("this subscriber was too slow") },
     { "ring", N_ ("the bus no longer keeps them") },
     { "full", N_ ("the queue was full") },
-    { "restart", N_ ("headwayd restarted") },
+    { "restart", N_ ("headwayd restarted or the bus was recreated") },
+    { "retention", N_ ("keep-bytes or keep-seconds was exceeded") },
     { "damaged", N_ ("the stored events are damaged") },
   };
 
@@ -254,6 +255,8 @@ describe_gap (HeadwayEvent *event)
                                          "%s events of %s lost between %s and %s (%s)", number),
                             HW_CLI_NUMBER (n_lost), principal, NUMBER (event, "firstId"),
                             NUMBER (event, "lastId"), reason);
+  if (get_number (event, "firstId") == get_number (event, "lastId"))
+    return g_strdup_printf (_ ("1 event lost at id %s (%s)"), NUMBER (event, "firstId"), reason);
   return g_strdup_printf (g_dngettext (GETTEXT_PACKAGE, "%s event lost between %s and %s (%s)",
                                        "%s events lost between %s and %s (%s)", number),
                           HW_CLI_NUMBER (n_lost), NUMBER (event, "firstId"),

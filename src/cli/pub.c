@@ -286,21 +286,6 @@ read_input (GError **error)
   return g_steal_pointer (&input);
 }
 
-/* The text of one event. Drops a line end at the end of standard input, because files have one. */
-static GString *
-get_text (const PubOptions *options, GError **error)
-{
-  const char *word = options->words[2];
-  GString *text;
-
-  if (word != NULL && !g_str_equal (word, "-"))
-    return g_string_new (word);
-  text = read_input (error);
-  if (text != NULL && text->len > 0 && text->str[text->len - 1] == '\n')
-    g_string_truncate (text, hw_text_trim_line_end (text->str, text->len));
-  return text;
-}
-
 static int
 schedule (HwCli *cli, const char *bus, HeadwayEvent *event)
 {
@@ -315,7 +300,9 @@ static int
 publish_one (HwCli *cli, const PubOptions *options)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (GString) text = get_text (options, &error);
+  const char *word = options->words[2];
+  gboolean is_input = word == NULL || g_str_equal (word, "-");
+  g_autoptr (GString) text = is_input ? read_input (&error) : g_string_new (word);
   g_autoptr (GString) json = g_string_new (NULL);
   g_autoptr (HeadwayEvent) event = create_event (options);
   HwJsonSlice data;
@@ -326,6 +313,9 @@ publish_one (HwCli *cli, const PubOptions *options)
   data = (HwJsonSlice){ text->str, text->len };
   if (!skip_bom (&data, &error))
     return hw_cli_fail (error);
+  /* Files end with a newline, which is not part of the data. */
+  if (is_input && data.length > 0 && data.text[data.length - 1] == '\n')
+    data.length = hw_text_trim_line_end (data.text, data.length);
   if (options->is_string)
     say_repaired (hw_json_slice_append_string (json, data.text, data.length));
   else if (hw_cli_input_check_json (data, 1, FALSE, &error))
@@ -456,7 +446,8 @@ send_line (Lines *self, HwJsonSlice line, GError **error)
     return TRUE;
   else if (!hw_cli_json_joiner_add (&self->joiner, line, self->input.line, error))
     return FALSE;
-  if (self->joiner.n_lines > 0)
+  if (self->joiner.n_lines > 0 ||
+      (self->options->ndjson && hw_cli_input_skip_notice (self->json->str)))
     return TRUE;
   LINE_OF (self, headway_publisher_get_n_sent (self->publisher) + 1) = get_first_line (self);
   if (!self->options->ndjson)
@@ -474,7 +465,16 @@ skip_bom_of_line (Lines *self, HwJsonSlice *line)
 {
   HwJsonSlice start = { line->text, (gsize) (self->input.bytes + self->input.end - line->text) };
 
-  return skip_bom (&start, &self->error) && skip_bom (line, &self->error);
+  return (self->input.line > 1 || skip_bom (&start, &self->error)) && skip_bom (line, &self->error);
+}
+
+/* A syntax error in a value of several lines names its own line. */
+static GError *
+create_input_error (Lines *self, const GError *error)
+{
+  if (self->joiner.n_lines > 1 && g_error_matches (error, HW_CLI_ERROR, HW_CLI_ERROR_DATA))
+    return g_error_copy (error);
+  return create_line_error (get_first_line (self), error);
 }
 
 static void
@@ -494,15 +494,17 @@ send_lines (Lines *self)
                                      HW_CLI_NUMBER (self->input.line), HW_LINE_MAX);
           return;
         }
-      if (self->input.line == 1 && !skip_bom_of_line (self, &line))
+      /* Files that were concatenated have a mark each. */
+      if ((self->input.line == 1 || (line.length > 0 && *line.text == '\xef')) &&
+          !skip_bom_of_line (self, &line))
         return;
       line.length = hw_text_trim_line_end (line.text, line.length);
       if (!send_line (self, line, &error) && self->error == NULL)
-        self->error = create_line_error (get_first_line (self), error);
+        self->error = create_input_error (self, error);
     }
   if (self->is_over && !is_interrupted && self->error == NULL &&
       !hw_cli_json_joiner_finish (&self->joiner, &error))
-    self->error = create_line_error (get_first_line (self), error);
+    self->error = create_input_error (self, error);
 }
 
 static gboolean
@@ -549,7 +551,7 @@ report (Lines *self)
   else if (has_half_line (self) || self->joiner.n_lines > 0)
     hw_cli_say (_ ("line %s is incomplete and was not published"),
                 HW_CLI_NUMBER (self->input.line + 1 - self->joiner.n_lines));
-  if (self->options->json_lines && self->joiner.first_line > 0 && status == HW_CLI_EXIT_USAGE)
+  if (self->options->json_lines && self->joiner.n_lines == 1 && status == HW_CLI_EXIT_USAGE)
     hw_cli_say (_ ("use --lines to publish each line as a string"));
   if (self->options->ndjson && status == HW_CLI_EXIT_USAGE &&
       self->json->str[strspn (self->json->str, " \t")] == '[')

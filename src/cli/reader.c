@@ -17,14 +17,23 @@
 
 #define SAVE_INTERVAL_MS 1000
 
+/* A position that can be saved once the output up to it has been read. */
+typedef struct
+{
+  char *position; /* owned, nullable */
+  guint64 n_bytes;
+} Mark;
+
 typedef struct
 {
   const HwCliReadOptions *options;   /* borrowed, outlives self */
   HeadwaySubscription *subscription; /* borrowed, outlives self */
   HwCliOutput *output;               /* owned */
   HwCliFormat format;
-  char *printed_position; /* owned, nullable: after the events in the output buffer */
-  char *unsaved_position; /* owned, nullable: written to the output, but not to the cursor file */
+  Mark printed;    /* after the events in the output buffer */
+  Mark written;    /* after the events that have left the buffer */
+  Mark candidate;  /* an earlier one of these, which the reader of a pipe reaches first */
+  guint64 n_bytes; /* printed in all */
   guint64 n_printed;
   gboolean was_open;
   gboolean is_waiting;     /* the user has been told that the connection is lost */
@@ -143,34 +152,78 @@ on_awaited (Reader *self)
 /* --- The cursor file ------------------------------------------------------------------------ */
 
 static void
+move_mark (Mark *to, Mark *from)
+{
+  if (from->position == NULL)
+    return;
+  g_free (to->position);
+  *to = (Mark){ g_steal_pointer (&from->position), from->n_bytes };
+}
+
+static void
 note_printed (Reader *self)
 {
   if (self->options->cursor_file == NULL)
     return;
-  g_free (self->printed_position);
-  self->printed_position = g_strdup (headway_subscription_get_position (self->subscription));
+  self->n_bytes += hw_cli_output_get_buffer (self->output)->len;
+  move_mark (&self->printed,
+             &(Mark){ g_strdup (headway_subscription_get_position (self->subscription)),
+                      self->n_bytes });
 }
 
 static void
 note_written (Reader *self)
 {
   self->is_replay_written = self->is_replay_read;
-  if (self->printed_position == NULL)
-    return;
-  g_free (self->unsaved_position);
-  self->unsaved_position = g_steal_pointer (&self->printed_position);
+  move_mark (&self->written, &self->printed);
 }
 
+static gboolean
+has_been_read (Reader *self, const Mark *mark)
+{
+  return mark->position != NULL &&
+         mark->n_bytes + hw_cli_output_count_unread (self->output) <= self->written.n_bytes;
+}
+
+/* Events in a pipe are lost if its reader fails, so they do not count as delivered yet. */
 static gboolean
 save_position (gpointer user_data)
 {
   Reader *self = user_data;
-  g_autofree char *position = g_steal_pointer (&self->unsaved_position);
+  g_autofree char *position = NULL;
   g_autoptr (GError) error = NULL;
 
+  if (has_been_read (self, &self->written))
+    move_mark (&self->candidate, &self->written);
+  if (has_been_read (self, &self->candidate))
+    position = g_steal_pointer (&self->candidate.position);
+  if (self->candidate.position == NULL)
+    move_mark (&self->candidate, &self->written);
   if (position != NULL && !hw_cli_cursor_file_save (self->options->cursor_file, position, &error))
     self->status = hw_cli_fail (error);
   return G_SOURCE_CONTINUE;
+}
+
+static void
+forget_marks (Reader *self)
+{
+  g_clear_pointer (&self->printed.position, g_free);
+  g_clear_pointer (&self->written.position, g_free);
+  g_clear_pointer (&self->candidate.position, g_free);
+}
+
+static void
+save_last_position (Reader *self)
+{
+  if (self->options->follow || self->written.position == NULL || hw_cli_output_drain (self->output))
+    save_position (self);
+  else
+    {
+      hw_cli_say (_ ("the reader of the output exited before it had read everything; the position "
+                     "was not saved"));
+      self->status = HW_CLI_EXIT_FAILED;
+    }
+  forget_marks (self);
 }
 
 /* --- Printing ------------------------------------------------------------------------------- */
@@ -196,6 +249,9 @@ print_notice (Reader *self, HeadwayEvent *notice)
   if (is_loss && (g_strcmp0 (reason, "restart") != 0 || has_position (self->options)))
     self->has_lost = TRUE;
   self->is_replay_read = self->is_replay_read || g_str_equal (type, "replay_complete");
+  if (self->options->is_log && g_str_equal (type, "replay_complete") &&
+      headway_subscription_get_truncated (self->subscription))
+    hw_cli_say (_ ("the bus no longer stores its older events"));
   if (self->options->is_log && !is_loss)
     return;
   if (self->format.json && !self->options->is_log)
@@ -239,7 +295,7 @@ on_written (int error_number, gpointer user_data)
       hw_cli_say (_ ("cannot write to standard output: %s"), g_strerror (error_number));
       /* A reader that has exited may not have processed what it was sent. */
       if (error_number == EPIPE)
-        g_clear_pointer (&self->unsaved_position, g_free);
+        forget_marks (self);
       quit (self, HW_CLI_EXIT_FAILED);
     }
   else if (error_number == EPIPE || is_enough (self))
@@ -346,8 +402,7 @@ hw_cli_read (HeadwaySubscription *subscription, const HwCliReadOptions *options)
     g_main_context_iteration (NULL, TRUE);
   g_signal_handlers_disconnect_by_data (subscription, &self);
   headway_subscription_close (subscription);
-  save_position (&self);
-  g_free (self.printed_position);
+  save_last_position (&self);
   return self.status == HW_CLI_EXIT_OK && options->is_log && self.has_lost ? HW_CLI_EXIT_LOST
                                                                            : self.status;
 }

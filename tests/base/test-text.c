@@ -49,6 +49,28 @@ test_names_wide_encodings (void)
 }
 
 static void
+test_recognizes_utf16_of_other_scripts (void)
+{
+  static const char *const texts[] = { "\"Привет\"\n", "Привет", "你好\n", "こんにちは\r\n上\r\n" };
+
+  for (gsize i = 0; i < 2 * G_N_ELEMENTS (texts); i++)
+    {
+      const char *encoding = i % 2 == 0 ? "UTF-16LE" : "UTF-16BE";
+      gsize length;
+      g_autofree char *wide = g_convert (texts[i / 2], -1, encoding, "UTF-8", NULL, &length, NULL);
+      g_autoptr (GError) error = NULL;
+      const char *text = wide;
+
+      g_assert_false (hw_text_skip_bom (&text, &length, &error));
+      g_assert_nonnull (strstr (error->message, encoding));
+      assert_skips (texts[i / 2], strlen (texts[i / 2]), 0);
+    }
+  assert_skips ("a\0b\n", 4, 0);
+  assert_skips ("log\nx\n\0\0\0\0more\n", 15, 0);
+  assert_skips ("ab\n\0\0\0\0\0more text\n", 18, 0);
+}
+
+static void
 test_trims_one_line_end (void)
 {
   g_assert_cmpuint (hw_text_trim_line_end ("", 0), ==, 0);
@@ -64,6 +86,8 @@ main (int argc, char **argv)
   g_test_init (&argc, &argv, NULL);
   g_test_add_func ("/text/skips-only-a-whole-mark", test_skips_only_a_whole_mark);
   g_test_add_func ("/text/names-wide-encodings", test_names_wide_encodings);
+  g_test_add_func ("/text/recognizes-utf16-of-other-scripts",
+                   test_recognizes_utf16_of_other_scripts);
   g_test_add_func ("/text/trims-one-line-end", test_trims_one_line_end);
   return g_test_run ();
 }

@@ -66,6 +66,8 @@ class Admin(Case):
         self.settings = f"tls-certificate={certificate}\ntls-key={key}\n"
         self.flags += ("--http-address=https://127.0.0.1:0",)
         self.restart_daemon()
+        # LeakSanitizer of GCC 12 crashes on the thread-local storage of the TLS module that GIO loads.
+        self.env["ASAN_OPTIONS"] = self.env.get("ASAN_OPTIONS", "") + ":intercept_tls_get_addr=0"
         url = next(uri for uri in self.ready["http"] if uri.startswith("https:"))
         connection = [f"--http={url}", f"--token-file={self.ready['tokenFile']}"]
         self.assertIn("certificate", self.run_headway(*connection, "pub", "b", "t", "0", plain=True, status=1)[1])

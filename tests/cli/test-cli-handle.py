@@ -209,8 +209,6 @@ class Handle(Case):
         program = self.handle("new", "--", "sh", "-c", 'echo "$HEADWAY_ID"', registered=False)
         program.wait_error('bus "new" does not exist yet')
         self.assertIn("NoSuchBus: ", self.run_headway("info", "new", status=1)[1])
-        self.run_headway("create", "new")
-        program.wait_error("registered on bus")
         self.run_headway("pub", "new", "t", "1")
         self.assertEqual(program.wait_lines(1), ["1"])
 

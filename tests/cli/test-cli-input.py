@@ -26,7 +26,7 @@ class Input(Case):
         self.run_headway("pub", "b", "t", BOM + "2")
         self.run_headway("pub", "b", "t", "--string", stdin=BOM + "text\r\n")
         self.run_headway("pub", "b", "t", "--lines", stdin=BOM + "one\r\n\r\nt\rwo\r\n")
-        self.run_headway("pub", "b", "t", "--json-lines", stdin=BOM + "\r\n3\r\n4")
+        self.run_headway("pub", "b", "t", "--json-lines", stdin=BOM + "\r\n3\r\n" + BOM + "4")
         self.run_headway("pub", "b", "t", "--ndjson", stdin=BOM + '{"data":5}\r\n')
         self.assertEqual(self.data(), [{"a": 1}, 2, "text", "one", "", "t\rwo", 3, 4, 5])
 
@@ -34,7 +34,7 @@ class Input(Case):
         self.run_headway("create", "b")
         for encoding in "utf-16", "utf-16-le", "utf-16-be":
             for form in [], ["--string"], ["--lines"], ["--json-lines"], ["--ndjson"]:
-                for text in '{"data":1}\r\n', "1\n2\n3\n":
+                for text in '{"data":1}\r\n', "1\n2\n3\n", "你好\n":
                     err = self.run_headway("pub", "b", "t", *form, stdin=text.encode(encoding), status=2)[1]
                     self.assertIn("iconv -f UTF-16", err)
         self.assertEqual(self.data(), [])
@@ -87,6 +87,15 @@ class Input(Case):
         for form in ["1"], ["--ndjson"]:
             err = self.run_headway("pub", "a", "t", *form, "--principal=unit:x.service", stdin='{"data":1}', status=1)[1]
             self.assertIn("InvalidPrincipal", err)
+
+    def test_notices_of_sub_are_skipped(self):
+        self.run_headway("create", "a", "--ring-size=1")
+        self.run_headway("pub", "a", "t", "--json-lines", stdin="1\n2\n3\n")
+        reader = self.subscribe("a", "--after=1", "--json")
+        self.run_headway("close", "a")
+        self.assertEqual(reader.wait_exit(), 0)
+        self.assertIn("the input has a gap: 1 event lost", self.run_headway("pub", "b", "--ndjson", stdin="\n".join(reader.out))[1])
+        self.assertEqual(self.data(), [3])
 
     def test_units(self):
         bus = json.loads(self.run_headway("create", "b", "--storage=durable", "--keep-bytes=1G", "--keep-seconds=7d", "--json")[0])

@@ -4,6 +4,7 @@
 
 import json
 import os
+import select
 import signal
 import subprocess
 import sys
@@ -12,6 +13,7 @@ import time
 sys.dont_write_bytecode = True
 from cli_case import PATIENCE, Case, main  # noqa: E402
 
+TRUNCATED = "headway: the bus no longer stores its older events\n"
 PADDING = "x" * 500
 
 
@@ -23,7 +25,7 @@ class Log(Case):
 
     def log(self, *arguments, status=0, bus="b"):
         out, err = self.run_headway("log", bus, "--json", *arguments, status=status)
-        self.assertEqual(err != "", status != 0, err)
+        self.assertEqual(err.replace(TRUNCATED, "") != "", status != 0, err)
         return [json.loads(line)["data"] for line in out.splitlines()]
 
     def start_unread(self, *arguments):
@@ -107,6 +109,8 @@ class Log(Case):
         self.run_headway("create", "b", "--ring-size=2")
         self.publish(range(1, 6))
         self.assertEqual(self.log(), [4, 5])
+        for arguments, err in ([], TRUNCATED), (["--since=1h"], TRUNCATED), (["-n3"], TRUNCATED), (["-n1"], ""), (["--after=3"], ""):
+            self.assertEqual(self.run_headway("log", "b", *arguments)[1], err, arguments)
         self.assertEqual(self.log("--after=3"), [4, 5])
         self.assertEqual(self.log("--after=2", status=3), [4, 5])
 
@@ -148,16 +152,33 @@ class Log(Case):
         self.publish([1, 2])
         reader = self.start("log", "b", "-f", cursor)
         reader.wait_lines(2)
+        deadline = time.monotonic() + PATIENCE
+        while not os.path.exists(f"{self.folder}/pos"):
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.05)
+        self.publish([3])
+        reader.wait_lines(3)
         reader.process.terminate()
         self.assertEqual(reader.wait_exit(), 0)
-        self.publish([3])
-        self.assertEqual(self.log(cursor), [3])
+        self.publish([4])
+        self.assertEqual(self.log(cursor), [4])
 
     def test_cursor_stays_when_the_reader_exits(self):
         process = self.start_unread("log", "b", f"--cursor-file={self.folder}/pos")
         process.stdout.close()
         self.assertEqual(process.wait(PATIENCE), 1)
         self.assertFalse(os.path.exists(f"{self.folder}/pos"))
+
+    def test_cursor_waits_for_a_pipe_and_is_locked(self):
+        cursor = f"--cursor-file={self.folder}/pos"
+        self.publish([1, 2])
+        with subprocess.Popen(self.command("log", "b", cursor), env=self.env, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+            self.assertTrue(select.select([process.stdout], [], [], PATIENCE)[0])
+            self.assertIn("is using it", self.run_headway("log", "b", cursor, status=1)[1])
+            process.stdout.close()
+            self.assertEqual(process.wait(PATIENCE), 1)
+        self.assertEqual(self.log(cursor), [1, 2])
+        self.assertEqual([name for name in os.listdir(self.folder) if name.startswith("pos")], ["pos"])
 
     def test_slow_pipe_gets_what_was_there_at_the_start(self):
         process = self.start_unread("log", "b")
@@ -182,7 +203,7 @@ class HttpLog(Log):
     http = True
     # These do not depend on the transport.
     test_cursor_file_that_cannot_be_used = test_cursor_stays_when_the_reader_exits = test_data = test_status_bar = None
-    test_timeout_says_that_the_replay_is_incomplete = None
+    test_timeout_says_that_the_replay_is_incomplete = test_cursor_waits_for_a_pipe_and_is_locked = None
 
 
 if __name__ == "__main__":

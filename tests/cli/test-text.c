@@ -117,9 +117,12 @@ test_notices (void)
                  "{\"reason\":\"new\",\"count\":2,\"firstId\":3,\"lastId\":7,\"filtered\":false}",
                  "2 events lost between 3 and 7 (new)");
   assert_notice ("gap", "{\"reason\":\"restart\",\"firstId\":3,\"lastId\":7}",
-                 "events after 2 may be missing; continuing with 8 (restart: headwayd restarted)");
+                 "events after 2 may be missing; continuing with 8 (restart: headwayd restarted or "
+                 "the bus was recreated)");
   assert_notice ("gap", "{\"reason\":\"unknown_position\"}",
                  "unknown position; replaying from the oldest stored event");
+  assert_notice ("gap", "{\"reason\":\"x\",\"count\":1,\"firstId\":2,\"lastId\":2}",
+                 "1 event lost at id 2 (x)");
   assert_notice ("gap", "not json", "events may be missing between 0 and 0 (?)");
   assert_notice ("closed", "{\"reason\":\"bus\"}", NULL);
   assert_notice ("closed", "{\"reason\":\"dead\"}", "this subscriber stopped reading for too long");
