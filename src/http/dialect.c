@@ -6,7 +6,20 @@
 #include "base/error.h"
 #include "base/position.h"
 
+#include <string.h>
+
 /* --- `/bus/` -------------------------------------------------------------------------------- */
+
+/* An unescaped `+` in `2026-12-24T18:00:00+01:00` has been decoded as a space. */
+static void
+restore_plus (char *time)
+{
+  char *space = strrchr (time, ' ');
+
+  if (space != NULL && memchr (time, ':', (gsize) (space - time)) != NULL &&
+      g_ascii_isdigit (space[1]))
+    *space = '+';
+}
 
 static gboolean
 read_parameter (HwHttpRequest *request,
@@ -18,9 +31,14 @@ read_parameter (HwHttpRequest *request,
   guint n = hw_http_query_count (request->query, name);
 
   for (guint i = 0; i < n; i++)
-    if (!hw_subscribe_request_set_text (reading, name, hw_http_query_get (request->query, name, i),
-                                        now, error))
-      return FALSE;
+    {
+      g_autofree char *text = g_strdup (hw_http_query_get (request->query, name, i));
+
+      if (text != NULL && (g_str_equal (name, "since") || g_str_equal (name, "until")))
+        restore_plus (text);
+      if (!hw_subscribe_request_set_text (reading, name, text, now, error))
+        return FALSE;
+    }
   return TRUE;
 }
 

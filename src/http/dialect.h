@@ -13,7 +13,7 @@ G_BEGIN_DECLS
  * @exposed_headers: of an answer, that pages of other origins may read
  * @is_strict: unknown parameters are refused, else ignored
  * @max_queued: of a reader that does not say; 0: it has no queue (decision 70)
- * @formats: of a stream over HTTP/1.1, and over HTTP/1.0
+ * @formats: of a stream with chunks, and without
  * @waits: a stream may begin before its bus is made (decision 91)
  * @tells_position: a stream of new events begins with its position (decision 89)
  * @tells_refusals: a stream that is refused for now has an event that says so (decision 87)

@@ -19,13 +19,22 @@
 
 /* --- The stream ----------------------------------------------------------------------------- */
 
+/* A chunk for each event costs some clients, such as libsoup's, two system calls. */
+static gboolean
+is_chunked (const HwHttpRequest *request)
+{
+  return !request->header.is_old &&
+         !(request->dialect->is_strict &&
+           soup_message_headers_header_contains (request->header.fields, "Prefer", "unchunked"));
+}
+
 /* `answer_headers` are those for browsers, which the entrance has added. */
 static GString *
 build_head (HwHttpRequest *request)
 {
   HwBus *bus = hw_engine_lookup (request->context->engine, NULL, request->bus_name->str, NULL);
   GString *head = g_string_sized_new (512);
-  gboolean is_old = request->header.is_old;
+  gboolean has_chunks = is_chunked (request);
 
   g_string_append_printf (head,
                           "HTTP/1.%d 200 OK\r\n"
@@ -33,7 +42,7 @@ build_head (HwHttpRequest *request)
                           "Cache-Control: no-cache, no-transform\r\n"
                           "Connection: %s\r\n"
                           "X-Accel-Buffering: no\r\n",
-                          is_old ? 0 : 1, is_old ? "close" : "keep-alive");
+                          request->header.is_old ? 0 : 1, has_chunks ? "keep-alive" : "close");
   if (bus != NULL)
     request->dialect->append_headers (head, bus->log);
   g_string_append_printf (head,
@@ -41,7 +50,7 @@ build_head (HwHttpRequest *request)
                           "Date: %s\r\n"
                           "%s\r\n",
                           request->answer_headers->str, hw_http_context_get_date (request->context),
-                          is_old ? "" : "Transfer-Encoding: chunked\r\n");
+                          has_chunks ? "Transfer-Encoding: chunked\r\n" : "");
   return head;
 }
 
@@ -82,7 +91,7 @@ start_stream (HwHttpRequest *request, HwSubscription *subscription, gboolean has
       return;
     }
   writer = hw_stream_hub_adopt (request->context->hub, fd, subscription, head,
-                                request->dialect->formats[request->header.is_old],
+                                request->dialect->formats[!is_chunked (request)],
                                 hw_http_connection_released, connection);
   writer->outbox.tls = tls;
   if (request->dialect->tells_position && !has_cursor)
@@ -183,6 +192,7 @@ handle_stream (HwHttpRequest *request)
           hw_http_request_answer_error (request, error);
           return;
         }
+      request->is_last = !is_chunked (request);
       hw_http_request_answer_raw (request, build_head (request));
       return;
     }

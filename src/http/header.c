@@ -126,6 +126,7 @@ static const char *const known_fields[] = {
   "Idempotency-Key:",
   "Last-Event-ID:",
   "Origin:",
+  "Prefer:",
   "Sec-Fetch-Site:",
   "Transfer-Encoding:",
   "X-Qwen-Client-Id:",

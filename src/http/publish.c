@@ -372,8 +372,8 @@ hw_http_publish_check (HwHttpRequest *request)
   return FALSE;
 }
 
-static gboolean
-check_charset (HwHttpRequest *request)
+char *
+hw_http_publish_dup_foreign_charset (HwHttpRequest *request)
 {
   SoupMessageHeaders *headers = request->header.fields;
   const char *type = soup_message_headers_get_one (headers, "Content-Type");
@@ -385,10 +385,19 @@ check_charset (HwHttpRequest *request)
     charset = g_hash_table_lookup (parameters, "charset");
   if (charset == NULL || g_ascii_strcasecmp (charset, "utf-8") == 0 ||
       g_ascii_strcasecmp (charset, "utf8") == 0)
-    return TRUE;
-  hw_http_request_answer_text (request, 415, "unsupported_media_type",
-                               "unsupported charset \"%.32s\"; the body must be UTF-8", charset);
-  return FALSE;
+    return NULL;
+  return g_ascii_strup (charset, -1);
+}
+
+static gboolean
+check_charset (HwHttpRequest *request)
+{
+  g_autofree char *charset = hw_http_publish_dup_foreign_charset (request);
+
+  if (charset != NULL)
+    hw_http_request_answer_text (request, 415, "unsupported_media_type",
+                                 "unsupported charset %.32s; the body must be UTF-8", charset);
+  return charset == NULL;
 }
 
 void

@@ -13,6 +13,8 @@ void hw_http_publish_handle (HwHttpRequest *request);
 
 /* Checks the bus name and the headers. Returns: FALSE if the request has been answered. */
 gboolean hw_http_publish_check (HwHttpRequest *request);
+/* The charset of Content-Type in upper case, unless it is UTF-8. (transfer full) (nullable) */
+char *hw_http_publish_dup_foreign_charset (HwHttpRequest *request);
 /* Publishes one event as the caller, and responds. Replaces the route's `data` of @request. */
 void hw_http_publish_one (HwHttpRequest *request,
                           HwPublication *publication,

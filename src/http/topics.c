@@ -69,6 +69,31 @@ append_as_string (GString *data, const GByteArray *body, gsize start, GError **e
   return FALSE;
 }
 
+/* UTF-16 can be valid UTF-8 by accident. Some libraries label all text as Latin-1, which is
+ * harmless for ASCII. */
+static gboolean
+check_encoding (HwHttpRequest *request, const char *text, gsize length, GError **error)
+{
+  g_autofree char *charset = hw_http_publish_dup_foreign_charset (request);
+  gboolean is_ascii =
+    charset != NULL && !g_str_has_prefix (charset, "UTF-") && !g_str_has_prefix (charset, "UCS-");
+
+  for (gsize i = 0; is_ascii && i < length; i++)
+    is_ascii = (guchar) text[i] < 0x80;
+  if (charset != NULL && !is_ascii)
+    g_set_error (error, HW_ERROR, HW_ERROR_INVALID_DATA,
+                 "the body is declared as %.32s; convert it to UTF-8, or encode it as base64",
+                 charset);
+  else if (memchr (text, '\0', length) != NULL)
+    g_set_error_literal (
+      error, HW_ERROR, HW_ERROR_INVALID_DATA,
+      "the body contains a NUL byte, as UTF-16 and binary data do; convert it to "
+      "UTF-8, encode it as base64, or use raw=1 to keep the byte");
+  else
+    return TRUE;
+  return FALSE;
+}
+
 /* `curl -d` labels every body as a form, so the content type cannot rule out JSON. */
 static gboolean
 append_data (HwHttpRequest *request, GString *data, GError **error)
@@ -82,7 +107,8 @@ append_data (HwHttpRequest *request, GString *data, GError **error)
 
   if (draft->is_raw)
     return append_as_string (data, body, 0, error);
-  if (!hw_http_request_get_text (request, &text, &length, error))
+  if (!hw_http_request_get_text (request, &text, &length, error) ||
+      !check_encoding (request, text, length, error))
     return FALSE;
   if (length == 0)
     {

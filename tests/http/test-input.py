@@ -39,7 +39,7 @@ def any_body_becomes_the_data():
                 (b'{"a": 1}\n', FORM, {"a": 1}), (b" [1]", "text/plain", [1]), (b"{oops", FORM, "{oops"),
                 (b"17", FORM, "17"), (b'"q"', FORM, '"q"'), (b"17", JSON, 17), (b'"q"', "Application/Vnd.Api+JSON; x=1", "q"),
                 (b'{\r\n  "action": "opened"\r\n}', JSON, {"action": "opened"}), (b"", FORM, None), (b"", JSON, None), (None, None, None),
-                (BOM + b'{"a":1}', JSON, {"a": 1}), (BOM + b"text", FORM, "text"), (b"a\0b \"\\", FORM, "a\0b \"\\"),
+                (BOM + b'{"a":1}', JSON, {"a": 1}), (BOM + b"text", FORM, "text"), (b"a\1b \"\\", FORM, "a\1b \"\\"),
                 ("grüß 🙂".encode(), "text/plain; charset=UTF-8", "grüß 🙂"), (b"ascii", "text/plain; charset=ISO-8859-1", "ascii")):
             event = envelope(server, server.request("POST", "/bus/b/topics/a.b", body, kind))
             assert (event["data"], event["topic"], event["type"]) == (data, "a.b", "message"), (body, event)
@@ -69,6 +69,9 @@ def bad_requests_name_the_cause_and_publish_nothing():
                 ("t", b'"caf\xe9"', JSON, 400, "base64"), ("t", "text".encode("utf-16"), FORM, 400, "UTF-16"),
                 ("t", "some text".encode("utf-16-le"), FORM, 400, "UTF-16"), ("t", b"{oops", JSON, 400, "at byte 1"),
                 ("t", b"[" * 200 + b"]" * 200, FORM, 400, "128"), ("t", b"x" * 1001, FORM, 413, "1000"),
+                ("t", "Привет\n".encode("utf-16-le"), FORM, 400, "UTF-16"),
+                ("t", "Привет".encode("utf-16-le"), "text/plain; charset=utf-16le", 400, "UTF-16LE"),
+                ("t", b"\xc3\xa9", "text/plain; charset=iso-8859-1", 400, "ISO-8859-1"),
                 ("", b"x", FORM, 400, "topic"), ("a..b", b"x", FORM, 400, "a..b"), ("a%00b", b"x", FORM, 400, "topic"),
                 ("t?raw=yes", b"x", FORM, 400, "0 or 1"), ("t?type=a&type=b", b"x", FORM, 400, "more than once"),
                 ("t?header=a,b", b"x", FORM, 400, "repeat"), ("t?header=", b"x", FORM, 400, "header"),

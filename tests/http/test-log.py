@@ -62,6 +62,7 @@ class PageTest(LogCase):
         self.publish(4, topic="rare")
         for query, found in (("last=2&topic=rare", [3, 4]), ("last=2&types=message&before=3", [1, 2]), ("last=0", []),
                              (f"since={middle}", [4]), (f"until={middle}&topic=rare", [1, 2, 3]), ("until=1h", []),
+                             ("until=2001-01-01T00:00:00+01:00", []),
                              ("since=10m&topic=rare", [1, 2, 3, 4]), ("since=2001-01-01T00:00:00Z&limit=1", [1])):
             self.assertEqual(self.read(query), found, query)
         self.assertEqual(data_of(self.stream("/bus/b/events?last=2&topic=rare")), [3, 4])
@@ -72,6 +73,12 @@ class PageTest(LogCase):
         for query in ("last=1", "since=0s"):
             self.assertEqual(data_of(self.stream(f"/bus/b/events?{query}", **{"Last-Event-ID": "1"})), [2, 3], query)
         self.assertEqual(data_of(self.stream("/session/b/events?last=1&until=junk", **{"Last-Event-ID": "0"})), [1, 2, 3])
+
+    def test_a_stream_can_do_without_chunks(self):
+        self.publish(1)
+        answer = self.headwayd.http("GET", "/bus/b/events?follow=0", Prefer="wait=1, unchunked")
+        self.assertEqual((answer.headers["Transfer-Encoding"], answer.headers["Connection"]), (None, "close"))
+        self.assertRegex(answer.body, rb'(?s)^retry: 3000\nid: 1@.*"reason":"end".*\n\n$')
 
     def test_missing_events_are_a_gap_or_truncation(self):
         self.ask("PUT", "/bus/b", {"ringSize": 3}, 201)
