@@ -40,9 +40,9 @@ struct _HwCall
   struct
   {
     const char *method;
-    char *path;                           /* owned */
-    GBytes *body;                         /* owned, nullable */
-    GVariant *(*read) (const char *body); /* nullable */
+    char *path;                                             /* owned */
+    GBytes *body;                                           /* owned, nullable */
+    GVariant *(*read) (const char *body);                   /* nullable */
     gboolean (*read_page) (HwCall *call, const char *body); /* nullable: as for D-Bus */
   } http;
 

@@ -54,7 +54,10 @@ void hw_remote_listen (HwRemote *self,
                        GDBusSignalCallback callback,
                        gpointer user_data);
 /* Hears NameOwnerChanged for @name. */
-void hw_remote_listen_for_owner (HwRemote *self, const char *name, GDBusSignalCallback callback, gpointer user_data);
+void hw_remote_listen_for_owner (HwRemote *self,
+                                 const char *name,
+                                 GDBusSignalCallback callback,
+                                 gpointer user_data);
 /* Wakes the pump when @name changes its owner, and when the message bus ends. */
 void hw_remote_watch (HwRemote *self, const char *name);
 

@@ -29,7 +29,8 @@ typedef HwFlushResult (*HwFlushFunc) (gpointer data);
 HwFlusher *hw_flusher_new (HwPump *pump, HwFlushFunc func, gpointer data);
 void hw_flusher_free (HwFlusher *self);
 
-/* Calls the function from time to time until it is done. @is_urgent: ends a long pause of HW_FLUSH_WATCHING. Precondition: the pump is locked. */
+/* Calls the function from time to time until it is done. @is_urgent: ends a long pause of
+ * HW_FLUSH_WATCHING. Precondition: the pump is locked. */
 void hw_flusher_arm (HwFlusher *self, gboolean is_urgent);
 
 G_END_DECLS

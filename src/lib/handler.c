@@ -168,7 +168,8 @@ install_waiting (GObjectClass *object_class)
     /**
      * HeadwayHandler:wait-for-bus:
      *
-     * Whether to wait for a bus that does not exist yet, instead of creating it.
+     * Whether to wait for a bus that does not exist yet, instead of creating it. The handler is
+     * then called for the event that creates the bus.
      *
      * Since: 0.2
      */
@@ -470,6 +471,8 @@ call_register (HeadwayHandler *self)
   g_variant_dict_insert (&dict, "priority", "u", self->priority);
   g_variant_dict_insert (&dict, "timeout-ms", "u", self->timeout_ms);
   g_variant_dict_insert (&dict, "parallel", "u", self->parallel);
+  if (self->wait_for_bus)
+    g_variant_dict_insert (&dict, "await", "b", TRUE);
   if (self->name != NULL)
     g_variant_dict_insert (&dict, "name", "s", self->name);
   hw_source_clear (&self->retry_source);
@@ -535,11 +538,8 @@ on_object_added (GDBusConnection *connection,
   if (!g_variant_is_of_type (parameters, G_VARIANT_TYPE ("(oa{sa{sv}})")))
     return;
   g_variant_get_child (parameters, 0, "&o", &object);
-  if (!g_str_equal (object, bus_path))
-    return;
-  self->is_bus_missing = FALSE;
-  if (self->retry_source != NULL)
-    g_source_destroy (self->retry_source);
+  if (g_str_equal (object, bus_path))
+    self->is_bus_missing = FALSE;
 }
 
 /* --- Requests ------------------------------------------------------------------------------- */
@@ -639,9 +639,8 @@ static void
 take_failure (HeadwayHandler *self)
 {
   g_autoptr (GError) failure = g_steal_pointer (&self->failure);
-  gboolean is_awaited = self->wait_for_bus && hw_failure_is (failure, HEADWAY_ERROR_NO_SUCH_BUS);
 
-  if (!is_awaited && !hw_failure_is_transient (failure))
+  if (!hw_failure_is_transient (failure))
     {
       finish (self, g_steal_pointer (&failure));
       return;
@@ -649,8 +648,7 @@ take_failure (HeadwayHandler *self)
   self->delay_ms = hw_next_delay (self->delay_ms, DELAY_MAX_MS);
   self->retry_source =
     hw_pump_add (self->pump, g_timeout_source_new (hw_add_jitter (self->delay_ms)), NULL, NULL);
-  if (!is_awaited)
-    g_signal_emit (self, signals[SIGNAL_WAITING], 0, failure);
+  g_signal_emit (self, signals[SIGNAL_WAITING], 0, failure);
 }
 
 /* headwayd answers Unregister when all events that wait are handled. */

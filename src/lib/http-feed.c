@@ -107,8 +107,8 @@ parse (Feed *self, const char *bytes, gsize size)
   return !self->feed.is_over;
 }
 
-/* libsoup returns one HTTP chunk per read, and a chunk is one event. A trip through the main
- * context for each of them would cost far more than the event itself. */
+/* libsoup returns one HTTP chunk per read, and behind a proxy a chunk may be one event. A trip
+ * through the main context for each of them would cost far more than the event itself. */
 static void
 read_available (Feed *self, gsize room)
 {

@@ -59,6 +59,8 @@ send_request (GObject *session,
   add_header (message, "Idempotency-Key", request->key);
   add_header (message, "Last-Event-ID", request->position);
   add_header (message, "Accept", request->accept);
+  /* libsoup needs two system calls for each chunk, and headwayd makes a chunk of each event. */
+  add_header (message, "Prefer", request->accept != NULL ? "unchunked" : NULL);
   if (request->body != NULL)
     soup_message_set_request_body_from_bytes (message, "application/json", request->body);
   if (request->receive_bytes > 0)

@@ -10,7 +10,7 @@ typedef struct
 {
   const char *method;
   const char *path;     /* with the query, escaped */
-  const char *accept; /* nullable */
+  const char *accept;   /* nullable */
   GBytes *body;         /* nullable: JSON */
   const char *key;      /* nullable: Idempotency-Key */
   const char *position; /* nullable: Last-Event-ID */
@@ -21,8 +21,11 @@ typedef struct
 /* All that the library needs of libsoup. libheadway-http.so exports it (decision 171). */
 typedef struct
 {
-  /* @socket_path: (nullable): a Unix socket for all requests. @authorities: (nullable): replaces those of the system. */
-  GObject *(*create_session) (const char *socket_path, gboolean may_use_proxy, GTlsDatabase *authorities);
+  /* @socket_path: (nullable): a Unix socket for all requests. @authorities: (nullable): replaces
+   * those of the system. */
+  GObject *(*create_session) (const char *socket_path,
+                              gboolean may_use_proxy,
+                              GTlsDatabase *authorities);
   /* @token: "" for none. */
   void (*send) (GObject *session,
                 GUri *uri,

@@ -15,7 +15,7 @@ typedef struct
 {
   char *uri;        /* owned, nullable */
   char *token_file; /* owned, nullable */
-  char *ca_file; /* owned, nullable */
+  char *ca_file;    /* owned, nullable */
   guint retry_ms;
   GCancellable *closed; /* owned: cancelled when the client closes */
 

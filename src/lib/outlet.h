@@ -27,7 +27,8 @@ struct _HwOutlet
   gboolean stop_on_error;
   guint64 doubt_end; /* lines below this number were sent before a break, and may be published */
 
-  /* borrowed, outlives self: topic -> line. The transient values, which end with a socket and start the next one. */
+  /* borrowed, outlives self: topic -> line. The transient values, which end with a socket and start
+   * the next one. */
   GHashTable *transients;
 
   /* The line @number has left the window, with @id (0 if it is scheduled) or with @error. */

@@ -15,9 +15,10 @@ typedef struct
 
 struct _HwTransients
 {
-  HwPump *pump;    /* owned; only the thread iterates it */
+  HwPump *pump;    /* owned; only the thread iterates it, and frees it when the client closes */
   GSource *alarm;  /* owned */
   GThread *thread; /* owned */
+  int generation;
   HwRemote watch;
   HwCall *call; /* owned, nullable */
 
@@ -54,7 +55,7 @@ hw_transients_note (HwTransients *self, const char *bus, const HeadwayEvent *dra
   gboolean is_racing;
   Value *value;
 
-  if (hw_pump_is_inherited (self->pump))
+  if (self->generation != hw_process_get_generation ())
     return;
   locker = g_mutex_locker_new (&self->lock);
   /* The old value that is under way may arrive after this event, which then has to follow it. */
@@ -147,9 +148,11 @@ run (gpointer data)
       hw_pump_wait (self->pump, NULL, -1);
       g_mutex_lock (&self->lock);
     }
+  hw_source_clear (&self->alarm);
   g_mutex_unlock (&self->lock);
   g_clear_pointer (&self->call, hw_call_free);
   hw_remote_close (&self->watch);
+  g_clear_pointer (&self->pump, hw_pump_free);
   return NULL;
 }
 
@@ -163,6 +166,7 @@ hw_transients_new (HwLink *link)
     return NULL;
   self = g_new0 (HwTransients, 1);
   self->pump = hw_pump_new (link, NULL, NULL);
+  self->generation = hw_process_get_generation ();
   self->alarm = hw_pump_add_alarm (self->pump);
   self->values = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, free_value);
   g_mutex_init (&self->lock);
@@ -175,15 +179,14 @@ hw_transients_new (HwLink *link)
 void
 hw_transients_free (HwTransients *self)
 {
-  if (hw_pump_is_inherited (self->pump))
+  if (self->generation != hw_process_get_generation ())
     return;
   g_mutex_lock (&self->lock);
   self->is_stopping = TRUE;
-  g_source_set_ready_time (self->alarm, 0);
+  if (self->alarm != NULL)
+    g_source_set_ready_time (self->alarm, 0);
   g_mutex_unlock (&self->lock);
   g_thread_join (self->thread);
-  hw_source_clear (&self->alarm);
-  hw_pump_free (self->pump);
   g_hash_table_unref (self->values);
   g_queue_clear_full (&self->due, g_free);
   g_free (self->sending);

@@ -19,6 +19,9 @@ HwTransients *hw_transients_new (HwLink *link);
 void hw_transients_free (HwTransients *self);
 
 /* Call this for every retained event, before it is sent. @key: (nullable): its idempotency key. */
-void hw_transients_note (HwTransients *self, const char *bus, const HeadwayEvent *draft, const char *key);
+void hw_transients_note (HwTransients *self,
+                         const char *bus,
+                         const HeadwayEvent *draft,
+                         const char *key);
 
 G_END_DECLS

@@ -593,6 +593,123 @@ test_publisher_holds_its_caller_at_8192_events (Fixture *f, gconstpointer uri)
   g_test_assert_expected_messages ();
 }
 
+/* --- Worker --------------------------------------------------------------------------------- */
+
+static guint64
+get_counter (Fixture *f, const char *name)
+{
+  g_autoptr (GVariant) group = headway_client_describe_group (f->client, f->bus, "g", NULL, NULL);
+  guint64 count = G_MAXUINT64;
+
+  g_variant_lookup (group, name, "t", &count);
+  return count;
+}
+
+static gpointer
+acknowledge (gpointer job)
+{
+  headway_job_ack (job);
+  g_object_unref (job);
+  return NULL;
+}
+
+static void
+test_job_outlives_its_worker_and_changes_threads (Fixture *f, gconstpointer uri)
+{
+  HeadwayWorker *worker = NEW (f, WORKER, "group", "g", "batch", 3);
+  g_autoptr (GPtrArray) failed = NULL;
+  HeadwayJob *kept, *bad;
+
+  for (guint i = 0; i < 3; i++)
+    publish (f, "t", "1");
+  kept = headway_worker_next (worker, NULL, NULL);
+  bad = headway_worker_try_next (worker);
+  headway_job_fail (bad, "not UTF-8: \xff");
+  headway_job_ack (bad);
+  g_assert_finalize_object (bad);
+  g_assert_finalize_object (worker);
+  g_assert_cmpuint (get_counter (f, "waiting"), ==, 1);
+  g_thread_join (g_thread_new (NULL, acknowledge, kept));
+  g_assert_cmpuint (get_counter (f, "done"), ==, 1);
+  failed = headway_client_list_failed (f->client, f->bus, "g", 0, NULL, NULL);
+  g_assert_cmpstr (headway_job_get_reason (failed->pdata[0]), ==, "not UTF-8: \xef\xbf\xbd");
+  g_assert_cmpuint (headway_client_retry_failed (f->client, f->bus, "g", NULL, 0, TRUE, NULL, NULL),
+                    ==, 1);
+}
+
+static void
+test_worker_runs_in_a_foreign_loop_and_close_ends_its_wait (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayPoller) poller = headway_poller_new (NULL);
+  g_autoptr (HeadwayWorker) worker = headway_worker_new (f->client, f->bus, "g");
+  GPollFD wanted = { headway_poller_get_fd (poller), G_IO_IN };
+
+  publish (f, "t", "1");
+  for (guint round = 0; round < 2; round++)
+    {
+      g_autoptr (GAsyncResult) result = NULL;
+      g_autoptr (HeadwayJob) job = NULL;
+
+      g_main_context_push_thread_default (headway_poller_get_context (poller));
+      headway_worker_next_async (worker, NULL, keep_result, &result);
+      g_main_context_pop_thread_default (headway_poller_get_context (poller));
+      if (round == 1)
+        headway_worker_close (worker);
+      for (int timeout_ms = 0; result == NULL; timeout_ms = headway_poller_dispatch (poller))
+        g_poll (&wanted, 1, timeout_ms);
+      job = headway_worker_next_finish (worker, result, &f->error);
+      g_assert_no_error (f->error);
+      g_assert_cmpint (job != NULL, ==, round == 0);
+      if (job != NULL)
+        headway_job_ack (job);
+    }
+  g_assert_cmpuint (get_counter (f, "done"), ==, 1);
+}
+
+/* --- Values and scheduled events ------------------------------------------------------------ */
+
+static void
+test_scheduled_event_is_listed_and_cancelled (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayEvent) event = headway_event_new ("t", "1");
+  g_autoptr (GPtrArray) events = NULL;
+  gint64 at;
+
+  headway_event_set_delay_ms (event, 3600000);
+  at = headway_client_schedule (f->client, f->bus, event, NULL, NULL);
+  events = headway_client_list_scheduled (f->client, f->bus, NULL, NULL);
+  g_assert_cmpint (headway_event_get_at (events->pdata[0]), ==, at);
+  g_assert_cmpuint (headway_client_cancel_scheduled (f->client, f->bus,
+                                                     headway_event_get_key (events->pdata[0]), NULL,
+                                                     NULL),
+                    ==, 1);
+}
+
+static void
+test_crash_removes_a_value_and_a_transient_one_returns (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwaySubscription) values = NEW (f, SUBSCRIPTION, "values", TRUE);
+  g_autoptr (HeadwayEvent) event = headway_event_new ("plain", "1");
+  g_autoptr (GHashTable) seen = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+
+  headway_event_set_retain (event, TRUE);
+  headway_client_publish_events (f->client, f->bus, &event, 1, NULL, NULL);
+  g_object_set (event, "topic", "transient", "transient", TRUE, NULL);
+  headway_client_publish_events (f->client, f->bus, &event, 1, NULL, NULL);
+  for (guint i = 0; i < 2; i++)
+    g_object_unref (headway_subscription_next (values, NULL, NULL));
+  stop (headwayd, SIGKILL);
+  start_headwayd ();
+  while (!g_hash_table_contains (seen, "plainnull") || !g_hash_table_contains (seen, "transient1"))
+    {
+      g_autoptr (HeadwayEvent) next = headway_subscription_next (values, NULL, NULL);
+
+      g_hash_table_add (seen, g_strconcat (headway_event_get_topic (next),
+                                           headway_event_get_data (next), NULL));
+    }
+  g_assert_false (g_hash_table_contains (seen, "plain1"));
+}
+
 /* --- Handler -------------------------------------------------------------------------------- */
 
 static gboolean
@@ -923,6 +1040,10 @@ main (int argc, char **argv)
   ADD ("both", close_leaves_sent_events_in_doubt);
   ADD ("both", publisher_heeds_keys);
   ADD ("both", publisher_holds_its_caller_at_8192_events);
+  ADD ("both", job_outlives_its_worker_and_changes_threads);
+  ADD ("both", worker_runs_in_a_foreign_loop_and_close_ends_its_wait);
+  ADD ("both", scheduled_event_is_listed_and_cancelled);
+  ADD ("dbus", crash_removes_a_value_and_a_transient_one_returns);
   ADD ("dbus", handler_gives_each_verdict);
   ADD ("dbus", handler_registers_with_the_next_headwayd);
   ADD ("dbus", guard_of_a_closed_client_denies_nothing);

@@ -5,13 +5,15 @@
 import email.utils
 import http.server
 import itertools
+import json
 import signal
+import subprocess
 import sys
 import threading
 import time
 
 sys.dont_write_bytecode = True
-from lib_case import Case, main, topic_lines  # noqa: E402
+from lib_case import HEADWAYD, Case, main, topic_lines  # noqa: E402
 
 
 class Programs(Case):
@@ -162,12 +164,14 @@ class Programs(Case):
             try: client.publish('b', 't', 1, cancellable=cancellable)
             except GLib.Error as error: print(isinstance(error, Headway.Error), isinstance(Headway.Error.BUSY, Headway.Error))
             loop = GLib.MainLoop()
-            client.publish_async('b', 't', [1], None, lambda _, result, data: (print(client.publish_finish(result), data), loop.quit()), 'mine')
+            def on_published(_, result, data): print(client.publish_finish(result), data); loop.quit()
+            client.publish_async('b', 't', [1], None, on_published, 'mine')
             loop.run()
             with client: pass
             try: client.list_buses()
             except Headway.Error as error: print(error.code == Headway.Error.CLOSED)""")
-        self.assertEqual(self.output(program), ["1 1 2 3", "t {'a': 'ü'} x 1", "True", "ValueError", "TypeError", "False True", "4 mine", "True"])
+        self.assertEqual(self.output(program), ["1 1 2 3", "t {'a': 'ü'} x 1", "True", "ValueError", "TypeError",
+                                                "False True", "4 mine", "True"])
 
     def test_asyncio_awaits_cancels_and_hears_ctrl_c(self):
         program = self.script("""
@@ -215,7 +219,7 @@ class Programs(Case):
             print(client.publish('b', 't', {a: 1}, {retain: true, key: 'k'}), await client.publish_async('b', 't', '"text"'));
             print((await client.get_values_async('b'))[0].json.a, client.get_values('b').length);
             await client.publish_async('b', 'a..b', 1).catch(error => print(error.matches(Headway.Error, Headway.Error.INVALID_TOPIC)));
-            await new Promise(resolve => client.publish_async('b', 't', '1', null, (_, result) => resolve(print(client.publish_finish(result)))));
+            print(client.publish_finish(await new Promise(done => client.publish_async('b', 't', '1', null, (_, result) => done(result)))));
             const publisher = new Headway.Publisher({client, bus: 'b'});
             for (let n = 0; n < 1000; n++) publisher.send('t', [n]);""")
         self.assertEqual((self.output(program), self.last_id("b")), (["1 2", "1 1", "true", "3"], 1003))
@@ -234,6 +238,22 @@ class ProgramsOverHttp(Programs):
                 except Headway.Error as error: print(error.message)""")
             self.assertRegex(self.output(program)[0], expected)
 
+    def test_a_certificate_is_verified(self):
+        subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test -keyout key.pem "
+                       "-out cert.pem -addext subjectAltName=DNS:localhost".split(), cwd=self.folder, check=True, capture_output=True)
+        self.stop_daemon()
+        daemon = self.launch(HEADWAYD, f"--state-dir={self.folder}/state", f"--runtime-dir={self.folder}/run", "--http-auth=none",
+                             "--http-address=https://127.0.0.1:0", f"--set=tls-certificate={self.folder}/cert.pem",
+                             f"--set=tls-key={self.folder}/key.pem")
+        port = next(uri for uri in json.loads(daemon.wait_lines(1)[0])["http"] if uri.startswith("https:")).rpartition(":")[2]
+        program = self.script(f"""
+            os.chdir({self.folder!r})
+            for host, ca_file in ('localhost', None), ('127.0.0.1', 'cert.pem'), ('localhost', 'key.pem'), ('localhost', 'cert.pem'):
+                client = Headway.Client(uri=f'https://{{host}}:{port}', ca_file=ca_file)
+                try: print(client.publish('b', 't', 7), Headway.Subscription(client=client, bus='b', position='0').next().json)
+                except Headway.Error as error: print(error.message)""")
+        self.assertRegex("\n".join(self.output(program)), "^(.*not trusted.*--ca-file.*\n){2}.*key.pem.*no certificate.*\n1 7$")
+
 
 class Handlers(Case):
     def test_a_handler_waits_for_its_bus_and_reports_what_a_restart_cost(self):
@@ -245,15 +265,14 @@ class Handlers(Case):
             handler.connect('request', lambda _, request: (request.defer(), held.append(request), print('request')))
             handler.start()
             GLib.MainLoop().run()""")
-        program.wait_lines(1)
+        self.assertCountEqual(program.wait_lines(2), ["awaited", "registered"])
         self.run_headway("create", "b", "--storage=durable")
-        program.wait_lines(2)
         self.restart_daemon()
         program.wait_lines(3)
         self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(3)))
         program.wait_lines(4)
         self.restart_daemon(signal.SIGKILL)
-        self.assertEqual(program.wait_lines(6), ["awaited", "registered", "registered", "request", "registered", "lost -1"])
+        self.assertEqual(program.wait_lines(6)[2:], ["registered", "request", "registered", "lost -1"])
 
 
 class Patience(Case):

@@ -48,7 +48,7 @@ class Workers(Case):
         program = self.work("""
             options = GLib.Variant('a{sv}', {'topics': GLib.Variant('as', ['a.*']), 'ordered': GLib.Variant('b', True)})
             for group in client.create_group('b', 'g', options), client.describe_group('b', 'g'), client.list_groups('b')[0]:
-                print([dict(group.unpack() if hasattr(group, 'unpack') else group)[key] for key in ('name', 'topics', 'ordered', 'retry-ms')])
+                print([group[key] for key in ('name', 'topics', 'ordered', 'retry-ms')])
             for call in (worker(patterns=['x']).next, lambda: client.delete_group('b', 'g') and client.describe_group('b', 'g'),
                          Headway.Worker(client=client, bus='b', group='a/b').next, Headway.Worker(client=client, bus='b').next,
                          worker(batch=5000).next):

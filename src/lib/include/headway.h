@@ -284,19 +284,59 @@ GPtrArray *headway_client_get_values_finish (HeadwayClient *self,
                                              GAsyncResult *result,
                                              GError **error);
 
-gint64 headway_client_schedule (HeadwayClient *self, const char *bus, HeadwayEvent *event, GCancellable *cancellable, GError **error);
-void headway_client_schedule_async (HeadwayClient *self, const char *bus, HeadwayEvent *event, GCancellable *cancellable, GAsyncReadyCallback callback, gpointer user_data);
+gint64 headway_client_schedule (HeadwayClient *self,
+                                const char *bus,
+                                HeadwayEvent *event,
+                                GCancellable *cancellable,
+                                GError **error);
+void headway_client_schedule_async (HeadwayClient *self,
+                                    const char *bus,
+                                    HeadwayEvent *event,
+                                    GCancellable *cancellable,
+                                    GAsyncReadyCallback callback,
+                                    gpointer user_data);
 gint64 headway_client_schedule_finish (HeadwayClient *self, GAsyncResult *result, GError **error);
-GPtrArray * headway_client_list_scheduled (HeadwayClient *self, const char *bus, GCancellable *cancellable, GError **error);
-void headway_client_list_scheduled_async (HeadwayClient *self, const char *bus, GCancellable *cancellable, GAsyncReadyCallback callback, gpointer user_data);
-GPtrArray * headway_client_list_scheduled_finish (HeadwayClient *self, GAsyncResult *result, GError **error);
-guint64 headway_client_cancel_scheduled (HeadwayClient *self, const char *bus, const char *key, GCancellable *cancellable, GError **error);
-void headway_client_cancel_scheduled_async (HeadwayClient *self, const char *bus, const char *key, GCancellable *cancellable, GAsyncReadyCallback callback, gpointer user_data);
-guint64 headway_client_cancel_scheduled_finish (HeadwayClient *self, GAsyncResult *result, GError **error);
-GVariant *headway_client_call_manager (HeadwayClient *self, const char *method, GVariant *parameters, GCancellable *cancellable, GError **error);
-void headway_client_call_manager_async (HeadwayClient *self, const char *method, GVariant *parameters, GCancellable *cancellable, GAsyncReadyCallback callback, gpointer user_data);
-GVariant *headway_client_call_manager_finish (HeadwayClient *self, GAsyncResult *result, GError **error);
-gboolean headway_client_backup (HeadwayClient *self, int fd, GCancellable *cancellable, GError **error);
+GPtrArray *headway_client_list_scheduled (HeadwayClient *self,
+                                          const char *bus,
+                                          GCancellable *cancellable,
+                                          GError **error);
+void headway_client_list_scheduled_async (HeadwayClient *self,
+                                          const char *bus,
+                                          GCancellable *cancellable,
+                                          GAsyncReadyCallback callback,
+                                          gpointer user_data);
+GPtrArray *headway_client_list_scheduled_finish (HeadwayClient *self,
+                                                 GAsyncResult *result,
+                                                 GError **error);
+guint64 headway_client_cancel_scheduled (
+  HeadwayClient *self, const char *bus, const char *key, GCancellable *cancellable, GError **error);
+void headway_client_cancel_scheduled_async (HeadwayClient *self,
+                                            const char *bus,
+                                            const char *key,
+                                            GCancellable *cancellable,
+                                            GAsyncReadyCallback callback,
+                                            gpointer user_data);
+guint64 headway_client_cancel_scheduled_finish (HeadwayClient *self,
+                                                GAsyncResult *result,
+                                                GError **error);
+GVariant *headway_client_call_manager (HeadwayClient *self,
+                                       const char *method,
+                                       GVariant *parameters,
+                                       GCancellable *cancellable,
+                                       GError **error);
+void headway_client_call_manager_async (HeadwayClient *self,
+                                        const char *method,
+                                        GVariant *parameters,
+                                        GCancellable *cancellable,
+                                        GAsyncReadyCallback callback,
+                                        gpointer user_data);
+GVariant *headway_client_call_manager_finish (HeadwayClient *self,
+                                              GAsyncResult *result,
+                                              GError **error);
+gboolean headway_client_backup (HeadwayClient *self,
+                                int fd,
+                                GCancellable *cancellable,
+                                GError **error);
 
 const char *headway_client_get_uri (HeadwayClient *self);
 const char *headway_client_get_token (HeadwayClient *self);

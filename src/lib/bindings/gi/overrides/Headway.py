@@ -28,6 +28,7 @@ __all__ = ['Error', 'LossWarning']
 _module = get_introspection_module('Headway')
 _Code = _module.Error
 _DOMAIN = GLib.quark_to_string(_Code.quark())
+_GRACE_MS = 20
 
 _Function = Callable[..., Any]
 
@@ -151,12 +152,20 @@ def _block(start: _Function, finish: _Function, cancellable: Any = None, shared:
     context = shared or GLib.MainContext()
     call = _Call(context, start, cancellable)
     try:
-        with _waking_on_signals(context) as drain:
-            while not call.results:
-                context.iteration(True)
-                drain()
-                if check and not call.results:
-                    check()
+        # A signal nearly always interrupts poll() by itself, and most calls end before making sure of that has paid off.
+        grace = GLib.timeout_source_new(_GRACE_MS)
+        grace.set_callback(bool)
+        grace.attach(context)
+        while not call.results and not grace.is_destroyed():
+            context.iteration(True)
+        grace.destroy()
+        if not call.results:
+            with _waking_on_signals(context) as drain:
+                while not call.results:
+                    if check:
+                        check()
+                    context.iteration(True)
+                    drain()
     except BaseException:
         call.cancellable.cancel()
         while shared is None and not call.results:
@@ -258,6 +267,7 @@ def _wrap_pair(cls: Any, name: str) -> None:
     start, finish = getattr(cls, f'{name}_async'), _raising(getattr(cls, f'{name}_finish'))
     names = [argument.get_name() for argument in start.get_arguments() if not argument.get_name().startswith('n_')]
     names = names[:names.index('callback')]
+    direct = _raising(getattr(cls, name))
 
     def bind(arguments: tuple[Any, ...], keywords: dict[str, Any]) -> dict[str, Any]:
         if len(arguments) > len(names):
@@ -265,6 +275,8 @@ def _wrap_pair(cls: Any, name: str) -> None:
         return {'cancellable': None, **dict(zip(names, arguments)), **keywords}
 
     def blocking(self: Any, *arguments: Any, **keywords: Any) -> Any:
+        if threading.current_thread() is not threading.main_thread():
+            return direct(self, *arguments, **keywords)  # signal handlers only run in the main thread
         keywords = bind(arguments, keywords)
         return _block(functools.partial(start, self, **keywords), functools.partial(finish, self), keywords['cancellable'])
 
@@ -276,7 +288,7 @@ def _wrap_pair(cls: Any, name: str) -> None:
         return _Operation(bridge, functools.partial(start, self, **keywords), functools.partial(finish, self), keywords['cancellable'])
 
     asynchronous.__doc__ = start.__doc__
-    if hasattr(cls, name) and cls is not _module.Handler:
+    if cls is not _module.Handler:
         blocking.__doc__ = getattr(cls, name).__doc__
         setattr(cls, name, blocking)
     setattr(cls, f'{name}_async', asynchronous)
