@@ -20,6 +20,10 @@
 /* Page 2 and every so many pages after it are pointer maps, which can start with any of these. */
 #define POINTER_MAP_PERIOD (HW_PAGE_BYTES / 5 + 1)
 
+/* SQLite writes each frame of the write-ahead log in two system calls. Up to this many bytes of
+ * them are collected for one call. */
+#define BUFFER_BYTES (64 * 1024)
+
 struct _HwVfs
 {
   sqlite3_vfs base;
@@ -36,6 +40,8 @@ typedef struct
   int flags;              /* of xOpen() */
   sqlite3_int64 unsynced; /* the lowest offset written since the last sync; -1: none */
   sqlite3_int64 size;     /* as last seen */
+  GByteArray *buffer;     /* owned, nullable: frames that belong to no commit yet */
+  sqlite3_int64 buffer_offset;
 } File;
 
 gboolean
@@ -73,18 +79,65 @@ real (sqlite3_file *file)
   return (sqlite3_file *) ((File *) file + 1);
 }
 
+static void
+drop_buffer (File *self)
+{
+  if (self->buffer != NULL)
+    g_byte_array_set_size (self->buffer, 0);
+}
+
+/* The buffer stays after a failure, because a transaction may survive a failed read. */
+static int
+write_buffer (File *self)
+{
+  sqlite3_file *file = real (&self->base);
+  int result;
+
+  if (self->buffer == NULL || self->buffer->len == 0)
+    return SQLITE_OK;
+  result =
+    file->pMethods->xWrite (file, self->buffer->data, (int) self->buffer->len, self->buffer_offset);
+  if (result == SQLITE_OK)
+    g_byte_array_set_size (self->buffer, 0);
+  return note (self->vfs, result);
+}
+
+static int
+add_to_buffer (File *self, const void *data, int length, sqlite3_int64 offset)
+{
+  int result = SQLITE_OK;
+
+  if (offset != self->buffer_offset + self->buffer->len || self->buffer->len >= BUFFER_BYTES)
+    result = write_buffer (self);
+  /* A failed write ends the transaction, and its frames must not fail the next one. */
+  if (result != SQLITE_OK)
+    {
+      drop_buffer (self);
+      return result;
+    }
+  if (self->buffer->len == 0)
+    self->buffer_offset = offset;
+  g_byte_array_append (self->buffer, data, (guint) length);
+  return SQLITE_OK;
+}
+
 static int
 file_close (sqlite3_file *file)
 {
+  g_clear_pointer (&((File *) file)->buffer, g_byte_array_unref);
   return real (file)->pMethods->xClose (real (file));
 }
 
 static int
 file_read (sqlite3_file *file, void *data, int length, sqlite3_int64 offset)
 {
-  int result = real (file)->pMethods->xRead (real (file), data, length, offset);
+  File *self = (File *) file;
+  int result = offset + length > self->buffer_offset ? write_buffer (self) : SQLITE_OK;
 
-  return note (((File *) file)->vfs, result == SQLITE_IOERR_CORRUPTFS ? SQLITE_IOERR_READ : result);
+  if (result != SQLITE_OK)
+    return result;
+  result = real (file)->pMethods->xRead (real (file), data, length, offset);
+  return note (self->vfs, result == SQLITE_IOERR_CORRUPTFS ? SQLITE_IOERR_READ : result);
 }
 
 /* Returns: @page, or @copy with zeros between the cell pointers and the cells. */
@@ -114,12 +167,16 @@ file_write (sqlite3_file *file, const void *data, int length, sqlite3_int64 offs
     data = scrub (data, offset, copy);
   if (self->unsynced < 0 || offset < self->unsynced)
     self->unsynced = offset;
+  if (self->buffer != NULL)
+    return add_to_buffer (self, data, length, offset);
   return note (self->vfs, real (file)->pMethods->xWrite (real (file), data, length, offset));
 }
 
+/* SQLite truncates the write-ahead log only between transactions. */
 static int
 file_truncate (sqlite3_file *file, sqlite3_int64 size)
 {
+  drop_buffer ((File *) file);
   return note (((File *) file)->vfs, real (file)->pMethods->xTruncate (real (file), size));
 }
 
@@ -128,8 +185,12 @@ static int
 file_flush (sqlite3_file *file, int flags)
 {
   File *self = (File *) file;
-  int result = note (self->vfs, real (file)->pMethods->xSync (real (file), flags));
+  int result = write_buffer (self);
 
+  drop_buffer (self);
+  if (result != SQLITE_OK)
+    return result;
+  result = note (self->vfs, real (file)->pMethods->xSync (real (file), flags));
   if (result != SQLITE_OK && (self->flags & SQLITE_OPEN_WAL) != 0 && self->unsynced >= 0)
     real (file)->pMethods->xTruncate (real (file), self->unsynced);
   self->unsynced = -1;
@@ -219,6 +280,8 @@ vfs_open (sqlite3_vfs *vfs, const char *path, sqlite3_file *file, int flags, int
       return result;
     }
   file->pMethods = &file_methods;
+  if ((flags & SQLITE_OPEN_WAL) != 0)
+    ((File *) file)->buffer = g_byte_array_new ();
   if (out_flags != NULL)
     *out_flags = granted;
   return SQLITE_OK;

@@ -18,6 +18,8 @@ G_BEGIN_DECLS
  * - A commit whose sync has failed is cut off the write-ahead log, so it cannot be recovered.
  * - The unused space of a page is zeroed. `secure_delete` leaves copies of rows there when it
  *   rebalances a b-tree.
+ *
+ * It also joins the writes to the write-ahead log, which is correct only with `synchronous = FULL`.
  */
 typedef struct _HwVfs HwVfs;
 

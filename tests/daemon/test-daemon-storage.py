@@ -256,7 +256,7 @@ class ErasingTest(StorageCase):
         for bus in ("first", "second"):
             self.call("PUT", "", {"storage": "durable"}, 201, bus=bus)
         client = self.client()
-        for number in range(900):
+        for number in range(900 if IS_LONG else 450):
             bus = sizes.choice(["b", "first", "second"])
             client.bus(bus, "Publish", "(ssa{sv})", f"t{number}", json.dumps(f"<{bus}>" * sizes.randint(1, 80)),
                        {"retain": YES} if number % 9 == 0 else {})
@@ -349,7 +349,7 @@ class ChangeTest(StorageCase):
     def test_a_refused_change_leaves_the_bus_as_it_was(self) -> None:
         self.begin()
         before = self.call("GET")
-        for options, status in ({"ringSize": 0}, 400), ({"keepBytes": MIB}, 400), ({"storage": "durable", "keepBytes": 4096 * MIB}, 413):
+        for options, status in ({"ringSize": 0}, 400), ({"keepBytes": MIB}, 400), ({"storage": "durable", "keepBytes": 4096 * MIB}, 429):
             self.call("PATCH", "", options, status)
         self.assertEqual(self.call("GET"), before)
 
@@ -365,7 +365,7 @@ class FilesTest(StorageCase):
         client = self.client()
         client.create("closed")
         self.assertEqual((client.publish("chat"), client.publish("closed"), client.list_buses()["chat"]["RingSize"]), (4, 3, 77))
-        self.assertEqual(sorted(os.listdir(f"{self.folder}/state")), ["current", "headway.db", "headway.db-wal", "lock"])
+        self.assertEqual(sorted(os.listdir(f"{self.folder}/state")), ["current", "headway.db", "headway.db-wal", "lock", "ticket-key"])
         self.assertNotIn("WARNING", self.daemon.errors())
         return client
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # test-NAME.c. One program for each unit of src/store.
-foreach name : ['damage', 'marks', 'marks-disk', 'turns']
+foreach name : ['damage', 'hold', 'marks', 'marks-disk', 'turns']
   program = executable('test-store-' + name, ['test-' + name + '.c', name == 'turns' ? [] : 'fixture-life.c'],
     dependencies: [store_dep, engine_fixtures_dep],
   )
@@ -21,6 +21,6 @@ if cc.sizeof('void *') == 8
     dependencies: [store_dep, engine_fixtures_dep, cc.find_library('dl')],
     export_dynamic: true,
   )
-  test('store-io-errors', io_errors, protocol: 'tap', suite: 'unit', env: test_env, timeout: 120)
+  test('store-io-errors', io_errors, protocol: 'tap', suite: 'unit', env: isolated_env, timeout: 120)
   test('store-io-errors-long', io_errors, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', env: test_env, timeout: 900)
 endif

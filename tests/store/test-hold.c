@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "fixture-life.h"
+
+#include "base/clock.h"
+#include "engine/log/reader.h"
+#include "engine/log/store.h"
+
+/* `hold_id` keeps rows that retention has passed, for readers with `reads_held`. */
+
+static void
+set_flag (const GError *error, gpointer flag)
+{
+  g_assert_null (error);
+  *(gboolean *) flag = TRUE;
+}
+
+static void
+commit (HwLog *log)
+{
+  gboolean is_done = FALSE;
+
+  hw_store_commit (log->store, log, set_flag, &is_done);
+  g_assert_false (is_done);
+  while (!is_done)
+    g_main_context_iteration (NULL, TRUE);
+}
+
+static void
+ignore (gpointer unused)
+{
+}
+
+static guint64
+read_first_id (HwLog *log, gboolean reads_held)
+{
+  const HwEvent *event;
+  HwLogReader reader;
+  guint64 id = 1;
+
+  hw_log_reader_init (&reader, log, ignore, NULL);
+  reader.reads_held = reads_held;
+  while ((event = hw_log_reader_next (&reader, &id)) == NULL)
+    g_main_context_iteration (NULL, TRUE);
+  id = event->id;
+  hw_log_reader_clear (&reader);
+  return id;
+}
+
+static void
+test_held_rows_stay (void)
+{
+  TestLife life = test_life_new ();
+  HwBus *bus = test_life_create_durable (&life, "jobs");
+  HwLog *log = bus->log;
+  gint64 n_commits;
+
+  log->options.keep_bytes = HW_KEEP_BYTES_MIN;
+  log->hold_id = 502;
+  while (log->first_id <= 2000)
+    test_life_publish (&life, bus, 500);
+  g_assert_cmpuint (read_first_id (log, FALSE), ==, log->first_id);
+  g_assert_cmpuint (read_first_id (log, TRUE), ==, 501);
+
+  /* The store does not keep trying to delete them. */
+  commit (log);
+  n_commits = test_life_count_commits (&life);
+  read_first_id (log, TRUE);
+  g_assert_cmpint (test_life_count_commits (&life), ==, n_commits);
+
+  log->hold_id = G_MAXUINT64;
+  commit (log);
+  g_assert_cmpuint (read_first_id (log, TRUE), ==, log->first_id);
+  test_life_end (&life);
+}
+
+int
+main (int argc, char **argv)
+{
+  g_test_init (&argc, &argv, G_TEST_OPTION_ISOLATE_DIRS, NULL);
+
+  g_test_add_func ("/hold/rows-stay-until-it-is-raised", test_held_rows_stay);
+
+  return g_test_run ();
+}
