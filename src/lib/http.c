@@ -29,14 +29,21 @@ find_module (void)
   return g_build_filename (folder, "headway-1", module_name, NULL);
 }
 
-static GTypeModule *
-keep_module (const char *path)
+/* libsoup's constructor takes the lock of GModule while dlopen() holds that of the loader. Other
+ * threads take them in the opposite order, so the first load has to go through GModule too, and no
+ * thread may get to dlopen() before it is complete. */
+static void
+preload_module (const char *path)
 {
-  static GIOModule *module;
+  static GIOModule *kept;
 
-  if (g_once_init_enter (&module))
-    g_once_init_leave (&module, g_io_module_new (path));
-  return G_TYPE_MODULE (module);
+  if (g_once_init_enter (&kept))
+    {
+      GIOModule *module = g_io_module_new (path);
+
+      g_type_module_use (G_TYPE_MODULE (module));
+      g_once_init_leave (&kept, module);
+    }
 }
 
 /* The module stays for good, because it has registered types. */
@@ -58,10 +65,8 @@ load_module (GError **error)
       return NULL;
     }
   path = find_module ();
-  /* libsoup's constructor takes the lock of GModule while dlopen() holds that of the loader. Other
-   * threads take them in the opposite order, so the first load has to go through GModule too. */
   if (g_file_test (path, G_FILE_TEST_EXISTS))
-    g_type_module_use (keep_module (path));
+    preload_module (path);
   handle = dlopen (path, RTLD_NOW | RTLD_LOCAL);
   module = handle != NULL ? dlsym (handle, "headway_http_module") : NULL;
   if (module == NULL)
