@@ -294,8 +294,8 @@ class AnyServiceTest(BridgeCase):
         # The bridge has subscribed once it calls.
         while flooder.read().get_member() != "Introspect":
             pass
-        for number in range(1, 11):
-            flooder.flood_signals("/o", THING, "Noise", "(s)", "x" * 2000, times=4000)
+        for number in range(1, 4):
+            flooder.flood_signals("/o", THING, "Noise", "(s)", "x" * 8000, times=4000)
             quiet.change("/o", THING, A=V("i", number))
             self.expect(self.values, {"Quiet.o.Thing": {"A": number}})
         self.assertIn("org.example.Floods sends more than", self.log.read_text())

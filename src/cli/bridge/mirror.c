@@ -74,7 +74,9 @@ struct _HwMirror
   guint subscription;
   gint64 empty_us; /* when the token bucket was, or would have been, empty */
   gint64 flooded_us;
-  guint pause; /* source */
+  gsize busy_tokens; /* taken since the main loop was last idle */
+  guint idle;        /* source */
+  guint pause;       /* source */
   GQueue held; /* `(sssv)` (owned): signals, in order, the first of which is of an unknown object */
   guint hold;  /* source */
   gboolean is_mute; /* it has let signals wait in vain, and has not replied since */
@@ -602,13 +604,28 @@ on_pause_over (gpointer user_data)
 }
 
 static gboolean
+on_idle (gpointer user_data)
+{
+  HwMirror *self = user_data;
+
+  self->idle = 0;
+  self->busy_tokens = 0;
+  return G_SOURCE_REMOVE;
+}
+
+/* GDBus queues signals without bound. A machine too slow to empty the bucket shows a flood by never
+ * becoming idle. */
+static gboolean
 take_tokens (HwMirror *self, gsize n)
 {
   const gint64 token_us = G_USEC_PER_SEC / TOKENS_PER_SECOND;
   gint64 now_us = g_get_monotonic_time ();
 
   self->empty_us = MAX (self->empty_us, now_us - TOKENS_MAX * token_us);
-  if (self->empty_us + (gint64) n * token_us <= now_us)
+  self->busy_tokens += n;
+  if (self->idle == 0)
+    self->idle = g_idle_add (on_idle, self);
+  if (self->busy_tokens <= TOKENS_MAX && self->empty_us + (gint64) n * token_us <= now_us)
     {
       self->empty_us += (gint64) n * token_us;
       return TRUE;
@@ -727,6 +744,7 @@ hw_mirror_free (HwMirror *self)
   if (self->subscription != 0)
     g_dbus_connection_signal_unsubscribe (self->connection, self->subscription);
   g_clear_handle_id (&self->pause, g_source_remove);
+  g_clear_handle_id (&self->idle, g_source_remove);
   g_clear_handle_id (&self->retry, g_source_remove);
   g_cancellable_cancel (self->cancellable);
   g_object_unref (self->cancellable);
