@@ -208,7 +208,6 @@ main (int argc, char **argv)
   g_autoptr (GOptionContext) context = g_option_context_new (NULL);
   g_autoptr (GError) error = NULL;
   TestServer self = { 0 };
-  HwLimits *limits;
   int max_connections = 1024, max_subscribers = 64, heartbeat_ms = 15000, idle_ms = 60000,
       drain_ms = 5000;
   gint64 event_max = 1024 * 1024;
@@ -252,11 +251,10 @@ main (int argc, char **argv)
 
   self.table = new_engine ();
   settings.tokens = new_tokens (self.table, token);
-  limits = &self.table->limits;
-  limits->bus.max_subscribers = (guint) max_subscribers;
-  limits->auto_create_buses = !no_create;
-  limits->event_max_bytes = (guint64) event_max;
-  set_limits (limits, sets);
+  self.table->limits.bus.max_subscribers = (guint) max_subscribers;
+  self.table->limits.auto_create_buses = !no_create;
+  self.table->limits.event_max_bytes = (guint64) event_max;
+  set_limits (&self.table->limits, sets);
   hw_engine_set_rules (self.table, hw_rules_decide, rules = make_rules (lines));
   g_signal_connect (self.table, "work-pending", G_CALLBACK (work_pending), &self);
   g_signal_connect (self.table, "collect-metrics", G_CALLBACK (collect_metrics), &self);
