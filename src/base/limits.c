@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/names.h"
+#include "base/units.h"
 
 #include <string.h>
 
@@ -85,10 +86,13 @@ hw_bus_options_set (HwBusOptions *options,
 
   if (value < spec->minimum || value > spec->maximum)
     {
+      HwUnit unit = hw_unit_from_name (spec->key);
+      g_autofree char *given = hw_unit_format (value, unit);
+      g_autofree char *from = hw_unit_format (spec->minimum, unit);
+      g_autofree char *to = hw_unit_format (spec->maximum, unit);
+
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "%s %" G_GUINT64_FORMAT " is out of range; expected %" G_GUINT64_FORMAT
-                   " to %" G_GUINT64_FORMAT,
-                   spec->key, value, spec->minimum, spec->maximum);
+                   "%s %s is out of range; expected %s to %s", spec->key, given, from, to);
       return FALSE;
     }
 

@@ -4,7 +4,6 @@
 #include "cluster/compression.h"
 
 #include <zstd.h>
-#include <zstd_errors.h>
 
 /* Shorter lines take longer to compress than to store. */
 #define LINES_MIN 2048
@@ -56,6 +55,23 @@ hw_lines_compress (const GString *lines, GString *stored)
   return stored->len - start;
 }
 
+/* Returns: (transfer none) (nullable): lives as long as the process. */
+static ZSTD_DCtx *
+get_decompressor (void)
+{
+  static ZSTD_DCtx *decompressor;
+
+  if (decompressor == NULL)
+    decompressor = ZSTD_createDCtx ();
+  return decompressor;
+}
+
+gboolean
+hw_lines_prepare (void)
+{
+  return get_decompressor () != NULL;
+}
+
 GString *
 hw_lines_decompress (const char *stored, gsize length)
 {
@@ -67,9 +83,6 @@ hw_lines_decompress (const char *stored, gsize length)
   if (size == ZSTD_CONTENTSIZE_ERROR || size > LINES_MAX)
     return g_string_new_len (stored, (gssize) length);
   lines = g_string_sized_new (size);
-  written = ZSTD_decompress (lines->str, size, stored, length);
-  /* As in g_malloc(). Otherwise healthy events would be reported as damaged. */
-  if (ZSTD_getErrorCode (written) == ZSTD_error_memory_allocation)
-    g_error ("out of memory while decompressing events");
+  written = ZSTD_decompressDCtx (get_decompressor (), lines->str, size, stored, length);
   return g_string_set_size (lines, written == size ? size : 0);
 }

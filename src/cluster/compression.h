@@ -13,5 +13,8 @@ gsize hw_lines_compress (const GString *lines, GString *stored);
 
 /* Returns: (transfer full): the lines. The caller tells damage by the checksum of the row. */
 GString *hw_lines_decompress (const char *stored, gsize length);
+/* Must succeed once before hw_lines_decompress(), which then cannot mistake a lack of memory for
+ * damage. */
+gboolean hw_lines_prepare (void);
 
 G_END_DECLS

@@ -4,6 +4,7 @@
 #include "cluster/link.h"
 
 #include "base/error.h"
+#include "cluster/compression.h"
 #include "cluster/failover.h"
 #include "cluster/migration.h"
 
@@ -233,7 +234,9 @@ on_connected (GObject *source, GAsyncResult *result, gpointer user_data)
   if (g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
     return;
   hw_link_close (self);
-  if (session == NULL)
+  if (session != NULL && !hw_lines_prepare ())
+    error = hw_cluster_error_new ("not enough memory to decompress events");
+  if (error != NULL)
     {
       self->klass->lost (self->data, error);
       return;

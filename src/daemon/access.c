@@ -36,12 +36,18 @@ add_settings (HwRules *rules, char **settings, GError **error)
 static gboolean
 add_lines (HwConfigReader *reader, HwRules *rules, GPtrArray *lines, GError **error)
 {
+  g_autoptr (GHashTable) names = g_hash_table_new (g_str_hash, g_str_equal);
+
   for (guint i = 0; i < lines->len; i++)
     {
       const HwConfigLine *line = g_ptr_array_index (lines, i);
 
       if (strcmp (line->group, HW_ACCESS_GROUP) != 0)
         continue;
+      if (!g_hash_table_add (names, line->key))
+        hw_config_reader_warn (reader,
+                               "%s: an earlier rule is also named \"%s\"; both are in effect",
+                               line->place, line->key);
       if (line->key[0] == ';')
         hw_config_reader_warn (reader,
                                "%s: this rule is in effect; to disable it, start the line with #",

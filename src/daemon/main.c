@@ -72,7 +72,6 @@ main (int argc, char **argv)
   hw_program_begin ("headwayd");
   /* Programs read the ready line from standard output, where GLib writes debug messages. */
   g_log_writer_default_set_use_stderr (TRUE);
-  hw_service_manager_name_log ();
 
   if (!hw_daemon_options_parse (&options, &argc, &argv, &error))
     return fail (error, error->domain == G_FILE_ERROR ? 1 : EXIT_USAGE);
@@ -81,6 +80,7 @@ main (int argc, char **argv)
       g_print ("headwayd %s\n", PACKAGE_VERSION);
       return 0;
     }
+  hw_service_manager_name_log (options.is_check);
   if (options.is_verbose)
     g_log_set_debug_enabled (TRUE);
 

@@ -18,6 +18,10 @@
 #define SCHEMA_ID  "org.headway.Headway1"
 #define GROUP_NAME "headway"
 
+#define NO_SCHEMA                                                                                  \
+  "the GSettings schema " SCHEMA_ID " is not installed (install Headway, or set "                  \
+                                    "GSETTINGS_SCHEMA_DIR to data/ in the build directory)"
+
 struct _HwSettings
 {
   GSettingsSchema *schema; /* owned, nullable: not installed */
@@ -196,8 +200,7 @@ read_file (
   if (lines == NULL)
     g_propagate_error (error, g_steal_pointer (&cause));
   else if (self->schema == NULL)
-    g_set_error (error, G_IO_ERROR, G_IO_ERROR_NOT_FOUND,
-                 "cannot read %s: the settings schema %s is not installed", file, SCHEMA_ID);
+    g_set_error (error, G_IO_ERROR, G_IO_ERROR_NOT_FOUND, "cannot apply %s: " NO_SCHEMA, file);
   else if (take_lines (self, reader, lines, error))
     return g_steal_pointer (&lines);
   return NULL;
@@ -236,8 +239,7 @@ take_override (
   if (value == NULL || self->schema == NULL)
     {
       g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "--set %s: %s", key,
-                   value == NULL ? "expected KEY=VALUE, such as keep-bytes=1G"
-                                 : "the settings schema " SCHEMA_ID " is not installed");
+                   value == NULL ? "expected KEY=VALUE, such as keep-bytes=1G" : NO_SCHEMA);
       return FALSE;
     }
   if (!check_key (self, &line, error) || !take_value (self, reader, &line, error))
@@ -317,6 +319,10 @@ warn_of_harm (const HwSettings *self)
     g_warning ("route-budget-bytes (%" G_GUINT64_FORMAT
                ") is less than event-max-bytes (%" G_GUINT64_FORMAT "), which is used instead",
                budget, event);
+  if (g_str_equal (hw_settings_get_string (self, "storage"), "cluster") &&
+      *hw_settings_get_string (self, "cluster") == '\0')
+    g_warning (
+      "storage=cluster needs a database in the setting cluster; until then, creating a bus fails");
   if (timeout > 0 && (heartbeat == 0 || heartbeat >= timeout))
     g_warning ("writer-idle-timeout-ms (%" G_GUINT64_FORMAT
                ") expires before the next heartbeat (heartbeat-ms=%" G_GUINT64_FORMAT
@@ -339,8 +345,7 @@ load (HwConfigReader *reader, const HwSettingsSource *source, GError **error)
   if (file != NULL && (lines = read_file (self, reader, file, source->is_optional, error)) == NULL)
     return NULL;
   if (self->schema == NULL)
-    g_printerr ("headwayd: the settings schema %s is not installed; using the default settings\n",
-                SCHEMA_ID);
+    g_printerr ("headwayd: " NO_SCHEMA "; using the default settings\n");
   else if (file != NULL)
     add_defaults (self);
   else if (!read_gsettings (self, source->overrides != NULL, error))

@@ -32,10 +32,21 @@ write_log (GLogLevelFlags level, const GLogField *fields, gsize n_fields, gpoint
   return g_log_writer_default (level, all, n_fields + 1, user_data);
 }
 
-void
-hw_service_manager_name_log (void)
+static GLogWriterOutput
+write_plainly (GLogLevelFlags level, const GLogField *fields, gsize n_fields, gpointer user_data)
 {
-  g_log_set_writer_func (write_log, NULL, NULL);
+  if ((level & G_LOG_LEVEL_WARNING) == 0 || g_log_writer_is_journald (fileno (stderr)))
+    return write_log (level, fields, n_fields, user_data);
+  for (gsize i = 0; i < n_fields; i++)
+    if (g_str_equal (fields[i].key, "MESSAGE") && fields[i].length < 0)
+      g_printerr ("headwayd: warning: %s\n", (const char *) fields[i].value);
+  return G_LOG_WRITER_HANDLED;
+}
+
+void
+hw_service_manager_name_log (gboolean is_plain)
+{
+  g_log_set_writer_func (is_plain ? write_plainly : write_log, NULL, NULL);
 }
 
 void

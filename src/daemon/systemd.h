@@ -12,8 +12,9 @@ G_BEGIN_DECLS
 void hw_service_manager_notify (const char *state);
 
 /* All log messages carry the identifier `headwayd`, by which people look for them in the journal.
- */
-void hw_service_manager_name_log (void);
+
+ * With @is_plain, a warning outside the journal has no process id and time. */
+void hw_service_manager_name_log (gboolean is_plain);
 
 /* Tells why headwayd ends: an error in the journal, else a line for people. */
 void hw_service_manager_tell_failure (const char *message);

@@ -157,6 +157,10 @@ test_set_names_value_and_range (void)
 
   g_assert_false (hw_bus_options_set (&options, find_spec ("ring-size"), 1000001, &error));
   g_assert_cmpstr (error->message, ==, "ring-size 1000001 is out of range; expected 1 to 1000000");
+  g_clear_error (&error);
+  g_assert_false (
+    hw_bus_options_set (&options, find_spec ("keep-bytes"), 2 * HW_KEEP_BYTES_MAX, &error));
+  g_assert_cmpstr (error->message, ==, "keep-bytes 2T is out of range; expected 1M to 1T");
 }
 
 static void

@@ -266,7 +266,7 @@ class ServerListTest(SetupCase):
     def test_attempts_back_off(self) -> None:
         a, listener, times = self.machine("a").join(), self.listen(), []
         listener.settimeout(30)
-        Path(a.folder, "conf").write_text(f"[headway]\ncluster={self.address(listener.getsockname()[1])}\n", encoding="utf-8")
+        Path(a.folder, "conf").write_text(f"[headway]\ncluster='{self.address(listener.getsockname()[1])}'\n", encoding="utf-8")
         while len(times) < 6:
             listener.accept()[0].close()
             times.append(time.monotonic())
@@ -315,14 +315,14 @@ class ProxyTest(SetupCase):
                        cwd=self.folder, check=True, capture_output=True)
         context, listener = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), self.enterContext(socket.create_server((HOST, 0)))
         context.load_cert_chain(f"{self.folder}/certificate", f"{self.folder}/key")
-        a = self.machine("a").join(ringSize=1)
+        a = self.machine("a").join()
         b = self.machine("b", f"postgresql://postgres@{HOST}:{listener.getsockname()[1]}/postgres?sslmode=require")
-        # libpq grows its buffer, so only the first large answer of a connection shows the fault.
-        for count in range(1, 20):
-            a.post({"data": "x" * 1700})
-            if count >= 9 and count % 2 == 1:
+        # The fault needs a new connection, and an answer of just under two full records.
+        for count in range(1, 21):
+            a.post({"data": "x" * (1700 if count <= 16 else 200)})
+            if count >= 16:
                 start_thread(lambda: self.relay(listener, context))
-                if count == 9:
+                if count == 16:
                     b.join()
                 else:
                     b.stop()

@@ -1020,6 +1020,7 @@ class SettingsTest(Case):
         path = self.config("[access]\nr = user:no-such-user publish plant\n")
         check = self.start(f"--config={path}", "--check-config", log="check")
         self.assertEqual(check.wait(), 0)
+        self.assertTrue(check.errors().startswith(f"headwayd: warning: {path}:3: "), check.errors())
         daemon = self.run_daemon(f"--config={path}")
         for errors in check.errors(), daemon.errors():
             self.assertRegex(errors, "headway.conf:3: .*no-such-user")

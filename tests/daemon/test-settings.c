@@ -231,7 +231,6 @@ test_any_spelling_means_the_same (void)
     }
 }
 
-/* The first version of headwayd read the file with GKeyFile, which accepts these. */
 static void
 test_warnings (void)
 {
@@ -240,6 +239,8 @@ test_warnings (void)
       "max-buses=2" },
     { "[other]\nmax-buses=1\na=b\n[headway]\nring-size=2\n",
       "*:2: ignoring the unknown group [other]*", "ring-size=2" },
+    { "[headway]\nstorage=cluster\n", "storage=cluster needs a database*", "storage='cluster'" },
+    { "[access]\na = uid:1 publish b\na = uid:2 publish b\n", "*:3: *also named \"a\"*", "" },
     { "[headway]\nmax-buses=010\n", "*:2: max-buses=010 is octal and means 8*", "max-buses=8" },
     { "[headway]\n;max-buses=1\n[access]\n;r = everyone publish b\n",
       "*:4: this rule is in effect*", "" },
