@@ -57,7 +57,7 @@ class Packages(unittest.TestCase):
 
     def test_1_programs_need_no_development_files(self):
         self.inside(f"mkdir -m 700 run; apt-get update; {INSTALL} ./headway_*.deb ./libheadway-1-0_*.deb ./gir*.deb")
-        self.assertEqual(self.first_line("python3 -u hello.py"), 'weather.wind {"knots": 17}')
+        self.assertEqual(self.first_line("python3 -u hello.py"), 'weather.wind {"knots":17}')
         self.assertEqual(self.first_line("gjs -m hello.js"), 'weather.wind {"knots":17}')
 
     def test_2_python_finds_its_override_and_the_library_its_module(self):
