@@ -53,14 +53,17 @@ parse_number (const HwBusOptionSpec *spec, const char *text, guint64 *value, GEr
          hw_cli_parse_number (spec->key, text, unit, spec->minimum, spec->maximum, value, error);
 }
 
-/* Returns: (transfer full) (nullable): the command line as an a{sv}. */
+/* @exists: the bus keeps its size unless one is given. Returns: (transfer full) (nullable): the
+ * command line as an a{sv}. */
 static GVariant *
-collect_options (const Options *options, GError **error)
+collect_options (const Options *options, gboolean exists, GError **error)
 {
   g_autoptr (GVariant) queue = g_variant_ref_sink (hw_cli_create_queue_options ());
   g_autoptr (GVariantDict) dict = g_variant_dict_new (options->is_queue ? queue : NULL);
   const HwBusOptionSpec *spec = hw_bus_option_specs ();
 
+  if (exists)
+    g_variant_dict_remove (dict, "keep-bytes");
   for (gsize i = 0; i < N_BUS_OPTIONS; i++, spec++)
     {
       const char *text = options->texts[i];
@@ -91,8 +94,12 @@ apply (HwCli *cli, const Options *options, const char *name, GVariant *wanted, G
   if (headway_client_create_bus (client, name, wanted, NULL, &failure))
     return TRUE;
   if (options->if_missing && g_error_matches (failure, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS))
-    return g_variant_n_children (wanted) == 0 ||
-           headway_client_set_storage (client, name, wanted, NULL, error);
+    {
+      g_autoptr (GVariant) changes = collect_options (options, TRUE, NULL);
+
+      return g_variant_n_children (changes) == 0 ||
+             headway_client_set_storage (client, name, changes, NULL, error);
+    }
   g_propagate_error (error, g_steal_pointer (&failure));
   return FALSE;
 }
@@ -101,7 +108,7 @@ static int
 send_options (HwCli *cli, const Options *options, const char *name)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) wanted = collect_options (options, &error);
+  g_autoptr (GVariant) wanted = collect_options (options, FALSE, &error);
 
   if (wanted == NULL)
     return hw_cli_fail (error);

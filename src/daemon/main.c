@@ -70,6 +70,9 @@ main (int argc, char **argv)
   g_autoptr (GError) error = NULL;
 
   hw_program_begin ("headwayd");
+  /* GLib sets up its number parser on first use. If two threads race for that, errno can be left
+   * set, and a valid number is then rejected. */
+  g_ascii_strtoull ("0", NULL, 10);
   /* Programs read the ready line from standard output, where GLib writes debug messages. */
   g_log_writer_default_set_use_stderr (TRUE);
 

@@ -168,9 +168,17 @@ hw_engine_delete_group (HwEngine *self,
   HwGroup *group =
     hw_engine_find_group (self, caller, bus, name, HW_GROUP_ACCESS_MANAGE, now, error);
 
-  if (group != NULL)
-    hw_groups_delete (bus->groups, group, now);
-  return group != NULL;
+  if (group == NULL)
+    return FALSE;
+  /* The group would be back after the next start. */
+  if (bus->log->store_state != HW_STORE_OK)
+    {
+      g_propagate_error (error,
+                         hw_error_new_unstored (bus->log->store_state, "the group is not deleted"));
+      return FALSE;
+    }
+  hw_groups_delete (bus->groups, group, now);
+  return TRUE;
 }
 
 GPtrArray *

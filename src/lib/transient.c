@@ -107,7 +107,9 @@ on_published (HwCall *call, gpointer user_data)
   HwTransients *self = user_data;
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
 
-  if (call->error != NULL && !hw_failure_is_transient (call->error))
+  /* If headwayd has gone away, the value is sent again when it returns. */
+  if (call->error != NULL && !hw_failure_is_transient (call->error) &&
+      !hw_failure_is (call->error, HEADWAY_ERROR_IN_DOUBT))
     g_message ("cannot restore the transient value \"%s\": %s", self->sending,
                call->error->message);
   g_clear_pointer (&self->sending, g_free);

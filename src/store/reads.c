@@ -107,6 +107,9 @@ warn_of_damage (const HwRead *read, const GPtrArray *events)
 
   if (log->first_id == 0 || first_id > last_id || last_id == log->start_id)
     return;
+  /* The start of an earlier epoch is not recorded, but only its jump skips this many ids. */
+  if (last_id < log->start_id && last_id - first_id > G_MAXUINT32)
+    return;
   log->damaged_id = last_id;
   g_warning ("stored events %" G_GUINT64_FORMAT " to %" G_GUINT64_FORMAT
              " of bus \"%s\" are damaged",

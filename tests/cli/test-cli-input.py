@@ -113,6 +113,11 @@ class Input(Case):
             out = self.run_headway("create", name, "--if-missing", "--ring-size=6", "--storage=durable", "--json", *connection)[0]
             self.assertEqual([json.loads(out)[key] for key in ("storage", "ringSize", "lastEventId")], ["durable", 6, 1])
 
+    def test_create_if_missing_keeps_the_size_of_a_queue(self):
+        self.run_headway("create", "q", "--queue", "--keep-bytes=512M")
+        out = self.run_headway("create", "q", "--queue", "--if-missing", "--json")[0]
+        self.assertEqual(json.loads(out)["keepBytes"], 512 << 20)
+
     def test_set_changes_limits(self):
         for connection, name in ([], "dbus"), ([f"--http={self.unix_url}"], "http"):
             self.run_headway("pub", name, "t", "--json-lines", stdin="1\n2\n3\n")

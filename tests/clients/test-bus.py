@@ -75,7 +75,8 @@ class Packages(harness.Case):
         self.addCleanup(stream.close)
         for reader in self.readers(daemon, '/bus/b/events'):
             reader.wait_lines('error')
-            self.assertEqual([(event['type'], event['data']) for event in reader.events()], [('closed', {'reason': 'limit'})])
+            self.assertEqual([(event['type'], event['data']['reason']) for event in reader.events()], [('closed', 'limit')])
+            self.assertIn('max-subscribers', reader.events()[0]['data']['message'])
             self.assertEqual(reader.of('error'), [{'kind': 'error', 'willRetry': True}])
 
 

@@ -104,11 +104,12 @@ class Handlers(harness.Case):
     def test_without_a_bus(self):
         """What another owner of the name would not mend ends them."""
         daemon = self.daemon('auto-create-buses=false\n')
-        for name in ('shell-handler', 'c-handler'):
-            program = self.start_handler(daemon, name)
-            self.assertEqual(program.wait_exit(), 1, name)
-            self.assertIn('no bus', ''.join(program.errors))
-            self.assertNotIn('Traceback', ''.join(program.errors))
+        program = self.start_handler(daemon, 'c-handler')
+        self.assertEqual(program.wait_exit(), 1)
+        self.assertIn('no bus', ''.join(program.errors))
+        # The command waits for the bus instead.
+        command = self.start_handler(daemon, 'shell-handler')
+        command.wait(lambda: 'does not exist yet' in ''.join(command.errors), 'the notice')
 
     def test_shell(self):
         program = self.judge_interceptor('shell-handler')

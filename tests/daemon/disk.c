@@ -2,9 +2,9 @@
 /* A disk that fails on demand, for LD_PRELOAD.
  *
  * The folder HEADWAY_DISK holds what the disk has truly got of headway.db and its log. A file
- * `mode` in it says how the disk behaves: `full`, `quota`, `broken` (writes fail), `unreadable`, `unsynced`
- * (syncs fail) or `slow` (a sync takes two seconds). As in Linux, a page whose sync has failed is
- * clean afterwards, and no later sync brings it to the disk. */
+ * `mode` in it says how the disk behaves: `full`, `quota`, `broken` (writes fail), `unreadable`,
+ * `unsynced` (syncs fail) or `slow` (a sync takes two seconds). As in Linux, a page whose sync has
+ * failed is clean afterwards, and no later sync brings it to the disk. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>

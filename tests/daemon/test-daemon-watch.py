@@ -91,7 +91,7 @@ class WatchTest(Case):
         client.create("b")
         info = client.call(path_of_bus("b"), BUS, "Subscribe", "(asa{sv})", [], {"mode": GLib.Variant("s", "routed")})[1]
         self.assertEqual(info["budget-bytes"], 5000)
-        self.assertIn("route-budget-bytes (1000) is under event-max-bytes (5000); the latter holds", daemon.errors())
+        self.assertIn("route-budget-bytes (1000) is less than event-max-bytes (5000), which is used instead", daemon.errors())
         self.config("route-budget-bytes=uint64 5000\nevent-max-bytes=uint64 5000\nheartbeat-ms=uint32 14000\n")
         wait_until(lambda: "heartbeat-ms=14000" in daemon.errors(), "the change")
         self.assertEqual(daemon.errors().count("the latter holds"), 1)

@@ -315,6 +315,9 @@ test_take_ends (void)
   test_publish (&m, "p", "a", 1);
   old = take_one (&m, NULL);
   test_begin_take (&m, G, &waiting, &result);
+  m.bus->log->store_state = HW_STORE_DISK_FULL;
+  g_assert_false (hw_engine_delete_group (m.engine, &m.caller, m.bus, G, m.now, NULL));
+  m.bus->log->store_state = HW_STORE_OK;
   g_assert_true (hw_engine_delete_group (m.engine, &m.caller, m.bus, G, m.now, NULL));
   test_settle (&m);
   g_assert_cmpint (result.error, ==, HW_ERROR_NO_SUCH_GROUP);

@@ -83,12 +83,12 @@ test_origins_that_no_browser_sends_are_refused (void)
     const char *text;
     const char *says;
   } bad[] = {
-    { "https://example.org/", "write \"https://example.org\"" },
-    { "HTTPS://Example.org/page?x#y", "write \"https://example.org\"" },
-    { "https://example.org:443", "write \"https://example.org\"" },
-    { "http://example.org:80", "write \"http://example.org\"" },
-    { "https://me@example.org:444", "write \"https://example.org:444\"" },
-    { "https://münchen.example", "write \"https://xn--mnchen-3ya.example\"" },
+    { "https://example.org/", "origin as \"https://example.org\"" },
+    { "HTTPS://Example.org/page?x#y", "origin as \"https://example.org\"" },
+    { "https://example.org:443", "origin as \"https://example.org\"" },
+    { "http://example.org:80", "origin as \"http://example.org\"" },
+    { "https://me@example.org:444", "origin as \"https://example.org:444\"" },
+    { "https://münchen.example", "origin as \"https://xn--mnchen-3ya.example\"" },
     { "example.org", "such as" },
     { "example.org:8443", "such as" },
     { "https://*.example.org", "such as" },

@@ -115,7 +115,8 @@ def basic_authentication_works_only_here():
 def a_form_of_another_site_is_refused_on_every_socket():
     with Server("--auth", TOKEN, "--origin", PAGE) as server:
         for unix in (False, True):
-            for origin, status in (("https://other.example", 403), ("null", 403), (PAGE, 200), (f"{server.scheme}://127.0.0.1:{server.port}", 200)):
+            own = f"{server.scheme}://127.0.0.1:{server.port}"
+            for origin, status in (("https://other.example", 403), ("null", 403), (PAGE, 200), (own, 200)):
                 answer = server.request("POST", "/bus/b/topics/t", b"a=1", FORM, [BEARER, ("Origin", origin)], unix=unix)
                 assert answer.status == status, (unix, origin, answer)
 

@@ -27,11 +27,10 @@ test_text_of_a_family (void)
 
   hw_metrics_add (metrics, HW_METRIC_PUBLISH_REJECTED + HW_REJECT_RATE, 7);
   hw_metrics_append_text (metrics, text);
-  g_assert_true (
-    g_str_has_prefix (text->str,
-                      "# HELP headway_events_published_total Events that have taken an id.\n"
-                      "# TYPE headway_events_published_total counter\n"
-                      "headway_events_published_total{kind=\"event\"} 0\n"));
+  g_assert_true (g_str_has_prefix (text->str,
+                                   "# HELP headway_events_published_total Events published.\n"
+                                   "# TYPE headway_events_published_total counter\n"
+                                   "headway_events_published_total{kind=\"event\"} 0\n"));
   g_assert_nonnull (strstr (text->str, "\n# TYPE headway_publish_rejected_total counter\n"
                                        "headway_publish_rejected_total{reason=\"invalid\"} 0\n"
                                        "headway_publish_rejected_total{reason=\"forbidden\"} 0\n"

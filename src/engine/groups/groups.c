@@ -322,13 +322,16 @@ hw_groups_new (HwLog *log,
 void
 hw_groups_close (HwGroups *self, const GError *error, gboolean is_kept)
 {
+  g_autoptr (GError) stopping =
+               g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
+
   if (self->is_closed)
     return;
   for (guint i = 0; i < self->list->len; i++)
     {
       HwGroup *group = group_at (self, i);
 
-      hw_group_end_takes (group, error);
+      hw_group_end_takes (group, is_kept ? stopping : error);
       group->next_log_us = 0;
       hw_group_log_losses (group, self->tasks->now);
       group->is_dirty |= group->next_id - 1 > group->seen_id;
