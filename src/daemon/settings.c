@@ -20,7 +20,7 @@
 
 #define NO_SCHEMA                                                                                  \
   "the GSettings schema " SCHEMA_ID " is not installed (install Headway, or set "                  \
-                                    "GSETTINGS_SCHEMA_DIR to data/ in the build directory)"
+  "GSETTINGS_SCHEMA_DIR to data/ in the build directory)"
 
 struct _HwSettings
 {
