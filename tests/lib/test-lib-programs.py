@@ -79,6 +79,19 @@ class Programs(Case):
                 except Headway.Error as error: print(error.code == Headway.Error.INVALID_TOPIC)""")
         self.assertEqual(self.output(program), ["[1, 2, 3, 4]", "True"])
 
+    def test_a_process_of_multiprocessing_flushes_when_it_ends(self):
+        program = self.script("""
+            import multiprocessing
+            def publish():
+                global publisher
+                publisher = Headway.Publisher(client=client, bus='b')
+                for n in range(3017): publisher.send('t', n)
+            child = multiprocessing.get_context('fork').Process(target=publish)
+            child.start(); child.join()
+            try: client.publish('b', 't', '1' + chr(0) + 'junk')
+            except ValueError: print('refused')""")
+        self.assertEqual((self.output(program), self.last_id("b")), (["refused"], 3017))
+
     def test_signal_handlers_interrupt_every_wait(self):
         self.run_headway("create", "b")
         program = self.script(f"""

@@ -259,6 +259,8 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
 # --- Methods --------------------------------------------------------------------------------------------------------
 
 def _to_json(data: Any) -> str:
+    if isinstance(data, str) and '\0' in data:
+        raise ValueError('JSON text cannot contain a NUL character; write it as \\u0000 inside a string')
     return data if isinstance(data, str) else json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(',', ':'))
 
 
@@ -376,6 +378,17 @@ def _send(self: Any, topic: str, data: Any, cancellable: Any = None, **keywords:
     return self.send_event(_take_event(topic, data, keywords), cancellable, **keywords)
 
 
+def _init_publisher(self: Any, *arguments: Any, **keywords: Any) -> None:
+    """A process of multiprocessing ends with os._exit(), which skips the library's own final flush."""
+    def flush(reference: Callable[[], Any]) -> None:
+        if (publisher := reference()) is not None:
+            publisher.flush()
+
+    GObject.Object.__init__(self, *arguments, **keywords)
+    if 'multiprocessing.util' in sys.modules and sys.modules['multiprocessing'].parent_process() is not None:
+        sys.modules['multiprocessing.util'].Finalize(self, flush, (weakref.ref(self),), exitpriority=0)
+
+
 def _send_async(self: Any, topic: str, data: Any, *arguments: Any, **keywords: Any) -> Any:
     return self.send_event_async(_take_event(topic, data, keywords), *arguments, **keywords)
 
@@ -471,7 +484,7 @@ for _cls in _module.Subscription, _module.Worker:
 
 _send_event_later = _module.Publisher.send_event
 _module.Publisher.send, _module.Publisher.send_async, _module.Publisher.send_event = _send, _send_async, _send_event
-_module.Publisher.__exit__ = _exit_publisher
+_module.Publisher.__init__, _module.Publisher.__exit__ = _init_publisher, _exit_publisher
 _module.Job.__exit__ = _exit_job
 _module.Client.publish, _module.Client.publish_async = _publish, _publish_async
 _module.Client.schedule, _module.Client.schedule_async = map(_taking_data, (_module.Client.schedule, _module.Client.schedule_async))
