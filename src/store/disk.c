@@ -12,7 +12,7 @@
 /* A repair copies the whole file, so one that has failed is not repeated sooner. */
 #define REPAIR_PAUSE_US (60 * G_USEC_PER_SEC)
 
-/* The head records lag behind by at most so many rows, which a start has to read. */
+/* The head records lag behind by at most this many rows, which a start has to read. */
 #define DEFERRED_ROWS_MAX 256
 
 /* One of the first three members is set. */

@@ -6,7 +6,7 @@
 /* Bytes beside its envelope that an event takes in the file if it has a row of its own. */
 #define ROW_OVERHEAD 96
 
-/* A full file trims at most so many buses in one transaction. */
+/* A full file trims at most this many buses in one transaction. */
 #define TRIMMED_MAX 64
 
 /* A log on the disk. */

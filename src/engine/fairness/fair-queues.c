@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* Principals beyond route-principals share so many queues, by hash. */
+/* Principals beyond route-principals share this many queues, by hash. */
 #define SHARED_QUEUES 64
 
 /* Stale ids that one push removes from one lane, so that a publish does bounded work. */

@@ -10,7 +10,7 @@ G_BEGIN_DECLS
 typedef struct
 {
   gboolean has_last;
-  guint64 last;      /* only so many matching events, the newest ones */
+  guint64 last;      /* only this many matching events, the newest ones */
   gint64 since_us;   /* inclusive, since 1970 */
   gint64 until_us;   /* exclusive; 0: no bound */
   guint64 before_id; /* exclusive; 0: no bound */
