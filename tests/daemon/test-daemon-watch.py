@@ -94,7 +94,7 @@ class WatchTest(Case):
         self.assertIn("route-budget-bytes (1000) is less than event-max-bytes (5000), which is used instead", daemon.errors())
         self.config("route-budget-bytes=uint64 5000\nevent-max-bytes=uint64 5000\nheartbeat-ms=uint32 14000\n")
         wait_until(lambda: "heartbeat-ms=14000" in daemon.errors(), "the change")
-        self.assertEqual(daemon.errors().count("the latter holds"), 1)
+        self.assertEqual(daemon.errors().count("which is used instead"), 1)
         self.assert_clean(daemon)
 
     def test_refusals_over_both_ways(self) -> None:
