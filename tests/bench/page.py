@@ -40,7 +40,8 @@ SUMMARY = [
     Figure('D-Bus publisher socket', 'dbus-publish', *EVENTS, 'publisher'),
     Figure('One D-Bus call per event to 100 subscribers', 'dbus-stream-100', *DELIVERIES, 'stream', {'plain D-Bus signals': 'signals'},
            is_headline=True),
-    *(Figure(f'Durable bus, {who} for each sync', 'durable-waiting', *EVENTS, f'waiting-{n}', {'Redis': f'redis-{n}'}, is_headline=n == 1)
+    *(Figure(f'Durable bus, {who} for each sync', 'durable-waiting', *EVENTS, f'waiting-{n}', {'Redis': f'redis-{n}'},
+             is_headline=n == 16)
       for n, who in ((1, '1 publisher waiting'), (16, '16 publishers waiting'), (256, '256 publishers waiting'))),
     Figure('Durable bus, streamed publishing', 'durable-memory', *EVENTS, 'durable'),
     Figure('Durable bus, replay over SSE', 'durable-replay', *EVENTS, 'durable'),
@@ -92,8 +93,8 @@ def machine(results):
     rounds = sorted(row['rounds'] for row in results['rows'].values())
     return textwrap.fill(f'Measured with `{results["command"]}` on {cores} cores ({processor}, Linux {kernel}), with '
                          + ', '.join(f'{name} {version}' for name, version in versions.items())
-                         + f'. A timed run lasts {results["seconds"]:g} s. Most rows had {rounds[len(rounds) // 2]} rounds,'
-                         + f' and every row at least {rounds[0]}.', 100, break_on_hyphens=False)
+                         + f'. A timed run lasts {results["seconds"]:g} s. The median number of rounds per row is'
+                         + f' {rounds[len(rounds) // 2]}, and the smallest is {rounds[0]}.', 100, break_on_hyphens=False)
 
 
 def write(root, results):

@@ -81,7 +81,7 @@ def scheduled(scale):
     """How late the events of a durable bus reach an SSE subscriber. They are spread over a minute, or less in a short run."""
     count, late = scale.count(SCHEDULED), []
     with Durable() as server, server.open_replay() as stream, stream.makefile('rb') as lines:
-        first = time.time() * 1000 + 2000
+        first = time.time() * 1000 + 2000 + count  # each scheduled line waits for its own commit
         times = [int(first + 60_000 * scale.seconds * n / count) for n in range(count)]
         server.publish_lines((f'{{"topic":"due","data":{at},"at":{at}}}\n'.encode() for at in times), '/bus')
         if time.time() * 1000 > first:
