@@ -649,14 +649,18 @@ test_worker_runs_in_a_foreign_loop_and_close_ends_its_wait (Fixture *f, gconstpo
     {
       g_autoptr (GAsyncResult) result = NULL;
       g_autoptr (HeadwayJob) job = NULL;
+      int timeout_ms = 0;
 
       g_main_context_push_thread_default (headway_poller_get_context (poller));
       headway_worker_next_async (worker, NULL, keep_result, &result);
       g_main_context_pop_thread_default (headway_poller_get_context (poller));
       if (round == 1)
         headway_worker_close (worker);
-      for (int timeout_ms = 0; result == NULL; timeout_ms = headway_poller_dispatch (poller))
-        g_poll (&wanted, 1, timeout_ms);
+      while (result == NULL)
+        {
+          g_poll (&wanted, 1, timeout_ms);
+          timeout_ms = headway_poller_dispatch (poller);
+        }
       job = headway_worker_next_finish (worker, result, &f->error);
       g_assert_no_error (f->error);
       g_assert_cmpint (job != NULL, ==, round == 0);
