@@ -467,10 +467,10 @@
         Epoch:
         @since: 0.1
 
-        Identifies the current sequence of ids; 1 to 64 characters from ``A-Z a-z 0-9 _ -``. Within one epoch, an id always refers to the same event.
+        Identifies the current sequence of ids; 1 to 64 characters from ``A-Z a-z 0-9 _ -``. Within one epoch, an id always refers to the same event. The epoch of a ``cluster`` bus changes if its database loses events. Changes are not signaled.
     -->
     <property name="Epoch" type="s" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
 
     <!--
@@ -547,10 +547,60 @@
         RingSize:
         @since: 0.1
 
-        The capacity of the ring in events, 1 to 1000000. It changes only through SetStorage(), which is not signaled.
+        The ``ring-size`` option: the capacity of the ring in events. Changes are not signaled.
     -->
     <property name="RingSize" type="u" access="read">
-      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        RingMaxBytes:
+        @since: 0.2
+
+        The ``ring-max-bytes`` option. Changes are not signaled.
+    -->
+    <property name="RingMaxBytes" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        MaxSubscribers:
+        @since: 0.2
+
+        The ``max-subscribers`` option. Changes are not signaled.
+    -->
+    <property name="MaxSubscribers" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        MaxQueuedBytes:
+        @since: 0.2
+
+        The ``max-queued-bytes`` option. Changes are not signaled.
+    -->
+    <property name="MaxQueuedBytes" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        ChannelCapacity:
+        @since: 0.2
+
+        The ``channel-capacity`` option. Changes are not signaled.
+    -->
+    <property name="ChannelCapacity" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        ReplayBudgetBytes:
+        @since: 0.2
+
+        The ``replay-budget-bytes`` option; 0 means no limit. Changes are not signaled.
+    -->
+    <property name="ReplayBudgetBytes" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
 
     <!--

@@ -290,6 +290,11 @@ add_properties (HwDBusObject *object, GVariantBuilder *properties)
   hw_dbus_add (properties, "WhenFull", "s", hw_when_full_names[bus->log->options.when_full]);
   hw_dbus_add (properties, "FirstEventTime", "t", (guint64) hw_log_get_first_time (bus->log));
   hw_dbus_add (properties, "RingSize", "u", bus->log->options.ring_size);
+  hw_dbus_add (properties, "RingMaxBytes", "t", bus->log->options.ring_max_bytes);
+  hw_dbus_add (properties, "MaxSubscribers", "u", bus->log->options.max_subscribers);
+  hw_dbus_add (properties, "MaxQueuedBytes", "t", bus->log->options.max_queued_bytes);
+  hw_dbus_add (properties, "ChannelCapacity", "u", bus->log->options.channel_capacity);
+  hw_dbus_add (properties, "ReplayBudgetBytes", "t", bus->log->options.replay_budget_bytes);
   hw_dbus_add (properties, "LastEventId", "t", bus->log->last_id);
   hw_dbus_add (properties, "FirstEventId", "t", hw_log_get_first_id (bus->log));
   hw_dbus_add (properties, "RingBytes", "t", ring->bytes);

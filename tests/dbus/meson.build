@@ -27,7 +27,7 @@ foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', '
   )
 endforeach
 
-foreach name : ['dbus-bridge', 'dbus-groups', 'dbus-timed']
+foreach name : ['dbus-bridge', 'dbus-groups', 'dbus-properties', 'dbus-timed']
   test(name, python,
     args: files('test-' + name + '.py'),
     depends: [headwayd_exe, headway_exe],

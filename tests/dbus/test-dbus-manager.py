@@ -88,7 +88,8 @@ def bad_names_are_refused(server, name):
 def create_takes_every_option(server, name):
     bus = server.client().bus(name, ring_size=5, ring_max_bytes=1000, max_subscribers=1, max_queued_bytes=7,
                               channel_capacity=3, replay_budget_bytes=9)
-    same(bus.get('RingSize'), 5)
+    same([bus.get(key) for key in ('RingSize', 'RingMaxBytes', 'MaxSubscribers', 'MaxQueuedBytes', 'ChannelCapacity',
+                                   'ReplayBudgetBytes')], [5, 1000, 1, 7, 3, 9])
     info = bus.subscribe(max_queued=1).info
     same((info['max-queued-bytes'], info['replay-budget-bytes']), (7, 9))
     expect('SubscriberLimit', bus.subscribe, says='1')
