@@ -169,6 +169,19 @@ def hosts():
 
 
 @test
+def a_second_host_never_reaches_libsoup():
+    """libsoup refuses "[:" with another code, and its warning about a repeated Host is fatal here."""
+    with Server() as server:
+        own = "localhost:%d" % server.port
+        for hosts in ((own, own), (own, "[:"), ("[:", own)):
+            for method, path, body, version in (("GET", "/health", None, "1.1"), ("GET", "/bus", None, "1.0"),
+                                                ("POST", "/bus/b/topics/t", b"1", "1.1")):
+                answer = server.request(method, path, body, headers=[("hOST", hosts[1])], host=hosts[0], version=version)
+                assert (answer.status, answer.code) == (400, "host_refused"), (hosts, path, answer)
+        assert server.request("GET", "/bus").json == []
+
+
+@test
 def tokens():
     with Server("--auth", TOKEN) as server:
         for good in ("Bearer " + TOKEN, "bearer " + TOKEN, "BEARER  " + TOKEN, "Bearer   " + TOKEN + "  "):
