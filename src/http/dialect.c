@@ -136,6 +136,7 @@ static const HwHttpDialect bus_dialect = {
   .waits = TRUE,
   .tells_position = TRUE,
   .tells_refusals = TRUE,
+  .shows_limits = TRUE,
   .read_parameter = read_parameter,
   .read_resumption = read_position,
   .append_headers = append_bus_headers,

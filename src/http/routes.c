@@ -38,7 +38,19 @@ append_jobs (GString *json, HwBus *bus)
 }
 
 static void
-append_bus (GString *json, HwBus *bus)
+append_bus_limits (GString *json, const HwBusOptions *options)
+{
+  g_string_append_printf (json,
+                          ",\"ringMaxBytes\":%" G_GUINT64_FORMAT ",\"maxSubscribers\":%u"
+                          ",\"maxQueuedBytes\":%" G_GUINT64_FORMAT ",\"channelCapacity\":%u"
+                          ",\"replayBudgetBytes\":%" G_GUINT64_FORMAT,
+                          options->ring_max_bytes, options->max_subscribers,
+                          options->max_queued_bytes, options->channel_capacity,
+                          options->replay_budget_bytes);
+}
+
+static void
+append_bus (GString *json, const HwHttpDialect *dialect, HwBus *bus)
 {
   const HwRing *ring = &bus->log->ring;
   const char *name = bus->log->name;
@@ -52,6 +64,8 @@ append_bus (GString *json, HwBus *bus)
                           bus->log->epoch, hw_storage_names[bus->log->options.storage],
                           bus->log->last_id, hw_log_get_first_id (bus->log),
                           bus->log->options.ring_size, ring->bytes, bus->n_subscribers);
+  if (dialect->shows_limits)
+    append_bus_limits (json, &bus->log->options);
   if (bus->log->options.keep_seconds > 0)
     g_string_append_printf (json, ",\"keepSeconds\":%" G_GUINT64_FORMAT,
                             bus->log->options.keep_seconds);
@@ -74,7 +88,7 @@ answer_bus (HwHttpRequest *request, guint status, HwBus *bus)
 {
   GString *json = g_string_new (NULL);
 
-  append_bus (json, bus);
+  append_bus (json, request->dialect, bus);
   hw_http_request_answer (request, status, json);
 }
 
@@ -285,7 +299,7 @@ handle_list (HwHttpRequest *request)
     {
       if (i > 0)
         g_string_append_c (json, ',');
-      append_bus (json, g_ptr_array_index (buses, i));
+      append_bus (json, request->dialect, g_ptr_array_index (buses, i));
     }
   g_string_append_c (json, ']');
   hw_http_request_answer (request, 200, json);

@@ -160,6 +160,7 @@ class OpenApiTest(harness.Case):
         self.call('POST', f'{group}/failed/retry', {'ids': [letter['event']['id']]})
         self.call('POST', f'{group}/failed/discard', {'all': True})
         self.call('GET', group)
+        self.assertEqual(self.call('GET', '/bus/{bus}')['jobs']['groups'], 1)
         self.call('GET', '/bus/{bus}/groups')
         self.call('DELETE', group)
 

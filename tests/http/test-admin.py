@@ -65,6 +65,14 @@ class AdminTest(AdminCase):
         self.assertEqual(database.execute("PRAGMA integrity_check").fetchall(), [("ok",)])
         self.assertEqual(sorted(self.folder.glob("state/**/*")), before)
 
+    def test_a_bus_shows_every_limit_that_can_be_changed(self):
+        limits = {"ringMaxBytes": 5 << 32, "maxSubscribers": 7, "maxQueuedBytes": 6 << 32, "channelCapacity": 9,
+                  "replayBudgetBytes": 7 << 32}
+        self.assertEqual(self.ask("PUT", "/bus/b", status=201)["replayBudgetBytes"], 0)
+        for bus in (self.ask("PATCH", "/bus/b", limits), self.ask("GET", "/bus/b"), *self.ask("GET", "/bus")):
+            self.assertEqual({name: bus.get(name) for name in limits}, limits)
+        self.assertFalse(limits.keys() & self.ask("GET", "/session/b").keys())
+
     def test_health_and_the_description_need_no_token(self):
         self.ask("GET", "/health", Authorization="", Host="10.1.2.3:80")
         self.assertRegex(self.ask("GET", "/openapi.json", Authorization="")["openapi"], r"^3\.1")
