@@ -18,12 +18,36 @@
 #define ALLOW_METHODS "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"
 #define MAX_AGE       "86400"
 
-/* The journal gets no text of the request, because anybody can write that. */
+#define ONE_HOST "the request must have exactly one Host header"
+
+/* Bytes of a host or origin that the journal shows. */
+#define SHOWN_MAX 128
+
+/* @detail: (nullable). */
 static void
-report (HwHttpRequest *request, HwSecurityKind kind)
+report (HwHttpRequest *request, HwSecurityKind kind, const char *detail)
 {
-  hw_security_monitor_add (request->context->engine->security, kind, request->caller.uid, NULL,
-                           NULL, hw_clock_now ());
+  hw_security_monitor_add_limit (request->context->engine->security, kind, request->caller.uid,
+                                 NULL, NULL, detail, hw_clock_now ());
+}
+
+/* Anybody can choose @value, so it is escaped and cut short. What precedes an `@` is omitted,
+ * because in a URL that is the place of a password. */
+static void
+report_value (HwHttpRequest *request,
+              HwSecurityKind kind,
+              const char *what,
+              const char *value,
+              const char *problem)
+{
+  const char *at = strrchr (value, '@');
+  const char *shown = at != NULL ? at + 1 : value;
+  g_autofree char *start = g_strndup (shown, SHOWN_MAX);
+  g_autofree char *escaped = g_strescape (start, NULL);
+  g_autofree char *detail = g_strdup_printf ("the %s \"%s\"%s %s", what, escaped,
+                                             strlen (shown) > SHOWN_MAX ? "..." : "", problem);
+
+  report (request, kind, detail);
 }
 
 /* Under `/session/` these refusals never had a `code`, and answers there do not change (decision
@@ -151,16 +175,20 @@ check_host (HwHttpRequest *request)
   if (is_one && is_own_host (request, host) &&
       (authority == NULL || is_own_host (request, authority)))
     return TRUE;
-  report (request, HW_SECURITY_HOST_REFUSED);
   code = choose_code (request, "host_refused");
-  if (is_one)
-    hw_http_request_answer_text (
-      request, 403, code,
-      "the Host header does not match this server; add the name to the setting "
-      "http-host-names to allow it");
-  else
-    hw_http_request_answer_text (request, 400, code,
-                                 "the request must have exactly one Host header");
+  if (!is_one)
+    {
+      report (request, HW_SECURITY_HOST_REFUSED, ONE_HOST);
+      hw_http_request_answer_text (request, 400, code, ONE_HOST);
+      return FALSE;
+    }
+  report_value (request, HW_SECURITY_HOST_REFUSED, "host",
+                authority != NULL && is_own_host (request, host) ? authority : host,
+                "is not in the setting http-host-names");
+  hw_http_request_answer_text (
+    request, 403, code,
+    "the Host header does not match this server; add the name to the setting "
+    "http-host-names to allow it");
   return FALSE;
 }
 
@@ -206,11 +234,13 @@ is_allowed_origin (HwHttpRequest *request, const char *origin, const char *wante
 }
 
 static gboolean
-refuse_origin (HwHttpRequest *request, const char *wanted)
+refuse_origin (HwHttpRequest *request, const char *origin, const char *wanted)
 {
   const char *code = choose_code (request, "origin_refused");
 
-  report (request, HW_SECURITY_ORIGIN_REFUSED);
+  report_value (request, HW_SECURITY_ORIGIN_REFUSED, "origin", origin != NULL ? origin : "",
+                wanted == NULL ? "is not in the setting http-allowed-origins"
+                               : "is not that of the ticket");
   if (wanted == NULL)
     hw_http_request_answer_text (
       request, 403, code,
@@ -244,7 +274,7 @@ check_origin (HwHttpRequest *request, const char *wanted)
   /* On the Unix socket the proxy checks origins, except for tickets and forms. */
   if (!is_allowed_origin (request, origin, wanted))
     return (request->listener.is_unix && wanted == NULL && !accepts_forms (request)) ||
-           refuse_origin (request, wanted);
+           refuse_origin (request, origin, wanted);
   if (origin == NULL)
     return TRUE;
   hw_http_request_add_header (request, "Access-Control-Allow-Origin", origin);
@@ -370,13 +400,26 @@ refuse_credential (HwHttpRequest *request, const Credential *credential)
     credential->standing != NULL && credential->standing->validity == HW_EXPIRED;
   const char *kind = credential->is_in_url || credential->origin != NULL ? "ticket" : "token";
 
-  report (request, HW_SECURITY_AUTHENTICATION_FAILED);
+  report (request, HW_SECURITY_AUTHENTICATION_FAILED, NULL);
   if (has_expired && credential->is_in_url &&
       hw_http_events_tell_closed (request, HW_CLOSED_EXPIRED, NULL))
     return FALSE;
   hw_http_request_add_header (request, "WWW-Authenticate", "Bearer");
   hw_http_request_answer_text (request, 401, NULL,
                                has_expired ? "the %s has expired" : "a valid %s is required", kind);
+  return FALSE;
+}
+
+/* The origin of a revoked or forged ticket is unknown, and a refusal of the origin would mislead.
+ * Any page may read this response, because it is the same for every such ticket. */
+static gboolean
+refuse_unknown_ticket (HwHttpRequest *request, const Credential *credential)
+{
+  if (hw_http_request_get_header (request, "Origin") != NULL)
+    hw_http_request_add_header (request, "Access-Control-Allow-Origin", "*");
+  if (!is_preflight (request))
+    return refuse_credential (request, credential);
+  answer_preflight (request);
   return FALSE;
 }
 
@@ -395,14 +438,14 @@ pass_process (HwHttpRequest *request)
 
   if (uid == HW_UID_NOBODY || (is_session && uid != 0 && uid != (guint32) getuid ()))
     {
-      report (request, HW_SECURITY_NOT_AUTHORIZED);
+      report (request, HW_SECURITY_NOT_AUTHORIZED, NULL);
       hw_http_request_answer_text (request, 403, "not_authorized",
                                    "this socket belongs to another user");
       return FALSE;
     }
   if (standing == NULL)
     {
-      report (request, HW_SECURITY_NOT_AUTHORIZED);
+      report (request, HW_SECURITY_NOT_AUTHORIZED, NULL);
       hw_http_request_answer_text (request, 403, "not_authorized",
                                    "cannot identify the process that opened this connection; "
                                    "it has exited, or its /proc entry is not readable");
@@ -503,9 +546,8 @@ hw_http_entrance_pass (HwHttpRequest *request)
   credential = read_credential (request);
   if (varies_by_origin (request, &credential))
     hw_http_request_add_header (request, "Vary", "Origin");
-  /* Without its ticket nobody knows the right origin, and a refusal of that would mislead. */
   if (credential.is_in_url && credential.standing == NULL)
-    return refuse_credential (request, &credential);
+    return refuse_unknown_ticket (request, &credential);
   if (!check_origin (request, credential.origin))
     return FALSE;
   if (is_preflight (request))

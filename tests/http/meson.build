@@ -90,6 +90,7 @@ foreach name, cases : {
   'https': ['HttpsTest'],
   'https-long': ['TimeoutTest'],
   'log': [],
+  'refusals': [],
   'timed': [],
 }
   test('http/' + name,

@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What the client and the journal learn about a refused request."""
+
+import tempfile
+
+from daemon_case import DaemonCase, main, wait_for
+
+ORIGIN = "https://app.example"
+
+
+class TicketTest(DaemonCase):
+    def test_a_page_can_read_that_its_ticket_was_revoked(self):
+        token = self.ask("POST", "/tokens", {"name": "shop", "rights": "subscribe b"}, 201)["token"]
+        ticket = self.ask("POST", "/tickets", {"bus": "b", "origin": ORIGIN}, Authorization=f"Bearer {token}")["ticket"]
+        self.ask("DELETE", "/tokens/shop", status=204)
+        for route in ("/bus/b/events", "/bus/b/log", "/session/b/events", "/health"):
+            path = f"{route}?ticket={ticket}"
+            preflight = self.headwayd.http("OPTIONS", path, Authorization=None, Origin=ORIGIN, **{"Access-Control-Request-Method": "GET"})
+            self.assertEqual((preflight.status, preflight.headers["Access-Control-Allow-Origin"]), (204, "*"), route)
+            # The token that a proxy adds must not open anything to the other origin.
+            for token in (None, f"Bearer {self.headwayd.token}"):
+                answer = self.headwayd.http("GET", path, Authorization=token, Origin=ORIGIN)
+                self.assertEqual((answer.status, answer.headers["Access-Control-Allow-Origin"], answer.json()),
+                                 (401, "*", {"error": "a valid ticket is required"}), route)
+
+    def test_another_origin_cannot_read_the_response_to_a_valid_ticket(self):
+        ticket = self.ask("POST", "/tickets", {"bus": "b", "origin": ORIGIN})["ticket"]
+        answer = self.headwayd.http("GET", f"/bus/b/log?ticket={ticket}", Origin="https://other.example")
+        self.assertEqual((answer.status, answer.headers["Access-Control-Allow-Origin"]), (403, None))
+
+
+class JournalTest(DaemonCase):
+    def setUp(self):
+        """logged() starts headwayd."""
+
+    def logged(self, path="/bus", status=403, **headers):
+        """The message about one refused request. Each needs a new headwayd, which sums up later ones."""
+        log = self.enterContext(tempfile.NamedTemporaryFile("r", encoding="utf-8"))
+        with open(log.name, "ab") as output:
+            self.headwayd = self.daemon(log=output)
+        if path.endswith("ticket="):
+            path += self.ask("POST", "/tickets", {"bus": "b", "origin": ORIGIN})["ticket"]
+        self.ask("GET", path, status=status, **{"Host": f"localhost:{self.headwayd.port}", **headers})
+        lines = []
+        wait_for(lambda: lines.extend(line for line in log if "security: " in line) or lines, "the message")
+        return lines[0].partition("security: ")[2].rstrip("\n")
+
+    def test_a_host_is_named_with_its_setting(self):
+        said = 'host_refused: the host "events.example:8080" is not in the setting http-host-names'
+        self.assertEqual(self.logged(Host="events.example:8080"), said)
+
+    def test_the_host_of_the_target_is_named_without_its_password(self):
+        self.assertIn('the host "events.example" is', self.logged("http://me:secret@events.example/bus"))
+
+    def test_several_hosts_have_no_setting(self):
+        self.assertEqual(self.logged(status=400, Host="a, b"), "host_refused: the request must have exactly one Host header")
+
+    def test_an_origin_is_named_with_its_setting(self):
+        self.assertEqual(self.logged(Origin=ORIGIN), f'origin_refused: the origin "{ORIGIN}" is not in the setting http-allowed-origins')
+
+    def test_no_setting_helps_a_ticket_of_another_origin(self):
+        self.assertEqual(self.logged("/bus?ticket=", Origin="https://other.example"),
+                         'origin_refused: the origin "https://other.example" is not that of the ticket')
+        self.assertEqual(self.logged("/bus?ticket="), 'origin_refused: the origin "" is not that of the ticket')
+
+    def test_the_text_is_escaped_and_bounded(self):
+        self.assertIn(r'"\033[2J\"\\%s" is', self.logged(Origin='\x1b[2J"\\%s'))
+        self.assertIn(f'"{"x" * 128}" is', self.logged(Host="x" * 128))
+        self.assertIn(f'"{"x" * 128}"... is', self.logged(Host="x" * 129))
+
+
+if __name__ == "__main__":
+    main()
