@@ -333,6 +333,7 @@ check_keep_bytes (HwEngine *self,
                     "three quarters of the setting store-max-bytes",
                     self->limits.store_max_bytes / 4 * 3, options->keep_bytes,
                     options->keep_bytes };
+  g_autoptr (GError) excess = NULL;
   GHashTableIter iter;
   gpointer value;
 
@@ -350,6 +351,17 @@ check_keep_bytes (HwEngine *self,
     }
   if (get_reserved_bytes (options) <= (bus != NULL ? get_reserved_bytes (&bus->log->options) : 0))
     return TRUE;
+  /* Retrying cannot help a reservation that would not even fit into an empty store. */
+  if (!hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, &excess))
+    {
+      gint64 limit = hw_error_get_details (excess)->limit;
+
+      hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, limit,
+                               "option \"keep-bytes\" can be at most %" G_GINT64_FORMAT
+                               " for this caller; raise the setting store-max-bytes for more",
+                               limit);
+      return FALSE;
+    }
   g_hash_table_iter_init (&iter, self->entries);
   while (g_hash_table_iter_next (&iter, NULL, &value))
     {
