@@ -16,10 +16,10 @@ G_BEGIN_DECLS
  * @uid: G_MAXUINT32 where it is not known; of a summary, that of the first event
  * @principal: (nullable): of the same event as @uid
  * @bus: (nullable): of the same event as @uid
- * @detail: (nullable): of the same event: the limit that was reached, its value and its setting
+ * @detail: (nullable): of the same event: the limit or header behind the refusal, and its setting
  *
- * The journal gets one line for each report. Names have passed their checks, and a report holds no
- * other text of a peer.
+ * The journal gets one line for each report. Names have passed their checks, and any other text
+ * of a peer is escaped and bounded.
  */
 typedef struct
 {
