@@ -224,6 +224,11 @@ hw_web_convert_error (const GError *error)
         g_strdup (_ ("the server's certificate is not trusted, has expired or is for another host; "
                      "for a private certificate authority, use --ca-file or the ca-file property"));
     }
+  if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_NOT_TLS))
+    {
+      g_free (converted->message);
+      converted->message = g_strdup (_ ("the server does not use TLS on this port; try http://"));
+    }
   for (gsize i = 0; i < G_N_ELEMENTS (unconnected); i++)
     was_sent &= !g_error_matches (error, G_IO_ERROR, (int) unconnected[i]);
   hw_failure_of (converted)->is_unanswered = was_sent;
