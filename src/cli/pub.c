@@ -90,11 +90,11 @@ refuse (GError **error, const char *message)
 }
 
 static gboolean
-check_expiry (HwCli *cli, PubOptions *options, gboolean by_line, GError **error)
+check_expiry (PubOptions *options, gboolean by_line, GError **error)
 {
-  if (options->is_transient && (!by_line || cli->http_url != NULL))
+  if (options->is_transient && !by_line)
     return refuse (error, _ ("--transient requires a connection that stays open: --lines, "
-                             "--json-lines or --ndjson over D-Bus; otherwise use --ttl"));
+                             "--json-lines or --ndjson; otherwise use --ttl"));
   if ((options->is_transient || options->ttl_text != NULL) && !options->retain && !options->ndjson)
     return refuse (error, _ ("--ttl and --transient require --retain"));
   return hw_cli_parse_seconds ("ttl", options->ttl_text, 1, HW_SCHEDULE_MS_MAX, &options->ttl_ms,
@@ -158,8 +158,8 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   else if (n_words < 2 && !options->ndjson)
     g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("TOPIC is missing"));
   else
-    return check_retry (cli, options, by_line, error) &&
-           check_expiry (cli, options, by_line, error) && check_schedule (options, error);
+    return check_retry (cli, options, by_line, error) && check_expiry (options, by_line, error) &&
+           check_schedule (options, error);
   return FALSE;
 }
 

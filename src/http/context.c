@@ -47,6 +47,7 @@ hw_http_context_new (HwEngine *engine, HwStreamHub *hub)
   HwHttpContext *self = g_rc_box_new0 (HwHttpContext);
 
   self->codes = hw_codes_new ();
+  self->presences = g_hash_table_new_full (NULL, NULL, NULL, (GDestroyNotify) g_hash_table_unref);
   self->engine = g_object_ref (engine);
   self->hub = g_object_ref (hub);
   return self;
@@ -64,6 +65,7 @@ context_clear (gpointer data)
   HwHttpContext *self = data;
 
   hw_http_settings_clear (&self->settings);
+  g_hash_table_unref (self->presences);
   g_clear_object (&self->hub);
   g_clear_object (&self->engine);
   hw_codes_free (self->codes);

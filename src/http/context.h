@@ -46,11 +46,12 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwHttpSettings, hw_http_settings_clear)
  */
 typedef struct
 {
-  HwEngine *engine;   /* owned */
-  HwStreamHub *hub;   /* owned */
-  HwCodes *codes;     /* owned: of links to the live page */
-  HwSoupServer *soup; /* owned, nullable: until the first HTTPS connection */
-  char *socket_path;  /* owned, nullable: of the first Unix socket */
+  HwEngine *engine;      /* owned */
+  HwStreamHub *hub;      /* owned */
+  HwCodes *codes;        /* owned: of links to the live page */
+  HwSoupServer *soup;    /* owned, nullable: until the first HTTPS connection */
+  char *socket_path;     /* owned, nullable: of the first Unix socket */
+  GHashTable *presences; /* owned: account → its table of presences (owned); see presences.c */
   HwHttpSettings settings;
   gboolean is_stopping;
   gint64 date_s; /* seconds since 1970 that `date` is made of */

@@ -7,7 +7,6 @@
 #include "base/error.h"
 #include "base/poller.h"
 #include "base/position.h"
-#include "base/units.h"
 #include "http/reading.h"
 #include "wire/frame.h"
 
@@ -16,8 +15,7 @@
 #define LIMIT_DEFAULT  1000
 #define PAGE_BYTES_MAX ((gsize) 1024 * 1024)
 /* Room for the members of a page other than its events and gaps. */
-#define PAGE_SLACK  256
-#define WAIT_US_MAX ((gint64) 60 * G_USEC_PER_SEC)
+#define PAGE_SLACK 256
 
 /* Events in one turn of the main loop. A take without an event has looked at many that do not
  * match, and ends the turn. */
@@ -196,21 +194,6 @@ stop_waiting (HwHttpRequest *request)
 
 /* --- Requests ------------------------------------------------------------------------------- */
 
-static gboolean
-read_wait (HwHttpRequest *request, gint64 *wait_us, GError **error)
-{
-  const char *text;
-
-  if (!hw_http_query_get_text (request->query, "wait", &text, error))
-    return FALSE;
-  if (text == NULL ||
-      (hw_duration_parse (text, G_USEC_PER_SEC, wait_us) && *wait_us <= WAIT_US_MAX))
-    return TRUE;
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-               "wait=%.64s: expected 0 to 60 seconds, such as 30", text);
-  return FALSE;
-}
-
 /* Returns: (transfer full) (nullable): NULL if the request has been answered. */
 static HwSubscription *
 subscribe (HwHttpRequest *request, const HwSubscribeOptions *options)
@@ -242,7 +225,7 @@ begin_page (HwHttpRequest *request)
   if (!hw_http_reading_parse (request, HW_READ_LOG, parameters, &reading))
     return;
   if (!hw_http_query_get_number (request->query, "limit", 1, G_MAXINT, &limit, &error) ||
-      !read_wait (request, &wait_us, &error))
+      !hw_http_query_get_wait (request->query, &wait_us, &error))
     {
       hw_http_request_answer_error (request, error);
       return;

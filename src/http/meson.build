@@ -22,6 +22,7 @@ http_lib = static_library('headway-http', page_resource, files(
     'log.c',
     'members.c',
     'page.c',
+    'presences.c',
     'publish.c',
     'query.c',
     'reading.c',

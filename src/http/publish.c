@@ -10,6 +10,7 @@
 #include "base/names.h"
 #include "engine/event/topic.h"
 #include "http/lines.h"
+#include "http/presences.h"
 #include "wire/json-body.h"
 
 #include <string.h>
@@ -120,6 +121,12 @@ bus_ready (HwBus *bus, const GError *error, gpointer user_data)
                                                   HW_RIGHT_SEED, now, &refusal))
     {
       hw_http_request_answer_error (request, refusal);
+      return;
+    }
+  if (G_UNLIKELY (publish->batch->has_expiring) &&
+      !hw_http_presences_apply (request, publish->batch, &refusal))
+    {
+      hw_http_publish_refuse (request, refusal);
       return;
     }
   /* For batch_done(). A connection has one request at a time, so the request stands for it. */
@@ -403,7 +410,7 @@ check_charset (HwHttpRequest *request)
 void
 hw_http_publish_handle (HwHttpRequest *request)
 {
-  static const char *const parameters[] = { "seed", NULL };
+  static const char *const parameters[] = { "seed", "presence", NULL };
   gboolean is_json = hw_http_request_is_type (request, "application/json");
   gboolean is_ndjson = !is_json && (hw_http_request_is_type (request, "application/x-ndjson") ||
                                     hw_http_request_is_type (request, "application/ndjson") ||
@@ -439,6 +446,13 @@ hw_http_publish_handle (HwHttpRequest *request)
       hw_http_request_answer_text (
         request, 400, "invalid_option",
         KEY_HEADER " cannot be used with NDJSON; set the member \"key\" on each line instead");
+      return;
+    }
+  if (is_ndjson && hw_http_query_count (request->query, "presence") > 0)
+    {
+      hw_http_request_answer_text (
+        request, 400, "invalid_option",
+        "presence= cannot be used with NDJSON, whose transient values end with the request");
       return;
     }
   if (is_ndjson)

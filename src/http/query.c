@@ -8,6 +8,8 @@
 
 #include <string.h>
 
+#define WAIT_US_MAX ((gint64) 60 * G_USEC_PER_SEC)
+
 typedef struct
 {
   char *key;   /* owned, nullable: not text */
@@ -191,6 +193,21 @@ hw_http_query_get_number (const HwHttpQuery *self,
   if (text == NULL || hw_unit_parse (text, HW_UNIT_COUNT, minimum, maximum, number, error))
     return TRUE;
   g_prefix_error (error, "%s=%.64s: ", key, text);
+  return FALSE;
+}
+
+gboolean
+hw_http_query_get_wait (const HwHttpQuery *self, gint64 *wait_us, GError **error)
+{
+  const char *text;
+
+  if (!hw_http_query_get_text (self, "wait", &text, error))
+    return FALSE;
+  if (text == NULL ||
+      (hw_duration_parse (text, G_USEC_PER_SEC, wait_us) && *wait_us <= WAIT_US_MAX))
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+               "wait=%.64s: expected 0 to 60 seconds, such as 30", text);
   return FALSE;
 }
 

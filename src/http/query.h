@@ -45,6 +45,8 @@ gboolean hw_http_query_get_number (const HwHttpQuery *self,
                                    guint64 maximum,
                                    guint64 *number,
                                    GError **error);
+/* The parameter `wait` of a long poll. @wait_us: (inout): has the default. */
+gboolean hw_http_query_get_wait (const HwHttpQuery *self, gint64 *wait_us, GError **error);
 
 /* Returns: (nullable) (transfer none): a key that is not in @known; "" if that is no text. */
 const char *hw_http_query_find_unknown (const HwHttpQuery *self, const char *const *known);

@@ -292,8 +292,8 @@ hw_http_request_check_validity (HwHttpRequest *self)
   if (self->caller.standing == NULL || self->caller.standing->validity == HW_VALID)
     return TRUE;
   hw_http_request_add_header (self, "WWW-Authenticate", "Bearer");
-  hw_http_request_answer_text (
-    self, 401, NULL, "the token expired or was revoked while the body was being received");
+  hw_http_request_answer_text (self, 401, NULL,
+                               "the token expired or was revoked during the request");
   return FALSE;
 }
 

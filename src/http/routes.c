@@ -14,6 +14,7 @@
 #include "http/groups.h"
 #include "http/log.h"
 #include "http/page.h"
+#include "http/presences.h"
 #include "http/scheduled.h"
 #include "http/tickets.h"
 #include "http/topics.h"
@@ -478,6 +479,8 @@ hw_http_route (HwHttpRequest *request)
     route_bus (request, n_segments);
   else if (n_segments == 1 && strcmp (request->segments[0], "tickets") == 0)
     hw_http_tickets_handle (request);
+  else if (n_segments == 2 && strcmp (request->segments[0], "presences") == 0)
+    hw_http_presences_handle (request);
   else if (!hw_http_page_handle (request) && !hw_http_admin_handle (request))
     hw_http_request_answer_no_path (request);
 }

@@ -257,8 +257,9 @@ read_draft (HwHttpRequest *request, Draft *draft, GError **error)
 void
 hw_http_topics_handle (HwHttpRequest *request)
 {
-  static const char *const parameters[] = { "type",      "retain",  "raw", "header",  "ttlMs",
-                                            "transient", "delayMs", "at",  "replace", NULL };
+  static const char *const parameters[] = { "type",    "retain",    "raw",     "header",
+                                            "ttlMs",   "transient", "delayMs", "at",
+                                            "replace", "presence",  NULL };
   static const HwHttpRequestClass klass = { NULL, publish_body };
   guint64 max = request->context->engine->limits.event_max_bytes;
   g_autoptr (GError) error = NULL;

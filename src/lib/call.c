@@ -30,6 +30,7 @@ hw_call_free (HwCall *self)
   g_free (self->http.path);
   g_clear_pointer (&self->http.body, g_bytes_unref);
   g_free (self->key);
+  g_clear_object (&self->gate);
   g_clear_pointer (&self->result, g_variant_unref);
   g_clear_error (&self->error);
   g_free (self);
@@ -190,6 +191,7 @@ on_answer (GObject *session, GAsyncResult *result, gpointer user_data)
       fail (self, hw_web_convert_error (error));
       return;
     }
+  self->http.status = status;
   data = g_bytes_get_data (bytes, &length);
   body = g_utf8_make_valid (length > 0 ? data : "", (gssize) length);
   if (status / 100 != 2)
@@ -270,5 +272,8 @@ hw_call_start (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data)
   self->pump = pump;
   self->func = func;
   self->user_data = user_data;
-  attempt (self);
+  if (self->gate == NULL || g_cancellable_is_cancelled (self->gate))
+    attempt (self);
+  else
+    self->timer = hw_pump_watch (pump, self->gate, attempt, self);
 }

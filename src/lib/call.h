@@ -24,7 +24,8 @@ struct _HwCall
   char *group;         /* owned, nullable */
   gboolean is_passive; /* the message bus may not start headwayd for it */
   gboolean is_publish;
-  char *key; /* owned, nullable: of a publish */
+  char *key;          /* owned, nullable: of a publish */
+  GCancellable *gate; /* owned, nullable: the call is not sent before this is cancelled */
 
   /* The request. The readers return (transfer full) the result; NULL for a wrong answer. */
   struct
@@ -42,6 +43,7 @@ struct _HwCall
     const char *method;
     char *path;                                             /* owned */
     GBytes *body;                                           /* owned, nullable */
+    guint status;                                           /* of the response */
     GVariant *(*read) (const char *body);                   /* nullable */
     gboolean (*read_page) (HwCall *call, const char *body); /* nullable: as for D-Bus */
   } http;

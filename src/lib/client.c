@@ -395,10 +395,11 @@ hw_client_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 static HwTransients *
 ensure_transients (HeadwayClient *self)
 {
+  HwTransients *known = g_atomic_pointer_get (&self->transients);
   HwTransients *created =
-    g_atomic_pointer_get (&self->transients) == NULL ? hw_transients_new (&self->link) : NULL;
+    known == NULL || hw_transients_is_inherited (known) ? hw_transients_new (&self->link) : NULL;
 
-  if (created != NULL && !g_atomic_pointer_compare_and_exchange (&self->transients, NULL, created))
+  if (created != NULL && !g_atomic_pointer_compare_and_exchange (&self->transients, known, created))
     hw_transients_free (created);
   return g_atomic_pointer_get (&self->transients);
 }
@@ -407,6 +408,7 @@ static HwCall *
 create_publish (HeadwayClient *self, const char *bus, HeadwayEvent **events, gsize n_events)
 {
   HwCall *call = hw_method_publish_events (&self->link, bus, events, n_events);
+  HwTransients *holder = NULL;
 
   for (gsize i = 0; i < n_events && call->error == NULL; i++)
     if (hw_draft_is_scheduled (events[i]))
@@ -415,13 +417,18 @@ create_publish (HeadwayClient *self, const char *bus, HeadwayEvent **events, gsi
         _ ("an event with delay-ms or at has no id yet; use schedule() instead of publish()"));
   for (gsize i = 0; i < n_events && call->error == NULL; i++)
     {
-      HwTransients *transients = hw_draft_is_transient_value (events[i])
-                                   ? ensure_transients (self)
-                                   : g_atomic_pointer_get (&self->transients);
+      HwTransients *transients;
 
-      if (transients != NULL && events[i]->retain)
+      if (!events[i]->retain)
+        continue;
+      if (events[i]->transient)
+        holder = ensure_transients (self);
+      transients = g_atomic_pointer_get (&self->transients);
+      if (transients != NULL)
         hw_transients_note (transients, call->bus, events[i], n_events == 1 ? call->key : NULL);
     }
+  if (holder != NULL)
+    hw_transients_prepare (holder, call);
   return call;
 }
 

@@ -30,6 +30,8 @@ typedef struct
   GSource *write_source;
   int fd; /* owned, -1: closed */
   HwLineBuffer answers;
+  /* owned: topic -> line. The transient values, which end with a socket and start the next one. */
+  GHashTable *transients;
   GString *restored; /* owned: the unsent part of the transient values that start this socket */
   guint n_restoring; /* answers to those that are still to come */
 
@@ -83,7 +85,7 @@ count_in_doubt (Outlet *self)
 static gboolean
 has_transients (Outlet *self)
 {
-  return g_hash_table_size (self->outlet.transients) > 0;
+  return g_hash_table_size (self->transients) > 0;
 }
 
 /* The next line begins anew, as the first one did. */
@@ -104,7 +106,7 @@ give_up (Outlet *self, const GError *reason)
         hw_pump_add (self->outlet.pump, g_timeout_source_new (DELAY_MAX_MS), open_socket, self);
     }
   else
-    g_hash_table_remove_all (self->outlet.transients);
+    g_hash_table_remove_all (self->transients);
 }
 
 static void
@@ -345,7 +347,7 @@ on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
   if (self->away_since_us > 0)
     self->outlet.resumed (self->outlet.publisher, count_in_doubt (self));
   if (self->was_open)
-    g_hash_table_foreach (self->outlet.transients, add_restored, self);
+    g_hash_table_foreach (self->transients, add_restored, self);
   self->was_open = TRUE;
   push (&self->outlet);
 }
@@ -473,11 +475,36 @@ push (HwOutlet *outlet)
 }
 
 static void
+note_value (HwOutlet *outlet, const HeadwayEvent *draft)
+{
+  Outlet *self = (Outlet *) outlet;
+  GString *line;
+
+  if (!hw_draft_is_transient_value (draft))
+    {
+      g_hash_table_remove (self->transients, hw_draft_get_topic (draft));
+      return;
+    }
+  line = g_string_new (NULL);
+  hw_draft_append_json (draft, NULL, line);
+  g_hash_table_insert (self->transients, g_strdup (hw_draft_get_topic (draft)),
+                       g_string_free (line, FALSE));
+}
+
+/* Transient values need a watch for a restart of headwayd. */
+static gboolean
+is_watching (HwOutlet *outlet)
+{
+  return has_transients ((Outlet *) outlet);
+}
+
+static void
 free_outlet (HwOutlet *outlet)
 {
   Outlet *self = (Outlet *) outlet;
 
   close_socket (self);
+  g_hash_table_unref (self->transients);
   g_string_free (self->restored, TRUE);
   g_clear_error (&self->refusal);
   g_free (self);
@@ -489,6 +516,9 @@ hw_dbus_outlet_new (const HwOutlet *outlet)
   Outlet *self = g_new (Outlet, 1);
 
   *self = (Outlet){ .outlet = *outlet, .fd = -1, .restored = g_string_new (NULL) };
+  self->transients = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free);
+  self->outlet.note_value = note_value;
+  self->outlet.is_watching = is_watching;
   self->outlet.push = push;
   self->outlet.free = free_outlet;
   return &self->outlet;

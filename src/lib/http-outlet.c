@@ -8,6 +8,7 @@
 #include "lib/event.h"
 #include "lib/outlet.h"
 #include "lib/methods.h"
+#include "lib/transient.h"
 
 #define BATCH_EVENTS_MAX 1024
 #define BATCH_BYTES_MAX  (128 * 1024)
@@ -15,9 +16,10 @@
 typedef struct
 {
   HwOutlet outlet;
-  HwCall *call;          /* owned, nullable: the batch under way */
-  guint limit;           /* events of the next batch */
-  gboolean is_scheduled; /* the batch is one scheduled event, which gets no id */
+  HwCall *call;             /* owned, nullable: the batch under way */
+  guint limit;              /* events of the next batch */
+  gboolean is_scheduled;    /* the batch is one scheduled event, which gets no id */
+  HwTransients *transients; /* owned; NULL before the first transient value */
 
   GSource *retry_source; /* owned, nullable: while the bus is full */
   gint64 full_since_us;  /* 0: it is not */
@@ -146,14 +148,28 @@ push (HwOutlet *outlet)
     taken += strcspn (lines + taken, "\n") + 1;
   self->is_scheduled = FALSE;
   self->call = n == 1 ? create_single (outlet, lines, taken) : create_batch (outlet, lines, taken);
+  if (self->transients != NULL)
+    hw_transients_prepare (self->transients, self->call);
   hw_line_window_add_sent (outlet->window, taken);
   hw_call_start (self->call, outlet->pump, on_answered, self);
   return FALSE;
 }
 
 static void
+note_value (HwOutlet *outlet, const HeadwayEvent *draft)
+{
+  Outlet *self = (Outlet *) outlet;
+
+  if (self->transients == NULL && draft->transient)
+    self->transients = hw_transients_new (hw_pump_get_link (outlet->pump));
+  if (self->transients != NULL)
+    hw_transients_note (self->transients, outlet->bus, draft, draft->key);
+}
+
+static void
 free_outlet (HwOutlet *outlet)
 {
+  g_clear_pointer (&((Outlet *) outlet)->transients, hw_transients_free);
   g_clear_pointer (&((Outlet *) outlet)->call, hw_call_free);
   hw_source_clear (&((Outlet *) outlet)->retry_source);
   g_free (outlet);
@@ -165,6 +181,7 @@ hw_http_outlet_new (const HwOutlet *outlet)
   Outlet *self = g_new (Outlet, 1);
 
   *self = (Outlet){ .outlet = *outlet, .limit = BATCH_EVENTS_MAX };
+  self->outlet.note_value = note_value;
   self->outlet.push = push;
   self->outlet.free = free_outlet;
   return &self->outlet;

@@ -125,8 +125,8 @@ read_json_time (const char *body)
 }
 
 /* g_uuid_string_random() would follow a seed that the application has set, and repeat itself. */
-static char *
-create_key (void)
+char *
+hw_method_create_key (void)
 {
   return g_strdup_printf ("%016" G_GINT64_MODIFIER "x%016" G_GINT64_MODIFIER "x",
                           hw_process_random (), hw_process_random ());
@@ -141,7 +141,7 @@ create_publish (HwLink *link, const char *bus, const char *key)
   call->is_publish = TRUE;
   call->dbus.read = hw_read_first;
   call->http.read = read_json_id;
-  call->key = key == NULL && link->retry_ms > 0 ? create_key () : g_strdup (key);
+  call->key = key == NULL && link->retry_ms > 0 ? hw_method_create_key () : g_strdup (key);
   return call;
 }
 

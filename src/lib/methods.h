@@ -8,6 +8,9 @@
 
 G_BEGIN_DECLS
 
+/* 128 random bits in hexadecimal. */
+char *hw_method_create_key (void);
+
 /* Each function makes the call for one method of HeadwayClient. A result is the same over D-Bus and
  * HTTP. @options: (transfer floating) (nullable). */
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "lib/error.h"
+#include "lib/event.h"
 #include "lib/line-window.h"
 #include "lib/pump.h"
 
@@ -27,16 +28,17 @@ struct _HwOutlet
   gboolean stop_on_error;
   guint64 doubt_end; /* lines below this number were sent before a break, and may be published */
 
-  /* borrowed, outlives self: topic -> line. The transient values, which end with a socket and start
-   * the next one. */
-  GHashTable *transients;
-
   /* The line @number has left the window, with @id (0 if it is scheduled) or with @error. */
   void (*answered) (gpointer publisher, guint64 number, guint64 id, const GError *error);
   /* The signals of the same names. */
   void (*waiting) (gpointer publisher, const GError *reason);
   void (*resumed) (gpointer publisher, guint n_in_doubt);
 
+  /* Call this for each retained event before it enters the window, so that the outlet can restore
+   * transient values after a break. */
+  void (*note_value) (HwOutlet *self, const HeadwayEvent *draft);
+  /* (nullable): whether the pump has to run even while the window is empty. */
+  gboolean (*is_watching) (HwOutlet *self);
   /* Sends what can be sent now. Returns: whether all lines have left. */
   gboolean (*push) (HwOutlet *self);
   void (*free) (HwOutlet *self);

@@ -55,16 +55,15 @@ struct _HeadwayPublisher
   guint64 first_id;
   guint64 last_id;
 
-  HwPump *pump;           /* owned; its lock guards the counters above and all members below */
-  HwFlusher *flusher;     /* owned; NULL before the first event */
-  HwLineWindow *window;   /* owned */
-  HwOutlet *outlet;       /* owned; NULL once the client is closed */
-  GError *error;          /* owned, nullable: the first refusal since the last flush */
-  GHashTable *transients; /* owned: see HwOutlet */
-  GQueue waiters;         /* Waiter (owned), in the order of their calls */
-  GQueue flushes;         /* Waiter (owned): flushes whose events are all in the window */
-  GQueue news;            /* News (owned) */
-  guint64 n_unreported;   /* refusals that neither a signal handler nor a call has seen */
+  HwPump *pump;         /* owned; its lock guards the counters above and all members below */
+  HwFlusher *flusher;   /* owned; NULL before the first event */
+  HwLineWindow *window; /* owned */
+  HwOutlet *outlet;     /* owned; NULL once the client is closed */
+  GError *error;        /* owned, nullable: the first refusal since the last flush */
+  GQueue waiters;       /* Waiter (owned), in the order of their calls */
+  GQueue flushes;       /* Waiter (owned): flushes whose events are all in the window */
+  GQueue news;          /* News (owned) */
+  guint64 n_unreported; /* refusals that neither a signal handler nor a call has seen */
 
   gboolean is_impatient; /* the application has cancelled a wait since its last event */
   gboolean is_driven;    /* by a main loop of the application */
@@ -376,11 +375,13 @@ is_empty (HeadwayPublisher *self)
   return hw_line_window_get_n_lines (self->window) == 0;
 }
 
-/* Transient values need a watch for a restart of headwayd. */
 static gboolean
 is_idle (HeadwayPublisher *self)
 {
-  return is_empty (self) && g_hash_table_size (self->transients) == 0;
+  HwOutlet *outlet = self->outlet;
+
+  return is_empty (self) &&
+         (outlet == NULL || outlet->is_watching == NULL || !outlet->is_watching (outlet));
 }
 
 static gboolean
@@ -580,7 +581,6 @@ open_outlet (HeadwayPublisher *self)
   const HwOutlet outlet = {
     .pump = hw_pump_new (link, self, on_pumped),
     .window = hw_line_window_new (),
-    .transients = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free),
     .bus = self->bus,
     .publisher = self,
     .stop_on_error = self->stop_on_error,
@@ -591,7 +591,6 @@ open_outlet (HeadwayPublisher *self)
 
   self->pump = outlet.pump;
   self->window = outlet.window;
-  self->transients = outlet.transients;
   self->outlet =
     hw_link_is_http (link) ? hw_http_outlet_new (&outlet) : hw_dbus_outlet_new (&outlet);
   hw_process_add_exit_hook (flush_at_exit, self);
@@ -728,22 +727,6 @@ push_in_time (HeadwayPublisher *self, gsize size, GCancellable *cancellable)
   self->sent_us = self->pushed_us = g_get_monotonic_time ();
 }
 
-static void
-note_value (HeadwayPublisher *self, const HeadwayEvent *draft)
-{
-  GString *line;
-
-  if (!hw_draft_is_transient_value (draft) || hw_link_is_http (hw_link_of (self->client)))
-    {
-      g_hash_table_remove (self->transients, hw_draft_get_topic (draft));
-      return;
-    }
-  line = g_string_new (NULL);
-  hw_draft_append_json (draft, NULL, line);
-  g_hash_table_insert (self->transients, g_strdup (hw_draft_get_topic (draft)),
-                       g_string_free (line, FALSE));
-}
-
 static gboolean
 queue_draft (HeadwayPublisher *self,
              const HeadwayEvent *draft,
@@ -764,7 +747,7 @@ queue_draft (HeadwayPublisher *self,
   if (!check_open (self, error))
     return FALSE;
   if (draft->retain && !hw_draft_is_scheduled (draft))
-    note_value (self, draft);
+    self->outlet->note_value (self->outlet, draft);
   before = lines->len;
   self->is_impatient = FALSE;
   hw_draft_append_json (draft, draft->key, lines);
@@ -934,7 +917,7 @@ add_waiter (HeadwayPublisher *self,
     }
   lock (self);
   if (draft != NULL && draft->retain && !hw_draft_is_scheduled (draft))
-    note_value (self, draft);
+    self->outlet->note_value (self->outlet, draft);
   if (cancellable != NULL)
     waiter->cancel_source = hw_pump_watch (self->pump, cancellable, on_cancelled, waiter);
   g_queue_push_tail (&self->waiters, waiter);
@@ -1090,7 +1073,6 @@ headway_publisher_finalize (GObject *object)
   hw_pump_unlock (self->pump);
   hw_pump_free (self->pump);
   hw_line_window_free (self->window);
-  g_hash_table_unref (self->transients);
   g_queue_clear_full (&self->news, free_news);
   g_clear_error (&self->error);
   g_free (self->bus);

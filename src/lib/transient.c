@@ -6,6 +6,9 @@
 #include "lib/error.h"
 #include "lib/methods.h"
 
+#define DELAY_MAX_MS         1000
+#define REFUSED_DELAY_MAX_MS 5000
+
 typedef struct
 {
   char *bus;           /* owned */
@@ -21,6 +24,13 @@ struct _HwTransients
   int generation;
   HwRemote watch;
   HwCall *call; /* owned, nullable */
+
+  char *presence;      /* owned: its name; NULL over D-Bus */
+  GCancellable *gate;  /* owned, nullable: cancelled once the first poll has ended */
+  HwCall *poll;        /* owned, nullable */
+  GSource *poll_timer; /* owned, nullable */
+  gboolean is_refused; /* the last poll was, and the program has been told */
+  guint poll_delay_ms; /* 0: the last poll has succeeded */
 
   GMutex lock;        /* guards the members below */
   GHashTable *values; /* owned: "BUS TOPIC" -> Value */
@@ -47,6 +57,24 @@ make_due (HwTransients *self, const char *name, Value *value)
   value->is_due = TRUE;
 }
 
+gboolean
+hw_transients_is_inherited (const HwTransients *self)
+{
+  return self->generation != hw_process_get_generation ();
+}
+
+void
+hw_transients_prepare (HwTransients *self, HwCall *call)
+{
+  g_autofree char *path = NULL;
+
+  if (self->presence == NULL || hw_transients_is_inherited (self))
+    return;
+  path = g_steal_pointer (&call->http.path);
+  call->http.path = g_strconcat (path, "?presence=", self->presence, NULL);
+  call->gate = g_object_ref (self->gate);
+}
+
 void
 hw_transients_note (HwTransients *self, const char *bus, const HeadwayEvent *draft, const char *key)
 {
@@ -55,7 +83,7 @@ hw_transients_note (HwTransients *self, const char *bus, const HeadwayEvent *dra
   gboolean is_racing;
   Value *value;
 
-  if (self->generation != hw_process_get_generation ())
+  if (hw_transients_is_inherited (self))
     return;
   locker = g_mutex_locker_new (&self->lock);
   /* The old value that is under way may arrive after this event, which then has to follow it. */
@@ -75,6 +103,23 @@ hw_transients_note (HwTransients *self, const char *bus, const HeadwayEvent *dra
 /* A value that was noted while no headwayd was running keeps its key, because the application's own
  * call may still deliver it. An older key would make a durable bus skip the value. */
 static void
+take_change (HwTransients *self, gboolean has_left, gboolean has_returned)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+  GHashTableIter iter;
+  gpointer name, value;
+
+  g_hash_table_iter_init (&iter, self->values);
+  while ((has_left || has_returned) && g_hash_table_iter_next (&iter, &name, &value))
+    {
+      if (has_left)
+        g_clear_pointer (&((Value *) value)->event->key, g_free);
+      if (has_returned)
+        make_due (self, name, value);
+    }
+}
+
+static void
 on_owner_changed (GDBusConnection *connection,
                   const char *sender,
                   const char *path,
@@ -83,21 +128,59 @@ on_owner_changed (GDBusConnection *connection,
                   GVariant *parameters,
                   gpointer user_data)
 {
-  HwTransients *self = user_data;
-  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
   const char *old_owner, *new_owner;
-  GHashTableIter iter;
-  gpointer name, value;
 
   g_variant_get (parameters, "(&s&s&s)", NULL, &old_owner, &new_owner);
-  g_hash_table_iter_init (&iter, self->values);
-  while (g_hash_table_iter_next (&iter, &name, &value))
+  take_change (user_data, *old_owner != '\0', *new_owner != '\0');
+}
+
+static gboolean start_poll (gpointer user_data);
+
+/* After a failure the values are restored whatever the next response is, because the one that
+ * reported a new presence may have been lost. */
+static void
+on_polled (HwCall *call, gpointer user_data)
+{
+  HwTransients *self = user_data;
+  g_autoptr (HwCall) poll = g_steal_pointer (&self->poll);
+  gboolean has_failed = self->poll_delay_ms > 0;
+  gboolean was_present = !has_failed && g_cancellable_is_cancelled (self->gate);
+  gboolean is_lost = was_present && (poll->error != NULL || poll->http.status == 201);
+
+  take_change (self, is_lost, poll->error == NULL && (is_lost || has_failed));
+  if (poll->error == NULL)
     {
-      if (*old_owner != '\0')
-        g_clear_pointer (&((Value *) value)->event->key, g_free);
-      if (*new_owner != '\0')
-        make_due (self, name, value);
+      self->poll_delay_ms = 0;
+      start_poll (self);
     }
+  else
+    {
+      gboolean is_refused = !hw_failure_is_transient (poll->error);
+
+      if (is_refused && !self->is_refused && g_cancellable_is_cancelled (self->gate))
+        g_message ("cannot keep transient values: %s", poll->error->message);
+      self->poll_delay_ms =
+        hw_next_delay (self->poll_delay_ms, is_refused ? REFUSED_DELAY_MAX_MS : DELAY_MAX_MS);
+      self->poll_timer =
+        hw_pump_add (self->pump,
+                     g_timeout_source_new (hw_failure_get_delay (poll->error, self->poll_delay_ms)),
+                     start_poll, self);
+    }
+  self->is_refused = poll->error != NULL && !hw_failure_is_transient (poll->error);
+  g_cancellable_cancel (self->gate);
+}
+
+static gboolean
+start_poll (gpointer user_data)
+{
+  HwTransients *self = user_data;
+  g_autofree char *path =
+    g_strconcat ("/presences/", self->presence, self->poll_delay_ms > 0 ? "?wait=0" : "", NULL);
+
+  hw_source_clear (&self->poll_timer);
+  self->poll = hw_call_new (NULL, "PUT", path);
+  hw_call_start (self->poll, self->pump, on_polled, self);
+  return G_SOURCE_REMOVE;
 }
 
 /* No call of the application could return this error. */
@@ -130,6 +213,7 @@ publish_next (HwTransients *self)
       self->call =
         hw_method_publish_events (hw_pump_get_link (self->pump), value->bus, &value->event, 1);
       self->call->is_passive = TRUE;
+      hw_transients_prepare (self, self->call);
       if (!hw_draft_is_transient_value (value->event))
         g_hash_table_remove (self->values, name);
       self->sending = g_steal_pointer (&name);
@@ -142,6 +226,8 @@ run (gpointer data)
 {
   HwTransients *self = data;
 
+  if (self->presence != NULL)
+    start_poll (self);
   g_mutex_lock (&self->lock);
   while (!self->is_stopping && hw_link_check (hw_pump_get_link (self->pump), NULL))
     {
@@ -153,6 +239,9 @@ run (gpointer data)
   hw_source_clear (&self->alarm);
   g_mutex_unlock (&self->lock);
   g_clear_pointer (&self->call, hw_call_free);
+  g_clear_pointer (&self->poll, hw_call_free);
+  hw_source_clear (&self->poll_timer);
+  g_cancellable_cancel (self->gate);
   hw_remote_close (&self->watch);
   g_clear_pointer (&self->pump, hw_pump_free);
   return NULL;
@@ -161,10 +250,11 @@ run (gpointer data)
 HwTransients *
 hw_transients_new (HwLink *link)
 {
-  g_autoptr (GDBusConnection) connection = hw_link_connect (link, NULL, NULL);
+  gboolean is_http = hw_link_is_http (link);
+  g_autoptr (GDBusConnection) connection = is_http ? NULL : hw_link_connect (link, NULL, NULL);
   HwTransients *self;
 
-  if (connection == NULL)
+  if (!is_http && connection == NULL)
     return NULL;
   self = g_new0 (HwTransients, 1);
   self->pump = hw_pump_new (link, NULL, NULL);
@@ -172,7 +262,12 @@ hw_transients_new (HwLink *link)
   self->alarm = hw_pump_add_alarm (self->pump);
   self->values = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, free_value);
   g_mutex_init (&self->lock);
-  if (hw_remote_open (&self->watch, self->pump, NULL, self, NULL))
+  if (is_http)
+    {
+      self->presence = hw_method_create_key ();
+      self->gate = g_cancellable_new ();
+    }
+  else if (hw_remote_open (&self->watch, self->pump, NULL, self, NULL))
     hw_remote_listen_for_owner (&self->watch, HW_DBUS_NAME, on_owner_changed, self);
   self->thread = hw_process_start_thread ("headway-values", run, self);
   return self;
@@ -181,7 +276,7 @@ hw_transients_new (HwLink *link)
 void
 hw_transients_free (HwTransients *self)
 {
-  if (self->generation != hw_process_get_generation ())
+  if (hw_transients_is_inherited (self))
     return;
   g_mutex_lock (&self->lock);
   self->is_stopping = TRUE;
@@ -192,6 +287,8 @@ hw_transients_free (HwTransients *self)
   g_hash_table_unref (self->values);
   g_queue_clear_full (&self->due, g_free);
   g_free (self->sending);
+  g_free (self->presence);
+  g_clear_object (&self->gate);
   g_mutex_clear (&self->lock);
   g_free (self);
 }

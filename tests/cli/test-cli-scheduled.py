@@ -69,5 +69,9 @@ class Transient(Case):
         self.assertEqual(reader.wait_lines(4)[3], "null")
 
 
+class TransientOverHttp(Transient):
+    http = True
+
+
 if __name__ == "__main__":
     main()

@@ -64,8 +64,8 @@ def served_operations(daemon):
         return set(answer.headers['Allow'].split(', ')) - {'HEAD', 'OPTIONS'} if answer.status == 405 else set()
 
     words, found = source_words(), {'/': methods('/')}
-    # `/page` and `…/topics` are no routes, but have some below them.
-    prefixes = ['', '/page', f'/bus/{ANY}/topics']
+    # `/page`, `/presences` and `…/topics` are no routes, but have some below them.
+    prefixes = ['', '/page', '/presences', f'/bus/{ANY}/topics']
     with contextlib.closing(connection):
         for prefix in prefixes:
             for word in [ANY] if methods(f'{prefix}/{ANY}') else words:
@@ -138,6 +138,9 @@ class OpenApiTest(harness.Case):
         self.succeeded.add(('GET', '/session/{bus}/events'))
 
     def use_timers(self):
+        for _ in range(2):
+            self.call('PUT', '/presences/{name}', query={'wait': 0}, name='p')
+        self.call('POST', '/bus/{bus}/topics/{topic}', 1, query={'retain': 1, 'transient': 1, 'presence': 'p'}, bus='timed', topic='t')
         self.call('POST', '/bus/{bus}/events', {'topic': 'brief', 'data': 1, 'retain': True, 'ttlMs': 60000}, bus='timed')
         self.call('POST', '/bus/{bus}/events', {'topic': 'later', 'data': 1, 'delayMs': 60000}, bus='timed')
         self.call('POST', '/bus/{bus}/events', {'topic': 'later', 'data': 2, 'delayMs': 90000, 'replace': True}, bus='timed',

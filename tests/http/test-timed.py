@@ -3,9 +3,12 @@
 
 import http.client
 import json
+import os
+import select
+import signal
 import time
 
-from daemon_case import DaemonCase, main, wait_for
+from daemon_case import DaemonCase, example, main, wait_for
 
 HOUR = 3_600_000
 
@@ -72,6 +75,77 @@ class TimedTest(DaemonCase):
         self.ask("POST", "/bus/b/events", [{"topic": "t", "data": 1, "delayMs": 5}, {"topic": "t", "data": 2}], 400)
         self.ask("GET", "/bus/b/scheduled?after=x", status=400)
         self.assertEqual(self.ask("GET", "/bus/b/log")["events"] + self.ask("GET", "/bus/b/scheduled")["events"], [])
+
+
+class PresenceTest(DaemonCase):
+    settings = "http-max-connections=32\n"
+    values = TimedTest.values
+
+    def hold(self, topic="t", name="p", status=200, **headers):
+        return self.ask("POST", f"/bus/b/events?presence={name}", {"topic": topic, "data": 1, "retain": True, "transient": True},
+                        status, **headers)
+
+    def poll(self, name="p", token=None):
+        """Returns a connection whose poll is waiting. Of two polls, the one that headwayd reads first is answered."""
+        connections = [http.client.HTTPConnection("127.0.0.1", self.headwayd.port, timeout=20) for _ in range(2)]
+        for connection in connections:
+            self.addCleanup(connection.close)
+            connection.request("PUT", f"/presences/{name}?wait=60", headers={"Authorization": f"Bearer {token or self.headwayd.token}"})
+        ready = select.select([connection.sock for connection in connections], [], [], 10)[0]
+        answered, waiting = connections if connections[0].sock in ready else reversed(connections)
+        self.assertEqual(answered.getresponse().status, 204)
+        return waiting
+
+    def test_the_example_keeps_a_value_until_it_is_stopped(self):
+        script = self.start(example("http-api.md", "presences/player"))
+        wait_for(lambda: self.headwayd.http("GET", "/bus/bar/values").body.count(b"playing"), "the value")
+        os.killpg(script.process.pid, signal.SIGKILL)
+        wait_for(lambda: self.ask("GET", "/bus/bar/values") == [], "the removal")
+
+    def test_values_end_at_once_with_a_waiting_poll_or_soon_after_the_last_one(self):
+        for name in "aborted", "abandoned", "kept":
+            self.ask("PUT", f"/presences/{name}", status=201)
+            self.hold(name, name)
+        self.poll("kept")
+        self.ask("PUT", "/presences/abandoned?wait=0.05", status=204)
+        self.poll("aborted").close()
+        wait_for(lambda: self.values() == {"abandoned", "kept"}, "the first removal")
+        wait_for(lambda: self.values() == {"kept"}, "the second removal")
+        self.assertIn("PUT /presences", self.hold("t", "abandoned", 503)["error"])
+        self.ask("POST", "/bus/b/events?presence=abandoned", {"topic": "t", "data": 1, "retain": True, "ttlMs": HOUR})
+        self.ask("PUT", "/presences/abandoned", status=201)
+
+    def test_a_presence_is_private_and_ends_with_its_token(self):
+        token = self.ask("POST", "/tokens", {"name": "player", "rights": "publish b"}, 201)["token"]
+        header = {"Authorization": f"Bearer {token}"}
+        self.ask("PUT", "/bus/b", status=201)
+        self.ask("PUT", "/presences/p", status=201, **header)
+        self.hold(**header)
+        self.hold("other", status=503)
+        poll = self.poll(token=token)
+        header["Authorization"] = "Bearer " + self.ask("POST", "/tokens/player/renew")["token"]
+        self.assertEqual(poll.getresponse().status, 401)
+        wait_for(lambda: self.values() == set(), "the removal")
+        for _ in range(2):
+            self.ask("PUT", "/presences/p?wait=0", status=201, **header)
+            header["Authorization"] = "Bearer " + self.ask("POST", "/tokens/player/renew")["token"]
+
+    def test_a_waiting_poll_does_not_delay_a_stop(self):
+        self.ask("PUT", "/presences/p", status=201)
+        poll = self.poll()
+        self.headwayd.process.terminate()
+        self.assertEqual(poll.getresponse().status, 503)
+
+    def test_limits_and_bad_requests(self):
+        for path, said in ("a%20b", "1 to 128"), ("x" * 129, "1 to 128"), ("p?wait=61", "0 to 60"):
+            self.assertIn(said, self.ask("PUT", f"/presences/{path}", status=400)["error"])
+        self.ask("GET", "/presences/p", status=405)
+        self.hold(name="", status=400)
+        for number in range(32):
+            self.ask("PUT", f"/presences/{number}", status=201)
+        self.assertIn("http-max-connections", self.ask("PUT", "/presences/more", status=429)["error"])
+        self.poll("0").close()
+        wait_for(lambda: self.headwayd.http("PUT", "/presences/more").status == 201, "room")
 
 
 if __name__ == "__main__":

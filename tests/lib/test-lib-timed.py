@@ -50,7 +50,7 @@ class Transient(Case):
     def test_values_return_after_each_restart_and_end_with_their_program(self):
         self.run_headway("create", "client", "--storage=durable")
         program = self.script("""
-            publisher = Headway.Publisher(client=Headway.Client(retry_ms=100), bus='stream')
+            publisher = Headway.Publisher(client=Headway.Client(uri=client.uri, retry_ms=100), bus='stream')
             for publish in lambda *a, **k: client.publish('client', *a, **k), publisher.send:
                 for topic, data in ('kept', 1), ('kept', 2), ('removed', 1), ('removed', None):
                     publish(topic, data, retain=True, transient=True)
@@ -63,6 +63,49 @@ class Transient(Case):
         program.kill()
         self.wait(lambda: [self.values("client"), self.values("stream")] == [{}] * 2)
         self.assertEqual(program.err, [])
+
+    def test_values_are_published_once_and_end_with_their_publisher_or_client(self):
+        program = self.script("""
+            client = Headway.Client(uri=client.uri, retry_ms=0)
+            client.publish('b', 'client', 1, retain=True, transient=True)
+            with Headway.Publisher(client=client, bus='b') as publisher:
+                publisher.send('publisher', 2, retain=True, transient=True)
+                publisher.send('lasting', 3, retain=True)
+            print('ready'); input()
+            del publisher; input()
+            client.close(); input()""")
+        program.wait_lines(1)
+        self.assertEqual((self.values("b"), self.last_id("b")), ({"client": 1, "publisher": 2, "lasting": 3}, 3))
+        for left in {"client": 1, "lasting": 3}, {"lasting": 3}:
+            self.proceed(program)
+            self.wait(lambda: self.values("b") == left)
+        self.assertEqual((self.last_id("b"), program.err), (5, []))
+
+
+class TransientOverHttp(Transient):
+    http = True
+
+    def test_values_return_after_a_broken_connection(self):
+        line = self.open_line()
+        program = self.python(f"client = Headway.Client(uri={line.uri!r})",
+                              "client.publish('b', 't', 1, retain=True, transient=True); print('ready'); input()")
+        program.wait_lines(1)
+        line.answers_to_lose = 1
+        self.wait(lambda: line.cut() or self.last_id("b") > 1)
+        self.wait(lambda: self.values("b") == {"t": 1} and line.answers_to_lose == 0)
+
+    def test_a_child_process_has_values_of_its_own(self):
+        program = self.script("""
+            client.publish('b', 'parent', 1, retain=True, transient=True)
+            if os.fork() == 0:
+                client.publish('b', 'child', 2, retain=True, transient=True)
+                print('ready'); input()
+                os._exit(0)
+            os.wait(); time.sleep(60)""")
+        program.wait_lines(1)
+        self.assertEqual(self.values("b"), {"parent": 1, "child": 2})
+        self.proceed(program)
+        self.wait(lambda: self.values("b") == {"parent": 1})
 
 
 if __name__ == "__main__":

@@ -73,3 +73,12 @@ hw_batch_finish (HwBatch *self, const GError *error)
     self->done (self, error, self->user_data);
   hw_batch_free (self);
 }
+
+gboolean
+hw_batch_has_transient (const HwBatch *self)
+{
+  for (guint i = 0; i < self->events->len; i++)
+    if (hw_event_is_transient (g_ptr_array_index (self->events, i)))
+      return TRUE;
+  return FALSE;
+}

@@ -91,6 +91,7 @@ void hw_batch_free (HwBatch *self);
 void hw_batch_add (HwBatch *self, HwEvent *event);
 /* Puts @event, (transfer none), in the place of the event at @index. */
 void hw_batch_replace (HwBatch *self, guint index, HwEvent *event);
+gboolean hw_batch_has_transient (const HwBatch *self);
 /* Calls `done` and frees @self. */
 void hw_batch_finish (HwBatch *self, const GError *error);
 

@@ -8,8 +8,8 @@ G_BEGIN_DECLS
 /**
  * HwPresence:
  *
- * Stands for a D-Bus connection or a stream of lines, so that its transient values can end with it.
- * The adapter creates it when the first such value comes, and gives each batch a reference.
+ * Stands for a D-Bus connection, a stream of lines or a polling HTTP client, so that its transient
+ * values can end with it. The adapter creates it, and gives each batch a reference.
  */
 typedef struct
 {

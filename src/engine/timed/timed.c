@@ -23,15 +23,13 @@ hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, GError **
     return refuse_cluster (error);
   if (batch->at_ms != 0 || batch->replaces)
     return hw_schedule_check (batch, now, error);
-  for (guint i = 0; batch->presence == NULL && i < batch->events->len; i++)
-    if (hw_event_is_transient (g_ptr_array_index (batch->events, i)))
-      {
-        g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                             "a transient value would end with this request; publish it on a "
-                             "stream of lines, or give it a time to live (ttlMs, --ttl) instead");
-        return FALSE;
-      }
-  return TRUE;
+  if (batch->presence != NULL || !hw_batch_has_transient (batch))
+    return TRUE;
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                       "a transient value would end with this request; give it a time to live "
+                       "(ttlMs, --ttl) instead, or publish it on a stream of lines or with "
+                       "presence=NAME");
+  return FALSE;
 }
 
 gboolean
