@@ -104,7 +104,7 @@ run (HwCli *cli, char **words, GBusType from, const char *prefix)
                hw_bridge_queue_new (hw_cli_get_client (cli), words[0], on_failed, &self);
   g_autoptr (GPtrArray) watches = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_watch_free);
   HwGenericBridge generic = { queue, words[1] != NULL ? (const char *const *) words + 2 : NULL,
-                              prefix };
+                              prefix, from };
   guint terminate = g_unix_signal_add (SIGTERM, on_signal, self.loop);
   guint interrupt = g_unix_signal_add (SIGINT, on_signal, self.loop);
   GDBusConnection *connection;

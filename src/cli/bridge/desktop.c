@@ -35,7 +35,7 @@ publish (HwMirror *mirror, HwBridgeQueue *queue, const char *topic, GVariant *va
 {
   g_autofree char *data = value != NULL ? hw_bridge_to_json (value) : NULL;
 
-  hw_bridge_queue_set (queue, hw_mirror_get_name (mirror), topic, data, NULL);
+  hw_bridge_queue_set (queue, hw_mirror_get_name (mirror), topic, data, NULL, NULL);
 }
 
 /* --- UPower ---------------------------------------------------------------------------------- */

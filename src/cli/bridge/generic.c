@@ -4,7 +4,9 @@
 #include "cli/bridge/generic.h"
 
 #include "cli/bridge/convert.h"
+#include "cli/cli.h"
 
+#include <glib/gi18n.h>
 #include <string.h>
 
 static const char *
@@ -80,8 +82,10 @@ on_changed (HwMirror *mirror,
   g_autofree char *topic = make_topic (self, service, path, interface, NULL);
   g_autofree char *meta = make_meta (service, path, interface, NULL);
   g_autofree char *data = properties != NULL ? hw_bridge_to_json (properties) : NULL;
+  /* Translators: a D-Bus interface, an object path and the name of a service. */
+  g_autofree char *origin = g_strdup_printf (_ ("%s at %s of %s"), interface, path, service);
 
-  hw_bridge_queue_set (self->queue, service, topic, data, meta);
+  hw_bridge_queue_set (self->queue, service, topic, data, meta, origin);
 }
 
 static void
@@ -102,10 +106,23 @@ on_signaled (HwMirror *mirror,
   hw_bridge_queue_emit (self->queue, service, topic, data, meta);
 }
 
+static void
+on_absent (const char *pattern, gpointer user_data)
+{
+  if (((HwGenericBridge *) user_data)->from == G_BUS_TYPE_SYSTEM)
+    hw_cli_say (_ ("waiting for %s to appear on the system bus"), pattern);
+  else
+    hw_cli_say (
+      _ ("waiting for %s to appear on the session bus; use --from=system for a system service"),
+      pattern);
+}
+
 HwWatch *
 hw_generic_bridge_watch (HwGenericBridge *self, GDBusConnection *connection, const char *pattern)
 {
   static const HwMirrorListener listener = { on_started, on_changed, on_signaled };
+  HwWatch *watch = hw_watch_new (connection, pattern, TRUE, &listener, self);
 
-  return hw_watch_new (connection, pattern, TRUE, &listener, self);
+  hw_watch_set_absent_func (watch, on_absent);
+  return watch;
 }

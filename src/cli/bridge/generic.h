@@ -13,6 +13,7 @@ typedef struct
   HwBridgeQueue *queue;
   const char *const *paths; /* empty: all objects */
   const char *prefix;       /* nullable: replaces the service in topics */
+  GBusType from;
 } HwGenericBridge;
 
 /* @self outlives the watch. */

@@ -36,6 +36,7 @@ typedef struct
 {
   GHashTable *interfaces; /* owned: name (owned) → a{sv} (owned), or NULL until it has been read */
   gboolean is_known;      /* it needs no introspection, or that has ended */
+  gboolean is_reported;   /* the user has been told that nothing is there */
 } Object;
 
 typedef struct
@@ -432,6 +433,31 @@ learn_interface (HwMirror *self, const char *path, GDBusInterfaceInfo *info, gsi
     hw_mirror_follow (self, path, info->name);
 }
 
+/* @node: (nullable). Some services list the standard interfaces for every parent of an object. */
+static gboolean
+has_own_interface (const GDBusNodeInfo *node)
+{
+  for (guint i = 0; node != NULL && node->interfaces[i] != NULL; i++)
+    if (!g_str_has_prefix (node->interfaces[i]->name, STANDARD))
+      return TRUE;
+  return FALSE;
+}
+
+/* Nothing is at a path that the user has named, or in the whole service. */
+static void
+retry_or_report (HwMirror *self, const char *path, Object *object)
+{
+  retry_soon (self);
+  if (self->retry != 0 || object->is_reported)
+    return;
+  object->is_reported = TRUE;
+  if (self->finds_objects)
+    hw_cli_say (_ ("%s has no objects to publish yet"), self->name);
+  else
+    hw_cli_say (_ ("%s has nothing to publish at %s; PATH must be the full path of an object"),
+                self->name, path);
+}
+
 static void
 on_introspected (HwMirror *self, const char *path, const char *interface, GVariant *reply)
 {
@@ -448,10 +474,10 @@ on_introspected (HwMirror *self, const char *path, const char *interface, GVaria
   node = *xml != '\0' ? g_dbus_node_info_new_for_xml (xml, NULL) : NULL;
   while (node != NULL && node->interfaces[n] != NULL)
     n++;
-  /* Nothing is here yet: at a path that the user has named, or in the whole service. */
-  if (n == 0 && (!self->finds_objects ||
-                 (g_str_equal (path, "/") && (node == NULL || node->nodes[0] == NULL))))
-    retry_soon (self);
+  if (self->finds_objects
+        ? n == 0 && g_str_equal (path, "/") && (node == NULL || node->nodes[0] == NULL)
+        : !has_own_interface (node))
+    retry_or_report (self, path, object);
   for (guint i = 0; i < n; i++)
     learn_interface (self, path, node->interfaces[i], strlen (xml) / n);
   for (guint i = 0; node != NULL && self->finds_objects && node->nodes[i] != NULL; i++)

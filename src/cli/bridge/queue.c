@@ -34,6 +34,7 @@ typedef struct
   char *topic;  /* owned */
   char *data;   /* owned, nullable: a value that is to be removed */
   char *meta;   /* owned, nullable */
+  char *origin; /* owned, nullable */
   gboolean is_value;
   gboolean is_waiting;
   gboolean is_contested; /* another object with the same topic has been reported */
@@ -69,6 +70,7 @@ item_clear (gpointer data)
   g_free (item->topic);
   g_free (item->data);
   g_free (item->meta);
+  g_free (item->origin);
 }
 
 static void
@@ -298,8 +300,12 @@ pump (HwBridgeQueue *self)
 }
 
 void
-hw_bridge_queue_set (
-  HwBridgeQueue *self, const char *source, const char *topic, const char *data, const char *meta)
+hw_bridge_queue_set (HwBridgeQueue *self,
+                     const char *source,
+                     const char *topic,
+                     const char *data,
+                     const char *meta,
+                     const char *origin)
 {
   Item *item = g_hash_table_lookup (self->values, topic);
 
@@ -308,12 +314,12 @@ hw_bridge_queue_set (
       note_loss (self, topic, _ ("too many values"));
       return;
     }
-  if (item != NULL && item->data != NULL && g_strcmp0 (item->meta, meta) != 0)
+  if (item != NULL && item->data != NULL && g_strcmp0 (item->origin, origin) != 0)
     {
       if (!item->is_contested && data != NULL)
         hw_cli_say (_ ("ignoring %s, because %s already has the topic %s; use a separate bridge "
                        "with PATH and --as"),
-                    meta, item->meta, topic);
+                    origin, item->origin, topic);
       item->is_contested = TRUE;
       return;
     }
@@ -327,8 +333,10 @@ hw_bridge_queue_set (
     }
   g_free (item->data);
   g_free (item->meta);
+  g_free (item->origin);
   item->data = g_strdup (data);
   item->meta = g_strdup (meta);
+  item->origin = g_strdup (origin);
   enqueue (self, item);
   pump (self);
 }

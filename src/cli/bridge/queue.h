@@ -26,9 +26,14 @@ void hw_bridge_queue_stop (HwBridgeQueue *self);
 void hw_bridge_queue_free (HwBridgeQueue *self);
 
 /* Publishes a transient value if it has changed. @data: (nullable): JSON; NULL removes the value.
- * @meta: (nullable): a JSON object. The first to set a topic keeps it, as long as @meta differs. */
-void hw_bridge_queue_set (
-  HwBridgeQueue *self, const char *source, const char *topic, const char *data, const char *meta);
+ * @meta: (nullable): a JSON object. @origin: (nullable): where the value comes from, in words for
+ * the user. A topic belongs to the first origin that sets it, until that removes the value. */
+void hw_bridge_queue_set (HwBridgeQueue *self,
+                          const char *source,
+                          const char *topic,
+                          const char *data,
+                          const char *meta,
+                          const char *origin);
 /* Publishes an event. */
 void hw_bridge_queue_emit (
   HwBridgeQueue *self, const char *source, const char *topic, const char *data, const char *meta);

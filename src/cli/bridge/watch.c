@@ -16,7 +16,9 @@ struct _HwWatch
 {
   GDBusConnection *connection; /* owned */
   char *pattern;               /* owned */
+  gboolean activates;
   const HwMirrorListener *listener;
+  HwWatchAbsent absent; /* nullable */
   gpointer user_data;
   GHashTable *mirrors;       /* owned: name (owned) → HwMirror (owned) */
   GCancellable *cancellable; /* owned */
@@ -80,12 +82,31 @@ on_owner (GObject *connection, GAsyncResult *result, gpointer user_data)
 }
 
 static void
+report_absence (HwWatch *self)
+{
+  if (self->absent != NULL && g_hash_table_size (self->mirrors) == 0)
+    self->absent (self->pattern, self->user_data);
+}
+
+static void
+on_activated (GObject *connection, GAsyncResult *result, gpointer user_data)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) reply =
+               g_dbus_connection_call_finish (G_DBUS_CONNECTION (connection), result, &error);
+
+  if (reply == NULL && !g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
+    report_absence (user_data);
+}
+
+static void
 on_names (GObject *connection, GAsyncResult *result, gpointer user_data)
 {
   g_autoptr (GVariant) reply =
                g_dbus_connection_call_finish (G_DBUS_CONNECTION (connection), result, NULL);
   g_autofree const char **names = NULL;
   HwWatch *self = user_data;
+  gboolean is_running = FALSE;
 
   if (reply == NULL)
     return;
@@ -98,7 +119,13 @@ on_names (GObject *connection, GAsyncResult *result, gpointer user_data)
         *lookup = (Lookup){ self, g_strdup (names[i]) };
         call_driver (self, "GetNameOwner", g_variant_new ("(s)", names[i]), "(s)", on_owner,
                      lookup);
+        is_running = TRUE;
       }
+  if (!is_running && self->activates)
+    call_driver (self, "StartServiceByName", g_variant_new ("(su)", self->pattern, 0), "(u)",
+                 on_activated, self);
+  else if (!is_running)
+    report_absence (self);
 }
 
 static void
@@ -134,6 +161,7 @@ hw_watch_new (GDBusConnection *connection,
 
   self->connection = g_object_ref (connection);
   self->pattern = g_strdup (pattern);
+  self->activates = activates && !is_prefix;
   self->listener = listener;
   self->user_data = user_data;
   self->mirrors =
@@ -146,9 +174,13 @@ hw_watch_new (GDBusConnection *connection,
                                                   : G_DBUS_SIGNAL_FLAGS_NONE,
                                         on_owner_changed, self, NULL);
   call_driver (self, "ListNames", NULL, "(as)", on_names, self);
-  if (activates && !is_prefix)
-    call_driver (self, "StartServiceByName", g_variant_new ("(su)", name, 0), "(u)", NULL, NULL);
   return self;
+}
+
+void
+hw_watch_set_absent_func (HwWatch *self, HwWatchAbsent absent)
+{
+  self->absent = absent;
 }
 
 void

@@ -21,4 +21,8 @@ HwWatch *hw_watch_new (GDBusConnection *connection,
                        gpointer user_data);
 void hw_watch_free (HwWatch *self);
 
+typedef void (*HwWatchAbsent) (const char *pattern, gpointer user_data);
+/* @absent is called once if no matching service runs at the start, or can be started. */
+void hw_watch_set_absent_func (HwWatch *self, HwWatchAbsent absent);
+
 G_END_DECLS

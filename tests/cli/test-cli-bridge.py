@@ -1,0 +1,96 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What `headway bridge BUS NAME` says when it cannot publish what was asked for."""
+
+import os
+import sys
+import tempfile
+from unittest import mock
+
+sys.dont_write_bytecode = True
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../dbus"))
+from bridged_service import STANDARD, GLib, Service  # noqa: E402
+from cli_case import Case, main  # noqa: E402
+
+NAME = "org.example.S"
+THING = {"org.example.Thing": {"Size": GLib.Variant("u", 7)}}
+
+
+class Messages(Case):
+    def serve(self, objects, name=NAME):
+        service = Service(self.env["DBUS_SESSION_BUS_ADDRESS"], name, objects).start()
+        self.addCleanup(service.stop)
+
+    def wait_value(self, topic):
+        self.run_headway("sub", "b", topic, "--values", "--count=1", "--timeout=20")
+
+    def stop(self, bridge):
+        """Returns the lines of its standard error."""
+        bridge.process.terminate()
+        self.assertEqual(bridge.wait_exit(), 0)
+        return [line.removeprefix("headway: ") for line in bridge.err]
+
+    def test_missing_service_is_reported_once(self):
+        self.env["DBUS_SYSTEM_BUS_ADDRESS"] = self.env["DBUS_SESSION_BUS_ADDRESS"]
+        by_name = self.start("bridge", "b", NAME)
+        by_prefix = self.start("bridge", "b", "org.example.*", "--from=system", "--as=all")
+        by_name.wait_error("waiting")
+        by_prefix.wait_error("waiting")
+        self.serve({"/one": THING})
+        self.wait_value("S.one.Thing")
+        self.wait_value("all.one.Thing")
+        self.assertEqual(self.stop(by_name), [f"waiting for {NAME} to appear on the session bus; use --from=system for a system service"])
+        self.assertEqual(self.stop(by_prefix), ["waiting for org.example.* to appear on the system bus"])
+
+    def test_each_path_without_an_object_is_reported_once(self):
+        # sd-bus lists the standard interfaces for the parents of an object.
+        self.serve({"/a/one": THING, "/a": {STANDARD + "Peer": {}}})
+        bridge = self.start("bridge", "b", NAME, "/a/onw", "/a/one", "/a")
+        bridge.wait_error("nothing to publish", 2)
+        self.wait_value("S.one.Thing")
+        self.assertEqual(sorted(self.stop(bridge)),
+                         [f"{NAME} has nothing to publish at {path}; PATH must be the full path of an object" for path in ("/a/onw", "/a")])
+
+    def test_service_without_objects(self):
+        self.serve({})
+        self.serve({"/a/one": THING}, "org.example.Full")
+        bridge = self.start("bridge", "b", "org.example.*")
+        bridge.wait_error("no objects")
+        self.assertEqual(self.stop(bridge), [f"{NAME} has no objects to publish yet"])
+
+    def test_topic_collision_names_both_objects(self):
+        self.serve({"/a/one": THING, "/b/one": THING})
+        bridge = self.start("bridge", "b", NAME, "/a/one", "/b/one")
+        bridge.wait_error("ignoring")
+        self.assertEqual(self.stop(bridge), [
+            f"ignoring org.example.Thing at /b/one of {NAME}, because org.example.Thing at /a/one of {NAME} "
+            "already has the topic S.one.Thing; use a separate bridge with PATH and --as"])
+
+
+class Activation(Case):
+    def setUp(self):
+        data = self.enterContext(tempfile.TemporaryDirectory())
+        self.enterContext(mock.patch.dict(os.environ, XDG_DATA_HOME=data))
+        os.makedirs(f"{data}/dbus-1/services")
+        with open(f"{data}/dbus-1/services/{NAME}.service", "w", encoding="utf-8") as file:
+            file.write(f"[D-BUS Service]\nName={NAME}\nExec={sys.executable} {os.path.abspath(__file__)} --serve\n")
+        super().setUp()
+
+    def test_service_that_can_be_started_is_not_missing(self):
+        bridge = self.start("bridge", "b", NAME)
+        self.run_headway("sub", "b", "S.one.Thing", "--values", "--count=1", "--timeout=20")
+        bridge.process.terminate()
+        self.assertEqual((bridge.wait_exit(), bridge.err), (0, []))
+
+
+def serve_until_the_bus_exits():
+    service = Service(os.environ["DBUS_STARTER_ADDRESS"], NAME, {"/one": THING})
+    service.connection.set_exit_on_close(True)
+    service.start()
+    GLib.MainLoop().run()
+
+
+if __name__ == "__main__":
+    if sys.argv[1:] == ["--serve"]:
+        serve_until_the_bus_exits()
+    main()
