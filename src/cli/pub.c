@@ -116,6 +116,17 @@ parse_at (const char *text, gint64 *at_us, GError **error)
   /* Only a time of day without a date is valid after "tomorrow". */
   if (*at_us <= now_us)
     hw_cli_parse_time ("at", tomorrow, now_us, at_us, NULL);
+  if (*at_us - now_us > HW_SCHEDULE_MS_MAX * G_TIME_SPAN_MILLISECOND)
+    return refuse (error, _ ("--at can be at most 366 days ahead"));
+  /* A time in whole seconds, such as the output of date(1), may just mean now. */
+  if (*at_us < now_us - 2 * G_TIME_SPAN_SECOND)
+    {
+      g_autofree char *time = hw_cli_format_time (*at_us);
+
+      hw_cli_say (_ ("--at is in the past (%s); publishing immediately"), time);
+    }
+  /* The library takes 0 for "not scheduled". */
+  *at_us = MAX (*at_us, G_TIME_SPAN_MILLISECOND);
   return TRUE;
 }
 

@@ -41,6 +41,19 @@ class Scheduled(Case):
             printed = self.run_headway("pub", "b", "t", "1", f"--at={now + timedelta(minutes=minutes):%H:%M}")[0]
             self.assertEqual(printed.strip(), (now + timedelta(minutes=wanted)).isoformat())
 
+    def test_time_in_the_past_is_reported(self):
+        self.env["TZ"] = "UTC"
+        for time_text, shown in ("2020-02-03 04:05", "2020-02-03T04:05:00"), ("@0", "1970-01-01T00:00:00"):
+            err = self.run_headway("pub", "b", "t", "1", f"--at={time_text}", "--key=k", "--replace")[1]
+            self.assertRegex(err, rf"\Aheadway: --at is in the past \({shown}.*\); publishing immediately\n\Z")
+        for time_text in "now", "00:00", "tomorrow":
+            self.assertEqual(self.run_headway("pub", "b", "t", "1", f"--at={time_text}")[1], "")
+
+    def test_time_too_far_ahead(self):
+        limit = int(time.time()) + 366 * 86400
+        self.run_headway("pub", "b", "t", "1", f"--at=@{limit}")
+        self.assertIn("--at can be at most 366 days ahead", self.run_headway("pub", "b", "t", "2", f"--at=@{limit + 600}", status=2)[1])
+
     def test_ttl(self):
         self.run_headway("create", "b")
         reader = self.subscribe("b", "--values", "--data")
