@@ -50,20 +50,35 @@ typedef struct
   GCancellable *stop;     /* cancelled once no further job is wanted */
   GCancellable *give_up;  /* cancelled when the last results cannot wait any longer */
   guint n_signals;
+  guint n_inquiries; /* that have no answer yet */
   guint give_up_source;
   gboolean is_taking;
   gboolean is_flushed;
   gboolean was_open;
   gboolean is_waiting; /* the user has been told that the connection is lost */
+  gboolean is_deleted; /* the group; this is reported last, when all jobs have ended */
   int status;
 } Work;
+
+/* Asks whether a failed attempt was the last one. Any worker can change the number of attempts of
+ * the group at any time, so only headwayd knows it. */
+typedef struct
+{
+  Work *work; /* borrowed; it waits for the answer */
+  guint64 id;
+  guint attempt;
+  gboolean is_permanent;
+} Inquiry;
 
 static void take (Work *self);
 
 static void
 fail (Work *self, const GError *error)
 {
-  self->status = hw_cli_fail (error);
+  if (self->was_open && g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_GROUP))
+    self->is_deleted = TRUE;
+  else
+    self->status = hw_cli_fail (error);
   g_cancellable_cancel (self->stop);
 }
 
@@ -79,22 +94,62 @@ was_interrupted (Work *self, const HwCliChildResult *result)
           (result->signal == SIGKILL && self->n_signals > 1));
 }
 
-static void
-report_failure (HeadwayJob *job, const HwCliChildResult *result)
+/* @groups: (nullable): an `aa{sv}`. Returns: 0 if @name is not among them. */
+static guint
+find_attempts (GVariant *groups, const char *name)
 {
-  const char *id = HW_CLI_NUMBER (headway_event_get_id (headway_job_get_event (job)));
+  guint attempts = 0;
+
+  for (gsize i = 0; groups != NULL && i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+      const char *its_name;
+
+      if (g_variant_lookup (group, "name", "&s", &its_name) && g_str_equal (its_name, name))
+        g_variant_lookup (group, "attempts", "u", &attempts);
+    }
+  return attempts;
+}
+
+static void
+on_inquired (GObject *client, GAsyncResult *result, gpointer user_data)
+{
+  g_autofree Inquiry *inquiry = user_data;
+  g_autoptr (GVariant) groups =
+               headway_client_list_groups_finish (HEADWAY_CLIENT (client), result, NULL);
+  char **words = inquiry->work->options->words;
+  guint attempts = find_attempts (groups, words[1]);
+  const char *id = HW_CLI_NUMBER (inquiry->id);
+
+  inquiry->work->n_inquiries--;
+  if (attempts > 0 && (inquiry->is_permanent || inquiry->attempt >= attempts))
+    hw_cli_say (_ ("job %s is now a dead letter; to see it, run: headway group failed %s %s %s"),
+                id, words[0], words[1], id);
+}
+
+static void
+report_failure (Work *self, HeadwayJob *job, const HwCliChildResult *result)
+{
+  Inquiry *inquiry = g_new (Inquiry, 1);
+  guint64 number = headway_event_get_id (headway_job_get_event (job));
+  const char *id = HW_CLI_NUMBER (number);
   g_autofree char *reason = g_strconcat (result->failure, *result->last_error != '\0' ? ": " : "",
                                          result->last_error, NULL);
 
-  if (result->status == EX_DATAERR)
+  *inquiry = (Inquiry){ self, number, headway_job_get_attempt (job), result->status == EX_DATAERR };
+  if (inquiry->is_permanent)
     {
       hw_cli_say (_ ("job %s failed and will not be retried: %s"), id, result->failure);
       headway_job_fail (job, reason);
-      return;
     }
-  hw_cli_say (_ ("job %s failed in attempt %u: %s"), id, headway_job_get_attempt (job),
-              result->failure);
-  headway_job_nack (job, reason);
+  else
+    {
+      hw_cli_say (_ ("job %s failed in attempt %u: %s"), id, inquiry->attempt, result->failure);
+      headway_job_nack (job, reason);
+    }
+  self->n_inquiries++;
+  headway_client_list_groups_async (headway_worker_get_client (self->worker),
+                                    self->options->words[0], self->give_up, on_inquired, inquiry);
 }
 
 static void
@@ -108,7 +163,7 @@ on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data
   else if (was_interrupted (self, result))
     headway_job_release (job);
   else
-    report_failure (job, result);
+    report_failure (self, job, result);
   g_hash_table_remove (self->running, child);
   take (self);
 }
@@ -317,7 +372,9 @@ on_flushed (GObject *source, GAsyncResult *result, gpointer user_data)
       self->status != HW_CLI_EXIT_OK)
     return;
   if (error->domain != G_IO_ERROR)
-    hw_cli_fail (error);
+    fail (self, error);
+  if (self->is_deleted)
+    return;
   hw_cli_say (_ ("headwayd did not receive the last results, so those jobs may run again"));
   self->status = HW_CLI_EXIT_FAILED;
 }
@@ -336,7 +393,7 @@ run_loop (Work *self)
   if (self->n_signals < 2)
     give_up_after (self, FLUSH_MS);
   headway_worker_flush_async (self->worker, self->give_up, on_flushed, self);
-  while (!self->is_flushed)
+  while (!self->is_flushed || self->n_inquiries > 0)
     g_main_context_iteration (NULL, TRUE);
   g_clear_handle_id (&self->give_up_source, g_source_remove);
   g_source_remove (interrupt);
@@ -371,7 +428,11 @@ run (HwCli *cli, const Options *options)
   run_loop (&self);
   g_signal_handlers_disconnect_by_data (worker, &self);
   headway_worker_close (worker);
-  return self.status;
+  if (!self.is_deleted)
+    return self.status;
+  hw_cli_say (_ ("group \"%s\" of bus \"%s\" was deleted; exiting"), options->words[1],
+              options->words[0]);
+  return HW_CLI_EXIT_FAILED;
 }
 
 /* --- Options -------------------------------------------------------------------------------- */

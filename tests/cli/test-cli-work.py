@@ -69,6 +69,33 @@ class Work(Case):
         self.assertEqual(sorted(self.drain()[0].split()), ["2", "3"])
         self.assertEqual(self.failed(), [])
 
+    def test_dead_letters_are_announced(self):
+        # The second worker has to learn the number of attempts from the group.
+        self.drain("--attempts=2", "--retry-delay=1ms")
+        self.publish(3)
+        err = self.drain(script="read n; case $n in 1) exit 65;; 2) exit 3;; esac; [ $HEADWAY_ATTEMPT = 2 ]")[1]
+        self.assertEqual(sorted(line for line in err.splitlines() if "dead letter" in line),
+                         [f"headway: job {n} is now a dead letter; to see it, run: headway group failed jobs g {n}" for n in (1, 2)])
+
+    def test_deleted_group_is_the_last_line(self):
+        self.publish(1)
+        busy = self.start("work", "jobs", "g", "--parallel=2", "--attempts=1", "--", "sh", "-c", HOLD + "; false", f"{self.folder}/go")
+        busy.wait_lines(1)
+        self.run_headway("group", "delete", "jobs", "g")
+        self.let_go()
+        self.assertEqual((busy.wait_exit(), busy.err), (1, ["headway: job 1 failed in attempt 1: the command exited with status 1",
+                                                            'headway: group "g" of bus "jobs" was deleted; exiting']))
+
+    def test_deleted_group_is_noticed_with_the_last_result(self):
+        self.publish(1)
+        worker = self.hold()
+        worker.wait_lines(1)
+        self.run_headway("group", "delete", "jobs", "g")
+        worker.process.terminate()
+        worker.wait_error("waiting for running jobs")
+        self.let_go()
+        self.assertEqual((worker.wait_exit(), worker.err[1:]), (1, ['headway: group "g" of bus "jobs" was deleted; exiting']))
+
     def test_timeout_of_a_command_that_does_not_read_its_input(self):
         self.run_headway("pub", "jobs", "t", "--string", stdin="x" * 500000)
         self.drain("--timeout=100ms", "--attempts=1", script="sleep 1000")
