@@ -4,6 +4,7 @@
 
 #include "cli/info.h"
 
+#include "base/limits.h"
 #include "cli/dbus.h"
 #include "cli/group.h"
 
@@ -113,24 +114,36 @@ append_handlers (const GPtrArray *handlers, GString *json)
 
 /* --- The bus -------------------------------------------------------------------------------- */
 
+static gboolean
+lookup_number (GVariant *properties, const char *key, guint64 *number)
+{
+  guint32 small;
+
+  if (!g_variant_lookup (properties, key, "u", &small))
+    return g_variant_lookup (properties, key, "t", number);
+  *number = small;
+  return TRUE;
+}
+
+/* Finds the options that have no member in HwCliBusInfo. An older headwayd does not report them. */
+static gboolean
+lookup_limit (const HwCliBusInfo *info, const HwBusOptionSpec *spec, guint64 *limit)
+{
+  return !hw_bus_option_is_of_storage (spec) && !g_str_equal (spec->key, "ring-size") &&
+         lookup_number (info->properties, spec->key, limit);
+}
+
 void
 hw_cli_bus_info_init (HwCliBusInfo *info, GVariant *properties)
 {
-  *info = (HwCliBusInfo){ 0 };
+  *info = (HwCliBusInfo){ .properties = g_variant_ref (properties) };
   g_variant_lookup (properties, "name", "s", &info->name);
   g_variant_lookup (properties, "epoch", "s", &info->epoch);
   g_variant_lookup (properties, "storage", "s", &info->storage);
   g_variant_lookup (properties, "when-full", "s", &info->when_full);
   for (gsize i = 0; i < G_N_ELEMENTS (numbers); i++)
-    {
-      guint64 *number = &G_STRUCT_MEMBER (guint64, info, numbers[i].offset);
-      guint32 small;
-
-      if (g_variant_lookup (properties, numbers[i].property, "u", &small))
-        *number = small;
-      else
-        g_variant_lookup (properties, numbers[i].property, "t", number);
-    }
+    lookup_number (properties, numbers[i].property,
+                   &G_STRUCT_MEMBER (guint64, info, numbers[i].offset));
   if (g_strcmp0 (info->storage, "memory") == 0)
     info->keep_bytes = info->first_event_time = 0;
   else
@@ -146,6 +159,7 @@ hw_cli_bus_info_clear (HwCliBusInfo *info)
   g_clear_pointer (&info->storage, g_free);
   g_clear_pointer (&info->store_state, g_free);
   g_clear_pointer (&info->when_full, g_free);
+  g_clear_pointer (&info->properties, g_variant_unref);
   g_clear_pointer (&info->groups, g_variant_unref);
 }
 
@@ -161,6 +175,8 @@ append_nullable (GString *json, const char *text)
 void
 hw_cli_bus_info_append_json (const HwCliBusInfo *info, GString *json)
 {
+  guint64 limit;
+
   g_string_append (json, "{\"name\":");
   append_nullable (json, info->name);
   g_string_append (json, ",\"epoch\":");
@@ -178,6 +194,9 @@ hw_cli_bus_info_append_json (const HwCliBusInfo *info, GString *json)
     append_nullable (g_string_append (json, ",\"storeState\":"), info->store_state);
   if (info->when_full != NULL)
     append_nullable (g_string_append (json, ",\"whenFull\":"), info->when_full);
+  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+    if (lookup_limit (info, spec, &limit))
+      g_string_append_printf (json, ",\"%s\":%" G_GUINT64_FORMAT, spec->json_name, limit);
   if (info->groups != NULL && g_variant_n_children (info->groups) > 0)
     hw_cli_groups_append_json (info->groups, g_string_append (json, ",\"groups\":"));
   if (info->handlers != NULL)
@@ -242,6 +261,24 @@ describe_store (const HwCliBusInfo *info, GString *text)
   g_string_append_printf (text, _ ("on the disk  %s of %s, state %s\n"), bytes, most, state);
 }
 
+static void
+describe_limits (const HwCliBusInfo *info, GString *text)
+{
+  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+    {
+      g_autofree char *value = NULL;
+      guint64 limit;
+
+      if (!lookup_limit (info, spec, &limit))
+        continue;
+      value = hw_unit_from_name (spec->key) == HW_UNIT_BYTES
+                ? g_format_size_full (limit, G_FORMAT_SIZE_IEC_UNITS)
+                : g_strdup (HW_CLI_NUMBER (limit));
+      g_string_append_printf (text, _ ("limit        %s: %s\n"), spec->key,
+                              limit > 0 ? value : _ ("unlimited"));
+    }
+}
+
 static char *
 describe (const HwCliBusInfo *info)
 {
@@ -264,6 +301,7 @@ describe (const HwCliBusInfo *info)
     g_string_append_printf (text, _ ("when full    %s\n"), info->when_full);
   g_string_append_printf (text, _ ("ring size    %s events\n"), HW_CLI_NUMBER (info->ring_size));
   g_string_append_printf (text, _ ("ring holds   %s\n"), bytes);
+  describe_limits (info, text);
   g_string_append_printf (text, _ ("subscribers  %s"), HW_CLI_NUMBER (info->subscribers));
   if (info->groups != NULL)
     hw_cli_groups_append_summary (info->groups, text);

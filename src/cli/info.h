@@ -30,6 +30,7 @@ typedef struct
   guint64 first_event_time; /* microseconds since 1970 */
   char *store_state;        /* owned, nullable */
   char *when_full;          /* owned, nullable */
+  GVariant *properties;     /* owned, nullable: for info.c */
   GVariant *groups;         /* owned, nullable: for info.c */
   GPtrArray *handlers;      /* owned, nullable: for info.c */
   guint more_handlers;

@@ -141,6 +141,15 @@ class Commands(Case):
         self.assertEqual(self.run_headway("close", "two.2"), ("", ""))
         self.assertEqual([bus["name"] for bus in json.loads(self.run_headway("buses", "--json")[0])], ["1-one"])
 
+    def test_info_shows_the_limits_that_set_changes(self):
+        self.run_headway("create", "b")
+        self.run_headway("set", "b", "--ring-max-bytes=5G", "--max-subscribers=2", "--max-queued-bytes=3K", "--channel-capacity=4", "--replay-budget-bytes=0")
+        wanted = {"ringMaxBytes": 5 << 30, "maxSubscribers": 2, "maxQueuedBytes": 3072, "channelCapacity": 4, "replayBudgetBytes": 0}
+        for bus in json.loads(self.run_headway("info", "b", "--json")[0]), json.loads(self.run_headway("buses", "--json")[0])[0]:
+            self.assertEqual({name: bus.get(name) for name in wanted}, wanted)
+        self.assertEqual([" ".join(line.split()[1:]) for line in self.run_headway("info", "b")[0].splitlines() if line.startswith("limit ")],
+                         ["ring-max-bytes: 5.0 GiB", "max-subscribers: 2", "max-queued-bytes: 3.0 KiB", "channel-capacity: 4", "replay-budget-bytes: unlimited"])
+
     def test_readable_output_is_harmless(self):
         self.run_headway("pub", "demo", "t", stdin="\"\x7f\u009b1m\u202e\"")
         out = self.run_headway("sub", "demo", "--after=0", "--count=1")[0]
