@@ -8,8 +8,6 @@
 #include <glib/gi18n.h>
 #include <string.h>
 
-#define QUEUE_KEEP_BYTES ((guint64) 128 * 1024 * 1024)
-
 /* Marked for translation, in the order of hw_bus_option_specs(). */
 static const char *const descriptions[] = {
   N_ ("Number of events to keep in memory for replay"),
@@ -39,7 +37,7 @@ hw_cli_create_queue_options (void)
 {
   return g_variant_new_parsed ("{'storage': <'durable'>, 'when-full': <'refuse'>, "
                                "'keep-bytes': <%t>}",
-                               QUEUE_KEEP_BYTES);
+                               HW_QUEUE_KEEP_BYTES);
 }
 
 /* headwayd checks the range, because it may be of another version. The range that this version
