@@ -1121,8 +1121,12 @@ check_json (const char *text, GError **error)
 {
   g_autoptr (GError) failure = NULL;
 
-  return hw_json_validate (text, strlen (text), HW_JSON_DEPTH_MAX, NULL, &failure) ||
-         hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, "%s", failure->message);
+  if (G_LIKELY (hw_json_validate (text, strlen (text), HW_JSON_DEPTH_MAX, NULL, &failure)))
+    return TRUE;
+  if (g_ascii_isalpha (*text))
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA,
+                              _ ("%s; a JSON string needs double quotes"), failure->message);
+  return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_DATA, "%s", failure->message);
 }
 
 static inline gboolean

@@ -102,7 +102,8 @@ class Programs(Case):
                 except InterruptedError: print('left')
             signal.signal(signal.SIGALRM, stop)
             events, worker = Headway.Subscription(client=client, bus='b'), Headway.Worker(client=client, bus='b', group='g')
-            for call in events.next, lambda: list(events), worker.next, lambda: list(worker): interrupt(call)
+            for call in events.next, lambda: next(events), lambda: list(events), worker.next, lambda: list(worker):
+                interrupt(call)
             os.kill({self.daemon.pid}, signal.SIGSTOP)
             publisher = Headway.Publisher(client=client, bus='c')
             for call in lambda: client.publish('c', 't', 1), lambda: any(not publisher.send('t', 1) for _ in range(9000)), publisher.flush:
@@ -118,10 +119,10 @@ class Programs(Case):
             finally:
                 signal.setitimer(signal.ITIMER_REAL, 0)
                 print('finally')""")
-        program.wait_lines(8)
+        program.wait_lines(9)
         self.wait(lambda: self.subscribers("b") == 1)
         program.process.terminate()
-        self.assertEqual((program.wait_exit(), program.out, program.err), (7, ["left"] * 7 + ["waiting", "finally"], []))
+        self.assertEqual((program.wait_exit(), program.out, program.err), (7, ["left"] * 8 + ["waiting", "finally"], []))
 
     def test_leaving_a_loop_frees_the_subscription_and_keeps_the_position(self):
         self.run_headway("pub", "b", "--ndjson", stdin=topic_lines(range(4)))
@@ -145,6 +146,25 @@ class Programs(Case):
                 while ((await client.describe_bus_async('b')).recursiveUnpack()['subscriber-count'] > 0);
             }""")
         self.assertEqual(self.output(javascript), ["0", "1"])
+
+    def test_the_builtin_next_reads_one_event(self):
+        self.run_headway("pub", "b", "t", "1")
+        program = self.script("""
+            events = Headway.Subscription(client=client, bus='b', position='0', follow=False)
+            print(next(events).json, next(events, 'end'))""")
+        self.assertEqual(self.output(program), ["1 end"])
+
+    def test_data_that_json_cannot_express_is_refused(self):
+        python = self.script("""
+            for data, options in (float('nan'), {}), ('calm', {}), (1, {'retained': True}):
+                try: client.publish('b', 't', data, **options)
+                except Exception as error: print(type(error).__name__, error)""")
+        for line, said in zip(self.output(python), ("ValueError", "quotes", "TypeError.*retained.*retain,"), strict=True):
+            self.assertRegex(line, said)
+        javascript = self.gjs("""
+            for (const data of [NaN, {a: [Infinity]}, undefined])
+                try { client.publish('b', 't', data); } catch (error) { print(error.name); }""")
+        self.assertEqual((self.output(javascript), self.last_id("b")), (["TypeError"] * 3, 0))
 
     def test_a_loop_learns_of_a_loss_that_no_event_follows(self):
         self.run_headway("pub", "b", "t", "1")

@@ -21,8 +21,19 @@ function pad(args, length) {
     return Array.from({length}, (_, i) => args[i] ?? null);
 }
 
+// JSON.stringify() would turn such a number into null, which removes a retained value.
+function refuseNonFinite(_, value) {
+    if (typeof value === 'number' && !Number.isFinite(value))
+        throw new TypeError(`JSON cannot express ${value}`);
+    return value;
+}
+
 function toJson(data) {
-    return typeof data === 'string' ? data : JSON.stringify(data);
+    const text = typeof data === 'string' ? data : JSON.stringify(data, refuseNonFinite);
+
+    if (text === undefined)
+        throw new TypeError(`JSON cannot express a value of the type ${typeof data}`);
+    return text;
 }
 
 function wrapPair(prototype, name, nArguments, isBlockingCancellable) {

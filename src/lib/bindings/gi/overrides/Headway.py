@@ -342,6 +342,8 @@ _send_event_now = _raising(_module.Publisher.send_event)
 
 def _take_event(topic: str, data: Any, keywords: dict[str, Any]) -> Any:
     """Makes an event, and removes its options from `keywords`."""
+    if unknown := keywords.keys() - {*_EVENT_OPTIONS, 'at', 'cancellable', 'callback', 'user_data'}:
+        raise TypeError(f'unknown option {min(unknown)}; expected {", ".join(_EVENT_OPTIONS)} or at')
     event = _module.Event.new(topic, _to_json(data))
     for name in _EVENT_OPTIONS:
         if name in keywords:
@@ -403,6 +405,12 @@ def _next(self: Any, cancellable: Any = None) -> Any:
     """Waits for the next event or job. Returns None at the end."""
     ready = None if cancellable is not None and cancellable.is_cancelled() else self.try_next()
     return ready or _block(self.next_async, self.next_finish, cancellable)
+
+
+def _next_or_stop(self: Any) -> Any:
+    if (item := self.next()) is None:
+        raise StopIteration
+    return item
 
 
 def _iterate(source: Any) -> Iterator[Any]:
@@ -480,7 +488,7 @@ for _cls in (_module.Client, _module.Subscription, _module.Publisher, _module.Wo
     _add_attributes(_cls)
 
 for _cls in _module.Subscription, _module.Worker:
-    _cls.next, _cls.__iter__, _cls.__aiter__ = _next, _iterate, _iterate_async
+    _cls.next, _cls.__next__, _cls.__iter__, _cls.__aiter__ = _next, _next_or_stop, _iterate, _iterate_async
 
 _send_event_later = _module.Publisher.send_event
 _module.Publisher.send, _module.Publisher.send_async, _module.Publisher.send_event = _send, _send_async, _send_event
