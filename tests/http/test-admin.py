@@ -112,6 +112,15 @@ class FullServerTest(AdminCase):
         last = [self.get("/bus", Authorization=token) for _ in range(17)][-1]
         self.assertEqual((last.status, last.headers["Retry-After"], json.load(last)["code"]), (429, "1", "quota_exceeded"))
 
+    def test_only_a_reservation_that_could_fit_is_told_to_retry(self):
+        self.ask("PUT", "/bus/a", {"storage": "durable", "keepBytes": 2 << 30}, 201)
+        self.ask("PUT", "/bus/b", {"storage": "durable"}, 201)
+        for method, path in (("PUT", "/bus/c"), ("PATCH", "/bus/b")):
+            for size, status, retry in ((3 << 30, 429, "1"), ((3 << 30) + 1, 413, None)):
+                answer = self.headwayd.http(method, path, {"storage": "durable", "keepBytes": size})
+                self.assertEqual((answer.status, answer.headers["Retry-After"], answer.json()["code"], answer.json()["limit"]),
+                                 (status, retry, "quota_exceeded", 3 << 30), (method, size))
+
     def test_a_refused_subscriber_learns_the_limit_and_gets_in_once_it_is_raised(self):
         self.ask("PUT", "/bus/b", {"maxSubscribers": 1}, 201)
         own = {"Authorization": f"Bearer {self.headwayd.token}"}
