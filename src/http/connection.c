@@ -25,6 +25,9 @@
  * all. */
 #define FLUSH_BYTES 1024
 
+/* The first byte that a TLS client sends. */
+#define TLS_HANDSHAKE '\x16'
+
 #define HEADERS_US (10 * G_USEC_PER_SEC)
 #define IDLE_US    (30 * G_USEC_PER_SEC)
 #define LINGER_US  (2 * G_USEC_PER_SEC)
@@ -61,6 +64,7 @@ struct _HwHttpConnection
   gboolean is_hidden;     /* a worker thread looks for the process behind the socket */
   gboolean is_idle;       /* between two requests */
   gboolean may_read;      /* the socket is readable, and this turn has not read it */
+  gboolean has_peeked;    /* at the first byte on a TLS listener */
   gboolean was_full;      /* the socket has refused output in this turn */
   gboolean is_ended;      /* the peer sends nothing more */
   gboolean is_broken;     /* the peer takes nothing more */
@@ -250,6 +254,31 @@ begin_request (HwHttpConnection *self, const char *block, gsize length)
     add_output (self, g_string_new ("HTTP/1.1 100 Continue\r\n\r\n"));
 }
 
+/* Whether the client of a TLS listener has begun with an HTTP method instead of a handshake. */
+static gboolean
+peek_is_plain (HwHttpConnection *self)
+{
+  char first = '\0';
+
+  if (self->tls == NULL || self->has_peeked || !self->may_read)
+    return FALSE;
+  self->has_peeked = recv (self->fd, &first, 1, MSG_PEEK | MSG_DONTWAIT) >= 0 || errno != EAGAIN;
+  /* GnuTLS must not take a first byte that arrives right now, or the next peek sees a later one. */
+  self->may_read = self->has_peeked;
+  return g_ascii_isupper (first);
+}
+
+/* Answers without TLS, and ends the connection. Its input is never parsed. */
+static gboolean
+refuse_scheme (HwHttpConnection *self, const char *message)
+{
+  g_clear_pointer (&self->tls, hw_tls_free);
+  self->request = hw_http_request_new (self->context, self, &self->listener, self->uid);
+  self->request->is_last = TRUE;
+  hw_http_request_answer_text (self->request, 400, "invalid_request", "%s", message);
+  return TRUE;
+}
+
 /* The functions below are the steps. Returns: whether the next one can follow at once. */
 
 static gboolean
@@ -265,6 +294,10 @@ read_request (HwHttpConnection *self)
 
   skip_empty_lines (self);
   text = get_input (self, &length);
+  if (self->tls == NULL && length > 0 && *text == TLS_HANDSHAKE)
+    return refuse_scheme (self, "this port does not use TLS; use http:// instead of https://");
+  if (peek_is_plain (self))
+    return refuse_scheme (self, "this port uses TLS; use https:// instead of http://");
   block = hw_http_find_block (text, length);
   if (block > 0 || length > HW_HTTP_HEADER_MAX)
     {

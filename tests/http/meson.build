@@ -87,7 +87,7 @@ foreach name, cases : {
   'admin-long': ['ManyPagesTest'],
   'docs': [],
   'groups': [],
-  'https': ['HttpsTest'],
+  'https': ['HttpsTest', 'WrongSchemeTest'],
   'https-long': ['TimeoutTest'],
   'log': [],
   'refusals': [],

@@ -106,6 +106,28 @@ class HttpsTest(HttpsCase):
         self.assertEqual(len(json.load(self.request("POST", "/bus/b/groups/g/take", '{"waitMs":0}'))["jobs"]), 1)
 
 
+class WrongSchemeTest(HttpsCase):
+    def test_http_to_a_tls_port_is_told_to_use_https_and_not_served(self):
+        for pause in (0, 0.1):
+            plain = http.client.HTTPConnection("127.0.0.1", self.port, timeout=5)
+            self.addCleanup(plain.close)
+            plain.connect()
+            time.sleep(pause)  # headwayd first reads when it accepts, which may be before the request
+            plain.request("POST", "/bus/b/topics/t", "x" * 100000, self.headers)
+            answer = plain.getresponse()
+            self.assertEqual((answer.status, answer.headers["Connection"]), (400, "close"))
+            self.assertIn("use https://", json.load(answer)["error"])
+        self.assertEqual(json.load(self.request("GET", "/bus")), [])
+
+    def test_https_to_a_plain_port_fails_at_once(self):
+        plain = self.daemon()
+        with socket.create_connection(("127.0.0.1", plain.port), 5) as peer:
+            peer.sendall(b"\x16")
+            self.assertRegex(peer.makefile("rb").read(), rb"(?s)^HTTP/1.1 400 .*use http://")
+        said = self.shell(f"! HEADWAY_TOKEN={plain.token} headway --http=https://127.0.0.1:{plain.port} buses 2>&1")
+        self.assertIn("TLS", said)
+
+
 class TimeoutTest(HttpsCase):
     def test_silent_connections_are_closed_after_10_seconds(self):
         began = time.monotonic()
