@@ -224,10 +224,15 @@ hw_web_convert_error (const GError *error)
         g_strdup (_ ("the server's certificate is not trusted, has expired or is for another host; "
                      "for a private certificate authority, use --ca-file or the ca-file property"));
     }
-  if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_NOT_TLS))
+  /* With GnuTLS, an HTTP response in place of the handshake has no error code of its own. */
+  if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_NOT_TLS) ||
+      g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_MISC))
     {
       g_free (converted->message);
-      converted->message = g_strdup (_ ("the server does not use TLS on this port; try http://"));
+      converted->message = g_strdup_printf (
+        _ ("the TLS connection failed; if the server does not use TLS on this port, try http:// "
+           "(%s)"),
+        error->message);
     }
   for (gsize i = 0; i < G_N_ELEMENTS (unconnected); i++)
     was_sent &= !g_error_matches (error, G_IO_ERROR, (int) unconnected[i]);

@@ -125,7 +125,7 @@ class WrongSchemeTest(HttpsCase):
             peer.sendall(b"\x16")
             self.assertRegex(peer.makefile("rb").read(), rb"(?s)^HTTP/1.1 400 .*use http://")
         said = self.shell(f"! HEADWAY_TOKEN={plain.token} headway --http=https://127.0.0.1:{plain.port} buses 2>&1")
-        self.assertIn("TLS", said)
+        self.assertIn("try http://", said)
 
 
 class TimeoutTest(HttpsCase):
