@@ -1,12 +1,15 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The recipes of docs/recipes.md and the jobs of README.md, run as they stand there."""
+import contextlib
 import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
+import tempfile
 import time
 import unittest
 
@@ -15,6 +18,7 @@ import harness
 
 ROOT = os.path.join(harness.HERE, '..', '..')
 JOURNAL_REMOTE = '/lib/systemd/systemd-journal-remote'
+MPV_PLUGIN = '/usr/lib/mpv-mpris/mpris.so'
 
 
 def blocks(page, heading):
@@ -26,6 +30,10 @@ def blocks(page, heading):
 
 def recipe(heading):
     return blocks('docs/recipes.md', heading)
+
+
+def waybar_modules():
+    return json.loads('{' + recipe('Battery and track in Waybar')[0] + '}')
 
 
 class RecipeCase(harness.Case):
@@ -92,7 +100,7 @@ class RecipeCase(harness.Case):
 @unittest.skipIf(*[harness.missing(('jq', 'jq'), ('notify-send', 'libnotify-bin'), (JOURNAL_REMOTE, 'systemd-journal-remote'))] * 2)
 class Recipes(RecipeCase):
     def start_module(self, name):
-        return self.start(json.loads('{' + recipe('Battery and track in Waybar')[0] + '}')[name]['exec'])
+        return self.start(waybar_modules()[name]['exec'])
 
     def test_the_battery_module_follows_upower_and_hides_without_the_bridge(self):
         bridge = self.start_bridge_with_battery(41)
@@ -159,6 +167,72 @@ class Recipes(RecipeCase):
         self.run_shell(lines.replace('=25h', '=50ms'))
         self.assertIn('backup.missing', self.run_shell('headway sub alarms --after=0 --count=1'))
         self.assertEqual(self.run_shell('headway scheduled alarms --json'), '')
+
+
+@unittest.skipIf(*[harness.missing(('sway', 'sway'), ('waybar', 'waybar'), ('grim', 'grim'), ('jq', 'jq'), ('mpv', 'mpv'))] * 2)
+class Waybar(RecipeCase):
+    """The recipe's bar is on one screen. A bar on a second screen shows the expected text, and the pixels must be equal."""
+
+    def start_sway(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        with open(f'{folder}/config', 'w', encoding='utf-8') as file:
+            file.write('xwayland disable\noutput * resolution 800x60\n')
+        command = ['sway', '--config', file.name]
+        if os.geteuid() == 0:
+            # sway runs only as an ordinary user.
+            shutil.chown(folder, 'nobody')
+            command = ['setpriv', '--reuid=nobody', '--regid=nogroup', '--clear-groups', *command]
+        harness.Program(self, command, {'PATH': os.environ['PATH'], 'XDG_RUNTIME_DIR': folder, 'WLR_BACKENDS': 'headless',
+                                        'WLR_HEADLESS_OUTPUTS': '2', 'WLR_RENDERER': 'pixman'})
+        self.environment['WAYLAND_DISPLAY'] = f'{folder}/wayland-1'
+        harness.wait_for(lambda: os.path.exists(f'{folder}/wayland-1'), 'the start of sway')
+
+    def start_waybar(self):
+        modules = waybar_modules()
+        expected = {name: {**module, 'exec': f'tail -f {name.removeprefix("custom/")}', 'escape': True} for name, module in modules.items()}
+        bars = [{'output': f'HEADLESS-{number}', 'height': 30, 'modules-right': list(modules), **content}
+                for number, content in ((1, modules), (2, expected))]
+        with open(f'{self.folder}/bars.json', 'w', encoding='utf-8') as file:
+            json.dump(bars, file)
+        self.run_shell('touch battery track')
+        waybar = self.start('NO_AT_BRIDGE=1 exec waybar --config bars.json')
+        self.addCleanup(self.stop_modules, waybar)
+        waybar.wait(lambda: sum('Bar configured' in line for line in waybar.out + waybar.err) >= 2, 'both bars')
+
+    def stop_modules(self, waybar):
+        """Waybar gives each module a process group of its own, which outlives it but stays in its session."""
+        for pid in map(int, filter(str.isdigit, os.listdir('/proc'))):
+            with contextlib.suppress(ProcessLookupError):
+                if os.getsid(pid) == waybar.process.pid:
+                    os.kill(pid, signal.SIGKILL)
+
+    def screenshot(self, number):
+        command = ['grim', '-t', 'ppm', '-o', f'HEADLESS-{number}', '-']
+        return subprocess.check_output(command, env=self.environment, timeout=harness.PATIENCE)
+
+    def expect(self, module, text):
+        before = self.screenshot(2)
+        with open(f'{self.folder}/{module}', 'a', encoding='utf-8') as file:
+            print(text, file=file)
+        harness.wait_for(lambda: before != self.screenshot(2) == self.screenshot(1), f'showing "{text}" as the {module}')
+
+    def test_the_bar_follows_the_battery_and_a_real_player(self):
+        self.start_sway()
+        self.start_waybar()
+        bridge = self.start_bridge_with_battery(41)
+        self.expect('battery', '41%')
+        player = self.start(f'exec mpv --no-config --no-terminal --ao=null --vo=null --script={MPV_PLUGIN} '
+                            '--force-media-title="Rock & <Roll> {in}\nGrün" av://lavfi:sine')
+        self.expect('track', 'Rock & <Roll> {in} Grün')
+        self.set_battery(40)
+        self.expect('battery', '40%')
+        self.server.restart()
+        self.set_battery(39)
+        self.expect('battery', '39%')
+        player.kill()
+        self.expect('track', '')
+        bridge.kill()
+        self.expect('battery', '')
 
 
 class Readme(RecipeCase):
