@@ -61,6 +61,7 @@ subdir('faults')
 subdir('clients')
 subdir('fuzz')
 subdir('lint')
+subdir('portability')
 subdir('system')
 # Under sanitizers nothing is worth measuring.
 if get_option('b_sanitize') == 'none'

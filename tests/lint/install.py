@@ -30,7 +30,7 @@ def expected(source, docs):
 def plain(path):
     """The path without what differs between machines: the architecture, the version of Python, the pages of the reference."""
     path = re.sub(r'^lib(/[\w-]+-linux-\w+|64)/', 'lib/', path)
-    path = re.sub(r'^lib/python3[.\d]*/(dist|site)-packages/', 'lib/python3/dist-packages/', path)
+    path = re.sub(r'^(/usr/)?lib(64)?/python3[.\d]*/(dist|site)-packages/', 'lib/python3/dist-packages/', path)
     return re.sub(r'^(share/doc/libheadway-1)/.*', r'\1', path)
 
 

@@ -3,8 +3,10 @@
 """python-dir.py PREFIX: prints the directory in which this Python's PyGObject finds gi/overrides for that prefix.
 
 Distributions differ (dist-packages or site-packages, lib or lib64), so the interpreter is asked. PyGObject looks for
-gi/overrides next to itself and in every directory of sys.path.
+gi/overrides next to itself and in every directory of sys.path. If that takes a step by the user, standard error says so.
 """
+
+from __future__ import annotations
 
 import importlib.util
 import pathlib
@@ -13,16 +15,25 @@ import sys
 import sysconfig
 
 
-def find_directory(prefix: pathlib.Path) -> pathlib.Path:
+def find_directory(prefix: pathlib.Path) -> pathlib.Path | None:
     gi = importlib.util.find_spec('gi')
-    candidates = [pathlib.Path(gi.origin).parents[1]] if gi and gi.origin else []
-    candidates += map(pathlib.Path, [*site.getsitepackages(), site.getusersitepackages()])
-    for directory in candidates:
-        if directory.is_relative_to(prefix) and directory.relative_to(prefix).parts[0].startswith('lib'):
+    next_to_gi = [pathlib.Path(gi.origin).parents[1]] if gi and gi.origin else []
+    for directory in next_to_gi + [*map(pathlib.Path, [*site.getsitepackages(), site.getusersitepackages()])]:
+        if directory.is_relative_to(prefix) and str(directory.relative_to(prefix)).startswith('lib'):
             return directory
-    # No directory below this prefix is searched, so the user has to add the standard one to PYTHONPATH.
-    return pathlib.Path(sysconfig.get_path('purelib', 'posix_prefix', {'base': str(prefix)}))
+    # The default prefix has to work, but the Python of Arch and Alpine searches nothing below it.
+    if prefix == pathlib.Path('/usr/local') and next_to_gi:
+        return next_to_gi[0]
+    return None
+
+
+def main(prefix: str) -> None:
+    directory = find_directory(pathlib.Path(prefix))
+    if directory is None:
+        directory = pathlib.Path(sysconfig.get_path('purelib', 'posix_prefix', {'base': prefix}))
+        print(f'Python searches no directory below {prefix}: add {directory} to PYTHONPATH, or set -Dpython_dir', file=sys.stderr)
+    print(directory)
 
 
 if __name__ == '__main__':
-    print(find_directory(pathlib.Path(sys.argv[1])))
+    main(sys.argv[1])

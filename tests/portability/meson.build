@@ -1,0 +1,14 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# What differs on other distributions: the C library, Python's directories, and the tools at hand.
+test('portability-glibc', python,
+  args: files('test-glibc.py'),
+  env: {'HEADWAY_BINARIES': ':'.join(headway_exe.full_path(), headwayd_exe.full_path(), libheadway.full_path(), http_module.full_path())},
+  depends: [headway_exe, headwayd_exe, libheadway, http_module],
+  protocol: 'tap',
+  suite: 'lint',
+)
+
+if has_bindings
+  test('portability-python-dir', python, args: files('test-python-dir.py'), protocol: 'tap', suite: 'lint')
+  test('portability-without-vala', python, args: files('test-without-vala.py'), protocol: 'tap', suite: 'long', timeout: 900)
+endif

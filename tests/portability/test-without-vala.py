@@ -1,0 +1,49 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""On a machine without Vala, the build still has the typelib and the overrides, and Python can use them."""
+
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+sys.dont_write_bytecode = True
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(1, str(SOURCE / "tests"))
+from unittest_tap import main  # noqa: E402
+
+USE = "import gi; gi.require_version('Headway', '1'); from gi.repository import Headway; print(Headway.Client.__gtype__.name)"
+
+
+class WithoutVala(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.folder / "bin").mkdir()
+        for program in pathlib.Path("/usr/bin").iterdir():
+            if not program.name.startswith(("vala", "vapigen")):
+                (self.folder / "bin" / program.name).symlink_to(program)
+
+    def output(self, *command, **variables):
+        environment = {"PATH": str(self.folder / "bin"), "HOME": os.environ.get("HOME", "/"), **variables}
+        done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout[-3000:] + done.stderr)
+        return done.stdout
+
+    def test_the_typelib_is_built_and_installed(self):
+        build = self.folder / "build"
+        self.output("meson", "setup", build, SOURCE, "--buildtype=plain", "-Dintrospection=enabled")
+        installed = {os.path.basename(path) for path in json.loads(self.output("meson", "introspect", "--installed", build)).values()}
+        self.assertLessEqual({"Headway-1.typelib", "Headway-1.gir", "Headway.py", "Headway.js"}, installed)
+        self.assertNotIn("headway-1.vapi", installed)
+
+        self.output("meson", "compile", "-C", build, "Headway-1.typelib")
+        library = str(build / "src/lib")
+        self.assertEqual(self.output(sys.executable, "-B", "-c", USE, GI_TYPELIB_PATH=library, LD_LIBRARY_PATH=library,
+                                     PYTHONPATH=str(SOURCE / "src/lib/bindings")), "HeadwayClient\n")
+
+
+if __name__ == "__main__":
+    main()
