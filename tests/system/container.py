@@ -8,12 +8,15 @@ mmdebstrap makes one, in about a minute.
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
+import tempfile
 import time
+import unittest
 
 PACKAGES = ("systemd", "systemd-sysv", "dbus", "curl", "libglib2.0-0", "libglib2.0-bin", "libjson-glib-1.0-0", "libsoup-3.0-0", "libsqlite3-0",
-            "libsystemd0", "libpq5", "libdeflate0", "libzstd1", "libgnutls30")
+            "libsystemd0", "libpq5", "libdeflate0", "libzstd1", "libgnutls30", "python3-gi")
 USERS = ("alice", "bob")
 PATIENCE = 60  # seconds until something that must happen counts as missing
 
@@ -28,16 +31,20 @@ def missing() -> str | None:
 
 class Container:
     def __init__(self, folder: str):
+        """Boots the root `debian` in @folder, which is created if it does not exist."""
         self.root = os.path.join(folder, "debian")
         self.log = os.path.join(folder, "console")
-        tar = os.environ.get("HEADWAY_DEBIAN", os.path.join(folder, "debian.tar"))
+        if not os.path.exists(self.root):
+            self.unpack(os.environ.get("HEADWAY_DEBIAN", os.path.join(folder, "debian.tar")))
+        self.boot()
+        for user in USERS:
+            self.run(f"useradd --create-home {user}")
+
+    def unpack(self, tar: str) -> None:
         if not os.path.exists(tar):
             subprocess.run(["mmdebstrap", "--quiet", "--variant=minbase", f"--include={','.join(PACKAGES)}", "bookworm", tar], check=True)
         os.mkdir(self.root)
         subprocess.run(["tar", "-C", self.root, "-xf", tar], check=True)
-        self.boot()
-        for user in USERS:
-            self.run(f"useradd --create-home {user}")
 
     def boot(self) -> None:
         with open(self.log, "ab") as console:
@@ -110,3 +117,34 @@ class Container:
         except subprocess.TimeoutExpired:
             self.process.kill()
             self.process.wait()
+
+
+class Case(unittest.TestCase):
+    """The tests run in the order of their names, in one container, as its life goes on."""
+
+    machine: Container
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        if reason := missing():
+            raise unittest.SkipTest(reason)
+        folder = tempfile.TemporaryDirectory(prefix="headway-system-")
+        cls.addClassCleanup(folder.cleanup)
+        cls.machine = Container(folder.name)
+        cls.addClassCleanup(cls.machine.stop)
+
+    def assert_no_publish_is_lost(self, change: str) -> None:
+        """Runs the command @change three times while three programs publish."""
+        self.machine.run("""
+            publish() { while [ ! -e /tmp/enough ]; do headway --system pub load a 1; done; }
+            post() { while [ ! -e /tmp/enough ]; do
+                curl --silent --show-error --fail --unix-socket /run/headway/http.sock --json '{"topic":"a","data":1}' http://localhost/bus/load/events
+            done; }
+            publish > /root/1 2> /root/bad1 & publish > /root/2 2> /root/bad2 & post > /root/3 2> /root/bad3 &
+            for i in 1 2 3; do sleep 0.5; CHANGE; done
+            sleep 0.5; touch /tmp/enough; wait""".replace("CHANGE", change))
+        self.assertEqual(self.machine.run("cat /root/bad?"), "")
+        ids = [int(number) for number in re.findall(r"\d+", self.machine.run("cat /root/[123]"))]
+        self.assertGreater(len(ids), 30)
+        self.assertEqual(sorted(ids), list(range(1, len(ids) + 1)))
+        self.assertEqual(len(self.machine.run(f"headway --system sub load --after=0 --count={len(ids)} --json").splitlines()), len(ids))

@@ -12,5 +12,5 @@ test('system', python,
   timeout: 1200,
 )
 
-# Alone, because the test above builds its packages in build/deb too.
+# Alone, because building the packages takes every processor.
 test('packages', python, args: files('test-packages.py'), suite: 'long', protocol: 'tap', timeout: 1800, is_parallel: false)

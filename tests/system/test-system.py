@@ -7,14 +7,10 @@ Environment: MESON_BUILD: the build folder, configured for the prefix /usr/local
 
 from __future__ import annotations
 
-import glob
 import os
 import re
-import shutil
 import subprocess
 import sys
-import tempfile
-import unittest
 
 sys.dont_write_bytecode = True
 sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -33,38 +29,7 @@ def install_commands() -> list[str]:
     return found[1].splitlines()
 
 
-class ContainerCase(unittest.TestCase):
-    """The tests run in the order of their names, in one container, as its life goes on."""
-
-    machine: container.Container
-
-    @classmethod
-    def setUpClass(cls) -> None:
-        if reason := container.missing():
-            raise unittest.SkipTest(reason)
-        folder = tempfile.TemporaryDirectory(prefix="headway-system-")
-        cls.addClassCleanup(folder.cleanup)
-        cls.machine = container.Container(folder.name)
-        cls.addClassCleanup(cls.machine.stop)
-
-    def assert_no_publish_is_lost(self, change: str) -> None:
-        """Runs the command @change three times while three programs publish."""
-        self.machine.run("""
-            publish() { while [ ! -e /tmp/enough ]; do headway --system pub load a 1; done; }
-            post() { while [ ! -e /tmp/enough ]; do
-                curl --silent --show-error --fail --unix-socket /run/headway/http.sock --json '{"topic":"a","data":1}' http://localhost/bus/load/events
-            done; }
-            publish > /root/1 2> /root/bad1 & publish > /root/2 2> /root/bad2 & post > /root/3 2> /root/bad3 &
-            for i in 1 2 3; do sleep 0.5; CHANGE; done
-            sleep 0.5; touch /tmp/enough; wait""".replace("CHANGE", change))
-        self.assertEqual(self.machine.run("cat /root/bad?"), "")
-        ids = [int(number) for number in re.findall(r"\d+", self.machine.run("cat /root/[123]"))]
-        self.assertGreater(len(ids), 30)
-        self.assertEqual(sorted(ids), list(range(1, len(ids) + 1)))
-        self.assertEqual(len(self.machine.run(f"headway --system sub load --after=0 --count={len(ids)} --json").splitlines()), len(ids))
-
-
-class SystemTest(ContainerCase):
+class SystemTest(container.Case):
     def install(self) -> None:
         """`make install` for a machine that has no compiler."""
         subprocess.run(["meson", "install", "-C", os.environ["MESON_BUILD"], "--no-rebuild", "--destdir", self.machine.root], check=True, capture_output=True)
@@ -89,6 +54,12 @@ class SystemTest(ContainerCase):
         self.restart()
         self.assertIn("<title>Headway", self.machine.run(f"curl --silent '{link}'"))
 
+    def test_1_with_the_steps_of_the_manual_python_finds_the_override(self) -> None:
+        self.machine.run("ldconfig")
+        program = "import gi; gi.require_version('Headway', '1'); from gi.repository import Headway; print(gi.overrides.Headway.__file__)"
+        found = self.machine.run(f'GI_TYPELIB_PATH=$(find /usr/local -name girepository-1.0) python3 -c "{program}"', "alice")
+        self.assertRegex(found, r"^/usr/local/lib/.*/gi/overrides/Headway\.py$")
+
     def test_2_it_starts_at_boot_and_stays_for_its_tcp_address(self) -> None:
         self.machine.run("printf '[headway]\\nhttp-addresses=[\"127.0.0.1:8787\"]\\n' > /etc/headway/headway.conf")
         self.machine.run("systemctl enable headwayd")
@@ -107,9 +78,9 @@ class SystemTest(ContainerCase):
         self.machine.run("echo max-buses=7 >> /etc/headway/headway.conf; systemctl reload headwayd")
         self.assertIn("max-buses=7", self.machine.run("journalctl --unit=headwayd"))
         self.machine.run("cp /etc/headway/headway.conf /root; echo max-buses=0 >> /etc/headway/headway.conf")
+        self.addCleanup(self.machine.run, "cp /root/headway.conf /etc/headway; systemctl reload headwayd")
         self.assertNotEqual(self.machine.try_run("systemctl reload headwayd").returncode, 0)
-        self.assertIn("headway.conf:4: max-buses is set a second time", self.machine.run("journalctl --unit=headwayd"))
-        self.machine.run("cp /root/headway.conf /etc/headway; systemctl reload headwayd")
+        self.assertIn("headway.conf:4: max-buses=0: expected a whole number", self.machine.run("journalctl --unit=headwayd"))
 
     def test_4_it_cannot_write_its_settings(self) -> None:
         self.assertEqual(self.machine.run(MODE + "/etc/headway"), "root:root 755\n")
@@ -163,28 +134,6 @@ class SystemTest(ContainerCase):
             with self.subTest(block):
                 self.machine.run("systemctl reset-failed headwayd || true")
                 self.machine.run(block)
-
-
-class PackageTest(ContainerCase):
-    INSTALL = "dpkg --install /root/*.deb"
-
-    def test_1_the_package_works_for_all_users(self) -> None:
-        """`make deb` also fails for a warning of lintian."""
-        done = subprocess.run(["make", "-C", SOURCE, "deb"], env={"PATH": os.environ["PATH"], "DEB_BUILD_OPTIONS": "nocheck"},
-                              capture_output=True, text=True, check=False)
-        self.assertEqual(done.returncode, 0, done.stdout[-3000:] + done.stderr[-3000:])
-        for path in glob.glob(os.path.join(SOURCE, "build", "deb", "*.deb")):
-            if re.match(r"(headway|libheadway-1-0)_", os.path.basename(path)):
-                shutil.copy(path, os.path.join(self.machine.root, "root"))
-        self.machine.run(self.INSTALL)
-        for user in ("root", *container.USERS):
-            self.machine.run("headway --system buses", user)
-
-    def test_2_upgrades_under_load_lose_no_publish(self) -> None:
-        ask = "systemctl show --property=MainPID headwayd"
-        before = self.machine.run(ask)
-        self.assert_no_publish_is_lost(self.INSTALL)
-        self.assertNotEqual(self.machine.run(ask), before)
 
 
 if __name__ == "__main__":
