@@ -31,10 +31,12 @@ custom_target('headway.conf',
 # Everything goes under the prefix unless an option says otherwise. But the message bus reads no policy from /usr/local
 # (decision 16).
 policy_fallback = prefix == '/usr/local' ? '/etc/dbus-1/system.d' : datadir / 'dbus-1' / 'system.d'
+# In a home directory, systemd searches ~/.local/share and not ~/.local/lib.
+user_unit_fallback = (prefix.endswith('/.local') ? datadir : prefix / 'lib') / 'systemd' / 'user'
 install_dirs = {}
 foreach name, fallback : {
   'systemdsystemunitdir': prefix / 'lib' / 'systemd' / 'system',
-  'systemduserunitdir': prefix / 'lib' / 'systemd' / 'user',
+  'systemduserunitdir': user_unit_fallback,
   'sysusersdir': prefix / 'lib' / 'sysusers.d',
   'dbus_session_services_dir': datadir / 'dbus-1' / 'services',
   'dbus_system_services_dir': datadir / 'dbus-1' / 'system-services',
