@@ -15,7 +15,7 @@ demo:
 
 shell:
 	@scripts/install-packages.sh build demo
-	@scripts/build.sh build programs Headway-1.typelib headway-1.vapi
+	@scripts/build.sh build programs Headway-1.typelib $$(command -v vapigen > /dev/null && echo headway-1.vapi)
 	@scripts/shell.sh
 
 # AREA is one or more folders below tests/.

@@ -111,7 +111,11 @@ if has_bindings
   python_dir = get_option('python_dir')
   if python_dir == ''
     system_python = find_program('/usr/bin/python3', 'python3')
-    python_dir = run_command(system_python, files('bindings/python-dir.py'), prefix, check: true).stdout().strip()
+    python_answer = run_command(system_python, files('bindings/python-dir.py'), prefix, check: true)
+    python_dir = python_answer.stdout().strip()
+    if python_answer.stderr() != ''
+      warning(python_answer.stderr().strip())
+    endif
   endif
   install_data('bindings/gi/overrides/Headway.py', install_dir: python_dir / 'gi' / 'overrides')
   install_data('bindings/overrides/Headway.js', install_dir: datadir / 'gjs-1.0' / 'overrides')
