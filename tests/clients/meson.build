@@ -2,7 +2,7 @@
 # Published clients against a real headwayd, and the programs of docs/clients.md and docs/handlers.md. scripts/install-npm.sh brings the clients;
 # without them, or without a program of the section [clients] of scripts/packages.txt, the tests are skipped.
 # Of these programs only some classes run in every check; the suite `long` has the others.
-short_cases = {'chromium': ['Pages'], 'docs-web': ['FirstPageTest', 'SiteTest'], 'page': ['EntranceTest', 'BoardTest', 'SourceTest', 'HistoryTest']}
+short_cases = {'chromium': ['Pages'], 'docs-web': ['FirstPageTest', 'SiteTest'], 'docs-recipes': ['Recipes', 'Readme'], 'page': ['EntranceTest', 'BoardTest', 'SourceTest', 'HistoryTest']}
 foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'docs-clients', 'docs-handlers', 'docs-recipes', 'docs-web', 'page', 'readme', 'openapi']
   test('client-' + client, python,
     args: [files('test-@0@.py'.format(client)), short_cases.get(client, [])],
@@ -26,7 +26,7 @@ test('client-demo', python,
 
 long_browser_env = test_env
 long_browser_env.set('HEADWAY_LONG', '1')
-foreach client, cases : {'chromium': ['SlowPages'], 'docs-web': [], 'page': ['SpeedTest']}
+foreach client, cases : {'chromium': ['SlowPages'], 'docs-recipes': ['Waybar'], 'docs-web': [], 'page': ['SpeedTest']}
   test('client-@0@-long'.format(client), python,
     args: [files('test-@0@.py'.format(client)), cases],
     env: long_browser_env,
