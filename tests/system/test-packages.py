@@ -99,6 +99,12 @@ class Packages(unittest.TestCase):
         self.assertIn("-lheadway-1", self.inside("pkg-config --libs headway-1"))
         self.assertIn("Start here", self.inside("cat /usr/share/doc/libheadway-1/start.html"))
 
+    def test_3_the_links_between_the_pages_of_the_manual_work(self):
+        manual = self.root / "usr/share/doc/headway"
+        links = {link for page in manual.glob("*.md") for link in re.findall(r"\]\(([\w-]+\.md)[#)]", page.read_text())}
+        self.assertIn("bridge.md", links)
+        self.assertEqual({link for link in links | {"NEWS.md"} if not (manual / link).exists()}, set())
+
     def test_4_tab_completes_commands(self):
         self.inside(f"{INSTALL} bash-completion")
         keys = r". /usr/share/bash-completion/bash_completion\nheadway \t\t\025exit\n"
@@ -137,7 +143,7 @@ class Desktop(unittest.TestCase):
     def start(self, name, *lines):
         """Runs the lines as in a terminal of their own, which prints to the file @name."""
         script = shlex.quote("\n".join(lines))
-        self.shell(f"touch {name}; systemd-run --user --unit={name} --same-dir -p StandardOutput=append:$HOME/{name} sh -ec {script}")
+        self.shell(f"touch {name}; systemd-run --user --unit={name} --description={name} --same-dir -p StandardOutput=append:$HOME/{name} sh -ec {script}")
 
     def wait_for_line(self, name, line):
         self.shell(f"""until grep --fixed-strings --line-regexp {shlex.quote(line)} {name}; do
