@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# What differs on other distributions: the C library, Python's directories, and the tools at hand.
+# What differs on other machines: the C library, the prefix, Python's directories, and the tools at hand.
 test('portability-glibc', python,
   args: files('test-glibc.py'),
   env: {'HEADWAY_BINARIES': ':'.join(headway_exe.full_path(), headwayd_exe.full_path(), libheadway.full_path(), http_module.full_path())},
@@ -7,6 +7,9 @@ test('portability-glibc', python,
   protocol: 'tap',
   suite: 'lint',
 )
+
+test('portability-build-depends', python, args: files('test-build-depends.py'), protocol: 'tap', suite: 'lint')
+test('portability-home-prefix', python, args: files('test-home-prefix.py'), protocol: 'tap', suite: 'long', timeout: 300)
 
 if has_bindings
   test('portability-python-dir', python, args: files('test-python-dir.py'), protocol: 'tap', suite: 'lint')
