@@ -14,11 +14,11 @@ dbus_test_env = test_env
 dbus_test_env.set('HEADWAY_DBUS_TEST_SERVER', dbus_test_server.full_path())
 dbus_test_env.set('PYTHONDONTWRITEBYTECODE', '1')
 
-foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', 'dbus-signals', 'dbus-stream', 'dbus-routed', 'dbus-gates', 'dbus-handlers', 'dbus-pre-handlers', 'dbus-fetch', 'dbus-flood', 'dbus-peers', 'dbus-publisher', 'dbus-tools', 'dbus-system-bus']
+foreach name : ['dbus-manager', 'dbus-bus', 'dbus-burst', 'dbus-subscription', 'dbus-signals', 'dbus-stream', 'dbus-routed', 'dbus-gates', 'dbus-handlers', 'dbus-pre-handlers', 'dbus-fetch', 'dbus-flood', 'dbus-peers', 'dbus-publisher', 'dbus-tools', 'dbus-system-bus', 'dbus-activation']
   test(name,
     python,
     args: files('test-' + name + '.py'),
-    depends: dbus_test_server,
+    depends: [dbus_test_server, headway_exe],
     protocol: 'tap',
     suite: 'integration',
     env: dbus_test_env,

@@ -18,9 +18,13 @@ SHIPPED = pathlib.Path(__file__).resolve().parents[2] / "data" / "org.headway.He
 
 
 def write_config(folder: str, path: str) -> str:
-    """The user of the tests gets the policy of the user `headway`, and not the one that Headway installs for root."""
+    """The user of the tests gets the policy of the user `headway`, and not the one that Headway installs for root.
+
+    The message bus can activate the services in the subfolder `system-services`.
+    """
     config = ElementTree.fromstring("<busconfig><type>system</type><auth>EXTERNAL</auth></busconfig>")
     ElementTree.SubElement(config, "listen").text = f"unix:path={path}"
+    ElementTree.SubElement(config, "servicedir").text = os.path.join(folder, "system-services")
     config.extend(element for element in ElementTree.parse(STOCK).getroot() if element.tag in ("policy", "limit"))
     for policy in ElementTree.parse(SHIPPED).getroot():
         if policy.get("user") != "root":

@@ -1,0 +1,88 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""When the message bus cannot start headwayd, the command and the library report its reason. On both system message buses."""
+
+from __future__ import annotations
+
+import functools
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable
+
+from harness import DEADLINE, NAME, ROOT, Gio, GLib, Suite, refused_from, same
+from system_bus import KINDS
+
+suite = Suite()
+
+# No systemd is on these message buses, so dbus-broker cannot start the unit, and dbus-daemon runs the program itself.
+SERVICE = f"[D-BUS Service]\nName={NAME}\nExec=/bin/false\nUser=root\nSystemdService=headwayd.service\n"
+PROGRAM = """
+import gi, sys
+gi.require_version('Headway', '1')
+from gi.repository import Headway
+try:
+    Headway.Client(uri=sys.argv[1], retry_ms=0).publish('news', 'a', '1')
+except Headway.Error as error:
+    print(error.code == Headway.Error.UNAVAILABLE, error.message)
+"""
+
+
+def ask_for_the_reason(address: str) -> str:
+    """What the message bus says to a plain D-Bus client."""
+    flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
+    connection = Gio.DBusConnection.new_for_address_sync(address, flags, None, None)
+    try:
+        connection.call_sync(NAME, ROOT, "org.freedesktop.DBus.Peer", "Ping", None, None, 0, DEADLINE * 1000, None)
+    except GLib.Error as error:
+        return refused_from(error).message
+    finally:
+        connection.close_sync(None)
+    raise AssertionError("something has answered")
+
+
+def run(*command: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE, check=False, env={**os.environ, "LC_ALL": "C.UTF-8"})
+
+
+def by_command(address: str) -> str:
+    done = run(os.environ["HEADWAY"], f"--bus-address={address}", "pub", "news", "a", "1")
+    same((done.returncode, done.stdout), (1, ""))
+    return done.stderr
+
+
+def by_library(address: str) -> str:
+    done = run(sys.executable, "-c", PROGRAM, address)
+    assert done.stdout.startswith("True "), done
+    return done.stdout
+
+
+def check(kind: type, publish: Callable[[str], str], is_installed: bool, *_: object) -> str | None:
+    if problem := kind.missing() or (publish is by_library and "LIBRARY_DIR" not in os.environ and "the bindings are not built"):
+        return problem
+    with tempfile.TemporaryDirectory(prefix="headway-dbus-") as folder:
+        services = pathlib.Path(folder, "system-services")
+        services.mkdir()
+        if is_installed:
+            (services / f"{NAME}.service").write_text(SERVICE)
+        message_bus = kind(folder)
+        try:
+            reason, said = ask_for_the_reason(message_bus.address), publish(message_bus.address)
+        finally:
+            message_bus.stop()
+    # dbus-broker uses the same error name for both cases.
+    for text in ("failed to start", "journalctl", reason) if is_installed else ("not running",):
+        assert text in said, f'"{text}" is not in "{said}"'
+    return None
+
+
+for title, message_bus_kind in KINDS.items():
+    for client in by_command, by_library:
+        for what, has_service in ("a_failed_activation_keeps_the_reason", True), ("a_missing_service_is_no_failed_activation", False):
+            case = functools.partial(check, message_bus_kind, client, has_service)
+            case.__name__ = f"{what}_{client.__name__}_under_{title}"
+            suite.test(case)
+
+suite.main()
