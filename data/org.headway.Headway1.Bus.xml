@@ -50,7 +50,7 @@
         - ``evicted`` (u): the number of older events that were dropped to make room, under any limit
         - ``handlers`` (aa{sv}): present only if ``pre`` handlers matched. Each entry has the handler's ``number`` (u), ``name`` (s) and ``program`` (s), as in ListHandlers(), and a ``result`` (s): ``asked``, ``skipped`` (the handler is suspended or does not support the event) or ``failed`` (an error or a timeout). For several events, it is the worst result
 
-        Errors: ``InvalidTopic``, ``InvalidData``, ``InvalidType``, ``InvalidPrincipal``, ``InvalidOption``, ``TooLarge``, ``RateLimited`` (the message ends with ``retry-after-ms=`` and a number of milliseconds), ``QuotaExceeded`` (the event can never fit the rate limit; or the bus is full and ``when-full`` is ``refuse``, in which case the message ends with ``retry-after-ms=``), ``Closed``, ``NotAuthorized``, ``Denied`` (by a ``pre`` handler, whose reason is the message), ``Unavailable`` (no event ids could be reserved within 5 s).
+        Errors: ``InvalidTopic``, ``InvalidData``, ``InvalidType``, ``InvalidPrincipal``, ``InvalidOption``, ``TooLarge``, ``RateLimited`` (the message ends with ``retry-after-ms=`` and a number of milliseconds), ``QuotaExceeded`` (the event can never fit the rate limit; or the bus is full and ``when-full`` is ``refuse``, in which case the message ends with ``retry-after-ms=``), ``Closed``, ``NotAuthorized``, ``Denied`` (by a ``pre`` handler, whose reason is the message), ``KeyReused``, ``NotSupported`` (a ``cluster`` bus has no scheduled events and no values that expire), ``Unavailable`` (the event or its id could not be stored in time, or too many publishes are waiting for ``pre`` handlers).
 
         Always wait for the reply. A caller that disconnects earlier misses any error, and its call is refused if it could have come from a sandbox: on a system instance, and on any machine where a Flatpak has run or snapd is installed.
     -->
@@ -81,7 +81,7 @@
 
         Rate limits apply to the call as a whole. A call that needs more than one second's worth of a rate can never succeed, and fails with ``QuotaExceeded``, naming the setting and its value. With the defaults this happens above 10 MiB (``principal-bytes-per-second``), although a call may carry 16 MiB. Split the call or raise the rate. The other rates are ``principal-events-per-second``, ``uid-bytes-per-second`` and ``uid-events-per-second``.
 
-        Errors: those of Publish(); also ``TooLarge`` for too many events and ``NotAuthorized`` for ``seed``.
+        Errors: those of Publish(); also ``TooLarge`` for too many events, and ``NotAuthorized`` or, on a ``cluster`` bus, ``NotSupported`` for ``seed``.
     -->
     <method name="PublishMany">
       <arg name="events" type="a(ssa{sv})" direction="in"/>
@@ -382,7 +382,7 @@
 
         Changes the storage and the limits of an existing bus. Ids and epoch continue, and existing subscribers keep the limits they started with. The events in the ring, the retained values and the idempotency keys are moved; a bus that moves to memory keeps as many events as fit into its ring. Publishes wait until the change is complete.
 
-        Errors: ``InvalidOption``, ``QuotaExceeded``, ``Busy`` (another change is in progress), ``Unavailable`` (a disk error; nothing has changed), ``Closed``, ``NotAuthorized``.
+        Errors: ``InvalidOption``, ``QuotaExceeded``, ``Busy`` (another change is in progress), ``NotSupported`` (``cluster`` without the setting, or for a bus with consumer groups, scheduled events or values that expire), ``Unavailable`` (a disk error; nothing has changed), ``Closed``, ``NotAuthorized``.
     -->
     <method name="SetStorage">
       <arg name="options" type="a{sv}" direction="in"/>
