@@ -22,7 +22,7 @@
 
       Error names are ``org.headway.Headway1.Error.`` followed by ``InvalidName``, ``InvalidTopic``, ``InvalidPattern``, ``InvalidType``, ``InvalidData``, ``InvalidOption``, ``InvalidPrincipal``, ``TooLarge``, ``RateLimited``, ``QuotaExceeded``, ``SubscriberLimit``, ``BusExists``, ``NoSuchBus``, ``Closed``, ``NotOwner``, ``NotAuthorized``, ``NotSupported``, ``Unavailable``, ``Denied``, ``Busy``, ``KeyReused``, ``GroupExists`` or ``NoSuchGroup``. The message names the offending value and the limit. A refused call changes nothing and uses no event id. A call to a nonexistent bus below ``/org/headway/Headway1/bus`` fails with ``NoSuchBus``, except for Subscribe(), and RegisterHandler() with ``await``, which wait for the bus. Calls to a bus that follow CreateBus() or GetBus() on the same connection wait until it has been created.
 
-      A connection can have about 7 MiB of unread replies, or less while other connections have many. Beyond that, up to 1024 further calls are queued, and fail with ``QuotaExceeded`` after 20 s. headwayd learns what a connection has read from the statistics of the message bus (``org.freedesktop.DBus.Debug.Stats``). If there are none, it sends ``org.freedesktop.DBus.Peer.Ping`` and waits for the reply, so a program without a main loop can then receive at most 7 MiB per connection.
+      A connection can have about 7 MiB of unread replies, or less while other connections, especially those of the same user, have many. Beyond that, up to 1024 further calls are queued, and fail with ``QuotaExceeded`` after 20 s. headwayd learns what a connection has read from the statistics of the message bus (``org.freedesktop.DBus.Debug.Stats``). If there are none, it sends ``org.freedesktop.DBus.Peer.Ping`` and waits for the reply, so a program without a main loop can then receive at most 7 MiB per connection.
 
       Options are passed as ``a{sv}``, and every key is optional. An unknown key, a value of the wrong type or a value out of range fails with ``InvalidOption``, which names the key.
   -->
@@ -49,7 +49,7 @@
 
         If an earlier bus had the same name, the new one continues its ids under a new epoch. While subscribers are still reading the last events of a closed bus of that name, the call waits for up to ``drain-window-ms`` plus one second.
 
-        Errors: ``InvalidName``, ``InvalidOption``, ``BusExists``, ``QuotaExceeded`` (``max-buses`` is reached), ``NotAuthorized``, ``Unavailable`` (no event ids could be reserved on disk).
+        Errors: ``InvalidName``, ``InvalidOption``, ``BusExists``, ``QuotaExceeded`` (``max-buses`` is reached), ``NotAuthorized``, ``NotSupported``, ``Unavailable`` (no event ids could be reserved on disk).
     -->
     <method name="CreateBus">
       <arg name="name" type="s" direction="in"/>

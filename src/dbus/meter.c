@@ -5,16 +5,26 @@
 
 #include "base/error.h"
 #include "base/names.h"
+#include "engine/caller.h"
 
 #define STATS_INTERFACE "org.freedesktop.DBus.Debug.Stats"
 #define PEER_INTERFACE  "org.freedesktop.DBus.Peer"
 
-/* Bytes that all peers together may leave unread. Each peer may leave an eighth of what is free. A
- * lone peer may leave 7 MiB, and several peers less each. */
+/* The system dbus-daemon stops reading from a connection while it holds 127 MiB of its messages
+ * (max_incoming_bytes). Handler calls take up to 28 MiB of that, and replies the rest, in three
+ * steps.
+ *
+ * First, bytes that all peers together may leave unread in replies of any size. Each peer may leave
+ * an eighth of what is free. A lone peer may leave 7 MiB, and several peers less each. */
 #define UNREAD_MAX (64 * 1024 * 1024)
-/* A peer that leaves less than this is never held, and gets answers of SMALL_REPLY. */
+/* Then, up to RESERVE_MAX in all, each peer may leave UNREAD_MIN in replies of SMALL_REPLY. */
+#define RESERVE_MAX (72 * 1024 * 1024)
 #define UNREAD_MIN  (64 * 1024)
 #define SMALL_REPLY (16 * 1024)
+/* Beyond that, only a peer that has read everything gets a reply, which keeps readers going. The
+ * 2048 connections of a system bus can add 8 MiB in this way. Every error fits. */
+#define LAST_RESORT_REPLY (4 * 1024)
+
 /* Bytes in this process that the message bus has not read: beyond these, large answers wait. */
 #define OUTPUT_MAX (2 * 1024 * 1024)
 /* Bytes of a message in this process beside its arguments, until it is written. */
@@ -39,6 +49,15 @@
 /* A waiter expires when its peer has read nothing for so long. */
 #define WAIT_US (20 * G_TIME_SPAN_SECOND)
 
+/* The sums of the accounts of one user. They own it together. */
+struct _HwDBusUser
+{
+  guint32 uid;
+  guint n_accounts;
+  guint64 unread;
+  guint64 unread_fds;
+};
+
 struct _HwDBusMeter
 {
   GObject parent_instance;
@@ -51,8 +70,8 @@ struct _HwDBusMeter
   guint64 output;              /* bytes handed to GDBus so far */
   guint64 output_gone;         /* of these, those that the message bus has read */
   guint64 unread_fds;          /* of all accounts */
-  GHashTable *fds_by_user;     /* uid → unread descriptors, without zeros */
-  gboolean limits_fds;
+  GHashTable *users;           /* uid → HwDBusUser (owned) */
+  gboolean is_system;
   gboolean is_output_asked;
   gboolean has_warned;
   gboolean has_no_stats;
@@ -91,10 +110,44 @@ hw_dbus_account_get_unread (HwDBusAccount *self)
   return self->sent - self->read + self->collecting;
 }
 
-static guint64
-get_allowance (HwDBusMeter *self)
+static void
+add_unread (HwDBusAccount *account, gint64 bytes)
 {
-  return (UNREAD_MAX - MIN (self->unread, UNREAD_MAX)) / 8;
+  account->meter->unread += (guint64) bytes;
+  account->user->unread += (guint64) bytes;
+}
+
+/* What is left of @maximum for @account. On a system bus the other connections of its user count
+ * twice, so that a user gets half of what the others leave, however many connections it opens. */
+static guint64
+get_free (HwDBusAccount *account, guint64 maximum)
+{
+  guint64 used = account->meter->unread;
+
+  if (account->meter->is_system)
+    used += account->user->unread - hw_dbus_account_get_unread (account);
+  return maximum - MIN (used, maximum);
+}
+
+static guint64
+get_allowance (HwDBusAccount *account)
+{
+  return get_free (account, UNREAD_MAX) / 8;
+}
+
+/* Whether @account may get a small reply, given that it may leave @limit bytes unread. */
+static gboolean
+has_reserve (HwDBusAccount *account, guint64 limit)
+{
+  guint64 unread = hw_dbus_account_get_unread (account);
+
+  return unread == 0 || (unread < limit && get_free (account, RESERVE_MAX) > 0);
+}
+
+static gsize
+get_small_reply (HwDBusMeter *self)
+{
+  return self->unread < RESERVE_MAX ? SMALL_REPLY : LAST_RESORT_REPLY;
 }
 
 static gboolean
@@ -106,58 +159,41 @@ is_output_full (HwDBusMeter *self)
 gboolean
 hw_dbus_account_is_held (HwDBusAccount *self)
 {
-  guint64 unread = hw_dbus_account_get_unread (self);
-
-  if (self->meter == NULL)
-    return FALSE;
-  if (!g_queue_is_empty (&self->waiters))
-    return TRUE;
-  return unread >= UNREAD_MIN &&
-         (is_output_full (self->meter) || unread >= get_allowance (self->meter));
+  return self->meter != NULL &&
+         (!g_queue_is_empty (&self->waiters) || hw_dbus_account_get_room (self, 0) == 0);
 }
 
 gsize
 hw_dbus_account_get_room (HwDBusAccount *self, gsize first_bytes)
 {
-  guint64 unread = hw_dbus_account_get_unread (self);
-  guint64 room = 0;
+  guint64 room;
+  gsize small;
 
   if (self->meter == NULL)
     return G_MAXSIZE;
-  if (!is_output_full (self->meter) && unread < get_allowance (self->meter))
-    room = get_allowance (self->meter);
-  if (room <= SMALL_REPLY && unread < UNREAD_MIN && first_bytes <= SMALL_REPLY)
-    room = SMALL_REPLY;
+  room = get_allowance (self);
+  if (is_output_full (self->meter) || hw_dbus_account_get_unread (self) >= room)
+    room = 0;
+  small = get_small_reply (self->meter);
+  if (room <= small && first_bytes <= small && has_reserve (self, UNREAD_MIN))
+    room = small;
   return room;
 }
 
 gboolean
 hw_dbus_account_can_take (HwDBusAccount *self, gsize bytes)
 {
-  return self->meter == NULL || bytes <= SMALL_REPLY || self->meter->unread < UNREAD_MAX;
+  return self->meter == NULL || bytes <= get_small_reply (self->meter) ||
+         bytes <= get_free (self, UNREAD_MAX);
 }
 
 /* --- File descriptors ----------------------------------------------------------------------- */
 
-static guint64
-get_fds_of_user (HwDBusAccount *account)
-{
-  return GPOINTER_TO_UINT (
-    g_hash_table_lookup (account->meter->fds_by_user, GUINT_TO_POINTER (account->uid)));
-}
-
 static void
 add_unread_fds (HwDBusAccount *account, gint64 n)
 {
-  HwDBusMeter *self = account->meter;
-  guint of_user = (guint) (get_fds_of_user (account) + (guint64) n);
-
-  self->unread_fds += (guint64) n;
-  if (of_user > 0)
-    g_hash_table_insert (self->fds_by_user, GUINT_TO_POINTER (account->uid),
-                         GUINT_TO_POINTER (of_user));
-  else
-    g_hash_table_remove (self->fds_by_user, GUINT_TO_POINTER (account->uid));
+  account->meter->unread_fds += (guint64) n;
+  account->user->unread_fds += (guint64) n;
 }
 
 gboolean
@@ -166,11 +202,11 @@ hw_dbus_account_has_fd_room (HwDBusAccount *self)
   guint64 own = self->fds_sent - self->fds_read;
   guint64 of_user;
 
-  if (self->meter == NULL || !self->meter->limits_fds)
+  if (self->meter == NULL || !self->meter->is_system)
     return TRUE;
   if (self->meter->has_no_stats)
     return own < FDS_OF_PEER_WITHOUT_STATS;
-  of_user = get_fds_of_user (self);
+  of_user = self->user->unread_fds;
   return self->meter->unread_fds + of_user < FDS_MAX && (own == 0 || of_user < FDS_OF_USER);
 }
 
@@ -311,12 +347,11 @@ schedule_ask (HwDBusAccount *account)
 static void
 note_read (HwDBusAccount *account, guint64 sent, guint64 left)
 {
-  HwDBusMeter *self = account->meter;
   guint64 read = MAX (account->read, sent - MIN (left, sent));
   guint64 progress = read - account->read;
 
   account->read = read;
-  self->unread -= progress;
+  add_unread (account, -(gint64) progress);
   account->pause_us = progress > 0 ? PAUSE_FIRST_US : MIN (account->pause_us * 2, PAUSE_MAX_US);
   account->ask_us = g_get_monotonic_time () + account->pause_us;
   if (progress > 0)
@@ -441,10 +476,13 @@ on_tick (gpointer user_data)
       if (waiter == NULL)
         continue;
       late_us = MAX (waiter->since_us, account->progress_us) + WAIT_US;
-      if (late_us <= now_us)
+      if (late_us > now_us)
+        schedule (self, late_us);
+      /* The error takes room too, and frees the peer to send the next call. */
+      else if (has_reserve (account, G_MAXUINT64))
         late = waiter;
       else
-        schedule (self, late_us);
+        schedule (self, now_us + PAUSE_MAX_US);
     }
   if (late == NULL)
     return G_SOURCE_CONTINUE;
@@ -457,6 +495,33 @@ on_tick (gpointer user_data)
 
 /* --- Accounts ------------------------------------------------------------------------------- */
 
+static void
+join_user (HwDBusAccount *account, guint32 uid)
+{
+  HwDBusUser *user = g_hash_table_lookup (account->meter->users, GUINT_TO_POINTER (uid));
+
+  if (user == NULL)
+    {
+      user = g_new0 (HwDBusUser, 1);
+      user->uid = uid;
+      g_hash_table_insert (account->meter->users, GUINT_TO_POINTER (uid), user);
+    }
+  account->user = user;
+  user->n_accounts++;
+  add_unread (account, (gint64) hw_dbus_account_get_unread (account));
+  add_unread_fds (account, (gint64) (account->fds_sent - account->fds_read));
+}
+
+static void
+leave_user (HwDBusAccount *account)
+{
+  add_unread (account, -(gint64) hw_dbus_account_get_unread (account));
+  add_unread_fds (account, -(gint64) (account->fds_sent - account->fds_read));
+  if (--account->user->n_accounts == 0)
+    g_hash_table_remove (account->meter->users, GUINT_TO_POINTER (account->user->uid));
+  account->user = NULL;
+}
+
 void
 hw_dbus_meter_add (HwDBusMeter *self, HwDBusAccount *account, const char *name)
 {
@@ -464,6 +529,16 @@ hw_dbus_meter_add (HwDBusMeter *self, HwDBusAccount *account, const char *name)
   account->link.data = account;
   g_queue_init (&account->waiters);
   g_hash_table_insert (self->accounts, (char *) name, account);
+  join_user (account, HW_UID_NOBODY);
+}
+
+void
+hw_dbus_account_set_user (HwDBusAccount *self, guint32 uid)
+{
+  if (self->meter == NULL)
+    return;
+  leave_user (self);
+  join_user (self, uid);
 }
 
 void
@@ -475,8 +550,7 @@ hw_dbus_account_close (HwDBusAccount *self)
     return;
   while (!g_queue_is_empty (&self->waiters))
     hw_dbus_waiter_cancel (g_queue_peek_head (&self->waiters));
-  meter->unread -= hw_dbus_account_get_unread (self);
-  note_fds_read (self, self->fds_sent, 0);
+  leave_user (self);
   g_hash_table_remove (meter->accounts, self->name);
   self->meter = NULL;
   run (meter);
@@ -488,7 +562,7 @@ hw_dbus_account_collect (HwDBusAccount *self, gssize bytes)
   if (self->meter == NULL)
     return;
   self->collecting += bytes;
-  self->meter->unread += bytes;
+  add_unread (self, bytes);
 }
 
 void
@@ -497,7 +571,7 @@ hw_dbus_account_send (HwDBusAccount *self, gsize bytes)
   if (self->meter == NULL)
     return;
   self->sent += bytes;
-  self->meter->unread += bytes;
+  add_unread (self, (gint64) bytes);
   self->meter->output += bytes + MESSAGE_BYTES;
   if (self->meter->output - self->meter->output_gone >= ASK_OUTPUT)
     ask_output (self->meter);
@@ -510,7 +584,7 @@ hw_dbus_account_send (HwDBusAccount *self, gsize bytes)
 void
 hw_dbus_account_send_fd (HwDBusAccount *self)
 {
-  if (self->meter == NULL || !self->meter->limits_fds)
+  if (self->meter == NULL || !self->meter->is_system)
     return;
   self->fds_sent++;
   add_unread_fds (self, 1);
@@ -531,6 +605,10 @@ hw_dbus_account_new_error (HwDBusAccount *self)
 {
   GError *error = NULL;
 
+  if (hw_dbus_account_get_unread (self) == 0)
+    return g_error_new_literal (HW_ERROR, HW_ERROR_QUOTA_EXCEEDED,
+                                "the message bus has no room for a large reply, because other "
+                                "clients are not reading theirs; try again later");
   hw_set_error_with_limit (
     &error, HW_ERROR_QUOTA_EXCEEDED, UNREAD_MAX / 8,
     "connection %s has %" G_GUINT64_FORMAT
@@ -550,7 +628,7 @@ hw_dbus_account_new_fd_error (HwDBusAccount *self)
                       "has %" G_GUINT64_FORMAT " and its user %" G_GUINT64_FORMAT
                       "; clients must read their replies, and answer " PEER_INTERFACE
                       ".Ping if the message bus provides no statistics",
-                      self->name, self->fds_sent - self->fds_read, get_fds_of_user (self));
+                      self->name, self->fds_sent - self->fds_read, self->user->unread_fds);
 }
 
 /* --- Waiters -------------------------------------------------------------------------------- */
@@ -605,7 +683,7 @@ hw_dbus_meter_finalize (GObject *object)
   g_source_destroy (self->tick);
   g_source_unref (self->tick);
   g_hash_table_unref (self->accounts);
-  g_hash_table_unref (self->fds_by_user);
+  g_hash_table_unref (self->users);
   g_object_unref (self->cancellable);
   g_object_unref (self->connection);
   G_OBJECT_CLASS (hw_dbus_meter_parent_class)->finalize (object);
@@ -629,7 +707,7 @@ hw_dbus_meter_init (HwDBusMeter *self)
   static GSourceFuncs tick_funcs = { .dispatch = dispatch_tick };
 
   self->accounts = g_hash_table_new (g_str_hash, g_str_equal);
-  self->fds_by_user = g_hash_table_new (NULL, NULL);
+  self->users = g_hash_table_new_full (NULL, NULL, NULL, g_free);
   self->cancellable = g_cancellable_new ();
   g_queue_init (&self->waiting);
   self->tick = g_source_new (&tick_funcs, sizeof (GSource));
@@ -639,11 +717,11 @@ hw_dbus_meter_init (HwDBusMeter *self)
 }
 
 HwDBusMeter *
-hw_dbus_meter_new (GDBusConnection *connection, gboolean limits_fds)
+hw_dbus_meter_new (GDBusConnection *connection, gboolean is_system)
 {
   HwDBusMeter *self = g_object_new (HW_DBUS_TYPE_METER, NULL);
 
   self->connection = g_object_ref (connection);
-  self->limits_fds = limits_fds;
+  self->is_system = is_system;
   return self;
 }

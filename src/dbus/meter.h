@@ -15,6 +15,7 @@ G_BEGIN_DECLS
 #define HW_DBUS_TYPE_METER (hw_dbus_meter_get_type ())
 G_DECLARE_FINAL_TYPE (HwDBusMeter, hw_dbus_meter, HW_DBUS, METER, GObject)
 
+typedef struct _HwDBusUser HwDBusUser;
 typedef struct _HwDBusWaiter HwDBusWaiter;
 
 /**
@@ -28,10 +29,10 @@ typedef struct
 {
   HwDBusMeter *meter; /* borrowed, outlives the account's time in it */
   const char *name;   /* borrowed from the peer */
+  HwDBusUser *user;   /* borrowed from the meter */
   guint64 sent;       /* bytes so far */
   guint64 read;       /* of these, as far as the meter has evidence */
   guint64 collecting; /* of answers that are being put together */
-  guint32 uid;        /* of the peer, once it is known */
   guint64 fds_sent;   /* file descriptors so far */
   guint64 fds_read;   /* of these, as far as the meter has evidence */
   gboolean is_asked;  /* a question for evidence is under way */
@@ -45,7 +46,7 @@ typedef struct
 /**
  * HwDBusWaiter:
  * @go: there may be room; the waiter may wait again
- * @expire: the peer has read nothing for 20 s
+ * @expire: the peer has read nothing for 20 s, and there is room for an error
  *
  * A waiter waits until its peer reads. Embedded in the thing that waits, and zeroed at first.
  * Either function ends the wait.
@@ -70,14 +71,16 @@ struct _HwDBusWaiter
  * The statistics of the message bus tell what a peer has read. Where it tells none, the peer must
  * answer a Ping() behind its answers. Programs without a main loop do not.
  *
- * @limits_fds: whether the message bus has a low limit on unread file descriptors, as a system bus
- *   does
+ * @is_system: whether several users share the message bus, which then has a low limit on unread
+ *   file descriptors
  */
-HwDBusMeter *hw_dbus_meter_new (GDBusConnection *connection, gboolean limits_fds);
+HwDBusMeter *hw_dbus_meter_new (GDBusConnection *connection, gboolean is_system);
 /* Asks no further questions, and calls no waiter. */
 void hw_dbus_meter_stop (HwDBusMeter *self);
 void hw_dbus_meter_add (HwDBusMeter *self, HwDBusAccount *account, const char *name);
 
+/* Moves the account to the user of the peer, once that is known. */
+void hw_dbus_account_set_user (HwDBusAccount *self, guint32 uid);
 /* The peer has left: cancels its waiters. Idempotent. */
 void hw_dbus_account_close (HwDBusAccount *self);
 guint64 hw_dbus_account_get_unread (HwDBusAccount *self);

@@ -18,6 +18,10 @@
  * answer. */
 #define REFUSED_MAX 65536
 
+/* Bytes that an event or a list entry takes on the wire beyond its size in a GVariant, because each
+ * string there has a length and is aligned. */
+#define ELEMENT_BYTES 32
+
 /* A call that waits until its peer is known, or has read its answers. */
 typedef struct
 {
@@ -229,6 +233,23 @@ hw_dbus_peer_get_serial (GDBusMessage *message)
   return is_mute ? 0 : g_dbus_message_get_serial (message);
 }
 
+/* @body: (nullable): a tuple. */
+static gsize
+estimate_wire_size (GVariant *body)
+{
+  gsize bytes = body != NULL ? g_variant_get_size (body) : 0;
+  gsize n_arguments = bytes > HW_DBUS_CALL_BYTES ? g_variant_n_children (body) : 0;
+
+  for (gsize i = 0; i < n_arguments; i++)
+    {
+      g_autoptr (GVariant) argument = g_variant_get_child_value (body, i);
+
+      if (g_variant_is_of_type (argument, G_VARIANT_TYPE_ARRAY))
+        bytes += g_variant_n_children (argument) * ELEMENT_BYTES;
+    }
+  return HW_DBUS_CALL_BYTES + bytes;
+}
+
 void
 hw_dbus_peer_answer (HwDBusPeer *self,
                      GDBusConnection *connection,
@@ -257,8 +278,7 @@ hw_dbus_peer_answer (HwDBusPeer *self,
       g_dbus_message_set_unix_fd_list (message, fds);
       hw_dbus_account_send_fd (&self->account);
     }
-  hw_dbus_account_send (&self->account,
-                        HW_DBUS_CALL_BYTES + (body != NULL ? g_variant_get_size (body) : 0));
+  hw_dbus_account_send (&self->account, estimate_wire_size (body));
   /* Sending fails only where the message bus is gone. */
   g_dbus_connection_send_message (connection, message, G_DBUS_SEND_MESSAGE_FLAGS_NONE, NULL, NULL);
 }
@@ -531,7 +551,8 @@ on_credentials (GObject *source, GAsyncResult *result, gpointer user_data)
 
   if (reply != NULL && read_credentials (reply, fds, &question->process))
     {
-      peer->caller.uid = peer->account.uid = question->process.uid;
+      peer->caller.uid = question->process.uid;
+      hw_dbus_account_set_user (&peer->account, question->process.uid);
       hw_identity_find (&question->process, question->self->is_session, on_identity, question);
       return;
     }

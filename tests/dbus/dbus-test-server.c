@@ -321,7 +321,8 @@ run (GDBusConnection *connection,
   g_autoptr (GMainLoop) loop = g_main_loop_new (NULL, FALSE);
   g_autoptr (GIOChannel) channel = g_io_channel_unix_new (0);
   Server self = { loop, table, hub, service, store };
-  guint tick = g_timeout_add (20, on_tick, &self);
+  /* A tick visits every bus, so with very many it keeps the pace of headwayd. */
+  guint tick = g_timeout_add (max_buses > 1024 ? 1000 : 20, on_tick, &self);
   guint name;
 
   store->table = table;

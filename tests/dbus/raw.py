@@ -17,6 +17,7 @@ class Raw:
     def __init__(self, server, connected=None):
         """@connected: a socket to the message bus, maybe of another process."""
         self.serial = 0
+        self.calls = []  # those that it has read
         self.socket = connected or socket.socket(socket.AF_UNIX)
         if connected is None:
             self.socket.connect(server.socket)
@@ -57,6 +58,12 @@ class Raw:
             self.socket.sendall(b''.join(blob[:8] + serial.to_bytes(4, sys.byteorder) + blob[12:] for serial in serials))
             self.serial = serials[-1]
 
+    def reply(self, call):
+        self.serial += 1
+        message = Gio.DBusMessage.new_method_reply(call)
+        message.set_serial(self.serial)
+        self.socket.sendall(bytes(message.to_blob(Gio.DBusCapabilityFlags.NONE)))
+
     def fetch(self, path, times=1):
         return self.send(NAME, path, BUS, 'Fetch', '(tua{sv})', 0, 1024, {}, times=times)
 
@@ -67,7 +74,10 @@ class Raw:
             self.buffer += more
         size = Gio.DBusMessage.bytes_needed(self.buffer[:16])
         blob, self.buffer = self.buffer[:size], self.buffer[size:]
-        return Gio.DBusMessage.new_from_blob(blob, Gio.DBusCapabilityFlags.UNIX_FD_PASSING)
+        message = Gio.DBusMessage.new_from_blob(blob, Gio.DBusCapabilityFlags.UNIX_FD_PASSING)
+        if message.get_message_type() == Gio.DBusMessageType.METHOD_CALL:
+            self.calls.append(message)
+        return message
 
     def answer(self, serial):
         while True:

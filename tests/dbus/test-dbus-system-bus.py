@@ -5,11 +5,16 @@ import contextlib
 import ctypes
 import functools
 import os
+import resource
+import select
 import socket
 
-from harness import BUS, IS_LONG, MANAGER, NAME, OBJECT_MANAGER, ROOT, Gio, GLib, Server, Suite, expect, same, variants, wait_until
-from raw import Raw
+from harness import (BUS, DEADLINE, MANAGER, NAME, OBJECT_MANAGER, ROOT, Gio, GLib, Server, Suite, expect, same, settle,
+                     variants, wait_until)
+from raw import DRIVER, MIB, Raw
 from system_bus import KINDS
+
+resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
 
 suite = Suite()
 PAYLOAD = '"' + 'x' * 500000 + '"'
@@ -18,20 +23,32 @@ HANDLER = Gio.DBusNodeInfo.new_for_xml(f'''<node><interface name="{NAME}.Handler
 <arg type="a{{sv}}" direction="out"/></method></interface></node>''').interfaces[0]
 
 
-def on_both(test):
-    """Registers @test once for each message bus."""
-    def run(kind, server, name):
+def on(*titles, is_long=False):
+    """Registers a test once for each of these message buses."""
+    def run(test, kind, server, name):
         if problem := kind.missing() or (os.getuid() != 0 and 'only root can be other users'):
             return problem
-        own = Server('--system', '--rule=everyone publish,subscribe *', message_bus=kind)
-        test(own, own.client().bus(name))
+        own = Server('--system', '--rule=everyone publish,subscribe *', '--max-buses=20000', message_bus=kind)
+        try:
+            test(own, own.client().bus(name))
+        except Exception:
+            # A server that the message bus no longer reads from cannot stop by itself.
+            own.process.kill()
+            own.stop()
+            raise
         same(own.stop(), 0)
         return None
 
-    for title, kind in KINDS.items():
-        case = functools.partial(run, kind)
-        case.__name__ = f'{test.__name__}_under_{title}'
-        suite.test(case)
+    def register(test):
+        for title in titles:
+            case = functools.partial(run, test, KINDS[title])
+            case.__name__ = f'{test.__name__}_under_{title}'
+            (suite.long_test if is_long else suite.test)(case)
+
+    return register
+
+
+on_both = on(*KINDS)
 
 
 @contextlib.contextmanager
@@ -48,6 +65,7 @@ def as_user(user):
 def raw_of(server, user):
     with as_user(user):
         raw = Raw(server)
+        raw.socket.settimeout(DEADLINE)
         raw.call(NAME, ROOT, MANAGER, 'ListTokens')
     return raw
 
@@ -77,6 +95,26 @@ def ask_for_descriptors(raw, bus, times):
     stall(raw, bus)
     raw.send(NAME, bus.path, BUS, 'OpenPublisher', '(sa{sv})', 'ndjson', {}, times=times)
     bus.publish()
+
+
+def held_by_dbus_daemon(bus, quiet_ms=200):
+    """The bytes that count toward max_incoming_bytes, once they have stopped growing."""
+    before, now = -1, 0
+    while now > before:
+        settle(quiet_ms)
+        stats = bus.client.connection.call_sync(DRIVER, '/org/freedesktop/DBus', f'{DRIVER}.Debug.Stats', 'GetConnectionStats',
+                                                GLib.Variant('(s)', (NAME,)), None, 0, -1, None)
+        before, now = now, stats.unpack()[0]['IncomingBytes']
+    return now
+
+
+def stall_with_large_replies(server, bus, user):
+    """Returns the connections of @user, which have asked for more than all users together may leave unread."""
+    stalled = [raw_of(server, user) for _ in range(40)]
+    for raw in stalled:
+        raw.fetch(bus.path, times=8)
+        bus.get('Name')
+    return stalled
 
 
 @on_both
@@ -134,21 +172,118 @@ def unanswered_handler_calls_of_one_user_hold_up_no_other(server, bus):
         raw.leave()
 
 
+@on('dbus-broker')
+def a_connection_gets_512_descriptors_until_it_answers_a_ping(server, bus):
+    """Raw closes the descriptors that it receives, so it never has too many publishers."""
+    raw = raw_of(server, 1)
+    for _ in range(512):
+        same(raw.call(NAME, bus.path, BUS, 'OpenPublisher', '(sa{sv})', 'ndjson', {}), (0,))
+    serial = raw.send(NAME, bus.path, BUS, 'OpenPublisher', '(sa{sv})', 'ndjson', {})
+    if not raw.calls:
+        raw.read()
+    same([call.get_member() for call in raw.calls], ['Ping'])
+    publish_through_a_socket(bus.of(client_of(server, 1)))
+    same((raw.buffer, select.select([raw.socket], [], [], 0.1)[0]), (b'', []))
+    while (message := raw.calls.pop() if raw.calls else raw.read()).get_reply_serial() != serial:
+        raw.calls.clear()
+        raw.reply(message)
+    same(message.get_error_name(), None)
+    raw.leave()
+
+
+@on_both
+def unread_replies_of_one_user_hold_up_no_other(server, bus):
+    bus.publish(data=PAYLOAD)
+    stalled = stall_with_large_replies(server, bus, 1)
+    settle(500)
+    reader = bus.of(client_of(server, 2))
+    for _ in range(5):
+        same(len(reader.fetch()), 1)
+    for raw in stalled:
+        raw.leave()
+
+
+@on('dbus-daemon')
+def small_events_count_with_their_size_on_the_wire(server, bus):
+    bus.publish_count(1024)
+    stalled = raw_of(server, 1)
+    stalled.fetch(bus.path, times=128)
+    wait_until(lambda: held_by_dbus_daemon(bus) > 4 * MIB)
+    held = held_by_dbus_daemon(bus)
+    assert held < 7.3 * MIB, held
+    stalled.leave()
+
+
+@on('dbus-daemon', is_long=True)
+def small_unread_replies_of_many_users_hold_up_no_reader(server, bus):
+    bus.publish(data=PAYLOAD)
+    small = bus.client.bus('small')
+    small.publish(data='"' + 'x' * 15000 + '"')
+    stalled = [raw for user in range(1, 7) for raw in stall_with_large_replies(server, bus, user)]
+    many = [raw_of(server, user) for user in range(1, 7) for _ in range(180)]
+    for raw in many:
+        # A signal to itself fills its socket, which takes much less time than small replies would.
+        filler = Gio.DBusMessage.new_signal('/a', 'a.b', 'c')
+        filler.set_destination(raw.name)
+        raw.repeat(filler, '(s)', ('x' * 300000,), 1)
+        raw.fetch(small.path, times=10)
+        bus.get('Name')
+    # Calls that have waited for 20 s fail, and their errors take room too.
+    expect('QuotaExceeded', bus.fetch, says='other clients are not reading')
+    held = held_by_dbus_daemon(bus, 2500)
+    print(f'# dbus-daemon holds {held / MIB:.1f} MiB')
+    assert held < 73.5 * MIB, held
+
+    reader = small.of(client_of(server, 7))
+    for _ in range(20):
+        published = reader.publish()[0]
+        same(len(reader.fetch(published - 1)), 1)
+
+    # Every call is answered once its client reads.
+    last = many.pop()
+    for raw in stalled + many:
+        raw.leave()
+    unanswered = set(range(last.serial - 9, last.serial + 1))
+    while unanswered:
+        unanswered.discard(last.read().get_reply_serial())
+    last.leave()
+
+
+def create_buses(client, numbers):
+    """Each takes more than 1 KiB in a listing."""
+    for number in numbers:
+        client.bus(f'{number}'.rjust(255, '-'))
+
+
+@on(*KINDS, is_long=True)
 def unread_listings_hold_up_nobody(server, bus):
-    for number in range(800):
-        bus.client.bus(f'{number}'.rjust(255, '-'))
+    create_buses(bus.client, range(800))
     stalled = [raw_of(server, 1) for _ in range(200)]
     for raw in stalled:
         raw.send(NAME, ROOT, OBJECT_MANAGER, 'GetManagedObjects')
         bus.publish()
-    expect('QuotaExceeded', bus.client.call, ROOT, OBJECT_MANAGER, 'GetManagedObjects', says='not reading')
+    neighbor = client_of(server, 1)
+    expect('QuotaExceeded', neighbor.call, ROOT, OBJECT_MANAGER, 'GetManagedObjects', says='not reading')
+    same(len(bus.client.call(ROOT, OBJECT_MANAGER, 'GetManagedObjects')[0]), 801)
     for raw in stalled:
         raw.leave()
-    wait_until(lambda: bus.client.test('PeerCount')[0] == 1)
-    same(len(bus.client.call(ROOT, OBJECT_MANAGER, 'GetManagedObjects')[0]), 801)
+    wait_until(lambda: bus.client.test('PeerCount')[0] == 2)
+    same(len(neighbor.call(ROOT, OBJECT_MANAGER, 'GetManagedObjects')[0]), 801)
 
 
-if IS_LONG:
-    on_both(unread_listings_hold_up_nobody)
+@on('dbus-daemon', is_long=True)
+def a_reply_is_at_most_20_mib(server, bus):
+    """The message bus would disconnect headwayd for a message of 32 MiB."""
+    def list_buses():
+        return bus.client.connection.call_sync(NAME, ROOT, OBJECT_MANAGER, 'GetManagedObjects', None, None, 0, DEADLINE * 1000, None)
+
+    create_buses(bus.client, range(200))
+    fitting = 200 * 20 * MIB // list_buses().get_size()
+    create_buses(bus.client, range(200, fitting - 200))
+    assert list_buses().get_size() > 19 * MIB
+    create_buses(bus.client, range(fitting - 200, fitting + 200))
+    expect('TooLarge', bus.client.call, ROOT, OBJECT_MANAGER, 'GetManagedObjects', says=str(20 * MIB))
+    bus.publish()
+
 
 suite.main()
