@@ -226,8 +226,8 @@ headway_client_finalize (GObject *object)
 
   headway_client_close (self);
   g_clear_pointer (&self->transients, hw_transients_free);
+  hw_lanes_clear (&self->lanes);
   hw_link_clear (&self->link);
-  g_mutex_clear (&self->lanes.lock);
   G_OBJECT_CLASS (headway_client_parent_class)->finalize (object);
 }
 

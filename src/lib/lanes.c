@@ -3,6 +3,8 @@
 
 #include "lib/lanes.h"
 
+#include <glib/gi18n-lib.h>
+
 typedef struct
 {
   HwPump *pump;           /* owned; guards `jobs` */
@@ -10,6 +12,9 @@ typedef struct
   GSource *closed_source; /* owned */
   GThread *thread;        /* only compared */
   int n_users;            /* atomic: jobs and callers; at 0 any thread may take the lane */
+  gboolean is_exiting;    /* no callback will run any more, so failed publishes are counted */
+  guint n_failed;
+  GError *failure; /* owned, nullable: of the first of those */
 } Lane;
 
 typedef struct
@@ -55,6 +60,9 @@ end_job (HwCall *call, gpointer user_data)
   g_atomic_int_add (&lane->n_users, -1);
   if (task == NULL)
     return;
+  if (lane->is_exiting && call->is_publish && call->error != NULL &&
+      !g_cancellable_is_cancelled (g_task_get_cancellable (task)) && lane->n_failed++ == 0)
+    lane->failure = g_error_copy (call->error);
   if (call->error != NULL)
     g_task_return_error (task, g_steal_pointer (&call->error));
   else
@@ -174,6 +182,76 @@ hw_lanes_tidy (HwLanes *self)
     }
 }
 
+/* --- Exit ----------------------------------------------------------------------------------- */
+
+static guint
+count_publishes (Lane *lane)
+{
+  guint n = 0;
+
+  for (GList *at = lane->jobs.head; at != NULL; at = at->next)
+    n += ((Job *) at->data)->call->is_publish ? 1 : 0;
+  return n;
+}
+
+/* Gives up after `retry-ms` without an answer, like a publisher. Precondition: the pump is locked.
+ */
+static void
+finish_publishes (Lane *lane, gint64 start_us)
+{
+  gint64 patience_us =
+    MAX (hw_pump_get_link (lane->pump)->retry_ms, 1000) * G_TIME_SPAN_MILLISECOND;
+  gint64 deadline_us = start_us + patience_us;
+  guint n_lost;
+
+  if (count_publishes (lane) == 0)
+    return;
+  lane->is_exiting = TRUE;
+  while (lane->jobs.length > 0 && g_get_monotonic_time () < deadline_us)
+    {
+      guint n_jobs = lane->jobs.length;
+
+      hw_pump_wait (lane->pump, NULL, deadline_us);
+      if (lane->jobs.length < n_jobs)
+        deadline_us = MIN (g_get_monotonic_time () + patience_us, start_us + HW_FINAL_FLUSH_MAX_US);
+    }
+  n_lost = lane->n_failed + count_publishes (lane);
+  if (n_lost > 0)
+    g_warning (_ ("%u of the asynchronous publishes were not confirmed before the program exited: "
+                  "%s; wait for their results to handle this error"),
+               n_lost,
+               lane->failure != NULL ? lane->failure->message
+                                     : _ ("headwayd did not answer in time"));
+  g_clear_error (&lane->failure);
+}
+
+/* A thread that is blocked in a call has locked its lane, and runs the calls in it. */
+static void
+finish_at_exit (gpointer data, gint64 start_us)
+{
+  HwLanes *self = data;
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+
+  for (GSList *at = self->lanes; at != NULL; at = at->next)
+    {
+      Lane *lane = at->data;
+
+      if (!hw_pump_trylock (lane->pump))
+        continue;
+      finish_publishes (lane, start_us);
+      hw_pump_unlock (lane->pump);
+    }
+}
+
+void
+hw_lanes_clear (HwLanes *self)
+{
+  hw_process_remove_exit_hook (self);
+  g_mutex_clear (&self->lock);
+}
+
+/* --- Calls ---------------------------------------------------------------------------------- */
+
 GVariant *
 hw_lanes_run (HwLanes *self, HwCall *call, GCancellable *cancellable, GError **error)
 {
@@ -202,6 +280,8 @@ hw_lanes_run_async (HwLanes *self,
   Lane *lane = take_lane (self);
   Job *job = g_new0 (Job, 1);
 
+  if (call->is_publish)
+    hw_process_add_exit_hook (finish_at_exit, self);
   job->call = call;
   job->task = g_task_new (self->client, cancellable, callback, user_data);
   g_task_set_task_data (job->task, job, g_free);

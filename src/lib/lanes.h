@@ -23,7 +23,7 @@ typedef struct
 
 /* @call: (transfer full). Returns: (transfer full): its result. */
 GVariant *hw_lanes_run (HwLanes *self, HwCall *call, GCancellable *cancellable, GError **error);
-/* @callback gets a GTask with that result. */
+/* @callback gets a GTask with that result. A normal exit of the process waits for a publish. */
 void hw_lanes_run_async (HwLanes *self,
                          HwCall *call,
                          GCancellable *cancellable,
@@ -31,5 +31,7 @@ void hw_lanes_run_async (HwLanes *self,
                          gpointer user_data);
 /* Takes idle lanes out of the application's contexts, and frees them once the link is closed. */
 void hw_lanes_tidy (HwLanes *self);
+/* Precondition: the link is closed, and no call is left. */
+void hw_lanes_clear (HwLanes *self);
 
 G_END_DECLS

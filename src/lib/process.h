@@ -19,6 +19,9 @@ gboolean hw_process_check_dbus (GError **error);
  * before every use of the pool. */
 gboolean hw_process_claim_thread_pool (GError **error);
 
+/* A final flush gives up after `retry-ms` without an answer, and in any case after this long. */
+#define HW_FINAL_FLUSH_MAX_US (30 * G_TIME_SPAN_SECOND)
+
 /* Sends what is still buffered. All hooks count their time limit from the same @start_us. */
 typedef void (*HwExitFunc) (gpointer data, gint64 start_us);
 

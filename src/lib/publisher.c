@@ -19,9 +19,6 @@
 #define PIECE_BYTES   (32 * 1024)
 /* A program without a main loop waits at most this long for a single event to leave. */
 #define OPENING_US (250 * G_TIME_SPAN_MILLISECOND)
-/* The final flush gives up after `retry-ms` without an answer, and in any case after this long.
- * After a cancelled wait, as with Ctrl-C, it gets only a second. */
-#define FINAL_FLUSH_MAX_US (30 * G_TIME_SPAN_SECOND)
 
 /**
  * HeadwayPublisher:
@@ -505,13 +502,14 @@ flush_in_background (gpointer data)
   return is_empty (self) ? HW_FLUSH_WATCHING : HW_FLUSH_STALLED;
 }
 
-/* Precondition: the pump is locked. */
+/* After a cancelled wait, as with Ctrl-C, this gets only a second. Precondition: the pump is
+ * locked. */
 static void
 flush_finally (HeadwayPublisher *self, gint64 start_us)
 {
   HwLink *link = hw_link_of (self->client);
   gint64 patience_us = MAX (link->retry_ms, 1000) * G_TIME_SPAN_MILLISECOND;
-  gint64 limit_us = start_us + (self->is_impatient ? G_TIME_SPAN_SECOND : FINAL_FLUSH_MAX_US);
+  gint64 limit_us = start_us + (self->is_impatient ? G_TIME_SPAN_SECOND : HW_FINAL_FLUSH_MAX_US);
   gint64 deadline_us = MIN (start_us + patience_us, limit_us);
 
   while (!is_empty (self) && hw_link_check (link, NULL))

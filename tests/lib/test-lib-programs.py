@@ -38,6 +38,29 @@ class Programs(Case):
             ctypes.CDLL(None).exit(0)""")
         self.assertEqual((self.output(program), self.last_id("kept")), (["3000"], 6000))
 
+    def test_exit_completes_asynchronous_publishes(self):
+        python = self.script("""
+            async def main():
+                for n in range(200): client.publish_async('python', 't', n)
+            asyncio.run(main())""")
+        javascript = self.gjs("for (let n = 0; n < 200; n++) client.publish_async('gjs', 't', n);")
+        self.assertEqual((self.output(python), self.output(javascript), self.last_id("python"), self.last_id("gjs")), ([], [], 200, 200))
+        refused = self.gjs("for (const topic of ['t', 't', 'a..b', 't']) client.publish_async('b', topic, 1);")
+        self.assertEqual((refused.wait_exit(), self.last_id("b")), (0, 3))
+        self.assertRegex("\n".join(refused.err), '1 of the asynchronous publishes.*topic')
+
+    def test_with_blocks_flush_the_publishers(self):
+        program = self.script("""
+            async def main():
+                async with Headway.Publisher(client=client, bus='async') as publisher:
+                    for n in range(500): await publisher.send_async('t', n)
+                print(publisher.n_published)
+            asyncio.run(main())
+            with client:
+                publisher = Headway.Publisher(client=client, bus='b')
+                for n in range(500): publisher.send('t', n)""")
+        self.assertEqual((self.output(program), self.last_id("b")), (["500"], 500))
+
     def test_a_final_flush_that_fails_is_logged(self):
         program = self.script("""
             Headway.Publisher(client=client, bus='b').send('a..b', 1)
@@ -162,9 +185,9 @@ class Programs(Case):
         for line, said in zip(self.output(python), ("ValueError", "quotes", "TypeError.*retained.*retain,"), strict=True):
             self.assertRegex(line, said)
         javascript = self.gjs("""
-            for (const data of [NaN, {a: [Infinity]}, undefined])
+            for (const data of [NaN, {a: [Infinity]}, undefined, new Map([[1, 2]]), [new Set([1])]])
                 try { client.publish('b', 't', data); } catch (error) { print(error.name); }""")
-        self.assertEqual((self.output(javascript), self.last_id("b")), (["TypeError"] * 3, 0))
+        self.assertEqual((self.output(javascript), self.last_id("b")), (["TypeError"] * 5, 0))
 
     def test_a_loop_learns_of_a_loss_that_no_event_follows(self):
         self.run_headway("pub", "b", "t", "1")
@@ -249,7 +272,7 @@ class Programs(Case):
 
     def test_gjs_has_objects_optional_arguments_and_promises(self):
         program = self.gjs("""
-            print(client.publish('b', 't', {a: 1}, {retain: true, key: 'k'}), await client.publish_async('b', 't', '"text"'));
+            print(client.publish('b', 't', {a: 1}, {retain: true, key: 'k', ttlMs: undefined}), await client.publish_async('b', 't', '"text"'));
             print((await client.get_values_async('b'))[0].json.a, client.get_values('b').length);
             await client.publish_async('b', 'a..b', 1).catch(error => print(error.matches(Headway.Error, Headway.Error.INVALID_TOPIC)));
             print(client.publish_finish(await new Promise(done => client.publish_async('b', 't', '1', null, (_, result) => done(result)))));

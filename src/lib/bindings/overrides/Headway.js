@@ -21,15 +21,16 @@ function pad(args, length) {
     return Array.from({length}, (_, i) => args[i] ?? null);
 }
 
-// JSON.stringify() would turn such a number into null, which removes a retained value.
-function refuseNonFinite(_, value) {
-    if (typeof value === 'number' && !Number.isFinite(value))
+// JSON.stringify() would turn such a number into null, which removes a retained value, and such a
+// collection into {}.
+function refuseLossy(_, value) {
+    if ((typeof value === 'number' && !Number.isFinite(value)) || value instanceof Map || value instanceof Set)
         throw new TypeError(`JSON cannot express ${value}`);
     return value;
 }
 
 function toJson(data) {
-    const text = typeof data === 'string' ? data : JSON.stringify(data, refuseNonFinite);
+    const text = typeof data === 'string' ? data : JSON.stringify(data, refuseLossy);
 
     if (text === undefined)
         throw new TypeError(`JSON cannot express a value of the type ${typeof data}`);
@@ -56,7 +57,8 @@ function wrapPair(prototype, name, nArguments, isBlockingCancellable) {
 
 // `rest` may begin with a plain object that has further properties of the event.
 function takeEvent(Headway, topic, data, rest) {
-    const {meta = null, ...options} = rest[0]?.constructor === Object ? rest.shift() : {};
+    const {meta = null, ...given} = rest[0]?.constructor === Object ? rest.shift() : {};
+    const options = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
 
     return new Headway.Event({...options, topic, data: toJson(data), meta: meta === null ? null : toJson(meta)});
 }

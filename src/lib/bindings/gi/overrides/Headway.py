@@ -340,6 +340,14 @@ _send_now = _raising(_module.Publisher.send)
 _send_event_now = _raising(_module.Publisher.send_event)
 
 
+class _ThreadState(threading.local):
+    def __init__(self) -> None:
+        self.publishers: weakref.WeakSet[Any] = weakref.WeakSet()
+
+
+_this_thread = _ThreadState()
+
+
 def _take_event(topic: str, data: Any, keywords: dict[str, Any]) -> Any:
     """Makes an event, and removes its options from `keywords`."""
     if unknown := keywords.keys() - {*_EVENT_OPTIONS, 'at', 'cancellable', 'callback', 'user_data'}:
@@ -387,6 +395,7 @@ def _init_publisher(self: Any, *arguments: Any, **keywords: Any) -> None:
             publisher.flush()
 
     GObject.Object.__init__(self, *arguments, **keywords)
+    _this_thread.publishers.add(self)
     if 'multiprocessing.util' in sys.modules and sys.modules['multiprocessing'].parent_process() is not None:
         sys.modules['multiprocessing.util'].Finalize(self, flush, (weakref.ref(self),), exitpriority=0)
 
@@ -460,6 +469,25 @@ def _exit_publisher(self: Any, kind: Any, error: Any, traceback: Any) -> None:
         self.flush()
 
 
+async def _enter_async(self: Any) -> Any:
+    return self
+
+
+async def _exit_publisher_async(self: Any, kind: Any, error: Any, traceback: Any) -> None:
+    if error is None:
+        await self.flush_async()
+
+
+def _exit_client(self: Any, kind: Any, error: Any, traceback: Any) -> None:
+    """Closing the client would discard what its publishers have not sent yet."""
+    try:
+        for publisher in list(_this_thread.publishers):
+            if publisher.client is self:
+                _exit_publisher(publisher, kind, error, traceback)
+    finally:
+        self.close()
+
+
 def _exit_job(self: Any, kind: Any, error: Any, traceback: Any) -> bool:
     """Acknowledges the job. An exception fails this attempt, and the program continues; Ctrl-C and sys.exit() release it."""
     if error is None:
@@ -493,7 +521,8 @@ for _cls in _module.Subscription, _module.Worker:
 _send_event_later = _module.Publisher.send_event
 _module.Publisher.send, _module.Publisher.send_async, _module.Publisher.send_event = _send, _send_async, _send_event
 _module.Publisher.__init__, _module.Publisher.__exit__ = _init_publisher, _exit_publisher
-_module.Job.__exit__ = _exit_job
+_module.Publisher.__aenter__, _module.Publisher.__aexit__ = _enter_async, _exit_publisher_async
+_module.Client.__exit__, _module.Job.__exit__ = _exit_client, _exit_job
 _module.Client.publish, _module.Client.publish_async = _publish, _publish_async
 _module.Client.schedule, _module.Client.schedule_async = map(_taking_data, (_module.Client.schedule, _module.Client.schedule_async))
 _module.Client.open_connection = _raising(_module.Client.open_connection)
