@@ -182,6 +182,18 @@ is_bus_gone (const GError *error)
          hw_failure_is (error, HEADWAY_ERROR_NO_SUCH_BUS);
 }
 
+/* All events of a bus that does not exist yet are in the future, including the one that creates it.
+ */
+static void
+start_at_oldest (HwLeases *self)
+{
+  g_autoptr (GVariant) given = g_steal_pointer (&self->group_options);
+  g_auto (GVariantDict) options = G_VARIANT_DICT_INIT (given);
+
+  g_variant_dict_remove (&options, "from");
+  self->group_options = g_variant_ref_sink (g_variant_dict_end (&options));
+}
+
 /* Returns: whether the call is to be made again. If not, the worker ends. */
 static gboolean
 handle_failure (HwLeases *self, const GError *error)
@@ -190,6 +202,8 @@ handle_failure (HwLeases *self, const GError *error)
 
   self->status.is_connected = FALSE;
   self->status.is_awaited = is_awaited;
+  if (is_awaited && self->group_options != NULL)
+    start_at_oldest (self);
   if (!is_awaited && !hw_failure_is (error, HEADWAY_ERROR_UNAVAILABLE) &&
       !hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED))
     {

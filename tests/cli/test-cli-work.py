@@ -152,6 +152,12 @@ class Work(Case):
         self.run_headway("close", "news")
         self.assertEqual((worker.wait_exit(), worker.out), (0, ["1"]))
 
+    def test_from_now_includes_the_event_that_creates_the_bus(self):
+        worker = self.start("work", "news", "g", "--from=now", "--", "cat")
+        worker.wait_error('bus "news" does not exist yet')
+        self.publish(1, "news")
+        self.assertEqual(worker.wait_lines(1), ["1"])
+
     def test_options_of_the_group(self):
         self.publish(1)
         self.assertEqual(self.drain("t", "--from=now", "--by=topic", "--ordered", "--type=message,b", "--retry-delay=2m")[0], "")
