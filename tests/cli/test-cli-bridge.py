@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What `headway bridge BUS NAME` says when it cannot publish what was asked for."""
+"""What `headway bridge` says when it cannot publish what was asked for."""
 
 import os
 import sys
@@ -50,6 +50,16 @@ class Messages(Case):
         self.wait_value("S.one.Thing")
         self.assertEqual(sorted(self.stop(bridge)),
                          [f"{NAME} has nothing to publish at {path}; PATH must be the full path of an object" for path in ("/a/onw", "/a")])
+
+    def test_second_desktop_bridge_for_a_bus_is_refused(self):
+        self.env["DBUS_SYSTEM_BUS_ADDRESS"] = self.env["DBUS_SESSION_BUS_ADDRESS"]
+        self.serve({"/org/mpris/MediaPlayer2": {"org.mpris.MediaPlayer2.Player": {"PlaybackStatus": GLib.Variant("s", "Playing")}}},
+                   "org.mpris.MediaPlayer2.p")
+        other, first = self.start("bridge", "other"), self.start("bridge", "b")
+        self.wait_value("media.p")
+        self.assertIn('another bridge is already publishing to bus "b"', self.run_headway("bridge", "b", status=1)[1])
+        self.assertEqual(len(self.run_headway("log", "b", "--data")[0].splitlines()), 1)
+        self.assertEqual(self.stop(first) + self.stop(other), [])
 
     def test_service_without_objects(self):
         self.serve({})

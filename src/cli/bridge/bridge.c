@@ -11,6 +11,9 @@
 #include <glib/gi18n.h>
 #include <string.h>
 
+/* From the D-Bus specification. */
+#define REQUEST_NAME_REPLY_EXISTS 3
+
 typedef struct
 {
   GMainLoop *loop;        /* owned */
@@ -74,15 +77,46 @@ connect_to (Bridge *self, GBusType type, GError **error)
   return connection;
 }
 
+/* A second bridge would replace the values of the first, and remove them when it exits. A name on
+ * the session bus serves as the lock; a sandbox that may not own it goes without. */
+static gboolean
+lock_desktop (const HwCli *cli, GDBusConnection *session, const char *bus, GError **error)
+{
+  g_autofree char *target = g_strdup_printf ("%d %s %s", cli->use_system,
+                                             cli->bus_address != NULL ? cli->bus_address : "", bus);
+  g_autofree char *digest = g_compute_checksum_for_string (G_CHECKSUM_SHA256, target, -1);
+  g_autofree char *name = g_strdup_printf ("org.headway.Bridge._%.32s", digest);
+  g_autoptr (GVariant) reply =
+      g_dbus_connection_call_sync (session, "org.freedesktop.DBus", "/org/freedesktop/DBus",
+                                   "org.freedesktop.DBus", "RequestName",
+                                   g_variant_new ("(su)", name,
+                                                  G_BUS_NAME_OWNER_FLAGS_DO_NOT_QUEUE),
+                                   G_VARIANT_TYPE ("(u)"), G_DBUS_CALL_FLAGS_NONE, -1, NULL, NULL);
+  guint32 result = 0;
+
+  if (reply != NULL)
+    g_variant_get (reply, "(u)", &result);
+  if (result != REQUEST_NAME_REPLY_EXISTS)
+    return TRUE;
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+               _ ("another bridge is already publishing to bus \"%s\"; see systemctl --user status "
+                  "headway-bridge"),
+               bus);
+  return FALSE;
+}
+
 /* One of the two message buses is enough, as in a container or on a server. */
 static void
-watch_desktop (Bridge *self, HwBridgeQueue *queue, GPtrArray *watches)
+watch_desktop (
+  Bridge *self, const HwCli *cli, const char *bus, HwBridgeQueue *queue, GPtrArray *watches)
 {
   g_autoptr (GError) system_error = NULL;
   g_autoptr (GError) session_error = NULL;
   GDBusConnection *system = connect_to (self, G_BUS_TYPE_SYSTEM, &system_error);
   GDBusConnection *session = connect_to (self, G_BUS_TYPE_SESSION, &session_error);
 
+  if (session != NULL && !lock_desktop (cli, session, bus, &self->error))
+    return;
   if (system != NULL)
     hw_desktop_watch_system (system, queue, watches);
   else
@@ -114,7 +148,7 @@ run (HwCli *cli, char **words, GBusType from, const char *prefix)
   headway_client_create_bus_async (hw_cli_get_client (cli), words[0], NULL, NULL, on_created,
                                    &self);
   if (words[1] == NULL)
-    watch_desktop (&self, queue, watches);
+    watch_desktop (&self, cli, words[0], queue, watches);
   else if ((connection = connect_to (&self, from, &self.error)) != NULL)
     g_ptr_array_add (watches, hw_generic_bridge_watch (&generic, connection, words[1]));
   if (self.error == NULL)
