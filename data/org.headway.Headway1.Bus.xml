@@ -40,6 +40,7 @@
         - ``key`` (s): an idempotency key, 1 to 128 characters from A-Z a-z 0-9 . _ : @ / + = -. Publishing the same event again with the same key publishes nothing, returns the original id and sets ``duplicate`` (b) in @outcome, so a publisher that got no reply can safely retry. Keys are scoped to the bus and the principal, and are remembered for ``key-seconds``. Reusing a key for different contents fails with ``KeyReused``
         - ``ttl-ms`` (t): with ``retain``, remove the value after this many milliseconds unless it has been replaced
         - ``transient`` (b): with ``retain``, remove the value when the calling connection closes or headwayd restarts
+        - ``restore`` (b): with ``transient``, publish nothing if the topic has a value that is not transient. The call then returns the id of that value and sets ``duplicate``. Use this when you publish a value again after a restart of headwayd
         - ``delay-ms`` (t), ``at`` (t): schedule the event for this many milliseconds from now, or for this time in milliseconds since 1970, at most a year ahead. @id is then 0, and @outcome has only the time as ``at`` (t)
         - ``replace`` (b): for a scheduled event, treat ``key`` as its name, and replace the waiting event that has this name
 
@@ -101,7 +102,7 @@
         @publisher: One end of a socket pair.
         @since: 0.1
 
-        Returns a stream socket, which is the fastest way to publish. Each line written to it is one event as a JSON object, as for ``POST`` in the HTTP API: ``data``, ``topic`` or ``type`` or both, and optionally ``principal``, ``originatorClientId``, ``final``, ``retain``, ``ttlMs``, ``transient`` (the value ends with this stream), ``delayMs``, ``at``, ``replace``, ``key`` and ``_meta``. headwayd replies to each line on the same socket, in order, with ``{"id":n}``, with ``{"id":n,"duplicate":true}`` for a repeated key, with ``{"at":ms}`` for a scheduled event, or with ``{"error":text,"code":word,"line":n}``. The codes are those of the HTTP API, with ``position``, ``limit``, ``retryAfterMs`` or ``reason`` where they apply. You can write many lines before you read, but headwayd stops reading while 64 KiB of replies are unread.
+        Returns a stream socket, which is the fastest way to publish. Each line written to it is one event as a JSON object, as for ``POST`` in the HTTP API: ``data``, ``topic`` or ``type`` or both, and optionally ``principal``, ``originatorClientId``, ``final``, ``retain``, ``ttlMs``, ``transient`` (the value ends with this stream), ``restore``, ``delayMs``, ``at``, ``replace``, ``key`` and ``_meta``. headwayd replies to each line on the same socket, in order, with ``{"id":n}``, with ``{"id":n,"duplicate":true}`` for a repeated key, with ``{"at":ms}`` for a scheduled event, or with ``{"error":text,"code":word,"line":n}``. The codes are those of the HTTP API, with ``position``, ``limit``, ``retryAfterMs`` or ``reason`` where they apply. You can write many lines before you read, but headwayd stops reading while 64 KiB of replies are unread.
 
         - ``principal`` (s): the principal for lines that do not name one, as for Publish(); default: the caller's own
         - ``client`` (s): the ``originatorClientId`` for lines that do not have one, 1 to 128 characters from ``A-Z a-z 0-9 . _ : -``

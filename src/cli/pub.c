@@ -409,7 +409,12 @@ on_waiting (HeadwayPublisher *publisher, guint64 number, const GError *reason, L
 {
   g_autofree char *text = hw_cli_describe_error (reason);
 
-  hw_cli_say (_ ("%s; waiting to resume at line %s"), text, HW_CLI_NUMBER (LINE_OF (self, number)));
+  /* No line is waiting, but transient values are. */
+  if (number == 0)
+    hw_cli_say ("%s", text);
+  else
+    hw_cli_say (_ ("%s; waiting to resume at line %s"), text,
+                HW_CLI_NUMBER (LINE_OF (self, number)));
 }
 
 static void
@@ -417,7 +422,9 @@ on_resumed (HeadwayPublisher *publisher, guint64 number, guint n_in_doubt, Lines
 {
   const char *line = HW_CLI_NUMBER (LINE_OF (self, number));
 
-  if (n_in_doubt == 0)
+  if (number == 0)
+    hw_cli_say (_ ("reconnected to headwayd"));
+  else if (n_in_doubt == 0)
     hw_cli_say (_ ("resuming at line %s"), line);
   else
     hw_cli_say (

@@ -158,6 +158,7 @@ static const HwOptionSpec publish_specs[] = {
   { "delay-ms", HW_OPTION_UINT64, G_STRUCT_OFFSET (PublishOptions, timing.delay_ms), 0, HW_ID_MAX },
   { "at", HW_OPTION_UINT64, G_STRUCT_OFFSET (PublishOptions, timing.at_ms), 0, HW_ID_MAX },
   { "replace", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, timing.replaces) },
+  { "restore", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, timing.restores) },
   { NULL },
 };
 
@@ -207,6 +208,7 @@ set_timing (HwBatch *batch, const HwDBusTiming *timing, HwInstant now, GError **
   if (timing->at_ms != NO_TIME)
     batch->at_ms = MAX ((gint64) timing->at_ms, 1);
   batch->replaces = timing->replaces;
+  batch->restores = timing->restores;
   return TRUE;
 }
 
@@ -219,6 +221,7 @@ set_batch_options (
                       : read->timing.delay_ms != NO_TIME ? "delay-ms"
                       : read->timing.at_ms != NO_TIME    ? "at"
                       : read->timing.replaces            ? "replace"
+                      : read->timing.restores            ? "restore"
                                                          : NULL;
 
   if (given == NULL)

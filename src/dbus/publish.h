@@ -23,6 +23,7 @@ typedef struct
   guint64 delay_ms;
   guint64 at_ms;
   gboolean replaces;
+  gboolean restores;
 } HwDBusTiming;
 
 /**

@@ -98,7 +98,7 @@ hw_engine_publish (
     }
   else if (G_UNLIKELY (batch->at_ms != 0))
     hw_schedule_add (hw_timed_ensure_schedule (bus->hooks.data), caller, batch, now);
-  else
+  else if (G_LIKELY (!batch->restores) || !hw_timed_skip_restore (bus, batch))
     submit (self, caller, bus, batch, now);
 }
 

@@ -7,9 +7,11 @@
 #include "http/presences.h"
 
 #include "base/error.h"
-#include "engine/log/keys.h"
 
 #include <string.h>
+
+#define NAME_MAX_BYTES  128
+#define NAME_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "._~-"
 
 #define WAIT_US_DEFAULT ((gint64) 20 * G_USEC_PER_SEC)
 /* The time from a response to the next request. */
@@ -153,12 +155,13 @@ find_entry (HwHttpRequest *request, const char *name)
 static gboolean
 check_name (const char *name, GError **error)
 {
-  if (hw_key_check (name, NULL))
+  gsize length = strlen (name);
+
+  if (length > 0 && length <= NAME_MAX_BYTES && strspn (name, NAME_CHARACTERS) == length)
     return TRUE;
   g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-               "invalid name of a presence: expected 1 to %d characters from "
-               "A-Z a-z 0-9 . _ : @ / - + =",
-               HW_KEY_MAX);
+               "invalid name of a presence: expected 1 to %d characters from A-Z a-z 0-9 . _ ~ -",
+               NAME_MAX_BYTES);
   return FALSE;
 }
 

@@ -30,7 +30,7 @@ typedef struct
   GSource *write_source;
   int fd; /* owned, -1: closed */
   HwLineBuffer answers;
-  /* owned: topic -> line. The transient values, which end with a socket and start the next one. */
+  /* owned: topic -> draft. The transient values, which end with a socket and start the next one. */
   GHashTable *transients;
   GString *restored; /* owned: the unsent part of the transient values that start this socket */
   guint n_restoring; /* answers to those that are still to come */
@@ -320,13 +320,19 @@ on_readable (int fd, GIOCondition condition, gpointer user_data)
 
 /* --- Opening -------------------------------------------------------------------------------- */
 
-static void
-add_restored (gpointer topic, gpointer line, gpointer user_data)
+/* Returns: whether the value has expired. */
+static gboolean
+add_restored (gpointer topic, gpointer held, gpointer user_data)
 {
   Outlet *self = user_data;
+  g_autoptr (HeadwayEvent) draft = hw_draft_restore (held);
 
-  g_string_append_c (g_string_append (self->restored, line), '\n');
+  if (draft == NULL)
+    return TRUE;
+  hw_draft_append_json (draft, NULL, self->restored);
+  g_string_append_c (self->restored, '\n');
   self->n_restoring++;
+  return FALSE;
 }
 
 static void
@@ -347,7 +353,7 @@ on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
   if (self->away_since_us > 0)
     self->outlet.resumed (self->outlet.publisher, count_in_doubt (self));
   if (self->was_open)
-    g_hash_table_foreach (self->transients, add_restored, self);
+    g_hash_table_foreach_remove (self->transients, add_restored, self);
   self->was_open = TRUE;
   push (&self->outlet);
 }
@@ -478,17 +484,12 @@ static void
 note_value (HwOutlet *outlet, const HeadwayEvent *draft)
 {
   Outlet *self = (Outlet *) outlet;
-  GString *line;
 
-  if (!hw_draft_is_transient_value (draft))
-    {
-      g_hash_table_remove (self->transients, hw_draft_get_topic (draft));
-      return;
-    }
-  line = g_string_new (NULL);
-  hw_draft_append_json (draft, NULL, line);
-  g_hash_table_insert (self->transients, g_strdup (hw_draft_get_topic (draft)),
-                       g_string_free (line, FALSE));
+  if (hw_draft_is_transient_value (draft))
+    g_hash_table_insert (self->transients, g_strdup (hw_draft_get_topic (draft)),
+                         hw_draft_hold (draft, NULL));
+  else
+    g_hash_table_remove (self->transients, hw_draft_get_topic (draft));
 }
 
 /* Transient values need a watch for a restart of headwayd. */
@@ -516,7 +517,7 @@ hw_dbus_outlet_new (const HwOutlet *outlet)
   Outlet *self = g_new (Outlet, 1);
 
   *self = (Outlet){ .outlet = *outlet, .fd = -1, .restored = g_string_new (NULL) };
-  self->transients = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free);
+  self->transients = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_object_unref);
   self->outlet.note_value = note_value;
   self->outlet.is_watching = is_watching;
   self->outlet.push = push;

@@ -845,6 +845,32 @@ hw_draft_copy (const HeadwayEvent *draft, const char *key)
   return self;
 }
 
+HeadwayEvent *
+hw_draft_hold (const HeadwayEvent *draft, const char *key)
+{
+  HeadwayEvent *self = hw_draft_copy (draft, key);
+
+  self->timestamp = g_get_real_time ();
+  return self;
+}
+
+HeadwayEvent *
+hw_draft_restore (const HeadwayEvent *held)
+{
+  guint64 age_ms = (guint64) MAX (g_get_real_time () - held->timestamp, 0) / 1000;
+  HeadwayEvent *self;
+
+  if (held->ttl_ms > 0 && age_ms >= held->ttl_ms)
+    return NULL;
+  self = hw_draft_copy (held, held->key);
+  /* An idempotency key only matches the same contents. */
+  if (held->key != NULL)
+    return self;
+  self->restore = held->transient;
+  self->ttl_ms -= held->ttl_ms > 0 ? age_ms : 0;
+  return self;
+}
+
 static gint64
 read_timestamp (const char *meta)
 {
@@ -1181,6 +1207,7 @@ hw_draft_append_json (const HeadwayEvent *draft, const char *key, GString *json)
   append_json (json, ",\"final\":", draft->final ? "true" : NULL);
   append_json (json, ",\"transient\":", draft->transient ? "true" : NULL);
   append_json (json, ",\"replace\":", draft->replace ? "true" : NULL);
+  append_json (json, ",\"restore\":", draft->restore ? "true" : NULL);
   append_number (json, "ttlMs", draft->ttl_ms);
   append_number (json, "delayMs", draft->delay_ms);
   append_number (json, "at", get_at_ms (draft));
@@ -1209,6 +1236,8 @@ hw_draft_to_variant (const HeadwayEvent *draft, const char *key)
     g_variant_dict_insert (&options, "transient", "b", TRUE);
   if (draft->replace)
     g_variant_dict_insert (&options, "replace", "b", TRUE);
+  if (draft->restore)
+    g_variant_dict_insert (&options, "restore", "b", TRUE);
   if (draft->ttl_ms > 0)
     g_variant_dict_insert (&options, "ttl-ms", "t", draft->ttl_ms);
   if (draft->delay_ms > 0)

@@ -29,6 +29,7 @@ struct _HeadwayEvent
   gboolean final;
   gboolean transient;
   gboolean replace;
+  gboolean restore;
   guint64 ttl_ms;
   guint64 delay_ms;
   gint64 at;
@@ -84,6 +85,11 @@ hw_draft_is_transient_value (const HeadwayEvent *draft)
 
 /* Returns: (transfer full): a copy with @key (nullable). */
 HeadwayEvent *hw_draft_copy (const HeadwayEvent *draft, const char *key);
+/* The same for a value that is being published now, and may have to be restored later. */
+HeadwayEvent *hw_draft_hold (const HeadwayEvent *draft, const char *key);
+/* Returns: (transfer full) (nullable): the draft that publishes @held again; NULL if its time to
+ * live has passed. */
+HeadwayEvent *hw_draft_restore (const HeadwayEvent *held);
 /* Checks all that could break the message around the draft. headwayd checks the rest. */
 gboolean hw_draft_check (const HeadwayEvent *draft, GError **error);
 /* Appends the object of `POST /bus/{bus}/events`, on one line. @key: (nullable). */

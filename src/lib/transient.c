@@ -94,7 +94,7 @@ hw_transients_note (HwTransients *self, const char *bus, const HeadwayEvent *dra
       return;
     }
   value = g_new (Value, 1);
-  *value = (Value){ g_strdup (bus), hw_draft_copy (draft, is_racing ? NULL : key) };
+  *value = (Value){ g_strdup (bus), hw_draft_hold (draft, is_racing ? NULL : key) };
   if (is_racing)
     make_due (self, name, value);
   g_hash_table_insert (self->values, g_steal_pointer (&name), value);
@@ -157,8 +157,11 @@ on_polled (HwCall *call, gpointer user_data)
     {
       gboolean is_refused = !hw_failure_is_transient (poll->error);
 
-      if (is_refused && !self->is_refused && g_cancellable_is_cancelled (self->gate))
-        g_message ("cannot keep transient values: %s", poll->error->message);
+      /* A proxy may pass the publishes but not this route, and their error would not say so. */
+      if (is_refused && !self->is_refused &&
+          (was_present || !hw_failure_is (poll->error, HEADWAY_ERROR_NOT_AUTHORIZED)))
+        g_message ("cannot keep transient values, because PUT /presences/NAME failed: %s",
+                   poll->error->message);
       self->poll_delay_ms =
         hw_next_delay (self->poll_delay_ms, is_refused ? REFUSED_DELAY_MAX_MS : DELAY_MAX_MS);
       self->poll_timer =
@@ -206,12 +209,18 @@ publish_next (HwTransients *self)
     {
       g_autofree char *name = g_queue_pop_head (&self->due);
       Value *value = g_hash_table_lookup (self->values, name);
+      g_autoptr (HeadwayEvent) draft = NULL;
 
       if (value == NULL || !value->is_due)
         continue;
       value->is_due = FALSE;
-      self->call =
-        hw_method_publish_events (hw_pump_get_link (self->pump), value->bus, &value->event, 1);
+      draft = hw_draft_restore (value->event);
+      if (draft == NULL)
+        {
+          g_hash_table_remove (self->values, name);
+          continue;
+        }
+      self->call = hw_method_publish_events (hw_pump_get_link (self->pump), value->bus, &draft, 1);
       self->call->is_passive = TRUE;
       hw_transients_prepare (self, self->call);
       if (!hw_draft_is_transient_value (value->event))

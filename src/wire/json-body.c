@@ -63,6 +63,7 @@ hw_batch_options_apply (const HwBatchOptions *self, HwBatch *batch, HwInstant no
   if (self->at_ms >= 0)
     batch->at_ms = MAX (self->at_ms, 1);
   batch->replaces = batch->replaces || self->replaces;
+  batch->restores = batch->restores || self->restores;
 }
 
 void
@@ -88,6 +89,7 @@ typedef enum
   MEMBER_DELAY,
   MEMBER_AT,
   MEMBER_REPLACE,
+  MEMBER_RESTORE,
   N_MEMBERS,
 } Member;
 
@@ -106,6 +108,7 @@ static const char *const member_names[N_MEMBERS] = {
   [MEMBER_DELAY] = "delayMs",
   [MEMBER_AT] = "at",
   [MEMBER_REPLACE] = "replace",
+  [MEMBER_RESTORE] = "restore",
 };
 
 static const gsize member_lengths[N_MEMBERS] = {
@@ -123,6 +126,7 @@ static const gsize member_lengths[N_MEMBERS] = {
   [MEMBER_DELAY] = sizeof "delayMs" - 1,
   [MEMBER_AT] = sizeof "at" - 1,
   [MEMBER_REPLACE] = sizeof "replace" - 1,
+  [MEMBER_RESTORE] = sizeof "restore" - 1,
 };
 
 static Member
@@ -239,6 +243,8 @@ take_member (HwPublishBody *self, Member member, const HwJson *value, GError **e
              hw_batch_options_check (&self->options, error);
     case MEMBER_REPLACE:
       return take_boolean (value, member, &self->options.replaces, error);
+    case MEMBER_RESTORE:
+      return take_boolean (value, member, &self->options.restores, error);
     case N_MEMBERS:
     default:
       g_assert_not_reached ();

@@ -29,6 +29,7 @@ typedef struct
   gint64 delay_ms; /* -1: not given */
   gint64 at_ms;    /* likewise */
   gboolean replaces;
+  gboolean restores;
 } HwBatchOptions;
 
 #define HW_BATCH_OPTIONS_INIT                                                                      \
@@ -40,7 +41,8 @@ typedef struct
 static inline gboolean
 hw_batch_options_are_set (const HwBatchOptions *self)
 {
-  return self->key != NULL || self->delay_ms >= 0 || self->at_ms >= 0 || self->replaces;
+  return self->key != NULL || self->delay_ms >= 0 || self->at_ms >= 0 || self->replaces ||
+         self->restores;
 }
 
 /* Sets the members of @batch that @self has. */

@@ -78,6 +78,7 @@ class Transient(Case):
         self.assertEqual(reader.wait_lines(1), ["playing"])
         self.restart_daemon()
         self.assertEqual(reader.wait_lines(3), ["playing", "null", "playing"])
+        self.assertNotIn("line 0", "".join(writer.err))
         writer.kill()
         self.assertEqual(reader.wait_lines(4)[3], "null")
 

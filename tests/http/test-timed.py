@@ -130,6 +130,15 @@ class PresenceTest(DaemonCase):
             self.ask("PUT", "/presences/p?wait=0", status=201, **header)
             header["Authorization"] = "Bearer " + self.ask("POST", "/tokens/player/renew")["token"]
 
+    def test_a_restored_value_replaces_only_a_transient_one(self):
+        self.ask("PUT", "/presences/p", status=201)
+        event = {"topic": "t", "data": 1, "retain": True}
+        restored = {**event, "transient": True, "restore": True}
+        self.assertEqual([self.ask("POST", "/bus/b/events?presence=p", body) for body in (restored, restored, event, restored)],
+                         [{"id": 1}, {"id": 2}, {"id": 3}, {"id": 3, "duplicate": True}])
+        for body in {**event, "restore": True}, [restored, restored]:
+            self.assertIn("restore", self.ask("POST", "/bus/b/events?presence=p", body, 400)["error"])
+
     def test_a_waiting_poll_does_not_delay_a_stop(self):
         self.ask("PUT", "/presences/p", status=201)
         poll = self.poll()
@@ -137,7 +146,7 @@ class PresenceTest(DaemonCase):
         self.assertEqual(poll.getresponse().status, 503)
 
     def test_limits_and_bad_requests(self):
-        for path, said in ("a%20b", "1 to 128"), ("x" * 129, "1 to 128"), ("p?wait=61", "0 to 60"):
+        for path, said in ("a%20b", "1 to 128"), ("a:b", "1 to 128"), ("x" * 129, "1 to 128"), ("p?wait=61", "0 to 60"):
             self.assertIn(said, self.ask("PUT", f"/presences/{path}", status=400)["error"])
         self.ask("GET", "/presences/p", status=405)
         self.hold(name="", status=400)

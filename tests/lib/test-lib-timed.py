@@ -47,6 +47,9 @@ class Transient(Case):
         lines = self.run_headway("get", bus, "--json", status=None)[0].splitlines()
         return {event["topic"]: event["data"] for event in map(json.loads, lines)}
 
+    def count(self, bus, topic):
+        return len(self.run_headway("log", bus, topic, "--data")[0].splitlines())
+
     def test_values_return_after_each_restart_and_end_with_their_program(self):
         self.run_headway("create", "client", "--storage=durable")
         program = self.script("""
@@ -62,6 +65,33 @@ class Transient(Case):
             self.wait(lambda: [self.values("client"), self.values("stream")] == [{"kept": 2}] * 2)
         program.kill()
         self.wait(lambda: [self.values("client"), self.values("stream")] == [{}] * 2)
+        self.assertEqual(program.err, [])
+
+    def test_restoring_respects_the_time_to_live_and_a_permanent_successor(self):
+        for bus in "client", "stream":
+            self.run_headway("create", bus, "--storage=durable")
+        program = self.script("""
+            publisher = Headway.Publisher(client=client, bus='stream')
+            for publish in lambda *a, **k: client.publish('client', *a, **k), publisher.send:
+                for topic, ttl_ms in ('expired', 50), ('replaced', 0), ('timed', 600000):
+                    publish(topic, 'false', retain=True, transient=True, ttl_ms=ttl_ms)
+            publisher.flush()
+            print('ready'); input()
+            client.publish('client', 'last', 1, retain=True, transient=True)
+            publisher.send('last', 1, retain=True, transient=True); input()""")
+        program.wait_lines(1)
+        for bus in "client", "stream":
+            self.run_headway("pub", bus, "replaced", "true", "--retain")
+            self.wait(lambda: "expired" not in self.values(bus))
+        self.restart_daemon()
+        for bus in "client", "stream":
+            self.wait(lambda: self.count(bus, "timed") == 3)
+        self.proceed(program)
+        for bus in "client", "stream":
+            self.wait(lambda: "last" in self.values(bus))
+            self.assertEqual(self.values(bus), {"replaced": True, "timed": False, "last": 1})
+            self.assertEqual(self.count(bus, "expired"), 2)
+            self.assertLessEqual(json.loads(self.run_headway("get", bus, "timed", "--json")[0])["_meta"]["ttlMs"], 600000 - 50)
         self.assertEqual(program.err, [])
 
     def test_values_are_published_once_and_end_with_their_publisher_or_client(self):
@@ -93,6 +123,15 @@ class TransientOverHttp(Transient):
         line.answers_to_lose = 1
         self.wait(lambda: line.cut() or self.last_id("b") > 1)
         self.wait(lambda: self.values("b") == {"t": 1} and line.answers_to_lose == 0)
+
+    def test_a_proxy_that_does_not_pass_the_poll_is_reported(self):
+        program = self.python(f"client = Headway.Client(uri={self.tcp_url + '/nowhere'!r}, token={self.token()!r})",
+                              "try: client.publish('b', 't', 1, retain=True, transient=True)", "except Headway.Error: pass")
+        self.assertEqual(program.wait_exit(), 0)
+        self.assertRegex("".join(program.err), "cannot keep transient values, because PUT /presences/NAME failed")
+
+    def token(self):
+        return self.run_headway("token", plain=True)[0].strip()
 
     def test_a_child_process_has_values_of_its_own(self):
         program = self.script("""

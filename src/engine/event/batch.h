@@ -67,6 +67,7 @@ struct _HwBatch
    * no ids, but the time here. */
   gint64 at_ms;
   gboolean replaces;      /* the key names a scheduled event, which this one replaces */
+  gboolean restores;      /* the one transient value yields to a value that is not transient */
   gboolean ignores_quota; /* a full bus takes it too */
   char *ends_record;      /* owned, nullable: a record of the log that its commit deletes */
 
@@ -99,7 +100,7 @@ void hw_batch_finish (HwBatch *self, const GError *error);
 static inline gboolean
 hw_batch_is_timed (const HwBatch *self)
 {
-  return self->has_expiring || self->at_ms != 0 || self->replaces;
+  return self->has_expiring || self->at_ms != 0 || self->replaces || self->restores;
 }
 
 /* The principal who answers for a batch: that of its first event, because one caller has published

@@ -225,6 +225,14 @@ hw_values_release (HwValues *self, const HwBatch *batch)
       release_event (self, g_ptr_array_index (batch->events, i));
 }
 
+HwEvent *
+hw_values_get (HwValues *self, const char *topic)
+{
+  const Topic *found = g_hash_table_lookup (self->topics, topic);
+
+  return found != NULL ? found->value : NULL;
+}
+
 gboolean
 hw_values_is_changing (HwValues *self, const char *topic)
 {

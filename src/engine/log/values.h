@@ -25,6 +25,8 @@ gboolean hw_values_reserve (HwValues *self,
 /* Ends the reservation, once @batch is published or refused. */
 void hw_values_release (HwValues *self, const HwBatch *batch);
 
+/* Returns: (transfer none) (nullable): the value of @topic. */
+HwEvent *hw_values_get (HwValues *self, const char *topic);
 /* Whether a retained event of @topic is waiting to be published. */
 gboolean hw_values_is_changing (HwValues *self, const char *topic);
 

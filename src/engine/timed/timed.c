@@ -21,6 +21,12 @@ hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, GError **
   if (bus->log->options.storage == HW_STORAGE_CLUSTER ||
       hw_bus_get_next_options (bus)->storage == HW_STORAGE_CLUSTER)
     return refuse_cluster (error);
+  if (batch->restores && (batch->events->len != 1 || !hw_batch_has_transient (batch)))
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                           "\"restore\" requires a single event with \"transient\"");
+      return FALSE;
+    }
   if (batch->at_ms != 0 || batch->replaces)
     return hw_schedule_check (batch, now, error);
   if (batch->presence != NULL || !hw_batch_has_transient (batch))
@@ -30,6 +36,20 @@ hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, GError **
                        "(ttlMs, --ttl) instead, or publish it on a stream of lines or with "
                        "presence=NAME");
   return FALSE;
+}
+
+gboolean
+hw_timed_skip_restore (const HwBus *bus, HwBatch *batch)
+{
+  const HwEvent *value =
+    hw_values_get (bus->log->values, hw_event_get_topic (g_ptr_array_index (batch->events, 0)));
+
+  if (value == NULL || hw_event_is_transient (value))
+    return FALSE;
+  batch->first_id = value->id;
+  batch->is_repetition = TRUE;
+  hw_batch_finish (batch, NULL);
+  return TRUE;
 }
 
 gboolean
