@@ -299,8 +299,8 @@ find_valued (const Interpreter *self, const char *argument)
   return NULL;
 }
 
-/* Returns: (nullable): the script or module that an interpreter runs; NULL if it has its program
- * from elsewhere. */
+/* Returns: (nullable): the script or module that an interpreter runs; "" if its program text is
+ * an argument, and NULL if it reads its standard input. */
 static const char *
 find_script (const Interpreter *self, const char *const *arguments)
 {
@@ -314,13 +314,15 @@ find_script (const Interpreter *self, const char *const *arguments)
         return arguments[1];
       if (*argument != '-')
         return argument;
-      if (argument[1] == '\0' || g_str_equal (argument, "--eval") ||
-          g_str_equal (argument, "--print") || g_str_equal (argument, "--command"))
+      if (argument[1] == '\0')
         return NULL;
+      if (g_str_equal (argument, "--eval") || g_str_equal (argument, "--print") ||
+          g_str_equal (argument, "--command"))
+        return "";
       if (!is_word && argument[1] != '-')
         letter = find_valued (self, argument);
       if (letter != NULL && strchr (self->code, *letter) != NULL)
-        return NULL;
+        return "";
       if (letter != NULL && *letter == self->module)
         return letter[1] != '\0' ? letter + 1 : arguments[1];
       if ((is_word || (letter != NULL && letter[1] == '\0')) && *++arguments == NULL)
@@ -404,6 +406,28 @@ open_parent (int directory)
   return openat (directory, path, O_PATH | O_DIRECTORY | O_CLOEXEC);
 }
 
+/* Whether a process is the `sh -c` through which a wrapper runs its command, as `flock -c` does. */
+static gboolean
+is_shell_of_wrapper (int directory)
+{
+  g_auto (GStrv) arguments = read_arguments (directory);
+  g_autofree char *name = g_path_get_basename (arguments[0] != NULL ? arguments[0] : "");
+  /* A login shell has a `-` in front. */
+  const Interpreter *interpreter = find_interpreter (name + (*name == '-'));
+  gboolean is_wrapped;
+  int parent;
+
+  if (interpreter == NULL ||
+      g_strcmp0 (find_script (interpreter, (const char *const *) arguments + 1), "") != 0)
+    return FALSE;
+  parent = open_parent (directory);
+  if (parent < 0)
+    return FALSE;
+  is_wrapped = is_wrapper (parent);
+  close (parent);
+  return is_wrapped;
+}
+
 /* The command `headway` speaks for the program that runs it, or else all who use it would be one
  * principal. At a prompt it speaks for itself. Returns: (transfer full) (nullable). */
 static char *
@@ -414,7 +438,8 @@ read_speaker (int directory)
   g_autofree char *parent = NULL;
   int fd = g_strcmp0 (name, "prog:headway") == 0 ? open_parent (directory) : -1;
 
-  for (guint i = 1; i < ANCESTORS_MAX && fd >= 0 && is_wrapper (fd); i++)
+  for (guint i = 1; i < ANCESTORS_MAX && fd >= 0 && (is_wrapper (fd) || is_shell_of_wrapper (fd));
+       i++)
     {
       int wrapper = fd;
 
