@@ -272,7 +272,8 @@ class Programs(Case):
 
     def test_gjs_has_objects_optional_arguments_and_promises(self):
         program = self.gjs("""
-            print(client.publish('b', 't', {a: 1}, {retain: true, key: 'k', ttlMs: undefined}), await client.publish_async('b', 't', '"text"'));
+            print(client.publish('b', 't', {a: 1}, {retain: true, key: 'k', ttlMs: undefined}),
+                  await client.publish_async('b', 't', '"text"'));
             print((await client.get_values_async('b'))[0].json.a, client.get_values('b').length);
             await client.publish_async('b', 'a..b', 1).catch(error => print(error.matches(Headway.Error, Headway.Error.INVALID_TOPIC)));
             print(client.publish_finish(await new Promise(done => client.publish_async('b', 't', '1', null, (_, result) => done(result)))));
