@@ -284,11 +284,18 @@ class PrincipalTest(AccessCase):
     def test_the_script_is_the_principal_and_not_its_wrappers(self) -> None:
         self.run_daemon()
         script = pathlib.Path(self.folder, "job.sh")
-        wrappers = ("", "timeout 60", "env A=1 nice timeout 60 xargs", f"flock {script}")
+        wrappers = ("", "timeout 60", "env A=1 nice timeout 60 xargs", f"flock {script}",
+                    """xargs sh -c '"$@"; exit' sh""", """timeout 60 sh -c 'xargs sh -c "$*; exit"; exit' sh""")
         script.write_text("".join(f'{wrapper} "$@" </dev/null\n' for wrapper in wrappers) + "exit\n", encoding="ascii")
         subprocess.run(["sh", "-e", script, os.environ["HEADWAY"], f"--bus-address={self.message_bus.address}", "pub", "b", "t", "1"],
                        stdout=subprocess.DEVNULL, check=True)
         self.assertEqual([event[3] for event in self.root.bus("b", "Fetch", "(tua{sv})", 0, 10, {})[0]], ["prog:job.sh"] * len(wrappers))
+
+    def test_a_shell_that_reads_commands_is_no_wrapper(self) -> None:
+        self.run_daemon()
+        subprocess.run(["timeout", "60", "sh"], input=f"{os.environ['HEADWAY']} --bus-address={self.message_bus.address} pub b t 1; exit\n",
+                       text=True, stdout=subprocess.DEVNULL, check=True)
+        self.assertEqual(self.root.bus("b", "Fetch", "(tua{sv})", 0, 10, {})[0][0][3], "prog:headway")
 
 
 class SetUpTest(AccessCase):
