@@ -29,8 +29,9 @@ struct _HwTransients
   GCancellable *gate;  /* owned, nullable: cancelled once the first poll has ended */
   HwCall *poll;        /* owned, nullable */
   GSource *poll_timer; /* owned, nullable */
-  gboolean is_refused; /* the last poll was, and the program has been told */
-  guint poll_delay_ms; /* 0: the last poll has succeeded */
+  gint64 polled_us;    /* when the last poll began */
+  gboolean is_refused; /* the last poll has failed with a lasting error */
+  guint backoff_ms;    /* 0: the last poll has succeeded */
 
   GMutex lock;        /* guards the members below */
   GHashTable *values; /* owned: "BUS TOPIC" -> Value */
@@ -136,6 +137,23 @@ on_owner_changed (GDBusConnection *connection,
 
 static gboolean start_poll (gpointer user_data);
 
+/* Returns: the milliseconds until the next poll. */
+static guint
+take_poll_error (HwTransients *self, const GError *error, gboolean was_present)
+{
+  gboolean is_refused = !hw_failure_is_transient (error);
+
+  /* A proxy may pass the publishes but not this route, and their error would not say so. */
+  if (is_refused && !self->is_refused &&
+      (was_present || !hw_failure_is (error, HEADWAY_ERROR_NOT_AUTHORIZED)))
+    g_message ("cannot keep transient values, because PUT /presences/NAME failed: %s",
+               error->message);
+  self->is_refused = is_refused;
+  self->backoff_ms =
+    hw_next_delay (self->backoff_ms, is_refused ? REFUSED_DELAY_MAX_MS : DELAY_MAX_MS);
+  return hw_failure_get_delay (error, self->backoff_ms);
+}
+
 /* After a failure the values are restored whatever the next response is, because the one that
  * reported a new presence may have been lost. */
 static void
@@ -143,33 +161,23 @@ on_polled (HwCall *call, gpointer user_data)
 {
   HwTransients *self = user_data;
   g_autoptr (HwCall) poll = g_steal_pointer (&self->poll);
-  gboolean has_failed = self->poll_delay_ms > 0;
+  gboolean has_failed = self->backoff_ms > 0;
   gboolean was_present = !has_failed && g_cancellable_is_cancelled (self->gate);
   gboolean is_lost = was_present && (poll->error != NULL || poll->http.status == 201);
+  guint delay_ms = 0;
 
   take_change (self, is_lost, poll->error == NULL && (is_lost || has_failed));
-  if (poll->error == NULL)
-    {
-      self->poll_delay_ms = 0;
-      start_poll (self);
-    }
+  if (poll->error != NULL)
+    delay_ms = take_poll_error (self, poll->error, was_present);
   else
     {
-      gboolean is_refused = !hw_failure_is_transient (poll->error);
-
-      /* A proxy may pass the publishes but not this route, and their error would not say so. */
-      if (is_refused && !self->is_refused &&
-          (was_present || !hw_failure_is (poll->error, HEADWAY_ERROR_NOT_AUTHORIZED)))
-        g_message ("cannot keep transient values, because PUT /presences/NAME failed: %s",
-                   poll->error->message);
-      self->poll_delay_ms =
-        hw_next_delay (self->poll_delay_ms, is_refused ? REFUSED_DELAY_MAX_MS : DELAY_MAX_MS);
-      self->poll_timer =
-        hw_pump_add (self->pump,
-                     g_timeout_source_new (hw_failure_get_delay (poll->error, self->poll_delay_ms)),
-                     start_poll, self);
+      self->backoff_ms = 0;
+      self->is_refused = FALSE;
+      /* A server that never holds a poll must not cause a busy loop. */
+      if (was_present && g_get_monotonic_time () - self->polled_us < G_TIME_SPAN_SECOND)
+        delay_ms = DELAY_MAX_MS;
     }
-  self->is_refused = poll->error != NULL && !hw_failure_is_transient (poll->error);
+  self->poll_timer = hw_pump_add (self->pump, g_timeout_source_new (delay_ms), start_poll, self);
   g_cancellable_cancel (self->gate);
 }
 
@@ -178,9 +186,10 @@ start_poll (gpointer user_data)
 {
   HwTransients *self = user_data;
   g_autofree char *path =
-    g_strconcat ("/presences/", self->presence, self->poll_delay_ms > 0 ? "?wait=0" : "", NULL);
+    g_strconcat ("/presences/", self->presence, self->backoff_ms > 0 ? "?wait=0" : "", NULL);
 
   hw_source_clear (&self->poll_timer);
+  self->polled_us = g_get_monotonic_time ();
   self->poll = hw_call_new (NULL, "PUT", path);
   hw_call_start (self->poll, self->pump, on_polled, self);
   return G_SOURCE_REMOVE;

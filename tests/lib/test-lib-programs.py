@@ -365,6 +365,12 @@ class Patience(Case):
             self.wait(lambda: len(times) >= 2)
             self.assertGreaterEqual(min(later - earlier for earlier, later in itertools.pairwise(times)), 1, call)
 
+    def test_a_poll_that_is_answered_at_once_is_not_repeated_at_once(self):
+        client, times = self.serve(200, list, '{"id":1}')
+        self.python(f"client = {client}", "client.publish('b', 't', 1, retain=True, transient=True); input()")
+        self.wait(lambda: len(times) >= 4)
+        self.assertGreater(times[3] - times[0], 0.9)
+
     def test_a_publish_fails_at_once_if_the_wait_would_pass_its_deadline(self):
         for status, seconds, code in (429, 3600, "rate-limited"), (503, 20, "unavailable"):
             client, times = self.serve(status, lambda: [f"Retry-After: {seconds}"], "busy")
