@@ -195,7 +195,7 @@ class FullBusTest(GroupsCase):
         with open(f"{self.folder}/flood", "w+", encoding="utf-8") as file:
             file.write(("x" * 1000 + "\n") * 5000)
             file.seek(0)
-            flood = self.spawn(HEADWAY, "pub", "jobs", "job", "--lines", "--principal=flood", stdin=file)
+            flood = self.spawn(HEADWAY, "pub", "jobs", "job", "--lines", "--principal=flood", stdin=file, stdout=subprocess.DEVNULL)
         event = {"topic": "job", "principal": "flood", "data": "x" * 1000}
         wait_until(lambda: self.counts()["waiting"] > 440, "half of the bus")
         refusal = self.ask("POST", "/events", [event] * 60)
