@@ -55,10 +55,11 @@ def count_ticks(pid):
 
 
 def cpu_seconds():
-    """What the machine has worked, and what this process with its descendants."""
+    """What all processes have worked, and what this one with its descendants. Interrupts are left out, because the syncs of a
+    contender cause enough of them to look like a disturbance."""
     with open('/proc/stat', encoding='ascii') as file:
-        user, nice, system, _, _, irq, softirq = (int(word) for word in file.readline().split()[1:8])
-    return [ticks / os.sysconf('SC_CLK_TCK') for ticks in (user + nice + system + irq + softirq, count_ticks(os.getpid()))]
+        user, nice, system = (int(word) for word in file.readline().split()[1:4])
+    return [ticks / os.sysconf('SC_CLK_TCK') for ticks in (user + nice + system, count_ticks(os.getpid()))]
 
 
 def measure(run, scale, keep_dirty):
