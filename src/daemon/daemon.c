@@ -223,6 +223,7 @@ reload (HwDaemon *self, gboolean is_in_place)
 void
 hw_daemon_reload (HwDaemon *self)
 {
+  hw_settings_watch_accept (self->settings_watch);
   reload (self, FALSE);
 }
 

@@ -85,12 +85,11 @@ take_event (HwSettingsWatch *self, const struct inotify_event *event)
   self->is_due = TRUE;
 }
 
-static gboolean
-on_readable (int fd, GIOCondition condition, gpointer user_data)
+static void
+read_events (HwSettingsWatch *self)
 {
-  HwSettingsWatch *self = user_data;
   _Alignas(struct inotify_event) char buffer[4096];
-  gssize length = read (fd, buffer, sizeof buffer);
+  gssize length = read (self->fd, buffer, sizeof buffer);
   const struct inotify_event *event;
 
   for (gssize i = 0; i < length; i += (gssize) (sizeof *event + event->len))
@@ -98,6 +97,14 @@ on_readable (int fd, GIOCondition condition, gpointer user_data)
       event = (const struct inotify_event *) (buffer + i);
       take_event (self, event);
     }
+}
+
+static gboolean
+on_readable (int fd, GIOCondition condition, gpointer user_data)
+{
+  HwSettingsWatch *self = user_data;
+
+  read_events (self);
   if (self->is_due && !self->is_writing)
     {
       self->is_due = FALSE;
@@ -168,6 +175,15 @@ hw_settings_watch_confirm (HwSettingsWatch *self)
     return TRUE;
   self->is_due = TRUE;
   return FALSE;
+}
+
+void
+hw_settings_watch_accept (HwSettingsWatch *self)
+{
+  if (self->fd >= 0)
+    read_events (self);
+  self->is_in_place = FALSE;
+  self->is_due = self->is_writing;
 }
 
 gboolean

@@ -23,6 +23,9 @@ void hw_settings_watch_free (HwSettingsWatch *self);
 /* Call this after reading the file. FALSE: somebody writes it, so forget what was read. `changed`
  * comes when it is whole. */
 gboolean hw_settings_watch_confirm (HwSettingsWatch *self);
+/* The administrator vouches for the files as they are now, and the caller is about to read them.
+ * That also holds if the read has to be repeated. */
+void hw_settings_watch_accept (HwSettingsWatch *self);
 /* Whether a file was written in place, which a writer that dies can leave incomplete. */
 gboolean hw_settings_watch_is_in_place (const HwSettingsWatch *self);
 

@@ -1040,6 +1040,19 @@ class SettingsTest(Case):
         self.config("max-buses=3")
         wait_until(lambda: "max-buses=3" in daemon.errors(), "the renamed file")
 
+    def test_sighup_confirms_a_file_while_its_neighbor_is_being_written(self) -> None:
+        path = self.config("max-buses=1")
+        daemon = self.run_daemon(f"--config={path}")
+        for number in range(2, 9):
+            with open(path, "w", encoding="utf-8") as file:
+                file.write(f"[headway]\nmax-buses={number}")
+            with open(f"{path}.neighbor", "wb", buffering=0) as neighbor:
+                for count in range(10000):
+                    neighbor.write(b"x")
+                    if count == 1000:
+                        daemon.kill(signal.SIGHUP)
+            wait_until(lambda: f"max-buses={number}" in daemon.errors(), "the confirmed file")
+
     def test_the_example_of_the_manual_is_valid(self) -> None:
         page = read_text(os.path.join(os.path.dirname(__file__), "../../docs/settings.md"))
         daemon = self.run_daemon(f"--config={self.config('')}", "--no-http")
