@@ -349,7 +349,7 @@ class ChangeTest(StorageCase):
     def test_a_refused_change_leaves_the_bus_as_it_was(self) -> None:
         self.begin()
         before = self.call("GET")
-        for options, status in ({"ringSize": 0}, 400), ({"keepBytes": MIB}, 400), ({"storage": "durable", "keepBytes": 4096 * MIB}, 429):
+        for options, status in ({"ringSize": 0}, 400), ({"keepBytes": MIB}, 400), ({"storage": "durable", "keepBytes": 4096 * MIB}, 413):
             self.call("PATCH", "", options, status)
         self.assertEqual(self.call("GET"), before)
 

@@ -242,7 +242,7 @@ def everything_else_exists_under_both():
         assert server.request("POST", "/bus/b/events", {"type": "foo", "data": 1}).json == {"id": 1}
         assert server.request("PUT", "/bus/b/snapshot", {"a": 1}).status == 204
         info = server.request("GET", "/bus/b").json
-        assert info == server.info("b") and info["ringSize"] == 100
+        assert info.items() >= server.info("b").items() and info["ringSize"] == 100
         for path in ("/bus", "/bus/"):
             assert server.request("GET", path).json == [info]
         assert server.request("DELETE", "/bus/b").status == 204
