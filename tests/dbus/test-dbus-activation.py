@@ -60,7 +60,7 @@ def by_library(address: str) -> str:
 
 
 def check(kind: type, publish: Callable[[str], str], is_installed: bool, *_: object) -> str | None:
-    if problem := kind.missing() or (publish is by_library and "LIBRARY_DIR" not in os.environ and "the bindings are not built"):
+    if problem := kind.missing():
         return problem
     with tempfile.TemporaryDirectory(prefix="headway-dbus-") as folder:
         services = pathlib.Path(folder, "system-services")
@@ -78,8 +78,11 @@ def check(kind: type, publish: Callable[[str], str], is_installed: bool, *_: obj
     return None
 
 
+# A build with sanitizers has no bindings, because Python cannot load such a library.
+CLIENTS = (by_command, by_library) if "LIBRARY_DIR" in os.environ else (by_command,)
+
 for title, message_bus_kind in KINDS.items():
-    for client in by_command, by_library:
+    for client in CLIENTS:
         for what, has_service in ("a_failed_activation_keeps_the_reason", True), ("a_missing_service_is_no_failed_activation", False):
             case = functools.partial(check, message_bus_kind, client, has_service)
             case.__name__ = f"{what}_{client.__name__}_under_{title}"
