@@ -242,7 +242,8 @@ def everything_else_exists_under_both():
         assert server.request("POST", "/bus/b/events", {"type": "foo", "data": 1}).json == {"id": 1}
         assert server.request("PUT", "/bus/b/snapshot", {"a": 1}).status == 204
         info = server.request("GET", "/bus/b").json
-        assert info.items() >= server.info("b").items() and info["ringSize"] == 100
+        limits = {name: info[name] for name in ("ringMaxBytes", "maxSubscribers", "maxQueuedBytes", "channelCapacity", "replayBudgetBytes")}
+        assert info == server.info("b") | limits and info["ringSize"] == 100
         for path in ("/bus", "/bus/"):
             assert server.request("GET", path).json == [info]
         assert server.request("DELETE", "/bus/b").status == 204
