@@ -68,6 +68,27 @@ class HttpScheduled(Scheduled):
     http = True
 
 
+class Waiting(Case):
+    def test_due_event_is_a_job(self):
+        self.run_headway("create", "b", "--queue")
+        worker = self.start("work", "b", "g", "--", "cat")
+        self.run_headway("pub", "b", "t", '"later"', "--in=100ms")
+        self.assertEqual(worker.wait_lines(1), ["later"])
+
+    def test_waiting_events_and_values_do_not_wake_the_daemon(self):
+        def count_wakeups():
+            with open(f"/proc/{self.daemon.pid}/status", encoding="utf-8") as file:
+                return next(int(line.split()[1]) for line in file if line.startswith("voluntary_ctxt_switches"))
+
+        self.run_headway("pub", "b", "t", "1", "--in=1h")
+        self.run_headway("pub", "b", "t", "1", "--retain", "--ttl=1h")
+        time.sleep(1)
+        before = count_wakeups()
+        time.sleep(3)
+        # The daemon has one housekeeping tick a second.
+        self.assertLessEqual(count_wakeups() - before, 5)
+
+
 class Transient(Case):
     def test_value_outlives_a_restart_but_not_its_publisher(self):
         self.run_headway("create", "b")
