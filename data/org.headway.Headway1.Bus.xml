@@ -143,7 +143,7 @@
         - ``max-queued`` (u): give the subscription a queue of this many events, 1 to 65536; ``stream`` only
         - ``budget-bytes`` (t): how many bytes (cost) can wait, 1 to 2^53-1; default: the setting ``route-budget-bytes``. A larger event is lost, with a ``gap`` whose reason is ``oversize``; ``routed`` only
         - ``eviction`` (s): which events are dropped when the budget is used up: ``oldest`` (the default), or ``fair`` for those of principals that exceed their share; ``routed`` only
-        - ``fair`` (b): for a slow subscriber with several publishers. Principals are served round-robin, also during the replay. Without ``budget-bytes``, an event is lost only if the bus has dropped it too. It selects ``routed`` with eviction ``fair``, and limits delivery to 16 events ahead in every way of reading. Default false
+        - ``fair`` (b): for a slow subscriber with several publishers. Principals are served round-robin. Unless ``budget-bytes`` is given, that includes the replay, and an event is lost only if the bus has dropped it too. It selects ``routed`` with eviction ``fair``, and limits delivery to 16 events ahead in every way of reading. Default false
         - ``scope`` (s): deliver only the events of this principal; the empty string is the system principal; ``routed`` only
         - ``scope-system`` (b): with ``scope``, also deliver the events of the system principal; default false; ``routed`` only
         - ``gate`` (s): the name of a gate, 1 to 128 characters from ``A-Z a-z 0-9 . _ : -``. The subscription accepts live events only between OpenGate() and RetireGate(); a replay ignores the gate. A gate belongs to the caller and this bus, and exists as long as a subscription names it. A retired gate is refused
