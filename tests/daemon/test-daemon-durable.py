@@ -182,13 +182,14 @@ class DurableTest(DurableCase):
         self.assert_refused("QuotaExceeded", lambda: client.create("d", storage=DURABLE, keep_bytes=mega))
 
     def test_the_commands_of_the_document_work(self) -> None:
-        """docs/durable.md as it stands there, but that the test ends and starts headwayd."""
+        """Runs docs/idempotency.md, values.md and durable.md, except that the test stops and starts headwayd."""
         state = ".local/state/headway/" + read_text("/etc/machine-id").strip()
         daemon = self.run_daemon(state=state)
         environment = {**os.environ, "HOME": self.folder, "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address,
                        "PATH": os.path.dirname(os.environ["HEADWAY"]) + ":" + os.environ["PATH"]}
-        with open(os.path.join(os.path.dirname(__file__), "../../docs/durable.md"), encoding="utf-8") as page:
-            commands = "".join(re.findall(r"^```sh\n(.*?)^```$", page.read(), re.MULTILINE | re.DOTALL))
+        pages = "".join(read_text(os.path.join(os.path.dirname(__file__), "../../docs", name))
+                        for name in ("idempotency.md", "values.md", "durable.md"))
+        commands = "".join(re.findall(r"^```sh\n(.*?)^```$", pages, re.MULTILINE | re.DOTALL))
         output = ""
         for part in re.split(r"^systemctl --user (stop|start) headwayd\n", commands, flags=re.MULTILINE):
             if part == "stop":
@@ -200,7 +201,7 @@ class DurableTest(DurableCase):
         self.assertEqual(len(re.findall(r'^1 .* sold .*\{"item": 7\}', output, re.MULTILINE)), 2, output)
         self.assertEqual(output.count("Blue in Green"), 2, output)
         self.assertRegex(output, r"oldest event 2.*\non the disk  1\d\d.bytes of 953.7.MiB, state ok\nkept for     86400 s")
-        self.assertIn("\n2\n2\n", output)
+        self.assertRegex(output, r"\A1\n1\n")
 
     def test_a_backup_is_whole_while_others_publish(self) -> None:
         self.run_daemon()

@@ -112,7 +112,8 @@ class ClockTest(TimedCase):
 
 class ExamplesTest(TimedCase):
     def test_the_page(self):
-        blocks = re.findall(r"^```sh\n(.*?)^```$", read_text(os.path.join(HERE, "..", "..", "docs", "scheduled.md")), re.M | re.S)
+        pages = "".join(read_text(os.path.join(HERE, "..", "..", "docs", name)) for name in ("values.md", "scheduled.md"))
+        blocks = re.findall(r"^```sh\n(.*?)^```$", pages, re.M | re.S)
         env = {**self.env, "PATH": os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]}
         done = subprocess.run(["sh", "-ec", "".join(blocks)], env=env, capture_output=True, text=True, check=True)
         self.assertIn("backup.missing", done.stdout)
