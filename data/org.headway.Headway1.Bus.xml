@@ -11,13 +11,13 @@
 
       Events have the signature ``(tsssxsa{sv})``:
 
-      - ``t`` id: 1 to 2^53-1, increasing within a bus; 0 for a synthetic event
-      - ``s`` topic: the dotted topic; empty for a synthetic event
+      - ``t`` id: 1 to 2^53-1, increasing within a bus; 0 for a notice
+      - ``s`` topic: the dotted topic; empty for a notice
       - ``s`` type: the event type, as on the ``event:`` line of an HTTP stream
       - ``s`` principal: who the event was published for; empty for the system principal
       - ``x`` timestamp: when headwayd accepted the event, in microseconds since 1970-01-01 UTC
-      - ``s`` data: the payload as it was published, JSON text in UTF-8; for a synthetic event, the ``data`` member of its envelope
-      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, a JSON object), ``retain`` (b, if it was published as a retained value) and ``resume-id`` (t, the id to resume from, in routed mode and for synthetic events). Ignore unknown keys
+      - ``s`` data: the payload as it was published, JSON text in UTF-8; for a notice, the ``data`` member of its envelope
+      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, a JSON object), ``retain`` (b, if it was published as a retained value) and ``resume-id`` (t, the id to resume from, in routed mode and for notices). Ignore unknown keys
   -->
   <interface name="org.headway.Headway1.Bus">
     <!--
@@ -133,7 +133,7 @@
 
         - ``mode`` (s): where events wait for the subscriber. ``stream`` (the default): the subscriber has a position in the ring of the bus and reads in id order; a gap replaces events that the ring has dropped. With ``max-queued`` it has its own queue instead, is warned when that is three quarters full, and is evicted when it is full. ``routed``: one queue per principal, served round-robin under a shared budget; gaps replace lost events. ``broadcast``: like ``stream``, but the position skips ahead when it falls ``channel-capacity`` events behind
         - ``last-event-id`` (t): start after this id, at most 2^53-1. 0 starts at the oldest stored event. Without a start option, only new events are delivered
-        - ``epoch`` (s): the epoch of that id, 1 to 64 characters from ``A-Z a-z 0-9 _ -``; the first 8 are enough. If the bus has a different epoch, a synthetic event reports this and the replay starts at the oldest stored event
+        - ``epoch`` (s): the epoch of that id, 1 to 64 characters from ``A-Z a-z 0-9 _ -``; the first 8 are enough. If the bus has a different epoch, a notice reports this and the replay starts at the oldest stored event
         - ``last`` (t): start with the last N stored events that match the patterns and types
         - ``since`` (t), ``until`` (t): deliver only events that headwayd accepted at or after ``since`` and before ``until``, in microseconds since 1970
         - ``before`` (t): deliver only events whose id is lower than this
@@ -177,7 +177,7 @@
         @events: The events, oldest first.
         @since: 0.1
 
-        Reads stored events without a subscription, which suits programs that open a connection for each call. If some events after a nonzero @after_id are no longer stored, @events starts with a ``gap``. The reply has at most 1024 events and 1 MiB, and at least one event if there is any. It can be smaller while other connections have many unread replies. To continue, call again with the last id, or with the ``resume-id`` of the last event if that is synthetic.
+        Reads stored events without a subscription, which suits programs that open a connection for each call. If some events after a nonzero @after_id are no longer stored, @events starts with a ``gap``. The reply has at most 1024 events and 1 MiB, and at least one event if there is any. It can be smaller while other connections have many unread replies. To continue, call again with the last id, or with the ``resume-id`` of the last event if that is a notice.
 
         - ``patterns`` (as): return only topics that match one of these, at most 64; default: all
         - ``types`` (as): return only these types, at most 64; default: all
@@ -395,7 +395,7 @@
         @data: A JSON object, no larger than an event.
         @since: 0.1
 
-        Sets the snapshot of the bus, which HTTP subscribers request with ``snapshot=1``. The members of @data are added to the ``session_snapshot`` event, and can replace its ``sessionId``, ``currentModelId`` and ``currentApprovalMode``. Requires the ``publish`` permission for all topics.
+        Sets the snapshot of the bus, which HTTP subscribers request with ``snapshot=1``. The members of @data are added to the ``session_snapshot`` notice, and can replace its ``sessionId``, ``currentModelId`` and ``currentApprovalMode``. Requires the ``publish`` permission for all topics.
 
         Errors: ``InvalidData``, ``TooLarge``, ``Closed``, ``NotAuthorized``, ``NotSupported``.
     -->

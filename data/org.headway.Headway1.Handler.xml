@@ -11,13 +11,13 @@
 
       Events have the signature ``(tsssxsa{sv})``:
 
-      - ``t`` id: 1 to 2^53-1, increasing within a bus; 0 for a synthetic event
-      - ``s`` topic: the dotted topic; empty for a synthetic event
+      - ``t`` id: 1 to 2^53-1, increasing within a bus; 0 for a notice
+      - ``s`` topic: the dotted topic; empty for a notice
       - ``s`` type: the event type, as on the ``event:`` line of an HTTP stream
       - ``s`` principal: who the event was published for; empty for the system principal
       - ``x`` timestamp: when headwayd accepted the event, in microseconds since 1970-01-01 UTC
-      - ``s`` data: the payload as it was published, JSON text in UTF-8; for a synthetic event, the ``data`` member of its envelope
-      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, a JSON object), ``retain`` (b, if it was published as a retained value) and ``resume-id`` (t, the id to resume from, in routed mode and for synthetic events). Ignore unknown keys
+      - ``s`` data: the payload as it was published, JSON text in UTF-8; for a notice, the ``data`` member of its envelope
+      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, a JSON object), ``retain`` (b, if it was published as a retained value) and ``resume-id`` (t, the id to resume from, in routed mode and for notices). Ignore unknown keys
   -->
   <interface name="org.headway.Headway1.Handler">
     <!--

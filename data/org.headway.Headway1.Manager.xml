@@ -14,7 +14,7 @@
       - bus name: 1 to 255 characters from ``A-Z a-z 0-9 . _ ~ -``, other than ``.``, ``..`` and ``headway``
       - topic: 1 to 256 bytes of UTF-8, in 1 to 20 non-empty segments separated by dots. It must not contain ``*`` or control characters (U+0000 to 001F, U+007F to 009F), or start with ``headway.``
       - pattern: a topic in which whole segments can be ``*``. As the last segment after a dot, ``*`` matches one or more segments; anywhere else it matches exactly one. A ``*`` inside a segment and the segments ``#``, ``>`` and ``**`` are refused, because they would match nothing
-      - type: 1 to 128 characters from ``A-Z a-z 0-9 . _ : / -``. Publishers cannot use the synthetic types ``gap``, ``state_resync_required``, ``replay_complete``, ``slow_client_warning``, ``client_evicted``, ``stream_error``, ``session_snapshot``, ``position`` and ``closed``; the type ``session_closed``; ``open`` and ``error``, which an ``EventSource`` raises itself; or any type that starts with ``headway.``
+      - type: 1 to 128 characters from ``A-Z a-z 0-9 . _ : / -``. Publishers cannot use the types of the notices ``gap``, ``state_resync_required``, ``replay_complete``, ``slow_client_warning``, ``client_evicted``, ``stream_error``, ``session_snapshot``, ``position`` and ``closed``; the type ``session_closed``; ``open`` and ``error``, which an ``EventSource`` raises itself; or any type that starts with ``headway.``
       - principal: 1 to 128 characters from ``A-Z a-z 0-9 . _ : / -`` and the at sign; the empty string is the system principal. Only headwayd assigns names with the prefixes ``app:`` (Flatpak or snap), ``unit:`` (system unit), ``prog:`` (program or script), ``uid:`` (user) and ``token:``. Metrics group principals into the classes ``system``, ``agent`` (the prefixes ``agent.`` and ``agent:``) and ``user``
       - data: JSON text as in RFC 8259, in valid UTF-8 without NUL, nested at most 128 levels deep. CR and LF between tokens become spaces; nothing else is changed
       - cost of an event: the bytes of its data, topic and meta, limited by the setting ``event-max-bytes`` (default 1 MiB, at most 5 MiB)
@@ -165,7 +165,7 @@
         @name: A name from ListTokens().
         @since: 0.1
 
-        Revokes a token and its tickets. Their streams end with a ``closed`` event whose reason is ``access``.
+        Revokes a token and its tickets. Their streams end with a ``closed`` notice whose reason is ``access``.
 
         Errors: ``InvalidName``, ``Busy``, ``Unavailable``.
     -->

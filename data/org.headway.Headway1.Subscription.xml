@@ -9,19 +9,19 @@
 
       This object belongs to the connection that called Subscribe() of org.headway.Headway1.Bus. Other connections get ``NotOwner`` from every method and property, and an empty dictionary from GetAll.
 
-      A subscription can be read in one of the ways below at a time; a second attempt fails with ``Busy``. Synthetic events, whose id is 0, are delivered among the others. Their @extra has a ``resume-id``, from which to resume after an interruption.
+      A subscription can be read in one of the ways below at a time; a second attempt fails with ``Busy``. Notices, whose id is 0, are delivered among the events. Their @extra has a ``resume-id``, from which to resume after an interruption.
 
       - ``gap``: events are missing here. Its data has ``firstId`` and ``lastId``, ``count`` if it is known (an upper bound if ``filtered`` is set), and a ``reason``: ``ring`` (the bus no longer has them), ``retention`` (removed by ``keep-bytes`` or ``keep-seconds``), ``restart`` (the bus started a new epoch; some ids in the range may never have been used), ``unknown_position`` (no ids: the position is not from this epoch, and the replay starts at the oldest stored event), ``damaged`` (they cannot be read from disk), ``budget`` (the replay exceeded ``replay-budget-bytes``) or ``lagged`` (in ``broadcast`` mode). In ``routed`` mode the reasons ``budget``, ``count_cap`` and ``oversize`` come with ``principal`` and ``bytes``. For a subscription with ``values``, a gap has ``valuesReset`` and no ``resume-id``, and all current retained values are sent again; a topic that is missing from them has been removed
       - ``replay_complete``: all further events are live. Its data has ``replayedCount`` and ``lastReplayedEventId``, and ``truncated`` if the replay started at the oldest stored event and the bus once had earlier ones
       - ``position``: a quarter of the ring has passed since the last matching event. With ``valuesComplete``, it instead marks the end of the retained values that follow a gap
-      - ``closed``: the final event. Its ``reason`` is ``end`` (the replay is complete and ``follow`` is false), ``bus`` (the bus was closed), ``stop`` (headwayd is stopping), ``dead`` (the subscriber read nothing for too long), ``access`` (it lost its permission) or ``limit`` (its queue was dropped to free memory)
+      - ``closed``: the final notice. Its ``reason`` is ``end`` (the replay is complete and ``follow`` is false), ``bus`` (the bus was closed), ``stop`` (headwayd is stopping), ``dead`` (the subscriber read nothing for too long), ``access`` (it lost its permission) or ``limit`` (its queue was dropped to free memory)
 
       A subscription with ``max-queued`` gets these instead, without ``resume-id``:
 
       - ``state_resync_required``: some of the requested events are no longer stored; ``reason``, ``lastDeliveredId``, ``earliestAvailableId``
       - ``replay_complete``, as above
       - ``slow_client_warning``: the queue is three quarters full; ``queueSize``, ``maxQueued``, ``queuedBytes``, ``maxQueuedBytes``, ``lastEventId``, ``threshold``
-      - ``client_evicted``: the final event if the queue was full or the subscriber read nothing for too long; ``reason``, ``droppedAfter``, ``lastDeliveredId``
+      - ``client_evicted``: the final notice if the queue was full or the subscriber read nothing for too long; ``reason``, ``droppedAfter``, ``lastDeliveredId``
 
       A subscription ends if events are waiting and none is read for ``writer-idle-timeout-ms`` (default 60 s).
 
@@ -29,13 +29,13 @@
 
       Events have the signature ``(tsssxsa{sv})``:
 
-      - ``t`` id: 1 to 2^53-1, increasing within a bus; 0 for a synthetic event
-      - ``s`` topic: the dotted topic; empty for a synthetic event
+      - ``t`` id: 1 to 2^53-1, increasing within a bus; 0 for a notice
+      - ``s`` topic: the dotted topic; empty for a notice
       - ``s`` type: the event type, as on the ``event:`` line of an HTTP stream
       - ``s`` principal: who the event was published for; empty for the system principal
       - ``x`` timestamp: when headwayd accepted the event, in microseconds since 1970-01-01 UTC
-      - ``s`` data: the payload as it was published, JSON text in UTF-8; for a synthetic event, the ``data`` member of its envelope
-      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, a JSON object), ``retain`` (b, if it was published as a retained value) and ``resume-id`` (t, the id to resume from, in routed mode and for synthetic events). Ignore unknown keys
+      - ``s`` data: the payload as it was published, JSON text in UTF-8; for a notice, the ``data`` member of its envelope
+      - ``a{sv}`` extra: ``client`` (s), ``meta`` (s, a JSON object), ``retain`` (b, if it was published as a retained value) and ``resume-id`` (t, the id to resume from, in routed mode and for notices). Ignore unknown keys
   -->
   <interface name="org.headway.Headway1.Subscription">
     <!--
@@ -45,7 +45,7 @@
         @events: The events in order; empty if none arrived in time.
         @since: 0.1
 
-        Waits for events and returns at most 1024 events and 1 MiB, and at least one event if there is any. Synthetic events count toward the limit. While the connection has too many unread replies, events stay in the subscription. If you abandon a pending call, you may miss the events in its reply; subscribe again with ``last-event-id``.
+        Waits for events and returns at most 1024 events and 1 MiB, and at least one event if there is any. Notices count toward the limit. While the connection has too many unread replies, events stay in the subscription. If you abandon a pending call, you may miss the events in its reply; subscribe again with ``last-event-id``.
 
         Errors: ``NotOwner``, ``Busy``, ``Closed`` (the subscription has ended and has no events left), ``InvalidOption`` (@max_events is 0), ``QuotaExceeded`` (64 calls of this connection are already waiting, or it does not read its replies).
     -->
@@ -79,7 +79,7 @@
         @stream: One end of a socket pair.
         @since: 0.1
 
-        Returns a stream socket to which headwayd writes all further events. With ``sse`` it carries the body of an HTTP stream under ``/bus/``, including heartbeats. With ``ndjson`` it carries one JSON envelope per line, including synthetic events. While the socket is full, events wait in the subscription. headwayd ignores anything you write. Close the socket to end the subscription.
+        Returns a stream socket to which headwayd writes all further events. With ``sse`` it carries the body of an HTTP stream under ``/bus/``, including heartbeats. With ``ndjson`` it carries one JSON envelope per line, including notices. While the socket is full, events wait in the subscription. headwayd ignores anything you write. Close the socket to end the subscription.
 
         If the subscription ends first, headwayd continues to write for ``drain-window-ms``, finishes the event it has started, closes the socket and removes the object.
 
