@@ -18,7 +18,7 @@ shell:
 	@scripts/build.sh build programs Headway-1.typelib $$(command -v vapigen > /dev/null && echo headway-1.vapi)
 	@scripts/shell.sh
 
-# AREA is one or more folders below tests/.
+# AREA is one or more folders below tests/. Without it, the latest change selects the tests.
 test:
 	@scripts/test.sh $(AREA)
 
@@ -50,4 +50,4 @@ deb:
 	@scripts/deb.sh
 
 clean:
-	@rm -rf build build-asan build-clang build-coverage tests/clients/node_modules
+	@rm -rf build build-test build-asan build-clang build-coverage tests/clients/node_modules

@@ -42,6 +42,9 @@ foreach part : ['base', 'engine', 'access', 'wire', 'store', 'dbus', 'http', 'da
   set_variable(part + '_dep', declare_dependency(dependencies: [get_variable(part + '_dep'), quick_build]))
 endforeach
 
+# What the scripts among the tests run or load.
+alias_target('test-subjects', headwayd_exe, headway_exe, http_module, schema_compiled, lib_bindings)
+
 subdir('base')
 subdir('engine')
 subdir('access')

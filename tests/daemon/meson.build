@@ -36,7 +36,7 @@ foreach name, env : programs
   test(name, python,
     args: files('test-' + name + '.py'),
     env: env,
-    depends: [headwayd_exe, headway_exe],
+    depends: [headwayd_exe, headway_exe, name == 'daemon-disk' ? failing_disk : []],
     suite: 'integration',
     protocol: 'tap',
     timeout: 180,

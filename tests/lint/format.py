@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""format.py SOURCE-ROOT: every C file has the form that clang-format 14 gives it (`make format`)."""
+"""format.py SOURCE-ROOT [FILE...]: every C file, or each of these, has the form that clang-format 14 gives it (`make format`)."""
 import re
 import shutil
 import subprocess
@@ -19,10 +19,14 @@ def formatter():
     return None
 
 
-def problems(root, program):
+def problems(root, program, chosen):
     paths = [path for path in tap.files_under(root, 'src', 'tests') if path.endswith(('.c', '.h'))]
     if not paths:
         return ['no C file under src']
+    if chosen:
+        paths = [path for path in paths if path in chosen]
+        if not paths:
+            return []
     done = subprocess.run([program, '--dry-run', '--Werror', '--style=file', *paths],
                           cwd=root, capture_output=True, text=True)
     if done.returncode == 0:
@@ -30,15 +34,15 @@ def problems(root, program):
     return re.findall(r'^\S+:\d+:\d+: error: .*$', done.stderr, re.M) or [done.stderr]
 
 
-def main(root):
+def main(root, chosen):
     program = formatter()
     if program is None:
         print('1..0 # SKIP no clang-format 14 (package clang-format-14)')
         return 0
     out = tap.Tap()
-    out.check('C files have the form of .clang-format', problems(root, program))
+    out.check('C files have the form of .clang-format', problems(root, program, chosen))
     return out.finish()
 
 
 if __name__ == '__main__':
-    sys.exit(main(sys.argv[1]))
+    sys.exit(main(sys.argv[1], sys.argv[2:]))

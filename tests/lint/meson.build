@@ -26,6 +26,7 @@ lint_tests = {
   'linters': ['--build', meson.project_build_root()],
   'test-linters': [],
 }
+test('list-tests', lint_python, args: files('test-list-tests.py'), protocol: 'tap', suite: 'unit')
 foreach name, arguments : lint_tests
   test('lint-' + name, lint_python,
     args: [files(name + '.py')] + arguments,
