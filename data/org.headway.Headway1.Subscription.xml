@@ -226,7 +226,7 @@
         Queued:
         @since: 0.1
 
-        The number of waiting live events; in ``routed`` mode, of all principals together. Changes are not signaled.
+        The number of waiting live events; in ``routed`` mode, of all principals together. It is approximate if a subscription with a filter and without a queue has lost events. Changes are not signaled.
     -->
     <property name="Queued" type="u" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>

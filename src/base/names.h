@@ -28,7 +28,7 @@ G_BEGIN_DECLS
 #define HW_DBUS_DRIVER_PATH      "/org/freedesktop/DBus"
 #define HW_DBUS_DRIVER_INTERFACE "org.freedesktop.DBus"
 
-/* Appends @label to @prefix as sd_bus_path_encode() does (decision 7). Each byte outside A-Z a-z
+/* Appends @label to @prefix as sd_bus_path_encode() does. Each byte outside A-Z a-z
  * 0-9, and a digit in front, becomes `_` and two lower-case hexadecimal digits. An empty label
  * becomes `_`. Returns (transfer full). */
 char *hw_dbus_path_encode (const char *prefix, const char *label);

@@ -42,7 +42,7 @@ typedef enum
   HW_MODE_BROADCAST,
 } HwMode;
 
-/* The state that readers see (decision 6). */
+/* The state that readers see. */
 typedef enum
 {
   HW_STATE_REPLAYING,
@@ -51,14 +51,14 @@ typedef enum
   HW_STATE_ENDED,
 } HwState;
 
-/* Which event a full `routed` subscription loses (decision 30). */
+/* Which event a full `routed` subscription loses. */
 typedef enum
 {
   HW_EVICTION_OLDEST, /* the event that has waited longest, whoever sent it */
   HW_EVICTION_FAIR,   /* an event of the principal that holds most, over an equal share */
 } HwEviction;
 
-/* When a handler is called (decision 46). */
+/* When a handler is called. */
 typedef enum
 {
   HW_PHASE_POST, /* after readers got the event */

@@ -242,7 +242,7 @@ describe_gap (HeadwayEvent *event)
   if (n_lost == 0)
     return g_strdup_printf (_ ("events may be missing between %s and %s (%s)"),
                             NUMBER (event, "firstId"), NUMBER (event, "lastId"), reason);
-  /* A reader with a filter that fell behind knows no more than this (decision 33). */
+  /* A reader with a filter that fell behind knows no more than this. */
   if (is_true (event, "filtered"))
     return g_strdup_printf (g_dngettext (GETTEXT_PACKAGE,
                                          "at most %s event lost between %s and %s (%s)",

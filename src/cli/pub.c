@@ -551,7 +551,7 @@ on_input (int fd, GIOCondition condition, gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
-/* Prints `first-last count` (decision 36). Returns the exit status. */
+/* Prints `first-last count`. Returns the exit status. */
 static int
 report (Lines *self)
 {

@@ -15,7 +15,7 @@ G_BEGIN_DECLS
  * @lines: (nullable) (element-type HwConfigLine): of the settings file
  * @file: (nullable): the settings file; see HW_ACCESS_FOLDER
  *
- * Blocks. Returns: (transfer full) (nullable): NULL if one rule is wrong (decision 122). The error
+ * Blocks. Returns: (transfer full) (nullable): NULL if one rule is wrong (decision 135). The error
  * names its file and line.
  */
 HwRules *hw_access_load (

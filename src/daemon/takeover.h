@@ -14,7 +14,7 @@ G_BEGIN_DECLS
  * @addresses: TCP addresses to listen at
  *
  * For `--replace`: whether a new instance could listen once the running one has stopped. Nothing
- * is stopped yet, so a refusal hurts nobody (decision 136). Blocks, during start only.
+ * is stopped yet, so a refusal hurts nobody. Blocks, during start only.
  */
 gboolean hw_takeover_check (GDBusConnection *connection,
                             const HwDaemonOptions *options,

@@ -104,7 +104,7 @@ struct _HwDBusInterface
  * @takes: the calls of Take() that wait, of dbus/take (owned)
  * @find_object: (nullable): makes an object for a path that is not in @objects, or returns NULL
  * @is_shut_down: methods that begin something are refused
- * @linger_ms: how long an ended subscription stays that nobody reads out (decision 6)
+ * @linger_ms: how long an ended subscription stays that nobody reads out
  *
  * The one way from the message bus to our objects, and what these share. HwDBusInbox takes each
  * method call off GDBus, and HwDBusPeers puts the calls of each sender in order. The door then

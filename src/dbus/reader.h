@@ -52,7 +52,7 @@ typedef struct _HwDBusFetch HwDBusFetch;
 /**
  * HwDBusFetch:
  *
- * A HwDBusFetch is a call of Fetch() (decision 23). The call makes a subscription that nobody
+ * A HwDBusFetch is a call of Fetch() (decision 21). The call makes a subscription that nobody
  * counts or lists, and receives from it once.
  *
  * hw_dbus_fetch_start() answers @call, (transfer full), now or later. While the call is pending it

@@ -8,7 +8,7 @@
 #include "base/names.h"
 #include "dbus/variant.h"
 
-/* Unacknowledged signals, and their event size (decision 26). */
+/* Unacknowledged signals, and their event size. */
 #define WINDOW_MAX       1024
 #define WINDOW_BYTES_MAX (256 * 1024)
 

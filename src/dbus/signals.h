@@ -17,8 +17,8 @@ typedef void (*HwDBusSignalsDone) (HwDBusSignals *self, gpointer user_data);
  * HwDBusSignals:
  *
  * Sends the events of one subscription as signals to its owner alone. A window bounds the number of
- * unacknowledged events, and 256 KiB their size. A single event is always allowed (decisions 20,
- * 26). Further events wait in the subscription. The sequence goes on after a stop.
+ * unacknowledged events, and 256 KiB their size. A single event is always allowed (decision 20).
+ * Further events wait in the subscription. The sequence goes on after a stop.
  *
  * @path: object path of the subscription, copied
  */

@@ -18,7 +18,7 @@ typedef struct _Stream Stream;
 
 /* A subscription that its owner reads over the message bus. The object goes when its owner closes
  * it or leaves. After the end of the subscription the object goes once all is read, or after a
- * minute (decision 6). */
+ * minute. */
 typedef struct
 {
   HwDBusObject object;

@@ -57,7 +57,7 @@ gboolean hw_admission_check_bus_options (HwEngine *self,
 /* A new bus counts for its caller. A caller that may only publish gains no permission by it. */
 guint32 hw_admission_choose_creator (HwEngine *self, const HwCaller *caller, const char *name);
 
-/* A caller that may only read does not create a bus (decision 5). */
+/* A caller that may only read does not create a bus. */
 gboolean hw_admission_may_create (HwEngine *self, const HwCaller *caller, const char *name);
 
 gboolean hw_admission_check_change (

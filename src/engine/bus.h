@@ -53,7 +53,7 @@ struct _HwBus
   HwGroups *groups;            /* owned, nullable */
   HwBusHooks hooks;
   GArray *observers;   /* owned, see hw_bus_add_observer() */
-  gint64 last_used_us; /* monotonic time of the last publish, reader or handler (decision 5) */
+  gint64 last_used_us; /* monotonic time of the last publish, reader or handler */
 
   GQueue pending;   /* HwBatch (owned), in order */
   guint n_unstored; /* batches that the store has and has not answered */

@@ -93,7 +93,7 @@ gboolean hw_engine_fits_rates (HwEngine *self, guint64 bytes, guint events);
  * hw_engine_choose_principal:
  * @bus: (not nullable): the name of the bus, which need not exist
  * @is_named: whether the publisher named one; its own is always allowed
- * @name: (nullable): the name; NULL or "" is the system principal (decision 1)
+ * @name: (nullable): the name; NULL or "" is the system principal
  *
  * Returns: (transfer full) (nullable): NULL with NOT_AUTHORIZED or INVALID_PRINCIPAL.
  */

@@ -97,7 +97,7 @@ read_session_parameter (HwHttpRequest *request,
   return TRUE;
 }
 
-/* Ignores a malformed cursor, because a browser could not recover from an error (decision 49). */
+/* Ignores a malformed cursor, because a browser could not recover from an error. */
 static gboolean
 read_session_cursor (HwHttpRequest *request, HwSubscribeRequest *reading, GError **error)
 {

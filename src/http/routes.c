@@ -111,7 +111,7 @@ creation_free (gpointer data)
   g_free (self);
 }
 
-/* A bus that exists is an error only if its options differ (decision 5). */
+/* A bus that exists is an error only if its options differ. */
 static void
 answer_existing (HwHttpRequest *request, HwBus *bus, const GError *exists)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* An event has three forms on the wire: a tuple on D-Bus, the envelope (decision 51), and the
+/* An event has three forms on the wire: a tuple on D-Bus, the envelope, and the
  * object that publishers send. */
 #include "config.h"
 

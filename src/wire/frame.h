@@ -13,7 +13,7 @@ G_BEGIN_DECLS
  * @HW_STREAM_FORMAT_SESSION_CHUNKED: the same under `/session/`
  * @HW_STREAM_FORMAT_SSE: Server-Sent Events alone: HTTP/1.0, and `sse` of OpenStream()
  * @HW_STREAM_FORMAT_SESSION: the same under `/session/`
- * @HW_STREAM_FORMAT_NDJSON: each envelope on a line of its own (decision 26)
+ * @HW_STREAM_FORMAT_NDJSON: each envelope on a line of its own
  *
  * The bytes that a reader gets. All formats are cut from the same frame, but `/session/` has frames
  * of its own (decision 86).

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Handlers over D-Bus: registration, order, chains, what is lost, and how they end (decisions 45, 46)."""
+"""Handlers over D-Bus: registration, order, chains, what is lost, and how they end."""
 import json
 import signal
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Handlers of phase `pre` over D-Bus: they change and deny before an event has an id (decisions 46, 35)."""
+"""Handlers of phase `pre` over D-Bus: they change and deny before an event has an id (decision 35)."""
 import json
 import signal
 import time

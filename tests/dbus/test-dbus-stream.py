@@ -399,7 +399,7 @@ def a_begun_frame_goes_with_its_owner(server, name):
 
 @suite.test
 def begun_frames_are_charged_until_they_are_read(server, name):
-    """decision 6: nobody collects them by closing what he does not read."""
+    """Nobody collects them by closing what he does not read."""
     client = server.client()
 
     def check():
@@ -450,7 +450,7 @@ def close_writes_what_waits_and_ends(server, name):
 
 @suite.test
 def a_closed_stream_is_charged_until_it_is_read(server, name):
-    """decision 6: 256 subscriptions a connection, those that still wait for their reader among them."""
+    """256 subscriptions a connection, those that still wait for their reader among them."""
     client = server.client()
     bus = client.bus(name, max_subscribers=1000)
     client.test('SetStreamTimes', '(uuu)', 15000, 60000, 3600000)

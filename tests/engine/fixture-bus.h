@@ -135,7 +135,7 @@ char *test_read_from (TestBus *self, guint64 cursor, const char *epoch);
   }                                                                                                \
   G_STMT_END
 
-/* The books balance: admitted = delivered + dropped + queued (decision 28). */
+/* The books balance: admitted = delivered + dropped + queued. */
 #define assert_books(subscription)                                                                 \
   g_assert_cmpuint ((subscription)->admitted, ==,                                                  \
                     (subscription)->delivered + (subscription)->dropped +                          \

@@ -6,7 +6,7 @@
 #include <string.h>
 
 /* Writes the events of a reader as text. Reads the data of notices member by member, so that a
- * wrong name or place fails here (decision 52). */
+ * wrong name or place fails here (decision 80). */
 
 #define RUN_MIN 4
 

@@ -3,7 +3,7 @@
 
 #include <glib.h>
 
-/* A second writing of a bus and its `stream` subscriptions (decisions 49 and 51 to 54), as plain
+/* A second writing of a bus and its `stream` subscriptions (decisions 53, 80), as plain
  * as possible: arrays are searched and shifted, texts are printed, thresholds are real numbers.
  * It includes nothing of the engine. */
 

@@ -3,7 +3,7 @@
 
 #include "fixture-route.h"
 
-/* Readers of mode `broadcast`: their window, their lag and what they are told (decision 33). */
+/* Readers of mode `broadcast`: their window, their lag and what they are told. */
 
 static HwSubscription *
 live (TestBus *t)
@@ -101,7 +101,7 @@ test_window_is_exact (void)
   assert_route_take (&t, lags, 2, "gap(lagged,-,1,0,1025..1025) #1026");
 }
 
-/* decision 33: what the ring holds bounds the window too. */
+/* What the ring holds bounds the window too. */
 static void
 test_window_of_a_small_ring (void)
 {
@@ -272,7 +272,7 @@ test_end (void)
   g_assert_true (hw_subscription_is_finished (second));
 }
 
-/* decisions 22 and 33: behind a replay, judged only behind H. */
+/* decision 22: behind a replay, judged only behind H. */
 static void
 test_replay_then_window (void)
 {

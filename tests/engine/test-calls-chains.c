@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* Chains of phase `post` (decision 46). */
+/* Chains of phase `post`. */
 
 static const char *const foo[] = { "foo.*", NULL };
 static const char *const both[] = { "foo.*", "bar.*", NULL };
@@ -364,8 +364,7 @@ test_a_step_that_cannot_be_called (void)
   assert_dispatch (&f, "a.alice.2!1");
 }
 
-/* decision 46: an event that is handled singly and one that is handled by a chain keep their
- * order. */
+/* An event that is handled singly and one that is handled by a chain keep their order. */
 static void
 test_single_events_and_chains_keep_their_order (void)
 {

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* Handlers of phase `pre` (decisions 35 and 46). */
+/* Handlers of phase `pre` (decision 35). */
 
 static const char *const foo[] = { "foo.*", NULL };
 static const char *const bar[] = { "bar.*", NULL };

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* Queues of handlers (decision 45). */
+/* Queues of handlers. */
 
 static const char *const foo[] = { "foo.*", NULL };
 static const char *const bar[] = { "bar.*", NULL };

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* All buses by name: finding and creating (decisions 3 to 5). */
+/* All buses by name: finding and creating (decisions 3, 4). */
 
 /* --- Creating and finding ------------------------------------------------------------------- */
 

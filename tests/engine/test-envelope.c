@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* Golden bytes of docs/http-api.md, Envelope, and decision 51. */
+/* Golden bytes of the envelope in docs/http-api.md. */
 
 typedef struct
 {

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* The record of a loss, how two become one, and the event that tells of it (decision 28). */
+/* The record of a loss, how two become one, and the event that tells of it. */
 
 static HwEvent *
 event_with_id (TestBus *t, const char *principal, gsize cost, guint64 id)

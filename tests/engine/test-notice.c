@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* The exact JSON of every notice: names and order of decision 52, `lastDeliveredId` at
+/* The exact JSON of every notice: names and order of their members, `lastDeliveredId` at
  * the end of `client_evicted`, `filtered` at the end of `replay_complete` (docs/http-api.md). */
 
 typedef struct

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* A replay by itself, without a subscription: how Fetch reads (decisions 22, 23). */
+/* A replay by itself, without a subscription: how Fetch reads (decisions 21, 22). */
 
 typedef struct
 {

@@ -3,7 +3,7 @@
 
 #include "fixture-route.h"
 
-/* Which events a full route loses, and what the reader is told (decisions 28 to 30 and 43). */
+/* Which events a full route loses, and what the reader is told. */
 
 #define MIB (1024 * 1024)
 
@@ -374,7 +374,7 @@ test_gap_of_one_who_is_gone (void)
   test_route_sink_clear (&sink);
 }
 
-/* --- decision 28: where a record hangs -------------------------------------------------- */
+/* --- Where a record hangs --------------------------------------------------------------- */
 
 static void
 test_gap_behind_the_last (void)
@@ -438,7 +438,7 @@ test_drain_has_an_event_too (void)
   hw_event_unref (deliveries[1].event);
 }
 
-/* --- decision 30: fair ------------------------------------------------------------------ */
+/* --- Fair eviction ---------------------------------------------------------------------- */
 
 /* The share counts the one who comes in; only those above it pay, heaviest first. */
 static void

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Epochs, seeding, the replay budget and the snapshot (decisions 38, 39, 49 and 53). */
+/* Epochs, seeding, the replay budget and the snapshot (decisions 38, 39, 53). */
 
 /* --- D. Epoch ------------------------------------------------------------------------------- */
 

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* Live delivery, bounds and warnings of `stream` subscriptions (decision 54). */
+/* Live delivery, bounds and warnings of `stream` subscriptions. */
 
 static void
 test_two_subscribers (void)

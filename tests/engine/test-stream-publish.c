@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* Publishing and ids, as a `stream` reader sees them (decision 51). */
+/* Publishing and ids, as a `stream` reader sees them. */
 
 static HwEvent *
 build (TestBus *t,

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* The last retained event of a topic is its value (decision 106). */
+/* The last retained event of a topic is its value. */
 
 static const HwLimits four_topics = { .values_max = 4, .values_max_bytes = 20 };
 

@@ -26,7 +26,7 @@ const char *const fuzz_seeds[] = {
   NULL,
 };
 
-/* A frame is one chunk with exactly the three lines of decision 51. */
+/* A frame is one chunk with exactly the lines `id:`, `event:` and `data:`. */
 static void
 check_frame (HwEvent *event)
 {

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-/* Last-Event-ID, the epoch and maxQueued, by the words of decision 49. */
+/* Last-Event-ID, the epoch and maxQueued, as docs/http-api.md describes them for /session/. */
 
 const char *const fuzz_seeds[] = {
   "0",

@@ -2,7 +2,7 @@
 """A parser of Headway's session streams that forgives nothing.
 
 It takes the bytes of one HTTP answer as they come from the socket, checks every one of them against
-decisions 51 and 52, and yields frames. Whoever reads a stream in a test reads it through this:
+docs/http-api.md, and yields frames. Whoever reads a stream in a test reads it through this:
 a byte that is out of place is an error wherever it shows up.
 """
 

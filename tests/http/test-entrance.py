@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Who may come in and what is wrong with a request (decisions 17, 49, 50)."""
+"""Who may come in and what is wrong with a request (decision 50)."""
 
 import itertools
 import json

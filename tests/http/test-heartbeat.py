@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Heartbeats at their default interval, in real time (decision 51)."""
+"""Heartbeats at their default interval, in real time."""
 
 import sys
 import time

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Publishing by POST, and the routes around a bus: docs/http-api.md and decisions 1, 5, 10, 13, 18, 38."""
+"""Publishing by POST, and the routes around a bus: docs/http-api.md and decisions 10, 13, 38."""
 
 import json
 import os

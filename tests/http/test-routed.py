@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Routed and broadcast streams: parameters, resume ids, gaps, reconnects (decisions 28, 32, 33)."""
+"""Routed and broadcast streams: parameters, resume ids, gaps, reconnects (decision 32)."""
 
 import random
 import sys

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The session stream on raw sockets: headers, cursors, frames (decisions 49 to 53)."""
+"""The session stream on raw sockets: headers, cursors, frames (decisions 50, 53, 80)."""
 
 import sys
 import time

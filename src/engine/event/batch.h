@@ -6,7 +6,7 @@
 
 G_BEGIN_DECLS
 
-/* How many subscriptions a publish has reached (decision 31). */
+/* How many subscriptions a publish has reached. */
 typedef struct
 {
   guint subscriptions; /* admitted it */

@@ -135,7 +135,7 @@ put_meta (char *to, const HwPublication *publication, gint64 timestamp_us)
   return put_line (to, timestamp.text + timestamp.length, end - timestamp.text - timestamp.length);
 }
 
-/* Writes the envelope (decision 51) from `,"v":1` to the closing brace. The part before it depends
+/* Writes the envelope from `,"v":1` to the closing brace. The part before it depends
  * on the id, which comes later. A synthetic event has no id, so its envelope is complete.
  *
  * @to: envelope_size_max() bytes. @publication: checked, with a type. @timestamp_us: becomes

@@ -15,8 +15,8 @@ G_BEGIN_DECLS
  * @client: (nullable): shown as originatorClientId
  * @data: JSON text, @data_length bytes
  * @meta: (nullable): JSON object, @meta_length bytes
- * @is_final: eviction of `routed` subscriptions spares the event (decision 29)
- * @is_retained: the event becomes the value of its topic (decision 106)
+ * @is_final: eviction of `routed` subscriptions spares the event
+ * @is_retained: the event becomes the value of its topic
  * @ttl_ms: 0, or the time after which that value is removed
  * @is_transient: that value is removed when the connection of its publisher ends
  * @is_valid_json: hw_json_validate() has passed @data already
@@ -61,7 +61,7 @@ typedef enum
 /**
  * HwEvent:
  *
- * An event is immutable, and all readers share its envelope (decision 51). Counted by references,
+ * An event is immutable, and all readers share its envelope. Counted by references,
  * on the thread of the engine only. Everybody may read `id` and `principal`. Functions below read
  * the other members, which are packed.
  *
@@ -123,7 +123,7 @@ HwEvent *hw_event_new_with_data (const HwEvent *self,
 /* Copies @self, which has no id, as if it were published at @now. Returns: (transfer full). */
 HwEvent *hw_event_new_restamped (const HwEvent *self, HwInstant now);
 
-/* Makes an event that has no id (decision 52). @data: valid JSON. Returns: (transfer full). */
+/* Makes an event that has no id (decision 80). @data: valid JSON. Returns: (transfer full). */
 HwEvent *hw_event_new_synthetic (
   const char *type, const char *data, gsize length, HwPrincipal *system, HwInstant now);
 

@@ -12,7 +12,7 @@ typedef enum
 {
   HW_CLOSED_BUS,     /* the bus is closed */
   HW_CLOSED_STOP,    /* headwayd stops, and the bus lives on */
-  HW_CLOSED_DEAD,    /* the reader took nothing although something waited (decision 71) */
+  HW_CLOSED_DEAD,    /* the reader took nothing although something waited (decision 70) */
   HW_CLOSED_LIMIT,   /* headwayd has no place or no memory for the reader */
   HW_CLOSED_ACCESS,  /* the reader has lost its right (decision 152) */
   HW_CLOSED_EXPIRED, /* the token or ticket of the reader has expired */
@@ -30,7 +30,7 @@ typedef enum
   HW_NOTICE_CLOSED,
 } HwNoticeKind;
 
-/* How full a `stream` queue was, and its two bounds (decision 54). */
+/* How full a `stream` queue was, and its two bounds. */
 typedef struct
 {
   guint queued;

@@ -5,7 +5,7 @@
 
 G_BEGIN_DECLS
 
-/* Metrics know principals by class only (decision 40). */
+/* Metrics know principals by class only (decision 47). */
 typedef enum
 {
   HW_PRINCIPAL_SYSTEM,
@@ -36,7 +36,7 @@ struct _HwPrincipalTable
 {
   guint ref_count;
   GHashTable *principals; /* name (owned by the value) → HwPrincipal (weak), without `system` */
-  HwPrincipal *system;    /* owned: the system principal, which has no name (decision 1) */
+  HwPrincipal *system;    /* owned: the system principal, which has no name */
   HwPrincipal *last;      /* weak, nullable: interned last, because publishers come in runs */
   gsize event_bytes;      /* memory of all events of these principals; event.c counts it */
 };

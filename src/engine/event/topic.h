@@ -13,7 +13,7 @@ gboolean hw_topic_check (const char *text, gsize length, GError **error);
 gboolean hw_pattern_check (const char *text, gsize length, GError **error);
 gboolean hw_type_check (const char *text, gsize length, GError **error);
 gboolean hw_principal_check (const char *text, gsize length, GError **error);
-/* FALSE with INVALID_PRINCIPAL for names that only headwayd gives (decision 63). */
+/* FALSE with INVALID_PRINCIPAL for names that only headwayd gives (decision 62). */
 gboolean hw_principal_check_named (const char *text, GError **error);
 /* For originatorClientId. Sets HW_ERROR_INVALID_OPTION. */
 gboolean hw_client_check (const char *text, gsize length, GError **error);

@@ -34,7 +34,7 @@ extern const char *const hw_gap_reason_names[];
 /**
  * HwGap:
  *
- * A gap counts events that were lost in one place, until their reader hears of them (decision 28).
+ * A gap counts events that were lost in one place, until their reader hears of them.
  * The owner of the gap knows where it stands among the events: a route, a position, a handler.
  */
 typedef struct

@@ -10,7 +10,7 @@
  * All three are in the order of ids. So the oldest event of all queues stands in front of the
  * arrival list.
  *
- * A lost event leaves a gap (decision 28). The gap stands on the next event of the queue. If there
+ * A lost event leaves a gap. The gap stands on the next event of the queue. If there
  * is none, the queue has the gap; if the queue is gone, the route. Each of them has at most one
  * gap, so the events that wait bound the number of gaps. */
 
@@ -472,7 +472,7 @@ refuse (HwRoute *self, HwEvent *event, HwGapReason reason)
 
 /* --- Eviction ------------------------------------------------------------------------------- */
 
-/* The victim is the event that goes, so that a new one fits (decisions 43, 29, 30).
+/* The victim is the event that goes, so that a new one fits.
  *
  * `oldest` takes the event that has waited longest, whoever sent it. This costs one look. A flood
  * pushes out older events of quiet principals with its own.

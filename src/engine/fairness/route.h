@@ -10,7 +10,7 @@ G_BEGIN_DECLS
 
 /* HwRoute, below, decides whose event is next, and which event goes when there is no room. */
 
-/* The bounds of one route (decision 43). All of them count from 1. */
+/* The bounds of one route. All of them count from 1. */
 typedef struct
 {
   HwEviction eviction;
@@ -24,7 +24,7 @@ typedef struct
 
 void hw_route_options_init (HwRouteOptions *self, const HwLimits *limits);
 
-/* How one principal stands in a route (decision 25). */
+/* How one principal stands in a route. */
 typedef struct
 {
   HwPrincipal *principal; /* owned by the array */
@@ -60,7 +60,7 @@ typedef struct
   HwEvent *event;          /* owned */
   HwGap *gap;              /* owned, nullable: lost before this event, and told just before it */
   gsize cost;
-  gboolean is_spared; /* flagged `final`, and within the bound of the flag (decision 29) */
+  gboolean is_spared; /* flagged `final`, and within the bound of the flag */
 } HwQueueNode;
 
 /**
@@ -113,7 +113,7 @@ typedef struct
  * HwRoute:
  *
  * The events that wait in a `routed` subscription: a queue for each principal under one budget. The
- * route decides whose event is next, and which event goes when there is no room (decisions 27, 43).
+ * route decides whose event is next, and which event goes when there is no room (decision 27).
  * Every step is O(1), and nodes and queues come from free lists. Plain, embedded in its
  * subscription.
  */

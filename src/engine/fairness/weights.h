@@ -21,7 +21,7 @@ typedef struct
 /**
  * HwWeights:
  *
- * An owner of queues finds the heaviest one here when it needs room (decision 30). Each power of
+ * An owner of queues finds the heaviest one here when it needs room. Each power of
  * two of queued bytes has a list. So a queue moves only when its bytes cross a power of two. All
  * zeros is empty. Plain, embedded in the owner of the queues.
  */

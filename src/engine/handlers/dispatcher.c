@@ -46,9 +46,9 @@
 /**
  * HwHandlerQueue:
  *
- * The steps that one handler has to do for one principal, in order (decision 45). Only the step at
+ * The steps that one handler has to do for one principal, in order. Only the step at
  * the head can be under way, so that a principal's events never overtake each other. A step of a
- * chain keeps its place until the whole chain has ended (decision 46).
+ * chain keeps its place until the whole chain has ended.
  */
 typedef struct
 {
@@ -64,7 +64,7 @@ typedef struct
 /**
  * HwHandlerQueues:
  *
- * The queues of one handler: one for each principal, up to a number (decision 45). Further
+ * The queues of one handler: one for each principal, up to a number. Further
  * principals share the queue of the system principal. Such a principal shares until none of its
  * steps waits there, which keeps its events in order. An empty queue is kept for a while, because
  * the next event may be near.
@@ -173,7 +173,7 @@ struct _HwStep
 /**
  * HwChain:
  *
- * Leads one event through the handlers that match it (decision 46). Handlers of different
+ * Leads one event through the handlers that match it. Handlers of different
  * priorities are called one after the other, those of one priority all at once. In phase `post` a
  * chain has one handler, or it is serial.
  *
@@ -316,7 +316,7 @@ stop_matching (HwHandler *self)
   hw_topic_index_remove_filter (self->set->indexes[self->phase], self->filter, self);
 }
 
-/* The order of decision 46: priority, name, registration. */
+/* The order of calls: priority, name, registration. */
 static int
 compare_handlers (gconstpointer a, gconstpointer b)
 {

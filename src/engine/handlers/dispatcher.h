@@ -93,7 +93,7 @@ G_DECLARE_FINAL_TYPE (HwHandler, hw_handler, HW, HANDLER, GObject)
 /**
  * HwHandler:
  *
- * A registration at one bus (decisions 45, 46). An event that was queued for one registration never
+ * A registration at one bus. An event that was queued for one registration never
  * reaches another, even of the same application. The dispatcher keeps it until it has ended.
  */
 
@@ -183,7 +183,7 @@ typedef struct _HwStep HwStep;
 /**
  * HwHandlerCall:
  * @event: changed by earlier steps, if they did so; its id is 0 in phase `pre`
- * @lost: (nullable): the `gap` event with what the handler has lost before (decision 28)
+ * @lost: (nullable): the `gap` event with what the handler has lost before
  * @deadline_us: monotonic microseconds at which the dispatcher abandons the call
  * @is_copy: nobody waits for the answer, which only shows that the handler works again
  * @step: NULL: the answer is not wanted any more
@@ -214,7 +214,7 @@ struct _HwHandlerCall
  * @data: with "continue" the new data for later steps, JSON text (empty: unchanged); with "deny"
  *   the reason; @length bytes of UTF-8
  *
- * The application has answered (decision 46). Data that is no JSON, or over the limit of an event,
+ * The application has answered. Data that is no JSON, or over the limit of an event,
  * is an error of the step.
  */
 void hw_handler_call_finish (
@@ -239,7 +239,7 @@ G_DECLARE_FINAL_TYPE (HwDispatcher, hw_dispatcher, HW, DISPATCHER, GObject)
 /**
  * HwDispatcher:
  *
- * Decides which handler is called next, for the handlers of all buses (decisions 45, 46). Each
+ * Decides which handler is called next, for the handlers of all buses. Each
  * handler has one call at a time for each principal, and all handlers together HW_CALLS_MAX. The
  * engine owns it.
  *
@@ -327,7 +327,7 @@ struct _HwHandlerSet
  * @number: of the publish; leaves out handlers that drained before it came
  *
  * Returns: (transfer none): the handlers of @phase that match @event, each once, in the order of
- *   decision 46. Until the next call.
+ *   priority, name and registration. Until the next call.
  */
 GPtrArray *hw_handler_set_match (
   HwHandlerSet *self, HwPhase phase, const HwEvent *event, gconstpointer skip, guint64 number);
@@ -354,7 +354,7 @@ typedef void (*HwChainDone) (HwEvent *event, const char *reason, HwInstant now, 
  *   asked again
  * @done: called later, never from here
  *
- * Lets the handlers of @matches decide about @event, in the order of decision 46.
+ * Lets the handlers of @matches decide about @event, by priority, name and registration.
  *
  * Returns: (transfer none) (nullable): until @done; NULL: nobody has to be asked.
  */

@@ -17,7 +17,7 @@ G_BEGIN_DECLS
 /**
  * HwPending:
  *
- * A publish that waits for handlers of phase `pre` (decisions 46, 35). They decide about each
+ * A publish that waits for handlers of phase `pre` (decision 35). They decide about each
  * event, and then all events are published, or none.
  *
  * The publishes of one connection for one principal stand in a line, where one event is decided at

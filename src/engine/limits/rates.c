@@ -26,7 +26,7 @@
 /* Nanoseconds to wait for an amount over the burst, which never passes. */
 #define GCRA_NEVER G_MAXUINT64
 
-/* Higher rates count as this one, as in the settings (decision 15). */
+/* Higher rates count as this one, as in the settings. */
 #define GCRA_RATE_MAX (G_GUINT64_CONSTANT (1) << 40)
 
 /**

@@ -36,7 +36,7 @@ typedef struct
 /**
  * HwRateLimiter:
  *
- * Knows how fast everybody may publish (decisions 44, 13 to 15). Each principal has a quota on each
+ * Knows how fast everybody may publish (decisions 44, 13, 14). Each principal has a quota on each
  * bus, in bytes and in events. The same charge counts for the user behind it, so that new names
  * make nobody faster. A publish charges all its quotas, or none.
  *

@@ -8,7 +8,7 @@ G_BEGIN_DECLS
 /**
  * HwValues:
  *
- * The value of a topic is its last retained event (decision 106). Values stay when ring and disk
+ * The value of a topic is its last retained event. Values stay when ring and disk
  * drop their events. The log owns the values of its bus.
  */
 typedef struct _HwValues HwValues;

@@ -9,7 +9,7 @@ G_BEGIN_DECLS
  * HwTopicIndex:
  *
  * The index finds the values, such as subscriptions, whose patterns match a topic. A look-up costs
- * as much as what matches, however much is stored (decision 58). A value may stand under several
+ * as much as what matches, however much is stored (decision 41). A value may stand under several
  * patterns. The same pair of pattern and value may be added twice, and is then removed twice.
  */
 HwTopicIndex *hw_topic_index_new (void);

@@ -6,7 +6,7 @@
 
 G_BEGIN_DECLS
 
-/* Where a reader wants to go on (decision 49). */
+/* Where a reader wants to go on. */
 typedef struct
 {
   gboolean is_set;       /* FALSE: live only */

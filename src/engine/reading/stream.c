@@ -4,7 +4,7 @@
 #include "engine/reading/modes.h"
 
 /* Mode `stream` with `max-queued` queues events up to two caps, and evicts a reader whose queue is
- * full (decision 54). An entry is an event or a warning. Warnings count for neither cap. */
+ * full. An entry is an event or a warning. Warnings count for neither cap. */
 typedef struct
 {
   HwEvent *event;   /* owned, nullable */
@@ -148,7 +148,7 @@ evict (HwStream *self, HwEvent *event, gboolean is_over_bytes, HwInstant now)
   return (HwOffer){ .is_refused = TRUE };
 }
 
-/* Offers an event in the order of decision 54: to the reader itself, then to the queue. */
+/* Offers an event first to the reader itself, then to the queue. */
 static HwOffer
 stream_offer (HwSubscription *subscription, HwEvent *event, HwInstant now)
 {

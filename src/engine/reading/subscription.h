@@ -69,7 +69,7 @@ typedef struct
 typedef struct
 {
   HwState state;
-  guint queued;         /* live events that wait (decision 25) */
+  guint queued;         /* live events that wait */
   guint64 queued_bytes; /* their size; in `routed` their cost */
   guint queued_in_log;  /* of `queued`, those that a fair reader knows only by id */
   guint64 index_bytes;  /* memory of such ids, including those of the replay */
@@ -87,7 +87,7 @@ typedef struct
 #define HW_SUBSCRIPTION_GET_CLASS(object)                                                          \
   (G_TYPE_INSTANCE_GET_CLASS ((object), HW_TYPE_SUBSCRIPTION, HwSubscriptionClass))
 
-/* A subscription answers an offer with this, and a publish adds the answers up (decision 31). The
+/* A subscription answers an offer with this, and a publish adds the answers up. The
  * struct fits a register. */
 typedef struct
 {

@@ -127,7 +127,7 @@ typedef enum
   HW_SECURITY_RATE_LIMITED,
   HW_SECURITY_QUOTA_EXCEEDED, /* more of anything than one may have */
   HW_SECURITY_CONNECTION_LIMIT,
-  HW_SECURITY_EVENTS_LOST, /* a reader was too slow: decisions 33, 43 */
+  HW_SECURITY_EVENTS_LOST, /* a reader was too slow */
   HW_SECURITY_HANDLER_FAILED,
   HW_SECURITY_MEMORY_SHED, /* decision 156 */
   HW_SECURITY_SUBSCRIBER_LIMIT,
