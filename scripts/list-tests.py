@@ -15,7 +15,7 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.realpath(__file__)))
 QUICK_LINTS = {'lint-include-directions', 'lint-source-rules', 'lint-references', 'lint-interfaces', 'lint-schema'}
-# A file below src/NAME or tests/NAME touches the area NAME. These files touch another one.
+# A file touches the area that has the name of its folder in src/ or tests/. These files touch a second one.
 OTHER_AREAS = {
     'src/engine/groups/': 'groups',
     'src/engine/bus-groups.': 'groups',
