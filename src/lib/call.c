@@ -7,9 +7,6 @@
 
 #include <glib/gi18n-lib.h>
 
-#define DELAY_MAX_MS     500
-#define THROTTLED_MAX_MS (5 * G_GINT64_CONSTANT (60000))
-
 static gboolean attempt (gpointer user_data);
 
 void
@@ -18,6 +15,7 @@ hw_call_stop (HwCall *self)
   hw_remote_close (&self->remote);
   hw_cancellable_clear (&self->cancellable);
   hw_source_clear (&self->timer);
+  hw_retry_stop (&self->retry);
 }
 
 void
@@ -54,66 +52,30 @@ finish (HwCall *self)
   self->func (self, self->user_data);
 }
 
-/* headwayd's own rate limit always lets a publish through in the end. A proxy may never do so. */
-static guint
-choose_throttled_delay (HwCall *self, const GError *error, gint64 now_us)
-{
-  guint delay_ms = hw_failure_get_delay (error, self->delay_ms);
-
-  self->deadline_us = 0;
-  if (g_strcmp0 (headway_error_get_name (error), "RateLimited") == 0)
-    return delay_ms;
-  if (self->throttled_us == 0)
-    self->throttled_us = now_us;
-  return (now_us - self->throttled_us) / 1000 + delay_ms <= THROTTLED_MAX_MS ? delay_ms : 0;
-}
-
-/* Returns: the milliseconds until the next attempt of a publish; 0 if @error is the last word. */
-static guint
-choose_delay (HwCall *self, const GError *error)
-{
-  const HwFailure *failure = hw_failure_of (error);
-  gint64 now_us = g_get_monotonic_time ();
-  gint64 left_ms;
-
-  self->delay_ms = hw_next_delay (self->delay_ms, DELAY_MAX_MS);
-  if (hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED))
-    return choose_throttled_delay (self, error, now_us);
-  if (!hw_failure_is_transient (error))
-    {
-      self->deadline_us = 0;
-      return 0;
-    }
-  if (self->deadline_us == 0)
-    self->deadline_us = now_us + hw_pump_get_link (self->pump)->retry_ms * G_TIME_SPAN_MILLISECOND;
-  left_ms = (self->deadline_us - now_us) / 1000;
-  if (failure->has_retry && failure->retry_ms > left_ms)
-    return 0;
-  return (guint) CLAMP (left_ms, 0, hw_failure_get_delay (error, self->delay_ms));
-}
-
 /* @error: (transfer full). */
 static void
 fail (HwCall *self, GError *error)
 {
-  guint delay_ms = self->is_publish ? choose_delay (self, error) : 0;
+  g_autoptr (GError) cause = error;
+  gboolean may_pass = hw_failure_is_transient (error) || hw_failure_of (error)->is_overload;
 
   hw_call_stop (self);
   self->is_in_doubt |= self->is_publish && hw_failure_of (error)->is_unanswered;
-  g_debug ("a call has failed%s: %s", delay_ms > 0 ? " for now" : "", error->message);
-  if (delay_ms > 0)
-    set_timer (self, delay_ms, attempt);
-  else if (self->is_in_doubt &&
-           (hw_failure_is_transient (error) || hw_failure_is (error, HEADWAY_ERROR_FAILED) ||
-            hw_failure_is (error, HEADWAY_ERROR_NOT_AUTHORIZED)))
+  g_debug ("a call has failed: %s", error->message);
+  /* Only this call has the key with which a publish in doubt can be repeated safely. */
+  if (!self->is_publish || !may_pass ||
+      (self->reports_full && hw_failure_is_bus_full (error) && !self->is_in_doubt))
+    hw_retry_reset (&self->retry);
+  else if (hw_retry_schedule (&self->retry, error))
+    return;
+  if (self->is_in_doubt && (may_pass || hw_failure_is (error, HEADWAY_ERROR_FAILED) ||
+                            hw_failure_is (error, HEADWAY_ERROR_NOT_AUTHORIZED)))
     self->error =
       g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_IN_DOUBT,
                    _ ("%s; the event may or may not have been published"), error->message);
   else
-    self->error = g_error_copy (error);
-  g_error_free (error);
-  if (self->error != NULL)
-    finish (self);
+    self->error = g_steal_pointer (&cause);
+  finish (self);
 }
 
 /* --- D-Bus ---------------------------------------------------------------------------------- */
@@ -272,6 +234,7 @@ hw_call_start (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data)
   self->pump = pump;
   self->func = func;
   self->user_data = user_data;
+  self->retry = (HwRetry){ pump, attempt, self, HW_RETRY_SENDER_MS, .has_deadline = TRUE };
   if (self->gate == NULL || g_cancellable_is_cancelled (self->gate))
     attempt (self);
   else

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "lib/dbus.h"
 #include "lib/http.h"
+#include "lib/retry.h"
 
 G_BEGIN_DECLS
 
@@ -24,8 +24,9 @@ struct _HwCall
   char *group;         /* owned, nullable */
   gboolean is_passive; /* the message bus may not start headwayd for it */
   gboolean is_publish;
-  char *key;          /* owned, nullable: of a publish */
-  GCancellable *gate; /* owned, nullable: the call is not sent before this is cancelled */
+  gboolean reports_full; /* the caller itself waits while headwayd is full */
+  char *key;             /* owned, nullable: of a publish */
+  GCancellable *gate;    /* owned, nullable: the call is not sent before this is cancelled */
 
   /* The request. The readers return (transfer full) the result; NULL for a wrong answer. */
   struct
@@ -51,7 +52,7 @@ struct _HwCall
   GVariant *result; /* owned, nullable */
   GError *error;    /* owned, nullable; a call that has one before its start sends nothing */
 
-  gint64 deadline_us; /* of the wait for headwayd; 0 while headwayd answers */
+  HwRetry retry; /* of a publish */
 
   /* The members below are private to call.c. */
   HwPump *pump; /* borrowed until the call stops */
@@ -61,8 +62,6 @@ struct _HwCall
   const HwWebModule *module;
   GCancellable *cancellable; /* owned, nullable: the HTTP request */
   GSource *timer;            /* owned, nullable */
-  guint delay_ms;
-  gint64 throttled_us; /* when a proxy first answered with 429; 0: never */
   gboolean has_made_bus;
   gboolean is_in_doubt;
 };

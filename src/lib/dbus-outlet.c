@@ -5,27 +5,25 @@
 
 #include "base/json-slice.h"
 #include "base/line-buffer.h"
-#include "lib/dbus.h"
 #include "lib/error.h"
 #include "lib/outlet.h"
+#include "lib/retry.h"
 
 #include <errno.h>
 #include <glib-unix.h>
 #include <glib/gi18n-lib.h>
 #include <sys/socket.h>
 
-#define DELAY_MAX_MS 1000
-#define CLOSING_MS   2000
-#define PIECE_BYTES  (64 * 1024)
-#define AT_PREFIX    "{\"at\":"
-#define ID_PREFIX    "{\"id\":"
+#define CLOSING_MS  2000
+#define PIECE_BYTES (64 * 1024)
+#define AT_PREFIX   "{\"at\":"
+#define ID_PREFIX   "{\"id\":"
 
 typedef struct
 {
   HwOutlet outlet;
-  HwRemote remote;       /* open while the socket is being opened */
-  GSource *retry_source; /* owned, nullable, as are the sources below */
-  GSource *held_source;
+  HwRemote remote;      /* open while the socket is being opened */
+  GSource *held_source; /* owned, nullable, as are the sources below */
   GSource *read_source;
   GSource *write_source;
   int fd; /* owned, -1: closed */
@@ -39,8 +37,7 @@ typedef struct
   GError *refusal; /* owned, nullable: has stopped the stream, with `stop_on_error` */
   guint64 last_id; /* of the last answer */
   gboolean was_open;
-  gint64 away_since_us; /* 0: headwayd is there */
-  guint delay_ms;
+  HwRetry retry;
 
   /* The socket says nothing while the bus is full, so after a silence the outlet asks the bus. */
   GSource *stall_source; /* owned, nullable */
@@ -50,13 +47,12 @@ typedef struct
 } Outlet;
 
 static gboolean push (HwOutlet *outlet);
-static gboolean open_socket (gpointer user_data);
 
 static void
 close_socket (Outlet *self)
 {
   hw_remote_close (&self->remote);
-  hw_source_clear (&self->retry_source);
+  hw_retry_stop (&self->retry);
   hw_remote_close (&self->probe);
   hw_source_clear (&self->stall_source);
   self->is_full = FALSE;
@@ -95,16 +91,13 @@ give_up (Outlet *self, const GError *reason)
   g_autoptr (GError) error = g_error_copy (reason);
 
   close_socket (self);
-  self->was_open = FALSE;
-  self->away_since_us = 0;
+  hw_retry_reset (&self->retry);
   hw_outlet_give_up (&self->outlet, error);
   /* Events have a deadline, but transient values return whenever headwayd does. */
-  if (has_transients (self) && hw_failure_is_transient (error) && self->refusal == NULL)
-    {
-      self->was_open = TRUE;
-      self->retry_source =
-        hw_pump_add (self->outlet.pump, g_timeout_source_new (DELAY_MAX_MS), open_socket, self);
-    }
+  self->was_open =
+    has_transients (self) && hw_failure_is_transient (error) && self->refusal == NULL;
+  if (self->was_open)
+    hw_retry_schedule_in (&self->retry, HW_RETRY_SENDER_MS);
   else
     g_hash_table_remove_all (self->transients);
 }
@@ -112,24 +105,13 @@ give_up (Outlet *self, const GError *reason)
 static void
 retry (Outlet *self, const GError *reason)
 {
-  gint64 patience_us = hw_pump_get_link (self->outlet.pump)->retry_ms * G_TIME_SPAN_MILLISECOND;
-  gint64 now_us = g_get_monotonic_time ();
-  gboolean is_new = self->away_since_us == 0;
+  gboolean is_new = self->retry.backoff_ms == 0;
 
-  if (is_new)
-    self->away_since_us = now_us;
-  if (!hw_failure_is_transient (reason) || now_us - self->away_since_us >= patience_us)
-    {
-      give_up (self, reason);
-      return;
-    }
-  if (is_new)
-    self->outlet.waiting (self->outlet.publisher, reason);
   close_socket (self);
-  self->delay_ms = hw_next_delay (is_new ? 0 : self->delay_ms, DELAY_MAX_MS);
-  self->retry_source =
-    hw_pump_add (self->outlet.pump, g_timeout_source_new (hw_add_jitter (self->delay_ms)),
-                 open_socket, self);
+  if (!hw_failure_is_transient (reason) || !hw_retry_schedule (&self->retry, reason))
+    give_up (self, reason);
+  else if (is_new)
+    self->outlet.waiting (self->outlet.publisher, reason);
 }
 
 /* headwayd has closed the socket, behind all its answers. It publishes no line behind one that it
@@ -229,7 +211,7 @@ refuse_line (Outlet *self)
   g_autoptr (GError) error = g_steal_pointer (&self->held);
 
   hw_source_clear (&self->held_source);
-  self->away_since_us = 0;
+  hw_retry_reset (&self->retry);
   hw_outlet_answer (&self->outlet, 0, error);
   if (self->outlet.stop_on_error && self->refusal == NULL)
     self->refusal = g_steal_pointer (&error);
@@ -267,8 +249,9 @@ take_answer (Outlet *self, const char *answer, gsize length)
   if (self->n_restoring > 0)
     {
       self->n_restoring--;
-      self->away_since_us = id > 0 ? 0 : self->away_since_us;
-      if (id == 0)
+      if (id > 0)
+        hw_retry_reset (&self->retry);
+      else
         g_message ("cannot restore a transient value on bus \"%s\": %.*s", self->outlet.bus,
                    (int) length, answer);
       return;
@@ -280,7 +263,7 @@ take_answer (Outlet *self, const char *answer, gsize length)
       (length > strlen (AT_PREFIX) && memcmp (answer, AT_PREFIX, strlen (AT_PREFIX)) == 0))
     {
       self->last_id = id > 0 ? id : self->last_id;
-      self->away_since_us = 0;
+      hw_retry_reset (&self->retry);
       hw_outlet_answer (&self->outlet, id, NULL);
       return;
     }
@@ -350,7 +333,7 @@ on_opened (GObject *source, GAsyncResult *result, gpointer user_data)
     }
   self->read_source = hw_pump_add (self->outlet.pump, g_unix_fd_source_new (self->fd, G_IO_IN),
                                    G_SOURCE_FUNC (on_readable), self);
-  if (self->away_since_us > 0)
+  if (self->retry.backoff_ms > 0)
     self->outlet.resumed (self->outlet.publisher, count_in_doubt (self));
   if (self->was_open)
     g_hash_table_foreach_remove (self->transients, add_restored, self);
@@ -406,7 +389,6 @@ open_socket (gpointer user_data)
   Outlet *self = user_data;
   g_autoptr (GError) error = NULL;
 
-  hw_source_clear (&self->retry_source);
   if (!hw_remote_open (&self->remote, self->outlet.pump, self->outlet.bus, self, &error) ||
       !hw_remote_check_fds (&self->remote, &error))
     {
@@ -465,7 +447,7 @@ push (HwOutlet *outlet)
 
   if ((length == 0 && self->restored->len == 0 && !has_transients (self)) || self->refusal != NULL)
     return TRUE;
-  if (self->write_source != NULL || self->retry_source != NULL || self->remote.pump != NULL)
+  if (self->write_source != NULL || self->retry.timer != NULL || self->remote.pump != NULL)
     return FALSE;
   if (self->restored->len > 0 && !send_lines (self, self->restored->str, self->restored->len))
     return FALSE;
@@ -518,6 +500,7 @@ hw_dbus_outlet_new (const HwOutlet *outlet)
 
   *self = (Outlet){ .outlet = *outlet, .fd = -1, .restored = g_string_new (NULL) };
   self->transients = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_object_unref);
+  self->retry = (HwRetry){ outlet->pump, open_socket, self, HW_RETRY_SENDER_MS, TRUE };
   self->outlet.note_value = note_value;
   self->outlet.is_watching = is_watching;
   self->outlet.push = push;

@@ -7,13 +7,11 @@
 #include "base/error.h"
 #include "base/json-slice.h"
 #include "base/names.h"
-#include "lib/pump.h"
 
 #include <glib/gi18n-lib.h>
 
-#define RETRY_PREFIX     "retry-after-ms="
-#define RETRY_DEFAULT_MS 100
-#define RETRY_MAX_MS     (24 * 60 * 60 * 1000)
+#define RETRY_PREFIX "retry-after-ms="
+#define RETRY_MAX_MS (24 * 60 * 60 * 1000)
 
 /* The names of headwayd's errors, in the order of their codes, which follow the library's own. */
 #define FIRST_CODE HEADWAY_ERROR_INVALID_NAME
@@ -31,7 +29,7 @@ typedef HwFailure HeadwayErrorPrivate;
 static void
 headway_error_private_init (HwFailure *self)
 {
-  *self = (HwFailure){ .retry_ms = RETRY_DEFAULT_MS };
+  *self = (HwFailure){ 0 };
 }
 
 static void
@@ -70,7 +68,6 @@ static void
 set_retry (HwFailure *self, guint64 wait_ms)
 {
   self->retry_ms = (guint) CLAMP (wait_ms, 1, RETRY_MAX_MS);
-  self->has_retry = TRUE;
 }
 
 /* @code: used if @name is unknown. */
@@ -84,6 +81,7 @@ create_named (const char *name, HeadwayError code, const char *message)
   for (guint i = 0; i < G_N_ELEMENTS (names); i++)
     if (g_str_equal (names[i], name))
       error->code = FIRST_CODE + (int) i;
+  failure->is_overload = error->code == HEADWAY_ERROR_RATE_LIMITED;
   g_strlcpy (failure->name, name, sizeof failure->name);
   if (retry != NULL)
     set_retry (failure, g_ascii_strtoull (retry + strlen (RETRY_PREFIX), NULL, 10));
@@ -135,14 +133,7 @@ hw_failure_is_transient (const GError *error)
 gboolean
 hw_failure_is_bus_full (const GError *error)
 {
-  return hw_failure_is (error, HEADWAY_ERROR_QUOTA_EXCEEDED) && hw_failure_of (error)->has_retry;
-}
-
-guint
-hw_failure_get_delay (const GError *error, guint backoff_ms)
-{
-  return hw_add_jitter (hw_failure_of (error)->has_retry ? hw_failure_of (error)->retry_ms
-                                                         : backoff_ms);
+  return hw_failure_is (error, HEADWAY_ERROR_QUOTA_EXCEEDED) && hw_failure_of (error)->retry_ms > 0;
 }
 
 /* headwayd answers every `unavailable` with the same `Retry-After`, for clients without a backoff.
@@ -154,7 +145,7 @@ hw_failure_add_retry (GError *error, gint64 wait_ms)
   gboolean is_fixed = g_str_equal (failure->name, "Unavailable") &&
                       wait_ms == (gint64) hw_error_table[HW_ERROR_UNAVAILABLE].retry_after_s * 1000;
 
-  if (wait_ms > 0 && !failure->has_retry && !is_fixed)
+  if (wait_ms > 0 && failure->retry_ms == 0 && !is_fixed)
     set_retry (failure, (guint64) wait_ms);
   return error;
 }
@@ -288,6 +279,7 @@ hw_failure_from_json (guint status, const char *body)
 
   if (wait_ms > 0)
     set_retry (hw_failure_of (error), wait_ms);
+  hw_failure_of (error)->is_overload |= status == 429 && g_strcmp0 (word, "quota_exceeded") == 0;
   /* A proxy answers so when its own connection to headwayd broke. */
   hw_failure_of (error)->is_unanswered = status == 502 || status == 504;
   return error;

@@ -9,8 +9,8 @@ G_BEGIN_DECLS
 typedef struct
 {
   char name[48];          /* see headway_error_get_name(); "": none */
-  guint retry_ms;         /* how long to wait before another attempt */
-  gboolean has_retry;     /* the server has said so; otherwise `retry_ms` is a default */
+  guint retry_ms;         /* the pause that the server has asked for; 0: none */
+  gboolean is_overload;   /* a rate limit, or a server without capacity, such as a connection */
   gboolean is_unanswered; /* headwayd may have got the request */
 } HwFailure;
 
@@ -33,11 +33,8 @@ GError *hw_failure_new_bad_answer (void);
 
 /* Whether headwayd is away or stops, so that the same request may succeed later. */
 gboolean hw_failure_is_transient (const GError *error);
-
-/* Whether a queue holds the publisher back until its workers have made room. */
+/* Whether a queue or headwayd itself is full, and holds the publisher back until it has room. */
 gboolean hw_failure_is_bus_full (const GError *error);
-/* The pause before another attempt: as long as the server has asked for, else @backoff_ms. */
-guint hw_failure_get_delay (const GError *error, guint backoff_ms);
 
 /* @error: (nullable). */
 static inline gboolean

@@ -4,14 +4,12 @@
 #include "config.h"
 
 #include "lib/client.h"
-#include "lib/dbus.h"
 #include "lib/error.h"
 #include "lib/properties.h"
 #include "lib/request.h"
+#include "lib/retry.h"
 
 #include <glib/gi18n-lib.h>
-
-#define DELAY_MAX_MS 3000
 
 static const char handler_xml[] =
   "<node><interface name='org.headway.Headway1.Handler'><method name='HandleEvent'>"
@@ -51,9 +49,8 @@ struct _HeadwayHandler
   char *path; /* owned: of the exported object */
   guint export;
   gulong client_watch;
-  GSource *retry_source;  /* owned, nullable */
   GSource *cancel_source; /* owned, nullable: of the last close_async() */
-  guint delay_ms;
+  HwRetry retry;
   GQueue calls;   /* GDBusMethodInvocation (owned) */
   GQueue closers; /* GTask (owned): of close_async() */
 
@@ -436,7 +433,7 @@ on_registered (GObject *source, GAsyncResult *result, gpointer user_data)
   self->is_registering = FALSE;
   self->has_registration = reply != NULL;
   if (reply != NULL)
-    self->delay_ms = 0;
+    hw_retry_reset (&self->retry);
 }
 
 static void
@@ -475,7 +472,7 @@ call_register (HeadwayHandler *self)
     g_variant_dict_insert (&dict, "await", "b", TRUE);
   if (self->name != NULL)
     g_variant_dict_insert (&dict, "name", "s", self->name);
-  hw_source_clear (&self->retry_source);
+  hw_retry_stop (&self->retry);
   g_clear_pointer (&self->remote.new_owner, g_free);
   self->is_registering = TRUE;
   self->has_registration = FALSE;
@@ -609,7 +606,7 @@ release (HeadwayHandler *self)
       g_dbus_connection_flush_sync (self->remote.connection, NULL, NULL);
     }
   hw_remote_close (&self->remote);
-  hw_source_clear (&self->retry_source);
+  hw_retry_stop (&self->retry);
   hw_source_clear (&self->cancel_source);
   g_clear_pointer (&self->pump, hw_pump_free);
   g_queue_clear_full (&self->calls, refuse_call);
@@ -645,9 +642,7 @@ take_failure (HeadwayHandler *self)
       finish (self, g_steal_pointer (&failure));
       return;
     }
-  self->delay_ms = hw_next_delay (self->delay_ms, DELAY_MAX_MS);
-  self->retry_source =
-    hw_pump_add (self->pump, g_timeout_source_new (hw_add_jitter (self->delay_ms)), NULL, NULL);
+  hw_retry_schedule (&self->retry, failure);
   g_signal_emit (self, signals[SIGNAL_WAITING], 0, failure);
 }
 
@@ -674,7 +669,7 @@ must_register (HeadwayHandler *self)
   if (self->remote.new_owner != NULL &&
       g_strcmp0 (self->remote.new_owner, self->remote.daemon) != 0)
     return TRUE;
-  return self->retry_source != NULL && g_source_is_destroyed (self->retry_source);
+  return !self->has_registration && self->retry.timer == NULL;
 }
 
 /* Does one thing, because each signal may close the handler. Returns: FALSE if nothing is to do. */
@@ -760,6 +755,7 @@ headway_handler_start (HeadwayHandler *self)
   if (self->pump != NULL || self->is_closed)
     return;
   self->pump = hw_pump_new (hw_link_of (self->client), g_object_ref (self), on_pumped);
+  self->retry = (HwRetry){ self->pump, .backoff_max_ms = HW_RETRY_LISTENER_MS };
   hw_pump_attach (self->pump, G_PRIORITY_DEFAULT);
   hw_pump_wake (self->pump);
   if (!hw_remote_open (&self->remote, self->pump, self->bus, self, &self->failure))

@@ -21,9 +21,8 @@ typedef struct
   gboolean is_scheduled;    /* the batch is one scheduled event, which gets no id */
   HwTransients *transients; /* owned; NULL before the first transient value */
 
-  GSource *retry_source; /* owned, nullable: while the bus is full */
-  gint64 full_since_us;  /* 0: it is not */
-  gboolean is_waiting;   /* the publisher has been told */
+  HwRetry retry;       /* while the bus or headwayd is full */
+  gboolean is_waiting; /* the publisher has been told */
 } Outlet;
 
 static gboolean push (HwOutlet *outlet);
@@ -43,38 +42,23 @@ is_about_one_event (const GError *error)
          g_strcmp0 (headway_error_get_name (error), "HTTP 401") != 0;
 }
 
-static gboolean
-on_retry (gpointer user_data)
-{
-  Outlet *self = user_data;
-
-  hw_source_clear (&self->retry_source);
-  push (&self->outlet);
-  return G_SOURCE_REMOVE;
-}
-
 /* A smaller batch fits sooner, and may fit at once. */
 static void
 wait_for_room (Outlet *self, const GError *error)
 {
   guint n_sent = hw_line_window_get_n_sent (self->outlet.window);
-  gint64 now_us = g_get_monotonic_time ();
 
   self->limit = MAX (n_sent / 2, 1);
   hw_line_window_rewind (self->outlet.window);
   if (n_sent > 1)
     return;
-  if (self->full_since_us == 0)
-    self->full_since_us = now_us;
-  if (!self->is_waiting &&
-      now_us - self->full_since_us >= HW_FULL_NOTICE_MS * G_TIME_SPAN_MILLISECOND)
+  hw_retry_schedule (&self->retry, error);
+  if (!self->is_waiting && g_get_monotonic_time () - self->retry.failed_us >=
+                             HW_FULL_NOTICE_MS * G_TIME_SPAN_MILLISECOND)
     {
       self->is_waiting = TRUE;
       self->outlet.waiting (self->outlet.publisher, error);
     }
-  self->retry_source =
-    hw_pump_add (self->outlet.pump, g_timeout_source_new (hw_failure_get_delay (error, 0)),
-                 on_retry, self);
 }
 
 static void
@@ -89,7 +73,7 @@ on_answered (HwCall *call, gpointer user_data)
       if (self->is_waiting)
         outlet->resumed (outlet->publisher, 0);
       self->is_waiting = FALSE;
-      self->full_since_us = 0;
+      hw_retry_reset (&self->retry);
       for (guint i = 0; i < n_sent; i++)
         hw_outlet_answer (outlet, self->is_scheduled ? 0 : g_variant_get_uint64 (call->result) + i,
                           NULL);
@@ -140,7 +124,7 @@ push (HwOutlet *outlet)
   const char *lines = hw_line_window_get_unsent (outlet->window, &length);
   guint n = 0;
 
-  if (self->call != NULL || self->retry_source != NULL)
+  if (self->call != NULL || self->retry.timer != NULL)
     return FALSE;
   if (length == 0)
     return TRUE;
@@ -148,6 +132,7 @@ push (HwOutlet *outlet)
     taken += strcspn (lines + taken, "\n") + 1;
   self->is_scheduled = FALSE;
   self->call = n == 1 ? create_single (outlet, lines, taken) : create_batch (outlet, lines, taken);
+  self->call->reports_full = TRUE;
   if (self->transients != NULL)
     hw_transients_prepare (self->transients, self->call);
   hw_line_window_add_sent (outlet->window, taken);
@@ -171,7 +156,7 @@ free_outlet (HwOutlet *outlet)
 {
   g_clear_pointer (&((Outlet *) outlet)->transients, hw_transients_free);
   g_clear_pointer (&((Outlet *) outlet)->call, hw_call_free);
-  hw_source_clear (&((Outlet *) outlet)->retry_source);
+  hw_retry_stop (&((Outlet *) outlet)->retry);
   g_free (outlet);
 }
 
@@ -181,6 +166,7 @@ hw_http_outlet_new (const HwOutlet *outlet)
   Outlet *self = g_new (Outlet, 1);
 
   *self = (Outlet){ .outlet = *outlet, .limit = BATCH_EVENTS_MAX };
+  self->retry = (HwRetry){ outlet->pump, G_SOURCE_FUNC (push), self, HW_RETRY_SENDER_MS };
   self->outlet.note_value = note_value;
   self->outlet.push = push;
   self->outlet.free = free_outlet;

@@ -24,7 +24,7 @@ typedef struct
   GTask *task;               /* owned, and owns the job; NULL: the caller waits */
   GCancellable *cancellable; /* nullable; held by the source below */
   GSource *cancel_source;    /* owned, nullable */
-  gint64 deadline_us;        /* counts if headwayd is away already when the job starts */
+  gint64 queued_us;          /* counts if headwayd is away already when the job starts */
   GList link;
 } Job;
 
@@ -52,11 +52,11 @@ end_job (HwCall *call, gpointer user_data)
   hw_call_stop (call);
   hw_source_clear (&job->cancel_source);
   g_queue_unlink (&lane->jobs, &job->link);
-  /* Otherwise a hundred publishes would wait for headwayd a hundred times. */
-  if (next != NULL && call->error != NULL && call->deadline_us > 0)
-    next->call->deadline_us = MAX (next->deadline_us, call->deadline_us);
   if (next != NULL)
     start_job (next);
+  /* Otherwise a hundred publishes would wait for headwayd a hundred times. */
+  if (next != NULL && call->error != NULL && call->retry.failed_us > 0)
+    next->call->retry.failed_us = MAX (next->queued_us, call->retry.failed_us);
   g_atomic_int_add (&lane->n_users, -1);
   if (task == NULL)
     return;
@@ -101,8 +101,7 @@ add_job (Lane *lane, Job *job, GCancellable *cancellable)
   job->lane = lane;
   job->link.data = job;
   job->cancellable = cancellable;
-  job->deadline_us =
-    g_get_monotonic_time () + hw_pump_get_link (lane->pump)->retry_ms * G_TIME_SPAN_MILLISECOND;
+  job->queued_us = g_get_monotonic_time ();
   g_atomic_int_inc (&lane->n_users);
   g_queue_push_tail_link (&lane->jobs, &job->link);
   if (cancellable != NULL)

@@ -12,7 +12,6 @@
 
 #include <glib/gi18n-lib.h>
 
-#define DELAY_MAX_MS         1000
 #define RECEIPTS_MAX         1024
 #define EXTENSIONS_PER_LEASE 3
 /* An ack waits this long for the next take to carry it, which saves a request per job. */
@@ -66,9 +65,7 @@ struct _HwLeases
   gboolean was_connected;
   gboolean has_called;
   gboolean is_unavailable;
-  guint delay_ms;
-  gint64 retry_due_us;
-  HwRemote watch; /* tells of a new headwayd */
+  HwRetry retry;
 };
 
 static HwLink *
@@ -205,7 +202,7 @@ handle_failure (HwLeases *self, const GError *error)
   if (is_awaited && self->group_options != NULL)
     start_at_oldest (self);
   if (!is_awaited && !hw_failure_is (error, HEADWAY_ERROR_UNAVAILABLE) &&
-      !hw_failure_is (error, HEADWAY_ERROR_RATE_LIMITED))
+      !hw_failure_of (error)->is_overload)
     {
       end (self, is_bus_gone (error) ? NULL : error);
       return FALSE;
@@ -213,10 +210,7 @@ handle_failure (HwLeases *self, const GError *error)
   if (!is_awaited && !self->is_unavailable && self->status.waiting == NULL)
     self->status.waiting = g_error_copy (error);
   self->is_unavailable = !is_awaited;
-  self->delay_ms = hw_next_delay (self->delay_ms, DELAY_MAX_MS);
-  self->retry_due_us = g_get_monotonic_time () +
-                       hw_failure_get_delay (error, self->delay_ms) * G_TIME_SPAN_MILLISECOND;
-  return TRUE;
+  return hw_retry_schedule (&self->retry, error);
 }
 
 static void
@@ -224,7 +218,7 @@ handle_success (HwLeases *self)
 {
   self->status.is_connected = self->was_connected = TRUE;
   self->status.is_awaited = self->is_unavailable = FALSE;
-  self->delay_ms = 0;
+  hw_retry_reset (&self->retry);
 }
 
 static void
@@ -394,18 +388,6 @@ stop_take (HwLeases *self, gint64 now_us)
 
 /* --- The thread ----------------------------------------------------------------------------- */
 
-/* A new headwayd has the leases, but learns from an extension which connection holds them. */
-static void
-watch_daemon (HwLeases *self)
-{
-  if (self->watch.pump == NULL && !hw_link_is_http (get_link (self)) &&
-      hw_remote_open (&self->watch, self->pump, NULL, self, NULL))
-    hw_remote_watch (&self->watch, HW_DBUS_NAME);
-  if (self->watch.new_owner != NULL && *self->watch.new_owner != '\0')
-    self->retry_due_us = self->extend_due_us = 0;
-  g_clear_pointer (&self->watch.new_owner, g_free);
-}
-
 static void
 consider (gint64 *next_us, gboolean is_pending, gint64 due_us, gint64 now_us)
 {
@@ -425,7 +407,9 @@ step (HwLeases *self)
       end (self, NULL);
       return -1;
     }
-  watch_daemon (self);
+  /* A new headwayd has the leases, but learns from an extension which connection holds them. */
+  if (hw_retry_watch_daemon (&self->retry))
+    self->extend_due_us = 0;
   if (self->status.is_over && self->take != NULL)
     stop_take (self, now_us);
   if (g_hash_table_size (self->held) > 0 && now_us >= self->extend_due_us)
@@ -434,7 +418,7 @@ step (HwLeases *self)
       self->extend_due_us =
         now_us + self->options.lease_ms * G_TIME_SPAN_MILLISECOND / EXTENSIONS_PER_LEASE + 1;
     }
-  if (now_us >= self->retry_due_us)
+  if (self->retry.timer == NULL)
     {
       start_update (self);
       start_take (self, now_us);
@@ -444,9 +428,8 @@ step (HwLeases *self)
   if (self->is_flushing || now_us >= self->acks_due_us)
     queue_acks (self, self->acks);
   self->is_flushing = FALSE;
-  if (now_us >= self->retry_due_us)
+  if (self->retry.timer == NULL)
     start_update (self);
-  consider (&next_us, TRUE, self->retry_due_us, now_us);
   consider (&next_us, self->acks->len > 0, self->acks_due_us, now_us);
   consider (&next_us, g_hash_table_size (self->held) > 0, self->extend_due_us, now_us);
   consider (&next_us, self->status.is_over && self->take != NULL,
@@ -657,6 +640,7 @@ hw_leases_new (HeadwayClient *client,
   g_cond_init (&self->changed);
   self->pump = hw_pump_new (get_link (self), NULL, NULL);
   self->alarm = hw_pump_add_alarm (self->pump);
+  self->retry = (HwRetry){ self->pump, .backoff_max_ms = HW_RETRY_SENDER_MS };
   self->thread = hw_process_start_thread ("headway-worker", run, self);
   hw_process_add_exit_hook (flush_finally, self);
   return self;
@@ -686,7 +670,7 @@ clear (gpointer data)
   g_clear_pointer (&self->take, hw_call_free);
   g_clear_pointer (&self->cancel, hw_call_free);
   g_clear_pointer (&self->update, hw_call_free);
-  hw_remote_close (&self->watch);
+  hw_retry_stop (&self->retry);
   hw_source_clear (&self->alarm);
   hw_pump_free (self->pump);
   g_queue_clear_full (&self->updates, free_update);

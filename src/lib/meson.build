@@ -39,6 +39,7 @@ lib_sources = lib_public_sources + files(
   'process.c',
   'properties.c',
   'pump.c',
+  'retry.c',
   'seen.c',
   'sse-parser.c',
   'transient.c',

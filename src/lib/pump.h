@@ -83,18 +83,4 @@ void hw_pump_on_ready (GObject *source, GAsyncResult *result, gpointer user_data
 /* Cancels and drops *@cancellable (nullable). */
 void hw_cancellable_clear (GCancellable **cancellable);
 
-/* The pause before the next try: 0.1 s, then twice as long each time. @last_ms: 0 at first. */
-static inline guint
-hw_next_delay (guint last_ms, guint most_ms)
-{
-  return CLAMP (2 * last_ms, 100, most_ms);
-}
-
-/* Adds up to a tenth at random, so that clients which failed together do not return together. */
-static inline guint
-hw_add_jitter (guint delay_ms)
-{
-  return delay_ms + (guint) (hw_process_random () % (delay_ms / 10 + 1));
-}
-
 G_END_DECLS

@@ -6,15 +6,14 @@
 #include "lib/subscription.h"
 
 #include "lib/client.h"
-#include "lib/dbus.h"
 #include "lib/error.h"
 #include "lib/feed.h"
 #include "lib/properties.h"
+#include "lib/retry.h"
 #include "lib/values.h"
 
 #include <glib/gi18n-lib.h>
 
-#define DELAY_MAX_MS 3000
 /* The longest time of emitting in one turn of the main loop. */
 #define SLICE_US 200
 /* A main loop that has kept events waiting for a whole frame gives few turns, so these are longer.
@@ -76,10 +75,8 @@ struct _HeadwaySubscription
   gboolean is_complete;  /* the bus is closed, or the requested history is read */
   gboolean has_progress; /* this feed has delivered an event */
   gboolean is_paused;
-  gboolean was_open;     /* any feed */
-  GSource *retry_source; /* owned, nullable */
-  guint delay_ms;
-  HwRemote watch; /* between two feeds: tells of a new headwayd */
+  gboolean was_open; /* any feed */
+  HwRetry retry;
 };
 
 enum
@@ -722,8 +719,7 @@ static void
 disconnect (HeadwaySubscription *self)
 {
   g_clear_pointer (&self->feed, hw_feed_free);
-  hw_remote_close (&self->watch);
-  hw_source_clear (&self->retry_source);
+  hw_retry_stop (&self->retry);
 }
 
 static void
@@ -787,8 +783,6 @@ headway_subscription_close (HeadwaySubscription *self)
 static void
 open_feed (HeadwaySubscription *self)
 {
-  hw_source_clear (&self->retry_source);
-  g_clear_pointer (&self->watch.new_owner, g_free);
   self->is_evicted = self->has_progress = self->is_paused = FALSE;
   hw_read_cursor_rewind (&self->cursor);
   if (hw_link_is_http (hw_link_of (self->client)))
@@ -813,7 +807,7 @@ accept_feed (HeadwaySubscription *self)
   gboolean is_replaying = starts_in_history (self);
   gboolean is_awaited = self->feed->is_awaited;
 
-  hw_remote_close (&self->watch);
+  hw_retry_stop (&self->retry);
   if (!self->was_open && !hw_feed_options_follow (&self->options))
     self->options.before = self->feed->last_id + 1;
   self->was_open = TRUE;
@@ -824,25 +818,6 @@ accept_feed (HeadwaySubscription *self)
     }
   set_state (self, is_replaying ? HEADWAY_STATE_REPLAYING : HEADWAY_STATE_LIVE);
   set_awaited (self, is_awaited);
-}
-
-static void
-plan_retry (HeadwaySubscription *self, const GError *error)
-{
-  self->delay_ms = self->is_evicted ? 0 : hw_next_delay (self->delay_ms, DELAY_MAX_MS);
-  self->retry_source =
-    hw_pump_add (self->pump, g_timeout_source_new (hw_failure_get_delay (error, self->delay_ms)),
-                 NULL, NULL);
-  if (hw_link_is_http (hw_link_of (self->client)))
-    return;
-  if (self->watch.pump == NULL && hw_remote_open (&self->watch, self->pump, NULL, self, NULL))
-    hw_remote_watch (&self->watch, HW_DBUS_NAME);
-  /* A publisher may reach the next headwayd first. On one machine the clock tells what is new. */
-  if (!starts_in_history (self))
-    {
-      self->is_late = TRUE;
-      hw_read_cursor_move (&self->cursor, 0, "");
-    }
 }
 
 /* Precondition: all events of the feed are taken. */
@@ -868,8 +843,16 @@ end_feed (HeadwaySubscription *self)
       finish (self, self->is_complete ? NULL : g_steal_pointer (&error));
       return;
     }
-  plan_retry (self, hw_failure_add_retry (error, retry_ms));
-  g_debug ("bus %s: %s; next try in %u ms", self->options.bus, error->message, self->delay_ms);
+  hw_failure_add_retry (error, retry_ms);
+  if (!self->is_evicted || hw_failure_of (error)->retry_ms > 0)
+    hw_retry_schedule (&self->retry, error);
+  /* A publisher may reach the next headwayd first. On one machine the clock tells what is new. */
+  if (!hw_link_is_http (hw_link_of (self->client)) && !starts_in_history (self))
+    {
+      self->is_late = TRUE;
+      hw_read_cursor_move (&self->cursor, 0, "");
+    }
+  g_debug ("bus %s: %s; trying again", self->options.bus, error->message);
   set_state (self, HEADWAY_STATE_CONNECTING);
   if (may_tell (self) && !self->is_evicted && hw_feed_options_follow (&self->options))
     g_signal_emit (self, signals[SIGNAL_WAITING], 0, error);
@@ -900,7 +883,7 @@ heed_notice (HeadwaySubscription *self, HeadwayEvent *notice)
   else if (has_type (notice, "replay_complete"))
     {
       self->is_late = FALSE;
-      self->delay_ms = 0;
+      hw_retry_reset (&self->retry);
       self->options.is_resuming = TRUE;
       self->is_complete |= !follows;
       hw_read_cursor_move (&self->cursor, MAX (self->cursor.id, follows ? self->feed->last_id : 0),
@@ -919,7 +902,7 @@ heed_notice (HeadwaySubscription *self, HeadwayEvent *notice)
 static void
 heed_event (HeadwaySubscription *self, HeadwayEvent *event)
 {
-  self->delay_ms = 0;
+  hw_retry_reset (&self->retry);
   self->has_progress = TRUE;
   self->options.is_resuming |= self->cursor.is_set;
   self->is_complete = has_type (event, "session_closed");
@@ -997,8 +980,7 @@ peek (HeadwaySubscription *self, gboolean may_read)
         finish (self, hw_process_new_inherited_error ());
       else if (self->is_paused && !may_read)
         return FALSE;
-      else if (feed == NULL && !self->is_paused && self->watch.new_owner == NULL &&
-               !g_source_is_destroyed (self->retry_source))
+      else if (self->retry.timer != NULL && !hw_retry_watch_daemon (&self->retry))
         return FALSE;
       else if (feed == NULL)
         open_feed (self);
@@ -1080,6 +1062,7 @@ begin (HeadwaySubscription *self, Way way)
   self->way = way;
   self->begun_us = g_get_real_time ();
   self->pump = hw_pump_new (hw_link_of (self->client), self, on_pumped);
+  self->retry = (HwRetry){ self->pump, .backoff_max_ms = HW_RETRY_LISTENER_MS };
   if (self->options.values)
     self->values = hw_value_tracker_new ();
   if (way == WAY_SIGNALS)

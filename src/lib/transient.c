@@ -6,9 +6,6 @@
 #include "lib/error.h"
 #include "lib/methods.h"
 
-#define DELAY_MAX_MS         1000
-#define REFUSED_DELAY_MAX_MS 5000
-
 typedef struct
 {
   char *bus;           /* owned */
@@ -28,10 +25,9 @@ struct _HwTransients
   char *presence;      /* owned: its name; NULL over D-Bus */
   GCancellable *gate;  /* owned, nullable: cancelled once the first poll has ended */
   HwCall *poll;        /* owned, nullable */
-  GSource *poll_timer; /* owned, nullable */
   gint64 polled_us;    /* when the last poll began */
   gboolean is_refused; /* the last poll has failed with a lasting error */
-  guint backoff_ms;    /* 0: the last poll has succeeded */
+  HwRetry retry;       /* of the poll */
 
   GMutex lock;        /* guards the members below */
   GHashTable *values; /* owned: "BUS TOPIC" -> Value */
@@ -135,13 +131,10 @@ on_owner_changed (GDBusConnection *connection,
   take_change (user_data, *old_owner != '\0', *new_owner != '\0');
 }
 
-static gboolean start_poll (gpointer user_data);
-
-/* Returns: the milliseconds until the next poll. */
-static guint
+static void
 take_poll_error (HwTransients *self, const GError *error, gboolean was_present)
 {
-  gboolean is_refused = !hw_failure_is_transient (error);
+  gboolean is_refused = !hw_failure_is_transient (error) && !hw_failure_of (error)->is_overload;
 
   /* A proxy may pass the publishes but not this route, and their error would not say so. */
   if (is_refused && !self->is_refused &&
@@ -149,9 +142,8 @@ take_poll_error (HwTransients *self, const GError *error, gboolean was_present)
     g_message ("cannot keep transient values, because PUT /presences/NAME failed: %s",
                error->message);
   self->is_refused = is_refused;
-  self->backoff_ms =
-    hw_next_delay (self->backoff_ms, is_refused ? REFUSED_DELAY_MAX_MS : DELAY_MAX_MS);
-  return hw_failure_get_delay (error, self->backoff_ms);
+  self->retry.backoff_max_ms = is_refused ? HW_RETRY_LISTENER_MS : HW_RETRY_SENDER_MS;
+  hw_retry_schedule (&self->retry, error);
 }
 
 /* After a failure the values are restored whatever the next response is, because the one that
@@ -161,23 +153,21 @@ on_polled (HwCall *call, gpointer user_data)
 {
   HwTransients *self = user_data;
   g_autoptr (HwCall) poll = g_steal_pointer (&self->poll);
-  gboolean has_failed = self->backoff_ms > 0;
+  gboolean has_failed = self->retry.backoff_ms > 0;
   gboolean was_present = !has_failed && g_cancellable_is_cancelled (self->gate);
   gboolean is_lost = was_present && (poll->error != NULL || poll->http.status == 201);
-  guint delay_ms = 0;
+  gboolean was_held = g_get_monotonic_time () - self->polled_us >= G_TIME_SPAN_SECOND;
 
   take_change (self, is_lost, poll->error == NULL && (is_lost || has_failed));
   if (poll->error != NULL)
-    delay_ms = take_poll_error (self, poll->error, was_present);
+    take_poll_error (self, poll->error, was_present);
   else
     {
-      self->backoff_ms = 0;
+      hw_retry_reset (&self->retry);
       self->is_refused = FALSE;
       /* A server that never holds a poll must not cause a busy loop. */
-      if (was_present && g_get_monotonic_time () - self->polled_us < G_TIME_SPAN_SECOND)
-        delay_ms = DELAY_MAX_MS;
+      hw_retry_schedule_in (&self->retry, was_present && !was_held ? HW_RETRY_SENDER_MS : 0);
     }
-  self->poll_timer = hw_pump_add (self->pump, g_timeout_source_new (delay_ms), start_poll, self);
   g_cancellable_cancel (self->gate);
 }
 
@@ -186,9 +176,8 @@ start_poll (gpointer user_data)
 {
   HwTransients *self = user_data;
   g_autofree char *path =
-    g_strconcat ("/presences/", self->presence, self->backoff_ms > 0 ? "?wait=0" : "", NULL);
+    g_strconcat ("/presences/", self->presence, self->retry.backoff_ms > 0 ? "?wait=0" : "", NULL);
 
-  hw_source_clear (&self->poll_timer);
   self->polled_us = g_get_monotonic_time ();
   self->poll = hw_call_new (NULL, "PUT", path);
   hw_call_start (self->poll, self->pump, on_polled, self);
@@ -258,7 +247,7 @@ run (gpointer data)
   g_mutex_unlock (&self->lock);
   g_clear_pointer (&self->call, hw_call_free);
   g_clear_pointer (&self->poll, hw_call_free);
-  hw_source_clear (&self->poll_timer);
+  hw_retry_stop (&self->retry);
   g_cancellable_cancel (self->gate);
   hw_remote_close (&self->watch);
   g_clear_pointer (&self->pump, hw_pump_free);
@@ -276,6 +265,7 @@ hw_transients_new (HwLink *link)
     return NULL;
   self = g_new0 (HwTransients, 1);
   self->pump = hw_pump_new (link, NULL, NULL);
+  self->retry = (HwRetry){ self->pump, start_poll, self };
   self->generation = hw_process_get_generation ();
   self->alarm = hw_pump_add_alarm (self->pump);
   self->values = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, free_value);

@@ -104,6 +104,7 @@ class Line:
         self.silent = set()  # ends that swallow all
         self.heartbeats = collections.Counter()  # by end
         self.answers_to_lose = 0
+        self.pauses = 0  # answers with Retry-After
         threading.Thread(target=self.accept, args=(target,), daemon=True).start()
 
     def accept(self, target):
@@ -124,6 +125,7 @@ class Line:
                 if target not in self.silent:
                     target.sendall(data.replace(b"NEGOTIATE_UNIX_FD", b"UNKNOWN"))
                     self.heartbeats[target] += data.count(b": heartbeat")
+                    self.pauses += data.count(b"Retry-After: ")
         self.cut([source, target])
 
     def cut(self, ends=None):

@@ -83,7 +83,31 @@ test_wait_is_told_and_bounded (void)
 
   g_assert_cmpuint (hw_failure_of (http)->retry_ms, ==, 250);
   g_assert_cmpuint (hw_failure_of (endless)->retry_ms, ==, 24 * 60 * 60 * 1000);
-  g_assert_cmpuint (hw_failure_of (silent)->retry_ms, ==, 100);
+  g_assert_cmpuint (hw_failure_of (silent)->retry_ms, ==, 0);
+}
+
+static void
+test_only_a_refusal_for_load_is_an_overload (void)
+{
+  const struct
+  {
+    guint status;
+    const char *body;
+    gboolean is_overload;
+  } answers[] = {
+    { 429, "{\"code\":\"rate_limited\"}", TRUE },
+    { 429, "{\"code\":\"quota_exceeded\"}", TRUE },
+    { 429, "<html>", TRUE },
+    { 413, "{\"code\":\"quota_exceeded\"}", FALSE },
+    { 429, "{\"code\":\"bus_full\"}", FALSE },
+  };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (answers); i++)
+    {
+      g_autoptr (GError) error = hw_failure_from_json (answers[i].status, answers[i].body);
+
+      g_assert_cmpint (hw_failure_of (error)->is_overload, ==, answers[i].is_overload);
+    }
 }
 
 int
@@ -96,5 +120,7 @@ main (int argc, char **argv)
                    test_message_bus_speaks_for_headwayd);
   g_test_add_func ("/lib/error/status-stands-in-for-a-code", test_status_stands_in_for_a_code);
   g_test_add_func ("/lib/error/wait-is-told-and-bounded", test_wait_is_told_and_bounded);
+  g_test_add_func ("/lib/error/only-a-refusal-for-load-is-an-overload",
+                   test_only_a_refusal_for_load_is_an_overload);
   return g_test_run ();
 }

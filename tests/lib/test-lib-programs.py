@@ -3,10 +3,12 @@
 """The library in real programs: exit, fork, signals, loops, asyncio, and servers that ask for patience."""
 
 import email.utils
+import http.client
 import http.server
 import itertools
 import json
 import signal
+import socket
 import subprocess
 import sys
 import threading
@@ -377,6 +379,75 @@ class Patience(Case):
             program = self.python(f"try: {client}.publish('b', 't', 1)",
                                   "except Headway.Error as error: print(Headway.Error(error.code).value_nick)")
             self.assertEqual((self.output(program), len(times)), ([code], 1))
+
+
+class FullServer(Case):
+    """Other clients hold all the HTTP connections that headwayd allows."""
+
+    def setUp(self):
+        super().setUp()
+        self.configure("http-max-connections=32\n")
+        self.held = []
+        self.addCleanup(self.make_room)
+
+    def fill(self):
+        status = 200
+        while status == 200:
+            self.held.append(connection := http.client.HTTPConnection("localhost"))
+            connection.sock = socket.socket(socket.AF_UNIX)
+            connection.sock.connect(self.unix_url.removeprefix("unix:"))
+            connection.request("POST", "/bus/b/events", '{"topic":"t","data":1}', {"Content-Type": "application/json"})
+            status = connection.getresponse().status
+        self.assertEqual(status, 429)
+
+    def make_room(self):
+        while self.held:
+            self.held.pop().close()
+
+    def try_publish(self, uri, retry_ms):
+        return self.python(f"try: Headway.Client(uri={uri!r}, retry_ms={retry_ms}).publish('b', 't', 1)",
+                           "except Headway.Error as error: print(Headway.Error(error.code).value_nick)")
+
+    def test_every_call_that_waits_for_headwayd_waits_for_a_connection(self):
+        calls = ["client.publish('b', 't', 1)", "client.publish('b', 't', 1, retain=True, transient=True)",
+                 "client.schedule('b', 't', 1, delay_ms=1)", "(one := Headway.Publisher(client=client, bus='b')).send('t', 1); one.flush()",
+                 "Headway.Subscription(client=client, bus='b', position='0').next()",
+                 "Headway.Worker(client=client, bus='b', group='g').next().ack()"]
+        self.fill()
+        lines = [self.open_line() for _ in calls]
+        programs = [self.python(f"client = Headway.Client(uri={line.uri!r}, retry_ms=60000)", call) for call, line in zip(calls, lines)]
+        self.wait(lambda: all(line.pauses for line in lines))
+        self.make_room()
+        self.assertEqual([(call, program.err) for call, program in zip(calls, programs) if program.wait_exit() != 0], [])
+
+    def test_an_ack_waits_for_a_connection(self):
+        self.run_headway("pub", "b", "t", "1")
+        line = self.open_line()
+        program = self.python(f"client = Headway.Client(uri={line.uri!r}, retry_ms=60000)",
+                              "worker = Headway.Worker(client=client, bus='b', group='g')",
+                              "job = worker.next(); print('taken'); input()", "job.ack(); worker.flush()",
+                              "print(client.describe_group('b', 'g')['done'])")
+        program.wait_lines(1)
+        self.restart_daemon()
+        self.fill()
+        self.proceed(program)
+        self.wait(lambda: line.pauses)
+        self.make_room()
+        self.assertEqual(self.output(program), ["taken", "1"])
+
+    def test_a_publish_gives_up_after_retry_ms_and_other_calls_at_once(self):
+        self.fill()
+        line = self.open_line()
+        self.assertEqual((self.output(self.try_publish(line.uri, 500)), line.pauses), (["quota-exceeded"], 1))
+        program = self.python(f"try: Headway.Client(uri={line.uri!r}).list_buses()", "except Headway.Error as error: print(error.message)")
+        self.assertRegex(self.output(program)[0], "http-max-connections")
+        self.assertEqual(line.pauses, 2)
+
+    def test_a_refusal_after_a_lost_answer_leaves_the_publish_in_doubt(self):
+        self.fill()
+        line = self.open_line()
+        line.answers_to_lose = 1
+        self.assertEqual(self.output(self.try_publish(line.uri, 1000)), ["in-doubt"])
 
 
 if __name__ == "__main__":
