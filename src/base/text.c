@@ -92,12 +92,16 @@ gboolean
 hw_text_skip_bom (const char **text, gsize *length, GError **error)
 {
   const char *encoding = detect_wide_encoding (*text, *length);
+  const char *end;
 
   if (encoding != NULL)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_DATA,
                    "expected UTF-8, but the text is %s; convert it with \"iconv -f %s -t UTF-8\"",
                    encoding, encoding);
+      if (error != NULL)
+        hw_error_get_details (*error)->position =
+          g_utf8_validate_len (*text, *length, &end) ? 0 : end - *text;
       return FALSE;
     }
   if (starts_with (*text, *length, UTF8_BOM, strlen (UTF8_BOM)))

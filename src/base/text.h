@@ -15,7 +15,8 @@ G_BEGIN_DECLS
  * Skips a UTF-8 byte order mark. Does not validate the rest as UTF-8.
  *
  * Returns: FALSE with HW_ERROR_INVALID_DATA if the text is UTF-16 or UTF-32, with or without a byte
- *   order mark. The message names the encoding and the command that converts it.
+ *   order mark. The message names the encoding and the command that converts it. The position in
+ *   the details is that of the first NUL or other byte that is not UTF-8 text, or else 0.
  */
 gboolean hw_text_skip_bom (const char **text, gsize *length, GError **error);
 

@@ -136,9 +136,10 @@ def every_json_body_may_have_a_byte_order_mark():
                 ("PUT", "/bus/b", JSON, '{"ringSize":9}'), ("PUT", "/bus/b/snapshot", JSON, "{}"),
                 ("POST", "/tickets", JSON, json.dumps({"bus": "b", "origin": PAGE})), ("POST", "/bus/b/events", JSON, event),
                 ("POST", "/bus/b/events", JSON, f"[{event}]"), ("POST", "/bus/b/events", NDJSON, event + "\r\n")):
-            for encoding in ("utf-16", "utf-16-le", "utf-16-be"):
+            for encoding, position in ("utf-16", 0), ("utf-16-le", 1), ("utf-16-be", 0):
                 answer = server.request(method, path, text.encode(encoding), kind, [BEARER])
                 assert answer.status == 400 and "UTF-16" in answer.json["error"], (path, encoding, answer)
+                assert answer.json.get("position") == position, (path, encoding, answer)
             answer = server.request(method, path, text.encode("utf-8-sig"), kind, [BEARER])
             assert answer.status < 300, (path, answer)
 
