@@ -128,6 +128,7 @@ settle_move (HwStateStore *self, HwMove *move)
     {
       hw_move_switch (move);
       release_events (self, move->log);
+      hw_durable_update_log (&self->durable, move->log);
       hw_durable_review (&self->durable, move->log);
       hw_commits_wait (self, TRUE, NULL, NULL);
     }

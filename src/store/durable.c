@@ -167,6 +167,15 @@ hw_durable_keep_unclaimed (HwDurable *self)
 }
 
 void
+hw_durable_update_log (HwDurable *self, HwLog *log)
+{
+  const Stored *stored = g_hash_table_lookup (self->open, log);
+
+  if (stored != NULL)
+    tell_log (stored, self->state);
+}
+
+void
 hw_durable_review (HwDurable *self, HwLog *log)
 {
   Stored *stored = log != NULL ? g_hash_table_lookup (self->open, log) : NULL;

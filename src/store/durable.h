@@ -46,6 +46,8 @@ void hw_durable_keep_unclaimed (HwDurable *self);
  * that still has readers. */
 gboolean hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired);
 
+/* Sets the first event and the stored size in @log, which has just become durable. */
+void hw_durable_update_log (HwDurable *self, HwLog *log);
 /* Lets the next transaction apply the retention of @log, (nullable): of all logs. */
 void hw_durable_review (HwDurable *self, HwLog *log);
 

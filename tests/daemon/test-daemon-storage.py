@@ -320,6 +320,15 @@ class ChangeTest(StorageCase):
             self.assertEqual((self.call("GET")["epoch"], self.replay(), self.values()), (epoch, list(range(1, 101)), {"track": 1}))
             self.assertEqual(self.post({**value("track", 1), "key": "k"})["duplicates"], 1)
 
+    def test_a_bus_reports_its_stored_events_as_soon_as_it_is_durable(self) -> None:
+        self.begin()
+        self.post({"data": "x" * 1000}, {})
+        moved = self.call("PATCH", "", {"storage": "durable"})
+        self.assertGreater(moved["storeBytes"], 1000)
+        self.restart(is_crash=False)
+        keys = "storeBytes", "firstEventId", "firstEventTime"
+        self.assertEqual([moved.get(key) for key in keys], [self.call("GET")[key] for key in keys])
+
     def test_publishers_and_readers_notice_nothing(self) -> None:
         self.begin()
         reader, client, ids = self.follow("?after=0"), self.client(), []
