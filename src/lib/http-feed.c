@@ -88,8 +88,13 @@ take_refusal (Feed *self, const char *bytes, gsize size)
   g_string_append_len (self->refusal, bytes, (gssize) size);
   if (size > 0 && self->refusal->len < HW_FEED_BYTES)
     read_piece (&self->feed);
-  else
+  else if (self->status != 200)
     hw_feed_end (&self->feed, hw_failure_from_json (self->status, self->refusal->str));
+  else if (strstr (self->refusal->str, "\"reason\":\"bus\"") != NULL)
+    hw_feed_end (&self->feed, g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_CLOSED,
+                                                   _ ("the bus is closed")));
+  else
+    end_for_now (self, _ ("headwayd is not accepting more subscribers at the moment"));
 }
 
 /* @size: 0 at the end of the stream. Returns: whether the stream continues. */
@@ -173,9 +178,6 @@ take_headers (Feed *self, GObject *session, GAsyncResult *result)
 
   if (type == NULL || !g_str_has_prefix (type, "text/event-stream"))
     hw_feed_end (&self->feed, hw_failure_new_bad_answer ());
-  /* Only a stream that is refused for now has this header with the status 200. */
-  else if (self->module->get_header (session, result, "Retry-After") != NULL)
-    end_for_now (self, _ ("headwayd is not accepting more subscribers at the moment"));
   self->feed.is_open = !self->feed.is_over;
   self->feed.is_awaited = last_id == NULL;
   self->feed.last_id = last_id != NULL ? g_ascii_strtoull (last_id, NULL, 10) : 0;
@@ -195,7 +197,8 @@ on_opened (GObject *session, GAsyncResult *result, gpointer user_data)
   self->feed.retry_ms = self->module->get_retry_after_ms (session, result);
   if (self->stream == NULL)
     hw_feed_end (&self->feed, hw_web_convert_error (error));
-  else if (self->status == 200)
+  /* A stream that is refused for now has the status 200 too, and one notice with the reason. */
+  else if (self->status == 200 && self->module->get_header (session, result, "Retry-After") == NULL)
     take_headers (self, session, result);
   else
     {

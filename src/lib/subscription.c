@@ -75,7 +75,8 @@ struct _HeadwaySubscription
   gboolean is_complete;  /* the bus is closed, or the requested history is read */
   gboolean has_progress; /* this feed has delivered an event */
   gboolean is_paused;
-  gboolean was_open; /* any feed */
+  gboolean may_miss_close; /* the bus existed at a pause, and no feed has found it since */
+  gboolean was_open;       /* any feed */
   HwRetry retry;
 };
 
@@ -811,6 +812,7 @@ accept_feed (HeadwaySubscription *self)
   if (!self->was_open && !hw_feed_options_follow (&self->options))
     self->options.before = self->feed->last_id + 1;
   self->was_open = TRUE;
+  self->may_miss_close = FALSE;
   if (!is_replaying)
     {
       hw_read_cursor_move (&self->cursor, self->feed->last_id, self->feed->epoch);
@@ -856,6 +858,25 @@ end_feed (HeadwaySubscription *self)
   set_state (self, HEADWAY_STATE_CONNECTING);
   if (may_tell (self) && !self->is_evicted && hw_feed_options_follow (&self->options))
     g_signal_emit (self, signals[SIGNAL_WAITING], 0, error);
+}
+
+/* A bus outlasts even a crash of headwayd, so one that has vanished was closed. Waiting for it to
+ * be created again would never end a loop. */
+static gboolean
+has_missed_close (HeadwaySubscription *self)
+{
+  return self->may_miss_close && hw_feed_options_follow (&self->options) &&
+         ((self->feed->is_open && self->feed->is_awaited) ||
+          hw_failure_is (self->feed->error, HEADWAY_ERROR_CLOSED));
+}
+
+static void
+end_with_loss (HeadwaySubscription *self)
+{
+  self->lost = -1;
+  if (may_tell (self))
+    g_signal_emit (self, signals[SIGNAL_LOST], 0, self->lost);
+  headway_subscription_close (self);
 }
 
 /* --- Events --------------------------------------------------------------------------------- */
@@ -984,6 +1005,8 @@ peek (HeadwaySubscription *self, gboolean may_read)
         return FALSE;
       else if (feed == NULL)
         open_feed (self);
+      else if (has_missed_close (self))
+        end_with_loss (self);
       else if (feed->is_open && feed->is_awaited && !hw_feed_options_follow (&self->options))
         hw_failure_refuse (&self->error, HEADWAY_ERROR_NO_SUCH_BUS, _ ("there is no bus \"%s\""),
                            self->options.bus);
@@ -1261,7 +1284,8 @@ headway_subscription_try_next (HeadwaySubscription *self)
  *
  * Frees the subscription in headwayd, so that it no longer counts as a subscriber, but keeps the
  * position. The next call of [method@Headway.Subscription.next] or
- * [method@Headway.Subscription.next_async] subscribes again and continues from there.
+ * [method@Headway.Subscription.next_async] subscribes again and continues from there. If the bus
+ * was closed in the meantime, the subscription reports an unknown number of lost events and ends.
  *
  * Python and GJS call this when a loop is left. It has no effect after
  * [method@Headway.Subscription.start], or while a call is pending.
@@ -1288,6 +1312,9 @@ headway_subscription_pause (HeadwaySubscription *self)
     return;
   disconnect (self);
   self->is_paused = TRUE;
+  /* headwayd reports its own bus as not created yet, even while it delivers its events. */
+  self->may_miss_close =
+    self->was_open && !self->awaited && !g_str_equal (self->options.bus, HW_RESERVED_BUS);
   /* libsoup closes its socket from the main context. */
   while (hw_pump_poll (self->pump))
     continue;

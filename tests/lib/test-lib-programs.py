@@ -172,6 +172,37 @@ class Programs(Case):
             }""")
         self.assertEqual(self.output(javascript), ["0", "1"])
 
+    def test_a_loop_ends_if_its_bus_was_closed_after_the_last_loop(self):
+        # A closed bus is deleted only when its last reader has finished.
+        for bus in "deleted", "draining":
+            self.run_headway("pub", bus, "--ndjson", stdin=topic_lines(range(4)))
+        program = self.script("""
+            import warnings
+            slow = Headway.Subscription(bus='draining', position='0', via='receive')
+            slow.next()
+            client.publish('draining', 't', 4)
+            for bus in 'deleted', 'draining':
+                events = Headway.Subscription(client=client, bus=bus, position='0')
+                for event in events: break
+                while client.describe_bus(bus)['subscriber-count'] > (bus == 'draining'): pass
+                client.close_bus(bus)
+                events.connect('waiting', lambda _, reason: print(reason.message))
+                with warnings.catch_warnings(record=True) as losses:
+                    print(list(events), [loss.message.count for loss in losses])""")
+        self.assertEqual(self.output(program), ["[] [-1]"] * 2)
+
+    def test_a_paused_subscription_still_waits_for_a_bus_that_it_has_never_seen(self):
+        program = self.script("""
+            events = Headway.Subscription(client=client, bus='b', position='0')
+            events.connect('notify::awaited', lambda *_: events.awaited and cancellable.cancel())
+            try: events.next(cancellable := Gio.Cancellable())
+            except GLib.Error: events.pause()
+            events.connect('notify::state', lambda *_: events.state == Headway.State.REPLAYING and print('subscribed'))
+            print(events.next().json)""")
+        program.wait_lines(1)
+        self.run_headway("pub", "b", "t", "7")
+        self.assertEqual(self.output(program), ["subscribed", "7"])
+
     def test_the_builtin_next_reads_one_event(self):
         self.run_headway("pub", "b", "t", "1")
         program = self.script("""
@@ -411,8 +442,10 @@ class FullServer(Case):
     def test_every_call_that_waits_for_headwayd_waits_for_a_connection(self):
         calls = ["client.publish('b', 't', 1)", "client.publish('b', 't', 1, retain=True, transient=True)",
                  "client.schedule('b', 't', 1, delay_ms=1)", "(one := Headway.Publisher(client=client, bus='b')).send('t', 1); one.flush()",
-                 "Headway.Subscription(client=client, bus='b', position='0').next()",
-                 "Headway.Worker(client=client, bus='b', group='g').next().ack()"]
+                 "Headway.Worker(client=client, bus='b', group='g').next().ack()",
+                 # headwayd asks a subscriber to stay away for up to 30 s, so this one ends as soon as it waits.
+                 "one, loop = Headway.Subscription(client=client, bus='b'), GLib.MainLoop()\n"
+                 "one.connect('waiting', lambda *_: loop.quit()); one.start(); loop.run()"]
         self.fill()
         lines = [self.open_line() for _ in calls]
         programs = [self.python(f"client = Headway.Client(uri={line.uri!r}, retry_ms=60000)", call) for call, line in zip(calls, lines)]
