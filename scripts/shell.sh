@@ -28,7 +28,7 @@ export GI_TYPELIB_PATH="$build/src/lib" LD_LIBRARY_PATH="$build/src/lib" PKG_CON
 export CPATH="$PWD/src/lib/include" PYTHONPATH="$PWD/src/lib/bindings" GJS_PATH="$PWD/src/lib/bindings"
 export XDG_DATA_DIRS="$HEADWAY_SHELL/share:${XDG_DATA_DIRS:-/usr/local/share:/usr/share}"
 mkdir -p "$HEADWAY_SHELL/share/vala/vapi"
-ln -s "$build/src/lib/headway-1.vapi" "$build/meson-private/headway-1.deps" "$HEADWAY_SHELL/share/vala/vapi"
+ln -s "$build/src/lib/headway-1.vapi" "$build/src/lib/headway-1.deps" "$HEADWAY_SHELL/share/vala/vapi"
 mkdir -m 700 "$XDG_RUNTIME_DIR"
 headwayd &> "$HEADWAY_SHELL/headwayd.log" &
 headwayd=$!

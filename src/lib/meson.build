@@ -90,7 +90,8 @@ import('pkgconfig').generate(libheadway,
 # Interpreters cannot load a library that is built with sanitizers.
 introspection = get_option('introspection').disable_auto_if(get_option('b_sanitize') != 'none')
 has_bindings = dependency('gobject-introspection-1.0', required: introspection).found()
-has_vapi = has_bindings and find_program('vapigen', required: false).found()
+vapigen = find_program('vapigen', required: false)
+has_vapi = has_bindings and vapigen.found()
 lib_bindings = []
 if has_bindings
   lib_gir = gnome.generate_gir(libheadway,
@@ -106,7 +107,21 @@ if has_bindings
   )
   lib_bindings = [lib_gir[0], lib_gir[1]]
   if has_vapi
-    gnome.generate_vapi('headway-1', sources: lib_gir[0], packages: 'gio-2.0', install: true)
+    vapi_deps = import('fs').copyfile('bindings/headway-1.deps', install: true, install_dir: datadir / 'vala' / 'vapi')
+    # vapigen has no option that makes warnings fatal, and gnome.generate_vapi() cannot wrap it.
+    strict = ['sh', '-c', 'out=$("$@" 2>&1) && ! echo "$out" | grep -q warning: || { echo "$out"; exit 1; }', 'sh']
+    lib_bindings += custom_target('headway-1.vapi',
+      input: [lib_gir[0], 'bindings/Headway-1-custom.vala'],
+      output: 'headway-1.vapi',
+      command: (get_option('werror') ? strict : []) + [
+        vapigen, '--quiet', '--library=headway-1', '--pkg=gio-2.0', '--directory=@OUTDIR@',
+        '--metadatadir=' + meson.current_source_dir() / 'bindings', '@INPUT@',
+      ],
+      depends: vapi_deps,
+      depend_files: 'bindings/Headway-1.metadata',
+      install: true,
+      install_dir: datadir / 'vala' / 'vapi',
+    )
   endif
 
   python_dir = get_option('python_dir')

@@ -38,7 +38,7 @@ test('lib-valgrind', find_program('env'),
 )
 
 if has_bindings
-  foreach name : ['history', 'languages', 'programs', 'timed', 'workers']
+  foreach name : ['history', 'languages', 'programs', 'releases', 'timed', 'workers']
     test('lib-' + name, python, args: files('test-lib-@0@.py'.format(name)), env: test_env, suite: 'clients', kwargs: lib_test)
   endforeach
 

@@ -33,7 +33,7 @@ def build(name):
         raise unittest.SkipTest("built without vapigen")
     path.write_text(PROGRAMS[name])
     compilers = {".c": "cc -Wall -Werror $0 -o $0.out $(pkg-config --cflags --libs headway-1)",
-                 ".vala": "cp $LIBRARY_DIR/*.vapi $LIBRARY_DIR/../../meson-private/*.deps .; valac --quiet -X -w --vapidir . --pkg headway-1 $0 -o $0.out"}
+                 ".vala": "valac --quiet -X -w --vapidir $LIBRARY_DIR --pkg headway-1 $0 -o $0.out"}
     if path.suffix not in compilers:
         return {".py": [sys.executable, "-u", path], ".js": ["gjs", "-m", path]}[path.suffix]
     subprocess.run(["sh", "-c", compilers[path.suffix], name], cwd=FOLDER.name, stdout=sys.stderr, check=True)
