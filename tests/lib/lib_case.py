@@ -69,6 +69,12 @@ class Case(cli_case.Case):
         self.addCleanup(line.stop)
         return line
 
+    def open_bus_line(self):
+        path = f"{self.folder}/line"
+        line = Line(socket.create_server(path, family=socket.AF_UNIX), f"unix:path={path}", self.bus_socket)
+        self.addCleanup(line.stop)
+        return line
+
     def open_screen(self):
         server = self.launch("Xvfb", "-displayfd", "1", "-nolisten", "tcp")
         self.addCleanup(server.process.wait)
@@ -105,13 +111,17 @@ class Line:
         self.heartbeats = collections.Counter()  # by end
         self.answers_to_lose = 0
         self.pauses = 0  # answers with Retry-After
+        self.extensions = 0  # calls that extend leases
         threading.Thread(target=self.accept, args=(target,), daemon=True).start()
 
     def accept(self, target):
         with contextlib.suppress(OSError):
             while True:
                 client, server = self.listener.accept()[0], socket.socket(socket.AF_UNIX)
-                server.connect(target)
+                if server.connect_ex(target) != 0:
+                    client.close()
+                    server.close()
+                    continue
                 self.ends += [client, server]
                 for pair in (client, server), (server, client):
                     threading.Thread(target=self.carry, args=pair, daemon=True).start()
@@ -122,10 +132,11 @@ class Line:
                 if data.startswith(b"HTTP/") and self.answers_to_lose > 0:
                     self.answers_to_lose -= 1
                     break
+                self.pauses += data.count(b"Retry-After: ")
+                self.extensions += data.count(b"Extend") + data.count(b"/extend")
                 if target not in self.silent:
                     target.sendall(data.replace(b"NEGOTIATE_UNIX_FD", b"UNKNOWN"))
                     self.heartbeats[target] += data.count(b": heartbeat")
-                    self.pauses += data.count(b"Retry-After: ")
         self.cut([source, target])
 
     def cut(self, ends=None):

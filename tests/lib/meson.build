@@ -41,6 +41,13 @@ if has_bindings
   foreach name : ['history', 'languages', 'programs', 'releases', 'timed', 'workers']
     test('lib-' + name, python, args: files('test-lib-@0@.py'.format(name)), env: test_env, suite: 'clients', kwargs: lib_test)
   endforeach
+  lease_test = 'check_that_a_lease_outlasts_a_blocked_application_and_a_restart'
+  test('lib-workers-long', python,
+    args: [files('test-lib-workers.py'), 'Workers.' + lease_test, 'WorkersOverHttp.' + lease_test],
+    env: test_env,
+    suite: 'long',
+    kwargs: lib_test,
+  )
 
   abi_args = [files('abi/check.py'), libheadway, lib_gir[0], meson.project_build_root() / 'meson-private/headway-1.pc', headway_exe]
   test('lint-abi', python, args: abi_args, suite: 'lint', kwargs: lib_test)

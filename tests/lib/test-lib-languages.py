@@ -10,14 +10,13 @@ import os
 import pathlib
 import re
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import unittest
 
 sys.dont_write_bytecode = True
-from lib_case import TESTS, Case, Line, look, main, topic_lines  # noqa: E402
+from lib_case import TESTS, Case, look, main, topic_lines  # noqa: E402
 
 PAGES = "".join(pathlib.Path(TESTS, "..", "docs", name).read_text("utf-8") for name in ("clients.md", "handlers.md"))
 PROGRAMS = dict(re.findall(r"(?ms)^<!-- (\w+\.\w+) -->\n```\w+\n(.*?)^```$", PAGES))
@@ -172,9 +171,7 @@ class Bindings(Case):
 
     def test_events_come_where_no_descriptors_pass(self):
         self.run_headway("pub", "b", "t", "7")
-        path, target = f"{self.folder}/line", re.search("path=([^,]+)", self.env["DBUS_SESSION_BUS_ADDRESS"])[1]
-        line = Line(socket.create_server(path, family=socket.AF_UNIX), f"unix:path={path}", target)
-        self.addCleanup(line.stop)
+        line = self.open_bus_line()
         program = self.python(f"client = Headway.Client(uri='{line.uri}')",
                               "print(Headway.Subscription(client=client, bus='b', position='0').next().props.data)")
         self.assertEqual(self.output(program), ["7"])

@@ -122,8 +122,7 @@ class Programs(Case):
         program = self.script(f"""
             def stop(*_): raise InterruptedError
             def interrupt(call):
-                signal.setitimer(signal.ITIMER_REAL, 0.05)
-                try: call()
+                try: signal.setitimer(signal.ITIMER_REAL, 0.05); call()
                 except InterruptedError: print('left')
             signal.signal(signal.SIGALRM, stop)
             events, worker = Headway.Subscription(client=client, bus='b'), Headway.Worker(client=client, bus='b', group='g')

@@ -14,7 +14,8 @@ class Timed(Case):
     def test_a_value_expires_and_a_scheduled_event_arrives(self):
         program = self.script("""
             client.publish('b', 'value', 1, retain=True, ttl_ms=50)
-            print(0 < client.schedule('b', 'later', 2, delay_ms=100) / 1e6 - time.time() + 5 < 5.2)
+            before, due, after = time.time(), client.schedule('b', 'later', 2, delay_ms=100) / 1e6, time.time()
+            print(before - 0.002 < due - 0.1 < after + 0.002)
             with Headway.Publisher(client=client, bus='b') as publisher:
                 publisher.send('line', 3, delay_ms=150)
                 publisher.send_event(Headway.Event.new_from_json('{"topic":"line","data":4,"delayMs":200}'))

@@ -70,13 +70,32 @@ class Workers(Case):
         self.assertEqual((program.wait_exit(), program.out), (0, ["['ZeroDivisionError: division by zero'] [1, 1]"]))
         self.assertIn("ZeroDivisionError", program.err[-1])
 
-    def test_a_lease_outlasts_a_blocked_application_and_a_restart(self):
+    def test_leases_are_extended_while_the_application_blocks_and_after_a_restart(self):
+        line = self.open_line() if self.http else self.open_bus_line()
+        program = self.work(f"""
+            client = Headway.Client(uri={line.uri!r})
+            jobs(1)
+            one = worker(lease_ms=300)
+            job = one.next()
+            print('taken'); input()
+            job.ack(); one.flush()
+            print(counts('in-flight', 'done'))""")
+        program.wait_lines(1)
+        self.wait(lambda: line.extensions >= 4)
+        self.restart_daemon()
+        before = line.extensions
+        self.wait(lambda: line.extensions >= before + 4)
+        self.proceed(program)
+        self.assertEqual(self.output(program), ["taken", "[0, 1]"])
+
+    def check_that_a_lease_outlasts_a_blocked_application_and_a_restart(self):
+        """Only the suite `long` runs this, because it needs a lease that a busy machine cannot miss."""
         program = self.work("""
             jobs(1)
-            job = worker(lease_ms=600, retry_ms=1).next()
-            time.sleep(1)
+            job = worker(lease_ms=9000, retry_ms=1).next()
+            time.sleep(10)
             print(counts('in-flight', 'retrying', 'waiting')); input()
-            time.sleep(1)
+            time.sleep(10)
             print(counts('in-flight', 'retrying', 'waiting'))
             job.ack()
             print(counts('in-flight', 'done'))""")
@@ -99,11 +118,11 @@ class Workers(Case):
 
     def test_an_ack_waits_for_headwayd_and_a_lost_one_is_reported(self):
         program = self.work("""
-            client = Headway.Client(uri=client.uri, retry_ms=1000)
             jobs(2)
-            one = worker()
+            one = Headway.Worker(client=Headway.Client(uri=client.uri, retry_ms=60000), bus='b', group='g')
+            impatient = Headway.Worker(client=Headway.Client(uri=client.uri, retry_ms=1000), bus='b', group='g')
             one.connect('waiting', lambda *_: print('waiting'))
-            first, second = one.next(), one.next()
+            first, second = one.next(), impatient.next()
             print('taken'); input()
             first.ack()
             one.next().ack()
@@ -197,14 +216,17 @@ class WorkersOverHttp(Workers):
 class WorkersOverDBus(Case):
     def test_a_killed_worker_is_noticed_at_once_also_after_a_restart(self):
         self.run_headway("create", "b", "--storage=durable")
-        program = self.script(PRELUDE + """
+        line = self.open_bus_line()
+        program = self.script(PRELUDE + f"""
+            client = Headway.Client(uri={line.uri!r})
             jobs(1)
-            job = worker(retry_ms=1).next()
+            job = worker(retry_ms=1, lease_ms=600000).next()
             print('taken'); input()
-            time.sleep(0.3)
+            counts('in-flight')  # is answered after the extension
             os.kill(os.getpid(), signal.SIGKILL)""")
         program.wait_lines(1)
         self.restart_daemon()
+        self.wait(lambda: line.extensions > 0)
         self.proceed(program)
         self.assertEqual(program.wait_exit(), -signal.SIGKILL)
         self.assertEqual(self.output(self.script(PRELUDE + "\n            with worker().next() as job: print(job.attempt)")), ["2"])
