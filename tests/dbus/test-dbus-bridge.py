@@ -89,9 +89,10 @@ class BridgeCase(Case):
 
     def expect(self, look: Any, wanted: Any, patience: float = SECOND) -> None:
         deadline = time.monotonic() + patience
-        while look() != wanted and time.monotonic() < deadline:
+        # A second look could differ: a restarted headwayd removes the saved values before the bridge restores them.
+        while (seen := look()) != wanted and time.monotonic() < deadline:
             time.sleep(0.01)
-        self.assertEqual(look(), wanted, self.log.read_text())
+        self.assertEqual(seen, wanted, self.log.read_text())
 
 
 class DesktopTest(BridgeCase):
@@ -165,6 +166,9 @@ class DesktopTest(BridgeCase):
     @unittest.skipUnless(shutil.which("mpv") and os.path.exists(MPV_PLUGIN), "mpv-mpris is missing")
     def test_a_real_player(self) -> None:
         self.start_bridge()
+        # If mpv-mpris needs more than 100 ms to connect, it emits a signal without a connection. GLib logs that as
+        # critical, which the G_DEBUG of the tests would make fatal.
+        self.environment.pop("G_DEBUG", None)
         player = self.spawn("mpv", "--no-config", "--no-terminal", "--ao=null", "--vo=null", f"--script={MPV_PLUGIN}",
                             '--force-media-title=Ä "sine"', "av://lavfi:sine")
         wanted = {"status": "playing", "title": 'Ä "sine"', "artist": "", "album": ""}
@@ -173,6 +177,15 @@ class DesktopTest(BridgeCase):
         self.expect(self.values, {"media.mpv": {**wanted, "status": "paused"}})
         player.kill()
         self.expect(self.values, {})
+
+    def test_a_player_without_properties_is_named_once_and_published_when_it_has_them(self) -> None:
+        objects: dict[str, Any] = {}
+        self.service("org.mpris.MediaPlayer2.late", objects).start()
+        self.start_bridge()
+        wait_until(lambda: "org.mpris.MediaPlayer2.late" in self.log.read_text(), "a word about the player")
+        objects[MPRIS] = {PLAYER: {"PlaybackStatus": V("s", "Paused")}}
+        self.expect(lambda: list(self.values()), ["media.late"], PATIENCE)
+        self.assertRegex(self.log.read_text(), r"\A.*cannot read the properties of .*: unknown\n\Z")
 
     def test_values_of_the_wrong_type_count_as_missing(self) -> None:
         device = {"IsPresent": V("b", True), "Percentage": V("s", "41"), "State": V("u", 99)}
@@ -251,6 +264,14 @@ class AnyServiceTest(BridgeCase):
         for member, signature, values, _ in sent:
             service.emit("/x/one", THING, member, signature, *values)
         self.expect(lambda: self.events("my.s.*.Thing.*"), [(f"my.s.one.Thing.{member}", wanted) for member, _, _, wanted in sent])
+
+    def test_a_named_object_that_is_exported_late_is_found(self) -> None:
+        objects: dict[str, Any] = {}
+        self.service("org.example.S", objects).start()
+        self.start_bridge("org.example.S", "/o")
+        wait_until(lambda: "nothing to publish at /o" in self.log.read_text(), "a word about the object")
+        objects["/o"] = {THING: {"A": V("i", 1)}}
+        self.expect(self.values, {"S.o.Thing": {"A": 1}}, PATIENCE)
 
     def test_objects_come_and_go(self) -> None:
         objects: dict[str, Any] = {"/deep/one": {THING: {"A": V("i", 1)}}}

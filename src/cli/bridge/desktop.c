@@ -278,7 +278,8 @@ hw_desktop_watch_system (GDBusConnection *connection, HwBridgeQueue *queue, GPtr
 void
 hw_desktop_watch_session (GDBusConnection *connection, HwBridgeQueue *queue, GPtrArray *watches)
 {
-  static const HwMirrorListener player = { on_player_started, on_player_changed };
+  static const HwMirrorListener player = { on_player_started, on_player_changed,
+                                           .reports_errors = TRUE };
 
   g_ptr_array_add (watches, hw_watch_new (connection, MPRIS ".*", FALSE, &player, queue));
 }

@@ -28,9 +28,11 @@
 
 /* A signal of a new object waits this long for the names of its arguments. */
 #define HOLD_MS 300
-/* Some services take their name before they export their objects. */
-#define RETRY_MS    250
-#define RETRIES_MAX 3
+/* Some services take their name before they export their objects. After the quiet retries the
+ * user is told, and the delay doubles each time, so that the last retry comes after a minute. */
+#define RETRY_MS      250
+#define RETRIES_QUIET 3
+#define RETRIES_MAX   10
 
 typedef struct
 {
@@ -69,7 +71,8 @@ struct _HwMirror
   GHashTable *keys; /* owned: their keys (borrowed) */
   guint n_sent;
   GCancellable *cancellable; /* owned */
-  guint n_retries;
+  guint n_retries;           /* that have begun */
+  gboolean has_reported_error;
   guint retry; /* source */
 
   guint subscription;
@@ -296,14 +299,28 @@ on_retry (gpointer user_data)
   HwMirror *self = user_data;
 
   self->retry = 0;
+  self->n_retries++;
   self->listener->started (self, self->user_data);
 }
 
 static void
 retry_soon (HwMirror *self)
 {
-  if (self->retry == 0 && self->n_retries++ < RETRIES_MAX)
-    self->retry = g_timeout_add_once (RETRY_MS, on_retry, self);
+  guint n_doublings = MAX (self->n_retries + 1, RETRIES_QUIET) - RETRIES_QUIET;
+
+  if (self->retry == 0 && self->n_retries < RETRIES_MAX)
+    self->retry = g_timeout_add_once (RETRY_MS << n_doublings, on_retry, self);
+}
+
+static void
+report_error (HwMirror *self, GError *error)
+{
+  if (!self->listener->reports_errors || self->has_reported_error ||
+      self->n_retries < RETRIES_QUIET)
+    return;
+  self->has_reported_error = TRUE;
+  g_dbus_error_strip_remote_error (error);
+  hw_cli_say (_ ("cannot read the properties of %s: %s"), self->name, error->message);
 }
 
 static void
@@ -320,7 +337,10 @@ on_reply (GObject *connection, GAsyncResult *result, gpointer user_data)
   self->n_sent--;
   self->is_mute = FALSE;
   if (reply == NULL && !self->finds_objects)
-    retry_soon (self);
+    {
+      retry_soon (self);
+      report_error (self, error);
+    }
   if (reply != NULL || call->wants_errors)
     call->on_reply (self, call->path, call->interface, reply);
   release_signals (self);
@@ -448,7 +468,7 @@ static void
 retry_or_report (HwMirror *self, const char *path, Object *object)
 {
   retry_soon (self);
-  if (self->retry != 0 || object->is_reported)
+  if (self->n_retries < RETRIES_QUIET || object->is_reported)
     return;
   object->is_reported = TRUE;
   if (self->finds_objects)

@@ -18,6 +18,7 @@ typedef struct _HwMirror HwMirror;
  * @started: says what to mirror, with hw_mirror_explore() or hw_mirror_follow()
  * @changed: @properties: (nullable): an `a{sv}` sorted by name; NULL once the interface is gone
  * @signaled: (nullable): @info: (nullable): the signal as introspection describes it
+ * @reports_errors: a call that keeps failing is reported once; not for objects that may be missing
  */
 typedef struct
 {
@@ -34,6 +35,7 @@ typedef struct
                     GVariant *arguments,
                     const GDBusSignalInfo *info,
                     gpointer user_data);
+  gboolean reports_errors;
 } HwMirrorListener;
 
 /* @owner: the unique name behind @name. @listener outlives the mirror. */
