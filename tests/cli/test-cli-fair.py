@@ -37,17 +37,19 @@ class SlowReader(threading.Thread):
     def __init__(self, command, env):
         super().__init__()
         self.process = subprocess.Popen(command, env=env, stdout=subprocess.PIPE)
-        self.delays = []
+        self.times = []
+        self.delays = []  # of each chat message, in lines that were read after it was published
         self.principals = set()
         self.start()
 
     def run(self):
         for line in self.process.stdout:
             time.sleep(0.01)
+            self.times.append(time.monotonic())
             event = json.loads(line)
             self.principals.add(event.get("principal"))
             if event.get("topic") == "chat":
-                self.delays.append(time.monotonic() - event["data"])
+                self.delays.append(sum(read > event["data"] for read in self.times))
 
     def stop(self):
         self.process.terminate()
@@ -92,9 +94,9 @@ class Fair(Case):
             time.sleep(0.01)
         for way, reader in readers.items():
             self.assertEqual(len(reader.delays), MESSAGES, way)
-            self.assertLess(statistics.median(reader.delays), 1, way)
+            self.assertLess(statistics.median(reader.delays), 100, way)
             self.assertLessEqual({"prog:downloads.py", "prog:chat.py"}, reader.principals)
-            print(f"# {way}: median {statistics.median(reader.delays):.3f} s, worst {max(reader.delays):.3f} s")
+            print(f"# {way}: median {statistics.median(reader.delays)} lines, worst {max(reader.delays)}")
 
     def test_words(self):
         self.assertIn("--mode=routed", self.run_headway("sub", "news", "--fair", "--mode=stream", status=2)[1])

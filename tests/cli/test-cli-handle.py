@@ -11,6 +11,10 @@ import time
 
 sys.dont_write_bytecode = True
 from cli_case import HEADWAY, LONG, PATIENCE, Case, Program, main  # noqa: E402
+from timing import stretched  # noqa: E402
+
+# A command that runs for as long as the handler does.
+OUTLIVE = "while kill -0 $PPID 2>&-; do sleep 0.1; done"
 
 GUARD = """
 case $HEADWAY_TOPIC in
@@ -78,11 +82,12 @@ class Handle(Case):
             self.assertIn("Denied: ", self.run_headway("pub", "demo", "t", "4", status=1)[1])
             program.wait_error("is not valid JSON: ", count)
 
-    def test_a_command_that_hangs_is_killed(self):
+    @stretched
+    def test_a_command_that_hangs_is_killed(self, stretch):
         mark = f"{self.folder}/pid"
-        program = self.handle("demo", "--phase=pre", "--on-error=deny", "--timeout=300", "--", "sh", "-c", f"sleep 1000 & echo $! > {mark}; wait")
+        program = self.handle("demo", "--phase=pre", "--on-error=deny", f"--timeout={300 * stretch}", "--", "sh", "-c", f"sleep 1000 & echo $! > {mark}; wait")
         self.assertIn("Denied: ", self.run_headway("pub", "demo", "t", "1", status=1)[1])
-        program.wait_error("longer than 300 ms")
+        program.wait_error(f"longer than {300 * stretch} ms")
         with open(mark, encoding="ascii") as file:
             pid = int(file.read())
         deadline = time.monotonic() + PATIENCE
@@ -90,11 +95,9 @@ class Handle(Case):
             self.assertLess(time.monotonic(), deadline)
 
     def test_what_is_left_running_holds_nothing_up(self):
-        program = self.handle("demo", "--", "sh", "-c", 'echo "$HEADWAY_ID"; sleep 3 > /dev/null &')
-        start = time.monotonic()
+        program = self.handle("demo", "--timeout=1m", "--", "sh", "-c", f'echo "$HEADWAY_ID"; {OUTLIVE} > /dev/null &')
         self.run_headway("pub", "demo", "t", "--lines", stdin="a\nb\nc\n")
         self.assertEqual(program.wait_lines(3), ["1", "2", "3"])
-        self.assertLess(time.monotonic() - start, 3)
 
     def test_parallel(self):
         script = 'echo start; read -r event; case $event in *hold*) while [ ! -e "$0" ]; do sleep 0.01; done ;; esac; echo end'
@@ -183,7 +186,7 @@ class Handle(Case):
 
     def test_the_handler_is_killed(self):
         """Its publishes go on by on-error, and another one is asked from then on."""
-        program = self.handle("demo", "--phase=pre", "--timeout=60000", "--", "sh", "-c", "sleep 2")
+        program = self.handle("demo", "--phase=pre", "--timeout=60000", "--", "sh", "-c", OUTLIVE)
         publisher = self.start("pub", "demo", "t", "1")
         deadline = time.monotonic() + PATIENCE
         while "headway_handler_calls 1\n" not in self.run_headway("metrics")[0]:

@@ -12,6 +12,7 @@ import time
 
 sys.dont_write_bytecode = True
 from cli_case import PATIENCE, Case, main  # noqa: E402
+from timing import stretched  # noqa: E402
 
 TRUNCATED = "headway: the bus no longer stores its older events\n"
 PADDING = "x" * 500
@@ -192,11 +193,12 @@ class Log(Case):
         self.assertLess(process.stdout.read().count(b"\n"), 3999)
         self.assertEqual(process.wait(PATIENCE), 1)
 
-    def test_timeout_says_that_the_replay_is_incomplete(self):
+    @stretched
+    def test_timeout_says_that_the_replay_is_incomplete(self, stretch):
         process = self.start_unread("sub", "b", "--after=0", "--timeout=700ms")
         self.assertEqual(process.wait(PATIENCE), 0)
         self.assertIn(b"before the end of the replay", process.stderr.read())
-        self.assertNotIn("before the end", self.run_headway("sub", "b", "-n1", "--timeout=500ms")[1])
+        self.assertNotIn("before the end", self.run_headway("sub", "b", "-n1", f"--timeout={500 * stretch}ms")[1])
 
 
 class HttpLog(Log):

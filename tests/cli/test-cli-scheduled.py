@@ -83,10 +83,10 @@ class Waiting(Case):
         self.run_headway("pub", "b", "t", "1", "--in=1h")
         self.run_headway("pub", "b", "t", "1", "--retain", "--ttl=1h")
         time.sleep(1)
-        before = count_wakeups()
+        began, before = time.monotonic(), count_wakeups()
         time.sleep(3)
         # The daemon has one housekeeping tick a second.
-        self.assertLessEqual(count_wakeups() - before, 5)
+        self.assertLessEqual(count_wakeups() - before, time.monotonic() - began + 2)
 
 
 class Transient(Case):

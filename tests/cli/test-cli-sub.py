@@ -13,6 +13,7 @@ import time
 
 sys.dont_write_bytecode = True
 from cli_case import HEADWAY, LONG, PATIENCE, Case, Program, main, numbers, own_id, weigh  # noqa: E402
+from timing import stretched  # noqa: E402
 
 
 class Ways:
@@ -61,12 +62,13 @@ class Ways:
         reader.wait_until(lambda: len(reader.out) >= 66, "all of them")
         self.assertEqual([len(event["data"]) for event in map(json.loads, reader.out)], [1, 300000] + [20000] * 64)
 
-    def test_timeout(self):
+    @stretched
+    def test_timeout(self, stretch):
         self.run_headway("create", "demo")
         self.run_headway("sub", "demo", "--timeout=0.1", "--count=1", status=4)
         self.run_headway("sub", "demo", "--timeout=0.1", status=0)
         self.run_headway("pub", "demo", "t", "1")
-        out = self.run_headway("sub", "demo", "--after=0", "--timeout=1", "--count=2", "--json", status=4)[0]
+        out = self.run_headway("sub", "demo", "--after=0", f"--timeout={0.5 * stretch}", "--count=2", "--json", status=4)[0]
         self.assertEqual(json.loads(out.splitlines()[0])["id"], 1)
 
     def test_signals_end_with_0(self):

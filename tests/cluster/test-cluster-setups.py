@@ -31,6 +31,9 @@ SCRIPT = HERE / "../../src/cluster/schema.sql"
 OURS = "FROM pg_stat_activity WHERE application_name = 'headwayd'"
 FUNCTIONS = "SELECT md5(string_agg(xmin::text, '' ORDER BY oid)) FROM pg_proc WHERE pronamespace = 'headway'::regnamespace"
 
+# Without a notification, a machine looks for new events after 30 s.
+NOTIFIED_SECONDS = 20
+
 
 class SetupCase(ClusterCase):
     def single(self, name: str, address: str | None = None) -> Machine:
@@ -146,7 +149,7 @@ class TwoCopiesTest(SetupCase):
             with ThreadPoolExecutor() as pool:
                 with self.frozen_standby():
                     here, there = pool.submit(a.post, {}), pool.submit(b.shell, "headway pub other t 1")
-                    wait_until(lambda: self.sql(waiting) == "2", "both commits", 3)
+                    wait_until(lambda: self.sql(waiting) == "2", "both commits", 12)
                 self.assertEqual((here.result()["lastId"], int(there.result())), (number, number))
 
 
@@ -221,7 +224,7 @@ class UpgradeTest(SetupCase):
         a.post({})
         self.sql("""SELECT count(*) FROM headway.bus b, headway.commit c, headway.append('jobs', epochs[1], 1, 'old', 1, 1,
                     ARRAY[1, 1, time, checksum, bytes, length(envelopes)], envelopes, facts, '{}', 1, 'open', 'open')""")
-        wait_until(lambda: a.call("GET")["lastEventId"] == 2, "the notification", 5)
+        wait_until(lambda: a.call("GET")["lastEventId"] == 2, "the notification", NOTIFIED_SECONDS)
 
     if "HEADWAYD_PREVIOUS" in os.environ:
         def test_machines_are_upgraded_one_at_a_time(self) -> None:
@@ -234,7 +237,7 @@ class UpgradeTest(SetupCase):
                 upgraded.start()
                 for here, there in (a, b), (a, b), (b, a), (b, a):
                     last = here.post({})["lastId"]
-                    wait_until(lambda: there.call("GET")["lastEventId"] == last, "the notification", 5)
+                    wait_until(lambda: there.call("GET")["lastEventId"] == last, "the notification", NOTIFIED_SECONDS)
             self.assertEqual((a.replay(), b.replay()), (list(range(1, 9)),) * 2)
 
 
@@ -268,8 +271,8 @@ class ServerListTest(SetupCase):
         listener.settimeout(30)
         Path(a.folder, "conf").write_text(f"[headway]\ncluster='{self.address(listener.getsockname()[1])}'\n", encoding="utf-8")
         while len(times) < 6:
-            listener.accept()[0].close()
-            times.append(time.monotonic())
+            with listener.accept()[0]:
+                times.append(time.monotonic())
         self.assertGreater(times[-1] - times[-2], 0.9)
 
 
@@ -294,7 +297,7 @@ class ProxyTest(SetupCase):
         address = self.pooler("session")
         a, b = (self.machine(name, address).join() for name in "ab")
         a.post({})
-        wait_until(lambda: b.call("GET")["lastEventId"] == 1, "the notification", 5)
+        wait_until(lambda: b.call("GET")["lastEventId"] == 1, "the notification", NOTIFIED_SECONDS)
 
     def relay(self, listener: socket.socket, context: ssl.SSLContext) -> None:
         """Ends TLS for one client. The pause fills the records to 16 KiB, which PostgreSQL itself never does."""

@@ -3,8 +3,8 @@
  *
  * The folder HEADWAY_DISK holds what the disk has truly got of headway.db and its log. A file
  * `mode` in it says how the disk behaves: `full`, `quota`, `broken` (writes fail), `unreadable`,
- * `unsynced` (syncs fail) or `slow` (a sync takes two seconds). As in Linux, a page whose sync has
- * failed is clean afterwards, and no later sync brings it to the disk. */
+ * `unsynced` (syncs fail) or `slow` (a sync waits for another mode). As in Linux, a page whose sync
+ * has failed is clean afterwards, and no later sync brings it to the disk. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -137,8 +137,8 @@ fdatasync (int fd)
 
   if (file < 0)
     return 0;
-  if (is_mode ("slow"))
-    sleep (2);
+  while (is_mode ("slow"))
+    usleep (10000);
   if (is_mode ("unsynced"))
     {
       files[file].n = 0;

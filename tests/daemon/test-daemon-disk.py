@@ -17,6 +17,7 @@ import time
 
 sys.dont_write_bytecode = True
 from daemon_harness import Case, Client, Daemon, GLib, Refused, ask, main, start_thread, wait_until  # noqa: E402
+from timing import limit  # noqa: E402
 
 DURABLE = GLib.Variant("s", "durable")
 LARGE = json.dumps("x" * 100_000)
@@ -142,12 +143,12 @@ class DiskTest(Case):
         _, client = self.begin()
         self.be("slow")
         waiting = self.publish_soon(self.client())
-        started = time.monotonic()
         for _ in range(20):
             client.publish("chat")
         self.assertTrue(waiting.is_alive())
-        self.assertLess(time.monotonic() - started, 1.5)
+        self.be("well")
         waiting.join()
+        self.assertEqual(self.ids, [2])
 
     def test_after_five_seconds_publishers_hear_why(self) -> None:
         daemon, client = self.begin()
@@ -160,7 +161,7 @@ class DiskTest(Case):
                 client.publish("orders")
             self.assertEqual(raised.exception.word, "Unavailable")
             self.assertTrue(raised.exception.message.endswith(f"reason={reason}"), raised.exception.message)
-            self.assertTrue(5 <= time.monotonic() - started <= 6.5)
+            self.assertTrue(5 <= time.monotonic() - started <= limit(6.5))
             over_http.join()
             (status, answer), = answers
             self.assertEqual((status, answer["code"], answer["reason"]), (503, "unavailable", reason))

@@ -30,9 +30,10 @@ sys.dont_write_bytecode = True
 from daemon_harness import (  # noqa: E402
     BUS, HEADWAYD, MANAGER, NAME, NOBODY_THERE, ROOT, Case, Client, Daemon, GLib, MessageBus, Refused, Stream, UnixConnection, ask, main, path_of_bus, read_text,
     start_thread, wait_until)
+from timing import limit, stretched  # noqa: E402
 
 IS_LONG = "HEADWAY_LONG" in os.environ
-DRAIN_SECONDS = 5.0  # the default drain window
+LONG_DRAIN = "drain-window-ms=3600000\n"  # a stop that waits for it hangs
 OPTIONS = ("--session", "--system", "--bus-address", "--config", "--http-address", "--http-socket", "--no-dbus", "--no-http", "--http-auth", "--state-dir",
            "--set", "--token-file", "--runtime-dir", "--idle-exit", "--replace", "--check-config", "--verbose", "--version", "--help")
 # Makes of a listening socket, descriptor 3, one that systemd has passed, and becomes headwayd.
@@ -420,8 +421,9 @@ class StopTest(Case):
             stream.close()
         self.assertEqual(daemon.wait(), 0)
 
-    def test_stopped_reader_gets_the_drain_window(self) -> None:
-        path = self.config("drain-window-ms=1500\n")
+    @stretched
+    def test_stopped_reader_gets_the_drain_window(self, stretch: int) -> None:
+        path = self.config(f"drain-window-ms={1500 * stretch}\n")
         daemon = self.run_daemon(f"--config={path}")
         client = self.client()
         client.create("b", max_queued_bytes=GLib.Variant("t", 2**26))
@@ -438,12 +440,12 @@ class StopTest(Case):
         self.assertTrue(stream.is_complete)
         self.assertEqual(len(stream.frames()), 20)
         self.assertEqual(daemon.wait(), 0)
-        self.assertLess(time.monotonic() - started, 1.5 + 1.0)
-        self.assertGreater(time.monotonic() - started, 1.4)
+        self.assertLess(time.monotonic() - started, limit(1.5 * stretch + 1.0))
+        self.assertGreater(time.monotonic() - started, 1.4 * stretch)
         self.assertFalse(stopped.is_complete)
 
     def test_reader_that_goes_on_within_the_window_gets_all(self) -> None:
-        daemon = self.run_daemon()
+        daemon = self.run_daemon(f"--config={self.config(LONG_DRAIN)}")
         client = self.client()
         client.create("b", max_queued_bytes=GLib.Variant("t", 2**26))
         slow = self.stream(daemon, "b")
@@ -467,7 +469,7 @@ class StopTest(Case):
         return False
 
     def test_new_work_is_refused_while_it_drains(self) -> None:
-        daemon = self.run_daemon()
+        daemon = self.run_daemon(f"--config={self.config(LONG_DRAIN)}")
         client = self.client()
         client.create("b")
         subscription = client.subscribe("b")
@@ -480,12 +482,7 @@ class StopTest(Case):
         self.assert_refused("Unavailable", client.publish, "b")
         # What is there can be read out, up to the last word, and then nothing keeps it.
         self.assertEqual([(event[0], event[2]) for event in client.receive(subscription, 0)], [(1, "message"), (0, "closed")])
-        self.assertLess(self.seconds_until_end(daemon), DRAIN_SECONDS / 2)
-
-    def seconds_until_end(self, daemon: Daemon) -> float:
-        started = time.monotonic()
         self.assertEqual(daemon.wait(), 0)
-        return time.monotonic() - started
 
     def test_pending_receive_is_answered(self) -> None:
         daemon = self.run_daemon()
@@ -594,8 +591,9 @@ class StopTest(Case):
         self.assertEqual((status, answer["code"]), (503, "unavailable"))
         self.assertEqual(daemon.wait(), 0)
 
-    def test_second_signal_does_no_harm(self) -> None:
-        path = self.config("drain-window-ms=500\n")
+    @stretched
+    def test_second_signal_does_no_harm(self, stretch: int) -> None:
+        path = self.config(f"drain-window-ms={500 * stretch}\n")
         daemon = self.run_daemon(f"--config={path}")
         client = self.client()
         client.create("b")
@@ -781,7 +779,7 @@ class ReplaceTest(Case):
         events = reader.call(subscription, "org.headway.Headway1.Subscription", "Receive", "(ui)", 10, 0, destination=unique)[0]
         self.assertEqual(events[0][0], 1)
         new.wait_ready()
-        self.assertLess(time.monotonic() - started, 10)
+        self.assertLess(time.monotonic() - started, limit(10))
         self.assertEqual(old.wait(), 0)
         self.assertNotIn("WARNING", old.errors())
         self.assertEqual(client.publish("b"), 2)
@@ -854,15 +852,19 @@ class ReplaceTest(Case):
 class IdleTest(Case):
     """--idle-exit=1, of several instances at a time, since time has to pass."""
 
+    idle_seconds = 1
+
     def instance(self, name: str, *options: str) -> tuple[Daemon, Client]:
         folder = os.path.join(self.folder, name)
         os.mkdir(folder)
         message_bus = MessageBus(folder)
         self.addCleanup(message_bus.stop)
-        daemon = self.run_daemon("--idle-exit=1s", *options, address=message_bus.address, state=f"{name}/state", runtime=f"{name}/run", log=f"{name}/log")
+        daemon = self.run_daemon(f"--idle-exit={self.idle_seconds}s", *options, address=message_bus.address, state=f"{name}/state", runtime=f"{name}/run", log=f"{name}/log")
         return daemon, Client(message_bus.address)
 
-    def test_leaves_when_nobody_is_there(self) -> None:
+    @stretched
+    def test_leaves_when_nobody_is_there(self, stretch: int) -> None:
+        self.idle_seconds = stretch
         alone, _ = self.instance("alone")
         empty, client = self.instance("empty")
         client.create("b")
@@ -883,9 +885,9 @@ class IdleTest(Case):
         self.assertEqual(alone.wait(), 0)
         self.assertEqual(empty.wait(), 0)
         self.assertEqual(kept.wait(), 0)
-        self.assertLess(time.monotonic() - started, 5)
+        self.assertLess(time.monotonic() - started, limit(4 + stretch))
         # Three turns of the clock are enough for all that would leave.
-        time.sleep(max(0.0, 3.2 - (time.monotonic() - started)))
+        time.sleep(max(0.0, 2.2 + stretch - (time.monotonic() - started)))
         for daemon in (read, subscribed, connected):
             self.assertTrue(daemon.is_running(), daemon.log)
 
@@ -1098,8 +1100,9 @@ class SettingsTest(Case):
         wait_until(lambda: len(client.list_buses()) == 2, "that it is gone")
         self.assert_refused("QuotaExceeded", client.create, "a")
 
-    def test_unused_bus_expires(self) -> None:
-        path = self.config("bus-expire-seconds=1\n")
+    @stretched
+    def test_unused_bus_expires(self, stretch: int) -> None:
+        path = self.config(f"bus-expire-seconds={stretch}\n")
         daemon = self.run_daemon(f"--config={path}")
         client = self.client()
         client.create("unused")
@@ -1110,7 +1113,7 @@ class SettingsTest(Case):
         client.subscribe("received")
         wait_until(lambda: "unused" not in client.list_buses(), "that it is gone")
         # Two more turns of the clock.
-        time.sleep(2.2)
+        time.sleep(1.2 + stretch)
         self.assertEqual(sorted(client.list_buses()), ["read", "received"])
         client.create("unused")
         # Nothing was published at its end.

@@ -16,6 +16,7 @@ import time
 
 sys.dont_write_bytecode = True
 from daemon_harness import NAME, PATIENCE, SUBSCRIPTION, Case, Client, Gio, GLib, main, start_thread, wait_until  # noqa: E402
+from timing import limit, stretched  # noqa: E402
 
 RETRY = b"retry: 3000\n"
 
@@ -106,14 +107,15 @@ class StreamCase(Case):
         daemon.kill(signal.SIGTERM)
         self.assertEqual(daemon.wait(), 0)
         self.assertGreater(time.monotonic() - started, 0.9)
-        self.assertLess(time.monotonic() - started, 2.5)
+        self.assertLess(time.monotonic() - started, limit(2.5))
         body = Reading(end).finish()
         self.assertTrue(body.endswith(b"}\n"))
         self.assertLess(len(body), 200_000)
 
-    def test_begun_event_at_a_stop(self) -> None:
+    @stretched
+    def test_begun_event_at_a_stop(self, stretch: int) -> None:
         """Its window is over long before; the stop waits for its reader as long as for any, and then ends."""
-        path = self.config("drain-window-ms=500\n")
+        path = self.config(f"drain-window-ms={500 * stretch}\n")
         for bus, reads in (("b", False), ("c", True)):
             daemon = self.run_daemon(f"--config={path}")
             client = self.client()
@@ -137,7 +139,7 @@ class StreamCase(Case):
             if reads:
                 body = Reading(end).finish()
             self.assertEqual(daemon.wait(), 0)
-            self.assertLess(time.monotonic() - started, 2.0)
+            self.assertLess(time.monotonic() - started, limit(2.0 * stretch))
             if not reads:
                 self.assertGreater(time.monotonic() - started, 0.4)
                 body = Reading(end).finish()

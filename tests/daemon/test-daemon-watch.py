@@ -15,6 +15,7 @@ import time
 
 sys.dont_write_bytecode = True
 from daemon_harness import BUS, PATIENCE, ROOT, Case, Daemon, GLib, Refused, ask, main, path_of_bus, wait_until  # noqa: E402
+from timing import stretched  # noqa: E402
 
 
 def scrape(daemon: Daemon) -> tuple[dict[tuple[str, ...], float], str]:
@@ -70,12 +71,13 @@ class WatchTest(Case):
         self.assertRegex(daemon.errors(), r"security: authentication_failed \d+ more times within \d+ ms\n")
         self.assert_clean(daemon)
 
-    def test_case_158_a_storm_names_its_principals_and_no_topic(self) -> None:
+    @stretched
+    def test_case_158_a_storm_names_its_principals_and_no_topic(self, stretch: int) -> None:
         daemon = self.run_daemon()
         client = self.client()
         client.create("b")
         client.publish_many("b", 499, topic="quiet.topic")
-        time.sleep(6.5)
+        time.sleep(5 + 1.5 * stretch)
         self.assertNotIn("storm: ", daemon.errors())
         client.publish_many("b", 400, topic="busy.topic")
         client.publish_many("b", 100, topic="other.topic")
@@ -103,15 +105,26 @@ class WatchTest(Case):
         client = self.client()
         client.create("b")
         data = '"' + "x" * 700 + '"'
-        client.publish("b", data)
-        refused = self.assert_refused("RateLimited", client.publish, "b", data)
+        accepted = []
+
+        def exceed() -> None:
+            # The allowance grows with time, so a slow test takes more than one publish to use it up.
+            for _ in range(100):
+                accepted.append(client.publish("b", data))
+
+        refused = self.assert_refused("RateLimited", exceed)
         self.assertRegex(str(refused), r"retry-after-ms=\d+$")
         self.assert_refused("QuotaExceeded", client.publish_many, "b", 2, data)
         # The same user over HTTP is the same principal.
-        status, answer = ask(daemon.http(), "POST", "/session/b/events", {"topic": "t", "data": json.loads(data)})
+        for _ in range(100):
+            self.assert_refused("RateLimited", exceed)
+            status, answer = ask(daemon.http(), "POST", "/session/b/events", {"topic": "t", "data": json.loads(data)})
+            if status != 200:
+                break
+            accepted.append(answer["id"])
         self.assertEqual((status, answer["code"]), (429, "rate_limited"))
         self.assertGreater(answer["retryAfterMs"], 0)
-        self.assertEqual(client.get(f"{ROOT}/bus/b", BUS, "LastEventId"), 1)
+        self.assertEqual(client.get(f"{ROOT}/bus/b", BUS, "LastEventId"), len(accepted))
         self.assert_clean(daemon)
 
     def test_a_handler_that_leaves_was_not_silent(self) -> None:

@@ -19,6 +19,9 @@ except ImportError:
     print('1..0 # SKIP python3-gi is missing')
     sys.exit(77)
 
+# For timing.py.
+sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
 NAME = 'org.headway.Headway1'
 ROOT = '/org/headway/Headway1'
 MANAGER = NAME + '.Manager'

@@ -4,6 +4,7 @@
 import time
 
 from harness import MAX_ID, UNKNOWN_POSITION, GLib, Suite, complete, expect, gap, ids, same, settle, short, wait_until
+from timing import limit
 
 suite = Suite()
 
@@ -125,7 +126,7 @@ def it_waits_so_long(server, name):
     same(bus.fetch(timeout_ms=0), [])
     same(bus.fetch(timeout_ms=150), [])
     elapsed = time.monotonic() - before
-    assert 0.15 <= elapsed < 5, elapsed
+    assert 0.15 <= elapsed < limit(5, guard=19), elapsed
 
 
 @suite.test

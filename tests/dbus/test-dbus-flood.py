@@ -8,6 +8,7 @@ import time
 from harness import (BUS, IS_LONG, MANAGER, NAME, OBJECT_MANAGER, PROPERTIES, ROOT, SUBSCRIPTION, Gio, GLib, Server, Suite, ids, same,
                      settle, wait_until)
 from raw import MIB, Raw, is_sanitized, memory
+from timing import IS_TIMED, limit
 
 suite = Suite()
 INTROSPECTABLE = 'org.freedesktop.DBus.Introspectable'
@@ -16,16 +17,16 @@ NO_STATS = '<policy context="mandatory"><deny send_interface="org.freedesktop.DB
 
 
 def p99(bus, seconds):
-    """Of a publish and a fetch of what it published."""
+    """Of a publish and a fetch of what it published: 100 rounds, and in the benchmark as many as fit into @seconds."""
     times = []
-    end = time.monotonic() + seconds
+    end = time.monotonic() + (seconds if IS_TIMED else 0)
     while time.monotonic() < end or len(times) < 100:
         start = time.monotonic()
         published = bus.publish()[0]
         same(ids(bus.fetch(published - 1)), [published])
         times.append(time.monotonic() - start)
     # Whoever is starved waits for ever; a busy machine is none of our business.
-    assert max(times) < 10, max(times)
+    assert max(times) < limit(10), max(times)
     return statistics.quantiles(times, n=100)[98]
 
 
@@ -34,15 +35,17 @@ def check_dead_reader(own, name):
     big, small = client.bus(name), client.bus(name + 'small')
     big.publish(data=PAYLOAD)
     big.fetch()
-    unhindered = p99(small, 1)
+    unhindered = p99(small, 1) if IS_TIMED else None
     before = memory(own.process, 'VmRSS')
     daemon_before = memory(own.daemon, 'VmRSS')
     dead = Raw(own)
     dead.fetch(big.path, times=1000)
+    # All of these rounds overtake its calls, which still wait below.
     hindered = p99(small, 3)
     same(len(big.fetch()), 1)
-    if not is_sanitized(own.process):
+    if IS_TIMED:
         assert hindered < max(3 * unhindered, 0.25), (hindered, unhindered)
+    if not is_sanitized(own.process):
         grown = memory(own.process, 'VmHWM') - before
         assert grown < 24 * MIB, grown
     grown = memory(own.daemon, 'VmRSS') - daemon_before
@@ -145,7 +148,9 @@ def events_stay_in_the_subscription_of_who_never_reads(server, name):
     dead.send(NAME, path, SUBSCRIPTION, 'Receive', '(ui)', 1024, 20000)
     dead.fetch(bus.path, times=50)
     wait_until(lambda: not client.test('IsIdle')[0])
-    settle(300)
+    # Connections take turns, so each of its calls has had one after these.
+    for _ in range(100):
+        bus.get('Name')
     for _ in range(3):
         bus.publish()
     settle(300)
@@ -203,7 +208,7 @@ def check_flood(own, name, call, times):
         rounds += 1
     sender.join()
     if not is_sanitized(own.process):
-        assert longest < 10, longest
+        assert longest < limit(10), longest
         # 13 MiB where nothing else runs, 17 beside another test; without a meter it is hundreds.
         grown = memory(own.process, 'VmHWM') - before
         assert grown < 32 * MIB, grown

@@ -8,6 +8,7 @@ from gi.repository import GLib
 
 from handlers import REGISTRATION, Handler, Program, verdict
 from harness import MANAGER, ROOT, Suite, expect, same, settle, wait_until
+from timing import stretched
 
 suite = Suite()
 
@@ -154,9 +155,10 @@ def same_priority_is_called_at_the_same_time(server, name):
 
 
 @suite.test
-def a_late_answer_is_ignored(server, name):
-    bus = server.client().bus(name)
-    first = Handler(bus.of(server.client()), priority=10, timeout_ms=100)
+@stretched
+def a_late_answer_is_ignored(server, name, stretch):
+    bus = server.client().bus(f'{name}x{stretch}')
+    first = Handler(bus.of(server.client()), priority=10, timeout_ms=100 * stretch)
     last = Handler(bus, priority=20, answer=verdict())
     for number in range(1, 3):
         bus.publish('t', str(number), principal='alice')
@@ -205,10 +207,11 @@ def one_connection_is_not_called_without_bound(server, name):
 
 
 @suite.test
-def calls_without_an_answer_mute_nobody_for_ever(server, name):
+@stretched
+def calls_without_an_answer_mute_nobody_for_ever(server, name, stretch):
     """The handler is suspended. The first late answer brings the next event at once."""
-    bus = server.client().bus(name)
-    handler = Handler(bus, answer=lambda call: call.topic != 'hold' and call.answer(), timeout_ms=50)
+    bus = server.client().bus(f'{name}x{stretch}')
+    handler = Handler(bus, answer=lambda call: call.topic != 'hold' and call.answer(), timeout_ms=50 * stretch)
     publish_for(bus, [f'p{number}' for number in range(6)], topic='hold')
     wait_until(lambda: bus.call('ListHandlers')[0][0]['state'] == 'suspended')
     bus.publish('fine', '"again"')

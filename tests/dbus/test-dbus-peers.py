@@ -352,9 +352,12 @@ def a_service_with_nobody_is_idle(server, name):
     assert not client.test('IsIdle')[0]
     subscription.call('Close')
     assert client.test('IsIdle')[0]
-    pending = client.bus(name + 'x').start_fetch(timeout_ms=200)
+    bus = client.bus(name + 'x')
+    pending = bus.start_fetch(timeout_ms=20000)
     assert not client.test('IsIdle')[0]
+    bus.publish()
     pending.wait()
+    bus.fetch(1, timeout_ms=1)
     assert client.test('IsIdle')[0]
 
 

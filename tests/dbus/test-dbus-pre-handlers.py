@@ -8,6 +8,7 @@ import time
 from handlers import Handler, Program, verdict
 from harness import NAME, ROOT, Bus, Suite, expect, ids, same, settle, wait_until
 from raw import is_sanitized, memory
+from timing import limit, stretched
 
 suite = Suite()
 
@@ -79,7 +80,7 @@ def errors_go_by_on_error(server, name):
     start = time.monotonic()
     same(bus.publish('open.hold', '1')[0], 2)
     expect('Denied', bus.publish, 'shut.hold', '1')
-    assert 0.09 < time.monotonic() - start < 10
+    assert 0.09 < time.monotonic() - start < limit(10)
 
 
 @suite.test
@@ -89,6 +90,8 @@ def unregister_decides_what_waits_first(server, name):
     handler = Handler(bus, ['g.*'], phase='pre', on_error='deny')
     published = [publisher.start('Publish', '(ssa{sv})', 'g.x', str(number), {}) for number in range(3)]
     first = handler.wait(1)[0]
+    # The answer shows that the three have arrived.
+    publisher.get('Name')
     done = handler.start_unregister()
     settle()
     first.answer()
@@ -171,10 +174,10 @@ def a_handler_may_publish_while_it_decides(server, name):
 def one_that_leaves_decides_nothing(server, name):
     owner = server.client()
     bus = server.client().bus(name)
-    for on_error in ('continue', 'deny'):
-        Handler(bus.of(owner), [on_error], phase='pre', on_error=on_error, timeout_ms=60000)
+    asked = [Handler(bus.of(owner), [on_error], phase='pre', on_error=on_error, timeout_ms=60000) for on_error in ('continue', 'deny')]
     handlers = [bus.start('Publish', '(ssa{sv})', topic, '1', {'principal': variant(topic)}) for topic in ('continue', 'deny')]
-    settle()
+    for handler in asked:
+        handler.wait(1)
     owner.leave()
     same(handlers[0].wait()[0], 1)
     expect('Denied', handlers[1].wait, says='handler_gone')
@@ -199,10 +202,11 @@ def a_guard_that_vanishes_leaves_no_open_door(server, name):
 
 
 @suite.test
-def a_hung_handler_costs_three_deadlines(server, name):
-    bus = server.client().bus(name)
+@stretched
+def a_hung_handler_costs_three_deadlines(server, name, stretch):
+    bus = server.client().bus(f'{name}x{stretch}')
     other = bus.of(server.client())
-    program = Program(server, bus, 'g.*', timeout_ms=200)
+    program = Program(server, bus, 'g.*', timeout_ms=200 * stretch)
     program.signal(signal.SIGSTOP)
     for number in range(3):
         held = bus.start('Publish', '(ssa{sv})', 'g.a', '1', {})
@@ -212,7 +216,7 @@ def a_hung_handler_costs_three_deadlines(server, name):
         same([judge['result'] for judge in held.wait()[1]['handlers']], ['failed'])
     start = time.monotonic()
     outcome = bus.publish('g.a')[1]
-    assert time.monotonic() - start < 0.15, time.monotonic() - start
+    assert time.monotonic() - start < limit(0.15), time.monotonic() - start
     listed = bus.call('ListHandlers')[0][0]
     same(outcome['handlers'], [{'number': listed['number'], 'name': '/h', 'program': listed['program'], 'result': 'skipped'}])
     same((listed['state'], listed['program'].startswith('prog:python3')), ('suspended', True))
@@ -241,17 +245,18 @@ def a_frozen_interceptor_stalls_nobody_else(server, name):
 
 
 @suite.test
-def a_frozen_interceptor_costs_its_deadline(server, name):
+@stretched
+def a_frozen_interceptor_costs_its_deadline(server, name, stretch):
     client = server.client()
-    bus = client.bus(name)
-    program = Program(server, bus, 'guarded.*', timeout_ms=1000)
+    bus = client.bus(f'{name}x{stretch}')
+    program = Program(server, bus, 'guarded.*', timeout_ms=1000 * stretch)
     same(bus.publish('guarded.a', '1')[0], 1)
     same(bus.fetch()[0][5], '"seen"')
     program.signal(signal.SIGSTOP)
     start = time.monotonic()
     guarded = start_guarded(bus, 200)
     same(sorted(one.wait()[0] for one in guarded), list(range(2, 202)))
-    assert 0.9 < time.monotonic() - start < 30, time.monotonic() - start
+    assert 0.9 < time.monotonic() - start < 30 * stretch, time.monotonic() - start
     # The whole time that it is frozen nothing piles up, here or in the message bus.
     before = memory(server.process, 'VmRSS'), memory(server.daemon, 'VmRSS')
     data = json.dumps('x' * 50000)

@@ -526,13 +526,15 @@ def who_leaves_waits_for_no_rate(server, name):
     publisher = Publisher(bus.of(client))
     rates(server, events_per_second=10)
     try:
+        began = GLib.get_monotonic_time()
         publisher.send(*[event()] * 100)
         same(publisher.answers(10), ok(1, 10))
         client.leave()
         answers = [json.loads(line) for line in publisher.file]
         same(len(answers), 90)
         same(answers[-1]['code'], 'rate_limited')
-        assert bus.get('LastEventId') < 30, bus.get('LastEventId')
+        same(bus.get('LastEventId'), 10 + sum('id' in answer for answer in answers))
+        assert bus.get('LastEventId') < 20 + 10 * (GLib.get_monotonic_time() - began) / 1e6, bus.get('LastEventId')
     finally:
         rates(server)
 

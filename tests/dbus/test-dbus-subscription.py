@@ -6,6 +6,7 @@ import time
 
 from harness import (MAX_ID, PROPERTIES, ROOT, SUBSCRIPTION, UNKNOWN_POSITION, GLib, Server, Suite, complete, evict,
                      expect, gap, ids, over, resync, same, short, wait_until, warn)
+from timing import limit
 
 suite = Suite()
 UNKNOWN = 'org.freedesktop.DBus.Error.UnknownMethod'
@@ -213,7 +214,7 @@ def receive_times_out_empty(server, name):
     same(subscription.receive(1, 0), [])
     same(subscription.receive(1, 100), [])
     elapsed = time.monotonic() - before
-    assert 0.1 <= elapsed < 5, elapsed
+    assert 0.1 <= elapsed < limit(5, guard=19), elapsed
 
 
 @suite.long_test

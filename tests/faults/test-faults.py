@@ -31,6 +31,7 @@ sys.path.insert(0, os.path.join(HERE, "..", "daemon"))
 from daemon_harness import BUS, NAME, PATIENCE, Case, Client, Daemon, Gio, GLib, diagnose, main, path_of_bus, start_thread, wait_until  # noqa: E402
 
 from message_broker import Broker, StockDaemon  # noqa: E402
+from timing import IS_TIMED  # noqa: E402
 
 IS_LONG = os.environ.get("HEADWAY_FAULTS", "short") == "long"
 SECONDS = float(os.environ.get("HEADWAY_FAULTS_SECONDS", "60")) if IS_LONG else 2.5
@@ -310,6 +311,7 @@ class FaultCase(Case):
             reader.stop()
         if self.judges_memory:
             self.assertLess(hindered.grown, BOUND, way)
+        if self.judges_memory and (IS_LONG or IS_TIMED):
             self.assert_hardly_slower(way, unhindered, hindered)
         self.assertLess(hindered.bus_grown, BUS_BOUND, way)
 

@@ -17,6 +17,9 @@ import traceback
 
 from sse_strict import BusStream, StrictStream
 
+# For timing.py.
+sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+
 SERVER = os.environ.get("HTTP_TEST_SERVER", "http-test-server")
 
 # Only bounds a test that hangs; nothing waits this long when all is well. Sanitizers are slow.

@@ -10,6 +10,7 @@ import sys
 import time
 
 from http_case import Server, main, test
+from timing import limit
 
 CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
 SIOCSIFFLAGS, IFF_UP = 0x8914, 1
@@ -37,7 +38,7 @@ def pull_the_cable():
         set_link(False)
         began = time.monotonic()
         server.wait_streams(0)
-        assert time.monotonic() - began < IDLE_MS / 1000 + 5, time.monotonic() - began
+        assert time.monotonic() - began < limit(IDLE_MS / 1000 + 5), time.monotonic() - began
         set_link(True)
         stream.close()
 

@@ -12,6 +12,10 @@ import tempfile
 import time
 
 from http_case import PATIENCE, SERVER, Server, long_test, main, read_answer, test
+from timing import limit
+
+# Seconds until a closed connection is gone: less than the 10 s after which a timer would end it anyway.
+SOON = limit(1, guard=8)
 
 
 def run(*args):
@@ -31,7 +35,7 @@ def keep_alive_over_tcp_and_unix():
                     answer = read_answer(peer)
                     assert answer.status == 200 and "connection" not in answer.headers, answer
                 assert server.counts()["connections"] == 1
-            server.wait_for(lambda: server.counts()["connections"] == 0, "no connection", 1)
+            server.wait_for(lambda: server.counts()["connections"] == 0, "no connection", SOON)
         # Who asks for it is let go.
         for version, headers in (("1.1", [("Connection", "close")]), ("1.0", [])):
             with server.connect() as peer:
@@ -81,7 +85,7 @@ def idle_peers_that_leave_are_noticed_at_once():
         assert server.counts()["connections"] == 50
         for peer in peers:
             peer.close()
-        server.wait_for(lambda: server.counts()["connections"] == 0, "no connection", 1)
+        server.wait_for(lambda: server.counts()["connections"] == 0, "no connection", SOON)
 
 
 @test
@@ -123,7 +127,7 @@ def the_cap_on_connections():
             except ConnectionResetError:
                 pass
         streams[0].close()
-        server.wait_for(lambda: server.counts()["connections"] == 9, "one less", 1)
+        server.wait_for(lambda: server.counts()["connections"] == 9, "one less", SOON)
         assert server.request("GET", "/health").status == 200
         for peer in peers:
             peer.close()
@@ -149,7 +153,7 @@ def timers_of_headers_and_idle_connections():
                     pass
                 waited = time.monotonic() - began
                 assert least < waited < most, (waited, least, most)
-        server.wait_for(lambda: server.counts()["connections"] == 0, "no connection", 1)
+        server.wait_for(lambda: server.counts()["connections"] == 0, "no connection", SOON)
 
 
 @test
@@ -259,7 +263,7 @@ def other_users_by_unix_socket():
 
 @test
 def the_stop_drains_and_ends():
-    with Server() as server:
+    with Server("--drain-window-ms", "3600000") as server:
         server.create("b")
         stream = server.stream("b")
         old = server.stream("b", version="1.0")
@@ -275,7 +279,7 @@ def the_stop_drains_and_ends():
             one.close()
         assert idle.recv(100) == b""
         assert server.process.wait(timeout=PATIENCE) == 0
-        assert time.monotonic() - began < 2
+        assert time.monotonic() - began < limit(2)
         idle.close()
         server.process.returncode = None
         server.stop = lambda: None
@@ -294,7 +298,7 @@ def the_stop_does_not_wait_for_the_dead():
                 break
         began = time.monotonic()
         server.stop()
-        assert 0.4 < time.monotonic() - began < 3
+        assert 0.4 < time.monotonic() - began < limit(3)
         stream.close()
         half.close()
         server.stop = lambda: None
@@ -304,8 +308,8 @@ def the_stop_does_not_wait_for_the_dead():
 def a_server_without_descriptors_recovers():
     with Server("--max-connections", "100000", G_DEBUG="fatal-criticals") as server:
         server.create("b")
-        limit = server.fds() + 8
-        subprocess.run(["prlimit", "--pid", str(server.process.pid), "--nofile=%d" % limit], check=True)
+        most = server.fds() + 8
+        subprocess.run(["prlimit", "--pid", str(server.process.pid), "--nofile=%d" % most], check=True)
         peers = [server.connect() for _ in range(30)]
         time.sleep(0.3)
         with open("/proc/%d/stat" % server.process.pid) as f:

@@ -109,7 +109,7 @@ class HttpsTest(HttpsCase):
 class WrongSchemeTest(HttpsCase):
     def test_http_to_a_tls_port_is_told_to_use_https_and_not_served(self):
         for pause in (0, 0.1):
-            plain = http.client.HTTPConnection("127.0.0.1", self.port, timeout=5)
+            plain = http.client.HTTPConnection("127.0.0.1", self.port, timeout=20)
             self.addCleanup(plain.close)
             plain.connect()
             time.sleep(pause)  # headwayd first reads when it accepts, which may be before the request

@@ -7,6 +7,7 @@ import sys
 import time
 
 from http_case import WOULD_BLOCK, Server, main, plain_test, read_answer, test
+from timing import limit, stretched
 
 
 def stall(server, bus, query="?maxQueued=16", **rest):
@@ -25,7 +26,8 @@ def publish_until(server, bus, condition, size=4000, most=4000):
 
 @test
 def case_76_the_65th_reader():
-    with Server() as server:
+    # No heartbeat may be needed to find out that a reader has left.
+    with Server("--heartbeat-ms", "0") as server:
         server.create("b")
         streams = [server.stream("b") for _ in range(64)]
         answer = server.request("GET", "/session/b/events")
@@ -37,9 +39,9 @@ def case_76_the_65th_reader():
         for stream in streams[32:]:
             stream.reset()
         began = time.monotonic()
-        server.wait_for(lambda: server.info("b")["subscribers"] == 0, "free slots", 1)
+        server.wait_for(lambda: server.info("b")["subscribers"] == 0, "free slots", limit(1))
         server.stream("b").close()
-        assert time.monotonic() - began < 1
+        assert time.monotonic() - began < limit(1)
 
 
 @test
@@ -77,18 +79,19 @@ def heartbeats_have_a_clock_of_their_own():
                     assert frame.kind == "heartbeat", frame
                     if one is stream:
                         late = time.monotonic() - one.opened - beat * 0.3
-                        assert -0.05 < late < 0.25, (beat, late)
+                        assert -0.05 < late < limit(0.25), (beat, late)
             # Other traffic does not put them off.
-            seen = []
-            end = time.monotonic() + 1.0
-            while time.monotonic() < end:
+            beats = 4
+            end = time.monotonic() + limit(1.0)
+            while beats < 6:
+                assert time.monotonic() < end, beats
                 server.publish("b", 1)
                 frame = stream.next(heartbeats=True)
                 while frame.kind == "heartbeat":
-                    seen.append(time.monotonic())
+                    beats += 1
                     frame = stream.next(heartbeats=True)
                 time.sleep(0.01)
-            assert 2 <= len(seen) <= 4, seen
+            assert beats <= (time.monotonic() - stream.opened + 0.05) / 0.3, beats
     with Server("--heartbeat-ms", "0") as server:
         server.create("b")
         with server.stream("b") as stream:
@@ -105,19 +108,20 @@ def case_82_an_idle_writer():
                 assert [f.type for f in frames] == ["client_evicted"], frames
                 data = frames[0].data
                 assert data["reason"] == data["errorKind"] == "writer_idle_timeout" and data["timeoutMs"] == 1000, data
-                assert 1000 <= data["idleForMs"] <= 1300, data
+                assert 1000 <= data["idleForMs"] <= limit(1.3) * 1000, data
                 assert data["lastDeliveredId"] == 0
             waited = time.monotonic() - stream.opened
-            assert 0.95 < waited < 2, waited
+            assert 0.95 < waited < limit(2), waited
         server.wait_for(lambda: server.counts()["writer_idle_timeout"] == 2, "the reason")
 
 
 @test
-def writes_keep_a_writer_from_being_idle():
-    with Server("--writer-idle-timeout-ms", "600", "--heartbeat-ms", "200") as server:
+@stretched
+def writes_keep_a_writer_from_being_idle(stretch):
+    with Server("--writer-idle-timeout-ms", str(600 * stretch), "--heartbeat-ms", "200") as server:
         server.create("b")
         with server.stream("b") as stream:
-            assert stream.is_quiet(1.5)
+            assert stream.is_quiet(1.5 * stretch)
             server.publish("b", 1)
             assert stream.next().id == 1
 
@@ -158,8 +162,9 @@ def eviction_by_bytes():
 
 
 @plain_test
-def case_85_a_reader_that_stays_dead():
-    with Server("--drain-window-ms", "700", "--max-subscribers", "1") as server:
+@stretched
+def case_85_a_reader_that_stays_dead(stretch):
+    with Server("--drain-window-ms", str(700 * stretch), "--max-subscribers", "1") as server:
         server.create("b")
         server.wait_for(lambda: server.counts()["connections"] == 0, "no connection")
         before = server.fds()
@@ -168,7 +173,7 @@ def case_85_a_reader_that_stays_dead():
             # The slot is free at once, the socket goes with the window.
             assert server.counts()["streams"] == 1
             server.stream("b").close()
-            server.wait_streams(0, 3)
+            server.wait_streams(0, limit(3))
             assert server.counts()["drain_timeout"] == 1
             server.wait_for(lambda: server.fds() == before, "descriptors")
             # What the reader finds when it comes back is a broken end, not a clean one.
@@ -181,8 +186,9 @@ def case_85_a_reader_that_stays_dead():
 
 
 @plain_test
-def a_dead_reader_when_the_bus_closes():
-    with Server("--drain-window-ms", "500") as server:
+@stretched
+def a_dead_reader_when_the_bus_closes(stretch):
+    with Server("--drain-window-ms", str(500 * stretch)) as server:
         server.create("b")
         with stall(server, "b", "?maxQueued=2048") as stream, server.stream("b") as other:
             publish_until(server, "b", lambda: server.counts()["blocked"] > 0)
@@ -190,7 +196,7 @@ def a_dead_reader_when_the_bus_closes():
             while other.next() is not None:
                 pass
             other.close()
-            server.wait_streams(0, 3)
+            server.wait_streams(0, limit(3))
             try:
                 while stream.peer.recv(65536):
                     pass
@@ -207,7 +213,7 @@ def a_reader_that_stops_behind_the_final_chunk():
             server.request("DELETE", "/session/b")
             assert [f.type for f in stream.rest()] == ["session_closed"]
             # It never closes, but everything was delivered: no reset.
-            server.wait_streams(0, 3)
+            server.wait_streams(0, limit(3))
             assert stream.peer.recv(1) == b""
             assert server.counts()["session_terminal"] == 1
 
@@ -331,11 +337,11 @@ def a_client_that_floods_behind_its_stream_is_not_read_for_ever():
 
 @test
 def a_half_closed_reader_is_gone():
-    with Server() as server:
+    with Server("--heartbeat-ms", "0") as server:
         server.create("b")
         with server.stream("b") as stream:
             stream.peer.shutdown(socket.SHUT_WR)
-            server.wait_for(lambda: server.info("b")["subscribers"] == 0, "the slot", 1)
+            server.wait_for(lambda: server.info("b")["subscribers"] == 0, "the slot", limit(1))
             assert server.counts()["client_disconnect"] == 1
 
 

@@ -1,16 +1,19 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Publishing by POST, and the routes around a bus: docs/http-api.md and decisions 10, 13, 38."""
 
+import contextlib
 import json
 import os
 import random
 import select
+import signal
 import socket
 import struct
 import sys
 import time
 
 from http_case import WOULD_BLOCK, PATIENCE, Server, main, read_answer, test
+from timing import limit
 
 NDJSON = "application/x-ndjson"
 
@@ -474,6 +477,27 @@ def half_lines_have_room_together():
 
 
 @test
+def a_request_overtakes_the_lines_that_were_sent_before_it():
+    with Server("--set", "principal-events-per-second=0") as server:
+        server.create("b")
+        block = lines(event(1)) * 200
+        chunk = b"%x\r\n%s\r\n" % (len(block), block)
+        with server.connect() as peer, server.connect() as other:
+            peer.sendall(server.head("POST", "/session/b/events", [("Transfer-Encoding", "chunked"), ("Content-Type", NDJSON)]) + chunk)
+            server.wait_for(lambda: server.info("b")["lastEventId"] == 200)
+            server.process.send_signal(signal.SIGSTOP)
+            peer.setblocking(False)
+            sent = 0
+            with contextlib.suppress(*WOULD_BLOCK):
+                while peer.send(chunk) == len(chunk):
+                    sent += 200
+            other.sendall(server.head("GET", "/session/b"))
+            server.process.send_signal(signal.SIGCONT)
+            published = read_answer(other).json["lastEventId"] - 200
+            assert published < sent / 2, (published, sent)
+
+
+@test
 def one_publisher_does_not_starve_the_others():
     with Server() as server:
         server.create("b")
@@ -495,7 +519,7 @@ def one_publisher_does_not_starve_the_others():
                 began = time.monotonic()
                 assert server.request("GET", "/health").status == 200
                 slowest = max(slowest, time.monotonic() - began)
-            assert slowest < 1, slowest
+            assert slowest < limit(1), slowest
             assert server.info("b")["lastEventId"] > 32
 
 
@@ -638,7 +662,7 @@ def put_get_delete():
 
 @test
 def publishing_while_a_bus_drains():
-    with Server("--drain-window-ms", "2000") as server:
+    with Server("--drain-window-ms", "60000") as server:
         server.create("b")
         with server.stream("b", "?maxQueued=2048", rcvbuf=4096):
             for _ in range(100):

@@ -10,6 +10,7 @@ import sys
 import time
 
 from http_case import PATIENCE, Server, main, read_answer, test
+import timing
 
 TOKEN = "0123456789abcdef0123456789abcdef0123456789ab"
 MIB = 1024 * 1024
@@ -36,8 +37,8 @@ def post(server, body, type="application/json", **rest):
     return server.request("POST", "/session/b/events", body, type, **rest)
 
 
-def limited(**settings):
-    return Server(*["--set=%s=%d" % (key.replace("_", "-"), value) for key, value in settings.items()])
+def limited(*arguments, **settings):
+    return Server(*arguments, *["--set=%s=%d" % (key.replace("_", "-"), value) for key, value in settings.items()])
 
 
 def metrics(server, **rest):
@@ -61,15 +62,18 @@ def metrics(server, **rest):
 def over_the_rate_is_429_and_says_when():
     with limited(principal_bytes_per_second=1000) as server:
         assert post(server, [event(500), event(500)]).status == 200
-        answer = post(server, event(500))
+        # The allowance grows with time, so a slow test takes more than one publish to use it up.
+        last = 2
+        while (answer := post(server, event(500))).status == 200 and last < 100:
+            last += 1
         assert (answer.status, answer.code) == (429, "rate_limited"), answer
         wait_ms = answer.json["retryAfterMs"]
         assert 1 <= wait_ms <= 500 and answer.headers["retry-after"] == "1", answer
         assert answer.json["limit"] == 1000 and "principal-bytes-per-second" in answer.json["error"], answer
         # Other principals go on, and so does this one when the time has come; nothing was used up by asking.
-        assert post(server, event(500, principal="other")).json["id"] == 3
+        assert post(server, event(500, principal="other")).json["id"] == last + 1
         time.sleep(wait_ms / 1000 + 0.01)
-        assert post(server, event(500)).json["id"] == 4
+        assert post(server, event(500)).json["id"] == last + 2
 
 
 @test
@@ -116,7 +120,7 @@ def ndjson_waits_until_it_may():
         took = time.monotonic() - began
         assert answer.status == 200 and answer.json == {"firstId": 1, "lastId": 80, "count": 80}, answer
         # 40 000 bytes: the first second's worth at once, the rest takes one more.
-        assert 0.9 < took < 10, took
+        assert 0.9 < took < timing.limit(10), took
         values, _ = metrics(server)
         assert values[("headway_publish_rejected_total", "rate")] == 0
 
@@ -149,16 +153,14 @@ def a_client_that_leaves_while_it_waits_is_forgotten():
 
 @test
 def lines_that_wait_for_the_rates_do_not_hold_up_the_stop():
-    with limited(principal_bytes_per_second=1000) as server:
+    with limited("--drain-window-ms", "3600000", principal_bytes_per_second=1000) as server:
         line = b'{"topic":"t","data":"' + b"x" * 497 + b'"}\n'
         with server.connect() as peer:
             peer.sendall(server.head("POST", "/session/b/events", [("Content-Type", "application/x-ndjson"),
                                                                    ("Content-Length", len(line) * 100)]) + line * 100)
             server.wait_for(lambda: server.request("GET", "/session/b").status == 200 and server.info("b")["lastEventId"] >= 2)
-            began = time.monotonic()
             server.process.send_signal(signal.SIGTERM)
             answer = read_answer(peer)
-            assert time.monotonic() - began < 5
         assert (answer.status, answer.code) == (503, "unavailable"), answer
         assert answer.json["line"] == answer.json["published"] + 1 == answer.json["lastId"] + 1 < 50, answer.json
         assert server.process.wait(timeout=PATIENCE) == 0

@@ -6,6 +6,7 @@ import sys
 import time
 
 from http_case import Server, main, test
+from timing import limit, stretched
 
 
 def data(cost):
@@ -158,7 +159,7 @@ def case_155_only_the_reader_that_stops_loses():
                 for stream in (fast, plain):
                     assert stream.ids(4) == [4 * number + n for n in range(1, 5)]
                 worst = max(worst, time.monotonic() - began)
-            assert worst < 5, worst
+            assert worst < limit(5), worst
             frames = []
             while not frames or frames[-1].envelope.get("seq") != 240:
                 frames.append(slow.next())
@@ -269,8 +270,9 @@ def a_bus_that_closes_ends_routed_streams():
 
 
 @test
-def an_idle_routed_reader_is_evicted():
-    with Server("--writer-idle-timeout-ms", "400", "--heartbeat-ms", "0") as server:
+@stretched
+def an_idle_routed_reader_is_evicted(stretch):
+    with Server("--writer-idle-timeout-ms", str(400 * stretch), "--heartbeat-ms", "0") as server:
         server.create("b")
         with stall(server, "b", "?mode=routed") as stream:
             pin(server, "b", stream)

@@ -14,6 +14,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[1:1] = [os.path.join(HERE, "..", "cli"), os.path.join(HERE, "..", "daemon")]
 from cli_case import HEADWAY, Case, main  # noqa: E402
 from daemon_harness import read_text, wait_until  # noqa: E402
+from timing import stretched  # noqa: E402
 
 
 class TimedCase(Case):
@@ -98,10 +99,11 @@ class ClockTest(TimedCase):
         super().start_daemon()
         self.env = plain
 
-    def test_the_clock_jumps_an_hour_either_way(self):
-        self.schedule([1000, 1_800_000, 1_800_001])
+    @stretched
+    def test_the_clock_jumps_an_hour_either_way(self, stretch):
+        self.schedule([1000 * stretch, 1_800_000, 1_800_001])
         self.set_clock("-1h")
-        time.sleep(1.5)
+        time.sleep(0.5 + stretch)
         self.assertEqual(self.events(), [])
         self.set_clock("+1h")
         self.assert_arrive_once(3)

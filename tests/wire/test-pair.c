@@ -374,28 +374,39 @@ static void
 test_heartbeats (Fixture *self, gconstpointer data)
 {
   const Kind *kind = data;
-  g_autoptr (GString) text = NULL;
+  gboolean has_heartbeats = kind->format != HW_STREAM_FORMAT_NDJSON;
+  guint n = 0;
   int code;
 
   hw_stream_hub_set_times (self->hub, 20, 0, 10000);
-  run_for (100);
-  text = read_all (self, &code);
-  if (kind->format == HW_STREAM_FORMAT_NDJSON)
-    g_assert_cmpuint (text->len, ==, 0);
-  else
-    g_assert_cmpuint (count (text, ": heartbeat\n"), >=, 2);
+  /* A round on a busy machine may have only one turn of the loop. */
+  for (guint round = 0; round < 5 && n < 2; round++)
+    {
+      g_autoptr (GString) text = NULL;
+
+      run_for (40);
+      turn ();
+      text = read_all (self, &code);
+      g_assert_true (has_heartbeats || text->len == 0);
+      n += count (text, ": heartbeat\n");
+    }
+  g_assert_true (!has_heartbeats || n >= 2);
 }
 
 /* Without heartbeats a stream is idle only while its reader lets it wait. */
 static void
 test_idle_writers (Fixture *self, gconstpointer data)
 {
+  gint64 published_us;
+
   hw_stream_hub_set_times (self->hub, 0, 50, 100);
   run_for (350);
   g_assert_cmpint (hw_subscription_get_stats (self->subscription).state, ==, HW_STATE_LIVE);
+  published_us = g_get_monotonic_time ();
   publish (self, 200, 4000);
-  turn ();
-  g_assert_cmpint (hw_subscription_get_stats (self->subscription).state, ==, HW_STATE_LIVE);
+  while (hw_subscription_get_stats (self->subscription).state == HW_STATE_LIVE)
+    run_for (1);
+  g_assert_cmpint (g_get_monotonic_time () - published_us, >=, 50 * G_TIME_SPAN_MILLISECOND);
   run_until_released (self);
   g_assert_cmpint (hw_subscription_get_stats (self->subscription).state, ==, HW_STATE_EVICTED);
 }
