@@ -2,12 +2,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """count-tests.py BUILD-FOLDER...
 
-Counts the test cases in the `meson test` logs of each folder, prints those that did not pass and what they said, and as its last line
+Counts the test cases in the `meson test` logs of each folder, prints those that did not pass and what they said,
+the ten slowest programs, and as its last line
 "N passed, N failed", with ", N skipped" if there are any. A program that fails although all of its cases passed (it
 crashed at its end, leaked, or timed out) counts as one failed case. With CI=true a skipped case is a failed one.
 Exits with 1 if any failed, or if a folder has no results at all.
 """
 import collections
+import contextlib
 import glob
 import json
 import os
@@ -45,6 +47,18 @@ def programs_of(log):
         for line in file:
             entry = json.loads(line)
             yield short(entry['name']), entry['result'], entry.get('stdout', '') + entry.get('stderr', '')
+
+
+def print_slowest(folders):
+    times = []
+    for folder in folders:
+        for path in glob.glob(f'{glob.escape(folder)}/meson-logs/testlog*.json'):
+            # count() has reported a log that cannot be read.
+            with contextlib.suppress(OSError, ValueError), open(path, encoding='utf-8') as file:
+                times += [(entry['duration'], folder, short(entry['name'])) for entry in map(json.loads, file)]
+    print('The slowest programs:')
+    for seconds, folder, program in sorted(times, reverse=True)[:10]:
+        print(f'{seconds:7.1f} s  {folder}: {program}')
 
 
 def complaints(output):
@@ -91,6 +105,7 @@ def main(folders):
         if totals.total() == before:
             print(f'{folder}: no test ran')
             totals['failed'] += 1
+    print_slowest(folders)
     line = f'{totals["passed"]} passed, {totals["failed"]} failed'
     if totals['skipped']:
         line += f', {totals["skipped"]} skipped'
