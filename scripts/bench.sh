@@ -4,6 +4,7 @@
 #
 # Builds Headway and runs the benchmark, with the options of tests/bench/bench.py. A full run takes about 45 minutes, and
 # --quick about 7. Keep the machine idle: a run that other processes disturb is repeated or left out.
+# Without options, it first runs the tests that have bounds on time (tests/timing.py).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -11,4 +12,9 @@ scripts/install-packages.sh build
 scripts/install-packages.sh bench || echo "bench: peers that are not installed are not measured" >&2
 scripts/build.sh build
 meson compile -C build bench-tools
-exec /usr/bin/python3 tests/bench/bench.py --build="$PWD/build" "$@"
+status=0
+if [[ $# -eq 0 ]]; then
+    meson test -C build --benchmark --print-errorlogs --suite timing || status=1
+fi
+/usr/bin/python3 tests/bench/bench.py --build="$PWD/build" "$@"
+exit "$status"

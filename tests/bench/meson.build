@@ -114,3 +114,26 @@ benchmark('library', python,
   timeout: 300,
   verbose: true,
 )
+
+# The tests that have bounds on time (tests/timing.py), alone on the machine: `meson test --benchmark --suite timing`.
+timing_env = dbus_test_env
+timing_env.set('HEADWAY_TIMING', '1')
+timing_env.set('HEADWAY_FAILING_DISK', failing_disk.full_path())
+timing_env.set('HTTP_TEST_SERVER', http_test_server.full_path())
+foreach area, programs : {
+  'daemon': ['daemon-disk', 'daemon-start', 'daemon-stream'],
+  'dbus': ['dbus-fetch', 'dbus-flood', 'dbus-pre-handlers', 'dbus-subscription'],
+  'faults': ['faults'],
+  'http': ['cable', 'connection', 'limits', 'publish', 'rates', 'routed'],
+}
+  foreach program : programs
+    benchmark('timing-' + program, python,
+      args: files('..' / area / 'test-' + program + '.py'),
+      env: timing_env,
+      depends: [headwayd_exe, headway_exe, dbus_test_server, http_test_server, failing_disk],
+      suite: 'timing',
+      protocol: 'tap',
+      timeout: 300,
+    )
+  endforeach
+endforeach
