@@ -3,9 +3,10 @@
 
 .PHONY: build demo shell test coverage check check-long lint bench format install deb clean
 
+# A newer compiler's warnings must not stop an installation, even in a folder that `make check` has used.
 build:
 	@scripts/install-packages.sh build
-	@scripts/build.sh build
+	@WERROR=false scripts/build.sh build
 
 # Only what the demo runs; `make check` goes on from there.
 demo:

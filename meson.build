@@ -41,6 +41,10 @@ if cc.get_id() == 'clang'
   add_project_arguments('-Wno-unused-variable', '-Wno-string-concatenation', language: 'c')
 endif
 
+if get_option('werror')
+  add_project_link_arguments(cc.get_supported_link_arguments('-Wl,--fatal-warnings'), language: 'c')
+endif
+
 # The build type `plain` leaves these defences to the flags of a distribution. The C library checks sizes in
 # optimised code only, and its checks hide faults from the sanitizers.
 is_fortified = get_option('optimization') not in ['plain', '0'] and get_option('b_sanitize') == 'none'
@@ -56,7 +60,8 @@ lto_link_args = []
 if cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none' and get_option('optimization') not in ['plain', '0', 'g']
   add_project_arguments('-flto', '-ffat-lto-objects', language: 'c')
   add_project_link_arguments('-fno-lto', language: 'c')
-  lto_link_args = ['-flto']
+  # Some warnings appear only at this stage, and Meson's `werror` does not reach it.
+  lto_link_args = ['-flto=auto'] + (get_option('werror') ? ['-Werror'] : [])
 endif
 
 glib_dep = dependency('glib-2.0', version: '>= 2.74')

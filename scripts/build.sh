@@ -3,7 +3,7 @@
 # build.sh [build|build-test|build-asan|build-clang|build-coverage [TARGET...]]
 #
 # Configures that folder once and compiles everything, or only these targets. PREFIX sets the
-# prefix. WERROR=true makes warnings errors and WERROR=false does not; without it, the folder stays as it is.
+# prefix. WERROR=true makes warnings errors and WERROR=false does not; without it, only CI changes the folder.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 folder=${1:-build}
@@ -18,6 +18,7 @@ case $folder in
     build-coverage) options=(--buildtype=debug -Ddocs=disabled -Dsystemd=enabled -Db_coverage=true) ;;
     *) echo "usage: build.sh [build|build-test|build-asan|build-clang|build-coverage [TARGET...]]" >&2; exit 2 ;;
 esac
+[[ -n ${CI:-} ]] && WERROR=${WERROR:-true}
 settings=()
 [[ -n ${WERROR:-} ]] && settings+=("-Dwerror=$WERROR")
 [[ -n ${PREFIX:-} ]] && settings+=("-Dprefix=$PREFIX")

@@ -61,7 +61,7 @@ scripts/install-packages.sh clients || echo "check: the tests with third-party c
 scripts/install-npm.sh || echo "check: the npm packages are missing, so the tests that need them cannot run" >&2
 
 rm -f {build,build-asan,build-clang}/meson-logs/testlog*.{junit.xml,json}
-[[ -n ${CI:-} ]] && export WERROR=true
+export WERROR=true
 scripts/build.sh build
 
 # The second build uses the processor time that the first tests leave.
