@@ -369,7 +369,7 @@
         @groups: One dictionary per group, sorted by name.
         @since: 0.2
 
-        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``lost-unknown`` and ``oldest-waiting-ms``. Ignore unknown keys.
+        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``from``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``lost-unknown`` and ``oldest-waiting-ms``. Ignore unknown keys.
     -->
     <method name="ListGroups">
       <arg name="groups" type="aa{sv}" direction="out"/>

@@ -30,7 +30,7 @@
         - ``lease-ms`` (u): how long the caller has to settle each job before the attempt counts as failed, 1 to 86400000; default 60000
         - ``ack`` (as): receipts to acknowledge first, as with Ack()
         - ``until-empty`` (b): return as soon as no job of the group is waiting, in flight or retrying
-        - ``worker`` (s): any name of 1 to 64 bytes. It declares that the calling connection stays open while the jobs run: if the connection closes, its jobs are delivered again without waiting for their leases to expire. All workers on one connection count as one, because they die together. Omit it with programs such as ``gdbus`` that open a connection for each call
+        - ``worker`` (s): any name of 1 to 96 bytes. It declares that the calling connection stays open while the jobs run: if the connection closes, its jobs are delivered again without waiting for their leases to expire. All workers on one connection count as one, because they die together. Omit it with programs such as ``gdbus`` that open a connection for each call
 
         @info has the following keys. Ignore unknown keys.
 
@@ -203,6 +203,16 @@
         The event types that select the jobs. An empty list matches every type.
     -->
     <property name="Types" type="as" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+
+    <!--
+        From:
+        @since: 0.3
+
+        Where the group started when it was created: ``oldest`` or ``now``.
+    -->
+    <property name="From" type="s" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
     </property>
 

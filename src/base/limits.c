@@ -3,9 +3,7 @@
 
 #include "base/limits.h"
 
-#include "base/error.h"
 #include "base/names.h"
-#include "base/units.h"
 
 #include <string.h>
 
@@ -13,20 +11,30 @@
 
 const char *const hw_when_full_names[] = { "drop", "refuse", NULL };
 
-static const HwBusOptionSpec bus_option_specs[] = {
-  { "ring-size", "ringSize", OFFSET (ring_size), FALSE, 1, HW_RING_SIZE_MAX },
-  { "ring-max-bytes", "ringMaxBytes", OFFSET (ring_max_bytes), TRUE, 1, HW_ID_MAX },
-  { "max-subscribers", "maxSubscribers", OFFSET (max_subscribers), FALSE, 1, G_MAXUINT32 },
-  { "max-queued-bytes", "maxQueuedBytes", OFFSET (max_queued_bytes), TRUE, 1, HW_ID_MAX },
-  { "channel-capacity", "channelCapacity", OFFSET (channel_capacity), FALSE, 1, HW_RING_SIZE_MAX },
-  { "replay-budget-bytes", "replayBudgetBytes", OFFSET (replay_budget_bytes), TRUE, 0, HW_ID_MAX },
-  { "storage", "storage", OFFSET (storage), FALSE, 0, HW_STORAGE_CLUSTER, hw_storage_names },
-  { "keep-bytes", "keepBytes", OFFSET (keep_bytes), TRUE, HW_KEEP_BYTES_MIN, HW_KEEP_BYTES_MAX },
-  { "keep-seconds", "keepSeconds", OFFSET (keep_seconds), TRUE, 0, G_MAXUINT32 },
-  { "when-full", "whenFull", OFFSET (when_full), FALSE, 0, HW_WHEN_FULL_REFUSE,
-    hw_when_full_names },
+/* clang-format off */
+const HwField hw_bus_option_fields[] = {
+  { "ring-size", HW_FIELD_UINT32, OFFSET (ring_size), 1, HW_RING_SIZE_MAX,
+    .json_name = "ringSize", .initial = 65536 },
+  { "ring-max-bytes", HW_FIELD_UINT64, OFFSET (ring_max_bytes), 1, HW_ID_MAX,
+    .json_name = "ringMaxBytes", .initial = 32 << 20 },
+  { "max-subscribers", HW_FIELD_UINT32, OFFSET (max_subscribers), 1, G_MAXUINT32,
+    .json_name = "maxSubscribers", .initial = HW_MAX_SUBSCRIBERS_DEFAULT },
+  { "max-queued-bytes", HW_FIELD_UINT64, OFFSET (max_queued_bytes), 1, HW_ID_MAX,
+    .json_name = "maxQueuedBytes", .initial = 2 << 20 },
+  { "channel-capacity", HW_FIELD_UINT32, OFFSET (channel_capacity), 1, HW_RING_SIZE_MAX,
+    .json_name = "channelCapacity", .initial = 1024 },
+  { "replay-budget-bytes", HW_FIELD_UINT64, OFFSET (replay_budget_bytes), 0, HW_ID_MAX,
+    .json_name = "replayBudgetBytes" },
+  { "storage", HW_FIELD_WORD, OFFSET (storage), 0, HW_STORAGE_CLUSTER, .words = hw_storage_names },
+  { "keep-bytes", HW_FIELD_UINT64, OFFSET (keep_bytes), HW_KEEP_BYTES_MIN, HW_KEEP_BYTES_MAX,
+    .json_name = "keepBytes", .initial = 32 << 20 },
+  { "keep-seconds", HW_FIELD_UINT64, OFFSET (keep_seconds), 0, G_MAXUINT32,
+    .json_name = "keepSeconds", .flags = HW_FIELD_OMIT_DEFAULT },
+  { "when-full", HW_FIELD_WORD, OFFSET (when_full), 0, HW_WHEN_FULL_REFUSE,
+    .words = hw_when_full_names, .json_name = "whenFull", .flags = HW_FIELD_OMIT_DEFAULT },
   { NULL },
 };
+/* clang-format on */
 
 void
 hw_limits_init (HwLimits *limits)
@@ -34,16 +42,7 @@ hw_limits_init (HwLimits *limits)
   g_return_if_fail (limits != NULL);
 
   *limits = (HwLimits){
-    .bus = {
-      .ring_size = 65536,
-      .ring_max_bytes = 32 * 1024 * 1024,
-      .max_subscribers = HW_MAX_SUBSCRIBERS_DEFAULT,
-      .max_queued_bytes = 2 * 1024 * 1024,
-      .channel_capacity = 1024,
-      .replay_budget_bytes = 0,
-      .keep_bytes = 32 * 1024 * 1024,
-      .is_unreserved = TRUE,
-    },
+    .bus.is_unreserved = TRUE,
     .auto_create_buses = TRUE,
     .max_buses = 16384,
     .memory_max_bytes = 512 * 1024 * 1024,
@@ -67,55 +66,49 @@ hw_limits_init (HwLimits *limits)
     .handler_principals = 10000,
     .handler_idle_grace_ms = 60000,
   };
+  hw_fields_init (hw_bus_option_fields, &limits->bus);
 }
 
-const HwBusOptionSpec *
-hw_bus_option_specs (void)
+void
+hw_bus_options_reserve (HwBusOptions *options, guint64 given)
 {
-  return bus_option_specs;
+  const HwField *keep_bytes = hw_fields_find (hw_bus_option_fields, "keep-bytes");
+
+  if ((given & hw_field_get_bit (keep_bytes, hw_bus_option_fields)) != 0)
+    options->is_unreserved = FALSE;
 }
 
 gboolean
-hw_bus_options_set (HwBusOptions *options,
-                    const HwBusOptionSpec *spec,
-                    guint64 value,
-                    GError **error)
+hw_bus_options_parse (HwBusOptions *options, GVariant *dict, GError **error)
+{
+  guint64 given;
+
+  if (!hw_fields_parse (dict, hw_bus_option_fields, options, &given, error))
+    return FALSE;
+  hw_bus_options_reserve (options, given);
+  return TRUE;
+}
+
+gboolean
+hw_bus_options_set (HwBusOptions *options, const HwField *spec, guint64 value, GError **error)
 {
   g_return_val_if_fail (options != NULL, FALSE);
   g_return_val_if_fail (spec != NULL && spec->key != NULL, FALSE);
 
-  if (value < spec->minimum || value > spec->maximum)
-    {
-      HwUnit unit = hw_unit_from_name (spec->key);
-      g_autofree char *given = hw_unit_format (value, unit);
-      g_autofree char *from = hw_unit_format (spec->minimum, unit);
-      g_autofree char *to = hw_unit_format (spec->maximum, unit);
-
-      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "%s %s is out of range; expected %s to %s", spec->key, given, from, to);
-      return FALSE;
-    }
-
-  if (spec->is_uint64)
-    G_STRUCT_MEMBER (guint64, options, spec->offset) = value;
-  else
-    G_STRUCT_MEMBER (guint, options, spec->offset) = (guint) value;
-  if (spec->offset == OFFSET (keep_bytes))
-    options->is_unreserved = FALSE;
-
+  if (!hw_field_check_range (spec, spec->key, value, error))
+    return FALSE;
+  hw_field_set_number (spec, options, value);
+  hw_bus_options_reserve (options, hw_field_get_bit (spec, hw_bus_option_fields));
   return TRUE;
 }
 
 guint64
-hw_bus_options_get (const HwBusOptions *options, const HwBusOptionSpec *spec)
+hw_bus_options_get (const HwBusOptions *options, const HwField *spec)
 {
   g_return_val_if_fail (options != NULL, 0);
   g_return_val_if_fail (spec != NULL && spec->key != NULL, 0);
 
-  if (spec->is_uint64)
-    return G_STRUCT_MEMBER (guint64, options, spec->offset);
-
-  return G_STRUCT_MEMBER (guint, options, spec->offset);
+  return hw_field_get_number (spec, options);
 }
 
 char *
@@ -123,7 +116,7 @@ hw_bus_options_to_text (const HwBusOptions *options)
 {
   GString *text = g_string_new (NULL);
 
-  for (const HwBusOptionSpec *spec = bus_option_specs; spec->key != NULL; spec++)
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
     g_string_append_printf (text, "%s%s=%" G_GUINT64_FORMAT, text->len > 0 ? " " : "", spec->key,
                             hw_bus_options_get (options, spec));
   return g_string_free (text, FALSE);
@@ -139,16 +132,15 @@ hw_bus_options_from_text (HwBusOptions *options, const char *text)
   *options = limits.bus;
   for (char **word = words; *word != NULL; word++)
     {
-      const HwBusOptionSpec *spec = bus_option_specs;
+      const HwField *spec;
       char *value = strchr (*word, '=');
       guint64 number;
 
       if (value == NULL)
         return FALSE;
       *value++ = '\0';
-      while (spec->key != NULL && strcmp (spec->key, *word) != 0)
-        spec++;
-      if (spec->key == NULL)
+      spec = hw_fields_find (hw_bus_option_fields, *word);
+      if (spec == NULL)
         continue;
       if (!g_ascii_string_to_unsigned (value, 10, 0, G_MAXUINT64, &number, NULL) ||
           !hw_bus_options_set (options, spec, number, NULL))

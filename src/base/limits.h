@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "base/types.h"
+#include "base/fields.h"
 
 G_BEGIN_DECLS
 
@@ -93,34 +93,26 @@ typedef struct
 /* Fills @limits with the defaults of docs/settings.md. */
 void hw_limits_init (HwLimits *limits);
 
-/* The names, the type and the range of one member of HwBusOptions. */
-typedef struct
-{
-  const char *key;       /* "ring-size" */
-  const char *json_name; /* "ringSize" */
-  gsize offset;          /* in HwBusOptions */
-  gboolean is_uint64;    /* `t`, else `u` */
-  guint64 minimum;
-  guint64 maximum;
-  const char *const *words; /* nullable: people write a word (`s`), whose index is the value */
-} HwBusOptionSpec;
-
-/* All options of a bus, ended by an entry whose key is NULL. */
-const HwBusOptionSpec *hw_bus_option_specs (void);
+/* The members of HwBusOptions. The settings can replace their defaults. */
+extern const HwField hw_bus_option_fields[];
 
 /* The options of storage come last in HwBusOptions. A living bus may change them. */
 static inline gboolean
-hw_bus_option_is_of_storage (const HwBusOptionSpec *spec)
+hw_bus_option_is_of_storage (const HwField *spec)
 {
   return spec->offset >= G_STRUCT_OFFSET (HwBusOptions, storage);
 }
 
 /* FALSE with HW_ERROR_INVALID_OPTION if @value is out of range. Setting keep-bytes reserves it. */
 gboolean hw_bus_options_set (HwBusOptions *options,
-                             const HwBusOptionSpec *spec,
+                             const HwField *spec,
                              guint64 value,
                              GError **error);
-guint64 hw_bus_options_get (const HwBusOptions *options, const HwBusOptionSpec *spec);
+guint64 hw_bus_options_get (const HwBusOptions *options, const HwField *spec);
+/* Reserves keep-bytes if it is in the set @given. */
+void hw_bus_options_reserve (HwBusOptions *options, guint64 given);
+/* hw_fields_parse() and hw_bus_options_reserve(). */
+gboolean hw_bus_options_parse (HwBusOptions *options, GVariant *dict, GError **error);
 
 /* The form in which stores keep the options, such as `ring-size=1 …`. (transfer full) */
 char *hw_bus_options_to_text (const HwBusOptions *options);

@@ -2,11 +2,14 @@
 # JSON, errors, limits and names, for all folders.
 base_lib = static_library('headway-base', files(
     'error.c',
+    'fields-json.c',
+    'fields.c',
     'json-slice.c',
     'json.c',
     'limits.c',
     'line-buffer.c',
     'names.c',
+    'operations.c',
     'poller.c',
     'position.c',
     'program.c',

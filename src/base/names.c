@@ -74,6 +74,15 @@ hw_dbus_path_of_bus (const char *name)
 }
 
 char *
+hw_dbus_path_of_group (const char *bus, const char *group)
+{
+  g_autofree char *bus_path = hw_dbus_path_of_bus (bus);
+  g_autofree char *prefix = g_strconcat (bus_path, HW_DBUS_GROUP_INFIX, NULL);
+
+  return hw_dbus_path_encode (prefix, group);
+}
+
+char *
 hw_dbus_path_to_bus (const char *path)
 {
   g_autoptr (GString) name = g_string_new (NULL);

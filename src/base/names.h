@@ -15,8 +15,15 @@ G_BEGIN_DECLS
 #define HW_DBUS_HANDLER_PREFIX      "/org/headway/Headway1/handler/"
 #define HW_DBUS_SUBSCRIPTION_PREFIX "/org/headway/Headway1/subscription/"
 
+/* Between the path of a bus and the name of one of its groups. */
+#define HW_DBUS_GROUP_INFIX "/group/"
+
+/* An event: id, topic, type, principal, timestamp, data, and a dictionary for the rest. */
+#define HW_DBUS_EVENT "(tsssxsa{sv})"
+
 #define HW_DBUS_MANAGER_INTERFACE      "org.headway.Headway1.Manager"
 #define HW_DBUS_BUS_INTERFACE          "org.headway.Headway1.Bus"
+#define HW_DBUS_GROUP_INTERFACE        "org.headway.Headway1.Group"
 #define HW_DBUS_SUBSCRIPTION_INTERFACE "org.headway.Headway1.Subscription"
 #define HW_DBUS_REGISTRATION_INTERFACE "org.headway.Headway1.HandlerRegistration"
 
@@ -34,6 +41,7 @@ G_BEGIN_DECLS
 char *hw_dbus_path_encode (const char *prefix, const char *label);
 /* Returns (transfer full) the object path of the bus called @name. */
 char *hw_dbus_path_of_bus (const char *name);
+char *hw_dbus_path_of_group (const char *bus, const char *group);
 /* Returns (transfer full) (nullable) the name of the bus at @path; NULL if no bus can be there. */
 char *hw_dbus_path_to_bus (const char *path);
 /* Returns (transfer full) the object path of the subscription with @number. */

@@ -8,7 +8,7 @@
 #include <glib/gi18n.h>
 #include <string.h>
 
-/* Marked for translation, in the order of hw_bus_option_specs(). */
+/* Marked for translation, in the order of hw_bus_option_fields. */
 static const char *const descriptions[] = {
   N_ ("Number of events to keep in memory for replay"),
   N_ ("Total size of the events to keep in memory for replay"),
@@ -43,11 +43,12 @@ hw_cli_create_queue_options (void)
 /* headwayd checks the range, because it may be of another version. The range that this version
  * knows only serves the message about a text that cannot be sent at all. */
 static gboolean
-parse_number (const HwBusOptionSpec *spec, const char *text, guint64 *value, GError **error)
+parse_number (const HwField *spec, const char *text, guint64 *value, GError **error)
 {
   HwUnit unit = hw_unit_from_name (spec->key);
 
-  return hw_unit_parse (text, unit, 0, spec->is_uint64 ? G_MAXINT64 : G_MAXUINT32, value, NULL) ||
+  return hw_unit_parse (text, unit, 0, spec->type == HW_FIELD_UINT64 ? G_MAXINT64 : G_MAXUINT32,
+                        value, NULL) ||
          hw_cli_parse_number (spec->key, text, unit, spec->minimum, spec->maximum, value, error);
 }
 
@@ -58,7 +59,7 @@ collect_options (const Options *options, gboolean exists, GError **error)
 {
   g_autoptr (GVariant) queue = g_variant_ref_sink (hw_cli_create_queue_options ());
   g_autoptr (GVariantDict) dict = g_variant_dict_new (options->is_queue ? queue : NULL);
-  const HwBusOptionSpec *spec = hw_bus_option_specs ();
+  const HwField *spec = hw_bus_option_fields;
 
   if (exists)
     g_variant_dict_remove (dict, "keep-bytes");
@@ -75,8 +76,9 @@ collect_options (const Options *options, gboolean exists, GError **error)
         return NULL;
       else
         g_variant_dict_insert_value (dict, spec->key,
-                                     spec->is_uint64 ? g_variant_new_uint64 (value)
-                                                     : g_variant_new_uint32 ((guint32) value));
+                                     spec->type == HW_FIELD_UINT64
+                                       ? g_variant_new_uint64 (value)
+                                       : g_variant_new_uint32 ((guint32) value));
     }
   return g_variant_ref_sink (g_variant_dict_end (dict));
 }
@@ -121,7 +123,7 @@ send_options (HwCli *cli, const Options *options, const char *name)
 }
 
 static const char *
-get_placeholder (const HwBusOptionSpec *spec)
+get_placeholder (const HwField *spec)
 {
   HwUnit unit = hw_unit_from_name (spec->key);
 
@@ -136,7 +138,7 @@ static int
 run (HwCli *cli, char **argv, gboolean is_change, const char *summary)
 {
   const HwCliSyntax syntax = { is_change ? "set" : "create", "NAME", summary, NULL, 1, 1 };
-  const HwBusOptionSpec *specs = hw_bus_option_specs ();
+  const HwField *specs = hw_bus_option_fields;
   Options options = { .is_change = is_change };
   const GOptionEntry flags[] = {
     { "json", 0, 0, G_OPTION_ARG_NONE, &options.json, N_ ("Print the bus as a JSON object") },

@@ -4,8 +4,9 @@
 
 #include "cli/group.h"
 
+#include "base/fields-json.h"
 #include "base/json-slice.h"
-#include "base/names.h"
+#include "base/operations.h"
 #include "cli/printer.h"
 
 #include <glib/gi18n.h>
@@ -78,55 +79,6 @@ append_string (GString *json, const char *text)
   hw_json_slice_append_string (json, text, strlen (text));
 }
 
-/* @value: a string, a list of strings, a boolean or a number. */
-static void
-append_value (GString *json, GVariant *value)
-{
-  g_autofree const char **list = NULL;
-  g_autofree char *text = NULL;
-
-  if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
-    append_string (json, g_variant_get_string (value, NULL));
-  else if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING_ARRAY))
-    {
-      list = g_variant_get_strv (value, NULL);
-      g_string_append_c (json, '[');
-      for (gsize i = 0; list[i] != NULL; i++)
-        append_string (g_string_append (json, i > 0 ? "," : ""), list[i]);
-      g_string_append_c (json, ']');
-    }
-  else
-    {
-      text = g_variant_print (value, FALSE);
-      g_string_append (json, text);
-    }
-}
-
-static void
-append_group (GString *json, GVariant *group)
-{
-  static const char *const keys[] = { "name",     "topics",       "types",
-                                      "by",       "ordered",      "attempts",
-                                      "retry-ms", "waiting",      "in-flight",
-                                      "retrying", "done",         "failed",
-                                      "lost",     "lost-unknown", "oldest-waiting-ms" };
-  const char *separator = "";
-
-  g_string_append_c (json, '{');
-  for (gsize i = 0; i < G_N_ELEMENTS (keys); i++)
-    {
-      g_autoptr (GVariant) value = g_variant_lookup_value (group, keys[i], NULL);
-      g_autofree char *name = hw_name_to_camel_case (keys[i]);
-
-      if (value == NULL)
-        continue;
-      g_string_append_printf (json, "%s\"%s\":", separator, name);
-      append_value (json, value);
-      separator = ",";
-    }
-  g_string_append_c (json, '}');
-}
-
 void
 hw_cli_groups_append_json (GVariant *groups, GString *json)
 {
@@ -135,7 +87,7 @@ hw_cli_groups_append_json (GVariant *groups, GString *json)
     {
       g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
 
-      append_group (g_string_append (json, i > 0 ? "," : ""), group);
+      hw_dict_append_json (g_string_append (json, i > 0 ? "," : ""), hw_group_fields, group, FALSE);
     }
   g_string_append_c (json, ']');
 }

@@ -127,7 +127,7 @@ lookup_number (GVariant *properties, const char *key, guint64 *number)
 
 /* Finds the options that have no member in HwCliBusInfo. An older headwayd does not report them. */
 static gboolean
-lookup_limit (const HwCliBusInfo *info, const HwBusOptionSpec *spec, guint64 *limit)
+lookup_limit (const HwCliBusInfo *info, const HwField *spec, guint64 *limit)
 {
   return !hw_bus_option_is_of_storage (spec) && !g_str_equal (spec->key, "ring-size") &&
          lookup_number (info->properties, spec->key, limit);
@@ -194,9 +194,10 @@ hw_cli_bus_info_append_json (const HwCliBusInfo *info, GString *json)
     append_nullable (g_string_append (json, ",\"storeState\":"), info->store_state);
   if (info->when_full != NULL)
     append_nullable (g_string_append (json, ",\"whenFull\":"), info->when_full);
-  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
     if (lookup_limit (info, spec, &limit))
-      g_string_append_printf (json, ",\"%s\":%" G_GUINT64_FORMAT, spec->json_name, limit);
+      g_string_append_printf (json, ",\"%s\":%" G_GUINT64_FORMAT, hw_field_get_json_name (spec),
+                              limit);
   if (info->groups != NULL && g_variant_n_children (info->groups) > 0)
     hw_cli_groups_append_json (info->groups, g_string_append (json, ",\"groups\":"));
   if (info->handlers != NULL)
@@ -264,7 +265,7 @@ describe_store (const HwCliBusInfo *info, GString *text)
 static void
 describe_limits (const HwCliBusInfo *info, GString *text)
 {
-  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
     {
       g_autofree char *value = NULL;
       guint64 limit;

@@ -3,7 +3,7 @@
  * command can start, so that no job waits here while another worker is idle. */
 #include "config.h"
 
-#include "base/limits.h"
+#include "base/operations.h"
 #include "cli/child.h"
 #include "cli/cli.h"
 #include "cli/output.h"
@@ -14,8 +14,6 @@
 #include <sysexits.h>
 
 #define PARALLEL_MAX 256
-#define ATTEMPTS_MAX 1000
-#define RETRY_MS_MAX (G_TIME_SPAN_HOUR / G_TIME_SPAN_MILLISECOND)
 
 /* How long the last results may wait for a headwayd that is away, normally and after the second
  * signal. headwayd delivers those jobs again. */
@@ -467,11 +465,11 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
     }
   return hw_cli_check_choice ("from", options->from, "oldest", "now", error) &&
          hw_cli_check_choice ("by", options->by, "principal", "topic", error) &&
-         hw_cli_parse_number ("attempts", options->attempts_text, HW_UNIT_COUNT, 1, ATTEMPTS_MAX,
-                              &options->attempts, error) &&
+         hw_cli_parse_number ("attempts", options->attempts_text, HW_UNIT_COUNT, 1,
+                              HW_GROUP_ATTEMPTS_MAX, &options->attempts, error) &&
          hw_cli_parse_number ("parallel", options->parallel_text, HW_UNIT_COUNT, 1, PARALLEL_MAX,
                               &options->parallel, error) &&
-         hw_cli_parse_seconds ("retry-delay", options->retry_text, 1, RETRY_MS_MAX,
+         hw_cli_parse_seconds ("retry-delay", options->retry_text, 1, HW_GROUP_RETRY_MS_MAX,
                                &options->retry_ms, error) &&
          hw_cli_parse_seconds ("timeout", options->timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
                                &options->timeout_ms, error) &&

@@ -580,10 +580,10 @@ read_bus (const PGresult *result, SharedBus *bus)
 }
 
 /* Returns: (nullable): an option in which @own differs from both @shared and @tolerated. */
-static const HwBusOptionSpec *
+static const HwField *
 find_difference (const HwBusOptions *own, const HwBusOptions *shared, const HwBusOptions *tolerated)
 {
-  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
     if (hw_bus_options_get (own, spec) != hw_bus_options_get (shared, spec) &&
         hw_bus_options_get (own, spec) != hw_bus_options_get (tolerated, spec))
       return spec;
@@ -594,7 +594,7 @@ find_difference (const HwBusOptions *own, const HwBusOptions *shared, const HwBu
 static gboolean
 check_options (HwMember *self, const SharedBus *bus, GError **error)
 {
-  const HwBusOptionSpec *spec =
+  const HwField *spec =
     find_difference (&self->log->options, &bus->options, &self->machine->engine->limits.bus);
 
   if (spec == NULL)

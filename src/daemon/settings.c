@@ -451,7 +451,7 @@ hw_settings_get_rules (const HwSettings *self)
 }
 
 static guint64
-get_bus_option (const HwSettings *self, const HwBusOptionSpec *spec)
+get_bus_option (const HwSettings *self, const HwField *spec)
 {
   if (spec->words == NULL)
     return hw_settings_get_uint (self, spec->key);
@@ -475,7 +475,7 @@ hw_settings_get_limits (const HwSettings *self, HwLimits *limits)
   if (self->schema == NULL)
     return;
   /* The schema has the ranges of these options. */
-  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
     if (g_hash_table_contains (self->values, spec->key))
       hw_bus_options_set (&limits->bus, spec, get_bus_option (self, spec), NULL);
   limits->bus.is_unreserved = !self->has_keep_bytes;

@@ -5,14 +5,12 @@
 
 #include "base/clock.h"
 #include "base/names.h"
-#include "dbus/group.h"
 #include "dbus/handler.h"
 #include "dbus/info.h"
-#include "engine/options.h"
+#include "dbus/operations.h"
 #include "dbus/publish.h"
 #include "dbus/publisher.h"
 #include "dbus/reader.h"
-#include "dbus/scheduled.h"
 #include "dbus/subscription.h"
 
 #include <string.h>
@@ -147,27 +145,9 @@ handle_list_handlers (HwDBusCall *call)
 }
 
 static void
-handle_create_group (HwDBusCall *call)
+handle_operation (HwDBusCall *call)
 {
-  hw_dbus_create_group (call, get_self (call)->bus);
-}
-
-static void
-handle_list_groups (HwDBusCall *call)
-{
-  hw_dbus_list_groups (call, get_self (call)->bus);
-}
-
-static void
-handle_list_scheduled (HwDBusCall *call)
-{
-  hw_dbus_list_scheduled (call, get_self (call)->bus);
-}
-
-static void
-handle_cancel_scheduled (HwDBusCall *call)
-{
-  hw_dbus_cancel_scheduled (call, get_self (call)->bus);
+  hw_dbus_operation_serve (call, get_self (call)->bus, NULL);
 }
 
 /* --- Gates ---------------------------------------------------------------------------------- */
@@ -257,7 +237,7 @@ handle_set_storage (HwDBusCall *call)
   HwBusOptions options = bus->log->options;
   GError *error = NULL;
 
-  if (hw_options_parse_bus (given, &options, &error))
+  if (hw_bus_options_parse (&options, given, &error))
     hw_engine_set_storage (call->door->engine, &call->peer->caller, bus, &options, hw_clock_now (),
                            on_storage_set, call);
   else
@@ -277,28 +257,10 @@ handle_close (HwDBusCall *call)
 static void
 add_properties (HwDBusObject *object, GVariantBuilder *properties)
 {
-  HwBus *bus = ((BusObject *) object)->bus;
-  const HwRing *ring = &bus->log->ring;
+  const HwBusInfo info = hw_bus_describe (((BusObject *) object)->bus);
 
-  hw_dbus_add (properties, "Name", "s", bus->log->name);
-  hw_dbus_add (properties, "Epoch", "s", bus->log->epoch);
-  hw_dbus_add (properties, "Storage", "s", hw_storage_names[bus->log->options.storage]);
-  hw_dbus_add (properties, "StoreState", "s", hw_store_state_names[bus->log->store_state]);
-  hw_dbus_add (properties, "StoreBytes", "t", bus->log->stored_bytes);
-  hw_dbus_add (properties, "KeepBytes", "t", bus->log->options.keep_bytes);
-  hw_dbus_add (properties, "KeepSeconds", "t", bus->log->options.keep_seconds);
-  hw_dbus_add (properties, "WhenFull", "s", hw_when_full_names[bus->log->options.when_full]);
-  hw_dbus_add (properties, "FirstEventTime", "t", (guint64) hw_log_get_first_time (bus->log));
-  hw_dbus_add (properties, "RingSize", "u", bus->log->options.ring_size);
-  hw_dbus_add (properties, "RingMaxBytes", "t", bus->log->options.ring_max_bytes);
-  hw_dbus_add (properties, "MaxSubscribers", "u", bus->log->options.max_subscribers);
-  hw_dbus_add (properties, "MaxQueuedBytes", "t", bus->log->options.max_queued_bytes);
-  hw_dbus_add (properties, "ChannelCapacity", "u", bus->log->options.channel_capacity);
-  hw_dbus_add (properties, "ReplayBudgetBytes", "t", bus->log->options.replay_budget_bytes);
-  hw_dbus_add (properties, "LastEventId", "t", bus->log->last_id);
-  hw_dbus_add (properties, "FirstEventId", "t", hw_log_get_first_id (bus->log));
-  hw_dbus_add (properties, "RingBytes", "t", ring->bytes);
-  hw_dbus_add (properties, "SubscriberCount", "u", bus->n_subscribers);
+  hw_dict_add_as_properties (hw_fields_to_dict (hw_bus_fields, &info, HW_FIELDS_ALL, NULL),
+                             properties);
 }
 
 static void
@@ -327,17 +289,13 @@ static const HwDBusMethod methods[] = {
   { "ListSubscriptions", handle_list_subscriptions, 0, TRUE },
   { "ListSubscriptionsFrom", handle_list_subscriptions_from, 0, TRUE },
   { "ListHandlers", handle_list_handlers, 0, TRUE },
-  { "CreateGroup", handle_create_group, 0, TRUE },
-  { "ListGroups", handle_list_groups, 0, TRUE },
-  { "ListScheduled", handle_list_scheduled, 0, TRUE },
-  { "CancelScheduled", handle_cancel_scheduled, 0, TRUE },
   { "OpenGate", handle_open_gate, 0, TRUE },
   { "RetireGate", handle_retire_gate, 0, TRUE },
   { "SwapGates", handle_swap_gates, 0, TRUE },
   { "SetSnapshot", handle_set_snapshot, HW_EVENT_CEILING + PUBLISH_SLACK, TRUE },
   { "SetStorage", handle_set_storage, 0, TRUE },
   { "Close", handle_close, 0, TRUE },
-  { NULL },
+  { NULL, handle_operation },
 };
 
 const HwDBusInterface hw_dbus_bus_interface = {

@@ -26,6 +26,7 @@
 /* An entry of the table of methods. */
 typedef struct
 {
+  const char *name;
   const HwDBusMethod *method;
   const HwDBusInterface *interface; /* nullable: of any object, or none */
   char *signature;                  /* owned */
@@ -78,10 +79,10 @@ method_free (gpointer data)
 static const HwDBusMethod *
 find_method (const HwDBusMethod *methods, const char *name)
 {
-  for (; methods->name != NULL; methods++)
-    if (g_str_equal (methods->name, name))
-      return methods;
-  g_assert_not_reached ();
+  while (methods->name != NULL && !g_str_equal (methods->name, name))
+    methods++;
+  g_assert (methods->handle != NULL);
+  return methods;
 }
 
 void
@@ -99,7 +100,8 @@ hw_dbus_door_learn (HwDBusDoor *self,
       for (guint j = 0; method_info->in_args != NULL && method_info->in_args[j] != NULL; j++)
         g_string_append (signature, method_info->in_args[j]->signature);
       *method =
-        (Method){ find_method (methods, method_info->name), interface, g_strdup (signature->str) };
+        (Method){ g_intern_string (method_info->name), find_method (methods, method_info->name),
+                  interface, g_strdup (signature->str) };
       g_hash_table_insert (self->methods, g_strconcat (info->name, ".", method_info->name, NULL),
                            method);
     }
@@ -131,7 +133,7 @@ lookup_member (HwDBusDoor *self, const char *member, const HwDBusObject *object)
     {
       Method *method = value;
 
-      if (g_str_equal (method->method->name, member) &&
+      if (g_str_equal (method->name, member) &&
           (found == NULL || (object != NULL && method->interface == object->interface)))
         found = method;
     }
@@ -234,7 +236,7 @@ hw_dbus_call_handle (HwDBusCall *call)
   if (!g_str_equal (g_dbus_message_get_signature (message), method->signature))
     {
       hw_dbus_call_reject (call, HW_DBUS_INVALID_ARGS,
-                           "the arguments of %s must be of type \"(%s)\"", method->method->name,
+                           "the arguments of %s must be of type \"(%s)\"", method->name,
                            method->signature);
       return;
     }

@@ -15,9 +15,6 @@ G_BEGIN_DECLS
 #define HW_DBUS_INVALID_ARGS   "org.freedesktop.DBus.Error.InvalidArgs"
 #define HW_DBUS_UNKNOWN_METHOD "org.freedesktop.DBus.Error.UnknownMethod"
 
-/* Between the path of a bus and the name of one of its groups. */
-#define HW_DBUS_GROUP_INFIX "/group/"
-
 /* Returns: (transfer full) (nullable): the name of the bus at or above @path. */
 char *hw_dbus_path_find_bus (const char *path);
 /* Returns: (transfer full) (nullable): the name of the group at @path. */
@@ -56,9 +53,11 @@ typedef struct
   GVariant *arguments;   /* borrowed from `message`, nullable where there are none */
 } HwDBusCall;
 
+/* Answers @call, (transfer full), now or later. */
+typedef void (*HwDBusHandler) (HwDBusCall *call);
+
 /**
  * HwDBusMethod:
- * @handle: answers @call, (transfer full), now or later
  * @bytes_max: that the arguments may have; 0: 1 MiB
  * @begins: whether the method begins something new, so that it is refused once headwayd stops
  * @is_early: whether it may be called before there is an object; `call->object` is NULL then
@@ -66,7 +65,7 @@ typedef struct
 typedef struct
 {
   const char *name;
-  void (*handle) (HwDBusCall *call);
+  HwDBusHandler handle;
   gsize bytes_max;
   gboolean begins;
   gboolean is_early;
@@ -75,10 +74,11 @@ typedef struct
 /**
  * HwDBusInterface:
  * @info: from gdbus-codegen
- * @methods: all methods of the interface, ended by a name of NULL
+ * @methods: ended by an entry without a name, which handles any methods that are not listed
  * @check_caller: (nullable): sets @error if @peer may not call and read @object; NULL: all peers
  * may
- * @load: (nullable): prepares the object of @call for @add_properties, or sets @error
+ * @load: (nullable): prepares the object of @call for @add_properties and then calls @then,
+ *   or answers the call with an error
  * @add_properties: adds `{sv}` for each property, in the order of the XML
  * @stop: (nullable): answers what waits, because headwayd stops
  * @clear: frees the members of an object
@@ -91,7 +91,7 @@ struct _HwDBusInterface
   const GDBusInterfaceInfo *info;
   const HwDBusMethod *methods;
   gboolean (*check_caller) (HwDBusObject *object, const HwDBusPeer *peer, GError **error);
-  gboolean (*load) (HwDBusCall *call, GError **error);
+  void (*load) (HwDBusCall *call, HwDBusHandler then);
   void (*add_properties) (HwDBusObject *object, GVariantBuilder *properties);
   void (*stop) (HwDBusObject *object);
   void (*clear) (HwDBusObject *object);
@@ -101,7 +101,7 @@ struct _HwDBusInterface
 /**
  * HwDBusDoor:
  * @publishers: the sockets of OpenPublisher(), of dbus/publisher (owned)
- * @takes: the calls of Take() that wait, of dbus/take (owned)
+ * @takes: the calls of Take() that wait, of dbus/operations (owned)
  * @find_object: (nullable): makes an object for a path that is not in @objects, or returns NULL
  * @is_shut_down: methods that begin something are refused
  * @linger_ms: how long an ended subscription stays that nobody reads out

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "dbus/door.h"
-#include "engine/consumers.h"
 
 G_BEGIN_DECLS
 
@@ -12,12 +11,5 @@ extern const HwDBusInterface hw_dbus_group_interface;
 
 /* Returns: (transfer full) (nullable): NULL unless @path names a group on an existing bus. */
 HwDBusObject *hw_dbus_group_find (HwDBusDoor *door, const char *path);
-/* Returns: (transfer full): the paths of the groups that the caller can see on the bus at or above
- * the path of @call. */
-char **hw_dbus_group_list_paths (HwDBusCall *call);
-
-/* The methods CreateGroup() and ListGroups() of a bus. */
-void hw_dbus_create_group (HwDBusCall *call, HwBus *bus);
-void hw_dbus_list_groups (HwDBusCall *call, HwBus *bus);
 
 G_END_DECLS

@@ -8,7 +8,6 @@
 #include "dbus/callees.h"
 #include "dbus/info.h"
 #include "dbus/listing.h"
-#include "engine/options.h"
 #include "dbus/variant.h"
 
 #include <string.h>
@@ -249,14 +248,14 @@ static const char *const on_error_words[] = { "continue", "deny", NULL };
 
 #define OFFSET(member) G_STRUCT_OFFSET (RegisterOptions, member)
 
-static const HwOptionSpec specs[] = {
-  { "priority", HW_OPTION_UINT32, OFFSET (priority), 0, G_MAXUINT32 },
-  { "phase", HW_OPTION_WORD, OFFSET (phase), 0, 0, NULL, hw_phase_names },
-  { "on-error", HW_OPTION_WORD, OFFSET (on_error), 0, 0, NULL, on_error_words },
-  { "timeout-ms", HW_OPTION_UINT32, OFFSET (timeout_ms), 1, HW_HANDLER_TIMEOUT_MS_MAX },
-  { "name", HW_OPTION_STRING, OFFSET (name), 1, HW_PRINCIPAL_MAX, "A-Z a-z 0-9 . _ : @ / -" },
-  { "parallel", HW_OPTION_UINT32, OFFSET (parallel), 1, HW_HANDLER_PARALLEL_MAX },
-  { "await", HW_OPTION_BOOLEAN, OFFSET (awaits) },
+static const HwField specs[] = {
+  { "priority", HW_FIELD_UINT32, OFFSET (priority), 0, G_MAXUINT32 },
+  { "phase", HW_FIELD_WORD, OFFSET (phase), 0, 0, NULL, hw_phase_names },
+  { "on-error", HW_FIELD_WORD, OFFSET (on_error), 0, 0, NULL, on_error_words },
+  { "timeout-ms", HW_FIELD_UINT32, OFFSET (timeout_ms), 1, HW_HANDLER_TIMEOUT_MS_MAX },
+  { "name", HW_FIELD_STRING, OFFSET (name), 1, HW_PRINCIPAL_MAX, "A-Z a-z 0-9 . _ : @ / -" },
+  { "parallel", HW_FIELD_UINT32, OFFSET (parallel), 1, HW_HANDLER_PARALLEL_MAX },
+  { "await", HW_FIELD_BOOLEAN, OFFSET (awaits) },
   { NULL },
 };
 
@@ -273,7 +272,7 @@ read_options (HwHandlerOptions *options, guint *parallel, GVariant *arguments, G
     .parallel = HW_HANDLER_PARALLEL_MAX,
   };
 
-  if (!hw_options_parse (arguments, specs, &values, NULL, error))
+  if (!hw_fields_parse (arguments, specs, &values, NULL, error))
     return FALSE;
   options->priority = values.priority;
   options->phase = values.phase;

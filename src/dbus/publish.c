@@ -4,11 +4,10 @@
 #include "dbus/publish.h"
 
 #include "base/clock.h"
-#include "engine/options.h"
 
 #include <string.h>
 
-/* HW_KEY_CHARACTERS as HwOptionSpec takes them. */
+/* HW_KEY_CHARACTERS as HwField takes them. */
 #define HW_KEY_RANGES "A-Z a-z 0-9 . _ : @ / + = -"
 
 #define NO_TIME   G_MAXUINT64
@@ -30,12 +29,12 @@ typedef struct
   HwDBusTiming timing;
 } ManyOptions;
 
-static const HwOptionSpec many_specs[] = {
-  { "seed", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (ManyOptions, is_seed) },
-  { "key", HW_OPTION_STRING, G_STRUCT_OFFSET (ManyOptions, key), 1, HW_KEY_MAX, HW_KEY_RANGES },
-  { "delay-ms", HW_OPTION_UINT64, G_STRUCT_OFFSET (ManyOptions, timing.delay_ms), 0, HW_ID_MAX },
-  { "at", HW_OPTION_UINT64, G_STRUCT_OFFSET (ManyOptions, timing.at_ms), 0, HW_ID_MAX },
-  { "replace", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (ManyOptions, timing.replaces) },
+static const HwField many_specs[] = {
+  { "seed", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (ManyOptions, is_seed) },
+  { "key", HW_FIELD_STRING, G_STRUCT_OFFSET (ManyOptions, key), 1, HW_KEY_MAX, HW_KEY_RANGES },
+  { "delay-ms", HW_FIELD_UINT64, G_STRUCT_OFFSET (ManyOptions, timing.delay_ms), 0, HW_ID_MAX },
+  { "at", HW_FIELD_UINT64, G_STRUCT_OFFSET (ManyOptions, timing.at_ms), 0, HW_ID_MAX },
+  { "replace", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (ManyOptions, timing.replaces) },
   { NULL },
 };
 
@@ -144,21 +143,21 @@ typedef struct
 } PublishOptions;
 
 /* The engine checks type and principal, because it has an error of its own for each. */
-static const HwOptionSpec publish_specs[] = {
-  { "type", HW_OPTION_STRING, G_STRUCT_OFFSET (PublishOptions, type), 0, G_MAXUINT32 },
-  { "principal", HW_OPTION_STRING, G_STRUCT_OFFSET (PublishOptions, principal), 0, G_MAXUINT32 },
-  { "client", HW_OPTION_STRING, G_STRUCT_OFFSET (PublishOptions, client), 1, HW_CLIENT_MAX,
+static const HwField publish_specs[] = {
+  { "type", HW_FIELD_STRING, G_STRUCT_OFFSET (PublishOptions, type), 0, G_MAXUINT32 },
+  { "principal", HW_FIELD_STRING, G_STRUCT_OFFSET (PublishOptions, principal), 0, G_MAXUINT32 },
+  { "client", HW_FIELD_STRING, G_STRUCT_OFFSET (PublishOptions, client), 1, HW_CLIENT_MAX,
     "A-Z a-z 0-9 . _ : -" },
-  { "meta", HW_OPTION_STRING, G_STRUCT_OFFSET (PublishOptions, meta), 2, HW_META_MAX },
-  { "key", HW_OPTION_STRING, G_STRUCT_OFFSET (PublishOptions, key), 1, HW_KEY_MAX, HW_KEY_RANGES },
-  { "final", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_final) },
-  { "retain", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_retained) },
-  { "ttl-ms", HW_OPTION_UINT64, G_STRUCT_OFFSET (PublishOptions, ttl_ms), 1, HW_ID_MAX },
-  { "transient", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_transient) },
-  { "delay-ms", HW_OPTION_UINT64, G_STRUCT_OFFSET (PublishOptions, timing.delay_ms), 0, HW_ID_MAX },
-  { "at", HW_OPTION_UINT64, G_STRUCT_OFFSET (PublishOptions, timing.at_ms), 0, HW_ID_MAX },
-  { "replace", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, timing.replaces) },
-  { "restore", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, timing.restores) },
+  { "meta", HW_FIELD_STRING, G_STRUCT_OFFSET (PublishOptions, meta), 2, HW_META_MAX },
+  { "key", HW_FIELD_STRING, G_STRUCT_OFFSET (PublishOptions, key), 1, HW_KEY_MAX, HW_KEY_RANGES },
+  { "final", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_final) },
+  { "retain", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_retained) },
+  { "ttl-ms", HW_FIELD_UINT64, G_STRUCT_OFFSET (PublishOptions, ttl_ms), 1, HW_ID_MAX },
+  { "transient", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_transient) },
+  { "delay-ms", HW_FIELD_UINT64, G_STRUCT_OFFSET (PublishOptions, timing.delay_ms), 0, HW_ID_MAX },
+  { "at", HW_FIELD_UINT64, G_STRUCT_OFFSET (PublishOptions, timing.at_ms), 0, HW_ID_MAX },
+  { "replace", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, timing.replaces) },
+  { "restore", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, timing.restores) },
   { NULL },
 };
 
@@ -168,7 +167,7 @@ hw_dbus_read_publication (
 {
   PublishOptions values = { .timing = NO_TIMING };
 
-  if (!hw_options_parse (options, publish_specs, &values, NULL, error))
+  if (!hw_fields_parse (options, publish_specs, &values, NULL, error))
     return FALSE;
 
   *self = (HwDBusPublication){
@@ -377,7 +376,7 @@ hw_dbus_publish_many (HwDBusCall *call, HwBus *bus, HwDBusLastOutcome *last)
   GError *error = NULL;
 
   g_variant_get (call->arguments, "(@a(ssa{sv})@a{sv})", &events, &options);
-  if (!hw_options_parse (options, many_specs, &values, NULL, &error) ||
+  if (!hw_fields_parse (options, many_specs, &values, NULL, &error) ||
       !check_count (g_variant_n_children (events), &error))
     {
       refuse (call, bus, error);

@@ -6,7 +6,6 @@
 #include "base/clock.h"
 #include "base/digits.h"
 #include "wire/line-publisher.h"
-#include "engine/options.h"
 
 #include <errno.h>
 #include <string.h>
@@ -278,14 +277,14 @@ static const char *const on_error_words[] = {
   NULL,
 };
 
-static const HwOptionSpec specs[] = {
+static const HwField specs[] = {
   /* The engine checks the name, with an error of its own. */
-  { "principal", HW_OPTION_STRING, G_STRUCT_OFFSET (OpenOptions, principal), 0, G_MAXUINT32 },
-  { "client", HW_OPTION_STRING, G_STRUCT_OFFSET (OpenOptions, client), 1, HW_CLIENT_MAX,
+  { "principal", HW_FIELD_STRING, G_STRUCT_OFFSET (OpenOptions, principal), 0, G_MAXUINT32 },
+  { "client", HW_FIELD_STRING, G_STRUCT_OFFSET (OpenOptions, client), 1, HW_CLIENT_MAX,
     "A-Z a-z 0-9 . _ : -" },
-  { "on-limit", HW_OPTION_WORD, G_STRUCT_OFFSET (OpenOptions, on_limit), 0, 0, NULL,
+  { "on-limit", HW_FIELD_WORD, G_STRUCT_OFFSET (OpenOptions, on_limit), 0, 0, NULL,
     on_limit_words },
-  { "on-error", HW_OPTION_WORD, G_STRUCT_OFFSET (OpenOptions, on_error), 0, 0, NULL,
+  { "on-error", HW_FIELD_WORD, G_STRUCT_OFFSET (OpenOptions, on_error), 0, 0, NULL,
     on_error_words },
   { NULL },
 };
@@ -402,7 +401,7 @@ hw_dbus_publisher_open (HwDBusCall *call, HwBus *bus)
   int fd = -1;
 
   g_variant_get (call->arguments, "(&s@a{sv})", &format, &options);
-  if (!check_format (format, &error) || !hw_options_parse (options, specs, &values, NULL, &error) ||
+  if (!check_format (format, &error) || !hw_fields_parse (options, specs, &values, NULL, &error) ||
       !check_open (door, bus, &error) ||
       !choose_principal (door, call->peer, bus, &values, &principal, &error) ||
       !hw_engine_check_right (door->engine, &call->peer->caller, bus->log->name, HW_RIGHT_PUBLISH,

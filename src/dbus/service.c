@@ -10,14 +10,13 @@
 #include "dbus/group.h"
 #include "dbus/handler.h"
 #include "dbus/info.h"
+#include "dbus/operations.h"
 #include "dbus/promise.h"
 #include "dbus/publisher.h"
 #include "dbus/standard.h"
 #include "dbus/subscription.h"
-#include "dbus/take.h"
 #include "dbus/tokens.h"
 #include "wire/metrics.h"
-#include "engine/options.h"
 
 #include <gio/gunixfdlist.h>
 #include <glib/gstdio.h>
@@ -103,7 +102,7 @@ handle_create_bus (HwDBusCall *call)
   GError *error = NULL;
 
   g_variant_get (call->arguments, "(&s@a{sv})", &name, &options);
-  if (!hw_options_parse_bus (options, &bus_options, &error))
+  if (!hw_bus_options_parse (&bus_options, options, &error))
     {
       hw_dbus_call_fail (call, error);
       return;

@@ -4,8 +4,9 @@
 #include "dbus/standard.h"
 
 #include "base/names.h"
-#include "dbus/group.h"
+#include "dbus/bus.h"
 #include "dbus/info.h"
+#include "dbus/operations.h"
 
 #include <string.h>
 
@@ -80,13 +81,26 @@ add_child (GHashTable *children, const char *path, const char *object_path)
 }
 
 static void
-handle_introspect (HwDBusCall *call)
+add_groups (GHashTable *children, const char *path, GVariant *listed)
+{
+  g_autoptr (GVariantIter) groups = NULL;
+  const char *group_path;
+  GVariant *group;
+
+  g_variant_lookup (listed, "groups", "aa{sv}", &groups);
+  while (g_variant_iter_loop (groups, "@a{sv}", &group))
+    if (g_variant_lookup (group, "path", "&o", &group_path))
+      add_child (children, path, group_path);
+}
+
+/* @listed: (nullable): the groups of the bus at or above the path of @call. */
+static void
+introspect (HwDBusCall *call, GVariant *listed)
 {
   const char *path = g_dbus_message_get_path (call->message);
   g_autofree char *bus_name = hw_dbus_path_to_bus (path);
   g_autoptr (GHashTable) children = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   g_autofree char *group_name = hw_dbus_path_find_group (path);
-  g_auto (GStrv) groups = hw_dbus_group_list_paths (call);
   g_autoptr (GList) names = NULL;
   g_autoptr (GString) xml = g_string_new (head);
   const GDBusInterfaceInfo *info = NULL;
@@ -111,13 +125,24 @@ handle_introspect (HwDBusCall *call)
   while (g_hash_table_iter_next (&iter, &object_path, NULL))
     if (hw_dbus_call_may_see (call, object_path))
       add_child (children, path, object_path);
-  for (guint i = 0; groups[i] != NULL; i++)
-    add_child (children, path, groups[i]);
+  if (listed != NULL)
+    add_groups (children, path, listed);
   names = g_list_sort (g_hash_table_get_keys (children), (GCompareFunc) strcmp);
   for (GList *at = names; at != NULL; at = at->next)
     g_string_append_printf (xml, "  <node name=\"%s\"/>\n", (const char *) at->data);
   g_string_append (xml, "</node>\n");
   hw_dbus_call_return (call, g_variant_new ("(s)", xml->str));
+}
+
+static void
+handle_introspect (HwDBusCall *call)
+{
+  HwBus *bus = hw_dbus_bus_find (call->door, g_dbus_message_get_path (call->message));
+
+  if (bus != NULL)
+    hw_dbus_operation_run (call, bus, HW_OPERATION_LIST_GROUPS, NULL, introspect);
+  else
+    introspect (call, NULL);
 }
 
 /* --- Properties ----------------------------------------------------------------------------- */
@@ -146,16 +171,9 @@ is_standard_interface (HwDBusCall *call, const char *name)
 static gboolean
 check_interface (HwDBusCall *call, const char *name)
 {
-  GError *error = NULL;
-
-  if (call->object == NULL)
-    hw_dbus_call_reject_path (call);
-  else if (call->object->interface->load != NULL && !call->object->interface->load (call, &error))
-    hw_dbus_call_fail (call, error);
-  else if (!is_own_interface (call, name) && !is_standard_interface (call, name))
-    hw_dbus_call_reject (call, HW_DBUS_INVALID_ARGS, "No such interface \"%s\"", name);
-  else
+  if (is_own_interface (call, name) || is_standard_interface (call, name))
     return TRUE;
+  hw_dbus_call_reject (call, HW_DBUS_INVALID_ARGS, "No such interface \"%s\"", name);
   return FALSE;
 }
 
@@ -236,6 +254,22 @@ handle_set (HwDBusCall *call)
     hw_dbus_call_reject (call, HW_DBUS_INVALID_ARGS, "No such property \"%s\"", name);
 }
 
+static void
+handle_properties (HwDBusCall *call)
+{
+  const char *member = g_dbus_message_get_member (call->message);
+  HwDBusHandler handle = g_str_equal (member, "Get")      ? handle_get
+                         : g_str_equal (member, "GetAll") ? handle_get_all
+                                                          : handle_set;
+
+  if (call->object == NULL)
+    hw_dbus_call_reject_path (call);
+  else if (call->object->interface->load != NULL)
+    call->object->interface->load (call, handle);
+  else
+    handle (call);
+}
+
 /* --- ObjectManager and Peer ----------------------------------------------------------------- */
 
 static void
@@ -299,9 +333,9 @@ void
 hw_dbus_standard_install (HwDBusDoor *door)
 {
   static const HwDBusMethod methods[] = {
-    { "Get", handle_get },
-    { "GetAll", handle_get_all },
-    { "Set", handle_set },
+    { "Get", handle_properties },
+    { "GetAll", handle_properties },
+    { "Set", handle_properties },
     { "Introspect", handle_introspect },
     { "Ping", handle_ping },
     { "GetMachineId", handle_get_machine_id },

@@ -9,7 +9,6 @@
 #include "dbus/listing.h"
 #include "dbus/reader.h"
 #include "dbus/signals.h"
-#include "engine/options.h"
 #include "dbus/variant.h"
 #include "wire/resync.h"
 #include "engine/reading/request.h"
@@ -355,7 +354,7 @@ on_released (gpointer user_data)
 static gboolean
 read_stream_arguments (HwDBusCall *call, HwStreamFormat *format, GError **error)
 {
-  static const HwOptionSpec none[] = { { NULL } };
+  static const HwField none[] = { { NULL } };
   GDBusCapabilityFlags capabilities = g_dbus_connection_get_capabilities (call->door->connection);
   g_autoptr (GVariant) options = NULL;
   g_autofree char *shown = NULL;
@@ -370,7 +369,7 @@ read_stream_arguments (HwDBusCall *call, HwStreamFormat *format, GError **error)
       return FALSE;
     }
   *format = *word == 's' ? HW_STREAM_FORMAT_SSE : HW_STREAM_FORMAT_NDJSON;
-  if (!hw_options_parse (options, none, NULL, NULL, error))
+  if (!hw_fields_parse (options, none, NULL, NULL, error))
     return FALSE;
   if ((capabilities & G_DBUS_CAPABILITY_FLAGS_UNIX_FD_PASSING) != 0)
     return TRUE;

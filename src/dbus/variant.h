@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/names.h"
 #include "engine/event/event.h"
 
 #include <gio/gio.h>
 
 G_BEGIN_DECLS
 
-/* Events as the message bus carries them: id, topic, type, principal, timestamp, data, and a
- * dictionary for the rest. data/org.headway.Headway1.Bus.xml describes these parts. */
-#define HW_VARIANT_EVENT  "(tsssxsa{sv})"
+/* Events as the message bus carries them. data/org.headway.Headway1.Bus.xml describes the parts. */
+#define HW_VARIANT_EVENT  HW_DBUS_EVENT
 #define HW_VARIANT_EVENTS "a" HW_VARIANT_EVENT
 
 /**

@@ -398,7 +398,7 @@ hw_admission_check_queue (const HwBusOptions *options, gboolean has_groups, GErr
 
 /* The default size of a queue is allowed to everybody, unless the setting has been lowered. */
 static guint64
-get_option_limit (HwEngine *self, const HwBusOptions *options, const HwBusOptionSpec *spec)
+get_option_limit (HwEngine *self, const HwBusOptions *options, const HwField *spec)
 {
   HwBusOptions most = self->limits.bus;
   HwLimits defaults;
@@ -417,7 +417,7 @@ hw_admission_check_bus_options (HwEngine *self,
 {
   if (options == NULL || may_raise (self, caller))
     return TRUE;
-  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
     {
       guint64 value = hw_bus_options_get (options, spec);
       guint64 most = get_option_limit (self, options, spec);
@@ -498,7 +498,7 @@ hw_admission_check_change (
                    bus->log->name);
       return FALSE;
     }
-  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
     {
       guint64 value = hw_bus_options_get (options, spec);
 

@@ -853,3 +853,22 @@ hw_bus_add_observer (HwBus *self, HwObserver func, gpointer user_data, GDestroyN
 
   g_array_append_val (self->observers, observer);
 }
+
+HwBusInfo
+hw_bus_describe (const HwBus *self)
+{
+  const HwLog *log = self->log;
+
+  return (HwBusInfo){
+    .name = log->name,
+    .epoch = log->epoch,
+    .options = log->options,
+    .last_id = log->last_id,
+    .first_id = hw_log_get_first_id (log),
+    .first_time_us = (guint64) hw_log_get_first_time (log),
+    .ring_bytes = log->ring.bytes,
+    .store_bytes = log->stored_bytes,
+    .store_state = log->store_state,
+    .n_subscribers = self->n_subscribers,
+  };
+}

@@ -81,6 +81,9 @@ HwBus *hw_bus_new (const char *name,
                    const HwBusOptions *options,
                    HwPrincipalTable *principals);
 
+/* Its strings live as long as @self. */
+HwBusInfo hw_bus_describe (const HwBus *self);
+
 /* --- Publishing ----------------------------------------------------------------------------- */
 
 /**

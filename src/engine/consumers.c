@@ -10,8 +10,6 @@
 
 #include <string.h>
 
-static const HwGroupOptions no_options = HW_GROUP_OPTIONS_INIT;
-
 /* --- Checks ---------------------------------------------------------------------------------- */
 
 static gboolean
@@ -111,7 +109,7 @@ hw_engine_find_group (HwEngine *self,
                    bus->log->name, name);
       return NULL;
     }
-  if (!check_topics (self, caller, bus, hw_group_get_options (group).topics, now, error) ||
+  if (!check_topics (self, caller, bus, hw_group_get_options (group)->topics, now, error) ||
       (access == HW_GROUP_ACCESS_MANAGE &&
        !check_manager (self, caller, bus, hw_group_get_account (group), now, error)))
     return NULL;
@@ -124,21 +122,20 @@ hw_engine_put_group (HwEngine *self,
                      HwBus *bus,
                      const char *name,
                      const HwGroupOptions *options,
+                     guint64 given,
                      HwInstant now,
                      gboolean *is_new,
                      GError **error)
 {
   HwGroup *group = bus->groups != NULL ? hw_groups_find (bus->groups, name) : NULL;
   guint32 account = hw_caller_get_account (caller);
-  gboolean would_change;
+  guint64 changed;
 
   if (is_new != NULL)
     *is_new = group == NULL;
   if (!check_request (self, caller, bus, name, now, error) ||
-      (options != NULL && !hw_group_options_check (options, error)))
+      (given != 0 && !hw_group_options_check (options, error)))
     return NULL;
-  if (options == NULL)
-    options = &no_options;
   if (group == NULL)
     {
       if (!check_topics (self, caller, bus, options->topics, now, error) ||
@@ -147,13 +144,13 @@ hw_engine_put_group (HwEngine *self,
         return NULL;
       return hw_groups_add (hw_bus_ensure_groups (bus), name, options, account, now);
     }
-  if (!check_topics (self, caller, bus, hw_group_get_options (group).topics, now, error) ||
-      !hw_group_compare (group, options, &would_change, error) ||
-      (would_change &&
+  if (!check_topics (self, caller, bus, hw_group_get_options (group)->topics, now, error) ||
+      !hw_group_compare (group, options, given, &changed, error) ||
+      (changed != 0 &&
        !check_manager (self, caller, bus, hw_group_get_account (group), now, error)))
     return NULL;
-  if (would_change)
-    hw_group_change (group, options);
+  if (changed != 0)
+    hw_group_change (group, options, changed);
   return group;
 }
 
@@ -190,7 +187,7 @@ hw_engine_list_groups (HwEngine *self, const HwCaller *caller, HwBus *bus)
 
   for (guint i = 0; i < n; i++)
     if (hw_group_check_topics (&self->rights, caller, bus->log,
-                               hw_group_get_options (groups[i]).topics, NULL))
+                               hw_group_get_options (groups[i])->topics, NULL))
       g_ptr_array_add (list, groups[i]);
   return list;
 }

@@ -6,8 +6,8 @@
 
 G_BEGIN_DECLS
 
-/* The verbs by which adapters reach consumer groups. They check permissions, and fail with
- * INVALID_NAME, NOT_AUTHORIZED, or CLOSED (UNAVAILABLE while headwayd stops). */
+/* Finds, creates and deletes consumer groups for requests.c. These functions check permissions, and
+ * fail with INVALID_NAME, NOT_AUTHORIZED, or CLOSED (UNAVAILABLE while headwayd stops). */
 
 typedef enum
 {
@@ -26,19 +26,21 @@ HwGroup *hw_engine_find_group (HwEngine *self,
 
 /**
  * hw_engine_put_group:
- * @options: (nullable): NULL for the stored options, or the defaults
+ * @options: all of them, for a new group
+ * @given: the set of @options that also applies to an existing one
  * @is_new: (out) (optional)
  *
  * Finds or creates a group for a caller that wants to work in it.
  *
- * Returns: (transfer none) (nullable): also NULL with INVALID_OPTION, INVALID_PATTERN,
- * INVALID_TYPE, GROUP_EXISTS, QUOTA_EXCEEDED or NOT_SUPPORTED.
+ * Returns: (transfer none) (nullable): also NULL with INVALID_PATTERN, INVALID_TYPE,
+ * GROUP_EXISTS, QUOTA_EXCEEDED or NOT_SUPPORTED.
  */
 HwGroup *hw_engine_put_group (HwEngine *self,
                               const HwCaller *caller,
                               HwBus *bus,
                               const char *name,
                               const HwGroupOptions *options,
+                              guint64 given,
                               HwInstant now,
                               gboolean *is_new,
                               GError **error);

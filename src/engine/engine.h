@@ -84,6 +84,8 @@ void hw_engine_publish (
  * publishers that wait instead of being refused (decision 13). */
 gint64 hw_engine_get_wait_us (
   HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, HwInstant now);
+/* The scheduled events of all buses. */
+guint hw_engine_count_scheduled (HwEngine *self);
 /* Whether handlers of phase `pre` may have to decide about events of @bus. */
 gboolean hw_engine_has_pre (HwEngine *self, HwBus *bus);
 /* FALSE: a batch of this size is over a second of some rate, and never passes. */
@@ -103,35 +105,6 @@ HwPrincipal *hw_engine_choose_principal (HwEngine *self,
                                          gboolean is_named,
                                          const char *name,
                                          GError **error);
-
-/* --- Scheduled events ------------------------------------------------------------------------ */
-
-/* hw_engine_publish() schedules a batch that has `at_ms`. A caller lists and cancels the events of
- * its own account, or all with the permission to manage the bus. Both fail with NOT_AUTHORIZED. */
-
-/* Lists at most @limit events and 1 MiB, but at least one. @has_more: (out). Returns: (transfer
- * full) (element-type HwScheduled) (nullable). */
-GArray *hw_engine_list_scheduled (HwEngine *self,
-                                  const HwCaller *caller,
-                                  HwBus *bus,
-                                  HwSchedulePosition after,
-                                  guint limit,
-                                  HwInstant now,
-                                  gboolean *has_more,
-                                  GError **error);
-
-/* @key: (nullable): NULL cancels all. Calls @done once that is on the disk, maybe before this
- * returns. */
-void hw_engine_cancel_scheduled (HwEngine *self,
-                                 const HwCaller *caller,
-                                 HwBus *bus,
-                                 const char *key,
-                                 HwInstant now,
-                                 HwCancelDone done,
-                                 gpointer user_data);
-
-/* On all buses. */
-guint hw_engine_count_scheduled (HwEngine *self);
 
 /* --- Buses ----------------------------------------------------------------------------------- */
 

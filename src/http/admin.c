@@ -7,7 +7,6 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "http/backup.h"
-#include "http/members.h"
 
 #include <string.h>
 
@@ -87,46 +86,56 @@ serve_list (HwHttpRequest *request, GError **error)
   return TRUE;
 }
 
+typedef struct
+{
+  const char *name;
+  const char *rights;
+  const char *expires;
+} TokenOrder;
+
+#define EXPIRES                                                                                    \
+  {                                                                                                \
+    "expires", HW_FIELD_STRING, G_STRUCT_OFFSET (TokenOrder, expires), .flags = HW_FIELD_NOT_EMPTY \
+  }
+
 static gboolean
 serve_create (HwHttpRequest *request, GError **error)
 {
-  g_autofree char *name = NULL;
-  g_autofree char *rights = NULL;
-  g_autofree char *expires = NULL;
-  const HwMember members[] = {
-    { "name", HW_MEMBER_STRING, &name },
-    { "rights", HW_MEMBER_STRING, &rights },
-    { "expires", HW_MEMBER_STRING, &expires },
+  static const HwField fields[] = {
+    { "name", HW_FIELD_STRING, G_STRUCT_OFFSET (TokenOrder, name) },
+    { "rights", HW_FIELD_STRING, G_STRUCT_OFFSET (TokenOrder, rights) },
+    EXPIRES,
     { NULL },
   };
+  TokenOrder order = { .expires = "" };
+  g_autoptr (GPtrArray) strings = hw_http_request_parse_body (request, fields, &order, NULL, error);
 
-  if (!hw_http_members_read (request, members, error) ||
-      !hw_http_members_check_expires (expires, error))
+  if (strings == NULL)
     return FALSE;
-  if (name == NULL || rights == NULL)
+  if (order.name == NULL || order.rights == NULL)
     {
       g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                            "the members \"name\" and \"rights\" are required, as in "
                            "{\"name\":\"shop\",\"rights\":\"publish orders\"}");
       return FALSE;
     }
-  hw_tokens_create (get_tokens (request), &request->caller, name, rights,
-                    expires != NULL ? expires : "", token_done, hw_http_request_ref (request));
+  hw_tokens_create (get_tokens (request), &request->caller, order.name, order.rights, order.expires,
+                    token_done, hw_http_request_ref (request));
   return TRUE;
 }
 
 static gboolean
 serve_renew (HwHttpRequest *request, GError **error)
 {
+  static const HwField fields[] = { EXPIRES, { NULL } };
   g_autofree char *name = dup_name (request);
-  g_autofree char *expires = NULL;
-  const HwMember members[] = { { "expires", HW_MEMBER_STRING, &expires }, { NULL } };
+  TokenOrder order = { .expires = "" };
+  g_autoptr (GPtrArray) strings = hw_http_request_parse_body (request, fields, &order, NULL, error);
 
-  if (!hw_http_members_read (request, members, error) ||
-      !hw_http_members_check_expires (expires, error))
+  if (strings == NULL)
     return FALSE;
-  hw_tokens_renew (get_tokens (request), &request->caller, name, expires != NULL ? expires : "",
-                   token_done, hw_http_request_ref (request));
+  hw_tokens_renew (get_tokens (request), &request->caller, name, order.expires, token_done,
+                   hw_http_request_ref (request));
   return TRUE;
 }
 

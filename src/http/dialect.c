@@ -136,14 +136,20 @@ static const HwHttpDialect bus_dialect = {
   .waits = TRUE,
   .tells_position = TRUE,
   .tells_refusals = TRUE,
-  .shows_limits = TRUE,
+  .omitted_in_memory = (const char *const[]){ "store-bytes", "store-state", NULL },
   .read_parameter = read_parameter,
   .read_resumption = read_position,
   .append_headers = append_bus_headers,
 };
 
+#define LIMITS                                                                                     \
+  "ring-max-bytes", "max-subscribers", "max-queued-bytes", "channel-capacity", "replay-budget-bytes"
+
 static const HwHttpDialect session_dialect = {
   .root = "session",
+  .omitted = (const char *const[]){ LIMITS, NULL },
+  .omitted_in_memory = (const char *const[]){ LIMITS, "keep-bytes", "first-event-time",
+                                              "store-bytes", "store-state", NULL },
   .allowed_headers = ALLOWED_HEADERS,
   .exposed_headers = "Retry-After, X-Qwen-Event-Epoch, X-Qwen-SSE-Stream-Id",
   .max_queued = HW_MAX_QUEUED_DEFAULT,

@@ -17,7 +17,7 @@ G_BEGIN_DECLS
  * @waits: a stream may begin before its bus is made (decision 91)
  * @tells_position: a stream of new events begins with its position (decision 89)
  * @tells_refusals: a stream that is refused for now has an event that says so (decision 87)
- * @shows_limits: the description of a bus has all of its limits
+ * @omitted, @omitted_in_memory: (nullable): the fields that the description of a bus leaves out
  * @read_parameter: sets the subscribe option of a parameter that the query has
  * @read_resumption: reads the headers of a client that reconnects. Both fail with INVALID_OPTION
  * @append_headers: those of a stream that say where the bus is
@@ -36,7 +36,8 @@ struct _HwHttpDialect
   gboolean waits;
   gboolean tells_position;
   gboolean tells_refusals;
-  gboolean shows_limits;
+  const char *const *omitted;
+  const char *const *omitted_in_memory;
   gboolean (*read_parameter) (HwHttpRequest *request,
                               const char *name,
                               HwInstant now,

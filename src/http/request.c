@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/digits.h"
 #include "base/error.h"
+#include "base/fields-json.h"
 #include "base/text.h"
 #include "http/connection.h"
 #include "engine/event/topic.h"
@@ -272,6 +273,32 @@ hw_http_request_get_text (const HwHttpRequest *self,
   *length = self->body->len;
   *text = *length > 0 ? (const char *) self->body->data : "";
   return hw_text_skip_bom (text, length, error);
+}
+
+gboolean
+hw_http_request_get_json (const HwHttpRequest *self, HwJson *json, GError **error)
+{
+  const char *text;
+  gsize length;
+
+  if (!hw_http_request_get_text (self, &text, &length, error))
+    return FALSE;
+  for (gsize i = 0; i < length; i++)
+    if (!g_ascii_isspace (text[i]))
+      return hw_json_validate (text, length, HW_JSON_DEPTH_MAX, json, error);
+  *json = (HwJson){ "{}", 2, HW_JSON_OBJECT };
+  return TRUE;
+}
+
+GPtrArray *
+hw_http_request_parse_body (
+  const HwHttpRequest *self, const HwField *fields, gpointer values, guint64 *given, GError **error)
+{
+  HwJson json;
+
+  return hw_http_request_get_json (self, &json, error)
+           ? hw_fields_parse_json (&json, fields, values, given, error)
+           : NULL;
 }
 
 void

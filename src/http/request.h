@@ -123,6 +123,14 @@ gboolean hw_http_request_get_text (const HwHttpRequest *self,
                                    const char **text,
                                    gsize *length,
                                    GError **error);
+/* The collected body as JSON; an empty one is `{}`. FALSE with INVALID_DATA. */
+gboolean hw_http_request_get_json (const HwHttpRequest *self, HwJson *json, GError **error);
+/* hw_fields_parse_json() for that body, which has to be an object. */
+GPtrArray *hw_http_request_parse_body (const HwHttpRequest *self,
+                                       const HwField *fields,
+                                       gpointer values,
+                                       guint64 *given,
+                                       GError **error);
 /* Gives @klass the body as it arrives. */
 void hw_http_request_read (HwHttpRequest *self, const HwHttpRequestClass *klass);
 /* Says how many bytes of the body are held. Returns: see hw_memory_claim_body(). */

@@ -5,17 +5,17 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/fields-json.h"
 #include "base/names.h"
 #include "engine/event/topic.h"
 #include "engine/log/log.h"
 #include "http/admin.h"
 #include "http/dialect.h"
 #include "http/events.h"
-#include "http/groups.h"
 #include "http/log.h"
+#include "http/operations.h"
 #include "http/page.h"
 #include "http/presences.h"
-#include "http/scheduled.h"
 #include "http/tickets.h"
 #include "http/topics.h"
 #include "wire/json-body.h"
@@ -26,61 +26,23 @@
 #define OPTIONS_BYTES_MAX (64 * 1024)
 
 static void
-append_jobs (GString *json, HwBus *bus)
+append_bus (GString *json, const HwHttpDialect *dialect, HwBus *bus)
 {
+  const HwBusInfo info = hw_bus_describe (bus);
+  const HwJsonFormat format = {
+    .omitted =
+      info.options.storage == HW_STORAGE_MEMORY ? dialect->omitted_in_memory : dialect->omitted,
+  };
   guint n_groups;
   HwGroupCounts counts = hw_bus_count_jobs (bus, hw_clock_now (), &n_groups);
 
-  if (n_groups == 0)
-    return;
-  g_string_append_printf (json, ",\"jobs\":{\"groups\":%u", n_groups);
-  hw_http_groups_append_counts (json, &counts);
-  g_string_append_c (json, '}');
-}
-
-static void
-append_bus_limits (GString *json, const HwBusOptions *options)
-{
-  g_string_append_printf (json,
-                          ",\"ringMaxBytes\":%" G_GUINT64_FORMAT ",\"maxSubscribers\":%u"
-                          ",\"maxQueuedBytes\":%" G_GUINT64_FORMAT ",\"channelCapacity\":%u"
-                          ",\"replayBudgetBytes\":%" G_GUINT64_FORMAT,
-                          options->ring_max_bytes, options->max_subscribers,
-                          options->max_queued_bytes, options->channel_capacity,
-                          options->replay_budget_bytes);
-}
-
-static void
-append_bus (GString *json, const HwHttpDialect *dialect, HwBus *bus)
-{
-  const HwRing *ring = &bus->log->ring;
-  const char *name = bus->log->name;
-
-  g_string_append (json, "{\"name\":");
-  hw_json_append_string (json, name, strlen (name));
-  g_string_append_printf (json,
-                          ",\"epoch\":\"%s\",\"storage\":\"%s\",\"lastEventId\":%" G_GUINT64_FORMAT
-                          ",\"firstEventId\":%" G_GUINT64_FORMAT
-                          ",\"ringSize\":%u,\"ringBytes\":%" G_GUINT64_FORMAT ",\"subscribers\":%u",
-                          bus->log->epoch, hw_storage_names[bus->log->options.storage],
-                          bus->log->last_id, hw_log_get_first_id (bus->log),
-                          bus->log->options.ring_size, ring->bytes, bus->n_subscribers);
-  if (dialect->shows_limits)
-    append_bus_limits (json, &bus->log->options);
-  if (bus->log->options.keep_seconds > 0)
-    g_string_append_printf (json, ",\"keepSeconds\":%" G_GUINT64_FORMAT,
-                            bus->log->options.keep_seconds);
-  if (bus->log->options.storage != HW_STORAGE_MEMORY)
-    g_string_append_printf (json,
-                            ",\"keepBytes\":%" G_GUINT64_FORMAT ",\"storeBytes\":%" G_GUINT64_FORMAT
-                            ",\"firstEventTime\":%" G_GINT64_FORMAT ",\"storeState\":\"%s\"",
-                            bus->log->options.keep_bytes, bus->log->stored_bytes,
-                            hw_log_get_first_time (bus->log),
-                            hw_store_state_names[bus->log->store_state]);
-  if (bus->log->options.when_full != HW_WHEN_FULL_DROP)
-    g_string_append_printf (json, ",\"whenFull\":\"%s\"",
-                            hw_when_full_names[bus->log->options.when_full]);
-  append_jobs (json, bus);
+  hw_fields_append_members (g_string_append_c (json, '{'), hw_bus_fields, &info, &format);
+  if (n_groups > 0)
+    {
+      g_string_append_printf (json, ",\"jobs\":{\"groups\":%u", n_groups);
+      hw_fields_append_members (json, hw_group_count_fields, &counts, &format);
+      g_string_append_c (json, '}');
+    }
   g_string_append_c (json, '}');
 }
 
@@ -99,16 +61,26 @@ answer_bus (HwHttpRequest *request, guint status, HwBus *bus)
 typedef struct
 {
   HwBusOptions options;
-  GArray *named; /* owned: HwNamedOption */
+  guint64 given;
 } Creation;
 
-static void
-creation_free (gpointer data)
+/* @options: (inout). @given: (out). */
+static gboolean
+parse_options (HwHttpRequest *request, HwBusOptions *options, guint64 *given, GError **error)
 {
-  Creation *self = data;
+  g_autoptr (GPtrArray) strings = NULL;
+  HwJson json;
 
-  g_array_unref (self->named);
-  g_free (self);
+  if (!hw_http_request_get_json (request, &json, error))
+    return FALSE;
+  if (json.type != HW_JSON_OBJECT)
+    g_set_error_literal (error, HW_JSON_BODY_ERROR, HW_JSON_BODY_ERROR_INVALID_REQUEST,
+                         "the options must be a JSON object");
+  else
+    strings = hw_fields_parse_json (&json, hw_bus_option_fields, options, given, error);
+  if (strings != NULL)
+    hw_bus_options_reserve (options, *given);
+  return strings != NULL;
 }
 
 /* A bus that exists is an error only if its options differ. */
@@ -117,16 +89,13 @@ answer_existing (HwHttpRequest *request, HwBus *bus, const GError *exists)
 {
   Creation *creation = request->data;
 
-  for (guint i = 0; i < creation->named->len; i++)
-    {
-      const HwNamedOption *option = &g_array_index (creation->named, HwNamedOption, i);
-
-      if (hw_bus_options_get (&bus->log->options, option->spec) != option->value)
-        {
-          hw_http_request_answer_error (request, exists);
-          return;
-        }
-    }
+  for (const HwField *at = hw_bus_option_fields; at->key != NULL; at++)
+    if ((creation->given & hw_field_get_bit (at, hw_bus_option_fields)) != 0 &&
+        hw_bus_options_get (&bus->log->options, at) != hw_bus_options_get (&creation->options, at))
+      {
+        hw_http_request_answer_error (request, exists);
+        return;
+      }
   answer_bus (request, 200, bus);
 }
 
@@ -154,12 +123,9 @@ create_body (HwHttpRequest *request)
 {
   Creation *creation = request->data;
   g_autoptr (GError) error = NULL;
-  const char *text;
-  gsize length;
 
   creation->options = request->context->engine->limits.bus;
-  if (!hw_http_request_get_text (request, &text, &length, &error) ||
-      !hw_json_body_parse_bus_options (text, length, &creation->options, creation->named, &error))
+  if (!parse_options (request, &creation->options, &creation->given, &error))
     {
       hw_http_request_answer_error (request, error);
       return;
@@ -183,13 +149,10 @@ static void
 handle_create (HwHttpRequest *request)
 {
   static const HwHttpRequestClass klass = { NULL, create_body };
-  Creation *creation;
 
   if (!hw_http_request_check_bus (request) || !check_json (request))
     return;
-  creation = g_new0 (Creation, 1);
-  creation->named = g_array_new (FALSE, FALSE, sizeof (HwNamedOption));
-  hw_http_request_set_data (request, creation, creation_free);
+  hw_http_request_set_data (request, g_new0 (Creation, 1), g_free);
   hw_http_request_collect (request, OPTIONS_BYTES_MAX, &klass);
 }
 
@@ -245,14 +208,12 @@ patch_body (HwHttpRequest *request)
   HwBus *bus = hw_http_request_lookup (request);
   g_autoptr (GError) error = NULL;
   HwBusOptions options;
-  const char *text;
-  gsize length;
+  guint64 given;
 
   if (bus == NULL)
     return;
   options = bus->log->options;
-  if (hw_http_request_get_text (request, &text, &length, &error) &&
-      hw_json_body_parse_bus_options (text, length, &options, NULL, &error))
+  if (parse_options (request, &options, &given, &error))
     hw_engine_set_storage (request->context->engine, &request->caller, bus, &options,
                            hw_clock_now (), on_storage_set, hw_http_request_ref (request));
   else
@@ -452,10 +413,8 @@ route_bus (HwHttpRequest *request, guint n_segments)
     hw_http_log_handle (request);
   else if (hw_http_request_is_below_bus (request, "topics"))
     hw_http_topics_handle (request);
-  else if (hw_http_request_is_below_bus (request, "groups"))
-    hw_http_groups_handle (request);
-  else if (hw_http_request_is_below_bus (request, "scheduled"))
-    hw_http_scheduled_handle (request);
+  else if (n_segments >= 3 && !is_snapshot && g_str_equal (request->segments[0], "bus"))
+    hw_http_operations_handle (request);
   else if (n_segments >= 3 && !is_snapshot)
     hw_http_request_answer_no_path (request);
   else if (!hw_http_request_check_parameters (request, no_parameters))

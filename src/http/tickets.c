@@ -3,67 +3,41 @@
 
 #include "http/tickets.h"
 
-#include "base/error.h"
-#include "http/members.h"
-
 #define BODY_BYTES_MAX (16 * 1024)
 
 /* The members of the body. */
 typedef struct
 {
-  char *bus;     /* owned, nullable */
-  char *origin;  /* owned, nullable */
-  char *expires; /* owned, nullable */
-  char **topics; /* owned, nullable */
+  const char *bus;
+  const char *origin;
+  const char *expires;
+  const char **topics; /* owned array, nullable */
 } Order;
 
-static void
-order_clear (Order *self)
-{
-  g_free (self->bus);
-  g_free (self->origin);
-  g_free (self->expires);
-  g_strfreev (self->topics);
-}
-
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (Order, order_clear)
-
-static gboolean
-read_order (Order *self, HwHttpRequest *request, GError **error)
-{
-  const HwMember members[] = {
-    { "bus", HW_MEMBER_STRING, &self->bus },
-    { "origin", HW_MEMBER_STRING, &self->origin },
-    { "topics", HW_MEMBER_STRINGS, &self->topics },
-    { "expires", HW_MEMBER_STRING, &self->expires },
-    { NULL },
-  };
-
-  if (!hw_http_members_read (request, members, error) ||
-      !hw_http_members_check_filter ("topics", self->topics, error) ||
-      !hw_http_members_check_expires (self->expires, error))
-    return FALSE;
-  if (self->bus != NULL && self->origin != NULL)
-    return TRUE;
-  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                       "the members \"bus\" and \"origin\" are required");
-  return FALSE;
-}
+static const HwField fields[] = {
+  { "bus", HW_FIELD_STRING, G_STRUCT_OFFSET (Order, bus), .flags = HW_FIELD_REQUIRED },
+  { "origin", HW_FIELD_STRING, G_STRUCT_OFFSET (Order, origin), .flags = HW_FIELD_REQUIRED },
+  { "topics", HW_FIELD_STRV, G_STRUCT_OFFSET (Order, topics), .flags = HW_FIELD_NOT_EMPTY },
+  { "expires", HW_FIELD_STRING, G_STRUCT_OFFSET (Order, expires), .flags = HW_FIELD_NOT_EMPTY },
+  { NULL },
+};
 
 static void
 on_body (HwHttpRequest *request)
 {
   static const char *const no_topics[] = { NULL };
-  g_auto (Order) order = { 0 };
+  Order order = { .expires = "" };
   g_autoptr (GError) error = NULL;
+  g_autoptr (GPtrArray) strings =
+               hw_http_request_parse_body (request, fields, &order, NULL, &error);
   g_autofree char *ticket = NULL;
   GString *json;
 
-  if (read_order (&order, request, &error))
-    ticket =
-      hw_tokens_issue_ticket (request->context->settings.tokens, &request->caller, order.bus,
-                              order.topics != NULL ? (const char *const *) order.topics : no_topics,
-                              order.origin, order.expires != NULL ? order.expires : "", &error);
+  if (strings != NULL)
+    ticket = hw_tokens_issue_ticket (request->context->settings.tokens, &request->caller, order.bus,
+                                     order.topics != NULL ? order.topics : no_topics, order.origin,
+                                     order.expires, &error);
+  hw_fields_clear (fields, &order);
   if (ticket == NULL)
     {
       hw_http_request_answer_error (request, error);

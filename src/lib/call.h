@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/operations.h"
 #include "lib/http.h"
 #include "lib/retry.h"
 
@@ -24,9 +25,10 @@ struct _HwCall
   char *group;         /* owned, nullable */
   gboolean is_passive; /* the message bus may not start headwayd for it */
   gboolean is_publish;
-  gboolean reports_full; /* the caller itself waits while headwayd is full */
-  char *key;             /* owned, nullable: of a publish */
-  GCancellable *gate;    /* owned, nullable: the call is not sent before this is cancelled */
+  gboolean reports_full;   /* the caller itself waits while headwayd is full */
+  char *key;               /* owned, nullable: of a publish */
+  HwOperationId operation; /* of lib/operations.c */
+  GCancellable *gate;      /* owned, nullable: the call is not sent before this is cancelled */
 
   /* The request. The readers return (transfer full) the result; NULL for a wrong answer. */
   struct

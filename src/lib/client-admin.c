@@ -136,6 +136,7 @@ create_http_call (const Method *method, GVariant *parameters)
   g_auto (GVariantDict) body = G_VARIANT_DICT_INIT (NULL);
   GError *error = NULL;
   g_autoptr (GString) path = create_path (method, parameters, &error);
+  g_autoptr (GVariant) dict = NULL;
   gboolean has_body = g_str_equal (method->http_method, "POST");
   HwCall *call;
 
@@ -156,8 +157,9 @@ create_http_call (const Method *method, GVariant *parameters)
   call = hw_call_new (NULL, method->http_method, path->str);
   call->error = error;
   call->http.read = method->read;
+  dict = g_variant_ref_sink (g_variant_dict_end (&body));
   if (has_body)
-    g_variant_unref (hw_call_take_options (call, g_variant_dict_end (&body)));
+    hw_call_set_body (call, NULL, dict);
   return call;
 }
 

@@ -3,14 +3,38 @@
 #include "config.h"
 
 #include "lib/client.h"
-#include "lib/group-methods.h"
 #include "lib/job.h"
+#include "lib/operations.h"
+
+static HwCall *
+create_list_failed (const char *bus, const char *group, guint64 after_id)
+{
+  return hw_method_operation (HW_OPERATION_LIST_FAILED, bus, group,
+                              g_variant_new_parsed ("{'after': <%t>}", after_id));
+}
+
+static HwCall *
+create_resolve (HwOperationId operation,
+                const char *bus,
+                const char *group,
+                const guint64 *ids,
+                gsize n_ids,
+                gboolean all)
+{
+  GVariant *request = g_variant_new_parsed ("{'all': <%b>}", all);
+
+  if (!all || n_ids > 0)
+    request =
+      hw_dict_add (request, "ids",
+                   g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, ids, n_ids, sizeof *ids));
+  return hw_method_operation (operation, bus, group, request);
+}
 
 /* @result: (transfer full) (nullable). */
 static GPtrArray *
 to_jobs (GVariant *result)
 {
-  g_autoptr (GVariant) entries = result;
+  g_autoptr (GVariant) entries = hw_result_get_field (result, "jobs");
   GPtrArray *jobs = entries != NULL ? g_ptr_array_new_with_free_func (g_object_unref) : NULL;
 
   for (gsize i = 0; entries != NULL && i < g_variant_n_children (entries); i++)
@@ -51,7 +75,8 @@ headway_client_create_group (HeadwayClient *self,
   g_return_val_if_fail (options == NULL || g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT),
                         NULL);
 
-  return hw_lanes_run (hw_lanes_of (self), hw_method_create_group (bus, group, options),
+  return hw_lanes_run (hw_lanes_of (self),
+                       hw_method_operation (HW_OPERATION_PUT_GROUP, bus, group, options),
                        cancellable, error);
 }
 
@@ -81,8 +106,9 @@ headway_client_create_group_async (HeadwayClient *self,
   g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
   g_return_if_fail (options == NULL || g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT));
 
-  hw_lanes_run_async (hw_lanes_of (self), hw_method_create_group (bus, group, options), cancellable,
-                      callback, user_data);
+  hw_lanes_run_async (hw_lanes_of (self),
+                      hw_method_operation (HW_OPERATION_PUT_GROUP, bus, group, options),
+                      cancellable, callback, user_data);
 }
 
 /**
@@ -128,7 +154,8 @@ headway_client_describe_group (HeadwayClient *self,
 {
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL, NULL);
 
-  return hw_lanes_run (hw_lanes_of (self), hw_method_describe_group (bus, group), cancellable,
+  return hw_lanes_run (hw_lanes_of (self),
+                       hw_method_operation (HW_OPERATION_GET_GROUP, bus, group, NULL), cancellable,
                        error);
 }
 
@@ -155,7 +182,8 @@ headway_client_describe_group_async (HeadwayClient *self,
 {
   g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
 
-  hw_lanes_run_async (hw_lanes_of (self), hw_method_describe_group (bus, group), cancellable,
+  hw_lanes_run_async (hw_lanes_of (self),
+                      hw_method_operation (HW_OPERATION_GET_GROUP, bus, group, NULL), cancellable,
                       callback, user_data);
 }
 
@@ -198,7 +226,11 @@ headway_client_list_groups (HeadwayClient *self,
 {
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL, NULL);
 
-  return hw_lanes_run (hw_lanes_of (self), hw_method_list_groups (bus), cancellable, error);
+  return hw_result_get_field (hw_lanes_run (hw_lanes_of (self),
+                                            hw_method_operation (HW_OPERATION_LIST_GROUPS, bus,
+                                                                 NULL, NULL),
+                                            cancellable, error),
+                              "groups");
 }
 
 /**
@@ -222,8 +254,9 @@ headway_client_list_groups_async (HeadwayClient *self,
 {
   g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL);
 
-  hw_lanes_run_async (hw_lanes_of (self), hw_method_list_groups (bus), cancellable, callback,
-                      user_data);
+  hw_lanes_run_async (hw_lanes_of (self),
+                      hw_method_operation (HW_OPERATION_LIST_GROUPS, bus, NULL, NULL), cancellable,
+                      callback, user_data);
 }
 
 /**
@@ -241,7 +274,7 @@ headway_client_list_groups_async (HeadwayClient *self,
 GVariant *
 headway_client_list_groups_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return hw_client_finish (self, result, error);
+  return hw_result_get_field (hw_client_finish (self, result, error), "groups");
 }
 
 /**
@@ -268,7 +301,9 @@ headway_client_delete_group (HeadwayClient *self,
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL, FALSE);
 
   return hw_result_to_success (
-    hw_lanes_run (hw_lanes_of (self), hw_method_delete_group (bus, group), cancellable, error));
+    hw_lanes_run (hw_lanes_of (self),
+                  hw_method_operation (HW_OPERATION_DELETE_GROUP, bus, group, NULL), cancellable,
+                  error));
 }
 
 /**
@@ -294,8 +329,9 @@ headway_client_delete_group_async (HeadwayClient *self,
 {
   g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
 
-  hw_lanes_run_async (hw_lanes_of (self), hw_method_delete_group (bus, group), cancellable,
-                      callback, user_data);
+  hw_lanes_run_async (hw_lanes_of (self),
+                      hw_method_operation (HW_OPERATION_DELETE_GROUP, bus, group, NULL),
+                      cancellable, callback, user_data);
 }
 
 /**
@@ -342,7 +378,7 @@ headway_client_list_failed (HeadwayClient *self,
 {
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL, NULL);
 
-  return to_jobs (hw_lanes_run (hw_lanes_of (self), hw_method_list_failed (bus, group, after_id),
+  return to_jobs (hw_lanes_run (hw_lanes_of (self), create_list_failed (bus, group, after_id),
                                 cancellable, error));
 }
 
@@ -371,7 +407,7 @@ headway_client_list_failed_async (HeadwayClient *self,
 {
   g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
 
-  hw_lanes_run_async (hw_lanes_of (self), hw_method_list_failed (bus, group, after_id), cancellable,
+  hw_lanes_run_async (hw_lanes_of (self), create_list_failed (bus, group, after_id), cancellable,
                       callback, user_data);
 }
 
@@ -422,8 +458,9 @@ headway_client_retry_failed (HeadwayClient *self,
 {
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL, 0);
 
-  return hw_result_to_number (
-    hw_lanes_run (hw_lanes_of (self), hw_method_resolve_failed (bus, group, TRUE, ids, n_ids, all),
+  return hw_result_to_count (
+    hw_lanes_run (hw_lanes_of (self),
+                  create_resolve (HW_OPERATION_RETRY_FAILED, bus, group, ids, n_ids, all),
                   cancellable, error));
 }
 
@@ -457,8 +494,8 @@ headway_client_retry_failed_async (HeadwayClient *self,
   g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
 
   hw_lanes_run_async (hw_lanes_of (self),
-                      hw_method_resolve_failed (bus, group, TRUE, ids, n_ids, all), cancellable,
-                      callback, user_data);
+                      create_resolve (HW_OPERATION_RETRY_FAILED, bus, group, ids, n_ids, all),
+                      cancellable, callback, user_data);
 }
 
 /**
@@ -476,7 +513,7 @@ headway_client_retry_failed_async (HeadwayClient *self,
 guint64
 headway_client_retry_failed_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return hw_result_to_number (hw_client_finish (self, result, error));
+  return hw_result_to_count (hw_client_finish (self, result, error));
 }
 
 /**
@@ -508,8 +545,9 @@ headway_client_discard_failed (HeadwayClient *self,
 {
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL, 0);
 
-  return hw_result_to_number (
-    hw_lanes_run (hw_lanes_of (self), hw_method_resolve_failed (bus, group, FALSE, ids, n_ids, all),
+  return hw_result_to_count (
+    hw_lanes_run (hw_lanes_of (self),
+                  create_resolve (HW_OPERATION_DISCARD_FAILED, bus, group, ids, n_ids, all),
                   cancellable, error));
 }
 
@@ -543,8 +581,8 @@ headway_client_discard_failed_async (HeadwayClient *self,
   g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL);
 
   hw_lanes_run_async (hw_lanes_of (self),
-                      hw_method_resolve_failed (bus, group, FALSE, ids, n_ids, all), cancellable,
-                      callback, user_data);
+                      create_resolve (HW_OPERATION_DISCARD_FAILED, bus, group, ids, n_ids, all),
+                      cancellable, callback, user_data);
 }
 
 /**
@@ -562,5 +600,5 @@ headway_client_discard_failed_async (HeadwayClient *self,
 guint64
 headway_client_discard_failed_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return hw_result_to_number (hw_client_finish (self, result, error));
+  return hw_result_to_count (hw_client_finish (self, result, error));
 }

@@ -4,12 +4,9 @@
 
 #include "lib/client.h"
 #include "lib/error.h"
-#include "lib/methods.h"
+#include "lib/operations.h"
 
 #include <glib/gi18n-lib.h>
-
-/* A list is an array of these pages, which have the time, key and event of each entry. */
-#define PAGE_TYPE "a(tsv)"
 
 static HwCall *
 create_schedule (HeadwayClient *self, const char *bus, HeadwayEvent *event)
@@ -22,102 +19,20 @@ create_schedule (HeadwayClient *self, const char *bus, HeadwayEvent *event)
   return call;
 }
 
-static GVariant *
-read_count (GVariant *reply)
-{
-  guint count;
-
-  g_variant_get (reply, "(u)", &count);
-  return g_variant_ref_sink (g_variant_new_uint64 (count));
-}
-
 static HwCall *
 create_cancel (const char *bus, const char *key)
 {
-  g_autoptr (GString) path = g_string_new ("/scheduled");
   g_autofree char *valid = key != NULL ? g_utf8_make_valid (key, -1) : NULL;
-  HwCall *call;
 
-  hw_web_append_parameter (path, key != NULL ? "key" : "all", key != NULL ? valid : "1");
-  call = hw_call_new (bus, "DELETE", path->str);
-  call->dbus.read = read_count;
-  call->http.read = hw_read_json_count;
-  return hw_call_set_method (call, HW_DBUS_BUS_INTERFACE, "CancelScheduled",
-                             g_variant_new_parsed ("(%s, {'all': <%b>})", key != NULL ? valid : "",
-                                                   key == NULL),
-                             "u");
-}
-
-/* @page: (transfer floating). @next: "" after the last page. Returns: whether to call again. */
-static gboolean
-add_page (HwCall *call, GVariant *page, const char *next)
-{
-  GVariantBuilder pages = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("a" PAGE_TYPE));
-  g_autoptr (GVariant) before = call->result;
-  g_autoptr (GString) route = g_string_new ("/scheduled");
-
-  for (gsize i = 0; before != NULL && i < g_variant_n_children (before); i++)
-    {
-      g_autoptr (GVariant) earlier = g_variant_get_child_value (before, i);
-
-      g_variant_builder_add_value (&pages, earlier);
-    }
-  g_variant_builder_add_value (&pages, page);
-  call->result = g_variant_ref_sink (g_variant_builder_end (&pages));
-
-  hw_web_append_parameter (route, "after", next);
-  g_free (call->http.path);
-  call->http.path = hw_web_dup_bus_path (call->bus, route->str);
-  g_variant_unref (call->dbus.parameters);
-  call->dbus.parameters = g_variant_ref_sink (g_variant_new ("(su)", next, HW_REPLY_EVENTS));
-  return *next != '\0';
-}
-
-static gboolean
-read_page (HwCall *call, GVariant *reply)
-{
-  GVariantBuilder page = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE (PAGE_TYPE));
-  g_autoptr (GVariantIter) iter = NULL;
-  const char *key, *next;
-  GVariant *event;
-  guint64 at;
-
-  g_variant_get (reply, "(a(ts" HW_EVENT_TUPLE ")&s)", &iter, &next);
-  while (g_variant_iter_loop (iter, "(t&s@" HW_EVENT_TUPLE ")", &at, &key, &event))
-    g_variant_builder_add (&page, "(tsv)", at, key, event);
-  return add_page (call, g_variant_builder_end (&page), next);
-}
-
-static gboolean
-read_json_page (HwCall *call, const char *body)
-{
-  GVariantBuilder page = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE (PAGE_TYPE));
-  g_autofree char *next =
-    hw_json_text_is_true (body, "more") ? hw_json_text_dup_string (body, "next") : NULL;
-  HwJsonSliceIter iter;
-  HwJsonSlice name, entry;
-
-  if (!hw_json_slice_iter_init (&iter, hw_answer_get_member (hw_json_slice_of (body), "events")))
-    {
-      call->error = hw_failure_new_bad_answer ();
-      return FALSE;
-    }
-  while (hw_json_slice_iter_next (&iter, &name, &entry))
-    g_variant_builder_add (&page, "(t@sv)", hw_answer_get_number (entry, "at"),
-                           hw_answer_get_text (entry, "key"), hw_answer_get_envelope (entry));
-  return add_page (call, g_variant_builder_end (&page), next != NULL ? next : "");
+  return hw_method_operation (HW_OPERATION_CANCEL_SCHEDULED, bus, NULL,
+                              key != NULL ? g_variant_new_parsed ("{'key': <%s>}", valid)
+                                          : g_variant_new_parsed ("{'all': <true>}"));
 }
 
 static HwCall *
 create_list (const char *bus)
 {
-  HwCall *call = hw_call_new (bus, "GET", "/scheduled");
-
-  call->dbus.read_page = read_page;
-  call->http.read_page = read_json_page;
-  return hw_call_set_method (call, HW_DBUS_BUS_INTERFACE, "ListScheduled",
-                             g_variant_new ("(su)", "", HW_REPLY_EVENTS),
-                             "a(ts" HW_EVENT_TUPLE ")s");
+  return hw_method_operation (HW_OPERATION_LIST_SCHEDULED, bus, NULL, NULL);
 }
 
 /* @result: (transfer full) (nullable). */
@@ -129,14 +44,15 @@ to_events (GVariant *result)
 
   for (gsize i = 0; pages != NULL && i < g_variant_n_children (pages); i++)
     {
-      g_autoptr (GVariant) page = g_variant_get_child_value (pages, i);
+      g_autoptr (GVariant) page =
+                   hw_result_get_field (g_variant_get_child_value (pages, i), "events");
       GVariantIter iter;
       GVariant *form;
       const char *key;
       guint64 at;
 
       g_variant_iter_init (&iter, page);
-      while (g_variant_iter_loop (&iter, "(t&sv)", &at, &key, &form))
+      while (g_variant_iter_loop (&iter, "(t&s@*)", &at, &key, &form))
         {
           g_autoptr (HeadwayEvent) received = hw_received_from_result (form);
           HeadwayEvent *event = hw_draft_copy (received, *key != '\0' ? key : NULL);
@@ -313,7 +229,7 @@ headway_client_cancel_scheduled (
 {
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL, 0);
 
-  return hw_result_to_number (
+  return hw_result_to_count (
     hw_lanes_run (hw_lanes_of (self), create_cancel (bus, key), cancellable, error));
 }
 
@@ -359,5 +275,5 @@ headway_client_cancel_scheduled_async (HeadwayClient *self,
 guint64
 headway_client_cancel_scheduled_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
-  return hw_result_to_number (hw_client_finish (self, result, error));
+  return hw_result_to_count (hw_client_finish (self, result, error));
 }

@@ -155,12 +155,7 @@ create_call (HwRemote *self, const char *interface, const char *method)
       g_str_equal (interface, HW_DBUS_REGISTRATION_INTERFACE))
     return g_dbus_message_new_method_call (self->daemon, self->object, interface, method);
   if (self->group != NULL)
-    {
-      g_autofree char *bus_path = hw_dbus_path_of_bus (self->bus);
-      g_autofree char *prefix = g_strconcat (bus_path, "/group/", NULL);
-
-      path = hw_dbus_path_encode (prefix, self->group);
-    }
+    path = hw_dbus_path_of_group (self->bus, self->group);
   else if (self->bus != NULL && !g_str_equal (interface, HW_DBUS_MANAGER_INTERFACE))
     path = hw_dbus_path_of_bus (self->bus);
   return g_dbus_message_new_method_call (HW_DBUS_NAME, path != NULL ? path : HW_DBUS_PATH,

@@ -6,7 +6,7 @@
 
 G_BEGIN_DECLS
 
-#define HW_EVENT_TUPLE "(tsssxsa{sv})"
+#define HW_EVENT_TUPLE HW_DBUS_EVENT
 
 struct _HeadwayEvent
 {

@@ -3,7 +3,7 @@
 
 #include "lib/job.h"
 
-#include "lib/group-methods.h"
+#include "lib/operations.h"
 #include "lib/properties.h"
 
 /* headwayd keeps less than this, and a longer text could exceed the limit of a request. */
@@ -310,7 +310,7 @@ hw_job_new_failed (GVariant *entry)
   HeadwayJob *self = g_object_new (HEADWAY_TYPE_JOB, NULL);
   g_autoptr (GVariant) event = NULL;
 
-  g_variant_get (entry, "(usxv)", &self->attempt, &self->reason, &self->failed_at, &event);
+  g_variant_get (entry, "(usx@*)", &self->attempt, &self->reason, &self->failed_at, &event);
   self->event = hw_received_from_result (event);
   return self;
 }

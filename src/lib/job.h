@@ -7,7 +7,7 @@ G_BEGIN_DECLS
 
 /* Takes over the members of @lease. */
 HeadwayJob *hw_job_new (HwLeases *leases, const HwLease *lease);
-/* @entry: `(usxv)`, an element of the result of hw_method_list_failed(). */
+/* @entry: one of the `jobs` in the result of HW_OPERATION_LIST_FAILED. */
 HeadwayJob *hw_job_new_failed (GVariant *entry);
 
 G_END_DECLS

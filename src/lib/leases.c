@@ -8,7 +8,7 @@
 
 #include "lib/client.h"
 #include "lib/error.h"
-#include "lib/group-methods.h"
+#include "lib/operations.h"
 
 #include <glib/gi18n-lib.h>
 
@@ -23,7 +23,7 @@
 /* Receipts that get the same call. */
 typedef struct
 {
-  HwLeaseAction action;
+  HwOperationId action;
   GPtrArray *receipts; /* owned */
   GVariant *options;   /* owned, nullable */
 } Update;
@@ -94,7 +94,7 @@ free_update (gpointer data)
 
 /* @options: (nullable). Joins the last update if that is the same call and not under way. */
 static void
-add_update (HwLeases *self, HwLeaseAction action, const char *receipt, GVariant *options)
+add_update (HwLeases *self, HwOperationId action, const char *receipt, GVariant *options)
 {
   Update *last =
     self->updates.length > (self->update != NULL ? 1 : 0) ? self->updates.tail->data : NULL;
@@ -114,7 +114,7 @@ static void
 queue_acks (HwLeases *self, GPtrArray *receipts)
 {
   for (guint i = 0; i < receipts->len; i++)
-    add_update (self, HW_LEASE_ACK, receipts->pdata[i], NULL);
+    add_update (self, HW_OPERATION_ACK, receipts->pdata[i], NULL);
   g_ptr_array_set_size (receipts, 0);
 }
 
@@ -126,7 +126,7 @@ release_ready (HwLeases *self)
   for (HwLease *lease; (lease = g_queue_pop_head (&self->ready)) != NULL; g_free (lease))
     {
       g_hash_table_remove (self->held, lease->receipt);
-      add_update (self, HW_LEASE_NACK, lease->receipt, release);
+      add_update (self, HW_OPERATION_NACK, lease->receipt, release);
       g_free (lease->receipt);
       g_object_unref (lease->event);
     }
@@ -138,7 +138,7 @@ count_unconfirmed (HwLeases *self)
   guint count = self->acks->len + self->carried_acks->len;
 
   for (GList *at = self->updates.head; at != NULL; at = at->next)
-    if (((Update *) at->data)->action != HW_LEASE_EXTEND)
+    if (((Update *) at->data)->action != HW_OPERATION_EXTEND)
       count += ((Update *) at->data)->receipts->len;
   return count;
 }
@@ -153,11 +153,11 @@ queue_extensions (HwLeases *self)
   gpointer receipt;
 
   for (GList *at = self->updates.head; at != NULL; at = at->next)
-    if (((Update *) at->data)->action == HW_LEASE_EXTEND)
+    if (((Update *) at->data)->action == HW_OPERATION_EXTEND)
       return;
   g_hash_table_iter_init (&iter, self->held);
   while (g_hash_table_iter_next (&iter, &receipt, NULL))
-    add_update (self, HW_LEASE_EXTEND, receipt, options);
+    add_update (self, HW_OPERATION_EXTEND, receipt, options);
 }
 
 /* --- Answers -------------------------------------------------------------------------------- */
@@ -225,7 +225,6 @@ static void
 add_jobs (HwLeases *self, GVariant *taken)
 {
   g_autoptr (GVariantIter) jobs = NULL;
-  g_autoptr (GVariant) info = NULL;
   gboolean is_unknown = FALSE, is_empty = FALSE;
   guint64 lost = 0;
   GVariant *event;
@@ -234,17 +233,17 @@ add_jobs (HwLeases *self, GVariant *taken)
   if (g_hash_table_size (self->held) == 0)
     self->extend_due_us = g_get_monotonic_time () +
                           self->options.lease_ms * G_TIME_SPAN_MILLISECOND / EXTENSIONS_PER_LEASE;
-  g_variant_get (taken, "(a(suv)@a{sv})", &jobs, &info);
-  while (g_variant_iter_next (jobs, "(suv)", &lease.receipt, &lease.attempt, &event))
+  g_variant_lookup (taken, "jobs", "a*", &jobs);
+  while (g_variant_iter_next (jobs, "(su@*)", &lease.receipt, &lease.attempt, &event))
     {
       lease.event = hw_received_from_result (event);
       g_variant_unref (event);
       g_hash_table_add (self->held, g_strdup (lease.receipt));
       g_queue_push_tail (&self->ready, g_memdup2 (&lease, sizeof lease));
     }
-  g_variant_lookup (info, "lost", "t", &lost);
-  g_variant_lookup (info, "lost-unknown", "b", &is_unknown);
-  g_variant_lookup (info, "empty", "b", &is_empty);
+  g_variant_lookup (taken, "lost", "t", &lost);
+  g_variant_lookup (taken, "lost-unknown", "b", &is_unknown);
+  g_variant_lookup (taken, "empty", "b", &is_empty);
   self->status.lost = is_unknown || self->status.lost < 0 ? -1 : self->status.lost + (gint64) lost;
   if (!self->is_wanted || self->status.is_over)
     release_ready (self);
@@ -286,7 +285,8 @@ on_updated (HwCall *call, gpointer user_data)
   if (call->error == NULL || !handle_failure (self, call->error))
     {
       /* The jobs of a closed bus are gone, so their outcomes are not missed. */
-      if (call->error != NULL && !is_bus_gone (call->error) && update->action != HW_LEASE_EXTEND)
+      if (call->error != NULL && !is_bus_gone (call->error) &&
+          update->action != HW_OPERATION_EXTEND)
         {
           self->n_dropped += update->receipts->len;
           if (self->update_error == NULL)
@@ -339,20 +339,26 @@ create_take (HwLeases *self)
       self->carried_acks = self->acks;
       self->acks = empty;
     }
-  return hw_method_take (self->options.bus, self->options.group, g_variant_dict_end (&options));
+  return hw_method_operation (HW_OPERATION_TAKE, self->options.bus, self->options.group,
+                              g_variant_dict_end (&options));
 }
 
 static void
 start_update (HwLeases *self)
 {
   const Update *update = g_queue_peek_head (&self->updates);
+  GVariant *request;
 
-  if (update != NULL && self->update == NULL)
-    self->update =
-      start_call (self,
-                  hw_method_update_leases (self->options.bus, self->options.group, update->action,
-                                           update->receipts, update->options),
-                  on_updated);
+  if (update == NULL || self->update != NULL)
+    return;
+  request = hw_dict_add (update->options != NULL ? update->options : g_variant_new ("a{sv}", NULL),
+                         "receipts",
+                         g_variant_new_strv ((const char *const *) update->receipts->pdata,
+                                             update->receipts->len));
+  self->update = start_call (self,
+                             hw_method_operation (update->action, self->options.bus,
+                                                  self->options.group, request),
+                             on_updated);
 }
 
 static void
@@ -363,8 +369,8 @@ start_take (HwLeases *self, gint64 now_us)
   self->take_started_us = now_us;
   self->take = start_call (self,
                            self->group_options != NULL
-                             ? hw_method_create_group (self->options.bus, self->options.group,
-                                                       self->group_options)
+                             ? hw_method_operation (HW_OPERATION_PUT_GROUP, self->options.bus,
+                                                    self->options.group, self->group_options)
                              : create_take (self),
                            on_taken);
 }
@@ -523,7 +529,7 @@ hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack)
   self->has_given_up = FALSE;
   g_hash_table_remove (self->held, receipt);
   if (options != NULL)
-    add_update (self, HW_LEASE_NACK, receipt, options);
+    add_update (self, HW_OPERATION_NACK, receipt, options);
   else
     g_ptr_array_add (self->acks, g_strdup (receipt));
   if (options == NULL && self->acks->len == 1)

@@ -26,7 +26,6 @@ lib_sources = lib_public_sources + files(
   'dbus-outlet.c',
   'dbus.c',
   'flusher.c',
-  'group-methods.c',
   'http-feed.c',
   'http-outlet.c',
   'http.c',
@@ -36,6 +35,7 @@ lib_sources = lib_public_sources + files(
   'link.c',
   'methods.c',
   'metrics-text.c',
+  'operations.c',
   'process.c',
   'properties.c',
   'pump.c',
@@ -45,12 +45,17 @@ lib_sources = lib_public_sources + files(
   'transient.c',
   'values.c',
   '../base/error.c',
+  '../base/fields-json.c',
+  '../base/fields.c',
   '../base/json-slice.c',
   '../base/json.c',
+  '../base/limits.c',
   '../base/line-buffer.c',
   '../base/names.c',
+  '../base/operations.c',
   '../base/position.c',
   '../base/text.c',
+  '../base/units.c',
 )
 lib_header = files('include/headway.h')
 lib_inc = [root_inc, src_inc, include_directories('include')]

@@ -3,6 +3,7 @@
 
 #include "lib/methods.h"
 
+#include "base/fields-json.h"
 #include "lib/error.h"
 #include "lib/event.h"
 #include "lib/metrics-text.h"
@@ -40,8 +41,18 @@ hw_call_set_method (HwCall *call,
   return call;
 }
 
-HwJsonSlice
-hw_answer_get_member (HwJsonSlice object, const char *name)
+void
+hw_call_set_body (HwCall *call, const HwField *fields, GVariant *dict)
+{
+  GString *json = g_string_new (NULL);
+
+  hw_dict_append_json (json, fields, dict, TRUE);
+  g_clear_pointer (&call->http.body, g_bytes_unref);
+  call->http.body = g_string_free_to_bytes (json);
+}
+
+static HwJsonSlice
+get_member (HwJsonSlice object, const char *name)
 {
   HwJsonSlice value;
 
@@ -53,33 +64,15 @@ hw_answer_get_number (HwJsonSlice object, const char *name)
 {
   guint64 number;
 
-  return hw_json_slice_get_uint64 (hw_answer_get_member (object, name), &number) ? number : 0;
+  return hw_json_slice_get_uint64 (get_member (object, name), &number) ? number : 0;
 }
 
 GVariant *
 hw_answer_get_text (HwJsonSlice object, const char *name)
 {
-  char *text = hw_json_slice_dup_string (hw_answer_get_member (object, name));
+  char *text = hw_json_slice_dup_string (get_member (object, name));
 
   return text != NULL ? g_variant_new_take_string (text) : g_variant_new_string ("");
-}
-
-GVariant *
-hw_read_json_count (const char *body)
-{
-  guint64 count;
-
-  if (!hw_json_slice_get_uint64 (hw_answer_get_member (hw_json_slice_of (body), "count"), &count))
-    return NULL;
-  return g_variant_ref_sink (g_variant_new_uint64 (count));
-}
-
-GVariant *
-hw_answer_get_envelope (HwJsonSlice object)
-{
-  HwJsonSlice event = hw_answer_get_member (object, "event");
-
-  return g_variant_new_take_string (g_strndup (event.text, event.length));
 }
 
 HeadwayEvent *
@@ -92,8 +85,8 @@ hw_received_from_result (GVariant *event)
 
 /* --- Publishing ----------------------------------------------------------------------------- */
 
-GVariant *
-hw_read_first (GVariant *reply)
+static GVariant *
+read_first (GVariant *reply)
 {
   return g_variant_get_child_value (reply, 0);
 }
@@ -139,7 +132,7 @@ create_publish (HwLink *link, const char *bus, const char *key)
   HwCall *call = hw_call_new (bus, "POST", "/events");
 
   call->is_publish = TRUE;
-  call->dbus.read = hw_read_first;
+  call->dbus.read = read_first;
   call->http.read = read_json_id;
   call->key = key == NULL && link->retry_ms > 0 ? hw_method_create_key () : g_strdup (key);
   return call;
@@ -241,56 +234,13 @@ hw_method_publish (HwLink *link, const char *bus, const char *topic, const char 
 
 /* --- Options of a bus ----------------------------------------------------------------------- */
 
-static void
-append_scalar (GString *json, GVariant *value)
-{
-  if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
-    hw_json_slice_append_string (json, g_variant_get_string (value, NULL),
-                                 g_variant_get_size (value) - 1);
-  else if (g_variant_is_of_type (value, G_VARIANT_TYPE_UINT32) ||
-           g_variant_is_of_type (value, G_VARIANT_TYPE_UINT64) ||
-           g_variant_is_of_type (value, G_VARIANT_TYPE_BOOLEAN))
-    g_variant_print_string (value, json, FALSE);
-  else
-    g_string_append (json, "null");
-}
-
-/* Other types become `null`, which headwayd refuses with the name of the option. */
-static void
-append_option (GString *json, const char *key, GVariant *value)
-{
-  g_autofree char *name = hw_name_to_camel_case (key);
-
-  hw_json_slice_append_string (json, name, strlen (name));
-  g_string_append_c (json, ':');
-  if (!g_variant_is_of_type (value, G_VARIANT_TYPE_ARRAY))
-    {
-      append_scalar (json, value);
-      return;
-    }
-  g_string_append_c (json, '[');
-  for (gsize i = 0; i < g_variant_n_children (value); i++)
-    {
-      g_autoptr (GVariant) element = g_variant_get_child_value (value, i);
-
-      append_scalar (g_string_append (json, i > 0 ? "," : ""), element);
-    }
-  g_string_append_c (json, ']');
-}
-
-GVariant *
-hw_call_take_options (HwCall *call, GVariant *options)
+/* @options: (transfer floating) (nullable). Returns: (transfer full): the same as an `a{sv}`. */
+static GVariant *
+take_options (HwCall *call, GVariant *options)
 {
   GVariant *dict = g_variant_ref_sink (options != NULL ? options : g_variant_new ("a{sv}", NULL));
-  GString *json = g_string_new ("{");
-  GVariantIter iter;
-  const char *key;
-  GVariant *value;
 
-  g_variant_iter_init (&iter, dict);
-  while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
-    append_option (g_string_append (json, json->len > 1 ? "," : ""), key, value);
-  call->http.body = g_string_free_to_bytes (g_string_append_c (json, '}'));
+  hw_call_set_body (call, hw_bus_option_fields, dict);
   return dict;
 }
 
@@ -298,7 +248,7 @@ HwCall *
 hw_method_create_bus (const char *name, GVariant *options)
 {
   HwCall *call = hw_call_new (name, "PUT", "");
-  g_autoptr (GVariant) dict = hw_call_take_options (call, options);
+  g_autoptr (GVariant) dict = take_options (call, options);
 
   return hw_call_set_method (call, HW_DBUS_MANAGER_INTERFACE, "CreateBus",
                              g_variant_new ("(s@a{sv})", call->bus, dict), "o");
@@ -308,7 +258,7 @@ HwCall *
 hw_method_set_storage (const char *name, GVariant *options)
 {
   HwCall *call = hw_call_new (name, "PATCH", "");
-  g_autoptr (GVariant) dict = hw_call_take_options (call, options);
+  g_autoptr (GVariant) dict = take_options (call, options);
 
   return hw_call_set_method (call, HW_DBUS_BUS_INTERFACE, "SetStorage",
                              g_variant_new ("(@a{sv})", dict), "");
@@ -323,102 +273,20 @@ hw_method_close_bus (const char *name)
 
 /* --- Properties of buses -------------------------------------------------------------------- */
 
-/* Adds `LastEventId` or `lastEventId` as `last-event-id`. */
-static void
-add_property (GVariantBuilder *bus, const char *name, GVariant *value)
-{
-  g_autoptr (GString) key = g_string_new (NULL);
-
-  for (const char *p = name; *p != '\0'; p++)
-    {
-      if (p > name && g_ascii_isupper (*p))
-        g_string_append_c (key, '-');
-      g_string_append_c (key, g_ascii_tolower (*p));
-    }
-  g_variant_builder_add (bus, "{sv}", key->str, value);
-}
-
-static GVariant *
-bus_of_properties (GVariant *properties)
-{
-  GVariantBuilder bus = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
-  GVariantIter iter;
-  const char *name;
-  GVariant *value;
-
-  g_variant_iter_init (&iter, properties);
-  while (g_variant_iter_loop (&iter, "{&sv}", &name, &value))
-    add_property (&bus, name, value);
-  return g_variant_builder_end (&bus);
-}
-
-/* Returns: (nullable): NULL unless @json is an array of strings. */
-static GVariant *
-strings_of_json (HwJsonSlice json)
-{
-  g_auto (GVariantBuilder) strings = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_STRING_ARRAY);
-  HwJsonSliceIter iter;
-  HwJsonSlice key, value;
-
-  hw_json_slice_iter_init (&iter, json);
-  while (hw_json_slice_iter_next (&iter, &key, &value))
-    {
-      char *text = hw_json_slice_dup_string (value);
-
-      if (text == NULL)
-        return NULL;
-      g_variant_builder_add_value (&strings, g_variant_new_take_string (text));
-    }
-  return g_variant_builder_end (&strings);
-}
-
-/* Numbers get the types that they have on D-Bus. */
-static GVariant *
-bus_of_json (HwJsonSlice json)
-{
-  GVariantBuilder bus = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
-  HwJsonSliceIter iter;
-  HwJsonSlice key, value;
-
-  hw_json_slice_iter_init (&iter, json);
-  while (iter.close == '}' && hw_json_slice_iter_next (&iter, &key, &value))
-    {
-      g_autofree char *name = g_strndup (key.text + 1, key.length - 2);
-      char *text = hw_json_slice_dup_string (value);
-      GVariant *strings = *value.text == '[' ? strings_of_json (value) : NULL;
-      guint64 number;
-
-      if (text != NULL)
-        add_property (&bus, name, g_variant_new_take_string (text));
-      else if (strings != NULL)
-        add_property (&bus, name, strings);
-      else if (hw_json_slice_is (value, "true") || hw_json_slice_is (value, "false"))
-        add_property (&bus, name, g_variant_new_boolean (*value.text == 't'));
-      else if (!hw_json_slice_get_uint64 (value, &number))
-        continue;
-      else if (g_str_equal (name, "subscribers"))
-        add_property (&bus, "subscriberCount", g_variant_new_uint32 ((guint32) number));
-      else if (g_str_equal (name, "ringSize") || g_str_equal (name, "attempts") ||
-               g_str_equal (name, "retryMs"))
-        add_property (&bus, name, g_variant_new_uint32 ((guint32) number));
-      else
-        add_property (&bus, name, g_variant_new_uint64 (number));
-    }
-  return g_variant_builder_end (&bus);
-}
-
 GVariant *
 hw_read_properties (GVariant *reply)
 {
   g_autoptr (GVariant) properties = g_variant_get_child_value (reply, 0);
 
-  return g_variant_ref_sink (bus_of_properties (properties));
+  return g_variant_ref_sink (hw_dict_from_properties (properties));
 }
 
-GVariant *
-hw_read_json_object (const char *body)
+static GVariant *
+read_json_bus (const char *body)
 {
-  return *body == '{' ? g_variant_ref_sink (bus_of_json (hw_json_slice_of (body))) : NULL;
+  GVariant *bus = hw_dict_from_json (hw_bus_fields, body);
+
+  return bus != NULL ? g_variant_ref_sink (bus) : NULL;
 }
 
 HwCall *
@@ -427,7 +295,7 @@ hw_method_describe_bus (const char *name)
   HwCall *call = hw_call_new (name, "GET", "");
 
   call->dbus.read = hw_read_properties;
-  call->http.read = hw_read_json_object;
+  call->http.read = read_json_bus;
   return hw_call_set_method (call, HW_DBUS_PROPERTIES_INTERFACE, "GetAll",
                              g_variant_new ("(s)", HW_DBUS_BUS_INTERFACE), "a{sv}");
 }
@@ -445,23 +313,21 @@ read_buses (GVariant *reply)
       g_autoptr (GVariant) properties = NULL;
 
       if (g_variant_lookup (interfaces, HW_DBUS_BUS_INTERFACE, "@a{sv}", &properties))
-        g_variant_builder_add_value (&buses, bus_of_properties (properties));
+        g_variant_builder_add_value (&buses, hw_dict_from_properties (properties));
     }
   return g_variant_ref_sink (g_variant_builder_end (&buses));
 }
 
-GVariant *
-hw_read_json_objects (const char *body)
+static GVariant *
+read_json_buses (const char *body)
 {
-  GVariantBuilder buses = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("aa{sv}"));
-  HwJsonSliceIter iter;
-  HwJsonSlice key, bus;
+  static const HwField fields[] = {
+    { "buses", HW_FIELD_DICTS, .flags = HW_FIELD_WHOLE_BODY, .fields = hw_bus_fields },
+    { NULL },
+  };
+  g_autoptr (GVariant) reply = hw_dict_from_json (fields, body);
 
-  if (!hw_json_slice_iter_init (&iter, hw_json_slice_of (body)) || iter.close != ']')
-    return NULL;
-  while (hw_json_slice_iter_next (&iter, &key, &bus))
-    g_variant_builder_add_value (&buses, bus_of_json (bus));
-  return g_variant_ref_sink (g_variant_builder_end (&buses));
+  return reply != NULL ? g_variant_lookup_value (reply, fields->key, NULL) : NULL;
 }
 
 HwCall *
@@ -470,7 +336,7 @@ hw_method_list_buses (void)
   HwCall *call = hw_call_new (NULL, "GET", "/bus");
 
   call->dbus.read = read_buses;
-  call->http.read = hw_read_json_objects;
+  call->http.read = read_json_buses;
   return hw_call_set_method (call, HW_DBUS_OBJECT_MANAGER_INTERFACE, "GetManagedObjects", NULL,
                              "a{oa{sa{sv}}}");
 }

@@ -45,23 +45,16 @@ HwCall *hw_call_set_method (HwCall *call,
                             const char *method,
                             GVariant *parameters,
                             const char *signature);
-/* Makes @options the body of @call. Returns: (transfer full): the same as an `a{sv}`. */
-GVariant *hw_call_take_options (HwCall *call, GVariant *options);
+/* Makes the `a{sv}` @dict the JSON body of @call. @fields: (nullable). */
+void hw_call_set_body (HwCall *call, const HwField *fields, GVariant *dict);
 
-/* A missing member reads as `null`, 0, or a floating empty string. */
-HwJsonSlice hw_answer_get_member (HwJsonSlice object, const char *name);
+/* A missing member reads as 0, or a floating empty string. */
 guint64 hw_answer_get_number (HwJsonSlice object, const char *name);
 GVariant *hw_answer_get_text (HwJsonSlice object, const char *name);
-/* The member `event`, as a floating string. */
-GVariant *hw_answer_get_envelope (HwJsonSlice object);
-/* @event: such a string, or the tuple of D-Bus. */
+/* @event: the string of an envelope, or the tuple of D-Bus. */
 HeadwayEvent *hw_received_from_result (GVariant *event);
 
-/* Readers of answers. Objects become `a{sv}` with keys such as `last-event-id`. */
-GVariant *hw_read_first (GVariant *reply);
-GVariant *hw_read_json_count (const char *body);
+/* Reads the reply of GetAll() as an `a{sv}` with keys such as `last-event-id`. */
 GVariant *hw_read_properties (GVariant *reply);
-GVariant *hw_read_json_object (const char *body);
-GVariant *hw_read_json_objects (const char *body);
 
 G_END_DECLS

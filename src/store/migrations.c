@@ -22,6 +22,9 @@ static const char *const steps[HW_SQLITE_FORMAT + 1] = {
    * unfinished jobs, so a version that knows only format 2 would reuse ids and delete jobs. The
    * application id, "Hdwy", lets file(1) and other tools recognize the database. */
   [3] = "PRAGMA application_id = 0x48647779;",
+  /* The record of a group has its options by name, which a version that knows only format 3 would
+   * take for damage. Records in the old form stay readable. */
+  [4] = "",
 };
 
 gboolean

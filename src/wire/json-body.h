@@ -6,8 +6,8 @@
 
 G_BEGIN_DECLS
 
-/* The JSON that HTTP bodies and the lines of a publisher have in common: events to publish, the
- * options of a bus, and errors. docs/http-api.md names their members. */
+/* The JSON that HTTP bodies and the lines of a publisher have in common: events to publish, and
+ * errors. docs/http-api.md names their members. */
 
 /* A body is valid JSON, but a member is missing, unknown, given twice or of the wrong type. HTTP
  * answers 400 `invalid_request`. */
@@ -126,23 +126,6 @@ HwEvent *hw_event_maker_make_from_text (const HwEventMaker *self,
                                         GError **error);
 
 /* --- Options of a bus ----------------------------------------------------------------------- */
-
-typedef struct
-{
-  const HwBusOptionSpec *spec;
-  guint64 value;
-} HwNamedOption;
-
-/**
- * hw_json_body_parse_bus_options:
- * @text: the body, maybe empty
- * @options: (inout): members of the body replace its values
- * @named: (nullable): gets a HwNamedOption for each member, to compare with a bus that exists
- *
- * Returns: FALSE with INVALID_DATA, INVALID_OPTION or HW_JSON_BODY_ERROR.
- */
-gboolean hw_json_body_parse_bus_options (
-  const char *text, gsize length, HwBusOptions *options, GArray *named, GError **error);
 
 /* --- Errors --------------------------------------------------------------------------------- */
 

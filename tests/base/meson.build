@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # test-NAME.c. One program for each unit of src/base.
-foreach name : ['error', 'json', 'json-slice', 'json-value', 'limits', 'line-buffer', 'poller', 'position',
+foreach name : ['error', 'fields', 'json', 'json-slice', 'json-value', 'limits', 'line-buffer', 'poller', 'position',
   'text', 'timestamp', 'units']
   test('base-' + name,
     executable('test-base-' + name, ['test-' + name + '.c', name == 'json' ? 'json-reference.c' : []], dependencies: base_dep),
@@ -10,3 +10,10 @@ foreach name : ['error', 'json', 'json-slice', 'json-value', 'limits', 'line-buf
     timeout: 120,
   )
 endforeach
+
+test('base-contract', python,
+  args: [files('test-contract.py'), executable('print-tables', 'print-tables.c', dependencies: base_dep)],
+  protocol: 'tap',
+  suite: 'unit',
+  env: test_env,
+)

@@ -30,10 +30,10 @@ static const Expected expected_options[] = {
   { "when-full", "whenFull", FALSE, 0, HW_WHEN_FULL_REFUSE, HW_WHEN_FULL_DROP },
 };
 
-static const HwBusOptionSpec *
+static const HwField *
 find_spec (const char *key)
 {
-  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
     {
       if (strcmp (spec->key, key) == 0)
         return spec;
@@ -71,7 +71,7 @@ test_defaults_are_those_of_the_settings (void)
 static void
 test_options_are_those_of_create_bus (void)
 {
-  const HwBusOptionSpec *specs = hw_bus_option_specs ();
+  const HwField *specs = hw_bus_option_fields;
   HwLimits limits;
 
   hw_limits_init (&limits);
@@ -80,8 +80,8 @@ test_options_are_those_of_create_bus (void)
       const Expected *expected = &expected_options[i];
 
       g_assert_cmpstr (specs[i].key, ==, expected->key);
-      g_assert_cmpstr (specs[i].json_name, ==, expected->json_name);
-      g_assert_cmpint (specs[i].is_uint64, ==, expected->is_uint64);
+      g_assert_cmpstr (hw_field_get_json_name (&specs[i]), ==, expected->json_name);
+      g_assert_cmpint (specs[i].type == HW_FIELD_UINT64, ==, expected->is_uint64);
       g_assert_cmpuint (specs[i].minimum, ==, expected->minimum);
       g_assert_cmpuint (specs[i].maximum, ==, expected->maximum);
       g_assert_cmpuint (hw_bus_options_get (&limits.bus, &specs[i]), ==, expected->initial);
@@ -95,7 +95,7 @@ test_options_reach_their_own_field (void)
   HwBusOptions options = { 0 };
   guint64 value = 101;
 
-  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++, value++)
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++, value++)
     g_assert_true (
       hw_bus_options_set (&options, spec, CLAMP (value, spec->minimum, spec->maximum), NULL));
 
@@ -111,7 +111,7 @@ static void
 test_set_takes_both_ends_of_the_range (gconstpointer data)
 {
   const Expected *expected = data;
-  const HwBusOptionSpec *spec = find_spec (expected->key);
+  const HwField *spec = find_spec (expected->key);
   g_autoptr (GError) error = NULL;
   HwBusOptions options = { 0 };
 
@@ -128,7 +128,7 @@ static void
 test_set_refuses_what_is_beyond_the_range (gconstpointer data)
 {
   const Expected *expected = data;
-  const HwBusOptionSpec *spec = find_spec (expected->key);
+  const HwField *spec = find_spec (expected->key);
   HwBusOptions options = { 0 };
 
   g_assert_true (hw_bus_options_set (&options, spec, expected->maximum, NULL));
@@ -156,11 +156,12 @@ test_set_names_value_and_range (void)
   HwBusOptions options = { 0 };
 
   g_assert_false (hw_bus_options_set (&options, find_spec ("ring-size"), 1000001, &error));
-  g_assert_cmpstr (error->message, ==, "ring-size 1000001 is out of range; expected 1 to 1000000");
+  g_assert_cmpstr (error->message, ==, "option \"ring-size\" is 1000001; expected 1 to 1000000");
   g_clear_error (&error);
   g_assert_false (
     hw_bus_options_set (&options, find_spec ("keep-bytes"), 2 * HW_KEEP_BYTES_MAX, &error));
-  g_assert_cmpstr (error->message, ==, "keep-bytes 2T is out of range; expected 1M to 1T");
+  g_assert_cmpstr (error->message, ==,
+                   "option \"keep-bytes\" is 2199023255552; expected 1048576 to 1099511627776");
 }
 
 static void

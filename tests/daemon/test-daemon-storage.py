@@ -396,7 +396,7 @@ class FilesTest(StorageCase):
     def test_a_later_format_ends_the_start_and_stays_untouched(self) -> None:
         self.begin()
         self.assert_clean(self.daemon)
-        for number in (4, 7):
+        for number in (5, 7):
             with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db")) as file:
                 file.executescript(f"PRAGMA locking_mode = EXCLUSIVE; PRAGMA user_version = {number}")
                 after_crash = self.files()
@@ -414,13 +414,13 @@ class FilesTest(StorageCase):
         self.assertGreaterEqual(self.post({})["lastId"], first_new_id)
         self.assertNotIn(b"private-text", self.back_up())
         self.assertFalse(any(b"private-text" in data for data in self.files().values()))
-        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(3,)])
+        self.assertEqual(self.sql("PRAGMA user_version", path="copy.db"), [(4,)])
 
-    def copy_full_fixture(self, **targets: str) -> None:
+    def copy_full_fixture(self, fixture: str = "format-2-full", **targets: str) -> None:
         for name in ("state", "run"):
             os.mkdir(f"{self.folder}/{name}", 0o700)
         for name, target in targets.items():
-            shutil.copy(pathlib.Path(__file__).parent / "state/format-2-full" / name.replace("_", "."), f"{self.folder}/{target}")
+            shutil.copy(pathlib.Path(__file__).parent / "state" / fixture / name.replace("_", "."), f"{self.folder}/{target}")
 
     def test_the_files_of_9c37676_are_migrated(self) -> None:
         self.copy_full_fixture(headway_db="state", lock="state", current="state", rings_db="run")
@@ -428,6 +428,33 @@ class FilesTest(StorageCase):
         self.check_full_fixture(14)
         self.assertEqual((self.replay(bus="chat"), self.call("GET", "/values", bus="chat")[0]["data"]), ([1, 2, 3], 3))
         self.assertEqual(self.post({})["lastId"], 15)
+        self.assertNotIn("WARNING", self.daemon.errors())
+
+    def test_the_groups_and_scheduled_events_of_901c2b2_are_migrated(self) -> None:
+        def describe(bus: str, *members: str) -> list[list[Any]]:
+            return [[group[member] for member in members] for group in self.call("GET", "/groups", bus=bus)]
+
+        self.copy_full_fixture("format-3", headway_db="state", lock="state", current="state", rings_db="run")
+        self.options = []
+        self.daemon = self.run_daemon()
+        wait_until(lambda: self.call("GET")["lastEventId"] == 6, "the scheduled event that is due")
+        self.assertEqual(describe("b", "waiting", "inFlight", "done", "failed", "lost", "lostUnknown"),
+                         [[2, 1, 1, 1, 0, False], [5, 0, 0, 0, 0, False]])
+        self.assertEqual(describe("chat", "attempts", "waiting", "lostUnknown"), [[2, 1, False]])
+        # The definition of one group is written again, and that of the other stays in its old form.
+        self.call("PUT", "/groups/g", {"attempts": 4})
+        self.restart(is_crash=False)
+        self.assertEqual(describe("b", "name", "topics", "types", "from", "by", "ordered", "attempts", "retryMs"),
+                         [["g", ["job.*"], ["message"], "oldest", "topic", False, 4, 5],
+                          ["o", ["job.*"], [], "now", "principal", True, 8, 1000]])
+        self.call("POST", "/groups/g/ack", {"receipts": ["r81703694-4-bebd7f8d"]}, 204)
+        jobs = self.call("POST", "/groups/g/take", {"max": 9})["jobs"]
+        self.assertEqual([(job["event"]["data"], job["attempt"]) for job in jobs], [(3, 2), (5, 1)])
+        self.assertEqual([(job["event"]["data"], job["reason"]) for job in self.call("GET", "/groups/g/failed")["jobs"]],
+                         [(2, 'broken "é"')])
+        self.assertEqual(describe("b", "done"), [[2], [0]])
+        self.assertEqual([(each["key"], each["event"]["data"]) for each in self.call("GET", "/scheduled")["events"]], [("k", "far")])
+        self.assertEqual(self.replay(), [1, 2, 3, 4, 5, 6])
         self.assertNotIn("WARNING", self.daemon.errors())
 
     def test_a_backup_of_9c37676_is_restored(self) -> None:

@@ -395,7 +395,7 @@ test_file_in_writing (void)
 static void
 assert_same_limits (const HwLimits *a, const HwLimits *b)
 {
-  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
     g_assert_cmpuint (hw_bus_options_get (&a->bus, spec), ==, hw_bus_options_get (&b->bus, spec));
   assert_same (a, b, bus.is_unreserved);
   assert_same (a, b, values_max_bytes);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "engine/options.h"
+#include "base/limits.h"
 
 #include "base/error.h"
 
@@ -19,13 +19,13 @@ typedef struct
 
 static const char *const words[] = { "one", "two", NULL };
 
-static const HwOptionSpec specs[] = {
-  { "flag", HW_OPTION_BOOLEAN, G_STRUCT_OFFSET (Values, flag) },
-  { "number", HW_OPTION_UINT32, G_STRUCT_OFFSET (Values, number), 1, 10 },
-  { "large", HW_OPTION_UINT64, G_STRUCT_OFFSET (Values, large), 5, HW_ID_MAX },
-  { "text", HW_OPTION_STRING, G_STRUCT_OFFSET (Values, text), 1, 4, "A-C x - _" },
-  { "word", HW_OPTION_WORD, G_STRUCT_OFFSET (Values, word), 0, 0, NULL, words },
-  { "list", HW_OPTION_STRV, G_STRUCT_OFFSET (Values, list), 0, 2 },
+static const HwField specs[] = {
+  { "flag", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (Values, flag) },
+  { "number", HW_FIELD_UINT32, G_STRUCT_OFFSET (Values, number), 1, 10 },
+  { "large", HW_FIELD_UINT64, G_STRUCT_OFFSET (Values, large), 5, HW_ID_MAX },
+  { "text", HW_FIELD_STRING, G_STRUCT_OFFSET (Values, text), 1, 4, "A-C x - _" },
+  { "word", HW_FIELD_WORD, G_STRUCT_OFFSET (Values, word), 0, 0, NULL, words },
+  { "list", HW_FIELD_STRV, G_STRUCT_OFFSET (Values, list), 0, 2 },
   { NULL },
 };
 
@@ -41,7 +41,7 @@ assert_refused (GVariant *options, const char *const *says)
   Values values = { .number = 3 };
   g_autoptr (GError) error = NULL;
 
-  g_assert_false (hw_options_parse (options, specs, &values, NULL, &error));
+  g_assert_false (hw_fields_parse (options, specs, &values, NULL, &error));
   g_assert_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION);
   for (guint i = 0; says[i] != NULL; i++)
     {
@@ -63,7 +63,7 @@ test_all (void)
   guint64 given = 0;
   g_autoptr (GError) error = NULL;
 
-  g_assert_true (hw_options_parse (options, specs, &values, &given, &error));
+  g_assert_true (hw_fields_parse (options, specs, &values, &given, &error));
   g_assert_no_error (error);
   g_assert_true (values.flag);
   g_assert_cmpuint (values.number, ==, 10);
@@ -84,7 +84,7 @@ test_none (void)
   Values values = { .number = 7, .word = 7 };
   guint64 given = 99;
 
-  g_assert_true (hw_options_parse (options, specs, &values, &given, NULL));
+  g_assert_true (hw_fields_parse (options, specs, &values, &given, NULL));
   g_assert_cmpuint (given, ==, 0);
   g_assert_cmpuint (values.number, ==, 7);
   g_assert_cmpuint (values.word, ==, 7);
@@ -180,14 +180,14 @@ test_bus_options (void)
 
   hw_limits_init (&limits);
   options = limits.bus;
-  g_assert_true (hw_options_parse_bus (all, &options, NULL));
+  g_assert_true (hw_bus_options_parse (&options, all, NULL));
   g_assert_cmpuint (options.ring_size, ==, 1);
   g_assert_cmpuint (options.ring_max_bytes, ==, 2);
   g_assert_cmpuint (options.max_subscribers, ==, 3);
   g_assert_cmpuint (options.max_queued_bytes, ==, 4);
   g_assert_cmpuint (options.channel_capacity, ==, 5);
   g_assert_cmpuint (options.replay_budget_bytes, ==, 0);
-  g_assert_false (hw_options_parse_bus (bad, &options, &error));
+  g_assert_false (hw_bus_options_parse (&options, bad, &error));
   g_assert_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION);
   g_assert_nonnull (strstr (error->message, "ring-size"));
 }

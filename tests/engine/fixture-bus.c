@@ -20,7 +20,7 @@ test_bus_new (HwBusOptions options, const char *epoch, guint64 last_id)
   HwLimits limits;
 
   hw_limits_init (&limits);
-  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
     if (hw_bus_options_get (&options, spec) != 0)
       g_assert_true (
         hw_bus_options_set (&limits.bus, spec, hw_bus_options_get (&options, spec), NULL));

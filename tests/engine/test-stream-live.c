@@ -275,7 +275,7 @@ static void
 test_cap_out_of_range (void)
 {
   static const guint64 bad[] = { 0, G_MAXUINT64, G_GUINT64_CONSTANT (1) << 53 };
-  const HwBusOptionSpec *spec = hw_bus_option_specs ();
+  const HwField *spec = hw_bus_option_fields;
   HwLimits limits;
 
   hw_limits_init (&limits);

@@ -3,7 +3,7 @@
 
 #include "fuzz.h"
 
-#include "engine/options.h"
+#include "base/limits.h"
 
 #include <string.h>
 
@@ -21,22 +21,22 @@ typedef struct
 
 static const char *const words[] = { "stream", "routed", NULL };
 
-static const HwOptionSpec specs[] = {
-  { .key = "flag", .type = HW_OPTION_BOOLEAN, .offset = G_STRUCT_OFFSET (Values, flag) },
+static const HwField specs[] = {
+  { .key = "flag", .type = HW_FIELD_BOOLEAN, .offset = G_STRUCT_OFFSET (Values, flag) },
   { .key = "count",
-    .type = HW_OPTION_UINT32,
+    .type = HW_FIELD_UINT32,
     .offset = G_STRUCT_OFFSET (Values, count),
     .minimum = 1,
     .maximum = 9 },
   { .key = "bytes",
-    .type = HW_OPTION_UINT64,
+    .type = HW_FIELD_UINT64,
     .offset = G_STRUCT_OFFSET (Values, bytes),
     .maximum = 99 },
   { .key = "word",
-    .type = HW_OPTION_WORD,
+    .type = HW_FIELD_WORD,
     .offset = G_STRUCT_OFFSET (Values, word),
     .words = words },
-  { .key = "list", .type = HW_OPTION_STRV, .offset = G_STRUCT_OFFSET (Values, list), .maximum = 3 },
+  { .key = "list", .type = HW_FIELD_STRV, .offset = G_STRUCT_OFFSET (Values, list), .maximum = 3 },
   { NULL },
 };
 
@@ -59,7 +59,7 @@ parse (GVariant *options)
   g_autoptr (GError) bus_error = NULL;
   guint64 given = 0;
 
-  if (hw_options_parse (options, specs, &values, &given, &error))
+  if (hw_fields_parse (options, specs, &values, &given, &error))
     {
       g_assert_no_error (error);
       g_assert_cmpuint (values.count, >=, 1);
@@ -73,7 +73,7 @@ parse (GVariant *options)
       g_assert_nonnull (error);
     }
   g_free (values.list);
-  hw_options_parse_bus (options, &bus, &bus_error);
+  hw_bus_options_parse (&bus, options, &bus_error);
 }
 
 int

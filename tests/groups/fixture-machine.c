@@ -4,6 +4,7 @@
 #include "fixture-machine.h"
 
 #include "base/error.h"
+#include "engine/serialize.h"
 
 #include <string.h>
 
@@ -504,15 +505,81 @@ test_publish (TestMachine *self, const char *principal, const char *topic, guint
   return self->refusal == NULL;
 }
 
-HwGroup *
-test_group (TestMachine *self, const char *name, const HwGroupOptions *options)
+static void
+on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 {
-  g_autoptr (GError) error = NULL;
-  HwGroup *group = hw_engine_put_group (self->engine, &self->caller, self->bus, name, options,
-                                        self->now, NULL, &error);
+  const TestCall *call = user_data;
+  g_autoptr (GVariant) sent =
+               g_variant_ref_sink (hw_reply_serialize (reply, call->operation, error));
 
-  g_assert_no_error (error);
-  return group;
+  hw_reply_deserialize (sent, call->operation, call->principals, call->func, call->user_data);
+}
+
+void
+test_request (TestMachine *self,
+              HwOperationId operation,
+              const char *group,
+              GVariant *fields,
+              TestCall *call,
+              HwReplyFunc func,
+              gpointer user_data)
+{
+  g_autoptr (GVariant) dict = g_variant_ref_sink (fields);
+  g_autoptr (GVariant) sent = NULL;
+  g_autoptr (GError) error = NULL;
+  g_auto (HwRequest) request = { 0 };
+  g_auto (HwRequest) received = { 0 };
+
+  *call = (TestCall){ { on_reply, call }, operation, self->engine->principals, func, user_data };
+  hw_request_init (&request, operation, group);
+  if (!hw_fields_parse (dict, hw_operations[operation].request, &request, &request.given, &error))
+    {
+      on_reply (NULL, error, call);
+      return;
+    }
+  request.connection = request.worker;
+  sent = g_variant_ref_sink (hw_request_serialize (&request));
+  g_assert_true (hw_request_deserialize (&received, sent, NULL));
+  hw_engine_request (self->engine, &self->caller, self->bus, &received, self->now, &call->reply_to);
+}
+
+static void
+on_tried (const HwReply *reply, const GError *error, gpointer code)
+{
+  *(int *) code = error != NULL ? error->code : -1;
+}
+
+int
+test_try (TestMachine *self, HwOperationId operation, const char *group, GVariant *fields)
+{
+  int code = HW_N_ERRORS;
+  TestCall call;
+
+  test_request (self, operation, group, fields, &call, on_tried, &code);
+  g_assert_cmpint (code, !=, HW_N_ERRORS);
+  return code;
+}
+
+/* Returns: (transfer floating). */
+static GVariant *
+parse_dict (const char *text)
+{
+  g_autofree char *typed = g_strconcat ("@a{sv} ", text, NULL);
+
+  return g_variant_new_parsed (typed);
+}
+
+HwGroup *
+test_group (TestMachine *self, const char *name, const char *options)
+{
+  HwGroup *group = self->bus->groups != NULL ? hw_groups_find (self->bus->groups, name) : NULL;
+
+  if (group != NULL && options == NULL)
+    return group;
+  g_assert_cmpint (test_try (self, HW_OPERATION_PUT_GROUP, name,
+                             parse_dict (options != NULL ? options : "{}")),
+                   ==, -1);
+  return hw_groups_find (self->bus->groups, name);
 }
 
 HwGroupCounts
@@ -522,18 +589,19 @@ test_count (TestMachine *self, const char *group)
 }
 
 static void
-on_taken (const HwTaken *taken, const GError *error, gpointer user_data)
+on_taken (const HwReply *taken, const GError *error, gpointer user_data)
 {
   TestTake *result = user_data;
 
   g_assert_false (result->is_answered);
-  *result = (TestTake){ .is_answered = TRUE, .error = error != NULL ? error->code : -1 };
+  result->is_answered = TRUE;
+  result->error = error != NULL ? error->code : -1;
   if (taken == NULL)
     return;
   result->taken = *taken;
-  for (; result->n < taken->n_jobs; result->n++)
+  for (; result->n < taken->items->len; result->n++)
     {
-      const HwLeasedJob *from = &taken->jobs[result->n];
+      const HwLeasedJob *from = &g_array_index (taken->items, HwLeasedJob, result->n);
       TestJob *job = &result->jobs[result->n];
 
       *job = (TestJob){ from->event->id, from->attempt };
@@ -542,27 +610,32 @@ on_taken (const HwTaken *taken, const GError *error, gpointer user_data)
     }
 }
 
-HwJobTake *
-test_begin_take (TestMachine *self,
-                 const char *group,
-                 const HwTakeOptions *options,
-                 TestTake *result)
+/* @options: (transfer floating). */
+static void
+begin_take (TestMachine *self, const char *group, GVariant *options, TestTake *result)
 {
-  HwJobTake *take;
-
   *result = (TestTake){ 0 };
-  take = hw_group_take (test_group (self, group, NULL), &self->caller, options, self->now, on_taken,
-                        result, NULL);
-  g_assert_nonnull (take);
-  return take;
+  test_group (self, group, NULL);
+  test_request (self, HW_OPERATION_TAKE, group, options, &result->call, on_taken, result);
+  g_assert_false (result->is_answered);
+}
+
+void
+test_begin_take (TestMachine *self, const char *group, const char *options, TestTake *result)
+{
+  begin_take (self, group, parse_dict (options), result);
 }
 
 TestTake
 test_take (TestMachine *self, const char *group, const char *worker, guint max)
 {
+  GVariant *options = g_variant_new_parsed ("{'max': <%u>, 'wait-ms': <@u 0>}", max);
   TestTake result;
 
-  test_begin_take (self, group, &(HwTakeOptions){ max, 0, HW_LEASE_MS_DEFAULT, worker }, &result);
+  begin_take (self, group,
+              worker != NULL ? hw_dict_add (options, "worker", g_variant_new_string (worker))
+                             : options,
+              &result);
   test_run (self);
   while (!result.is_answered && (test_read (self) || test_commit (self)))
     test_run (self);
@@ -574,16 +647,20 @@ test_take (TestMachine *self, const char *group, const char *worker, guint max)
 void
 test_ack (TestMachine *self, const char *group, const TestJob *job)
 {
-  const char *receipts[] = { job->receipt, NULL };
-
-  g_assert_true (hw_group_ack (test_group (self, group, NULL), receipts, self->now, NULL));
+  g_assert_cmpint (test_try (self, HW_OPERATION_ACK, group,
+                             g_variant_new_parsed ("{'receipts': <[%s]>}", job->receipt)),
+                   ==, -1);
 }
 
 void
 test_nack (TestMachine *self, const char *group, const TestJob *job, HwNackOptions options)
 {
-  const char *receipts[] = { job->receipt, NULL };
+  GVariant *fields = g_variant_new_parsed ("{'receipts': <[%s]>, 'retry': <%b>, 'release': <%b>}",
+                                           job->receipt, !options.is_final, options.is_release);
 
-  g_assert_true (
-    hw_group_nack (test_group (self, group, NULL), receipts, &options, self->now, NULL));
+  if (options.reason != NULL)
+    fields = hw_dict_add (fields, "reason", g_variant_new_string (options.reason));
+  if (options.delay_ms != HW_UNSET)
+    fields = hw_dict_add (fields, "delay-ms", g_variant_new_uint32 (options.delay_ms));
+  g_assert_cmpint (test_try (self, HW_OPERATION_NACK, group, fields), ==, -1);
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/consumers.h"
+#include "engine/requests.h"
 
 /* An engine with one bus, a clock that the test moves, and a simulated disk that outlives the
  * engine. The disk commits and reads only when the test lets it. */
@@ -20,6 +21,16 @@ typedef struct
   guint n_warnings;
 } TestMachine;
 
+/* A request that, like its reply, is serialized on its way. */
+typedef struct
+{
+  HwReplyTo reply_to;
+  HwOperationId operation;
+  HwPrincipalTable *principals; /* borrowed */
+  HwReplyFunc func;
+  gpointer user_data;
+} TestCall;
+
 /* A job as a worker has got it. */
 typedef struct
 {
@@ -34,8 +45,9 @@ typedef struct
   gboolean is_answered;
   guint n;
   TestJob jobs[64];
-  HwTaken taken; /* without its jobs */
+  HwReply taken; /* without its jobs */
   int error;     /* a HwError, or -1 */
+  TestCall call;
 } TestTake;
 
 typedef enum
@@ -76,14 +88,23 @@ HwBatch *test_batch (
 /* Publishes and settles. Returns: FALSE if the bus refused. */
 gboolean test_publish (TestMachine *self, const char *principal, const char *topic, guint n);
 
-/* Finds or creates a group. @options: (nullable). */
-HwGroup *test_group (TestMachine *self, const char *name, const HwGroupOptions *options);
+/* @fields: (transfer floating): an `a{sv}`. @call: (out): lives until @func has been called. */
+void test_request (TestMachine *self,
+                   HwOperationId operation,
+                   const char *group,
+                   GVariant *fields,
+                   TestCall *call,
+                   HwReplyFunc func,
+                   gpointer user_data);
+/* Makes a request that is answered at once. Returns: its HwError, or -1. */
+int test_try (TestMachine *self, HwOperationId operation, const char *group, GVariant *fields);
+
+/* Finds or creates a group. @options: (nullable): the text of an `a{sv}`. */
+HwGroup *test_group (TestMachine *self, const char *name, const char *options);
 HwGroupCounts test_count (TestMachine *self, const char *group);
 
-HwJobTake *test_begin_take (TestMachine *self,
-                            const char *group,
-                            const HwTakeOptions *options,
-                            TestTake *result);
+/* @options: the text of an `a{sv}`. */
+void test_begin_take (TestMachine *self, const char *group, const char *options, TestTake *result);
 /* Takes without waiting for new jobs. @worker: (nullable). */
 TestTake test_take (TestMachine *self, const char *group, const char *worker, guint max);
 void test_ack (TestMachine *self, const char *group, const TestJob *job);

@@ -51,13 +51,11 @@ static void
 test_slow_queue_gets_half_of_the_workers (gconstpointer by)
 {
   g_auto (TestMachine) m = { 0 };
-  HwGroupOptions options = HW_GROUP_OPTIONS_INIT;
   gboolean is_by_topic = g_str_equal (by, "topic");
   guint n_slow = 0;
 
   test_machine_init (&m, durable);
-  options.by = by;
-  test_group (&m, G, &options);
+  test_group (&m, G, is_by_topic ? "{'by': <'topic'>}" : NULL);
   test_publish (&m, "one", "slow", 100);
   test_publish (&m, is_by_topic ? "one" : "other", "fast", 100);
   /* Eight workers; the slow jobs never end. */
@@ -163,8 +161,8 @@ static void
 test_lease_runs_out (void)
 {
   g_auto (TestMachine) m = { 0 };
-  g_autoptr (GPtrArray) kept = NULL;
-  g_autoptr (GPtrArray) expired = NULL;
+  g_autofree const char **kept = NULL;
+  g_autofree const char **expired = NULL;
   TestJob first, second;
   const char *receipts[] = { first.receipt, NULL };
 
@@ -173,7 +171,7 @@ test_lease_runs_out (void)
   first = take_one (&m, NULL);
   test_pass (&m, 59000);
   kept = hw_group_extend (test_group (&m, G, NULL), receipts, HW_UNSET, NULL, m.now, NULL);
-  g_assert_cmpuint (kept->len, ==, 0);
+  g_assert_null (kept[0]);
   test_pass (&m, 59000);
   test_restart (&m, TEST_STOP, 0);
   test_pass (&m, 59999);
@@ -186,7 +184,7 @@ test_lease_runs_out (void)
 
   /* The old receipt can only acknowledge. */
   expired = hw_group_extend (test_group (&m, G, NULL), receipts, HW_UNSET, NULL, m.now, NULL);
-  g_assert_cmpuint (expired->len, ==, 1);
+  g_assert_cmpstrv (expired, receipts);
   test_nack (&m, G, &first, failure);
   g_assert_cmpuint (test_count (&m, G).in_flight, ==, 1);
   test_ack (&m, G, &first);
@@ -198,12 +196,10 @@ static void
 test_killer_takes_no_other_job_with_it (void)
 {
   g_auto (TestMachine) m = { 0 };
-  HwGroupOptions options = HW_GROUP_OPTIONS_INIT;
   TestTake result;
 
   test_machine_init (&m, durable);
-  options.attempts = 1;
-  test_group (&m, G, &options);
+  test_group (&m, G, "{'attempts': <@u 1>}");
   test_publish (&m, "p", "a", 5);
   g_assert_cmpuint (test_take (&m, G, "w", 3).n, ==, 3);
   hw_group_abandon (test_group (&m, G, NULL), "w", m.now);
@@ -241,13 +237,11 @@ static void
 test_ordered (void)
 {
   g_auto (TestMachine) m = { 0 };
-  HwGroupOptions options = HW_GROUP_OPTIONS_INIT;
   TestJob first, second;
   TestTake result;
 
   test_machine_init (&m, durable);
-  options.ordered = TRUE;
-  test_group (&m, G, &options);
+  test_group (&m, G, "{'ordered': <true>}");
   test_publish (&m, "p", "a", 3);
   first = take_one (&m, NULL);
   /* The lease was committed before the answer. */
@@ -266,7 +260,7 @@ test_ordered (void)
   g_assert_cmpuint (test_count (&m, G).done, ==, 1);
   assert_none_ready (&m);
   test_nack (&m, G, &second, failure);
-  test_begin_take (&m, G, &(HwTakeOptions) HW_TAKE_OPTIONS_INIT, &result);
+  test_begin_take (&m, G, "{}", &result);
   test_run (&m);
   g_assert_false (result.is_answered);
   test_settle (&m);
@@ -276,17 +270,15 @@ test_ordered (void)
 static void
 test_take_waits (void)
 {
-  const HwTakeOptions waiting = HW_TAKE_OPTIONS_INIT;
   g_auto (TestMachine) m = { 0 };
   TestTake results[4];
-  HwJobTake *cancelled;
 
   test_machine_init (&m, durable);
-  cancelled = test_begin_take (&m, G, &waiting, &results[0]);
-  test_begin_take (&m, G, &waiting, &results[1]);
-  test_begin_take (&m, G, &waiting, &results[2]);
+  test_begin_take (&m, G, "{}", &results[0]);
+  test_begin_take (&m, G, "{}", &results[1]);
+  test_begin_take (&m, G, "{}", &results[2]);
   test_settle (&m);
-  hw_take_cancel (cancelled, m.now);
+  g_assert_true (hw_reply_to_cancel (&results[0].call.reply_to, m.now));
   test_publish (&m, "p", "a", 1);
   g_assert_false (results[0].is_answered);
   g_assert_cmpuint (results[1].n, ==, 1);
@@ -295,7 +287,7 @@ test_take_waits (void)
   g_assert_true (results[2].is_answered);
   g_assert_false (results[2].taken.is_empty);
 
-  test_begin_take (&m, G, &(HwTakeOptions){ 1, 1000, 1000, .until_empty = TRUE }, &results[3]);
+  test_begin_take (&m, G, "{'wait-ms': <@u 1000>, 'until-empty': <true>}", &results[3]);
   test_settle (&m);
   g_assert_false (results[3].is_answered);
   test_ack (&m, G, &results[1].jobs[0]);
@@ -306,7 +298,6 @@ test_take_waits (void)
 static void
 test_take_ends (void)
 {
-  const HwTakeOptions waiting = HW_TAKE_OPTIONS_INIT;
   g_auto (TestMachine) m = { 0 };
   TestTake result;
   TestJob old;
@@ -314,7 +305,7 @@ test_take_ends (void)
   test_machine_init (&m, durable);
   test_publish (&m, "p", "a", 1);
   old = take_one (&m, NULL);
-  test_begin_take (&m, G, &waiting, &result);
+  test_begin_take (&m, G, "{}", &result);
   m.bus->log->store_state = HW_STORE_DISK_FULL;
   g_assert_false (hw_engine_delete_group (m.engine, &m.caller, m.bus, G, m.now, NULL));
   m.bus->log->store_state = HW_STORE_OK;
@@ -328,12 +319,12 @@ test_take_ends (void)
   test_ack (&m, G, &old);
   g_assert_cmpuint (test_count (&m, G).done, ==, 0);
 
-  test_begin_take (&m, G, &waiting, &result);
+  test_begin_take (&m, G, "{}", &result);
   test_restart (&m, TEST_STOP, 0);
   g_assert_cmpint (result.error, ==, HW_ERROR_UNAVAILABLE);
 
   /* The disk does not answer the scan. */
-  test_begin_take (&m, G, &waiting, &result);
+  test_begin_take (&m, G, "{}", &result);
   test_pass (&m, HW_TAKE_WAIT_MS_MAX);
   g_assert_false (result.is_answered);
   test_pass (&m, 5000);
@@ -341,46 +332,44 @@ test_take_ends (void)
 }
 
 static void
-assert_put_fails (TestMachine *m, const char *name, HwGroupOptions options, HwError code)
+assert_put_fails (TestMachine *m, const char *name, const char *options, HwError code)
 {
-  g_autoptr (GError) error = NULL;
-
-  g_assert_null (
-    hw_engine_put_group (m->engine, &m->caller, m->bus, name, &options, m->now, NULL, &error));
-  g_assert_error (error, HW_ERROR, (int) code);
+  g_assert_cmpint (test_try (m, HW_OPERATION_PUT_GROUP, name, g_variant_new_parsed (options)), ==,
+                   code);
 }
 
 static void
 test_options (void)
 {
-  const char *const topics[] = { "a", "b", NULL }, *const reversed[] = { "b", "a", NULL };
-  const char *const none[] = { NULL }, *const bad[] = { "r1-2", NULL };
+  const char *const topics[] = { "a", "b", NULL };
+  const char *const bad[] = { "r1-2", NULL };
   g_autofree char *long_name = g_strnfill (HW_GROUP_NAME_MAX + 1, 'g');
   g_auto (TestMachine) m = { 0 };
   HwGroupOptions stored;
 
   test_machine_init (&m, durable);
   test_publish (&m, "p", "a", 2);
-  test_group (&m, G, &(HwGroupOptions){ topics, NULL, "now", "topic", TRUE, 3, 5 });
-  test_group (&m, G, &(HwGroupOptions){ reversed, NULL, "oldest", NULL, HW_UNSET, 4, HW_UNSET });
+  test_group (&m, G,
+              "{'topics': <['a', 'b']>, 'from': <'now'>, 'by': <'topic'>, 'ordered': <true>, "
+              "'attempts': <@u 3>, 'retry-ms': <@u 5>}");
+  test_group (&m, G, "{'topics': <['b', 'a']>, 'from': <'oldest'>, 'attempts': <@u 4>}");
   test_restart (&m, TEST_STOP, 0);
-  stored = hw_group_get_options (test_group (&m, G, NULL));
+  stored = *hw_group_get_options (test_group (&m, G, NULL));
   g_assert_true (g_strv_equal (stored.topics, topics));
-  g_assert_cmpstr (stored.by, ==, "topic");
+  g_assert_cmpuint (stored.from, ==, HW_FROM_NOW);
+  g_assert_cmpuint (stored.by, ==, HW_BY_TOPIC);
   g_assert_cmpint (stored.attempts, ==, 4);
   g_assert_cmpint (stored.retry_ms, ==, 5);
   assert_none_ready (&m);
 
-  assert_put_fails (&m, G, (HwGroupOptions){ none, NULL, NULL, NULL, TRUE, 4, 5 },
-                    HW_ERROR_GROUP_EXISTS);
-  assert_put_fails (&m, G, (HwGroupOptions){ NULL, NULL, NULL, NULL, FALSE, 4, 5 },
-                    HW_ERROR_GROUP_EXISTS);
-  assert_put_fails (&m, G, (HwGroupOptions){ NULL, NULL, NULL, "principal", TRUE, 4, 5 },
-                    HW_ERROR_GROUP_EXISTS);
-  assert_put_fails (&m, "h", (HwGroupOptions){ .attempts = 0 }, HW_ERROR_INVALID_OPTION);
-  assert_put_fails (&m, "h", (HwGroupOptions){ .attempts = 1001 }, HW_ERROR_INVALID_OPTION);
-  assert_put_fails (&m, "h", (HwGroupOptions){ .by = "x", .attempts = 1 }, HW_ERROR_INVALID_OPTION);
-  assert_put_fails (&m, long_name, (HwGroupOptions) HW_GROUP_OPTIONS_INIT, HW_ERROR_INVALID_NAME);
+  assert_put_fails (&m, G, "{'topics': <@as []>, 'attempts': <@u 9>}", HW_ERROR_GROUP_EXISTS);
+  assert_put_fails (&m, G, "{'ordered': <false>}", HW_ERROR_GROUP_EXISTS);
+  assert_put_fails (&m, G, "{'by': <'principal'>}", HW_ERROR_GROUP_EXISTS);
+  g_assert_cmpuint (hw_group_get_options (test_group (&m, G, NULL))->attempts, ==, 4);
+  assert_put_fails (&m, "h", "{'attempts': <@u 0>}", HW_ERROR_INVALID_OPTION);
+  assert_put_fails (&m, "h", "{'attempts': <@u 1001>}", HW_ERROR_INVALID_OPTION);
+  assert_put_fails (&m, "h", "{'by': <'x'>}", HW_ERROR_INVALID_OPTION);
+  assert_put_fails (&m, long_name, "@a{sv} {}", HW_ERROR_INVALID_NAME);
   g_assert_false (hw_group_ack (test_group (&m, G, NULL), bad, m.now, NULL));
   for (guint i = 1; i < HW_GROUPS_MAX; i++)
     {
@@ -388,7 +377,7 @@ test_options (void)
 
       test_group (&m, name, NULL);
     }
-  assert_put_fails (&m, "h", (HwGroupOptions) HW_GROUP_OPTIONS_INIT, HW_ERROR_QUOTA_EXCEEDED);
+  assert_put_fails (&m, "h", "@a{sv} {}", HW_ERROR_QUOTA_EXCEEDED);
 }
 
 /* More topics than a group has queues, with a restart in the middle of the work. */
@@ -397,13 +386,11 @@ test_shared_queues (void)
 {
   const guint n_topics = 68000;
   g_autofree guint8 *seen = g_malloc0 (n_topics + 1);
-  HwGroupOptions options = HW_GROUP_OPTIONS_INIT;
   g_auto (TestMachine) m = { 0 };
   TestTake result;
 
   test_machine_init (&m, durable);
-  options.by = "topic";
-  test_group (&m, G, &options);
+  test_group (&m, G, "{'by': <'topic'>}");
   for (guint i = 0; i < n_topics; i++)
     {
       g_autofree char *topic = g_strdup_printf ("t%u", i);

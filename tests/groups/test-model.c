@@ -362,7 +362,6 @@ drain (Model *self, guint group)
 static void
 run_model (HwBusOptions options, guint32 seed)
 {
-  HwGroupOptions all = HW_GROUP_OPTIONS_INIT, ordered = HW_GROUP_OPTIONS_INIT;
   Model model = { .random = g_rand_new_with_seed (seed) };
 
   g_test_message ("seed %u", seed);
@@ -371,12 +370,9 @@ run_model (HwBusOptions options, guint32 seed)
   model.can_lose = options.when_full == HW_WHEN_FULL_DROP;
   g_array_set_size (model.items, 1);
   test_machine_init (&model.m, options);
-  all.attempts = ordered.attempts = 3;
-  all.retry_ms = ordered.retry_ms = 50;
-  ordered.ordered = TRUE;
-  ordered.topics = (const char *const[]){ "a", NULL };
-  test_group (&model.m, group_names[0], &all);
-  test_group (&model.m, group_names[1], &ordered);
+  test_group (&model.m, group_names[0], "{'attempts': <@u 3>, 'retry-ms': <@u 50>}");
+  test_group (&model.m, group_names[1],
+              "{'attempts': <@u 3>, 'retry-ms': <@u 50>, 'ordered': <true>, 'topics': <['a']>}");
   test_settle (&model.m);
   for (guint i = 0; i < N_STEPS; i++)
     {

@@ -89,13 +89,11 @@ test_flood_loses_only_its_own (gconstpointer options)
 static void
 test_topics_share_the_part_of_their_principal (void)
 {
-  HwGroupOptions options = HW_GROUP_OPTIONS_INIT;
   g_auto (TestMachine) m = { 0 };
   TestTake result;
 
   test_machine_init (&m, durable);
-  options.by = "topic";
-  test_group (&m, G, &options);
+  test_group (&m, G, "{'by': <'topic'>}");
   flood (&m, "shop", "loud", 2000);
   test_publish (&m, "shop", "calm", 1);
   flood (&m, "shop", "loud", 2000);
@@ -157,13 +155,11 @@ test_refuses_what_can_never_fit (void)
 static void
 test_stuck_jobs_do_not_hold_the_log (void)
 {
-  HwGroupOptions options = HW_GROUP_OPTIONS_INIT;
   g_auto (TestMachine) m = { 0 };
   TestTake stuck;
 
   test_machine_init (&m, queue);
-  options.topics = (const char *const[]){ "job", NULL };
-  test_group (&m, G, &options);
+  test_group (&m, G, "{'topics': <['job']>}");
   test_publish (&m, "quiet", "job", 4);
   stuck = test_take (&m, G, NULL, 3);
   test_nack (&m, G, &stuck.jobs[0], (HwNackOptions){ NULL, HW_UNSET, .is_final = TRUE });

@@ -9,17 +9,17 @@ import tap
 
 EVENT = {'base', 'engine/event', 'engine/caller', 'engine/rights'}
 PARTS = {'engine/fairness', 'engine/limits', 'engine/log', 'engine/match', 'engine/watch'}
-READING = EVENT | PARTS | {'engine/options', 'engine/reading'}
+READING = EVENT | PARTS | {'engine/reading'}
 GROUPS = EVENT | PARTS | {'engine/groups'}
 BUS = READING | GROUPS | {'engine/bus'}
 HANDLERS = BUS | {'engine/handlers'}
 STATS = HANDLERS | {'engine/stats'}
-TOP = {'engine/engine', 'engine/registry', 'engine/admission', 'engine/gauges', 'engine/consumers', 'engine/timed'}
+TOP = {'engine/engine', 'engine/registry', 'engine/admission', 'engine/gauges', 'engine/consumers', 'engine/requests', 'engine/timed'}
 ENGINE = STATS | TOP | {'engine/holders', 'engine/memory'}
 WIRE = ENGINE | {'access', 'wire'}
 MAY_INCLUDE = {
     'base': {'base'},
-    'engine/event': EVENT, 'engine/options': {'base', 'engine/options'},
+    'engine/event': EVENT, 'engine/serialize': EVENT | {'engine/log', 'engine/serialize'},
     **{part: EVENT | {part} for part in PARTS},
     'engine/reading': READING, 'engine/bus': BUS, 'engine/bus-groups': BUS, 'engine/caller': EVENT, 'engine/rights': EVENT,
     'engine/handlers': HANDLERS, 'engine/stats': STATS, 'engine/groups': GROUPS,

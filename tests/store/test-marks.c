@@ -179,7 +179,7 @@ test_restore_brings_everything (void)
 
   life = test_life_new ();
   bus = test_life_lookup (&life, "a.b~c-d_e");
-  for (const HwBusOptionSpec *spec = hw_bus_option_specs (); spec->key != NULL; spec++)
+  for (const HwField *spec = hw_bus_option_fields; spec->key != NULL; spec++)
     g_assert_cmpuint (hw_bus_options_get (&bus->log->options, spec), ==,
                       hw_bus_options_get (&options, spec));
   g_assert_cmpuint (bus->log->creator, ==, 1234);

@@ -213,15 +213,22 @@ schedule (
   publish (m, batch);
 }
 
+static void
+on_counted (const HwReply *reply, const GError *error, gpointer count)
+{
+  g_assert_no_error (error);
+  *(guint *) count = reply->items != NULL ? reply->items->len : reply->n_cancelled;
+}
+
 static guint
 count_listed (TestMachine *m)
 {
-  gboolean has_more;
-  g_autoptr (GArray) list =
-               hw_engine_list_scheduled (m->engine, &m->caller, m->bus, (HwSchedulePosition){ 0 },
-                                         1000, m->now, &has_more, NULL);
+  guint count = G_MAXUINT;
+  TestCall call;
 
-  return list->len;
+  test_request (m, HW_OPERATION_LIST_SCHEDULED, NULL, g_variant_new ("a{sv}", NULL), &call,
+                on_counted, &count);
+  return count;
 }
 
 static void
@@ -285,19 +292,16 @@ test_overdue_events_keep_their_order (void)
                       ==, i);
 }
 
-static void
-on_cancelled (guint count, const GError *error, gpointer result)
-{
-  g_assert_no_error (error);
-  *(guint *) result = count;
-}
-
 static guint
 cancel (TestMachine *m, const char *key)
 {
   guint count = G_MAXUINT;
+  TestCall call;
 
-  hw_engine_cancel_scheduled (m->engine, &m->caller, m->bus, key, m->now, on_cancelled, &count);
+  test_request (m, HW_OPERATION_CANCEL_SCHEDULED, NULL,
+                key != NULL ? g_variant_new_parsed ("{'key': <%s>}", key)
+                            : g_variant_new_parsed ("{'all': <true>}"),
+                &call, on_counted, &count);
   test_settle (m);
   return count;
 }

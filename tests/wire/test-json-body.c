@@ -114,56 +114,6 @@ test_no_string_holds_nul (void)
   g_assert_error (error, HW_ERROR, HW_ERROR_INVALID_DATA);
 }
 
-static void
-test_bus_options (void)
-{
-  const char *text = "{\"ringSize\":5,\"maxQueuedBytes\":9007199254740991}";
-  g_autoptr (GArray) named = g_array_new (FALSE, FALSE, sizeof (HwNamedOption));
-  HwLimits limits;
-  HwBusOptions options;
-  g_autoptr (GError) error = NULL;
-
-  hw_limits_init (&limits);
-  options = limits.bus;
-  g_assert_true (hw_json_body_parse_bus_options (text, strlen (text), &options, named, &error));
-  g_assert_no_error (error);
-  g_assert_cmpuint (options.ring_size, ==, 5);
-  g_assert_cmpuint (options.max_queued_bytes, ==, HW_ID_MAX);
-  g_assert_cmpuint (options.max_subscribers, ==, limits.bus.max_subscribers);
-  g_assert_cmpuint (named->len, ==, 2);
-  g_assert_true (hw_json_body_parse_bus_options (" \r\n", 3, &options, named, NULL));
-  g_assert_true (hw_json_body_parse_bus_options (NULL, 0, &options, NULL, NULL));
-  g_assert_cmpuint (named->len, ==, 2);
-}
-
-static void
-test_bus_options_that_are_refused (void)
-{
-  static const char *const bad[] = { "{\"ringsize\":5}",
-                                     "{\"ring-size\":5}",
-                                     "{\"ringSize\":0}",
-                                     "{\"ringSize\":1000001}",
-                                     "{\"ringSize\":\"5\"}",
-                                     "{\"ringSize\":5.0}",
-                                     "{\"ringSize\":-5}",
-                                     "{\"ringSize\":1e2}",
-                                     "{\"ringSize\":null}",
-                                     "{\"ringSize\":5,\"ringSize\":5}",
-                                     "{\"maxSubscribers\":99999999999999999999999}" };
-  HwLimits limits;
-
-  hw_limits_init (&limits);
-  for (guint i = 0; i < G_N_ELEMENTS (bad); i++)
-    {
-      HwBusOptions options = limits.bus;
-      g_autoptr (GError) error = NULL;
-
-      g_assert_false (
-        hw_json_body_parse_bus_options (bad[i], strlen (bad[i]), &options, NULL, &error));
-      g_assert_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION);
-    }
-}
-
 int
 main (int argc, char **argv)
 {
@@ -175,8 +125,5 @@ main (int argc, char **argv)
   g_test_add_func ("/wire/json-body/names-may-be-escaped", test_names_may_be_escaped);
   g_test_add_func ("/wire/json-body/refusals-name-the-member", test_refusals_name_the_member);
   g_test_add_func ("/wire/json-body/no-string-holds-nul", test_no_string_holds_nul);
-  g_test_add_func ("/wire/json-body/bus-options", test_bus_options);
-  g_test_add_func ("/wire/json-body/bus-options-that-are-refused",
-                   test_bus_options_that_are_refused);
   return g_test_run ();
 }

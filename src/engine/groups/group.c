@@ -8,131 +8,114 @@
 /* The journal hears of the losses of a group at most this often. */
 #define LOG_INTERVAL_US ((gint64) 60 * G_USEC_PER_SEC)
 
-static const char *const from_names[] = { "oldest", "now", NULL };
-static const char *const by_names[] = { "principal", "topic", NULL };
-
 /* --- Options --------------------------------------------------------------------------------- */
-
-gboolean
-hw_group_check_range (const char *option, gint64 value, gint64 min, gint64 max, GError **error)
-{
-  if (value >= min && value <= max)
-    return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, max,
-                           "%s is %" G_GINT64_FORMAT "; expected a number from %" G_GINT64_FORMAT
-                           " to %" G_GINT64_FORMAT,
-                           option, value, min, max);
-  return FALSE;
-}
-
-static gboolean
-check_word (const char *option, const char *word, const char *const *names, GError **error)
-{
-  if (word == NULL || g_strv_contains (names, word))
-    return TRUE;
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "option \"%s\" must be \"%s\" or \"%s\"",
-               option, names[0], names[1]);
-  return FALSE;
-}
 
 gboolean
 hw_group_options_check (const HwGroupOptions *options, GError **error)
 {
   g_autoptr (HwFilter) filter = hw_filter_new (options->topics, options->types, error);
 
-  return filter != NULL && check_word ("from", options->from, from_names, error) &&
-         check_word ("by", options->by, by_names, error) &&
-         (options->attempts == HW_UNSET ||
-          hw_group_check_range ("attempts", options->attempts, 1, HW_GROUP_ATTEMPTS_MAX, error)) &&
-         (options->retry_ms == HW_UNSET ||
-          hw_group_check_range ("retry-ms (retryMs)", options->retry_ms, 0, HW_GROUP_RETRY_MS_MAX,
-                                error));
+  return filter != NULL;
 }
 
-HwGroupOptions
+const HwGroupOptions *
 hw_group_get_options (const HwGroup *self)
 {
-  return (HwGroupOptions){
-    .topics = self->filter->patterns,
-    .types = self->filter->types,
-    .from = from_names[self->is_from_now],
-    .by = by_names[self->is_by_topic],
-    .ordered = self->is_ordered,
-    .attempts = self->attempts,
-    .retry_ms = self->retry_ms,
-  };
+  return &self->options;
 }
 
 static gboolean
-is_subset (const char *const *some, const char *const *all)
+is_subset (GVariant *some, GVariant *all)
 {
-  for (guint i = 0; some[i] != NULL; i++)
-    if (!g_strv_contains (all, some[i]))
+  g_autofree const char **wanted = g_variant_get_strv (some, NULL);
+  g_autofree const char **present = g_variant_get_strv (all, NULL);
+
+  for (guint i = 0; wanted[i] != NULL; i++)
+    if (!g_strv_contains (present, wanted[i]))
       return FALSE;
   return TRUE;
 }
 
+/* Returns: (transfer full): @value for a message. */
+static char *
+print_option (const HwField *field, GVariant *value)
+{
+  g_autofree const char **list = NULL;
+
+  if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
+    return g_variant_dup_string (value, NULL);
+  if (field->type != HW_FIELD_STRV)
+    return g_variant_print (value, FALSE);
+  list = g_variant_get_strv (value, NULL);
+  return list[0] != NULL ? g_strjoinv (" ", (char **) list) : g_strdup ("(all)");
+}
+
 static gboolean
 refuse_change (
-  const HwGroup *self, const char *option, const char *stored, const char *given, GError **error)
+  const HwGroup *self, const HwField *field, GVariant *stored, GVariant *given, GError **error)
 {
+  g_autofree char *old = print_option (field, stored);
+  g_autofree char *new = print_option (field, given);
+
   g_set_error (error, HW_ERROR, HW_ERROR_GROUP_EXISTS,
                "group \"%s\" already exists with %s \"%s\", not \"%s\"; use another name, or "
                "delete the group first",
-               self->name, option, stored, given);
+               self->name, field->key, old, new);
   return FALSE;
-}
-
-/* @given: (nullable). */
-static gboolean
-compare_lists (const HwGroup *self,
-               const char *option,
-               const char *const *stored,
-               const char *const *given,
-               GError **error)
-{
-  g_autofree char *old = NULL;
-  g_autofree char *new = NULL;
-
-  if (given == NULL || (is_subset (stored, given) && is_subset (given, stored)))
-    return TRUE;
-  old = stored[0] != NULL ? g_strjoinv (" ", (char **) stored) : g_strdup ("(all)");
-  new = given[0] != NULL ? g_strjoinv (" ", (char **) given) : g_strdup ("(all)");
-  return refuse_change (self, option, old, new, error);
 }
 
 gboolean
 hw_group_compare (const HwGroup *self,
                   const HwGroupOptions *options,
-                  gboolean *would_change,
+                  guint64 given,
+                  guint64 *changed,
                   GError **error)
 {
-  HwGroupOptions stored = hw_group_get_options (self);
+  *changed = 0;
+  for (const HwField *field = hw_group_option_fields; field->key != NULL; field++)
+    {
+      guint64 bit = hw_field_get_bit (field, hw_group_option_fields);
+      g_autoptr (GVariant) old = NULL;
+      g_autoptr (GVariant) new = NULL;
 
-  *would_change = (options->attempts != HW_UNSET && options->attempts != stored.attempts) ||
-                  (options->retry_ms != HW_UNSET && options->retry_ms != stored.retry_ms);
-  if (options->by != NULL && !g_str_equal (options->by, stored.by))
-    return refuse_change (self, "by", stored.by, options->by, error);
-  if (options->ordered != HW_UNSET && (options->ordered != 0) != stored.ordered)
-    return refuse_change (self, "ordered", stored.ordered ? "true" : "false",
-                          stored.ordered ? "false" : "true", error);
-  return compare_lists (self, "topics", stored.topics, options->topics, error) &&
-         compare_lists (self, "types", stored.types, options->types, error);
+      if ((given & bit) == 0 || (field->flags & HW_FIELD_CREATE_ONLY) != 0)
+        continue;
+      old = hw_field_get (field, &self->options, NULL);
+      new = hw_field_get (field, options, NULL);
+      if (field->type == HW_FIELD_STRV ? is_subset (old, new) && is_subset (new, old)
+                                       : g_variant_equal (old, new))
+        continue;
+      if ((field->flags & HW_FIELD_IMMUTABLE) != 0)
+        return refuse_change (self, field, old, new, error);
+      *changed |= bit;
+    }
+  return TRUE;
 }
 
 static void
-set_retries (HwGroup *self, const HwGroupOptions *options)
+set_options (HwGroup *self, const HwGroupOptions *options, guint64 changed)
 {
-  if (options->attempts != HW_UNSET)
-    self->attempts = (guint) options->attempts;
-  if (options->retry_ms != HW_UNSET)
-    self->retry_ms = (guint) options->retry_ms;
+  g_autoptr (GVariant) old = self->definition;
+  GVariantBuilder dict;
+
+  g_variant_builder_init (&dict, G_VARIANT_TYPE_VARDICT);
+  for (const HwField *field = hw_group_option_fields; field->key != NULL; field++)
+    {
+      gboolean is_changed = (changed & hw_field_get_bit (field, hw_group_option_fields)) != 0;
+
+      g_variant_builder_add (&dict, "{sv}", field->key,
+                             hw_field_get (field, is_changed ? options : &self->options, NULL));
+    }
+  self->definition = g_variant_ref_sink (g_variant_builder_end (&dict));
+  /* Serializing a GVariant moves its strings, so that happens before any are borrowed. */
+  g_variant_get_data (self->definition);
+  hw_fields_parse (self->definition, hw_group_option_fields, &self->options, NULL, NULL);
 }
 
 void
-hw_group_change (HwGroup *self, const HwGroupOptions *options)
+hw_group_change (HwGroup *self, const HwGroupOptions *options, guint64 changed)
 {
-  set_retries (self, options);
+  set_options (self, options, changed);
   hw_group_save_definition (self);
 }
 
@@ -173,11 +156,6 @@ hw_group_new (HwGroups *groups, const char *name, const HwGroupOptions *options)
     .name = g_strdup (name),
     .nonce = g_random_int (),
     .filter = hw_filter_new (options->topics, options->types, NULL),
-    .is_from_now = g_strcmp0 (options->from, from_names[TRUE]) == 0,
-    .is_by_topic = g_strcmp0 (options->by, by_names[TRUE]) == 0,
-    .is_ordered = options->ordered > 0,
-    .attempts = HW_GROUP_ATTEMPTS_DEFAULT,
-    .retry_ms = HW_GROUP_RETRY_MS_DEFAULT,
     .is_scanning = TRUE,
     .queues = g_hash_table_new_full (g_str_hash, g_str_equal, NULL, hw_job_queue_free),
     .ready = g_tree_new (hw_job_queue_compare),
@@ -191,7 +169,7 @@ hw_group_new (HwGroups *groups, const char *name, const HwGroupOptions *options)
     .workers = g_hash_table_new (g_str_hash, g_str_equal),
     .deleted = g_ptr_array_new_with_free_func (g_free),
   };
-  set_retries (self, options);
+  set_options (self, options, HW_FIELDS_ALL);
   hw_log_cache_init (&self->cache, groups->log, on_cache_ready, groups);
   self->cache.reader.reads_held = TRUE;
   return self;
@@ -230,14 +208,10 @@ hw_group_free (HwGroup *self)
   g_ptr_array_unref (self->deleted);
   hw_log_cache_clear (&self->cache);
   hw_filter_unref (self->filter);
+  hw_fields_clear (hw_group_option_fields, &self->options);
+  g_variant_unref (self->definition);
   g_free (self->name);
   g_free (self);
-}
-
-const char *
-hw_group_get_name (const HwGroup *self)
-{
-  return self->name;
 }
 
 guint32
@@ -424,4 +398,10 @@ hw_group_get_counts (const HwGroup *self, HwInstant now)
     .oldest_waiting_ms = (guint64) (now_ms - oldest_ms),
     .is_scanning = self->is_scanning,
   };
+}
+
+HwGroupInfo
+hw_group_describe (const HwGroup *self, HwInstant now)
+{
+  return (HwGroupInfo){ self->name, self->options, hw_group_get_counts (self, now) };
 }

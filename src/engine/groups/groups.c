@@ -255,7 +255,8 @@ hw_groups_add (
     first_id = MIN (first_id, hw_groups_get_first_needed (self));
   group->account = account;
   group->seen_id = self->log->last_id;
-  group->start_id = group->floor = group->is_from_now ? self->log->last_id : first_id - 1;
+  group->start_id = group->floor =
+    group->options.from == HW_FROM_NOW ? self->log->last_id : first_id - 1;
   group->next_id = group->floor + 1;
   hw_groups_insert (self, group);
   hw_quota_recount (self);

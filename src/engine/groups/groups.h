@@ -42,15 +42,17 @@ HwGroup *hw_groups_add (
   HwGroups *self, const char *name, const HwGroupOptions *options, guint32 account, HwInstant now);
 void hw_groups_delete (HwGroups *self, HwGroup *group, HwInstant now);
 
-/* FALSE with INVALID_OPTION, INVALID_PATTERN or INVALID_TYPE. */
+/* FALSE with INVALID_PATTERN or INVALID_TYPE. */
 gboolean hw_group_options_check (const HwGroupOptions *options, GError **error);
-/* FALSE with GROUP_EXISTS if @options differ in something that cannot change. @would_change: (out):
- * they differ in something that can. */
+/* Compares the set @given of @options with the group. FALSE with GROUP_EXISTS if one differs that
+ * cannot change. @changed: (out): the set of those that differ and can. */
 gboolean hw_group_compare (const HwGroup *self,
                            const HwGroupOptions *options,
-                           gboolean *would_change,
+                           guint64 given,
+                           guint64 *changed,
                            GError **error);
-void hw_group_change (HwGroup *self, const HwGroupOptions *options);
+/* Takes over the set @changed of @options. */
+void hw_group_change (HwGroup *self, const HwGroupOptions *options, guint64 changed);
 /* The account that has created the group. */
 guint32 hw_group_get_account (const HwGroup *self);
 /* FALSE with NOT_AUTHORIZED unless @caller may work on all of @topics, (nullable), in @log. */

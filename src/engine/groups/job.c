@@ -268,11 +268,11 @@ hw_job_release (HwJob *self)
 static gint64
 get_pause_ms (const HwJob *self)
 {
-  gint64 pause_ms = self->queue->group->retry_ms;
+  gint64 pause_ms = self->queue->group->options.retry_ms;
 
-  for (guint i = 1; i < self->attempts && pause_ms < (gint64) HW_GROUP_RETRY_MS_MAX; i++)
+  for (guint i = 1; i < self->attempts && pause_ms < HW_GROUP_RETRY_MS_MAX; i++)
     pause_ms *= RETRY_FACTOR;
-  return MIN (pause_ms, (gint64) HW_GROUP_RETRY_MS_MAX);
+  return MIN (pause_ms, HW_GROUP_RETRY_MS_MAX);
 }
 
 /* Returns: (transfer full): @reason, shortened between two characters. */
@@ -298,7 +298,7 @@ hw_job_fail (HwJob *self, const HwNackOptions *options)
   g_free (self->reason);
   self->reason = options->reason != NULL ? shorten (options->reason) : NULL;
   self->time_ms = group->groups->tasks->now.real_us / 1000;
-  if (options->is_final || self->attempts >= group->attempts)
+  if (options->is_final || self->attempts >= group->options.attempts)
     {
       hw_job_set_state (self, HW_JOB_FAILED);
       return;

@@ -85,11 +85,8 @@ struct _HwGroup
   guint32 nonce;    /* keeps out the receipts of an earlier group of this name */
   HwFilter *filter; /* owned */
   guint64 start_id; /* the floor when it was created */
-  gboolean is_from_now;
-  gboolean is_by_topic;
-  gboolean is_ordered;
-  guint attempts;
-  guint retry_ms;
+  HwGroupOptions options;
+  GVariant *definition; /* owned: `options` as an `a{sv}`, which has their strings */
 
   guint64 floor;     /* no id up to here belongs into a tail */
   guint64 next_id;   /* the first event that the group has not examined */
@@ -202,9 +199,6 @@ void hw_group_count_done (HwGroup *self);
 void hw_group_count_lost (HwGroup *self, guint64 n);
 void hw_group_count_unknown_loss (HwGroup *self);
 void hw_group_log_losses (HwGroup *self, HwInstant now);
-/* FALSE with INVALID_OPTION. */
-gboolean hw_group_check_range (
-  const char *option, gint64 value, gint64 min, gint64 max, GError **error);
 
 /* --- queue.c --------------------------------------------------------------------------------- */
 
@@ -264,8 +258,6 @@ void hw_worker_unref (HwWorker *self);
 void hw_job_write_receipt (const HwJob *self, char receipt[HW_RECEIPT_SIZE]);
 /* Returns: (nullable): the job whose lease @receipt holds. */
 HwJob *hw_job_find_leased (const HwGroup *group, const char *receipt);
-/* @name: (nullable). FALSE with INVALID_OPTION. */
-gboolean hw_worker_check_name (const char *name, GError **error);
 
 /* --- take.c ---------------------------------------------------------------------------------- */
 

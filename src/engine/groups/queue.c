@@ -38,7 +38,7 @@ hw_tree_peek (GTree *tree)
 static const char *
 get_key (const HwGroup *group, const HwEvent *event)
 {
-  return group->is_by_topic ? hw_event_get_topic (event) : event->principal->name;
+  return group->options.by == HW_BY_TOPIC ? hw_event_get_topic (event) : event->principal->name;
 }
 
 static const char *
@@ -137,7 +137,7 @@ void
 hw_job_queue_schedule (HwJobQueue *self)
 {
   HwGroup *group = self->group;
-  gboolean is_held_up = group->is_ordered && self->n_leases + self->n_retrying > 0;
+  gboolean is_held_up = group->options.is_ordered && self->n_leases + self->n_retrying > 0;
 
   self->is_ready = !is_held_up && (self->tail.length > 0 || g_tree_nnodes (self->waiting) > 0);
   if (self->is_ready)

@@ -17,7 +17,10 @@
 
 #define FLUSH_US 20000
 
-#define DEFINITION_TYPE "(^as^as&s&sbuuuut)"
+/* The options, the account, the nonce and the first floor. Format 3 has the values of its seven
+ * options in place of the dictionary. */
+#define DEFINITION_TYPE   "(a{sv}uut)"
+#define DEFINITION_TYPE_3 "(asasssbuuuut)"
 
 enum
 {
@@ -269,7 +272,8 @@ hw_groups_flush (HwGroups *self)
     {
       HwGroup *group = g_ptr_array_index (self->list, i);
 
-      if (group->is_ordered && group->filled.length > 0 && self->is_durable && commit == NULL)
+      if (group->options.is_ordered && group->filled.length > 0 && self->is_durable &&
+          commit == NULL)
         commit =
           g_memdup2 (&(Commit){ g_rc_box_acquire (self), self->n_flushes + 1 }, sizeof *commit);
       if (!group->is_dirty)
@@ -322,11 +326,8 @@ put_definition (HwGroup *self, char *text)
 void
 hw_group_save_definition (HwGroup *self)
 {
-  HwGroupOptions options = hw_group_get_options (self);
   g_autoptr (GVariant) value = g_variant_ref_sink (
-    g_variant_new (DEFINITION_TYPE, options.topics, options.types, options.from, options.by,
-                   self->is_ordered, self->attempts, self->retry_ms, self->account, self->nonce,
-                   self->start_id));
+    g_variant_new ("(@a{sv}uut)", self->definition, self->account, self->nonce, self->start_id));
 
   hw_group_touch (self);
   put_definition (self, g_variant_print (value, FALSE));
@@ -356,32 +357,51 @@ parse_numbers (const char *line, guint64 *numbers, guint n)
   return TRUE;
 }
 
+/* Returns: (transfer full) (nullable): a DEFINITION_TYPE. */
+static GVariant *
+parse_definition (const char *text)
+{
+  static const char *const keys[] = { "topics",  "types",    "from",    "by",
+                                      "ordered", "attempts", "retry-ms" };
+  g_autoptr (GVariant) old =
+               g_variant_parse (G_VARIANT_TYPE (DEFINITION_TYPE_3), text, NULL, NULL, NULL);
+  GVariantBuilder converted;
+
+  if (old == NULL)
+    return g_variant_parse (G_VARIANT_TYPE (DEFINITION_TYPE), text, NULL, NULL, NULL);
+  g_variant_builder_init (&converted, G_VARIANT_TYPE (DEFINITION_TYPE));
+  g_variant_builder_open (&converted, G_VARIANT_TYPE_VARDICT);
+  for (gsize i = 0; i < g_variant_n_children (old); i++)
+    {
+      g_autoptr (GVariant) value = g_variant_get_child_value (old, i);
+
+      if (i == G_N_ELEMENTS (keys))
+        g_variant_builder_close (&converted);
+      if (i < G_N_ELEMENTS (keys))
+        g_variant_builder_add (&converted, "{sv}", keys[i], value);
+      else
+        g_variant_builder_add_value (&converted, value);
+    }
+  return g_variant_ref_sink (g_variant_builder_end (&converted));
+}
+
 static gboolean
 load_definition (HwGroups *groups, const char *name, const char *text)
 {
-  g_autoptr (GVariant) value =
-               g_variant_parse (G_VARIANT_TYPE ("(asasssbuuuut)"), text, NULL, NULL, NULL);
-  g_auto (GStrv) topics = NULL;
-  g_auto (GStrv) types = NULL;
-  guint32 attempts, retry_ms, account, nonce;
-  HwGroupOptions options;
-  guint64 start_id;
-  HwGroup *group;
+  g_autoptr (GVariant) value = parse_definition (text);
+  g_autoptr (GVariant) dict = value != NULL ? g_variant_get_child_value (value, 0) : NULL;
+  HwGroupOptions options = { 0 };
+  HwGroup *group = NULL;
 
-  if (value == NULL)
+  hw_fields_init (hw_group_option_fields, &options);
+  if (dict != NULL && hw_fields_parse (dict, hw_group_option_fields, &options, NULL, NULL) &&
+      hw_group_options_check (&options, NULL))
+    group = hw_group_new (groups, name, &options);
+  hw_fields_clear (hw_group_option_fields, &options);
+  if (group == NULL)
     return FALSE;
-  g_variant_get (value, DEFINITION_TYPE, &topics, &types, &options.from, &options.by,
-                 &options.ordered, &attempts, &retry_ms, &account, &nonce, &start_id);
-  options.topics = (const char *const *) topics;
-  options.types = (const char *const *) types;
-  options.attempts = attempts;
-  options.retry_ms = retry_ms;
-  if (!hw_group_options_check (&options, NULL))
-    return FALSE;
-  group = hw_group_new (groups, name, &options);
-  group->account = account;
-  group->nonce = nonce;
-  group->start_id = group->floor = MIN (start_id, groups->log->last_id);
+  g_variant_get (value, DEFINITION_TYPE, NULL, &group->account, &group->nonce, &group->start_id);
+  group->start_id = group->floor = MIN (group->start_id, groups->log->last_id);
   hw_groups_insert (groups, group);
   return TRUE;
 }

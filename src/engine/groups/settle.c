@@ -72,33 +72,14 @@ check_receipts (const char *const *receipts, GError **error)
   Receipt receipt;
 
   for (guint i = 0; receipts[i] != NULL; i++)
-    {
-      if (i == HW_RECEIPTS_MAX)
-        {
-          hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, HW_RECEIPTS_MAX,
-                                   "too many receipts; at most %d are allowed in one request",
-                                   HW_RECEIPTS_MAX);
-          return FALSE;
-        }
-      if (!parse_receipt (receipts[i], &receipt))
-        {
-          g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                       "receipt number %u is not valid; pass the \"receipt\" of a job unchanged",
-                       i + 1);
-          return FALSE;
-        }
-    }
+    if (!parse_receipt (receipts[i], &receipt))
+      {
+        g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                     "receipt number %u is not valid; pass the \"receipt\" of a job unchanged",
+                     i + 1);
+        return FALSE;
+      }
   return TRUE;
-}
-
-gboolean
-hw_worker_check_name (const char *name, GError **error)
-{
-  if (name == NULL || strlen (name) <= HW_WORKER_NAME_MAX)
-    return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, HW_WORKER_NAME_MAX,
-                           "the name of the worker is longer than %d bytes", HW_WORKER_NAME_MAX);
-  return FALSE;
 }
 
 /* --- Leases ---------------------------------------------------------------------------------- */
@@ -116,7 +97,7 @@ hw_group_ack (HwGroup *self, const char *const *receipts, HwInstant now, GError 
 
       if (job == NULL)
         continue;
-      if (holds_lease || !self->is_ordered || !hw_job_has_lease (job))
+      if (holds_lease || !self->options.is_ordered || !hw_job_has_lease (job))
         hw_job_finish (job);
       else if (job->state == HW_JOB_IN_FLIGHT)
         {
@@ -139,8 +120,7 @@ check_nack (const HwNackOptions *options, GError **error)
                            "delay or with \"retry\" set to false");
       return FALSE;
     }
-  return options->delay_ms == HW_UNSET ||
-         hw_group_check_range ("delay-ms (delayMs)", options->delay_ms, 0, HW_LEASE_MS_MAX, error);
+  return TRUE;
 }
 
 gboolean
@@ -169,10 +149,10 @@ hw_group_nack (HwGroup *self,
   return TRUE;
 }
 
-GPtrArray *
+const char **
 hw_group_extend (HwGroup *self,
                  const char *const *receipts,
-                 gint64 lease_ms,
+                 guint lease_ms,
                  const char *worker,
                  HwInstant now,
                  GError **error)
@@ -180,9 +160,7 @@ hw_group_extend (HwGroup *self,
   GPtrArray *expired;
   HwWorker *holder;
 
-  if (!check_receipts (receipts, error) || !hw_worker_check_name (worker, error) ||
-      (lease_ms != HW_UNSET &&
-       !hw_group_check_range ("lease-ms (leaseMs)", lease_ms, 1, HW_LEASE_MS_MAX, error)))
+  if (!check_receipts (receipts, error))
     return NULL;
   self->groups->tasks->now = now;
   expired = g_ptr_array_new ();
@@ -197,13 +175,14 @@ hw_group_extend (HwGroup *self,
           continue;
         }
       if (lease_ms != HW_UNSET)
-        job->lease_ms = (guint) lease_ms;
+        job->lease_ms = lease_ms;
       if (worker != NULL)
         hw_job_set_worker (job, holder);
       hw_job_set_state (job, job->state);
     }
   hw_worker_unref (holder);
-  return expired;
+  g_ptr_array_add (expired, NULL);
+  return (const char **) g_ptr_array_free (expired, FALSE);
 }
 
 void

@@ -29,7 +29,7 @@ struct _HwJobTake
   gboolean is_due; /* its time to wait for a job is up */
   guint64 flush;   /* the number of the flush whose commit it waits for; 0: none */
   GError *error;   /* owned, nullable */
-  HwTakeDone done;
+  HwReplyFunc done;
   gpointer user_data; /* borrowed */
 };
 
@@ -102,7 +102,7 @@ on_answer (gpointer owner, HwInstant now)
 {
   HwJobTake *self = owner;
   HwGroup *group = self->group;
-  HwTaken taken = { (const HwLeasedJob *) self->jobs->data, self->jobs->len };
+  HwReply taken = { .items = self->jobs };
 
   if (group != NULL)
     {
@@ -189,7 +189,7 @@ complete (HwJobTake *self)
   HwGroups *groups = self->group->groups;
 
   move_to (self, &self->group->filled);
-  if (self->jobs->len == 0 || !self->group->is_ordered || !groups->is_durable)
+  if (self->jobs->len == 0 || !self->group->options.is_ordered || !groups->is_durable)
     {
       answer (self);
       return;
@@ -210,7 +210,7 @@ start (HwJobTake *self, HwJob *job)
   hw_job_queue_unschedule (job->queue);
   job->queue->turn = ++group->last_turn;
   job->token = ++group->last_token;
-  job->lease_ms = (guint) self->options.lease_ms;
+  job->lease_ms = self->options.lease_ms;
   hw_job_set_state (job, HW_JOB_IN_FLIGHT);
   hw_job_set_worker (job, self->worker);
   hw_job_write_receipt (job, delivery.receipt);
@@ -316,29 +316,18 @@ on_due (gpointer owner, HwInstant now)
   hw_groups_wake (self->group->groups);
 }
 
-gboolean
-hw_take_options_check (const HwTakeOptions *self, GError **error)
-{
-  return hw_group_check_range ("max", self->max, 1, HW_TAKE_JOBS_MAX, error) &&
-         hw_group_check_range ("wait-ms (waitMs)", self->wait_ms, 0, HW_TAKE_WAIT_MS_MAX, error) &&
-         hw_group_check_range ("lease-ms (leaseMs)", self->lease_ms, 1, HW_LEASE_MS_MAX, error) &&
-         hw_worker_check_name (self->worker, error);
-}
-
 HwJobTake *
 hw_group_take (HwGroup *self,
                const HwCaller *caller,
                const HwTakeOptions *options,
                HwInstant now,
-               HwTakeDone done,
+               HwReplyFunc done,
                gpointer user_data,
                GError **error)
 {
   HwStanding *standing = caller->standing;
   HwJobTake *take;
 
-  if (!hw_take_options_check (options, error))
-    return NULL;
   if (self->takes.length >= TAKES_MAX)
     {
       hw_set_error_with_limit (error, HW_ERROR_BUSY, TAKES_MAX,
@@ -362,7 +351,8 @@ hw_group_take (HwGroup *self,
     take->standing = hw_standing_ref (standing);
   take->tasks->now = now;
   move_to (take, &self->takes);
-  hw_tasks_add (take->tasks, &take->task, now.monotonic_us + options->wait_ms * 1000, on_due, take);
+  hw_tasks_add (take->tasks, &take->task,
+                now.monotonic_us + options->wait_ms * G_TIME_SPAN_MILLISECOND, on_due, take);
   hw_groups_wake (self->groups);
   return take;
 }

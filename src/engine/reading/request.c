@@ -4,9 +4,9 @@
 #include "engine/reading/request.h"
 
 #include "base/error.h"
+#include "base/fields-json.h"
 #include "base/names.h"
 #include "base/timestamp.h"
-#include "engine/options.h"
 
 #include <string.h>
 
@@ -23,7 +23,7 @@ typedef enum
 
 typedef struct
 {
-  HwOptionSpec spec;
+  HwField spec;
   guint calls;           /* HwReadCall bits */
   guint modes;           /* bits by HwMode; 0: all modes */
   const char *parameter; /* nullable: the name in URLs, if it differs from the key */
@@ -39,36 +39,36 @@ typedef struct
 /* The parameters of a URL are checked in this order, which decides between several errors. */
 /* clang-format off */
 static const Row rows[] = {
-  { { "max-queued", HW_OPTION_UINT32, AT (options.max_queued), 1, HW_MAX_QUEUED_MAX },
+  { { "max-queued", HW_FIELD_UINT32, AT (options.max_queued), 1, HW_MAX_QUEUED_MAX },
     STREAMS, IN_STREAM, "maxQueued" },
-  { { "mode", HW_OPTION_WORD, AT (options.mode), .words = hw_mode_names }, STREAMS },
-  { { "last-event-id", HW_OPTION_UINT64, AT (options.cursor.last_event_id), 0, HW_ID_MAX },
+  { { "mode", HW_FIELD_WORD, AT (options.mode), .words = hw_mode_names }, STREAMS },
+  { { "last-event-id", HW_FIELD_UINT64, AT (options.cursor.last_event_id), 0, HW_ID_MAX },
     STREAMS | HW_READ_LOG, .parameter = "after", SYNTAX_POSITION },
-  { { "epoch", HW_OPTION_STRING, AT (options.cursor.epoch), 1, HW_EPOCH_MAX, "A-Z a-z 0-9 _ -" },
+  { { "epoch", HW_FIELD_STRING, AT (options.cursor.epoch), 1, HW_EPOCH_MAX, "A-Z a-z 0-9 _ -" },
     HW_READ_SUBSCRIBE | HW_READ_FETCH },
-  { { "patterns", HW_OPTION_STRV, AT (patterns), 0, HW_PATTERNS_MAX },
+  { { "patterns", HW_FIELD_STRV, AT (patterns), 0, HW_PATTERNS_MAX },
     HW_READ_FETCH | HW_READ_EVENTS | HW_READ_LOG | HW_READ_VALUES, .parameter = "topic" },
-  { { "types", HW_OPTION_STRV, AT (types), 0, HW_TYPES_MAX },
+  { { "types", HW_FIELD_STRV, AT (types), 0, HW_TYPES_MAX },
     HISTORY | HW_READ_VALUES, .syntax = SYNTAX_COMMAS },
-  { { "last", HW_OPTION_UINT64, AT (options.range.last), 0, HW_ID_MAX }, HISTORY },
-  { { "since", HW_OPTION_UINT64, AT (options.range.since_us), 0, G_MAXINT64 },
+  { { "last", HW_FIELD_UINT64, AT (options.range.last), 0, HW_ID_MAX }, HISTORY },
+  { { "since", HW_FIELD_UINT64, AT (options.range.since_us), 0, G_MAXINT64 },
     HISTORY, .syntax = SYNTAX_TIME },
-  { { "until", HW_OPTION_UINT64, AT (options.range.until_us), 1, G_MAXINT64 },
+  { { "until", HW_FIELD_UINT64, AT (options.range.until_us), 1, G_MAXINT64 },
     HISTORY, .syntax = SYNTAX_TIME },
-  { { "before", HW_OPTION_UINT64, AT (options.range.before_id), 1, HW_ID_MAX + 1 }, HISTORY },
-  { { "follow", HW_OPTION_BOOLEAN, AT (follow) }, STREAMS },
-  { { "values", HW_OPTION_BOOLEAN, AT (options.cursor.wants_values) }, STREAMS | HW_READ_FETCH },
-  { { "snapshot", HW_OPTION_BOOLEAN, AT (options.wants_snapshot) }, HW_READ_EVENTS },
-  { { "fair", HW_OPTION_BOOLEAN, AT (options.is_fair) }, STREAMS, IN_ROUTED },
-  { { "budget-bytes", HW_OPTION_UINT64, AT (options.route.budget_bytes), 1, HW_ID_MAX },
+  { { "before", HW_FIELD_UINT64, AT (options.range.before_id), 1, HW_ID_MAX + 1 }, HISTORY },
+  { { "follow", HW_FIELD_BOOLEAN, AT (follow) }, STREAMS },
+  { { "values", HW_FIELD_BOOLEAN, AT (options.cursor.wants_values) }, STREAMS | HW_READ_FETCH },
+  { { "snapshot", HW_FIELD_BOOLEAN, AT (options.wants_snapshot) }, HW_READ_EVENTS },
+  { { "fair", HW_FIELD_BOOLEAN, AT (options.is_fair) }, STREAMS, IN_ROUTED },
+  { { "budget-bytes", HW_FIELD_UINT64, AT (options.route.budget_bytes), 1, HW_ID_MAX },
     HW_READ_SUBSCRIBE, IN_ROUTED },
-  { { "eviction", HW_OPTION_WORD, AT (options.route.eviction), .words = hw_eviction_names },
+  { { "eviction", HW_FIELD_WORD, AT (options.route.eviction), .words = hw_eviction_names },
     STREAMS, IN_ROUTED },
-  { { "scope", HW_OPTION_STRING, AT (scope), 0, HW_PRINCIPAL_MAX }, STREAMS, IN_ROUTED },
-  { { "scope-system", HW_OPTION_BOOLEAN, AT (scope_system) }, HW_READ_SUBSCRIBE, IN_ROUTED },
-  { { "gate", HW_OPTION_STRING, AT (gate), 1, HW_CLIENT_MAX, "A-Z a-z 0-9 . _ : -" },
+  { { "scope", HW_FIELD_STRING, AT (scope), 0, HW_PRINCIPAL_MAX }, STREAMS, IN_ROUTED },
+  { { "scope-system", HW_FIELD_BOOLEAN, AT (scope_system) }, HW_READ_SUBSCRIBE, IN_ROUTED },
+  { { "gate", HW_FIELD_STRING, AT (gate), 1, HW_CLIENT_MAX, "A-Z a-z 0-9 . _ : -" },
     HW_READ_SUBSCRIBE },
-  { { "timeout-ms", HW_OPTION_UINT32, AT (timeout_ms), 0, HW_FETCH_WAIT_MAX_MS }, HW_READ_FETCH },
+  { { "timeout-ms", HW_FIELD_UINT32, AT (timeout_ms), 0, HW_FETCH_WAIT_MAX_MS }, HW_READ_FETCH },
 };
 /* clang-format on */
 
@@ -143,14 +143,14 @@ keep (HwSubscribeRequest *self, GVariant *variant)
 gboolean
 hw_subscribe_request_set_dict (HwSubscribeRequest *self, GVariant *dictionary, GError **error)
 {
-  HwOptionSpec specs[G_N_ELEMENTS (rows) + 1] = { 0 };
+  HwField specs[G_N_ELEMENTS (rows) + 1] = { 0 };
   guint64 given = 0;
   guint n = 0;
 
   for (guint i = 0; i < G_N_ELEMENTS (rows); i++)
     if ((rows[i].calls & self->call) != 0)
       specs[n++] = rows[i].spec;
-  if (!hw_options_parse (keep (self, dictionary), specs, self, &given, error))
+  if (!hw_fields_parse (keep (self, dictionary), specs, self, &given, error))
     return FALSE;
   for (guint i = 0; i < n; i++)
     if ((given & (G_GUINT64_CONSTANT (1) << i)) != 0)
@@ -184,34 +184,11 @@ hw_subscribe_request_list_parameters (HwReadCall call)
 static GVariant *
 refuse_text (const Row *row, const char *text, const char *expected, GError **error)
 {
-  g_autofree char *shown = g_utf8_substring (text, 0, MIN (g_utf8_strlen (text, -1), 64));
+  g_autofree char *shown = hw_field_quote (text);
 
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "option \"%s\" is \"%s\"; %s",
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "option \"%s\" is %s; %s",
                get_parameter (row), shown, expected);
   return NULL;
-}
-
-static GVariant *
-convert_boolean (const Row *row, const char *text, GError **error)
-{
-  if (!g_str_equal (text, "0") && !g_str_equal (text, "1"))
-    return refuse_text (row, text, "expected 0 or 1", error);
-  return g_variant_new_boolean (*text == '1');
-}
-
-static GVariant *
-convert_number (const Row *row, const char *text, GError **error)
-{
-  gboolean is_wide = row->spec.type == HW_OPTION_UINT64;
-  g_autofree char *expected = NULL;
-  guint64 number;
-
-  if (g_ascii_string_to_unsigned (text, 10, 0, is_wide ? G_MAXUINT64 : G_MAXUINT32, &number, NULL))
-    return is_wide ? g_variant_new_uint64 (number) : g_variant_new_uint32 ((guint32) number);
-  expected = g_strdup_printf ("expected a number from %" G_GUINT64_FORMAT " to %" G_GUINT64_FORMAT
-                              ", such as 20",
-                              row->spec.minimum, row->spec.maximum);
-  return refuse_text (row, text, expected, error);
 }
 
 static GVariant *
@@ -263,20 +240,9 @@ convert (HwSubscribeRequest *self, const Row *row, const char *text, HwInstant n
     return convert_position (self, row, text, error);
   if (row->syntax == SYNTAX_TIME)
     return convert_time (row, text, now, error);
-  switch (row->spec.type)
-    {
-    case HW_OPTION_BOOLEAN:
-      return convert_boolean (row, text, error);
-    case HW_OPTION_UINT32:
-    case HW_OPTION_UINT64:
-      return convert_number (row, text, error);
-    case HW_OPTION_STRV:
-      return convert_list (self, row, text);
-    case HW_OPTION_STRING:
-    case HW_OPTION_WORD:
-    default:
-      return g_variant_new_string (text);
-    }
+  if (row->spec.type == HW_FIELD_STRV)
+    return convert_list (self, row, text);
+  return hw_field_parse_text (&row->spec, get_parameter (row), text, error);
 }
 
 static const Row *
@@ -297,14 +263,14 @@ hw_subscribe_request_set_text (
 
   g_return_val_if_fail (row != NULL, FALSE);
 
-  if ((self->given & bit_of (row)) != 0 && row->spec.type != HW_OPTION_STRV)
+  if ((self->given & bit_of (row)) != 0 && row->spec.type != HW_FIELD_STRV)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "option \"%s\" is given twice",
                    parameter);
       return FALSE;
     }
   /* An empty string is a valid scope, so a missing value must not stand for one. */
-  if (text == NULL && row->spec.type == HW_OPTION_STRING)
+  if (text == NULL && row->spec.type == HW_FIELD_STRING)
     {
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                    "option \"%s\" has no value; expected UTF-8 text", parameter);

@@ -579,7 +579,7 @@ hw_schedule_list (HwSchedule *self,
 typedef struct
 {
   guint count;
-  HwCancelDone done;
+  HwReplyFunc done;
   gpointer user_data; /* borrowed */
 } Cancellation;
 
@@ -588,19 +588,20 @@ on_cancelled (const GError *error, gpointer user_data)
 {
   g_autofree Cancellation *self = user_data;
 
-  self->done (self->count, error, self->user_data);
+  self->done (error == NULL ? &(HwReply){ .n_cancelled = self->count } : NULL, error,
+              self->user_data);
 }
 
 void
 hw_schedule_cancel (
-  HwSchedule *self, const guint32 *account, const char *key, HwCancelDone done, gpointer user_data)
+  HwSchedule *self, const guint32 *account, const char *key, HwReplyFunc done, gpointer user_data)
 {
   g_autoptr (GPtrArray) found = g_ptr_array_new ();
   g_autoptr (GError) error = NULL;
 
   if (!check_storage (self, &error))
     {
-      done (0, error, user_data);
+      done (NULL, error, user_data);
       return;
     }
   for (GTreeNode *at = g_tree_node_first (self->items); at != NULL; at = g_tree_node_next (at))

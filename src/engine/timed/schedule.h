@@ -13,23 +13,6 @@ G_BEGIN_DECLS
  */
 typedef struct _HwSchedule HwSchedule;
 
-/* A place in the order of the scheduled events. All zeros is before the first. */
-typedef struct
-{
-  gint64 at_ms;
-  guint64 number;
-} HwSchedulePosition;
-
-typedef struct
-{
-  HwSchedulePosition position;
-  const char *key; /* borrowed, nullable */
-  HwEvent *event;  /* borrowed; has no id */
-} HwScheduled;
-
-/* @error: (nullable). */
-typedef void (*HwCancelDone) (guint count, const GError *error, gpointer user_data);
-
 /* A schedule calls these functions of the engine. */
 typedef struct
 {
@@ -53,15 +36,17 @@ void hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, 
 /* FALSE with INVALID_OPTION if the members of @batch for scheduling do not go together. */
 gboolean hw_schedule_check (const HwBatch *batch, HwInstant now, GError **error);
 
-/* @account: (nullable): only its events. See hw_engine_list_scheduled(). */
+/* Lists at most @limit events and 1 MiB, but at least one. @account: (nullable): only its events.
+ * @has_more: (out). Returns: (transfer full) (element-type HwScheduled). */
 GArray *hw_schedule_list (HwSchedule *self,
                           const guint32 *account,
                           HwSchedulePosition after,
                           guint limit,
                           gboolean *has_more);
-/* See hw_engine_cancel_scheduled(). */
+/* @key: (nullable): NULL cancels all. Calls @done once that is on the disk, maybe before this
+ * returns. */
 void hw_schedule_cancel (
-  HwSchedule *self, const guint32 *account, const char *key, HwCancelDone done, gpointer user_data);
+  HwSchedule *self, const guint32 *account, const char *key, HwReplyFunc done, gpointer user_data);
 /* @self: (nullable). */
 guint hw_schedule_count (const HwSchedule *self);
 

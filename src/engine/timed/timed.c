@@ -123,60 +123,6 @@ hw_timed_clear (HwBusEntry *entry)
   g_clear_pointer (&entry->schedule, hw_schedule_free);
 }
 
-/* --- Verbs ----------------------------------------------------------------------------------- */
-
-/* @own: (out): the account of @caller. Returns: (nullable): @own; NULL if the caller sees all. */
-static const guint32 *
-choose_account (HwEngine *self, const HwCaller *caller, const HwBus *bus, guint32 *own)
-{
-  *own = hw_caller_get_account (caller);
-  return hw_rights_ask (&self->rights, caller, HW_VERB_MANAGE, bus->log->name, bus->log->creator)
-             ->is_all
-           ? NULL
-           : own;
-}
-
-GArray *
-hw_engine_list_scheduled (HwEngine *self,
-                          const HwCaller *caller,
-                          HwBus *bus,
-                          HwSchedulePosition after,
-                          guint limit,
-                          HwInstant now,
-                          gboolean *has_more,
-                          GError **error)
-{
-  guint32 own;
-  const guint32 *account = choose_account (self, caller, bus, &own);
-
-  if (account != NULL &&
-      !hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_PUBLISH, now, error))
-    return NULL;
-  return hw_schedule_list (hw_timed_ensure_schedule (bus->hooks.data), account, after, limit,
-                           has_more);
-}
-
-void
-hw_engine_cancel_scheduled (HwEngine *self,
-                            const HwCaller *caller,
-                            HwBus *bus,
-                            const char *key,
-                            HwInstant now,
-                            HwCancelDone done,
-                            gpointer user_data)
-{
-  g_autoptr (GError) error = NULL;
-  guint32 own;
-  const guint32 *account = choose_account (self, caller, bus, &own);
-
-  if ((account == NULL ||
-       hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_PUBLISH, now, &error)) &&
-      (key == NULL || hw_key_check (key, &error)))
-    hw_schedule_cancel (hw_timed_ensure_schedule (bus->hooks.data), account, key, done, user_data);
-  else
-    done (0, error, user_data);
-}
-
 guint
 hw_engine_count_scheduled (HwEngine *self)
 {

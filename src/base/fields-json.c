@@ -1,0 +1,461 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "base/fields-json.h"
+
+#include "base/digits.h"
+#include "base/error.h"
+#include "base/names.h"
+#include "base/units.h"
+
+#include <string.h>
+
+/* A reply adds a few levels around the data of an event. */
+#define REPLY_DEPTH_MAX (HW_JSON_DEPTH_MAX + 8)
+
+static const char *const type_names[] = {
+  [HW_FIELD_BOOLEAN] = "true or false",
+  [HW_FIELD_UINT32] = "a non-negative integer",
+  [HW_FIELD_UINT64] = "a non-negative integer",
+  [HW_FIELD_STRING] = "a string",
+  [HW_FIELD_STRV] = "an array of strings",
+  [HW_FIELD_IDS] = "an array of non-negative integers",
+};
+
+/* --- From JSON to a GVariant ----------------------------------------------------------------- */
+
+/* These return (transfer floating) (nullable): NULL if @json has another type. */
+
+static GVariant *read_value (const HwField *field, const HwJson *json);
+
+static GVariant *
+read_number (const HwField *field, const HwJson *json)
+{
+  guint64 number;
+
+  if (!hw_json_get_uint (json, field->type == HW_FIELD_UINT32 ? G_MAXUINT32 : G_MAXUINT64, &number))
+    return NULL;
+  if (field->type == HW_FIELD_TIME)
+    return g_variant_new_int64 ((gint64) (number * G_TIME_SPAN_MILLISECOND));
+  return field->type == HW_FIELD_UINT32 ? g_variant_new_uint32 ((guint32) number)
+                                        : g_variant_new_uint64 (number);
+}
+
+/* @is_tuple: the values follow each other without their keys, so none may be missing. */
+static gboolean
+read_members (const HwField *fields, const HwJson *json, gboolean is_tuple, GVariantBuilder *to)
+{
+  for (const HwField *at = fields; at->key != NULL; at++)
+    {
+      HwJson member = *json;
+      GVariant *value = NULL;
+
+      if (at->type == HW_FIELD_STRUCT && !read_members (at->fields, json, is_tuple, to))
+        return FALSE;
+      if (at->type == HW_FIELD_STRUCT)
+        continue;
+      if ((at->flags & HW_FIELD_WHOLE_BODY) == 0 && json->type != HW_JSON_OBJECT)
+        return FALSE;
+      if ((at->flags & HW_FIELD_WHOLE_BODY) != 0 ||
+          hw_json_get_member (json, hw_field_get_json_name (at), &member))
+        value = read_value (at, &member);
+      else if ((at->flags & HW_FIELD_OPTIONAL) != 0)
+        value = hw_field_get_default (at);
+      else if (!is_tuple && (at->flags & HW_FIELD_REQUIRED) == 0)
+        continue;
+      if (value == NULL)
+        return FALSE;
+      g_variant_builder_add_value (to, is_tuple ? value : g_variant_new ("{sv}", at->key, value));
+    }
+  return TRUE;
+}
+
+static GVariant *
+read_object (const HwField *fields, const HwJson *json, gboolean is_tuple)
+{
+  g_auto (GVariantBuilder) members =
+            G_VARIANT_BUILDER_INIT (is_tuple ? G_VARIANT_TYPE_TUPLE : G_VARIANT_TYPE_VARDICT);
+
+  return read_members (fields, json, is_tuple, &members) ? g_variant_builder_end (&members) : NULL;
+}
+
+static GVariant *
+read_array (const HwField *field, const HwJson *json)
+{
+  const HwField scalar = { .type =
+                             field->type == HW_FIELD_IDS ? HW_FIELD_UINT64 : HW_FIELD_STRING };
+  g_autoptr (GString) signature = g_string_new (NULL);
+  g_auto (GVariantBuilder) array = { 0 };
+  HwJsonIter iter;
+  HwJson element;
+
+  if (json->type != HW_JSON_ARRAY)
+    return NULL;
+  hw_field_append_signature (field, "s", signature);
+  g_variant_builder_init (&array, G_VARIANT_TYPE (signature->str));
+  hw_json_iter_init (&iter, json);
+  while (hw_json_iter_next (&iter, NULL, &element))
+    {
+      GVariant *value = field->fields != NULL
+                          ? read_object (field->fields, &element, field->type == HW_FIELD_TUPLES)
+                          : read_value (&scalar, &element);
+
+      if (value == NULL)
+        return NULL;
+      g_variant_builder_add_value (&array, value);
+    }
+  return g_variant_builder_end (&array);
+}
+
+static GVariant *
+read_value (const HwField *field, const HwJson *json)
+{
+  gboolean is_true;
+  char *text;
+
+  switch (field->type)
+    {
+    case HW_FIELD_BOOLEAN:
+      return hw_json_get_boolean (json, &is_true) ? g_variant_new_boolean (is_true) : NULL;
+    case HW_FIELD_UINT32:
+    case HW_FIELD_UINT64:
+    case HW_FIELD_TIME:
+      return read_number (field, json);
+    case HW_FIELD_WORD:
+    case HW_FIELD_STRING:
+      text = hw_json_dup_string (json, NULL);
+      return text != NULL ? g_variant_new_take_string (text) : NULL;
+    case HW_FIELD_EVENT:
+      return g_variant_new_take_string (g_strndup (json->text, json->length));
+    case HW_FIELD_STRV:
+    case HW_FIELD_IDS:
+    case HW_FIELD_TUPLES:
+    case HW_FIELD_DICTS:
+      return read_array (field, json);
+    case HW_FIELD_STRUCT:
+    default:
+      g_assert_not_reached ();
+    }
+}
+
+GVariant *
+hw_dict_from_json (const HwField *fields, const char *text)
+{
+  HwJson json;
+
+  if (fields->key == NULL)
+    return g_variant_new ("a{sv}", NULL);
+  if (!hw_json_validate (text, strlen (text), REPLY_DEPTH_MAX, &json, NULL))
+    return NULL;
+  return read_object (fields, &json, FALSE);
+}
+
+/* --- From a request to a struct -------------------------------------------------------------- */
+
+/* Returns: FALSE. */
+static gboolean
+refuse (const HwField *field, const char *problem, const char *detail, GError **error)
+{
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "option \"%s\" %s%s",
+               hw_field_get_json_name (field), problem, detail);
+  return FALSE;
+}
+
+/* @problem: such as "unknown member". */
+static void
+refuse_with_members (const HwField *fields, const char *problem, GError **error)
+{
+  g_autoptr (GString) known = g_string_new (NULL);
+
+  for (const HwField *at = fields; at->key != NULL; at++)
+    g_string_append_printf (known, "%s%s", at > fields ? ", " : "", hw_field_get_json_name (at));
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "%s; valid members: %s", problem,
+               known->str);
+}
+
+static const HwField *
+find_member (const HwField *fields, const HwJson *name, GError **error)
+{
+  g_autofree char *text = NULL;
+  g_autofree char *quoted = NULL;
+  g_autofree char *problem = NULL;
+
+  for (const HwField *at = fields; at->key != NULL; at++)
+    if (hw_json_string_equals (name, hw_field_get_json_name (at)))
+      return at;
+  text = g_strndup (name->text + 1, name->length - 2);
+  quoted = hw_field_quote (text);
+  problem = g_strconcat ("unknown member ", quoted, NULL);
+  refuse_with_members (fields, problem, error);
+  return NULL;
+}
+
+/* @value: a string or a list. */
+static gboolean
+is_empty (GVariant *value)
+{
+  return g_variant_is_container (value) ? g_variant_n_children (value) == 0
+                                        : *g_variant_get_string (value, NULL) == '\0';
+}
+
+/* @held: gets the variant that the strings of the member point into. */
+static gboolean
+parse_member (
+  const HwField *field, const HwJson *json, gpointer values, GPtrArray *held, GError **error)
+{
+  const char *name = hw_field_get_json_name (field);
+  GVariant *value;
+  guint64 number;
+
+  /* The error has the range even if the number is too large for its type. */
+  if (field->type == HW_FIELD_UINT32 && hw_json_get_uint (json, G_MAXUINT64, &number) &&
+      !hw_field_check_range (field, name, number, error))
+    return FALSE;
+  value = read_value (field, json);
+  /* This is none of the words, so the error lists them. */
+  if (value == NULL && field->type == HW_FIELD_WORD)
+    value = g_variant_new_take_string (g_strndup (json->text, json->length));
+  if (value == NULL)
+    return refuse (field, "must be ", type_names[field->type], error);
+  g_ptr_array_add (held, g_variant_ref_sink (value));
+  if ((field->flags & HW_FIELD_NOT_EMPTY) != 0 && is_empty (value))
+    return refuse (field, "is empty; ",
+                   field->type == HW_FIELD_STRV ? "list at least one, or omit it to select all"
+                                                : "give a value, or omit it for the default",
+                   error);
+  return hw_field_set (field, name, value, values, error);
+}
+
+GPtrArray *
+hw_fields_parse_json (
+  const HwJson *object, const HwField *fields, gpointer values, guint64 *given, GError **error)
+{
+  g_autoptr (GPtrArray) held = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
+  guint64 seen = 0;
+  HwJsonIter iter;
+  HwJson name, json;
+
+  if (object->type != HW_JSON_OBJECT)
+    {
+      refuse_with_members (fields, "the body must be a JSON object", error);
+      return NULL;
+    }
+  hw_json_iter_init (&iter, object);
+  while (hw_json_iter_next (&iter, &name, &json))
+    {
+      const HwField *field = find_member (fields, &name, error);
+
+      if (field == NULL)
+        return NULL;
+      if ((seen & hw_field_get_bit (field, fields)) != 0)
+        {
+          refuse (field, "is given twice", "", error);
+          return NULL;
+        }
+      if (!parse_member (field, &json, values, held, error))
+        return NULL;
+      seen |= hw_field_get_bit (field, fields);
+    }
+  if (given != NULL)
+    *given = seen;
+  return hw_fields_check_required (fields, seen, error) ? g_steal_pointer (&held) : NULL;
+}
+
+GVariant *
+hw_field_parse_text (const HwField *self, const char *name, const char *text, GError **error)
+{
+  gboolean is_boolean = self->type == HW_FIELD_BOOLEAN;
+  guint64 type_max = self->type == HW_FIELD_UINT64 ? G_MAXUINT64 : G_MAXUINT32;
+  g_autofree char *quoted = NULL;
+  guint64 number;
+
+  if (self->type == HW_FIELD_STRING || self->type == HW_FIELD_WORD)
+    return g_variant_new_string (text);
+  if (is_boolean && (g_str_equal (text, "0") || g_str_equal (text, "1")))
+    return g_variant_new_boolean (*text == '1');
+  if (!is_boolean && hw_unit_parse (text, HW_UNIT_COUNT, 0, type_max, &number, NULL))
+    return self->type == HW_FIELD_UINT64 ? g_variant_new_uint64 (number)
+                                         : g_variant_new_uint32 ((guint32) number);
+  quoted = hw_field_quote (text);
+  if (is_boolean)
+    g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "option \"%s\" is %s; expected 0 or 1",
+                 name, quoted);
+  else
+    g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                 "option \"%s\" is %s; expected a number from %" G_GUINT64_FORMAT
+                 " to %" G_GUINT64_FORMAT ", such as 20",
+                 name, quoted, self->minimum, self->maximum > 0 ? self->maximum : type_max);
+  return NULL;
+}
+
+/* --- From a struct to JSON ------------------------------------------------------------------- */
+
+/* Starts a member or an element. */
+static GString *
+separate (GString *json)
+{
+  char last = json->str[json->len - 1];
+
+  return last == '{' || last == '[' ? json : g_string_append_c (json, ',');
+}
+
+/* @text: (nullable). */
+static void
+append_string (GString *json, const char *text)
+{
+  hw_json_append_string (json, text != NULL ? text : "", text != NULL ? strlen (text) : 0);
+}
+
+static void
+append_name (GString *json, const char *name)
+{
+  append_string (separate (json), name);
+  g_string_append_c (json, ':');
+}
+
+static void
+append_list (GString *json, const HwField *field, gconstpointer list, const HwJsonFormat *format)
+{
+  const char *const *strings = field->type == HW_FIELD_STRV ? list : NULL;
+  const GArray *items = field->type == HW_FIELD_STRV ? NULL : list;
+
+  g_string_append_c (json, '[');
+  for (gsize i = 0; strings != NULL && strings[i] != NULL; i++)
+    append_string (separate (json), strings[i]);
+  for (gsize i = 0; items != NULL && i < items->len; i++)
+    hw_fields_append_json (separate (json), field->fields, items->data + i * field->size, format);
+  g_string_append_c (json, ']');
+}
+
+static void
+append_value (GString *json, const HwField *field, gconstpointer values, const HwJsonFormat *format)
+{
+  char digits[HW_DIGITS_MAX + 1] = "";
+
+  switch (field->type)
+    {
+    case HW_FIELD_BOOLEAN:
+      g_string_append (json, hw_field_get_number (field, values) != 0 ? "true" : "false");
+      break;
+    case HW_FIELD_UINT32:
+    case HW_FIELD_UINT64:
+    case HW_FIELD_TIME:
+      g_string_append (json, hw_digits_write_before (digits + HW_DIGITS_MAX,
+                                                     hw_field_get_number (field, values)));
+      break;
+    case HW_FIELD_WORD:
+    case HW_FIELD_STRING:
+      append_string (json, hw_field_get_string (field, values));
+      break;
+    case HW_FIELD_EVENT:
+      format->append_event (json, G_STRUCT_MEMBER (HwEvent *, values, field->offset));
+      break;
+    case HW_FIELD_STRV:
+    case HW_FIELD_TUPLES:
+    case HW_FIELD_DICTS:
+      append_list (json, field, G_STRUCT_MEMBER (gpointer, values, field->offset), format);
+      break;
+    case HW_FIELD_IDS:
+    case HW_FIELD_STRUCT:
+    default:
+      g_assert_not_reached ();
+    }
+}
+
+static gboolean
+is_shown (const HwField *field, gconstpointer values, const HwJsonFormat *format)
+{
+  const char *text;
+
+  if ((field->flags & HW_FIELD_NO_JSON) != 0 ||
+      (format->omitted != NULL && g_strv_contains (format->omitted, field->key)))
+    return FALSE;
+  if ((field->flags & HW_FIELD_OMIT_DEFAULT) != HW_FIELD_OMIT_DEFAULT)
+    return TRUE;
+  if (field->type != HW_FIELD_STRING)
+    return hw_field_get_number (field, values) != field->initial;
+  text = hw_field_get_string (field, values);
+  return text != NULL && *text != '\0';
+}
+
+void
+hw_fields_append_members (GString *json,
+                          const HwField *fields,
+                          gconstpointer values,
+                          const HwJsonFormat *format)
+{
+  for (const HwField *at = fields; at->key != NULL; at++)
+    if (at->type == HW_FIELD_STRUCT)
+      hw_fields_append_members (json, at->fields, G_STRUCT_MEMBER_P (values, at->offset), format);
+    else if (is_shown (at, values, format))
+      {
+        append_name (json, hw_field_get_json_name (at));
+        append_value (json, at, values, format);
+      }
+}
+
+void
+hw_fields_append_json (GString *json,
+                       const HwField *fields,
+                       gconstpointer values,
+                       const HwJsonFormat *format)
+{
+  if ((fields->flags & HW_FIELD_WHOLE_BODY) != 0)
+    {
+      append_value (json, fields, values, format);
+      return;
+    }
+  hw_fields_append_members (g_string_append_c (json, '{'), fields, values, format);
+  g_string_append_c (json, '}');
+}
+
+/* --- From a GVariant to JSON ----------------------------------------------------------------- */
+
+/* A type that no field has becomes `null`, which headwayd refuses with the name of the option. */
+static void
+append_variant (GString *json, GVariant *value)
+{
+  GVariantIter iter;
+  GVariant *element;
+
+  if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
+    append_string (json, g_variant_get_string (value, NULL));
+  else if (strchr ("but", *g_variant_get_type_string (value)) != NULL)
+    g_variant_print_string (value, json, FALSE);
+  else if (!g_variant_is_of_type (value, G_VARIANT_TYPE_ARRAY))
+    g_string_append (json, "null");
+  else
+    {
+      g_string_append_c (json, '[');
+      g_variant_iter_init (&iter, value);
+      for (; (element = g_variant_iter_next_value (&iter)) != NULL; g_variant_unref (element))
+        append_variant (separate (json), element);
+      g_string_append_c (json, ']');
+    }
+}
+
+void
+hw_dict_append_json (GString *json, const HwField *fields, GVariant *dict, gboolean is_request)
+{
+  GVariantIter iter;
+  const char *key;
+  GVariant *value;
+
+  g_string_append_c (json, '{');
+  g_variant_iter_init (&iter, dict);
+  while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
+    {
+      const HwField *field = hw_fields_find (fields, key);
+      g_autofree char *name = field == NULL ? hw_name_to_camel_case (key) : NULL;
+
+      if (field == NULL && !is_request)
+        continue;
+      /* This means on D-Bus what leaving it out means in JSON. */
+      if (is_request && field != NULL && (field->flags & HW_FIELD_NOT_EMPTY) != 0 &&
+          g_variant_is_of_type (value, G_VARIANT_TYPE_STRING_ARRAY) && is_empty (value))
+        continue;
+      append_name (json, field != NULL ? hw_field_get_json_name (field) : name);
+      append_variant (json, value);
+    }
+  g_string_append_c (json, '}');
+}

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Options and replies cross two transports, and headwayd and the library each read and write them.
+ * So that these copies cannot disagree, a table of HwField declares each member of a struct once,
+ * and all conversions follow the table. This file converts to and from GVariant, and fields-json.h
+ * to and from JSON. */
+#pragma once
+
+#include "base/types.h"
+
+G_BEGIN_DECLS
+
+/* Each comment has the type on D-Bus, and the type of the member in the struct. */
+typedef enum
+{
+  HW_FIELD_BOOLEAN, /* `b`, gboolean */
+  HW_FIELD_UINT32,  /* `u`, guint */
+  HW_FIELD_UINT64,  /* `t`, guint64 */
+  HW_FIELD_WORD,    /* `s`, guint: the index in `words`, so that an enumeration can hold it */
+  HW_FIELD_STRING,  /* `s`, const char * (borrowed, nullable), or char[`size`] */
+  HW_FIELD_STRV,    /* `as`, const char ** (nullable): the array is owned, the strings borrowed */
+  HW_FIELD_IDS,     /* `at`, GVariant * (owned, nullable) */
+
+  /* Only replies have the following types. */
+  HW_FIELD_TIME,   /* `x` in microseconds, gint64 in milliseconds as in JSON */
+  HW_FIELD_EVENT,  /* see HwEventFormat, HwEvent * */
+  HW_FIELD_STRUCT, /* an embedded struct, whose `fields` appear among those of its parent */
+  HW_FIELD_TUPLES, /* `a(…)`, GArray * (nullable) of structs with `fields` and `size` */
+  HW_FIELD_DICTS,  /* `aa{sv}`, likewise */
+} HwFieldType;
+
+typedef enum
+{
+  HW_FIELD_REQUIRED = 1 << 0,
+  /* JSON refuses an empty list or string. On D-Bus it stands for the default, such as all topics,
+   * but in JSON it is more likely an unset variable or the topics of a user who may read none. */
+  HW_FIELD_NOT_EMPTY = 1 << 1,
+  /* JSON may lack the member, which then has its default. */
+  HW_FIELD_OPTIONAL = 1 << 2,
+  HW_FIELD_OMIT_DEFAULT = 1 << 3 | HW_FIELD_OPTIONAL,
+  HW_FIELD_NO_JSON = 1 << 4,
+  /* The value of this field is the whole JSON text. */
+  HW_FIELD_WHOLE_BODY = 1 << 5,
+  /* If the object exists already, a different value is refused, or ignored. */
+  HW_FIELD_IMMUTABLE = 1 << 6,
+  HW_FIELD_CREATE_ONLY = 1 << 7,
+} HwFieldFlags;
+
+/**
+ * HwField:
+ * @key: the name in a dictionary on D-Bus, such as `retry-ms`; the property is `RetryMs`
+ * @offset: of the member in the struct
+ * @minimum, @maximum: of a number, the bytes of a string or the entries of a list; 0: no limit
+ * @characters: (nullable): ASCII characters that a string may have, such as "A-Z a-z 0-9 _"
+ * @words: of HW_FIELD_WORD, ended by NULL
+ * @json_name: (nullable): the name in JSON and in URLs, if it differs from @key
+ * @initial: the default of a number, a boolean or a word
+ *
+ * A table ends with an entry whose key is NULL, and has at most HW_FIELDS_MAX fields. In a set of
+ * fields, such as the ones that a caller has given, bit i stands for entry i.
+ */
+typedef struct _HwField
+{
+  const char *key;
+  HwFieldType type;
+  gsize offset;
+  guint64 minimum;
+  guint64 maximum;
+  const char *characters;
+  const char *const *words;
+  const char *json_name;
+  guint64 initial;
+  guint flags; /* HwFieldFlags */
+  const struct _HwField *fields;
+  gsize size;
+} HwField;
+
+#define HW_FIELDS_MAX 64
+#define HW_FIELDS_ALL G_MAXUINT64
+
+/* The form of events in a GVariant. @to_variant: returns (transfer floating). */
+typedef struct
+{
+  const char *signature;
+  GVariant *(*to_variant) (HwEvent *event);
+} HwEventFormat;
+
+static inline guint64
+hw_field_get_bit (const HwField *self, const HwField *table)
+{
+  return G_GUINT64_CONSTANT (1) << (self - table);
+}
+
+static inline const char *
+hw_field_get_json_name (const HwField *self)
+{
+  return self->json_name != NULL ? self->json_name : self->key;
+}
+
+/* Also searches embedded structs. @fields: (nullable). Returns: (nullable). */
+const HwField *hw_fields_find (const HwField *fields, const char *key);
+
+/* Gives each number, boolean and word in @values its default. */
+void hw_fields_init (const HwField *fields, gpointer values);
+/* Frees what parsing has allocated in @values, also after a failure. */
+void hw_fields_clear (const HwField *fields, gpointer values);
+
+/* These two work on numbers, booleans, words and times, and check nothing. */
+guint64 hw_field_get_number (const HwField *self, gconstpointer values);
+void hw_field_set_number (const HwField *self, gpointer values, guint64 number);
+/* Returns: (nullable). */
+const char *hw_field_get_string (const HwField *self, gconstpointer values);
+
+/* --- From a GVariant ------------------------------------------------------------------------- */
+
+/* These fail with INVALID_OPTION, in a message that has the name, the value and the limit. @name is
+ * what the caller has called the field. Strings are borrowed from the variant. */
+
+gboolean hw_field_check_range (const HwField *self, const char *name, guint64 n, GError **error);
+/* Precondition: @self is not of a type that only replies have. */
+gboolean hw_field_set (
+  const HwField *self, const char *name, GVariant *value, gpointer values, GError **error);
+
+/* @dict: an `a{sv}`. @values: (inout): members whose key is absent keep their value. @given: (out)
+ * (optional): the set of fields in @dict. */
+gboolean hw_fields_parse (
+  GVariant *dict, const HwField *fields, gpointer values, guint64 *given, GError **error);
+
+/* FALSE if a required field is not in the set @given. */
+gboolean hw_fields_check_required (const HwField *fields, guint64 given, GError **error);
+
+/* Returns: (transfer full): @text in quotes for a message, short and without control characters. */
+char *hw_field_quote (const char *text);
+
+/* --- To a GVariant --------------------------------------------------------------------------- */
+
+/* These return (transfer floating). @events: (nullable) if the fields have no event. */
+
+GVariant *hw_field_get (const HwField *self, gconstpointer values, const HwEventFormat *events);
+GVariant *hw_field_get_default (const HwField *self);
+/* Returns: an `a{sv}` with the fields of the set @selected. */
+GVariant *hw_fields_to_dict (const HwField *fields,
+                             gconstpointer values,
+                             guint64 selected,
+                             const HwEventFormat *events);
+
+void hw_field_append_signature (const HwField *self, const char *event_type, GString *signature);
+
+/* --- Properties ------------------------------------------------------------------------------ */
+
+/* Adds each entry of @dict, (transfer floating), under the name of its property. */
+void hw_dict_add_as_properties (GVariant *dict, GVariantBuilder *properties);
+/* The reverse. Returns: (transfer floating). */
+GVariant *hw_dict_from_properties (GVariant *properties);
+
+G_END_DECLS

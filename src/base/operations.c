@@ -1,0 +1,450 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "base/operations.h"
+
+#include "base/names.h"
+
+#include <string.h>
+
+#define TAKE_JOBS_MAX    1024
+#define RECEIPTS_MAX     4096
+#define WORKER_BYTES_MAX 96
+#define PAGE_DEFAULT     1000
+
+#define AT(type, member) G_STRUCT_OFFSET (type, member)
+#define IN(member)       AT (HwRequest, member)
+#define OUT(member)      AT (HwReply, member)
+
+G_STATIC_ASSERT (IN (options) == 0);
+
+/* clang-format off */
+
+/* --- Buses ----------------------------------------------------------------------------------- */
+
+const HwField hw_bus_fields[] = {
+  { "name", HW_FIELD_STRING, AT (HwBusInfo, name) },
+  { "epoch", HW_FIELD_STRING, AT (HwBusInfo, epoch) },
+  { "last-event-id", HW_FIELD_UINT64, AT (HwBusInfo, last_id), .json_name = "lastEventId" },
+  { "first-event-id", HW_FIELD_UINT64, AT (HwBusInfo, first_id), .json_name = "firstEventId" },
+  { "first-event-time", HW_FIELD_UINT64, AT (HwBusInfo, first_time_us),
+    .json_name = "firstEventTime" },
+  { "ring-bytes", HW_FIELD_UINT64, AT (HwBusInfo, ring_bytes), .json_name = "ringBytes" },
+  { "subscriber-count", HW_FIELD_UINT32, AT (HwBusInfo, n_subscribers),
+    .json_name = "subscribers" },
+  { "store-bytes", HW_FIELD_UINT64, AT (HwBusInfo, store_bytes), .json_name = "storeBytes",
+    .flags = HW_FIELD_OPTIONAL },
+  { "store-state", HW_FIELD_WORD, AT (HwBusInfo, store_state), .words = hw_store_state_names,
+    .json_name = "storeState", .flags = HW_FIELD_OPTIONAL },
+  { "options", HW_FIELD_STRUCT, AT (HwBusInfo, options), .fields = hw_bus_option_fields },
+  { NULL },
+};
+
+/* --- Groups ---------------------------------------------------------------------------------- */
+
+static const char *const from_names[] = { "oldest", "now", NULL };
+static const char *const by_names[] = { "principal", "topic", NULL };
+
+const HwField hw_group_option_fields[] = {
+  { "topics", HW_FIELD_STRV, AT (HwGroupOptions, topics), 0, HW_PATTERNS_MAX,
+    .flags = HW_FIELD_IMMUTABLE | HW_FIELD_NOT_EMPTY },
+  { "types", HW_FIELD_STRV, AT (HwGroupOptions, types), 0, HW_TYPES_MAX,
+    .flags = HW_FIELD_IMMUTABLE | HW_FIELD_NOT_EMPTY },
+  { "from", HW_FIELD_WORD, AT (HwGroupOptions, from), .words = from_names,
+    .flags = HW_FIELD_CREATE_ONLY },
+  { "by", HW_FIELD_WORD, AT (HwGroupOptions, by), .words = by_names, .flags = HW_FIELD_IMMUTABLE },
+  { "ordered", HW_FIELD_BOOLEAN, AT (HwGroupOptions, is_ordered), .flags = HW_FIELD_IMMUTABLE },
+  { "attempts", HW_FIELD_UINT32, AT (HwGroupOptions, attempts), 1, HW_GROUP_ATTEMPTS_MAX,
+    .initial = 8 },
+  { "retry-ms", HW_FIELD_UINT32, AT (HwGroupOptions, retry_ms), 0, HW_GROUP_RETRY_MS_MAX,
+    .json_name = "retryMs", .initial = HW_GROUP_RETRY_MS_DEFAULT },
+  { NULL },
+};
+
+const HwField hw_group_count_fields[] = {
+  { "waiting", HW_FIELD_UINT64, AT (HwGroupCounts, waiting) },
+  { "in-flight", HW_FIELD_UINT64, AT (HwGroupCounts, in_flight), .json_name = "inFlight" },
+  { "retrying", HW_FIELD_UINT64, AT (HwGroupCounts, retrying) },
+  { "done", HW_FIELD_UINT64, AT (HwGroupCounts, done) },
+  { "failed", HW_FIELD_UINT64, AT (HwGroupCounts, failed) },
+  { "lost", HW_FIELD_UINT64, AT (HwGroupCounts, lost) },
+  { "lost-unknown", HW_FIELD_BOOLEAN, AT (HwGroupCounts, lost_unknown),
+    .json_name = "lostUnknown" },
+  { "oldest-waiting-ms", HW_FIELD_UINT64, AT (HwGroupCounts, oldest_waiting_ms),
+    .json_name = "oldestWaitingMs" },
+  { NULL },
+};
+
+const HwField hw_group_fields[] = {
+  { "name", HW_FIELD_STRING, AT (HwGroupInfo, name), .flags = HW_FIELD_REQUIRED },
+  { "options", HW_FIELD_STRUCT, AT (HwGroupInfo, options), .fields = hw_group_option_fields },
+  { "counts", HW_FIELD_STRUCT, AT (HwGroupInfo, counts), .fields = hw_group_count_fields },
+  { NULL },
+};
+
+static const HwField none[] = { { NULL } };
+
+/* HTTP tells a new group by the status 201. */
+static const HwField put_reply[] = {
+  { "group", HW_FIELD_STRUCT, OUT (group), .fields = hw_group_fields },
+  { "created", HW_FIELD_BOOLEAN, OUT (is_created), .flags = HW_FIELD_NO_JSON },
+  { NULL },
+};
+
+static const HwField get_reply[] = {
+  { "group", HW_FIELD_STRUCT, OUT (group), .fields = hw_group_fields },
+  { NULL },
+};
+
+static const HwField groups_reply[] = {
+  { "groups", HW_FIELD_DICTS, OUT (items), .flags = HW_FIELD_WHOLE_BODY,
+    .fields = hw_group_fields, .size = sizeof (HwGroupInfo) },
+  { NULL },
+};
+
+/* --- Taking and settling jobs ---------------------------------------------------------------- */
+
+#define RECEIPTS \
+  { "receipts", HW_FIELD_STRV, IN (receipts), 0, RECEIPTS_MAX, .flags = HW_FIELD_REQUIRED }
+#define LEASE(ms) \
+  { "lease-ms", HW_FIELD_UINT32, IN (lease_ms), 1, HW_LEASE_MS_MAX, .json_name = "leaseMs", \
+    .initial = (ms) }
+#define WORKER { "worker", HW_FIELD_STRING, IN (worker), 1, WORKER_BYTES_MAX }
+
+static const HwField take_request[] = {
+  { "max", HW_FIELD_UINT32, IN (max), 1, TAKE_JOBS_MAX, .initial = 1 },
+  { "wait-ms", HW_FIELD_UINT32, IN (wait_ms), 0, HW_TAKE_WAIT_MS_MAX, .json_name = "waitMs",
+    .initial = HW_TAKE_WAIT_MS_MAX },
+  LEASE (HW_LEASE_MS_DEFAULT),
+  { "ack", HW_FIELD_STRV, IN (receipts), 0, RECEIPTS_MAX },
+  { "until-empty", HW_FIELD_BOOLEAN, IN (until_empty), .json_name = "untilEmpty" },
+  WORKER,
+  { NULL },
+};
+
+static const HwField leased_job[] = {
+  { "receipt", HW_FIELD_STRING, AT (HwLeasedJob, receipt), .size = HW_RECEIPT_SIZE },
+  { "attempt", HW_FIELD_UINT32, AT (HwLeasedJob, attempt) },
+  { "event", HW_FIELD_EVENT, AT (HwLeasedJob, event) },
+  { NULL },
+};
+
+static const HwField take_reply[] = {
+  { "jobs", HW_FIELD_TUPLES, OUT (items), .flags = HW_FIELD_REQUIRED, .fields = leased_job,
+    .size = sizeof (HwLeasedJob) },
+  { "lost", HW_FIELD_UINT64, OUT (lost) },
+  { "lost-unknown", HW_FIELD_BOOLEAN, OUT (lost_unknown), .json_name = "lostUnknown",
+    .flags = HW_FIELD_OMIT_DEFAULT },
+  { "empty", HW_FIELD_BOOLEAN, OUT (is_empty), .flags = HW_FIELD_OMIT_DEFAULT },
+  { NULL },
+};
+
+static const HwField ack_request[] = { RECEIPTS, { NULL } };
+
+static const HwField nack_request[] = {
+  RECEIPTS,
+  { "reason", HW_FIELD_STRING, IN (reason) },
+  { "delay-ms", HW_FIELD_UINT32, IN (delay_ms), 0, HW_LEASE_MS_MAX, .json_name = "delayMs",
+    .initial = HW_UNSET },
+  { "retry", HW_FIELD_BOOLEAN, IN (may_retry), .initial = TRUE },
+  { "release", HW_FIELD_BOOLEAN, IN (is_release) },
+  { NULL },
+};
+
+static const HwField extend_request[] = { RECEIPTS, LEASE (HW_UNSET), WORKER, { NULL } };
+
+static const HwField extend_reply[] = { { "expired", HW_FIELD_STRV, OUT (expired) }, { NULL } };
+
+/* --- Dead letters and scheduled events ------------------------------------------------------- */
+
+#define LIMIT { "limit", HW_FIELD_UINT32, IN (limit), 1, .initial = PAGE_DEFAULT }
+#define ALL   { "all", HW_FIELD_BOOLEAN, IN (is_all) }
+#define MORE  { "more", HW_FIELD_BOOLEAN, OUT (has_more) }
+
+static const HwField failed_request[] = {
+  { "after", HW_FIELD_UINT64, IN (after_id) },
+  LIMIT,
+  { NULL },
+};
+
+static const HwField dead_letter[] = {
+  { "attempts", HW_FIELD_UINT32, AT (HwDeadLetter, attempts) },
+  { "reason", HW_FIELD_STRING, AT (HwDeadLetter, reason) },
+  { "failed-at", HW_FIELD_TIME, AT (HwDeadLetter, failed_at_ms), .json_name = "failedAt" },
+  { "event", HW_FIELD_EVENT, AT (HwDeadLetter, event) },
+  { NULL },
+};
+
+static const HwField failed_reply[] = {
+  { "jobs", HW_FIELD_TUPLES, OUT (items), .flags = HW_FIELD_REQUIRED, .fields = dead_letter,
+    .size = sizeof (HwDeadLetter) },
+  { "next", HW_FIELD_UINT64, OUT (next_id) },
+  MORE,
+  { NULL },
+};
+
+static const HwField ids_request[] = { { "ids", HW_FIELD_IDS, IN (ids) }, ALL, { NULL } };
+
+static const HwField count_reply[] = {
+  { "count", HW_FIELD_UINT64, OUT (count), .flags = HW_FIELD_REQUIRED },
+  { NULL },
+};
+
+static const HwField scheduled_request[] = {
+  { "after", HW_FIELD_STRING, IN (after) },
+  LIMIT,
+  { NULL },
+};
+
+static const HwField scheduled_event[] = {
+  { "at", HW_FIELD_UINT64, AT (HwScheduled, position.at_ms) },
+  { "key", HW_FIELD_STRING, AT (HwScheduled, key), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "event", HW_FIELD_EVENT, AT (HwScheduled, event) },
+  { NULL },
+};
+
+static const HwField scheduled_reply[] = {
+  { "events", HW_FIELD_TUPLES, OUT (items), .flags = HW_FIELD_REQUIRED, .fields = scheduled_event,
+    .size = sizeof (HwScheduled) },
+  { "next", HW_FIELD_STRING, OUT (next) },
+  MORE,
+  { NULL },
+};
+
+static const HwField cancel_request[] = { { "key", HW_FIELD_STRING, IN (key) }, ALL, { NULL } };
+
+static const HwField cancel_reply[] = {
+  { "count", HW_FIELD_UINT32, OUT (n_cancelled), .flags = HW_FIELD_REQUIRED },
+  { NULL },
+};
+
+/* --- Operations ------------------------------------------------------------------------------ */
+
+#define REST HW_ARGUMENT_REST
+
+const HwOperation hw_operations[HW_N_OPERATIONS] = {
+  [HW_OPERATION_GET_GROUP] = {
+    "GetAll", { NULL }, { HW_ARGUMENT_ALL },
+    "GET", "groups/*", none, get_reply, HW_OPERATION_PROPERTIES },
+  [HW_OPERATION_PUT_GROUP] = {
+    "CreateGroup", { HW_ARGUMENT_GROUP, REST }, { HW_ARGUMENT_PATH, HW_ARGUMENT_ALL },
+    "PUT", "groups/*", hw_group_option_fields, put_reply },
+  [HW_OPERATION_LIST_GROUPS] = {
+    "ListGroups", { NULL }, { "groups" },
+    "GET", "groups", none, groups_reply },
+  [HW_OPERATION_DELETE_GROUP] = {
+    "Delete", { NULL }, { NULL },
+    "DELETE", "groups/*", none, none },
+  [HW_OPERATION_TAKE] = {
+    "Take", { REST }, { "jobs", REST },
+    "POST", "groups/*/take", take_request, take_reply, HW_OPERATION_LONG_POLL },
+  [HW_OPERATION_ACK] = {
+    "Ack", { "receipts" }, { NULL },
+    "POST", "groups/*/ack", ack_request, none, HW_OPERATION_SETTLES },
+  [HW_OPERATION_NACK] = {
+    "Nack", { "receipts", REST }, { NULL },
+    "POST", "groups/*/nack", nack_request, none, HW_OPERATION_SETTLES },
+  [HW_OPERATION_EXTEND] = {
+    "Extend", { "receipts", REST }, { "expired" },
+    "POST", "groups/*/extend", extend_request, extend_reply, HW_OPERATION_SETTLES },
+  [HW_OPERATION_LIST_FAILED] = {
+    "ListFailed", { "after", "limit" }, { "jobs" },
+    "GET", "groups/*/failed", failed_request, failed_reply },
+  [HW_OPERATION_RETRY_FAILED] = {
+    "RetryFailed", { "ids", REST }, { "count" },
+    "POST", "groups/*/failed/retry", ids_request, count_reply },
+  [HW_OPERATION_DISCARD_FAILED] = {
+    "DiscardFailed", { "ids", REST }, { "count" },
+    "POST", "groups/*/failed/discard", ids_request, count_reply },
+  [HW_OPERATION_LIST_SCHEDULED] = {
+    "ListScheduled", { "after", "limit" }, { "events", "next" },
+    "GET", "scheduled", scheduled_request, scheduled_reply },
+  [HW_OPERATION_CANCEL_SCHEDULED] = {
+    "CancelScheduled", { "key", REST }, { "count" },
+    "DELETE", "scheduled", cancel_request, cancel_reply, HW_OPERATION_COMMITS },
+};
+
+/* clang-format on */
+
+HwOperationId
+hw_operation_find (const char *name)
+{
+  guint id = 0;
+
+  while (id < HW_N_OPERATIONS && strcmp (hw_operations[id].name, name) != 0)
+    id++;
+  return (HwOperationId) id;
+}
+
+gboolean
+hw_operation_has_group (const HwOperation *self)
+{
+  return strchr (self->path, '*') != NULL;
+}
+
+gboolean
+hw_operation_is_of_group (const HwOperation *self)
+{
+  return hw_operation_has_group (self) && !g_strv_contains (self->in, HW_ARGUMENT_GROUP);
+}
+
+gboolean
+hw_operation_has_body (const HwOperation *self)
+{
+  return !g_str_equal (self->http_method, "GET") && !g_str_equal (self->http_method, "DELETE");
+}
+
+/* --- Requests -------------------------------------------------------------------------------- */
+
+void
+hw_request_init (HwRequest *self, HwOperationId operation, const char *group)
+{
+  *self = (HwRequest){ .operation = operation, .group = group };
+  hw_fields_init (hw_operations[operation].request, self);
+}
+
+void
+hw_request_clear (HwRequest *self)
+{
+  hw_fields_clear (hw_operations[self->operation].request, self);
+}
+
+gboolean
+hw_request_set (HwRequest *self, const HwField *field, GVariant *value, GError **error)
+{
+  self->given |= hw_field_get_bit (field, hw_operations[self->operation].request);
+  return hw_field_set (field, field->key, value, self, error);
+}
+
+/* --- Arguments on D-Bus ---------------------------------------------------------------------- */
+
+static gboolean
+is_dict (const char *name)
+{
+  return g_str_equal (name, HW_ARGUMENT_REST) || g_str_equal (name, HW_ARGUMENT_ALL);
+}
+
+/* @except: (nullable): keys to leave out. */
+static void
+add_entries (GVariantBuilder *to, GVariant *dict, const char *const *except)
+{
+  GVariantIter iter;
+  GVariant *entry;
+
+  g_variant_iter_init (&iter, dict);
+  for (; (entry = g_variant_iter_next_value (&iter)) != NULL; g_variant_unref (entry))
+    {
+      g_autoptr (GVariant) key = g_variant_get_child_value (entry, 0);
+
+      if (except == NULL || !g_strv_contains (except, g_variant_get_string (key, NULL)))
+        g_variant_builder_add_value (to, entry);
+    }
+}
+
+GVariant *
+hw_arguments_pack (const char *const *names,
+                   const HwField *fields,
+                   const char *group,
+                   GVariant *dict)
+{
+  GVariantBuilder tuple;
+
+  g_variant_builder_init (&tuple, G_VARIANT_TYPE_TUPLE);
+  for (const char *const *name = names; *name != NULL; name++)
+    if (g_str_equal (*name, HW_ARGUMENT_GROUP))
+      g_variant_builder_add (&tuple, "s", group);
+    else if (is_dict (*name))
+      {
+        g_variant_builder_open (&tuple, G_VARIANT_TYPE_VARDICT);
+        add_entries (&tuple, dict, g_str_equal (*name, HW_ARGUMENT_REST) ? names : NULL);
+        g_variant_builder_close (&tuple);
+      }
+    else
+      {
+        g_autoptr (GVariant) value = g_variant_lookup_value (dict, *name, NULL);
+
+        g_variant_builder_add_value (&tuple, value != NULL ? value
+                                                           : hw_field_get_default (
+                                                               hw_fields_find (fields, *name)));
+      }
+  return g_variant_builder_end (&tuple);
+}
+
+GVariant *
+hw_arguments_unpack (const char *const *names, GVariant *tuple)
+{
+  GVariantBuilder dict;
+
+  g_variant_builder_init (&dict, G_VARIANT_TYPE_VARDICT);
+  for (gsize i = 0; names[i] != NULL; i++)
+    {
+      g_autoptr (GVariant) value = g_variant_get_child_value (tuple, i);
+
+      if (is_dict (names[i]))
+        add_entries (&dict, value, names);
+      else
+        g_variant_builder_add (&dict, "{sv}", names[i], value);
+    }
+  return g_variant_builder_end (&dict);
+}
+
+char *
+hw_arguments_dup_signature (const char *const *names, const HwField *fields)
+{
+  GString *signature = g_string_new (NULL);
+
+  for (; *names != NULL; names++)
+    if (is_dict (*names))
+      g_string_append (signature, "a{sv}");
+    else if (g_str_equal (*names, HW_ARGUMENT_GROUP))
+      g_string_append_c (signature, 's');
+    else if (g_str_equal (*names, HW_ARGUMENT_PATH))
+      g_string_append_c (signature, 'o');
+    else
+      hw_field_append_signature (hw_fields_find (fields, *names), HW_DBUS_EVENT, signature);
+  return g_string_free (signature, FALSE);
+}
+
+GVariant *
+hw_dict_add (GVariant *dict, const char *key, GVariant *value)
+{
+  g_autoptr (GVariant) held = g_variant_ref_sink (dict);
+  GVariantBuilder larger;
+
+  g_variant_builder_init (&larger, G_VARIANT_TYPE_VARDICT);
+  add_entries (&larger, held, NULL);
+  g_variant_builder_add (&larger, "{sv}", key, value);
+  return g_variant_builder_end (&larger);
+}
+
+/* Returns: (transfer floating). */
+static GVariant *
+add_path (GVariant *group, const char *bus)
+{
+  g_autofree char *path = NULL;
+  const char *name = "";
+
+  g_variant_lookup (group, "name", "&s", &name);
+  path = hw_dbus_path_of_group (bus, name);
+  return hw_dict_add (group, HW_ARGUMENT_PATH, g_variant_new_object_path (path));
+}
+
+GVariant *
+hw_operation_add_paths (HwOperationId operation, const char *bus, GVariant *reply)
+{
+  g_autoptr (GVariant) held = g_variant_ref_sink (reply);
+  g_autoptr (GVariantIter) iter = NULL;
+  GVariantBuilder groups;
+  GVariant *group;
+
+  if (operation == HW_OPERATION_PUT_GROUP)
+    return g_variant_ref_sink (add_path (held, bus));
+  if (operation != HW_OPERATION_LIST_GROUPS)
+    return g_steal_pointer (&held);
+  g_variant_lookup (held, groups_reply->key, "aa{sv}", &iter);
+  g_variant_builder_init (&groups, G_VARIANT_TYPE ("aa{sv}"));
+  while (g_variant_iter_loop (iter, "@a{sv}", &group))
+    g_variant_builder_add_value (&groups, add_path (group, bus));
+  return g_variant_ref_sink (
+    g_variant_new_parsed ("{%s: %v}", groups_reply->key, g_variant_builder_end (&groups)));
+}

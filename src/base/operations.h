@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The operations on consumer groups and scheduled events, and the description of a bus. Each is
+ * declared once, in operations.c: its D-Bus method, its HTTP route, and the fields of its request
+ * and its reply. Both adapters and the library work from these tables, so none of them has code for
+ * a single operation. */
+#pragma once
+
+#include "base/limits.h"
+
+G_BEGIN_DECLS
+
+#define HW_GROUP_ATTEMPTS_MAX     1000
+#define HW_GROUP_RETRY_MS_DEFAULT 1000
+#define HW_GROUP_RETRY_MS_MAX     (G_GINT64_CONSTANT (60) * 60 * 1000)
+#define HW_LEASE_MS_DEFAULT       60000
+#define HW_LEASE_MS_MAX           (G_GINT64_CONSTANT (24) * 60 * 60 * 1000)
+#define HW_TAKE_WAIT_MS_MAX       20000
+#define HW_RECEIPT_SIZE           40
+
+/* The default of a number whose absence has a meaning of its own. */
+#define HW_UNSET G_MAXUINT
+
+/* --- Buses ----------------------------------------------------------------------------------- */
+
+typedef struct
+{
+  const char *name;  /* borrowed */
+  const char *epoch; /* borrowed */
+  HwBusOptions options;
+  guint64 last_id;
+  guint64 first_id;
+  guint64 first_time_us;
+  guint64 ring_bytes;
+  guint64 store_bytes;
+  guint store_state; /* HwStoreState */
+  guint n_subscribers;
+} HwBusInfo;
+
+extern const HwField hw_bus_fields[];
+
+/* --- Groups ---------------------------------------------------------------------------------- */
+
+typedef enum
+{
+  HW_FROM_OLDEST,
+  HW_FROM_NOW,
+} HwGroupFrom;
+
+typedef enum
+{
+  HW_BY_PRINCIPAL,
+  HW_BY_TOPIC,
+} HwGroupBy;
+
+/* See docs/groups.md. */
+typedef struct
+{
+  const char *const *topics; /* nullable, as is `types` */
+  const char *const *types;
+  guint from; /* HwGroupFrom */
+  guint by;   /* HwGroupBy */
+  gboolean is_ordered;
+  guint attempts;
+  guint retry_ms;
+} HwGroupOptions;
+
+/* Every matching event is in exactly one of the first six counters. */
+typedef struct
+{
+  guint64 waiting;
+  guint64 in_flight;
+  guint64 retrying;
+  guint64 done;
+  guint64 failed;
+  guint64 lost;
+  gboolean lost_unknown;     /* an unknown number of jobs has been lost as well */
+  guint64 oldest_waiting_ms; /* 0 if no job waits */
+  gboolean is_scanning;      /* the log is still being read, so `waiting` may grow */
+} HwGroupCounts;
+
+typedef struct
+{
+  const char *name; /* borrowed */
+  HwGroupOptions options;
+  HwGroupCounts counts;
+} HwGroupInfo;
+
+extern const HwField hw_group_option_fields[];
+extern const HwField hw_group_count_fields[];
+extern const HwField hw_group_fields[];
+
+/* --- Requests and replies -------------------------------------------------------------------- */
+
+typedef enum
+{
+  HW_OPERATION_GET_GROUP,
+  HW_OPERATION_PUT_GROUP,
+  HW_OPERATION_LIST_GROUPS,
+  HW_OPERATION_DELETE_GROUP,
+  HW_OPERATION_TAKE,
+  HW_OPERATION_ACK,
+  HW_OPERATION_NACK,
+  HW_OPERATION_EXTEND,
+  HW_OPERATION_LIST_FAILED,
+  HW_OPERATION_RETRY_FAILED,
+  HW_OPERATION_DISCARD_FAILED,
+  HW_OPERATION_LIST_SCHEDULED,
+  HW_OPERATION_CANCEL_SCHEDULED,
+  HW_N_OPERATIONS
+} HwOperationId;
+
+/* Each operation uses the members that its table names. All strings are borrowed and nullable. */
+typedef struct
+{
+  HwGroupOptions options; /* first, so that hw_group_option_fields also describes a request */
+  HwOperationId operation;
+  guint64 given; /* the set of fields that the caller has named */
+  const char *group;
+  const char *connection; /* of a worker whose death the adapter will report */
+
+  const char *const *receipts;
+  const char *worker;
+  guint max;
+  guint wait_ms;
+  guint lease_ms;
+  gboolean until_empty;
+
+  const char *reason;
+  guint delay_ms;
+  gboolean may_retry;
+  gboolean is_release;
+
+  guint64 after_id;
+  const char *after;
+  guint limit;
+  GVariant *ids;
+  const char *key;
+  gboolean is_all;
+} HwRequest;
+
+typedef struct
+{
+  char receipt[HW_RECEIPT_SIZE]; /* ASCII letters, digits and hyphens */
+  guint attempt;                 /* from 1 */
+  HwEvent *event;
+} HwLeasedJob;
+
+typedef struct
+{
+  guint attempts;
+  const char *reason;
+  gint64 failed_at_ms;
+  HwEvent *event;
+} HwDeadLetter;
+
+/* A place in the order of the scheduled events. All zeros is before the first. */
+typedef struct
+{
+  gint64 at_ms;
+  guint64 number;
+} HwSchedulePosition;
+
+typedef struct
+{
+  HwSchedulePosition position;
+  const char *key; /* nullable */
+  HwEvent *event;  /* has no id */
+} HwScheduled;
+
+/* Each operation uses the members that its table names. Everything is borrowed. */
+typedef struct
+{
+  HwGroupInfo group;
+  gboolean is_created;
+  GArray *items; /* nullable: HwGroupInfo, HwLeasedJob, HwDeadLetter or HwScheduled */
+
+  guint64 lost;          /* jobs lost since the previous reply to any worker */
+  gboolean lost_unknown; /* likewise */
+  gboolean is_empty;     /* no job of the group is waiting, in flight or retrying */
+  const char *const *expired;
+
+  guint64 next_id;
+  const char *next;
+  gboolean has_more;
+  guint64 count;
+  guint n_cancelled;
+} HwReply;
+
+/* @reply: (nullable): valid during the call; NULL with @error. */
+typedef void (*HwReplyFunc) (const HwReply *reply, const GError *error, gpointer user_data);
+
+/* --- Operations ------------------------------------------------------------------------------ */
+
+/* Besides the keys of fields, these can name an argument of a D-Bus method. */
+#define HW_ARGUMENT_GROUP "(group)" /* the name of the group, for a method of the bus */
+#define HW_ARGUMENT_PATH  "path"    /* see hw_operation_add_paths() */
+#define HW_ARGUMENT_REST  "(rest)"  /* an `a{sv}` with the fields that no other argument has */
+#define HW_ARGUMENT_ALL   "(all)"   /* an `a{sv}` with all fields */
+
+typedef enum
+{
+  HW_OPERATION_COMMITS = 1 << 0,    /* the reply waits for the disk */
+  HW_OPERATION_LONG_POLL = 1 << 1,  /* the reply waits for news, until the caller leaves */
+  HW_OPERATION_SETTLES = 1 << 2,    /* it finishes work, so a stopping headwayd accepts it */
+  HW_OPERATION_PROPERTIES = 1 << 3, /* on D-Bus, the reply is the properties of the group */
+} HwOperationFlags;
+
+/**
+ * HwOperation:
+ * @name: of the D-Bus method
+ * @in, @out: its arguments, ended by NULL. Their fields come first in their table
+ * @path: of the route below `/bus/{bus}/`, where `*` is the name of the group. A request with GET
+ *   or DELETE has its fields in the URL, and any other in a JSON body
+ */
+typedef struct
+{
+  const char *name;
+  const char *in[3];
+  const char *out[3];
+  const char *http_method;
+  const char *path;
+  const HwField *request;
+  const HwField *reply;
+  guint flags; /* HwOperationFlags */
+} HwOperation;
+
+/* Indexed by HwOperationId. */
+extern const HwOperation hw_operations[HW_N_OPERATIONS];
+
+/* Returns: HW_N_OPERATIONS if there is none of that name. */
+HwOperationId hw_operation_find (const char *name);
+gboolean hw_operation_has_group (const HwOperation *self);
+/* Whether the D-Bus method belongs to the group, rather than to its bus. */
+gboolean hw_operation_is_of_group (const HwOperation *self);
+gboolean hw_operation_has_body (const HwOperation *self);
+
+/* Arranges the entries of @dict as the arguments @names. A missing one gets its default from
+ * @fields. @group: (nullable). Returns: (transfer floating): a tuple. */
+GVariant *hw_arguments_pack (const char *const *names,
+                             const HwField *fields,
+                             const char *group,
+                             GVariant *dict);
+/* The reverse for a reply. Returns: (transfer floating): an `a{sv}`. */
+GVariant *hw_arguments_unpack (const char *const *names, GVariant *tuple);
+/* Returns: (transfer full): the signature of these arguments. */
+char *hw_arguments_dup_signature (const char *const *names, const HwField *fields);
+
+/* Returns: (transfer floating): @dict with one more entry. Both arguments are (transfer floating).
+ */
+GVariant *hw_dict_add (GVariant *dict, const char *key, GVariant *value);
+/* Adds the object path to each group in @reply, (transfer floating), if the operation has them on
+ * D-Bus. Returns: (transfer full). */
+GVariant *hw_operation_add_paths (HwOperationId operation, const char *bus, GVariant *reply);
+
+/* Gives all fields their defaults. @group: (nullable). */
+void hw_request_init (HwRequest *self, HwOperationId operation, const char *group);
+void hw_request_clear (HwRequest *self);
+/* Like hw_field_set(), and notes that @field was given. */
+gboolean hw_request_set (HwRequest *self, const HwField *field, GVariant *value, GError **error);
+
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwRequest, hw_request_clear)
+
+G_END_DECLS

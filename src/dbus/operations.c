@@ -1,0 +1,366 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "dbus/operations.h"
+
+#include "base/clock.h"
+#include "dbus/variant.h"
+#include "engine/requests.h"
+
+/* A call that waits for the engine. A take may then also wait, rarely, until its peer has read
+ * enough earlier replies. */
+typedef struct
+{
+  HwDBusCall *call; /* owned until it is answered */
+  HwOperationId operation;
+  HwBus *bus;           /* owned */
+  char *group;          /* owned, nullable */
+  HwDBusReplyFunc func; /* nullable: gets the reply in place of the caller */
+  HwReplyTo reply_to;
+  HwDBusCharge charge;
+  HwReply taken; /* owns its `items`, with references to the events */
+  HwDBusWaiter waiter;
+  GList link; /* in the takes of the door while its `data` is set */
+} Pending;
+
+/* A connection that has named a worker. */
+typedef struct
+{
+  HwDBusDoor *door; /* owned */
+  HwDBusPeer *peer; /* owned */
+  HwDBusCharge charge;
+} Worker;
+
+/* Returns: (transfer full): the call, which is still to be answered. */
+static HwDBusCall *
+pending_free (Pending *self)
+{
+  HwDBusCall *call = self->call;
+
+  if (self->link.data != NULL)
+    g_queue_unlink (&call->door->takes, &self->link);
+  hw_dbus_charge_release (&self->charge);
+  hw_dbus_waiter_cancel (&self->waiter);
+  g_clear_pointer (&self->taken.items, g_array_unref);
+  g_object_unref (self->bus);
+  g_free (self->group);
+  g_free (self);
+  return call;
+}
+
+/* --- Replies --------------------------------------------------------------------------------- */
+
+static GVariant *
+event_to_variant (HwEvent *event)
+{
+  return hw_variant_new_event (event, 0);
+}
+
+static void
+answer (Pending *self, HwReply reply)
+{
+  static const HwEventFormat tuples = { HW_DBUS_EVENT, event_to_variant };
+  const HwOperation *operation = &hw_operations[self->operation];
+  HwDBusReplyFunc func = self->func;
+  g_autoptr (GVariant) dict = NULL;
+
+  /* No method has the argument `more`; the last page has an empty `next` instead. */
+  if (!reply.has_more)
+    reply.next = NULL;
+  dict =
+    hw_operation_add_paths (self->operation, self->bus->log->name,
+                            hw_fields_to_dict (operation->reply, &reply, HW_FIELDS_ALL, &tuples));
+  if (func != NULL)
+    func (pending_free (self), dict);
+  else if (self->operation == HW_OPERATION_TAKE)
+    hw_dbus_call_deliver (pending_free (self),
+                          hw_arguments_pack (operation->out, NULL, NULL, dict));
+  else
+    hw_dbus_call_return (pending_free (self), hw_arguments_pack (operation->out, NULL, NULL, dict));
+}
+
+static void
+job_clear (gpointer data)
+{
+  hw_event_unref (((HwLeasedJob *) data)->event);
+}
+
+/* Returns: whether the jobs of @reply have to wait for room on the message bus. */
+static gboolean
+hold_jobs (Pending *self, const HwReply *reply)
+{
+  HwDBusAccount *account = &self->call->peer->account;
+  gsize bytes = 0;
+
+  for (guint i = 0; i < reply->items->len; i++)
+    bytes += hw_event_get_size (g_array_index (reply->items, HwLeasedJob, i).event);
+  if (bytes == 0 || hw_dbus_account_get_room (account, bytes) > 0)
+    return FALSE;
+  self->taken = *reply;
+  self->taken.items = g_array_copy (reply->items);
+  g_array_set_clear_func (self->taken.items, job_clear);
+  for (guint i = 0; i < reply->items->len; i++)
+    hw_event_ref (g_array_index (reply->items, HwLeasedJob, i).event);
+  hw_dbus_waiter_wait (&self->waiter, account, bytes, 0);
+  return TRUE;
+}
+
+static void
+on_reply (const HwReply *reply, const GError *error, gpointer user_data)
+{
+  Pending *self = user_data;
+
+  if (reply == NULL)
+    hw_dbus_call_fail (pending_free (self), g_error_copy (error));
+  else if (self->operation != HW_OPERATION_TAKE || !hold_jobs (self, reply))
+    answer (self, *reply);
+}
+
+/* --- Takes that end early -------------------------------------------------------------------- */
+
+static void
+ignore_reply (const HwReply *reply, const GError *error, gpointer user_data)
+{
+  g_free (user_data);
+}
+
+/* Jobs that the caller has never seen must not lose an attempt. */
+static void
+give_back (Pending *self)
+{
+  g_autoptr (GArray) jobs = g_steal_pointer (&self->taken.items);
+  g_autofree const char **receipts = NULL;
+  g_autoptr (GVariant) dict = NULL;
+  g_auto (HwRequest) request = { 0 };
+  HwReplyTo *reply_to;
+
+  if (hw_reply_to_cancel (&self->reply_to, hw_clock_now ()))
+    return;
+  receipts = g_new0 (const char *, jobs->len + 1);
+  for (guint i = 0; i < jobs->len; i++)
+    receipts[i] = g_array_index (jobs, HwLeasedJob, i).receipt;
+  dict =
+    g_variant_ref_sink (g_variant_new_parsed ("{'receipts': <%^as>, 'release': <true>}", receipts));
+  hw_request_init (&request, HW_OPERATION_NACK, self->group);
+  hw_fields_parse (dict, hw_operations[HW_OPERATION_NACK].request, &request, &request.given, NULL);
+  reply_to = g_new (HwReplyTo, 1);
+  *reply_to = (HwReplyTo){ ignore_reply, reply_to };
+  hw_engine_request (self->call->door->engine, &self->call->peer->caller, self->bus, &request,
+                     hw_clock_now (), reply_to);
+}
+
+static void
+on_room (HwDBusWaiter *waiter)
+{
+  Pending *self = HW_DBUS_OWNER (waiter, Pending, waiter);
+
+  answer (self, self->taken);
+}
+
+static void
+on_late (HwDBusWaiter *waiter)
+{
+  Pending *self = HW_DBUS_OWNER (waiter, Pending, waiter);
+  GError *error = hw_dbus_account_new_error (&self->call->peer->account);
+
+  give_back (self);
+  hw_dbus_call_fail (pending_free (self), error);
+}
+
+/* @peer, @path: (nullable): NULL for any. Returns: (transfer none) (nullable). */
+static Pending *
+find_take (HwDBusDoor *door, const HwDBusPeer *peer, const char *path)
+{
+  for (GList *at = door->takes.head; at != NULL; at = at->next)
+    {
+      Pending *take = at->data;
+
+      if ((peer == NULL || take->call->peer == peer) &&
+          (path == NULL || g_str_equal (take->call->object->path, path)))
+        return take;
+    }
+  return NULL;
+}
+
+static void
+end_without_jobs (Pending *self)
+{
+  give_back (self);
+  answer (self, self->taken);
+}
+
+static void
+on_peer_left (HwDBusCharge *charge)
+{
+  end_without_jobs (HW_DBUS_OWNER (charge, Pending, charge));
+}
+
+void
+hw_dbus_take_cancel (HwDBusCall *call)
+{
+  Pending *take;
+
+  while ((take = find_take (call->door, call->peer, call->object->path)) != NULL)
+    end_without_jobs (take);
+}
+
+void
+hw_dbus_take_stop_all (HwDBusDoor *door)
+{
+  Pending *take;
+
+  while ((take = find_take (door, NULL, NULL)) != NULL)
+    {
+      give_back (take);
+      hw_dbus_call_refuse (pending_free (take), HW_ERROR_UNAVAILABLE, "headwayd is stopping");
+    }
+}
+
+/* --- Workers --------------------------------------------------------------------------------- */
+
+static void
+on_worker_left (HwDBusCharge *charge)
+{
+  Worker *self = HW_DBUS_OWNER (charge, Worker, charge);
+  Pending *take;
+
+  while ((take = find_take (self->door, self->peer, NULL)) != NULL)
+    end_without_jobs (take);
+  /* A stopping headwayd drops all peers, but their jobs go on, and the leases outlive it. */
+  if (!self->door->is_shut_down)
+    hw_engine_abandon_jobs (self->door->engine, &self->peer->caller, self->peer->name,
+                            hw_clock_now ());
+  hw_dbus_peer_unref (self->peer);
+  hw_dbus_door_unref (self->door);
+  g_free (self);
+}
+
+/* Has the jobs of the sender of @call given back when it disconnects. */
+static void
+watch_worker (HwDBusCall *call)
+{
+  Worker *self;
+
+  if (call->peer->has_left || call->peer->counts[HW_DBUS_CHARGE_WORKER] > 0)
+    return;
+  self = g_new0 (Worker, 1);
+  self->door = hw_dbus_door_ref (call->door);
+  self->peer = hw_dbus_peer_ref (call->peer);
+  hw_dbus_charge_take (&self->charge, call->peer, HW_DBUS_CHARGE_WORKER, 0, on_worker_left, NULL);
+}
+
+/* --- Requests -------------------------------------------------------------------------------- */
+
+static void
+ask (HwDBusCall *call, HwBus *bus, const HwRequest *request, HwDBusReplyFunc func)
+{
+  guint flags = hw_operations[request->operation].flags;
+  gboolean is_long_poll = (flags & HW_OPERATION_LONG_POLL) != 0;
+  Pending *self = g_new (Pending, 1);
+  GError *error = NULL;
+
+  *self = (Pending){
+    .call = call,
+    .operation = request->operation,
+    .bus = g_object_ref (bus),
+    .group = g_strdup (request->group),
+    .func = func,
+    .reply_to = { on_reply, self },
+    .waiter = { .go = on_room, .expire = on_late },
+  };
+  if ((is_long_poll || (flags & HW_OPERATION_COMMITS) != 0) &&
+      !hw_dbus_charge_take (&self->charge, call->peer, HW_DBUS_CHARGE_CALL, 0,
+                            is_long_poll ? on_peer_left : NULL, &error))
+    {
+      hw_dbus_call_fail (pending_free (self), error);
+      return;
+    }
+  if (is_long_poll)
+    {
+      self->link.data = self;
+      g_queue_push_tail_link (&call->door->takes, &self->link);
+    }
+  if (request->worker != NULL)
+    watch_worker (call);
+  hw_engine_request (call->door->engine, &call->peer->caller, bus, request, hw_clock_now (),
+                     &self->reply_to);
+}
+
+/* An argument cannot be left out, so an empty string stands for none, and so does an empty list
+ * beside the option `all`. */
+static gboolean
+is_omitted (GVariant *argument, const HwRequest *request)
+{
+  if (g_variant_is_of_type (argument, G_VARIANT_TYPE_STRING))
+    return *g_variant_get_string (argument, NULL) == '\0';
+  return request->is_all && g_variant_is_container (argument) &&
+         g_variant_n_children (argument) == 0;
+}
+
+/* The dictionary has the fields that are no arguments of their own. */
+static gboolean
+parse_options (GVariant *dict, HwRequest *request, GError **error)
+{
+  const HwOperation *operation = &hw_operations[request->operation];
+  const HwField *first = operation->request;
+
+  while (first->key != NULL && g_strv_contains (operation->in, first->key))
+    first++;
+  if (!hw_fields_parse (dict, first, request, &request->given, error))
+    return FALSE;
+  request->given <<= first - operation->request;
+  return TRUE;
+}
+
+/* The strings stay valid, because the message keeps its children. */
+static gboolean
+parse_arguments (GVariant *arguments, HwRequest *request, GError **error)
+{
+  const HwOperation *operation = &hw_operations[request->operation];
+  gboolean is_valid = TRUE;
+
+  /* The dictionary is the last argument, and decides what an empty list means. */
+  for (guint i = g_strv_length ((char **) operation->in); i > 0 && is_valid; i--)
+    {
+      const char *name = operation->in[i - 1];
+      g_autoptr (GVariant) value = g_variant_get_child_value (arguments, i - 1);
+
+      if (g_str_equal (name, HW_ARGUMENT_GROUP))
+        request->group = g_variant_get_string (value, NULL);
+      else if (g_str_equal (name, HW_ARGUMENT_REST))
+        is_valid = parse_options (value, request, error);
+      else if (!is_omitted (value, request))
+        is_valid =
+          hw_request_set (request, hw_fields_find (operation->request, name), value, error);
+    }
+  /* A reply takes more bytes on the message bus than its events have. */
+  request->limit = MIN (request->limit, HW_REPLY_EVENTS);
+  return is_valid;
+}
+
+void
+hw_dbus_operation_serve (HwDBusCall *call, HwBus *bus, const char *group)
+{
+  HwOperationId id = hw_operation_find (g_dbus_message_get_member (call->message));
+  g_auto (HwRequest) request = { 0 };
+  GError *error = NULL;
+
+  hw_request_init (&request, id, group);
+  request.connection = call->peer->name;
+  if (call->door->is_shut_down && (hw_operations[id].flags & HW_OPERATION_SETTLES) == 0)
+    hw_dbus_call_refuse (call, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
+  else if (!parse_arguments (call->arguments, &request, &error))
+    hw_dbus_call_fail (call, error);
+  else
+    ask (call, bus, &request, NULL);
+}
+
+void
+hw_dbus_operation_run (
+  HwDBusCall *call, HwBus *bus, HwOperationId operation, const char *group, HwDBusReplyFunc func)
+{
+  HwRequest request;
+
+  hw_request_init (&request, operation, group);
+  ask (call, bus, &request, func);
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Decodes the method call of an operation of base/operations.h, asks the engine, and encodes the
+ * reply. */
+#pragma once
+
+#include "dbus/door.h"
+
+G_BEGIN_DECLS
+
+/* Answers @call, (transfer full), now or later. @group: (nullable): of the object path. */
+void hw_dbus_operation_serve (HwDBusCall *call, HwBus *bus, const char *group);
+
+/* @call: (transfer full). @reply: an `a{sv}`. */
+typedef void (*HwDBusReplyFunc) (HwDBusCall *call, GVariant *reply);
+
+/* Runs an operation without fields on behalf of @call, (transfer full). Then it calls @func, or
+ * answers the call with the error. */
+void hw_dbus_operation_run (
+  HwDBusCall *call, HwBus *bus, HwOperationId operation, const char *group, HwDBusReplyFunc func);
+
+/* Answers, without jobs, the waiting takes that have the same sender and path as @call. */
+void hw_dbus_take_cancel (HwDBusCall *call);
+/* Answers all waiting takes, because headwayd stops. */
+void hw_dbus_take_stop_all (HwDBusDoor *door);
+
+G_END_DECLS

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Adapters reach consumer groups and scheduled events only by the requests of base/operations.h.
+ * A request is plain data and its reply comes by callback, so an adapter holds no part of a group
+ * and need not know where or when the request is served. */
+#pragma once
+
+#include "engine/engine.h"
+
+G_BEGIN_DECLS
+
+/* Where a reply goes. The adapter embeds it, and keeps it until the reply or the cancellation. */
+typedef struct
+{
+  HwReplyFunc func;
+  gpointer user_data; /* borrowed */
+  HwJobTake *take;    /* private */
+} HwReplyTo;
+
+/* Checks the permissions of @caller, serves @request, and replies exactly once, maybe before this
+ * returns. @request: has passed the checks of its table; only needed during the call. */
+void hw_engine_request (HwEngine *self,
+                        const HwCaller *caller,
+                        HwBus *bus,
+                        const HwRequest *request,
+                        HwInstant now,
+                        HwReplyTo *reply_to);
+
+/* Ends a long poll without a reply, and releases the jobs that were collected for it. Returns:
+ * FALSE if none is waiting. */
+gboolean hw_reply_to_cancel (HwReplyTo *self, HwInstant now);
+
+/* The worker that has named @connection in its requests has died. Cancel its takes first. */
+void hw_engine_abandon_jobs (HwEngine *self,
+                             const HwCaller *caller,
+                             const char *connection,
+                             HwInstant now);
+
+G_END_DECLS

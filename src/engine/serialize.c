@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/serialize.h"
+
+#include "base/error.h"
+#include "engine/log/log.h"
+
+/* --- Requests -------------------------------------------------------------------------------- */
+
+GVariant *
+hw_request_serialize (const HwRequest *self)
+{
+  const HwOperation *operation = &hw_operations[self->operation];
+
+  return g_variant_new ("(smsms@a{sv})", operation->name, self->group, self->connection,
+                        hw_fields_to_dict (operation->request, self, self->given, NULL));
+}
+
+gboolean
+hw_request_deserialize (HwRequest *self, GVariant *value, GError **error)
+{
+  g_autoptr (GVariant) dict = NULL;
+  const char *name, *group, *connection;
+  HwOperationId id;
+
+  g_variant_get (value, "(&sm&sm&s@a{sv})", &name, &group, &connection, &dict);
+  id = hw_operation_find (name);
+  if (id == HW_N_OPERATIONS || (group != NULL) != hw_operation_has_group (&hw_operations[id]))
+    {
+      g_set_error (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+                   "this version of headwayd does not know the operation \"%.64s\"", name);
+      return FALSE;
+    }
+  hw_request_init (self, id, group);
+  self->connection = connection;
+  return hw_fields_parse (dict, hw_operations[id].request, self, &self->given, error);
+}
+
+/* --- Replies --------------------------------------------------------------------------------- */
+
+static GVariant *
+save_event (HwEvent *event)
+{
+  return g_variant_new_take_string (hw_event_to_record (event, event->id));
+}
+
+GVariant *
+hw_reply_serialize (const HwReply *self, HwOperationId operation, const GError *error)
+{
+  static const HwEventFormat records = { "s", save_event };
+  const HwErrorDetails *details = hw_error_get_details (error);
+
+  if (self != NULL)
+    return g_variant_new ("(@a{sv}m@(ss(xxxxxb)))",
+                          hw_fields_to_dict (hw_operations[operation].reply, self, HW_FIELDS_ALL,
+                                             &records),
+                          NULL);
+  return g_variant_new (HW_REPLY_TYPE, NULL, TRUE, hw_error_table[error->code].word, error->message,
+                        details->position, details->limit, details->index, details->retry_after_ms,
+                        details->reason_length, details->is_capacity);
+}
+
+/* Owns what a reply that is being read points to. */
+typedef struct
+{
+  HwPrincipalTable *principals; /* borrowed */
+  GPtrArray *events;            /* owned, as are the others */
+  GPtrArray *lists;
+  GPtrArray *vectors;
+} Loader;
+
+static gboolean load_fields (Loader *self, const HwField *fields, GVariant *from, gpointer values);
+
+/* Precondition: @value has the type of @field. */
+static gboolean
+load_field (Loader *self, const HwField *field, GVariant *value, gpointer values)
+{
+  gpointer *member = G_STRUCT_MEMBER_P (values, field->offset);
+  gboolean is_valid = TRUE;
+  GArray *items;
+
+  if (field->type == HW_FIELD_TIME)
+    hw_field_set_number (field, values, (guint64) (g_variant_get_int64 (value) / 1000));
+  else if (field->type == HW_FIELD_STRV)
+    g_ptr_array_add (self->vectors, *member = g_variant_get_strv (value, NULL));
+  else if (field->type == HW_FIELD_EVENT)
+    {
+      *member = hw_event_from_record (g_variant_get_string (value, NULL), self->principals);
+      is_valid = *member != NULL;
+      if (is_valid)
+        g_ptr_array_add (self->events, *member);
+    }
+  else if (field->fields == NULL)
+    is_valid = hw_field_set (field, field->key, value, values, NULL);
+  else
+    {
+      *member = items = g_array_new (FALSE, TRUE, (guint) field->size);
+      g_ptr_array_add (self->lists, g_array_set_size (items, (guint) g_variant_n_children (value)));
+      for (gsize i = 0; i < items->len && is_valid; i++)
+        {
+          g_autoptr (GVariant) item = g_variant_get_child_value (value, i);
+
+          is_valid = load_fields (self, field->fields, item, items->data + i * field->size);
+        }
+    }
+  return is_valid;
+}
+
+/* @from: a tuple or a dictionary. A field that an older version lacks stays zero. */
+static gboolean
+load_fields (Loader *self, const HwField *fields, GVariant *from, gpointer values)
+{
+  gboolean is_valid = TRUE;
+
+  for (const HwField *at = fields; at->key != NULL && is_valid; at++)
+    {
+      g_autoptr (GString) type = g_string_new (NULL);
+      g_autoptr (GVariant) value = NULL;
+
+      if (at->type == HW_FIELD_STRUCT)
+        {
+          is_valid = load_fields (self, at->fields, from, G_STRUCT_MEMBER_P (values, at->offset));
+          continue;
+        }
+      hw_field_append_signature (at, "s", type);
+      value = g_variant_is_of_type (from, G_VARIANT_TYPE_VARDICT)
+                ? g_variant_lookup_value (from, at->key, NULL)
+                : g_variant_get_child_value (from, (gsize) (at - fields));
+      is_valid = value == NULL || (g_str_equal (g_variant_get_type_string (value), type->str) &&
+                                   load_field (self, at, value, values));
+    }
+  return is_valid;
+}
+
+/* Returns: (transfer full) (nullable). */
+static GError *
+load_error (GVariant *reply)
+{
+  const char *word, *message;
+  HwErrorDetails details;
+  gboolean is_error;
+  GError *error;
+  int code = 0;
+
+  g_variant_get_child (reply, 1, "m(&s&s(xxxxxb))", &is_error, &word, &message, &details.position,
+                       &details.limit, &details.index, &details.retry_after_ms,
+                       &details.reason_length, &details.is_capacity);
+  if (!is_error)
+    return NULL;
+  while (code < HW_N_ERRORS && !g_str_equal (hw_error_table[code].word, word))
+    code++;
+  error = g_error_new_literal (HW_ERROR, code < HW_N_ERRORS ? code : HW_ERROR_UNAVAILABLE, message);
+  details.reason_length = MIN (details.reason_length, (gint64) strlen (message));
+  *hw_error_get_details (error) = details;
+  return error;
+}
+
+void
+hw_reply_deserialize (GVariant *value,
+                      HwOperationId operation,
+                      HwPrincipalTable *principals,
+                      HwReplyFunc func,
+                      gpointer user_data)
+{
+  g_autoptr (GPtrArray) events = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_event_unref);
+  g_autoptr (GPtrArray) lists = g_ptr_array_new_with_free_func ((GDestroyNotify) g_array_unref);
+  g_autoptr (GPtrArray) vectors = g_ptr_array_new_with_free_func (g_free);
+  g_autoptr (GVariant) dict = g_variant_get_child_value (value, 0);
+  g_autoptr (GError) error = load_error (value);
+  Loader loader = { principals, events, lists, vectors };
+  HwReply reply = { 0 };
+
+  if (error == NULL && !load_fields (&loader, hw_operations[operation].reply, dict, &reply))
+    g_set_error_literal (&error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+                         "the reply cannot be read, so the outcome of the request is unknown");
+  func (error == NULL ? &reply : NULL, error, user_data);
+}

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Decodes the route of an operation, asks the engine, and encodes the reply. */
+#include "config.h"
+
+#include "http/operations.h"
+
+#include "base/clock.h"
+#include "base/fields-json.h"
+#include "engine/requests.h"
+#include "wire/frame.h"
+
+/* Enough for the longest list of receipts in indented JSON. */
+#define BODY_BYTES_MAX ((gsize) 512 * 1024)
+
+/* The segments of the path `/bus/{bus}/groups/{group}`. */
+#define FIRST_SEGMENT 2
+#define GROUP_SEGMENT 3
+
+/* The state of a request, which owns it. */
+typedef struct
+{
+  HwOperationId id;
+  HwReplyTo reply_to;
+} Call;
+
+static gboolean
+is_long_poll (const Call *self)
+{
+  return (hw_operations[self->id].flags & HW_OPERATION_LONG_POLL) != 0;
+}
+
+static void
+call_free (gpointer data)
+{
+  Call *self = data;
+
+  hw_reply_to_cancel (&self->reply_to, hw_clock_now ());
+  g_free (self);
+}
+
+static void
+on_reply (const HwReply *reply, const GError *error, gpointer user_data)
+{
+  static const HwJsonFormat format = { hw_frame_append_envelope };
+  HwHttpRequest *request = user_data;
+  const Call *call = request->data;
+  const HwField *fields = hw_operations[call->id].reply;
+  G_GNUC_UNUSED g_autoptr (HwHttpRequest) held = is_long_poll (call) ? NULL : request;
+  GString *json;
+
+  if (reply == NULL)
+    hw_http_request_answer_error (request, error);
+  else if (fields->key == NULL)
+    hw_http_request_answer (request, 204, NULL);
+  else
+    {
+      json = g_string_new (NULL);
+      hw_fields_append_json (json, fields, reply, &format);
+      hw_http_request_answer (request, reply->is_created ? 201 : 200, json);
+    }
+}
+
+/* A job that was handed to a client that has left would be stuck until its lease expires. */
+static void
+on_hang_up (HwHttpRequest *request)
+{
+  if (hw_reply_to_cancel (&((Call *) request->data)->reply_to, hw_clock_now ()))
+    on_reply (&(HwReply){ 0 }, NULL, request);
+}
+
+/* Returns: as hw_http_request_parse_body(). */
+static GPtrArray *
+parse_query (const HwHttpQuery *query, HwRequest *decoded, GError **error)
+{
+  g_autoptr (GPtrArray) held = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
+
+  for (const HwField *at = hw_operations[decoded->operation].request; at->key != NULL; at++)
+    {
+      const char *name = hw_field_get_json_name (at);
+      const char *text;
+      GVariant *value;
+
+      if (!hw_http_query_get_text (query, name, &text, error))
+        return NULL;
+      if (text == NULL)
+        continue;
+      value = hw_field_parse_text (at, name, text, error);
+      if (value == NULL)
+        return NULL;
+      g_ptr_array_add (held, g_variant_ref_sink (value));
+      if (!hw_request_set (decoded, at, value, error))
+        return NULL;
+    }
+  return g_steal_pointer (&held);
+}
+
+static void
+serve (HwHttpRequest *request)
+{
+  Call *call = request->data;
+  const HwOperation *operation = &hw_operations[call->id];
+  g_autofree char *group = hw_operation_has_group (operation)
+                             ? hw_http_request_dup_segment (request, GROUP_SEGMENT)
+                             : NULL;
+  HwBus *bus = hw_http_request_lookup (request);
+  g_autoptr (GPtrArray) strings = NULL;
+  g_autoptr (GError) error = NULL;
+  g_auto (HwRequest) decoded = { 0 };
+
+  if (bus == NULL)
+    return;
+  hw_request_init (&decoded, call->id, group);
+  strings =
+    hw_operation_has_body (operation)
+      ? hw_http_request_parse_body (request, operation->request, &decoded, &decoded.given, &error)
+      : parse_query (request->query, &decoded, &error);
+  if (strings == NULL)
+    {
+      hw_http_request_answer_error (request, error);
+      return;
+    }
+  /* A long poll ends with its request. Any other operation keeps the request until the reply. */
+  call->reply_to =
+    (HwReplyTo){ on_reply, is_long_poll (call) ? request : hw_http_request_ref (request) };
+  hw_engine_request (request->context->engine, &request->caller, bus, &decoded, hw_clock_now (),
+                     &call->reply_to);
+}
+
+static gboolean
+check_parameters (HwHttpRequest *request, const HwOperation *operation)
+{
+  const char *names[HW_FIELDS_MAX + 1];
+  guint n = 0;
+
+  for (; !hw_operation_has_body (operation) && operation->request[n].key != NULL; n++)
+    names[n] = hw_field_get_json_name (&operation->request[n]);
+  names[n] = NULL;
+  return hw_http_request_check_parameters (request, names);
+}
+
+void
+hw_http_operations_handle (HwHttpRequest *request)
+{
+  static const HwHttpRequestClass plain = { .body = serve };
+  static const HwHttpRequestClass long_poll = { .body = serve, .hang_up = on_hang_up };
+  HwHttpRoute routes[HW_N_OPERATIONS + 1] = { 0 };
+  const HwHttpRoute *route;
+  Call call = { 0 };
+
+  for (guint id = 0; id < HW_N_OPERATIONS; id++)
+    routes[id] = (HwHttpRoute){ hw_operations[id].path, hw_operations[id].http_method };
+  route = hw_http_request_find_route (request, routes, FIRST_SEGMENT);
+  if (route == NULL)
+    {
+      hw_http_request_answer_no_path (request);
+      return;
+    }
+  call.id = (HwOperationId) (route - routes);
+  if (!check_parameters (request, &hw_operations[call.id]))
+    return;
+  hw_http_request_set_data (request, g_memdup2 (&call, sizeof call), call_free);
+  hw_http_request_collect (request, BODY_BYTES_MAX, is_long_poll (&call) ? &long_poll : &plain);
+}

@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "lib/operations.h"
+
+#include "base/fields-json.h"
+#include "lib/error.h"
+
+#include <glib/gi18n-lib.h>
+
+/* --- D-Bus ----------------------------------------------------------------------------------- */
+
+static GVariant *
+convert_reply (HwCall *call, GVariant *reply)
+{
+  const HwOperation *operation = &hw_operations[call->operation];
+
+  if ((operation->flags & HW_OPERATION_PROPERTIES) != 0)
+    return hw_read_properties (reply);
+  return g_variant_ref_sink (hw_arguments_unpack (operation->out, reply));
+}
+
+static void
+write_arguments (HwCall *call, GVariant *request)
+{
+  const HwOperation *operation = &hw_operations[call->operation];
+  g_autofree char *signature = hw_arguments_dup_signature (operation->out, operation->reply);
+
+  g_clear_pointer (&call->dbus.parameters, g_variant_unref);
+  if ((operation->flags & HW_OPERATION_PROPERTIES) != 0)
+    hw_call_set_method (call, HW_DBUS_PROPERTIES_INTERFACE, operation->name,
+                        g_variant_new ("(s)", HW_DBUS_GROUP_INTERFACE), "a{sv}");
+  else
+    hw_call_set_method (call,
+                        hw_operation_is_of_group (operation) ? HW_DBUS_GROUP_INTERFACE
+                                                             : HW_DBUS_BUS_INTERFACE,
+                        operation->name,
+                        hw_arguments_pack (operation->in, operation->request, call->group, request),
+                        g_intern_string (signature));
+}
+
+/* --- HTTP ------------------------------------------------------------------------------------ */
+
+static GVariant *
+convert_body (HwCall *call, const char *body)
+{
+  GVariant *reply = hw_dict_from_json (hw_operations[call->operation].reply, body);
+
+  if (reply != NULL && call->operation == HW_OPERATION_PUT_GROUP)
+    reply = hw_dict_add (reply, "created", g_variant_new_boolean (call->http.status == 201));
+  return reply != NULL ? hw_operation_add_paths (call->operation, call->bus, reply) : NULL;
+}
+
+static void
+append_parameters (GString *path, const HwField *fields, GVariant *request)
+{
+  GVariantIter iter;
+  const char *key;
+  GVariant *value;
+
+  g_variant_iter_init (&iter, request);
+  while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
+    {
+      const HwField *field = hw_fields_find (fields, key);
+      g_autofree char *text = field->type == HW_FIELD_BOOLEAN
+                                ? g_strdup (g_variant_get_boolean (value) ? "1" : "0")
+                              : field->type <= HW_FIELD_UINT64 ? g_variant_print (value, FALSE)
+                                                               : g_variant_dup_string (value, NULL);
+
+      hw_web_append_parameter (path, hw_field_get_json_name (field), text);
+    }
+}
+
+static void
+write_route (HwCall *call, GVariant *request)
+{
+  const HwOperation *operation = &hw_operations[call->operation];
+  g_autoptr (GString) route = g_string_append (g_string_new ("/"), operation->path);
+  g_autofree char *group =
+    call->group != NULL ? g_uri_escape_string (call->group, NULL, FALSE) : NULL;
+
+  if (group != NULL)
+    g_string_replace (route, "*", group, 1);
+  if (hw_operation_has_body (operation))
+    hw_call_set_body (call, operation->request, request);
+  else
+    append_parameters (route, operation->request, request);
+  g_free (call->http.path);
+  call->http.path = hw_web_dup_bus_path (call->bus, route->str);
+}
+
+/* --- Calls ----------------------------------------------------------------------------------- */
+
+/* @group: (nullable). */
+static HwCall *
+create_call (const char *bus, const char *group, const char *http_method)
+{
+  HwCall *call = hw_call_new (bus, http_method, "");
+
+  call->group = group != NULL ? g_utf8_make_valid (group, -1) : NULL;
+  /* headwayd checks the name. These few would select another route. */
+  if (call->error == NULL && group != NULL && !hw_web_check_bus (call->group, NULL))
+    hw_failure_refuse (&call->error, HEADWAY_ERROR_INVALID_NAME,
+                       _ ("\"%s\" is not a valid group name"), call->group);
+  return call;
+}
+
+/* @request: (transfer floating). */
+static void
+write_request (HwCall *call, GVariant *request)
+{
+  g_autoptr (GVariant) dict = g_variant_ref_sink (request);
+
+  write_arguments (call, dict);
+  write_route (call, dict);
+}
+
+/* Collects the pages of a list. @page: (transfer full). Returns: whether there is another one. */
+static gboolean
+add_page (HwCall *call, GVariant *page)
+{
+  GVariantBuilder pages = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("aa{sv}"));
+  g_autoptr (GVariant) before = call->result;
+  g_autoptr (GVariant) last = page;
+  const char *next = "";
+  gboolean has_more;
+
+  for (gsize i = 0; before != NULL && i < g_variant_n_children (before); i++)
+    {
+      g_autoptr (GVariant) earlier = g_variant_get_child_value (before, i);
+
+      g_variant_builder_add_value (&pages, earlier);
+    }
+  g_variant_builder_add_value (&pages, last);
+  call->result = g_variant_ref_sink (g_variant_builder_end (&pages));
+  g_variant_lookup (last, "next", "&s", &next);
+  write_request (call, g_variant_new_parsed ("{'after': <%s>}", next));
+  return *next != '\0' && (!g_variant_lookup (last, "more", "b", &has_more) || has_more);
+}
+
+/* @reply: (transfer full) (nullable): NULL for a wrong answer. Returns: whether to call again. */
+static gboolean
+take_reply (HwCall *call, GVariant *reply)
+{
+  const HwField *next = hw_fields_find (hw_operations[call->operation].reply, "next");
+
+  if (reply != NULL && next != NULL && next->type == HW_FIELD_STRING)
+    return add_page (call, reply);
+  g_clear_pointer (&call->result, g_variant_unref);
+  call->result = reply;
+  return FALSE;
+}
+
+static gboolean
+read_reply (HwCall *call, GVariant *reply)
+{
+  return take_reply (call, convert_reply (call, reply));
+}
+
+static gboolean
+read_body (HwCall *call, const char *body)
+{
+  return take_reply (call, convert_body (call, body));
+}
+
+HwCall *
+hw_method_operation (HwOperationId operation, const char *bus, const char *group, GVariant *request)
+{
+  HwCall *call = create_call (bus, group, hw_operations[operation].http_method);
+
+  call->operation = operation;
+  call->dbus.read_page = read_reply;
+  call->http.read_page = read_body;
+  write_request (call, request != NULL ? request : g_variant_new ("a{sv}", NULL));
+  return call;
+}
+
+HwCall *
+hw_method_cancel_take (const char *bus, const char *group)
+{
+  return hw_call_set_method (create_call (bus, group, NULL), HW_DBUS_GROUP_INTERFACE, "CancelTake",
+                             NULL, "");
+}
+
+/* --- Results --------------------------------------------------------------------------------- */
+
+GVariant *
+hw_result_get_field (GVariant *result, const char *key)
+{
+  g_autoptr (GVariant) reply = result;
+
+  return reply != NULL ? g_variant_lookup_value (reply, key, NULL) : NULL;
+}
+
+guint64
+hw_result_to_count (GVariant *result)
+{
+  g_autoptr (GVariant) count = hw_result_get_field (result, "count");
+
+  if (count == NULL)
+    return 0;
+  return g_variant_is_of_type (count, G_VARIANT_TYPE_UINT32) ? g_variant_get_uint32 (count)
+                                                             : g_variant_get_uint64 (count);
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Makes the call for an operation of base/operations.h, on the transport that is in use. */
+#pragma once
+
+#include "base/operations.h"
+#include "lib/methods.h"
+
+G_BEGIN_DECLS
+
+/**
+ * hw_method_operation:
+ * @group: (nullable)
+ * @request: (transfer floating) (nullable): an `a{sv}` with the fields of the request
+ *
+ * The result is an `a{sv}` with the fields of the reply. Pass its events to
+ * hw_received_from_result(). If the reply has the string `next`, the call follows that to the end,
+ * and the result is an `aa{sv}` with all pages.
+ */
+HwCall *hw_method_operation (HwOperationId operation,
+                             const char *bus,
+                             const char *group,
+                             GVariant *request);
+
+/* D-Bus only. */
+HwCall *hw_method_cancel_take (const char *bus, const char *group);
+
+/* @result: (transfer full) (nullable): of an operation. Returns: (transfer full) (nullable). */
+GVariant *hw_result_get_field (GVariant *result, const char *key);
+guint64 hw_result_to_count (GVariant *result);
+
+G_END_DECLS

@@ -1,0 +1,166 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""test-contract.py PRINT-TABLES: the D-Bus XML and openapi.json say what the tables of src/base/operations.c declare."""
+import json
+import os
+import re
+import subprocess
+import sys
+import unittest
+import xml.etree.ElementTree as ElementTree
+
+sys.dont_write_bytecode = True
+TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path.insert(1, TESTS)
+from unittest_tap import main  # noqa: E402
+
+TABLES = json.loads(subprocess.run([sys.argv.pop(1)], check=True, capture_output=True).stdout)
+OPERATIONS = TABLES['operations']
+UNSET = 2**32 - 1
+JSON_TYPES = {'b': 'boolean', 'u': 'integer', 't': 'integer', 'x': 'integer', 's': 'string', 'a': 'array', '(': 'object'}
+
+
+def read(name):
+    with open(os.path.join(TESTS, '..', 'data', name), encoding='utf-8') as file:
+        return file.read()
+
+
+def flat(fields):
+    """An embedded struct has no signature, and stands for its fields."""
+    return [leaf for field in fields for leaf in ([field] if field['signature'] else flat(field['fields']))]
+
+
+class Contract(unittest.TestCase):
+    maxDiff = None
+
+    def check_default(self, field, text):
+        """A default other than 0 has to be stated."""
+        stated = re.search(r'[Dd]efault,? (\d+)|(\d+) \(the default\)', text)
+        if field['signature'] in 'ut' and (stated or field['initial'] not in (0, UNSET)):
+            self.assertEqual(stated and int(stated[1] or stated[2]), field['initial'], f'the default of {field["key"]}')
+
+
+class DBus(Contract):
+    def load(self, interface, method):
+        """Returns the element and the documentation of a method."""
+        text = read(f'org.headway.Headway1.{interface}.xml')
+        return (ElementTree.fromstring(text).find(f'interface/method[@name="{method}"]'),
+                re.search(rf'<!--\s+{method}:\n(.*?)-->', text, re.DOTALL)[1])
+
+    def check_keys(self, comment, options, results=()):
+        documented = dict(re.findall(r'``([a-z-]+)`` \((\w+)\)', comment))
+        documented.pop('path', None)
+        self.assertEqual(documented, {field['key']: field['signature'] for field in (*options, *results)})
+        for field in options:
+            line = re.search(rf'``{field["key"]}`` \(.*', comment)[0]
+            self.check_default(field, line)
+            for word in field['words']:
+                self.assertIn(f'``{word}``', line)
+            if stated := re.search(r'\b(\d+) to (\d+)\b(?!\^)', line):
+                self.assertEqual((int(stated[1]), int(stated[2])), (field['minimum'], field['maximum']), field['key'])
+
+    def check_properties(self, interface, fields):
+        root = ElementTree.fromstring(read(f'org.headway.Headway1.{interface}.xml'))
+        self.assertEqual({element.get('name'): element.get('type') for element in root.iter('property')},
+                         {field['key'].title().replace('-', ''): field['signature'] for field in flat(fields)})
+
+    def test_methods(self):
+        for operation in (each for each in OPERATIONS if not each['properties']):
+            with self.subTest(operation['name']):
+                method, comment = self.load('Group' if operation['of_group'] else 'Bus', operation['name'])
+                for direction in 'in', 'out':
+                    types = [arg.get('type') for arg in method.findall(f'arg[@direction="{direction}"]')]
+                    self.assertEqual(''.join(types), operation[direction])
+                keys = [field['key'] for field in operation['request']]
+                positional = [key for key in operation['arguments'] if key in keys]
+                self.assertEqual(keys[:len(positional)], positional)
+                self.assertEqual('(rest)' in operation['arguments'], len(keys) > len(positional))
+                results = [field for field in operation['reply'] if field['signature'] and field['key'] not in operation['results']]
+                has_dictionary = bool({'(rest)', '(all)'} & set(operation['results']))
+                self.check_keys(comment, operation['request'][len(positional):], results if has_dictionary else ())
+
+    def test_no_method_of_a_group_is_missing(self):
+        root = ElementTree.fromstring(read('org.headway.Headway1.Group.xml'))
+        self.assertEqual({method.get('name') for method in root.iter('method')},
+                         {each['name'] for each in OPERATIONS if each['of_group'] and not each['properties']} | {'CancelTake'})
+
+    def test_group(self):
+        fields = next(each['reply'] for each in OPERATIONS if each['properties'])
+        self.check_properties('Group', fields)
+        listed = re.findall(r'``([a-z-]+)``', self.load('Bus', 'ListGroups')[1])
+        self.assertEqual(listed, ['path', *(field['key'] for field in flat(fields))])
+
+    def test_bus(self):
+        self.check_properties('Bus', TABLES['bus'])
+        self.check_keys(self.load('Manager', 'CreateBus')[1], TABLES['bus_options'])
+
+
+class OpenApi(Contract):
+    api = json.loads(read('openapi.json'))
+
+    def resolve(self, schema):
+        return self.api['components']['schemas'][schema['$ref'].rpartition('/')[2]] if '$ref' in schema else schema
+
+    def schema_of(self, message):
+        return self.resolve(message['content']['application/json']['schema'])
+
+    def check_type(self, field, schema):
+        self.assertEqual(schema['type'], JSON_TYPES[field['signature'][0]], field['json'])
+        self.assertEqual(schema.get('enum', []), field['words'], field['json'])
+        if field['fields']:
+            self.check_reply(field['fields'], self.resolve(schema['items']))
+        elif schema['type'] == 'array':
+            self.assertEqual(schema['items']['type'], JSON_TYPES[field['signature'][1]], field['json'])
+
+    def check_reply(self, fields, schema, others=()):
+        if fields[0]['whole_body']:
+            return self.check_type(fields[0], schema)
+        fields = {field['json']: field for field in flat(fields) if not field['no_json']}
+        self.assertEqual(set(schema['properties']), {*fields, *others})
+        self.assertEqual([name for name in schema.get('required', []) if fields[name]['optional']], [])
+        for name, field in fields.items():
+            self.check_type(field, self.resolve(schema['properties'][name]))
+
+    def check_request(self, fields, schema, has_defaults=True):
+        self.assertEqual(set(schema['properties']), {field['json'] for field in fields})
+        self.assertEqual(schema.get('required', []), [field['json'] for field in fields if field['required']])
+        for field in fields:
+            member = schema['properties'][field['json']]
+            self.check_type(field, member)
+            if has_defaults:
+                self.check_default(field, member.get('description', ''))
+            bounds = {'integer': ('minimum', 'maximum'), 'array': ('minItems', 'maxItems'), 'string': ('minLength', 'maxLength')}
+            if member['type'] in bounds and not field['words']:
+                self.assertEqual([member.get(name, 0) for name in bounds[member['type']]],
+                                 [field['minimum'] or int(field['not_empty']), field['maximum']], field['json'])
+
+    def describe_query(self, route):
+        switch = {'type': 'integer', 'enum': [0, 1]}
+        return {'properties': {each['name']: {**each, **({'type': 'boolean'} if each['schema'] == switch else each['schema'])}
+                               for each in route.get('parameters', [])}}
+
+    def test_routes(self):
+        declared = {(f'/bus/{{bus}}/{each["path"]}'.replace('*', '{group}'), each['method'].lower()): each for each in OPERATIONS}
+        roots = {path.split('/')[3] for path, _ in declared}
+        self.assertEqual({(path, method) for path, methods in self.api['paths'].items() for method in methods
+                          if method != 'parameters' and roots & set(path.split('/')[3:4])}, set(declared))
+        for (path, method), operation in declared.items():
+            with self.subTest(operation['name']):
+                route = self.api['paths'][path][method]
+                self.check_request(operation['request'],
+                                   self.schema_of(route['requestBody']) if operation['has_body'] else self.describe_query(route))
+                successes = {status: reply for status, reply in route['responses'].items() if status.startswith('2')}
+                self.assertEqual('200' in successes, bool(operation['reply']))
+                for reply in successes.values() if operation['reply'] else ():
+                    self.check_reply(operation['reply'], self.schema_of(reply))
+
+    def test_bus(self):
+        schemas = self.api['components']['schemas']
+        # The settings have the defaults of these.
+        self.check_request(TABLES['bus_options'], schemas['BusOptions'], has_defaults=False)
+        self.check_reply(TABLES['bus'], schemas['Bus'], others=['jobs'])
+        self.check_reply(TABLES['counts'], schemas['Bus']['properties']['jobs'], others=['groups'])
+
+
+if __name__ == '__main__':
+    main()
