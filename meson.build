@@ -60,8 +60,8 @@ lto_link_args = []
 if cc.get_id() == 'gcc' and get_option('b_sanitize') == 'none' and get_option('optimization') not in ['plain', '0', 'g']
   add_project_arguments('-flto', '-ffat-lto-objects', language: 'c')
   add_project_link_arguments('-fno-lto', language: 'c')
-  # Some warnings appear only at this stage, and Meson's `werror` does not reach it.
-  lto_link_args = ['-flto=auto'] + (get_option('werror') ? ['-Werror'] : [])
+  # Only the plain -flto cancels -fno-lto. Some warnings appear only in the link, which `werror` does not reach.
+  lto_link_args = ['-flto', '-flto=auto'] + (get_option('werror') ? ['-Werror'] : [])
 endif
 
 glib_dep = dependency('glib-2.0', version: '>= 2.74')
