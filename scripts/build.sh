@@ -13,7 +13,8 @@ case $folder in
     build) ;;
     # meson.build uses no link-time optimization at this level.
     build-test) options=(-Doptimization=g -Ddocs=disabled -Dsystemd=enabled) ;;
-    build-asan) options+=(-Db_sanitize=address,undefined -Db_lundef=false -Doptimization=g -Ddocs=disabled) ;;
+    # Optimizing instrumented code takes longer than the tests would gain. Reports need only line numbers.
+    build-asan) options+=(-Db_sanitize=address,undefined -Doptimization=0 -Dc_args=-g1 -Ddebug=false -Ddocs=disabled) ;;
     build-clang) export CC=clang ;;
     build-coverage) options=(--buildtype=debug -Ddocs=disabled -Dsystemd=enabled -Db_coverage=true) ;;
     *) echo "usage: build.sh [build|build-test|build-asan|build-clang|build-coverage [TARGET...]]" >&2; exit 2 ;;

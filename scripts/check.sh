@@ -3,8 +3,8 @@
 # check.sh [--long]
 #
 # Builds and tests Headway, without and with the address and undefined-behaviour sanitizers. The last line is
-# "N passed, N failed"; it counts test cases, not programs. With --long it runs the suite `long`, the tests that
-# are too slow under the sanitizers for every day, and the unit tests built with clang.
+# "N passed, N failed"; it counts test cases, not programs. With --long it runs the suite `long`, all tests in all
+# their variants under the sanitizers, and the unit tests built with clang.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -12,7 +12,7 @@ sections=(build check)
 folders=(build build-asan)
 # These run in every check, but under the sanitizers only with --long.
 slow='cli-(sub|integration|lines|handle)|daemon-(start|storage|watch)|dbus-(flood|burst|subscription)'
-slow+='|faults-dbus-.*'
+slow+='|faults-dbus-.*|daemon-access-dbus-broker|http/(publish|stream|entrance)-tls'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
 waiting='cluster-(faults|setups)|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work)'
 waiting+='|faults-dbus-.*'
@@ -87,9 +87,8 @@ export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_stack_use_after_return=1}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-halt_on_error=1:print_stacktrace=1}
 export LSAN_OPTIONS=${LSAN_OPTIONS:-suppressions=$PWD/scripts/lsan.supp:print_suppressions=0}
 suites=(--suite unit --suite integration --suite cluster --suite fuzz)
-choice=(--invert-match)
-$is_long && choice=()
-list_tests build-asan "${suites[@]}" | grep -xE "${choice[@]}" "$slow" |
+if $is_long; then slow=''; else export HEADWAY_BRIEF=1; fi
+list_tests build-asan "${suites[@]}" | grep -vxE "$slow" |
     run_in_two_lanes build-asan --timeout-multiplier 3 "${suites[@]}" || {
     echo "check: for the whole stack of a leak, set ASAN_OPTIONS=fast_unwind_on_malloc=0" >&2
     status=1

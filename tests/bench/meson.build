@@ -73,11 +73,12 @@ endif
 bench_tools += failing_disk
 alias_target('bench-tools', bench_tools, engine_benches)
 
-# `make bench`, or `meson test --benchmark`: not in a plain build, nor in `make check`.
+# `make bench`, or `meson test --benchmark` after building `bench-tools`. A plain build makes whatever a benchmark
+# depends on, so the engine's benchmarks, whose links are slow, are not named here.
 benchmark('bench', python,
   args: [files('bench.py'), '--build=' + meson.project_build_root()],
   env: test_env,
-  depends: [headwayd_exe, headway_exe] + bench_tools + engine_benches,
+  depends: [headwayd_exe, headway_exe] + bench_tools,
   suite: 'bench',
   timeout: 3600,
   verbose: true,

@@ -15,9 +15,11 @@ IS_LONG = bool(os.environ.get('HEADWAY_LONG'))
 
 
 class BrowserCase(harness.Case):
+    hides_tabs = False
+
     @classmethod
     def setUpClass(cls):
-        cls.browser = chromium.Chromium()
+        cls.browser = chromium.Chromium(cls.hides_tabs)
         cls.addClassCleanup(cls.browser.tear_down)
 
     def setUp(self):

@@ -12,6 +12,8 @@ import threading
 
 import harness
 
+# The shell takes less than half the processor time, but never hides a tab. Figures and pictures are the browser's.
+SHELL = None if {'HEADWAY_LONG', 'HEADWAY_SCREENSHOTS'} & set(os.environ) else shutil.which('chromium-headless-shell')
 PROGRAMS = ('chromium', 'chromium-headless-shell')
 # Nothing that Chromium does by itself at its start, neither on the network nor in the profile.
 FLAGS = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking',
@@ -103,13 +105,14 @@ class Page:
 class Chromium:
     """The browser with a profile of its own."""
 
-    def __init__(self):
+    def __init__(self, hides_tabs=False):
+        program = find() if hides_tabs else SHELL or find()
         self.folder = tempfile.mkdtemp(prefix='headway-chromium-')
         # Chromium reads commands from descriptor 3 and writes answers to 4.
         to_browser = [harness.above_standard(end) for end in os.pipe()]
         from_browser = [harness.above_standard(end) for end in os.pipe()]
         command = ['bash', '-c', f'exec "$@" 3<&{to_browser[0]} 4>&{from_browser[1]} {to_browser[0]}<&- {from_browser[1]}>&-', 'bash',
-                   find(), *FLAGS, f'--user-data-dir={self.folder}/profile', 'about:blank']
+                   program, *FLAGS, f'--user-data-dir={self.folder}/profile', 'about:blank']
         # DBUS_SESSION_BUS_ADDRESS: it has no business on anybody's message bus.
         environment = {'PATH': os.environ['PATH'], 'HOME': self.folder, 'TMPDIR': self.folder, 'LC_ALL': 'C.UTF-8',
                        'XDG_RUNTIME_DIR': self.folder, 'DBUS_SESSION_BUS_ADDRESS': 'disabled:', 'DBUS_SYSTEM_BUS_ADDRESS': 'disabled:'}

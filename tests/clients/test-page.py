@@ -277,6 +277,10 @@ class BoardTest(PageCase):
         self.wait_ids(self.headwayd.publish('news'), 4, 3, 2, 1)
         self.assertEqual(self.page.text('#rows').count('Events may be missing: the bus was reset'), 1)
 
+
+class TabTest(PageCase):
+    hides_tabs = True
+
     def test_a_hidden_tab_leaves_and_counts_what_it_missed(self):
         self.headwayd.bus('news', ring_size=2)
         self.publish_three()

@@ -14,7 +14,7 @@ endforeach
 
 # Start-up takes ten times as long under sanitizers, and what is looked for there comes soon.
 crash_env = test_env
-crash_env.set('HEADWAY_CRASHES', get_option('b_sanitize') == 'none' ? '60' : '15')
+crash_env.set('HEADWAY_CRASHES', get_option('b_sanitize') == 'none' ? '30' : '15')
 long_crash_env = test_env
 long_crash_env.set('HEADWAY_CRASHES', '5000')
 

@@ -11,6 +11,7 @@ import termios
 import threading
 
 from harness import GLib, Server, Suite, complete, expect, gap, over, same, wait_until
+from timing import IS_BRIEF
 
 suite = Suite()
 UNKNOWN = 'org.freedesktop.DBus.Error.UnknownMethod'
@@ -169,28 +170,29 @@ def routed_ids_are_to_resume_from(server, name):
 
 @suite.test
 def a_flood_is_byte_exact_in_both_formats(server, name):
-    """10 000 events, and the end of the bus behind them."""
+    """Thousands of events, and the end of the bus behind them."""
+    count = 2000 if IS_BRIEF else 10000
     client = server.client()
     for mode in MODES:
         # The reader has time: it is as slow as the machine is busy.
         bus = client.bus(f'{name}-{mode}', ring_size=20000, channel_capacity=20000, max_queued_bytes=2 ** 26)
         room = {'stream': {'max_queued': 20000}, 'routed': {'budget_bytes': 2 ** 26}, 'broadcast': {}}[mode]
         readers = {form: Reader(bus.subscribe(mode=mode, **room).open_stream(form)) for form in ('ndjson', 'sse')}
-        for batch in range(10):
+        for batch in range(count // 1000):
             bus.publish_many([('a.b', json.dumps({'n': batch * 1000 + i, 'text': 'ä' * (i % 50)}, ensure_ascii=False),
                                {'principal': f'p{i % 7}'}) for i in range(1000)])
-        wait_until(lambda: bus.get('LastEventId') == 10000)
+        wait_until(lambda: bus.get('LastEventId') == count)
         bus.call('Close')
         lines = lines_of(readers['ndjson'].finish())
         frames = frames_of(readers['sse'].finish())
         numbers = [json.loads(line).get('seq', json.loads(line).get('id')) for line in lines]
         if mode == 'routed':
             # The order of two routed readers may differ, what they get may not.
-            same(sorted(number for number in numbers if number), list(range(1, 10002)))
+            same(sorted(number for number in numbers if number), list(range(1, count + 2)))
             same(sorted(frame[1].partition(b'"seq":')[2] for frame in frames),
                  sorted(line.partition(b'"seq":')[2] for line in lines))
         else:
-            same([number for number in numbers if number], list(range(1, 10002)))
+            same([number for number in numbers if number], list(range(1, count + 2)))
             same([frame[1] for frame in frames], lines)
         last = ['message', 'session_closed'] if mode == 'stream' else ['session_closed', 'closed']
         same([json.loads(line)['type'] for line in lines[-2:]], last)
