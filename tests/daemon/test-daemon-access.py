@@ -143,8 +143,8 @@ class ClosedTest(AccessCase):
             with self.subTest(verb):
                 self.assertEqual(self.ask_as(daemon, user), {name: "ok" if verb in verbs.split() else "NotAuthorized" for name, (verbs, _) in CALLS.items()})
 
-    def test_the_line_of_the_news_opens_every_call(self) -> None:
-        daemon = self.run_system(*re.findall(r"`open = (.*?)`", read_text(f"{SOURCES}/NEWS.md")))
+    def test_the_line_of_the_manual_opens_every_call(self) -> None:
+        daemon = self.run_system(*re.findall(r"`open = (.*?)`", read_text(f"{SOURCES}/docs/access.md")))
         self.create_buses()
         self.assertEqual(self.ask_as(daemon, NOBODY), dict.fromkeys(CALLS, "ok"))
 
