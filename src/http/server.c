@@ -10,6 +10,7 @@
 #include "http/entrance.h"
 #include "http/events.h"
 #include "http/listener.h"
+#include "wire/json-body.h"
 
 #include <unistd.h>
 
@@ -144,12 +145,17 @@ charge (
   hw_claim_set (&place->connection, self->known[is_unix], account, 1);
 }
 
+/* `scope` tells a client that waiting helps, which is unlikely at the other quotas. */
 static void
 refuse (HwHttpRequest *request, const GError *refusal)
 {
   request->is_last = TRUE;
-  if (!hw_http_events_tell_closed (request, HW_CLOSED_LIMIT, refusal->message))
-    hw_http_request_answer_error (request, refusal);
+  if (hw_http_events_tell_closed (request, HW_CLOSED_LIMIT, refusal->message))
+    return;
+  hw_http_request_add_header (request, "Retry-After", "1");
+  hw_http_request_answer (request, 429,
+                          g_string_append (hw_error_json_begin (refusal, NULL),
+                                           ",\"scope\":\"connection\"}"));
 }
 
 static void

@@ -137,7 +137,8 @@ hw_failure_is_bus_full (const GError *error)
 }
 
 /* headwayd answers every `unavailable` with the same `Retry-After`, for clients without a backoff.
- * A restart takes a fraction of that time, so the header says nothing about this request. */
+ * A restart takes a fraction of that time, so the header says nothing about this request. Nor does
+ * it at a quota such as `max-buses`, which is not freed by waiting. */
 GError *
 hw_failure_add_retry (GError *error, gint64 wait_ms)
 {
@@ -145,7 +146,8 @@ hw_failure_add_retry (GError *error, gint64 wait_ms)
   gboolean is_fixed = g_str_equal (failure->name, "Unavailable") &&
                       wait_ms == (gint64) hw_error_table[HW_ERROR_UNAVAILABLE].retry_after_s * 1000;
 
-  if (wait_ms > 0 && failure->retry_ms == 0 && !is_fixed)
+  if (wait_ms > 0 && failure->retry_ms == 0 && !is_fixed &&
+      (failure->is_overload || error->code != HEADWAY_ERROR_QUOTA_EXCEEDED))
     set_retry (failure, (guint64) wait_ms);
   return error;
 }
@@ -272,6 +274,7 @@ hw_failure_from_json (guint status, const char *body)
 {
   g_autofree char *word = hw_json_text_dup_string (body, "code");
   g_autofree char *text = hw_json_text_dup_string (body, "error");
+  g_autofree char *scope = hw_json_text_dup_string (body, "scope");
   g_autofree char *name = word != NULL ? name_of_word (word) : g_strdup_printf ("HTTP %u", status);
   guint64 wait_ms = hw_json_text_get_uint64 (body, "retryAfterMs");
   GError *error = create_named (name, code_of_status (status),
@@ -279,7 +282,7 @@ hw_failure_from_json (guint status, const char *body)
 
   if (wait_ms > 0)
     set_retry (hw_failure_of (error), wait_ms);
-  hw_failure_of (error)->is_overload |= status == 429 && g_strcmp0 (word, "quota_exceeded") == 0;
+  hw_failure_of (error)->is_overload |= g_strcmp0 (scope, "connection") == 0;
   /* A proxy answers so when its own connection to headwayd broke. */
   hw_failure_of (error)->is_unanswered = status == 502 || status == 504;
   return error;

@@ -10,7 +10,7 @@ typedef struct
 {
   char name[48];          /* see headway_error_get_name(); "": none */
   guint retry_ms;         /* the pause that the server has asked for; 0: none */
-  gboolean is_overload;   /* a rate limit, or a server without capacity, such as a connection */
+  gboolean is_overload;   /* a rate limit, or a server without a free connection */
   gboolean is_unanswered; /* headwayd may have got the request */
 } HwFailure;
 
@@ -33,7 +33,7 @@ GError *hw_failure_new_bad_answer (void);
 
 /* Whether headwayd is away or stops, so that the same request may succeed later. */
 gboolean hw_failure_is_transient (const GError *error);
-/* Whether a queue or headwayd itself is full, and holds the publisher back until it has room. */
+/* Whether a queue is full or no connection is free, which holds a publisher back for a while. */
 gboolean hw_failure_is_bus_full (const GError *error);
 
 /* @error: (nullable). */

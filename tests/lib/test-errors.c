@@ -96,7 +96,8 @@ test_only_a_refusal_for_load_is_an_overload (void)
     gboolean is_overload;
   } answers[] = {
     { 429, "{\"code\":\"rate_limited\"}", TRUE },
-    { 429, "{\"code\":\"quota_exceeded\"}", TRUE },
+    { 429, "{\"code\":\"quota_exceeded\",\"scope\":\"connection\"}", TRUE },
+    { 429, "{\"code\":\"quota_exceeded\"}", FALSE },
     { 429, "<html>", TRUE },
     { 413, "{\"code\":\"quota_exceeded\"}", FALSE },
     { 429, "{\"code\":\"bus_full\"}", FALSE },
