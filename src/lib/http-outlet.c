@@ -94,26 +94,23 @@ on_answered (HwCall *call, gpointer user_data)
   push (outlet);
 }
 
-/* The key of a request is a header. headwayd refuses keys in an array, so halving isolates them. */
+/* The key of a request is a header. headwayd refuses keys in an array, so halving isolates them. A
+ * line that cannot be read back, such as one with a time out of range, is left to headwayd. */
 static HwCall *
-create_single (HwOutlet *outlet, const char *line, gsize length)
+create_call (Outlet *self, const char *lines, gsize length, guint n_lines)
 {
-  g_autofree char *json = g_strndup (line, length);
-  g_autoptr (HeadwayEvent) event = headway_event_new_from_json (json, NULL, NULL);
+  HwLink *link = hw_pump_get_link (self->outlet.pump);
+  g_autoptr (GString) json = g_string_append_len (g_string_new ("["), lines, (gssize) length);
+  g_autoptr (HeadwayEvent) event =
+               n_lines == 1 ? headway_event_new_from_json (json->str + 1, NULL, NULL) : NULL;
 
-  ((Outlet *) outlet)->is_scheduled = hw_draft_is_scheduled (event);
-  return hw_method_publish_events (hw_pump_get_link (outlet->pump), outlet->bus, &event, 1);
-}
-
-static HwCall *
-create_batch (HwOutlet *outlet, const char *lines, gsize length)
-{
-  GString *json = g_string_append_len (g_string_new ("["), lines, (gssize) length);
-
+  self->is_scheduled = event != NULL && hw_draft_is_scheduled (event);
+  if (event != NULL)
+    return hw_method_publish_events (link, self->outlet.bus, &event, 1);
   json->str[json->len - 1] = ']';
   for (char *at = json->str; (at = strchr (at, '\n')) != NULL;)
     *at = ',';
-  return hw_method_publish_json (hw_pump_get_link (outlet->pump), outlet->bus, json);
+  return hw_method_publish_json (link, self->outlet.bus, g_steal_pointer (&json));
 }
 
 static gboolean
@@ -130,8 +127,7 @@ push (HwOutlet *outlet)
     return TRUE;
   for (; n < self->limit && taken < MIN (length, BATCH_BYTES_MAX); n++)
     taken += strcspn (lines + taken, "\n") + 1;
-  self->is_scheduled = FALSE;
-  self->call = n == 1 ? create_single (outlet, lines, taken) : create_batch (outlet, lines, taken);
+  self->call = create_call (self, lines, taken, n);
   self->call->reports_full = TRUE;
   if (self->transients != NULL)
     hw_transients_prepare (self->transients, self->call);
