@@ -54,6 +54,9 @@ char *hw_dbus_path_of_subscription (guint number);
 /* Only headwayd assigns principals that start like this. */
 #define HW_RESERVED_PRINCIPAL_PREFIXES "app:", "unit:", "prog:", "uid:", "token:"
 
+/* What the name of a bus or group may have besides ASCII letters and digits. */
+#define HW_NAME_MARKS "._~-"
+
 /* The characters that the key of a publish may have. */
 #define HW_KEY_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:@/+=-"
 

@@ -195,8 +195,22 @@ start_at_oldest (HwLeases *self)
 static gboolean
 handle_failure (HwLeases *self, const GError *error)
 {
+  const char *bus = self->options.bus;
   gboolean is_awaited = !self->was_connected && is_bus_gone (error);
+  g_autoptr (GError) invalid = NULL;
 
+  /* headwayd reports a bus that can never exist as missing too. */
+  if (is_awaited &&
+      (strlen (bus) > HW_NAME_MAX ||
+       bus[strspn (bus, G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS HW_NAME_MARKS)] != '\0'))
+    {
+      g_autofree char *name = g_utf8_make_valid (bus, -1);
+
+      hw_failure_refuse (&invalid, HEADWAY_ERROR_INVALID_NAME, _ ("\"%s\" is not a valid bus name"),
+                         name);
+      end (self, invalid);
+      return FALSE;
+    }
   self->status.is_connected = FALSE;
   self->status.is_awaited = is_awaited;
   if (is_awaited && self->group_options != NULL)

@@ -24,7 +24,8 @@ typedef struct
   HwError code;
 } WordGrammar;
 
-static const WordGrammar name_grammar = { "bus name", "._~-", HW_NAME_MAX, HW_ERROR_INVALID_NAME };
+static const WordGrammar name_grammar = { "bus name", HW_NAME_MARKS, HW_NAME_MAX,
+                                          HW_ERROR_INVALID_NAME };
 static const WordGrammar type_grammar = { "type", "._:/-", HW_TYPE_MAX, HW_ERROR_INVALID_TYPE };
 static const WordGrammar principal_grammar = { "principal", "._:@/-", HW_PRINCIPAL_MAX,
                                                HW_ERROR_INVALID_PRINCIPAL };
