@@ -648,9 +648,11 @@ hw_tokens_list (HwTokens *self, const HwCaller *caller)
     {
       const Token *token = g_tree_node_value (at);
 
+      /* The time is cut to milliseconds, which is all that HTTP reports. */
       if (may_change (caller, token))
         g_variant_builder_add (&list, "(sssx)", token->name, token->rights,
-                               hw_standing_get_name (token->standing->issuer), token->expires_us);
+                               hw_standing_get_name (token->standing->issuer),
+                               token->expires_us / 1000 * 1000);
     }
   return g_variant_builder_end (&list);
 }

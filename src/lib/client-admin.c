@@ -121,7 +121,7 @@ create_path (const Method *method, GVariant *parameters, GError **error)
   /* The empty name stands for the token of headwayd's own user. */
   if (*name == '\0' && g_str_equal (method->name, "RenewToken"))
     return g_string_assign (path, "/token/renew");
-  if (*name == '\0' || g_str_equal (name, ".") || g_str_equal (name, ".."))
+  if (!hw_web_check_bus (name, NULL))
     hw_failure_refuse (error, HEADWAY_ERROR_INVALID_NAME, _ ("\"%s\" is not a valid token name"),
                        name);
   escaped = g_uri_escape_string (name, NULL, FALSE);
@@ -129,7 +129,8 @@ create_path (const Method *method, GVariant *parameters, GError **error)
   return path;
 }
 
-/* D-Bus says "not given" with an empty string or list, and HTTP by leaving the member out. */
+/* D-Bus says "not given" with an empty string or list, and HTTP by leaving the member out. The
+ * first argument is a name, which headwayd checks even if it is empty. */
 static HwCall *
 create_http_call (const Method *method, GVariant *parameters)
 {
@@ -147,7 +148,7 @@ create_http_call (const Method *method, GVariant *parameters)
                             ? g_variant_n_children (value) == 0
                             : *g_variant_get_string (value, NULL) == '\0';
 
-      if (method->members[i] == NULL || is_empty)
+      if (method->members[i] == NULL || (is_empty && i > 0))
         continue;
       if (has_body)
         g_variant_dict_insert_value (&body, method->members[i], value);

@@ -43,7 +43,7 @@ keep_result (GObject *source, GAsyncResult *result, gpointer place)
 static gboolean
 fail_to_write (const char *cause, GError **error)
 {
-  g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_FAILED, _ ("cannot write the backup: %s"),
+  g_set_error (error, HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE, _ ("cannot write the backup: %s"),
                cause);
   return FALSE;
 }

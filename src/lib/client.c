@@ -594,7 +594,7 @@ headway_client_publish_events_finish (HeadwayClient *self, GAsyncResult *result,
  * @error: return location for an error
  *
  * Creates a bus with the options of `CreateBus()`, such as `ring-size` (`u`), `storage` (`s`) and
- * `when-full` (`s`).
+ * `when-full` (`s`). If the bus exists, the error is `HEADWAY_ERROR_BUS_EXISTS`.
  *
  * Returns: `TRUE` if the bus was created
  */
@@ -863,7 +863,7 @@ headway_client_describe_bus_finish (HeadwayClient *self, GAsyncResult *result, G
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *
- * Lists the buses, each in the format of [method@Headway.Client.describe_bus].
+ * Lists the buses by name, each in the format of [method@Headway.Client.describe_bus].
  *
  * Returns: (transfer full): an `aa{sv}`
  */

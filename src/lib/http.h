@@ -14,7 +14,8 @@ const HwWebModule *hw_web_send (HwPump *pump,
                                 GAsyncReadyCallback callback,
                                 gpointer user_data,
                                 GError **error);
-/* Refuses the names that would lead to another route. headwayd judges all others. */
+/* Refuses the names that would lead to another route, also of a group or token. headwayd judges all
+ * others. */
 gboolean hw_web_check_bus (const char *bus, GError **error);
 /* The path of a bus. @suffix: "" or "/events". */
 char *hw_web_dup_bus_path (const char *bus, const char *suffix);

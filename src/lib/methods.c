@@ -150,6 +150,9 @@ hw_method_publish_json (HwLink *link, const char *bus, GString *json)
 static gboolean
 check_events (HeadwayEvent **events, gsize n_events, GError **error)
 {
+  if (n_events == 0)
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
+                              _ ("a batch needs at least one event"));
   for (gsize i = 0; i < n_events; i++)
     {
       if (i > 0 && events[i]->key != NULL)
@@ -232,16 +235,63 @@ hw_method_publish (HwLink *link, const char *bus, const char *topic, const char 
   return hw_method_publish_events (link, bus, &event, 1);
 }
 
-/* --- Options of a bus ----------------------------------------------------------------------- */
+/* --- Options -------------------------------------------------------------------------------- */
+
+/* Returns: (transfer floating), or @value itself if it is not a number that fits @field. */
+static GVariant *
+convert_number (const HwField *field, GVariant *value)
+{
+  if (field->type == HW_FIELD_UINT64 && g_variant_is_of_type (value, G_VARIANT_TYPE_UINT32))
+    return g_variant_new_uint64 (g_variant_get_uint32 (value));
+  if (field->type == HW_FIELD_UINT32 && g_variant_is_of_type (value, G_VARIANT_TYPE_UINT64) &&
+      g_variant_get_uint64 (value) <= G_MAXUINT32)
+    return g_variant_new_uint32 ((guint32) g_variant_get_uint64 (value));
+  return value;
+}
+
+GVariant *
+hw_options_normalize (const HwField *fields, GVariant *options)
+{
+  g_autoptr (GVariant) given =
+               g_variant_ref_sink (options != NULL ? options : g_variant_new ("a{sv}", NULL));
+  GVariantBuilder dict = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
+  GVariantIter iter;
+  const char *key;
+  GVariant *value;
+
+  g_variant_iter_init (&iter, given);
+  while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
+    {
+      g_autofree char *name = hw_name_to_camel_case (key);
+      const HwField *at = fields;
+
+      while (at->key != NULL && !g_str_equal (hw_field_get_json_name (at), name))
+        at++;
+      g_variant_builder_add (&dict, "{sv}", at->key != NULL ? at->key : key,
+                             convert_number (at, value));
+    }
+  return g_variant_builder_end (&dict);
+}
 
 /* @options: (transfer floating) (nullable). Returns: (transfer full): the same as an `a{sv}`. */
 static GVariant *
 take_options (HwCall *call, GVariant *options)
 {
-  GVariant *dict = g_variant_ref_sink (options != NULL ? options : g_variant_new ("a{sv}", NULL));
+  GVariant *dict = g_variant_ref_sink (hw_options_normalize (hw_bus_option_fields, options));
 
   hw_call_set_body (call, hw_bus_option_fields, dict);
   return dict;
+}
+
+/* PUT also succeeds for a bus that exists with these options. */
+static gboolean
+read_creation (HwCall *call, const char *body)
+{
+  if (call->http.status == 200)
+    return hw_failure_refuse (&call->error, HEADWAY_ERROR_BUS_EXISTS,
+                              _ ("bus \"%s\" already exists"), call->bus);
+  call->result = g_variant_ref_sink (g_variant_new ("()"));
+  return FALSE;
 }
 
 HwCall *
@@ -250,6 +300,7 @@ hw_method_create_bus (const char *name, GVariant *options)
   HwCall *call = hw_call_new (name, "PUT", "");
   g_autoptr (GVariant) dict = take_options (call, options);
 
+  call->http.read_page = read_creation;
   return hw_call_set_method (call, HW_DBUS_MANAGER_INTERFACE, "CreateBus",
                              g_variant_new ("(s@a{sv})", call->bus, dict), "o");
 }
@@ -300,10 +351,20 @@ hw_method_describe_bus (const char *name)
                              g_variant_new ("(s)", HW_DBUS_BUS_INTERFACE), "a{sv}");
 }
 
+static int
+compare_names (gconstpointer a, gconstpointer b)
+{
+  const char *first = "", *second = "";
+
+  g_variant_lookup (*(GVariant **) a, "name", "&s", &first);
+  g_variant_lookup (*(GVariant **) b, "name", "&s", &second);
+  return strcmp (first, second);
+}
+
 static GVariant *
 read_buses (GVariant *reply)
 {
-  GVariantBuilder buses = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("aa{sv}"));
+  g_autoptr (GPtrArray) buses = g_ptr_array_new ();
   g_autoptr (GVariantIter) objects = NULL;
   GVariant *interfaces;
 
@@ -313,9 +374,11 @@ read_buses (GVariant *reply)
       g_autoptr (GVariant) properties = NULL;
 
       if (g_variant_lookup (interfaces, HW_DBUS_BUS_INTERFACE, "@a{sv}", &properties))
-        g_variant_builder_add_value (&buses, hw_dict_from_properties (properties));
+        g_ptr_array_add (buses, hw_dict_from_properties (properties));
     }
-  return g_variant_ref_sink (g_variant_builder_end (&buses));
+  g_ptr_array_sort (buses, compare_names);
+  return g_variant_ref_sink (
+    g_variant_new_array (G_VARIANT_TYPE_VARDICT, (GVariant **) buses->pdata, buses->len));
 }
 
 static GVariant *
@@ -398,8 +461,12 @@ read_json_values (const char *body)
   hw_json_slice_iter_init (&iter, hw_json_slice_of (body));
   while (hw_json_slice_iter_next (&iter, &key, &envelope))
     {
-      g_autoptr (HeadwayEvent) event = hw_received_from_envelope (envelope);
+      g_autoptr (HeadwayEvent) received = hw_received_from_envelope (envelope);
+      /* These envelopes leave `retain` out, and a copy writes its own. */
+      g_autoptr (HeadwayEvent) event = hw_draft_copy (received, NULL);
 
+      event->id = event->resume_id = received->id;
+      event->retain = TRUE;
       add_value (values, event);
     }
   return iter.close == ']' ? g_variant_ref_sink (g_variant_dict_end (values)) : NULL;

@@ -48,6 +48,11 @@ HwCall *hw_call_set_method (HwCall *call,
 /* Makes the `a{sv}` @dict the JSON body of @call. @fields: (nullable). */
 void hw_call_set_body (HwCall *call, const HwField *fields, GVariant *dict);
 
+/* Gives @options, (transfer floating) (nullable), the keys and types of @fields wherever JSON would
+ * not show the difference: `ringSize` for `ring-size`, or `t` for `u`. headwayd judges the rest.
+ * Returns: (transfer floating). */
+GVariant *hw_options_normalize (const HwField *fields, GVariant *options);
+
 /* A missing member reads as 0, or a floating empty string. */
 guint64 hw_answer_get_number (HwJsonSlice object, const char *name);
 GVariant *hw_answer_get_text (HwJsonSlice object, const char *name);

@@ -171,6 +171,8 @@ hw_method_operation (HwOperationId operation, const char *bus, const char *group
   call->operation = operation;
   call->dbus.read_page = read_reply;
   call->http.read_page = read_body;
+  if (operation == HW_OPERATION_PUT_GROUP)
+    request = hw_options_normalize (hw_group_option_fields, request);
   write_request (call, request != NULL ? request : g_variant_new ("a{sv}", NULL));
   return call;
 }
