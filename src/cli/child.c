@@ -326,20 +326,12 @@ hw_cli_child_check_command (char **command, GError **error)
   g_autofree char *program = NULL;
 
   if (command[0] == NULL)
-    {
-      g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                           _ ("COMMAND is missing; put it after \"--\""));
-      return FALSE;
-    }
+    return hw_cli_refuse (error, _ ("COMMAND is missing; put it after \"--\""));
   program = g_find_program_in_path (command[0]);
   if (program != NULL)
     return TRUE;
   /* A name without a slash is looked up in $PATH, not in the working directory. */
   if (strchr (command[0], '/') != NULL && g_file_test (command[0], G_FILE_TEST_EXISTS))
-    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("\"%s\" is not executable"),
-                 command[0]);
-  else
-    g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("command \"%s\" not found"),
-                 command[0]);
-  return FALSE;
+    return hw_cli_refuse (error, _ ("\"%s\" is not executable"), command[0]);
+  return hw_cli_refuse (error, _ ("command \"%s\" not found"), command[0]);
 }

@@ -24,6 +24,18 @@ hw_cli_error_quark (void)
   return g_quark_from_static_string ("headway-cli-error");
 }
 
+gboolean
+hw_cli_refuse (GError **error, const char *format, ...)
+{
+  va_list arguments;
+
+  va_start (arguments, format);
+  g_propagate_error (error,
+                     g_error_new_valist (HW_CLI_ERROR, HW_CLI_ERROR_USAGE, format, arguments));
+  va_end (arguments);
+  return FALSE;
+}
+
 char *
 hw_cli_describe_error (const GError *error)
 {
@@ -122,27 +134,18 @@ hw_cli_check_global_options (HwCli *cli, GError **error)
   g_autofree char *http = cli->http_url != NULL ? dup_http_uri (cli->http_url) : NULL;
 
   if (cli->http_url != NULL && http == NULL)
-    {
-      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                   _ ("--http=%s: expected http://HOST:PORT, https://HOST:PORT or unix:/PATH"),
-                   cli->http_url);
-      return FALSE;
-    }
+    return hw_cli_refuse (
+      error, _ ("--http=%s: expected http://HOST:PORT, https://HOST:PORT or unix:/PATH"),
+      cli->http_url);
   /* The user would believe that the connection is verified. */
   if (cli->ca_file != NULL && http != NULL && !g_str_has_prefix (http, "https:"))
-    {
-      g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                           _ ("--ca-file requires --http=https://HOST:PORT"));
-      return FALSE;
-    }
+    return hw_cli_refuse (error, _ ("--ca-file requires --http=https://HOST:PORT"));
   ways += cli->bus_address != NULL;
   ways += cli->http_url != NULL;
   if (ways <= 1)
     return TRUE;
-  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                       _ (
-                         "only one of --session, --system, --bus-address and --http can be given"));
-  return FALSE;
+  return hw_cli_refuse (
+    error, _ ("only one of --session, --system, --bus-address and --http can be given"));
 }
 
 /* cron and ssh start a command without the variables of the user's session. */
@@ -230,21 +233,15 @@ check_words (const HwCliSyntax *syntax, char **words, GError **error)
   guint n_words = g_strv_length (words);
 
   if (n_words < syntax->words_min || n_words > syntax->words_max)
-    {
-      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("usage: headway %s [OPTION...] %s"),
-                   syntax->command, syntax->parameters);
-      return FALSE;
-    }
+    return hw_cli_refuse (error, _ ("usage: headway %s [OPTION...] %s"), syntax->command,
+                          syntax->parameters);
   for (guint i = 0; i < n_words; i++)
     {
       const char *end;
 
-      if (g_utf8_validate (words[i], -1, &end))
-        continue;
-      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                   _ ("argument %u is not valid UTF-8 at byte %s"), i + 1,
-                   HW_CLI_NUMBER ((guint64) (end - words[i])));
-      return FALSE;
+      if (!g_utf8_validate (words[i], -1, &end))
+        return hw_cli_refuse (error, _ ("argument %u is not valid UTF-8 at byte %s"), i + 1,
+                              HW_CLI_NUMBER ((guint64) (end - words[i])));
     }
   return TRUE;
 }
@@ -282,11 +279,8 @@ parse (HwCli *cli,
   if (!hw_cli_check_global_options (cli, error) || !check_words (syntax, remaining, error))
     return FALSE;
   if (syntax->needs_dbus && cli->http_url != NULL)
-    {
-      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                   _ ("%s requires D-Bus and cannot be used with --http"), syntax->command);
-      return FALSE;
-    }
+    return hw_cli_refuse (error, _ ("%s requires D-Bus and cannot be used with --http"),
+                          syntax->command);
   find_session (cli, syntax);
   *words = g_steal_pointer (&remaining);
   return TRUE;
@@ -325,9 +319,7 @@ hw_cli_parse_number (const char *option,
 
   if (text == NULL || hw_unit_parse (text, unit, minimum, maximum, value, &cause))
     return TRUE;
-  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, "--%s=%s: %s", option, text,
-               cause->message);
-  return FALSE;
+  return hw_cli_refuse (error, "--%s=%s: %s", option, text, cause->message);
 }
 
 /* Returns @text in plain decimal notation if all of it is a floating-point number, else a copy. */
@@ -369,10 +361,8 @@ hw_cli_parse_seconds (const char *option,
     }
   from = hw_unit_format (minimum_ms, HW_UNIT_MILLISECONDS);
   to = hw_unit_format (maximum_ms, HW_UNIT_MILLISECONDS);
-  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-               _ ("--%s=%s: expected a duration from %s to %s, such as 30s or 5m"), option, text,
-               from, to);
-  return FALSE;
+  return hw_cli_refuse (error, _ ("--%s=%s: expected a duration from %s to %s, such as 30s or 5m"),
+                        option, text, from, to);
 }
 
 gboolean
@@ -384,9 +374,7 @@ hw_cli_parse_time (
 
   if (text == NULL || hw_timestamp_parse (text, now_us, zone, time_us, &cause))
     return TRUE;
-  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, "--%s=%s: %s", option, text,
-               cause->message);
-  return FALSE;
+  return hw_cli_refuse (error, "--%s=%s: %s", option, text, cause->message);
 }
 
 gboolean
@@ -395,9 +383,7 @@ hw_cli_check_choice (
 {
   if (word == NULL || g_str_equal (word, first) || g_str_equal (word, second))
     return TRUE;
-  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("--%s=%s: expected %s or %s"), option,
-               word, first, second);
-  return FALSE;
+  return hw_cli_refuse (error, _ ("--%s=%s: expected %s or %s"), option, word, first, second);
 }
 
 char **

@@ -38,6 +38,9 @@ typedef enum
 
 GQuark hw_cli_error_quark (void);
 
+/* Sets HW_CLI_ERROR_USAGE. Returns: FALSE. */
+gboolean hw_cli_refuse (GError **error, const char *format, ...) G_GNUC_PRINTF (2, 3);
+
 /**
  * HwCli:
  *

@@ -75,9 +75,7 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
 
   if (!options->follow || options->until_text == NULL)
     return hw_cli_read_options_check (options, error);
-  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                       _ ("only one of --until and --follow can be given"));
-  return FALSE;
+  return hw_cli_refuse (error, _ ("only one of --until and --follow can be given"));
 }
 
 int

@@ -155,9 +155,7 @@ hw_cli_printer_check_format (const HwCliFormat *format, GError **error)
 {
   if (!format->json || !format->data)
     return TRUE;
-  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                       _ ("only one of --json and --data can be given"));
-  return FALSE;
+  return hw_cli_refuse (error, _ ("only one of --json and --data can be given"));
 }
 
 /* Members of the data of a notice. A missing number is 0, a missing text "?". */

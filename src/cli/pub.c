@@ -76,27 +76,19 @@ check_retry (HwCli *cli, PubOptions *options, gboolean by_line, GError **error)
   if (by_line && cli->http_url == NULL)
     return hw_cli_parse_number ("retry", options->retry_text, HW_UNIT_SECONDS, 0, RETRY_SECONDS_MAX,
                                 &options->retry_s, error);
-  g_set_error_literal (
-    error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+  return hw_cli_refuse (
+    error,
     _ ("--retry requires --lines, --json-lines or --ndjson, and cannot be used with --http"));
-  return FALSE;
-}
-
-static gboolean
-refuse (GError **error, const char *message)
-{
-  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, message);
-  return FALSE;
 }
 
 static gboolean
 check_expiry (PubOptions *options, gboolean by_line, GError **error)
 {
   if (options->is_transient && !by_line)
-    return refuse (error, _ ("--transient requires a connection that stays open: --lines, "
-                             "--json-lines or --ndjson; otherwise use --ttl"));
+    return hw_cli_refuse (error, _ ("--transient requires a connection that stays open: --lines, "
+                                    "--json-lines or --ndjson; otherwise use --ttl"));
   if ((options->is_transient || options->ttl_text != NULL) && !options->retain && !options->ndjson)
-    return refuse (error, _ ("--ttl and --transient require --retain"));
+    return hw_cli_refuse (error, _ ("--ttl and --transient require --retain"));
   return hw_cli_parse_seconds ("ttl", options->ttl_text, 1, HW_SCHEDULE_MS_MAX, &options->ttl_ms,
                                error);
 }
@@ -110,14 +102,14 @@ parse_at (const char *text, gint64 *at_us, GError **error)
 
   /* As a TIME, a duration would be in the past. */
   if (hw_duration_parse (text, 0, &duration_us))
-    return refuse (error, _ ("--at expects a time such as 18:00; use --in for a duration"));
+    return hw_cli_refuse (error, _ ("--at expects a time such as 18:00; use --in for a duration"));
   if (!hw_cli_parse_time ("at", text, now_us, at_us, error))
     return FALSE;
   /* Only a time of day without a date is valid after "tomorrow". */
   if (*at_us <= now_us)
     hw_cli_parse_time ("at", tomorrow, now_us, at_us, NULL);
   if (*at_us - now_us > HW_SCHEDULE_MS_MAX * G_TIME_SPAN_MILLISECOND)
-    return refuse (error, _ ("--at can be at most 366 days ahead"));
+    return hw_cli_refuse (error, _ ("--at can be at most 366 days ahead"));
   /* A time in whole seconds, such as the output of date(1), may just mean now. */
   if (*at_us < now_us - 2 * G_TIME_SPAN_SECOND)
     {
@@ -134,10 +126,10 @@ static gboolean
 check_schedule (PubOptions *options, GError **error)
 {
   if (options->in_text != NULL && options->at_text != NULL)
-    return refuse (error, _ ("only one of --in and --at can be given"));
+    return hw_cli_refuse (error, _ ("only one of --in and --at can be given"));
   if (options->replace && !options->ndjson &&
       (options->key == NULL || (options->in_text == NULL && options->at_text == NULL)))
-    return refuse (error, _ ("--replace requires --key, and --in or --at"));
+    return hw_cli_refuse (error, _ ("--replace requires --key, and --in or --at"));
   if (!hw_cli_parse_seconds ("in", options->in_text, 0, HW_SCHEDULE_MS_MAX, &options->delay_ms,
                              error))
     return FALSE;
@@ -156,22 +148,19 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
   gboolean by_line = ways > 0 && !options->is_string;
 
   if (ways > 1)
-    g_set_error_literal (
-      error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-      _ ("only one of --string, --lines, --json-lines and --ndjson can be given"));
-  else if (by_line && n_words > 2 && !g_str_equal (options->words[2], "-"))
-    g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                         _ ("DATA cannot be given, because lines are read from standard input"));
-  else if (by_line && options->key != NULL)
-    g_set_error_literal (
-      error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
+    return hw_cli_refuse (
+      error, _ ("only one of --string, --lines, --json-lines and --ndjson can be given"));
+  if (by_line && n_words > 2 && !g_str_equal (options->words[2], "-"))
+    return hw_cli_refuse (error,
+                          _ ("DATA cannot be given, because lines are read from standard input"));
+  if (by_line && options->key != NULL)
+    return hw_cli_refuse (
+      error,
       _ ("--key identifies one event and cannot be used with --lines, --json-lines or --ndjson"));
-  else if (n_words < 2 && !options->ndjson)
-    g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("TOPIC is missing"));
-  else
-    return check_retry (cli, options, by_line, error) && check_expiry (options, by_line, error) &&
-           check_schedule (options, error);
-  return FALSE;
+  if (n_words < 2 && !options->ndjson)
+    return hw_cli_refuse (error, _ ("TOPIC is missing"));
+  return check_retry (cli, options, by_line, error) && check_expiry (options, by_line, error) &&
+         check_schedule (options, error);
 }
 
 static gboolean

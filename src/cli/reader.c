@@ -63,12 +63,8 @@ hw_cli_read_options_check (HwCliReadOptions *options, GError **error)
 
   options->types = hw_cli_split_lists (lists);
   if (options->after != NULL && !hw_position_parse (options->after, &id, &epoch))
-    {
-      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                   _ ("--after=%s: expected a position such as 0, 17 or 17@1a2b3c4d"),
-                   options->after);
-      return FALSE;
-    }
+    return hw_cli_refuse (error, _ ("--after=%s: expected a position such as 0, 17 or 17@1a2b3c4d"),
+                          options->after);
   if (!hw_cli_printer_check_format (&options->format, error) ||
       !hw_cli_parse_number ("last", options->last_text, HW_UNIT_COUNT, 0, HW_ID_MAX, &options->last,
                             error) ||
@@ -76,12 +72,8 @@ hw_cli_read_options_check (HwCliReadOptions *options, GError **error)
       !hw_cli_parse_time ("until", options->until_text, now_us, &options->until_us, error))
     return FALSE;
   if (options->until_us > 0 && options->since_us > options->until_us)
-    {
-      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                   _ ("--since=%s is later than --until=%s"), options->since_text,
-                   options->until_text);
-      return FALSE;
-    }
+    return hw_cli_refuse (error, _ ("--since=%s is later than --until=%s"), options->since_text,
+                          options->until_text);
   /* The library takes 0 for "not given", and without a start it replays nothing. */
   if (options->last_text != NULL && options->last == 0)
     {

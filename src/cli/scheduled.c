@@ -80,10 +80,8 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
 
   if (options->key == NULL || (*options->key != '\0' && !options->cancel_all))
     return TRUE;
-  g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                       _ (
-                         "expected either --cancel with a key that is not empty, or --cancel-all"));
-  return FALSE;
+  return hw_cli_refuse (
+    error, _ ("expected either --cancel with a key that is not empty, or --cancel-all"));
 }
 
 int

@@ -63,22 +63,12 @@ check_way (HwCli *cli, Options *options, GError **error)
   const char *const ways[] = { "stream", "signals", "receive", NULL };
 
   if (options->via != NULL && cli->http_url != NULL)
-    {
-      g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                           _ ("--via applies only to D-Bus and cannot be used with --http"));
-      return FALSE;
-    }
+    return hw_cli_refuse (error, _ ("--via applies only to D-Bus and cannot be used with --http"));
   if (options->budget_text != NULL && cli->http_url != NULL)
-    {
-      g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                           _ ("--budget cannot be used with --http"));
-      return FALSE;
-    }
+    return hw_cli_refuse (error, _ ("--budget cannot be used with --http"));
   if (options->via == NULL || g_strv_contains (ways, options->via))
     return TRUE;
-  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-               _ ("--via=%s: expected stream, signals or receive"), options->via);
-  return FALSE;
+  return hw_cli_refuse (error, _ ("--via=%s: expected stream, signals or receive"), options->via);
 }
 
 static gboolean
@@ -87,10 +77,7 @@ apply_epoch (Options *options, GError **error)
   g_autofree char *id = NULL;
 
   if (options->epoch != NULL && options->read.after == NULL)
-    {
-      g_set_error_literal (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE, _ ("--epoch requires --after"));
-      return FALSE;
-    }
+    return hw_cli_refuse (error, _ ("--epoch requires --after"));
   if (options->epoch == NULL || strchr (options->read.after, '@') != NULL)
     return TRUE;
   id = options->read.after;
@@ -108,10 +95,8 @@ check_fair (Options *options, GError **error)
   if (strcmp (options->mode, "routed") == 0 &&
       (options->eviction == NULL || strcmp (options->eviction, "fair") == 0))
     return TRUE;
-  g_set_error_literal (
-    error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-    _ ("--fair implies --mode=routed --eviction=fair and cannot be used with other values"));
-  return FALSE;
+  return hw_cli_refuse (
+    error, _ ("--fair implies --mode=routed --eviction=fair and cannot be used with other values"));
 }
 
 /* headwayd checks the upper limit, so this only shows it for a text that cannot be sent. */

@@ -456,13 +456,11 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
 
   /* headwayd would only report this after a missing bus has been created. */
   if (!g_regex_match_simple ("\\A[A-Za-z0-9._~-]{1,64}\\z", options->words[1], 0, 0))
-    {
-      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_USAGE,
-                   _ ("\"%s\" is not a valid group name; expected 1 to 64 of the characters A-Z "
-                      "a-z 0-9 . _ ~ -"),
-                   options->words[1]);
-      return FALSE;
-    }
+    return hw_cli_refuse (
+      error,
+      _ ("\"%s\" is not a valid group name; expected 1 to 64 of the characters A-Z "
+         "a-z 0-9 . _ ~ -"),
+      options->words[1]);
   return hw_cli_check_choice ("from", options->from, "oldest", "now", error) &&
          hw_cli_check_choice ("by", options->by, "principal", "topic", error) &&
          hw_cli_parse_number ("attempts", options->attempts_text, HW_UNIT_COUNT, 1,
