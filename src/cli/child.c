@@ -316,7 +316,7 @@ hw_cli_child_split_command (char **argv, char ***command)
 
   for (; argv[i] != NULL && !g_str_equal (argv[i], "--"); i++)
     g_strv_builder_add (ours, argv[i]);
-  *command = g_strdupv (argv + i + (argv[i] != NULL ? 1 : 0));
+  *command = argv + i + (argv[i] != NULL ? 1 : 0);
   return g_strv_builder_end (ours);
 }
 

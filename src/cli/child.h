@@ -49,7 +49,7 @@ void hw_cli_child_kill (HwCliChild *self);
  * @event. */
 char **hw_cli_child_dup_environment (HeadwayEvent *event);
 
-/* Returns: (transfer full): the arguments before "--". @command: (out): those after it. */
+/* Returns: (transfer full): the arguments before "--". @command: (out): the rest, in @argv. */
 char **hw_cli_child_split_command (char **argv, char ***command);
 /* Fails with HW_CLI_ERROR_USAGE if @command is empty or cannot be executed. */
 gboolean hw_cli_child_check_command (char **command, GError **error);

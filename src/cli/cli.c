@@ -306,6 +306,27 @@ hw_cli_parse (
   return FALSE;
 }
 
+int
+hw_cli_run (HwCli *cli,
+            const HwCliSyntax *syntax,
+            const GOptionEntry *entries,
+            char **argv,
+            char ***words,
+            HwCliRunFunc run)
+{
+  int status = HW_CLI_EXIT_USAGE;
+
+  if (hw_cli_parse (cli, syntax, entries, argv, words))
+    status = run (cli, syntax->options);
+  for (const GOptionEntry *at = entries; at->long_name != NULL; at++)
+    if (at->arg == G_OPTION_ARG_STRING || at->arg == G_OPTION_ARG_FILENAME)
+      g_free (*(char **) at->arg_data);
+    else if (at->arg == G_OPTION_ARG_STRING_ARRAY)
+      g_strfreev (*(char ***) at->arg_data);
+  g_strfreev (*words);
+  return status;
+}
+
 gboolean
 hw_cli_parse_number (const char *option,
                      const char *text,

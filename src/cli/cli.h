@@ -106,6 +106,17 @@ gboolean hw_cli_check_global_options (HwCli *cli, GError **error);
 gboolean hw_cli_parse (
   HwCli *cli, const HwCliSyntax *syntax, const GOptionEntry *entries, char **argv, char ***words);
 
+/* Gets the `options` of HwCliSyntax. Returns the exit status. */
+typedef int (*HwCliRunFunc) (HwCli *cli, gpointer options);
+
+/* Calls @run if hw_cli_parse() succeeds. Then frees @words and the values of @entries. */
+int hw_cli_run (HwCli *cli,
+                const HwCliSyntax *syntax,
+                const GOptionEntry *entries,
+                char **argv,
+                char ***words,
+                HwCliRunFunc run);
+
 /* @option: name of the option, for the message. @text: NULL leaves @value as it is. */
 gboolean hw_cli_parse_number (const char *option,
                               const char *text,

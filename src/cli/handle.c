@@ -27,7 +27,7 @@
 typedef struct
 {
   char **words;   /* owned: the bus, then patterns */
-  char **command; /* owned */
+  char **command; /* borrowed from the arguments */
   char *phase;    /* owned, nullable, as are the texts below */
   char *on_error;
   char *name;
@@ -261,8 +261,9 @@ run_loop (Handler *self)
 }
 
 static int
-handle (HwCli *cli, const Options *options)
+run (HwCli *cli, gpointer user_data)
 {
+  const Options *options = user_data;
   HeadwayClient *client = hw_cli_get_client (cli);
   HeadwayPhase phase =
     g_strcmp0 (options->phase, "pre") == 0 ? HEADWAY_PHASE_PRE : HEADWAY_PHASE_POST;
@@ -301,19 +302,6 @@ handle (HwCli *cli, const Options *options)
 
 /* --- Options -------------------------------------------------------------------------------- */
 
-static void
-options_clear (Options *options)
-{
-  g_strfreev (options->words);
-  g_strfreev (options->command);
-  g_free (options->phase);
-  g_free (options->on_error);
-  g_free (options->name);
-  g_free (options->priority_text);
-  g_free (options->timeout_text);
-  g_free (options->parallel_text);
-}
-
 static gboolean
 check_options (HwCli *cli, gpointer user_data, GError **error)
 {
@@ -330,9 +318,12 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
          hw_cli_child_check_command (options->command, error);
 }
 
-static gboolean
-parse (HwCli *cli, char **argv, Options *options)
+int
+hw_cli_handle (HwCli *cli, char **argv)
 {
+  Options options = { .priority = PRIORITY_DEFAULT,
+                      .timeout_ms = TIMEOUT_MS_DEFAULT,
+                      .parallel = 1 };
   const HwCliSyntax syntax = {
     "handle",
     "BUS [PATTERN...] -- COMMAND [ARGUMENT...]",
@@ -346,42 +337,28 @@ parse (HwCli *cli, char **argv, Options *options)
     1,
     1 + HW_PATTERNS_MAX,
     check_options,
-    options,
+    &options,
     .needs_dbus = TRUE,
   };
   const GOptionEntry entries[] = {
-    { "phase", 0, 0, G_OPTION_ARG_STRING, &options->phase,
+    { "phase", 0, 0, G_OPTION_ARG_STRING, &options.phase,
       N_ ("post (default): after publishing; pre: before publishing, to change or deny the event"),
       N_ ("PHASE") },
-    { "priority", 0, 0, G_OPTION_ARG_STRING, &options->priority_text,
+    { "priority", 0, 0, G_OPTION_ARG_STRING, &options.priority_text,
       N_ ("Handlers with a lower number run first (default: 100)"), N_ ("NUMBER") },
-    { "on-error", 0, 0, G_OPTION_ARG_STRING, &options->on_error,
+    { "on-error", 0, 0, G_OPTION_ARG_STRING, &options.on_error,
       N_ ("What to do after an error or timeout: continue (default) or deny"), N_ ("VERDICT") },
-    { "timeout", 0, 0, G_OPTION_ARG_STRING, &options->timeout_text,
+    { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,
       N_ ("Kill the command after DURATION, in milliseconds if it has no unit (default: 5s)"),
       N_ ("DURATION") },
-    { "name", 0, 0, G_OPTION_ARG_STRING, &options->name,
+    { "name", 0, 0, G_OPTION_ARG_STRING, &options.name,
       N_ ("Name of the handler, which orders handlers of equal priority"), N_ ("NAME") },
-    { "parallel", 0, 0, G_OPTION_ARG_STRING, &options->parallel_text,
+    { "parallel", 0, 0, G_OPTION_ARG_STRING, &options.parallel_text,
       N_ ("Run up to NUMBER commands at a time, at most one per principal (default: 1)"),
       N_ ("NUMBER") },
     { NULL }
   };
-  g_auto (GStrv) ours = hw_cli_child_split_command (argv, &options->command);
+  g_auto (GStrv) ours = hw_cli_child_split_command (argv, &options.command);
 
-  return hw_cli_parse (cli, &syntax, entries, ours, &options->words);
-}
-
-int
-hw_cli_handle (HwCli *cli, char **argv)
-{
-  Options options = { .priority = PRIORITY_DEFAULT,
-                      .timeout_ms = TIMEOUT_MS_DEFAULT,
-                      .parallel = 1 };
-  int status = HW_CLI_EXIT_USAGE;
-
-  if (parse (cli, argv, &options))
-    status = handle (cli, &options);
-  options_clear (&options);
-  return status;
+  return hw_cli_run (cli, &syntax, entries, ours, &options.words, run);
 }

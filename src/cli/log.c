@@ -49,8 +49,9 @@ skip_to_end (HwCli *cli, const HwCliReadOptions *options)
 }
 
 static int
-run (HwCli *cli, HwCliReadOptions *options)
+run (HwCli *cli, gpointer user_data)
 {
+  HwCliReadOptions *options = user_data;
   g_autoptr (HeadwaySubscription) subscription = NULL;
   g_autoptr (GError) error = NULL;
   g_autoptr (HwCliCursorLock) lock = options->cursor_file != NULL
@@ -111,10 +112,6 @@ hw_cli_log (HwCli *cli, char **argv)
     HW_CLI_FORMAT_ENTRIES (&options.format),
     { NULL },
   };
-  int status = HW_CLI_EXIT_USAGE;
 
-  if (hw_cli_parse (cli, &syntax, entries, argv, &options.words))
-    status = run (cli, &options);
-  hw_cli_read_options_clear (&options);
-  return status;
+  return hw_cli_run (cli, &syntax, entries, argv, &options.words, run);
 }

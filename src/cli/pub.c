@@ -53,20 +53,6 @@ typedef struct
 
 /* --- Options -------------------------------------------------------------------------------- */
 
-static void
-options_clear (PubOptions *options)
-{
-  g_free (options->type);
-  g_free (options->principal);
-  g_free (options->client);
-  g_free (options->key);
-  g_strfreev (options->words);
-  g_free (options->retry_text);
-  g_free (options->ttl_text);
-  g_free (options->in_text);
-  g_free (options->at_text);
-}
-
 static gboolean
 check_retry (HwCli *cli, PubOptions *options, gboolean by_line, GError **error)
 {
@@ -161,63 +147,6 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
     return hw_cli_refuse (error, _ ("TOPIC is missing"));
   return check_retry (cli, options, by_line, error) && check_expiry (options, by_line, error) &&
          check_schedule (options, error);
-}
-
-static gboolean
-parse (HwCli *cli, char **argv, PubOptions *options)
-{
-  const HwCliSyntax syntax = {
-    "pub",
-    "BUS TOPIC [DATA]",
-    _ ("Publish JSON data. If DATA is omitted or \"-\", it is read from standard input."),
-    _ ("Prints the id of the event. With --lines, --json-lines or --ndjson, prints \"FIRST-LAST "
-       "COUNT\" at the end.\n"
-       "With --ndjson, each line is an object with \"data\" and either \"topic\" or \"type\", so "
-       "TOPIC is optional."),
-    1,
-    3,
-    check_options,
-    options,
-  };
-  const GOptionEntry entries[] = {
-    { "type", 0, 0, G_OPTION_ARG_STRING, &options->type,
-      N_ ("Type of the event (default: message)"), N_ ("TYPE") },
-    { "principal", 0, 0, G_OPTION_ARG_STRING, &options->principal,
-      N_ ("Publish as PRINCIPAL (empty: the system principal)"), N_ ("PRINCIPAL") },
-    { "client", 0, 0, G_OPTION_ARG_STRING, &options->client,
-      N_ ("Client name that subscribers see"), N_ ("CLIENT") },
-    { "final", 0, 0, G_OPTION_ARG_NONE, &options->is_final,
-      N_ ("Drop this event last when a routed subscriber's queue is full"), NULL },
-    { "retain", 0, 0, G_OPTION_ARG_NONE, &options->retain,
-      N_ ("Keep the event as the retained value of its topic (the data null removes it)"), NULL },
-    { "key", 0, 0, G_OPTION_ARG_STRING, &options->key,
-      N_ ("Idempotency key: repeating the command publishes nothing and prints the same id"),
-      N_ ("KEY") },
-    { "ttl", 0, 0, G_OPTION_ARG_STRING, &options->ttl_text,
-      N_ ("Remove the retained value after DURATION, unless it is replaced"), N_ ("DURATION") },
-    { "transient", 0, 0, G_OPTION_ARG_NONE, &options->is_transient,
-      N_ ("When publishing lines, remove the retained values when the command exits"), NULL },
-    { "in", 0, 0, G_OPTION_ARG_STRING, &options->in_text,
-      N_ ("Schedule the event for after DURATION, such as 4m"), N_ ("DURATION") },
-    { "at", 0, 0, G_OPTION_ARG_STRING, &options->at_text,
-      N_ ("Schedule the event for TIME, such as 18:00"), N_ ("TIME") },
-    { "replace", 0, 0, G_OPTION_ARG_NONE, &options->replace,
-      N_ ("Replace the scheduled event that has the same --key"), NULL },
-    { "string", 0, 0, G_OPTION_ARG_NONE, &options->is_string,
-      N_ ("Publish DATA as a string instead of parsing it as JSON"), NULL },
-    { "lines", 0, 0, G_OPTION_ARG_NONE, &options->lines,
-      N_ ("Publish each line of standard input as a string"), NULL },
-    { "json-lines", 0, 0, G_OPTION_ARG_NONE, &options->json_lines,
-      N_ ("Publish each line of standard input as JSON data"), NULL },
-    { "ndjson", 0, 0, G_OPTION_ARG_NONE, &options->ndjson,
-      N_ ("Read one whole event per line, as printed by --json"), NULL },
-    { "retry", 0, 0, G_OPTION_ARG_STRING, &options->retry_text,
-      N_ ("When publishing lines, wait this long for headwayd to come back (default: 30s)"),
-      N_ ("DURATION") },
-    { NULL }
-  };
-
-  return hw_cli_parse (cli, &syntax, entries, argv, &options->words);
 }
 
 /* --- Data ----------------------------------------------------------------------------------- */
@@ -620,8 +549,9 @@ publish_lines (HwCli *cli, const PubOptions *options)
 /* --- The command ---------------------------------------------------------------------------- */
 
 static int
-run (HwCli *cli, const PubOptions *options)
+run (HwCli *cli, gpointer user_data)
 {
+  const PubOptions *options = user_data;
   gboolean by_line = options->lines || options->json_lines || options->ndjson;
   const char *word = g_strv_length (options->words) > 2 ? options->words[2] : NULL;
 
@@ -634,10 +564,56 @@ int
 hw_cli_pub (HwCli *cli, char **argv)
 {
   PubOptions options = { 0 };
-  int status = HW_CLI_EXIT_USAGE;
+  const HwCliSyntax syntax = {
+    "pub",
+    "BUS TOPIC [DATA]",
+    _ ("Publish JSON data. If DATA is omitted or \"-\", it is read from standard input."),
+    _ ("Prints the id of the event. With --lines, --json-lines or --ndjson, prints \"FIRST-LAST "
+       "COUNT\" at the end.\n"
+       "With --ndjson, each line is an object with \"data\" and either \"topic\" or \"type\", so "
+       "TOPIC is optional."),
+    1,
+    3,
+    check_options,
+    &options,
+  };
+  const GOptionEntry entries[] = {
+    { "type", 0, 0, G_OPTION_ARG_STRING, &options.type, N_ ("Type of the event (default: message)"),
+      N_ ("TYPE") },
+    { "principal", 0, 0, G_OPTION_ARG_STRING, &options.principal,
+      N_ ("Publish as PRINCIPAL (empty: the system principal)"), N_ ("PRINCIPAL") },
+    { "client", 0, 0, G_OPTION_ARG_STRING, &options.client, N_ ("Client name that subscribers see"),
+      N_ ("CLIENT") },
+    { "final", 0, 0, G_OPTION_ARG_NONE, &options.is_final,
+      N_ ("Drop this event last when a routed subscriber's queue is full"), NULL },
+    { "retain", 0, 0, G_OPTION_ARG_NONE, &options.retain,
+      N_ ("Keep the event as the retained value of its topic (the data null removes it)"), NULL },
+    { "key", 0, 0, G_OPTION_ARG_STRING, &options.key,
+      N_ ("Idempotency key: repeating the command publishes nothing and prints the same id"),
+      N_ ("KEY") },
+    { "ttl", 0, 0, G_OPTION_ARG_STRING, &options.ttl_text,
+      N_ ("Remove the retained value after DURATION, unless it is replaced"), N_ ("DURATION") },
+    { "transient", 0, 0, G_OPTION_ARG_NONE, &options.is_transient,
+      N_ ("When publishing lines, remove the retained values when the command exits"), NULL },
+    { "in", 0, 0, G_OPTION_ARG_STRING, &options.in_text,
+      N_ ("Schedule the event for after DURATION, such as 4m"), N_ ("DURATION") },
+    { "at", 0, 0, G_OPTION_ARG_STRING, &options.at_text,
+      N_ ("Schedule the event for TIME, such as 18:00"), N_ ("TIME") },
+    { "replace", 0, 0, G_OPTION_ARG_NONE, &options.replace,
+      N_ ("Replace the scheduled event that has the same --key"), NULL },
+    { "string", 0, 0, G_OPTION_ARG_NONE, &options.is_string,
+      N_ ("Publish DATA as a string instead of parsing it as JSON"), NULL },
+    { "lines", 0, 0, G_OPTION_ARG_NONE, &options.lines,
+      N_ ("Publish each line of standard input as a string"), NULL },
+    { "json-lines", 0, 0, G_OPTION_ARG_NONE, &options.json_lines,
+      N_ ("Publish each line of standard input as JSON data"), NULL },
+    { "ndjson", 0, 0, G_OPTION_ARG_NONE, &options.ndjson,
+      N_ ("Read one whole event per line, as printed by --json"), NULL },
+    { "retry", 0, 0, G_OPTION_ARG_STRING, &options.retry_text,
+      N_ ("When publishing lines, wait this long for headwayd to come back (default: 30s)"),
+      N_ ("DURATION") },
+    { NULL }
+  };
 
-  if (parse (cli, argv, &options))
-    status = run (cli, &options);
-  options_clear (&options);
-  return status;
+  return hw_cli_run (cli, &syntax, entries, argv, &options.words, run);
 }

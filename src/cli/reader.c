@@ -83,18 +83,6 @@ hw_cli_read_options_check (HwCliReadOptions *options, GError **error)
   return TRUE;
 }
 
-void
-hw_cli_read_options_clear (HwCliReadOptions *options)
-{
-  g_strfreev (options->words);
-  g_strfreev (options->types);
-  g_free (options->after);
-  g_free (options->last_text);
-  g_free (options->since_text);
-  g_free (options->until_text);
-  g_free (options->cursor_file);
-}
-
 /* --- The connection ------------------------------------------------------------------------- */
 
 static guint64

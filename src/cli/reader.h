@@ -28,7 +28,6 @@ typedef struct
 
 /* Parses the texts. Fails with HW_CLI_ERROR_USAGE. */
 gboolean hw_cli_read_options_check (HwCliReadOptions *options, GError **error);
-void hw_cli_read_options_clear (HwCliReadOptions *options);
 
 /* The properties of a HeadwaySubscription for @options, as arguments of g_object_new(). */
 #define HW_CLI_READ_PROPERTIES(cli, options)                                                       \

@@ -27,8 +27,9 @@ typedef struct
 } Options;
 
 static int
-run (HwCli *cli, const Options *options)
+run (HwCli *cli, gpointer user_data)
 {
+  const Options *options = user_data;
   const HwCliReadOptions *read = &options->read;
   g_autoptr (HeadwaySubscription) subscription =
                g_object_new (HEADWAY_TYPE_SUBSCRIPTION, HW_CLI_READ_PROPERTIES (cli, read),
@@ -41,21 +42,6 @@ run (HwCli *cli, const Options *options)
 }
 
 /* --- Options -------------------------------------------------------------------------------- */
-
-static void
-options_clear (Options *options)
-{
-  hw_cli_read_options_clear (&options->read);
-  g_free (options->mode);
-  g_free (options->via);
-  g_free (options->scope);
-  g_free (options->eviction);
-  g_free (options->epoch);
-  g_free (options->count_text);
-  g_free (options->max_queued_text);
-  g_free (options->budget_text);
-  g_free (options->timeout_text);
-}
 
 static gboolean
 check_way (HwCli *cli, Options *options, GError **error)
@@ -128,9 +114,10 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
          apply_epoch (options, error) && check_way (cli, options, error);
 }
 
-static gboolean
-parse (HwCli *cli, char **argv, Options *options)
+int
+hw_cli_sub (HwCli *cli, char **argv)
 {
+  Options options = { .read.follow = TRUE };
   const HwCliSyntax syntax = {
     "sub",
     "BUS [PATTERN...]",
@@ -141,56 +128,44 @@ parse (HwCli *cli, char **argv, Options *options)
     1,
     1 + HW_PATTERNS_MAX,
     check_options,
-    options,
+    &options,
   };
   const GOptionEntry entries[] = {
-    HW_CLI_FORMAT_ENTRIES (&options->read.format),
-    { "after", 0, 0, G_OPTION_ARG_STRING, &options->read.after,
+    HW_CLI_FORMAT_ENTRIES (&options.read.format),
+    { "after", 0, 0, G_OPTION_ARG_STRING, &options.read.after,
       N_ ("Start after this position (0: all stored events)"), N_ ("POSITION") },
-    { "last", 'n', 0, G_OPTION_ARG_STRING, &options->read.last_text,
+    { "last", 'n', 0, G_OPTION_ARG_STRING, &options.read.last_text,
       N_ ("Start with the last NUMBER matching events"), N_ ("NUMBER") },
-    { "since", 0, 0, G_OPTION_ARG_STRING, &options->read.since_text,
+    { "since", 0, 0, G_OPTION_ARG_STRING, &options.read.since_text,
       N_ ("Start at TIME, such as 10m, yesterday or 18:00"), N_ ("TIME") },
-    { "values", 0, 0, G_OPTION_ARG_NONE, &options->values,
+    { "values", 0, 0, G_OPTION_ARG_NONE, &options.values,
       N_ ("Start with the retained value of each topic"), NULL },
-    { "epoch", 0, 0, G_OPTION_ARG_STRING, &options->epoch,
+    { "epoch", 0, 0, G_OPTION_ARG_STRING, &options.epoch,
       N_ ("Epoch that the id in --after belongs to"), N_ ("EPOCH") },
-    { "count", 0, 0, G_OPTION_ARG_STRING, &options->count_text, N_ ("Exit after NUMBER events"),
+    { "count", 0, 0, G_OPTION_ARG_STRING, &options.count_text, N_ ("Exit after NUMBER events"),
       N_ ("NUMBER") },
-    { "timeout", 0, 0, G_OPTION_ARG_STRING, &options->timeout_text,
+    { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,
       N_ ("Exit after DURATION (status 4 if --count was not reached)"), N_ ("DURATION") },
-    { "type", 0, 0, G_OPTION_ARG_STRING_ARRAY, &options->read.types,
+    { "type", 0, 0, G_OPTION_ARG_STRING_ARRAY, &options.read.types,
       N_ ("Only events of this type; may be repeated"), N_ ("TYPE") },
-    { "scope", 0, 0, G_OPTION_ARG_STRING, &options->scope,
+    { "scope", 0, 0, G_OPTION_ARG_STRING, &options.scope,
       N_ ("Only events of this principal (empty: the system principal)"), N_ ("PRINCIPAL") },
-    { "fair", 0, 0, G_OPTION_ARG_NONE, &options->is_fair,
+    { "fair", 0, 0, G_OPTION_ARG_NONE, &options.is_fair,
       N_ ("Serve publishers round-robin, so that a flood from one does not delay the others"),
       NULL },
-    { "mode", 0, 0, G_OPTION_ARG_STRING, &options->mode,
+    { "mode", 0, 0, G_OPTION_ARG_STRING, &options.mode,
       N_ ("Delivery mode: stream (default), routed or broadcast"), N_ ("MODE") },
-    { "via", 0, 0, G_OPTION_ARG_STRING, &options->via,
+    { "via", 0, 0, G_OPTION_ARG_STRING, &options.via,
       N_ ("Transport on D-Bus: stream (default), signals or receive"), N_ ("TRANSPORT") },
-    { "max-queued", 0, 0, G_OPTION_ARG_STRING, &options->max_queued_text,
+    { "max-queued", 0, 0, G_OPTION_ARG_STRING, &options.max_queued_text,
       N_ ("Have headwayd evict this subscriber when more than NUMBER events are queued"),
       N_ ("NUMBER") },
-    { "budget", 0, 0, G_OPTION_ARG_STRING, &options->budget_text,
+    { "budget", 0, 0, G_OPTION_ARG_STRING, &options.budget_text,
       N_ ("Maximum size of the queued events in routed mode"), N_ ("SIZE") },
-    { "eviction", 0, 0, G_OPTION_ARG_STRING, &options->eviction,
+    { "eviction", 0, 0, G_OPTION_ARG_STRING, &options.eviction,
       N_ ("Which events routed mode drops: oldest (default) or fair"), N_ ("RULE") },
     { NULL }
   };
 
-  return hw_cli_parse (cli, &syntax, entries, argv, &options->read.words);
-}
-
-int
-hw_cli_sub (HwCli *cli, char **argv)
-{
-  Options options = { .read.follow = TRUE };
-  int status = HW_CLI_EXIT_USAGE;
-
-  if (parse (cli, argv, &options))
-    status = run (cli, &options);
-  options_clear (&options);
-  return status;
+  return hw_cli_run (cli, &syntax, entries, argv, &options.read.words, run);
 }

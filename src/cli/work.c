@@ -23,7 +23,7 @@
 typedef struct
 {
   char **words;   /* owned: the bus, the group, then patterns */
-  char **command; /* owned */
+  char **command; /* borrowed from the arguments */
   char **types;   /* owned, nullable, as are the texts below */
   char *from;
   char *by;
@@ -399,8 +399,9 @@ run_loop (Work *self)
 }
 
 static int
-run (HwCli *cli, const Options *options)
+run (HwCli *cli, gpointer user_data)
 {
+  const Options *options = user_data;
   g_auto (GStrv) types = hw_cli_split_lists (options->types);
   g_autoptr (HeadwayWorker) worker =
                g_object_new (HEADWAY_TYPE_WORKER, "client", hw_cli_get_client (cli), "bus",
@@ -435,20 +436,6 @@ run (HwCli *cli, const Options *options)
 
 /* --- Options -------------------------------------------------------------------------------- */
 
-static void
-options_clear (Options *options)
-{
-  g_strfreev (options->words);
-  g_strfreev (options->command);
-  g_strfreev (options->types);
-  g_free (options->from);
-  g_free (options->by);
-  g_free (options->attempts_text);
-  g_free (options->retry_text);
-  g_free (options->parallel_text);
-  g_free (options->timeout_text);
-}
-
 static gboolean
 check_options (HwCli *cli, gpointer user_data, GError **error)
 {
@@ -474,9 +461,10 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
          hw_cli_child_check_command (options->command, error);
 }
 
-static gboolean
-parse (HwCli *cli, char **argv, Options *options)
+int
+hw_cli_work (HwCli *cli, char **argv)
 {
+  Options options = { .parallel = 1 };
   const HwCliSyntax syntax = {
     "work",
     "BUS GROUP [PATTERN...] -- COMMAND [ARGUMENT...]",
@@ -490,45 +478,33 @@ parse (HwCli *cli, char **argv, Options *options)
     2,
     2 + HW_PATTERNS_MAX,
     check_options,
-    options,
+    &options,
   };
   const GOptionEntry entries[] = {
-    { "json", 0, 0, G_OPTION_ARG_NONE, &options->json,
+    { "json", 0, 0, G_OPTION_ARG_NONE, &options.json,
       N_ ("Pass the whole event as JSON instead of its data") },
-    { "parallel", 0, 0, G_OPTION_ARG_STRING, &options->parallel_text,
+    { "parallel", 0, 0, G_OPTION_ARG_STRING, &options.parallel_text,
       N_ ("Run up to NUMBER jobs at a time (default: 1)"), N_ ("NUMBER") },
-    { "timeout", 0, 0, G_OPTION_ARG_STRING, &options->timeout_text,
+    { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,
       N_ ("Kill the command after DURATION (default: no limit)"), N_ ("DURATION") },
-    { "until-empty", 0, 0, G_OPTION_ARG_NONE, &options->until_empty,
+    { "until-empty", 0, 0, G_OPTION_ARG_NONE, &options.until_empty,
       N_ ("Exit when no job is waiting, in flight or retrying") },
-    { "type", 0, 0, G_OPTION_ARG_STRING_ARRAY, &options->types,
+    { "type", 0, 0, G_OPTION_ARG_STRING_ARRAY, &options.types,
       N_ ("Only events of this type; may be repeated"), N_ ("TYPE") },
-    { "from", 0, 0, G_OPTION_ARG_STRING, &options->from,
+    { "from", 0, 0, G_OPTION_ARG_STRING, &options.from,
       N_ ("Where a new group starts: oldest (default) or now"), "START" },
-    { "by", 0, 0, G_OPTION_ARG_STRING, &options->by,
+    { "by", 0, 0, G_OPTION_ARG_STRING, &options.by,
       N_ ("What has its own queue: principal (default) or topic"), N_ ("KEY") },
-    { "ordered", 0, 0, G_OPTION_ARG_NONE, &options->is_ordered,
+    { "ordered", 0, 0, G_OPTION_ARG_NONE, &options.is_ordered,
       N_ ("Run the jobs of each queue one at a time and in order") },
-    { "attempts", 0, 0, G_OPTION_ARG_STRING, &options->attempts_text,
+    { "attempts", 0, 0, G_OPTION_ARG_STRING, &options.attempts_text,
       N_ ("Give up on a job after NUMBER attempts (default: 8)"), N_ ("NUMBER") },
-    { "retry-delay", 0, 0, G_OPTION_ARG_STRING, &options->retry_text,
+    { "retry-delay", 0, 0, G_OPTION_ARG_STRING, &options.retry_text,
       N_ ("Pause before the first retry; each further one is four times as long (default: 1s)"),
       N_ ("DURATION") },
     { NULL },
   };
-  g_auto (GStrv) ours = hw_cli_child_split_command (argv, &options->command);
+  g_auto (GStrv) ours = hw_cli_child_split_command (argv, &options.command);
 
-  return hw_cli_parse (cli, &syntax, entries, ours, &options->words);
-}
-
-int
-hw_cli_work (HwCli *cli, char **argv)
-{
-  Options options = { .parallel = 1 };
-  int status = HW_CLI_EXIT_USAGE;
-
-  if (parse (cli, argv, &options))
-    status = run (cli, &options);
-  options_clear (&options);
-  return status;
+  return hw_cli_run (cli, &syntax, entries, ours, &options.words, run);
 }
