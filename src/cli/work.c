@@ -92,35 +92,19 @@ was_interrupted (Work *self, const HwCliChildResult *result)
           (result->signal == SIGKILL && self->n_signals > 1));
 }
 
-/* @groups: (nullable): an `aa{sv}`. Returns: 0 if @name is not among them. */
-static guint
-find_attempts (GVariant *groups, const char *name)
-{
-  guint attempts = 0;
-
-  for (gsize i = 0; groups != NULL && i < g_variant_n_children (groups); i++)
-    {
-      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
-      const char *its_name;
-
-      if (g_variant_lookup (group, "name", "&s", &its_name) && g_str_equal (its_name, name))
-        g_variant_lookup (group, "attempts", "u", &attempts);
-    }
-  return attempts;
-}
-
 static void
 on_inquired (GObject *client, GAsyncResult *result, gpointer user_data)
 {
   g_autofree Inquiry *inquiry = user_data;
-  g_autoptr (GVariant) groups =
-               headway_client_list_groups_finish (HEADWAY_CLIENT (client), result, NULL);
+  g_autoptr (GVariant) group =
+               headway_client_describe_group_finish (HEADWAY_CLIENT (client), result, NULL);
   char **words = inquiry->work->options->words;
-  guint attempts = find_attempts (groups, words[1]);
+  guint attempts = 0;
   const char *id = HW_CLI_NUMBER (inquiry->id);
 
   inquiry->work->n_inquiries--;
-  if (attempts > 0 && (inquiry->is_permanent || inquiry->attempt >= attempts))
+  if (group != NULL && g_variant_lookup (group, "attempts", "u", &attempts) &&
+      (inquiry->is_permanent || inquiry->attempt >= attempts))
     hw_cli_say (_ ("job %s is now a dead letter; to see it, run: headway group failed %s %s %s"),
                 id, words[0], words[1], id);
 }
@@ -146,8 +130,9 @@ report_failure (Work *self, HeadwayJob *job, const HwCliChildResult *result)
       headway_job_nack (job, reason);
     }
   self->n_inquiries++;
-  headway_client_list_groups_async (headway_worker_get_client (self->worker),
-                                    self->options->words[0], self->give_up, on_inquired, inquiry);
+  headway_client_describe_group_async (headway_worker_get_client (self->worker),
+                                       self->options->words[0], self->options->words[1],
+                                       self->give_up, on_inquired, inquiry);
 }
 
 static void
