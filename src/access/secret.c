@@ -147,7 +147,7 @@ hw_secret_read (const char *path, GError **error)
 }
 
 char *
-hw_secret_ensure_with (const char *path, const char *initial, GError **error)
+hw_secret_ensure (const char *path, const char *initial, GError **error)
 {
   g_autofree char *text = NULL;
   char *secret;
@@ -161,12 +161,6 @@ hw_secret_ensure_with (const char *path, const char *initial, GError **error)
     g_message ("replacing %s with a new secret: expected %d to %d printable ASCII characters", path,
                LENGTH_MIN, LENGTH_MAX);
   return secret != NULL ? secret : hw_secret_write_token (path, error);
-}
-
-char *
-hw_secret_ensure (const char *path, GError **error)
-{
-  return hw_secret_ensure_with (path, NULL, error);
 }
 
 /* --- Tickets --------------------------------------------------------------------------------- */

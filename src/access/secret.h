@@ -19,10 +19,9 @@ gboolean hw_secret_is_like_one (const char *text);
 /* Compares in a time that says nothing about where the two differ. */
 gboolean hw_secret_equal (const char *secret, const char *given);
 
-/* Reads the token or key in the file @path. Without one it does as hw_secret_write_token(). */
-char *hw_secret_ensure (const char *path, GError **error);
-/* The same, but a missing file gets @initial, (nullable), instead of a new secret. */
-char *hw_secret_ensure_with (const char *path, const char *initial, GError **error);
+/* Reads the token or key in the file @path. Without one it does as hw_secret_write_token(), but a
+ * missing file gets @initial, (nullable), if that is given. */
+char *hw_secret_ensure (const char *path, const char *initial, GError **error);
 /* Reads a secret that an administrator provides, and never writes the file. Returns: (transfer
  * full) (nullable): NULL with UNAVAILABLE, INVALID_DATA or INVALID_OPTION. */
 char *hw_secret_read (const char *path, GError **error);

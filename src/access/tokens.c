@@ -769,8 +769,8 @@ hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
   put (self, token);
 }
 
-static void
-set_keys (HwTokens *self, const char *key, const char *page_key)
+void
+hw_tokens_set_keys (HwTokens *self, const char *key, const char *page_key)
 {
   gboolean has_ended = FALSE;
   GHashTableIter iter;
@@ -794,12 +794,6 @@ set_keys (HwTokens *self, const char *key, const char *page_key)
   self->page_key = g_strdup (page_key);
   if (has_ended)
     hw_engine_review_rights (self->engine, hw_clock_now ());
-}
-
-void
-hw_tokens_set_key (HwTokens *self, const char *key)
-{
-  set_keys (self, key, key);
 }
 
 /* TRUE in case of doubt. */
@@ -826,14 +820,14 @@ hw_tokens_read_keys (HwTokens *self,
   g_autofree char *old_path = g_build_filename (runtime_dir, KEY_FILE, NULL);
   g_autofree char *old = hw_secret_read (old_path, NULL);
   g_autofree char *key =
-    key_file != NULL ? hw_secret_read (key_file, error) : hw_secret_ensure_with (path, old, error);
-  g_autofree char *page_key = key != NULL ? hw_secret_ensure_with (page_path, old, error) : NULL;
+    key_file != NULL ? hw_secret_read (key_file, error) : hw_secret_ensure (path, old, error);
+  g_autofree char *page_key = key != NULL ? hw_secret_ensure (page_path, old, error) : NULL;
 
   if (page_key == NULL)
     return FALSE;
   if (old != NULL && !is_same_file (old_path, key_file != NULL ? key_file : path))
     unlink (old_path);
-  set_keys (self, key, page_key);
+  hw_tokens_set_keys (self, key, page_key);
   return TRUE;
 }
 
@@ -857,7 +851,7 @@ hw_tokens_set_own (HwTokens *self, const char *text)
 gboolean
 hw_tokens_read_own (HwTokens *self, const char *path, GError **error)
 {
-  g_autofree char *text = hw_secret_ensure (path, error);
+  g_autofree char *text = hw_secret_ensure (path, NULL, error);
 
   if (text == NULL)
     return FALSE;

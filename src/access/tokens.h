@@ -27,7 +27,7 @@ HwTokens *hw_tokens_new (HwEngine *engine, HwTokenSave save, gpointer user_data)
 /* Takes a record of the last run. A damaged one gives no right, and a warning. */
 void hw_tokens_restore (HwTokens *self, const char *name, GVariant *record);
 /* Replaces both random keys of tickets. */
-void hw_tokens_set_key (HwTokens *self, const char *key);
+void hw_tokens_set_keys (HwTokens *self, const char *key, const char *page_key);
 /**
  * hw_tokens_read_keys:
  * @key_file: (nullable): the setting `ticket-key-file`, which is only read

@@ -216,24 +216,6 @@ hw_json_text_dup_string (const char *object, const char *name)
            : NULL;
 }
 
-gboolean
-hw_json_slice_is_one_value (HwJsonSlice json, gsize *position)
-{
-  const char *end = json.text + json.length;
-  const char *p = skip_space (json.text, end);
-  const char *after = skip_value (p, end);
-
-  if (after == NULL)
-    {
-      *position =
-        (gsize) (p == end || *p == '"' || *p == '{' || *p == '[' ? end - json.text : p - json.text);
-      return FALSE;
-    }
-  after = skip_space (after, end);
-  *position = (gsize) (after - json.text);
-  return after == end;
-}
-
 static void
 append_ascii (GString *json, char c)
 {

@@ -62,14 +62,6 @@ hw_json_slice_is (HwJsonSlice json, const char *text)
   return json.length == strlen (text) && memcmp (json.text, text, strlen (text)) == 0;
 }
 
-/**
- * hw_json_slice_is_one_value:
- * @position: (out): bytes up to where the text stops to be one value
- *
- * Returns: TRUE if @json can stand as a value in a larger text, which keeps its meaning around it
- */
-gboolean hw_json_slice_is_one_value (HwJsonSlice json, gsize *position);
-
 /* Appends any bytes as a JSON string. Returns how many places were no UTF-8 and became U+FFFD. */
 guint hw_json_slice_append_string (GString *json, const char *text, gsize length);
 

@@ -3,12 +3,6 @@
 
 #include "cli/dbus.h"
 
-GDBusConnection *
-hw_cli_dbus_connect (HwCli *cli, GError **error)
-{
-  return headway_client_open_connection (hw_cli_get_client (cli), NULL, error);
-}
-
 GVariant *
 hw_cli_dbus_call (HwCli *cli,
                   const char *bus_name,
@@ -19,7 +13,8 @@ hw_cli_dbus_call (HwCli *cli,
                   GError **error)
 {
   g_autoptr (GVariant) sunk = parameters != NULL ? g_variant_ref_sink (parameters) : NULL;
-  g_autoptr (GDBusConnection) connection = hw_cli_dbus_connect (cli, error);
+  g_autoptr (GDBusConnection) connection =
+               headway_client_open_connection (hw_cli_get_client (cli), NULL, error);
   g_autofree char *path =
     bus_name != NULL ? hw_dbus_path_of_bus (bus_name) : g_strdup (HW_DBUS_PATH);
   g_autoptr (GError) local_error = NULL;

@@ -10,9 +10,6 @@ G_BEGIN_DECLS
 
 #define HW_CLI_CALL_TIMEOUT_MS 60000
 
-/* Connects to the message bus that the options name. (transfer full) */
-GDBusConnection *hw_cli_dbus_connect (HwCli *cli, GError **error);
-
 /**
  * hw_cli_dbus_call:
  * @bus_name: (nullable): a bus, whose object is called; NULL: the object of the daemon

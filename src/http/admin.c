@@ -178,13 +178,6 @@ serve_link (HwHttpRequest *request, GError **error)
   return link != NULL;
 }
 
-static gboolean
-serve_backup (HwHttpRequest *request, GError **error)
-{
-  hw_http_backup_start (request);
-  return TRUE;
-}
-
 static const char *const question[] = { "who", "verb", "bus", "topic", NULL };
 
 static gboolean
@@ -217,7 +210,7 @@ static const HwHttpRoute routes[] = {
   { "tokens", "GET", serve_list },        { "tokens", "POST", serve_create },
   { "tokens/*", "DELETE", serve_revoke }, { "tokens/*/renew", "POST", serve_renew },
   { "token", "GET", serve_token_file },   { "token/renew", "POST", serve_renew },
-  { "page/link", "POST", serve_link },    { "backup", "GET", serve_backup },
+  { "page/link", "POST", serve_link },    { "backup", "GET", hw_http_backup_serve },
   { "access", "GET", serve_access },      { NULL },
 };
 

@@ -72,8 +72,8 @@ on_file_created (GObject *source, GAsyncResult *result, gpointer user_data)
                      hw_clock_now (), on_copied, hw_http_request_ref (request));
 }
 
-void
-hw_http_backup_start (HwHttpRequest *request)
+gboolean
+hw_http_backup_serve (HwHttpRequest *request, GError **error)
 {
   const char *directory = request->context->settings.state_dir;
   g_autoptr (GTask) task = NULL;
@@ -83,9 +83,10 @@ hw_http_backup_start (HwHttpRequest *request)
     {
       hw_engine_back_up (request->context->engine, &request->caller, -1, hw_clock_now (), on_copied,
                          hw_http_request_ref (request));
-      return;
+      return TRUE;
     }
   task = g_task_new (NULL, NULL, on_file_created, hw_http_request_ref (request));
   g_task_set_task_data (task, g_strdup (directory), g_free);
   g_task_run_in_thread (task, create_file);
+  return TRUE;
 }

@@ -6,7 +6,7 @@
 G_BEGIN_DECLS
 
 /* Responds with a copy of the database. The copy is complete before its first byte is sent, so a
- * failure is an ordinary error response. */
-void hw_http_backup_start (HwHttpRequest *request);
+ * failure is an ordinary error response. As HwHttpRoute.serve(). */
+gboolean hw_http_backup_serve (HwHttpRequest *request, GError **error);
 
 G_END_DECLS

@@ -159,8 +159,9 @@ hw_commits_check_move (HwStateStore *self)
     hw_commits_abort_move (self, error);
 }
 
+/* The events of a move have been read, or the wait for further batches is over. */
 static void
-on_move_ready (gpointer self)
+on_ready (gpointer self)
 {
   hw_commits_begin (self);
 }
@@ -173,7 +174,7 @@ hw_commits_change (
   HwMove *move = g_new (HwMove, 1);
 
   *move = (HwMove){ hw_log_ref (log), *options, done, user_data };
-  hw_log_reader_init (&move->reader, log, on_move_ready, self);
+  hw_log_reader_init (&move->reader, log, on_ready, self);
   g_queue_push_tail (&self->moves, move);
   hw_commits_begin (self);
 }
@@ -251,12 +252,6 @@ on_committed (const GError *error, gpointer user_data)
   hw_commits_begin (self);
 }
 
-static void
-on_gathered (gpointer self)
-{
-  hw_commits_begin (self);
-}
-
 /* Returns: TRUE if the next transaction waits for further batches. */
 static gboolean
 gather (HwStateStore *self)
@@ -312,7 +307,7 @@ hw_commits_init (HwStateStore *self)
 {
   self->changes = hw_records_new ();
   self->writing = hw_records_new ();
-  hw_polled_init (&self->gathered, on_gathered, self);
+  hw_polled_init (&self->gathered, on_ready, self);
 }
 
 void

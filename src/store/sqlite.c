@@ -97,12 +97,6 @@ set_error (HwSqlite *self, GError **error)
 }
 
 static gboolean
-set_system_error (GError **error, const char *what)
-{
-  return hw_set_io_error (error, errno, "%s", what);
-}
-
-static gboolean
 execute (HwSqlite *self, const char *sql, GError **error)
 {
   return sqlite3_exec (self->db, sql, NULL, NULL, NULL) == SQLITE_OK || set_error (self, error);
@@ -265,7 +259,7 @@ set_up (HwSqlite *self, const char *path, gboolean is_durable, GError **error)
   int fd = g_open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
   if (fd < 0)
-    return set_system_error (error, "cannot open the file");
+    return hw_set_io_error (error, errno, "cannot open the file");
   g_close (fd, NULL);
   if (sqlite3_open_v2 (path, &self->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
                        hw_vfs_get_name (self->vfs)) != SQLITE_OK)
@@ -348,7 +342,7 @@ check_not_moved (HwSqlite *self, GError **error)
   if (!has_moved)
     return TRUE;
   if (errno != 0 && errno != ENOENT)
-    return set_system_error (error, "cannot access the database");
+    return hw_set_io_error (error, errno, "cannot access the database");
   g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_NOT_FOUND,
                        "the database file was deleted or replaced; "
                        "`headway backup` can still copy the original");
@@ -680,15 +674,16 @@ copy_part (HwSqlite *self, int fd, gint64 *offset, gboolean *is_done, GError **e
   /* A descriptor of our own would drop the locks of SQLite when it closes. */
   sqlite3_file_control (self->db, "main", SQLITE_FCNTL_FILE_POINTER, &file);
   if (file->pMethods->xFileSize (file, &size) != SQLITE_OK)
-    return set_system_error (error, "cannot read the database");
+    return hw_set_io_error (error, errno, "cannot read the database");
   length = MIN (size - *offset, COPIED_BYTES);
   if (file->pMethods->xRead (file, data, (int) length, *offset) != SQLITE_OK)
-    return set_system_error (error, "cannot read the database");
+    return hw_set_io_error (error, errno, "cannot read the database");
   length = pwrite (fd, data, (gsize) length, *offset);
   *offset += MAX (length, 0);
   *is_done = *offset == size;
   /* A single sync at the end would hold up all publishers for a long time. */
-  return (length > 0 && fdatasync (fd) == 0) || set_system_error (error, "cannot write the copy");
+  return (length > 0 && fdatasync (fd) == 0) ||
+         hw_set_io_error (error, errno, "cannot write the copy");
 }
 
 gboolean

@@ -117,30 +117,6 @@ test_append_string_repairs (void)
 }
 
 static void
-assert_one_value (const char *text, gboolean expected, gsize expected_position)
-{
-  gsize position;
-
-  g_assert_cmpint (hw_json_slice_is_one_value (slice (text), &position), ==, expected);
-  g_assert_cmpuint (position, ==, expected_position);
-}
-
-static void
-test_one_value (void)
-{
-  assert_one_value ("1", TRUE, 1);
-  assert_one_value (" {\"a\":1} ", TRUE, 9);
-  assert_one_value ("\"}\"", TRUE, 3);
-  assert_one_value ("", FALSE, 0);
-  assert_one_value ("1},{\"data\":2", FALSE, 1);
-  assert_one_value ("1,\"topic\":\"x\"", FALSE, 1);
-  assert_one_value ("{}}", FALSE, 2);
-  assert_one_value ("hello world", FALSE, 6);
-  assert_one_value ("{\"a\":1", FALSE, 6);
-  assert_one_value ("\"abc", FALSE, 4);
-}
-
-static void
 test_numbers (void)
 {
   guint64 number;
@@ -174,7 +150,6 @@ main (int argc, char **argv)
   g_test_add_func ("/json-slice/deep-nesting-needs-no-stack", test_deep_nesting_needs_no_stack);
   g_test_add_func ("/json-slice/strings", test_strings);
   g_test_add_func ("/json-slice/append-string-repairs", test_append_string_repairs);
-  g_test_add_func ("/json-slice/one-value", test_one_value);
   g_test_add_func ("/json-slice/numbers", test_numbers);
   g_test_add_func ("/json-slice/get-member", test_get_member);
   return g_test_run ();

@@ -36,7 +36,7 @@ set_up (void)
   engine = hw_engine_new (NULL);
   hw_engine_set_rules (engine, hw_rules_decide, hw_rules_new (0));
   tokens = hw_tokens_new (engine, NULL, NULL);
-  hw_tokens_set_key (tokens, KEY);
+  hw_tokens_set_keys (tokens, KEY, KEY);
   hw_tokens_restore (tokens, "wall", record);
 }
 
