@@ -193,8 +193,10 @@ apply_settings (HwDaemon *self)
 
 /* Applies settings that are whole and valid, or nothing (decision 135). */
 static void
-reload (HwDaemon *self, gboolean is_in_place)
+reload (gpointer user_data)
 {
+  HwDaemon *self = user_data;
+  gboolean is_in_place = hw_settings_watch_is_in_place (self->settings_watch);
   g_autoptr (GError) error = NULL;
   g_autoptr (HwSettings) settings =
                hw_settings_reload (self->settings, &self->options->settings, is_in_place, &error);
@@ -224,15 +226,7 @@ void
 hw_daemon_reload (HwDaemon *self)
 {
   hw_settings_watch_accept (self->settings_watch);
-  reload (self, FALSE);
-}
-
-static void
-on_settings_changed (gpointer user_data)
-{
-  HwDaemon *self = user_data;
-
-  reload (self, hw_settings_watch_is_in_place (self->settings_watch));
+  reload (self);
 }
 
 static void
@@ -582,8 +576,7 @@ close_store (HwDaemon *self)
 gboolean
 hw_daemon_start (HwDaemon *self, GError **error)
 {
-  self->settings_watch =
-    hw_settings_watch_new (self->options->settings.file, on_settings_changed, self);
+  self->settings_watch = hw_settings_watch_new (self->options->settings.file, reload, self);
   self->settings = hw_settings_load (&self->options->settings, error);
   if (self->settings == NULL || !hw_preflight_check (self->options, self->settings, error) ||
       !open_bus (self, error) || !open_state (self, error))

@@ -330,19 +330,24 @@ warn_of_harm (const HwSettings *self)
                timeout, heartbeat);
 }
 
-static HwSettings *
-load (HwConfigReader *reader, const HwSettingsSource *source, GError **error)
+HwSettings *
+hw_settings_reload (const HwSettings *old,
+                    const HwSettingsSource *source,
+                    gboolean is_in_place,
+                    GError **error)
 {
+  g_auto (HwConfigReader) reader = { 0 };
   g_autoptr (HwSettings) self = g_atomic_rc_box_new0 (HwSettings);
   g_autoptr (GPtrArray) lines = NULL;
   g_auto (GStrv) rules = NULL;
   const char *file = source->file;
 
+  hw_config_reader_init (&reader, old != NULL ? old->contents : NULL, is_in_place);
   self->values =
     g_hash_table_new_full (g_str_hash, g_str_equal, g_free, (GDestroyNotify) g_variant_unref);
-  self->contents = g_hash_table_ref (reader->contents);
+  self->contents = g_hash_table_ref (reader.contents);
   self->schema = hw_settings_find_schema ();
-  if (file != NULL && (lines = read_file (self, reader, file, source->is_optional, error)) == NULL)
+  if (file != NULL && (lines = read_file (self, &reader, file, source->is_optional, error)) == NULL)
     return NULL;
   if (self->schema == NULL)
     g_printerr ("headwayd: " NO_SCHEMA "; using the default settings\n");
@@ -350,14 +355,14 @@ load (HwConfigReader *reader, const HwSettingsSource *source, GError **error)
     add_defaults (self);
   else if (!read_gsettings (self, source->overrides != NULL, error))
     return NULL;
-  if (!take_overrides (self, reader, source->overrides, error))
+  if (!take_overrides (self, &reader, source->overrides, error))
     return NULL;
   rules = hw_settings_get_strv (self, "access-rules");
-  self->rules = hw_access_load (reader, rules, lines, file, error);
+  self->rules = hw_access_load (&reader, rules, lines, file, error);
   if (self->rules == NULL)
     return NULL;
-  for (guint i = 0; i < reader->warnings->len; i++)
-    g_warning ("%s", (const char *) g_ptr_array_index (reader->warnings, i));
+  for (guint i = 0; i < reader.warnings->len; i++)
+    g_warning ("%s", (const char *) g_ptr_array_index (reader.warnings, i));
   if (self->schema != NULL)
     warn_of_harm (self);
   return g_steal_pointer (&self);
@@ -366,22 +371,7 @@ load (HwConfigReader *reader, const HwSettingsSource *source, GError **error)
 HwSettings *
 hw_settings_load (const HwSettingsSource *source, GError **error)
 {
-  g_auto (HwConfigReader) reader = { 0 };
-
-  hw_config_reader_init (&reader, NULL, FALSE);
-  return load (&reader, source, error);
-}
-
-HwSettings *
-hw_settings_reload (const HwSettings *old,
-                    const HwSettingsSource *source,
-                    gboolean is_in_place,
-                    GError **error)
-{
-  g_auto (HwConfigReader) reader = { 0 };
-
-  hw_config_reader_init (&reader, old->contents, is_in_place);
-  return load (&reader, source, error);
+  return hw_settings_reload (NULL, source, FALSE, error);
 }
 
 void

@@ -28,7 +28,7 @@ typedef struct
  * and what is allowed. */
 HwSettings *hw_settings_load (const HwSettingsSource *source, GError **error);
 /* The same while headwayd runs, when a file that has changed since @old may be half-written.
- * @is_in_place: as in HwConfigReader. */
+ * @old: (nullable). @is_in_place: as in HwConfigReader. */
 HwSettings *hw_settings_reload (const HwSettings *old,
                                 const HwSettingsSource *source,
                                 gboolean is_in_place,
