@@ -5,6 +5,7 @@
 
 #include "access/tokens.h"
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/names.h"
 #include "cluster/postgresql.h"
 #include "daemon/credentials.h"
@@ -27,9 +28,9 @@
 
 #include <glib/gi18n.h>
 #include <glib/gstdio.h>
-#include <json-glib/json-glib.h>
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -607,39 +608,21 @@ hw_daemon_start (HwDaemon *self, GError **error)
 /* --- The name ------------------------------------------------------------------------------- */
 
 static void
-append_uris (JsonBuilder *builder, char **uris)
-{
-  json_builder_set_member_name (builder, "http");
-  json_builder_begin_array (builder);
-  for (guint i = 0; uris != NULL && uris[i] != NULL; i++)
-    json_builder_add_string_value (builder, uris[i]);
-  json_builder_end_array (builder);
-}
-
-static void
 print_ready_line (HwDaemon *self)
 {
-  g_autoptr (JsonBuilder) builder = json_builder_new ();
-  g_autoptr (JsonNode) root = NULL;
   g_auto (GStrv) uris = self->http != NULL ? hw_http_server_get_uris (self->http) : NULL;
-  g_autofree char *line = NULL;
+  g_autoptr (GString) line = g_string_new ("{");
+  const char *path = self->http_settings.token_file;
 
-  json_builder_begin_object (builder);
   if (self->service != NULL)
-    {
-      json_builder_set_member_name (builder, "dbus");
-      json_builder_add_string_value (builder, HW_DBUS_NAME);
-    }
-  append_uris (builder, uris);
-  if (self->http_settings.token_file != NULL)
-    {
-      json_builder_set_member_name (builder, "tokenFile");
-      json_builder_add_string_value (builder, self->http_settings.token_file);
-    }
-  json_builder_end_object (builder);
-  root = json_builder_get_root (builder);
-  line = json_to_string (root, FALSE);
-  g_print ("%s\n", line);
+    g_string_append (line, "\"dbus\":\"" HW_DBUS_NAME "\",");
+  g_string_append (line, "\"http\":[");
+  for (guint i = 0; uris != NULL && uris[i] != NULL; i++)
+    hw_json_append_string (g_string_append (line, i > 0 ? "," : ""), uris[i], strlen (uris[i]));
+  g_string_append_c (line, ']');
+  if (path != NULL)
+    hw_json_append_string (g_string_append (line, ",\"tokenFile\":"), path, strlen (path));
+  g_print ("%s}\n", line->str);
   fflush (stdout);
 }
 

@@ -15,10 +15,10 @@ wire_lib = static_library('headway-wire', files(
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,
-  dependencies: [access_dep, gio_dep, gnutls_dep, json_dep],
+  dependencies: [access_dep, gio_dep, gnutls_dep],
 )
 wire_dep = declare_dependency(
   link_with: wire_lib,
   include_directories: [root_inc, src_inc],
-  dependencies: [access_dep, gio_dep, gnutls_dep, json_dep],
+  dependencies: [access_dep, gio_dep, gnutls_dep],
 )
