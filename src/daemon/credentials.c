@@ -5,7 +5,6 @@
 
 #include "access/secret.h"
 #include "access/tokens.h"
-#include "daemon/preflight.h"
 #include "daemon/settings-watch.h"
 #include "http/listener.h"
 
@@ -16,17 +15,6 @@ struct _HwCredentials
   char *token_file;               /* owned, nullable: clients need no token */
   HwSettingsWatch *token_watch;   /* owned, nullable: of `token_file` */
 };
-
-static gboolean
-needs_tls (const HwDaemonOptions *options, const HwSettings *settings)
-{
-  g_auto (GStrv) addresses = hw_preflight_list_addresses (options, settings);
-
-  for (guint i = 0; addresses[i] != NULL; i++)
-    if (g_str_has_prefix (addresses[i], HW_HTTP_TLS))
-      return TRUE;
-  return FALSE;
-}
 
 static HwTlsIdentity *
 load_tls (const HwSettings *settings, GError **error)
@@ -61,7 +49,8 @@ hw_credentials_check (const HwDaemonOptions *options, const HwSettings *settings
 {
   g_autoptr (HwTlsIdentity) tls = NULL;
 
-  if (needs_tls (options, settings) && (tls = load_tls (settings, error)) == NULL)
+  if (hw_daemon_options_has_address (options, settings, HW_HTTP_TLS) &&
+      (tls = load_tls (settings, error)) == NULL)
     return FALSE;
   return !options->has_http || !options->has_auth ||
          (check_secret ("--token-file", options->token_file, error) &&
@@ -123,7 +112,8 @@ hw_credentials_new (const HwDaemonOptions *options,
   self->options = options;
   self->http = http;
   http->needs_token = options->has_auth;
-  if (needs_tls (options, settings) && !read_tls (self, settings, error))
+  if (hw_daemon_options_has_address (options, settings, HW_HTTP_TLS) &&
+      !read_tls (self, settings, error))
     return NULL;
   if (!http->needs_token)
     return g_steal_pointer (&self);

@@ -352,7 +352,7 @@ on_tick (gpointer user_data)
 static gboolean
 replace_running (HwDaemon *self, const char *message_bus, GError **error)
 {
-  g_auto (GStrv) addresses = hw_preflight_list_addresses (self->options, self->settings);
+  g_auto (GStrv) addresses = hw_daemon_options_list_addresses (self->options, self->settings);
 
   if (!hw_takeover_check (self->connection, self->options, addresses, error))
     return FALSE;
@@ -430,17 +430,6 @@ open_state (HwDaemon *self, GError **error)
   return TRUE;
 }
 
-static gboolean
-has_plain_address (HwDaemon *self)
-{
-  g_auto (GStrv) addresses = hw_preflight_list_addresses (self->options, self->settings);
-
-  for (guint i = 0; addresses[i] != NULL; i++)
-    if (g_str_has_prefix (addresses[i], HW_HTTP_PLAIN))
-      return TRUE;
-  return FALSE;
-}
-
 /* @scheme: `unix:` or `http:`. */
 static gboolean
 listens_at (HwDaemon *self, const char *scheme)
@@ -456,7 +445,7 @@ listens_at (HwDaemon *self, const char *scheme)
 static gboolean
 listen_on_addresses (HwDaemon *self, GError **error)
 {
-  g_auto (GStrv) addresses = hw_preflight_list_addresses (self->options, self->settings);
+  g_auto (GStrv) addresses = hw_daemon_options_list_addresses (self->options, self->settings);
   gboolean has_passed_socket = listens_at (self, "http:");
 
   for (guint i = 0; addresses[i] != NULL; i++)
@@ -500,6 +489,8 @@ open_page (const HwCaller *caller, gpointer user_data, GError **error)
 static gboolean
 open_http (HwDaemon *self, GError **error)
 {
+  gboolean may_be_plain =
+    hw_daemon_options_has_address (self->options, self->settings, HW_HTTP_PLAIN);
   g_autoptr (GArray) sockets = NULL;
 
   if (!self->options->has_http)
@@ -525,8 +516,8 @@ open_http (HwDaemon *self, GError **error)
 
   sockets = hw_service_manager_take_sockets ();
   for (guint i = 0; i < sockets->len; i++)
-    if (!hw_http_server_listen_fd (self->http, g_array_index (sockets, int, i),
-                                   has_plain_address (self), error))
+    if (!hw_http_server_listen_fd (self->http, g_array_index (sockets, int, i), may_be_plain,
+                                   error))
       return FALSE;
   /* Passed sockets stand for headwayd's own ones of their kind. */
   if (!listens_at (self, "unix:") &&

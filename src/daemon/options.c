@@ -172,6 +172,28 @@ hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError 
   return is_good && choose_state_directory (self, error);
 }
 
+char **
+hw_daemon_options_list_addresses (const HwDaemonOptions *self, const HwSettings *settings)
+{
+  if (!self->has_http)
+    return g_new0 (char *, 1);
+  return self->http_addresses != NULL ? g_strdupv (self->http_addresses)
+                                      : hw_settings_get_strv (settings, "http-addresses");
+}
+
+gboolean
+hw_daemon_options_has_address (const HwDaemonOptions *self,
+                               const HwSettings *settings,
+                               const char *scheme)
+{
+  g_auto (GStrv) addresses = hw_daemon_options_list_addresses (self, settings);
+
+  for (guint i = 0; addresses[i] != NULL; i++)
+    if (g_str_has_prefix (addresses[i], scheme))
+      return TRUE;
+  return FALSE;
+}
+
 void
 hw_daemon_options_clear (HwDaemonOptions *self)
 {

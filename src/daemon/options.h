@@ -32,6 +32,13 @@ typedef struct
 gboolean hw_daemon_options_parse (HwDaemonOptions *self, int *argc, char ***argv, GError **error);
 void hw_daemon_options_clear (HwDaemonOptions *self);
 
+/* Returns: (transfer full): the TCP addresses to listen on. */
+char **hw_daemon_options_list_addresses (const HwDaemonOptions *self, const HwSettings *settings);
+/* Whether one of them starts with @scheme. */
+gboolean hw_daemon_options_has_address (const HwDaemonOptions *self,
+                                        const HwSettings *settings,
+                                        const char *scheme);
+
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwDaemonOptions, hw_daemon_options_clear)
 
 G_END_DECLS

@@ -12,15 +12,6 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 
-char **
-hw_preflight_list_addresses (const HwDaemonOptions *options, const HwSettings *settings)
-{
-  if (!options->has_http)
-    return g_new0 (char *, 1);
-  return options->http_addresses != NULL ? g_strdupv (options->http_addresses)
-                                         : hw_settings_get_strv (settings, "http-addresses");
-}
-
 static gboolean
 check_address (const char *address, gboolean has_auth, GError **error)
 {
@@ -80,7 +71,7 @@ find_socket_problem (const HwDaemonOptions *options)
 gboolean
 hw_preflight_check (const HwDaemonOptions *options, const HwSettings *settings, GError **error)
 {
-  g_auto (GStrv) addresses = hw_preflight_list_addresses (options, settings);
+  g_auto (GStrv) addresses = hw_daemon_options_list_addresses (options, settings);
 
   for (guint i = 0; addresses[i] != NULL; i++)
     if (!check_address (addresses[i], options->has_auth, error))

@@ -6,9 +6,6 @@
 
 G_BEGIN_DECLS
 
-/* Returns: (transfer full): the TCP addresses to listen on. */
-char **hw_preflight_list_addresses (const HwDaemonOptions *options, const HwSettings *settings);
-
 /* Finds the mistakes in @options that would stop the start. It binds and creates nothing, so that
  * --check-config can call it while another instance uses the same addresses and directories. */
 gboolean hw_preflight_check (const HwDaemonOptions *options,
