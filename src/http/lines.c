@@ -4,6 +4,7 @@
 #include "http/lines.h"
 
 #include "base/error.h"
+#include "base/fields-json.h"
 #include "wire/line-publisher.h"
 
 /* A body of NDJSON. The lines are published as they arrive, and the first refused line ends the
@@ -32,53 +33,39 @@ lines_free (gpointer data)
   g_free (self);
 }
 
-/* Precondition: a line has an id. */
-static void
-append_ids (Lines *self, GString *json)
-{
-  g_string_append_printf (json, "\"firstId\":%" G_GUINT64_FORMAT ",\"lastId\":%" G_GUINT64_FORMAT,
-                          self->first_id, self->last_id);
-}
+#define AT(member) G_STRUCT_OFFSET (Lines, member)
+
+static const HwField success_fields[] = {
+  { "firstId", HW_FIELD_UINT64, AT (first_id), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "lastId", HW_FIELD_UINT64, AT (last_id), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "count", HW_FIELD_UINT64, AT (published) },
+  { "scheduled", HW_FIELD_UINT64, AT (scheduled), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "duplicates", HW_FIELD_UINT64, AT (duplicates), .flags = HW_FIELD_OMIT_DEFAULT },
+  { NULL },
+};
+
+/* These follow the members of the error. */
+static const HwField failure_fields[] = {
+  { "line", HW_FIELD_UINT64, AT (failed_line) },
+  { "published", HW_FIELD_UINT64, AT (published) },
+  { "firstId", HW_FIELD_UINT64, AT (first_id), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "lastId", HW_FIELD_UINT64, AT (last_id), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "scheduled", HW_FIELD_UINT64, AT (scheduled), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "duplicates", HW_FIELD_UINT64, AT (duplicates), .flags = HW_FIELD_OMIT_DEFAULT },
+  { NULL },
+};
 
 static void
-close_answer (Lines *self, GString *json)
+answer (Lines *self)
 {
-  if (self->scheduled > 0)
-    g_string_append_printf (json, ",\"scheduled\":%" G_GUINT64_FORMAT, self->scheduled);
-  if (self->duplicates > 0)
-    g_string_append_printf (json, ",\"duplicates\":%" G_GUINT64_FORMAT, self->duplicates);
-  g_string_append_c (json, '}');
-}
+  gboolean has_failed = self->failure != NULL;
+  GString *json = has_failed ? hw_error_json_begin (self->failure, NULL) : g_string_new ("{");
 
-static void
-answer_success (Lines *self)
-{
-  GString *json = g_string_new ("{");
-
-  if (self->first_id > 0)
-    {
-      append_ids (self, json);
-      g_string_append_c (json, ',');
-    }
-  g_string_append_printf (json, "\"count\":%" G_GUINT64_FORMAT, self->published);
-  close_answer (self, json);
-  hw_http_request_answer (self->request, 200, json);
-}
-
-static void
-answer_failure (Lines *self)
-{
-  GString *json = hw_error_json_begin (self->failure, NULL);
-
-  g_string_append_printf (json, ",\"line\":%" G_GUINT64_FORMAT ",\"published\":%" G_GUINT64_FORMAT,
-                          self->failed_line, self->published);
-  if (self->first_id > 0)
-    {
-      g_string_append_c (json, ',');
-      append_ids (self, json);
-    }
-  close_answer (self, json);
-  hw_http_request_answer (self->request, hw_http_error_get_status (self->failure), json);
+  hw_fields_append_members (json, has_failed ? failure_fields : success_fields, self,
+                            &(HwJsonFormat){ 0 });
+  hw_http_request_answer (self->request,
+                          has_failed ? hw_http_error_get_status (self->failure) : 200,
+                          g_string_append_c (json, '}'));
 }
 
 /* No line is published any more once the client has reset the connection. */
@@ -166,10 +153,7 @@ turn_done (gpointer user_data, HwLinesState state)
       self->failure = explain_early_end (self);
       hw_http_request_count_refusal (request, self->failure);
     }
-  if (self->failure != NULL)
-    answer_failure (self);
-  else
-    answer_success (self);
+  answer (self);
 }
 
 static const HwLinePublisherClass publisher_class = { NULL, is_wanted, add_answer, turn_done,
