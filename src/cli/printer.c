@@ -12,8 +12,8 @@
 #include <glib/gi18n.h>
 #include <string.h>
 
-/* A number of the data of @event, as text. */
-#define NUMBER(event, name) HW_CLI_NUMBER (get_number (event, name))
+/* A number in the @data of a notice, as text. */
+#define NUMBER(data, name) HW_CLI_NUMBER (hw_json_text_get_uint64 (data, name))
 
 static void
 append_coloured (GString *out, const char *text, const char *colour)
@@ -158,38 +158,31 @@ hw_cli_printer_check_format (const HwCliFormat *format, GError **error)
   return hw_cli_refuse (error, _ ("only one of --json and --data can be given"));
 }
 
-/* Members of the data of a notice. A missing number is 0, a missing text "?". */
-static guint64
-get_number (HeadwayEvent *event, const char *name)
-{
-  return hw_json_text_get_uint64 (headway_event_get_data (event), name);
-}
-
+/* A missing text is "?". */
 static char *
-dup_text (HeadwayEvent *event, const char *name)
+dup_text (const char *data, const char *name)
 {
-  char *text = hw_json_text_dup_string (headway_event_get_data (event), name);
+  char *text = hw_json_text_dup_string (data, name);
 
   return text != NULL ? text : g_strdup ("?");
 }
 
 static gboolean
-is_true (HeadwayEvent *event, const char *name)
+is_true (const char *data, const char *name)
 {
   HwJsonSlice value;
 
-  return hw_json_slice_get_member (hw_json_slice_of (headway_event_get_data (event)), name,
-                                   &value) &&
+  return hw_json_slice_get_member (hw_json_slice_of (data), name, &value) &&
          hw_json_slice_is (value, "true");
 }
 
 static char *
-describe_resync (HeadwayEvent *event)
+describe_resync (const char *data)
 {
-  g_autofree char *reason = dup_text (event, "reason");
+  g_autofree char *reason = dup_text (data, "reason");
 
   return g_strdup_printf (_ ("events may be missing between %s and %s (%s)"),
-                          NUMBER (event, "lastDeliveredId"), NUMBER (event, "earliestAvailableId"),
+                          NUMBER (data, "lastDeliveredId"), NUMBER (data, "earliestAvailableId"),
                           reason);
 }
 
@@ -221,13 +214,13 @@ describe_reason (const char *reason)
   return g_strdup (reason);
 }
 
-static char *
-describe_gap (HeadwayEvent *event)
+char *
+hw_cli_printer_describe_gap (const char *data)
 {
-  g_autofree char *word = dup_text (event, "reason");
+  g_autofree char *word = dup_text (data, "reason");
   g_autofree char *reason = describe_reason (word);
-  g_autofree char *principal = dup_text (event, "principal");
-  guint64 n_lost = get_number (event, "count");
+  g_autofree char *principal = dup_text (data, "principal");
+  guint64 n_lost = hw_json_text_get_uint64 (data, "count");
   gulong number = (gulong) MIN (n_lost, G_MAXULONG);
 
   if (g_str_equal (word, "unknown_position"))
@@ -235,45 +228,45 @@ describe_gap (HeadwayEvent *event)
   /* A crash skips ids, so their number says nothing about events. */
   if (g_str_equal (word, "restart"))
     return g_strdup_printf (_ ("events after %s may be missing; continuing with %s (%s)"),
-                            HW_CLI_NUMBER (get_number (event, "firstId") - 1),
-                            HW_CLI_NUMBER (get_number (event, "lastId") + 1), reason);
+                            HW_CLI_NUMBER (hw_json_text_get_uint64 (data, "firstId") - 1),
+                            HW_CLI_NUMBER (hw_json_text_get_uint64 (data, "lastId") + 1), reason);
   if (n_lost == 0)
     return g_strdup_printf (_ ("events may be missing between %s and %s (%s)"),
-                            NUMBER (event, "firstId"), NUMBER (event, "lastId"), reason);
+                            NUMBER (data, "firstId"), NUMBER (data, "lastId"), reason);
   /* A reader with a filter that fell behind knows no more than this. */
-  if (is_true (event, "filtered"))
+  if (is_true (data, "filtered"))
     return g_strdup_printf (g_dngettext (GETTEXT_PACKAGE,
                                          "at most %s event lost between %s and %s (%s)",
                                          "at most %s events lost between %s and %s (%s)", number),
-                            HW_CLI_NUMBER (n_lost), NUMBER (event, "firstId"),
-                            NUMBER (event, "lastId"), reason);
+                            HW_CLI_NUMBER (n_lost), NUMBER (data, "firstId"),
+                            NUMBER (data, "lastId"), reason);
   if (!g_str_equal (principal, "?"))
     return g_strdup_printf (g_dngettext (GETTEXT_PACKAGE,
                                          "%s event of %s lost between %s and %s (%s)",
                                          "%s events of %s lost between %s and %s (%s)", number),
-                            HW_CLI_NUMBER (n_lost), principal, NUMBER (event, "firstId"),
-                            NUMBER (event, "lastId"), reason);
-  if (get_number (event, "firstId") == get_number (event, "lastId"))
-    return g_strdup_printf (_ ("1 event lost at id %s (%s)"), NUMBER (event, "firstId"), reason);
+                            HW_CLI_NUMBER (n_lost), principal, NUMBER (data, "firstId"),
+                            NUMBER (data, "lastId"), reason);
+  if (hw_json_text_get_uint64 (data, "firstId") == hw_json_text_get_uint64 (data, "lastId"))
+    return g_strdup_printf (_ ("1 event lost at id %s (%s)"), NUMBER (data, "firstId"), reason);
   return g_strdup_printf (g_dngettext (GETTEXT_PACKAGE, "%s event lost between %s and %s (%s)",
                                        "%s events lost between %s and %s (%s)", number),
-                          HW_CLI_NUMBER (n_lost), NUMBER (event, "firstId"),
-                          NUMBER (event, "lastId"), reason);
+                          HW_CLI_NUMBER (n_lost), NUMBER (data, "firstId"), NUMBER (data, "lastId"),
+                          reason);
 }
 
 static char *
-describe_eviction (HeadwayEvent *event)
+describe_eviction (const char *data)
 {
-  g_autofree char *reason = dup_text (event, "reason");
+  g_autofree char *reason = dup_text (data, "reason");
 
   return g_strdup_printf (_ ("this subscriber was too slow (%s)"), reason);
 }
 
 /* (nullable): people see the event `session_closed`, and that the command waits for the daemon. */
 static char *
-describe_last_word (HeadwayEvent *event)
+describe_last_word (const char *data)
 {
-  g_autofree char *reason = dup_text (event, "reason");
+  g_autofree char *reason = dup_text (data, "reason");
 
   if (g_str_equal (reason, "bus") || g_str_equal (reason, "stop") || g_str_equal (reason, "end"))
     return NULL;
@@ -283,41 +276,34 @@ describe_last_word (HeadwayEvent *event)
 }
 
 static char *
-describe_stream_error (HeadwayEvent *event)
+describe_stream_error (const char *data)
 {
-  g_autofree char *text = dup_text (event, "error");
+  g_autofree char *text = dup_text (data, "error");
 
   return g_strdup_printf (_ ("the stream failed: %s"), text);
-}
-
-char *
-hw_cli_printer_describe_gap (const char *data)
-{
-  g_autoptr (HeadwayEvent) event = headway_event_new (NULL, data);
-
-  return describe_gap (event);
 }
 
 char *
 hw_cli_printer_describe_notice (HeadwayEvent *event)
 {
   const char *type = headway_event_get_event_type (event);
+  const char *data = headway_event_get_data (event);
 
   if (g_str_equal (type, "state_resync_required"))
-    return describe_resync (event);
+    return describe_resync (data);
   if (g_str_equal (type, "gap"))
-    return describe_gap (event);
+    return hw_cli_printer_describe_gap (data);
   if (g_str_equal (type, "client_evicted"))
-    return describe_eviction (event);
+    return describe_eviction (data);
   if (g_str_equal (type, "closed"))
-    return describe_last_word (event);
+    return describe_last_word (data);
   if (g_str_equal (type, "stream_error"))
-    return describe_stream_error (event);
+    return describe_stream_error (data);
   if (g_str_equal (type, "replay_complete"))
     return g_strdup_printf (_ ("replay complete (events: %s); live events follow"),
-                            NUMBER (event, "replayedCount"));
+                            NUMBER (data, "replayedCount"));
   if (g_str_equal (type, "slow_client_warning"))
     return g_strdup_printf (_ ("this subscriber is slow: %s of at most %s events are queued"),
-                            NUMBER (event, "queueSize"), NUMBER (event, "maxQueued"));
-  return g_strdup_printf ("%s: %s", type, headway_event_get_data (event));
+                            NUMBER (data, "queueSize"), NUMBER (data, "maxQueued"));
+  return g_strdup_printf ("%s: %s", type, data);
 }
