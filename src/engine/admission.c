@@ -26,25 +26,6 @@ get_maker (HwEngine *self, const char *bus)
   return entry != NULL ? entry->bus->log->creator : HW_UID_NOBODY;
 }
 
-void
-hw_engine_review_rights (HwEngine *self, HwInstant now)
-{
-  g_autoptr (GPtrArray) buses = hw_engine_list (self, NULL);
-
-  hw_holders_review (self->holders, &self->rights, now);
-  for (guint i = 0; i < buses->len; i++)
-    {
-      const HwBusEntry *entry = ((HwBus *) g_ptr_array_index (buses, i))->hooks.data;
-      guint n;
-      HwGroup *const *groups = hw_bus_get_groups (entry->bus, &n);
-
-      if (entry->expiries != NULL)
-        hw_expiries_review (entry->expiries, &self->rights);
-      for (guint k = 0; k < n; k++)
-        hw_group_review (groups[k], &self->rights);
-    }
-}
-
 gboolean
 hw_engine_is_creator (HwEngine *self, guint32 uid)
 {
@@ -466,7 +447,8 @@ gboolean
 hw_admission_check_new_bus (
   HwEngine *self, const HwBusOptions *options, guint32 creator, gboolean may_all, GError **error)
 {
-  HwShare share = { "buses", "max-buses", self->limits.max_buses, hw_registry_count (self) + 1, 1 };
+  HwShare share = { "buses", "max-buses", self->limits.max_buses, hw_engine_count_buses (self) + 1,
+                    1 };
   GHashTableIter iter;
   gpointer entry;
 

@@ -1,12 +1,57 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "engine/engine.h"
+#include "engine/core.h"
 
 G_BEGIN_DECLS
 
-/* Admission control: the permission and quota checks behind the verbs of engine.h. Only the engine
- * includes this header. */
+/* Admission control: the permission and quota checks behind the verbs of engine.h. */
+
+/* Takes new rules, which hold for all later calls. @rules: borrowed until the next call. Without
+ * rules only callers who may do everything may do anything. */
+void hw_engine_set_rules (HwEngine *self, HwDecide decide, gconstpointer rules);
+/* Refuses with NOT_AUTHORIZED, and counts and reports that. Each verb does this by itself. Adapters
+ * call it only where this refusal has to come before other errors. @bus: a name that has passed its
+ * check; the bus need not exist. */
+gboolean hw_engine_check_right (HwEngine *self,
+                                const HwCaller *caller,
+                                const char *bus,
+                                HwRight right,
+                                HwInstant now,
+                                GError **error);
+/* Decides without counting. A batch is refused as a whole, and this tells which of its events is to
+ * blame. @topic: (nullable): or a pattern; NULL: every topic. */
+gboolean hw_engine_check_topic (HwEngine *self,
+                                const HwCaller *caller,
+                                HwVerb verb,
+                                const char *bus,
+                                const char *topic,
+                                GError **error);
+/* Whether the user has the rights of a creator on some bus. */
+gboolean hw_engine_is_creator (HwEngine *self, guint32 uid);
+/* Whether @caller has any right on @bus, for lists. */
+gboolean hw_engine_may_use (HwEngine *self, const HwCaller *caller, const char *bus);
+
+/* Makes @claim one of @n descriptors, within the share of @caller. FALSE with QUOTA_EXCEEDED. */
+gboolean hw_engine_claim_sockets (
+  HwEngine *self, const HwCaller *caller, HwClaim *claim, guint n, GError **error);
+
+/**
+ * hw_engine_choose_principal:
+ * @bus: (not nullable): the name of the bus, which need not exist
+ * @is_named: whether the publisher named one; its own is always allowed
+ * @name: (nullable): the name; NULL or "" is the system principal
+ *
+ * Returns: (transfer full) (nullable): NULL with NOT_AUTHORIZED or INVALID_PRINCIPAL.
+ */
+HwPrincipal *hw_engine_choose_principal (HwEngine *self,
+                                         const HwCaller *caller,
+                                         const char *bus,
+                                         gboolean is_named,
+                                         const char *name,
+                                         GError **error);
+
+/* --- For the engine -------------------------------------------------------------------------- */
 
 /* Counts and reports @refusal, (transfer full) (nullable). Returns: TRUE if there is none. */
 gboolean hw_admission_record (HwEngine *self,

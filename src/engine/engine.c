@@ -4,7 +4,6 @@
 #include "engine/engine.h"
 
 #include "base/error.h"
-#include "engine/admission.h"
 #include "engine/handlers/pending.h"
 #include "engine/timed/timed.h"
 
@@ -18,14 +17,6 @@
 #define RECLAIM_PER_TICK 4096
 
 G_DEFINE_FINAL_TYPE (HwEngine, hw_engine, G_TYPE_OBJECT)
-
-static guint signals[HW_ENGINE_N_SIGNALS];
-
-void
-hw_engine_emit (HwEngine *self, HwEngineSignal signal, gconstpointer argument)
-{
-  g_signal_emit (self, signals[signal], 0, argument);
-}
 
 /* --- Publishing ----------------------------------------------------------------------------- */
 
@@ -102,9 +93,9 @@ hw_engine_publish (
     submit (self, caller, bus, batch, now);
 }
 
-void
-hw_engine_publish_due (
-  HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
+/* A scheduled event has paid its rates when it was scheduled. */
+static void
+publish_due (HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
 {
   GError *error = NULL;
 
@@ -114,11 +105,8 @@ hw_engine_publish_due (
     refuse_batch (self, caller, bus, batch, error, now);
 }
 
-gint64
-hw_engine_get_backlog_wait_us (HwEngine *self,
-                               const HwCaller *caller,
-                               HwBus *bus,
-                               const HwBatch *batch)
+static gint64
+get_backlog_wait_us (HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch)
 {
   if (!hw_pending_has_room (self->dispatcher, caller, bus, batch))
     return HANDLERS_WAIT_US;
@@ -141,7 +129,7 @@ hw_engine_get_wait_us (
   if (wait_us > 0)
     count_limit (self, bus, batch);
   else if (batch->at_ms == 0)
-    wait_us = hw_engine_get_backlog_wait_us (self, caller, bus, batch);
+    wait_us = get_backlog_wait_us (self, caller, bus, batch);
   return wait_us;
 }
 
@@ -401,6 +389,25 @@ hw_engine_back_up (HwEngine *self,
     done (error, user_data);
 }
 
+void
+hw_engine_review_rights (HwEngine *self, HwInstant now)
+{
+  g_autoptr (GPtrArray) buses = hw_engine_list (self, NULL);
+
+  hw_holders_review (self->holders, &self->rights, now);
+  for (guint i = 0; i < buses->len; i++)
+    {
+      const HwBusEntry *entry = ((HwBus *) g_ptr_array_index (buses, i))->hooks.data;
+      guint n;
+      HwGroup *const *groups = hw_bus_get_groups (entry->bus, &n);
+
+      if (entry->expiries != NULL)
+        hw_expiries_review (entry->expiries, &self->rights);
+      for (guint k = 0; k < n; k++)
+        hw_group_review (groups[k], &self->rights);
+    }
+}
+
 /* --- Running ---------------------------------------------------------------------------------- */
 
 static void
@@ -478,21 +485,7 @@ hw_engine_class_init (HwEngineClass *klass)
 
   object_class->dispose = hw_engine_dispose;
   object_class->finalize = hw_engine_finalize;
-  signals[HW_ENGINE_BUS_ADDED] =
-    g_signal_new ("bus-added", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
-                  G_TYPE_NONE, 1, HW_TYPE_BUS);
-  signals[HW_ENGINE_BUS_REMOVED] =
-    g_signal_new ("bus-removed", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
-                  G_TYPE_NONE, 1, HW_TYPE_BUS);
-  signals[HW_ENGINE_WORK_PENDING] =
-    g_signal_new ("work-pending", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
-                  G_TYPE_NONE, 0);
-  signals[HW_ENGINE_COLLECT_METRICS] =
-    g_signal_new ("collect-metrics", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL,
-                  NULL, G_TYPE_NONE, 0);
-  signals[HW_ENGINE_SECURITY_REPORT] =
-    g_signal_new ("security-report", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL,
-                  NULL, G_TYPE_NONE, 1, G_TYPE_POINTER);
+  hw_engine_add_signals (klass);
 }
 
 static void
@@ -507,9 +500,18 @@ on_deadline_changed (gpointer self)
   hw_engine_emit (self, HW_ENGINE_WORK_PENDING, NULL);
 }
 
+static HwStanding *
+find_token (HwEngine *engine, const char *name)
+{
+  return engine->find_token != NULL ? engine->find_token (engine->tokens, name) : NULL;
+}
+
 static void
 hw_engine_init (HwEngine *self)
 {
+  static const HwScheduleHost schedule_host = { find_token, get_backlog_wait_us, publish_due };
+
+  self->schedule_host = &schedule_host;
   hw_limits_init (&self->limits);
   self->principals = hw_principal_table_new ();
   self->limiter = hw_rate_limiter_new ();

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "engine/registry.h"
+#include "engine/engine.h"
 
 /* Gauges are computed when somebody asks for the metrics, so no publish pays for them. */
 
@@ -49,6 +49,19 @@ collect_bus (HwMetrics *metrics, HwBus *bus, HwInstant now)
     collect_subscription (metrics, g_ptr_array_index (subscriptions, i));
 }
 
+guint
+hw_engine_count_scheduled (HwEngine *self)
+{
+  GHashTableIter iter;
+  gpointer entry;
+  guint n = 0;
+
+  g_hash_table_iter_init (&iter, self->entries);
+  while (g_hash_table_iter_next (&iter, NULL, &entry))
+    n += hw_schedule_count (((HwBusEntry *) entry)->schedule);
+  return n;
+}
+
 void
 hw_engine_collect (HwEngine *self)
 {
@@ -67,7 +80,7 @@ hw_engine_collect (HwEngine *self)
   while (g_hash_table_iter_next (&iter, NULL, &entry))
     collect_bus (metrics, ((HwBusEntry *) entry)->bus, self->tasks.now);
   hw_metrics_set (metrics, HW_METRIC_SCHEDULED, hw_engine_count_scheduled (self));
-  hw_metrics_set (metrics, HW_METRIC_BUSES, hw_registry_count (self));
+  hw_metrics_set (metrics, HW_METRIC_BUSES, hw_engine_count_buses (self));
   hw_metrics_set (metrics, HW_METRIC_PRINCIPALS, g_hash_table_size (self->principals->principals));
   hw_metrics_set (metrics, HW_METRIC_QUOTA_KEYS + HW_QUOTA_LEVEL_PRINCIPAL,
                   hw_rate_limiter_size (self->limiter));

@@ -5,6 +5,7 @@ engine_lib = static_library('headway-engine', files(
     'bus.c',
     'bus-groups.c',
     'consumers.c',
+    'core.c',
     'engine.c',
     'event/batch.c',
     'event/event.c',

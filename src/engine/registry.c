@@ -4,7 +4,6 @@
 #include "engine/registry.h"
 
 #include "base/error.h"
-#include "engine/admission.h"
 #include "engine/event/topic.h"
 #include "engine/timed/timed.h"
 
@@ -271,12 +270,6 @@ check_running (HwEngine *self, GError **error)
       return FALSE;
     }
   return TRUE;
-}
-
-guint
-hw_registry_count (HwEngine *self)
-{
-  return g_hash_table_size (self->entries) - self->n_awaited;
 }
 
 static gboolean

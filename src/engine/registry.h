@@ -1,34 +1,102 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "engine/engine.h"
-#include "engine/timed/expiry.h"
+#include "engine/admission.h"
 
 G_BEGIN_DECLS
 
 /* The registry has all buses by name and drives their life cycle, from the first subscriber that
- * waits for a bus until the closed bus has drained. Only the engine includes this header. */
+ * waits for a bus until the closed bus has drained. */
 
-typedef enum
-{
-  HW_BUS_ENTRY_AWAITED, /* has readers only: nobody has made the bus yet */
-  HW_BUS_ENTRY_OPENING, /* hidden until its first ids are reserved */
-  HW_BUS_ENTRY_OPEN,
-  HW_BUS_ENTRY_DRAINING,
-} HwBusEntryState;
+/* An open bus, (transfer none) (nullable): NULL with NO_SUCH_BUS or INVALID_NAME, or with CLOSED
+ * while it drains. @caller: (nullable): NULL for headwayd itself. Without any right there a caller
+ * gets NOT_AUTHORIZED, whether the bus exists or not. */
+HwBus *hw_engine_lookup (HwEngine *self, const HwCaller *caller, const char *name, GError **error);
 
-typedef struct
-{
-  HwEngine *engine; /* borrowed: owns the entry */
-  HwBus *bus;       /* owned */
-  HwBusEntryState state;
-  gint64 since_us; /* of the state */
-  GArray *waiters; /* calls that wait until the bus is open, or an old one has drained */
-  HwTally tally;
-  HwExpiries *expiries; /* owned, nullable */
-  HwSchedule *schedule; /* owned, nullable */
-  gboolean has_work;
-} HwBusEntry;
+/**
+ * hw_engine_await:
+ *
+ * A bus for hw_engine_subscribe() and hw_engine_register() only: the open one, or the one that
+ * somebody will make. Until then it is a list of readers and handlers, which goes with the last of
+ * them (decision 91).
+ *
+ * Returns: (transfer none) (nullable): NULL with INVALID_NAME, NOT_AUTHORIZED, UNAVAILABLE, or
+ * CLOSED while an old bus of that name drains.
+ */
+HwBus *hw_engine_await (
+  HwEngine *self, const HwCaller *caller, const char *name, HwInstant now, GError **error);
+
+/* @bus: (nullable) (transfer none): NULL with @error. Called exactly once, maybe before
+ * hw_engine_create() returns. */
+typedef void (*HwBusReady) (HwBus *bus, const GError *error, gpointer user_data);
+
+/**
+ * hw_engine_create:
+ * @caller: its user becomes the creator, who may do everything there (decision 2)
+ * @options: (nullable): NULL for the defaults
+ *
+ * Creates a bus and answers when its first ids are safe. While an old bus of that name drains, the
+ * new one waits for its end. Errors: INVALID_NAME, BUS_EXISTS, QUOTA_EXCEEDED (max-buses),
+ * UNAVAILABLE. A second caller for a name that is being created waits for the same answer, and gets
+ * BUS_EXISTS. NOT_AUTHORIZED without the right to manage the bus; INVALID_OPTION for options above
+ * the settings without the right to manage all buses (decision 125).
+ */
+void hw_engine_create (HwEngine *self,
+                       const HwCaller *caller,
+                       const char *name,
+                       const HwBusOptions *options,
+                       HwInstant now,
+                       HwBusReady ready,
+                       gpointer user_data);
+
+/* Finds the bus of that name; creates it with default options where auto-create-buses is on and the
+ * caller may publish there, else NO_SUCH_BUS. Other errors as hw_engine_create(). */
+void hw_engine_ensure (HwEngine *self,
+                       const HwCaller *caller,
+                       const char *name,
+                       HwInstant now,
+                       HwBusReady ready,
+                       gpointer user_data);
+
+/* Open buses that @caller may know, sorted by name (element-type HwBus) (transfer container).
+ * @caller: (nullable): NULL: all. */
+GPtrArray *hw_engine_list (HwEngine *self, const HwCaller *caller);
+/* The same, and closed buses that still drain. */
+GPtrArray *hw_engine_list_all (HwEngine *self);
+
+/* Runs each bus with waiting publishes once. TRUE: call again. */
+gboolean hw_engine_run (HwEngine *self, HwInstant now);
+
+/* Closes all buses for the end of the daemon; readers may still drain them. New buses are refused
+ * with UNAVAILABLE. The store keeps the closed ones for the next start. */
+void hw_engine_shut_down (HwEngine *self);
+/* TRUE if readers and handlers of closed buses have nothing left to do. */
+gboolean hw_engine_is_drained (HwEngine *self);
+
+/* --- For the store --------------------------------------------------------------------------- */
+
+/* Adds a bus of the last run. @epoch: (nullable): NULL if its events are lost. Precondition: no
+ * listener is open yet. */
+HwBus *hw_engine_restore (HwEngine *self,
+                          const char *name,
+                          const char *epoch,
+                          guint64 last_id,
+                          guint64 granted_id,
+                          const HwBusOptions *options,
+                          guint32 creator,
+                          HwInstant now);
+/* The store has reserved ids of @log up to @up_to. Publishes that waited for them go on. */
+void hw_engine_ids_granted (HwEngine *self, HwLog *log, guint64 up_to, HwInstant now);
+/* The store could reserve no ids. Publishes that wait for them fail with UNAVAILABLE and @reason.
+ */
+void hw_engine_ids_refused (HwEngine *self, HwLog *log, const char *reason);
+/* The store cannot keep the new bus of @log. Its makers get @error. */
+void hw_engine_refuse_bus (HwEngine *self, HwLog *log, const GError *error);
+/* Says why the store cannot reserve ids at present; publishers hear it after 5 s. @reason:
+ * (nullable): copied. */
+void hw_engine_set_ids_trouble (HwEngine *self, const char *reason);
+
+/* --- For the engine -------------------------------------------------------------------------- */
 
 void hw_registry_init (HwEngine *self);
 /* Removes all buses and their handlers. */
@@ -39,8 +107,6 @@ void hw_registry_tick (HwEngine *self, HwInstant now, gint64 drain_window_us);
 void hw_registry_shed_memory (HwEngine *self, HwInstant now);
 
 void hw_registry_spend_memory (HwEngine *self, gsize bytes, HwInstant now);
-
-guint hw_registry_count (HwEngine *self);
 
 /* Returns: (nullable): NULL if the bus of @log has gone, even if another one has its name now. */
 HwBusEntry *hw_registry_find (HwEngine *self, const HwLog *log);

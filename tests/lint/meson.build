@@ -13,6 +13,7 @@ endif
 # name: arguments
 lint_tests = {
   'include-directions': [lint_root],
+  'call-cycles': [lint_root],
   'source-rules': [lint_root],
   'references': [lint_root],
   'format': [lint_root],

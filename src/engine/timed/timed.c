@@ -60,20 +60,11 @@ hw_timed_check_move (const HwBusEntry *entry, const HwBusOptions *options, GErro
          refuse_cluster (error);
 }
 
-static HwStanding *
-find_token (HwEngine *engine, const char *name)
-{
-  return engine->find_token != NULL ? engine->find_token (engine->tokens, name) : NULL;
-}
-
 HwSchedule *
 hw_timed_ensure_schedule (HwBusEntry *entry)
 {
-  static const HwScheduleHost host = { find_token, hw_engine_get_backlog_wait_us,
-                                       hw_engine_publish_due };
-
   if (entry->schedule == NULL)
-    entry->schedule = hw_schedule_new (&host, entry->engine, entry->bus);
+    entry->schedule = hw_schedule_new (entry->engine->schedule_host, entry->engine, entry->bus);
   return entry->schedule;
 }
 
@@ -121,17 +112,4 @@ hw_timed_clear (HwBusEntry *entry)
 {
   g_clear_pointer (&entry->expiries, hw_expiries_free);
   g_clear_pointer (&entry->schedule, hw_schedule_free);
-}
-
-guint
-hw_engine_count_scheduled (HwEngine *self)
-{
-  GHashTableIter iter;
-  gpointer entry;
-  guint n = 0;
-
-  g_hash_table_iter_init (&iter, self->entries);
-  while (g_hash_table_iter_next (&iter, NULL, &entry))
-    n += hw_schedule_count (((HwBusEntry *) entry)->schedule);
-  return n;
 }

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/core.h"
+
+static guint signals[HW_ENGINE_N_SIGNALS];
+
+void
+hw_engine_add_signals (HwEngineClass *klass)
+{
+  const struct
+  {
+    const char *name;
+    GType argument; /* 0: none */
+  } specs[HW_ENGINE_N_SIGNALS] = {
+    [HW_ENGINE_BUS_ADDED] = { "bus-added", HW_TYPE_BUS },
+    [HW_ENGINE_BUS_REMOVED] = { "bus-removed", HW_TYPE_BUS },
+    [HW_ENGINE_WORK_PENDING] = { "work-pending" },
+    [HW_ENGINE_COLLECT_METRICS] = { "collect-metrics" },
+    [HW_ENGINE_SECURITY_REPORT] = { "security-report", G_TYPE_POINTER },
+  };
+
+  for (guint i = 0; i < HW_ENGINE_N_SIGNALS; i++)
+    signals[i] =
+      g_signal_new (specs[i].name, G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL,
+                    NULL, G_TYPE_NONE, specs[i].argument != 0 ? 1 : 0, specs[i].argument);
+}
+
+void
+hw_engine_emit (HwEngine *self, HwEngineSignal signal, gconstpointer argument)
+{
+  g_signal_emit (self, signals[signal], 0, argument);
+}

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The state that the files at the top of the engine share. They call each other in one direction:
+ * engine.c, registry.c, admission.c, timed/timed.c, and then this file. */
+#pragma once
+
+#include "base/names.h"
+#include "engine/bus.h"
+#include "engine/caller.h"
+#include "engine/handlers/dispatcher.h"
+#include "engine/limits/rates.h"
+#include "engine/log/store.h"
+#include "engine/memory.h"
+#include "engine/rights.h"
+#include "engine/stats.h"
+#include "engine/timed/expiry.h"
+#include "engine/timed/schedule.h"
+#include "engine/watch/security.h"
+
+G_BEGIN_DECLS
+
+#define HW_TYPE_ENGINE (hw_engine_get_type ())
+G_DECLARE_FINAL_TYPE (HwEngine, hw_engine, HW, ENGINE, GObject)
+
+/**
+ * HwEngine:
+ *
+ * The engine has the buses, and everything that they share: limits, principals, metrics, handlers
+ * and the store.
+ *
+ * Signals:
+ *
+ * - `bus-added (HwBus *)`: the bus can be used
+ * - `bus-removed (HwBus *)`: the bus has drained, and its name is free
+ * - `work-pending ()`: hw_engine_run() is to be called
+ * - `collect-metrics ()`: hw_engine_collect() asks adapters for the gauges that they know
+ * - `security-report (HwSecurityReport *)`: see HwSecurityMonitor
+ */
+struct _HwEngine
+{
+  GObject parent_instance;
+
+  /* For everybody. */
+  HwLimits limits;              /* its owner writes new settings here, which hold at once */
+  HwPrincipalTable *principals; /* owned */
+  HwMetrics *metrics;           /* owned: call hw_engine_collect() before you show them */
+  HwSecurityMonitor *security; /* owned: for refusals that no verb can see, such as a wrong token */
+  HwDispatcher *dispatcher;    /* owned */
+  HwRights rights;
+  HwMemory memory;
+  HwTasks tasks; /* call hw_engine_run() at its deadline */
+  /* Nullable: returns (transfer none) (nullable) the standing that a named token has now. */
+  HwStanding *(*find_token) (gpointer tokens, const char *name);
+  gpointer tokens;   /* borrowed */
+  HwLedger *sockets; /* owned: descriptors that headwayd has open for its clients */
+
+  /* For the files of this folder. */
+  HwStore *store;         /* owned, nullable */
+  HwHolders *holders;     /* owned */
+  HwRateLimiter *limiter; /* owned */
+  HwPieces *pieces;       /* owned GRcBox: of all logs */
+  GHashTable *entries;    /* name (owned by the bus) → HwBusEntry (owned): all buses */
+  guint n_awaited;        /* of these are no buses yet */
+  GQueue work;            /* HwBus (owned): wants hw_bus_run() */
+  HwStats *stats;         /* owned, nullable: while the bus `headway` has readers */
+  const HwScheduleHost *schedule_host;
+  guint last_number;
+  gint64 now_us;     /* of the last call that told the time */
+  char *ids_trouble; /* owned, nullable: why ids cannot be reserved */
+  gboolean is_shut_down;
+};
+
+typedef enum
+{
+  HW_BUS_ENTRY_AWAITED, /* has readers only: nobody has made the bus yet */
+  HW_BUS_ENTRY_OPENING, /* hidden until its first ids are reserved */
+  HW_BUS_ENTRY_OPEN,
+  HW_BUS_ENTRY_DRAINING,
+} HwBusEntryState;
+
+typedef struct
+{
+  HwEngine *engine; /* borrowed: owns the entry */
+  HwBus *bus;       /* owned */
+  HwBusEntryState state;
+  gint64 since_us; /* of the state */
+  GArray *waiters; /* calls that wait until the bus is open, or an old one has drained */
+  HwTally tally;
+  HwExpiries *expiries; /* owned, nullable */
+  HwSchedule *schedule; /* owned, nullable */
+  gboolean has_work;
+} HwBusEntry;
+
+/* The buses that exist, without those that are only awaited. */
+static inline guint
+hw_engine_count_buses (const HwEngine *self)
+{
+  return g_hash_table_size (self->entries) - self->n_awaited;
+}
+
+typedef enum
+{
+  HW_ENGINE_BUS_ADDED,
+  HW_ENGINE_BUS_REMOVED,
+  HW_ENGINE_WORK_PENDING,
+  HW_ENGINE_COLLECT_METRICS,
+  HW_ENGINE_SECURITY_REPORT,
+  HW_ENGINE_N_SIGNALS
+} HwEngineSignal;
+
+void hw_engine_add_signals (HwEngineClass *klass);
+/* @argument: (nullable): ignored by signals that have none. */
+void hw_engine_emit (HwEngine *self, HwEngineSignal signal, gconstpointer argument);
+
+G_END_DECLS
