@@ -309,13 +309,6 @@ hw_request_clear (HwRequest *self)
   hw_fields_clear (hw_operations[self->operation].request, self);
 }
 
-gboolean
-hw_request_set (HwRequest *self, const HwField *field, GVariant *value, GError **error)
-{
-  self->given |= hw_field_get_bit (field, hw_operations[self->operation].request);
-  return hw_field_set (field, field->key, value, self, error);
-}
-
 /* --- Arguments on D-Bus ---------------------------------------------------------------------- */
 
 static gboolean

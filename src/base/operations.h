@@ -255,8 +255,6 @@ GVariant *hw_operation_add_paths (HwOperationId operation, const char *bus, GVar
 /* Gives all fields their defaults. @group: (nullable). */
 void hw_request_init (HwRequest *self, HwOperationId operation, const char *group);
 void hw_request_clear (HwRequest *self);
-/* Like hw_field_set(), and notes that @field was given. */
-gboolean hw_request_set (HwRequest *self, const HwField *field, GVariant *value, GError **error);
 
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwRequest, hw_request_clear)
 

@@ -30,6 +30,18 @@ hw_cli_dbus_call (HwCli *cli,
   return reply;
 }
 
+guint64
+hw_cli_dbus_get_number (GVariant *dict, const char *key)
+{
+  guint64 number = 0;
+  guint32 small;
+
+  if (g_variant_lookup (dict, key, "u", &small))
+    return small;
+  g_variant_lookup (dict, key, "t", &number);
+  return number;
+}
+
 char *
 hw_cli_dbus_dup_text (GVariant *dict, const char *key)
 {

@@ -30,5 +30,7 @@ GVariant *hw_cli_dbus_call (HwCli *cli,
 
 /* Returns: (transfer full): the string @key of @dict, an `a{sv}`; "" if there is none. */
 char *hw_cli_dbus_dup_text (GVariant *dict, const char *key);
+/* Returns: the `u` or `t` of @key in the `a{sv}` @dict; 0 if there is none. */
+guint64 hw_cli_dbus_get_number (GVariant *dict, const char *key);
 
 G_END_DECLS

@@ -7,6 +7,7 @@
 #include "base/fields-json.h"
 #include "base/json-slice.h"
 #include "base/operations.h"
+#include "cli/dbus.h"
 #include "cli/printer.h"
 
 #include <glib/gi18n.h>
@@ -24,15 +25,6 @@ typedef struct
 
 /* --- Describing groups ---------------------------------------------------------------------- */
 
-static guint64
-get_number (GVariant *group, const char *key)
-{
-  guint64 number = 0;
-
-  g_variant_lookup (group, key, "t", &number);
-  return number;
-}
-
 static char *
 dup_name (GVariant *group)
 {
@@ -48,7 +40,8 @@ format_lost (GVariant *group)
   gboolean is_unknown = FALSE;
 
   g_variant_lookup (group, "lost-unknown", "b", &is_unknown);
-  return g_strconcat (HW_CLI_NUMBER (get_number (group, "lost")), is_unknown ? "+" : "", NULL);
+  return g_strconcat (HW_CLI_NUMBER (hw_cli_dbus_get_number (group, "lost")), is_unknown ? "+" : "",
+                      NULL);
 }
 
 char *
@@ -68,8 +61,8 @@ hw_cli_format_age (guint64 ms)
 static char *
 format_oldest (GVariant *group)
 {
-  return get_number (group, "waiting") > 0
-           ? hw_cli_format_age (get_number (group, "oldest-waiting-ms"))
+  return hw_cli_dbus_get_number (group, "waiting") > 0
+           ? hw_cli_format_age (hw_cli_dbus_get_number (group, "oldest-waiting-ms"))
            : g_strdup ("-");
 }
 
@@ -92,7 +85,7 @@ hw_cli_groups_append_json (GVariant *groups, GString *json)
   g_string_append_c (json, ']');
 }
 
-#define COUNT(key) HW_CLI_NUMBER (get_number (group, key))
+#define COUNT(key) HW_CLI_NUMBER (hw_cli_dbus_get_number (group, key))
 
 void
 hw_cli_groups_append_summary (GVariant *groups, GString *text)
@@ -108,7 +101,7 @@ hw_cli_groups_append_summary (GVariant *groups, GString *text)
       g_string_append_printf (
         text, _ ("group        %s: %s waiting, %s in flight, %s retrying, %s failed, %s lost"),
         name, COUNT ("waiting"), COUNT ("in-flight"), COUNT ("retrying"), COUNT ("failed"), lost);
-      if (get_number (group, "waiting") > 0)
+      if (hw_cli_dbus_get_number (group, "waiting") > 0)
         g_string_append_printf (text, _ ("; the oldest job has waited %s"), oldest);
     }
 }
@@ -116,8 +109,8 @@ hw_cli_groups_append_summary (GVariant *groups, GString *text)
 static guint64
 count_unfinished (GVariant *group)
 {
-  return get_number (group, "waiting") + get_number (group, "in-flight") +
-         get_number (group, "retrying") + get_number (group, "failed");
+  return hw_cli_dbus_get_number (group, "waiting") + hw_cli_dbus_get_number (group, "in-flight") +
+         hw_cli_dbus_get_number (group, "retrying") + hw_cli_dbus_get_number (group, "failed");
 }
 
 guint64

@@ -4,7 +4,7 @@
 
 #include "base/limits.h"
 #include "cli/cursor-file.h"
-#include "cli/info.h"
+#include "cli/dbus.h"
 #include "cli/reader.h"
 
 #include <glib/gi18n.h>
@@ -35,13 +35,14 @@ skip_to_end (HwCli *cli, const HwCliReadOptions *options)
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) bus = headway_client_describe_bus (hw_cli_get_client (cli),
                                                           options->words[0], NULL, &error);
-  g_auto (HwCliBusInfo) info = { 0 };
+  const char *epoch = NULL;
   g_autofree char *position = NULL;
 
   if (bus == NULL)
     return hw_cli_fail (error);
-  hw_cli_bus_info_init (&info, bus);
-  position = g_strconcat (HW_CLI_NUMBER (info.last_event_id), "@", info.epoch, NULL);
+  g_variant_lookup (bus, "epoch", "&s", &epoch);
+  position =
+    g_strconcat (HW_CLI_NUMBER (hw_cli_dbus_get_number (bus, "last-event-id")), "@", epoch, NULL);
   if (options->cursor_file != NULL &&
       !hw_cli_cursor_file_save (options->cursor_file, position, &error))
     return hw_cli_fail (error);

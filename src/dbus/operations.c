@@ -228,8 +228,7 @@ on_worker_left (HwDBusCharge *charge)
     end_without_jobs (take);
   /* A stopping headwayd drops all peers, but their jobs go on, and the leases outlive it. */
   if (!self->door->is_shut_down)
-    hw_engine_abandon_jobs (self->door->engine, &self->peer->caller, self->peer->name,
-                            hw_clock_now ());
+    hw_engine_abandon_jobs (self->door->engine, self->peer->name, hw_clock_now ());
   hw_dbus_peer_unref (self->peer);
   hw_dbus_door_unref (self->door);
   g_free (self);
@@ -330,8 +329,12 @@ parse_arguments (GVariant *arguments, HwRequest *request, GError **error)
       else if (g_str_equal (name, HW_ARGUMENT_REST))
         is_valid = parse_options (value, request, error);
       else if (!is_omitted (value, request))
-        is_valid =
-          hw_request_set (request, hw_fields_find (operation->request, name), value, error);
+        {
+          const HwField *field = hw_fields_find (operation->request, name);
+
+          request->given |= hw_field_get_bit (field, operation->request);
+          is_valid = hw_field_set (field, name, value, request, error);
+        }
     }
   /* A reply takes more bytes on the message bus than its events have. */
   request->limit = MIN (request->limit, HW_REPLY_EVENTS);

@@ -4,14 +4,9 @@
 #include "dbus/publish.h"
 
 #include "base/clock.h"
+#include "wire/publish-options.h"
 
 #include <string.h>
-
-/* HW_KEY_CHARACTERS as HwField takes them. */
-#define HW_KEY_RANGES "A-Z a-z 0-9 . _ : @ / + = -"
-
-#define NO_TIME   G_MAXUINT64
-#define NO_TIMING ((HwDBusTiming){ NO_TIME, NO_TIME, FALSE })
 
 /* A call whose batch is on its way. */
 typedef struct
@@ -21,22 +16,6 @@ typedef struct
   HwDBusLastOutcome *last; /* borrowed from the object of the call */
   gboolean is_many;
 } Pending;
-
-typedef struct
-{
-  gboolean is_seed;
-  const char *key;
-  HwDBusTiming timing;
-} ManyOptions;
-
-static const HwField many_specs[] = {
-  { "seed", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (ManyOptions, is_seed) },
-  { "key", HW_FIELD_STRING, G_STRUCT_OFFSET (ManyOptions, key), 1, HW_KEY_MAX, HW_KEY_RANGES },
-  { "delay-ms", HW_FIELD_UINT64, G_STRUCT_OFFSET (ManyOptions, timing.delay_ms), 0, HW_ID_MAX },
-  { "at", HW_FIELD_UINT64, G_STRUCT_OFFSET (ManyOptions, timing.at_ms), 0, HW_ID_MAX },
-  { "replace", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (ManyOptions, timing.replaces) },
-  { NULL },
-};
 
 /* In the order of HwJudgePart. */
 static const char *const part_words[] = { "asked", "skipped", "failed" };
@@ -128,112 +107,33 @@ on_done (HwBatch *batch, const GError *error, gpointer user_data)
   hw_dbus_call_return (pending->call, g_variant_new_tuple (values, n));
 }
 
-typedef struct
-{
-  const char *type;
-  const char *principal;
-  const char *client;
-  const char *meta;
-  const char *key;
-  gboolean is_final;
-  gboolean is_retained;
-  guint64 ttl_ms;
-  gboolean is_transient;
-  HwDBusTiming timing;
-} PublishOptions;
-
-/* The engine checks type and principal, because it has an error of its own for each. */
-static const HwField publish_specs[] = {
-  { "type", HW_FIELD_STRING, G_STRUCT_OFFSET (PublishOptions, type), 0, G_MAXUINT32 },
-  { "principal", HW_FIELD_STRING, G_STRUCT_OFFSET (PublishOptions, principal), 0, G_MAXUINT32 },
-  { "client", HW_FIELD_STRING, G_STRUCT_OFFSET (PublishOptions, client), 1, HW_CLIENT_MAX,
-    "A-Z a-z 0-9 . _ : -" },
-  { "meta", HW_FIELD_STRING, G_STRUCT_OFFSET (PublishOptions, meta), 2, HW_META_MAX },
-  { "key", HW_FIELD_STRING, G_STRUCT_OFFSET (PublishOptions, key), 1, HW_KEY_MAX, HW_KEY_RANGES },
-  { "final", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_final) },
-  { "retain", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_retained) },
-  { "ttl-ms", HW_FIELD_UINT64, G_STRUCT_OFFSET (PublishOptions, ttl_ms), 1, HW_ID_MAX },
-  { "transient", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, is_transient) },
-  { "delay-ms", HW_FIELD_UINT64, G_STRUCT_OFFSET (PublishOptions, timing.delay_ms), 0, HW_ID_MAX },
-  { "at", HW_FIELD_UINT64, G_STRUCT_OFFSET (PublishOptions, timing.at_ms), 0, HW_ID_MAX },
-  { "replace", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, timing.replaces) },
-  { "restore", HW_FIELD_BOOLEAN, G_STRUCT_OFFSET (PublishOptions, timing.restores) },
-  { NULL },
-};
-
-gboolean
-hw_dbus_read_publication (
-  HwDBusPublication *self, const char *topic, const char *data, GVariant *options, GError **error)
-{
-  PublishOptions values = { .timing = NO_TIMING };
-
-  if (!hw_fields_parse (options, publish_specs, &values, NULL, error))
-    return FALSE;
-
-  *self = (HwDBusPublication){
-    .publication = {
-      .topic = topic,
-      .type = values.type,
-      .client = values.client,
-      .data = data,
-      .data_length = strlen (data),
-      .meta = values.meta,
-      .meta_length = values.meta != NULL ? strlen (values.meta) : 0,
-      .is_final = values.is_final,
-      .is_retained = values.is_retained,
-      .is_transient = values.is_transient,
-      .ttl_ms = (gint64) values.ttl_ms,
-    },
-    .names_principal = values.principal != NULL,
-    .principal = values.principal,
-    .key = values.key,
-    .timing = values.timing,
-  };
-  return TRUE;
-}
-
-static gboolean
-set_timing (HwBatch *batch, const HwDBusTiming *timing, HwInstant now, GError **error)
-{
-  if (timing->delay_ms != NO_TIME && timing->at_ms != NO_TIME)
-    {
-      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "options \"delay-ms\" and \"at\" cannot be used together");
-      return FALSE;
-    }
-  if (timing->delay_ms != NO_TIME)
-    batch->at_ms = now.real_us / 1000 + (gint64) timing->delay_ms;
-  /* In a batch, 0 means that it is not scheduled. */
-  if (timing->at_ms != NO_TIME)
-    batch->at_ms = MAX ((gint64) timing->at_ms, 1);
-  batch->replaces = timing->replaces;
-  batch->restores = timing->restores;
-  return TRUE;
-}
-
 /* Takes the options that concern the batch, which only the one event of Publish() can have. */
 static gboolean
 set_batch_options (
-  HwBatch *batch, const HwDBusPublication *read, gboolean is_alone, HwInstant now, GError **error)
+  HwBatch *batch, const HwBatchOptions *options, gboolean is_alone, HwInstant now, GError **error)
 {
-  const char *given = read->key != NULL                  ? "key"
-                      : read->timing.delay_ms != NO_TIME ? "delay-ms"
-                      : read->timing.at_ms != NO_TIME    ? "at"
-                      : read->timing.replaces            ? "replace"
-                      : read->timing.restores            ? "restore"
-                                                         : NULL;
+  const char *given = options->key != NULL     ? "key"
+                      : options->delay_ms >= 0 ? "delay-ms"
+                      : options->at_ms >= 0    ? "at"
+                      : options->replaces      ? "replace"
+                      : options->restores      ? "restore"
+                                               : NULL;
 
   if (given == NULL)
     return TRUE;
   if (!is_alone)
+    g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                 "option \"%s\" applies to the whole call and cannot be set on a single event",
+                 given);
+  else if (options->delay_ms >= 0 && options->at_ms >= 0)
+    g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                         "options \"delay-ms\" and \"at\" cannot be used together");
+  else
     {
-      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                   "option \"%s\" applies to the whole call and cannot be set on a single event",
-                   given);
-      return FALSE;
+      hw_batch_options_apply (options, batch, now);
+      return TRUE;
     }
-  batch->key = g_strdup (read->key);
-  return set_timing (batch, &read->timing, now, error);
+  return FALSE;
 }
 
 /* Checks @event, a `(ssa{sv})`, and adds it to @batch. A format string for g_variant_get() would
@@ -252,17 +152,19 @@ add_event (HwDBusCall *call,
   g_autoptr (GVariant) options = g_variant_get_child_value (event, 2);
   guint64 cost_max = call->door->engine->limits.event_max_bytes;
   g_autoptr (HwPrincipal) principal = NULL;
-  HwDBusPublication read;
+  HwPublishOptions read = HW_PUBLISH_OPTIONS_INIT;
   HwEvent *added;
 
-  if (!hw_dbus_read_publication (&read, g_variant_get_string (topic, NULL),
-                                 g_variant_get_string (data, NULL), options, error))
+  if (!hw_fields_parse (options, hw_publish_fields, &read, NULL, error))
     return FALSE;
   principal = hw_engine_choose_principal (call->door->engine, &call->peer->caller, bus->log->name,
-                                          read.names_principal, read.principal, error);
-  if (principal == NULL || !set_batch_options (batch, &read, is_alone, now, error))
+                                          read.principal != NULL, read.principal, error);
+  if (principal == NULL || !set_batch_options (batch, &read.batch, is_alone, now, error))
     return FALSE;
   read.publication.principal = principal;
+  read.publication.topic = g_variant_get_string (topic, NULL);
+  read.publication.data = g_variant_get_string (data, &read.publication.data_length);
+  read.publication.meta_length = read.publication.meta != NULL ? strlen (read.publication.meta) : 0;
   added = hw_event_new (&read.publication, cost_max, now, error);
   if (added == NULL)
     return FALSE;
@@ -370,13 +272,13 @@ hw_dbus_publish_many (HwDBusCall *call, HwBus *bus, HwDBusLastOutcome *last)
   g_autoptr (GVariant) events = NULL;
   g_autoptr (GVariant) options = NULL;
   HwInstant now = hw_clock_now ();
-  ManyOptions values = { .timing = NO_TIMING };
+  HwPublishOptions values = HW_PUBLISH_OPTIONS_INIT;
   Pending *pending;
   HwBatch *batch;
   GError *error = NULL;
 
   g_variant_get (call->arguments, "(@a(ssa{sv})@a{sv})", &events, &options);
-  if (!hw_fields_parse (options, many_specs, &values, NULL, &error) ||
+  if (!hw_fields_parse (options, hw_publish_many_fields, &values, NULL, &error) ||
       !check_count (g_variant_n_children (events), &error))
     {
       refuse (call, bus, error);
@@ -394,8 +296,7 @@ hw_dbus_publish_many (HwDBusCall *call, HwBus *bus, HwDBusLastOutcome *last)
   pending->is_many = TRUE;
   batch = hw_batch_new ((guint) g_variant_n_children (events), on_done, pending);
   batch->is_seed = values.is_seed;
-  batch->key = g_strdup (values.key);
-  if (set_timing (batch, &values.timing, now, &error))
+  if (set_batch_options (batch, &values.batch, TRUE, now, &error))
     add_events (call, bus, batch, events, now, &error);
   publish (pending, bus, batch, now, error);
 }

@@ -4,7 +4,6 @@ engine_lib = static_library('headway-engine', files(
     'admission.c',
     'bus.c',
     'bus-groups.c',
-    'consumers.c',
     'core.c',
     'engine.c',
     'event/batch.c',

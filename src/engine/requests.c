@@ -4,8 +4,11 @@
 #include "engine/requests.h"
 
 #include "base/error.h"
-#include "engine/consumers.h"
+#include "engine/event/topic.h"
+#include "engine/limits/shares.h"
 #include "engine/timed/timed.h"
+
+#include <string.h>
 
 /* A request that is being served. */
 typedef struct
@@ -16,13 +19,14 @@ typedef struct
   const HwRequest *request;
   HwInstant now;
   HwReplyTo *reply_to;
+  HwGroup *group; /* nullable: the one that the request names */
 } Call;
 
 /* Replies now or later, or returns FALSE with the error to reply with. */
-typedef gboolean (*Handler) (const Call *self, GError **error);
+typedef gboolean (*Handler) (Call *self, GError **error);
 
 static gboolean
-reply (const Call *self, const HwReply *result)
+reply (Call *self, const HwReply *result)
 {
   self->reply_to->func (result, NULL, self->reply_to->user_data);
   return TRUE;
@@ -35,56 +39,168 @@ refuse (const char *message, GError **error)
   return FALSE;
 }
 
+/* --- Permissions ----------------------------------------------------------------------------- */
+
+static gboolean
+check_name (const char *name, GError **error)
+{
+  gsize length = strlen (name);
+
+  if (length > HW_GROUP_NAME_MAX)
+    {
+      hw_set_error_with_limit (error, HW_ERROR_INVALID_NAME, HW_GROUP_NAME_MAX,
+                               "the group name is longer than %d characters", HW_GROUP_NAME_MAX);
+      return FALSE;
+    }
+  if (hw_bus_name_check (name, length, error))
+    return TRUE;
+  g_prefix_error (error, "a group name must be a valid bus name: ");
+  return FALSE;
+}
+
+static gboolean
+check_right (Call *self, HwRight right, GError **error)
+{
+  return hw_engine_check_right (self->engine, self->caller, self->bus->log->name, right, self->now,
+                                error);
+}
+
+static gboolean
+check_topics (Call *self, const HwGroupOptions *options, GError **error)
+{
+  const HwLog *log = self->bus->log;
+  GError *refusal = NULL;
+
+  return hw_group_check_topics (&self->engine->rights, self->caller, log, options->topics,
+                                &refusal) ||
+         hw_admission_record (self->engine, self->caller, log->name, HW_VERB_WORK, refusal,
+                              self->now, error);
+}
+
+/* A group on a bus that refuses can hold up its publishers, so only a manager has a say there. */
+static gboolean
+check_manager (Call *self, GError **error)
+{
+  gboolean is_own = self->group == NULL ||
+                    hw_group_get_account (self->group) == hw_caller_get_account (self->caller);
+
+  return (is_own && hw_bus_get_next_options (self->bus)->when_full == HW_WHEN_FULL_DROP) ||
+         check_right (self, HW_RIGHT_MANAGE_GROUPS, error);
+}
+
+/* Sets `group` if it exists, and checks that the caller may work in it. */
+static gboolean
+find_group (Call *self, GError **error)
+{
+  if (!check_name (self->request->group, error) || !check_right (self, HW_RIGHT_WORK, error))
+    return FALSE;
+  if (self->bus->is_closing)
+    {
+      g_propagate_error (error, hw_bus_new_closed_error (self->bus, " is closed"));
+      return FALSE;
+    }
+  if (self->bus->groups != NULL)
+    self->group = hw_groups_find (self->bus->groups, self->request->group);
+  return self->group == NULL || check_topics (self, hw_group_get_options (self->group), error);
+}
+
+static gboolean
+require_group (Call *self, GError **error)
+{
+  if (self->group == NULL)
+    g_set_error (error, HW_ERROR, HW_ERROR_NO_SUCH_GROUP, "bus \"%s\" has no group \"%s\"",
+                 self->bus->log->name, self->request->group);
+  return self->group != NULL;
+}
+
 /* --- Groups ---------------------------------------------------------------------------------- */
 
-static HwGroup *
-find_group (const Call *self, HwGroupAccess access, GError **error)
-{
-  return hw_engine_find_group (self->engine, self->caller, self->bus, self->request->group, access,
-                               self->now, error);
-}
-
 static gboolean
-put_group (const Call *self, GError **error)
+check_room (const HwCaller *caller, HwBus *bus, GError **error)
 {
-  const HwRequest *request = self->request;
-  HwReply result = { 0 };
-  HwGroup *group =
-    hw_engine_put_group (self->engine, self->caller, self->bus, request->group, &request->options,
-                         request->given, self->now, &result.is_created, error);
+  guint n;
+  HwGroup *const *groups = hw_bus_get_groups (bus, &n);
+  HwShare share = { "consumer groups", "the limit per bus", HW_GROUPS_MAX, n + 1, 1 };
 
-  if (group == NULL)
+  if (!hw_admission_check_queue (&bus->log->options, TRUE, error) ||
+      !hw_admission_check_queue (hw_bus_get_next_options (bus), TRUE, error))
     return FALSE;
-  result.group = hw_group_describe (group, self->now);
-  return reply (self, &result);
+  for (guint i = 0; i < n; i++)
+    share.own += hw_group_get_account (groups[i]) == hw_caller_get_account (caller) ? 1 : 0;
+  return hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, error);
 }
 
 static gboolean
-get_group (const Call *self, GError **error)
+create_group (Call *self, const HwGroupOptions *options, GError **error)
 {
-  HwGroup *group = find_group (self, HW_GROUP_ACCESS_WORK, error);
-
-  return group != NULL && reply (self, &(HwReply){ .group = hw_group_describe (group, self->now) });
+  if (!check_topics (self, options, error) || !check_manager (self, error) ||
+      !check_room (self->caller, self->bus, error))
+    return FALSE;
+  self->group = hw_groups_add (hw_bus_ensure_groups (self->bus), self->request->group, options,
+                               hw_caller_get_account (self->caller), self->now);
+  return TRUE;
 }
 
 static gboolean
-list_groups (const Call *self, GError **error)
+change_group (Call *self, const HwGroupOptions *options, GError **error)
 {
-  g_autoptr (GPtrArray) groups = hw_engine_list_groups (self->engine, self->caller, self->bus);
+  guint64 changed;
+
+  if (!hw_group_compare (self->group, options, self->request->given, &changed, error) ||
+      (changed != 0 && !check_manager (self, error)))
+    return FALSE;
+  if (changed != 0)
+    hw_group_change (self->group, options, changed);
+  return TRUE;
+}
+
+static gboolean
+put_group (Call *self, GError **error)
+{
+  const HwGroupOptions *options = &self->request->options;
+  gboolean is_new = self->group == NULL;
+
+  return hw_group_options_check (options, error) &&
+         (is_new ? create_group (self, options, error) : change_group (self, options, error)) &&
+         reply (self, &(HwReply){ hw_group_describe (self->group, self->now), is_new });
+}
+
+static gboolean
+get_group (Call *self, GError **error)
+{
+  return require_group (self, error) &&
+         reply (self, &(HwReply){ hw_group_describe (self->group, self->now) });
+}
+
+static gboolean
+list_groups (Call *self, GError **error)
+{
   g_autoptr (GArray) items = g_array_new (FALSE, FALSE, sizeof (HwGroupInfo));
+  guint n;
+  HwGroup *const *groups = hw_bus_get_groups (self->bus, &n);
 
-  g_array_set_size (items, groups->len);
-  for (guint i = 0; i < groups->len; i++)
-    g_array_index (items, HwGroupInfo, i) = hw_group_describe (groups->pdata[i], self->now);
+  for (guint i = 0; i < n; i++)
+    if (hw_group_check_topics (&self->engine->rights, self->caller, self->bus->log,
+                               hw_group_get_options (groups[i])->topics, NULL))
+      g_array_append_vals (items, (HwGroupInfo[]){ hw_group_describe (groups[i], self->now) }, 1);
   return reply (self, &(HwReply){ .items = items });
 }
 
 static gboolean
-delete_group (const Call *self, GError **error)
+delete_group (Call *self, GError **error)
 {
-  return hw_engine_delete_group (self->engine, self->caller, self->bus, self->request->group,
-                                 self->now, error) &&
-         reply (self, &(HwReply){ 0 });
+  HwStoreState state = self->bus->log->store_state;
+
+  if (!require_group (self, error) || !check_manager (self, error))
+    return FALSE;
+  /* The group would be back after the next start. */
+  if (state != HW_STORE_OK)
+    {
+      g_propagate_error (error, hw_error_new_unstored (state, "the group is not deleted"));
+      return FALSE;
+    }
+  hw_groups_delete (self->bus->groups, self->group, self->now);
+  return reply (self, &(HwReply){ 0 });
 }
 
 /* --- Taking and settling jobs ---------------------------------------------------------------- */
@@ -93,7 +209,7 @@ delete_group (const Call *self, GError **error)
  * the whole connection. Any other name gets the account as a prefix, so that nobody can pose as the
  * worker of somebody else. Returns: (transfer full) (nullable). */
 static char *
-name_worker (const Call *self)
+name_worker (Call *self)
 {
   const HwRequest *request = self->request;
 
@@ -106,16 +222,15 @@ name_worker (const Call *self)
 
 /* A named worker has created its group with options of its own, so a group that was deleted is not
  * created again with the default options. */
-static HwGroup *
-find_group_for_take (const Call *self, GError **error)
+static gboolean
+ensure_group (Call *self, GError **error)
 {
   HwGroupOptions defaults = { 0 };
 
-  if (self->request->worker != NULL)
-    return find_group (self, HW_GROUP_ACCESS_WORK, error);
+  if (self->group != NULL || self->request->worker != NULL)
+    return require_group (self, error);
   hw_fields_init (hw_group_option_fields, &defaults);
-  return hw_engine_put_group (self->engine, self->caller, self->bus, self->request->group,
-                              &defaults, 0, self->now, NULL, error);
+  return create_group (self, &defaults, error);
 }
 
 static void
@@ -128,19 +243,17 @@ on_taken (const HwReply *result, const GError *error, gpointer user_data)
 }
 
 static gboolean
-take (const Call *self, GError **error)
+take (Call *self, GError **error)
 {
   const HwRequest *request = self->request;
   g_autofree char *worker = name_worker (self);
-  const HwTakeOptions options = { request->max, request->wait_ms, request->lease_ms, worker,
-                                  request->until_empty };
-  HwGroup *group = find_group_for_take (self, error);
 
-  if (group == NULL ||
-      (request->receipts != NULL && !hw_group_ack (group, request->receipts, self->now, error)))
+  if (!ensure_group (self, error) ||
+      (request->receipts != NULL &&
+       !hw_group_ack (self->group, request->receipts, self->now, error)))
     return FALSE;
-  self->reply_to->take =
-    hw_group_take (group, self->caller, &options, self->now, on_taken, self->reply_to, error);
+  self->reply_to->take = hw_group_take (self->group, self->caller, request, worker, self->now,
+                                        on_taken, self->reply_to, error);
   return self->reply_to->take != NULL;
 }
 
@@ -154,85 +267,79 @@ hw_reply_to_cancel (HwReplyTo *self, HwInstant now)
 }
 
 static gboolean
-ack (const Call *self, GError **error)
+ack (Call *self, GError **error)
 {
-  HwGroup *group = find_group (self, HW_GROUP_ACCESS_WORK, error);
-
-  return group != NULL && hw_group_ack (group, self->request->receipts, self->now, error) &&
+  return require_group (self, error) &&
+         hw_group_ack (self->group, self->request->receipts, self->now, error) &&
          reply (self, &(HwReply){ 0 });
 }
 
 static gboolean
-nack (const Call *self, GError **error)
+nack (Call *self, GError **error)
 {
   const HwRequest *request = self->request;
   const HwNackOptions options = { request->reason, request->delay_ms, !request->may_retry,
                                   request->is_release };
-  HwGroup *group = find_group (self, HW_GROUP_ACCESS_WORK, error);
 
-  return group != NULL && hw_group_nack (group, request->receipts, &options, self->now, error) &&
+  return require_group (self, error) &&
+         hw_group_nack (self->group, request->receipts, &options, self->now, error) &&
          reply (self, &(HwReply){ 0 });
 }
 
 static gboolean
-extend (const Call *self, GError **error)
+extend (Call *self, GError **error)
 {
   const HwRequest *request = self->request;
-  HwGroup *group = find_group (self, HW_GROUP_ACCESS_WORK, error);
   g_autofree char *worker = name_worker (self);
   g_autofree const char **expired = NULL;
 
-  if (group != NULL)
+  if (require_group (self, error))
     expired =
-      hw_group_extend (group, request->receipts, request->lease_ms, worker, self->now, error);
+      hw_group_extend (self->group, request->receipts, request->lease_ms, worker, self->now, error);
   return expired != NULL && reply (self, &(HwReply){ .expired = expired });
 }
 
 void
-hw_engine_abandon_jobs (HwEngine *self,
-                        const HwCaller *caller,
-                        const char *connection,
-                        HwInstant now)
+hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now)
 {
   g_autoptr (GPtrArray) buses = hw_engine_list (self, NULL);
 
   for (guint i = 0; i < buses->len; i++)
     {
-      g_autoptr (GPtrArray) groups = hw_engine_list_groups (self, caller, buses->pdata[i]);
+      guint n;
+      HwGroup *const *groups = hw_bus_get_groups (buses->pdata[i], &n);
 
-      for (guint j = 0; j < groups->len; j++)
-        hw_group_abandon (groups->pdata[j], connection, now);
+      for (guint j = 0; j < n; j++)
+        hw_group_abandon (groups[j], connection, now);
     }
 }
 
 /* --- Dead letters ---------------------------------------------------------------------------- */
 
 static gboolean
-list_failed (const Call *self, GError **error)
+list_failed (Call *self, GError **error)
 {
-  HwGroup *group = find_group (self, HW_GROUP_ACCESS_WORK, error);
   HwReply result = { .next_id = self->request->after_id };
   g_autoptr (GArray) items = NULL;
 
-  if (group == NULL)
+  if (!require_group (self, error))
     return FALSE;
   result.items = items =
-    hw_group_list_failed (group, result.next_id, self->request->limit, &result.has_more);
+    hw_group_list_failed (self->group, result.next_id, self->request->limit, &result.has_more);
   if (items->len > 0)
     result.next_id = g_array_index (items, HwDeadLetter, items->len - 1).event->id;
   return reply (self, &result);
 }
 
 static gboolean
-resolve_failed (const Call *self, GError **error)
+resolve_failed (Call *self, GError **error)
 {
   const HwRequest *request = self->request;
-  HwGroup *group = find_group (self, HW_GROUP_ACCESS_MANAGE, error);
   const guint64 *ids = NULL;
   HwReply result = { 0 };
   gsize n_ids = 0;
 
-  if (group == NULL)
+  if (!require_group (self, error) || !check_manager (self, error))
     return FALSE;
   if (request->is_all == (request->ids != NULL))
     return refuse ("expected either \"ids\", a list of event ids, or \"all\"", error);
@@ -241,8 +348,8 @@ resolve_failed (const Call *self, GError **error)
   /* An empty array has no data, and NULL would select every dead letter. */
   if (request->is_all || n_ids > 0)
     result.count = request->operation == HW_OPERATION_RETRY_FAILED
-                     ? hw_group_retry (group, ids, n_ids, self->now)
-                     : hw_group_discard (group, ids, n_ids, self->now);
+                     ? hw_group_retry (self->group, ids, n_ids, self->now)
+                     : hw_group_discard (self->group, ids, n_ids, self->now);
   return reply (self, &result);
 }
 
@@ -251,7 +358,7 @@ resolve_failed (const Call *self, GError **error)
 /* A caller sees the events of its own account, or all with the permission to manage the bus. @own:
  * (out). @account: (out) (nullable): @own, or NULL for all. Returns: (transfer none) (nullable). */
 static HwSchedule *
-find_schedule (const Call *self, guint32 *own, const guint32 **account, GError **error)
+find_schedule (Call *self, guint32 *own, const guint32 **account, GError **error)
 {
   const HwLog *log = self->bus->log;
   const HwReach *reach =
@@ -259,8 +366,7 @@ find_schedule (const Call *self, guint32 *own, const guint32 **account, GError *
 
   *own = hw_caller_get_account (self->caller);
   *account = reach->is_all ? NULL : own;
-  if (*account != NULL && !hw_engine_check_right (self->engine, self->caller, log->name,
-                                                  HW_RIGHT_PUBLISH, self->now, error))
+  if (*account != NULL && !check_right (self, HW_RIGHT_PUBLISH, error))
     return NULL;
   return hw_timed_ensure_schedule (self->bus->hooks.data);
 }
@@ -280,7 +386,7 @@ parse_position (const char *text, HwSchedulePosition *position, GError **error)
 }
 
 static gboolean
-list_scheduled (const Call *self, GError **error)
+list_scheduled (Call *self, GError **error)
 {
   g_autoptr (GArray) items = NULL;
   g_autofree char *next = NULL;
@@ -304,7 +410,7 @@ list_scheduled (const Call *self, GError **error)
 
 /* Cancelling everything is explicit, so that a missing or empty key cannot do it by accident. */
 static gboolean
-cancel_scheduled (const Call *self, GError **error)
+cancel_scheduled (Call *self, GError **error)
 {
   const char *key = self->request->key;
   const guint32 *account;
@@ -346,9 +452,10 @@ hw_engine_request (HwEngine *self,
                    HwInstant now,
                    HwReplyTo *reply_to)
 {
-  const Call call = { self, caller, bus, request, now, reply_to };
+  Call call = { self, caller, bus, request, now, reply_to };
   g_autoptr (GError) error = NULL;
 
-  if (!handlers[request->operation](&call, &error))
+  if ((request->group != NULL && !find_group (&call, &error)) ||
+      !handlers[request->operation](&call, &error))
     reply_to->func (NULL, error, reply_to->user_data);
 }

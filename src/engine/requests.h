@@ -30,9 +30,6 @@ void hw_engine_request (HwEngine *self,
 gboolean hw_reply_to_cancel (HwReplyTo *self, HwInstant now);
 
 /* The worker that has named @connection in its requests has died. Cancel its takes first. */
-void hw_engine_abandon_jobs (HwEngine *self,
-                             const HwCaller *caller,
-                             const char *connection,
-                             HwInstant now);
+void hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now);
 
 G_END_DECLS

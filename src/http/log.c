@@ -215,6 +215,7 @@ static void
 begin_page (HwHttpRequest *request)
 {
   static const char *const parameters[] = { "limit", "wait", NULL };
+  static const HwField paging[] = { { "limit", HW_FIELD_UINT64, 0, 1, G_MAXINT }, { NULL } };
   static const HwSinkClass sink_class = { sink_put, sink_wake };
   g_auto (HwSubscribeRequest) reading = { 0 };
   g_autoptr (GError) error = NULL;
@@ -224,7 +225,7 @@ begin_page (HwHttpRequest *request)
 
   if (!hw_http_reading_parse (request, HW_READ_LOG, parameters, &reading))
     return;
-  if (!hw_http_query_get_number (request->query, "limit", 1, G_MAXINT, &limit, &error) ||
+  if (!hw_http_query_parse (request->query, paging, &limit, NULL, &error) ||
       !hw_http_query_get_wait (request->query, &wait_us, &error))
     {
       hw_http_request_answer_error (request, error);

@@ -68,32 +68,6 @@ on_hang_up (HwHttpRequest *request)
     on_reply (&(HwReply){ 0 }, NULL, request);
 }
 
-/* Returns: as hw_http_request_parse_body(). */
-static GPtrArray *
-parse_query (const HwHttpQuery *query, HwRequest *decoded, GError **error)
-{
-  g_autoptr (GPtrArray) held = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
-
-  for (const HwField *at = hw_operations[decoded->operation].request; at->key != NULL; at++)
-    {
-      const char *name = hw_field_get_json_name (at);
-      const char *text;
-      GVariant *value;
-
-      if (!hw_http_query_get_text (query, name, &text, error))
-        return NULL;
-      if (text == NULL)
-        continue;
-      value = hw_field_parse_text (at, name, text, error);
-      if (value == NULL)
-        return NULL;
-      g_ptr_array_add (held, g_variant_ref_sink (value));
-      if (!hw_request_set (decoded, at, value, error))
-        return NULL;
-    }
-  return g_steal_pointer (&held);
-}
-
 static void
 serve (HwHttpRequest *request)
 {
@@ -103,18 +77,19 @@ serve (HwHttpRequest *request)
                              ? hw_http_request_dup_segment (request, GROUP_SEGMENT)
                              : NULL;
   HwBus *bus = hw_http_request_lookup (request);
-  g_autoptr (GPtrArray) strings = NULL;
+  G_GNUC_UNUSED g_autoptr (GPtrArray) strings = NULL;
   g_autoptr (GError) error = NULL;
   g_auto (HwRequest) decoded = { 0 };
 
   if (bus == NULL)
     return;
   hw_request_init (&decoded, call->id, group);
-  strings =
-    hw_operation_has_body (operation)
-      ? hw_http_request_parse_body (request, operation->request, &decoded, &decoded.given, &error)
-      : parse_query (request->query, &decoded, &error);
-  if (strings == NULL)
+  if (hw_operation_has_body (operation))
+    strings =
+      hw_http_request_parse_body (request, operation->request, &decoded, &decoded.given, &error);
+  else
+    hw_http_query_parse (request->query, operation->request, &decoded, &decoded.given, &error);
+  if (error != NULL)
     {
       hw_http_request_answer_error (request, error);
       return;
@@ -126,24 +101,13 @@ serve (HwHttpRequest *request)
                      &call->reply_to);
 }
 
-static gboolean
-check_parameters (HwHttpRequest *request, const HwOperation *operation)
-{
-  const char *names[HW_FIELDS_MAX + 1];
-  guint n = 0;
-
-  for (; !hw_operation_has_body (operation) && operation->request[n].key != NULL; n++)
-    names[n] = hw_field_get_json_name (&operation->request[n]);
-  names[n] = NULL;
-  return hw_http_request_check_parameters (request, names);
-}
-
 void
 hw_http_operations_handle (HwHttpRequest *request)
 {
   static const HwHttpRequestClass plain = { .body = serve };
   static const HwHttpRequestClass long_poll = { .body = serve, .hang_up = on_hang_up };
   HwHttpRoute routes[HW_N_OPERATIONS + 1] = { 0 };
+  const HwOperation *operation;
   const HwHttpRoute *route;
   Call call = { 0 };
 
@@ -156,7 +120,10 @@ hw_http_operations_handle (HwHttpRequest *request)
       return;
     }
   call.id = (HwOperationId) (route - routes);
-  if (!check_parameters (request, &hw_operations[call.id]))
+  operation = &hw_operations[call.id];
+  if (!hw_http_request_check_fields (request,
+                                     hw_operation_has_body (operation) ? NULL : operation->request,
+                                     NULL))
     return;
   hw_http_request_set_data (request, g_memdup2 (&call, sizeof call), call_free);
   hw_http_request_collect (request, BODY_BYTES_MAX, is_long_poll (&call) ? &long_poll : &plain);

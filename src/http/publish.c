@@ -12,6 +12,7 @@
 #include "http/lines.h"
 #include "http/presences.h"
 #include "wire/json-body.h"
+#include "wire/publish-options.h"
 
 #include <string.h>
 
@@ -410,17 +411,18 @@ check_charset (HwHttpRequest *request)
 void
 hw_http_publish_handle (HwHttpRequest *request)
 {
-  static const char *const parameters[] = { "seed", "presence", NULL };
+  static const char *const parameters[] = { "presence", NULL };
   gboolean is_json = hw_http_request_is_type (request, "application/json");
   gboolean is_ndjson = !is_json && (hw_http_request_is_type (request, "application/x-ndjson") ||
                                     hw_http_request_is_type (request, "application/ndjson") ||
                                     hw_http_request_is_type (request, "application/jsonl"));
   g_autoptr (GError) error = NULL;
-  gboolean is_seed;
+  HwPublishOptions given = { 0 };
 
-  if (!hw_http_request_check_parameters (request, parameters) || !hw_http_publish_check (request))
+  if (!hw_http_request_check_fields (request, hw_publish_events_fields, parameters) ||
+      !hw_http_publish_check (request))
     return;
-  if (!hw_http_query_get_switch (request->query, "seed", &is_seed, &error))
+  if (!hw_http_query_parse (request->query, hw_publish_events_fields, &given, NULL, &error))
     {
       hw_http_request_answer_error (request, error);
       return;
@@ -435,7 +437,7 @@ hw_http_publish_handle (HwHttpRequest *request)
     }
   if (!check_charset (request))
     return;
-  if (is_ndjson && is_seed)
+  if (is_ndjson && given.is_seed)
     {
       hw_http_request_answer_text (request, 400, "invalid_option",
                                    "seed=1 requires a JSON array and cannot be used with NDJSON");
@@ -458,5 +460,5 @@ hw_http_publish_handle (HwHttpRequest *request)
   if (is_ndjson)
     hw_http_lines_read (request);
   else
-    read_json (request, is_seed);
+    read_json (request, given.is_seed);
 }

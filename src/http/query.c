@@ -4,6 +4,7 @@
 #include "http/query.h"
 
 #include "base/error.h"
+#include "base/fields-json.h"
 #include "base/units.h"
 
 #include <string.h>
@@ -165,35 +166,28 @@ hw_http_query_get_text (const HwHttpQuery *self, const char *key, const char **t
 }
 
 gboolean
-hw_http_query_get_switch (const HwHttpQuery *self, const char *key, gboolean *is_on, GError **error)
+hw_http_query_parse (
+  const HwHttpQuery *self, const HwField *fields, gpointer values, guint64 *given, GError **error)
 {
-  const char *text;
+  for (const HwField *at = fields; at->key != NULL; at++)
+    {
+      const char *name = hw_field_get_json_name (at);
+      g_autoptr (GVariant) value = NULL;
+      const char *text;
 
-  if (!hw_http_query_get_text (self, key, &text, error))
-    return FALSE;
-  *is_on = g_strcmp0 (text, "1") == 0;
-  if (text == NULL || *is_on || g_str_equal (text, "0"))
-    return TRUE;
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "the parameter %s must be 0 or 1", key);
-  return FALSE;
-}
-
-gboolean
-hw_http_query_get_number (const HwHttpQuery *self,
-                          const char *key,
-                          guint64 minimum,
-                          guint64 maximum,
-                          guint64 *number,
-                          GError **error)
-{
-  const char *text;
-
-  if (!hw_http_query_get_text (self, key, &text, error))
-    return FALSE;
-  if (text == NULL || hw_unit_parse (text, HW_UNIT_COUNT, minimum, maximum, number, error))
-    return TRUE;
-  g_prefix_error (error, "%s=%.64s: ", key, text);
-  return FALSE;
+      if (!hw_http_query_get_text (self, name, &text, error))
+        return FALSE;
+      if (text == NULL)
+        continue;
+      value = hw_field_parse_text (at, name, text, error);
+      if (value == NULL || !hw_field_set (at, name, value, values, error))
+        return FALSE;
+      if (at->type == HW_FIELD_STRING)
+        G_STRUCT_MEMBER (const char *, values, at->offset) = text;
+      if (given != NULL)
+        *given |= hw_field_get_bit (at, fields);
+    }
+  return TRUE;
 }
 
 gboolean

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include <glib.h>
+#include "base/fields.h"
 
 G_BEGIN_DECLS
 
@@ -27,24 +27,15 @@ guint hw_http_query_count (const HwHttpQuery *self, const char *key);
  * or bytes that are not UTF-8. (transfer none) (nullable) */
 const char *hw_http_query_get (const HwHttpQuery *self, const char *key, guint nth);
 
-/* These three read an optional parameter, and fail with INVALID_OPTION if it is repeated or
- * invalid.
- * @text: (out) (transfer none) (nullable). */
+/* Reads an optional parameter, and fails with INVALID_OPTION if it is repeated or invalid. @text:
+ * (out) (transfer none) (nullable). */
 gboolean hw_http_query_get_text (const HwHttpQuery *self,
                                  const char *key,
                                  const char **text,
                                  GError **error);
-gboolean hw_http_query_get_switch (const HwHttpQuery *self,
-                                   const char *key,
-                                   gboolean *is_on,
-                                   GError **error);
-/* @number: (inout): has the default. */
-gboolean hw_http_query_get_number (const HwHttpQuery *self,
-                                   const char *key,
-                                   guint64 minimum,
-                                   guint64 maximum,
-                                   guint64 *number,
-                                   GError **error);
+/* Like hw_fields_parse(), but ignores other parameters. Strings are borrowed from @self. */
+gboolean hw_http_query_parse (
+  const HwHttpQuery *self, const HwField *fields, gpointer values, guint64 *given, GError **error);
 /* The parameter `wait` of a long poll. @wait_us: (inout): has the default. */
 gboolean hw_http_query_get_wait (const HwHttpQuery *self, gint64 *wait_us, GError **error);
 

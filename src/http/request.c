@@ -241,6 +241,20 @@ hw_http_request_check_parameters (HwHttpRequest *self, const char *const *known)
   return FALSE;
 }
 
+gboolean
+hw_http_request_check_fields (HwHttpRequest *self, const HwField *fields, const char *const *others)
+{
+  const char *names[2 * HW_FIELDS_MAX];
+  guint n = 0;
+
+  for (; fields != NULL && fields->key != NULL; fields++)
+    names[n++] = hw_field_get_json_name (fields);
+  for (; others != NULL && *others != NULL; others++)
+    names[n++] = *others;
+  names[n] = NULL;
+  return hw_http_request_check_parameters (self, names);
+}
+
 /* --- The body ------------------------------------------------------------------------------- */
 
 static void

@@ -112,6 +112,10 @@ gboolean hw_http_request_check_bus (HwHttpRequest *self);
 /* Refuses a parameter that is not in @known, unless the dialect of the path ignores it. Returns:
  * FALSE if the request is answered. */
 gboolean hw_http_request_check_parameters (HwHttpRequest *self, const char *const *known);
+/* The same for the parameters of @fields and @others, both (nullable). */
+gboolean hw_http_request_check_fields (HwHttpRequest *self,
+                                       const HwField *fields,
+                                       const char *const *others);
 
 /* --- The body ------------------------------------------------------------------------------- */
 

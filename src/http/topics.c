@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "base/line-buffer.h"
 #include "http/publish.h"
+#include "wire/publish-options.h"
 
 #include <string.h>
 
@@ -19,14 +20,9 @@
 /* What the URL and the headers say about the event. */
 typedef struct
 {
-  char *topic;      /* owned */
-  const char *type; /* borrowed from the query, nullable */
-  char *meta;       /* owned, nullable */
-  HwBatchOptions options;
-  gint64 ttl_ms;
-  gboolean is_transient;
-  gboolean is_retained;
-  gboolean is_raw;
+  char *topic; /* owned */
+  char *meta;  /* owned, nullable */
+  HwPublishOptions options;
 } Draft;
 
 static void
@@ -105,7 +101,7 @@ append_data (HwHttpRequest *request, GString *data, GError **error)
   gsize length;
   HwJson json;
 
-  if (draft->is_raw)
+  if (draft->options.is_raw)
     return append_as_string (data, body, 0, error);
   if (!hw_http_request_get_text (request, &text, &length, error) ||
       !check_encoding (request, text, length, error))
@@ -135,24 +131,19 @@ publish_body (HwHttpRequest *request)
   const Draft *draft = request->data;
   g_autoptr (GString) data = g_string_sized_new (request->body->len + 16);
   g_autoptr (GError) error = NULL;
-  HwPublication publication = {
-    .topic = draft->topic,
-    .type = draft->type,
-    .meta = draft->meta,
-    .meta_length = draft->meta != NULL ? strlen (draft->meta) : 0,
-    .is_retained = draft->is_retained,
-    .is_transient = draft->is_transient,
-    .ttl_ms = draft->ttl_ms,
-  };
+  HwPublication publication = draft->options.publication;
 
   if (!append_data (request, data, &error))
     {
       hw_http_publish_refuse (request, error);
       return;
     }
+  publication.topic = draft->topic;
+  publication.meta = draft->meta;
+  publication.meta_length = draft->meta != NULL ? strlen (draft->meta) : 0;
   publication.data = data->str;
   publication.data_length = data->len;
-  hw_http_publish_one (request, &publication, &draft->options);
+  hw_http_publish_one (request, &publication, &draft->options.batch);
 }
 
 /* --- The URL -------------------------------------------------------------------------------- */
@@ -224,42 +215,20 @@ read_topic (HwHttpRequest *request, Draft *draft, GError **error)
   return TRUE;
 }
 
-/* @ms: (inout): has the default. */
-static gboolean
-read_milliseconds (
-  HwHttpRequest *request, const char *key, guint minimum, gint64 *ms, GError **error)
-{
-  return hw_http_query_get_number (request->query, key, minimum, HW_ID_MAX, (guint64 *) ms, error);
-}
-
-static gboolean
-read_times (HwHttpRequest *request, Draft *draft, GError **error)
-{
-  draft->options = (HwBatchOptions) HW_BATCH_OPTIONS_INIT;
-  return read_milliseconds (request, "ttlMs", 1, &draft->ttl_ms, error) &&
-         read_milliseconds (request, "delayMs", 0, &draft->options.delay_ms, error) &&
-         read_milliseconds (request, "at", 0, &draft->options.at_ms, error) &&
-         hw_http_query_get_switch (request->query, "transient", &draft->is_transient, error) &&
-         hw_http_query_get_switch (request->query, "replace", &draft->options.replaces, error) &&
-         hw_batch_options_check (&draft->options, error);
-}
-
 static gboolean
 read_draft (HwHttpRequest *request, Draft *draft, GError **error)
 {
+  draft->options = HW_PUBLISH_OPTIONS_INIT;
   return read_topic (request, draft, error) && read_headers (request, draft, error) &&
-         read_times (request, draft, error) &&
-         hw_http_query_get_text (request->query, "type", &draft->type, error) &&
-         hw_http_query_get_switch (request->query, "retain", &draft->is_retained, error) &&
-         hw_http_query_get_switch (request->query, "raw", &draft->is_raw, error);
+         hw_http_query_parse (request->query, hw_publish_topic_fields, &draft->options, NULL,
+                              error) &&
+         hw_batch_options_check (&draft->options.batch, error);
 }
 
 void
 hw_http_topics_handle (HwHttpRequest *request)
 {
-  static const char *const parameters[] = { "type",    "retain",    "raw",     "header",
-                                            "ttlMs",   "transient", "delayMs", "at",
-                                            "replace", "presence",  NULL };
+  static const char *const parameters[] = { "header", "presence", NULL };
   static const HwHttpRequestClass klass = { NULL, publish_body };
   guint64 max = request->context->engine->limits.event_max_bytes;
   g_autoptr (GError) error = NULL;
@@ -269,7 +238,8 @@ hw_http_topics_handle (HwHttpRequest *request)
       hw_http_request_answer_method (request, "POST, PUT");
       return;
     }
-  if (!hw_http_request_check_parameters (request, parameters) || !hw_http_publish_check (request))
+  if (!hw_http_request_check_fields (request, hw_publish_topic_fields, parameters) ||
+      !hw_http_publish_check (request))
     return;
   hw_http_request_set_data (request, g_new0 (Draft, 1), draft_free);
   if (read_draft (request, request->data, &error))

@@ -8,6 +8,7 @@ wire_lib = static_library('headway-wire', files(
     'line-publisher.c',
     'metrics.c',
     'outbox.c',
+    'publish-options.c',
     'resync.c',
     'tls.c',
     'writer.c',

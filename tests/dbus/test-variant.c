@@ -4,7 +4,7 @@
 #include "dbus/variant.h"
 
 #include "base/error.h"
-#include "dbus/publish.h"
+#include "wire/publish-options.h"
 
 #include <string.h>
 
@@ -69,25 +69,23 @@ test_publication (void)
   g_autoptr (GVariant) options = g_variant_ref_sink (g_variant_new_parsed (
     "@a{sv} {'type': <'t'>, 'principal': <''>, 'client': <'c'>, 'meta': <'{}'>, 'final': <true>}"));
   g_autoptr (GVariant) none = g_variant_ref_sink (g_variant_new_parsed ("@a{sv} {}"));
-  HwDBusPublication read;
+  HwPublishOptions read = HW_PUBLISH_OPTIONS_INIT;
 
-  g_assert_true (hw_dbus_read_publication (&read, "a", "12", options, NULL));
-  g_assert_cmpstr (read.publication.topic, ==, "a");
+  g_assert_true (hw_fields_parse (options, hw_publish_fields, &read, NULL, NULL));
   g_assert_cmpstr (read.publication.type, ==, "t");
   g_assert_cmpstr (read.publication.client, ==, "c");
-  g_assert_cmpuint (read.publication.data_length, ==, 2);
-  g_assert_cmpuint (read.publication.meta_length, ==, 2);
+  g_assert_cmpstr (read.publication.meta, ==, "{}");
   g_assert_true (read.publication.is_final);
   g_assert_false (read.publication.is_valid_json);
-  g_assert_true (read.names_principal);
   g_assert_cmpstr (read.principal, ==, "");
 
-  g_assert_true (hw_dbus_read_publication (&read, "a", "", none, NULL));
+  read = HW_PUBLISH_OPTIONS_INIT;
+  g_assert_true (hw_fields_parse (none, hw_publish_fields, &read, NULL, NULL));
   g_assert_null (read.publication.type);
   g_assert_null (read.publication.client);
   g_assert_null (read.publication.meta);
   g_assert_false (read.publication.is_final);
-  g_assert_false (read.names_principal);
+  g_assert_null (read.principal);
 }
 
 static void
@@ -98,14 +96,14 @@ test_bad_options (void)
     "@a{sv} {'client': <'a b'>}", "@a{sv} {'meta': <''>}",        "@a{sv} {'final': <'true'>}",
     "@a{sv} {'seed': <true>}",
   };
-  HwDBusPublication read;
+  HwPublishOptions read = HW_PUBLISH_OPTIONS_INIT;
 
   for (gsize i = 0; i < G_N_ELEMENTS (bad); i++)
     {
       g_autoptr (GVariant) options = g_variant_ref_sink (g_variant_new_parsed (bad[i]));
       g_autoptr (GError) error = NULL;
 
-      g_assert_false (hw_dbus_read_publication (&read, "a", "1", options, &error));
+      g_assert_false (hw_fields_parse (options, hw_publish_fields, &read, NULL, &error));
       g_assert_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION);
     }
 }

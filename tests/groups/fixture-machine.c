@@ -569,6 +569,12 @@ parse_dict (const char *text)
   return g_variant_new_parsed (typed);
 }
 
+int
+test_delete (TestMachine *self, const char *group)
+{
+  return test_try (self, HW_OPERATION_DELETE_GROUP, group, parse_dict ("{}"));
+}
+
 HwGroup *
 test_group (TestMachine *self, const char *name, const char *options)
 {

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "engine/consumers.h"
 #include "engine/requests.h"
 
 /* An engine with one bus, a clock that the test moves, and a simulated disk that outlives the
@@ -98,6 +97,7 @@ void test_request (TestMachine *self,
                    gpointer user_data);
 /* Makes a request that is answered at once. Returns: its HwError, or -1. */
 int test_try (TestMachine *self, HwOperationId operation, const char *group, GVariant *fields);
+int test_delete (TestMachine *self, const char *group);
 
 /* Finds or creates a group. @options: (nullable): the text of an `a{sv}`. */
 HwGroup *test_group (TestMachine *self, const char *name, const char *options);

@@ -307,9 +307,9 @@ test_take_ends (void)
   old = take_one (&m, NULL);
   test_begin_take (&m, G, "{}", &result);
   m.bus->log->store_state = HW_STORE_DISK_FULL;
-  g_assert_false (hw_engine_delete_group (m.engine, &m.caller, m.bus, G, m.now, NULL));
+  g_assert_cmpint (test_delete (&m, G), ==, HW_ERROR_UNAVAILABLE);
   m.bus->log->store_state = HW_STORE_OK;
-  g_assert_true (hw_engine_delete_group (m.engine, &m.caller, m.bus, G, m.now, NULL));
+  g_assert_cmpint (test_delete (&m, G), ==, -1);
   test_settle (&m);
   g_assert_cmpint (result.error, ==, HW_ERROR_NO_SUCH_GROUP);
   g_assert_cmpuint (test_count_records (&m), ==, 0);

@@ -128,7 +128,7 @@ test_refuses_the_flood_only (void)
   test_group (&m, "second", NULL);
   g_assert_cmpuint (work_off (&m, G).all, ==, n + 2);
   g_assert_false (test_publish (&m, "flood", "a", 1));
-  hw_engine_delete_group (m.engine, &m.caller, m.bus, "second", m.now, NULL);
+  g_assert_cmpint (test_delete (&m, "second"), ==, -1);
   g_assert_true (test_publish (&m, "flood", "a", 1));
 }
 

@@ -33,22 +33,9 @@ HwGroupCounts hw_group_get_counts (const HwGroup *self, HwInstant now);
 /* --- Taking jobs ----------------------------------------------------------------------------- */
 
 /**
- * HwTakeOptions:
+ * hw_group_take:
  * @worker: (nullable): names the process that holds the jobs, across its requests. Without a name,
  *   each request counts as a worker of its own
- * @until_empty: answer without waiting for @wait_ms as soon as the group is empty
- */
-typedef struct
-{
-  guint max;
-  guint wait_ms;
-  guint lease_ms;
-  const char *worker;
-  gboolean until_empty;
-} HwTakeOptions;
-
-/**
- * hw_group_take:
  * @done: called exactly once, from hw_engine_run(), unless the take is cancelled. Errors: CLOSED,
  *   NO_SUCH_GROUP (deleted), NOT_AUTHORIZED (the permission has ended), UNAVAILABLE (try again)
  *
@@ -56,7 +43,8 @@ typedef struct
  */
 HwJobTake *hw_group_take (HwGroup *self,
                           const HwCaller *caller,
-                          const HwTakeOptions *options,
+                          const HwRequest *request,
+                          const char *worker,
                           HwInstant now,
                           HwReplyFunc done,
                           gpointer user_data,

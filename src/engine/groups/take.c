@@ -21,7 +21,9 @@ struct _HwJobTake
   GQueue *list;   /* borrowed, nullable: of the group, has `link` */
   GList link;
   HwTask task;
-  HwTakeOptions options;
+  guint max;
+  guint lease_ms;
+  gboolean until_empty; /* it is answered as soon as the group is empty */
   HwWorker *worker;     /* owned, as long as `group` is set */
   HwStanding *standing; /* owned; NULL for a caller that never loses a permission */
   GArray *jobs;         /* owned: HwLeasedJob, each with a reference to its event */
@@ -210,7 +212,7 @@ start (HwJobTake *self, HwJob *job)
   hw_job_queue_unschedule (job->queue);
   job->queue->turn = ++group->last_turn;
   job->token = ++group->last_token;
-  job->lease_ms = self->options.lease_ms;
+  job->lease_ms = self->lease_ms;
   hw_job_set_state (job, HW_JOB_IN_FLIGHT);
   hw_job_set_worker (job, self->worker);
   hw_job_write_receipt (job, delivery.receipt);
@@ -228,7 +230,7 @@ can_have (const HwJobTake *self, const HwJob *job, gsize size)
   if (held != NULL && (held->is_solo || (job != NULL && job->is_solo)))
     return FALSE;
   return self->jobs->len == 0 ||
-         (self->jobs->len < self->options.max && self->bytes + size <= (gsize) HW_REPLY_BYTES);
+         (self->jobs->len < self->max && self->bytes + size <= (gsize) HW_REPLY_BYTES);
 }
 
 static Fill
@@ -264,7 +266,7 @@ has_news (const HwJobTake *self)
   const HwGroup *group = self->group;
 
   return self->jobs->len > 0 || group->n_untold > 0 || group->has_untold_loss ||
-         (self->options.until_empty && is_empty (group));
+         (self->until_empty && is_empty (group));
 }
 
 /* Returns: whether a take waits for a commit that has not begun. */
@@ -319,7 +321,8 @@ on_due (gpointer owner, HwInstant now)
 HwJobTake *
 hw_group_take (HwGroup *self,
                const HwCaller *caller,
-               const HwTakeOptions *options,
+               const HwRequest *request,
+               const char *worker,
                HwInstant now,
                HwReplyFunc done,
                gpointer user_data,
@@ -340,19 +343,20 @@ hw_group_take (HwGroup *self,
     .tasks = self->groups->tasks,
     .group = self,
     .link.data = take,
-    .options = *options,
-    .worker = hw_worker_get (self, options->worker),
+    .max = request->max,
+    .lease_ms = request->lease_ms,
+    .until_empty = request->until_empty,
+    .worker = hw_worker_get (self, worker),
     .jobs = g_array_new (FALSE, FALSE, sizeof (HwLeasedJob)),
     .done = done,
     .user_data = user_data,
   };
-  take->options.worker = NULL;
   if (standing != NULL && (!caller->may_all || standing->proof != HW_PROOF_PROCESS))
     take->standing = hw_standing_ref (standing);
   take->tasks->now = now;
   move_to (take, &self->takes);
   hw_tasks_add (take->tasks, &take->task,
-                now.monotonic_us + options->wait_ms * G_TIME_SPAN_MILLISECOND, on_due, take);
+                now.monotonic_us + request->wait_ms * G_TIME_SPAN_MILLISECOND, on_due, take);
   hw_groups_wake (self->groups);
   return take;
 }

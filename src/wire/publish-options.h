@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The options of a publish on D-Bus and in a URL. json-body.c reads them from JSON by itself,
+ * because that is the hot path. */
+#pragma once
+
+#include "wire/json-body.h"
+
+G_BEGIN_DECLS
+
+/* All strings are borrowed and nullable. */
+typedef struct
+{
+  HwPublication publication; /* the members that are options, without `meta_length` */
+  const char *principal;
+  HwBatchOptions batch;
+  gboolean is_seed;
+  gboolean is_raw;
+} HwPublishOptions;
+
+#define HW_PUBLISH_OPTIONS_INIT ((HwPublishOptions){ .batch = HW_BATCH_OPTIONS_INIT })
+
+/* Of Publish(), of PublishMany() as a whole, and of the routes `…/events` and `…/topics/`. */
+extern const HwField hw_publish_fields[];
+extern const HwField hw_publish_many_fields[];
+extern const HwField hw_publish_events_fields[];
+extern const HwField hw_publish_topic_fields[];
+
+G_END_DECLS
