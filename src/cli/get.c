@@ -16,19 +16,6 @@ check_options (HwCli *cli, gpointer format, GError **error)
   return hw_cli_printer_check_format (format, error);
 }
 
-/* With "retain", `pub --ndjson` publishes the line as a value again. */
-static void
-append_json (GString *out, HeadwayEvent *value)
-{
-  g_autofree char *json = headway_event_to_json (value);
-  HwJsonSlice member;
-
-  g_string_append_len (out, json, (gssize) strlen (json) - 1);
-  if (!hw_json_slice_get_member (hw_json_slice_of (json), "retain", &member))
-    g_string_append (out, ",\"retain\":true");
-  g_string_append (out, "}\n");
-}
-
 int
 hw_cli_get (HwCli *cli, char **argv)
 {
@@ -57,12 +44,7 @@ hw_cli_get (HwCli *cli, char **argv)
   if (values == NULL)
     return hw_cli_fail (error);
   for (guint i = 0; i < values->len; i++)
-    {
-      if (format.json)
-        append_json (text, values->pdata[i]);
-      else
-        hw_cli_printer_append (text, values->pdata[i], &format);
-    }
+    hw_cli_printer_append (text, values->pdata[i], &format);
   if (values->len == 0 && isatty (STDERR_FILENO))
     hw_cli_say (_ (
       "no retained values found; publish one with --retain, or read events with \"headway log\""));

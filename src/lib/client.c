@@ -594,9 +594,12 @@ headway_client_publish_events_finish (HeadwayClient *self, GAsyncResult *result,
  * @error: return location for an error
  *
  * Creates a bus with the options of `CreateBus()`, such as `ring-size` (`u`), `storage` (`s`) and
- * `when-full` (`s`). If the bus exists, the error is `HEADWAY_ERROR_BUS_EXISTS`.
+ * `when-full` (`s`).
  *
- * Returns: `TRUE` if the bus was created
+ * If the bus exists, the error is `HEADWAY_ERROR_BUS_EXISTS`. Over HTTP only, the call succeeds if
+ * that bus has the given options, as `PUT` does.
+ *
+ * Returns: `TRUE` on success
  */
 gboolean
 headway_client_create_bus (HeadwayClient *self,

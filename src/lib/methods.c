@@ -283,24 +283,12 @@ take_options (HwCall *call, GVariant *options)
   return dict;
 }
 
-/* PUT also succeeds for a bus that exists with these options. */
-static gboolean
-read_creation (HwCall *call, const char *body)
-{
-  if (call->http.status == 200)
-    return hw_failure_refuse (&call->error, HEADWAY_ERROR_BUS_EXISTS,
-                              _ ("bus \"%s\" already exists"), call->bus);
-  call->result = g_variant_ref_sink (g_variant_new ("()"));
-  return FALSE;
-}
-
 HwCall *
 hw_method_create_bus (const char *name, GVariant *options)
 {
   HwCall *call = hw_call_new (name, "PUT", "");
   g_autoptr (GVariant) dict = take_options (call, options);
 
-  call->http.read_page = read_creation;
   return hw_call_set_method (call, HW_DBUS_MANAGER_INTERFACE, "CreateBus",
                              g_variant_new ("(s@a{sv})", call->bus, dict), "o");
 }

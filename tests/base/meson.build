@@ -12,7 +12,7 @@ foreach name : ['error', 'fields', 'json', 'json-slice', 'json-value', 'limits',
 endforeach
 
 test('base-contract', python,
-  args: [files('test-contract.py'), executable('print-tables', 'print-tables.c', dependencies: base_dep)],
+  args: [files('test-contract.py'), executable('print-tables', 'print-tables.c', dependencies: wire_dep)],
   protocol: 'tap',
   suite: 'unit',
   env: test_env,

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Prints the tables of base/operations.c as JSON, for test-contract.py. */
+/* Prints the tables of options and replies as JSON, for test-contract.py. */
 #include "config.h"
 
 #include "base/names.h"
 #include "base/operations.h"
+#include "wire/publish-options.h"
 
 static void
 print_strings (const char *member, const char *const *strings)
@@ -71,18 +72,32 @@ print_operation (const HwOperation *self)
 int
 main (void)
 {
+  static const struct
+  {
+    const char *name;
+    const HwField *fields;
+  } tables[] = {
+    { "bus", hw_bus_fields },
+    { "bus_options", hw_bus_option_fields },
+    { "counts", hw_group_count_fields },
+    { "Publish", hw_publish_fields },
+    { "PublishMany", hw_publish_many_fields },
+    { "events", hw_publish_events_fields },
+    { "topics/{topic}", hw_publish_topic_fields },
+  };
+
   g_print ("{\"operations\":[");
   for (guint id = 0; id < HW_N_OPERATIONS; id++)
     {
       g_print ("%s", id > 0 ? "," : "");
       print_operation (&hw_operations[id]);
     }
-  g_print ("],");
-  print_fields ("bus", hw_bus_fields);
-  g_print (",");
-  print_fields ("bus_options", hw_bus_option_fields);
-  g_print (",");
-  print_fields ("counts", hw_group_count_fields);
+  g_print ("]");
+  for (gsize i = 0; i < G_N_ELEMENTS (tables); i++)
+    {
+      g_print (",");
+      print_fields (tables[i].name, tables[i].fields);
+    }
   g_print ("}\n");
   return 0;
 }

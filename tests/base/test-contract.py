@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""test-contract.py PRINT-TABLES: the D-Bus XML and openapi.json say what the tables of src/base/operations.c declare."""
+"""test-contract.py PRINT-TABLES: the D-Bus XML and openapi.json say what the tables of options and replies declare."""
 import json
 import os
 import re
@@ -94,6 +94,11 @@ class DBus(Contract):
         self.check_properties('Bus', TABLES['bus'])
         self.check_keys(self.load('Manager', 'CreateBus')[1], TABLES['bus_options'])
 
+    def test_publish(self):
+        for method in 'Publish', 'PublishMany':
+            listed = re.search(r'(^ +- .*\n)+', self.load('Bus', method)[1], re.MULTILINE)[0]
+            self.check_keys('\n'.join(re.findall(r'(?:- |, )(``.*?\))', listed)), (), TABLES[method])
+
 
 class OpenApi(Contract):
     api = json.loads(read('openapi.json'))
@@ -137,7 +142,7 @@ class OpenApi(Contract):
     def describe_query(self, route):
         switch = {'type': 'integer', 'enum': [0, 1]}
         return {'properties': {each['name']: {**each, **({'type': 'boolean'} if each['schema'] == switch else each['schema'])}
-                               for each in route.get('parameters', [])}}
+                               for each in route.get('parameters', []) if 'name' in each}}
 
     def test_routes(self):
         declared = {(f'/bus/{{bus}}/{each["path"]}'.replace('*', '{group}'), each['method'].lower()): each for each in OPERATIONS}
@@ -160,6 +165,12 @@ class OpenApi(Contract):
         self.check_request(TABLES['bus_options'], schemas['BusOptions'], has_defaults=False)
         self.check_reply(TABLES['bus'], schemas['Bus'], others=['jobs'])
         self.check_reply(TABLES['counts'], schemas['Bus']['properties']['jobs'], others=['groups'])
+
+    def test_publish(self):
+        for path, method in ('events', 'post'), ('topics/{topic}', 'post'), ('topics/{topic}', 'put'):
+            query = self.describe_query(self.api['paths'][f'/bus/{{bus}}/{path}'][method])
+            query['properties'].pop('header', None)
+            self.check_request(TABLES[path], query)
 
 
 if __name__ == '__main__':

@@ -333,11 +333,10 @@ def on_group(client, bus, group):
 
 def buses(run, client):
     client.list_buses()
-    for name in "b", "b", "a.b-c_d", "c", "1":
+    for name in "b", "a.b-c_d", "c", "1":
         client.create_bus(name, None)
     client.list_buses()
-    for size in 65536, 5:
-        client.create_bus("b", options(ring_size=V("u", size)))
+    client.create_bus("b", options(ring_size=V("u", 5)))
     for name in "a.b-c_d", "c", "1", "1":
         client.close_bus(name)
     client.publish("b", "a.b", "1")
@@ -626,6 +625,11 @@ def look_only(run, client):
     run.history("b")
 
 
+def creating_twice(run, client):
+    client.target.create_bus("b", None)
+    client.create_bus("b", None)
+
+
 def only_over_dbus(run, client):
     client.target.publish("b", "a.b", 1)
     client.open_connection(read=bool)
@@ -668,6 +672,11 @@ class Transports(unittest.TestCase):
     def test_what_requires_dbus_is_not_supported_over_http(self):
         for transport, expected in (DBUS, "succeeds"), (HTTP, "not-supported"):
             self.assertEqual([outcome(result) for _, _, result in record(only_over_dbus, transport)], [expected] * 4)
+
+    def test_creating_the_same_bus_again_succeeds_only_over_http(self):
+        """Released programs rely on each of the two outcomes."""
+        for transport, expected in (DBUS, "bus-exists"), (HTTP, "succeeds"):
+            self.assertEqual([outcome(result) for _, _, result in record(creating_twice, transport)], [expected])
 
     def test_every_method_is_compared_with_good_and_with_bad_input(self):
         seen = {(method, outcome(result) == "succeeds") for scenario in SCENARIOS for method, _, result in record(scenario, DBUS)}
