@@ -303,7 +303,7 @@ publish_body (HwHttpRequest *request)
     return;
   if (publish->batch->events->len == 0)
     {
-      hw_http_request_answer_count (request, 0);
+      hw_http_request_answer (request, 200, g_string_new ("{\"count\":0}"));
       return;
     }
   hw_engine_ensure (request->context->engine, &request->caller, request->bus_name->str, now,

@@ -561,15 +561,6 @@ hw_http_request_answer_text (
 }
 
 void
-hw_http_request_answer_count (HwHttpRequest *self, guint64 count)
-{
-  GString *json = g_string_new (NULL);
-
-  g_string_printf (json, "{\"count\":%" G_GUINT64_FORMAT "}", count);
-  hw_http_request_answer (self, 200, json);
-}
-
-void
 hw_http_request_answer_no_bus (HwHttpRequest *self)
 {
   GString *json = hw_error_json_begin_text ("session_not_found", "no such bus");

@@ -166,8 +166,6 @@ void hw_http_request_answer_text (HwHttpRequest *self,
                                   const char *code,
                                   const char *format,
                                   ...) G_GNUC_PRINTF (4, 5);
-/* Answers 200 with `{"count":N}`. */
-void hw_http_request_answer_count (HwHttpRequest *self, guint64 count);
 /* Answers 404 with the name of the bus. */
 void hw_http_request_answer_no_bus (HwHttpRequest *self);
 /* Answers 404 for a path that no route has. */
