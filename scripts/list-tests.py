@@ -19,7 +19,8 @@ QUICK_LINTS = {'lint-include-directions', 'lint-source-rules', 'lint-references'
 OTHER_AREAS = {
     'src/engine/groups/': 'groups',
     'src/engine/bus-groups.': 'groups',
-    'src/engine/consumers.': 'groups',
+    'src/engine/requests.': 'groups',
+    'src/base/operations.': 'groups',
     'src/engine/timed/': 'timed',
     'src/cli/bridge/': 'dbus',
     'data/org.headway.Headway1.': 'dbus',
