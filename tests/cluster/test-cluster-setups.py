@@ -154,8 +154,8 @@ class TwoCopiesTest(SetupCase):
 
 
 class UpgradeTest(SetupCase):
-    def load_fixture(self) -> None:
-        self.assertEqual(self.run_file(HERE / "schema-5.sql").stderr, b"")
+    def load_fixture(self, name: str = "schema-5.sql") -> None:
+        self.assertEqual(self.run_file(HERE / name).stderr, b"")
         self.sql("UPDATE headway.key SET expires = now() + interval '1 h'")
 
     def assert_has_the_fixture(self, machine: Machine) -> None:
@@ -173,6 +173,10 @@ class UpgradeTest(SetupCase):
         functions = self.sql(FUNCTIONS)
         self.machine("b").join()
         self.assertEqual(self.sql(FUNCTIONS), functions)
+
+    def test_revision_6_opens(self) -> None:
+        self.load_fixture("schema-6.sql")
+        self.assert_has_the_fixture(self.machine("a"))
 
     def test_a_user_who_cannot_migrate_goes_on_until_the_administrator_does(self) -> None:
         self.load_fixture()
