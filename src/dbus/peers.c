@@ -50,8 +50,7 @@ G_DEFINE_FINAL_TYPE (HwDBusPeers, hw_dbus_peers, G_TYPE_OBJECT)
 
 /* --- Charges -------------------------------------------------------------------------------- */
 
-/* Bounds of one connection. Publishes have a larger one, because they come in bursts.
- */
+/* Bounds of one connection. Publishes have a larger one, because they come in bursts. */
 static const struct
 {
   guint maximum;

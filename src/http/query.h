@@ -54,7 +54,7 @@ gsize hw_http_count_utf8 (const char *text, gsize length);
  */
 GString *hw_http_unescape (const char *text, gsize length, gboolean is_form);
 
-/* --- Values of a stream request ----------------------------------------------- */
+/* --- Values of a stream request -------------------------------------------------------------- */
 
 #define HW_HTTP_MAX_QUEUED_LEAST 16
 #define HW_HTTP_MAX_QUEUED_MOST  2048

@@ -125,8 +125,6 @@ HwEvent *hw_event_maker_make_from_text (const HwEventMaker *self,
                                         HwPublishBody *body,
                                         GError **error);
 
-/* --- Options of a bus ----------------------------------------------------------------------- */
-
 /* --- Errors --------------------------------------------------------------------------------- */
 
 /* The word for an error of HW_ERROR or HW_JSON_BODY_ERROR, such as "invalid_topic"; else NULL. */
