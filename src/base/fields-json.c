@@ -273,7 +273,7 @@ hw_field_parse_text (const HwField *self, const char *name, const char *text, GE
     return g_variant_new_string (text);
   if (is_boolean && (g_str_equal (text, "0") || g_str_equal (text, "1")))
     return g_variant_new_boolean (*text == '1');
-  if (!is_boolean && hw_unit_parse (text, HW_UNIT_COUNT, self->minimum, type_max, &number, NULL))
+  if (!is_boolean && hw_unit_parse (text, HW_UNIT_COUNT, 0, type_max, &number, NULL))
     return self->type == HW_FIELD_UINT64 ? g_variant_new_uint64 (number)
                                          : g_variant_new_uint32 ((guint32) number);
   quoted = hw_field_quote (text);

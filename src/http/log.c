@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "base/poller.h"
 #include "base/position.h"
+#include "base/units.h"
 #include "http/reading.h"
 #include "wire/frame.h"
 
@@ -211,11 +212,24 @@ subscribe (HwHttpRequest *request, const HwSubscribeOptions *options)
   return subscription;
 }
 
+/* @limit: (inout): has the default. */
+static gboolean
+read_limit (const HwHttpQuery *query, guint64 *limit, GError **error)
+{
+  const char *text;
+
+  if (!hw_http_query_get_text (query, "limit", &text, error))
+    return FALSE;
+  if (text == NULL || hw_unit_parse (text, HW_UNIT_COUNT, 1, G_MAXINT, limit, error))
+    return TRUE;
+  g_prefix_error (error, "limit=%.64s: ", text);
+  return FALSE;
+}
+
 static void
 begin_page (HwHttpRequest *request)
 {
   static const char *const parameters[] = { "limit", "wait", NULL };
-  static const HwField paging[] = { { "limit", HW_FIELD_UINT64, 0, 1, G_MAXINT }, { NULL } };
   static const HwSinkClass sink_class = { sink_put, sink_wake };
   g_auto (HwSubscribeRequest) reading = { 0 };
   g_autoptr (GError) error = NULL;
@@ -225,7 +239,7 @@ begin_page (HwHttpRequest *request)
 
   if (!hw_http_reading_parse (request, HW_READ_LOG, parameters, &reading))
     return;
-  if (!hw_http_query_parse (request->query, paging, &limit, NULL, &error) ||
+  if (!read_limit (request->query, &limit, &error) ||
       !hw_http_query_get_wait (request->query, &wait_us, &error))
     {
       hw_http_request_answer_error (request, error);
