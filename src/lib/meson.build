@@ -85,8 +85,6 @@ lib_dep = declare_dependency(link_with: libheadway, include_directories: lib_inc
 install_headers(lib_header, subdir: 'headway-1')
 import('pkgconfig').generate(libheadway,
   name: 'headway-1',
-  # valac refuses every member whose `Since:` is above this version.
-  version: meson.project_version().version_compare('>= 0.2') ? meson.project_version() : '0.2.0',
   description: 'Client library of the event bus Headway',
   subdirs: 'headway-1',
   requires: 'gio-2.0 >= 2.74',
