@@ -268,7 +268,8 @@ on_awaited (Work *self)
     on_state (self);
 }
 
-/* An unreachable daemon at the start is an error, because the user may have named the wrong one. */
+/* An unreachable daemon at the start is an error, because the user may have named the wrong one.
+ * One without a free connection has been reached. */
 static void
 on_waiting (Work *self, const GError *reason)
 {
@@ -277,7 +278,8 @@ on_waiting (Work *self, const GError *reason)
   if (self->is_waiting)
     return;
   self->is_waiting = TRUE;
-  if (self->was_open || headway_worker_get_awaited (self->worker))
+  if (self->was_open || headway_worker_get_awaited (self->worker) ||
+      g_error_matches (reason, HEADWAY_ERROR, HEADWAY_ERROR_QUOTA_EXCEEDED))
     hw_cli_say (_ ("%s; waiting to reconnect"), text);
   else
     fail (self, reason);

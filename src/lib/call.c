@@ -62,11 +62,11 @@ fail (HwCall *self, GError *error)
   hw_call_stop (self);
   self->is_in_doubt |= self->is_publish && hw_failure_of (error)->is_unanswered;
   g_debug ("a call has failed: %s", error->message);
-  /* Only this call has the key with which a publish in doubt can be repeated safely. */
-  if (!self->is_publish || !may_pass ||
-      (self->reports_full && hw_failure_is_bus_full (error) && !self->is_in_doubt))
+  /* Only this call has the key with which a publish in doubt can be repeated safely. Any other call
+   * keeps `retry`, which passes the deadline on to the next publish of its lane. */
+  if (!may_pass || (self->reports_full && hw_failure_is_bus_full (error) && !self->is_in_doubt))
     hw_retry_reset (&self->retry);
-  else if (hw_retry_schedule (&self->retry, error))
+  else if (self->is_publish && hw_retry_schedule (&self->retry, error))
     return;
   if (self->is_in_doubt && (may_pass || hw_failure_is (error, HEADWAY_ERROR_FAILED) ||
                             hw_failure_is (error, HEADWAY_ERROR_NOT_AUTHORIZED)))

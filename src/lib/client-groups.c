@@ -57,7 +57,8 @@ to_jobs (GVariant *result)
  *
  * Creates a consumer group, or updates the `attempts` and `retry-ms` of an existing one. The
  * options are `topics` and `types` (`as`), `from` and `by` (`s`), `ordered` (`b`), and `attempts`
- * and `retry-ms` (`u`). A [class@Headway.Worker] creates its group by itself.
+ * and `retry-ms` (`u`). An empty list counts as not given. A [class@Headway.Worker] creates its
+ * group by itself.
  *
  * Returns: (transfer full): the group, as from [method@Headway.Client.describe_group]
  *

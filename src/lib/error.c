@@ -137,8 +137,7 @@ hw_failure_is_bus_full (const GError *error)
 }
 
 /* headwayd answers every `unavailable` with the same `Retry-After`, for clients without a backoff.
- * A restart takes a fraction of that time, so the header says nothing about this request. Nor does
- * it at a quota such as `max-buses`, which is not freed by waiting. */
+ * A restart takes a fraction of that time, so the header says nothing about this request. */
 GError *
 hw_failure_add_retry (GError *error, gint64 wait_ms)
 {
@@ -146,8 +145,7 @@ hw_failure_add_retry (GError *error, gint64 wait_ms)
   gboolean is_fixed = g_str_equal (failure->name, "Unavailable") &&
                       wait_ms == (gint64) hw_error_table[HW_ERROR_UNAVAILABLE].retry_after_s * 1000;
 
-  if (wait_ms > 0 && failure->retry_ms == 0 && !is_fixed &&
-      (failure->is_overload || error->code != HEADWAY_ERROR_QUOTA_EXCEEDED))
+  if (wait_ms > 0 && failure->retry_ms == 0 && !is_fixed)
     set_retry (failure, (guint64) wait_ms);
   return error;
 }

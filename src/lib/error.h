@@ -33,7 +33,7 @@ GError *hw_failure_new_bad_answer (void);
 
 /* Whether headwayd is away or stops, so that the same request may succeed later. */
 gboolean hw_failure_is_transient (const GError *error);
-/* Whether a queue is full or no connection is free, which holds a publisher back for a while. */
+/* Whether a queue or headwayd is full, which holds a publisher back for a while. */
 gboolean hw_failure_is_bus_full (const GError *error);
 
 /* @error: (nullable). */

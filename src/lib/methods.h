@@ -49,8 +49,8 @@ HwCall *hw_call_set_method (HwCall *call,
 void hw_call_set_body (HwCall *call, const HwField *fields, GVariant *dict);
 
 /* Gives @options, (transfer floating) (nullable), the keys and types of @fields wherever JSON would
- * not show the difference: `ringSize` for `ring-size`, or `t` for `u`. headwayd judges the rest.
- * Returns: (transfer floating). */
+ * not show the difference: `ringSize` for `ring-size`, or `t` for `u`. Drops the empty lists that
+ * JSON refuses. headwayd judges the rest. Returns: (transfer floating). */
 GVariant *hw_options_normalize (const HwField *fields, GVariant *options);
 
 /* A missing member reads as 0, or a floating empty string. */

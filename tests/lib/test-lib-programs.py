@@ -410,6 +410,16 @@ class Patience(Case):
                                   "except Headway.Error as error: print(Headway.Error(error.code).value_nick)")
             self.assertEqual((self.output(program), len(times)), ([code], 1))
 
+    def test_queued_publishes_share_one_deadline_across_other_calls(self):
+        client, times = self.serve(503, lambda: [], "busy")
+        program = self.python(f"client, ends = {client[:-1]}, retry_ms=300), []", "for _ in range(10):",
+                              "    client.publish_async('b', 't', '1', None, lambda *_: ends.append(1))",
+                              "    client.describe_bus_async('b', None, lambda *_: ends.append(1))",
+                              "while len(ends) < 20: GLib.MainContext.default().iteration(True)")
+        self.assertEqual(program.wait_exit(), 0, program.err)
+        # Only the first publish is repeated, after 0.1 s and around its deadline.
+        self.assertIn(len(times), range(20, 25))
+
 
 class FullServer(Case):
     """Other clients hold all the HTTP connections that headwayd allows."""
@@ -451,6 +461,23 @@ class FullServer(Case):
         self.wait(lambda: all(line.pauses for line in lines))
         self.make_room()
         self.assertEqual([(call, program.err) for call, program in zip(calls, programs) if program.wait_exit() != 0], [])
+
+    def test_the_command_work_waits_for_its_first_connection(self):
+        self.run_headway("pub", "b", "t", "7")
+        self.fill()
+        work = self.start(f"--http={self.unix_url}", "work", "b", "g", "--until-empty", "--", "cat")
+        self.wait(lambda: "http-max-connections" in "".join(work.err))
+        self.make_room()
+        self.assertEqual((work.wait_exit(), work.out[0]), (0, "7"))
+
+    def test_a_publisher_over_http_waits_at_other_quotas_too(self):
+        self.configure("max-buses=1\n")
+        self.run_headway("create", "other")
+        line = self.open_line()
+        program = self.python(f"one = Headway.Publisher(client=Headway.Client(uri={line.uri!r}), bus='b')", "one.send('t', 1); one.flush()")
+        self.wait(lambda: line.pauses)
+        self.run_headway("close", "other")
+        self.assertEqual(program.wait_exit(), 0, program.err)
 
     def test_an_ack_waits_for_a_connection(self):
         self.run_headway("pub", "b", "t", "1")

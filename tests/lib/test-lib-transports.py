@@ -449,6 +449,8 @@ def groups(run, client):
     for given in None, None, options(attempts=V("u", 3)), options(ordered=V("b", True)), options(**{"from": V("s", "now")}):
         client.create_group("b", "g", given)
     client.create_group("b", "a.b-c_d", options(topics=V("as", ["x.*"]), types=V("as", ["kind"])))
+    client.create_group("b", "a.b-c_d", options(topics=V("as", [])))
+    client.create_group("b", "g", V("a{sv}", {"(rest)": V("u", 1)}))
     client.list_groups("b")
     for name in "g", "g", "x" * 65, *BAD_NAMES:
         on_group(client, "b", name)
@@ -566,11 +568,6 @@ def quotas(run, client):
     client.publish("c", "a.b", "1")
     client.publish_events("c", [event(retain=True, transient=True)])
     client.schedule("c", event(at=TOMORROW_US))
-    for stop_on_error in False, True:
-        publisher = run.new(Headway.Publisher, bus="c", stop_on_error=stop_on_error)
-        # Either call may be the one that reports the error.
-        publisher.send("a.b", "1", read=lambda _: publisher.target.flush())
-        publisher.look()
     client.create_group("b", "g", None)
     run.new(Headway.Worker, bus="b", group="g").next()
     client.target.close()
@@ -663,7 +660,7 @@ class Transports(unittest.TestCase):
             self.assert_same(*(in_child(play, look_only, uri, unchanged) for uri in uris))
 
     def test_the_limits_on_buses_and_groups_are_not_waited_for(self):
-        self.assertEqual({outcome(result) for method, _, result in record(quotas, HTTP) if method != "Publisher"}, {"quota-exceeded"})
+        self.assertEqual({outcome(result) for _, _, result in record(quotas, HTTP)}, {"quota-exceeded"})
 
     def test_a_worker_waits_only_for_a_bus_that_can_exist(self):
         outcomes = [outcome(result) for method, _, result in record(workers, HTTP) if method == "Worker::closed"]
