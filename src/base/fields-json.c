@@ -79,11 +79,31 @@ read_object (const HwField *fields, const HwJson *json, gboolean is_tuple)
   return read_members (fields, json, is_tuple, &members) ? g_variant_builder_end (&members) : NULL;
 }
 
+/* Only the size of the body limits their number, so they do not get a variant each. */
+static GVariant *
+read_ids (const HwJson *json)
+{
+  g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
+  HwJsonIter iter;
+  HwJson element;
+  guint64 id;
+
+  if (json->type != HW_JSON_ARRAY)
+    return NULL;
+  hw_json_iter_init (&iter, json);
+  while (hw_json_iter_next (&iter, NULL, &element))
+    {
+      if (!hw_json_get_uint (&element, G_MAXUINT64, &id))
+        return NULL;
+      g_array_append_val (ids, id);
+    }
+  return g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, ids->data, ids->len, sizeof id);
+}
+
 static GVariant *
 read_array (const HwField *field, const HwJson *json)
 {
-  const HwField scalar = { .type =
-                             field->type == HW_FIELD_IDS ? HW_FIELD_UINT64 : HW_FIELD_STRING };
+  const HwField scalar = { .type = HW_FIELD_STRING };
   g_autoptr (GString) signature = g_string_new (NULL);
   g_auto (GVariantBuilder) array = { 0 };
   HwJsonIter iter;
@@ -127,8 +147,9 @@ read_value (const HwField *field, const HwJson *json)
       return text != NULL ? g_variant_new_take_string (text) : NULL;
     case HW_FIELD_EVENT:
       return g_variant_new_take_string (g_strndup (json->text, json->length));
-    case HW_FIELD_STRV:
     case HW_FIELD_IDS:
+      return read_ids (json);
+    case HW_FIELD_STRV:
     case HW_FIELD_TUPLES:
     case HW_FIELD_DICTS:
       return read_array (field, json);
@@ -190,6 +211,19 @@ find_member (const HwField *fields, const HwJson *name, GError **error)
   return NULL;
 }
 
+static guint64
+count_elements (const HwJson *array)
+{
+  guint64 n = 0;
+  HwJsonIter iter;
+  HwJson element;
+
+  hw_json_iter_init (&iter, array);
+  while (hw_json_iter_next (&iter, NULL, &element))
+    n++;
+  return n;
+}
+
 /* @value: a string or a list. */
 static gboolean
 is_empty (GVariant *value)
@@ -207,9 +241,14 @@ parse_member (
   GVariant *value;
   guint64 number;
 
+  g_assert (field->type < G_N_ELEMENTS (type_names));
   /* The error has the range even if the number is too large for its type. */
   if (field->type == HW_FIELD_UINT32 && hw_json_get_uint (json, G_MAXUINT64, &number) &&
       !hw_field_check_range (field, name, number, error))
+    return FALSE;
+  /* Converting a long list takes time, and the caller may not even have the permission. */
+  if (field->type == HW_FIELD_STRV && json->type == HW_JSON_ARRAY &&
+      !hw_field_check_range (field, name, count_elements (json), error))
     return FALSE;
   value = read_value (field, json);
   /* This is none of the words, so the error lists them. */
@@ -449,10 +488,6 @@ hw_dict_append_json (GString *json, const HwField *fields, GVariant *dict, gbool
       g_autofree char *name = field == NULL ? hw_name_to_camel_case (key) : NULL;
 
       if (field == NULL && !is_request)
-        continue;
-      /* This means on D-Bus what leaving it out means in JSON. */
-      if (is_request && field != NULL && (field->flags & HW_FIELD_NOT_EMPTY) != 0 &&
-          g_variant_is_of_type (value, G_VARIANT_TYPE_STRING_ARRAY) && is_empty (value))
         continue;
       append_name (json, field != NULL ? hw_field_get_json_name (field) : name);
       append_variant (json, value);

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/names.h"
+#include "base/units.h"
 
 #include <string.h>
 
@@ -114,14 +115,22 @@ hw_field_check_range (const HwField *self, const char *name, guint64 n, GError *
   const char *unit = self->type == HW_FIELD_STRING  ? " bytes"
                      : self->type > HW_FIELD_STRING ? " entries"
                                                     : "";
+  g_autofree char *sizes = NULL;
 
   if (n >= self->minimum && n <= maximum)
     return TRUE;
+  if (hw_unit_from_name (self->key) == HW_UNIT_BYTES && self->minimum > 1)
+    {
+      g_autofree char *from = hw_unit_format (self->minimum, HW_UNIT_BYTES);
+      g_autofree char *to = hw_unit_format (maximum, HW_UNIT_BYTES);
+
+      sizes = g_strdup_printf (" (%s to %s)", from, to);
+    }
   hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) MIN (maximum, G_MAXINT64),
                            "option \"%s\" %s %" G_GUINT64_FORMAT "%s; expected %" G_GUINT64_FORMAT
                            " to %" G_GUINT64_FORMAT "%s",
                            name, *unit != '\0' ? "has" : "is", n, unit, self->minimum, maximum,
-                           unit);
+                           sizes != NULL ? sizes : unit);
   return FALSE;
 }
 
@@ -372,9 +381,11 @@ hw_field_get (const HwField *self, gconstpointer values, const HwEventFormat *ev
         return g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, pointer, n, sizeof (guint64));
       }
     case HW_FIELD_EVENT:
+      g_assert (events != NULL);
       return events->to_variant (MEMBER (HwEvent *, values, self));
     case HW_FIELD_TUPLES:
     case HW_FIELD_DICTS:
+      g_assert (events != NULL);
       return new_array (self, MEMBER (GArray *, values, self), events);
     case HW_FIELD_STRUCT:
     default:
@@ -423,21 +434,18 @@ hw_fields_to_dict (const HwField *fields,
 /* --- Properties ------------------------------------------------------------------------------ */
 
 void
-hw_dict_add_as_properties (GVariant *dict, GVariantBuilder *properties)
+hw_fields_add_properties (const HwField *fields, gconstpointer values, GVariantBuilder *properties)
 {
-  g_autoptr (GVariant) held = g_variant_ref_sink (dict);
-  GVariantIter iter;
-  const char *key;
-  GVariant *value;
+  for (const HwField *at = fields; at->key != NULL; at++)
+    if (at->type == HW_FIELD_STRUCT)
+      hw_fields_add_properties (at->fields, &MEMBER (char, values, at), properties);
+    else
+      {
+        g_autofree char *name = hw_name_to_camel_case (at->key);
 
-  g_variant_iter_init (&iter, held);
-  while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
-    {
-      g_autofree char *name = hw_name_to_camel_case (key);
-
-      *name = g_ascii_toupper (*name);
-      g_variant_builder_add (properties, "{sv}", name, value);
-    }
+        *name = g_ascii_toupper (*name);
+        g_variant_builder_add (properties, "{sv}", name, hw_field_get (at, values, NULL));
+      }
 }
 
 GVariant *

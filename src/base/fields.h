@@ -133,7 +133,8 @@ char *hw_field_quote (const char *text);
 
 /* --- To a GVariant --------------------------------------------------------------------------- */
 
-/* These return (transfer floating). @events: (nullable) if the fields have no event. */
+/* These return (transfer floating). @events: (nullable) unless a field is an event or a list of
+ * structs. */
 
 GVariant *hw_field_get (const HwField *self, gconstpointer values, const HwEventFormat *events);
 GVariant *hw_field_get_default (const HwField *self);
@@ -147,9 +148,11 @@ void hw_field_append_signature (const HwField *self, const char *event_type, GSt
 
 /* --- Properties ------------------------------------------------------------------------------ */
 
-/* Adds each entry of @dict, (transfer floating), under the name of its property. */
-void hw_dict_add_as_properties (GVariant *dict, GVariantBuilder *properties);
-/* The reverse. Returns: (transfer floating). */
+/* Adds a `{sv}` for each field, under the name of its property. */
+void hw_fields_add_properties (const HwField *fields,
+                               gconstpointer values,
+                               GVariantBuilder *properties);
+/* Returns: (transfer floating): the `a{sv}` @properties with the keys of the fields. */
 GVariant *hw_dict_from_properties (GVariant *properties);
 
 G_END_DECLS

@@ -317,7 +317,7 @@ is_dict (const char *name)
   return g_str_equal (name, HW_ARGUMENT_REST) || g_str_equal (name, HW_ARGUMENT_ALL);
 }
 
-/* @except: (nullable): keys to leave out. */
+/* @except: (nullable): the arguments whose fields are left out. */
 static void
 add_entries (GVariantBuilder *to, GVariant *dict, const char *const *except)
 {
@@ -328,8 +328,9 @@ add_entries (GVariantBuilder *to, GVariant *dict, const char *const *except)
   for (; (entry = g_variant_iter_next_value (&iter)) != NULL; g_variant_unref (entry))
     {
       g_autoptr (GVariant) key = g_variant_get_child_value (entry, 0);
+      const char *name = g_variant_get_string (key, NULL);
 
-      if (except == NULL || !g_strv_contains (except, g_variant_get_string (key, NULL)))
+      if (except == NULL || *name == '(' || !g_strv_contains (except, name))
         g_variant_builder_add_value (to, entry);
     }
 }

@@ -93,16 +93,18 @@ hw_cli_bus_append_json (GVariant *bus, GString *json)
                                                  "first-event-time", NULL };
   static const char *const omitted_in_memory[] = { "keep-bytes", "first-event-time", "store-state",
                                                    NULL };
-  g_auto (GVariantDict) members = G_VARIANT_DICT_INIT (bus);
+  GVariantBuilder members = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
   g_autoptr (GVariant) shown = NULL;
+  GVariantIter iter;
+  const char *key;
+  GVariant *value;
 
-  for (const char *const *key = omitted_if_zero; *key != NULL; key++)
-    if (hw_cli_dbus_get_number (bus, *key) == 0)
-      g_variant_dict_remove (&members, *key);
-  for (const char *const *key = omitted_in_memory; *key != NULL; key++)
-    if (has_word (bus, "storage", "memory"))
-      g_variant_dict_remove (&members, *key);
-  shown = g_variant_ref_sink (g_variant_dict_end (&members));
+  g_variant_iter_init (&iter, bus);
+  while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
+    if (!(g_strv_contains (omitted_if_zero, key) && hw_cli_dbus_get_number (bus, key) == 0) &&
+        !(g_strv_contains (omitted_in_memory, key) && has_word (bus, "storage", "memory")))
+      g_variant_builder_add (&members, "{sv}", key, value);
+  shown = g_variant_ref_sink (g_variant_builder_end (&members));
   hw_dict_append_json (json, hw_bus_fields, shown, FALSE);
 }
 

@@ -259,8 +259,7 @@ add_properties (HwDBusObject *object, GVariantBuilder *properties)
 {
   const HwBusInfo info = hw_bus_describe (((BusObject *) object)->bus);
 
-  hw_dict_add_as_properties (hw_fields_to_dict (hw_bus_fields, &info, HW_FIELDS_ALL, NULL),
-                             properties);
+  hw_fields_add_properties (hw_bus_fields, &info, properties);
 }
 
 static void

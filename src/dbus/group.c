@@ -11,10 +11,10 @@
 typedef struct
 {
   HwDBusObject object;
-  HwBus *bus;            /* owned */
-  char *name;            /* owned */
-  GVariant *description; /* owned, NULL until it has been loaded */
-  HwDBusHandler then;    /* waits for that */
+  HwBus *bus;              /* owned */
+  char *name;              /* owned */
+  const HwGroupInfo *info; /* borrowed while `then` runs */
+  HwDBusHandler then;      /* waits for `info` */
 } GroupObject;
 
 static void
@@ -33,11 +33,11 @@ handle_cancel_take (HwDBusCall *call)
 }
 
 static void
-on_loaded (HwDBusCall *call, GVariant *reply)
+on_loaded (HwDBusCall *call, const HwReply *reply)
 {
   GroupObject *self = (GroupObject *) call->object;
 
-  self->description = g_variant_ref (reply);
+  self->info = &reply->group;
   self->then (call);
 }
 
@@ -53,7 +53,7 @@ load (HwDBusCall *call, HwDBusHandler then)
 static void
 add_properties (HwDBusObject *object, GVariantBuilder *properties)
 {
-  hw_dict_add_as_properties (((GroupObject *) object)->description, properties);
+  hw_fields_add_properties (hw_group_fields, ((GroupObject *) object)->info, properties);
 }
 
 static void
@@ -63,7 +63,6 @@ clear (HwDBusObject *object)
 
   g_object_unref (self->bus);
   g_free (self->name);
-  g_clear_pointer (&self->description, g_variant_unref);
 }
 
 static const HwDBusMethod methods[] = {

@@ -61,7 +61,6 @@ answer (Pending *self, HwReply reply)
 {
   static const HwEventFormat tuples = { HW_DBUS_EVENT, event_to_variant };
   const HwOperation *operation = &hw_operations[self->operation];
-  HwDBusReplyFunc func = self->func;
   g_autoptr (GVariant) dict = NULL;
 
   /* No method has the argument `more`; the last page has an empty `next` instead. */
@@ -70,9 +69,7 @@ answer (Pending *self, HwReply reply)
   dict =
     hw_operation_add_paths (self->operation, self->bus->log->name,
                             hw_fields_to_dict (operation->reply, &reply, HW_FIELDS_ALL, &tuples));
-  if (func != NULL)
-    func (pending_free (self), dict);
-  else if (self->operation == HW_OPERATION_TAKE)
+  if (self->operation == HW_OPERATION_TAKE)
     hw_dbus_call_deliver (pending_free (self),
                           hw_arguments_pack (operation->out, NULL, NULL, dict));
   else
@@ -109,9 +106,12 @@ static void
 on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 {
   Pending *self = user_data;
+  HwDBusReplyFunc func = self->func;
 
   if (reply == NULL)
     hw_dbus_call_fail (pending_free (self), g_error_copy (error));
+  else if (func != NULL)
+    func (pending_free (self), reply);
   else if (self->operation != HW_OPERATION_TAKE || !hold_jobs (self, reply))
     answer (self, *reply);
 }

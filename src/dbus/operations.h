@@ -3,6 +3,7 @@
  * reply. */
 #pragma once
 
+#include "base/operations.h"
 #include "dbus/door.h"
 
 G_BEGIN_DECLS
@@ -10,8 +11,8 @@ G_BEGIN_DECLS
 /* Answers @call, (transfer full), now or later. @group: (nullable): of the object path. */
 void hw_dbus_operation_serve (HwDBusCall *call, HwBus *bus, const char *group);
 
-/* @call: (transfer full). @reply: an `a{sv}`. */
-typedef void (*HwDBusReplyFunc) (HwDBusCall *call, GVariant *reply);
+/* @call: (transfer full). */
+typedef void (*HwDBusReplyFunc) (HwDBusCall *call, const HwReply *reply);
 
 /* Runs an operation without fields on behalf of @call, (transfer full). Then it calls @func, or
  * answers the call with the error. */

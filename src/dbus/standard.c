@@ -81,21 +81,22 @@ add_child (GHashTable *children, const char *path, const char *object_path)
 }
 
 static void
-add_groups (GHashTable *children, const char *path, GVariant *listed)
+add_groups (GHashTable *children, const char *path, const GArray *groups)
 {
-  g_autoptr (GVariantIter) groups = NULL;
-  const char *group_path;
-  GVariant *group;
+  g_autofree char *bus = hw_dbus_path_find_bus (path);
 
-  g_variant_lookup (listed, "groups", "aa{sv}", &groups);
-  while (g_variant_iter_loop (groups, "@a{sv}", &group))
-    if (g_variant_lookup (group, "path", "&o", &group_path))
+  for (guint i = 0; i < groups->len; i++)
+    {
+      g_autofree char *group_path =
+        hw_dbus_path_of_group (bus, g_array_index (groups, HwGroupInfo, i).name);
+
       add_child (children, path, group_path);
+    }
 }
 
 /* @listed: (nullable): the groups of the bus at or above the path of @call. */
 static void
-introspect (HwDBusCall *call, GVariant *listed)
+introspect (HwDBusCall *call, const HwReply *listed)
 {
   const char *path = g_dbus_message_get_path (call->message);
   g_autofree char *bus_name = hw_dbus_path_to_bus (path);
@@ -126,7 +127,7 @@ introspect (HwDBusCall *call, GVariant *listed)
     if (hw_dbus_call_may_see (call, object_path))
       add_child (children, path, object_path);
   if (listed != NULL)
-    add_groups (children, path, listed);
+    add_groups (children, path, listed->items);
   names = g_list_sort (g_hash_table_get_keys (children), (GCompareFunc) strcmp);
   for (GList *at = names; at != NULL; at = at->next)
     g_string_append_printf (xml, "  <node name=\"%s\"/>\n", (const char *) at->data);

@@ -17,7 +17,8 @@
   { "delay-ms", HW_FIELD_UINT64, AT (batch.delay_ms), 0, HW_ID_MAX, .json_name = "delayMs" }, \
   { "at", HW_FIELD_UINT64, AT (batch.at_ms), 0, HW_ID_MAX }, \
   { "replace", HW_FIELD_BOOLEAN, AT (batch.replaces) }
-#define KEY  { "key", HW_FIELD_STRING, AT (batch.key), 1, HW_KEY_MAX, "A-Z a-z 0-9 . _ : @ / + = -" }
+#define KEY \
+  { "key", HW_FIELD_STRING, AT (batch.key), 1, HW_KEY_MAX, "A-Z a-z 0-9 . _ : @ / + = -" }
 #define SEED { "seed", HW_FIELD_BOOLEAN, AT (is_seed) }
 
 const HwField hw_publish_fields[] = {

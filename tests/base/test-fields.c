@@ -8,6 +8,8 @@
 
 #include <string.h>
 
+#define EIGHT(text) text text text text text text text text
+
 static GPtrArray *
 parse (const char *text, const HwField *fields, gpointer values, guint64 *given, GError **error)
 {
@@ -64,6 +66,8 @@ test_refusals_name_the_member (void)
     { group, "{\"topics\":[]}", "\"topics\" is empty" },
     { group, "{\"types\":[\"a\"],\"topics\":[\"a\",1]}", "\"topics\" must be an array of strings" },
     { group, "{\"topics\":[\"a\\u0000\"]}", "\"topics\" must be" },
+    /* The length counts before any entry is converted. */
+    { group, "{\"topics\":[" EIGHT (EIGHT ("1,")) "1]}", "\"topics\" has 65 entries" },
     { group, "{\"ordered\":1}", "\"ordered\" must be true or false" },
     { nack, "{\"reason\":\"a\"}", "\"receipts\" is required" },
     { retry, "{\"ids\":[1,-1]}", "\"ids\" must be an array of non-negative integers" },

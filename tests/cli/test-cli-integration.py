@@ -132,6 +132,7 @@ class Commands(Case):
         self.assertEqual(self.run_headway("create", "1-one"), ("", ""))
         self.run_headway("pub", "two.2", "t", "--lines", stdin="a\nb\nc\nd\ne\n")
         info = json.loads(self.run_headway("info", "two.2", "--json")[0])
+        self.assertEqual(list(info)[:2], ["name", "epoch"])
         self.assertEqual((info["firstEventId"], info["lastEventId"], info["subscribers"]), (3, 5, 0))
         self.assertEqual(info["epoch"], made["epoch"])
         self.assertEqual([bus["name"] for bus in json.loads(self.run_headway("buses", "--json")[0])], ["1-one", "two.2"])
