@@ -34,7 +34,11 @@ mapfile -t names <<< "$list"
 status=0
 if [[ $folder == build-test ]]; then
     # Many tests mostly wait.
-    meson test -C "$folder" --print-errorlogs --num-processes $(($(nproc) * 2)) "${names[@]}" || status=$?
+    meson test -C "$folder" --print-errorlogs --num-processes $(($(nproc) * 2)) "${names[@]}" || {
+        status=$?
+        # Meson prints only standard error, and a TAP test explains its failures on standard output.
+        /usr/bin/python3 scripts/count-tests.py "$folder" || true
+    }
     if [[ $1 == --changed ]]; then
         mapfile -t files < <(scripts/list-tests.py "$folder" --changed-files)
         tests/lint/format.py . "${files[@]}" || status=1

@@ -44,8 +44,10 @@ class DBus(Contract):
     def load(self, interface, method):
         """Returns the element and the documentation of a method."""
         text = read(f'org.headway.Headway1.{interface}.xml')
-        return (ElementTree.fromstring(text).find(f'interface/method[@name="{method}"]'),
-                re.search(rf'<!--\s+{method}:\n(.*?)-->', text, re.DOTALL)[1])
+        element = ElementTree.fromstring(text).find(f'interface/method[@name="{method}"]')
+        comment = re.search(rf'<!--\s+{method}:\n(.*?)-->', text, re.DOTALL)
+        self.assertTrue(element is not None and comment, f'data/org.headway.Headway1.{interface}.xml lacks {method} or its comment')
+        return element, comment[1]
 
     def check_keys(self, comment, options, results=()):
         documented = dict(re.findall(r'``([a-z-]+)`` \((\w+)\)', comment))
@@ -147,10 +149,12 @@ class OpenApi(Contract):
     def test_routes(self):
         declared = {(f'/bus/{{bus}}/{each["path"]}'.replace('*', '{group}'), each['method'].lower()): each for each in OPERATIONS}
         roots = {path.split('/')[3] for path, _ in declared}
-        self.assertEqual({(path, method) for path, methods in self.api['paths'].items() for method in methods
-                          if method != 'parameters' and roots & set(path.split('/')[3:4])}, set(declared))
+        described = {(path, method) for path, methods in self.api['paths'].items() for method in methods
+                     if method != 'parameters' and roots & set(path.split('/')[3:4])}
+        self.assertEqual(described - set(declared), set(), 'only data/openapi.json has these routes')
         for (path, method), operation in declared.items():
             with self.subTest(operation['name']):
+                self.assertTrue((path, method) in described, f'data/openapi.json lacks {method} {path}')
                 route = self.api['paths'][path][method]
                 self.check_request(operation['request'],
                                    self.schema_of(route['requestBody']) if operation['has_body'] else self.describe_query(route))

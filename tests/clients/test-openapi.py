@@ -47,7 +47,7 @@ def validate(document, samples=()):
 def source_words():
     """Every word in the server's string literals that could be a segment of a path."""
     words = set()
-    for name in glob.glob(os.path.join(ROOT, 'src', 'http', '*.[ch]')):
+    for name in glob.glob(os.path.join(ROOT, 'src', 'http', '*.[ch]')) + [os.path.join(ROOT, 'src', 'base', 'operations.c')]:
         with open(name, encoding='utf-8') as file:
             for literal in re.findall(r'(?m)^(?!#include).*', file.read()):
                 words.update(word for path in re.findall(r'"([a-z./*{}-]+)"', literal) for word in path.split('/'))

@@ -11,7 +11,6 @@ import tap
 
 # A new file may not join one of these, and one that has left must be removed here.
 KNOWN = [
-    'daemon/credentials.c daemon/preflight.c',
     'dbus/door.c dbus/promise.c',
     'engine/bus-groups.c engine/bus.c',
     'engine/groups/group.c engine/groups/groups.c engine/groups/job.c engine/groups/queue.c engine/groups/quota.c '
