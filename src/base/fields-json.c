@@ -211,25 +211,32 @@ find_member (const HwField *fields, const HwJson *name, GError **error)
   return NULL;
 }
 
-static guint64
-count_elements (const HwJson *array)
+/* Each job has a receipt in such a list, so it gets one allocation and no variants. Its length is
+ * checked first, because the caller may not even have the permission. */
+static gboolean
+parse_strings (const HwField *field, const HwJson *array, gpointer values, GError **error)
 {
   guint64 n = 0;
   HwJsonIter iter;
   HwJson element;
+  char **strings;
+  char *text;
 
   hw_json_iter_init (&iter, array);
   while (hw_json_iter_next (&iter, NULL, &element))
     n++;
-  return n;
-}
-
-/* @value: a string or a list. */
-static gboolean
-is_empty (GVariant *value)
-{
-  return g_variant_is_container (value) ? g_variant_n_children (value) == 0
-                                        : *g_variant_get_string (value, NULL) == '\0';
+  if (n == 0 && (field->flags & HW_FIELD_NOT_EMPTY) != 0)
+    return refuse (field, "is empty; ", "list at least one, or omit it to select all", error);
+  if (!hw_field_check_range (field, hw_field_get_json_name (field), n, error))
+    return FALSE;
+  strings = g_malloc0 ((n + 1) * sizeof *strings + array->length);
+  G_STRUCT_MEMBER (char **, values, field->offset) = strings;
+  text = (char *) (strings + n + 1);
+  for (hw_json_iter_init (&iter, array); hw_json_iter_next (&iter, NULL, &element);
+       text += element.length)
+    if (!hw_json_decode_string (&element, *strings++ = text, NULL))
+      return refuse (field, "must be ", type_names[HW_FIELD_STRV], error);
+  return TRUE;
 }
 
 /* @held: gets the variant that the strings of the member point into. */
@@ -246,10 +253,8 @@ parse_member (
   if (field->type == HW_FIELD_UINT32 && hw_json_get_uint (json, G_MAXUINT64, &number) &&
       !hw_field_check_range (field, name, number, error))
     return FALSE;
-  /* Converting a long list takes time, and the caller may not even have the permission. */
-  if (field->type == HW_FIELD_STRV && json->type == HW_JSON_ARRAY &&
-      !hw_field_check_range (field, name, count_elements (json), error))
-    return FALSE;
+  if (field->type == HW_FIELD_STRV && json->type == HW_JSON_ARRAY)
+    return parse_strings (field, json, values, error);
   value = read_value (field, json);
   /* This is none of the words, so the error lists them. */
   if (value == NULL && field->type == HW_FIELD_WORD)
@@ -257,11 +262,8 @@ parse_member (
   if (value == NULL)
     return refuse (field, "must be ", type_names[field->type], error);
   g_ptr_array_add (held, g_variant_ref_sink (value));
-  if ((field->flags & HW_FIELD_NOT_EMPTY) != 0 && is_empty (value))
-    return refuse (field, "is empty; ",
-                   field->type == HW_FIELD_STRV ? "list at least one, or omit it to select all"
-                                                : "give a value, or omit it for the default",
-                   error);
+  if ((field->flags & HW_FIELD_NOT_EMPTY) != 0 && *g_variant_get_string (value, NULL) == '\0')
+    return refuse (field, "is empty; ", "give a value, or omit it for the default", error);
   return hw_field_set (field, name, value, values, error);
 }
 
@@ -428,7 +430,9 @@ hw_fields_append_members (GString *json,
       hw_fields_append_members (json, at->fields, G_STRUCT_MEMBER_P (values, at->offset), format);
     else if (is_shown (at, values, format))
       {
-        append_name (json, hw_field_get_json_name (at));
+        /* The names in tables need no escaping. */
+        g_string_append (g_string_append_c (separate (json), '"'), hw_field_get_json_name (at));
+        g_string_append_c (g_string_append_c (json, '"'), ':');
         append_value (json, at, values, format);
       }
 }

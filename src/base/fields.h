@@ -17,7 +17,7 @@ typedef enum
   HW_FIELD_UINT64,  /* `t`, guint64 */
   HW_FIELD_WORD,    /* `s`, guint: the index in `words`, so that an enumeration can hold it */
   HW_FIELD_STRING,  /* `s`, const char * (borrowed, nullable), or char[`size`] */
-  HW_FIELD_STRV,    /* `as`, const char ** (nullable): the array is owned, the strings borrowed */
+  HW_FIELD_STRV,    /* `as`, const char ** (nullable): free only the array */
   HW_FIELD_IDS,     /* `at`, GVariant * (owned, nullable) */
 
   /* Only replies have the following types. */
