@@ -441,10 +441,13 @@ hw_fields_add_properties (const HwField *fields, gconstpointer values, GVariantB
       hw_fields_add_properties (at->fields, &MEMBER (char, values, at), properties);
     else
       {
-        g_autofree char *name = hw_name_to_camel_case (at->key);
+        char *name = hw_name_to_camel_case (at->key);
+        GVariant *value = g_variant_new_variant (hw_field_get (at, values, NULL));
 
         *name = g_ascii_toupper (*name);
-        g_variant_builder_add (properties, "{sv}", name, hw_field_get (at, values, NULL));
+        g_variant_builder_add_value (properties,
+                                     g_variant_new_dict_entry (g_variant_new_take_string (name),
+                                                               value));
       }
 }
 
