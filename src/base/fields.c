@@ -5,7 +5,6 @@
 
 #include "base/error.h"
 #include "base/names.h"
-#include "base/units.h"
 
 #include <string.h>
 
@@ -115,22 +114,14 @@ hw_field_check_range (const HwField *self, const char *name, guint64 n, GError *
   const char *unit = self->type == HW_FIELD_STRING  ? " bytes"
                      : self->type > HW_FIELD_STRING ? " entries"
                                                     : "";
-  g_autofree char *sizes = NULL;
 
   if (n >= self->minimum && n <= maximum)
     return TRUE;
-  if (hw_unit_from_name (self->key) == HW_UNIT_BYTES && self->minimum > 1)
-    {
-      g_autofree char *from = hw_unit_format (self->minimum, HW_UNIT_BYTES);
-      g_autofree char *to = hw_unit_format (maximum, HW_UNIT_BYTES);
-
-      sizes = g_strdup_printf (" (%s to %s)", from, to);
-    }
   hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, (gint64) MIN (maximum, G_MAXINT64),
                            "option \"%s\" %s %" G_GUINT64_FORMAT "%s; expected %" G_GUINT64_FORMAT
                            " to %" G_GUINT64_FORMAT "%s",
                            name, *unit != '\0' ? "has" : "is", n, unit, self->minimum, maximum,
-                           sizes != NULL ? sizes : unit);
+                           unit);
   return FALSE;
 }
 

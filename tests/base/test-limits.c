@@ -160,9 +160,8 @@ test_set_names_value_and_range (void)
   g_clear_error (&error);
   g_assert_false (
     hw_bus_options_set (&options, find_spec ("keep-bytes"), 2 * HW_KEEP_BYTES_MAX, &error));
-  g_assert_cmpstr (
-    error->message, ==,
-    "option \"keep-bytes\" is 2199023255552; expected 1048576 to 1099511627776 (1M to 1T)");
+  g_assert_cmpstr (error->message, ==,
+                   "option \"keep-bytes\" is 2199023255552; expected 1048576 to 1099511627776");
 }
 
 static void
