@@ -319,9 +319,28 @@
     </method>
 
     <!--
+        FindScheduled:
+        @options: ``after`` (s) and ``limit`` (u, 1000 by default) as for ListScheduled(). ``state`` (s) is ``waiting``, the default, or ``refused``.
+        @events: As for ListScheduled(), followed by the reason of the refusal and its time in milliseconds since 1970. These are the empty string and 0 for an event that waits.
+        @next: The value of ``after`` for the next page, or the empty string if this is the last.
+        @since: 0.3
+
+        Like ListScheduled(), but can also list the events that were refused when they became due, in the order of their refusal. They are kept for seven days.
+
+        Errors: ``InvalidOption``, ``NotAuthorized``.
+    -->
+    <method name="FindScheduled">
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="events" type="a(ts(tsssxsa{sv})st)" direction="out"/>
+      <arg name="next" type="s" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In0" value="QVariantMap"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.Out0" value="HeadwayFoundScheduledEvents"/>
+    </method>
+
+    <!--
         CancelScheduled:
         @key: The key of the events to cancel.
-        @options: ``all`` (b) cancels every event that ListScheduled() shows; @key must then be empty.
+        @options: ``all`` (b) cancels every event that ListScheduled() shows; @key must then be empty. ``state`` (s, since 0.3) with the value ``refused`` removes refused events instead of waiting ones.
         @count: The number of events cancelled.
         @since: 0.2
 

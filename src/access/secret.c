@@ -4,11 +4,11 @@
 #include "access/secret.h"
 
 #include "base/error.h"
+#include "base/random.h"
 #include "base/text.h"
 
 #include <errno.h>
 #include <string.h>
-#include <sys/random.h>
 
 #define RANDOM_BYTES 32
 
@@ -45,9 +45,7 @@ hw_secret_new_token (void)
   guchar random[RANDOM_BYTES];
   g_autofree char *text = NULL;
 
-  /* The kernel gives up to 256 bytes whole. Only a signal during early boot interrupts it. */
-  while (getrandom (random, sizeof random, 0) < 0)
-    g_assert_cmpint (errno, ==, EINTR);
+  hw_random_fill (random, sizeof random);
   text = encode (random, sizeof random);
   return g_strconcat (HW_TOKEN_PREFIX, text, NULL);
 }

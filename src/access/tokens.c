@@ -8,6 +8,7 @@
 #include "access/secret.h"
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/random.h"
 #include "base/units.h"
 #include "engine/event/topic.h"
 
@@ -37,8 +38,9 @@
 #define SOON_US (2 * G_USEC_PER_SEC)
 #define STEP_MS 100
 
-/* Expiry, lifetime, digest, rights, names of the maker. */
-#define RECORD_TYPE "(xxssas)"
+/* Expiry, lifetime, digest, rights, names of the maker, id. Format 3 lacks the id. */
+#define RECORD_TYPE   "(xxssast)"
+#define RECORD_TYPE_3 "(xxssas)"
 /* Expiry, bus, topics, origin, names of the maker; no names where the token itself has made it. */
 #define TICKET_TYPE "(xsassas)"
 
@@ -508,8 +510,8 @@ save_change (HwTokens *self, Change wanted)
   Change *change = g_memdup2 (&wanted, sizeof wanted);
   Token *token = change->token;
   g_autoptr (GVariant) record = g_variant_ref_sink (
-    g_variant_new ("(xxss^as)", token->expires_us, token->lifetime_us, token->digest, token->rights,
-                   token->standing->issuer->names));
+    g_variant_new ("(xxss^ast)", token->expires_us, token->lifetime_us, token->digest,
+                   token->rights, token->standing->issuer->names, token->standing->token_id));
 
   change->tokens = g_object_ref (self);
   token->is_saving = TRUE;
@@ -558,6 +560,8 @@ hw_tokens_create (HwTokens *self,
   if (check_name (name, &error) &&
       check_length ("the permissions", rights, RIGHTS_LENGTH_MAX, &error))
     token = token_new (name, rights, caller->standing->names, &error);
+  if (token != NULL)
+    hw_random_fill (&token->standing->token_id, sizeof token->standing->token_id);
   if (token != NULL && parse_lifetime (expires, &token->lifetime_us, &error) &&
       hw_engine_check_right (self->engine, caller, token->standing->grant.bus, HW_RIGHT_TOKEN,
                              hw_clock_now (), &error) &&
@@ -618,6 +622,7 @@ hw_tokens_renew (HwTokens *self,
                      (caller->may_all ? old->standing->issuer : caller->standing)->names, NULL);
   g_assert (token != NULL);
   token->lifetime_us = old->lifetime_us;
+  token->standing->token_id = old->standing->token_id;
   issue (self, caller, token, done, user_data);
 }
 
@@ -751,12 +756,16 @@ hw_tokens_prove (HwTokens *self, const char *stub, const char *challenge)
 void
 hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
 {
+  gboolean has_id = g_variant_is_of_type (record, G_VARIANT_TYPE (RECORD_TYPE));
   g_auto (GStrv) maker = NULL;
   const char *rights = NULL;
   Token *token = NULL;
 
-  if (g_variant_is_of_type (record, G_VARIANT_TYPE (RECORD_TYPE)))
-    g_variant_get (record, "(xxs&s^as)", NULL, NULL, NULL, &rights, &maker);
+  if (has_id || g_variant_is_of_type (record, G_VARIANT_TYPE (RECORD_TYPE_3)))
+    {
+      g_variant_get_child (record, 3, "&s", &rights);
+      g_variant_get_child (record, 4, "^as", &maker);
+    }
   if (maker != NULL && maker[0] != NULL && check_name (name, NULL))
     token = token_new (name, rights, maker, NULL);
   if (token == NULL)
@@ -764,8 +773,11 @@ hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
       g_warning ("a stored token is corrupt and is no longer valid");
       return;
     }
-  g_variant_get (record, RECORD_TYPE, &token->expires_us, &token->lifetime_us, &token->digest, NULL,
-                 NULL);
+  g_variant_get_child (record, 0, "x", &token->expires_us);
+  g_variant_get_child (record, 1, "x", &token->lifetime_us);
+  g_variant_get_child (record, 2, "s", &token->digest);
+  if (has_id)
+    g_variant_get_child (record, 5, "t", &token->standing->token_id);
   put (self, token);
 }
 

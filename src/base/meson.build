@@ -13,6 +13,7 @@ base_lib = static_library('headway-base', files(
     'poller.c',
     'position.c',
     'program.c',
+    'random.c',
     'tasks.c',
     'text.c',
     'timers.c',

@@ -161,6 +161,10 @@ static const HwField extend_reply[] = { { "expired", HW_FIELD_STRV, OUT (expired
 #define ALL   { "all", HW_FIELD_BOOLEAN, IN (is_all) }
 #define MORE  { "more", HW_FIELD_BOOLEAN, OUT (has_more) }
 
+#define STATE { "state", HW_FIELD_WORD, IN (state), .words = scheduled_states }
+
+static const char *const scheduled_states[] = { "waiting", "refused", NULL };
+
 static const HwField failed_request[] = {
   { "after", HW_FIELD_UINT64, IN (after_id) },
   LIMIT,
@@ -197,7 +201,7 @@ static const HwField scheduled_request[] = {
 };
 
 static const HwField scheduled_event[] = {
-  { "at", HW_FIELD_UINT64, AT (HwScheduled, position.at_ms) },
+  { "at", HW_FIELD_UINT64, AT (HwScheduled, at_ms) },
   { "key", HW_FIELD_STRING, AT (HwScheduled, key), .flags = HW_FIELD_OMIT_DEFAULT },
   { "event", HW_FIELD_EVENT, AT (HwScheduled, event) },
   { NULL },
@@ -211,7 +215,37 @@ static const HwField scheduled_reply[] = {
   { NULL },
 };
 
-static const HwField cancel_request[] = { { "key", HW_FIELD_STRING, IN (key) }, ALL, { NULL } };
+static const HwField find_request[] = {
+  { "after", HW_FIELD_STRING, IN (after) },
+  LIMIT,
+  STATE,
+  { NULL },
+};
+
+static const HwField found_event[] = {
+  { "at", HW_FIELD_UINT64, AT (HwScheduled, at_ms) },
+  { "key", HW_FIELD_STRING, AT (HwScheduled, key), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "event", HW_FIELD_EVENT, AT (HwScheduled, event) },
+  { "reason", HW_FIELD_STRING, AT (HwScheduled, reason), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "refused-at", HW_FIELD_UINT64, AT (HwScheduled, refused_ms), .json_name = "refusedAt",
+    .flags = HW_FIELD_OMIT_DEFAULT },
+  { NULL },
+};
+
+static const HwField find_reply[] = {
+  { "events", HW_FIELD_TUPLES, OUT (items), .flags = HW_FIELD_REQUIRED, .fields = found_event,
+    .size = sizeof (HwScheduled) },
+  { "next", HW_FIELD_STRING, OUT (next) },
+  MORE,
+  { NULL },
+};
+
+static const HwField cancel_request[] = {
+  { "key", HW_FIELD_STRING, IN (key) },
+  ALL,
+  STATE,
+  { NULL },
+};
 
 static const HwField cancel_reply[] = {
   { "count", HW_FIELD_UINT32, OUT (n_cancelled), .flags = HW_FIELD_REQUIRED },
@@ -228,13 +262,13 @@ const HwOperation hw_operations[HW_N_OPERATIONS] = {
     "GET", "groups/*", none, get_reply, HW_OPERATION_PROPERTIES },
   [HW_OPERATION_PUT_GROUP] = {
     "CreateGroup", { HW_ARGUMENT_GROUP, REST }, { HW_ARGUMENT_PATH, HW_ARGUMENT_ALL },
-    "PUT", "groups/*", hw_group_option_fields, put_reply },
+    "PUT", "groups/*", hw_group_option_fields, put_reply, HW_OPERATION_COMMITS },
   [HW_OPERATION_LIST_GROUPS] = {
     "ListGroups", { NULL }, { "groups" },
     "GET", "groups", none, groups_reply },
   [HW_OPERATION_DELETE_GROUP] = {
     "Delete", { NULL }, { NULL },
-    "DELETE", "groups/*", none, none },
+    "DELETE", "groups/*", none, none, HW_OPERATION_COMMITS },
   [HW_OPERATION_TAKE] = {
     "Take", { REST }, { "jobs", REST },
     "POST", "groups/*/take", take_request, take_reply, HW_OPERATION_LONG_POLL },
@@ -249,13 +283,16 @@ const HwOperation hw_operations[HW_N_OPERATIONS] = {
     "POST", "groups/*/extend", extend_request, extend_reply, HW_OPERATION_SETTLES },
   [HW_OPERATION_LIST_FAILED] = {
     "ListFailed", { "after", "limit" }, { "jobs" },
-    "GET", "groups/*/failed", failed_request, failed_reply },
+    "GET", "groups/*/failed", failed_request, failed_reply, HW_OPERATION_COMMITS },
   [HW_OPERATION_RETRY_FAILED] = {
     "RetryFailed", { "ids", REST }, { "count" },
-    "POST", "groups/*/failed/retry", ids_request, count_reply },
+    "POST", "groups/*/failed/retry", ids_request, count_reply, HW_OPERATION_COMMITS },
   [HW_OPERATION_DISCARD_FAILED] = {
     "DiscardFailed", { "ids", REST }, { "count" },
-    "POST", "groups/*/failed/discard", ids_request, count_reply },
+    "POST", "groups/*/failed/discard", ids_request, count_reply, HW_OPERATION_COMMITS },
+  [HW_OPERATION_FIND_SCHEDULED] = {
+    "FindScheduled", { REST }, { "events", "next" },
+    "GET", "scheduled", find_request, find_reply },
   [HW_OPERATION_LIST_SCHEDULED] = {
     "ListScheduled", { "after", "limit" }, { "events", "next" },
     "GET", "scheduled", scheduled_request, scheduled_reply },

@@ -104,10 +104,17 @@ typedef enum
   HW_OPERATION_LIST_FAILED,
   HW_OPERATION_RETRY_FAILED,
   HW_OPERATION_DISCARD_FAILED,
+  HW_OPERATION_FIND_SCHEDULED, /* serves the HTTP route of the next one too */
   HW_OPERATION_LIST_SCHEDULED,
   HW_OPERATION_CANCEL_SCHEDULED,
   HW_N_OPERATIONS
 } HwOperationId;
+
+typedef enum
+{
+  HW_SCHEDULED_WAITING,
+  HW_SCHEDULED_REFUSED,
+} HwScheduledState;
 
 /* Each operation uses the members that its table names. All strings are borrowed and nullable. */
 typedef struct
@@ -136,6 +143,7 @@ typedef struct
   GVariant *ids;
   const char *key;
   gboolean is_all;
+  guint state; /* HwScheduledState */
 } HwRequest;
 
 typedef struct
@@ -163,8 +171,11 @@ typedef struct
 typedef struct
 {
   HwSchedulePosition position;
-  const char *key; /* nullable */
-  HwEvent *event;  /* has no id */
+  gint64 at_ms;
+  const char *key;    /* nullable */
+  HwEvent *event;     /* has no id */
+  const char *reason; /* nullable: why it was refused */
+  gint64 refused_ms;
 } HwScheduled;
 
 /* Each operation uses the members that its table names. Everything is borrowed. */

@@ -294,7 +294,8 @@ is_idle (HwDaemon *self)
   return (self->service == NULL || hw_dbus_service_is_idle (self->service)) &&
          (self->http == NULL || hw_http_server_is_idle (self->http)) &&
          hw_stream_hub_get_stats (self->hub)->streams == 0 &&
-         self->engine->dispatcher->n_handlers == 0 && hw_engine_count_scheduled (self->engine) == 0;
+         self->engine->dispatcher->n_handlers == 0 &&
+         hw_engine_count_scheduled (self->engine, NULL) == 0;
 }
 
 static void
@@ -419,6 +420,7 @@ open_state (HwDaemon *self, GError **error)
     self->cluster = hw_cluster_new (HW_STORE (self->store));
   self->engine =
     hw_engine_new (HAVE_POSTGRESQL ? HW_STORE (self->cluster) : HW_STORE (self->store));
+  self->engine->budget->own_uid = (guint32) getuid ();
   restore_tokens (self);
   self->journal = hw_journal_new (self->engine);
   self->engine_loop = hw_loop_new (self->engine);

@@ -247,17 +247,6 @@ hw_admission_check_handler (HwEngine *self, const HwCaller *caller, HwBus *bus, 
 }
 
 gboolean
-hw_admission_check_values (
-  HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, GError **error)
-{
-  for (guint i = 0; i < batch->events->len; i++)
-    if (hw_event_is_retained (batch->events->pdata[i]) &&
-        !hw_value_is_removal (batch->events->pdata[i]))
-      return hw_memory_check_values (&self->memory, caller, bus->log, error);
-  return TRUE;
-}
-
-gboolean
 hw_engine_claim_sockets (
   HwEngine *self, const HwCaller *caller, HwClaim *claim, guint n, GError **error)
 {
@@ -343,6 +332,9 @@ check_keep_bytes (HwEngine *self,
                                limit);
       return FALSE;
     }
+  /* State beyond the reservations has a twentieth of the store to itself. */
+  share.all +=
+    self->budget->overdraft - MIN (self->budget->overdraft, self->limits.store_max_bytes / 20);
   g_hash_table_iter_init (&iter, self->entries);
   while (g_hash_table_iter_next (&iter, NULL, &value))
     {
@@ -488,5 +480,6 @@ hw_admission_check_change (
         hw_bus_options_set (&changed, spec, value, NULL);
     }
   return hw_admission_check_bus_options (self, caller, &changed, error) &&
-         check_keep_bytes (self, bus, options, bus->log->creator, caller->may_all, error);
+         check_keep_bytes (self, bus, options, bus->log->creator, caller->may_all, error) &&
+         hw_usage_check_move (&bus->log->usage, options, error);
 }

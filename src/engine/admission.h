@@ -85,10 +85,6 @@ gboolean hw_admission_check_handler (HwEngine *self,
                                      HwBus *bus,
                                      GError **error);
 
-/* A batch that only removes values always passes. */
-gboolean hw_admission_check_values (
-  HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, GError **error);
-
 /* Whether the storage of @options goes with `when-full`, and with consumer groups. */
 gboolean hw_admission_check_queue (const HwBusOptions *options,
                                    gboolean has_groups,

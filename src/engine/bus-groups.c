@@ -63,8 +63,8 @@ hw_bus_is_full (HwBus *self, const HwBatch *batch, GError **error)
 {
   g_autoptr (GError) refusal = NULL;
 
-  if (self->groups == NULL || hw_groups_check_room (self->groups, batch, &refusal) ||
-      refusal->code != HW_ERROR_BUS_FULL)
+  if (self->groups == NULL || hw_groups_is_counting (self->groups) ||
+      hw_groups_check_room (self->groups, batch, &refusal) || refusal->code != HW_ERROR_BUS_FULL)
     return FALSE;
   g_propagate_error (error, g_steal_pointer (&refusal));
   return TRUE;
@@ -82,6 +82,8 @@ hw_bus_resume (HwBus *self, HwInstant now)
 {
   HwEvent *value;
 
+  hw_usage_configure (&self->log->usage, &self->log->options);
+  self->hooks.resumed (self->hooks.data);
   for (guint64 id = 0; (value = hw_values_next (self->log->values, id)) != NULL; id = value->id)
     self->hooks.retained (value, NULL, self->hooks.data);
   if (self->groups != NULL || self->log->options.when_full == HW_WHEN_FULL_REFUSE)

@@ -390,7 +390,7 @@ on_stored (HwBus *self, HwBatch *batch, const GError *error)
   g_autoptr (HwBus) guard = g_object_ref (self);
 
   self->n_unstored--;
-  if (error != NULL || batch->first_id > 0)
+  if (error != NULL || batch->first_id > 0 || batch->is_skipped)
     finish (self, batch, error);
   else
     take_stored (self, batch);
@@ -420,7 +420,10 @@ enqueue (HwBus *self, HwBatch *batch)
         finish (self, batch, error);
       return;
     }
-  g_queue_push_tail (&self->pending, batch);
+  if (hw_batch_skip_if_unwanted (batch, self->log))
+    finish (self, batch, NULL);
+  else
+    g_queue_push_tail (&self->pending, batch);
 }
 
 static gboolean
@@ -524,6 +527,7 @@ on_changed (const GError *error, gpointer user_data)
   g_autoptr (GError) closed = hw_bus_new_closed_error (self, " is closed");
   HwBatch *batch;
 
+  hw_usage_configure (&self->log->usage, self->is_closed ? NULL : &self->log->options);
   configure_groups (self, &self->log->options);
   shrink_ring (self->log);
   while ((batch = g_queue_pop_head (&change->held)) != NULL)

@@ -34,6 +34,7 @@ typedef struct
   void (*retained) (HwEvent *event, HwPresence *presence, gpointer data);
   /* For the records that the engine keeps with the bus. FALSE: that is not one of them. */
   gboolean (*load) (const char *name, const char *text, gpointer data);
+  void (*resumed) (gpointer data); /* all records have been loaded */
   void (*save) (HwRecordFunc put, gpointer user_data, gpointer data);
   gpointer data; /* borrowed */
 } HwBusHooks;

@@ -46,6 +46,7 @@ struct _HwEngine
   HwSecurityMonitor *security; /* owned: for refusals that no verb can see, such as a wrong token */
   HwDispatcher *dispatcher;    /* owned */
   HwRights rights;
+  HwBudget *budget; /* owned */
   HwMemory memory;
   HwTasks tasks; /* call hw_engine_run() at its deadline */
   /* Nullable: returns (transfer none) (nullable) the standing that a named token has now. */

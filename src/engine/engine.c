@@ -47,7 +47,6 @@ check_batch (HwEngine *self,
              GError **error)
 {
   if (!hw_admission_check_batch (self, caller, bus->log->name, batch, error) ||
-      (batch->has_values && !hw_admission_check_values (self, caller, bus, batch, error)) ||
       (G_UNLIKELY (hw_batch_is_timed (batch)) && !hw_timed_check (bus, batch, now, error)))
     return FALSE;
   hw_metrics_add (self->metrics, hw_metric_decisions (HW_VERB_PUBLISH, TRUE), 1);
@@ -60,6 +59,9 @@ submit (HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwIn
   GError *error = NULL;
 
   bus->last_used_us = now.monotonic_us;
+  batch->account = hw_caller_get_account (caller);
+  if (G_UNLIKELY (batch->restores))
+    batch->is_wanted = hw_timed_is_restore_wanted;
   if (batch->key != NULL &&
       !hw_keys_claim (bus->log->keys, batch, self->limits.key_seconds, now, &error))
     {
@@ -88,8 +90,14 @@ hw_engine_publish (
       refuse_batch (self, caller, bus, batch, error, now);
     }
   else if (G_UNLIKELY (batch->at_ms != 0))
-    hw_schedule_add (hw_timed_ensure_schedule (bus->hooks.data), caller, batch, now);
-  else if (G_LIKELY (!batch->restores) || !hw_timed_skip_restore (bus, batch))
+    {
+      hw_registry_spend_memory (self, batch->weight, now);
+      hw_schedule_add (hw_timed_ensure_schedule (bus->hooks.data), caller, batch, now);
+    }
+  /* A needless restore neither reaches the handlers nor needs room. */
+  else if (G_UNLIKELY (batch->restores) && !hw_timed_is_restore_wanted (batch, bus->log))
+    hw_batch_finish (batch, NULL);
+  else
     submit (self, caller, bus, batch, now);
 }
 
@@ -339,13 +347,16 @@ hw_engine_set_snapshot (HwEngine *self,
                         HwInstant now,
                         GError **error)
 {
-  gboolean grows = length > bus->log->snapshot_json.length;
+  HwUsage *usage = &bus->log->usage;
+  HwCost growth = hw_cost_subtract (hw_measure_snapshot (length),
+                                    hw_measure_snapshot (bus->log->snapshot_json.length));
   GError *refusal = NULL;
 
   if (!hw_engine_check_right (self, caller, bus->log->name, HW_RIGHT_SNAPSHOT, now, error) ||
       !check_open (bus, error))
     return FALSE;
-  if ((grows && !hw_memory_check_values (&self->memory, caller, bus->log, &refusal)) ||
+  if (!hw_usage_check (usage, caller->may_all ? caller->uid : usage->creator, growth,
+                       HW_PRIORITY_NORMAL, &refusal) ||
       !hw_log_set_snapshot (bus->log, text, length, self->limits.event_max_bytes, &refusal))
     {
       refuse (self, caller, bus, refusal, now, error);
@@ -470,6 +481,8 @@ hw_engine_finalize (GObject *object)
   hw_rate_limiter_free (self->limiter);
   g_rc_box_release (self->pieces);
   hw_memory_clear (&self->memory);
+  self->budget->limits = NULL;
+  hw_budget_unref (self->budget);
   hw_tasks_clear (&self->tasks);
   hw_holders_unref (self->holders);
   hw_ledger_unref (self->sockets);
@@ -509,7 +522,8 @@ find_token (HwEngine *engine, const char *name)
 static void
 hw_engine_init (HwEngine *self)
 {
-  static const HwScheduleHost schedule_host = { find_token, get_backlog_wait_us, publish_due };
+  static const HwScheduleHost schedule_host = { find_token, get_backlog_wait_us, hw_engine_has_pre,
+                                                publish_due };
 
   self->schedule_host = &schedule_host;
   hw_limits_init (&self->limits);
@@ -522,8 +536,9 @@ hw_engine_init (HwEngine *self)
   hw_registry_init (self);
   self->holders = hw_holders_new ();
   self->sockets = hw_ledger_new ();
-  self->memory =
-    (HwMemory){ &self->limits, self->principals, self->holders, self->metrics, self->security };
+  self->budget = hw_budget_new (&self->limits);
+  self->memory = (HwMemory){ &self->limits, self->budget,  self->principals,
+                             self->holders, self->metrics, self->security };
   hw_memory_init (&self->memory);
   self->tasks = (HwTasks){ .changed = on_deadline_changed, .data = self };
 }

@@ -26,8 +26,8 @@ void hw_engine_publish (
  * publishers that wait instead of being refused (decision 13). */
 gint64 hw_engine_get_wait_us (
   HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, HwInstant now);
-/* The scheduled events of all buses. */
-guint hw_engine_count_scheduled (HwEngine *self);
+/* The scheduled events that wait on all buses. @token: (nullable): only those of that token. */
+guint hw_engine_count_scheduled (HwEngine *self, const HwStanding *token);
 /* Whether handlers of phase `pre` may have to decide about events of @bus. */
 gboolean hw_engine_has_pre (HwEngine *self, HwBus *bus);
 /* FALSE: a batch of this size is over a second of some rate, and never passes. */

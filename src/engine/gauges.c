@@ -50,15 +50,19 @@ collect_bus (HwMetrics *metrics, HwBus *bus, HwInstant now)
 }
 
 guint
-hw_engine_count_scheduled (HwEngine *self)
+hw_engine_count_scheduled (HwEngine *self, const HwStanding *token)
 {
+  g_autofree char *identity = token != NULL ? hw_standing_dup_token_identity (token) : NULL;
   GHashTableIter iter;
   gpointer entry;
   guint n = 0;
 
   g_hash_table_iter_init (&iter, self->entries);
   while (g_hash_table_iter_next (&iter, NULL, &entry))
-    n += hw_schedule_count (((HwBusEntry *) entry)->schedule);
+    if (token == NULL)
+      n += hw_schedule_count (((HwBusEntry *) entry)->schedule, FALSE);
+    else if (identity != NULL)
+      n += hw_schedule_count_of_token (((HwBusEntry *) entry)->schedule, identity);
   return n;
 }
 
@@ -79,7 +83,7 @@ hw_engine_collect (HwEngine *self)
   g_hash_table_iter_init (&iter, self->entries);
   while (g_hash_table_iter_next (&iter, NULL, &entry))
     collect_bus (metrics, ((HwBusEntry *) entry)->bus, self->tasks.now);
-  hw_metrics_set (metrics, HW_METRIC_SCHEDULED, hw_engine_count_scheduled (self));
+  hw_metrics_set (metrics, HW_METRIC_SCHEDULED, hw_engine_count_scheduled (self, NULL));
   hw_metrics_set (metrics, HW_METRIC_BUSES, hw_engine_count_buses (self));
   hw_metrics_set (metrics, HW_METRIC_PRINCIPALS, g_hash_table_size (self->principals->principals));
   hw_metrics_set (metrics, HW_METRIC_QUOTA_KEYS + HW_QUOTA_LEVEL_PRINCIPAL,

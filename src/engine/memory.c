@@ -18,6 +18,10 @@
 #define STEPS_MAX 256
 #define STEP_PART 64
 
+/* This part of the limit is kept free for the budget, so that a daemon full of history still takes
+ * jobs and scheduled events. */
+#define BUDGET_PART 8
+
 /* Free pages go back to the kernel whenever so many bytes have been shed. */
 #define TRIM_BYTES (16 * 1024 * 1024)
 
@@ -51,14 +55,12 @@ void
 hw_memory_init (HwMemory *self)
 {
   self->bodies = hw_ledger_new ();
-  self->values = hw_ledger_new ();
 }
 
 void
 hw_memory_clear (HwMemory *self)
 {
   g_clear_pointer (&self->bodies, hw_ledger_unref);
-  g_clear_pointer (&self->values, hw_ledger_unref);
 }
 
 /* --- Counting -------------------------------------------------------------------------------- */
@@ -94,12 +96,6 @@ holdings_clear (Holdings *self)
   hw_ledger_unref (self->sums);
 }
 
-static guint32
-get_account (const HwLog *log)
-{
-  return log->creator & ~HW_CREATOR_WITHOUT_RIGHTS;
-}
-
 static guint64
 measure_events (const HwRing *ring)
 {
@@ -131,17 +127,16 @@ drop_oldest (HwBus *bus)
   return hw_log_drop_oldest (bus->log) || (bus->groups != NULL && hw_groups_shed (bus->groups));
 }
 
-/* Returns: bytes of the events that neither a ring nor a value explains. */
+/* Returns: bytes of the events that neither a ring nor the budget explains. */
 static guint64
 count_buses (HwMemory *self, Census *census, GPtrArray *buses)
 {
   /* Small rings are left alone. Together they have at most a quarter of the limit. */
   guint64 small = self->limits->memory_max_bytes / 4 / MAX (buses->len, 1);
   guint64 rest = self->principals->event_bytes;
-  guint64 in_values = 0;
+  guint64 in_budget = (guint64) self->budget->event_bytes;
+  guint64 in_values = 0, shared;
 
-  hw_ledger_unref (self->values);
-  self->values = hw_ledger_new ();
   for (guint i = 0; i < buses->len; i++)
     {
       const HwLog *log = ((HwBus *) buses->pdata[i])->log;
@@ -149,18 +144,22 @@ count_buses (HwMemory *self, Census *census, GPtrArray *buses)
       guint64 tables, events;
 
       hw_values_measure (log->values, &tables, &events);
-      tables += log->snapshot_json.length;
-      hw_ledger_add (self->values, get_account (log), (gssize) (tables + events));
-      census->bytes[HW_MEMORY_VALUES] += tables;
+      census->bytes[HW_MEMORY_VALUES] += tables + events + log->snapshot_json.length;
       census->bytes[HW_MEMORY_RINGS] += ring;
       rest -= MIN (rest, measure_events (&log->ring) + measure_copies (buses->pdata[i]));
       in_values += events;
       if (ring > small)
-        holdings_add (&census->rings, buses->pdata[i], get_account (log), ring - small);
+        holdings_add (&census->rings, buses->pdata[i], log->usage.creator, ring - small);
     }
-  /* A value may still be in its ring, and counts there. */
-  census->bytes[HW_MEMORY_VALUES] += MIN (rest, in_values);
-  return rest - MIN (rest, in_values);
+  census->bytes[HW_MEMORY_STATE] =
+    self->budget->memory->total -
+    MIN (self->budget->memory->total, census->bytes[HW_MEMORY_VALUES]);
+  /* A value or a job in flight may still be in its ring, and counts there. */
+  shared = in_budget - MIN (rest, in_budget);
+  census->bytes[HW_MEMORY_VALUES] -= MIN (shared, in_values);
+  census->bytes[HW_MEMORY_STATE] -=
+    MIN (census->bytes[HW_MEMORY_STATE], shared - MIN (shared, in_values));
+  return rest - MIN (rest, in_budget);
 }
 
 /* Returns: bytes that the end of @object might free. @nodes: grows by the bytes of its lists. */
@@ -303,20 +302,28 @@ shed_queue (HwMemory *self, Holdings *queues, guint32 account, HwInstant now)
 static void
 shed (HwMemory *self, Census *census, guint64 excess, HwInstant now)
 {
+  const HwBudget *budget = self->budget;
+  /* Whoever has made the budget grow pays for that with history of its own. */
+  guint64 debt = budget->memory->total - MIN (budget->memory->total, self->budget_bytes);
+
   for (guint step = 0; step < STEPS_MAX && excess > 0; step++)
     {
       guint32 of_rings = 0, of_queues = 0;
       gsize in_rings = find_heaviest (&census->rings, &of_rings);
       gsize in_queues = find_heaviest (&census->queues, &of_queues);
+      gboolean is_debt = debt > 0 && hw_ledger_get (census->rings.sums, budget->debtor) > 0;
       /* The end of a reader is worse than a gap, so small queues are left alone too. */
-      gboolean is_queue = in_queues > MAX (in_rings, self->limits->memory_max_bytes / 16);
+      gboolean is_queue =
+        !is_debt && in_queues > MAX (in_rings, self->limits->memory_max_bytes / 16);
       guint64 *bytes = &census->bytes[is_queue ? HW_MEMORY_QUEUES : HW_MEMORY_RINGS];
       guint64 freed;
 
       if (!is_queue && in_rings == 0)
         return;
       freed = is_queue ? shed_queue (self, &census->queues, of_queues, now)
-                       : shed_ring (self, &census->rings, of_rings, excess, now);
+                       : shed_ring (self, &census->rings, is_debt ? budget->debtor : of_rings,
+                                    excess, now);
+      debt -= MIN (debt, freed);
       hw_metrics_add (self->metrics, HW_METRIC_MEMORY_SHED_BYTES, (gint64) freed);
       *bytes -= MIN (*bytes, freed);
       self->untrimmed += freed;
@@ -336,46 +343,44 @@ trim (HwMemory *self)
 #endif
 }
 
+/* Returns: the memory that the budget cannot have. The credit counts envelopes, and the smallest
+ * events take twice as much. */
+static guint64
+sum_up_others (const HwMemory *self, const Census *census)
+{
+  return 2 * (guint64) self->credit + census->bytes[HW_MEMORY_RINGS] +
+         census->bytes[HW_MEMORY_QUEUES] + census->bytes[HW_MEMORY_BODIES];
+}
+
 void
 hw_memory_shed (HwMemory *self, GPtrArray *buses, HwInstant now)
 {
   Census census = { holdings_new (),
                     holdings_new (),
                     { [HW_MEMORY_BODIES] = self->bodies->total } };
+  HwBudget *budget = self->budget;
   guint64 max = self->limits->memory_max_bytes;
   guint64 needed;
 
   self->credit = (gint64) CLAMP (max / CREDIT_PART, CREDIT_MIN, CREDIT_MAX);
   count_queues (self, &census, count_buses (self, &census, buses));
-  /* The credit counts envelopes, and the smallest events take twice as much. */
-  needed = 2 * (guint64) self->credit;
-  for (guint kind = 0; kind < HW_N_MEMORY_KINDS; kind++)
-    needed += census.bytes[kind];
+  needed = sum_up_others (self, &census) +
+           MAX (census.bytes[HW_MEMORY_VALUES] + census.bytes[HW_MEMORY_STATE], max / BUDGET_PART);
   if (needed > max)
     shed (self, &census, needed - max, now);
   for (guint kind = 0; kind < HW_N_MEMORY_KINDS; kind++)
     hw_metrics_set (self->metrics, HW_METRIC_MEMORY_BYTES + kind, (gint64) census.bytes[kind]);
+  self->budget_bytes = budget->memory->total;
+  budget->memory_left = max - MIN (max, sum_up_others (self, &census));
+  budget->debtor = HW_UID_NOBODY;
+  hw_ledger_unref (budget->history);
+  budget->history = g_rc_box_acquire (census.rings.sums);
   holdings_clear (&census.rings);
   holdings_clear (&census.queues);
   trim (self);
 }
 
 /* --- Memory that nothing sheds --------------------------------------------------------------- */
-
-gboolean
-hw_memory_check_values (HwMemory *self, const HwCaller *caller, const HwLog *log, GError **error)
-{
-  /* The numbers are those of the last count, so a share may be exceeded by one credit. */
-  const HwShare share = {
-    .what = "bytes of retained values and snapshots",
-    .setting = "the 50% of memory-max-bytes available for them",
-    .max = self->limits->memory_max_bytes / 2,
-    .all = self->values->total,
-    .own = hw_ledger_get (self->values, get_account (log)),
-  };
-
-  return hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, error);
-}
 
 gboolean
 hw_memory_claim_body (HwMemory *self, const HwCaller *caller, HwClaim *claim, gsize bytes)

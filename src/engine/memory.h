@@ -2,7 +2,7 @@
 #pragma once
 
 #include "engine/holders.h"
-#include "engine/limits/shares.h"
+#include "engine/limits/budget.h"
 
 G_BEGIN_DECLS
 
@@ -15,15 +15,16 @@ G_BEGIN_DECLS
  */
 typedef struct
 {
-  const HwLimits *limits;       /* borrowed, as the next four are */
+  const HwLimits *limits; /* borrowed, as the next five are */
+  HwBudget *budget;
   HwPrincipalTable *principals; /* has the bytes of all events */
   HwHolders *holders;
   HwMetrics *metrics;
   HwSecurityMonitor *security;
-  HwLedger *bodies;  /* owned: bytes of bodies and lines that are coming in */
-  HwLedger *values;  /* owned: bytes of values and snapshots, by the creator of their bus */
-  gint64 credit;     /* bytes that may be published before the next hw_memory_shed() */
-  guint64 untrimmed; /* bytes shed since free pages last went back to the kernel */
+  HwLedger *bodies;   /* owned: bytes of bodies and lines that are coming in */
+  gsize budget_bytes; /* of the budget at the last count */
+  gint64 credit;      /* bytes that may be published before the next hw_memory_shed() */
+  guint64 untrimmed;  /* bytes shed since free pages last went back to the kernel */
 } HwMemory;
 
 /* Precondition: the borrowed members are set. */
@@ -33,13 +34,6 @@ void hw_memory_clear (HwMemory *self);
 /* Counts, and takes from the account that holds most while there is too much. Brings the gauges up
  * to date. @buses: of HwBus: all. */
 void hw_memory_shed (HwMemory *self, GPtrArray *buses, HwInstant now);
-
-/* Whether @log may keep further values or a larger snapshot, which nothing sheds. FALSE with
- * QUOTA_EXCEEDED. */
-gboolean hw_memory_check_values (HwMemory *self,
-                                 const HwCaller *caller,
-                                 const HwLog *log,
-                                 GError **error);
 
 /* Makes @claim one of @bytes of a body. FALSE: the bodies of @caller, or all, have too many. */
 gboolean hw_memory_claim_body (HwMemory *self, const HwCaller *caller, HwClaim *claim, gsize bytes);

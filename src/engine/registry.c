@@ -12,6 +12,8 @@
 /* Publishes and new buses wait so long for ids (decision 4). */
 #define IDS_WAIT_US (5 * G_USEC_PER_SEC)
 
+#define EXPIRED_KEYS_PER_TICK 256
+
 /* A call of hw_engine_create() or hw_engine_ensure(). */
 typedef struct
 {
@@ -79,6 +81,10 @@ on_bus_closed (HwBus *bus, gpointer data)
   HwEngine *self = entry->engine;
 
   set_state (entry, HW_BUS_ENTRY_DRAINING);
+  if (!bus->is_stopping)
+    hw_usage_configure (&bus->log->usage, NULL);
+  else if (entry->schedule != NULL)
+    hw_schedule_stop (entry->schedule);
   if (self->store != NULL && !self->is_shut_down)
     hw_store_forget (self->store, bus->log);
   hw_dispatcher_close_bus (self->dispatcher, bus, (HwInstant){ .monotonic_us = self->now_us });
@@ -114,6 +120,12 @@ on_next_number (gpointer data)
   return ++((HwBusEntry *) data)->engine->last_number;
 }
 
+static gboolean
+is_reserved (const char *name)
+{
+  return strcmp (name, HW_RESERVED_BUS) == 0;
+}
+
 /* Adds @bus, (transfer full), which nobody has made yet. */
 static HwBusEntry *
 add_entry (HwEngine *self, HwBus *bus)
@@ -137,6 +149,9 @@ add_entry (HwEngine *self, HwBus *bus)
   entry->waiters = g_array_new (FALSE, FALSE, sizeof (Waiter));
   g_rc_box_release (bus->log->pieces);
   bus->log->pieces = g_rc_box_acquire (self->pieces);
+  hw_usage_clear (&bus->log->usage);
+  /* Looking at the numbers must not change them. */
+  hw_usage_init (&bus->log->usage, is_reserved (bus->log->name) ? NULL : self->budget);
   bus->limits = &self->limits;
   bus->tasks = &self->tasks;
   bus->metrics = hw_metrics_ref (self->metrics);
@@ -146,12 +161,6 @@ add_entry (HwEngine *self, HwBus *bus)
 }
 
 /* --- Buses ---------------------------------------------------------------------------------- */
-
-static gboolean
-is_reserved (const char *name)
-{
-  return strcmp (name, HW_RESERVED_BUS) == 0;
-}
 
 static gboolean
 check_not_reserved (const char *name, GError **error)
@@ -372,7 +381,7 @@ create (HwBusEntry *entry, HwInstant now, const Waiter *waiter)
   self->now_us = now.monotonic_us;
   set_state (entry, HW_BUS_ENTRY_OPENING);
   log->options = waiter->options;
-  log->creator = waiter->uid;
+  hw_log_set_creator (log, waiter->uid);
   entry->bus->last_used_us = now.monotonic_us;
   g_array_append_val (entry->waiters, *waiter);
   if (self->store == NULL)
@@ -489,10 +498,10 @@ hw_engine_restore (HwEngine *self,
     hw_bus_new (name, epoch != NULL ? epoch : new_epoch, last_id, options, self->principals);
 
   self->now_us = now.monotonic_us;
-  bus->log->creator = creator;
   bus->last_used_us = now.monotonic_us;
   self->tasks.now = now;
   set_state (add_entry (self, bus), HW_BUS_ENTRY_OPEN);
+  hw_log_set_creator (bus->log, creator);
   if (self->store != NULL)
     hw_log_set_store (bus->log, self->store, granted_id);
   hw_engine_emit (self, HW_ENGINE_BUS_ADDED, bus);
@@ -608,8 +617,7 @@ is_in_use (HwEngine *self, HwBus *bus)
   guint n_groups;
 
   hw_bus_get_groups (bus, &n_groups);
-  return bus->n_subscribers > 0 || n_groups > 0 ||
-         hw_schedule_count (((HwBusEntry *) bus->hooks.data)->schedule) > 0 ||
+  return bus->n_subscribers > 0 || n_groups > 0 || hw_timed_has_events (bus->hooks.data) ||
          bus->change != NULL || has_handlers (self, bus);
 }
 
@@ -675,6 +683,7 @@ tick_entry (HwEngine *self, HwBusEntry *entry, HwInstant now, gint64 drain_windo
   gint64 since_us = entry->state == HW_BUS_ENTRY_OPENING ? entry->since_us : waiting_us;
 
   hw_log_expire (entry->bus->log, now);
+  hw_keys_expire (entry->bus->log->keys, EXPIRED_KEYS_PER_TICK, self->limits.key_seconds, now);
   if (entry->bus->groups != NULL && !entry->bus->is_closed)
     hw_groups_tick (entry->bus->groups, now);
   if (entry->state == HW_BUS_ENTRY_DRAINING)

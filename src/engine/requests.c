@@ -355,18 +355,18 @@ resolve_failed (Call *self, GError **error)
 
 /* --- Scheduled events ------------------------------------------------------------------------ */
 
-/* A caller sees the events of its own account, or all with the permission to manage the bus. @own:
- * (out). @account: (out) (nullable): @own, or NULL for all. Returns: (transfer none) (nullable). */
+/* A caller sees its own events, or all with the permission to manage the bus. @own: (out). @owner:
+ * (out) (nullable): @own, or NULL for all. Returns: (transfer none) (nullable). */
 static HwSchedule *
-find_schedule (Call *self, guint32 *own, const guint32 **account, GError **error)
+find_schedule (Call *self, HwOwner *own, const HwOwner **owner, GError **error)
 {
   const HwLog *log = self->bus->log;
   const HwReach *reach =
     hw_rights_ask (&self->engine->rights, self->caller, HW_VERB_MANAGE, log->name, log->creator);
 
-  *own = hw_caller_get_account (self->caller);
-  *account = reach->is_all ? NULL : own;
-  if (*account != NULL && !check_right (self, HW_RIGHT_PUBLISH, error))
+  *own = hw_owner_of_caller (self->caller);
+  *owner = reach->is_all ? NULL : own;
+  if (*owner != NULL && !check_right (self, HW_RIGHT_PUBLISH, error))
     return NULL;
   return hw_timed_ensure_schedule (self->bus->hooks.data);
 }
@@ -391,16 +391,16 @@ list_scheduled (Call *self, GError **error)
   g_autoptr (GArray) items = NULL;
   g_autofree char *next = NULL;
   HwSchedulePosition position;
-  const guint32 *account;
+  g_auto (HwOwner) own = { 0 };
+  const HwOwner *owner;
   HwSchedule *schedule;
   HwReply result = { 0 };
-  guint32 own;
 
   if (!parse_position (self->request->after, &position, error) ||
-      (schedule = find_schedule (self, &own, &account, error)) == NULL)
+      (schedule = find_schedule (self, &own, &owner, error)) == NULL)
     return FALSE;
   result.items = items =
-    hw_schedule_list (schedule, account, position, self->request->limit, &result.has_more);
+    hw_schedule_list (schedule, owner, self->request, position, &result.has_more);
   if (items->len > 0)
     position = g_array_index (items, HwScheduled, items->len - 1).position;
   result.next = next =
@@ -413,16 +413,17 @@ static gboolean
 cancel_scheduled (Call *self, GError **error)
 {
   const char *key = self->request->key;
-  const guint32 *account;
+  g_auto (HwOwner) own = { 0 };
+  const HwOwner *owner;
   HwSchedule *schedule;
-  guint32 own;
 
   if (self->request->is_all == (key != NULL))
     return refuse ("expected either a \"key\" or \"all\"", error);
   if ((key != NULL && !hw_key_check (key, error)) ||
-      (schedule = find_schedule (self, &own, &account, error)) == NULL)
+      (schedule = find_schedule (self, &own, &owner, error)) == NULL)
     return FALSE;
-  hw_schedule_cancel (schedule, account, key, self->reply_to->func, self->reply_to->user_data);
+  hw_schedule_cancel (schedule, owner, self->request, self->reply_to->func,
+                      self->reply_to->user_data);
   return TRUE;
 }
 
@@ -440,6 +441,7 @@ static const Handler handlers[HW_N_OPERATIONS] = {
   [HW_OPERATION_LIST_FAILED] = list_failed,
   [HW_OPERATION_RETRY_FAILED] = resolve_failed,
   [HW_OPERATION_DISCARD_FAILED] = resolve_failed,
+  [HW_OPERATION_FIND_SCHEDULED] = list_scheduled,
   [HW_OPERATION_LIST_SCHEDULED] = list_scheduled,
   [HW_OPERATION_CANCEL_SCHEDULED] = cancel_scheduled,
 };

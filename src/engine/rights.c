@@ -105,6 +105,67 @@ hw_caller_get_account (const HwCaller *self)
            : self->uid;
 }
 
+/* --- Owners ---------------------------------------------------------------------------------- */
+
+char *
+hw_standing_dup_token_identity (const HwStanding *self)
+{
+  while (self->proof != HW_PROOF_TOKEN && self->issuer != NULL)
+    self = self->issuer;
+  if (!g_str_has_prefix (self->names[0], HW_TOKEN_NAME_PREFIX))
+    return NULL;
+  if (self->token_id == 0)
+    return g_strdup (self->names[0]);
+  return g_strdup_printf ("%s/%" G_GINT64_MODIFIER "x", self->names[0], self->token_id);
+}
+
+char *
+hw_token_identity_dup_name (const char *identity)
+{
+  if (!g_str_has_prefix (identity, HW_TOKEN_NAME_PREFIX))
+    return NULL;
+  identity += strlen (HW_TOKEN_NAME_PREFIX);
+  return g_strndup (identity, strcspn (identity, "/"));
+}
+
+HwOwner
+hw_owner_of_caller (const HwCaller *caller)
+{
+  g_autofree char *name =
+    caller->standing != NULL ? hw_standing_dup_token_identity (caller->standing) : NULL;
+
+  if (name == NULL && !caller->may_all && hw_caller_is_sandboxed (caller))
+    name = g_strdup_printf ("uid:%u %s", caller->uid, caller->standing->names[0]);
+  else if (name == NULL)
+    name = g_strdup_printf ("uid:%u", caller->uid);
+  return (HwOwner){ hw_caller_get_account (caller), g_ref_string_new_intern (name) };
+}
+
+HwOwner
+hw_owner_copy (const HwOwner *self)
+{
+  return (HwOwner){ self->account, self->name != NULL ? g_ref_string_acquire (self->name) : NULL };
+}
+
+void
+hw_owner_clear (HwOwner *self)
+{
+  g_clear_pointer (&self->name, g_ref_string_release);
+}
+
+gboolean
+hw_owner_matches (const HwOwner *self, const HwOwner *caller)
+{
+  /* The account of a token follows from its name, so a later token of that name has it too. */
+  gboolean is_later_token = caller->account >= HW_ACCOUNT_OF_NAMES &&
+                            g_str_has_prefix (caller->name, HW_TOKEN_NAME_PREFIX) &&
+                            strchr (caller->name, '/') != NULL;
+
+  if (self->name != NULL)
+    return self->name == caller->name;
+  return self->account == caller->account && !is_later_token;
+}
+
 /* --- Grants ---------------------------------------------------------------------------------- */
 
 void

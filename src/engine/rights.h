@@ -62,6 +62,27 @@ guint32 hw_account_of_name (const char *name);
 gboolean hw_caller_is_sandboxed (const HwCaller *self);
 guint32 hw_caller_get_account (const HwCaller *self);
 
+/* Returns: (transfer full) (nullable): for a named token and its tickets, a text that no other
+ * token has, not even a later one of the same name. */
+char *hw_standing_dup_token_identity (const HwStanding *self);
+/* Returns: (transfer full) (nullable): the name of the token, if @identity is such a text. */
+char *hw_token_identity_dup_name (const char *identity);
+
+/* The user, application or token that has created a group or scheduled an event. Several owners can
+ * share an account. */
+typedef struct
+{
+  guint32 account;
+  char *name; /* owned GRefString; NULL if version 0.2 stored it, which knew only the account */
+} HwOwner;
+
+/* Both return (transfer full). */
+HwOwner hw_owner_of_caller (const HwCaller *caller);
+HwOwner hw_owner_copy (const HwOwner *self);
+void hw_owner_clear (HwOwner *self);
+/* Whether @caller, a result of hw_owner_of_caller(), is the owner @self. */
+gboolean hw_owner_matches (const HwOwner *self, const HwOwner *caller);
+
 void hw_grant_clear (HwGrant *self);
 /* Adds to @reach what @self allows. */
 void hw_grant_widen (const HwGrant *self, HwVerb verb, const char *bus, HwReach *reach);
@@ -91,6 +112,7 @@ gboolean hw_rights_check_topic (const HwRights *self,
                                 const char *topic,
                                 GError **error);
 
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwOwner, hw_owner_clear)
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwGrant, hw_grant_clear)
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwStanding, hw_standing_unref)
 

@@ -361,12 +361,15 @@ add_batches (HwDurable *self, HwTransaction *transaction)
 
   while (room > 0 && (entry = hw_turns_pop (&self->turns)) != NULL)
     {
-      HwPart *part = hw_durable_get_part (self, entry->log, transaction);
+      HwPart *part;
 
+      g_queue_push_tail_link (&self->writing, &entry->link);
+      if (hw_batch_skip_if_unwanted (entry->batch, entry->log))
+        continue;
+      part = hw_durable_get_part (self, entry->log, transaction);
       hw_rows_add_batch (part->rows, &part->head, transaction->records, entry->batch);
       part->must_sweep |= entry->batch->is_seed;
       room -= (gssize) entry->batch->weight;
-      g_queue_push_tail_link (&self->writing, &entry->link);
     }
 }
 

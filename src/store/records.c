@@ -128,22 +128,27 @@ hw_log_records_put_snapshot (HwLogRecords *self, const HwLog *log)
                   HW_RECORDS_OF_LOG "snapshot", self->number);
 }
 
+/* The third line has the account that pays for the value. Format 3 lacks it. */
 static void
 load_value (HwLog *log, const char *text)
 {
   g_autoptr (HwEvent) event = hw_event_from_record (text, log->system->table);
+  const char *third = event != NULL ? strchr (strchr (text, '\n') + 1, '\n') : NULL;
 
   if (event != NULL)
-    hw_values_put (log->values, event);
+    hw_values_put (log->values, event,
+                   third != NULL ? (guint32) g_ascii_strtoull (third, NULL, 10)
+                                 : log->usage.creator);
   else
     g_warning ("a retained value of bus \"%s\" cannot be parsed and is ignored", log->name);
 }
 
 static void
-put_value (HwLogRecords *self, const HwEvent *event, guint64 id)
+put_value (HwLogRecords *self, const HwEvent *event, guint64 id, guint32 account)
 {
-  hw_records_put (self->records,
-                  hw_value_is_removal (event) ? NULL : hw_event_to_record (event, id),
+  g_autofree char *text = hw_value_is_removal (event) ? NULL : hw_event_to_record (event, id);
+
+  hw_records_put (self->records, text != NULL ? g_strdup_printf ("%s\n%u", text, account) : NULL,
                   HW_RECORDS_OF_LOG "value/%s", self->number, hw_event_get_topic (event));
 }
 
@@ -155,7 +160,7 @@ hw_log_records_put_batch (HwLogRecords *self, const HwBatch *batch, guint64 firs
     hw_log_records_put_attached (batch->ends_record, NULL, self);
   for (guint i = 0; batch->has_values && i < batch->events->len; i++)
     if (hw_event_is_retained (g_ptr_array_index (batch->events, i)))
-      put_value (self, g_ptr_array_index (batch->events, i), first_id + i);
+      put_value (self, g_ptr_array_index (batch->events, i), first_id + i, batch->account);
 }
 
 void
@@ -172,7 +177,8 @@ hw_log_records_put_all (HwLogRecords *self, const HwLog *log)
   const HwEvent *value;
 
   for (guint64 id = 0; (value = hw_values_next (log->values, id)) != NULL; id = value->id)
-    put_value (self, value, value->id);
+    put_value (self, value, value->id,
+               hw_values_get_account (log->values, hw_event_get_topic (value)));
   hw_keys_save_all (log->keys, hw_log_records_put_key, self);
   hw_log_records_put_snapshot (self, log);
 }

@@ -170,18 +170,9 @@ static gboolean
 store_append (HwStore *store, HwLog *log, HwBatch *batch, GError **error)
 {
   HwStateStore *self = HW_STATE_STORE (store);
-  guint64 max = self->engine->limits.store_max_bytes / HW_STORE_BATCH_SHARE;
 
-  if (batch->weight > max)
-    {
-      hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, (gint64) max,
-                               "this publish needs %" G_GUINT64_FORMAT
-                               " bytes on disk; the limit is %" G_GUINT64_FORMAT
-                               " (1/16 of the setting store-max-bytes)",
-                               batch->weight, max);
-      return FALSE;
-    }
-  if (!store_check (store, &log->options, error) ||
+  if (!hw_store_check_weight (batch, &self->engine->limits, error) ||
+      !store_check (store, &log->options, error) ||
       !hw_turns_push (&self->durable.turns, log, batch, error))
     return FALSE;
   hw_commits_begin (self);

@@ -102,10 +102,17 @@ ensure_line (Bus *bus, HwPrincipal *principal)
   return line;
 }
 
+/* Due events share the line of the system principal, which keeps their order. */
+static HwPrincipal *
+get_principal (const HwLog *log, const HwBatch *batch)
+{
+  return batch->is_due ? log->system : hw_batch_get_principal (batch);
+}
+
 static void
 line_up (HwTurns *self, HwTurnsEntry *entry)
 {
-  HwPrincipal *principal = hw_batch_get_principal (entry->batch);
+  HwPrincipal *principal = get_principal (entry->log, entry->batch);
 
   g_queue_push_tail_link (&ensure_line (ensure_bus (self, entry->log), principal)->entries,
                           &entry->link);
@@ -139,7 +146,7 @@ check_room (gsize waiting, const HwBatch *batch, gsize max, const char *whose, G
 gboolean
 hw_turns_push (HwTurns *self, HwLog *log, HwBatch *batch, GError **error)
 {
-  HwPrincipal *principal = hw_batch_get_principal (batch);
+  HwPrincipal *principal = get_principal (log, batch);
   HwTurnsShare *share = g_hash_table_lookup (self->shares, principal);
   HwTurnsEntry *entry;
 

@@ -12,6 +12,7 @@
 
 typedef struct
 {
+  HwUsage usage;
   HwKeys *keys;                 /* owned */
   HwPrincipalTable *principals; /* owned */
   HwInstant now;
@@ -20,7 +21,8 @@ typedef struct
 static void
 set_up (Fixture *self)
 {
-  self->keys = hw_keys_new ();
+  hw_usage_init (&self->usage, NULL);
+  self->keys = hw_keys_new (&self->usage);
   self->principals = hw_principal_table_new ();
   self->now = test_instant (0);
 }
@@ -29,6 +31,7 @@ static void
 tear_down (Fixture *self)
 {
   hw_keys_free (self->keys);
+  hw_usage_clear (&self->usage);
   hw_principal_table_unref (self->principals);
 }
 
@@ -213,7 +216,7 @@ test_saved (void)
   hw_keys_save_all (f.keys, append_line, all);
   g_assert_true (g_str_has_suffix (lines->str, all->str));
   hw_keys_free (f.keys);
-  f.keys = hw_keys_new ();
+  f.keys = hw_keys_new (&f.usage);
   hw_keys_load (f.keys, lines->str, f.principals);
   g_assert_null (claim (&f, "k", "uid:5", "1", &second));
   g_assert_cmpuint (second.first_id, ==, 7);

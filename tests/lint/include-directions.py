@@ -21,6 +21,7 @@ MAY_INCLUDE = {
     'base': {'base'},
     'engine/event': EVENT, 'engine/serialize': EVENT | {'engine/log', 'engine/serialize'},
     **{part: EVENT | {part} for part in PARTS},
+    'engine/log': EVENT | {'engine/limits', 'engine/log'},
     'engine/reading': READING, 'engine/bus': BUS, 'engine/bus-groups': BUS, 'engine/caller': EVENT, 'engine/rights': EVENT,
     'engine/handlers': HANDLERS, 'engine/stats': STATS, 'engine/groups': GROUPS,
     **{part: ENGINE for part in TOP},

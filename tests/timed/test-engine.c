@@ -355,7 +355,7 @@ test_permission_is_checked_again (void)
   g_assert_cmpuint (m.bus->log->last_id, ==, 1);
   g_assert_cmpint (m.engine->metrics->values[HW_METRIC_SCHEDULED_REFUSED], ==, 1);
   g_assert_cmpuint (m.n_warnings, ==, 1);
-  g_assert_cmpuint (test_count_records (&m), ==, 0);
+  g_assert_cmpuint (test_count_records (&m), ==, 1);
   hw_standing_unref (m.caller.standing);
 }
 

@@ -58,6 +58,7 @@ struct _HwBatch
   gboolean is_seed;     /* the events only take ids, and empty the ring (decision 38) */
   gconstpointer origin; /* nullable, never followed: the connection (decisions 35, 95) */
   char *key;            /* owned, nullable: the publisher's name for it (decision 105) */
+  guint32 account;      /* pays for its key and its values */
   HwBatchDone done;     /* nullable */
   gpointer user_data;   /* of `done`, borrowed */
 
@@ -70,6 +71,10 @@ struct _HwBatch
   gboolean restores;      /* the one transient value yields to a value that is not transient */
   gboolean ignores_quota; /* a full bus takes it too */
   char *ends_record;      /* owned, nullable: a record of the log that its commit deletes */
+  gboolean is_due;        /* it was scheduled, and keeps its order among all such batches */
+  /* Nullable: asked at the moment that fixes the place of the batch in the log. Until then, the
+   * store lets batches of other principals overtake it. FALSE sets `is_skipped`. */
+  gboolean (*is_wanted) (HwBatch *self, HwLog *log);
 
   GArray *judges; /* owned, nullable, of HwJudge: the handlers that were to decide */
 
@@ -78,6 +83,7 @@ struct _HwBatch
   HwOutcome outcome;
   guint next; /* index of the event to publish next */
   gint64 queued_us;
+  gboolean is_skipped;  /* it is answered without an error, but was not published */
   gboolean is_reserved; /* it counts as backlog, see hw_groups_reserve() */
 
   /* Of the log's keys. */
@@ -95,6 +101,15 @@ void hw_batch_replace (HwBatch *self, guint index, HwEvent *event);
 gboolean hw_batch_has_transient (const HwBatch *self);
 /* Calls `done` and frees @self. */
 void hw_batch_finish (HwBatch *self, const GError *error);
+
+/* Asks `is_wanted`, and returns `is_skipped`. */
+static inline gboolean
+hw_batch_skip_if_unwanted (HwBatch *self, HwLog *log)
+{
+  if (G_UNLIKELY (self->is_wanted != NULL) && !self->is_wanted (self, log))
+    self->is_skipped = TRUE;
+  return self->is_skipped;
+}
 
 /* Whether it is scheduled, or has values that expire. */
 static inline gboolean

@@ -11,6 +11,13 @@
 /* Keys of one bus. Beyond them the principal that has most loses its oldest. */
 #define KEYS_MAX 65536
 
+/* When the budget is short, a principal with more keys than this loses its oldest for a new one. */
+#define PRINCIPAL_KEYS_MIN 256
+
+/* Bytes beside key and principal: in memory, and in the record. */
+#define MEMORY_EXTRA 176
+#define RECORD_EXTRA 64
+
 /* Publishes with one key that may wait for the answer to the first. */
 #define REPETITIONS_MAX 16
 
@@ -31,12 +38,16 @@ typedef struct
   guint64 first_id;   /* 0: the first publish still waits */
   GQueue repetitions; /* HwBatch (owned): wait for the same answer */
   GList link;         /* in `keys` of the owner */
+  GList age_link;
+  guint32 account;
 } Key;
 
 struct _HwKeys
 {
   GHashTable *keys;      /* Key (owned), by principal and text */
   GHashTable *owners;    /* HwPrincipal → Owner (owned) */
+  GQueue by_age;         /* Key (borrowed) */
+  HwUsage *usage;        /* borrowed */
   HwKeySaver watcher;    /* nullable */
   gpointer watcher_data; /* borrowed */
 };
@@ -62,13 +73,23 @@ key_equal (gconstpointer a, gconstpointer b)
 }
 
 HwKeys *
-hw_keys_new (void)
+hw_keys_new (HwUsage *usage)
 {
   HwKeys *self = g_new0 (HwKeys, 1);
 
   self->keys = g_hash_table_new (key_hash, key_equal);
   self->owners = g_hash_table_new (NULL, NULL);
+  self->usage = usage;
   return self;
+}
+
+static HwCost
+measure (const HwPrincipal *principal, const char *text)
+{
+  gsize length = strlen (text) + strlen (principal->name);
+
+  return (HwCost){ .memory = (gint64) length + MEMORY_EXTRA,
+                   .disk = hw_measure_records (1, length + RECORD_EXTRA) };
 }
 
 static void
@@ -78,7 +99,9 @@ remove_key (HwKeys *self, Key *key)
 
   if (self->watcher != NULL && key->first_id > 0)
     self->watcher (key->first_id, NULL, self->watcher_data);
+  hw_usage_refund (self->usage, key->account, measure (owner->principal, key->text));
   g_hash_table_remove (self->keys, key);
+  g_queue_unlink (&self->by_age, &key->age_link);
   g_queue_unlink (&owner->keys, &key->link);
   if (owner->keys.length == 0)
     {
@@ -94,10 +117,8 @@ remove_key (HwKeys *self, Key *key)
 void
 hw_keys_free (HwKeys *self)
 {
-  g_autoptr (GList) keys = g_hash_table_get_keys (self->keys);
-
-  for (GList *at = keys; at != NULL; at = at->next)
-    remove_key (self, at->data);
+  while (self->by_age.length > 0)
+    remove_key (self, g_queue_peek_head (&self->by_age));
   g_hash_table_unref (self->keys);
   g_hash_table_unref (self->owners);
   g_free (self);
@@ -113,7 +134,12 @@ find_key (HwKeys *self, HwPrincipal *principal, const char *text)
 }
 
 static Key *
-add_key (HwKeys *self, HwPrincipal *principal, const char *text, guint64 contents, gint64 real_us)
+add_key (HwKeys *self,
+         HwPrincipal *principal,
+         const char *text,
+         guint32 account,
+         guint64 contents,
+         gint64 real_us)
 {
   Owner *owner = g_hash_table_lookup (self->owners, principal);
   Key *key = g_new0 (Key, 1);
@@ -129,7 +155,10 @@ add_key (HwKeys *self, HwPrincipal *principal, const char *text, guint64 content
   key->text = g_strdup (text);
   key->contents = contents;
   key->real_us = real_us;
-  key->link.data = key;
+  key->account = account;
+  key->link.data = key->age_link.data = key;
+  hw_usage_charge (self->usage, account, measure (principal, text));
+  g_queue_push_tail_link (&self->by_age, &key->age_link);
   g_queue_push_tail_link (&owner->keys, &key->link);
   g_hash_table_add (self->keys, key);
   return key;
@@ -172,18 +201,28 @@ is_expired (const Key *self, guint seconds, HwInstant now)
   return self->first_id > 0 && now.real_us - self->real_us > seconds * (gint64) G_USEC_PER_SEC;
 }
 
-/* Each claim removes up to two expired keys of its principal, so their number goes down. */
-static void
-remove_expired (HwKeys *self, HwPrincipal *principal, guint seconds, HwInstant now)
+void
+hw_keys_expire (HwKeys *self, guint n, guint seconds, HwInstant now)
 {
-  for (guint i = 0; i < 2; i++)
-    {
-      Owner *owner = g_hash_table_lookup (self->owners, principal);
+  for (; n > 0 && self->by_age.length > 0 && is_expired (self->by_age.head->data, seconds, now);
+       n--)
+    remove_key (self, self->by_age.head->data);
+}
 
-      if (owner == NULL || !is_expired (g_queue_peek_head (&owner->keys), seconds, now))
-        return;
-      remove_key (self, g_queue_peek_head (&owner->keys));
-    }
+/* Keys come with every publish of the library, so they leave most of the budget to other state. */
+static gboolean
+check_budget (HwKeys *self, const HwBatch *batch, GError **error)
+{
+  HwPrincipal *principal = hw_batch_get_principal (batch);
+  HwCost cost = measure (principal, batch->key);
+  Owner *owner;
+
+  if (hw_usage_check (self->usage, batch->account, cost, HW_PRIORITY_OPTIONAL, NULL))
+    return TRUE;
+  owner = g_hash_table_lookup (self->owners, principal);
+  return (owner != NULL && owner->keys.length > PRINCIPAL_KEYS_MIN &&
+          remove_oldest (self, owner)) ||
+         hw_usage_check (self->usage, batch->account, cost, HW_PRIORITY_LEASE, error);
 }
 
 /* --- Claims --------------------------------------------------------------------------------- */
@@ -266,19 +305,61 @@ answer_repetition (HwBatch *batch, guint64 first_id, const GError *error)
   hw_batch_finish (batch, error);
 }
 
-/* The first publish has its answer. A refused one does not use its key. */
+/* The first publish has its answer. One that was not published does not use its key. */
 static void
 on_settled (HwBatch *batch, const GError *error)
 {
   Key *key = g_steal_pointer (&batch->claim);
   GQueue repetitions = key->repetitions;
+  g_autoptr (GError) skipped = NULL;
 
+  if (batch->is_skipped && !batch->is_repetition)
+    error = skipped = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                                           "a scheduled event with this key is due; try again");
   g_queue_init (&key->repetitions);
-  key->first_id = batch->first_id;
-  if (error != NULL)
+  if (error != NULL || batch->is_skipped)
     remove_key (key->table, key);
+  else
+    key->first_id = batch->first_id;
   while (!g_queue_is_empty (&repetitions))
     answer_repetition (g_queue_pop_head (&repetitions), batch->first_id, error);
+}
+
+/* Returns: (transfer none) (nullable): the key of @batch, unless it has expired. */
+static Key *
+find_valid_key (HwKeys *self, const HwBatch *batch, guint seconds, HwInstant now)
+{
+  Key *key = find_key (self, hw_batch_get_principal (batch), batch->key);
+
+  if (key == NULL || !is_expired (key, seconds, now))
+    return key;
+  remove_key (self, key);
+  return NULL;
+}
+
+static gboolean
+refuse_reuse (const HwBatch *batch, guint seconds, GError **error)
+{
+  g_set_error (error, HW_ERROR, HW_ERROR_KEY_REUSED,
+               "idempotency key \"%s\" was already used for different events in the last %u "
+               "seconds (setting key-seconds); use a new key",
+               batch->key, seconds);
+  return FALSE;
+}
+
+gboolean
+hw_keys_check_scheduled (HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GError **error)
+{
+  const Key *key = find_valid_key (self, batch, seconds, now);
+
+  /* A publish that still waits may yet be refused. */
+  if (key == NULL || key->first_id == 0)
+    return TRUE;
+  if (key->contents != hash_contents (batch))
+    return refuse_reuse (batch, seconds, error);
+  batch->is_repetition = TRUE;
+  batch->at_ms = key->real_us / 1000;
+  return TRUE;
 }
 
 gboolean
@@ -288,26 +369,21 @@ hw_keys_claim (HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GErro
   guint64 contents = hash_contents (batch);
   Key *key;
 
-  remove_expired (self, principal, seconds, now);
-  key = find_key (self, principal, batch->key);
-  if (key != NULL && is_expired (key, seconds, now))
-    {
-      remove_key (self, key);
-      key = NULL;
-    }
+  /* Removing two for each claim brings the number of expired keys down. */
+  hw_keys_expire (self, 2, seconds, now);
+  key = find_valid_key (self, batch, seconds, now);
   if (key == NULL)
     {
+      if (!check_budget (self, batch, batch->is_due ? NULL : error))
+        return batch->is_due;
       make_room (self);
-      batch->claim = add_key (self, principal, batch->key, contents, now.real_us);
+      batch->claim = add_key (self, principal, batch->key, batch->account, contents, now.real_us);
       batch->settled = on_settled;
       return TRUE;
     }
   if (key->contents != contents)
-    g_set_error (error, HW_ERROR, HW_ERROR_KEY_REUSED,
-                 "idempotency key \"%s\" was already used for different events in the last %u "
-                 "seconds (setting key-seconds); use a new key",
-                 batch->key, seconds);
-  else if (key->first_id > 0)
+    return batch->is_due || refuse_reuse (batch, seconds, error);
+  if (key->first_id > 0)
     answer_repetition (batch, key->first_id, NULL);
   else if (key->repetitions.length < REPETITIONS_MAX)
     g_queue_push_tail (&key->repetitions, batch);
@@ -384,7 +460,7 @@ load_line (HwKeys *self, const char *line, HwPrincipalTable *principals)
   if (key != NULL)
     remove_key (self, key);
   make_room (self);
-  key = add_key (self, principal, words[0], contents, (gint64) real_us);
+  key = add_key (self, principal, words[0], self->usage->creator, contents, (gint64) real_us);
   key->first_id = first_id;
 }
 

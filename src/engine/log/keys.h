@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/event/batch.h"
+#include "engine/limits/budget.h"
 
 G_BEGIN_DECLS
 
@@ -17,7 +18,8 @@ typedef struct _HwKeys HwKeys;
 /* FALSE with INVALID_OPTION if @text is no key. */
 gboolean hw_key_check (const char *text, GError **error);
 
-HwKeys *hw_keys_new (void);
+/* @usage: borrowed, outlives the keys. */
+HwKeys *hw_keys_new (HwUsage *usage);
 void hw_keys_free (HwKeys *self);
 
 /**
@@ -27,9 +29,17 @@ void hw_keys_free (HwKeys *self);
  *
  * Returns: TRUE: @batch is to be published. FALSE without @error: it is a repetition, (transfer
  *   full), and gets its answer when the first one has one. FALSE with KEY_REUSED: the key stands
- * for other events. FALSE with UNAVAILABLE: too many repetitions wait already.
+ * for other events. FALSE with UNAVAILABLE: too many repetitions wait already. FALSE with
+ * QUOTA_EXCEEDED. A due event was accepted earlier, so it goes without its key instead.
  */
 gboolean hw_keys_claim (HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GError **error);
+
+/* Claims nothing, but fails like hw_keys_claim() with KEY_REUSED. A repetition gets
+ * `is_repetition`, and the time of the first publish in `at_ms`. */
+gboolean hw_keys_check_scheduled (
+  HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GError **error);
+/* Forgets up to @n keys that are older than @seconds. */
+void hw_keys_expire (HwKeys *self, guint n, guint seconds, HwInstant now);
 
 /* @first_id: of the events that a key stands for. @line: (transfer full) (nullable): the key as
  * text; NULL if the key is forgotten. */

@@ -106,6 +106,69 @@ hw_store_forget (HwStore *self, HwLog *log)
   HW_STORE_GET_IFACE (self)->forget (self, log);
 }
 
+gboolean
+hw_store_check_weight (const HwBatch *batch, const HwLimits *limits, GError **error)
+{
+  guint64 max = limits->store_max_bytes / HW_STORE_BATCH_SHARE;
+
+  if (batch->weight <= max)
+    return TRUE;
+  hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, (gint64) max,
+                           "this publish needs %" G_GUINT64_FORMAT
+                           " bytes on disk; the limit is %" G_GUINT64_FORMAT
+                           " (1/16 of the setting store-max-bytes)",
+                           batch->weight, max);
+  return FALSE;
+}
+
+typedef struct
+{
+  HwLog *log;       /* owned */
+  HwStoreDone done; /* NULL once it has been called */
+  gpointer user_data;
+  GList link;
+} Commit;
+
+static void
+answer_commit (Commit *self, const GError *error)
+{
+  HwStoreDone done = self->done;
+
+  self->done = NULL;
+  g_queue_unlink (&self->log->commits, &self->link);
+  done (error, self->user_data);
+}
+
+static void
+on_committed (const GError *error, gpointer user_data)
+{
+  g_autofree Commit *self = user_data;
+
+  while (self->done != NULL)
+    answer_commit (error != NULL ? g_queue_peek_tail (&self->log->commits) : self, error);
+  hw_log_unref (self->log);
+}
+
+void
+hw_log_commit (HwLog *self, HwStoreDone done, gpointer user_data)
+{
+  Commit *commit = NULL;
+
+  if (!hw_log_is_durable (self))
+    {
+      if (done != NULL)
+        done (NULL, user_data);
+      return;
+    }
+  if (done != NULL)
+    {
+      commit = g_new (Commit, 1);
+      *commit = (Commit){ hw_log_ref (self), done, user_data, { commit } };
+      g_queue_push_tail_link (&self->commits, &commit->link);
+    }
+  hw_store_commit (self->store, self, commit != NULL ? on_committed : NULL, commit);
+}
+
 /* --- The ring ------------------------------------------------------------------------------- */
 
 static void
@@ -188,8 +251,9 @@ hw_log_new (const char *name,
   self->options = *options;
   self->creator = G_MAXUINT32;
   self->system = hw_principal_ref (system);
-  self->keys = hw_keys_new ();
-  self->values = hw_values_new ();
+  hw_usage_init (&self->usage, NULL);
+  self->keys = hw_keys_new (&self->usage);
+  self->values = hw_values_new (&self->usage);
   self->pieces = g_rc_box_new0 (HwPieces);
   self->last_id = self->start_id = last_id;
   self->ages[0] = last_id + 1;
@@ -216,11 +280,25 @@ hw_log_unref (HwLog *self)
   g_free (self->ring.events);
   hw_keys_free (self->keys);
   hw_values_free (self->values);
+  hw_usage_refund (&self->usage, self->usage.creator,
+                   hw_measure_snapshot (self->snapshot_json.length));
+  hw_usage_clear (&self->usage);
   g_rc_box_release (self->pieces);
   hw_principal_unref (self->system);
   g_free (self->snapshot);
   g_free (self->name);
   g_free (self);
+}
+
+void
+hw_log_set_creator (HwLog *self, guint32 creator)
+{
+  HwCost snapshot = hw_measure_snapshot (self->snapshot_json.length);
+
+  hw_usage_refund (&self->usage, self->usage.creator, snapshot);
+  self->creator = creator;
+  self->usage.creator = creator & ~HW_CREATOR_WITHOUT_RIGHTS;
+  hw_usage_charge (&self->usage, self->usage.creator, snapshot);
 }
 
 void
@@ -253,7 +331,7 @@ hw_log_append (HwLog *self, HwEvent *event)
   ring_append (self, event);
   grow_older (self, hw_event_get_size (event));
   if (hw_event_is_retained (event))
-    hw_values_put (self->values, event);
+    hw_values_put (self->values, event, self->usage.creator);
 }
 
 gboolean
@@ -443,8 +521,10 @@ HwEvent *
 hw_event_from_record (const char *text, HwPrincipalTable *principals)
 {
   gsize length = strcspn (text, "\n");
+  const char *next = text + length + (text[length] != '\0' ? 1 : 0);
+  g_autofree char *encoded = g_strndup (next, strcspn (next, "\n"));
   gsize size;
-  g_autofree HwEventFacts *facts = (HwEventFacts *) g_base64_decode (text + length, &size);
+  g_autofree HwEventFacts *facts = (HwEventFacts *) g_base64_decode (encoded, &size);
 
   return size == sizeof *facts ? hw_event_load (text, length, facts, principals) : NULL;
 }
@@ -489,6 +569,9 @@ hw_log_set_snapshot (HwLog *self, const char *text, gsize length, guint64 max_by
 
   if (text != NULL && (copy = copy_snapshot (text, length, max_bytes, &json, error)) == NULL)
     return FALSE;
+  hw_usage_refund (&self->usage, self->usage.creator,
+                   hw_measure_snapshot (self->snapshot_json.length));
+  hw_usage_charge (&self->usage, self->usage.creator, hw_measure_snapshot (json.length));
   g_free (self->snapshot);
   self->snapshot = g_steal_pointer (&copy);
   self->snapshot_json = json;

@@ -80,6 +80,9 @@ struct _HwLog
   /* Reads of the store have been failing for several seconds. The store keeps retrying them. */
   gboolean is_unreadable;
 
+  HwUsage usage;
+  GQueue commits; /* see hw_log_commit() */
+
   HwKeys *keys;     /* owned */
   HwValues *values; /* owned */
 
@@ -108,6 +111,15 @@ HwLog *hw_log_new (const char *name,
                    HwPrincipal *system);
 HwLog *hw_log_ref (HwLog *self);
 void hw_log_unref (HwLog *self);
+
+/* Sets `creator`, who also pays for the snapshot. */
+void hw_log_set_creator (HwLog *self, guint32 creator);
+
+static inline gboolean
+hw_log_is_durable (const HwLog *self)
+{
+  return self->options.storage == HW_STORAGE_DURABLE && self->store != NULL;
+}
 
 /* From now on only ids up to @granted_id may be used, and @store is asked for more. */
 void hw_log_set_store (HwLog *self, HwStore *store, guint64 granted_id);
@@ -155,8 +167,14 @@ void hw_log_grant_ids (HwLog *self, guint64 up_to, HwInstant now);
 gboolean hw_log_set_snapshot (
   HwLog *self, const char *text, gsize length, guint64 max_bytes, GError **error);
 
+static inline HwCost
+hw_measure_snapshot (gsize length)
+{
+  return (HwCost){ .memory = (gint64) length, .disk = hw_measure_records (length > 0, length) };
+}
+
 /* Returns: (transfer full): @event with the id @id as the text of a record: a line with the
- * envelope, then the HwEventFacts in Base64. */
+ * envelope, then the HwEventFacts in Base64. A caller may append further lines. */
 char *hw_event_to_record (const HwEvent *event, guint64 id);
 /* Returns: (transfer full) (nullable): NULL if @text is not such a record. */
 HwEvent *hw_event_from_record (const char *text, HwPrincipalTable *principals);

@@ -93,4 +93,12 @@ gboolean hw_store_back_up (
   HwStore *self, int fd, HwStoreDone done, gpointer user_data, GError **error);
 void hw_store_forget (HwStore *self, HwLog *log);
 
+/* FALSE with TOO_LARGE if @batch exceeds the part of store-max-bytes that one publish may use. */
+gboolean hw_store_check_weight (const HwBatch *batch, const HwLimits *limits, GError **error);
+
+/* Commits the records that were put for a change in memory. If that fails, @done, (nullable), must
+ * undo the change and put the former records. Later changes may build on it, so their @done gets
+ * the error first. On a bus in memory, @done is called at once. */
+void hw_log_commit (HwLog *self, HwStoreDone done, gpointer user_data);
+
 G_END_DECLS

@@ -11,19 +11,29 @@
 #define TABLES_EXTRA 160
 #define EVENT_EXTRA  160
 
+/* Bytes of its record beside the envelope and the topic. */
+#define RECORD_EXTRA 56
+
 typedef struct
 {
   guint topics;
   guint64 bytes; /* cost */
 } Usage;
 
+typedef struct
+{
+  HwEvent *event; /* owned, nullable */
+  guint32 account;
+} Value;
+
 /* A topic has a value, or a retained event that waits to be published. */
 typedef struct
 {
-  char *name;       /* owned */
-  HwEvent *value;   /* owned, nullable */
-  HwEvent *charged; /* owned, nullable: the value once all waiting events are published */
+  char *name; /* owned */
+  Value value;
+  Value charged; /* the value once all waiting events are published */
   guint n_waiting;
+  guint n_transient; /* of these */
 } Topic;
 
 struct _HwValues
@@ -32,17 +42,43 @@ struct _HwValues
   GTree *by_id;       /* owned: id → HwEvent, both borrowed from `topics` */
   GHashTable *usages; /* owned: HwPrincipal (borrowed from `charged`) → Usage (owned) */
   Usage total;
+  HwUsage *budget; /* borrowed */
 };
 
 /* --- Construction ---------------------------------------------------------------------------- */
+
+static void
+value_clear (Value *self)
+{
+  g_clear_pointer (&self->event, hw_event_unref);
+}
+
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (Value, value_clear)
+
+/* The result does not depend on whether @event, (nullable), has its id yet. */
+static HwCost
+measure (const HwEvent *event)
+{
+  gint64 memory;
+
+  if (event == NULL || hw_value_is_removal (event))
+    return (HwCost){ 0 };
+  memory = EVENT_EXTRA + (gint64) hw_event_get_cost (event);
+  return (HwCost){
+    .memory = memory + TABLES_EXTRA,
+    .events = memory,
+    .disk = hw_measure_records (1, hw_event_get_size (event) - event->head_length + RECORD_EXTRA +
+                                     strlen (hw_event_get_topic (event))),
+  };
+}
 
 static void
 topic_free (gpointer data)
 {
   Topic *self = data;
 
-  g_clear_pointer (&self->value, hw_event_unref);
-  g_clear_pointer (&self->charged, hw_event_unref);
+  value_clear (&self->value);
+  value_clear (&self->charged);
   g_free (self->name);
   g_free (self);
 }
@@ -57,11 +93,12 @@ compare_ids (gconstpointer a, gconstpointer b)
 }
 
 HwValues *
-hw_values_new (void)
+hw_values_new (HwUsage *usage)
 {
   HwValues *self = g_new0 (HwValues, 1);
 
   self->topics = g_hash_table_new_full (g_str_hash, g_str_equal, NULL, topic_free);
+  self->budget = usage;
   self->by_id = g_tree_new (compare_ids);
   self->usages = g_hash_table_new_full (NULL, NULL, NULL, g_free);
   return self;
@@ -70,6 +107,12 @@ hw_values_new (void)
 void
 hw_values_free (HwValues *self)
 {
+  GHashTableIter iter;
+  Topic *topic;
+
+  g_hash_table_iter_init (&iter, self->topics);
+  while (g_hash_table_iter_next (&iter, NULL, (gpointer *) &topic))
+    hw_usage_refund (self->budget, topic->charged.account, measure (topic->charged.event));
   g_tree_unref (self->by_id);
   g_hash_table_unref (self->usages);
   g_hash_table_unref (self->topics);
@@ -116,19 +159,21 @@ count (HwValues *self, const HwEvent *event, int sign)
     g_hash_table_remove (self->usages, event->principal);
 }
 
-/* Charges @event, (nullable), for @topic. Returns: (transfer full) (nullable): the former one. */
-static HwEvent *
-charge (HwValues *self, Topic *topic, HwEvent *event)
+/* Charges @value, (transfer none), for @topic. Returns: (transfer full): the former one. */
+static Value
+charge (HwValues *self, Topic *topic, Value value)
 {
-  HwEvent *former = g_steal_pointer (&topic->charged);
+  Value former = { g_steal_pointer (&topic->charged.event), topic->charged.account };
 
-  if (former != NULL)
-    count (self, former, -1);
-  if (event != NULL && !hw_value_is_removal (event))
+  if (former.event != NULL)
+    count (self, former.event, -1);
+  if (value.event != NULL && !hw_value_is_removal (value.event))
     {
-      topic->charged = hw_event_ref (event);
-      count (self, event, 1);
+      topic->charged = (Value){ hw_event_ref (value.event), value.account };
+      count (self, value.event, 1);
     }
+  hw_usage_refund (self->budget, former.account, measure (former.event));
+  hw_usage_charge (self->budget, value.account, measure (value.event));
   return former;
 }
 
@@ -136,13 +181,13 @@ charge (HwValues *self, Topic *topic, HwEvent *event)
 static void
 settle (HwValues *self, Topic *topic)
 {
-  G_GNUC_UNUSED g_autoptr (HwEvent) former = NULL;
+  G_GNUC_UNUSED g_auto (Value) former = { 0 };
 
   if (topic->n_waiting > 0)
     return;
-  if (topic->charged != topic->value)
+  if (topic->charged.event != topic->value.event)
     former = charge (self, topic, topic->value);
-  if (topic->value == NULL)
+  if (topic->value.event == NULL)
     g_hash_table_remove (self->topics, topic->name);
 }
 
@@ -167,20 +212,33 @@ check_usage (
   return FALSE;
 }
 
-/* Reserves room for @event even if that exceeds a limit. @former: (out): see charge(). */
-static gboolean
-reserve_event (
-  HwValues *self, HwEvent *event, const HwLimits *limits, HwEvent **former, GError **error)
+gboolean
+hw_value_check_size (const HwEvent *event, const HwLimits *limits, GError **error)
 {
-  Topic *topic = ensure_topic (self, event);
-  Usage own = get_usage (self, event->principal);
+  return check_usage ((Usage){ 0 }, (Usage){ 1, hw_event_get_cost (event) }, event->principal,
+                      limits, error);
+}
+
+/* Reserves room for @value even if that exceeds a limit. @former: (out): see charge(). */
+static gboolean
+reserve_event (HwValues *self, Value value, const HwLimits *limits, Value *former, GError **error)
+{
+  HwPrincipal *principal = value.event->principal;
+  Topic *topic = ensure_topic (self, value.event);
+  Usage own = get_usage (self, principal);
   Usage total = self->total;
+  HwCost growth =
+    hw_cost_subtract (measure (value.event),
+                      measure (topic->charged.account == value.account ? topic->charged.event
+                                                                       : NULL));
+  gboolean fits = hw_usage_check (self->budget, value.account, growth, HW_PRIORITY_NORMAL, error);
 
   topic->n_waiting++;
-  *former = charge (self, topic, event);
-  return limits == NULL ||
-         (check_usage (own, get_usage (self, event->principal), event->principal, limits, error) &&
-          check_usage (total, self->total, NULL, limits, error));
+  topic->n_transient += hw_event_is_transient (value.event) ? 1 : 0;
+  *former = charge (self, topic, value);
+  return fits && (limits == NULL ||
+                  (check_usage (own, get_usage (self, principal), principal, limits, error) &&
+                   check_usage (total, self->total, NULL, limits, error)));
 }
 
 static void
@@ -189,6 +247,7 @@ release_event (HwValues *self, const HwEvent *event)
   Topic *topic = ensure_topic (self, event);
 
   topic->n_waiting--;
+  topic->n_transient -= hw_event_is_transient (event) ? 1 : 0;
   settle (self, topic);
 }
 
@@ -196,18 +255,18 @@ gboolean
 hw_values_reserve (HwValues *self, const HwBatch *batch, const HwLimits *limits, GError **error)
 {
   HwEvent **events = (HwEvent **) batch->events->pdata;
-  g_autofree HwEvent **formers = g_new0 (HwEvent *, batch->events->len);
+  g_autofree Value *formers = g_new0 (Value, batch->events->len);
   gboolean fits = TRUE;
   guint n;
 
   for (n = 0; n < batch->events->len && fits; n++)
     if (hw_event_is_retained (events[n]))
-      fits = reserve_event (self, events[n], limits, &formers[n], error);
+      fits = reserve_event (self, (Value){ events[n], batch->account }, limits, &formers[n], error);
   /* A refusal undoes the charges backwards, because a topic may come twice in a batch. */
   while (n-- > 0)
     {
-      g_autoptr (HwEvent) former = formers[n];
-      G_GNUC_UNUSED g_autoptr (HwEvent) undone = NULL;
+      g_auto (Value) former = formers[n];
+      G_GNUC_UNUSED g_auto (Value) undone = { 0 };
 
       if (fits || !hw_event_is_retained (events[n]))
         continue;
@@ -230,15 +289,21 @@ hw_values_get (HwValues *self, const char *topic)
 {
   const Topic *found = g_hash_table_lookup (self->topics, topic);
 
-  return found != NULL ? found->value : NULL;
+  return found != NULL ? found->value.event : NULL;
 }
 
-gboolean
-hw_values_is_changing (HwValues *self, const char *topic)
+guint32
+hw_values_get_account (HwValues *self, const char *topic)
+{
+  return ((const Topic *) g_hash_table_lookup (self->topics, topic))->value.account;
+}
+
+guint
+hw_values_count_waiting (HwValues *self, const char *topic, gboolean counts_transient)
 {
   const Topic *found = g_hash_table_lookup (self->topics, topic);
 
-  return found != NULL && found->n_waiting > 0;
+  return found != NULL ? found->n_waiting - (counts_transient ? 0 : found->n_transient) : 0;
 }
 
 /* --- Values ---------------------------------------------------------------------------------- */
@@ -253,16 +318,17 @@ hw_value_is_removal (const HwEvent *event)
 }
 
 void
-hw_values_put (HwValues *self, HwEvent *event)
+hw_values_put (HwValues *self, HwEvent *event, guint32 account)
 {
   Topic *topic = ensure_topic (self, event);
 
-  if (topic->value != NULL)
-    g_tree_remove (self->by_id, &topic->value->id);
-  g_clear_pointer (&topic->value, hw_event_unref);
+  if (topic->value.event != NULL)
+    g_tree_remove (self->by_id, &topic->value.event->id);
+  value_clear (&topic->value);
   if (!hw_value_is_removal (event))
     {
-      topic->value = hw_event_ref (event);
+      topic->value =
+        (Value){ hw_event_ref (event), topic->n_waiting > 0 ? topic->charged.account : account };
       g_tree_insert (self->by_id, &event->id, event);
     }
   settle (self, topic);
@@ -278,7 +344,7 @@ hw_values_clear (HwValues *self)
       Topic *topic = ensure_topic (self, value);
 
       g_tree_remove (self->by_id, &value->id);
-      g_clear_pointer (&topic->value, hw_event_unref);
+      value_clear (&topic->value);
       settle (self, topic);
     }
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "engine/event/batch.h"
+#include "engine/limits/budget.h"
 
 G_BEGIN_DECLS
 
@@ -13,7 +14,8 @@ G_BEGIN_DECLS
  */
 typedef struct _HwValues HwValues;
 
-HwValues *hw_values_new (void);
+/* @usage: borrowed, outlives the values. */
+HwValues *hw_values_new (HwUsage *usage);
 void hw_values_free (HwValues *self);
 
 /* Reserves room for the retained events of @batch, because a batch may wait before it is
@@ -27,11 +29,14 @@ void hw_values_release (HwValues *self, const HwBatch *batch);
 
 /* Returns: (transfer none) (nullable): the value of @topic. */
 HwEvent *hw_values_get (HwValues *self, const char *topic);
-/* Whether a retained event of @topic is waiting to be published. */
-gboolean hw_values_is_changing (HwValues *self, const char *topic);
+/* Precondition: @topic has a value. Returns: the account that pays for it. */
+guint32 hw_values_get_account (HwValues *self, const char *topic);
+/* The retained events of @topic that are waiting to be published. */
+guint hw_values_count_waiting (HwValues *self, const char *topic, gboolean counts_transient);
 
-/* Makes @event, which has its id, the value of its topic. */
-void hw_values_put (HwValues *self, HwEvent *event);
+/* Makes @event, which has its id, the value of its topic. @account: pays for it, unless it had a
+ * reservation. */
+void hw_values_put (HwValues *self, HwEvent *event, guint32 account);
 /* Removes all values. Reservations stay. */
 void hw_values_clear (HwValues *self);
 /* Returns: (transfer none) (nullable): the value with the lowest id above @after. */
@@ -42,5 +47,7 @@ void hw_values_measure (const HwValues *self, guint64 *tables, guint64 *events);
 
 /* Whether a retained event removes the value of its topic, as data `null` does. */
 gboolean hw_value_is_removal (const HwEvent *event);
+/* FALSE with QUOTA_EXCEEDED if the retained @event would not even fit on a bus without values. */
+gboolean hw_value_check_size (const HwEvent *event, const HwLimits *limits, GError **error);
 
 G_END_DECLS

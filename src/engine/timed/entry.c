@@ -4,21 +4,28 @@
 #include "engine/timed/entry.h"
 
 #include "engine/log/log.h"
-#include "engine/rights.h"
 
 #include <string.h>
 
-/* The record is the text of a GVariant: time, key, whether that is a name, the caller, the event.
- */
-#define RECORD_TYPE "(xmsbuubss)"
+/* A record is a line with the text of a GVariant, and then the event. The line has the time, the
+ * key, whether that is a name, the caller, the owner, and the time and reason of a refusal. Format
+ * 3 has only the line, with the event in place of the last three. */
+#define LINE_TYPE   "(xmsbuubsmsxms)"
+#define LINE_TYPE_3 "(xmsbuubss)"
+
+/* Bytes beside the strings: in the trees of the schedule, and in the record. */
+#define MEMORY_EXTRA 256
+#define RECORD_EXTRA 100
 
 void
 hw_schedule_entry_set_caller (HwScheduleEntry *self, const HwCaller *caller)
 {
   g_autofree char *names =
-    caller->standing != NULL ? g_strjoinv ("\n", caller->standing->names) : NULL;
+    caller->standing != NULL ? hw_standing_dup_token_identity (caller->standing) : NULL;
 
-  self->account = hw_caller_get_account (caller);
+  if (names == NULL && caller->standing != NULL)
+    names = g_strjoinv ("\n", caller->standing->names);
+  self->owner = hw_owner_of_caller (caller);
   self->uid = caller->uid;
   self->may_all = caller->may_all;
   self->names = g_ref_string_new_intern (names != NULL ? names : "");
@@ -29,7 +36,29 @@ hw_schedule_entry_clear (HwScheduleEntry *self)
 {
   g_clear_pointer (&self->event, hw_event_unref);
   g_clear_pointer (&self->key, g_free);
+  g_clear_pointer (&self->reason, g_ref_string_release);
   g_clear_pointer (&self->names, g_ref_string_release);
+  hw_owner_clear (&self->owner);
+}
+
+static gsize
+get_length (const char *text)
+{
+  return text != NULL ? strlen (text) : 0;
+}
+
+HwCost
+hw_schedule_entry_measure (const HwScheduleEntry *self)
+{
+  gint64 event = (gint64) hw_event_get_weight (self->event);
+  gsize own = get_length (self->key) + get_length (self->reason);
+
+  return (HwCost){
+    .memory = event + MEMORY_EXTRA + (gint64) own,
+    .events = event,
+    .disk = hw_measure_records (1, hw_event_get_size (self->event) + RECORD_EXTRA + own +
+                                     get_length (self->names) + get_length (self->owner.name)),
+  };
 }
 
 char *
@@ -43,10 +72,12 @@ hw_schedule_entry_print (const HwScheduleEntry *self)
 {
   g_autofree char *event = hw_event_to_record (self->event, 0);
   g_autoptr (GVariant) value = g_variant_ref_sink (
-    g_variant_new (RECORD_TYPE, self->at_ms, self->key, self->is_named, self->account, self->uid,
-                   self->may_all, self->names, event));
+    g_variant_new (LINE_TYPE, self->at_ms, self->key, self->is_named, self->owner.account,
+                   self->uid, self->may_all, self->names, self->owner.name, self->refused_ms,
+                   self->reason));
+  g_autofree char *line = g_variant_print (value, FALSE);
 
-  return g_variant_print (value, FALSE);
+  return g_strconcat (line, "\n", event, NULL);
 }
 
 gboolean
@@ -55,17 +86,29 @@ hw_schedule_entry_parse (HwScheduleEntry *self,
                          const char *text,
                          HwPrincipalTable *principals)
 {
+  const char *end = strchr (text, '\n');
   g_autoptr (GVariant) value =
-               g_variant_parse (G_VARIANT_TYPE (RECORD_TYPE), text, NULL, NULL, NULL);
+               g_variant_parse (G_VARIANT_TYPE (end != NULL ? LINE_TYPE : LINE_TYPE_3), text, end,
+                                NULL, NULL);
   g_autofree char *names = NULL;
+  g_autofree char *owner = NULL;
+  g_autofree char *reason = NULL;
   g_autofree char *event = NULL;
 
-  if (value == NULL || !g_ascii_string_to_unsigned (name + strlen (HW_SCHEDULE_RECORD), 10, 1,
-                                                    G_MAXINT64, &self->number, NULL))
+  if (!g_ascii_string_to_unsigned (name + strlen (HW_SCHEDULE_RECORD), 10, 1, G_MAXINT64,
+                                   &self->number, NULL) ||
+      value == NULL)
     return FALSE;
-  g_variant_get (value, RECORD_TYPE, &self->at_ms, &self->key, &self->is_named, &self->account,
-                 &self->uid, &self->may_all, &names, &event);
+  if (end != NULL)
+    g_variant_get (value, LINE_TYPE, &self->at_ms, &self->key, &self->is_named,
+                   &self->owner.account, &self->uid, &self->may_all, &names, &owner,
+                   &self->refused_ms, &reason);
+  else
+    g_variant_get (value, LINE_TYPE_3, &self->at_ms, &self->key, &self->is_named,
+                   &self->owner.account, &self->uid, &self->may_all, &names, &event);
   self->names = g_ref_string_new_intern (names);
-  self->event = hw_event_from_record (event, principals);
+  self->owner.name = owner != NULL ? g_ref_string_new_intern (owner) : NULL;
+  self->reason = reason != NULL ? g_ref_string_new_intern (reason) : NULL;
+  self->event = hw_event_from_record (end != NULL ? end + 1 : event, principals);
   return self->event != NULL;
 }

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "engine/caller.h"
 #include "engine/event/event.h"
+#include "engine/limits/budget.h"
+#include "engine/rights.h"
 
 G_BEGIN_DECLS
 
-/* Names of the stored records begin with this. No group has such a name. */
+/* Names of the stored records begin with this. */
 #define HW_SCHEDULE_RECORD " at "
 
 /* One scheduled event, with all that is stored about it. */
@@ -17,17 +18,20 @@ typedef struct
   HwEvent *event;    /* owned */
   char *key;         /* owned, nullable */
   gboolean is_named; /* the key is a name for `replace`, not an idempotency key */
+  gint64 refused_ms; /* when it was set aside; 0: it still waits */
+  char *reason;      /* owned GRefString, nullable: why it was set aside */
 
   /* The caller, whose permission is checked again when the event is due. */
-  guint32 account;
+  HwOwner owner;
   guint32 uid;
   gboolean may_all;
-  char *names; /* owned GRefString: separated by newlines */
+  char *names; /* owned GRefString: separated by newlines; for a token, its identity */
 } HwScheduleEntry;
 
 /* Fills in the caller. */
 void hw_schedule_entry_set_caller (HwScheduleEntry *self, const HwCaller *caller);
 void hw_schedule_entry_clear (HwScheduleEntry *self);
+HwCost hw_schedule_entry_measure (const HwScheduleEntry *self);
 
 /* These two return (transfer full) the name and the text of the record. */
 char *hw_schedule_entry_name (const HwScheduleEntry *self);
@@ -37,5 +41,7 @@ gboolean hw_schedule_entry_parse (HwScheduleEntry *self,
                                   const char *name,
                                   const char *text,
                                   HwPrincipalTable *principals);
+
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwScheduleEntry, hw_schedule_entry_clear)
 
 G_END_DECLS

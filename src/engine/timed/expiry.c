@@ -38,6 +38,23 @@ expiry_free (gpointer data)
   g_free (self);
 }
 
+/* The store takes the batches of different principals in turns, so a newer value may have overtaken
+ * the removal, or may yet do so. */
+static gboolean
+is_removal_wanted (HwBatch *batch, HwLog *log)
+{
+  const char *topic = hw_event_get_topic (batch->user_data);
+
+  return hw_values_get (log->values, topic) == batch->user_data &&
+         hw_values_count_waiting (log->values, topic, TRUE) == 1;
+}
+
+static void
+on_removed (HwBatch *batch, const GError *error, gpointer value)
+{
+  hw_event_unref (value);
+}
+
 static HwBatch *
 new_removal (const Expiry *self, HwInstant now)
 {
@@ -52,10 +69,11 @@ new_removal (const Expiry *self, HwInstant now)
     .meta_length = strlen (meta),
     .is_retained = TRUE,
   };
-  HwBatch *batch = hw_batch_new (1, NULL, NULL);
+  HwBatch *batch = hw_batch_new (1, on_removed, hw_event_ref (self->value));
 
   hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, now, NULL));
   batch->ignores_quota = TRUE;
+  batch->is_wanted = is_removal_wanted;
   return batch;
 }
 
@@ -69,8 +87,7 @@ on_due (gpointer owner, HwInstant now)
   if (bus->is_closing)
     return;
   hw_tasks_add (self->expiries->bus->tasks, &self->task, now.monotonic_us + RETRY_US, on_due, self);
-  /* The removal would be published after a newer value, and take that away. */
-  if (!hw_values_is_changing (bus->log->values, hw_event_get_topic (self->value)))
+  if (hw_values_count_waiting (bus->log->values, hw_event_get_topic (self->value), TRUE) == 0)
     hw_bus_publish (bus, new_removal (self, now), now);
 }
 

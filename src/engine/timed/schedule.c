@@ -4,412 +4,122 @@
 #include "engine/timed/schedule.h"
 
 #include "base/error.h"
-#include "engine/timed/entry.h"
+#include "engine/timed/due.h"
 
 #include <string.h>
 
 #define EVENTS_MAX 100000
 
 /* Waiting events may take this fraction of the byte limit of the bus. */
-#define ROOM_DIVISOR 4
+#define CAPACITY_DIVISOR 4
 
-/* Due events of one principal on their way into the log. */
-#define UNDER_WAY_MAX 256
+/* Cancelling all events examines this many for each commit. */
+#define SLICE_ITEMS 1024
 
-/* A due event that found the bus full, or the disk in trouble, is tried again after this time. */
-#define RETRY_US 100000
+/* The number of events that a bus in memory had at a clean stop. */
+#define STOP_RECORD " stop"
 
-/* The store writes the events of different principals in turns. To keep the order of the schedule,
- * an event waits at most this long for those of another principal. */
-#define ORDER_WAIT_US 20000
+/* --- Changes --------------------------------------------------------------------------------- */
 
-#define LOG_INTERVAL_US ((gint64) 60 * G_USEC_PER_SEC)
-
-/* The events of one principal. */
+/* A change takes effect with its commit, and is undone if that fails. */
 typedef struct
 {
-  HwSchedule *schedule;   /* borrowed */
-  HwPrincipal *principal; /* borrowed from the events */
-  guint n_events;
-  guint64 bytes;
-  guint n_under_way;
-  GTree *overdue; /* owned: Item (borrowed): due, but held back without holding up the others */
-  HwTask retry;
-} Publisher;
-
-typedef struct
-{
-  HwScheduleEntry entry;
-  Publisher *publisher; /* borrowed */
-  gboolean is_under_way;
-  gboolean is_replaced; /* meanwhile, so that it is not tried again */
-} Item;
-
-struct _HwSchedule
-{
-  const HwScheduleHost *host;
-  HwEngine *engine;       /* borrowed; NULL after hw_schedule_free() */
-  HwBus *bus;             /* borrowed, likewise */
-  GTree *items;           /* owned: Item (owned), by time */
-  GTree *future;          /* owned: the same, those that have not been due yet */
-  GHashTable *keyed;      /* owned: the same, by account and key */
-  GHashTable *publishers; /* owned: HwPrincipal → Publisher (owned) */
-  guint64 bytes;
-  guint64 last_number;
-  HwTask task;
-  const HwPrincipal *last_principal; /* never followed */
-  gint64 last_us;                    /* when its event was passed on */
-  guint n_refused;                   /* since the last line in the journal */
-  char *refusal;                     /* owned, nullable: the first of them */
-  gint64 next_log_us;
-};
-
-static void on_due (gpointer owner, HwInstant now);
-static void on_retry (gpointer owner, HwInstant now);
-
-/* --- Items ----------------------------------------------------------------------------------- */
-
-static int
-compare_times (gconstpointer a, gconstpointer b)
-{
-  const HwScheduleEntry *first = a;
-  const HwScheduleEntry *second = b;
-
-  if (first->at_ms != second->at_ms)
-    return first->at_ms < second->at_ms ? -1 : 1;
-  return (first->number > second->number) - (first->number < second->number);
-}
-
-static guint
-hash_key (gconstpointer entry)
-{
-  return g_str_hash (((const HwScheduleEntry *) entry)->key);
-}
-
-static gboolean
-have_equal_keys (gconstpointer a, gconstpointer b)
-{
-  const HwScheduleEntry *first = a;
-  const HwScheduleEntry *second = b;
-
-  return first->account == second->account && strcmp (first->key, second->key) == 0;
-}
-
-static Item *
-peek (GTree *tree)
-{
-  GTreeNode *node = g_tree_node_first (tree);
-
-  return node != NULL ? g_tree_node_value (node) : NULL;
-}
+  HwSchedule *schedule;  /* owned */
+  HwScheduleItem *added; /* borrowed, nullable */
+  GPtrArray *removed;    /* owned: HwScheduleItem (borrowed) */
+  HwStoreDone done;
+  gpointer user_data; /* borrowed */
+} Change;
 
 static void
-publisher_free (gpointer data)
+on_committed (const GError *error, gpointer user_data)
 {
-  Publisher *self = data;
+  g_autofree Change *change = user_data;
+  HwTimetable *timetable = &change->schedule->timetable;
 
-  if (self->schedule->engine != NULL)
-    hw_tasks_cancel (self->schedule->bus->tasks, &self->retry);
-  g_tree_unref (self->overdue);
-  g_free (self);
-}
-
-static void
-wind (HwSchedule *self)
-{
-  const Item *first = peek (self->future);
-
-  if (first != NULL)
-    hw_tasks_add_real (self->bus->tasks, &self->task, first->entry.at_ms * 1000, on_due, self);
-  else
-    hw_tasks_cancel (self->bus->tasks, &self->task);
-}
-
-/* Takes over the members of @entry. */
-static Item *
-insert (HwSchedule *self, const HwScheduleEntry *entry)
-{
-  Publisher *publisher = g_hash_table_lookup (self->publishers, entry->event->principal);
-  Item *item = g_new (Item, 1);
-
-  if (publisher == NULL)
+  for (guint i = 0; i < change->removed->len; i++)
     {
-      publisher = g_new (Publisher, 1);
-      *publisher =
-        (Publisher){ self, entry->event->principal, .overdue = g_tree_new (compare_times) };
-      g_hash_table_insert (self->publishers, publisher->principal, publisher);
-    }
-  *item = (Item){ *entry, publisher };
-  publisher->n_events++;
-  publisher->bytes += hw_event_get_size (entry->event);
-  self->bytes += hw_event_get_size (entry->event);
-  self->last_number = MAX (self->last_number, entry->number);
-  g_tree_insert (self->items, item, item);
-  g_tree_insert (self->future, item, item);
-  if (entry->key != NULL)
-    g_hash_table_add (self->keyed, item);
-  wind (self);
-  return item;
-}
+      HwScheduleItem *item = change->removed->pdata[i];
 
-static void
-item_free (Item *item)
-{
-  Publisher *publisher = item->publisher;
-  HwSchedule *self = publisher->schedule;
-
-  g_tree_remove (self->items, item);
-  g_tree_remove (self->future, item);
-  g_tree_remove (publisher->overdue, item);
-  if (item->entry.key != NULL && g_hash_table_lookup (self->keyed, item) == item)
-    g_hash_table_remove (self->keyed, item);
-  self->bytes -= hw_event_get_size (item->entry.event);
-  publisher->bytes -= hw_event_get_size (item->entry.event);
-  if (--publisher->n_events == 0)
-    g_hash_table_remove (self->publishers, publisher->principal);
-  hw_schedule_entry_clear (&item->entry);
-  g_free (item);
-}
-
-/* --- Storage --------------------------------------------------------------------------------- */
-
-static gboolean
-is_durable (const HwSchedule *self)
-{
-  return self->bus->log->options.storage == HW_STORAGE_DURABLE && self->bus->log->store != NULL;
-}
-
-static void
-put_record (HwSchedule *self, const Item *item, gboolean is_deleted)
-{
-  HwLog *log = self->bus->log;
-  g_autofree char *name = NULL;
-
-  if (!is_durable (self))
-    return;
-  name = hw_schedule_entry_name (&item->entry);
-  hw_store_put_record (log->store, log, HW_RECORD_OF_LOG, name,
-                       is_deleted ? NULL : hw_schedule_entry_print (&item->entry));
-}
-
-/* @done: (nullable). */
-static void
-commit (HwSchedule *self, HwStoreDone done, gpointer user_data)
-{
-  if (is_durable (self))
-    hw_store_commit (self->bus->log->store, self->bus->log, done, user_data);
-  else if (done != NULL)
-    done (NULL, user_data);
-}
-
-/* An event that is under way cannot be called back, but it is not tried again. */
-static void
-withdraw (HwSchedule *self, Item *item)
-{
-  put_record (self, item, TRUE);
-  item->is_replaced = TRUE;
-  if (!item->is_under_way)
-    item_free (item);
-}
-
-void
-hw_schedule_load (HwSchedule *self, const char *name, const char *text)
-{
-  HwScheduleEntry entry = { 0 };
-
-  if (hw_schedule_entry_parse (&entry, name, text, self->bus->log->system->table))
-    {
-      insert (self, &entry);
-      return;
-    }
-  self->last_number = MAX (self->last_number, entry.number);
-  hw_schedule_entry_clear (&entry);
-  g_warning ("a scheduled event of bus \"%s\" is damaged and cannot be published",
-             self->bus->log->name);
-}
-
-void
-hw_schedule_save (HwSchedule *self, HwRecordFunc put, gpointer user_data)
-{
-  for (GTreeNode *at = g_tree_node_first (self->items); at != NULL; at = g_tree_node_next (at))
-    {
-      const Item *item = g_tree_node_value (at);
-      g_autofree char *name = hw_schedule_entry_name (&item->entry);
-
-      if (!item->is_replaced)
-        put (name, hw_schedule_entry_print (&item->entry), user_data);
-    }
-}
-
-/* --- Publishing ------------------------------------------------------------------------------ */
-
-static void
-hold_back (Item *item, gint64 wait_us)
-{
-  Publisher *publisher = item->publisher;
-  HwTasks *tasks = publisher->schedule->bus->tasks;
-
-  g_tree_insert (publisher->overdue, item, item);
-  if (!hw_task_is_due_by (&publisher->retry, tasks->now.monotonic_us + wait_us))
-    hw_tasks_add (tasks, &publisher->retry, tasks->now.monotonic_us + wait_us, on_retry, publisher);
-}
-
-static void
-refuse (HwSchedule *self, Item *item, const GError *error)
-{
-  hw_metrics_add (self->bus->metrics, HW_METRIC_SCHEDULED_REFUSED, 1);
-  if (self->n_refused++ == 0)
-    self->refusal = g_strdup_printf ("%s, for principal \"%s\"", hw_error_table[error->code].word,
-                                     item->entry.event->principal->name);
-  withdraw (self, item);
-  commit (self, NULL, NULL);
-}
-
-static gboolean
-is_temporary (const GError *error)
-{
-  return error->code == HW_ERROR_BUS_FULL || error->code == HW_ERROR_UNAVAILABLE ||
-         error->code == HW_ERROR_RATE_LIMITED || error->code == HW_ERROR_CLOSED;
-}
-
-static void schedule_clear (gpointer data);
-
-static void
-on_published (HwBatch *batch, const GError *error, gpointer user_data)
-{
-  Item *item = user_data;
-  Publisher *publisher = item->publisher;
-  HwSchedule *self = publisher->schedule;
-
-  item->is_under_way = FALSE;
-  publisher->n_under_way--;
-  if (self->engine != NULL && publisher->n_under_way == 0)
-    wind (self);
-  if (self->engine != NULL && error == NULL && peek (publisher->overdue) != NULL)
-    hold_back (peek (publisher->overdue), 1);
-  if (self->engine == NULL || item->is_replaced || (error == NULL && !batch->is_repetition))
-    item_free (item);
-  else if (error == NULL)
-    {
-      withdraw (self, item);
-      commit (self, NULL, NULL);
-    }
-  else if (is_temporary (error))
-    hold_back (item, RETRY_US);
-  else
-    refuse (self, item, error);
-  g_rc_box_release_full (self, schedule_clear);
-}
-
-/* Returns: a caller that owns its standing, if it has one. A token has the permissions that it has
- * now, and none if it is gone. */
-static HwCaller
-restore_caller (const HwSchedule *self, const HwScheduleEntry *entry)
-{
-  HwCaller caller = { entry->uid, entry->event->principal, NULL, entry->may_all };
-
-  if (!g_str_has_prefix (entry->names, HW_TOKEN_NAME_PREFIX))
-    caller.standing =
-      *entry->names != '\0' ? hw_standing_new (g_strsplit (entry->names, "\n", -1)) : NULL;
-  else
-    {
-      caller.standing =
-        self->host->find_token (self->engine, entry->names + strlen (HW_TOKEN_NAME_PREFIX));
-      if (caller.standing != NULL)
-        hw_standing_ref (caller.standing);
-    }
-  return caller;
-}
-
-/* Returns: FALSE if the event has to wait. */
-static gboolean
-publish (HwSchedule *self, Item *item, HwInstant now)
-{
-  HwCaller caller = restore_caller (self, &item->entry);
-  g_autoptr (HwStanding) standing = caller.standing;
-  g_autoptr (HwBatch) batch = hw_batch_new (1, on_published, item);
-
-  hw_batch_add (batch, hw_event_new_restamped (item->entry.event, now));
-  if (self->bus->is_closing || item->publisher->n_under_way >= UNDER_WAY_MAX ||
-      self->host->get_wait_us (self->engine, &caller, self->bus, batch) > 0)
-    return FALSE;
-  batch->key = item->entry.is_named ? NULL : g_strdup (item->entry.key);
-  /* The store deletes the record in the commit that has the event, so a crash cannot repeat it. */
-  batch->ends_record = hw_schedule_entry_name (&item->entry);
-  g_tree_remove (item->publisher->overdue, item);
-  item->is_under_way = TRUE;
-  item->publisher->n_under_way++;
-  self->last_principal = item->publisher->principal;
-  self->last_us = now.monotonic_us;
-  g_rc_box_acquire (self);
-  self->host->publish (self->engine, &caller, self->bus, g_steal_pointer (&batch), now);
-  return TRUE;
-}
-
-static void
-on_retry (gpointer owner, HwInstant now)
-{
-  Publisher *publisher = owner;
-  Item *item = peek (publisher->overdue);
-
-  /* A publish may free the publisher, so the next attempt is scheduled first. */
-  if (item != NULL && !publisher->schedule->bus->is_closing)
-    {
-      hw_tasks_add (publisher->schedule->bus->tasks, &publisher->retry, now.monotonic_us + 1,
-                    on_retry, publisher);
-      if (!publish (publisher->schedule, item, now))
-        hw_tasks_add (publisher->schedule->bus->tasks, &publisher->retry,
-                      now.monotonic_us + RETRY_US, on_retry, publisher);
-    }
-}
-
-static gboolean
-would_overtake (const HwSchedule *self, const Item *item, HwInstant now)
-{
-  const Publisher *last = g_hash_table_lookup (self->publishers, self->last_principal);
-
-  return last != NULL && last != item->publisher && last->n_under_way > 0 &&
-         now.monotonic_us < self->last_us + ORDER_WAIT_US;
-}
-
-static void
-on_due (gpointer owner, HwInstant now)
-{
-  HwSchedule *self = owner;
-  Item *item;
-
-  for (guint i = 0; (item = peek (self->future)) != NULL && !self->bus->is_closing; i++)
-    {
-      if (item->entry.at_ms * 1000 > now.real_us)
+      if (error == NULL)
+        hw_timetable_remove (timetable, item);
+      else
         {
-          wind (self);
-          return;
+          hw_timetable_put_record (timetable, item);
+          hw_timetable_set_flags (timetable, item, item->flags & ~HW_ITEM_REMOVING);
         }
-      if (i == HW_DISPATCH_EVENTS || would_overtake (self, item, now))
-        {
-          hw_tasks_add (self->bus->tasks, &self->task,
-                        i == HW_DISPATCH_EVENTS ? now.monotonic_us + 1
-                                                : self->last_us + ORDER_WAIT_US,
-                        on_due, self);
-          return;
-        }
-      g_tree_remove (self->future, item);
-      if (peek (item->publisher->overdue) != NULL || !publish (self, item, now))
-        hold_back (item, RETRY_US);
     }
+  if (change->added != NULL && error == NULL)
+    hw_timetable_set_flags (timetable, change->added, change->added->flags & ~HW_ITEM_ADDING);
+  else if (change->added != NULL)
+    {
+      hw_timetable_delete_record (timetable, change->added);
+      hw_timetable_remove (timetable, change->added);
+    }
+  hw_schedule_wake (change->schedule);
+  change->done (error, change->user_data);
+  g_ptr_array_unref (change->removed);
+  hw_schedule_unref (change->schedule);
 }
 
-void
-hw_schedule_tick (HwSchedule *self, HwInstant now)
+/* @entry: (nullable): is added. @removed: of HwScheduleItem. */
+static void
+commit (HwSchedule *self,
+        HwScheduleEntry *entry,
+        GPtrArray *removed,
+        HwStoreDone done,
+        gpointer user_data)
 {
-  if (self->n_refused == 0 || now.monotonic_us < self->next_log_us)
-    return;
-  g_warning ("%u scheduled events of bus \"%s\" were refused when they became due, the first with "
-             "the error %s",
-             self->n_refused, self->bus->log->name, self->refusal);
-  g_clear_pointer (&self->refusal, g_free);
-  self->n_refused = 0;
-  self->next_log_us = now.monotonic_us + LOG_INTERVAL_US;
+  Change *change = g_new (Change, 1);
+
+  *change = (Change){ g_rc_box_acquire (self), NULL, g_ptr_array_ref (removed), done, user_data };
+  for (guint i = 0; i < removed->len; i++)
+    {
+      HwScheduleItem *item = removed->pdata[i];
+
+      hw_timetable_delete_record (&self->timetable, item);
+      hw_timetable_set_flags (&self->timetable, item, item->flags | HW_ITEM_REMOVING);
+    }
+  if (entry != NULL)
+    {
+      change->added = hw_timetable_add (&self->timetable, entry, HW_ITEM_ADDING);
+      hw_timetable_put_record (&self->timetable, change->added);
+    }
+  hw_log_commit (self->timetable.log, on_committed, change);
+}
+
+/* A move to the disk copies the schedule at some point, and would miss later changes. */
+static gboolean
+check_storage (HwSchedule *self, GError **error)
+{
+  if (self->bus == NULL)
+    g_set_error (error, HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed",
+                 self->timetable.log->name);
+  else if (self->bus->is_closing)
+    g_propagate_error (error, hw_bus_new_closed_error (self->bus, " is closed"));
+  else if (self->bus->change != NULL)
+    g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+                 "the storage of bus \"%s\" is being changed; try again", self->bus->log->name);
+  else if (self->bus->log->store_state != HW_STORE_OK)
+    g_propagate_error (error, hw_error_new_unstored (self->bus->log->store_state,
+                                                     "the schedule cannot be changed"));
+  else
+    return TRUE;
+  return FALSE;
+}
+
+/* Returns: (transfer container): the items with @key that have none of the flags @except. */
+static GPtrArray *
+find (HwSchedule *self, const char *key, const HwOwner *owner, gboolean is_refused, guint except)
+{
+  GPtrArray *found = g_ptr_array_new ();
+
+  if (key != NULL)
+    hw_timetable_find (&self->timetable, key, owner, is_refused, found);
+  for (guint i = found->len; i-- > 0;)
+    if ((((HwScheduleItem *) found->pdata[i])->flags & except) != 0)
+      g_ptr_array_remove_index (found, i);
+  return found;
 }
 
 /* --- Scheduling ------------------------------------------------------------------------------ */
@@ -435,140 +145,155 @@ hw_schedule_check (const HwBatch *batch, HwInstant now, GError **error)
   return problem == NULL;
 }
 
-/* @old: (nullable): gives way to @event. */
+/* @old: (nullable): gives way to @entry. */
 static gboolean
-check_room (HwSchedule *self, const HwEvent *event, const Item *old, GError **error)
+check_capacity (HwSchedule *self,
+                const HwScheduleEntry *entry,
+                const HwScheduleItem *old,
+                GError **error)
 {
-  const HwBusOptions *options = &self->bus->log->options;
-  const Publisher *publisher = g_hash_table_lookup (self->publishers, event->principal);
+  const HwTimetable *all = &self->timetable;
+  const HwBusOptions *options = &all->log->options;
+  const HwTimetableLane *lane = g_hash_table_lookup (all->lanes, entry->event->principal);
   gboolean is_on_disk = options->storage == HW_STORAGE_DURABLE;
-  guint64 room = (is_on_disk ? options->keep_bytes : options->ring_max_bytes) / ROOM_DIVISOR;
+  guint64 max = (is_on_disk ? options->keep_bytes : options->ring_max_bytes) / CAPACITY_DIVISOR;
   guint64 freed = old != NULL ? hw_event_get_size (old->entry.event) : 0;
-  gboolean is_own = old != NULL && old->publisher == publisher;
-  guint64 size = hw_event_get_size (event);
+  gboolean is_own = old != NULL && old->lane == lane;
+  guint64 size = hw_event_get_size (entry->event);
+  HwCost cost = hw_schedule_entry_measure (entry);
 
-  if ((old != NULL || hw_schedule_count (self) < EVENTS_MAX) &&
-      self->bytes + size - freed <= room &&
-      (publisher == NULL || is_own || publisher->n_events < EVENTS_MAX / 2) &&
-      (publisher != NULL ? publisher->bytes : 0) + size - (is_own ? freed : 0) <= room / 2)
-    return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, (gint64) room,
+  if (old != NULL)
+    cost = hw_cost_subtract (cost, hw_schedule_entry_measure (&old->entry));
+  if ((old != NULL || all->n_counted < EVENTS_MAX) && all->bytes + size - freed <= max &&
+      (lane == NULL || is_own || lane->n_counted < EVENTS_MAX / 2) &&
+      (lane != NULL ? lane->bytes : 0) + size - (is_own ? freed : 0) <= max / 2)
+    return hw_usage_check (&all->log->usage, entry->owner.account, cost, HW_PRIORITY_NORMAL, error);
+  hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, (gint64) max,
                            "bus \"%s\" has no room for this scheduled event; at most %d events "
                            "with %" G_GUINT64_FORMAT " bytes (a quarter of %s) can wait, half of "
-                           "that for one principal",
-                           self->bus->log->name, EVENTS_MAX, room,
-                           is_on_disk ? "keep-bytes" : "ring-max-bytes");
+                           "that for one principal%s",
+                           all->log->name, EVENTS_MAX, max,
+                           is_on_disk ? "keep-bytes" : "ring-max-bytes",
+                           hw_schedule_count (self, TRUE) > 0 ? ", including refused events" : "");
   return FALSE;
 }
 
-/* A move to the disk copies the schedule at some point, and would miss later changes. */
+/* Refuses what could never be published. */
 static gboolean
-check_storage (HwSchedule *self, GError **error)
+check_size (HwSchedule *self, const HwBatch *batch, GError **error)
 {
-  if (self->bus->is_closing)
-    g_propagate_error (error, hw_bus_new_closed_error (self->bus, " is closed"));
-  else if (self->bus->change != NULL)
-    g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
-                 "the storage of bus \"%s\" is being changed; try again", self->bus->log->name);
-  else if (self->bus->log->store_state != HW_STORE_OK)
-    g_propagate_error (error, hw_error_new_unstored (self->bus->log->store_state,
-                                                     "the schedule cannot be changed"));
-  else
-    return TRUE;
-  return FALSE;
+  const HwLimits *limits = self->bus->limits;
+
+  return (!hw_log_is_durable (self->bus->log) || hw_store_check_weight (batch, limits, error)) &&
+         (!batch->has_values || hw_value_check_size (batch->events->pdata[0], limits, error));
 }
 
 static gboolean
-is_repetition (const Item *old, const HwEvent *event)
+is_repetition (const HwEvent *old, const HwEvent *event)
 {
   gsize length, old_length;
   const char *data = hw_event_get_data (event, &length);
-  const char *old_data = hw_event_get_data (old->entry.event, &old_length);
+  const char *old_data = hw_event_get_data (old, &old_length);
 
-  return g_str_equal (hw_event_get_topic (event), hw_event_get_topic (old->entry.event)) &&
-         length == old_length && memcmp (data, old_data, length) == 0;
+  return g_str_equal (hw_event_get_topic (event), hw_event_get_topic (old)) &&
+         g_str_equal (hw_event_get_type (event), hw_event_get_type (old)) && length == old_length &&
+         memcmp (data, old_data, length) == 0;
 }
 
-/* After an error the event stays scheduled, and the store keeps trying to write it. */
+/* Marks @batch as a repetition if its idempotency key stands for the same event, which is either
+ * @old, (nullable), or already published. FALSE with KEY_REUSED if it stands for another. */
+static gboolean
+check_key (HwSchedule *self, HwBatch *batch, const HwScheduleItem *old, GError **error)
+{
+  if (batch->key == NULL || batch->replaces)
+    return TRUE;
+  if (old == NULL)
+    return hw_keys_check_scheduled (self->bus->log->keys, batch, self->bus->limits->key_seconds,
+                                    self->tasks->now, error);
+  batch->is_repetition = is_repetition (old->entry.event, batch->events->pdata[0]);
+  if (batch->is_repetition)
+    batch->at_ms = old->entry.at_ms;
+  else
+    g_set_error (error, HW_ERROR, HW_ERROR_KEY_REUSED,
+                 "a different event is already scheduled with key \"%s\"; use \"replace\" to put "
+                 "this one in its place",
+                 batch->key);
+  return batch->is_repetition;
+}
+
 static void
 on_added (const GError *error, gpointer batch)
 {
-  g_autoptr (GError) open = NULL;
-
-  if (error != NULL)
-    {
-      open = g_error_copy (error);
-      g_prefix_error (&open, "the event is scheduled, but not yet on the disk: ");
-    }
-  hw_batch_finish (batch, open);
+  hw_batch_finish (batch, error);
 }
 
 void
 hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwInstant now)
 {
-  HwEvent *event = g_ptr_array_index (batch->events, 0);
-  HwScheduleEntry entry = { .key = batch->key, .account = hw_caller_get_account (caller) };
-  Item *old = batch->key != NULL ? g_hash_table_lookup (self->keyed, &entry) : NULL;
+  g_auto (HwScheduleEntry) entry = { batch->at_ms, self->timetable.last_number + 1,
+                                     hw_event_ref (batch->events->pdata[0]), g_strdup (batch->key),
+                                     batch->replaces };
+  g_autoptr (GPtrArray) found = NULL;
   g_autoptr (GError) error = NULL;
+  const HwScheduleItem *old;
 
-  self->bus->tasks->now = now;
-  if (old != NULL && !batch->replaces && !is_repetition (old, event))
-    g_set_error (&error, HW_ERROR, HW_ERROR_KEY_REUSED,
-                 "a different event is already scheduled with key \"%s\"; use \"replace\" to put "
-                 "this one in its place",
-                 batch->key);
-  if (error != NULL || !check_storage (self, &error) || !check_room (self, event, old, &error))
+  self->tasks->now = now;
+  hw_schedule_entry_set_caller (&entry, caller);
+  /* An event that is being published was due before it could be replaced. */
+  found = find (self, batch->key, &entry.owner, FALSE,
+                HW_ITEM_REMOVING | (batch->replaces ? HW_ITEM_PUBLISHING : 0));
+  old = found->len > 0 ? found->pdata[found->len - 1] : NULL;
+  if (!check_key (self, batch, old, &error) || !check_storage (self, &error) ||
+      (!batch->is_repetition &&
+       (!check_size (self, batch, &error) || !check_capacity (self, &entry, old, &error))))
     {
       hw_security_monitor_add_refusal (self->bus->security, caller, self->bus->log->name, error,
                                        now);
       hw_batch_finish (batch, error);
       return;
     }
-  batch->is_repetition = old != NULL && !batch->replaces;
+  /* A repetition waits too, because the commit of the first publish may yet fail. */
   if (batch->is_repetition)
-    batch->at_ms = old->entry.at_ms;
-  else
-    {
-      if (old != NULL)
-        withdraw (self, old);
-      entry = (HwScheduleEntry){ batch->at_ms, self->last_number + 1, hw_event_ref (event),
-                                 g_strdup (batch->key), batch->replaces };
-      hw_schedule_entry_set_caller (&entry, caller);
-      put_record (self, insert (self, &entry), FALSE);
-    }
-  commit (self, on_added, batch);
+    g_ptr_array_set_size (found, 0);
+  commit (self, batch->is_repetition ? NULL : &entry, found, on_added, batch);
 }
 
 /* --- Listing and cancelling ------------------------------------------------------------------ */
 
 static gboolean
-is_visible (const Item *item, const guint32 *account)
+is_selected (const HwScheduleItem *item, const HwOwner *owner, guint except)
 {
-  return !item->is_under_way && (account == NULL || item->entry.account == *account);
+  return (item->flags & except) == 0 &&
+         (owner == NULL || hw_owner_matches (&item->entry.owner, owner));
 }
 
 GArray *
 hw_schedule_list (HwSchedule *self,
-                  const guint32 *account,
+                  const HwOwner *owner,
+                  const HwRequest *request,
                   HwSchedulePosition after,
-                  guint limit,
                   gboolean *has_more)
 {
   GArray *list = g_array_new (FALSE, FALSE, sizeof (HwScheduled));
   GTreeNode *node =
-    g_tree_upper_bound (self->items, &(HwScheduleEntry){ after.at_ms, after.number });
+    hw_timetable_seek (&self->timetable, request->state == HW_SCHEDULED_REFUSED, after);
   gsize bytes = 0;
 
   for (; node != NULL; node = g_tree_node_next (node))
     {
-      const Item *item = g_tree_node_value (node);
+      const HwScheduleItem *item = g_tree_node_value (node);
       const HwScheduleEntry *entry = &item->entry;
-      HwScheduled listed = { { entry->at_ms, entry->number }, entry->key, entry->event };
+      HwScheduled listed = { hw_timetable_get_position (item),
+                             entry->at_ms,
+                             entry->key,
+                             entry->event,
+                             entry->reason,
+                             entry->refused_ms };
 
-      if (!is_visible (item, account))
+      if (!is_selected (item, owner, HW_ITEM_ADDING | HW_ITEM_PUBLISHING))
         continue;
       bytes += hw_event_get_size (entry->event);
-      if (list->len > 0 && (list->len >= limit || bytes > (gsize) HW_REPLY_BYTES))
+      if (list->len > 0 && (list->len >= request->limit || bytes > (gsize) HW_REPLY_BYTES))
         break;
       g_array_append_val (list, listed);
     }
@@ -578,97 +303,212 @@ hw_schedule_list (HwSchedule *self,
 
 typedef struct
 {
+  HwSchedule *schedule; /* borrowed: its list or a commit keeps it */
+  HwOwner owner;        /* without a name for all owners */
+  gboolean is_refused;
+  guint64 last_number;      /* of the events that existed when it began */
+  HwSchedulePosition after; /* the next slice */
+  gboolean has_more;
   guint count;
+  guint n_in_slice;
+  HwTask task;
   HwReplyFunc done;
   gpointer user_data; /* borrowed */
 } Cancellation;
 
+static void cancel_slice (gpointer owner, HwInstant now);
+
+static void
+end_cancellation (Cancellation *self, const GError *error)
+{
+  g_autoptr (GError) failure = error != NULL ? g_error_copy (error) : NULL;
+
+  if (failure != NULL && self->count > 0)
+    g_prefix_error (&failure, "only %u events were cancelled: ", self->count);
+  self->done (error == NULL ? &(HwReply){ .n_cancelled = self->count } : NULL, failure,
+              self->user_data);
+  hw_owner_clear (&self->owner);
+  g_free (self);
+}
+
 static void
 on_cancelled (const GError *error, gpointer user_data)
 {
-  g_autofree Cancellation *self = user_data;
+  Cancellation *self = user_data;
+  HwSchedule *schedule = self->schedule;
+  g_autoptr (GError) refusal = NULL;
 
-  self->done (error == NULL ? &(HwReply){ .n_cancelled = self->count } : NULL, error,
-              self->user_data);
+  self->count += error == NULL ? self->n_in_slice : 0;
+  if (error != NULL || !self->has_more || !check_storage (schedule, &refusal))
+    {
+      end_cancellation (self, error != NULL ? error : refusal);
+      return;
+    }
+  g_queue_push_tail (&schedule->cancellations, self);
+  hw_tasks_add (schedule->tasks, &self->task, schedule->tasks->now.monotonic_us + 1, cancel_slice,
+                self);
 }
 
-void
-hw_schedule_cancel (
-  HwSchedule *self, const guint32 *account, const char *key, HwReplyFunc done, gpointer user_data)
+static void
+cancel_slice (gpointer owner, HwInstant now)
 {
+  Cancellation *self = owner;
+  HwSchedule *schedule = self->schedule;
+  GTreeNode *node = hw_timetable_seek (&schedule->timetable, self->is_refused, self->after);
   g_autoptr (GPtrArray) found = g_ptr_array_new ();
   g_autoptr (GError) error = NULL;
 
-  if (!check_storage (self, &error))
+  g_queue_remove (&schedule->cancellations, self);
+  if (!check_storage (schedule, &error))
     {
-      done (NULL, error, user_data);
+      end_cancellation (self, error);
       return;
     }
-  for (GTreeNode *at = g_tree_node_first (self->items); at != NULL; at = g_tree_node_next (at))
+  for (guint i = 0; i < SLICE_ITEMS && node != NULL; i++, node = g_tree_node_next (node))
     {
-      Item *item = g_tree_node_value (at);
+      HwScheduleItem *item = g_tree_node_value (node);
 
-      if (is_visible (item, account) && (key == NULL || g_strcmp0 (item->entry.key, key) == 0))
+      self->after = hw_timetable_get_position (item);
+      if (item->entry.number <= self->last_number &&
+          is_selected (item, self->owner.name != NULL ? &self->owner : NULL,
+                       HW_ITEM_REMOVING | HW_ITEM_PUBLISHING))
         g_ptr_array_add (found, item);
     }
-  for (guint i = 0; i < found->len; i++)
-    withdraw (self, g_ptr_array_index (found, i));
-  wind (self);
-  commit (self, on_cancelled,
-          g_memdup2 (&(Cancellation){ found->len, done, user_data }, sizeof (Cancellation)));
+  self->has_more = node != NULL;
+  self->n_in_slice = found->len;
+  commit (schedule, NULL, found, on_cancelled, self);
+}
+
+void
+hw_schedule_cancel (HwSchedule *self,
+                    const HwOwner *owner,
+                    const HwRequest *request,
+                    HwReplyFunc done,
+                    gpointer user_data)
+{
+  Cancellation *cancellation = g_new (Cancellation, 1);
+  g_autoptr (GPtrArray) found = NULL;
+  g_autoptr (GError) error = NULL;
+
+  *cancellation = (Cancellation){
+    .schedule = self,
+    .owner = owner != NULL ? hw_owner_copy (owner) : (HwOwner){ 0 },
+    .is_refused = request->state == HW_SCHEDULED_REFUSED,
+    .last_number = self->timetable.last_number,
+    .done = done,
+    .user_data = user_data,
+  };
+  found = find (self, request->key, owner, cancellation->is_refused,
+                HW_ITEM_REMOVING | HW_ITEM_PUBLISHING);
+  cancellation->n_in_slice = found->len;
+  if (request->key == NULL)
+    cancel_slice (cancellation, self->tasks->now);
+  else if (check_storage (self, &error))
+    commit (self, NULL, found, on_cancelled, cancellation);
+  else
+    end_cancellation (cancellation, error);
 }
 
 guint
-hw_schedule_count (const HwSchedule *self)
+hw_schedule_count (const HwSchedule *self, gboolean is_refused)
 {
-  return self != NULL ? (guint) g_tree_nnodes (self->items) : 0;
+  return self != NULL ? (guint) g_tree_nnodes (self->timetable.items[is_refused]) : 0;
 }
 
-/* --- Construction ---------------------------------------------------------------------------- */
+guint
+hw_schedule_count_of_token (const HwSchedule *self, const char *identity)
+{
+  return self != NULL ? GPOINTER_TO_UINT (g_hash_table_lookup (self->timetable.counts, identity))
+                      : 0;
+}
+
+/* --- Start and stop -------------------------------------------------------------------------- */
+
+void
+hw_schedule_load (HwSchedule *self, const char *name, const char *text)
+{
+  HwTimetable *timetable = &self->timetable;
+  g_auto (HwScheduleEntry) entry = { 0 };
+
+  if (g_str_equal (name, STOP_RECORD))
+    self->n_at_stop = (guint) g_ascii_strtoull (text, NULL, 10);
+  else if (g_str_has_prefix (name, HW_SCHEDULE_RECORD) &&
+           hw_schedule_entry_parse (&entry, name, text, timetable->log->system->table))
+    hw_timetable_add (timetable, &entry, 0);
+  else
+    {
+      timetable->last_number = MAX (timetable->last_number, entry.number);
+      hw_metrics_add (self->bus->metrics, HW_METRIC_SCHEDULED_LOST, 1);
+      g_warning ("a scheduled event of bus \"%s\" is damaged and cannot be published",
+                 timetable->log->name);
+    }
+}
+
+void
+hw_schedule_resume (HwSchedule *self)
+{
+  HwLog *log = self->timetable.log;
+  guint n_lost = self->n_at_stop - MIN (self->n_at_stop, hw_schedule_count (self, FALSE));
+
+  hw_schedule_wake (self);
+  if (self->n_at_stop > 0)
+    hw_store_put_record (log->store, log, HW_RECORD_OF_BUS, STOP_RECORD, NULL);
+  hw_metrics_add (self->bus->metrics, HW_METRIC_SCHEDULED_LOST, n_lost);
+  if (n_lost > 0)
+    g_warning ("bus \"%s\" has lost %u scheduled events because it is in memory; a durable bus "
+               "keeps them over a reboot",
+               log->name, n_lost);
+}
+
+void
+hw_schedule_stop (HwSchedule *self)
+{
+  HwLog *log = self->timetable.log;
+  guint n = hw_schedule_count (self, FALSE);
+
+  if (n > 0 && log->store != NULL && !hw_log_is_durable (log))
+    hw_store_put_record (log->store, log, HW_RECORD_OF_BUS, STOP_RECORD, g_strdup_printf ("%u", n));
+}
+
+void
+hw_schedule_save (HwSchedule *self, HwRecordFunc put, gpointer user_data)
+{
+  GTree **trees = self->timetable.items;
+
+  for (guint i = 0; i < G_N_ELEMENTS (self->timetable.items); i++)
+    for (GTreeNode *at = g_tree_node_first (trees[i]); at != NULL; at = g_tree_node_next (at))
+      {
+        const HwScheduleItem *item = g_tree_node_value (at);
+        g_autofree char *name = hw_schedule_entry_name (&item->entry);
+
+        put (name, hw_schedule_entry_print (&item->entry), user_data);
+      }
+}
 
 HwSchedule *
 hw_schedule_new (const HwScheduleHost *host, HwEngine *engine, HwBus *bus)
 {
-  HwSchedule *self = g_rc_box_new0 (HwSchedule);
+  HwSchedule *self = g_rc_box_new (HwSchedule);
 
-  self->host = host;
-  self->engine = engine;
-  self->bus = bus;
-  self->items = g_tree_new (compare_times);
-  self->future = g_tree_new (compare_times);
-  self->keyed = g_hash_table_new (hash_key, have_equal_keys);
-  self->publishers = g_hash_table_new_full (NULL, NULL, NULL, publisher_free);
+  *self = (HwSchedule){ .host = host, .engine = engine, .bus = bus, .tasks = bus->tasks };
+  hw_timetable_init (&self->timetable, bus->log);
   return self;
-}
-
-static void
-schedule_clear (gpointer data)
-{
-  HwSchedule *self = data;
-  Item *item;
-
-  while ((item = peek (self->items)) != NULL)
-    item_free (item);
-  g_tree_unref (self->items);
-  g_tree_unref (self->future);
-  g_hash_table_unref (self->keyed);
-  g_hash_table_unref (self->publishers);
-  g_free (self->refusal);
 }
 
 void
 hw_schedule_free (HwSchedule *self)
 {
-  GHashTableIter iter;
-  gpointer publisher;
+  Cancellation *cancellation;
 
   self->next_log_us = 0;
-  hw_schedule_tick (self, self->bus->tasks->now);
-  hw_tasks_cancel (self->bus->tasks, &self->task);
-  g_hash_table_iter_init (&iter, self->publishers);
-  while (g_hash_table_iter_next (&iter, NULL, &publisher))
-    hw_tasks_cancel (self->bus->tasks, &((Publisher *) publisher)->retry);
-  self->engine = NULL;
+  hw_schedule_tick (self, (HwInstant){ 0 });
   self->bus = NULL;
-  g_rc_box_release_full (self, schedule_clear);
+  hw_tasks_cancel (self->tasks, &self->task);
+  hw_tasks_cancel (self->tasks, &self->unblock);
+  while ((cancellation = g_queue_peek_head (&self->cancellations)) != NULL)
+    {
+      hw_tasks_cancel (self->tasks, &cancellation->task);
+      cancel_slice (cancellation, self->tasks->now);
+    }
+  hw_schedule_unref (self);
 }

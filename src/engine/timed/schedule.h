@@ -22,6 +22,7 @@ typedef struct
                          const HwCaller *caller,
                          HwBus *bus,
                          const HwBatch *batch);
+  gboolean (*has_pre) (HwEngine *engine, HwBus *bus);
   void (*publish) (
     HwEngine *engine, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now);
 } HwScheduleHost;
@@ -31,29 +32,40 @@ HwSchedule *hw_schedule_new (const HwScheduleHost *host, HwEngine *engine, HwBus
 void hw_schedule_free (HwSchedule *self);
 
 /* Takes @batch, (transfer full), which has passed hw_schedule_check(). Answers it when the event is
- * as durable as the bus. */
+ * as durable as the bus. After an error, nothing has changed. */
 void hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwInstant now);
 /* FALSE with INVALID_OPTION if the members of @batch for scheduling do not go together. */
 gboolean hw_schedule_check (const HwBatch *batch, HwInstant now, GError **error);
 
-/* Lists at most @limit events and 1 MiB, but at least one. @account: (nullable): only its events.
- * @has_more: (out). Returns: (transfer full) (element-type HwScheduled). */
-GArray *hw_schedule_list (HwSchedule *self,
-                          const guint32 *account,
-                          HwSchedulePosition after,
-                          guint limit,
-                          gboolean *has_more);
-/* @key: (nullable): NULL cancels all. Calls @done once that is on the disk, maybe before this
- * returns. */
-void hw_schedule_cancel (
-  HwSchedule *self, const guint32 *account, const char *key, HwReplyFunc done, gpointer user_data);
-/* @self: (nullable). */
-guint hw_schedule_count (const HwSchedule *self);
+/* These two serve the operations of the same names. @owner: (nullable): only its events. */
 
-/* Reports refusals to the journal. Call this about once a second. */
+/* Lists at most 1 MiB, but at least one event. @has_more: (out). Returns: (transfer full)
+ * (element-type HwScheduled). */
+GArray *hw_schedule_list (HwSchedule *self,
+                          const HwOwner *owner,
+                          const HwRequest *request,
+                          HwSchedulePosition after,
+                          gboolean *has_more);
+/* Calls @done once the change is on the disk, maybe before this returns. */
+void hw_schedule_cancel (HwSchedule *self,
+                         const HwOwner *owner,
+                         const HwRequest *request,
+                         HwReplyFunc done,
+                         gpointer user_data);
+
+/* For both, @self is (nullable). The second counts the events that still wait. */
+guint hw_schedule_count (const HwSchedule *self, gboolean is_refused);
+guint hw_schedule_count_of_token (const HwSchedule *self, const char *identity);
+
+/* Reports new refusals to the journal, and removes old ones. Call this about once a second. */
 void hw_schedule_tick (HwSchedule *self, HwInstant now);
 
+/* Takes a record whose name begins with a space. */
 void hw_schedule_load (HwSchedule *self, const char *name, const char *text);
+/* All records have been loaded. */
+void hw_schedule_resume (HwSchedule *self);
+/* headwayd stops. Lets the next start tell how many events a bus in memory has lost. */
+void hw_schedule_stop (HwSchedule *self);
 void hw_schedule_save (HwSchedule *self, HwRecordFunc put, gpointer user_data);
 
 G_END_DECLS

@@ -4,7 +4,6 @@
 #include "engine/timed/timed.h"
 
 #include "base/error.h"
-#include "engine/timed/entry.h"
 
 static gboolean
 refuse_cluster (GError **error)
@@ -39,24 +38,30 @@ hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, GError **
 }
 
 gboolean
-hw_timed_skip_restore (const HwBus *bus, HwBatch *batch)
+hw_timed_is_restore_wanted (HwBatch *batch, HwLog *log)
 {
-  const HwEvent *value =
-    hw_values_get (bus->log->values, hw_event_get_topic (g_ptr_array_index (batch->events, 0)));
+  const char *topic = hw_event_get_topic (g_ptr_array_index (batch->events, 0));
+  const HwEvent *value = hw_values_get (log->values, topic);
 
-  if (value == NULL || hw_event_is_transient (value))
-    return FALSE;
-  batch->first_id = value->id;
+  if ((value == NULL || hw_event_is_transient (value)) &&
+      hw_values_count_waiting (log->values, topic, FALSE) == 0)
+    return TRUE;
+  batch->first_id = value != NULL ? value->id : log->last_id;
   batch->is_repetition = TRUE;
-  hw_batch_finish (batch, NULL);
-  return TRUE;
+  return FALSE;
+}
+
+gboolean
+hw_timed_has_events (const HwBusEntry *entry)
+{
+  return hw_schedule_count (entry->schedule, FALSE) + hw_schedule_count (entry->schedule, TRUE) > 0;
 }
 
 gboolean
 hw_timed_check_move (const HwBusEntry *entry, const HwBusOptions *options, GError **error)
 {
   return options->storage != HW_STORAGE_CLUSTER ||
-         hw_expiries_count (entry->expiries) + hw_schedule_count (entry->schedule) == 0 ||
+         (hw_expiries_count (entry->expiries) == 0 && !hw_timed_has_events (entry)) ||
          refuse_cluster (error);
 }
 
@@ -84,10 +89,20 @@ on_retained (HwEvent *event, HwPresence *presence, gpointer data)
 static gboolean
 on_load (const char *name, const char *text, gpointer entry)
 {
-  if (!g_str_has_prefix (name, HW_SCHEDULE_RECORD))
+  /* No group has such a name. */
+  if (*name != ' ')
     return FALSE;
   hw_schedule_load (hw_timed_ensure_schedule (entry), name, text);
   return TRUE;
+}
+
+static void
+on_resumed (gpointer data)
+{
+  const HwBusEntry *entry = data;
+
+  if (entry->schedule != NULL)
+    hw_schedule_resume (entry->schedule);
 }
 
 static void
@@ -104,6 +119,7 @@ hw_timed_init (HwBusEntry *entry)
 {
   entry->bus->hooks.retained = on_retained;
   entry->bus->hooks.load = on_load;
+  entry->bus->hooks.resumed = on_resumed;
   entry->bus->hooks.save = on_save;
 }
 

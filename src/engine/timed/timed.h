@@ -10,9 +10,11 @@ G_BEGIN_DECLS
 
 /* FALSE with INVALID_OPTION or NOT_SUPPORTED. Precondition: hw_batch_is_timed(). */
 gboolean hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, GError **error);
-/* Answers a batch with `restores` as a duplicate if its topic has a value that is not transient.
- * Returns: whether it has, which frees @batch. */
-gboolean hw_timed_skip_restore (const HwBus *bus, HwBatch *batch);
+/* The `is_wanted` of a batch with `restores`, which is a duplicate if its topic has or is about to
+ * get a value that is not transient. */
+gboolean hw_timed_is_restore_wanted (HwBatch *batch, HwLog *log);
+/* Whether the bus has scheduled events, even if only refused ones. */
+gboolean hw_timed_has_events (const HwBusEntry *entry);
 /* FALSE with NOT_SUPPORTED if the bus of @entry has something that the storage of @options lacks.
  */
 gboolean hw_timed_check_move (const HwBusEntry *entry, const HwBusOptions *options, GError **error);

@@ -101,10 +101,8 @@ static const char *const quota_levels[] = {
 };
 static const char *const job_states[] = { "waiting", "in_flight", "retrying", "failed" };
 static const char *const memory_kinds[HW_N_MEMORY_KINDS] = {
-  [HW_MEMORY_RINGS] = "rings",
-  [HW_MEMORY_VALUES] = "values",
-  [HW_MEMORY_QUEUES] = "queues",
-  [HW_MEMORY_BODIES] = "bodies",
+  [HW_MEMORY_RINGS] = "rings",   [HW_MEMORY_VALUES] = "values", [HW_MEMORY_QUEUES] = "queues",
+  [HW_MEMORY_BODIES] = "bodies", [HW_MEMORY_STATE] = "state",
 };
 static const char *const verbs[] = { HW_VERB_NAMES, "any" };
 static const char *const results[] = { "allowed", "refused" };
@@ -529,6 +527,13 @@ static const HwMetricFamily families[] = {
     HW_METRIC_SCHEDULED_REFUSED,
     { NULL },
     "Scheduled events that were refused when they became due.",
+  },
+  {
+    "headway_scheduled_lost_total",
+    HW_METRIC_COUNTER,
+    HW_METRIC_SCHEDULED_LOST,
+    { NULL },
+    "Scheduled events that were lost to damage, or with a bus in memory after a clean stop.",
   },
   {
     "headway_access_decisions_total",

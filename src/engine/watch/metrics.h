@@ -142,6 +142,7 @@ typedef enum
   HW_MEMORY_VALUES, /* and snapshots */
   HW_MEMORY_QUEUES, /* and all other events that wait */
   HW_MEMORY_BODIES,
+  HW_MEMORY_STATE, /* jobs, scheduled events and keys */
   HW_N_MEMORY_KINDS
 } HwMemoryKind;
 
@@ -240,6 +241,7 @@ typedef enum
   /* Scheduled events */
   HW_METRIC_SCHEDULED,
   HW_METRIC_SCHEDULED_REFUSED,
+  HW_METRIC_SCHEDULED_LOST,
 
   /* Watching */
   HW_METRIC_DECISIONS, /* hw_metric_decisions() */

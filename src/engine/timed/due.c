@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Publishes scheduled events when they are due, in their order. Many are in progress at once, so
+ * that they share commits. When one is refused for a temporary reason, all later ones are recalled,
+ * because they would overtake it. Only a full queue holds back a single principal, which must not
+ * be able to starve the others. */
+#include "config.h"
+
+#include "engine/timed/due.h"
+
+#include "base/error.h"
+
+#include <string.h>
+
+#define IN_PROGRESS_MAX       256
+#define IN_PROGRESS_BYTES_MAX ((gsize) 4 * 1024 * 1024)
+
+#define RETRY_US        100000
+#define LOG_INTERVAL_US ((gint64) 60 * G_USEC_PER_SEC)
+
+#define REFUSED_KEEP_MS  ((gint64) 7 * 24 * 60 * 60 * 1000)
+#define REASON_MAX       256
+#define EXPIRED_PER_TICK 256
+
+typedef struct
+{
+  HwSchedule *schedule; /* owned */
+  HwScheduleItem *item; /* borrowed */
+  GList link;
+  gboolean is_recalled;
+} Attempt;
+
+static void on_due (gpointer owner, HwInstant now);
+
+static void
+schedule_clear (gpointer data)
+{
+  HwSchedule *self = data;
+
+  hw_timetable_clear (&self->timetable);
+  g_free (self->refusal);
+}
+
+void
+hw_schedule_unref (HwSchedule *self)
+{
+  g_rc_box_release_full (self, schedule_clear);
+}
+
+/* --- Waiting --------------------------------------------------------------------------------- */
+
+void
+hw_schedule_wake (HwSchedule *self)
+{
+  const HwScheduleItem *first = hw_timetable_peek (self->timetable.heads);
+
+  if (self->bus == NULL || first == NULL)
+    return;
+  if (self->paused_until_us > self->tasks->now.monotonic_us)
+    hw_tasks_add (self->tasks, &self->task, self->paused_until_us, on_due, self);
+  else
+    hw_tasks_add_real (self->tasks, &self->task, first->entry.at_ms * 1000, on_due, self);
+}
+
+static void
+on_unblock (gpointer owner, HwInstant now)
+{
+  HwSchedule *self = owner;
+
+  hw_timetable_unblock_all (&self->timetable);
+  hw_schedule_wake (self);
+}
+
+/* @lane: (nullable): NULL holds back all events. */
+static void
+hold_back (HwSchedule *self, HwTimetableLane *lane, gint64 wait_us)
+{
+  gint64 now_us = self->tasks->now.monotonic_us;
+
+  if (lane == NULL)
+    {
+      self->paused_until_us = now_us + wait_us;
+      return;
+    }
+  hw_timetable_block (&self->timetable, lane);
+  if (!hw_timer_is_set (&self->unblock.timer))
+    hw_tasks_add (self->tasks, &self->unblock, now_us + RETRY_US, on_unblock, self);
+}
+
+/* --- Outcomes -------------------------------------------------------------------------------- */
+
+static void
+set_aside (HwSchedule *self, HwScheduleItem *item, const GError *error)
+{
+  const char *word = hw_error_table[error->code].word;
+  g_autofree char *reason = g_strdup_printf ("%s: %s", word, error->message);
+  const char *end;
+
+  g_utf8_validate_len (reason, strnlen (reason, REASON_MAX), &end);
+  reason[end - reason] = '\0';
+  hw_metrics_add (self->bus->metrics, HW_METRIC_SCHEDULED_REFUSED, 1);
+  if (self->n_refused++ == 0)
+    self->refusal = g_strdup_printf ("%s, for principal \"%s\"", word, item->lane->principal->name);
+  hw_timetable_refuse (&self->timetable, item, reason, self->tasks->now.real_us / 1000);
+  hw_timetable_put_record (&self->timetable, item);
+  hw_log_commit (self->timetable.log, NULL, NULL);
+}
+
+static gboolean
+is_temporary (const GError *error)
+{
+  return error->code == HW_ERROR_BUS_FULL || error->code == HW_ERROR_UNAVAILABLE ||
+         error->code == HW_ERROR_RATE_LIMITED || error->code == HW_ERROR_CLOSED;
+}
+
+static void
+recall (HwSchedule *self, GList *first)
+{
+  for (GList *at = first; at != NULL; at = at->next)
+    {
+      Attempt *attempt = at->data;
+
+      self->n_recalled += attempt->is_recalled ? 0 : 1;
+      attempt->is_recalled = TRUE;
+    }
+}
+
+static void
+finish (HwSchedule *self, HwScheduleItem *item, gboolean has_record)
+{
+  if (has_record)
+    {
+      hw_timetable_delete_record (&self->timetable, item);
+      hw_log_commit (self->timetable.log, NULL, NULL);
+    }
+  hw_timetable_remove (&self->timetable, item);
+}
+
+static void
+on_published (HwBatch *batch, const GError *error, gpointer user_data)
+{
+  g_autofree Attempt *attempt = user_data;
+  HwSchedule *self = attempt->schedule;
+  HwScheduleItem *item = attempt->item;
+
+  if (self->bus != NULL && error != NULL && is_temporary (error))
+    {
+      recall (self, attempt->link.next);
+      hold_back (self, error->code == HW_ERROR_BUS_FULL ? item->lane : NULL, RETRY_US);
+    }
+  g_queue_unlink (&self->in_progress, &attempt->link);
+  self->in_progress_bytes -= hw_event_get_size (item->entry.event);
+  self->n_recalled -= attempt->is_recalled ? 1 : 0;
+  /* A duplicate had no commit that would have deleted its record. */
+  if (error == NULL && !batch->is_skipped)
+    finish (self, item, batch->is_repetition);
+  else if (self->bus == NULL || error == NULL || is_temporary (error))
+    hw_timetable_set_flags (&self->timetable, item, 0);
+  else
+    set_aside (self, item, error);
+  hw_schedule_wake (self);
+  hw_schedule_unref (self);
+}
+
+/* --- Publishing ------------------------------------------------------------------------------ */
+
+static gboolean
+is_wanted (HwBatch *batch, HwLog *log)
+{
+  return !((const Attempt *) batch->user_data)->is_recalled;
+}
+
+/* Gives @caller its standing, (transfer full). A token has the permissions that it has now. FALSE
+ * with NOT_AUTHORIZED if it has ended. */
+static gboolean
+restore_standing (const HwSchedule *self, const char *names, HwCaller *caller, GError **error)
+{
+  g_autofree char *name = hw_token_identity_dup_name (names);
+  g_autofree char *identity = NULL;
+  HwStanding *token;
+
+  if (name == NULL)
+    {
+      caller->standing = *names != '\0' ? hw_standing_new (g_strsplit (names, "\n", -1)) : NULL;
+      return TRUE;
+    }
+  token = self->host->find_token (self->engine, name);
+  identity = token != NULL ? hw_standing_dup_token_identity (token) : NULL;
+  if (g_strcmp0 (identity, names) == 0 && token->validity == HW_VALID)
+    caller->standing = hw_standing_ref (token);
+  else
+    g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED, "token \"%s\" %s", name,
+                 g_strcmp0 (identity, names) == 0 && token->validity == HW_EXPIRED ? "has expired"
+                                                                                   : "was revoked");
+  return caller->standing != NULL;
+}
+
+static void
+publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
+{
+  const HwScheduleEntry *entry = &item->entry;
+  HwCaller caller = { entry->uid, entry->event->principal, NULL, entry->may_all };
+  g_autoptr (HwBatch) batch = hw_batch_new (1, on_published, NULL);
+  G_GNUC_UNUSED g_autoptr (HwStanding) standing = NULL;
+  g_autoptr (GError) error = NULL;
+  Attempt *attempt;
+  gint64 wait_us;
+
+  if (!restore_standing (self, entry->names, &caller, &error))
+    {
+      set_aside (self, item, error);
+      return;
+    }
+  standing = caller.standing;
+  hw_batch_add (batch, hw_event_new_restamped (entry->event, now));
+  wait_us = self->host->get_wait_us (self->engine, &caller, self->bus, batch);
+  if (wait_us > 0)
+    {
+      hold_back (self, hw_bus_is_full (self->bus, batch, NULL) ? item->lane : NULL, wait_us);
+      return;
+    }
+  batch->user_data = attempt = g_new (Attempt, 1);
+  *attempt = (Attempt){ g_rc_box_acquire (self), item, { attempt } };
+  batch->is_due = TRUE;
+  batch->is_wanted = is_wanted;
+  batch->key = entry->is_named ? NULL : g_strdup (entry->key);
+  /* The store deletes the record in the commit that has the event, so a crash cannot repeat it. */
+  batch->ends_record = hw_schedule_entry_name (entry);
+  hw_timetable_set_flags (&self->timetable, item, HW_ITEM_PUBLISHING);
+  g_queue_push_tail_link (&self->in_progress, &attempt->link);
+  self->in_progress_bytes += hw_event_get_size (entry->event);
+  self->host->publish (self->engine, &caller, self->bus, g_steal_pointer (&batch), now);
+}
+
+/* Whether @item has to wait for the answer to an earlier event. `pre` handlers keep only the order
+ * of each principal. */
+static gboolean
+must_wait (HwSchedule *self, const HwScheduleItem *item)
+{
+  const Attempt *last = g_queue_peek_tail (&self->in_progress);
+
+  return last != NULL &&
+         (self->n_recalled > 0 || self->in_progress.length >= IN_PROGRESS_MAX ||
+          self->in_progress_bytes >= IN_PROGRESS_BYTES_MAX ||
+          (last->item->lane != item->lane && self->host->has_pre (self->engine, self->bus)));
+}
+
+static void
+on_due (gpointer owner, HwInstant now)
+{
+  HwSchedule *self = owner;
+  HwScheduleItem *item;
+
+  for (guint i = 0; (item = hw_timetable_peek (self->timetable.heads)) != NULL; i++)
+    {
+      if (self->bus->is_closing || must_wait (self, item))
+        return;
+      if (i == HW_DISPATCH_EVENTS)
+        self->paused_until_us = MAX (self->paused_until_us, now.monotonic_us + 1);
+      if (item->entry.at_ms * 1000 > now.real_us || self->paused_until_us > now.monotonic_us)
+        break;
+      publish (self, item, now);
+    }
+  hw_schedule_wake (self);
+}
+
+/* --- Refused events -------------------------------------------------------------------------- */
+
+void
+hw_schedule_tick (HwSchedule *self, HwInstant now)
+{
+  HwTimetable *timetable = &self->timetable;
+
+  for (guint i = 0; i < EXPIRED_PER_TICK; i++)
+    {
+      HwScheduleItem *item = hw_timetable_peek (timetable->items[TRUE]);
+
+      if (item == NULL || item->flags != 0 ||
+          now.real_us / 1000 - item->entry.refused_ms < REFUSED_KEEP_MS)
+        break;
+      finish (self, item, TRUE);
+    }
+  if (self->n_refused == 0 || now.monotonic_us < self->next_log_us)
+    return;
+  g_warning ("%u scheduled events of bus \"%s\" were refused when they became due, the first with "
+             "the error %s; \"headway scheduled --refused\" lists them",
+             self->n_refused, timetable->log->name, self->refusal);
+  g_clear_pointer (&self->refusal, g_free);
+  self->n_refused = 0;
+  self->next_log_us = now.monotonic_us + LOG_INTERVAL_US;
+}

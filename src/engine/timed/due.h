@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/timed/schedule.h"
+#include "engine/timed/timetable.h"
+
+G_BEGIN_DECLS
+
+/* schedule.c serves the callers, and due.c publishes their events. A GRcBox, which each unanswered
+ * commit or publish holds. */
+struct _HwSchedule
+{
+  HwTimetable timetable;
+  const HwScheduleHost *host;
+  HwEngine *engine;     /* borrowed */
+  HwBus *bus;           /* borrowed; NULL after hw_schedule_free() */
+  HwTasks *tasks;       /* borrowed, as long as `bus` is set */
+  guint n_at_stop;      /* events that a bus in memory had at the last stop */
+  GQueue cancellations; /* of the struct in schedule.c (owned): between two slices */
+
+  /* For due.c. */
+  HwTask task;
+  HwTask unblock;
+  GQueue in_progress; /* of the struct in due.c (owned by its batch), in order */
+  gsize in_progress_bytes;
+  guint n_recalled; /* of these */
+  gint64 paused_until_us;
+  guint n_refused; /* since the last line in the journal */
+  char *refusal;   /* owned, nullable: the first of them */
+  gint64 next_log_us;
+};
+
+void hw_schedule_unref (HwSchedule *self);
+/* Arms the timer, after the waiting events have changed. */
+void hw_schedule_wake (HwSchedule *self);
+
+G_END_DECLS

@@ -1,0 +1,276 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/timed/timetable.h"
+
+#include "engine/log/store.h"
+
+#include <string.h>
+
+#define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
+
+/* --- Orders ---------------------------------------------------------------------------------- */
+
+/* Refused events are in the order in which they expire. */
+HwSchedulePosition
+hw_timetable_get_position (const HwScheduleItem *item)
+{
+  const HwScheduleEntry *entry = &item->entry;
+
+  return (HwSchedulePosition){ entry->refused_ms != 0 ? entry->refused_ms : entry->at_ms,
+                               entry->number };
+}
+
+static int
+compare_times (gconstpointer a, gconstpointer b)
+{
+  HwSchedulePosition first = hw_timetable_get_position (a);
+  HwSchedulePosition second = hw_timetable_get_position (b);
+
+  return first.at_ms != second.at_ms ? COMPARE (first.at_ms, second.at_ms)
+                                     : COMPARE (first.number, second.number);
+}
+
+static int
+compare_keys (gconstpointer a, gconstpointer b)
+{
+  const HwScheduleEntry *first = a;
+  const HwScheduleEntry *second = b;
+  int order = strcmp (first->key, second->key);
+
+  if (order == 0)
+    order = COMPARE (first->refused_ms != 0, second->refused_ms != 0);
+  if (order == 0)
+    order = COMPARE (first->owner.account, second->owner.account);
+  return order != 0 ? order : COMPARE (first->number, second->number);
+}
+
+HwScheduleItem *
+hw_timetable_peek (GTree *tree)
+{
+  GTreeNode *node = g_tree_node_first (tree);
+
+  return node != NULL ? g_tree_node_value (node) : NULL;
+}
+
+GTreeNode *
+hw_timetable_seek (HwTimetable *self, gboolean is_refused, HwSchedulePosition position)
+{
+  return g_tree_upper_bound (self->items[is_refused],
+                             &(HwScheduleItem){ { position.at_ms, position.number } });
+}
+
+void
+hw_timetable_find (
+  HwTimetable *self, const char *key, const HwOwner *owner, gboolean is_refused, GPtrArray *found)
+{
+  const HwScheduleEntry first = { .key = (char *) key,
+                                  .refused_ms = is_refused,
+                                  .owner.account = owner != NULL ? owner->account : 0 };
+
+  for (GTreeNode *at = g_tree_lower_bound (self->keyed, &first); at != NULL;
+       at = g_tree_node_next (at))
+    {
+      const HwScheduleEntry *entry = g_tree_node_value (at);
+
+      if (strcmp (entry->key, key) != 0 || (entry->refused_ms != 0) != is_refused ||
+          (owner != NULL && entry->owner.account != owner->account))
+        return;
+      if (owner == NULL || hw_owner_matches (&entry->owner, owner))
+        g_ptr_array_add (found, g_tree_node_value (at));
+    }
+}
+
+/* --- Indexes --------------------------------------------------------------------------------- */
+
+static void
+set_member (GTree *tree, HwScheduleItem *item, gboolean is_member)
+{
+  if (is_member)
+    g_tree_insert (tree, item, item);
+  else
+    g_tree_remove (tree, item);
+}
+
+static void
+set_head (HwTimetable *self, HwTimetableLane *lane, gboolean is_member)
+{
+  HwScheduleItem *head = hw_timetable_peek (lane->waiting);
+
+  if (head != NULL && lane->blocked.data == NULL)
+    set_member (self->heads, head, is_member);
+}
+
+void
+hw_timetable_block (HwTimetable *self, HwTimetableLane *lane)
+{
+  if (lane->blocked.data != NULL)
+    return;
+  set_head (self, lane, FALSE);
+  lane->blocked.data = lane;
+  g_queue_push_tail_link (&self->blocked, &lane->blocked);
+}
+
+void
+hw_timetable_unblock_all (HwTimetable *self)
+{
+  while (self->blocked.length > 0)
+    set_head (self, g_steal_pointer (&g_queue_pop_head_link (&self->blocked)->data), TRUE);
+}
+
+/* Enters @item into all that depends on its flags, or with a @sign of -1 takes it out. */
+static void
+count_state (HwTimetable *self, HwScheduleItem *item, int sign)
+{
+  HwTimetableLane *lane = item->lane;
+  gint64 bytes = sign * (gint64) hw_event_get_size (item->entry.event);
+
+  if (item->flags == 0 && item->entry.refused_ms == 0)
+    {
+      set_head (self, lane, FALSE);
+      set_member (lane->waiting, item, sign > 0);
+      set_head (self, lane, TRUE);
+    }
+  if ((item->flags & HW_ITEM_REMOVING) != 0)
+    return;
+  self->n_counted += sign;
+  self->bytes += bytes;
+  lane->n_counted += sign;
+  lane->bytes += bytes;
+}
+
+/* The same for all that depends on its entry. */
+static void
+count_entry (HwTimetable *self, HwScheduleItem *item, int sign)
+{
+  const HwScheduleEntry *entry = &item->entry;
+  guint n = GPOINTER_TO_UINT (g_hash_table_lookup (self->counts, entry->names)) +
+            (entry->refused_ms == 0 ? sign : 0);
+
+  set_member (self->items[entry->refused_ms != 0], item, sign > 0);
+  if (entry->key != NULL)
+    set_member (self->keyed, item, sign > 0);
+  if (n > 0)
+    g_hash_table_insert (self->counts, entry->names, GUINT_TO_POINTER (n));
+  else
+    g_hash_table_remove (self->counts, entry->names);
+  (sign > 0 ? hw_usage_charge : hw_usage_refund) (&self->log->usage, entry->owner.account,
+                                                  hw_schedule_entry_measure (entry));
+  count_state (self, item, sign);
+}
+
+/* --- Items ----------------------------------------------------------------------------------- */
+
+HwScheduleItem *
+hw_timetable_add (HwTimetable *self, HwScheduleEntry *entry, guint flags)
+{
+  HwPrincipal *principal = entry->event->principal;
+  HwTimetableLane *lane = g_hash_table_lookup (self->lanes, principal);
+  HwScheduleItem *item = g_new (HwScheduleItem, 1);
+
+  if (lane == NULL)
+    {
+      lane = g_new (HwTimetableLane, 1);
+      *lane = (HwTimetableLane){ principal, .waiting = g_tree_new (compare_times) };
+      g_hash_table_insert (self->lanes, hw_principal_ref (principal), lane);
+    }
+  lane->n_items++;
+  self->last_number = MAX (self->last_number, entry->number);
+  *item = (HwScheduleItem){ *entry, lane, flags };
+  *entry = (HwScheduleEntry){ 0 };
+  count_entry (self, item, 1);
+  return item;
+}
+
+void
+hw_timetable_remove (HwTimetable *self, HwScheduleItem *item)
+{
+  HwTimetableLane *lane = item->lane;
+
+  count_entry (self, item, -1);
+  hw_schedule_entry_clear (&item->entry);
+  g_free (item);
+  if (--lane->n_items > 0)
+    return;
+  if (lane->blocked.data != NULL)
+    g_queue_unlink (&self->blocked, &lane->blocked);
+  g_hash_table_remove (self->lanes, lane->principal);
+  hw_principal_unref (lane->principal);
+  g_tree_unref (lane->waiting);
+  g_free (lane);
+}
+
+void
+hw_timetable_set_flags (HwTimetable *self, HwScheduleItem *item, guint flags)
+{
+  count_state (self, item, -1);
+  item->flags = flags;
+  count_state (self, item, 1);
+}
+
+void
+hw_timetable_refuse (HwTimetable *self, HwScheduleItem *item, const char *reason, gint64 now_ms)
+{
+  count_entry (self, item, -1);
+  item->flags = 0;
+  item->entry.refused_ms = MAX (now_ms, 1);
+  item->entry.reason = g_ref_string_new_intern (reason);
+  count_entry (self, item, 1);
+}
+
+/* --- Records --------------------------------------------------------------------------------- */
+
+static void
+put_record (HwLog *log, const HwScheduleEntry *entry, gboolean is_deleted)
+{
+  g_autofree char *name = NULL;
+
+  if (!hw_log_is_durable (log))
+    return;
+  name = hw_schedule_entry_name (entry);
+  hw_store_put_record (log->store, log, HW_RECORD_OF_LOG, name,
+                       is_deleted ? NULL : hw_schedule_entry_print (entry));
+}
+
+void
+hw_timetable_put_record (HwTimetable *self, const HwScheduleItem *item)
+{
+  put_record (self->log, &item->entry, FALSE);
+}
+
+void
+hw_timetable_delete_record (HwTimetable *self, const HwScheduleItem *item)
+{
+  put_record (self->log, &item->entry, TRUE);
+}
+
+/* --- Construction ---------------------------------------------------------------------------- */
+
+void
+hw_timetable_init (HwTimetable *self, HwLog *log)
+{
+  *self = (HwTimetable){
+    .log = hw_log_ref (log),
+    .items = { g_tree_new (compare_times), g_tree_new (compare_times) },
+    .keyed = g_tree_new (compare_keys),
+    .lanes = g_hash_table_new (NULL, NULL),
+    .heads = g_tree_new (compare_times),
+    .counts = g_hash_table_new (g_str_hash, g_str_equal),
+  };
+}
+
+void
+hw_timetable_clear (HwTimetable *self)
+{
+  for (guint i = 0; i < G_N_ELEMENTS (self->items); i++)
+    {
+      while (g_tree_nnodes (self->items[i]) > 0)
+        hw_timetable_remove (self, hw_timetable_peek (self->items[i]));
+      g_tree_unref (self->items[i]);
+    }
+  g_tree_unref (self->keyed);
+  g_hash_table_unref (self->lanes);
+  g_tree_unref (self->heads);
+  g_hash_table_unref (self->counts);
+  hw_log_unref (self->log);
+}

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "base/operations.h"
+#include "engine/log/log.h"
+#include "engine/timed/entry.h"
+
+G_BEGIN_DECLS
+
+/* The events of one principal. */
+typedef struct
+{
+  HwPrincipal *principal; /* owned */
+  guint n_items;
+  guint n_counted; /* those that count for the limits, as in HwTimetable */
+  guint64 bytes;
+  GTree *waiting; /* owned: HwScheduleItem (borrowed), by time */
+  GList blocked;  /* linked in the timetable while its `data` is set */
+} HwTimetableLane;
+
+/* An item waits for its time if it has none of these flags and was not refused. */
+typedef enum
+{
+  HW_ITEM_ADDING = 1 << 0, /* until the commit */
+  HW_ITEM_REMOVING = 1 << 1,
+  HW_ITEM_PUBLISHING = 1 << 2,
+} HwScheduleItemFlags;
+
+typedef struct
+{
+  HwScheduleEntry entry;
+  HwTimetableLane *lane; /* borrowed */
+  guint flags;           /* HwScheduleItemFlags */
+} HwScheduleItem;
+
+/**
+ * HwTimetable:
+ *
+ * The scheduled events of one bus, indexed by time and by key, and charged to their owners. Each
+ * principal has a lane, which can be blocked without holding up the others. HwSchedule embeds it.
+ */
+typedef struct
+{
+  HwLog *log;         /* owned */
+  GTree *items[2];    /* owned: HwScheduleItem (owned), by time; the second has the refused ones */
+  GTree *keyed;       /* owned: the same, by key and owner */
+  GHashTable *lanes;  /* owned: HwPrincipal → HwTimetableLane (owned) */
+  GTree *heads;       /* owned: the first waiting item of each lane that is not blocked */
+  GQueue blocked;     /* HwTimetableLane (borrowed) */
+  GHashTable *counts; /* owned: `names` (borrowed) → the number of items that were not refused */
+  guint n_counted;    /* the items that are not being removed */
+  guint64 bytes;      /* of their events */
+  guint64 last_number;
+} HwTimetable;
+
+void hw_timetable_init (HwTimetable *self, HwLog *log);
+void hw_timetable_clear (HwTimetable *self);
+
+/* Takes over the members of @entry. Returns: (transfer none). */
+HwScheduleItem *hw_timetable_add (HwTimetable *self, HwScheduleEntry *entry, guint flags);
+void hw_timetable_remove (HwTimetable *self, HwScheduleItem *item);
+void hw_timetable_set_flags (HwTimetable *self, HwScheduleItem *item, guint flags);
+void hw_timetable_refuse (HwTimetable *self,
+                          HwScheduleItem *item,
+                          const char *reason,
+                          gint64 now_ms);
+
+void hw_timetable_block (HwTimetable *self, HwTimetableLane *lane);
+void hw_timetable_unblock_all (HwTimetable *self);
+
+/* Returns: (transfer none) (nullable): the first item of @tree. */
+HwScheduleItem *hw_timetable_peek (GTree *tree);
+/* Returns: (nullable): the first node after @position in one of the two trees of items. */
+GTreeNode *hw_timetable_seek (HwTimetable *self, gboolean is_refused, HwSchedulePosition position);
+HwSchedulePosition hw_timetable_get_position (const HwScheduleItem *item);
+/* Appends the items with @key to @found, newest last. @owner: (nullable): NULL for any. */
+void hw_timetable_find (
+  HwTimetable *self, const char *key, const HwOwner *owner, gboolean is_refused, GPtrArray *found);
+
+/* These two only prepare the next commit, and do nothing on a bus in memory. */
+void hw_timetable_put_record (HwTimetable *self, const HwScheduleItem *item);
+void hw_timetable_delete_record (HwTimetable *self, const HwScheduleItem *item);
+
+G_END_DECLS
