@@ -320,7 +320,7 @@
 
     <!--
         FindScheduled:
-        @options: ``after`` (s) and ``limit`` (u, 1000 by default) as for ListScheduled(). ``state`` (s) is ``waiting``, the default, or ``refused``.
+        @options: ``after`` (s) is as for ListScheduled(). ``limit`` (u) is the maximum number of events, by default 1000; values above 1024 are treated as 1024. ``state`` (s) is ``waiting``, the default, or ``refused``.
         @events: As for ListScheduled(), followed by the reason of the refusal and its time in milliseconds since 1970. These are the empty string and 0 for an event that waits.
         @next: The value of ``after`` for the next page, or the empty string if this is the last.
         @since: 0.3
@@ -340,11 +340,11 @@
     <!--
         CancelScheduled:
         @key: The key of the events to cancel.
-        @options: ``all`` (b) cancels every event that ListScheduled() shows; @key must then be empty. ``state`` (s, since 0.3) with the value ``refused`` removes refused events instead of waiting ones.
+        @options: ``all`` (b) cancels every event that ListScheduled() shows; @key must then be empty. ``state`` (s), since 0.3, is ``waiting``, the default, or ``refused`` to remove the refused events that FindScheduled() shows.
         @count: The number of events cancelled.
         @since: 0.2
 
-        Cancels scheduled events among those that ListScheduled() shows. On a ``durable`` bus, it returns when the change is on disk.
+        Cancels scheduled events among those that ListScheduled() shows. On a ``durable`` bus, it returns when the change is on disk. After an error nothing was cancelled, except that ``all`` works in slices and the message then says how many events were.
 
         Errors: ``InvalidOption``, ``NotAuthorized``, ``QuotaExceeded``, ``Unavailable``.
     -->

@@ -150,7 +150,7 @@
         @token: The new token.
         @since: 0.1
 
-        Replaces a token with a new one that has the same permissions. The old token is revoked as by RevokeToken().
+        Replaces a token with a new one that has the same permissions. The old token is revoked as by RevokeToken(), but the new one keeps its scheduled events.
 
         Errors: ``InvalidName``, ``InvalidOption``, ``NotAuthorized``, ``Busy``, ``Unavailable``.
     -->
@@ -165,12 +165,27 @@
         @name: A name from ListTokens().
         @since: 0.1
 
-        Revokes a token and its tickets. Their streams end with a ``closed`` notice whose reason is ``access``.
+        Revokes a token and its tickets. Their streams end with a ``closed`` notice whose reason is ``access``. Its scheduled events are refused when they become due; call CountScheduled() first to learn their number.
 
         Errors: ``InvalidName``, ``Busy``, ``Unavailable``.
     -->
     <method name="RevokeToken">
       <arg name="name" type="s" direction="in"/>
+    </method>
+
+    <!--
+        CountScheduled:
+        @name: A name from ListTokens().
+        @count: The number of events.
+        @since: 0.3
+
+        Counts the events that a token has scheduled and that are still waiting, on all buses. If the token has been revoked or has expired when they become due, they are set aside as refused.
+
+        Errors: ``InvalidName``, ``Busy``.
+    -->
+    <method name="CountScheduled">
+      <arg name="name" type="s" direction="in"/>
+      <arg name="count" type="u" direction="out"/>
     </method>
 
     <!--

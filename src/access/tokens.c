@@ -643,6 +643,28 @@ hw_tokens_revoke (
   save_change (self, (Change){ .token = token, .done = done, .user_data = user_data });
 }
 
+gboolean
+hw_tokens_count_scheduled (
+  HwTokens *self, const HwCaller *caller, const char *name, guint *count, GError **error)
+{
+  const Token *token = find_to_change (self, caller, name, error);
+
+  if (token != NULL)
+    *count = hw_engine_count_scheduled (self->engine, token->standing);
+  return token != NULL;
+}
+
+gint64
+hw_tokens_get_expiry_before (HwTokens *self, const HwCaller *caller, gint64 at_ms)
+{
+  const char *name = caller->standing != NULL ? caller->standing->names[0] : "";
+  const Token *token = g_str_has_prefix (name, HW_TOKEN_NAME_PREFIX)
+                         ? g_tree_lookup (self->by_name, name + strlen (HW_TOKEN_NAME_PREFIX))
+                         : NULL;
+
+  return token != NULL && token->expires_us / 1000 <= at_ms ? token->expires_us / 1000 : 0;
+}
+
 GVariant *
 hw_tokens_list (HwTokens *self, const HwCaller *caller)
 {

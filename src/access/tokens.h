@@ -88,6 +88,12 @@ void hw_tokens_renew (HwTokens *self,
 /* The token ends at once, even if the disk fails. Errors: INVALID_NAME, BUSY, UNAVAILABLE. */
 void hw_tokens_revoke (
   HwTokens *self, const HwCaller *caller, const char *name, HwTokenDone done, gpointer user_data);
+/* @count: (out): the waiting scheduled events of the token @name. Errors: INVALID_NAME, BUSY. */
+gboolean hw_tokens_count_scheduled (
+  HwTokens *self, const HwCaller *caller, const char *name, guint *count, GError **error);
+/* Returns: when the named token of @caller expires, or 0 unless that is by @at_ms. Both times are
+ * in milliseconds since 1970. */
+gint64 hw_tokens_get_expiry_before (HwTokens *self, const HwCaller *caller, gint64 at_ms);
 /* Returns: (transfer floating): the `a(sssx)` of ListTokens(): those that @caller may revoke. */
 GVariant *hw_tokens_list (HwTokens *self, const HwCaller *caller);
 

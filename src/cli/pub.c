@@ -548,16 +548,32 @@ publish_lines (HwCli *cli, const PubOptions *options)
 
 /* --- The command ---------------------------------------------------------------------------- */
 
+static void
+warn_about_expiry (HwCli *cli)
+{
+  gint64 expires_us = headway_client_get_token_expires_at (hw_cli_get_client (cli));
+  g_autofree char *time = expires_us != 0 ? hw_cli_format_time (expires_us) : NULL;
+
+  if (time != NULL)
+    hw_cli_say (_ (
+                  "the token expires at %s; events that are due later will be refused unless it is "
+                  "renewed in time with \"headway token renew NAME\""),
+                time);
+}
+
 static int
 run (HwCli *cli, gpointer user_data)
 {
   const PubOptions *options = user_data;
   gboolean by_line = options->lines || options->json_lines || options->ndjson;
   const char *word = g_strv_length (options->words) > 2 ? options->words[2] : NULL;
+  int status;
 
   if ((by_line || word == NULL) && isatty (STDIN_FILENO))
     hw_cli_say (_ ("reading from standard input; press Ctrl-D to finish"));
-  return by_line ? publish_lines (cli, options) : publish_one (cli, options);
+  status = by_line ? publish_lines (cli, options) : publish_one (cli, options);
+  warn_about_expiry (cli);
+  return status;
 }
 
 int

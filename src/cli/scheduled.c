@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway scheduled BUS`: lists and cancels the events that wait for their time. */
+/* `headway scheduled BUS`: lists and cancels waiting events, or those refused when due. */
 #include "config.h"
 
 #include "base/json-slice.h"
@@ -11,6 +11,7 @@ typedef struct
 {
   char *key; /* owned, nullable */
   gboolean cancel_all;
+  gboolean refused;
   gboolean json;
 } Options;
 
@@ -19,11 +20,28 @@ append_json (GString *out, HeadwayEvent *event)
 {
   const char *key = headway_event_get_key (event);
   g_autofree char *envelope = headway_event_to_json (event);
+  const char *reason = headway_event_get_reason (event);
 
   g_string_append_printf (out, "{\"at\":%" G_GINT64_FORMAT, headway_event_get_at (event) / 1000);
   if (key != NULL)
     hw_json_slice_append_string (g_string_append (out, ",\"key\":"), key, strlen (key));
-  g_string_append_printf (out, ",\"event\":%s}\n", envelope);
+  g_string_append_printf (out, ",\"event\":%s", envelope);
+  if (reason != NULL)
+    {
+      hw_json_slice_append_string (g_string_append (out, ",\"reason\":"), reason, strlen (reason));
+      g_string_append_printf (out, ",\"refusedAt\":%" G_GINT64_FORMAT,
+                              headway_event_get_refused_at (event) / 1000);
+    }
+  g_string_append (out, "}\n");
+}
+
+static void
+append_refusal (GString *out, HeadwayEvent *event)
+{
+  g_autofree char *time = hw_cli_format_time (headway_event_get_refused_at (event));
+  g_autofree char *reason = hw_cli_neutralise (headway_event_get_reason (event), -1);
+
+  g_string_append_printf (out, _ ("    refused at %s: %s\n"), time, reason);
 }
 
 static void
@@ -38,21 +56,39 @@ append_line (GString *out, HeadwayEvent *event)
 
   hw_cli_append_neutralised (out, line, -1);
   g_string_append_c (out, '\n');
+  if (headway_event_get_reason (event) != NULL)
+    append_refusal (out, event);
+}
+
+/* Errors are ignored, because a headwayd before 0.3 has no such list. */
+static void
+mention_refused (HeadwayClient *client, const char *bus)
+{
+  g_autoptr (GPtrArray) events = headway_client_list_refused (client, bus, 1, NULL, NULL);
+
+  if (events != NULL && events->len > 0)
+    hw_cli_say (_ ("some events were refused when they became due; --refused lists them"));
 }
 
 static int
 list (HwCli *cli, const char *bus, const Options *options)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (GPtrArray) events =
-               headway_client_list_scheduled (hw_cli_get_client (cli), bus, NULL, &error);
+  HeadwayClient *client = hw_cli_get_client (cli);
+  g_autoptr (GPtrArray) events = options->refused
+                                   ? headway_client_list_refused (client, bus, 0, NULL, &error)
+                                   : headway_client_list_scheduled (client, bus, NULL, &error);
   g_autoptr (GString) text = g_string_new (NULL);
+  int status;
 
   if (events == NULL)
     return hw_cli_fail (error);
   for (guint i = 0; i < events->len; i++)
     (options->json ? append_json : append_line) (text, events->pdata[i]);
-  return hw_cli_print (text->str, text->len);
+  status = hw_cli_print (text->str, text->len);
+  if (!options->refused)
+    mention_refused (client, bus);
+  return status;
 }
 
 static int
@@ -60,7 +96,9 @@ cancel (HwCli *cli, const char *bus, const Options *options)
 {
   g_autoptr (GError) error = NULL;
   guint64 count =
-    headway_client_cancel_scheduled (hw_cli_get_client (cli), bus, options->key, NULL, &error);
+    (options->refused ? headway_client_discard_refused
+                      : headway_client_cancel_scheduled) (hw_cli_get_client (cli), bus,
+                                                          options->key, NULL, &error);
   int status;
 
   if (error != NULL)
@@ -68,7 +106,9 @@ cancel (HwCli *cli, const char *bus, const Options *options)
   status = hw_cli_print_count (count, options->json);
   if (count > 0 || options->cancel_all)
     return status;
-  hw_cli_say (_ ("no scheduled event has the key \"%s\""), options->key);
+  hw_cli_say (options->refused ? _ ("no refused event has the key \"%s\"")
+                               : _ ("no scheduled event has the key \"%s\""),
+              options->key);
   return HW_CLI_EXIT_FAILED;
 }
 
@@ -99,6 +139,8 @@ hw_cli_scheduled (HwCli *cli, char **argv)
     &options,
   };
   const GOptionEntry entries[] = {
+    { "refused", 0, 0, G_OPTION_ARG_NONE, &options.refused,
+      N_ ("List or remove the events that were refused when they became due"), NULL },
     { "cancel", 0, 0, G_OPTION_ARG_STRING, &options.key, N_ ("Cancel the event with this key"),
       N_ ("KEY") },
     { "cancel-all", 0, 0, G_OPTION_ARG_NONE, &options.cancel_all, N_ ("Cancel all listed events") },

@@ -79,6 +79,27 @@ call (HwCli *cli, const char *method, GVariant *arguments)
   return hw_cli_print_line (text);
 }
 
+/* A failure to count, as with a headwayd before 0.3, must not prevent the revocation. */
+static int
+revoke_token (HwCli *cli, const char *name)
+{
+  g_autoptr (GVariant) reply =
+               hw_cli_call_manager (cli, "CountScheduled", g_variant_new ("(s)", name), NULL);
+  int status = call (cli, "RevokeToken", g_variant_new ("(s)", name));
+  guint count = 0;
+
+  if (reply != NULL)
+    g_variant_get (reply, "(u)", &count);
+  if (status == HW_CLI_EXIT_OK && count > 0)
+    hw_cli_say (
+      g_dngettext (
+        GETTEXT_PACKAGE,
+        "%u scheduled event of this token will be set aside as refused when it is due",
+        "%u scheduled events of this token will be set aside as refused when they are due", count),
+      count);
+  return status;
+}
+
 static char *
 describe_expiry (gint64 expires_us)
 {
@@ -158,7 +179,7 @@ run_token (HwCli *cli, char **words, const char *expires)
     return call (cli, "RenewToken",
                  g_variant_new ("(ss)", or_empty (words[1]), or_empty (expires)));
   if (g_str_equal (action, "revoke") && n == 2 && expires == NULL)
-    return call (cli, "RevokeToken", g_variant_new ("(s)", words[1]));
+    return revoke_token (cli, words[1]);
   if (g_str_equal (action, "list") && n == 1 && expires == NULL)
     return list (cli);
   if (n == 0 && expires == NULL)

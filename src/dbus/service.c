@@ -281,6 +281,7 @@ static const HwDBusMethod manager_methods[] = {
   { "CreateToken", hw_dbus_create_token, 4096, TRUE },
   { "RenewToken", hw_dbus_renew_token, 4096, TRUE },
   { "RevokeToken", hw_dbus_revoke_token, 4096, TRUE },
+  { "CountScheduled", hw_dbus_count_scheduled, 4096 },
   { "ListTokens", hw_dbus_list_tokens },
   { "OpenPage", handle_open_page, 0, TRUE },
   { "CreateTicket", hw_dbus_create_ticket, 4096 },

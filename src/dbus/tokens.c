@@ -41,6 +41,20 @@ hw_dbus_revoke_token (HwDBusCall *call)
 }
 
 void
+hw_dbus_count_scheduled (HwDBusCall *call)
+{
+  GError *error = NULL;
+  const char *name;
+  guint count;
+
+  g_variant_get (call->arguments, "(&s)", &name);
+  if (hw_tokens_count_scheduled (call->door->tokens, &call->peer->caller, name, &count, &error))
+    hw_dbus_call_return (call, g_variant_new ("(u)", count));
+  else
+    hw_dbus_call_fail (call, error);
+}
+
+void
 hw_dbus_list_tokens (HwDBusCall *call)
 {
   GVariant *list = hw_tokens_list (call->door->tokens, &call->peer->caller);

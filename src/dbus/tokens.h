@@ -9,6 +9,7 @@ G_BEGIN_DECLS
 void hw_dbus_create_token (HwDBusCall *call);
 void hw_dbus_renew_token (HwDBusCall *call);
 void hw_dbus_revoke_token (HwDBusCall *call);
+void hw_dbus_count_scheduled (HwDBusCall *call);
 void hw_dbus_list_tokens (HwDBusCall *call);
 void hw_dbus_create_ticket (HwDBusCall *call);
 

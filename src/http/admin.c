@@ -149,6 +149,21 @@ serve_revoke (HwHttpRequest *request, GError **error)
   return TRUE;
 }
 
+static gboolean
+serve_count (HwHttpRequest *request, GError **error)
+{
+  g_autofree char *name = dup_name (request);
+  GString *json;
+  guint count;
+
+  if (!hw_tokens_count_scheduled (get_tokens (request), &request->caller, name, &count, error))
+    return FALSE;
+  json = g_string_new (NULL);
+  g_string_printf (json, "{\"count\":%u}", count);
+  hw_http_request_answer (request, 200, json);
+  return TRUE;
+}
+
 /* The file's permissions decide who can read the token itself. */
 static gboolean
 serve_token_file (HwHttpRequest *request, GError **error)
@@ -207,11 +222,17 @@ serve_access (HwHttpRequest *request, GError **error)
 /* --- Routing -------------------------------------------------------------------------------- */
 
 static const HwHttpRoute routes[] = {
-  { "tokens", "GET", serve_list },        { "tokens", "POST", serve_create },
-  { "tokens/*", "DELETE", serve_revoke }, { "tokens/*/renew", "POST", serve_renew },
-  { "token", "GET", serve_token_file },   { "token/renew", "POST", serve_renew },
-  { "page/link", "POST", serve_link },    { "backup", "GET", hw_http_backup_serve },
-  { "access", "GET", serve_access },      { NULL },
+  { "tokens", "GET", serve_list },
+  { "tokens", "POST", serve_create },
+  { "tokens/*", "DELETE", serve_revoke },
+  { "tokens/*/renew", "POST", serve_renew },
+  { "token", "GET", serve_token_file },
+  { "token/renew", "POST", serve_renew },
+  { "page/link", "POST", serve_link },
+  { "backup", "GET", hw_http_backup_serve },
+  { "access", "GET", serve_access },
+  { "tokens/*/scheduled", "GET", serve_count },
+  { NULL },
 };
 
 /* A proxy lends its named token to every visitor, and --http-auth=none lets in every local user. */

@@ -15,7 +15,8 @@ typedef struct
   HwLinePublisher *publisher; /* owned */
   guint64 published;
   guint64 duplicates;
-  guint64 scheduled; /* of `published` */
+  guint64 scheduled;        /* of `published` */
+  guint64 token_expires_ms; /* 0 unless a scheduled line is due after that */
   guint64 first_id;
   guint64 last_id;
   guint64 failed_line;
@@ -40,6 +41,7 @@ static const HwField success_fields[] = {
   { "lastId", HW_FIELD_UINT64, AT (last_id), .flags = HW_FIELD_OMIT_DEFAULT },
   { "count", HW_FIELD_UINT64, AT (published) },
   { "scheduled", HW_FIELD_UINT64, AT (scheduled), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "tokenExpiresAt", HW_FIELD_UINT64, AT (token_expires_ms), .flags = HW_FIELD_OMIT_DEFAULT },
   { "duplicates", HW_FIELD_UINT64, AT (duplicates), .flags = HW_FIELD_OMIT_DEFAULT },
   { NULL },
 };
@@ -51,6 +53,7 @@ static const HwField failure_fields[] = {
   { "firstId", HW_FIELD_UINT64, AT (first_id), .flags = HW_FIELD_OMIT_DEFAULT },
   { "lastId", HW_FIELD_UINT64, AT (last_id), .flags = HW_FIELD_OMIT_DEFAULT },
   { "scheduled", HW_FIELD_UINT64, AT (scheduled), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "tokenExpiresAt", HW_FIELD_UINT64, AT (token_expires_ms), .flags = HW_FIELD_OMIT_DEFAULT },
   { "duplicates", HW_FIELD_UINT64, AT (duplicates), .flags = HW_FIELD_OMIT_DEFAULT },
   { NULL },
 };
@@ -98,7 +101,11 @@ static void
 add_scheduled (gpointer user_data, gint64 at_ms, gboolean is_repetition)
 {
   Lines *self = user_data;
+  HwHttpRequest *request = self->request;
 
+  if (self->token_expires_ms == 0)
+    self->token_expires_ms =
+      hw_tokens_get_expiry_before (request->context->settings.tokens, &request->caller, at_ms);
   self->published++;
   self->scheduled++;
   self->duplicates += is_repetition ? 1 : 0;

@@ -72,6 +72,17 @@ suggest_topic_route (HwHttpRequest *request, GError *error)
 /* --- JSON ----------------------------------------------------------------------------------- */
 
 static void
+append_schedule (GString *json, HwHttpRequest *request, gint64 at_ms)
+{
+  gint64 expires_ms =
+    hw_tokens_get_expiry_before (request->context->settings.tokens, &request->caller, at_ms);
+
+  g_string_append_printf (json, "\"at\":%" G_GINT64_FORMAT, at_ms);
+  if (expires_ms != 0)
+    g_string_append_printf (json, ",\"tokenExpiresAt\":%" G_GINT64_FORMAT, expires_ms);
+}
+
+static void
 batch_done (HwBatch *batch, const GError *error, gpointer user_data)
 {
   g_autoptr (HwHttpRequest) request = user_data;
@@ -88,7 +99,7 @@ batch_done (HwBatch *batch, const GError *error, gpointer user_data)
     }
   json = g_string_sized_new (96);
   if (batch->at_ms != 0)
-    g_string_printf (json, "{\"at\":%" G_GINT64_FORMAT, batch->at_ms);
+    append_schedule (g_string_append_c (json, '{'), request, batch->at_ms);
   else if (publish->is_array)
     g_string_printf (json,
                      "{\"firstId\":%" G_GUINT64_FORMAT ",\"lastId\":%" G_GUINT64_FORMAT

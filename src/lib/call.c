@@ -28,6 +28,7 @@ hw_call_free (HwCall *self)
   g_free (self->http.path);
   g_clear_pointer (&self->http.body, g_bytes_unref);
   g_free (self->key);
+  g_clear_pointer (&self->request, g_variant_unref);
   g_clear_object (&self->gate);
   g_clear_pointer (&self->result, g_variant_unref);
   g_clear_error (&self->error);
@@ -73,6 +74,9 @@ fail (HwCall *self, GError *error)
     self->error =
       g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_IN_DOUBT,
                    _ ("%s; the event may or may not have been published"), error->message);
+  else if (self->needs_newer && hw_failure_is (error, HEADWAY_ERROR_INVALID_OPTION) &&
+           g_str_has_prefix (error->message, "unknown "))
+    self->error = hw_failure_new_too_old (error->message);
   else
     self->error = g_steal_pointer (&cause);
   finish (self);

@@ -28,6 +28,8 @@ struct _HwCall
   gboolean reports_full;   /* the caller itself waits while headwayd is full */
   char *key;               /* owned, nullable: of a publish */
   HwOperationId operation; /* of lib/operations.c */
+  GVariant *request;       /* owned, nullable: the `a{sv}` of that operation */
+  gboolean needs_newer;    /* an older headwayd would refuse one of its options as unknown */
   GCancellable *gate;      /* owned, nullable: the call is not sent before this is cancelled */
 
   /* The request. The readers return (transfer full) the result; NULL for a wrong answer. */

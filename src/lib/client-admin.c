@@ -32,6 +32,13 @@ read_string (const char *body)
 }
 
 static GVariant *
+read_count (const char *body)
+{
+  return g_variant_ref_sink (
+    g_variant_new ("(u)", (guint32) hw_json_text_get_uint64 (body, "count")));
+}
+
+static GVariant *
 read_explanation (const char *body)
 {
   return g_variant_ref_sink (g_variant_new ("(b@s)", hw_json_text_is_true (body, "allowed"),
@@ -80,6 +87,13 @@ static const Method methods[] = {
     { NULL, "expires" },
     read_string },
   { "RevokeToken", "(s)", "", "DELETE", "/tokens/" NAME_IN_PATH, { NULL }, read_nothing },
+  { "CountScheduled",
+    "(s)",
+    "u",
+    "GET",
+    "/tokens/" NAME_IN_PATH "/scheduled",
+    { NULL },
+    read_count },
   { "ListTokens", "()", "a(sssx)", "GET", "/tokens", { NULL }, read_tokens },
   { "CreateTicket",
     "(sasss)",
@@ -203,8 +217,8 @@ create_manager_call (const char *name, GVariant *parameters)
  *
  * Calls an administrative method of `org.headway.Headway1.Manager`, with the same arguments and
  * results over D-Bus and HTTP: `CreateToken`, `RenewToken`, `RevokeToken`, `ListTokens`,
- * `CreateTicket`, `OpenPage` or `Explain`. `HttpTokenFile` takes no arguments and returns that
- * property as `(s)`.
+ * `CreateTicket`, `OpenPage`, `Explain` or, since 0.3, `CountScheduled`. `HttpTokenFile` takes no
+ * arguments and returns that property as `(s)`.
  *
  * Returns: (transfer full): a tuple with the results
  *

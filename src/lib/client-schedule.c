@@ -19,20 +19,79 @@ create_schedule (HeadwayClient *self, const char *bus, HeadwayEvent *event)
   return call;
 }
 
-static HwCall *
-create_cancel (const char *bus, const char *key)
+/* @key: (nullable). Returns: (transfer floating). */
+static GVariant *
+select_key (const char *key)
 {
   g_autofree char *valid = key != NULL ? g_utf8_make_valid (key, -1) : NULL;
 
-  return hw_method_operation (HW_OPERATION_CANCEL_SCHEDULED, bus, NULL,
-                              key != NULL ? g_variant_new_parsed ("{'key': <%s>}", valid)
-                                          : g_variant_new_parsed ("{'all': <true>}"));
+  return key != NULL ? g_variant_new_parsed ("{'key': <%s>}", valid)
+                     : g_variant_new_parsed ("{'all': <true>}");
 }
 
+static HwCall *
+create_cancel (const char *bus, const char *key)
+{
+  return hw_method_operation (HW_OPERATION_CANCEL_SCHEDULED, bus, NULL, select_key (key));
+}
+
+/* @request: (transfer floating). */
+static HwCall *
+create_for_refused (HwOperationId operation, const char *bus, GVariant *request)
+{
+  HwCall *call =
+    hw_method_operation (operation, bus, NULL,
+                         hw_dict_add (request, "state", g_variant_new_string ("refused")));
+
+  call->needs_newer = TRUE;
+  return call;
+}
+
+static HwCall *
+create_discard_refused (const char *bus, const char *key)
+{
+  return create_for_refused (HW_OPERATION_CANCEL_SCHEDULED, bus, select_key (key));
+}
+
+static HwCall *
+create_list_refused (const char *bus, guint max_events)
+{
+  return create_for_refused (HW_OPERATION_FIND_SCHEDULED, bus,
+                             max_events > 0 ? g_variant_new_parsed ("{'limit': <%u>}", max_events)
+                                            : g_variant_new ("a{sv}", NULL));
+}
+
+/* A headwayd before 0.3 has only this operation. */
 static HwCall *
 create_list (const char *bus)
 {
   return hw_method_operation (HW_OPERATION_LIST_SCHEDULED, bus, NULL, NULL);
+}
+
+/* @item: an element of the reply of ListScheduled(), or a longer one of FindScheduled(). */
+static HeadwayEvent *
+to_event (GVariant *item)
+{
+  g_autoptr (GVariant) form = g_variant_get_child_value (item, 2);
+  g_autoptr (HeadwayEvent) received = hw_received_from_result (form);
+  guint64 at_ms, refused_ms = 0;
+  HeadwayEvent *event;
+  const char *key;
+
+  g_variant_get_child (item, 0, "t", &at_ms);
+  g_variant_get_child (item, 1, "&s", &key);
+  event = hw_draft_copy (received, *key != '\0' ? key : NULL);
+  if (g_variant_n_children (item) > 3)
+    {
+      g_variant_get_child (item, 3, "s", &event->reason);
+      g_variant_get_child (item, 4, "t", &refused_ms);
+    }
+  event->at = (gint64) at_ms * 1000;
+  event->refused_at = (gint64) refused_ms * 1000;
+  /* An envelope leaves out a topic that equals the type. */
+  if (*event->topic == '\0')
+    headway_event_set_topic (event, event->event_type);
+  return event;
 }
 
 /* @result: (transfer full) (nullable). */
@@ -47,22 +106,11 @@ to_events (GVariant *result)
       g_autoptr (GVariant) page =
                    hw_result_get_field (g_variant_get_child_value (pages, i), "events");
       GVariantIter iter;
-      GVariant *form;
-      const char *key;
-      guint64 at;
+      GVariant *item;
 
       g_variant_iter_init (&iter, page);
-      while (g_variant_iter_loop (&iter, "(t&s@*)", &at, &key, &form))
-        {
-          g_autoptr (HeadwayEvent) received = hw_received_from_result (form);
-          HeadwayEvent *event = hw_draft_copy (received, *key != '\0' ? key : NULL);
-
-          event->at = (gint64) at * 1000;
-          /* An envelope leaves out a topic that equals the type. */
-          if (*event->topic == '\0')
-            headway_event_set_topic (event, event->event_type);
-          g_ptr_array_add (events, event);
-        }
+      while (g_variant_iter_loop (&iter, "@r", &item))
+        g_ptr_array_add (events, to_event (item));
     }
   return events;
 }
@@ -77,7 +125,8 @@ to_events (GVariant *result)
  *
  * Hands an event to headwayd, which publishes it when it is due. Otherwise this behaves like
  * [method@Headway.Client.publish]. An event without a [property@Headway.Event:key] gets a random
- * one.
+ * one. If the token expires before the event is due, the call succeeds and sets
+ * [property@Headway.Client:token-expires-at].
  *
  * Returns: the time at which it is due, in microseconds since 1970, or 0 on error
  *
@@ -274,6 +323,147 @@ headway_client_cancel_scheduled_async (HeadwayClient *self,
  */
 guint64
 headway_client_cancel_scheduled_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_result_to_count (hw_client_finish (self, result, error));
+}
+
+/**
+ * headway_client_list_refused:
+ * @self: a client
+ * @bus: the name of a bus
+ * @max_events: the maximum number of events, or 0 for all
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Lists the scheduled events that were refused when they became due, in the order of their refusal.
+ * Each also has its [property@Headway.Event:reason] and [property@Headway.Event:refused-at].
+ * headwayd keeps them for seven days. Before version 0.3 it did not, and the call fails with
+ * `HEADWAY_ERROR_NOT_SUPPORTED`.
+ *
+ * Returns: (transfer container) (element-type HeadwayEvent): the events
+ *
+ * Since: 0.3
+ */
+GPtrArray *
+headway_client_list_refused (
+  HeadwayClient *self, const char *bus, guint max_events, GCancellable *cancellable, GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL, NULL);
+
+  return to_events (
+    hw_lanes_run (hw_lanes_of (self), create_list_refused (bus, max_events), cancellable, error));
+}
+
+/**
+ * headway_client_list_refused_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @max_events: the maximum number of events, or 0 for all
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.list_refused].
+ *
+ * Since: 0.3
+ */
+void
+headway_client_list_refused_async (HeadwayClient *self,
+                                   const char *bus,
+                                   guint max_events,
+                                   GCancellable *cancellable,
+                                   GAsyncReadyCallback callback,
+                                   gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL);
+
+  hw_lanes_run_async (hw_lanes_of (self), create_list_refused (bus, max_events), cancellable,
+                      callback, user_data);
+}
+
+/**
+ * headway_client_list_refused_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.list_refused_async].
+ *
+ * Returns: (transfer container) (element-type HeadwayEvent): the events
+ *
+ * Since: 0.3
+ */
+GPtrArray *
+headway_client_list_refused_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return to_events (hw_client_finish (self, result, error));
+}
+
+/**
+ * headway_client_discard_refused:
+ * @self: a client
+ * @bus: the name of a bus
+ * @key: (nullable): the key of the event, or `NULL` for all that the caller may see
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Removes events that [method@Headway.Client.list_refused] lists.
+ *
+ * Returns: the number of removed events, or 0 on error
+ *
+ * Since: 0.3
+ */
+guint64
+headway_client_discard_refused (
+  HeadwayClient *self, const char *bus, const char *key, GCancellable *cancellable, GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL, 0);
+
+  return hw_result_to_count (
+    hw_lanes_run (hw_lanes_of (self), create_discard_refused (bus, key), cancellable, error));
+}
+
+/**
+ * headway_client_discard_refused_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @key: (nullable): the key of the event, or `NULL` for all that the caller may see
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.discard_refused].
+ *
+ * Since: 0.3
+ */
+void
+headway_client_discard_refused_async (HeadwayClient *self,
+                                      const char *bus,
+                                      const char *key,
+                                      GCancellable *cancellable,
+                                      GAsyncReadyCallback callback,
+                                      gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL);
+
+  hw_lanes_run_async (hw_lanes_of (self), create_discard_refused (bus, key), cancellable, callback,
+                      user_data);
+}
+
+/**
+ * headway_client_discard_refused_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.discard_refused_async].
+ *
+ * Returns: the number of removed events, or 0 on error
+ *
+ * Since: 0.3
+ */
+guint64
+headway_client_discard_refused_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
 {
   return hw_result_to_count (hw_client_finish (self, result, error));
 }

@@ -61,6 +61,17 @@ install_properties (GObjectClass *object_class)
      */
     { "token-file", G_TYPE_STRING, offsetof (HeadwayClient, link.token_file), HW_CONSTRUCT },
     /**
+     * HeadwayClient:token-expires-at:
+     *
+     * 0 until headwayd accepts a scheduled event that is due after the token expires. From then on,
+     * the expiry that it last reported, in microseconds since 1970. Such an event is refused unless
+     * the token is renewed in time. Changes of this property are not notified.
+     *
+     * Since: 0.3
+     */
+    { "token-expires-at", G_TYPE_INT64, offsetof (HeadwayClient, link.token_expires_at),
+      HW_READ_ONLY },
+    /**
      * HeadwayClient:ca-file:
      *
      * For `https://`, a PEM file with the certificate authorities to trust instead of those of the
@@ -149,6 +160,27 @@ headway_client_get_token_file (HeadwayClient *self)
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self), NULL);
 
   return self->link.token_file;
+}
+
+/**
+ * headway_client_get_token_expires_at:
+ * @self: a client
+ *
+ * Gets [property@Headway.Client:token-expires-at].
+ *
+ * Returns: the value
+ *
+ * Since: 0.3
+ */
+gint64
+headway_client_get_token_expires_at (HeadwayClient *self)
+{
+  gint64 value;
+
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), 0);
+
+  g_object_get (self, "token-expires-at", &value, NULL);
+  return value;
 }
 
 /**

@@ -123,6 +123,16 @@ hw_failure_new_bad_answer (void)
                                 "unexpected response; check that the address belongs to headwayd"));
 }
 
+GError *
+hw_failure_new_too_old (const char *refusal)
+{
+  GError *error = NULL;
+
+  hw_failure_refuse (&error, HEADWAY_ERROR_NOT_SUPPORTED,
+                     _ ("this request requires a newer version of headwayd (%s)"), refusal);
+  return error;
+}
+
 gboolean
 hw_failure_is_transient (const GError *error)
 {
@@ -217,6 +227,10 @@ headway_error_from_dbus (const GError *error, const char *bus)
   if (is_dbus (error, G_DBUS_ERROR_SERVICE_UNKNOWN) ||
       is_dbus (error, G_DBUS_ERROR_NAME_HAS_NO_OWNER))
     return hw_failure_new_not_running ();
+  /* A missing object has the same error name, so only the message shows the difference. */
+  if (is_dbus (error, G_DBUS_ERROR_UNKNOWN_METHOD) &&
+      g_str_has_prefix (plain->message, "No such method"))
+    return hw_failure_new_too_old (plain->message);
   if (bus != NULL && (is_dbus (error, G_DBUS_ERROR_UNKNOWN_OBJECT) ||
                       is_dbus (error, G_DBUS_ERROR_UNKNOWN_METHOD) ||
                       is_dbus (error, G_DBUS_ERROR_UNKNOWN_INTERFACE)))

@@ -30,6 +30,9 @@ GError *hw_failure_new_not_running (void);
 GError *hw_failure_new_message_bus_gone (void);
 /* The server has answered something that no headwayd says. */
 GError *hw_failure_new_bad_answer (void);
+/* @refusal: the message with which headwayd has refused a method or option that it does not know.
+ */
+GError *hw_failure_new_too_old (const char *refusal);
 
 /* Whether headwayd is away or stops, so that the same request may succeed later. */
 gboolean hw_failure_is_transient (const GError *error);

@@ -88,6 +88,23 @@ install_properties (GObjectClass *object_class)
      * upper bound. -1 means that an unknown number of events may have been lost.
      */
     { "lost", G_TYPE_INT64, offsetof (HeadwayEvent, lost), HW_READ_ONLY },
+    /**
+     * HeadwayEvent:reason:
+     *
+     * For an event from [method@Headway.Client.list_refused], why it was refused: the code of the
+     * error as in the HTTP API, a colon and the message. Otherwise `NULL`.
+     *
+     * Since: 0.3
+     */
+    { "reason", G_TYPE_STRING, offsetof (HeadwayEvent, reason), HW_READ_ONLY },
+    /**
+     * HeadwayEvent:refused-at:
+     *
+     * When such an event was refused, in microseconds since 1970. Otherwise 0.
+     *
+     * Since: 0.3
+     */
+    { "refused-at", G_TYPE_INT64, offsetof (HeadwayEvent, refused_at), HW_READ_ONLY },
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
@@ -608,6 +625,42 @@ headway_event_set_at (HeadwayEvent *self, gint64 value)
 }
 
 /**
+ * headway_event_get_reason:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:reason].
+ *
+ * Returns: (nullable): the value
+ *
+ * Since: 0.3
+ */
+const char *
+headway_event_get_reason (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), NULL);
+
+  return self->reason;
+}
+
+/**
+ * headway_event_get_refused_at:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:refused-at].
+ *
+ * Returns: the value
+ *
+ * Since: 0.3
+ */
+gint64
+headway_event_get_refused_at (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), 0);
+
+  return self->refused_at;
+}
+
+/**
  * headway_event_get_replace:
  * @self: a event
  *
@@ -676,6 +729,7 @@ headway_event_finalize (GObject *object)
       g_free (self->meta);
       g_free (self->key);
     }
+  g_free (self->reason);
   g_free (self->envelope);
   G_OBJECT_CLASS (headway_event_parent_class)->finalize (object);
 }

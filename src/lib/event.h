@@ -33,6 +33,8 @@ struct _HeadwayEvent
   guint64 ttl_ms;
   guint64 delay_ms;
   gint64 at;
+  gint64 refused_at;
+  char *reason; /* owned, nullable */
 
   guint64 resume_id; /* a reader goes on behind it; below the id in mode `routed`; 0: unknown */
   gboolean is_routed;

@@ -109,12 +109,22 @@ read_time (GVariant *reply)
   return g_variant_lookup_value (info, "at", G_VARIANT_TYPE_UINT64);
 }
 
-static GVariant *
-read_json_time (const char *body)
+static gboolean
+read_json_time (HwCall *call, const char *body)
 {
+  HwLink *link = hw_pump_get_link (call->pump);
   guint64 at_ms = hw_json_text_get_uint64 (body, "at");
+  guint64 expires_ms = hw_json_text_get_uint64 (body, "tokenExpiresAt");
 
-  return at_ms > 0 ? g_variant_ref_sink (g_variant_new_uint64 (at_ms)) : NULL;
+  if (at_ms > 0)
+    call->result = g_variant_ref_sink (g_variant_new_uint64 (at_ms));
+  if (expires_ms > 0)
+    {
+      g_mutex_lock (&link->lock);
+      link->token_expires_at = (gint64) (expires_ms * 1000);
+      g_mutex_unlock (&link->lock);
+    }
+  return FALSE;
 }
 
 /* g_uuid_string_random() would follow a seed that the application has set, and repeat itself. */
@@ -212,7 +222,7 @@ hw_method_publish_events (HwLink *link, const char *bus, HeadwayEvent **events, 
   if (n_events == 1 && hw_draft_is_scheduled (events[0]))
     {
       call->dbus.read = read_time;
-      call->http.read = read_json_time;
+      call->http.read_page = read_json_time;
     }
   /* With `replace` the key is a name, which only the application can choose. */
   if (n_events > 0 && events[0]->replace && events[0]->key == NULL)

@@ -109,10 +109,31 @@ create_call (const char *bus, const char *group, const char *http_method)
 static void
 write_request (HwCall *call, GVariant *request)
 {
-  g_autoptr (GVariant) dict = g_variant_ref_sink (request);
+  g_clear_pointer (&call->request, g_variant_unref);
+  call->request = g_variant_ref_sink (request);
+  write_arguments (call, call->request);
+  write_route (call, call->request);
+}
 
-  write_arguments (call, dict);
-  write_route (call, dict);
+/* Returns: FALSE if @page has reached the `limit` of the request, which counts all pages. */
+static gboolean
+write_next_request (HwCall *call, GVariant *page, const char *next)
+{
+  g_auto (GVariantDict) request = G_VARIANT_DICT_INIT (call->request);
+  g_autoptr (GVariant) items =
+               g_variant_lookup_value (page, hw_operations[call->operation].reply->key, NULL);
+  guint32 limit;
+
+  if (g_variant_dict_lookup (&request, "limit", "u", &limit))
+    {
+      if (g_variant_n_children (items) >= limit)
+        return FALSE;
+      g_variant_dict_insert (&request, "limit", "u",
+                             limit - (guint32) g_variant_n_children (items));
+    }
+  g_variant_dict_insert (&request, "after", "s", next);
+  write_request (call, g_variant_dict_end (&request));
+  return TRUE;
 }
 
 /* Collects the pages of a list. @page: (transfer full). Returns: whether there is another one. */
@@ -134,8 +155,8 @@ add_page (HwCall *call, GVariant *page)
   g_variant_builder_add_value (&pages, last);
   call->result = g_variant_ref_sink (g_variant_builder_end (&pages));
   g_variant_lookup (last, "next", "&s", &next);
-  write_request (call, g_variant_new_parsed ("{'after': <%s>}", next));
-  return *next != '\0' && (!g_variant_lookup (last, "more", "b", &has_more) || has_more);
+  return *next != '\0' && (!g_variant_lookup (last, "more", "b", &has_more) || has_more) &&
+         write_next_request (call, last, next);
 }
 
 /* @reply: (transfer full) (nullable): NULL for a wrong answer. Returns: whether to call again. */

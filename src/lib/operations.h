@@ -13,8 +13,8 @@ G_BEGIN_DECLS
  * @request: (transfer floating) (nullable): an `a{sv}` with the fields of the request
  *
  * The result is an `a{sv}` with the fields of the reply. Pass its events to
- * hw_received_from_result(). If the reply has the string `next`, the call follows that to the end,
- * and the result is an `aa{sv}` with all pages.
+ * hw_received_from_result(). If the reply has the string `next`, the call follows that to the end
+ * or to the `limit` of the request, and the result is an `aa{sv}` with all pages.
  */
 HwCall *hw_method_operation (HwOperationId operation,
                              const char *bus,

@@ -146,11 +146,26 @@ class OpenApi(Contract):
         return {'properties': {each['name']: {**each, **({'type': 'boolean'} if each['schema'] == switch else each['schema'])}
                                for each in route.get('parameters', []) if 'name' in each}}
 
+    def check_included(self, fields, others):
+        others = {field['key']: field for field in others}
+        for field in fields:
+            self.assertIn(field['key'], others)
+            other = others[field['key']]
+            if field['fields']:
+                self.check_included(field['fields'], other['fields'])
+                other = {**other, 'fields': field['fields'], 'signature': field['signature']}
+            self.assertEqual(field, other)
+
     def test_routes(self):
-        declared = {(f'/bus/{{bus}}/{each["path"]}'.replace('*', '{group}'), each['method'].lower()): each for each in OPERATIONS}
+        declared = {}
+        for each in OPERATIONS:
+            # The first operation of a route serves it, so it has to offer all that the later ones do.
+            serving = declared.setdefault((f'/bus/{{bus}}/{each["path"]}'.replace('*', '{group}'), each['method'].lower()), each)
+            for part in 'request', 'reply':
+                self.check_included(each[part], serving[part])
         roots = {path.split('/')[3] for path, _ in declared}
         described = {(path, method) for path, methods in self.api['paths'].items() for method in methods
-                     if method != 'parameters' and roots & set(path.split('/')[3:4])}
+                     if method != 'parameters' and path.startswith('/bus/') and roots & set(path.split('/')[3:4])}
         self.assertEqual(described - set(declared), set(), 'only data/openapi.json has these routes')
         for (path, method), operation in declared.items():
             with self.subTest(operation['name']):

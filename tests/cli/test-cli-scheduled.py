@@ -6,9 +6,10 @@ import json
 import sys
 import time
 from datetime import datetime, timedelta, timezone
+from unittest import mock
 
 sys.dont_write_bytecode = True
-from cli_case import Case, main  # noqa: E402
+from cli_case import HEADWAY, PATIENCE, Case, Program, main  # noqa: E402
 
 
 class Scheduled(Case):
@@ -65,6 +66,70 @@ class Scheduled(Case):
 
 
 class HttpScheduled(Scheduled):
+    http = True
+
+
+class Tokens(Case):
+    def create_token(self, *options):
+        return self.run_headway("token", "create", "app", "publish", "b", *options)[0].strip()
+
+    def publish(self, token, *arguments, stdin=""):
+        with mock.patch.dict(self.env, HEADWAY_TOKEN=token):
+            return self.run_headway(f"--http={self.tcp_url}", "pub", "b", "t", *arguments, plain=True, stdin=stdin)
+
+    def test_revoke_counts_the_waiting_events_of_that_token(self):
+        self.run_headway("pub", "b", "t", "0", "--in=1h")
+        for count, said in (2, "headway: 2 scheduled events of this token will be set aside as refused when they are due\n"), (0, ""):
+            token = self.create_token()
+            for _ in range(count):
+                self.publish(token, "1", "--in=1h")
+            self.run_headway("token", "renew", "app")
+            self.assertEqual(self.run_headway("token", "revoke", "app"), ("", said))
+
+    def test_pub_warns_only_if_the_token_expires_first(self):
+        token = self.create_token("--expires=1h")
+        for arguments in ["1"], ["--lines"]:
+            self.assertEqual(self.publish(token, *arguments, "--in=50m", stdin="x\ny\n")[1], "")
+            warning, = self.publish(token, *arguments, "--in=70m", stdin="x\ny\n")[1].splitlines()
+            expiry = warning.removeprefix("headway: the token expires at ").partition(";")[0]
+            self.assertAlmostEqual(datetime.fromisoformat(expiry).timestamp(), time.time() + 3600, delta=120)
+        self.assertEqual(len(self.run_headway("scheduled", "b")[0].splitlines()), 6)
+        token = self.run_headway("token", "renew", "app", "--expires=2h")[0].strip()
+        self.assertEqual(self.publish(token, "1", "--in=70m")[1], "")
+
+
+class HttpTokens(Tokens):
+    http = True
+
+
+class Refused(Case):
+    def test_list_and_remove(self):
+        self.run_headway("pub", "b", "t", "0", "--in=1h", "--key=k", "--replace")
+        self.assertEqual(self.run_headway("scheduled", "b")[1], "")
+        handler = Program([HEADWAY, "handle", "b", "--phase=pre", "--", "sh", "-c", r"printf 'no\302\233way' >&2; exit 1"], self.env)
+        self.programs.append(handler)
+        deadline = time.monotonic() + PATIENCE
+        while "Denied" not in self.run_headway("pub", "b", "t", "0", status=None)[1]:
+            self.assertLess(time.monotonic(), deadline)
+        for key in "first", "second":
+            self.run_headway("pub", "b", "t", '"a\u009b"', "--in=0", f"--key={key}")
+        while len(rows := self.run_headway("scheduled", "b", "--refused", "--json")[0].splitlines()) < 2:
+            self.assertLess(time.monotonic(), deadline)
+        row = json.loads(rows[0])
+        self.assertEqual((row["key"], row["event"]["data"], row["reason"].partition(":")[0]), ("first", "a\u009b", "denied"))
+        self.assertTrue(row["at"] <= row["refusedAt"] <= time.time() * 1000)
+        out, err = self.run_headway("scheduled", "b", "--refused")
+        self.assertRegex(out, r'\A\S+  first  t  \S+  "a\\u009b"\n    refused at \S+: denied: .*no\\u009bway.*\n\S+  second ')
+        self.assertEqual(err, "")
+        self.assertIn("--refused lists them", self.run_headway("scheduled", "b")[1])
+        self.assertIn("no refused event", self.run_headway("scheduled", "b", "--refused", "--cancel=k", status=1)[1])
+        for option in "--cancel=first", "--cancel-all":
+            self.assertEqual(self.run_headway("scheduled", "b", "--refused", option)[0], "1\n")
+        out, err = self.run_headway("scheduled", "b")
+        self.assertEqual((out.split()[1], err), ("k", ""))
+
+
+class HttpRefused(Refused):
     http = True
 
 

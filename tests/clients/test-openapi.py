@@ -147,6 +147,8 @@ class OpenApiTest(harness.Case):
                   headers={'Idempotency-Key': 'k'})
         first = self.call('GET', '/bus/{bus}/scheduled', query={'limit': 1}, bus='timed')
         self.assertEqual(len(self.call('GET', '/bus/{bus}/scheduled', query={'after': first['next']}, bus='timed')['events']), 1)
+        self.assertEqual(self.call('GET', '/bus/{bus}/scheduled', query={'state': 'refused'}, bus='timed')['events'], [])
+        self.assertEqual(self.call('DELETE', '/bus/{bus}/scheduled', query={'state': 'refused', 'all': 1}, bus='timed'), {'count': 0})
         for query in ({'key': 'k'}, {'all': 1}):
             self.assertEqual(self.call('DELETE', '/bus/{bus}/scheduled', query=query, bus='timed'), {'count': 1})
 
@@ -184,6 +186,7 @@ class OpenApiTest(harness.Case):
         self.call('GET', '/tokens')
         self.call('POST', '/tokens/{name}/renew', {'expires': '2d'}, name='reader')
         self.call('GET', '/access', query={'who': 'token:reader', 'verb': 'subscribe', 'bus': 'b', 'topic': 'a.b'})
+        self.call('GET', '/tokens/{name}/scheduled', name='reader')
         self.call('DELETE', '/tokens/{name}', name='reader')
         self.assertTrue(self.call('GET', '/backup').startswith(b'SQLite format 3'))
         self.call('GET', '/token')

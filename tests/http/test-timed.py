@@ -32,6 +32,19 @@ class TimedTest(DaemonCase):
         connection.endheaders(b"%x\r\n%s\r\n" % (len(text), text))
         return connection
 
+    def test_the_answer_says_if_the_token_expires_before_the_event_is_due(self):
+        token = self.ask("POST", "/tokens", {"name": "app", "rights": "publish b", "expires": "1h"}, 201)["token"]
+        expiry = self.ask("GET", "/tokens")[0]["expiresAt"]
+        header = {"Authorization": f"Bearer {token}"}
+        for at, wanted in (expiry - 1, None), (expiry, expiry):
+            event = {"topic": "t", "data": 1, "at": at}
+            answers = [self.ask("POST", "/bus/b/events", event, **header), self.ask("POST", f"/bus/b/topics/t?at={at}", 1, **header),
+                       self.ask("POST", "/bus/b/events", event, **header, **{"Content-Type": "application/x-ndjson"})]
+            self.assertEqual([answer.get("tokenExpiresAt") for answer in answers], [wanted] * 3)
+        self.assertNotIn("tokenExpiresAt", self.post(at=expiry))
+        self.assertEqual(self.ask("GET", "/tokens/app/scheduled"), {"count": 6})
+        self.ask("GET", "/tokens/app/scheduled", status=403, **header)
+
     def test_a_value_expires_after_its_time(self):
         self.post(topic="stays", retain=True, ttlMs=HOUR)
         self.post(retain=True, ttlMs=20)

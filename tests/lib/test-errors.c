@@ -59,6 +59,11 @@ test_message_bus_speaks_for_headwayd (void)
 {
   assert_error (from_dbus ("org.freedesktop.DBus.Error.UnknownObject", "x"),
                 HEADWAY_ERROR_NO_SUCH_BUS, "NoSuchBus", "there is no bus \"demo\"");
+  assert_error (from_dbus ("org.freedesktop.DBus.Error.UnknownMethod", "Object does not exist"),
+                HEADWAY_ERROR_NO_SUCH_BUS, "NoSuchBus", "there is no bus \"demo\"");
+  assert_error (from_dbus ("org.freedesktop.DBus.Error.UnknownMethod", "No such method X"),
+                HEADWAY_ERROR_NOT_SUPPORTED, "NotSupported",
+                "this request requires a newer version of headwayd (No such method X)");
   assert_error (from_dbus ("org.freedesktop.DBus.Error.AccessDenied", "x"),
                 HEADWAY_ERROR_NOT_AUTHORIZED, "AccessDenied", "x");
   assert_error (from_dbus ("org.freedesktop.DBus.Error.ServiceUnknown", "x"),

@@ -85,6 +85,7 @@ MANAGER_CALLS = [
     *(("CreateToken", "bad", rights, "") for rights in ("", "publish", "fly b", "publish b a..b")),
     ("CreateToken", "bad", "publish b", "soon"), ("ListTokens",), ("RenewToken", "one", ""), ("RenewToken", "two", "2h"),
     ("RenewToken", "two", "soon"), ("RenewToken", "", ""), ("RenewToken", "", "1h"), ("Explain", "token:one", "publish", "b", "a"),
+    *(("CountScheduled", name) for name in ["one", "missing", *BAD_NAMES]),
     ("RevokeToken", "one"), *(("RevokeToken", name) for name in ["one", *BAD_NAMES]),
     *(("RenewToken", name, "") for name in ["one", *BAD_NAMES[1:]]), ("ListTokens",),
     ("CreateTicket", "b", [], "https://example.org", ""), ("CreateTicket", "b", ["a.*"], "https://example.org", "1h"),
@@ -130,7 +131,7 @@ def digits(number):
 
 # What differs between two daemons: the call and the path, and what is left of the value.
 VARYING = [
-    (r".*/(timestamp|failed-at|first-event-time|at)|Client.schedule\(.*\)|.*'ListTokens'.*/3", digits),
+    (r".*/(timestamp|failed-at|refused-at|first-event-time|at)|Client.schedule\(.*\)|.*'ListTokens'.*/3", digits),
     (r".*/oldest-waiting-ms", lambda age: "an age"),
     (r".*/(epoch|position)", lambda text: text and re.sub(r"[0-9a-f-]{36}$|(?<=@)[0-9a-f]{8}$", "EPOCH", text)),
     (r".*/meta", lambda text: text and re.sub(r'("(serverTimestamp|expiresAt)":)\d{13}', r"\1TIME", text)),
@@ -317,6 +318,8 @@ def on_bus(client, bus):
     client.get_values(bus, None)
     client.list_scheduled(bus)
     client.cancel_scheduled(bus, None)
+    client.list_refused(bus, 0)
+    client.discard_refused(bus, None)
     client.list_groups(bus)
     client.create_group(bus, "new", None)
     on_group(client, bus, "new")
@@ -536,8 +539,31 @@ def scheduled(run, client):
     for number in range(6):  # more than one page
         client.schedule("b", event(at=TOMORROW_US, key=f"k{number}", data=str(number + 1) * 250000))
     client.list_scheduled("b")
+    client.list_refused("b", 0)
+    client.discard_refused("b", None)
     for key in "a/+=@", "a/+=@", "", "a b", "x" * 129, None, None:
         client.cancel_scheduled("b", key)
+
+
+def refuse_when_due(run, client):
+    client.target.create_bus("b", None)
+    client.target.schedule("b", event(at=TOMORROW_US, key="k0"))
+    with Headway.Handler(client=client.target, bus="b", phase=Headway.Phase.PRE) as handler:
+        handler.connect("request", lambda _, request: request.deny("no"))
+        handler.start()
+        wait(lambda: handler.registered)
+        for number in range(1, 8):  # more than one page
+            client.target.schedule("b", event(delay_ms=1, key=f"k{number}", data=str(number) * 250000))
+        GLib.timeout_add(20, lambda: True)
+        wait(lambda: len(client.target.list_refused("b", 0)) == 7)
+
+
+def refused(run, client):
+    for most, count in (0, 7), (1, 1), (5, 5), (7, 7), (U32, 7):
+        assert [each.key for each in client.list_refused("b", most)] == [f"k{number + 1}" for number in range(count)]
+    counts = [client.discard_refused("b", key) for key in ("k0", "k1", "k1", "", "a b", None, None)]
+    assert counts == [0, 1, 0, None, None, 6, 0], counts
+    assert len(client.list_scheduled("b")) == 1
 
 
 def administration(run, client):
@@ -658,6 +684,14 @@ class Transports(unittest.TestCase):
         with start() as uris:
             in_child(play, fill, uris[DBUS])
             self.assert_same(*(in_child(play, look_only, uri, unchanged) for uri in uris))
+
+    def test_refused(self):
+        def record_refused(transport):
+            with start() as uris:
+                in_child(play, refuse_when_due, uris[DBUS])
+                return in_child(play, refused, uris[transport])
+
+        self.assert_same(record_refused(DBUS), record_refused(HTTP))
 
     def test_the_limits_on_buses_and_groups_are_not_waited_for(self):
         self.assertEqual({outcome(result) for _, _, result in record(quotas, HTTP)}, {"quota-exceeded"})

@@ -40,6 +40,10 @@
     <method name="RevokeToken">
       <arg name="name" type="s" direction="in"/>
     </method>
+    <method name="CountScheduled">
+      <arg name="name" type="s" direction="in"/>
+      <arg name="count" type="u" direction="out"/>
+    </method>
     <method name="ListTokens">
       <arg name="tokens" type="a(sssx)" direction="out"/>
     </method>
@@ -190,6 +194,11 @@
       <arg name="after" type="s" direction="in"/>
       <arg name="max_events" type="u" direction="in"/>
       <arg name="events" type="a(ts(tsssxsa{sv}))" direction="out"/>
+      <arg name="next" type="s" direction="out"/>
+    </method>
+    <method name="FindScheduled">
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="events" type="a(ts(tsssxsa{sv})st)" direction="out"/>
       <arg name="next" type="s" direction="out"/>
     </method>
     <method name="CancelScheduled">

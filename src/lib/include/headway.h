@@ -159,6 +159,8 @@ gboolean headway_event_get_replace (HeadwayEvent *self);
 void headway_event_set_replace (HeadwayEvent *self, gboolean value);
 gint64 headway_event_get_timestamp (HeadwayEvent *self);
 gint64 headway_event_get_lost (HeadwayEvent *self);
+const char *headway_event_get_reason (HeadwayEvent *self);
+gint64 headway_event_get_refused_at (HeadwayEvent *self);
 
 /* --- HeadwayClient -------------------------------------------------------------------------- */
 
@@ -319,6 +321,31 @@ void headway_client_cancel_scheduled_async (HeadwayClient *self,
 guint64 headway_client_cancel_scheduled_finish (HeadwayClient *self,
                                                 GAsyncResult *result,
                                                 GError **error);
+GPtrArray *headway_client_list_refused (HeadwayClient *self,
+                                        const char *bus,
+                                        guint max_events,
+                                        GCancellable *cancellable,
+                                        GError **error);
+void headway_client_list_refused_async (HeadwayClient *self,
+                                        const char *bus,
+                                        guint max_events,
+                                        GCancellable *cancellable,
+                                        GAsyncReadyCallback callback,
+                                        gpointer user_data);
+GPtrArray *headway_client_list_refused_finish (HeadwayClient *self,
+                                               GAsyncResult *result,
+                                               GError **error);
+guint64 headway_client_discard_refused (
+  HeadwayClient *self, const char *bus, const char *key, GCancellable *cancellable, GError **error);
+void headway_client_discard_refused_async (HeadwayClient *self,
+                                           const char *bus,
+                                           const char *key,
+                                           GCancellable *cancellable,
+                                           GAsyncReadyCallback callback,
+                                           gpointer user_data);
+guint64 headway_client_discard_refused_finish (HeadwayClient *self,
+                                               GAsyncResult *result,
+                                               GError **error);
 GVariant *headway_client_call_manager (HeadwayClient *self,
                                        const char *method,
                                        GVariant *parameters,
@@ -344,6 +371,7 @@ void headway_client_set_token (HeadwayClient *self, const char *value);
 const char *headway_client_get_token_file (HeadwayClient *self);
 const char *headway_client_get_ca_file (HeadwayClient *self);
 guint headway_client_get_retry_ms (HeadwayClient *self);
+gint64 headway_client_get_token_expires_at (HeadwayClient *self);
 GDBusConnection *headway_client_get_connection (HeadwayClient *self);
 
 /* --- HeadwaySubscription -------------------------------------------------------------------- */

@@ -9,7 +9,7 @@ const METHODS = {
         publish_events: 2, create_bus: 2, set_storage: 2, close_bus: 1, describe_bus: 1, list_buses: 0,
         get_metrics: 0, get_values: 2, create_group: 3, describe_group: 2, list_groups: 1,
         delete_group: 2, list_failed: 3, retry_failed: 4, discard_failed: 4, call_manager: 2,
-        schedule: 2, list_scheduled: 1, cancel_scheduled: 2,
+        schedule: 2, list_scheduled: 1, cancel_scheduled: 2, list_refused: 2, discard_refused: 2,
     },
     Subscription: {next: 0},
     Publisher: {send_event: 1, flush: 0},
