@@ -86,7 +86,8 @@ class Transient(Case):
             self.wait(lambda: "expired" not in self.values(bus))
         self.restart_daemon()
         for bus in "client", "stream":
-            self.wait(lambda: self.count(bus, "timed") == 3)
+            # The removal at the start is left out if the restored value is already waiting for the store.
+            self.wait(lambda: self.run_headway("log", bus, "timed", "--data")[0].split() in (["false"] * 2, ["false", "null", "false"]))
         self.proceed(program)
         for bus in "client", "stream":
             self.wait(lambda: "last" in self.values(bus))
