@@ -363,7 +363,7 @@
         @info: The group as in ListGroups(), and ``created`` (b), which is false if it already existed.
         @since: 0.2
 
-        Creates a consumer group, or returns the existing one. For an existing group, omitted options keep their values, ``attempts`` and ``retry-ms`` replace the stored ones, and ``from`` is ignored. Different ``topics``, ``types``, ``by`` or ``ordered`` fail with ``GroupExists``. A bus can have 256 groups.
+        Creates a consumer group, or returns the existing one. For an existing group, omitted options keep their values, ``attempts`` and ``retry-ms`` replace the stored ones, and ``from`` is ignored. Different ``topics``, ``types``, ``by`` or ``ordered`` fail with ``GroupExists``. A bus can have 256 groups. On a ``durable`` bus, it returns when the group is on disk, and after an error nothing has changed.
 
         - ``topics`` (as), ``types`` (as): which events are jobs, at most 64 each; default: all
         - ``from`` (s): where a new group starts: ``oldest`` (the default) or ``now``
@@ -372,7 +372,7 @@
         - ``attempts`` (u): how many attempts a job gets, 1 to 1000; default 8
         - ``retry-ms`` (u): the delay before the first retry, at most an hour; default 1000
 
-        Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``InvalidType``, ``GroupExists``, ``QuotaExceeded``, ``NotAuthorized``, ``NotSupported`` (a ``cluster`` bus), ``Closed``.
+        Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``InvalidType``, ``GroupExists``, ``QuotaExceeded``, ``NotAuthorized``, ``NotSupported`` (a ``cluster`` bus), ``Closed``, ``Unavailable``.
     -->
     <method name="CreateGroup">
       <arg name="name" type="s" direction="in"/>

@@ -172,7 +172,7 @@
         Delete:
         @since: 0.2
 
-        Deletes the group with its progress and its dead letters. Waiting Take() calls fail.
+        Deletes the group with its progress and its dead letters. Waiting Take() calls fail. On a ``durable`` bus, it returns when that is on disk, and after an error the group is unchanged.
     -->
     <method name="Delete"/>
 

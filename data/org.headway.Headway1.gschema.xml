@@ -44,7 +44,7 @@
       <range min="1" max="9007199254740991"/>
       <default>536870912</default>
       <summary>Memory limit for all buses</summary>
-      <description>Total memory for the events, retained values, queues and request bodies of all buses. Above this limit, the oldest events of the user who uses the most memory are dropped. Takes effect immediately.</description>
+      <description>Total memory for the events, retained values, jobs, scheduled events, keys, queues and request bodies of all buses. Above this limit, the oldest events of the user who uses the most memory are dropped. Takes effect immediately.</description>
     </key>
 
     <key name="values-max" type="u">

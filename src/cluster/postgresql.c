@@ -557,6 +557,18 @@ store_put_record (HwStore *store, HwLog *log, HwRecordKind kind, const char *nam
 }
 
 static void
+store_put_held (HwStore *store, HwLog *log, guint64 id)
+{
+  hw_store_put_held (get_local (store), log, id);
+}
+
+static void
+store_release (HwStore *store, HwLog *log, HwIdRange range)
+{
+  hw_store_release (get_local (store), log, range);
+}
+
+static void
 store_commit (HwStore *store, HwLog *log, HwStoreDone done, gpointer user_data)
 {
   hw_store_commit (get_local (store), log, done, user_data);
@@ -591,6 +603,8 @@ store_iface_init (HwStoreInterface *iface)
   iface->change = store_change;
   iface->save_snapshot = store_save_snapshot;
   iface->put_record = store_put_record;
+  iface->put_held = store_put_held;
+  iface->release = store_release;
   iface->commit = store_commit;
   iface->back_up = store_back_up;
   iface->forget = store_forget;

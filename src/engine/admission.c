@@ -454,6 +454,23 @@ hw_admission_check_new_bus (
   return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error);
 }
 
+/* A move must be able to fail without a trace, so it loses no job until it has read them all. */
+static gboolean
+check_move_into_memory (HwEngine *self, HwBus *bus, const HwBusOptions *options, GError **error)
+{
+  guint64 max = self->limits.memory_max_bytes / 2;
+  guint64 bytes = bus->groups != NULL ? hw_groups_measure_unfinished (bus->groups) : 0;
+
+  if (options->storage != HW_STORAGE_MEMORY || !hw_log_is_durable (bus->log) || bytes <= max)
+    return TRUE;
+  hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, (gint64) max,
+                           "bus \"%s\" has %" G_GUINT64_FORMAT " bytes of unfinished jobs, but at "
+                           "most %" G_GUINT64_FORMAT " (half of memory-max-bytes) can move into "
+                           "memory; finish them or delete their groups first",
+                           bus->log->name, bytes, max);
+  return FALSE;
+}
+
 gboolean
 hw_admission_check_change (
   HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBusOptions *options, GError **error)
@@ -481,5 +498,6 @@ hw_admission_check_change (
     }
   return hw_admission_check_bus_options (self, caller, &changed, error) &&
          check_keep_bytes (self, bus, options, bus->log->creator, caller->may_all, error) &&
-         hw_usage_check_move (&bus->log->usage, options, error);
+         hw_usage_check_move (&bus->log->usage, options, error) &&
+         (n_groups == 0 || check_move_into_memory (self, bus, options, error));
 }

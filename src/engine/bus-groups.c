@@ -9,15 +9,23 @@
 static void
 on_dropping (HwBus *self, HwEvent *event)
 {
-  hw_groups_rescue (self->groups, event);
+  hw_groups_hold (self->groups, event);
+}
+
+static void
+on_drained (HwBus *self)
+{
+  self->hooks.work (self, self->hooks.data);
 }
 
 HwGroups *
 hw_bus_ensure_groups (HwBus *self)
 {
+  static const HwGroupsHost host = { hw_bus_publish, on_drained };
+
   if (self->groups == NULL)
     {
-      self->groups = hw_groups_new (self->log, self->tasks, self->metrics, hw_bus_publish);
+      self->groups = hw_groups_new (self->log, self->tasks, self->metrics, &host);
       self->log->dropping = on_dropping;
     }
   return self->groups;
@@ -68,6 +76,18 @@ hw_bus_is_full (HwBus *self, const HwBatch *batch, GError **error)
     return FALSE;
   g_propagate_error (error, g_steal_pointer (&refusal));
   return TRUE;
+}
+
+gboolean
+hw_bus_needs_event (const HwBus *self, guint64 id)
+{
+  return self->groups != NULL && hw_groups_need (self->groups, id);
+}
+
+gboolean
+hw_bus_shed (HwBus *self)
+{
+  return hw_log_drop_oldest (self->log) || (self->groups != NULL && hw_groups_shed (self->groups));
 }
 
 void

@@ -34,6 +34,7 @@ struct _HwBusChange
   HwBusOptions options;
   GQueue held; /* HwBatch (owned): came after the change */
   gsize held_weight;
+  gboolean is_move;
   gboolean has_begun;
   HwStoreDone done;
   gpointer user_data; /* borrowed */
@@ -568,9 +569,20 @@ void
 hw_bus_change (HwBus *self, const HwBusOptions *options, HwStoreDone done, gpointer user_data)
 {
   self->change = g_new (HwBusChange, 1);
-  *self->change = (HwBusChange){ .options = *options, .done = done, .user_data = user_data };
+  *self->change = (HwBusChange){
+    .options = *options,
+    .is_move = options->storage != self->log->options.storage,
+    .done = done,
+    .user_data = user_data,
+  };
   /* on_changed() drops this reference. */
   begin_change (g_object_ref (self));
+}
+
+gboolean
+hw_bus_is_moving (const HwBus *self)
+{
+  return self->change != NULL && self->change->is_move;
 }
 
 const HwBusOptions *
@@ -809,12 +821,14 @@ hw_bus_close (HwBus *self)
   if (self->is_closed)
     return;
   self->is_closed = TRUE;
-  if (self->groups != NULL)
+  if (self->groups != NULL && self->is_stopping)
+    hw_groups_stop (self->groups);
+  else if (self->groups != NULL)
     {
       g_autoptr (GError) error = hw_bus_new_closed_error (self, " is closed");
 
       self->log->dropping = NULL;
-      hw_groups_close (self->groups, error, self->is_stopping);
+      hw_groups_close (self->groups, error);
     }
   begin_change (self);
 

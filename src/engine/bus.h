@@ -115,6 +115,8 @@ gint64 hw_bus_get_waiting_since_us (HwBus *self);
 /* Gives the log @options once all earlier publishes have ended. Later ones wait until @done.
  * Precondition: no other change is under way. */
 void hw_bus_change (HwBus *self, const HwBusOptions *options, HwStoreDone done, gpointer user_data);
+/* Whether a change to another storage is under way. */
+gboolean hw_bus_is_moving (const HwBus *self);
 /* The options that the log has, or is about to get. */
 const HwBusOptions *hw_bus_get_next_options (const HwBus *self);
 
@@ -138,6 +140,11 @@ HwGroup *const *hw_bus_get_groups (const HwBus *self, guint *n);
 HwGroupCounts hw_bus_count_jobs (HwBus *self, HwInstant now, guint *n_groups);
 /* Whether `when-full=refuse` would refuse @batch at present. TRUE with BUS_FULL. */
 gboolean hw_bus_is_full (HwBus *self, const HwBatch *batch, GError **error);
+/* Whether a group may need the event @id. */
+gboolean hw_bus_needs_event (const HwBus *self, guint64 id);
+/* Takes the oldest event out of the ring, or if that is empty, loses a job whose event is held in
+ * memory. FALSE: there is nothing to give up. */
+gboolean hw_bus_shed (HwBus *self);
 
 /* The store passes each record of a restored bus, those of HW_RECORD_OF_BUS first. */
 void hw_bus_load_record (HwBus *self, const char *name, const char *text);

@@ -109,22 +109,16 @@ measure_ring (const HwRing *ring)
 }
 
 static guint64
-measure_copies (const HwBus *bus)
+measure_held (const HwLog *log)
 {
-  return bus->groups != NULL ? hw_groups_measure (bus->groups) : 0;
+  return log->held_bytes + (guint64) g_tree_nnodes (log->held) * EVENT_EXTRA;
 }
 
-/* The copies of unfinished jobs are shed with the ring of their bus, after its last event. */
+/* Held events are shed with the ring of their bus, after its last event. */
 static guint64
 measure_bus (const HwBus *bus)
 {
-  return measure_ring (&bus->log->ring) + measure_copies (bus);
-}
-
-static gboolean
-drop_oldest (HwBus *bus)
-{
-  return hw_log_drop_oldest (bus->log) || (bus->groups != NULL && hw_groups_shed (bus->groups));
+  return measure_ring (&bus->log->ring) + measure_held (bus->log);
 }
 
 /* Returns: bytes of the events that neither a ring nor the budget explains. */
@@ -146,7 +140,7 @@ count_buses (HwMemory *self, Census *census, GPtrArray *buses)
       hw_values_measure (log->values, &tables, &events);
       census->bytes[HW_MEMORY_VALUES] += tables + events + log->snapshot_json.length;
       census->bytes[HW_MEMORY_RINGS] += ring;
-      rest -= MIN (rest, measure_events (&log->ring) + measure_copies (buses->pdata[i]));
+      rest -= MIN (rest, measure_events (&log->ring) + measure_held (log));
       in_values += events;
       if (ring > small)
         holdings_add (&census->rings, buses->pdata[i], log->usage.creator, ring - small);
@@ -279,7 +273,7 @@ shed_ring (HwMemory *self, Holdings *rings, guint32 account, guint64 excess, HwI
   guint64 wanted = MIN (MIN (excess, holding->bytes), MAX (before, excess) / STEP_PART);
   guint64 freed = 0;
 
-  while (freed < wanted && drop_oldest (bus))
+  while (freed < wanted && hw_bus_shed (bus))
     freed = before - MIN (before, measure_bus (bus));
   holdings_lower (rings, holding, freed > 0 ? freed : holding->bytes);
   if (freed > 0)

@@ -603,7 +603,8 @@ hw_engine_list_all (HwEngine *self)
 static gboolean
 is_drained (HwEngine *self, HwBus *bus)
 {
-  if (bus->n_unstored > 0 || bus->change != NULL)
+  if (bus->n_unstored > 0 || bus->change != NULL ||
+      (bus->groups != NULL && !hw_groups_is_drained (bus->groups)))
     return FALSE;
   for (guint i = 0; i < bus->draining->len; i++)
     if (hw_subscription_has_events (g_ptr_array_index (bus->draining, i)))
@@ -764,6 +765,8 @@ entry_free (HwBusEntry *self)
 {
   self->engine->n_awaited -= self->state == HW_BUS_ENTRY_AWAITED ? 1 : 0;
   hw_timed_clear (self);
+  if (self->bus->groups != NULL)
+    hw_groups_stop (self->bus->groups);
   self->bus->hooks = (HwBusHooks){ 0 };
   self->bus->limits = NULL;
   hw_tally_clear (&self->tally);

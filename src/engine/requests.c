@@ -5,7 +5,6 @@
 
 #include "base/error.h"
 #include "engine/event/topic.h"
-#include "engine/limits/shares.h"
 #include "engine/timed/timed.h"
 
 #include <string.h>
@@ -81,8 +80,9 @@ check_topics (Call *self, const HwGroupOptions *options, GError **error)
 static gboolean
 check_manager (Call *self, GError **error)
 {
-  gboolean is_own = self->group == NULL ||
-                    hw_group_get_account (self->group) == hw_caller_get_account (self->caller);
+  g_auto (HwOwner) caller = hw_owner_of_caller (self->caller);
+  gboolean is_own =
+    self->group == NULL || hw_owner_matches (hw_group_get_owner (self->group), &caller);
 
   return (is_own && hw_bus_get_next_options (self->bus)->when_full == HW_WHEN_FULL_DROP) ||
          check_right (self, HW_RIGHT_MANAGE_GROUPS, error);
@@ -115,54 +115,46 @@ require_group (Call *self, GError **error)
 
 /* --- Groups ---------------------------------------------------------------------------------- */
 
+/* A move has decided which events it takes along, and saves the groups at some point. */
 static gboolean
-check_room (const HwCaller *caller, HwBus *bus, GError **error)
+check_not_moving (Call *self, GError **error)
 {
-  guint n;
-  HwGroup *const *groups = hw_bus_get_groups (bus, &n);
-  HwShare share = { "consumer groups", "the limit per bus", HW_GROUPS_MAX, n + 1, 1 };
-
-  if (!hw_admission_check_queue (&bus->log->options, TRUE, error) ||
-      !hw_admission_check_queue (hw_bus_get_next_options (bus), TRUE, error))
-    return FALSE;
-  for (guint i = 0; i < n; i++)
-    share.own += hw_group_get_account (groups[i]) == hw_caller_get_account (caller) ? 1 : 0;
-  return hw_share_check (&share, caller->may_all, HW_ERROR_QUOTA_EXCEEDED, error);
+  if (!hw_bus_is_moving (self->bus))
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+               "the storage of bus \"%s\" is being changed; try again", self->bus->log->name);
+  return FALSE;
 }
 
+/* @reply_to: (nullable). */
 static gboolean
-create_group (Call *self, const HwGroupOptions *options, GError **error)
+create_group (Call *self, const HwGroupOptions *options, const HwReplyTo *reply_to, GError **error)
 {
   if (!check_topics (self, options, error) || !check_manager (self, error) ||
-      !check_room (self->caller, self->bus, error))
+      !hw_admission_check_queue (&self->bus->log->options, TRUE, error) ||
+      !hw_admission_check_queue (hw_bus_get_next_options (self->bus), TRUE, error) ||
+      !check_not_moving (self, error))
     return FALSE;
-  self->group = hw_groups_add (hw_bus_ensure_groups (self->bus), self->request->group, options,
-                               hw_caller_get_account (self->caller), self->now);
-  return TRUE;
-}
-
-static gboolean
-change_group (Call *self, const HwGroupOptions *options, GError **error)
-{
-  guint64 changed;
-
-  if (!hw_group_compare (self->group, options, self->request->given, &changed, error) ||
-      (changed != 0 && !check_manager (self, error)))
-    return FALSE;
-  if (changed != 0)
-    hw_group_change (self->group, options, changed);
-  return TRUE;
+  self->group = hw_groups_add (hw_bus_ensure_groups (self->bus), self->caller, self->request->group,
+                               options, reply_to != NULL ? reply_to->func : NULL,
+                               reply_to != NULL ? reply_to->user_data : NULL, error);
+  return self->group != NULL;
 }
 
 static gboolean
 put_group (Call *self, GError **error)
 {
   const HwGroupOptions *options = &self->request->options;
-  gboolean is_new = self->group == NULL;
+  guint64 changed;
 
-  return hw_group_options_check (options, error) &&
-         (is_new ? create_group (self, options, error) : change_group (self, options, error)) &&
-         reply (self, &(HwReply){ hw_group_describe (self->group, self->now), is_new });
+  if (!hw_group_options_check (options, error))
+    return FALSE;
+  if (self->group == NULL)
+    return create_group (self, options, self->reply_to, error);
+  return hw_group_compare (self->group, options, self->request->given, &changed, error) &&
+         (changed == 0 || check_manager (self, error)) &&
+         hw_group_change (self->group, options, changed, self->reply_to->func,
+                          self->reply_to->user_data, error);
 }
 
 static gboolean
@@ -189,35 +181,28 @@ list_groups (Call *self, GError **error)
 static gboolean
 delete_group (Call *self, GError **error)
 {
-  HwStoreState state = self->bus->log->store_state;
-
-  if (!require_group (self, error) || !check_manager (self, error))
-    return FALSE;
-  /* The group would be back after the next start. */
-  if (state != HW_STORE_OK)
-    {
-      g_propagate_error (error, hw_error_new_unstored (state, "the group is not deleted"));
-      return FALSE;
-    }
-  hw_groups_delete (self->bus->groups, self->group, self->now);
-  return reply (self, &(HwReply){ 0 });
+  return require_group (self, error) && check_manager (self, error) &&
+         check_not_moving (self, error) &&
+         hw_group_delete (self->group, self->reply_to->func, self->reply_to->user_data, error);
 }
 
 /* --- Taking and settling jobs ---------------------------------------------------------------- */
 
 /* The workers of one connection die together, so a job that may have killed them has to be alone on
- * the whole connection. Any other name gets the account as a prefix, so that nobody can pose as the
+ * the whole connection. Any other name gets the owner as a prefix, so that nobody can pose as the
  * worker of somebody else. Returns: (transfer full) (nullable). */
 static char *
 name_worker (Call *self)
 {
   const HwRequest *request = self->request;
+  g_auto (HwOwner) owner = { 0 };
 
   if (request->worker == NULL)
     return NULL;
   if (request->connection != NULL)
     return g_strdup (request->connection);
-  return g_strdup_printf ("%u/%s", hw_caller_get_account (self->caller), request->worker);
+  owner = hw_owner_of_caller (self->caller);
+  return g_strconcat (owner.name, "\n", request->worker, NULL);
 }
 
 /* A named worker has created its group with options of its own, so a group that was deleted is not
@@ -230,7 +215,7 @@ ensure_group (Call *self, GError **error)
   if (self->group != NULL || self->request->worker != NULL)
     return require_group (self, error);
   hw_fields_init (hw_group_option_fields, &defaults);
-  return create_group (self, &defaults, error);
+  return create_group (self, &defaults, NULL, error);
 }
 
 static void
@@ -303,6 +288,8 @@ void
 hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now)
 {
   g_autoptr (GPtrArray) buses = hw_engine_list (self, NULL);
+  g_autoptr (GPtrArray) holders = g_ptr_array_new ();
+  guint n_jobs = 0;
 
   for (guint i = 0; i < buses->len; i++)
     {
@@ -310,47 +297,36 @@ hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now)
       HwGroup *const *groups = hw_bus_get_groups (buses->pdata[i], &n);
 
       for (guint j = 0; j < n; j++)
-        hw_group_abandon (groups[j], connection, now);
+        if (hw_group_count_leases (groups[j], connection) > 0)
+          {
+            n_jobs += hw_group_count_leases (groups[j], connection);
+            g_ptr_array_add (holders, groups[j]);
+          }
     }
+  for (guint i = 0; i < holders->len; i++)
+    hw_group_abandon (holders->pdata[i], connection, n_jobs > 1, now);
 }
 
-/* --- Dead letters ---------------------------------------------------------------------------- */
+/* --- Dead letters ----------------------------------------------------------------------------- */
 
 static gboolean
-list_failed (Call *self, GError **error)
+serve_failed (Call *self, GError **error)
 {
-  HwReply result = { .next_id = self->request->after_id };
-  g_autoptr (GArray) items = NULL;
-
   if (!require_group (self, error))
     return FALSE;
-  result.items = items =
-    hw_group_list_failed (self->group, result.next_id, self->request->limit, &result.has_more);
-  if (items->len > 0)
-    result.next_id = g_array_index (items, HwDeadLetter, items->len - 1).event->id;
-  return reply (self, &result);
+  hw_group_serve_dead_letters (self->group, self->request, self->now, self->reply_to->func,
+                               self->reply_to->user_data);
+  return TRUE;
 }
 
 static gboolean
 resolve_failed (Call *self, GError **error)
 {
-  const HwRequest *request = self->request;
-  const guint64 *ids = NULL;
-  HwReply result = { 0 };
-  gsize n_ids = 0;
-
   if (!require_group (self, error) || !check_manager (self, error))
     return FALSE;
-  if (request->is_all == (request->ids != NULL))
+  if (self->request->is_all == (self->request->ids != NULL))
     return refuse ("expected either \"ids\", a list of event ids, or \"all\"", error);
-  if (request->ids != NULL)
-    ids = g_variant_get_fixed_array (request->ids, &n_ids, sizeof *ids);
-  /* An empty array has no data, and NULL would select every dead letter. */
-  if (request->is_all || n_ids > 0)
-    result.count = request->operation == HW_OPERATION_RETRY_FAILED
-                     ? hw_group_retry (self->group, ids, n_ids, self->now)
-                     : hw_group_discard (self->group, ids, n_ids, self->now);
-  return reply (self, &result);
+  return serve_failed (self, error);
 }
 
 /* --- Scheduled events ------------------------------------------------------------------------ */
@@ -438,7 +414,7 @@ static const Handler handlers[HW_N_OPERATIONS] = {
   [HW_OPERATION_ACK] = ack,
   [HW_OPERATION_NACK] = nack,
   [HW_OPERATION_EXTEND] = extend,
-  [HW_OPERATION_LIST_FAILED] = list_failed,
+  [HW_OPERATION_LIST_FAILED] = serve_failed,
   [HW_OPERATION_RETRY_FAILED] = resolve_failed,
   [HW_OPERATION_DISCARD_FAILED] = resolve_failed,
   [HW_OPERATION_FIND_SCHEDULED] = list_scheduled,
@@ -457,6 +433,7 @@ hw_engine_request (HwEngine *self,
   Call call = { self, caller, bus, request, now, reply_to };
   g_autoptr (GError) error = NULL;
 
+  self->tasks.now = now;
   if ((request->group != NULL && !find_group (&call, &error)) ||
       !handlers[request->operation](&call, &error))
     reply_to->func (NULL, error, reply_to->user_data);

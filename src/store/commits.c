@@ -227,6 +227,18 @@ on_retry (gpointer user_data)
 }
 
 static void
+answer_batch (HwStateStore *self, HwTurnsEntry *entry)
+{
+  g_autoptr (GError) error = NULL;
+
+  if (entry->is_refused)
+    error = hw_error_new_unstored (HW_STORE_DISK_FULL,
+                                   "the database has reached the setting store-max-bytes, and this "
+                                   "bus has used the space that it has reserved with keep-bytes");
+  hw_turns_answer (&self->durable.turns, entry, error);
+}
+
+static void
 on_committed (const GError *error, gpointer user_data)
 {
   HwStateStore *self = user_data;
@@ -243,7 +255,7 @@ on_committed (const GError *error, gpointer user_data)
   g_tree_remove_all (self->writing);
   hw_turns_expect (&self->durable.turns, self->begun_us, g_get_monotonic_time ());
   while (written.length > 0)
-    hw_turns_answer (&self->durable.turns, hw_turns_entry_pop (&written), NULL);
+    answer_batch (self, hw_turns_entry_pop (&written));
   answer_waiters (self, self->transaction->may_use_ids);
   if (self->moves.length > 0)
     settle_move (self, g_queue_peek_head (&self->moves));
@@ -273,7 +285,7 @@ hw_commits_begin (HwStateStore *self)
       self->disk == NULL || gather (self))
     return;
   transaction = hw_transaction_new ();
-  hw_durable_fill (&self->durable, transaction, self->engine->limits.store_max_bytes);
+  hw_durable_fill (&self->durable, transaction, self->engine->budget);
   if (move != NULL)
     hw_move_fill (move, &self->durable, transaction, hw_marks_get (&self->marks, move->log->name));
   hw_records_complete (transaction->records, self->changes);

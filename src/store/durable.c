@@ -3,11 +3,16 @@
 
 #include "store/durable.h"
 
+#include "engine/bus.h"
+#include "store/ranges.h"
+
 /* Bytes beside its envelope that an event takes in the file if it has a row of its own. */
 #define ROW_OVERHEAD 96
 
 /* A full file trims at most this many buses in one transaction. */
 #define TRIMMED_MAX 64
+
+#define RELEASED_RANGES_MAX 4096
 
 /* A log on the disk. */
 typedef struct
@@ -20,7 +25,9 @@ typedef struct
   gboolean must_sweep;
   gboolean is_retired;
   gboolean is_active;
-  guint64 reserved_bytes; /* its part of that sum */
+  HwRanges *released; /* owned: held events to delete */
+  GArray *held_ids;   /* owned, of guint64: held events to add */
+  guint n_held_ids;   /* of these are in `part` */
 } Stored;
 
 /* --- Logs ------------------------------------------------------------------------------------ */
@@ -34,9 +41,13 @@ release_log (Stored *self)
 }
 
 static void
-stored_free (gpointer self)
+stored_free (gpointer data)
 {
+  Stored *self = data;
+
   release_log (self);
+  g_tree_unref (self->released);
+  g_array_unref (self->held_ids);
   g_free (self);
 }
 
@@ -64,8 +75,13 @@ ensure_stored (HwDurable *self, guint64 number)
     return activate (self, stored);
   stored = g_new (Stored, 1);
   /* A sweep brings the head to the disk, and ends what the last run has left undone. */
-  *stored =
-    (Stored){ .head.number = number, .changes = { self->changes, number }, .must_sweep = TRUE };
+  *stored = (Stored){
+    .head.number = number,
+    .changes = { self->changes, number },
+    .must_sweep = TRUE,
+    .released = hw_ranges_new (),
+    .held_ids = g_array_new (FALSE, FALSE, sizeof (guint64)),
+  };
   self->last_number = MAX (self->last_number, number);
   g_hash_table_insert (self->logs, &stored->changes.number, stored);
   return activate (self, stored);
@@ -77,6 +93,7 @@ hw_durable_init (HwDurable *self, HwRecords *records, HwRecords *changes)
   guint64 number;
 
   self->changes = changes;
+  self->inflation = 1;
   self->logs = g_hash_table_new_full (g_int64_hash, g_int64_equal, NULL, stored_free);
   self->active = g_ptr_array_new ();
   self->open = g_hash_table_new (NULL, NULL);
@@ -188,6 +205,73 @@ hw_durable_review (HwDurable *self, HwLog *log)
     activate (self, stored);
 }
 
+/* --- Held events ----------------------------------------------------------------------------- */
+
+void
+hw_durable_put_held (HwDurable *self, HwLog *log, guint64 id)
+{
+  Stored *stored = g_hash_table_lookup (self->open, log);
+
+  if (stored != NULL)
+    g_array_append_val (activate (self, stored)->held_ids, id);
+}
+
+void
+hw_durable_release (HwDurable *self, HwLog *log, HwIdRange range)
+{
+  Stored *stored = g_hash_table_lookup (self->open, log);
+
+  if (stored != NULL)
+    hw_ranges_add (activate (self, stored)->released, range);
+}
+
+static gboolean
+has_held_work (const Stored *self)
+{
+  return self->log != NULL &&
+         (self->held_ids->len > 0 || hw_ranges_get_first (self->released) < self->head.first_id);
+}
+
+static void
+add_held_work (Stored *self)
+{
+  hw_ranges_take (self->released, self->head.first_id, RELEASED_RANGES_MAX, self->part->released);
+  for (self->n_held_ids = 0; self->n_held_ids < self->held_ids->len; self->n_held_ids++)
+    {
+      const HwEvent *event =
+        g_tree_lookup (self->log->held, &g_array_index (self->held_ids, guint64, self->n_held_ids));
+
+      if (event != NULL)
+        hw_rows_add_held (self->part->held_rows, self->head.number, event);
+    }
+}
+
+static void
+settle_held_work (Stored *self, gboolean is_committed)
+{
+  const HwPart *part = self->part;
+  guint64 done_id = is_committed ? part->released_id : 0;
+
+  for (guint i = 0; i < part->released->len; i++)
+    {
+      HwIdRange range = g_array_index (part->released, HwIdRange, i);
+
+      range.first_id = MAX (range.first_id, done_id + 1);
+      if (range.first_id <= range.last_id)
+        hw_ranges_add (self->released, range);
+    }
+  if (!is_committed || self->log == NULL)
+    return;
+  for (guint i = 0; i < part->held_rows->len; i++)
+    {
+      guint64 id = g_array_index (part->held_rows, HwRow, i).last_id;
+
+      hw_log_release (self->log, (HwIdRange){ id, id });
+    }
+  g_array_remove_range (self->held_ids, 0, self->n_held_ids);
+  self->n_held_ids = 0;
+}
+
 /* --- Retention ------------------------------------------------------------------------------- */
 
 /* Returns: the part of a transaction that adds no events. */
@@ -208,8 +292,9 @@ plan (const Stored *self)
     {
       part.keep_bytes = self->log->options.keep_bytes;
       part.expired_us = self->log->expired_us;
-      part.hold_id = self->is_retired ? G_MAXUINT64 : self->log->hold_id;
     }
+  if (self->log != NULL && !self->is_retired)
+    part.hold_id = self->log->hold_id;
   part.must_sweep |= MIN (part.head.first_id, part.hold_id) > self->swept_id;
   return part;
 }
@@ -221,7 +306,8 @@ hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired)
     {
       const Stored *stored = g_ptr_array_index (self->active, i);
 
-      if (stored->must_sweep || stored->log == NULL || (counts_retired && stored->is_retired))
+      if (stored->must_sweep || stored->log == NULL || has_held_work (stored) ||
+          (counts_retired && stored->is_retired))
         return TRUE;
     }
   return FALSE;
@@ -230,8 +316,11 @@ hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired)
 static HwPart *
 ensure_part (HwDurable *self, Stored *stored, HwTransaction *transaction)
 {
-  if (activate (self, stored)->part == NULL)
-    stored->part = hw_transaction_add_part (transaction, plan (stored));
+  if (activate (self, stored)->part != NULL)
+    return stored->part;
+  stored->part = hw_transaction_add_part (transaction, plan (stored));
+  if (has_held_work (stored))
+    add_held_work (stored);
   return stored->part;
 }
 
@@ -247,17 +336,12 @@ add_retention (HwDurable *self, HwTransaction *transaction)
   for (guint i = self->active->len; i-- > 0;)
     {
       Stored *stored = g_ptr_array_index (self->active, i);
-      gboolean is_reserved;
       HwPart part;
 
       if (stored->is_retired && stored->log != NULL && stored->log->bus == NULL)
         hw_durable_remove (self, stored->log);
       part = plan (stored);
-      is_reserved = part.keep_bytes < G_MAXUINT64 && !stored->is_retired && !is_unreserved (stored);
-      self->reserved_bytes -= stored->reserved_bytes;
-      stored->reserved_bytes = is_reserved ? part.keep_bytes : 0;
-      self->reserved_bytes += stored->reserved_bytes;
-      if (part.must_sweep || hw_part_must_trim (&part))
+      if (part.must_sweep || hw_part_must_trim (&part) || has_held_work (stored))
         ensure_part (self, stored, transaction);
       else if (!stored->is_retired)
         ((Stored *) g_ptr_array_remove_index_fast (self->active, i))->is_active = FALSE;
@@ -266,22 +350,40 @@ add_retention (HwDurable *self, HwTransaction *transaction)
 
 /* --- A full file ----------------------------------------------------------------------------- */
 
-/* Trimming frees nothing while earlier rows are still held. */
+/* The part of its history whose deletion would free space. Each line has a newline. */
+static guint64
+get_trimmable_bytes (const Stored *self)
+{
+  guint64 bytes = hw_head_get_bytes (&self->head);
+  guint64 unfinished = self->log != NULL ? self->log->unfinished_bytes : 0;
+
+  return bytes - MIN (bytes, unfinished + unfinished / 64);
+}
+
+/* Whether trimming is of no use, also because the log has yet to release earlier rows. */
 static gboolean
 is_held (const Stored *self)
 {
-  return plan (self).hold_id < self->head.first_id;
+  return get_trimmable_bytes (self) == 0 || (plan (self).hold_id < self->head.first_id &&
+                                             self->log->examined_id < self->head.first_id);
 }
 
-/* Estimates the part of its reservation that a log takes in the file, where small rows take more
- * than their envelopes. */
+/* Estimates what a log takes in the file, where small rows take more than their envelopes. */
+static double
+estimate_bytes (const Stored *self)
+{
+  guint64 bytes = get_trimmable_bytes (self);
+  guint64 overhead = (self->head.last_id + 1 - self->head.first_id) * ROW_OVERHEAD;
+
+  return (double) (bytes + MIN (overhead, bytes) +
+                   (self->log != NULL ? self->log->usage.disk->total : 0));
+}
+
+/* The part of its reservation that a log takes. */
 static double
 get_share (const Stored *self)
 {
-  guint64 bytes = hw_head_get_bytes (&self->head);
-  guint64 overhead = (self->head.last_id + 1 - self->head.first_id) * ROW_OVERHEAD;
-
-  return (double) (bytes + MIN (overhead, bytes)) / (double) plan (self).keep_bytes;
+  return estimate_bytes (self) / (double) plan (self).keep_bytes;
 }
 
 /* Trims the unreserved logs that are nearly as large as @largest to one level. */
@@ -307,7 +409,8 @@ trim_unreserved (HwDurable *self, const Stored *largest, HwTransaction *transact
 }
 
 /* Space is taken first from the late readers of a closed bus, then from a bus that exceeds its
- * reservation, then from the largest buses without one. */
+ * reservation, then from the largest buses without one. While a bus exceeds its reservation and
+ * cannot be trimmed, no bus within its own pays for it. */
 static void
 make_room (HwDurable *self, HwTransaction *transaction)
 {
@@ -316,6 +419,8 @@ make_room (HwDurable *self, HwTransaction *transaction)
   /* A row takes at most twice its size in the file. So a bus whose rows reach only half of
    * keep-bytes cannot exceed it, and is spared. */
   double most = 0.5;
+  double sum = 1;
+  gboolean has_held_excess = FALSE;
   GHashTableIter iter;
 
   g_hash_table_iter_init (&iter, self->logs);
@@ -327,6 +432,8 @@ make_room (HwDurable *self, HwTransaction *transaction)
           ensure_part (self, stored, transaction);
           return;
         }
+      sum += estimate_bytes (stored);
+      has_held_excess |= !is_unreserved (stored) && get_share (stored) > 1 && is_held (stored);
       if (is_unreserved (stored) && hw_head_get_bytes (&stored->head) > most_bytes)
         {
           most_bytes = hw_head_get_bytes (&stored->head);
@@ -338,11 +445,28 @@ make_room (HwDurable *self, HwTransaction *transaction)
           fullest = stored;
         }
     }
+  self->inflation = CLAMP ((double) self->used_bytes / sum, 1, 2);
   if (largest != NULL && most <= 1)
     trim_unreserved (self, largest, transaction);
-  else if (fullest != NULL)
+  else if (fullest != NULL && (most > 1 || !has_held_excess))
     ensure_part (self, fullest, transaction)->keep_bytes =
       hw_head_get_bytes (&fullest->head) / 64 * 63;
+}
+
+/* Precondition: the store is short of space, and can delete no history at present. A queue grows
+ * with each publish, so it stops first. Other buses only replace their history. */
+static gboolean
+must_refuse (HwDurable *self, const HwTurnsEntry *entry, guint64 max_bytes)
+{
+  const Stored *stored = g_hash_table_lookup (self->open, entry->log);
+  const HwLog *log = entry->log;
+
+  if (entry->batch->ignores_quota || log->bus == NULL || log->bus->is_closing ||
+      estimate_bytes (stored) * self->inflation < (double) log->usage.reserved)
+    return FALSE;
+  return self->used_bytes > max_bytes / 8 * 7 ||
+         (log->options.when_full == HW_WHEN_FULL_REFUSE &&
+          get_trimmable_bytes (stored) < log->usage.reserved / 16);
 }
 
 /* --- Transactions ---------------------------------------------------------------------------- */
@@ -364,7 +488,9 @@ add_batches (HwDurable *self, HwTransaction *transaction)
       HwPart *part;
 
       g_queue_push_tail_link (&self->writing, &entry->link);
-      if (hw_batch_skip_if_unwanted (entry->batch, entry->log))
+      entry->is_refused =
+        transaction->may_exceed && must_refuse (self, entry, transaction->max_bytes);
+      if (entry->is_refused || hw_batch_skip_if_unwanted (entry->batch, entry->log))
         continue;
       part = hw_durable_get_part (self, entry->log, transaction);
       hw_rows_add_batch (part->rows, &part->head, transaction->records, entry->batch);
@@ -374,16 +500,20 @@ add_batches (HwDurable *self, HwTransaction *transaction)
 }
 
 void
-hw_durable_fill (HwDurable *self, HwTransaction *transaction, guint64 max_bytes)
+hw_durable_fill (HwDurable *self, HwTransaction *transaction, const HwBudget *budget)
 {
   add_retention (self, transaction);
-  /* All reservations fit into three quarters of the file, even if the setting was lowered. */
-  transaction->max_bytes = MAX (max_bytes, self->reserved_bytes / 3 * 4);
-  if (self->used_bytes > transaction->max_bytes / 5 * 4)
+  /* All that was promised or stored fits, even if the setting was lowered. */
+  transaction->max_bytes = MAX (MAX (budget->limits->store_max_bytes, budget->reserved / 3 * 4),
+                                (budget->reserved + budget->overdraft) / 4 * 5);
+  /* Failing at the limit would fail all buses, and even the deletions. So a store that is short of
+   * space refuses single publishes instead. */
+  transaction->may_exceed = self->used_bytes > transaction->max_bytes / 5 * 4;
+  if (transaction->may_exceed)
     {
       if (transaction->parts->len == 0)
         make_room (self, transaction);
-      /* The deletions go alone, because events that do not fit would fail them too. */
+      /* The deletions go alone, so that new events take the space that they free. */
       if (transaction->parts->len > 0)
         return;
     }
@@ -403,6 +533,8 @@ hw_durable_settle (HwDurable *self, const HwTransaction *transaction, HwStoreSta
       Stored *stored = g_ptr_array_index (self->active, i);
       const HwPart *part = state == HW_STORE_OK ? stored->part : NULL;
 
+      if (stored->part != NULL)
+        settle_held_work (stored, part != NULL);
       stored->part = NULL;
       if (part != NULL)
         {
@@ -414,7 +546,6 @@ hw_durable_settle (HwDurable *self, const HwTransaction *transaction, HwStoreSta
       if (part == NULL || !part->is_deleted || part->must_sweep)
         continue;
       g_ptr_array_remove_index_fast (self->active, i);
-      self->reserved_bytes -= stored->reserved_bytes;
       g_hash_table_remove (self->logs, &stored->changes.number);
     }
   if (state == HW_STORE_OK)

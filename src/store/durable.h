@@ -20,12 +20,12 @@ typedef struct
   GHashTable *open;  /* owned: HwLog → the same struct */
   GPtrArray *active; /* owned: those that may have work. A transaction looks at no others */
   guint64 last_number;
-  guint64 reserved_bytes; /* the sum of the keep-bytes that are reserved */
   HwStoreState state;     /* as the logs know it */
   gint64 next_warning_us; /* that the file is full */
   HwTurns turns;
   GQueue writing;     /* HwTurnsEntry (owned): in the transaction that is under way */
   guint64 used_bytes; /* of the database */
+  double inflation;   /* how much more that is than the logs are estimated to take */
 } HwDurable;
 
 /* @records: of the last run. Logs that hw_durable_add() does not claim are deleted. */
@@ -46,17 +46,21 @@ void hw_durable_keep_unclaimed (HwDurable *self);
  * that still has readers. */
 gboolean hw_durable_is_sweeping (HwDurable *self, gboolean counts_retired);
 
+/* As HwStoreInterface.put_held() and release(). */
+void hw_durable_put_held (HwDurable *self, HwLog *log, guint64 id);
+void hw_durable_release (HwDurable *self, HwLog *log, HwIdRange range);
+
 /* Sets the first event and the stored size in @log, which has just become durable. */
 void hw_durable_update_log (HwDurable *self, HwLog *log);
 /* Lets the next transaction apply the retention of @log, (nullable): of all logs. */
 void hw_durable_review (HwDurable *self, HwLog *log);
 
-/* Puts waiting batches and due deletions into @transaction. @max_bytes: store-max-bytes. */
-void hw_durable_fill (HwDurable *self, HwTransaction *transaction, guint64 max_bytes);
+/* Puts waiting batches and due deletions into @transaction. */
+void hw_durable_fill (HwDurable *self, HwTransaction *transaction, const HwBudget *budget);
 /* Returns: (transfer none): the part of @log in @transaction, which is being filled. */
 HwPart *hw_durable_get_part (HwDurable *self, HwLog *log, HwTransaction *transaction);
-/* The transaction has ended. Returns: the HwTurnsEntry of each batch that is on the disk now. After
- * a failure the batches wait again. */
+/* The transaction has ended. Returns: the HwTurnsEntry of each batch that is on the disk now, or
+ * was skipped or refused. After a failure the batches wait again. */
 GQueue hw_durable_settle (HwDurable *self, const HwTransaction *transaction, HwStoreState state);
 
 G_END_DECLS

@@ -5,7 +5,7 @@
 
 #define FORMAT_MAX 255
 
-#define RECORD_COLUMNS " (name TEXT PRIMARY KEY, text TEXT, checksum INTEGER) WITHOUT ROWID;"
+#define RECORD_COLUMNS " (name TEXT PRIMARY KEY, text TEXT, checksum INTEGER)"
 
 /* The step to each format from the one before it. A new file takes all of them. A released step
  * never changes; add one, and a fixture in tests/daemon/state. */
@@ -14,7 +14,8 @@ static const char *const steps[HW_SQLITE_FORMAT + 1] = {
   [1] = "",
   /* `commits` has the members of HwRow. Each record is in two tables, because the loss of one
    * record can cost a whole bus. */
-  [2] = "CREATE TABLE records" RECORD_COLUMNS "CREATE TABLE spares" RECORD_COLUMNS
+  [2] = "CREATE TABLE records" RECORD_COLUMNS " WITHOUT ROWID;"
+        "CREATE TABLE spares" RECORD_COLUMNS " WITHOUT ROWID;"
         "CREATE TABLE commits (bus INTEGER, last INTEGER, count INTEGER, time INTEGER,"
         " total INTEGER, checksum INTEGER, envelopes BLOB, facts BLOB);"
         "CREATE UNIQUE INDEX commits_by_id ON commits (bus, last);",
@@ -22,9 +23,11 @@ static const char *const steps[HW_SQLITE_FORMAT + 1] = {
    * unfinished jobs, so a version that knows only format 2 would reuse ids and delete jobs. The
    * application id, "Hdwy", lets file(1) and other tools recognize the database. */
   [3] = "PRAGMA application_id = 0x48647779;",
-  /* The record of a group has its options by name, which a version that knows only format 3 would
-   * take for damage. Records in the old form stay readable. */
-  [4] = "",
+  /* The records of groups, jobs, scheduled events and tokens have new forms, and the old ones stay
+   * readable. A table without rowid takes a whole page for each record of more than 1000 bytes, so
+   * those have tables of their own. */
+  [4] = "CREATE TABLE IF NOT EXISTS long_records" RECORD_COLUMNS ";"
+        "CREATE TABLE IF NOT EXISTS long_spares" RECORD_COLUMNS ";",
 };
 
 gboolean

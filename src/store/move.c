@@ -20,7 +20,11 @@ begin (HwMove *self, HwDurable *durable)
   self->step = HW_MOVE_COPYING;
   self->next_id = last_id + 1;
   if (goes_to (self, HW_STORAGE_MEMORY))
-    self->next_id -= MIN (last_id, self->options.ring_size);
+    {
+      self->ring_id = self->next_id - MIN (last_id, self->options.ring_size);
+      self->reader.reads_held = self->log->hold_id < G_MAXUINT64;
+      self->next_id = MIN (self->ring_id, self->log->hold_id);
+    }
   if (goes_to (self, HW_STORAGE_DURABLE))
     {
       self->next_id = 1;
@@ -35,6 +39,10 @@ copy_to_memory (HwMove *self)
 
   while ((event = hw_log_reader_next (&self->reader, &self->next_id)) != NULL)
     {
+      if (self->log->bus != NULL && hw_bus_needs_event (self->log->bus, event->id))
+        g_queue_push_tail (&self->held, hw_event_ref (event));
+      if (event->id < MAX (self->ring_id, self->log->first_id))
+        continue;
       g_queue_push_tail (&self->tail, hw_event_ref (event));
       self->tail_bytes += hw_event_get_size (event);
       while (self->tail_bytes > self->options.ring_max_bytes && self->tail.length > 1)
@@ -50,6 +58,7 @@ static void
 copy_to_disk (HwMove *self, HwDurable *durable, HwTransaction *transaction)
 {
   HwLogRecords records;
+  const HwEvent *event;
   HwPart *part;
 
   if (hw_log_reader_is_waiting (&self->reader))
@@ -59,6 +68,8 @@ copy_to_disk (HwMove *self, HwDurable *durable, HwTransaction *transaction)
   if (!hw_rows_copy (part->rows, &part->head, &self->reader, &self->next_id,
                      hw_transaction_get_room (transaction)))
     return;
+  for (guint64 id = 0; (event = hw_log_next_held (self->log, id)) != NULL; id = event->id + 1)
+    hw_rows_add_held (part->held_rows, part->head.number, event);
   hw_log_records_put_all (&records, self->log);
   if (self->log->bus != NULL)
     hw_bus_save_records (self->log->bus, hw_log_records_put_attached, &records);
@@ -75,7 +86,11 @@ hw_move_fill (HwMove *self, HwDurable *durable, HwTransaction *transaction, guin
   if (self->step != HW_MOVE_COPYING)
     return;
   if (goes_to (self, HW_STORAGE_DURABLE))
-    copy_to_disk (self, durable, transaction);
+    {
+      /* Its rows cannot be refused one by one, so the move fails if they do not fit. */
+      transaction->may_exceed = FALSE;
+      copy_to_disk (self, durable, transaction);
+    }
   if (goes_to (self, HW_STORAGE_MEMORY))
     copy_to_memory (self);
   /* After the switch the events would be gone, so a move that has skipped some is aborted. */
@@ -104,6 +119,9 @@ hw_move_switch (HwMove *self)
       for (GList *at = self->tail.head; at != NULL; at = at->next)
         g_ptr_array_add (events, at->data);
       hw_log_fill (log, events);
+      for (GList *at = self->held.head; at != NULL; at = at->next)
+        if (hw_log_lookup (log, ((HwEvent *) at->data)->id) == NULL)
+          hw_log_hold (log, at->data);
       hw_log_set_unstored (log);
     }
   if (self->options.storage != HW_STORAGE_MEMORY)
@@ -120,6 +138,7 @@ hw_move_end (HwMove *self, HwDurable *durable, const GError *error)
     hw_durable_remove (durable, self->log);
   hw_log_reader_clear (&self->reader);
   g_queue_clear_full (&self->tail, (GDestroyNotify) hw_event_unref);
+  g_queue_clear_full (&self->held, (GDestroyNotify) hw_event_unref);
   self->done (error, self->user_data);
   hw_log_unref (self->log);
   g_free (self);

@@ -33,6 +33,8 @@ typedef struct
   guint64 next_id;    /* to copy */
   GQueue tail;        /* HwEvent (owned): the next ring of a bus that moves into memory */
   guint64 tail_bytes; /* size of these */
+  guint64 ring_id;    /* the first event that the ring in memory can hold */
+  GQueue held;        /* HwEvent (owned): those of unfinished jobs, on their way into memory */
 } HwMove;
 
 /* Puts the next events into @transaction, and the new options behind the last of them. @mark: of

@@ -12,7 +12,8 @@ read_rows (HwSqlite *sqlite, gpointer data, GError **error)
   const HwRead *read = ((HwStateStore *) data)->reads.current;
 
   g_array_set_size (read->rows, 0);
-  return hw_sqlite_read (sqlite, read->number, read->after, read->max_bytes, read->rows, error);
+  return hw_sqlite_read_held (sqlite, read->number, read->after, read->first_id, read->max_bytes,
+                              read->rows, error);
 }
 
 static void read_next (HwStateStore *self);

@@ -29,6 +29,7 @@ hw_reads_add (HwReads *self, const HwRead *read)
   self->last_id = self->last_id % G_MAXINT + 1;
   copy->id = self->last_id;
   copy->last_id = hw_log_ref (read->log)->last_id;
+  copy->first_id = read->log->first_id;
   copy->rows = hw_rows_new ();
   g_queue_push_tail (&self->waiting, copy);
   return copy->id;

@@ -18,6 +18,7 @@ typedef struct
 
   guint id;
   guint64 last_id;  /* of the log when the reader asked */
+  guint64 first_id; /* likewise */
   gint64 failed_us; /* when the first attempt failed; 0: none has */
   GArray *rows;     /* owned, of HwRow: the store fills this in */
 } HwRead;

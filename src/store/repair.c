@@ -38,11 +38,25 @@ convert_records (sqlite3 *db, HwRecords *records)
   return sqlite3_finalize (statement) == SQLITE_OK;
 }
 
+/* Returns: 0 if it cannot be read. */
+static gint64
+read_format (sqlite3 *db)
+{
+  sqlite3_stmt *statement = NULL;
+  gint64 format = 0;
+
+  if (sqlite3_prepare_v2 (db, "PRAGMA user_version", -1, &statement, NULL) == SQLITE_OK &&
+      sqlite3_step (statement) == SQLITE_ROW)
+    format = sqlite3_column_int64 (statement, 0);
+  sqlite3_finalize (statement);
+  return format;
+}
+
 static void
 rescue_records (sqlite3 *db, HwRecords *records)
 {
-  int n_records = hw_sqlite_scan_records (db, "records", records);
-  int n_spares = hw_sqlite_scan_records (db, "spares", records);
+  int n_records = hw_sqlite_scan_records (db, read_format (db), "records", records);
+  int n_spares = hw_sqlite_scan_records (db, read_format (db), "spares", records);
 
   /* Without this record the next start knows that others may be missing too. */
   if (MAX (n_records, n_spares) != g_tree_nnodes (records))
@@ -183,12 +197,8 @@ static gboolean
 check_not_newer (sqlite3 *db, GError **error)
 {
   g_autoptr (GError) refusal = NULL;
-  sqlite3_stmt *statement = NULL;
 
-  if (sqlite3_prepare_v2 (db, "PRAGMA user_version", -1, &statement, NULL) == SQLITE_OK &&
-      sqlite3_step (statement) == SQLITE_ROW)
-    hw_format_check (sqlite3_column_int64 (statement, 0), &refusal);
-  sqlite3_finalize (statement);
+  hw_format_check (read_format (db), &refusal);
   if (!g_error_matches (refusal, G_IO_ERROR, G_IO_ERROR_NOT_SUPPORTED))
     return TRUE;
   g_propagate_error (error, g_steal_pointer (&refusal));

@@ -79,7 +79,11 @@ hw_rewrite_repeat (HwRewrite *self, const HwTransaction *transaction)
     {
       const HwPart *part = g_ptr_array_index (transaction->parts, i);
 
-      if (hw_sqlite_write_rows (self->to, part->rows, &self->failure) && part->swept_id > 0)
+      /* Held events are rare in a file of that age, so the copy simply starts again. */
+      if (part->held_rows->len + part->released->len > 0)
+        g_set_error_literal (&self->failure, G_IO_ERROR, G_IO_ERROR_BUSY,
+                             "old jobs were finished while the database was being converted");
+      else if (hw_sqlite_write_rows (self->to, part->rows, &self->failure) && part->swept_id > 0)
         hw_sqlite_delete_rows (self->to, part->head.number, part->swept_id, &self->failure);
     }
 }

@@ -40,6 +40,12 @@ list_logs (HwEngine *engine)
   return logs;
 }
 
+static guint64
+measure (const HwLog *log)
+{
+  return log->ring.bytes + log->held_bytes;
+}
+
 /* Returns: the bytes that each bus may save, so that all together save at most @max_bytes. Small
  * rings stay whole, whatever a large one holds. */
 static guint64
@@ -53,7 +59,7 @@ share (GPtrArray *logs, guint64 max_bytes)
       guint64 sum = 0;
 
       for (guint i = 0; i < logs->len; i++)
-        sum += MIN (((const HwLog *) g_ptr_array_index (logs, i))->ring.bytes, middle);
+        sum += MIN (measure (g_ptr_array_index (logs, i)), middle);
       if (sum <= max_bytes)
         low = middle;
       else
@@ -68,21 +74,18 @@ add_log (HwTransaction *transaction, const HwLog *log, guint64 max_bytes)
 {
   HwHead head = { .number = transaction->parts->len + 1 };
   HwPart *part;
-  guint64 first_id = log->last_id + 1;
-  guint64 bytes = 0;
-  HwEvent *event;
+  const HwEvent *event;
 
-  while ((event = hw_log_lookup (log, first_id - 1)) != NULL &&
-         bytes + hw_event_get_size (event) <= max_bytes)
-    {
-      bytes += hw_event_get_size (event);
-      first_id--;
-    }
-  head.last_id = first_id - 1;
+  /* Unfinished jobs are given up last, and fairly. */
+  while (measure (log) > max_bytes && hw_bus_shed (log->bus))
+    continue;
+  head.last_id = log->last_id - log->ring.length;
   hw_head_empty (&head);
   part = hw_transaction_add_part (transaction, (HwPart){ .head = head, .keep_bytes = G_MAXUINT64 });
-  for (guint64 id = first_id; id <= log->last_id; id++)
+  for (guint64 id = head.first_id; id <= log->last_id; id++)
     hw_rows_add (part->rows, &part->head, hw_log_lookup (log, id));
+  for (guint64 id = 0; (event = hw_log_next_held (log, id)) != NULL; id = event->id + 1)
+    hw_rows_add_held (part->held_rows, head.number, event);
   hw_records_put_bus (transaction->records, log, &log->options, head.number, log->last_id);
   hw_log_records_put_all (&(HwLogRecords){ transaction->records, head.number }, log);
   hw_bus_save_records (log->bus, hw_log_records_put_attached,
@@ -207,14 +210,19 @@ hw_rings_fill (HwRings *self, guint64 number, HwLog *log, GError **error)
 {
   g_autoptr (GArray) rows = hw_rows_new ();
   g_autoptr (GPtrArray) events = NULL;
+  guint64 first_id = hw_head_load (self->records, number).first_id;
   GError *failure = NULL;
+  guint n_held = 0;
 
-  if (!hw_sqlite_read (self->sqlite, number, 0, G_MAXSIZE, rows, &failure) &&
+  if (!hw_sqlite_read_held (self->sqlite, number, 0, first_id, G_MAXSIZE, rows, &failure) &&
       !tolerate_damage (self, failure, error))
     return FALSE;
   events = hw_rows_load (rows, log->system->table);
+  while (n_held < events->len && ((HwEvent *) events->pdata[n_held])->id < first_id)
+    hw_log_hold (log, events->pdata[n_held++]);
+  g_ptr_array_remove_range (events, 0, n_held);
   hw_log_fill (log, events);
-  if (log->last_id + 1 - log->ring.length > hw_head_load (self->records, number).first_id)
+  if (log->last_id + 1 - log->ring.length > first_id)
     g_warning ("some events of bus \"%s\" that were saved at the last stop are damaged", log->name);
   hw_log_records_load (&(HwLogRecords){ self->records, number }, log);
   return TRUE;

@@ -10,6 +10,9 @@
 /* Reads, retention and damage take whole rows. Only a single event makes a row larger than this. */
 #define ROW_BYTES (64 * 1024)
 
+/* Held events are released one by one, and each release writes the rest of its row again. */
+#define HELD_ROW_BYTES 900
+
 #define HEAD_NAME "head/%" G_GUINT64_FORMAT
 #define HEAD_TEXT                                                                                  \
   "%" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT " %" G_GUINT64_FORMAT           \
@@ -104,6 +107,51 @@ hw_rows_copy (GArray *rows, HwHead *head, HwLogReader *reader, guint64 *next_id,
     return FALSE;
   head->last_id = reader->log->last_id;
   return TRUE;
+}
+
+void
+hw_rows_add_held (GArray *rows, guint64 number, const HwEvent *event)
+{
+  HwRow row = { number, event->id, 1, hw_event_get_timestamp (event), 0, g_string_new (NULL) };
+  HwEventFacts facts = hw_event_save (event, event->id, row.lines);
+
+  row.total = row.lines->len;
+  row.facts = g_string_new_len ((const char *) &facts, sizeof facts);
+  g_array_append_val (rows, row);
+}
+
+void
+hw_rows_add_except (GArray *rows, const HwRow *row, const HwIdRange *ranges, guint n)
+{
+  const HwIdRange *end = ranges + n;
+  const HwEventFacts *facts = (const HwEventFacts *) row->facts->str;
+  const char *line = row->lines->str, *next;
+  HwRow *last = NULL;
+
+  for (gsize i = 0; i < row->facts->len / sizeof *facts && (next = strchr (line, '\n')) != NULL;
+       i++, line = next + 1)
+    {
+      guint64 id = hw_row_get_first_id (row) + i;
+      gsize length = (gsize) (next + 1 - line);
+
+      while (ranges < end && ranges->last_id < id)
+        ranges++;
+      if (ranges < end && ranges->first_id <= id)
+        continue;
+      if (last == NULL || last->last_id + 1 < id || last->lines->len + length > HELD_ROW_BYTES)
+        {
+          HwRow empty = { row->number, .lines = g_string_new (NULL), .facts = g_string_new (NULL) };
+
+          g_array_append_val (rows, empty);
+          last = &g_array_index (rows, HwRow, rows->len - 1);
+        }
+      g_string_append_len (last->lines, line, (gssize) length);
+      g_string_append_len (last->facts, (const char *) &facts[i], sizeof *facts);
+      last->count++;
+      last->last_id = id;
+      last->time_us = GINT64_FROM_LE (facts[i].timestamp_us);
+      last->total = row->total - row->lines->len + (guint64) (next + 1 - row->lines->str);
+    }
 }
 
 static gboolean

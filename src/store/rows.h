@@ -42,6 +42,10 @@ void hw_rows_add_batch (GArray *rows, HwHead *head, HwRecords *records, const Hw
  * ids. TRUE: @head has reached the end of the log. */
 gboolean hw_rows_copy (
   GArray *rows, HwHead *head, HwLogReader *reader, guint64 *next_id, gsize max_bytes);
+/* Appends a row with only @event, which keeps its id. */
+void hw_rows_add_held (GArray *rows, guint64 number, const HwEvent *event);
+/* Appends the events of @row that are in none of the @n sorted @ranges, in small rows. */
+void hw_rows_add_except (GArray *rows, const HwRow *row, const HwIdRange *ranges, guint n);
 /* Makes the events of @rows again. Lines without an id get theirs from `last_id`, unless that is 0.
  * Returns: (transfer full) (element-type HwEvent). */
 GPtrArray *hw_rows_load (const GArray *rows, HwPrincipalTable *principals);
@@ -58,6 +62,12 @@ HwHead hw_head_load (HwRecords *records, guint64 number);
 gboolean hw_head_is_valid (HwRecords *records, guint64 number);
 /* Extends @self to a row that it may not know yet. */
 void hw_head_extend (HwHead *self, const HwRow *row);
+
+static inline guint64
+hw_row_get_first_id (const HwRow *self)
+{
+  return self->last_id - self->count + 1;
+}
 
 static inline guint64
 hw_head_get_bytes (const HwHead *self)

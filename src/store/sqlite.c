@@ -25,21 +25,30 @@
 /* Deleting a row or record counts as this many bytes more than its text. */
 #define DELETION_OVERHEAD 1024
 
+/* A record with more bytes goes into the tables for long records. */
+#define SHORT_RECORD_BYTES 960
+
 typedef enum
 {
   BEGIN,
   COMMIT,
   ROLLBACK,
+  ADD_ROW,
+  DELETE_ROW,
+  DELETE_ROWS,
+  EXPIRED_ROWS,
+  READ,
+  OLDEST,
   PUT_RECORD,
   PUT_SPARE,
   DELETE_RECORDS,
   DELETE_SPARES,
-  ADD_ROW,
-  DELETE_ROWS,
-  EXPIRED_ROWS,
+  /* The following need format 4, so they are prepared in the first transaction. */
+  PUT_LONG_RECORD,
+  PUT_LONG_SPARE,
+  DELETE_LONG_RECORDS,
+  DELETE_LONG_SPARES,
   EXPIRED_RECORDS,
-  READ,
-  OLDEST,
   N_STATEMENTS
 } Statement;
 
@@ -51,12 +60,18 @@ static const char *const texts[N_STATEMENTS] = {
   [PUT_SPARE] = "REPLACE INTO spares VALUES (?, ?, ?)",
   [DELETE_RECORDS] = "DELETE FROM records WHERE name BETWEEN ? AND ?",
   [DELETE_SPARES] = "DELETE FROM spares WHERE name BETWEEN ? AND ?",
+  [PUT_LONG_RECORD] = "REPLACE INTO long_records VALUES (?, ?, ?)",
+  [PUT_LONG_SPARE] = "REPLACE INTO long_spares VALUES (?, ?, ?)",
+  [DELETE_LONG_RECORDS] = "DELETE FROM long_records WHERE name BETWEEN ? AND ?",
+  [DELETE_LONG_SPARES] = "DELETE FROM long_spares WHERE name BETWEEN ? AND ?",
+  [DELETE_ROW] = "DELETE FROM commits WHERE bus = ? AND last = ?",
   [ADD_ROW] = "REPLACE INTO commits VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
   [DELETE_ROWS] = "DELETE FROM commits WHERE bus = ? AND last <= ?",
   [EXPIRED_ROWS] = "SELECT last, length (envelopes) FROM commits WHERE bus = ? AND last < ?"
                    " ORDER BY last",
-  [EXPIRED_RECORDS] = "SELECT name, length (text) FROM records WHERE name BETWEEN ? AND ?"
-                      " ORDER BY name",
+  [EXPIRED_RECORDS] = "SELECT name, length (text) FROM records WHERE name BETWEEN ?1 AND ?2"
+                      " UNION ALL SELECT name, length (text) FROM long_records"
+                      " WHERE name BETWEEN ?1 AND ?2 ORDER BY name",
   [READ] = "SELECT * FROM commits WHERE bus = ? AND last > ? ORDER BY last",
   [OLDEST] = "SELECT last, total - length (envelopes), time FROM commits"
              " WHERE bus = ? AND last >= ? ORDER BY last",
@@ -70,6 +85,7 @@ struct _HwSqlite
   gint64 format;                          /* of the file as it is committed */
   gboolean can_shrink;
   guint64 max_bytes;
+  guint64 max_pages;
   guint64 wal_bytes;  /* since the last checkpoint */
   guint64 file_bytes; /* of the database, when it was measured */
   guint64 free_bytes;
@@ -252,6 +268,17 @@ configure (HwSqlite *self, gboolean is_durable, GError **error)
   return TRUE;
 }
 
+/* Prepares the statements before @end. */
+static gboolean
+prepare (HwSqlite *self, Statement end, GError **error)
+{
+  for (guint i = 0; i < end; i++)
+    if (self->statements[i] == NULL &&
+        sqlite3_prepare_v2 (self->db, texts[i], -1, &self->statements[i], NULL) != SQLITE_OK)
+      return set_error (self, error);
+  return TRUE;
+}
+
 static gboolean
 set_up (HwSqlite *self, const char *path, gboolean is_durable, GError **error)
 {
@@ -274,10 +301,7 @@ set_up (HwSqlite *self, const char *path, gboolean is_durable, GError **error)
         return FALSE;
       self->format = HW_SQLITE_FORMAT;
     }
-  for (guint i = 0; i < N_STATEMENTS; i++)
-    if (sqlite3_prepare_v2 (self->db, texts[i], -1, &self->statements[i], NULL) != SQLITE_OK)
-      return set_error (self, error);
-  return TRUE;
+  return prepare (self, PUT_LONG_RECORD, error);
 }
 
 HwSqlite *
@@ -301,16 +325,17 @@ hw_sqlite_create (const char *path, GError **error)
 }
 
 void
-hw_sqlite_set_max_bytes (HwSqlite *self, guint64 max_bytes)
+hw_sqlite_set_max_bytes (HwSqlite *self, guint64 max_bytes, gboolean is_enforced)
 {
+  guint64 max_pages = is_enforced ? MIN (max_bytes / 8 * 7 / PAGE_BYTES, G_MAXINT32) : G_MAXINT32;
   g_autofree char *sql = NULL;
 
-  if (max_bytes == self->max_bytes)
+  self->max_bytes = max_bytes;
+  if (max_pages == self->max_pages)
     return;
-  sql =
-    g_strdup_printf ("PRAGMA max_page_count = %" G_GUINT64_FORMAT, max_bytes / 8 * 7 / PAGE_BYTES);
+  sql = g_strdup_printf ("PRAGMA max_page_count = %" G_GUINT64_FORMAT, max_pages);
   if (execute (self, sql, NULL))
-    self->max_bytes = max_bytes;
+    self->max_pages = max_pages;
 }
 
 guint64
@@ -354,7 +379,8 @@ hw_sqlite_begin (HwSqlite *self, GError **error)
 {
   if (!check_not_moved (self, error) || !run (self, self->statements[BEGIN], error))
     return FALSE;
-  return self->format == HW_SQLITE_FORMAT || migrate (self, error) ||
+  return ((self->format == HW_SQLITE_FORMAT || migrate (self, error)) &&
+          prepare (self, N_STATEMENTS, error)) ||
          hw_sqlite_end (self, FALSE, NULL);
 }
 
@@ -384,7 +410,7 @@ checksum_record (const char *name, const char *text)
   return libdeflate_crc32 (checksum, text, strlen (text));
 }
 
-/* Runs @statement on `records`, and the next statement on `spares`. */
+/* Runs @statement on the records, and the next statement on the spares. */
 static gboolean
 run_on_both (
   HwSqlite *self, Statement statement, const char *name, const char *other, GError **error)
@@ -393,7 +419,7 @@ run_on_both (
     {
       sqlite3_bind_text (self->statements[i], 1, name, -1, SQLITE_STATIC);
       sqlite3_bind_text (self->statements[i], 2, other, -1, SQLITE_STATIC);
-      if (statement == PUT_RECORD)
+      if (statement == PUT_RECORD || statement == PUT_LONG_RECORD)
         sqlite3_bind_int64 (self->statements[i], 3, checksum_record (name, other));
       if (!run (self, self->statements[i], error))
         return FALSE;
@@ -405,9 +431,17 @@ gboolean
 hw_sqlite_write_records (HwSqlite *self, HwRecords *changes, GError **error)
 {
   for (HwRecordIter at = { changes, "" }; hw_record_iter_next (&at);)
-    if (at.text != NULL ? !run_on_both (self, PUT_RECORD, at.name, at.text, error)
-                        : !run_on_both (self, DELETE_RECORDS, at.name, at.name, error))
-      return FALSE;
+    {
+      gboolean is_long =
+        at.text != NULL && strlen (at.name) + strlen (at.text) > SHORT_RECORD_BYTES;
+      gboolean is_short = at.text != NULL && !is_long;
+
+      if (!run_on_both (self, is_short ? PUT_RECORD : DELETE_RECORDS, at.name,
+                        is_short ? at.text : at.name, error) ||
+          !run_on_both (self, is_long ? PUT_LONG_RECORD : DELETE_LONG_RECORDS, at.name,
+                        is_long ? at.text : at.name, error))
+        return FALSE;
+    }
   return TRUE;
 }
 
@@ -438,11 +472,12 @@ hw_sqlite_sweep_records (
       last = g_strdup ((const char *) sqlite3_column_text (statement, 0));
     }
   return finish (self, statement, error) &&
-         run_on_both (self, DELETE_RECORDS, first, *has_more ? last : end, error);
+         run_on_both (self, DELETE_RECORDS, first, *has_more ? last : end, error) &&
+         run_on_both (self, DELETE_LONG_RECORDS, first, *has_more ? last : end, error);
 }
 
-int
-hw_sqlite_scan_records (sqlite3 *db, const char *table, HwRecords *records)
+static int
+scan_table (sqlite3 *db, const char *table, HwRecords *records)
 {
   g_autofree char *sql = g_strconcat ("SELECT * FROM ", table, NULL);
   sqlite3_stmt *statement = NULL;
@@ -465,13 +500,24 @@ hw_sqlite_scan_records (sqlite3 *db, const char *table, HwRecords *records)
   return sqlite3_finalize (statement) == SQLITE_OK && is_whole ? n : -1;
 }
 
+int
+hw_sqlite_scan_records (sqlite3 *db, gint64 format, const char *table, HwRecords *records)
+{
+  g_autofree char *long_table = g_strconcat ("long_", table, NULL);
+  int n_short = scan_table (db, table, records);
+  int n_long = format == 2 || format == 3 ? 0 : scan_table (db, long_table, records);
+
+  return n_short >= 0 && n_long >= 0 ? n_short + n_long : -1;
+}
+
 HwRecords *
 hw_sqlite_read_records (HwSqlite *self, GError **error)
 {
   g_autoptr (HwRecords) records = hw_records_new ();
-  int n = hw_sqlite_scan_records (self->db, "records", records);
+  int n = hw_sqlite_scan_records (self->db, self->format, "records", records);
 
-  if (n == hw_sqlite_scan_records (self->db, "spares", records) && n == g_tree_nnodes (records))
+  if (n == hw_sqlite_scan_records (self->db, self->format, "spares", records) &&
+      n == g_tree_nnodes (records))
     return g_steal_pointer (&records);
   if (hw_vfs_check (self->vfs, error))
     g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "some records are damaged");
@@ -534,8 +580,13 @@ hw_sqlite_take_row (sqlite3_stmt *statement, GArray *rows)
 }
 
 gboolean
-hw_sqlite_read (
-  HwSqlite *self, guint64 number, guint64 after, gsize max_bytes, GArray *rows, GError **error)
+hw_sqlite_read_held (HwSqlite *self,
+                     guint64 number,
+                     guint64 after,
+                     guint64 first_id,
+                     gsize max_bytes,
+                     GArray *rows,
+                     GError **error)
 {
   sqlite3_stmt *statement = bind_log (self, READ, number, after);
   gsize bytes = 0, last_bytes = 0;
@@ -544,7 +595,8 @@ hw_sqlite_read (
     {
       guint64 last_id = get_number (statement, 1);
 
-      if (bytes > 0 && last_id - get_number (statement, 2) != after)
+      if (bytes > 0 && last_id - get_number (statement, 2) != after &&
+          last_id - get_number (statement, 2) >= first_id)
         break;
       /* A damaged index can lead to any row. */
       if (get_number (statement, 0) != number || last_id <= after ||
@@ -555,6 +607,19 @@ hw_sqlite_read (
       bytes += last_bytes;
     }
   return finish (self, statement, error);
+}
+
+gboolean
+hw_sqlite_read (
+  HwSqlite *self, guint64 number, guint64 after, gsize max_bytes, GArray *rows, GError **error)
+{
+  return hw_sqlite_read_held (self, number, after, 0, max_bytes, rows, error);
+}
+
+gboolean
+hw_sqlite_delete_row (HwSqlite *self, const HwRow *row, GError **error)
+{
+  return run (self, bind_log (self, DELETE_ROW, row->number, row->last_id), error);
 }
 
 /* Lets @head begin with the first undamaged row behind @after. */

@@ -25,8 +25,9 @@ void hw_sqlite_free (HwSqlite *self);
 
 /* --- Writing --------------------------------------------------------------------------------- */
 
-/* Keeps the file and its write-ahead log within @max_bytes together (decision 109). */
-void hw_sqlite_set_max_bytes (HwSqlite *self, guint64 max_bytes);
+/* Keeps the file and its write-ahead log within @max_bytes together (decision 109). Without
+ * @is_enforced, that only scales the steps of other work. */
+void hw_sqlite_set_max_bytes (HwSqlite *self, guint64 max_bytes, gboolean is_enforced);
 /* Bytes of both files, roughly. @used: (out): those in the database that are not free for new rows.
  */
 guint64 hw_sqlite_measure (HwSqlite *self, guint64 *used);
@@ -50,6 +51,7 @@ gboolean hw_sqlite_sweep (HwSqlite *self,
                           guint64 *swept_id,
                           gboolean *has_more,
                           GError **error);
+gboolean hw_sqlite_delete_row (HwSqlite *self, const HwRow *row, GError **error);
 /* Deletes all rows of log @number that end at or before @last_id. */
 gboolean hw_sqlite_delete_rows (HwSqlite *self, guint64 number, guint64 last_id, GError **error);
 /* Deletes records of log @number, with @budget and @has_more as in hw_sqlite_sweep(). */
@@ -75,6 +77,15 @@ HwRecords *hw_sqlite_read_records (HwSqlite *self, GError **error);
 gboolean hw_sqlite_read (
   HwSqlite *self, guint64 number, guint64 after, gsize max_bytes, GArray *rows, GError **error);
 
+/* The same, but allows holes below @first_id, where the log has only held events. */
+gboolean hw_sqlite_read_held (HwSqlite *self,
+                              guint64 number,
+                              guint64 after,
+                              guint64 first_id,
+                              gsize max_bytes,
+                              GArray *rows,
+                              GError **error);
+
 /* Copies the next part of the database to @fd. The copy shows the moment of the first call.
  * @offset: (inout): 0 at first. @is_done: (out): the copy is complete, and on the disk. */
 gboolean hw_sqlite_copy (HwSqlite *self, int fd, gint64 *offset, gboolean *is_done, GError **error);
@@ -84,8 +95,12 @@ gboolean hw_sqlite_copy (HwSqlite *self, int fd, gint64 *offset, gboolean *is_do
 struct sqlite3;
 struct sqlite3_stmt;
 
-/* Adds the undamaged records of @table. Returns: their number; -1 if the table is damaged. */
-int hw_sqlite_scan_records (struct sqlite3 *db, const char *table, HwRecords *records);
+/* Adds the undamaged records of @table, including the long ones that a file of @format keeps
+ * apart. Returns: their number; -1 if a table is damaged. */
+int hw_sqlite_scan_records (struct sqlite3 *db,
+                            gint64 format,
+                            const char *table,
+                            HwRecords *records);
 /* Appends the row that @statement, a `SELECT *`, stands at. FALSE: it is damaged. */
 gboolean hw_sqlite_take_row (struct sqlite3_stmt *statement, GArray *rows);
 

@@ -113,6 +113,18 @@ store_put_record (HwStore *store, HwLog *log, HwRecordKind kind, const char *nam
 }
 
 static void
+store_put_held (HwStore *store, HwLog *log, guint64 id)
+{
+  hw_durable_put_held (&HW_STATE_STORE (store)->durable, log, id);
+}
+
+static void
+store_release (HwStore *store, HwLog *log, HwIdRange range)
+{
+  hw_durable_release (&HW_STATE_STORE (store)->durable, log, range);
+}
+
+static void
 store_commit (HwStore *store, HwLog *log, HwStoreDone done, gpointer user_data)
 {
   hw_durable_review (&HW_STATE_STORE (store)->durable, log);
@@ -289,6 +301,8 @@ store_iface_init (HwStoreInterface *iface)
   iface->change = hw_commits_change;
   iface->save_snapshot = store_save_snapshot;
   iface->put_record = store_put_record;
+  iface->put_held = store_put_held;
+  iface->release = store_release;
   iface->commit = store_commit;
   iface->back_up = hw_cleanup_back_up;
   iface->forget = store_forget;

@@ -10,12 +10,17 @@
  * deleting takes as long as writing. */
 #define SWEPT_BYTES (1024 * 1024)
 
+/* Finding and deleting a row counts as this many bytes more than its text. */
+#define ROW_WORK_BYTES 256
+
 static void
 part_free (gpointer data)
 {
   HwPart *self = data;
 
   g_array_unref (self->rows);
+  g_array_unref (self->held_rows);
+  g_array_unref (self->released);
   g_free (self);
 }
 
@@ -44,6 +49,8 @@ hw_transaction_add_part (HwTransaction *self, HwPart part)
   HwPart *copy = g_memdup2 (&part, sizeof part);
 
   copy->rows = hw_rows_new ();
+  copy->held_rows = hw_rows_new ();
+  copy->released = g_array_new (FALSE, FALSE, sizeof (HwIdRange));
   g_ptr_array_add (self->parts, copy);
   return copy;
 }
@@ -62,7 +69,7 @@ hw_transaction_is_append (const HwTransaction *self)
   const HwPart *part = self->parts->len == 1 ? g_ptr_array_index (self->parts, 0) : NULL;
 
   return part != NULL && part->rows->len == 1 && !part->must_sweep && !hw_part_must_trim (part) &&
-         g_tree_nnodes (self->records) == 0;
+         part->held_rows->len + part->released->len == 0 && g_tree_nnodes (self->records) == 0;
 }
 
 /* Extends @head to the rows after it. @serial: (inout): counts them. */
@@ -141,6 +148,66 @@ sweep (HwPart *part, gssize *budget, HwSqlite *sqlite, GError **error)
                                                &part->swept_id, &part->must_sweep, error);
 }
 
+static gboolean
+add_held_rows (HwPart *part, HwSqlite *sqlite, GError **error)
+{
+  for (guint i = 0; i < part->held_rows->len; i++)
+    {
+      HwRow *row = &g_array_index (part->held_rows, HwRow, i);
+      g_autoptr (GArray) next = hw_rows_new ();
+
+      if (!hw_sqlite_read (sqlite, row->number, row->last_id - 1, 0, next, error) ||
+          ((next->len == 0 || hw_row_get_first_id ((HwRow *) next->data) > row->last_id) &&
+           !hw_sqlite_write_rows (sqlite, &(GArray){ (char *) row, 1 }, error)))
+        return FALSE;
+    }
+  return TRUE;
+}
+
+/* Deletes the released events from the first row that can have any. @ranges: the @n that are left.
+ */
+static gboolean
+release_row (
+  HwPart *part, const HwIdRange *ranges, guint n, gssize *budget, HwSqlite *sqlite, GError **error)
+{
+  g_autoptr (GArray) rows = hw_rows_new ();
+  g_autoptr (GArray) rest = hw_rows_new ();
+  const HwRow *row;
+  guint i = 0;
+
+  if (!hw_sqlite_read (sqlite, part->head.number, MAX (part->released_id, ranges->first_id - 1), 0,
+                       rows, error))
+    return FALSE;
+  row = rows->len > 0 ? &g_array_index (rows, HwRow, 0) : NULL;
+  part->released_id = row != NULL ? row->last_id : HW_ID_MAX;
+  if (row == NULL)
+    return TRUE;
+  *budget -= (gssize) row->lines->len + ROW_WORK_BYTES;
+  while (i < n && ranges[i].last_id < hw_row_get_first_id (row))
+    i++;
+  if (i == n || ranges[i].first_id > row->last_id)
+    return TRUE;
+  hw_rows_add_except (rest, row, ranges + i, n - i);
+  *budget -= (gssize) rest->len * ROW_WORK_BYTES;
+  return hw_sqlite_delete_row (sqlite, row, error) && hw_sqlite_write_rows (sqlite, rest, error);
+}
+
+static gboolean
+write_held (HwPart *self, gssize *budget, HwSqlite *sqlite, GError **error)
+{
+  const HwIdRange *ranges = (const HwIdRange *) self->released->data;
+  guint n = self->released->len;
+
+  if (!add_held_rows (self, sqlite, error))
+    return FALSE;
+  for (guint i = 0; *budget > 0 && i < n;)
+    if (ranges[i].last_id <= self->released_id)
+      i++;
+    else if (!release_row (self, ranges + i, n - i, budget, sqlite, error))
+      return FALSE;
+  return TRUE;
+}
+
 /* Old rows are deleted first where possible. The new ones then take their pages, and each page is
  * written once instead of being zeroed now and filled later. */
 static gboolean
@@ -163,7 +230,7 @@ write_rows (HwPart *part, gssize *budget, HwSqlite *sqlite, GError **error)
 static gboolean
 write_part (HwPart *part, gssize *budget, HwRecords *heads, HwSqlite *sqlite, GError **error)
 {
-  if (!write_rows (part, budget, sqlite, error))
+  if (!write_rows (part, budget, sqlite, error) || !write_held (part, budget, sqlite, error))
     return FALSE;
   if (part->is_deleted && !part->must_sweep &&
       !hw_sqlite_sweep_records (sqlite, part->head.number, budget, &part->must_sweep, error))
@@ -198,7 +265,7 @@ write_all (HwTransaction *self, HwRecords *heads, HwSqlite *sqlite, GError **err
 
       if (!write_part (part, &budget, heads, sqlite, error))
         return FALSE;
-      self->has_deleted |= part->swept_id > 0 || part->is_deleted;
+      self->has_deleted |= part->swept_id > 0 || part->released_id > 0 || part->is_deleted;
     }
   return self->omits_heads || hw_sqlite_write_records (sqlite, heads, error);
 }
@@ -222,7 +289,7 @@ write_or_restore (HwTransaction *self, HwSqlite *sqlite, GError **error)
 gboolean
 hw_transaction_commit (HwTransaction *self, HwSqlite *sqlite, GError **error)
 {
-  hw_sqlite_set_max_bytes (sqlite, self->max_bytes);
+  hw_sqlite_set_max_bytes (sqlite, self->max_bytes, !self->may_exceed);
   if (!hw_sqlite_begin (sqlite, error) || !write_or_restore (self, sqlite, error))
     return FALSE;
   self->file_bytes = hw_sqlite_measure (sqlite, &self->used_bytes);

@@ -16,6 +16,10 @@ typedef struct
   gboolean must_sweep; /* (inout): rows in front of the head may be left */
   guint64 swept_id;    /* (out): the rows up to this id were deleted; 0: none */
   gboolean is_deleted; /* the records of the log go with its last row */
+
+  GArray *held_rows;   /* owned, of HwRow: are added unless the log has their events */
+  GArray *released;    /* owned, of HwIdRange, sorted: events in front of the head to delete */
+  guint64 released_id; /* (out): that has been done up to this id */
 } HwPart;
 
 /**
@@ -29,6 +33,7 @@ typedef struct
   HwRecords *records;   /* owned */
   GPtrArray *parts;     /* owned, of HwPart */
   guint64 max_bytes;    /* of the database and its write-ahead log */
+  gboolean may_exceed;  /* the transaction does not fail at that limit */
   gboolean omits_heads; /* see hw_transaction_is_append() */
 
   /* A commit fills these in. */
@@ -40,7 +45,7 @@ typedef struct
 
 HwTransaction *hw_transaction_new (void);
 void hw_transaction_free (HwTransaction *self);
-/* @part: has no `rows` yet. Returns: (transfer none): its copy. */
+/* @part: has no arrays yet. Returns: (transfer none): its copy. */
 HwPart *hw_transaction_add_part (HwTransaction *self, HwPart part);
 
 /* A transaction takes no further batch once its events weigh so much (decisions 101, 109). */

@@ -286,8 +286,8 @@ class MemoryTest(SharesCase):
         def retain(client: Client, bus: str, number: int, data: str = text_of(MIB // 8)) -> None:
             client.bus(bus, "Publish", "(ssa{sv})", f"t{number}", data, {"retain": GLib.Variant("b", True)})
 
-        self.assertEqual(self.take_all(lambda number: retain(self.large, "u", number), "QuotaExceeded", "memory-max-bytes"), 8)
-        self.assert_refused("QuotaExceeded", self.large.bus, "u", "SetSnapshot", "(s)", "{}")
+        self.assertEqual(self.take_all(lambda number: retain(self.large, "u", number), "QuotaExceeded", "memory-max-bytes"), 7)
+        self.assert_refused("QuotaExceeded", self.large.bus, "u", "SetSnapshot", "(s)", text_of(MIB // 8))
         retain(self.large, "u", 0, "null")
         retain(self.small, "usmall", 0)
 

@@ -43,6 +43,7 @@ struct _TestDisk
 
   HwLog *log;
   GTree *changes[2];
+  GArray *released; /* HwIdRange */
   GQueue batches;
   GQueue waiters;
   GQueue reads;
@@ -107,6 +108,12 @@ disk_put_record (HwStore *store, HwLog *log, HwRecordKind kind, const char *name
 }
 
 static void
+disk_release (HwStore *store, HwLog *log, HwIdRange range)
+{
+  g_array_append_val (((TestDisk *) store)->released, range);
+}
+
+static void
 disk_commit (HwStore *store, HwLog *log, HwStoreDone done, gpointer user_data)
 {
   TestDisk *self = (TestDisk *) store;
@@ -129,6 +136,7 @@ test_disk_iface_init (HwStoreInterface *iface)
   iface->read = disk_read;
   iface->cancel = disk_cancel;
   iface->put_record = disk_put_record;
+  iface->release = disk_release;
   iface->commit = disk_commit;
   iface->forget = disk_forget;
 }
@@ -140,6 +148,7 @@ test_disk_finalize (GObject *object)
 
   g_ptr_array_unref (self->rows);
   g_array_unref (self->sizes);
+  g_array_unref (self->released);
   for (guint i = 0; i < 2; i++)
     {
       g_tree_unref (self->records[i]);
@@ -165,6 +174,7 @@ test_disk_init (TestDisk *self)
 {
   self->rows = g_ptr_array_new_with_free_func (g_free);
   self->sizes = g_array_new (FALSE, TRUE, sizeof (gsize));
+  self->released = g_array_new (FALSE, FALSE, sizeof (HwIdRange));
   g_ptr_array_set_size (self->rows, 1);
   g_array_set_size (self->sizes, 1);
   self->first_id = self->swept_id = 1;
@@ -197,8 +207,10 @@ add_row (TestDisk *self, const HwEvent *event)
 }
 
 static void
-add_batch (TestDisk *self, const HwBatch *batch)
+add_batch (TestDisk *self, HwBatch *batch)
 {
+  if (hw_batch_skip_if_unwanted (batch, self->log))
+    return;
   for (guint i = 0; i < batch->events->len; i++)
     add_row (self, batch->events->pdata[i]);
   if (batch->ends_record != NULL)
@@ -214,6 +226,38 @@ answer_waiters (TestDisk *self, const GError *error)
 
       waiter->done (error, waiter->user_data);
     }
+}
+
+static void
+delete_released (TestDisk *self)
+{
+  for (guint i = 0; i < self->released->len; i++)
+    {
+      HwIdRange range = g_array_index (self->released, HwIdRange, i);
+
+      g_assert_cmpuint (range.last_id, <, self->first_id);
+      for (guint64 id = MAX (range.first_id, self->swept_id); id <= range.last_id; id++)
+        g_clear_pointer (&self->rows->pdata[id], g_free);
+    }
+  g_array_set_size (self->released, 0);
+}
+
+void
+test_fail_commit (TestMachine *machine, guint n_refused)
+{
+  g_autoptr (GError) error = hw_error_new_unstored (HW_STORE_IO_ERROR, "the disk is broken");
+  TestDisk *self = machine->disk;
+
+  self->wants_commit = TRUE;
+  for (guint n = MIN (n_refused, self->batches.length); n > 0; n--)
+    hw_log_refused (self->log, g_queue_pop_head (&self->batches), error);
+  answer_waiters (self, error);
+}
+
+void
+test_overtake (TestMachine *machine)
+{
+  g_queue_push_head (&machine->disk->batches, g_queue_pop_tail (&machine->disk->batches));
 }
 
 gboolean
@@ -238,7 +282,9 @@ test_commit (TestMachine *machine)
         self->bytes -= g_array_index (self->sizes, gsize, self->first_id++);
       for (; self->swept_id < MIN (self->first_id, self->log->hold_id); self->swept_id++)
         g_clear_pointer (&self->rows->pdata[self->swept_id], g_free);
+      delete_released (self);
       hw_log_set_first (self->log, self->first_id);
+      self->log->stored_bytes = self->bytes;
     }
   for (; n_batches > 0; n_batches--)
     hw_log_accepted (self->log, g_queue_pop_head (&self->batches));
@@ -246,7 +292,7 @@ test_commit (TestMachine *machine)
   return TRUE;
 }
 
-/* Returns: (transfer full): up to @max events with consecutive ids, the first above @after. */
+/* Returns: (transfer full): up to @max events above @after, with holes only among held ones. */
 static GPtrArray *
 load_rows (TestMachine *machine, guint64 after, guint max)
 {
@@ -258,7 +304,7 @@ load_rows (TestMachine *machine, guint64 after, guint max)
       if (rows->pdata[id] != NULL)
         g_ptr_array_add (events,
                          hw_event_from_record (rows->pdata[id], machine->engine->principals));
-      else if (events->len > 0)
+      else if (events->len > 0 && id >= machine->disk->first_id)
         break;
     }
   return events;
@@ -287,7 +333,31 @@ test_damage (TestMachine *self, guint64 first_id, guint64 last_id)
 guint
 test_count_rows (const TestMachine *self)
 {
-  return self->disk->rows->len - (guint) self->disk->swept_id;
+  guint n = 0;
+
+  for (guint64 id = self->disk->swept_id; id < self->disk->rows->len; id++)
+    n += self->disk->rows->pdata[id] != NULL;
+  return n;
+}
+
+static gboolean
+add_record_size (gpointer name, gpointer text, gpointer bytes)
+{
+  *(guint64 *) bytes += 2 * (strlen (name) + strlen (text));
+  return FALSE;
+}
+
+guint64
+test_measure_beside_history (const TestMachine *self)
+{
+  const TestDisk *disk = self->disk;
+  guint64 bytes = 0;
+
+  for (guint64 id = disk->swept_id; id < disk->first_id; id++)
+    bytes += disk->rows->pdata[id] != NULL ? g_array_index (disk->sizes, gsize, id) : 0;
+  for (guint i = 0; i < 2; i++)
+    g_tree_foreach (disk->records[i], add_record_size, &bytes);
+  return bytes;
 }
 
 guint
@@ -319,6 +389,10 @@ start (TestMachine *self)
   self->engine = hw_engine_new (HW_STORE (disk));
   self->engine->limits.principal_events_per_second = self->engine->limits.uid_events_per_second = 0;
   self->engine->limits.principal_bytes_per_second = self->engine->limits.uid_bytes_per_second = 0;
+  if (self->memory_max_bytes > 0)
+    self->engine->limits.memory_max_bytes = self->memory_max_bytes;
+  if (self->store_max_bytes > 0)
+    self->engine->limits.store_max_bytes = self->store_max_bytes;
   self->bus = hw_engine_restore (self->engine, BUS, *disk->epoch != '\0' ? disk->epoch : NULL,
                                  disk->rows->len - 1, HW_ID_MAX, &disk->options, 0, self->now);
   disk->log = self->bus->log;
@@ -329,6 +403,11 @@ start (TestMachine *self)
     {
       g_autoptr (GPtrArray) events = load_rows (self, 0, G_MAXUINT);
 
+      while (events->len > 0 && ((HwEvent *) events->pdata[0])->id < disk->first_id)
+        {
+          hw_log_hold (disk->log, events->pdata[0]);
+          g_ptr_array_remove_index (events, 0);
+        }
       hw_log_fill (disk->log, events);
     }
   for (guint i = 0; i < 2; i++)
@@ -351,14 +430,21 @@ save_ring (TestMachine *self, TestEnd end, guint n_kept)
   g_ptr_array_set_size (disk->rows, 0);
   g_ptr_array_set_size (disk->rows, (int) log->last_id + 1);
   g_tree_remove_all (disk->records[HW_RECORD_OF_LOG]);
-  if (end == TEST_CRASH)
+  if (end != TEST_STOP)
     {
       *disk->epoch = '\0';
       return;
     }
-  for (guint64 id = log->last_id; log->last_id - id < n_kept && hw_log_lookup (log, id) != NULL;
-       id--)
-    disk->rows->pdata[id] = hw_event_to_record (hw_log_lookup (log, id), id);
+  while (log->ring.length + (guint) g_tree_nnodes (log->held) > n_kept && hw_bus_shed (self->bus))
+    continue;
+  disk->first_id = log->last_id + 1 - log->ring.length;
+  for (guint64 id = 1; id <= log->last_id; id++)
+    {
+      const HwEvent *event =
+        id < disk->first_id ? g_tree_lookup (log->held, &id) : hw_log_lookup (log, id);
+
+      disk->rows->pdata[id] = event != NULL ? hw_event_to_record (event, id) : NULL;
+    }
   hw_bus_save_records (self->bus, save_record, disk->records[HW_RECORD_OF_LOG]);
 }
 
@@ -366,10 +452,12 @@ static void
 stop (TestMachine *self, TestEnd end, guint n_kept)
 {
   g_autoptr (GError) error = hw_error_new_stopping ();
+  HwBudget *budget = g_rc_box_acquire (self->engine->budget);
   TestDisk *disk = self->disk;
 
   hw_engine_shut_down (self->engine);
-  if (end == TEST_STOP)
+  disk->wants_commit = TRUE;
+  if (end != TEST_CRASH)
     test_commit (self);
   if (disk->options.storage == HW_STORAGE_MEMORY)
     save_ring (self, end, n_kept);
@@ -378,7 +466,14 @@ stop (TestMachine *self, TestEnd end, guint n_kept)
   answer_waiters (disk, error);
   for (guint i = 0; i < 2; i++)
     g_tree_remove_all (disk->changes[i]);
+  g_array_set_size (disk->released, 0);
   g_clear_object (&self->engine);
+  /* Everything that was charged has been refunded. */
+  g_assert_cmpuint (budget->memory->total + budget->disk->total + budget->overdraft +
+                      budget->reserved,
+                    ==, 0);
+  g_assert_cmpint (budget->event_bytes, ==, 0);
+  hw_budget_unref (budget);
   g_assert_true (g_queue_is_empty (&disk->reads));
 }
 
@@ -556,6 +651,8 @@ test_try (TestMachine *self, HwOperationId operation, const char *group, GVarian
   TestCall call;
 
   test_request (self, operation, group, fields, &call, on_tried, &code);
+  if (code == HW_N_ERRORS)
+    test_settle (self);
   g_assert_cmpint (code, !=, HW_N_ERRORS);
   return code;
 }
@@ -573,6 +670,59 @@ int
 test_delete (TestMachine *self, const char *group)
 {
   return test_try (self, HW_OPERATION_DELETE_GROUP, group, parse_dict ("{}"));
+}
+
+static void
+on_resolved (const HwReply *reply, const GError *error, gpointer count)
+{
+  g_assert_no_error (error);
+  *(guint64 *) count = reply->count;
+}
+
+guint64
+test_resolve (TestMachine *self, HwOperationId operation, const char *group, const char *fields)
+{
+  guint64 count = G_MAXUINT64;
+  TestCall call;
+
+  test_request (self, operation, group, parse_dict (fields != NULL ? fields : "{'all': <true>}"),
+                &call, on_resolved, &count);
+  if (count == G_MAXUINT64)
+    test_settle (self);
+  g_assert_cmpuint (count, <, G_MAXUINT64);
+  return count;
+}
+
+static void
+on_listed (const HwReply *reply, const GError *error, gpointer user_data)
+{
+  TestLetters *result = user_data;
+
+  g_assert_no_error (error);
+  *result = (TestLetters){ TRUE, reply->items->len, reply->has_more };
+  for (guint i = 0; i < reply->items->len; i++)
+    {
+      const HwDeadLetter *letter = &g_array_index (reply->items, HwDeadLetter, i);
+
+      result->last_id = letter->event->id;
+      result->attempts = letter->attempts;
+      result->failed_at_ms = letter->failed_at_ms;
+      g_strlcpy (result->reason, letter->reason, sizeof result->reason);
+    }
+}
+
+TestLetters
+test_list_failed (TestMachine *self, const char *group, guint64 after, guint limit)
+{
+  TestLetters result = { 0 };
+  TestCall call;
+
+  test_request (self, HW_OPERATION_LIST_FAILED, group,
+                g_variant_new_parsed ("{'after': <%t>, 'limit': <%u>}", after, limit), &call,
+                on_listed, &result);
+  test_settle (self);
+  g_assert_true (result.is_answered);
+  return result;
 }
 
 HwGroup *

@@ -18,6 +18,8 @@ typedef struct
   gint64 at_ms;    /* of the last publish that was answered */
   GError *refusal; /* owned, nullable: of the last publish that was answered */
   guint n_warnings;
+  guint64 memory_max_bytes; /* these two hold from the next start on; 0: the default */
+  guint64 store_max_bytes;
 } TestMachine;
 
 /* A request that, like its reply, is serialized on its way. */
@@ -49,9 +51,22 @@ typedef struct
   TestCall call;
 } TestTake;
 
+/* A page of dead letters, with the members of the last one. */
+typedef struct
+{
+  gboolean is_answered;
+  guint n;
+  gboolean has_more;
+  guint64 last_id;
+  guint attempts;
+  gint64 failed_at_ms;
+  char reason[HW_REASON_MAX + 1];
+} TestLetters;
+
 typedef enum
 {
   TEST_STOP,
+  TEST_REBOOT, /* a clean stop, after which the events in memory are gone */
   TEST_CRASH,
 } TestEnd;
 
@@ -60,7 +75,7 @@ void test_machine_init (TestMachine *self, HwBusOptions options);
 void test_machine_clear (TestMachine *self);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (TestMachine, test_machine_clear)
 
-/* Ends the engine and starts another. A stop keeps the last @n_kept events of a bus in memory. */
+/* Ends the engine and starts another. A stop keeps @n_kept events of a bus in memory. */
 void test_restart (TestMachine *self, TestEnd end, guint n_kept);
 
 /* Runs the engine until it has nothing to do at this time. */
@@ -68,6 +83,10 @@ void test_run (TestMachine *self);
 /* These two return whether the disk had something to do. */
 gboolean test_commit (TestMachine *self);
 gboolean test_read (TestMachine *self);
+/* A commit fails, and the first @n_refused batches have waited too long. The rest stays pending. */
+void test_fail_commit (TestMachine *self, guint n_refused);
+/* The last batch that waits for the disk gets its turn first. */
+void test_overtake (TestMachine *self);
 /* Runs engine and disk until neither has anything to do. */
 void test_settle (TestMachine *self);
 /* Moves the clock and ticks the engine, without the disk. */
@@ -76,6 +95,8 @@ void test_pass (TestMachine *self, gint64 ms);
 /* The disk loses the events from @first_id to @last_id. */
 void test_damage (TestMachine *self, guint64 first_id, guint64 last_id);
 guint test_count_rows (const TestMachine *self);
+/* Bytes of the held events and of both copies of the records. */
+guint64 test_measure_beside_history (const TestMachine *self);
 guint test_count_records (const TestMachine *self);
 guint test_count_reads (const TestMachine *self);
 
@@ -95,9 +116,16 @@ void test_request (TestMachine *self,
                    TestCall *call,
                    HwReplyFunc func,
                    gpointer user_data);
-/* Makes a request that is answered at once. Returns: its HwError, or -1. */
+/* Makes a request, and settles unless it is answered at once. Returns: its HwError, or -1. */
 int test_try (TestMachine *self, HwOperationId operation, const char *group, GVariant *fields);
 int test_delete (TestMachine *self, const char *group);
+
+/* Retries or discards dead letters. @fields: (nullable): the text of an `a{sv}`; NULL for all. */
+guint64 test_resolve (TestMachine *self,
+                      HwOperationId operation,
+                      const char *group,
+                      const char *fields);
+TestLetters test_list_failed (TestMachine *self, const char *group, guint64 after, guint limit);
 
 /* Finds or creates a group. @options: (nullable): the text of an `a{sv}`. */
 HwGroup *test_group (TestMachine *self, const char *name, const char *options);

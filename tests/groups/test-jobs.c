@@ -103,8 +103,7 @@ test_pauses_grow_until_dead_letter (void)
 {
   static const gint64 pauses_ms[] = { 1000, 4000, 16000, 64000, 256000, 1024000, 3600000 };
   g_auto (TestMachine) m = { 0 };
-  g_autoptr (GArray) letters = NULL;
-  gboolean has_more;
+  TestLetters letters;
   TestJob job;
 
   test_machine_init (&m, durable);
@@ -122,23 +121,21 @@ test_pauses_grow_until_dead_letter (void)
   job = take_one (&m, NULL);
   test_nack (&m, G, &job, (HwNackOptions){ "line\nbreak \"ü\"", HW_UNSET });
   test_restart (&m, TEST_STOP, 0);
-  letters = hw_group_list_failed (test_group (&m, G, NULL), 0, 10, &has_more);
-  g_assert_cmpuint (letters->len, ==, 1);
-  g_assert_false (has_more);
-  g_assert_cmpuint (g_array_index (letters, HwDeadLetter, 0).attempts, ==, 8);
-  g_assert_cmpstr (g_array_index (letters, HwDeadLetter, 0).reason, ==, "line\nbreak \"ü\"");
-  g_assert_cmpint (g_array_index (letters, HwDeadLetter, 0).failed_at_ms, ==, m.now.real_us / 1000);
-  g_assert_cmpuint (hw_group_retry (test_group (&m, G, NULL), NULL, 0, m.now), ==, 1);
+  letters = test_list_failed (&m, G, 0, 10);
+  g_assert_cmpuint (letters.n, ==, 1);
+  g_assert_false (letters.has_more);
+  g_assert_cmpuint (letters.attempts, ==, 8);
+  g_assert_cmpstr (letters.reason, ==, "line\nbreak \"ü\"");
+  g_assert_cmpint (letters.failed_at_ms, ==, m.now.real_us / 1000);
+  g_assert_cmpuint (test_resolve (&m, HW_OPERATION_RETRY_FAILED, G, NULL), ==, 1);
   g_assert_cmpuint (take_one (&m, NULL).attempt, ==, 1);
 }
 
 static void
 test_dead_letters_by_page_and_id (void)
 {
-  static const guint64 ids[] = { 2, 2, 99 };
   g_auto (TestMachine) m = { 0 };
-  g_autoptr (GArray) letters = NULL;
-  gboolean has_more;
+  TestLetters letters;
   TestTake result;
 
   test_machine_init (&m, durable);
@@ -146,11 +143,12 @@ test_dead_letters_by_page_and_id (void)
   result = test_take (&m, G, NULL, 4);
   for (guint i = 0; i < 4; i++)
     test_nack (&m, G, &result.jobs[i], (HwNackOptions){ NULL, HW_UNSET, .is_final = TRUE });
-  letters = hw_group_list_failed (test_group (&m, G, NULL), 1, 2, &has_more);
-  g_assert_cmpuint (letters->len, ==, 2);
-  g_assert_cmpuint (g_array_index (letters, HwDeadLetter, 0).event->id, ==, 2);
-  g_assert_true (has_more);
-  g_assert_cmpuint (hw_group_discard (test_group (&m, G, NULL), ids, 3, m.now), ==, 1);
+  letters = test_list_failed (&m, G, 1, 2);
+  g_assert_cmpuint (letters.n, ==, 2);
+  g_assert_cmpuint (letters.last_id, ==, 3);
+  g_assert_true (letters.has_more);
+  g_assert_cmpuint (test_resolve (&m, HW_OPERATION_DISCARD_FAILED, G, "{'ids': <@at [2, 2, 99]>}"),
+                    ==, 1);
   /* A late ack removes a dead letter too. */
   test_ack (&m, G, &result.jobs[0]);
   g_assert_cmpuint (test_count (&m, G).failed, ==, 2);
@@ -202,7 +200,7 @@ test_killer_takes_no_other_job_with_it (void)
   test_group (&m, G, "{'attempts': <@u 1>}");
   test_publish (&m, "p", "a", 5);
   g_assert_cmpuint (test_take (&m, G, "w", 3).n, ==, 3);
-  hw_group_abandon (test_group (&m, G, NULL), "w", m.now);
+  hw_group_abandon (test_group (&m, G, NULL), "w", TRUE, m.now);
   g_assert_cmpuint (test_count (&m, G).waiting, ==, 5);
   for (guint64 id = 1; id <= 3; id++)
     {
@@ -212,12 +210,192 @@ test_killer_takes_no_other_job_with_it (void)
       g_assert_cmpuint (result.jobs[0].attempt, ==, 1);
       g_assert_cmpuint (test_take (&m, G, "w", 3).n, ==, 0);
       if (id == 2)
-        hw_group_abandon (test_group (&m, G, NULL), "w", m.now);
+        hw_group_abandon (test_group (&m, G, NULL), "w", TRUE, m.now);
       else
         test_ack (&m, G, &result.jobs[0]);
     }
   g_assert_cmpuint (test_count (&m, G).failed, ==, 1);
   g_assert_cmpuint (test_take (&m, G, "w", 3).n, ==, 2);
+}
+
+/* The worker "dead" has left @n suspect jobs of "a", and "b" has many jobs. */
+static void
+begin_with_suspects (TestMachine *m, guint n, const char *const *busy_workers)
+{
+  test_machine_init (m, durable);
+  test_publish (m, "b", "a", g_strv_length ((char **) busy_workers));
+  for (guint i = 0; busy_workers[i] != NULL; i++)
+    take_one (m, busy_workers[i]);
+  test_publish (m, "a", "a", n);
+  g_assert_cmpuint (test_take (m, G, "dead", n).n, ==, n);
+  test_publish (m, "b", "a", 100);
+  hw_group_abandon (test_group (m, G, NULL), "dead", TRUE, m->now);
+}
+
+static guint
+count_held_back (TestMachine *m, const char *const *workers)
+{
+  guint n = 0;
+
+  for (guint round = 0; round < 3; round++)
+    {
+      n = 0;
+      for (guint i = 0; workers[i] != NULL; i++)
+        n += test_take (m, G, workers[i], 1).n == 0;
+    }
+  return n;
+}
+
+static void
+test_suspects_hold_back_few_workers (void)
+{
+  const char *const workers[] = { "1", "2", "3", "4", NULL };
+
+  for (guint n = 2; n <= 6; n += 4)
+    {
+      g_auto (TestMachine) m = { 0 };
+
+      begin_with_suspects (&m, n, workers);
+      g_assert_cmpuint (count_held_back (&m, workers), ==, MIN (n, 3));
+    }
+}
+
+static void
+test_only_worker_gets_suspect_in_the_end (void)
+{
+  const char *const workers[] = { "only", NULL };
+  g_auto (TestMachine) m = { 0 };
+
+  begin_with_suspects (&m, 2, workers);
+  for (guint i = 0; i < 5; i++)
+    g_assert_cmpuint (take_one (&m, "only").id, >, 3);
+  test_pass (&m, 30000);
+  g_assert_cmpuint (take_one (&m, "only").id, ==, 2);
+  g_assert_cmpuint (test_take (&m, G, "only", 1).n, ==, 0);
+
+  /* Only the job that was there the last time too pays an attempt. */
+  hw_engine_abandon_jobs (m.engine, "only", m.now);
+  g_assert_cmpuint (test_count (&m, G).retrying, ==, 1);
+}
+
+static void
+test_death_with_jobs_of_two_groups (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  test_publish (&m, "p", "a", 1);
+  take_one (&m, "w");
+  g_assert_cmpuint (test_take (&m, "other", "w", 1).n, ==, 1);
+  hw_engine_abandon_jobs (m.engine, "w", m.now);
+  g_assert_cmpuint (take_one (&m, "w").attempt, ==, 1);
+  g_assert_cmpuint (test_take (&m, "other", "v", 1).jobs[0].attempt, ==, 1);
+}
+
+static void
+test_receipt_cannot_be_made_up (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  TestTake result;
+
+  test_machine_init (&m, durable);
+  test_publish (&m, "p", "a", 2);
+  result = test_take (&m, G, NULL, 2);
+  test_pass (&m, 100);
+  test_settle (&m);
+  test_restart (&m, TEST_CRASH, 0);
+  for (char *at = result.jobs[0].receipt; *at != '\0'; at++)
+    {
+      TestJob forged = result.jobs[0];
+      char *changed = forged.receipt + (at - result.jobs[0].receipt);
+
+      if (*at == '-')
+        continue;
+      *changed = (char) (*at == 'j' ? 'r' : (*at == '2' ? '1' : '2'));
+      test_ack (&m, G, &forged);
+    }
+  g_assert_cmpuint (test_count (&m, G).done, ==, 0);
+  test_ack (&m, G, &result.jobs[0]);
+  g_assert_cmpuint (test_count (&m, G).done, ==, 1);
+}
+
+static void
+note_code (const HwReply *reply, const GError *error, gpointer code)
+{
+  *(int *) code = error != NULL ? error->code : -1;
+}
+
+static void
+test_failed_commit_undoes_changes (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  TestCall calls[4];
+  int codes[4];
+
+  test_machine_init (&m, durable);
+  test_group (&m, G, "{'attempts': <@u 3>}");
+  test_publish (&m, "p", "a", 1);
+  for (guint i = 0; i < 3; i++)
+    test_request (&m, HW_OPERATION_PUT_GROUP, i == 0 ? "new" : G,
+                  g_variant_new_parsed ("{'attempts': <%u>}", 4 + i), &calls[i], note_code,
+                  &codes[i]);
+  test_request (&m, HW_OPERATION_DELETE_GROUP, G, g_variant_new ("a{sv}", NULL), &calls[3],
+                note_code, &codes[3]);
+  test_fail_commit (&m, 0);
+  for (guint i = 0; i < G_N_ELEMENTS (codes); i++)
+    g_assert_cmpint (codes[i], ==, HW_ERROR_UNAVAILABLE);
+  for (guint round = 0; round < 2; round++)
+    {
+      test_settle (&m);
+      g_assert_null (hw_groups_find (m.bus->groups, "new"));
+      g_assert_cmpuint (hw_group_get_options (hw_groups_find (m.bus->groups, G))->attempts, ==, 3);
+      g_assert_cmpuint (test_count (&m, G).waiting, ==, 1);
+      test_restart (&m, TEST_CRASH, 0);
+    }
+}
+
+/* Each slice waits for the commit of the last one, so a test without commits sees one slice. */
+static void
+test_many_jobs_take_several_turns (void)
+{
+  const guint n = 10000;
+  g_auto (TestMachine) m = { 0 };
+  TestTake result;
+  TestCall call;
+  int code = 0;
+
+  test_machine_init (&m, durable);
+  for (guint i = 0; i < n; i += 1000)
+    test_publish (&m, "p", "a", 1000);
+  while ((result = test_take (&m, G, NULL, 64)).n > 0)
+    for (guint i = 0; i < result.n; i++)
+      test_nack (&m, G, &result.jobs[i], (HwNackOptions){ NULL, HW_UNSET, .is_final = TRUE });
+  test_request (&m, HW_OPERATION_RETRY_FAILED, G, g_variant_new_parsed ("{'all': <true>}"), &call,
+                note_code, &code);
+  test_run (&m);
+  g_assert_cmpuint (test_count (&m, G).waiting, <, n / 4);
+  test_settle (&m);
+  g_assert_cmpint (code, ==, -1);
+  g_assert_cmpuint (test_count (&m, G).waiting, ==, n);
+
+  /* A crash in the middle of a deletion leaves nothing for the next group of that name. */
+  test_pass (&m, 100);
+  test_settle (&m);
+  test_request (&m, HW_OPERATION_DELETE_GROUP, G, g_variant_new ("a{sv}", NULL), &call, note_code,
+                &code);
+  for (guint i = 0; i < 2; i++)
+    {
+      test_commit (&m);
+      test_run (&m);
+    }
+  g_assert_cmpuint (test_count_records (&m), >, n / 2);
+  test_restart (&m, TEST_CRASH, 0);
+  g_assert_cmpint (test_try (&m, HW_OPERATION_PUT_GROUP, G,
+                             g_variant_new_parsed ("{'from': <'now'>}")),
+                   ==, -1);
+  test_restart (&m, TEST_STOP, 0);
+  g_assert_cmpuint (test_count (&m, G).waiting, ==, 0);
+  g_assert_cmpuint (test_count_records (&m), ==, 2);
 }
 
 static void
@@ -427,6 +605,16 @@ main (int argc, char **argv)
   g_test_add_func ("/groups/lease/runs-out", test_lease_runs_out);
   g_test_add_func ("/groups/lease/killer-takes-no-other-job-with-it",
                    test_killer_takes_no_other_job_with_it);
+  g_test_add_func ("/groups/suspect/holds-back-few-workers", test_suspects_hold_back_few_workers);
+  g_test_add_func ("/groups/suspect/reaches-the-only-worker",
+                   test_only_worker_gets_suspect_in_the_end);
+  g_test_add_func ("/groups/suspect/death-with-jobs-of-two-groups",
+                   test_death_with_jobs_of_two_groups);
+  g_test_add_func ("/groups/lease/receipt-cannot-be-made-up", test_receipt_cannot_be_made_up);
+  g_test_add_func ("/groups/options/failed-commit-undoes-changes",
+                   test_failed_commit_undoes_changes);
+  g_test_add_func ("/groups/slices/many-jobs-take-several-turns",
+                   test_many_jobs_take_several_turns);
   g_test_add_func ("/groups/lease/expired-batch-is-split", test_expired_batch_is_split);
   g_test_add_func ("/groups/ordered/one-job-of-a-queue-at-a-time", test_ordered);
   g_test_add_func ("/groups/take/waits", test_take_waits);

@@ -3,15 +3,23 @@
 
 #include "fixture-machine.h"
 
+#include "engine/engine.h"
 #include "engine/groups/private.h"
 
 /* Drives two groups with random steps, and checks the four guarantees of docs/groups.md after each.
- * The model knows only what publishers and workers can know. */
+ * The model knows only what publishers and workers can know. Meanwhile commits fail, and a greedy
+ * user stores all that it can, which must stay within the limits of memory and store. */
 
 #define N_STEPS      3000
 #define N_GROUPS     2
 #define N_PRINCIPALS 3
-#define KEEP_BYTES   40000
+#define KEEP_BYTES   60000
+
+/* Small enough for the greedy user to reach, in one run the first and in another the second. */
+#define SMALL_MEMORY_BYTES ((guint64) 512 * 1024)
+#define SMALL_STORE_BYTES  ((guint64) 256 * 1024)
+#define GREEDY_UID         7
+#define N_GREEDY_GROUPS    64
 
 /* A quiet principal has so few unfinished jobs that they always fit into its part of the room. */
 #define QUIET_JOBS 6
@@ -52,6 +60,10 @@ typedef struct
   GArray *leases; /* Lease, also ended ones */
   guint64 last_started[N_GROUPS][N_PRINCIPALS];
   gboolean can_lose;
+  HwCaller greedy;
+  gboolean has_group[N_GREEDY_GROUPS];
+  guint n_scheduled;
+  guint n_over_quota;
 } Model;
 
 static guint
@@ -260,7 +272,81 @@ restart (Model *self, TestEnd end)
 static void
 retry (Model *self, guint group)
 {
-  hw_group_retry (test_group (&self->m, group_names[group], NULL), NULL, 0, self->m.now);
+  test_resolve (&self->m, HW_OPERATION_RETRY_FAILED, group_names[group], NULL);
+}
+
+/* --- The greedy user ------------------------------------------------------------------------- */
+
+static void
+allow_all_but_managing (gconstpointer rules,
+                        const char *const *names,
+                        HwVerb verb,
+                        const char *bus,
+                        guint32 maker,
+                        HwReach *reach)
+{
+  reach->is_all = verb != HW_VERB_MANAGE;
+}
+
+static void
+on_answered (const HwReply *reply, const GError *error, gpointer code)
+{
+  *(int *) code = error != NULL ? error->code : -1;
+}
+
+/* Lets the commit of a change fail now and then. */
+static void
+end_change (Model *self)
+{
+  if (roll (self, 4) == 0)
+    test_fail_commit (&self->m, 0);
+  test_settle (&self->m);
+}
+
+static void
+schedule (Model *self)
+{
+  g_autofree char *principal = g_strdup_printf ("greedy-%u", roll (self, 100));
+  HwBatch *batch = test_batch (&self->m, principal, "a", 1, 1);
+
+  batch->at_ms = self->m.now.real_us / 1000 + HW_SCHEDULE_MS_MAX;
+  hw_engine_publish (self->m.engine, &self->greedy, self->m.bus, batch, self->m.now);
+  end_change (self);
+  self->n_scheduled += self->m.refusal == NULL;
+}
+
+/* Creates a group that never works, or deletes it again. */
+static void
+toggle_group (Model *self)
+{
+  guint index = roll (self, N_GREEDY_GROUPS);
+  g_autofree char *name = g_strdup_printf ("greedy-%u", index);
+  HwCaller owner = self->m.caller;
+  TestCall call;
+  int code;
+
+  if (self->has_group[index] && roll (self, 4) > 0)
+    return;
+  self->m.caller = self->greedy;
+  test_request (&self->m,
+                self->has_group[index] ? HW_OPERATION_DELETE_GROUP : HW_OPERATION_PUT_GROUP, name,
+                g_variant_new ("a{sv}", NULL), &call, on_answered, &code);
+  self->m.caller = owner;
+  end_change (self);
+  self->has_group[index] ^= code == -1;
+  self->n_over_quota += code == HW_ERROR_QUOTA_EXCEEDED;
+}
+
+static void
+be_greedy (Model *self)
+{
+  hw_engine_set_rules (self->m.engine, allow_all_but_managing, NULL);
+  /* The permissions that its standing remembers may be those of the last engine. */
+  self->greedy.standing->generation = 0;
+  if (self->can_lose && roll (self, 2) == 0)
+    toggle_group (self);
+  else
+    schedule (self);
 }
 
 static void
@@ -273,6 +359,10 @@ step (Model *self)
     publish (self);
   else if (choice < 38)
     take (self, roll (self, N_GROUPS));
+  else if (choice < 43)
+    be_greedy (self);
+  else if (choice < 45)
+    test_fail_commit (&self->m, 0);
   else if (choice < 83)
     settle_one (self);
   else if (choice < 88)
@@ -308,6 +398,18 @@ check_counters (Model *self, guint group)
                       ==, matching);
 }
 
+static gboolean
+is_unfinished (Model *self, guint index, guint64 id)
+{
+  const HwGroup *group = hw_groups_find (self->m.bus->groups, group_names[index]);
+  const Item *item = item_at (self, id);
+  const HwJobQueue *queue = g_hash_table_lookup (group->queues, principals[item->principal]);
+
+  return g_tree_lookup (group->jobs, &id) != NULL ||
+         (item->is_job[index] && id > group->ack_floor && queue != NULL &&
+          id > queue->dispatched_id);
+}
+
 /* The running sum of the backlogs is what a count from scratch gives. */
 static void
 check_backlog (Model *self)
@@ -321,12 +423,57 @@ check_backlog (Model *self)
     {
       const HwEvent *event = item_at (self, id)->event;
 
-      if (hw_group_is_unfinished (groups->list->pdata[0], event) ||
-          hw_group_is_unfinished (groups->list->pdata[1], event))
+      if (is_unfinished (self, 0, id) || is_unfinished (self, 1, id))
         bytes += hw_event_get_size (event) + 1;
     }
-  g_assert_cmpuint (groups->quota.total, ==, bytes);
-  g_assert_cmpuint (groups->quota.total_reserved, ==, 0);
+  g_assert_cmpuint (hw_unfinished_get_backlog (&groups->unfinished, NULL), ==, bytes);
+  g_assert_cmpuint (groups->capacity.total_reserved, ==, 0);
+}
+
+/* What exists is what was answered without an error, and all of it is charged and within limits. */
+static void
+check_limits (Model *self)
+{
+  const HwEngine *engine = self->m.engine;
+  const HwBudget *budget = engine->budget;
+  guint64 n_jobs = 0;
+
+  g_assert_cmpuint (hw_engine_count_scheduled (self->m.engine, NULL), ==, self->n_scheduled);
+  for (guint i = 0; i < N_GREEDY_GROUPS; i++)
+    {
+      g_autofree char *name = g_strdup_printf ("greedy-%u", i);
+      HwGroup *group = hw_groups_find (self->m.bus->groups, name);
+
+      g_assert_cmpint (group != NULL, ==, self->has_group[i]);
+      if (group == NULL)
+        continue;
+      hw_group_charge (group);
+      n_jobs += (guint) g_tree_nnodes (group->jobs);
+    }
+  g_assert_cmpuint (hw_ledger_get (budget->memory, GREEDY_UID), >=,
+                    n_jobs * sizeof (HwJob) + self->n_scheduled * sizeof (HwEvent));
+  g_assert_cmpuint (hw_ledger_get (budget->memory, GREEDY_UID), <=,
+                    engine->limits.memory_max_bytes / 3);
+  g_assert_cmpuint (budget->memory->total + self->m.bus->log->ring.bytes +
+                      self->m.bus->log->held_bytes,
+                    <=, engine->limits.memory_max_bytes);
+  if (!hw_log_is_durable (self->m.bus->log))
+    return;
+  g_assert_cmpuint (budget->reserved + budget->overdraft, <=,
+                    engine->limits.store_max_bytes / 5 * 4);
+  g_assert_cmpuint (KEEP_BYTES + test_measure_beside_history (&self->m), <=,
+                    engine->limits.store_max_bytes / 5 * 4);
+}
+
+/* Once the disk has caught up, it holds nothing that is not charged. */
+static void
+check_charges (Model *self)
+{
+  pass (self, 101);
+  pass (self, 101);
+  if (hw_log_is_durable (self->m.bus->log))
+    g_assert_cmpuint (test_measure_beside_history (&self->m), <=,
+                      self->m.engine->budget->disk->total);
 }
 
 /* In the end each job is done, or is one of the flood's that were counted as lost. */
@@ -369,7 +516,13 @@ run_model (HwBusOptions options, guint32 seed)
   model.leases = g_array_new (FALSE, TRUE, sizeof (Lease));
   model.can_lose = options.when_full == HW_WHEN_FULL_DROP;
   g_array_set_size (model.items, 1);
+  model.greedy = (HwCaller){ GREEDY_UID, NULL, hw_standing_new (g_strsplit ("uid:7", " ", -1)) };
   test_machine_init (&model.m, options);
+  if (seed % 2 == 0 && options.storage == HW_STORAGE_DURABLE)
+    model.m.store_max_bytes = SMALL_STORE_BYTES;
+  else
+    model.m.memory_max_bytes = SMALL_MEMORY_BYTES;
+  test_restart (&model.m, TEST_STOP, 0);
   test_group (&model.m, group_names[0], "{'attempts': <@u 3>, 'retry-ms': <@u 50>}");
   test_group (&model.m, group_names[1],
               "{'attempts': <@u 3>, 'retry-ms': <@u 50>, 'ordered': <true>, 'topics': <['a']>}");
@@ -380,17 +533,30 @@ run_model (HwBusOptions options, guint32 seed)
       for (guint group = 0; group < N_GROUPS; group++)
         check_counters (&model, group);
       check_backlog (&model);
+      check_limits (&model);
+      if (i % 100 == 0)
+        check_charges (&model);
     }
   for (guint group = 0; group < N_GROUPS; group++)
     drain (&model, group);
+  g_assert_true (!model.can_lose || model.n_over_quota > 0);
+  for (guint i = 0; i < N_GREEDY_GROUPS; i++)
+    {
+      g_autofree char *name = g_strdup_printf ("greedy-%u", i);
+
+      g_assert_cmpint (test_delete (&model.m, name), ==,
+                       model.has_group[i] ? -1 : HW_ERROR_NO_SUCH_GROUP);
+    }
   /* Finished jobs leave nothing but the definition and the head of each group. */
   pass (&model, 1000);
-  g_assert_cmpuint (test_count_records (&model.m), <=, options.storage > 0 ? 4 : G_MAXUINT);
+  g_assert_cmpuint (test_count_records (&model.m), <=,
+                    options.storage > 0 ? 4 + model.n_scheduled : G_MAXUINT);
   for (guint id = 1; id < model.items->len; id++)
     hw_event_unref (item_at (&model, id)->event);
   test_machine_clear (&model.m);
   g_array_unref (model.items);
   g_array_unref (model.leases);
+  hw_standing_unref (model.greedy.standing);
   g_rand_free (model.random);
 }
 

@@ -71,7 +71,7 @@ test_flood_loses_only_its_own (gconstpointer options)
   test_group (&m, G, NULL);
   test_publish (&m, "quiet", "a", 1);
   flood (&m, "flood", "a", 5000);
-  /* This one reaches the copies when the flood has filled them. */
+  /* This one has to be held when the flood has used up the space for that. */
   test_publish (&m, "quiet", "a", 1);
   flood (&m, "flood", "a", 5000);
   g_assert_cmpuint (test_count_rows (&m), <, 1500);
@@ -168,7 +168,7 @@ test_stuck_jobs_do_not_hold_the_log (void)
   flood (&m, "flood", "other", 5000);
   g_assert_cmpuint (test_count_rows (&m), <, 1500);
   test_restart (&m, TEST_CRASH, 0);
-  hw_group_retry (test_group (&m, G, NULL), NULL, 0, m.now);
+  test_resolve (&m, HW_OPERATION_RETRY_FAILED, G, NULL);
   test_pass (&m, HW_LEASE_MS_DEFAULT);
   test_pass (&m, HW_GROUP_RETRY_MS_DEFAULT);
   g_assert_cmpuint (work_off (&m, G).quiet, ==, 4);
@@ -206,7 +206,8 @@ test_short_restart_counts_exactly (void)
   test_take (&m, G, NULL, 5);
   test_restart (&m, TEST_STOP, 30);
   work = work_off (&m, G);
-  g_assert_cmpuint (work.all, ==, 30);
+  /* The five jobs in flight are among those that were kept. */
+  g_assert_cmpuint (work.all, ==, 25);
   g_assert_cmpuint (work.lost, ==, 70);
   g_assert_false (test_count (&m, G).lost_unknown);
 }
@@ -228,6 +229,53 @@ test_crash_in_memory_is_an_unknown_loss (void)
 }
 
 static void
+test_reboot_counts_exactly (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, memory);
+  test_group (&m, "idle", "{'topics': <['other']>}");
+  test_publish (&m, "p", "a", 10);
+  test_take (&m, G, NULL, 3);
+  test_restart (&m, TEST_REBOOT, 0);
+  test_settle (&m);
+  g_assert_cmpuint (test_count (&m, G).lost, ==, 10);
+  g_assert_false (test_count (&m, G).lost_unknown);
+  g_assert_false (test_count (&m, "idle").lost_unknown);
+
+  /* What the stop has noted says nothing about a later crash. */
+  test_restart (&m, TEST_REBOOT, 0);
+  test_publish (&m, "p", "other", 1);
+  test_restart (&m, TEST_CRASH, 0);
+  g_assert_true (test_count (&m, "idle").lost_unknown);
+}
+
+static void
+ignore_reply (const HwReply *reply, const GError *error, gpointer user_data)
+{
+}
+
+static void
+test_first_group_fails_to_commit (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  TestCall call;
+
+  test_machine_init (&m, queue);
+  flood (&m, "quiet", "a", 300);
+  m.bus->log->options.keep_bytes = 1000;
+  hw_store_commit (m.bus->log->store, m.bus->log, NULL, NULL);
+  test_settle (&m);
+  test_request (&m, HW_OPERATION_PUT_GROUP, G, g_variant_new_parsed ("{'from': <'now'>}"), &call,
+                ignore_reply, NULL);
+  test_pass (&m, 1000);
+  test_fail_commit (&m, 0);
+  test_pass (&m, 1000);
+  test_settle (&m);
+  g_assert_cmpuint (work_off (&m, G).quiet, ==, 300);
+}
+
+static void
 test_damage_is_reported (gconstpointer restarts)
 {
   g_auto (TestMachine) m = { 0 };
@@ -245,7 +293,7 @@ test_damage_is_reported (gconstpointer restarts)
 }
 
 static void
-test_memory_limit_sheds_copies (void)
+test_memory_limit_sheds_held_jobs (void)
 {
   g_auto (TestMachine) m = { 0 };
   HwGroupCounts counts;
@@ -270,7 +318,7 @@ main (int argc, char **argv)
                         test_flood_loses_only_its_own);
   g_test_add_func ("/groups/drop/topics-share-the-part-of-their-principal",
                    test_topics_share_the_part_of_their_principal);
-  g_test_add_func ("/groups/drop/memory-limit-sheds-copies", test_memory_limit_sheds_copies);
+  g_test_add_func ("/groups/drop/memory-limit-sheds-held-jobs", test_memory_limit_sheds_held_jobs);
   g_test_add_func ("/groups/refuse/the-flood-only", test_refuses_the_flood_only);
   g_test_add_func ("/groups/refuse/what-can-never-fit", test_refuses_what_can_never_fit);
   g_test_add_func ("/groups/refuse/stuck-jobs-do-not-hold-the-log",
@@ -280,6 +328,8 @@ main (int argc, char **argv)
   g_test_add_data_func ("/groups/refuse/lower-keep-bytes-deletes-no-job-of-a-later-group", NULL,
                         test_lower_keep_bytes_deletes_no_job);
   g_test_add_func ("/groups/loss/short-restart-counts-exactly", test_short_restart_counts_exactly);
+  g_test_add_func ("/groups/loss/reboot-counts-exactly", test_reboot_counts_exactly);
+  g_test_add_func ("/groups/refuse/first-group-fails-to-commit", test_first_group_fails_to_commit);
   g_test_add_func ("/groups/loss/crash-in-memory-is-unknown",
                    test_crash_in_memory_is_an_unknown_loss);
   g_test_add_data_func ("/groups/loss/damage-is-reported", NULL, test_damage_is_reported);

@@ -13,8 +13,6 @@ import tap
 KNOWN = [
     'dbus/door.c dbus/promise.c',
     'engine/bus-groups.c engine/bus.c',
-    'engine/groups/group.c engine/groups/groups.c engine/groups/job.c engine/groups/queue.c engine/groups/quota.c '
-    'engine/groups/records.c engine/groups/retention.c engine/groups/settle.c engine/groups/take.c',
     'engine/handlers/dispatcher.c engine/handlers/pending.c',
     'engine/reading/catch-up.c engine/reading/fair.c engine/reading/subscription.c engine/reading/value-reset.c',
     'http/connection.c http/dialect.c http/request.c',

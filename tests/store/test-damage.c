@@ -227,7 +227,7 @@ test_cut_file (Fixture *f, gconstpointer unused)
 
       f->files[DATABASE].length = (gsize) left;
       write_files (f);
-      g_assert_cmpint (check_life (f), >=, N_EVENTS * (left - 7 * PAGE_BYTES) / (gint64) length);
+      g_assert_cmpint (check_life (f), >=, N_EVENTS * (left - 11 * PAGE_BYTES) / (gint64) length);
     }
 }
 

@@ -4,6 +4,7 @@
 #include "fixture-machine.h"
 
 #include "base/error.h"
+#include "engine/engine.h"
 
 #include <string.h>
 
@@ -114,6 +115,21 @@ test_removal_spares_a_value_on_its_way (void)
   pass (&m, 1000);
   pass (&m, 1000);
   g_assert_true (has_value (&m));
+}
+
+static void
+test_removal_spares_a_value_that_overtakes_it (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  publish (&m, new_value (&m, "a", 1000, NULL));
+  test_pass (&m, 1000);
+  hw_engine_publish (m.engine, &m.caller, m.bus, new_value (&m, "a", 0, NULL), m.now);
+  test_overtake (&m);
+  pass (&m, 1000);
+  g_assert_true (has_value (&m));
+  g_assert_cmpuint (m.bus->log->last_id, ==, 2);
 }
 
 static void
@@ -292,6 +308,51 @@ test_overdue_events_keep_their_order (void)
                       ==, i);
 }
 
+static void
+test_refusal_recalls_later_events (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  schedule (&m, "1", 1, NULL, FALSE);
+  schedule (&m, "2", 2, "key", FALSE);
+  schedule (&m, "3", 500, NULL, FALSE);
+  test_pass (&m, 2);
+  test_fail_commit (&m, 1);
+  test_pass (&m, 1000);
+  pass (&m, 1000);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 3);
+  for (guint64 id = 1; id <= 3; id++)
+    g_assert_cmpuint (g_ascii_strtoull (hw_log_lookup (m.bus->log, id)->principal->name, NULL, 10),
+                      ==, id);
+}
+
+static void
+test_failed_commit_undoes_replacements (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  schedule (&m, "first", 1000, "k", TRUE);
+  for (guint i = 0; i < 2; i++)
+    {
+      HwBatch *batch = test_batch (&m, "later", "a", 1, 1);
+
+      batch->at_ms = 1;
+      batch->key = g_strdup ("k");
+      batch->replaces = TRUE;
+      hw_engine_publish (m.engine, &m.caller, m.bus, batch, m.now);
+    }
+  test_run (&m);
+  test_fail_commit (&m, 0);
+  g_assert_error (m.refusal, HW_ERROR, HW_ERROR_UNAVAILABLE);
+  test_settle (&m);
+  test_restart (&m, TEST_CRASH, 0);
+  pass (&m, 1000);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 1);
+  g_assert_cmpstr (get_last (&m)->principal->name, ==, "first");
+}
+
 static guint
 cancel (TestMachine *m, const char *key)
 {
@@ -355,7 +416,16 @@ test_permission_is_checked_again (void)
   g_assert_cmpuint (m.bus->log->last_id, ==, 1);
   g_assert_cmpint (m.engine->metrics->values[HW_METRIC_SCHEDULED_REFUSED], ==, 1);
   g_assert_cmpuint (m.n_warnings, ==, 1);
+
+  /* It is set aside for seven days, and does not come back with the permission. */
+  test_restart (&m, TEST_CRASH, 0);
+  hw_engine_set_rules (m.engine, allow_everything, NULL);
+  pass (&m, HOUR_MS * 24 * 7 - 1);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 1);
+  g_assert_cmpuint (hw_engine_count_scheduled (m.engine, NULL), ==, 0);
   g_assert_cmpuint (test_count_records (&m), ==, 1);
+  pass (&m, 1);
+  g_assert_cmpuint (test_count_records (&m), ==, 0);
   hw_standing_unref (m.caller.standing);
 }
 
@@ -413,6 +483,18 @@ test_limits (void)
 }
 
 static void
+test_cancels_all_in_slices (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  for (guint i = 0; i < 3000; i++)
+    schedule (&m, "p", 1000, NULL, FALSE);
+  g_assert_cmpuint (cancel (&m, NULL), ==, 3000);
+  g_assert_cmpuint (test_count_records (&m), ==, 0);
+}
+
+static void
 test_keeps_its_bus (void)
 {
   g_auto (TestMachine) m = { 0 };
@@ -445,6 +527,13 @@ main (int argc, char **argv)
   g_test_add_func ("/timed/schedule/permission-is-checked-again", test_permission_is_checked_again);
   g_test_add_func ("/timed/schedule/full-bus-holds-back-one-principal",
                    test_full_bus_holds_back_one_principal);
+  g_test_add_func ("/timed/ttl/spares-a-value-that-overtakes-it",
+                   test_removal_spares_a_value_that_overtakes_it);
+  g_test_add_func ("/timed/schedule/refusal-recalls-later-events",
+                   test_refusal_recalls_later_events);
+  g_test_add_func ("/timed/schedule/failed-commit-undoes-replacements",
+                   test_failed_commit_undoes_replacements);
+  g_test_add_func ("/timed/schedule/cancels-all-in-slices", test_cancels_all_in_slices);
   g_test_add_func ("/timed/schedule/limits", test_limits);
   g_test_add_func ("/timed/schedule/keeps-its-bus", test_keeps_its_bus);
   return g_test_run ();

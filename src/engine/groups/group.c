@@ -5,8 +5,13 @@
 #include "base/names.h"
 #include "engine/groups/private.h"
 
-/* The journal hears of the losses of a group at most this often. */
-#define LOG_INTERVAL_US ((gint64) 60 * G_USEC_PER_SEC)
+#include <string.h>
+
+/* A backlog is checked against the budget once in this many additions. */
+#define BACKLOG_STEP 64
+
+/* A group loses no job for the budget while it has fewer waiting ones than this. */
+#define BACKLOG_MIN 1024
 
 /* --- Options --------------------------------------------------------------------------------- */
 
@@ -92,8 +97,8 @@ hw_group_compare (const HwGroup *self,
   return TRUE;
 }
 
-static void
-set_options (HwGroup *self, const HwGroupOptions *options, guint64 changed)
+void
+hw_group_set_options (HwGroup *self, const HwGroupOptions *options, guint64 changed)
 {
   g_autoptr (GVariant) old = self->definition;
   GVariantBuilder dict;
@@ -110,13 +115,6 @@ set_options (HwGroup *self, const HwGroupOptions *options, guint64 changed)
   /* Serializing a GVariant moves its strings, so that happens before any are borrowed. */
   g_variant_get_data (self->definition);
   hw_fields_parse (self->definition, hw_group_option_fields, &self->options, NULL, NULL);
-}
-
-void
-hw_group_change (HwGroup *self, const HwGroupOptions *options, guint64 changed)
-{
-  set_options (self, options, changed);
-  hw_group_save_definition (self);
 }
 
 gboolean
@@ -154,79 +152,113 @@ hw_group_new (HwGroups *groups, const char *name, const HwGroupOptions *options)
   *self = (HwGroup){
     .groups = groups,
     .name = g_strdup (name),
-    .nonce = g_random_int (),
     .filter = hw_filter_new (options->topics, options->types, NULL),
+    .unscanned.group = self,
     .is_scanning = TRUE,
-    .queues = g_hash_table_new_full (g_str_hash, g_str_equal, NULL, hw_job_queue_free),
-    .ready = g_tree_new (hw_job_queue_compare),
-    .tails = hw_id_tree_new (),
-    .logged = hw_id_tree_new (),
-    .copies = hw_id_tree_new (),
-    .waiting = hw_id_tree_new (),
-    .failed = hw_id_tree_new (),
+    .queues = g_hash_table_new (g_str_hash, g_str_equal),
+    .ready = { g_tree_new (hw_job_queue_compare), g_tree_new (hw_job_queue_compare) },
+    .backlogs = hw_id_tree_new (NULL),
+    .jobs = hw_id_tree_new (NULL),
+    .waiting = hw_id_tree_new (NULL),
+    .failed = hw_id_tree_new (NULL),
     /* A crash forgets the latest tokens, so a count from zero would repeat them. */
     .last_token = g_random_int (),
     .workers = g_hash_table_new (g_str_hash, g_str_equal),
-    .deleted = g_ptr_array_new_with_free_func (g_free),
+    .dirty_jobs = g_array_new (FALSE, FALSE, sizeof (guint64)),
+    .obsolete = g_ptr_array_new_with_free_func (g_free),
   };
-  set_options (self, options, HW_FIELDS_ALL);
+  hw_group_set_options (self, options, HW_FIELDS_ALL);
   hw_log_cache_init (&self->cache, groups->log, on_cache_ready, groups);
   self->cache.reader.reads_held = TRUE;
+  self->cache.is_by_topic = options->by == HW_BY_TOPIC;
   return self;
 }
 
-static gboolean
-suspend_job (gpointer key, gpointer value, gpointer tasks)
+void
+hw_group_insert (HwGroup *self)
 {
-  hw_tasks_cancel (tasks, &((HwJob *) value)->task);
-  return FALSE;
+  GPtrArray *list = self->groups->list;
+  guint index = 0;
+
+  while (index < list->len && strcmp (((HwGroup *) list->pdata[index])->name, self->name) < 0)
+    index++;
+  g_ptr_array_insert (list, (gint) index, self);
+  self->groups->is_scanning = TRUE;
 }
 
-void
-hw_group_suspend (HwGroup *self)
+HwGroup *
+hw_groups_find (const HwGroups *self, const char *name)
 {
-  g_tree_foreach (self->logged, suspend_job, self->groups->tasks);
-  g_tree_foreach (self->copies, suspend_job, self->groups->tasks);
-  hw_log_cache_clear (&self->cache);
+  for (guint i = 0; i < self->list->len; i++)
+    if (strcmp (((HwGroup *) self->list->pdata[i])->name, name) == 0)
+      return self->list->pdata[i];
+  return NULL;
+}
+
+/* An entry in a backlog has no record, so it counts for a sixteenth. */
+gboolean
+hw_group_empty (HwGroup *self, guint n)
+{
+  for (gint64 budget = (gint64) n * 16; budget > 0;)
+    {
+      HwJob *job = hw_tree_peek (self->jobs);
+      HwJobQueue *queue = hw_tree_peek (self->backlogs);
+
+      if (job != NULL)
+        hw_job_remove (job);
+      else if (self->idle.length > 0)
+        hw_job_queue_remove (g_queue_peek_head (&self->idle));
+      else if (queue != NULL)
+        {
+          hw_job_queue_drop (queue, FALSE);
+          budget += 15;
+        }
+      else
+        return TRUE;
+      budget -= 16;
+    }
+  return FALSE;
 }
 
 void
 hw_group_free (HwGroup *self)
 {
-  HwJob *job;
-
-  while ((job = hw_tree_peek (self->logged)) != NULL || (job = hw_tree_peek (self->copies)) != NULL)
-    hw_job_free (job);
+  hw_usage_refund (&self->groups->log->usage, self->owner.account, self->charged);
   g_hash_table_unref (self->queues);
-  g_tree_unref (self->ready);
-  g_tree_unref (self->tails);
-  g_tree_unref (self->logged);
-  g_tree_unref (self->copies);
+  g_tree_unref (self->ready[FALSE]);
+  g_tree_unref (self->ready[TRUE]);
+  g_tree_unref (self->backlogs);
+  g_tree_unref (self->jobs);
   g_tree_unref (self->waiting);
   g_tree_unref (self->failed);
   g_hash_table_unref (self->workers);
-  g_ptr_array_unref (self->deleted);
+  g_array_unref (self->dirty_jobs);
+  g_ptr_array_unref (self->obsolete);
   hw_log_cache_clear (&self->cache);
   hw_filter_unref (self->filter);
   hw_fields_clear (hw_group_option_fields, &self->options);
   g_variant_unref (self->definition);
+  hw_owner_clear (&self->owner);
+  g_free (self->obstacle);
   g_free (self->name);
   g_free (self);
 }
 
-guint32
-hw_group_get_account (const HwGroup *self)
+const HwOwner *
+hw_group_get_owner (const HwGroup *self)
 {
-  return self->account;
+  return &self->owner;
 }
 
-/* --- Following the log ----------------------------------------------------------------------- */
+/* --- Following the log ------------------------------------------------------------------------ */
 
-static gboolean
-wants (const HwGroup *self, const HwEvent *event)
+/* Up to the ack floor, only the events of stored jobs matter. */
+void
+hw_group_seek (HwGroup *self, guint64 id)
 {
-  return event->id > self->floor && !hw_event_ignores_filters (event) &&
-         hw_filter_matches (self->filter, event);
+  const HwJob *job = id <= self->ack_floor ? hw_id_tree_next (self->jobs, id) : NULL;
+
+  self->next_id = MAX (id, MIN (job != NULL ? job->id : G_MAXUINT64, self->ack_floor + 1));
 }
 
 /* The log lacks the events up to @last_id. Those that an earlier run has examined are counted at
@@ -239,156 +271,92 @@ skip_to (HwGroup *self, guint64 last_id)
   self->next_id = last_id + 1;
 }
 
+/* A bus that drops never holds up a publisher. So a group whose owner has spent the budget gives up
+ * an old job of its longest queue for each new one. */
+static void
+limit_backlogs (HwGroup *self, gboolean is_new)
+{
+  if (self->is_over_budget || self->n_in_backlogs % BACKLOG_STEP == 0)
+    self->is_over_budget =
+      !hw_group_afford (self, hw_measure_backlog (BACKLOG_STEP), HW_PRIORITY_BACKLOG, NULL);
+  if (self->is_over_budget && is_new && !self->groups->refuses && self->n_in_backlogs > BACKLOG_MIN)
+    hw_job_queue_drop (self->longest, TRUE);
+}
+
 void
 hw_group_feed (HwGroup *self, HwEvent *event)
 {
-  HwJob *job = self->is_scanning ? g_tree_lookup (self->logged, &event->id) : NULL;
+  HwJob *job = self->is_scanning ? g_tree_lookup (self->jobs, &event->id) : NULL;
   HwJobQueue *queue;
 
   skip_to (self, event->id - 1);
-  self->next_id++;
-  if (job != NULL && job->event == NULL)
-    hw_job_set_event (job, event);
-  if (job != NULL || !wants (self, event))
+  hw_group_seek (self, event->id + 1);
+  if (job != NULL && job->size == 0)
+    hw_job_resolve (job, hw_job_queue_choose (self, event), event);
+  if (job != NULL || event->id <= self->ack_floor || hw_event_ignores_filters (event) ||
+      !hw_filter_matches (self->filter, event))
     return;
   queue = hw_job_queue_choose (self, event);
-  if (event->id <= queue->mark)
+  if (event->id <= queue->dispatched_id)
     return;
   hw_job_queue_push (queue, event);
-  if (event->id <= self->seen_id && self->n_unfound > 0)
-    self->n_unfound--;
-}
-
-static gboolean
-collect_missing (gpointer key, gpointer value, gpointer missing)
-{
-  if (((HwJob *) value)->event == NULL)
-    g_ptr_array_add (missing, value);
-  return FALSE;
+  if (event->id <= self->seen_id && self->n_unscanned > 0)
+    self->n_unscanned--;
+  limit_backlogs (self, event->id > self->seen_id);
 }
 
 void
 hw_group_end_scan (HwGroup *self)
 {
-  g_autoptr (GPtrArray) missing = g_ptr_array_new ();
-
   skip_to (self, self->groups->log->last_id);
   self->is_scanning = FALSE;
-  g_tree_foreach (self->logged, collect_missing, missing);
-  for (guint i = 0; i < missing->len; i++)
-    hw_job_lose (g_ptr_array_index (missing, i));
-  hw_group_count_lost (self, self->n_unfound);
-  self->n_unfound = 0;
+  for (guint64 id = 0; self->unscanned.n_jobs > 0;)
+    {
+      HwJob *job = hw_id_tree_next (self->jobs, id);
+
+      id = job->id + 1;
+      if (job->size == 0)
+        hw_job_lose (job);
+    }
+  hw_group_count_lost (self, self->n_unscanned);
+  self->n_unscanned = 0;
+  hw_group_touch (self);
 }
 
 gboolean
-hw_group_is_unfinished (const HwGroup *self, const HwEvent *event)
-{
-  const HwJob *job = hw_job_find (self, event->id);
-  const HwJobQueue *queue;
-
-  if (job != NULL)
-    return job->state != HW_JOB_OVERTAKEN;
-  if (!wants (self, event))
-    return FALSE;
-  queue = hw_job_queue_find (self, event);
-  return queue == NULL || event->id > queue->mark;
-}
-
-guint64
-hw_group_get_first_needed (const HwGroup *self)
-{
-  const HwJob *job = hw_tree_peek (self->logged);
-
-  return job != NULL ? MIN (job->id, self->floor + 1) : self->floor + 1;
-}
-
-void
 hw_group_compact (HwGroup *self)
 {
-  HwJobQueue *queue = hw_tree_peek (self->tails);
+  HwJobQueue *queue = hw_tree_peek (self->backlogs);
 
   /* During a scan, a queue that looks idle may still get jobs of the last run. */
   if (self->is_scanning)
-    return;
-  self->floor = (queue != NULL ? queue->tail.first.id : self->next_id) - 1;
-  while ((queue = g_queue_peek_head (&self->idle)) != NULL && queue->mark <= self->floor)
+    return FALSE;
+  self->ack_floor = (queue != NULL ? queue->backlog.first.id : self->next_id) - 1;
+  for (guint i = 0;
+       (queue = g_queue_peek_head (&self->idle)) != NULL && queue->dispatched_id <= self->ack_floor;
+       i++)
     {
-      hw_job_queue_unsave (queue);
-      g_hash_table_remove (self->queues, queue->name);
+      if (i == HW_SLICE_JOBS)
+        return TRUE;
+      hw_job_queue_remove (queue);
     }
+  return FALSE;
 }
 
-/* --- Counters -------------------------------------------------------------------------------- */
-
-void
-hw_group_count_done (HwGroup *self)
-{
-  self->n_done++;
-  hw_metrics_add (self->groups->metrics, HW_METRIC_JOBS_DONE, 1);
-}
-
-static void
-announce_loss (HwGroup *self)
-{
-  hw_group_touch (self);
-  if (self->takes.length > 0)
-    hw_groups_wake (self->groups);
-}
-
-void
-hw_group_count_lost (HwGroup *self, guint64 n)
-{
-  if (n == 0)
-    return;
-  self->n_lost += n;
-  self->n_untold += n;
-  self->n_unlogged += n;
-  hw_metrics_add (self->groups->metrics, HW_METRIC_JOBS_LOST, (gint64) n);
-  announce_loss (self);
-}
-
-void
-hw_group_count_unknown_loss (HwGroup *self)
-{
-  if (!self->has_unlogged_loss)
-    hw_metrics_add (self->groups->metrics, HW_METRIC_JOBS_LOST_UNKNOWN, 1);
-  self->has_unknown_loss = self->has_untold_loss = self->has_unlogged_loss = TRUE;
-  announce_loss (self);
-}
-
-void
-hw_group_log_losses (HwGroup *self, HwInstant now)
-{
-  const char *bus = self->groups->log->name;
-
-  if (now.monotonic_us < self->next_log_us || (self->n_unlogged == 0 && !self->has_unlogged_loss))
-    return;
-  if (self->has_unlogged_loss)
-    g_warning ("group \"%s\" of bus \"%s\" may have lost jobs: the bus has lost events that the "
-               "group had not finished",
-               self->name, bus);
-  if (self->n_unlogged > 0)
-    g_warning ("group \"%s\" of bus \"%s\" has lost %" G_GUINT64_FORMAT " jobs because their "
-               "events were removed first; a bus with when-full \"refuse\" keeps them",
-               self->name, bus, self->n_unlogged);
-  self->n_unlogged = 0;
-  self->has_unlogged_loss = FALSE;
-  self->next_log_us = now.monotonic_us + LOG_INTERVAL_US;
-}
+/* --- Counters --------------------------------------------------------------------------------- */
 
 HwGroupCounts
 hw_group_get_counts (const HwGroup *self, HwInstant now)
 {
-  const HwJobQueue *queue = hw_tree_peek (self->tails);
+  const HwJobQueue *queue = hw_tree_peek (self->backlogs);
   const HwJob *job = hw_tree_peek (self->waiting);
   gint64 now_ms = now.real_us / 1000;
-  gint64 oldest_ms = queue != NULL ? MIN (queue->tail.first.time_ms, now_ms) : now_ms;
+  gint64 oldest_ms = queue != NULL ? MIN (queue->backlog.first.time_ms, now_ms) : now_ms;
 
-  if (job != NULL && job->event != NULL)
-    oldest_ms = MIN (oldest_ms, hw_event_get_timestamp (job->event) / 1000);
+  if (job != NULL && job->size > 0)
+    oldest_ms = MIN (oldest_ms, job->published_ms);
   return (HwGroupCounts){
-    .waiting = self->n_in_tails + self->n_unfound + self->n_jobs[HW_JOB_WAITING],
+    .waiting = self->n_in_backlogs + self->n_unscanned + self->n_jobs[HW_JOB_WAITING],
     .in_flight = self->n_jobs[HW_JOB_IN_FLIGHT],
     .retrying = self->n_jobs[HW_JOB_RETRYING],
     .done = self->n_done,
@@ -404,4 +372,38 @@ HwGroupInfo
 hw_group_describe (const HwGroup *self, HwInstant now)
 {
   return (HwGroupInfo){ self->name, self->options, hw_group_get_counts (self, now) };
+}
+
+/* --- The end of all groups -------------------------------------------------------------------- */
+
+static void
+free_group (gpointer group, gpointer unused)
+{
+  hw_group_empty (group, G_MAXUINT);
+  hw_group_free (group);
+}
+
+static void
+groups_clear (gpointer data)
+{
+  HwGroups *self = data;
+
+  self->is_closed = TRUE;
+  g_ptr_array_foreach (self->list, free_group, NULL);
+  g_ptr_array_foreach (self->deleted, free_group, NULL);
+  hw_usage_refund (&self->log->usage, self->log->usage.creator, self->charged);
+  g_ptr_array_unref (self->list);
+  g_ptr_array_unref (self->deleted);
+  g_array_unref (self->released);
+  g_checksum_free (self->checksum);
+  g_hash_table_unref (self->capacity.reserved);
+  hw_ranking_clear (&self->ranking);
+  hw_unfinished_clear (&self->unfinished);
+  hw_log_unref (self->log);
+}
+
+void
+hw_groups_unref (HwGroups *self)
+{
+  g_rc_box_release_full (self, groups_clear);
 }

@@ -83,18 +83,15 @@ const char **hw_group_extend (HwGroup *self,
                               HwInstant now,
                               GError **error);
 
-/* The worker of that name has died. Cancel its takes first. */
-void hw_group_abandon (HwGroup *self, const char *worker, HwInstant now);
+guint hw_group_count_leases (const HwGroup *self, const char *worker);
+/* The worker of that name has died. Cancel its takes first. @held_several: in all its groups. */
+void hw_group_abandon (HwGroup *self, const char *worker, gboolean held_several, HwInstant now);
 
-/* --- Dead letters ---------------------------------------------------------------------------- */
+/* --- Dead letters ----------------------------------------------------------------------------- */
 
-/* Lists dead letters with ids above @after, at most @limit and 1 MiB, but at least one. @has_more:
- * (out). Returns: (transfer full) (element-type HwDeadLetter). */
-GArray *hw_group_list_failed (HwGroup *self, guint64 after, guint limit, gboolean *has_more);
-
-/* @ids: (nullable): NULL selects all dead letters. Both return how many they have found. A
- * discarded job counts as done. */
-guint64 hw_group_retry (HwGroup *self, const guint64 *ids, gsize n_ids, HwInstant now);
-guint64 hw_group_discard (HwGroup *self, const guint64 *ids, gsize n_ids, HwInstant now);
+/* Lists, retries or discards them, as @request says. A list has at most 1 MiB, but at least one
+ * job. A discarded job counts as done. @done: called exactly once, maybe before this returns. */
+void hw_group_serve_dead_letters (
+  HwGroup *self, const HwRequest *request, HwInstant now, HwReplyFunc done, gpointer user_data);
 
 G_END_DECLS

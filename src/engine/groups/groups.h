@@ -13,22 +13,28 @@ G_BEGIN_DECLS
 /**
  * HwGroups:
  *
- * The consumer groups of one bus, and what they share: the scan of the log, the room for copies of
- * unfinished jobs, and the backlog quota of `when-full=refuse`. A bus that needs none of these has
- * no HwGroups, so its publishers pay nothing for them.
+ * The consumer groups of one bus, and what they share: the scan of the log, the events that they
+ * have not finished, and the capacity of `when-full=refuse`. A bus that needs none of these has no
+ * HwGroups, so its publishers pay nothing for them.
  */
 typedef struct _HwGroups HwGroups;
 
-/* @tasks, @metrics: borrowed until hw_groups_close(). @publish: gets the batches that
- * hw_groups_defer() has taken. */
-HwGroups *hw_groups_new (HwLog *log,
-                         HwTasks *tasks,
-                         HwMetrics *metrics,
-                         void (*publish) (HwBus *bus, HwBatch *batch, HwInstant now));
-/* Ends all takes and deferred publishes with @error. With @is_kept the progress is saved for the
- * next start. */
-void hw_groups_close (HwGroups *self, const GError *error, gboolean is_kept);
-/* Precondition: @self is closed. */
+/* The groups call these functions of their bus. */
+typedef struct
+{
+  void (*publish) (HwBus *bus, HwBatch *batch, HwInstant now); /* after hw_groups_defer() */
+  void (*drained) (HwBus *bus); /* hw_groups_is_drained() has become true */
+} HwGroupsHost;
+
+/* @tasks, @metrics: borrowed until hw_groups_stop(). */
+HwGroups *hw_groups_new (HwLog *log, HwTasks *tasks, HwMetrics *metrics, const HwGroupsHost *host);
+/* Deletes all groups, and ends their requests and the deferred publishes with @error. */
+void hw_groups_close (HwGroups *self, const GError *error);
+/* Whether the jobs of deleted groups have been freed. */
+gboolean hw_groups_is_drained (const HwGroups *self);
+/* Ends all work, and saves the progress for the next start. Idempotent. */
+void hw_groups_stop (HwGroups *self);
+/* Precondition: @self is stopped. */
 void hw_groups_unref (HwGroups *self);
 
 /* --- The groups ------------------------------------------------------------------------------ */
@@ -37,10 +43,27 @@ void hw_groups_unref (HwGroups *self);
 const GPtrArray *hw_groups_list (const HwGroups *self);
 /* Returns: (transfer none) (nullable). */
 HwGroup *hw_groups_find (const HwGroups *self, const char *name);
-/* Precondition: @options have passed hw_group_options_check(), and the name is free. */
-HwGroup *hw_groups_add (
-  HwGroups *self, const char *name, const HwGroupOptions *options, guint32 account, HwInstant now);
-void hw_groups_delete (HwGroups *self, HwGroup *group, HwInstant now);
+
+/* The next three either fail at once, or call @done when the change is as durable as the bus, maybe
+ * before they return. After an error, nothing has changed. */
+
+/* Precondition: @options have passed hw_group_options_check(), and the name is free. @done:
+ * (nullable). Returns: (transfer none) (nullable). */
+HwGroup *hw_groups_add (HwGroups *self,
+                        const HwCaller *caller,
+                        const char *name,
+                        const HwGroupOptions *options,
+                        HwReplyFunc done,
+                        gpointer user_data,
+                        GError **error);
+/* Takes over the set @changed of @options. */
+gboolean hw_group_change (HwGroup *self,
+                          const HwGroupOptions *options,
+                          guint64 changed,
+                          HwReplyFunc done,
+                          gpointer user_data,
+                          GError **error);
+gboolean hw_group_delete (HwGroup *self, HwReplyFunc done, gpointer user_data, GError **error);
 
 /* FALSE with INVALID_PATTERN or INVALID_TYPE. */
 gboolean hw_group_options_check (const HwGroupOptions *options, GError **error);
@@ -51,10 +74,7 @@ gboolean hw_group_compare (const HwGroup *self,
                            guint64 given,
                            guint64 *changed,
                            GError **error);
-/* Takes over the set @changed of @options. */
-void hw_group_change (HwGroup *self, const HwGroupOptions *options, guint64 changed);
-/* The account that has created the group. */
-guint32 hw_group_get_account (const HwGroup *self);
+const HwOwner *hw_group_get_owner (const HwGroup *self);
 /* FALSE with NOT_AUTHORIZED unless @caller may work on all of @topics, (nullable), in @log. */
 gboolean hw_group_check_topics (const HwRights *rights,
                                 const HwCaller *caller,
@@ -78,13 +98,15 @@ void hw_groups_release (HwGroups *self, HwBatch *batch);
 /* The log has got @event. A seed event only takes its id. */
 void hw_groups_offer (HwGroups *self, HwEvent *event, gboolean is_seed, HwInstant now);
 /* @event is about to leave a log that is only in memory. */
-void hw_groups_rescue (HwGroups *self, HwEvent *event);
+void hw_groups_hold (HwGroups *self, HwEvent *event);
+/* Whether some group has not finished the event @id, or has not examined it yet. */
+gboolean hw_groups_need (const HwGroups *self, guint64 id);
 /* The options of the log have changed, or are about to change to @options. */
 void hw_groups_configure (HwGroups *self, const HwBusOptions *options);
 
-/* Bytes of the copies that hw_groups_shed() can free. */
-guint64 hw_groups_measure (const HwGroups *self);
-/* Loses one copy for lack of memory. FALSE if there is none to lose. */
+/* The size of the events that the groups need, or an estimate during a scan. */
+guint64 hw_groups_measure_unfinished (const HwGroups *self);
+/* Loses one held job of a bus in memory. FALSE if there is none to lose. */
 gboolean hw_groups_shed (HwGroups *self);
 
 /* Call this about once a second. */

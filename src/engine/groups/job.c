@@ -7,6 +7,11 @@
 
 #define RETRY_FACTOR 4
 
+/* The reasons of a bus share this fraction of its byte limit. Beyond it, a reason keeps only so
+ * many bytes. */
+#define REASONS_DIVISOR  4
+#define SHORT_REASON_MAX 48
+
 /* --- Workers --------------------------------------------------------------------------------- */
 
 HwWorker *
@@ -26,14 +31,31 @@ hw_worker_get (HwGroup *group, const char *name)
 }
 
 void
+hw_worker_set_draining (HwWorker *self, gboolean is_draining)
+{
+  self->group->n_draining += is_draining - self->is_draining;
+  self->is_draining = is_draining;
+}
+
+void
 hw_worker_unref (HwWorker *self)
 {
   if (--self->ref_count > 0)
     return;
+  hw_worker_set_draining (self, FALSE);
   if (self->name != NULL)
     g_hash_table_remove (self->group->workers, self->name);
   g_free (self->name);
   g_free (self);
+}
+
+/* @suspect: (nullable). */
+static void
+set_suspect (HwWorker *self, HwJob *suspect)
+{
+  if (self->name != NULL)
+    self->group->n_isolating += (suspect != NULL) - (self->suspect != NULL);
+  self->suspect = suspect;
 }
 
 void
@@ -43,6 +65,8 @@ hw_job_set_worker (HwJob *self, HwWorker *worker)
     return;
   if (self->worker != NULL)
     g_queue_unlink (&self->worker->jobs, &self->worker_link);
+  if (self->worker != NULL && self->worker->suspect == self)
+    set_suspect (self->worker, NULL);
   g_clear_pointer (&self->worker, hw_worker_unref);
   if (worker == NULL)
     return;
@@ -50,9 +74,92 @@ hw_job_set_worker (HwJob *self, HwWorker *worker)
   worker->ref_count++;
   worker->has_held_several = worker->jobs.length > 0;
   g_queue_push_tail_link (&worker->jobs, &self->worker_link);
+  if (self->is_suspect)
+    set_suspect (worker, self);
 }
 
 /* --- States ---------------------------------------------------------------------------------- */
+
+HwRankingPath
+hw_job_queue_get_path (const HwJobQueue *self, const HwPrincipal *principal)
+{
+  return (HwRankingPath){ { GUINT_TO_POINTER (self->group->owner.account), principal, self } };
+}
+
+static void
+set_member (GTree *tree, HwJob *job, gboolean is_member)
+{
+  if (is_member)
+    g_tree_insert (tree, &job->id, job);
+  else
+    g_tree_remove (tree, &job->id);
+}
+
+static void
+set_waiting (HwJob *self, gboolean is_waiting)
+{
+  HwGroup *group = self->queue->group;
+  GTree **tree = &self->queue->waiting[self->is_suspect];
+
+  if (*tree == NULL)
+    *tree = hw_id_tree_new (NULL);
+  set_member (*tree, self, is_waiting);
+  set_member (group->waiting, self, is_waiting);
+  if (g_tree_nnodes (*tree) == 0)
+    g_clear_pointer (tree, g_tree_unref);
+  if (!self->is_suspect)
+    return;
+  /* The wait of the others counts from the start of this one. */
+  if (!group->groups->is_stopped && (!is_waiting || group->n_suspects == 0))
+    group->suspects_since_us = group->groups->tasks->now.monotonic_us;
+  group->n_suspects += is_waiting ? 1 : -1;
+}
+
+/* Enters the job into the lists and counters of its state, or with a @sign of -1 takes it out. Its
+ * members change only in between. */
+static void
+count (HwJob *self, int sign)
+{
+  HwJobQueue *queue = self->queue;
+  HwGroup *group = queue->group;
+  HwGroups *groups = group->groups;
+  gint64 size = sign * (gint64) self->size;
+
+  hw_job_queue_unschedule (queue);
+  queue->n_jobs += sign;
+  queue->n_retrying += self->state == HW_JOB_RETRYING ? sign : 0;
+  group->n_jobs[self->state] += sign;
+  if (hw_job_has_lease (self))
+    {
+      queue->n_leases += sign;
+      group->leased_bytes += size;
+      groups->leased_held_bytes += self->is_held ? size : 0;
+    }
+  else if (self->rank != NULL)
+    hw_ranking_remove (&groups->ranking, g_steal_pointer (&self->rank), self, self->size);
+  else if (self->is_held && size > 0 && !groups->refuses)
+    self->rank = hw_ranking_add (
+      &groups->ranking,
+      hw_job_queue_get_path (queue, hw_unfinished_next (&groups->unfinished, self->id).principal),
+      self, self->size);
+  if (self->state == HW_JOB_FAILED)
+    set_member (group->failed, self, sign > 0);
+  if (self->state == HW_JOB_WAITING)
+    set_waiting (self, sign > 0);
+}
+
+static void
+leave (HwJob *self)
+{
+  count (self, -1);
+}
+
+static void
+enter (HwJob *self)
+{
+  count (self, 1);
+  hw_job_queue_schedule (self->queue);
+}
 
 static void
 on_lease_expired (gpointer owner, HwInstant now)
@@ -60,189 +167,150 @@ on_lease_expired (gpointer owner, HwInstant now)
   HwJob *self = owner;
 
   /* Any of the jobs that the worker held may have stopped it. */
-  self->is_solo |= self->worker != NULL && self->worker->has_held_several;
+  self->is_suspect |= self->worker != NULL && self->worker->has_held_several;
   hw_job_fail (self, &(HwNackOptions){ .reason = "lease_expired", .delay_ms = HW_UNSET });
 }
 
+/* The record stays as it is, because a start finds that the pause is over. */
 static void
 on_retry_due (gpointer owner, HwInstant now)
 {
-  hw_job_set_state (owner, HW_JOB_WAITING);
-}
+  HwJob *self = owner;
 
-static gsize
-get_size (const HwJob *self)
-{
-  return self->event != NULL ? hw_event_get_size (self->event) : 0;
-}
-
-/* Takes the job out of the lists and counters of its state. enter_state() is the opposite. */
-static void
-leave_state (HwJob *self)
-{
-  HwJobQueue *queue = self->queue;
-  HwGroup *group = queue->group;
-
-  hw_job_queue_unschedule (queue);
-  if (self->share != NULL)
-    hw_copies_refund (&group->groups->copies, self);
-  group->n_jobs[self->state]--;
-  queue->n_retrying -= self->state == HW_JOB_RETRYING ? 1 : 0;
-  if (hw_job_has_lease (self))
-    {
-      queue->n_leases--;
-      group->leased_bytes -= get_size (self);
-    }
-  if (self->state == HW_JOB_FAILED)
-    g_tree_remove (group->failed, &self->id);
-  if (self->state == HW_JOB_WAITING)
-    {
-      g_tree_remove (queue->waiting, &self->id);
-      g_tree_remove (group->waiting, &self->id);
-    }
+  leave (self);
+  self->state = HW_JOB_WAITING;
+  enter (self);
 }
 
 static void
-enter_state (HwJob *self)
+arm_timer (HwJob *self)
 {
-  HwJobQueue *queue = self->queue;
-  HwGroup *group = queue->group;
+  HwTasks *tasks = self->queue->group->groups->tasks;
+  /* The clock may have been set back since a stored pause began. */
+  gint64 pause_ms = CLAMP (self->time_ms - tasks->now.real_us / 1000, 0, HW_LEASE_MS_MAX);
 
-  group->n_jobs[self->state]++;
-  queue->n_retrying += self->state == HW_JOB_RETRYING ? 1 : 0;
-  /* A job that is being worked on cannot be lost, so it takes none of the room for copies. */
   if (hw_job_has_lease (self))
-    {
-      queue->n_leases++;
-      group->leased_bytes += get_size (self);
-    }
-  else if (self->is_copy)
-    hw_copies_charge (&group->groups->copies, self);
-  if (self->state == HW_JOB_FAILED)
-    g_tree_insert (group->failed, &self->id, self);
-  if (self->state == HW_JOB_WAITING)
-    {
-      g_tree_insert (queue->waiting, &self->id, self);
-      g_tree_insert (group->waiting, &self->id, self);
-    }
-  hw_job_queue_schedule (queue);
+    hw_tasks_add (tasks, &self->task, tasks->now.monotonic_us + (gint64) self->lease_ms * 1000,
+                  on_lease_expired, self);
+  else if (self->state == HW_JOB_RETRYING)
+    hw_tasks_add (tasks, &self->task, tasks->now.monotonic_us + pause_ms * 1000, on_retry_due,
+                  self);
+  else
+    hw_tasks_cancel (tasks, &self->task);
 }
 
 void
 hw_job_set_state (HwJob *self, HwJobState state)
 {
-  HwGroups *groups = self->queue->group->groups;
-  HwTasks *tasks = groups->tasks;
-  gint64 now_us = tasks->now.monotonic_us;
-
-  leave_state (self);
+  leave (self);
   self->state = state;
-  enter_state (self);
+  enter (self);
   hw_job_touch (self);
-  if (hw_job_has_lease (self))
-    {
-      hw_tasks_add (tasks, &self->task, now_us + (gint64) self->lease_ms * 1000, on_lease_expired,
-                    self);
-      return;
-    }
-  hw_job_set_worker (self, NULL);
-  hw_tasks_cancel (tasks, &self->task);
-  if (state == HW_JOB_RETRYING)
-    {
-      /* The clock may have been set back since a stored pause began. */
-      gint64 pause_ms = CLAMP (self->time_ms - tasks->now.real_us / 1000, 0, HW_LEASE_MS_MAX);
-
-      hw_tasks_add (tasks, &self->task, now_us + pause_ms * 1000, on_retry_due, self);
-    }
-  if (self->is_copy)
-    hw_groups_wake (groups);
+  arm_timer (self);
+  if (!hw_job_has_lease (self))
+    hw_job_set_worker (self, NULL);
+  /* The held jobs may now exceed their capacity. */
+  if (self->rank != NULL)
+    hw_groups_wake (self->queue->group->groups);
 }
 
 void
-hw_job_set_event (HwJob *self, HwEvent *event)
+hw_job_hold (HwJob *self)
 {
-  leave_state (self);
-  self->event = hw_event_ref (event);
-  enter_state (self);
+  leave (self);
+  self->is_held = TRUE;
+  enter (self);
+  hw_job_touch (self);
 }
 
-void
-hw_job_make_copy (HwJob *self)
+HwEvent *
+hw_group_load_event (HwGroup *self, guint64 id, guint n_queues, gboolean *is_lost)
+{
+  self->has_used_cache = TRUE;
+  return hw_log_cache_get (&self->cache, id, n_queues, is_lost);
+}
+
+/* --- Life cycle ------------------------------------------------------------------------------- */
+
+/* @reason: (nullable). */
+static void
+set_reason (HwJob *self, const char *reason, gsize length)
 {
   HwGroup *group = self->queue->group;
+  gint64 growth = (gint64) length - (gint64) (self->reason != NULL ? strlen (self->reason) : 0);
 
-  leave_state (self);
-  g_tree_remove (group->logged, &self->id);
-  g_tree_insert (group->copies, &self->id, self);
-  self->is_copy = TRUE;
-  enter_state (self);
-  hw_job_touch (self);
+  g_free (self->reason);
+  self->reason = length > 0 ? g_strndup (reason, length) : NULL;
+  group->text_bytes += growth;
+  group->groups->reason_bytes += growth;
 }
 
-/* --- Life cycle ------------------------------------------------------------------------------ */
+static HwJob *
+add_job (HwJob job)
+{
+  HwJob *self = g_memdup2 (&job, sizeof job);
+
+  self->worker_link.data = self;
+  g_tree_insert (self->queue->group->jobs, &self->id, self);
+  enter (self);
+  return self;
+}
 
 HwJob *
-hw_job_new (HwJobQueue *queue, guint64 id, HwEvent *event)
+hw_job_new (HwJobQueue *queue)
 {
-  HwJob *self = g_new (HwJob, 1);
+  HwBacklogEntry first = queue->backlog.first;
 
-  *self = (HwJob){ .id = id, .queue = queue, .event = event != NULL ? hw_event_ref (event) : NULL };
-  self->worker_link.data = self;
-  g_tree_insert (queue->group->logged, &self->id, self);
-  hw_job_queue_unschedule (queue);
-  queue->n_jobs++;
-  enter_state (self);
+  hw_job_queue_pop (queue);
+  return add_job ((HwJob){ first.id, queue, first.time_ms, .size = (guint32) first.size });
+}
+
+HwJob *
+hw_job_load (HwGroup *group, HwJob stored, const char *reason)
+{
+  HwJob *self;
+
+  stored.queue = &group->unscanned;
+  self = add_job (stored);
+  set_reason (self, reason, strlen (reason));
+  arm_timer (self);
   return self;
 }
 
 void
-hw_job_free (HwJob *self)
+hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event)
+{
+  leave (self);
+  self->queue = queue;
+  self->size = (guint32) hw_event_get_size (event);
+  self->published_ms = hw_event_get_timestamp (event) / 1000;
+  hw_groups_ref_event (queue->group->groups, event);
+  enter (self);
+}
+
+void
+hw_job_remove (HwJob *self)
 {
   HwGroup *group = self->queue->group;
 
-  leave_state (self);
-  self->queue->n_jobs--;
+  hw_job_delete_record (self);
+  leave (self);
   hw_job_queue_schedule (self->queue);
-  g_tree_remove (self->is_copy ? group->copies : group->logged, &self->id);
+  g_tree_remove (group->jobs, &self->id);
   hw_job_set_worker (self, NULL);
   hw_tasks_cancel (group->groups->tasks, &self->task);
-  if (self->dirty_link.data != NULL)
-    g_queue_unlink (&group->dirty_jobs, &self->dirty_link);
-  g_clear_pointer (&self->event, hw_event_unref);
-  g_free (self->reason);
+  set_reason (self, NULL, 0);
+  if (self->size > 0)
+    hw_groups_unref_event (group->groups, self->id);
   g_free (self);
-}
-
-HwJob *
-hw_job_find (const HwGroup *group, guint64 id)
-{
-  HwJob *job = g_tree_lookup (group->logged, &id);
-
-  return job != NULL ? job : g_tree_lookup (group->copies, &id);
-}
-
-/* Returns: whether the job was still unfinished. */
-static gboolean
-remove_job (HwJob *self)
-{
-  HwGroups *groups = self->queue->group->groups;
-  g_autoptr (HwEvent) event = self->event != NULL ? hw_event_ref (self->event) : NULL;
-  gboolean was_unfinished = self->state != HW_JOB_OVERTAKEN;
-
-  hw_job_unsave (self);
-  hw_job_free (self);
-  if (was_unfinished && event != NULL)
-    hw_quota_refund (groups, event);
-  return was_unfinished;
 }
 
 void
 hw_job_finish (HwJob *self)
 {
-  HwGroup *group = self->queue->group;
-
-  if (remove_job (self))
-    hw_group_count_done (group);
+  if (self->state != HW_JOB_ACKED_LATE)
+    hw_group_count_done (self->queue->group);
+  hw_job_remove (self);
 }
 
 void
@@ -250,13 +318,14 @@ hw_job_lose (HwJob *self)
 {
   HwGroup *group = self->queue->group;
 
-  hw_group_count_lost (group, remove_job (self) ? 1 : 0);
+  hw_group_count_lost (group, self->state != HW_JOB_ACKED_LATE && !group->is_deleted ? 1 : 0);
+  hw_job_remove (self);
 }
 
 void
 hw_job_release (HwJob *self)
 {
-  if (self->state == HW_JOB_OVERTAKEN)
+  if (self->state == HW_JOB_ACKED_LATE)
     {
       hw_job_finish (self);
       return;
@@ -275,14 +344,21 @@ get_pause_ms (const HwJob *self)
   return MIN (pause_ms, HW_GROUP_RETRY_MS_MAX);
 }
 
-/* Returns: (transfer full): @reason, shortened between two characters. */
-static char *
-shorten (const char *reason)
+/* Returns: how many bytes of @reason the group can keep, up to the end of a character. */
+static gsize
+shorten (HwGroup *group, const char *reason)
 {
+  const HwGroups *groups = group->groups;
+  gsize length = strnlen (reason, HW_REASON_MAX);
   const char *end;
 
-  g_utf8_validate_len (reason, strnlen (reason, HW_REASON_MAX), &end);
-  return g_strndup (reason, (gsize) (end - reason));
+  if (length > SHORT_REASON_MAX &&
+      (groups->reason_bytes + length > hw_groups_get_byte_limit (groups) / REASONS_DIVISOR ||
+       !hw_group_afford (group, hw_group_measure_jobs (group, 0, length), HW_PRIORITY_NORMAL,
+                         NULL)))
+    length = SHORT_REASON_MAX;
+  g_utf8_validate_len (reason, length, &end);
+  return (gsize) (end - reason);
 }
 
 void
@@ -290,13 +366,14 @@ hw_job_fail (HwJob *self, const HwNackOptions *options)
 {
   HwGroup *group = self->queue->group;
 
-  if (self->state == HW_JOB_OVERTAKEN)
+  if (self->state == HW_JOB_ACKED_LATE)
     {
       hw_job_finish (self);
       return;
     }
-  g_free (self->reason);
-  self->reason = options->reason != NULL ? shorten (options->reason) : NULL;
+  set_reason (self, NULL, 0);
+  if (options->reason != NULL)
+    set_reason (self, options->reason, shorten (group, options->reason));
   self->time_ms = group->groups->tasks->now.real_us / 1000;
   if (options->is_final || self->attempts >= group->options.attempts)
     {

@@ -1,20 +1,27 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* What the files of this folder share. Each file calls only those that are listed above it.
+ *
+ * A waiting job is normally just an entry in the backlog of its queue, which points into the log.
+ * It becomes an HwJob when it starts, or when a bus that drops has to hold its event. No job keeps
+ * an event, because the log holds it until all groups have finished it. So the stored state of a
+ * group is small: an ack floor, the last dispatched id of each queue, and each HwJob. A scan of the
+ * log rebuilds the rest. */
 #pragma once
 
 #include "engine/fairness/backlog.h"
 #include "engine/groups/groups.h"
+#include "engine/groups/ranking.h"
+#include "engine/groups/unfinished.h"
 #include "engine/log/cache.h"
 #include "engine/match/filter.h"
 
 G_BEGIN_DECLS
 
-/* What the files of this folder share.
- *
- * A waiting job is normally just an entry in the tail of its queue, which points into the log. It
- * becomes an HwJob when it starts, or when retention reaches it. So the stored state of a group is
- * small: a floor, a mark for each queue, and each HwJob. A scan of the log rebuilds the tails. */
+/* Work on many jobs handles this many at a time. */
+#define HW_SLICE_JOBS 2048
 
-typedef struct _HwCopyShare HwCopyShare;
+/* Changes are collected this long, so a job that is done by then never reaches the disk. */
+#define HW_FLUSH_US 20000
 
 typedef enum
 {
@@ -22,242 +29,360 @@ typedef enum
   HW_JOB_IN_FLIGHT,
   HW_JOB_RETRYING,
   HW_JOB_FAILED,
-  HW_JOB_OVERTAKEN, /* done by an earlier attempt, while a later one holds up an ordered queue */
+  HW_JOB_ACKED_LATE, /* done by an earlier attempt, while a later one holds up an ordered queue */
   HW_N_JOB_STATES
 } HwJobState;
 
-/* The jobs of one principal or topic. Its group owns it. */
+/* The jobs of one principal or topic. Its group owns it. Both arrays are indexed by `is_suspect`.
+ */
 typedef struct
 {
-  HwGroup *group;         /* borrowed */
-  char *name;             /* owned */
-  HwPrincipal *principal; /* owned, nullable: of all jobs in `tail`, unless these differ */
-  HwBacklog tail;
-  guint64 mark;   /* the last id that has left `tail` */
-  GTree *waiting; /* owned: id → HwJob (borrowed), all of them ahead of `tail` */
-  guint n_jobs;   /* of any state */
+  HwGroup *group; /* borrowed */
+  char *name;     /* owned; NULL for the `unscanned` of a group */
+  HwBacklog backlog;
+  guint64 dispatched_id; /* the last id that has left `backlog` */
+  GTree *waiting[2];     /* owned, NULL if empty: id → HwJob (borrowed), all ahead of `backlog` */
+  gboolean is_ready[2];
+  guint n_jobs; /* of any state */
   guint n_leases;
   guint n_retrying;
-  guint64 turn; /* orders the queues that have equally many leases */
-  gboolean is_ready;
   gboolean is_saved;
+  guint64 turn;    /* orders the queues that have equally many leases */
   GList idle_link; /* these two are linked while their `data` is set */
   GList dirty_link;
 } HwJobQueue;
+
+typedef struct _HwJob HwJob;
 
 /* A process that holds jobs. Its jobs and its takes count references. */
 typedef struct
 {
   guint ref_count;
-  HwGroup *group; /* borrowed */
-  char *name;     /* owned, nullable */
-  GQueue jobs;    /* HwJob (borrowed) */
+  HwGroup *group;       /* borrowed */
+  char *name;           /* owned, nullable */
+  GQueue jobs;          /* HwJob (borrowed) */
+  HwJob *suspect;       /* borrowed, nullable: one of them, so it gets no further job */
+  gboolean is_draining; /* it gets no job until it is free for a suspect one */
   gboolean has_held_several;
 } HwWorker;
 
 /* Its group owns it. */
-typedef struct
+struct _HwJob
 {
   guint64 id;
-  HwJobQueue *queue; /* borrowed */
-  HwEvent *event;    /* owned; NULL after a start, until the scan has found it */
-  HwJobState state;
-  guint attempts; /* with the one in flight */
-  guint32 token;  /* tells the receipts of different attempts apart */
+  HwJobQueue *queue;   /* borrowed */
+  gint64 published_ms; /* since 1970 */
+  gint64 time_ms;      /* likewise: when it has failed, or when its retry is due */
+  char *reason;        /* owned, nullable */
+  guint32 size;        /* of its envelope; 0 after a start, until the scan has found the event */
+  guint32 token;       /* tells the receipts of different attempts apart */
   guint lease_ms;
-  gint64 time_ms;     /* since 1970: when it has failed, or when its retry is due */
-  char *reason;       /* owned, nullable */
-  gboolean is_copy;   /* the log need not keep the event */
-  gboolean is_solo;   /* it may have killed a worker, so it is handed out alone */
-  gboolean is_saved;  /* the store has a record */
-  HwTask task;        /* ends its lease or pause */
-  HwWorker *worker;   /* owned, nullable */
-  HwCopyShare *share; /* borrowed, nullable: pays for the copy */
+  guint attempts : 16;       /* with the one in flight */
+  guint state : 3;           /* HwJobState */
+  guint is_held : 1;         /* it has been given space for its event after retention */
+  guint is_suspect : 1;      /* it may have killed a worker, so it is handed out alone */
+  guint has_old_receipt : 1; /* version 0.2 has started it */
+  guint is_saved : 1;        /* the store has a record */
+  guint is_dirty : 1;
+  HwTask task;         /* ends its lease or pause */
+  HwWorker *worker;    /* owned, nullable */
+  HwRankingNode *rank; /* borrowed, nullable */
   GList worker_link;
-  GList dirty_link; /* linked while its `data` is set */
-} HwJob;
+};
 
 struct _HwGroup
 {
   HwGroups *groups; /* borrowed, owns self */
   char *name;       /* owned */
-  guint32 account;
-  guint32 nonce;    /* keeps out the receipts of an earlier group of this name */
+  HwOwner owner;
+  guint64 key[2];   /* signs its receipts */
+  guint32 nonce;    /* is in the receipts of version 0.2 */
   HwFilter *filter; /* owned */
-  guint64 start_id; /* the floor when it was created */
+  guint64 start_id; /* the ack floor when it was created */
   HwGroupOptions options;
   GVariant *definition; /* owned: `options` as an `a{sv}`, which has their strings */
 
-  guint64 floor;     /* no id up to here belongs into a tail */
-  guint64 next_id;   /* the first event that the group has not examined */
-  guint64 seen_id;   /* an earlier run has examined the events up to here */
-  guint64 n_unfound; /* jobs that waited in the tails then, and that the scan has yet to find */
+  guint n_commits;      /* of its definition, that are in progress */
+  gboolean is_creating; /* until that commit */
+  gboolean is_deleting; /* likewise */
+  gboolean is_deleted;  /* its jobs are being freed */
+  HwReplyFunc deleted;  /* nullable: is called after that */
+  gpointer deleted_data;
+
+  guint64 ack_floor;    /* no id up to here belongs into a backlog */
+  guint64 next_id;      /* the first event that the group has not examined */
+  guint64 seen_id;      /* an earlier run has examined the events up to here */
+  guint64 n_unscanned;  /* jobs that were in the backlogs then, and that the scan has yet to find */
+  HwJobQueue unscanned; /* has each HwJob whose event it has yet to find */
   gboolean is_scanning;
 
-  GHashTable *queues; /* owned: name → HwJobQueue (owned) */
-  GTree *ready;       /* owned: the queues that can start a job, in the order of service */
-  GTree *tails;       /* owned: first id of a tail → HwJobQueue */
-  GQueue idle;        /* HwJobQueue: without jobs, kept until the floor has passed its mark */
+  GHashTable *queues;  /* owned: name → HwJobQueue (owned) */
+  GTree *ready[2];     /* owned: the queues that can start a job, in the order of service */
+  GTree *backlogs;     /* owned: first id of a backlog → HwJobQueue */
+  GQueue idle;         /* HwJobQueue: without jobs, kept until the ack floor has passed them */
+  HwJobQueue *longest; /* borrowed, nullable: had the longest backlog at its last addition */
   guint64 last_turn;
   HwLogCache cache;
   gboolean has_used_cache; /* since the last tick */
 
-  GTree *logged;  /* owned: id → HwJob (owned) that needs its event in the log */
-  GTree *copies;  /* owned: id → HwJob (owned) that does not */
+  GTree *jobs;    /* owned: id → HwJob (owned) */
   GTree *waiting; /* owned: id → HwJob (borrowed) in that state, as for `failed` */
   GTree *failed;
   guint64 n_jobs[HW_N_JOB_STATES];
-  guint64 n_in_tails;
-  guint64 leased_bytes;
+  guint64 n_in_backlogs;
   guint32 last_token;
-  GHashTable *workers; /* owned: name → HwWorker (weak) */
-  GQueue takes;        /* HwJobTake: waiting for jobs */
-  GQueue filled;       /* HwJobTake: waiting for a commit, or for their turn to answer */
+  GHashTable *workers;      /* owned: name → HwWorker (weak) */
+  guint n_draining;         /* of these */
+  guint n_isolating;        /* of these hold a suspect job */
+  guint64 n_suspects;       /* that wait */
+  gint64 suspects_since_us; /* none of them has started since */
+  GQueue takes;             /* HwJobTake: waiting for jobs */
+  GQueue filled;            /* HwJobTake: waiting for a commit, or for their turn to answer */
+  GQueue requests;          /* of the struct in dead-letters.c (owned); the first is in progress */
+
+  guint64 leased_bytes;
+  guint64 text_bytes; /* of its reasons and the names of its queues */
+  HwCost charged;
+  gboolean is_over_budget; /* its backlogs may not grow */
+  char *obstacle;          /* owned, nullable: why the budget has kept a job from starting */
 
   guint64 n_done;
   guint64 n_lost;
   gboolean has_unknown_loss;
-  guint64 n_untold; /* losses that no worker has heard of */
-  gboolean has_untold_loss;
+  guint64 n_unreported; /* losses that no worker has heard of */
+  gboolean has_unreported_loss;
   guint64 n_unlogged; /* losses that the journal has not heard of */
   gboolean has_unlogged_loss;
   gint64 next_log_us;
 
   gboolean has_progress; /* a start has found its progress in the store */
+  guint64 upgrade_id;    /* the jobs from this id on may have records in format 3; 0: none has */
   gboolean is_dirty;
   GQueue dirty_queues;
-  GQueue dirty_jobs;
-  GPtrArray *deleted; /* owned: names of records */
+  GArray *dirty_jobs;  /* owned, of guint64: their ids */
+  GPtrArray *obsolete; /* owned: names of records */
 };
 
-/* The room for copies on a bus. */
+/* What `when-full=refuse` needs besides the unfinished events. */
 typedef struct
 {
-  GHashTable *owners; /* owned: HwPrincipal → its copies (owned) */
-  GTree *by_size;     /* owned: the same, the largest first */
-  guint64 bytes;
-} HwCopies;
-
-/* The backlogs of the principals of a bus that refuses when it is full. */
-typedef struct
-{
-  GHashTable *backlogs; /* owned: HwPrincipal (owned) → bytes; NULL on other buses */
-  guint64 total;
-  GHashTable *reserved; /* owned: the same for events on their way into the log */
+  GHashTable *reserved; /* owned: HwPrincipal (owned) → bytes on their way into the log */
   guint64 total_reserved;
-  guint64 next_id;     /* the first event that has not been counted */
-  GHashTable *counted; /* owned; NULL unless a count is under way: ids that it has begun with */
-  GQueue deferred;     /* HwBatch (owned): waiting for that count */
-  gsize deferred_weight;
+  GQueue deferred;  /* HwBatch (owned): waiting for the scan */
   HwBatch *resumed; /* borrowed, nullable: is being published after its wait */
-} HwQuota;
+} HwCapacity;
 
 struct _HwGroups
 {
   HwLog *log;         /* owned */
-  HwTasks *tasks;     /* borrowed */
-  HwMetrics *metrics; /* borrowed */
-  void (*publish) (HwBus *bus, HwBatch *batch, HwInstant now);
-  GPtrArray *list; /* owned: HwGroup (owned), sorted by name */
-  HwCopies copies;
-  HwQuota quota;
+  HwTasks *tasks;     /* borrowed, until `is_stopped` */
+  HwMetrics *metrics; /* borrowed, likewise */
+  const HwGroupsHost *host;
+  GPtrArray *list;    /* owned: HwGroup (owned), sorted by name */
+  GPtrArray *deleted; /* owned: HwGroup (owned) */
+  gboolean is_durable;
+  gboolean refuses; /* `when-full` */
+  gboolean is_closed;
+  gboolean is_stopped;
+  HwTask work; /* these two always have their `run` */
+  HwTask flush;
+
+  HwUnfinished unfinished;
+  /* The events of a queue without a group are jobs of the group to come. That has yet to examine
+   * those from this id on; G_MAXUINT64 on other buses. */
+  guint64 unclaimed_id;
+  gboolean counts_unclaimed; /* they are in `unfinished` */
+  gboolean is_scanning;
   HwLogReader scanner;
   guint64 scan_id; /* where `scanner` goes on */
-  HwTask work;
-  HwTask flush;
-  gboolean is_durable;
-  gboolean is_closed;
+
+  guint64 examined_id; /* the unfinished events below this id are held, and the others released */
+  guint64 n_held;
+  guint64 held_bytes;
+  guint64 leased_held_bytes; /* for each job in flight that is held */
+  HwRanking ranking;
+  GArray *released; /* owned, of HwIdRange: for the next flush */
+
+  HwCapacity capacity;
+  GChecksum *checksum; /* owned: for receipts */
+  guint64 reason_bytes;
+  HwCost charged; /* to the creator of the bus */
+
   guint64 n_flushes;
-  guint64 n_committed; /* of these */
+  guint64 n_answered;  /* of these */
+  guint64 n_committed; /* likewise */
+  guint64 slice_flush; /* has the last slice of work on many jobs */
 };
 
-/* --- groups.c -------------------------------------------------------------------------------- */
+/* Returns: (nullable): the value of the first node of @tree, (nullable). */
+static inline gpointer
+hw_tree_peek (GTree *tree)
+{
+  GTreeNode *node = tree != NULL ? g_tree_node_first (tree) : NULL;
 
-/* Has the scan, retention and waiting takes looked after soon. */
+  return node != NULL ? g_tree_node_value (node) : NULL;
+}
+
+static inline gboolean
+hw_job_has_lease (const HwJob *self)
+{
+  return self->state == HW_JOB_IN_FLIGHT || self->state == HW_JOB_ACKED_LATE;
+}
+
+/* The limit that held jobs and reasons each get a quarter of. */
+static inline guint64
+hw_groups_get_byte_limit (const HwGroups *self)
+{
+  return self->is_durable ? self->log->options.keep_bytes : self->log->options.ring_max_bytes;
+}
+
+/* Returns: the id below which retention has removed all events. */
+static inline guint64
+hw_groups_get_first_kept (const HwGroups *self)
+{
+  guint64 first_id = hw_log_get_first_id (self->log);
+
+  return first_id > 0 ? first_id : self->log->last_id + 1;
+}
+
+/* --- costs.c --------------------------------------------------------------------------------- */
+
+/* These two bring the charges up to date. */
+void hw_group_charge (HwGroup *self);
+void hw_groups_charge (HwGroups *self);
+/* Whether the owner of the group may add @cost. FALSE with QUOTA_EXCEEDED. */
+gboolean hw_group_afford (HwGroup *self, HwCost cost, HwPriority priority, GError **error);
+/* The same for the creator of the bus. */
+gboolean hw_groups_afford (HwGroups *self, HwCost cost, HwPriority priority, GError **error);
+
+/* What a group with @definition costs before it has jobs. */
+HwCost hw_measure_definition (GVariant *definition);
+HwCost hw_measure_backlog (guint64 n_jobs);
+/* @bytes: of names or reasons. */
+HwCost hw_group_measure_queues (const HwGroup *self, guint64 n, guint64 bytes);
+HwCost hw_group_measure_jobs (const HwGroup *self, guint64 n, guint64 bytes);
+/* For both, @bytes is that of the envelopes. */
+HwCost hw_group_measure_leases (const HwGroup *self, guint64 n, guint64 bytes);
+HwCost hw_measure_unfinished (guint64 n, guint64 bytes);
+
+/* --- changes.c ------------------------------------------------------------------------------- */
+
+/* Schedules the scan, retention and pending requests. */
 void hw_groups_wake (HwGroups *self);
-void hw_groups_insert (HwGroups *self, HwGroup *group);
-/* The first event that the groups need in the log. */
-guint64 hw_groups_get_first_needed (const HwGroups *self);
+/* Schedules a flush within @delay_us. */
+void hw_groups_schedule_flush (HwGroups *self, gint64 delay_us);
+/* Whether the disk has caught up with the last slice of work on many jobs. */
+gboolean hw_groups_may_slice (const HwGroups *self);
+/* Schedules the next slice, after the changes of this one have been committed. */
+void hw_groups_end_slice (HwGroups *self);
 
-/* --- group.c --------------------------------------------------------------------------------- */
+/* These note a change that the store needs. */
+void hw_group_touch (HwGroup *self);
+void hw_job_queue_touch (HwJobQueue *self);
+void hw_job_touch (HwJob *self);
+void hw_job_queue_delete_record (HwJobQueue *self);
+void hw_job_delete_record (HwJob *self);
+/* Both return (transfer full) the name of the record. */
+char *hw_job_queue_name_record (const HwJobQueue *self);
+char *hw_job_name_record (const HwJob *self);
 
-HwGroup *hw_group_new (HwGroups *groups, const char *name, const HwGroupOptions *options);
-/* Stops its timers and reads for good. */
-void hw_group_suspend (HwGroup *self);
-/* Precondition: it has no takes. */
-void hw_group_free (HwGroup *self);
-/* Examines the next event of the log. */
-void hw_group_feed (HwGroup *self, HwEvent *event);
-/* The scan has reached the end of the log. */
-void hw_group_end_scan (HwGroup *self);
-gboolean hw_group_is_unfinished (const HwGroup *self, const HwEvent *event);
-/* The first event that it needs in the log. */
-guint64 hw_group_get_first_needed (const HwGroup *self);
-/* Raises the floor, and frees the queues below it. */
-void hw_group_compact (HwGroup *self);
+/* A group has begun or ceased to need an event. */
+void hw_groups_ref_event (HwGroups *self, const HwEvent *event);
+void hw_groups_unref_event (HwGroups *self, guint64 id);
+/* No group needs these events, which retention has passed. */
+void hw_groups_release_range (HwGroups *self, HwIdRange range);
+
 void hw_group_count_done (HwGroup *self);
 void hw_group_count_lost (HwGroup *self, guint64 n);
 void hw_group_count_unknown_loss (HwGroup *self);
-void hw_group_log_losses (HwGroup *self, HwInstant now);
+/* Tells the journal of losses and of the `obstacle`, at most once a minute. */
+void hw_group_log_trouble (HwGroup *self, HwInstant now);
 
 /* --- queue.c --------------------------------------------------------------------------------- */
 
-/* Trees keyed by a pointer to an id. */
-GTree *hw_id_tree_new (void);
-/* Returns: (nullable): the value of the first node. */
-gpointer hw_tree_peek (GTree *tree);
-
 int hw_job_queue_compare (gconstpointer a, gconstpointer b);
-/* Returns: (nullable): the queue that @event belongs to, if it exists. */
-HwJobQueue *hw_job_queue_find (const HwGroup *group, const HwEvent *event);
 HwJobQueue *hw_job_queue_choose (HwGroup *group, const HwEvent *event);
 HwJobQueue *hw_job_queue_ensure (HwGroup *group, const char *name);
-void hw_job_queue_free (gpointer data);
+/* Precondition: it is idle. Also deletes its record. */
+void hw_job_queue_remove (HwJobQueue *self);
 void hw_job_queue_push (HwJobQueue *self, const HwEvent *event);
+/* The caller takes over the reference to the event. */
 void hw_job_queue_pop (HwJobQueue *self);
-/* A change of the counters or of `turn` lies between these two. */
+/* Drops the first job of the backlog. @is_lost: counts it as lost. */
+void hw_job_queue_drop (HwJobQueue *self, gboolean is_lost);
+/* A change of the counters, of `waiting` or of `turn` lies between these two. */
 void hw_job_queue_unschedule (HwJobQueue *self);
 void hw_job_queue_schedule (HwJobQueue *self);
 
-/* Finds the event of the first job in the tail. Returns: (transfer none) (nullable): NULL with
- * @is_lost if the job turned out to be lost and is gone; otherwise NULL until the disk answers. */
-HwEvent *hw_job_queue_load (HwJobQueue *self, gboolean *is_lost);
-
 /* --- job.c ----------------------------------------------------------------------------------- */
 
-/* The job waits. @event: (nullable). */
-HwJob *hw_job_new (HwJobQueue *queue, guint64 id, HwEvent *event);
-void hw_job_free (HwJob *self);
-/* Returns: (nullable). */
-HwJob *hw_job_find (const HwGroup *group, guint64 id);
+/* Makes a waiting job of the first entry in the backlog of @queue. */
+HwJob *hw_job_new (HwJobQueue *queue);
+/* Adds a stored job. @stored: has what its record has, but no reason. */
+HwJob *hw_job_load (HwGroup *group, HwJob stored, const char *reason);
+/* The event of a loaded job has been found. */
+void hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event);
 /* Also schedules the end of a lease or pause, from `lease_ms` or `time_ms`. */
 void hw_job_set_state (HwJob *self, HwJobState state);
-void hw_job_set_event (HwJob *self, HwEvent *event);
-void hw_job_make_copy (HwJob *self);
+void hw_job_hold (HwJob *self);
 /* @worker: (nullable). */
 void hw_job_set_worker (HwJob *self, HwWorker *worker);
 /* These end a lease, and may free the job. */
 void hw_job_release (HwJob *self);
 void hw_job_fail (HwJob *self, const HwNackOptions *options);
-/* These free the job. */
+/* These free the job. The first counts nothing. */
+void hw_job_remove (HwJob *self);
 void hw_job_finish (HwJob *self);
 void hw_job_lose (HwJob *self);
 
-static inline gboolean
-hw_job_has_lease (const HwJob *self)
-{
-  return self->state == HW_JOB_IN_FLIGHT || self->state == HW_JOB_OVERTAKEN;
-}
+HwRankingPath hw_job_queue_get_path (const HwJobQueue *self, const HwPrincipal *principal);
+/* Returns: (transfer none) (nullable): NULL if @is_lost, (out), or until the disk answers. */
+HwEvent *hw_group_load_event (HwGroup *self, guint64 id, guint n_queues, gboolean *is_lost);
 
 /* @name: (nullable). Returns: (transfer full). */
 HwWorker *hw_worker_get (HwGroup *group, const char *name);
 void hw_worker_unref (HwWorker *self);
+void hw_worker_set_draining (HwWorker *self, gboolean is_draining);
 
-/* --- settle.c -------------------------------------------------------------------------------- */
+/* --- receipt.c ------------------------------------------------------------------------------- */
 
 void hw_job_write_receipt (const HwJob *self, char receipt[HW_RECEIPT_SIZE]);
+/* FALSE with INVALID_OPTION if one of @receipts is malformed. */
+gboolean hw_receipts_check (const char *const *receipts, GError **error);
+/* @holds_lease: (out): @receipt is that of the attempt in flight. Returns: (nullable). */
+HwJob *hw_receipt_find_job (const HwGroup *group, const char *receipt, gboolean *holds_lease);
 /* Returns: (nullable): the job whose lease @receipt holds. */
-HwJob *hw_job_find_leased (const HwGroup *group, const char *receipt);
+HwJob *hw_receipt_find_lease (const HwGroup *group, const char *receipt);
+
+/* --- group.c --------------------------------------------------------------------------------- */
+
+/* The group is not in the list yet. */
+HwGroup *hw_group_new (HwGroups *groups, const char *name, const HwGroupOptions *options);
+void hw_group_insert (HwGroup *self);
+/* Takes over the set @changed of @options. */
+void hw_group_set_options (HwGroup *self, const HwGroupOptions *options, guint64 changed);
+/* Frees about @n jobs, without counting them. Returns: TRUE if none is left. */
+gboolean hw_group_empty (HwGroup *self, guint n);
+/* Precondition: it is empty and in no list, and has no takes or requests. */
+void hw_group_free (HwGroup *self);
+/* Lets the group examine the log from @id on, as far as it needs to. */
+void hw_group_seek (HwGroup *self, guint64 id);
+/* Examines the next event of the log. */
+void hw_group_feed (HwGroup *self, HwEvent *event);
+/* The scan has reached the end of the log. */
+void hw_group_end_scan (HwGroup *self);
+/* Raises the ack floor, and frees some of the queues below it. TRUE: more are left. */
+gboolean hw_group_compact (HwGroup *self);
+
+/* --- scan.c ---------------------------------------------------------------------------------- */
+
+/* Returns: the first event that some group, or the group to come, has yet to examine. */
+guint64 hw_groups_get_scan_start (const HwGroups *self);
+/* Passes @event to those who wait for it. They have come as far as @from_id, and the log has no
+ * event in between. */
+void hw_groups_feed (HwGroups *self, HwEvent *event, guint64 from_id);
+/* One pass over the log serves all who are behind. Returns: TRUE if it needs another turn. */
+gboolean hw_groups_scan (HwGroups *self);
 
 /* --- take.c ---------------------------------------------------------------------------------- */
 
@@ -265,45 +390,49 @@ HwJob *hw_job_find_leased (const HwGroup *group, const char *receipt);
 void hw_group_dispatch (HwGroup *self);
 void hw_group_end_takes (HwGroup *self, const GError *error);
 
+/* --- dead-letters.c -------------------------------------------------------------------------- */
+
+void hw_group_run_requests (HwGroup *self);
+void hw_group_end_requests (HwGroup *self, const GError *error);
+
 /* --- retention.c ----------------------------------------------------------------------------- */
 
-void hw_copies_init (HwCopies *self);
-void hw_copies_clear (HwCopies *self);
-void hw_copies_charge (HwCopies *self, HwJob *job);
-void hw_copies_refund (HwCopies *self, HwJob *job);
-/* Loses copies until they fit into their room. */
-void hw_groups_fit_copies (HwGroups *self);
-/* Copies or loses the jobs with ids below @first_id. TRUE if the work of one turn was not enough.
- */
-gboolean hw_group_evacuate (HwGroup *self, guint64 first_id);
+/* Holds or loses the jobs below @first_id. TRUE if the work of one turn was not enough. */
+gboolean hw_groups_examine (HwGroups *self, guint64 first_id);
+/* Has all events examined again. */
+void hw_groups_reexamine (HwGroups *self);
 
-/* --- quota.c --------------------------------------------------------------------------------- */
+/* --- capacity.c ------------------------------------------------------------------------------ */
 
-void hw_quota_init (HwQuota *self);
-void hw_quota_clear (HwQuota *self);
-/* Begins to count the backlogs anew, if the bus has a quota. */
-void hw_quota_recount (HwGroups *groups);
-void hw_quota_feed (HwGroups *groups, const HwEvent *event);
-/* A group has finished with @event. */
-void hw_quota_refund (HwGroups *groups, const HwEvent *event);
-/* Publishes some of the deferred batches unless a count is under way. TRUE: call again. */
-gboolean hw_quota_resume (HwGroups *groups, HwInstant now);
+/* Starts or stops counting for the group to come, as the list of groups and `refuses` require. */
+void hw_capacity_review (HwGroups *groups);
+/* Publishes some of the deferred batches unless a scan is in progress. TRUE: call again. */
+gboolean hw_capacity_resume (HwGroups *groups, HwInstant now);
 /* Refuses the batches that were deferred before @until_us. */
-void hw_quota_refuse (HwQuota *self, gint64 until_us, const GError *error);
+void hw_capacity_refuse (HwGroups *groups, gint64 until_us, const GError *error);
 
 /* --- records.c ------------------------------------------------------------------------------- */
 
-/* These note a change that the store needs. */
-void hw_group_touch (HwGroup *self);
-void hw_job_queue_touch (HwJobQueue *self);
-void hw_job_touch (HwJob *self);
-void hw_job_queue_unsave (HwJobQueue *self);
-void hw_job_unsave (HwJob *self);
-void hw_group_touch_all (HwGroup *self);
-
-void hw_group_save_definition (HwGroup *self);
-void hw_group_delete_records (HwGroup *self);
-/* Passes all changes to the store, and lets it delete the events that no job needs. */
+/* These only prepare the next commit. */
+void hw_group_put_definition (HwGroup *self);
+void hw_group_delete_definition (HwGroup *self);
+void hw_group_put_deletions (HwGroup *self);
+/* Lets the next start tell what a group in memory has lost. */
+void hw_group_put_stop (HwGroup *self);
+/* Passes all changes to the store, and lets it delete the events that no job needs. Returns:
+ * whether there were any. */
+gboolean hw_groups_put_changes (HwGroups *self);
+/* The same with a commit. */
 void hw_groups_flush (HwGroups *self);
+void hw_group_touch_all (HwGroup *self);
+/* Has a slice of the records of format 3 written again. */
+void hw_group_upgrade (HwGroup *self);
+
+/* --- lifecycle.c ----------------------------------------------------------------------------- */
+
+/* Moves the group to `deleted`, and ends its takes and requests with @error. */
+void hw_group_retire (HwGroup *self, const GError *error);
+/* Frees a slice of the deleted groups. */
+void hw_groups_collect (HwGroups *self);
 
 G_END_DECLS

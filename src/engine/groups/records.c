@@ -1,45 +1,48 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "base/random.h"
 #include "engine/groups/private.h"
 #include "engine/log/store.h"
 
 #include <string.h>
 
-/* The stored form of a group. The definition is kept with the bus, and the rest with its events:
+/* The stored form of a group. The first two are kept with the bus, and the rest with its events:
  *
  *   NAME             the definition, as the text of a GVariant
- *   NAME head        floor, counters and epoch
- *   NAME job ID      numbers, queue, reason and, if the log may not have it, the event
- *   NAME queue KEY   the mark
+ *   NAME stop        the head of a group in memory at a clean stop, with all jobs in its backlogs
+ *   NAME head        ack floor, counters and epoch
+ *   NAME job ID      numbers and reason
+ *   NAME queue KEY   the last dispatched id
  *
- * Changes are collected for FLUSH_US, so a job that is done by then never reaches the disk. */
+ * In format 3, a job has one more number, then its queue, its escaped reason and often its event.
+ */
 
-#define FLUSH_US 20000
-
-/* The options, the account, the nonce and the first floor. Format 3 has the values of its seven
- * options in place of the dictionary. */
-#define DEFINITION_TYPE   "(a{sv}uut)"
+/* The options, the account, the nonce, the first ack floor, the owner and the key. Format 3 has the
+ * values of its seven options in place of the dictionary, and lacks the last two. */
+#define DEFINITION_TYPE   "(a{sv}uutms(tt))"
 #define DEFINITION_TYPE_3 "(asasssbuuuut)"
+
+/* Upgrading records moves events of up to this size in one commit. */
+#define UPGRADE_BYTES ((gsize) 1024 * 1024)
 
 enum
 {
-  HEAD_FLOOR,
+  HEAD_ACK_FLOOR,
   HEAD_SEEN_ID,
-  HEAD_IN_TAILS,
+  HEAD_IN_BACKLOGS,
   HEAD_DONE,
   HEAD_LOST,
   HEAD_UNKNOWN_LOSS,
-  HEAD_UNTOLD,
-  HEAD_UNTOLD_LOSS,
+  HEAD_UNREPORTED,
+  HEAD_UNREPORTED_LOSS,
   N_HEAD_NUMBERS
 };
 
 enum
 {
   JOB_STATE,
-  JOB_IS_COPY,
-  JOB_IS_SOLO,
+  JOB_FLAGS,
   JOB_ATTEMPTS,
   JOB_TOKEN,
   JOB_LEASE_MS,
@@ -47,96 +50,12 @@ enum
   N_JOB_NUMBERS
 };
 
-/* --- Noting changes -------------------------------------------------------------------------- */
-
-static void
-on_flush (gpointer self, HwInstant now)
+enum
 {
-  hw_groups_flush (self);
-}
-
-void
-hw_group_touch (HwGroup *self)
-{
-  HwGroups *groups = self->groups;
-
-  self->is_dirty = TRUE;
-  if (!hw_timer_is_set (&groups->flush.timer) && !groups->is_closed)
-    hw_tasks_add (groups->tasks, &groups->flush, groups->tasks->now.monotonic_us + FLUSH_US,
-                  on_flush, groups);
-}
-
-static void
-touch (HwGroup *group, GQueue *list, GList *link, gpointer data)
-{
-  if (link->data == NULL)
-    {
-      link->data = data;
-      g_queue_push_tail_link (list, link);
-    }
-  hw_group_touch (group);
-}
-
-void
-hw_job_queue_touch (HwJobQueue *self)
-{
-  touch (self->group, &self->group->dirty_queues, &self->dirty_link, self);
-}
-
-void
-hw_job_touch (HwJob *self)
-{
-  touch (self->queue->group, &self->queue->group->dirty_jobs, &self->dirty_link, self);
-}
-
-static char *
-name_queue (const HwJobQueue *queue)
-{
-  return g_strconcat (queue->group->name, " queue ", queue->name, NULL);
-}
-
-static char *
-name_job (const HwJob *job)
-{
-  return g_strdup_printf ("%s job %" G_GUINT64_FORMAT, job->queue->group->name, job->id);
-}
-
-void
-hw_job_queue_unsave (HwJobQueue *self)
-{
-  if (self->is_saved)
-    g_ptr_array_add (self->group->deleted, name_queue (self));
-}
-
-void
-hw_job_unsave (HwJob *self)
-{
-  if (self->is_saved)
-    g_ptr_array_add (self->queue->group->deleted, name_job (self));
-  hw_group_touch (self->queue->group);
-}
-
-static void
-for_each (HwGroup *self, void (*for_queue) (HwJobQueue *queue), void (*for_job) (HwJob *job))
-{
-  GTree *trees[] = { self->logged, self->copies };
-  GHashTableIter iter;
-  gpointer queue;
-
-  g_hash_table_iter_init (&iter, self->queues);
-  while (g_hash_table_iter_next (&iter, NULL, &queue))
-    for_queue (queue);
-  for (guint i = 0; i < G_N_ELEMENTS (trees); i++)
-    for (GTreeNode *at = g_tree_node_first (trees[i]); at != NULL; at = g_tree_node_next (at))
-      for_job (g_tree_node_value (at));
-}
-
-void
-hw_group_touch_all (HwGroup *self)
-{
-  for_each (self, hw_job_queue_touch, hw_job_touch);
-  hw_group_touch (self);
-}
+  FLAG_HELD = 1 << 0,
+  FLAG_SUSPECT = 1 << 1,
+  FLAG_OLD_RECEIPT = 1 << 2,
+};
 
 /* --- Saving ---------------------------------------------------------------------------------- */
 
@@ -151,44 +70,38 @@ print_numbers (const guint64 *numbers, guint n)
 }
 
 static char *
-print_head (const HwGroup *self)
+print_head (const HwGroup *self, guint64 n_in_backlogs)
 {
   const guint64 numbers[N_HEAD_NUMBERS] = {
-    [HEAD_FLOOR] = self->floor,
+    [HEAD_ACK_FLOOR] = self->ack_floor,
     [HEAD_SEEN_ID] = self->seen_id,
-    [HEAD_IN_TAILS] = self->n_in_tails + self->n_unfound,
+    [HEAD_IN_BACKLOGS] = n_in_backlogs + self->n_unscanned,
     [HEAD_DONE] = self->n_done,
     [HEAD_LOST] = self->n_lost,
     [HEAD_UNKNOWN_LOSS] = (guint64) self->has_unknown_loss,
-    [HEAD_UNTOLD] = self->n_untold,
-    [HEAD_UNTOLD_LOSS] = (guint64) self->has_untold_loss,
+    [HEAD_UNREPORTED] = self->n_unreported,
+    [HEAD_UNREPORTED_LOSS] = (guint64) self->has_unreported_loss,
   };
   GString *text = print_numbers (numbers, N_HEAD_NUMBERS);
 
   return g_string_free (g_string_append (text, self->groups->log->epoch), FALSE);
 }
 
-/* A dead letter has its event too, so that it can be listed before the scan has ended. */
 static char *
 print_job (const HwJob *job)
 {
   const guint64 numbers[N_JOB_NUMBERS] = {
     [JOB_STATE] = job->state,
-    [JOB_IS_COPY] = (guint64) job->is_copy,
-    [JOB_IS_SOLO] = (guint64) job->is_solo,
+    [JOB_FLAGS] = (job->is_held ? FLAG_HELD : 0) | (job->is_suspect ? FLAG_SUSPECT : 0) |
+                  (job->has_old_receipt ? FLAG_OLD_RECEIPT : 0),
     [JOB_ATTEMPTS] = job->attempts,
-    [JOB_TOKEN] = job->token,
-    [JOB_LEASE_MS] = job->lease_ms,
+    [JOB_TOKEN] = hw_job_has_lease (job) ? job->token : 0,
+    [JOB_LEASE_MS] = hw_job_has_lease (job) ? job->lease_ms : 0,
     [JOB_TIME_MS] = (guint64) job->time_ms,
   };
   GString *text = print_numbers (numbers, N_JOB_NUMBERS);
-  g_autofree char *reason = g_strescape (job->reason != NULL ? job->reason : "", NULL);
-  g_autofree char *event = NULL;
 
-  if (job->event != NULL && (job->is_copy || job->state == HW_JOB_FAILED))
-    event = hw_event_to_record (job->event, job->id);
-  g_string_append_printf (text, "%s\n%s\n%s", job->queue->name, reason, event != NULL ? event : "");
-  return g_string_free (text, FALSE);
+  return g_string_free (g_string_append (text, job->reason != NULL ? job->reason : ""), FALSE);
 }
 
 /* @name, @text: (transfer full). */
@@ -200,100 +113,26 @@ put_named (HwRecordFunc put, gpointer user_data, char *name, char *text)
 }
 
 static void
-save_deletions (HwGroup *self, HwRecordFunc put, gpointer user_data)
+save_queue (HwJobQueue *queue, HwRecordFunc put, gpointer user_data)
 {
-  for (guint i = 0; i < self->deleted->len; i++)
-    put (g_ptr_array_index (self->deleted, i), NULL, user_data);
-  g_ptr_array_set_size (self->deleted, 0);
+  put_named (put, user_data, hw_job_queue_name_record (queue),
+             g_strdup_printf ("%" G_GUINT64_FORMAT, queue->dispatched_id));
+  queue->is_saved = TRUE;
 }
 
 static void
-save_changes (HwGroup *self, HwRecordFunc put, gpointer user_data)
+save_job (HwJob *job, HwRecordFunc put, gpointer user_data)
 {
-  GList *link;
-
-  while ((link = g_queue_pop_head_link (&self->dirty_queues)) != NULL)
-    {
-      HwJobQueue *queue = g_steal_pointer (&link->data);
-
-      put_named (put, user_data, name_queue (queue),
-                 g_strdup_printf ("%" G_GUINT64_FORMAT, queue->mark));
-      queue->is_saved = TRUE;
-    }
-  while ((link = g_queue_pop_head_link (&self->dirty_jobs)) != NULL)
-    {
-      HwJob *job = g_steal_pointer (&link->data);
-
-      put_named (put, user_data, name_job (job), print_job (job));
-      job->is_saved = TRUE;
-    }
-  put_named (put, user_data, g_strconcat (self->name, " head", NULL), print_head (self));
+  put_named (put, user_data, hw_job_name_record (job), print_job (job));
+  job->is_saved = TRUE;
 }
 
 static void
-put_progress (const char *name, char *text, gpointer user_data)
+save_head (HwGroup *self, HwRecordFunc put, gpointer user_data)
 {
-  const HwGroups *groups = user_data;
-
-  if (groups->is_durable)
-    hw_store_put_record (groups->log->store, groups->log, HW_RECORD_OF_LOG, name, text);
-  else
-    g_free (text);
-}
-
-/* A commit that takes of ordered groups wait for. */
-typedef struct
-{
-  HwGroups *groups; /* owned */
-  guint64 flush;
-} Commit;
-
-/* After an error the takes time out, and their workers ask again. */
-static void
-on_committed (const GError *error, gpointer user_data)
-{
-  g_autofree Commit *commit = user_data;
-
-  if (error == NULL)
-    commit->groups->n_committed = commit->flush;
-  hw_groups_wake (commit->groups);
-  hw_groups_unref (commit->groups);
-}
-
-void
-hw_groups_flush (HwGroups *self)
-{
-  HwLog *log = self->log;
-  guint64 hold_id = log->hold_id;
-  gboolean has_changes = FALSE;
-  Commit *commit = NULL;
-
-  for (guint i = 0; i < self->list->len; i++)
-    {
-      HwGroup *group = g_ptr_array_index (self->list, i);
-
-      if (group->options.is_ordered && group->filled.length > 0 && self->is_durable &&
-          commit == NULL)
-        commit =
-          g_memdup2 (&(Commit){ g_rc_box_acquire (self), self->n_flushes + 1 }, sizeof *commit);
-      if (!group->is_dirty)
-        continue;
-      hw_group_compact (group);
-      group->seen_id = MAX (group->seen_id, group->next_id - 1);
-      /* A bus in memory keeps its changes, in case it is moving to the disk. */
-      if (self->is_durable)
-        {
-          save_deletions (group, put_progress, self);
-          save_changes (group, put_progress, self);
-        }
-      group->is_dirty = FALSE;
-      has_changes = TRUE;
-    }
-  hw_tasks_cancel (self->tasks, &self->flush);
-  self->n_flushes++;
-  log->hold_id = hw_groups_get_first_needed (self);
-  if (self->is_durable && (has_changes || commit != NULL || log->hold_id > hold_id))
-    hw_store_commit (log->store, log, commit != NULL ? on_committed : NULL, commit);
+  self->seen_id = MAX (self->seen_id, self->next_id - 1);
+  put_named (put, user_data, g_strconcat (self->name, " head", NULL),
+             self->is_deleted ? NULL : print_head (self, self->n_in_backlogs));
 }
 
 void
@@ -301,45 +140,241 @@ hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data)
 {
   for (guint i = 0; i < self->list->len; i++)
     {
-      hw_group_touch_all (g_ptr_array_index (self->list, i));
-      save_changes (g_ptr_array_index (self->list, i), put, user_data);
+      HwGroup *group = self->list->pdata[i];
+      GHashTableIter iter;
+      gpointer queue;
+
+      g_hash_table_iter_init (&iter, group->queues);
+      while (g_hash_table_iter_next (&iter, NULL, &queue))
+        save_queue (queue, put, user_data);
+      for (GTreeNode *at = g_tree_node_first (group->jobs); at != NULL; at = g_tree_node_next (at))
+        save_job (g_tree_node_value (at), put, user_data);
+      save_head (group, put, user_data);
+      group->next_log_us = 0;
+      hw_group_log_trouble (group, self->tasks->now);
     }
 }
 
-/* @text: (transfer full) (nullable). The progress goes into the same commit. */
+void
+hw_group_touch_all (HwGroup *self)
+{
+  GHashTableIter iter;
+  gpointer queue;
+
+  g_hash_table_iter_init (&iter, self->queues);
+  while (g_hash_table_iter_next (&iter, NULL, &queue))
+    hw_job_queue_touch (queue);
+  for (GTreeNode *at = g_tree_node_first (self->jobs); at != NULL; at = g_tree_node_next (at))
+    hw_job_touch (g_tree_node_value (at));
+  hw_group_touch (self);
+}
+
 static void
-put_definition (HwGroup *self, char *text)
+put_progress (const char *name, char *text, gpointer user_data)
+{
+  const HwGroups *groups = user_data;
+
+  if (groups->is_durable && !groups->is_closed)
+    hw_store_put_record (groups->log->store, groups->log, HW_RECORD_OF_LOG, name, text);
+  else
+    g_free (text);
+}
+
+void
+hw_group_put_deletions (HwGroup *self)
+{
+  for (guint i = 0; i < self->obsolete->len; i++)
+    put_progress (self->obsolete->pdata[i], NULL, self->groups);
+  g_ptr_array_set_size (self->obsolete, 0);
+  if (self->is_deleted)
+    save_head (self, put_progress, self->groups);
+}
+
+static void
+put_changes (HwGroup *self)
 {
   HwLog *log = self->groups->log;
+  GList *link;
 
-  if (log->store == NULL)
+  hw_group_put_deletions (self);
+  while ((link = g_queue_pop_head_link (&self->dirty_queues)) != NULL)
+    save_queue (g_steal_pointer (&link->data), put_progress, self->groups);
+  for (guint i = 0; i < self->dirty_jobs->len; i++)
     {
-      g_free (text);
+      HwJob *job = g_tree_lookup (self->jobs, &g_array_index (self->dirty_jobs, guint64, i));
+
+      if (job == NULL)
+        continue;
+      job->is_dirty = FALSE;
+      save_job (job, put_progress, self->groups);
+      /* The record that this one replaces may have had the only copy of the event. */
+      if (g_tree_lookup (log->held, &job->id) != NULL)
+        hw_store_put_held (log->store, log, job->id);
+    }
+  g_array_set_size (self->dirty_jobs, 0);
+  save_head (self, put_progress, self->groups);
+}
+
+/* Returns: whether the store has got any. It deletes whole rows below `hold_id` by itself. */
+static gboolean
+put_releases (HwGroups *self)
+{
+  HwLog *log = self->log;
+  guint n = self->is_durable && log->hold_id < self->examined_id ? self->released->len : 0;
+
+  for (guint i = 0; i < n; i++)
+    {
+      HwIdRange range = g_array_index (self->released, HwIdRange, i);
+
+      if (range.first_id < log->hold_id)
+        range = (HwIdRange){ 1, MAX (range.last_id, log->hold_id - 1) };
+      hw_store_release (log->store, log, range);
+    }
+  g_array_set_size (self->released, 0);
+  return n > 0;
+}
+
+gboolean
+hw_groups_put_changes (HwGroups *self)
+{
+  HwLog *log = self->log;
+  guint64 former_id = log->hold_id;
+  guint64 first_kept = hw_groups_get_first_kept (self);
+  gboolean has_changes = FALSE;
+
+  log->hold_id = MIN (self->unclaimed_id, hw_unfinished_next (&self->unfinished, 1).id);
+  for (guint i = 0; i < self->list->len; i++)
+    {
+      HwGroup *group = self->list->pdata[i];
+
+      /* After a crash, a hole beyond the stored `seen_id` would count as a loss. */
+      if (group->is_dirty || group->seen_id + 1 < MIN (first_kept, group->next_id))
+        {
+          group->is_dirty = FALSE;
+          if (hw_group_compact (group))
+            hw_group_touch (group);
+          /* A bus in memory keeps its deletions, in case it is moving to the disk. */
+          if (self->is_durable)
+            put_changes (group);
+          group->seen_id = MAX (group->seen_id, group->next_id - 1);
+          has_changes = TRUE;
+        }
+      log->hold_id = MIN (log->hold_id, MIN (group->seen_id + 1, group->next_id));
+      hw_group_charge (group);
+    }
+  hw_groups_charge (self);
+  log->examined_id = self->examined_id;
+  return put_releases (self) || has_changes || (log->hold_id > former_id && former_id < first_kept);
+}
+
+typedef struct
+{
+  HwGroups *groups; /* owned */
+  guint64 flush;
+} Commit;
+
+/* After an error the takes of ordered groups time out, and their workers ask again. */
+static void
+on_committed (const GError *error, gpointer user_data)
+{
+  g_autofree Commit *commit = user_data;
+  HwGroups *groups = commit->groups;
+
+  groups->n_answered = MAX (groups->n_answered, commit->flush);
+  if (error == NULL)
+    groups->n_committed = commit->flush;
+  hw_groups_wake (groups);
+  hw_groups_unref (groups);
+}
+
+static gboolean
+is_awaited (const HwGroups *self)
+{
+  for (guint i = 0; i < self->list->len; i++)
+    {
+      const HwGroup *group = self->list->pdata[i];
+
+      if (group->options.is_ordered && group->filled.length > 0)
+        return TRUE;
+    }
+  return self->slice_flush == self->n_flushes;
+}
+
+void
+hw_groups_flush (HwGroups *self)
+{
+  HwLog *log = self->log;
+  gboolean has_changes = hw_groups_put_changes (self);
+  Commit commit = { self, ++self->n_flushes };
+
+  if (!is_awaited (self))
+    {
+      if (has_changes && self->is_durable && !self->is_closed)
+        hw_store_commit (log->store, log, NULL, NULL);
       return;
     }
-  hw_store_put_record (log->store, log, HW_RECORD_OF_BUS, self->name, text);
-  if (text != NULL)
-    hw_groups_flush (self->groups);
-  hw_store_commit (log->store, log, NULL, NULL);
+  g_rc_box_acquire (self);
+  if (self->is_durable && !self->is_closed)
+    hw_store_commit (log->store, log, on_committed, g_memdup2 (&commit, sizeof commit));
+  else
+    on_committed (NULL, g_memdup2 (&commit, sizeof commit));
 }
 
 void
-hw_group_save_definition (HwGroup *self)
+hw_group_upgrade (HwGroup *self)
+{
+  gsize bytes = 0;
+  HwJob *job;
+
+  if (self->upgrade_id == 0 || !hw_groups_may_slice (self->groups))
+    return;
+  for (guint i = 0; i < HW_SLICE_JOBS && bytes < UPGRADE_BYTES && self->upgrade_id > 0; i++)
+    {
+      job = hw_id_tree_next (self->jobs, self->upgrade_id);
+      self->upgrade_id = job != NULL ? job->id + 1 : 0;
+      if (job == NULL)
+        break;
+      bytes += job->size;
+      hw_job_touch (job);
+    }
+  hw_groups_end_slice (self->groups);
+}
+
+/* @suffix: follows the name of the group. @text: (transfer full) (nullable). */
+static void
+put_with_bus (HwGroup *self, const char *suffix, char *text)
+{
+  HwLog *log = self->groups->log;
+  g_autofree char *name = g_strconcat (self->name, suffix, NULL);
+
+  if (log->store != NULL)
+    hw_store_put_record (log->store, log, HW_RECORD_OF_BUS, name, text);
+  else
+    g_free (text);
+}
+
+void
+hw_group_put_definition (HwGroup *self)
 {
   g_autoptr (GVariant) value = g_variant_ref_sink (
-    g_variant_new ("(@a{sv}uut)", self->definition, self->account, self->nonce, self->start_id));
+    g_variant_new ("(@a{sv}uutms(tt))", self->definition, self->owner.account, self->nonce,
+                   self->start_id, self->owner.name, self->key[0], self->key[1]));
 
-  hw_group_touch (self);
-  put_definition (self, g_variant_print (value, FALSE));
+  put_with_bus (self, "", g_variant_print (value, FALSE));
 }
 
 void
-hw_group_delete_records (HwGroup *self)
+hw_group_delete_definition (HwGroup *self)
 {
-  for_each (self, hw_job_queue_unsave, hw_job_unsave);
-  g_ptr_array_add (self->deleted, g_strconcat (self->name, " head", NULL));
-  save_deletions (self, put_progress, self->groups);
-  put_definition (self, NULL);
+  put_with_bus (self, "", NULL);
+}
+
+void
+hw_group_put_stop (HwGroup *self)
+{
+  guint64 n_jobs = (guint64) g_tree_nnodes (self->jobs) - self->n_jobs[HW_JOB_ACKED_LATE];
+
+  put_with_bus (self, " stop", print_head (self, self->n_in_backlogs + n_jobs));
 }
 
 /* --- Loading --------------------------------------------------------------------------------- */
@@ -357,16 +392,18 @@ parse_numbers (const char *line, guint64 *numbers, guint n)
   return TRUE;
 }
 
-/* Returns: (transfer full) (nullable): a DEFINITION_TYPE. */
+/* @is_old: (out): it was in format 3. Returns: (transfer full) (nullable): a DEFINITION_TYPE. */
 static GVariant *
-parse_definition (const char *text)
+parse_definition (const char *text, gboolean *is_old)
 {
   static const char *const keys[] = { "topics",  "types",    "from",    "by",
                                       "ordered", "attempts", "retry-ms" };
   g_autoptr (GVariant) old =
                g_variant_parse (G_VARIANT_TYPE (DEFINITION_TYPE_3), text, NULL, NULL, NULL);
   GVariantBuilder converted;
+  guint64 key[2];
 
+  *is_old = old != NULL;
   if (old == NULL)
     return g_variant_parse (G_VARIANT_TYPE (DEFINITION_TYPE), text, NULL, NULL, NULL);
   g_variant_builder_init (&converted, G_VARIANT_TYPE (DEFINITION_TYPE));
@@ -382,13 +419,18 @@ parse_definition (const char *text)
       else
         g_variant_builder_add_value (&converted, value);
     }
+  hw_random_fill (key, sizeof key);
+  g_variant_builder_add (&converted, "ms", NULL);
+  g_variant_builder_add (&converted, "(tt)", key[0], key[1]);
   return g_variant_ref_sink (g_variant_builder_end (&converted));
 }
 
 static gboolean
 load_definition (HwGroups *groups, const char *name, const char *text)
 {
-  g_autoptr (GVariant) value = parse_definition (text);
+  gboolean is_old;
+  g_autofree char *owner = NULL;
+  g_autoptr (GVariant) value = parse_definition (text, &is_old);
   g_autoptr (GVariant) dict = value != NULL ? g_variant_get_child_value (value, 0) : NULL;
   HwGroupOptions options = { 0 };
   HwGroup *group = NULL;
@@ -400,14 +442,18 @@ load_definition (HwGroups *groups, const char *name, const char *text)
   hw_fields_clear (hw_group_option_fields, &options);
   if (group == NULL)
     return FALSE;
-  g_variant_get (value, DEFINITION_TYPE, NULL, &group->account, &group->nonce, &group->start_id);
-  group->start_id = group->floor = MIN (group->start_id, groups->log->last_id);
-  hw_groups_insert (groups, group);
+  g_variant_get (value, DEFINITION_TYPE, NULL, &group->owner.account, &group->nonce,
+                 &group->start_id, &owner, &group->key[0], &group->key[1]);
+  group->owner.name = owner != NULL ? g_ref_string_new_intern (owner) : NULL;
+  group->start_id = group->ack_floor = MIN (group->start_id, groups->log->last_id);
+  hw_group_insert (group);
+  if (is_old)
+    hw_group_put_definition (group);
   return TRUE;
 }
 
 static gboolean
-load_head (HwGroup *self, const char *text)
+load_head (HwGroup *self, const char *text, gboolean is_stop)
 {
   g_auto (GStrv) lines = g_strsplit (text, "\n", 2);
   const HwLog *log = self->groups->log;
@@ -415,16 +461,19 @@ load_head (HwGroup *self, const char *text)
 
   if (g_strv_length (lines) != 2 || !parse_numbers (lines[0], numbers, N_HEAD_NUMBERS))
     return FALSE;
-  self->floor = MIN (numbers[HEAD_FLOOR], log->last_id);
+  /* The bus has gone on since that stop, and then crashed. */
+  if (is_stop && numbers[HEAD_SEEN_ID] != log->last_id)
+    return TRUE;
+  self->ack_floor = MIN (numbers[HEAD_ACK_FLOOR], log->last_id);
   self->seen_id = MIN (numbers[HEAD_SEEN_ID], log->last_id);
-  self->n_unfound = numbers[HEAD_IN_TAILS];
+  self->n_unscanned = numbers[HEAD_IN_BACKLOGS];
   self->n_done = numbers[HEAD_DONE];
   self->n_lost = numbers[HEAD_LOST];
   self->has_unknown_loss = numbers[HEAD_UNKNOWN_LOSS] != 0;
-  self->n_untold = numbers[HEAD_UNTOLD];
-  self->has_untold_loss = numbers[HEAD_UNTOLD_LOSS] != 0;
+  self->n_unreported = numbers[HEAD_UNREPORTED];
+  self->has_unreported_loss = numbers[HEAD_UNREPORTED_LOSS] != 0;
   /* A new epoch means that the bus has lost events, by damage or by a restore. */
-  self->has_progress = strcmp (lines[1], log->epoch) == 0;
+  self->has_progress = is_stop || strcmp (lines[1], log->epoch) == 0;
   return TRUE;
 }
 
@@ -433,48 +482,84 @@ load_queue (HwGroup *self, const char *name, const char *text)
 {
   HwJobQueue *queue = hw_job_queue_ensure (self, name);
 
-  queue->is_saved = TRUE;
-  return parse_numbers (text, &queue->mark, 1);
+  queue->is_saved = self->groups->is_durable;
+  if (g_steal_pointer (&queue->dirty_link.data) != NULL)
+    g_queue_unlink (&self->dirty_queues, &queue->dirty_link);
+  return parse_numbers (text, &queue->dispatched_id, 1);
+}
+
+/* Returns: (nullable). */
+static HwJob *
+add_job (HwGroup *self, guint64 id, const guint64 *numbers, const char *reason)
+{
+  const HwJob stored = {
+    .id = id,
+    .state = numbers[JOB_STATE],
+    .is_held = (numbers[JOB_FLAGS] & FLAG_HELD) != 0,
+    .is_suspect = (numbers[JOB_FLAGS] & FLAG_SUSPECT) != 0,
+    .has_old_receipt = (numbers[JOB_FLAGS] & FLAG_OLD_RECEIPT) != 0,
+    .attempts = numbers[JOB_ATTEMPTS],
+    .token = (guint32) numbers[JOB_TOKEN],
+    .lease_ms = (guint) numbers[JOB_LEASE_MS],
+    .time_ms = (gint64) numbers[JOB_TIME_MS],
+    .is_saved = self->groups->is_durable,
+  };
+
+  if (numbers[JOB_STATE] >= HW_N_JOB_STATES || g_tree_lookup (self->jobs, &id) != NULL)
+    return NULL;
+  return hw_job_load (self, stored, reason);
+}
+
+/* The log holds the event in memory until hw_group_upgrade() has moved it into the store. */
+static gboolean
+load_old_job (HwGroup *self, guint64 id, const char *text)
+{
+  g_auto (GStrv) lines = g_strsplit (text, "\n", 4);
+  HwGroups *groups = self->groups;
+  g_autoptr (HwEvent) event = NULL;
+  g_autofree char *reason = NULL;
+  guint64 old[N_JOB_NUMBERS + 1];
+  guint64 *numbers = old + 1;
+  HwJob *job;
+
+  if (g_strv_length (lines) != 4 || !parse_numbers (lines[0], old, G_N_ELEMENTS (old)))
+    return FALSE;
+  numbers[JOB_FLAGS] = (old[1] != 0 ? FLAG_HELD : 0) | (old[2] != 0 ? FLAG_SUSPECT : 0) |
+                       (numbers[JOB_LEASE_MS] != 0 ? FLAG_OLD_RECEIPT : 0);
+  numbers[JOB_STATE] = old[0];
+  reason = g_strcompress (lines[2]);
+  job = add_job (self, id, numbers, reason);
+  self->upgrade_id = groups->is_durable ? 1 : 0;
+  if (job != NULL && *lines[3] != '\0' && (job->is_held || id < hw_groups_get_first_kept (groups)))
+    event = hw_event_from_record (lines[3], groups->log->system->table);
+  if (event != NULL && event->id == id)
+    {
+      if (hw_log_lookup (groups->log, id) == NULL)
+        hw_log_hold (groups->log, event);
+      hw_job_resolve (job, hw_job_queue_ensure (self, lines[1]), event);
+    }
+  return job != NULL;
 }
 
 static gboolean
 load_job (HwGroup *self, const char *name, const char *text)
 {
-  g_auto (GStrv) lines = g_strsplit (text, "\n", 4);
-  g_autoptr (HwEvent) event = NULL;
+  g_auto (GStrv) lines = g_strsplit (text, "\n", 2);
   guint64 numbers[N_JOB_NUMBERS];
   guint64 id;
-  HwJob *job;
 
-  if (g_strv_length (lines) != 4 || !parse_numbers (name, &id, 1) || id == 0 ||
-      !parse_numbers (lines[0], numbers, N_JOB_NUMBERS) || numbers[JOB_STATE] >= HW_N_JOB_STATES)
+  if (g_strv_length (lines) != 2 || !parse_numbers (name, &id, 1) || id == 0)
     return FALSE;
-  if (*lines[3] != '\0')
-    event = hw_event_from_record (lines[3], self->groups->log->system->table);
-  if (event == NULL && numbers[JOB_IS_COPY] != 0)
-    return FALSE;
-  job = hw_job_new (hw_job_queue_ensure (self, lines[1]), id, event);
-  job->is_solo = numbers[JOB_IS_SOLO] != 0;
-  job->attempts = (guint) numbers[JOB_ATTEMPTS];
-  job->token = (guint32) numbers[JOB_TOKEN];
-  job->lease_ms = (guint) numbers[JOB_LEASE_MS];
-  job->time_ms = (gint64) numbers[JOB_TIME_MS];
-  job->reason = *lines[2] != '\0' ? g_strcompress (lines[2]) : NULL;
-  job->is_saved = TRUE;
-  hw_job_set_state (job, (HwJobState) numbers[JOB_STATE]);
-  if (numbers[JOB_IS_COPY] != 0)
-    hw_job_make_copy (job);
-  /* The store has the job as it is. */
-  job->dirty_link.data = NULL;
-  g_queue_unlink (&self->dirty_jobs, &job->dirty_link);
-  return TRUE;
+  if (!parse_numbers (lines[0], numbers, N_JOB_NUMBERS))
+    return load_old_job (self, id, text);
+  return add_job (self, id, numbers, lines[1]) != NULL;
 }
 
 static gboolean
 load_progress (HwGroup *self, char **words, const char *text)
 {
   if (words[2] == NULL)
-    return g_str_equal (words[1], "head") && load_head (self, text);
+    return g_str_equal (words[1], "head") && load_head (self, text, FALSE);
   if (g_str_equal (words[1], "queue"))
     return load_queue (self, words[2], text);
   return g_str_equal (words[1], "job") && load_job (self, words[2], text);
@@ -486,13 +571,25 @@ hw_groups_load (HwGroups *self, const char *name, const char *text)
   g_auto (GStrv) words = g_strsplit (name, " ", 3);
   HwGroup *group = words[0] != NULL ? hw_groups_find (self, words[0]) : NULL;
 
-  if (group == NULL && g_strv_length (words) == 1 && !load_definition (self, name, text))
-    g_warning ("the stored definition of group \"%s\" of bus \"%s\" is damaged; the next worker "
-               "creates the group again, and jobs that were done may be repeated",
-               name, self->log->name);
-  if (group != NULL && words[1] != NULL && !load_progress (group, words, text))
+  if (g_strv_length (words) < 2)
     {
-      hw_group_count_unknown_loss (group);
-      g_ptr_array_add (group->deleted, g_strdup (name));
+      if (group == NULL && !load_definition (self, name, text))
+        g_warning (
+          "the stored definition of group \"%s\" of bus \"%s\" is damaged; the next worker "
+          "creates the group again, and jobs that were done may be repeated",
+          name, self->log->name);
+    }
+  else if (g_str_equal (words[1], "stop"))
+    {
+      if (group != NULL)
+        load_head (group, text, TRUE);
+      hw_store_put_record (self->log->store, self->log, HW_RECORD_OF_BUS, name, NULL);
+    }
+  /* A later group of the same name must not find the records of a deleted one. */
+  else if (group == NULL || !load_progress (group, words, text))
+    {
+      if (group != NULL)
+        hw_group_count_unknown_loss (group);
+      put_progress (name, NULL, self);
     }
 }

@@ -6,13 +6,20 @@
 
 #define TAKES_MAX 4096
 
-/* A job in flight stays in memory whatever retention does, so a group stops handing out here. */
+/* The event of a job in flight is held whatever retention does, so a group stops handing out here.
+ */
 #define LEASES_MAX       65536
 #define LEASED_BYTES_MAX ((guint64) 64 * 1024 * 1024)
+
+/* A group may have this many HwJob whatever the budget says, so that it can always go on. */
+#define JOBS_MIN 8
 
 /* How long a take waits for the disk after its own time is up. With the longest wait, that is still
  * within the 25 seconds that D-Bus clients allow by default. */
 #define DISK_WAIT_US ((gint64) 4 * G_USEC_PER_SEC)
+
+/* If no worker can be spared for a suspect job for this long, it starts beside other jobs. */
+#define SUSPECT_WAIT_US ((gint64) 30 * G_USEC_PER_SEC)
 
 struct _HwJobTake
 {
@@ -28,9 +35,10 @@ struct _HwJobTake
   HwStanding *standing; /* owned; NULL for a caller that never loses a permission */
   GArray *jobs;         /* owned: HwLeasedJob, each with a reference to its event */
   gsize bytes;
-  gboolean is_due; /* its time to wait for a job is up */
-  guint64 flush;   /* the number of the flush whose commit it waits for; 0: none */
-  GError *error;   /* owned, nullable */
+  gboolean may_add_jobs; /* the budget allows a further HwJob */
+  gboolean is_due;       /* its time to wait for a job is up */
+  guint64 flush;         /* the number of the flush whose commit it waits for; 0: none */
+  GError *error;         /* owned, nullable */
   HwReplyFunc done;
   gpointer user_data; /* borrowed */
 };
@@ -38,8 +46,7 @@ struct _HwJobTake
 typedef enum
 {
   FILL_MORE,    /* another job may follow */
-  FILL_FULL,    /* this take cannot have the next job */
-  FILL_EMPTY,   /* no job is ready */
+  FILL_DONE,    /* no job is ready that this take can have */
   FILL_READING, /* the next job has to come from the disk */
 } Fill;
 
@@ -70,7 +77,7 @@ release_jobs (HwJobTake *self)
   for (guint i = 0; self->group != NULL && i < self->jobs->len; i++)
     {
       HwJob *job =
-        hw_job_find_leased (self->group, g_array_index (self->jobs, HwLeasedJob, i).receipt);
+        hw_receipt_find_lease (self->group, g_array_index (self->jobs, HwLeasedJob, i).receipt);
 
       if (job != NULL)
         hw_job_release (job);
@@ -96,7 +103,7 @@ is_empty (const HwGroup *group)
   const guint64 *n = group->n_jobs;
 
   return !group->is_scanning &&
-         group->n_in_tails + n[HW_JOB_WAITING] + n[HW_JOB_IN_FLIGHT] + n[HW_JOB_RETRYING] == 0;
+         group->n_in_backlogs + n[HW_JOB_WAITING] + n[HW_JOB_IN_FLIGHT] + n[HW_JOB_RETRYING] == 0;
 }
 
 static void
@@ -108,13 +115,13 @@ on_answer (gpointer owner, HwInstant now)
 
   if (group != NULL)
     {
-      taken.lost = group->n_untold;
-      taken.lost_unknown = group->has_untold_loss;
+      taken.lost = group->n_unreported;
+      taken.lost_unknown = group->has_unreported_loss;
       taken.is_empty = is_empty (group);
       if (taken.lost > 0 || taken.lost_unknown)
         hw_group_touch (group);
-      group->n_untold = 0;
-      group->has_untold_loss = FALSE;
+      group->n_unreported = 0;
+      group->has_unreported_loss = FALSE;
       leave_group (self);
     }
   self->done (self->error == NULL ? &taken : NULL, self->error, self->user_data);
@@ -204,10 +211,10 @@ complete (HwJobTake *self)
 /* --- Handing out jobs ------------------------------------------------------------------------ */
 
 static void
-start (HwJobTake *self, HwJob *job)
+start (HwJobTake *self, HwJob *job, HwEvent *event)
 {
   HwGroup *group = self->group;
-  HwLeasedJob delivery = { .attempt = ++job->attempts, .event = hw_event_ref (job->event) };
+  HwLeasedJob delivery = { .attempt = ++job->attempts, .event = hw_event_ref (event) };
 
   hw_job_queue_unschedule (job->queue);
   job->queue->turn = ++group->last_turn;
@@ -217,46 +224,99 @@ start (HwJobTake *self, HwJob *job)
   hw_job_set_worker (job, self->worker);
   hw_job_write_receipt (job, delivery.receipt);
   g_array_append_val (self->jobs, delivery);
-  self->bytes += hw_event_get_size (job->event);
+  self->bytes += hw_event_get_size (event);
 }
 
-/* @job: (nullable): NULL for one from a tail. A worker that cannot have a solo job does not skip it
- * either, because then a busy worker would never be free for it. */
+/* A suspect job needs a worker that holds nothing else, and a busy worker gets there only if it is
+ * held back. That happens to one worker for each such job, and never to the last one that works.
+ * Returns: whether the worker gets a suspect job now. */
 static gboolean
-can_have (const HwJobTake *self, const HwJob *job, gsize size)
+choose_suspect (HwWorker *worker)
 {
-  const HwJob *held = g_queue_peek_head (&self->worker->jobs);
+  HwGroup *group = worker->group;
+  const HwJobQueue *suspect = hw_tree_peek (group->ready[TRUE]);
+  const HwJobQueue *other = hw_tree_peek (group->ready[FALSE]);
+  gboolean was_draining = worker->is_draining;
 
-  if (held != NULL && (held->is_solo || (job != NULL && job->is_solo)))
+  hw_worker_set_draining (worker, FALSE);
+  if (suspect == NULL ||
+      (!was_draining && other != NULL && hw_job_queue_compare (other, suspect) < 0))
     return FALSE;
-  return self->jobs->len == 0 ||
-         (self->jobs->len < self->max && self->bytes + size <= (gsize) HW_REPLY_BYTES);
+  if (worker->jobs.length == 0)
+    return TRUE;
+  hw_worker_set_draining (worker, worker->name != NULL && group->n_draining < group->n_suspects &&
+                                    group->n_draining + group->n_isolating + 1 <
+                                      g_hash_table_size (group->workers));
+  return group->n_draining == 0 &&
+         group->groups->tasks->now.monotonic_us - group->suspects_since_us >= SUSPECT_WAIT_US;
+}
+
+static gboolean
+afford (HwGroup *group, HwCost cost, HwPriority priority)
+{
+  g_autoptr (GError) error = NULL;
+
+  if (hw_group_afford (group, cost, priority, &error))
+    return TRUE;
+  g_free (group->obstacle);
+  group->obstacle = g_strdup (error->message);
+  return FALSE;
+}
+
+/* Returns: (nullable): the queue of the next job. @job: (out) (nullable): NULL for the first of its
+ * backlog. */
+static HwJobQueue *
+choose (HwJobTake *self, HwJob **job)
+{
+  HwGroup *group = self->group;
+  gboolean is_suspect = choose_suspect (self->worker);
+  HwJobQueue *queue = hw_tree_peek (group->ready[is_suspect]);
+
+  if (queue == NULL || self->worker->is_draining)
+    return NULL;
+  *job = hw_tree_peek (queue->waiting[is_suspect]);
+  /* The budget is asked once for each reply, which is small enough to exceed it by. */
+  if (*job == NULL && !self->may_add_jobs)
+    self->may_add_jobs = afford (group, hw_group_measure_jobs (group, 1, 0), HW_PRIORITY_JOB);
+  if (*job != NULL || self->may_add_jobs || g_tree_nnodes (group->jobs) < JOBS_MIN)
+    return queue;
+  /* Retries need no further space, and are what frees it. */
+  *job = hw_tree_peek (group->waiting);
+  return *job != NULL && !(*job)->is_suspect && (*job)->queue->is_ready[FALSE] ? (*job)->queue
+                                                                               : NULL;
 }
 
 static Fill
 add_job (HwJobTake *self)
 {
   HwGroup *group = self->group;
-  HwJobQueue *queue = hw_tree_peek (group->ready);
+  HwJobQueue *queue = NULL;
+  HwJob *job = NULL;
   gboolean is_lost;
   HwEvent *event;
-  HwJob *job;
+  gsize size;
 
-  if (queue == NULL || group->n_jobs[HW_JOB_IN_FLIGHT] >= LEASES_MAX ||
-      group->leased_bytes >= LEASED_BYTES_MAX)
-    return FILL_EMPTY;
-  job = hw_tree_peek (queue->waiting);
-  if (!can_have (self, job, job != NULL ? hw_event_get_size (job->event) : queue->tail.first.size))
-    return FILL_FULL;
-  if (job == NULL)
-    {
-      event = hw_job_queue_load (queue, &is_lost);
-      if (event == NULL)
-        return is_lost ? FILL_MORE : FILL_READING;
-      job = hw_job_new (queue, event->id, event);
-      hw_job_queue_pop (queue);
-    }
-  start (self, job);
+  if (self->jobs->len < self->max && self->worker->suspect == NULL &&
+      group->n_jobs[HW_JOB_IN_FLIGHT] < LEASES_MAX && group->leased_bytes < LEASED_BYTES_MAX)
+    queue = choose (self, &job);
+  if (queue == NULL)
+    return FILL_DONE;
+  size = job != NULL ? job->size : queue->backlog.first.size;
+  if (self->jobs->len > 0
+        ? self->bytes + size > (gsize) HW_REPLY_BYTES
+        : !afford (group, hw_group_measure_leases (group, group->leased_bytes > 0, size),
+                   HW_PRIORITY_LEASE))
+    return FILL_DONE;
+  event = hw_group_load_event (group, job != NULL ? job->id : queue->backlog.first.id,
+                               (guint) g_tree_nnodes (group->ready[FALSE]), &is_lost);
+  if (event != NULL)
+    start (self, job != NULL ? job : hw_job_new (queue), event);
+  else if (!is_lost)
+    return FILL_READING;
+  else if (job != NULL)
+    hw_job_lose (job);
+  else
+    hw_job_queue_drop (queue, TRUE);
   return FILL_MORE;
 }
 
@@ -265,7 +325,7 @@ has_news (const HwJobTake *self)
 {
   const HwGroup *group = self->group;
 
-  return self->jobs->len > 0 || group->n_untold > 0 || group->has_untold_loss ||
+  return self->jobs->len > 0 || group->n_unreported > 0 || group->has_unreported_loss ||
          (self->until_empty && is_empty (group));
 }
 
@@ -290,20 +350,21 @@ void
 hw_group_dispatch (HwGroup *self)
 {
   /* Until the scan has ended, a queue may be unknown that has the right to go first. */
-  Fill fill = self->is_scanning ? FILL_READING : FILL_MORE;
+  Fill fill = self->is_scanning || self->is_creating ? FILL_READING : FILL_MORE;
 
   for (GList *at = self->takes.head, *next; at != NULL && fill != FILL_READING; at = next)
     {
       HwJobTake *take = at->data;
 
       next = at->next;
+      take->may_add_jobs = FALSE;
       while ((fill = add_job (take)) == FILL_MORE)
         continue;
       if (fill != FILL_READING && (take->is_due || has_news (take)))
         complete (take);
     }
   if (answer_committed (self))
-    hw_groups_flush (self->groups);
+    hw_groups_schedule_flush (self->groups, 0);
 }
 
 /* --- A new take ------------------------------------------------------------------------------ */

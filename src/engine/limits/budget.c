@@ -118,7 +118,7 @@ static gboolean
 check_share (
   HwBudget *self, const HwShare *share, guint32 account, HwPriority priority, GError **error)
 {
-  return (priority >= HW_PRIORITY_JOB && share->own <= share->max / SMALL_DIVISOR) ||
+  return (priority > HW_PRIORITY_NORMAL && share->own <= share->max / SMALL_DIVISOR) ||
          hw_share_check (share, account == 0 || account == self->own_uid, HW_ERROR_QUOTA_EXCEEDED,
                          error);
 }

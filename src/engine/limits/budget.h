@@ -19,14 +19,15 @@ typedef struct
   gint64 bus_disk; /* counts whatever the storage is */
 } HwCost;
 
-/* The tenths of a budget that an addition may fill. The last two keep jobs flowing when callers
- * have stored all that they may, because finishing jobs is what frees space. */
+/* The elevenths of a budget that an addition may fill. Jobs go on when callers have stored all that
+ * they may, and can start when no further ones are accepted, because finishing them frees space. */
 typedef enum
 {
   HW_PRIORITY_OPTIONAL = 4, /* there is a cheaper way */
   HW_PRIORITY_NORMAL = 8,
-  HW_PRIORITY_JOB = 9,
-  HW_PRIORITY_LEASE = 10,
+  HW_PRIORITY_BACKLOG = 9,
+  HW_PRIORITY_JOB = 10,
+  HW_PRIORITY_LEASE = 11,
 } HwPriority;
 
 /* The state of all buses of an engine. A GRcBox, which the engine and each HwUsage hold. */

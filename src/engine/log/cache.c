@@ -3,8 +3,10 @@
 
 #include "engine/log/cache.h"
 
-/* Weight of the events in all caches. Beyond it, the cache that has read longest ago gives way. */
-#define CACHES_MAX ((gsize) 16 * 1024 * 1024)
+/* Weight of the events in all caches, and its largest fraction of memory-max-bytes. Beyond it, the
+ * cache that has read longest ago gives way. */
+#define CACHES_MAX     ((gsize) 16 * 1024 * 1024)
+#define MEMORY_DIVISOR 16
 
 static void
 drop_oldest (HwLogCache *self)
@@ -29,17 +31,20 @@ add (HwLogCache *self, HwEvent *event)
   self->reader.log->pieces->cached += hw_event_get_weight (event);
 }
 
-/* Keeps @first and the events that follow it in the reader's piece. Events that look like @first
- * probably wait in the same queue, so they stop at that queue's part of the cache. Others are kept
- * because their queues will ask for them in the same round. */
+/* Keeps @first and the events that follow it in the reader's piece. Those in the queue of @first
+ * stop at that queue's part of the cache. Others are kept because their queues will ask for them in
+ * the same round. */
 static void
 keep (HwLogCache *self, HwEvent *first)
 {
   const GPtrArray *piece = self->reader.piece;
   HwPieces *pieces = self->reader.log->pieces;
-  gssize room = (gssize) (CACHES_MAX / 4 / MAX (self->n_queues, 1));
+  const HwLimits *limits = self->reader.log->usage.budget->limits;
+  gsize max =
+    MIN (CACHES_MAX, limits != NULL ? limits->memory_max_bytes / MEMORY_DIVISOR : G_MAXSIZE);
+  gssize room = (gssize) (max / 4 / MAX (self->n_queues, 1));
 
-  while (pieces->cached > CACHES_MAX)
+  while (pieces->cached > max)
     drop_oldest (g_queue_peek_head (&pieces->caches));
   if (self->order.length > 0)
     g_queue_unlink (&pieces->caches, &self->link);
@@ -53,8 +58,8 @@ keep (HwLogCache *self, HwEvent *first)
       if (event->id <= first->id)
         continue;
       add (self, event);
-      if (event->principal == first->principal &&
-          g_str_equal (hw_event_get_topic (event), hw_event_get_topic (first)))
+      if (self->is_by_topic ? g_str_equal (hw_event_get_topic (event), hw_event_get_topic (first))
+                            : event->principal == first->principal)
         room -= (gssize) hw_event_get_weight (event);
     }
 }
@@ -119,6 +124,8 @@ hw_log_cache_get (HwLogCache *self, guint64 id, guint n_queues, gboolean *is_los
 {
   HwEvent *event = hw_log_lookup (self->reader.log, id);
 
+  if (event == NULL && self->reader.reads_held)
+    event = g_tree_lookup (self->reader.log->held, &id);
   if (event == NULL && self->events != NULL)
     event = g_hash_table_lookup (self->events, &id);
   if (event == NULL && !is_gone (self, id) && !hw_log_reader_is_waiting (&self->reader))

@@ -15,12 +15,13 @@ G_BEGIN_DECLS
 typedef struct
 {
   HwLogReader reader;
-  GHashTable *events; /* owned, nullable: id → HwEvent (borrowed from `order`) */
-  GQueue order;       /* HwEvent (owned), oldest entry first */
-  GList link;         /* in the HwPieces of the log while `order` has events */
-  guint64 wanted_id;  /* of the read that is under way */
-  guint n_queues;     /* likewise */
-  guint64 lost_id;    /* the store lacks the events from here to before `found_id` */
+  GHashTable *events;   /* owned, nullable: id → HwEvent (borrowed from `order`) */
+  GQueue order;         /* HwEvent (owned), oldest entry first */
+  GList link;           /* in the HwPieces of the log while `order` has events */
+  gboolean is_by_topic; /* set this if the owner has a queue for each topic, not principal */
+  guint64 wanted_id;    /* of the read that is under way */
+  guint n_queues;       /* likewise */
+  guint64 lost_id;      /* the store lacks the events from here to before `found_id` */
   guint64 found_id;
   void (*ready) (gpointer user_data);
   gpointer user_data; /* borrowed */

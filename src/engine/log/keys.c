@@ -222,7 +222,7 @@ check_budget (HwKeys *self, const HwBatch *batch, GError **error)
   owner = g_hash_table_lookup (self->owners, principal);
   return (owner != NULL && owner->keys.length > PRINCIPAL_KEYS_MIN &&
           remove_oldest (self, owner)) ||
-         hw_usage_check (self->usage, batch->account, cost, HW_PRIORITY_LEASE, error);
+         hw_usage_check (self->usage, batch->account, cost, HW_PRIORITY_BACKLOG, error);
 }
 
 /* --- Claims --------------------------------------------------------------------------------- */

@@ -89,6 +89,18 @@ hw_store_put_record (HwStore *self, HwLog *log, HwRecordKind kind, const char *n
 }
 
 void
+hw_store_put_held (HwStore *self, HwLog *log, guint64 id)
+{
+  HW_STORE_GET_IFACE (self)->put_held (self, log, id);
+}
+
+void
+hw_store_release (HwStore *self, HwLog *log, HwIdRange range)
+{
+  HW_STORE_GET_IFACE (self)->release (self, log, range);
+}
+
+void
 hw_store_commit (HwStore *self, HwLog *log, HwStoreDone done, gpointer user_data)
 {
   HW_STORE_GET_IFACE (self)->commit (self, log, done, user_data);
@@ -234,6 +246,58 @@ ring_clear (HwRing *self)
     ring_drop_first (self);
 }
 
+/* --- Held events ---------------------------------------------------------------------------- */
+
+static int
+compare_ids (gconstpointer a, gconstpointer b, gpointer user_data)
+{
+  guint64 first = *(const guint64 *) a;
+  guint64 second = *(const guint64 *) b;
+
+  return (first > second) - (first < second);
+}
+
+GTree *
+hw_id_tree_new (GDestroyNotify destroy)
+{
+  return g_tree_new_full (compare_ids, NULL, NULL, destroy);
+}
+
+gpointer
+hw_id_tree_next (GTree *tree, guint64 id)
+{
+  GTreeNode *node = g_tree_lower_bound (tree, &id);
+
+  return node != NULL ? g_tree_node_value (node) : NULL;
+}
+
+void
+hw_log_hold (HwLog *self, HwEvent *event)
+{
+  if (g_tree_lookup (self->held, &event->id) != NULL)
+    return;
+  g_tree_insert (self->held, &event->id, hw_event_ref (event));
+  self->held_bytes += hw_event_get_size (event);
+}
+
+HwEvent *
+hw_log_next_held (const HwLog *self, guint64 id)
+{
+  return hw_id_tree_next (self->held, id);
+}
+
+void
+hw_log_release (HwLog *self, HwIdRange range)
+{
+  HwEvent *event;
+
+  while ((event = hw_log_next_held (self, range.first_id)) != NULL && event->id <= range.last_id)
+    {
+      self->held_bytes -= hw_event_get_size (event);
+      g_tree_remove (self->held, &(guint64){ event->id });
+    }
+}
+
 /* --- Construction --------------------------------------------------------------------------- */
 
 HwLog *
@@ -260,6 +324,7 @@ hw_log_new (const char *name,
   self->granted_id = HW_ID_MAX;
   self->block_size = ID_BLOCK_MIN;
   self->hold_id = G_MAXUINT64;
+  self->held = hw_id_tree_new ((GDestroyNotify) hw_event_unref);
   return self;
 }
 
@@ -278,6 +343,7 @@ hw_log_unref (HwLog *self)
   g_clear_weak_pointer (&self->store);
   ring_clear (&self->ring);
   g_free (self->ring.events);
+  g_tree_unref (self->held);
   hw_keys_free (self->keys);
   hw_values_free (self->values);
   hw_usage_refund (&self->usage, self->usage.creator,

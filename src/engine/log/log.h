@@ -36,6 +36,12 @@ typedef struct
   gsize cached;   /* weight of their events */
 } HwPieces;
 
+typedef struct
+{
+  guint64 first_id;
+  guint64 last_id;
+} HwIdRange;
+
 /* Steps in which a quarter of the ring passes. */
 #define HW_LOG_AGES 4
 
@@ -74,9 +80,14 @@ struct _HwLog
   gint64 expired_us;    /* events up to this time are beyond keep-seconds */
   guint64 expired_id;   /* the last of them that has left the log */
   HwPieces *pieces;     /* owned GRcBox */
-  /* The store keeps the events from this id on, even after retention has passed them. Only a reader
-   * with `reads_held` sees those. G_MAXUINT64: nothing is held. */
+  /* The log holds the events of unfinished jobs after retention has passed them. Only a reader with
+   * `reads_held` sees those. The store keeps all events from `hold_id` on until they are released.
+   * G_MAXUINT64: nothing is held. */
   guint64 hold_id;
+  guint64 examined_id;      /* all events below this id are either needed or released */
+  GTree *held;              /* owned: id → HwEvent (owned): the held events that no store has */
+  guint64 held_bytes;       /* their size */
+  guint64 unfinished_bytes; /* the part of `stored_bytes` that a queue would have to hold */
   /* Reads of the store have been failing for several seconds. The store keeps retrying them. */
   gboolean is_unreadable;
 
@@ -102,6 +113,11 @@ struct _HwLog
    * from the ring of a memory bus. */
   void (*dropping) (HwBus *bus, HwEvent *event);
 };
+
+/* A tree whose keys point to ids. @destroy: (nullable): frees a value. */
+GTree *hw_id_tree_new (GDestroyNotify destroy);
+/* Returns: (nullable): the value with the lowest id from @id on. */
+gpointer hw_id_tree_next (GTree *tree, guint64 id);
 
 /* The first event gets @last_id + 1. */
 HwLog *hw_log_new (const char *name,
@@ -134,6 +150,12 @@ void hw_log_seed (HwLog *self, HwEvent *event);
 
 /* Replaces the ring by @events of HwEvent, as far back as their ids run on to the last id. */
 void hw_log_fill (HwLog *self, GPtrArray *events);
+
+/* Keeps @event in `held` until hw_log_release(). */
+void hw_log_hold (HwLog *self, HwEvent *event);
+void hw_log_release (HwLog *self, HwIdRange range);
+/* Returns: (transfer none) (nullable): the first event in `held` from @id on. */
+HwEvent *hw_log_next_held (const HwLog *self, guint64 id);
 
 /* Goes on behind @last_id, with an empty ring. */
 void hw_log_jump (HwLog *self, guint64 last_id);

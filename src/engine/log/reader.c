@@ -18,13 +18,38 @@ get_first_id (const GPtrArray *piece)
   return ((const HwEvent *) g_ptr_array_index (piece, 0))->id;
 }
 
-/* @piece: (nullable). Returns: (transfer none) (nullable). */
+static guint64
+get_last_id (const GPtrArray *piece)
+{
+  return ((const HwEvent *) g_ptr_array_index (piece, piece->len - 1))->id;
+}
+
+/* @piece: (nullable). Returns: (transfer none) (nullable): its first event from @id on, if @id is
+ * within its range. Only held events have holes between them. */
+static HwEvent *
+seek (const GPtrArray *piece, guint64 id)
+{
+  guint low = 0, high;
+
+  if (piece == NULL || id < get_first_id (piece) || id > get_last_id (piece))
+    return NULL;
+  high = (guint) MIN (id - get_first_id (piece), piece->len - 1);
+  if (((HwEvent *) piece->pdata[high])->id == id)
+    return piece->pdata[high];
+  while (low < high)
+    if (((HwEvent *) piece->pdata[(low + high) / 2])->id < id)
+      low = (low + high) / 2 + 1;
+    else
+      high = (low + high) / 2;
+  return piece->pdata[low];
+}
+
 static HwEvent *
 find (const GPtrArray *piece, guint64 id)
 {
-  if (piece == NULL || id < get_first_id (piece) || id - get_first_id (piece) >= piece->len)
-    return NULL;
-  return g_ptr_array_index (piece, id - get_first_id (piece));
+  HwEvent *event = seek (piece, id);
+
+  return event != NULL && event->id == id ? event : NULL;
 }
 
 /* --- The bound of all pieces ----------------------------------------------------------------- */
@@ -140,7 +165,7 @@ turn_to (HwLogReader *self, guint64 id)
   drop_piece (self, &self->piece);
   self->piece = g_steal_pointer (&self->next_piece);
   if (self->log->pieces->weight < PIECES_MAX / 2)
-    ask (self, get_first_id (self->piece) + self->piece->len);
+    ask (self, get_last_id (self->piece) + 1);
   return event;
 }
 
@@ -192,9 +217,11 @@ hw_log_reader_next (HwLogReader *self, guint64 *id)
 
       *id = MAX (*id, first_id > 0 ? first_id : self->log->last_id + 1);
       /* Ids that a new epoch has skipped never belonged to an event. */
-      if (self->first_id > MAX (*id, self->log->start_id + 1))
+      if (self->first_id > MAX (MAX (*id, self->log->first_id), self->log->start_id + 1))
         self->damaged_id = self->first_id - 1;
       *id = MAX (*id, self->first_id);
+      if (*id < self->log->first_id && (event = seek (self->piece, *id)) != NULL)
+        *id = event->id;
       if (*id > self->log->last_id)
         return NULL;
       event = hw_log_reader_get (self, *id);

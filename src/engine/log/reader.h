@@ -15,7 +15,7 @@ G_BEGIN_DECLS
 typedef struct
 {
   HwLog *log;            /* borrowed */
-  GPtrArray *piece;      /* owned, nullable: of HwEvent with consecutive ids */
+  GPtrArray *piece;      /* owned, nullable: of HwEvent, by id */
   GPtrArray *next_piece; /* owned, nullable */
   GList link;            /* in the HwPieces of the log while `data` is set */
   guint read;            /* of the store; 0: none is under way */

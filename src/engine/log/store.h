@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include "base/limits.h"
+#include "engine/log/log.h"
 
 G_BEGIN_DECLS
 
 #define HW_TYPE_STORE (hw_store_get_type ())
 G_DECLARE_INTERFACE (HwStore, hw_store, HW, STORE, GObject)
 
-/* @events: of HwEvent, with consecutive ids. They may begin earlier than asked for. If they begin
- * later, the events in between are lost. An empty array means that the store has lost the rest. */
+/* @events: of HwEvent, with consecutive ids unless they are held. They may begin earlier than asked
+ * for. If they begin later, the events in between are lost. An empty array means that the store has
+ * lost the rest. */
 typedef void (*HwStoreReadDone) (GPtrArray *events, gpointer user_data);
 
 /* @error: (nullable). */
@@ -38,6 +39,9 @@ typedef enum
  * @save_snapshot: the snapshot of @log has changed
  * @put_record: adds a record to the next transaction, without starting one. @text is
  *   (transfer full); NULL deletes the record. A failed transaction leaves the change pending
+ * @put_held: likewise moves the event @id from the `held` of @log into the store
+ * @release: lets that transaction or a later one delete these events, once retention has passed
+ * them
  * @commit: starts a transaction. @done, (nullable), is called when all records so far
  *   are on the disk or the transaction has failed, never from within this call
  * @back_up: copies all durable buses into the regular file @fd, which stays open until @done. FALSE
@@ -66,6 +70,8 @@ struct _HwStoreInterface
     HwStore *self, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data);
   void (*save_snapshot) (HwStore *self, HwLog *log);
   void (*put_record) (HwStore *self, HwLog *log, HwRecordKind kind, const char *name, char *text);
+  void (*put_held) (HwStore *self, HwLog *log, guint64 id);
+  void (*release) (HwStore *self, HwLog *log, HwIdRange range);
   void (*commit) (HwStore *self, HwLog *log, HwStoreDone done, gpointer user_data);
   gboolean (*back_up) (HwStore *self, int fd, HwStoreDone done, gpointer user_data, GError **error);
   void (*forget) (HwStore *self, HwLog *log);
@@ -88,6 +94,8 @@ void hw_store_change (
 void hw_store_save_snapshot (HwStore *self, HwLog *log);
 void hw_store_put_record (
   HwStore *self, HwLog *log, HwRecordKind kind, const char *name, char *text);
+void hw_store_put_held (HwStore *self, HwLog *log, guint64 id);
+void hw_store_release (HwStore *self, HwLog *log, HwIdRange range);
 void hw_store_commit (HwStore *self, HwLog *log, HwStoreDone done, gpointer user_data);
 gboolean hw_store_back_up (
   HwStore *self, int fd, HwStoreDone done, gpointer user_data, GError **error);

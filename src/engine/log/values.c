@@ -33,7 +33,7 @@ typedef struct
   Value value;
   Value charged; /* the value once all waiting events are published */
   guint n_waiting;
-  guint n_transient; /* of these */
+  guint n_lasting; /* of these are neither transient nor removals */
 } Topic;
 
 struct _HwValues
@@ -219,6 +219,12 @@ hw_value_check_size (const HwEvent *event, const HwLimits *limits, GError **erro
                       limits, error);
 }
 
+static gboolean
+is_lasting (const HwEvent *event)
+{
+  return !hw_event_is_transient (event) && !hw_value_is_removal (event);
+}
+
 /* Reserves room for @value even if that exceeds a limit. @former: (out): see charge(). */
 static gboolean
 reserve_event (HwValues *self, Value value, const HwLimits *limits, Value *former, GError **error)
@@ -234,7 +240,7 @@ reserve_event (HwValues *self, Value value, const HwLimits *limits, Value *forme
   gboolean fits = hw_usage_check (self->budget, value.account, growth, HW_PRIORITY_NORMAL, error);
 
   topic->n_waiting++;
-  topic->n_transient += hw_event_is_transient (value.event) ? 1 : 0;
+  topic->n_lasting += is_lasting (value.event) ? 1 : 0;
   *former = charge (self, topic, value);
   return fits && (limits == NULL ||
                   (check_usage (own, get_usage (self, principal), principal, limits, error) &&
@@ -247,7 +253,7 @@ release_event (HwValues *self, const HwEvent *event)
   Topic *topic = ensure_topic (self, event);
 
   topic->n_waiting--;
-  topic->n_transient -= hw_event_is_transient (event) ? 1 : 0;
+  topic->n_lasting -= is_lasting (event) ? 1 : 0;
   settle (self, topic);
 }
 
@@ -299,11 +305,13 @@ hw_values_get_account (HwValues *self, const char *topic)
 }
 
 guint
-hw_values_count_waiting (HwValues *self, const char *topic, gboolean counts_transient)
+hw_values_count_waiting (HwValues *self, const char *topic, gboolean counts_all)
 {
   const Topic *found = g_hash_table_lookup (self->topics, topic);
 
-  return found != NULL ? found->n_waiting - (counts_transient ? 0 : found->n_transient) : 0;
+  if (found == NULL)
+    return 0;
+  return counts_all ? found->n_waiting : found->n_lasting;
 }
 
 /* --- Values ---------------------------------------------------------------------------------- */

@@ -31,8 +31,9 @@ void hw_values_release (HwValues *self, const HwBatch *batch);
 HwEvent *hw_values_get (HwValues *self, const char *topic);
 /* Precondition: @topic has a value. Returns: the account that pays for it. */
 guint32 hw_values_get_account (HwValues *self, const char *topic);
-/* The retained events of @topic that are waiting to be published. */
-guint hw_values_count_waiting (HwValues *self, const char *topic, gboolean counts_transient);
+/* The retained events of @topic that are waiting to be published. @counts_all: also transient
+ * values and removals. */
+guint hw_values_count_waiting (HwValues *self, const char *topic, gboolean counts_all);
 
 /* Makes @event, which has its id, the value of its topic. @account: pays for it, unless it had a
  * reservation. */

@@ -177,6 +177,7 @@ restore_standing (const HwSchedule *self, const char *names, HwCaller *caller, G
   g_autofree char *name = hw_token_identity_dup_name (names);
   g_autofree char *identity = NULL;
   HwStanding *token;
+  HwValidity validity;
 
   if (name == NULL)
     {
@@ -184,14 +185,17 @@ restore_standing (const HwSchedule *self, const char *names, HwCaller *caller, G
       return TRUE;
     }
   token = self->host->find_token (self->engine, name);
-  identity = token != NULL ? hw_standing_dup_token_identity (token) : NULL;
-  if (g_strcmp0 (identity, names) == 0 && token->validity == HW_VALID)
-    caller->standing = hw_standing_ref (token);
-  else
-    g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED, "token \"%s\" %s", name,
-                 g_strcmp0 (identity, names) == 0 && token->validity == HW_EXPIRED ? "has expired"
-                                                                                   : "was revoked");
-  return caller->standing != NULL;
+  if (token != NULL)
+    identity = hw_standing_dup_token_identity (token);
+  validity = token != NULL && strcmp (identity, names) == 0 ? token->validity : HW_REVOKED;
+  if (validity != HW_VALID)
+    {
+      g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED, "token \"%s\" %s", name,
+                   validity == HW_EXPIRED ? "has expired" : "was revoked");
+      return FALSE;
+    }
+  caller->standing = hw_standing_ref (token);
+  return TRUE;
 }
 
 static void

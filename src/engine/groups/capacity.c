@@ -10,28 +10,12 @@
 
 #define RETRY_MS 500
 
-/* Weight of the batches that may wait for a count. */
-#define DEFERRED_MAX ((gsize) 64 * 1024 * 1024)
-
-/* --- Backlogs -------------------------------------------------------------------------------- */
-
-static GHashTable *
-new_table (void)
-{
-  return g_hash_table_new_full (NULL, NULL, (GDestroyNotify) hw_principal_unref, NULL);
-}
+/* --- Backlogs --------------------------------------------------------------------------------- */
 
 static gsize
 get_bytes (GHashTable *table, const HwPrincipal *principal)
 {
   return GPOINTER_TO_SIZE (g_hash_table_lookup (table, principal));
-}
-
-/* The store ends each event with a newline, which counts for keep-bytes too. */
-static gsize
-measure (const HwEvent *event)
-{
-  return hw_event_get_size (event) + 1;
 }
 
 static void
@@ -48,105 +32,55 @@ add_bytes (GHashTable *table, guint64 *total, HwPrincipal *principal, gssize cha
 }
 
 static gboolean
-is_unfinished (const HwGroups *groups, const HwEvent *event)
+has_committed_group (const HwGroups *groups)
 {
   for (guint i = 0; i < groups->list->len; i++)
-    if (hw_group_is_unfinished (g_ptr_array_index (groups->list, i), event))
+    if (!((HwGroup *) groups->list->pdata[i])->is_creating)
       return TRUE;
-  return groups->list->len == 0;
-}
-
-static gboolean
-was_counted_first (const HwQuota *self, const HwEvent *event)
-{
-  return self->counted != NULL && g_hash_table_contains (self->counted, &event->id);
-}
-
-void
-hw_quota_feed (HwGroups *groups, const HwEvent *event)
-{
-  HwQuota *self = &groups->quota;
-
-  self->next_id = event->id + 1;
-  if (!was_counted_first (self, event) && is_unfinished (groups, event))
-    add_bytes (self->backlogs, &self->total, event->principal, (gssize) measure (event));
-}
-
-void
-hw_quota_refund (HwGroups *groups, const HwEvent *event)
-{
-  HwQuota *self = &groups->quota;
-
-  if (self->backlogs != NULL && (event->id < self->next_id || was_counted_first (self, event)) &&
-      !is_unfinished (groups, event))
-    add_bytes (self->backlogs, &self->total, event->principal, -(gssize) measure (event));
-}
-
-static gboolean
-count_copy (gpointer key, gpointer value, gpointer user_data)
-{
-  const HwJob *job = value;
-  HwQuota *self = user_data;
-
-  if (job->state != HW_JOB_OVERTAKEN &&
-      g_hash_table_add (self->counted, g_memdup2 (&job->id, sizeof job->id)))
-    add_bytes (self->backlogs, &self->total, job->event->principal, (gssize) measure (job->event));
   return FALSE;
 }
 
-static void
-forget_backlogs (HwQuota *self)
-{
-  g_clear_pointer (&self->backlogs, g_hash_table_unref);
-  g_clear_pointer (&self->counted, g_hash_table_unref);
-  self->total = 0;
-  self->next_id = G_MAXUINT64;
-}
-
-/* The scan counts the events in the log. It may not find the copies, so these come first. */
 void
-hw_quota_recount (HwGroups *groups)
+hw_capacity_review (HwGroups *groups)
 {
-  HwQuota *self = &groups->quota;
+  gboolean is_queue = groups->refuses && !groups->is_closed;
+  gboolean counts = is_queue && groups->list->len + groups->deleted->len == 0;
 
-  forget_backlogs (self);
-  hw_groups_wake (groups);
-  if (groups->log->options.when_full != HW_WHEN_FULL_REFUSE)
-    return;
-  self->backlogs = new_table ();
-  self->counted = g_hash_table_new_full (g_int64_hash, g_int64_equal, g_free, NULL);
-  self->next_id = hw_groups_get_first_needed (groups);
-  for (guint i = 0; i < groups->list->len; i++)
-    g_tree_foreach (((HwGroup *) g_ptr_array_index (groups->list, i))->copies, count_copy, self);
-}
-
-void
-hw_quota_init (HwQuota *self)
-{
-  *self = (HwQuota){ .reserved = new_table (), .next_id = G_MAXUINT64 };
-}
-
-void
-hw_quota_clear (HwQuota *self)
-{
-  forget_backlogs (self);
-  g_clear_pointer (&self->reserved, g_hash_table_unref);
+  if (groups->counts_unclaimed && !counts)
+    {
+      /* The events stay until the first group has been committed. */
+      groups->unclaimed_id =
+        MIN (groups->unclaimed_id, hw_unfinished_next (&groups->unfinished, 1).id);
+      hw_unfinished_clear (&groups->unfinished);
+      hw_unfinished_init (&groups->unfinished);
+      hw_groups_reexamine (groups);
+    }
+  if (!is_queue || has_committed_group (groups))
+    groups->unclaimed_id = G_MAXUINT64;
+  else if (!groups->counts_unclaimed)
+    groups->unclaimed_id = MIN (groups->unclaimed_id, hw_groups_get_first_kept (groups));
+  if (counts && !groups->counts_unclaimed)
+    {
+      groups->is_scanning = TRUE;
+      hw_groups_wake (groups);
+    }
+  groups->counts_unclaimed = counts;
 }
 
 /* --- Admission ------------------------------------------------------------------------------- */
 
-/* An event has no id yet on its way into the log, and its envelope will grow by that. */
+/* An event has no id yet on its way into the log, and its envelope will grow by that. The
+ * store ends it with a newline, which counts for keep-bytes too. */
 static gsize
 measure_new (const HwEvent *event)
 {
-  return measure (event) - event->head_length + sizeof "{\"id\":9007199254740991";
+  return hw_event_get_size (event) + 1 - event->head_length + sizeof "{\"id\":9007199254740991";
 }
 
 static guint64
 count_unfinished (const HwGroup *group)
 {
-  return group->n_in_tails + (guint64) g_tree_nnodes (group->logged) +
-         (guint64) g_tree_nnodes (group->copies);
+  return group->n_in_backlogs + (guint64) g_tree_nnodes (group->jobs);
 }
 
 /* Returns: (transfer full): why the backlog is there. */
@@ -174,10 +108,13 @@ explain (const HwGroups *groups)
 static gboolean
 check_principal (HwGroups *groups, const HwPrincipal *principal, guint64 total, GError **error)
 {
-  const HwQuota *self = &groups->quota;
+  const HwCapacity *self = &groups->capacity;
   guint64 keep_bytes = groups->log->options.keep_bytes;
-  guint64 backlog = get_bytes (self->backlogs, principal) + get_bytes (self->reserved, principal);
-  guint64 room = keep_bytes - MIN (keep_bytes, self->total + self->total_reserved);
+  guint64 backlog = hw_unfinished_get_backlog (&groups->unfinished, principal) +
+                    get_bytes (self->reserved, principal);
+  guint64 room =
+    keep_bytes -
+    MIN (keep_bytes, hw_unfinished_get_backlog (&groups->unfinished, NULL) + self->total_reserved);
   g_autofree char *cause = NULL;
 
   if (backlog + total <= room)
@@ -195,6 +132,28 @@ check_principal (HwGroups *groups, const HwPrincipal *principal, guint64 total, 
   return FALSE;
 }
 
+/* The jobs take more than their envelopes, which the budget has to allow as well. */
+static gboolean
+check_budget (HwGroups *self, guint n, guint64 total, GError **error)
+{
+  g_autoptr (GError) refusal = NULL;
+  gboolean fits =
+    hw_groups_afford (self, hw_measure_unfinished (n, total + self->capacity.total_reserved),
+                      HW_PRIORITY_BACKLOG, &refusal);
+
+  for (guint i = 0; i < self->list->len && fits; i++)
+    if (((HwGroup *) self->list->pdata[i])->is_over_budget)
+      fits = hw_group_afford (self->list->pdata[i], hw_measure_backlog (n), HW_PRIORITY_BACKLOG,
+                              &refusal);
+  if (fits || error == NULL)
+    return fits;
+  hw_set_error_with_limit (error, HW_ERROR_BUS_FULL, hw_error_get_details (refusal)->limit,
+                           "bus \"%s\" is full: %s, retry-after-ms=%d", self->log->name,
+                           refusal->message, RETRY_MS);
+  hw_error_get_details (*error)->retry_after_ms = RETRY_MS;
+  return FALSE;
+}
+
 gboolean
 hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error)
 {
@@ -202,7 +161,7 @@ hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error)
   const HwPrincipal *checked = NULL;
   guint64 total = 0;
 
-  if (self->quota.backlogs == NULL || batch->ignores_quota)
+  if (!self->refuses || batch->ignores_quota)
     return TRUE;
   if (batch->is_seed)
     {
@@ -229,11 +188,11 @@ hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error)
         return FALSE;
       checked = event->principal;
     }
-  return TRUE;
+  return check_budget (self, batch->events->len, total, error);
 }
 
 static void
-reserve (HwQuota *self, HwBatch *batch, gboolean is_reserved)
+reserve (HwCapacity *self, HwBatch *batch, gboolean is_reserved)
 {
   batch->is_reserved = is_reserved;
   for (guint i = 0; i < batch->events->len; i++)
@@ -249,37 +208,50 @@ reserve (HwQuota *self, HwBatch *batch, gboolean is_reserved)
 void
 hw_groups_reserve (HwGroups *self, HwBatch *batch)
 {
-  if (self->quota.backlogs != NULL)
-    reserve (&self->quota, batch, TRUE);
+  if (self->refuses)
+    reserve (&self->capacity, batch, TRUE);
 }
 
 void
 hw_groups_release (HwGroups *self, HwBatch *batch)
 {
-  reserve (&self->quota, batch, FALSE);
+  reserve (&self->capacity, batch, FALSE);
 }
 
-/* --- Publishes during a count ---------------------------------------------------------------- */
+/* --- Publishes during a scan ------------------------------------------------------------------ */
+
+static gboolean
+is_backlog_known (const HwGroups *self)
+{
+  return !self->refuses || (!self->is_scanning && (self->list->len > 0 || self->counts_unclaimed));
+}
 
 gboolean
 hw_groups_is_counting (const HwGroups *self)
 {
-  return self->quota.counted != NULL || self->quota.deferred.length > 0;
+  return !is_backlog_known (self) || self->capacity.deferred.length > 0;
+}
+
+static HwCost
+measure_deferred (const HwBatch *batch)
+{
+  return (HwCost){ .memory = (gint64) batch->weight, .events = (gint64) batch->weight };
 }
 
 gboolean
 hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now)
 {
-  HwQuota *quota = &self->quota;
+  HwCapacity *capacity = &self->capacity;
   g_autoptr (GError) error = NULL;
 
-  if (!hw_groups_is_counting (self) || batch == quota->resumed || batch->ignores_quota)
+  if (!hw_groups_is_counting (self) || batch == capacity->resumed || batch->ignores_quota)
     return FALSE;
-  if (quota->deferred_weight < DEFERRED_MAX)
+  if (hw_usage_check (&self->log->usage, batch->account, measure_deferred (batch),
+                      HW_PRIORITY_LEASE, NULL))
     {
       batch->queued_us = now.monotonic_us;
-      quota->deferred_weight += batch->weight;
-      g_queue_push_tail (&quota->deferred, batch);
+      hw_usage_charge (&self->log->usage, batch->account, measure_deferred (batch));
+      g_queue_push_tail (&capacity->deferred, batch);
       return TRUE;
     }
   error = g_error_new (HW_ERROR, HW_ERROR_RATE_LIMITED,
@@ -292,34 +264,35 @@ hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now)
 }
 
 static HwBatch *
-pop_deferred (HwQuota *self)
+pop_deferred (HwGroups *self)
 {
-  HwBatch *batch = g_queue_pop_head (&self->deferred);
+  HwBatch *batch = g_queue_pop_head (&self->capacity.deferred);
 
-  self->deferred_weight -= batch->weight;
+  hw_usage_refund (&self->log->usage, batch->account, measure_deferred (batch));
   return batch;
 }
 
 gboolean
-hw_quota_resume (HwGroups *groups, HwInstant now)
+hw_capacity_resume (HwGroups *groups, HwInstant now)
 {
-  HwQuota *self = &groups->quota;
+  HwCapacity *self = &groups->capacity;
 
-  for (guint i = 0; self->counted == NULL && self->deferred.length > 0; i++)
+  for (guint i = 0; is_backlog_known (groups) && self->deferred.length > 0; i++)
     {
       if (i == HW_DISPATCH_EVENTS)
         return TRUE;
-      self->resumed = pop_deferred (self);
-      groups->publish (groups->log->bus, self->resumed, now);
+      self->resumed = pop_deferred (groups);
+      groups->host->publish (groups->log->bus, self->resumed, now);
       self->resumed = NULL;
     }
   return FALSE;
 }
 
 void
-hw_quota_refuse (HwQuota *self, gint64 until_us, const GError *error)
+hw_capacity_refuse (HwGroups *groups, gint64 until_us, const GError *error)
 {
-  while (self->deferred.length > 0 &&
-         ((HwBatch *) g_queue_peek_head (&self->deferred))->queued_us < until_us)
-    hw_batch_finish (pop_deferred (self), error);
+  GQueue *deferred = &groups->capacity.deferred;
+
+  while (deferred->length > 0 && ((HwBatch *) g_queue_peek_head (deferred))->queued_us < until_us)
+    hw_batch_finish (pop_deferred (groups), error);
 }

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Notes what has changed, for the store, the workers and the journal, and schedules the tasks that
+ * act on it. */
+#include "config.h"
+
+#include "engine/groups/private.h"
+
+#define LOG_INTERVAL_US ((gint64) 60 * G_USEC_PER_SEC)
+
+/* --- Tasks ----------------------------------------------------------------------------------- */
+
+static void
+schedule (HwGroups *self, HwTask *task, gint64 at_us)
+{
+  if (!self->is_stopped && !hw_task_is_due_by (task, at_us))
+    hw_tasks_add (self->tasks, task, at_us, task->run, self);
+}
+
+void
+hw_groups_wake (HwGroups *self)
+{
+  if (!hw_timer_is_set (&self->work.timer))
+    schedule (self, &self->work, 0);
+}
+
+void
+hw_groups_schedule_flush (HwGroups *self, gint64 delay_us)
+{
+  if (!self->is_stopped)
+    schedule (self, &self->flush, self->tasks->now.monotonic_us + delay_us);
+}
+
+gboolean
+hw_groups_may_slice (const HwGroups *self)
+{
+  return self->n_answered >= self->slice_flush;
+}
+
+void
+hw_groups_end_slice (HwGroups *self)
+{
+  self->slice_flush = self->n_flushes + 1;
+  /* A task that is not due yet runs only after the main loop has had a turn. */
+  hw_groups_schedule_flush (self, 1);
+}
+
+/* --- Records --------------------------------------------------------------------------------- */
+
+void
+hw_group_touch (HwGroup *self)
+{
+  gboolean is_large =
+    self->dirty_jobs->len + self->dirty_queues.length + self->obsolete->len >= HW_SLICE_JOBS;
+
+  self->is_dirty = TRUE;
+  hw_groups_schedule_flush (self->groups, is_large && self->groups->is_durable ? 1 : HW_FLUSH_US);
+}
+
+static gboolean
+has_records (const HwGroup *self)
+{
+  return self->groups->is_durable && !self->is_deleted;
+}
+
+void
+hw_job_queue_touch (HwJobQueue *self)
+{
+  if (self->dirty_link.data == NULL && has_records (self->group))
+    {
+      self->dirty_link.data = self;
+      g_queue_push_tail_link (&self->group->dirty_queues, &self->dirty_link);
+    }
+  hw_group_touch (self->group);
+}
+
+void
+hw_job_touch (HwJob *self)
+{
+  HwGroup *group = self->queue->group;
+
+  if (!self->is_dirty && has_records (group))
+    {
+      self->is_dirty = TRUE;
+      g_array_append_val (group->dirty_jobs, self->id);
+    }
+  hw_group_touch (group);
+}
+
+char *
+hw_job_queue_name_record (const HwJobQueue *self)
+{
+  return g_strconcat (self->group->name, " queue ", self->name, NULL);
+}
+
+char *
+hw_job_name_record (const HwJob *self)
+{
+  return g_strdup_printf ("%s job %" G_GUINT64_FORMAT, self->queue->group->name, self->id);
+}
+
+void
+hw_job_queue_delete_record (HwJobQueue *self)
+{
+  if (self->is_saved && !self->group->groups->is_closed)
+    g_ptr_array_add (self->group->obsolete, hw_job_queue_name_record (self));
+}
+
+void
+hw_job_delete_record (HwJob *self)
+{
+  HwGroup *group = self->queue->group;
+
+  if (self->is_saved && !group->groups->is_closed)
+    g_ptr_array_add (group->obsolete, hw_job_name_record (self));
+  hw_group_touch (group);
+}
+
+/* --- Events ---------------------------------------------------------------------------------- */
+
+void
+hw_groups_ref_event (HwGroups *self, const HwEvent *event)
+{
+  if (!hw_unfinished_ref (&self->unfinished, event) || event->id >= self->examined_id)
+    return;
+  self->n_held++;
+  self->held_bytes += hw_event_get_size (event);
+}
+
+void
+hw_groups_unref_event (HwGroups *self, guint64 id)
+{
+  gsize size;
+
+  if (!hw_unfinished_unref (&self->unfinished, id, &size) || id >= self->examined_id)
+    return;
+  self->n_held--;
+  self->held_bytes -= size;
+  hw_groups_release_range (self, (HwIdRange){ id, id });
+}
+
+/* The store may delete an event only with the records that say that its jobs are finished. */
+void
+hw_groups_release_range (HwGroups *self, HwIdRange range)
+{
+  GArray *released = self->released;
+  HwIdRange *last =
+    released->len > 0 ? &g_array_index (released, HwIdRange, released->len - 1) : NULL;
+
+  hw_log_release (self->log, range);
+  if (!self->is_durable || self->is_closed)
+    return;
+  if (last != NULL && last->last_id + 1 == range.first_id)
+    last->last_id = range.last_id;
+  else
+    g_array_append_val (released, range);
+  hw_groups_schedule_flush (self, HW_FLUSH_US);
+}
+
+/* --- Outcomes -------------------------------------------------------------------------------- */
+
+void
+hw_group_count_done (HwGroup *self)
+{
+  self->n_done++;
+  hw_metrics_add (self->groups->metrics, HW_METRIC_JOBS_DONE, 1);
+}
+
+static void
+announce_loss (HwGroup *self)
+{
+  hw_group_touch (self);
+  if (self->takes.length > 0)
+    hw_groups_wake (self->groups);
+}
+
+void
+hw_group_count_lost (HwGroup *self, guint64 n)
+{
+  if (n == 0)
+    return;
+  self->n_lost += n;
+  self->n_unreported += n;
+  self->n_unlogged += n;
+  hw_metrics_add (self->groups->metrics, HW_METRIC_JOBS_LOST, (gint64) n);
+  announce_loss (self);
+}
+
+void
+hw_group_count_unknown_loss (HwGroup *self)
+{
+  if (!self->has_unlogged_loss)
+    hw_metrics_add (self->groups->metrics, HW_METRIC_JOBS_LOST_UNKNOWN, 1);
+  self->has_unknown_loss = self->has_unreported_loss = self->has_unlogged_loss = TRUE;
+  announce_loss (self);
+}
+
+void
+hw_group_log_trouble (HwGroup *self, HwInstant now)
+{
+  const char *bus = self->groups->log->name;
+
+  if (now.monotonic_us < self->next_log_us ||
+      (self->n_unlogged == 0 && !self->has_unlogged_loss && self->obstacle == NULL))
+    return;
+  if (self->has_unlogged_loss)
+    g_warning ("group \"%s\" of bus \"%s\" may have lost jobs: the bus has lost events that the "
+               "group had not finished",
+               self->name, bus);
+  if (self->n_unlogged > 0)
+    g_warning ("group \"%s\" of bus \"%s\" has lost %" G_GUINT64_FORMAT " jobs because their "
+               "events were removed first; a bus with when-full \"refuse\" keeps them",
+               self->name, bus, self->n_unlogged);
+  if (self->obstacle != NULL)
+    g_warning ("group \"%s\" of bus \"%s\" starts no further job until others are finished or "
+               "discarded: %s",
+               self->name, bus, self->obstacle);
+  g_clear_pointer (&self->obstacle, g_free);
+  self->n_unlogged = 0;
+  self->has_unlogged_loss = FALSE;
+  self->next_log_us = now.monotonic_us + LOG_INTERVAL_US;
+}

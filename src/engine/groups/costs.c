@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* What groups cost in the budget. The owner of a group pays for its queues and jobs, and the
+ * creator of the bus for the events, which all groups share. Costs are derived from the counters,
+ * so they stay right when the options of the bus change. */
+#include "config.h"
+
+#include "engine/groups/private.h"
+
+#include <string.h>
+
+/* Bytes of memory, with the nodes of trees and the overhead of malloc(). */
+#define GROUP_MEMORY   2048
+#define QUEUE_MEMORY   320
+#define JOB_MEMORY     256
+#define LEASE_MEMORY   128
+#define BACKLOG_MEMORY 6
+#define RANK_MEMORY    176
+
+/* Bytes of name and text of a record, beside the name of the group. */
+#define HEAD_RECORD  160
+#define QUEUE_RECORD 16
+#define JOB_RECORD   34
+
+/* Bytes of an event in the file beside its envelope, and more if it has a row of its own. */
+#define EVENT_DISK      24
+#define HELD_EVENT_DISK 72
+
+static HwCost
+add (HwCost a, HwCost b)
+{
+  return hw_cost_subtract (a, hw_cost_subtract ((HwCost){ 0 }, b));
+}
+
+/* The filter and the options each have the patterns once more. */
+HwCost
+hw_measure_definition (GVariant *definition)
+{
+  gsize size = g_variant_get_size (definition);
+
+  return (HwCost){ .memory = GROUP_MEMORY + 4 * (gint64) size,
+                   .disk = hw_measure_records (1, HEAD_RECORD),
+                   .bus_disk = hw_measure_records (1, HEAD_RECORD + size) };
+}
+
+HwCost
+hw_measure_backlog (guint64 n_jobs)
+{
+  return (HwCost){ .memory = (gint64) n_jobs * BACKLOG_MEMORY };
+}
+
+HwCost
+hw_group_measure_queues (const HwGroup *self, guint64 n, guint64 bytes)
+{
+  return (HwCost){ .memory = (gint64) (n * QUEUE_MEMORY + bytes),
+                   .disk =
+                     hw_measure_records (n, n * (QUEUE_RECORD + strlen (self->name)) + bytes) };
+}
+
+HwCost
+hw_group_measure_jobs (const HwGroup *self, guint64 n, guint64 bytes)
+{
+  return (HwCost){ .memory = (gint64) (n * JOB_MEMORY + bytes),
+                   .disk = hw_measure_records (n, n * (JOB_RECORD + strlen (self->name)) + bytes) };
+}
+
+/* A bus that drops cannot lose a job in flight, so the lease makes it hold the event. */
+HwCost
+hw_group_measure_leases (const HwGroup *self, guint64 n, guint64 bytes)
+{
+  const HwGroups *groups = self->groups;
+  gint64 in_memory = groups->is_durable ? 0 : (gint64) bytes;
+
+  return (HwCost){ .memory = (gint64) n * LEASE_MEMORY + in_memory,
+                   .events = in_memory,
+                   .disk = groups->refuses ? 0 : (gint64) bytes };
+}
+
+HwCost
+hw_measure_unfinished (guint64 n, guint64 bytes)
+{
+  return (HwCost){ .memory = (gint64) (n * sizeof (guint64)),
+                   .disk = (gint64) (bytes + n * EVENT_DISK) };
+}
+
+static void
+recharge (HwGroups *groups, guint32 account, HwCost *charged, HwCost cost)
+{
+  hw_usage_charge (&groups->log->usage, account, hw_cost_subtract (cost, *charged));
+  *charged = cost;
+}
+
+void
+hw_group_charge (HwGroup *self)
+{
+  HwCost cost = hw_measure_definition (self->definition);
+
+  cost = add (cost, hw_measure_backlog (self->n_in_backlogs));
+  cost = add (cost, hw_group_measure_queues (self, g_hash_table_size (self->queues), 0));
+  cost =
+    add (cost, hw_group_measure_jobs (self, (guint) g_tree_nnodes (self->jobs), self->text_bytes));
+  cost =
+    add (cost, hw_group_measure_leases (self, self->n_jobs[HW_JOB_IN_FLIGHT], self->leased_bytes));
+  recharge (self->groups, self->owner.account, &self->charged, cost);
+}
+
+/* The history of a bus that drops can be deleted, so only its held events count. */
+void
+hw_groups_charge (HwGroups *self)
+{
+  HwCost cost = self->refuses
+                  ? hw_measure_unfinished (self->unfinished.n_events, self->unfinished.bytes)
+                  : hw_measure_unfinished (self->n_held, self->held_bytes);
+
+  cost.disk += (gint64) self->n_held * HELD_EVENT_DISK;
+  cost.memory = (gint64) (hw_unfinished_measure (&self->unfinished) +
+                          (guint64) g_hash_table_size (self->ranking.nodes) * RANK_MEMORY);
+  self->log->unfinished_bytes = self->refuses ? self->unfinished.bytes - self->held_bytes : 0;
+  recharge (self, self->log->usage.creator, &self->charged, cost);
+}
+
+gboolean
+hw_group_afford (HwGroup *self, HwCost cost, HwPriority priority, GError **error)
+{
+  hw_group_charge (self);
+  return hw_usage_check (&self->groups->log->usage, self->owner.account, cost, priority, error);
+}
+
+gboolean
+hw_groups_afford (HwGroups *self, HwCost cost, HwPriority priority, GError **error)
+{
+  hw_groups_charge (self);
+  return hw_usage_check (&self->log->usage, self->log->usage.creator, cost, priority, error);
+}

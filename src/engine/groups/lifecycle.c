@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Creating, changing and deleting a group take effect with the commit of its definition, and are
+ * undone if that fails. The jobs and records of a deleted group are then freed in slices. If
+ * headwayd stops meanwhile, the next start deletes the records that have no definition. */
+#include "config.h"
+
+#include "base/error.h"
+#include "base/random.h"
+#include "engine/groups/private.h"
+#include "engine/log/store.h"
+
+/* No envelope is smaller, so this bounds the number of stored events. */
+#define ENVELOPE_BYTES_MIN 80
+
+typedef enum
+{
+  CREATE,
+  CHANGE,
+  DELETE,
+} Kind;
+
+typedef struct
+{
+  HwGroups *groups; /* owned */
+  HwGroup *group;   /* borrowed: its `n_commits` keeps it */
+  Kind kind;
+  GVariant *former; /* owned: its definition before */
+  HwReplyFunc done; /* nullable */
+  gpointer user_data;
+} Change;
+
+/* --- Deleted groups -------------------------------------------------------------------------- */
+
+void
+hw_group_retire (HwGroup *self, const GError *error)
+{
+  HwGroups *groups = self->groups;
+
+  g_ptr_array_remove (groups->list, self);
+  g_ptr_array_add (groups->deleted, self);
+  self->is_deleted = TRUE;
+  hw_capacity_review (groups);
+  hw_groups_wake (groups);
+  hw_group_end_takes (self, error);
+  hw_group_end_requests (self, error);
+}
+
+void
+hw_groups_collect (HwGroups *self)
+{
+  while (self->deleted->len > 0 && hw_groups_may_slice (self))
+    {
+      HwGroup *group = self->deleted->pdata[0];
+      HwReplyFunc done = group->deleted;
+      gpointer user_data = group->deleted_data;
+      gboolean is_empty;
+
+      if (group->n_commits > 0)
+        return;
+      is_empty = hw_group_empty (group, HW_SLICE_JOBS);
+      hw_group_put_deletions (group);
+      hw_group_charge (group);
+      hw_groups_end_slice (self);
+      if (!is_empty)
+        return;
+      hw_group_free (g_ptr_array_remove_index (self->deleted, 0));
+      hw_capacity_review (self);
+      hw_groups_charge (self);
+      if (done != NULL)
+        done (&(HwReply){ 0 }, NULL, user_data);
+    }
+}
+
+/* --- Commits --------------------------------------------------------------------------------- */
+
+static void
+undo (const Change *self, const GError *error)
+{
+  HwGroup *group = self->group;
+  HwGroupOptions options = { 0 };
+
+  if (self->kind == CREATE)
+    {
+      hw_group_delete_definition (group);
+      hw_group_retire (group, error);
+      return;
+    }
+  hw_fields_parse (self->former, hw_group_option_fields, &options, NULL, NULL);
+  hw_group_set_options (group, &options, HW_FIELDS_ALL);
+  hw_fields_clear (hw_group_option_fields, &options);
+  hw_group_put_definition (group);
+}
+
+static void
+complete_deletion (Change *self)
+{
+  HwGroup *group = self->group;
+  g_autoptr (GError) error = g_error_new (HW_ERROR, HW_ERROR_NO_SUCH_GROUP,
+                                          "group \"%s\" of bus \"%s\" was deleted", group->name,
+                                          self->groups->log->name);
+
+  if (!self->groups->is_stopped)
+    {
+      group->deleted = self->done;
+      group->deleted_data = self->user_data;
+      self->done = NULL;
+    }
+  hw_group_retire (group, error);
+}
+
+static void
+on_committed (const GError *error, gpointer user_data)
+{
+  g_autofree Change *self = user_data;
+  HwGroup *group = self->group;
+  HwGroups *groups = self->groups;
+  HwReply reply = { .is_created = self->kind == CREATE };
+
+  group->n_commits--;
+  group->is_creating &= self->kind != CREATE;
+  group->is_deleting &= self->kind != DELETE;
+  if (error != NULL && !group->is_deleted)
+    undo (self, error);
+  else if (self->kind == DELETE && !group->is_deleted)
+    complete_deletion (self);
+  hw_capacity_review (groups);
+  hw_groups_wake (groups);
+  reply.group =
+    hw_group_describe (group, groups->is_stopped ? (HwInstant){ 0 } : groups->tasks->now);
+  if (self->done != NULL)
+    self->done (error == NULL ? &reply : NULL, error, self->user_data);
+  g_variant_unref (self->former);
+  hw_groups_unref (groups);
+}
+
+/* @former: (transfer none). A bus in memory works on while the disk fails, so it does not wait. */
+static void
+commit (HwGroup *group, Kind kind, GVariant *former, HwReplyFunc done, gpointer user_data)
+{
+  HwLog *log = group->groups->log;
+  const Change change = { g_rc_box_acquire (group->groups), group, kind,
+                          g_variant_ref (former),           done,  user_data };
+
+  group->n_commits++;
+  if (!hw_log_is_durable (log) && log->store != NULL)
+    hw_store_commit (log->store, log, NULL, NULL);
+  hw_log_commit (log, on_committed, g_memdup2 (&change, sizeof change));
+}
+
+/* --- Changes --------------------------------------------------------------------------------- */
+
+/* @what: the outcome of a refusal. */
+static gboolean
+check_changeable (const HwGroups *self, const char *name, const char *what, GError **error)
+{
+  const HwGroup *group = hw_groups_find (self, name);
+  gboolean is_deleting = group != NULL && group->is_deleting;
+
+  for (guint i = 0; i < self->deleted->len; i++)
+    is_deleting |= g_str_equal (((HwGroup *) self->deleted->pdata[i])->name, name);
+  if (self->log->store_state != HW_STORE_OK)
+    g_propagate_error (error, hw_error_new_unstored (self->log->store_state, what));
+  else if (is_deleting)
+    g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "group \"%s\" is being deleted; try again",
+                 name);
+  else
+    return TRUE;
+  return FALSE;
+}
+
+/* The backlogs of a new group come with its scan, so those of other new groups are not charged yet.
+ */
+static gboolean
+check_quota (HwGroup *self, gboolean may_all, GError **error)
+{
+  HwGroups *groups = self->groups;
+  HwLog *log = groups->log;
+  HwShare share = { "consumer groups", "the limit per bus", HW_GROUPS_MAX,
+                    groups->list->len + groups->deleted->len + 1, 1 };
+  guint64 n_events = MAX (log->stored_bytes / ENVELOPE_BYTES_MIN, log->ring.length);
+  HwCost cost = hw_measure_definition (self->definition);
+  guint n_scans = 1;
+
+  for (guint i = 0; i < groups->list->len; i++)
+    {
+      const HwGroup *other = groups->list->pdata[i];
+
+      share.own += other->owner.account == self->owner.account ? 1 : 0;
+      n_scans += other->is_scanning && other->owner.account == self->owner.account ? 1 : 0;
+    }
+  cost.memory +=
+    hw_measure_backlog (MIN (n_events, log->last_id - self->start_id) * n_scans).memory;
+  return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error) &&
+         hw_usage_check (&log->usage, self->owner.account, cost,
+                         groups->list->len > 0 ? HW_PRIORITY_NORMAL : HW_PRIORITY_JOB, error);
+}
+
+HwGroup *
+hw_groups_add (HwGroups *self,
+               const HwCaller *caller,
+               const char *name,
+               const HwGroupOptions *options,
+               HwReplyFunc done,
+               gpointer user_data,
+               GError **error)
+{
+  guint64 first_id = hw_groups_get_first_kept (self);
+  HwGroup *group;
+
+  if (!check_changeable (self, name, "the group is not created", error))
+    return NULL;
+  if (self->counts_unclaimed)
+    first_id = MIN (first_id, hw_unfinished_next (&self->unfinished, 1).id);
+  if (self->list->len == 0)
+    first_id = MIN (first_id, self->unclaimed_id);
+  group = hw_group_new (self, name, options);
+  group->owner = hw_owner_of_caller (caller);
+  group->seen_id = self->log->last_id;
+  group->start_id = group->ack_floor =
+    options->from == HW_FROM_NOW ? self->log->last_id : first_id - 1;
+  if (!check_quota (group, caller->may_all, error))
+    {
+      hw_group_free (group);
+      return NULL;
+    }
+  hw_random_fill (group->key, sizeof group->key);
+  group->is_creating = TRUE;
+  hw_group_insert (group);
+  hw_group_seek (group, 1);
+  hw_capacity_review (self);
+  /* A short log is counted before the creator sees the group. */
+  hw_groups_scan (self);
+  hw_group_put_definition (group);
+  hw_group_touch (group);
+  hw_groups_put_changes (self);
+  commit (group, CREATE, group->definition, done, user_data);
+  return group;
+}
+
+gboolean
+hw_group_change (HwGroup *self,
+                 const HwGroupOptions *options,
+                 guint64 changed,
+                 HwReplyFunc done,
+                 gpointer user_data,
+                 GError **error)
+{
+  g_autoptr (GVariant) former = g_variant_ref (self->definition);
+
+  /* Even without a change, the answer must not show one that may yet be undone. */
+  if (changed == 0 && self->n_commits == 0)
+    {
+      done (&(HwReply){ hw_group_describe (self, self->groups->tasks->now) }, NULL, user_data);
+      return TRUE;
+    }
+  if (!check_changeable (self->groups, self->name, "the group is not changed", error))
+    return FALSE;
+  hw_group_set_options (self, options, changed);
+  hw_group_put_definition (self);
+  commit (self, CHANGE, former, done, user_data);
+  return TRUE;
+}
+
+gboolean
+hw_group_delete (HwGroup *self, HwReplyFunc done, gpointer user_data, GError **error)
+{
+  if (!check_changeable (self->groups, self->name, "the group is not deleted", error))
+    return FALSE;
+  self->is_deleting = TRUE;
+  hw_group_delete_definition (self);
+  commit (self, DELETE, self->definition, done, user_data);
+  return TRUE;
+}

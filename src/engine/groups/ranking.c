@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/groups/ranking.h"
+
+static int
+compare_sizes (gconstpointer a, gconstpointer b)
+{
+  const HwRankingNode *first = a;
+  const HwRankingNode *second = b;
+
+  if (first->bytes != second->bytes)
+    return first->bytes > second->bytes ? -1 : 1;
+  return ((guintptr) a > (guintptr) b) - ((guintptr) a < (guintptr) b);
+}
+
+static guint
+node_hash (gconstpointer data)
+{
+  const HwRankingNode *self = data;
+
+  return g_direct_hash (self->parent) * 31 + g_direct_hash (self->key);
+}
+
+static gboolean
+node_equal (gconstpointer a, gconstpointer b)
+{
+  const HwRankingNode *first = a;
+  const HwRankingNode *second = b;
+
+  return first->parent == second->parent && first->key == second->key;
+}
+
+static void
+node_free (gpointer data)
+{
+  g_tree_unref (((HwRankingNode *) data)->members);
+  g_free (data);
+}
+
+void
+hw_ranking_init (HwRanking *self)
+{
+  self->root = (HwRankingNode){ .members = g_tree_new (compare_sizes) };
+  self->nodes = g_hash_table_new_full (node_hash, node_equal, node_free, NULL);
+}
+
+void
+hw_ranking_clear (HwRanking *self)
+{
+  g_tree_unref (self->root.members);
+  g_hash_table_unref (self->nodes);
+}
+
+/* Returns: (nullable). */
+static HwRankingNode *
+find_child (HwRanking *self, HwRankingNode *parent, gconstpointer key)
+{
+  return g_hash_table_lookup (self->nodes, &(HwRankingNode){ 0, parent, key });
+}
+
+/* Returns: (nullable). */
+static gpointer
+get_first (const HwRankingNode *self)
+{
+  GTreeNode *first = g_tree_node_first (self->members);
+
+  return first != NULL ? g_tree_node_value (first) : NULL;
+}
+
+/* Frees the nodes that become empty. */
+static void
+grow (HwRanking *self, HwRankingNode *node, gint64 change)
+{
+  for (HwRankingNode *parent; (parent = node->parent) != NULL; node = parent)
+    {
+      g_tree_remove (parent->members, node);
+      node->bytes += (guint64) change;
+      if (node->bytes > 0)
+        g_tree_insert (parent->members, node, node);
+      else
+        g_hash_table_remove (self->nodes, node);
+    }
+}
+
+HwRankingNode *
+hw_ranking_add (HwRanking *self, HwRankingPath path, gpointer job, gsize size)
+{
+  HwRankingNode *node = &self->root;
+
+  for (guint level = 0; level < HW_RANKING_LEVELS; level++)
+    {
+      HwRankingNode *parent = node;
+
+      node = find_child (self, parent, path.keys[level]);
+      if (node != NULL)
+        continue;
+      node = g_new (HwRankingNode, 1);
+      *node = (HwRankingNode){ 0, parent, path.keys[level],
+                               level + 1 < HW_RANKING_LEVELS ? g_tree_new (compare_sizes)
+                                                             : hw_id_tree_new (NULL) };
+      g_hash_table_add (self->nodes, node);
+    }
+  g_tree_insert (node->members, job, job);
+  grow (self, node, (gint64) size);
+  return node;
+}
+
+void
+hw_ranking_remove (HwRanking *self, HwRankingNode *leaf, gpointer job, gsize size)
+{
+  g_tree_remove (leaf->members, job);
+  grow (self, leaf, -(gint64) size);
+}
+
+gboolean
+hw_ranking_has_larger (HwRanking *self, HwRankingPath path, gsize size, guint first_level)
+{
+  HwRankingNode *node = &self->root;
+
+  for (guint level = 0; level < HW_RANKING_LEVELS && node != NULL; level++)
+    {
+      const HwRankingNode *largest = get_first (node);
+
+      node = find_child (self, node, path.keys[level]);
+      if (level >= first_level && largest != NULL &&
+          (node != NULL ? node->bytes : 0) + size < largest->bytes)
+        return TRUE;
+    }
+  return FALSE;
+}
+
+gpointer
+hw_ranking_choose (HwRanking *self, HwRankingPath path, guint n_keys)
+{
+  HwRankingNode *node = &self->root;
+
+  for (guint level = 0; level < HW_RANKING_LEVELS && node != NULL; level++)
+    node = level < n_keys ? find_child (self, node, path.keys[level]) : get_first (node);
+  return node != NULL ? get_first (node) : NULL;
+}

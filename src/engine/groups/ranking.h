@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/log/log.h"
+
+G_BEGIN_DECLS
+
+/* The account that has created the group, the principal of the job, and its queue. */
+#define HW_RANKING_LEVELS 3
+
+typedef struct
+{
+  gconstpointer keys[HW_RANKING_LEVELS]; /* never followed */
+} HwRankingPath;
+
+typedef struct _HwRankingNode
+{
+  guint64 bytes;
+  struct _HwRankingNode *parent; /* borrowed, nullable */
+  gconstpointer key;
+  GTree *members; /* owned: the nodes below it, the largest first; in a leaf, id → job */
+} HwRankingNode;
+
+/**
+ * HwRanking:
+ *
+ * Decides which held job is lost when there is no space for all: the oldest one of the largest
+ * queue, of the largest principal, of the largest account. That divides the space equally at each
+ * level, so nobody gains by having more groups or topics. HwGroups embeds it.
+ */
+typedef struct
+{
+  HwRankingNode root;
+  GHashTable *nodes; /* owned: HwRankingNode (owned), by parent and key */
+} HwRanking;
+
+void hw_ranking_init (HwRanking *self);
+void hw_ranking_clear (HwRanking *self);
+
+/* @job: begins with its id. Returns: (transfer none): its leaf. */
+HwRankingNode *hw_ranking_add (HwRanking *self, HwRankingPath path, gpointer job, gsize size);
+void hw_ranking_remove (HwRanking *self, HwRankingNode *leaf, gpointer job, gsize size);
+
+/* Whether a new job of @size at @path would not be the next to be lost. Only the levels from
+ * @first_level on count. */
+gboolean hw_ranking_has_larger (HwRanking *self, HwRankingPath path, gsize size, guint first_level);
+/* Returns: (nullable): the job to lose among those whose path begins with the first @n_keys of
+ * @path. */
+gpointer hw_ranking_choose (HwRanking *self, HwRankingPath path, guint n_keys);
+
+G_END_DECLS

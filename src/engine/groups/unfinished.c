@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/groups/unfinished.h"
+
+#include <string.h>
+
+#define CHUNK_IDS 64
+
+/* Bytes of memory with all overhead. */
+#define CHUNK_BYTES   112
+#define BACKLOG_BYTES 192
+
+typedef struct
+{
+  guint64 size : HW_EVENT_SIZE_BITS;
+  guint64 ref_count : 10;
+  guint64 slot : 30;
+} Entry;
+
+/* Has an entry for each id that is present, so that single old jobs cost little. */
+typedef struct
+{
+  guint64 first_id; /* a multiple of CHUNK_IDS */
+  guint64 present;  /* a bit for each id */
+  Entry *entries;   /* owned */
+  guint capacity;
+} Chunk;
+
+/* The events of one principal. */
+typedef struct
+{
+  HwPrincipal *principal; /* owned */
+  guint64 bytes;
+  guint slot;
+} Backlog;
+
+static void
+chunk_free (gpointer data)
+{
+  g_free (((Chunk *) data)->entries);
+  g_free (data);
+}
+
+static void
+backlog_free (gpointer data)
+{
+  hw_principal_unref (((Backlog *) data)->principal);
+  g_free (data);
+}
+
+void
+hw_unfinished_init (HwUnfinished *self)
+{
+  *self = (HwUnfinished){
+    hw_id_tree_new (chunk_free),
+    g_hash_table_new_full (NULL, NULL, NULL, backlog_free),
+    g_ptr_array_new (),
+    g_array_new (FALSE, FALSE, sizeof (guint)),
+  };
+}
+
+void
+hw_unfinished_clear (HwUnfinished *self)
+{
+  g_tree_unref (self->chunks);
+  g_hash_table_unref (self->backlogs);
+  g_ptr_array_unref (self->slots);
+  g_array_unref (self->free_slots);
+}
+
+static guint64
+get_bit (guint64 id)
+{
+  return G_GUINT64_CONSTANT (1) << id % CHUNK_IDS;
+}
+
+/* Returns: where the entry of @id is, or would be. */
+static Entry *
+get_entry (const Chunk *self, guint64 id)
+{
+  return self->entries + __builtin_popcountll (self->present & (get_bit (id) - 1));
+}
+
+static guint
+count_entries (const Chunk *self)
+{
+  return (guint) __builtin_popcountll (self->present);
+}
+
+static void
+resize (Chunk *self, guint capacity)
+{
+  self->entries = g_renew (Entry, self->entries, capacity);
+  self->capacity = capacity;
+}
+
+static Backlog *
+ensure_backlog (HwUnfinished *self, HwPrincipal *principal)
+{
+  Backlog *backlog = g_hash_table_lookup (self->backlogs, principal);
+  GArray *free_slots = self->free_slots;
+
+  if (backlog != NULL)
+    return backlog;
+  backlog = g_new (Backlog, 1);
+  *backlog = (Backlog){ hw_principal_ref (principal), 0, self->slots->len };
+  if (free_slots->len > 0)
+    {
+      backlog->slot = g_array_index (free_slots, guint, free_slots->len - 1);
+      g_array_set_size (free_slots, free_slots->len - 1);
+      self->slots->pdata[backlog->slot] = backlog;
+    }
+  else
+    g_ptr_array_add (self->slots, backlog);
+  g_hash_table_insert (self->backlogs, principal, backlog);
+  return backlog;
+}
+
+gboolean
+hw_unfinished_ref (HwUnfinished *self, const HwEvent *event)
+{
+  guint64 first_id = event->id - event->id % CHUNK_IDS;
+  Chunk *chunk = g_tree_lookup (self->chunks, &first_id);
+  Backlog *backlog;
+  Entry *entry;
+
+  if (chunk == NULL)
+    {
+      chunk = g_new (Chunk, 1);
+      *chunk = (Chunk){ first_id, 0, g_new (Entry, 4), 4 };
+      g_tree_insert (self->chunks, &chunk->first_id, chunk);
+    }
+  if ((chunk->present & get_bit (event->id)) != 0)
+    {
+      get_entry (chunk, event->id)->ref_count++;
+      return FALSE;
+    }
+  if (count_entries (chunk) == chunk->capacity)
+    resize (chunk, chunk->capacity * 2);
+  backlog = ensure_backlog (self, event->principal);
+  entry = get_entry (chunk, event->id);
+  memmove (entry + 1, entry,
+           (gsize) (chunk->entries + count_entries (chunk) - entry) * sizeof *entry);
+  *entry = (Entry){ hw_event_get_size (event), 1, backlog->slot };
+  chunk->present |= get_bit (event->id);
+  backlog->bytes += hw_event_get_size (event) + 1;
+  self->bytes += hw_event_get_size (event);
+  self->n_events++;
+  return TRUE;
+}
+
+gboolean
+hw_unfinished_unref (HwUnfinished *self, guint64 id, gsize *size)
+{
+  guint64 first_id = id - id % CHUNK_IDS;
+  Chunk *chunk = g_tree_lookup (self->chunks, &first_id);
+  Entry *entry = get_entry (chunk, id);
+  Backlog *backlog = self->slots->pdata[entry->slot];
+
+  g_assert ((chunk->present & get_bit (id)) != 0);
+  *size = entry->size;
+  if (--entry->ref_count > 0)
+    return FALSE;
+  chunk->present &= ~get_bit (id);
+  memmove (entry, entry + 1,
+           (gsize) (chunk->entries + count_entries (chunk) - entry) * sizeof *entry);
+  if (chunk->present == 0)
+    g_tree_remove (self->chunks, &first_id);
+  else if (count_entries (chunk) <= chunk->capacity / 8)
+    resize (chunk, chunk->capacity / 4);
+  self->n_events--;
+  self->bytes -= *size;
+  backlog->bytes -= *size + 1;
+  if (backlog->bytes > 0)
+    return TRUE;
+  g_array_append_val (self->free_slots, backlog->slot);
+  g_hash_table_remove (self->backlogs, backlog->principal);
+  return TRUE;
+}
+
+HwUnfinishedEvent
+hw_unfinished_next (const HwUnfinished *self, guint64 id)
+{
+  const Chunk *chunk = hw_id_tree_next (self->chunks, id - id % CHUNK_IDS);
+  const Entry *entry;
+
+  if (chunk != NULL && chunk->first_id < id && chunk->present >> id % CHUNK_IDS == 0)
+    chunk = hw_id_tree_next (self->chunks, id);
+  if (chunk == NULL)
+    return (HwUnfinishedEvent){ G_MAXUINT64 };
+  id = MAX (id, chunk->first_id);
+  id += (guint) __builtin_ctzll (chunk->present >> id % CHUNK_IDS);
+  entry = get_entry (chunk, id);
+  return (HwUnfinishedEvent){ id, entry->size,
+                              ((const Backlog *) self->slots->pdata[entry->slot])->principal };
+}
+
+guint64
+hw_unfinished_get_backlog (const HwUnfinished *self, const HwPrincipal *principal)
+{
+  const Backlog *backlog = g_hash_table_lookup (self->backlogs, principal);
+
+  if (principal == NULL)
+    return self->bytes + self->n_events;
+  return backlog != NULL ? backlog->bytes : 0;
+}
+
+guint64
+hw_unfinished_measure (const HwUnfinished *self)
+{
+  return self->n_events * sizeof (Entry) + (guint64) g_tree_nnodes (self->chunks) * CHUNK_BYTES +
+         (guint64) g_hash_table_size (self->backlogs) * BACKLOG_BYTES;
+}

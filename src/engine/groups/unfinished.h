@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/log/log.h"
+
+G_BEGIN_DECLS
+
+/**
+ * HwUnfinished:
+ *
+ * The events of a bus that some group has not finished, each with the number of those groups. It
+ * knows their sizes and principals in about ten bytes each, so that jobs can be counted, lost and
+ * discarded while their events stay on disk. HwGroups embeds it.
+ */
+typedef struct
+{
+  GTree *chunks;        /* owned: first id → the struct in unfinished.c (owned) */
+  GHashTable *backlogs; /* owned: HwPrincipal → the other struct there (owned) */
+  GPtrArray *slots;     /* owned: the same by number, except in the free slots */
+  GArray *free_slots;   /* owned, of guint */
+  guint64 n_events;
+  guint64 bytes; /* of their envelopes */
+} HwUnfinished;
+
+typedef struct
+{
+  guint64 id;
+  gsize size;
+  HwPrincipal *principal; /* borrowed, while the event is unfinished */
+} HwUnfinishedEvent;
+
+void hw_unfinished_init (HwUnfinished *self);
+void hw_unfinished_clear (HwUnfinished *self);
+
+/* Both return whether that was the first or last reference. @size: (out). */
+gboolean hw_unfinished_ref (HwUnfinished *self, const HwEvent *event);
+gboolean hw_unfinished_unref (HwUnfinished *self, guint64 id, gsize *size);
+
+/* Returns: the first event from @id on; its id is G_MAXUINT64 if there is none. */
+HwUnfinishedEvent hw_unfinished_next (const HwUnfinished *self, guint64 id);
+/* The bytes that the events of @principal count for keep-bytes, each with its newline. @principal:
+ * (nullable): NULL for all. */
+guint64 hw_unfinished_get_backlog (const HwUnfinished *self, const HwPrincipal *principal);
+/* Bytes of memory. */
+guint64 hw_unfinished_measure (const HwUnfinished *self);
+
+G_END_DECLS

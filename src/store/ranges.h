@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "engine/log/log.h"
+
+G_BEGIN_DECLS
+
+/* A set of event ids, as ranges that neither overlap nor touch. Free it with g_tree_unref(). */
+typedef GTree HwRanges;
+
+HwRanges *hw_ranges_new (void);
+void hw_ranges_add (HwRanges *self, HwIdRange range);
+/* Returns: the lowest id; G_MAXUINT64 if there is none. */
+guint64 hw_ranges_get_first (HwRanges *self);
+/* Moves up to @n of the first ranges to @taken, of HwIdRange, as far as they are below @before_id.
+ */
+void hw_ranges_take (HwRanges *self, guint64 before_id, guint n, GArray *taken);
+
+G_END_DECLS
