@@ -30,3 +30,18 @@ if has_bindings and get_option('b_sanitize') == 'none'
     )
   endforeach
 endif
+
+long_limits_env = test_env
+long_limits_env.set('HEADWAY_LONG', '1')
+foreach name, arguments : {
+    'groups-limits': {'env': test_env, 'suite': 'integration'},
+    'groups-limits-long': {'env': long_limits_env, 'suite': 'long'},
+  }
+  test(name, python,
+    args: files('test-limits.py'),
+    depends: [headwayd_exe],
+    protocol: 'tap',
+    timeout: 900,
+    kwargs: arguments,
+  )
+endforeach
