@@ -4,9 +4,12 @@
 Each server has both cores and keeps its jobs on disk. None of them syncs an acknowledgment before it answers. After each run
 the server must confirm that every job was acknowledged.
 """
+import contextlib
 import json
+import os
 import socket
 import subprocess
+import sys
 import time
 
 from contenders import NATS_CONFIG, PATIENCE, REDIS_CONFIG, Failed, Nats, Redis, generate, peak_memory, program
@@ -15,25 +18,54 @@ from durable import Durable
 WORKERS = 4
 DATA = 'x' * 100
 CHUNK = 10_000
+GROUP = '/bus/bench/groups/g'
 
 
 class Queue(Durable):
     def __init__(self):
         super().__init__(keepBytes=1 << 30)
 
+    def call(self, method, path, body=None):
+        status, answer = self.ask(method, path, body)
+        if status >= 300:
+            raise Failed(f'{method} {path}: {status} {answer}')
+        return answer
+
+    def create_group(self):
+        self.call('PATCH', '/bus/bench', {'whenFull': 'refuse'})
+        self.call('PUT', GROUP, {})
+
     def fill_group(self, count, principals=1):
-        for method, path, body in (('PATCH', '/bus/bench', {'whenFull': 'refuse'}), ('PUT', '/bus/bench/groups/g', {})):
-            status, answer = self.ask(method, path, body)
-            if status not in (200, 201):
-                raise Failed(f'{method} {path}: {status} {answer}')
+        self.create_group()
         lines = [f'{{"type":"t","principal":"p{n % principals}","data":"{DATA}"}}\n'.encode() for n in range(CHUNK)]
         for first in range(0, count, CHUNK):
             self.publish_lines(lines[:count - first])
 
     def drain(self, batch, count):
         numbers = drain('headway', self.port, batch, count, self.token)
-        confirm(lambda: self.ask('GET', '/bus/bench/groups/g')[1], {'done': count, 'waiting': 0, 'inFlight': 0, 'lost': 0})
+        self.confirm_group(done=count, waiting=0, inFlight=0, lost=0)
         return numbers
+
+    def confirm_group(self, **counters):
+        confirm(lambda: self.call('GET', GROUP), counters)
+
+    def nack(self, count, **options):
+        while count > 0:
+            receipts = [job['receipt'] for job in self.call('POST', f'{GROUP}/take', {'max': 1024, 'waitMs': 10_000})['jobs']]
+            if not receipts:
+                raise Failed(f'the group did not hand out its last {count} jobs')
+            self.call('POST', f'{GROUP}/nack', {'receipts': receipts, 'reason': 'the command exited with status 7', **options})
+            count -= len(receipts)
+
+    @contextlib.contextmanager
+    def longest_pause(self, numbers, name):
+        """Sets numbers[name] to the slowest reply in ms, during the block and the second after it, when its work may go on."""
+        command = [sys.executable, os.path.join(os.path.dirname(os.path.abspath(__file__)), 'health-probe.py'), str(self.port)]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as probe:
+            probe.stdout.readline()
+            yield
+            time.sleep(1)
+            numbers[name] = float(probe.communicate()[0])
 
 
 class RedisStreams(Redis):
@@ -118,3 +150,46 @@ def backlog(scale, principals):
         before = server.resident()
         server.fill_group(count, principals)
         return {**server.drain(64, count), 'grown_bytes': peak_memory(server.daemon.pid) - before}
+
+
+def pauses(scale, full_count):
+    """The longest pause of the main loop while all jobs fail, are retried, and are deleted as dead letters with their group."""
+    count, numbers = scale.count(full_count), {}
+    with Queue() as server:
+        server.fill_group(count)
+        with server.longest_pause(numbers, 'fail_ms'):
+            server.nack(count, retry=False)
+            server.confirm_group(failed=count)
+        with server.longest_pause(numbers, 'retry_ms'):
+            server.call('POST', f'{GROUP}/failed/retry', {'all': True})
+            server.confirm_group(waiting=count)
+        server.nack(count, retry=False)
+        with server.longest_pause(numbers, 'delete_ms'):
+            server.call('DELETE', GROUP)
+    return {**numbers, 'longest_ms': max(numbers.values())}
+
+
+def retrying(scale, megabytes):
+    """Jobs of 10 kB that all wait for a retry. The growth is that of the peak, while they are published and fail."""
+    count = scale.count(megabytes * 100)
+    line = json.dumps({'type': 't', 'data': 'x' * 10_000}).encode() + b'\n'
+    with Queue() as server:
+        before = server.resident()
+        server.create_group()
+        for first in range(0, count, 100):
+            server.publish_lines([line] * min(100, count - first))
+        server.nack(count, delayMs=3_600_000)
+        server.confirm_group(retrying=count)
+        return {'grown_bytes': peak_memory(server.daemon.pid) - before}
+
+
+def topics(scale, full_count, has_own_topics):
+    """600 principals publish one after the other, so the jobs that take turns are far apart in the store."""
+    principals = 600
+    each = scale.count(full_count // principals)
+    with Queue() as server:
+        server.create_group()
+        for principal in range(principals):
+            names = (f'order.{principal * each + n if has_own_topics else 0:06}' for n in range(each))
+            server.publish_lines([f'{{"topic":"{name}","principal":"p{principal}","data":"{DATA}"}}\n'.encode() for name in names])
+        return {'us_per_job': 1e6 / server.drain(64, principals * each)['jobs_per_s']}

@@ -291,6 +291,19 @@ def job_rows():
               {str(n): lambda scale, n=n: jobs.backlog(scale, n) for n in (1, 1000)}, (rate, 'grown_bytes'),
               [Goal('Memory growth for 1 000 000 jobs of 1000 principals', lambda of: of('1000', 'grown_bytes') / MIB, '<= 48', 'MiB'),
                Goal('Draining 1 000 000 jobs of 1000 principals vs. of 1', ratio(rate, '1000', '1'), '>= 0.5')])
+    yield Row('jobs-pause', 'the longest pause of the main loop while all jobs fail, are retried and are deleted, by their number',
+              {str(n): lambda scale, n=n: jobs.pauses(scale, n) for n in (20_000, 200_000)}, ('fail_ms', 'retry_ms', 'delete_ms'),
+              [Goal('Longest pause while 200 000 jobs fail, are retried and are deleted', lambda of: of('200000', 'longest_ms'),
+                    '<= 50', 'ms')], repetitions=3)
+    yield Row('jobs-retrying', 'memory for retrying jobs of 10 kB on a durable bus, by their total size',
+              {f'{n}-mb': lambda scale, n=n: {**UNTIMED, **jobs.retrying(scale, n)} for n in (20, 200)}, ('grown_bytes',),
+              [Goal('Memory growth for 200 MB of retrying jobs', lambda of: of('200-mb', 'grown_bytes') / MIB, '<= 64', 'MiB')],
+              repetitions=1)
+    yield Row('jobs-topics', 'draining the jobs of 600 principals, with one topic and with a topic for each job',
+              {f'{name}-{n}': lambda scale, n=n, name=name: jobs.topics(scale, n, name == 'each')
+               for n in (36_000, 360_000) for name in ('one', 'each')}, ('us_per_job',),
+              [Goal('Time per job, of 360 000 with a topic each vs. one topic', ratio('us_per_job', 'each-360000', 'one-360000'), '<= 2')],
+              repetitions=3)
 
 
 def server_rows():
