@@ -69,8 +69,10 @@ class StoreTest(LimitsCase):
     def test_jobs_that_other_events_push_out_of_the_history(self):
         self.begin_stalled_queue()
         count = self.fill_queue("jobs", 100, "ab")
+        # The bus is above its reservation, so it may be refused until the store has trimmed it.
+        others = [event(1000, "other", principal="c")] * 100
         for _ in range(50 * SCALE):
-            self.call("POST", "jobs/events", [event(1000, "other", principal="c")] * 100)
+            wait_until(lambda: self.ask("POST", "jobs/events", others)[0] == 200, "room in the history")
         self.check_stalled_queue(count)
 
     def check_dead_letters(self, size, reason):
@@ -121,7 +123,9 @@ class StoreTest(LimitsCase):
         groups = []
         while len(groups) < 16 and self.ask("PUT", group := f"news/groups/g{len(groups)}", {}, token)[0] == 201:
             groups.append(group)
-            self.work_off(group, "nack", token, retry=False, reason="r" * 100)
+            # No further job starts once the dead letters have used up the quota of the token.
+            while jobs := self.take(group, 1024, token):
+                self.settle(group, "nack", jobs, token, retry=False, reason="r" * 100)
         self.assert_usable("news", "g0", check_counters)
 
     def test_a_worker_fails_large_jobs_in_many_groups(self):
