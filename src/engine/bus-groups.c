@@ -110,11 +110,12 @@ hw_bus_resume (HwBus *self, HwInstant now)
     hw_groups_resume (hw_bus_ensure_groups (self), now);
 }
 
-void
+gboolean
 hw_bus_save_records (HwBus *self, HwRecordFunc put, gpointer user_data)
 {
-  if (self->groups != NULL)
-    hw_groups_save (self->groups, put, user_data);
+  if (self->groups != NULL && !hw_groups_save (self->groups, put, user_data))
+    return FALSE;
   if (self->hooks.save != NULL)
     self->hooks.save (put, user_data, self->hooks.data);
+  return TRUE;
 }

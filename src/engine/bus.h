@@ -150,8 +150,9 @@ gboolean hw_bus_shed (HwBus *self);
 void hw_bus_load_record (HwBus *self, const char *name, const char *text);
 /* The log has its options, and the events and records of the last run if there was one. */
 void hw_bus_resume (HwBus *self, HwInstant now);
-/* Passes the records of HW_RECORD_OF_LOG to @put, which a bus in memory has not stored. */
-void hw_bus_save_records (HwBus *self, HwRecordFunc put, gpointer user_data);
+/* Passes the records of HW_RECORD_OF_LOG to @put, which a bus in memory has not stored. Call it
+ * until it returns TRUE. */
+gboolean hw_bus_save_records (HwBus *self, HwRecordFunc put, gpointer user_data);
 
 /* --- Subscribing ---------------------------------------------------------------------------- */
 

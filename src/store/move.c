@@ -54,7 +54,8 @@ copy_to_memory (HwMove *self)
     }
 }
 
-static void
+/* Returns: whether @transaction completes the copy. */
+static gboolean
 copy_to_disk (HwMove *self, HwDurable *durable, HwTransaction *transaction)
 {
   HwLogRecords records;
@@ -62,17 +63,18 @@ copy_to_disk (HwMove *self, HwDurable *durable, HwTransaction *transaction)
   HwPart *part;
 
   if (hw_log_reader_is_waiting (&self->reader))
-    return;
+    return FALSE;
   part = hw_durable_get_part (durable, self->log, transaction);
   records = (HwLogRecords){ transaction->records, part->head.number };
   if (!hw_rows_copy (part->rows, &part->head, &self->reader, &self->next_id,
-                     hw_transaction_get_room (transaction)))
-    return;
+                     hw_transaction_get_room (transaction)) ||
+      (self->log->bus != NULL &&
+       !hw_bus_save_records (self->log->bus, hw_log_records_put_attached, &records)))
+    return FALSE;
   for (guint64 id = 0; (event = hw_log_next_held (self->log, id)) != NULL; id = event->id + 1)
     hw_rows_add_held (part->held_rows, part->head.number, event);
   hw_log_records_put_all (&records, self->log);
-  if (self->log->bus != NULL)
-    hw_bus_save_records (self->log->bus, hw_log_records_put_attached, &records);
+  return TRUE;
 }
 
 void
@@ -89,7 +91,8 @@ hw_move_fill (HwMove *self, HwDurable *durable, HwTransaction *transaction, guin
     {
       /* Its rows cannot be refused one by one, so the move fails if they do not fit. */
       transaction->may_exceed = FALSE;
-      copy_to_disk (self, durable, transaction);
+      if (!copy_to_disk (self, durable, transaction))
+        return;
     }
   if (goes_to (self, HW_STORAGE_MEMORY))
     copy_to_memory (self);

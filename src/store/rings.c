@@ -88,8 +88,9 @@ add_log (HwTransaction *transaction, const HwLog *log, guint64 max_bytes)
     hw_rows_add_held (part->held_rows, head.number, event);
   hw_records_put_bus (transaction->records, log, &log->options, head.number, log->last_id);
   hw_log_records_put_all (&(HwLogRecords){ transaction->records, head.number }, log);
-  hw_bus_save_records (log->bus, hw_log_records_put_attached,
-                       &(HwLogRecords){ transaction->records, head.number });
+  while (!hw_bus_save_records (log->bus, hw_log_records_put_attached,
+                               &(HwLogRecords){ transaction->records, head.number }))
+    continue;
 }
 
 static gboolean

@@ -445,7 +445,8 @@ save_ring (TestMachine *self, TestEnd end, guint n_kept)
 
       disk->rows->pdata[id] = event != NULL ? hw_event_to_record (event, id) : NULL;
     }
-  hw_bus_save_records (self->bus, save_record, disk->records[HW_RECORD_OF_LOG]);
+  while (!hw_bus_save_records (self->bus, save_record, disk->records[HW_RECORD_OF_LOG]))
+    continue;
 }
 
 static void

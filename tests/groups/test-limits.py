@@ -629,6 +629,40 @@ class FloodTest(LimitsCase):
         self.assertEqual(self.work_off("b/groups/g"), 1000 * SCALE)
 
 
+class MoveTest(LimitsCase):
+    """The records of jobs go to the disk in several commits."""
+
+    def begin_dead_letters(self):
+        self.begin()
+        self.call("PUT", "b", {"ringSize": 20_000})
+        for _ in range(20):
+            self.call("POST", "b/events", [event(1)] * 1000)
+        for group in ("b/groups/g", "b/groups/h"):
+            self.call("PUT", group, {"attempts": 1})
+            self.assertEqual(self.work_off(group, "nack"), 20_000)
+
+    def test_changes_during_the_move_are_stored(self):
+        self.begin_dead_letters()
+        with ThreadPoolExecutor() as pool:
+            move = pool.submit(self.call, "PATCH", "b", DURABLE)
+            for first in range(20_000, 10_000, -500):
+                self.call("POST", "b/groups/g/failed/discard", {"ids": list(range(first, first - 500, -1))})
+            move.result()
+        self.restart()
+        self.assert_counts("b/groups/g", failed=10_000, done=10_000)
+        self.assert_counts("b/groups/h", failed=20_000)
+
+    def test_a_move_after_a_failed_one_is_complete(self):
+        self.begin_dead_letters()
+        with self.failing_disk():
+            self.assertEqual(self.ask("PATCH", "b", DURABLE)[0], 503)
+        self.call("POST", "b/groups/h/failed/discard", {"all": True})
+        wait_until(lambda: self.ask("PATCH", "b", DURABLE)[0] == 200, "the move")
+        self.restart(is_crash=True)
+        self.assert_counts("b/groups/g", failed=20_000)
+        self.assert_counts("b/groups/h", done=20_000)
+
+
 class RebootTest(LimitsCase):
     def setUp(self):
         super().setUp()

@@ -50,7 +50,8 @@ void
 hw_group_touch (HwGroup *self)
 {
   gboolean is_large =
-    self->dirty_jobs->len + self->dirty_queues.length + self->obsolete->len >= HW_SLICE_JOBS;
+    self->dirty_jobs->len + self->dirty_queues.length + self->groups->obsolete->len >=
+    HW_SLICE_JOBS;
 
   self->is_dirty = TRUE;
   hw_groups_schedule_flush (self->groups, is_large && self->groups->is_durable ? 1 : HW_FLUSH_US);
@@ -59,13 +60,13 @@ hw_group_touch (HwGroup *self)
 static gboolean
 has_records (const HwGroup *self)
 {
-  return self->groups->is_durable && !self->is_deleted;
+  return (self->groups->is_durable || self->groups->is_saving) && !self->groups->is_closed;
 }
 
 void
 hw_job_queue_touch (HwJobQueue *self)
 {
-  if (self->dirty_link.data == NULL && has_records (self->group))
+  if (self->dirty_link.data == NULL && has_records (self->group) && !self->group->is_deleted)
     {
       self->dirty_link.data = self;
       g_queue_push_tail_link (&self->group->dirty_queues, &self->dirty_link);
@@ -78,12 +79,18 @@ hw_job_touch (HwJob *self)
 {
   HwGroup *group = self->queue->group;
 
-  if (!self->is_dirty && has_records (group))
+  if (!self->is_dirty && has_records (group) && !group->is_deleted)
     {
       self->is_dirty = TRUE;
       g_array_append_val (group->dirty_jobs, self->id);
     }
   hw_group_touch (group);
+}
+
+char *
+hw_group_name_head (const HwGroup *self)
+{
+  return g_strconcat (self->name, " head", NULL);
 }
 
 char *
@@ -101,8 +108,8 @@ hw_job_name_record (const HwJob *self)
 void
 hw_job_queue_delete_record (HwJobQueue *self)
 {
-  if (self->is_saved && !self->group->groups->is_closed)
-    g_ptr_array_add (self->group->obsolete, hw_job_queue_name_record (self));
+  if (self->is_saved && has_records (self->group))
+    g_ptr_array_add (self->group->groups->obsolete, hw_job_queue_name_record (self));
 }
 
 void
@@ -110,9 +117,16 @@ hw_job_delete_record (HwJob *self)
 {
   HwGroup *group = self->queue->group;
 
-  if (self->is_saved && !group->groups->is_closed)
-    g_ptr_array_add (group->obsolete, hw_job_name_record (self));
+  if (self->is_saved && has_records (group))
+    g_ptr_array_add (group->groups->obsolete, hw_job_name_record (self));
   hw_group_touch (group);
+}
+
+void
+hw_group_delete_head (HwGroup *self)
+{
+  if (has_records (self))
+    g_ptr_array_add (self->groups->obsolete, hw_group_name_head (self));
 }
 
 /* --- Events ---------------------------------------------------------------------------------- */

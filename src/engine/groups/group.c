@@ -165,7 +165,6 @@ hw_group_new (HwGroups *groups, const char *name, const HwGroupOptions *options)
     .last_token = g_random_int (),
     .workers = g_hash_table_new (g_str_hash, g_str_equal),
     .dirty_jobs = g_array_new (FALSE, FALSE, sizeof (guint64)),
-    .obsolete = g_ptr_array_new_with_free_func (g_free),
   };
   hw_group_set_options (self, options, HW_FIELDS_ALL);
   hw_log_cache_init (&self->cache, groups->log, on_cache_ready, groups);
@@ -233,7 +232,6 @@ hw_group_free (HwGroup *self)
   g_tree_unref (self->failed);
   g_hash_table_unref (self->workers);
   g_array_unref (self->dirty_jobs);
-  g_ptr_array_unref (self->obsolete);
   hw_log_cache_clear (&self->cache);
   hw_filter_unref (self->filter);
   hw_fields_clear (hw_group_option_fields, &self->options);
@@ -395,6 +393,7 @@ groups_clear (gpointer data)
   g_ptr_array_unref (self->list);
   g_ptr_array_unref (self->deleted);
   g_array_unref (self->released);
+  g_ptr_array_unref (self->obsolete);
   g_checksum_free (self->checksum);
   g_hash_table_unref (self->capacity.reserved);
   hw_ranking_clear (&self->ranking);

@@ -125,15 +125,6 @@ hw_groups_tick (HwGroups *self, HwInstant now)
 
 /* --- The options of the bus ------------------------------------------------------------------- */
 
-/* Gives each held job its place in the ranking, which a queue does not keep. */
-static void
-rank_jobs (HwGroup *self)
-{
-  for (GTreeNode *at = g_tree_node_first (self->jobs); at != NULL; at = g_tree_node_next (at))
-    if (((HwJob *) g_tree_node_value (at))->is_held)
-      hw_job_hold (g_tree_node_value (at));
-}
-
 void
 hw_groups_configure (HwGroups *self, const HwBusOptions *options)
 {
@@ -146,13 +137,9 @@ hw_groups_configure (HwGroups *self, const HwBusOptions *options)
   hw_capacity_review (self);
   if (has_moved || was_queue != self->refuses)
     hw_groups_reexamine (self);
-  for (guint i = 0; i < self->list->len; i++)
-    {
-      if (has_moved)
-        hw_group_touch_all (group_at (self, i));
-      if (was_queue && !self->refuses)
-        rank_jobs (group_at (self, i));
-    }
+  self->is_saving = FALSE;
+  if (!self->is_durable)
+    g_ptr_array_set_size (self->obsolete, 0);
   /* The store applies a new retention before the change has ended. */
   if (options->when_full == HW_WHEN_FULL_REFUSE && !self->refuses && self->list->len == 0)
     self->unclaimed_id = hw_groups_get_first_kept (self);
@@ -197,6 +184,7 @@ hw_groups_new (HwLog *log, HwTasks *tasks, HwMetrics *metrics, const HwGroupsHos
     .scan_id = G_MAXUINT64,
     .examined_id = 1,
     .released = g_array_new (FALSE, FALSE, sizeof (HwIdRange)),
+    .obsolete = g_ptr_array_new_with_free_func (g_free),
     .capacity.reserved =
       g_hash_table_new_full (NULL, NULL, (GDestroyNotify) hw_principal_unref, NULL),
     .checksum = g_checksum_new (G_CHECKSUM_SHA256),

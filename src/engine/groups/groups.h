@@ -121,7 +121,9 @@ typedef void (*HwRecordFunc) (const char *name, char *text, gpointer user_data);
 void hw_groups_load (HwGroups *self, const char *name, const char *text);
 /* All records have been loaded. */
 void hw_groups_resume (HwGroups *self, HwInstant now);
-/* Passes the progress of all groups to @put. */
-void hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data);
+/* Passes a slice of the progress of all groups to @put, with NULL for a record to delete. Later
+ * calls also pass what has changed since, until hw_groups_configure(). Returns: TRUE if that was
+ * all. */
+gboolean hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data);
 
 G_END_DECLS

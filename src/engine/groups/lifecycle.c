@@ -58,7 +58,7 @@ hw_groups_collect (HwGroups *self)
       if (group->n_commits > 0)
         return;
       is_empty = hw_group_empty (group, HW_SLICE_JOBS);
-      hw_group_put_deletions (group);
+      hw_group_delete_head (group);
       hw_group_charge (group);
       hw_groups_end_slice (self);
       if (!is_empty)

@@ -159,8 +159,7 @@ struct _HwGroup
   guint64 upgrade_id;    /* the jobs from this id on may have records in format 3; 0: none has */
   gboolean is_dirty;
   GQueue dirty_queues;
-  GArray *dirty_jobs;  /* owned, of guint64: their ids */
-  GPtrArray *obsolete; /* owned: names of records */
+  GArray *dirty_jobs; /* owned, of guint64: their ids */
 };
 
 /* What `when-full=refuse` needs besides the unfinished events. */
@@ -181,7 +180,8 @@ struct _HwGroups
   GPtrArray *list;    /* owned: HwGroup (owned), sorted by name */
   GPtrArray *deleted; /* owned: HwGroup (owned) */
   gboolean is_durable;
-  gboolean refuses; /* `when-full` */
+  gboolean is_saving; /* hw_groups_save() takes the changes, because the bus moves to the disk */
+  gboolean refuses;   /* `when-full` */
   gboolean is_closed;
   gboolean is_stopped;
   HwTask work; /* these two always have their `run` */
@@ -201,7 +201,8 @@ struct _HwGroups
   guint64 held_bytes;
   guint64 leased_held_bytes; /* for each job in flight that is held */
   HwRanking ranking;
-  GArray *released; /* owned, of HwIdRange: for the next flush */
+  GArray *released;    /* owned, of HwIdRange: for the next flush */
+  GPtrArray *obsolete; /* owned: names of records, likewise */
 
   HwCapacity capacity;
   GChecksum *checksum; /* owned: for receipts */
@@ -282,7 +283,9 @@ void hw_job_queue_touch (HwJobQueue *self);
 void hw_job_touch (HwJob *self);
 void hw_job_queue_delete_record (HwJobQueue *self);
 void hw_job_delete_record (HwJob *self);
-/* Both return (transfer full) the name of the record. */
+void hw_group_delete_head (HwGroup *self);
+/* These return (transfer full) the name of the record. */
+char *hw_group_name_head (const HwGroup *self);
 char *hw_job_queue_name_record (const HwJobQueue *self);
 char *hw_job_name_record (const HwJob *self);
 
@@ -416,7 +419,6 @@ void hw_capacity_refuse (HwGroups *groups, gint64 until_us, const GError *error)
 /* These only prepare the next commit. */
 void hw_group_put_definition (HwGroup *self);
 void hw_group_delete_definition (HwGroup *self);
-void hw_group_put_deletions (HwGroup *self);
 /* Lets the next start tell what a group in memory has lost. */
 void hw_group_put_stop (HwGroup *self);
 /* Passes all changes to the store, and lets it delete the events that no job needs. Returns:
@@ -424,7 +426,6 @@ void hw_group_put_stop (HwGroup *self);
 gboolean hw_groups_put_changes (HwGroups *self);
 /* The same with a commit. */
 void hw_groups_flush (HwGroups *self);
-void hw_group_touch_all (HwGroup *self);
 /* Has a slice of the records of format 3 written again. */
 void hw_group_upgrade (HwGroup *self);
 

@@ -127,16 +127,47 @@ save_job (HwJob *job, HwRecordFunc put, gpointer user_data)
   job->is_saved = TRUE;
 }
 
-static void
-save_head (HwGroup *self, HwRecordFunc put, gpointer user_data)
+/* Precedes the other changes, because a queue may have been removed and created again. */
+static gboolean
+save_deletions (HwGroups *self, HwRecordFunc put, gpointer user_data)
 {
-  self->seen_id = MAX (self->seen_id, self->next_id - 1);
-  put_named (put, user_data, g_strconcat (self->name, " head", NULL),
-             self->is_deleted ? NULL : print_head (self, self->n_in_backlogs));
+  guint n = self->obsolete->len;
+
+  for (guint i = 0; i < n; i++)
+    put (self->obsolete->pdata[i], NULL, user_data);
+  g_ptr_array_set_size (self->obsolete, 0);
+  return n > 0;
 }
 
-void
-hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data)
+/* @budget: (inout): how many records it may pass. */
+static void
+save_changes (HwGroup *self, guint *budget, HwRecordFunc put, gpointer user_data)
+{
+  HwLog *log = self->groups->log;
+  GArray *ids = self->dirty_jobs;
+
+  for (; *budget > 0 && self->dirty_queues.length > 0; (*budget)--)
+    save_queue (g_steal_pointer (&g_queue_pop_head_link (&self->dirty_queues)->data), put,
+                user_data);
+  for (; *budget > 0 && ids->len > 0; g_array_set_size (ids, ids->len - 1))
+    {
+      HwJob *job = g_tree_lookup (self->jobs, &g_array_index (ids, guint64, ids->len - 1));
+
+      if (job == NULL)
+        continue;
+      (*budget)--;
+      job->is_dirty = FALSE;
+      save_job (job, put, user_data);
+      /* The record that this one replaces may have had the only copy of the event. */
+      if (self->groups->is_durable && g_tree_lookup (log->held, &job->id) != NULL)
+        hw_store_put_held (log->store, log, job->id);
+    }
+  self->seen_id = MAX (self->seen_id, self->next_id - 1);
+  put_named (put, user_data, hw_group_name_head (self), print_head (self, self->n_in_backlogs));
+}
+
+static void
+touch_all (HwGroups *self)
 {
   for (guint i = 0; i < self->list->len; i++)
     {
@@ -146,27 +177,27 @@ hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data)
 
       g_hash_table_iter_init (&iter, group->queues);
       while (g_hash_table_iter_next (&iter, NULL, &queue))
-        save_queue (queue, put, user_data);
+        hw_job_queue_touch (queue);
       for (GTreeNode *at = g_tree_node_first (group->jobs); at != NULL; at = g_tree_node_next (at))
-        save_job (g_tree_node_value (at), put, user_data);
-      save_head (group, put, user_data);
-      group->next_log_us = 0;
-      hw_group_log_trouble (group, self->tasks->now);
+        hw_job_touch (g_tree_node_value (at));
+      hw_group_touch (group);
     }
 }
 
-void
-hw_group_touch_all (HwGroup *self)
+gboolean
+hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data)
 {
-  GHashTableIter iter;
-  gpointer queue;
+  guint budget = 4 * HW_SLICE_JOBS;
 
-  g_hash_table_iter_init (&iter, self->queues);
-  while (g_hash_table_iter_next (&iter, NULL, &queue))
-    hw_job_queue_touch (queue);
-  for (GTreeNode *at = g_tree_node_first (self->jobs); at != NULL; at = g_tree_node_next (at))
-    hw_job_touch (g_tree_node_value (at));
-  hw_group_touch (self);
+  if (!self->is_saving)
+    {
+      self->is_saving = TRUE;
+      touch_all (self);
+    }
+  save_deletions (self, put, user_data);
+  for (guint i = 0; i < self->list->len; i++)
+    save_changes (self->list->pdata[i], &budget, put, user_data);
+  return budget > 0;
 }
 
 static void
@@ -178,41 +209,6 @@ put_progress (const char *name, char *text, gpointer user_data)
     hw_store_put_record (groups->log->store, groups->log, HW_RECORD_OF_LOG, name, text);
   else
     g_free (text);
-}
-
-void
-hw_group_put_deletions (HwGroup *self)
-{
-  for (guint i = 0; i < self->obsolete->len; i++)
-    put_progress (self->obsolete->pdata[i], NULL, self->groups);
-  g_ptr_array_set_size (self->obsolete, 0);
-  if (self->is_deleted)
-    save_head (self, put_progress, self->groups);
-}
-
-static void
-put_changes (HwGroup *self)
-{
-  HwLog *log = self->groups->log;
-  GList *link;
-
-  hw_group_put_deletions (self);
-  while ((link = g_queue_pop_head_link (&self->dirty_queues)) != NULL)
-    save_queue (g_steal_pointer (&link->data), put_progress, self->groups);
-  for (guint i = 0; i < self->dirty_jobs->len; i++)
-    {
-      HwJob *job = g_tree_lookup (self->jobs, &g_array_index (self->dirty_jobs, guint64, i));
-
-      if (job == NULL)
-        continue;
-      job->is_dirty = FALSE;
-      save_job (job, put_progress, self->groups);
-      /* The record that this one replaces may have had the only copy of the event. */
-      if (g_tree_lookup (log->held, &job->id) != NULL)
-        hw_store_put_held (log->store, log, job->id);
-    }
-  g_array_set_size (self->dirty_jobs, 0);
-  save_head (self, put_progress, self->groups);
 }
 
 /* Returns: whether the store has got any. It deletes whole rows below `hold_id` by itself. */
@@ -241,6 +237,7 @@ hw_groups_put_changes (HwGroups *self)
   guint64 former_id = log->hold_id;
   guint64 first_kept = hw_groups_get_first_kept (self);
   gboolean has_changes = FALSE;
+  guint budget = G_MAXUINT;
 
   log->hold_id = MIN (self->unclaimed_id, hw_unfinished_next (&self->unfinished, 1).id);
   for (guint i = 0; i < self->list->len; i++)
@@ -253,15 +250,18 @@ hw_groups_put_changes (HwGroups *self)
           group->is_dirty = FALSE;
           if (hw_group_compact (group))
             hw_group_touch (group);
-          /* A bus in memory keeps its deletions, in case it is moving to the disk. */
           if (self->is_durable)
-            put_changes (group);
+            {
+              save_deletions (self, put_progress, self);
+              save_changes (group, &budget, put_progress, self);
+            }
           group->seen_id = MAX (group->seen_id, group->next_id - 1);
           has_changes = TRUE;
         }
       log->hold_id = MIN (log->hold_id, MIN (group->seen_id + 1, group->next_id));
       hw_group_charge (group);
     }
+  has_changes |= self->is_durable && save_deletions (self, put_progress, self);
   hw_groups_charge (self);
   log->examined_id = self->examined_id;
   return put_releases (self) || has_changes || (log->hold_id > former_id && former_id < first_kept);

@@ -66,6 +66,9 @@ examine_job (HwGroup *group, HwUnfinishedEvent event, guint64 capacity)
   HwJob *job = g_tree_lookup (group->jobs, &event.id);
   gboolean is_admitted;
 
+  /* A queue keeps no ranking, so after a change of `when-full` a held job may lack its place. */
+  if (job != NULL && job->is_held && job->rank == NULL && !hw_job_has_lease (job))
+    hw_job_hold (job);
   if (job != NULL ? job->is_held : queue == NULL || queue->backlog.first.id != event.id)
     return FALSE;
   is_admitted =
