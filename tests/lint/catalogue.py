@@ -44,13 +44,18 @@ def cut_messages(root):
                     yield f'{path}:{number}: a macro cuts the message; print the number into a string, and use %s'
 
 
+def compile_catalogue(root, path, option):
+    with tempfile.TemporaryDirectory() as folder:
+        return run(['msgfmt', option, f'--output-file={folder}/headway.mo', path], root)
+
+
 def valid(root, path):
-    status, said = run(['msgfmt', '--check', '--output-file=/dev/null', path], root)
+    status, said = compile_catalogue(root, path, '--check')
     return [] if status == 0 else [said]
 
 
 def complete(root, path):
-    _, said = run(['msgfmt', '--statistics', '--output-file=/dev/null', path], root)
+    _, said = compile_catalogue(root, path, '--statistics')
     return [said] if 'untranslated' in said or 'fuzzy' in said or ' 0 translated' in f' {said}' else []
 
 
