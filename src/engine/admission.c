@@ -303,6 +303,8 @@ check_keep_bytes (HwEngine *self,
                     "three quarters of the setting store-max-bytes",
                     self->limits.store_max_bytes / 4 * 3, options->keep_bytes,
                     options->keep_bytes };
+  const HwLedger *overdraft = self->budget->overdraft;
+  guint64 own = hw_ledger_get (overdraft, creator & ~HW_CREATOR_WITHOUT_RIGHTS);
   g_autoptr (GError) excess = NULL;
   GHashTableIter iter;
   gpointer value;
@@ -333,8 +335,8 @@ check_keep_bytes (HwEngine *self,
       return FALSE;
     }
   /* State beyond the reservations has a twentieth of the store to itself. */
-  share.all +=
-    self->budget->overdraft - MIN (self->budget->overdraft, self->limits.store_max_bytes / 20);
+  share.all += overdraft->total - MIN (overdraft->total, self->limits.store_max_bytes / 20);
+  share.own += own - MIN (own, self->limits.store_max_bytes / 20);
   g_hash_table_iter_init (&iter, self->entries);
   while (g_hash_table_iter_next (&iter, NULL, &value))
     {
@@ -461,8 +463,10 @@ check_move_into_memory (HwEngine *self, HwBus *bus, const HwBusOptions *options,
   guint64 max = self->limits.memory_max_bytes / 2;
   guint64 bytes = bus->groups != NULL ? hw_groups_measure_unfinished (bus->groups) : 0;
 
-  if (options->storage != HW_STORAGE_MEMORY || !hw_log_is_durable (bus->log) || bytes <= max)
+  if (options->storage != HW_STORAGE_MEMORY || !hw_log_is_durable (bus->log))
     return TRUE;
+  if (bytes <= max)
+    return hw_groups_check_move_into_memory (bus->groups, error);
   hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, (gint64) max,
                            "bus \"%s\" has %" G_GUINT64_FORMAT " bytes of unfinished jobs, but at "
                            "most %" G_GUINT64_FORMAT " (half of memory-max-bytes) can move into "

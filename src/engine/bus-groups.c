@@ -113,9 +113,6 @@ hw_bus_resume (HwBus *self, HwInstant now)
 gboolean
 hw_bus_save_records (HwBus *self, HwRecordFunc put, gpointer user_data)
 {
-  if (self->groups != NULL && !hw_groups_save (self->groups, put, user_data))
-    return FALSE;
-  if (self->hooks.save != NULL)
-    self->hooks.save (put, user_data, self->hooks.data);
-  return TRUE;
+  return (self->hooks.save == NULL || self->hooks.save (put, user_data, self->hooks.data)) &&
+         (self->groups == NULL || hw_groups_save (self->groups, put, user_data));
 }

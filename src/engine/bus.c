@@ -29,6 +29,9 @@ typedef struct
   GDestroyNotify destroy;
 } Observer;
 
+/* A ring that shrinks lets its groups examine this many jobs in one turn. */
+#define SHRINK_JOBS 2048
+
 struct _HwBusChange
 {
   HwBusOptions options;
@@ -36,6 +39,7 @@ struct _HwBusChange
   gsize held_weight;
   gboolean is_move;
   gboolean has_begun;
+  HwTask shrink;
   HwStoreDone done;
   gpointer user_data; /* borrowed */
 };
@@ -511,26 +515,16 @@ configure_groups (HwBus *self, const HwBusOptions *options)
     hw_groups_configure (hw_bus_ensure_groups (self), options);
 }
 
-/* An append only makes room for itself, so it would never catch up with a lowered ring-size. */
+/* @error: (nullable). */
 static void
-shrink_ring (HwLog *log)
+end_change (HwBus *bus, const GError *error)
 {
-  while (log->ring.length > 1 && (log->ring.length > log->options.ring_size ||
-                                  log->ring.bytes > log->options.ring_max_bytes))
-    hw_log_drop_oldest (log);
-}
-
-static void
-on_changed (const GError *error, gpointer user_data)
-{
-  g_autoptr (HwBus) self = user_data;
+  g_autoptr (HwBus) self = bus;
   g_autofree HwBusChange *change = g_steal_pointer (&self->change);
   g_autoptr (GError) closed = hw_bus_new_closed_error (self, " is closed");
   HwBatch *batch;
 
-  hw_usage_configure (&self->log->usage, self->is_closed ? NULL : &self->log->options);
-  configure_groups (self, &self->log->options);
-  shrink_ring (self->log);
+  self->n_changes++;
   while ((batch = g_queue_pop_head (&change->held)) != NULL)
     {
       if (self->is_closed)
@@ -542,6 +536,44 @@ on_changed (const GError *error, gpointer user_data)
   if (self->hooks.work != NULL)
     self->hooks.work (self, self->hooks.data);
   change->done (error, change->user_data);
+}
+
+/* Brings the ring within lowered limits. Groups examine each event that leaves, so with them this
+ * takes several turns. */
+static void
+shrink_ring (gpointer owner, HwInstant now)
+{
+  HwBus *self = owner;
+  HwLog *log = self->log;
+  guint n_groups;
+
+  hw_bus_get_groups (self, &n_groups);
+  for (guint work = 0; log->ring.length > 1 && (log->ring.length > log->options.ring_size ||
+                                                log->ring.bytes > log->options.ring_max_bytes);
+       work += n_groups)
+    {
+      if (work >= SHRINK_JOBS && !self->is_closed)
+        {
+          hw_tasks_add (self->tasks, &self->change->shrink, now.monotonic_us + 1, shrink_ring,
+                        self);
+          return;
+        }
+      hw_log_drop_oldest (log);
+    }
+  end_change (self, NULL);
+}
+
+static void
+on_changed (const GError *error, gpointer user_data)
+{
+  HwBus *self = user_data;
+
+  hw_usage_configure (&self->log->usage, self->is_closed ? NULL : &self->log->options);
+  configure_groups (self, &self->log->options);
+  if (error != NULL)
+    end_change (self, error);
+  else
+    shrink_ring (self, self->tasks != NULL ? self->tasks->now : (HwInstant){ 0 });
 }
 
 /* The store gets the log while no batch is under way, so each event has one storage. */
@@ -575,7 +607,9 @@ hw_bus_change (HwBus *self, const HwBusOptions *options, HwStoreDone done, gpoin
     .done = done,
     .user_data = user_data,
   };
-  /* on_changed() drops this reference. */
+  if (self->groups != NULL)
+    hw_groups_expect (self->groups, options);
+  /* end_change() drops this reference. */
   begin_change (g_object_ref (self));
 }
 

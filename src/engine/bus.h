@@ -35,7 +35,7 @@ typedef struct
   /* For the records that the engine keeps with the bus. FALSE: that is not one of them. */
   gboolean (*load) (const char *name, const char *text, gpointer data);
   void (*resumed) (gpointer data); /* all records have been loaded */
-  void (*save) (HwRecordFunc put, gpointer user_data, gpointer data);
+  gboolean (*save) (HwRecordFunc put, gpointer user_data, gpointer data);
   gpointer data; /* borrowed */
 } HwBusHooks;
 
@@ -60,6 +60,7 @@ struct _HwBus
   guint n_unstored; /* batches that the store has and has not answered */
   HwBatch *last;    /* owned, nullable: `session_closed`, until the store has answered the others */
   HwBusChange *change; /* owned, nullable */
+  guint64 n_changes;   /* that have ended */
   gboolean is_running;
   gboolean is_closing;  /* from hw_bus_start_closing() on: takes no events any more */
   gboolean must_close;  /* hw_bus_close() came from inside a publish: what waits is refused */

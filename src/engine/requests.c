@@ -83,9 +83,14 @@ check_manager (Call *self, GError **error)
   g_auto (HwOwner) caller = hw_owner_of_caller (self->caller);
   gboolean is_own =
     self->group == NULL || hw_owner_matches (hw_group_get_owner (self->group), &caller);
+  gboolean drops = hw_bus_get_next_options (self->bus)->when_full == HW_WHEN_FULL_DROP;
 
-  return (is_own && hw_bus_get_next_options (self->bus)->when_full == HW_WHEN_FULL_DROP) ||
-         check_right (self, HW_RIGHT_MANAGE_GROUPS, error);
+  if ((is_own && drops) || check_right (self, HW_RIGHT_MANAGE_GROUPS, error))
+    return TRUE;
+  if (drops)
+    g_prefix_error (error, "another user, application or token has created group \"%s\": ",
+                    self->request->group);
+  return FALSE;
 }
 
 /* Sets `group` if it exists, and checks that the caller may work in it. */

@@ -470,9 +470,7 @@ stop (TestMachine *self, TestEnd end, guint n_kept)
   g_array_set_size (disk->released, 0);
   g_clear_object (&self->engine);
   /* Everything that was charged has been refunded. */
-  g_assert_cmpuint (budget->memory->total + budget->disk->total + budget->overdraft +
-                      budget->reserved,
-                    ==, 0);
+  g_assert_cmpuint (budget->memory->total + budget->overdraft->total + budget->reserved, ==, 0);
   g_assert_cmpint (budget->event_bytes, ==, 0);
   hw_budget_unref (budget);
   g_assert_true (g_queue_is_empty (&disk->reads));

@@ -75,6 +75,48 @@ class StoreTest(LimitsCase):
             wait_until(lambda: self.ask("POST", "jobs/events", others)[0] == 200, "room in the history")
         self.check_stalled_queue(count)
 
+    def test_a_queue_that_retention_has_passed_can_be_emptied(self):
+        self.begin(store_max_bytes=4 * UNIT)
+        self.call("PUT", "jobs", {**QUEUE, "keepBytes": 3 * UNIT})
+        count = self.fill_queue("jobs", 1)
+        self.call("PATCH", "jobs", {"keepSeconds": 1})
+        wait_until(lambda: not self.call("GET", "jobs/log?limit=1")["events"], "the end of the history")
+        self.restart()
+        jobs = self.take("jobs/groups/g", 1000, waitMs=20_000)
+        self.assertEqual(len(jobs), 1000)
+        self.settle("jobs/groups/g", "ack", jobs)
+        self.assertEqual(self.work_off("jobs/groups/g"), count - 1000)
+
+    def test_lowering_keep_bytes_frees_no_quota(self):
+        self.begin(store_max_bytes=32 * UNIT)
+        token = self.token("app", "manage app.*")
+        self.call("PUT", "app.a", {**QUEUE, "keepBytes": 10 * UNIT}, token)
+        self.fill_queue("app.a", 20_000)
+        self.call("PATCH", "app.a", {"keepBytes": MIB}, token)
+        self.assertEqual(self.ask("PUT", "app.b", {**QUEUE, "keepBytes": 10 * UNIT}, token)[1].get("code"), "quota_exceeded")
+
+    def test_the_overdraft_of_one_token_does_not_count_for_another(self):
+        self.begin(store_max_bytes=32 * UNIT)
+        self.call("PUT", "plain", DURABLE)
+        self.call("PUT", "large", {**DURABLE, "keepBytes": 8 * UNIT})
+        greedy, modest = self.token("greedy", "publish plain"), self.token("modest", "manage,publish *")
+        self.call("PUT", "jobs", {**QUEUE, "keepBytes": 10 * UNIT}, modest)
+        self.fill_queue("jobs", 20_000)
+        for size in (100_000, 5000, 100):
+            while self.ask("POST", "plain/events", event(size, delayMs=DAY_MS), greedy)[0] == 200:
+                pass
+        self.call("POST", "plain/events", event(1000, delayMs=DAY_MS), modest)
+
+    def test_the_held_jobs_of_a_deleted_group_stay_deleted_after_a_crash(self):
+        self.begin()
+        self.call("PUT", "jobs", {**QUEUE, "keepSeconds": 1})
+        self.call("PUT", "jobs/groups/g", {})
+        self.call("POST", "jobs/events", [event(10)] * 500)
+        wait_until(lambda: self.call("GET", "jobs")["storeBytes"] == 0, "retention")
+        self.call("DELETE", "jobs/groups/g")
+        self.restart(is_crash=True)
+        self.assertEqual(self.take("jobs/groups/g"), [])
+
     def check_dead_letters(self, size, reason):
         """Returns the reasons that were kept."""
         def check_file():
@@ -278,6 +320,30 @@ class MemoryTest(LimitsCase):
         for n in range(240 * SCALE):
             self.offer(f"app.{n % 24}", [event(1, key=f"{500 * n + k:0128}") for k in range(500)], self.app)
         self.assert_within_limit()
+
+
+class AccountTest(LimitsCase):
+    def test_jobs_in_flight_move_into_memory_only_within_the_quota(self):
+        self.begin(memory_max_bytes=16 * UNIT)
+        token, statuses = self.token("app", "manage app.*"), []
+        for bus in ("app.a", "app.b"):
+            self.call("PUT", bus, DURABLE, token)
+            for _ in range(30 * SCALE):
+                self.call("POST", f"{bus}/events", event(100_000))
+            while self.take(f"{bus}/groups/g", 1024, token):
+                pass
+        for bus in ("app.a", "app.b"):
+            statuses.append(self.ask("PATCH", bus, {"storage": "memory"}, token)[0])
+        self.assertEqual(statuses, [200, 429])
+
+    def test_keys_stay_with_their_publisher_over_a_restart(self):
+        self.begin(memory_max_bytes=8 * MIB)
+        creator, publisher = self.token("creator", "manage,publish app.*"), self.token("publisher", "publish app.*")
+        for number in range(40):
+            self.call("PUT", f"app.{number}", {**DURABLE, "ringSize": 1}, creator)
+            self.offer(f"app.{number}", [event(1, key=f"{key:0120}") for key in range(250)], publisher)
+        self.restart()
+        self.call("POST", "app.0/events", event(1, delayMs=DAY_MS), creator)
 
 
 class NewerValueTest(LimitsCase):
@@ -651,6 +717,17 @@ class MoveTest(LimitsCase):
         self.restart()
         self.assert_counts("b/groups/g", failed=10_000, done=10_000)
         self.assert_counts("b/groups/h", failed=20_000)
+
+    def test_all_scheduled_events_move_also_after_a_failure(self):
+        self.begin()
+        self.call("PUT", "b", {})
+        for _ in range(5):
+            self.assertEqual(self.offer("b", [event(1, delayMs=DAY_MS)] * 1000), 1000)
+        with self.failing_disk():
+            self.assertEqual(self.ask("PATCH", "b", DURABLE)[0], 503)
+        wait_until(lambda: self.ask("PATCH", "b", DURABLE)[0] == 200, "the move")
+        self.restart(is_crash=True)
+        self.assertEqual(len(self.scheduled("b")), 5000)
 
     def test_a_move_after_a_failed_one_is_complete(self):
         self.begin_dead_letters()

@@ -459,7 +459,7 @@ check_limits (Model *self)
                     <=, engine->limits.memory_max_bytes);
   if (!hw_log_is_durable (self->m.bus->log))
     return;
-  g_assert_cmpuint (budget->reserved + budget->overdraft, <=,
+  g_assert_cmpuint (budget->reserved + budget->overdraft->total, <=,
                     engine->limits.store_max_bytes / 5 * 4);
   g_assert_cmpuint (KEEP_BYTES + test_measure_beside_history (&self->m), <=,
                     engine->limits.store_max_bytes / 5 * 4);
@@ -473,7 +473,7 @@ check_charges (Model *self)
   pass (self, 101);
   if (hw_log_is_durable (self->m.bus->log))
     g_assert_cmpuint (test_measure_beside_history (&self->m), <=,
-                      self->m.engine->budget->disk->total);
+                      self->m.engine->budget->overdraft->total);
 }
 
 /* In the end each job is done, or is one of the flood's that were counted as lost. */

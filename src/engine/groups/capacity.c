@@ -141,10 +141,20 @@ check_budget (HwGroups *self, guint n, guint64 total, GError **error)
     hw_groups_afford (self, hw_measure_unfinished (n, total + self->capacity.total_reserved),
                       HW_PRIORITY_BACKLOG, &refusal);
 
+  if (!fits)
+    g_prefix_error (&refusal, "its creator pays for its events: ");
   for (guint i = 0; i < self->list->len && fits; i++)
-    if (((HwGroup *) self->list->pdata[i])->is_over_budget)
-      fits = hw_group_afford (self->list->pdata[i], hw_measure_backlog (n), HW_PRIORITY_BACKLOG,
-                              &refusal);
+    {
+      HwGroup *group = self->list->pdata[i];
+
+      fits = !group->is_over_budget ||
+             hw_group_afford (group, hw_measure_backlog (n), HW_PRIORITY_BACKLOG, &refusal);
+      if (!fits)
+        g_prefix_error (&refusal,
+                        "finish the jobs of group \"%s\" or discard its dead letters, which count "
+                        "for its creator: ",
+                        group->name);
+    }
   if (fits || error == NULL)
     return fits;
   hw_set_error_with_limit (error, HW_ERROR_BUS_FULL, hw_error_get_details (refusal)->limit,

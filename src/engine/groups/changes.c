@@ -221,9 +221,12 @@ hw_group_log_trouble (HwGroup *self, HwInstant now)
                "group had not finished",
                self->name, bus);
   if (self->n_unlogged > 0)
-    g_warning ("group \"%s\" of bus \"%s\" has lost %" G_GUINT64_FORMAT " jobs because their "
-               "events were removed first; a bus with when-full \"refuse\" keeps them",
-               self->name, bus, self->n_unlogged);
+    g_warning ("group \"%s\" of bus \"%s\" has lost %" G_GUINT64_FORMAT " job%s because %s; a "
+               "durable bus with when-full \"refuse\" keeps them",
+               self->name, bus, self->n_unlogged, self->n_unlogged > 1 ? "s" : "",
+               self->groups->is_durable
+                 ? "the events were removed first"
+                 : "the bus is in memory, and was full or went through a reboot");
   if (self->obstacle != NULL)
     g_warning ("group \"%s\" of bus \"%s\" starts no further job until others are finished or "
                "discarded: %s",

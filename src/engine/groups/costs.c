@@ -21,9 +21,9 @@
 #define QUEUE_RECORD 16
 #define JOB_RECORD   34
 
-/* Bytes of an event in the file beside its envelope, and more if it has a row of its own. */
-#define EVENT_DISK      24
-#define HELD_EVENT_DISK 72
+/* Bytes of an event in the file beside its envelope, and of the row that a gap before it takes. */
+#define EVENT_DISK 24
+#define ROW_DISK   72
 
 static HwCost
 add (HwCost a, HwCost b)
@@ -68,10 +68,10 @@ HwCost
 hw_group_measure_leases (const HwGroup *self, guint64 n, guint64 bytes)
 {
   const HwGroups *groups = self->groups;
-  gint64 in_memory = groups->is_durable ? 0 : (gint64) bytes;
+  gint64 in_memory = groups->is_durable && !groups->is_leaving_disk ? 0 : (gint64) bytes;
 
   return (HwCost){ .memory = (gint64) n * LEASE_MEMORY + in_memory,
-                   .events = in_memory,
+                   .events = groups->is_durable ? 0 : in_memory,
                    .disk = groups->refuses ? 0 : (gint64) bytes };
 }
 
@@ -79,7 +79,7 @@ HwCost
 hw_measure_unfinished (guint64 n, guint64 bytes)
 {
   return (HwCost){ .memory = (gint64) (n * sizeof (guint64)),
-                   .disk = (gint64) (bytes + n * EVENT_DISK) };
+                   .disk = (gint64) (bytes + n * EVENT_DISK + MIN (n, 1) * ROW_DISK) };
 }
 
 static void
@@ -103,7 +103,8 @@ hw_group_charge (HwGroup *self)
   recharge (self->groups, self->owner.account, &self->charged, cost);
 }
 
-/* The history of a bus that drops can be deleted, so only its held events count. */
+/* The history of a bus that drops can be deleted, so only its held events count. A queue pays for
+ * their rows in advance, because it cannot refuse what retention does later. */
 void
 hw_groups_charge (HwGroups *self)
 {
@@ -111,7 +112,7 @@ hw_groups_charge (HwGroups *self)
                   ? hw_measure_unfinished (self->unfinished.n_events, self->unfinished.bytes)
                   : hw_measure_unfinished (self->n_held, self->held_bytes);
 
-  cost.disk += (gint64) self->n_held * HELD_EVENT_DISK;
+  cost.disk += (gint64) (self->refuses ? self->unfinished.n_runs : self->n_held) * ROW_DISK;
   cost.memory = (gint64) (hw_unfinished_measure (&self->unfinished) +
                           (guint64) g_hash_table_size (self->ranking.nodes) * RANK_MEMORY);
   self->log->unfinished_bytes = self->refuses ? self->unfinished.bytes - self->held_bytes : 0;
@@ -130,4 +131,29 @@ hw_groups_afford (HwGroups *self, HwCost cost, HwPriority priority, GError **err
 {
   hw_groups_charge (self);
   return hw_usage_check (&self->log->usage, self->log->usage.creator, cost, priority, error);
+}
+
+gboolean
+hw_groups_check_move_into_memory (HwGroups *self, GError **error)
+{
+  HwCost cost = { 0 };
+
+  for (guint i = 0; i < self->list->len; i++)
+    cost.memory += (gint64) ((const HwGroup *) self->list->pdata[i])->leased_bytes;
+  for (guint i = 0; i < self->list->len; i++)
+    if (((const HwGroup *) self->list->pdata[i])->leased_bytes > 0 &&
+        !hw_group_afford (self->list->pdata[i], cost, HW_PRIORITY_NORMAL, error))
+      {
+        g_prefix_error (error, "the jobs in flight do not fit into memory: ");
+        return FALSE;
+      }
+  return TRUE;
+}
+
+void
+hw_groups_expect (HwGroups *self, const HwBusOptions *options)
+{
+  self->is_leaving_disk = self->is_durable && options->storage == HW_STORAGE_MEMORY;
+  for (guint i = 0; i < self->list->len; i++)
+    hw_group_charge (self->list->pdata[i]);
 }

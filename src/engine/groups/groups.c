@@ -134,6 +134,7 @@ hw_groups_configure (HwGroups *self, const HwBusOptions *options)
 
   self->is_durable = hw_log_is_durable (log);
   self->refuses = log->options.when_full == HW_WHEN_FULL_REFUSE;
+  hw_groups_expect (self, options);
   hw_capacity_review (self);
   if (has_moved || was_queue != self->refuses)
     hw_groups_reexamine (self);
@@ -151,7 +152,7 @@ void
 hw_groups_resume (HwGroups *self, HwInstant now)
 {
   self->tasks->now = now;
-  self->unclaimed_id = 1;
+  self->unclaimed_id = CLAMP (self->stored_floor, 1, hw_groups_get_first_kept (self));
   for (guint i = 0; i < self->list->len; i++)
     {
       hw_group_seek (group_at (self, i), 1);

@@ -101,6 +101,10 @@ void hw_groups_offer (HwGroups *self, HwEvent *event, gboolean is_seed, HwInstan
 void hw_groups_hold (HwGroups *self, HwEvent *event);
 /* Whether some group has not finished the event @id, or has not examined it yet. */
 gboolean hw_groups_need (const HwGroups *self, guint64 id);
+/* FALSE with QUOTA_EXCEEDED if the owners cannot pay for the events of their jobs in flight. */
+gboolean hw_groups_check_move_into_memory (HwGroups *self, GError **error);
+/* A change to @options has been accepted. Charges what it will cost. */
+void hw_groups_expect (HwGroups *self, const HwBusOptions *options);
 /* The options of the log have changed, or are about to change to @options. */
 void hw_groups_configure (HwGroups *self, const HwBusOptions *options);
 

@@ -190,6 +190,9 @@ check_quota (HwGroup *self, gboolean may_all, GError **error)
     }
   cost.memory +=
     hw_measure_backlog (MIN (n_events, log->last_id - self->start_id) * n_scans).memory;
+  /* Only a group can empty a queue that has filled the disk. */
+  if (groups->refuses && share.all == 1)
+    cost.disk = cost.bus_disk = 0;
   return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error) &&
          hw_usage_check (&log->usage, self->owner.account, cost,
                          groups->list->len > 0 ? HW_PRIORITY_NORMAL : HW_PRIORITY_JOB, error);
@@ -268,6 +271,8 @@ hw_group_delete (HwGroup *self, HwReplyFunc done, gpointer user_data, GError **e
     return FALSE;
   self->is_deleting = TRUE;
   hw_group_delete_definition (self);
+  if (self->groups->refuses)
+    hw_groups_put_floor (self->groups);
   commit (self, DELETE, self->definition, done, user_data);
   return TRUE;
 }

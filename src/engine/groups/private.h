@@ -47,8 +47,10 @@ typedef struct
   guint n_leases;
   guint n_retrying;
   gboolean is_saved;
-  guint64 turn;    /* orders the queues that have equally many leases */
-  GList idle_link; /* these two are linked while their `data` is set */
+  guint64 turn;     /* orders the queues that have equally many leases */
+  guint64 mixed_id; /* of a shared queue whose last two jobs had different keys: the last; else 0 */
+  guint key_hash;   /* of that job */
+  GList idle_link;  /* these two are linked while their `data` is set */
   GList dirty_link;
 } HwJobQueue;
 
@@ -122,6 +124,8 @@ struct _HwGroup
   GQueue idle;         /* HwJobQueue: without jobs, kept until the ack floor has passed them */
   HwJobQueue *longest; /* borrowed, nullable: had the longest backlog at its last addition */
   guint64 last_turn;
+  guint64 mixed_turn;   /* is common to the queues with a `mixed_id` */
+  guint n_mixed_starts; /* that it has left */
   HwLogCache cache;
   gboolean has_used_cache; /* since the last tick */
 
@@ -181,7 +185,8 @@ struct _HwGroups
   GPtrArray *deleted; /* owned: HwGroup (owned) */
   gboolean is_durable;
   gboolean is_saving; /* hw_groups_save() takes the changes, because the bus moves to the disk */
-  gboolean refuses;   /* `when-full` */
+  gboolean is_leaving_disk;
+  gboolean refuses; /* `when-full` */
   gboolean is_closed;
   gboolean is_stopped;
   HwTask work; /* these two always have their `run` */
@@ -191,6 +196,7 @@ struct _HwGroups
   /* The events of a queue without a group are jobs of the group to come. That has yet to examine
    * those from this id on; G_MAXUINT64 on other buses. */
   guint64 unclaimed_id;
+  guint64 stored_floor;      /* for `unclaimed_id` at a start */
   gboolean counts_unclaimed; /* they are in `unfinished` */
   gboolean is_scanning;
   HwLogReader scanner;
@@ -316,6 +322,8 @@ void hw_job_queue_drop (HwJobQueue *self, gboolean is_lost);
 /* A change of the counters, of `waiting` or of `turn` lies between these two. */
 void hw_job_queue_unschedule (HwJobQueue *self);
 void hw_job_queue_schedule (HwJobQueue *self);
+/* Unschedules the queue, which starts a job of @event, and sends it to the end of the line. */
+void hw_job_queue_end_turn (HwJobQueue *self, const HwEvent *event);
 
 /* --- job.c ----------------------------------------------------------------------------------- */
 
@@ -419,6 +427,8 @@ void hw_capacity_refuse (HwGroups *groups, gint64 until_us, const GError *error)
 /* These only prepare the next commit. */
 void hw_group_put_definition (HwGroup *self);
 void hw_group_delete_definition (HwGroup *self);
+/* Keeps the events that are held now from becoming jobs of a first group after a crash. */
+void hw_groups_put_floor (HwGroups *self);
 /* Lets the next start tell what a group in memory has lost. */
 void hw_group_put_stop (HwGroup *self);
 /* Passes all changes to the store, and lets it delete the events that no job needs. Returns:

@@ -10,6 +10,10 @@
 #define QUEUES_MAX    65536
 #define SHARED_QUEUES 1024
 
+/* Among so many queues, a shared one whose keys keep changing counts as several. */
+#define MIXED_QUEUES_MIN 64
+#define MIXED_WEIGHT     4
+
 /* The name of a shared queue begins with a space, which no topic or principal has. */
 #define LAST_QUEUE " all"
 
@@ -21,13 +25,18 @@ can_afford (HwGroup *group, const char *name, HwPriority priority)
   return hw_group_afford (group, hw_group_measure_queues (group, 1, strlen (name)), priority, NULL);
 }
 
+static const char *
+get_key (const HwGroup *group, const HwEvent *event)
+{
+  return group->options.by == HW_BY_TOPIC ? hw_event_get_topic (event) : event->principal->name;
+}
+
 /* A key stays with its shared queue for as long as that exists. Otherwise its jobs could overtake
  * each other, and a scan would compare them with the wrong dispatched id. */
 HwJobQueue *
 hw_job_queue_choose (HwGroup *group, const HwEvent *event)
 {
-  const char *key =
-    group->options.by == HW_BY_TOPIC ? hw_event_get_topic (event) : event->principal->name;
+  const char *key = get_key (group, event);
   HwJobQueue *queue = g_hash_table_lookup (group->queues, key);
   char shared[8];
 
@@ -85,10 +94,43 @@ hw_job_queue_compare (gconstpointer a, gconstpointer b)
 {
   const HwJobQueue *first = a;
   const HwJobQueue *second = b;
+  guint first_leases = first->n_leases / (first->mixed_id != 0 ? MIXED_WEIGHT : 1);
+  guint second_leases = second->n_leases / (second->mixed_id != 0 ? MIXED_WEIGHT : 1);
 
-  if (first->n_leases != second->n_leases)
-    return first->n_leases < second->n_leases ? -1 : 1;
-  return (first->turn > second->turn) - (first->turn < second->turn);
+  if (first_leases != second_leases)
+    return first_leases < second_leases ? -1 : 1;
+  if (first->turn != second->turn)
+    return first->turn < second->turn ? -1 : 1;
+  return (first->mixed_id > second->mixed_id) - (first->mixed_id < second->mixed_id);
+}
+
+/* Shared queues that simply took turns would drift apart in the log, until each job needs a read of
+ * the disk. So while their keys keep changing, they have a common turn, in which the one that is
+ * furthest behind goes first. */
+void
+hw_job_queue_end_turn (HwJobQueue *self, const HwEvent *event)
+{
+  HwGroup *group = self->group;
+  guint hash = *self->name == ' ' && g_hash_table_size (group->queues) >= MIXED_QUEUES_MIN
+                 ? g_str_hash (get_key (group, event))
+                 : 0;
+
+  hw_job_queue_unschedule (self);
+  self->mixed_id = hash != 0 && hash != self->key_hash ? event->id : 0;
+  self->key_hash = hash;
+  if (self->mixed_id == 0)
+    {
+      self->turn = ++group->last_turn;
+      return;
+    }
+  if (group->n_mixed_starts == 0)
+    {
+      group->mixed_turn = ++group->last_turn;
+      group->n_mixed_starts =
+        2 * MIN ((guint) g_tree_nnodes (group->ready[FALSE]), SHARED_QUEUES) + 1;
+    }
+  group->n_mixed_starts--;
+  self->turn = group->mixed_turn;
 }
 
 void

@@ -7,10 +7,11 @@
 
 #include <string.h>
 
-/* The stored form of a group. The first two are kept with the bus, and the rest with its events:
+/* The stored form of a group. The first three are kept with the bus, and the rest with its events:
  *
  *   NAME             the definition, as the text of a GVariant
  *   NAME stop        the head of a group in memory at a clean stop, with all jobs in its backlogs
+ *   * floor          below this id, a queue has no jobs for a group that is yet to come
  *   NAME head        ack floor, counters and epoch
  *   NAME job ID      numbers and reason
  *   NAME queue KEY   the last dispatched id
@@ -22,6 +23,8 @@
  * values of its seven options in place of the dictionary, and lacks the last two. */
 #define DEFINITION_TYPE   "(a{sv}uutms(tt))"
 #define DEFINITION_TYPE_3 "(asasssbuuuut)"
+
+#define FLOOR_RECORD "* floor"
 
 /* Upgrading records moves events of up to this size in one commit. */
 #define UPGRADE_BYTES ((gsize) 1024 * 1024)
@@ -370,6 +373,13 @@ hw_group_delete_definition (HwGroup *self)
 }
 
 void
+hw_groups_put_floor (HwGroups *self)
+{
+  hw_store_put_record (self->log->store, self->log, HW_RECORD_OF_BUS, FLOOR_RECORD,
+                       g_strdup_printf ("%" G_GUINT64_FORMAT, hw_groups_get_first_kept (self)));
+}
+
+void
 hw_group_put_stop (HwGroup *self)
 {
   guint64 n_jobs = (guint64) g_tree_nnodes (self->jobs) - self->n_jobs[HW_JOB_ACKED_LATE];
@@ -571,7 +581,9 @@ hw_groups_load (HwGroups *self, const char *name, const char *text)
   g_auto (GStrv) words = g_strsplit (name, " ", 3);
   HwGroup *group = words[0] != NULL ? hw_groups_find (self, words[0]) : NULL;
 
-  if (g_strv_length (words) < 2)
+  if (g_str_equal (name, FLOOR_RECORD))
+    parse_numbers (text, &self->stored_floor, 1);
+  else if (g_strv_length (words) < 2)
     {
       if (group == NULL && !load_definition (self, name, text))
         g_warning (

@@ -216,8 +216,7 @@ start (HwJobTake *self, HwJob *job, HwEvent *event)
   HwGroup *group = self->group;
   HwLeasedJob delivery = { .attempt = ++job->attempts, .event = hw_event_ref (event) };
 
-  hw_job_queue_unschedule (job->queue);
-  job->queue->turn = ++group->last_turn;
+  hw_job_queue_end_turn (job->queue, event);
   job->token = ++group->last_token;
   job->lease_ms = self->lease_ms;
   hw_job_set_state (job, HW_JOB_IN_FLIGHT);
@@ -258,6 +257,7 @@ afford (HwGroup *group, HwCost cost, HwPriority priority)
 
   if (hw_group_afford (group, cost, priority, &error))
     return TRUE;
+  group->is_over_budget = TRUE;
   g_free (group->obstacle);
   group->obstacle = g_strdup (error->message);
   return FALSE;
@@ -282,8 +282,9 @@ choose (HwJobTake *self, HwJob **job)
     return queue;
   /* Retries need no further space, and are what frees it. */
   *job = hw_tree_peek (group->waiting);
-  return *job != NULL && !(*job)->is_suspect && (*job)->queue->is_ready[FALSE] ? (*job)->queue
-                                                                               : NULL;
+  if (*job == NULL || ((*job)->is_suspect && self->worker->jobs.length > 0))
+    return NULL;
+  return (*job)->queue->is_ready[(*job)->is_suspect] ? (*job)->queue : NULL;
 }
 
 static Fill

@@ -89,6 +89,14 @@ count_entries (const Chunk *self)
 }
 
 static void
+set_present (HwUnfinished *self, Chunk *chunk, guint64 present)
+{
+  self->n_runs -= (guint) __builtin_popcountll (chunk->present & ~(chunk->present << 1));
+  self->n_runs += (guint) __builtin_popcountll (present & ~(present << 1));
+  chunk->present = present;
+}
+
+static void
 resize (Chunk *self, guint capacity)
 {
   self->entries = g_renew (Entry, self->entries, capacity);
@@ -143,7 +151,7 @@ hw_unfinished_ref (HwUnfinished *self, const HwEvent *event)
   memmove (entry + 1, entry,
            (gsize) (chunk->entries + count_entries (chunk) - entry) * sizeof *entry);
   *entry = (Entry){ hw_event_get_size (event), 1, backlog->slot };
-  chunk->present |= get_bit (event->id);
+  set_present (self, chunk, chunk->present | get_bit (event->id));
   backlog->bytes += hw_event_get_size (event) + 1;
   self->bytes += hw_event_get_size (event);
   self->n_events++;
@@ -162,7 +170,7 @@ hw_unfinished_unref (HwUnfinished *self, guint64 id, gsize *size)
   *size = entry->size;
   if (--entry->ref_count > 0)
     return FALSE;
-  chunk->present &= ~get_bit (id);
+  set_present (self, chunk, chunk->present & ~get_bit (id));
   memmove (entry, entry + 1,
            (gsize) (chunk->entries + count_entries (chunk) - entry) * sizeof *entry);
   if (chunk->present == 0)

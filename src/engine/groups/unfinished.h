@@ -19,7 +19,8 @@ typedef struct
   GPtrArray *slots;     /* owned: the same by number, except in the free slots */
   GArray *free_slots;   /* owned, of guint */
   guint64 n_events;
-  guint64 bytes; /* of their envelopes */
+  guint64 n_runs; /* of consecutive ids; one that crosses a chunk counts twice */
+  guint64 bytes;  /* of their envelopes */
 } HwUnfinished;
 
 typedef struct

@@ -16,7 +16,7 @@ hw_budget_new (const HwLimits *limits)
   *self = (HwBudget){
     .limits = limits,
     .memory = hw_ledger_new (),
-    .disk = hw_ledger_new (),
+    .overdraft = hw_ledger_new (),
     .memory_left = G_MAXINT64,
     .history = hw_ledger_new (),
     .debtor = HW_UID_NOBODY,
@@ -30,7 +30,7 @@ budget_clear (gpointer data)
   HwBudget *self = data;
 
   hw_ledger_unref (self->memory);
-  hw_ledger_unref (self->disk);
+  hw_ledger_unref (self->overdraft);
   hw_ledger_unref (self->history);
 }
 
@@ -54,7 +54,7 @@ void
 hw_usage_init (HwUsage *self, HwBudget *budget)
 {
   *self = (HwUsage){ budget != NULL ? g_rc_box_acquire (budget) : hw_budget_new (NULL),
-                     hw_ledger_new () };
+                     hw_ledger_new (), hw_ledger_new () };
 }
 
 void
@@ -62,48 +62,65 @@ hw_usage_clear (HwUsage *self)
 {
   hw_usage_configure (self, NULL);
   g_clear_pointer (&self->disk, hw_ledger_unref);
+  g_clear_pointer (&self->overdraft, hw_ledger_unref);
   g_clear_pointer (&self->budget, hw_budget_unref);
 }
 
-/* Adds the disk space of the bus to the budget, or with a @sign of -1 takes it out. */
-static void
-count_disk (HwUsage *self, gssize sign)
+/* Moves the overdraft of the bus toward its true size, as far as @account can take part in that.
+ * Returns: whether it has arrived. */
+static gboolean
+adjust_overdraft (HwUsage *self, guint32 account)
 {
-  GHashTableIter iter;
-  gpointer account, bytes;
+  gssize missing = (gssize) (get_overdraft (self, 0) - self->overdraft->total);
+  gssize own, change;
 
-  self->budget->reserved += sign * self->reserved;
-  self->budget->overdraft += sign * get_overdraft (self, 0);
-  g_hash_table_iter_init (&iter, self->disk->amounts);
-  while (self->is_durable && g_hash_table_iter_next (&iter, &account, &bytes))
-    hw_ledger_add (self->budget->disk, GPOINTER_TO_UINT (account),
-                   sign * (gssize) GPOINTER_TO_SIZE (bytes));
+  if (missing == 0)
+    return TRUE;
+  own = (gssize) hw_ledger_get (self->overdraft, account);
+  change = CLAMP (missing, -own, MAX ((gssize) hw_ledger_get (self->disk, account) - own, 0));
+  hw_ledger_add (self->overdraft, account, change);
+  hw_ledger_add (self->budget->overdraft, account, change);
+  return change == missing;
+}
+
+/* @first: the account that has caused the change. */
+static void
+balance (HwUsage *self, guint32 first)
+{
+  g_autoptr (GList) accounts = NULL;
+
+  if (adjust_overdraft (self, first))
+    return;
+  accounts = g_hash_table_get_keys (
+    (get_overdraft (self, 0) > self->overdraft->total ? self->disk : self->overdraft)->amounts);
+  for (GList *at = accounts; at != NULL && !adjust_overdraft (self, GPOINTER_TO_UINT (at->data));)
+    at = at->next;
 }
 
 void
 hw_usage_configure (HwUsage *self, const HwBusOptions *options)
 {
-  count_disk (self, -1);
+  self->budget->reserved -= self->reserved;
   self->is_durable = options != NULL && options->storage == HW_STORAGE_DURABLE;
   self->reserved = self->is_durable && !options->is_unreserved ? options->keep_bytes : 0;
-  count_disk (self, 1);
+  self->budget->reserved += self->reserved;
+  balance (self, self->creator);
 }
 
 void
 hw_usage_charge (HwUsage *self, guint32 account, HwCost cost)
 {
   HwBudget *budget = self->budget;
-  gint64 disk = cost.bus_disk + (self->is_durable ? cost.disk : 0);
 
   budget->event_bytes += cost.events;
-  budget->overdraft -= get_overdraft (self, 0);
   if (cost.memory != 0)
     hw_ledger_add (budget->memory, account, cost.memory);
-  if (cost.disk != 0)
-    hw_ledger_add (self->disk, account, cost.disk);
-  if (disk != 0)
-    hw_ledger_add (budget->disk, account, disk);
-  budget->overdraft += get_overdraft (self, 0) + (guint64) cost.bus_disk;
+  if (cost.bus_disk != 0)
+    hw_ledger_add (budget->overdraft, account, cost.bus_disk);
+  if (cost.disk == 0)
+    return;
+  hw_ledger_add (self->disk, account, cost.disk);
+  balance (self, account);
 }
 
 void
@@ -130,7 +147,7 @@ check_memory (HwBudget *self, guint32 account, guint64 bytes, HwPriority priorit
 {
   const HwShare share = {
     .what = WHAT,
-    .setting = "the 50% of memory-max-bytes available for them",
+    .setting = "the part of memory-max-bytes available for them",
     .max = self->limits->memory_max_bytes / 16 * priority,
     .all = self->memory->total + bytes,
     .own = hw_ledger_get (self->memory, account) + bytes,
@@ -168,8 +185,8 @@ check_overdraft (HwBudget *self,
     .what = WHAT " on disk beyond the keep-bytes that their bus has reserved",
     .setting = "the part of store-max-bytes available for them",
     .max = (max / 5 * 4 - MIN (reserved, max / 4 * 3)) / HW_PRIORITY_LEASE * priority,
-    .all = self->overdraft + bytes,
-    .own = MIN (hw_ledger_get (self->disk, account), self->overdraft) + bytes,
+    .all = self->overdraft->total + bytes,
+    .own = hw_ledger_get (self->overdraft, account) + bytes,
   };
 
   return bytes == 0 || check_share (self, &share, account, priority, error);

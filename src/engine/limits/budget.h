@@ -36,10 +36,9 @@ typedef struct
   const HwLimits *limits; /* borrowed, nullable: nothing is refused */
   guint32 own_uid;        /* has no quota, like root */
   HwLedger *memory;       /* owned */
-  HwLedger *disk;         /* owned */
+  HwLedger *overdraft;    /* owned: disk space that no reservation covers */
   gint64 event_bytes;     /* the sum of `events` */
   guint64 reserved;       /* the keep-bytes that durable buses are promised */
-  guint64 overdraft;      /* disk space that no reservation covers */
 
   /* From the last count of all memory, see memory.h. */
   guint64 memory_left; /* for this budget, without freeing any history */
@@ -50,9 +49,10 @@ typedef struct
 /* The state of one bus. Its log embeds it. */
 typedef struct
 {
-  HwBudget *budget; /* owned */
-  HwLedger *disk;   /* owned */
-  guint32 creator;  /* pays for state that was stored without an account */
+  HwBudget *budget;    /* owned */
+  HwLedger *disk;      /* owned */
+  HwLedger *overdraft; /* owned: the part of `disk` beyond the reservation, by who has added it */
+  guint32 creator;     /* pays for state that was stored without an account */
   gboolean is_durable;
   guint64 reserved;
 } HwUsage;

@@ -398,13 +398,15 @@ hw_keys_claim (HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GErro
 
 /* --- For the store -------------------------------------------------------------------------- */
 
-/* Neither keys nor principals have blanks, but the system principal has no name. */
+/* Neither keys nor principals have blanks, but the system principal has no name. Format 3 lacks
+ * the account. */
 static void
 save_key (const Key *key, guint64 first_id, HwKeySaver saver, gpointer user_data)
 {
-  char *line =
-    g_strdup_printf ("%s %" G_GUINT64_FORMAT " %" G_GINT64_FORMAT " %016" G_GINT64_MODIFIER "x %s",
-                     key->text, first_id, key->real_us, key->contents, key->owner->principal->name);
+  char *line = g_strdup_printf ("%s %" G_GUINT64_FORMAT " %" G_GINT64_FORMAT
+                                " %016" G_GINT64_MODIFIER "x %s %u",
+                                key->text, first_id, key->real_us, key->contents,
+                                key->owner->principal->name, key->account);
 
   saver (first_id, line, user_data);
 }
@@ -439,12 +441,14 @@ hw_keys_save_all (HwKeys *self, HwKeySaver saver, gpointer user_data)
 static void
 load_line (HwKeys *self, const char *line, HwPrincipalTable *principals)
 {
-  g_auto (GStrv) words = g_strsplit (line, " ", 5);
+  g_auto (GStrv) words = g_strsplit (line, " ", 6);
   g_autoptr (HwPrincipal) principal = NULL;
-  guint64 first_id, real_us, contents;
+  guint64 first_id, real_us, contents, account = self->usage->creator;
   Key *key;
 
-  if (g_strv_length (words) != 5 ||
+  if (g_strv_length (words) < 5 ||
+      (words[5] != NULL &&
+       !g_ascii_string_to_unsigned (words[5], 10, 0, G_MAXUINT32, &account, NULL)) ||
       !g_ascii_string_to_unsigned (words[1], 10, 1, HW_ID_MAX, &first_id, NULL) ||
       !g_ascii_string_to_unsigned (words[2], 10, 0, G_MAXINT64, &real_us, NULL) ||
       !g_ascii_string_to_unsigned (words[3], 16, 0, G_MAXUINT64, &contents, NULL))
@@ -460,7 +464,7 @@ load_line (HwKeys *self, const char *line, HwPrincipalTable *principals)
   if (key != NULL)
     remove_key (self, key);
   make_room (self);
-  key = add_key (self, principal, words[0], self->usage->creator, contents, (gint64) real_us);
+  key = add_key (self, principal, words[0], (guint32) account, contents, (gint64) real_us);
   key->first_id = first_id;
 }
 

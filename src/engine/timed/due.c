@@ -14,6 +14,9 @@
 #define IN_PROGRESS_MAX       256
 #define IN_PROGRESS_BYTES_MAX ((gsize) 4 * 1024 * 1024)
 
+/* Trying a blocked lane again takes a small part of this time. */
+#define LANE_RETRY_US 100
+
 #define RETRY_US        100000
 #define LOG_INTERVAL_US ((gint64) 60 * G_USEC_PER_SEC)
 
@@ -66,6 +69,7 @@ on_unblock (gpointer owner, HwInstant now)
 {
   HwSchedule *self = owner;
 
+  self->n_blocked = self->timetable.blocked.length;
   hw_timetable_unblock_all (&self->timetable);
   hw_schedule_wake (self);
 }
@@ -83,7 +87,9 @@ hold_back (HwSchedule *self, HwTimetableLane *lane, gint64 wait_us)
     }
   hw_timetable_block (&self->timetable, lane);
   if (!hw_timer_is_set (&self->unblock.timer))
-    hw_tasks_add (self->tasks, &self->unblock, now_us + RETRY_US, on_unblock, self);
+    hw_tasks_add (self->tasks, &self->unblock,
+                  now_us + MAX (RETRY_US, (gint64) self->n_blocked * LANE_RETRY_US), on_unblock,
+                  self);
 }
 
 /* --- Outcomes -------------------------------------------------------------------------------- */
@@ -258,6 +264,9 @@ on_due (gpointer owner, HwInstant now)
     {
       if (self->bus->is_closing || must_wait (self, item))
         return;
+      /* A move copies the records in slices, and would miss a change. */
+      if (hw_bus_is_moving (self->bus))
+        hold_back (self, NULL, RETRY_US);
       if (i == HW_DISPATCH_EVENTS)
         self->paused_until_us = MAX (self->paused_until_us, now.monotonic_us + 1);
       if (item->entry.at_ms * 1000 > now.real_us || self->paused_until_us > now.monotonic_us)

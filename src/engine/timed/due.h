@@ -18,9 +18,14 @@ struct _HwSchedule
   guint n_at_stop;      /* events that a bus in memory had at the last stop */
   GQueue cancellations; /* of the struct in schedule.c (owned): between two slices */
 
+  /* How far hw_schedule_save() has come, and the `n_changes` of the bus when it began. */
+  HwSchedulePosition saved[2];
+  guint64 saved_changes;
+
   /* For due.c. */
   HwTask task;
   HwTask unblock;
+  guint n_blocked;    /* lanes, when it last ran */
   GQueue in_progress; /* of the struct in due.c (owned by its batch), in order */
   gsize in_progress_bytes;
   guint n_recalled; /* of these */

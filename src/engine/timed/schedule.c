@@ -13,7 +13,7 @@
 /* Waiting events may take this fraction of the byte limit of the bus. */
 #define CAPACITY_DIVISOR 4
 
-/* Cancelling all events examines this many for each commit. */
+/* Cancelling or saving all events examines this many for each commit. */
 #define SLICE_ITEMS 1024
 
 /* The number of events that a bus in memory had at a clean stop. */
@@ -448,41 +448,48 @@ void
 hw_schedule_resume (HwSchedule *self)
 {
   HwLog *log = self->timetable.log;
-  guint n_lost = self->n_at_stop - MIN (self->n_at_stop, hw_schedule_count (self, FALSE));
+  guint n_lost = self->n_at_stop - MIN (self->n_at_stop, hw_schedule_count (self, FALSE) +
+                                                           hw_schedule_count (self, TRUE));
 
   hw_schedule_wake (self);
   if (self->n_at_stop > 0)
     hw_store_put_record (log->store, log, HW_RECORD_OF_BUS, STOP_RECORD, NULL);
   hw_metrics_add (self->bus->metrics, HW_METRIC_SCHEDULED_LOST, n_lost);
   if (n_lost > 0)
-    g_warning ("bus \"%s\" has lost %u scheduled events because it is in memory; a durable bus "
+    g_warning ("bus \"%s\" has lost %u scheduled event%s because it is in memory; a durable bus "
                "keeps them over a reboot",
-               log->name, n_lost);
+               log->name, n_lost, n_lost > 1 ? "s" : "");
 }
 
 void
 hw_schedule_stop (HwSchedule *self)
 {
   HwLog *log = self->timetable.log;
-  guint n = hw_schedule_count (self, FALSE);
+  guint n = hw_schedule_count (self, FALSE) + hw_schedule_count (self, TRUE);
 
   if (n > 0 && log->store != NULL && !hw_log_is_durable (log))
     hw_store_put_record (log->store, log, HW_RECORD_OF_BUS, STOP_RECORD, g_strdup_printf ("%u", n));
 }
 
-void
+gboolean
 hw_schedule_save (HwSchedule *self, HwRecordFunc put, gpointer user_data)
 {
-  GTree **trees = self->timetable.items;
+  guint n = 0;
 
-  for (guint i = 0; i < G_N_ELEMENTS (self->timetable.items); i++)
-    for (GTreeNode *at = g_tree_node_first (trees[i]); at != NULL; at = g_tree_node_next (at))
+  if (self->saved_changes != self->bus->n_changes)
+    memset (self->saved, 0, sizeof self->saved);
+  self->saved_changes = self->bus->n_changes;
+  for (guint i = 0; i < G_N_ELEMENTS (self->saved); i++)
+    for (GTreeNode *at = hw_timetable_seek (&self->timetable, (gboolean) i, self->saved[i]);
+         at != NULL && n < SLICE_ITEMS; at = g_tree_node_next (at), n++)
       {
         const HwScheduleItem *item = g_tree_node_value (at);
         g_autofree char *name = hw_schedule_entry_name (&item->entry);
 
         put (name, hw_schedule_entry_print (&item->entry), user_data);
+        self->saved[i] = hw_timetable_get_position (item);
       }
+  return n < SLICE_ITEMS;
 }
 
 HwSchedule *

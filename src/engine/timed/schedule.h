@@ -66,6 +66,8 @@ void hw_schedule_load (HwSchedule *self, const char *name, const char *text);
 void hw_schedule_resume (HwSchedule *self);
 /* headwayd stops. Lets the next start tell how many events a bus in memory has lost. */
 void hw_schedule_stop (HwSchedule *self);
-void hw_schedule_save (HwSchedule *self, HwRecordFunc put, gpointer user_data);
+/* Passes the next slice of the records to @put. After a change of the bus, it starts again.
+ * Returns: TRUE if none is left. */
+gboolean hw_schedule_save (HwSchedule *self, HwRecordFunc put, gpointer user_data);
 
 G_END_DECLS

@@ -105,13 +105,12 @@ on_resumed (gpointer data)
     hw_schedule_resume (entry->schedule);
 }
 
-static void
+static gboolean
 on_save (HwRecordFunc put, gpointer user_data, gpointer data)
 {
   const HwBusEntry *entry = data;
 
-  if (entry->schedule != NULL)
-    hw_schedule_save (entry->schedule, put, user_data);
+  return entry->schedule == NULL || hw_schedule_save (entry->schedule, put, user_data);
 }
 
 void
