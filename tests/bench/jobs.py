@@ -31,9 +31,9 @@ class Queue(Durable):
             raise Failed(f'{method} {path}: {status} {answer}')
         return answer
 
-    def create_group(self):
+    def create_group(self, **options):
         self.call('PATCH', '/bus/bench', {'whenFull': 'refuse'})
-        self.call('PUT', GROUP, {})
+        self.call('PUT', GROUP, options)
 
     def fill_group(self, count, principals=1):
         self.create_group()
@@ -183,12 +183,12 @@ def retrying(scale, megabytes):
         return {'grown_bytes': peak_memory(server.daemon.pid) - before}
 
 
-def topics(scale, full_count, has_own_topics):
+def topics(scale, full_count, has_own_topics, by):
     """600 principals publish one after the other, so the jobs that take turns are far apart in the store."""
     principals = 600
     each = scale.count(full_count // principals)
     with Queue() as server:
-        server.create_group()
+        server.create_group(by=by)
         for principal in range(principals):
             names = (f'order.{principal * each + n if has_own_topics else 0:06}' for n in range(each))
             server.publish_lines([f'{{"topic":"{name}","principal":"p{principal}","data":"{DATA}"}}\n'.encode() for name in names])

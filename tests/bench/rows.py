@@ -300,9 +300,10 @@ def job_rows():
               [Goal('Memory growth for 200 MB of retrying jobs', lambda of: of('200-mb', 'grown_bytes') / MIB, '<= 64', 'MiB')],
               repetitions=1)
     yield Row('jobs-topics', 'draining the jobs of 600 principals, with one topic and with a topic for each job',
-              {f'{name}-{n}': lambda scale, n=n, name=name: jobs.topics(scale, n, name == 'each')
-               for n in (36_000, 360_000) for name in ('one', 'each')}, ('us_per_job',),
-              [Goal('Time per job, of 360 000 with a topic each vs. one topic', ratio('us_per_job', 'each-360000', 'one-360000'), '<= 2')],
+              {f'{name}-{n}': lambda scale, n=n, name=name: jobs.topics(scale, n, name != 'one', 'topic' if name == 'by-topic' else 'principal')
+               for n in (36_000, 360_000) for name in ('one', 'each', 'by-topic')}, ('us_per_job',),
+              [Goal('Time per job, of 360 000 with a topic each vs. one topic', ratio('us_per_job', 'each-360000', 'one-360000'), '<= 2'),
+               Goal('The same in a group with by=topic', ratio('us_per_job', 'by-topic-360000', 'one-360000'), '<= 2')],
               repetitions=3)
 
 
