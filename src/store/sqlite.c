@@ -84,6 +84,7 @@ struct _HwSqlite
   sqlite3_stmt *statements[N_STATEMENTS]; /* owned */
   gint64 format;                          /* of the file as it is committed */
   gboolean can_shrink;
+  gboolean has_no_long; /* its tables for long records are known to be empty */
   guint64 max_bytes;
   guint64 max_pages;
   guint64 wal_bytes;  /* since the last checkpoint */
@@ -427,19 +428,26 @@ run_on_both (
   return TRUE;
 }
 
+static gboolean
+is_long_record (const char *name, const char *text)
+{
+  return strlen (name) + strlen (text) > SHORT_RECORD_BYTES;
+}
+
 gboolean
 hw_sqlite_write_records (HwSqlite *self, HwRecords *changes, GError **error)
 {
   for (HwRecordIter at = { changes, "" }; hw_record_iter_next (&at);)
     {
-      gboolean is_long =
-        at.text != NULL && strlen (at.name) + strlen (at.text) > SHORT_RECORD_BYTES;
+      gboolean is_long = at.text != NULL && is_long_record (at.name, at.text);
       gboolean is_short = at.text != NULL && !is_long;
 
+      self->has_no_long &= !is_long;
       if (!run_on_both (self, is_short ? PUT_RECORD : DELETE_RECORDS, at.name,
                         is_short ? at.text : at.name, error) ||
-          !run_on_both (self, is_long ? PUT_LONG_RECORD : DELETE_LONG_RECORDS, at.name,
-                        is_long ? at.text : at.name, error))
+          (!self->has_no_long &&
+           !run_on_both (self, is_long ? PUT_LONG_RECORD : DELETE_LONG_RECORDS, at.name,
+                         is_long ? at.text : at.name, error)))
         return FALSE;
     }
   return TRUE;
@@ -518,7 +526,12 @@ hw_sqlite_read_records (HwSqlite *self, GError **error)
 
   if (n == hw_sqlite_scan_records (self->db, self->format, "spares", records) &&
       n == g_tree_nnodes (records))
-    return g_steal_pointer (&records);
+    {
+      self->has_no_long = TRUE;
+      for (HwRecordIter at = { records, "" }; hw_record_iter_next (&at);)
+        self->has_no_long &= !is_long_record (at.name, at.text);
+      return g_steal_pointer (&records);
+    }
   if (hw_vfs_check (self->vfs, error))
     g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "some records are damaged");
   return NULL;

@@ -49,9 +49,10 @@ hw_groups_end_slice (HwGroups *self)
 void
 hw_group_touch (HwGroup *self)
 {
+  /* Most of the ids belong to jobs that have been finished since, and need no record. */
+  guint n_jobs = MIN (self->dirty_jobs->len, (guint) g_tree_nnodes (self->jobs));
   gboolean is_large =
-    self->dirty_jobs->len + self->dirty_queues.length + self->groups->obsolete->len >=
-    HW_SLICE_JOBS;
+    n_jobs + self->dirty_queues.length + self->groups->obsolete->len >= HW_SLICE_JOBS;
 
   self->is_dirty = TRUE;
   hw_groups_schedule_flush (self->groups, is_large && self->groups->is_durable ? 1 : HW_FLUSH_US);

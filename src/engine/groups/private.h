@@ -78,6 +78,7 @@ struct _HwJob
   char *reason;        /* owned, nullable */
   guint32 size;        /* of its envelope; 0 after a start, until the scan has found the event */
   guint32 token;       /* tells the receipts of different attempts apart */
+  guint64 signature;   /* of the receipt with that token; 0 after a start */
   guint lease_ms;
   guint attempts : 16;       /* with the one in flight */
   guint state : 3;           /* HwJobState */
@@ -357,7 +358,7 @@ void hw_worker_set_draining (HwWorker *self, gboolean is_draining);
 
 /* --- receipt.c ------------------------------------------------------------------------------- */
 
-void hw_job_write_receipt (const HwJob *self, char receipt[HW_RECEIPT_SIZE]);
+void hw_job_write_receipt (HwJob *self, char receipt[HW_RECEIPT_SIZE]);
 /* FALSE with INVALID_OPTION if one of @receipts is malformed. */
 gboolean hw_receipts_check (const char *const *receipts, GError **error);
 /* @holds_lease: (out): @receipt is that of the attempt in flight. Returns: (nullable). */

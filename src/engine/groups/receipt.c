@@ -36,23 +36,28 @@ sign (const HwGroup *group, guint64 id, guint64 token)
 }
 
 void
-hw_job_write_receipt (const HwJob *self, char receipt[HW_RECEIPT_SIZE])
+hw_job_write_receipt (HwJob *self, char receipt[HW_RECEIPT_SIZE])
 {
+  self->signature = sign (self->queue->group, self->id, self->token);
   g_snprintf (receipt, HW_RECEIPT_SIZE, "j%" G_GINT64_MODIFIER "x-%" G_GINT64_MODIFIER "x-%x",
-              sign (self->queue->group, self->id, self->token), self->id, self->token);
+              self->signature, self->id, self->token);
 }
 
 /* Reads @separator and a hexadecimal number, and moves @text past them. */
 static gboolean
 read_number (const char **text, char separator, guint64 *number)
 {
-  const char *start = *text + 1;
+  const char *start = *text + 1, *at = start;
+  guint64 value = 0;
 
   if (**text != separator)
     return FALSE;
-  for (*number = 0, (*text)++; g_ascii_isxdigit (**text) && *text - start < 16; (*text)++)
-    *number = *number << 4 | (guint64) g_ascii_xdigit_value (**text);
-  return *text > start;
+  /* Bit 6 is set in letters, and the low bits of `a` and `A` are 1. */
+  for (; g_ascii_isxdigit (*at) && at - start < 16; at++)
+    value = value << 4 | (guint64) ((*at & 15) + 9 * (*at >> 6));
+  *number = value;
+  *text = at;
+  return at > start;
 }
 
 static gboolean
@@ -64,14 +69,25 @@ parse_receipt (const char *text, Receipt *receipt)
          *text == '\0';
 }
 
+static gboolean
+is_genuine (const Receipt *self, const HwJob *job)
+{
+  const HwGroup *group = job->queue->group;
+
+  if (!self->is_signed)
+    return job->has_old_receipt && self->proof == group->nonce;
+  return self->proof == (job->signature != 0 && self->token == job->token
+                           ? job->signature
+                           : sign (group, self->id, self->token));
+}
+
 HwJob *
 hw_receipt_find_job (const HwGroup *group, const char *receipt, gboolean *holds_lease)
 {
   Receipt parsed = { 0 };
   HwJob *job = parse_receipt (receipt, &parsed) ? g_tree_lookup (group->jobs, &parsed.id) : NULL;
 
-  if (job != NULL && (parsed.is_signed ? parsed.proof != sign (group, parsed.id, parsed.token)
-                                       : !job->has_old_receipt || parsed.proof != group->nonce))
+  if (job != NULL && !is_genuine (&parsed, job))
     job = NULL;
   *holds_lease = job != NULL && hw_job_has_lease (job) && job->token == parsed.token;
   return job;
