@@ -59,6 +59,7 @@ foreach template : [
   ['dbus', 'org.headway.Headway1', 'session.service', 'dbus_session_services_dir'],
   ['dbus', 'org.headway.Headway1', 'system.service', 'dbus_system_services_dir'],
   ['systemd', 'headwayd', 'user.service', 'systemduserunitdir'],
+  ['systemd', 'headwayd-autostart', 'user.service', 'systemduserunitdir'],
   ['systemd', 'headway-bridge', 'user.service', 'systemduserunitdir'],
   ['systemd', 'headwayd', 'user.socket', 'systemduserunitdir'],
   ['systemd', 'headwayd', 'system.service', 'systemdsystemunitdir'],
@@ -74,6 +75,10 @@ foreach template : [
     rename: template[1] + '.' + template[2].split('.')[1],
   )
 endforeach
+install_symlink('headwayd-autostart.service',
+  pointing_to: '../headwayd-autostart.service',
+  install_dir: install_dirs['systemduserunitdir'] / 'default.target.wants',
+)
 install_data('systemd' / 'headway.sysusers.conf',
   install_dir: install_dirs['sysusersdir'],
   rename: 'headway.conf',

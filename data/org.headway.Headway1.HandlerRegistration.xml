@@ -25,6 +25,17 @@
     <method name="Unregister"/>
 
     <!--
+        Lost:
+        @count: The number of events.
+        @since: 0.3
+
+        Sent to the owner when the registration ends, if the handler was not called for some events and no call has reported them. This happens when the bus is closed while events are waiting.
+    -->
+    <signal name="Lost">
+      <arg name="count" type="t"/>
+    </signal>
+
+    <!--
         Patterns:
         @since: 0.1
 

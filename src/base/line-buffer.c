@@ -84,6 +84,12 @@ is_too_long (const char *text, gsize length, gsize max)
   return length > max && (length - max > 1 || text[length - 1] != '\r');
 }
 
+static char
+get_terminator (const HwLineBuffer *self)
+{
+  return self->uses_nul ? '\0' : '\n';
+}
+
 static void
 move_to (HwLineBuffer *self, gsize at)
 {
@@ -94,7 +100,8 @@ move_to (HwLineBuffer *self, gsize at)
 static gboolean
 skip_rest (HwLineBuffer *self)
 {
-  const char *lf = memchr (self->bytes + self->start, '\n', self->end - self->start);
+  const char *lf =
+    memchr (self->bytes + self->start, get_terminator (self), self->end - self->start);
 
   move_to (self, lf != NULL ? (gsize) (lf - self->bytes) + 1 : self->end);
   self->is_skipping = lf == NULL;
@@ -124,7 +131,7 @@ hw_line_buffer_next (HwLineBuffer *self, gsize max, const char **text, gsize *le
       self->start == self->end)
     return HW_LINE_NONE;
 
-  lf = memchr (self->bytes + self->searched, '\n', self->end - self->searched);
+  lf = memchr (self->bytes + self->searched, get_terminator (self), self->end - self->searched);
   if (lf == NULL)
     {
       HwLineKind kind = judge_beginning (self, max);
@@ -146,8 +153,8 @@ hw_line_buffer_next (HwLineBuffer *self, gsize max, const char **text, gsize *le
 gboolean
 hw_line_buffer_has_several (const HwLineBuffer *self)
 {
-  return self->searched < self->end &&
-         memchr (self->bytes + self->searched, '\n', self->end - self->searched - 1) != NULL;
+  return self->searched < self->end && memchr (self->bytes + self->searched, get_terminator (self),
+                                               self->end - self->searched - 1) != NULL;
 }
 
 void

@@ -36,6 +36,7 @@ typedef struct
   gsize end; /* of the bytes that have arrived */
   gsize last_start;
   guint64 line;
+  gboolean uses_nul; /* set this if a NUL ends a line, in place of LF */
   gboolean is_complete;
   gboolean is_skipping; /* the rest of a line that is too long */
 } HwLineBuffer;

@@ -15,20 +15,22 @@
   "(?:(?:^|(?<=.)(?:t| +))(?<time>\\d?\\d:\\d\\d)(?<seconds>:\\d\\d(?:[.,]\\d+)?)?"                \
   " *(?<offset>z|utc|[+-]\\d\\d(?::?\\d\\d)?)?)?$"
 
+#define TWELVE_HOURS_PATTERN "(?<![\\d:])(0?[1-9]|1[0-2])((?::\\d\\d){0,2}) *([ap])\\.?m\\.?$"
+
 /* The last second of the year 9999. A larger number is most likely in milliseconds. */
 #define UNIX_SECONDS_MAX G_GINT64_CONSTANT (253402300799)
 
 static gboolean
 parse_relative (const char *text, gint64 now_us, gint64 *time_us)
 {
-  g_autofree char *duration = g_strdup (text + (*text == '-' ? 1 : 0));
+  g_autofree char *duration = g_strdup (text + (*text == '-' || *text == '+' ? 1 : 0));
   gint64 duration_us = 0;
 
-  if (g_str_has_suffix (duration, " ago"))
+  if (*text != '+' && g_str_has_suffix (duration, " ago"))
     duration[strlen (duration) - strlen (" ago")] = '\0';
   if (g_ascii_strcasecmp (text, "now") != 0 && !hw_duration_parse (duration, 0, &duration_us))
     return FALSE;
-  *time_us = now_us - duration_us;
+  *time_us = now_us + (*text == '+' ? MIN (duration_us, G_MAXINT64 - now_us) : -duration_us);
   return TRUE;
 }
 
@@ -82,10 +84,26 @@ complete (const GMatchInfo *match, gint64 now_us, GTimeZone *zone)
 }
 
 static gboolean
+convert_twelve_hours (const GMatchInfo *match, GString *result, gpointer user_data)
+{
+  g_autofree char *hour = g_match_info_fetch (match, 1);
+  g_autofree char *rest = g_match_info_fetch (match, 2);
+  g_autofree char *half = g_match_info_fetch (match, 3);
+
+  g_string_append_printf (result, "%d%s",
+                          (int) g_ascii_strtoll (hour, NULL, 10) % 12 + (*half == 'p' ? 12 : 0),
+                          *rest != '\0' ? rest : ":00");
+  return TRUE;
+}
+
+static gboolean
 parse_calendar (const char *text, gint64 now_us, GTimeZone *zone, gint64 *time_us)
 {
   g_autoptr (GRegex) regex = g_regex_new (CALENDAR_PATTERN, G_REGEX_RAW, 0, NULL);
-  g_autofree char *lower = g_ascii_strdown (text, -1);
+  g_autoptr (GRegex) twelve_hours = g_regex_new (TWELVE_HOURS_PATTERN, G_REGEX_RAW, 0, NULL);
+  g_autofree char *given = g_ascii_strdown (text, -1);
+  g_autofree char *lower =
+    g_regex_replace_eval (twelve_hours, given, -1, 0, 0, convert_twelve_hours, NULL, NULL);
   g_autoptr (GMatchInfo) match = NULL;
   g_autofree char *iso = NULL;
   g_autoptr (GDateTime) time = NULL;

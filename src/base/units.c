@@ -128,25 +128,28 @@ parse_size (const char *text, guint64 *bytes)
 gboolean
 hw_duration_parse (const char *text, gint64 bare_us, gint64 *duration_us)
 {
-  gboolean is_first = TRUE;
+  guint64 factor = 0;
   guint64 sum = 0;
 
   do
     {
-      guint64 factor;
+      guint64 former = factor;
       Term term;
 
       if (!read_term (&text, &term))
         return FALSE;
       factor = find_factor (duration_suffixes, &term);
-      if (term.suffix_length == 0 && is_first && *text == '\0')
+      if (term.suffix_length == 0 && former == 0 && *text == '\0')
         factor = (guint64) bare_us;
+      /* As on a clock, 1h30 has minutes and 2m15 has seconds. */
+      else if (term.suffix_length == 0 && *text == '\0' && term.whole < 60 &&
+               (former == G_TIME_SPAN_HOUR || former == G_TIME_SPAN_MINUTE))
+        factor = former / 60;
       /* systemd reads M as months, and other programs read it as minutes. */
       if (term.suffix_length == 1 && *term.suffix == 'M')
         return FALSE;
       if (!add_term (&sum, &term, factor) || sum > G_MAXINT64)
         return FALSE;
-      is_first = FALSE;
     }
   while (*text != '\0');
   *duration_us = (gint64) sum;

@@ -4,6 +4,7 @@
 #include "cli/child.h"
 
 #include "cli/cli.h"
+#include "cli/companions.h"
 
 #include <gio/gfiledescriptorbased.h>
 #include <glib-unix.h>
@@ -21,8 +22,9 @@ struct _HwCliChild
 {
   guint ref_count; /* one until the command has exited, one until its input is written */
   HwCliChildFunc func;
-  gpointer user_data;              /* borrowed, outlives the callback */
-  GSubprocess *process;            /* owned */
+  gpointer user_data;   /* borrowed, outlives the callback */
+  GSubprocess *process; /* owned */
+  GPid pid;
   GCancellable *input_cancellable; /* owned */
   GString *input;                  /* owned, as are the next four */
   GString *output;
@@ -144,14 +146,19 @@ on_written (GObject *source, GAsyncResult *result, gpointer user_data)
   unref (user_data);
 }
 
+static int
+get_fd (gpointer stream)
+{
+  return g_file_descriptor_based_get_fd (G_FILE_DESCRIPTOR_BASED (stream));
+}
+
 static void
 write_input (HwCliChild *self)
 {
   GOutputStream *stream = g_subprocess_get_stdin_pipe (self->process);
 
   /* GLib leaves the pipe blocking, so a command that does not read would stop the main loop. */
-  g_unix_set_fd_nonblocking (g_file_descriptor_based_get_fd (G_FILE_DESCRIPTOR_BASED (stream)),
-                             TRUE, NULL);
+  g_unix_set_fd_nonblocking (get_fd (stream), TRUE, NULL);
   g_output_stream_write_all_async (stream, self->input->str, self->input->len, G_PRIORITY_DEFAULT,
                                    self->input_cancellable, on_written, self);
 }
@@ -161,11 +168,8 @@ write_input (HwCliChild *self)
 void
 hw_cli_child_kill (HwCliChild *self)
 {
-  const char *id = g_subprocess_get_identifier (self->process);
-  guint64 pid;
-
-  if (id != NULL && g_ascii_string_to_unsigned (id, 10, 2, G_MAXINT, &pid, NULL))
-    kill (-(pid_t) pid, SIGKILL);
+  if (self->pid > 0)
+    kill (-self->pid, SIGKILL);
 }
 
 static void
@@ -199,15 +203,22 @@ report (HwCliChild *self)
   g_autofree char *first =
     g_utf8_make_valid (self->first_line->str, (gssize) self->first_line->len);
   g_autofree char *last = g_utf8_make_valid (self->last_line->str, (gssize) self->last_line->len);
-  const HwCliChildResult result = {
-    status, signal, failure, first, g_strstrip (last), self->output
-  };
+  const HwCliChildResult result = { status,      signal, self->is_late,
+                                    failure,     first,  g_strstrip (last),
+                                    self->output };
 
   self->func (self, &result, self->user_data);
 }
 
-/* All output of the command is in the pipes by now. Programs that it left running may keep them
- * open, so this does not wait for their end. */
+/* All output of the command is in the pipe by now. A program that it left running may keep the pipe
+ * open, and would die of SIGPIPE without a reader. @to: see hw_cli_relay_start(). */
+static void
+finish_pipe (HwCliChild *self, GInputStream *stream, TakeFunc take, int to)
+{
+  if (stream != NULL && read_pipe (self, stream, take))
+    hw_cli_relay_start (get_fd (stream), to);
+}
+
 static void
 on_exited (GObject *source, GAsyncResult *result, gpointer user_data)
 {
@@ -215,9 +226,9 @@ on_exited (GObject *source, GAsyncResult *result, gpointer user_data)
 
   g_subprocess_wait_finish (self->process, result, NULL);
   g_clear_handle_id (&self->timeout, g_source_remove);
-  if (self->output_source != NULL)
-    read_pipe (self, g_subprocess_get_stdout_pipe (self->process), take_output);
-  read_pipe (self, g_subprocess_get_stderr_pipe (self->process), take_errors);
+  hw_cli_watchdog_set (self->pid, FALSE);
+  finish_pipe (self, g_subprocess_get_stdout_pipe (self->process), take_output, -1);
+  finish_pipe (self, g_subprocess_get_stderr_pipe (self->process), take_errors, STDERR_FILENO);
   end_line (self);
   clear_source (&self->output_source);
   clear_source (&self->error_source);
@@ -226,14 +237,15 @@ on_exited (GObject *source, GAsyncResult *result, gpointer user_data)
   unref (self);
 }
 
-/* The command gets a process group of its own, so that Ctrl-C on the terminal lets it finish. The
- * kernel kills the command when this process dies. */
+/* In a session of its own, the command does not get the Ctrl-C of the terminal, and cannot be
+ * stopped for using it. The kernel kills the command if this process dies before the watchdog knows
+ * it. */
 static void
 set_up_child (gpointer user_data)
 {
   const pid_t *parent = user_data;
 
-  setpgid (0, 0);
+  setsid ();
   prctl (PR_SET_PDEATHSIG, SIGKILL);
   /* The parent may have died before the line above. */
   if (getppid () != *parent)
@@ -263,15 +275,18 @@ hw_cli_child_start (const HwCliChildOptions *options,
 {
   GSubprocess *process = spawn (options, error);
   HwCliChild *self;
+  const char *id;
 
   if (process == NULL)
     return NULL;
+  id = g_subprocess_get_identifier (process);
   self = g_new (HwCliChild, 1);
   *self = (HwCliChild){
     .ref_count = 2,
     .func = func,
     .user_data = user_data,
     .process = process,
+    .pid = id != NULL ? (GPid) g_ascii_strtoll (id, NULL, 10) : 0,
     .input_cancellable = g_cancellable_new (),
     .input = g_string_new_len (options->input->str, (gssize) options->input->len),
     .output = g_string_new (NULL),
@@ -280,6 +295,8 @@ hw_cli_child_start (const HwCliChildOptions *options,
     .output_max = options->output_max,
     .timeout_ms = options->timeout_ms,
   };
+  if (self->pid > 0)
+    hw_cli_watchdog_set (self->pid, TRUE);
   if (self->output_max > 0)
     self->output_source = watch_pipe (self, g_subprocess_get_stdout_pipe (process), on_output);
   self->error_source = watch_pipe (self, g_subprocess_get_stderr_pipe (process), on_errors);

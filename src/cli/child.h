@@ -18,6 +18,7 @@ typedef struct
 {
   int status;              /* the exit status, or -1 after a signal */
   int signal;              /* 0 if it exited */
+  gboolean is_late;        /* it was killed for its timeout */
   const char *failure;     /* a description of the status, the signal or the timeout; NULL for 0 */
   const char *first_error; /* the first line of standard error as valid UTF-8, or "" */
   const char *last_error;  /* the last line that is not blank, likewise */

@@ -96,6 +96,7 @@ hw_cli_clear (HwCli *cli)
   g_clear_pointer (&cli->http_url, g_free);
   g_clear_pointer (&cli->token_file, g_free);
   g_clear_pointer (&cli->ca_file, g_free);
+  g_clear_pointer (&cli->global_arguments, g_strfreev);
   g_clear_pointer (&cli->missing_bus, g_free);
 }
 
@@ -511,12 +512,36 @@ hw_cli_say_awaited (const char *bus)
   hw_cli_say (_ ("bus \"%s\" does not exist yet; waiting for it"), bus);
 }
 
+/* Such a pattern is valid, but matches only a topic of exactly that name. */
+static void
+explain_mqtt_pattern (const char *pattern)
+{
+  g_auto (GStrv) segments = g_strsplit_set (pattern, "/.", -1);
+  g_autofree char *suggestion = NULL;
+  gboolean has_wildcard = FALSE;
+
+  for (char **at = segments; *at != NULL; at++)
+    if (g_str_equal (*at, "+") || g_str_equal (*at, "#"))
+      {
+        **at = '*';
+        has_wildcard = TRUE;
+      }
+  suggestion = g_strjoinv (".", segments);
+  /* headwayd refuses a lone # with a hint of its own. */
+  if (has_wildcard && !g_str_equal (pattern, "#"))
+    hw_cli_say (_ ("\"%s\" has no wildcard, because topics are divided by dots and the wildcard is "
+                   "*; did you mean \"%s\"?"),
+                pattern, suggestion);
+}
+
 void
 hw_cli_explain_patterns (char **patterns)
 {
   if (isatty (STDERR_FILENO) && g_strv_contains ((const char *const *) patterns, "*"))
     hw_cli_say (
       _ ("the pattern * matches only topics with one segment; omit it to get all events"));
+  for (; *patterns != NULL; patterns++)
+    explain_mqtt_pattern (*patterns);
 }
 
 int

@@ -50,13 +50,14 @@ typedef struct
 {
   gboolean use_session; /* the default */
   gboolean use_system;
-  char *bus_address;     /* owned, nullable */
-  char *http_url;        /* owned, nullable: HTTP instead of D-Bus */
-  char *token_file;      /* owned, nullable */
-  char *ca_file;         /* owned, nullable */
-  char *missing_bus;     /* owned, nullable: where a session bus was looked for in vain */
-  guint retry_ms;        /* of publishes; counts when the client is made */
-  HeadwayClient *client; /* owned, nullable */
+  char *bus_address;       /* owned, nullable */
+  char *http_url;          /* owned, nullable: HTTP instead of D-Bus */
+  char *token_file;        /* owned, nullable */
+  char *ca_file;           /* owned, nullable */
+  char **global_arguments; /* owned: those before the command */
+  char *missing_bus;       /* owned, nullable: where a session bus was looked for in vain */
+  guint retry_ms;          /* of publishes; counts when the client is made */
+  HeadwayClient *client;   /* owned, nullable */
 } HwCli;
 
 /* Returns: (transfer none): the client for the headwayd that the options name. */
@@ -165,7 +166,8 @@ char *hw_cli_format_time (gint64 time_us);
 void hw_cli_say (const char *format, ...) G_GNUC_PRINTF (1, 2);
 /* Says that the command waits for @bus to be created. */
 void hw_cli_say_awaited (const char *bus);
-/* Says at a terminal that the pattern `*` matches less than in a shell. */
+/* Says at a terminal that the pattern `*` matches less than in a shell, and anywhere that the
+ * wildcards of MQTT are none here. */
 void hw_cli_explain_patterns (char **patterns);
 /* The message of @error, behind its name if it has one. */
 char *hw_cli_describe_error (const GError *error);

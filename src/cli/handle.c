@@ -8,10 +8,11 @@
 #include "base/text.h"
 #include "cli/child.h"
 #include "cli/cli.h"
+#include "cli/companions.h"
 #include "cli/output.h"
 #include "cli/printer.h"
+#include "cli/stop-signals.h"
 
-#include <glib-unix.h>
 #include <glib/gi18n.h>
 #include <string.h>
 #include <unistd.h>
@@ -188,8 +189,14 @@ on_awaited (HeadwayHandler *handler, GParamSpec *spec, Handler *self)
 static void
 on_lost (HeadwayHandler *handler, gint64 n_lost, Handler *self)
 {
-  say_loss (
-    _ ("events that were queued or published while the handler was disconnected were not handled"));
+  g_autofree char *text =
+    g_strdup_printf (g_dngettext (GETTEXT_PACKAGE, "%s event was left unhandled",
+                                  "%s events were left unhandled", (gulong) n_lost),
+                     HW_CLI_NUMBER ((guint64) n_lost));
+
+  say_loss (n_lost >= 0 ? text
+                        : _ ("events that were queued or published while the handler was "
+                             "disconnected were not handled"));
 }
 
 static void
@@ -244,8 +251,7 @@ static void
 run_loop (Handler *self)
 {
   g_autoptr (HwCliOutput) output = hw_cli_output_new (STDOUT_FILENO);
-  guint terminate = g_unix_signal_add (SIGTERM, on_signal, self);
-  guint interrupt = g_unix_signal_add (SIGINT, on_signal, self);
+  guint signals = hw_cli_watch_stop_signals (on_signal, self);
   GHashTableIter iter;
   gpointer child;
 
@@ -256,8 +262,7 @@ run_loop (Handler *self)
   g_hash_table_iter_init (&iter, self->running);
   while (g_hash_table_iter_next (&iter, &child, NULL))
     hw_cli_child_kill (child);
-  g_source_remove (interrupt);
-  g_source_remove (terminate);
+  g_source_remove (signals);
 }
 
 static int
@@ -276,6 +281,7 @@ run (HwCli *cli, gpointer user_data)
   if (bus == NULL && !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
     return hw_cli_fail (error);
   hw_cli_explain_patterns (options->words + 1);
+  hw_cli_watchdog_start (client);
   self.loop = g_main_loop_new (NULL, FALSE);
   self.running = g_hash_table_new_full (NULL, NULL, NULL, g_object_unref);
   self.handler =

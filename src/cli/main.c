@@ -75,6 +75,8 @@ parse_global_options (HwCli *cli, char ***argv, gboolean *show_version, GError *
   const GOptionEntry entries[] = {
     { "version", 0, 0, G_OPTION_ARG_NONE, show_version, N_ ("Print the version"), NULL }, { NULL }
   };
+  g_auto (GStrv) all = g_strdupv (*argv + 1);
+  g_autoptr (GStrvBuilder) global = g_strv_builder_new ();
   char **rest;
 
   g_option_context_set_strict_posix (context, TRUE);
@@ -87,13 +89,53 @@ parse_global_options (HwCli *cli, char ***argv, gboolean *show_version, GError *
   rest = g_strdupv (*argv + 1);
   g_strfreev (*argv);
   *argv = rest;
+  for (guint i = 0, n = g_strv_length (all) - g_strv_length (rest); i < n; i++)
+    g_strv_builder_add (global, all[i]);
+  g_strfreev (cli->global_arguments);
+  cli->global_arguments = g_strv_builder_end (global);
   return hw_cli_check_global_options (cli, error);
+}
+
+/* Whether at most @n_edits insertions, deletions, substitutions or swaps turn @a into @b. */
+static gboolean
+is_similar (const char *a, const char *b, guint n_edits)
+{
+  for (; *a != '\0' && g_ascii_tolower (*a) == *b; a++)
+    b++;
+  if (*a == '\0' || *b == '\0')
+    return strlen (a) + strlen (b) <= n_edits;
+  return n_edits > 0 && (is_similar (a + 1, b, n_edits - 1) || is_similar (a, b + 1, n_edits - 1) ||
+                         is_similar (a + 1, b + 1, n_edits - 1) ||
+                         (a[0] == b[1] && a[1] == b[0] && is_similar (a + 2, b + 2, n_edits - 1)));
+}
+
+/* Returns: (nullable). */
+static const char *
+suggest_command (const char *name)
+{
+  static const char *const synonyms[][2] = {
+    { "list", "buses" }, { "ls", "buses" },    { "status", "info" }, { "delete", "close" },
+    { "rm", "close" },   { "publish", "pub" }, { "send", "pub" },    { "subscribe", "sub" },
+  };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (synonyms); i++)
+    if (g_str_equal (synonyms[i][0], name))
+      return synonyms[i][1];
+  for (guint n_edits = 0; n_edits <= MIN (strlen (name) / 3, 2); n_edits++)
+    for (gsize i = 0; i < G_N_ELEMENTS (commands); i++)
+      if (is_similar (name, commands[i].name, n_edits))
+        return commands[i].name;
+  return NULL;
 }
 
 static int
 refuse_command (const char *name)
 {
+  const char *suggestion = suggest_command (name);
+
   hw_cli_say (_ ("unknown command \"%s\"; see \"headway --help\""), name);
+  if (suggestion != NULL)
+    hw_cli_say (_ ("did you mean \"headway %s\"?"), suggestion);
   return HW_CLI_EXIT_USAGE;
 }
 

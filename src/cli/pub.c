@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <glib-unix.h>
 #include <glib/gi18n.h>
+#include <sys/stat.h>
 
 #define INPUT_BYTES_MAX   (16 * 1024 * 1024)
 #define RETRY_SECONDS     30
@@ -37,6 +38,7 @@ typedef struct
   char **words; /* owned */
   gboolean is_string;
   gboolean lines;
+  gboolean uses_nul; /* implies `lines` */
   gboolean json_lines;
   gboolean ndjson;
   char *retry_text; /* owned, nullable */
@@ -89,8 +91,9 @@ parse_at (const char *text, gint64 *at_us, GError **error)
   /* As a TIME, a duration would be in the past. */
   if (hw_duration_parse (text, 0, &duration_us))
     return hw_cli_refuse (error, _ ("--at expects a time such as 18:00; use --in for a duration"));
-  if (!hw_cli_parse_time ("at", text, now_us, at_us, error))
-    return FALSE;
+  if (!hw_cli_parse_time ("at", text, now_us, at_us, NULL))
+    return hw_cli_refuse (
+      error, _ ("--at=%s: expected a time such as 18:00, 6pm, \"tomorrow 9am\" or +20m"), text);
   /* Only a time of day without a date is valid after "tomorrow". */
   if (*at_us <= now_us)
     hw_cli_parse_time ("at", tomorrow, now_us, at_us, NULL);
@@ -109,6 +112,18 @@ parse_at (const char *text, gint64 *at_us, GError **error)
 }
 
 static gboolean
+parse_in (const char *text, guint64 *delay_ms, GError **error)
+{
+  const char *duration = text + (*text == '+' ? 1 : 0);
+  gint64 time_us;
+
+  if (*text != '-' && !hw_duration_parse (duration, G_TIME_SPAN_SECOND, &time_us) &&
+      hw_cli_parse_time ("in", text, g_get_real_time (), &time_us, NULL))
+    return hw_cli_refuse (error, _ ("--in expects a duration such as 20m; use --at for a time"));
+  return hw_cli_parse_seconds ("in", duration, 0, HW_SCHEDULE_MS_MAX, delay_ms, error);
+}
+
+static gboolean
 check_schedule (PubOptions *options, GError **error)
 {
   if (options->in_text != NULL && options->at_text != NULL)
@@ -116,8 +131,7 @@ check_schedule (PubOptions *options, GError **error)
   if (options->replace && !options->ndjson &&
       (options->key == NULL || (options->in_text == NULL && options->at_text == NULL)))
     return hw_cli_refuse (error, _ ("--replace requires --key, and --in or --at"));
-  if (!hw_cli_parse_seconds ("in", options->in_text, 0, HW_SCHEDULE_MS_MAX, &options->delay_ms,
-                             error))
+  if (options->in_text != NULL && !parse_in (options->in_text, &options->delay_ms, error))
     return FALSE;
   /* The library takes 0 for "not scheduled", but --in=0 must still replace an event. */
   if (options->in_text != NULL)
@@ -125,17 +139,31 @@ check_schedule (PubOptions *options, GError **error)
   return options->at_text == NULL || parse_at (options->at_text, &options->at_us, error);
 }
 
+/* find(1) and xargs(1) have this flag, but here it is valid DATA. */
+static void
+explain_minus_zero (char **words)
+{
+  struct stat input;
+
+  if (g_strv_contains ((const char *const *) words, "-0") && fstat (STDIN_FILENO, &input) == 0 &&
+      (S_ISFIFO (input.st_mode) || S_ISREG (input.st_mode)))
+    hw_cli_say (_ ("-0 is the number zero; use --null for NUL-separated input"));
+}
+
 static gboolean
 check_options (HwCli *cli, gpointer user_data, GError **error)
 {
   PubOptions *options = user_data;
   guint n_words = g_strv_length (options->words);
-  guint ways = options->is_string + options->lines + options->json_lines + options->ndjson;
+  guint ways = options->is_string + (options->lines || options->uses_nul) + options->json_lines +
+               options->ndjson;
   gboolean by_line = ways > 0 && !options->is_string;
 
+  options->lines |= options->uses_nul;
+  explain_minus_zero (options->words);
   if (ways > 1)
     return hw_cli_refuse (
-      error, _ ("only one of --string, --lines, --json-lines and --ndjson can be given"));
+      error, _ ("only one of --string, --lines, --null, --json-lines and --ndjson can be given"));
   if (by_line && n_words > 2 && !g_str_equal (options->words[2], "-"))
     return hw_cli_refuse (error,
                           _ ("DATA cannot be given, because lines are read from standard input"));
@@ -276,6 +304,7 @@ typedef struct
   HwCliJsonJoiner joiner;
   HwLineBuffer input;
   guint n_repaired;
+  gboolean has_skipped;
   guint64 refused;  /* the first event that the daemon has refused; 0: none */
   GError *error;    /* owned, nullable: why not all lines are published */
   gboolean is_over; /* the input has ended */
@@ -404,6 +433,32 @@ skip_bom_of_line (Lines *self, HwJsonSlice *line)
   return (self->input.line > 1 || skip_bom (&start, &self->error)) && skip_bom (line, &self->error);
 }
 
+static gboolean
+trim_line (Lines *self, HwJsonSlice *line)
+{
+  /* Files that were concatenated have a mark each. */
+  if ((self->input.line == 1 || (line->length > 0 && *line->text == '\xef')) &&
+      !skip_bom_of_line (self, line))
+    return FALSE;
+  line->length = hw_text_trim_line_end (line->text, line->length);
+  return TRUE;
+}
+
+/* An item of --null is usually a file name, which must not change by a single byte. */
+static gboolean
+check_item (Lines *self, HwJsonSlice item)
+{
+  g_autofree char *text = NULL;
+
+  if (g_utf8_validate_len (item.text, item.length, NULL))
+    return TRUE;
+  text = g_strndup (item.text, item.length);
+  hw_cli_say (_ ("item %s is not valid UTF-8 and was skipped: %s"),
+              HW_CLI_NUMBER (self->input.line), text);
+  self->has_skipped = TRUE;
+  return FALSE;
+}
+
 /* A syntax error in a value of several lines names its own line. */
 static GError *
 create_input_error (Lines *self, const GError *error)
@@ -430,11 +485,8 @@ send_lines (Lines *self)
                                      HW_CLI_NUMBER (self->input.line), HW_LINE_MAX);
           return;
         }
-      /* Files that were concatenated have a mark each. */
-      if ((self->input.line == 1 || (line.length > 0 && *line.text == '\xef')) &&
-          !skip_bom_of_line (self, &line))
-        return;
-      line.length = hw_text_trim_line_end (line.text, line.length);
+      if (self->options->uses_nul ? !check_item (self, line) : !trim_line (self, &line))
+        continue;
       if (!send_line (self, line, &error) && self->error == NULL)
         self->error = create_input_error (self, error);
     }
@@ -497,7 +549,7 @@ report (Lines *self)
                              "%u later line had already been sent and was published",
                              "%u later lines had already been sent and were published", n_behind),
                 n_behind);
-  return status;
+  return status == HW_CLI_EXIT_OK && self->has_skipped ? HW_CLI_EXIT_FAILED : status;
 }
 
 static int
@@ -506,7 +558,13 @@ read_lines (const PubOptions *options, HeadwayPublisher *publisher)
   g_autoptr (HeadwayEvent) event = create_event (options);
   g_autoptr (GString) json = g_string_new (NULL);
   g_autofree guint64 *numbers = g_new0 (guint64, LINES_UNANSWERED);
-  Lines self = { options, publisher, event, json, numbers, { json, options->ndjson } };
+  Lines self = { options,
+                 publisher,
+                 event,
+                 json,
+                 numbers,
+                 { json, options->ndjson },
+                 { .uses_nul = options->uses_nul } };
   guint source = g_unix_fd_add (STDIN_FILENO, G_IO_IN, on_input, &self);
   int status;
 
@@ -535,7 +593,6 @@ publish_lines (HwCli *cli, const PubOptions *options)
   /* The user hears of a wrong name or a missing daemon at once, and not with the first line. */
   if (cli->http_url == NULL)
     {
-      cli->retry_ms = (guint) options->retry_s * 1000;
       bus = hw_cli_dbus_call (cli, NULL, HW_DBUS_MANAGER_INTERFACE, "GetBus",
                               g_variant_new ("(s)", options->words[0]), "(o)", &error);
       if (bus == NULL)
@@ -547,6 +604,25 @@ publish_lines (HwCli *cli, const PubOptions *options)
 }
 
 /* --- The command ---------------------------------------------------------------------------- */
+
+/* Errors are left to the publish, which needs less permission. Returns: whether @bus is known to be
+ * in memory. */
+static gboolean
+ensure_durable_bus (HwCli *cli, const char *bus)
+{
+  HeadwayClient *client = hw_cli_get_client (cli);
+  g_autoptr (GVariant) durable =
+               g_variant_ref_sink (g_variant_new_parsed ("{'storage': <'durable'>}"));
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) info = headway_client_describe_bus (client, bus, NULL, &error);
+  g_autofree char *storage = info != NULL ? hw_cli_dbus_dup_text (info, "storage") : NULL;
+
+  if (!g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
+    return g_strcmp0 (storage, "memory") == 0;
+  g_clear_error (&error);
+  return !headway_client_create_bus (client, bus, durable, NULL, &error) &&
+         !g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS);
+}
 
 static void
 warn_about_expiry (HwCli *cli)
@@ -567,11 +643,20 @@ run (HwCli *cli, gpointer user_data)
   const PubOptions *options = user_data;
   gboolean by_line = options->lines || options->json_lines || options->ndjson;
   const char *word = g_strv_length (options->words) > 2 ? options->words[2] : NULL;
+  const char *bus = options->words[0];
+  gboolean is_volatile;
   int status;
 
+  /* It counts when the client is made. */
+  cli->retry_ms = by_line && cli->http_url == NULL ? (guint) options->retry_s * 1000 : 0;
+  is_volatile = (options->delay_ms > 0 || options->at_us > 0) && ensure_durable_bus (cli, bus);
   if ((by_line || word == NULL) && isatty (STDIN_FILENO))
     hw_cli_say (_ ("reading from standard input; press Ctrl-D to finish"));
   status = by_line ? publish_lines (cli, options) : publish_one (cli, options);
+  if (is_volatile && status == HW_CLI_EXIT_OK)
+    hw_cli_say (_ ("bus \"%s\" is in memory, so a reboot loses its scheduled events; to keep them, "
+                   "run: headway set %s --storage=durable"),
+                bus, bus);
   warn_about_expiry (cli);
   return status;
 }
@@ -621,6 +706,8 @@ hw_cli_pub (HwCli *cli, char **argv)
       N_ ("Publish DATA as a string instead of parsing it as JSON"), NULL },
     { "lines", 0, 0, G_OPTION_ARG_NONE, &options.lines,
       N_ ("Publish each line of standard input as a string"), NULL },
+    { "null", 0, 0, G_OPTION_ARG_NONE, &options.uses_nul,
+      N_ ("Publish each NUL-separated item of standard input as a string"), NULL },
     { "json-lines", 0, 0, G_OPTION_ARG_NONE, &options.json_lines,
       N_ ("Publish each line of standard input as JSON data"), NULL },
     { "ndjson", 0, 0, G_OPTION_ARG_NONE, &options.ndjson,

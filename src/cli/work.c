@@ -6,14 +6,21 @@
 #include "base/operations.h"
 #include "cli/child.h"
 #include "cli/cli.h"
+#include "cli/companions.h"
 #include "cli/output.h"
 #include "cli/printer.h"
+#include "cli/stop-signals.h"
+#include "cli/work-setup.h"
 
-#include <glib-unix.h>
 #include <glib/gi18n.h>
+#include <signal.h>
 #include <sysexits.h>
+#include <unistd.h>
 
 #define PARALLEL_MAX 256
+
+/* Linux allows 32 pages for one argument, with its NUL. */
+#define ARGUMENT_BYTES_MAX (128 * 1024 - 1)
 
 /* How long the last results may wait for a headwayd that is away, normally and after the second
  * signal. headwayd delivers those jobs again. */
@@ -22,31 +29,11 @@
 
 typedef struct
 {
-  char **words;   /* owned: the bus, the group, then patterns */
-  char **command; /* borrowed from the arguments */
-  char **types;   /* owned, nullable, as are the texts below */
-  char *from;
-  char *by;
-  char *attempts_text;
-  char *retry_text;
-  char *parallel_text;
-  char *timeout_text;
-  guint64 attempts; /* 0: not given, as for the next two */
-  guint64 retry_ms;
-  guint64 timeout_ms;
-  guint64 parallel;
-  gboolean is_ordered;
-  gboolean until_empty;
-  gboolean json;
-} Options;
-
-typedef struct
-{
-  const Options *options; /* borrowed, outlives self */
-  HeadwayWorker *worker;  /* borrowed, outlives self, as do the next three */
-  GHashTable *running;    /* HwCliChild (borrowed) to HeadwayJob (owned) */
-  GCancellable *stop;     /* cancelled once no further job is wanted */
-  GCancellable *give_up;  /* cancelled when the last results cannot wait any longer */
+  const HwCliWorkOptions *options; /* borrowed, outlives self */
+  HeadwayWorker *worker;           /* borrowed, outlives self, as do the next three */
+  GHashTable *running;             /* HwCliChild (borrowed) to HeadwayJob (owned) */
+  GCancellable *stop;              /* cancelled once no further job is wanted */
+  GCancellable *give_up;           /* cancelled when the last results cannot wait any longer */
   guint n_signals;
   guint n_inquiries; /* that have no answer yet */
   guint give_up_source;
@@ -82,14 +69,14 @@ fail (Work *self, const GError *error)
 
 /* --- Jobs ----------------------------------------------------------------------------------- */
 
-/* systemd signals every process of a unit, and a closed pipe kills whatever writes to it. Neither
- * is the fault of the job. */
+/* A service manager may signal the commands too, and a closed pipe kills whatever writes to it.
+ * Neither is the fault of the job. */
 static gboolean
 was_interrupted (Work *self, const HwCliChildResult *result)
 {
-  return g_cancellable_is_cancelled (self->stop) &&
-         (result->signal == SIGTERM || result->signal == SIGINT || result->signal == SIGPIPE ||
-          (result->signal == SIGKILL && self->n_signals > 1));
+  if (self->n_signals > 0)
+    return result->status != EX_DATAERR && !result->is_late;
+  return g_cancellable_is_cancelled (self->stop) && result->signal == SIGPIPE;
 }
 
 static void
@@ -151,6 +138,29 @@ on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data
   take (self);
 }
 
+/* Moves @input to the end of the arguments. Returns: (transfer full) (nullable): NULL if the job
+ * has failed, because no command could ever receive it. */
+static char **
+pass_as_argument (Work *self, HeadwayJob *job, GString *input)
+{
+  g_autoptr (GStrvBuilder) builder = g_strv_builder_new ();
+  g_autofree char *failure = NULL;
+
+  g_string_truncate (input, input->len - 1);
+  if (input->len > ARGUMENT_BYTES_MAX || strlen (input->str) < input->len)
+    {
+      failure = g_strdup_printf (_ ("an argument can have at most %d bytes, and no NUL"),
+                                 ARGUMENT_BYTES_MAX);
+      report_failure (self, job,
+                      &(HwCliChildResult){ EX_DATAERR, .failure = failure, .last_error = "" });
+      return NULL;
+    }
+  g_strv_builder_addv (builder, (const char **) self->options->command);
+  g_strv_builder_add (builder, input->str);
+  g_string_truncate (input, 0);
+  return g_strv_builder_end (builder);
+}
+
 static gboolean
 start_job (Work *self, HeadwayJob *job, GError **error)
 {
@@ -159,12 +169,17 @@ start_job (Work *self, HeadwayJob *job, GError **error)
             g_environ_setenv (hw_cli_child_dup_environment (event), "HEADWAY_ATTEMPT",
                               HW_CLI_NUMBER (headway_job_get_attempt (job)), TRUE);
   g_autoptr (GString) input = g_string_new (NULL);
-  const HwCliChildOptions options = { self->options->command, environment, input,
-                                      (guint) self->options->timeout_ms };
+  g_auto (GStrv) command = NULL;
   HwCliChild *child;
 
   hw_cli_printer_append (input, event, &(HwCliFormat){ .json = self->options->json, .data = TRUE });
-  child = hw_cli_child_start (&options, on_exited, self, error);
+  command = self->options->as_argument ? pass_as_argument (self, job, input)
+                                       : g_strdupv (self->options->command);
+  if (command == NULL)
+    return TRUE;
+  child = hw_cli_child_start (&(HwCliChildOptions){ command, environment, input,
+                                                    (guint) self->options->timeout_ms },
+                              on_exited, self, error);
   if (child != NULL)
     g_hash_table_insert (self->running, child, g_object_ref (job));
   return child != NULL;
@@ -200,40 +215,12 @@ take (Work *self)
 
 /* --- The bus -------------------------------------------------------------------------------- */
 
-static GVariant *
-describe_bus (HeadwayWorker *worker, GError **error)
-{
-  return headway_client_describe_bus (headway_worker_get_client (worker),
-                                      headway_worker_get_bus (worker), NULL, error);
-}
-
-/* Patterns or --from=now suggest that the bus belongs to another program, which will create it. */
-static gboolean
-create_missing_bus (HeadwayWorker *worker, const Options *options, GError **error)
-{
-  g_autoptr (GError) absence = NULL;
-  g_autoptr (GError) refusal = NULL;
-  g_autoptr (GVariant) bus = NULL;
-  g_autoptr (GVariant) queue = g_variant_ref_sink (hw_cli_create_queue_options ());
-
-  if (options->words[2] != NULL || g_strcmp0 (options->from, "now") == 0)
-    return TRUE;
-  bus = describe_bus (worker, &absence);
-  if (bus != NULL || !g_error_matches (absence, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS) ||
-      headway_client_create_bus (headway_worker_get_client (worker), options->words[0], queue, NULL,
-                                 &refusal) ||
-      g_error_matches (refusal, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS) ||
-      g_error_matches (refusal, HEADWAY_ERROR, HEADWAY_ERROR_NOT_AUTHORIZED))
-    return TRUE;
-  g_propagate_error (error, g_steal_pointer (&refusal));
-  return FALSE;
-}
-
 static void
 warn_if_lossy (HeadwayWorker *worker)
 {
-  g_autoptr (GVariant) bus = describe_bus (worker, NULL);
   const char *name = headway_worker_get_bus (worker);
+  g_autoptr (GVariant) bus =
+               headway_client_describe_bus (headway_worker_get_client (worker), name, NULL, NULL);
   const char *when_full = "drop";
 
   if (bus == NULL)
@@ -368,8 +355,7 @@ static void
 run_loop (Work *self)
 {
   g_autoptr (HwCliOutput) output = hw_cli_output_new (STDOUT_FILENO);
-  guint terminate = g_unix_signal_add (SIGTERM, on_signal, self);
-  guint interrupt = g_unix_signal_add (SIGINT, on_signal, self);
+  guint signals = hw_cli_watch_stop_signals (on_signal, self);
 
   hw_cli_output_watch_reader (output, on_reader_gone, self);
   take (self);
@@ -381,14 +367,12 @@ run_loop (Work *self)
   while (!self->is_flushed || self->n_inquiries > 0)
     g_main_context_iteration (NULL, TRUE);
   g_clear_handle_id (&self->give_up_source, g_source_remove);
-  g_source_remove (interrupt);
-  g_source_remove (terminate);
+  g_source_remove (signals);
 }
 
 static int
-run (HwCli *cli, gpointer user_data)
+work (HwCli *cli, const HwCliWorkOptions *options)
 {
-  const Options *options = user_data;
   g_auto (GStrv) types = hw_cli_split_lists (options->types);
   g_autoptr (HeadwayWorker) worker =
                g_object_new (HEADWAY_TYPE_WORKER, "client", hw_cli_get_client (cli), "bus",
@@ -404,8 +388,9 @@ run (HwCli *cli, gpointer user_data)
   g_autoptr (GError) error = NULL;
   Work self = { options, worker, running, stop, give_up };
 
-  if (!create_missing_bus (worker, options, &error))
+  if (!hw_cli_work_prepare_bus (hw_cli_get_client (cli), options, &error))
     return hw_cli_fail (error);
+  hw_cli_watchdog_start (hw_cli_get_client (cli));
   hw_cli_explain_patterns (options->words + 2);
   g_signal_connect_swapped (worker, "notify::state", G_CALLBACK (on_state), &self);
   g_signal_connect_swapped (worker, "notify::awaited", G_CALLBACK (on_awaited), &self);
@@ -418,15 +403,38 @@ run (HwCli *cli, gpointer user_data)
     return self.status;
   hw_cli_say (_ ("group \"%s\" of bus \"%s\" was deleted; exiting"), options->words[1],
               options->words[0]);
-  return HW_CLI_EXIT_FAILED;
+  /* systemd would restart the worker, which would create the group and run all jobs again. */
+  return options->is_unit ? HW_CLI_EXIT_OK : HW_CLI_EXIT_FAILED;
+}
+
+static int
+run (HwCli *cli, gpointer user_data)
+{
+  const HwCliWorkOptions *options = user_data;
+
+  if (options->install || options->uninstall || options->print_unit)
+    return hw_cli_work_manage_unit (cli, options);
+  return work (cli, options);
 }
 
 /* --- Options -------------------------------------------------------------------------------- */
 
 static gboolean
+check_unit_options (const HwCli *cli, const HwCliWorkOptions *options, GError **error)
+{
+  if (options->install + options->uninstall + options->print_unit > 1)
+    return hw_cli_refuse (error,
+                          _ ("only one of --install, --uninstall and --print-unit can be given"));
+  if ((options->install || options->print_unit) && cli->http_url != NULL &&
+      cli->token_file == NULL && g_getenv ("HEADWAY_TOKEN") != NULL)
+    return hw_cli_refuse (error, _ ("the unit does not get $HEADWAY_TOKEN; use --token-file=FILE"));
+  return TRUE;
+}
+
+static gboolean
 check_options (HwCli *cli, gpointer user_data, GError **error)
 {
-  Options *options = user_data;
+  HwCliWorkOptions *options = user_data;
 
   /* headwayd would only report this after a missing bus has been created. */
   if (!g_regex_match_simple ("\\A[A-Za-z0-9._~-]{1,64}\\z", options->words[1], 0, 0))
@@ -445,13 +453,14 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
                                &options->retry_ms, error) &&
          hw_cli_parse_seconds ("timeout", options->timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
                                &options->timeout_ms, error) &&
-         hw_cli_child_check_command (options->command, error);
+         check_unit_options (cli, options, error) &&
+         (options->uninstall || hw_cli_child_check_command (options->command, error));
 }
 
 int
 hw_cli_work (HwCli *cli, char **argv)
 {
-  Options options = { .parallel = 1 };
+  HwCliWorkOptions options = { .parallel = 1, .arguments = argv };
   const HwCliSyntax syntax = {
     "work",
     "BUS GROUP [PATTERN...] -- COMMAND [ARGUMENT...]",
@@ -470,6 +479,16 @@ hw_cli_work (HwCli *cli, char **argv)
   const GOptionEntry entries[] = {
     { "json", 0, 0, G_OPTION_ARG_NONE, &options.json,
       N_ ("Pass the whole event as JSON instead of its data") },
+    { "arg", 0, 0, G_OPTION_ARG_NONE, &options.as_argument,
+      N_ ("Pass the data as the last argument instead of on standard input") },
+    { "install", 0, 0, G_OPTION_ARG_NONE, &options.install,
+      N_ ("Run this worker permanently, as a systemd user unit") },
+    { "uninstall", 0, 0, G_OPTION_ARG_NONE, &options.uninstall,
+      N_ ("Stop and remove the unit of BUS and GROUP") },
+    { "print-unit", 0, 0, G_OPTION_ARG_NONE, &options.print_unit,
+      N_ ("Print the unit that --install would write") },
+    { "unit", 0, 0, G_OPTION_ARG_NONE, &options.is_unit,
+      N_ ("Exit with status 0 if the group is deleted, as a unit needs") },
     { "parallel", 0, 0, G_OPTION_ARG_STRING, &options.parallel_text,
       N_ ("Run up to NUMBER jobs at a time (default: 1)"), N_ ("NUMBER") },
     { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,

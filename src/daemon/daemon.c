@@ -72,7 +72,8 @@ struct _HwDaemon
   gint64 leave_us; /* when headwayd gave up its name; 0: not yet */
   gint64 stop_us;  /* when readers must have drained; 0: the daemon still serves */
   int status;
-  gboolean has_tcp; /* addresses that nobody serves when headwayd has left */
+  gboolean has_tcp;         /* addresses that nobody serves when headwayd has left */
+  gboolean has_no_schedule; /* when it stopped */
   gboolean has_name;
   gboolean has_lost_name; /* to another instance */
 };
@@ -253,8 +254,10 @@ shut_down (HwDaemon *self)
     hw_dbus_service_shut_down (self->service);
   if (self->http != NULL)
     hw_http_server_shut_down (self->http);
-  if (self->engine != NULL)
-    hw_engine_shut_down (self->engine);
+  if (self->engine == NULL)
+    return;
+  self->has_no_schedule = hw_engine_count_scheduled (self->engine, NULL) == 0;
+  hw_engine_shut_down (self->engine);
 }
 
 /* Serves the calls and requests that had come. Later ones go to the next headwayd. */
@@ -308,6 +311,15 @@ check_idle (HwDaemon *self, HwInstant now)
   else if (now.monotonic_us - self->idle_since_us >=
            self->options->idle_exit_seconds * (gint64) G_USEC_PER_SEC)
     hw_daemon_stop (self);
+}
+
+/* The marker exists for as long as headwayd runs, so that a crash cannot leave events without it.
+ */
+static void
+set_autostart (HwDaemon *self, gboolean is_wanted)
+{
+  if (self->options->state_parent != NULL)
+    hw_state_directory_set_autostart (self->options->state_dir, is_wanted);
 }
 
 static gboolean
@@ -590,6 +602,7 @@ hw_daemon_start (HwDaemon *self, GError **error)
   open_service (self);
   if (self->options->state_parent != NULL)
     hw_state_directory_report_others (self->options->state_parent, self->options->state_dir);
+  set_autostart (self, TRUE);
   log_limits (self);
   log_rules (self);
   hw_settings_review_rules (self->settings);
@@ -676,6 +689,7 @@ hw_daemon_run (HwDaemon *self)
   /* Callers still wait for answers that the connection has not sent. */
   if (self->connection != NULL && !g_dbus_connection_is_closed (self->connection))
     g_dbus_connection_flush_sync (self->connection, NULL, NULL);
+  set_autostart (self, !self->has_no_schedule);
   close_store (self);
   return self->status;
 }

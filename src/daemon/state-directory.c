@@ -51,3 +51,18 @@ hw_state_directory_report_others (const char *parent, const char *own)
                    own, path);
     }
 }
+
+void
+hw_state_directory_set_autostart (const char *own, gboolean is_wanted)
+{
+  g_autofree char *path = g_build_filename (own, "autostart", NULL);
+  g_autoptr (GError) error = NULL;
+
+  if (!is_wanted && unlink (path) < 0 && errno != ENOENT)
+    g_message ("cannot remove %s: %s", path, g_strerror (errno));
+  else if (is_wanted && access (path, F_OK) < 0 &&
+           !g_file_set_contents_full (path, "", 0,
+                                      G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE,
+                                      0600, &error))
+    g_warning ("scheduled events will not start headwayd at the next login: %s", error->message);
+}

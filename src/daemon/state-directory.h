@@ -15,4 +15,8 @@ char *hw_state_directory_choose (const char *parent, GError **error);
  * container that is created anew may get another id, and would otherwise just seem empty. */
 void hw_state_directory_report_others (const char *parent, const char *own);
 
+/* Creates or removes the file in @own for which headwayd-autostart.service starts headwayd at
+ * login. Blocks, and logs a failure. */
+void hw_state_directory_set_autostart (const char *own, gboolean is_wanted);
+
 G_END_DECLS

@@ -4,6 +4,7 @@
 #include "dbus/handler.h"
 
 #include "base/clock.h"
+#include "base/json-slice.h"
 #include "base/names.h"
 #include "dbus/callees.h"
 #include "dbus/info.h"
@@ -32,7 +33,8 @@ typedef struct
   HwCalleeHandler entry;
   GHashTable
     *calls; /* HwHandlerCall (borrowed from the value) → Question (borrowed: GDBus has it) */
-  GQueue waiting; /* PendingUnregister (owned): calls that wait until the handler has ended */
+  guint64 n_reported; /* losses that a call has told */
+  GQueue waiting;     /* PendingUnregister (owned): calls that wait until the handler has ended */
 } Registration;
 
 /* A call of HandleEvent() that the application has not answered. */
@@ -148,8 +150,10 @@ new_context (Registration *self, HwHandlerCall *call)
     {
       gsize length;
       const char *data = hw_event_get_data (lost, &length);
+      char *gap = g_strndup (data, length);
 
-      hw_dbus_add (&builder, "lost", "@s", g_variant_new_take_string (g_strndup (data, length)));
+      self->n_reported += hw_json_text_get_uint64 (gap, "count");
+      hw_dbus_add (&builder, "lost", "@s", g_variant_new_take_string (gap));
     }
   if (call->is_copy)
     hw_dbus_add (&builder, "copy", "b", TRUE);
@@ -213,9 +217,14 @@ static void
 transport_ended (HwHandler *handler, gpointer user_data)
 {
   Registration *self = user_data;
+  HwHandlerInfo info = hw_handler_get_info (handler);
   PendingUnregister *pending;
 
-  if (hw_handler_get_info (handler).is_revoked)
+  if (info.dropped > self->n_reported && !self->owner->has_left)
+    g_dbus_connection_emit_signal (self->object.door->connection, self->owner->name,
+                                   self->object.path, HW_DBUS_REGISTRATION_INTERFACE, "Lost",
+                                   g_variant_new ("(t)", info.dropped - self->n_reported), NULL);
+  if (info.is_revoked)
     tell_revoked (self);
   hw_callee_remove (self->callee, &self->entry);
   hw_dbus_charge_release (&self->charge);

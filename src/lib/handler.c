@@ -70,6 +70,7 @@ struct _HeadwayHandler
   guint64 base_id;
   guint64 n_offered;
   gboolean has_loss;
+  guint64 n_lost; /* at the end of a registration */
 };
 
 enum
@@ -520,6 +521,22 @@ on_object_gone (GDBusConnection *connection,
 }
 
 static void
+on_lost (GDBusConnection *connection,
+         const char *sender,
+         const char *path,
+         const char *interface,
+         const char *signal,
+         GVariant *parameters,
+         gpointer user_data)
+{
+  HeadwayHandler *self = user_data;
+
+  if (g_strcmp0 (sender, self->remote.daemon) == 0 && g_strcmp0 (path, self->remote.object) == 0 &&
+      g_variant_is_of_type (parameters, G_VARIANT_TYPE ("(t)")))
+    g_variant_get (parameters, "(t)", &self->n_lost);
+}
+
+static void
 on_object_added (GDBusConnection *connection,
                  const char *sender,
                  const char *path,
@@ -676,8 +693,13 @@ must_register (HeadwayHandler *self)
 static gboolean
 step (HeadwayHandler *self)
 {
-  if (!hw_link_check (hw_link_of (self->client), NULL) || self->is_close_cancelled ||
-      (self->is_over && self->calls.length == 0))
+  gint64 n_lost = (gint64) self->n_lost;
+
+  self->n_lost = 0;
+  if (n_lost > 0)
+    g_signal_emit (self, signals[SIGNAL_LOST], 0, n_lost);
+  else if (!hw_link_check (hw_link_of (self->client), NULL) || self->is_close_cancelled ||
+           (self->is_over && self->calls.length == 0))
     finish (self, NULL);
   else if (hw_pump_is_inherited (self->pump))
     finish (self, hw_process_new_inherited_error ());
@@ -763,6 +785,8 @@ headway_handler_start (HeadwayHandler *self)
   export_object (self);
   hw_remote_listen (&self->remote, NULL, HW_DBUS_PATH, "InterfacesRemoved", NULL,
                     "sender='" HW_DBUS_NAME "',member='InterfacesRemoved'", on_object_gone, self);
+  hw_remote_listen (&self->remote, NULL, NULL, "Lost", NULL,
+                    "sender='" HW_DBUS_NAME "',member='Lost'", on_lost, self);
   if (self->wait_for_bus)
     hw_remote_listen (&self->remote, NULL, HW_DBUS_PATH, "InterfacesAdded", NULL,
                       "sender='" HW_DBUS_NAME "',member='InterfacesAdded'", on_object_added, self);
@@ -906,6 +930,9 @@ headway_handler_class_init (HeadwayHandlerClass *klass)
    * the handler was not called for. They were waiting when headwayd restarted, or were published
    * before the handler was back. Events that do not match its patterns also cause this signal. Use
    * a [class@Headway.Worker] if every event must be processed.
+   *
+   * Since 0.3, it is also emitted with their number if events were still waiting when the bus was
+   * closed or headwayd stopped.
    *
    * Since: 0.2
    */

@@ -55,6 +55,12 @@ test_accepts_usual_forms (void)
     { "2026-12-24T18:00:30", 23370, TRUE },
     { "0:10", 1200, TRUE },
     { "18:00", -63000, TRUE },
+    { "+20m", -1200 },
+    { "6pm", -63000, TRUE },
+    { "6:30 P.M.", -64800, TRUE },
+    { "12am", 1800, TRUE },
+    { "12:10pm", -42000, TRUE },
+    { "tomorrow 9am", -117000, TRUE },
   };
   g_autoptr (GTimeZone) zone = g_time_zone_new_identifier (ZONE);
 
@@ -73,8 +79,9 @@ static void
 test_refuses_other_text (void)
 {
   static const char *const texts[] = {
-    "",           "10",         "-",      "@",      "@5m", "@-1",  "2026-02-30",    "25:00",
-    "01/02/2026", "24.12.2026", "t18:00", "18:00Z", "1M",  "\xff", "@1798155000000"
+    "",           "10",         "-",      "@",      "@5m", "@-1",  "2026-02-30",     "25:00",
+    "01/02/2026", "24.12.2026", "t18:00", "18:00Z", "1M",  "\xff", "@1798155000000", "13pm",
+    "0am",        "+5m ago"
   };
   g_autoptr (GTimeZone) zone = g_time_zone_new_identifier (ZONE);
 

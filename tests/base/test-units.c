@@ -29,6 +29,8 @@ test_accepts_usual_forms (void)
     { "7d", HW_UNIT_SECONDS, 604800 },
     { "2 Weeks", HW_UNIT_SECONDS, 1209600 },
     { "1h30m", HW_UNIT_SECONDS, 5400 },
+    { "1h30", HW_UNIT_SECONDS, 5400 },
+    { "2m15", HW_UNIT_SECONDS, 135 },
     { "1h 30 min", HW_UNIT_SECONDS, 5400 },
     { "2000ms", HW_UNIT_SECONDS, 2 },
     { "250", HW_UNIT_MILLISECONDS, 250 },
@@ -54,7 +56,7 @@ test_refuses_ambiguous_forms (void)
     { "1.000", HW_UNIT_BYTES },    { "1,5G", HW_UNIT_BYTES },
     { "1 000", HW_UNIT_BYTES },    { "16777216T", HW_UNIT_BYTES },
     { "7d", HW_UNIT_BYTES },       { "18446744073709551616", HW_UNIT_BYTES },
-    { "1M", HW_UNIT_SECONDS },     { "1h30", HW_UNIT_SECONDS },
+    { "1M", HW_UNIT_SECONDS },     { "1d30", HW_UNIT_SECONDS },
     { "250ms", HW_UNIT_SECONDS },  { "1.000", HW_UNIT_MILLISECONDS },
     { "1month", HW_UNIT_SECONDS }, { "999999999d", HW_UNIT_SECONDS },
   };

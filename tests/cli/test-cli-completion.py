@@ -27,9 +27,10 @@ CASES = [
     ("headway bridge news --from=sy", "--from=system"),
     ("headway group disc", "discard"),
     ("headway group list ne", "news"),
+    ("headway work news th", "thumbnails"),
+    ("headway group retry news th", "thumbnails"),
+    ("headway work news g -- dbus-daem", "dbus-daemon"),
 ]
-GROUP_CASES = [("headway work news th", "thumbnails"), ("headway group retry news th", "thumbnails"),
-               ("headway work news g -- dbus-daem", "dbus-daemon")]
 
 
 class Completion(Case):
@@ -52,7 +53,7 @@ class Completion(Case):
             self.assertEqual(self.output("bash", "-c", script, "bash", f"{DATA}/headway", line), re.sub(r".*=(?=.)", "", expected) + "\n")
 
     def test_fish(self):
-        for line, expected in CASES + GROUP_CASES:
+        for line, expected in CASES:
             out = self.output("fish", "--no-config", "-c", "source $argv[1]; complete -C $argv[2]", f"{DATA}/completion/headway.fish", line)
             self.assertEqual(sorted({row.split("\t")[0] for row in out.splitlines()}), [expected], line)
 
@@ -75,7 +76,7 @@ class Completion(Case):
             return found
 
         read_until(b"ready")
-        for line, expected in CASES + GROUP_CASES:
+        for line, expected in CASES:
             os.write(master, line.encode() + b"\t\x14")
             self.assertEqual(read_until(b"<<(.*)>>").group(1).decode().split(), [*line.split()[:-1], expected])
 

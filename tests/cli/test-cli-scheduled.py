@@ -87,6 +87,7 @@ class Tokens(Case):
             self.assertEqual(self.run_headway("token", "revoke", "app"), ("", said))
 
     def test_pub_warns_only_if_the_token_expires_first(self):
+        self.run_headway("create", "b", "--storage=durable")
         token = self.create_token("--expires=1h")
         for arguments in ["1"], ["--lines"]:
             self.assertEqual(self.publish(token, *arguments, "--in=50m", stdin="x\ny\n")[1], "")

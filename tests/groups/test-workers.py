@@ -256,6 +256,13 @@ class ExamplesTest(GroupsCase):
         with gzip.open(f"{self.folder}/done/a $(b) c.gz", "rt") as file:
             self.assertEqual(file.read(), "text")
 
+    def test_existing_files(self):
+        os.mkdir(f"{self.folder}/incoming")
+        with open(f"{self.folder}/incoming/a\n$(b)", "w", encoding="utf-8") as file:
+            file.write("text")
+        self.assertEqual(self.shell(self.block("sh", "find incoming"), stdout=subprocess.DEVNULL).wait(), 0)
+        self.assertEqual(os.listdir(f"{self.folder}/incoming"), ["a\n$(b).gz"])
+
     def test_the_worker_over_http(self):
         self.run_headway("create", "jobs", "--queue")
         self.ask("PUT", "/groups/mail", {"attempts": 1})

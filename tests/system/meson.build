@@ -12,5 +12,14 @@ test('system', python,
   timeout: 1200,
 )
 
+test('session', python,
+  args: files('test-session.py'),
+  env: system_env,
+  depends: [headwayd_exe, headway_exe],
+  suite: 'long',
+  protocol: 'tap',
+  timeout: 1200,
+)
+
 # Alone, because building the packages takes every processor.
 test('packages', python, args: files('test-packages.py'), suite: 'long', protocol: 'tap', timeout: 1800, is_parallel: false)

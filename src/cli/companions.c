@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Both are shell scripts, so that `killall headway` does not reach them. */
+#include "config.h"
+
+#include "cli/companions.h"
+
+#include "cli/cli.h"
+
+#include <fcntl.h>
+#include <glib/gi18n.h>
+#include <unistd.h>
+
+/* Each line is the whole list, so only the last one counts. */
+#define WATCHDOG                                                                                   \
+  "trap '' HUP INT TERM; while read -r line; do groups=$line; done; "                              \
+  "for group in $groups; do kill -s KILL -- -$group 2>&-; done"
+
+/* The pipe stays open even if the terminal has gone. */
+#define RELAY "trap '' HUP INT PIPE; cat 2>&- || exec wc -c >&-"
+
+#define CONNECTION_FD 3
+
+static GSubprocess *watchdog; /* owned, nullable */
+static GHashTable *groups;    /* owned, with the watchdog: the set of watched process groups */
+
+static void
+leave_session (gpointer user_data)
+{
+  setsid ();
+}
+
+/* @name: shows in the list of processes. Returns: (transfer full) (nullable). */
+static GSubprocess *
+spawn (GSubprocessLauncher *launcher, const char *script, const char *name)
+{
+  g_autoptr (GError) error = NULL;
+  GSubprocess *process;
+
+  g_subprocess_launcher_set_child_setup (launcher, leave_session, NULL, NULL);
+  g_subprocess_launcher_set_cwd (launcher, "/");
+  g_subprocess_launcher_setenv (launcher, "PATH", "/usr/bin:/bin", FALSE);
+  process = g_subprocess_launcher_spawn (launcher, &error, "/bin/sh", "-c", script, name, NULL);
+  if (process == NULL)
+    hw_cli_say (_ ("cannot start %s: %s"), name, error->message);
+  return process;
+}
+
+static int
+duplicate (int fd)
+{
+  return fcntl (fd, F_DUPFD_CLOEXEC, 3);
+}
+
+void
+hw_cli_watchdog_start (HeadwayClient *client)
+{
+  g_autoptr (GSubprocessLauncher) launcher = g_subprocess_launcher_new (
+    G_SUBPROCESS_FLAGS_STDIN_PIPE | G_SUBPROCESS_FLAGS_STDOUT_SILENCE |
+    G_SUBPROCESS_FLAGS_STDERR_SILENCE);
+  g_autoptr (GDBusConnection) connection = headway_client_open_connection (client, NULL, NULL);
+  GIOStream *stream = connection != NULL ? g_dbus_connection_get_stream (connection) : NULL;
+  int fd =
+    G_IS_SOCKET_CONNECTION (stream)
+      ? duplicate (g_socket_get_fd (g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream))))
+      : -1;
+
+  if (fd >= 0)
+    g_subprocess_launcher_take_fd (launcher, fd, CONNECTION_FD);
+  watchdog = spawn (launcher, WATCHDOG, "headway-watchdog");
+  groups = g_hash_table_new (NULL, NULL);
+}
+
+void
+hw_cli_watchdog_set (GPid group, gboolean is_watched)
+{
+  g_autoptr (GString) line = g_string_new (NULL);
+  g_autoptr (GError) error = NULL;
+  GHashTableIter iter;
+  gpointer each;
+
+  if (watchdog == NULL)
+    return;
+  if (is_watched)
+    g_hash_table_add (groups, GINT_TO_POINTER (group));
+  else
+    g_hash_table_remove (groups, GINT_TO_POINTER (group));
+  g_hash_table_iter_init (&iter, groups);
+  while (g_hash_table_iter_next (&iter, &each, NULL))
+    g_string_append_printf (line, "%d ", GPOINTER_TO_INT (each));
+  g_string_append_c (line, '\n');
+  if (g_output_stream_write_all (g_subprocess_get_stdin_pipe (watchdog), line->str, line->len, NULL,
+                                 NULL, &error))
+    return;
+  hw_cli_say (_ ("the watchdog has ended, so commands may outlive this process: %s"),
+              error->message);
+  g_clear_object (&watchdog);
+}
+
+void
+hw_cli_relay_start (int from, int to)
+{
+  g_autoptr (GSubprocessLauncher) launcher = g_subprocess_launcher_new (
+    G_SUBPROCESS_FLAGS_STDERR_SILENCE | (to < 0 ? G_SUBPROCESS_FLAGS_STDOUT_SILENCE : 0));
+  G_GNUC_UNUSED g_autoptr (GSubprocess) relay = NULL;
+
+  g_subprocess_launcher_take_stdin_fd (launcher, duplicate (from));
+  if (to >= 0)
+    g_subprocess_launcher_take_stdout_fd (launcher, duplicate (to));
+  relay = spawn (launcher, RELAY, "headway-relay");
+}

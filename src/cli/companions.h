@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Small processes that do for the commands of `work` and `handle` what this process cannot do once
+ * it has exited. */
+#pragma once
+
+#include <headway.h>
+
+G_BEGIN_DECLS
+
+/* Starts the watchdog, which kills the watched process groups when this process ends. It keeps the
+ * D-Bus connection of @client open until then, so that headwayd hands their jobs to no other worker
+ * earlier. A failure is reported on standard error. */
+void hw_cli_watchdog_start (HeadwayClient *client);
+void hw_cli_watchdog_set (GPid group, gboolean is_watched);
+
+/* Copies the pipe @from to the descriptor @to for as long as it has a writer. @to: -1 discards. */
+void hw_cli_relay_start (int from, int to);
+
+G_END_DECLS

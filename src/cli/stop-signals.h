@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include <glib.h>
+
+G_BEGIN_DECLS
+
+/* Calls @func from the main loop for each SIGTERM and SIGINT, and for a SIGHUP that comes first and
+ * is not ignored. A signal is reported before the exit of a child that it has preceded, which
+ * g_unix_signal_add() does not guarantee. There can be one watch in a process. Returns: the id of
+ * the source. */
+guint hw_cli_watch_stop_signals (GSourceFunc func, gpointer user_data);
+
+G_END_DECLS

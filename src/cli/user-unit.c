@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/user-unit.h"
+
+#include <errno.h>
+#include <glib/gi18n.h>
+#include <glib/gstdio.h>
+
+#define NAME_BYTES_MAX 255
+
+/* With KillMode=mixed only the worker gets SIGTERM, so its jobs can finish. After= makes it stop
+ * before headwayd, which has to hear their outcome. Status 2 is a wrong command line. */
+#define TEMPLATE                                                                                   \
+  "[Unit]\n"                                                                                       \
+  "Description=Headway worker for group %s of bus %s\n"                                            \
+  "Documentation=man:headway(1)\n"                                                                 \
+  "Wants=dbus.socket\n"                                                                            \
+  "After=dbus.socket dbus.service headwayd.service\n"                                              \
+  "StartLimitIntervalSec=0\n"                                                                      \
+  "\n"                                                                                             \
+  "[Service]\n"                                                                                    \
+  "Type=exec\n"                                                                                    \
+  "WorkingDirectory=%s\n"                                                                          \
+  "Environment=%s\n"                                                                               \
+  "ExecStart=%s\n"                                                                                 \
+  "KillMode=mixed\n"                                                                               \
+  "TimeoutStopSec=infinity\n"                                                                      \
+  "Restart=on-failure\n"                                                                           \
+  "RestartSec=5\n"                                                                                 \
+  "RestartPreventExitStatus=2\n"                                                                   \
+  "\n"                                                                                             \
+  "[Install]\n"                                                                                    \
+  "WantedBy=default.target\n"
+
+/* --- The text -------------------------------------------------------------------------------- */
+
+/* No bus or group has a colon in its name, so two workers never share a unit. */
+char *
+hw_cli_unit_dup_name (const char *bus, const char *group, GError **error)
+{
+  g_autoptr (GString) name = g_string_new (NULL);
+
+  g_string_printf (name, "headway-work-%s:%s.service", bus, group);
+  g_string_replace (name, "~", "\\x7e", 0);
+  if (!g_regex_match_simple ("\\A[A-Za-z0-9._~-]+\\z", bus, 0, 0))
+    hw_cli_refuse (error, _ ("\"%s\" is not a valid bus name"), bus);
+  else if (name->len > NAME_BYTES_MAX)
+    hw_cli_refuse (error, _ ("the name of the unit would be longer than %d bytes"), NAME_BYTES_MAX);
+  else
+    return g_strdup (name->str);
+  return NULL;
+}
+
+/* Quotes as systemd.syntax(7) says. @doubled: characters that begin a specifier or a variable. */
+static void
+append_word (GString *line, const char *word, const char *doubled)
+{
+  gboolean is_text = g_utf8_validate (word, -1, NULL);
+  gboolean is_plain =
+    *word != '\0' && word[strspn (word, G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "-_./=:,")] == '\0';
+
+  g_string_append (line, is_plain ? "" : "\"");
+  for (const char *at = word; *at != '\0'; at++)
+    if (g_ascii_iscntrl (*at) || (!is_text && (guchar) *at >= 0x80))
+      g_string_append_printf (line, "\\x%02x", (guchar) *at);
+    else if (*at == '"' || *at == '\\')
+      g_string_append_c (g_string_append_c (line, '\\'), *at);
+    else if (strchr (doubled, *at) != NULL)
+      g_string_append_c (g_string_append_c (line, *at), *at);
+    else
+      g_string_append_c (line, *at);
+  g_string_append (line, is_plain ? "" : "\"");
+}
+
+/* WorkingDirectory= has no quoting. Returns: (transfer full) (nullable). */
+static char *
+dup_directory (GError **error)
+{
+  g_autofree char *current = g_get_current_dir ();
+  g_autoptr (GString) path = g_string_new (current);
+
+  if (!g_utf8_validate (current, -1, NULL) || strpbrk (current, "\n\r") != NULL)
+    {
+      hw_cli_refuse (error, _ ("systemd cannot run a unit in \"%s\"; change to another directory"),
+                     current);
+      return NULL;
+    }
+  g_string_replace (path, "%", "%%", 0);
+  /* At the end of a line, a blank would be dropped and a backslash would continue it. */
+  if (g_ascii_isspace (path->str[path->len - 1]) || path->str[path->len - 1] == '\\')
+    g_string_append_c (path, '/');
+  return g_strdup (path->str);
+}
+
+char *
+hw_cli_unit_dup_text (const char *bus, const char *group, char **arguments, GError **error)
+{
+  g_autofree char *directory = dup_directory (error);
+  g_autofree char *program = directory != NULL ? g_file_read_link ("/proc/self/exe", error) : NULL;
+  g_autofree char *path = g_strconcat ("PATH=", g_getenv ("PATH"), NULL);
+  g_autoptr (GString) environment = g_string_new (NULL);
+  g_autoptr (GString) command = g_string_new (NULL);
+
+  if (program == NULL)
+    return NULL;
+  if (g_getenv ("PATH") != NULL)
+    append_word (environment, path, "%");
+  append_word (command, program, "%");
+  for (; *arguments != NULL; arguments++)
+    append_word (g_string_append_c (command, ' '), *arguments, "%$");
+  return g_strdup_printf (TEMPLATE, group, bus, directory, environment->str, command->str);
+}
+
+/* --- The service manager --------------------------------------------------------------------- */
+
+/* @name: (nullable). */
+static gboolean
+run_systemctl (const char *verb, const char *name, GError **error)
+{
+  const char *argv[] = { "systemctl", "--user", "--quiet", verb, name, NULL };
+  g_autoptr (GError) cause = NULL;
+  g_autofree char *errors = NULL;
+  int status;
+
+  if (g_spawn_sync (NULL, (char **) argv, NULL, G_SPAWN_SEARCH_PATH, NULL, NULL, NULL, &errors,
+                    &status, &cause) &&
+      g_spawn_check_wait_status (status, &cause))
+    return TRUE;
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED, "systemctl --user %s: %s", verb,
+               errors != NULL && *errors != '\0' ? g_strstrip (errors) : cause->message);
+  return FALSE;
+}
+
+static char *
+dup_path (const char *name)
+{
+  return g_build_filename (g_get_user_config_dir (), "systemd", "user", name, NULL);
+}
+
+static gboolean
+set_file_error (const char *path, GError **error)
+{
+  g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED, "%s: %s", path, g_strerror (errno));
+  return FALSE;
+}
+
+gboolean
+hw_cli_unit_check_manager (GError **error)
+{
+  return run_systemctl ("daemon-reload", NULL, error);
+}
+
+gboolean
+hw_cli_unit_install (const char *name, const char *text, GError **error)
+{
+  g_autofree char *path = dup_path (name);
+  g_autofree char *folder = g_path_get_dirname (path);
+
+  if (g_mkdir_with_parents (folder, 0755) < 0)
+    return set_file_error (folder, error);
+  if (!g_file_set_contents (path, text, -1, error))
+    return FALSE;
+  if (run_systemctl ("enable", name, error) && run_systemctl ("restart", name, error))
+    return TRUE;
+  g_prefix_error (error, _ ("%s was written, but may not be running: "), path);
+  return FALSE;
+}
+
+gboolean
+hw_cli_unit_uninstall (const char *name, GError **error)
+{
+  g_autofree char *path = dup_path (name);
+
+  if (g_access (path, F_OK) < 0 && errno == ENOENT)
+    {
+      g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED, _ ("%s is not installed"), name);
+      return FALSE;
+    }
+  if (!run_systemctl ("stop", name, error) || !run_systemctl ("disable", name, error))
+    return FALSE;
+  if (g_unlink (path) < 0)
+    return set_file_error (path, error);
+  /* This fails for a unit that is no longer loaded, which is the normal case. */
+  run_systemctl ("reset-failed", name, NULL);
+  return run_systemctl ("daemon-reload", NULL, error);
+}

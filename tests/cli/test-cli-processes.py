@@ -1,0 +1,197 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The commands of `headway work` and `headway handle` under signals, terminals and a worker that dies."""
+
+import fcntl
+import json
+import os
+import pathlib
+import pty
+import signal
+import subprocess
+import sys
+import termios
+import time
+
+sys.dont_write_bytecode = True
+from cli_case import PATIENCE, Case, Program, main  # noqa: E402
+
+UNTIL_GO = "while [ ! -e go ]; do sleep 0.02; done"
+
+
+def is_alive(pid):
+    try:
+        return ") Z " not in pathlib.Path(f"/proc/{pid}/stat").read_text()
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
+class ProcessCase(Case):
+    def setUp(self):
+        super().setUp()
+        self.run_headway("create", "jobs", "--queue")
+        self.addCleanup(self.let_go)
+
+    def spawn(self, *arguments, hangup="--default-signal=HUP", **options):
+        program = Program(["env", hangup, *self.command(*arguments)], self.env, cwd=self.folder, **options)
+        self.programs.append(program)
+        return program
+
+    def work(self, script, *arguments, **options):
+        self.run_headway("pub", "jobs", "t", "1")
+        return self.spawn("work", "jobs", "g", *arguments, "--", "sh", "-c", script, **options)
+
+    def handle(self, script, *arguments, **options):
+        program = self.spawn("handle", "jobs", "--timeout=60s", *arguments, "--", "sh", "-c", script, **options)
+        program.wait_error("registered on bus")
+        self.run_headway("pub", "jobs", "t", "1")
+        return program
+
+    def let_go(self):
+        pathlib.Path(self.folder, "go").touch()
+
+    def counts(self):
+        group, = json.loads(self.run_headway("group", "list", "jobs", "--json")[0])
+        return {key: group[key] for key in ("waiting", "inFlight", "retrying", "done", "failed") if group[key]}
+
+    def wait_for(self, condition):
+        deadline = time.monotonic() + PATIENCE
+        while not condition():
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.01)
+
+
+class Signals(ProcessCase):
+    def test_hangups_let_the_job_finish(self):
+        worker = self.work(f"echo started; {UNTIL_GO}")
+        worker.wait_lines(1)
+        worker.process.send_signal(signal.SIGHUP)
+        worker.wait_error("waiting for running jobs")
+        worker.process.send_signal(signal.SIGHUP)
+        self.let_go()
+        self.assertEqual((worker.wait_exit(), self.counts()), (0, {"done": 1}))
+
+    def test_a_hangup_lets_the_handler_finish(self):
+        handler = self.handle(f"echo started; {UNTIL_GO}; echo finished")
+        handler.wait_lines(1)
+        handler.process.send_signal(signal.SIGHUP)
+        self.let_go()
+        self.assertEqual((handler.wait_exit(), handler.out), (0, ["started", "finished"]))
+
+    def test_an_ignored_hangup_stays_ignored(self):
+        worker = self.work("cat", hangup="--ignore-signal=HUP")
+        worker.wait_lines(1)
+        worker.process.send_signal(signal.SIGHUP)
+        for data in "23":
+            self.run_headway("pub", "jobs", "t", data)
+            self.assertEqual(worker.wait_lines(int(data))[-1], data)
+
+    def test_a_stop_of_all_processes_costs_no_attempt(self):
+        self.run_headway("pub", "jobs", "t", "--json-lines", stdin="0\n65\n143\n")
+        worker = self.work(f'read -r status; trap "exit $status" TERM; echo $$; {UNTIL_GO}', "--parallel=4", "--attempts=1")
+        for pid in (worker.process.pid, *map(int, worker.wait_lines(4))):
+            os.kill(pid, signal.SIGTERM)
+        self.assertEqual((worker.wait_exit(), self.counts()), (0, {"done": 1, "failed": 1, "waiting": 2}))
+
+
+class Death(ProcessCase):
+    def test_the_programs_of_a_job_end_before_its_next_attempt(self):
+        script = f"flock --nonblock lock sh -c 'echo $$; {UNTIL_GO}' || echo overlap"
+        first = self.work(script, "--retry-delay=1ms")
+        pid = int(first.wait_lines(1)[0])
+        second = self.spawn("work", "jobs", "g", "--", "sh", "-c", script)
+        first.kill()
+        self.assertNotEqual(second.wait_lines(1), ["overlap"])
+        self.assertFalse(is_alive(pid))
+
+    def test_the_programs_of_a_handler_end_with_it(self):
+        handler = self.handle(f"sh -c 'echo $$; {UNTIL_GO}'; true")
+        pid = int(handler.wait_lines(1)[0])
+        handler.kill()
+        self.wait_for(lambda: not is_alive(pid))
+
+    def test_a_command_that_changes_its_user_ends_too(self):
+        if os.geteuid() != 0:
+            self.skipTest("only root can change its user")
+        worker = self.work("exec setpriv --reuid=65534 --regid=65534 --clear-groups sh -c 'echo $$; exec sleep 60'")
+        pid = int(worker.wait_lines(1)[0])
+        worker.kill()
+        self.wait_for(lambda: not is_alive(pid))
+
+    def test_the_background_program_of_a_finished_job_lives_on(self):
+        worker = self.work(f"({UNTIL_GO}; echo first >&2; echo second >&2) &")
+        self.wait_for(lambda: '"done":1' in self.run_headway("group", "list", "jobs", "--json")[0])
+        worker.kill()
+        worker.process.wait()
+        self.let_go()
+        worker.wait_error("second")
+
+    def test_the_background_program_of_a_handler_can_write_to_both_streams(self):
+        handler = self.handle(f"({UNTIL_GO}; echo first; echo second >&2) &", "--phase=pre")
+        self.let_go()
+        handler.wait_error("second")
+
+
+class Terminal(ProcessCase):
+    def run_in_terminal(self, script):
+        master, slave = pty.openpty()
+        self.addCleanup(os.close, master)
+        self.addCleanup(os.close, slave)
+        self.run_headway("pub", "jobs", "t", "1")
+        subprocess.run(self.command("work", "jobs", "g", "--attempts=1", "--until-empty", "--", "sh", "-c", script), env=self.env,
+                       stdin=slave, stdout=slave, stderr=slave, start_new_session=True, timeout=PATIENCE, check=True,
+                       preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
+
+    def test_a_question_fails_with_its_cause(self):
+        self.run_in_terminal("read -r word < /dev/tty")
+        self.assertIn("/dev/tty", self.run_headway("group", "failed", "jobs", "g")[0])
+
+    def test_setting_modes_does_not_stop_the_command(self):
+        self.run_in_terminal("stty -echo <&1")
+        self.assertEqual(self.counts(), {"done": 1})
+
+
+class Closing(ProcessCase):
+    def test_handle_counts_the_events_that_it_leaves(self):
+        self.settings = "drain-window-ms=0\n"
+        self.restart_daemon()
+        handler = self.handle(f"echo started; {UNTIL_GO}")
+        # Some of these wait, and the others do not even fit into the queue.
+        self.run_headway("pub", "jobs", "t", "--lines", stdin="x\n" * 99)
+        handler.wait_lines(1)
+        self.run_headway("close", "jobs")
+        # The last event of a bus is session_closed.
+        handler.wait_error('100 events were left unhandled; use "headway work"')
+        self.let_go()
+        self.assertEqual(handler.wait_exit(), 0)
+
+
+class Arguments(ProcessCase):
+    def received(self):
+        return self.run_headway("work", "jobs", "g", "--arg", "--until-empty", "--", "sh", "-c", 'cat; printf "%s\\0" "$1"', "sh")
+
+    def test_file_names_arrive_unchanged(self):
+        names = ["\ufeffmark", "a b", "line\nfeed\n", "return\r", "-n", "$(x) `y` %s \\ '\"", "", " ", "123", "ü😀\uffff"]
+        items = "".join(name + "\0" for name in names)
+        self.assertEqual(self.run_headway("pub", "jobs", "f", "--null", stdin=items), (f"1-{len(names)} {len(names)}\n", ""))
+        self.assertEqual(self.received(), (items, ""))
+
+    def test_a_name_that_is_not_text_is_skipped(self):
+        out, err = self.run_headway("pub", "jobs", "f", "--null", stdin=b"a\0caf\xe9\0last", status=1)
+        self.assertEqual((out, err), ("1-2 2\n", "headway: item 2 is not valid UTF-8 and was skipped: caf\\xe9\n"))
+        self.assertEqual(self.received()[0], "a\0last\0")
+
+    def test_data_that_cannot_be_an_argument_fails_only_its_job(self):
+        longest = "x" * (128 * 1024 - 1)
+        self.run_headway("pub", "jobs", "f", "--json-lines", stdin=f'"a\\u0000b"\n"{longest}x"\n"{longest}"\n{{"a":1}}\n')
+        out, err = self.received()
+        self.assertEqual((out, self.counts()), (longest + '\0{"a":1}\0', {"done": 2, "failed": 2}))
+        self.assertEqual(err.count("an argument can have at most 131071 bytes, and no NUL"), 2)
+
+    def test_minus_zero_is_a_number_and_gets_a_hint(self):
+        self.assertEqual(self.run_headway("pub", "jobs", "f", "-0", stdin="a\0"),
+                         ("1\n", "headway: -0 is the number zero; use --null for NUL-separated input\n"))
+
+
+if __name__ == "__main__":
+    main()

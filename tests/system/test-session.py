@@ -1,0 +1,111 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Permanent workers and reminders under the systemd user manager of a stock Debian 12.
+
+Environment: MESON_BUILD: the build folder, configured for the prefix /usr/local.
+"""
+
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+import time
+
+sys.dont_write_bytecode = True
+sys.path.insert(1, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+import container  # noqa: E402
+from unittest_tap import main  # noqa: E402
+
+SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+FOLDER = "/home/alice/50% of $HOME's \"files\" "
+ARGUMENTS = ["a b", "", "'", '"', "%h", "100%", "$HOME", "${HOME}", "$$", ";", "\\", "\\n", "line\nfeed", "ü", "--install", "#"]
+RECORD = "import json, os, sys; print(json.dumps([os.getcwd(), *sys.argv[1:]]), file=open(os.path.expanduser('~/seen'), 'a'))"
+
+
+class SessionTest(container.Case):
+    def user(self, script):
+        """Runs a script as in a terminal of the session."""
+        path = os.path.join(self.machine.root, "home/alice/script")
+        with open(path, "w", encoding="utf-8") as file:
+            file.write("cd; export XDG_RUNTIME_DIR=/run/user/$(id -u)\n" + script)
+        return self.machine.run("sh -e /home/alice/script", "alice")
+
+    def wait_for(self, script, user="root"):
+        deadline = time.monotonic() + container.PATIENCE
+        while self.machine.try_run(script, user).returncode != 0:
+            self.assertLess(time.monotonic(), deadline, script)
+            time.sleep(0.1)
+
+    def log_in(self):
+        self.machine.run("systemd-run --unit=login --collect --uid=alice --property=PAMName=login sleep infinity")
+        self.wait_for("systemctl is-active user@1000")
+
+    def log_out(self):
+        self.machine.run("loginctl terminate-user alice")
+
+    def wait_logged_out(self):
+        self.wait_for("test ! -e /run/user/1000 && ! systemctl is-active login")
+
+    def counts(self, bus):
+        group, = json.loads(self.user(f"headway group list {bus} --json"))
+        return {key: group[key] for key in ("waiting", "inFlight", "retrying", "done", "failed") if group[key]}
+
+    def test_1_installing_needs_a_service_manager(self):
+        subprocess.run(["meson", "install", "-C", os.environ["MESON_BUILD"], "--no-rebuild", "--destdir", self.machine.root], check=True, capture_output=True)
+        self.machine.run("glib-compile-schemas /usr/local/share/glib-2.0/schemas")
+        self.assertIn("systemctl --user", self.machine.try_run("headway work jobs g --install -- true", "alice").stderr)
+        self.machine.run("test ! -e /home/alice/.config")
+
+    def test_2_a_login_without_reminders_starts_no_daemon(self):
+        self.log_in()
+        self.assertEqual(self.user("systemctl --user show --value --property=ActiveState headwayd"), "inactive\n")
+
+    def test_3_the_unit_has_the_same_arguments_and_directory(self):
+        command = shlex.join(["python3", "-c", RECORD, *ARGUMENTS])
+        name = self.user(f"mkdir {shlex.quote(FOLDER)}; cd {shlex.quote(FOLDER)}; headway --session work a~b g --install -- {command}").strip()
+        self.assertEqual(name, "headway-work-a\\x7eb:g.service")
+        self.user("headway pub a~b t 1")
+        self.wait_for("test -s /home/alice/seen")
+        self.assertEqual(json.loads(self.user("cat seen")), [FOLDER, *ARGUMENTS])
+
+    def test_4_a_deleted_group_does_not_come_back(self):
+        self.user("headway group delete a~b g")
+        self.wait_for("! grep -qs 'a~[b]' /proc/[0-9]*/cmdline")
+        self.assertEqual(self.user("systemctl --user show --value --property=SubState 'headway-work-a\\x7eb:g'"), "dead\n")
+        self.user("headway work a~b g --uninstall; test -z \"$(find .config -name 'headway-work*')\"")
+
+    def test_5_a_logout_lets_the_job_finish_and_a_login_resumes(self):
+        with open(os.path.join(SOURCE, "docs", "groups.md"), encoding="utf-8") as file:
+            install, uninstall = re.search(r"^(.* --install .*)\n(.* --uninstall)$", file.read(), re.MULTILINE).groups()
+        script = "#!/bin/sh\necho start $HEADWAY_ID | tee -a trace; until [ -e go ]; do sleep 0.1; done; echo end $HEADWAY_ID >> trace\n"
+        self.user(f"printf %s {shlex.quote(script)} > resize.sh; chmod +x resize.sh; {install}; seq 2 | headway pub jobs t --lines")
+        self.wait_for("test -s /home/alice/trace")
+        self.log_out()
+        self.wait_for("journalctl --identifier=headway | grep 'waiting for running jobs'")
+        self.machine.run("touch /home/alice/go")
+        self.wait_logged_out()
+        self.assertEqual(self.machine.run("cat /home/alice/trace"), "start 1\nend 1\n")
+        self.log_in()
+        self.wait_for("grep 'end 2' /home/alice/trace")
+        self.user(uninstall)
+        self.assertEqual((self.user("cat trace"), self.counts("jobs")), ("start 1\nend 1\nstart 2\nend 2\n", {"done": 2}))
+
+    def test_6_a_conflict_with_the_group_installs_nothing(self):
+        self.assertIn("GroupExists", self.user("! headway work jobs thumbnails --ordered --install -- true 2>&1"))
+        self.assertIn("is not installed", self.user("! headway work jobs thumbnails --uninstall 2>&1"))
+
+    def test_7_a_reminder_survives_a_reboot(self):
+        self.user("headway pub reminders tea 1 --in=1h --key=tea")
+        self.machine.reboot()
+        self.log_in()
+        self.wait_for("XDG_RUNTIME_DIR=/run/user/1000 systemctl --user is-active headwayd", "alice")
+        self.assertEqual(self.user("headway scheduled reminders --cancel=tea"), "1\n")
+        self.log_out()
+        self.wait_logged_out()
+        self.assertEqual(self.machine.run("find /home/alice -name autostart"), "")
+
+
+if __name__ == "__main__":
+    main()
