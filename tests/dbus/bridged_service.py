@@ -19,6 +19,7 @@ class Service:
         flags = Gio.DBusConnectionFlags.AUTHENTICATION_CLIENT | Gio.DBusConnectionFlags.MESSAGE_BUS_CONNECTION
         self.connection = Gio.DBusConnection.new_for_address_sync(address, flags, None, None)
         self.objects, self.signals, self.is_manager = objects, signals, is_manager
+        self.methods: dict[str, Any] = {}  # further methods: name → function that returns the reply
         self.lock = threading.Lock()
         self.unanswered: list[Gio.DBusMessage] | None = None
         self.connection.add_filter(self.on_message)
@@ -57,6 +58,7 @@ class Service:
                 "Introspect": lambda: GLib.Variant("(s)", (self.introspect(call.get_path()),)),
                 "GetAll": lambda: GLib.Variant("(a{sv})", (self.objects[call.get_path()][call.get_body().unpack()[0]],)),
                 "GetManagedObjects": lambda: GLib.Variant("(a{oa{sa{sv}}})", (self.objects,)),
+                **self.methods,
             }[call.get_member()]())
         except KeyError:
             reply = call.new_method_error_literal(STANDARD + "Error.UnknownMethod", "unknown")

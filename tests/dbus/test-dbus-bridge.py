@@ -229,6 +229,106 @@ class DesktopTest(BridgeCase):
         self.expect(lambda: "UPower.mouse.Device" in self.values(), False)
 
 
+class LockTest(BridgeCase):
+    ROOT, SESSION = "/org/freedesktop/login1", LOGIND + ".Session"
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.objects: dict[str, Any] = {self.ROOT: {LOGIND + ".Manager": {"Docked": V("b", False)}}}
+        self.start_logind()
+
+    def start_logind(self) -> None:
+        self.logind = self.service(LOGIND, self.objects, self.system_bus.address)
+        self.logind.methods["ListSessions"] = lambda: V("(a(susso))", (
+            [(path.rpartition("/")[2], os.getuid(), "user", "", path) for path in list(self.objects) if path != self.ROOT],))
+        self.logind.start()
+
+    def log_in(self, name: str, kind: str = "wayland", is_locked: bool = False) -> str:
+        path = f"{self.ROOT}/session/{name}"
+        self.objects[path] = {self.SESSION: {
+            "Id": V("s", name), "User": V("(uo)", (os.getuid(), "/user")), "Type": V("s", kind), "Class": V("s", "user"),
+            "Active": V("b", True), "State": V("s", "active"), "LockedHint": V("b", is_locked)}}
+        self.logind.emit(self.ROOT, LOGIND + ".Manager", "SessionNew", "(so)", name, path)
+        return path
+
+    def log_out(self, path: str) -> None:
+        """logind sends no signal when a session starts to close."""
+        self.objects[path][self.SESSION]["State"] = V("s", "closing")
+
+    def change(self, path: str, **properties: bool) -> None:
+        self.logind.change(path, self.SESSION, **{name: V("b", value) for name, value in properties.items()})
+
+    def expect_history(self, *wanted: bool | str | None) -> None:
+        """The values of `session.locked` and the events between them, since the bridge started."""
+        self.expect(lambda: [data if topic == "session.locked" else topic for topic, data in self.events("session.*")], list(wanted))
+
+    def expect_events(self, *wanted: str) -> None:
+        self.expect(lambda: self.events("session.lock", "session.unlock"), [(f"session.{word}", None) for word in wanted])
+
+    def test_each_change_is_an_event_and_the_start_is_none(self) -> None:
+        self.log_in("ssh", "tty")
+        desktop = self.log_in("desktop", is_locked=True)
+        self.start_bridge()
+        self.expect_history(True)
+        self.change(desktop, LockedHint=False)
+        self.expect_history(True, False, "session.unlock")
+        for is_locked in (False, True, True, False, True):
+            self.change(desktop, LockedHint=is_locked)
+        self.expect_events("unlock", "lock", "unlock", "lock")
+
+    def test_a_restart_of_logind_is_no_change(self) -> None:
+        self.log_in("ssh", "tty")
+        desktop = self.log_in("desktop", is_locked=True)
+        self.start_bridge()
+        self.expect_history(True)
+        self.logind.stop()
+        self.expect_history(True, None)
+        self.start_logind()
+        self.expect_history(True, None, True)
+        self.change(desktop, LockedHint=False)
+        self.expect_history(True, None, True, False, "session.unlock")
+
+    def test_a_new_session_is_an_event_only_if_its_screen_differs(self) -> None:
+        self.log_in("ssh", "tty")
+        first = self.log_in("first", is_locked=True)
+        self.start_bridge()
+        self.expect_history(True)
+        del self.objects[first]
+        self.logind.emit(self.ROOT, LOGIND + ".Manager", "SessionRemoved", "(so)", "first", first)
+        self.expect_history(True, False)
+        second = self.log_in("second", is_locked=True)
+        self.expect_history(True, False, True)
+        self.log_out(second)
+        self.log_in("third")
+        self.expect_history(True, False, True, False, "session.unlock")
+
+    def test_a_closing_session_is_not_followed(self) -> None:
+        self.environment["XDG_SESSION_ID"] = "old"
+        old = self.log_in("old")
+        self.start_bridge()
+        self.expect_history(False)
+        self.log_out(old)
+        self.change(old, LockedHint=True)
+        self.expect_history(False, None)
+        new = self.log_in("new")
+        self.expect_history(False, None, False)
+        self.change(new, LockedHint=True, Active=False)
+        self.expect_history(False, None, False, True, "session.lock")
+
+    def test_the_last_active_session_counts_while_none_is_active(self) -> None:
+        sessions = [self.log_in(name) for name in ("a", "b")]
+        for session in sessions:
+            self.change(session, Active=False)
+        self.start_bridge()
+        self.expect_history(False)
+        for number, session in enumerate(sessions):
+            self.change(session, Active=True, LockedHint=True)
+            self.expect_events(*["lock", "unlock"] * number, "lock")
+            self.change(session, Active=False)
+            self.change(session, LockedHint=False)
+            self.expect_events(*["lock", "unlock"] * (number + 1))
+
+
 class AnyServiceTest(BridgeCase):
     def test_every_type_becomes_plain_json(self) -> None:
         cases = {

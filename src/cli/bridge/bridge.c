@@ -108,7 +108,7 @@ lock_desktop (const HwCli *cli, GDBusConnection *session, const char *bus, GErro
 /* One of the two message buses is enough, as in a container or on a server. */
 static void
 watch_desktop (
-  Bridge *self, const HwCli *cli, const char *bus, HwBridgeQueue *queue, GPtrArray *watches)
+  Bridge *self, const HwCli *cli, const char *bus, HwDesktopBridge *desktop, GPtrArray *watches)
 {
   g_autoptr (GError) system_error = NULL;
   g_autoptr (GError) session_error = NULL;
@@ -118,11 +118,11 @@ watch_desktop (
   if (session != NULL && !lock_desktop (cli, session, bus, &self->error))
     return;
   if (system != NULL)
-    hw_desktop_watch_system (system, queue, watches);
+    hw_desktop_bridge_watch_system (desktop, system, watches);
   else
     hw_cli_say (_ ("no power, session or network topics: %s"), system_error->message);
   if (session != NULL)
-    hw_desktop_watch_session (session, queue, watches);
+    hw_desktop_bridge_watch_session (desktop, session, watches);
   else if (system != NULL)
     hw_cli_say (_ ("no media topics: %s"), session_error->message);
   else
@@ -139,6 +139,7 @@ run (HwCli *cli, char **words, GBusType from, const char *prefix)
   g_autoptr (GPtrArray) watches = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_watch_free);
   HwGenericBridge generic = { queue, words[1] != NULL ? (const char *const *) words + 2 : NULL,
                               prefix, from };
+  HwDesktopBridge desktop = { queue };
   guint terminate = g_unix_signal_add (SIGTERM, on_signal, self.loop);
   guint interrupt = g_unix_signal_add (SIGINT, on_signal, self.loop);
   GDBusConnection *connection;
@@ -148,7 +149,7 @@ run (HwCli *cli, char **words, GBusType from, const char *prefix)
   headway_client_create_bus_async (hw_cli_get_client (cli), words[0], NULL, NULL, on_created,
                                    &self);
   if (words[1] == NULL)
-    watch_desktop (&self, cli, words[0], queue, watches);
+    watch_desktop (&self, cli, words[0], &desktop, watches);
   else if ((connection = connect_to (&self, from, &self.error)) != NULL)
     g_ptr_array_add (watches, hw_generic_bridge_watch (&generic, connection, words[1]));
   if (self.error == NULL)

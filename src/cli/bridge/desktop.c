@@ -31,11 +31,11 @@
 
 /* @value: (transfer floating) (nullable): NULL removes the value. */
 static void
-publish (HwMirror *mirror, HwBridgeQueue *queue, const char *topic, GVariant *value)
+publish (HwDesktopBridge *self, HwMirror *mirror, const char *topic, GVariant *value)
 {
   g_autofree char *data = value != NULL ? hw_bridge_to_json (value) : NULL;
 
-  hw_bridge_queue_set (queue, hw_mirror_get_name (mirror), topic, data, NULL, NULL);
+  hw_bridge_queue_set (self->queue, hw_mirror_get_name (mirror), topic, data, NULL, NULL);
 }
 
 /* --- UPower ---------------------------------------------------------------------------------- */
@@ -60,48 +60,62 @@ describe_battery (GVariant *properties)
 }
 
 static void
-on_upower_started (HwMirror *mirror, gpointer queue)
+on_upower_started (HwMirror *mirror, gpointer user_data)
 {
   hw_mirror_follow (mirror, UPOWER_PATH, UPOWER);
   hw_mirror_follow (mirror, UPOWER_PATH "/devices/DisplayDevice", UPOWER ".Device");
 }
 
 static void
-on_upower_changed (
-  HwMirror *mirror, const char *path, const char *interface, GVariant *properties, gpointer queue)
+on_upower_changed (HwMirror *mirror,
+                   const char *path,
+                   const char *interface,
+                   GVariant *properties,
+                   gpointer user_data)
 {
   gboolean is_on_battery;
 
   if (!g_str_equal (interface, UPOWER))
-    publish (mirror, queue, "power.battery",
+    publish (user_data, mirror, "power.battery",
              properties != NULL ? describe_battery (properties) : NULL);
   else if (properties != NULL && g_variant_lookup (properties, "OnBattery", "b", &is_on_battery))
-    publish (mirror, queue, "power.source",
+    publish (user_data, mirror, "power.source",
              g_variant_new_string (is_on_battery ? "battery" : "ac"));
   else
-    publish (mirror, queue, "power.source", NULL);
+    publish (user_data, mirror, "power.source", NULL);
 }
 
 /* --- logind ---------------------------------------------------------------------------------- */
 
+static gboolean
+is_graphical (GVariant *session)
+{
+  const char *type = "";
+
+  g_variant_lookup (session, "Type", "&s", &type);
+  return g_str_equal (type, "wayland") || g_str_equal (type, "x11");
+}
+
 /* A user service belongs to no session, so the bridge looks for the one that the user sits at.
- * Returns: higher for a better match; 0 for the session of another user. */
+ * Returns: higher for a better match; 0 for the session of another user, and for one that only
+ * processes left over from a logout keep alive. */
 static guint
 rank_session (GVariant *properties)
 {
-  const char *id = "", *type = "", *class = "";
+  const char *id = "", *state = "", *class = "";
   gboolean is_active = FALSE;
   guint32 uid;
 
-  if (!g_variant_lookup (properties, "User", "(uo)", &uid, NULL) || uid != getuid ())
+  g_variant_lookup (properties, "State", "&s", &state);
+  if (!g_variant_lookup (properties, "User", "(uo)", &uid, NULL) || uid != getuid () ||
+      g_str_equal (state, "closing"))
     return 0;
   g_variant_lookup (properties, "Id", "&s", &id);
-  g_variant_lookup (properties, "Type", "&s", &type);
   g_variant_lookup (properties, "Class", "&s", &class);
   g_variant_lookup (properties, "Active", "b", &is_active);
   return 1 + (is_active ? 1 : 0) + (g_str_equal (class, "user") ? 2 : 0) +
          (g_strcmp0 (id, g_getenv ("XDG_SESSION_ID")) == 0 ? 4 : 0) +
-         (g_str_equal (type, "wayland") || g_str_equal (type, "x11") ? 8 : 0);
+         (is_graphical (properties) ? 8 : 0);
 }
 
 static void
@@ -120,34 +134,87 @@ on_sessions (HwMirror *mirror, const char *manager, const char *interface, GVari
 }
 
 static void
-on_logind_started (HwMirror *mirror, gpointer queue)
+on_logind_started (HwMirror *mirror, gpointer user_data)
 {
   hw_mirror_follow (mirror, LOGIND_PATH, LOGIND_MANAGER);
   hw_mirror_call (mirror, LOGIND_PATH, LOGIND_MANAGER, "ListSessions", on_sessions);
 }
 
 static void
-on_logind_changed (
-  HwMirror *mirror, const char *path, const char *interface, GVariant *properties, gpointer queue)
+on_logind_changed (HwMirror *mirror,
+                   const char *path,
+                   const char *interface,
+                   GVariant *properties,
+                   gpointer user_data)
 {
-  g_autoptr (GHashTable) sessions = hw_mirror_list (mirror, LOGIND_SESSION);
-  GVariant *best = NULL;
+  HwDesktopBridge *self = user_data;
+  gboolean hint;
+
+  if (properties == NULL || g_strcmp0 (path, self->session) != 0 ||
+      !g_variant_lookup (properties, "LockedHint", "b", &hint))
+    return;
+  self->n_toggles += hint != self->hint ? 1 : 0;
+  self->hint = hint;
+}
+
+static void
+announce_lock (HwDesktopBridge *self, gboolean is_locked)
+{
+  if (self->has_lock_state && is_locked != self->is_locked)
+    hw_bridge_queue_emit (self->queue, LOGIND, is_locked ? "session.lock" : "session.unlock",
+                          "null", NULL);
+  self->has_lock_state = TRUE;
+  self->is_locked = is_locked;
+}
+
+/* Of equal sessions, the current one stays. Returns: (transfer none) (nullable): a path. */
+static const char *
+choose_session (HwDesktopBridge *self, GHashTable *sessions)
+{
+  const char *best = NULL;
   guint best_rank = 0;
-  gboolean is_locked;
   GHashTableIter iter;
-  gpointer session;
+  gpointer path, properties;
 
   g_hash_table_iter_init (&iter, sessions);
-  while (g_hash_table_iter_next (&iter, NULL, &session))
-    if (rank_session (session) > best_rank)
-      {
-        best = session;
-        best_rank = rank_session (session);
-      }
-  publish (mirror, queue, "session.locked",
-           best != NULL && g_variant_lookup (best, "LockedHint", "b", &is_locked)
-             ? g_variant_new_boolean (is_locked)
-             : NULL);
+  while (g_hash_table_iter_next (&iter, &path, &properties))
+    {
+      guint rank = rank_session (properties);
+
+      if (rank > best_rank ||
+          (rank > 0 && rank == best_rank && g_strcmp0 (path, self->session) == 0))
+        {
+          best = path;
+          best_rank = rank;
+        }
+    }
+  return best;
+}
+
+/* While only some of the sessions have been read, the wrong one could look best. */
+static void
+on_logind_settled (HwMirror *mirror, gpointer user_data)
+{
+  HwDesktopBridge *self = user_data;
+  g_autoptr (GHashTable) sessions = hw_mirror_list (mirror, LOGIND_SESSION);
+  const char *path = choose_session (self, sessions);
+  GVariant *session = path != NULL ? g_hash_table_lookup (sessions, path) : NULL;
+  guint n_toggles = g_strcmp0 (path, self->session) == 0 ? self->n_toggles : 0;
+
+  self->n_toggles = 0;
+  g_clear_pointer (&self->session, g_free);
+  if (session == NULL || !g_variant_lookup (session, "LockedHint", "b", &self->hint))
+    {
+      publish (self, mirror, "session.locked", NULL);
+      return;
+    }
+  self->session = g_strdup (path);
+  publish (self, mirror, "session.locked", g_variant_new_boolean (self->hint));
+  for (; n_toggles > 0; n_toggles--)
+    announce_lock (self, n_toggles % 2 == 1 ? self->hint : !self->hint);
+  /* Nobody has unlocked a screen if an SSH session is all that is left. */
+  if (!self->has_lock_state || is_graphical (session))
+    announce_lock (self, self->hint);
 }
 
 static void
@@ -157,8 +224,9 @@ on_logind_signaled (HwMirror *mirror,
                     const char *member,
                     GVariant *arguments,
                     const GDBusSignalInfo *info,
-                    gpointer queue)
+                    gpointer user_data)
 {
+  HwDesktopBridge *self = user_data;
   gboolean is_starting;
 
   if (g_str_equal (member, "SessionNew"))
@@ -167,20 +235,24 @@ on_logind_signaled (HwMirror *mirror,
       !g_variant_is_of_type (arguments, G_VARIANT_TYPE ("(b)")))
     return;
   g_variant_get (arguments, "(b)", &is_starting);
-  hw_bridge_queue_emit (queue, LOGIND, is_starting ? "system.sleep" : "system.wake", "null", NULL);
+  hw_bridge_queue_emit (self->queue, LOGIND, is_starting ? "system.sleep" : "system.wake", "null",
+                        NULL);
 }
 
 /* --- NetworkManager -------------------------------------------------------------------------- */
 
 static void
-on_network_started (HwMirror *mirror, gpointer queue)
+on_network_started (HwMirror *mirror, gpointer user_data)
 {
   hw_mirror_follow (mirror, NM_PATH, NM);
 }
 
 static void
-on_network_changed (
-  HwMirror *mirror, const char *path, const char *interface, GVariant *properties, gpointer queue)
+on_network_changed (HwMirror *mirror,
+                    const char *path,
+                    const char *interface,
+                    GVariant *properties,
+                    gpointer user_data)
 {
   guint state = NM_STATE_UNKNOWN;
   const char *word;
@@ -190,7 +262,7 @@ on_network_changed (
   word = state >= NM_STATE_CONNECTED_GLOBAL  ? "online"
          : state >= NM_STATE_CONNECTED_LOCAL ? "limited"
                                              : "offline";
-  publish (mirror, queue, "network.state",
+  publish (user_data, mirror, "network.state",
            state != NM_STATE_UNKNOWN ? g_variant_new_string (word) : NULL);
 }
 
@@ -201,7 +273,7 @@ on_network_signaled (HwMirror *mirror,
                      const char *member,
                      GVariant *arguments,
                      const GDBusSignalInfo *info,
-                     gpointer queue)
+                     gpointer user_data)
 {
   if (g_str_equal (member, "StateChanged"))
     hw_mirror_follow (mirror, NM_PATH, NM);
@@ -243,43 +315,51 @@ describe_player (GVariant *properties)
 }
 
 static void
-on_player_started (HwMirror *mirror, gpointer queue)
+on_player_started (HwMirror *mirror, gpointer user_data)
 {
   hw_mirror_follow (mirror, MPRIS_PATH, MPRIS ".Player");
 }
 
 static void
-on_player_changed (
-  HwMirror *mirror, const char *path, const char *interface, GVariant *properties, gpointer queue)
+on_player_changed (HwMirror *mirror,
+                   const char *path,
+                   const char *interface,
+                   GVariant *properties,
+                   gpointer user_data)
 {
   g_autofree char *topic =
     g_strconcat ("media", hw_mirror_get_name (mirror) + strlen (MPRIS), NULL);
 
-  publish (mirror, queue, topic, properties != NULL ? describe_player (properties) : NULL);
+  publish (user_data, mirror, topic, properties != NULL ? describe_player (properties) : NULL);
 }
 
 /* --- Watches --------------------------------------------------------------------------------- */
 
 void
-hw_desktop_watch_system (GDBusConnection *connection, HwBridgeQueue *queue, GPtrArray *watches)
+hw_desktop_bridge_watch_system (HwDesktopBridge *self,
+                                GDBusConnection *connection,
+                                GPtrArray *watches)
 {
   static const HwMirrorListener upower = { on_upower_started, on_upower_changed };
-  static const HwMirrorListener logind = { on_logind_started, on_logind_changed,
-                                           on_logind_signaled };
+  /* logind sends no signal when the State of a session becomes "closing". */
+  static const HwMirrorListener logind = { on_logind_started, on_logind_changed, on_logind_signaled,
+                                           on_logind_settled, .rereads = TRUE };
   static const HwMirrorListener network = { on_network_started, on_network_changed,
                                             on_network_signaled };
 
   /* UPower runs only once a client has asked for it. The others are the administrator's choice. */
-  g_ptr_array_add (watches, hw_watch_new (connection, UPOWER, TRUE, &upower, queue));
-  g_ptr_array_add (watches, hw_watch_new (connection, LOGIND, FALSE, &logind, queue));
-  g_ptr_array_add (watches, hw_watch_new (connection, NM, FALSE, &network, queue));
+  g_ptr_array_add (watches, hw_watch_new (connection, UPOWER, TRUE, &upower, self));
+  g_ptr_array_add (watches, hw_watch_new (connection, LOGIND, FALSE, &logind, self));
+  g_ptr_array_add (watches, hw_watch_new (connection, NM, FALSE, &network, self));
 }
 
 void
-hw_desktop_watch_session (GDBusConnection *connection, HwBridgeQueue *queue, GPtrArray *watches)
+hw_desktop_bridge_watch_session (HwDesktopBridge *self,
+                                 GDBusConnection *connection,
+                                 GPtrArray *watches)
 {
   static const HwMirrorListener player = { on_player_started, on_player_changed,
                                            .reports_errors = TRUE };
 
-  g_ptr_array_add (watches, hw_watch_new (connection, MPRIS ".*", FALSE, &player, queue));
+  g_ptr_array_add (watches, hw_watch_new (connection, MPRIS ".*", FALSE, &player, self));
 }

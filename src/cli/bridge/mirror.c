@@ -324,6 +324,13 @@ report_error (HwMirror *self, GError *error)
 }
 
 static void
+settle (HwMirror *self)
+{
+  if (self->listener->settled != NULL && self->n_sent == 0)
+    self->listener->settled (self, self->user_data);
+}
+
+static void
 on_reply (GObject *connection, GAsyncResult *result, gpointer user_data)
 {
   g_autoptr (Call) call = user_data;
@@ -345,6 +352,7 @@ on_reply (GObject *connection, GAsyncResult *result, gpointer user_data)
     call->on_reply (self, call->path, call->interface, reply);
   release_signals (self);
   send_calls (self);
+  settle (self);
 }
 
 static void
@@ -544,7 +552,7 @@ apply_changes (HwMirror *self, const char *path, GVariant *arguments)
   old = get_properties (self, path, interface);
   if (old != NULL)
     store (self, path, interface, merge (old, changes));
-  if (old == NULL || g_variant_n_children (invalidated) > 0)
+  if (old == NULL || g_variant_n_children (invalidated) > 0 || self->listener->rereads)
     hw_mirror_follow (self, path, interface);
 }
 
@@ -688,18 +696,9 @@ take_tokens (HwMirror *self, gsize n)
 }
 
 static void
-on_signal (GDBusConnection *connection,
-           const char *sender,
-           const char *path,
-           const char *interface,
-           const char *member,
-           GVariant *arguments,
-           gpointer user_data)
+apply_signal (
+  HwMirror *self, const char *path, const char *interface, const char *member, GVariant *arguments)
 {
-  HwMirror *self = user_data;
-
-  if (!take_tokens (self, 1 + g_variant_get_size (arguments) / 1024))
-    return;
   if (g_str_equal (interface, OBJECT_MANAGER))
     {
       apply_manager_signal (self, member, arguments);
@@ -721,6 +720,23 @@ on_signal (GDBusConnection *connection,
       if (!g_queue_is_empty (&self->held) && self->hold == 0)
         self->hold = g_timeout_add_once (HOLD_MS, on_held_too_long, self);
     }
+}
+
+static void
+on_signal (GDBusConnection *connection,
+           const char *sender,
+           const char *path,
+           const char *interface,
+           const char *member,
+           GVariant *arguments,
+           gpointer user_data)
+{
+  HwMirror *self = user_data;
+
+  if (!take_tokens (self, 1 + g_variant_get_size (arguments) / 1024))
+    return;
+  apply_signal (self, path, interface, member, arguments);
+  settle (self);
 }
 
 static void
@@ -787,6 +803,8 @@ hw_mirror_free (HwMirror *self)
   release_signals (self);
   for (guint i = 0; paths[i] != NULL; i++)
     remove_object (self, paths[i]);
+  self->n_sent = 0;
+  settle (self);
   if (self->subscription != 0)
     g_dbus_connection_signal_unsubscribe (self->connection, self->subscription);
   g_clear_handle_id (&self->pause, g_source_remove);

@@ -18,6 +18,10 @@ typedef struct _HwMirror HwMirror;
  * @started: says what to mirror, with hw_mirror_explore() or hw_mirror_follow()
  * @changed: @properties: (nullable): an `a{sv}` sorted by name; NULL once the interface is gone
  * @signaled: (nullable): @info: (nullable): the signal as introspection describes it
+ * @settled: (nullable): the copy may have changed, and no reply is outstanding, so the objects can
+ *   be compared with each other
+ * @rereads: each `PropertiesChanged` has the interface read again, for a service that does not
+ *   announce all changes
  * @reports_errors: a call that keeps failing is reported once; not for objects that may be missing
  */
 typedef struct
@@ -35,6 +39,8 @@ typedef struct
                     GVariant *arguments,
                     const GDBusSignalInfo *info,
                     gpointer user_data);
+  void (*settled) (HwMirror *mirror, gpointer user_data);
+  gboolean rereads;
   gboolean reports_errors;
 } HwMirrorListener;
 
