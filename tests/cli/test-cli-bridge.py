@@ -58,7 +58,7 @@ class Messages(Case):
         other, first = self.start("bridge", "other"), self.start("bridge", "b")
         self.wait_value("media.p")
         self.assertIn('another bridge is already publishing to bus "b"', self.run_headway("bridge", "b", status=1)[1])
-        self.assertEqual(len(self.run_headway("log", "b", "--data")[0].splitlines()), 1)
+        self.assertEqual(len(self.run_headway("log", "b", "media.p", "--data")[0].splitlines()), 1)
         self.assertEqual(self.stop(first) + self.stop(other), [])
 
     def test_service_without_objects(self):

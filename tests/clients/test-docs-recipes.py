@@ -111,13 +111,29 @@ class Recipes(RecipeCase):
         bridge.kill()
         module.wait(lambda: module.lines[-1] == '', 'the empty line')
 
+    @unittest.skipUnless(shutil.which('mpv') and os.path.exists(MPV_PLUGIN), 'mpv-mpris is missing')
     def test_the_track_module_shows_only_what_is_playing(self):
-        self.run_shell('''headway pub desktop media.mpv '{"status":"playing","title":"Blue in Green"}' --retain''')
+        def play(title):
+            player = self.start(f'exec mpv --no-config --no-terminal --ao=null --vo=null --script={MPV_PLUGIN} '
+                                f'--force-media-title={title} av://lavfi:sine')
+            module.wait(lambda: module.lines[-1:] == [title], title)
+            return player
+
+        def pause(name):
+            self.run_shell(f'gdbus call --session -d org.mpris.MediaPlayer2.{name} -o /org/mpris/MediaPlayer2 '
+                           '-m org.mpris.MediaPlayer2.Player.Pause')
+
+        # GLib logs a critical message if mpv-mpris is slow to connect.
+        self.environment.pop('G_DEBUG', None)
+        self.environment['DBUS_SYSTEM_BUS_ADDRESS'] = self.server.address
+        self.run_shell('headway create desktop')
+        self.start('exec headway bridge desktop')
         module = self.start_module('custom/track')
-        module.wait_lines(1)
-        self.run_shell('''headway pub desktop media.mpv '{"status":"paused","title":"Blue in Green"}' --retain
-                          headway pub desktop media.mpv null --retain''')
-        self.assertEqual(module.wait_lines(3), ['Blue in Green', '', ''])
+        play('Song')
+        pause(f'mpv.instance{play("Video").process.pid}')
+        module.wait(lambda: module.lines[-1] == 'Song', 'the music')
+        pause('mpv')
+        module.wait(lambda: module.lines[-1] == '', 'the empty line')
 
     def test_a_script_runs_on_wake(self):
         self.check_wake(recipe('A script on wake')[0])

@@ -173,11 +173,29 @@ class DesktopTest(BridgeCase):
         player = self.spawn("mpv", "--no-config", "--no-terminal", "--ao=null", "--vo=null", f"--script={MPV_PLUGIN}",
                             '--force-media-title=Ä "sine"', "av://lavfi:sine")
         wanted = {"status": "playing", "title": 'Ä "sine"', "artist": "", "album": ""}
-        self.expect(self.values, {"media.mpv": wanted}, PATIENCE)
+        self.expect(self.values, {"media.mpv": wanted, "playback": {"player": "mpv", **wanted}}, PATIENCE)
         self.own.call(MPRIS, PLAYER, "Pause", destination="org.mpris.MediaPlayer2.mpv")
-        self.expect(self.values, {"media.mpv": {**wanted, "status": "paused"}})
+        wanted["status"] = "paused"
+        self.expect(self.values, {"media.mpv": wanted, "playback": {"player": "mpv", **wanted}})
         player.kill()
         self.expect(self.values, {})
+
+    def test_playback_is_the_player_that_plays_or_else_the_last_that_did(self) -> None:
+        players: dict[str, Service] = {}
+        self.start_bridge()
+        for name, status, wanted in (
+                ("idle", "Stopped", None), ("music", "Paused", "music paused"), ("music", "Playing", "music playing"),
+                ("video", "Playing", "video playing"), ("music", "Playing", "video playing"), ("video", "Paused", "music playing"),
+                ("music", "Stopped", "music stopped"), ("video", "Stopped", "music stopped"), ("late", "Paused", "music stopped"),
+                ("music", None, "video stopped"), ("late", None, "video stopped"), ("video", None, None)):
+            if name not in players:
+                players[name] = self.service(f"org.mpris.MediaPlayer2.{name}", {MPRIS: {PLAYER: {}}}).start()
+            if status is None:
+                players[name].stop()
+            else:
+                players[name].change(MPRIS, PLAYER, PlaybackStatus=V("s", status))
+            self.expect(lambda: self.values().get(f"media.{name}", {}).get("status"), status and status.lower())
+            self.expect(lambda: (now := self.values().get("playback")) and f"{now['player']} {now['status']}", wanted)
 
     def test_a_player_without_properties_is_named_once_and_published_when_it_has_them(self) -> None:
         objects: dict[str, Any] = {}
@@ -185,7 +203,7 @@ class DesktopTest(BridgeCase):
         self.start_bridge()
         wait_until(lambda: "org.mpris.MediaPlayer2.late" in self.log.read_text(), "a word about the player")
         objects[MPRIS] = {PLAYER: {"PlaybackStatus": V("s", "Paused")}}
-        self.expect(lambda: list(self.values()), ["media.late"], PATIENCE)
+        self.expect(lambda: sorted(self.values()), ["media.late", "playback"], PATIENCE)
         self.assertRegex(self.log.read_text(), r"\A.*cannot read the properties of .*: unknown\n\Z")
 
     def test_values_of_the_wrong_type_count_as_missing(self) -> None:
@@ -201,7 +219,8 @@ class DesktopTest(BridgeCase):
         player.emit(MPRIS, STANDARD + "Properties", "PropertiesChanged", "(i)", 1)
         player.change(MPRIS, PLAYER, Metadata=V("s", "none"), PlaybackStatus=V("s", "Playing"))
         upower.change(DISPLAY, UPOWER + ".Device", Percentage=V("d", 1e300))
-        wanted = {"media.odd.instance7": {"status": "playing", "title": "", "artist": "", "album": ""}}
+        track = {"status": "playing", "title": "", "artist": "", "album": ""}
+        wanted = {"media.odd.instance7": track, "playback": {"player": "odd.instance7", **track}}
         self.expect(self.values, {**wanted, "power.battery": {"percent": 100, "state": "unknown"}})
         upower.change(DISPLAY, UPOWER + ".Device", Percentage=V("d", float("nan")))
         self.expect(self.values, wanted)
@@ -210,9 +229,9 @@ class DesktopTest(BridgeCase):
         self.environment["DBUS_SYSTEM_BUS_ADDRESS"] = f"unix:path={self.folder}/missing"
         self.service("org.mpris.MediaPlayer2.p", {MPRIS: {PLAYER: {"PlaybackStatus": V("s", "Paused")}}}).start()
         self.start_bridge()
-        self.expect(lambda: list(self.values()), ["media.p"], PATIENCE)
+        self.expect(lambda: sorted(self.values()), ["media.p", "playback"], PATIENCE)
         self.bridge.kill()
-        self.expect(lambda: self.events()[1:], [("media.p", None)])
+        self.expect(lambda: sorted(self.events()[2:]), [("media.p", None), ("playback", None)])
         self.assertIn("system bus", self.log.read_text())
 
     @needs_mocks

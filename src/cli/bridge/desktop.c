@@ -297,21 +297,96 @@ get_text (GVariant *metadata, const char *key)
     g_utf8_make_valid (text, (gssize) MIN (strlen (text), TEXT_MAX)));
 }
 
-static GVariant *
-describe_player (GVariant *properties)
+static const char *
+get_status (GVariant *properties)
 {
-  g_autoptr (GVariant) metadata =
-               g_variant_lookup_value (properties, "Metadata", G_VARIANT_TYPE_VARDICT);
   const char *status = "";
 
   g_variant_lookup (properties, "PlaybackStatus", "&s", &status);
-  status = g_ascii_strcasecmp (status, "playing") == 0  ? "playing"
-           : g_ascii_strcasecmp (status, "paused") == 0 ? "paused"
-                                                        : "stopped";
-  return g_variant_new_parsed ("{'status': <%s>, 'title': %v, 'artist': %v, 'album': %v}", status,
-                               get_text (metadata, "xesam:title"),
-                               get_text (metadata, "xesam:artist"),
-                               get_text (metadata, "xesam:album"));
+  return g_ascii_strcasecmp (status, "playing") == 0  ? "playing"
+         : g_ascii_strcasecmp (status, "paused") == 0 ? "paused"
+                                                      : "stopped";
+}
+
+/* @name: (nullable): for the member `player`. */
+static GVariant *
+describe_player (GVariant *properties, const char *name)
+{
+  g_autoptr (GVariant) metadata =
+               g_variant_lookup_value (properties, "Metadata", G_VARIANT_TYPE_VARDICT);
+  GVariantBuilder builder;
+
+  g_variant_builder_init (&builder, G_VARIANT_TYPE_VARDICT);
+  if (name != NULL)
+    g_variant_builder_add (&builder, "{sv}", "player", g_variant_new_string (name));
+  g_variant_builder_add (&builder, "{sv}", "status",
+                         g_variant_new_string (get_status (properties)));
+  g_variant_builder_add (&builder, "{sv}", "title", get_text (metadata, "xesam:title"));
+  g_variant_builder_add (&builder, "{sv}", "artist", get_text (metadata, "xesam:artist"));
+  g_variant_builder_add (&builder, "{sv}", "album", get_text (metadata, "xesam:album"));
+  return g_variant_builder_end (&builder);
+}
+
+static const char *
+get_player_name (const HwMirror *mirror)
+{
+  return hw_mirror_get_name (mirror) + strlen (MPRIS ".");
+}
+
+/* An element of HwDesktopBridge.players. */
+typedef struct
+{
+  const HwMirror *mirror; /* borrowed, outlives self */
+  char *data;             /* owned: its JSON for `playback` */
+  gboolean is_playing;
+} Player;
+
+/* @properties: (nullable): NULL if the player is gone. */
+static void
+update_players (GQueue *players, const HwMirror *mirror, GVariant *properties)
+{
+  const char *status = properties != NULL ? get_status (properties) : "stopped";
+  GList *link = players->head;
+  Player *player;
+
+  while (link != NULL && ((Player *) link->data)->mirror != mirror)
+    link = link->next;
+  /* A player that is found paused has played at some time, so it joins as the oldest. */
+  if (link == NULL && g_str_equal (status, "stopped"))
+    return;
+  if (link == NULL)
+    {
+      g_queue_push_tail (players, g_new0 (Player, 1));
+      link = players->tail;
+    }
+  player = link->data;
+  g_free (player->data);
+  if (properties == NULL)
+    {
+      g_queue_delete_link (players, link);
+      g_free (player);
+      return;
+    }
+  player->mirror = mirror;
+  player->data = hw_bridge_to_json (describe_player (properties, get_player_name (mirror)));
+  if (player->is_playing == g_str_equal (status, "playing"))
+    return;
+  player->is_playing = !player->is_playing;
+  g_queue_unlink (players, link);
+  g_queue_push_head_link (players, link);
+}
+
+static void
+publish_playback (HwDesktopBridge *self)
+{
+  GList *link = self->players.head;
+  const Player *player;
+
+  while (link != NULL && !((Player *) link->data)->is_playing)
+    link = link->next;
+  player = link != NULL ? link->data : g_queue_peek_head (&self->players);
+  hw_bridge_queue_set (self->queue, MPRIS, "playback", player != NULL ? player->data : NULL, NULL,
+                       NULL);
 }
 
 static void
@@ -327,10 +402,12 @@ on_player_changed (HwMirror *mirror,
                    GVariant *properties,
                    gpointer user_data)
 {
-  g_autofree char *topic =
-    g_strconcat ("media", hw_mirror_get_name (mirror) + strlen (MPRIS), NULL);
+  HwDesktopBridge *self = user_data;
+  g_autofree char *topic = g_strconcat ("media.", get_player_name (mirror), NULL);
 
-  publish (user_data, mirror, topic, properties != NULL ? describe_player (properties) : NULL);
+  publish (self, mirror, topic, properties != NULL ? describe_player (properties, NULL) : NULL);
+  update_players (&self->players, mirror, properties);
+  publish_playback (self);
 }
 
 /* --- Watches --------------------------------------------------------------------------------- */

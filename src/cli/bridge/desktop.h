@@ -21,6 +21,8 @@ typedef struct
   guint n_toggles; /* changes of that hint that have not been published */
   gboolean has_lock_state;
   gboolean is_locked; /* as of the last event or the start; kept while there is no session */
+
+  GQueue players; /* owned: those that have played, the last to start or stop playing first */
 } HwDesktopBridge;
 
 /* Adds a HwWatch to @watches for each of UPower, logind and NetworkManager. */
