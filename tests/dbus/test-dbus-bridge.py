@@ -206,6 +206,18 @@ class DesktopTest(BridgeCase):
         self.expect(lambda: sorted(self.values()), ["media.late", "playback"], PATIENCE)
         self.assertRegex(self.log.read_text(), r"\A.*cannot read the properties of .*: unknown\n\Z")
 
+    def test_a_player_that_hangs_or_has_no_properties_yet_is_named_and_then_found(self) -> None:
+        stopped = {"PlaybackStatus": V("s", "Stopped")}
+        hanging = self.service("org.mpris.MediaPlayer2.hangs", {MPRIS: {PLAYER: stopped}}).hang().start()
+        empty = self.service("org.mpris.MediaPlayer2.empty", {MPRIS: {PLAYER: {}}}).start()
+        self.start_bridge()
+        wait_until(lambda: "MediaPlayer2.empty: it has none" in self.log.read_text(), "a word about the empty player")
+        empty.objects[MPRIS][PLAYER] = stopped
+        wait_until(lambda: "MediaPlayer2.hangs: it does not reply" in self.log.read_text(), "a word about the hanging player")
+        hanging.resume()
+        self.expect(lambda: sorted(self.values()), ["media.empty", "media.hangs"], PATIENCE)
+        self.assertEqual(len(self.log.read_text().splitlines()), 2)
+
     def test_values_of_the_wrong_type_count_as_missing(self) -> None:
         device = {"IsPresent": V("b", True), "Percentage": V("s", "41"), "State": V("u", 99)}
         upower = self.service(UPOWER, {"/org/freedesktop/UPower": {UPOWER: {"OnBattery": V("i", 1)}},

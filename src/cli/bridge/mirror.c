@@ -33,6 +33,8 @@
 #define RETRY_MS      250
 #define RETRIES_QUIET 3
 #define RETRIES_MAX   10
+/* The user is told about a service that has not replied for this long. */
+#define SILENCE_MS 5000
 
 typedef struct
 {
@@ -73,7 +75,8 @@ struct _HwMirror
   GCancellable *cancellable; /* owned */
   guint n_retries;           /* that have begun */
   gboolean has_reported_error;
-  guint retry; /* source */
+  guint retry;   /* source */
+  guint silence; /* source */
 
   guint subscription;
   gint64 empty_us; /* when the token bucket was, or would have been, empty */
@@ -313,14 +316,29 @@ retry_soon (HwMirror *self)
 }
 
 static void
-report_error (HwMirror *self, GError *error)
+report_error (HwMirror *self, const char *cause)
 {
-  if (!self->listener->reports_errors || self->has_reported_error ||
-      self->n_retries < RETRIES_QUIET)
+  if (!self->listener->reports_errors || self->has_reported_error)
     return;
   self->has_reported_error = TRUE;
-  g_dbus_error_strip_remote_error (error);
-  hw_cli_say (_ ("cannot read the properties of %s: %s"), self->name, error->message);
+  hw_cli_say (_ ("cannot read the properties of %s: %s"), self->name, cause);
+}
+
+static void
+retry_after_error (HwMirror *self, const char *cause)
+{
+  retry_soon (self);
+  if (self->n_retries >= RETRIES_QUIET)
+    report_error (self, cause);
+}
+
+static void
+on_silence (gpointer user_data)
+{
+  HwMirror *self = user_data;
+
+  self->silence = 0;
+  report_error (self, _ ("it does not reply"));
 }
 
 static void
@@ -343,10 +361,11 @@ on_reply (GObject *connection, GAsyncResult *result, gpointer user_data)
     return;
   self->n_sent--;
   self->is_mute = FALSE;
+  g_clear_handle_id (&self->silence, g_source_remove);
   if (reply == NULL && !self->finds_objects)
     {
-      retry_soon (self);
-      report_error (self, error);
+      g_dbus_error_strip_remote_error (error);
+      retry_after_error (self, g_strchomp (error->message));
     }
   if (reply != NULL || call->wants_errors)
     call->on_reply (self, call->path, call->interface, reply);
@@ -372,6 +391,8 @@ send_calls (HwMirror *self)
                               G_DBUS_CALL_FLAGS_NO_AUTO_START, G_MAXINT, self->cancellable,
                               on_reply, call);
     }
+  if (self->listener->reports_errors && self->n_sent > 0 && self->silence == 0)
+    self->silence = g_timeout_add_once (SILENCE_MS, on_silence, self);
 }
 
 static gboolean
@@ -385,10 +406,11 @@ on_properties (HwMirror *self, const char *path, const char *interface, GVariant
 {
   g_autoptr (GVariant) properties =
                has_type (reply, "(a{sv})") ? g_variant_get_child_value (reply, 0) : NULL;
+  gboolean is_empty = properties == NULL || g_variant_n_children (properties) == 0;
 
-  store (self, path, interface,
-         properties != NULL && g_variant_n_children (properties) > 0 ? merge (NULL, properties)
-                                                                     : NULL);
+  if (is_empty && reply != NULL && self->listener->reports_errors)
+    retry_after_error (self, _ ("it has none"));
+  store (self, path, interface, is_empty ? NULL : merge (NULL, properties));
 }
 
 void
@@ -810,6 +832,7 @@ hw_mirror_free (HwMirror *self)
   g_clear_handle_id (&self->pause, g_source_remove);
   g_clear_handle_id (&self->idle, g_source_remove);
   g_clear_handle_id (&self->retry, g_source_remove);
+  g_clear_handle_id (&self->silence, g_source_remove);
   g_cancellable_cancel (self->cancellable);
   g_object_unref (self->cancellable);
   g_hash_table_unref (self->keys);

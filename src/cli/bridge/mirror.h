@@ -22,7 +22,8 @@ typedef struct _HwMirror HwMirror;
  *   be compared with each other
  * @rereads: each `PropertiesChanged` has the interface read again, for a service that does not
  *   announce all changes
- * @reports_errors: a call that keeps failing is reported once; not for objects that may be missing
+ * @reports_errors: a call that hangs, keeps failing or finds no properties is reported once; not
+ *   for objects that may be missing
  */
 typedef struct
 {
