@@ -111,6 +111,17 @@ class Recipes(RecipeCase):
         bridge.kill()
         module.wait(lambda: module.lines[-1] == '', 'the empty line')
 
+    def test_the_battery_module_skips_only_a_zero_of_unknown_state(self):
+        self.start_bridge_with_battery(41)
+        module = self.start_module('custom/battery')
+        module.wait_lines(1)
+        for percent, state in ((0, 0), (40, 0), (0, 3)):
+            self.run_shell('gdbus call --session -d org.freedesktop.UPower -o /org/freedesktop/UPower/devices/DisplayDevice '
+                           '-m org.freedesktop.DBus.Mock.UpdateProperties org.freedesktop.UPower.Device '
+                           f'''"{{'Percentage': <{percent}.0>, 'State': <uint32 {state}>}}"''')
+            harness.wait_for(lambda: f'"percent":{percent},' in self.run_shell('headway get desktop power.battery --data'), 'the value')
+        self.assertEqual(module.wait_lines(3), ['41%', '40%', '0%'])
+
     @unittest.skipUnless(shutil.which('mpv') and os.path.exists(MPV_PLUGIN), 'mpv-mpris is missing')
     def test_the_track_module_shows_only_what_is_playing(self):
         def play(title):
