@@ -424,6 +424,62 @@ class AnyServiceTest(BridgeCase):
         service.emit("/unannounced", "org.example.New", "Hello", "(i)", 7)
         self.expect(lambda: [data in ({"n": 7}, [7]) for _, data in self.events("S.unannounced.*")], [True])
 
+    def test_an_object_is_found_whatever_signal_names_it(self) -> None:
+        objects: dict[str, Any] = {"/manager": {THING: {"A": V("i", 0)}}}
+        service = self.service("org.example.S", objects).start()
+        self.start_bridge("org.example.S")
+        self.expect(self.values, {"S.manager.Thing": {"A": 0}}, PATIENCE)
+        # As logind, systemd, NetworkManager, AccountsService and ModemManager send them, and a path inside a container.
+        for new, gone, signature, values in (
+                ("SessionNew", "SessionRemoved", "(so)", ("2", "/new")), ("JobNew", "JobRemoved", "(uos)", (1, "/new", "a.service")),
+                ("NewConnection", "ConnectionRemoved", "(o)", ("/new",)), ("UserAdded", "UserDeleted", "(o)", ("/new",)),
+                ("Added", "Deleted", "(o)", ("/new",)), ("Changed", "Changed", "(oa{sv})", ("/", {"path": V("o", "/new")}))):
+            objects["/new"] = {THING: {"A": V("s", new)}}
+            service.emit("/manager", THING, new, signature, *values)
+            self.expect(self.values, {"S.manager.Thing": {"A": 0}, "S.new.Thing": {"A": new}})
+            del objects["/new"]
+            service.emit("/manager", THING, gone, signature, *values)
+            self.expect(self.values, {"S.manager.Thing": {"A": 0}})
+
+    def test_an_object_that_only_a_property_names_comes_and_goes(self) -> None:
+        """ModemManager has no signal for the bearers of a modem."""
+        objects: dict[str, Any] = {"/modem": {THING: {"Bearers": V("ao", [])}}}
+        service = self.service("org.example.S", objects).start()
+        self.start_bridge("org.example.S")
+        self.expect(lambda: list(self.values()), ["S.modem.Thing"], PATIENCE)
+        objects.update({path: {THING: {"A": V("i", 1)}} for path in ("/gone", "/stays")})
+        service.change("/modem", THING, Bearers=V("ao", ["/gone", "/stays", "/of/another/service"]))
+        self.expect(lambda: sorted(self.values()), ["S.gone.Thing", "S.modem.Thing", "S.stays.Thing"])
+        del objects["/gone"]
+        service.change("/modem", THING, Bearers=V("ao", []))
+        self.expect(lambda: sorted(self.values()), ["S.modem.Thing", "S.stays.Thing"])
+        self.assertEqual(self.log.read_text(), "")
+
+    def test_an_object_that_exists_only_while_it_is_asked_causes_no_loop(self) -> None:
+        """systemd loads a unit for any call to it, and then sends UnitNew and UnitRemoved."""
+        objects: dict[str, Any] = {"/manager": {THING: {"A": V("i", 0)}}}
+        service = self.service("org.example.S", objects)
+        introspect, asked = service.introspect, []
+
+        def load_unit(path: str) -> str:
+            if path == "/unit":
+                asked.append(path)
+                for member in ("UnitNew", "UnitRemoved"):
+                    service.emit("/manager", THING, member, "(so)", "a.service", path)
+            return introspect(path)
+
+        service.introspect = load_unit
+        service.start()
+        self.start_bridge("org.example.S")
+        self.expect(lambda: len(self.values()), 1, PATIENCE)
+        service.emit("/manager", THING, "UnitNew", "(so)", "a.service", "/unit")
+        # Each of these objects is found a round later than the one before.
+        for number in range(5):
+            objects[f"/o{number}"] = {THING: {"A": V("i", 0)}}
+            service.emit("/manager", THING, "UnitNew", "(so)", "b.service", f"/o{number}")
+            self.expect(lambda: len(self.values()), number + 2)
+        self.assertIn(len(asked), (1, 2))
+
     def test_a_service_that_hangs_delays_no_other(self) -> None:
         hanging = self.service("org.example.Hangs", {"/o": {THING: {"A": V("i", 1)}}}).hang().start()
         self.service("org.example.Works", {"/o": {THING: {"A": V("i", 2)}}}).start()

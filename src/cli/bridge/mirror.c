@@ -28,6 +28,9 @@
 
 /* A signal of a new object waits this long for the names of its arguments. */
 #define HOLD_MS 300
+/* An object that a signal or property mentions is asked after this delay. systemd loads a unit for
+ * any call to it, and sends UnitNew and UnitRemoved; asking at once would repeat that forever. */
+#define PROBE_MS 100
 /* Some services take their name before they export their objects. After the quiet retries the
  * user is told, and the delay doubles each time, so that the last retry comes after a minute. */
 #define RETRY_MS      250
@@ -40,6 +43,7 @@ typedef struct
 {
   GHashTable *interfaces; /* owned: name (owned) → a{sv} (owned), or NULL until it has been read */
   gboolean is_known;      /* it needs no introspection, or that has ended */
+  gboolean is_described;  /* introspection has shown an interface of its own */
   gboolean is_reported;   /* the user has been told that nothing is there */
 } Object;
 
@@ -64,8 +68,10 @@ struct _HwMirror
   gboolean introspects;
   gboolean finds_objects;
 
-  GHashTable *objects; /* owned: path (owned) → Object (owned) */
-  GHashTable *infos;   /* owned: interface name (borrowed) → GDBusInterfaceInfo (owned) */
+  GHashTable *objects;   /* owned: path (owned) → Object (owned) */
+  GHashTable *infos;     /* owned: interface name (borrowed) → GDBusInterfaceInfo (owned) */
+  GHashTable *mentioned; /* owned: set of paths (owned) that wait for @probe */
+  guint probe;           /* source */
   gsize bytes;
   gboolean has_overflowed;
 
@@ -91,6 +97,7 @@ struct _HwMirror
 
 static void send_calls (HwMirror *self);
 static void introspect (HwMirror *self, const char *path);
+static void probe_difference (HwMirror *self, GVariant *before, GVariant *after);
 static void release_signals (HwMirror *self);
 
 /* --- The copy -------------------------------------------------------------------------------- */
@@ -171,6 +178,7 @@ store (HwMirror *self, const char *path, const char *interface, GVariant *proper
   self->bytes -= had_value ? g_variant_get_size (old) : 0;
   if (properties != NULL && !reserve (self, g_variant_get_size (properties)))
     g_clear_pointer (&properties, g_variant_unref);
+  probe_difference (self, old, properties);
   g_hash_table_insert (object->interfaces, g_strdup (interface), properties);
   if (had_value || properties != NULL)
     self->listener->changed (self, path, interface, properties, self->user_data);
@@ -508,28 +516,40 @@ retry_or_report (HwMirror *self, const char *path, Object *object)
                 self->name, path);
 }
 
+/* @reply: (nullable): of Introspect(). Returns: (transfer full) (nullable). */
+static GDBusNodeInfo *
+parse_node (GVariant *reply)
+{
+  const char *xml = "";
+
+  if (has_type (reply, "(s)"))
+    g_variant_get (reply, "(&s)", &xml);
+  return *xml != '\0' ? g_dbus_node_info_new_for_xml (xml, NULL) : NULL;
+}
+
 static void
 on_introspected (HwMirror *self, const char *path, const char *interface, GVariant *reply)
 {
   Object *object = g_hash_table_lookup (self->objects, path);
-  g_autoptr (GDBusNodeInfo) node = NULL;
-  const char *xml = "";
+  g_autoptr (GDBusNodeInfo) node = parse_node (reply);
+  gboolean is_gone;
   guint n = 0;
 
   if (object == NULL)
     return;
   object->is_known = TRUE;
-  if (has_type (reply, "(s)"))
-    g_variant_get (reply, "(&s)", &xml);
-  node = *xml != '\0' ? g_dbus_node_info_new_for_xml (xml, NULL) : NULL;
+  is_gone = object->is_described && !has_own_interface (node);
+  object->is_described = has_own_interface (node);
   while (node != NULL && node->interfaces[n] != NULL)
     n++;
   if (self->finds_objects
         ? n == 0 && g_str_equal (path, "/") && (node == NULL || node->nodes[0] == NULL)
-        : !has_own_interface (node))
+        : !object->is_described)
     retry_or_report (self, path, object);
+  if (is_gone)
+    remove_object (self, path);
   for (guint i = 0; i < n; i++)
-    learn_interface (self, path, node->interfaces[i], strlen (xml) / n);
+    learn_interface (self, path, node->interfaces[i], g_variant_get_size (reply) / n);
   for (guint i = 0; node != NULL && self->finds_objects && node->nodes[i] != NULL; i++)
     {
       g_autofree char *child = g_build_path ("/", path, node->nodes[i]->path, NULL);
@@ -555,6 +575,83 @@ hw_mirror_explore (HwMirror *self, const char *const *paths)
     introspect (self, "/");
   for (guint i = 0; paths[i] != NULL; i++)
     introspect (self, paths[i]);
+}
+
+/* A mentioned path may belong to another service, or to an object that is gone. */
+static void
+on_probed (HwMirror *self, const char *path, const char *interface, GVariant *reply)
+{
+  g_autoptr (GDBusNodeInfo) node = parse_node (reply);
+
+  if (has_own_interface (node) || (node != NULL && node->nodes[0] != NULL))
+    ensure_object (self, path);
+  on_introspected (self, path, interface, reply);
+}
+
+static void
+on_probe_due (gpointer user_data)
+{
+  HwMirror *self = user_data;
+  GHashTableIter iter;
+  gpointer path;
+
+  self->probe = 0;
+  g_hash_table_iter_init (&iter, self->mentioned);
+  while (g_hash_table_iter_next (&iter, &path, NULL))
+    {
+      self->bytes -= weigh (path, NULL);
+      queue_call (self, path, INTROSPECTABLE, "Introspect", on_probed, TRUE);
+      g_hash_table_iter_remove (&iter);
+    }
+}
+
+/* @value: (nullable). */
+static void
+collect_paths (GVariant *value, GHashTable *paths)
+{
+  if (has_type (value, "o"))
+    g_hash_table_add (paths, g_variant_dup_string (value, NULL));
+  else if (value != NULL && strpbrk (g_variant_get_type_string (value), "ov") != NULL)
+    for (gsize i = 0; i < g_variant_n_children (value); i++)
+      {
+        g_autoptr (GVariant) child = g_variant_get_child_value (value, i);
+
+        collect_paths (child, paths);
+      }
+}
+
+static void
+probe_unless_in (HwMirror *self, GHashTable *paths, GHashTable *others)
+{
+  GHashTableIter iter;
+  gpointer path;
+
+  g_hash_table_iter_init (&iter, paths);
+  while (g_hash_table_iter_next (&iter, &path, NULL))
+    /* Services use "/" for no object. */
+    if (!g_hash_table_contains (others, path) && !g_str_equal (path, "/") &&
+        (self->finds_objects || g_hash_table_contains (self->objects, path)) &&
+        !g_hash_table_contains (self->mentioned, path) && reserve (self, weigh (path, NULL)))
+      g_hash_table_add (self->mentioned, g_strdup (path));
+  if (self->probe == 0 && g_hash_table_size (self->mentioned) > 0)
+    self->probe = g_timeout_add_once (PROBE_MS, on_probe_due, self);
+}
+
+/* Finds out whether the objects exist that only one of the values mentions. Both are nullable. */
+static void
+probe_difference (HwMirror *self, GVariant *before, GVariant *after)
+{
+  g_autoptr (GHashTable) old_paths = NULL;
+  g_autoptr (GHashTable) new_paths = NULL;
+
+  if (!self->introspects)
+    return;
+  old_paths = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  new_paths = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  collect_paths (before, old_paths);
+  collect_paths (after, new_paths);
+  probe_unless_in (self, old_paths, new_paths);
+  probe_unless_in (self, new_paths, old_paths);
 }
 
 /* --- Signals --------------------------------------------------------------------------------- */
@@ -601,23 +698,28 @@ apply_manager_signal (HwMirror *self, const char *member, GVariant *arguments)
     remove_object (self, path);
 }
 
-/* Services without an object manager announce objects in signals such as DeviceAdded(o) and
- * SessionRemoved(s, o). An object that is said to be gone is not asked, because systemd would load
- * it again. */
+/* Services without an object manager announce objects in signals of any name, such as
+ * DeviceAdded(o), SessionNew(s, o) and UserDeleted(o), so the object itself is asked. One that is
+ * said to be removed is not, because systemd would load it again. */
 static void
 apply_announcement (HwMirror *self, const char *member, GVariant *arguments)
 {
+  if (!g_str_has_suffix (member, "Removed"))
+    {
+      probe_difference (self, NULL, arguments);
+      return;
+    }
   for (gsize i = 0; i < g_variant_n_children (arguments); i++)
     {
       g_autoptr (GVariant) argument = g_variant_get_child_value (arguments, i);
+      const char *path;
 
       if (!has_type (argument, "o"))
         continue;
-      if (g_str_has_suffix (member, "Removed"))
-        remove_object (self, g_variant_get_string (argument, NULL));
-      else if (g_str_has_suffix (member, "Added") && self->introspects &&
-               admit (self, g_variant_get_string (argument, NULL)))
-        introspect (self, g_variant_get_string (argument, NULL));
+      path = g_variant_get_string (argument, NULL);
+      if (g_hash_table_remove (self->mentioned, path))
+        self->bytes -= weigh (path, NULL);
+      remove_object (self, path);
       return;
     }
 }
@@ -726,7 +828,8 @@ apply_signal (
       apply_manager_signal (self, member, arguments);
       return;
     }
-  apply_announcement (self, member, arguments);
+  if (!g_str_equal (interface, PROPERTIES))
+    apply_announcement (self, member, arguments);
   if (!admit (self, path))
     return;
   if (g_str_equal (interface, PROPERTIES))
@@ -808,6 +911,7 @@ hw_mirror_new (GDBusConnection *connection,
   self->objects = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, object_free);
   self->infos = g_hash_table_new_full (g_str_hash, g_str_equal, NULL,
                                        (GDestroyNotify) g_dbus_interface_info_unref);
+  self->mentioned = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
   self->keys = g_hash_table_new (g_str_hash, g_str_equal);
   self->cancellable = g_cancellable_new ();
   self->empty_us = G_MININT64;
@@ -831,12 +935,14 @@ hw_mirror_free (HwMirror *self)
     g_dbus_connection_signal_unsubscribe (self->connection, self->subscription);
   g_clear_handle_id (&self->pause, g_source_remove);
   g_clear_handle_id (&self->idle, g_source_remove);
+  g_clear_handle_id (&self->probe, g_source_remove);
   g_clear_handle_id (&self->retry, g_source_remove);
   g_clear_handle_id (&self->silence, g_source_remove);
   g_cancellable_cancel (self->cancellable);
   g_object_unref (self->cancellable);
   g_hash_table_unref (self->keys);
   g_queue_clear_full (&self->calls, (GDestroyNotify) call_free);
+  g_hash_table_unref (self->mentioned);
   g_hash_table_unref (self->infos);
   g_hash_table_unref (self->objects);
   g_object_unref (self->connection);
