@@ -9,6 +9,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import socket as sockets
 import subprocess
@@ -308,9 +309,11 @@ class SetUpTest(AccessCase):
                     "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address, "DBUS_SYSTEM_BUS_ADDRESS": self.message_bus.address,
                     "GSETTINGS_BACKEND": "keyfile", "XDG_CONFIG_HOME": self.folder}
 
+    def blocks(self, title: str) -> list[str]:
+        return re.findall(r"(?s)```sh\n(.*?)```", read_text(f"{SOURCES}/docs/access.md").split(f"### {title}\n")[1])
+
     def run_block(self, title: str) -> str:
-        block = re.findall(r"(?s)```sh\n(.*?)```", read_text(f"{SOURCES}/docs/access.md").split(f"### {title}\n")[1])[0]
-        block = block.replace("/etc/headway", self.folder).replace("/run/headway", f"{self.folder}/run")
+        block = self.blocks(title)[0].replace("/etc/headway", self.folder).replace("/run/headway", f"{self.folder}/run")
         return subprocess.check_output(["sh", "-ec", f'sudo() {{ "$@"; }}\n{block}'], env=self.env, text=True)
 
     def test_a_desktop(self) -> None:
@@ -320,6 +323,50 @@ class SetUpTest(AccessCase):
         for name, status in (("org.example.Player", 0), ("org.example.Other", 1)):
             self.assertEqual(subprocess.call(["unshare", "--mount", "sh", "-c", SANDBOX, "sh", f"{self.folder}/root", name, "headway", "pub", "media", "playing", "1"],
                                              env=self.env, stdout=subprocess.DEVNULL), status)
+
+    def start_proxy(self, name: str) -> dict[str, str]:
+        """Returns the environment of the application. As with Flatpak, headwayd sees only the proxy and its root directory."""
+        permission = re.search(r"`--talk-name=(.*?)`", read_text(f"{SOURCES}/docs/access.md"))[1]
+        os.makedirs(f"{self.folder}/root", exist_ok=True)
+        # The proxy writes a byte to --fd when it listens, and exits when the pipe is closed.
+        proxy = self.enterContext(subprocess.Popen(
+            ["unshare", "--mount", "sh", "-c", SANDBOX, "sh", f"{self.folder}/root", name, "xdg-dbus-proxy", "--fd=1",
+             self.message_bus.address, f"{self.folder}/{name}", "--filter", f"--talk={permission}"], stdout=subprocess.PIPE))
+        self.addCleanup(proxy.kill)
+        self.assertTrue(proxy.stdout.read(1))
+        return {**self.env, "LC_ALL": "C.UTF-8", "DBUS_SESSION_BUS_ADDRESS": f"unix:path={self.folder}/{name}"}
+
+    @unittest.skipUnless(shutil.which("xdg-dbus-proxy"), "xdg-dbus-proxy is missing")
+    def test_a_queue_for_a_flatpak(self) -> None:
+        def inside(env: dict[str, str], command: str, status: int = 0) -> str:
+            done = subprocess.run(["sh", "-ec", command], env=env, capture_output=True, text=True, check=False)
+            self.assertEqual(done.returncode, status, done.stderr)
+            return done.stdout + done.stderr
+
+        create, use = self.blocks("A queue for a Flatpak")[:2]
+        publish, work = use.splitlines()
+        bus = "org.example.Player.jobs"
+        daemon = self.run_daemon()
+        player, other = self.start_proxy("org.example.Player"), self.start_proxy("org.example.Other")
+        self.assertIn("sandboxed application", inside(player, create, 1))
+        self.run_block("A queue for a Flatpak")
+        inside(player, publish)
+        self.assertIn("app:org.example.Other", inside(other, publish, 1))
+        daemon.stop(signal.SIGKILL)
+        self.run_daemon()
+
+        script = pathlib.Path(self.folder, "fetch-cover.sh")
+        script.write_text('#!/bin/sh\necho "$HEADWAY_PRINCIPAL $(cat)" > fetched\n', encoding="ascii")
+        script.chmod(0o755)
+        worker = self.enterContext(subprocess.Popen(["sh", "-c", f"exec {work}"], env=player, cwd=self.folder))
+        self.addCleanup(worker.kill)
+        wait_until(lambda: '"done":1' in self.headway("group", "list", bus, "--json"), "the acknowledgment")
+        self.assertEqual(read_text(f"{self.folder}/fetched"), "app:org.example.Player Blue in Green\n")
+        worker.terminate()
+        worker.wait()
+
+        inside(player, f"headway set {bus} --storage=memory --when-full=drop")
+        self.assertIn("sandboxed application", inside(player, f"headway set {bus} --storage=durable", 1))
 
     def publish_as(self, unit: str, topic: str) -> int:
         """No systemd runs here, so headwayd finds the unit in a file that covers the control group of this process."""
