@@ -83,3 +83,22 @@ install_data('systemd' / 'headway.sysusers.conf',
   install_dir: install_dirs['sysusersdir'],
   rename: 'headway.conf',
 )
+
+# The live page in application menus and software centers.
+launcher = i18n.merge_file(
+  input: configure_file(input: 'org.headway.Headway.desktop.in', output: '@PLAINNAME@', configuration: unit_conf),
+  output: 'org.headway.Headway.desktop',
+  type: 'desktop',
+  po_dir: meson.project_source_root() / 'po',
+  install: true,
+  install_dir: datadir / 'applications',
+)
+metainfo = i18n.merge_file(
+  input: 'org.headway.Headway.metainfo.xml.in',
+  output: 'org.headway.Headway.metainfo.xml',
+  po_dir: meson.project_source_root() / 'po',
+  install: true,
+  install_dir: datadir / 'metainfo',
+)
+icon = files('org.headway.Headway.svg')
+install_data(icon, install_dir: datadir / 'icons' / 'hicolor' / 'scalable' / 'apps')

@@ -20,6 +20,7 @@ lint_tests = {
   'interfaces': [lint_root],
   'schema': [lint_root],
   'units': [meson.project_build_root(), libexecdir],
+  'launcher': [bindir, launcher, metainfo, icon],
   'catalogue': [lint_root],
   'install': [lint_root, meson.project_build_root(), prefix, docs_enabled ? 'yes' : 'no'],
   'hardening': lint_programs,

@@ -1,0 +1,38 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""launcher.py BINDIR DESKTOP-FILE METAINFO ICON: the files for menus and software centers are valid and fit together."""
+import configparser
+import os
+import subprocess
+import sys
+from xml.etree import ElementTree
+
+import tap
+
+
+def complaints(*command):
+    done = subprocess.run(command, capture_output=True, text=True)
+    return [done.stdout + done.stderr] if done.returncode != 0 else []
+
+
+def differs(found, wanted):
+    return [] if found == wanted else [f'{found!r} instead of {wanted!r}']
+
+
+def main(bindir, launcher, metainfo, icon):
+    out = tap.Tap()
+    out.check('desktop-file-validate accepts the launcher', complaints('desktop-file-validate', launcher))
+    out.check('appstreamcli accepts the AppStream file', complaints('appstreamcli', 'validate', '--no-net', metainfo))
+    keys = configparser.ConfigParser(interpolation=None)
+    keys.read(launcher, encoding='utf-8')
+    entry = keys['Desktop Entry']
+    out.check('the launcher opens the live page', differs(entry['Exec'], f'{bindir}/headway open'))
+    out.check('the launcher names the icon', differs(entry['Icon'] + '.svg', os.path.basename(icon)))
+    out.check('the icon is an SVG', differs(ElementTree.parse(icon).getroot().tag, '{http://www.w3.org/2000/svg}svg'))
+    launchable = ElementTree.parse(metainfo).findtext('launchable')
+    out.check('the AppStream file names the launcher', differs(launchable, os.path.basename(launcher)))
+    return out.finish()
+
+
+if __name__ == '__main__':
+    sys.exit(main(*sys.argv[1:]))
