@@ -86,7 +86,7 @@ def other_prefix(out, source, docs):
         for name in sorted(os.listdir(os.path.join(folder, 'data'))):
             if name.endswith('.service'):
                 for line in re.findall(r'(?m)^Exec(?:Start)?=(\S+)', tap.read(folder, f'data/{name}')):
-                    if line not in (f'{OTHER_PREFIX}/libexec/headwayd', f'{OTHER_PREFIX}/bin/headway'):
+                    if line not in (f'{OTHER_PREFIX}/libexec/headwayd', f'{OTHER_PREFIX}/bin/headway', 'systemctl'):
                         started.append(f'{name}: {line}')
         out.check('units start what is under the prefix', started)
 

@@ -280,6 +280,9 @@
   </interface>
   <interface name="org.headway.Headway1.HandlerRegistration">
     <method name="Unregister"/>
+    <signal name="Lost">
+      <arg name="count" type="t"/>
+    </signal>
     <property name="Patterns" type="as" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
     </property>
