@@ -363,7 +363,7 @@
         @info: The group as in ListGroups(), and ``created`` (b), which is false if it already existed.
         @since: 0.2
 
-        Creates a consumer group, or returns the existing one. For an existing group, omitted options keep their values, ``attempts`` and ``retry-ms`` replace the stored ones, and ``from`` is ignored. Different ``topics``, ``types``, ``by`` or ``ordered`` fail with ``GroupExists``. A bus can have 256 groups. On a ``durable`` bus, it returns when the group is on disk, and after an error nothing has changed.
+        Creates a consumer group, or returns the existing one. For an existing group, omitted options keep their values, ``from`` is ignored, different ``topics``, ``types``, ``by`` or ``ordered`` fail with ``GroupExists``, and all others replace the stored ones. A bus can have 256 groups. On a ``durable`` bus, it returns when the group is on disk, and after an error nothing has changed.
 
         - ``topics`` (as), ``types`` (as): which events are jobs, at most 64 each; default: all
         - ``from`` (s): where a new group starts: ``oldest`` (the default) or ``now``
@@ -371,6 +371,11 @@
         - ``ordered`` (b): hand out only one job per queue at a time; default false
         - ``attempts`` (u): how many attempts a job gets, 1 to 1000; default 8
         - ``retry-ms`` (u): the delay before the first retry, at most an hour; default 1000
+        - ``paused`` (b): start no job; since 0.3, as are the following, which 0 or an empty string switches off
+        - ``max-running`` (u): how many jobs may run at once
+        - ``max-running-per-queue`` (u): the same for each queue
+        - ``rate`` (s): how many jobs may start in a period, such as ``5/s``, ``100/min`` or ``1/10s``
+        - ``timeout-ms`` (u): after how long an attempt fails even if its lease is extended, at most 24 days
 
         Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``InvalidType``, ``GroupExists``, ``QuotaExceeded``, ``NotAuthorized``, ``NotSupported`` (a ``cluster`` bus), ``Closed``, ``Unavailable``.
     -->
@@ -388,7 +393,7 @@
         @groups: One dictionary per group, sorted by name.
         @since: 0.2
 
-        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``from``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``lost-unknown`` and ``oldest-waiting-ms``. Ignore unknown keys.
+        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``from``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``paused``, ``max-running``, ``max-running-per-queue``, ``rate``, ``timeout-ms``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``lost-unknown``, ``oldest-waiting-ms``, ``workers`` and ``blocked``. Ignore unknown keys.
     -->
     <method name="ListGroups">
       <arg name="groups" type="aa{sv}" direction="out"/>

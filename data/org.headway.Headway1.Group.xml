@@ -257,6 +257,76 @@
     </property>
 
     <!--
+        Paused:
+        @since: 0.3
+
+        Whether no job may start. Changes are not signaled.
+    -->
+    <property name="Paused" type="b" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        MaxRunning:
+        @since: 0.3
+
+        How many jobs may run at once; 0 for no limit. Changes are not signaled.
+    -->
+    <property name="MaxRunning" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        MaxRunningPerQueue:
+        @since: 0.3
+
+        How many jobs of one queue may run at once; 0 for no limit. Changes are not signaled.
+    -->
+    <property name="MaxRunningPerQueue" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Rate:
+        @since: 0.3
+
+        How many jobs may start in a period, such as ``5/s``; empty or ``0`` for no limit. Changes are not signaled.
+    -->
+    <property name="Rate" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        TimeoutMs:
+        @since: 0.3
+
+        After how many milliseconds an attempt fails; 0 for no limit. Changes are not signaled.
+    -->
+    <property name="TimeoutMs" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Workers:
+        @since: 0.3
+
+        The number of workers that hold or wait for jobs. Changes are not signaled.
+    -->
+    <property name="Workers" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Blocked:
+        @since: 0.3
+
+        Why no waiting job starts: ``paused``, ``no-worker``, ``max-running``, ``max-running-per-queue``, ``rate`` or ``quota``. Otherwise it is empty. Changes are not signaled.
+    -->
+    <property name="Blocked" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
         Waiting:
         @since: 0.2
 

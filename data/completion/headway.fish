@@ -85,7 +85,7 @@ function __headway_complete
                 __fish_complete_path $current
             case '1 '{pub,sub,log,get,work,handle,scheduled,bridge,set,info,close,ticket} '2 group *'
                 __headway_names $program $connection buses
-            case '2 work *' '3 group '{failed,retry,discard,delete}' *'
+            case '2 work *' '3 group '{set,pause,resume,failed,retry,discard,delete}' *'
                 __headway_names $program $connection group list $arguments[-1]
         end
     end

@@ -10,6 +10,7 @@
 #define TAKE_JOBS_MAX    1024
 #define RECEIPTS_MAX     4096
 #define WORKER_BYTES_MAX 96
+#define RATE_BYTES_MAX   32
 #define PAGE_DEFAULT     1000
 
 #define AT(type, member) G_STRUCT_OFFSET (type, member)
@@ -58,6 +59,14 @@ const HwField hw_group_option_fields[] = {
     .initial = 8 },
   { "retry-ms", HW_FIELD_UINT32, AT (HwGroupOptions, retry_ms), 0, HW_GROUP_RETRY_MS_MAX,
     .json_name = "retryMs", .initial = HW_GROUP_RETRY_MS_DEFAULT },
+  { "paused", HW_FIELD_BOOLEAN, AT (HwGroupOptions, is_paused) },
+  { "max-running", HW_FIELD_UINT32, AT (HwGroupOptions, max_running), 0, HW_GROUP_LEASES_MAX,
+    .json_name = "maxRunning" },
+  { "max-running-per-queue", HW_FIELD_UINT32, AT (HwGroupOptions, max_running_per_queue), 0,
+    HW_GROUP_LEASES_MAX, .json_name = "maxRunningPerQueue" },
+  { "rate", HW_FIELD_STRING, AT (HwGroupOptions, rate), 0, RATE_BYTES_MAX },
+  { "timeout-ms", HW_FIELD_UINT32, AT (HwGroupOptions, timeout_ms), 0, HW_GROUP_TIMEOUT_MS_MAX,
+    .json_name = "timeoutMs" },
   { NULL },
 };
 
@@ -79,6 +88,8 @@ const HwField hw_group_fields[] = {
   { "name", HW_FIELD_STRING, AT (HwGroupInfo, name), .flags = HW_FIELD_REQUIRED },
   { "options", HW_FIELD_STRUCT, AT (HwGroupInfo, options), .fields = hw_group_option_fields },
   { "counts", HW_FIELD_STRUCT, AT (HwGroupInfo, counts), .fields = hw_group_count_fields },
+  { "workers", HW_FIELD_UINT32, AT (HwGroupInfo, n_workers) },
+  { "blocked", HW_FIELD_STRING, AT (HwGroupInfo, blocked) },
   { NULL },
 };
 

@@ -12,6 +12,8 @@ G_BEGIN_DECLS
 #define HW_GROUP_ATTEMPTS_MAX     1000
 #define HW_GROUP_RETRY_MS_DEFAULT 1000
 #define HW_GROUP_RETRY_MS_MAX     (G_GINT64_CONSTANT (60) * 60 * 1000)
+#define HW_GROUP_LEASES_MAX       65536
+#define HW_GROUP_TIMEOUT_MS_MAX   (G_GINT64_CONSTANT (24) * 24 * 60 * 60 * 1000)
 #define HW_LEASE_MS_DEFAULT       60000
 #define HW_LEASE_MS_MAX           (G_GINT64_CONSTANT (24) * 60 * 60 * 1000)
 #define HW_TAKE_WAIT_MS_MAX       20000
@@ -62,6 +64,11 @@ typedef struct
   gboolean is_ordered;
   guint attempts;
   guint retry_ms;
+  gboolean is_paused;
+  guint max_running; /* 0 switches this and the next three off */
+  guint max_running_per_queue;
+  const char *rate; /* nullable: see hw_start_rate_parse() */
+  guint timeout_ms;
 } HwGroupOptions;
 
 /* Every matching event is in exactly one of the first six counters. */
@@ -83,6 +90,8 @@ typedef struct
   const char *name; /* borrowed */
   HwGroupOptions options;
   HwGroupCounts counts;
+  guint n_workers;
+  const char *blocked; /* static: why no waiting job starts, or "" */
 } HwGroupInfo;
 
 extern const HwField hw_group_option_fields[];

@@ -11,6 +11,9 @@
 
 #define KIB ((guint64) 1024)
 
+#define RATE_COUNT_MAX 1000000
+#define RATE_DAYS_MAX  366
+
 /* Further digits of a fraction are ignored. */
 #define DENOMINATOR_MAX 1000000000
 
@@ -154,6 +157,28 @@ hw_duration_parse (const char *text, gint64 bare_us, gint64 *duration_us)
   while (*text != '\0');
   *duration_us = (gint64) sum;
   return TRUE;
+}
+
+gboolean
+hw_start_rate_parse (const char *text, HwStartRate *rate, GError **error)
+{
+  g_auto (GStrv) parts = g_strsplit (text != NULL && *text != '\0' ? text : "0", "/", 2);
+  const char *given = parts[1] != NULL ? g_strstrip (parts[1]) : "";
+  g_autofree char *period = g_strconcat (g_ascii_isalpha (*given) ? "1" : "", given, NULL);
+
+  *rate = (HwStartRate){ 0 };
+  if (g_ascii_string_to_unsigned (g_strstrip (parts[0]), 10, 0, RATE_COUNT_MAX, &rate->count,
+                                  NULL) &&
+      (parts[1] == NULL ? rate->count == 0
+                        : hw_duration_parse (period, 0, &rate->period_us) &&
+                            rate->period_us >= G_TIME_SPAN_MILLISECOND &&
+                            rate->period_us <= RATE_DAYS_MAX * G_TIME_SPAN_DAY))
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+               "expected a rate such as 5/s, 100/min or 1/10s, with at most %d starts and a period "
+               "from 1ms to %dd, or 0 for no limit",
+               RATE_COUNT_MAX, RATE_DAYS_MAX);
+  return FALSE;
 }
 
 static gint64

@@ -39,4 +39,15 @@ char *hw_unit_format (guint64 value, HwUnit unit);
  */
 gboolean hw_duration_parse (const char *text, gint64 bare_us, gint64 *duration_us);
 
+/* At most @count starts in any time of @period_us. A @count of 0 is no limit. */
+typedef struct
+{
+  guint64 count;
+  gint64 period_us;
+} HwStartRate;
+
+/* Parses `5/s`, `100/min` or `1/10s`. @text: (nullable): NULL, `` and `0` are no limit. FALSE with
+ * HW_ERROR_INVALID_OPTION, whose message starts with "expected". */
+gboolean hw_start_rate_parse (const char *text, HwStartRate *rate, GError **error);
+
 G_END_DECLS

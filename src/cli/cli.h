@@ -145,9 +145,6 @@ gboolean hw_cli_check_choice (
  */
 char **hw_cli_split_lists (char **lists);
 
-/* Returns: (transfer floating): the bus options that `create --queue` stands for. */
-GVariant *hw_cli_create_queue_options (void);
-
 /* Appends bytes from outside on one line, where they cannot control a terminal. A control character
  * becomes `\u001b`, and a byte that is no UTF-8 becomes `\xff`. @length: -1 up to the NUL. */
 void hw_cli_append_neutralised (GString *line, const char *text, gssize length);

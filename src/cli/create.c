@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include "base/limits.h"
+#include "cli/group-options.h"
 #include "cli/info.h"
 
 #include <glib/gi18n.h>
@@ -31,14 +32,6 @@ typedef struct
   gboolean if_missing;
   gboolean json;
 } Options;
-
-GVariant *
-hw_cli_create_queue_options (void)
-{
-  return g_variant_new_parsed ("{'storage': <'durable'>, 'when-full': <'refuse'>, "
-                               "'keep-bytes': <%t>}",
-                               HW_QUEUE_KEEP_BYTES);
-}
 
 /* headwayd checks the range, because it may be of another version. The range that this version
  * knows only serves the message about a text that cannot be sent at all. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* `headway group`: shows consumer groups, and retries or discards their dead letters. */
+/* `headway group`: shows, creates and changes consumer groups, and retries or discards their dead
+ * letters. */
 #include "config.h"
 
 #include "cli/group.h"
@@ -8,11 +9,14 @@
 #include "base/json-slice.h"
 #include "base/operations.h"
 #include "cli/dbus.h"
+#include "cli/group-options.h"
 #include "cli/printer.h"
 
 #include <glib/gi18n.h>
 
-#define WORDS "list BUS | failed|retry|discard BUS GROUP [ID...] | delete BUS GROUP"
+#define WORDS                                                                                      \
+  "list BUS | create|set BUS GROUP [PATTERN...] | pause|resume BUS [GROUP] | "                     \
+  "failed|retry|discard BUS GROUP [ID...] | delete BUS GROUP"
 
 typedef struct
 {
@@ -21,6 +25,8 @@ typedef struct
   const char *group;
   GArray *ids; /* of guint64, each once; empty for all */
   gboolean json;
+  char **words; /* owned */
+  HwCliGroupOptions options;
 } Request;
 
 /* --- Describing groups ---------------------------------------------------------------------- */
@@ -64,6 +70,41 @@ format_oldest (GVariant *group)
   return hw_cli_dbus_get_number (group, "waiting") > 0
            ? hw_cli_format_age (hw_cli_dbus_get_number (group, "oldest-waiting-ms"))
            : g_strdup ("-");
+}
+
+/* Returns: (transfer full): the limits of @group as options, and why its jobs wait. */
+static char *
+describe_limits (GVariant *group)
+{
+  static const char *const causes[][2] = {
+    { "no-worker", N_ ("jobs are waiting, but there is no worker") },
+    { "max-running", N_ ("jobs are waiting for --max-running") },
+    { "max-running-per-queue", N_ ("jobs are waiting for --max-running-per-queue") },
+    { "rate", N_ ("jobs are waiting for --rate") },
+    { "quota", N_ ("the quota of its creator is spent; retry or discard dead letters") },
+  };
+  static const char *const counts[] = { "max-running", "max-running-per-queue" };
+  g_autofree char *blocked = hw_cli_dbus_dup_text (group, "blocked");
+  g_autofree char *rate = hw_cli_dbus_dup_text (group, "rate");
+  g_autofree char *timeout =
+    hw_unit_format (hw_cli_dbus_get_number (group, "timeout-ms"), HW_UNIT_MILLISECONDS);
+  g_autoptr (GString) text = g_string_new (NULL);
+  gboolean is_paused;
+
+  if (g_variant_lookup (group, "paused", "b", &is_paused) && is_paused)
+    g_string_append_printf (text, ", %s", _ ("paused"));
+  for (gsize i = 0; i < G_N_ELEMENTS (causes); i++)
+    if (g_str_equal (blocked, causes[i][0]))
+      g_string_append_printf (text, ", %s", _ (causes[i][1]));
+  for (gsize i = 0; i < G_N_ELEMENTS (counts); i++)
+    if (hw_cli_dbus_get_number (group, counts[i]) > 0)
+      g_string_append_printf (text, ", --%s=%s", counts[i],
+                              HW_CLI_NUMBER (hw_cli_dbus_get_number (group, counts[i])));
+  if (*rate != '\0' && !g_str_equal (rate, "0"))
+    g_string_append_printf (text, ", --rate=%s", rate);
+  if (!g_str_equal (timeout, "0"))
+    g_string_append_printf (text, ", --timeout=%s", timeout);
+  return hw_cli_neutralise (text->str + (text->len > 0 ? strlen (", ") : 0), -1);
 }
 
 static void
@@ -160,9 +201,11 @@ append_table (GVariant *groups, GString *table)
       g_autofree char *name = dup_name (group);
       g_autofree char *lost = format_lost (group);
       g_autofree char *oldest = format_oldest (group);
+      g_autofree char *limits = describe_limits (group);
 
       g_string_append_printf (table, "\n" ROW, width, name, COUNT ("waiting"), COUNT ("in-flight"),
                               COUNT ("retrying"), COUNT ("done"), COUNT ("failed"), lost, oldest);
+      g_string_append_printf (table, "%s%s", *limits != '\0' ? "  " : "", limits);
     }
 }
 
@@ -198,6 +241,75 @@ delete_group (const Request *request)
   append_string (json, request->group);
   g_string_append_printf (json, ",\"deleted\":true,\"unfinished\":%s}", HW_CLI_NUMBER (n_jobs));
   return request->json ? hw_cli_print_line (json->str) : HW_CLI_EXIT_OK;
+}
+
+static int
+put_group (const Request *request, const char *name, GVariant *options)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) group = headway_client_create_group (request->client, request->bus, name,
+                                                            options, NULL, &error);
+  g_autoptr (GString) json = g_string_new (NULL);
+
+  if (group == NULL)
+    return hw_cli_fail (error);
+  hw_dict_append_json (json, hw_group_fields, group, FALSE);
+  return request->json ? hw_cli_print_line (json->str) : HW_CLI_EXIT_OK;
+}
+
+/* Unlike CreateGroup(), this does not create a group whose name was mistyped. */
+static int
+change_group (const Request *request, GVariant *options)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) group = headway_client_describe_group (request->client, request->bus,
+                                                              request->group, NULL, &error);
+
+  return group != NULL ? put_group (request, request->group, options) : hw_cli_fail (error);
+}
+
+static int
+configure_group (const Request *request, gboolean is_new)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) options = hw_cli_group_options_collect (&request->options, request->group,
+                                                               request->words + 3, &error);
+
+  if (options == NULL || (is_new && !hw_cli_group_prepare_bus (request->client, request->bus,
+                                                               request->group, options, &error)))
+    return hw_cli_fail (error);
+  hw_cli_explain_patterns (request->words + 3);
+  return is_new ? put_group (request, request->group, options) : change_group (request, options);
+}
+
+static int
+set_paused (const Request *request, gboolean is_paused)
+{
+  g_autoptr (GVariant) options =
+               g_variant_ref_sink (g_variant_new_parsed ("{'paused': <%b>}", is_paused));
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) groups = NULL;
+  int status = HW_CLI_EXIT_OK;
+
+  if (request->group != NULL)
+    return change_group (request, options);
+  groups = headway_client_list_groups (request->client, request->bus, NULL, &error);
+  if (groups == NULL)
+    return hw_cli_fail (error);
+  if (g_variant_n_children (groups) == 0)
+    {
+      hw_cli_say (_ ("bus \"%s\" has no group; \"headway group create\" makes one"), request->bus);
+      return HW_CLI_EXIT_FAILED;
+    }
+  for (gsize i = 0; i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+      g_autofree char *name = hw_cli_dbus_dup_text (group, "name");
+
+      if (put_group (request, name, options) != HW_CLI_EXIT_OK)
+        status = HW_CLI_EXIT_FAILED;
+    }
+  return status;
 }
 
 static gboolean
@@ -310,15 +422,36 @@ parse_ids (char **words, GArray *ids)
   return TRUE;
 }
 
+static gboolean
+has_options (const HwCliGroupOptions *options)
+{
+  g_autoptr (GVariant) given = hw_cli_group_options_collect (options, "any", NULL, NULL);
+
+  return given == NULL || g_variant_n_children (given) > 0;
+}
+
 static int
-run (Request *request, char **words)
+run (HwCli *cli, gpointer user_data)
 {
   static const char *const with_ids[] = { "failed", "retry", "discard", NULL };
+  Request *request = user_data;
+  char **words = request->words;
   const char *action = words[0];
   guint n_words = g_strv_length (words);
 
   request->bus = words[1];
   request->group = words[2];
+  request->client = hw_cli_get_client (cli);
+  if ((g_str_equal (action, "create") || g_str_equal (action, "set")) && n_words >= 3)
+    return configure_group (request, g_str_equal (action, "create"));
+  if (has_options (&request->options) && !g_str_equal (action, "create") &&
+      !g_str_equal (action, "set"))
+    {
+      hw_cli_say (_ ("only \"group create\" and \"group set\" take the options of a group"));
+      return HW_CLI_EXIT_USAGE;
+    }
+  if ((g_str_equal (action, "pause") || g_str_equal (action, "resume")) && n_words <= 3)
+    return set_paused (request, g_str_equal (action, "pause"));
   if (g_str_equal (action, "list") && n_words == 2)
     return list_groups (request);
   if (g_str_equal (action, "delete") && n_words == 3)
@@ -337,24 +470,23 @@ run (Request *request, char **words)
 int
 hw_cli_group (HwCli *cli, char **argv)
 {
+  g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
+  Request request = { .ids = ids };
   const HwCliSyntax syntax = {
     "group",
     WORDS,
-    _ ("List the consumer groups of a bus, show, retry or discard failed jobs, or delete a group."),
+    _ ("List, create, change, pause or delete consumer groups, and show, retry or discard failed "
+       "jobs."),
     _ ("Without an ID, failed, retry and discard apply to all dead letters of the group."),
     2,
     G_MAXUINT,
+    .options = &request,
   };
-  g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
-  Request request = { .ids = ids };
   const GOptionEntry entries[] = {
     { "json", 0, 0, G_OPTION_ARG_NONE, &request.json, N_ ("Print JSON") },
     { NULL },
   };
-  g_auto (GStrv) words = NULL;
+  g_autofree GOptionEntry *all = hw_cli_group_options_add_entries (&request.options, entries, TRUE);
 
-  if (!hw_cli_parse (cli, &syntax, entries, argv, &words))
-    return HW_CLI_EXIT_USAGE;
-  request.client = hw_cli_get_client (cli);
-  return run (&request, words);
+  return hw_cli_run (cli, &syntax, all, argv, &request.words, run);
 }

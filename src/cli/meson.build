@@ -13,6 +13,7 @@ cli_lib = static_library('headway-cli', bridge_sources, files(
     'cursor-file.c',
     'dbus.c',
     'get.c',
+    'group-options.c',
     'group.c',
     'handle.c',
     'info.c',

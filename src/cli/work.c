@@ -7,6 +7,7 @@
 #include "cli/child.h"
 #include "cli/cli.h"
 #include "cli/companions.h"
+#include "cli/dbus.h"
 #include "cli/output.h"
 #include "cli/printer.h"
 #include "cli/stop-signals.h"
@@ -373,22 +374,25 @@ run_loop (Work *self)
 static int
 work (HwCli *cli, const HwCliWorkOptions *options)
 {
-  g_auto (GStrv) types = hw_cli_split_lists (options->types);
+  g_auto (GStrv) types = hw_cli_split_lists (options->group.types);
   g_autoptr (HeadwayWorker) worker =
                g_object_new (HEADWAY_TYPE_WORKER, "client", hw_cli_get_client (cli), "bus",
                              options->words[0], "group", options->words[1], "patterns",
                              options->words[2] != NULL ? options->words + 2 : NULL, "types", types,
-                             "from-now", g_strcmp0 (options->from, "now") == 0, "by", options->by,
-                             "ordered", options->is_ordered, "attempts", (guint) options->attempts,
-                             "retry-ms", (guint) options->retry_ms, "until-empty",
-                             options->until_empty, NULL);
+                             "from-now", g_strcmp0 (options->group.from, "now") == 0, "by",
+                             options->group.by, "ordered", options->group.is_ordered, "attempts",
+                             (guint) hw_cli_dbus_get_number (options->group_options, "attempts"),
+                             "retry-ms",
+                             (guint) hw_cli_dbus_get_number (options->group_options, "retry-ms"),
+                             "until-empty", options->until_empty, NULL);
   g_autoptr (GHashTable) running = g_hash_table_new_full (NULL, NULL, NULL, g_object_unref);
   g_autoptr (GCancellable) stop = g_cancellable_new ();
   g_autoptr (GCancellable) give_up = g_cancellable_new ();
   g_autoptr (GError) error = NULL;
   Work self = { options, worker, running, stop, give_up };
 
-  if (!hw_cli_work_prepare_bus (hw_cli_get_client (cli), options, &error))
+  if (!hw_cli_group_prepare_bus (hw_cli_get_client (cli), options->words[0], options->words[1],
+                                 options->group_options, &error))
     return hw_cli_fail (error);
   hw_cli_watchdog_start (hw_cli_get_client (cli));
   hw_cli_explain_patterns (options->words + 2);
@@ -436,21 +440,11 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
 {
   HwCliWorkOptions *options = user_data;
 
-  /* headwayd would only report this after a missing bus has been created. */
-  if (!g_regex_match_simple ("\\A[A-Za-z0-9._~-]{1,64}\\z", options->words[1], 0, 0))
-    return hw_cli_refuse (
-      error,
-      _ ("\"%s\" is not a valid group name; expected 1 to 64 of the characters A-Z "
-         "a-z 0-9 . _ ~ -"),
-      options->words[1]);
-  return hw_cli_check_choice ("from", options->from, "oldest", "now", error) &&
-         hw_cli_check_choice ("by", options->by, "principal", "topic", error) &&
-         hw_cli_parse_number ("attempts", options->attempts_text, HW_UNIT_COUNT, 1,
-                              HW_GROUP_ATTEMPTS_MAX, &options->attempts, error) &&
+  options->group_options =
+    hw_cli_group_options_collect (&options->group, options->words[1], options->words + 2, error);
+  return options->group_options != NULL &&
          hw_cli_parse_number ("parallel", options->parallel_text, HW_UNIT_COUNT, 1, PARALLEL_MAX,
                               &options->parallel, error) &&
-         hw_cli_parse_seconds ("retry-delay", options->retry_text, 1, HW_GROUP_RETRY_MS_MAX,
-                               &options->retry_ms, error) &&
          hw_cli_parse_seconds ("timeout", options->timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
                                &options->timeout_ms, error) &&
          check_unit_options (cli, options, error) &&
@@ -495,22 +489,12 @@ hw_cli_work (HwCli *cli, char **argv)
       N_ ("Kill the command after DURATION (default: no limit)"), N_ ("DURATION") },
     { "until-empty", 0, 0, G_OPTION_ARG_NONE, &options.until_empty,
       N_ ("Exit when no job is waiting, in flight or retrying") },
-    { "type", 0, 0, G_OPTION_ARG_STRING_ARRAY, &options.types,
-      N_ ("Only events of this type; may be repeated"), N_ ("TYPE") },
-    { "from", 0, 0, G_OPTION_ARG_STRING, &options.from,
-      N_ ("Where a new group starts: oldest (default) or now"), "START" },
-    { "by", 0, 0, G_OPTION_ARG_STRING, &options.by,
-      N_ ("What has its own queue: principal (default) or topic"), N_ ("KEY") },
-    { "ordered", 0, 0, G_OPTION_ARG_NONE, &options.is_ordered,
-      N_ ("Run the jobs of each queue one at a time and in order") },
-    { "attempts", 0, 0, G_OPTION_ARG_STRING, &options.attempts_text,
-      N_ ("Give up on a job after NUMBER attempts (default: 8)"), N_ ("NUMBER") },
-    { "retry-delay", 0, 0, G_OPTION_ARG_STRING, &options.retry_text,
-      N_ ("Pause before the first retry; each further one is four times as long (default: 1s)"),
-      N_ ("DURATION") },
     { NULL },
   };
   g_auto (GStrv) ours = hw_cli_child_split_command (argv, &options.command);
+  g_autofree GOptionEntry *all = hw_cli_group_options_add_entries (&options.group, entries, FALSE);
+  int status = hw_cli_run (cli, &syntax, all, ours, &options.words, run);
 
-  return hw_cli_run (cli, &syntax, entries, ours, &options.words, run);
+  g_clear_pointer (&options.group_options, g_variant_unref);
+  return status;
 }

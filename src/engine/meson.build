@@ -34,6 +34,7 @@ engine_lib = static_library('headway-engine', files(
     'groups/scan.c',
     'groups/settle.c',
     'groups/take.c',
+    'groups/throttle.c',
     'groups/unfinished.c',
     'handlers/dispatcher.c',
     'handlers/pending.c',

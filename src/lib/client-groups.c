@@ -55,10 +55,11 @@ to_jobs (GVariant *result)
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *
- * Creates a consumer group, or updates the `attempts` and `retry-ms` of an existing one. The
- * options are `topics` and `types` (`as`), `from` and `by` (`s`), `ordered` (`b`), and `attempts`
- * and `retry-ms` (`u`). An empty list counts as not given. A [class@Headway.Worker] creates its
- * group by itself.
+ * Creates a consumer group, or changes the given options of an existing one. The options `topics`
+ * and `types` (`as`), `from` and `by` (`s`) and `ordered` (`b`) are fixed. `attempts` and
+ * `retry-ms` (`u`) can change, and since 0.3 so can `paused` (`b`), `max-running`,
+ * `max-running-per-queue` and `timeout-ms` (`u`), and `rate` (`s`). An empty list counts as not
+ * given. A [class@Headway.Worker] creates its group by itself.
  *
  * Returns: (transfer full): the group, as from [method@Headway.Client.describe_group]
  *
@@ -140,7 +141,8 @@ headway_client_create_group_finish (HeadwayClient *self, GAsyncResult *result, G
  *
  * Gets the `name` (`s`), the options and the counters of a consumer group. The counters are
  * `waiting`, `in-flight`, `retrying`, `done`, `failed`, `lost` and `oldest-waiting-ms` (`t`).
- * `lost-unknown` (`b`) is true if an unknown number of jobs was lost as well.
+ * `lost-unknown` (`b`) is true if an unknown number of jobs was lost as well. Since 0.3,
+ * `workers` (`u`) counts the workers, and `blocked` (`s`) says why no waiting job starts.
  *
  * Returns: (transfer full): an `a{sv}`
  *

@@ -169,6 +169,29 @@ class Work(Case):
         self.publish(1)
         self.assertEqual(self.drain()[0], "1\n")
 
+    def test_limits_hold_for_all_workers_and_show_in_the_list(self):
+        self.run_headway("group", "create", "jobs", "g", "--max-running=2", "--timeout=1h", "--rate=1000/s")
+        self.run_headway("group", "pause", "jobs")
+        self.publish(5)
+        workers = [self.hold("--parallel=4", "--attempts=3") for _ in range(2)]
+        self.assertRegex(self.run_headway("group", "list", "jobs")[0], r"\ng +5 .*  paused, --max-running=2, --rate=1000/s, --timeout=1h\n")
+        self.run_headway("group", "resume", "jobs", "g")
+        for options, expected in ((), {"waiting": 3, "inFlight": 2}), (("--max-running=0",), {"inFlight": 5}):
+            self.run_headway("group", "set", "jobs", "g", *options)
+            deadline = time.monotonic() + 20
+            while sum(len(worker.out) for worker in workers) < expected["inFlight"]:
+                self.assertLess(time.monotonic(), deadline)
+                time.sleep(0.01)
+            self.assertEqual(self.counts(), expected)
+
+    def test_mistakes_in_a_change_of_a_group(self):
+        for action in ("set", "pause"):
+            self.assertIn("NoSuchGroup", self.run_headway("group", action, "jobs", "g", status=1)[1])
+        self.assertIn("has no group", self.run_headway("group", "pause", "jobs", status=1)[1])
+        self.assertIn("such as 5/s", self.run_headway("group", "create", "jobs", "g", "--rate=5", status=2)[1])
+        self.assertIn("group set", self.run_headway("group", "list", "jobs", "--rate=5/s", status=2)[1])
+        self.assertEqual(self.run_headway("group", "list", "jobs", "--json")[0], "[]\n")
+
     def test_losses_are_reported(self):
         self.run_headway("create", "small", "--ring-size=2", "--ring-max-bytes=4K")
         self.drain(bus="small")
@@ -180,7 +203,7 @@ class Work(Case):
         self.drain()
         self.run_headway("work", "jobs", "other", "--until-empty", "--", "true")
         self.publish(3)
-        self.assertRegex(self.run_headway("group", "list", "jobs")[0], r"\AGROUP +WAITING .*\ng +3( +0){5} +\d+s\nother +3 ")
+        self.assertRegex(self.run_headway("group", "list", "jobs")[0], r"\AGROUP +WAITING .*\ng +3( +0){5} +\d+s.*\nother +3 ")
         self.assertRegex(self.run_headway("info", "jobs")[0], r"(?m)^group +g: 3 waiting, 0 in flight.*oldest job has waited \d+s$")
         self.assertEqual([group["waiting"] for group in json.loads(self.run_headway("info", "jobs", "--json")[0])["groups"]], [3, 3])
         self.assertRegex(self.run_headway("top", "--once")[0], r"\nJOBS +WAITING.*\njobs +6( +0){4} +\d+s\n")

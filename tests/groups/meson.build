@@ -5,7 +5,7 @@ machine_dep = declare_dependency(
   dependencies: engine_dep,
 )
 
-foreach name : ['jobs', 'model', 'retention', 'serialize']
+foreach name : ['jobs', 'model', 'retention', 'serialize', 'throttle']
   program = executable('test-groups-' + name, 'test-' + name + '.c', dependencies: machine_dep)
   test('groups-' + name, program, protocol: 'tap', suite: 'unit', env: unit_env, timeout: 120)
   if name == 'model'

@@ -256,6 +256,11 @@ class ExamplesTest(GroupsCase):
         with gzip.open(f"{self.folder}/done/a $(b) c.gz", "rt") as file:
             self.assertEqual(file.read(), "text")
 
+    def test_pausing_and_limiting(self):
+        self.assertEqual(self.shell(self.block("sh", "headway group create")).wait(), 0)
+        group, = json.loads(self.run_headway("group", "list", "photos", "--json")[0])
+        self.assertEqual((group["maxRunning"], group["rate"], group["paused"]), (2, "5/s", False))
+
     def test_existing_files(self):
         os.mkdir(f"{self.folder}/incoming")
         with open(f"{self.folder}/incoming/a\n$(b)", "w", encoding="utf-8") as file:

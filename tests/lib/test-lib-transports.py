@@ -133,6 +133,7 @@ def digits(number):
 VARYING = [
     (r".*/(timestamp|failed-at|refused-at|first-event-time|at)|Client.schedule\(.*\)|.*'ListTokens'.*/3", digits),
     (r".*/oldest-waiting-ms", lambda age: "an age"),
+    (r".*/blocked", lambda cause: cause.replace("no-worker", "")),
     (r".*/(epoch|position)", lambda text: text and re.sub(r"[0-9a-f-]{36}$|(?<=@)[0-9a-f]{8}$", "EPOCH", text)),
     (r".*/meta", lambda text: text and re.sub(r'("(serverTimestamp|expiresAt)":)\d{13}', r"\1TIME", text)),
     (r".*'(Create|Renew)Token'.*/0|.*'CreateTicket'.*/0", lambda secret: f"{len(secret)} characters"),

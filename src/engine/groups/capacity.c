@@ -4,11 +4,16 @@
 #include "base/error.h"
 #include "engine/groups/private.h"
 
+#include <string.h>
+
 /* `when-full=refuse`: the backlog of a principal is the size of its events that some group has not
  * finished. A publish has to fit into the free room together with that backlog, so one principal
- * can fill half of the bus at most. */
+ * can fill half of the bus at most. With a group by topic, a topic may take the place of the
+ * principal, except in the last quarter of the bus. */
 
 #define RETRY_MS 500
+
+#define PRINCIPALS_DIVISOR 4
 
 /* --- Backlogs --------------------------------------------------------------------------------- */
 
@@ -104,10 +109,20 @@ explain (const HwGroups *groups)
                           slowest->n_jobs[HW_JOB_FAILED]);
 }
 
+static gboolean
+has_group_by_topic (const HwGroups *groups)
+{
+  for (guint i = 0; i < groups->list->len; i++)
+    if (((HwGroup *) groups->list->pdata[i])->options.by == HW_BY_TOPIC)
+      return TRUE;
+  return FALSE;
+}
+
 /* @total: bytes of the publish. */
 static gboolean
-check_principal (HwGroups *groups, const HwPrincipal *principal, guint64 total, GError **error)
+check_event (HwGroups *groups, const HwEvent *event, guint64 total, GError **error)
 {
+  const HwPrincipal *principal = event->principal;
   const HwCapacity *self = &groups->capacity;
   guint64 keep_bytes = groups->log->options.keep_bytes;
   guint64 backlog = hw_unfinished_get_backlog (&groups->unfinished, principal) +
@@ -117,7 +132,10 @@ check_principal (HwGroups *groups, const HwPrincipal *principal, guint64 total, 
     MIN (keep_bytes, hw_unfinished_get_backlog (&groups->unfinished, NULL) + self->total_reserved);
   g_autofree char *cause = NULL;
 
-  if (backlog + total <= room)
+  if (backlog + total <= room ||
+      (has_group_by_topic (groups) && hw_unfinished_get_topic_backlog (&groups->unfinished, event) +
+                                          total + keep_bytes / PRINCIPALS_DIVISOR <=
+                                        room))
     return TRUE;
   if (error == NULL)
     return FALSE;
@@ -168,7 +186,7 @@ gboolean
 hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error)
 {
   guint64 keep_bytes = self->log->options.keep_bytes;
-  const HwPrincipal *checked = NULL;
+  const HwEvent *checked = NULL;
   guint64 total = 0;
 
   if (!self->refuses || batch->ignores_quota)
@@ -194,9 +212,11 @@ hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error)
     {
       const HwEvent *event = g_ptr_array_index (batch->events, i);
 
-      if (event->principal != checked && !check_principal (self, event->principal, total, error))
+      if ((checked == NULL || event->principal != checked->principal ||
+           strcmp (hw_event_get_topic (event), hw_event_get_topic (checked)) != 0) &&
+          !check_event (self, event, total, error))
         return FALSE;
-      checked = event->principal;
+      checked = event;
     }
   return check_budget (self, batch->events->len, total, error);
 }

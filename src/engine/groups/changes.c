@@ -24,6 +24,12 @@ hw_groups_wake (HwGroups *self)
 }
 
 void
+hw_groups_wake_at (HwGroups *self, gint64 at_us)
+{
+  schedule (self, &self->alarm, at_us);
+}
+
+void
 hw_groups_schedule_flush (HwGroups *self, gint64 delay_us)
 {
   if (!self->is_stopped)

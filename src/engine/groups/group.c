@@ -20,7 +20,12 @@ hw_group_options_check (const HwGroupOptions *options, GError **error)
 {
   g_autoptr (HwFilter) filter = hw_filter_new (options->topics, options->types, error);
 
-  return filter != NULL;
+  if (filter == NULL)
+    return FALSE;
+  if (hw_start_rate_parse (options->rate, &(HwStartRate){ 0 }, error))
+    return TRUE;
+  g_prefix_error (error, "option \"rate\": ");
+  return FALSE;
 }
 
 const HwGroupOptions *
@@ -115,6 +120,7 @@ hw_group_set_options (HwGroup *self, const HwGroupOptions *options, guint64 chan
   /* Serializing a GVariant moves its strings, so that happens before any are borrowed. */
   g_variant_get_data (self->definition);
   hw_fields_parse (self->definition, hw_group_option_fields, &self->options, NULL, NULL);
+  hw_start_rate_parse (self->options.rate, &self->rate, NULL);
 }
 
 gboolean
@@ -153,6 +159,8 @@ hw_group_new (HwGroups *groups, const char *name, const HwGroupOptions *options)
     .groups = groups,
     .name = g_strdup (name),
     .filter = hw_filter_new (options->topics, options->types, NULL),
+    .last_start_us = HW_LONG_AGO_US,
+    .last_worker_us = HW_LONG_AGO_US,
     .unscanned.group = self,
     .is_scanning = TRUE,
     .queues = g_hash_table_new (g_str_hash, g_str_equal),
@@ -369,7 +377,8 @@ hw_group_get_counts (const HwGroup *self, HwInstant now)
 HwGroupInfo
 hw_group_describe (const HwGroup *self, HwInstant now)
 {
-  return (HwGroupInfo){ self->name, self->options, hw_group_get_counts (self, now) };
+  return (HwGroupInfo){ self->name, self->options, hw_group_get_counts (self, now), self->n_workers,
+                        hw_group_explain_wait (self, now.monotonic_us) };
 }
 
 /* --- The end of all groups -------------------------------------------------------------------- */

@@ -23,7 +23,7 @@ typedef struct _HwJobTake HwJobTake;
 #define HW_GROUPS_MAX     256
 
 /* Longer reasons of a nack are shortened to this many bytes. */
-#define HW_REASON_MAX 1024
+#define HW_REASON_MAX 4096
 
 /* Its strings live as long as @self has these options. */
 HwGroupInfo hw_group_describe (const HwGroup *self, HwInstant now);

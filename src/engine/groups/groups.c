@@ -179,6 +179,7 @@ hw_groups_new (HwLog *log, HwTasks *tasks, HwMetrics *metrics, const HwGroupsHos
     .is_durable = hw_log_is_durable (log),
     .refuses = log->options.when_full == HW_WHEN_FULL_REFUSE,
     .work.run = on_work,
+    .alarm.run = on_work,
     .flush.run = on_flush,
     .unclaimed_id = G_MAXUINT64,
     .scanner.log = log,
@@ -250,7 +251,9 @@ hw_groups_stop (HwGroups *self)
   for (guint i = 0; i < self->list->len && !self->is_durable && !self->is_scanning; i++)
     hw_group_put_stop (group_at (self, i));
   self->is_stopped = TRUE;
+  self->stop_time = self->tasks->now;
   hw_tasks_cancel (self->tasks, &self->work);
+  hw_tasks_cancel (self->tasks, &self->alarm);
   hw_tasks_cancel (self->tasks, &self->flush);
   hw_log_reader_clear (&self->scanner);
 }

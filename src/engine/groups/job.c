@@ -12,6 +12,8 @@
 #define REASONS_DIVISOR  4
 #define SHORT_REASON_MAX 48
 
+#define CUT_MARK " […] "
+
 /* --- Workers --------------------------------------------------------------------------------- */
 
 HwWorker *
@@ -23,6 +25,7 @@ hw_worker_get (HwGroup *group, const char *name)
     {
       self = g_new (HwWorker, 1);
       *self = (HwWorker){ .group = group, .name = g_strdup (name) };
+      group->n_workers++;
       if (name != NULL)
         g_hash_table_insert (group->workers, self->name, self);
     }
@@ -42,6 +45,9 @@ hw_worker_unref (HwWorker *self)
 {
   if (--self->ref_count > 0)
     return;
+  self->group->n_workers--;
+  if (!self->group->groups->is_stopped)
+    self->group->last_worker_us = self->group->groups->tasks->now.monotonic_us;
   hw_worker_set_draining (self, FALSE);
   if (self->name != NULL)
     g_hash_table_remove (self->group->workers, self->name);
@@ -171,6 +177,12 @@ on_lease_expired (gpointer owner, HwInstant now)
   hw_job_fail (self, &(HwNackOptions){ .reason = "lease_expired", .delay_ms = HW_UNSET });
 }
 
+static void
+on_timeout (gpointer owner, HwInstant now)
+{
+  hw_job_fail (owner, &(HwNackOptions){ .reason = "timeout", .delay_ms = HW_UNSET });
+}
+
 /* The record stays as it is, because a start finds that the pause is over. */
 static void
 on_retry_due (gpointer owner, HwInstant now)
@@ -188,10 +200,13 @@ arm_timer (HwJob *self)
   HwTasks *tasks = self->queue->group->groups->tasks;
   /* The clock may have been set back since a stored pause began. */
   gint64 pause_ms = CLAMP (self->time_ms - tasks->now.real_us / 1000, 0, HW_LEASE_MS_MAX);
+  gint64 timeout_us = (gint64) self->queue->group->options.timeout_ms * 1000;
+  gint64 lease_end_us = tasks->now.monotonic_us + (gint64) self->lease_ms * 1000;
 
-  if (hw_job_has_lease (self))
-    hw_tasks_add (tasks, &self->task, tasks->now.monotonic_us + (gint64) self->lease_ms * 1000,
-                  on_lease_expired, self);
+  if (hw_job_has_lease (self) && timeout_us > 0 && self->started_us + timeout_us <= lease_end_us)
+    hw_tasks_add (tasks, &self->task, MAX (self->started_us + timeout_us, 0), on_timeout, self);
+  else if (hw_job_has_lease (self))
+    hw_tasks_add (tasks, &self->task, lease_end_us, on_lease_expired, self);
   else if (self->state == HW_JOB_RETRYING)
     hw_tasks_add (tasks, &self->task, tasks->now.monotonic_us + pause_ms * 1000, on_retry_due,
                   self);
@@ -212,6 +227,17 @@ hw_job_set_state (HwJob *self, HwJobState state)
   /* The held jobs may now exceed their capacity. */
   if (self->rank != NULL)
     hw_groups_wake (self->queue->group->groups);
+}
+
+void
+hw_job_extend (HwJob *self, guint lease_ms)
+{
+  if (lease_ms != HW_UNSET && lease_ms != self->lease_ms)
+    {
+      self->lease_ms = lease_ms;
+      hw_job_touch (self);
+    }
+  arm_timer (self);
 }
 
 void
@@ -268,9 +294,13 @@ hw_job_new (HwJobQueue *queue)
 HwJob *
 hw_job_load (HwGroup *group, HwJob stored, const char *reason)
 {
+  HwInstant now = group->groups->tasks->now;
   HwJob *self;
 
   stored.queue = &group->unscanned;
+  /* Version 0.2 has not stored when a job started. */
+  stored.started_us =
+    now.monotonic_us - (stored.has_old_receipt ? 0 : MAX (now.real_us - stored.time_ms * 1000, 0));
   self = add_job (stored);
   set_reason (self, reason, strlen (reason));
   arm_timer (self);
@@ -344,27 +374,33 @@ get_pause_ms (const HwJob *self)
   return MIN (pause_ms, HW_GROUP_RETRY_MS_MAX);
 }
 
-/* Returns: how many bytes of @reason the group can keep, up to the end of a character. */
-static gsize
+/* Returns: (transfer full): what the group can keep of @reason. A traceback names its exception
+ * last, so it is the middle that goes. */
+static char *
 shorten (HwGroup *group, const char *reason)
 {
   const HwGroups *groups = group->groups;
-  gsize length = strnlen (reason, HW_REASON_MAX);
-  const char *end;
+  gsize length = strlen (reason);
+  gsize max = MIN (length, HW_REASON_MAX);
+  const char *end, *tail;
 
-  if (length > SHORT_REASON_MAX &&
-      (groups->reason_bytes + length > hw_groups_get_byte_limit (groups) / REASONS_DIVISOR ||
-       !hw_group_afford (group, hw_group_measure_jobs (group, 0, length), HW_PRIORITY_NORMAL,
-                         NULL)))
-    length = SHORT_REASON_MAX;
-  g_utf8_validate_len (reason, length, &end);
-  return (gsize) (end - reason);
+  if (max > SHORT_REASON_MAX &&
+      (groups->reason_bytes + max > hw_groups_get_byte_limit (groups) / REASONS_DIVISOR ||
+       !hw_group_afford (group, hw_group_measure_jobs (group, 0, max), HW_PRIORITY_NORMAL, NULL)))
+    max = SHORT_REASON_MAX;
+  if (length <= max)
+    return g_strdup (reason);
+  max = (max - strlen (CUT_MARK)) / 2;
+  g_utf8_validate_len (reason, max, &end);
+  tail = g_utf8_find_next_char (reason + length - max - 1, NULL);
+  return g_strdup_printf ("%.*s" CUT_MARK "%s", (int) (end - reason), reason, tail);
 }
 
 void
 hw_job_fail (HwJob *self, const HwNackOptions *options)
 {
   HwGroup *group = self->queue->group;
+  g_autofree char *reason = NULL;
 
   if (self->state == HW_JOB_ACKED_LATE)
     {
@@ -372,8 +408,8 @@ hw_job_fail (HwJob *self, const HwNackOptions *options)
       return;
     }
   set_reason (self, NULL, 0);
-  if (options->reason != NULL)
-    set_reason (self, options->reason, shorten (group, options->reason));
+  reason = shorten (group, options->reason != NULL ? options->reason : "");
+  set_reason (self, reason, strlen (reason));
   self->time_ms = group->groups->tasks->now.real_us / 1000;
   if (options->is_final || self->attempts >= group->options.attempts)
     {

@@ -8,6 +8,7 @@
  * log rebuilds the rest. */
 #pragma once
 
+#include "base/units.h"
 #include "engine/fairness/backlog.h"
 #include "engine/groups/groups.h"
 #include "engine/groups/ranking.h"
@@ -19,6 +20,9 @@ G_BEGIN_DECLS
 
 /* Work on many jobs handles this many at a time. */
 #define HW_SLICE_JOBS 2048
+
+/* A monotonic time before all others, to which any period can be added. */
+#define HW_LONG_AGO_US (G_MININT64 / 2)
 
 /* Changes are collected this long, so a job that is done by then never reaches the disk. */
 #define HW_FLUSH_US 20000
@@ -74,7 +78,8 @@ struct _HwJob
   guint64 id;
   HwJobQueue *queue;   /* borrowed */
   gint64 published_ms; /* since 1970 */
-  gint64 time_ms;      /* likewise: when it has failed, or when its retry is due */
+  gint64 time_ms;      /* likewise: when it has started or failed, or when its retry is due */
+  gint64 started_us;   /* monotonic, while it has a lease */
   char *reason;        /* owned, nullable */
   guint32 size;        /* of its envelope; 0 after a start, until the scan has found the event */
   guint32 token;       /* tells the receipts of different attempts apart */
@@ -104,6 +109,9 @@ struct _HwGroup
   guint64 start_id; /* the ack floor when it was created */
   HwGroupOptions options;
   GVariant *definition; /* owned: `options` as an `a{sv}`, which has their strings */
+
+  HwStartRate rate;     /* of `options` */
+  gint64 last_start_us; /* monotonic, as the rate counts it */
 
   guint n_commits;      /* of its definition, that are in progress */
   gboolean is_creating; /* until that commit */
@@ -137,6 +145,8 @@ struct _HwGroup
   guint64 n_in_backlogs;
   guint32 last_token;
   GHashTable *workers;      /* owned: name → HwWorker (weak) */
+  guint n_workers;          /* with those that have no name */
+  gint64 last_worker_us;    /* monotonic: when one was last seen */
   guint n_draining;         /* of these */
   guint n_isolating;        /* of these hold a suspect job */
   guint64 n_suspects;       /* that wait */
@@ -149,6 +159,7 @@ struct _HwGroup
   guint64 text_bytes; /* of its reasons and the names of its queues */
   HwCost charged;
   gboolean is_over_budget; /* its backlogs may not grow */
+  gboolean lacks_budget;   /* for the last job that it has tried to start */
   char *obstacle;          /* owned, nullable: why the budget has kept a job from starting */
 
   guint64 n_done;
@@ -190,7 +201,9 @@ struct _HwGroups
   gboolean refuses; /* `when-full` */
   gboolean is_closed;
   gboolean is_stopped;
-  HwTask work; /* these two always have their `run` */
+  HwInstant stop_time; /* takes the place of the time of `tasks` then */
+  HwTask work;         /* these three always have their `run` */
+  HwTask alarm;
   HwTask flush;
 
   HwUnfinished unfinished;
@@ -277,6 +290,8 @@ HwCost hw_measure_unfinished (guint64 n, guint64 bytes);
 
 /* Schedules the scan, retention and pending requests. */
 void hw_groups_wake (HwGroups *self);
+/* The same at the monotonic time @at_us. */
+void hw_groups_wake_at (HwGroups *self, gint64 at_us);
 /* Schedules a flush within @delay_us. */
 void hw_groups_schedule_flush (HwGroups *self, gint64 delay_us);
 /* Whether the disk has caught up with the last slice of work on many jobs. */
@@ -308,6 +323,14 @@ void hw_group_count_unknown_loss (HwGroup *self);
 /* Tells the journal of losses and of the `obstacle`, at most once a minute. */
 void hw_group_log_trouble (HwGroup *self, HwInstant now);
 
+/* --- throttle.c ------------------------------------------------------------------------------ */
+
+/* Whether the options let @queue start a job. The group is woken when its rate allows that. */
+gboolean hw_group_may_start (HwGroup *self, const HwJobQueue *queue);
+void hw_group_count_start (HwGroup *self);
+/* Returns: `blocked` of HwGroupInfo. */
+const char *hw_group_explain_wait (const HwGroup *self, gint64 now_us);
+
 /* --- queue.c --------------------------------------------------------------------------------- */
 
 int hw_job_queue_compare (gconstpointer a, gconstpointer b);
@@ -336,6 +359,8 @@ HwJob *hw_job_load (HwGroup *group, HwJob stored, const char *reason);
 void hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event);
 /* Also schedules the end of a lease or pause, from `lease_ms` or `time_ms`. */
 void hw_job_set_state (HwJob *self, HwJobState state);
+/* Starts its lease again. @lease_ms: HW_UNSET keeps the length, and then nothing is stored. */
+void hw_job_extend (HwJob *self, guint lease_ms);
 void hw_job_hold (HwJob *self);
 /* @worker: (nullable). */
 void hw_job_set_worker (HwJob *self, HwWorker *worker);

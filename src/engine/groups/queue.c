@@ -111,7 +111,8 @@ void
 hw_job_queue_end_turn (HwJobQueue *self, const HwEvent *event)
 {
   HwGroup *group = self->group;
-  guint hash = *self->name == ' ' && g_hash_table_size (group->queues) >= MIXED_QUEUES_MIN
+  guint hash = *self->name == ' ' && group->options.max_running_per_queue == 0 &&
+                   g_hash_table_size (group->queues) >= MIXED_QUEUES_MIN
                  ? g_str_hash (get_key (group, event))
                  : 0;
 

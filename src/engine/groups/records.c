@@ -39,6 +39,7 @@ enum
   HEAD_UNKNOWN_LOSS,
   HEAD_UNREPORTED,
   HEAD_UNREPORTED_LOSS,
+  HEAD_LAST_START_US, /* since 1970. Format 3 ends before it */
   N_HEAD_NUMBERS
 };
 
@@ -75,7 +76,10 @@ print_numbers (const guint64 *numbers, guint n)
 static char *
 print_head (const HwGroup *self, guint64 n_in_backlogs)
 {
+  HwInstant now = self->groups->is_stopped ? self->groups->stop_time : self->groups->tasks->now;
   const guint64 numbers[N_HEAD_NUMBERS] = {
+    [HEAD_LAST_START_US] =
+      (guint64) MAX (now.real_us - (now.monotonic_us - self->last_start_us), 0),
     [HEAD_ACK_FLOOR] = self->ack_floor,
     [HEAD_SEEN_ID] = self->seen_id,
     [HEAD_IN_BACKLOGS] = n_in_backlogs + self->n_unscanned,
@@ -467,9 +471,11 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
 {
   g_auto (GStrv) lines = g_strsplit (text, "\n", 2);
   const HwLog *log = self->groups->log;
-  guint64 numbers[N_HEAD_NUMBERS];
+  HwInstant now = self->groups->tasks->now;
+  guint64 numbers[N_HEAD_NUMBERS] = { 0 };
 
-  if (g_strv_length (lines) != 2 || !parse_numbers (lines[0], numbers, N_HEAD_NUMBERS))
+  if (g_strv_length (lines) != 2 || (!parse_numbers (lines[0], numbers, N_HEAD_NUMBERS) &&
+                                     !parse_numbers (lines[0], numbers, HEAD_LAST_START_US)))
     return FALSE;
   /* The bus has gone on since that stop, and then crashed. */
   if (is_stop && numbers[HEAD_SEEN_ID] != log->last_id)
@@ -482,6 +488,8 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
   self->has_unknown_loss = numbers[HEAD_UNKNOWN_LOSS] != 0;
   self->n_unreported = numbers[HEAD_UNREPORTED];
   self->has_unreported_loss = numbers[HEAD_UNREPORTED_LOSS] != 0;
+  self->last_start_us = now.monotonic_us - (now.real_us - (gint64) MIN (numbers[HEAD_LAST_START_US],
+                                                                        (guint64) now.real_us));
   /* A new epoch means that the bus has lost events, by damage or by a restore. */
   self->has_progress = is_stop || strcmp (lines[1], log->epoch) == 0;
   return TRUE;

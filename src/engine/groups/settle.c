@@ -94,11 +94,9 @@ hw_group_extend (HwGroup *self,
           g_ptr_array_add (expired, (gpointer) receipts[i]);
           continue;
         }
-      if (lease_ms != HW_UNSET)
-        job->lease_ms = lease_ms;
       if (worker != NULL)
         hw_job_set_worker (job, holder);
-      hw_job_set_state (job, job->state);
+      hw_job_extend (job, lease_ms);
     }
   hw_worker_unref (holder);
   g_ptr_array_add (expired, NULL);

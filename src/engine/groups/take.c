@@ -8,7 +8,6 @@
 
 /* The event of a job in flight is held whatever retention does, so a group stops handing out here.
  */
-#define LEASES_MAX       65536
 #define LEASED_BYTES_MAX ((guint64) 64 * 1024 * 1024)
 
 /* A group may have this many HwJob whatever the budget says, so that it can always go on. */
@@ -219,6 +218,9 @@ start (HwJobTake *self, HwJob *job, HwEvent *event)
   hw_job_queue_end_turn (job->queue, event);
   job->token = ++group->last_token;
   job->lease_ms = self->lease_ms;
+  job->time_ms = self->tasks->now.real_us / 1000;
+  job->started_us = self->tasks->now.monotonic_us;
+  hw_group_count_start (group);
   hw_job_set_state (job, HW_JOB_IN_FLIGHT);
   hw_job_set_worker (job, self->worker);
   hw_job_write_receipt (job, delivery.receipt);
@@ -255,7 +257,8 @@ afford (HwGroup *group, HwCost cost, HwPriority priority)
 {
   g_autoptr (GError) error = NULL;
 
-  if (hw_group_afford (group, cost, priority, &error))
+  group->lacks_budget = !hw_group_afford (group, cost, priority, &error);
+  if (!group->lacks_budget)
     return TRUE;
   group->is_over_budget = TRUE;
   g_free (group->obstacle);
@@ -298,9 +301,10 @@ add_job (HwJobTake *self)
   gsize size;
 
   if (self->jobs->len < self->max && self->worker->suspect == NULL &&
-      group->n_jobs[HW_JOB_IN_FLIGHT] < LEASES_MAX && group->leased_bytes < LEASED_BYTES_MAX)
+      group->n_jobs[HW_JOB_IN_FLIGHT] < HW_GROUP_LEASES_MAX &&
+      group->leased_bytes < LEASED_BYTES_MAX)
     queue = choose (self, &job);
-  if (queue == NULL)
+  if (queue == NULL || !hw_group_may_start (group, queue))
     return FILL_DONE;
   size = job != NULL ? job->size : queue->backlog.first.size;
   if (self->jobs->len > 0

@@ -6,16 +6,18 @@
 #include <string.h>
 
 #define CHUNK_IDS 64
+#define BUCKETS   4096
 
 /* Bytes of memory with all overhead. */
 #define CHUNK_BYTES   112
 #define BACKLOG_BYTES 192
 
-typedef struct
+typedef struct __attribute__ ((packed))
 {
   guint64 size : HW_EVENT_SIZE_BITS;
   guint64 ref_count : 10;
   guint64 slot : 30;
+  guint16 bucket;
 } Entry;
 
 /* Has an entry for each id that is present, so that single old jobs cost little. */
@@ -67,6 +69,13 @@ hw_unfinished_clear (HwUnfinished *self)
   g_hash_table_unref (self->backlogs);
   g_ptr_array_unref (self->slots);
   g_array_unref (self->free_slots);
+  g_free (self->buckets);
+}
+
+static guint16
+get_bucket (const HwEvent *event)
+{
+  return g_str_hash (hw_event_get_topic (event)) % BUCKETS;
 }
 
 static guint64
@@ -150,7 +159,9 @@ hw_unfinished_ref (HwUnfinished *self, const HwEvent *event)
   entry = get_entry (chunk, event->id);
   memmove (entry + 1, entry,
            (gsize) (chunk->entries + count_entries (chunk) - entry) * sizeof *entry);
-  *entry = (Entry){ hw_event_get_size (event), 1, backlog->slot };
+  *entry = (Entry){ hw_event_get_size (event), 1, backlog->slot, get_bucket (event) };
+  if (self->buckets != NULL)
+    self->buckets[entry->bucket] += hw_event_get_size (event) + 1;
   set_present (self, chunk, chunk->present | get_bit (event->id));
   backlog->bytes += hw_event_get_size (event) + 1;
   self->bytes += hw_event_get_size (event);
@@ -170,6 +181,8 @@ hw_unfinished_unref (HwUnfinished *self, guint64 id, gsize *size)
   *size = entry->size;
   if (--entry->ref_count > 0)
     return FALSE;
+  if (self->buckets != NULL)
+    self->buckets[entry->bucket] -= *size + 1;
   set_present (self, chunk, chunk->present & ~get_bit (id));
   memmove (entry, entry + 1,
            (gsize) (chunk->entries + count_entries (chunk) - entry) * sizeof *entry);
@@ -215,8 +228,25 @@ hw_unfinished_get_backlog (const HwUnfinished *self, const HwPrincipal *principa
 }
 
 guint64
+hw_unfinished_get_topic_backlog (HwUnfinished *self, const HwEvent *event)
+{
+  if (self->buckets != NULL)
+    return self->buckets[get_bucket (event)];
+  self->buckets = g_new0 (guint64, BUCKETS);
+  for (GTreeNode *at = g_tree_node_first (self->chunks); at != NULL; at = g_tree_node_next (at))
+    {
+      const Chunk *chunk = g_tree_node_value (at);
+
+      for (guint i = 0, n = count_entries (chunk); i < n; i++)
+        self->buckets[chunk->entries[i].bucket] += chunk->entries[i].size + 1;
+    }
+  return self->buckets[get_bucket (event)];
+}
+
+guint64
 hw_unfinished_measure (const HwUnfinished *self)
 {
   return self->n_events * sizeof (Entry) + (guint64) g_tree_nnodes (self->chunks) * CHUNK_BYTES +
-         (guint64) g_hash_table_size (self->backlogs) * BACKLOG_BYTES;
+         (guint64) g_hash_table_size (self->backlogs) * BACKLOG_BYTES +
+         (self->buckets != NULL ? BUCKETS * sizeof *self->buckets : 0);
 }

@@ -9,8 +9,8 @@ G_BEGIN_DECLS
  * HwUnfinished:
  *
  * The events of a bus that some group has not finished, each with the number of those groups. It
- * knows their sizes and principals in about ten bytes each, so that jobs can be counted, lost and
- * discarded while their events stay on disk. HwGroups embeds it.
+ * knows their sizes and principals in about twelve bytes each, so that jobs can be counted, lost
+ * and discarded while their events stay on disk. HwGroups embeds it.
  */
 typedef struct
 {
@@ -18,6 +18,7 @@ typedef struct
   GHashTable *backlogs; /* owned: HwPrincipal → the other struct there (owned) */
   GPtrArray *slots;     /* owned: the same by number, except in the free slots */
   GArray *free_slots;   /* owned, of guint */
+  guint64 *buckets; /* owned, nullable until it is needed: the backlogs by a hash of the topic */
   guint64 n_events;
   guint64 n_runs; /* of consecutive ids; one that crosses a chunk counts twice */
   guint64 bytes;  /* of their envelopes */
@@ -42,6 +43,8 @@ HwUnfinishedEvent hw_unfinished_next (const HwUnfinished *self, guint64 id);
 /* The bytes that the events of @principal count for keep-bytes, each with its newline. @principal:
  * (nullable): NULL for all. */
 guint64 hw_unfinished_get_backlog (const HwUnfinished *self, const HwPrincipal *principal);
+/* The same for the topic of @event, and those that share its bucket. */
+guint64 hw_unfinished_get_topic_backlog (HwUnfinished *self, const HwEvent *event);
 /* Bytes of memory. */
 guint64 hw_unfinished_measure (const HwUnfinished *self);
 
