@@ -42,6 +42,7 @@
         - ``transient`` (b): with ``retain``, remove the value when the calling connection closes or headwayd restarts
         - ``restore`` (b): with ``transient``, publish nothing if the topic has a value that is not transient. The call then returns the id of that value and sets ``duplicate``. Use this when you publish a value again after a restart of headwayd
         - ``delay-ms`` (t), ``at`` (t): schedule the event for this many milliseconds from now, or for this time in milliseconds since 1970, at most a year ahead. @id is then 0, and @outcome has only the time as ``at`` (t)
+        - ``every-ms`` (t), since 0.3: schedule the event again and again with this period, from one second to a year. Without ``delay-ms`` or ``at``, it is first due after one period. This requires ``key`` and implies ``replace``. If topic, type, data and period are those of the waiting event, its time stays
         - ``replace`` (b): for a scheduled event, treat ``key`` as its name, and replace the waiting event that has this name
 
         @outcome has the following keys. Ignore unknown keys.
@@ -78,7 +79,7 @@
 
         - ``seed`` (b): the events only use up ids and empty the ring; they are neither delivered nor stored. Requires the ``manage`` permission. Default false
         - ``key`` (s): an idempotency key for the whole call, as for Publish()
-        - ``delay-ms`` (t), ``at`` (t), ``replace`` (b): as for Publish(); @events must then have exactly one event
+        - ``delay-ms`` (t), ``at`` (t), ``every-ms`` (t), ``replace`` (b): as for Publish(); @events must then have exactly one event
 
         Rate limits apply to the call as a whole. A call that needs more than one second's worth of a rate can never succeed, and fails with ``QuotaExceeded``, naming the setting and its value. With the defaults this happens above 10 MiB (``principal-bytes-per-second``), although a call may carry 16 MiB. Split the call or raise the rate. The other rates are ``principal-events-per-second``, ``uid-bytes-per-second`` and ``uid-events-per-second``.
 
@@ -102,7 +103,7 @@
         @publisher: One end of a socket pair.
         @since: 0.1
 
-        Returns a stream socket, which is the fastest way to publish. Each line written to it is one event as a JSON object, as for ``POST`` in the HTTP API: ``data``, ``topic`` or ``type`` or both, and optionally ``principal``, ``originatorClientId``, ``final``, ``retain``, ``ttlMs``, ``transient`` (the value ends with this stream), ``restore``, ``delayMs``, ``at``, ``replace``, ``key`` and ``_meta``. headwayd replies to each line on the same socket, in order, with ``{"id":n}``, with ``{"id":n,"duplicate":true}`` for a repeated key, with ``{"at":ms}`` for a scheduled event, or with ``{"error":text,"code":word,"line":n}``. The codes are those of the HTTP API, with ``position``, ``limit``, ``retryAfterMs`` or ``reason`` where they apply. You can write many lines before you read, but headwayd stops reading while 64 KiB of replies are unread.
+        Returns a stream socket, which is the fastest way to publish. Each line written to it is one event as a JSON object, as for ``POST`` in the HTTP API: ``data``, ``topic`` or ``type`` or both, and optionally ``principal``, ``originatorClientId``, ``final``, ``retain``, ``ttlMs``, ``transient`` (the value ends with this stream), ``restore``, ``delayMs``, ``at``, ``everyMs``, ``replace``, ``key`` and ``_meta``. headwayd replies to each line on the same socket, in order, with ``{"id":n}``, with ``{"id":n,"duplicate":true}`` for a repeated key, with ``{"at":ms}`` for a scheduled event, or with ``{"error":text,"code":word,"line":n}``. The codes are those of the HTTP API, with ``position``, ``limit``, ``retryAfterMs`` or ``reason`` where they apply. You can write many lines before you read, but headwayd stops reading while 64 KiB of replies are unread.
 
         - ``principal`` (s): the principal for lines that do not name one, as for Publish(); default: the caller's own
         - ``client`` (s): the ``originatorClientId`` for lines that do not have one, 1 to 128 characters from ``A-Z a-z 0-9 . _ : -``
@@ -321,17 +322,17 @@
     <!--
         FindScheduled:
         @options: ``after`` (s) is as for ListScheduled(). ``limit`` (u) is the maximum number of events, by default 1000; values above 1024 are treated as 1024. ``state`` (s) is ``waiting``, the default, or ``refused``.
-        @events: As for ListScheduled(), followed by the reason of the refusal and its time in milliseconds since 1970. These are the empty string and 0 for an event that waits.
+        @events: As for ListScheduled(), followed by the reason of the refusal and its time in milliseconds since 1970. These are the empty string and 0 for an event that waits. The last member is the period in milliseconds, or 0 for an event that does not recur.
         @next: The value of ``after`` for the next page, or the empty string if this is the last.
         @since: 0.3
 
-        Like ListScheduled(), but can also list the events that were refused when they became due, in the order of their refusal. They are kept for seven days.
+        Like ListScheduled(), but also has the periods, and can list the events that were refused when they became due, in the order of their refusal. They are kept for seven days.
 
         Errors: ``InvalidOption``, ``NotAuthorized``.
     -->
     <method name="FindScheduled">
       <arg name="options" type="a{sv}" direction="in"/>
-      <arg name="events" type="a(ts(tsssxsa{sv})st)" direction="out"/>
+      <arg name="events" type="a(ts(tsssxsa{sv})stt)" direction="out"/>
       <arg name="next" type="s" direction="out"/>
       <annotation name="org.qtproject.QtDBus.QtTypeName.In0" value="QVariantMap"/>
       <annotation name="org.qtproject.QtDBus.QtTypeName.Out0" value="HeadwayFoundScheduledEvents"/>

@@ -32,6 +32,8 @@ G_BEGIN_DECLS
 
 /* How far ahead an event can be scheduled, and the longest time to live. */
 #define HW_SCHEDULE_MS_MAX (G_GINT64_CONSTANT (366) * 24 * 60 * 60 * 1000)
+/* The shortest period of a recurring event. */
+#define HW_PERIOD_MS_MIN 1000
 
 /* A batch of a durable bus may weigh store-max-bytes divided by this (decision 109). */
 #define HW_STORE_BATCH_SHARE 16

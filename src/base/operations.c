@@ -240,6 +240,8 @@ static const HwField found_event[] = {
   { "reason", HW_FIELD_STRING, AT (HwScheduled, reason), .flags = HW_FIELD_OMIT_DEFAULT },
   { "refused-at", HW_FIELD_UINT64, AT (HwScheduled, refused_ms), .json_name = "refusedAt",
     .flags = HW_FIELD_OMIT_DEFAULT },
+  { "every-ms", HW_FIELD_UINT64, AT (HwScheduled, every_ms), .json_name = "everyMs",
+    .flags = HW_FIELD_OMIT_DEFAULT },
   { NULL },
 };
 

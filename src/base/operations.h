@@ -185,6 +185,7 @@ typedef struct
   HwEvent *event;     /* has no id */
   const char *reason; /* nullable: why it was refused */
   gint64 refused_ms;
+  gint64 every_ms; /* 0: it does not recur */
 } HwScheduled;
 
 /* Each operation uses the members that its table names. Everything is borrowed. */

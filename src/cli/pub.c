@@ -43,10 +43,12 @@ typedef struct
   gboolean ndjson;
   char *retry_text; /* owned, nullable */
   guint64 retry_s;
-  char *ttl_text; /* owned, nullable, as are the next two */
+  char *ttl_text; /* owned, nullable, as are the next three */
+  char *every_text;
   char *in_text;
   char *at_text;
-  guint64 ttl_ms; /* 0: not given, as for the next two */
+  guint64 ttl_ms; /* 0: not given, as for the next three */
+  guint64 every_ms;
   guint64 delay_ms;
   gint64 at_us;
   gboolean is_transient;
@@ -124,12 +126,22 @@ parse_in (const char *text, guint64 *delay_ms, GError **error)
 }
 
 static gboolean
+is_scheduled (const PubOptions *options)
+{
+  return options->in_text != NULL || options->at_text != NULL || options->every_text != NULL;
+}
+
+static gboolean
 check_schedule (PubOptions *options, GError **error)
 {
   if (options->in_text != NULL && options->at_text != NULL)
     return hw_cli_refuse (error, _ ("only one of --in and --at can be given"));
-  if (options->replace && !options->ndjson &&
-      (options->key == NULL || (options->in_text == NULL && options->at_text == NULL)))
+  if (options->every_text != NULL && options->key == NULL && !options->ndjson)
+    return hw_cli_refuse (error, _ ("--every requires --key"));
+  if (!hw_cli_parse_seconds ("every", options->every_text, HW_PERIOD_MS_MIN, HW_SCHEDULE_MS_MAX,
+                             &options->every_ms, error))
+    return FALSE;
+  if (options->replace && !options->ndjson && (options->key == NULL || !is_scheduled (options)))
     return hw_cli_refuse (error, _ ("--replace requires --key, and --in or --at"));
   if (options->in_text != NULL && !parse_in (options->in_text, &options->delay_ms, error))
     return FALSE;
@@ -187,7 +199,8 @@ create_event (const PubOptions *options)
                        "principal", options->principal, "originator", options->client, "key",
                        options->key, "final", options->is_final, "retain", options->retain,
                        "ttl-ms", options->ttl_ms, "transient", options->is_transient, "delay-ms",
-                       options->delay_ms, "at", options->at_us, "replace", options->replace, NULL);
+                       options->delay_ms, "at", options->at_us, "replace", options->replace,
+                       "every-ms", options->every_ms, NULL);
 }
 
 /* @text: (inout): the start of the input. */
@@ -285,7 +298,7 @@ publish_one (HwCli *cli, const PubOptions *options)
       return HW_CLI_EXIT_USAGE;
     }
   headway_event_set_data (event, json->str);
-  if (options->delay_ms > 0 || options->at_us > 0)
+  if (is_scheduled (options))
     return schedule (cli, options->words[0], event);
   id = headway_client_publish_events (hw_cli_get_client (cli), options->words[0], &event, 1, NULL,
                                       &error);
@@ -649,7 +662,7 @@ run (HwCli *cli, gpointer user_data)
 
   /* It counts when the client is made. */
   cli->retry_ms = by_line && cli->http_url == NULL ? (guint) options->retry_s * 1000 : 0;
-  is_volatile = (options->delay_ms > 0 || options->at_us > 0) && ensure_durable_bus (cli, bus);
+  is_volatile = is_scheduled (options) && ensure_durable_bus (cli, bus);
   if ((by_line || word == NULL) && isatty (STDIN_FILENO))
     hw_cli_say (_ ("reading from standard input; press Ctrl-D to finish"));
   status = by_line ? publish_lines (cli, options) : publish_one (cli, options);
@@ -700,6 +713,8 @@ hw_cli_pub (HwCli *cli, char **argv)
       N_ ("Schedule the event for after DURATION, such as 4m"), N_ ("DURATION") },
     { "at", 0, 0, G_OPTION_ARG_STRING, &options.at_text,
       N_ ("Schedule the event for TIME, such as 18:00"), N_ ("TIME") },
+    { "every", 0, 0, G_OPTION_ARG_STRING, &options.every_text,
+      N_ ("Publish the event every DURATION, such as 1d; requires --key"), N_ ("DURATION") },
     { "replace", 0, 0, G_OPTION_ARG_NONE, &options.replace,
       N_ ("Replace the scheduled event that has the same --key"), NULL },
     { "string", 0, 0, G_OPTION_ARG_NONE, &options.is_string,

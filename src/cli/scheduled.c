@@ -32,6 +32,9 @@ append_json (GString *out, HeadwayEvent *event)
       g_string_append_printf (out, ",\"refusedAt\":%" G_GINT64_FORMAT,
                               headway_event_get_refused_at (event) / 1000);
     }
+  if (headway_event_get_every_ms (event) > 0)
+    g_string_append_printf (out, ",\"everyMs\":%" G_GUINT64_FORMAT,
+                            headway_event_get_every_ms (event));
   g_string_append (out, "}\n");
 }
 
@@ -42,6 +45,15 @@ append_refusal (GString *out, HeadwayEvent *event)
   g_autofree char *reason = hw_cli_neutralise (headway_event_get_reason (event), -1);
 
   g_string_append_printf (out, _ ("    refused at %s: %s\n"), time, reason);
+}
+
+static void
+append_period (GString *out, HeadwayEvent *event)
+{
+  g_autofree char *period =
+    hw_unit_format (headway_event_get_every_ms (event), HW_UNIT_MILLISECONDS);
+
+  g_string_append_printf (out, _ ("    repeats every %s\n"), period);
 }
 
 static void
@@ -58,6 +70,8 @@ append_line (GString *out, HeadwayEvent *event)
   g_string_append_c (out, '\n');
   if (headway_event_get_reason (event) != NULL)
     append_refusal (out, event);
+  else if (headway_event_get_every_ms (event) > 0)
+    append_period (out, event);
 }
 
 /* Errors are ignored, because a headwayd before 0.3 has no such list. */

@@ -115,6 +115,7 @@ set_batch_options (
   const char *given = options->key != NULL     ? "key"
                       : options->delay_ms >= 0 ? "delay-ms"
                       : options->at_ms >= 0    ? "at"
+                      : options->every_ms > 0  ? "every-ms"
                       : options->replaces      ? "replace"
                       : options->restores      ? "restore"
                                                : NULL;

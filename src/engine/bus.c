@@ -369,6 +369,7 @@ append_unseen (HwBus *self, HwBatch *batch)
 static void
 take_stored (HwBus *self, HwBatch *batch)
 {
+  batch->is_stored = TRUE;
   if (self->is_closed)
     {
       append_unseen (self, batch);

@@ -101,7 +101,16 @@ hw_engine_publish (
     submit (self, caller, bus, batch, now);
 }
 
-/* A scheduled event has paid its rates when it was scheduled. */
+static gboolean
+charge_due (HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, HwInstant now)
+{
+  g_autoptr (GError) error = NULL;
+
+  return hw_rate_limiter_charge (self->limiter, &self->limits, bus, caller->uid,
+                                 hw_rate_limiter_collect (self->limiter, batch), now, &error);
+}
+
+/* A scheduled event has paid its rates when it was scheduled, or in charge_due() if it recurs. */
 static void
 publish_due (HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
 {
@@ -522,8 +531,8 @@ find_token (HwEngine *engine, const char *name)
 static void
 hw_engine_init (HwEngine *self)
 {
-  static const HwScheduleHost schedule_host = { find_token, get_backlog_wait_us, hw_engine_has_pre,
-                                                publish_due };
+  static const HwScheduleHost schedule_host = { find_token, get_backlog_wait_us, charge_due,
+                                                hw_engine_has_pre, publish_due };
 
   self->schedule_host = &schedule_host;
   hw_limits_init (&self->limits);

@@ -182,7 +182,7 @@ get_maker (HwHttpRequest *request)
 static gboolean
 apply_options (HwBatch *batch, const HwBatchOptions *options, HwInstant now, GError **error)
 {
-  if (options->key != NULL && (batch->key != NULL || (options->delay_ms < 0 && options->at_ms < 0)))
+  if (options->key != NULL && (batch->key != NULL || !hw_batch_options_have_time (options)))
     {
       g_set_error_literal (
         error, HW_JSON_BODY_ERROR, HW_JSON_BODY_ERROR_INVALID_REQUEST,

@@ -134,6 +134,12 @@ on_reply (GObject *source, GAsyncResult *result, gpointer user_data)
       hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",
                       g_variant_new ("(s)", self->bus), on_bus_made);
     }
+  else if (self->dbus.fall_back != NULL && hw_failure_is (error, HEADWAY_ERROR_NOT_SUPPORTED))
+    {
+      self->dbus.fall_back (self);
+      self->dbus.fall_back = NULL;
+      call_method (self);
+    }
   else
     fail (self, g_steal_pointer (&error));
 }

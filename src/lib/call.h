@@ -42,6 +42,8 @@ struct _HwCall
     GVariant *(*read) (GVariant *reply); /* nullable */
     /* (nullable): in place of `read`, adds a reply to the result. TRUE: call again. */
     gboolean (*read_page) (HwCall *call, GVariant *reply);
+    /* (nullable): changes the request for a headwayd that lacks the method. */
+    void (*fall_back) (HwCall *call);
   } dbus;
   struct
   {

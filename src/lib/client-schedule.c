@@ -15,7 +15,7 @@ create_schedule (HeadwayClient *self, const char *bus, HeadwayEvent *event)
 
   if (call->error == NULL && !hw_draft_is_scheduled (event))
     hw_failure_refuse (&call->error, HEADWAY_ERROR_INVALID_OPTION,
-                       _ ("a scheduled event needs delay-ms or at"));
+                       _ ("a scheduled event needs delay-ms, at or every-ms"));
   return call;
 }
 
@@ -62,10 +62,19 @@ create_list_refused (const char *bus, guint max_events)
 }
 
 /* A headwayd before 0.3 has only this operation. */
+static void
+use_list_scheduled (HwCall *call)
+{
+  hw_call_set_operation (call, HW_OPERATION_LIST_SCHEDULED);
+}
+
 static HwCall *
 create_list (const char *bus)
 {
-  return hw_method_operation (HW_OPERATION_LIST_SCHEDULED, bus, NULL, NULL);
+  HwCall *call = hw_method_operation (HW_OPERATION_FIND_SCHEDULED, bus, NULL, NULL);
+
+  call->dbus.fall_back = use_list_scheduled;
+  return call;
 }
 
 /* @item: an element of the reply of ListScheduled(), or a longer one of FindScheduled(). */
@@ -83,9 +92,11 @@ to_event (GVariant *item)
   event = hw_draft_copy (received, *key != '\0' ? key : NULL);
   if (g_variant_n_children (item) > 3)
     {
-      g_variant_get_child (item, 3, "s", &event->reason);
       g_variant_get_child (item, 4, "t", &refused_ms);
+      g_variant_get_child (item, 5, "t", &event->every_ms);
     }
+  if (refused_ms != 0)
+    g_variant_get_child (item, 3, "s", &event->reason);
   event->at = (gint64) at_ms * 1000;
   event->refused_at = (gint64) refused_ms * 1000;
   /* An envelope leaves out a topic that equals the type. */
@@ -119,7 +130,8 @@ to_events (GVariant *result)
  * headway_client_schedule:
  * @self: a client
  * @bus: the name of a bus
- * @event: an event with [property@Headway.Event:delay-ms] or [property@Headway.Event:at]
+ * @event: an event with [property@Headway.Event:delay-ms], [property@Headway.Event:at] or
+ *   [property@Headway.Event:every-ms]
  * @cancellable: (nullable): a cancellable
  * @error: return location for an error
  *
@@ -150,7 +162,8 @@ headway_client_schedule (HeadwayClient *self,
  * headway_client_schedule_async:
  * @self: a client
  * @bus: the name of a bus
- * @event: an event with [property@Headway.Event:delay-ms] or [property@Headway.Event:at]
+ * @event: an event with [property@Headway.Event:delay-ms], [property@Headway.Event:at] or
+ *   [property@Headway.Event:every-ms]
  * @cancellable: (nullable): a cancellable
  * @callback: (scope async) (nullable): called when the operation is complete
  * @user_data: data to pass to @callback
@@ -199,7 +212,8 @@ headway_client_schedule_finish (HeadwayClient *self, GAsyncResult *result, GErro
  * @error: return location for an error
  *
  * Lists the scheduled events that the caller may see, soonest first. Each has its
- * [property@Headway.Event:at] and its [property@Headway.Event:key].
+ * [property@Headway.Event:at], its [property@Headway.Event:key] and its
+ * [property@Headway.Event:every-ms].
  *
  * Returns: (transfer container) (element-type HeadwayEvent): the events
  *

@@ -444,9 +444,9 @@ create_publish (HeadwayClient *self, const char *bus, HeadwayEvent **events, gsi
 
   for (gsize i = 0; i < n_events && call->error == NULL; i++)
     if (hw_draft_is_scheduled (events[i]))
-      hw_failure_refuse (
-        &call->error, HEADWAY_ERROR_INVALID_OPTION,
-        _ ("an event with delay-ms or at has no id yet; use schedule() instead of publish()"));
+      hw_failure_refuse (&call->error, HEADWAY_ERROR_INVALID_OPTION,
+                         _ ("an event with delay-ms, at or every-ms has no id yet; use schedule() "
+                            "instead of publish()"));
   for (gsize i = 0; i < n_events && call->error == NULL; i++)
     {
       HwTransients *transients;

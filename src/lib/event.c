@@ -178,6 +178,17 @@ install_publish_options (GObjectClass *object_class)
      * Since: 0.2
      */
     { "replace", G_TYPE_BOOLEAN, offsetof (HeadwayEvent, replace), HW_WRITABLE },
+    /**
+     * HeadwayEvent:every-ms:
+     *
+     * Makes a scheduled event recur with this period, which is at least 1000. Without
+     * [property@Headway.Event:delay-ms] or [property@Headway.Event:at], it is first due after one
+     * period. This requires a [property@Headway.Event:key], and implies
+     * [property@Headway.Event:replace].
+     *
+     * Since: 0.3
+     */
+    { "every-ms", G_TYPE_UINT64, offsetof (HeadwayEvent, every_ms), HW_WRITABLE },
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
@@ -625,6 +636,39 @@ headway_event_set_at (HeadwayEvent *self, gint64 value)
 }
 
 /**
+ * headway_event_get_every_ms:
+ * @self: an event
+ *
+ * Gets [property@Headway.Event:every-ms].
+ *
+ * Returns: the value
+ *
+ * Since: 0.3
+ */
+guint64
+headway_event_get_every_ms (HeadwayEvent *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_EVENT (self), 0);
+
+  return self->every_ms;
+}
+
+/**
+ * headway_event_set_every_ms:
+ * @self: an event
+ * @value: the new value
+ *
+ * Sets [property@Headway.Event:every-ms].
+ *
+ * Since: 0.3
+ */
+void
+headway_event_set_every_ms (HeadwayEvent *self, guint64 value)
+{
+  g_object_set (self, "every-ms", value, NULL);
+}
+
+/**
  * headway_event_get_reason:
  * @self: an event
  *
@@ -858,6 +902,11 @@ read_member (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **e
     return read_number (&self->ttl_ms, name, value, error) &&
            (self->ttl_ms > 0 || hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
                                                    _ ("the member \"ttlMs\" must be at least 1")));
+  if (hw_json_slice_is (name, "\"everyMs\""))
+    return read_number (&self->every_ms, name, value, error) &&
+           (self->every_ms > 0 ||
+            hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
+                               _ ("the member \"everyMs\" must be at least 1000")));
   if (hw_json_slice_is (name, "\"delayMs\"") || hw_json_slice_is (name, "\"at\""))
     return read_time (self, name, value, error);
   return hw_failure_refuse (
@@ -881,6 +930,7 @@ copy_options (HeadwayEvent *self, const HeadwayEvent *other)
   self->transient = other->transient;
   self->replace = other->replace;
   self->ttl_ms = other->ttl_ms;
+  self->every_ms = other->every_ms;
 }
 
 HeadwayEvent *
@@ -1097,7 +1147,7 @@ headway_event_new_from_json (const char *json, HeadwayEvent *defaults, GError **
     return NULL;
   if (defaults != NULL)
     {
-      if (!hw_draft_is_scheduled (self))
+      if (self->delay_ms == 0 && self->at == 0)
         {
           self->delay_ms = defaults->delay_ms;
           self->at = defaults->at;
@@ -1265,6 +1315,7 @@ hw_draft_append_json (const HeadwayEvent *draft, const char *key, GString *json)
   append_number (json, "ttlMs", draft->ttl_ms);
   append_number (json, "delayMs", draft->delay_ms);
   append_number (json, "at", get_at_ms (draft));
+  append_number (json, "everyMs", draft->every_ms);
   append_json (json, ",\"_meta\":", draft->meta);
   g_string_append_c (json, '}');
 }
@@ -1298,6 +1349,8 @@ hw_draft_to_variant (const HeadwayEvent *draft, const char *key)
     g_variant_dict_insert (&options, "delay-ms", "t", draft->delay_ms);
   if (draft->at != 0)
     g_variant_dict_insert (&options, "at", "t", get_at_ms (draft));
+  if (draft->every_ms > 0)
+    g_variant_dict_insert (&options, "every-ms", "t", draft->every_ms);
   return g_variant_new ("(ss@a{sv})", hw_draft_get_topic (draft), draft->data,
                         g_variant_dict_end (&options));
 }

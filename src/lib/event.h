@@ -33,6 +33,7 @@ struct _HeadwayEvent
   guint64 ttl_ms;
   guint64 delay_ms;
   gint64 at;
+  guint64 every_ms;
   gint64 refused_at;
   char *reason; /* owned, nullable */
 
@@ -75,7 +76,7 @@ hw_draft_get_topic (const HeadwayEvent *draft)
 static inline gboolean
 hw_draft_is_scheduled (const HeadwayEvent *draft)
 {
-  return draft->delay_ms > 0 || draft->at != 0;
+  return draft->delay_ms > 0 || draft->at != 0 || draft->every_ms > 0;
 }
 
 /* Whether it sets a value that has to be published again after a restart of headwayd. */

@@ -221,11 +221,12 @@ hw_method_publish_events (HwLink *link, const char *bus, HeadwayEvent **events, 
 
   if (n_events == 1 && hw_draft_is_scheduled (events[0]))
     {
+      call->needs_newer = events[0]->every_ms > 0;
       call->dbus.read = read_time;
       call->http.read_page = read_json_time;
     }
   /* With `replace` the key is a name, which only the application can choose. */
-  if (n_events > 0 && events[0]->replace && events[0]->key == NULL)
+  if (n_events > 0 && (events[0]->replace || events[0]->every_ms > 0) && events[0]->key == NULL)
     g_clear_pointer (&call->key, g_free);
   if (call->error != NULL || !check_events (events, n_events, &call->error))
     return call;

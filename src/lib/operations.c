@@ -198,6 +198,14 @@ hw_method_operation (HwOperationId operation, const char *bus, const char *group
   return call;
 }
 
+void
+hw_call_set_operation (HwCall *call, HwOperationId operation)
+{
+  call->operation = operation;
+  write_arguments (call, call->request);
+  write_route (call, call->request);
+}
+
 HwCall *
 hw_method_cancel_take (const char *bus, const char *group)
 {

@@ -22,6 +22,8 @@ HwCall *hw_method_operation (HwOperationId operation,
                              GVariant *request);
 
 /* D-Bus only. */
+/* Makes @call ask for another operation, with the same request. */
+void hw_call_set_operation (HwCall *call, HwOperationId operation);
 HwCall *hw_method_cancel_take (const char *bus, const char *group);
 
 /* @result: (transfer full) (nullable): of an operation. Returns: (transfer full) (nullable). */

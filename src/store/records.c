@@ -157,7 +157,7 @@ hw_log_records_put_batch (HwLogRecords *self, const HwBatch *batch, guint64 firs
 {
   hw_keys_save (batch, first_id, hw_log_records_put_key, self);
   if (batch->ends_record != NULL)
-    hw_log_records_put_attached (batch->ends_record, NULL, self);
+    hw_log_records_put_attached (batch->ends_record, g_strdup (batch->next_record), self);
   for (guint i = 0; batch->has_values && i < batch->events->len; i++)
     if (hw_event_is_retained (g_ptr_array_index (batch->events, i)))
       put_value (self, g_ptr_array_index (batch->events, i), first_id + i, batch->account);

@@ -57,6 +57,12 @@ hw_batch_options_apply (const HwBatchOptions *self, HwBatch *batch, HwInstant no
       g_free (batch->key);
       batch->key = g_strdup (self->key);
     }
+  if (self->every_ms > 0)
+    {
+      batch->every_ms = self->every_ms;
+      batch->at_ms = batch->at_ms != 0 ? batch->at_ms : now.real_us / 1000 + self->every_ms;
+      batch->replaces = TRUE;
+    }
   if (self->delay_ms >= 0)
     batch->at_ms = now.real_us / 1000 + self->delay_ms;
   /* In a batch, 0 means that it is not scheduled. */
@@ -90,6 +96,7 @@ typedef enum
   MEMBER_AT,
   MEMBER_REPLACE,
   MEMBER_RESTORE,
+  MEMBER_EVERY,
   N_MEMBERS,
 } Member;
 
@@ -109,6 +116,7 @@ static const char *const member_names[N_MEMBERS] = {
   [MEMBER_AT] = "at",
   [MEMBER_REPLACE] = "replace",
   [MEMBER_RESTORE] = "restore",
+  [MEMBER_EVERY] = "everyMs",
 };
 
 static const gsize member_lengths[N_MEMBERS] = {
@@ -127,6 +135,7 @@ static const gsize member_lengths[N_MEMBERS] = {
   [MEMBER_AT] = sizeof "at" - 1,
   [MEMBER_REPLACE] = sizeof "replace" - 1,
   [MEMBER_RESTORE] = sizeof "restore" - 1,
+  [MEMBER_EVERY] = sizeof "everyMs" - 1,
 };
 
 static Member
@@ -241,6 +250,8 @@ take_member (HwPublishBody *self, Member member, const HwJson *value, GError **e
     case MEMBER_AT:
       return take_milliseconds (value, member, 0, &self->options.at_ms, error) &&
              hw_batch_options_check (&self->options, error);
+    case MEMBER_EVERY:
+      return take_milliseconds (value, member, 1, &self->options.every_ms, error);
     case MEMBER_REPLACE:
       return take_boolean (value, member, &self->options.replaces, error);
     case MEMBER_RESTORE:

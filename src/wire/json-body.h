@@ -28,6 +28,7 @@ typedef struct
   const char *key; /* nullable */
   gint64 delay_ms; /* -1: not given */
   gint64 at_ms;    /* likewise */
+  gint64 every_ms; /* 0: not given */
   gboolean replaces;
   gboolean restores;
 } HwBatchOptions;
@@ -37,12 +38,17 @@ typedef struct
     .delay_ms = -1, .at_ms = -1                                                                    \
   }
 
+static inline gboolean
+hw_batch_options_have_time (const HwBatchOptions *self)
+{
+  return self->delay_ms >= 0 || self->at_ms >= 0 || self->every_ms > 0;
+}
+
 /* Whether an event with these options needs a batch of its own. */
 static inline gboolean
 hw_batch_options_are_set (const HwBatchOptions *self)
 {
-  return self->key != NULL || self->delay_ms >= 0 || self->at_ms >= 0 || self->replaces ||
-         self->restores;
+  return self->key != NULL || hw_batch_options_have_time (self) || self->replaces || self->restores;
 }
 
 /* Sets the members of @batch that @self has. */

@@ -16,6 +16,7 @@
 #define SCHEDULE \
   { "delay-ms", HW_FIELD_UINT64, AT (batch.delay_ms), 0, HW_ID_MAX, .json_name = "delayMs" }, \
   { "at", HW_FIELD_UINT64, AT (batch.at_ms), 0, HW_ID_MAX }, \
+  { "every-ms", HW_FIELD_UINT64, AT (batch.every_ms), 1, HW_ID_MAX, .json_name = "everyMs" }, \
   { "replace", HW_FIELD_BOOLEAN, AT (batch.replaces) }
 #define KEY \
   { "key", HW_FIELD_STRING, AT (batch.key), 1, HW_KEY_MAX, "A-Z a-z 0-9 . _ : @ / + = -" }

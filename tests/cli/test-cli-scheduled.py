@@ -35,6 +35,18 @@ class Scheduled(Case):
         self.run_headway("pub", "b", "t", "3", "--in=50ms", "--key=k", "--replace")
         self.assertEqual(self.run_headway("sub", "b", "--after=0", "--count=2", "--data")[0], "1\n3\n")
 
+    def test_every(self):
+        first = self.run_headway("pub", "b", "t", "1", "--every=1d", "--key=k")[0]
+        self.assertEqual(self.run_headway("pub", "b", "t", "1", "--every=1d", "--key=k", "--in=1h")[0], first)
+        self.assertEqual(json.loads(self.run_headway("info", "b", "--json")[0])["storage"], "durable")
+        self.assertIn("repeats every 1d", self.run_headway("scheduled", "b")[0])
+        self.run_headway("pub", "b", "t", "2", "--every=1s", "--key=k")
+        self.assertEqual(self.run_headway("sub", "b", "--after=0", "--count=2", "--data")[0], "2\n2\n")
+        self.assertEqual([row["everyMs"] for row in self.scheduled()], [1000])
+        self.assertEqual(self.run_headway("scheduled", "b", "--cancel=k")[0], "1\n")
+        self.assertIn("--every requires --key", self.run_headway("pub", "b", "t", "1", "--every=1d", status=2)[1])
+        self.run_headway("pub", "b", "t", "1", "--every=999ms", "--key=k", status=2)
+
     def test_time_of_day_is_the_next_one(self):
         self.env["TZ"] = "XYZ-5"
         now = datetime.now(timezone(timedelta(hours=5))).replace(second=0, microsecond=0)

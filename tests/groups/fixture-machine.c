@@ -213,7 +213,10 @@ add_batch (TestDisk *self, HwBatch *batch)
     return;
   for (guint i = 0; i < batch->events->len; i++)
     add_row (self, batch->events->pdata[i]);
-  if (batch->ends_record != NULL)
+  if (batch->next_record != NULL)
+    g_tree_insert (self->records[HW_RECORD_OF_LOG], g_strdup (batch->ends_record),
+                   g_strdup (batch->next_record));
+  else if (batch->ends_record != NULL)
     g_tree_remove (self->records[HW_RECORD_OF_LOG], batch->ends_record);
 }
 

@@ -546,6 +546,12 @@ def scheduled(run, client):
         client.cancel_scheduled("b", key)
 
 
+def recurring(run, client):
+    for key, every_ms in ("k", DAY_MS), ("k", DAY_MS), (None, DAY_MS), ("k", 999), ("k", 400 * DAY_MS):
+        client.schedule("b", event(key=key, every_ms=every_ms))
+    assert [(each.key, each.every_ms, each.reason) for each in client.list_scheduled("b")] == [("k", DAY_MS, None)]
+
+
 def refuse_when_due(run, client):
     client.target.create_bus("b", None)
     client.target.schedule("b", event(at=TOMORROW_US, key="k0"))
@@ -666,7 +672,8 @@ def only_over_dbus(run, client):
     run.note("Handler::closed", "Handler", ends[0] if ends else True)
 
 
-SCENARIOS = [buses, bus_options, publishing, publishers, reading, following, groups, jobs, workers, scheduled, administration, quotas]
+SCENARIOS = [buses, bus_options, publishing, publishers, reading, following, groups, jobs, workers, scheduled, recurring, administration,
+             quotas]
 
 
 class Transports(unittest.TestCase):

@@ -198,7 +198,7 @@
     </method>
     <method name="FindScheduled">
       <arg name="options" type="a{sv}" direction="in"/>
-      <arg name="events" type="a(ts(tsssxsa{sv})st)" direction="out"/>
+      <arg name="events" type="a(ts(tsssxsa{sv})stt)" direction="out"/>
       <arg name="next" type="s" direction="out"/>
     </method>
     <method name="CancelScheduled">

@@ -49,6 +49,14 @@ class RestartTest(TimedCase):
             self.restart_daemon(signal.SIGKILL)
         self.assert_arrive_once(600)
 
+    def test_a_recurring_event_keeps_its_next_time_over_a_crash(self):
+        self.run_headway("pub", "b", "t", "1", "--every=1d", "--in=0", "--key=k")
+        wait_until(self.events, "the first occurrence")
+        before = self.run_headway("scheduled", "b")[0]
+        self.restart_daemon(signal.SIGKILL)
+        self.assertIn("repeats every 1d", before)
+        self.assertEqual((self.run_headway("scheduled", "b")[0], len(self.events())), (before, 1))
+
     def test_a_schedule_moves_with_its_bus(self):
         self.schedule([1500])
         self.run_headway("set", "b", "--storage=durable")
@@ -119,6 +127,7 @@ class ExamplesTest(TimedCase):
         env = {**self.env, "PATH": os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]}
         done = subprocess.run(["sh", "-ec", "".join(blocks)], env=env, capture_output=True, text=True, check=True)
         self.assertIn("backup.missing", done.stdout)
+        self.assertIn("repeats every 1d", done.stdout)
         self.assertEqual(self.events("bar")[0]["_meta"]["ttlMs"], 60_000)
         self.assertIn("tea", self.run_headway("scheduled", "reminders")[0])
         self.assertNotIn("backup", self.run_headway("scheduled", "alarms")[0])

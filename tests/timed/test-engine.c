@@ -505,6 +505,209 @@ test_keeps_its_bus (void)
   g_assert_nonnull (hw_engine_lookup (m.engine, NULL, "jobs", NULL));
 }
 
+/* --- Recurring events ------------------------------------------------------------------------ */
+
+/* Does not wait for the answer. */
+static void
+declare (TestMachine *m, const char *key, const char *topic, gint64 every_ms)
+{
+  HwBatch *batch = test_batch (m, key != NULL ? key : "p", topic, 1, 1);
+
+  batch->at_ms = m->now.real_us / 1000 + every_ms;
+  batch->every_ms = every_ms;
+  batch->key = g_strdup (key);
+  batch->replaces = TRUE;
+  hw_engine_publish (m->engine, &m->caller, m->bus, batch, m->now);
+}
+
+static void
+init_recurring (TestMachine *m, const HwBusOptions *options)
+{
+  test_machine_init (m, *options);
+  declare (m, "k", "a", 1000);
+  test_settle (m);
+  g_assert_no_error (m->refusal);
+}
+
+static void
+assert_after (TestMachine *m, gint64 ms, guint64 last_id)
+{
+  pass (m, ms);
+  g_assert_cmpuint (m->bus->log->last_id, ==, last_id);
+}
+
+static void
+test_recurs (gconstpointer options)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  init_recurring (&m, options);
+  assert_after (&m, 999, 0);
+  assert_after (&m, 1, 1);
+  assert_after (&m, 1300, 2);
+  assert_after (&m, 700, 3);
+  test_restart (&m, TEST_STOP, G_MAXUINT);
+  assert_after (&m, HOUR_MS + 500, 4);
+  assert_after (&m, 499, 4);
+  assert_after (&m, 1, 5);
+  g_assert_cmpuint (cancel (&m, "k"), ==, 1);
+  assert_after (&m, HOUR_MS, 5);
+}
+
+static void
+test_recurrence_survives_crashes (void)
+{
+  for (guint n_commits = 0; n_commits < 3; n_commits++)
+    {
+      g_auto (TestMachine) m = { 0 };
+
+      init_recurring (&m, &durable);
+      test_pass (&m, 1000);
+      for (guint i = 0; i < n_commits; i++, test_run (&m))
+        test_commit (&m);
+      test_restart (&m, TEST_CRASH, 0);
+      assert_after (&m, 999, 1);
+      assert_after (&m, 1, 2);
+      g_assert_cmpuint (test_count_records (&m), ==, 1);
+    }
+}
+
+static void
+test_outage_gives_one_event (void)
+{
+  for (guint n_refused = 0; n_refused < 2; n_refused++)
+    {
+      g_auto (TestMachine) m = { 0 };
+
+      init_recurring (&m, &durable);
+      for (guint i = 0; i < 5; i++)
+        {
+          test_pass (&m, 1000);
+          test_fail_commit (&m, n_refused);
+        }
+      assert_after (&m, 500, 1);
+      assert_after (&m, 500, 2);
+    }
+}
+
+static void
+test_declaring_again_keeps_the_time (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  init_recurring (&m, &durable);
+  pass (&m, 600);
+  declare (&m, "k", "a", 1000);
+  assert_after (&m, 400, 1);
+  test_pass (&m, 1000);
+  declare (&m, "k", "a", 1000);
+  assert_after (&m, 600, 2);
+  declare (&m, "k", "other", 1000);
+  assert_after (&m, 999, 2);
+  declare (&m, "k", "other", 2000);
+  assert_after (&m, 1999, 2);
+  assert_after (&m, 1, 3);
+  g_assert_cmpuint (count_listed (&m), ==, 1);
+}
+
+static void
+test_ends_during_an_occurrence (void)
+{
+  for (guint i = 0; i < 6; i++)
+    {
+      g_auto (TestMachine) m = { 0 };
+      gboolean is_committed = i >= 3;
+
+      init_recurring (&m, &durable);
+      test_pass (&m, 1000);
+      if (is_committed)
+        test_commit (&m);
+      g_assert_cmpuint (count_listed (&m), ==, 1);
+      if (i % 3 == 0)
+        schedule (&m, "p", 2 * HOUR_MS, "k", TRUE);
+      else
+        g_assert_cmpuint (cancel (&m, i % 3 == 1 ? "k" : NULL), ==, 1);
+      assert_after (&m, 5000, is_committed);
+      test_restart (&m, TEST_CRASH, 0);
+      assert_after (&m, HOUR_MS, is_committed);
+      g_assert_cmpuint (count_listed (&m), ==, i % 3 == 0);
+    }
+}
+
+static void
+test_failed_replacement_keeps_the_recurrence (void)
+{
+  for (guint n_commits = 0; n_commits < 2; n_commits++)
+    {
+      g_auto (TestMachine) m = { 0 };
+
+      init_recurring (&m, &durable);
+      test_pass (&m, 1000);
+      if (n_commits > 0)
+        test_commit (&m);
+      declare (&m, "k", "other", HOUR_MS);
+      test_fail_commit (&m, 0);
+      g_assert_error (m.refusal, HW_ERROR, HW_ERROR_UNAVAILABLE);
+      test_commit (&m);
+      test_restart (&m, TEST_CRASH, 0);
+      assert_after (&m, 999, 1);
+      assert_after (&m, 1, 2);
+    }
+}
+
+static void
+test_refusal_ends_the_recurrence (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  m.caller = new_user (&m, 7);
+  declare (&m, "k", "a", 1000);
+  assert_after (&m, 0, 0);
+  hw_engine_set_rules (m.engine, NULL, NULL);
+  assert_after (&m, 1000, 0);
+  test_restart (&m, TEST_CRASH, 0);
+  hw_engine_set_rules (m.engine, allow_everything, NULL);
+  assert_after (&m, HOUR_MS, 0);
+  g_assert_cmpuint (count_listed (&m), ==, 0);
+  g_assert_cmpuint (test_count_records (&m), ==, 1);
+  hw_standing_unref (m.caller.standing);
+}
+
+static void
+test_occurrences_pay_their_rate (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  guint64 last_id;
+
+  init_recurring (&m, &durable);
+  schedule (&m, "other", 1001, NULL, FALSE);
+  m.engine->limits.principal_events_per_second = 1;
+  pass (&m, 999);
+  while (test_publish (&m, "k", "a", 1))
+    continue;
+  last_id = m.bus->log->last_id;
+  assert_after (&m, 2, last_id + 1);
+  g_assert_cmpstr (get_last (&m)->principal->name, ==, "other");
+  assert_after (&m, 5000, last_id + 2);
+}
+
+static void
+test_period_limits (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, memory);
+  declare (&m, "k", "a", 999);
+  g_assert_error (m.refusal, HW_ERROR, HW_ERROR_INVALID_OPTION);
+  declare (&m, "k", "a", HW_SCHEDULE_MS_MAX);
+  g_assert_no_error (m.refusal);
+  declare (&m, "k", "a", HW_SCHEDULE_MS_MAX + 1);
+  g_assert_error (m.refusal, HW_ERROR, HW_ERROR_INVALID_OPTION);
+  declare (&m, NULL, "a", 1000);
+  g_assert_error (m.refusal, HW_ERROR, HW_ERROR_INVALID_OPTION);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -536,5 +739,17 @@ main (int argc, char **argv)
   g_test_add_func ("/timed/schedule/cancels-all-in-slices", test_cancels_all_in_slices);
   g_test_add_func ("/timed/schedule/limits", test_limits);
   g_test_add_func ("/timed/schedule/keeps-its-bus", test_keeps_its_bus);
+  g_test_add_data_func ("/timed/every/recurs-in-memory", &memory, test_recurs);
+  g_test_add_data_func ("/timed/every/recurs-on-disk", &durable, test_recurs);
+  g_test_add_func ("/timed/every/recurrence-survives-crashes", test_recurrence_survives_crashes);
+  g_test_add_func ("/timed/every/outage-gives-one-event", test_outage_gives_one_event);
+  g_test_add_func ("/timed/every/declaring-again-keeps-the-time",
+                   test_declaring_again_keeps_the_time);
+  g_test_add_func ("/timed/every/ends-during-an-occurrence", test_ends_during_an_occurrence);
+  g_test_add_func ("/timed/every/failed-replacement-keeps-the-recurrence",
+                   test_failed_replacement_keeps_the_recurrence);
+  g_test_add_func ("/timed/every/refusal-ends-the-recurrence", test_refusal_ends_the_recurrence);
+  g_test_add_func ("/timed/every/occurrences-pay-their-rate", test_occurrences_pay_their_rate);
+  g_test_add_func ("/timed/every/period-limits", test_period_limits);
   return g_test_run ();
 }

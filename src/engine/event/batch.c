@@ -39,6 +39,7 @@ hw_batch_free (HwBatch *self)
   g_clear_pointer (&self->judges, g_array_unref);
   g_clear_pointer (&self->presence, hw_presence_unref);
   g_clear_pointer (&self->ends_record, g_free);
+  g_free (self->next_record);
   g_free (self->key);
   g_free (self);
 }

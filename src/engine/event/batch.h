@@ -67,10 +67,12 @@ struct _HwBatch
   /* Not 0: the one event is scheduled for this time, in milliseconds since 1970. `done` then finds
    * no ids, but the time here. */
   gint64 at_ms;
+  gint64 every_ms;        /* not 0: it recurs with this period; requires `replaces` */
   gboolean replaces;      /* the key names a scheduled event, which this one replaces */
   gboolean restores;      /* the one transient value yields to a value that is not transient */
   gboolean ignores_quota; /* a full bus takes it too */
   char *ends_record;      /* owned, nullable: a record of the log that its commit deletes */
+  char *next_record;      /* owned, nullable: the text that this record gets instead */
   gboolean is_due;        /* it was scheduled, and keeps its order among all such batches */
   /* Nullable: asked at the moment that fixes the place of the batch in the log. Until then, the
    * store lets batches of other principals overtake it. FALSE sets `is_skipped`. */
@@ -83,6 +85,7 @@ struct _HwBatch
   HwOutcome outcome;
   guint next; /* index of the event to publish next */
   gint64 queued_us;
+  gboolean is_stored;   /* the store has committed it */
   gboolean is_skipped;  /* it is answered without an error, but was not published */
   gboolean is_reserved; /* it counts as backlog, see hw_groups_reserve() */
 

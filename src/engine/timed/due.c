@@ -2,7 +2,11 @@
 /* Publishes scheduled events when they are due, in their order. Many are in progress at once, so
  * that they share commits. When one is refused for a temporary reason, all later ones are recalled,
  * because they would overtake it. Only a full queue holds back a single principal, which must not
- * be able to starve the others. */
+ * be able to starve the others, and so does the rate limit of a recurring event.
+ *
+ * A recurring event stays one item with one record, which the commit of each occurrence rewrites
+ * with the next time. It can be removed while an occurrence is in progress. That occurrence is then
+ * skipped unless its place in the log is fixed, so it cannot bring the record back. */
 #include "config.h"
 
 #include "engine/timed/due.h"
@@ -27,8 +31,11 @@
 typedef struct
 {
   HwSchedule *schedule; /* owned */
-  HwScheduleItem *item; /* borrowed */
+  HwScheduleItem *item; /* borrowed; NULL once a recurring event has been removed */
   GList link;
+  const HwBatch *batch; /* borrowed, outlives self */
+  gsize size;
+  gint64 next_ms; /* of a recurring event */
   gboolean is_recalled;
 } Attempt;
 
@@ -142,29 +149,94 @@ finish (HwSchedule *self, HwScheduleItem *item, gboolean has_record)
 }
 
 static void
+recur (HwSchedule *self, HwScheduleItem *item, gint64 stored_ms)
+{
+  gint64 next_ms = stored_ms;
+
+  /* The commit may have taken several periods. */
+  if (self->bus != NULL)
+    next_ms = MAX (next_ms, hw_schedule_entry_get_next_ms (&item->entry, self->tasks->now));
+  hw_timetable_set_time (&self->timetable, item, next_ms);
+  hw_timetable_set_flags (&self->timetable, item, item->flags & ~HW_ITEM_PUBLISHING);
+  if (self->bus == NULL || item->flags != 0 || next_ms == stored_ms)
+    return;
+  hw_timetable_put_record (&self->timetable, item);
+  hw_log_commit (self->timetable.log, NULL, NULL);
+}
+
+static void
+conclude (HwSchedule *self, const Attempt *attempt, const GError *error)
+{
+  HwScheduleItem *item = attempt->item;
+  gboolean is_published = error == NULL && !attempt->batch->is_skipped;
+
+  if (is_published && item->entry.every_ms > 0)
+    recur (self, item, attempt->next_ms);
+  /* A duplicate had no commit that would have deleted its record. */
+  else if (is_published)
+    finish (self, item, attempt->batch->is_repetition);
+  else if (self->bus == NULL || error == NULL || is_temporary (error) ||
+           (item->flags & HW_ITEM_REMOVING) != 0)
+    hw_timetable_set_flags (&self->timetable, item, item->flags & ~HW_ITEM_PUBLISHING);
+  else
+    set_aside (self, item, error);
+}
+
+static void
 on_published (HwBatch *batch, const GError *error, gpointer user_data)
 {
   g_autofree Attempt *attempt = user_data;
   HwSchedule *self = attempt->schedule;
   HwScheduleItem *item = attempt->item;
 
-  if (self->bus != NULL && error != NULL && is_temporary (error))
+  if (self->bus != NULL && item != NULL && error != NULL && is_temporary (error))
     {
       recall (self, attempt->link.next);
       hold_back (self, error->code == HW_ERROR_BUS_FULL ? item->lane : NULL, RETRY_US);
     }
   g_queue_unlink (&self->in_progress, &attempt->link);
-  self->in_progress_bytes -= hw_event_get_size (item->entry.event);
+  self->in_progress_bytes -= attempt->size;
   self->n_recalled -= attempt->is_recalled ? 1 : 0;
-  /* A duplicate had no commit that would have deleted its record. */
-  if (error == NULL && !batch->is_skipped)
-    finish (self, item, batch->is_repetition);
-  else if (self->bus == NULL || error == NULL || is_temporary (error))
-    hw_timetable_set_flags (&self->timetable, item, 0);
-  else
-    set_aside (self, item, error);
+  if (item != NULL)
+    conclude (self, attempt, error);
   hw_schedule_wake (self);
   hw_schedule_unref (self);
+}
+
+/* --- Removal --------------------------------------------------------------------------------- */
+
+/* Returns: (transfer none) (nullable). */
+static Attempt *
+find_attempt (HwSchedule *self, const HwScheduleItem *item)
+{
+  if ((item->flags & HW_ITEM_PUBLISHING) != 0)
+    for (GList *at = self->in_progress.head; at != NULL; at = at->next)
+      if (((Attempt *) at->data)->item == item)
+        return at->data;
+  return NULL;
+}
+
+void
+hw_schedule_remove (HwSchedule *self, HwScheduleItem *item)
+{
+  Attempt *attempt = find_attempt (self, item);
+
+  if (attempt != NULL)
+    attempt->item = NULL;
+  hw_timetable_remove (&self->timetable, item);
+}
+
+void
+hw_schedule_keep (HwSchedule *self, HwScheduleItem *item)
+{
+  const Attempt *attempt = find_attempt (self, item);
+  HwScheduleItem stored = *item;
+
+  /* An occurrence is on the disk some time before its answer arrives. */
+  if (attempt != NULL && attempt->batch->is_stored)
+    stored.entry.at_ms = attempt->next_ms;
+  hw_timetable_put_record (&self->timetable, &stored);
+  hw_timetable_set_flags (&self->timetable, item, item->flags & ~HW_ITEM_REMOVING);
 }
 
 /* --- Publishing ------------------------------------------------------------------------------ */
@@ -172,7 +244,10 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
 static gboolean
 is_wanted (HwBatch *batch, HwLog *log)
 {
-  return !((const Attempt *) batch->user_data)->is_recalled;
+  const Attempt *attempt = batch->user_data;
+
+  return !attempt->is_recalled && attempt->item != NULL &&
+         (attempt->item->flags & HW_ITEM_REMOVING) == 0;
 }
 
 /* Gives @caller its standing, (transfer full). A token has the permissions that it has now. FALSE
@@ -228,16 +303,31 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
       hold_back (self, hw_bus_is_full (self->bus, batch, NULL) ? item->lane : NULL, wait_us);
       return;
     }
+  /* Scheduling has paid for only one event. */
+  if (entry->every_ms > 0 && !self->host->charge (self->engine, &caller, self->bus, batch, now))
+    {
+      hold_back (self, item->lane, RETRY_US);
+      return;
+    }
   batch->user_data = attempt = g_new (Attempt, 1);
-  *attempt = (Attempt){ g_rc_box_acquire (self), item, { attempt } };
+  *attempt = (Attempt){
+    g_rc_box_acquire (self), item, { attempt }, batch, hw_event_get_size (entry->event)
+  };
   batch->is_due = TRUE;
   batch->is_wanted = is_wanted;
   batch->key = entry->is_named ? NULL : g_strdup (entry->key);
   /* The store deletes the record in the commit that has the event, so a crash cannot repeat it. */
   batch->ends_record = hw_schedule_entry_name (entry);
+  if (entry->every_ms > 0)
+    {
+      HwScheduleEntry next = *entry;
+
+      next.at_ms = attempt->next_ms = hw_schedule_entry_get_next_ms (entry, now);
+      batch->next_record = hw_schedule_entry_print (&next);
+    }
   hw_timetable_set_flags (&self->timetable, item, HW_ITEM_PUBLISHING);
   g_queue_push_tail_link (&self->in_progress, &attempt->link);
-  self->in_progress_bytes += hw_event_get_size (entry->event);
+  self->in_progress_bytes += attempt->size;
   self->host->publish (self->engine, &caller, self->bus, g_steal_pointer (&batch), now);
 }
 
@@ -248,10 +338,10 @@ must_wait (HwSchedule *self, const HwScheduleItem *item)
 {
   const Attempt *last = g_queue_peek_tail (&self->in_progress);
 
-  return last != NULL &&
-         (self->n_recalled > 0 || self->in_progress.length >= IN_PROGRESS_MAX ||
-          self->in_progress_bytes >= IN_PROGRESS_BYTES_MAX ||
-          (last->item->lane != item->lane && self->host->has_pre (self->engine, self->bus)));
+  return last != NULL && (self->n_recalled > 0 || self->in_progress.length >= IN_PROGRESS_MAX ||
+                          self->in_progress_bytes >= IN_PROGRESS_BYTES_MAX ||
+                          ((last->item == NULL || last->item->lane != item->lane) &&
+                           self->host->has_pre (self->engine, self->bus)));
 }
 
 static void

@@ -38,5 +38,8 @@ struct _HwSchedule
 void hw_schedule_unref (HwSchedule *self);
 /* Arms the timer, after the waiting events have changed. */
 void hw_schedule_wake (HwSchedule *self);
+/* These two complete and undo the removal of @item, of which an occurrence may be in progress. */
+void hw_schedule_remove (HwSchedule *self, HwScheduleItem *item);
+void hw_schedule_keep (HwSchedule *self, HwScheduleItem *item);
 
 G_END_DECLS

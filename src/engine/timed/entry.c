@@ -9,13 +9,15 @@
 
 /* A record is a line with the text of a GVariant, and then the event. The line has the time, the
  * key, whether that is a name, the caller, the owner, and the time and reason of a refusal. Format
- * 3 has only the line, with the event in place of the last three. */
+ * 3 has only the line, with the event in place of the last three. The record of a recurring event
+ * begins with its period and a blank. */
 #define LINE_TYPE   "(xmsbuubsmsxms)"
 #define LINE_TYPE_3 "(xmsbuubss)"
 
 /* Bytes beside the strings: in the trees of the schedule, and in the record. */
 #define MEMORY_EXTRA 256
 #define RECORD_EXTRA 100
+#define PERIOD_EXTRA 12
 
 void
 hw_schedule_entry_set_caller (HwScheduleEntry *self, const HwCaller *caller)
@@ -57,8 +59,17 @@ hw_schedule_entry_measure (const HwScheduleEntry *self)
     .memory = event + MEMORY_EXTRA + (gint64) own,
     .events = event,
     .disk = hw_measure_records (1, hw_event_get_size (self->event) + RECORD_EXTRA + own +
+                                     (self->every_ms > 0 ? PERIOD_EXTRA : 0) +
                                      get_length (self->names) + get_length (self->owner.name)),
   };
+}
+
+gint64
+hw_schedule_entry_get_next_ms (const HwScheduleEntry *self, HwInstant now)
+{
+  gint64 late_ms = MAX (now.real_us / 1000 - self->at_ms, 0);
+
+  return self->at_ms + (late_ms / self->every_ms + 1) * self->every_ms;
 }
 
 char *
@@ -77,6 +88,8 @@ hw_schedule_entry_print (const HwScheduleEntry *self)
                    self->reason));
   g_autofree char *line = g_variant_print (value, FALSE);
 
+  if (self->every_ms > 0)
+    return g_strdup_printf ("%" G_GINT64_FORMAT " %s\n%s", self->every_ms, line, event);
   return g_strconcat (line, "\n", event, NULL);
 }
 
@@ -86,9 +99,11 @@ hw_schedule_entry_parse (HwScheduleEntry *self,
                          const char *text,
                          HwPrincipalTable *principals)
 {
+  char *line = NULL;
+  guint64 every_ms = g_ascii_strtoull (text, &line, 10);
   const char *end = strchr (text, '\n');
   g_autoptr (GVariant) value =
-               g_variant_parse (G_VARIANT_TYPE (end != NULL ? LINE_TYPE : LINE_TYPE_3), text, end,
+               g_variant_parse (G_VARIANT_TYPE (end != NULL ? LINE_TYPE : LINE_TYPE_3), line, end,
                                 NULL, NULL);
   g_autofree char *names = NULL;
   g_autofree char *owner = NULL;
@@ -97,8 +112,9 @@ hw_schedule_entry_parse (HwScheduleEntry *self,
 
   if (!g_ascii_string_to_unsigned (name + strlen (HW_SCHEDULE_RECORD), 10, 1, G_MAXINT64,
                                    &self->number, NULL) ||
-      value == NULL)
+      value == NULL || every_ms > HW_SCHEDULE_MS_MAX)
     return FALSE;
+  self->every_ms = (gint64) every_ms;
   if (end != NULL)
     g_variant_get (value, LINE_TYPE, &self->at_ms, &self->key, &self->is_named,
                    &self->owner.account, &self->uid, &self->may_all, &names, &owner,

@@ -18,6 +18,7 @@ typedef struct
   HwEvent *event;    /* owned */
   char *key;         /* owned, nullable */
   gboolean is_named; /* the key is a name for `replace`, not an idempotency key */
+  gint64 every_ms;   /* the period; 0: it does not recur */
   gint64 refused_ms; /* when it was set aside; 0: it still waits */
   char *reason;      /* owned GRefString, nullable: why it was set aside */
 
@@ -32,6 +33,8 @@ typedef struct
 void hw_schedule_entry_set_caller (HwScheduleEntry *self, const HwCaller *caller);
 void hw_schedule_entry_clear (HwScheduleEntry *self);
 HwCost hw_schedule_entry_measure (const HwScheduleEntry *self);
+/* Returns: the first time of a recurring event after both its current time and @now. */
+gint64 hw_schedule_entry_get_next_ms (const HwScheduleEntry *self, HwInstant now);
 
 /* These two return (transfer full) the name and the text of the record. */
 char *hw_schedule_entry_name (const HwScheduleEntry *self);

@@ -42,12 +42,9 @@ on_committed (const GError *error, gpointer user_data)
       HwScheduleItem *item = change->removed->pdata[i];
 
       if (error == NULL)
-        hw_timetable_remove (timetable, item);
+        hw_schedule_remove (change->schedule, item);
       else
-        {
-          hw_timetable_put_record (timetable, item);
-          hw_timetable_set_flags (timetable, item, item->flags & ~HW_ITEM_REMOVING);
-        }
+        hw_schedule_keep (change->schedule, item);
     }
   if (change->added != NULL && error == NULL)
     hw_timetable_set_flags (timetable, change->added, change->added->flags & ~HW_ITEM_ADDING);
@@ -108,6 +105,13 @@ check_storage (HwSchedule *self, GError **error)
   return FALSE;
 }
 
+/* A recurring event still waits for its next time while an occurrence is being published. */
+static gboolean
+has_any_flag (const HwScheduleItem *item, guint flags)
+{
+  return (item->flags & flags & ~(item->entry.every_ms > 0 ? HW_ITEM_PUBLISHING : 0)) != 0;
+}
+
 /* Returns: (transfer container): the items with @key that have none of the flags @except. */
 static GPtrArray *
 find (HwSchedule *self, const char *key, const HwOwner *owner, gboolean is_refused, guint except)
@@ -117,7 +121,7 @@ find (HwSchedule *self, const char *key, const HwOwner *owner, gboolean is_refus
   if (key != NULL)
     hw_timetable_find (&self->timetable, key, owner, is_refused, found);
   for (guint i = found->len; i-- > 0;)
-    if ((((HwScheduleItem *) found->pdata[i])->flags & except) != 0)
+    if (has_any_flag (found->pdata[i], except))
       g_ptr_array_remove_index (found, i);
   return found;
 }
@@ -131,6 +135,11 @@ hw_schedule_check (const HwBatch *batch, HwInstant now, GError **error)
 
   if (batch->at_ms == 0)
     problem = "\"replace\" is for scheduled events; give a delay or a time as well";
+  else if (batch->every_ms != 0 && batch->key == NULL)
+    problem = "a recurring event requires a key, by which it can be replaced or cancelled";
+  else if (batch->every_ms != 0 &&
+           (batch->every_ms < HW_PERIOD_MS_MIN || batch->every_ms > HW_SCHEDULE_MS_MAX))
+    problem = "the period of a recurring event must be from one second to a year (366 days)";
   else if (batch->replaces && batch->key == NULL)
     problem = "\"replace\" requires a key, which names the event to replace";
   else if (batch->events->len > 1 || batch->is_seed)
@@ -221,6 +230,18 @@ check_key (HwSchedule *self, HwBatch *batch, const HwScheduleItem *old, GError *
   return batch->is_repetition;
 }
 
+/* Gives @entry the time of @old, (nullable), if both are the same recurring event. */
+static void
+keep_time (HwScheduleEntry *entry, HwBatch *batch, const HwScheduleItem *old)
+{
+  if (old == NULL || entry->every_ms == 0 || entry->every_ms != old->entry.every_ms ||
+      !is_repetition (old->entry.event, entry->event))
+    return;
+  batch->at_ms = entry->at_ms = old->entry.at_ms;
+  /* A replacement could lose or repeat the occurrence, whose outcome is not known yet. */
+  batch->is_repetition = (old->flags & HW_ITEM_PUBLISHING) != 0;
+}
+
 static void
 on_added (const GError *error, gpointer batch)
 {
@@ -230,9 +251,12 @@ on_added (const GError *error, gpointer batch)
 void
 hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwInstant now)
 {
-  g_auto (HwScheduleEntry) entry = { batch->at_ms, self->timetable.last_number + 1,
-                                     hw_event_ref (batch->events->pdata[0]), g_strdup (batch->key),
-                                     batch->replaces };
+  g_auto (HwScheduleEntry) entry = { batch->at_ms,
+                                     self->timetable.last_number + 1,
+                                     hw_event_ref (batch->events->pdata[0]),
+                                     g_strdup (batch->key),
+                                     batch->replaces,
+                                     batch->every_ms };
   g_autoptr (GPtrArray) found = NULL;
   g_autoptr (GError) error = NULL;
   const HwScheduleItem *old;
@@ -243,6 +267,7 @@ hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwIns
   found = find (self, batch->key, &entry.owner, FALSE,
                 HW_ITEM_REMOVING | (batch->replaces ? HW_ITEM_PUBLISHING : 0));
   old = found->len > 0 ? found->pdata[found->len - 1] : NULL;
+  keep_time (&entry, batch, old);
   if (!check_key (self, batch, old, &error) || !check_storage (self, &error) ||
       (!batch->is_repetition &&
        (!check_size (self, batch, &error) || !check_capacity (self, &entry, old, &error))))
@@ -263,7 +288,7 @@ hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwIns
 static gboolean
 is_selected (const HwScheduleItem *item, const HwOwner *owner, guint except)
 {
-  return (item->flags & except) == 0 &&
+  return !has_any_flag (item, except) &&
          (owner == NULL || hw_owner_matches (&item->entry.owner, owner));
 }
 
@@ -288,7 +313,8 @@ hw_schedule_list (HwSchedule *self,
                              entry->key,
                              entry->event,
                              entry->reason,
-                             entry->refused_ms };
+                             entry->refused_ms,
+                             entry->every_ms };
 
       if (!is_selected (item, owner, HW_ITEM_ADDING | HW_ITEM_PUBLISHING))
         continue;

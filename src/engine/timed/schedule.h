@@ -22,6 +22,9 @@ typedef struct
                          const HwCaller *caller,
                          HwBus *bus,
                          const HwBatch *batch);
+  /* FALSE if a rate limit does not allow @batch now. */
+  gboolean (*charge) (
+    HwEngine *engine, const HwCaller *caller, HwBus *bus, const HwBatch *batch, HwInstant now);
   gboolean (*has_pre) (HwEngine *engine, HwBus *bus);
   void (*publish) (
     HwEngine *engine, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now);

@@ -209,6 +209,14 @@ hw_timetable_set_flags (HwTimetable *self, HwScheduleItem *item, guint flags)
 }
 
 void
+hw_timetable_set_time (HwTimetable *self, HwScheduleItem *item, gint64 at_ms)
+{
+  count_entry (self, item, -1);
+  item->entry.at_ms = at_ms;
+  count_entry (self, item, 1);
+}
+
+void
 hw_timetable_refuse (HwTimetable *self, HwScheduleItem *item, const char *reason, gint64 now_ms)
 {
   count_entry (self, item, -1);

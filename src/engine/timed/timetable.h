@@ -60,6 +60,7 @@ void hw_timetable_clear (HwTimetable *self);
 HwScheduleItem *hw_timetable_add (HwTimetable *self, HwScheduleEntry *entry, guint flags);
 void hw_timetable_remove (HwTimetable *self, HwScheduleItem *item);
 void hw_timetable_set_flags (HwTimetable *self, HwScheduleItem *item, guint flags);
+void hw_timetable_set_time (HwTimetable *self, HwScheduleItem *item, gint64 at_ms);
 void hw_timetable_refuse (HwTimetable *self,
                           HwScheduleItem *item,
                           const char *reason,

@@ -155,6 +155,8 @@ guint64 headway_event_get_delay_ms (HeadwayEvent *self);
 void headway_event_set_delay_ms (HeadwayEvent *self, guint64 value);
 gint64 headway_event_get_at (HeadwayEvent *self);
 void headway_event_set_at (HeadwayEvent *self, gint64 value);
+guint64 headway_event_get_every_ms (HeadwayEvent *self);
+void headway_event_set_every_ms (HeadwayEvent *self, guint64 value);
 gboolean headway_event_get_replace (HeadwayEvent *self);
 void headway_event_set_replace (HeadwayEvent *self, gboolean value);
 gint64 headway_event_get_timestamp (HeadwayEvent *self);

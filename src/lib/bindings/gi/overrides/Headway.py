@@ -335,7 +335,8 @@ def _to_microseconds(moment: Any) -> Any:
 
 # --- Publishing -----------------------------------------------------------------------------------------------------
 
-_EVENT_OPTIONS = 'retain', 'key', 'event_type', 'meta', 'principal', 'originator', 'final', 'ttl_ms', 'transient', 'delay_ms', 'replace'
+_EVENT_OPTIONS = ('retain', 'key', 'event_type', 'meta', 'principal', 'originator', 'final', 'ttl_ms', 'transient', 'delay_ms', 'replace',
+                  'every_ms')
 _send_now = _raising(_module.Publisher.send)
 _send_event_now = _raising(_module.Publisher.send_event)
 
