@@ -53,7 +53,8 @@ class SessionTest(container.Case):
         return {key: group[key] for key in ("waiting", "inFlight", "retrying", "done", "failed") if group[key]}
 
     def test_1_installing_needs_a_service_manager(self):
-        subprocess.run(["meson", "install", "-C", os.environ["MESON_BUILD"], "--no-rebuild", "--destdir", self.machine.root], check=True, capture_output=True)
+        subprocess.run(["meson", "install", "-C", os.environ["MESON_BUILD"], "--no-rebuild", "--destdir", self.machine.root],
+                       check=True, capture_output=True)
         self.machine.run("glib-compile-schemas /usr/local/share/glib-2.0/schemas")
         self.assertIn("systemctl --user", self.machine.try_run("headway work jobs g --install -- true", "alice").stderr)
         self.machine.run("test ! -e /home/alice/.config")
@@ -64,7 +65,8 @@ class SessionTest(container.Case):
 
     def test_3_the_unit_has_the_same_arguments_and_directory(self):
         command = shlex.join(["python3", "-c", RECORD, *ARGUMENTS])
-        name = self.user(f"mkdir {shlex.quote(FOLDER)}; cd {shlex.quote(FOLDER)}; headway --session work a~b g --install -- {command}").strip()
+        folder = shlex.quote(FOLDER)
+        name = self.user(f"mkdir {folder}; cd {folder}; headway --session work a~b g --install -- {command}").strip()
         self.assertEqual(name, "headway-work-a\\x7eb:g.service")
         self.user("headway pub a~b t 1")
         self.wait_for("test -s /home/alice/seen")
