@@ -183,8 +183,11 @@ def a_flood_is_byte_exact_in_both_formats(server, name):
                                {'principal': f'p{i % 7}'}) for i in range(1000)])
         wait_until(lambda: bus.get('LastEventId') == count)
         bus.call('Close')
-        lines = lines_of(readers['ndjson'].finish())
-        frames = frames_of(readers['sse'].finish())
+        # `closed` has the time at which each reader took it.
+        received = {form: re.sub(rb'("type":"closed".*"serverTimestamp":)[0-9]+', rb'\g<1>0', reader.finish())
+                    for form, reader in readers.items()}
+        lines = lines_of(received['ndjson'])
+        frames = frames_of(received['sse'])
         numbers = [json.loads(line).get('seq', json.loads(line).get('id')) for line in lines]
         if mode == 'routed':
             # The order of two routed readers may differ, what they get may not.
