@@ -150,7 +150,8 @@ class StoreTest(LimitsCase):
         reasons = self.check_dead_letters(300, reason)
         self.assertEqual(reasons[0], reason)
         self.assertLessEqual(reasons.count(reason) * 1024, UNIT // 4)
-        self.assertEqual([each for each in set(reasons) if not reason.startswith(each.removesuffix("…"))], [])
+        for shortened in set(reasons) - {reason}:
+            self.assertRegex(shortened, r"^é+ \[…\] é+$")
 
     def check_groups_of_a_worker(self, size, count):
         def check_counters():
