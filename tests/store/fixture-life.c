@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "store/sqlite.h"
 
+#include <fcntl.h>
 #include <glib/gstdio.h>
 #include <sys/resource.h>
 
@@ -231,7 +232,8 @@ test_life_unblock_writing (void)
 
   test_life_limit_file_size (G_MAXUINT64);
   g_assert_cmpint (g_rmdir (current), ==, 0);
-  g_assert_true (g_file_set_contents (current, "", 0, NULL));
+  /* The store's thread may create and stamp the file first. Replacing it would look like a copy. */
+  g_assert_true (g_close (g_open (current, O_WRONLY | O_CREAT | O_CLOEXEC, 0600), NULL));
 }
 
 void
