@@ -416,6 +416,7 @@ enqueue (HwBus *self, HwBatch *batch)
     {
       g_queue_push_tail (&self->change->held, batch);
       self->change->held_weight += batch->weight;
+      hw_usage_charge (&self->log->usage, batch->account, hw_measure_waiting (batch->weight));
       return;
     }
   if (self->log->options.storage != HW_STORAGE_MEMORY && self->log->store != NULL)
@@ -440,10 +441,14 @@ admit (HwBus *self, const HwBatch *batch, GError **error)
       g_propagate_error (error, hw_bus_new_closed_error (self, " is closed"));
       return FALSE;
     }
-  if (self->change != NULL && self->change->held_weight >= HELD_MAX)
+  if (self->change != NULL &&
+      (self->change->held_weight >= HELD_MAX ||
+       !hw_usage_check (&self->log->usage, batch->account, hw_measure_waiting (batch->weight),
+                        HW_PRIORITY_LEASE, NULL)))
     {
       g_set_error (error, HW_ERROR, HW_ERROR_RATE_LIMITED,
-                   "the storage of the bus is being changed and %d bytes are already waiting, "
+                   "the storage of the bus is being changed and too many bytes are already "
+                   "waiting (at most %d, within the caller's part of memory-max-bytes), "
                    "retry-after-ms=%d",
                    HELD_MAX, HELD_RETRY_MS);
       hw_error_get_details (*error)->retry_after_ms = HELD_RETRY_MS;
@@ -528,6 +533,7 @@ end_change (HwBus *bus, const GError *error)
   self->n_changes++;
   while ((batch = g_queue_pop_head (&change->held)) != NULL)
     {
+      hw_usage_refund (&self->log->usage, batch->account, hw_measure_waiting (batch->weight));
       if (self->is_closed)
         finish (self, batch, closed);
       else

@@ -122,7 +122,7 @@ settle_move (HwStateStore *self, HwMove *move)
 {
   if (move->step == HW_MOVE_SWITCHED && !has_late_reads (self, move->log))
     end_move (self, NULL);
-  else if (move->step != HW_MOVE_SWITCHED && self->trouble != NULL)
+  else if (move->step <= HW_MOVE_SWITCHING && self->trouble != NULL)
     end_move (self, self->trouble);
   else if (move->step >= HW_MOVE_SWITCHING)
     {

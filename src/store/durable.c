@@ -262,7 +262,8 @@ settle_held_work (Stored *self, gboolean is_committed)
     }
   if (!is_committed || self->log == NULL)
     return;
-  for (guint i = 0; i < part->held_rows->len; i++)
+  /* A move to the disk may yet fail, so it releases its events by itself. */
+  for (guint i = 0; i < part->held_rows->len && hw_log_is_durable (self->log); i++)
     {
       guint64 id = g_array_index (part->held_rows, HwRow, i).last_id;
 

@@ -6,6 +6,9 @@
 #include "base/clock.h"
 #include "engine/bus.h"
 
+/* Held events that one transaction writes, or that are freed after one. */
+#define SLICE_EVENTS 2048
+
 static gboolean
 goes_to (const HwMove *self, HwStorage storage)
 {
@@ -24,12 +27,35 @@ begin (HwMove *self, HwDurable *durable)
       self->ring_id = self->next_id - MIN (last_id, self->options.ring_size);
       self->reader.reads_held = self->log->hold_id < G_MAXUINT64;
       self->next_id = MIN (self->ring_id, self->log->hold_id);
+      self->held = hw_id_tree_new ((GDestroyNotify) hw_event_unref);
     }
   if (goes_to (self, HW_STORAGE_DURABLE))
     {
       self->next_id = 1;
       hw_durable_add (durable, self->log, 0);
     }
+}
+
+/* Takes @event, (transfer full), which the ring will not have. */
+static void
+hold_if_needed (HwMove *self, HwEvent *event)
+{
+  if (self->log->bus == NULL || !hw_bus_needs_event (self->log->bus, event->id))
+    {
+      hw_event_unref (event);
+      return;
+    }
+  g_tree_insert (self->held, &event->id, event);
+  self->held_bytes += hw_event_get_size (event);
+}
+
+static void
+shorten_tail (HwMove *self)
+{
+  HwEvent *oldest = g_queue_pop_head (&self->tail);
+
+  self->tail_bytes -= hw_event_get_size (oldest);
+  hold_if_needed (self, oldest);
 }
 
 static void
@@ -39,42 +65,53 @@ copy_to_memory (HwMove *self)
 
   while ((event = hw_log_reader_next (&self->reader, &self->next_id)) != NULL)
     {
-      if (self->log->bus != NULL && hw_bus_needs_event (self->log->bus, event->id))
-        g_queue_push_tail (&self->held, hw_event_ref (event));
       if (event->id < MAX (self->ring_id, self->log->first_id))
-        continue;
+        {
+          hold_if_needed (self, hw_event_ref (event));
+          continue;
+        }
       g_queue_push_tail (&self->tail, hw_event_ref (event));
       self->tail_bytes += hw_event_get_size (event);
       while (self->tail_bytes > self->options.ring_max_bytes && self->tail.length > 1)
-        {
-          g_autoptr (HwEvent) oldest = g_queue_pop_head (&self->tail);
-
-          self->tail_bytes -= hw_event_get_size (oldest);
-        }
+        shorten_tail (self);
     }
 }
 
-/* Returns: whether @transaction completes the copy. */
+/* Returns: whether none is left. */
+static gboolean
+copy_held (HwMove *self, HwPart *part, gsize max_bytes)
+{
+  const HwEvent *event;
+  gsize bytes = 0;
+
+  while ((event = hw_log_next_held (self->log, self->held_id + 1)) != NULL &&
+         part->held_rows->len < SLICE_EVENTS && bytes < max_bytes)
+    {
+      hw_rows_add_held (part->held_rows, part->head.number, event);
+      bytes += hw_event_get_size (event);
+      self->held_id = event->id;
+    }
+  return event == NULL;
+}
+
+/* Workers go on meanwhile, so the records of the groups come last. Returns: whether @transaction
+ * completes the copy. */
 static gboolean
 copy_to_disk (HwMove *self, HwDurable *durable, HwTransaction *transaction)
 {
+  gsize max_bytes = hw_transaction_get_room (transaction);
   HwLogRecords records;
-  const HwEvent *event;
   HwPart *part;
 
   if (hw_log_reader_is_waiting (&self->reader))
     return FALSE;
   part = hw_durable_get_part (durable, self->log, transaction);
   records = (HwLogRecords){ transaction->records, part->head.number };
-  if (!hw_rows_copy (part->rows, &part->head, &self->reader, &self->next_id,
-                     hw_transaction_get_room (transaction)) ||
-      (self->log->bus != NULL &&
-       !hw_bus_save_records (self->log->bus, hw_log_records_put_attached, &records)))
-    return FALSE;
-  for (guint64 id = 0; (event = hw_log_next_held (self->log, id)) != NULL; id = event->id + 1)
-    hw_rows_add_held (part->held_rows, part->head.number, event);
-  hw_log_records_put_all (&records, self->log);
-  return TRUE;
+  return hw_rows_copy (part->rows, &part->head, &self->reader, &self->next_id, max_bytes) &&
+         copy_held (self, part, max_bytes) &&
+         hw_log_records_put_slice (&records, self->log, &self->cursor) &&
+         (self->log->bus == NULL ||
+          hw_bus_save_records (self->log->bus, hw_log_records_put_attached, &records));
 }
 
 void
@@ -111,27 +148,47 @@ hw_move_fill (HwMove *self, HwDurable *durable, HwTransaction *transaction, guin
     hw_records_put_snapshot (transaction->records, log, self->options.storage);
 }
 
-void
-hw_move_switch (HwMove *self)
+static void
+fill_memory (HwMove *self)
 {
   g_autoptr (GPtrArray) events = g_ptr_array_new ();
   HwLog *log = self->log;
 
+  for (GList *at = self->tail.head; at != NULL; at = at->next)
+    g_ptr_array_add (events, at->data);
+  hw_log_fill (log, events);
+  while (self->tail.length > log->ring.length)
+    shorten_tail (self);
+  hw_log_hold_all (log, g_steal_pointer (&self->held), self->held_bytes);
+  hw_log_set_unstored (log);
+}
+
+/* The disk has these events now. */
+static void
+release_held (HwMove *self)
+{
+  const HwEvent *event = NULL;
+
+  for (guint i = 0; i < SLICE_EVENTS && (event = hw_log_next_held (self->log, 1)) != NULL; i++)
+    hw_log_release (self->log, (HwIdRange){ 1, event->id });
+  if (event == NULL)
+    self->held_id = 0;
+}
+
+void
+hw_move_switch (HwMove *self)
+{
+  HwLog *log = self->log;
+
   if (goes_to (self, HW_STORAGE_MEMORY))
-    {
-      for (GList *at = self->tail.head; at != NULL; at = at->next)
-        g_ptr_array_add (events, at->data);
-      hw_log_fill (log, events);
-      for (GList *at = self->held.head; at != NULL; at = at->next)
-        if (hw_log_lookup (log, ((HwEvent *) at->data)->id) == NULL)
-          hw_log_hold (log, at->data);
-      hw_log_set_unstored (log);
-    }
+    fill_memory (self);
+  if (self->held_id > 0)
+    release_held (self);
   if (self->options.storage != HW_STORAGE_MEMORY)
     log->granted_id = HW_ID_MAX;
   log->options = self->options;
   hw_log_expire (log, hw_clock_now ());
-  self->step = HW_MOVE_SWITCHED;
+  self->step = self->held_id > 0 ? HW_MOVE_RELEASING : HW_MOVE_SWITCHED;
 }
 
 void
@@ -141,7 +198,7 @@ hw_move_end (HwMove *self, HwDurable *durable, const GError *error)
     hw_durable_remove (durable, self->log);
   hw_log_reader_clear (&self->reader);
   g_queue_clear_full (&self->tail, (GDestroyNotify) hw_event_unref);
-  g_queue_clear_full (&self->held, (GDestroyNotify) hw_event_unref);
+  g_clear_pointer (&self->held, g_tree_unref);
   self->done (error, self->user_data);
   hw_log_unref (self->log);
   g_free (self);

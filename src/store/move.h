@@ -12,6 +12,7 @@ typedef enum
   HW_MOVE_QUEUED,
   HW_MOVE_COPYING,   /* the events go to the disk, or into the ring */
   HW_MOVE_SWITCHING, /* the transaction under way has the new options */
+  HW_MOVE_RELEASING, /* the log has them, and frees the held events that the disk has got */
   HW_MOVE_SWITCHED,  /* the log has them, and the next transaction applies its retention */
 } HwMoveStep;
 
@@ -34,7 +35,12 @@ typedef struct
   GQueue tail;        /* HwEvent (owned): the next ring of a bus that moves into memory */
   guint64 tail_bytes; /* size of these */
   guint64 ring_id;    /* the first event that the ring in memory can hold */
-  GQueue held;        /* HwEvent (owned): those of unfinished jobs, on their way into memory */
+  GTree *held;        /* owned, nullable: the next `held` of that log */
+  guint64 held_bytes; /* their size */
+
+  /* How far a move to the disk has come after the ring. */
+  guint64 held_id;
+  HwLogRecordsCursor cursor;
 } HwMove;
 
 /* Puts the next events into @transaction, and the new options behind the last of them. @mark: of

@@ -9,6 +9,10 @@
 #define UNRESERVED_WORD " unreserved=1"
 #define VERSION_WORD    " version="
 
+/* Limits of hw_log_records_put_slice(), for the keys and for the values. */
+#define SLICE_RECORDS 2048
+#define SLICE_BYTES   ((gsize) 1024 * 1024)
+
 static int
 compare_names (gconstpointer a, gconstpointer b, gpointer user_data)
 {
@@ -171,16 +175,32 @@ hw_log_records_put_attached (const char *name, char *text, gpointer self)
   hw_records_put (to->records, text, HW_RECORDS_OF_LOG "group/%s", to->number, name);
 }
 
+gboolean
+hw_log_records_put_slice (HwLogRecords *self, const HwLog *log, HwLogRecordsCursor *cursor)
+{
+  gboolean has_keys =
+    hw_keys_save_some (log->keys, !cursor->has_begun, SLICE_RECORDS, hw_log_records_put_key, self);
+  const HwEvent *value;
+  gsize bytes = 0;
+
+  if (!cursor->has_begun)
+    hw_log_records_put_snapshot (self, log);
+  cursor->has_begun = TRUE;
+  while ((value = hw_values_next (log->values, cursor->value_id)) != NULL && bytes < SLICE_BYTES)
+    {
+      put_value (self, value, value->id,
+                 hw_values_get_account (log->values, hw_event_get_topic (value)));
+      cursor->value_id = value->id;
+      bytes += MAX (hw_event_get_size (value), SLICE_BYTES / SLICE_RECORDS);
+    }
+  return has_keys && value == NULL;
+}
+
 void
 hw_log_records_put_all (HwLogRecords *self, const HwLog *log)
 {
-  const HwEvent *value;
-
-  for (guint64 id = 0; (value = hw_values_next (log->values, id)) != NULL; id = value->id)
-    put_value (self, value, value->id,
-               hw_values_get_account (log->values, hw_event_get_topic (value)));
-  hw_keys_save_all (log->keys, hw_log_records_put_key, self);
-  hw_log_records_put_snapshot (self, log);
+  for (HwLogRecordsCursor cursor = { 0 }; !hw_log_records_put_slice (self, log, &cursor);)
+    continue;
 }
 
 void

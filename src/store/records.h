@@ -90,7 +90,19 @@ void hw_log_records_put_batch (HwLogRecords *self, const HwBatch *batch, guint64
 /* Saves a record of the kind HW_RECORD_OF_LOG in a HwLogRecords. @text: (transfer full) (nullable).
  */
 void hw_log_records_put_attached (const char *name, char *text, gpointer self);
-/* Saves all values and keys of @log, and its snapshot. */
+
+/* All zeros is the beginning. */
+typedef struct
+{
+  gboolean has_begun;
+  guint64 value_id; /* of the last value that was saved */
+} HwLogRecordsCursor;
+
+/* Saves some of the values and keys of @log, and its snapshot. Returns: TRUE if none is left. */
+gboolean hw_log_records_put_slice (HwLogRecords *self,
+                                   const HwLog *log,
+                                   HwLogRecordsCursor *cursor);
+/* Saves all of them. */
 void hw_log_records_put_all (HwLogRecords *self, const HwLog *log);
 /* Gives values, keys and snapshot back to @log. */
 void hw_log_records_load (const HwLogRecords *self, HwLog *log);

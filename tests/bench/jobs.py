@@ -169,6 +169,19 @@ def pauses(scale, full_count):
     return {**numbers, 'longest_ms': max(numbers.values())}
 
 
+def move_pauses(scale, full_count):
+    """The same while a bus with that many dead letters, nearly all of which have left its ring, moves into memory and back."""
+    count, numbers = scale.count(full_count), {}
+    with Queue() as server:
+        server.fill_group(count)
+        server.nack(count, retry=False)
+        for storage in 'memory', 'durable':
+            with server.longest_pause(numbers, f'{storage}_ms'):
+                server.call('PATCH', '/bus/bench', {'storage': storage, 'whenFull': 'drop', 'ringMaxBytes': 1 << 28})
+        server.confirm_group(failed=count, lost=0)
+    return {**numbers, 'longest_ms': max(numbers.values())}
+
+
 def retrying(scale, megabytes):
     """Jobs of 10 kB that all wait for a retry. The growth is that of the peak, while they are published and fail."""
     count = scale.count(megabytes * 100)

@@ -295,6 +295,10 @@ def job_rows():
               {str(n): lambda scale, n=n: jobs.pauses(scale, n) for n in (20_000, 200_000)}, ('fail_ms', 'retry_ms', 'delete_ms'),
               [Goal('Longest pause while 200 000 jobs fail, are retried and are deleted', lambda of: of('200000', 'longest_ms'),
                     '<= 50', 'ms')], repetitions=3)
+    yield Row('jobs-move', 'the longest pause of the main loop while a bus moves into memory and back, by the number of its dead letters',
+              {str(n): lambda scale, n=n: jobs.move_pauses(scale, n) for n in (20_000, 200_000)}, ('memory_ms', 'durable_ms'),
+              [Goal('Longest pause while 200 000 dead letters move into memory and back', lambda of: of('200000', 'longest_ms'),
+                    '<= 50', 'ms')], repetitions=3)
     yield Row('jobs-retrying', 'memory for retrying jobs of 10 kB on a durable bus, by their total size',
               {f'{n}-mb': lambda scale, n=n: {**UNTIMED, **jobs.retrying(scale, n)} for n in (20, 200)}, ('grown_bytes',),
               [Goal('Memory growth for 200 MB of retrying jobs', lambda of: of('200-mb', 'grown_bytes') / MIB, '<= 64', 'MiB')],

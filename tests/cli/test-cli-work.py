@@ -203,7 +203,8 @@ class Work(Case):
         self.drain()
         self.run_headway("work", "jobs", "other", "--until-empty", "--", "true")
         self.publish(3)
-        self.assertRegex(self.run_headway("group", "list", "jobs")[0], r"\AGROUP +WAITING .*\ng +3( +0){5} +\d+s.*\nother +3 ")
+        self.assertRegex(self.run_headway("group", "list", "jobs")[0],
+                         r"\AGROUP +WAITING .*\ng +3( +0){5} +\d+s( +jobs are waiting, but there is no worker)?\nother +3 ")
         self.assertRegex(self.run_headway("info", "jobs")[0], r"(?m)^group +g: 3 waiting, 0 in flight.*oldest job has waited \d+s$")
         self.assertEqual([group["waiting"] for group in json.loads(self.run_headway("info", "jobs", "--json")[0])["groups"]], [3, 3])
         self.assertRegex(self.run_headway("top", "--once")[0], r"\nJOBS +WAITING.*\njobs +6( +0){4} +\d+s\n")

@@ -213,7 +213,7 @@ test_saved (void)
   batch = claim (&f, "k", "uid:5", "1", &first);
   hw_keys_save (batch, 7, append_line, lines);
   publish (batch, 7);
-  hw_keys_save_all (f.keys, append_line, all);
+  g_assert_true (hw_keys_save_some (f.keys, TRUE, G_MAXUINT, append_line, all));
   g_assert_true (g_str_has_suffix (lines->str, all->str));
   hw_keys_free (f.keys);
   f.keys = hw_keys_new (&f.usage);

@@ -42,10 +42,10 @@ class LimitsCase(Case):
         self.start_daemon()
 
     @contextlib.contextmanager
-    def failing_disk(self):
+    def failing_disk(self, file_bytes=1):
         daemon = self.daemon
         before = resource.prlimit(daemon.pid, resource.RLIMIT_FSIZE)
-        resource.prlimit(daemon.pid, resource.RLIMIT_FSIZE, (1, before[1]))
+        resource.prlimit(daemon.pid, resource.RLIMIT_FSIZE, (file_bytes, before[1]))
         try:
             yield
         finally:

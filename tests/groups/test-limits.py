@@ -497,6 +497,24 @@ class FailingDiskTest(LimitsCase):
         self.assert_unchanged(expected, "after the disk has recovered")
         self.assert_unchanged_after_restarts(expected)
 
+    def test_retrying_and_discarding_dead_letters_are_confirmed_only_with_their_commit(self):
+        self.begin()
+        self.call("PUT", "probe", DURABLE)
+        self.call("PUT", "b", QUEUE)
+        self.call("PUT", "b/groups/g", {"attempts": 1})
+        self.call("POST", "b/events", [event(1)] * 4)
+        self.assertEqual(self.work_off("b/groups/g", "nack"), 4)
+        with self.failing_disk(), ThreadPoolExecutor() as pool:
+            for status, answer in pool.map(lambda action, ids: self.ask("POST", f"b/groups/g/failed/{action}", {"ids": ids}),
+                                           ["retry", "discard"], [[1], [2]]):
+                self.assertEqual(status, 503, answer)
+                self.assertIn("the outcome is unknown", answer["error"])
+        self.wait_for_disk()
+        for action, ids in ("retry", [1, 3]), ("discard", [2, 4]):
+            self.call("POST", f"b/groups/g/failed/{action}", {"ids": ids})
+        self.restart(is_crash=True)
+        self.assert_counts("b/groups/g", waiting=2, done=2)
+
     @contextlib.contextmanager
     def events_become_due(self):
         """Yields a function that sleeps until all are due, and then checks their order."""
@@ -718,6 +736,26 @@ class MoveTest(LimitsCase):
         self.restart()
         self.assert_counts("b/groups/g", failed=10_000, done=10_000)
         self.assert_counts("b/groups/h", failed=20_000)
+
+    def test_held_jobs_values_and_keys_move_in_several_commits_also_after_a_failure(self):
+        self.begin()
+        self.call("PUT", "b", {"ringSize": 10})
+        self.call("PUT", "b/groups/g", {"topics": ["job"]})
+        for first in range(0, 5000, 250):
+            numbers = range(first, first + 250)
+            self.assertEqual(self.offer("b", [{"topic": "job", "data": n, "key": f"k{n}"} for n in numbers]), 250)
+            self.call("POST", "b/events", [{"topic": f"v.{n}", "data": n, "retain": True} for n in numbers])
+        # The limit lets the first commits pass.
+        with self.failing_disk(400_000):
+            self.assertEqual(self.ask("PATCH", "b", DURABLE)[0], 503)
+        commits = self.metric("headway_store_commits_total")
+        wait_until(lambda: self.ask("PATCH", "b", DURABLE)[0] == 200, "the move")
+        self.assertGreater(self.metric("headway_store_commits_total"), commits + 6)
+        self.restart(is_crash=True)
+        self.call("PATCH", "b", {"storage": "memory"})
+        self.assertEqual(self.offer("b", [{"topic": "job", "data": n, "key": f"k{n}"} for n in (0, 2500, 4999)]), 3)
+        self.assertEqual([each["data"] for each in self.call("GET", "b/values")], list(range(5000)))
+        self.assertEqual([each["data"] for each in self.work("b/groups/g")], list(range(5000)), "the keys prevent repetitions")
 
     def test_all_scheduled_events_move_also_after_a_failure(self):
         self.begin()

@@ -308,6 +308,35 @@ test_memory_limit_sheds_held_jobs (void)
   g_assert_cmpuint (counts.lost + counts.waiting, ==, 20000);
 }
 
+static void
+on_changed (const GError *error, gpointer is_answered)
+{
+  *(gboolean *) is_answered = TRUE;
+}
+
+static void
+test_publishes_behind_a_change_are_charged (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  gboolean is_answered = FALSE;
+  guint n = 0;
+
+  test_machine_init (&m, durable);
+  m.engine->limits.memory_max_bytes = (guint64) 1024 * 1024;
+  /* The change waits for this publish, which the disk has not committed. */
+  hw_engine_publish (m.engine, &m.caller, m.bus, test_batch (&m, "p", "a", 1, 1), m.now);
+  hw_bus_change (m.bus, &m.bus->log->options, on_changed, &is_answered);
+  for (; m.refusal == NULL && n < 1000; n++)
+    hw_bus_publish (m.bus, test_batch (&m, "p", "a", 1, 10000), m.now);
+  g_assert_error (m.refusal, HW_ERROR, HW_ERROR_RATE_LIMITED);
+  g_assert_cmpuint (n, >, 10);
+  g_assert_cmpuint (n, <, 100);
+  hw_bus_close (m.bus);
+  test_settle (&m);
+  g_assert_true (is_answered);
+  g_assert_cmpuint (m.engine->budget->memory->total, ==, 0);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -319,6 +348,8 @@ main (int argc, char **argv)
   g_test_add_func ("/groups/drop/topics-share-the-part-of-their-principal",
                    test_topics_share_the_part_of_their_principal);
   g_test_add_func ("/groups/drop/memory-limit-sheds-held-jobs", test_memory_limit_sheds_held_jobs);
+  g_test_add_func ("/groups/limits/publishes-behind-a-change",
+                   test_publishes_behind_a_change_are_charged);
   g_test_add_func ("/groups/refuse/the-flood-only", test_refuses_the_flood_only);
   g_test_add_func ("/groups/refuse/what-can-never-fit", test_refuses_what_can_never_fit);
   g_test_add_func ("/groups/refuse/stuck-jobs-do-not-hold-the-log",

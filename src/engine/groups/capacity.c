@@ -262,12 +262,6 @@ hw_groups_is_counting (const HwGroups *self)
   return !is_backlog_known (self) || self->capacity.deferred.length > 0;
 }
 
-static HwCost
-measure_deferred (const HwBatch *batch)
-{
-  return (HwCost){ .memory = (gint64) batch->weight, .events = (gint64) batch->weight };
-}
-
 gboolean
 hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now)
 {
@@ -276,11 +270,11 @@ hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now)
 
   if (!hw_groups_is_counting (self) || batch == capacity->resumed || batch->ignores_quota)
     return FALSE;
-  if (hw_usage_check (&self->log->usage, batch->account, measure_deferred (batch),
+  if (hw_usage_check (&self->log->usage, batch->account, hw_measure_waiting (batch->weight),
                       HW_PRIORITY_LEASE, NULL))
     {
       batch->queued_us = now.monotonic_us;
-      hw_usage_charge (&self->log->usage, batch->account, measure_deferred (batch));
+      hw_usage_charge (&self->log->usage, batch->account, hw_measure_waiting (batch->weight));
       g_queue_push_tail (&capacity->deferred, batch);
       return TRUE;
     }
@@ -298,7 +292,7 @@ pop_deferred (HwGroups *self)
 {
   HwBatch *batch = g_queue_pop_head (&self->capacity.deferred);
 
-  hw_usage_refund (&self->log->usage, batch->account, measure_deferred (batch));
+  hw_usage_refund (&self->log->usage, batch->account, hw_measure_waiting (batch->weight));
   return batch;
 }
 

@@ -3,6 +3,7 @@
  * So these requests take several turns of the main loop, and wait in line at their group. */
 #include "config.h"
 
+#include "base/error.h"
 #include "engine/groups/private.h"
 
 #include <string.h>
@@ -15,6 +16,7 @@ typedef struct
   guint limit;   /* of a list */
   gsize bytes;   /* likewise */
   HwReply reply; /* owns its `items`; `next_id` is the last job so far */
+  guint64 flush; /* has the last change; 0: there may be more */
   HwReplyFunc done;
   gpointer user_data; /* borrowed */
 } Request;
@@ -36,7 +38,9 @@ end_request (HwGroup *group, const GError *error)
   g_autoptr (GError) failure = error != NULL ? g_error_copy (error) : NULL;
 
   if (failure != NULL && self->reply.count > 0)
-    g_prefix_error (&failure, "only %" G_GUINT64_FORMAT " jobs were changed: ", self->reply.count);
+    g_prefix_error (&failure,
+                    "%" G_GUINT64_FORMAT " jobs may have been changed; repeat the request: ",
+                    self->reply.count);
   self->done (error == NULL ? &self->reply : NULL, failure, self->user_data);
   g_clear_pointer (&self->ids, g_array_unref);
   g_array_unref (self->reply.items);
@@ -90,17 +94,26 @@ list (HwGroup *group, Request *self, GError **error)
 }
 
 static gboolean
-resolve (HwGroup *group, Request *self)
+resolve (HwGroup *group, Request *self, GError **error)
 {
-  if (!hw_groups_may_slice (group->groups))
+  HwGroups *groups = group->groups;
+  gboolean is_last = FALSE;
+
+  if (!hw_groups_may_slice (groups))
     return FALSE;
-  for (guint i = 0; i < HW_SLICE_JOBS; i++)
+  if (self->flush > 0)
+    {
+      if (groups->n_committed < self->flush)
+        *error = hw_error_new_unstored (MAX (groups->log->store_state, HW_STORE_DISK_FULL),
+                                        "the outcome is unknown");
+      return TRUE;
+    }
+  for (guint i = 0; i < HW_SLICE_JOBS && !is_last; i++)
     {
       HwJob *job = self->ids == NULL ? find_next (group, self) : NULL;
 
-      if (self->ids != NULL ? self->next == self->ids->len : job == NULL)
-        return TRUE;
-      if (self->ids != NULL)
+      is_last = self->ids != NULL ? self->next == self->ids->len : job == NULL;
+      if (self->ids != NULL && !is_last)
         job = g_tree_lookup (group->failed, &g_array_index (self->ids, guint64, self->next++));
       if (job == NULL)
         continue;
@@ -112,7 +125,8 @@ resolve (HwGroup *group, Request *self)
       else
         hw_job_finish (job);
     }
-  hw_groups_end_slice (group->groups);
+  hw_groups_end_slice (groups);
+  self->flush = is_last ? groups->slice_flush : 0;
   return FALSE;
 }
 
@@ -124,7 +138,7 @@ hw_group_run_requests (HwGroup *self)
 
   if (request == NULL ||
       !(request->operation == HW_OPERATION_LIST_FAILED ? list (self, request, &error)
-                                                       : resolve (self, request)))
+                                                       : resolve (self, request, &error)))
     return;
   if (self->requests.length > 1)
     hw_groups_end_slice (self->groups);

@@ -138,6 +138,9 @@ hw_groups_configure (HwGroups *self, const HwBusOptions *options)
   hw_capacity_review (self);
   if (has_moved || was_queue != self->refuses)
     hw_groups_reexamine (self);
+  /* Jobs may have changed since the last hw_groups_save(). */
+  for (guint i = 0; i < self->list->len && self->is_saving; i++)
+    hw_group_touch (group_at (self, i));
   self->is_saving = FALSE;
   if (!self->is_durable)
     g_ptr_array_set_size (self->obsolete, 0);

@@ -172,7 +172,7 @@ struct _HwGroup
   gint64 next_log_us;
 
   gboolean has_progress; /* a start has found its progress in the store */
-  guint64 upgrade_id;    /* the jobs from this id on may have records in format 3; 0: none has */
+  guint64 rewrite_id;    /* the jobs from this id on lack a record in this format; 0: none does */
   gboolean is_dirty;
   GQueue dirty_queues;
   GArray *dirty_jobs; /* owned, of guint64: their ids */

@@ -10,7 +10,8 @@
 #define QUEUES_MAX    65536
 #define SHARED_QUEUES 1024
 
-/* Among so many queues, a shared one whose keys keep changing counts as several. */
+/* A shared queue serves many keys. If the group has at least MIXED_QUEUES_MIN queues, such a queue
+ * may hold MIXED_WEIGHT times as many leases as the others while its jobs have different keys. */
 #define MIXED_QUEUES_MIN 64
 #define MIXED_WEIGHT     4
 

@@ -173,21 +173,30 @@ save_changes (HwGroup *self, guint *budget, HwRecordFunc put, gpointer user_data
   put_named (put, user_data, hw_group_name_head (self), print_head (self, self->n_in_backlogs));
 }
 
+/* Marks the next slice of the records from `rewrite_id` on as changed. */
 static void
-touch_all (HwGroups *self)
+touch_slice (HwGroup *self)
 {
-  for (guint i = 0; i < self->list->len; i++)
+  gsize bytes = 0;
+
+  if (self->rewrite_id == 1)
     {
-      HwGroup *group = self->list->pdata[i];
       GHashTableIter iter;
       gpointer queue;
 
-      g_hash_table_iter_init (&iter, group->queues);
+      g_hash_table_iter_init (&iter, self->queues);
       while (g_hash_table_iter_next (&iter, NULL, &queue))
         hw_job_queue_touch (queue);
-      for (GTreeNode *at = g_tree_node_first (group->jobs); at != NULL; at = g_tree_node_next (at))
-        hw_job_touch (g_tree_node_value (at));
-      hw_group_touch (group);
+    }
+  for (guint i = 0; i < HW_SLICE_JOBS && bytes < UPGRADE_BYTES && self->rewrite_id > 0; i++)
+    {
+      HwJob *job = hw_id_tree_next (self->jobs, self->rewrite_id);
+
+      self->rewrite_id = job != NULL ? job->id + 1 : 0;
+      if (job == NULL)
+        break;
+      bytes += self->groups->is_durable ? job->size : 0;
+      hw_job_touch (job);
     }
 }
 
@@ -195,16 +204,22 @@ gboolean
 hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data)
 {
   guint budget = 4 * HW_SLICE_JOBS;
+  gboolean has_more = FALSE;
 
-  if (!self->is_saving)
-    {
-      self->is_saving = TRUE;
-      touch_all (self);
-    }
+  for (guint i = 0; i < self->list->len && !self->is_saving; i++)
+    ((HwGroup *) self->list->pdata[i])->rewrite_id = 1;
+  self->is_saving = TRUE;
   save_deletions (self, put, user_data);
   for (guint i = 0; i < self->list->len; i++)
-    save_changes (self->list->pdata[i], &budget, put, user_data);
-  return budget > 0;
+    {
+      HwGroup *group = self->list->pdata[i];
+
+      if (budget > 0)
+        touch_slice (group);
+      save_changes (group, &budget, put, user_data);
+      has_more |= group->rewrite_id > 0;
+    }
+  return budget > 0 && !has_more;
 }
 
 static void
@@ -330,20 +345,9 @@ hw_groups_flush (HwGroups *self)
 void
 hw_group_upgrade (HwGroup *self)
 {
-  gsize bytes = 0;
-  HwJob *job;
-
-  if (self->upgrade_id == 0 || !hw_groups_may_slice (self->groups))
+  if (self->rewrite_id == 0 || !self->groups->is_durable || !hw_groups_may_slice (self->groups))
     return;
-  for (guint i = 0; i < HW_SLICE_JOBS && bytes < UPGRADE_BYTES && self->upgrade_id > 0; i++)
-    {
-      job = hw_id_tree_next (self->jobs, self->upgrade_id);
-      self->upgrade_id = job != NULL ? job->id + 1 : 0;
-      if (job == NULL)
-        break;
-      bytes += job->size;
-      hw_job_touch (job);
-    }
+  touch_slice (self);
   hw_groups_end_slice (self->groups);
 }
 
@@ -547,7 +551,7 @@ load_old_job (HwGroup *self, guint64 id, const char *text)
   numbers[JOB_STATE] = old[0];
   reason = g_strcompress (lines[2]);
   job = add_job (self, id, numbers, reason);
-  self->upgrade_id = groups->is_durable ? 1 : 0;
+  self->rewrite_id = groups->is_durable ? 1 : 0;
   if (job != NULL && *lines[3] != '\0' && (job->is_held || id < hw_groups_get_first_kept (groups)))
     event = hw_event_from_record (lines[3], groups->log->system->table);
   if (event != NULL && event->id == id)

@@ -19,8 +19,8 @@ typedef struct
   gint64 bus_disk; /* counts whatever the storage is */
 } HwCost;
 
-/* The elevenths of a budget that an addition may fill. Jobs go on when callers have stored all that
- * they may, and can start when no further ones are accepted, because finishing them frees space. */
+/* The fraction of a budget, in elevenths, up to which an addition is accepted. Starting a job has a
+ * higher limit than accepting one, because finishing jobs is what frees a full budget. */
 typedef enum
 {
   HW_PRIORITY_OPTIONAL = 4, /* there is a cheaper way */
@@ -81,6 +81,13 @@ hw_cost_subtract (HwCost a, HwCost b)
 {
   return (HwCost){ a.memory - b.memory, a.events - b.events, a.disk - b.disk,
                    a.bus_disk - b.bus_disk };
+}
+
+/* Events of this weight that wait for their bus. */
+static inline HwCost
+hw_measure_waiting (gsize weight)
+{
+  return (HwCost){ .memory = (gint64) weight, .events = (gint64) weight };
 }
 
 /* The disk space of @n records whose own names and texts have @bytes in all. The store adds a

@@ -47,6 +47,7 @@ struct _HwKeys
   GHashTable *keys;      /* Key (owned), by principal and text */
   GHashTable *owners;    /* HwPrincipal → Owner (owned) */
   GQueue by_age;         /* Key (borrowed) */
+  GList *unsaved;        /* borrowed, nullable: in `by_age`, where hw_keys_save_some() goes on */
   HwUsage *usage;        /* borrowed */
   HwKeySaver watcher;    /* nullable */
   gpointer watcher_data; /* borrowed */
@@ -101,6 +102,8 @@ remove_key (HwKeys *self, Key *key)
     self->watcher (key->first_id, NULL, self->watcher_data);
   hw_usage_refund (self->usage, key->account, measure (owner->principal, key->text));
   g_hash_table_remove (self->keys, key);
+  if (self->unsaved == &key->age_link)
+    self->unsaved = key->age_link.next;
   g_queue_unlink (&self->by_age, &key->age_link);
   g_queue_unlink (&owner->keys, &key->link);
   if (owner->keys.length == 0)
@@ -425,17 +428,19 @@ hw_keys_watch (HwKeys *self, HwKeySaver saver, gpointer user_data)
   self->watcher_data = user_data;
 }
 
-void
-hw_keys_save_all (HwKeys *self, HwKeySaver saver, gpointer user_data)
+gboolean
+hw_keys_save_some (HwKeys *self, gboolean is_first, guint n, HwKeySaver saver, gpointer user_data)
 {
-  GHashTableIter iter;
-  gpointer owner;
+  if (is_first)
+    self->unsaved = self->by_age.head;
+  for (; n > 0 && self->unsaved != NULL; n--, self->unsaved = self->unsaved->next)
+    {
+      const Key *key = self->unsaved->data;
 
-  g_hash_table_iter_init (&iter, self->owners);
-  while (g_hash_table_iter_next (&iter, NULL, &owner))
-    for (GList *at = ((Owner *) owner)->keys.head; at != NULL; at = at->next)
-      if (((Key *) at->data)->first_id > 0)
-        save_key (at->data, ((Key *) at->data)->first_id, saver, user_data);
+      if (key->first_id > 0)
+        save_key (key, key->first_id, saver, user_data);
+    }
+  return self->unsaved == NULL;
 }
 
 static void

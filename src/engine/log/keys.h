@@ -47,8 +47,10 @@ typedef void (*HwKeySaver) (guint64 first_id, char *line, gpointer user_data);
 
 /* Saves the key of @batch, if there is one. */
 void hw_keys_save (const HwBatch *batch, guint64 first_id, HwKeySaver saver, gpointer user_data);
-/* Saves each key whose publish has its answer. */
-void hw_keys_save_all (HwKeys *self, HwKeySaver saver, gpointer user_data);
+/* Saves those of the next @n keys whose publish has its answer. @is_first: begins with the oldest.
+ * Returns: TRUE if none is left. */
+gboolean hw_keys_save_some (
+  HwKeys *self, gboolean is_first, guint n, HwKeySaver saver, gpointer user_data);
 /* Tells @saver, (nullable), of each key that is forgotten from now on. */
 void hw_keys_watch (HwKeys *self, HwKeySaver saver, gpointer user_data);
 /* Takes saved lines back, oldest first. Damaged ones are skipped. */

@@ -280,6 +280,17 @@ hw_log_hold (HwLog *self, HwEvent *event)
   self->held_bytes += hw_event_get_size (event);
 }
 
+void
+hw_log_hold_all (HwLog *self, GTree *events, guint64 bytes)
+{
+  g_autoptr (GTree) former = self->held;
+
+  self->held = events;
+  self->held_bytes = bytes;
+  for (GTreeNode *at = g_tree_node_first (former); at != NULL; at = g_tree_node_next (at))
+    hw_log_hold (self, g_tree_node_value (at));
+}
+
 HwEvent *
 hw_log_next_held (const HwLog *self, guint64 id)
 {

@@ -153,6 +153,8 @@ void hw_log_fill (HwLog *self, GPtrArray *events);
 
 /* Keeps @event in `held` until hw_log_release(). */
 void hw_log_hold (HwLog *self, HwEvent *event);
+/* The same for an id tree of @events, (transfer full), whose size is @bytes. */
+void hw_log_hold_all (HwLog *self, GTree *events, guint64 bytes);
 void hw_log_release (HwLog *self, HwIdRange range);
 /* Returns: (transfer none) (nullable): the first event in `held` from @id on. */
 HwEvent *hw_log_next_held (const HwLog *self, guint64 id);
