@@ -357,6 +357,81 @@
     </method>
 
     <!--
+        ListJobs:
+        @options: Which jobs; see below.
+        @jobs: One dictionary per job, in id order. It has the keys ``id``, of type t, and ``state``: ``waiting``, ``running``, ``retrying``, ``done``, ``failed``, ``cancelled`` or ``unknown``. Where they apply and are known, it also has the strings ``group``, ``worker`` and ``reason``, the number ``attempts``, the times ``started-at``, ``retry-at`` and ``finished-at`` in microseconds since 1970, the booleans ``cancelling`` and ``result-expired``, ``progress`` and ``result`` as strings with JSON, and the ``event``.
+        @info: ``more`` (b) is true if there may be further jobs, and ``next`` (s) then continues the list. ``finished`` (b) is true if none of the given ids, or no job of the groups, is unfinished.
+        @since: 0.3
+
+        Returns one page of jobs, which may be empty although more follow. Without ``ids`` and ``states``, it lists those that are unfinished or failed.
+
+        - ``ids`` (at): these jobs, at most 4096
+        - ``group`` (s): this group; without it, all that the caller may see
+        - ``states`` (as): jobs in these states
+        - ``topics`` (as): jobs whose topic matches one of these patterns
+        - ``principal`` (s): jobs of this principal
+        - ``after`` (s): an id, or the ``next`` of the page before
+        - ``limit`` (u): the most jobs in a page; default 1000
+        - ``wait`` (s): a duration of up to a minute, such as ``20s``, for which to wait until the jobs are finished and that is stored
+
+        Errors: ``InvalidOption``, ``InvalidPattern``, ``NoSuchGroup``, ``NoSuchJob`` (an id above the last one), ``NotAuthorized``, ``Busy``, ``Unavailable``.
+    -->
+    <method name="ListJobs">
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="jobs" type="aa{sv}" direction="out"/>
+      <arg name="info" type="a{sv}" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In0" value="QVariantMap"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.Out0" value="QList&lt;QVariantMap&gt;"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.Out1" value="QVariantMap"/>
+    </method>
+
+    <!--
+        CancelJobs:
+        @options: Which jobs; see below.
+        @count: The number of jobs.
+        @since: 0.3
+
+        Cancels the selected unfinished jobs, and dead letters that are selected by id or state. A running job ends with its attempt. On a ``durable`` bus, it returns when the change is on disk. It works in slices, so repeat it after an error.
+
+        - ``ids`` (at): these jobs, at most 4096
+        - ``group`` (s): this group; without it, all that the caller may see
+        - ``states`` (as): jobs in these states
+        - ``topics`` (as): jobs whose topic matches one of these patterns
+        - ``principal`` (s): jobs of this principal
+        - ``all`` (b): required if none of these but ``group`` is given
+
+        Errors: ``InvalidOption``, ``InvalidPattern``, ``NoSuchGroup``, ``NotAuthorized``, ``Unavailable``.
+    -->
+    <method name="CancelJobs">
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="count" type="t" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In0" value="QVariantMap"/>
+    </method>
+
+    <!--
+        RetryJobs:
+        @options: Which jobs; see below.
+        @count: The number of jobs.
+        @since: 0.3
+
+        Makes the selected retrying jobs due now, and gives dead letters a new set of attempts. On a ``durable`` bus, it returns when the change is on disk. It works in slices, so repeat it after an error.
+
+        - ``ids`` (at): these jobs, at most 4096
+        - ``group`` (s): this group; without it, all that the caller may see
+        - ``states`` (as): jobs in these states
+        - ``topics`` (as): jobs whose topic matches one of these patterns
+        - ``principal`` (s): jobs of this principal
+        - ``all`` (b): required if none of these but ``group`` is given
+
+        Errors: ``InvalidOption``, ``InvalidPattern``, ``NoSuchGroup``, ``NotAuthorized``, ``Unavailable``.
+    -->
+    <method name="RetryJobs">
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="count" type="t" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In0" value="QVariantMap"/>
+    </method>
+
+    <!--
         CreateGroup:
         @name: The name of the consumer group, like a bus name but at most 64 characters long.
         @options: See below.
@@ -364,7 +439,7 @@
         @info: The group as in ListGroups(), and ``created`` (b), which is false if it already existed.
         @since: 0.2
 
-        Creates a consumer group, or returns the existing one. For an existing group, omitted options keep their values, ``from`` is ignored, different ``topics``, ``types``, ``by`` or ``ordered`` fail with ``GroupExists``, and all others replace the stored ones. A bus can have 256 groups. On a ``durable`` bus, it returns when the group is on disk, and after an error nothing has changed.
+        Creates a consumer group, or returns the existing one. For an existing group, omitted options keep their values, ``from`` is ignored, different ``topics``, ``types``, ``by``, ``ordered`` or ``newest-only`` fail with ``GroupExists``, and all others replace the stored ones. A bus can have 256 groups. On a ``durable`` bus, it returns when the group is on disk, and after an error nothing has changed.
 
         - ``topics`` (as), ``types`` (as): which events are jobs, at most 64 each; default: all
         - ``from`` (s): where a new group starts: ``oldest`` (the default) or ``now``
@@ -377,6 +452,8 @@
         - ``max-running-per-queue`` (u): the same for each queue
         - ``rate`` (s): how many jobs may start in a period, such as ``5/s``, ``100/min`` or ``1/10s``
         - ``timeout-ms`` (u): after how long an attempt fails even if its lease is extended, at most 24 days
+        - ``newest-only`` (b): cancel a job that waits or would be retried if its topic has a newer one; implies a queue for each topic
+        - ``report-to`` (s): the bus on which to publish what happens to the jobs, as the caller
 
         Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``InvalidType``, ``GroupExists``, ``QuotaExceeded``, ``NotAuthorized``, ``NotSupported`` (a ``cluster`` bus), ``Closed``, ``Unavailable``.
     -->
@@ -394,7 +471,7 @@
         @groups: One dictionary per group, sorted by name.
         @since: 0.2
 
-        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``from``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``paused``, ``max-running``, ``max-running-per-queue``, ``rate``, ``timeout-ms``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``lost-unknown``, ``oldest-waiting-ms``, ``workers`` and ``blocked``. Ignore unknown keys.
+        Lists the consumer groups in which the caller is allowed to work. Each entry has the object ``path`` (o) and the properties of org.headway.Headway1.Group, under the keys ``name``, ``topics``, ``types``, ``from``, ``by``, ``ordered``, ``attempts``, ``retry-ms``, ``paused``, ``max-running``, ``max-running-per-queue``, ``rate``, ``timeout-ms``, ``newest-only``, ``report-to``, ``waiting``, ``in-flight``, ``retrying``, ``done``, ``failed``, ``lost``, ``cancelled``, ``lost-unknown``, ``oldest-waiting-ms``, ``workers``, ``blocked``, ``reports-waiting`` and ``reports-dropped``. Ignore unknown keys.
     -->
     <method name="ListGroups">
       <arg name="groups" type="aa{sv}" direction="out"/>

@@ -29,6 +29,7 @@
         - ``wait-ms`` (u): how long to wait for a job, 0 to 20000 (the default). Even with 0, the call waits for jobs that have to be read from disk
         - ``lease-ms`` (u): how long the caller has to settle each job before the attempt counts as failed, 1 to 86400000; default 60000
         - ``ack`` (as): receipts to acknowledge first, as with Ack()
+        - ``results`` (a{ss}), since 0.3: receipts to acknowledge first, each with its result as in AckWithResults()
         - ``until-empty`` (b): return as soon as no job of the group is waiting, in flight or retrying
         - ``worker`` (s): any name of 1 to 96 bytes. It declares that the calling connection stays open while the jobs run: if the connection closes, its jobs are delivered again without waiting for their leases to expire. All workers on one connection count as one, because they die together. Omit it with programs such as ``gdbus`` that open a connection for each call
 
@@ -71,6 +72,25 @@
     </method>
 
     <!--
+        AckWithResults:
+        @receipts: At most 4096 receipts from Take().
+        @options: See below.
+        @since: 0.3
+
+        Like Ack(), but also keeps what the jobs have produced. A result is the text of any JSON value, with at most 64 KiB.
+
+        - ``result`` (s): the result, if there is exactly one receipt
+        - ``results`` (a{ss}): further receipts, each with its result
+
+        Errors: ``InvalidOption``.
+    -->
+    <method name="AckWithResults">
+      <arg name="receipts" type="as" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In1" value="QVariantMap"/>
+    </method>
+
+    <!--
         Nack:
         @receipts: At most 4096 receipts from Take().
         @options: See below.
@@ -110,6 +130,30 @@
       <arg name="options" type="a{sv}" direction="in"/>
       <arg name="expired" type="as" direction="out"/>
       <annotation name="org.qtproject.QtDBus.QtTypeName.In1" value="QVariantMap"/>
+    </method>
+
+    <!--
+        Heartbeat:
+        @receipts: At most 4096 receipts from Take().
+        @options: See below.
+        @expired: The receipts whose lease has already ended.
+        @info: ``cancelled`` (as) has the receipts of the jobs that were cancelled, and should be stopped and settled.
+        @since: 0.3
+
+        Like Extend(), but also reports progress and learns of cancellations. Call it every second once a job has run for a second. It writes nothing to the disk unless the length of a lease changes.
+
+        - ``lease-ms`` (u), ``worker`` (s): as for Extend()
+        - ``progress`` (a{ss}): receipts, each with the text of any JSON value of at most 1 KiB
+
+        Errors: ``InvalidOption``.
+    -->
+    <method name="Heartbeat">
+      <arg name="receipts" type="as" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="expired" type="as" direction="out"/>
+      <arg name="info" type="a{sv}" direction="out"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.In1" value="QVariantMap"/>
+      <annotation name="org.qtproject.QtDBus.QtTypeName.Out1" value="QVariantMap"/>
     </method>
 
     <!--
@@ -320,9 +364,59 @@
         Blocked:
         @since: 0.3
 
-        Why no waiting job starts: ``paused``, ``no-worker``, ``max-running``, ``max-running-per-queue``, ``rate`` or ``quota``. Otherwise it is empty. Changes are not signaled.
+        Why no waiting job starts: ``paused``, ``no-worker``, ``max-running``, ``max-running-per-queue``, ``rate``, ``reports`` or ``quota``. Otherwise it is empty. Changes are not signaled.
     -->
     <property name="Blocked" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        NewestOnly:
+        @since: 0.3
+
+        Whether a job is cancelled when its topic gets a newer one.
+    -->
+    <property name="NewestOnly" type="b" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+
+    <!--
+        ReportTo:
+        @since: 0.3
+
+        The bus on which the group reports what happens to its jobs, or an empty string. Changes are not signaled.
+    -->
+    <property name="ReportTo" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        ReportsWaiting:
+        @since: 0.3
+
+        The number of reports that have not been published yet. Changes are not signaled.
+    -->
+    <property name="ReportsWaiting" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        ReportsDropped:
+        @since: 0.3
+
+        The number of reports that were refused for good. Changes are not signaled.
+    -->
+    <property name="ReportsDropped" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Cancelled:
+        @since: 0.3
+
+        The number of jobs that were cancelled. Changes are not signaled.
+    -->
+    <property name="Cancelled" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
 

@@ -47,7 +47,7 @@ check_question (const char *verb, const char *bus, const char *topic, GError **e
   if (hw_verb_names[hw_name_find (hw_verb_names, verb)] == NULL)
     {
       g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                           "invalid verb; expected publish, subscribe, work or manage");
+                           "invalid verb; expected publish, subscribe, work, track or manage");
       return FALSE;
     }
   return hw_bus_name_check (bus, strlen (bus), error) &&

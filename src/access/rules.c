@@ -115,9 +115,9 @@ parse_verbs (HwGrant *grant, const char *word, GError **error)
           error, word,
           "has a stray comma; separate verbs with commas and no spaces, as in publish,subscribe");
       if (hw_verb_names[verb] == NULL)
-        return refuse (
-          error, verbs[i],
-          "is not a valid verb; expected publish, subscribe, work or manage, separated by commas");
+        return refuse (error, verbs[i],
+                       "is not a valid verb; expected publish, subscribe, work, track or manage, "
+                       "separated by commas");
       grant->verbs |= 1u << verb;
     }
   return TRUE;

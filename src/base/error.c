@@ -34,6 +34,7 @@ const HwErrorEntry hw_error_table[HW_N_ERRORS] = {
   ENTRY (NO_SUCH_GROUP, "NoSuchGroup", "no_such_group", 404, 0, INVALID),
   ENTRY (GROUP_EXISTS, "GroupExists", "group_exists", 409, 0, INVALID),
   ENTRY (BUS_FULL, "QuotaExceeded", "bus_full", 429, 1, RATE),
+  ENTRY (NO_SUCH_JOB, "NoSuchJob", "not_found", 404, 0, INVALID),
 };
 
 #undef ENTRY

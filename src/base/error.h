@@ -34,6 +34,7 @@ typedef enum
   HW_ERROR_NO_SUCH_GROUP,
   HW_ERROR_GROUP_EXISTS,
   HW_ERROR_BUS_FULL, /* QuotaExceeded on D-Bus, but worth another attempt */
+  HW_ERROR_NO_SUCH_JOB,
   HW_N_ERRORS
 } HwError;
 

@@ -20,6 +20,7 @@ static const char *const type_names[] = {
   [HW_FIELD_STRING] = "a string",
   [HW_FIELD_STRV] = "an array of strings",
   [HW_FIELD_IDS] = "an array of non-negative integers",
+  [HW_FIELD_JSON_MAP] = "an object",
 };
 
 /* --- From JSON to a GVariant ----------------------------------------------------------------- */
@@ -59,9 +60,13 @@ read_members (const HwField *fields, const HwJson *json, gboolean is_tuple, GVar
       if ((at->flags & HW_FIELD_WHOLE_BODY) != 0 ||
           hw_json_get_member (json, hw_field_get_json_name (at), &member))
         value = read_value (at, &member);
+      else if ((at->flags & HW_FIELD_SPARSE) == HW_FIELD_SPARSE)
+        continue;
       else if ((at->flags & HW_FIELD_OPTIONAL) != 0)
         value = hw_field_get_default (at);
       else if (!is_tuple && (at->flags & HW_FIELD_REQUIRED) == 0)
+        continue;
+      if ((at->flags & HW_FIELD_NULLABLE) != 0 && member.type == HW_JSON_NULL)
         continue;
       if (value == NULL)
         return FALSE;
@@ -98,6 +103,27 @@ read_ids (const HwJson *json)
       g_array_append_val (ids, id);
     }
   return g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, ids->data, ids->len, sizeof id);
+}
+
+/* Stops after one entry too many, because the caller may not even have the permission. */
+static GVariant *
+read_map (const HwField *field, const HwJson *json)
+{
+  g_auto (GVariantBuilder) map = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("a{ss}"));
+  HwJsonIter iter;
+  HwJson name, value;
+
+  if (json->type != HW_JSON_OBJECT)
+    return NULL;
+  hw_json_iter_init (&iter, json);
+  for (guint64 n = 0; n <= field->maximum && hw_json_iter_next (&iter, &name, &value); n++)
+    {
+      g_autofree char *key = hw_json_dup_string (&name, NULL);
+
+      g_variant_builder_add (&map, "{s@s}", key != NULL ? key : "",
+                             g_variant_new_take_string (g_strndup (value.text, value.length)));
+    }
+  return g_variant_builder_end (&map);
 }
 
 static GVariant *
@@ -145,6 +171,9 @@ read_value (const HwField *field, const HwJson *json)
     case HW_FIELD_STRING:
       text = hw_json_dup_string (json, NULL);
       return text != NULL ? g_variant_new_take_string (text) : NULL;
+    case HW_FIELD_JSON_MAP:
+      return read_map (field, json);
+    case HW_FIELD_JSON:
     case HW_FIELD_EVENT:
       return g_variant_new_take_string (g_strndup (json->text, json->length));
     case HW_FIELD_IDS:
@@ -386,7 +415,13 @@ append_value (GString *json, const HwField *field, gconstpointer values, const H
       break;
     case HW_FIELD_WORD:
     case HW_FIELD_STRING:
-      append_string (json, hw_field_get_string (field, values));
+      if ((field->flags & HW_FIELD_NULLABLE) != 0 && hw_field_has_default (field, values))
+        g_string_append (json, "null");
+      else
+        append_string (json, hw_field_get_string (field, values));
+      break;
+    case HW_FIELD_JSON:
+      g_string_append (json, hw_field_get_string (field, values));
       break;
     case HW_FIELD_EVENT:
       format->append_event (json, G_STRUCT_MEMBER (HwEvent *, values, field->offset));
@@ -397,6 +432,7 @@ append_value (GString *json, const HwField *field, gconstpointer values, const H
       append_list (json, field, G_STRUCT_MEMBER (gpointer, values, field->offset), format);
       break;
     case HW_FIELD_IDS:
+    case HW_FIELD_JSON_MAP:
     case HW_FIELD_STRUCT:
     default:
       g_assert_not_reached ();
@@ -406,17 +442,11 @@ append_value (GString *json, const HwField *field, gconstpointer values, const H
 static gboolean
 is_shown (const HwField *field, gconstpointer values, const HwJsonFormat *format)
 {
-  const char *text;
-
   if ((field->flags & HW_FIELD_NO_JSON) != 0 ||
       (format->omitted != NULL && g_strv_contains (format->omitted, field->key)))
     return FALSE;
-  if ((field->flags & HW_FIELD_OMIT_DEFAULT) != HW_FIELD_OMIT_DEFAULT)
-    return TRUE;
-  if (field->type != HW_FIELD_STRING)
-    return hw_field_get_number (field, values) != field->initial;
-  text = hw_field_get_string (field, values);
-  return text != NULL && *text != '\0';
+  return (field->flags & HW_FIELD_OMIT_DEFAULT) != HW_FIELD_OMIT_DEFAULT ||
+         !hw_field_has_default (field, values);
 }
 
 void
@@ -477,6 +507,22 @@ append_variant (GString *json, GVariant *value)
     }
 }
 
+static void
+append_map (GString *json, GVariant *map)
+{
+  const char *key, *text;
+  GVariantIter iter;
+
+  g_string_append_c (json, '{');
+  g_variant_iter_init (&iter, map);
+  while (g_variant_iter_next (&iter, "{&s&s}", &key, &text))
+    {
+      append_name (json, key);
+      g_string_append (json, text);
+    }
+  g_string_append_c (json, '}');
+}
+
 void
 hw_dict_append_json (GString *json, const HwField *fields, GVariant *dict, gboolean is_request)
 {
@@ -494,7 +540,14 @@ hw_dict_append_json (GString *json, const HwField *fields, GVariant *dict, gbool
       if (field == NULL && !is_request)
         continue;
       append_name (json, field != NULL ? hw_field_get_json_name (field) : name);
-      append_variant (json, value);
+      if (field != NULL && field->type == HW_FIELD_JSON &&
+          g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
+        g_string_append (json, g_variant_get_string (value, NULL));
+      else if (field != NULL && field->type == HW_FIELD_JSON_MAP &&
+               g_variant_is_of_type (value, G_VARIANT_TYPE ("a{ss}")))
+        append_map (json, value);
+      else
+        append_variant (json, value);
     }
   g_string_append_c (json, '}');
 }

@@ -4,6 +4,7 @@
 #include "base/fields.h"
 
 #include "base/error.h"
+#include "base/json.h"
 #include "base/names.h"
 
 #include <string.h>
@@ -11,12 +12,16 @@
 /* Bytes of a wrong word that a message shows. */
 #define SHOWN_MAX 64
 
+/* A request or a report puts up to two levels around a value. */
+#define VALUE_DEPTH_MAX (HW_JSON_DEPTH_MAX - 2)
+
 #define MEMBER(type, values, field) G_STRUCT_MEMBER (type, values, (field)->offset)
 
 static const char *const signatures[] = {
-  [HW_FIELD_BOOLEAN] = "b", [HW_FIELD_UINT32] = "u", [HW_FIELD_UINT64] = "t",
-  [HW_FIELD_WORD] = "s",    [HW_FIELD_STRING] = "s", [HW_FIELD_STRV] = "as",
-  [HW_FIELD_IDS] = "at",    [HW_FIELD_TIME] = "x",   [HW_FIELD_DICTS] = "aa{sv}",
+  [HW_FIELD_BOOLEAN] = "b", [HW_FIELD_UINT32] = "u",       [HW_FIELD_UINT64] = "t",
+  [HW_FIELD_WORD] = "s",    [HW_FIELD_STRING] = "s",       [HW_FIELD_STRV] = "as",
+  [HW_FIELD_IDS] = "at",    [HW_FIELD_TIME] = "x",         [HW_FIELD_DICTS] = "aa{sv}",
+  [HW_FIELD_JSON] = "s",    [HW_FIELD_JSON_MAP] = "a{ss}",
 };
 
 /* --- Members of a struct --------------------------------------------------------------------- */
@@ -63,6 +68,19 @@ hw_field_get_string (const HwField *self, gconstpointer values)
   return self->size > 0 ? &MEMBER (char, values, self) : MEMBER (const char *, values, self);
 }
 
+gboolean
+hw_field_has_default (const HwField *self, gconstpointer values)
+{
+  const char *text;
+
+  if (self->type == HW_FIELD_EVENT)
+    return MEMBER (HwEvent *, values, self) == NULL;
+  if (self->type != HW_FIELD_STRING && self->type != HW_FIELD_JSON)
+    return hw_field_get_number (self, values) == self->initial;
+  text = hw_field_get_string (self, values);
+  return text == NULL || *text == '\0';
+}
+
 void
 hw_fields_init (const HwField *fields, gpointer values)
 {
@@ -77,7 +95,7 @@ hw_fields_clear (const HwField *fields, gpointer values)
   for (const HwField *at = fields; at->key != NULL; at++)
     if (at->type == HW_FIELD_STRV)
       g_clear_pointer (&MEMBER (const char **, values, at), g_free);
-    else if (at->type == HW_FIELD_IDS)
+    else if (at->type == HW_FIELD_IDS || at->type == HW_FIELD_JSON_MAP)
       g_clear_pointer (&MEMBER (GVariant *, values, at), g_variant_unref);
 }
 
@@ -111,9 +129,9 @@ hw_field_check_range (const HwField *self, const char *name, guint64 n, GError *
   guint64 maximum = self->maximum > 0               ? self->maximum
                     : self->type == HW_FIELD_UINT64 ? G_MAXUINT64
                                                     : G_MAXUINT32;
-  const char *unit = self->type == HW_FIELD_STRING  ? " bytes"
-                     : self->type > HW_FIELD_STRING ? " entries"
-                                                    : "";
+  const char *unit = self->type > HW_FIELD_JSON   ? " entries"
+                     : self->type > HW_FIELD_WORD ? " bytes"
+                                                  : "";
 
   if (n >= self->minimum && n <= maximum)
     return TRUE;
@@ -173,10 +191,26 @@ set_word (const HwField *self, const char *name, const char *text, gpointer valu
 }
 
 static gboolean
+check_json (const char *name, const char *text, guint64 max_bytes, GError **error)
+{
+  const HwField limit = { .type = HW_FIELD_JSON, .maximum = max_bytes };
+  g_autoptr (GError) cause = NULL;
+
+  if (!hw_field_check_range (&limit, name, strlen (text), error))
+    return FALSE;
+  if (hw_json_validate (text, strlen (text), VALUE_DEPTH_MAX, NULL, &cause))
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "option \"%s\" must be JSON: %s", name,
+               cause->message);
+  return FALSE;
+}
+
+static gboolean
 set_string (
   const HwField *self, const char *name, const char *text, gpointer values, GError **error)
 {
-  if (!hw_field_check_range (self, name, strlen (text), error))
+  if (self->type == HW_FIELD_JSON ? !check_json (name, text, self->maximum, error)
+                                  : !hw_field_check_range (self, name, strlen (text), error))
     return FALSE;
   for (const char *at = text; self->characters != NULL && *at != '\0'; at++)
     if (!is_among (*at, self->characters))
@@ -193,6 +227,14 @@ set_list (const HwField *self, const char *name, GVariant *list, gpointer values
 {
   if (!hw_field_check_range (self, name, g_variant_n_children (list), error))
     return FALSE;
+  for (gsize i = 0; self->type == HW_FIELD_JSON_MAP && i < g_variant_n_children (list); i++)
+    {
+      const char *text;
+
+      g_variant_get_child (list, i, "{&s&s}", NULL, &text);
+      if (!check_json (name, text, self->size, error))
+        return FALSE;
+    }
   hw_fields_clear ((const HwField[]){ *self, { NULL } }, values);
   if (self->type == HW_FIELD_STRV)
     MEMBER (const char **, values, self) = g_variant_get_strv (list, NULL);
@@ -218,9 +260,9 @@ hw_field_set (
     }
   if (self->type == HW_FIELD_WORD)
     return set_word (self, name, g_variant_get_string (value, NULL), values, error);
-  if (self->type == HW_FIELD_STRING)
+  if (self->type == HW_FIELD_STRING || self->type == HW_FIELD_JSON)
     return set_string (self, name, g_variant_get_string (value, NULL), values, error);
-  if (self->type == HW_FIELD_STRV || self->type == HW_FIELD_IDS)
+  if (self->type >= HW_FIELD_STRV)
     return set_list (self, name, value, values, error);
   number = self->type == HW_FIELD_BOOLEAN  ? (guint64) g_variant_get_boolean (value)
            : self->type == HW_FIELD_UINT32 ? g_variant_get_uint32 (value)
@@ -358,6 +400,7 @@ hw_field_get (const HwField *self, gconstpointer values, const HwEventFormat *ev
       return g_variant_new_int64 (MEMBER (gint64, values, self) * G_TIME_SPAN_MILLISECOND);
     case HW_FIELD_WORD:
     case HW_FIELD_STRING:
+    case HW_FIELD_JSON:
       pointer = hw_field_get_string (self, values);
       return g_variant_new_string (pointer != NULL ? pointer : "");
     case HW_FIELD_STRV:
@@ -370,6 +413,14 @@ hw_field_get (const HwField *self, gconstpointer values, const HwEventFormat *ev
 
         pointer = ids != NULL ? g_variant_get_fixed_array (ids, &n, sizeof (guint64)) : NULL;
         return g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, pointer, n, sizeof (guint64));
+      }
+    case HW_FIELD_JSON_MAP:
+      {
+        GVariant *map = MEMBER (GVariant *, values, self);
+        g_autoptr (GBytes) bytes =
+                     map != NULL ? g_variant_get_data_as_bytes (map) : g_bytes_new (NULL, 0);
+
+        return g_variant_new_from_bytes (G_VARIANT_TYPE ("a{ss}"), bytes, TRUE);
       }
     case HW_FIELD_EVENT:
       g_assert (events != NULL);
@@ -395,6 +446,14 @@ hw_field_get_default (const HwField *self)
   return hw_field_get (alone, &member, NULL);
 }
 
+static gboolean
+is_absent (const HwField *self, gconstpointer values)
+{
+  return ((self->flags & HW_FIELD_SPARSE) == HW_FIELD_SPARSE ||
+          (self->flags & HW_FIELD_NULLABLE) != 0) &&
+         hw_field_has_default (self, values);
+}
+
 static void
 add_entries (GVariantBuilder *dict,
              const HwField *fields,
@@ -405,7 +464,7 @@ add_entries (GVariantBuilder *dict,
   for (const HwField *at = fields; at->key != NULL; at++)
     if (at->type == HW_FIELD_STRUCT)
       add_entries (dict, at->fields, &MEMBER (char, values, at), HW_FIELDS_ALL, events);
-    else if ((selected & hw_field_get_bit (at, fields)) != 0)
+    else if ((selected & hw_field_get_bit (at, fields)) != 0 && !is_absent (at, values))
       g_variant_builder_add (dict, "{sv}", at->key, hw_field_get (at, values, events));
 }
 

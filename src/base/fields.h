@@ -12,13 +12,15 @@ G_BEGIN_DECLS
 /* Each comment has the type on D-Bus, and the type of the member in the struct. */
 typedef enum
 {
-  HW_FIELD_BOOLEAN, /* `b`, gboolean */
-  HW_FIELD_UINT32,  /* `u`, guint */
-  HW_FIELD_UINT64,  /* `t`, guint64 */
-  HW_FIELD_WORD,    /* `s`, guint: the index in `words`, so that an enumeration can hold it */
-  HW_FIELD_STRING,  /* `s`, const char * (borrowed, nullable), or char[`size`] */
-  HW_FIELD_STRV,    /* `as`, const char ** (nullable): free only the array */
-  HW_FIELD_IDS,     /* `at`, GVariant * (owned, nullable) */
+  HW_FIELD_BOOLEAN,  /* `b`, gboolean */
+  HW_FIELD_UINT32,   /* `u`, guint */
+  HW_FIELD_UINT64,   /* `t`, guint64 */
+  HW_FIELD_WORD,     /* `s`, guint: the index in `words`, so that an enumeration can hold it */
+  HW_FIELD_STRING,   /* `s`, const char * (borrowed, nullable), or char[`size`] */
+  HW_FIELD_JSON,     /* `s`, const char * (borrowed, nullable): the text of any JSON value */
+  HW_FIELD_STRV,     /* `as`, const char ** (nullable): free only the array */
+  HW_FIELD_IDS,      /* `at`, GVariant * (owned, nullable) */
+  HW_FIELD_JSON_MAP, /* `a{ss}`, likewise: an object whose values have at most `size` bytes */
 
   /* Only replies have the following types. */
   HW_FIELD_TIME,   /* `x` in microseconds, gint64 in milliseconds as in JSON */
@@ -43,6 +45,10 @@ typedef enum
   /* If the object exists already, a different value is refused, or ignored. */
   HW_FIELD_IMMUTABLE = 1 << 6,
   HW_FIELD_CREATE_ONLY = 1 << 7,
+  /* A dictionary, like JSON, lacks the member if it has its default. */
+  HW_FIELD_SPARSE = 1 << 8 | HW_FIELD_OMIT_DEFAULT,
+  /* A string that is NULL is `null` in JSON, and missing from a dictionary. */
+  HW_FIELD_NULLABLE = 1 << 9,
 } HwFieldFlags;
 
 /**
@@ -107,6 +113,8 @@ void hw_fields_clear (const HwField *fields, gpointer values);
 /* These two work on numbers, booleans, words and times, and check nothing. */
 guint64 hw_field_get_number (const HwField *self, gconstpointer values);
 void hw_field_set_number (const HwField *self, gpointer values, guint64 number);
+/* Works on strings and events too. */
+gboolean hw_field_has_default (const HwField *self, gconstpointer values);
 /* Returns: (nullable). */
 const char *hw_field_get_string (const HwField *self, gconstpointer values);
 

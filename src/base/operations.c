@@ -11,6 +11,8 @@
 #define RECEIPTS_MAX     4096
 #define WORKER_BYTES_MAX 96
 #define RATE_BYTES_MAX   32
+#define IDS_MAX          4096
+#define STATES_MAX       16
 #define PAGE_DEFAULT     1000
 
 #define AT(type, member) G_STRUCT_OFFSET (type, member)
@@ -67,6 +69,10 @@ const HwField hw_group_option_fields[] = {
   { "rate", HW_FIELD_STRING, AT (HwGroupOptions, rate), 0, RATE_BYTES_MAX },
   { "timeout-ms", HW_FIELD_UINT32, AT (HwGroupOptions, timeout_ms), 0, HW_GROUP_TIMEOUT_MS_MAX,
     .json_name = "timeoutMs" },
+  { "newest-only", HW_FIELD_BOOLEAN, AT (HwGroupOptions, is_newest_only), .json_name = "newestOnly",
+    .flags = HW_FIELD_IMMUTABLE },
+  { "report-to", HW_FIELD_STRING, AT (HwGroupOptions, report_to), 0, HW_NAME_MAX,
+    .json_name = "reportTo" },
   { NULL },
 };
 
@@ -77,6 +83,7 @@ const HwField hw_group_count_fields[] = {
   { "done", HW_FIELD_UINT64, AT (HwGroupCounts, done) },
   { "failed", HW_FIELD_UINT64, AT (HwGroupCounts, failed) },
   { "lost", HW_FIELD_UINT64, AT (HwGroupCounts, lost) },
+  { "cancelled", HW_FIELD_UINT64, AT (HwGroupCounts, cancelled) },
   { "lost-unknown", HW_FIELD_BOOLEAN, AT (HwGroupCounts, lost_unknown),
     .json_name = "lostUnknown" },
   { "oldest-waiting-ms", HW_FIELD_UINT64, AT (HwGroupCounts, oldest_waiting_ms),
@@ -90,6 +97,10 @@ const HwField hw_group_fields[] = {
   { "counts", HW_FIELD_STRUCT, AT (HwGroupInfo, counts), .fields = hw_group_count_fields },
   { "workers", HW_FIELD_UINT32, AT (HwGroupInfo, n_workers) },
   { "blocked", HW_FIELD_STRING, AT (HwGroupInfo, blocked) },
+  { "reports-waiting", HW_FIELD_UINT64, AT (HwGroupInfo, n_reports),
+    .json_name = "reportsWaiting" },
+  { "reports-dropped", HW_FIELD_UINT64, AT (HwGroupInfo, n_dropped_reports),
+    .json_name = "reportsDropped" },
   { NULL },
 };
 
@@ -121,6 +132,8 @@ static const HwField groups_reply[] = {
   { "lease-ms", HW_FIELD_UINT32, IN (lease_ms), 1, HW_LEASE_MS_MAX, .json_name = "leaseMs", \
     .initial = (ms) }
 #define WORKER { "worker", HW_FIELD_STRING, IN (worker), 1, WORKER_BYTES_MAX }
+#define RESULTS \
+  { "results", HW_FIELD_JSON_MAP, IN (results), 0, RECEIPTS_MAX, .size = HW_RESULT_BYTES_MAX }
 
 static const HwField take_request[] = {
   { "max", HW_FIELD_UINT32, IN (max), 1, TAKE_JOBS_MAX, .initial = 1 },
@@ -130,6 +143,7 @@ static const HwField take_request[] = {
   { "ack", HW_FIELD_STRV, IN (receipts), 0, RECEIPTS_MAX },
   { "until-empty", HW_FIELD_BOOLEAN, IN (until_empty), .json_name = "untilEmpty" },
   WORKER,
+  RESULTS,
   { NULL },
 };
 
@@ -152,6 +166,13 @@ static const HwField take_reply[] = {
 
 static const HwField ack_request[] = { RECEIPTS, { NULL } };
 
+static const HwField results_request[] = {
+  { "receipts", HW_FIELD_STRV, IN (receipts), 0, RECEIPTS_MAX },
+  { "result", HW_FIELD_JSON, IN (result), 0, HW_RESULT_BYTES_MAX },
+  RESULTS,
+  { NULL },
+};
+
 static const HwField nack_request[] = {
   RECEIPTS,
   { "reason", HW_FIELD_STRING, IN (reason) },
@@ -165,6 +186,20 @@ static const HwField nack_request[] = {
 static const HwField extend_request[] = { RECEIPTS, LEASE (HW_UNSET), WORKER, { NULL } };
 
 static const HwField extend_reply[] = { { "expired", HW_FIELD_STRV, OUT (expired) }, { NULL } };
+
+static const HwField heartbeat_request[] = {
+  RECEIPTS,
+  LEASE (HW_UNSET),
+  WORKER,
+  { "progress", HW_FIELD_JSON_MAP, IN (progress), 0, RECEIPTS_MAX, .size = HW_PROGRESS_BYTES_MAX },
+  { NULL },
+};
+
+static const HwField heartbeat_reply[] = {
+  { "expired", HW_FIELD_STRV, OUT (expired) },
+  { "cancelled", HW_FIELD_STRV, OUT (cancelled) },
+  { NULL },
+};
 
 /* --- Dead letters and scheduled events ------------------------------------------------------- */
 
@@ -183,16 +218,16 @@ static const HwField failed_request[] = {
 };
 
 static const HwField dead_letter[] = {
-  { "attempts", HW_FIELD_UINT32, AT (HwDeadLetter, attempts) },
-  { "reason", HW_FIELD_STRING, AT (HwDeadLetter, reason) },
-  { "failed-at", HW_FIELD_TIME, AT (HwDeadLetter, failed_at_ms), .json_name = "failedAt" },
-  { "event", HW_FIELD_EVENT, AT (HwDeadLetter, event) },
+  { "attempts", HW_FIELD_UINT32, AT (HwJobInfo, attempts) },
+  { "reason", HW_FIELD_STRING, AT (HwJobInfo, reason) },
+  { "failed-at", HW_FIELD_TIME, AT (HwJobInfo, finished_ms), .json_name = "failedAt" },
+  { "event", HW_FIELD_EVENT, AT (HwJobInfo, event) },
   { NULL },
 };
 
 static const HwField failed_reply[] = {
   { "jobs", HW_FIELD_TUPLES, OUT (items), .flags = HW_FIELD_REQUIRED, .fields = dead_letter,
-    .size = sizeof (HwDeadLetter) },
+    .size = sizeof (HwJobInfo) },
   { "next", HW_FIELD_UINT64, OUT (next_id) },
   MORE,
   { NULL },
@@ -265,6 +300,60 @@ static const HwField cancel_reply[] = {
   { NULL },
 };
 
+/* --- Selected jobs --------------------------------------------------------------------------- */
+
+const char *const hw_job_status_names[] = {
+  "waiting", "running", "retrying", "done", "failed", "cancelled", "unknown", NULL,
+};
+
+/* A URL repeats a parameter in the singular where JSON has a list. */
+#define SELECTOR(id, state, topic) \
+  { "ids", HW_FIELD_IDS, IN (ids), 1, IDS_MAX, .json_name = (id) }, \
+  { "group", HW_FIELD_STRING, IN (selected_group) }, \
+  { "states", HW_FIELD_STRV, IN (states), 1, STATES_MAX, .json_name = (state) }, \
+  { "topics", HW_FIELD_STRV, IN (topics), 1, HW_PATTERNS_MAX, .json_name = (topic) }, \
+  { "principal", HW_FIELD_STRING, IN (principal), 0, HW_PRINCIPAL_MAX }
+
+static const HwField jobs_request[] = {
+  SELECTOR ("id", "state", "topic"),
+  { "after", HW_FIELD_STRING, IN (after), 0, HW_NAME_MAX },
+  LIMIT,
+  { "wait", HW_FIELD_STRING, IN (wait) },
+  { NULL },
+};
+
+static const HwField change_request[] = { SELECTOR (NULL, NULL, NULL), ALL, { NULL } };
+
+#define JOB(member) AT (HwJobInfo, member), .flags = HW_FIELD_SPARSE
+
+const HwField hw_job_fields[] = {
+  { "id", HW_FIELD_UINT64, AT (HwJobInfo, id), .flags = HW_FIELD_REQUIRED },
+  { "group", HW_FIELD_STRING, AT (HwJobInfo, group), .flags = HW_FIELD_NULLABLE },
+  { "state", HW_FIELD_WORD, AT (HwJobInfo, status), .words = hw_job_status_names,
+    .flags = HW_FIELD_REQUIRED },
+  { "attempts", HW_FIELD_UINT32, JOB (attempts) },
+  { "worker", HW_FIELD_STRING, JOB (worker) },
+  { "started-at", HW_FIELD_TIME, JOB (started_ms), .json_name = "startedAt" },
+  { "retry-at", HW_FIELD_TIME, JOB (retry_ms), .json_name = "retryAt" },
+  { "finished-at", HW_FIELD_TIME, JOB (finished_ms), .json_name = "finishedAt" },
+  { "cancelling", HW_FIELD_BOOLEAN, JOB (is_cancelling) },
+  { "reason", HW_FIELD_STRING, JOB (reason) },
+  { "progress", HW_FIELD_JSON, JOB (progress) },
+  { "result", HW_FIELD_JSON, JOB (result) },
+  { "result-expired", HW_FIELD_BOOLEAN, JOB (is_result_expired), .json_name = "resultExpired" },
+  { "event", HW_FIELD_EVENT, JOB (event) },
+  { NULL },
+};
+
+static const HwField jobs_reply[] = {
+  { "jobs", HW_FIELD_DICTS, OUT (items), .flags = HW_FIELD_REQUIRED, .fields = hw_job_fields,
+    .size = sizeof (HwJobInfo) },
+  { "next", HW_FIELD_STRING, OUT (next) },
+  MORE,
+  { "finished", HW_FIELD_BOOLEAN, OUT (is_finished) },
+  { NULL },
+};
+
 /* --- Operations ------------------------------------------------------------------------------ */
 
 #define REST HW_ARGUMENT_REST
@@ -285,12 +374,18 @@ const HwOperation hw_operations[HW_N_OPERATIONS] = {
   [HW_OPERATION_TAKE] = {
     "Take", { REST }, { "jobs", REST },
     "POST", "groups/*/take", take_request, take_reply, HW_OPERATION_LONG_POLL },
+  [HW_OPERATION_ACK_WITH_RESULTS] = {
+    "AckWithResults", { "receipts", REST }, { NULL },
+    "POST", "groups/*/ack", results_request, none, HW_OPERATION_SETTLES },
   [HW_OPERATION_ACK] = {
     "Ack", { "receipts" }, { NULL },
     "POST", "groups/*/ack", ack_request, none, HW_OPERATION_SETTLES },
   [HW_OPERATION_NACK] = {
     "Nack", { "receipts", REST }, { NULL },
     "POST", "groups/*/nack", nack_request, none, HW_OPERATION_SETTLES },
+  [HW_OPERATION_HEARTBEAT] = {
+    "Heartbeat", { "receipts", REST }, { "expired", REST },
+    "POST", "groups/*/extend", heartbeat_request, heartbeat_reply, HW_OPERATION_SETTLES },
   [HW_OPERATION_EXTEND] = {
     "Extend", { "receipts", REST }, { "expired" },
     "POST", "groups/*/extend", extend_request, extend_reply, HW_OPERATION_SETTLES },
@@ -303,6 +398,15 @@ const HwOperation hw_operations[HW_N_OPERATIONS] = {
   [HW_OPERATION_DISCARD_FAILED] = {
     "DiscardFailed", { "ids", REST }, { "count" },
     "POST", "groups/*/failed/discard", ids_request, count_reply, HW_OPERATION_COMMITS },
+  [HW_OPERATION_LIST_JOBS] = {
+    "ListJobs", { REST }, { "jobs", REST },
+    "GET", "jobs", jobs_request, jobs_reply, HW_OPERATION_LONG_POLL },
+  [HW_OPERATION_CANCEL_JOBS] = {
+    "CancelJobs", { REST }, { "count" },
+    "POST", "jobs/cancel", change_request, count_reply, HW_OPERATION_COMMITS },
+  [HW_OPERATION_RETRY_JOBS] = {
+    "RetryJobs", { REST }, { "count" },
+    "POST", "jobs/retry", change_request, count_reply, HW_OPERATION_COMMITS },
   [HW_OPERATION_FIND_SCHEDULED] = {
     "FindScheduled", { REST }, { "events", "next" },
     "GET", "scheduled", find_request, find_reply },

@@ -14,6 +14,8 @@ G_BEGIN_DECLS
 #define HW_GROUP_RETRY_MS_MAX     (G_GINT64_CONSTANT (60) * 60 * 1000)
 #define HW_GROUP_LEASES_MAX       65536
 #define HW_GROUP_TIMEOUT_MS_MAX   (G_GINT64_CONSTANT (24) * 24 * 60 * 60 * 1000)
+#define HW_RESULT_BYTES_MAX       65536
+#define HW_PROGRESS_BYTES_MAX     1024
 #define HW_LEASE_MS_DEFAULT       60000
 #define HW_LEASE_MS_MAX           (G_GINT64_CONSTANT (24) * 60 * 60 * 1000)
 #define HW_TAKE_WAIT_MS_MAX       20000
@@ -69,9 +71,11 @@ typedef struct
   guint max_running_per_queue;
   const char *rate; /* nullable: see hw_start_rate_parse() */
   guint timeout_ms;
+  gboolean is_newest_only;
+  const char *report_to; /* nullable: the name of a bus */
 } HwGroupOptions;
 
-/* Every matching event is in exactly one of the first six counters. */
+/* Every matching event is in exactly one of the first seven counters. */
 typedef struct
 {
   guint64 waiting;
@@ -80,6 +84,7 @@ typedef struct
   guint64 done;
   guint64 failed;
   guint64 lost;
+  guint64 cancelled;
   gboolean lost_unknown;     /* an unknown number of jobs has been lost as well */
   guint64 oldest_waiting_ms; /* 0 if no job waits */
   gboolean is_scanning;      /* the log is still being read, so `waiting` may grow */
@@ -92,6 +97,8 @@ typedef struct
   HwGroupCounts counts;
   guint n_workers;
   const char *blocked; /* static: why no waiting job starts, or "" */
+  guint64 n_reports;   /* that wait */
+  guint64 n_dropped_reports;
 } HwGroupInfo;
 
 extern const HwField hw_group_option_fields[];
@@ -107,12 +114,17 @@ typedef enum
   HW_OPERATION_LIST_GROUPS,
   HW_OPERATION_DELETE_GROUP,
   HW_OPERATION_TAKE,
+  HW_OPERATION_ACK_WITH_RESULTS, /* serves the HTTP route of the next one too */
   HW_OPERATION_ACK,
   HW_OPERATION_NACK,
+  HW_OPERATION_HEARTBEAT, /* serves the HTTP route of the next one too */
   HW_OPERATION_EXTEND,
   HW_OPERATION_LIST_FAILED,
   HW_OPERATION_RETRY_FAILED,
   HW_OPERATION_DISCARD_FAILED,
+  HW_OPERATION_LIST_JOBS,
+  HW_OPERATION_CANCEL_JOBS,
+  HW_OPERATION_RETRY_JOBS,
   HW_OPERATION_FIND_SCHEDULED, /* serves the HTTP route of the next one too */
   HW_OPERATION_LIST_SCHEDULED,
   HW_OPERATION_CANCEL_SCHEDULED,
@@ -153,6 +165,16 @@ typedef struct
   const char *key;
   gboolean is_all;
   guint state; /* HwScheduledState */
+
+  const char *selected_group;
+  const char *const *states;
+  const char *const *topics;
+  const char *principal;
+  const char *wait;
+
+  const char *result;
+  GVariant *results;
+  GVariant *progress;
 } HwRequest;
 
 typedef struct
@@ -162,13 +184,41 @@ typedef struct
   HwEvent *event;
 } HwLeasedJob;
 
+/* The first three are unfinished. The last two never leave the engine. */
+typedef enum
+{
+  HW_STATUS_WAITING,
+  HW_STATUS_RUNNING,
+  HW_STATUS_RETRYING,
+  HW_STATUS_DONE,
+  HW_STATUS_FAILED,
+  HW_STATUS_CANCELLED,
+  HW_STATUS_UNKNOWN,
+  HW_STATUS_NONE, /* the event is not a job of the group */
+  HW_STATUS_OPEN, /* it depends on the event */
+} HwJobStatus;
+
+extern const char *const hw_job_status_names[];
+extern const HwField hw_job_fields[];
+
+/* Members that do not apply or are no longer known are 0 or NULL. */
 typedef struct
 {
+  guint64 id;
+  const char *group;
+  guint status; /* HwJobStatus */
   guint attempts;
+  const char *worker;
   const char *reason;
-  gint64 failed_at_ms;
+  gint64 started_ms; /* since 1970, as are the next two */
+  gint64 retry_ms;
+  gint64 finished_ms;
+  gboolean is_cancelling;
+  const char *progress; /* JSON, as is the next */
+  const char *result;
+  gboolean is_result_expired;
   HwEvent *event;
-} HwDeadLetter;
+} HwJobInfo;
 
 /* A place in the order of the scheduled events. All zeros is before the first. */
 typedef struct
@@ -193,16 +243,18 @@ typedef struct
 {
   HwGroupInfo group;
   gboolean is_created;
-  GArray *items; /* nullable: HwGroupInfo, HwLeasedJob, HwDeadLetter or HwScheduled */
+  GArray *items; /* nullable: HwGroupInfo, HwLeasedJob, HwJobInfo or HwScheduled */
 
   guint64 lost;          /* jobs lost since the previous reply to any worker */
   gboolean lost_unknown; /* likewise */
   gboolean is_empty;     /* no job of the group is waiting, in flight or retrying */
   const char *const *expired;
+  const char **cancelled; /* nullable: the receipts of jobs that are to stop */
 
   guint64 next_id;
   const char *next;
   gboolean has_more;
+  gboolean is_finished;
   guint64 count;
   guint n_cancelled;
 } HwReply;

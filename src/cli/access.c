@@ -52,7 +52,7 @@ list_names (const char *who)
 int
 hw_cli_access (HwCli *cli, char **argv)
 {
-  static const char *const verbs[] = { "publish", "subscribe", "work", "manage", NULL };
+  static const char *const verbs[] = { "publish", "subscribe", "work", "track", "manage", NULL };
   const HwCliSyntax syntax = {
     "access",
     "[WHO] [VERB BUS [TOPIC]]",

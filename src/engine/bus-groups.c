@@ -18,10 +18,16 @@ on_drained (HwBus *self)
   self->hooks.work (self, self->hooks.data);
 }
 
+static void
+on_report (HwBus *self, GVariant *reporter, const char *target, HwBatch *batch, HwInstant now)
+{
+  self->hooks.report (self, reporter, target, batch, now);
+}
+
 HwGroups *
 hw_bus_ensure_groups (HwBus *self)
 {
-  static const HwGroupsHost host = { hw_bus_publish, on_drained };
+  static const HwGroupsHost host = { hw_bus_publish, on_drained, on_report };
 
   if (self->groups == NULL)
     {
@@ -57,6 +63,7 @@ hw_bus_count_jobs (HwBus *self, HwInstant now, guint *n_groups)
       sums.done += counts.done;
       sums.failed += counts.failed;
       sums.lost += counts.lost;
+      sums.cancelled += counts.cancelled;
       sums.lost_unknown |= counts.lost_unknown;
       sums.is_scanning |= counts.is_scanning;
       sums.oldest_waiting_ms = MAX (sums.oldest_waiting_ms, counts.oldest_waiting_ms);

@@ -517,7 +517,8 @@ bus_fail_pending (HwBus *self, GError *error)
 static void
 configure_groups (HwBus *self, const HwBusOptions *options)
 {
-  if (!self->is_closed && (self->groups != NULL || options->when_full == HW_WHEN_FULL_REFUSE))
+  if (self->is_closed ? self->is_stopping && self->groups != NULL
+                      : self->groups != NULL || options->when_full == HW_WHEN_FULL_REFUSE)
     hw_groups_configure (hw_bus_ensure_groups (self), options);
 }
 
@@ -570,13 +571,19 @@ shrink_ring (gpointer owner, HwInstant now)
   end_change (self, NULL);
 }
 
+void
+hw_bus_apply_options (HwBus *self)
+{
+  hw_usage_configure (&self->log->usage, self->is_closed ? NULL : &self->log->options);
+  configure_groups (self, &self->log->options);
+}
+
 static void
 on_changed (const GError *error, gpointer user_data)
 {
   HwBus *self = user_data;
 
-  hw_usage_configure (&self->log->usage, self->is_closed ? NULL : &self->log->options);
-  configure_groups (self, &self->log->options);
+  hw_bus_apply_options (self);
   if (error != NULL)
     end_change (self, error);
   else

@@ -36,6 +36,7 @@ typedef struct
   gboolean (*load) (const char *name, const char *text, gpointer data);
   void (*resumed) (gpointer data); /* all records have been loaded */
   gboolean (*save) (HwRecordFunc put, gpointer user_data, gpointer data);
+  HwReportFunc report;
   gpointer data; /* borrowed */
 } HwBusHooks;
 
@@ -116,6 +117,8 @@ gint64 hw_bus_get_waiting_since_us (HwBus *self);
 /* Gives the log @options once all earlier publishes have ended. Later ones wait until @done.
  * Precondition: no other change is under way. */
 void hw_bus_change (HwBus *self, const HwBusOptions *options, HwStoreDone done, gpointer user_data);
+/* The store calls this as soon as the log has the new options, which is before the change ends. */
+void hw_bus_apply_options (HwBus *self);
 /* Whether a change to another storage is under way. */
 gboolean hw_bus_is_moving (const HwBus *self);
 /* The options that the log has, or is about to get. */

@@ -21,12 +21,13 @@ typedef enum
   HW_VERB_PUBLISH,
   HW_VERB_SUBSCRIBE,
   HW_VERB_MANAGE,
-  HW_VERB_WORK, /* take and settle the jobs of consumer groups; HW_VERB_MANAGE includes it */
+  HW_VERB_WORK,  /* take and settle the jobs of consumer groups; HW_VERB_MANAGE includes it */
+  HW_VERB_TRACK, /* list, await and cancel one's own jobs; likewise */
   HW_N_VERBS
 } HwVerb;
 
 /* The names of the verbs, in the order of HwVerb. */
-#define HW_VERB_NAMES "publish", "subscribe", "manage", "work"
+#define HW_VERB_NAMES "publish", "subscribe", "manage", "work", "track"
 
 /* The topics for which a caller may do something: all, or those within @patterns. */
 typedef struct

@@ -64,6 +64,7 @@ struct _HwEngine
   GQueue work;            /* HwBus (owned): wants hw_bus_run() */
   HwStats *stats;         /* owned, nullable: while the bus `headway` has readers */
   const HwScheduleHost *schedule_host;
+  HwReportFunc report;
   guint last_number;
   gint64 now_us;     /* of the last call that told the time */
   char *ids_trouble; /* owned, nullable: why ids cannot be reserved */

@@ -425,6 +425,8 @@ hw_engine_review_rights (HwEngine *self, HwInstant now)
         hw_expiries_review (entry->expiries, &self->rights);
       for (guint k = 0; k < n; k++)
         hw_group_review (groups[k], &self->rights);
+      if (entry->bus->groups != NULL)
+        hw_groups_review_queries (entry->bus->groups, &self->rights);
     }
 }
 
@@ -522,19 +524,75 @@ on_deadline_changed (gpointer self)
   hw_engine_emit (self, HW_ENGINE_WORK_PENDING, NULL);
 }
 
-static HwStanding *
-find_token (HwEngine *engine, const char *name)
+static gboolean
+restore_standing (HwEngine *self, const char *names, HwCaller *caller, GError **error)
 {
-  return engine->find_token != NULL ? engine->find_token (engine->tokens, name) : NULL;
+  g_autofree char *name = hw_token_identity_dup_name (names);
+  g_autofree char *identity = NULL;
+  HwStanding *token;
+  HwValidity validity;
+
+  if (name == NULL)
+    {
+      caller->standing = *names != '\0' ? hw_standing_new (g_strsplit (names, "\n", -1)) : NULL;
+      return TRUE;
+    }
+  token = self->find_token != NULL ? self->find_token (self->tokens, name) : NULL;
+  if (token != NULL)
+    identity = hw_standing_dup_token_identity (token);
+  validity = token != NULL && strcmp (identity, names) == 0 ? token->validity : HW_REVOKED;
+  if (validity != HW_VALID)
+    {
+      g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED, "token \"%s\" %s", name,
+                   validity == HW_EXPIRED ? "has expired" : "was revoked");
+      return FALSE;
+    }
+  caller->standing = hw_standing_ref (token);
+  return TRUE;
+}
+
+/* Returns: (nullable): NULL with an error that tells whether the bus may yet be there. */
+static HwBus *
+find_target (HwEngine *self, const char *name, GError **error)
+{
+  const HwBusEntry *entry = g_hash_table_lookup (self->entries, name);
+
+  if (self->is_shut_down || (entry != NULL && entry->state == HW_BUS_ENTRY_OPENING))
+    g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE, "bus \"%s\" is not open", name);
+  else if (entry == NULL || entry->state != HW_BUS_ENTRY_OPEN)
+    g_set_error (error, HW_ERROR, HW_ERROR_NO_SUCH_BUS, "there is no bus \"%s\"", name);
+  else
+    return entry->bus;
+  return NULL;
+}
+
+static void
+publish_reports (
+  HwBus *source, GVariant *reporter, const char *target, HwBatch *batch, HwInstant now)
+{
+  HwEngine *self = ((HwBusEntry *) source->hooks.data)->engine;
+  HwCaller caller = { .principal = hw_batch_get_principal (batch) };
+  g_autoptr (GError) error = NULL;
+  const char *names;
+  HwBus *bus = NULL;
+
+  g_variant_get (reporter, "(ub&s&s)", &caller.uid, &caller.may_all, &names, NULL);
+  if (restore_standing (self, names, &caller, &error) &&
+      (bus = find_target (self, target, &error)) != NULL)
+    hw_engine_publish (self, &caller, bus, batch, now);
+  else
+    hw_batch_finish (batch, error);
+  g_clear_pointer (&caller.standing, hw_standing_unref);
 }
 
 static void
 hw_engine_init (HwEngine *self)
 {
-  static const HwScheduleHost schedule_host = { find_token, get_backlog_wait_us, charge_due,
+  static const HwScheduleHost schedule_host = { restore_standing, get_backlog_wait_us, charge_due,
                                                 hw_engine_has_pre, publish_due };
 
   self->schedule_host = &schedule_host;
+  self->report = publish_reports;
   hw_limits_init (&self->limits);
   self->principals = hw_principal_table_new ();
   self->limiter = hw_rate_limiter_new ();

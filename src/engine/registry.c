@@ -138,6 +138,7 @@ add_entry (HwEngine *self, HwBus *bus)
     .left = on_reader_left,
     .next_number = on_next_number,
     .published = on_bus_published,
+    .report = self->report,
     .data = entry,
   };
 

@@ -18,7 +18,8 @@ typedef struct
   const HwRequest *request;
   HwInstant now;
   HwReplyTo *reply_to;
-  HwGroup *group; /* nullable: the one that the request names */
+  const char *name; /* nullable: of the group that the request names */
+  HwGroup *group;   /* nullable: that one */
 } Call;
 
 /* Replies now or later, or returns FALSE with the error to reply with. */
@@ -76,37 +77,71 @@ check_topics (Call *self, const HwGroupOptions *options, GError **error)
                               self->now, error);
 }
 
+static gboolean
+drops (Call *self)
+{
+  return hw_bus_get_next_options (self->bus)->when_full == HW_WHEN_FULL_DROP;
+}
+
 /* A group on a bus that refuses can hold up its publishers, so only a manager has a say there. */
+static gboolean
+controls_own_group (Call *self)
+{
+  g_auto (HwOwner) caller = hw_owner_of_caller (self->caller);
+
+  return drops (self) &&
+         (self->group == NULL || hw_owner_matches (hw_group_get_owner (self->group), &caller));
+}
+
 static gboolean
 check_manager (Call *self, GError **error)
 {
-  g_auto (HwOwner) caller = hw_owner_of_caller (self->caller);
-  gboolean is_own =
-    self->group == NULL || hw_owner_matches (hw_group_get_owner (self->group), &caller);
-  gboolean drops = hw_bus_get_next_options (self->bus)->when_full == HW_WHEN_FULL_DROP;
-
-  if ((is_own && drops) || check_right (self, HW_RIGHT_MANAGE_GROUPS, error))
+  if (controls_own_group (self) || check_right (self, HW_RIGHT_MANAGE_GROUPS, error))
     return TRUE;
-  if (drops)
+  if (drops (self))
     g_prefix_error (error, "another user, application or token has created group \"%s\": ",
-                    self->request->group);
+                    hw_group_describe (self->group, self->now).name);
   return FALSE;
 }
 
-/* Sets `group` if it exists, and checks that the caller may work in it. */
+/* Unlike check_right(), this reports no refusal. */
+static gboolean
+has_right (Call *self, HwRight right)
+{
+  const HwLog *log = self->bus->log;
+
+  return hw_rights_check (&self->engine->rights, self->caller, right, log->name, log->creator,
+                          NULL);
+}
+
+/* Whether the request can be served for the caller's own jobs, if not for all. */
+static gboolean
+may_track (Call *self)
+{
+  HwOperationId operation = self->request->operation;
+
+  return (operation == HW_OPERATION_LIST_JOBS || operation == HW_OPERATION_CANCEL_JOBS) &&
+         has_right (self, HW_RIGHT_TRACK);
+}
+
+/* Sets `group` if it exists, and checks that the caller may work in it or track its jobs. */
 static gboolean
 find_group (Call *self, GError **error)
 {
-  if (!check_name (self->request->group, error) || !check_right (self, HW_RIGHT_WORK, error))
+  gboolean tracks = may_track (self);
+
+  if ((self->name != NULL && !check_name (self->name, error)) ||
+      !check_right (self, tracks ? HW_RIGHT_TRACK : HW_RIGHT_WORK, error))
     return FALSE;
   if (self->bus->is_closing)
     {
       g_propagate_error (error, hw_bus_new_closed_error (self->bus, " is closed"));
       return FALSE;
     }
-  if (self->bus->groups != NULL)
-    self->group = hw_groups_find (self->bus->groups, self->request->group);
-  return self->group == NULL || check_topics (self, hw_group_get_options (self->group), error);
+  if (self->bus->groups != NULL && self->name != NULL)
+    self->group = hw_groups_find (self->bus->groups, self->name);
+  return self->group == NULL || tracks ||
+         check_topics (self, hw_group_get_options (self->group), error);
 }
 
 static gboolean
@@ -114,7 +149,7 @@ require_group (Call *self, GError **error)
 {
   if (self->group == NULL)
     g_set_error (error, HW_ERROR, HW_ERROR_NO_SUCH_GROUP, "bus \"%s\" has no group \"%s\"",
-                 self->bus->log->name, self->request->group);
+                 self->bus->log->name, self->name);
   return self->group != NULL;
 }
 
@@ -146,19 +181,56 @@ create_group (Call *self, const HwGroupOptions *options, const HwReplyTo *reply_
   return self->group != NULL;
 }
 
+/* Refuses @target, (nullable), if its own reports lead back to this bus. */
+static gboolean
+check_report_target (Call *self, const char *target, GError **error)
+{
+  g_autoptr (GHashTable) seen = g_hash_table_new (g_str_hash, g_str_equal);
+  g_autoptr (GPtrArray) reached = g_ptr_array_new ();
+
+  if (target == NULL || *target == '\0')
+    return TRUE;
+  if (!hw_bus_name_check (target, strlen (target), error))
+    return FALSE;
+  if (g_str_equal (target, HW_RESERVED_BUS))
+    return refuse ("the bus \"" HW_RESERVED_BUS "\" is reserved, and takes no reports", error);
+  g_ptr_array_add (reached, (gpointer) target);
+  for (guint i = 0; i < reached->len; i++)
+    {
+      const HwBusEntry *entry = g_hash_table_lookup (self->engine->entries, reached->pdata[i]);
+      guint n = 0;
+      HwGroup *const *groups = entry != NULL ? hw_bus_get_groups (entry->bus, &n) : NULL;
+
+      if (entry != NULL && entry->bus == self->bus)
+        return refuse (
+          "the reports would form a cycle that leads back to this bus; report to another one",
+          error);
+      while (n-- > 0)
+        if (g_hash_table_add (seen, (gpointer) hw_group_get_options (groups[n])->report_to))
+          g_ptr_array_add (reached, (gpointer) hw_group_get_options (groups[n])->report_to);
+    }
+  return TRUE;
+}
+
 static gboolean
 put_group (Call *self, GError **error)
 {
-  const HwGroupOptions *options = &self->request->options;
+  HwGroupOptions *options = &(HwGroupOptions){ 0 };
   guint64 changed;
 
-  if (!hw_group_options_check (options, error))
+  *options = self->request->options;
+  if (options->is_newest_only && (self->request->given & hw_group_option_get_bit ("by")) == 0)
+    options->by = HW_BY_TOPIC;
+  if (options->is_newest_only && options->by != HW_BY_TOPIC)
+    return refuse ("a group that keeps only the newest job of each topic must be by topic", error);
+  if (!hw_group_options_check (options, error) ||
+      !check_report_target (self, options->report_to, error))
     return FALSE;
   if (self->group == NULL)
     return create_group (self, options, self->reply_to, error);
   return hw_group_compare (self->group, options, self->request->given, &changed, error) &&
          (changed == 0 || check_manager (self, error)) &&
-         hw_group_change (self->group, options, changed, self->reply_to->func,
+         hw_group_change (self->group, self->caller, options, changed, self->reply_to->func,
                           self->reply_to->user_data, error);
 }
 
@@ -224,11 +296,12 @@ ensure_group (Call *self, GError **error)
 }
 
 static void
-on_taken (const HwReply *result, const GError *error, gpointer user_data)
+on_answered (const HwReply *result, const GError *error, gpointer user_data)
 {
   HwReplyTo *reply_to = user_data;
 
   reply_to->take = NULL;
+  reply_to->query = NULL;
   reply_to->func (result, error, reply_to->user_data);
 }
 
@@ -238,29 +311,36 @@ take (Call *self, GError **error)
   const HwRequest *request = self->request;
   g_autofree char *worker = name_worker (self);
 
-  if (!ensure_group (self, error) ||
-      (request->receipts != NULL &&
-       !hw_group_ack (self->group, request->receipts, self->now, error)))
+  if (!ensure_group (self, error) || !hw_group_ack (self->group, request, self->now, error))
     return FALSE;
   self->reply_to->take = hw_group_take (self->group, self->caller, request, worker, self->now,
-                                        on_taken, self->reply_to, error);
+                                        on_answered, self->reply_to, error);
   return self->reply_to->take != NULL;
 }
 
 gboolean
 hw_reply_to_cancel (HwReplyTo *self, HwInstant now)
 {
-  if (self->take == NULL)
+  if (self->take != NULL)
+    hw_take_cancel (g_steal_pointer (&self->take), now);
+  else if (self->query != NULL)
+    hw_job_query_cancel (g_steal_pointer (&self->query));
+  else
     return FALSE;
-  hw_take_cancel (g_steal_pointer (&self->take), now);
   return TRUE;
 }
 
 static gboolean
 ack (Call *self, GError **error)
 {
-  return require_group (self, error) &&
-         hw_group_ack (self->group, self->request->receipts, self->now, error) &&
+  const HwRequest *request = self->request;
+
+  if (request->receipts == NULL && request->results == NULL)
+    return refuse ("option \"receipts\" is required", error);
+  if (request->result != NULL &&
+      (request->receipts == NULL || g_strv_length ((char **) request->receipts) != 1))
+    return refuse ("\"result\" needs exactly one receipt; use \"results\" for several", error);
+  return require_group (self, error) && hw_group_ack (self->group, request, self->now, error) &&
          reply (self, &(HwReply){ 0 });
 }
 
@@ -279,14 +359,16 @@ nack (Call *self, GError **error)
 static gboolean
 extend (Call *self, GError **error)
 {
-  const HwRequest *request = self->request;
   g_autofree char *worker = name_worker (self);
-  g_autofree const char **expired = NULL;
+  HwReply result = { 0 };
 
-  if (require_group (self, error))
-    expired =
-      hw_group_extend (self->group, request->receipts, request->lease_ms, worker, self->now, error);
-  return expired != NULL && reply (self, &(HwReply){ .expired = expired });
+  if (!require_group (self, error) ||
+      !hw_group_extend (self->group, self->request, worker, self->now, &result, error))
+    return FALSE;
+  reply (self, &result);
+  g_free ((gpointer) result.expired);
+  g_free ((gpointer) result.cancelled);
+  return TRUE;
 }
 
 void
@@ -312,16 +394,98 @@ hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now)
     hw_group_abandon (holders->pdata[i], connection, n_jobs > 1, now);
 }
 
-/* --- Dead letters ----------------------------------------------------------------------------- */
+/* --- Selected jobs --------------------------------------------------------------------------- */
+
+/* @group: (nullable): NULL for the group to come. */
+static gboolean
+may_work (Call *self, const HwGroup *group)
+{
+  return hw_group_check_topics (&self->engine->rights, self->caller, self->bus->log,
+                                group != NULL ? hw_group_get_options (group)->topics : NULL, NULL);
+}
 
 static gboolean
-serve_failed (Call *self, GError **error)
+select_unclaimed (Call *self, HwSelection *selection, gboolean changes, GError **error)
 {
-  if (!require_group (self, error))
-    return FALSE;
-  hw_group_serve_dead_letters (self->group, self->request, self->now, self->reply_to->func,
-                               self->reply_to->user_data);
+  if (changes)
+    {
+      g_set_error (
+        error, HW_ERROR, HW_ERROR_NO_SUCH_GROUP,
+        "bus \"%s\" has no group, so its events are not jobs yet; create the group first",
+        self->bus->log->name);
+      return FALSE;
+    }
+  selection->is_unclaimed = TRUE;
+  if (may_work (self, NULL) || !may_track (self))
+    return check_topics (self, &(HwGroupOptions){ 0 }, error);
+  g_ptr_array_add (selection->tracked, NULL);
   return TRUE;
+}
+
+/* Selects the group that the request names, or else all that the caller may see. */
+static gboolean
+select_groups (Call *self, HwSelection *selection, gboolean changes, GError **error)
+{
+  const HwGroup *named = self->group;
+  guint n;
+  HwGroup *const *groups = hw_bus_get_groups (self->bus, &n);
+
+  selection->rights = &self->engine->rights;
+  if (n == 0)
+    return select_unclaimed (self, selection, changes, error);
+  for (guint i = 0; i < n; i++)
+    {
+      self->group = groups[i];
+      if (named != NULL && self->group != named)
+        continue;
+      if (may_track (self) &&
+          (!may_work (self, self->group) ||
+           (changes && !controls_own_group (self) && !has_right (self, HW_RIGHT_MANAGE_GROUPS))))
+        g_ptr_array_add (selection->tracked, self->group);
+      else if (!may_work (self, self->group))
+        continue;
+      else if (changes && !check_manager (self, error))
+        return FALSE;
+      g_ptr_array_add (selection->groups, self->group);
+    }
+  return TRUE;
+}
+
+/* The last id would tell a caller who only tracks its own jobs about those of others. */
+static gboolean
+check_ids (Call *self, const HwSelection *selection, GError **error)
+{
+  const GArray *ids = selection->ids;
+  guint64 last_id = self->bus->log->last_id;
+
+  if (ids == NULL || selection->tracked->len > 0 ||
+      (g_array_index (ids, guint64, 0) > 0 &&
+       g_array_index (ids, guint64, ids->len - 1) <= last_id))
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_NO_SUCH_JOB,
+               "there is no such job; the last id of bus \"%s\" is %" G_GUINT64_FORMAT,
+               self->bus->log->name, last_id);
+  return FALSE;
+}
+
+static gboolean
+query (Call *self, GError **error)
+{
+  HwOperationId operation = self->request->operation;
+  gboolean is_list = operation == HW_OPERATION_LIST_JOBS || operation == HW_OPERATION_LIST_FAILED;
+  g_auto (HwSelection) selection = { 0 };
+
+  if ((self->request->group == NULL && !find_group (self, error)) ||
+      (self->name != NULL && !require_group (self, error)) ||
+      !hw_admission_check_queue (&self->bus->log->options, TRUE, error) ||
+      !hw_selection_parse (&selection, self->request, error) ||
+      !select_groups (self, &selection, !is_list, error) ||
+      (operation == HW_OPERATION_LIST_JOBS && !check_ids (self, &selection, error)))
+    return FALSE;
+  self->reply_to->query =
+    hw_groups_query (hw_bus_ensure_groups (self->bus), self->caller, self->request, &selection,
+                     self->now, on_answered, self->reply_to, error);
+  return self->reply_to->query != NULL;
 }
 
 static gboolean
@@ -331,7 +495,7 @@ resolve_failed (Call *self, GError **error)
     return FALSE;
   if (self->request->is_all == (self->request->ids != NULL))
     return refuse ("expected either \"ids\", a list of event ids, or \"all\"", error);
-  return serve_failed (self, error);
+  return query (self, error);
 }
 
 /* --- Scheduled events ------------------------------------------------------------------------ */
@@ -416,10 +580,15 @@ static const Handler handlers[HW_N_OPERATIONS] = {
   [HW_OPERATION_LIST_GROUPS] = list_groups,
   [HW_OPERATION_DELETE_GROUP] = delete_group,
   [HW_OPERATION_TAKE] = take,
+  [HW_OPERATION_ACK_WITH_RESULTS] = ack,
   [HW_OPERATION_ACK] = ack,
   [HW_OPERATION_NACK] = nack,
+  [HW_OPERATION_HEARTBEAT] = extend,
   [HW_OPERATION_EXTEND] = extend,
-  [HW_OPERATION_LIST_FAILED] = serve_failed,
+  [HW_OPERATION_LIST_FAILED] = query,
+  [HW_OPERATION_LIST_JOBS] = query,
+  [HW_OPERATION_CANCEL_JOBS] = query,
+  [HW_OPERATION_RETRY_JOBS] = query,
   [HW_OPERATION_RETRY_FAILED] = resolve_failed,
   [HW_OPERATION_DISCARD_FAILED] = resolve_failed,
   [HW_OPERATION_FIND_SCHEDULED] = list_scheduled,
@@ -435,7 +604,13 @@ hw_engine_request (HwEngine *self,
                    HwInstant now,
                    HwReplyTo *reply_to)
 {
-  Call call = { self, caller, bus, request, now, reply_to };
+  Call call = { self,
+                caller,
+                bus,
+                request,
+                now,
+                reply_to,
+                request->group != NULL ? request->group : request->selected_group };
   g_autoptr (GError) error = NULL;
 
   self->tasks.now = now;

@@ -13,7 +13,8 @@ typedef struct
 {
   HwReplyFunc func;
   gpointer user_data; /* borrowed */
-  HwJobTake *take;    /* private */
+  HwJobTake *take;    /* private, as is the next */
+  HwJobQuery *query;
 } HwReplyTo;
 
 /* Checks the permissions of @caller, serves @request, and replies exactly once, maybe before this

@@ -30,6 +30,7 @@ static const struct
   [HW_RIGHT_TOKEN] = { HW_VERB_MANAGE, TRUE, "create a token for" },
   [HW_RIGHT_WORK] = { HW_VERB_WORK, FALSE, "take jobs from" },
   [HW_RIGHT_MANAGE_GROUPS] = { HW_VERB_MANAGE, TRUE, "manage the groups of" },
+  [HW_RIGHT_TRACK] = { HW_VERB_TRACK, FALSE, "track jobs on" },
 };
 
 const char *const hw_verb_names[] = { HW_VERB_NAMES, NULL };
@@ -128,6 +129,35 @@ hw_token_identity_dup_name (const char *identity)
   return g_strndup (identity, strcspn (identity, "/"));
 }
 
+char *
+hw_caller_dup_names (const HwCaller *self)
+{
+  char *identity =
+    self->standing != NULL ? hw_standing_dup_token_identity (self->standing) : g_strdup ("");
+
+  return identity != NULL ? identity : g_strjoinv ("\n", self->standing->names);
+}
+
+GVariant *
+hw_caller_save (const HwCaller *self)
+{
+  g_autofree char *names = hw_caller_dup_names (self);
+
+  return g_variant_new (HW_SAVED_CALLER_TYPE, self->uid, self->may_all, names,
+                        self->principal != NULL ? self->principal->name : "");
+}
+
+HwPrincipal *
+hw_saved_caller_dup_principal (GVariant *saved, HwPrincipalTable *principals)
+{
+  HwPrincipal *principal;
+  const char *name;
+
+  g_variant_get_child (saved, 3, "&s", &name);
+  principal = hw_principal_table_intern (principals, name, NULL);
+  return principal != NULL ? principal : hw_principal_ref (principals->system);
+}
+
 HwOwner
 hw_owner_of_caller (const HwCaller *caller)
 {
@@ -199,7 +229,8 @@ is_about (const HwGrant *grant, const char *bus)
 void
 hw_grant_widen (const HwGrant *self, HwVerb verb, const char *bus, HwReach *reach)
 {
-  guint sufficient = 1u << verb | (verb == HW_VERB_WORK ? 1u << HW_VERB_MANAGE : 0);
+  guint sufficient =
+    1u << verb | (verb == HW_VERB_WORK || verb == HW_VERB_TRACK ? 1u << HW_VERB_MANAGE : 0);
 
   if ((self->verbs & sufficient) == 0 || !is_about (self, bus))
     return;

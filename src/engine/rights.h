@@ -26,6 +26,7 @@ typedef enum
   HW_RIGHT_TOKEN,  /* make tokens */
   HW_RIGHT_WORK,   /* take jobs; some topic is enough, and each group checks its own topics */
   HW_RIGHT_MANAGE_GROUPS,
+  HW_RIGHT_TRACK, /* some topic is enough */
 } HwRight;
 
 /* hw_rules_decide() of access/. */
@@ -67,6 +68,18 @@ guint32 hw_caller_get_account (const HwCaller *self);
 char *hw_standing_dup_token_identity (const HwStanding *self);
 /* Returns: (transfer full) (nullable): the name of the token, if @identity is such a text. */
 char *hw_token_identity_dup_name (const char *identity);
+
+/* Returns: (transfer full): what is needed to find the standing of @self again after a restart:
+ * its names, separated by newlines, or the identity of its token. */
+char *hw_caller_dup_names (const HwCaller *self);
+
+/* The uid, `may_all`, those names and the principal. */
+#define HW_SAVED_CALLER_TYPE "(ubss)"
+
+/* Returns: (transfer floating). */
+GVariant *hw_caller_save (const HwCaller *self);
+/* Returns: (transfer full). */
+HwPrincipal *hw_saved_caller_dup_principal (GVariant *saved, HwPrincipalTable *principals);
 
 /* The user, application or token that has created a group or scheduled an event. Several owners can
  * share an account. */

@@ -263,6 +263,7 @@ accepts_forms (const HwHttpRequest *request)
 
   return hw_http_request_is_below_bus (request, "topics") ||
          hw_http_request_is_below_bus (request, "groups") ||
+         hw_http_request_is_below_bus (request, "jobs") ||
          (request->segments[0] != NULL && g_strv_contains (roots, request->segments[0]));
 }
 

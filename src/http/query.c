@@ -165,6 +165,43 @@ hw_http_query_get_text (const HwHttpQuery *self, const char *key, const char **t
   return FALSE;
 }
 
+/* A list is a repeated parameter. Returns: whether it is given, even with @error. */
+static gboolean
+parse_list (const HwHttpQuery *self, const HwField *field, gpointer values, GError **error)
+{
+  static const HwField number = { .type = HW_FIELD_UINT64 };
+  const char *name = hw_field_get_json_name (field);
+  g_autoptr (GPtrArray) texts = g_ptr_array_new ();
+  g_auto (GVariantBuilder) ids = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("at"));
+
+  for (guint i = 0; i < self->parameters->len; i++)
+    {
+      const Parameter *parameter = &g_array_index (self->parameters, Parameter, i);
+
+      if (g_strcmp0 (parameter->key, name) == 0)
+        g_ptr_array_add (texts, parameter->value != NULL ? parameter->value : (char *) "");
+    }
+  if (texts->len == 0 || !hw_field_check_range (field, name, texts->len, error))
+    return texts->len > 0;
+  if (field->type == HW_FIELD_STRV)
+    {
+      g_ptr_array_add (texts, NULL);
+      G_STRUCT_MEMBER (gpointer, values, field->offset) = g_ptr_array_steal (texts, NULL);
+      return TRUE;
+    }
+  for (guint i = 0; i < texts->len; i++)
+    {
+      GVariant *id = hw_field_parse_text (&number, name, texts->pdata[i], error);
+
+      if (id == NULL)
+        return TRUE;
+      g_variant_builder_add_value (&ids, id);
+    }
+  G_STRUCT_MEMBER (GVariant *, values, field->offset) =
+    g_variant_ref_sink (g_variant_builder_end (&ids));
+  return TRUE;
+}
+
 gboolean
 hw_http_query_parse (
   const HwHttpQuery *self, const HwField *fields, gpointer values, guint64 *given, GError **error)
@@ -175,6 +212,17 @@ hw_http_query_parse (
       g_autoptr (GVariant) value = NULL;
       const char *text;
 
+      if (at->type == HW_FIELD_STRV || at->type == HW_FIELD_IDS)
+        {
+          GError *refusal = NULL;
+
+          if (parse_list (self, at, values, &refusal) && given != NULL)
+            *given |= hw_field_get_bit (at, fields);
+          if (refusal == NULL)
+            continue;
+          g_propagate_error (error, refusal);
+          return FALSE;
+        }
       if (!hw_http_query_get_text (self, name, &text, error))
         return FALSE;
       if (text == NULL)

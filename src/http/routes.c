@@ -199,7 +199,7 @@ on_storage_set (const GError *error, gpointer user_data)
   if (error != NULL)
     hw_http_request_answer_error (request, error);
   else
-    handle_info (request);
+    answer_bus (request, 200, request->data);
 }
 
 static void
@@ -213,6 +213,8 @@ patch_body (HwHttpRequest *request)
   if (bus == NULL)
     return;
   options = bus->log->options;
+  /* The bus may be closed by the time that its change is complete. */
+  hw_http_request_set_data (request, g_object_ref (bus), g_object_unref);
   if (parse_options (request, &options, &given, &error))
     hw_engine_set_storage (request->context->engine, &request->caller, bus, &options,
                            hw_clock_now (), on_storage_set, hw_http_request_ref (request));

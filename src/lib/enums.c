@@ -30,7 +30,8 @@ G_DEFINE_ENUM_TYPE (HeadwayError,
                     G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_BUSY, "busy"),
                     G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_KEY_REUSED, "key-reused"),
                     G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_NO_SUCH_GROUP, "no-such-group"),
-                    G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_GROUP_EXISTS, "group-exists"))
+                    G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_GROUP_EXISTS, "group-exists"),
+                    G_DEFINE_ENUM_VALUE (HEADWAY_ERROR_NO_SUCH_JOB, "no-such-job"))
 
 G_DEFINE_ENUM_TYPE (HeadwayState,
                     headway_state,

@@ -20,9 +20,9 @@ static const char *const names[] = {
   "InvalidOption",   "InvalidPrincipal", "TooLarge",       "RateLimited", "QuotaExceeded",
   "SubscriberLimit", "BusExists",        "NoSuchBus",      "Closed",      "NotOwner",
   "NotAuthorized",   "NotSupported",     "Unavailable",    "Denied",      "Busy",
-  "KeyReused",       "NoSuchGroup",      "GroupExists"
+  "KeyReused",       "NoSuchGroup",      "GroupExists",    "NoSuchJob"
 };
-G_STATIC_ASSERT (HEADWAY_ERROR_GROUP_EXISTS - FIRST_CODE == G_N_ELEMENTS (names) - 1);
+G_STATIC_ASSERT (HEADWAY_ERROR_NO_SUCH_JOB - FIRST_CODE == G_N_ELEMENTS (names) - 1);
 
 typedef HwFailure HeadwayErrorPrivate;
 
@@ -255,11 +255,13 @@ headway_error_from_dbus (const GError *error, const char *bus)
 
 /* A word that exists over HTTP only, such as "invalid_request", gets a name of the same form. */
 static char *
-name_of_word (const char *word)
+name_of_word (const char *word, const char *message)
 {
+  /* An unknown route has the same word as an unknown job. */
+  gboolean is_unknown_route = g_strcmp0 (message, "no such path") == 0;
   char *name;
 
-  for (guint i = 0; i < HW_N_ERRORS; i++)
+  for (guint i = 0; i < HW_N_ERRORS && !is_unknown_route; i++)
     if (g_str_equal (hw_error_table[i].word, word))
       return g_strdup (get_name (i));
   name = hw_name_to_camel_case (word);
@@ -287,7 +289,8 @@ hw_failure_from_json (guint status, const char *body)
   g_autofree char *word = hw_json_text_dup_string (body, "code");
   g_autofree char *text = hw_json_text_dup_string (body, "error");
   g_autofree char *scope = hw_json_text_dup_string (body, "scope");
-  g_autofree char *name = word != NULL ? name_of_word (word) : g_strdup_printf ("HTTP %u", status);
+  g_autofree char *name =
+    word != NULL ? name_of_word (word, text) : g_strdup_printf ("HTTP %u", status);
   guint64 wait_ms = hw_json_text_get_uint64 (body, "retryAfterMs");
   GError *error = create_named (name, code_of_status (status),
                                 text != NULL ? text : _ ("the server gave no reason"));

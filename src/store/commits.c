@@ -129,6 +129,8 @@ settle_move (HwStateStore *self, HwMove *move)
       hw_move_switch (move);
       release_events (self, move->log);
       hw_durable_update_log (&self->durable, move->log);
+      if (move->log->bus != NULL)
+        hw_bus_apply_options (move->log->bus);
       hw_durable_review (&self->durable, move->log);
       hw_commits_wait (self, TRUE, NULL, NULL);
     }

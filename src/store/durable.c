@@ -221,8 +221,10 @@ hw_durable_release (HwDurable *self, HwLog *log, HwIdRange range)
 {
   Stored *stored = g_hash_table_lookup (self->open, log);
 
-  if (stored != NULL)
-    hw_ranges_add (activate (self, stored)->released, range);
+  if (stored == NULL)
+    return;
+  hw_ranges_add (activate (self, stored)->released, range);
+  log->undeleted_id = MIN (log->undeleted_id, range.first_id);
 }
 
 static gboolean
@@ -262,6 +264,7 @@ settle_held_work (Stored *self, gboolean is_committed)
     }
   if (!is_committed || self->log == NULL)
     return;
+  self->log->undeleted_id = hw_ranges_get_first (self->released);
   /* A move to the disk may yet fail, so it releases its events by itself. */
   for (guint i = 0; i < part->held_rows->len && hw_log_is_durable (self->log); i++)
     {

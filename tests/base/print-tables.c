@@ -41,6 +41,8 @@ print_fields (const char *member, const HwField *fields)
       print_flag ("optional", (at->flags & HW_FIELD_OPTIONAL) != 0);
       print_flag ("not_empty", (at->flags & HW_FIELD_NOT_EMPTY) != 0);
       print_flag ("no_json", (at->flags & HW_FIELD_NO_JSON) != 0);
+      print_flag ("nullable", (at->flags & HW_FIELD_NULLABLE) != 0);
+      print_flag ("any_json", at->type == HW_FIELD_JSON);
       print_flag ("whole_body", (at->flags & HW_FIELD_WHOLE_BODY) != 0);
       g_print (",");
       print_fields ("fields", at->fields);

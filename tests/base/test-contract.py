@@ -50,7 +50,7 @@ class DBus(Contract):
         return element, comment[1]
 
     def check_keys(self, comment, options, results=()):
-        documented = dict(re.findall(r'``([a-z-]+)`` \((\w+)\)', comment))
+        documented = dict(re.findall(r'``([a-z-]+)`` \(([\w{}]+)\)', comment))
         documented.pop('path', None)
         self.assertEqual(documented, {field['key']: field['signature'] for field in (*options, *results)})
         for field in options:
@@ -112,7 +112,10 @@ class OpenApi(Contract):
         return self.resolve(message['content']['application/json']['schema'])
 
     def check_type(self, field, schema):
-        self.assertEqual(schema['type'], JSON_TYPES[field['signature'][0]], field['json'])
+        if field['any_json'] or field['signature'] == 'a{ss}':
+            return self.assertEqual(schema.get('type'), None if field['any_json'] else 'object', field['json'])
+        expected = JSON_TYPES[field['signature'][0]]
+        self.assertEqual(schema['type'], [expected, 'null'] if field['nullable'] else expected, field['json'])
         self.assertEqual(schema.get('enum', []), field['words'], field['json'])
         if field['fields']:
             self.check_reply(field['fields'], self.resolve(schema['items']))
@@ -137,7 +140,7 @@ class OpenApi(Contract):
             if has_defaults:
                 self.check_default(field, member.get('description', ''))
             bounds = {'integer': ('minimum', 'maximum'), 'array': ('minItems', 'maxItems'), 'string': ('minLength', 'maxLength')}
-            if member['type'] in bounds and not field['words']:
+            if member.get('type') in bounds and not field['words']:
                 self.assertEqual([member.get(name, 0) for name in bounds[member['type']]],
                                  [field['minimum'] or int(field['not_empty']), field['maximum']], field['json'])
 
@@ -154,7 +157,7 @@ class OpenApi(Contract):
             if field['fields']:
                 self.check_included(field['fields'], other['fields'])
                 other = {**other, 'fields': field['fields'], 'signature': field['signature']}
-            self.assertEqual(field, other)
+            self.assertEqual({**field, 'required': field['required'] and other['required']}, other)
 
     def test_routes(self):
         declared = {}

@@ -117,10 +117,15 @@ assert_same_on_both_transports (HwOperationId id, const HwReply *reply, const ch
 static void
 test_replies (void)
 {
-  g_autoptr (GArray) letters = g_array_new (FALSE, FALSE, sizeof (HwDeadLetter));
+  g_autoptr (GArray) letters = g_array_new (FALSE, FALSE, sizeof (HwJobInfo));
   g_autoptr (GArray) events = g_array_new (FALSE, FALSE, sizeof (HwScheduled));
 
-  g_array_append_vals (letters, &(HwDeadLetter){ 8, "\"ü\"\n", 1700, (HwEvent *) "{\"id\":1}" }, 1);
+  g_array_append_vals (letters,
+                       &(HwJobInfo){ .attempts = 8,
+                                     .reason = "\"ü\"\n",
+                                     .finished_ms = 1700,
+                                     .event = (HwEvent *) "{\"id\":1}" },
+                       1);
   g_array_append_vals (events, &(HwScheduled){ { 0 }, 5, NULL, (HwEvent *) "{}" }, 1);
   g_array_append_vals (events, &(HwScheduled){ { 0 }, 6, "k", (HwEvent *) "{}" }, 1);
   assert_same_on_both_transports (HW_OPERATION_TAKE, &(HwReply){ 0 }, "{\"jobs\":[],\"lost\":0}");

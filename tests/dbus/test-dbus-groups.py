@@ -141,6 +141,23 @@ class GroupTest(Case):
         other.call("Ack", "(as)", receipts(second))
         self.assertEqual(self.group.counts(), {"Waiting": 1, "Done": 4})
 
+    def test_jobs_are_listed_cancelled_and_retried(self) -> None:
+        def call(method: str, *ids: int, **given: Any) -> Any:
+            selection = {"ids": GLib.Variant("at", ids)} if ids else {}
+            return self.own.bus("jobs", method, "(a{sv})", {**selection, **options(**given)})
+
+        self.own.publish_many("jobs", 3)
+        self.group.nack(self.group.take(), retry=False, reason="kaputt ü")
+        self.assert_refused("InvalidOption", call, "CancelJobs")
+        self.assert_refused("NoSuchJob", call, "ListJobs", 4)
+        self.assertEqual(call("CancelJobs", 2), (1,))
+        jobs, info = call("ListJobs", 1, 2, wait="20s")
+        self.assertEqual([(job["id"], job["state"], job.get("reason")) for job in jobs],
+                         [(1, "failed", "kaputt ü"), (2, "cancelled", None)])
+        self.assertTrue(info["finished"])
+        self.assertEqual(call("RetryJobs", all=True), (1,))
+        self.assertEqual(sorted(attempts(self.group.take(max=3))), [(1, 1), (3, 1)])
+
     def test_a_failed_job_comes_back_or_becomes_a_dead_letter(self) -> None:
         self.own.publish_many("jobs", 3)
         self.group.nack(self.group.take(max=3), release=True)

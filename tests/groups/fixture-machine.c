@@ -704,11 +704,11 @@ on_listed (const HwReply *reply, const GError *error, gpointer user_data)
   *result = (TestLetters){ TRUE, reply->items->len, reply->has_more };
   for (guint i = 0; i < reply->items->len; i++)
     {
-      const HwDeadLetter *letter = &g_array_index (reply->items, HwDeadLetter, i);
+      const HwJobInfo *letter = &g_array_index (reply->items, HwJobInfo, i);
 
       result->last_id = letter->event->id;
       result->attempts = letter->attempts;
-      result->failed_at_ms = letter->failed_at_ms;
+      result->failed_at_ms = letter->finished_ms;
       g_strlcpy (result->reason, letter->reason, sizeof result->reason);
     }
 }

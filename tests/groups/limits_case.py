@@ -16,7 +16,7 @@ MIB = 2**20
 DAY_MS = 86_400_000
 DURABLE = {"storage": "durable"}
 QUEUE = {"storage": "durable", "whenFull": "refuse"}
-COUNTERS = ("waiting", "inFlight", "retrying", "done", "failed", "lost")
+COUNTERS = ("waiting", "inFlight", "retrying", "done", "failed", "lost", "cancelled")
 
 
 def event(size, topic="job", **members):

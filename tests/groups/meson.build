@@ -45,3 +45,14 @@ foreach name, arguments : {
     kwargs: arguments,
   )
 endforeach
+
+foreach name : ['results', 'states']
+  test('groups-' + name, python,
+    args: files('test-' + name + '.py'),
+    depends: [headwayd_exe],
+    env: test_env,
+    protocol: 'tap',
+    suite: 'integration',
+    timeout: 300,
+  )
+endforeach

@@ -155,6 +155,19 @@ test_dead_letters_by_page_and_id (void)
   g_assert_cmpuint (test_count (&m, G).done, ==, 2);
 }
 
+/* Returns: (transfer container): the receipts that have expired. */
+static const char **
+extend (TestMachine *m, const char **receipts)
+{
+  HwReply reply = { 0 };
+
+  g_assert_true (hw_group_extend (test_group (m, G, NULL),
+                                  &(HwRequest){ .receipts = receipts, .lease_ms = HW_UNSET }, NULL,
+                                  m->now, &reply, NULL));
+  g_free ((gpointer) reply.cancelled);
+  return (const char **) reply.expired;
+}
+
 static void
 test_lease_runs_out (void)
 {
@@ -168,7 +181,7 @@ test_lease_runs_out (void)
   test_publish (&m, "p", "a", 1);
   first = take_one (&m, NULL);
   test_pass (&m, 59000);
-  kept = hw_group_extend (test_group (&m, G, NULL), receipts, HW_UNSET, NULL, m.now, NULL);
+  kept = extend (&m, receipts);
   g_assert_null (kept[0]);
   test_pass (&m, 59000);
   test_restart (&m, TEST_STOP, 0);
@@ -181,7 +194,7 @@ test_lease_runs_out (void)
   g_assert_cmpuint (second.attempt, ==, 2);
 
   /* The old receipt can only acknowledge. */
-  expired = hw_group_extend (test_group (&m, G, NULL), receipts, HW_UNSET, NULL, m.now, NULL);
+  expired = extend (&m, receipts);
   g_assert_cmpstrv (expired, receipts);
   test_nack (&m, G, &first, failure);
   g_assert_cmpuint (test_count (&m, G).in_flight, ==, 1);
@@ -548,7 +561,8 @@ test_options (void)
   assert_put_fails (&m, "h", "{'attempts': <@u 1001>}", HW_ERROR_INVALID_OPTION);
   assert_put_fails (&m, "h", "{'by': <'x'>}", HW_ERROR_INVALID_OPTION);
   assert_put_fails (&m, long_name, "@a{sv} {}", HW_ERROR_INVALID_NAME);
-  g_assert_false (hw_group_ack (test_group (&m, G, NULL), bad, m.now, NULL));
+  g_assert_false (
+    hw_group_ack (test_group (&m, G, NULL), &(HwRequest){ .receipts = bad }, m.now, NULL));
   for (guint i = 1; i < HW_GROUPS_MAX; i++)
     {
       g_autofree char *name = g_strdup_printf ("g%u", i);

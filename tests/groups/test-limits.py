@@ -337,6 +337,27 @@ class AccountTest(LimitsCase):
             statuses.append(self.ask("PATCH", bus, {"storage": "memory"}, token)[0])
         self.assertEqual(statuses, [200, 429])
 
+    def test_a_stream_of_requests_for_one_group_does_not_hold_up_the_others(self):
+        self.begin()
+        self.call("PUT", "b", DURABLE)
+        token = self.token("worker", "work b")
+        self.call("PUT", "b/groups/a", {}, token)
+        for group in "yz":
+            self.call("PUT", f"b/groups/{group}", {})
+
+        def repeat():
+            while not all(each.done() for each in requests) and time.monotonic() < deadline:
+                self.call("POST", "b/groups/a/failed/retry", {"all": True}, token)
+
+        with ThreadPoolExecutor(8) as pool:
+            deadline, requests = time.monotonic() + 30, [pool.submit(time.sleep, 0.3)]
+            repeaters = [pool.submit(repeat) for _ in range(4)]
+            time.sleep(0.1)
+            requests += [pool.submit(self.call, "POST", "b/groups/z/failed/retry", {"all": True}), pool.submit(self.call, "DELETE", "b/groups/y")]
+            for each in requests + repeaters:
+                each.result()
+        self.assertLess(time.monotonic(), deadline)
+
     def test_keys_stay_with_their_publisher_over_a_restart(self):
         self.begin(memory_max_bytes=8 * MIB)
         creator, publisher = self.token("creator", "manage,publish app.*"), self.token("publisher", "publish app.*")
@@ -504,11 +525,16 @@ class FailingDiskTest(LimitsCase):
         self.call("PUT", "b/groups/g", {"attempts": 1})
         self.call("POST", "b/events", [event(1)] * 4)
         self.assertEqual(self.work_off("b/groups/g", "nack"), 4)
-        with self.failing_disk(), ThreadPoolExecutor() as pool:
-            for status, answer in pool.map(lambda action, ids: self.ask("POST", f"b/groups/g/failed/{action}", {"ids": ids}),
-                                           ["retry", "discard"], [[1], [2]]):
-                self.assertEqual(status, 503, answer)
-                self.assertIn("the outcome is unknown", answer["error"])
+        self.restart()
+        self.assert_counts("b/groups/g", failed=4)
+        self.wait_for_disk()
+        with self.failing_disk():
+            status, answer = self.ask("POST", "b/groups/g/failed/retry", {"ids": [1]})
+            self.assertEqual(status, 503)
+            self.assertIn("no job is changed" if self.counts("b/groups/g") == {"failed": 4} else "the outcome is unknown", answer["error"])
+            before = self.counts("b/groups/g")
+            self.assertEqual(self.ask("POST", "b/groups/g/failed/discard", {"all": True})[0], 503)
+            self.assertEqual(self.counts("b/groups/g"), before)
         self.wait_for_disk()
         for action, ids in ("retry", [1, 3]), ("discard", [2, 4]):
             self.call("POST", f"b/groups/g/failed/{action}", {"ids": ids})
@@ -756,6 +782,38 @@ class MoveTest(LimitsCase):
         self.assertEqual(self.offer("b", [{"topic": "job", "data": n, "key": f"k{n}"} for n in (0, 2500, 4999)]), 3)
         self.assertEqual([each["data"] for each in self.call("GET", "b/values")], list(range(5000)))
         self.assertEqual([each["data"] for each in self.work("b/groups/g")], list(range(5000)), "the keys prevent repetitions")
+
+    def begin_held_jobs(self):
+        self.begin()
+        self.call("PUT", "b", {"ringSize": 10})
+        self.call("PUT", "b/groups/g", {"attempts": 1})
+        for _ in range(30):
+            self.call("POST", "b/events", [event(1)] * 1000)
+
+    def test_a_bus_that_becomes_a_queue_loses_no_job_while_a_worker_goes_on(self):
+        self.begin_held_jobs()
+        with ThreadPoolExecutor() as pool:
+            move, done = pool.submit(self.call, "PATCH", "b", {**QUEUE, "ringMaxBytes": MIB}), 0
+            while not move.done():
+                self.settle("b/groups/g", "ack", jobs := self.take("b/groups/g"))
+                done += len(jobs)
+            move.result()
+        self.restart()
+        self.assert_counts("b/groups/g", waiting=30_000 - done, done=done)
+
+    def test_what_is_confirmed_once_the_bus_is_durable_survives_a_stop_before_the_end_of_the_move(self):
+        self.begin_held_jobs()
+        self.settle("b/groups/g", "nack", self.take("b/groups/g", 10))
+        jobs = self.take("b/groups/g", 100)
+        with ThreadPoolExecutor() as pool:
+            move = pool.submit(self.call, "PATCH", "b", DURABLE)
+            while not move.done() and self.call("GET", "b")["storage"] != "durable":
+                pass
+            self.call("POST", "b/groups/g/failed/discard", {"all": True})
+            self.settle("b/groups/g", "ack", jobs)
+            self.restart()
+            move.result()
+        self.assert_counts("b/groups/g", waiting=29_890, done=110)
 
     def test_all_scheduled_events_move_also_after_a_failure(self):
         self.begin()

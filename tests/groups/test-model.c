@@ -506,6 +506,25 @@ drain (Model *self, guint group)
   check_counters (self, group);
 }
 
+/* Marks go with their events, so only the chunks from the first kept event on are left. */
+static guint
+count_marks (Model *self)
+{
+  const HwGroups *groups = self->m.bus->groups;
+  guint n = 0;
+
+  for (guint i = 0; i < N_GROUPS; i++)
+    {
+      GTree *marks = hw_groups_find (groups, group_names[i])->marks;
+      const HwMarkChunk *first = hw_tree_peek (marks);
+
+      g_assert_true (first == NULL ||
+                     first->record.number + HW_MARK_CHUNK_IDS > hw_groups_get_first_kept (groups));
+      n += (guint) g_tree_nnodes (marks);
+    }
+  return n;
+}
+
 static void
 run_model (HwBusOptions options, guint32 seed)
 {
@@ -547,10 +566,10 @@ run_model (HwBusOptions options, guint32 seed)
       g_assert_cmpint (test_delete (&model.m, name), ==,
                        model.has_group[i] ? -1 : HW_ERROR_NO_SUCH_GROUP);
     }
-  /* Finished jobs leave nothing but the definition and the head of each group. */
+  /* Finished jobs leave nothing but the definition, the head and the marks of each group. */
   pass (&model, 1000);
   g_assert_cmpuint (test_count_records (&model.m), <=,
-                    options.storage > 0 ? 4 + model.n_scheduled : G_MAXUINT);
+                    options.storage > 0 ? 4 + model.n_scheduled + count_marks (&model) : G_MAXUINT);
   for (guint id = 1; id < model.items->len; id++)
     hw_event_unref (item_at (&model, id)->event);
   test_machine_clear (&model.m);

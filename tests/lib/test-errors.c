@@ -55,6 +55,13 @@ test_each_name_has_its_code_on_both_transports (void)
 }
 
 static void
+test_unknown_route_is_no_unknown_job (void)
+{
+  assert_error (hw_failure_from_json (404, "{\"error\":\"no such path\",\"code\":\"not_found\"}"),
+                HEADWAY_ERROR_FAILED, "NotFound", "no such path");
+}
+
+static void
 test_message_bus_speaks_for_headwayd (void)
 {
   assert_error (from_dbus ("org.freedesktop.DBus.Error.UnknownObject", "x"),
@@ -124,6 +131,8 @@ main (int argc, char **argv)
                    test_each_name_has_its_code_on_both_transports);
   g_test_add_func ("/lib/error/message-bus-speaks-for-headwayd",
                    test_message_bus_speaks_for_headwayd);
+  g_test_add_func ("/lib/error/unknown-route-is-no-unknown-job",
+                   test_unknown_route_is_no_unknown_job);
   g_test_add_func ("/lib/error/status-stands-in-for-a-code", test_status_stands_in_for_a_code);
   g_test_add_func ("/lib/error/wait-is-told-and-bounded", test_wait_is_told_and_bounded);
   g_test_add_func ("/lib/error/only-a-refusal-for-load-is-an-overload",

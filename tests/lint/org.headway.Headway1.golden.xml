@@ -206,6 +206,19 @@
       <arg name="options" type="a{sv}" direction="in"/>
       <arg name="count" type="u" direction="out"/>
     </method>
+    <method name="ListJobs">
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="jobs" type="aa{sv}" direction="out"/>
+      <arg name="info" type="a{sv}" direction="out"/>
+    </method>
+    <method name="CancelJobs">
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="count" type="t" direction="out"/>
+    </method>
+    <method name="RetryJobs">
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="count" type="t" direction="out"/>
+    </method>
     <method name="CreateGroup">
       <arg name="name" type="s" direction="in"/>
       <arg name="options" type="a{sv}" direction="in"/>
@@ -324,6 +337,16 @@
     <method name="Ack">
       <arg name="receipts" type="as" direction="in"/>
     </method>
+    <method name="AckWithResults">
+      <arg name="receipts" type="as" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+    </method>
+    <method name="Heartbeat">
+      <arg name="receipts" type="as" direction="in"/>
+      <arg name="options" type="a{sv}" direction="in"/>
+      <arg name="expired" type="as" direction="out"/>
+      <arg name="info" type="a{sv}" direction="out"/>
+    </method>
     <method name="Nack">
       <arg name="receipts" type="as" direction="in"/>
       <arg name="options" type="a{sv}" direction="in"/>
@@ -392,6 +415,21 @@
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
     <property name="Blocked" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="NewestOnly" type="b" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="const"/>
+    </property>
+    <property name="ReportTo" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="ReportsWaiting" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="ReportsDropped" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+    <property name="Cancelled" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
     <property name="Waiting" type="t" access="read">

@@ -4,6 +4,7 @@
 #include "config.h"
 
 #include "engine/groups/private.h"
+#include "engine/log/store.h"
 
 #define LOG_INTERVAL_US ((gint64) 60 * G_USEC_PER_SEC)
 
@@ -36,6 +37,13 @@ hw_groups_schedule_flush (HwGroups *self, gint64 delay_us)
     schedule (self, &self->flush, self->tasks->now.monotonic_us + delay_us);
 }
 
+guint64
+hw_groups_await_flush (HwGroups *self, gint64 delay_us)
+{
+  hw_groups_schedule_flush (self, delay_us);
+  return self->awaited_flush = self->n_flushes + 1;
+}
+
 gboolean
 hw_groups_may_slice (const HwGroups *self)
 {
@@ -58,7 +66,8 @@ hw_group_touch (HwGroup *self)
   /* Most of the ids belong to jobs that have been finished since, and need no record. */
   guint n_jobs = MIN (self->dirty_jobs->len, (guint) g_tree_nnodes (self->jobs));
   gboolean is_large =
-    n_jobs + self->dirty_queues.length + self->groups->obsolete->len >= HW_SLICE_JOBS;
+    n_jobs + self->dirty_queues.length + self->dirty_records.length + self->groups->obsolete->len >=
+    HW_SLICE_JOBS;
 
   self->is_dirty = TRUE;
   hw_groups_schedule_flush (self->groups, is_large && self->groups->is_durable ? 1 : HW_FLUSH_US);
@@ -92,6 +101,34 @@ hw_job_touch (HwJob *self)
       g_array_append_val (group->dirty_jobs, self->id);
     }
   hw_group_touch (group);
+}
+
+void
+hw_group_touch_record (HwGroup *self, HwGroupRecord *record)
+{
+  if (record->dirty_link.data == NULL && record->kind != NULL && has_records (self))
+    {
+      record->dirty_link.data = record;
+      g_queue_push_tail_link (&self->dirty_records, &record->dirty_link);
+    }
+  hw_group_touch (self);
+}
+
+char *
+hw_group_name_record (const HwGroup *self, const HwGroupRecord *record)
+{
+  return g_strdup_printf ("%s %s %" G_GUINT64_FORMAT, self->name, record->kind->name,
+                          record->number);
+}
+
+void
+hw_group_delete_record (HwGroup *self, HwGroupRecord *record)
+{
+  if (record->dirty_link.data != NULL)
+    g_queue_unlink (&self->dirty_records, &record->dirty_link);
+  if (record->is_saved && has_records (self))
+    g_ptr_array_add (self->groups->obsolete, hw_group_name_record (self, record));
+  hw_group_touch (self);
 }
 
 char *
@@ -134,6 +171,20 @@ hw_group_delete_head (HwGroup *self)
 {
   if (has_records (self))
     g_ptr_array_add (self->groups->obsolete, hw_group_name_head (self));
+}
+
+void
+hw_group_put_deletions (HwGroup *self)
+{
+  HwGroups *groups = self->groups;
+  HwLog *log = groups->log;
+
+  if (!hw_log_is_durable (log))
+    return;
+  for (guint i = 0; i < groups->obsolete->len; i++)
+    hw_store_put_record (log->store, log, HW_RECORD_OF_LOG, groups->obsolete->pdata[i], NULL);
+  g_ptr_array_set_size (groups->obsolete, 0);
+  hw_log_commit (log, NULL, NULL);
 }
 
 /* --- Events ---------------------------------------------------------------------------------- */
@@ -221,7 +272,8 @@ hw_group_log_trouble (HwGroup *self, HwInstant now)
   const char *bus = self->groups->log->name;
 
   if (now.monotonic_us < self->next_log_us ||
-      (self->n_unlogged == 0 && !self->has_unlogged_loss && self->obstacle == NULL))
+      (self->n_unlogged == 0 && !self->has_unlogged_loss && self->obstacle == NULL &&
+       self->outbox.n_unlogged == 0))
     return;
   if (self->has_unlogged_loss)
     g_warning ("group \"%s\" of bus \"%s\" may have lost jobs: the bus has lost events that the "
@@ -238,6 +290,12 @@ hw_group_log_trouble (HwGroup *self, HwInstant now)
     g_warning ("group \"%s\" of bus \"%s\" starts no further job until others are finished or "
                "discarded: %s",
                self->name, bus, self->obstacle);
+  if (self->outbox.n_unlogged > 0)
+    g_warning ("group \"%s\" of bus \"%s\" has dropped %" G_GUINT64_FORMAT " report%s: %s",
+               self->name, bus, self->outbox.n_unlogged, self->outbox.n_unlogged > 1 ? "s" : "",
+               self->outbox.refusal);
+  self->outbox.n_unlogged = 0;
+  g_clear_pointer (&self->outbox.refusal, g_free);
   g_clear_pointer (&self->obstacle, g_free);
   self->n_unlogged = 0;
   self->has_unlogged_loss = FALSE;

@@ -11,15 +11,20 @@
 /* Bytes of memory, with the nodes of trees and the overhead of malloc(). */
 #define GROUP_MEMORY   2048
 #define QUEUE_MEMORY   320
-#define JOB_MEMORY     256
+#define JOB_MEMORY     272
+#define TEXT_MEMORY    256
 #define LEASE_MEMORY   128
 #define BACKLOG_MEMORY 6
+#define MARKS_MEMORY   176
 #define RANK_MEMORY    176
 
 /* Bytes of name and text of a record, beside the name of the group. */
 #define HEAD_RECORD  160
 #define QUEUE_RECORD 16
+#define MARKS_RECORD 16
+#define MARK_RECORD  2
 #define JOB_RECORD   34
+#define TEXT_RECORD  64
 
 /* Bytes of an event in the file beside its envelope, and of the row that a gap before it takes. */
 #define EVENT_DISK 24
@@ -63,6 +68,14 @@ hw_group_measure_jobs (const HwGroup *self, guint64 n, guint64 bytes)
                    .disk = hw_measure_records (n, n * (JOB_RECORD + strlen (self->name)) + bytes) };
 }
 
+HwCost
+hw_group_measure_texts (const HwGroup *self, guint64 n, guint64 bytes)
+{
+  return (HwCost){ .memory = (gint64) (n * TEXT_MEMORY + bytes),
+                   .disk =
+                     hw_measure_records (n, n * (TEXT_RECORD + strlen (self->name)) + bytes) };
+}
+
 /* A bus that drops cannot lose a job in flight, so the lease makes it hold the event. */
 HwCost
 hw_group_measure_leases (const HwGroup *self, guint64 n, guint64 bytes)
@@ -82,6 +95,16 @@ hw_measure_unfinished (guint64 n, guint64 bytes)
                    .disk = (gint64) (bytes + n * EVENT_DISK + MIN (n, 1) * ROW_DISK) };
 }
 
+static HwCost
+measure_marks (const HwGroup *self)
+{
+  guint64 n = (guint) g_tree_nnodes (self->marks);
+
+  return (HwCost){ .memory = (gint64) n * MARKS_MEMORY,
+                   .disk = hw_measure_records (n, n * (MARKS_RECORD + strlen (self->name)) +
+                                                    self->n_marks * MARK_RECORD) };
+}
+
 static void
 recharge (HwGroups *groups, guint32 account, HwCost *charged, HwCost cost)
 {
@@ -94,7 +117,13 @@ hw_group_charge (HwGroup *self)
 {
   HwCost cost = hw_measure_definition (self->definition);
 
-  cost = add (cost, hw_measure_backlog (self->n_in_backlogs));
+  cost = add (cost, hw_measure_backlog (self->n_in_backlogs + self->n_skipped));
+  cost = add (cost, measure_marks (self));
+  cost = add (cost, hw_group_measure_texts (self,
+                                            (guint) (g_tree_nnodes (self->results) +
+                                                     g_tree_nnodes (self->outbox.waiting)),
+                                            self->result_bytes + self->report_bytes));
+  cost.memory += (gint64) self->unstored_bytes;
   cost = add (cost, hw_group_measure_queues (self, g_hash_table_size (self->queues), 0));
   cost =
     add (cost, hw_group_measure_jobs (self, (guint) g_tree_nnodes (self->jobs), self->text_bytes));
@@ -114,7 +143,9 @@ hw_groups_charge (HwGroups *self)
 
   cost.disk += (gint64) (self->refuses ? self->unfinished.n_runs : self->n_held) * ROW_DISK;
   cost.memory = (gint64) (hw_unfinished_measure (&self->unfinished) +
-                          (guint64) g_hash_table_size (self->ranking.nodes) * RANK_MEMORY);
+                          (guint64) (g_hash_table_size (self->ranking.nodes) +
+                                     g_hash_table_size (self->result_ranking.nodes)) *
+                            RANK_MEMORY);
   self->log->unfinished_bytes = self->refuses ? self->unfinished.bytes - self->held_bytes : 0;
   recharge (self, self->log->usage.creator, &self->charged, cost);
 }

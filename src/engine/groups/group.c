@@ -92,8 +92,11 @@ hw_group_compare (const HwGroup *self,
         continue;
       old = hw_field_get (field, &self->options, NULL);
       new = hw_field_get (field, options, NULL);
-      if (field->type == HW_FIELD_STRV ? is_subset (old, new) && is_subset (new, old)
-                                       : g_variant_equal (old, new))
+      /* Naming the same bus again replaces the caller who publishes the reports. */
+      if (field->type == HW_FIELD_STRV
+            ? is_subset (old, new) && is_subset (new, old)
+            : g_variant_equal (old, new) &&
+                !(hw_group_reports (self) && g_str_equal (field->key, "report-to")))
         continue;
       if ((field->flags & HW_FIELD_IMMUTABLE) != 0)
         return refuse_change (self, field, old, new, error);
@@ -171,6 +174,10 @@ hw_group_new (HwGroups *groups, const char *name, const HwGroupOptions *options)
     .failed = hw_id_tree_new (NULL),
     /* A crash forgets the latest tokens, so a count from zero would repeat them. */
     .last_token = g_random_int (),
+    .marks = hw_id_tree_new (g_free),
+    .results = hw_id_tree_new (NULL),
+    .outbox = { .waiting = hw_id_tree_new (NULL), .batch_max = 1 },
+    .watches = g_hash_table_new (g_int64_hash, g_int64_equal),
     .workers = g_hash_table_new (g_str_hash, g_str_equal),
     .dirty_jobs = g_array_new (FALSE, FALSE, sizeof (guint64)),
   };
@@ -220,6 +227,12 @@ hw_group_empty (HwGroup *self, guint n)
           hw_job_queue_drop (queue, FALSE);
           budget += 15;
         }
+      else if (g_tree_nnodes (self->marks) > 0)
+        hw_group_remove_marks (self, hw_tree_peek (self->marks));
+      else if (g_tree_nnodes (self->results) > 0)
+        hw_result_remove (hw_tree_peek (self->results));
+      else if (g_tree_nnodes (self->outbox.waiting) > 0)
+        hw_group_remove_first_report (self);
       else
         return TRUE;
       budget -= 16;
@@ -238,6 +251,12 @@ hw_group_free (HwGroup *self)
   g_tree_unref (self->jobs);
   g_tree_unref (self->waiting);
   g_tree_unref (self->failed);
+  g_tree_unref (self->marks);
+  g_tree_unref (self->results);
+  g_tree_unref (self->outbox.waiting);
+  g_clear_pointer (&self->outbox.reporter, g_variant_unref);
+  g_free (self->outbox.refusal);
+  g_hash_table_unref (self->watches);
   g_hash_table_unref (self->workers);
   g_array_unref (self->dirty_jobs);
   hw_log_cache_clear (&self->cache);
@@ -289,6 +308,18 @@ limit_backlogs (HwGroup *self, gboolean is_new)
     hw_job_queue_drop (self->longest, TRUE);
 }
 
+/* At most one job of the topic waits or is to be retried: the newest before this one. */
+static void
+supersede (HwJobQueue *queue)
+{
+  HwJob *job = g_tree_lookup (queue->group->jobs, &queue->dispatched_id);
+
+  if (job != NULL && (job->state == HW_JOB_WAITING || job->state == HW_JOB_RETRYING))
+    hw_job_cancel (job, queue->name);
+  if (queue->backlog.length > 1)
+    hw_job_queue_cancel (queue, queue->backlog.first.id, queue->name);
+}
+
 void
 hw_group_feed (HwGroup *self, HwEvent *event)
 {
@@ -300,7 +331,8 @@ hw_group_feed (HwGroup *self, HwEvent *event)
   if (job != NULL && job->size == 0)
     hw_job_resolve (job, hw_job_queue_choose (self, event), event);
   if (job != NULL || event->id <= self->ack_floor || hw_event_ignores_filters (event) ||
-      !hw_filter_matches (self->filter, event))
+      !hw_filter_matches (self->filter, event) ||
+      (self->is_scanning && hw_group_get_mark (self, event->id) != HW_MARK_NONE))
     return;
   queue = hw_job_queue_choose (self, event);
   if (event->id <= queue->dispatched_id)
@@ -308,6 +340,8 @@ hw_group_feed (HwGroup *self, HwEvent *event)
   hw_job_queue_push (queue, event);
   if (event->id <= self->seen_id && self->n_unscanned > 0)
     self->n_unscanned--;
+  if (self->options.is_newest_only && *queue->name != ' ')
+    supersede (queue);
   limit_backlogs (self, event->id > self->seen_id);
 }
 
@@ -368,6 +402,7 @@ hw_group_get_counts (const HwGroup *self, HwInstant now)
     .done = self->n_done,
     .failed = self->n_jobs[HW_JOB_FAILED],
     .lost = self->n_lost,
+    .cancelled = self->n_cancelled,
     .lost_unknown = self->has_unknown_loss,
     .oldest_waiting_ms = (guint64) (now_ms - oldest_ms),
     .is_scanning = self->is_scanning,
@@ -377,8 +412,13 @@ hw_group_get_counts (const HwGroup *self, HwInstant now)
 HwGroupInfo
 hw_group_describe (const HwGroup *self, HwInstant now)
 {
-  return (HwGroupInfo){ self->name, self->options, hw_group_get_counts (self, now), self->n_workers,
-                        hw_group_explain_wait (self, now.monotonic_us) };
+  return (HwGroupInfo){ self->name,
+                        self->options,
+                        hw_group_get_counts (self, now),
+                        self->n_workers,
+                        hw_group_explain_wait (self, now.monotonic_us),
+                        (guint) g_tree_nnodes (self->outbox.waiting),
+                        self->outbox.n_dropped };
 }
 
 /* --- The end of all groups -------------------------------------------------------------------- */
@@ -401,11 +441,14 @@ groups_clear (gpointer data)
   hw_usage_refund (&self->log->usage, self->log->usage.creator, self->charged);
   g_ptr_array_unref (self->list);
   g_ptr_array_unref (self->deleted);
+  hw_log_cache_clear (&self->cache);
   g_array_unref (self->released);
   g_ptr_array_unref (self->obsolete);
   g_checksum_free (self->checksum);
   g_hash_table_unref (self->capacity.reserved);
   hw_ranking_clear (&self->ranking);
+  hw_ranking_clear (&self->result_ranking);
+  g_tree_unref (self->results);
   hw_unfinished_clear (&self->unfinished);
   hw_log_unref (self->log);
 }

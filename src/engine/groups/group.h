@@ -19,6 +19,9 @@ typedef struct _HwGroup HwGroup;
 /* A request for jobs that has not been answered yet. */
 typedef struct _HwJobTake HwJobTake;
 
+/* Likewise, a request about selected jobs. */
+typedef struct _HwJobQuery HwJobQuery;
+
 #define HW_GROUP_NAME_MAX 64
 #define HW_GROUPS_MAX     256
 
@@ -57,7 +60,8 @@ void hw_take_cancel (HwJobTake *self, HwInstant now);
 /* @receipts end with NULL. These functions change nothing and fail with INVALID_OPTION if one is
  * malformed. A receipt that no longer applies is ignored. */
 
-gboolean hw_group_ack (HwGroup *self, const char *const *receipts, HwInstant now, GError **error);
+/* Acknowledges `receipts` and the receipts in `results`. */
+gboolean hw_group_ack (HwGroup *self, const HwRequest *request, HwInstant now, GError **error);
 
 typedef struct
 {
@@ -73,25 +77,17 @@ gboolean hw_group_nack (HwGroup *self,
                         HwInstant now,
                         GError **error);
 
-/* @lease_ms: HW_UNSET keeps the length of each lease. @worker: (nullable): becomes the holder,
- * which restores that link after a restart. Returns: (transfer container) (nullable): those of
- * @receipts that hold no lease any more, ended by NULL. */
-const char **hw_group_extend (HwGroup *self,
-                              const char *const *receipts,
-                              guint lease_ms,
-                              const char *worker,
-                              HwInstant now,
-                              GError **error);
+/* @worker: (nullable): becomes the holder, which restores that link after a restart. @reply: gets
+ * `expired` and `cancelled`, both (transfer container). */
+gboolean hw_group_extend (HwGroup *self,
+                          const HwRequest *request,
+                          const char *worker,
+                          HwInstant now,
+                          HwReply *reply,
+                          GError **error);
 
 guint hw_group_count_leases (const HwGroup *self, const char *worker);
 /* The worker of that name has died. Cancel its takes first. @held_several: in all its groups. */
 void hw_group_abandon (HwGroup *self, const char *worker, gboolean held_several, HwInstant now);
-
-/* --- Dead letters ----------------------------------------------------------------------------- */
-
-/* Lists, retries or discards them, as @request says. A list has at most 1 MiB, but at least one
- * job. A discarded job counts as done. @done: called exactly once, maybe before this returns. */
-void hw_group_serve_dead_letters (
-  HwGroup *self, const HwRequest *request, HwInstant now, HwReplyFunc done, gpointer user_data);
 
 G_END_DECLS

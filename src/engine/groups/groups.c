@@ -27,17 +27,21 @@ on_work (gpointer owner, HwInstant now)
 {
   HwGroups *self = g_rc_box_acquire (owner);
   gboolean has_more = hw_groups_scan (self);
+  /* Queries, upgrades and deletions each get a slice, so that none can keep the others waiting. */
+  gboolean may_slice = hw_groups_may_slice (self);
+  gboolean may_upgrade = may_slice;
 
   if (!self->is_closed)
     has_more |= hw_groups_examine (self, hw_groups_get_first_kept (self));
   for (guint i = 0; i < self->list->len; i++)
-    hw_group_run_requests (group_at (self, i));
+    hw_group_send_reports (group_at (self, i));
+  has_more |= hw_groups_run_queries (self);
   for (guint i = 0; i < self->list->len; i++)
-    {
-      hw_group_dispatch (group_at (self, i));
-      hw_group_upgrade (group_at (self, i));
-    }
-  hw_groups_collect (self);
+    hw_group_dispatch (group_at (self, i));
+  for (guint i = 0; i < self->list->len && may_upgrade; i++)
+    may_upgrade = !hw_group_upgrade (group_at (self, i));
+  if (may_slice)
+    hw_groups_collect (self);
   has_more |= hw_capacity_resume (self, now);
   /* A task that is not due yet runs only after the main loop has had a turn. */
   if (has_more && !self->is_stopped)
@@ -64,13 +68,6 @@ hw_groups_offer (HwGroups *self, HwEvent *event, gboolean is_seed, HwInstant now
       group_at (self, i)->next_id++;
   if (self->log->first_id > self->examined_id)
     hw_groups_wake (self);
-}
-
-gboolean
-hw_groups_need (const HwGroups *self, guint64 id)
-{
-  return id >= hw_groups_get_scan_start (self) ||
-         hw_unfinished_next (&self->unfinished, id).id == id;
 }
 
 void
@@ -100,8 +97,7 @@ hw_groups_tick (HwGroups *self, HwInstant now)
       /* Nothing tells a group that the budget has space again, or that a wait is over. */
       if (group->takes.length > 0 && (group->obstacle != NULL || group->n_suspects > 0))
         hw_groups_wake (self);
-      if (group->requests.length > 0)
-        hw_groups_wake (self);
+      hw_group_sweep_marks (group);
       hw_group_log_trouble (group, now);
       if (group->next_id - 1 > group->seen_id)
         hw_group_touch (group);
@@ -109,6 +105,8 @@ hw_groups_tick (HwGroups *self, HwInstant now)
         hw_log_cache_clear (&group->cache);
       group->has_used_cache = FALSE;
     }
+  hw_groups_expire_results (self);
+  hw_groups_tick_queries (self, now);
   hw_groups_charge (self);
   if (hw_groups_get_first_kept (self) > self->examined_id)
     hw_groups_wake (self);
@@ -159,13 +157,21 @@ hw_groups_resume (HwGroups *self, HwInstant now)
   for (guint i = 0; i < self->list->len; i++)
     {
       hw_group_seek (group_at (self, i), 1);
-      if (!group_at (self, i)->has_progress)
-        hw_group_count_unknown_loss (group_at (self, i));
+      if (group_at (self, i)->has_progress)
+        continue;
+      hw_group_count_unknown_loss (group_at (self, i));
+      group_at (self, i)->unknown_id = self->log->last_id;
     }
   hw_groups_configure (self, &self->log->options);
 }
 
 /* --- Construction ----------------------------------------------------------------------------- */
+
+static void
+on_cache_ready (gpointer self)
+{
+  hw_groups_wake (self);
+}
 
 HwGroups *
 hw_groups_new (HwLog *log, HwTasks *tasks, HwMetrics *metrics, const HwGroupsHost *host)
@@ -188,6 +194,7 @@ hw_groups_new (HwLog *log, HwTasks *tasks, HwMetrics *metrics, const HwGroupsHos
     .scanner.log = log,
     .scan_id = G_MAXUINT64,
     .examined_id = 1,
+    .results = hw_id_tree_new (NULL),
     .released = g_array_new (FALSE, FALSE, sizeof (HwIdRange)),
     .obsolete = g_ptr_array_new_with_free_func (g_free),
     .capacity.reserved =
@@ -196,6 +203,9 @@ hw_groups_new (HwLog *log, HwTasks *tasks, HwMetrics *metrics, const HwGroupsHos
   };
   hw_unfinished_init (&self->unfinished);
   hw_ranking_init (&self->ranking);
+  hw_ranking_init (&self->result_ranking);
+  hw_log_cache_init (&self->cache, log, on_cache_ready, self);
+  self->cache.reader.reads_held = TRUE;
   return self;
 }
 
@@ -203,6 +213,7 @@ void
 hw_groups_close (HwGroups *self, const GError *error)
 {
   self->is_closed = TRUE;
+  hw_groups_end_queries (self, NULL, error);
   while (self->list->len > 0)
     {
       group_at (self, 0)->next_log_us = 0;
@@ -226,7 +237,6 @@ stop_group (gpointer data, gpointer error)
   HwReplyFunc deleted = self->deleted;
 
   hw_group_end_takes (self, error);
-  hw_group_end_requests (self, error);
   for (GTreeNode *at = g_tree_node_first (self->jobs); at != NULL; at = g_tree_node_next (at))
     hw_tasks_cancel (self->groups->tasks, &((HwJob *) g_tree_node_value (at))->task);
   hw_log_cache_clear (&self->cache);
@@ -247,6 +257,8 @@ hw_groups_stop (HwGroups *self)
   if (self->is_stopped)
     return;
   error = hw_error_new_stopping ();
+  hw_groups_end_queries (self, NULL, error);
+  hw_log_cache_clear (&self->cache);
   g_ptr_array_foreach (self->list, stop_group, error);
   g_ptr_array_foreach (self->deleted, stop_group, error);
   hw_capacity_refuse (self, G_MAXINT64, error);

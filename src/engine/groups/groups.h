@@ -3,6 +3,7 @@
 
 #include "engine/event/batch.h"
 #include "engine/groups/group.h"
+#include "engine/groups/selection.h"
 #include "base/tasks.h"
 #include "engine/log/log.h"
 #include "engine/rights.h"
@@ -19,11 +20,16 @@ G_BEGIN_DECLS
  */
 typedef struct _HwGroups HwGroups;
 
+/* Publishes @batch, (transfer full), on the bus @target as the saved caller @reporter. */
+typedef void (*HwReportFunc) (
+  HwBus *bus, GVariant *reporter, const char *target, HwBatch *batch, HwInstant now);
+
 /* The groups call these functions of their bus. */
 typedef struct
 {
   void (*publish) (HwBus *bus, HwBatch *batch, HwInstant now); /* after hw_groups_defer() */
   void (*drained) (HwBus *bus); /* hw_groups_is_drained() has become true */
+  HwReportFunc report;
 } HwGroupsHost;
 
 /* @tasks, @metrics: borrowed until hw_groups_stop(). */
@@ -58,12 +64,19 @@ HwGroup *hw_groups_add (HwGroups *self,
                         GError **error);
 /* Takes over the set @changed of @options. */
 gboolean hw_group_change (HwGroup *self,
+                          const HwCaller *caller,
                           const HwGroupOptions *options,
                           guint64 changed,
                           HwReplyFunc done,
                           gpointer user_data,
                           GError **error);
 gboolean hw_group_delete (HwGroup *self, HwReplyFunc done, gpointer user_data, GError **error);
+
+static inline guint64
+hw_group_option_get_bit (const char *key)
+{
+  return hw_field_get_bit (hw_fields_find (hw_group_option_fields, key), hw_group_option_fields);
+}
 
 /* FALSE with INVALID_PATTERN or INVALID_TYPE. */
 gboolean hw_group_options_check (const HwGroupOptions *options, GError **error);
@@ -81,8 +94,24 @@ gboolean hw_group_check_topics (const HwRights *rights,
                                 const HwLog *log,
                                 const char *const *topics,
                                 GError **error);
-/* Ends the takes whose permission has ended. */
+/* These end the takes and the queries whose permission has ended. */
 void hw_group_review (HwGroup *self, const HwRights *rights);
+void hw_groups_review_queries (HwGroups *self, const HwRights *rights);
+
+/* --- Selected jobs --------------------------------------------------------------------------- */
+
+/* Lists, cancels or retries jobs, as @request says, and takes over the members of @selection. A
+ * page has at most 1 MiB, or a single job. @done: called exactly once, from hw_engine_run(), unless
+ * the query is cancelled. Returns: (transfer none) (nullable): valid until then. */
+HwJobQuery *hw_groups_query (HwGroups *self,
+                             const HwCaller *caller,
+                             const HwRequest *request,
+                             HwSelection *selection,
+                             HwInstant now,
+                             HwReplyFunc done,
+                             gpointer user_data,
+                             GError **error);
+void hw_job_query_cancel (HwJobQuery *self);
 
 /* --- Events ---------------------------------------------------------------------------------- */
 

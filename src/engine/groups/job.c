@@ -12,6 +12,9 @@
 #define REASONS_DIVISOR  4
 #define SHORT_REASON_MAX 48
 
+/* Bytes that malloc() takes beside a string. */
+#define TEXT_OVERHEAD 24
+
 #define CUT_MARK " […] "
 
 /* --- Workers --------------------------------------------------------------------------------- */
@@ -52,6 +55,7 @@ hw_worker_unref (HwWorker *self)
   if (self->name != NULL)
     g_hash_table_remove (self->group->workers, self->name);
   g_free (self->name);
+  g_free (self->label);
   g_free (self);
 }
 
@@ -214,6 +218,47 @@ arm_timer (HwJob *self)
     hw_tasks_cancel (tasks, &self->task);
 }
 
+/* @detail: (nullable). */
+static void
+report (HwJob *self, HwReportType type, const char *detail)
+{
+  if (hw_group_reports (self->queue->group))
+    hw_group_add_report (self->queue->group, self, type, detail);
+}
+
+static gsize
+measure_text (const char *text)
+{
+  return text != NULL ? strlen (text) + TEXT_OVERHEAD : 0;
+}
+
+void
+hw_job_set_origin (HwJob *self, HwPrincipal *principal, const char *topic)
+{
+  if (self->origin.topic != NULL || principal == NULL || topic == NULL)
+    return;
+  self->origin = (HwOrigin){ hw_principal_ref (principal), g_strdup (topic) };
+  self->queue->group->unstored_bytes += measure_text (topic);
+}
+
+/* Progress is only for display, so it is left out when the budget is short. */
+void
+hw_job_set_progress (HwJob *self, const char *text)
+{
+  HwGroup *group = self->queue->group;
+
+  if (g_strcmp0 (text, self->progress) == 0)
+    return;
+  group->unstored_bytes -= measure_text (self->progress);
+  g_clear_pointer (&self->progress, g_free);
+  if (text == NULL || !hw_group_afford (group, (HwCost){ .memory = (gint64) measure_text (text) },
+                                        HW_PRIORITY_JOB, NULL))
+    return;
+  self->progress = g_strdelimit (g_strdup (text), "\r\n", ' ');
+  group->unstored_bytes += measure_text (text);
+  report (self, HW_REPORT_PROGRESS, self->progress);
+}
+
 void
 hw_job_set_state (HwJob *self, HwJobState state)
 {
@@ -223,7 +268,10 @@ hw_job_set_state (HwJob *self, HwJobState state)
   hw_job_touch (self);
   arm_timer (self);
   if (!hw_job_has_lease (self))
-    hw_job_set_worker (self, NULL);
+    {
+      hw_job_set_worker (self, NULL);
+      hw_job_set_progress (self, NULL);
+    }
   /* The held jobs may now exceed their capacity. */
   if (self->rank != NULL)
     hw_groups_wake (self->queue->group->groups);
@@ -314,6 +362,7 @@ hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event)
   self->queue = queue;
   self->size = (guint32) hw_event_get_size (event);
   self->published_ms = hw_event_get_timestamp (event) / 1000;
+  hw_job_set_origin (self, event->principal, hw_event_get_topic (event));
   hw_groups_ref_event (queue->group->groups, event);
   enter (self);
 }
@@ -330,17 +379,39 @@ hw_job_remove (HwJob *self)
   hw_job_set_worker (self, NULL);
   hw_tasks_cancel (group->groups->tasks, &self->task);
   set_reason (self, NULL, 0);
+  hw_job_set_progress (self, NULL);
+  group->unstored_bytes -= measure_text (self->origin.topic);
+  g_free ((char *) self->origin.topic);
+  g_clear_pointer (&self->origin.principal, hw_principal_unref);
   if (self->size > 0)
     hw_groups_unref_event (group->groups, self->id);
   g_free (self);
 }
 
+static void
+end (HwJob *self, HwMark mark, HwJobStatus status)
+{
+  HwGroup *group = self->queue->group;
+  guint64 id = self->id;
+
+  hw_job_remove (self);
+  hw_group_mark (group, id, mark);
+  hw_group_notify (group, id, status);
+}
+
+void
+hw_job_succeed (HwJob *self, const char *result)
+{
+  hw_group_count_done (self->queue->group);
+  if (result != NULL)
+    hw_job_add_result (self, result);
+  report (self, HW_REPORT_DONE, result);
+}
+
 void
 hw_job_finish (HwJob *self)
 {
-  if (self->state != HW_JOB_ACKED_LATE)
-    hw_group_count_done (self->queue->group);
-  hw_job_remove (self);
+  end (self, HW_MARK_DONE, HW_STATUS_DONE);
 }
 
 void
@@ -348,8 +419,62 @@ hw_job_lose (HwJob *self)
 {
   HwGroup *group = self->queue->group;
 
-  hw_group_count_lost (group, self->state != HW_JOB_ACKED_LATE && !group->is_deleted ? 1 : 0);
-  hw_job_remove (self);
+  if (self->state == HW_JOB_ACKED_LATE)
+    {
+      hw_job_finish (self);
+      return;
+    }
+  hw_group_count_lost (group, group->is_deleted ? 0 : 1);
+  end (self, HW_MARK_LOST, HW_STATUS_UNKNOWN);
+}
+
+/* A discarded dead letter counts as done. */
+static void
+end_cancelled (HwJob *self)
+{
+  if (self->state == HW_JOB_FAILED)
+    hw_group_count_done (self->queue->group);
+  else
+    self->queue->group->n_cancelled++;
+  report (self, HW_REPORT_CANCELLED, self->reason);
+  end (self, HW_MARK_CANCELLED, HW_STATUS_CANCELLED);
+}
+
+void
+hw_job_cancel (HwJob *self, const char *topic)
+{
+  hw_job_set_origin (
+    self, hw_unfinished_next (&self->queue->group->groups->unfinished, self->id).principal, topic);
+  if (!hw_job_has_lease (self))
+    {
+      end_cancelled (self);
+      return;
+    }
+  self->is_cancelled = TRUE;
+  hw_job_touch (self);
+}
+
+/* A shared queue has other topics too, so it cannot tell. */
+static gboolean
+is_superseded (const HwJob *self)
+{
+  const HwJobQueue *queue = self->queue;
+
+  return queue->group->options.is_newest_only && queue->name != NULL && *queue->name != ' ' &&
+         (queue->backlog.length > 0 || queue->dispatched_id > self->id);
+}
+
+void
+hw_job_requeue (HwJob *self, HwJobState state)
+{
+  if (self->is_cancelled || is_superseded (self))
+    {
+      end_cancelled (self);
+      return;
+    }
+  hw_job_set_state (self, state);
+  if (state == HW_JOB_RETRYING)
+    report (self, HW_REPORT_RETRYING, self->reason);
 }
 
 void
@@ -361,7 +486,7 @@ hw_job_release (HwJob *self)
       return;
     }
   self->attempts--;
-  hw_job_set_state (self, HW_JOB_WAITING);
+  hw_job_requeue (self, HW_JOB_WAITING);
 }
 
 static gint64
@@ -411,11 +536,13 @@ hw_job_fail (HwJob *self, const HwNackOptions *options)
   reason = shorten (group, options->reason != NULL ? options->reason : "");
   set_reason (self, reason, strlen (reason));
   self->time_ms = group->groups->tasks->now.real_us / 1000;
-  if (options->is_final || self->attempts >= group->options.attempts)
+  if (!self->is_cancelled && (options->is_final || self->attempts >= group->options.attempts))
     {
       hw_job_set_state (self, HW_JOB_FAILED);
+      hw_group_notify (group, self->id, HW_STATUS_FAILED);
+      report (self, HW_REPORT_FAILED, self->reason);
       return;
     }
   self->time_ms += options->delay_ms != HW_UNSET ? options->delay_ms : get_pause_ms (self);
-  hw_job_set_state (self, HW_JOB_RETRYING);
+  hw_job_requeue (self, HW_JOB_RETRYING);
 }

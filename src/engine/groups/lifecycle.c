@@ -24,8 +24,9 @@ typedef struct
   HwGroups *groups; /* owned */
   HwGroup *group;   /* borrowed: its `n_commits` keeps it */
   Kind kind;
-  GVariant *former; /* owned: its definition before */
-  HwReplyFunc done; /* nullable */
+  GVariant *former;          /* owned: its definition before */
+  GVariant *former_reporter; /* owned, nullable */
+  HwReplyFunc done;          /* nullable */
   gpointer user_data;
 } Change;
 
@@ -42,39 +43,38 @@ hw_group_retire (HwGroup *self, const GError *error)
   hw_capacity_review (groups);
   hw_groups_wake (groups);
   hw_group_end_takes (self, error);
-  hw_group_end_requests (self, error);
+  hw_groups_end_queries (groups, self, error);
 }
 
 void
 hw_groups_collect (HwGroups *self)
 {
-  while (self->deleted->len > 0 && hw_groups_may_slice (self))
-    {
-      HwGroup *group = self->deleted->pdata[0];
-      HwReplyFunc done = group->deleted;
-      gpointer user_data = group->deleted_data;
-      gboolean is_empty;
+  HwGroup *group = self->deleted->len > 0 ? self->deleted->pdata[0] : NULL;
+  HwReplyFunc done;
+  gpointer user_data;
+  gboolean is_empty;
 
-      if (group->n_commits > 0)
-        return;
-      is_empty = hw_group_empty (group, HW_SLICE_JOBS);
-      hw_group_delete_head (group);
-      hw_group_charge (group);
-      hw_groups_end_slice (self);
-      if (!is_empty)
-        return;
-      hw_group_free (g_ptr_array_remove_index (self->deleted, 0));
-      hw_capacity_review (self);
-      hw_groups_charge (self);
-      if (done != NULL)
-        done (&(HwReply){ 0 }, NULL, user_data);
-    }
+  if (group == NULL || group->n_commits > 0 || group->outbox.n_publishing > 0)
+    return;
+  is_empty = hw_group_empty (group, HW_SLICE_JOBS);
+  hw_group_delete_head (group);
+  hw_group_charge (group);
+  hw_groups_end_slice (self);
+  if (!is_empty)
+    return;
+  done = group->deleted;
+  user_data = group->deleted_data;
+  hw_group_free (g_ptr_array_remove_index (self->deleted, 0));
+  hw_capacity_review (self);
+  hw_groups_charge (self);
+  if (done != NULL)
+    done (&(HwReply){ 0 }, NULL, user_data);
 }
 
 /* --- Commits --------------------------------------------------------------------------------- */
 
 static void
-undo (const Change *self, const GError *error)
+undo (Change *self, const GError *error)
 {
   HwGroup *group = self->group;
   HwGroupOptions options = { 0 };
@@ -88,6 +88,8 @@ undo (const Change *self, const GError *error)
   hw_fields_parse (self->former, hw_group_option_fields, &options, NULL, NULL);
   hw_group_set_options (group, &options, HW_FIELDS_ALL);
   hw_fields_clear (hw_group_option_fields, &options);
+  g_clear_pointer (&group->outbox.reporter, g_variant_unref);
+  group->outbox.reporter = g_steal_pointer (&self->former_reporter);
   hw_group_put_definition (group);
 }
 
@@ -130,21 +132,45 @@ on_committed (const GError *error, gpointer user_data)
   if (self->done != NULL)
     self->done (error == NULL ? &reply : NULL, error, self->user_data);
   g_variant_unref (self->former);
+  g_clear_pointer (&self->former_reporter, g_variant_unref);
   hw_groups_unref (groups);
 }
 
-/* @former: (transfer none). A bus in memory works on while the disk fails, so it does not wait. */
-static void
-commit (HwGroup *group, Kind kind, GVariant *former, HwReplyFunc done, gpointer user_data)
+/* Returns: (transfer full): remembers @group as it is now. */
+static Change *
+begin_change (HwGroup *group, Kind kind, HwReplyFunc done, gpointer user_data)
 {
-  HwLog *log = group->groups->log;
-  const Change change = { g_rc_box_acquire (group->groups), group, kind,
-                          g_variant_ref (former),           done,  user_data };
+  Change *self = g_new (Change, 1);
+  GVariant *reporter = group->outbox.reporter;
 
-  group->n_commits++;
+  *self = (Change){ g_rc_box_acquire (group->groups),
+                    group,
+                    kind,
+                    g_variant_ref (group->definition),
+                    reporter != NULL ? g_variant_ref (reporter) : NULL,
+                    done,
+                    user_data };
+  return self;
+}
+
+/* @self: (transfer full). A bus in memory works on while the disk fails, so it does not wait. */
+static void
+commit (Change *self)
+{
+  HwLog *log = self->groups->log;
+
+  self->group->n_commits++;
   if (!hw_log_is_durable (log) && log->store != NULL)
     hw_store_commit (log->store, log, NULL, NULL);
-  hw_log_commit (log, on_committed, g_memdup2 (&change, sizeof change));
+  hw_log_commit (log, on_committed, self);
+}
+
+static void
+set_reporter (HwGroup *self, const HwCaller *caller)
+{
+  g_clear_pointer (&self->outbox.reporter, g_variant_unref);
+  if (hw_group_reports (self))
+    self->outbox.reporter = g_variant_ref_sink (hw_caller_save (caller));
 }
 
 /* --- Changes --------------------------------------------------------------------------------- */
@@ -227,8 +253,10 @@ hw_groups_add (HwGroups *self,
       return NULL;
     }
   hw_random_fill (group->key, sizeof group->key);
+  set_reporter (group, caller);
   group->is_creating = TRUE;
   hw_group_insert (group);
+  hw_groups_interrupt_waiters (self);
   hw_group_seek (group, 1);
   hw_capacity_review (self);
   /* A short log is counted before the creator sees the group. */
@@ -236,19 +264,20 @@ hw_groups_add (HwGroups *self,
   hw_group_put_definition (group);
   hw_group_touch (group);
   hw_groups_put_changes (self);
-  commit (group, CREATE, group->definition, done, user_data);
+  commit (begin_change (group, CREATE, done, user_data));
   return group;
 }
 
 gboolean
 hw_group_change (HwGroup *self,
+                 const HwCaller *caller,
                  const HwGroupOptions *options,
                  guint64 changed,
                  HwReplyFunc done,
                  gpointer user_data,
                  GError **error)
 {
-  g_autoptr (GVariant) former = g_variant_ref (self->definition);
+  Change *change;
 
   /* Even without a change, the answer must not show one that may yet be undone. */
   if (changed == 0 && self->n_commits == 0)
@@ -258,9 +287,12 @@ hw_group_change (HwGroup *self,
     }
   if (!check_changeable (self->groups, self->name, "the group is not changed", error))
     return FALSE;
+  change = begin_change (self, CHANGE, done, user_data);
   hw_group_set_options (self, options, changed);
+  if ((changed & hw_group_option_get_bit ("report-to")) != 0)
+    set_reporter (self, caller);
   hw_group_put_definition (self);
-  commit (self, CHANGE, former, done, user_data);
+  commit (change);
   return TRUE;
 }
 
@@ -273,6 +305,6 @@ hw_group_delete (HwGroup *self, HwReplyFunc done, gpointer user_data, GError **e
   hw_group_delete_definition (self);
   if (self->groups->refuses)
     hw_groups_put_floor (self->groups);
-  commit (self, DELETE, self->definition, done, user_data);
+  commit (begin_change (self, DELETE, done, user_data));
   return TRUE;
 }

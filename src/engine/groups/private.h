@@ -44,6 +44,7 @@ typedef struct
   HwGroup *group; /* borrowed */
   char *name;     /* owned; NULL for the `unscanned` of a group */
   HwBacklog backlog;
+  guint64 n_skipped;     /* entries of `backlog` that are cancelled; the first never is */
   guint64 dispatched_id; /* the last id that has left `backlog` */
   GTree *waiting[2];     /* owned, NULL if empty: id → HwJob (borrowed), all ahead of `backlog` */
   gboolean is_ready[2];
@@ -58,6 +59,100 @@ typedef struct
   GList dirty_link;
 } HwJobQueue;
 
+typedef struct _HwGroupRecord HwGroupRecord;
+
+typedef struct
+{
+  const char *name;
+  char *(*print) (const HwGroupRecord *record); /* returns (transfer full) its text */
+} HwGroupRecordKind;
+
+/* The first member of something that a group stores under a number. */
+struct _HwGroupRecord
+{
+  guint64 number;
+  const HwGroupRecordKind *kind; /* nullable: it is never stored */
+  gboolean is_saved;
+  GList dirty_link; /* is linked while its `data` is set */
+};
+
+/* Tells the source of a job without its event. Both members are NULL where that is not known. */
+typedef struct
+{
+  HwPrincipal *principal;
+  const char *topic;
+} HwOrigin;
+
+/* Its group owns it. */
+typedef struct
+{
+  HwGroupRecord record; /* its number is the time of the ack, in microseconds since 1970 */
+  guint64 id;
+  HwGroup *group;      /* borrowed */
+  HwRankingNode *rank; /* borrowed */
+  HwOrigin origin;     /* owns the principal; the topic follows `text` */
+  guint attempts;
+  guint size; /* of both strings */
+  char text[];
+} HwResult;
+
+typedef enum
+{
+  HW_REPORT_STARTED,
+  HW_REPORT_PROGRESS,
+  HW_REPORT_RETRYING,
+  HW_REPORT_DONE, /* from here on, they are stored with the outcome */
+  HW_REPORT_FAILED,
+  HW_REPORT_CANCELLED,
+} HwReportType;
+
+/* While more reports than this are waiting, a group starts no job. */
+#define HW_REPORTS_MAX 1024
+
+/* The reports of a group on their way to another bus. */
+typedef struct
+{
+  GVariant
+    *reporter;    /* owned, nullable: the caller who has set `report_to`, see hw_caller_save() */
+  GTree *waiting; /* owned: number → the struct in reports.c (owned) */
+  guint64 last_number;
+  guint n_publishing; /* the first ones */
+  guint batch_max;
+  gint64 paused_until_us;
+  gboolean is_refused; /* for a temporary reason, at the last attempt */
+  guint64 n_dropped;
+  guint64 n_unlogged; /* of these */
+  char *refusal;      /* owned, nullable: of the first of those */
+} HwOutbox;
+
+typedef enum
+{
+  HW_MARK_NONE,
+  HW_MARK_DONE,
+  HW_MARK_CANCELLED,
+  HW_MARK_LOST,
+} HwMark;
+
+#define HW_MARK_CHUNK_IDS 256
+
+/* The marks of consecutive ids. Its group owns it. */
+typedef struct
+{
+  HwGroupRecord record; /* its number is the first id */
+  guint8 bits[HW_MARK_CHUNK_IDS / 4];
+  guint n_marks;
+  guint n_skipped; /* of these belong to entries that are still in a backlog */
+} HwMarkChunk;
+
+/* An unfinished job that a caller waits for. It gets the outcome even if the event is gone then. */
+typedef struct
+{
+  guint64 id;
+  HwGroup *group; /* borrowed */
+  HwJobStatus status;
+  guint *n_unfinished; /* borrowed: counts the watches of that caller */
+} HwJobWatch;
+
 typedef struct _HwJob HwJob;
 
 /* A process that holds jobs. Its jobs and its takes count references. */
@@ -66,6 +161,7 @@ typedef struct
   guint ref_count;
   HwGroup *group;       /* borrowed */
   char *name;           /* owned, nullable */
+  char *label;          /* owned, nullable: the principal of the process, for people */
   GQueue jobs;          /* HwJob (borrowed) */
   HwJob *suspect;       /* borrowed, nullable: one of them, so it gets no further job */
   gboolean is_draining; /* it gets no job until it is free for a suspect one */
@@ -81,6 +177,8 @@ struct _HwJob
   gint64 time_ms;      /* likewise: when it has started or failed, or when its retry is due */
   gint64 started_us;   /* monotonic, while it has a lease */
   char *reason;        /* owned, nullable */
+  char *progress;      /* owned, nullable: of the attempt in flight */
+  HwOrigin origin;     /* owned: is known once the job has started, or the scan has found it */
   guint32 size;        /* of its envelope; 0 after a start, until the scan has found the event */
   guint32 token;       /* tells the receipts of different attempts apart */
   guint64 signature;   /* of the receipt with that token; 0 after a start */
@@ -89,6 +187,7 @@ struct _HwJob
   guint state : 3;           /* HwJobState */
   guint is_held : 1;         /* it has been given space for its event after retention */
   guint is_suspect : 1;      /* it may have killed a worker, so it is handed out alone */
+  guint is_cancelled : 1;    /* it only has to wait for the end of its lease */
   guint has_old_receipt : 1; /* version 0.2 has started it */
   guint is_saved : 1;        /* the store has a record */
   guint is_dirty : 1;
@@ -143,6 +242,7 @@ struct _HwGroup
   GTree *failed;
   guint64 n_jobs[HW_N_JOB_STATES];
   guint64 n_in_backlogs;
+  guint64 n_skipped; /* further entries there, of jobs that are cancelled */
   guint32 last_token;
   GHashTable *workers;      /* owned: name → HwWorker (weak) */
   guint n_workers;          /* with those that have no name */
@@ -153,16 +253,30 @@ struct _HwGroup
   gint64 suspects_since_us; /* none of them has started since */
   GQueue takes;             /* HwJobTake: waiting for jobs */
   GQueue filled;            /* HwJobTake: waiting for a commit, or for their turn to answer */
-  GQueue requests;          /* of the struct in dead-letters.c (owned); the first is in progress */
+
+  GTree *marks;            /* owned: first id → HwMarkChunk (owned) */
+  HwMarkChunk *last_marks; /* borrowed, nullable: was looked up last */
+  guint64 n_marks;
+  guint64 swept_id;
+  guint64 unknown_id;  /* up to here, a finished job without a mark may have been lost */
+  GHashTable *watches; /* owned: id → GSList (owned) of HwJobWatch (borrowed) */
+
+  GTree *results; /* owned: id → HwResult (owned) */
+  guint64 result_bytes;
+  guint64 expired_result_id; /* up to here, a job may have lost its result */
+  HwOutbox outbox;
+  guint64 report_bytes;
 
   guint64 leased_bytes;
-  guint64 text_bytes; /* of its reasons and the names of its queues */
+  guint64 unstored_bytes; /* of the topics and the progress of its jobs */
+  guint64 text_bytes;     /* of its reasons and the names of its queues */
   HwCost charged;
   gboolean is_over_budget; /* its backlogs may not grow */
   gboolean lacks_budget;   /* for the last job that it has tried to start */
   char *obstacle;          /* owned, nullable: why the budget has kept a job from starting */
 
   guint64 n_done;
+  guint64 n_cancelled;
   guint64 n_lost;
   gboolean has_unknown_loss;
   guint64 n_unreported; /* losses that no worker has heard of */
@@ -175,6 +289,7 @@ struct _HwGroup
   guint64 rewrite_id;    /* the jobs from this id on lack a record in this format; 0: none does */
   gboolean is_dirty;
   GQueue dirty_queues;
+  GQueue dirty_records;
   GArray *dirty_jobs; /* owned, of guint64: their ids */
 };
 
@@ -224,15 +339,28 @@ struct _HwGroups
   GArray *released;    /* owned, of HwIdRange: for the next flush */
   GPtrArray *obsolete; /* owned: names of records, likewise */
 
+  GQueue queries; /* HwJobQuery (owned), as are the next two: those that walk */
+  GQueue waiters;
+  GQueue committing;
+  gboolean has_news; /* a waiter may have got what it waits for */
+  HwLogCache cache;
+  gboolean has_used_cache; /* since the last tick */
+
+  GTree *results; /* owned: time → HwResult (borrowed), of all groups */
+  HwRanking result_ranking;
+  guint64 result_bytes;
+  guint64 last_result_us;
+
   HwCapacity capacity;
   GChecksum *checksum; /* owned: for receipts */
   guint64 reason_bytes;
   HwCost charged; /* to the creator of the bus */
 
   guint64 n_flushes;
-  guint64 n_answered;  /* of these */
-  guint64 n_committed; /* likewise */
-  guint64 slice_flush; /* has the last slice of work on many jobs */
+  guint64 n_answered;    /* of these */
+  guint64 n_committed;   /* likewise */
+  guint64 slice_flush;   /* has the last slice of work on many jobs */
+  guint64 awaited_flush; /* the last one that a query or a report waits for */
 };
 
 /* Returns: (nullable): the value of the first node of @tree, (nullable). */
@@ -248,6 +376,15 @@ static inline gboolean
 hw_job_has_lease (const HwJob *self)
 {
   return self->state == HW_JOB_IN_FLIGHT || self->state == HW_JOB_ACKED_LATE;
+}
+
+static inline gboolean
+hw_group_is_empty (const HwGroup *self)
+{
+  const guint64 *n = self->n_jobs;
+
+  return !self->is_scanning &&
+         self->n_in_backlogs + n[HW_JOB_WAITING] + n[HW_JOB_IN_FLIGHT] + n[HW_JOB_RETRYING] == 0;
 }
 
 /* The limit that held jobs and reasons each get a quarter of. */
@@ -266,6 +403,16 @@ hw_groups_get_first_kept (const HwGroups *self)
   return first_id > 0 ? first_id : self->log->last_id + 1;
 }
 
+/* Returns: (transfer full) (nullable): NULL if @name is invalid. */
+static inline HwPrincipal *
+hw_groups_intern_principal (const HwGroups *self, const char *name)
+{
+  HwPrincipal *system = self->log->system;
+
+  return *name != '\0' ? hw_principal_table_intern (system->table, name, NULL)
+                       : hw_principal_ref (system);
+}
+
 /* --- costs.c --------------------------------------------------------------------------------- */
 
 /* These two bring the charges up to date. */
@@ -282,6 +429,8 @@ HwCost hw_measure_backlog (guint64 n_jobs);
 /* @bytes: of names or reasons. */
 HwCost hw_group_measure_queues (const HwGroup *self, guint64 n, guint64 bytes);
 HwCost hw_group_measure_jobs (const HwGroup *self, guint64 n, guint64 bytes);
+/* Results or reports with @bytes of text. */
+HwCost hw_group_measure_texts (const HwGroup *self, guint64 n, guint64 bytes);
 /* For both, @bytes is that of the envelopes. */
 HwCost hw_group_measure_leases (const HwGroup *self, guint64 n, guint64 bytes);
 HwCost hw_measure_unfinished (guint64 n, guint64 bytes);
@@ -294,6 +443,8 @@ void hw_groups_wake (HwGroups *self);
 void hw_groups_wake_at (HwGroups *self, gint64 at_us);
 /* Schedules a flush within @delay_us. */
 void hw_groups_schedule_flush (HwGroups *self, gint64 delay_us);
+/* The same, and wakes the groups when its commit has ended. Returns: its number. */
+guint64 hw_groups_await_flush (HwGroups *self, gint64 delay_us);
 /* Whether the disk has caught up with the last slice of work on many jobs. */
 gboolean hw_groups_may_slice (const HwGroups *self);
 /* Schedules the next slice, after the changes of this one have been committed. */
@@ -303,13 +454,19 @@ void hw_groups_end_slice (HwGroups *self);
 void hw_group_touch (HwGroup *self);
 void hw_job_queue_touch (HwJobQueue *self);
 void hw_job_touch (HwJob *self);
+void hw_group_touch_record (HwGroup *self, HwGroupRecord *record);
+void hw_group_delete_record (HwGroup *self, HwGroupRecord *record);
 void hw_job_queue_delete_record (HwJobQueue *self);
 void hw_job_delete_record (HwJob *self);
 void hw_group_delete_head (HwGroup *self);
 /* These return (transfer full) the name of the record. */
 char *hw_group_name_head (const HwGroup *self);
 char *hw_job_queue_name_record (const HwJobQueue *self);
+char *hw_group_name_record (const HwGroup *self, const HwGroupRecord *record);
 char *hw_job_name_record (const HwJob *self);
+
+/* Passes the deleted records of a stopped group to the store. */
+void hw_group_put_deletions (HwGroup *self);
 
 /* A group has begun or ceased to need an event. */
 void hw_groups_ref_event (HwGroups *self, const HwEvent *event);
@@ -331,9 +488,53 @@ void hw_group_count_start (HwGroup *self);
 /* Returns: `blocked` of HwGroupInfo. */
 const char *hw_group_explain_wait (const HwGroup *self, gint64 now_us);
 
+/* --- outcomes.c ------------------------------------------------------------------------------ */
+
+/* Returns: (nullable): the chunk that has @id. */
+HwMarkChunk *hw_group_find_marks (HwGroup *self, guint64 id);
+HwMark hw_group_get_mark (HwGroup *self, guint64 id);
+/* Remembers how a job has ended, unless that goes without saying. */
+void hw_group_mark (HwGroup *self, guint64 id, HwMark mark);
+void hw_group_remove_marks (HwGroup *self, HwMarkChunk *chunk);
+/* Removes some of the marks whose events are gone. */
+void hw_group_sweep_marks (HwGroup *self);
+gboolean hw_group_load_marks (HwGroup *self, guint64 first_id, const char *text);
+
+/* Tells the callers who wait for it that a job has finished. */
+void hw_group_notify (HwGroup *self, guint64 id, HwJobStatus status);
+void hw_job_watch_start (HwJobWatch *self);
+void hw_job_watch_stop (HwJobWatch *self);
+
+/* --- results.c ------------------------------------------------------------------------------- */
+
+/* Keeps @text, which is JSON, if necessary at the expense of older results. */
+void hw_job_add_result (const HwJob *self, const char *text);
+gboolean hw_group_load_result (HwGroup *self, guint64 time_us, const char *text);
+void hw_result_remove (HwResult *self);
+/* Removes some of the results that are too old, or too many. */
+void hw_groups_expire_results (HwGroups *self);
+
+/* --- reports.c ------------------------------------------------------------------------------- */
+
+/* Precondition: the group reports. @job: needs only its id, origin and attempts. @detail:
+ * (nullable): the result or the progress as JSON, or the reason, as @type requires. */
+void hw_group_add_report (HwGroup *self, const HwJob *job, HwReportType type, const char *detail);
+gboolean hw_group_load_report (HwGroup *self, guint64 number, const char *text);
+/* Publishes the next reports whose outcomes are committed. */
+void hw_group_send_reports (HwGroup *self);
+void hw_group_remove_first_report (HwGroup *self);
+
+static inline gboolean
+hw_group_reports (const HwGroup *self)
+{
+  return *self->options.report_to != '\0';
+}
+
 /* --- queue.c --------------------------------------------------------------------------------- */
 
 int hw_job_queue_compare (gconstpointer a, gconstpointer b);
+/* Returns: (nullable): the queue that has, or had, the job of @event. */
+HwJobQueue *hw_job_queue_find (HwGroup *group, const HwEvent *event);
 HwJobQueue *hw_job_queue_choose (HwGroup *group, const HwEvent *event);
 HwJobQueue *hw_job_queue_ensure (HwGroup *group, const char *name);
 /* Precondition: it is idle. Also deletes its record. */
@@ -343,6 +544,8 @@ void hw_job_queue_push (HwJobQueue *self, const HwEvent *event);
 void hw_job_queue_pop (HwJobQueue *self);
 /* Drops the first job of the backlog. @is_lost: counts it as lost. */
 void hw_job_queue_drop (HwJobQueue *self, gboolean is_lost);
+/* Precondition: the job @id waits in the backlog. @topic: (nullable) unless the group reports. */
+void hw_job_queue_cancel (HwJobQueue *self, guint64 id, const char *topic);
 /* A change of the counters, of `waiting` or of `turn` lies between these two. */
 void hw_job_queue_unschedule (HwJobQueue *self);
 void hw_job_queue_schedule (HwJobQueue *self);
@@ -362,6 +565,12 @@ void hw_job_set_state (HwJob *self, HwJobState state);
 /* Starts its lease again. @lease_ms: HW_UNSET keeps the length, and then nothing is stored. */
 void hw_job_extend (HwJob *self, guint lease_ms);
 void hw_job_hold (HwJob *self);
+/* Does nothing if it is known already. @topic: (nullable). */
+void hw_job_set_origin (HwJob *self, HwPrincipal *principal, const char *topic);
+/* @text: (nullable): JSON. */
+void hw_job_set_progress (HwJob *self, const char *text);
+/* Counts the job as done. @result: (nullable): JSON. */
+void hw_job_succeed (HwJob *self, const char *result);
 /* @worker: (nullable). */
 void hw_job_set_worker (HwJob *self, HwWorker *worker);
 /* These end a lease, and may free the job. */
@@ -369,8 +578,13 @@ void hw_job_release (HwJob *self);
 void hw_job_fail (HwJob *self, const HwNackOptions *options);
 /* These free the job. The first counts nothing. */
 void hw_job_remove (HwJob *self);
+/* Precondition: it has succeeded. */
 void hw_job_finish (HwJob *self);
 void hw_job_lose (HwJob *self);
+/* These may free it. A job in flight is cancelled when its attempt ends without an ack. */
+void hw_job_cancel (HwJob *self, const char *topic);
+/* @state: waiting or retrying. */
+void hw_job_requeue (HwJob *self, HwJobState state);
 
 HwRankingPath hw_job_queue_get_path (const HwJobQueue *self, const HwPrincipal *principal);
 /* Returns: (transfer none) (nullable): NULL if @is_lost, (out), or until the disk answers. */
@@ -427,10 +641,30 @@ gboolean hw_groups_scan (HwGroups *self);
 void hw_group_dispatch (HwGroup *self);
 void hw_group_end_takes (HwGroup *self, const GError *error);
 
-/* --- dead-letters.c -------------------------------------------------------------------------- */
+/* --- status.c -------------------------------------------------------------------------------- */
 
-void hw_group_run_requests (HwGroup *self);
-void hw_group_end_requests (HwGroup *self, const GError *error);
+/* Returns: borrowed members. @self, @event: (nullable). */
+HwOrigin hw_group_find_origin (HwGroup *self, guint64 id, const HwEvent *event);
+/* Returns: the state as far as it is known without the event. */
+HwJobStatus hw_group_guess_status (HwGroup *self, guint64 id);
+/* @event: (nullable): NULL if the bus no longer has it. */
+HwJobStatus hw_group_get_status (HwGroup *self, guint64 id, const HwEvent *event);
+/* @info: (inout): has the id. Its strings are borrowed. */
+void hw_group_describe_job (HwGroup *self, HwJobInfo *info);
+/* Precondition: the job is unfinished or failed. @event: (nullable) unless its state is open. */
+void hw_group_cancel_job (HwGroup *self, guint64 id, const HwEvent *event);
+/* Precondition: the job is retrying or failed. */
+void hw_group_retry_job (HwGroup *self, guint64 id);
+
+/* --- queries.c ------------------------------------------------------------------------------- */
+
+/* Returns: TRUE if they need another turn. */
+gboolean hw_groups_run_queries (HwGroups *self);
+void hw_groups_tick_queries (HwGroups *self, HwInstant now);
+/* @group: (nullable): only the queries that have selected it. */
+void hw_groups_end_queries (HwGroups *self, const HwGroup *group, const GError *error);
+/* Answers the callers who have waited without a group, so that they ask again. */
+void hw_groups_interrupt_waiters (HwGroups *self);
 
 /* --- retention.c ----------------------------------------------------------------------------- */
 
@@ -462,8 +696,8 @@ void hw_group_put_stop (HwGroup *self);
 gboolean hw_groups_put_changes (HwGroups *self);
 /* The same with a commit. */
 void hw_groups_flush (HwGroups *self);
-/* Has a slice of the records of format 3 written again. */
-void hw_group_upgrade (HwGroup *self);
+/* Has a slice of the records of format 3 written again. FALSE if none was left. */
+gboolean hw_group_upgrade (HwGroup *self);
 
 /* --- lifecycle.c ----------------------------------------------------------------------------- */
 

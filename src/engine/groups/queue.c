@@ -16,7 +16,8 @@
 #define MIXED_WEIGHT     4
 
 /* The name of a shared queue begins with a space, which no topic or principal has. */
-#define LAST_QUEUE " all"
+#define LAST_QUEUE       " all"
+#define SHARED_NAME_SIZE 8
 
 /* --- Finding the queue of an event ------------------------------------------------------------ */
 
@@ -32,21 +33,37 @@ get_key (const HwGroup *group, const HwEvent *event)
   return group->options.by == HW_BY_TOPIC ? hw_event_get_topic (event) : event->principal->name;
 }
 
+static const char *
+name_shared (const char *key, char name[SHARED_NAME_SIZE])
+{
+  g_snprintf (name, SHARED_NAME_SIZE, " %u", g_str_hash (key) % SHARED_QUEUES);
+  return name;
+}
+
 /* A key stays with its shared queue for as long as that exists. Otherwise its jobs could overtake
  * each other, and a scan would compare them with the wrong dispatched id. */
 HwJobQueue *
-hw_job_queue_choose (HwGroup *group, const HwEvent *event)
+hw_job_queue_find (HwGroup *group, const HwEvent *event)
 {
   const char *key = get_key (group, event);
   HwJobQueue *queue = g_hash_table_lookup (group->queues, key);
-  char shared[8];
+  char shared[SHARED_NAME_SIZE];
+
+  if (queue == NULL)
+    queue = g_hash_table_lookup (group->queues, name_shared (key, shared));
+  return queue != NULL ? queue : g_hash_table_lookup (group->queues, LAST_QUEUE);
+}
+
+HwJobQueue *
+hw_job_queue_choose (HwGroup *group, const HwEvent *event)
+{
+  HwJobQueue *queue = hw_job_queue_find (group, event);
+  const char *key = get_key (group, event);
+  char shared[SHARED_NAME_SIZE];
 
   if (queue != NULL)
     return queue;
-  g_snprintf (shared, sizeof shared, " %u", g_str_hash (key) % SHARED_QUEUES);
-  if ((queue = g_hash_table_lookup (group->queues, shared)) != NULL ||
-      (queue = g_hash_table_lookup (group->queues, LAST_QUEUE)) != NULL)
-    return queue;
+  name_shared (key, shared);
   if (g_hash_table_size (group->queues) < QUEUES_MAX &&
       can_afford (group, key, HW_PRIORITY_OPTIONAL))
     return hw_job_queue_ensure (group, key);
@@ -197,12 +214,29 @@ hw_job_queue_push (HwJobQueue *self, const HwEvent *event)
   hw_job_queue_schedule (self);
 }
 
+/* Pops the first entry of @backlog, which is or was that of @self, if its job is cancelled. */
+static gboolean
+skip_cancelled (HwJobQueue *self, HwBacklog *backlog)
+{
+  HwGroup *group = self->group;
+
+  if (self->n_skipped == 0 || hw_group_get_mark (group, backlog->first.id) == HW_MARK_NONE)
+    return FALSE;
+  hw_group_find_marks (group, backlog->first.id)->n_skipped--;
+  self->n_skipped--;
+  group->n_skipped--;
+  hw_backlog_pop (backlog);
+  return TRUE;
+}
+
 void
 hw_job_queue_pop (HwJobQueue *self)
 {
   self->dispatched_id = self->backlog.first.id;
   g_tree_remove (self->group->backlogs, &self->dispatched_id);
   hw_backlog_pop (&self->backlog);
+  while (skip_cancelled (self, &self->backlog))
+    continue;
   self->group->n_in_backlogs--;
   hw_job_queue_touch (self);
   if (self->backlog.length > 0)
@@ -219,5 +253,53 @@ hw_job_queue_drop (HwJobQueue *self, gboolean is_lost)
 {
   hw_job_queue_pop (self);
   hw_groups_unref_event (self->group->groups, self->dispatched_id);
-  hw_group_count_lost (self->group, is_lost ? 1 : 0);
+  if (!is_lost)
+    return;
+  hw_group_count_lost (self->group, 1);
+  hw_group_mark (self->group, self->dispatched_id, HW_MARK_LOST);
+  hw_group_notify (self->group, self->dispatched_id, HW_STATUS_UNKNOWN);
+}
+
+/* The first entry stays, and so does the key of `backlogs` that points to it. */
+static void
+compact_backlog (HwJobQueue *self)
+{
+  HwBacklog old = self->backlog;
+
+  self->backlog = (HwBacklog){ 0 };
+  while (old.length > 0)
+    if (!skip_cancelled (self, &old))
+      {
+        hw_backlog_push (&self->backlog, old.first);
+        hw_backlog_pop (&old);
+      }
+}
+
+/* A backlog cannot lose an entry in its middle, so such an entry is skipped later. */
+void
+hw_job_queue_cancel (HwJobQueue *self, guint64 id, const char *topic)
+{
+  HwGroup *group = self->group;
+
+  if (hw_group_reports (group))
+    hw_group_add_report (
+      group,
+      &(HwJob){
+        id, .origin = { hw_unfinished_next (&group->groups->unfinished, id).principal, topic } },
+      HW_REPORT_CANCELLED, NULL);
+  hw_group_mark (group, id, HW_MARK_CANCELLED);
+  if (id == self->backlog.first.id)
+    hw_job_queue_drop (self, FALSE);
+  else
+    {
+      hw_group_find_marks (group, id)->n_skipped++;
+      self->n_skipped++;
+      group->n_skipped++;
+      group->n_in_backlogs--;
+      hw_groups_unref_event (group->groups, id);
+      if (self->n_skipped > self->backlog.length / 2)
+        compact_backlog (self);
+    }
+  group->n_cancelled++;
+  hw_group_notify (group, id, HW_STATUS_CANCELLED);
 }

@@ -13,18 +13,25 @@
  *   NAME stop        the head of a group in memory at a clean stop, with all jobs in its backlogs
  *   * floor          below this id, a queue has no jobs for a group that is yet to come
  *   NAME head        ack floor, counters and epoch
- *   NAME job ID      numbers and reason
+ *   NAME job ID      numbers, the origin of a job in flight, and the reason
+ *   NAME marks ID    how the jobs from that id on have ended, see outcomes.c
  *   NAME queue KEY   the last dispatched id
+ *   NAME report N    see reports.c
+ *   NAME result TIME see results.c
  *
  * In format 3, a job has one more number, then its queue, its escaped reason and often its event.
  */
 
-/* The options, the account, the nonce, the first ack floor, the owner and the key. Format 3 has the
- * values of its seven options in place of the dictionary, and lacks the last two. */
-#define DEFINITION_TYPE   "(a{sv}uutms(tt))"
+/* The options, the account, the nonce, the first ack floor, the owner, the key and the reporter.
+ * Format 3 has the values of its seven options in place of the dictionary, and lacks the last
+ * three. */
+#define DEFINITION_TYPE   "(a{sv}uutms(tt)m" HW_SAVED_CALLER_TYPE ")"
 #define DEFINITION_TYPE_3 "(asasssbuuuut)"
 
 #define FLOOR_RECORD "* floor"
+
+/* In a slice, a longer record counts as several. */
+#define RECORD_BYTES 256
 
 /* Upgrading records moves events of up to this size in one commit. */
 #define UPGRADE_BYTES ((gsize) 1024 * 1024)
@@ -40,6 +47,10 @@ enum
   HEAD_UNREPORTED,
   HEAD_UNREPORTED_LOSS,
   HEAD_LAST_START_US, /* since 1970. Format 3 ends before it */
+  HEAD_CANCELLED,
+  HEAD_UNKNOWN_ID,
+  HEAD_EXPIRED_RESULT_ID,
+  HEAD_DROPPED_REPORTS,
   N_HEAD_NUMBERS
 };
 
@@ -59,6 +70,7 @@ enum
   FLAG_HELD = 1 << 0,
   FLAG_SUSPECT = 1 << 1,
   FLAG_OLD_RECEIPT = 1 << 2,
+  FLAG_CANCELLED = 1 << 3,
 };
 
 /* --- Saving ---------------------------------------------------------------------------------- */
@@ -84,6 +96,10 @@ print_head (const HwGroup *self, guint64 n_in_backlogs)
     [HEAD_SEEN_ID] = self->seen_id,
     [HEAD_IN_BACKLOGS] = n_in_backlogs + self->n_unscanned,
     [HEAD_DONE] = self->n_done,
+    [HEAD_CANCELLED] = self->n_cancelled,
+    [HEAD_UNKNOWN_ID] = self->unknown_id,
+    [HEAD_EXPIRED_RESULT_ID] = self->expired_result_id,
+    [HEAD_DROPPED_REPORTS] = self->outbox.n_dropped,
     [HEAD_LOST] = self->n_lost,
     [HEAD_UNKNOWN_LOSS] = (guint64) self->has_unknown_loss,
     [HEAD_UNREPORTED] = self->n_unreported,
@@ -100,7 +116,8 @@ print_job (const HwJob *job)
   const guint64 numbers[N_JOB_NUMBERS] = {
     [JOB_STATE] = job->state,
     [JOB_FLAGS] = (job->is_held ? FLAG_HELD : 0) | (job->is_suspect ? FLAG_SUSPECT : 0) |
-                  (job->has_old_receipt ? FLAG_OLD_RECEIPT : 0),
+                  (job->has_old_receipt ? FLAG_OLD_RECEIPT : 0) |
+                  (job->is_cancelled ? FLAG_CANCELLED : 0),
     [JOB_ATTEMPTS] = job->attempts,
     [JOB_TOKEN] = hw_job_has_lease (job) ? job->token : 0,
     [JOB_LEASE_MS] = hw_job_has_lease (job) ? job->lease_ms : 0,
@@ -108,6 +125,10 @@ print_job (const HwJob *job)
   };
   GString *text = print_numbers (numbers, N_JOB_NUMBERS);
 
+  /* After a start, its worker may settle it before the scan has found the event. */
+  if (hw_job_has_lease (job) && job->origin.topic != NULL)
+    g_string_append_printf (g_string_truncate (text, text->len - 1), "\t%s\t%s\n",
+                            job->origin.principal->name, job->origin.topic);
   return g_string_free (g_string_append (text, job->reason != NULL ? job->reason : ""), FALSE);
 }
 
@@ -156,6 +177,15 @@ save_changes (HwGroup *self, guint *budget, HwRecordFunc put, gpointer user_data
   for (; *budget > 0 && self->dirty_queues.length > 0; (*budget)--)
     save_queue (g_steal_pointer (&g_queue_pop_head_link (&self->dirty_queues)->data), put,
                 user_data);
+  while (*budget > 0 && self->dirty_records.length > 0)
+    {
+      HwGroupRecord *record = g_steal_pointer (&g_queue_pop_head_link (&self->dirty_records)->data);
+      char *text = record->kind->print (record);
+
+      *budget -= MIN (*budget, 1 + (guint) strlen (text) / RECORD_BYTES);
+      put_named (put, user_data, hw_group_name_record (self, record), text);
+      record->is_saved = TRUE;
+    }
   for (; *budget > 0 && ids->len > 0; g_array_set_size (ids, ids->len - 1))
     {
       HwJob *job = g_tree_lookup (self->jobs, &g_array_index (ids, guint64, ids->len - 1));
@@ -181,12 +211,16 @@ touch_slice (HwGroup *self)
 
   if (self->rewrite_id == 1)
     {
+      GTree *const trees[] = { self->marks, self->results, self->outbox.waiting };
       GHashTableIter iter;
       gpointer queue;
 
       g_hash_table_iter_init (&iter, self->queues);
       while (g_hash_table_iter_next (&iter, NULL, &queue))
         hw_job_queue_touch (queue);
+      for (gsize i = 0; i < G_N_ELEMENTS (trees); i++)
+        for (GTreeNode *at = g_tree_node_first (trees[i]); at != NULL; at = g_tree_node_next (at))
+          hw_group_touch_record (self, g_tree_node_value (at));
     }
   for (guint i = 0; i < HW_SLICE_JOBS && bytes < UPGRADE_BYTES && self->rewrite_id > 0; i++)
     {
@@ -319,7 +353,7 @@ is_awaited (const HwGroups *self)
       if (group->options.is_ordered && group->filled.length > 0)
         return TRUE;
     }
-  return self->slice_flush == self->n_flushes;
+  return self->slice_flush == self->n_flushes || self->awaited_flush == self->n_flushes;
 }
 
 void
@@ -342,13 +376,14 @@ hw_groups_flush (HwGroups *self)
     on_committed (NULL, g_memdup2 (&commit, sizeof commit));
 }
 
-void
+gboolean
 hw_group_upgrade (HwGroup *self)
 {
-  if (self->rewrite_id == 0 || !self->groups->is_durable || !hw_groups_may_slice (self->groups))
-    return;
+  if (self->rewrite_id == 0 || !self->groups->is_durable)
+    return FALSE;
   touch_slice (self);
   hw_groups_end_slice (self->groups);
+  return TRUE;
 }
 
 /* @suffix: follows the name of the group. @text: (transfer full) (nullable). */
@@ -368,8 +403,9 @@ void
 hw_group_put_definition (HwGroup *self)
 {
   g_autoptr (GVariant) value = g_variant_ref_sink (
-    g_variant_new ("(@a{sv}uutms(tt))", self->definition, self->owner.account, self->nonce,
-                   self->start_id, self->owner.name, self->key[0], self->key[1]));
+    g_variant_new ("(@a{sv}uutms(tt)m@" HW_SAVED_CALLER_TYPE ")", self->definition,
+                   self->owner.account, self->nonce, self->start_id, self->owner.name, self->key[0],
+                   self->key[1], self->outbox.reporter));
 
   put_with_bus (self, "", g_variant_print (value, FALSE));
 }
@@ -440,6 +476,7 @@ parse_definition (const char *text, gboolean *is_old)
   hw_random_fill (key, sizeof key);
   g_variant_builder_add (&converted, "ms", NULL);
   g_variant_builder_add (&converted, "(tt)", key[0], key[1]);
+  g_variant_builder_add (&converted, "m@" HW_SAVED_CALLER_TYPE, NULL);
   return g_variant_ref_sink (g_variant_builder_end (&converted));
 }
 
@@ -460,8 +497,9 @@ load_definition (HwGroups *groups, const char *name, const char *text)
   hw_fields_clear (hw_group_option_fields, &options);
   if (group == NULL)
     return FALSE;
-  g_variant_get (value, DEFINITION_TYPE, NULL, &group->owner.account, &group->nonce,
-                 &group->start_id, &owner, &group->key[0], &group->key[1]);
+  g_variant_get (value, "(a{sv}uutms(tt)m@" HW_SAVED_CALLER_TYPE ")", NULL, &group->owner.account,
+                 &group->nonce, &group->start_id, &owner, &group->key[0], &group->key[1],
+                 &group->outbox.reporter);
   group->owner.name = owner != NULL ? g_ref_string_new_intern (owner) : NULL;
   group->start_id = group->ack_floor = MIN (group->start_id, groups->log->last_id);
   hw_group_insert (group);
@@ -477,10 +515,13 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
   const HwLog *log = self->groups->log;
   HwInstant now = self->groups->tasks->now;
   guint64 numbers[N_HEAD_NUMBERS] = { 0 };
+  guint n = N_HEAD_NUMBERS;
 
-  if (g_strv_length (lines) != 2 || (!parse_numbers (lines[0], numbers, N_HEAD_NUMBERS) &&
-                                     !parse_numbers (lines[0], numbers, HEAD_LAST_START_US)))
+  if (g_strv_length (lines) != 2)
     return FALSE;
+  while (!parse_numbers (lines[0], numbers, n))
+    if (n-- == HEAD_LAST_START_US)
+      return FALSE;
   /* The bus has gone on since that stop, and then crashed. */
   if (is_stop && numbers[HEAD_SEEN_ID] != log->last_id)
     return TRUE;
@@ -488,6 +529,11 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
   self->seen_id = MIN (numbers[HEAD_SEEN_ID], log->last_id);
   self->n_unscanned = numbers[HEAD_IN_BACKLOGS];
   self->n_done = numbers[HEAD_DONE];
+  self->n_cancelled = numbers[HEAD_CANCELLED];
+  self->unknown_id =
+    MAX (self->unknown_id, numbers[n > HEAD_UNKNOWN_ID ? HEAD_UNKNOWN_ID : HEAD_SEEN_ID]);
+  self->expired_result_id = numbers[HEAD_EXPIRED_RESULT_ID];
+  self->outbox.n_dropped = numbers[HEAD_DROPPED_REPORTS];
   self->n_lost = numbers[HEAD_LOST];
   self->has_unknown_loss = numbers[HEAD_UNKNOWN_LOSS] != 0;
   self->n_unreported = numbers[HEAD_UNREPORTED];
@@ -520,6 +566,7 @@ add_job (HwGroup *self, guint64 id, const guint64 *numbers, const char *reason)
     .is_held = (numbers[JOB_FLAGS] & FLAG_HELD) != 0,
     .is_suspect = (numbers[JOB_FLAGS] & FLAG_SUSPECT) != 0,
     .has_old_receipt = (numbers[JOB_FLAGS] & FLAG_OLD_RECEIPT) != 0,
+    .is_cancelled = (numbers[JOB_FLAGS] & FLAG_CANCELLED) != 0,
     .attempts = numbers[JOB_ATTEMPTS],
     .token = (guint32) numbers[JOB_TOKEN],
     .lease_ms = (guint) numbers[JOB_LEASE_MS],
@@ -567,23 +614,40 @@ static gboolean
 load_job (HwGroup *self, const char *name, const char *text)
 {
   g_auto (GStrv) lines = g_strsplit (text, "\n", 2);
+  g_auto (GStrv) words = NULL;
+  g_autoptr (HwPrincipal) principal = NULL;
   guint64 numbers[N_JOB_NUMBERS];
   guint64 id;
+  HwJob *job;
 
-  if (g_strv_length (lines) != 2 || !parse_numbers (name, &id, 1) || id == 0)
+  if (g_strv_length (lines) != 2 || *lines[0] == '\0' || !parse_numbers (name, &id, 1) || id == 0)
     return FALSE;
-  if (!parse_numbers (lines[0], numbers, N_JOB_NUMBERS))
+  words = g_strsplit (lines[0], "\t", 3);
+  if (!parse_numbers (words[0], numbers, N_JOB_NUMBERS))
     return load_old_job (self, id, text);
-  return add_job (self, id, numbers, lines[1]) != NULL;
+  job = add_job (self, id, numbers, lines[1]);
+  if (job != NULL && words[1] != NULL)
+    hw_job_set_origin (job, principal = hw_groups_intern_principal (self->groups, words[1]),
+                       words[2]);
+  return job != NULL;
 }
 
 static gboolean
 load_progress (HwGroup *self, char **words, const char *text)
 {
+  guint64 id;
+
   if (words[2] == NULL)
     return g_str_equal (words[1], "head") && load_head (self, text, FALSE);
   if (g_str_equal (words[1], "queue"))
     return load_queue (self, words[2], text);
+  if (g_str_equal (words[1], "result"))
+    return parse_numbers (words[2], &id, 1) && hw_group_load_result (self, id, text);
+  if (g_str_equal (words[1], "report"))
+    return parse_numbers (words[2], &id, 1) && hw_group_load_report (self, id, text);
+  if (g_str_equal (words[1], "marks"))
+    return parse_numbers (words[2], &id, 1) && id % HW_MARK_CHUNK_IDS == 0 &&
+           hw_group_load_marks (self, id, text);
   return g_str_equal (words[1], "job") && load_job (self, words[2], text);
 }
 
@@ -605,7 +669,8 @@ hw_groups_load (HwGroups *self, const char *name, const char *text)
     }
   else if (g_str_equal (words[1], "stop"))
     {
-      if (group != NULL)
+      /* A move to the disk may have ended after the stop. */
+      if (group != NULL && !self->is_durable)
         load_head (group, text, TRUE);
       hw_store_put_record (self->log->store, self->log, HW_RECORD_OF_BUS, name, NULL);
     }
@@ -613,7 +678,10 @@ hw_groups_load (HwGroups *self, const char *name, const char *text)
   else if (group == NULL || !load_progress (group, words, text))
     {
       if (group != NULL)
-        hw_group_count_unknown_loss (group);
+        {
+          hw_group_count_unknown_loss (group);
+          group->unknown_id = self->log->last_id;
+        }
       put_progress (name, NULL, self);
     }
 }

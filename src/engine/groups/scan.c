@@ -20,6 +20,13 @@ hw_groups_get_scan_start (const HwGroups *self)
   return MIN (get_next_id (self), self->unclaimed_id);
 }
 
+gboolean
+hw_groups_need (const HwGroups *self, guint64 id)
+{
+  return id >= hw_groups_get_scan_start (self) ||
+         hw_unfinished_next (&self->unfinished, id).id == id;
+}
+
 void
 hw_groups_feed (HwGroups *self, HwEvent *event, guint64 from_id)
 {

@@ -6,27 +6,61 @@
 
 /* What workers do with jobs that have been handed out. */
 
-gboolean
-hw_group_ack (HwGroup *self, const char *const *receipts, HwInstant now, GError **error)
+/* @map: (nullable): an `a{ss}` from receipt to JSON. */
+static gboolean
+check_receipts (const char *const *receipts, GVariant *map, GError **error)
 {
-  if (!hw_receipts_check (receipts, error))
+  for (gsize i = 0; map != NULL && i < g_variant_n_children (map); i++)
+    {
+      const char *key[2] = { NULL };
+
+      g_variant_get_child (map, i, "{&s&s}", key, NULL);
+      if (hw_receipts_check (key, NULL))
+        continue;
+      g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                   "name number %" G_GSIZE_FORMAT
+                   " of the results or the progress is not a receipt",
+                   i + 1);
+      return FALSE;
+    }
+  return receipts == NULL || hw_receipts_check (receipts, error);
+}
+
+/* @result: (nullable). */
+static void
+ack (HwGroup *self, const char *receipt, const char *result)
+{
+  gboolean holds_lease;
+  HwJob *job = hw_receipt_find_job (self, receipt, &holds_lease);
+
+  if (job == NULL)
+    return;
+  if (job->state != HW_JOB_ACKED_LATE)
+    hw_job_succeed (job, result);
+  if (holds_lease || !self->options.is_ordered || !hw_job_has_lease (job))
+    hw_job_finish (job);
+  else if (job->state == HW_JOB_IN_FLIGHT)
+    {
+      hw_job_set_state (job, HW_JOB_ACKED_LATE);
+      hw_group_notify (self, job->id, HW_STATUS_DONE);
+    }
+}
+
+gboolean
+hw_group_ack (HwGroup *self, const HwRequest *request, HwInstant now, GError **error)
+{
+  if (!check_receipts (request->receipts, request->results, error))
     return FALSE;
   self->groups->tasks->now = now;
-  for (guint i = 0; receipts[i] != NULL; i++)
+  for (gsize i = 0; request->results != NULL && i < g_variant_n_children (request->results); i++)
     {
-      gboolean holds_lease;
-      HwJob *job = hw_receipt_find_job (self, receipts[i], &holds_lease);
+      const char *receipt, *result;
 
-      if (job == NULL)
-        continue;
-      if (holds_lease || !self->options.is_ordered || !hw_job_has_lease (job))
-        hw_job_finish (job);
-      else if (job->state == HW_JOB_IN_FLIGHT)
-        {
-          hw_job_set_state (job, HW_JOB_ACKED_LATE);
-          hw_group_count_done (self);
-        }
+      g_variant_get_child (request->results, i, "{&s&s}", &receipt, &result);
+      ack (self, receipt, result);
     }
+  for (guint i = 0; request->receipts != NULL && request->receipts[i] != NULL; i++)
+    ack (self, request->receipts[i], request->result);
   return TRUE;
 }
 
@@ -69,38 +103,55 @@ hw_group_nack (HwGroup *self,
   return TRUE;
 }
 
-const char **
+static const char **
+end_list (GPtrArray *list)
+{
+  g_ptr_array_add (list, NULL);
+  return (const char **) g_ptr_array_free (list, FALSE);
+}
+
+gboolean
 hw_group_extend (HwGroup *self,
-                 const char *const *receipts,
-                 guint lease_ms,
+                 const HwRequest *request,
                  const char *worker,
                  HwInstant now,
+                 HwReply *reply,
                  GError **error)
 {
-  GPtrArray *expired;
+  GPtrArray *expired, *cancelled;
   HwWorker *holder;
 
-  if (!hw_receipts_check (receipts, error))
-    return NULL;
+  if (!check_receipts (request->receipts, request->progress, error))
+    return FALSE;
   self->groups->tasks->now = now;
   expired = g_ptr_array_new ();
+  cancelled = g_ptr_array_new ();
   holder = hw_worker_get (self, worker);
-  for (guint i = 0; receipts[i] != NULL; i++)
+  for (const char *const *receipt = request->receipts; *receipt != NULL; receipt++)
     {
-      HwJob *job = hw_receipt_find_lease (self, receipts[i]);
+      HwJob *job = hw_receipt_find_lease (self, *receipt);
 
-      if (job == NULL)
-        {
-          g_ptr_array_add (expired, (gpointer) receipts[i]);
-          continue;
-        }
-      if (worker != NULL)
+      if (job == NULL || job->is_cancelled)
+        g_ptr_array_add (job == NULL ? expired : cancelled, (gpointer) *receipt);
+      if (job != NULL && worker != NULL)
         hw_job_set_worker (job, holder);
-      hw_job_extend (job, lease_ms);
+      if (job != NULL)
+        hw_job_extend (job, request->lease_ms);
     }
   hw_worker_unref (holder);
-  g_ptr_array_add (expired, NULL);
-  return (const char **) g_ptr_array_free (expired, FALSE);
+  for (gsize i = 0; request->progress != NULL && i < g_variant_n_children (request->progress); i++)
+    {
+      const char *receipt, *text;
+      HwJob *job;
+
+      g_variant_get_child (request->progress, i, "{&s&s}", &receipt, &text);
+      job = hw_receipt_find_lease (self, receipt);
+      if (job != NULL && job->state == HW_JOB_IN_FLIGHT)
+        hw_job_set_progress (job, text);
+    }
+  reply->expired = end_list (expired);
+  reply->cancelled = end_list (cancelled);
+  return TRUE;
 }
 
 guint

@@ -96,15 +96,6 @@ take_free (HwJobTake *self)
   g_free (self);
 }
 
-static gboolean
-is_empty (const HwGroup *group)
-{
-  const guint64 *n = group->n_jobs;
-
-  return !group->is_scanning &&
-         group->n_in_backlogs + n[HW_JOB_WAITING] + n[HW_JOB_IN_FLIGHT] + n[HW_JOB_RETRYING] == 0;
-}
-
 static void
 on_answer (gpointer owner, HwInstant now)
 {
@@ -116,7 +107,7 @@ on_answer (gpointer owner, HwInstant now)
     {
       taken.lost = group->n_unreported;
       taken.lost_unknown = group->has_unreported_loss;
-      taken.is_empty = is_empty (group);
+      taken.is_empty = hw_group_is_empty (group);
       if (taken.lost > 0 || taken.lost_unknown)
         hw_group_touch (group);
       group->n_unreported = 0;
@@ -221,7 +212,10 @@ start (HwJobTake *self, HwJob *job, HwEvent *event)
   job->time_ms = self->tasks->now.real_us / 1000;
   job->started_us = self->tasks->now.monotonic_us;
   hw_group_count_start (group);
+  hw_job_set_origin (job, event->principal, hw_event_get_topic (event));
   hw_job_set_state (job, HW_JOB_IN_FLIGHT);
+  if (hw_group_reports (group))
+    hw_group_add_report (group, job, HW_REPORT_STARTED, NULL);
   hw_job_set_worker (job, self->worker);
   hw_job_write_receipt (job, delivery.receipt);
   g_array_append_val (self->jobs, delivery);
@@ -331,7 +325,7 @@ has_news (const HwJobTake *self)
   const HwGroup *group = self->group;
 
   return self->jobs->len > 0 || group->n_unreported > 0 || group->has_unreported_loss ||
-         (self->until_empty && is_empty (group));
+         (self->until_empty && hw_group_is_empty (group));
 }
 
 /* Returns: whether a take waits for a commit that has not begun. */
@@ -419,6 +413,10 @@ hw_group_take (HwGroup *self,
   };
   if (standing != NULL && (!caller->may_all || standing->proof != HW_PROOF_PROCESS))
     take->standing = hw_standing_ref (standing);
+  if (take->worker->label == NULL && caller->principal != NULL)
+    take->worker->label =
+      g_strjoin (" ", caller->principal->name,
+                 request->connection != NULL ? request->connection : request->worker, NULL);
   take->tasks->now = now;
   move_to (take, &self->takes);
   hw_tasks_add (take->tasks, &take->task,

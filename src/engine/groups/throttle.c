@@ -30,6 +30,8 @@ find_limit (const HwGroup *self, const HwJobQueue *queue, gint64 now_us)
 
   if (options->is_paused)
     return "paused";
+  if (g_tree_nnodes (self->outbox.waiting) > HW_REPORTS_MAX)
+    return "reports";
   if (options->max_running > 0 &&
       self->n_jobs[HW_JOB_IN_FLIGHT] + self->n_jobs[HW_JOB_ACKED_LATE] >= options->max_running)
     return "max-running";

@@ -334,7 +334,7 @@ hw_log_new (const char *name,
   self->ages[0] = last_id + 1;
   self->granted_id = HW_ID_MAX;
   self->block_size = ID_BLOCK_MIN;
-  self->hold_id = G_MAXUINT64;
+  self->hold_id = self->undeleted_id = G_MAXUINT64;
   self->held = hw_id_tree_new ((GDestroyNotify) hw_event_unref);
   return self;
 }

@@ -85,6 +85,7 @@ struct _HwLog
    * G_MAXUINT64: nothing is held. */
   guint64 hold_id;
   guint64 examined_id;      /* all events below this id are either needed or released */
+  guint64 undeleted_id;     /* the store has deleted the released events below this id */
   GTree *held;              /* owned: id → HwEvent (owned): the held events that no store has */
   guint64 held_bytes;       /* their size */
   guint64 unfinished_bytes; /* the part of `stored_bytes` that a queue would have to hold */

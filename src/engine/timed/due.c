@@ -250,35 +250,6 @@ is_wanted (HwBatch *batch, HwLog *log)
          (attempt->item->flags & HW_ITEM_REMOVING) == 0;
 }
 
-/* Gives @caller its standing, (transfer full). A token has the permissions that it has now. FALSE
- * with NOT_AUTHORIZED if it has ended. */
-static gboolean
-restore_standing (const HwSchedule *self, const char *names, HwCaller *caller, GError **error)
-{
-  g_autofree char *name = hw_token_identity_dup_name (names);
-  g_autofree char *identity = NULL;
-  HwStanding *token;
-  HwValidity validity;
-
-  if (name == NULL)
-    {
-      caller->standing = *names != '\0' ? hw_standing_new (g_strsplit (names, "\n", -1)) : NULL;
-      return TRUE;
-    }
-  token = self->host->find_token (self->engine, name);
-  if (token != NULL)
-    identity = hw_standing_dup_token_identity (token);
-  validity = token != NULL && strcmp (identity, names) == 0 ? token->validity : HW_REVOKED;
-  if (validity != HW_VALID)
-    {
-      g_set_error (error, HW_ERROR, HW_ERROR_NOT_AUTHORIZED, "token \"%s\" %s", name,
-                   validity == HW_EXPIRED ? "has expired" : "was revoked");
-      return FALSE;
-    }
-  caller->standing = hw_standing_ref (token);
-  return TRUE;
-}
-
 static void
 publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
 {
@@ -290,7 +261,7 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
   Attempt *attempt;
   gint64 wait_us;
 
-  if (!restore_standing (self, entry->names, &caller, &error))
+  if (!self->host->restore_standing (self->engine, entry->names, &caller, &error))
     {
       set_aside (self, item, error);
       return;

@@ -22,15 +22,12 @@
 void
 hw_schedule_entry_set_caller (HwScheduleEntry *self, const HwCaller *caller)
 {
-  g_autofree char *names =
-    caller->standing != NULL ? hw_standing_dup_token_identity (caller->standing) : NULL;
+  g_autofree char *names = hw_caller_dup_names (caller);
 
-  if (names == NULL && caller->standing != NULL)
-    names = g_strjoinv ("\n", caller->standing->names);
   self->owner = hw_owner_of_caller (caller);
   self->uid = caller->uid;
   self->may_all = caller->may_all;
-  self->names = g_ref_string_new_intern (names != NULL ? names : "");
+  self->names = g_ref_string_new_intern (names);
 }
 
 void

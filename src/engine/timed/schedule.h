@@ -16,8 +16,12 @@ typedef struct _HwSchedule HwSchedule;
 /* A schedule calls these functions of the engine. */
 typedef struct
 {
-  /* Returns: (transfer none) (nullable): the standing that a named token has now. */
-  HwStanding *(*find_token) (HwEngine *engine, const char *name);
+  /* Gives @caller the standing, (transfer full), of hw_caller_dup_names(). A token has the
+   * permissions that it has now. FALSE with NOT_AUTHORIZED if it has ended. */
+  gboolean (*restore_standing) (HwEngine *engine,
+                                const char *names,
+                                HwCaller *caller,
+                                GError **error);
   gint64 (*get_wait_us) (HwEngine *engine,
                          const HwCaller *caller,
                          HwBus *bus,

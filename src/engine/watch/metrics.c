@@ -515,6 +515,13 @@ static const HwMetricFamily families[] = {
     "Times that a consumer group lost an unknown number of jobs.",
   },
   {
+    "headway_job_reports_dropped_total",
+    HW_METRIC_COUNTER,
+    HW_METRIC_REPORTS_DROPPED,
+    { NULL },
+    "Reports about jobs that were refused for good.",
+  },
+  {
     "headway_scheduled_events",
     HW_METRIC_GAUGE,
     HW_METRIC_SCHEDULED,

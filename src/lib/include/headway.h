@@ -34,6 +34,7 @@ G_BEGIN_DECLS
  * @HEADWAY_ERROR_KEY_REUSED: the idempotency key was already used with different content
  * @HEADWAY_ERROR_NO_SUCH_GROUP: the consumer group does not exist. Since: 0.2
  * @HEADWAY_ERROR_GROUP_EXISTS: the consumer group exists with different options. Since: 0.2
+ * @HEADWAY_ERROR_NO_SUCH_JOB: the consumer group has no job with that id. Since: 0.3
  *
  * Error codes in the `HEADWAY_ERROR` domain. They are the same over D-Bus and HTTP. Later versions
  * may add codes.
@@ -65,6 +66,7 @@ typedef enum
   HEADWAY_ERROR_KEY_REUSED,
   HEADWAY_ERROR_NO_SUCH_GROUP,
   HEADWAY_ERROR_GROUP_EXISTS,
+  HEADWAY_ERROR_NO_SUCH_JOB,
 } HeadwayError;
 
 #define HEADWAY_TYPE_ERROR (headway_error_get_type ())

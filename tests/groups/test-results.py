@@ -1,0 +1,184 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Results, progress and reports in a real headwayd."""
+from jobs_case import G, JobsCase
+from limits_case import DAY_MS, DURABLE, MIB, QUEUE, event
+from daemon_harness import main, wait_until
+
+LARGEST = "x" * (65536 - 2)
+
+
+class ResultTest(JobsCase):
+    def results(self, query="state=done"):
+        return {job["id"]: job.get("result", "expired" if job.get("resultExpired") else "none") for job in self.jobs(query)}
+
+    def test_each_way_to_give_one_is_stored_with_its_acknowledgment(self):
+        self.begin_jobs("aaaaa")
+        jobs = [job["receipt"] for job in self.take(G, 5)]
+        answer = self.start_waiting("group=g")
+        self.call("POST", f"{G}/ack", {"receipts": jobs[:1], "result": {"size": [1, "ü\n"]}})
+        self.call("POST", f"{G}/ack", {"receipts": jobs[1:3], "results": {jobs[1]: None}})
+        self.take(G, results={jobs[3]: LARGEST, jobs[4]: False})
+        self.settle(G, "ack", [{"receipt": jobs[0]}], result="again")
+        self.assertTrue(answer()["finished"])
+        self.restart(is_crash=True)
+        self.assertEqual(self.results(), {1: {"size": [1, "ü\n"]}, 2: None, 3: "none", 4: LARGEST, 5: False})
+
+    def test_a_mistake_acknowledges_nothing(self):
+        self.begin_jobs("aa")
+        first, second = (job["receipt"] for job in self.take(G, 2))
+        for body, cause in (({"receipts": [first], "result": LARGEST + "x"}, "65536"), ({"receipts": [first, second], "result": 1}, "one receipt"),
+                            ({"results": {first: 1, second: LARGEST + "x"}}, "65536"), ({"results": {first: 1, "x": 2}}, "not a receipt"),
+                            ({"results": [1]}, "an object"), ({}, "required")):
+            status, answer = self.ask("POST", f"{G}/ack", body)
+            self.assertEqual(status, 400, answer)
+            self.assertIn(cause, answer["error"])
+        self.assertEqual(self.counts(G), {"inFlight": 2})
+
+    def test_the_principal_with_the_most_loses_its_oldest(self):
+        self.begin_jobs([], {**QUEUE, "keepBytes": MIB})
+        self.call("POST", "b/events", [event(1, principal="quiet"), *[event(1, principal="flood")] * 20])
+        for job in self.take(G, 21):
+            self.settle(G, "ack", [job], result=LARGEST if job["event"]["id"] > 1 else "kept")
+        self.restart()
+        self.assertEqual(list(self.results().values()), ["kept", *["expired"] * 17, *[LARGEST] * 3])
+
+    def test_results_on_many_buses_stay_within_the_memory_limit(self):
+        self.begin(memory_max_bytes=16 * MIB)
+        for number in range(8):
+            self.call("PUT", f"b{number}", QUEUE)
+            self.call("PUT", f"b{number}/groups/g", {})
+            self.call("POST", f"b{number}/events", [event(1)] * 50)
+            for job in self.take(f"b{number}/groups/g", 50):
+                self.settle(f"b{number}/groups/g", "ack", [job], result=LARGEST)
+            self.assertEqual(self.call("GET", f"b{number}/jobs?id=50")["jobs"][0]["result"], LARGEST)
+        wait_until(lambda: 4 * MIB < self.metric("headway_memory_bytes") < 8 * MIB, "the count of the memory")
+
+    def test_they_move_with_their_bus_and_go_with_their_group(self):
+        self.begin_jobs("a", {})
+        self.settle(G, "ack", self.take(G), result="a secret")
+        self.restart()
+        self.call("PATCH", "b", DURABLE)
+        self.restart(is_crash=True)
+        self.assertEqual(self.results(), {1: "a secret"})
+        self.call("DELETE", G)
+        wait_until(lambda: b"a secret" not in self.database(), "the deletion")
+
+    def test_progress_lasts_for_one_attempt_and_is_never_written(self):
+        self.begin_jobs("a")
+        receipt = self.take(G)[0]["receipt"]
+        self.call("POST", "b/jobs/retry", {"all": True})
+        commits = self.metric("headway_store_commits_total")
+        for progress in range(50):
+            self.call("POST", f"{G}/extend", {"receipts": [receipt], "progress": {receipt: {"percent": progress}}})
+            self.assertEqual(self.jobs()[0]["progress"], {"percent": progress})
+        self.assertLess(self.metric("headway_store_commits_total"), commits + 3)
+        self.assertEqual(self.ask("POST", f"{G}/extend", {"receipts": [receipt], "progress": {receipt: "x" * 1023}})[0], 400)
+        self.settle(G, "nack", [{"receipt": receipt}], delayMs=DAY_MS)
+        self.assertNotIn("progress", self.jobs()[0])
+
+
+class ReportTest(JobsCase):
+    def begin_reports(self, topics, target=DURABLE, **options):
+        self.begin_jobs([])
+        self.call("PUT", "r", target)
+        self.call("PUT", G, {"reportTo": "r", **options})
+        self.publish(topics)
+
+    def reports(self, types="job_done,job_failed,job_cancelled"):
+        wait_until(lambda: self.call("GET", G)["reportsWaiting"] == 0, "the reports")
+        return self.pages(f"r/log?types={types}", "events")
+
+    def test_the_life_of_jobs(self):
+        self.begin_reports("abc", attempts=2, retryMs=0)
+        job = self.take(G)[0]
+        self.call("POST", f"{G}/extend", {"receipts": [job["receipt"]], "progress": {job["receipt"]: 40}})
+        self.settle(G, "nack", [job], reason='"first"')
+        self.settle(G, "ack", self.take(G, waitMs=20_000), result=[7])
+        self.settle(G, "nack", self.take(G), reason="second", retry=False)
+        self.cancel(all=True)
+        self.reports()
+        principal = job["event"]["principal"]
+        self.assertEqual([(each["type"], each["topic"], each["data"]) for each in self.pages("r/log", "events")], [
+            (kind, topic, {"bus": "b", "group": "g", "id": "abc".index(topic) + 1, "principal": principal, "attempts": attempts, **detail})
+            for kind, topic, attempts, detail in (
+                ("job_started", "a", 1, {}), ("job_progress", "a", 1, {"progress": 40}), ("job_retrying", "a", 1, {"reason": '"first"'}),
+                ("job_started", "a", 2, {}), ("job_done", "a", 2, {"result": [7]}), ("job_started", "b", 1, {}),
+                ("job_failed", "b", 1, {"reason": "second"}), ("job_cancelled", "c", 0, {}))])
+
+    def test_each_outcome_is_reported_through_crashes_and_only_once_through_stops(self):
+        for is_crash in False, True:
+            self.begin_reports("a" * 2000)
+            for _ in range(5):
+                self.settle(G, "ack", self.take(G, 300, waitMs=20_000, leaseMs=1000))
+                self.restart(is_crash)
+            wait_until(lambda: self.work_off(G) == 0 and self.counts(G) == {"done": 2000}, "all jobs")
+            ids = [each["data"]["id"] - self.call("GET", "b")["lastEventId"] for each in self.reports()]
+            self.assertEqual(sorted(set(ids) if is_crash else ids), list(range(-1999, 1)))
+            for bus in "br":
+                self.call("DELETE", bus)
+            self.assert_clean(self.daemon)
+
+    def test_an_outcome_that_is_not_stored_is_not_reported(self):
+        self.begin_reports("a", {})
+        jobs = self.take(G)
+        self.reports()
+        with self.failing_disk():
+            self.settle(G, "ack", jobs)
+            self.assertFalse(self.call("GET", "b/jobs?id=1&wait=500ms")["finished"])
+            self.assertEqual(self.pages("r/log?types=job_done", "events"), [])
+        self.assertEqual(len(self.reports()), 1)
+
+    def test_a_full_target_holds_the_group_back_and_loses_nothing(self):
+        self.begin_reports("a" * 8000, {**QUEUE, "keepBytes": MIB})
+        self.call("PUT", "r/groups/next", {"types": ["job_done"]})
+
+        def is_blocked():
+            self.settle(G, "ack", self.take(G, 500))
+            return self.call("GET", G)["blocked"] == "reports" and self.ask("POST", "r/events", event(500))[0] == 429
+
+        wait_until(is_blocked, "the backpressure")
+        self.restart()
+        seen = []
+
+        def is_complete():
+            self.settle(G, "ack", self.take(G, 1000))
+            seen.extend(each["data"]["id"] for each in self.work("r/groups/next"))
+            return len(seen) >= 8000
+
+        wait_until(is_complete, "the second stage")
+        self.assertEqual((sorted(seen), self.call("GET", G)["reportsDropped"]), (list(range(1, 8001)), 0))
+
+    def test_cancelling_many_jobs_reports_each(self):
+        self.begin_reports("ab" * 5000)
+        self.assertEqual(self.cancel(topics=["b"]), 5000)
+        self.assertEqual([(each["topic"], each["data"]["id"]) for each in self.reports()], [("b", n) for n in range(2, 10_001, 2)])
+
+    def test_the_permissions_of_whoever_set_the_option_apply_to_each_report(self):
+        self.begin_jobs([], {})
+        self.call("PUT", "r", DURABLE)
+        token = self.token("reporter", "work,publish * a")
+        self.call("PUT", "b/groups/own", {"topics": ["a"], "reportTo": "r"}, token)
+        self.call("PUT", G, {"reportTo": "missing"})
+        self.publish("a")
+        self.cancel(all=True)
+        wait_until(lambda: self.log("r"), "the report")
+        self.assertEqual([each["principal"] for each in self.pages("r/log", "events")], ["token:reporter"])
+        self.call("DELETE", "/tokens/reporter")
+        self.publish("a")
+        self.cancel(all=True)
+        wait_until(lambda: [each["reportsDropped"] for each in self.call("GET", "b/groups")] == [2, 1], "the refusals")
+        self.assertEqual((self.metric("headway_job_reports_dropped_total"), self.ask("GET", "missing")[0]), (3, 404))
+        wait_until(lambda: 'there is no bus "missing"' in self.daemon.errors(), "the journal")
+
+    def test_a_cycle_is_refused(self):
+        self.begin_reports("")
+        self.call("PUT", "s", {})
+        self.call("PUT", "r/groups/g", {"reportTo": "s"})
+        for target in "b", "s", "not a name", "headway":
+            self.assertEqual(self.ask("PUT", "s/groups/g", {"reportTo": target})[0], 400, target)
+        self.call("PUT", G, {"reportTo": ""})
+        self.call("PUT", "s/groups/g", {"reportTo": "b"})
+
+
+main()
