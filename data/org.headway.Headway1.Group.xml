@@ -65,7 +65,7 @@
 
         Marks jobs as done. An acknowledgment that arrives after the lease has expired still counts, and removes the dead letter if the job has become one.
 
-        Errors: ``InvalidOption`` (a malformed receipt).
+        Errors: ``InvalidOption``, ``InvalidData`` (a malformed receipt).
     -->
     <method name="Ack">
       <arg name="receipts" type="as" direction="in"/>
@@ -82,7 +82,7 @@
         - ``result`` (s): the result, if there is exactly one receipt
         - ``results`` (a{ss}): further receipts, each with its result
 
-        Errors: ``InvalidOption``.
+        Errors: ``InvalidOption``, ``InvalidData``.
     -->
     <method name="AckWithResults">
       <arg name="receipts" type="as" direction="in"/>
@@ -145,7 +145,7 @@
         - ``lease-ms`` (u), ``worker`` (s): as for Extend()
         - ``progress`` (a{ss}): receipts, each with the text of any JSON value of at most 1 KiB
 
-        Errors: ``InvalidOption``.
+        Errors: ``InvalidOption``, ``InvalidData``.
     -->
     <method name="Heartbeat">
       <arg name="receipts" type="as" direction="in"/>

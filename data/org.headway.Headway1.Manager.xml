@@ -104,7 +104,7 @@
     <!--
         Explain:
         @who: Names such as ``uid:1000 group:audio``, separated by spaces; the empty string means the caller.
-        @verb: ``publish``, ``subscribe``, ``work`` or ``manage``.
+        @verb: ``publish``, ``subscribe``, ``work``, ``track`` or ``manage``.
         @bus: The name of a bus, which does not have to exist.
         @topic: A topic or pattern; the empty string means all topics.
         @allowed: Whether the access rules allow it.

@@ -4,16 +4,12 @@
 #include "base/fields.h"
 
 #include "base/error.h"
-#include "base/json.h"
 #include "base/names.h"
 
 #include <string.h>
 
 /* Bytes of a wrong word that a message shows. */
 #define SHOWN_MAX 64
-
-/* A request or a report puts up to two levels around a value. */
-#define VALUE_DEPTH_MAX (HW_JSON_DEPTH_MAX - 2)
 
 #define MEMBER(type, values, field) G_STRUCT_MEMBER (type, values, (field)->offset)
 
@@ -191,26 +187,10 @@ set_word (const HwField *self, const char *name, const char *text, gpointer valu
 }
 
 static gboolean
-check_json (const char *name, const char *text, guint64 max_bytes, GError **error)
-{
-  const HwField limit = { .type = HW_FIELD_JSON, .maximum = max_bytes };
-  g_autoptr (GError) cause = NULL;
-
-  if (!hw_field_check_range (&limit, name, strlen (text), error))
-    return FALSE;
-  if (hw_json_validate (text, strlen (text), VALUE_DEPTH_MAX, NULL, &cause))
-    return TRUE;
-  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION, "option \"%s\" must be JSON: %s", name,
-               cause->message);
-  return FALSE;
-}
-
-static gboolean
 set_string (
   const HwField *self, const char *name, const char *text, gpointer values, GError **error)
 {
-  if (self->type == HW_FIELD_JSON ? !check_json (name, text, self->maximum, error)
-                                  : !hw_field_check_range (self, name, strlen (text), error))
+  if (!hw_field_check_range (self, name, strlen (text), error))
     return FALSE;
   for (const char *at = text; self->characters != NULL && *at != '\0'; at++)
     if (!is_among (*at, self->characters))
@@ -232,7 +212,8 @@ set_list (const HwField *self, const char *name, GVariant *list, gpointer values
       const char *text;
 
       g_variant_get_child (list, i, "{&s&s}", NULL, &text);
-      if (!check_json (name, text, self->size, error))
+      if (!hw_field_check_range (&(HwField){ .type = HW_FIELD_JSON, .maximum = self->size }, name,
+                                 strlen (text), error))
         return FALSE;
     }
   hw_fields_clear ((const HwField[]){ *self, { NULL } }, values);

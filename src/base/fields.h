@@ -12,14 +12,14 @@ G_BEGIN_DECLS
 /* Each comment has the type on D-Bus, and the type of the member in the struct. */
 typedef enum
 {
-  HW_FIELD_BOOLEAN,  /* `b`, gboolean */
-  HW_FIELD_UINT32,   /* `u`, guint */
-  HW_FIELD_UINT64,   /* `t`, guint64 */
-  HW_FIELD_WORD,     /* `s`, guint: the index in `words`, so that an enumeration can hold it */
-  HW_FIELD_STRING,   /* `s`, const char * (borrowed, nullable), or char[`size`] */
-  HW_FIELD_JSON,     /* `s`, const char * (borrowed, nullable): the text of any JSON value */
-  HW_FIELD_STRV,     /* `as`, const char ** (nullable): free only the array */
-  HW_FIELD_IDS,      /* `at`, GVariant * (owned, nullable) */
+  HW_FIELD_BOOLEAN, /* `b`, gboolean */
+  HW_FIELD_UINT32,  /* `u`, guint */
+  HW_FIELD_UINT64,  /* `t`, guint64 */
+  HW_FIELD_WORD,    /* `s`, guint: the index in `words`, so that an enumeration can hold it */
+  HW_FIELD_STRING,  /* `s`, const char * (borrowed, nullable), or char[`size`] */
+  HW_FIELD_JSON, /* `s`, const char * (borrowed, nullable): the text of any JSON value, unchecked */
+  HW_FIELD_STRV, /* `as`, const char ** (nullable): free only the array */
+  HW_FIELD_IDS,  /* `at`, GVariant * (owned, nullable) */
   HW_FIELD_JSON_MAP, /* `a{ss}`, likewise: an object whose values have at most `size` bytes */
 
   /* Only replies have the following types. */

@@ -8,9 +8,12 @@ import contextlib
 import json
 import os
 import socket
+import re
+import statistics
 import subprocess
 import sys
 import time
+import urllib.request
 
 from contenders import NATS_CONFIG, PATIENCE, REDIS_CONFIG, Failed, Nats, Redis, generate, peak_memory, program
 from durable import Durable
@@ -30,6 +33,11 @@ class Queue(Durable):
         if status >= 300:
             raise Failed(f'{method} {path}: {status} {answer}')
         return answer
+
+    def commits(self):
+        request = urllib.request.Request(f'http://127.0.0.1:{self.port}/metrics', headers={'Authorization': f'Bearer {self.token}'})
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as answer:
+            return float(re.search(r'(?m)^headway_store_commits_total (\S+)', answer.read().decode())[1])
 
     def create_group(self, **options):
         self.call('PATCH', '/bus/bench', {'whenFull': 'refuse'})
@@ -180,6 +188,43 @@ def move_pauses(scale, full_count):
                 server.call('PATCH', '/bus/bench', {'storage': storage, 'whenFull': 'drop', 'ringMaxBytes': 1 << 28})
         server.confirm_group(failed=count, lost=0)
     return {**numbers, 'longest_ms': max(numbers.values())}
+
+
+def lookups(scale, full_count):
+    """The median time to look up one job and to list the first page, and then the time and the longest pause to cancel all."""
+    count, numbers = max(scale.count(full_count), 1000), {}
+
+    def median_ms(paths):
+        return statistics.median(timed(lambda path=path: server.call('GET', path)) for path in paths) * 1000
+
+    with Queue() as server:
+        server.fill_group(count)
+        server.confirm_group(waiting=count)
+        numbers['lookup_ms'] = median_ms(f'/bus/bench/jobs?id={1 + n * 7919 % count}' for n in range(200))
+        numbers['page_ms'] = median_ms(['/bus/bench/jobs'] * 50)
+        with server.longest_pause(numbers, 'pause_ms'):
+            numbers['cancel_s'] = timed(lambda: server.call('POST', '/bus/bench/jobs/cancel', {'all': True}))
+        server.confirm_group(cancelled=count, waiting=0)
+    return numbers
+
+
+def round_trips(scale):
+    """Publish, take, acknowledge with a result, and wait. Also the time from the acknowledgment to the end of the wait."""
+    count, delays = scale.count(500), []
+    with Queue() as server:
+        server.create_group()
+        before = server.commits()
+        for _ in range(count):
+            number = server.call('POST', '/bus/bench/events', {'type': 't', 'data': DATA})['id']
+            server.call('POST', f'{GROUP}/ack', {'results': {server.call('POST', f'{GROUP}/take', {})['jobs'][0]['receipt']: DATA}})
+            delays.append(timed(lambda number=number: server.call('GET', f'/bus/bench/jobs?id={number}&wait=10')))
+        return {'commits_per_job': (server.commits() - before) / count, 'wait_ms': statistics.median(delays) * 1000}
+
+
+def timed(function):
+    start = time.perf_counter()
+    function()
+    return time.perf_counter() - start
 
 
 def retrying(scale, megabytes):

@@ -299,6 +299,17 @@ def job_rows():
               {str(n): lambda scale, n=n: jobs.move_pauses(scale, n) for n in (20_000, 200_000)}, ('memory_ms', 'durable_ms'),
               [Goal('Longest pause while 200 000 dead letters move into memory and back', lambda of: of('200000', 'longest_ms'),
                     '<= 50', 'ms')], repetitions=3)
+    yield Row('jobs-lookup', 'looking up, listing and cancelling jobs, by the size of the backlog',
+              {str(n): lambda scale, n=n: jobs.lookups(scale, n) for n in (1000, 1_000_000)},
+              ('lookup_ms', 'page_ms', 'cancel_s', 'pause_ms'),
+              [Goal('Looking up one of 1 000 000 jobs vs. of 1000', ratio('lookup_ms', '1000000', '1000'), '<= 2'),
+               Goal('The first page of 1 000 000 jobs vs. of 1000', ratio('page_ms', '1000000', '1000'), '<= 2'),
+               Goal('Cancelling 1 000 000 jobs', lambda of: of('1000000', 'cancel_s'), '<= 5', 's'),
+               Goal('Longest pause while they are cancelled', lambda of: of('1000000', 'pause_ms'), '<= 50', 'ms')], repetitions=3)
+    yield Row('jobs-round-trip', 'publishing a job, taking it, acknowledging it with a result and waiting for it',
+              {'headway': jobs.round_trips}, ('commits_per_job', 'wait_ms'),
+              [Goal('Commits for a job with a result that is awaited', lambda of: of('headway', 'commits_per_job'), '<= 3'),
+               Goal('From an acknowledgment to the end of the wait', lambda of: of('headway', 'wait_ms'), '<= 50', 'ms')], repetitions=3)
     yield Row('jobs-retrying', 'memory for retrying jobs of 10 kB on a durable bus, by their total size',
               {f'{n}-mb': lambda scale, n=n: {**UNTIMED, **jobs.retrying(scale, n)} for n in (20, 200)}, ('grown_bytes',),
               [Goal('Memory growth for 200 MB of retrying jobs', lambda of: of('200-mb', 'grown_bytes') / MIB, '<= 64', 'MiB')],

@@ -353,7 +353,8 @@ class AccountTest(LimitsCase):
             deadline, requests = time.monotonic() + 30, [pool.submit(time.sleep, 0.3)]
             repeaters = [pool.submit(repeat) for _ in range(4)]
             time.sleep(0.1)
-            requests += [pool.submit(self.call, "POST", "b/groups/z/failed/retry", {"all": True}), pool.submit(self.call, "DELETE", "b/groups/y")]
+            requests += [pool.submit(self.call, "POST", "b/groups/z/failed/retry", {"all": True}),
+                         pool.submit(self.call, "DELETE", "b/groups/y")]
             for each in requests + repeaters:
                 each.result()
         self.assertLess(time.monotonic(), deadline)

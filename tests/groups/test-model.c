@@ -42,6 +42,7 @@ typedef struct
   gboolean is_job[N_GROUPS];
   Progress progress[N_GROUPS];
   gboolean was_acked[N_GROUPS];
+  gboolean was_cancelled[N_GROUPS];
   HwEvent *event; /* owned */
 } Item;
 
@@ -64,6 +65,8 @@ typedef struct
   gboolean has_group[N_GREEDY_GROUPS];
   guint n_scheduled;
   guint n_over_quota;
+  gboolean is_listing;
+  guint seen_statuses;
 } Model;
 
 static guint
@@ -147,6 +150,14 @@ may_be_lost (Model *self, guint principal)
   return self->can_lose && principal == 0;
 }
 
+/* When the budget is spent, the principals share one queue, and no longer take turns. */
+static gboolean
+has_own_queues (Model *self, guint group)
+{
+  return !g_hash_table_contains (hw_groups_find (self->m.bus->groups, group_names[group])->queues,
+                                 " all");
+}
+
 static void
 check_delivery (Model *self, guint group, const TestJob *job)
 {
@@ -154,6 +165,7 @@ check_delivery (Model *self, guint group, const TestJob *job)
   guint own = count_leases (self, group, item->principal);
 
   g_assert_true (item->is_job[group]);
+  g_assert_false (item->was_cancelled[group]);
   g_assert_cmpint (item->progress[group], <, ACKED);
   for (guint i = 0; i < self->leases->len; i++)
     g_assert_false (is_held (self, lease_at (self, i)) && lease_at (self, i)->group == group &&
@@ -165,7 +177,7 @@ check_delivery (Model *self, guint group, const TestJob *job)
     }
   if (group == 1)
     g_assert_cmpuint (own, ==, 0);
-  for (guint other = 0; other < N_PRINCIPALS && group == 0; other++)
+  for (guint other = 0; other < N_PRINCIPALS && group == 0 && has_own_queues (self, group); other++)
     if (!may_be_lost (self, other) && count_jobs (self, group, other, NEW) > 0)
       g_assert_cmpuint (own, <=, count_leases (self, group, other));
   item->progress[group] = STARTED;
@@ -195,8 +207,15 @@ ack (Model *self, Lease *lease)
   Item *item = item_at (self, lease->job.id);
   guint group = lease->group;
   guint64 done = test_count (&self->m, group_names[group]).done;
+  g_autofree char *result = g_strdup_printf ("%" G_GUINT64_FORMAT, lease->job.id);
 
-  test_ack (&self->m, group_names[group], &lease->job);
+  if (roll (self, 4) > 0)
+    test_ack (&self->m, group_names[group], &lease->job);
+  else
+    g_assert_cmpint (test_try (&self->m, HW_OPERATION_ACK_WITH_RESULTS, group_names[group],
+                               g_variant_new_parsed ("{'results': <{%s: %s}>}", lease->job.receipt,
+                                                     result)),
+                     ==, -1);
   /* The job of an old receipt may be done or lost, or a crash may have forgotten its start. */
   if (test_count (&self->m, group_names[group]).done > done)
     {
@@ -273,6 +292,77 @@ static void
 retry (Model *self, guint group)
 {
   test_resolve (&self->m, HW_OPERATION_RETRY_FAILED, group_names[group], NULL);
+}
+
+/* Returns: (transfer floating): a selector for one of the recent events. @id: (out). */
+static GVariant *
+select_job (Model *self, guint group, guint64 *id)
+{
+  *id = self->items->len - 1 - roll (self, MIN (self->items->len - 1, 200));
+  return g_variant_new_parsed ("{'group': <%s>, 'ids': <[%t]>, 'principal': <'flood'>}",
+                               group_names[group], *id);
+}
+
+static void
+on_cancelled (const HwReply *reply, const GError *error, gpointer count)
+{
+  g_assert_no_error (error);
+  *(guint64 *) count = reply->count;
+}
+
+static void
+cancel (Model *self, guint group)
+{
+  guint64 id, count = G_MAXUINT64;
+  TestCall call;
+
+  test_request (&self->m, HW_OPERATION_CANCEL_JOBS, NULL, select_job (self, group, &id), &call,
+                on_cancelled, &count);
+  while (count == G_MAXUINT64)
+    {
+      test_pass (&self->m, 1);
+      test_settle (&self->m);
+    }
+  item_at (self, id)->was_cancelled[group] |= count > 0;
+  if (count > 0)
+    item_at (self, id)->progress[group] = MAX (item_at (self, id)->progress[group], STARTED);
+}
+
+static void
+check_listed (const HwReply *reply, const GError *error, gpointer user_data)
+{
+  Model *self = user_data;
+
+  g_assert_no_error (error);
+  for (guint i = 0; i < reply->items->len; i++)
+    {
+      const HwJobInfo *job = &g_array_index (reply->items, HwJobInfo, i);
+      const Item *item = item_at (self, job->id);
+      guint group = g_str_equal (job->group, group_names[1]);
+
+      g_assert_true (job->status != HW_STATUS_DONE || item->was_acked[group]);
+      g_assert_true (job->status != HW_STATUS_CANCELLED || item->was_cancelled[group]);
+      g_assert_true (job->status >= HW_STATUS_DONE || item->progress[group] < ACKED);
+      g_assert_true (job->status >= HW_STATUS_DONE ||
+                     job->is_cancelling == item->was_cancelled[group]);
+      g_assert_true (job->result == NULL || g_ascii_strtoull (job->result, NULL, 10) == job->id);
+      self->seen_statuses |= 1u << job->status;
+    }
+  self->is_listing = FALSE;
+}
+
+static void
+list (Model *self, guint group)
+{
+  TestCall call;
+
+  self->is_listing = TRUE;
+  test_request (&self->m, HW_OPERATION_LIST_JOBS, NULL,
+                g_variant_new_parsed ("{'group': <%s>, 'states': <%^as>}", group_names[group],
+                                      hw_job_status_names),
+                &call, check_listed, self);
+  for (test_settle (&self->m); self->is_listing; test_settle (&self->m))
+    test_pass (&self->m, 1);
 }
 
 /* --- The greedy user ------------------------------------------------------------------------- */
@@ -363,6 +453,10 @@ step (Model *self)
     be_greedy (self);
   else if (choice < 45)
     test_fail_commit (&self->m, 0);
+  else if (choice < 48 && self->items->len > 1)
+    cancel (self, roll (self, N_GROUPS));
+  else if (choice < 49)
+    list (self, roll (self, N_GROUPS));
   else if (choice < 83)
     settle_one (self);
   else if (choice < 88)
@@ -394,20 +488,20 @@ check_counters (Model *self, guint group)
   g_assert_true (self->can_lose || counts.lost == 0);
   if (!counts.is_scanning)
     g_assert_cmpuint (counts.waiting + counts.in_flight + counts.retrying + counts.done +
-                        counts.failed + counts.lost,
+                        counts.failed + counts.lost + counts.cancelled,
                       ==, matching);
 }
 
 static gboolean
 is_unfinished (Model *self, guint index, guint64 id)
 {
-  const HwGroup *group = hw_groups_find (self->m.bus->groups, group_names[index]);
+  HwGroup *group = hw_groups_find (self->m.bus->groups, group_names[index]);
   const Item *item = item_at (self, id);
-  const HwJobQueue *queue = g_hash_table_lookup (group->queues, principals[item->principal]);
+  const HwJobQueue *queue = hw_job_queue_find (group, item->event);
 
   return g_tree_lookup (group->jobs, &id) != NULL ||
-         (item->is_job[index] && id > group->ack_floor && queue != NULL &&
-          id > queue->dispatched_id);
+         (item->is_job[index] && !item->was_cancelled[index] && id > group->ack_floor &&
+          queue != NULL && id > queue->dispatched_id);
 }
 
 /* The running sum of the backlogs is what a count from scratch gives. */
@@ -495,7 +589,8 @@ drain (Model *self, guint group)
     }
   while (counts.waiting + counts.in_flight + counts.retrying + counts.failed > 0);
   for (guint id = 1; id < self->items->len; id++)
-    if (item_at (self, id)->is_job[group] && !item_at (self, id)->was_acked[group])
+    if (item_at (self, id)->is_job[group] && !item_at (self, id)->was_acked[group] &&
+        !item_at (self, id)->was_cancelled[group])
       {
         g_assert_true (may_be_lost (self, item_at (self, id)->principal));
         missing++;
@@ -544,7 +639,8 @@ run_model (HwBusOptions options, guint32 seed)
   test_restart (&model.m, TEST_STOP, 0);
   test_group (&model.m, group_names[0], "{'attempts': <@u 3>, 'retry-ms': <@u 50>}");
   test_group (&model.m, group_names[1],
-              "{'attempts': <@u 3>, 'retry-ms': <@u 50>, 'ordered': <true>, 'topics': <['a']>}");
+              "{'report-to': <'missing'>, "
+              "'attempts': <@u 3>, 'retry-ms': <@u 50>, 'ordered': <true>, 'topics': <['a']>}");
   test_settle (&model.m);
   for (guint i = 0; i < N_STEPS; i++)
     {
@@ -566,8 +662,16 @@ run_model (HwBusOptions options, guint32 seed)
       g_assert_cmpint (test_delete (&model.m, name), ==,
                        model.has_group[i] ? -1 : HW_ERROR_NO_SUCH_GROUP);
     }
-  /* Finished jobs leave nothing but the definition, the head and the marks of each group. */
+  /* After a day, finished jobs leave nothing but the definition, the head and the marks of each
+   * group. */
+  pass (&model, (gint64) 25 * 60 * 60 * 1000);
+  while (hw_group_describe (test_group (&model.m, group_names[1], NULL), model.m.now).n_reports > 0)
+    pass (&model, 101);
   pass (&model, 1000);
+  g_assert_cmpuint (hw_group_describe (test_group (&model.m, group_names[1], NULL), model.m.now)
+                      .n_dropped_reports,
+                    >=, test_count (&model.m, group_names[1]).done);
+  g_assert_cmpuint (~model.seen_statuses & ((1u << HW_STATUS_UNKNOWN) - 1), ==, 0);
   g_assert_cmpuint (test_count_records (&model.m), <=,
                     options.storage > 0 ? 4 + model.n_scheduled + count_marks (&model) : G_MAXUINT);
   for (guint id = 1; id < model.items->len; id++)

@@ -27,7 +27,8 @@ class ResultTest(JobsCase):
     def test_a_mistake_acknowledges_nothing(self):
         self.begin_jobs("aa")
         first, second = (job["receipt"] for job in self.take(G, 2))
-        for body, cause in (({"receipts": [first], "result": LARGEST + "x"}, "65536"), ({"receipts": [first, second], "result": 1}, "one receipt"),
+        for body, cause in (({"receipts": [first], "result": LARGEST + "x"}, "65536"),
+                            ({"receipts": [first, second], "result": 1}, "one receipt"),
                             ({"results": {first: 1, second: LARGEST + "x"}}, "65536"), ({"results": {first: 1, "x": 2}}, "not a receipt"),
                             ({"results": [1]}, "an object"), ({}, "required")):
             status, answer = self.ask("POST", f"{G}/ack", body)

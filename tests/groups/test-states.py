@@ -56,7 +56,8 @@ class ListTest(JobsCase):
             self.assertEqual(self.ask("POST", "b/jobs/cancel", body)[0], 400, body)
         for rights, statuses in ("publish b", (403, 403)), ("work b", (200, 403)):
             token = self.token(rights.split()[0], rights)
-            self.assertEqual((self.ask("GET", "b/jobs", None, token)[0], self.ask("POST", "b/jobs/cancel", {"all": True}, token)[0]), statuses)
+            self.assertEqual((self.ask("GET", "b/jobs", None, token)[0], self.ask("POST", "b/jobs/cancel", {"all": True}, token)[0]),
+                             statuses)
         self.assertEqual(self.call("GET", "b/jobs?id=1", token=self.token("narrow", "work b other"))["jobs"], [])
 
     def test_the_examples(self):
@@ -64,8 +65,9 @@ class ListTest(JobsCase):
         self.call("PUT", "photos", QUEUE)
         self.call("PUT", "photos/groups/g", {})
         self.call("POST", "photos/events", event(1))
-        script = re.search(r"```sh\n(.*?)```", read_text(os.path.join(os.path.dirname(__file__), "../../docs/jobs.md")), re.DOTALL)[1]
-        out = subprocess.run(["sh", "-ec", script], env={**os.environ, "S": self.daemon.socket}, capture_output=True, text=True, check=True).stdout
+        script = re.search(r"```sh\n(B=.*?)```", read_text(os.path.join(os.path.dirname(__file__), "../../docs/jobs.md")), re.DOTALL)[1]
+        out = subprocess.run(["sh", "-ec", script], env={**os.environ, "S": self.daemon.socket},
+                             capture_output=True, text=True, check=True).stdout
         self.assertEqual(re.findall(r'"(?:state|count)":"?(\w+)', out), ["waiting", "1", "cancelled"])
 
 
@@ -186,13 +188,14 @@ class TrackTest(JobsCase):
     """The jobs 1 and 4 are the token's to see. It has published 3 too, but may not track that topic."""
 
     def begin_tracking(self, bus=QUEUE):
-        self.begin()
+        self.settings = self.config("[access]\nsecrets = token:mine publish b secret\n")
+        self.start_daemon()
         self.call("PUT", "b", bus)
-        self.call("PUT", G, {"attempts": 1, "ordered": False})
+        self.call("PUT", G, {"attempts": 1})
         self.mine, other = self.token("mine", "publish,track b own.*"), self.token("other", "publish,track b")
         self.call("POST", "b/events", event(1, "own.a"), self.mine)
         self.call("POST", "b/events", event(1, "own.a"), other)
-        self.call("POST", "b/events", event(1, "secret", principal="token:mine"))
+        self.call("POST", "b/events", event(1, "secret"), self.mine)
         self.call("POST", "b/events", event(1, "own.b"), self.mine)
 
     def ids(self, query=""):
@@ -201,13 +204,13 @@ class TrackTest(JobsCase):
     def test_it_sees_only_its_own_jobs_and_no_worker(self):
         self.begin_tracking()
         self.take(G, 4, worker="w")
-        for query in "", "id=1&id=2&id=3&id=4&id=99", "group=g&state=running,done,unknown", "topic=*":
+        for query in "", "id=1&id=2&id=3&id=4&id=99", "group=g&state=running,done,unknown", "topic=own.*&topic=secret":
             self.assertEqual(self.ids(query), [1, 4], query)
-        self.assertEqual(self.ids("principal=token:other"), [])
+        self.assertEqual((self.ids("principal=token:other"), self.call("GET", "b/groups", token=self.mine)), ([], []))
         self.assertEqual(["worker" in job for job in self.jobs("", self.mine)], [False] * 2)
         self.assertTrue(self.call("GET", "b/jobs?id=2&id=3&id=99&wait=60", token=self.mine)["finished"])
-        for method, path, body in ("GET", G, None), ("GET", "b/groups", None), ("POST", "b/jobs/retry", {"all": True}), ("GET", f"{G}/failed", None):
-            self.assertEqual(self.ask(method, path, body, self.mine)[0], 403, path)
+        for path, body in (G, None), ("b/jobs/retry", {"all": True}), (f"{G}/failed", None):
+            self.assertEqual(self.ask("POST" if body else "GET", path, body, self.mine)[0], 403, path)
 
     def test_it_cancels_only_its_own_unfinished_jobs(self):
         self.begin_tracking()

@@ -166,7 +166,7 @@ check_budget (HwGroups *self, guint n, guint64 total, GError **error)
       HwGroup *group = self->list->pdata[i];
 
       fits = !group->is_over_budget ||
-             hw_group_afford (group, hw_measure_backlog (n), HW_PRIORITY_BACKLOG, &refusal);
+             hw_group_afford_jobs (group, hw_measure_backlog (n), HW_PRIORITY_BACKLOG, &refusal);
       if (!fits)
         g_prefix_error (&refusal,
                         "finish the jobs of group \"%s\" or discard its dead letters, which count "

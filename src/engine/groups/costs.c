@@ -42,7 +42,7 @@ hw_measure_definition (GVariant *definition)
 {
   gsize size = g_variant_get_size (definition);
 
-  return (HwCost){ .memory = GROUP_MEMORY + 4 * (gint64) size,
+  return (HwCost){ .memory = GROUP_MEMORY + HW_BACKLOG_MIN * BACKLOG_MEMORY + 4 * (gint64) size,
                    .disk = hw_measure_records (1, HEAD_RECORD),
                    .bus_disk = hw_measure_records (1, HEAD_RECORD + size) };
 }
@@ -95,14 +95,13 @@ hw_measure_unfinished (guint64 n, guint64 bytes)
                    .disk = (gint64) (bytes + n * EVENT_DISK + MIN (n, 1) * ROW_DISK) };
 }
 
-static HwCost
-measure_marks (const HwGroup *self)
+HwCost
+hw_group_measure_marks (const HwGroup *self, guint64 n_chunks, guint64 n_marks)
 {
-  guint64 n = (guint) g_tree_nnodes (self->marks);
-
-  return (HwCost){ .memory = (gint64) n * MARKS_MEMORY,
-                   .disk = hw_measure_records (n, n * (MARKS_RECORD + strlen (self->name)) +
-                                                    self->n_marks * MARK_RECORD) };
+  return (HwCost){ .memory = (gint64) n_chunks * MARKS_MEMORY,
+                   .disk =
+                     hw_measure_records (n_chunks, n_chunks * (MARKS_RECORD + strlen (self->name)) +
+                                                     n_marks * MARK_RECORD) };
 }
 
 static void
@@ -117,8 +116,11 @@ hw_group_charge (HwGroup *self)
 {
   HwCost cost = hw_measure_definition (self->definition);
 
-  cost = add (cost, hw_measure_backlog (self->n_in_backlogs + self->n_skipped));
-  cost = add (cost, measure_marks (self));
+  cost =
+    add (cost, hw_measure_backlog (MAX (self->n_in_backlogs + self->n_skipped, HW_BACKLOG_MIN) -
+                                   HW_BACKLOG_MIN));
+  cost =
+    add (cost, hw_group_measure_marks (self, (guint) g_tree_nnodes (self->marks), self->n_marks));
   cost = add (cost, hw_group_measure_texts (self,
                                             (guint) (g_tree_nnodes (self->results) +
                                                      g_tree_nnodes (self->outbox.waiting)),

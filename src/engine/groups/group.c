@@ -10,9 +10,6 @@
 /* A backlog is checked against the budget once in this many additions. */
 #define BACKLOG_STEP 64
 
-/* A group loses no job for the budget while it has fewer waiting ones than this. */
-#define BACKLOG_MIN 1024
-
 /* --- Options --------------------------------------------------------------------------------- */
 
 gboolean
@@ -303,8 +300,9 @@ limit_backlogs (HwGroup *self, gboolean is_new)
 {
   if (self->is_over_budget || self->n_in_backlogs % BACKLOG_STEP == 0)
     self->is_over_budget =
-      !hw_group_afford (self, hw_measure_backlog (BACKLOG_STEP), HW_PRIORITY_BACKLOG, NULL);
-  if (self->is_over_budget && is_new && !self->groups->refuses && self->n_in_backlogs > BACKLOG_MIN)
+      !hw_group_afford_jobs (self, hw_measure_backlog (BACKLOG_STEP), HW_PRIORITY_BACKLOG, NULL);
+  if (self->is_over_budget && is_new && !self->groups->refuses &&
+      self->n_in_backlogs > HW_BACKLOG_MIN)
     hw_job_queue_drop (self->longest, TRUE);
 }
 

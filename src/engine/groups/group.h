@@ -58,7 +58,8 @@ void hw_take_cancel (HwJobTake *self, HwInstant now);
 /* --- Settling jobs --------------------------------------------------------------------------- */
 
 /* @receipts end with NULL. These functions change nothing and fail with INVALID_OPTION if one is
- * malformed. A receipt that no longer applies is ignored. */
+ * malformed, or with INVALID_DATA for text that is not JSON. A receipt that no longer applies is
+ * ignored. */
 
 /* Acknowledges `receipts` and the receipts in `results`. */
 gboolean hw_group_ack (HwGroup *self, const HwRequest *request, HwInstant now, GError **error);

@@ -362,7 +362,8 @@ hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event)
   self->queue = queue;
   self->size = (guint32) hw_event_get_size (event);
   self->published_ms = hw_event_get_timestamp (event) / 1000;
-  hw_job_set_origin (self, event->principal, hw_event_get_topic (event));
+  if (self->attempts > 0)
+    hw_job_set_origin (self, event->principal, hw_event_get_topic (event));
   hw_groups_ref_event (queue->group->groups, event);
   enter (self);
 }

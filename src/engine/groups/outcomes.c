@@ -76,11 +76,18 @@ add_mark (HwGroup *self, guint64 id, HwMark mark)
   return chunk;
 }
 
+/* Only a cancellation must be remembered. Without budget, other outcomes become unknown. */
 void
 hw_group_mark (HwGroup *self, guint64 id, HwMark mark)
 {
-  if (!self->is_deleted && (mark != HW_MARK_DONE || id <= self->unknown_id))
+  if (self->is_deleted || (mark == HW_MARK_DONE && id > self->unknown_id) ||
+      (mark == HW_MARK_LOST && id <= self->unknown_id))
+    return;
+  if (mark == HW_MARK_CANCELLED || hw_group_find_marks (self, id) != NULL ||
+      hw_group_afford (self, hw_group_measure_marks (self, 1, 1), HW_PRIORITY_OPTIONAL, NULL))
     hw_group_touch_record (self, &add_mark (self, id, mark)->record);
+  else
+    self->unknown_id = MAX (self->unknown_id, id);
 }
 
 void

@@ -21,6 +21,9 @@ G_BEGIN_DECLS
 /* Work on many jobs handles this many at a time. */
 #define HW_SLICE_JOBS 2048
 
+/* A group pays for this many waiting jobs in advance, and loses none of them for the budget. */
+#define HW_BACKLOG_MIN 1024
+
 /* A monotonic time before all others, to which any period can be added. */
 #define HW_LONG_AGO_US (G_MININT64 / 2)
 
@@ -106,6 +109,18 @@ typedef enum
   HW_REPORT_CANCELLED,
 } HwReportType;
 
+/* Indexed by HwReportType. */
+extern const char *const hw_report_types[];
+
+typedef struct
+{
+  HwGroupRecord record;
+  HwReportType type;
+  guint64 flush; /* has its outcome */
+  char *topic;   /* owned, as is the next */
+  char *data;
+} HwReport;
+
 /* While more reports than this are waiting, a group starts no job. */
 #define HW_REPORTS_MAX 1024
 
@@ -114,7 +129,7 @@ typedef struct
 {
   GVariant
     *reporter;    /* owned, nullable: the caller who has set `report_to`, see hw_caller_save() */
-  GTree *waiting; /* owned: number → the struct in reports.c (owned) */
+  GTree *waiting; /* owned: number → HwReport (owned) */
   guint64 last_number;
   guint n_publishing; /* the first ones */
   guint batch_max;
@@ -178,7 +193,7 @@ struct _HwJob
   gint64 started_us;   /* monotonic, while it has a lease */
   char *reason;        /* owned, nullable */
   char *progress;      /* owned, nullable: of the attempt in flight */
-  HwOrigin origin;     /* owned: is known once the job has started, or the scan has found it */
+  HwOrigin origin;     /* owned: is known once the job has started */
   guint32 size;        /* of its envelope; 0 after a start, until the scan has found the event */
   guint32 token;       /* tells the receipts of different attempts apart */
   guint64 signature;   /* of the receipt with that token; 0 after a start */
@@ -429,6 +444,7 @@ HwCost hw_measure_backlog (guint64 n_jobs);
 /* @bytes: of names or reasons. */
 HwCost hw_group_measure_queues (const HwGroup *self, guint64 n, guint64 bytes);
 HwCost hw_group_measure_jobs (const HwGroup *self, guint64 n, guint64 bytes);
+HwCost hw_group_measure_marks (const HwGroup *self, guint64 n_chunks, guint64 n_marks);
 /* Results or reports with @bytes of text. */
 HwCost hw_group_measure_texts (const HwGroup *self, guint64 n, guint64 bytes);
 /* For both, @bytes is that of the envelopes. */
@@ -507,6 +523,8 @@ void hw_job_watch_stop (HwJobWatch *self);
 
 /* --- results.c ------------------------------------------------------------------------------- */
 
+/* Like hw_group_afford(), but gives up some of the owner's results first if that is necessary. */
+gboolean hw_group_afford_jobs (HwGroup *self, HwCost cost, HwPriority priority, GError **error);
 /* Keeps @text, which is JSON, if necessary at the expense of older results. */
 void hw_job_add_result (const HwJob *self, const char *text);
 gboolean hw_group_load_result (HwGroup *self, guint64 time_us, const char *text);
@@ -520,8 +538,7 @@ void hw_groups_expire_results (HwGroups *self);
  * (nullable): the result or the progress as JSON, or the reason, as @type requires. */
 void hw_group_add_report (HwGroup *self, const HwJob *job, HwReportType type, const char *detail);
 gboolean hw_group_load_report (HwGroup *self, guint64 number, const char *text);
-/* Publishes the next reports whose outcomes are committed. */
-void hw_group_send_reports (HwGroup *self);
+void hw_group_count_dropped_report (HwGroup *self, const GError *error);
 void hw_group_remove_first_report (HwGroup *self);
 
 static inline gboolean
@@ -640,6 +657,10 @@ gboolean hw_groups_scan (HwGroups *self);
 /* Gives jobs to the takes that wait, and answers those that are complete. */
 void hw_group_dispatch (HwGroup *self);
 void hw_group_end_takes (HwGroup *self, const GError *error);
+
+/* --- relay.c --------------------------------------------------------------------------------- */
+
+void hw_group_send_reports (HwGroup *self);
 
 /* --- status.c -------------------------------------------------------------------------------- */
 

@@ -6,75 +6,16 @@
 #include "config.h"
 
 #include "base/error.h"
-#include "engine/groups/private.h"
+#include "engine/groups/walk.h"
 
 #include <string.h>
 
-/* Units of work: looking at a job is 1. */
-#define TURN_WORK   (8 * HW_SLICE_JOBS)
-#define PAGE_WORK   (4 * TURN_WORK)
-#define EVENT_WORK  4
-#define RECORD_WORK 8
+#define PAGE_WORK (4 * HW_TURN_WORK)
 
-#define WAITERS_MAX  4096
-#define WATCH_MEMORY 112
+#define WAITERS_MAX 4096
 
 /* How long a request waits for the scan of the log. */
 #define SCAN_WAIT_US ((gint64) 20 * G_USEC_PER_SEC)
-
-typedef enum
-{
-  WATCHING,
-  WAITING,    /* for its jobs to finish */
-  COMMITTING, /* `flush` has their outcomes, or the changes of the walk */
-  WALKING,
-} Phase;
-
-typedef enum
-{
-  STEP_ON,
-  STEP_READING, /* it goes on when the disk has answered */
-  STEP_PAUSED,  /* something else will wake it */
-  STEP_END,     /* of a walk */
-} Step;
-
-struct _HwJobQuery
-{
-  HwGroups *groups; /* borrowed, owns self */
-  GQueue *list;     /* borrowed: of `groups`, has `link` */
-  GList link;
-  HwSelection selection; /* owns its members */
-  HwOperationId operation;
-  guint32 account;
-  HwStanding *standing;   /* owned; NULL for a caller that never loses a permission */
-  HwPrincipal *principal; /* owned: of the caller */
-  HwCost charged;
-  gint64 start_us;
-  gint64 end_us; /* of its wait; 0: it does not wait */
-  HwTask timeout;
-
-  Phase phase;
-  guint64 last_id; /* of the log at its arrival */
-  guint64 id;      /* the walk goes on with this one, or a later one */
-  guint index;     /* of the next group for that id */
-  guint64 flush;
-  GPtrArray *watches; /* owned: HwJobWatch (owned), in the order of the walk */
-  guint next_watch;
-  guint n_unfinished;
-
-  guint limit;
-  int page_work;
-  gsize bytes;
-  HwReply reply; /* owns its `items` */
-  HwReplyFunc done;
-  gpointer user_data; /* borrowed */
-};
-
-static gboolean
-is_list (const HwJobQuery *self)
-{
-  return self->operation == HW_OPERATION_LIST_JOBS || self->operation == HW_OPERATION_LIST_FAILED;
-}
 
 static void
 move_to (HwJobQuery *self, GQueue *list)
@@ -148,293 +89,6 @@ hw_job_query_cancel (HwJobQuery *self)
   query_free (self);
 }
 
-/* --- The walk -------------------------------------------------------------------------------- */
-
-static guint64
-find_listed_id (const GArray *ids, guint64 id)
-{
-  guint low = 0, high = ids->len;
-
-  while (low < high)
-    if (g_array_index (ids, guint64, (low + high) / 2) < id)
-      low = (low + high) / 2 + 1;
-    else
-      high = (low + high) / 2;
-  return low < ids->len ? g_array_index (ids, guint64, low) : G_MAXUINT64;
-}
-
-/* Returns: the first id from the current one on that can be a selected job. */
-static guint64
-find_id (const HwJobQuery *self)
-{
-  const HwSelection *selection = &self->selection;
-  guint64 id = hw_unfinished_next (&self->groups->unfinished, self->id).id;
-
-  if (selection->ids != NULL)
-    return find_listed_id (selection->ids, self->id);
-  if (self->phase == WATCHING)
-    return id;
-  if ((selection->states & HW_STATUSES_WITHOUT_JOB) != 0)
-    id = MIN (id, MAX (self->id, hw_groups_get_first_kept (self->groups)));
-  else if ((selection->states & 1u << HW_STATUS_WAITING) == 0)
-    id = G_MAXUINT64;
-  for (guint i = 0; i < selection->groups->len && id > self->id; i++)
-    {
-      const HwGroup *group = selection->groups->pdata[i];
-      const HwJob *job =
-        hw_id_tree_next (selection->states == 1u << HW_STATUS_FAILED ? group->failed : group->jobs,
-                         self->id);
-      const HwResult *result = (selection->states & 1u << HW_STATUS_DONE) != 0
-                                 ? hw_id_tree_next (group->results, self->id)
-                                 : NULL;
-
-      id = MIN (id, MIN (job != NULL ? job->id : G_MAXUINT64,
-                         result != NULL ? result->id : G_MAXUINT64));
-    }
-  return id;
-}
-
-/* @event: (out) (nullable): NULL if the bus no longer has it. FALSE until the disk answers. */
-static gboolean
-load_event (HwJobQuery *self, HwEvent **event)
-{
-  HwGroups *groups = self->groups;
-  gboolean is_lost =
-    self->id < hw_groups_get_first_kept (groups) && !hw_groups_need (groups, self->id);
-
-  groups->has_used_cache = TRUE;
-  *event = is_lost ? NULL : hw_log_cache_get (&groups->cache, self->id, 1, &is_lost);
-  return *event != NULL || is_lost;
-}
-
-static gboolean
-is_narrowed (const HwSelection *self)
-{
-  return self->topics != NULL || self->principal != NULL;
-}
-
-/* @group: (nullable). */
-static gboolean
-is_tracked (const HwJobQuery *self, const HwGroup *group)
-{
-  return g_ptr_array_find (self->selection.tracked, group, NULL);
-}
-
-/* @origin: its topic is (nullable), and then not checked. */
-static gboolean
-matches (const HwJobQuery *self, const HwGroup *group, HwOrigin origin)
-{
-  const HwSelection *selection = &self->selection;
-  const HwLog *log = self->groups->log;
-
-  if (origin.principal == NULL)
-    return !is_narrowed (selection) && !is_tracked (self, group);
-  if (selection->principal != NULL && strcmp (selection->principal, origin.principal->name) != 0)
-    return FALSE;
-  if (is_tracked (self, group) &&
-      (origin.principal != self->principal ||
-       (origin.topic != NULL &&
-        !hw_reach_covers (hw_rights_ask (selection->rights,
-                                         &(HwCaller){ .standing = self->standing }, HW_VERB_TRACK,
-                                         log->name, log->creator),
-                          origin.topic))))
-    return FALSE;
-  return selection->topics == NULL || origin.topic == NULL ||
-         hw_reach_covers (&(HwReach){ FALSE, (char **) selection->topics->patterns }, origin.topic);
-}
-
-/* Returns: (nullable): the watch of the current job, if there is one. */
-static const HwJobWatch *
-find_watch (HwJobQuery *self, const HwGroup *group)
-{
-  while (self->next_watch < self->watches->len &&
-         ((HwJobWatch *) self->watches->pdata[self->next_watch])->id < self->id)
-    self->next_watch++;
-  for (guint i = self->next_watch; i < self->watches->len; i++)
-    {
-      const HwJobWatch *watch = self->watches->pdata[i];
-
-      if (watch->id > self->id || watch->group == group)
-        return watch->id == self->id ? watch : NULL;
-    }
-  return NULL;
-}
-
-/* @group: (nullable). */
-static gboolean
-add_watch (HwJobQuery *self, HwGroup *group, GError **error)
-{
-  HwUsage *usage = &self->groups->log->usage;
-  const HwCost cost = { .memory = WATCH_MEMORY };
-  HwJobWatch *watch;
-
-  if (group == NULL || self->end_us == 0)
-    {
-      self->n_unfinished++;
-      return TRUE;
-    }
-  if (!hw_usage_check (usage, self->account, cost, HW_PRIORITY_LEASE, error))
-    return FALSE;
-  hw_usage_charge (usage, self->account, cost);
-  self->charged.memory += cost.memory;
-  watch = g_new (HwJobWatch, 1);
-  *watch = (HwJobWatch){ self->id, group, HW_STATUS_WAITING, &self->n_unfinished };
-  g_ptr_array_add (self->watches, watch);
-  hw_job_watch_start (watch);
-  return TRUE;
-}
-
-static gsize
-get_length (const char *text)
-{
-  return text != NULL ? strlen (text) : 0;
-}
-
-/* @group, @event: (nullable). Returns: FALSE if the page is full. */
-static gboolean
-add_item (HwJobQuery *self, HwGroup *group, HwJobStatus status, HwEvent *event)
-{
-  HwJobInfo info = { self->id, .status = status };
-  GArray *items = self->reply.items;
-
-  if (group != NULL)
-    hw_group_describe_job (group, &info);
-  self->bytes += (event != NULL ? hw_event_get_size (event) : 0) + get_length (info.reason) +
-                 get_length (info.progress) + get_length (info.result);
-  if (items->len == self->limit || (items->len > 0 && self->bytes > (gsize) HW_REPLY_BYTES))
-    return FALSE;
-  info.group = g_strdup (info.group);
-  info.reason = g_strdup (info.reason);
-  info.worker = is_tracked (self, group) ? NULL : g_strdup (info.worker);
-  info.progress = g_strdup (info.progress);
-  info.result = g_strdup (info.result);
-  info.event = event != NULL ? hw_event_ref (event) : NULL;
-  g_array_append_val (items, info);
-  self->reply.next_id = self->id;
-  g_free (self->selection.after_group);
-  self->selection.after_group = self->selection.groups->len > 1 ? g_strdup (info.group) : NULL;
-  return TRUE;
-}
-
-static gboolean
-is_selected (const HwJobQuery *self, HwJobStatus status)
-{
-  return self->phase == WATCHING ? status < HW_STATUS_DONE
-                                 : (self->selection.states & 1u << status) != 0;
-}
-
-/* Whether the state of the current job, which is not known without its event, can be selected. */
-static gboolean
-may_be_selected (const HwJobQuery *self, const HwGroup *group)
-{
-  return (self->phase != WATCHING && (self->selection.states & HW_STATUSES_WITHOUT_JOB) != 0) ||
-         (is_selected (self, HW_STATUS_WAITING) && self->id > group->ack_floor);
-}
-
-/* Saves reading the events of other principals. */
-static gboolean
-is_of_other_principal (const HwJobQuery *self, const HwGroup *group)
-{
-  HwUnfinishedEvent event;
-
-  if (self->selection.principal == NULL && self->selection.tracked->len == 0)
-    return FALSE;
-  event = hw_unfinished_next (&self->groups->unfinished, self->id);
-  return event.id == self->id && !matches (self, group, (HwOrigin){ event.principal });
-}
-
-/* Each cancelled job gets a report, so a change keeps pace with those. */
-static Step
-await_reports (const HwGroup *group, GError **error)
-{
-  if (!group->outbox.is_refused)
-    return STEP_PAUSED;
-  g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
-               "bus \"%s\" does not accept the reports of group \"%s\" at present",
-               group->options.report_to, group->name);
-  return STEP_END;
-}
-
-/* Acts on the current id in @group, (nullable), if that job is selected. @work: (inout). */
-static Step
-visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
-{
-  HwJobStatus status = group != NULL ? hw_group_guess_status (group, self->id) : HW_STATUS_OPEN;
-  const HwJobWatch *watch = self->phase == WALKING ? find_watch (self, group) : NULL;
-  gboolean shows = self->phase == WALKING && is_list (self);
-  HwEvent *event = NULL;
-
-  if (status == HW_STATUS_OPEN ? group != NULL && !may_be_selected (self, group)
-                               : !is_selected (self, status))
-    return STEP_ON;
-  if (is_of_other_principal (self, group) ||
-      (!is_list (self) && status == HW_STATUS_FAILED && is_tracked (self, group)))
-    return STEP_ON;
-  if (!is_list (self) && g_tree_nnodes (group->outbox.waiting) > 4 * HW_REPORTS_MAX)
-    return await_reports (group, error);
-  if (status == HW_STATUS_OPEN || shows || is_narrowed (&self->selection) ||
-      is_tracked (self, group) || (!is_list (self) && hw_group_reports (group)))
-    {
-      *work -= EVENT_WORK;
-      if (!load_event (self, &event))
-        return hw_log_reader_check (&self->groups->cache.reader, error) ? STEP_READING : STEP_END;
-    }
-  if (group != NULL)
-    status = hw_group_get_status (group, self->id, event);
-  else
-    status = event != NULL ? HW_STATUS_WAITING : HW_STATUS_UNKNOWN;
-  if (status == HW_STATUS_UNKNOWN && watch != NULL && watch->status >= HW_STATUS_DONE)
-    status = watch->status;
-  if (!is_selected (self, status) ||
-      (watch == NULL && !matches (self, group, hw_group_find_origin (group, self->id, event))))
-    return STEP_ON;
-  if (self->phase == WATCHING)
-    return add_watch (self, group, error) ? STEP_ON : STEP_END;
-  /* A dead letter of this older list always has its event. */
-  if (self->operation == HW_OPERATION_LIST_FAILED && event == NULL)
-    hw_job_lose (g_tree_lookup (group->jobs, &self->id));
-  else if (shows)
-    self->reply.has_more = !add_item (self, group, status, event);
-  else if (self->operation == HW_OPERATION_RETRY_JOBS ||
-           self->operation == HW_OPERATION_RETRY_FAILED)
-    hw_group_retry_job (group, self->id);
-  else
-    hw_group_cancel_job (group, self->id, event);
-  self->reply.count += shows ? 0 : 1;
-  *work -= shows || status == HW_STATUS_WAITING ? 1 : RECORD_WORK;
-  return self->reply.has_more ? STEP_END : STEP_ON;
-}
-
-/* @work: (inout): the walk stops when it is spent. */
-static Step
-walk (HwJobQuery *self, int *work, GError **error)
-{
-  const GPtrArray *groups = self->selection.groups;
-  gboolean has_ids = self->selection.ids != NULL;
-  guint n = self->selection.is_unclaimed && (has_ids || self->phase == WATCHING) ? 1 : groups->len;
-
-  for (; *work > 0; (*work)--)
-    {
-      Step step;
-
-      if (self->index == 0)
-        self->id = find_id (self);
-      if (self->id > self->last_id || n == 0 ||
-          (self->phase == WATCHING && !has_ids && self->n_unfinished > 0))
-        return STEP_END;
-      step = self->index >= n
-               ? STEP_ON
-               : visit (self, groups->len > 0 ? groups->pdata[self->index] : NULL, work, error);
-      if (step != STEP_ON)
-        return step;
-      if (++self->index < n)
-        continue;
-      self->index = 0;
-      self->id++;
-    }
-  return STEP_ON;
-}
-
 /* --- Phases ---------------------------------------------------------------------------------- */
 
 static void
@@ -442,7 +96,7 @@ begin_walk (HwJobQuery *self)
 {
   const HwSelection *selection = &self->selection;
 
-  self->phase = WALKING;
+  self->phase = HW_QUERY_WALKING;
   self->id = selection->after_id + (selection->after_group == NULL ? 1 : 0);
   self->index = 0;
   while (
@@ -450,7 +104,7 @@ begin_walk (HwJobQuery *self)
     strcmp (((HwGroup *) selection->groups->pdata[self->index])->name, selection->after_group) <= 0)
     self->index++;
   /* Without ids, the page shows the jobs that have come during a wait too. */
-  if (is_list (self))
+  if (hw_query_is_list (self))
     self->last_id = self->groups->log->last_id;
   hw_tasks_cancel (self->groups->tasks, &self->timeout);
   move_to (self, &self->groups->queries);
@@ -462,14 +116,14 @@ static gboolean
 watches_in_turn (const HwJobQuery *self)
 {
   return self->selection.ids == NULL && self->selection.tracked->len > 0 &&
-         !is_narrowed (&self->selection);
+         !hw_selection_is_narrowed (&self->selection);
 }
 
 static gboolean
 is_finished (const HwJobQuery *self)
 {
   const HwSelection *selection = &self->selection;
-  gboolean is_empty = !is_narrowed (selection);
+  gboolean is_empty = !hw_selection_is_narrowed (selection);
 
   if (selection->ids != NULL || watches_in_turn (self))
     return self->n_unfinished == 0;
@@ -483,7 +137,7 @@ is_finished (const HwJobQuery *self)
 static void
 await_commit (HwJobQuery *self)
 {
-  self->phase = COMMITTING;
+  self->phase = HW_QUERY_COMMITTING;
   self->flush = hw_groups_await_flush (self->groups, 1);
   move_to (self, &self->groups->committing);
 }
@@ -491,7 +145,7 @@ await_commit (HwJobQuery *self)
 static void
 end_wait (HwJobQuery *self)
 {
-  const HwCost cost = { .memory = (gint64) self->watches->len * WATCH_MEMORY };
+  const HwCost cost = { .memory = (gint64) self->watches->len * HW_WATCH_MEMORY };
 
   if (!watches_in_turn (self))
     {
@@ -501,7 +155,7 @@ end_wait (HwJobQuery *self)
   hw_usage_refund (&self->groups->log->usage, self->account, cost);
   self->charged.memory -= cost.memory;
   g_ptr_array_set_size (self->watches, 0);
-  self->phase = WATCHING;
+  self->phase = HW_QUERY_WATCHING;
   self->last_id = self->groups->log->last_id;
   move_to (self, &self->groups->queries);
 }
@@ -524,7 +178,7 @@ end_watching (HwJobQuery *self)
       begin_walk (self);
       return;
     }
-  self->phase = WAITING;
+  self->phase = HW_QUERY_WAITING;
   move_to (self, &self->groups->waiters);
   hw_tasks_add (self->groups->tasks, &self->timeout, self->end_us, on_timeout, self);
   if (is_finished (self))
@@ -532,42 +186,43 @@ end_watching (HwJobQuery *self)
 }
 
 /* Runs the query until it ends or has to wait, or @work, (inout), is spent. */
-static Step
+static HwStep
 run (HwJobQuery *self, int *work)
 {
   g_autoptr (GError) error = NULL;
   HwStoreState state = self->groups->log->store_state;
   guint64 count = self->reply.count;
   int before = *work;
-  Step step = STEP_END;
+  HwStep step = HW_STEP_END;
 
-  if (!is_list (self) && !hw_groups_may_slice (self->groups))
-    return STEP_PAUSED;
+  if (!hw_query_is_list (self) && !hw_groups_may_slice (self->groups))
+    return HW_STEP_PAUSED;
   /* A change cannot be undone, so none is made while the disk is known to fail. */
-  if (!is_list (self) && self->groups->is_durable && state != HW_STORE_OK)
+  if (!hw_query_is_list (self) && self->groups->is_durable && state != HW_STORE_OK)
     error =
       hw_error_new_unstored (state, count > 0 ? "no further job is changed" : "no job is changed");
-  else if (self->phase == WALKING || self->selection.ids != NULL || watches_in_turn (self))
-    step = walk (self, work, &error);
-  self->page_work -= self->phase == WALKING && is_list (self) ? before - *work : 0;
-  if (step == STEP_ON && self->page_work <= 0 && self->index == 0 && self->selection.ids == NULL)
+  else if (self->phase == HW_QUERY_WALKING || self->selection.ids != NULL || watches_in_turn (self))
+    step = hw_query_walk (self, work, &error);
+  self->page_work -=
+    self->phase == HW_QUERY_WALKING && hw_query_is_list (self) ? before - *work : 0;
+  if (step == HW_STEP_ON && self->page_work <= 0 && self->index == 0 && self->selection.ids == NULL)
     {
       self->reply.has_more = TRUE;
       self->reply.next_id = self->id - 1;
       g_clear_pointer (&self->selection.after_group, g_free);
-      step = STEP_END;
+      step = HW_STEP_END;
     }
   if (self->reply.count > count)
     hw_groups_end_slice (self->groups);
-  if (step != STEP_END)
+  if (step != HW_STEP_END)
     return step;
-  if (error == NULL && self->phase == WATCHING)
+  if (error == NULL && self->phase == HW_QUERY_WATCHING)
     end_watching (self);
-  else if (error == NULL && !is_list (self))
+  else if (error == NULL && !hw_query_is_list (self))
     await_commit (self);
   else
     end (self, error);
-  return STEP_END;
+  return HW_STEP_END;
 }
 
 /* A failed commit is tried again, so a waiting caller goes on waiting. */
@@ -583,7 +238,7 @@ end_commit (HwJobQuery *self)
                                                           : HW_STORE_IO_ERROR,
                                                         "the outcome is unknown");
 
-  if (!is_list (self))
+  if (!hw_query_is_list (self))
     end (self, error);
   else if (!is_committed)
     await_commit (self);
@@ -597,7 +252,7 @@ end_commit (HwJobQuery *self)
 gboolean
 hw_groups_run_queries (HwGroups *self)
 {
-  int work = TURN_WORK;
+  int work = HW_TURN_WORK;
   HwJobQuery *query;
 
   for (GList *at = self->has_news ? self->waiters.head : NULL, *next; at != NULL; at = next)
@@ -611,20 +266,20 @@ hw_groups_run_queries (HwGroups *self)
          query->flush <= self->n_answered)
     end_commit (query);
   for (guint n_paused = 0; !self->is_scanning && n_paused < self->queries.length;
-       work -= EVENT_WORK)
+       work -= HW_EVENT_WORK)
     {
-      Step step;
+      HwStep step;
 
       if (work <= 0)
         return TRUE;
       query = g_queue_peek_head (&self->queries);
       step = run (query, &work);
       /* It keeps its turn, because the others would take the cache from it. */
-      if (step == STEP_READING)
+      if (step == HW_STEP_READING)
         return FALSE;
-      if (step != STEP_END)
+      if (step != HW_STEP_END)
         move_to (query, &self->queries);
-      n_paused += step == STEP_PAUSED ? 1 : 0;
+      n_paused += step == HW_STEP_PAUSED ? 1 : 0;
     }
   return FALSE;
 }
@@ -679,7 +334,7 @@ check_permission (const HwJobQuery *self,
   const HwCaller caller = { .standing = self->standing };
   const HwLog *log = self->groups->log;
 
-  return is_tracked (self, group)
+  return hw_query_is_tracked (self, group)
            ? hw_rights_check (rights, &caller, HW_RIGHT_TRACK, log->name, log->creator, error)
            : hw_group_check_topics (rights, &caller, log,
                                     group != NULL ? group->options.topics : NULL, error);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* What workers say with an acknowledgment. A result is a convenience for whoever waits for the job,
- * so results give way to each other, and never keep a job from being accepted or started. The
- * record has a line with id, attempts, principal and topic, and then the JSON. */
+ * so results give way to each other, and to the jobs of their bus. The record has a line with id,
+ * attempts, principal and topic, and then the JSON. */
 #include "config.h"
 
 #include "engine/groups/private.h"
@@ -14,6 +14,9 @@
  * than its text. */
 #define CAPACITY_DIVISOR 4
 #define OVERHEAD         128
+
+/* At most this many results give way to one job. */
+#define YIELDED_MAX 64
 
 /* A group may have results of this size although other buses have spent its owner's budget. */
 #define GROUP_BYTES_MIN ((guint64) 4 * HW_RESULT_BYTES_MAX)
@@ -83,6 +86,7 @@ hw_result_remove (HwResult *self)
   group->result_bytes -= self->size;
   hw_principal_unref (self->origin.principal);
   g_free (self);
+  hw_group_charge (group);
 }
 
 static guint64
@@ -115,6 +119,18 @@ afford (HwGroup *group, gsize size)
          (group->result_bytes > GROUP_BYTES_MIN &&
           shrink (groups, groups->result_bytes - size - OVERHEAD, get_path (group, NULL), 1)) ||
          hw_group_afford (group, cost, HW_PRIORITY_NORMAL, NULL);
+}
+
+gboolean
+hw_group_afford_jobs (HwGroup *self, HwCost cost, HwPriority priority, GError **error)
+{
+  HwGroups *groups = self->groups;
+
+  for (guint i = 0; i < YIELDED_MAX && groups->result_bytes > 0; i++)
+    if (hw_group_afford (self, cost, priority, NULL) ||
+        !shrink (groups, groups->result_bytes - 1, get_path (self, NULL), 1))
+      break;
+  return hw_group_afford (self, cost, priority, error);
 }
 
 void

@@ -53,7 +53,8 @@ admit (HwJobQueue *queue, HwUnfinishedEvent event, guint64 capacity, gboolean is
       !hw_ranking_has_larger (&groups->ranking, path, event.size, 0))
     return FALSE;
   return !is_new ||
-         hw_group_afford (group, hw_group_measure_jobs (group, 1, 0), HW_PRIORITY_BACKLOG, NULL) ||
+         hw_group_afford_jobs (group, hw_group_measure_jobs (group, 1, 0), HW_PRIORITY_BACKLOG,
+                               NULL) ||
          (hw_ranking_has_larger (&groups->ranking, path, event.size, 1) &&
           lose_one (groups, path, 1));
 }

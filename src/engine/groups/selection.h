@@ -32,6 +32,13 @@ typedef struct
  * INVALID_PATTERN. */
 gboolean hw_selection_parse (HwSelection *self, const HwRequest *request, GError **error);
 void hw_selection_clear (HwSelection *self);
+
+static inline gboolean
+hw_selection_is_narrowed (const HwSelection *self)
+{
+  return self->topics != NULL || self->principal != NULL;
+}
+
 /* Bytes of memory. */
 gsize hw_selection_measure (const HwSelection *self);
 

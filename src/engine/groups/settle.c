@@ -4,7 +4,22 @@
 #include "base/error.h"
 #include "engine/groups/private.h"
 
+#include <string.h>
+
 /* What workers do with jobs that have been handed out. */
+
+/* A request or a report puts up to two levels around a value. */
+#define VALUE_DEPTH_MAX (HW_JSON_DEPTH_MAX - 2)
+
+/* @text: (nullable). */
+static gboolean
+check_json (const char *text, GError **error)
+{
+  if (text == NULL || hw_json_validate (text, strlen (text), VALUE_DEPTH_MAX, NULL, error))
+    return TRUE;
+  g_prefix_error (error, "invalid result or progress: ");
+  return FALSE;
+}
 
 /* @map: (nullable): an `a{ss}` from receipt to JSON. */
 static gboolean
@@ -13,8 +28,11 @@ check_receipts (const char *const *receipts, GVariant *map, GError **error)
   for (gsize i = 0; map != NULL && i < g_variant_n_children (map); i++)
     {
       const char *key[2] = { NULL };
+      const char *text;
 
-      g_variant_get_child (map, i, "{&s&s}", key, NULL);
+      g_variant_get_child (map, i, "{&s&s}", key, &text);
+      if (!check_json (text, error))
+        return FALSE;
       if (hw_receipts_check (key, NULL))
         continue;
       g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
@@ -49,7 +67,8 @@ ack (HwGroup *self, const char *receipt, const char *result)
 gboolean
 hw_group_ack (HwGroup *self, const HwRequest *request, HwInstant now, GError **error)
 {
-  if (!check_receipts (request->receipts, request->results, error))
+  if (!check_receipts (request->receipts, request->results, error) ||
+      !check_json (request->result, error))
     return FALSE;
   self->groups->tasks->now = now;
   for (gsize i = 0; request->results != NULL && i < g_variant_n_children (request->results); i++)

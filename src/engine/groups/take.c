@@ -251,7 +251,7 @@ afford (HwGroup *group, HwCost cost, HwPriority priority)
 {
   g_autoptr (GError) error = NULL;
 
-  group->lacks_budget = !hw_group_afford (group, cost, priority, &error);
+  group->lacks_budget = !hw_group_afford_jobs (group, cost, priority, &error);
   if (!group->lacks_budget)
     return TRUE;
   group->is_over_budget = TRUE;

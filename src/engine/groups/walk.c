@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Visits the jobs that a query has selected, by id and then by group, and lists, watches, cancels
+ * or retries each. It reads an event only where the group cannot tell enough without it. */
+#include "config.h"
+
+#include "engine/groups/walk.h"
+
+#include "base/error.h"
+
+#include <string.h>
+
+/* Changing a job that has a record counts as this much work. */
+#define RECORD_WORK 8
+
+static guint64
+find_listed_id (const GArray *ids, guint64 id)
+{
+  guint low = 0, high = ids->len;
+
+  while (low < high)
+    if (g_array_index (ids, guint64, (low + high) / 2) < id)
+      low = (low + high) / 2 + 1;
+    else
+      high = (low + high) / 2;
+  return low < ids->len ? g_array_index (ids, guint64, low) : G_MAXUINT64;
+}
+
+/* Returns: the first id from the current one on that can be a selected job. */
+static guint64
+find_id (const HwJobQuery *self)
+{
+  const HwSelection *selection = &self->selection;
+  guint64 id = hw_unfinished_next (&self->groups->unfinished, self->id).id;
+
+  if (selection->ids != NULL)
+    return find_listed_id (selection->ids, self->id);
+  if (self->phase == HW_QUERY_WATCHING)
+    return id;
+  if ((selection->states & HW_STATUSES_WITHOUT_JOB) != 0)
+    id = MIN (id, MAX (self->id, hw_groups_get_first_kept (self->groups)));
+  else if ((selection->states & 1u << HW_STATUS_WAITING) == 0)
+    id = G_MAXUINT64;
+  for (guint i = 0; i < selection->groups->len && id > self->id; i++)
+    {
+      const HwGroup *group = selection->groups->pdata[i];
+      const HwJob *job =
+        hw_id_tree_next (selection->states == 1u << HW_STATUS_FAILED ? group->failed : group->jobs,
+                         self->id);
+      const HwResult *result = (selection->states & 1u << HW_STATUS_DONE) != 0
+                                 ? hw_id_tree_next (group->results, self->id)
+                                 : NULL;
+
+      id = MIN (id, MIN (job != NULL ? job->id : G_MAXUINT64,
+                         result != NULL ? result->id : G_MAXUINT64));
+    }
+  return id;
+}
+
+/* @event: (out) (nullable): NULL if the bus no longer has it. FALSE until the disk answers. */
+static gboolean
+load_event (HwJobQuery *self, HwEvent **event)
+{
+  HwGroups *groups = self->groups;
+  gboolean is_lost =
+    self->id < hw_groups_get_first_kept (groups) && !hw_groups_need (groups, self->id);
+
+  groups->has_used_cache = TRUE;
+  *event = is_lost ? NULL : hw_log_cache_get (&groups->cache, self->id, 1, &is_lost);
+  return *event != NULL || is_lost;
+}
+
+/* @origin: its topic is (nullable), and then not checked. */
+static gboolean
+matches (const HwJobQuery *self, const HwGroup *group, HwOrigin origin)
+{
+  const HwSelection *selection = &self->selection;
+  const HwLog *log = self->groups->log;
+
+  if (origin.principal == NULL)
+    return !hw_selection_is_narrowed (selection) && !hw_query_is_tracked (self, group);
+  if (selection->principal != NULL && strcmp (selection->principal, origin.principal->name) != 0)
+    return FALSE;
+  if (hw_query_is_tracked (self, group) &&
+      (origin.principal != self->principal ||
+       (origin.topic != NULL &&
+        !hw_reach_covers (hw_rights_ask (selection->rights,
+                                         &(HwCaller){ .standing = self->standing }, HW_VERB_TRACK,
+                                         log->name, log->creator),
+                          origin.topic))))
+    return FALSE;
+  return selection->topics == NULL || origin.topic == NULL ||
+         hw_reach_covers (&(HwReach){ FALSE, (char **) selection->topics->patterns }, origin.topic);
+}
+
+/* Returns: (nullable): the watch of the current job, if there is one. */
+static const HwJobWatch *
+find_watch (HwJobQuery *self, const HwGroup *group)
+{
+  while (self->next_watch < self->watches->len &&
+         ((HwJobWatch *) self->watches->pdata[self->next_watch])->id < self->id)
+    self->next_watch++;
+  for (guint i = self->next_watch; i < self->watches->len; i++)
+    {
+      const HwJobWatch *watch = self->watches->pdata[i];
+
+      if (watch->id > self->id || watch->group == group)
+        return watch->id == self->id ? watch : NULL;
+    }
+  return NULL;
+}
+
+/* @group: (nullable). */
+static gboolean
+add_watch (HwJobQuery *self, HwGroup *group, GError **error)
+{
+  HwUsage *usage = &self->groups->log->usage;
+  const HwCost cost = { .memory = HW_WATCH_MEMORY };
+  HwJobWatch *watch;
+
+  if (group == NULL || self->end_us == 0)
+    {
+      self->n_unfinished++;
+      return TRUE;
+    }
+  if (!hw_usage_check (usage, self->account, cost, HW_PRIORITY_LEASE, error))
+    return FALSE;
+  hw_usage_charge (usage, self->account, cost);
+  self->charged.memory += cost.memory;
+  watch = g_new (HwJobWatch, 1);
+  *watch = (HwJobWatch){ self->id, group, HW_STATUS_WAITING, &self->n_unfinished };
+  g_ptr_array_add (self->watches, watch);
+  hw_job_watch_start (watch);
+  return TRUE;
+}
+
+static gsize
+get_length (const char *text)
+{
+  return text != NULL ? strlen (text) : 0;
+}
+
+/* @group, @event: (nullable). Returns: FALSE if the page is full. */
+static gboolean
+add_item (HwJobQuery *self, HwGroup *group, HwJobStatus status, HwEvent *event)
+{
+  HwJobInfo info = { self->id, .status = status };
+  GArray *items = self->reply.items;
+
+  if (group != NULL)
+    hw_group_describe_job (group, &info);
+  self->bytes += (event != NULL ? hw_event_get_size (event) : 0) + get_length (info.reason) +
+                 get_length (info.progress) + get_length (info.result);
+  if (items->len == self->limit || (items->len > 0 && self->bytes > (gsize) HW_REPLY_BYTES))
+    return FALSE;
+  info.group = g_strdup (info.group);
+  info.reason = g_strdup (info.reason);
+  info.worker = hw_query_is_tracked (self, group) ? NULL : g_strdup (info.worker);
+  info.progress = g_strdup (info.progress);
+  info.result = g_strdup (info.result);
+  info.event = event != NULL ? hw_event_ref (event) : NULL;
+  g_array_append_val (items, info);
+  self->reply.next_id = self->id;
+  g_free (self->selection.after_group);
+  self->selection.after_group = self->selection.groups->len > 1 ? g_strdup (info.group) : NULL;
+  return TRUE;
+}
+
+static gboolean
+is_selected (const HwJobQuery *self, HwJobStatus status)
+{
+  return self->phase == HW_QUERY_WATCHING ? status < HW_STATUS_DONE
+                                          : (self->selection.states & 1u << status) != 0;
+}
+
+/* Whether the state of the current job, which is not known without its event, can be selected. */
+static gboolean
+may_be_selected (const HwJobQuery *self, const HwGroup *group)
+{
+  return (self->phase != HW_QUERY_WATCHING &&
+          (self->selection.states & HW_STATUSES_WITHOUT_JOB) != 0) ||
+         (is_selected (self, HW_STATUS_WAITING) && self->id > group->ack_floor);
+}
+
+/* Saves reading the events of other principals. */
+static gboolean
+is_of_other_principal (const HwJobQuery *self, const HwGroup *group)
+{
+  HwUnfinishedEvent event;
+
+  if (self->selection.principal == NULL && self->selection.tracked->len == 0)
+    return FALSE;
+  event = hw_unfinished_next (&self->groups->unfinished, self->id);
+  return event.id == self->id && !matches (self, group, (HwOrigin){ event.principal });
+}
+
+/* Each cancelled job gets a report, so a change keeps pace with those. */
+static HwStep
+await_reports (const HwGroup *group, GError **error)
+{
+  if (!group->outbox.is_refused)
+    return HW_STEP_PAUSED;
+  g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
+               "bus \"%s\" does not accept the reports of group \"%s\" at present",
+               group->options.report_to, group->name);
+  return HW_STEP_END;
+}
+
+/* Acts on the current id in @group, (nullable), if that job is selected. @work: (inout). */
+static HwStep
+visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
+{
+  HwJobStatus status = group != NULL ? hw_group_guess_status (group, self->id) : HW_STATUS_OPEN;
+  const HwJobWatch *watch = self->phase == HW_QUERY_WALKING ? find_watch (self, group) : NULL;
+  gboolean shows = self->phase == HW_QUERY_WALKING && hw_query_is_list (self);
+  HwEvent *event = NULL;
+
+  if (status == HW_STATUS_OPEN ? group != NULL && !may_be_selected (self, group)
+                               : !is_selected (self, status))
+    return HW_STEP_ON;
+  if (is_of_other_principal (self, group) ||
+      (!hw_query_is_list (self) && status == HW_STATUS_FAILED && hw_query_is_tracked (self, group)))
+    return HW_STEP_ON;
+  if (group != NULL && !hw_query_is_list (self) &&
+      g_tree_nnodes (group->outbox.waiting) > 4 * HW_REPORTS_MAX)
+    return await_reports (group, error);
+  if (status == HW_STATUS_OPEN || shows || hw_selection_is_narrowed (&self->selection) ||
+      hw_query_is_tracked (self, group) || (!hw_query_is_list (self) && hw_group_reports (group)))
+    {
+      *work -= HW_EVENT_WORK;
+      if (!load_event (self, &event))
+        return hw_log_reader_check (&self->groups->cache.reader, error) ? HW_STEP_READING
+                                                                        : HW_STEP_END;
+    }
+  if (group != NULL)
+    status = hw_group_get_status (group, self->id, event);
+  else
+    status = event != NULL ? HW_STATUS_WAITING : HW_STATUS_UNKNOWN;
+  if (status == HW_STATUS_UNKNOWN && watch != NULL && watch->status >= HW_STATUS_DONE)
+    status = watch->status;
+  if (!is_selected (self, status) ||
+      (watch == NULL && !matches (self, group, hw_group_find_origin (group, self->id, event))))
+    return HW_STEP_ON;
+  if (self->phase == HW_QUERY_WATCHING)
+    return add_watch (self, group, error) ? HW_STEP_ON : HW_STEP_END;
+  /* A dead letter of this older list always has its event. */
+  if (self->operation == HW_OPERATION_LIST_FAILED && event == NULL)
+    hw_job_lose (g_tree_lookup (group->jobs, &self->id));
+  else if (shows)
+    self->reply.has_more = !add_item (self, group, status, event);
+  else if (self->operation == HW_OPERATION_RETRY_JOBS ||
+           self->operation == HW_OPERATION_RETRY_FAILED)
+    hw_group_retry_job (group, self->id);
+  else
+    hw_group_cancel_job (group, self->id, event);
+  self->reply.count += shows ? 0 : 1;
+  *work -= shows || status == HW_STATUS_WAITING ? 1 : RECORD_WORK;
+  return self->reply.has_more ? HW_STEP_END : HW_STEP_ON;
+}
+
+HwStep
+hw_query_walk (HwJobQuery *self, int *work, GError **error)
+{
+  const GPtrArray *groups = self->selection.groups;
+  gboolean has_ids = self->selection.ids != NULL;
+  guint n =
+    self->selection.is_unclaimed && (has_ids || self->phase == HW_QUERY_WATCHING) ? 1 : groups->len;
+
+  for (; *work > 0; (*work)--)
+    {
+      HwStep step;
+
+      if (self->index == 0)
+        self->id = find_id (self);
+      if (self->id > self->last_id || n == 0 ||
+          (self->phase == HW_QUERY_WATCHING && !has_ids && self->n_unfinished > 0))
+        return HW_STEP_END;
+      step = self->index >= n
+               ? HW_STEP_ON
+               : visit (self, groups->len > 0 ? groups->pdata[self->index] : NULL, work, error);
+      if (step != HW_STEP_ON)
+        return step;
+      if (++self->index < n)
+        continue;
+      self->index = 0;
+      self->id++;
+    }
+  return HW_STEP_ON;
+}

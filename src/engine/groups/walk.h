@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* What queries.c and walk.c share. */
+#pragma once
+
+#include "engine/groups/private.h"
+
+G_BEGIN_DECLS
+
+/* Units of work: looking at a job is 1. */
+#define HW_TURN_WORK  (8 * HW_SLICE_JOBS)
+#define HW_EVENT_WORK 4
+
+#define HW_WATCH_MEMORY 112
+
+typedef enum
+{
+  HW_QUERY_WATCHING,
+  HW_QUERY_WAITING,    /* for its jobs to finish */
+  HW_QUERY_COMMITTING, /* `flush` has their outcomes, or the changes of the walk */
+  HW_QUERY_WALKING,
+} HwQueryPhase;
+
+typedef enum
+{
+  HW_STEP_ON,
+  HW_STEP_READING, /* it goes on when the disk has answered */
+  HW_STEP_PAUSED,  /* something else will wake it */
+  HW_STEP_END,     /* of a walk */
+} HwStep;
+
+struct _HwJobQuery
+{
+  HwGroups *groups; /* borrowed, owns self */
+  GQueue *list;     /* borrowed: of `groups`, has `link` */
+  GList link;
+  HwSelection selection; /* owns its members */
+  HwOperationId operation;
+  guint32 account;
+  HwStanding *standing;   /* owned; NULL for a caller that never loses a permission */
+  HwPrincipal *principal; /* owned: of the caller */
+  HwCost charged;
+  gint64 start_us;
+  gint64 end_us; /* of its wait; 0: it does not wait */
+  HwTask timeout;
+
+  HwQueryPhase phase;
+  guint64 last_id; /* of the log at its arrival */
+  guint64 id;      /* the walk goes on with this one, or a later one */
+  guint index;     /* of the next group for that id */
+  guint64 flush;
+  GPtrArray *watches; /* owned: HwJobWatch (owned), in the order of the walk */
+  guint next_watch;
+  guint n_unfinished;
+
+  guint limit;
+  int page_work;
+  gsize bytes;
+  HwReply reply; /* owns its `items` */
+  HwReplyFunc done;
+  gpointer user_data; /* borrowed */
+};
+
+static inline gboolean
+hw_query_is_list (const HwJobQuery *self)
+{
+  return self->operation == HW_OPERATION_LIST_JOBS || self->operation == HW_OPERATION_LIST_FAILED;
+}
+
+/* @group: (nullable). */
+static inline gboolean
+hw_query_is_tracked (const HwJobQuery *self, const HwGroup *group)
+{
+  return g_ptr_array_find (self->selection.tracked, group, NULL);
+}
+
+/* Acts on the selected jobs from the current one on. @work: (inout): it stops when that is spent.
+ */
+HwStep hw_query_walk (HwJobQuery *self, int *work, GError **error);
+
+G_END_DECLS
