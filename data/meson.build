@@ -9,7 +9,7 @@ dbus_interfaces = files(
 )
 install_data(dbus_interfaces, install_dir: datadir / 'dbus-1' / 'interfaces')
 
-install_data('openapi.json', install_dir: datadir / 'headway')
+install_data('openapi.json', 'prometheus' / 'alerts.yml', install_dir: datadir / 'headway')
 
 # Settings. Tests find the compiled schema by GSETTINGS_SCHEMA_DIR=<schema_dir>.
 schema = files('org.headway.Headway1.gschema.xml')

@@ -195,7 +195,8 @@ enum
   PRINCIPALS,
   READERS,
   HANDLERS,
-  JOBS, /* last, because it is shown only if there are consumer groups */
+  JOBS, /* this table and the next are shown only if they have rows */
+  STALLED,
   N_TABLES
 };
 
@@ -223,6 +224,7 @@ static const Column job_columns[] = {
   { N_ ("RETRYING"), TRUE }, { N_ ("FAILED"), TRUE },  { N_ ("LOST"), TRUE },
   { N_ ("OLDEST"), TRUE },
 };
+static const Column stalled_columns[] = { { N_ ("STALLED"), FALSE }, { N_ ("WHY"), FALSE } };
 
 /* A member that is missing, or of another type, reads as 0, FALSE or "". */
 static HwJson
@@ -366,6 +368,8 @@ static void
 add_jobs (Table *table, const HwJson *report, const HwJson *jobs)
 {
   guint64 n_waiting = get_number (jobs, "waiting");
+  guint64 n_troubled =
+    get_number (jobs, "failed") + get_number (jobs, "lost") + get_number (jobs, "withoutWorker");
   char *cells[] = { dup_text (report, "bus"),
                     format_count (jobs, "waiting"),
                     format_count (jobs, "inFlight"),
@@ -375,8 +379,28 @@ add_jobs (Table *table, const HwJson *report, const HwJson *jobs)
                     n_waiting > 0 ? hw_cli_format_age (get_number (jobs, "oldestWaitingMs"))
                                   : g_strdup ("-") };
 
-  table_add_row (table, get_number (jobs, "failed") + get_number (jobs, "lost") > 0, n_waiting,
-                 cells);
+  table_add_row (table, n_troubled > 0, n_waiting, cells);
+}
+
+static void
+add_stalled (Table *table, const HwJson *report, const HwJson *jobs)
+{
+  guint64 n_jobs = get_number (jobs, "withoutWorker");
+  guint64 n_paused = get_number (jobs, "pausedGroups");
+
+  if (n_jobs > 0)
+    table_add_row (table, TRUE, n_jobs,
+                   (char *[]){
+                     dup_text (report, "bus"),
+                     g_strdup_printf (ngettext ("%s job is waiting with no worker",
+                                                "%s jobs are waiting with no worker", n_jobs),
+                                      HW_CLI_NUMBER (n_jobs)) });
+  if (n_paused > 0)
+    table_add_row (table, FALSE, n_paused,
+                   (char *[]){ dup_text (report, "bus"),
+                               g_strdup_printf (ngettext ("%s group is paused",
+                                                          "%s groups are paused", n_paused),
+                                                HW_CLI_NUMBER (n_paused)) });
 }
 
 static void
@@ -413,6 +437,7 @@ add_report (Table *tables, const HwJson *report)
 
   if (jobs.type == HW_JSON_OBJECT)
     add_jobs (&tables[JOBS], report, &jobs);
+  add_stalled (&tables[STALLED], report, &jobs);
   table_add_row (&tables[BUSES], FALSE, get_number (report, "events"), cells);
   add_list (&tables[PRINCIPALS], report, "principals", add_principal);
   add_list (&tables[READERS], report, "readers", add_reader);
@@ -478,7 +503,9 @@ add_tables (GPtrArray *lines, Table *tables, guint width, guint height, gboolean
 {
   guint wanted[N_TABLES];
   guint given[N_TABLES] = { 0 };
-  guint n_tables = tables[JOBS].rows->len > 0 ? N_TABLES : JOBS;
+  guint n_tables = tables[STALLED].rows->len > 0 ? N_TABLES
+                   : tables[JOBS].rows->len > 0  ? STALLED
+                                                 : JOBS;
   /* Each table has a blank line and its headings. */
   guint n_fixed = lines->len + 2 * n_tables;
 
@@ -513,6 +540,7 @@ hw_cli_top_view_create_lines (const GPtrArray *reports, guint width, guint heigh
     [READERS] = { reader_columns, G_N_ELEMENTS (reader_columns) },
     [HANDLERS] = { handler_columns, G_N_ELEMENTS (handler_columns) },
     [JOBS] = { job_columns, G_N_ELEMENTS (job_columns) },
+    [STALLED] = { stalled_columns, G_N_ELEMENTS (stalled_columns) },
   };
 
   for (guint i = 0; i < N_TABLES; i++)

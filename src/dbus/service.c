@@ -200,6 +200,7 @@ static void
 handle_list_metrics (HwDBusCall *call)
 {
   HwEngine *engine = call->door->engine;
+  g_autoptr (GArray) groups = NULL;
   GError *error = NULL;
 
   if (!hw_engine_check_right (engine, &call->peer->caller, HW_RESERVED_BUS, HW_RIGHT_READ_ALL,
@@ -209,8 +210,9 @@ handle_list_metrics (HwDBusCall *call)
       return;
     }
   hw_engine_collect (engine);
-  hw_dbus_call_return (call,
-                       g_variant_new ("(@a(sa{ss}d))", hw_metrics_to_variant (engine->metrics)));
+  groups = hw_engine_sample_groups (engine, &call->peer->caller, hw_clock_now ());
+  hw_dbus_call_return (call, g_variant_new ("(@a(sa{ss}d))",
+                                            hw_metrics_to_variant (engine->metrics, groups)));
 }
 
 static void

@@ -111,5 +111,8 @@ void hw_engine_tick (HwEngine *self, HwInstant now, gint64 drain_window_us);
 
 /* Brings the gauges up to date, at the cost of a look at every bus and every subscription. */
 void hw_engine_collect (HwEngine *self);
+/* The series of the groups that @caller may see, at the cost of a look at every group. Returns:
+ * (transfer full) (element-type HwMetricSample): by family; its labels borrow from the groups. */
+GArray *hw_engine_sample_groups (HwEngine *self, const HwCaller *caller, HwInstant now);
 
 G_END_DECLS

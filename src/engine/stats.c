@@ -568,14 +568,44 @@ hw_stats_begin_round (HwStats *self, HwInstant now)
   return TRUE;
 }
 
+/* The report has no names of groups, because not everybody who reads it may know them. */
+static void
+add_obstacles (const HwStats *self, GString *json, HwBus *bus, guint64 n_unclaimed)
+{
+  guint n;
+  HwGroup *const *groups = hw_bus_get_groups (bus, &n);
+  guint64 n_workers = 0, n_paused = 0, n_without_worker = n_unclaimed;
+
+  for (guint i = 0; i < n; i++)
+    {
+      HwGroupInfo info = hw_group_describe (groups[i], self->now);
+
+      n_workers += info.n_workers;
+      n_paused += info.options.is_paused ? 1 : 0;
+      n_without_worker += g_str_equal (info.blocked, "no-worker") ? info.counts.waiting : 0;
+    }
+  add_number (json, "workers", n_workers);
+  add_number (json, "pausedGroups", n_paused);
+  add_number (json, "withoutWorker", n_without_worker);
+}
+
 static void
 add_jobs (const HwStats *self, GString *json, HwBus *bus)
 {
   guint n_groups;
   HwGroupCounts counts = hw_bus_count_jobs (bus, self->now, &n_groups);
+  gboolean is_queue = bus->log->options.when_full == HW_WHEN_FULL_REFUSE;
+  guint64 first_id = hw_log_get_first_id (bus->log);
 
-  if (n_groups == 0)
+  if (n_groups == 0 && (!is_queue || first_id == 0))
     return;
+  /* The events of a queue wait for its first worker, which creates the group. */
+  if (n_groups == 0)
+    {
+      counts.waiting = bus->log->last_id - first_id + 1;
+      counts.oldest_waiting_ms =
+        (guint64) MAX (0, self->now.real_us - hw_log_get_first_time (bus->log)) / 1000;
+    }
   g_string_append (json, "\"jobs\":{");
   add_number (json, "groups", n_groups);
   add_number (json, "waiting", counts.waiting);
@@ -585,6 +615,9 @@ add_jobs (const HwStats *self, GString *json, HwBus *bus)
   add_number (json, "failed", counts.failed);
   add_number (json, "lost", counts.lost);
   add_number (json, "oldestWaitingMs", counts.oldest_waiting_ms);
+  add_number (json, "cancelled", counts.cancelled);
+  add_boolean (json, "queue", is_queue);
+  add_obstacles (self, json, bus, n_groups == 0 ? counts.waiting : 0);
   close_with (json, "},");
 }
 

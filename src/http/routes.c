@@ -355,6 +355,7 @@ answer_metrics (HwHttpRequest *request)
 {
   HwEngine *engine = request->context->engine;
   g_autoptr (GError) error = NULL;
+  g_autoptr (GArray) groups = NULL;
   GString *text;
 
   if (!hw_engine_check_right (engine, &request->caller, HW_RESERVED_BUS, HW_RIGHT_READ_ALL,
@@ -365,7 +366,8 @@ answer_metrics (HwHttpRequest *request)
     }
   text = g_string_sized_new (32768);
   hw_engine_collect (engine);
-  hw_metrics_append_text (engine->metrics, text);
+  groups = hw_engine_sample_groups (engine, &request->caller, hw_clock_now ());
+  hw_metrics_append_text (engine->metrics, groups, text);
   hw_http_request_answer_as (request, 200, HW_METRICS_TEXT_TYPE, text);
 }
 

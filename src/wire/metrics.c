@@ -27,16 +27,34 @@ append_head (const HwMetricFamily *family, GString *text)
                           family->type == HW_METRIC_COUNTER ? "counter" : "gauge");
 }
 
-void
-hw_metrics_append_text (const HwMetrics *metrics, GString *text)
+static guint
+count_samples (const GArray *more)
 {
-  for (guint i = 0; i < HW_N_METRICS; i++)
-    {
-      HwMetricSeries series = hw_metric_describe (i);
-      gint64 value = hw_metrics_get (metrics, i);
+  return HW_N_METRICS + (more != NULL ? more->len : 0);
+}
 
-      if (series.family->first == i)
+static HwMetricSample
+get_sample (const HwMetrics *metrics, const GArray *more, guint index)
+{
+  if (index >= HW_N_METRICS)
+    return g_array_index (more, HwMetricSample, index - HW_N_METRICS);
+  return (HwMetricSample){ hw_metric_describe (index), hw_metrics_get (metrics, index) };
+}
+
+void
+hw_metrics_append_text (const HwMetrics *metrics, const GArray *more, GString *text)
+{
+  const HwMetricFamily *family = NULL;
+
+  for (guint i = 0; i < count_samples (more); i++)
+    {
+      HwMetricSample sample = get_sample (metrics, more, i);
+      HwMetricSeries series = sample.series;
+      gint64 value = sample.value;
+
+      if (series.family != family)
         append_head (series.family, text);
+      family = series.family;
       g_string_append (text, series.family->name);
       for (guint j = 0; j < series.n_labels; j++)
         {
@@ -55,15 +73,16 @@ hw_metrics_append_text (const HwMetrics *metrics, GString *text)
 }
 
 GVariant *
-hw_metrics_to_variant (const HwMetrics *metrics)
+hw_metrics_to_variant (const HwMetrics *metrics, const GArray *more)
 {
   GVariantBuilder builder;
 
   g_variant_builder_init (&builder, G_VARIANT_TYPE ("a(sa{ss}d)"));
-  for (guint i = 0; i < HW_N_METRICS; i++)
+  for (guint i = 0; i < count_samples (more); i++)
     {
-      HwMetricSeries series = hw_metric_describe (i);
-      gint64 value = hw_metrics_get (metrics, i);
+      HwMetricSample sample = get_sample (metrics, more, i);
+      HwMetricSeries series = sample.series;
+      gint64 value = sample.value;
 
       g_variant_builder_open (&builder, G_VARIANT_TYPE ("(sa{ss}d)"));
       g_variant_builder_add (&builder, "s", series.family->name);

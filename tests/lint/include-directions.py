@@ -14,7 +14,8 @@ GROUPS = EVENT | PARTS | {'engine/groups'}
 BUS = READING | GROUPS | {'engine/bus'}
 HANDLERS = BUS | {'engine/handlers'}
 STATS = HANDLERS | {'engine/stats'}
-TOP = {'engine/core', 'engine/engine', 'engine/registry', 'engine/admission', 'engine/gauges', 'engine/requests', 'engine/timed'}
+TOP = {'engine/core', 'engine/engine', 'engine/registry', 'engine/admission', 'engine/gauges', 'engine/requests', 'engine/timed',
+       'engine/group-metrics'}
 ENGINE = STATS | TOP | {'engine/holders', 'engine/memory'}
 WIRE = ENGINE | {'access', 'wire'}
 MAY_INCLUDE = {

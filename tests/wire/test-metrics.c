@@ -26,7 +26,7 @@ test_text_of_a_family (void)
   g_autoptr (GString) text = g_string_new (NULL);
 
   hw_metrics_add (metrics, HW_METRIC_PUBLISH_REJECTED + HW_REJECT_RATE, 7);
-  hw_metrics_append_text (metrics, text);
+  hw_metrics_append_text (metrics, NULL, text);
   g_assert_true (g_str_has_prefix (text->str,
                                    "# HELP headway_events_published_total Events published.\n"
                                    "# TYPE headway_events_published_total counter\n"
@@ -54,7 +54,7 @@ test_text_has_every_series_once (void)
 
   for (guint i = 0; i < HW_N_METRICS; i++)
     n_families += hw_metric_describe (i).family->first == i ? 1 : 0;
-  hw_metrics_append_text (metrics, text);
+  hw_metrics_append_text (metrics, NULL, text);
   lines = g_strsplit (text->str, "\n", -1);
   for (guint i = 0; lines[i] != NULL && lines[i][0] != '\0'; i++)
     {
@@ -70,7 +70,7 @@ static void
 test_variant_has_the_same (void)
 {
   g_autoptr (HwMetrics) metrics = new_filled ();
-  g_autoptr (GVariant) variant = g_variant_ref_sink (hw_metrics_to_variant (metrics));
+  g_autoptr (GVariant) variant = g_variant_ref_sink (hw_metrics_to_variant (metrics, NULL));
   g_autoptr (GVariant) labels = NULL;
   const char *name, *value;
   double number;
@@ -90,7 +90,7 @@ print_filled (void)
   g_autoptr (HwMetrics) metrics = new_filled ();
   g_autoptr (GString) text = g_string_new (NULL);
 
-  hw_metrics_append_text (metrics, text);
+  hw_metrics_append_text (metrics, NULL, text);
   g_print ("%s", text->str);
   return 0;
 }

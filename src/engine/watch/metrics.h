@@ -363,6 +363,12 @@ typedef struct
   const char *values[HW_METRIC_LABELS_MAX];
 } HwMetricSeries;
 
+typedef struct
+{
+  HwMetricSeries series;
+  gint64 value;
+} HwMetricSample;
+
 /* @series: below HW_N_METRICS. Their order is that of `/metrics`. */
 HwMetricSeries hw_metric_describe (guint series);
 

@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# For `promtool test rules`. Each series has one value per minute.
+rule_files: [../../data/prometheus/alerts.yml]
+tests:
+  - name: a backlog that grows, but not one that shrinks, is young or is paused
+    interval: 1m
+    input_series:
+      - {series: 'headway_group_jobs{bus="b",group="growing",state="waiting"}', values: 0+10x40}
+      - {series: 'headway_group_oldest_waiting_seconds{bus="b",group="growing"}', values: 0+60x40}
+      - {series: 'headway_group_paused{bus="b",group="growing"}', values: 0x40}
+      - {series: 'headway_group_jobs{bus="b",group="shrinking",state="waiting"}', values: 900-10x40}
+      - {series: 'headway_group_oldest_waiting_seconds{bus="b",group="shrinking"}', values: 0+60x40}
+      - {series: 'headway_group_paused{bus="b",group="shrinking"}', values: 0x40}
+      - {series: 'headway_group_jobs{bus="b",group="young",state="waiting"}', values: 0+10x40}
+      - {series: 'headway_group_oldest_waiting_seconds{bus="b",group="young"}', values: 20x40}
+      - {series: 'headway_group_paused{bus="b",group="young"}', values: 0x40}
+      - {series: 'headway_group_jobs{bus="b",group="paused",state="waiting"}', values: 0+10x40}
+      - {series: 'headway_group_oldest_waiting_seconds{bus="b",group="paused"}', values: 0+60x40}
+      - {series: 'headway_group_paused{bus="b",group="paused"}', values: 1x40}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: HeadwayBacklogGrowing}
+      - eval_time: 21m
+        alertname: HeadwayBacklogGrowing
+        exp_alerts:
+          - exp_labels: {bus: b, group: growing, state: waiting, severity: warning}
+            exp_annotations: {summary: The backlog of group growing on bus b keeps growing.}
+
+  - name: no worker until one comes, but not without jobs, when paused or with a worker that polls
+    interval: 1m
+    input_series:
+      - {series: 'headway_group_jobs{bus="b",group="alone",state="waiting"}', values: 3x20}
+      - {series: 'headway_group_workers{bus="b",group="alone"}', values: 0x9 1x10}
+      - {series: 'headway_group_paused{bus="b",group="alone"}', values: 0x20}
+      - {series: 'headway_group_jobs_finished_total{bus="b",group="alone",outcome="done"}', values: 7x20}
+      - {series: 'headway_group_jobs{bus="b",group="idle",state="waiting"}', values: 0x20}
+      - {series: 'headway_group_workers{bus="b",group="idle"}', values: 0x20}
+      - {series: 'headway_group_paused{bus="b",group="idle"}', values: 0x20}
+      - {series: 'headway_group_jobs{bus="b",group="paused",state="waiting"}', values: 3x20}
+      - {series: 'headway_group_workers{bus="b",group="paused"}', values: 0x20}
+      - {series: 'headway_group_paused{bus="b",group="paused"}', values: 1x20}
+      - {series: 'headway_group_jobs{bus="b",group="polled",state="waiting"}', values: 3x20}
+      - {series: 'headway_group_workers{bus="b",group="polled"}', values: 0x20}
+      - {series: 'headway_group_paused{bus="b",group="polled"}', values: 0x20}
+      - {series: 'headway_group_jobs_finished_total{bus="b",group="polled",outcome="done"}', values: 0+3x20}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: HeadwayNoWorker}
+      - eval_time: 5m
+        alertname: HeadwayNoWorker
+        exp_alerts:
+          - exp_labels: {bus: b, group: alone, state: waiting, severity: critical}
+            exp_annotations: {summary: 'Jobs are waiting in group alone on bus b, which has no worker.'}
+      - {eval_time: 10m, alertname: HeadwayNoWorker}
+
+  - name: new dead letters, but not old ones, not after a restart and not after a retry
+    interval: 1m
+    input_series:
+      - {series: 'headway_group_jobs{bus="b",group="more",state="failed"}', values: 2x29 3x30}
+      - {series: 'headway_group_jobs{bus="b",group="new",state="failed"}', values: _x30 1x30}
+      - {series: 'headway_group_jobs{bus="b",group="restarted",state="failed"}', values: 5x14 stale _x9 5x35}
+      - {series: 'headway_group_jobs{bus="b",group="retried",state="failed"}', values: 5x29 1x30}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: HeadwayNewDeadLetters}
+      - eval_time: 31m
+        alertname: HeadwayNewDeadLetters
+        exp_alerts:
+          - exp_labels: {bus: b, group: more, state: failed, severity: warning}
+            exp_annotations: {summary: Group more on bus b has new dead letters.}
+          - exp_labels: {bus: b, group: new, state: failed, severity: warning}
+            exp_annotations: {summary: Group new on bus b has new dead letters.}
+      - {eval_time: 46m, alertname: HeadwayNewDeadLetters}
+
+  - name: groups without series
+    interval: 1m
+    input_series:
+      - {series: headway_groups_unlabeled, values: 0x19 16x20}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: HeadwayGroupsUnlabeled}
+      - eval_time: 35m
+        alertname: HeadwayGroupsUnlabeled
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: 'The other alerts do not cover 16 groups, because there are too many.'}
