@@ -82,7 +82,7 @@ class FirstPageTest(WebCase):
         self.assertEqual(len(example('python', 'http.server').splitlines()), 5)
         self.open_first_page()
         self.page.wait_text('body', 'replay_complete')
-        self.shell(example('sh', 'headway pub'))
+        self.shell(example('sh', 'headway pub news'))
         self.page.wait_text('body', 'weather.wind')
         self.assertTrue(self.page.requests('/bus/news/events?ticket=hwt_'))
 
@@ -155,6 +155,45 @@ class FirstPageTest(WebCase):
 
     def test_the_command_reads_the_totals(self):
         self.assertIn('"buses":0', self.shell(example('sh', 'totals')))
+
+
+class ExportTest(WebCase):
+    def setUp(self):
+        super().setUp()
+        port = harness.free_port()
+        self.shell(example('sh', 'reportTo'))
+        ticket = self.shell(example('sh', 'export.7f3a', {'https://app.example.org': f'http://localhost:{port}'})).split()[-1]
+        address = self.shell('headway open --print').partition('/#')[0]
+        self.write('index.html', example('html', 'job_done', {'TICKET': ticket, '/bus/': f'{address}/bus/'}))
+        self.serve(port, sys.executable, '-m', 'http.server', '--bind=127.0.0.1', str(port))
+        self.open(f'http://localhost:{port}')
+        self.page.wait_text('#state', '^Waiting$')
+
+    def work(self, action, **body):
+        return self.shell(f'curl -fsS --unix-socket headway/http.sock localhost/bus/exports/groups/render/{action} -d @-', json.dumps(body))
+
+    def take(self):
+        return json.loads(self.work('take'))['jobs'][0]['receipt']
+
+    def test_it_shows_the_progress_and_then_the_result_of_its_own_job(self):
+        receipt = self.take()
+        self.shell('headway pub exports export.other 1')
+        self.work('ack', receipts=[self.take()], result='secret')
+        for percent in 10, 60:
+            self.work('extend', receipts=[receipt], progress={receipt: percent})
+            harness.wait_for(lambda: self.page.run('bar.value') == percent, 'the progress')
+        self.work('ack', receipts=[receipt], result='/files/<b>.csv')
+        self.page.wait_text('body', '^Ready: /files/<b>.csv$')
+        self.page.load(self.page.run('location.href'))
+        self.page.wait_text('body', '^Ready: /files/<b>.csv$')
+
+    def test_it_shows_the_failure_when_the_worker_is_killed_in_the_last_attempt(self):
+        self.work('nack', receipts=[self.take()], delayMs=0)
+        self.page.wait_text('#state', 'another attempt')
+        worker = self.start('headway', 'work', 'exports', 'render', '--', 'sh', '-c', 'while kill -0 $PPID; do sleep 0.1; done')
+        self.page.wait_text('#state', 'Running, attempt 2')
+        worker.kill()
+        self.page.wait_text('body', r'^Failed: \w')
 
 
 class SiteTest(WebCase):
