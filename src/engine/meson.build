@@ -67,7 +67,7 @@ engine_lib = static_library('headway-engine', files(
     'reading/subscription.c',
     'reading/value-reset.c',
     'gauges.c',
-    'group-metrics.c',
+    'gauges-groups.c',
     'holders.c',
     'memory.c',
     'registry.c',

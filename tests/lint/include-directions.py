@@ -14,8 +14,7 @@ GROUPS = EVENT | PARTS | {'engine/groups'}
 BUS = READING | GROUPS | {'engine/bus'}
 HANDLERS = BUS | {'engine/handlers'}
 STATS = HANDLERS | {'engine/stats'}
-TOP = {'engine/core', 'engine/engine', 'engine/registry', 'engine/admission', 'engine/gauges', 'engine/requests', 'engine/timed',
-       'engine/group-metrics'}
+TOP = {'engine/core', 'engine/engine', 'engine/registry', 'engine/admission', 'engine/gauges', 'engine/requests', 'engine/timed'}
 ENGINE = STATS | TOP | {'engine/holders', 'engine/memory'}
 WIRE = ENGINE | {'access', 'wire'}
 MAY_INCLUDE = {
