@@ -6,7 +6,7 @@ Runs headwayd and sends real events through it, with three publishers (headway p
 subscribers (headway sub, curl over SSE, gdbus call Fetch) at the same time. One subscriber is killed halfway and resumes.
 Every subscriber must get every event exactly once and in order. Finally headwayd itself is killed, and a durable bus
 must still have its event afterwards. Two workers then share a queue, one of them is killed in the middle of a job, and every
-job must be done.
+job must be done. At the end, a job returns a result, and a running one is cancelled.
 """
 
 import json
@@ -362,6 +362,26 @@ class Demo:
         say(f"  The second worker did all {JOBS} jobs, {interrupted} as attempt {dict(done)[interrupted]}.")
         say(textwrap.indent(self.run([self.headway, "group", "list", "jobs"]), "  "))
 
+    def show_jobs(self):
+        say("\nA job returns a result, and one that takes too long is cancelled:")
+        script = 'read -r seconds; echo "sleeping for $seconds s" >&3; sleep "$seconds" && echo "slept for $seconds s"'
+        self.start([self.headway, "work", "naps", "sleepers", "--keep-output", "--", "sh", "-c", script], subprocess.PIPE)
+        result = self.run([self.headway, "pub", "naps", "nap", "0.1", "--wait"])
+        say("  " + result)
+        job = self.run([self.headway, "pub", "naps", "nap", "3600"])
+
+        def has(text):
+            return text in subprocess.run([self.headway, "jobs", "naps", job, "--json"], env=self.env, capture_output=True, text=True,
+                                          check=False).stdout
+
+        wait_for(lambda: has('"progress"'), "the progress of the job")
+        say(textwrap.indent(self.run([self.headway, "jobs", "naps"]), "  "))
+        self.run([self.headway, "cancel", "naps", job])
+        wait_for(lambda: has('"cancelled"'), "the job to be cancelled")
+        say(textwrap.indent(self.run([self.headway, "jobs", "naps", "--state=done,cancelled"]), "  "))
+        if result != "slept for 0.1 s":
+            raise Failure(f"the job has the result {result!r}")
+
     def stop(self):
         self.is_over = True
         for process in reversed(self.processes):
@@ -385,6 +405,7 @@ def main():
         delivered, lost = demo.check(fetcher)
         demo.show_crash()
         demo.show_workers()
+        demo.show_jobs()
     except Failure as failure:
         say(f"\nThe demo failed: {failure}")
         return 1

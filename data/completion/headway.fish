@@ -11,6 +11,8 @@ function __headway_values --argument-names option typed
     switch $option
         case --by
             string join \n principal topic
+        case --state
+            string join \n waiting running retrying done failed cancelled unknown
         case --eviction
             string join \n oldest fair
         case --from
@@ -83,7 +85,7 @@ function __headway_complete
                 string join \n list failed retry discard delete
             case '1 backup'
                 __fish_complete_path $current
-            case '1 '{pub,sub,log,get,work,handle,scheduled,bridge,set,info,close,ticket} '2 group *'
+            case '1 '{pub,sub,log,get,work,jobs,wait,cancel,retry,handle,scheduled,bridge,set,info,close,ticket} '2 group *'
                 __headway_names $program $connection buses
             case '2 work *' '3 group '{set,pause,resume,failed,retry,discard,delete}' *'
                 __headway_names $program $connection group list $arguments[-1]

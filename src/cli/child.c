@@ -3,10 +3,13 @@
 
 #include "cli/child.h"
 
+#include "base/operations.h"
 #include "cli/cli.h"
 #include "cli/companions.h"
 
+#include <fcntl.h>
 #include <gio/gfiledescriptorbased.h>
+#include <gio/gunixinputstream.h>
 #include <glib-unix.h>
 #include <glib/gi18n.h>
 #include <stdio.h>
@@ -17,6 +20,10 @@
 #define READ_BYTES ((gsize) 64 * 1024)
 #define PIPE_READS 16
 #define REASON_MAX 1000
+/* This leaves room for the exit status in a reason of 4096 bytes. */
+#define ERRORS_END_MAX 3900
+#define PROGRESS_FD    3
+#define KILL_DELAY_MS  10000
 
 struct _HwCliChild
 {
@@ -34,6 +41,14 @@ struct _HwCliChild
   gsize output_max;
   GSource *output_source; /* owned, nullable */
   GSource *error_source;  /* owned, nullable */
+  GString *output_end;    /* owned, as are the next two */
+  GString *errors_end;
+  GString *progress;              /* the current line */
+  HwCliChildLineFunc on_progress; /* nullable */
+  GInputStream *progress_pipe;    /* owned, nullable, as are the next two */
+  GSource *progress_source;
+  GSource *cancel_source;
+  guint kill_timeout;
   guint timeout_ms;
   guint timeout;
   gboolean is_late;
@@ -53,17 +68,54 @@ unref (HwCliChild *self)
   g_string_free (self->line, TRUE);
   g_string_free (self->last_line, TRUE);
   g_string_free (self->first_line, TRUE);
+  g_string_free (self->output_end, TRUE);
+  g_string_free (self->errors_end, TRUE);
+  g_string_free (self->progress, TRUE);
   g_free (self);
 }
 
 /* --- Pipes ---------------------------------------------------------------------------------- */
+
+/* Keeps the last @max bytes, without a part of a character at their start. */
+static void
+keep_end (GString *end, const char *bytes, gsize length, gsize max)
+{
+  gsize n_excess;
+
+  g_string_append_len (end, bytes, (gssize) length);
+  if (end->len <= max)
+    return;
+  for (n_excess = end->len - max; ((guchar) end->str[n_excess] & 0xc0) == 0x80;)
+    n_excess++;
+  g_string_erase (end, 0, (gssize) n_excess);
+}
 
 static void
 take_output (HwCliChild *self, const char *bytes, gsize length)
 {
   gsize room = self->output_max + 1 - self->output->len;
 
-  g_string_append_len (self->output, bytes, (gssize) MIN (length, room));
+  if (self->output_max > 0)
+    {
+      g_string_append_len (self->output, bytes, (gssize) MIN (length, room));
+      return;
+    }
+  (void) fwrite (bytes, 1, length, stdout);
+  (void) fflush (stdout);
+  keep_end (self->output_end, bytes, length, HW_RESULT_BYTES_MAX);
+}
+
+static void
+take_progress (HwCliChild *self, const char *bytes, gsize length)
+{
+  for (gsize i = 0; i < length; i++)
+    if (bytes[i] == '\n')
+      {
+        self->on_progress (self, self->progress, self->user_data);
+        g_string_truncate (self->progress, 0);
+      }
+    else if (self->progress->len <= HW_PROGRESS_BYTES_MAX)
+      g_string_append_c (self->progress, bytes[i]);
 }
 
 static void
@@ -81,6 +133,7 @@ static void
 take_errors (HwCliChild *self, const char *bytes, gsize length)
 {
   (void) fwrite (bytes, 1, length, stderr);
+  keep_end (self->errors_end, bytes, length, ERRORS_END_MAX);
   for (gsize i = 0; i < length; i++)
     {
       if (bytes[i] == '\n')
@@ -117,6 +170,12 @@ static gboolean
 on_errors (GObject *stream, gpointer user_data)
 {
   return read_pipe (user_data, stream, take_errors);
+}
+
+static gboolean
+on_progress_written (GObject *stream, gpointer user_data)
+{
+  return read_pipe (user_data, stream, take_progress);
 }
 
 static GSource *
@@ -182,6 +241,26 @@ on_timeout (gpointer user_data)
   hw_cli_child_kill (self);
 }
 
+static void
+on_kill_due (gpointer user_data)
+{
+  HwCliChild *self = user_data;
+
+  self->kill_timeout = 0;
+  hw_cli_child_kill (self);
+}
+
+static gboolean
+on_cancelled (GCancellable *cancellable, gpointer user_data)
+{
+  HwCliChild *self = user_data;
+
+  if (self->pid > 0)
+    kill (-self->pid, SIGTERM);
+  self->kill_timeout = g_timeout_add_once (KILL_DELAY_MS, on_kill_due, self);
+  return G_SOURCE_REMOVE;
+}
+
 static char *
 describe_failure (HwCliChild *self, int status, int signal)
 {
@@ -203,9 +282,10 @@ report (HwCliChild *self)
   g_autofree char *first =
     g_utf8_make_valid (self->first_line->str, (gssize) self->first_line->len);
   g_autofree char *last = g_utf8_make_valid (self->last_line->str, (gssize) self->last_line->len);
-  const HwCliChildResult result = { status,      signal, self->is_late,
-                                    failure,     first,  g_strstrip (last),
-                                    self->output };
+  const HwCliChildResult result = {
+    status,       signal,           self->is_late,   failure, first, g_strstrip (last),
+    self->output, self->output_end, self->errors_end
+  };
 
   self->func (self, &result, self->user_data);
 }
@@ -226,12 +306,17 @@ on_exited (GObject *source, GAsyncResult *result, gpointer user_data)
 
   g_subprocess_wait_finish (self->process, result, NULL);
   g_clear_handle_id (&self->timeout, g_source_remove);
+  g_clear_handle_id (&self->kill_timeout, g_source_remove);
   hw_cli_watchdog_set (self->pid, FALSE);
-  finish_pipe (self, g_subprocess_get_stdout_pipe (self->process), take_output, -1);
+  finish_pipe (self, g_subprocess_get_stdout_pipe (self->process), take_output,
+               self->output_max > 0 ? -1 : STDOUT_FILENO);
   finish_pipe (self, g_subprocess_get_stderr_pipe (self->process), take_errors, STDERR_FILENO);
   end_line (self);
   clear_source (&self->output_source);
   clear_source (&self->error_source);
+  clear_source (&self->progress_source);
+  clear_source (&self->cancel_source);
+  g_clear_object (&self->progress_pipe);
   g_cancellable_cancel (self->input_cancellable);
   report (self);
   unref (self);
@@ -252,16 +337,25 @@ set_up_child (gpointer user_data)
     _exit (1);
 }
 
+/* @progress_pipe: (out): stays NULL without `on_progress`. */
 static GSubprocess *
-spawn (const HwCliChildOptions *options, GError **error)
+spawn (const HwCliChildOptions *options, GInputStream **progress_pipe, GError **error)
 {
   GSubprocessFlags flags = G_SUBPROCESS_FLAGS_STDIN_PIPE | G_SUBPROCESS_FLAGS_STDERR_PIPE;
   g_autoptr (GSubprocessLauncher) launcher = NULL;
   pid_t parent = getpid ();
+  int fds[2];
 
-  if (options->output_max > 0)
+  if (options->output_max > 0 || options->keeps_ends)
     flags |= G_SUBPROCESS_FLAGS_STDOUT_PIPE;
   launcher = g_subprocess_launcher_new (flags);
+  if (options->on_progress != NULL)
+    {
+      if (!g_unix_open_pipe (fds, FD_CLOEXEC, error))
+        return NULL;
+      *progress_pipe = g_unix_input_stream_new (fds[0], TRUE);
+      g_subprocess_launcher_take_fd (launcher, fds[1], PROGRESS_FD);
+    }
   g_subprocess_launcher_set_environ (launcher, options->environment);
   g_subprocess_launcher_set_child_setup (launcher, set_up_child, &parent, NULL);
   return g_subprocess_launcher_spawnv (launcher, (const char *const *) options->command, error);
@@ -273,7 +367,8 @@ hw_cli_child_start (const HwCliChildOptions *options,
                     gpointer user_data,
                     GError **error)
 {
-  GSubprocess *process = spawn (options, error);
+  g_autoptr (GInputStream) progress_pipe = NULL;
+  GSubprocess *process = spawn (options, &progress_pipe, error);
   HwCliChild *self;
   const char *id;
 
@@ -292,14 +387,27 @@ hw_cli_child_start (const HwCliChildOptions *options,
     .output = g_string_new (NULL),
     .line = g_string_new (NULL),
     .last_line = g_string_new (NULL),
+    .output_end = g_string_new (NULL),
+    .errors_end = g_string_new (NULL),
+    .progress = g_string_new (NULL),
+    .on_progress = options->on_progress,
+    .progress_pipe = g_steal_pointer (&progress_pipe),
     .output_max = options->output_max,
     .timeout_ms = options->timeout_ms,
   };
   if (self->pid > 0)
     hw_cli_watchdog_set (self->pid, TRUE);
-  if (self->output_max > 0)
+  if (g_subprocess_get_stdout_pipe (process) != NULL)
     self->output_source = watch_pipe (self, g_subprocess_get_stdout_pipe (process), on_output);
   self->error_source = watch_pipe (self, g_subprocess_get_stderr_pipe (process), on_errors);
+  if (self->progress_pipe != NULL)
+    self->progress_source = watch_pipe (self, self->progress_pipe, on_progress_written);
+  if (options->cancellable != NULL)
+    {
+      self->cancel_source = g_cancellable_source_new (options->cancellable);
+      g_source_set_callback (self->cancel_source, G_SOURCE_FUNC (on_cancelled), self, NULL);
+      g_source_attach (self->cancel_source, NULL);
+    }
   if (self->timeout_ms > 0)
     self->timeout = g_timeout_add_once (self->timeout_ms, on_timeout, self);
   g_subprocess_wait_async (process, NULL, on_exited, self);

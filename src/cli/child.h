@@ -23,19 +23,26 @@ typedef struct
   const char *first_error; /* the first line of standard error as valid UTF-8, or "" */
   const char *last_error;  /* the last line that is not blank, likewise */
   const GString *output;   /* at most one byte more than output_max */
+  const GString *output_end; /* with `keeps_ends`: the last bytes of standard output */
+  const GString *errors_end; /* likewise of standard error */
 } HwCliChildResult;
 
 typedef void (*HwCliChildFunc) (HwCliChild *child,
                                 const HwCliChildResult *result,
                                 gpointer user_data);
+/* @line: without its newline, and cut after HW_PROGRESS_BYTES_MAX + 1 bytes. */
+typedef void (*HwCliChildLineFunc) (HwCliChild *child, const GString *line, gpointer user_data);
 
 typedef struct
 {
   char **command;
   char **environment;
   const GString *input;
-  guint timeout_ms; /* 0: no limit */
-  gsize output_max; /* 0: standard output is inherited */
+  guint timeout_ms;               /* 0: no limit */
+  gsize output_max;               /* 0: standard output is inherited */
+  gboolean keeps_ends;            /* standard output is read too, and passed through */
+  HwCliChildLineFunc on_progress; /* nullable: gets each line that is written to descriptor 3 */
+  GCancellable *cancellable;      /* nullable: sends SIGTERM, and later SIGKILL */
 } HwCliChildOptions;
 
 /* Returns: (transfer none) (nullable): NULL if the command could not be started. */

@@ -5,6 +5,7 @@
 
 #include "cli/cli.h"
 
+#include "base/limits.h"
 #include "base/timestamp.h"
 
 #include <errno.h>
@@ -406,6 +407,24 @@ hw_cli_check_choice (
   if (word == NULL || g_str_equal (word, first) || g_str_equal (word, second))
     return TRUE;
   return hw_cli_refuse (error, _ ("--%s=%s: expected %s or %s"), option, word, first, second);
+}
+
+gboolean
+hw_cli_parse_ids (char **words, GArray *ids, GError **error)
+{
+  g_autoptr (GHashTable) seen = g_hash_table_new_full (g_int64_hash, g_int64_equal, g_free, NULL);
+
+  for (; *words != NULL; words++)
+    {
+      guint64 id;
+
+      if (!g_ascii_string_to_unsigned (*words, 10, 1, HW_ID_MAX, &id, NULL))
+        return hw_cli_refuse (
+          error, _ ("\"%s\" is not a valid ID; expected the id of an event, such as 17"), *words);
+      if (g_hash_table_add (seen, g_memdup2 (&id, sizeof id)))
+        g_array_append_val (ids, id);
+    }
+  return TRUE;
 }
 
 char **

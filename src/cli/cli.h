@@ -141,6 +141,8 @@ gboolean hw_cli_parse_time (
 /* @word: (nullable): the value of @option, which must be @first or @second. */
 gboolean hw_cli_check_choice (
   const char *option, const char *word, const char *first, const char *second, GError **error);
+/* Appends each of the ids @words once to @ids, an array of guint64. */
+gboolean hw_cli_parse_ids (char **words, GArray *ids, GError **error);
 /* Returns: (transfer full) (nullable): the items of a repeated option whose values may have commas.
  */
 char **hw_cli_split_lists (char **lists);
@@ -184,6 +186,10 @@ int hw_cli_sub (HwCli *cli, char **argv);
 int hw_cli_log (HwCli *cli, char **argv);
 int hw_cli_get (HwCli *cli, char **argv);
 int hw_cli_work (HwCli *cli, char **argv);
+int hw_cli_jobs (HwCli *cli, char **argv);
+int hw_cli_wait (HwCli *cli, char **argv);
+int hw_cli_cancel (HwCli *cli, char **argv);
+int hw_cli_retry (HwCli *cli, char **argv);
 int hw_cli_group (HwCli *cli, char **argv);
 int hw_cli_handle (HwCli *cli, char **argv);
 int hw_cli_scheduled (HwCli *cli, char **argv);

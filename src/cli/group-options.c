@@ -24,6 +24,8 @@ hw_cli_group_options_add_entries (HwCliGroupOptions *self,
       N_ ("What has its own queue: principal (default) or topic"), N_ ("KEY") },
     { "ordered", 0, 0, G_OPTION_ARG_NONE, &self->is_ordered,
       N_ ("Run the jobs of each queue one at a time and in order") },
+    { "newest-only", 0, 0, G_OPTION_ARG_NONE, &self->is_newest_only,
+      N_ ("Cancel a waiting job once its topic has a newer one") },
     { "attempts", 0, 0, G_OPTION_ARG_STRING, &self->attempts,
       N_ ("Give up on a job after NUMBER attempts (default: 8)"), N_ ("NUMBER") },
     { "retry-delay", 0, 0, G_OPTION_ARG_STRING, &self->retry_delay,
@@ -39,6 +41,8 @@ hw_cli_group_options_add_entries (HwCliGroupOptions *self,
       N_ ("Start jobs at most at this rate, such as 5/s or 100/min (0: no limit)"), N_ ("RATE") },
     { "timeout", 0, 0, G_OPTION_ARG_STRING, &self->timeout,
       N_ ("Fail an attempt after DURATION (0: no limit)"), N_ ("DURATION") },
+    { "report-to", 0, 0, G_OPTION_ARG_STRING, &self->report_to,
+      N_ ("Publish what happens to the jobs on this bus (empty: none)"), "BUS" },
   };
   GArray *entries = g_array_new (TRUE, TRUE, sizeof *own);
 
@@ -96,7 +100,8 @@ hw_cli_group_options_collect (const HwCliGroupOptions *self,
 {
   const char *const words[][2] = { { "from", self->from },
                                    { "by", self->by },
-                                   { "rate", self->rate } };
+                                   { "rate", self->rate },
+                                   { "report-to", self->report_to } };
   g_auto (GVariantDict) dict = G_VARIANT_DICT_INIT (NULL);
   g_auto (GStrv) types = hw_cli_split_lists (self->types);
 
@@ -117,6 +122,8 @@ hw_cli_group_options_collect (const HwCliGroupOptions *self,
     g_variant_dict_insert (&dict, "types", "^as", types);
   if (self->is_ordered)
     g_variant_dict_insert (&dict, "ordered", "b", TRUE);
+  if (self->is_newest_only)
+    g_variant_dict_insert (&dict, "newest-only", "b", TRUE);
   return g_variant_ref_sink (g_variant_dict_end (&dict));
 }
 
@@ -182,24 +189,34 @@ say_if_further_group (
 }
 
 gboolean
-hw_cli_group_prepare_bus (
-  HeadwayClient *client, const char *bus, const char *group, GVariant *options, GError **error)
+hw_cli_ensure_queue (HeadwayClient *client, const char *bus, GError **error)
 {
   g_autoptr (GError) absence = NULL;
   g_autoptr (GError) refusal = NULL;
-  g_autoptr (GVariant) info = headway_client_describe_bus (client, bus, NULL, &absence);
-  g_autoptr (GVariant) queue = g_variant_ref_sink (hw_cli_create_queue_options ());
+  G_GNUC_UNUSED g_autoptr (GVariant) info =
+                             headway_client_describe_bus (client, bus, NULL, &absence);
 
-  if (info != NULL)
-    say_if_further_group (client, bus, group, options, info);
-  /* Patterns or --from=now suggest that the bus belongs to another program, which will create it.
-   */
-  if (has_option (options, "topics") || starts_now (options) ||
-      !g_error_matches (absence, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS) ||
-      headway_client_create_bus (client, bus, queue, NULL, &refusal) ||
+  if (!g_error_matches (absence, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS) ||
+      headway_client_create_bus (client, bus, hw_cli_create_queue_options (), NULL, &refusal) ||
       g_error_matches (refusal, HEADWAY_ERROR, HEADWAY_ERROR_BUS_EXISTS) ||
       g_error_matches (refusal, HEADWAY_ERROR, HEADWAY_ERROR_NOT_AUTHORIZED))
     return TRUE;
   g_propagate_error (error, g_steal_pointer (&refusal));
   return FALSE;
+}
+
+gboolean
+hw_cli_group_prepare_bus (
+  HeadwayClient *client, const char *bus, const char *group, GVariant *options, GError **error)
+{
+  g_autoptr (GError) absence = NULL;
+  g_autoptr (GVariant) info = headway_client_describe_bus (client, bus, NULL, &absence);
+
+  if (info != NULL)
+    say_if_further_group (client, bus, group, options, info);
+  /* Patterns or --from=now suggest that the bus belongs to another program, which will create it.
+   */
+  return has_option (options, "topics") || starts_now (options) ||
+         !g_error_matches (absence, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS) ||
+         hw_cli_ensure_queue (client, bus, error);
 }

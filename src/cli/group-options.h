@@ -13,6 +13,7 @@ typedef struct
   char *from;
   char *by;
   gboolean is_ordered;
+  gboolean is_newest_only;
   char *attempts;
   char *retry_delay;
 
@@ -21,6 +22,7 @@ typedef struct
   char *max_running_per_queue;
   char *rate;
   char *timeout;
+  char *report_to;
 } HwCliGroupOptions;
 
 /* Returns: (transfer full): the entries @own, followed by those for @self. @has_limits: also those
@@ -38,6 +40,8 @@ GVariant *hw_cli_group_options_collect (const HwCliGroupOptions *self,
 /* Returns: (transfer floating): the bus options that `create --queue` stands for. */
 GVariant *hw_cli_create_queue_options (void);
 
+/* Creates @bus as a queue if it is missing. A lack of permission is left to the next call. */
+gboolean hw_cli_ensure_queue (HeadwayClient *client, const char *bus, GError **error);
 /* Creates a missing @bus unless @options select only some of its events, and says if @group is
  * going to be a further one. */
 gboolean hw_cli_group_prepare_bus (

@@ -72,6 +72,20 @@ format_oldest (GVariant *group)
            : g_strdup ("-");
 }
 
+#define COUNT(key) HW_CLI_NUMBER (hw_cli_dbus_get_number (group, key))
+
+/* Appends the counters that are 0 for most groups, each behind a comma. */
+static void
+append_rare_counts (GString *text, GVariant *group)
+{
+  if (hw_cli_dbus_get_number (group, "cancelled") > 0)
+    g_string_append_printf (text, _ (", %s cancelled"), COUNT ("cancelled"));
+  if (hw_cli_dbus_get_number (group, "reports-waiting") > 0)
+    g_string_append_printf (text, _ (", reports waiting: %s"), COUNT ("reports-waiting"));
+  if (hw_cli_dbus_get_number (group, "reports-dropped") > 0)
+    g_string_append_printf (text, _ (", reports dropped: %s"), COUNT ("reports-dropped"));
+}
+
 /* Returns: (transfer full): the limits of @group as options, and why its jobs wait. */
 static char *
 describe_limits (GVariant *group)
@@ -82,6 +96,7 @@ describe_limits (GVariant *group)
     { "max-running-per-queue", N_ ("jobs are waiting for --max-running-per-queue") },
     { "rate", N_ ("jobs are waiting for --rate") },
     { "quota", N_ ("the quota of its creator is spent; retry or discard dead letters") },
+    { "reports", N_ ("jobs are waiting until the bus of --report-to accepts more reports") },
   };
   static const char *const counts[] = { "max-running", "max-running-per-queue" };
   g_autofree char *blocked = hw_cli_dbus_dup_text (group, "blocked");
@@ -89,8 +104,10 @@ describe_limits (GVariant *group)
   g_autofree char *timeout =
     hw_unit_format (hw_cli_dbus_get_number (group, "timeout-ms"), HW_UNIT_MILLISECONDS);
   g_autoptr (GString) text = g_string_new (NULL);
-  gboolean is_paused;
+  g_autofree char *report_to = hw_cli_dbus_dup_text (group, "report-to");
+  gboolean is_paused, is_newest_only;
 
+  append_rare_counts (text, group);
   if (g_variant_lookup (group, "paused", "b", &is_paused) && is_paused)
     g_string_append_printf (text, ", %s", _ ("paused"));
   for (gsize i = 0; i < G_N_ELEMENTS (causes); i++)
@@ -104,6 +121,10 @@ describe_limits (GVariant *group)
     g_string_append_printf (text, ", --rate=%s", rate);
   if (!g_str_equal (timeout, "0"))
     g_string_append_printf (text, ", --timeout=%s", timeout);
+  if (g_variant_lookup (group, "newest-only", "b", &is_newest_only) && is_newest_only)
+    g_string_append (text, ", --newest-only");
+  if (*report_to != '\0')
+    g_string_append_printf (text, ", --report-to=%s", report_to);
   return hw_cli_neutralise (text->str + (text->len > 0 ? strlen (", ") : 0), -1);
 }
 
@@ -126,8 +147,6 @@ hw_cli_groups_append_json (GVariant *groups, GString *json)
   g_string_append_c (json, ']');
 }
 
-#define COUNT(key) HW_CLI_NUMBER (hw_cli_dbus_get_number (group, key))
-
 void
 hw_cli_groups_append_summary (GVariant *groups, GString *text)
 {
@@ -142,6 +161,7 @@ hw_cli_groups_append_summary (GVariant *groups, GString *text)
       g_string_append_printf (
         text, _ ("group        %s: %s waiting, %s in flight, %s retrying, %s failed, %s lost"),
         name, COUNT ("waiting"), COUNT ("in-flight"), COUNT ("retrying"), COUNT ("failed"), lost);
+      append_rare_counts (text, group);
       if (hw_cli_dbus_get_number (group, "waiting") > 0)
         g_string_append_printf (text, _ ("; the oldest job has waited %s"), oldest);
     }
@@ -166,6 +186,22 @@ hw_cli_groups_count_unfinished (GVariant *groups)
       n_jobs += count_unfinished (group);
     }
   return n_jobs;
+}
+
+guint64
+hw_cli_groups_sum (GVariant *groups, const char *name, const char *key)
+{
+  guint64 sum = 0;
+
+  for (gsize i = 0; i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+      g_autofree char *found = hw_cli_dbus_dup_text (group, "name");
+
+      if (name == NULL || g_str_equal (found, name))
+        sum += hw_cli_dbus_get_number (group, key);
+    }
+  return sum;
 }
 
 void
@@ -243,29 +279,35 @@ delete_group (const Request *request)
   return request->json ? hw_cli_print_line (json->str) : HW_CLI_EXIT_OK;
 }
 
-static int
-put_group (const Request *request, const char *name, GVariant *options)
+static void
+warn_if_missing (HeadwayClient *client, const char *bus)
 {
   g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) group = headway_client_create_group (request->client, request->bus, name,
-                                                            options, NULL, &error);
+  G_GNUC_UNUSED g_autoptr (GVariant) info = headway_client_describe_bus (client, bus, NULL, &error);
+
+  if (g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
+    hw_cli_say (
+      _ ("bus \"%s\" does not exist, and reports do not create it; run: headway create %s"), bus,
+      bus);
+}
+
+/* Only `group create` makes a group whose name may have been mistyped. */
+static int
+put_group (const Request *request, const char *name, GVariant *options, gboolean is_new)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) group =
+               (is_new ? headway_client_create_group
+                       : headway_client_change_group) (request->client, request->bus, name, options,
+                                                       NULL, &error);
   g_autoptr (GString) json = g_string_new (NULL);
 
   if (group == NULL)
     return hw_cli_fail (error);
+  if (request->options.report_to != NULL && *request->options.report_to != '\0')
+    warn_if_missing (request->client, request->options.report_to);
   hw_dict_append_json (json, hw_group_fields, group, FALSE);
   return request->json ? hw_cli_print_line (json->str) : HW_CLI_EXIT_OK;
-}
-
-/* Unlike CreateGroup(), this does not create a group whose name was mistyped. */
-static int
-change_group (const Request *request, GVariant *options)
-{
-  g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) group = headway_client_describe_group (request->client, request->bus,
-                                                              request->group, NULL, &error);
-
-  return group != NULL ? put_group (request, request->group, options) : hw_cli_fail (error);
 }
 
 static int
@@ -279,7 +321,7 @@ configure_group (const Request *request, gboolean is_new)
                                                                request->group, options, &error)))
     return hw_cli_fail (error);
   hw_cli_explain_patterns (request->words + 3);
-  return is_new ? put_group (request, request->group, options) : change_group (request, options);
+  return put_group (request, request->group, options, is_new);
 }
 
 static int
@@ -292,7 +334,7 @@ set_paused (const Request *request, gboolean is_paused)
   int status = HW_CLI_EXIT_OK;
 
   if (request->group != NULL)
-    return change_group (request, options);
+    return put_group (request, request->group, options, FALSE);
   groups = headway_client_list_groups (request->client, request->bus, NULL, &error);
   if (groups == NULL)
     return hw_cli_fail (error);
@@ -306,7 +348,7 @@ set_paused (const Request *request, gboolean is_paused)
       g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
       g_autofree char *name = hw_cli_dbus_dup_text (group, "name");
 
-      if (put_group (request, name, options) != HW_CLI_EXIT_OK)
+      if (put_group (request, name, options, FALSE) != HW_CLI_EXIT_OK)
         status = HW_CLI_EXIT_FAILED;
     }
   return status;
@@ -404,25 +446,6 @@ settle_failed (const Request *request, gboolean is_retry)
 }
 
 static gboolean
-parse_ids (char **words, GArray *ids)
-{
-  for (; *words != NULL; words++)
-    {
-      guint64 id;
-
-      if (!g_ascii_string_to_unsigned (*words, 10, 1, HW_ID_MAX, &id, NULL))
-        {
-          hw_cli_say (_ ("\"%s\" is not a valid ID; expected the id of an event, such as 17"),
-                      *words);
-          return FALSE;
-        }
-      if (!contains (ids, id))
-        g_array_append_val (ids, id);
-    }
-  return TRUE;
-}
-
-static gboolean
 has_options (const HwCliGroupOptions *options)
 {
   g_autoptr (GVariant) given = hw_cli_group_options_collect (options, "any", NULL, NULL);
@@ -438,6 +461,7 @@ run (HwCli *cli, gpointer user_data)
   char **words = request->words;
   const char *action = words[0];
   guint n_words = g_strv_length (words);
+  g_autoptr (GError) error = NULL;
 
   request->bus = words[1];
   request->group = words[2];
@@ -461,8 +485,8 @@ run (HwCli *cli, gpointer user_data)
       hw_cli_say (_ ("usage: headway %s [OPTION...] %s"), "group", WORDS);
       return HW_CLI_EXIT_USAGE;
     }
-  if (!parse_ids (words + 3, request->ids))
-    return HW_CLI_EXIT_USAGE;
+  if (!hw_cli_parse_ids (words + 3, request->ids, &error))
+    return hw_cli_fail (error);
   return g_str_equal (action, "failed") ? list_failed (request)
                                         : settle_failed (request, g_str_equal (action, "retry"));
 }

@@ -14,6 +14,8 @@ void hw_cli_groups_append_json (GVariant *groups, GString *json);
 void hw_cli_groups_append_summary (GVariant *groups, GString *text);
 /* Returns the jobs that are waiting, in flight, retrying or failed, summed over the groups. */
 guint64 hw_cli_groups_count_unfinished (GVariant *groups);
+/* Returns the counter @key of the group @name, or its sum over all groups if @name is NULL. */
+guint64 hw_cli_groups_sum (GVariant *groups, const char *name, const char *key);
 /* Reports on standard error that @n_jobs unfinished jobs were deleted, unless it is 0. */
 void hw_cli_groups_say_deleted (guint64 n_jobs);
 

@@ -99,36 +99,31 @@ append_for_terminal (GString *out, const GString *text)
   hw_cli_append_neutralised (out, text->str + start, (gssize) (text->len - start));
 }
 
-static void
-append_data (GString *out, HeadwayEvent *event)
+void
+hw_cli_printer_append_data (GString *out, const char *data, gboolean is_terminal)
 {
-  const char *data = headway_event_get_data (event);
+  g_autoptr (GString) raw = is_terminal ? g_string_new (NULL) : NULL;
+  GString *to = is_terminal ? raw : out;
   HwJson string;
 
   if (*data == '"' && hw_json_validate (data, strlen (data), 1, &string, NULL))
-    hw_json_append_decoded (out, &string);
+    hw_json_append_decoded (to, &string);
   else
-    g_string_append (out, data);
-  g_string_append_c (out, '\n');
+    g_string_append (to, data);
+  g_string_append_c (to, '\n');
+  if (is_terminal)
+    append_for_terminal (out, raw);
 }
 
 void
 hw_cli_printer_append (GString *out, HeadwayEvent *event, const HwCliFormat *format)
 {
-  g_autoptr (GString) raw = NULL;
-
   if (format->json)
     hw_cli_printer_append_json (out, event);
-  else if (!format->data)
-    append_line (out, event, format->colour, format->dates);
-  else if (!format->is_terminal)
-    append_data (out, event);
+  else if (format->data)
+    hw_cli_printer_append_data (out, headway_event_get_data (event), format->is_terminal);
   else
-    {
-      raw = g_string_new (NULL);
-      append_data (raw, event);
-      append_for_terminal (out, raw);
-    }
+    append_line (out, event, format->colour, format->dates);
 }
 
 GOptionEntry

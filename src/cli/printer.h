@@ -27,6 +27,8 @@ gboolean hw_cli_printer_check_format (const HwCliFormat *format, GError **error)
  * it tells more than the topic, principal and data. Text from outside cannot control the terminal.
  */
 void hw_cli_printer_append (GString *out, HeadwayEvent *event, const HwCliFormat *format);
+/* Appends the JSON text @data in the format of `--data`. */
+void hw_cli_printer_append_data (GString *out, const char *data, gboolean is_terminal);
 /* Appends the JSON envelope as one line. */
 void hw_cli_printer_append_json (GString *out, HeadwayEvent *event);
 /* Describes a synthetic event in one sentence, which may hold bytes from outside. Returns

@@ -7,7 +7,9 @@
 #include "base/line-buffer.h"
 #include "base/text.h"
 #include "cli/dbus.h"
+#include "cli/group-options.h"
 #include "cli/input.h"
+#include "cli/wait.h"
 
 #include <errno.h>
 #include <glib-unix.h>
@@ -53,6 +55,7 @@ typedef struct
   gint64 at_us;
   gboolean is_transient;
   gboolean replace;
+  gboolean wait;
 } PubOptions;
 
 /* --- Options -------------------------------------------------------------------------------- */
@@ -136,13 +139,15 @@ check_schedule (PubOptions *options, GError **error)
 {
   if (options->in_text != NULL && options->at_text != NULL)
     return hw_cli_refuse (error, _ ("only one of --in and --at can be given"));
+  if (options->wait && is_scheduled (options))
+    return hw_cli_refuse (error, _ ("--wait cannot be used with --in, --at or --every"));
   if (options->every_text != NULL && options->key == NULL && !options->ndjson)
     return hw_cli_refuse (error, _ ("--every requires --key"));
   if (!hw_cli_parse_seconds ("every", options->every_text, HW_PERIOD_MS_MIN, HW_SCHEDULE_MS_MAX,
                              &options->every_ms, error))
     return FALSE;
   if (options->replace && !options->ndjson && (options->key == NULL || !is_scheduled (options)))
-    return hw_cli_refuse (error, _ ("--replace requires --key, and --in or --at"));
+    return hw_cli_refuse (error, _ ("--replace requires --key, and --every, --in or --at"));
   if (options->in_text != NULL && !parse_in (options->in_text, &options->delay_ms, error))
     return FALSE;
   /* The library takes 0 for "not scheduled", but --in=0 must still replace an event. */
@@ -302,7 +307,10 @@ publish_one (HwCli *cli, const PubOptions *options)
     return schedule (cli, options->words[0], event);
   id = headway_client_publish_events (hw_cli_get_client (cli), options->words[0], &event, 1, NULL,
                                       &error);
-  return id > 0 ? hw_cli_print_line (HW_CLI_NUMBER (id)) : hw_cli_fail (error);
+  if (id == 0)
+    return hw_cli_fail (error);
+  return options->wait ? hw_cli_print_results (cli, options->words[0], &id, 1)
+                       : hw_cli_print_line (HW_CLI_NUMBER (id));
 }
 
 /* --- Lines ---------------------------------------------------------------------------------- */
@@ -394,6 +402,13 @@ on_resumed (HeadwayPublisher *publisher, guint64 number, guint n_in_doubt, Lines
         "resuming at line %s; up to %u lines were not acknowledged and may be published twice",
         n_in_doubt),
       line, n_in_doubt);
+}
+
+static void
+on_published (HeadwayPublisher *publisher, guint64 number, guint64 id, GArray *ids)
+{
+  if (id > 0)
+    g_array_append_val (ids, id);
 }
 
 static gboolean
@@ -534,7 +549,7 @@ on_input (int fd, GIOCondition condition, gpointer user_data)
   return G_SOURCE_CONTINUE;
 }
 
-/* Prints `first-last count`. Returns the exit status. */
+/* Prints `first-last count`, unless results take its place. Returns the exit status. */
 static int
 report (Lines *self)
 {
@@ -544,7 +559,7 @@ report (Lines *self)
     g_strdup_printf ("%s-%s %s", HW_CLI_NUMBER (headway_publisher_get_first_id (self->publisher)),
                      HW_CLI_NUMBER (headway_publisher_get_last_id (self->publisher)),
                      HW_CLI_NUMBER (n_published));
-  int status = hw_cli_print_line (summary);
+  int status = self->options->wait ? HW_CLI_EXIT_OK : hw_cli_print_line (summary);
 
   say_repaired (self->n_repaired);
   if (self->error != NULL)
@@ -601,7 +616,9 @@ publish_lines (HwCli *cli, const PubOptions *options)
 {
   g_autoptr (HeadwayPublisher) publisher = NULL;
   g_autoptr (GVariant) bus = NULL;
+  g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
   g_autoptr (GError) error = NULL;
+  int status, outcome;
 
   /* The user hears of a wrong name or a missing daemon at once, and not with the first line. */
   if (cli->http_url == NULL)
@@ -613,7 +630,16 @@ publish_lines (HwCli *cli, const PubOptions *options)
     }
   publisher = g_object_new (HEADWAY_TYPE_PUBLISHER, "client", hw_cli_get_client (cli), "bus",
                             options->words[0], "stop-on-error", TRUE, NULL);
-  return read_lines (options, publisher);
+  if (!options->wait)
+    return read_lines (options, publisher);
+  g_signal_connect (publisher, "published", G_CALLBACK (on_published), ids);
+  status = read_lines (options, publisher);
+  signal (SIGINT, SIG_DFL);
+  signal (SIGTERM, SIG_DFL);
+  outcome = is_interrupted ? HW_CLI_EXIT_FAILED
+                           : hw_cli_print_results (cli, options->words[0],
+                                                   (guint64 *) (gpointer) ids->data, ids->len);
+  return status != HW_CLI_EXIT_OK ? status : outcome;
 }
 
 /* --- The command ---------------------------------------------------------------------------- */
@@ -657,11 +683,14 @@ run (HwCli *cli, gpointer user_data)
   gboolean by_line = options->lines || options->json_lines || options->ndjson;
   const char *word = g_strv_length (options->words) > 2 ? options->words[2] : NULL;
   const char *bus = options->words[0];
+  g_autoptr (GError) error = NULL;
   gboolean is_volatile;
   int status;
 
   /* It counts when the client is made. */
   cli->retry_ms = by_line && cli->http_url == NULL ? (guint) options->retry_s * 1000 : 0;
+  if (options->wait && !hw_cli_ensure_queue (hw_cli_get_client (cli), bus, &error))
+    return hw_cli_fail (error);
   is_volatile = is_scheduled (options) && ensure_durable_bus (cli, bus);
   if ((by_line || word == NULL) && isatty (STDIN_FILENO))
     hw_cli_say (_ ("reading from standard input; press Ctrl-D to finish"));
@@ -717,6 +746,8 @@ hw_cli_pub (HwCli *cli, char **argv)
       N_ ("Publish the event every DURATION, such as 1d; requires --key"), N_ ("DURATION") },
     { "replace", 0, 0, G_OPTION_ARG_NONE, &options.replace,
       N_ ("Replace the scheduled event that has the same --key"), NULL },
+    { "wait", 0, 0, G_OPTION_ARG_NONE, &options.wait,
+      N_ ("Wait until the jobs are finished, and print their results instead of ids"), NULL },
     { "string", 0, 0, G_OPTION_ARG_NONE, &options.is_string,
       N_ ("Publish DATA as a string instead of parsing it as JSON"), NULL },
     { "lines", 0, 0, G_OPTION_ARG_NONE, &options.lines,

@@ -145,7 +145,8 @@ hw_cli_scheduled (HwCli *cli, char **argv)
   const HwCliSyntax syntax = {
     "scheduled",
     "BUS",
-    _ ("List or cancel the events that were scheduled with \"headway pub --in\" or \"--at\"."),
+    _ ("List or cancel the events that were scheduled with \"headway pub --in\", \"--at\" or "
+       "\"--every\"."),
     _ ("Each line has the time, the key, the topic, the principal and the data."),
     1,
     1,

@@ -18,6 +18,7 @@ typedef struct
   guint64 parallel;
   gboolean until_empty;
   gboolean json;
+  gboolean keep_output;
   gboolean as_argument;
   gboolean install;
   gboolean uninstall;

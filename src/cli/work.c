@@ -3,6 +3,7 @@
  * command can start, so that no job waits here while another worker is idle. */
 #include "config.h"
 
+#include "base/json.h"
 #include "base/operations.h"
 #include "cli/child.h"
 #include "cli/cli.h"
@@ -97,14 +98,25 @@ on_inquired (GObject *client, GAsyncResult *result, gpointer user_data)
                 id, words[0], words[1], id);
 }
 
+/* Returns: (transfer full). */
+static char *
+dup_reason (Work *self, const HwCliChildResult *result)
+{
+  const GString *end = self->options->keep_output ? result->errors_end : NULL;
+  g_autofree char *errors = end != NULL
+                              ? g_strstrip (g_utf8_make_valid (end->str, (gssize) end->len))
+                              : g_strdup (result->last_error);
+
+  return g_strconcat (result->failure, *errors != '\0' ? ": " : "", errors, NULL);
+}
+
 static void
 report_failure (Work *self, HeadwayJob *job, const HwCliChildResult *result)
 {
   Inquiry *inquiry = g_new (Inquiry, 1);
   guint64 number = headway_event_get_id (headway_job_get_event (job));
   const char *id = HW_CLI_NUMBER (number);
-  g_autofree char *reason = g_strconcat (result->failure, *result->last_error != '\0' ? ": " : "",
-                                         result->last_error, NULL);
+  g_autofree char *reason = dup_reason (self, result);
 
   *inquiry = (Inquiry){ self, number, headway_job_get_attempt (job), result->status == EX_DATAERR };
   if (inquiry->is_permanent)
@@ -123,6 +135,60 @@ report_failure (Work *self, HeadwayJob *job, const HwCliChildResult *result)
                                        self->give_up, on_inquired, inquiry);
 }
 
+/* Returns: (transfer full): the end of @text as a JSON string of at most @max_bytes. */
+static char *
+dup_string (const char *text, gsize length, gsize max_bytes)
+{
+  g_autofree char *valid = g_utf8_make_valid (text, (gssize) length);
+  GString *json = g_string_new (NULL);
+
+  for (const char *start = valid;;)
+    {
+      hw_json_append_string (g_string_truncate (json, 0), start, strlen (start));
+      if (json->len <= max_bytes)
+        return g_string_free (json, FALSE);
+      /* An escape has up to six bytes. */
+      start = g_utf8_find_next_char (start + (json->len - max_bytes - 1) / 6, NULL);
+    }
+}
+
+/* `pub --wait` adds the last newline again. */
+static void
+ack (HeadwayJob *job, const GString *output)
+{
+  g_autofree char *result =
+    output->len > 0
+      ? dup_string (output->str, output->len - (output->str[output->len - 1] == '\n' ? 1 : 0),
+                    HW_RESULT_BYTES_MAX)
+      : NULL;
+
+  if (result == NULL || !headway_job_ack_with_result (job, result, NULL))
+    headway_job_ack (job);
+}
+
+static void
+on_progress (HwCliChild *child, const GString *line, gpointer user_data)
+{
+  HeadwayJob *job = g_hash_table_lookup (((Work *) user_data)->running, child);
+  g_autofree char *string = NULL;
+
+  if (strlen (line->str) == line->len && headway_job_set_progress (job, line->str, NULL))
+    return;
+  string = dup_string (line->str, line->len, HW_PROGRESS_BYTES_MAX);
+  headway_job_set_progress (job, string, NULL);
+}
+
+/* headwayd has decided the outcome already, so this does not cause another attempt. */
+static void
+report_stop (HeadwayJob *job)
+{
+  hw_cli_say (headway_job_is_lease_lost (job)
+                ? _ ("job %s was stopped, because it has timed out or lost its lease")
+                : _ ("job %s was cancelled"),
+              HW_CLI_NUMBER (headway_event_get_id (headway_job_get_event (job))));
+  headway_job_release (job);
+}
+
 static void
 on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data)
 {
@@ -130,7 +196,9 @@ on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data
   HeadwayJob *job = g_hash_table_lookup (self->running, child);
 
   if (result->failure == NULL)
-    headway_job_ack (job);
+    ack (job, result->output_end);
+  else if (g_cancellable_is_cancelled (headway_job_get_cancellable (job)))
+    report_stop (job);
   else if (was_interrupted (self, result))
     headway_job_release (job);
   else
@@ -178,9 +246,13 @@ start_job (Work *self, HeadwayJob *job, GError **error)
                                        : g_strdupv (self->options->command);
   if (command == NULL)
     return TRUE;
-  child = hw_cli_child_start (&(HwCliChildOptions){ command, environment, input,
-                                                    (guint) self->options->timeout_ms },
-                              on_exited, self, error);
+  child =
+    hw_cli_child_start (&(HwCliChildOptions){ command, environment, input,
+                                              (guint) self->options->timeout_ms,
+                                              .keeps_ends = self->options->keep_output,
+                                              .on_progress = on_progress,
+                                              .cancellable = headway_job_get_cancellable (job) },
+                        on_exited, self, error);
   if (child != NULL)
     g_hash_table_insert (self->running, child, g_object_ref (job));
   return child != NULL;
@@ -384,7 +456,8 @@ work (HwCli *cli, const HwCliWorkOptions *options)
                              (guint) hw_cli_dbus_get_number (options->group_options, "attempts"),
                              "retry-ms",
                              (guint) hw_cli_dbus_get_number (options->group_options, "retry-ms"),
-                             "until-empty", options->until_empty, NULL);
+                             "newest-only", options->group.is_newest_only, "until-empty",
+                             options->until_empty, NULL);
   g_autoptr (GHashTable) running = g_hash_table_new_full (NULL, NULL, NULL, g_object_unref);
   g_autoptr (GCancellable) stop = g_cancellable_new ();
   g_autoptr (GCancellable) give_up = g_cancellable_new ();
@@ -475,6 +548,8 @@ hw_cli_work (HwCli *cli, char **argv)
       N_ ("Pass the whole event as JSON instead of its data") },
     { "arg", 0, 0, G_OPTION_ARG_NONE, &options.as_argument,
       N_ ("Pass the data as the last argument instead of on standard input") },
+    { "keep-output", 0, 0, G_OPTION_ARG_NONE, &options.keep_output,
+      N_ ("Keep the end of standard output as the result of the job") },
     { "install", 0, 0, G_OPTION_ARG_NONE, &options.install,
       N_ ("Run this worker permanently, as a systemd user unit") },
     { "uninstall", 0, 0, G_OPTION_ARG_NONE, &options.uninstall,

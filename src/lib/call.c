@@ -29,6 +29,7 @@ hw_call_free (HwCall *self)
   g_clear_pointer (&self->http.body, g_bytes_unref);
   g_free (self->key);
   g_clear_pointer (&self->request, g_variant_unref);
+  g_clear_pointer (&self->pending, g_variant_unref);
   g_clear_object (&self->gate);
   g_clear_pointer (&self->result, g_variant_unref);
   g_clear_error (&self->error);
@@ -53,6 +54,26 @@ finish (HwCall *self)
   self->func (self, self->user_data);
 }
 
+/* Whether headwayd knows nothing of an option or a route. */
+static gboolean
+is_unknown (const GError *error)
+{
+  return hw_failure_is (error, HEADWAY_ERROR_INVALID_OPTION)
+           ? g_str_has_prefix (error->message, "unknown ")
+           : g_str_equal (error->message, "no such path");
+}
+
+/* The message bus starts headwayd only for the first attempt, so that an operator can stop it. */
+static void
+resume_wait (HwCall *self, const GError *error)
+{
+  self->is_passive = TRUE;
+  if (g_get_monotonic_time () < self->deadline_us && hw_retry_schedule (&self->retry, error))
+    return;
+  self->error = g_error_new_literal (G_IO_ERROR, G_IO_ERROR_TIMED_OUT, error->message);
+  finish (self);
+}
+
 /* @error: (transfer full). */
 static void
 fail (HwCall *self, GError *error)
@@ -63,6 +84,11 @@ fail (HwCall *self, GError *error)
   hw_call_stop (self);
   self->is_in_doubt |= self->is_publish && hw_failure_of (error)->is_unanswered;
   g_debug ("a call has failed: %s", error->message);
+  if (self->is_wait && (may_pass || hw_failure_is (error, HEADWAY_ERROR_BUSY)))
+    {
+      resume_wait (self, error);
+      return;
+    }
   /* Only this call has the key with which a publish in doubt can be repeated safely. Any other call
    * keeps `retry`, which passes the deadline on to the next publish of its lane. */
   if (!may_pass || (self->reports_full && hw_failure_is_bus_full (error) && !self->is_in_doubt))
@@ -74,8 +100,7 @@ fail (HwCall *self, GError *error)
     self->error =
       g_error_new (HEADWAY_ERROR, HEADWAY_ERROR_IN_DOUBT,
                    _ ("%s; the event may or may not have been published"), error->message);
-  else if (self->needs_newer && hw_failure_is (error, HEADWAY_ERROR_INVALID_OPTION) &&
-           g_str_has_prefix (error->message, "unknown "))
+  else if (self->needs_newer && is_unknown (error))
     self->error = hw_failure_new_too_old (error->message);
   else
     self->error = g_steal_pointer (&cause);
@@ -244,7 +269,8 @@ hw_call_start (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data)
   self->pump = pump;
   self->func = func;
   self->user_data = user_data;
-  self->retry = (HwRetry){ pump, attempt, self, HW_RETRY_SENDER_MS, .has_deadline = TRUE };
+  self->retry =
+    (HwRetry){ pump, attempt, self, HW_RETRY_SENDER_MS, .has_deadline = !self->is_wait };
   if (self->gate == NULL || g_cancellable_is_cancelled (self->gate))
     attempt (self);
   else

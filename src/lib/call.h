@@ -29,8 +29,15 @@ struct _HwCall
   char *key;               /* owned, nullable: of a publish */
   HwOperationId operation; /* of lib/operations.c */
   GVariant *request;       /* owned, nullable: the `a{sv}` of that operation */
-  gboolean needs_newer;    /* an older headwayd would refuse one of its options as unknown */
+  gboolean needs_newer;    /* an older headwayd would not know its route or an option */
   GCancellable *gate;      /* owned, nullable: the call is not sent before this is cancelled */
+
+  /* A wait outlasts a restart of headwayd, and holds up no other call. */
+  gboolean is_wait;
+  gint64 deadline_us; /* of a wait */
+  /* (nullable): gets each reply of an operation, (transfer full). TRUE: call again. */
+  gboolean (*take_reply) (HwCall *call, GVariant *reply);
+  GVariant *pending; /* owned, nullable: what that function has yet to ask for */
 
   /* The request. The readers return (transfer full) the result; NULL for a wrong answer. */
   struct
@@ -58,7 +65,7 @@ struct _HwCall
   GVariant *result; /* owned, nullable */
   GError *error;    /* owned, nullable; a call that has one before its start sends nothing */
 
-  HwRetry retry; /* of a publish */
+  HwRetry retry; /* of a publish or a wait */
 
   /* The members below are private to call.c. */
   HwPump *pump; /* borrowed until the call stops */

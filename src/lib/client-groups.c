@@ -30,6 +30,27 @@ create_resolve (HwOperationId operation,
   return hw_method_operation (operation, bus, group, request);
 }
 
+/* @reply: (transfer full): shows that the group exists. */
+static gboolean
+put_options (HwCall *call, GVariant *reply)
+{
+  g_variant_unref (reply);
+  call->take_reply = NULL;
+  hw_call_set_operation (call, HW_OPERATION_PUT_GROUP);
+  hw_call_set_request (call, call->pending);
+  return TRUE;
+}
+
+static HwCall *
+create_change (const char *bus, const char *group, GVariant *options)
+{
+  HwCall *call = hw_method_operation (HW_OPERATION_GET_GROUP, bus, group, NULL);
+
+  call->pending = g_variant_ref_sink (hw_options_normalize (hw_group_option_fields, options));
+  call->take_reply = put_options;
+  return call;
+}
+
 /* @result: (transfer full) (nullable). */
 static GPtrArray *
 to_jobs (GVariant *result)
@@ -56,10 +77,10 @@ to_jobs (GVariant *result)
  * @error: return location for an error
  *
  * Creates a consumer group, or changes the given options of an existing one. The options `topics`
- * and `types` (`as`), `from` and `by` (`s`) and `ordered` (`b`) are fixed. `attempts` and
- * `retry-ms` (`u`) can change, and since 0.3 so can `paused` (`b`), `max-running`,
- * `max-running-per-queue` and `timeout-ms` (`u`), and `rate` (`s`). An empty list counts as not
- * given. A [class@Headway.Worker] creates its group by itself.
+ * and `types` (`as`), `from` and `by` (`s`) and `ordered` and `newest-only` (`b`) are fixed.
+ * `attempts` and `retry-ms` (`u`) can change, and since 0.3 so can `paused` (`b`), `max-running`,
+ * `max-running-per-queue` and `timeout-ms` (`u`), and `rate` and `report-to` (`s`). An empty list
+ * counts as not given. A [class@Headway.Worker] creates its group by itself.
  *
  * Returns: (transfer full): the group, as from [method@Headway.Client.describe_group]
  *
@@ -132,6 +153,84 @@ headway_client_create_group_finish (HeadwayClient *self, GAsyncResult *result, G
 }
 
 /**
+ * headway_client_change_group:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @options: an `a{sv}` with the options to change
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Like [method@Headway.Client.create_group], but fails if the group does not exist.
+ *
+ * Returns: (transfer full): the group, as from [method@Headway.Client.describe_group]
+ *
+ * Since: 0.3
+ */
+GVariant *
+headway_client_change_group (HeadwayClient *self,
+                             const char *bus,
+                             const char *group,
+                             GVariant *options,
+                             GCancellable *cancellable,
+                             GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL &&
+                          g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT),
+                        NULL);
+
+  return hw_lanes_run (hw_lanes_of (self), create_change (bus, group, options), cancellable, error);
+}
+
+/**
+ * headway_client_change_group_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @group: the name of a consumer group
+ * @options: an `a{sv}` with the options to change
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.change_group].
+ *
+ * Since: 0.3
+ */
+void
+headway_client_change_group_async (HeadwayClient *self,
+                                   const char *bus,
+                                   const char *group,
+                                   GVariant *options,
+                                   GCancellable *cancellable,
+                                   GAsyncReadyCallback callback,
+                                   gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && group != NULL &&
+                    g_variant_is_of_type (options, G_VARIANT_TYPE_VARDICT));
+
+  hw_lanes_run_async (hw_lanes_of (self), create_change (bus, group, options), cancellable,
+                      callback, user_data);
+}
+
+/**
+ * headway_client_change_group_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.change_group_async].
+ *
+ * Returns: (transfer full): the group, as from [method@Headway.Client.describe_group]
+ *
+ * Since: 0.3
+ */
+GVariant *
+headway_client_change_group_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_client_finish (self, result, error);
+}
+
+/**
  * headway_client_describe_group:
  * @self: a client
  * @bus: the name of a bus
@@ -143,6 +242,7 @@ headway_client_create_group_finish (HeadwayClient *self, GAsyncResult *result, G
  * `waiting`, `in-flight`, `retrying`, `done`, `failed`, `lost` and `oldest-waiting-ms` (`t`).
  * `lost-unknown` (`b`) is true if an unknown number of jobs was lost as well. Since 0.3,
  * `workers` (`u`) counts the workers, and `blocked` (`s`) says why no waiting job starts.
+ * `cancelled`, `reports-waiting` and `reports-dropped` (`t`) are further counters.
  *
  * Returns: (transfer full): an `a{sv}`
  *

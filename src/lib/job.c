@@ -3,12 +3,19 @@
 
 #include "lib/job.h"
 
+#include "base/json.h"
+#include "lib/error.h"
 #include "lib/operations.h"
 #include "lib/properties.h"
 
-/* headwayd keeps less than this, and a longer text could exceed the limit of a request. */
-#define REASON_BYTES_MAX 4096
-#define DELAY_MAX_MS     (60 * 60 * 1000)
+#include <glib/gi18n-lib.h>
+
+/* headwayd keeps less than this of each end, and a longer text could exceed the limit of a request.
+ */
+#define REASON_END_BYTES ((gsize) 4096)
+/* A request or a report puts up to two levels around a result. */
+#define VALUE_DEPTH_MAX (HW_JSON_DEPTH_MAX - 2)
+#define DELAY_MAX_MS    (60 * 60 * 1000)
 
 /**
  * HeadwayJob:
@@ -19,6 +26,9 @@
  * [method@Headway.Job.fail] or [method@Headway.Job.release]. Only the first of these calls has an
  * effect. They never block and can be made from any thread. Until then the library keeps the lease
  * of the job alive, and freeing an unsettled job counts as a failed attempt.
+ *
+ * A long job should watch [property@Headway.Job:cancellable], and can report
+ * [method@Headway.Job.set_progress].
  *
  * [method@Headway.Client.list_failed] also returns jobs. Those are dead letters, and settling them
  * has no effect.
@@ -33,9 +43,11 @@ struct _HeadwayJob
   guint attempt;
   char *reason; /* owned, nullable */
   gint64 failed_at;
+  GCancellable *cancellable; /* owned */
 
   char *receipt;    /* owned, nullable */
-  HwLeases *leases; /* owned, atomic; NULL once the job is settled */
+  GMutex lock;      /* guards `leases` */
+  HwLeases *leases; /* owned; NULL once the job is settled */
 };
 
 G_DEFINE_FINAL_TYPE (HeadwayJob, headway_job, G_TYPE_OBJECT)
@@ -79,6 +91,19 @@ install_properties (GObjectClass *object_class)
      * Since: 0.2
      */
     { "failed-at", G_TYPE_INT64, offsetof (HeadwayJob, failed_at), HW_READ_ONLY },
+    /**
+     * HeadwayJob:cancellable:
+     *
+     * Is cancelled within two seconds after someone has cancelled the job or its lease has ended;
+     * [method@Headway.Job.is_lease_lost] tells which. Stop working then, and settle the job. An
+     * acknowledgment still makes it `done`.
+     *
+     * This needs no main loop, so handlers of the cancellable run in a thread of the library. In
+     * GJS they run in the main loop.
+     *
+     * Since: 0.3
+     */
+    { "cancellable", G_TYPE_CANCELLABLE, offsetof (HeadwayJob, cancellable), HW_READ_ONLY },
   };
 
   hw_properties_install (object_class, properties, G_N_ELEMENTS (properties));
@@ -156,22 +181,116 @@ headway_job_get_failed_at (HeadwayJob *self)
   return self->failed_at;
 }
 
+/**
+ * headway_job_get_cancellable:
+ * @self: a job
+ *
+ * Gets [property@Headway.Job:cancellable].
+ *
+ * Returns: (transfer none): the value
+ *
+ * Since: 0.3
+ */
+GCancellable *
+headway_job_get_cancellable (HeadwayJob *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_JOB (self), NULL);
+
+  return self->cancellable;
+}
+
+/**
+ * headway_job_is_lease_lost:
+ * @self: a job
+ *
+ * Tells why [property@Headway.Job:cancellable] was cancelled.
+ *
+ * Returns: `TRUE` if the lease has expired or the attempt has timed out, so that another worker may
+ *   have the job; `FALSE` if the job was cancelled, or neither has happened
+ *
+ * Since: 0.3
+ */
+gboolean
+headway_job_is_lease_lost (HeadwayJob *self)
+{
+  g_return_val_if_fail (HEADWAY_IS_JOB (self), FALSE);
+
+  return hw_lease_is_lost (self->cancellable);
+}
+
+/* --- Progress --------------------------------------------------------------------------------- */
+
+/* headwayd would refuse the whole call, which carries other jobs too. */
+static gboolean
+check_value (const char *name, const char *json, guint max_bytes, GError **error)
+{
+  const HwField limit = { .type = HW_FIELD_JSON, .maximum = max_bytes };
+  g_autoptr (GError) cause = NULL;
+
+  if (!g_utf8_validate (json, -1, NULL))
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION, _ ("\"%s\" is not valid UTF-8"),
+                              name);
+  return (hw_field_check_range (&limit, name, strlen (json), &cause) &&
+          hw_json_validate (json, strlen (json), VALUE_DEPTH_MAX, NULL, &cause)) ||
+         hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION, "%s", cause->message);
+}
+
+/**
+ * headway_job_set_progress:
+ * @self: a job
+ * @progress: the text of any JSON value, with at most 1024 bytes
+ * @error: return location for an error
+ *
+ * Sets what [method@Headway.Client.list_jobs] shows as the progress of this job. It never blocks,
+ * and can be called often: the latest value is sent once a second. A headwayd before 0.3 ignores
+ * it.
+ *
+ * Returns: `FALSE` if @progress is too long or not JSON
+ *
+ * Since: 0.3
+ */
+gboolean
+headway_job_set_progress (HeadwayJob *self, const char *progress, GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_JOB (self) && progress != NULL, FALSE);
+
+  if (!check_value ("progress", progress, HW_PROGRESS_BYTES_MAX, error))
+    return FALSE;
+  g_mutex_lock (&self->lock);
+  if (self->leases != NULL)
+    hw_leases_set_progress (self->leases, self->receipt, progress);
+  g_mutex_unlock (&self->lock);
+  return TRUE;
+}
+
 /* --- Outcomes --------------------------------------------------------------------------------- */
 
-/* @nack: (transfer floating): NULL acknowledges. */
+/* @nack: (transfer floating): NULL acknowledges. @result: (nullable). */
 static void
-settle (HeadwayJob *self, GVariant *nack)
+settle (HeadwayJob *self, GVariant *nack, const char *result)
 {
   g_autoptr (GVariant) options = nack != NULL ? g_variant_ref_sink (nack) : NULL;
   HwLeases *leases;
 
   g_return_if_fail (HEADWAY_IS_JOB (self));
 
-  leases = g_atomic_pointer_exchange (&self->leases, NULL);
+  g_mutex_lock (&self->lock);
+  leases = g_steal_pointer (&self->leases);
+  g_mutex_unlock (&self->lock);
   if (leases == NULL)
     return;
-  hw_leases_settle (leases, self->receipt, options);
+  hw_leases_settle (leases, self->receipt, options, result);
   hw_leases_unref (leases);
+}
+
+static char *
+shorten_reason (const char *reason)
+{
+  g_autoptr (GString) text = g_string_new (reason);
+
+  if (text->len > 2 * REASON_END_BYTES)
+    g_string_erase (text, REASON_END_BYTES, (gssize) (text->len - 2 * REASON_END_BYTES));
+  return g_utf8_make_valid (text->str, -1);
 }
 
 /* @key: (nullable): a further option, with the floating @value. */
@@ -182,11 +301,10 @@ nack (HeadwayJob *self, const char *reason, const char *key, GVariant *value)
 
   if (reason != NULL)
     g_variant_dict_insert_value (&options, "reason",
-                                 g_variant_new_take_string (g_utf8_make_valid (
-                                   reason, (gssize) strnlen (reason, REASON_BYTES_MAX))));
+                                 g_variant_new_take_string (shorten_reason (reason)));
   if (key != NULL)
     g_variant_dict_insert_value (&options, key, value);
-  settle (self, g_variant_dict_end (&options));
+  settle (self, g_variant_dict_end (&options), NULL);
 }
 
 /**
@@ -201,7 +319,31 @@ nack (HeadwayJob *self, const char *reason, const char *key, GVariant *value)
 void
 headway_job_ack (HeadwayJob *self)
 {
-  settle (self, NULL);
+  settle (self, NULL, NULL);
+}
+
+/**
+ * headway_job_ack_with_result:
+ * @self: a job
+ * @result: the text of any JSON value, with at most 64 KiB
+ * @error: return location for an error
+ *
+ * Like [method@Headway.Job.ack], but headwayd keeps @result for those who list or await the job. A
+ * headwayd before 0.3 gets only the acknowledgment.
+ *
+ * Returns: `FALSE` if @result is too long or not JSON; the job is then not settled
+ *
+ * Since: 0.3
+ */
+gboolean
+headway_job_ack_with_result (HeadwayJob *self, const char *result, GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_JOB (self) && result != NULL, FALSE);
+
+  if (!check_value ("result", result, HW_RESULT_BYTES_MAX, error))
+    return FALSE;
+  settle (self, NULL, result);
+  return TRUE;
 }
 
 /**
@@ -275,6 +417,8 @@ headway_job_finalize (GObject *object)
   if (self->leases != NULL)
     headway_job_nack (self, "the worker dropped the job without acknowledging it");
   g_clear_object (&self->event);
+  g_clear_object (&self->cancellable);
+  g_mutex_clear (&self->lock);
   g_free (self->reason);
   g_free (self->receipt);
   G_OBJECT_CLASS (headway_job_parent_class)->finalize (object);
@@ -290,6 +434,7 @@ headway_job_class_init (HeadwayJobClass *klass)
 static void
 headway_job_init (HeadwayJob *self)
 {
+  g_mutex_init (&self->lock);
 }
 
 HeadwayJob *
@@ -301,6 +446,7 @@ hw_job_new (HwLeases *leases, const HwLease *lease)
   self->receipt = lease->receipt;
   self->attempt = lease->attempt;
   self->event = lease->event;
+  self->cancellable = lease->cancellable;
   return self;
 }
 
@@ -312,5 +458,6 @@ hw_job_new_failed (GVariant *entry)
 
   g_variant_get (entry, "(usx@*)", &self->attempt, &self->reason, &self->failed_at, &event);
   self->event = hw_received_from_result (event);
+  self->cancellable = g_cancellable_new ();
   return self;
 }

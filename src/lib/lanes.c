@@ -10,7 +10,7 @@ typedef struct
   HwPump *pump;           /* owned; guards `jobs` */
   GQueue jobs;            /* Job (borrowed); the first one runs */
   GSource *closed_source; /* owned */
-  GThread *thread;        /* only compared */
+  GThread *thread;        /* nullable, only compared */
   int n_users;            /* atomic: jobs and callers; at 0 any thread may take the lane */
   gboolean is_exiting;    /* no callback will run any more, so failed publishes are counted */
   guint n_failed;
@@ -123,9 +123,11 @@ forget_inherited (HwLanes *self)
   g_clear_slist (&self->lanes, NULL);
 }
 
+/* A wait gets a lane that no thread uses, because its own thread may want to cancel the job. */
 static Lane *
-take_lane (HwLanes *self)
+take_lane (HwLanes *self, const HwCall *call)
 {
+  GThread *thread = call->is_wait ? NULL : g_thread_self ();
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
   Lane *lane = NULL;
 
@@ -134,7 +136,7 @@ take_lane (HwLanes *self)
     {
       Lane *other = at->data;
 
-      if (other->thread == g_thread_self () ||
+      if ((thread != NULL && other->thread == thread) ||
           (lane == NULL && g_atomic_int_get (&other->n_users) == 0))
         lane = other;
     }
@@ -145,7 +147,7 @@ take_lane (HwLanes *self)
       lane->closed_source = hw_pump_watch (lane->pump, self->link->closed, on_closed, lane);
       self->lanes = g_slist_prepend (self->lanes, lane);
     }
-  lane->thread = g_thread_self ();
+  lane->thread = thread;
   g_atomic_int_inc (&lane->n_users);
   return lane;
 }
@@ -255,7 +257,7 @@ GVariant *
 hw_lanes_run (HwLanes *self, HwCall *call, GCancellable *cancellable, GError **error)
 {
   g_autoptr (HwCall) owned = call;
-  Lane *lane = take_lane (self);
+  Lane *lane = take_lane (self, call);
   Job job = { .call = owned };
 
   hw_pump_enter (lane->pump);
@@ -276,7 +278,7 @@ hw_lanes_run_async (HwLanes *self,
                     GAsyncReadyCallback callback,
                     gpointer user_data)
 {
-  Lane *lane = take_lane (self);
+  Lane *lane = take_lane (self, call);
   Job *job = g_new0 (Job, 1);
 
   if (call->is_publish)

@@ -14,6 +14,11 @@
 
 #define RECEIPTS_MAX         1024
 #define EXTENSIONS_PER_LEASE 3
+/* Only the answer to an extension tells of a cancellation. */
+#define HEARTBEAT_US G_TIME_SPAN_SECOND
+/* Of the results or the progress in one call. HTTP allows 512 KiB with the receipts. */
+#define VALUES_BYTES_MAX ((gsize) 256 * 1024)
+#define LOST_KEY         "headway-lease-lost"
 /* An ack waits this long for the next take to carry it, which saves a request per job. */
 #define ACK_DELAY_US (2 * G_TIME_SPAN_MILLISECOND)
 /* HTTP can end a take only by disconnecting, and the jobs in an answer that is on its way would
@@ -26,7 +31,18 @@ typedef struct
   HwOperationId action;
   GPtrArray *receipts; /* owned */
   GVariant *options;   /* owned, nullable */
+  GHashTable *values;  /* owned, nullable: receipt (borrowed) to its result or progress */
+  gsize n_bytes;       /* of those */
+  gboolean is_plain;   /* headwayd is older than 0.3, and has refused the first attempt */
 } Update;
+
+/* An unsettled job. */
+typedef struct
+{
+  gint64 taken_us;
+  GCancellable *cancellable; /* owned */
+  char *progress;            /* owned, nullable */
+} Held;
 
 struct _HwLeases
 {
@@ -48,7 +64,7 @@ struct _HwLeases
   gboolean is_flushing;
   gboolean is_stopping;
   GQueue ready;     /* HwLease (owned): not yet handed to the application */
-  GHashTable *held; /* owned: the receipts of all unsettled jobs */
+  GHashTable *held; /* owned: receipt to Held, for each lease to extend */
   GPtrArray *acks;  /* owned: receipts */
   gint64 acks_due_us;
   GQueue updates;       /* Update (owned); the first may be under way */
@@ -89,17 +105,32 @@ free_update (gpointer data)
 
   g_ptr_array_unref (update->receipts);
   g_clear_pointer (&update->options, g_variant_unref);
+  g_clear_pointer (&update->values, g_hash_table_unref);
   g_free (update);
 }
 
-/* @options: (nullable). Joins the last update if that is the same call and not under way. */
 static void
-add_update (HwLeases *self, HwOperationId action, const char *receipt, GVariant *options)
+free_held (gpointer data)
 {
+  Held *held = data;
+
+  g_object_unref (held->cancellable);
+  g_free (held->progress);
+  g_free (held);
+}
+
+/* @options, @value: (nullable). Joins the last update if that is the same call and not under way.
+ */
+static void
+add_update (
+  HwLeases *self, HwOperationId action, const char *receipt, GVariant *options, const char *value)
+{
+  gsize n_bytes = value != NULL ? strlen (value) : 0;
   Update *last =
     self->updates.length > (self->update != NULL ? 1 : 0) ? self->updates.tail->data : NULL;
 
   if (last == NULL || last->action != action || last->receipts->len == RECEIPTS_MAX ||
+      last->n_bytes + n_bytes > VALUES_BYTES_MAX ||
       (options != NULL && !g_variant_equal (last->options, options)))
     {
       last = g_new (Update, 1);
@@ -108,13 +139,20 @@ add_update (HwLeases *self, HwOperationId action, const char *receipt, GVariant 
       g_queue_push_tail (&self->updates, last);
     }
   g_ptr_array_add (last->receipts, g_strdup (receipt));
+  if (value == NULL)
+    return;
+  if (last->values == NULL)
+    last->values = g_hash_table_new_full (NULL, NULL, NULL, g_free);
+  g_hash_table_insert (last->values, last->receipts->pdata[last->receipts->len - 1],
+                       g_strdup (value));
+  last->n_bytes += n_bytes;
 }
 
 static void
 queue_acks (HwLeases *self, GPtrArray *receipts)
 {
   for (guint i = 0; i < receipts->len; i++)
-    add_update (self, HW_OPERATION_ACK, receipts->pdata[i], NULL);
+    add_update (self, HW_OPERATION_ACK, receipts->pdata[i], NULL, NULL);
   g_ptr_array_set_size (receipts, 0);
 }
 
@@ -126,9 +164,10 @@ release_ready (HwLeases *self)
   for (HwLease *lease; (lease = g_queue_pop_head (&self->ready)) != NULL; g_free (lease))
     {
       g_hash_table_remove (self->held, lease->receipt);
-      add_update (self, HW_OPERATION_NACK, lease->receipt, release);
+      add_update (self, HW_OPERATION_NACK, lease->receipt, release, NULL);
       g_free (lease->receipt);
       g_object_unref (lease->event);
+      g_object_unref (lease->cancellable);
     }
 }
 
@@ -150,14 +189,85 @@ queue_extensions (HwLeases *self)
                g_variant_ref_sink (g_variant_new_parsed ("{'lease-ms': <%u>, 'worker': <%s>}",
                                                          self->options.lease_ms, self->name));
   GHashTableIter iter;
-  gpointer receipt;
+  gpointer receipt, held;
 
   for (GList *at = self->updates.head; at != NULL; at = at->next)
     if (((Update *) at->data)->action == HW_OPERATION_EXTEND)
       return;
   g_hash_table_iter_init (&iter, self->held);
-  while (g_hash_table_iter_next (&iter, &receipt, NULL))
-    add_update (self, HW_OPERATION_EXTEND, receipt, options);
+  while (g_hash_table_iter_next (&iter, &receipt, &held))
+    add_update (self, HW_OPERATION_EXTEND, receipt, options, ((Held *) held)->progress);
+}
+
+static gint64
+get_extension_period (HwLeases *self)
+{
+  return MIN (HEARTBEAT_US,
+              self->options.lease_ms * G_TIME_SPAN_MILLISECOND / EXTENSIONS_PER_LEASE + 1);
+}
+
+/* Extends all leases once one of them is a period old, so short jobs alone cause no call. */
+static void
+extend_if_due (HwLeases *self, gboolean is_forced, gint64 now_us)
+{
+  gint64 oldest_us = now_us;
+  GHashTableIter iter;
+  gpointer held;
+
+  if (g_hash_table_size (self->held) == 0 || (now_us < self->extend_due_us && !is_forced))
+    return;
+  g_hash_table_iter_init (&iter, self->held);
+  while (g_hash_table_iter_next (&iter, NULL, &held))
+    oldest_us = MIN (oldest_us, ((Held *) held)->taken_us);
+  self->extend_due_us = oldest_us + get_extension_period (self);
+  if (now_us < self->extend_due_us && !is_forced)
+    return;
+  queue_extensions (self);
+  self->extend_due_us = now_us + get_extension_period (self);
+}
+
+/* --- Interruptions -------------------------------------------------------------------------- */
+
+static gpointer
+cancel_all (gpointer data)
+{
+  g_autoptr (GPtrArray) cancellables = data;
+
+  for (guint i = 0; i < cancellables->len; i++)
+    g_cancellable_cancel (cancellables->pdata[i]);
+  return NULL;
+}
+
+/* @key: a list of receipts in @reply. The handlers of a cancellable are code of the application,
+ * which may block or drop the worker, so they get a thread of their own. */
+static void
+interrupt (HwLeases *self, GVariant *reply, const char *key, gboolean is_lost)
+{
+  g_autoptr (GPtrArray) cancellables = g_ptr_array_new_with_free_func (g_object_unref);
+  g_autofree const char **receipts = NULL;
+
+  g_variant_lookup (reply, key, "^a&s", &receipts);
+  for (const char **at = receipts; at != NULL && *at != NULL; at++)
+    {
+      const Held *held = g_hash_table_lookup (self->held, *at);
+
+      if (held != NULL && !g_cancellable_is_cancelled (held->cancellable))
+        {
+          g_object_set_data (G_OBJECT (held->cancellable), LOST_KEY, GINT_TO_POINTER (is_lost));
+          g_ptr_array_add (cancellables, g_object_ref (held->cancellable));
+        }
+      if (is_lost)
+        g_hash_table_remove (self->held, *at);
+    }
+  if (cancellables->len > 0)
+    g_thread_unref (
+      hw_process_start_thread ("headway-cancel", cancel_all, g_steal_pointer (&cancellables)));
+}
+
+gboolean
+hw_lease_is_lost (GCancellable *cancellable)
+{
+  return g_object_get_data (G_OBJECT (cancellable), LOST_KEY) != NULL;
 }
 
 /* --- Answers -------------------------------------------------------------------------------- */
@@ -240,19 +350,22 @@ add_jobs (HwLeases *self, GVariant *taken)
 {
   g_autoptr (GVariantIter) jobs = NULL;
   gboolean is_unknown = FALSE, is_empty = FALSE;
+  gint64 now_us = g_get_monotonic_time ();
   guint64 lost = 0;
   GVariant *event;
   HwLease lease;
 
   if (g_hash_table_size (self->held) == 0)
-    self->extend_due_us = g_get_monotonic_time () +
-                          self->options.lease_ms * G_TIME_SPAN_MILLISECOND / EXTENSIONS_PER_LEASE;
+    self->extend_due_us = now_us + get_extension_period (self);
   g_variant_lookup (taken, "jobs", "a*", &jobs);
   while (g_variant_iter_next (jobs, "(su@*)", &lease.receipt, &lease.attempt, &event))
     {
+      Held held = { now_us, g_cancellable_new () };
+
+      lease.cancellable = g_object_ref (held.cancellable);
       lease.event = hw_received_from_result (event);
       g_variant_unref (event);
-      g_hash_table_add (self->held, g_strdup (lease.receipt));
+      g_hash_table_insert (self->held, g_strdup (lease.receipt), g_memdup2 (&held, sizeof held));
       g_queue_push_tail (&self->ready, g_memdup2 (&lease, sizeof lease));
     }
   g_variant_lookup (taken, "lost", "t", &lost);
@@ -296,7 +409,14 @@ on_updated (HwCall *call, gpointer user_data)
 
   if (call->error == NULL)
     handle_success (self);
-  if (call->error == NULL || !handle_failure (self, call->error))
+  if (call->error == NULL && update->action == HW_OPERATION_EXTEND)
+    {
+      interrupt (self, call->result, "cancelled", FALSE);
+      interrupt (self, call->result, "expired", TRUE);
+    }
+  if (call->needs_newer && hw_failure_is (call->error, HEADWAY_ERROR_NOT_SUPPORTED))
+    update->is_plain = TRUE;
+  else if (call->error == NULL || !handle_failure (self, call->error))
     {
       /* The jobs of a closed bus are gone, so their outcomes are not missed. */
       if (call->error != NULL && !is_bus_gone (call->error) &&
@@ -357,22 +477,45 @@ create_take (HwLeases *self)
                               g_variant_dict_end (&options));
 }
 
+/* Returns: (transfer floating). */
+static GVariant *
+create_values (const Update *update)
+{
+  GVariantBuilder map = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("a{ss}"));
+  GHashTableIter iter;
+  gpointer receipt, value;
+
+  g_hash_table_iter_init (&iter, update->values);
+  while (g_hash_table_iter_next (&iter, &receipt, &value))
+    g_variant_builder_add (&map, "{ss}", receipt, value);
+  return g_variant_builder_end (&map);
+}
+
 static void
 start_update (HwLeases *self)
 {
   const Update *update = g_queue_peek_head (&self->updates);
+  HwOperationId operation;
   GVariant *request;
+  HwCall *call;
 
   if (update == NULL || self->update != NULL)
     return;
+  operation = update->action;
   request = hw_dict_add (update->options != NULL ? update->options : g_variant_new ("a{sv}", NULL),
                          "receipts",
                          g_variant_new_strv ((const char *const *) update->receipts->pdata,
                                              update->receipts->len));
-  self->update = start_call (self,
-                             hw_method_operation (update->action, self->options.bus,
-                                                  self->options.group, request),
-                             on_updated);
+  if (!update->is_plain && operation == HW_OPERATION_EXTEND)
+    operation = HW_OPERATION_HEARTBEAT;
+  else if (!update->is_plain && update->values != NULL)
+    operation = HW_OPERATION_ACK_WITH_RESULTS;
+  if (!update->is_plain && update->values != NULL)
+    request = hw_dict_add (request, operation == HW_OPERATION_HEARTBEAT ? "progress" : "results",
+                           create_values (update));
+  call = hw_method_operation (operation, self->options.bus, self->options.group, request);
+  call->needs_newer = operation != update->action;
+  self->update = start_call (self, call, on_updated);
 }
 
 static void
@@ -428,16 +571,9 @@ step (HwLeases *self)
       return -1;
     }
   /* A new headwayd has the leases, but learns from an extension which connection holds them. */
-  if (hw_retry_watch_daemon (&self->retry))
-    self->extend_due_us = 0;
+  extend_if_due (self, hw_retry_watch_daemon (&self->retry), now_us);
   if (self->status.is_over && self->take != NULL)
     stop_take (self, now_us);
-  if (g_hash_table_size (self->held) > 0 && now_us >= self->extend_due_us)
-    {
-      queue_extensions (self);
-      self->extend_due_us =
-        now_us + self->options.lease_ms * G_TIME_SPAN_MILLISECOND / EXTENSIONS_PER_LEASE + 1;
-    }
   if (self->retry.timer == NULL)
     {
       start_update (self);
@@ -531,7 +667,23 @@ hw_leases_take_status (HwLeases *self)
 }
 
 void
-hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack)
+hw_leases_set_progress (HwLeases *self, const char *receipt, const char *progress)
+{
+  g_autoptr (GMutexLocker) locker = NULL;
+  Held *held;
+
+  if (hw_pump_is_inherited (self->pump))
+    return;
+  locker = g_mutex_locker_new (&self->lock);
+  held = g_hash_table_lookup (self->held, receipt);
+  if (held == NULL)
+    return;
+  g_free (held->progress);
+  held->progress = g_strdup (progress);
+}
+
+void
+hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack, const char *result)
 {
   g_autoptr (GVariant) options = nack != NULL ? g_variant_ref_sink (nack) : NULL;
   g_autoptr (GMutexLocker) locker = NULL;
@@ -542,14 +694,18 @@ hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack)
   locker = g_mutex_locker_new (&self->lock);
   self->has_given_up = FALSE;
   g_hash_table_remove (self->held, receipt);
-  if (options != NULL)
-    add_update (self, HW_OPERATION_NACK, receipt, options);
-  else
-    g_ptr_array_add (self->acks, g_strdup (receipt));
-  if (options == NULL && self->acks->len == 1)
-    self->acks_due_us = g_get_monotonic_time () + ACK_DELAY_US;
-  if (options != NULL || self->acks->len == 1)
-    wake (self);
+  if (options != NULL || result != NULL)
+    {
+      add_update (self, options != NULL ? HW_OPERATION_NACK : HW_OPERATION_ACK, receipt, options,
+                  result);
+      wake (self);
+      return;
+    }
+  g_ptr_array_add (self->acks, g_strdup (receipt));
+  if (self->acks->len > 1)
+    return;
+  self->acks_due_us = g_get_monotonic_time () + ACK_DELAY_US;
+  wake (self);
 }
 
 gint64
@@ -653,7 +809,7 @@ hw_leases_new (HeadwayClient *client,
   self->name = g_strdup_printf ("%016" G_GINT64_MODIFIER "x", hw_process_random ());
   self->group_options = g_variant_ref (group_options);
   self->listener = g_source_ref (listener);
-  self->held = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
+  self->held = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, free_held);
   self->acks = g_ptr_array_new_with_free_func (g_free);
   self->carried_acks = g_ptr_array_new_with_free_func (g_free);
   g_mutex_init (&self->lock);

@@ -28,7 +28,8 @@ typedef struct
 {
   char *receipt; /* owned */
   guint attempt;
-  HeadwayEvent *event; /* owned */
+  HeadwayEvent *event;       /* owned */
+  GCancellable *cancellable; /* owned */
 } HwLease;
 
 typedef struct
@@ -59,8 +60,13 @@ void hw_leases_set_wanted (HwLeases *self, gboolean is_wanted);
 gboolean hw_leases_pop (HwLeases *self, HwLease *lease);
 HwLeaseStatus hw_leases_take_status (HwLeases *self);
 
-/* @nack: (transfer floating): the options of Nack(), or NULL to acknowledge. */
-void hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack);
+/* Whether the cancellable of a lease was cancelled because the lease has ended. */
+gboolean hw_lease_is_lost (GCancellable *cancellable);
+/* @progress: valid JSON, which goes with the next extension. */
+void hw_leases_set_progress (HwLeases *self, const char *receipt, const char *progress);
+/* @nack: (transfer floating): the options of Nack(), or NULL to acknowledge. @result: (nullable):
+ * valid JSON, for an acknowledgment. */
+void hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack, const char *result);
 /* Sends the outcomes so far without delay. Returns: whether none is unconfirmed any more, or
  * waiting is pointless or has taken too long since @start_us; @error tells these apart. */
 gboolean hw_leases_check_flushed (HwLeases *self, gint64 start_us, GError **error);

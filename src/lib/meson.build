@@ -4,6 +4,7 @@ lib_public_sources = files(
   'client-admin.c',
   'client-backup.c',
   'client-groups.c',
+  'client-jobs.c',
   'client-schedule.c',
   'client.c',
   'enums.c',

@@ -51,6 +51,28 @@ convert_body (HwCall *call, const char *body)
   return reply != NULL ? hw_operation_add_paths (call->operation, call->bus, reply) : NULL;
 }
 
+/* A list repeats its parameter. */
+static void
+append_parameter (GString *path, const char *name, GVariant *value)
+{
+  g_autofree char *text = NULL;
+
+  if (g_variant_is_of_type (value, G_VARIANT_TYPE_ARRAY))
+    for (gsize i = 0; i < g_variant_n_children (value); i++)
+      {
+        g_autoptr (GVariant) element = g_variant_get_child_value (value, i);
+
+        append_parameter (path, name, element);
+      }
+  else if (g_variant_is_of_type (value, G_VARIANT_TYPE_BOOLEAN))
+    text = g_strdup (g_variant_get_boolean (value) ? "1" : "0");
+  else if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
+    text = g_variant_dup_string (value, NULL);
+  else
+    text = g_variant_print (value, FALSE);
+  hw_web_append_parameter (path, name, text);
+}
+
 static void
 append_parameters (GString *path, const HwField *fields, GVariant *request)
 {
@@ -60,15 +82,7 @@ append_parameters (GString *path, const HwField *fields, GVariant *request)
 
   g_variant_iter_init (&iter, request);
   while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
-    {
-      const HwField *field = hw_fields_find (fields, key);
-      g_autofree char *text = field->type == HW_FIELD_BOOLEAN
-                                ? g_strdup (g_variant_get_boolean (value) ? "1" : "0")
-                              : field->type <= HW_FIELD_UINT64 ? g_variant_print (value, FALSE)
-                                                               : g_variant_dup_string (value, NULL);
-
-      hw_web_append_parameter (path, hw_field_get_json_name (field), text);
-    }
+    append_parameter (path, hw_field_get_json_name (hw_fields_find (fields, key)), value);
 }
 
 static void
@@ -105,9 +119,8 @@ create_call (const char *bus, const char *group, const char *http_method)
   return call;
 }
 
-/* @request: (transfer floating). */
-static void
-write_request (HwCall *call, GVariant *request)
+void
+hw_call_set_request (HwCall *call, GVariant *request)
 {
   g_clear_pointer (&call->request, g_variant_unref);
   call->request = g_variant_ref_sink (request);
@@ -132,13 +145,12 @@ write_next_request (HwCall *call, GVariant *page, const char *next)
                              limit - (guint32) g_variant_n_children (items));
     }
   g_variant_dict_insert (&request, "after", "s", next);
-  write_request (call, g_variant_dict_end (&request));
+  hw_call_set_request (call, g_variant_dict_end (&request));
   return TRUE;
 }
 
-/* Collects the pages of a list. @page: (transfer full). Returns: whether there is another one. */
-static gboolean
-add_page (HwCall *call, GVariant *page)
+gboolean
+hw_call_add_page (HwCall *call, GVariant *page)
 {
   GVariantBuilder pages = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("aa{sv}"));
   g_autoptr (GVariant) before = call->result;
@@ -165,8 +177,10 @@ take_reply (HwCall *call, GVariant *reply)
 {
   const HwField *next = hw_fields_find (hw_operations[call->operation].reply, "next");
 
+  if (reply != NULL && call->take_reply != NULL)
+    return call->take_reply (call, reply);
   if (reply != NULL && next != NULL && next->type == HW_FIELD_STRING)
-    return add_page (call, reply);
+    return hw_call_add_page (call, reply);
   g_clear_pointer (&call->result, g_variant_unref);
   call->result = reply;
   return FALSE;
@@ -194,7 +208,7 @@ hw_method_operation (HwOperationId operation, const char *bus, const char *group
   call->http.read_page = read_body;
   if (operation == HW_OPERATION_PUT_GROUP)
     request = hw_options_normalize (hw_group_option_fields, request);
-  write_request (call, request != NULL ? request : g_variant_new ("a{sv}", NULL));
+  hw_call_set_request (call, request != NULL ? request : g_variant_new ("a{sv}", NULL));
   return call;
 }
 
@@ -202,6 +216,7 @@ void
 hw_call_set_operation (HwCall *call, HwOperationId operation)
 {
   call->operation = operation;
+  call->http.method = hw_operations[operation].http_method;
   write_arguments (call, call->request);
   write_route (call, call->request);
 }
@@ -211,6 +226,19 @@ hw_method_cancel_take (const char *bus, const char *group)
 {
   return hw_call_set_method (create_call (bus, group, NULL), HW_DBUS_GROUP_INTERFACE, "CancelTake",
                              NULL, "");
+}
+
+/* --- Checks ---------------------------------------------------------------------------------- */
+
+gboolean
+hw_operation_check (const HwField *fields, GVariant *dict, GError **error)
+{
+  HwRequest request = { 0 };
+  g_autoptr (GError) cause = NULL;
+  gboolean is_valid = hw_fields_parse (dict, fields, &request, NULL, &cause);
+
+  hw_fields_clear (fields, &request);
+  return is_valid || hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION, "%s", cause->message);
 }
 
 /* --- Results --------------------------------------------------------------------------------- */

@@ -21,10 +21,17 @@ HwCall *hw_method_operation (HwOperationId operation,
                              const char *group,
                              GVariant *request);
 
-/* D-Bus only. */
 /* Makes @call ask for another operation, with the same request. */
 void hw_call_set_operation (HwCall *call, HwOperationId operation);
+/* @request: (transfer floating). */
+void hw_call_set_request (HwCall *call, GVariant *request);
+/* Adds @page, (transfer full), to the result. Returns: whether @call now asks for the next one. */
+gboolean hw_call_add_page (HwCall *call, GVariant *page);
+/* D-Bus only. */
 HwCall *hw_method_cancel_take (const char *bus, const char *group);
+
+/* Refuses the `a{sv}` @dict as headwayd would. @fields: members of HwRequest. */
+gboolean hw_operation_check (const HwField *fields, GVariant *dict, GError **error);
 
 /* @result: (transfer full) (nullable): of an operation. Returns: (transfer full) (nullable). */
 GVariant *hw_result_get_field (GVariant *result, const char *key);

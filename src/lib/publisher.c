@@ -87,6 +87,7 @@ typedef struct
   guint64 number;
   GError *error; /* owned, nullable */
   guint n_in_doubt;
+  guint64 id;
 } News;
 
 enum
@@ -94,6 +95,7 @@ enum
   SIGNAL_REFUSED,
   SIGNAL_WAITING,
   SIGNAL_RESUMED,
+  SIGNAL_PUBLISHED,
   N_SIGNALS
 };
 
@@ -324,6 +326,8 @@ on_answered (gpointer publisher, guint64 number, guint64 id, const GError *error
         self->first_id = id;
       if (id != 0)
         self->last_id = id;
+      if (g_signal_has_handler_pending (self, signals[SIGNAL_PUBLISHED], 0, FALSE))
+        add_news (self, (News){ SIGNAL_PUBLISHED, number, .id = id });
       return;
     }
   self->n_unreported++;
@@ -359,6 +363,8 @@ tell_news (HeadwayPublisher *self)
         self->n_unreported = 0;
       if (news->signal == SIGNAL_RESUMED)
         g_signal_emit (self, signals[SIGNAL_RESUMED], 0, news->number, news->n_in_doubt);
+      else if (news->signal == SIGNAL_PUBLISHED)
+        g_signal_emit (self, signals[SIGNAL_PUBLISHED], 0, news->number, news->id);
       else
         g_signal_emit (self, signals[news->signal], 0, news->number, news->error);
     }
@@ -1122,6 +1128,19 @@ headway_publisher_class_init (HeadwayPublisherClass *klass)
   signals[SIGNAL_RESUMED] =
     g_signal_new ("resumed", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
                   G_TYPE_NONE, 2, G_TYPE_UINT64, G_TYPE_UINT);
+  /**
+   * HeadwayPublisher::published:
+   * @self: the publisher
+   * @number: the sequence number of the event in this publisher, starting at 1
+   * @id: the id of the event, or 0 if it was scheduled
+   *
+   * Emitted when headwayd has confirmed an event.
+   *
+   * Since: 0.3
+   */
+  signals[SIGNAL_PUBLISHED] =
+    g_signal_new ("published", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,
+                  G_TYPE_NONE, 2, G_TYPE_UINT64, G_TYPE_UINT64);
 }
 
 static void

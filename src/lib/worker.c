@@ -40,6 +40,7 @@ struct _HeadwayWorker
   char *by;
   gboolean from_now;
   gboolean ordered;
+  gboolean newest_only;
   guint attempts;
   guint retry_ms;
   HeadwayState state;
@@ -204,6 +205,14 @@ install_group_options (GObjectClass *object_class)
      * Since: 0.2
      */
     { "ordered", G_TYPE_BOOLEAN, offsetof (HeadwayWorker, ordered), HW_CONSTRUCT },
+    /**
+     * HeadwayWorker:newest-only:
+     *
+     * Whether a job that has not started is cancelled once its topic has a newer one.
+     *
+     * Since: 0.3
+     */
+    { "newest-only", G_TYPE_BOOLEAN, offsetof (HeadwayWorker, newest_only), HW_CONSTRUCT },
     /**
      * HeadwayWorker:attempts:
      *
@@ -500,6 +509,8 @@ collect_group_options (HeadwayWorker *self)
     g_variant_dict_insert (&dict, "by", "s", self->by);
   if (self->ordered)
     g_variant_dict_insert (&dict, "ordered", "b", TRUE);
+  if (self->newest_only)
+    g_variant_dict_insert (&dict, "newest-only", "b", TRUE);
   if (self->attempts > 0)
     g_variant_dict_insert (&dict, "attempts", "u", self->attempts);
   if (self->retry_ms > 0)

@@ -16,7 +16,7 @@ test('cli-arguments', python,
   suite: 'unit',
   protocol: 'tap',
 )
-foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'input', 'integration', 'lines', 'log', 'manual', 'processes', 'scheduled', 'sub', 'work']
+foreach script : ['admin', 'bridge', 'completion', 'fair', 'handle', 'hints', 'input', 'integration', 'jobs', 'lines', 'log', 'manual', 'processes', 'scheduled', 'sub', 'work']
   test('cli-' + script, python,
     args: files('test-cli-@0@.py'.format(script)),
     env: test_env,
@@ -30,7 +30,7 @@ endforeach
 
 long_cli_env = test_env
 long_cli_env.set('HEADWAY_LONG', '1')
-foreach script : ['fair', 'handle', 'sub']
+foreach script : ['fair', 'handle', 'jobs', 'sub']
   test('cli-@0@-long'.format(script), python,
     args: files('test-cli-@0@.py'.format(script)),
     env: long_cli_env,

@@ -133,7 +133,7 @@ class Line:
                     self.answers_to_lose -= 1
                     break
                 self.pauses += data.count(b"Retry-After: ")
-                self.extensions += data.count(b"Extend") + data.count(b"/extend")
+                self.extensions += data.count(b"Heartbeat") + data.count(b"/extend")
                 if target not in self.silent:
                     target.sendall(data.replace(b"NEGOTIATE_UNIX_FD", b"UNKNOWN"))
                     self.heartbeats[target] += data.count(b": heartbeat")

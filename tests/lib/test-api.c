@@ -638,6 +638,38 @@ test_job_outlives_its_worker_and_changes_threads (Fixture *f, gconstpointer uri)
 }
 
 static void
+on_job_cancelled (GCancellable *cancellable, gpointer job)
+{
+  g_assert_false (headway_job_is_lease_lost (job));
+  g_assert_true (headway_job_ack_with_result (job, "[1]", NULL));
+}
+
+static void
+test_cancelled_job_can_still_have_a_result (Fixture *f, gconstpointer uri)
+{
+  g_autoptr (HeadwayWorker) worker = headway_worker_new (f->client, f->bus, "g");
+  g_autoptr (GVariant) first = g_variant_ref_sink (g_variant_new_parsed ("{'ids': <[uint64 1]>}"));
+  g_autoptr (HeadwayJob) job = NULL;
+  g_autoptr (GVariant) jobs = NULL;
+  g_autoptr (GVariant) done = NULL;
+  const char *result;
+  gulong handler;
+
+  publish (f, "t", "1");
+  job = headway_worker_next (worker, NULL, NULL);
+  g_assert_false (headway_job_set_progress (job, "\"\xff\"", NULL));
+  g_assert_true (headway_job_set_progress (job, "40", NULL));
+  handler = g_cancellable_connect (headway_job_get_cancellable (job), G_CALLBACK (on_job_cancelled),
+                                   job, NULL);
+  g_assert_cmpuint (headway_client_cancel_jobs (f->client, f->bus, first, NULL, NULL), ==, 1);
+  jobs = headway_client_wait_for_jobs (f->client, f->bus, first, -1, NULL, NULL);
+  g_cancellable_disconnect (headway_job_get_cancellable (job), handler);
+  done = g_variant_get_child_value (jobs, 0);
+  g_assert_true (g_variant_lookup (done, "result", "&s", &result));
+  g_assert_cmpstr (result, ==, "[1]");
+}
+
+static void
 test_worker_runs_in_a_foreign_loop_and_close_ends_its_wait (Fixture *f, gconstpointer uri)
 {
   g_autoptr (HeadwayPoller) poller = headway_poller_new (NULL);
@@ -1045,6 +1077,7 @@ main (int argc, char **argv)
   ADD ("both", publisher_heeds_keys);
   ADD ("both", publisher_holds_its_caller_at_8192_events);
   ADD ("both", job_outlives_its_worker_and_changes_threads);
+  ADD ("both", cancelled_job_can_still_have_a_result);
   ADD ("both", worker_runs_in_a_foreign_loop_and_close_ends_its_wait);
   ADD ("both", scheduled_event_is_listed_and_cancelled);
   ADD ("dbus", crash_removes_a_value_and_a_transient_one_returns);

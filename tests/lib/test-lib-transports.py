@@ -490,6 +490,33 @@ def jobs(run, client):
         client.list_groups(bus)
 
 
+def selected_jobs(run, client):
+    def read(jobs):
+        return [{key: key.endswith("-at") or key in ("worker", "event") or value for key, value in job.items()} for job in jobs.unpack()]
+
+    client.publish_events("b", [event(), event(topic="c"), event()])
+    client.list_jobs("b", options(ids=V("at", [1])), read=read)
+    worker = run.new(Headway.Worker, bus="b", group="g")
+    job = worker.next()
+    for text in "", "text", "[" * 200 + "]" * 200, "1" * 65537, '{"a":1}':
+        job.set_progress(text)
+        job.ack_with_result(text)
+    job.is_lease_lost()
+    worker.next().fail("broken")
+    worker.close()
+    for selector in (None, options(ids=V("at", [3, 1, 2])), options(ids=V("at", [])), options(ids=V("at", [9])), options(ids=V("s", "1")),
+                     options(group=V("s", "other")), options(states=V("as", ["done", "failed"]), limit=V("u", 1)),
+                     options(states=V("as", ["odd"])), options(principal=V("s", "")), options(other=V("u", 1)),
+                     options(topics=V("as", ["c", "x.*"])), options(all=V("b", True))):
+        client.list_jobs("b", selector, read=read)
+        client.retry_jobs("b", selector)
+        client.cancel_jobs("b", selector)
+    for bus in "b", "missing":
+        client.wait_for_jobs(bus, options(ids=V("at", [1, 2, 3])), -1, read=read)
+    for group, given in ("g", options(paused=V("b", True))), ("g", options(ordered=V("b", True))), ("other", options()):
+        client.change_group("b", group, given)
+
+
 def workers(run, client):
     client.publish_events("b", [event(), event(topic="c", event_type="kind")])
     cases = [{name: value} for name, values in {
@@ -672,8 +699,8 @@ def only_over_dbus(run, client):
     run.note("Handler::closed", "Handler", ends[0] if ends else True)
 
 
-SCENARIOS = [buses, bus_options, publishing, publishers, reading, following, groups, jobs, workers, scheduled, recurring, administration,
-             quotas]
+SCENARIOS = [buses, bus_options, publishing, publishers, reading, following, groups, jobs, selected_jobs, workers, scheduled,
+             recurring, administration, quotas]
 
 
 class Transports(unittest.TestCase):

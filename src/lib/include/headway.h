@@ -555,15 +555,19 @@ gboolean headway_topic_list_get_ready (HeadwayTopicList *self);
 G_DECLARE_FINAL_TYPE (HeadwayJob, headway_job, HEADWAY, JOB, GObject)
 
 void headway_job_ack (HeadwayJob *self);
+gboolean headway_job_ack_with_result (HeadwayJob *self, const char *result, GError **error);
 void headway_job_nack (HeadwayJob *self, const char *reason);
 void headway_job_nack_with_delay (HeadwayJob *self, const char *reason, guint delay_ms);
 void headway_job_fail (HeadwayJob *self, const char *reason);
 void headway_job_release (HeadwayJob *self);
+gboolean headway_job_set_progress (HeadwayJob *self, const char *progress, GError **error);
+gboolean headway_job_is_lease_lost (HeadwayJob *self);
 
 HeadwayEvent *headway_job_get_event (HeadwayJob *self);
 guint headway_job_get_attempt (HeadwayJob *self);
 const char *headway_job_get_reason (HeadwayJob *self);
 gint64 headway_job_get_failed_at (HeadwayJob *self);
+GCancellable *headway_job_get_cancellable (HeadwayJob *self);
 
 /* --- HeadwayWorker ---------------------------------------------------------------------------- */
 
@@ -611,6 +615,22 @@ void headway_client_create_group_async (HeadwayClient *self,
                                         GAsyncReadyCallback callback,
                                         gpointer user_data);
 GVariant *headway_client_create_group_finish (HeadwayClient *self,
+                                              GAsyncResult *result,
+                                              GError **error);
+GVariant *headway_client_change_group (HeadwayClient *self,
+                                       const char *bus,
+                                       const char *group,
+                                       GVariant *options,
+                                       GCancellable *cancellable,
+                                       GError **error);
+void headway_client_change_group_async (HeadwayClient *self,
+                                        const char *bus,
+                                        const char *group,
+                                        GVariant *options,
+                                        GCancellable *cancellable,
+                                        GAsyncReadyCallback callback,
+                                        gpointer user_data);
+GVariant *headway_client_change_group_finish (HeadwayClient *self,
                                               GAsyncResult *result,
                                               GError **error);
 GVariant *headway_client_describe_group (HeadwayClient *self,
@@ -709,6 +729,67 @@ void headway_client_discard_failed_async (HeadwayClient *self,
 guint64 headway_client_discard_failed_finish (HeadwayClient *self,
                                               GAsyncResult *result,
                                               GError **error);
+
+/* --- Managing jobs ---------------------------------------------------------------------------- */
+
+GVariant *headway_client_list_jobs (HeadwayClient *self,
+                                    const char *bus,
+                                    GVariant *selector,
+                                    GCancellable *cancellable,
+                                    GError **error);
+void headway_client_list_jobs_async (HeadwayClient *self,
+                                     const char *bus,
+                                     GVariant *selector,
+                                     GCancellable *cancellable,
+                                     GAsyncReadyCallback callback,
+                                     gpointer user_data);
+GVariant *headway_client_list_jobs_finish (HeadwayClient *self,
+                                           GAsyncResult *result,
+                                           GError **error);
+GVariant *headway_client_wait_for_jobs (HeadwayClient *self,
+                                        const char *bus,
+                                        GVariant *selector,
+                                        int timeout_ms,
+                                        GCancellable *cancellable,
+                                        GError **error);
+void headway_client_wait_for_jobs_async (HeadwayClient *self,
+                                         const char *bus,
+                                         GVariant *selector,
+                                         int timeout_ms,
+                                         GCancellable *cancellable,
+                                         GAsyncReadyCallback callback,
+                                         gpointer user_data);
+GVariant *headway_client_wait_for_jobs_finish (HeadwayClient *self,
+                                               GAsyncResult *result,
+                                               GError **error);
+guint64 headway_client_cancel_jobs (HeadwayClient *self,
+                                    const char *bus,
+                                    GVariant *selector,
+                                    GCancellable *cancellable,
+                                    GError **error);
+void headway_client_cancel_jobs_async (HeadwayClient *self,
+                                       const char *bus,
+                                       GVariant *selector,
+                                       GCancellable *cancellable,
+                                       GAsyncReadyCallback callback,
+                                       gpointer user_data);
+guint64 headway_client_cancel_jobs_finish (HeadwayClient *self,
+                                           GAsyncResult *result,
+                                           GError **error);
+guint64 headway_client_retry_jobs (HeadwayClient *self,
+                                   const char *bus,
+                                   GVariant *selector,
+                                   GCancellable *cancellable,
+                                   GError **error);
+void headway_client_retry_jobs_async (HeadwayClient *self,
+                                      const char *bus,
+                                      GVariant *selector,
+                                      GCancellable *cancellable,
+                                      GAsyncReadyCallback callback,
+                                      gpointer user_data);
+guint64 headway_client_retry_jobs_finish (HeadwayClient *self,
+                                          GAsyncResult *result,
+                                          GError **error);
 
 /* --- HeadwayPoller ---------------------------------------------------------------------------- */
 

@@ -10,6 +10,7 @@ const METHODS = {
         get_metrics: 0, get_values: 2, create_group: 3, describe_group: 2, list_groups: 1,
         delete_group: 2, list_failed: 3, retry_failed: 4, discard_failed: 4, call_manager: 2,
         schedule: 2, list_scheduled: 1, cancel_scheduled: 2, list_refused: 2, discard_refused: 2,
+        change_group: 3, list_jobs: 2, wait_for_jobs: 3, cancel_jobs: 2, retry_jobs: 2,
     },
     Subscription: {next: 0},
     Publisher: {send_event: 1, flush: 0},
@@ -63,6 +64,66 @@ function takeEvent(Headway, topic, data, rest) {
     return new Headway.Event({...options, topic, data: toJson(data), meta: meta === null ? null : toJson(meta)});
 }
 
+// Converts a plain object such as {ids: [17]} or {max_running: 2}.
+function toVariant(options) {
+    const {Variant} = imports.gi.GLib;
+    const signatures = {boolean: 'b', number: 'u', string: 's'};
+    const convert = (key, value) => new Variant(signatures[typeof value] ?? (key === 'ids' ? 'at' : 'as'), value);
+
+    if (options?.constructor !== Object)
+        return options;
+    return new Variant('a{sv}', Object.fromEntries(Object.entries(options).map(
+        ([key, value]) => [key.replaceAll('_', '-'), value instanceof Variant ? value : convert(key, value)])));
+}
+
+function wrapJobMethods(client) {
+    const positions = {list_jobs: 1, wait_for_jobs: 1, cancel_jobs: 1, retry_jobs: 1, create_group: 2, change_group: 2};
+
+    for (const [name, position] of Object.entries(positions)) {
+        for (const variant of [name, `${name}_async`]) {
+            const method = client[variant];
+            client[variant] = function (...args) {
+                args[position] = toVariant(args[position]);
+                if (name === 'wait_for_jobs')
+                    args[2] ??= -1;
+                return method.apply(this, args);
+            };
+        }
+    }
+}
+
+// The library cancels a job from another thread, in which JavaScript cannot run. So a program gets a
+// second cancellable, which follows the first from the main loop until the job is settled.
+function wrapJob(job) {
+    const {Gio, GObject} = imports.gi;
+    const getCancellable = job.get_cancellable;
+
+    job.get_cancellable = function () {
+        if (!this._cancellable) {
+            const own = this._cancellable = new Gio.Cancellable();
+            this._watch = getCancellable.call(this).source_new();
+            GObject.source_set_closure(this._watch, () => Boolean(own.cancel()));
+            this._watch.attach(null);
+        }
+        return this._cancellable;
+    };
+    Object.defineProperty(job, 'cancellable', {get: job.get_cancellable});
+    for (const name of ['set_progress', 'ack_with_result']) {
+        const method = job[name];
+        job[name] = function (value) {
+            return method.call(this, toJson(value));
+        };
+    }
+    for (const name of ['ack', 'ack_with_result', 'nack', 'nack_with_delay', 'fail', 'release']) {
+        const settle = job[name];
+        job[name] = function (...args) {
+            const result = settle.apply(this, args);
+            this._watch?.destroy();
+            return result;
+        };
+    }
+}
+
 async function* iterate() {
     try {
         let item;
@@ -105,6 +166,8 @@ function _init() {
             settle.call(this, reason === null ? null : String(reason));
         };
     }
+    wrapJobMethods(Headway.Client.prototype);
+    wrapJob(Headway.Job.prototype);
     Object.defineProperty(Headway.Event.prototype, 'json', {
         get() {
             return JSON.parse(this.data);

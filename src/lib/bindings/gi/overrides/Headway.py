@@ -409,6 +409,46 @@ def _send_event(self: Any, event: Any, cancellable: Any = None) -> Any:
     return (_send_event_later if self.would_block() else _send_event_now)(self, event, cancellable)
 
 
+# --- Jobs -----------------------------------------------------------------------------------------------------------
+
+def _to_variant(options: Any) -> Any:
+    """Converts a dictionary such as `{'ids': [17]}` or `{'max_running': 2}`."""
+    def convert(key: str, value: Any) -> Any:
+        if isinstance(value, GLib.Variant):
+            return value
+        signature = {bool: 'b', int: 'u', str: 's'}.get(type(value))
+        return GLib.Variant(signature, value) if signature else GLib.Variant('at' if key == 'ids' else 'as', list(value))
+
+    if not isinstance(options, dict):
+        return options
+    return GLib.Variant('a{sv}', {key.replace('_', '-'): convert(key, value) for key, value in options.items()})
+
+
+def _taking_selector(method: _Function) -> _Function:
+    def call(self: Any, bus: str, selector: Any = None, *arguments: Any, **keywords: Any) -> Any:
+        return method(self, bus, _to_variant(selector), *arguments, **keywords)
+
+    return functools.wraps(method)(call)
+
+
+def _taking_timeout(method: _Function) -> _Function:
+    def call(self: Any, bus: str, selector: Any = None, timeout_ms: int = -1, *arguments: Any, **keywords: Any) -> Any:
+        return method(self, bus, _to_variant(selector), timeout_ms, *arguments, **keywords)
+
+    return functools.wraps(method)(call)
+
+
+def _taking_options(method: _Function) -> _Function:
+    def call(self: Any, bus: str, group: str, options: Any = None, *arguments: Any, **keywords: Any) -> Any:
+        return method(self, bus, group, _to_variant(options), *arguments, **keywords)
+
+    return functools.wraps(method)(call)
+
+
+def _taking_json(method: _Function) -> _Function:
+    return _raising(lambda self, value: method(self, _to_json(value)))
+
+
 # --- Loops ----------------------------------------------------------------------------------------------------------
 
 def _next(self: Any, cancellable: Any = None) -> Any:
@@ -519,6 +559,12 @@ for _cls in (_module.Client, _module.Subscription, _module.Publisher, _module.Wo
 for _cls in _module.Subscription, _module.Worker:
     _cls.next, _cls.__next__, _cls.__iter__, _cls.__aiter__ = _next, _next_or_stop, _iterate, _iterate_async
 
+for _name, _wrap in {'list_jobs': _taking_selector, 'cancel_jobs': _taking_selector, 'retry_jobs': _taking_selector,
+                     'wait_for_jobs': _taking_timeout, 'create_group': _taking_options, 'change_group': _taking_options}.items():
+    for _variant in _name, f'{_name}_async':
+        setattr(_module.Client, _variant, _wrap(getattr(_module.Client, _variant)))
+
+_module.Job.set_progress, _module.Job.ack_with_result = map(_taking_json, (_module.Job.set_progress, _module.Job.ack_with_result))
 _send_event_later = _module.Publisher.send_event
 _module.Publisher.send, _module.Publisher.send_async, _module.Publisher.send_event = _send, _send_async, _send_event
 _module.Publisher.__init__, _module.Publisher.__exit__ = _init_publisher, _exit_publisher

@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cli/job-view.h"
+
+#include "base/json-slice.h"
+#include "base/operations.h"
+#include "cli/dbus.h"
+#include "cli/group.h"
+
+#include <glib/gi18n.h>
+
+#define N_COLUMNS 8
+/* Of the topic and the data, so that the last column stays in sight. */
+#define CELL_WIDTH_MAX 24
+#define INDENT         "\n           "
+
+void
+hw_cli_jobs_add (GPtrArray *jobs, GVariant *list)
+{
+  for (gsize i = 0; i < g_variant_n_children (list); i++)
+    g_ptr_array_add (jobs, g_variant_get_child_value (list, i));
+}
+
+GVariant *
+hw_cli_ids_to_variant (const guint64 *ids, gsize n_ids)
+{
+  return g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, ids, n_ids, sizeof *ids);
+}
+
+void
+hw_cli_job_append_json (GString *out, GVariant *job)
+{
+  for (const HwField *at = hw_job_fields; at->key != NULL; at++)
+    {
+      g_autoptr (GVariant) value = g_variant_lookup_value (job, at->key, NULL);
+      g_autofree char *text = hw_cli_dbus_dup_text (job, at->key);
+
+      if (value == NULL && (at->flags & HW_FIELD_NULLABLE) == 0)
+        continue;
+      g_string_append_printf (out, "%c\"%s\":", at == hw_job_fields ? '{' : ',',
+                              hw_field_get_json_name (at));
+      if (value == NULL)
+        g_string_append (out, "null");
+      else if (at->type == HW_FIELD_TIME)
+        g_string_append (out, HW_CLI_NUMBER ((guint64) g_variant_get_int64 (value) / 1000));
+      else if (at->type == HW_FIELD_JSON || at->type == HW_FIELD_EVENT)
+        g_string_append (out, g_strdelimit (text, "\r\n", ' '));
+      else if (at->type == HW_FIELD_STRING || at->type == HW_FIELD_WORD)
+        hw_json_slice_append_string (out, text, strlen (text));
+      else
+        g_variant_print_string (value, out, FALSE);
+    }
+  g_string_append (out, "}\n");
+}
+
+/* --- Facts ----------------------------------------------------------------------------------- */
+
+/* Returns: (transfer full): a member of the event of @job as JSON; "" if there is none. */
+static char *
+dup_of_event (GVariant *job, const char *name)
+{
+  g_autofree char *event = hw_cli_dbus_dup_text (job, "event");
+  HwJsonSlice value;
+
+  return hw_json_slice_get_member (hw_json_slice_of (event), name, &value)
+           ? g_strndup (value.text, value.length)
+           : g_strdup ("");
+}
+
+/* @json: (transfer full). Returns: (transfer full): a string without its quotes, or else @json. */
+static char *
+unquote (char *json)
+{
+  g_autofree char *held = json;
+  char *text = hw_json_slice_dup_string (hw_json_slice_of (json));
+
+  return text != NULL ? text : g_steal_pointer (&held);
+}
+
+/* Returns: microseconds since 1970, or 0. @key: NULL for the time of the event. */
+static gint64
+get_time (GVariant *job, const char *key)
+{
+  g_autofree char *meta = key == NULL ? dup_of_event (job, "_meta") : NULL;
+  gint64 time_us = 0;
+
+  if (key == NULL)
+    return (gint64) hw_json_text_get_uint64 (meta, "serverTimestamp") * 1000;
+  g_variant_lookup (job, key, "x", &time_us);
+  return time_us;
+}
+
+static char *
+dup_state (GVariant *job)
+{
+  g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
+  gboolean is_cancelling;
+
+  return g_variant_lookup (job, "cancelling", "b", &is_cancelling)
+           ? g_strdup_printf (_ ("%s, cancelling"), state)
+           : g_steal_pointer (&state);
+}
+
+/* --- Details --------------------------------------------------------------------------------- */
+
+static char *
+dup_time (GVariant *job, const char *key)
+{
+  return get_time (job, key) > 0 ? hw_cli_format_time (get_time (job, key)) : g_strdup ("");
+}
+
+void
+hw_cli_job_append_details (GString *out, GVariant *job)
+{
+  guint64 attempts = hw_cli_dbus_get_number (job, "attempts");
+  gboolean is_expired;
+  const struct
+  {
+    const char *label;
+    char *text;
+  } facts[] = {
+    { _ ("job"), g_strdup (HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id"))) },
+    { _ ("group"), hw_cli_dbus_dup_text (job, "group") },
+    { _ ("state"), dup_state (job) },
+    { _ ("attempts"), g_strdup (attempts > 0 ? HW_CLI_NUMBER (attempts) : "") },
+    { _ ("worker"), hw_cli_dbus_dup_text (job, "worker") },
+    { _ ("published"), dup_time (job, NULL) },
+    { _ ("started"), dup_time (job, "started-at") },
+    { _ ("retry at"), dup_time (job, "retry-at") },
+    { _ ("finished"), dup_time (job, "finished-at") },
+    { _ ("topic"), unquote (dup_of_event (job, "topic")) },
+    { _ ("type"), unquote (dup_of_event (job, "type")) },
+    { _ ("principal"), unquote (dup_of_event (job, "principal")) },
+    { _ ("data"), dup_of_event (job, "data") },
+    { _ ("progress"), unquote (hw_cli_dbus_dup_text (job, "progress")) },
+    { _ ("reason"), hw_cli_dbus_dup_text (job, "reason") },
+    { _ ("result"), g_variant_lookup (job, "result-expired", "b", &is_expired)
+                      ? g_strdup (_ ("(no longer kept)"))
+                      : unquote (hw_cli_dbus_dup_text (job, "result")) },
+  };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (facts); i++)
+    {
+      g_autofree char *text = facts[i].text;
+      g_auto (GStrv) lines = g_strsplit (text, "\n", -1);
+      int padding = (int) (strlen (INDENT) - 2) - (int) g_utf8_strlen (facts[i].label, -1);
+
+      if (*text == '\0')
+        continue;
+      g_string_append_printf (out, "%s%*s ", facts[i].label, MAX (padding, 0), "");
+      for (char **line = lines; *line != NULL; line++)
+        hw_cli_append_neutralised (g_string_append (out, line > lines ? INDENT : ""), *line, -1);
+      g_string_append_c (out, '\n');
+    }
+}
+
+/* --- The table ------------------------------------------------------------------------------- */
+
+static guint
+measure (gunichar c)
+{
+  return g_unichar_iszerowidth (c) ? 0 : g_unichar_iswide (c) ? 2 : 1;
+}
+
+static guint
+measure_text (const char *text)
+{
+  guint width = 0;
+
+  for (; *text != '\0'; text = g_utf8_next_char (text))
+    width += measure (g_utf8_get_char (text));
+  return width;
+}
+
+/* @text: (transfer full). Returns: (transfer full): harmless text of at most @width cells. */
+static char *
+fit (char *text, guint width)
+{
+  g_autofree char *raw = text;
+  g_autofree char *shown = hw_cli_neutralise (g_strdelimit (raw, "\n\t", ' '), -1);
+  char *end = shown;
+
+  if (measure_text (shown) <= width)
+    return g_steal_pointer (&shown);
+  for (guint used = 0; (used += measure (g_utf8_get_char (end))) < width;)
+    end = g_utf8_next_char (end);
+  *end = '\0';
+  return g_strconcat (shown, "…", NULL);
+}
+
+/* How long a job has been running, or else has existed. */
+static char *
+dup_age (GVariant *job)
+{
+  gint64 since_us = MAX (get_time (job, "started-at"), get_time (job, NULL));
+
+  return since_us > 0 ? hw_cli_format_age ((guint64) MAX (g_get_real_time () - since_us, 0) / 1000)
+                      : g_strdup ("-");
+}
+
+static char *
+dup_note (GVariant *job)
+{
+  static const char *const keys[] = { "progress", "result", "worker", "reason" };
+
+  for (gsize i = 0; i < G_N_ELEMENTS (keys); i++)
+    {
+      const char *text;
+
+      if (g_variant_lookup (job, keys[i], "&s", &text))
+        return unquote (g_strdup (text));
+    }
+  return g_strdup ("");
+}
+
+static void
+add_row (GPtrArray *cells, GVariant *job)
+{
+  guint64 attempts = hw_cli_dbus_get_number (job, "attempts");
+  char *row[N_COLUMNS] = {
+    g_strdup (HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id"))),
+    hw_cli_dbus_dup_text (job, "group"),
+    dup_state (job),
+    g_strdup (attempts > 0 ? HW_CLI_NUMBER (attempts) : "-"),
+    dup_age (job),
+    fit (unquote (dup_of_event (job, "topic")), CELL_WIDTH_MAX),
+    fit (dup_of_event (job, "data"), CELL_WIDTH_MAX),
+    dup_note (job),
+  };
+
+  for (gsize i = 0; i < N_COLUMNS; i++)
+    g_ptr_array_add (cells, row[i]);
+}
+
+void
+hw_cli_jobs_append_table (GString *out, GPtrArray *jobs, guint width)
+{
+  const char *const headings[N_COLUMNS] = { _ ("ID"),  _ ("GROUP"), _ ("STATE"), _ ("TRIES"),
+                                            _ ("AGE"), _ ("TOPIC"), _ ("DATA"),  _ ("NOTE") };
+  g_autoptr (GPtrArray) cells = g_ptr_array_new_with_free_func (g_free);
+  guint widths[N_COLUMNS] = { 0 };
+
+  for (guint i = 0; i < N_COLUMNS; i++)
+    g_ptr_array_add (cells, g_strdup (headings[i]));
+  for (guint i = 0; i < jobs->len; i++)
+    add_row (cells, jobs->pdata[i]);
+  for (guint i = 0; i < cells->len; i++)
+    widths[i % N_COLUMNS] = MAX (widths[i % N_COLUMNS], measure_text (cells->pdata[i]));
+  for (guint first = 0; first < cells->len; first += N_COLUMNS)
+    {
+      g_autoptr (GString) line = g_string_new (NULL);
+      g_autofree char *shown = NULL;
+
+      for (guint i = 0; i < N_COLUMNS; i++)
+        g_string_append_printf (line, "%s%*s", (char *) cells->pdata[first + i],
+                                (int) (widths[i] + 2 - measure_text (cells->pdata[first + i])), "");
+      shown = fit (g_strdup (g_strchomp (line->str)), width);
+      g_string_append_c (g_string_append (out, shown), '\n');
+    }
+}

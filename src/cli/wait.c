@@ -1,0 +1,370 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* `headway wait`, and the second half of `pub --wait`. */
+#include "config.h"
+
+#include "cli/wait.h"
+
+#include "cli/dbus.h"
+#include "cli/group.h"
+#include "cli/job-view.h"
+#include "cli/printer.h"
+
+#include <glib/gi18n.h>
+#include <unistd.h>
+
+/* Results are printed after each step, and only those of one step are in memory. */
+#define IDS_PER_STEP 256
+#define REDRAW_MS    500
+#define BAR_CELLS    20
+
+typedef struct
+{
+  HeadwayClient *client; /* borrowed, outlives self, as do the next two */
+  const char *bus;
+  const char *group;  /* nullable */
+  gint64 deadline_us; /* 0: none */
+  gboolean prints_results;
+
+  GVariant *groups; /* borrowed, nullable: their counters at the start of a wait without ids */
+  gsize n_ids;
+  gsize n_passed; /* ids of earlier steps */
+  gboolean has_bar;
+  int status;
+} Wait;
+
+/* @ids: (nullable). Returns: (transfer full). */
+static GVariant *
+create_selector (const Wait *self, const guint64 *ids, gsize n_ids, const char *states)
+{
+  g_auto (GVariantDict) selector = G_VARIANT_DICT_INIT (NULL);
+
+  if (self->group != NULL)
+    g_variant_dict_insert (&selector, "group", "s", self->group);
+  if (ids != NULL)
+    g_variant_dict_insert_value (&selector, "ids", hw_cli_ids_to_variant (ids, n_ids));
+  if (states != NULL)
+    g_variant_dict_insert_value (&selector, "states", g_variant_new_strv (&states, 1));
+  return g_variant_ref_sink (g_variant_dict_end (&selector));
+}
+
+/* @states: (nullable): with commas. Returns: (transfer full) (nullable). */
+static GVariant *
+list (const Wait *self, const guint64 *ids, gsize n_ids, const char *states, GError **error)
+{
+  g_autoptr (GVariant) selector = create_selector (self, ids, n_ids, states);
+
+  return headway_client_list_jobs (self->client, self->bus, selector, NULL, error);
+}
+
+static gboolean
+has_state (GVariant *job, const char *state)
+{
+  g_autofree char *found = hw_cli_dbus_dup_text (job, "state");
+
+  return g_str_equal (found, state);
+}
+
+/* --- The progress bar ------------------------------------------------------------------------ */
+
+static void
+draw_bar (Wait *self, guint64 n_finished, guint64 n_running, guint64 n_waiting)
+{
+  guint64 n_full = BAR_CELLS * n_finished / MAX (n_finished + n_running + n_waiting, 1);
+  g_autofree char *counts =
+    g_strdup_printf (_ ("%s finished, %s running, %s waiting"), HW_CLI_NUMBER (n_finished),
+                     HW_CLI_NUMBER (n_running), HW_CLI_NUMBER (n_waiting));
+  char bar[BAR_CELLS + 1] = "";
+
+  memset (bar, '#', n_full);
+  g_printerr ("\r[%-*s] %s\033[K", BAR_CELLS, bar, counts);
+  self->has_bar = TRUE;
+}
+
+/* How much a counter has grown since the start. */
+static guint64
+count_new (const Wait *self, GVariant *groups, const char *key)
+{
+  guint64 now = hw_cli_groups_sum (groups, self->group, key);
+
+  return now - MIN (now, hw_cli_groups_sum (self->groups, self->group, key));
+}
+
+/* While headwayd is away, the bar stays as it is. */
+static void
+show_progress (Wait *self, const guint64 *ids, gsize n_ids)
+{
+  g_autoptr (GVariant) jobs =
+               ids != NULL ? list (self, ids, n_ids, "waiting,running,retrying", NULL) : NULL;
+  g_autoptr (GVariant) groups = self->groups != NULL
+                                  ? headway_client_list_groups (self->client, self->bus, NULL, NULL)
+                                  : NULL;
+  gsize n_unfinished = jobs != NULL ? g_variant_n_children (jobs) : 0;
+  gsize n_running = 0;
+
+  for (gsize i = 0; i < n_unfinished; i++)
+    {
+      g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
+
+      n_running += has_state (job, "running") ? 1 : 0;
+    }
+  if (jobs != NULL)
+    draw_bar (self, self->n_passed + n_ids - MIN (n_unfinished, n_ids), n_running,
+              self->n_ids - self->n_passed - n_ids + n_unfinished - n_running);
+  else if (groups != NULL)
+    draw_bar (self,
+              count_new (self, groups, "done") + count_new (self, groups, "failed") +
+                count_new (self, groups, "cancelled"),
+              hw_cli_groups_sum (groups, self->group, "in-flight"),
+              hw_cli_groups_sum (groups, self->group, "waiting") +
+                hw_cli_groups_sum (groups, self->group, "retrying"));
+}
+
+/* --- Waiting --------------------------------------------------------------------------------- */
+
+/* @ids: (nullable). Returns: (transfer full) (nullable): the jobs; NULL after a message. */
+static GVariant *
+await (Wait *self, const guint64 *ids, gsize n_ids)
+{
+  g_autoptr (GVariant) selector = create_selector (self, ids, n_ids, NULL);
+  gboolean shows_bar = isatty (STDERR_FILENO) && g_strcmp0 (g_getenv ("TERM"), "dumb") != 0;
+
+  for (;;)
+    {
+      gint64 left_ms =
+        self->deadline_us > 0 ? MAX (self->deadline_us - g_get_monotonic_time (), 0) / 1000 : -1;
+      gboolean is_last = !shows_bar || (left_ms >= 0 && left_ms <= REDRAW_MS);
+      g_autoptr (GError) error = NULL;
+      GVariant *jobs =
+        headway_client_wait_for_jobs (self->client, self->bus, selector,
+                                      is_last ? (int) left_ms : REDRAW_MS, NULL, &error);
+      gboolean is_late = g_error_matches (error, G_IO_ERROR, G_IO_ERROR_TIMED_OUT);
+
+      if (is_late && !is_last)
+        {
+          show_progress (self, ids, n_ids);
+          continue;
+        }
+      if (self->has_bar)
+        g_printerr ("\r\033[K");
+      if (error != NULL)
+        self->status = hw_cli_fail (error);
+      if (is_late)
+        self->status = HW_CLI_EXIT_TIMEOUT;
+      return jobs;
+    }
+}
+
+static void
+say_reason (const char *id, const char *group, const char *reason)
+{
+  g_auto (GStrv) lines = g_strsplit (*reason != '\0' ? reason : "?", "\n", -1);
+
+  hw_cli_say (_ ("job %s of group \"%s\" failed: %s"), id, group, lines[0]);
+  for (char **line = lines + 1; *line != NULL; line++)
+    hw_cli_say ("  %s", *line);
+}
+
+static void
+report (Wait *self, GVariant *job)
+{
+  const char *id = HW_CLI_NUMBER (hw_cli_dbus_get_number (job, "id"));
+  g_autofree char *group = hw_cli_dbus_dup_text (job, "group");
+  g_autofree char *reason = hw_cli_dbus_dup_text (job, "reason");
+  g_autoptr (GString) text = g_string_new (NULL);
+  const char *result;
+  gboolean is_expired;
+
+  if (has_state (job, "failed"))
+    say_reason (id, group, reason);
+  else if (has_state (job, "cancelled"))
+    hw_cli_say (_ ("job %s of group \"%s\" was cancelled"), id, group);
+  else if (!has_state (job, "done"))
+    hw_cli_say (_ ("the outcome of job %s is no longer known"), id);
+  else if (self->prints_results && g_variant_lookup (job, "result-expired", "b", &is_expired))
+    hw_cli_say (_ ("job %s is done, but its result is no longer kept"), id);
+  else if (self->prints_results && g_variant_lookup (job, "result", "&s", &result))
+    hw_cli_printer_append_data (text, result, isatty (STDOUT_FILENO));
+  if (hw_cli_print (text->str, text->len) != HW_CLI_EXIT_OK || !has_state (job, "done"))
+    self->status = HW_CLI_EXIT_FAILED;
+}
+
+/* Reports in the order of @ids. An event has a job in each group that takes it. */
+static void
+report_all (Wait *self, const guint64 *ids, gsize n_ids, GVariant *list)
+{
+  g_autoptr (GPtrArray) jobs = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
+  g_autofree guint64 *found = g_new (guint64, g_variant_n_children (list));
+
+  hw_cli_jobs_add (jobs, list);
+  for (guint k = 0; k < jobs->len; k++)
+    found[k] = hw_cli_dbus_get_number (jobs->pdata[k], "id");
+  for (gsize i = 0; i < n_ids; i++)
+    {
+      guint n_jobs = 0;
+
+      for (guint k = 0; k < jobs->len; k++)
+        if (found[k] == ids[i])
+          {
+            report (self, jobs->pdata[k]);
+            n_jobs++;
+          }
+      if (n_jobs > 0)
+        continue;
+      hw_cli_say (_ ("no group of bus \"%s\" has a job for event %s"), self->bus,
+                  HW_CLI_NUMBER (ids[i]));
+      self->status = HW_CLI_EXIT_FAILED;
+    }
+}
+
+static int
+await_ids (Wait *self, const guint64 *ids, gsize n_ids)
+{
+  self->n_ids = n_ids;
+  for (self->n_passed = 0; self->n_passed < n_ids; self->n_passed += IDS_PER_STEP)
+    {
+      gsize n = MIN (n_ids - self->n_passed, IDS_PER_STEP);
+      g_autoptr (GVariant) jobs = await (self, ids + self->n_passed, n);
+
+      if (jobs == NULL)
+        break;
+      report_all (self, ids + self->n_passed, n, jobs);
+    }
+  return self->status;
+}
+
+int
+hw_cli_print_results (HwCli *cli, const char *bus, const guint64 *ids, gsize n_ids)
+{
+  return await_ids (&(Wait){ hw_cli_get_client (cli), bus, .prints_results = TRUE }, ids, n_ids);
+}
+
+/* --- Whole groups ---------------------------------------------------------------------------- */
+
+/* Jobs that were cancelled or lost are in no list, but in the counters. */
+static void
+report_counters (Wait *self)
+{
+  g_autoptr (GVariant) groups = headway_client_list_groups (self->client, self->bus, NULL, NULL);
+  guint64 n_cancelled = groups != NULL ? count_new (self, groups, "cancelled") : 0;
+  guint64 n_lost = groups != NULL ? count_new (self, groups, "lost") : 0;
+
+  if (n_cancelled + n_lost == 0)
+    return;
+  hw_cli_say (_ ("not all jobs were done (cancelled: %s, lost: %s)"), HW_CLI_NUMBER (n_cancelled),
+              HW_CLI_NUMBER (n_lost));
+  self->status = HW_CLI_EXIT_FAILED;
+}
+
+static gint64
+get_failed_at (GVariant *job)
+{
+  gint64 time_us = 0;
+
+  g_variant_lookup (job, "finished-at", "x", &time_us);
+  return time_us;
+}
+
+/* A dead letter is new if it is younger than all earlier ones, which needs no common clock. For a
+ * caller that may not read the counters, the outcomes of its unfinished jobs take their place. */
+static int
+await_groups (Wait *self)
+{
+  g_autoptr (GPtrArray) jobs = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
+  g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
+  g_autoptr (GVariant) groups = headway_client_list_groups (self->client, self->bus, NULL, NULL);
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) before = list (self, NULL, 0, groups != NULL ? "failed" : NULL, &error);
+  g_autoptr (GVariant) after = NULL;
+  gint64 last_failure_us = 0;
+
+  if (before == NULL)
+    return hw_cli_fail (error);
+  self->groups = groups;
+  hw_cli_jobs_add (jobs, before);
+  for (guint i = 0; i < jobs->len; i++)
+    {
+      guint64 id = hw_cli_dbus_get_number (jobs->pdata[i], "id");
+
+      last_failure_us = MAX (last_failure_us, get_failed_at (jobs->pdata[i]));
+      if (!has_state (jobs->pdata[i], "failed"))
+        g_array_append_val (ids, id);
+    }
+  after = await (self, NULL, 0);
+  if (after == NULL)
+    return self->status;
+  g_ptr_array_set_size (jobs, 0);
+  hw_cli_jobs_add (jobs, after);
+  for (guint i = 0; i < jobs->len; i++)
+    if (get_failed_at (jobs->pdata[i]) > last_failure_us)
+      report (self, jobs->pdata[i]);
+  if (groups != NULL)
+    report_counters (self);
+  return self->status != HW_CLI_EXIT_OK
+           ? self->status
+           : await_ids (self, (guint64 *) (gpointer) ids->data, ids->len);
+}
+
+/* --- The command ----------------------------------------------------------------------------- */
+
+typedef struct
+{
+  char **words; /* owned: the bus, then ids */
+  char *group;  /* owned, nullable, as is the next */
+  char *timeout_text;
+  guint64 timeout_ms;
+  GArray *ids; /* borrowed, outlives self */
+} Options;
+
+static gboolean
+check_options (HwCli *cli, gpointer user_data, GError **error)
+{
+  Options *options = user_data;
+
+  return hw_cli_parse_ids (options->words + 1, options->ids, error) &&
+         hw_cli_parse_seconds ("timeout", options->timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
+                               &options->timeout_ms, error);
+}
+
+static int
+run (HwCli *cli, gpointer user_data)
+{
+  const Options *options = user_data;
+  const guint64 *ids = (guint64 *) (gpointer) options->ids->data;
+  Wait self = { hw_cli_get_client (cli), options->words[0], options->group };
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) first = NULL;
+
+  if (options->timeout_text != NULL)
+    self.deadline_us = g_get_monotonic_time () + (gint64) options->timeout_ms * 1000;
+  if (options->ids->len == 0)
+    return await_groups (&self);
+  /* A daemon that is unreachable at the start is an error, because it may be the wrong one. */
+  first = list (&self, ids, 1, NULL, &error);
+  return first != NULL ? await_ids (&self, ids, options->ids->len) : hw_cli_fail (error);
+}
+
+int
+hw_cli_wait (HwCli *cli, char **argv)
+{
+  g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
+  Options options = { .ids = ids };
+  const HwCliSyntax syntax = {
+    "wait",
+    "BUS [ID...]",
+    _ ("Wait until these jobs are finished, or until a bus has no unfinished job."),
+    _ ("The exit status is 0 if all of them are done, 1 if any is not, and 4 after --timeout."),
+    1,
+    G_MAXUINT,
+    check_options,
+    &options,
+  };
+  const GOptionEntry entries[] = {
+    { "group", 0, 0, G_OPTION_ARG_STRING, &options.group, N_ ("Only jobs of this group"),
+      N_ ("GROUP") },
+    { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,
+      N_ ("Give up after DURATION (default: no limit)"), N_ ("DURATION") },
+    { NULL },
+  };
+
+  return hw_cli_run (cli, &syntax, entries, argv, &options.words, run);
+}

@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "cli/cli.h"
+
+G_BEGIN_DECLS
+
+/* Waits for the jobs of the events @ids, and prints their results. Returns the exit status. */
+int hw_cli_print_results (HwCli *cli, const char *bus, const guint64 *ids, gsize n_ids);
+
+G_END_DECLS

@@ -1,0 +1,495 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The methods of HeadwayClient that list, await, cancel and retry jobs. */
+#include "config.h"
+
+#include "lib/client.h"
+#include "lib/operations.h"
+
+#include <glib/gi18n-lib.h>
+
+/* So many of the longest ids fit into the header of an HTTP request. */
+#define IDS_PER_REQUEST 512
+/* Short enough for the idle timeouts of proxies. */
+#define WAIT_MS_MAX 20000
+
+static gboolean
+is_selector (GVariant *selector)
+{
+  return selector == NULL || g_variant_is_of_type (selector, G_VARIANT_TYPE_VARDICT);
+}
+
+/* A URL cannot express every mistake, such as an empty list. @request: (transfer floating)
+ * (nullable). */
+static HwCall *
+create_call (HwOperationId operation, const char *bus, GVariant *request)
+{
+  g_autoptr (GVariant) held = request != NULL ? g_variant_ref_sink (request) : NULL;
+  HwCall *call = hw_method_operation (operation, bus, NULL, NULL);
+
+  call->needs_newer = TRUE;
+  if (held != NULL && call->error == NULL &&
+      hw_operation_check (hw_operations[operation].request, held, &call->error))
+    hw_call_set_request (call, held);
+  return call;
+}
+
+/* --- Lists ----------------------------------------------------------------------------------- */
+
+static int
+compare_ids (gconstpointer a, gconstpointer b)
+{
+  return (*(const guint64 *) a > *(const guint64 *) b) -
+         (*(const guint64 *) a < *(const guint64 *) b);
+}
+
+/* Puts the lowest of @ids into @request. Returns: (transfer full) (nullable): the others. */
+static GVariant *
+select_first_ids (GVariantDict *request, GVariant *ids)
+{
+  gsize n;
+  const guint64 *given = g_variant_get_fixed_array (ids, &n, sizeof *given);
+  g_autofree guint64 *sorted = g_memdup2 (given, n * sizeof *given);
+  gsize n_first = MIN (n, IDS_PER_REQUEST);
+
+  if (n > 1)
+    qsort (sorted, n, sizeof *sorted, compare_ids);
+  g_variant_dict_insert_value (request, "ids",
+                               g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, sorted, n_first,
+                                                          sizeof *sorted));
+  return n > n_first
+           ? g_variant_ref_sink (g_variant_new_fixed_array (G_VARIANT_TYPE_UINT64, sorted + n_first,
+                                                            n - n_first, sizeof *sorted))
+           : NULL;
+}
+
+static void
+set_wait (GVariantDict *request, gint64 deadline_us)
+{
+  gint64 left_ms = (deadline_us - g_get_monotonic_time ()) / G_TIME_SPAN_MILLISECOND;
+  g_autofree char *text = g_strdup_printf ("%dms", (int) CLAMP (left_ms, 0, WAIT_MS_MAX));
+
+  g_variant_dict_insert (request, "wait", "s", text);
+}
+
+static gboolean
+is_set (GVariant *page, const char *key)
+{
+  gboolean value;
+
+  return g_variant_lookup (page, key, "b", &value) && value;
+}
+
+/* A wait repeats its request until the jobs are finished. It ends with one that does not wait,
+ * because a request that times out may just have missed a commit. @reply: (transfer full). */
+static gboolean
+take_page (HwCall *call, GVariant *reply)
+{
+  g_autoptr (GVariant) held = reply;
+  g_auto (GVariantDict) page = G_VARIANT_DICT_INIT (reply);
+  g_auto (GVariantDict) request = G_VARIANT_DICT_INIT (call->request);
+  gboolean is_early = call->is_wait && !is_set (held, "finished");
+  const char *wait = "";
+
+  g_variant_lookup (call->request, "wait", "&s", &wait);
+  hw_retry_reset (&call->retry);
+  if (is_early && g_str_equal (wait, "0ms"))
+    {
+      g_set_error_literal (&call->error, G_IO_ERROR, G_IO_ERROR_TIMED_OUT,
+                           _ ("the jobs did not finish in time"));
+      return FALSE;
+    }
+  if (!is_early && !is_set (held, "more") && call->pending != NULL)
+    {
+      g_autoptr (GVariant) ids = call->pending;
+      const char *after = "0";
+
+      g_variant_lookup (call->request, "after", "&s", &after);
+      g_variant_dict_insert (&page, "next", "s", after);
+      call->pending = select_first_ids (&request, ids);
+      g_variant_dict_insert (&page, "more", "b", TRUE);
+    }
+  if (call->is_wait)
+    set_wait (&request, call->deadline_us);
+  hw_call_set_request (call, g_variant_dict_end (&request));
+  return is_early || hw_call_add_page (call, g_variant_ref_sink (g_variant_dict_end (&page)));
+}
+
+/* @deadline_us: 0 for a plain list. */
+static HwCall *
+create_list (const char *bus, GVariant *selector, gint64 deadline_us)
+{
+  g_autoptr (GVariant) held = selector != NULL ? g_variant_ref_sink (selector) : NULL;
+  g_auto (GVariantDict) request = G_VARIANT_DICT_INIT (held);
+  g_autoptr (GVariant) ids = g_variant_dict_lookup_value (&request, "ids", G_VARIANT_TYPE ("at"));
+  GVariant *pending = ids != NULL ? select_first_ids (&request, ids) : NULL;
+  HwCall *call;
+
+  /* Otherwise each early answer would have a page of the backlog. */
+  if (deadline_us != 0 && ids == NULL && !g_variant_dict_contains (&request, "states"))
+    g_variant_dict_insert_value (&request, "states", g_variant_new_parsed ("['failed']"));
+  if (deadline_us != 0)
+    set_wait (&request, deadline_us);
+  call = create_call (HW_OPERATION_LIST_JOBS, bus, g_variant_dict_end (&request));
+  call->is_wait = deadline_us != 0;
+  call->deadline_us = deadline_us;
+  call->take_reply = take_page;
+  call->pending = pending;
+  return call;
+}
+
+static HwCall *
+create_wait (const char *bus, GVariant *selector, int timeout_ms)
+{
+  return create_list (bus, selector,
+                      timeout_ms < 0
+                        ? G_MAXINT64
+                        : g_get_monotonic_time () + timeout_ms * G_TIME_SPAN_MILLISECOND);
+}
+
+/* Gives the event the same form on both transports. Returns: (transfer floating). */
+static GVariant *
+convert_job (GVariant *job)
+{
+  g_auto (GVariantDict) dict = G_VARIANT_DICT_INIT (job);
+  g_autoptr (GVariant) value = g_variant_lookup_value (job, "event", NULL);
+  g_autoptr (HeadwayEvent) event = value != NULL ? hw_received_from_result (value) : NULL;
+
+  if (event != NULL)
+    g_variant_dict_insert_value (&dict, "event",
+                                 g_variant_new_take_string (headway_event_to_json (event)));
+  return g_variant_dict_end (&dict);
+}
+
+/* @result: (transfer full) (nullable). */
+static GVariant *
+join_pages (GVariant *result)
+{
+  g_autoptr (GVariant) pages = result;
+  GVariantBuilder all = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE ("aa{sv}"));
+
+  for (gsize i = 0; pages != NULL && i < g_variant_n_children (pages); i++)
+    {
+      g_autoptr (GVariant) jobs =
+                   hw_result_get_field (g_variant_get_child_value (pages, i), "jobs");
+
+      for (gsize k = 0; k < g_variant_n_children (jobs); k++)
+        {
+          g_autoptr (GVariant) job = g_variant_get_child_value (jobs, k);
+
+          g_variant_builder_add_value (&all, convert_job (job));
+        }
+    }
+  return pages != NULL ? g_variant_ref_sink (g_variant_builder_end (&all)) : NULL;
+}
+
+/* --- Methods --------------------------------------------------------------------------------- */
+
+/**
+ * headway_client_list_jobs:
+ * @self: a client
+ * @bus: the name of a bus
+ * @selector: (nullable): an `a{sv}` that selects jobs
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Lists jobs. The selector can have `ids` (`at`), `group` and `principal` (`s`), and `states` and
+ * `topics` (`as`). Without `ids` and `states`, it selects unfinished and failed jobs. `limit` (`u`)
+ * ends the list early, and `after` (`s`) starts it after that id.
+ *
+ * Each job has an `id` (`t`) and a `state` (`s`): `waiting`, `running`, `retrying`, `done`,
+ * `failed`, `cancelled` or `unknown`. Where they apply, it also has `group`, `worker` and `reason`
+ * (`s`), `attempts` (`u`), `started-at`, `retry-at` and `finished-at` (`x`, microseconds since
+ * 1970), `cancelling` and `result-expired` (`b`), and `progress`, `result` and `event` as JSON text
+ * (`s`).
+ *
+ * Returns: (transfer full): an `aa{sv}` in id order
+ *
+ * Since: 0.3
+ */
+GVariant *
+headway_client_list_jobs (HeadwayClient *self,
+                          const char *bus,
+                          GVariant *selector,
+                          GCancellable *cancellable,
+                          GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && is_selector (selector), NULL);
+
+  return join_pages (
+    hw_lanes_run (hw_lanes_of (self), create_list (bus, selector, 0), cancellable, error));
+}
+
+/**
+ * headway_client_list_jobs_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @selector: (nullable): an `a{sv}` that selects jobs
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.list_jobs].
+ *
+ * Since: 0.3
+ */
+void
+headway_client_list_jobs_async (HeadwayClient *self,
+                                const char *bus,
+                                GVariant *selector,
+                                GCancellable *cancellable,
+                                GAsyncReadyCallback callback,
+                                gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && is_selector (selector));
+
+  hw_lanes_run_async (hw_lanes_of (self), create_list (bus, selector, 0), cancellable, callback,
+                      user_data);
+}
+
+/**
+ * headway_client_list_jobs_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.list_jobs_async].
+ *
+ * Returns: (transfer full): an `aa{sv}` in id order
+ *
+ * Since: 0.3
+ */
+GVariant *
+headway_client_list_jobs_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return join_pages (hw_client_finish (self, result, error));
+}
+
+/**
+ * headway_client_wait_for_jobs:
+ * @self: a client
+ * @bus: the name of a bus
+ * @selector: (nullable): an `a{sv}` that selects jobs
+ * @timeout_ms: when to fail with `G_IO_ERROR_TIMED_OUT`, or -1 for never
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Waits until the jobs with the given `ids` are finished, and then lists them like
+ * [method@Headway.Client.list_jobs]. Without `ids`, it waits until the `group`, or every group, has
+ * no unfinished job, and lists the dead letters.
+ *
+ * The call continues across restarts of headwayd. Unlike other calls, it neither waits for the
+ * earlier calls of its thread nor delays the later ones.
+ *
+ * Returns: (transfer full): an `aa{sv}` in id order
+ *
+ * Since: 0.3
+ */
+GVariant *
+headway_client_wait_for_jobs (HeadwayClient *self,
+                              const char *bus,
+                              GVariant *selector,
+                              int timeout_ms,
+                              GCancellable *cancellable,
+                              GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && is_selector (selector), NULL);
+
+  return join_pages (
+    hw_lanes_run (hw_lanes_of (self), create_wait (bus, selector, timeout_ms), cancellable, error));
+}
+
+/**
+ * headway_client_wait_for_jobs_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @selector: (nullable): an `a{sv}` that selects jobs
+ * @timeout_ms: when to fail with `G_IO_ERROR_TIMED_OUT`, or -1 for never
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.wait_for_jobs].
+ *
+ * Since: 0.3
+ */
+void
+headway_client_wait_for_jobs_async (HeadwayClient *self,
+                                    const char *bus,
+                                    GVariant *selector,
+                                    int timeout_ms,
+                                    GCancellable *cancellable,
+                                    GAsyncReadyCallback callback,
+                                    gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && is_selector (selector));
+
+  hw_lanes_run_async (hw_lanes_of (self), create_wait (bus, selector, timeout_ms), cancellable,
+                      callback, user_data);
+}
+
+/**
+ * headway_client_wait_for_jobs_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.wait_for_jobs_async].
+ *
+ * Returns: (transfer full): an `aa{sv}` in id order
+ *
+ * Since: 0.3
+ */
+GVariant *
+headway_client_wait_for_jobs_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return join_pages (hw_client_finish (self, result, error));
+}
+
+/**
+ * headway_client_cancel_jobs:
+ * @self: a client
+ * @bus: the name of a bus
+ * @selector: (nullable): an `a{sv}` that selects jobs
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Cancels unfinished jobs, and dead letters that are selected by id or state. The selector is that
+ * of [method@Headway.Client.list_jobs], with at most 4096 ids. If it has nothing but a `group`, it
+ * needs `all` (`b`). After an error some jobs may have been cancelled, so repeat the call.
+ *
+ * Returns: the number of jobs, or 0 on error
+ *
+ * Since: 0.3
+ */
+guint64
+headway_client_cancel_jobs (HeadwayClient *self,
+                            const char *bus,
+                            GVariant *selector,
+                            GCancellable *cancellable,
+                            GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && is_selector (selector), 0);
+
+  return hw_result_to_count (hw_lanes_run (hw_lanes_of (self),
+                                           create_call (HW_OPERATION_CANCEL_JOBS, bus, selector),
+                                           cancellable, error));
+}
+
+/**
+ * headway_client_cancel_jobs_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @selector: (nullable): an `a{sv}` that selects jobs
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.cancel_jobs].
+ *
+ * Since: 0.3
+ */
+void
+headway_client_cancel_jobs_async (HeadwayClient *self,
+                                  const char *bus,
+                                  GVariant *selector,
+                                  GCancellable *cancellable,
+                                  GAsyncReadyCallback callback,
+                                  gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && is_selector (selector));
+
+  hw_lanes_run_async (hw_lanes_of (self), create_call (HW_OPERATION_CANCEL_JOBS, bus, selector),
+                      cancellable, callback, user_data);
+}
+
+/**
+ * headway_client_cancel_jobs_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.cancel_jobs_async].
+ *
+ * Returns: the number of jobs, or 0 on error
+ *
+ * Since: 0.3
+ */
+guint64
+headway_client_cancel_jobs_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_result_to_count (hw_client_finish (self, result, error));
+}
+
+/**
+ * headway_client_retry_jobs:
+ * @self: a client
+ * @bus: the name of a bus
+ * @selector: (nullable): an `a{sv}` that selects jobs
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Makes retrying jobs due now, and gives dead letters a new set of attempts. The selector is that
+ * of [method@Headway.Client.cancel_jobs].
+ *
+ * Returns: the number of jobs, or 0 on error
+ *
+ * Since: 0.3
+ */
+guint64
+headway_client_retry_jobs (HeadwayClient *self,
+                           const char *bus,
+                           GVariant *selector,
+                           GCancellable *cancellable,
+                           GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && is_selector (selector), 0);
+
+  return hw_result_to_count (hw_lanes_run (hw_lanes_of (self),
+                                           create_call (HW_OPERATION_RETRY_JOBS, bus, selector),
+                                           cancellable, error));
+}
+
+/**
+ * headway_client_retry_jobs_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @selector: (nullable): an `a{sv}` that selects jobs
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.retry_jobs].
+ *
+ * Since: 0.3
+ */
+void
+headway_client_retry_jobs_async (HeadwayClient *self,
+                                 const char *bus,
+                                 GVariant *selector,
+                                 GCancellable *cancellable,
+                                 GAsyncReadyCallback callback,
+                                 gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && is_selector (selector));
+
+  hw_lanes_run_async (hw_lanes_of (self), create_call (HW_OPERATION_RETRY_JOBS, bus, selector),
+                      cancellable, callback, user_data);
+}
+
+/**
+ * headway_client_retry_jobs_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.retry_jobs_async].
+ *
+ * Returns: the number of jobs, or 0 on error
+ *
+ * Since: 0.3
+ */
+guint64
+headway_client_retry_jobs_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_result_to_count (hw_client_finish (self, result, error));
+}

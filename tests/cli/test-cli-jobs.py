@@ -1,0 +1,230 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""`headway jobs`, `wait`, `cancel`, `retry` and `pub --wait`, and what a command of `work` can say and hear."""
+
+import contextlib
+import json
+import os
+import pathlib
+import pty
+import re
+import signal
+import subprocess
+import sys
+import time
+
+sys.dont_write_bytecode = True
+from cli_case import HEADWAY, LONG, PATIENCE, Case, main  # noqa: E402
+from program import Program  # noqa: E402
+
+ROOT = pathlib.Path(__file__).parent.parent.parent
+# Runs until the file $0 exists.
+HOLD = 'echo start; while [ ! -e "$0" ]; do sleep 0.02; done'
+
+
+class JobCase(Case):
+    def work(self, script, *options):
+        return self.start("work", "b", "g", *options, "--", "sh", "-c", script, f"{self.folder}/go")
+
+    def let_go(self):
+        pathlib.Path(self.folder, "go").touch()
+
+    def queue(self, count, *options):
+        self.run_headway("group", "create", "b", "g", *options)
+        self.publish(count)
+
+    def publish(self, count, topic="t"):
+        self.run_headway("pub", "b", topic, "--json-lines", stdin="".join(f"{n}\n" for n in range(1, count + 1)))
+
+    def jobs(self, *arguments):
+        return [json.loads(line) for line in self.run_headway("jobs", "b", "--json", *arguments)[0].splitlines()]
+
+    def wait(self, condition):
+        deadline = time.monotonic() + PATIENCE
+        while not condition():
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.02)
+
+    @contextlib.contextmanager
+    def terminal(self, *arguments):
+        """Yields a function that reads the screen of the command until it has some text."""
+        ours, theirs = pty.openpty()
+        screen = bytearray()
+
+        def read_until(text):
+            while text.encode() not in screen:
+                screen.extend(os.read(ours, 4096))
+            return screen.decode()
+
+        with subprocess.Popen(self.command(*arguments), env={**self.env, "TERM": "xterm"}, stdout=theirs, stderr=theirs) as process:
+            os.close(theirs)
+            try:
+                yield read_until
+            finally:
+                process.kill()
+                os.close(ours)
+
+
+class Jobs(JobCase):
+    def test_results_and_reasons(self):
+        script = 'read n; [ $n != 2 ] || { printf "one\\ntwo\\n" >&2; exit 65; }; [ $n = 4 ] || echo "got $n"'
+        worker = self.work(script, "--keep-output", "--parallel=3")
+        self.assertEqual(self.run_headway("pub", "b", "t", "1", "--wait"), ("got 1\n", ""))
+        self.assertEqual(self.run_headway("pub", "b", "t", "--lines", "--wait", stdin="1\n2\n3\n4\n", status=1),
+                         ("got 1\ngot 3\n", 'headway: job 3 of group "g" failed: the command exited with status 65: one\nheadway:   two\n'))
+        self.assertEqual(sorted(worker.wait_lines(3)), ["got 1", "got 1", "got 3"])
+        worker.wait_error("^two$")
+        self.assertRegex(self.run_headway("jobs", "b", "3")[0], r"(?s)\Ajob +3\ngroup +g\nstate +failed\n.*\nreason +.*: one\n +two\n\Z")
+        job, = self.jobs("1")
+        self.assertEqual((job["state"], job["result"], job["event"]["data"]), ("done", "got 1", 1))
+        self.assertAlmostEqual(job["finishedAt"] / 1000, time.time(), delta=600)
+        self.run_headway("wait", "b", "1", "2")
+        self.run_headway("wait", "b", "1", "3", status=1)
+        self.run_headway("wait", "b")
+        self.assertIn("no such job", self.run_headway("wait", "b", "99", status=1)[1])
+
+    def test_selectors(self):
+        self.queue(3)
+        self.publish(2, "other")
+        self.assertEqual([job["id"] for job in self.jobs("--topic=other", "--topic=x.*", "--state=waiting,failed")], [4, 5])
+        self.assertEqual(self.jobs("--principal=nobody"), [])
+        self.assertEqual(self.run_headway("cancel", "b", "--topic=other")[0], "2\n")
+        self.assertEqual(self.run_headway("cancel", "b", "1", "4", "--json", status=1)[0], '{"count":1}\n')
+        self.run_headway("work", "b", "g", "--until-empty", "--attempts=1", "--", "false")
+        self.assertEqual(self.run_headway("retry", "b", "2")[0], "1\n")
+        self.assertEqual([job["state"] for job in self.jobs("1", "2", "3")], ["cancelled", "waiting", "failed"])
+        self.run_headway("wait", "b", "--timeout=50ms", status=4)
+        self.assertEqual(self.run_headway("retry", "b", "--all", "--group=g")[0], "1\n")
+        self.assertEqual(self.run_headway("cancel", "b", "--all")[0], "2\n")
+        self.run_headway("wait", "b", "--timeout=0")
+        self.assertIn("5 cancelled", self.run_headway("group", "list", "b")[0])
+        self.assertIn("5 cancelled", self.run_headway("info", "b")[0])
+
+    def test_progress_and_cancelling_a_running_job(self):
+        self.queue(2)
+        worker = self.work('trap "echo term; exit 1" TERM; [ $HEADWAY_ID = 1 ] && echo 40 >&3 || echo "a b" >&3; ' + HOLD, "--parallel=2")
+        self.wait(lambda: [job.get("progress") for job in self.jobs()] == [40, "a b"])
+        waiter = self.start("wait", "b", "1")
+        self.assertEqual(self.run_headway("cancel", "b", "1")[0], "1\n")
+        self.assertEqual((waiter.wait_exit(), waiter.err), (1, ['headway: job 1 of group "g" was cancelled']))
+        self.assertEqual(worker.wait_lines(3), ["start", "start", "term"])
+        self.assertEqual([job["state"] for job in self.jobs("1", "2")], ["cancelled", "running"])
+
+    def test_waiting_survives_restarts(self):
+        self.run_headway("group", "create", "b", "g")
+        waiter = self.start("pub", "b", "t", "7", "--wait")
+        self.wait(self.jobs)
+        # The event is stored before its publisher has the answer, which it would not get from a killed daemon.
+        self.restart_daemon()
+        with self.terminal("wait", "b") as read_until:
+            read_until("0 finished, 0 running, 1 waiting")
+            self.restart_daemon(signal.SIGKILL)
+            self.work("cat; exit 65")
+            read_until('job 1 of group "g" failed')
+        self.assertEqual(waiter.wait_exit(), 1)
+        self.assertIn("status 65", waiter.err[-1])
+
+
+class JobsOverHttp(Jobs):
+    http = True
+
+    def test_many_jobs_and_ids(self):
+        self.queue(4200)
+        self.run_headway("group", "create", "b", "h")
+        self.run_headway("group", "create", "b", "i")
+        self.assertEqual([(job["id"], job["group"]) for job in self.jobs()], [(n, group) for n in range(1, 4201) for group in "ghi"])
+        self.assertEqual([job["id"] for job in self.jobs("--group=g", *map(str, range(4200, 0, -1)))], list(range(1, 4201)))
+
+    def test_a_token_that_only_tracks(self):
+        self.queue(1)
+        self.work("cat", "--keep-output")
+        self.env["HEADWAY_TOKEN"] = self.run_headway("token", "create", "web", "publish,track", "b", plain=True)[0].strip()
+        tracker = [HEADWAY, f"--http={self.tcp_url}"]
+        done = subprocess.run([*tracker, "pub", "b", "t", "5", "--wait"], env=self.env, capture_output=True, timeout=PATIENCE, check=False)
+        self.assertEqual((done.returncode, done.stdout, done.stderr), (0, b"5\n", b""))
+        subprocess.run([*tracker, "wait", "b"], env=self.env, timeout=PATIENCE, check=True)
+
+
+class Commands(JobCase):
+    def test_the_commands_of_the_readme_need_no_setup(self):
+        script = re.search(r"(?ms)^```sh\n(headway work photos.*?)^```$", (ROOT / "README.md").read_text("utf-8"))[1]
+        resize = pathlib.Path(self.folder, "resize.sh")
+        resize.write_text('#!/bin/sh\necho "small-$(cat)"\n', "utf-8")
+        resize.chmod(0o755)
+        self.env["PATH"] = os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]
+        shell = Program(["bash", "-ec", "trap 'kill $!' EXIT\n" + script], self.env, cwd=self.folder)
+        self.programs.append(shell)
+        self.assertEqual((shell.wait_exit(), shell.err), (0, []))
+        self.assertEqual(shell.out.count("small-cat.jpg"), 2)
+        self.assertIn("result     small-cat.jpg", shell.out)
+        self.assertEqual(json.loads(self.run_headway("jobs", "photos", "2", "--json")[0])["state"], "cancelled")
+
+    def test_the_table_has_running_jobs_first_and_fits(self):
+        self.queue(1)
+        self.run_headway("work", "b", "g", "--until-empty", "--attempts=1", "--", "false")
+        self.publish(30)
+        self.work(HOLD).wait_lines(1)
+        lines = self.run_headway("jobs", "b")[0].splitlines()
+        self.assertEqual([line.split()[:3] for line in lines[:4]],
+                         [["ID", "GROUP", "STATE"], ["2", "g", "running"], ["1", "g", "failed"], ["3", "g", "waiting"]])
+        self.assertEqual(lines[21:], ["… and 11 more; --json lists all"])
+
+    def test_texts_cannot_control_a_terminal(self):
+        self.work(r'printf "\033[31m"; printf "\033[32m" >&2; exit $(cat)', "--keep-output")
+        with self.terminal("pub", "b", "t", "0", "--wait") as read_until:
+            self.assertIn(r"\u001b[31m", read_until("[31m"))
+        shown = self.run_headway("pub", "b", "t", "65", "--wait", status=1)[1]
+        shown += self.run_headway("jobs", "b")[0] + self.run_headway("jobs", "b", "1", "2")[0]
+        self.assertEqual((shown.count(r"\u001b[3"), shown.count("\033")), (4, 0))
+
+    def test_a_long_output_keeps_its_end(self):
+        self.work(r'yes "ä\"" | head -n 50000; echo end', "--keep-output")
+        output = self.run_headway("pub", "b", "t", "1", "--wait")[0]
+        self.assertTrue(('ä"\n' * 50000 + "end\n").endswith(output))
+        self.assertIn(len(json.dumps(output[:-1], ensure_ascii=False).encode()), range(65500, 65537))
+
+    def test_wait_reports_cancelled_jobs_of_the_group(self):
+        self.queue(2)
+        with self.terminal("wait", "b") as read_until:
+            read_until("2 waiting")
+            self.run_headway("cancel", "b", "--all")
+            read_until("cancelled: 2, lost: 0")
+
+    def test_an_event_that_no_group_takes(self):
+        self.run_headway("create", "b", "--queue")
+        self.run_headway("group", "create", "b", "g", "image.*")
+        self.assertIn("no group", self.run_headway("pub", "b", "t", "1", "--wait", status=1)[1])
+        self.run_headway("jobs", "b", "1", status=1)
+
+    def test_a_timeout_of_the_group_stops_the_command(self):
+        self.queue(1, "--timeout=100ms", "--attempts=1")
+        self.work(HOLD).wait_error("job 1 was stopped")
+
+    def test_a_command_that_ignores_sigterm_is_killed(self):
+        if not LONG:
+            self.skipTest("takes ten seconds")
+        self.queue(1)
+        self.work('trap "" TERM; ' + HOLD).wait_lines(1)
+        self.run_headway("cancel", "b", "1")
+        self.assertIn("cancelled", self.run_headway("wait", "b", "1", status=1)[1])
+
+    def test_newest_only_and_reports(self):
+        self.assertIn('bus "out" does not exist', self.run_headway("group", "create", "b", "g", "--newest-only", "--report-to=out")[1])
+        self.publish(3)
+        self.assertEqual(self.run_headway("work", "b", "g", "--newest-only", "--until-empty", "--", "cat")[0], "3\n")
+        self.assertRegex(self.run_headway("group", "list", "b")[0], "2 cancelled, reports .*, --newest-only, --report-to=out")
+        self.assertEqual(self.run_headway("group", "set", "b", "g", "--report-to="), ("", ""))
+
+    def test_mistakes(self):
+        for arguments in (["cancel", "b"], ["retry", "b", "--group=g"], ["cancel", "b", "1", "--all"], ["jobs", "b", "x"],
+                          ["jobs", "b", "--state=odd"], ["wait", "b", "0"], ["pub", "b", "t", "1", "--wait", "--in=1"]):
+            self.run_headway(*arguments, status=2)
+        self.queue(1)
+        self.run_headway("cancel", "b", "--state=", status=1)
+        self.assertEqual(len(self.jobs()), 1)
+        self.stop_daemon()
+        self.run_headway("wait", "b", "1", status=1)
+
+
+if __name__ == "__main__":
+    main()
