@@ -3,6 +3,7 @@
 <gresources>
   <gresource prefix="/org/headway/page">
     <file>index.html</file>
+    <file>jobs.js</file>
     <file>page.css</file>
     <file>page.js</file>
     <file alias="openapi.json">../openapi.json</file>

@@ -16,16 +16,20 @@ const SILENCE_MS = 4000 // a round is due each second
 const RETRY_MS = 1000
 const RENEW_MS = 10 * 60 * 1000
 
-const $ = id => document.getElementById(id)
+export const $ = id => document.getElementById(id)
+
+// Tells jobs.js of each `round` of reports, of the report of the chosen `bus`, and of its `groups`.
+export const updates = new EventTarget()
+const announce = (type, detail) => updates.dispatchEvent(new CustomEvent(type, {detail}))
 
 // An unchanged text stays, so that a screen reader does not repeat it.
-function write(element, text) {
+export function write(element, text) {
   if (element.textContent !== text) element.textContent = text
 }
 
 // --- Words ---
 
-const GERMAN = {
+export const GERMAN = {
   'connecting': 'verbindet',
   'live': 'live',
   'headwayd is unreachable': 'headwayd ist nicht erreichbar',
@@ -138,20 +142,45 @@ const GERMAN = {
   'Retry': 'Wiederholen',
   'Retry all': 'Alle wiederholen',
   'Show more': 'Mehr anzeigen',
+  'no worker': 'kein Worker',
+  'Jobs': 'Aufträge',
+  'Events': 'Ereignisse',
+  'Backlog': 'Rückstand',
+  'Done per second': 'Erledigt pro Sekunde',
+  'Group': 'Gruppe',
+  'Job id': 'Auftrags-ID',
+  'Open job #123': 'Auftrag #123 öffnen',
+  'Waiting': 'Wartend',
+  'Running': 'Laufend',
+  'Retrying': 'Wiederholung',
+  'Failed': 'Gescheitert',
+  'Done': 'Erledigt',
+  'Cancelled': 'Abgebrochen',
+  'Job': 'Auftrag',
+  'Data': 'Daten',
+  'State': 'Zustand',
+  'Age': 'Alter',
+  'Worker': 'Worker',
+  'Progress or outcome': 'Fortschritt oder Ausgang',
+  'Progress': 'Fortschritt',
+  'Reason': 'Grund',
+  'Result': 'Ergebnis',
+  'Previous': 'Zurück',
+  'Next': 'Weiter',
 }
 
 const language = navigator.languages.map(tag => tag.slice(0, 2))
   .find(tag => tag === 'de' || tag === 'en') ?? 'en'
-const number = new Intl.NumberFormat(language).format
+export const number = new Intl.NumberFormat(language).format
 const localTime = ms => new Date(ms - new Date(ms).getTimezoneOffset() * 60000).toJSON() ?? ''
 const clock = (ms, length = 12) => localTime(ms).slice(11, 11 + length) || '?'
 const today = () => localTime(Date.now()).slice(0, 10)
-const dayOrClock = ms =>
+export const dayOrClock = ms =>
   localTime(ms).startsWith(today()) ? clock(ms) : `${localTime(ms).slice(5, 10)} ${clock(ms, 5)}`
-const join = (...parts) => parts.filter(Boolean).join(' · ')
+export const join = (...parts) => parts.filter(Boolean).join(' · ')
 
 // Translates `text`, and puts one of `values` in the place of each %.
-function t(text, ...values) {
+export function t(text, ...values) {
   return ((language === 'de' && GERMAN[text]) || text).replace(/%/g, () => {
     const value = values.shift()
     return typeof value === 'number' ? number(value) : value
@@ -212,10 +241,10 @@ let silenceTimer = 0
 
 const url = (path, query) =>
   `${path}?${new URLSearchParams({...query, ticket: instance.ticket})}`
-const busPath = bus => `bus/${encodeURIComponent(bus)}`
+export const busPath = bus => `bus/${encodeURIComponent(bus)}`
 const eventsPath = bus => `${busPath(bus)}/events`
-const post = (address, body) =>
-  fetch(address, {method: 'POST', headers: {'Content-Type': 'application/json'}, body})
+const post = (address, body, method = 'POST') =>
+  fetch(address, {method, headers: {'Content-Type': 'application/json'}, body})
 
 function showConnection(text, tone) {
   clearTimeout(silenceTimer)
@@ -270,11 +299,12 @@ async function fetchTicket(code) {
   return true
 }
 
-// Resolves to the text of the response, or rejects with a message for the user. A body means POST.
-async function request(path, query, body) {
+// Resolves to the text of the response, or rejects with a message for the user. A body means POST,
+// unless there is a `method`.
+export async function request(path, query, body, method) {
   const answer = await isGenuine(instance).then(isTrusted => {
     if (!isTrusted || isLocked) return lock()
-    return body ? post(url(path, query), JSON.stringify(body)) : fetch(url(path, query))
+    return body ? post(url(path, query), JSON.stringify(body), method) : fetch(url(path, query))
   }).catch(() => null)
   if (answer?.ok) return answer.text()
   throw new Error(answer?.status < 500 ? (await answer.json()).error : t('headwayd is unreachable'))
@@ -364,6 +394,7 @@ function endRound(totals) {
   showView(reports.length > 0 ? 'board' : 'empty')
   if (reports.length === 0) return showFirstLines()
   showFindings()
+  announce('round', reports)
   chooseBus(reports.find(report => report.bus === sessionStorage.bus) ??
     reports.find(report => report.bus === chosenBus) ??
     reports.reduce((busiest, report) => report.events > busiest.events ? report : busiest))
@@ -403,7 +434,7 @@ function showFindings() {
     row => row.missed, row => join(nameOf(row), STATES[row.state][0]))
 }
 
-function drawCurve(svg, top, values = []) {
+export function drawCurve(svg, top, values = []) {
   const x = index => 60 * index / Math.max(1, values.length - 1)
   const points = values.map((value, index) => `${x(index)},${19 - 18 * value / top}`).join(' ')
   svg.firstChild.setAttribute('points', values.length > 1 ? `0,20 ${points} 60,20` : '')
@@ -441,6 +472,7 @@ function stateOfBus({readers, handlers, principals, behind, jobs}) {
   if (handlers.some(isHung)) return STATES.suspended
   if (principals.some(row => row.floods)) return [t('flooding'), 'warn']
   if (jobs?.failed) return [t('% failed', jobs.failed), 'bad']
+  if (jobs?.withoutWorker) return [t('no worker'), 'bad']
   return behind > 0 ? STATES.slow : null
 }
 
@@ -482,7 +514,7 @@ function showParties({bus, principals, readers, departed, handlers}) {
   ])
 }
 
-function preferBus(report) {
+export function preferBus(report) {
   sessionStorage.bus = report.bus
   chooseBus(report)
 }
@@ -495,6 +527,7 @@ function chooseBus(report) {
   }
   showParties(report)
   showGroups(report)
+  announce('bus', report)
 }
 
 // --- Consumer groups ---
@@ -502,7 +535,7 @@ function chooseBus(report) {
 let groupsKey = '' // the bus and the sums for which the groups were last requested
 let letterRun = null
 
-const groupPath = (bus, name) => `${busPath(bus)}/groups/${encodeURIComponent(name)}`
+export const groupPath = (bus, name) => `${busPath(bus)}/groups/${encodeURIComponent(name)}`
 
 // A report has only sums, because not everybody who may read it may know the groups.
 async function showGroups({bus, jobs}) {
@@ -524,6 +557,7 @@ async function showGroups({bus, jobs}) {
     state: group.failed ? [t('% failed', group.failed), 'bad'] : null,
     choose: () => openLetters(bus, group.name),
   })))
+  announce('groups', groups ?? [])
 }
 
 function openLetters(bus, name) {
@@ -938,10 +972,10 @@ $('rows').onclick = ({target}) => {
 // --- One event ---
 
 // The page shows JSON as text, because JSON.parse() would round large numbers.
-const STRING_OR_SIGN = /"[^"\\]*(?:\\.[^"\\]*)*"?|\{\}|\[\]|[{}[\],:]|\s+/g
-const DEPTH_STEPS = {'{': 1, '[': 1, '}': -1, ']': -1}
+export const STRING_OR_SIGN = /"[^"\\]*(?:\\.[^"\\]*)*"?|\{\}|\[\]|[{}[\],:]|\s+/g
+export const DEPTH_STEPS = {'{': 1, '[': 1, '}': -1, ']': -1}
 
-function dataOf(envelope, most = Infinity) {
+export function dataOf(envelope, most = Infinity) {
   const rest = envelope.slice(envelope.indexOf('"data":') + '"data":'.length).slice(0, most)
   let depth = 0
   for (const {0: token, index} of rest.matchAll(STRING_OR_SIGN)) {
@@ -952,7 +986,7 @@ function dataOf(envelope, most = Infinity) {
 }
 
 // The text of each object in the first array of a page.
-function elementsOf(page) {
+export function elementsOf(page) {
   const elements = []
   let [depth, start] = [0, 0]
   for (const {0: token, index} of page.matchAll(STRING_OR_SIGN)) {
@@ -964,7 +998,7 @@ function elementsOf(page) {
   return elements
 }
 
-function showEnvelope(element, text) {
+export function showEnvelope(element, text) {
   element.classList.toggle('huge', text.length > WRAPPED_CHARACTERS)
   write(element, text.length > WRAPPED_CHARACTERS ? text : indent(text))
 }

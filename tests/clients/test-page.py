@@ -20,7 +20,7 @@ from browser_case import DOCS, BrowserCase  # noqa: E402
 from unittest_tap import diagnose  # noqa: E402
 
 PAGE = os.path.join(os.path.dirname(DOCS), 'data', 'page')
-LOOKS = {'light': ('light',), 'dark': ('dark',), 'narrow': ('light', 360, 1390)}
+LOOKS = {'light': ('light',), 'dark': ('dark',), 'narrow': ('light', 360, 1500)}
 ATTACKS = [lead + markup for lead in ('', '">', "'></span></pre></textarea>", '\n\ndata: --></script></title>') for markup in (
     '<script>hacked=1</script>', '<img src=x onerror=hacked=1>', '<svg onload=hacked=1>', '<iframe srcdoc="<script>top.hacked=1</script>">',
     '<a href=javascript:hacked=1>x</a>', '<style>@import"/x"</style>', '<details open ontoggle=hacked=1>', '&lt;i&gt;${hacked=1}$&',

@@ -1,0 +1,179 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Jobs on the live page, in Chromium. With HEADWAY_SCREENSHOTS in the environment, the pictures go into docs/images."""
+import base64
+import importlib
+import json
+import os
+import re
+import sys
+import time
+import unittest
+
+sys.dont_write_bytecode = True
+import chromium  # noqa: E402
+import harness  # noqa: E402
+from browser_case import DOCS  # noqa: E402
+
+test_page = importlib.import_module('test-page')
+
+TRACEBACK = '''exit status 1: Traceback (most recent call last):
+  File "resize.py", line 14, in <module>
+    image = Image.open(path)
+OSError: image file is truncated'''
+
+
+class JobsTest(test_page.PageCase):
+    def call(self, path, method='POST', **body):
+        answer = self.shell(f'curl -fsS --unix-socket headway/http.sock -X {method} localhost/bus/{path} -d @-', json.dumps(body))
+        return json.loads(answer or 'null')
+
+    def work(self, action, **body):
+        return self.call(f'photos/groups/thumbnails/{action}', **body)
+
+    def take(self, count, worker='resize-1'):
+        return [job['receipt'] for job in self.work('take', max=count, worker=worker, waitMs=0, leaseMs=600_000)['jobs']]
+
+    def add_photos(self, first, last):
+        self.shell(f'seq -f IMG_%04g.jpg {first} {last} | headway pub photos image.new --lines')
+
+    def begin(self, count):
+        self.shell('headway create photos --queue; headway group create photos thumbnails')
+        self.add_photos(1, count)
+
+    def wait_jobs(self, *ids):
+        self.page.wait_text('#job-rows button', '^' + ' '.join(f'#{id}' for id in ids) + '$')
+
+    def wait_tone(self, tone):
+        harness.wait_for(lambda: self.page.run('document.getElementById("trouble").dataset.tone') == tone, f'a card that is {tone}')
+
+    def take_picture(self, name, *look):
+        self.look(*look)
+        self.page.command('Input.dispatchMouseEvent', type='mouseMoved', x=0, y=0)
+        time.sleep(1)
+        with open(os.path.join(DOCS, 'images', f'{name}.png'), 'wb') as file:
+            file.write(base64.b64decode(self.page.command('Page.captureScreenshot')['data']))
+
+    def take_pictures(self):
+        for second in range(40):
+            self.add_photos(100 + 30 * second, 112 + 30 * second + second % 7)
+            self.work('ack', receipts=self.take((9 if second < 22 else 3) + second * 7 % 4))
+            if second == 22:
+                self.work('nack', receipts=self.take(205), retry=False, reason=TRACEBACK)
+            time.sleep(0.9)
+        for number in range(3, 9):
+            receipt, = self.take(1, f'resize-{number}')
+            self.work('extend', receipts=[receipt], progress={receipt: number * 37 % 100}, leaseMs=600_000)
+        self.work('ack', receipts=self.take(4))
+        self.take_picture('jobs-light', 'light', 1280, 720)
+        self.page.click('#tabs [value=running]')
+        self.take_picture('jobs-dark', 'dark', 1280, 720)
+        self.page.click('#tabs [value=failed]')
+        self.page.click('#job-rows button')
+        self.take_picture('jobs-detail', 'light', 1280, 720)
+
+    def test_trouble_shows_without_a_click(self):
+        self.begin(20)
+        self.shell('headway group create photos faces; headway pub news door 1')
+        self.shell('headway create mail --queue; headway pub mail welcome 1')
+        self.work('nack', receipts=self.take(3), retry=False, reason=TRACEBACK)
+        self.work('nack', receipts=self.take(1), delayMs=600_000, reason='timeout')
+        first, second = self.take(1) + self.take(1, 'resize-2')
+        self.work('extend', receipts=[first, second], progress={first: 40, second: 'reading'}, leaseMs=600_000)
+        self.open_page()
+        self.page.wait_text('#trouble', r'photos\s+3 failed · 20 waiting with no worker · 1 more')
+        self.wait_tone('bad')
+        self.page.click('#buses [title^=mail]')
+        self.page.wait_text('#jobs', r'(?s)Waiting 1\b.*once a worker has created a group')
+        self.assertRegex(self.page.text('#buses [title^=mail]'), 'no worker')
+        self.page.click('#trouble')
+        self.page.wait_text('#job-rows',
+                            r'^#1\s+thumbnails · image.new "IMG_0001.jpg"\s+failed\s+\d+ s\s+OSError: image file is truncated\s+#2')
+        self.page.wait_text('#groups', r'(?s)faces.*no worker.*thumbnails.*3 failed')
+        self.assertRegex(self.page.text('#tabs'), r'Waiting 34\s+Running 2\s+Retrying 1\s+Failed 3\s+Done 0\s+Cancelled 0')
+        self.assertEqual(self.page.text('#backlog b'), '35')
+        self.page.click('#tabs [value=running]')
+        self.page.wait_text('#job-rows', r'(?s)#5.*running\s+\d+ s.*resize-1.*40 %.*#6.*resize-2.*"reading"')
+        for look in ('light', 1280, 720), ('dark', 1280, 720), ('light', 360, 1500):
+            self.look(*look)
+            self.assert_accessible()
+            width, height = self.page.run('[document.documentElement.scrollWidth, document.documentElement.scrollHeight]')
+            self.assertEqual(width, look[1])
+            self.assertTrue(width == 360 or height == 720, height)
+        self.look()
+        self.page.click('#tabs [value=waiting]')
+        self.page.run('group.value = "thumbnails"; group.dispatchEvent(new Event("change"))')
+        self.wait_jobs(*range(7, 21))
+        self.page.click('#to-events')
+        self.page.wait_text('#event-0', '#20$')
+        if 'HEADWAY_SCREENSHOTS' in os.environ:
+            self.page.run('group.value = ""')
+            self.page.click('#trouble')
+            self.take_pictures()
+
+    def test_a_job_is_opened_retried_and_cancelled_and_its_group_paused(self):
+        self.begin(53)
+        failed, running = self.take(2)
+        self.work('nack', receipts=[failed], retry=False, reason=TRACEBACK)
+        self.open_page()
+        self.wait_jobs(1)
+        self.page.tab_to('#job-rows button')
+        self.page.press('Enter')
+        self.page.wait_text('#job-data', '^"IMG_0001.jpg"$')
+        self.assertEqual(self.page.text('#job-reason'), TRACEBACK)
+        self.assert_accessible()
+        for button, state in ('#retry-job', 'waiting'), ('#cancel-job', 'cancelled'):
+            self.page.click(button)
+            self.page.wait_text('#job-state', f'^{state}$')
+        self.page.click('#job [autofocus]')
+        self.wait_tone('good')
+        self.page.click('#tabs [value=waiting]')
+        self.wait_jobs(*range(3, 53))
+        self.page.click('#next-jobs')
+        self.wait_jobs(53)
+        self.page.click('#groups .switch')
+        self.page.wait_text('#groups', r'paused\s+Resume group')
+        self.wait_tone('warn')
+        self.assertEqual(self.take(1), [])
+        self.page.click('#groups .switch')
+        self.page.wait_text('#groups', 'Pause group')
+        self.page.click('#job-id')
+        for text, selector, pattern in ('99', '#jobs-refusal', 'no such job'), ('#2', '#job-state', 'running'):
+            self.page.type(text)
+            self.page.press('Enter')
+            self.page.wait_text(selector, pattern)
+        self.page.click('#cancel-job')
+        self.page.wait_text('#job-state', 'cancelling')
+        self.work('ack', receipts=[running], result={'result': [12345678901234567890, '}']})
+        self.page.wait_text('#job-result', r'^{\s+"result": \[\s+12345678901234567890,\s+"}"\s+]\s+}$')
+        self.assertEqual(self.page.text('#job-state, #retry-job, #cancel-job'), 'done')
+
+    def test_the_text_of_users_stays_text_even_without_the_policy(self):
+        markup = '\n'.join(test_page.ATTACKS[:10])
+        self.shell('headway create photos --queue; headway group create photos thumbnails')
+        self.headwayd.publish('photos', '<svg/onload=hacked=1>', markup, meta=json.dumps({'serverTimestamp': {'toString': markup}}))
+        self.work('nack', receipts=self.take(1), delayMs=0, reason=markup)
+        receipt, = self.take(1, test_page.ATTACKS[1])
+        self.work('extend', receipts=[receipt], progress={receipt: markup})
+        self.open_page(language='de-DE')
+        self.page.command('Page.setBypassCSP', enabled=True)
+        self.page.load(self.link.partition('#')[0])
+        self.page.wait_text('#job-rows', r'(?s)<svg/onload=hacked=1> "<script>.*läuft.*<img src=x onerror=hacked=1>.*"<script>')
+        self.page.click('#job-rows button')
+        self.page.wait_text('#job-reason', f'^{re.escape(markup)}$')
+        self.assertEqual([json.loads(self.page.text(selector)) for selector in ('#job-data', '#job-progress')], [markup] * 2)
+        self.work('ack', receipts=[receipt], result=markup)
+        self.page.wait_text('#job-result', f'^{re.escape(markup)}$')
+        self.assertEqual(self.page.run('document.querySelectorAll(":is(td span, small, h2, pre) *").length'), 0)
+        self.assertEqual(self.page.run('typeof hacked'), 'undefined')
+
+
+class SourceTest(unittest.TestCase):
+    def test_german_has_every_text_and_no_other(self):
+        script, shared = test_page.read(test_page.PAGE, 'jobs.js'), test_page.read(test_page.PAGE, 'page.js')
+        own, known = (set(re.findall(r"(?m)^  '(.+?)':(?! \[)", text)) for text in (script, shared))
+        self.assertEqual(own, set(re.findall(r"\bt\('(.+?)'", script)) - known)
+
+
+if __name__ == '__main__':
+    harness.main(harness.missing((chromium.find() or 'chromium', 'chromium'), ('node', 'nodejs'), has_packages=True))
