@@ -16,6 +16,7 @@ G_BEGIN_DECLS
 #define HW_GROUP_TIMEOUT_MS_MAX   (G_GINT64_CONSTANT (24) * 24 * 60 * 60 * 1000)
 #define HW_RESULT_BYTES_MAX       65536
 #define HW_PROGRESS_BYTES_MAX     1024
+#define HW_RESULT_DEPTH_MAX       (HW_JSON_DEPTH_MAX - 2) /* a request puts two levels around it */
 #define HW_LEASE_MS_DEFAULT       60000
 #define HW_LEASE_MS_MAX           (G_GINT64_CONSTANT (24) * 60 * 60 * 1000)
 #define HW_TAKE_WAIT_MS_MAX       20000

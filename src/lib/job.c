@@ -13,9 +13,7 @@
 /* headwayd keeps less than this of each end, and a longer text could exceed the limit of a request.
  */
 #define REASON_END_BYTES ((gsize) 4096)
-/* A request or a report puts up to two levels around a result. */
-#define VALUE_DEPTH_MAX (HW_JSON_DEPTH_MAX - 2)
-#define DELAY_MAX_MS    (60 * 60 * 1000)
+#define DELAY_MAX_MS     (60 * 60 * 1000)
 
 /**
  * HeadwayJob:
@@ -231,7 +229,7 @@ check_value (const char *name, const char *json, guint max_bytes, GError **error
     return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION, _ ("\"%s\" is not valid UTF-8"),
                               name);
   return (hw_field_check_range (&limit, name, strlen (json), &cause) &&
-          hw_json_validate (json, strlen (json), VALUE_DEPTH_MAX, NULL, &cause)) ||
+          hw_json_validate (json, strlen (json), HW_RESULT_DEPTH_MAX, NULL, &cause)) ||
          hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION, "%s", cause->message);
 }
 

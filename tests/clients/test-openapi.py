@@ -164,6 +164,9 @@ class OpenApiTest(harness.Case):
         letter, = self.call('GET', f'{group}/failed', query={'after': 0, 'limit': 1})['jobs']
         self.call('POST', f'{group}/failed/retry', {'ids': [letter['event']['id']]})
         self.call('POST', f'{group}/failed/discard', {'all': True})
+        self.assertTrue(self.call('GET', '/bus/{bus}/jobs', query={'limit': 5, 'wait': '1ms'})['jobs'])
+        self.call('POST', '/bus/{bus}/jobs/retry', {'all': True})
+        self.call('POST', '/bus/{bus}/jobs/cancel', {'states': ['waiting']})
         self.call('GET', group)
         self.assertEqual(self.call('GET', '/bus/{bus}')['jobs']['groups'], 1)
         self.call('GET', '/bus/{bus}/groups')

@@ -309,6 +309,39 @@ test_memory_limit_sheds_held_jobs (void)
 }
 
 static void
+on_created (const HwReply *reply, const GError *error, gpointer user_data)
+{
+  g_assert_no_error (error);
+}
+
+static void
+test_group_that_joins_a_scan_gets_all_jobs (void)
+{
+  for (guint n_reads = 0; n_reads < 4; n_reads++)
+    {
+      g_auto (TestMachine) m = { 0 };
+      TestCall calls[2];
+
+      test_machine_init (&m, (HwBusOptions){ .ring_size = 10,
+                                             .storage = HW_STORAGE_DURABLE,
+                                             .keep_bytes = 1000000 });
+      test_publish (&m, "p", "a", 1000);
+      test_request (&m, HW_OPERATION_PUT_GROUP, "first", g_variant_new ("a{sv}", NULL), &calls[0],
+                    on_created, NULL);
+      for (guint i = 0; i < n_reads; i++)
+        {
+          g_assert_true (test_read (&m));
+          test_run (&m);
+        }
+      test_request (&m, HW_OPERATION_PUT_GROUP, "second", g_variant_new ("a{sv}", NULL), &calls[1],
+                    on_created, NULL);
+      test_settle (&m);
+      g_assert_cmpuint (test_count (&m, "first").waiting, ==, 1000);
+      g_assert_cmpuint (test_count (&m, "second").waiting, ==, 1000);
+    }
+}
+
+static void
 on_changed (const GError *error, gpointer is_answered)
 {
   *(gboolean *) is_answered = TRUE;
@@ -350,6 +383,8 @@ main (int argc, char **argv)
   g_test_add_func ("/groups/drop/memory-limit-sheds-held-jobs", test_memory_limit_sheds_held_jobs);
   g_test_add_func ("/groups/limits/publishes-behind-a-change",
                    test_publishes_behind_a_change_are_charged);
+  g_test_add_func ("/groups/scan/group-that-joins-gets-all-jobs",
+                   test_group_that_joins_a_scan_gets_all_jobs);
   g_test_add_func ("/groups/refuse/the-flood-only", test_refuses_the_flood_only);
   g_test_add_func ("/groups/refuse/what-can-never-fit", test_refuses_what_can_never_fit);
   g_test_add_func ("/groups/refuse/stuck-jobs-do-not-hold-the-log",

@@ -55,7 +55,8 @@ class RouteTest(GroupCase):
         self.settle("ack", jobs[:1])
         self.settle("nack", jobs[1:2], delayMs=60_000)
         self.settle("nack", jobs[2:3], release=True)
-        self.assertEqual(self.settle("extend", jobs[2:], 200, leaseMs=5000, worker="w"), {"expired": [jobs[2]["receipt"]]})
+        self.assertEqual(self.settle("extend", jobs[2:], 200, leaseMs=5000, worker="w"),
+                         {"expired": [jobs[2]["receipt"]], "cancelled": []})
         self.assert_counts(waiting=1, inFlight=1, retrying=1, done=2)
         self.assertEqual([(job["event"]["data"], job["attempt"]) for job in self.take(max=9)], [(3, 1)])
 

@@ -172,9 +172,12 @@ on_timeout (gpointer owner, HwInstant now)
 static void
 end_watching (HwJobQuery *self)
 {
-  if (self->end_us == 0)
+  /* A caller who has found no group asks again as soon as there is one. */
+  gboolean is_outdated = self->selection.is_unclaimed && self->groups->list->len > 0;
+
+  if (self->end_us == 0 || is_outdated)
     {
-      self->reply.is_finished = is_finished (self);
+      self->reply.is_finished = !is_outdated && is_finished (self);
       begin_walk (self);
       return;
     }
@@ -319,7 +322,7 @@ hw_groups_interrupt_waiters (HwGroups *self)
   for (GList *at = self->waiters.head, *next; at != NULL; at = next)
     {
       next = at->next;
-      if (((HwJobQuery *) at->data)->selection.groups->len == 0)
+      if (((HwJobQuery *) at->data)->selection.is_unclaimed)
         begin_walk (at->data);
     }
 }

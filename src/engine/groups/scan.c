@@ -75,6 +75,7 @@ hw_groups_scan (HwGroups *self)
 
   if (id > self->log->last_id && !self->is_scanning)
     return FALSE;
+  /* A reader cannot go back. */
   if (id < self->scan_id)
     {
       hw_log_reader_clear (&self->scanner);
@@ -95,7 +96,7 @@ hw_groups_scan (HwGroups *self)
       if (event == NULL)
         continue;
       hw_groups_feed (self, event, 0);
-      id = get_next_id (self);
+      self->scan_id = id = get_next_id (self);
     }
   end_scan (self);
   return FALSE;

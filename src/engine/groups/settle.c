@@ -8,14 +8,11 @@
 
 /* What workers do with jobs that have been handed out. */
 
-/* A request or a report puts up to two levels around a value. */
-#define VALUE_DEPTH_MAX (HW_JSON_DEPTH_MAX - 2)
-
 /* @text: (nullable). */
 static gboolean
 check_json (const char *text, GError **error)
 {
-  if (text == NULL || hw_json_validate (text, strlen (text), VALUE_DEPTH_MAX, NULL, error))
+  if (text == NULL || hw_json_validate (text, strlen (text), HW_RESULT_DEPTH_MAX, NULL, error))
     return TRUE;
   g_prefix_error (error, "invalid result or progress: ");
   return FALSE;
