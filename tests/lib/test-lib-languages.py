@@ -91,10 +91,17 @@ class Programs(Case):
     def test_worker_vala(self):
         self.work("worker.vala")
 
-    def test_steps_vala(self):
+    def export(self, worker):
         self.run_headway("create", "exports", "--queue")
-        self.launch(*build("steps.vala"))
-        self.assertEqual(self.output(self.launch(*build("export.py"))), ['{"pages": 3}', "cancelled"])
+        self.launch(*build(worker))
+        result, state = self.output(self.launch(*build("export.py")))
+        self.assertEqual((result.replace(" ", ""), state), ('{"pages":3}', "cancelled"))
+
+    def test_steps_py(self):
+        self.export("steps.py")
+
+    def test_steps_vala(self):
+        self.export("steps.vala")
 
     test_export_py = None  # runs beside steps.vala
 
@@ -131,7 +138,7 @@ class ProgramsOnABus(Programs):
         self.run_headway("create", "news")
 
     # These publish first, so the bus makes no difference to them.
-    test_worker_py = test_worker_js = test_worker_vala = test_history_py = test_asyncio_hello_py = test_steps_vala = None
+    test_worker_py = test_worker_js = test_worker_vala = test_history_py = test_asyncio_hello_py = test_steps_py = test_steps_vala = None
 
     def test_every_program_has_a_test(self):
         self.assertEqual([name for name in PROGRAMS if not hasattr(self, "test_" + name.replace(".", "_"))], [])
