@@ -58,7 +58,7 @@ hw_cli_access (HwCli *cli, char **argv)
     "[WHO] [VERB BUS [TOPIC]]",
     _ ("Show your permissions or those of another caller, or explain one access decision."),
     _ ("WHO is a name as used in access rules, such as user:alice or unit:sensord.service.\n"
-       "VERB is publish, subscribe, work or manage.\n"
+       "VERB is publish, subscribe, work, track or manage.\n"
        "The exit status is 0 if the action is allowed, and 1 if it is not."),
     0,
     4,

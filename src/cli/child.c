@@ -102,16 +102,18 @@ take_output (HwCliChild *self, const char *bytes, gsize length)
     }
   (void) fwrite (bytes, 1, length, stdout);
   (void) fflush (stdout);
-  keep_end (self->output_end, bytes, length, HW_RESULT_BYTES_MAX);
+  /* One character more than fits into a result, so that the caller notices a cut. */
+  keep_end (self->output_end, bytes, length, HW_RESULT_BYTES_MAX + 4);
 }
 
 static void
 take_progress (HwCliChild *self, const char *bytes, gsize length)
 {
   for (gsize i = 0; i < length; i++)
-    if (bytes[i] == '\n')
+    if (bytes[i] == '\n' || bytes[i] == '\r')
       {
-        self->on_progress (self, self->progress, self->user_data);
+        if (self->progress->len > 0)
+          self->on_progress (self, self->progress, self->user_data);
         g_string_truncate (self->progress, 0);
       }
     else if (self->progress->len <= HW_PROGRESS_BYTES_MAX)

@@ -30,7 +30,7 @@ typedef struct
 typedef void (*HwCliChildFunc) (HwCliChild *child,
                                 const HwCliChildResult *result,
                                 gpointer user_data);
-/* @line: without its newline, and cut after HW_PROGRESS_BYTES_MAX + 1 bytes. */
+/* @line: not empty, without its LF or CR, and cut after HW_PROGRESS_BYTES_MAX + 1 bytes. */
 typedef void (*HwCliChildLineFunc) (HwCliChild *child, const GString *line, gpointer user_data);
 
 typedef struct

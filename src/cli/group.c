@@ -86,9 +86,9 @@ append_rare_counts (GString *text, GVariant *group)
     g_string_append_printf (text, _ (", reports dropped: %s"), COUNT ("reports-dropped"));
 }
 
-/* Returns: (transfer full): the limits of @group as options, and why its jobs wait. */
-static char *
-describe_limits (GVariant *group)
+/* Returns: (nullable): why no job of @group starts. */
+static const char *
+get_obstacle (GVariant *group)
 {
   static const char *const causes[][2] = {
     { "no-worker", N_ ("jobs are waiting, but there is no worker") },
@@ -98,21 +98,51 @@ describe_limits (GVariant *group)
     { "quota", N_ ("the quota of its creator is spent; retry or discard dead letters") },
     { "reports", N_ ("jobs are waiting until the bus of --report-to accepts more reports") },
   };
-  static const char *const counts[] = { "max-running", "max-running-per-queue" };
   g_autofree char *blocked = hw_cli_dbus_dup_text (group, "blocked");
+  gboolean is_paused;
+
+  if (g_variant_lookup (group, "paused", "b", &is_paused) && is_paused)
+    return _ ("paused");
+  for (gsize i = 0; i < G_N_ELEMENTS (causes); i++)
+    if (g_str_equal (blocked, causes[i][0]))
+      return _ (causes[i][1]);
+  return NULL;
+}
+
+char *
+hw_cli_groups_dup_obstacles (GVariant *groups, const char *name)
+{
+  GString *text = g_string_new (NULL);
+
+  for (gsize i = 0; groups != NULL && i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+      g_autofree char *found = dup_name (group);
+
+      if ((name == NULL || g_str_equal (found, name)) && get_obstacle (group) != NULL &&
+          hw_cli_dbus_get_number (group, "waiting") + hw_cli_dbus_get_number (group, "retrying") >
+            0)
+        g_string_append_printf (g_string_append (text, text->len > 0 ? "; " : ""),
+                                _ ("group \"%s\": %s"), found, get_obstacle (group));
+    }
+  return g_string_free (text, text->len == 0);
+}
+
+/* Returns: (transfer full): the limits of @group as options, and why its jobs wait. */
+static char *
+describe_limits (GVariant *group)
+{
+  static const char *const counts[] = { "max-running", "max-running-per-queue" };
   g_autofree char *rate = hw_cli_dbus_dup_text (group, "rate");
   g_autofree char *timeout =
     hw_unit_format (hw_cli_dbus_get_number (group, "timeout-ms"), HW_UNIT_MILLISECONDS);
   g_autoptr (GString) text = g_string_new (NULL);
   g_autofree char *report_to = hw_cli_dbus_dup_text (group, "report-to");
-  gboolean is_paused, is_newest_only;
+  gboolean is_newest_only;
 
   append_rare_counts (text, group);
-  if (g_variant_lookup (group, "paused", "b", &is_paused) && is_paused)
-    g_string_append_printf (text, ", %s", _ ("paused"));
-  for (gsize i = 0; i < G_N_ELEMENTS (causes); i++)
-    if (g_str_equal (blocked, causes[i][0]))
-      g_string_append_printf (text, ", %s", _ (causes[i][1]));
+  if (get_obstacle (group) != NULL)
+    g_string_append_printf (text, ", %s", get_obstacle (group));
   for (gsize i = 0; i < G_N_ELEMENTS (counts); i++)
     if (hw_cli_dbus_get_number (group, counts[i]) > 0)
       g_string_append_printf (text, ", --%s=%s", counts[i],

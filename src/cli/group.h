@@ -16,6 +16,9 @@ void hw_cli_groups_append_summary (GVariant *groups, GString *text);
 guint64 hw_cli_groups_count_unfinished (GVariant *groups);
 /* Returns the counter @key of the group @name, or its sum over all groups if @name is NULL. */
 guint64 hw_cli_groups_sum (GVariant *groups, const char *name, const char *key);
+/* Returns: (transfer full) (nullable): one line that says why the jobs of the group @name, or of
+ * any group if it is NULL, do not start. @groups: (nullable). */
+char *hw_cli_groups_dup_obstacles (GVariant *groups, const char *name);
 /* Reports on standard error that @n_jobs unfinished jobs were deleted, unless it is 0. */
 void hw_cli_groups_say_deleted (guint64 n_jobs);
 

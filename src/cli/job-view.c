@@ -199,10 +199,25 @@ dup_age (GVariant *job)
                       : g_strdup ("-");
 }
 
+/* The error is in the last line of a reason, behind the exit status that `work` puts first. */
+static char *
+dup_error (GVariant *job)
+{
+  g_autofree char *reason = g_strchomp (hw_cli_dbus_dup_text (job, "reason"));
+  const char *status = _ ("the command exited with status %d");
+  const char *colon = strstr (reason, ": ");
+  const char *newline = strrchr (reason, '\n');
+
+  if (newline != NULL)
+    return g_strdup (newline + 1);
+  return g_strdup (colon != NULL && strncmp (reason, status, strcspn (status, "%")) == 0 ? colon + 2
+                                                                                         : reason);
+}
+
 static char *
 dup_note (GVariant *job)
 {
-  static const char *const keys[] = { "progress", "result", "worker", "reason" };
+  static const char *const keys[] = { "progress", "result", "worker" };
 
   for (gsize i = 0; i < G_N_ELEMENTS (keys); i++)
     {
@@ -211,7 +226,7 @@ dup_note (GVariant *job)
       if (g_variant_lookup (job, keys[i], "&s", &text))
         return unquote (g_strdup (text));
     }
-  return g_strdup ("");
+  return dup_error (job);
 }
 
 static void

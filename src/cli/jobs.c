@@ -115,16 +115,12 @@ is_narrowed (const Options *options)
 }
 
 static void
-append_rest (HwCli *cli, const Options *options, guint n_shown, GString *text)
+append_rest (GVariant *groups, const Options *options, guint n_shown, GString *text)
 {
-  g_autoptr (GVariant) groups = is_narrowed (options)
-                                  ? NULL
-                                  : headway_client_list_groups (hw_cli_get_client (cli),
-                                                                options->words[0], NULL, NULL);
   guint64 n_jobs = 0;
   static const char *const keys[] = { "waiting", "in-flight", "retrying", "failed" };
 
-  for (gsize i = 0; groups != NULL && i < G_N_ELEMENTS (keys); i++)
+  for (gsize i = 0; groups != NULL && !is_narrowed (options) && i < G_N_ELEMENTS (keys); i++)
     n_jobs += hw_cli_groups_sum (groups, options->group, keys[i]);
   if (n_jobs > n_shown)
     g_string_append_printf (text, _ ("… and %s more; --json lists all"),
@@ -144,6 +140,9 @@ print_table (HwCli *cli, const Options *options)
                             ? hw_cli_split_lists (options->states)
                             : g_strsplit ("running,waiting,retrying,failed", ",", -1);
   g_autoptr (GPtrArray) others = g_ptr_array_new ();
+  g_autoptr (GVariant) groups =
+               headway_client_list_groups (hw_cli_get_client (cli), options->words[0], NULL, NULL);
+  g_autofree char *obstacles = hw_cli_groups_dup_obstacles (groups, options->group);
   struct winsize size = { 0 };
   gboolean has_more;
   guint n_rows;
@@ -172,7 +171,9 @@ print_table (HwCli *cli, const Options *options)
   g_ptr_array_set_size (jobs, (int) MIN (jobs->len, n_rows));
   hw_cli_jobs_append_table (text, jobs, size.ws_col);
   if (has_more)
-    append_rest (cli, options, n_rows, text);
+    append_rest (groups, options, n_rows, text);
+  if (obstacles != NULL)
+    g_string_append_printf (text, "%s\n", obstacles);
   return hw_cli_print (text->str, text->len);
 }
 

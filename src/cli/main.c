@@ -28,7 +28,7 @@ static const Command commands[] = {
   { "wait", N_ ("Wait until jobs are finished"), hw_cli_wait },
   { "cancel", N_ ("Cancel jobs"), hw_cli_cancel },
   { "retry", N_ ("Run failed jobs again"), hw_cli_retry },
-  { "group", N_ ("Show consumer groups and manage failed jobs"), hw_cli_group },
+  { "group", N_ ("List, create, set, pause, resume or delete consumer groups"), hw_cli_group },
   { "handle", N_ ("Observe, change or deny events with a command"), hw_cli_handle },
   { "scheduled", N_ ("List or cancel scheduled events"), hw_cli_scheduled },
   { "bridge", N_ ("Publish desktop events and D-Bus services"), hw_cli_bridge },

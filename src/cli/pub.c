@@ -56,7 +56,11 @@ typedef struct
   gboolean is_transient;
   gboolean replace;
   gboolean wait;
+  char *timeout_text; /* owned, nullable */
+  guint64 timeout_ms;
 } PubOptions;
+
+static volatile sig_atomic_t is_interrupted;
 
 /* --- Options -------------------------------------------------------------------------------- */
 
@@ -190,7 +194,11 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
       _ ("--key identifies one event and cannot be used with --lines, --json-lines or --ndjson"));
   if (n_words < 2 && !options->ndjson)
     return hw_cli_refuse (error, _ ("TOPIC is missing"));
-  return check_retry (cli, options, by_line, error) && check_expiry (options, by_line, error) &&
+  if (options->timeout_text != NULL && !options->wait)
+    return hw_cli_refuse (error, _ ("--timeout requires --wait"));
+  return hw_cli_parse_seconds ("timeout", options->timeout_text, 0, HW_CLI_TIMEOUT_MS_MAX,
+                               &options->timeout_ms, error) &&
+         check_retry (cli, options, by_line, error) && check_expiry (options, by_line, error) &&
          check_schedule (options, error);
 }
 
@@ -229,6 +237,25 @@ say_repaired (guint n_repaired)
                              "%u bytes were not valid UTF-8 and were replaced with U+FFFD",
                              n_repaired),
                 n_repaired);
+}
+
+/* A user who sees only an error would publish the events again. @status: of the publishing. */
+static int
+await_jobs (HwCli *cli, const PubOptions *options, const guint64 *ids, gsize n_ids, int status)
+{
+  int outcome =
+    is_interrupted
+      ? HW_CLI_EXIT_FAILED
+      : hw_cli_print_results (cli, options->words[0], ids, n_ids,
+                              options->timeout_text != NULL ? (gint64) options->timeout_ms : -1);
+
+  status = status != HW_CLI_EXIT_OK ? status : outcome;
+  if (status != HW_CLI_EXIT_OK && n_ids == 1)
+    hw_cli_say (_ ("the event was published with id %s"), HW_CLI_NUMBER (ids[0]));
+  else if (status != HW_CLI_EXIT_OK && n_ids > 1)
+    hw_cli_say (_ ("%s events were published, the first with id %s and the last with id %s"),
+                HW_CLI_NUMBER (n_ids), HW_CLI_NUMBER (ids[0]), HW_CLI_NUMBER (ids[n_ids - 1]));
+  return status;
 }
 
 /* --- One event ------------------------------------------------------------------------------ */
@@ -309,7 +336,7 @@ publish_one (HwCli *cli, const PubOptions *options)
                                       &error);
   if (id == 0)
     return hw_cli_fail (error);
-  return options->wait ? hw_cli_print_results (cli, options->words[0], &id, 1)
+  return options->wait ? await_jobs (cli, options, &id, 1, HW_CLI_EXIT_OK)
                        : hw_cli_print_line (HW_CLI_NUMBER (id));
 }
 
@@ -332,8 +359,6 @@ typedef struct
 } Lines;
 
 #define LINE_OF(self, event) ((self)->numbers[(event) % LINES_UNANSWERED])
-
-static volatile sig_atomic_t is_interrupted;
 
 /* The first signal ends the input. The second one ends the program, even while a send blocks. */
 static void
@@ -618,7 +643,7 @@ publish_lines (HwCli *cli, const PubOptions *options)
   g_autoptr (GVariant) bus = NULL;
   g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
   g_autoptr (GError) error = NULL;
-  int status, outcome;
+  int status;
 
   /* The user hears of a wrong name or a missing daemon at once, and not with the first line. */
   if (cli->http_url == NULL)
@@ -636,10 +661,7 @@ publish_lines (HwCli *cli, const PubOptions *options)
   status = read_lines (options, publisher);
   signal (SIGINT, SIG_DFL);
   signal (SIGTERM, SIG_DFL);
-  outcome = is_interrupted ? HW_CLI_EXIT_FAILED
-                           : hw_cli_print_results (cli, options->words[0],
-                                                   (guint64 *) (gpointer) ids->data, ids->len);
-  return status != HW_CLI_EXIT_OK ? status : outcome;
+  return await_jobs (cli, options, (guint64 *) (gpointer) ids->data, ids->len, status);
 }
 
 /* --- The command ---------------------------------------------------------------------------- */
@@ -748,6 +770,8 @@ hw_cli_pub (HwCli *cli, char **argv)
       N_ ("Replace the scheduled event that has the same --key"), NULL },
     { "wait", 0, 0, G_OPTION_ARG_NONE, &options.wait,
       N_ ("Wait until the jobs are finished, and print their results instead of ids"), NULL },
+    { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,
+      N_ ("With --wait, give up after DURATION (default: no limit)"), N_ ("DURATION") },
     { "string", 0, 0, G_OPTION_ARG_NONE, &options.is_string,
       N_ ("Publish DATA as a string instead of parsing it as JSON"), NULL },
     { "lines", 0, 0, G_OPTION_ARG_NONE, &options.lines,

@@ -24,11 +24,13 @@ typedef struct
   const char *group;  /* nullable */
   gint64 deadline_us; /* 0: none */
   gboolean prints_results;
+  GString *obstacles; /* borrowed, outlives self: those that the user has been told */
 
   GVariant *groups; /* borrowed, nullable: their counters at the start of a wait without ids */
   gsize n_ids;
   gsize n_passed; /* ids of earlier steps */
   gboolean has_bar;
+  gboolean has_given_up;
   int status;
 } Wait;
 
@@ -54,6 +56,13 @@ list (const Wait *self, const guint64 *ids, gsize n_ids, const char *states, GEr
   g_autoptr (GVariant) selector = create_selector (self, ids, n_ids, states);
 
   return headway_client_list_jobs (self->client, self->bus, selector, NULL, error);
+}
+
+/* Returns: (transfer full) (nullable): the groups that the caller may see. */
+static GVariant *
+list_groups (const Wait *self)
+{
+  return headway_client_list_groups (self->client, self->bus, NULL, NULL);
 }
 
 static gboolean
@@ -89,15 +98,26 @@ count_new (const Wait *self, GVariant *groups, const char *key)
   return now - MIN (now, hw_cli_groups_sum (self->groups, self->group, key));
 }
 
+/* Says why no job starts. A limit comes and goes, so each cause is named only once. */
+static void
+explain (Wait *self, GVariant *groups)
+{
+  g_autofree char *text = hw_cli_groups_dup_obstacles (groups, self->group);
+
+  if (text == NULL || strstr (self->obstacles->str, text) != NULL)
+    return;
+  g_printerr ("%s", self->has_bar ? "\r\033[K" : "");
+  hw_cli_say ("%s", text);
+  g_string_append (self->obstacles, text);
+}
+
 /* While headwayd is away, the bar stays as it is. */
 static void
 show_progress (Wait *self, const guint64 *ids, gsize n_ids)
 {
   g_autoptr (GVariant) jobs =
                ids != NULL ? list (self, ids, n_ids, "waiting,running,retrying", NULL) : NULL;
-  g_autoptr (GVariant) groups = self->groups != NULL
-                                  ? headway_client_list_groups (self->client, self->bus, NULL, NULL)
-                                  : NULL;
+  g_autoptr (GVariant) groups = list_groups (self);
   gsize n_unfinished = jobs != NULL ? g_variant_n_children (jobs) : 0;
   gsize n_running = 0;
 
@@ -107,10 +127,11 @@ show_progress (Wait *self, const guint64 *ids, gsize n_ids)
 
       n_running += has_state (job, "running") ? 1 : 0;
     }
+  explain (self, groups);
   if (jobs != NULL)
     draw_bar (self, self->n_passed + n_ids - MIN (n_unfinished, n_ids), n_running,
               self->n_ids - self->n_passed - n_ids + n_unfinished - n_running);
-  else if (groups != NULL)
+  else if (groups != NULL && self->groups != NULL)
     draw_bar (self,
               count_new (self, groups, "done") + count_new (self, groups, "failed") +
                 count_new (self, groups, "cancelled"),
@@ -146,10 +167,16 @@ await (Wait *self, const guint64 *ids, gsize n_ids)
         }
       if (self->has_bar)
         g_printerr ("\r\033[K");
+      self->has_given_up = error != NULL;
       if (error != NULL)
         self->status = hw_cli_fail (error);
       if (is_late)
-        self->status = HW_CLI_EXIT_TIMEOUT;
+        {
+          g_autoptr (GVariant) groups = list_groups (self);
+
+          explain (self, groups);
+          self->status = HW_CLI_EXIT_TIMEOUT;
+        }
       return jobs;
     }
 }
@@ -233,26 +260,122 @@ await_ids (Wait *self, const guint64 *ids, gsize n_ids)
 }
 
 int
-hw_cli_print_results (HwCli *cli, const char *bus, const guint64 *ids, gsize n_ids)
+hw_cli_print_results (
+  HwCli *cli, const char *bus, const guint64 *ids, gsize n_ids, gint64 timeout_ms)
 {
-  return await_ids (&(Wait){ hw_cli_get_client (cli), bus, .prints_results = TRUE }, ids, n_ids);
+  g_autoptr (GString) obstacles = g_string_new (NULL);
+  Wait self = { hw_cli_get_client (cli), bus, .prints_results = TRUE, .obstacles = obstacles };
+
+  if (timeout_ms >= 0)
+    self.deadline_us = g_get_monotonic_time () + timeout_ms * 1000;
+  return await_ids (&self, ids, n_ids);
 }
 
 /* --- Whole groups ---------------------------------------------------------------------------- */
 
-/* Jobs that were cancelled or lost are in no list, but in the counters. */
-static void
-report_counters (Wait *self)
+/* Returns: (transfer full) (nullable): the group @name, or any group if @name is NULL. */
+static GVariant *
+find_group (GVariant *groups, const char *name)
 {
-  g_autoptr (GVariant) groups = headway_client_list_groups (self->client, self->bus, NULL, NULL);
+  for (gsize i = 0; groups != NULL && i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+      g_autofree char *found = hw_cli_dbus_dup_text (group, "name");
+
+      if (name == NULL || g_str_equal (found, name))
+        return g_steal_pointer (&group);
+    }
+  return NULL;
+}
+
+/* Returns: (transfer full) (nullable): NULL if the caller may not read it. */
+static char *
+dup_epoch (const Wait *self)
+{
+  g_autoptr (GVariant) bus = headway_client_describe_bus (self->client, self->bus, NULL, NULL);
+
+  return bus != NULL ? hw_cli_dbus_dup_text (bus, "epoch") : NULL;
+}
+
+/* Whether the counters of a group have a gap. `lost-unknown` stays set, so a further loss shows
+ * only in a smaller total. The total alone proves nothing, because `waiting` can be an estimate. */
+static gboolean
+has_gap (GVariant *before, GVariant *now)
+{
+  static const char *const keys[] = { "waiting", "in-flight", "retrying", "done",
+                                      "failed",  "cancelled", "lost" };
+  gboolean was_unknown = FALSE, is_unknown = FALSE;
+  gint64 growth = 0;
+
+  g_variant_lookup (before, "lost-unknown", "b", &was_unknown);
+  g_variant_lookup (now, "lost-unknown", "b", &is_unknown);
+  for (gsize i = 0; i < G_N_ELEMENTS (keys); i++)
+    growth +=
+      (gint64) (hw_cli_dbus_get_number (now, keys[i]) - hw_cli_dbus_get_number (before, keys[i]));
+  return (is_unknown && (!was_unknown || growth < 0)) ||
+         hw_cli_dbus_get_number (now, "done") < hw_cli_dbus_get_number (before, "done");
+}
+
+/* Jobs that were cancelled or lost are in no list, but in the counters. @epoch: (nullable): at the
+ * start. */
+static void
+report_counters (Wait *self, const char *epoch)
+{
+  g_autoptr (GError) error = NULL;
+  g_autoptr (GVariant) groups = headway_client_list_groups (self->client, self->bus, NULL, &error);
+  g_autofree char *new_epoch = dup_epoch (self);
   guint64 n_cancelled = groups != NULL ? count_new (self, groups, "cancelled") : 0;
   guint64 n_lost = groups != NULL ? count_new (self, groups, "lost") : 0;
 
+  if (groups == NULL)
+    self->status = hw_cli_fail (error);
+  for (gsize i = 0; groups != NULL && i < g_variant_n_children (self->groups); i++)
+    {
+      g_autoptr (GVariant) before = g_variant_get_child_value (self->groups, i);
+      g_autofree char *name = hw_cli_dbus_dup_text (before, "name");
+      g_autoptr (GVariant) now = find_group (groups, name);
+
+      if ((self->group != NULL && !g_str_equal (name, self->group)) ||
+          (now != NULL && !has_gap (before, now) &&
+           (epoch == NULL || g_strcmp0 (epoch, new_epoch) == 0)))
+        continue;
+      hw_cli_say (now == NULL
+                    ? _ ("group \"%s\" was deleted, so its jobs may not be done")
+                    : _ ("group \"%s\" may have lost jobs, for example in a crash of headwayd"),
+                  name);
+      self->status = HW_CLI_EXIT_FAILED;
+    }
   if (n_cancelled + n_lost == 0)
     return;
   hw_cli_say (_ ("not all jobs were done (cancelled: %s, lost: %s)"), HW_CLI_NUMBER (n_cancelled),
               HW_CLI_NUMBER (n_lost));
   self->status = HW_CLI_EXIT_FAILED;
+}
+
+/* Waits for the unfinished jobs by id, until none is left. */
+static void
+await_listed (Wait *self)
+{
+  while (!self->has_given_up)
+    {
+      g_autoptr (GError) error = NULL;
+      g_autoptr (GVariant) jobs = list (self, NULL, 0, "waiting,running,retrying", &error);
+      g_autofree guint64 *ids = jobs != NULL ? g_new (guint64, g_variant_n_children (jobs)) : NULL;
+      gsize n_ids = 0;
+
+      if (jobs == NULL)
+        self->status = hw_cli_fail (error);
+      for (gsize i = 0; jobs != NULL && i < g_variant_n_children (jobs); i++)
+        {
+          g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
+
+          ids[n_ids] = hw_cli_dbus_get_number (job, "id");
+          n_ids += n_ids == 0 || ids[n_ids] != ids[n_ids - 1] ? 1 : 0;
+        }
+      if (n_ids == 0)
+        return;
+      await_ids (self, ids, n_ids);
+    }
 }
 
 static gint64
@@ -270,26 +393,24 @@ static int
 await_groups (Wait *self)
 {
   g_autoptr (GPtrArray) jobs = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
-  g_autoptr (GArray) ids = g_array_new (FALSE, FALSE, sizeof (guint64));
-  g_autoptr (GVariant) groups = headway_client_list_groups (self->client, self->bus, NULL, NULL);
+  g_autofree char *epoch = dup_epoch (self);
+  g_autoptr (GVariant) groups = list_groups (self);
+  g_autoptr (GVariant) visible = find_group (groups, self->group);
   g_autoptr (GError) error = NULL;
-  g_autoptr (GVariant) before = list (self, NULL, 0, groups != NULL ? "failed" : NULL, &error);
+  g_autoptr (GVariant) before = list (self, NULL, 0, "failed", &error);
   g_autoptr (GVariant) after = NULL;
   gint64 last_failure_us = 0;
 
   if (before == NULL)
     return hw_cli_fail (error);
-  self->groups = groups;
   hw_cli_jobs_add (jobs, before);
   for (guint i = 0; i < jobs->len; i++)
-    {
-      guint64 id = hw_cli_dbus_get_number (jobs->pdata[i], "id");
-
-      last_failure_us = MAX (last_failure_us, get_failed_at (jobs->pdata[i]));
-      if (!has_state (jobs->pdata[i], "failed"))
-        g_array_append_val (ids, id);
-    }
-  after = await (self, NULL, 0);
+    last_failure_us = MAX (last_failure_us, get_failed_at (jobs->pdata[i]));
+  if (visible != NULL)
+    self->groups = groups;
+  else
+    await_listed (self);
+  after = self->status == HW_CLI_EXIT_OK ? await (self, NULL, 0) : NULL;
   if (after == NULL)
     return self->status;
   g_ptr_array_set_size (jobs, 0);
@@ -297,11 +418,9 @@ await_groups (Wait *self)
   for (guint i = 0; i < jobs->len; i++)
     if (get_failed_at (jobs->pdata[i]) > last_failure_us)
       report (self, jobs->pdata[i]);
-  if (groups != NULL)
-    report_counters (self);
-  return self->status != HW_CLI_EXIT_OK
-           ? self->status
-           : await_ids (self, (guint64 *) (gpointer) ids->data, ids->len);
+  if (visible != NULL)
+    report_counters (self, epoch);
+  return self->status;
 }
 
 /* --- The command ----------------------------------------------------------------------------- */
@@ -330,7 +449,9 @@ run (HwCli *cli, gpointer user_data)
 {
   const Options *options = user_data;
   const guint64 *ids = (guint64 *) (gpointer) options->ids->data;
-  Wait self = { hw_cli_get_client (cli), options->words[0], options->group };
+  g_autoptr (GString) obstacles = g_string_new (NULL);
+  Wait self = { hw_cli_get_client (cli), options->words[0], options->group,
+                .obstacles = obstacles };
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) first = NULL;
 

@@ -5,7 +5,9 @@
 
 G_BEGIN_DECLS
 
-/* Waits for the jobs of the events @ids, and prints their results. Returns the exit status. */
-int hw_cli_print_results (HwCli *cli, const char *bus, const guint64 *ids, gsize n_ids);
+/* Waits for the jobs of the events @ids, and prints their results. @timeout_ms: -1 for no limit.
+ * Returns the exit status. */
+int hw_cli_print_results (
+  HwCli *cli, const char *bus, const guint64 *ids, gsize n_ids, gint64 timeout_ms);
 
 G_END_DECLS

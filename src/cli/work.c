@@ -87,15 +87,14 @@ on_inquired (GObject *client, GAsyncResult *result, gpointer user_data)
   g_autofree Inquiry *inquiry = user_data;
   g_autoptr (GVariant) group =
                headway_client_describe_group_finish (HEADWAY_CLIENT (client), result, NULL);
-  char **words = inquiry->work->options->words;
   guint attempts = 0;
   const char *id = HW_CLI_NUMBER (inquiry->id);
 
   inquiry->work->n_inquiries--;
   if (group != NULL && g_variant_lookup (group, "attempts", "u", &attempts) &&
       (inquiry->is_permanent || inquiry->attempt >= attempts))
-    hw_cli_say (_ ("job %s is now a dead letter; to see it, run: headway group failed %s %s %s"),
-                id, words[0], words[1], id);
+    hw_cli_say (_ ("job %s is now a dead letter; to see it, run: headway jobs %s %s"), id,
+                inquiry->work->options->words[0], id);
 }
 
 /* Returns: (transfer full). */
@@ -137,7 +136,7 @@ report_failure (Work *self, HeadwayJob *job, const HwCliChildResult *result)
 
 /* Returns: (transfer full): the end of @text as a JSON string of at most @max_bytes. */
 static char *
-dup_string (const char *text, gsize length, gsize max_bytes)
+dup_string (const char *text, gsize length, gsize max_bytes, gboolean *is_cut)
 {
   g_autofree char *valid = g_utf8_make_valid (text, (gssize) length);
   GString *json = g_string_new (NULL);
@@ -145,6 +144,7 @@ dup_string (const char *text, gsize length, gsize max_bytes)
   for (const char *start = valid;;)
     {
       hw_json_append_string (g_string_truncate (json, 0), start, strlen (start));
+      *is_cut = start > valid;
       if (json->len <= max_bytes)
         return g_string_free (json, FALSE);
       /* An escape has up to six bytes. */
@@ -156,12 +156,14 @@ dup_string (const char *text, gsize length, gsize max_bytes)
 static void
 ack (HeadwayJob *job, const GString *output)
 {
+  gsize length = output->len - (output->len > 0 && output->str[output->len - 1] == '\n' ? 1 : 0);
+  gboolean is_cut = FALSE;
   g_autofree char *result =
-    output->len > 0
-      ? dup_string (output->str, output->len - (output->str[output->len - 1] == '\n' ? 1 : 0),
-                    HW_RESULT_BYTES_MAX)
-      : NULL;
+    output->len > 0 ? dup_string (output->str, length, HW_RESULT_BYTES_MAX, &is_cut) : NULL;
 
+  if (is_cut)
+    hw_cli_say (_ ("the output of job %s is too long for a result of 64 KiB; only its end is kept"),
+                HW_CLI_NUMBER (headway_event_get_id (headway_job_get_event (job))));
   if (result == NULL || !headway_job_ack_with_result (job, result, NULL))
     headway_job_ack (job);
 }
@@ -174,7 +176,7 @@ on_progress (HwCliChild *child, const GString *line, gpointer user_data)
 
   if (strlen (line->str) == line->len && headway_job_set_progress (job, line->str, NULL))
     return;
-  string = dup_string (line->str, line->len, HW_PROGRESS_BYTES_MAX);
+  string = dup_string (line->str, line->len, HW_PROGRESS_BYTES_MAX, &(gboolean){ FALSE });
   headway_job_set_progress (job, string, NULL);
 }
 

@@ -8,6 +8,7 @@ import os
 import pathlib
 import pty
 import re
+import select
 import signal
 import subprocess
 import sys
@@ -46,20 +47,25 @@ class JobCase(Case):
             time.sleep(0.02)
 
     @contextlib.contextmanager
-    def terminal(self, *arguments):
+    def terminal(self, *arguments, status=None):
         """Yields a function that reads the screen of the command until it has some text."""
         ours, theirs = pty.openpty()
         screen = bytearray()
 
         def read_until(text):
+            deadline = time.monotonic() + PATIENCE
             while text.encode() not in screen:
+                self.assertTrue(time.monotonic() < deadline and select.select([ours], [], [], PATIENCE)[0], screen)
                 screen.extend(os.read(ours, 4096))
             return screen.decode()
 
         with subprocess.Popen(self.command(*arguments), env={**self.env, "TERM": "xterm"}, stdout=theirs, stderr=theirs) as process:
             os.close(theirs)
+            self.on_terminal = process
             try:
                 yield read_until
+                if status is not None:
+                    self.assertEqual(process.wait(PATIENCE), status)
             finally:
                 process.kill()
                 os.close(ours)
@@ -71,7 +77,8 @@ class Jobs(JobCase):
         worker = self.work(script, "--keep-output", "--parallel=3")
         self.assertEqual(self.run_headway("pub", "b", "t", "1", "--wait"), ("got 1\n", ""))
         self.assertEqual(self.run_headway("pub", "b", "t", "--lines", "--wait", stdin="1\n2\n3\n4\n", status=1),
-                         ("got 1\ngot 3\n", 'headway: job 3 of group "g" failed: the command exited with status 65: one\nheadway:   two\n'))
+                         ("got 1\ngot 3\n", 'headway: job 3 of group "g" failed: the command exited with status 65: one\nheadway:   two\n'
+                          "headway: 4 events were published, the first with id 2 and the last with id 5\n"))
         self.assertEqual(sorted(worker.wait_lines(3)), ["got 1", "got 1", "got 3"])
         worker.wait_error("^two$")
         self.assertRegex(self.run_headway("jobs", "b", "3")[0], r"(?s)\Ajob +3\ngroup +g\nstate +failed\n.*\nreason +.*: one\n +two\n\Z")
@@ -122,7 +129,18 @@ class Jobs(JobCase):
             self.work("cat; exit 65")
             read_until('job 1 of group "g" failed')
         self.assertEqual(waiter.wait_exit(), 1)
-        self.assertIn("status 65", waiter.err[-1])
+        self.assertIn("status 65", waiter.err[-2])
+
+    def test_wait_fails_after_each_crash_of_a_bus_in_memory(self):
+        self.run_headway("create", "b")
+        self.run_headway("group", "create", "b", "g")
+        for _ in range(2):
+            self.publish(1)
+            with self.terminal("wait", "b", status=1) as read_until:
+                read_until("1 waiting")
+                self.restart_daemon(signal.SIGKILL)
+                read_until("may have lost")
+        self.run_headway("wait", "b")
 
 
 class JobsOverHttp(Jobs):
@@ -144,6 +162,31 @@ class JobsOverHttp(Jobs):
         self.assertEqual((done.returncode, done.stdout, done.stderr), (0, b"5\n", b""))
         subprocess.run([*tracker, "wait", "b"], env=self.env, timeout=PATIENCE, check=True)
 
+    def use_token(self, verbs):
+        self.env["HEADWAY_TOKEN"] = self.run_headway("token", "create", "web", verbs, "b", plain=True)[0].strip()
+        self.unix_url = self.tcp_url
+
+    def test_a_token_that_only_tracks_hears_of_its_cancelled_jobs(self):
+        self.queue(1)
+        self.run_headway("group", "create", "b", "h")
+        self.use_token("publish,track")
+        self.publish(1)
+        self.run_headway("wait", "b", "--timeout=0", status=4)
+        with self.terminal("wait", "b", status=1) as read_until:
+            read_until("waiting")
+            self.publish(2)
+            self.run_headway("cancel", "b", "2")
+            read_until('job 2 of group "h" was cancelled')
+            read_until("4 waiting")
+            self.run_headway("cancel", "b", "3", "4")
+            self.assertEqual(read_until('job 4 of group "h" was cancelled').count("was cancelled"), 6)
+
+    def test_a_token_that_cannot_wait_hears_what_it_has_published(self):
+        self.queue(1)
+        self.use_token("publish")
+        self.assertRegex(self.run_headway("pub", "b", "t", "1", "--wait", status=1)[1], "NotAuthorized.*\n.*was published with id 2\n")
+        self.assertRegex(self.run_headway("pub", "b", "t", "--lines", "--wait", stdin="a\nb\n", status=1)[1], "2 events .* id 3 .* id 4\n")
+
 
 class Commands(JobCase):
     def test_the_commands_of_the_readme_need_no_setup(self):
@@ -157,6 +200,7 @@ class Commands(JobCase):
         self.assertEqual((shell.wait_exit(), shell.err), (0, []))
         self.assertEqual(shell.out.count("small-cat.jpg"), 2)
         self.assertIn("result     small-cat.jpg", shell.out)
+        self.assertNotIn("paused", self.run_headway("group", "list", "photos")[0])
         self.assertEqual(json.loads(self.run_headway("jobs", "photos", "2", "--json")[0])["state"], "cancelled")
 
     def test_the_table_has_running_jobs_first_and_fits(self):
@@ -178,10 +222,53 @@ class Commands(JobCase):
         self.assertEqual((shown.count(r"\u001b[3"), shown.count("\033")), (4, 0))
 
     def test_a_long_output_keeps_its_end(self):
-        self.work(r'yes "ä\"" | head -n 50000; echo end', "--keep-output")
+        worker = self.work(r'yes "ä\"" | head -n 50000; echo end', "--keep-output")
         output = self.run_headway("pub", "b", "t", "1", "--wait")[0]
         self.assertTrue(('ä"\n' * 50000 + "end\n").endswith(output))
         self.assertIn(len(json.dumps(output[:-1], ensure_ascii=False).encode()), range(65500, 65537))
+        worker.wait_error("output of job 1 is too long")
+
+    def test_only_an_output_that_is_cut_gets_a_warning(self):
+        worker = self.work('printf "%$(cat)s\\n" x', "--keep-output")
+        self.run_headway("pub", "b", "t", "--json-lines", "--wait", stdin="65534\n65535\n")
+        worker.wait_error("output of job 2 is too long")
+        self.assertEqual(len(worker.err), 1)
+
+    def test_the_note_of_a_failed_job_is_its_error(self):
+        self.queue(3)
+        script = 'case $(cat) in 1) echo "cp: no space";; 2) printf "Traceback\\nKeyError: 7\\n";; esac >&2; exit 65'
+        self.work(script, "--keep-output", "--until-empty").wait_exit()
+        self.assertEqual([re.split("  +", line)[-1] for line in self.run_headway("jobs", "b")[0].splitlines()],
+                         ["NOTE", "cp: no space", "KeyError: 7", "the command exited with status 65"])
+
+    def test_a_carriage_return_ends_a_line_of_progress(self):
+        self.queue(2)
+        self.work(r"""[ $HEADWAY_ID = 1 ] && printf '1\r2\r' >&3 || printf 'a\r\n' >&3; """ + HOLD, "--parallel=2")
+        self.wait(lambda: [job.get("progress") for job in self.jobs()] == [2, "a"])
+
+    def test_waiting_says_why_nothing_starts(self):
+        self.run_headway("group", "create", "b", "g")
+        self.assertRegex(self.run_headway("pub", "b", "t", "1", "--wait", "--timeout=10ms", status=4)[1],
+                         'in time\n.*group "g": .*no worker\n.*published with id 1\n')
+        with self.terminal("wait", "b", "1") as read_until:
+            read_until("no worker")
+            self.run_headway("group", "pause", "b")
+            self.assertEqual(read_until('group "g": paused').count("no worker"), 1)
+        self.run_headway("group", "create", "b", "h")
+        self.assertRegex(self.run_headway("jobs", "b")[0], '\ngroup "g": paused; group "h": .*no worker\n$')
+        self.assertRegex(self.run_headway("wait", "b", "--group=g", "--timeout=0", status=4)[1], 'group "g": paused\n$')
+
+    def test_wait_fails_if_a_group_is_deleted(self):
+        self.queue(1)
+        self.run_headway("group", "create", "b", "h", "other")
+        with self.terminal("wait", "b", status=1) as read_until:
+            read_until("1 waiting")
+            # A request that is waiting would get an error.
+            self.on_terminal.send_signal(signal.SIGSTOP)
+            self.restart_daemon()
+            self.run_headway("group", "delete", "b", "g")
+            self.on_terminal.send_signal(signal.SIGCONT)
+            read_until('group "g" was deleted')
 
     def test_wait_reports_cancelled_jobs_of_the_group(self):
         self.queue(2)
@@ -217,7 +304,8 @@ class Commands(JobCase):
 
     def test_mistakes(self):
         for arguments in (["cancel", "b"], ["retry", "b", "--group=g"], ["cancel", "b", "1", "--all"], ["jobs", "b", "x"],
-                          ["jobs", "b", "--state=odd"], ["wait", "b", "0"], ["pub", "b", "t", "1", "--wait", "--in=1"]):
+                          ["jobs", "b", "--state=odd"], ["wait", "b", "0"], ["pub", "b", "t", "1", "--wait", "--in=1"],
+                          ["pub", "b", "t", "1", "--timeout=1"]):
             self.run_headway(*arguments, status=2)
         self.queue(1)
         self.run_headway("cancel", "b", "--state=", status=1)

@@ -76,7 +76,7 @@ class Work(Case):
         self.publish(3)
         err = self.drain(script="read n; case $n in 1) exit 65;; 2) exit 3;; esac; [ $HEADWAY_ATTEMPT = 2 ]")[1]
         self.assertEqual(sorted(line for line in err.splitlines() if "dead letter" in line),
-                         [f"headway: job {n} is now a dead letter; to see it, run: headway group failed jobs g {n}" for n in (1, 2)])
+                         [f"headway: job {n} is now a dead letter; to see it, run: headway jobs jobs {n}" for n in (1, 2)])
 
     def test_deleted_group_is_the_last_line(self):
         self.publish(1)
