@@ -8,7 +8,6 @@
 #include "access/secret.h"
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/random.h"
 #include "base/units.h"
 #include "engine/event/topic.h"
 
@@ -561,7 +560,7 @@ hw_tokens_create (HwTokens *self,
       check_length ("the permissions", rights, RIGHTS_LENGTH_MAX, &error))
     token = token_new (name, rights, caller->standing->names, &error);
   if (token != NULL)
-    hw_random_fill (&token->standing->token_id, sizeof token->standing->token_id);
+    token->standing->token_id = (guint64) g_get_real_time ();
   if (token != NULL && parse_lifetime (expires, &token->lifetime_us, &error) &&
       hw_engine_check_right (self->engine, caller, token->standing->grant.bus, HW_RIGHT_TOKEN,
                              hw_clock_now (), &error) &&

@@ -68,7 +68,8 @@ typedef enum
  * @names: that the system has proved, such as "uid:1000"; the first is the principal
  * @issuer: the maker of a token or ticket, which never may more than its maker (decision 150)
  * @grant: the line of that token or ticket
- * @token_id: tells a named token from earlier ones of its name; 0 if version 0.2 created it
+ * @token_id: when a named token was created, in microseconds since 1970, which tells it from
+ * earlier ones of its name; 0 if version 0.2 created it
  * @validity: after a change, hw_engine_review_rights() ends the readers concerned
  *
  * The names by which rules know a caller, and what they allow it on the bus that it used last. A

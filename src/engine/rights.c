@@ -108,11 +108,24 @@ hw_caller_get_account (const HwCaller *self)
 
 /* --- Owners ---------------------------------------------------------------------------------- */
 
-char *
-hw_standing_dup_token_identity (const HwStanding *self)
+static const HwStanding *
+find_token (const HwStanding *self)
 {
   while (self->proof != HW_PROOF_TOKEN && self->issuer != NULL)
     self = self->issuer;
+  return self;
+}
+
+gboolean
+hw_standing_is_later (const HwStanding *self, gint64 time_ms)
+{
+  return (gint64) (find_token (self)->token_id / 1000) > time_ms;
+}
+
+char *
+hw_standing_dup_token_identity (const HwStanding *self)
+{
+  self = find_token (self);
   if (!g_str_has_prefix (self->names[0], HW_TOKEN_NAME_PREFIX))
     return NULL;
   if (self->token_id == 0)

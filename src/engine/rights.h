@@ -63,6 +63,8 @@ guint32 hw_account_of_name (const char *name);
 gboolean hw_caller_is_sandboxed (const HwCaller *self);
 guint32 hw_caller_get_account (const HwCaller *self);
 
+/* Whether @self is a named token, or a ticket of one, that was created after @time_ms. */
+gboolean hw_standing_is_later (const HwStanding *self, gint64 time_ms);
 /* Returns: (transfer full) (nullable): for a named token and its tickets, a text that no other
  * token has, not even a later one of the same name. */
 char *hw_standing_dup_token_identity (const HwStanding *self);

@@ -57,6 +57,7 @@ struct _HwHttpConnection
   gsize taken;              /* bytes of `input` */
   GString *output;          /* owned, nullable */
   gsize written;            /* bytes of `output` */
+  HwClaim unread;           /* likewise */
 
   gint64 began_us;        /* of the request */
   gint64 deadline_us;     /* 0: none */
@@ -155,6 +156,7 @@ clear_output (HwHttpConnection *self)
   if (self->output != NULL)
     g_string_free (g_steal_pointer (&self->output), TRUE);
   self->written = 0;
+  hw_claim_clear (&self->unread);
 }
 
 /* Writes as much as the peer takes. Returns: whether nothing is left. The answers to a peer that
@@ -699,6 +701,9 @@ hw_http_connection_answer (HwHttpConnection *self, GString *answer, gboolean is_
   /* SoupServer cannot respond before it has read the whole body, which may never end. */
   if (self->exchange != NULL && hw_soup_exchange_is_complete (self->exchange) && self->file == NULL)
     answer = hw_soup_exchange_respond (self->exchange, answer);
+  if (answer->len > HW_HTTP_SMALL_ANSWER_MAX)
+    hw_claim_set (&self->unread, self->context->unread,
+                  hw_caller_get_account (&self->request->caller), answer->len);
   add_output (self, answer);
   self->is_last = self->is_last || is_last;
   hw_http_connection_wake (self);

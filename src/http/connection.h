@@ -73,6 +73,9 @@ void hw_http_connection_abandon (HwHttpConnection *self);
 
 /* --- For its request ------------------------------------------------------------------------ */
 
+/* A larger answer is charged to its caller until the socket has taken it. */
+#define HW_HTTP_SMALL_ANSWER_MAX (16 * 1024)
+
 /* @answer: (transfer full): to the present request, header block included. @is_last: no request is
  * read behind this one. */
 void hw_http_connection_answer (HwHttpConnection *self, GString *answer, gboolean is_last);

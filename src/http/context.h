@@ -52,6 +52,7 @@ typedef struct
   HwSoupServer *soup;    /* owned, nullable: until the first HTTPS connection */
   char *socket_path;     /* owned, nullable: of the first Unix socket */
   GHashTable *presences; /* owned: account → its table of presences (owned); see presences.c */
+  HwLedger *unread;      /* owned: bytes of large answers that the sockets have not taken yet */
   HwHttpSettings settings;
   gboolean is_stopping;
   gint64 date_s; /* seconds since 1970 that `date` is made of */

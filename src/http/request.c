@@ -15,6 +15,10 @@
 
 #include <string.h>
 
+/* All callers share so many bytes of unread answers, but each can always have the minimum. */
+#define UNREAD_BYTES_MAX (128 * 1024 * 1024)
+#define UNREAD_BYTES_MIN (2 * 1024 * 1024)
+
 #define CONTENT_TYPE "application/json; charset=utf-8"
 
 /* Allocated for a body before it comes. A client may claim any length, so that more would be waste.
@@ -478,6 +482,21 @@ hw_http_request_answer_file (HwHttpRequest *self,
   hw_http_request_answer_raw (self, head);
 }
 
+/* Only a request that has changed nothing can be refused when its answer is ready. */
+static gboolean
+check_unread (const HwHttpRequest *self, gsize length, GError **error)
+{
+  const HwLedger *unread = self->context->unread;
+  HwShare share = { "bytes of unread answers", "the limit for HTTP", UNREAD_BYTES_MAX,
+                    unread->total };
+
+  if (length <= HW_HTTP_SMALL_ANSWER_MAX || !hw_http_request_is_method (self, "GET"))
+    return TRUE;
+  share.own = hw_ledger_get (unread, hw_caller_get_account (&self->caller));
+  return share.own < UNREAD_BYTES_MIN ||
+         hw_share_check (&share, self->caller.may_all, HW_ERROR_UNAVAILABLE, error);
+}
+
 void
 hw_http_request_answer_as (HwHttpRequest *self,
                            guint status,
@@ -485,8 +504,16 @@ hw_http_request_answer_as (HwHttpRequest *self,
                            GString *body)
 {
   gsize length = body != NULL ? body->len : 0;
-  GString *answer = g_string_sized_new (length + 256);
+  g_autoptr (GError) error = NULL;
+  GString *answer;
 
+  if (status == SOUP_STATUS_OK && !check_unread (self, length, &error))
+    {
+      g_string_free (body, TRUE);
+      hw_http_request_answer_error (self, error);
+      return;
+    }
+  answer = g_string_sized_new (length + 256);
   append_head (self, answer, status, body != NULL ? content_type : NULL, length);
   if (body != NULL && !hw_http_request_is_method (self, "HEAD"))
     g_string_append_len (answer, body->str, (gssize) length);

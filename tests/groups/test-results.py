@@ -155,6 +155,44 @@ class ReportTest(JobsCase):
         self.assertEqual(self.cancel(topics=["b"]), 5000)
         self.assertEqual([(each["topic"], each["data"]["id"]) for each in self.reports()], [("b", n) for n in range(2, 10_001, 2)])
 
+    def test_cancelling_keeps_pace_with_the_rate_limit_of_the_reports(self):
+        self.begin_jobs([], settings={"principal_events_per_second": 2000})
+        self.call("PUT", "r", DURABLE)
+        self.call("PUT", G, {"reportTo": "r"})
+        for number in range(12):
+            self.call("POST", "b/events", [event(1, principal=f"p{number}")] * 1000)
+        self.assertEqual(self.cancel(all=True), 12_000)
+
+    def test_replaced_jobs_wait_while_their_reports_cannot_be_sent(self):
+        self.begin_reports([], {**QUEUE, "keepBytes": MIB})
+        self.call("PUT", "r/groups/next")
+        self.call("DELETE", G)
+        self.call("PUT", G, {"reportTo": "r", "newestOnly": True})
+        self.publish("a" * 15_000)
+        self.assertLess(self.call("GET", G)["reportsWaiting"], 5000)
+        self.assertEqual(self.cancel(ids=[14_999]), 1)
+        jobs = []
+        wait_until(lambda: self.work_off("r/groups/next") >= 0 and (jobs.extend(self.take(G)) or jobs), "the newest job")
+        self.assertEqual(([job["event"]["id"] for job in jobs], self.call("GET", G)["reportsDropped"]), ([15_000], 0))
+
+    def test_a_deleted_group_sends_its_last_reports(self):
+        self.begin_reports("a" * 500)
+        self.settle(G, "ack", self.take(G, 500))
+        self.call("DELETE", G)
+        self.assertEqual(len(self.pages("r/log?types=job_done", "events")), 500)
+
+    def test_the_origin_and_the_attempts_of_a_job_that_is_not_running_as_usual(self):
+        self.begin_reports("ab", attempts=1)
+        late, cancelled = self.take(G, 2)
+        self.cancel(ids=[2])
+        self.settle(G, "nack", [cancelled], release=True)
+        self.settle(G, "nack", [late])
+        self.call("POST", "b/jobs/retry", {"all": True})
+        self.restart()
+        wait_until(lambda: self.states(1) == ["waiting"], "the scan")
+        self.settle(G, "ack", [late])
+        self.assertEqual([(each["topic"], each["data"]["attempts"]) for each in self.reports("job_done,job_cancelled")], [("b", 1), ("a", 0)])
+
     def test_the_permissions_of_whoever_set_the_option_apply_to_each_report(self):
         self.begin_jobs([], {})
         self.call("PUT", "r", DURABLE)

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Listing, awaiting, cancelling and retrying jobs in a real headwayd."""
+import contextlib
 import os
 import random
 import re
+import select
 import subprocess
 
 from jobs_case import G, JobsCase
@@ -171,6 +173,36 @@ class WaitTest(JobsCase):
         self.work_off(G)
         self.assertEqual((answer()["jobs"], self.states(1)), ([{"id": 1, "group": "g", "state": "done"}], ["unknown"]))
 
+    def test_one_token_gets_half_of_the_places(self):
+        self.begin_jobs("a" * 1024)
+        token, query = self.token("t", "work b"), "&".join(f"id={number}" for number in range(1, 1025))
+        answers = [self.start_waiting(query, token) for _ in range(130)]
+        wait_until(lambda: self.ask("GET", f"b/jobs?wait=1ms&{query}", token=token)[1].get("code") == "busy", "the quota")
+        self.assertFalse(self.call("GET", f"b/jobs?wait=1ms&{query}")["finished"])
+        self.call("DELETE", G)
+        self.assertEqual({answer()["code"] for answer in answers}, {"no_such_group", "busy"})
+
+    def test_a_long_search_takes_turns_with_other_requests(self):
+        self.begin_jobs([], {**QUEUE, "keepBytes": 128 * MIB})
+        token = self.token("t", "work b")
+        self.publish("a" * 60_000, 500)
+        searches = [self.enterContext(contextlib.closing(self.daemon.http())) for _ in range(10)]
+        for search in searches:
+            search.request("GET", "/bus/b/jobs?topic=none", headers={"Authorization": f"Bearer {token}"})
+        self.assertEqual(self.states(30_000), ["waiting"])
+        self.assertEqual(select.select([search.sock for search in searches], [], [], 0)[0], [])
+
+    def test_unread_answers_count_against_their_caller_alone(self):
+        self.begin_jobs([])
+        self.publish("a" * 10, 100_000)
+        token, other = self.token("t", "work b"), self.token("other", "work b")
+        answers = [self.start_waiting("state=done", token) for _ in range(150)]
+        self.work_off(G)
+        wait_until(lambda: self.ask("GET", "b/jobs?state=done", token=token)[0] == 503, "the quota")
+        self.assertEqual(len(self.jobs("state=done", other)), 10)
+        self.assertEqual({answer().get("code") for answer in answers}, {None, "unavailable"})
+        self.assertEqual(len(self.jobs("state=done", token)), 10)
+
     def test_a_whole_group_and_its_deletion(self):
         self.begin_jobs("aa", attempts=1)
         answer = self.start_waiting("group=g")
@@ -234,6 +266,18 @@ class TrackTest(JobsCase):
         wait_until(lambda: self.call("GET", "b")["storeBytes"] == 0, "retention")
         self.restart()
         self.assertEqual((self.ids("id=1&id=2&id=3&id=4"), self.ids("state=done")), ([1, 4], [1, 4]))
+
+    def test_a_later_token_of_the_same_name_gets_no_jobs_but_a_renewed_one_does(self):
+        self.begin_tracking({**QUEUE, "keepSeconds": 1})
+        self.settle(G, "ack", self.take(G), result=1)
+        self.mine = self.call("POST", "/tokens/mine/renew")["token"]
+        wait_until(lambda: "event" not in self.jobs("id=1")[0], "retention")
+        self.restart()
+        self.assertEqual(self.ids("id=1&id=4"), [1, 4])
+        self.call("DELETE", "/tokens/mine")
+        self.mine = self.token("mine", "publish,track b own.*")
+        self.call("POST", "b/events", event(1, "own.c"), self.mine)
+        self.assertEqual((self.ids("id=1&id=4&id=5"), self.call("POST", "b/jobs/cancel", {"all": True}, self.mine)), ([5], {"count": 1}))
 
     def test_a_revoked_token_stops_waiting_also_without_a_group(self):
         self.begin_tracking()

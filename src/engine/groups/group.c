@@ -306,16 +306,19 @@ limit_backlogs (HwGroup *self, gboolean is_new)
     hw_job_queue_drop (self->longest, TRUE);
 }
 
-/* At most one job of the topic waits or is to be retried: the newest before this one. */
+/* Normally only one job of the topic waits or is to be retried: the newest before this one. Each
+ * cancellation may need a report, and a publisher must not pile those up. The jobs that are passed
+ * over for that reason are cancelled at their turn. */
 static void
 supersede (HwJobQueue *queue)
 {
   HwJob *job = g_tree_lookup (queue->group->jobs, &queue->dispatched_id);
 
+  if (g_tree_nnodes (queue->group->outbox.waiting) > HW_CANCEL_REPORTS_MAX)
+    return;
   if (job != NULL && (job->state == HW_JOB_WAITING || job->state == HW_JOB_RETRYING))
-    hw_job_cancel (job, queue->name);
-  if (queue->backlog.length > 1)
-    hw_job_queue_cancel (queue, queue->backlog.first.id, queue->name);
+    hw_job_queue_supersede (queue, job);
+  hw_job_queue_supersede (queue, NULL);
 }
 
 void
@@ -338,7 +341,7 @@ hw_group_feed (HwGroup *self, HwEvent *event)
   hw_job_queue_push (queue, event);
   if (event->id <= self->seen_id && self->n_unscanned > 0)
     self->n_unscanned--;
-  if (self->options.is_newest_only && *queue->name != ' ')
+  if (self->options.is_newest_only)
     supersede (queue);
   limit_backlogs (self, event->id > self->seen_id);
 }
@@ -392,7 +395,7 @@ hw_group_get_counts (const HwGroup *self, HwInstant now)
   gint64 oldest_ms = queue != NULL ? MIN (queue->backlog.first.time_ms, now_ms) : now_ms;
 
   if (job != NULL && job->size > 0)
-    oldest_ms = MIN (oldest_ms, job->published_ms);
+    oldest_ms = MIN (oldest_ms, job->origin.published_ms);
   return (HwGroupCounts){
     .waiting = self->n_in_backlogs + self->n_unscanned + self->n_jobs[HW_JOB_WAITING],
     .in_flight = self->n_jobs[HW_JOB_IN_FLIGHT],

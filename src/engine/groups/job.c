@@ -237,7 +237,8 @@ hw_job_set_origin (HwJob *self, HwPrincipal *principal, const char *topic)
 {
   if (self->origin.topic != NULL || principal == NULL || topic == NULL)
     return;
-  self->origin = (HwOrigin){ hw_principal_ref (principal), g_strdup (topic) };
+  self->origin =
+    (HwOrigin){ hw_principal_ref (principal), g_strdup (topic), self->origin.published_ms };
   self->queue->group->unstored_bytes += measure_text (topic);
 }
 
@@ -336,7 +337,8 @@ hw_job_new (HwJobQueue *queue)
   HwBacklogEntry first = queue->backlog.first;
 
   hw_job_queue_pop (queue);
-  return add_job ((HwJob){ first.id, queue, first.time_ms, .size = (guint32) first.size });
+  return add_job (
+    (HwJob){ first.id, queue, .origin.published_ms = first.time_ms, .size = (guint32) first.size });
 }
 
 HwJob *
@@ -361,9 +363,8 @@ hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event)
   leave (self);
   self->queue = queue;
   self->size = (guint32) hw_event_get_size (event);
-  self->published_ms = hw_event_get_timestamp (event) / 1000;
-  if (self->attempts > 0)
-    hw_job_set_origin (self, event->principal, hw_event_get_topic (event));
+  self->origin.published_ms = hw_event_get_timestamp (event) / 1000;
+  hw_job_set_origin (self, event->principal, hw_event_get_topic (event));
   hw_groups_ref_event (queue->group->groups, event);
   enter (self);
 }
@@ -455,20 +456,32 @@ hw_job_cancel (HwJob *self, const char *topic)
   hw_job_touch (self);
 }
 
-/* A shared queue has other topics too, so it cannot tell. */
+/* A shared queue has other topics too, so it cannot tell. @job: (nullable): NULL for the first of
+ * the backlog. */
 static gboolean
-is_superseded (const HwJob *self)
+is_superseded (const HwJobQueue *queue, const HwJob *job)
 {
-  const HwJobQueue *queue = self->queue;
-
   return queue->group->options.is_newest_only && queue->name != NULL && *queue->name != ' ' &&
-         (queue->backlog.length > 0 || queue->dispatched_id > self->id);
+         (job != NULL ? queue->backlog.length > 0 || queue->dispatched_id > job->id
+                      : queue->backlog.length > queue->n_skipped + 1);
+}
+
+gboolean
+hw_job_queue_supersede (HwJobQueue *self, HwJob *job)
+{
+  if (!is_superseded (self, job))
+    return FALSE;
+  if (job != NULL)
+    hw_job_cancel (job, self->name);
+  else
+    hw_job_queue_cancel (self, self->backlog.first.id, self->name);
+  return TRUE;
 }
 
 void
 hw_job_requeue (HwJob *self, HwJobState state)
 {
-  if (self->is_cancelled || is_superseded (self))
+  if (self->is_cancelled || is_superseded (self->queue, self))
     {
       end_cancelled (self);
       return;
@@ -486,7 +499,7 @@ hw_job_release (HwJob *self)
       hw_job_finish (self);
       return;
     }
-  self->attempts--;
+  self->attempts -= self->is_cancelled ? 0 : 1;
   hw_job_requeue (self, HW_JOB_WAITING);
 }
 

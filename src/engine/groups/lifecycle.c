@@ -46,6 +46,26 @@ hw_group_retire (HwGroup *self, const GError *error)
   hw_groups_end_queries (groups, self, error);
 }
 
+/* Returns: whether the outbox of a deleted group is empty. */
+static gboolean
+drain_outbox (HwGroup *self)
+{
+  g_autoptr (GError) error =
+               g_error_new_literal (HW_ERROR, HW_ERROR_NO_SUCH_GROUP, "the group was deleted");
+
+  if (g_tree_nnodes (self->outbox.waiting) > 0 && self->outbox.refused_us == 0 &&
+      !self->groups->is_closed)
+    {
+      hw_group_send_reports (self);
+      return FALSE;
+    }
+  for (; g_tree_nnodes (self->outbox.waiting) > 0; hw_group_remove_first_report (self))
+    hw_group_count_dropped_report (self, error);
+  self->next_log_us = 0;
+  hw_group_log_trouble (self, self->groups->tasks->now);
+  return TRUE;
+}
+
 void
 hw_groups_collect (HwGroups *self)
 {
@@ -54,7 +74,8 @@ hw_groups_collect (HwGroups *self)
   gpointer user_data;
   gboolean is_empty;
 
-  if (group == NULL || group->n_commits > 0 || group->outbox.n_publishing > 0)
+  if (group == NULL || group->n_commits > 0 || group->outbox.n_publishing > 0 ||
+      !drain_outbox (group))
     return;
   is_empty = hw_group_empty (group, HW_SLICE_JOBS);
   hw_group_delete_head (group);

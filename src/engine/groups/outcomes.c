@@ -159,12 +159,12 @@ hw_group_load_marks (HwGroup *self, guint64 first_id, const char *text)
 void
 hw_group_notify (HwGroup *self, guint64 id, HwJobStatus status)
 {
-  GSList *watches =
+  GList *watches =
     g_hash_table_size (self->watches) > 0 ? g_hash_table_lookup (self->watches, &id) : NULL;
 
   if (watches != NULL)
     g_hash_table_remove (self->watches, &id);
-  for (GSList *at = watches; at != NULL; at = at->next)
+  for (GList *at = watches; at != NULL; at = at->next)
     {
       HwJobWatch *watch = at->data;
 
@@ -172,7 +172,6 @@ hw_group_notify (HwGroup *self, guint64 id, HwJobStatus status)
       if (--*watch->n_unfinished == 0)
         self->groups->has_news = TRUE;
     }
-  g_slist_free (watches);
   self->groups->has_news |= self->groups->waiters.length > 0 && hw_group_is_empty (self);
   if (self->groups->has_news)
     hw_groups_wake (self->groups);
@@ -180,7 +179,7 @@ hw_group_notify (HwGroup *self, guint64 id, HwJobStatus status)
 
 /* The key of an entry points into its first watch. */
 static void
-set_watches (HwGroup *self, guint64 id, GSList *watches)
+set_watches (HwGroup *self, guint64 id, GList *watches)
 {
   g_hash_table_remove (self->watches, &id);
   if (watches != NULL)
@@ -190,8 +189,9 @@ set_watches (HwGroup *self, guint64 id, GSList *watches)
 void
 hw_job_watch_start (HwJobWatch *self)
 {
+  self->link.data = self;
   set_watches (self->group, self->id,
-               g_slist_prepend (g_hash_table_lookup (self->group->watches, &self->id), self));
+               g_list_concat (&self->link, g_hash_table_lookup (self->group->watches, &self->id)));
   (*self->n_unfinished)++;
 }
 
@@ -200,8 +200,9 @@ hw_job_watch_stop (HwJobWatch *self)
 {
   if (self->status >= HW_STATUS_DONE)
     return;
-  set_watches (self->group, self->id,
-               g_slist_remove (g_hash_table_lookup (self->group->watches, &self->id), self));
+  if (self->link.prev == NULL)
+    set_watches (self->group, self->id, self->link.next);
+  self->link.next = g_list_remove_link (NULL, &self->link);
   self->status = HW_STATUS_UNKNOWN;
   (*self->n_unfinished)--;
 }

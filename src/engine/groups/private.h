@@ -79,11 +79,12 @@ struct _HwGroupRecord
   GList dirty_link; /* is linked while its `data` is set */
 };
 
-/* Tells the source of a job without its event. Both members are NULL where that is not known. */
+/* Tells the source of a job without its event. Both pointers are NULL where that is not known. */
 typedef struct
 {
   HwPrincipal *principal;
   const char *topic;
+  gint64 published_ms; /* since 1970 */
 } HwOrigin;
 
 /* Its group owns it. */
@@ -123,6 +124,8 @@ typedef struct
 
 /* While more reports than this are waiting, a group starts no job. */
 #define HW_REPORTS_MAX 1024
+/* Likewise, it cancels no job that a request has not named by its id. */
+#define HW_CANCEL_REPORTS_MAX (4 * HW_REPORTS_MAX)
 
 /* The reports of a group on their way to another bus. */
 typedef struct
@@ -134,7 +137,8 @@ typedef struct
   guint n_publishing; /* the first ones */
   guint batch_max;
   gint64 paused_until_us;
-  gboolean is_refused; /* for a temporary reason, at the last attempt */
+  gint64
+    refused_us; /* monotonic: all attempts since then have failed for a temporary reason; or 0 */
   guint64 n_dropped;
   guint64 n_unlogged; /* of these */
   char *refusal;      /* owned, nullable: of the first of those */
@@ -166,6 +170,7 @@ typedef struct
   HwGroup *group; /* borrowed */
   HwJobStatus status;
   guint *n_unfinished; /* borrowed: counts the watches of that caller */
+  GList link;          /* to the other watches of the job */
 } HwJobWatch;
 
 typedef struct _HwJob HwJob;
@@ -187,16 +192,15 @@ typedef struct
 struct _HwJob
 {
   guint64 id;
-  HwJobQueue *queue;   /* borrowed */
-  gint64 published_ms; /* since 1970 */
-  gint64 time_ms;      /* likewise: when it has started or failed, or when its retry is due */
-  gint64 started_us;   /* monotonic, while it has a lease */
-  char *reason;        /* owned, nullable */
-  char *progress;      /* owned, nullable: of the attempt in flight */
-  HwOrigin origin;     /* owned: is known once the job has started */
-  guint32 size;        /* of its envelope; 0 after a start, until the scan has found the event */
-  guint32 token;       /* tells the receipts of different attempts apart */
-  guint64 signature;   /* of the receipt with that token; 0 after a start */
+  HwJobQueue *queue; /* borrowed */
+  gint64 time_ms;    /* since 1970: when it has started or failed, or when its retry is due */
+  gint64 started_us; /* monotonic, while it has a lease */
+  char *reason;      /* owned, nullable */
+  char *progress;    /* owned, nullable: of the attempt in flight */
+  HwOrigin origin;   /* owns its pointers, which are known once the job has started */
+  guint32 size;      /* of its envelope; 0 after a start, until the scan has found the event */
+  guint32 token;     /* tells the receipts of different attempts apart */
+  guint64 signature; /* of the receipt with that token; 0 after a start */
   guint lease_ms;
   guint attempts : 16;       /* with the one in flight */
   guint state : 3;           /* HwJobState */
@@ -274,7 +278,7 @@ struct _HwGroup
   guint64 n_marks;
   guint64 swept_id;
   guint64 unknown_id;  /* up to here, a finished job without a mark may have been lost */
-  GHashTable *watches; /* owned: id → GSList (owned) of HwJobWatch (borrowed) */
+  GHashTable *watches; /* owned: id → `link` of its first HwJobWatch (borrowed) */
 
   GTree *results; /* owned: id → HwResult (owned) */
   guint64 result_bytes;
@@ -600,6 +604,9 @@ void hw_job_finish (HwJob *self);
 void hw_job_lose (HwJob *self);
 /* These may free it. A job in flight is cancelled when its attempt ends without an ack. */
 void hw_job_cancel (HwJob *self, const char *topic);
+/* Cancels @job, or with NULL the first of the backlog, if `newest-only` says so. Returns: whether
+ * it has. */
+gboolean hw_job_queue_supersede (HwJobQueue *self, HwJob *job);
 /* @state: waiting or retrying. */
 void hw_job_requeue (HwJob *self, HwJobState state);
 

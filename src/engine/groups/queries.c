@@ -12,7 +12,9 @@
 
 #define PAGE_WORK (4 * HW_TURN_WORK)
 
-#define WAITERS_MAX 4096
+/* A waiting request takes one place, and a further one for so many ids. */
+#define PLACES_MAX    4096
+#define IDS_PER_PLACE 64
 
 /* How long a request waits for the scan of the log. */
 #define SCAN_WAIT_US ((gint64) 20 * G_USEC_PER_SEC)
@@ -252,6 +254,24 @@ end_commit (HwJobQuery *self)
     }
 }
 
+/* Accounts take turns, however many queries each has. */
+static void
+end_turn (HwJobQuery *self)
+{
+  GQueue *queries = &self->groups->queries;
+  GList *at = self->link.next;
+
+  for (guint n = queries->length - 1; n > 0; n--)
+    {
+      HwJobQuery *other = at->data;
+
+      at = at->next;
+      if (other->account == self->account)
+        move_to (other, queries);
+    }
+  move_to (self, queries);
+}
+
 gboolean
 hw_groups_run_queries (HwGroups *self)
 {
@@ -272,16 +292,20 @@ hw_groups_run_queries (HwGroups *self)
        work -= HW_EVENT_WORK)
     {
       HwStep step;
+      guint64 id;
 
       if (work <= 0)
         return TRUE;
       query = g_queue_peek_head (&self->queries);
+      id = query->id;
       step = run (query, &work);
-      /* It keeps its turn, because the others would take the cache from it. */
-      if (step == HW_STEP_READING)
+      /* It keeps its turn until it has used what it reads, or others would take the cache. */
+      if (step == HW_STEP_READING && query->id == id)
         return FALSE;
-      if (step != HW_STEP_END)
+      if (step == HW_STEP_PAUSED)
         move_to (query, &self->queries);
+      else if (step != HW_STEP_END)
+        end_turn (query);
       n_paused += step == HW_STEP_PAUSED ? 1 : 0;
     }
   return FALSE;
@@ -385,6 +409,33 @@ hw_groups_tick_queries (HwGroups *self, HwInstant now)
 
 /* --- A new query ----------------------------------------------------------------------------- */
 
+static guint
+count_places (const HwSelection *selection)
+{
+  return selection->wait_us == 0
+           ? 0
+           : 1 + (selection->ids != NULL ? selection->ids->len / IDS_PER_PLACE : 0);
+}
+
+static gboolean
+check_places (const HwGroups *self, const HwCaller *caller, guint n, GError **error)
+{
+  const GQueue *lists[] = { &self->queries, &self->waiters, &self->committing };
+  HwShare share = { "places for requests that wait for jobs", "the limit per bus", PLACES_MAX, n,
+                    n };
+  guint32 account = hw_caller_get_account (caller);
+
+  for (gsize i = 0; i < G_N_ELEMENTS (lists) && n > 0; i++)
+    for (GList *at = lists[i]->head; at != NULL; at = at->next)
+      {
+        const HwJobQuery *query = at->data;
+
+        share.all += count_places (&query->selection);
+        share.own += query->account == account ? count_places (&query->selection) : 0;
+      }
+  return hw_share_check (&share, caller->may_all, HW_ERROR_BUSY, error);
+}
+
 HwJobQuery *
 hw_groups_query (HwGroups *self,
                  const HwCaller *caller,
@@ -400,13 +451,8 @@ hw_groups_query (HwGroups *self,
   guint32 account = hw_caller_get_account (caller);
   HwJobQuery *query;
 
-  if (selection->wait_us > 0 && self->waiters.length >= WAITERS_MAX)
-    {
-      hw_set_error_with_limit (error, HW_ERROR_BUSY, WAITERS_MAX,
-                               "%d requests are already waiting for jobs of bus \"%s\" to finish",
-                               WAITERS_MAX, self->log->name);
-      return NULL;
-    }
+  if (!check_places (self, caller, count_places (selection), error))
+    return NULL;
   /* A request without ids must be able to empty a budget that is spent. */
   if (selection->ids != NULL &&
       !hw_usage_check (&self->log->usage, account, cost, HW_PRIORITY_LEASE, error))

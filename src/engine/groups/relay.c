@@ -30,12 +30,11 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
   HwGroups *groups = self->groups;
   HwOutbox *outbox = &self->outbox;
   guint n = outbox->n_publishing;
+  gboolean is_refused = error != NULL && is_temporary (error);
   gboolean is_settled;
 
   outbox->n_publishing = 0;
-  outbox->is_refused = error != NULL && is_temporary (error);
-  is_settled =
-    error == NULL || error->code == HW_ERROR_NO_SUCH_BUS || (n == 1 && !outbox->is_refused);
+  is_settled = error == NULL || error->code == HW_ERROR_NO_SUCH_BUS || (n == 1 && !is_refused);
   outbox->batch_max = is_settled ? MIN (outbox->batch_max * 2, BATCH_REPORTS_MAX) : MAX (n / 2, 1);
   for (; is_settled && n > 0; n--)
     {
@@ -49,8 +48,10 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
   else
     {
       gint64 pause_ms =
-        outbox->is_refused ? MAX (hw_error_get_details (error)->retry_after_ms, RETRY_MS) : 0;
+        is_refused ? MAX (hw_error_get_details (error)->retry_after_ms, RETRY_MS) : 0;
 
+      if (!is_refused || outbox->refused_us == 0)
+        outbox->refused_us = is_refused ? groups->tasks->now.monotonic_us : 0;
       outbox->paused_until_us = groups->tasks->now.monotonic_us + pause_ms * 1000 + 1;
       hw_groups_wake_at (groups, outbox->paused_until_us);
     }

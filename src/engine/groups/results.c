@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* What workers say with an acknowledgment. A result is a convenience for whoever waits for the job,
  * so results give way to each other, and to the jobs of their bus. The record has a line with id,
- * attempts, principal and topic, and then the JSON. */
+ * attempts, time of publication, principal and topic, and then the JSON. */
 #include "config.h"
 
 #include "engine/groups/private.h"
@@ -26,8 +26,9 @@ print_result (const HwGroupRecord *record)
 {
   const HwResult *self = (const HwResult *) record;
 
-  return g_strdup_printf ("%" G_GUINT64_FORMAT "\t%u\t%s\t%s\n%s", self->id, self->attempts,
-                          self->origin.principal->name, self->origin.topic, self->text);
+  return g_strdup_printf ("%" G_GUINT64_FORMAT "\t%u\t%" G_GINT64_FORMAT "\t%s\t%s\n%s", self->id,
+                          self->attempts, self->origin.published_ms, self->origin.principal->name,
+                          self->origin.topic, self->text);
 }
 
 static HwRankingPath
@@ -54,7 +55,8 @@ add (HwGroup *group, guint64 time_us, const HwJob *job, const char *text)
   hw_json_copy_line (self->text, text, length);
   self->text[length] = '\0';
   g_strlcpy (self->text + length + 1, topic, size - length - 1);
-  self->origin = (HwOrigin){ hw_principal_ref (principal), self->text + length + 1 };
+  self->origin =
+    (HwOrigin){ hw_principal_ref (principal), self->text + length + 1, job->origin.published_ms };
   self->rank =
     hw_ranking_add (&groups->result_ranking, get_path (group, principal), self, size + OVERHEAD);
   g_tree_insert (group->results, &self->id, self);
@@ -171,18 +173,20 @@ hw_group_load_result (HwGroup *self, guint64 time_us, const char *text)
 {
   const char *json = strchr (text, '\n');
   g_autofree char *line = g_strndup (text, json != NULL ? (gsize) (json - text) : 0);
-  g_auto (GStrv) words = g_strsplit (line, "\t", 4);
+  g_auto (GStrv) words = g_strsplit (line, "\t", 5);
   g_autoptr (HwPrincipal) principal = NULL;
   guint64 id, attempts;
 
-  if (json == NULL || g_strv_length (words) != 4 ||
+  if (json == NULL || g_strv_length (words) != 5 ||
       !g_ascii_string_to_unsigned (words[0], 10, 1, HW_ID_MAX, &id, NULL) ||
       !g_ascii_string_to_unsigned (words[1], 10, 0, G_MAXUINT16, &attempts, NULL) ||
       g_tree_lookup (self->results, &id) != NULL ||
       g_tree_lookup (self->groups->results, &time_us) != NULL)
     return FALSE;
-  principal = hw_groups_intern_principal (self->groups, words[2]);
-  add (self, time_us, &(HwJob){ id, .origin = { principal, words[3] }, .attempts = attempts },
+  principal = hw_groups_intern_principal (self->groups, words[3]);
+  add (self, time_us,
+       &(HwJob){ id, .origin = { principal, words[4], g_ascii_strtoll (words[2], NULL, 10) },
+                 .attempts = attempts },
        json + 1)
     ->record.is_saved = self->groups->is_durable;
   return TRUE;

@@ -23,7 +23,8 @@ hw_group_find_origin (HwGroup *self, guint64 id, const HwEvent *event)
     event == NULL && self != NULL ? g_tree_lookup (self->results, &id) : NULL;
 
   if (event != NULL)
-    return (HwOrigin){ event->principal, hw_event_get_topic (event) };
+    return (HwOrigin){ event->principal, hw_event_get_topic (event),
+                       hw_event_get_timestamp (event) / 1000 };
   return result != NULL ? result->origin : (HwOrigin){ 0 };
 }
 

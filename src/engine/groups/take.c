@@ -300,6 +300,8 @@ add_job (HwJobTake *self)
     queue = choose (self, &job);
   if (queue == NULL || !hw_group_may_start (group, queue))
     return FILL_DONE;
+  if (hw_job_queue_supersede (queue, job))
+    return FILL_MORE;
   size = job != NULL ? job->size : queue->backlog.first.size;
   if (self->jobs->len > 0
         ? self->bytes + size > (gsize) HW_REPLY_BYTES

@@ -12,6 +12,12 @@
 /* Changing a job that has a record counts as this much work. */
 #define RECORD_WORK 8
 
+/* How long a change waits for a bus that refuses its reports. */
+#define REPORTS_WAIT_US ((gint64) 5 * G_USEC_PER_SEC)
+
+/* The answer takes this many bytes for a unit of work. */
+#define BYTES_PER_WORK 256
+
 static guint64
 find_listed_id (const GArray *ids, guint64 id)
 {
@@ -69,24 +75,31 @@ load_event (HwJobQuery *self, HwEvent **event)
   return *event != NULL || is_lost;
 }
 
-/* @origin: its topic is (nullable), and then not checked. */
+/* A token has the principal of earlier tokens of its name, but their jobs are not its own. */
+static gboolean
+may_track (const HwJobQuery *self, HwOrigin origin)
+{
+  const HwLog *log = self->groups->log;
+
+  return !hw_standing_is_later (self->standing, origin.published_ms) &&
+         hw_reach_covers (hw_rights_ask (self->selection.rights,
+                                         &(HwCaller){ .standing = self->standing }, HW_VERB_TRACK,
+                                         log->name, log->creator),
+                          origin.topic);
+}
+
+/* @origin: its topic is (nullable), and then only the principal is checked. */
 static gboolean
 matches (const HwJobQuery *self, const HwGroup *group, HwOrigin origin)
 {
   const HwSelection *selection = &self->selection;
-  const HwLog *log = self->groups->log;
 
   if (origin.principal == NULL)
     return !hw_selection_is_narrowed (selection) && !hw_query_is_tracked (self, group);
   if (selection->principal != NULL && strcmp (selection->principal, origin.principal->name) != 0)
     return FALSE;
   if (hw_query_is_tracked (self, group) &&
-      (origin.principal != self->principal ||
-       (origin.topic != NULL &&
-        !hw_reach_covers (hw_rights_ask (selection->rights,
-                                         &(HwCaller){ .standing = self->standing }, HW_VERB_TRACK,
-                                         log->name, log->creator),
-                          origin.topic))))
+      (origin.principal != self->principal || (origin.topic != NULL && !may_track (self, origin))))
     return FALSE;
   return selection->topics == NULL || origin.topic == NULL ||
          hw_reach_covers (&(HwReach){ FALSE, (char **) selection->topics->patterns }, origin.topic);
@@ -197,7 +210,8 @@ is_of_other_principal (const HwJobQuery *self, const HwGroup *group)
 static HwStep
 await_reports (const HwGroup *group, GError **error)
 {
-  if (!group->outbox.is_refused)
+  if (group->outbox.refused_us == 0 ||
+      group->groups->tasks->now.monotonic_us < group->outbox.refused_us + REPORTS_WAIT_US)
     return HW_STEP_PAUSED;
   g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
                "bus \"%s\" does not accept the reports of group \"%s\" at present",
@@ -221,7 +235,8 @@ visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
       (!hw_query_is_list (self) && status == HW_STATUS_FAILED && hw_query_is_tracked (self, group)))
     return HW_STEP_ON;
   if (group != NULL && !hw_query_is_list (self) &&
-      g_tree_nnodes (group->outbox.waiting) > 4 * HW_REPORTS_MAX)
+      g_tree_nnodes (group->outbox.waiting) >
+        HW_CANCEL_REPORTS_MAX * (self->selection.ids != NULL ? 2 : 1))
     return await_reports (group, error);
   if (status == HW_STATUS_OPEN || shows || hw_selection_is_narrowed (&self->selection) ||
       hw_query_is_tracked (self, group) || (!hw_query_is_list (self) && hw_group_reports (group)))
@@ -267,6 +282,7 @@ hw_query_walk (HwJobQuery *self, int *work, GError **error)
 
   for (; *work > 0; (*work)--)
     {
+      gsize bytes = self->bytes;
       HwStep step;
 
       if (self->index == 0)
@@ -277,6 +293,7 @@ hw_query_walk (HwJobQuery *self, int *work, GError **error)
       step = self->index >= n
                ? HW_STEP_ON
                : visit (self, groups->len > 0 ? groups->pdata[self->index] : NULL, work, error);
+      *work -= (int) ((self->bytes - bytes) / BYTES_PER_WORK);
       if (step != HW_STEP_ON)
         return step;
       if (++self->index < n)
