@@ -196,9 +196,8 @@ hw_cli_token (HwCli *cli, char **argv)
     "token",
     TOKEN_WORDS,
     _ ("Create, list, renew and revoke tokens for HTTP clients."),
-    _ ("VERBS is a comma-separated list of publish, subscribe, work, track and manage. A new token "
-       "is "
-       "printed only once.\n"
+    _ ("VERBS is a comma-separated list of publish, subscribe, work, track and manage. "
+       "A new token is printed only once.\n"
        "Without arguments, prints the token of the user that headwayd runs as, which has all "
        "permissions."),
     0,

@@ -34,7 +34,8 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
       if (!reach.is_all && reach.patterns == NULL)
         continue;
       g_assert_true (is_rule && (strstr (line, hw_verb_names[verb]) != NULL ||
-                                 (verb == HW_VERB_WORK && strstr (line, "manage") != NULL)));
+                                 ((verb == HW_VERB_WORK || verb == HW_VERB_TRACK) &&
+                                  strstr (line, "manage") != NULL)));
       g_assert_true (strstr (line, "uid:7") != NULL || strstr (line, "everyone") != NULL);
       g_assert_true (strstr (line, "plant") != NULL || strchr (line, '*') != NULL);
       for (char **pattern = reach.patterns; pattern != NULL && *pattern != NULL; pattern++)
