@@ -24,6 +24,7 @@
 #define ERRORS_END_MAX 3900
 #define PROGRESS_FD    3
 #define KILL_DELAY_MS  10000
+#define GROUP_POLL_MS  50
 
 struct _HwCliChild
 {
@@ -229,6 +230,7 @@ write_input (HwCliChild *self)
 void
 hw_cli_child_kill (HwCliChild *self)
 {
+  g_clear_handle_id (&self->kill_timeout, g_source_remove);
   if (self->pid > 0)
     kill (-self->pid, SIGKILL);
 }
@@ -301,12 +303,18 @@ finish_pipe (HwCliChild *self, GInputStream *stream, TakeFunc take, int to)
     hw_cli_relay_start (get_fd (stream), to);
 }
 
+/* A cancelled command lasts until its process group is empty or has got SIGKILL. Nothing signals
+ * the end of a group, so it is polled. */
 static void
-on_exited (GObject *source, GAsyncResult *result, gpointer user_data)
+finish (gpointer user_data)
 {
   HwCliChild *self = user_data;
 
-  g_subprocess_wait_finish (self->process, result, NULL);
+  if (self->kill_timeout != 0 && self->pid > 0 && kill (-self->pid, 0) == 0)
+    {
+      g_timeout_add_once (GROUP_POLL_MS, finish, self);
+      return;
+    }
   g_clear_handle_id (&self->timeout, g_source_remove);
   g_clear_handle_id (&self->kill_timeout, g_source_remove);
   hw_cli_watchdog_set (self->pid, FALSE);
@@ -322,6 +330,13 @@ on_exited (GObject *source, GAsyncResult *result, gpointer user_data)
   g_cancellable_cancel (self->input_cancellable);
   report (self);
   unref (self);
+}
+
+static void
+on_exited (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  g_subprocess_wait_finish (G_SUBPROCESS (source), result, NULL);
+  finish (user_data);
 }
 
 /* In a session of its own, the command does not get the Ctrl-C of the terminal, and cannot be

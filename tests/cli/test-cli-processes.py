@@ -14,7 +14,7 @@ import termios
 import time
 
 sys.dont_write_bytecode = True
-from cli_case import PATIENCE, Case, Program, main  # noqa: E402
+from cli_case import LONG, PATIENCE, Case, Program, main  # noqa: E402
 
 UNTIL_GO = "while [ ! -e go ]; do sleep 0.02; done"
 
@@ -130,6 +130,30 @@ class Death(ProcessCase):
         handler = self.handle(f"({UNTIL_GO}; echo first; echo second >&2) &", "--phase=pre")
         self.let_go()
         handler.wait_error("second")
+
+
+class Cancelling(ProcessCase):
+    """The command exits on SIGTERM, and a program that it has started does not."""
+
+    def cancel(self):
+        worker = self.work(f"""echo $$; sh -c 'trap "" TERM; echo $$; {UNTIL_GO}; echo finished >&2'; true""")
+        command, program = map(int, worker.wait_lines(2))
+        self.run_headway("cancel", "jobs", "1")
+        self.wait_for(lambda: not is_alive(command))
+        return worker, program
+
+    def test_the_job_lasts_until_its_programs_have_finished(self):
+        worker, _ = self.cancel()
+        self.assertEqual(self.counts(), {"inFlight": 1})
+        self.let_go()
+        worker.wait_error("job 1 was cancelled")
+        self.assertEqual(worker.err[-2:], ["finished", "headway: job 1 was cancelled"])
+
+    def test_a_program_that_ignores_sigterm_is_killed(self):
+        if not LONG:
+            self.skipTest("takes ten seconds")
+        _, program = self.cancel()
+        self.wait_for(lambda: not is_alive(program))
 
 
 class Terminal(ProcessCase):
