@@ -313,9 +313,10 @@ on_state (Work *self)
   if (headway_worker_get_state (self->worker) != HEADWAY_STATE_LIVE ||
       headway_worker_get_awaited (self->worker))
     return;
-  if (!self->was_open)
+  /* With --newest-only, the user does not want to keep every job. */
+  if (!self->was_open && !self->options->group.is_newest_only)
     warn_if_lossy (self->worker);
-  else if (self->is_waiting)
+  if (self->was_open && self->is_waiting)
     hw_cli_say (_ ("reconnected to headwayd"));
   self->was_open = TRUE;
   self->is_waiting = FALSE;

@@ -2,9 +2,11 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The recipes of docs/recipes.md and the jobs of README.md, run as they stand there."""
 import contextlib
+import glob
 import json
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -54,7 +56,72 @@ class RecipeCase(ShellCase):
         self.start('exec headway bridge desktop')
         # Nothing tells when the bridge has begun to listen.
         harness.wait_for(lambda: self.wake() or worker.lines, 'the script')
-        self.assertEqual(worker.lines[0], 'system.wake 1')
+        self.assertEqual((worker.lines[0], worker.errors), ('system.wake 1', []))
+
+
+class Triggers(RecipeCase):
+    """systemctl does nothing here, and the test starts the command of the unit. tests/system/test-session.py has a real systemd."""
+
+    def install(self, text):
+        """Returns the command of the unit."""
+        self.environment['XDG_CONFIG_HOME'] = self.folder
+        self.script('bin/systemctl', '')
+        self.assertNotIn('drops', self.run_shell(f'exec 2>&1; headway create desktop; {text}'))
+        unit, = glob.glob(f'{self.folder}/systemd/user/*.service')
+        with open(unit, encoding='utf-8') as file:
+            line = re.search('^ExecStart=(.*)', file.read(), re.M)[1]
+        return 'exec ' + shlex.join(shlex.split(line.replace('$$', '$').replace(r'\x0a', '\n')))
+
+    def finish(self, worker):
+        """Returns what the scripts have printed."""
+        self.run_shell('headway wait desktop')
+        worker.process.terminate()
+        self.assertEqual((worker.wait_exit(), worker.errors), (0, []))
+        return worker.lines
+
+    def publish(self, *changes):
+        """As the bridge does, which tests/dbus/test-dbus-bridge.py checks."""
+        for change in changes:
+            self.run_shell(f'headway pub desktop session.locked {json.dumps(change == "lock")} --retain')
+            self.run_shell(f'headway pub desktop session.{change} null')
+
+    def install_lock(self):
+        self.script('on-lock.sh', 'echo "$HEADWAY_TOPIC"; while [ -e busy ]; do sleep 0.02; done')
+        return self.install(recipe('A script on lock')[0])
+
+    def test_a_script_runs_on_wake(self):
+        self.check_wake(self.install(recipe('A script on wake')[0]))
+
+    def wake_twice_while_away(self, age):
+        self.script('sync.sh', 'echo "$HEADWAY_ID"')
+        command = self.install(recipe('A script on wake')[0].replace('--since=10m', f'--since={age}'))
+        self.run_shell('headway pub desktop system.wake null; headway pub desktop system.wake null; sleep 0.01')
+        return self.finish(self.start(command))
+
+    def test_only_the_last_wake_counts(self):
+        self.assertEqual(self.wake_twice_while_away('10m'), ['2'])
+
+    def test_an_old_wake_runs_nothing(self):
+        self.assertEqual(self.wake_twice_while_away('1ms'), [])
+
+    def test_only_the_lock_that_lasts_runs_the_script(self):
+        command = self.install_lock()
+        self.publish('lock', 'unlock', 'lock')
+        self.assertEqual(self.finish(self.start(command)), ['session.lock'])
+
+    def test_a_lock_that_ended_while_the_worker_was_away_runs_nothing(self):
+        command = self.install_lock()
+        self.publish('lock', 'unlock')
+        self.assertEqual(self.finish(self.start(command)), [])
+
+    def test_a_lock_that_ended_while_the_worker_was_busy_runs_nothing(self):
+        worker = self.start(self.install_lock())
+        self.run_shell('touch busy')
+        self.publish('lock')
+        worker.wait_lines(1)
+        self.publish('unlock', 'lock', 'unlock')
+        self.run_shell('rm busy')
+        self.assertEqual(self.finish(worker), ['session.lock'])
 
 
 @unittest.skipIf(*[harness.missing(('jq', 'jq'), ('notify-send', 'libnotify-bin'), (JOURNAL_REMOTE, 'systemd-journal-remote'))] * 2)
@@ -105,9 +172,6 @@ class Recipes(RecipeCase):
         module.wait(lambda: module.lines[-1] == 'Song', 'the music')
         pause('mpv')
         module.wait(lambda: module.lines[-1] == '', 'the empty line')
-
-    def test_a_script_runs_on_wake(self):
-        self.check_wake(recipe('A script on wake')[0])
 
     def test_events_and_reminders_become_notifications(self):
         desktop = self.start_mock('notification_daemon')

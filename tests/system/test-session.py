@@ -108,6 +108,16 @@ class SessionTest(container.Case):
         self.wait_logged_out()
         self.assertEqual(self.machine.run("find /home/alice -name autostart"), "")
 
+    def test_8_the_recipes_for_wake_and_lock_run_as_units(self):
+        with open(os.path.join(SOURCE, "docs", "recipes.md"), encoding="utf-8") as file:
+            recipes = "".join(re.findall(r"```sh\n(headway work desktop .*?)```", file.read(), re.DOTALL))
+        self.log_in()
+        self.user("printf '#!/bin/sh\\ntouch $HEADWAY_TOPIC\\n' | tee sync.sh > on-lock.sh; chmod +x *.sh\n"
+                  f"headway pub desktop session.locked true --retain\n{recipes}"
+                  "headway pub desktop session.lock null; headway pub desktop system.wake null")
+        self.wait_for("cd /home/alice; test -e session.lock -a -e system.wake")
+        self.assertNotIn("drops jobs", self.machine.run("journalctl --identifier=headway"))
+
 
 if __name__ == "__main__":
     main()
