@@ -90,6 +90,11 @@ class Packages(unittest.TestCase):
         self.assertEqual(self.first_line("python3 -u hello.py"), 'weather.wind {"knots":17}')
         self.assertEqual(self.first_line("gjs -m hello.js"), 'weather.wind {"knots":17}')
 
+    def test_2_the_launcher_is_installed_and_the_login_unit_is_enabled(self):
+        self.inside("cd /usr/share; ls applications/org.headway.Headway.desktop icons/hicolor/scalable/apps/org.headway.Headway.svg "
+                    "metainfo/org.headway.Headway.metainfo.xml")
+        self.inside("test -f /usr/lib/systemd/user/default.target.wants/headwayd-autostart.service")
+
     def test_2_python_finds_its_override_and_the_library_its_module(self):
         script = "headway buses >&2; headway --http=unix:/tmp/run/headway/http.sock pub news t 7 >&2; python3 -u read.py"
         self.assertRegex(self.first_line(f"sh -ec '{script}'"), r"^\d+ t 7$")
