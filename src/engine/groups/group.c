@@ -261,6 +261,7 @@ hw_group_free (HwGroup *self)
   hw_fields_clear (hw_group_option_fields, &self->options);
   g_variant_unref (self->definition);
   hw_owner_clear (&self->owner);
+  g_clear_pointer (&self->last_topic, g_ref_string_release);
   g_free (self->obstacle);
   g_free (self->name);
   g_free (self);

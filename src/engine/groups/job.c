@@ -12,8 +12,9 @@
 #define REASONS_DIVISOR  4
 #define SHORT_REASON_MAX 48
 
-/* Bytes that malloc() takes beside a string. */
-#define TEXT_OVERHEAD 24
+/* Bytes that malloc() takes beside a string, and that a GRefString takes besides. */
+#define TEXT_OVERHEAD       24
+#define REF_STRING_OVERHEAD 32
 
 #define CUT_MARK " […] "
 
@@ -232,14 +233,23 @@ measure_text (const char *text)
   return text != NULL ? strlen (text) + TEXT_OVERHEAD : 0;
 }
 
+/* Consecutive jobs often have the same topic, and a copy for each would cost a twentieth of the
+ * rate. */
 void
 hw_job_set_origin (HwJob *self, HwPrincipal *principal, const char *topic)
 {
+  HwGroup *group = self->queue->group;
+
   if (self->origin.topic != NULL || principal == NULL || topic == NULL)
     return;
-  self->origin =
-    (HwOrigin){ hw_principal_ref (principal), g_strdup (topic), self->origin.published_ms };
-  self->queue->group->unstored_bytes += measure_text (topic);
+  if (g_strcmp0 (topic, group->last_topic) != 0)
+    {
+      g_clear_pointer (&group->last_topic, g_ref_string_release);
+      group->last_topic = g_ref_string_new (topic);
+    }
+  self->origin.principal = hw_principal_ref (principal);
+  self->origin.topic = g_ref_string_acquire (group->last_topic);
+  group->unstored_bytes += measure_text (topic) + REF_STRING_OVERHEAD;
 }
 
 /* Progress is only for display, so it is left out when the budget is short. */
@@ -382,8 +392,11 @@ hw_job_remove (HwJob *self)
   hw_tasks_cancel (group->groups->tasks, &self->task);
   set_reason (self, NULL, 0);
   hw_job_set_progress (self, NULL);
-  group->unstored_bytes -= measure_text (self->origin.topic);
-  g_free ((char *) self->origin.topic);
+  if (self->origin.topic != NULL)
+    {
+      group->unstored_bytes -= measure_text (self->origin.topic) + REF_STRING_OVERHEAD;
+      g_ref_string_release ((char *) self->origin.topic);
+    }
   g_clear_pointer (&self->origin.principal, hw_principal_unref);
   if (self->size > 0)
     hw_groups_unref_event (group->groups, self->id);

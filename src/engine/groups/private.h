@@ -263,6 +263,7 @@ struct _HwGroup
   guint64 n_in_backlogs;
   guint64 n_skipped; /* further entries there, of jobs that are cancelled */
   guint32 last_token;
+  char *last_topic;         /* owned GRefString, nullable: is shared by the origins of jobs */
   GHashTable *workers;      /* owned: name → HwWorker (weak) */
   guint n_workers;          /* with those that have no name */
   gint64 last_worker_us;    /* monotonic: when one was last seen */
