@@ -14,7 +14,7 @@ folders=(build build-asan)
 slow='cli-(sub|integration|lines|handle)|daemon-(start|storage|watch)|dbus-(flood|burst|subscription)'
 slow+='|groups-limits|faults-dbus-.*|daemon-access-dbus-broker|http/(publish|stream|entrance)-tls'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
-waiting='cluster-(faults|setups)|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work)'
+waiting='cluster-(faults|setups)|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
 waiting+='|faults-dbus-.*'
 is_long=false
 if [[ ${1:-} == --long ]]; then

@@ -30,7 +30,7 @@ endforeach
 
 long_cli_env = test_env
 long_cli_env.set('HEADWAY_LONG', '1')
-foreach script : ['fair', 'handle', 'jobs', 'processes', 'sub']
+foreach script : ['fair', 'handle', 'sub']
   test('cli-@0@-long'.format(script), python,
     args: files('test-cli-@0@.py'.format(script)),
     env: long_cli_env,

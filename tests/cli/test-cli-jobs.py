@@ -15,7 +15,7 @@ import sys
 import time
 
 sys.dont_write_bytecode = True
-from cli_case import HEADWAY, LONG, PATIENCE, Case, main  # noqa: E402
+from cli_case import HEADWAY, PATIENCE, Case, main  # noqa: E402
 from program import Program  # noqa: E402
 
 ROOT = pathlib.Path(__file__).parent.parent.parent
@@ -288,8 +288,6 @@ class Commands(JobCase):
         self.work(HOLD).wait_error("job 1 was stopped")
 
     def test_a_command_that_ignores_sigterm_is_killed(self):
-        if not LONG:
-            self.skipTest("takes ten seconds")
         self.queue(1)
         self.work('trap "" TERM; ' + HOLD).wait_lines(1)
         self.run_headway("cancel", "b", "1")

@@ -14,7 +14,7 @@ import termios
 import time
 
 sys.dont_write_bytecode = True
-from cli_case import LONG, PATIENCE, Case, Program, main  # noqa: E402
+from cli_case import PATIENCE, Case, Program, main  # noqa: E402
 
 UNTIL_GO = "while [ ! -e go ]; do sleep 0.02; done"
 
@@ -150,8 +150,6 @@ class Cancelling(ProcessCase):
         self.assertEqual(worker.err[-2:], ["finished", "headway: job 1 was cancelled"])
 
     def test_a_program_that_ignores_sigterm_is_killed(self):
-        if not LONG:
-            self.skipTest("takes ten seconds")
         _, program = self.cancel()
         self.wait_for(lambda: not is_alive(program))
 

@@ -109,7 +109,7 @@ class ReportTest(JobsCase):
 
     def test_each_outcome_is_reported_through_crashes_and_only_once_through_stops(self):
         for is_crash in False, True:
-            self.begin_reports("a" * 2000)
+            self.begin_reports("a" * 2000, attempts=10, retryMs=0)
             for _ in range(5):
                 self.settle(G, "ack", self.take(G, 300, waitMs=20_000, leaseMs=1000))
                 self.restart(is_crash)

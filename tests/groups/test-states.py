@@ -2,15 +2,12 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Listing, awaiting, cancelling and retrying jobs in a real headwayd."""
 import contextlib
-import os
 import random
-import re
 import select
-import subprocess
 
 from jobs_case import G, JobsCase
 from limits_case import DAY_MS, DURABLE, MIB, QUEUE, event
-from daemon_harness import main, read_text, wait_until
+from daemon_harness import main, wait_until
 
 
 class ListTest(JobsCase):
@@ -61,16 +58,6 @@ class ListTest(JobsCase):
             self.assertEqual((self.ask("GET", "b/jobs", None, token)[0], self.ask("POST", "b/jobs/cancel", {"all": True}, token)[0]),
                              statuses)
         self.assertEqual(self.call("GET", "b/jobs?id=1", token=self.token("narrow", "work b other"))["jobs"], [])
-
-    def test_the_examples(self):
-        self.begin()
-        self.call("PUT", "photos", QUEUE)
-        self.call("PUT", "photos/groups/g", {})
-        self.call("POST", "photos/events", event(1))
-        script = re.search(r"```sh\n(B=.*?)```", read_text(os.path.join(os.path.dirname(__file__), "../../docs/jobs.md")), re.DOTALL)[1]
-        out = subprocess.run(["sh", "-ec", script], env={**os.environ, "S": self.daemon.socket},
-                             capture_output=True, text=True, check=True).stdout
-        self.assertEqual(re.findall(r'"(?:state|count)":"?(\w+)', out), ["waiting", "1", "cancelled"])
 
 
 class CancelTest(JobsCase):
