@@ -35,12 +35,26 @@ sign (const HwGroup *group, guint64 id, guint64 token)
   return GUINT64_FROM_LE (digest[0]) >> 8;
 }
 
+/* printf() would take a twentieth of the time of a job. Returns: the end of the text. */
+static char *
+write_number (char *text, char separator, guint64 number)
+{
+  int shift = 60;
+
+  while (shift > 0 && number >> shift == 0)
+    shift -= 4;
+  for (*text++ = separator; shift >= 0; shift -= 4)
+    *text++ = "0123456789abcdef"[number >> shift & 15];
+  return text;
+}
+
 void
 hw_job_write_receipt (HwJob *self, char receipt[HW_RECEIPT_SIZE])
 {
   self->signature = sign (self->queue->group, self->id, self->token);
-  g_snprintf (receipt, HW_RECEIPT_SIZE, "j%" G_GINT64_MODIFIER "x-%" G_GINT64_MODIFIER "x-%x",
-              self->signature, self->id, self->token);
+  receipt = write_number (receipt, 'j', self->signature);
+  receipt = write_number (receipt, '-', self->id);
+  *write_number (receipt, '-', self->token) = '\0';
 }
 
 /* Reads @separator and a hexadecimal number, and moves @text past them. */
