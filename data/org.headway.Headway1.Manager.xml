@@ -127,7 +127,7 @@
     <!--
         CreateToken:
         @name: 1 to 64 characters from ``A-Z a-z 0-9 . _ -``. A client that uses the token is known as ``token:`` and this name.
-        @rights: ``VERBS BUS [TOPIC …]`` as in an access rule, such as ``subscribe plant sensor.*``; at most 1024 bytes.
+        @rights: one or more lines ``VERBS BUS [TOPIC …]`` as in an access rule, such as ``subscribe plant sensor.*``; at most 1024 bytes.
         @expires: A duration such as ``30m``, ``12h`` or ``90d``, or the empty string for a token that never expires.
         @token: The value for ``Authorization: Bearer``. headwayd stores only its hash and cannot show it again.
         @since: 0.1

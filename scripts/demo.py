@@ -110,7 +110,7 @@ class Demo:
         self.headway = os.path.join(build, "src/cli/headway")
         self.folder = tempfile.mkdtemp(prefix="headway-demo.")
         self.processes = []
-        self.env = dict(os.environ, GSETTINGS_SCHEMA_DIR=os.path.join(build, "data"), GSETTINGS_BACKEND="memory")
+        self.env = dict(os.environ, GSETTINGS_SCHEMA_DIR=os.path.join(build, "data"), GSETTINGS_BACKEND="memory", HEADWAY_ADDRESS="")
 
     def path(self, name):
         return os.path.join(self.folder, name)

@@ -21,6 +21,7 @@ fi
 exec 2>&3 3>&-
 trap : INT
 export PATH="$build/src/cli:$build/src/daemon:$PATH" GSETTINGS_SCHEMA_DIR="$build/data"
+unset HEADWAY_ADDRESS HEADWAY_TOKEN
 export XDG_RUNTIME_DIR="$HEADWAY_SHELL/run" XDG_STATE_HOME="$HEADWAY_SHELL/state"
 export XDG_CONFIG_HOME="$HEADWAY_SHELL/config" GSETTINGS_BACKEND=keyfile
 # Python, GJS and compilers find the library of this build.

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 test_env = environment({
+  'HEADWAY_ADDRESS': '',
   'GSETTINGS_BACKEND': 'memory',
   'GSETTINGS_SCHEMA_DIR': schema_dir,
   'G_DEBUG': 'gc-friendly,fatal-criticals',

@@ -186,9 +186,16 @@ split_words (const char *text, guint least, const char *form, GError **error)
 gboolean
 hw_rules_parse_grant (const char *text, HwGrant *grant, GError **error)
 {
-  g_auto (GStrv) words = split_words (text, 2, "VERBS BUS", error);
+  const char *end = strchr (text, '\n');
+  g_autofree char *line = end != NULL ? g_strndup (text, (gsize) (end - text)) : g_strdup (text);
+  g_auto (GStrv) words = split_words (line, 2, "VERBS BUS", error);
 
-  return words != NULL && parse_grant (grant, words, error);
+  if (words == NULL || !parse_grant (grant, words, error))
+    return FALSE;
+  if (end == NULL || end[1] == '\0')
+    return TRUE;
+  grant->next = g_new0 (HwGrant, 1);
+  return hw_rules_parse_grant (end + 1, grant->next, error);
 }
 
 gboolean

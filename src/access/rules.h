@@ -20,7 +20,8 @@ void hw_rules_free (HwRules *self);
 /* Adds the rule @text, `WHO VERBS BUS [TOPIC …]`. @place: where it stands, for explanations.
  * FALSE with INVALID_OPTION, and nothing is added. */
 gboolean hw_rules_add (HwRules *self, const char *place, const char *text, GError **error);
-/* Reads a rule without its WHO. @grant: all zero; the caller clears it on failure as well. */
+/* Reads lines that are rules without their WHO. @grant: all zero; the caller clears it on failure
+ * as well. */
 gboolean hw_rules_parse_grant (const char *text, HwGrant *grant, GError **error);
 /* Finds rules that are valid but do not mean what they look like. Looks up users and groups, so it
  * may block. Returns: (transfer full): one `PLACE: text` for each problem. */

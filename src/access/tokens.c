@@ -166,7 +166,7 @@ ticket_new (HwTokens *self, const char *text, const Token *signer)
   g_autoptr (Ticket) ticket = NULL;
   g_auto (GStrv) maker = NULL;
   HwStanding *issuer;
-  HwGrant grant;
+  HwGrant grant = { 0 };
 
   if (content == NULL)
     return NULL;
@@ -389,18 +389,21 @@ check_length (const char *what, const char *text, gsize max, GError **error)
   return FALSE;
 }
 
-/* Whether @caller may do all that @grant allows. */
+/* Whether @caller may create tokens for the buses of @grant, and do all that it allows. */
 static gboolean
 check_grant (HwTokens *self, const HwCaller *caller, const HwGrant *grant, GError **error)
 {
   /* Without topics the one question is about NULL, which stands for every topic. */
   guint n_questions = MAX (g_strv_length (grant->topics), 1);
 
+  if (!hw_engine_check_right (self->engine, caller, grant->bus, HW_RIGHT_TOKEN, hw_clock_now (),
+                              error))
+    return FALSE;
   for (guint verb = 0; verb < HW_N_VERBS; verb++)
     for (guint i = 0; (grant->verbs & 1u << verb) != 0 && i < n_questions; i++)
       if (!hw_engine_check_topic (self->engine, caller, verb, grant->bus, grant->topics[i], error))
         return FALSE;
-  return TRUE;
+  return grant->next == NULL || check_grant (self, caller, grant->next, error);
 }
 
 static gboolean
@@ -562,8 +565,6 @@ hw_tokens_create (HwTokens *self,
   if (token != NULL)
     token->standing->token_id = (guint64) g_get_real_time ();
   if (token != NULL && parse_lifetime (expires, &token->lifetime_us, &error) &&
-      hw_engine_check_right (self->engine, caller, token->standing->grant.bus, HW_RIGHT_TOKEN,
-                             hw_clock_now (), &error) &&
       check_grant (self, caller, &token->standing->grant, &error) &&
       check_room (self, caller, name, &error))
     issue (self, caller, g_steal_pointer (&token), done, user_data);

@@ -73,6 +73,9 @@ extern const char *const hw_store_state_names[];
  * Capabilities. */
 char **hw_names_dup_features (const HwLimits *limits, gboolean has_writer_idle_timeout);
 
+/* The verbs of access rules, in the order of HwVerb. */
+#define HW_VERB_NAMES "publish", "subscribe", "manage", "work", "track"
+
 /* @name: (nullable). Returns its index in @names, or that of the NULL at the end. */
 guint hw_name_find (const char *const *names, const char *name);
 

@@ -150,6 +150,36 @@ hw_cli_check_global_options (HwCli *cli, GError **error)
     error, _ ("only one of --session, --system, --bus-address and --http can be given"));
 }
 
+static gboolean
+apply_address_variable (HwCli *cli, const HwCliSyntax *syntax, GError **error)
+{
+  const char *address = g_getenv ("HEADWAY_ADDRESS");
+  g_autofree char *http = address != NULL ? dup_http_uri (address) : NULL;
+
+  if (address == NULL || *address == '\0' || cli->use_session || cli->use_system ||
+      cli->bus_address != NULL || cli->http_url != NULL)
+    return TRUE;
+  cli->address = address;
+  if (http != NULL && syntax->needs_dbus)
+    return hw_cli_refuse (
+      error, _ ("%s requires D-Bus, but HEADWAY_ADDRESS selects HTTP; use --session or --system"),
+      syntax->command);
+  if (http != NULL)
+    cli->http_url = g_strdup (address);
+  else if (g_str_equal (address, "session"))
+    cli->use_session = TRUE;
+  else if (g_str_equal (address, "system"))
+    cli->use_system = TRUE;
+  else if (g_dbus_is_supported_address (address, NULL))
+    cli->bus_address = g_strdup (address);
+  else
+    return hw_cli_refuse (error,
+                          _ ("HEADWAY_ADDRESS=%s: expected http://HOST:PORT, https://HOST:PORT, "
+                             "http+unix:/PATH, session, system or a D-Bus address"),
+                          address);
+  return TRUE;
+}
+
 /* cron and ssh start a command without the variables of the user's session. */
 static void
 find_session (HwCli *cli, const HwCliSyntax *syntax)
@@ -170,6 +200,12 @@ find_session (HwCli *cli, const HwCliSyntax *syntax)
       escaped = g_dbus_address_escape_value (bus);
       cli->bus_address = g_strconcat ("unix:path=", escaped, NULL);
       return;
+    }
+  /* Without the variable, headwayd uses the directory that GLib falls back to. */
+  if (!g_file_test (http, G_FILE_TEST_EXISTS))
+    {
+      g_free (http);
+      http = g_build_filename (g_get_user_runtime_dir (), "headway", "http.sock", NULL);
     }
   if (!cli->use_session && !syntax->needs_dbus && g_file_test (http, G_FILE_TEST_EXISTS))
     {
@@ -278,7 +314,8 @@ parse (HwCli *cli,
   for (char **word = remaining; *word != NULL; word++)
     if (**word == NUMBER_MARK[0] && is_negative_number (*word + 1))
       memmove (*word, *word + 1, strlen (*word));
-  if (!hw_cli_check_global_options (cli, error) || !check_words (syntax, remaining, error))
+  if (!apply_address_variable (cli, syntax, error) || !hw_cli_check_global_options (cli, error) ||
+      !check_words (syntax, remaining, error))
     return FALSE;
   if (syntax->needs_dbus && cli->http_url != NULL)
     return hw_cli_refuse (error, _ ("%s requires D-Bus and cannot be used with --http"),

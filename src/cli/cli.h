@@ -52,6 +52,7 @@ typedef struct
   gboolean use_system;
   char *bus_address;       /* owned, nullable */
   char *http_url;          /* owned, nullable: HTTP instead of D-Bus */
+  const char *address;     /* borrowed, nullable: $HEADWAY_ADDRESS, if that has chosen the daemon */
   char *token_file;        /* owned, nullable */
   char *ca_file;           /* owned, nullable */
   char **global_arguments; /* owned: those before the command */

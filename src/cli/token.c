@@ -2,6 +2,7 @@
 /* `headway token` and `headway ticket`: the secrets with which HTTP clients come in. */
 #include "config.h"
 
+#include "base/names.h"
 #include "base/text.h"
 #include "cli/cli.h"
 
@@ -128,8 +129,10 @@ list (HwCli *cli)
   while (g_variant_iter_next (iter, "(&s&s&sx)", &name, &rights, &maker, &expires_us))
     {
       g_autofree char *expiry = describe_expiry (expires_us);
+      g_auto (GStrv) lines = g_strsplit (rights, "\n", -1);
+      g_autofree char *line = g_strjoinv ("; ", lines);
 
-      g_string_append_printf (table, "\n" ROW, name, maker, expiry, rights);
+      g_string_append_printf (table, "\n" ROW, name, maker, expiry, line);
     }
   return hw_cli_print_line (table->str);
 }
@@ -165,16 +168,71 @@ check_words (char **words)
   return TRUE;
 }
 
-/* @expires: (nullable). */
+static gboolean
+is_list_of_verbs (const char *word)
+{
+  static const char *const verbs[] = { HW_VERB_NAMES, NULL };
+  g_auto (GStrv) parts = g_strsplit (word, ",", -1);
+
+  for (guint i = 0; parts[i] != NULL; i++)
+    if (!g_strv_contains (verbs, parts[i]))
+      return FALSE;
+  return TRUE;
+}
+
+/* Appends @line, which is `VERBS BUS [TOPIC…]`, with single blanks. Returns: FALSE if it has no
+ * word or several lines. */
+static gboolean
+add_rights (GString *rights, const char *line)
+{
+  g_auto (GStrv) words = g_strsplit_set (line, " \t", -1);
+  guint n = 0;
+
+  for (char **word = words; *word != NULL; word++)
+    if (**word != '\0')
+      {
+        if (n >= 2 && is_list_of_verbs (*word))
+          hw_cli_say (_ ("\"%s\" is read as a topic; for a further bus, use --allow='VERBS BUS'"),
+                      *word);
+        g_string_append (rights, n++ > 0 ? " " : rights->len > 0 ? "\n" : "");
+        g_string_append (rights, *word);
+      }
+  if (n > 0 && strchr (line, '\n') == NULL)
+    return TRUE;
+  hw_cli_say (_ ("permissions must be one line of the form VERBS BUS [TOPIC...]"));
+  return FALSE;
+}
+
+/* @words: from the name on. @allowed, @expires: (nullable). */
 static int
-run_token (HwCli *cli, char **words, const char *expires)
+create (HwCli *cli, char **words, char **allowed, const char *expires)
+{
+  g_autofree char *first = g_strjoinv (" ", words + 1);
+  g_autoptr (GString) rights = g_string_new (NULL);
+
+  if (*first != '\0' && !add_rights (rights, first))
+    return HW_CLI_EXIT_USAGE;
+  for (; allowed != NULL && *allowed != NULL; allowed++)
+    if (!add_rights (rights, *allowed))
+      return HW_CLI_EXIT_USAGE;
+  return call (cli, "CreateToken",
+               g_variant_new ("(sss)", words[0], rights->str, or_empty (expires)));
+}
+
+/* @allowed, @expires: (nullable). */
+static int
+run_token (HwCli *cli, char **words, char **allowed, const char *expires)
 {
   guint n = g_strv_length (words);
   const char *action = or_empty (words[0]);
-  g_autofree char *rights = n >= 4 ? g_strjoinv (" ", words + 2) : NULL;
 
-  if (g_str_equal (action, "create") && n >= 4)
-    return call (cli, "CreateToken", g_variant_new ("(sss)", words[1], rights, or_empty (expires)));
+  if (g_str_equal (action, "create") && (n >= 4 || (n == 2 && allowed != NULL)))
+    return create (cli, words + 1, allowed, expires);
+  if (allowed != NULL && !g_str_equal (action, "create"))
+    {
+      hw_cli_say (_ ("--allow applies only to create"));
+      return HW_CLI_EXIT_USAGE;
+    }
   if (g_str_equal (action, "renew") && n <= 2)
     return call (cli, "RenewToken",
                  g_variant_new ("(ss)", or_empty (words[1]), or_empty (expires)));
@@ -204,7 +262,10 @@ hw_cli_token (HwCli *cli, char **argv)
     G_MAXUINT,
   };
   g_autofree char *expires = NULL;
+  g_auto (GStrv) allowed = NULL;
   const GOptionEntry entries[] = {
+    { "allow", 0, 0, G_OPTION_ARG_STRING_ARRAY, &allowed,
+      N_ ("Add permissions, also on another bus (repeatable)"), "'VERBS BUS [TOPIC...]'" },
     { "expires", 0, 0, G_OPTION_ARG_STRING, &expires,
       N_ ("Let the token expire after DURATION, such as 30m, 12h or 90d"), N_ ("DURATION") },
     { NULL },
@@ -214,7 +275,7 @@ hw_cli_token (HwCli *cli, char **argv)
   if (!hw_cli_parse (cli, &syntax, entries, argv, &words) || !check_words (words) ||
       !check_expiry (expires))
     return HW_CLI_EXIT_USAGE;
-  return run_token (cli, words, expires);
+  return run_token (cli, words, allowed, expires);
 }
 
 int

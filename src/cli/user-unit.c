@@ -94,11 +94,13 @@ dup_directory (GError **error)
 }
 
 char *
-hw_cli_unit_dup_text (const char *bus, const char *group, char **arguments, GError **error)
+hw_cli_unit_dup_text (
+  const char *bus, const char *group, char **arguments, const char *address, GError **error)
 {
   g_autofree char *directory = dup_directory (error);
   g_autofree char *program = directory != NULL ? g_file_read_link ("/proc/self/exe", error) : NULL;
   g_autofree char *path = g_strconcat ("PATH=", g_getenv ("PATH"), NULL);
+  g_autofree char *assignment = g_strconcat ("HEADWAY_ADDRESS=", address, NULL);
   g_autoptr (GString) environment = g_string_new (NULL);
   g_autoptr (GString) command = g_string_new (NULL);
 
@@ -106,6 +108,8 @@ hw_cli_unit_dup_text (const char *bus, const char *group, char **arguments, GErr
     return NULL;
   if (g_getenv ("PATH") != NULL)
     append_word (environment, path, "%");
+  if (address != NULL)
+    append_word (g_string_append_c (environment, ' '), assignment, "%");
   append_word (command, program, "%");
   for (; *arguments != NULL; arguments++)
     append_word (g_string_append_c (command, ' '), *arguments, "%$");

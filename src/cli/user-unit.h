@@ -10,9 +10,10 @@ G_BEGIN_DECLS
 
 /* Returns: (transfer full) (nullable). */
 char *hw_cli_unit_dup_name (const char *bus, const char *group, GError **error);
-/* @arguments: of `headway`. The unit runs them with the current directory and $PATH. Returns:
- * (transfer full) (nullable). */
-char *hw_cli_unit_dup_text (const char *bus, const char *group, char **arguments, GError **error);
+/* @arguments: of `headway`. The unit runs them with the current directory and $PATH, and with
+ * @address, (nullable), as $HEADWAY_ADDRESS. Returns: (transfer full) (nullable). */
+char *hw_cli_unit_dup_text (
+  const char *bus, const char *group, char **arguments, const char *address, GError **error);
 
 /* Whether the user has a service manager. */
 gboolean hw_cli_unit_check_manager (GError **error);

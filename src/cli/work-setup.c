@@ -74,7 +74,8 @@ hw_cli_work_manage_unit (HwCli *cli, const HwCliWorkOptions *options)
   if (options->uninstall)
     return hw_cli_unit_uninstall (name, &error) ? HW_CLI_EXIT_OK : hw_cli_fail (error);
   arguments = dup_arguments (cli, options);
-  text = hw_cli_unit_dup_text (options->words[0], options->words[1], arguments, &error);
+  text =
+    hw_cli_unit_dup_text (options->words[0], options->words[1], arguments, cli->address, &error);
   if (text == NULL)
     return hw_cli_fail (error);
   return options->install ? install (cli, options, name, text) : hw_cli_print (text, strlen (text));

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "base/names.h"
 #include "engine/event/principal.h"
 
 G_BEGIN_DECLS
@@ -26,9 +27,6 @@ typedef enum
   HW_N_VERBS
 } HwVerb;
 
-/* The names of the verbs, in the order of HwVerb. */
-#define HW_VERB_NAMES "publish", "subscribe", "manage", "work", "track"
-
 /* The topics for which a caller may do something: all, or those within @patterns. */
 typedef struct
 {
@@ -37,11 +35,12 @@ typedef struct
 } HwReach;
 
 /* The rights of one line, `VERBS BUS [TOPIC …]`: of a rule, a token or a ticket. */
-typedef struct
+typedef struct _HwGrant
 {
-  guint verbs;   /* bits by HwVerb */
-  char *bus;     /* owned: a name, or the beginning of names and `*` */
-  char **topics; /* owned; empty: every topic */
+  guint verbs;           /* bits by HwVerb */
+  char *bus;             /* owned: a name, or the beginning of names and `*` */
+  char **topics;         /* owned; empty: every topic */
+  struct _HwGrant *next; /* owned, nullable: the next line of a token */
 } HwGrant;
 
 /* The first name of a caller with a named token begins with this. */

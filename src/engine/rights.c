@@ -216,6 +216,9 @@ hw_grant_clear (HwGrant *self)
 {
   g_clear_pointer (&self->bus, g_free);
   g_clear_pointer (&self->topics, g_strfreev);
+  if (self->next != NULL)
+    hw_grant_clear (self->next);
+  g_clear_pointer (&self->next, g_free);
 }
 
 static void
@@ -292,7 +295,8 @@ decide (
   if (standing->issuer == NULL)
     return own;
 
-  hw_grant_widen (&standing->grant, verb, bus, &own);
+  for (const HwGrant *grant = &standing->grant; grant != NULL; grant = grant->next)
+    hw_grant_widen (grant, verb, bus, &own);
   bound = decide (self, standing->issuer, verb, bus, maker);
   both = (HwReach){ .is_all = own.is_all && bound.is_all };
   add_within (&both, &own, &bound);

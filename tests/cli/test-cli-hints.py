@@ -19,6 +19,10 @@ class Hints(Case):
     def schedule(self, option):
         return datetime.datetime.fromisoformat(self.run_headway("pub", "b", "t", "1", option)[0].strip())
 
+    def test_verbs_among_the_topics_of_a_token(self):
+        self.assertIn('"publish,subscribe" is read as a topic', self.run_headway("token", "create", "a", "publish", "jobs", "publish,subscribe", "status")[1])
+        self.assertEqual(self.run_headway("token", "create", "b", "publish", "work", "work.*")[1], "")
+
     def test_times(self):
         self.assertEqual(self.schedule("--at=6pm").time(), datetime.time(18))
         self.assertEqual(self.schedule("--at=tomorrow 9am").time(), datetime.time(9))

@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 sys.dont_write_bytecode = True
-from cli_case import HEADWAY, PATIENCE, Case, main  # noqa: E402
+from cli_case import HEADWAY, HEADWAYD, PATIENCE, Case, main  # noqa: E402
 
 BOM = "\ufeff"
 
@@ -146,6 +146,28 @@ class Input(Case):
         os.symlink(f"{self.folder}/run", f"{runtime}/headway")
         self.assertEqual(self.data(), [1])
         self.assertIn("DBUS_SESSION_BUS_ADDRESS is not set", self.run_headway("handle", "b", "--", "true", status=1)[1])
+
+    def test_a_daemon_without_a_runtime_directory(self):
+        self.env = {key: value for key, value in self.env.items() if key not in ("DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR", "XDG_CACHE_HOME")}
+        script = 'mount -t tmpfs none /run; "$1" --no-dbus | { read -r ready; "$2" pub b t 1; pkill -P $$ -x headwayd; }'
+        done = subprocess.run(["unshare", "--map-root-user", "--mount", "sh", "-c", script, "sh", HEADWAYD, HEADWAY],
+                              env={**self.env, "HOME": self.folder}, capture_output=True, text=True, timeout=PATIENCE, check=False)
+        self.assertEqual(done.stdout, "1\n", done.stderr)
+
+    def test_headway_address_selects_the_daemon_unless_a_flag_does(self):
+        self.run_headway("pub", "b", "t", "1")
+        session = self.env.pop("DBUS_SESSION_BUS_ADDRESS")
+        for address in f"http+unix:{self.folder}/run/http.sock", f"unix:{self.folder}/run/http.sock", session:
+            self.env["HEADWAY_ADDRESS"] = address
+            self.assertEqual(self.data(), [1])
+        self.assertIn(f"HEADWAY_ADDRESS={session}", self.run_headway("work", "b", "g", "--print-unit", "--", "true")[0])
+        self.env.update(DBUS_SESSION_BUS_ADDRESS=session, HEADWAY_ADDRESS="localhost:8787")
+        self.assertIn("HEADWAY_ADDRESS=localhost:8787: expected", self.run_headway("buses", status=2)[1])
+        self.env["HEADWAY_ADDRESS"] = f"http+unix:{self.folder}/none"
+        self.run_headway("info", "b", status=1)
+        self.run_headway("info", "b", "--session")
+        self.assertNotIn("HEADWAY_ADDRESS", self.run_headway("--session", "work", "b", "g", "--print-unit", "--", "true")[0])
+        self.assertIn("HEADWAY_ADDRESS", self.run_headway("handle", "b", "--", "true", status=2)[1])
 
     def test_under_cron(self):
         """cron sets no XDG_RUNTIME_DIR either. The test has a /run of its own."""

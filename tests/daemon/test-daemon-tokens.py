@@ -34,6 +34,17 @@ class TokenTest(AccessCase):
         self.assertEqual(next_event(self.get("/bus/plant/events?after=0", **bearer(self.own_token())))["principal"], "token:meter")
         self.assertRegex(self.headway("token", "list"), r"\nmeter +\S+ +never +publish plant sensor\.\*$")
 
+    def test_a_token_for_several_buses(self) -> None:
+        self.run_system("uid:1 manage plant", "uid:1 publish *")
+        self.headway("token", "create", "web", "publish", "plant", "a", "--allow=publish other b", "--allow", " subscribe\tthird ")
+        token = self.headway("token", "renew", "web")
+        self.assertEqual([self.post(token, bus, topic) for bus in ("plant", "other", "third") for topic in "ab"], [200, 403, 403, 200, 403, 403])
+        self.assertEqual(self.ask("GET", "/bus/third/log", **bearer(token))[0], 404)
+        self.assertRegex(self.headway("token", "list"), r"never +publish plant a; publish other b; subscribe third$")
+        for allow, status in ("", 2), ("publish a\npublish b", 2), ("publish", 1), ("read a", 1):
+            self.headway("token", "create", "bad", "--allow=publish a", f"--allow={allow}", status=status)
+        self.assert_refused("NotAuthorized", self.token, "mine", "publish plant\npublish other", "", self.client_of(1))
+
     def test_a_token_never_may_more_than_its_maker(self) -> None:
         self.run_system("uid:1 manage plant", "uid:1 publish plant a b", "uid:2 publish plant", "token:mine publish *")
         manager = self.client_of(1)

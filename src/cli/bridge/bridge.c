@@ -198,9 +198,7 @@ check_arguments (const HwCli *cli, char **words, const char *from, const char *p
                     words[i]);
         return FALSE;
       }
-  if (cli->http_url != NULL)
-    hw_cli_say (_ ("the bridge publishes over D-Bus and cannot be used with --http"));
-  else if (words[1] == NULL && (from != NULL || prefix != NULL))
+  if (words[1] == NULL && (from != NULL || prefix != NULL))
     hw_cli_say (_ ("--from and --as require the NAME of a service"));
   else if (words[1] != NULL && !is_service_pattern (words[1]))
     hw_cli_say (_ ("\"%s\" is not a valid D-Bus name, such as org.freedesktop.UPower or "
@@ -229,6 +227,7 @@ hw_cli_bridge (HwCli *cli, char **argv)
       "service."),
     1,
     G_MAXUINT,
+    .needs_dbus = TRUE,
   };
   g_autofree char *from = NULL;
   g_autofree char *prefix = NULL;
