@@ -111,7 +111,9 @@ def mypy(root, build, paths):
     # One run for each folder: scripts in different folders may have the same module name.
     problems = []
     for folder in sorted({os.path.dirname(path) for path in paths}):
-        problems += run(root, program('mypy'), f'--config-file={ROOT}/mypy.ini', f'--cache-dir={build}/mypy-cache',
+        # Users check their own code against the types of the Python package.
+        settings = ['--strict', '--config-file='] if folder.startswith('src/clients/') else [f'--config-file={ROOT}/mypy.ini']
+        problems += run(root, program('mypy'), *settings, f'--cache-dir={build}/mypy-cache',
                         *[path for path in paths if os.path.dirname(path) == folder])
     return problems
 

@@ -1,0 +1,259 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The methods that both clients have, as calls without I/O. Their docstrings are those of the methods."""
+from __future__ import annotations
+
+import datetime
+import math
+import re
+import time
+import uuid
+from typing import Any, Iterable, Mapping
+
+from ._protocol import Backoff, Call, Request, bus_path, fetch, is_temporary, to_members, with_query
+from ._stream import Moment, Names, add_loss, selection, to_list
+from ._types import Duration, Error, Event, JobFailed, Json, encode, log, to_event, to_ms
+
+QUEUE = {'storage': 'durable', 'whenFull': 'refuse', 'keepBytes': 128 << 20}
+WAIT_MAX = 30  # seconds of one long poll, which is less than the usual timeout of a proxy
+
+
+def _envelope(topic: str, data: Any, *, type: str | None = None, retain: bool = False, ttl: Duration | None = None,
+              meta: Json | None = None, principal: str | None = None) -> Json:
+    members = to_members({'type': type, 'retain': retain or None, 'principal': principal, 'ttlMs': _ms('ttl', ttl)})
+    return {'topic': topic, 'data': data, **members, **({} if meta is None else {'_meta': meta})}
+
+
+def _ms(name: str, duration: Duration | None) -> int | None:
+    return None if duration is None else to_ms(name, duration)
+
+
+def _post_events(bus: str, body: Any, key: str | None) -> Call[Any]:
+    if key is not None and not (isinstance(key, str) and re.fullmatch(r'[A-Za-z0-9._:@/+=-]{1,128}', key)):
+        raise Error(f'{key!r} is not a valid key; expected 1 to 128 letters, digits and ._:@/+=-', 'invalid_option')
+    return fetch('POST', f'{bus_path(bus)}/events', body, headers={'Idempotency-Key': key or uuid.uuid4().hex}, is_repeatable=True)
+
+
+def _pages(path: str, parameters: Json, member: str, limit: int | None) -> Call[list[Json]]:
+    pages: list[Json] = []
+    left = math.inf if limit is None else limit
+    while left > 0 and (not pages or pages[-1]['more']):
+        pages.append((yield from fetch('GET', with_query(path, {**parameters, 'limit': min(left, 1000)}))))
+        left -= len(pages[-1][member])
+        parameters = {**parameters, 'after': pages[-1]['next'], 'last': None, 'since': None}
+    return pages
+
+
+def publish(bus: str, topic: str, data: Any = None, *, key: str | None = None, type: str | None = None, retain: bool = False,
+            ttl: Duration | None = None, meta: Json | None = None, principal: str | None = None) -> Call[int]:
+    """Publishes one event and returns its id. `key` is the idempotency key, by default a random one."""
+    event = _envelope(topic, data, type=type, retain=retain, ttl=ttl, meta=meta, principal=principal)
+    return int((yield from _post_events(bus, event, key))['id'])
+
+
+def publish_many(bus: str, events: Iterable[tuple[str, Any] | Mapping[str, Any]], *, key: str | None = None) -> Call[list[int]]:
+    """Publishes up to 4096 events, all or none, and returns their ids.
+
+    Each is a pair of topic and data, or a dictionary with `topic`, `data` and the other keywords of publish().
+    """
+    envelopes = []
+    for event in events:
+        if not isinstance(event, Mapping) and not (isinstance(event, (tuple, list)) and len(event) == 2):
+            raise TypeError(f'an event is {event!r:.80}; expected (topic, data) or a dictionary')
+        envelopes.append(_envelope(**event) if isinstance(event, Mapping) else _envelope(*event))
+    answer = yield from _post_events(bus, envelopes, key)
+    return list(range(answer['firstId'], answer['lastId'] + 1)) if envelopes else []
+
+
+def schedule(bus: str, topic: str, data: Any = None, *, delay: Duration | None = None, at: datetime.datetime | None = None,
+             every: Duration | None = None, key: str | None = None, replace: bool = False, **options: Any) -> Call[datetime.datetime]:
+    """Publishes an event later, or periodically, and returns when it is due. Also takes the keywords of publish()."""
+    if delay is None and at is None and every is None:
+        raise TypeError('schedule() needs delay, at or every')
+    if key is None and (replace or every is not None):
+        raise TypeError('every and replace need a key, which names the scheduled event')
+    timing = to_members({'delayMs': _ms('delay', delay), 'at': at and round(at.timestamp() * 1000), 'everyMs': _ms('every', every),
+                         'replace': replace or None})
+    answer = yield from _post_events(bus, {**_envelope(topic, data, **options), **timing}, key)
+    if 'tokenExpiresAt' in answer:
+        log.warning('the token expires before the event on bus "%s" is due; renew it in time, or the event will be refused', bus)
+    return datetime.datetime.fromtimestamp(answer['at'] / 1000, datetime.timezone.utc)
+
+
+def list_scheduled(bus: str, *, refused: bool = False, limit: int | None = None) -> Call[list[Json]]:
+    """Returns the scheduled events, soonest first, or those that were refused when they were due."""
+    pages = yield from _pages(f'{bus_path(bus)}/scheduled', {'state': 'refused' if refused else None}, 'events', limit)
+    return [event for page in pages for event in page['events']]
+
+
+def cancel_scheduled(bus: str, key: str | None = None, *, all: bool = False, refused: bool = False) -> Call[int]:
+    """Cancels the scheduled event with this key, or all of them, and returns their number."""
+    target = with_query(f'{bus_path(bus)}/scheduled', {'key': key, 'all': all, 'state': 'refused' if refused else None})
+    return int((yield from fetch('DELETE', target))['count'])
+
+
+def values(bus: str, *topics: str, types: Names = None) -> Call[dict[str, Any]]:
+    """Returns the retained value of each topic that matches one of the patterns, or of all topics."""
+    envelopes = yield from fetch('GET', with_query(f'{bus_path(bus)}/values', selection(topics, types)))
+    return {event.topic: event.data for event in map(to_event, envelopes)}
+
+
+def history(bus: str, *topics: str, types: Names = None, after: int | str | None = None, before: int | None = None,
+            last: int | None = None, since: Moment = None, until: Moment = None, limit: int | None = None) -> Call[list[Event]]:
+    """Returns stored events in id order. `since` and `until` are a datetime, or a timedelta ago."""
+    parameters = selection(topics, types, after=after, before=before, last=last, since=since, until=until)
+    events: list[Event] = []
+    gaps: list[Json] = []
+    for page in (yield from _pages(f'{bus_path(bus)}/log', parameters, 'events', limit)):
+        gaps += page['gaps']
+        epoch = ''.join(page['next'].partition('@')[1:])
+        for envelope in page['events']:
+            lost = 0
+            while gaps and gaps[0].get('firstId', 0) <= envelope['id']:
+                lost = add_loss(bus, lost, gaps.pop(0))
+            events.append(to_event(envelope, lost, f'{envelope["id"]}{epoch}'))
+    for gap in gaps:
+        add_loss(bus, 0, gap)
+    return events
+
+
+def create_ticket(bus: str, origin: str, *, topics: Names = None, expires: Duration | None = None) -> Call[str]:
+    """Returns a ticket with which the web pages of `origin` can read the bus."""
+    lifetime = None if expires is None else f'{math.ceil(to_ms("expires", expires) / 1000)}s'
+    body = to_members({'bus': bus, 'origin': origin, 'topics': to_list(topics), 'expires': lifetime})
+    return str((yield from fetch('POST', '/tickets', body, is_repeatable=True))['ticket'])
+
+
+def create_bus(bus: str, *, queue: bool = False, **options: Any) -> Call[Json]:
+    """Creates a bus unless it exists with these options, such as `keep_bytes`. A queue is durable and never drops a job."""
+    return fetch('PUT', bus_path(bus), {**(QUEUE if queue else {}), **to_members(options)})
+
+
+def create_group(bus: str, group: str, **options: Any) -> Call[Json]:
+    """Creates a group or changes its options, such as `topics`, `from_`, `attempts`, `retry_ms` and `paused`."""
+    lists = {name: to_list(options.get(name)) for name in ('topics', 'types')}
+    return fetch('PUT', bus_path(bus, group), to_members({**options, **lists}))
+
+
+def _to_ids(ids: int | Iterable[int] | None) -> list[int] | None:
+    return None if ids is None else [ids] if isinstance(ids, int) else list(ids)
+
+
+def list_jobs(bus: str, ids: int | Iterable[int] | None = None, *, group: str | None = None, states: Names = None,
+              topics: Names = None, principal: str | None = None, limit: int | None = None) -> Call[list[Json]]:
+    """Returns the selected jobs as the HTTP API describes them. Without ids and states, these are the unfinished and failed ones."""
+    lists = {'id': _to_ids(ids), 'state': to_list(states), 'topic': to_list(topics)}
+    if [] in lists.values():
+        return []  # in a URL, an empty list would select everything
+    parameters = {**lists, 'state': lists['state'] and ','.join(map(str, lists['state'])), 'group': group, 'principal': principal}
+    return [job for page in (yield from _pages(f'{bus_path(bus)}/jobs', parameters, 'jobs', limit)) for job in page['jobs']]
+
+
+def _change_jobs(path: str, ids: int | Iterable[int] | None, states: Names, topics: Names, **others: Any) -> Call[int]:
+    selector = to_members({'ids': _to_ids(ids), 'states': to_list(states), 'topics': to_list(topics), **others})
+    return int((yield from fetch('POST', path, selector))['count'])
+
+
+def cancel_jobs(bus: str, ids: int | Iterable[int] | None = None, *, group: str | None = None, states: Names = None,
+                topics: Names = None, principal: str | None = None, all: bool = False) -> Call[int]:
+    """Cancels the selected jobs and returns their number."""
+    return _change_jobs(f'{bus_path(bus)}/jobs/cancel', ids, states, topics, group=group, principal=principal, all=all or None)
+
+
+def retry_jobs(bus: str, ids: int | Iterable[int] | None = None, *, group: str | None = None, states: Names = None,
+               topics: Names = None, principal: str | None = None, all: bool = False) -> Call[int]:
+    """Makes retrying jobs due now, gives dead letters new attempts, and returns their number."""
+    return _change_jobs(f'{bus_path(bus)}/jobs/retry', ids, states, topics, group=group, principal=principal, all=all or None)
+
+
+def _await_jobs(bus: str, id: int | None, group: str | None, timeout: Duration | None) -> Call[list[Json]]:
+    deadline = time.monotonic() + (math.inf if timeout is None else to_ms('timeout', timeout) / 1000)
+    backoff, cause = Backoff(), None
+    while True:
+        wait = min(max(deadline - time.monotonic(), 0), WAIT_MAX)
+        parameters = {'id': id, 'group': group, 'limit': None if id else 1, 'wait': f'{math.ceil(wait * 1000)}ms'}
+        try:
+            page = yield from fetch('GET', with_query(f'{bus_path(bus)}/jobs', parameters), timeout=wait + 5, patience=0)
+            if page['finished']:
+                return list(page['jobs'])
+            backoff, cause = Backoff(), None
+        except Error as error:
+            if not is_temporary(error):
+                raise
+            if cause is None:
+                log.warning('%s; trying again', error)
+            cause = error
+        if cause is not None:
+            yield min(backoff.next(cause), max(deadline - time.monotonic(), 0))
+        if time.monotonic() >= deadline:
+            raise TimeoutError(f'{f"job {id}" if id else "the jobs"} of bus "{bus}" did not finish in time') from cause
+
+
+def wait(bus: str, id: int, *, group: str | None = None, timeout: Duration | None = None) -> Call[Any]:
+    """Waits for a job, also through restarts of headwayd, and returns its result. Raises JobFailed or TimeoutError."""
+    if not isinstance(id, int) or id < 1:
+        raise ValueError(f'id is {id!r}; expected the id that publish() has returned')
+    jobs = yield from _await_jobs(bus, id, group, timeout)
+    if not jobs:
+        raise Error(f'event {id} of bus "{bus}" is not a job, or not one that you may see', 'not_found')
+    for job in jobs:
+        if job['state'] != 'done':
+            outcome = {'failed': 'has failed', 'cancelled': 'was cancelled'}.get(job['state'], 'has an unknown outcome')
+            reason = job.get('reason')
+            raise JobFailed(f'job {id} of bus "{bus}" {outcome}{f": {reason}" if reason else ""}', job['state'], reason)
+    if len(jobs) > 1:
+        raise Error(f'job {id} is done in the groups {", ".join(job["group"] for job in jobs)}; choose a result with group=', 'ambiguous')
+    if jobs[0].get('resultExpired'):
+        raise Error(f'job {id} of bus "{bus}" is done, but its result is no longer stored', 'result_expired')
+    return jobs[0].get('result')
+
+
+def wait_until_empty(bus: str, *, group: str | None = None, timeout: Duration | None = None) -> Call[None]:
+    """Waits until no job is waiting, running or retrying. Raises TimeoutError."""
+    yield from _await_jobs(bus, None, group, timeout)
+
+
+def request(method: str, path: str, body: Any = None, *, params: Mapping[str, Any] | None = None) -> Call[Any]:
+    """Calls any route with a JSON body, and returns the answer: parsed if it is JSON, and otherwise as str or bytes.
+
+    POST and DELETE are repeated only if they cannot have taken effect. Percent-encode whatever you insert into `path`.
+    """
+    if not re.fullmatch(r'/[!-"$-~]*', path) or re.search(r'/\.\.?(/|$)', path.partition('?')[0]):
+        raise ValueError(f'path is {path!r}; expected a percent-encoded path such as /bus/photos, without "." and ".."')
+    method = method.upper()
+    if not re.fullmatch(r'[A-Z]+', method):
+        raise ValueError(f'method is {method!r}; expected a word such as GET')
+    answer = yield Request(method, with_query(path, params or {}), b'' if body is None else encode(body), timeout=90,
+                           is_repeatable=method not in ('POST', 'DELETE'))
+    kind = answer.headers.get('content-type', '')
+    if 'json' in kind or not answer.body:
+        return answer.json()
+    return answer.body.decode(errors='replace') if kind.startswith('text/') else answer.body
+
+
+def join_group(bus: str, group: str, options: Json, is_bus_awaited: bool) -> Call[None]:
+    """Prepares a worker: creates the queue and the group if it may. Fails with 404 or 410 while it has to wait for them."""
+    description = None
+    try:
+        try:
+            description = yield from fetch('GET', bus_path(bus))
+        except Error as error:
+            # Patterns or from_="now" suggest that the bus belongs to another program, which will create it.
+            if error.status != 404 or options.get('topics') or options.get('from_') == 'now':
+                raise
+            description = yield from create_bus(bus, queue=True)
+    except Error as error:
+        if error.code not in ('not_authorized', 'bus_exists'):
+            raise
+    if is_bus_awaited:
+        options = {**options, 'from_': None}  # all events of that bus are newer than the worker
+    try:
+        yield from create_group(bus, group, **options)
+    except Error as error:
+        if error.code != 'not_authorized':
+            raise
+        # Either the group is missing, or it has just appeared, or the refusal stands.
+        yield from fetch('GET', bus_path(bus, group))
+        yield from create_group(bus, group, **options)
+    if description is not None and description.get('whenFull') != 'refuse':
+        log.warning('bus "%s" drops jobs when it is full; to keep them all, run: headway set %s --storage=durable --when-full=refuse',
+                    bus, bus)

@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""A subscription without I/O: it turns the bytes of successive connections into events, each once and in order."""
+from __future__ import annotations
+
+import datetime
+from typing import Any, Iterable, Iterator, Mapping, Union
+
+from ._protocol import Backoff, Request, bus_path, is_temporary, parse_retry_after, with_query
+from ._types import Error, Event, Json, decode, log, to_event
+
+Moment = Union[datetime.datetime, datetime.timedelta, str, None]
+Names = Union[str, Iterable[str], None]
+
+SILENCE_MAX = 60  # seconds, which is four heartbeats
+
+
+def to_list(names: Names) -> list[str] | None:
+    return None if names is None else [names] if isinstance(names, str) else list(names)
+
+
+def _to_parameter(value: Any) -> Any:
+    if isinstance(value, datetime.timedelta):
+        return f'{round(abs(value.total_seconds()) * 1000)}ms'
+    return f'@{value.timestamp():.3f}' if isinstance(value, datetime.datetime) else value
+
+
+def selection(topics: tuple[str, ...], types: Names, **others: Any) -> Json:
+    """The parameters that select events."""
+    if not all(isinstance(topic, str) for topic in topics):
+        raise TypeError('a topic pattern must be a string; pass several as separate arguments')
+    names = to_list(types)
+    if names is not None and (not names or any(not name or ',' in name for name in names)):
+        raise ValueError(f'types is {names!r}; expected at least one name, and no commas')
+    return {'topic': topics, 'types': names and ','.join(names), **{name: _to_parameter(value) for name, value in others.items()}}
+
+
+def add_loss(bus: str, lost: int, gap: Json) -> int:
+    """Logs a gap, because no event may follow to report it, and adds it to `lost`."""
+    count: int = gap.get('count') or -1
+    log.warning('%s events of bus "%s" were lost (%s)', 'an unknown number of' if count < 0 else count, bus, gap.get('reason'))
+    return -1 if count < 0 or lost < 0 else lost + count
+
+
+class Subscription:
+    def __init__(self, bus: str, parameters: Json) -> None:
+        self.bus = bus
+        self.path = f'{bus_path(bus)}/events'
+        self.parameters = parameters
+        self.position: str | None = None
+        self.lost = 0
+        self.is_over = False
+        self.backoff = Backoff()
+        self.retry_after: float | None = None
+        self.pieces: list[bytes] = []  # of a line that has not ended yet
+        self.fields: dict[bytes, bytes] = {}  # of a message that has not ended yet
+
+    def request(self) -> Request:
+        # The header takes precedence over the parameters that say where to start.
+        headers = {} if self.position is None else {'Last-Event-ID': self.position}
+        return Request('GET', with_query(self.path, self.parameters), headers=headers, timeout=SILENCE_MAX)
+
+    def begin(self, headers: Mapping[str, str]) -> None:
+        if not headers.get('content-type', '').startswith('text/event-stream'):
+            raise Error('the answer is not an event stream, so it is not from headwayd', 'invalid_answer')
+        self.pieces, self.fields = [], {}
+        # A subscription that is refused for now also has the status 200.
+        self.retry_after = parse_retry_after(headers)
+
+    def feed(self, chunk: bytes) -> Iterator[Event]:
+        self.pieces.append(chunk)
+        if b'\n' not in chunk:
+            return
+        *lines, rest = b''.join(self.pieces).split(b'\n')
+        self.pieces = [rest]
+        for line in lines:
+            if line:
+                name, _, value = line.partition(b':')
+                self.fields[name] = value.strip()
+                continue
+            fields, self.fields = self.fields, {}
+            if b'id' in fields:
+                self.position = fields[b'id'].decode()
+            if b'data' in fields and (event := self._accept(decode(fields[b'data']))):
+                yield event
+
+    def _accept(self, envelope: Json) -> Event | None:
+        kind, data = envelope['type'], envelope.get('data')
+        if 'id' not in envelope and kind == 'closed':
+            self.is_over |= envelope['data'].get('reason') in ('bus', 'end')
+            if 'message' in envelope['data']:
+                log.warning('%s; trying again', envelope['data']['message'])
+            return None
+        self.backoff = Backoff()
+        if 'id' in envelope:
+            lost, self.lost = self.lost, 0
+            self.is_over = kind == 'session_closed'
+            return to_event(envelope, lost, self.position)
+        if kind == 'gap':
+            self.lost = add_loss(self.bus, self.lost, data or {})
+        return None
+
+    def pause_after(self, error: Error | None) -> float:
+        """Returns the seconds until the next connection, or raises `error` if there is none."""
+        if self.is_over:
+            return 0
+        if error is None:
+            error = Error('headwayd has ended the stream', 'unavailable')
+            error.retry_after = self.retry_after
+        if not is_temporary(error):
+            raise error
+        if self.backoff.delay == 0:
+            log.warning('the subscription to bus "%s" is interrupted: %s; trying again', self.bus, error)
+        return self.backoff.next(error)

@@ -1,0 +1,421 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The worker of both clients, which differ only in how they run a handler.
+
+Two threads talk to headwayd, each on a connection of its own, so no handler can hold them up, not even one that blocks
+an event loop. The taker asks for as many jobs as there are free slots, and carries acknowledgments along. The settler
+extends leases, reports failures, and sends the acknowledgments that the taker cannot carry at once.
+
+A take that carries acknowledgments never waits for jobs. Its answer therefore confirms them promptly, and a long poll
+can be interrupted without leaving any in doubt.
+"""
+from __future__ import annotations
+
+import collections
+import contextlib
+import math
+import os
+import queue
+import signal
+import socket
+import threading
+import time
+import traceback
+import uuid
+from typing import Any, Callable, Iterator, Protocol
+
+from . import _calls
+from ._http import Connection, Endpoint
+from ._protocol import Backoff, Request, bus_path, is_temporary
+from ._types import Duration, Error, Job, Json, PermanentFailure, Retry, encode, log, to_event, to_ms
+
+RESULT_MAX_BYTES = 64 << 10
+BODY_MAX_BYTES = 400 << 10  # headwayd accepts 512 KiB
+TAKE_MAX = 1024
+EXTEND_MAX = 256  # so many jobs fit into a request with their progress
+POLL_MS = 20000
+TIMEOUT = 10  # seconds until a request that does not wait for jobs is repeated
+TICK = 0.05  # seconds between two looks at `stop`
+
+Acks = list[tuple[str, bytes]]  # receipts with their results as JSON, or with b''
+
+
+class Flag(Protocol):
+    """A threading.Event or an asyncio.Event."""
+
+    def is_set(self) -> bool: ...
+
+
+def _with_values(members: Json, name: str, values: Acks) -> bytes:
+    """Encodes `members` and one more, an object of values that are JSON already."""
+    pairs = b','.join(encode(receipt) + b':' + value for receipt, value in values if value)
+    return b'%s,"%s":{%s}}' % (encode(members)[:-1], name.encode(), pairs) if pairs else encode(members)
+
+
+def _describe_failure(job: Job, error: BaseException) -> Json:
+    """Returns the members of a nack."""
+    is_deliberate = isinstance(error, (PermanentFailure, Retry))
+    text = ''.join(traceback.format_exception_only(type(error), error)).strip()
+    if is_deliberate:
+        text = text.partition(': ')[2] or text
+    if len(text) > 8192:
+        text = f'{text[:4096]}…{text[-4096:]}'
+    members: Json = {'reason': text.replace('\0', ' ').encode(errors='replace').decode()}
+    if isinstance(error, PermanentFailure):
+        members['retry'] = False
+    elif isinstance(error, Retry) and error.delay_ms is not None:
+        members['delayMs'] = error.delay_ms
+    if not isinstance(error, Retry) and not job.cancelled.is_set():
+        log.error('attempt %d of job %d failed: %s', job.attempt, job.id, members['reason'], exc_info=None if is_deliberate else error)
+    return members
+
+
+class Worker:
+    """`run()` hands jobs to `start`, which must not block, and someone reports the end of each with `finish()`."""
+
+    def __init__(self, endpoint: Endpoint, retry_for: float, bus: str, group: str, start: Callable[[list[Job]], object], *,
+                 concurrency: int, lease: Duration, until_empty: bool, stop: Flag | None, options: Json) -> None:
+        if not isinstance(concurrency, int) or concurrency < 1:
+            raise ValueError(f'concurrency is {concurrency!r}; expected a whole number of at least 1')
+        self.bus, self.group, self.path, self.options = bus, group, bus_path(bus, group), options
+        self.start, self.concurrency, self.until_empty, self.flag, self.retry_for = start, concurrency, until_empty, stop, retry_for
+        name = f'{socket.gethostname().encode("ascii", "replace").decode()[:64]}:{os.getpid()}:{uuid.uuid4().hex[:6]}'
+        self.identity: Json = {'worker': name, 'leaseMs': to_ms('lease', lease)}
+        self.period = min(1, to_ms('lease', lease) / 4000) or 1
+        self.taker, self.settler = Connection(endpoint), Connection(endpoint)
+        # A signal handler may write to this kind of queue, but must not take a lock.
+        self.alarm: queue.SimpleQueue[None] = queue.SimpleQueue()
+        self.is_stopping = False
+
+        self.lock = threading.RLock()  # for the members below
+        self.can_take, self.can_settle = threading.Condition(self.lock), threading.Condition(self.lock)
+        self.running: dict[str, Job] = {}
+        self.acks: collections.deque[tuple[str, bytes]] = collections.deque()
+        # Outcomes that need a request each. They keep their slots, so they cannot pile up.
+        self.singles: collections.deque[tuple[str, Json, bytes]] = collections.deque()
+        self.is_polling = False
+        self.is_taker_away = False  # it is polling or pausing, so it will not carry acknowledgments soon
+        self.has_taker_ended = False
+        self.is_bus_closed = False
+        self.n_dropped = 0
+        self.error: BaseException | None = None
+
+    def stop(self) -> None:
+        self.is_stopping = True
+        self.alarm.put(None)
+
+    def fail(self, error: BaseException) -> None:
+        with self.lock:
+            self.error = self.error or error
+        self.stop()
+
+    def run(self) -> None:
+        """Returns when the worker has stopped and the outcomes of all its jobs are delivered."""
+        taker, settler = threads = [threading.Thread(target=self._guard, args=(loop,), name='headway-worker', daemon=True)
+                                    for loop in (self._take_jobs, self._settle_jobs)]
+        for thread in threads:
+            thread.start()
+        try:
+            while not self._should_stop():
+                with contextlib.suppress(queue.Empty):
+                    self.alarm.get(timeout=None if self.flag is None else TICK)
+        finally:
+            self._end_taker(taker)
+            settler.join()
+            self.taker.transport.close()
+            self.settler.transport.close()
+        if self.n_dropped:
+            log.error('the outcomes of %d jobs did not reach headwayd, so these jobs may run again', self.n_dropped)
+        if self.error is not None:
+            raise self.error
+
+    def finish(self, job: Job, result: Any = None, error: BaseException | None = None, release: bool = False) -> None:
+        text = b''
+        if error is None and result is not None:
+            try:
+                text = encode(result, RESULT_MAX_BYTES)
+            except Exception as refusal:
+                # A further attempt would repeat the work and end in the same way.
+                error = PermanentFailure(f'the result cannot be stored: {refusal}')
+        nack = {'release': True} if release else None if error is None else _describe_failure(job, error)
+        with self.lock:
+            del self.running[job._receipt]
+            if nack is None:
+                self.acks.append((job._receipt, text))
+                self.can_take.notify()
+            else:
+                self.singles.append((job._receipt, nack, b''))
+            if nack is not None or self._is_settler_to_ack():
+                self.can_settle.notify()
+
+    def _should_stop(self) -> bool:
+        return self.is_stopping or (self.flag is not None and self.flag.is_set())
+
+    def _count_free_slots(self) -> int:
+        return self.concurrency - len(self.running) - len(self.singles)
+
+    def _is_settler_to_ack(self) -> bool:
+        return self.is_taker_away or self.has_taker_ended or self._count_free_slots() <= 0
+
+    def _guard(self, loop: Callable[[], None]) -> None:
+        try:
+            loop()
+        except BaseException as error:
+            self.fail(error)
+
+    def _post(self, connection: Connection, action: str, body: bytes, wait: float = 0) -> Any:
+        return connection.send(Request('POST', f'{self.path}/{action}', body, timeout=TIMEOUT + wait)).json()
+
+    def _pop_acks(self) -> Acks:
+        acks: Acks = []
+        size = 0
+        while self.acks and size < BODY_MAX_BYTES and len(acks) < TAKE_MAX:
+            acks.append(self.acks.popleft())
+            size += 2 * len(acks[-1][0]) + len(acks[-1][1]) + 8
+        return acks
+
+    def _restore_acks(self, acks: Acks, error: Error) -> bool:
+        """Keeps the acknowledgments of a failed request. Returns whether one of their results may be what was refused."""
+        is_suspect = error.status in (400, 413) and any(result for _, result in acks)
+        with self.lock:
+            if is_suspect:
+                self.singles.extend((receipt, {}, result) for receipt, result in acks)
+            else:
+                self.acks.extendleft(reversed(acks))
+            self.can_settle.notify()
+        return is_suspect
+
+    def _give_up(self, error: Error) -> None:
+        """Ends the worker after a refusal that repeating cannot change. Its leases cannot be kept either."""
+        with self.lock:
+            if error.code not in ('closed', 'session_not_found'):
+                self.fail(error)
+            elif not self.is_bus_closed:
+                log.warning('bus "%s" was closed, together with its unfinished jobs', self.bus)
+                self.is_bus_closed = True
+                self.stop()
+            self._cancel(list(self.running))
+
+    def _cancel(self, receipts: list[str]) -> None:
+        with self.lock:
+            for job in filter(None, map(self.running.get, receipts)):
+                if not job.cancelled.is_set():
+                    job.cancelled.set()
+                    if job._on_cancel is not None:
+                        job._on_cancel()
+
+    # The taker
+
+    def _end_taker(self, thread: threading.Thread) -> None:
+        self.is_stopping = True
+        with self.lock:
+            self.can_take.notify()
+        # headwayd ends a poll when the sending half is closed. Jobs that were already on their way can still be read
+        # and released, whereas closing both halves would leave them leased to nobody.
+        deadline = time.monotonic() + 2
+        while thread.is_alive():
+            if self.is_polling:
+                self.taker.shut_down(socket.SHUT_WR if time.monotonic() < deadline else socket.SHUT_RDWR)
+            thread.join(TICK)
+        with self.lock:
+            self.has_taker_ended = True
+            self.can_settle.notify()
+
+    def _pause_taker(self, backoff: Backoff, error: Error, message: str) -> None:
+        if backoff.delay == 0 and not self._should_stop():
+            log.warning('%s', message)
+        with self.lock:
+            self.is_taker_away = True
+            self.can_settle.notify()
+            self.can_take.wait_for(self._should_stop, backoff.next(error))
+
+    def _join(self) -> None:
+        backoff, is_bus_awaited = Backoff(), False
+        while not self._should_stop():
+            try:
+                return self.taker.run(_calls.join_group(self.bus, self.group, self.options, is_bus_awaited))
+            except Error as error:
+                is_missing = error.code in ('session_not_found', 'no_such_group', 'closed')
+                if not is_missing and not is_temporary(error):
+                    raise
+                is_bus_awaited |= error.code == 'session_not_found'
+                self._pause_taker(backoff, error, f'waiting for group "{self.group}" of bus "{self.bus}": {error}')
+
+    def _take_jobs(self) -> None:
+        self._join()
+        backoff, is_drained = Backoff(), False
+        while True:
+            with self.lock:
+                self.is_taker_away = False
+                self.can_take.wait_for(lambda: self._count_free_slots() > 0 or self._should_stop())
+                if self._should_stop():
+                    return
+                wanted, acks = min(self._count_free_slots(), TAKE_MAX), self._pop_acks()
+                self.is_polling = self.is_taker_away = is_drained and not acks
+            wait_ms = POLL_MS if self.is_polling else 0
+            members: Json = {**self.identity, 'max': wanted, 'waitMs': wait_ms, 'untilEmpty': self.until_empty}
+            if plain := [receipt for receipt, result in acks if not result]:
+                members['ack'] = plain
+            try:
+                answer = self._post(self.taker, 'take', _with_values(members, 'results', acks), wait_ms / 1000)
+            except Error as error:
+                self.is_polling = is_drained = False
+                if self._restore_acks(acks, error):
+                    continue
+                if not is_temporary(error):
+                    return self._give_up(error)
+                self._pause_taker(backoff, error, f'{error}; trying again')
+            else:
+                self.is_polling, backoff.delay, is_drained = False, 0, len(answer['jobs']) < wanted
+                self._accept(answer)
+
+    def _accept(self, answer: Json) -> None:
+        if answer.get('lost') or answer.get('lostUnknown'):
+            log.warning('group "%s" of bus "%s" has lost %s jobs', self.group, self.bus,
+                        'an unknown number of' if answer.get('lostUnknown') else answer['lost'])
+        jobs = [Job(to_event(job['event']), job['attempt'], job['receipt']) for job in answer['jobs']]
+        with self.lock:
+            self.is_taker_away = False
+            if self._should_stop():
+                self.singles.extend((job._receipt, {'release': True}, b'') for job in jobs)
+                return
+            self.running.update((job._receipt, job) for job in jobs)
+            if self.acks and self._is_settler_to_ack():
+                self.can_settle.notify()
+        if jobs:
+            self.start(jobs)
+        elif self.until_empty and answer.get('empty'):
+            self.stop()
+
+    # The settler
+
+    def _settle_jobs(self) -> None:
+        backoff, deadline = Backoff(), math.inf
+        extend_at, retry_at = time.monotonic() + self.period, 0.0
+        failure = Error('headwayd did not answer in time', 'unavailable')
+        while True:
+            with self.lock:
+                now = time.monotonic()
+                if self.has_taker_ended and not self.running:
+                    deadline = min(deadline, now + self.retry_for)
+                    if not self.acks and not self.singles:
+                        return
+                    if now >= deadline and backoff.delay > 0:
+                        self.n_dropped += len(self.acks) + len(self.singles)
+                        raise failure
+                has_outcomes = bool(self.singles or (self.acks and self._is_settler_to_ack()))
+                due = min(max(retry_at, now if has_outcomes else extend_at), deadline)
+                if now < due:
+                    self.can_settle.wait(due - now)
+                    continue
+            try:
+                if now >= extend_at:
+                    extend_at = now + self.period
+                    self._extend()
+                if has_outcomes:
+                    self._send_acks()
+                    self._send_single()
+                backoff.delay = 0
+            except Error as error:
+                failure = error
+                # A longer pause could let a lease run out after headwayd is back.
+                retry_at = time.monotonic() + min(backoff.next(error), error.retry_after or self.period)
+
+    def _send(self, action: str, body: bytes, n_outcomes: int) -> Any:
+        """Raises an error only if the request is worth repeating, as it is or without its values."""
+        try:
+            return self._post(self.settler, action, body)
+        except Error as error:
+            if is_temporary(error) or (error.status in (400, 413) and (b',"results":{' in body or b',"progress":{' in body)):
+                raise
+            self._give_up(error)
+            self.n_dropped += 0 if self.is_bus_closed else n_outcomes
+            return None
+
+    def _extend(self) -> None:
+        with self.lock:
+            jobs = list(self.running.values())
+        for first in range(0, len(jobs), EXTEND_MAX):
+            progress = [(job._receipt, job._progress or b'') for job in jobs[first:first + EXTEND_MAX]]
+            members = {**self.identity, 'receipts': [receipt for receipt, _ in progress]}
+            try:
+                answer = self._send('extend', _with_values(members, 'progress', progress), 0)
+            except Error as error:
+                if is_temporary(error):
+                    raise
+                log.warning('the progress of a job was refused: %s', error)
+                answer = self._send('extend', encode(members), 0)
+            if answer is not None:
+                with self.lock:
+                    for job in filter(None, map(self.running.get, answer['expired'])):
+                        if not job.cancelled.is_set():
+                            log.warning('job %d has lost its lease, so another worker may run it', job.id)
+                self._cancel(answer['expired'] + answer['cancelled'])
+
+    def _send_acks(self) -> None:
+        with self.lock:
+            acks = self._pop_acks() if self._is_settler_to_ack() else []
+        if not acks:
+            return
+        try:
+            self._send('ack', _with_values({'receipts': [receipt for receipt, _ in acks]}, 'results', acks), len(acks))
+        except Error as error:
+            if not self._restore_acks(acks, error):
+                raise
+
+    def _send_single(self) -> None:
+        if not self.singles:
+            return
+        receipt, nack, result = self.singles[0]
+        try:
+            self._send('nack' if nack else 'ack', _with_values({'receipts': [receipt], **nack}, 'results', [(receipt, result)]), 1)
+        except Error as error:
+            if is_temporary(error):
+                raise
+            log.error('the result of a job was refused: %s', error)
+            self.singles[0] = (receipt, {'reason': f'the result cannot be stored: {error}', 'retry': False}, b'')
+            return
+        with self.lock:
+            self.singles.popleft()
+            self.can_take.notify()
+
+
+class _Signals:
+    """SIGTERM and SIGINT, which exist once per process, however many workers share its event loop."""
+
+    def __init__(self) -> None:
+        self.workers: list[Worker] = []
+        self.previous: dict[int, Any] = {}
+        self.pid = 0
+        self.has_come = False
+
+    def _handle(self, number: int, _frame: object) -> None:
+        # A process that a handler has forked inherits this function, and must still be able to be terminated.
+        if self.has_come or self.pid != os.getpid():
+            signal.signal(number, signal.SIG_DFL)
+            signal.raise_signal(number)
+            os._exit(128 + number)  # the first process of a container is immune to the default action
+        self.has_come = True
+        for worker in self.workers:
+            worker.stop()
+
+    @contextlib.contextmanager
+    def stopping(self, worker: Worker) -> Iterator[None]:
+        if worker.flag is not None or threading.current_thread() is not threading.main_thread():
+            yield
+            return
+        if not self.workers or self.pid != os.getpid():
+            self.workers, self.pid, self.has_come = [], os.getpid(), False
+            self.previous = {number: signal.signal(number, self._handle) for number in (signal.SIGTERM, signal.SIGINT)}
+        self.workers.append(worker)
+        if self.has_come:
+            worker.stop()
+        try:
+            yield
+        finally:
+            self.workers.remove(worker)
+            if not self.workers:
+                for number, previous in self.previous.items():
+                    signal.signal(number, signal.SIG_DFL if previous is None else previous)
+
+
+signals = _Signals()
