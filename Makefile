@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Thin: every target is a script, or a line of Meson. PREFIX= and DESTDIR= work as everywhere.
 
-.PHONY: build demo shell test coverage check check-long lint bench format install deb clean
+.PHONY: build demo shell test coverage check check-long lint bench format install deb packages clean
 
 # A newer compiler's warnings must not stop an installation, even in a folder that `make check` has used.
 build:
@@ -49,6 +49,11 @@ install: build
 
 deb:
 	@scripts/deb.sh
+
+# The clients of src/clients, in build/packages.
+packages:
+	@scripts/install-packages.sh packages
+	@scripts/packages.sh
 
 clean:
 	@rm -rf build build-test build-asan build-clang build-coverage tests/clients/node_modules
