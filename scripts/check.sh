@@ -8,14 +8,14 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-sections=(build check)
+sections=(build check packages)
 folders=(build build-asan)
 # These run in every check, but under the sanitizers only with --long.
 slow='cli-(sub|integration|lines|handle)|daemon-(start|storage|watch)|dbus-(flood|burst|subscription)'
 slow+='|groups-limits|faults-dbus-.*|daemon-access-dbus-broker|http/(publish|stream|entrance)-tls'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
 waiting='cluster-(faults|setups)|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
-waiting+='|faults-dbus-.*'
+waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)'
 is_long=false
 if [[ ${1:-} == --long ]]; then
     is_long=true

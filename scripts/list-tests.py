@@ -23,6 +23,7 @@ OTHER_AREAS = {
     'src/base/operations.': 'groups',
     'src/engine/timed/': 'timed',
     'src/cli/bridge/': 'dbus',
+    'src/clients/': 'packages',
     'data/org.headway.Headway1.': 'dbus',
     'data/openapi.json': 'clients',
     'data/page/': 'clients',

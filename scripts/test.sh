@@ -10,7 +10,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 folder='build-test'
-sections=(build check)
+sections=(build check packages)
 if [[ ${1:-} == --coverage ]]; then
     folder='build-coverage'
     sections+=(coverage)
@@ -20,7 +20,7 @@ elif [[ $# -eq 0 ]]; then
 fi
 
 scripts/install-packages.sh "${sections[@]}"
-if [[ $# -eq 0 || " $* " =~ \ (--changed|clients|lib|lint)\  ]]; then
+if [[ $# -eq 0 || " $* " =~ \ (--changed|clients|lib|lint|packages)\  ]]; then
     scripts/install-packages.sh clients || echo "test: the tests with third-party clients may be skipped" >&2
     scripts/install-npm.sh || echo "test: the npm packages are missing, so the tests that need them cannot run" >&2
     scripts/build.sh "$folder"

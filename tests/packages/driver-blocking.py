@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Drives headway.Client for test-scenarios.py."""
+import queue
+import signal
+import threading
+import time
+
+import driving
+import headway
+from driving import report
+
+client = headway.Client(retry_for=driving.RETRY_MS / 1000)
+finished = set()
+stop = threading.Event()
+
+
+def subscribe(command):
+    for event in client.subscribe(command['bus'], after=command.get('after')):
+        report(command, 'event', id=event.id, topic=event.topic, data=event.data, lost=event.lost)
+
+
+def work(command):
+    def handle(job):
+        driving.begin(command, job)
+        while job.data.get('hold') and job.id not in finished:
+            if job.cancelled.is_set():
+                report(command, 'cancelled', id=job.id)
+                raise RuntimeError('cancelled')
+            time.sleep(0.02)
+        return driving.conclude(headway, job)
+
+    if command['ownStop']:
+        signal.signal(signal.SIGTERM, lambda *_: report(command, 'signal'))
+    client.work(command['bus'], command['group'], handle, stop=stop if command['ownStop'] else None, **driving.work_options(command))
+
+
+def fork(command):
+    def publish(name):
+        for _ in range(command['count']):
+            client.publish(command['bus'], 't', name)
+
+    join = driving.fork(lambda: publish('child'))
+    publish('parent')
+    join()
+
+
+OPERATIONS = {
+    'publish': lambda command: client.publish(command['bus'], command['topic'], command['data']),
+    'wait': lambda command: client.wait(command['bus'], command['id'], timeout=command['timeoutMs'] / 1000),
+    'finish': lambda command: finished.add(command['id']),
+    'stop': lambda command: stop.set(),
+    'subscribe': subscribe, 'work': work, 'fork': fork,
+}
+
+
+def execute(command):
+    with driving.reporting_errors(command):
+        report(command, 'done', value=OPERATIONS[command['op']](command))
+
+
+# Only the main thread gets signals.
+for_main_thread = queue.SimpleQueue()
+driving.read_commands(lambda command: for_main_thread.put(command) if command['op'] == 'work'
+                      else threading.Thread(target=execute, args=(command,), daemon=True).start())
+while True:
+    execute(for_main_thread.get())

@@ -1,0 +1,72 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Drives libheadway over HTTP for test-scenarios.py."""
+import concurrent.futures
+import json
+import os
+import threading
+import time
+
+import gi
+
+gi.require_version('Headway', '1')
+from gi.repository import Headway
+
+import driving
+from driving import report
+
+client = Headway.Client(uri=os.environ['HEADWAY_ADDRESS'], token=os.environ['HEADWAY_TOKEN'] or None, retry_ms=driving.RETRY_MS)
+finished = set()
+
+
+def wait(command):
+    return json.loads(client.wait_for_jobs(command['bus'], {'ids': [command['id']]}, command['timeoutMs'])[0]['result'])
+
+
+def subscribe(command):
+    for event in Headway.Subscription(client=client, bus=command['bus'], position=str(command['after']) if 'after' in command else None):
+        report(command, 'event', id=event.id, topic=event.topic, data=event.json, lost=event.lost)
+
+
+def handle(command, job, slots):
+    data = job.event.json
+    report(command, 'started', id=job.event.id, topic=job.event.topic, attempt=job.attempt)
+    if 'progress' in data:
+        job.set_progress(json.dumps(data['progress']))
+    while data.get('hold') and job.event.id not in finished and not job.get_cancellable().is_cancelled():
+        time.sleep(0.02)
+    if job.get_cancellable().is_cancelled():
+        report(command, 'cancelled', id=job.event.id)
+        job.nack('cancelled')
+    elif data.get('raise') == 'permanent':
+        job.fail('hopeless')
+    else:
+        job.ack_with_result(json.dumps(data.get('result')))
+    slots.release()
+
+
+def work(command):
+    slots = threading.Semaphore(command['concurrency'] - 1)
+    for job in Headway.Worker(client=client, bus=command['bus'], group=command['group'], lease_ms=command['leaseMs'],
+                              until_empty=command['untilEmpty']):
+        threading.Thread(target=handle, args=(command, job, slots), daemon=True).start()
+        slots.acquire()
+
+
+OPERATIONS = {
+    'publish': lambda command: client.publish(command['bus'], command['topic'], json.dumps(command['data'])),
+    'finish': lambda command: finished.add(command['id']),
+    'wait': wait, 'subscribe': subscribe, 'work': work,
+}
+
+
+def execute(command):
+    try:
+        report(command, 'done', value=OPERATIONS[command['op']](command))
+    except Headway.Error as error:
+        report(command, 'error', message=error.message, code=None, status=None, inDoubt=error.code == Headway.Error.IN_DOUBT)
+
+
+# A thread has connections of its own, so the calls share one unless they overlap.
+calls = concurrent.futures.ThreadPoolExecutor(8)
+driving.read_commands(lambda command: calls.submit(execute, command))
+threading.Event().wait()

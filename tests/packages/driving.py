@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What the drivers in Python share. test-scenarios.py describes their protocol."""
+import contextlib
+import json
+import os
+import sys
+import threading
+
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../src/clients/python'))
+
+RETRY_MS = int(sys.argv[1])
+lock = threading.RLock()
+
+
+def report(command, kind, **members):
+    with lock:
+        os.write(1, json.dumps({'tag': command['tag'], 'kind': kind, **members}).encode() + b'\n')
+
+
+@contextlib.contextmanager
+def reporting_errors(command):
+    try:
+        yield
+    except Exception as error:
+        report(command, 'error', message=str(error), code='timeout' if isinstance(error, TimeoutError) else getattr(error, 'code', None),
+               status=getattr(error, 'status', None), inDoubt=getattr(error, 'in_doubt', False))
+
+
+def read_commands(accept):
+    def read():
+        for line in sys.stdin:
+            accept(json.loads(line))
+        os._exit(0)
+
+    threading.Thread(target=read, daemon=True).start()
+
+
+def work_options(command):
+    return {'concurrency': command['concurrency'], 'lease': command['leaseMs'] / 1000, 'until_empty': command['untilEmpty']}
+
+
+def begin(command, job):
+    report(command, 'started', id=job.id, topic=job.topic, attempt=job.attempt)
+    if 'progress' in job.data:
+        job.progress(job.data['progress'])
+
+
+def conclude(headway, job):
+    if job.attempt == 1 and 'raise' in job.data:
+        raise {'error': RuntimeError('boom'), 'permanent': headway.PermanentFailure('hopeless'),
+               'retry': headway.Retry(delay=job.data.get('delayMs', 0) / 1000)}[job.data['raise']]
+    result = job.data.get('result')
+    return object() if result == 'not JSON' else 'x' * 70000 if result == 'too large' else result
+
+
+def fork(in_child):
+    """Returns a function that waits for the child."""
+    if (pid := os.fork()) == 0:
+        try:
+            in_child()
+            os._exit(0)
+        finally:
+            os._exit(1)
+
+    def join():
+        if os.waitpid(pid, 0)[1] != 0:
+            raise RuntimeError('the child has failed')
+
+    return join

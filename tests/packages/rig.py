@@ -1,0 +1,256 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What the tests of the packages share: a headwayd without D-Bus, and an HTTP proxy that records requests and cuts them."""
+import contextlib
+import dataclasses
+import http.client
+import json
+import os
+import re
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import unittest
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+ROOT = os.path.dirname(os.path.dirname(HERE))
+PYTHON_PACKAGE = os.path.join(ROOT, 'src/clients/python')
+sys.path.insert(1, os.path.dirname(HERE))
+from program import Program
+from unittest_tap import main  # noqa: F401
+
+PATIENCE = 30  # seconds until something that must happen counts as missing
+QUEUE = {'storage': 'durable', 'whenFull': 'refuse', 'keepBytes': 16 << 20}
+
+
+def wait_for(condition, what):
+    deadline = time.monotonic() + PATIENCE
+    while not (found := condition()):
+        if time.monotonic() > deadline:
+            raise AssertionError(f'{what} did not happen')
+        time.sleep(0.02)
+    return found
+
+
+class Daemon:
+    """Its socket is where a client with `environment` looks by default. `addresses` has its listeners by scheme."""
+
+    def __init__(self, folder, *arguments):
+        self.folder = folder
+        self.arguments = list(arguments)
+        self.environment = {name: value for name, value in os.environ.items()
+                            if not re.fullmatch(r'XDG_.*|HEADWAY_(ADDRESS|TOKEN)|.*_proxy', name, re.IGNORECASE)}
+        self.environment.update(HOME=folder, XDG_RUNTIME_DIR=folder, LC_ALL='C.UTF-8', PYTHONDONTWRITEBYTECODE='1')
+        self.process = None
+
+    def start(self):
+        with open(f'{self.folder}/headwayd.log', 'a') as log:
+            self.process = subprocess.Popen([os.environ['HEADWAYD'], '--no-dbus', *self.arguments], env=self.environment,
+                                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log, text=True)
+        with self.process.stdout:
+            line = self.process.stdout.readline()
+        if not line:
+            with open(f'{self.folder}/headwayd.log') as log:
+                raise AssertionError(f'headwayd did not start: {log.read()}')
+        self.addresses = {address.partition(':')[0]: address for address in json.loads(line)['http']}
+        self.socket = self.addresses['unix'].removeprefix('unix:')
+
+    def stop(self, number=signal.SIGTERM):
+        if self.process is not None:
+            process, self.process = self.process, None
+            process.send_signal(number)
+            status = process.wait(PATIENCE)
+            if number == signal.SIGTERM and status != 0:
+                raise AssertionError(f'headwayd ended with {status}')
+
+    def restart(self, number=signal.SIGTERM):
+        self.stop(number)
+        self.start()
+
+    def connect(self):
+        connection = socket.socket(socket.AF_UNIX)
+        try:
+            connection.connect(self.socket)
+        except OSError:
+            connection.close()
+            raise
+        return connection
+
+    def ask(self, method, path, body=None):
+        """Returns the status and the parsed answer."""
+        with contextlib.closing(http.client.HTTPConnection('localhost')) as connection:
+            connection.sock = self.connect()
+            connection.sock.settimeout(PATIENCE)
+            connection.request(method, path, None if body is None else json.dumps(body), {'Content-Type': 'application/json'})
+            response = connection.getresponse()
+            return response.status, json.loads(response.read() or 'null')
+
+    def call(self, method, path, body=None):
+        status, answer = self.ask(method, path, body)
+        if status >= 300:
+            raise AssertionError(f'{method} {path}: {status} {answer}')
+        return answer
+
+    def token(self, name, rights):
+        return self.call('POST', '/tokens', {'name': name, 'rights': rights})['token']
+
+
+def tls_arguments(folder):
+    """Makes a certificate for 127.0.0.1, `cert.pem`, and returns the arguments for a daemon with HTTP and HTTPS."""
+    subprocess.run('openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test -keyout key.pem '
+                   '-out cert.pem -addext subjectAltName=IP:127.0.0.1'.split(), cwd=folder, check=True, capture_output=True)
+    return ['--http-address=127.0.0.1:0', '--http-address=https://127.0.0.1:0', f'--set=tls-certificate={folder}/cert.pem',
+            f'--set=tls-key={folder}/key.pem']
+
+
+@dataclasses.dataclass
+class Seen:
+    """A request that has reached the proxy."""
+
+    connection: int
+    line: str
+    headers: dict
+    body: object
+    is_answered: bool = False
+
+
+class Proxy:
+    """Passes loopback TCP on to the socket of a daemon. While that is away, it closes each connection without an answer."""
+
+    def __init__(self, daemon):
+        self.daemon = daemon
+        self.listener = socket.create_server(('127.0.0.1', 0))
+        self.address = f'http://127.0.0.1:{self.listener.getsockname()[1]}'
+        self.requests = []
+        self.ended = set()  # numbers of connections
+        self.faults = []
+        self.sockets = []
+        self.lock = threading.Lock()
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def spoil(self, pattern, fault, count=1):
+        """Applies `fault` to the next `count` requests whose first line or body matches `pattern`.
+
+        'request' and 'answer' cut the connection in the middle of these. A number cuts it after so many bytes of the answer.
+        A tuple of status, headers and body is answered in place of headwayd.
+        """
+        with self.lock:
+            self.faults += [(pattern, fault)] * count
+
+    def heal(self):
+        with self.lock:
+            self.faults.clear()
+
+    def seen(self, pattern):
+        return [request for request in list(self.requests) if re.search(pattern, request.line)]
+
+    def open_polls(self):
+        """The takes that wait for jobs, and that neither side has ended."""
+        return [take for take in self.seen('/take')
+                if take.body.get('waitMs') != 0 and not take.is_answered and take.connection not in self.ended]
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                client = self.listener.accept()[0]
+                client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self.sockets.append(client)
+                threading.Thread(target=self.carry_requests, args=(client, len(self.sockets)), daemon=True).start()
+
+    def read_request(self, reader, number):
+        head = b''
+        while not head.endswith(b'\r\n\r\n'):
+            if not (line := reader.readline()):
+                return None
+            head += line
+        first, *lines = head.decode().strip().split('\r\n')
+        headers = {name.lower(): value.strip() for name, _, value in (line.partition(':') for line in lines)}
+        body = reader.read(int(headers.get('content-length', 0)))
+        if len(body) < int(headers.get('content-length', 0)):
+            return None
+        request = Seen(number, first, headers, json.loads(body or 'null'))
+        with self.lock:
+            self.requests.append(request)
+            rule = next((rule for rule in self.faults if re.search(rule[0], f'{first} {body.decode()}')), None)
+            if rule is not None:
+                self.faults.remove(rule)
+        return request, head, body, rule and rule[1]
+
+    def carry_requests(self, client, number):
+        server, current = None, {}
+        with contextlib.suppress(OSError), client.makefile('rb') as reader:
+            while found := self.read_request(reader, number):
+                request, head, body, fault = found
+                if isinstance(fault, tuple):
+                    lines = ''.join(f'{name}: {value}\r\n' for name, value in {**fault[1], 'Content-Length': len(fault[2])}.items())
+                    client.sendall(f'HTTP/1.1 {fault[0]} Spoiled\r\n{lines}\r\n{fault[2]}'.encode())
+                    continue
+                if server is None:
+                    server = self.daemon.connect()
+                    self.sockets.append(server)
+                    threading.Thread(target=self.carry_answers, args=(server, client, current), daemon=True).start()
+                if fault == 'request':
+                    server.sendall(head + body[:len(body) // 2] if body else head[:len(head) // 2])
+                    break
+                current.update(request=request, fault=fault)
+                server.sendall(head + body)
+            else:
+                if server is not None:
+                    server.shutdown(socket.SHUT_WR)
+                    return self.ended.add(number)
+        self.ended.add(number)
+        self.cut([client, server] if server else [client])
+
+    def carry_answers(self, server, client, current):
+        with contextlib.suppress(OSError):
+            while data := server.recv(65536):
+                fault = current.get('fault')
+                if 'request' in current:
+                    current['request'].is_answered = True
+                room = len(data) - 5 if fault == 'answer' else len(data) + 1 if fault is None else fault
+                if isinstance(fault, int):
+                    current['fault'] -= len(data)
+                client.sendall(data[:room])
+                if room <= len(data):
+                    break
+        self.cut([client, server])
+
+    def cut(self, sockets=None):
+        for end in sockets or list(self.sockets):
+            with contextlib.suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
+
+    def stop(self):
+        self.cut([self.listener, *self.sockets])
+        for end in self.listener, *self.sockets:
+            end.close()
+
+
+class Case(unittest.TestCase):
+    """Each test has a folder, and starts what it needs."""
+
+    maxDiff = 4000
+
+    def setUp(self):
+        self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix='headway-packages-'))
+
+    def start_daemon(self, *arguments):
+        self.daemon = Daemon(self.folder, *arguments)
+        self.addCleanup(self.daemon.stop)
+        self.daemon.start()
+        return self.daemon
+
+    def start_proxy(self):
+        self.proxy = Proxy(self.daemon)
+        self.addCleanup(self.proxy.stop)
+        return self.proxy
+
+    def launch(self, command, kind=Program, **variables):
+        """Runs a program in the folder of the test, with the environment of the daemon and `variables`."""
+        program = kind(command, {**self.daemon.environment, **variables}, cwd=self.folder)
+        program.patience = PATIENCE
+        self.addCleanup(program.stop)
+        return program

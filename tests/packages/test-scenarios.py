@@ -1,0 +1,597 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What a client does without being asked: one list of scenarios for all clients, against a real headwayd.
+
+    test-scenarios.py CLIENT [--long | --all | SCENARIO...]
+
+Each client has a driver, a small program with a line in CLIENTS and its name in meson.build. The driver makes one client
+with the default address and token, which the scenario sets in HEADWAY_ADDRESS and HEADWAY_TOKEN. Its only argument is
+the time in milliseconds for which the client repeats a call, and for which a stopping worker tries to deliver outcomes.
+
+It reads commands from standard input and writes reports to standard output, one JSON object a line. Commands run side by
+side, and it exits with 0 at the end of its input. The client's warnings go to standard error. Each report has a `kind`
+and the `tag` of its command. Each command ends with one of these:
+
+    {"kind": "done", "value": VALUE}
+    {"kind": "error", "message": TEXT, "code": CODE, "status": STATUS, "inDoubt": BOOLEAN}
+
+`code` and `status` are the API's, or null. `inDoubt` says that the client has told its caller that a publish may have
+taken effect. A job that was not done has the code "job_failed", and a wait that has run out has "timeout".
+
+    "op"       members                          what the driver does
+    publish    bus, topic, data                 The value is the id.
+    wait       bus, id, timeoutMs               The value is the result of the job.
+    subscribe  bus, after (optional)            Reports {"kind": "event", id, topic, data, lost} until the loop ends.
+    work       bus, group, concurrency,         Works until the worker returns. With ownStop, the worker gets a `stop` or
+               leaseMs, untilEmpty, ownStop     `signal` argument, and the driver reports {"kind": "signal"} at SIGTERM.
+    finish     id                               Lets the job with this id go on, now or when it starts.
+    stop                                        Sets the `stop` or `signal` of the worker.
+    fork       bus, count                       Python only: parent and child each publish `count` events at once.
+
+The handler reports {"kind": "started", id, topic, attempt}, and then follows the members of the job's data in this order:
+
+    progress   Reports this progress.
+    hold       Waits for `finish`. If the job is cancelled or loses its lease first, it reports {"kind": "cancelled", id} and raises.
+    raise      On the first attempt only: "error" raises an ordinary error with the text "boom", "permanent" PermanentFailure
+               with "hopeless", and "retry" Retry with `delayMs`.
+    result     Returns this value. For "not JSON" it returns something that JSON cannot hold, and for "too large" 70 000 letters.
+"""
+import json
+import os
+import signal
+import sys
+import time
+
+import rig
+from rig import HERE, QUEUE, wait_for
+from timing import stretched
+
+PYTHON = os.environ.get('HEADWAY_TEST_PYTHON', sys.executable)
+# name: command, and its features. 'package' stands for what libheadway does not do.
+CLIENTS = {
+    'blocking': ([PYTHON, f'{HERE}/driver-blocking.py'], {'package', 'fork'}),
+    'asyncio': ([PYTHON, f'{HERE}/driver-asyncio.py'], {'package', 'fork'}),
+    'libheadway': ([sys.executable, f'{HERE}/driver-libheadway.py'], set()),
+}
+GROUP = '/bus/q/groups/g'
+
+
+def needs(feature):
+    def mark(scenario):
+        scenario.feature = feature
+        return scenario
+    return mark
+
+
+def long(scenario):
+    scenario.is_long = True
+    return scenario
+
+
+class Driver(rig.Program):
+    n_commands = 0
+
+    def take_line(self, line):
+        self.out.append(json.loads(line))
+
+    def send(self, op, **members):
+        self.n_commands += 1
+        print(json.dumps({'op': op, 'tag': self.n_commands, **members}), file=self.process.stdin, flush=True)
+        return self.n_commands
+
+    def reports(self, kind):
+        return [report for report in list(self.out) if report['kind'] == kind]
+
+    def expect(self, kind, count=1):
+        self.wait_until(lambda: len(self.reports(kind)) >= count, f'report {count} of the kind {kind}')
+        return self.reports(kind)
+
+    def ending(self, tag):
+        return next((report for report in list(self.out) if report['tag'] == tag and report['kind'] in ('done', 'error')), None)
+
+    def outcome(self, tag, kind):
+        self.wait_until(lambda: self.ending(tag), f'the end of command {tag}')
+        if self.ending(tag)['kind'] != kind:
+            raise AssertionError(f'expected {kind}: {self.ending(tag)}; err {self.err[-20:]}')
+        return self.ending(tag)
+
+    def value(self, tag):
+        return self.outcome(tag, 'done').get('value')
+
+    def error(self, tag):
+        return self.outcome(tag, 'error')
+
+    def publish(self, data=1, bus='q', topic='t'):
+        return self.send('publish', bus=bus, topic=topic, data=data)
+
+    def work(self, **options):
+        defaults = {'bus': 'q', 'group': 'g', 'concurrency': 1, 'leaseMs': 60000, 'untilEmpty': False, 'ownStop': False}
+        return self.send('work', **{**defaults, **options})
+
+
+class Scenarios(rig.Case):
+    command, features = None, set()
+
+    def setUp(self):
+        super().setUp()
+        self.start_daemon()
+        self.start_proxy()
+
+    def drive(self, retry_ms=30000, address=None, token=''):
+        return self.launch([*self.command, str(retry_ms)], Driver, HEADWAY_ADDRESS=address or self.proxy.address, HEADWAY_TOKEN=token)
+
+    def queue(self, *jobs, **options):
+        self.daemon.call('PUT', '/bus/q', QUEUE)
+        self.daemon.call('PUT', GROUP, options)
+        self.post(*jobs)
+
+    def post(self, *values, bus='q'):
+        self.daemon.call('POST', f'/bus/{bus}/events', [{'topic': 't', 'data': value} for value in values])
+
+    def stored(self):
+        return [event['data'] for event in self.daemon.call('GET', '/bus/q/log')['events']]
+
+    def job(self, number):
+        return self.daemon.call('GET', f'/bus/q/jobs?id={number}')['jobs'][0]
+
+    def wait_job(self, number, state):
+        wait_for(lambda: self.job(number)['state'] == state, f'job {number} being {state}')
+        return self.job(number)
+
+    def wait_poll(self):
+        return wait_for(self.proxy.open_polls, 'a long poll')[0]
+
+    def check_error(self, error, code, status):
+        """libheadway has codes of its own."""
+        if 'package' in self.features:
+            self.assertEqual((error['code'], error['status']), (code, status), error)
+
+    # 1. Connections
+
+    @needs('package')
+    def test_1_calls_share_a_connection(self):
+        driver = self.drive()
+        values = ['"text"', '{"a":1}', {'ü': ['€\n\u2028', None]}, None, 0.5]
+        self.assertEqual([driver.value(driver.publish(value)) for value in values], [1, 2, 3, 4, 5])
+        self.assertEqual(self.stored(), values)
+        self.assertEqual(len({request.connection for request in self.proxy.seen('/events')}), 1)
+        self.proxy.cut()
+        self.assertEqual(driver.value(driver.publish()), 6)
+
+    # 2. Publishing
+
+    def test_2_a_cut_publish_appears_once(self):
+        self.queue()
+        driver = self.drive()
+        for number, fault in enumerate(['request', 'answer', 20, (503, {}, ''), (502, {}, '<html>')], 1):
+            self.proxy.spoil('/events', fault)
+            self.assertEqual(driver.value(driver.publish(number)), number)
+        self.assertEqual(self.stored(), [1, 2, 3, 4, 5])
+        keys = [request.headers['idempotency-key'] for request in self.proxy.seen('/events')]
+        self.assertEqual((keys[0::2], len(set(keys))), (keys[1::2], 5))
+
+    def test_2_a_publish_outlasts_a_restart_and_a_crash(self):
+        self.queue()
+        driver = self.drive()
+        for count, number in enumerate([signal.SIGTERM, signal.SIGKILL], 1):
+            self.proxy.spoil('/events', 'answer', 1000)
+            tag = driver.publish(count)
+            wait_for(lambda: len(self.stored()) == count, 'the first attempt')
+            self.daemon.stop(number)
+            self.proxy.heal()
+            self.daemon.start()
+            self.assertEqual(driver.value(tag), self.daemon.call('GET', '/bus/q/log')['events'][-1]['id'])
+        self.assertEqual(self.stored(), [1, 2])
+
+    @long
+    def test_2_a_publish_waits_for_a_socket_that_is_missing(self):
+        driver = self.drive(address=f'http+unix:{self.daemon.socket}')
+        driver.value(driver.publish(bus='other'))
+        self.daemon.stop()
+        tag = driver.publish()
+        time.sleep(0.3)
+        self.daemon.start()
+        self.assertEqual(driver.value(tag), 1)
+
+    def test_2_retry_after_is_honored_up_to_the_deadline(self):
+        driver = self.drive()
+        # Whoever ignores the header gets through at the second attempt.
+        self.proxy.spoil('/events', (503, {'Retry-After': 3600}, ''))
+        self.check_error(driver.error(driver.publish()), None, 503)
+        self.assertEqual(len(self.proxy.seen('/events')), 1)
+        self.proxy.spoil('/events', (429, {'Retry-After': 2}, ''))
+        self.assertEqual(driver.value(driver.publish()), 1)
+        self.assertEqual(len(self.proxy.seen('/events')), 3)
+
+    @long
+    def test_2_nothing_is_sent_during_retry_after(self):
+        driver = self.drive()
+        self.proxy.spoil('/events', (429, {'Retry-After': 25}, ''))
+        driver.publish()
+        wait_for(lambda: self.proxy.seen('/events'), 'the first attempt')
+        time.sleep(1)
+        self.assertEqual(len(self.proxy.seen('/events')), 1)
+
+    def test_2_an_unknown_outcome_is_reported(self):
+        driver = self.drive(retry_ms=300)
+        self.proxy.spoil('/events', 'answer', 1000)
+        self.assertTrue(driver.error(driver.publish())['inDoubt'])
+        self.assertEqual(self.stored(), [1])
+
+    @long
+    @needs('package')
+    def test_2_a_503_or_a_refusal_after_a_cut_is_in_doubt(self):
+        driver = self.drive(retry_ms=2000)
+        self.proxy.spoil('/events', (503, {}, '{"error":"the disk fails","code":"unavailable"}'), 1000)
+        error = driver.error(driver.publish())
+        self.assertEqual((error['inDoubt'], error['status']), (True, 503))
+        self.proxy.heal()
+        self.proxy.spoil('/events', (401, {}, '{"error":"revoked"}'))
+        self.assertFalse(driver.error(driver.publish())['inDoubt'])
+        self.proxy.spoil('/events', 'answer')
+        self.proxy.spoil('/events', (401, {}, '{"error":"revoked"}'))
+        self.assertTrue(driver.error(driver.publish())['inDoubt'])
+
+    def test_2_a_full_queue_raises_at_once(self):
+        self.daemon.call('PUT', '/bus/q', {**QUEUE, 'keepBytes': 1 << 20})
+        while self.daemon.ask('POST', '/bus/q/events', {'topic': 't', 'data': 'x' * 100000})[0] == 200:
+            pass
+        driver = self.drive()
+        self.check_error(driver.error(driver.publish('x' * 100000)), 'bus_full', 429)
+        self.assertEqual(len(self.proxy.seen('/events')), 1)
+
+    @long
+    @needs('package')
+    def test_2_a_name_cannot_select_another_route(self):
+        driver = self.drive()
+        for bus in 'q/topics/x?', '..', '.', '', 'q#', 'q%2Fx', 'q\r\nX: y', 'ü':
+            driver.error(driver.publish(bus=bus))
+        self.assertEqual(self.daemon.call('GET', '/bus'), [])
+
+    # 3. Subscribing
+
+    def test_3_a_subscription_resumes(self):
+        self.queue(*range(20))
+        self.proxy.spoil('GET .*/events', 'request')
+        self.proxy.spoil('GET .*/events', 1000, 2)
+        driver = self.drive()
+        tag = driver.send('subscribe', bus='q', after=0)
+        for count, interrupt in enumerate([self.proxy.cut, self.daemon.restart], 20):
+            driver.expect('event', count)
+            interrupt()
+            self.post(count)
+        driver.expect('event', 22)
+        self.daemon.call('DELETE', '/bus/q')
+        driver.value(tag)
+        events = [(event['data'], event['lost']) for event in driver.reports('event') if event['topic'] == 't']
+        self.assertEqual(events, [(number, 0) for number in range(22)])
+
+    @long
+    def test_3_a_subscription_without_a_position_misses_nothing(self):
+        self.queue('old')
+        driver = self.drive()
+        driver.send('subscribe', bus='q')
+        wait_for(lambda: self.post('ping') or driver.reports('event'), 'the first event')
+        self.daemon.restart(signal.SIGKILL)
+        self.post('new')
+        driver.wait_until(lambda: driver.reports('event')[-1]['data'] == 'new', 'the last event')
+        values = [event['data'] for event in driver.reports('event')]
+        self.assertEqual(values, self.stored()[driver.reports('event')[0]['id'] - 1:])
+        self.assertNotIn('old', values)
+
+    def test_3_a_loss_is_reported(self):
+        self.daemon.call('PUT', '/bus/q', {'ringSize': 16})
+        self.post('first')
+        driver = self.drive()
+        driver.send('subscribe', bus='q', after=0)
+        driver.expect('event')
+        self.proxy.spoil('GET .*/events', 'request', 1000)
+        self.proxy.cut()
+        self.post(*range(26))
+        self.proxy.heal()
+        self.assertEqual([(event['data'], event['lost']) for event in driver.expect('event', 17)[1:3]], [(10, 10), (11, 0)])
+        self.daemon.restart(signal.SIGKILL)
+        self.post('after the crash')
+        self.assertEqual(driver.expect('event', 18)[-1]['lost'], -1)
+
+    @long
+    def test_3_a_revoked_token_ends_a_subscription(self):
+        self.queue(1)
+        driver = self.drive(token=self.daemon.token('reader', 'subscribe q'))
+        tag = driver.send('subscribe', bus='q', after=0)
+        driver.expect('event')
+        self.daemon.call('DELETE', '/tokens/reader')
+        self.assertIn(driver.error(tag)['status'], (401, None))
+
+    # 4. Leases
+
+    @stretched
+    def test_4_a_lease_is_extended_until_the_job_is_cancelled(self, factor):
+        self.queue({'hold': True, 'progress': {'page': 3}})
+        driver = self.drive()
+        driver.work(concurrency=2, leaseMs=1000 * factor)
+        driver.expect('started')
+        time.sleep(1.5 * factor)
+        wait_for(lambda: self.job(1).get('progress') == {'page': 3}, 'the progress')
+        self.assertEqual((self.job(1)['state'], self.job(1)['attempts'], len(driver.reports('started'))), ('running', 1, 1))
+        self.daemon.call('POST', '/bus/q/jobs/cancel', {'ids': [1]})
+        driver.expect('cancelled')
+        self.wait_job(1, 'cancelled')
+
+    @long
+    def test_4_a_lost_lease_reaches_the_handler(self):
+        self.queue({'hold': True}, attempts=1)
+        self.proxy.spoil('/extend', 'request', 1000)
+        driver = self.drive()
+        driver.work(leaseMs=1000)
+        self.assertEqual(self.wait_job(1, 'failed')['reason'], 'lease_expired')
+        self.proxy.heal()
+        driver.expect('cancelled')
+
+    # 5. Taking and acknowledging
+
+    @needs('package')
+    def test_5_a_worker_fills_its_slots_and_acknowledges_with_a_take(self):
+        self.queue(*[{'hold': True, 'result': number} for number in range(1, 6)])
+        driver = self.drive()
+        driver.work(concurrency=3)
+        driver.expect('started', 3)
+        self.assertEqual(self.daemon.call('GET', GROUP)['inFlight'], 3)
+        self.assertEqual([take.body['max'] for take in self.proxy.seen('/take')], [3])
+        driver.send('finish', id=2)
+        driver.expect('started', 4)
+        self.assertEqual((self.job(2)['result'], self.job(5)['state']), (2, 'waiting'))
+        take = self.proxy.seen('/take')[-1].body
+        self.assertEqual((take['max'], list(take['results'].values()), self.proxy.seen('/ack')), (1, [2], []))
+
+    def test_5_no_acknowledgment_waits_for_a_long_poll(self):
+        self.queue({'hold': True})
+        driver = self.drive()
+        driver.work(concurrency=2)
+        driver.expect('started')
+        poll = self.wait_poll()
+        driver.send('finish', id=1)
+        self.wait_job(1, 'done')
+        self.assertFalse(poll.is_answered)
+
+    @needs('package')
+    def test_5_each_outcome_of_a_handler_is_stored(self):
+        self.queue({'result': {'a': 'ü'}}, {'raise': 'error'}, {'raise': 'permanent'}, {'raise': 'retry', 'delayMs': 3600000},
+                   {'result': 'not JSON'}, {'result': 'too large'}, {}, retryMs=1)
+        driver = self.drive()
+        driver.work(concurrency=2)
+
+        def wait(number, timeout_ms=20000):
+            return driver.send('wait', bus='q', id=number, timeoutMs=timeout_ms)
+
+        self.assertEqual([driver.value(wait(number)) for number in (1, 2, 7)], [{'a': 'ü'}, None, None])
+        self.assertEqual([start['attempt'] for start in driver.reports('started') if start['id'] == 2], [1, 2])
+        error = driver.error(wait(3))
+        self.assertEqual((error['code'], self.job(3)['attempts']), ('job_failed', 1))
+        self.assertIn('hopeless', error['message'])
+        self.assertGreater(self.wait_job(4, 'retrying')['retryAt'] / 1000, time.time() + 3000)
+        self.assertEqual(driver.error(wait(4, 50))['code'], 'timeout')
+        for number in 5, 6:
+            self.assertIn('result', driver.error(wait(number))['message'])
+        driver.wait_error('boom')
+
+    @long
+    @needs('package')
+    def test_5_many_large_results_arrive(self):
+        self.queue(*[{'result': 'x' * 60000}] * 40)
+        driver = self.drive()
+        driver.value(driver.work(concurrency=40, untilEmpty=True))
+        self.assertEqual((self.daemon.call('GET', GROUP)['done'], len(driver.reports('started'))), (40, 40))
+        self.assertEqual(self.job(40)['result'], 'x' * 60000)
+
+    # 6. Restarts
+
+    def test_6_outcomes_are_kept_through_a_restart_and_a_crash(self):
+        self.queue()
+        driver = self.drive()
+        driver.work()
+        for count, number in enumerate([signal.SIGTERM, signal.SIGKILL], 1):
+            self.post({'hold': True, 'result': count})
+            job = driver.expect('started', count)[-1]['id']
+            # A crash before the start of a job is committed voids its receipt. Cancelling another job waits for a commit.
+            self.post({})
+            self.daemon.call('POST', '/bus/q/jobs/cancel', {'states': ['waiting']})
+            self.daemon.stop(number)
+            n_requests = len(self.proxy.requests)
+            driver.send('finish', id=job)
+            wait_for(lambda: any(set(request.body or ()) & {'results', 'result'} for request in self.proxy.requests[n_requests:]),
+                     'an attempt to acknowledge')
+            self.daemon.start()
+            self.assertEqual(self.daemon.call('GET', f'/bus/q/jobs?id={job}&wait=20s')['jobs'][0].get('result'), count)
+        self.assertEqual(len(driver.reports('started')), 2)
+
+    @long
+    def test_6_a_cut_outcome_is_sent_again(self):
+        self.queue({'raise': 'permanent'}, {'result': 7})
+        for fault in 'request', 'answer':
+            self.proxy.spoil('"results?":', fault)
+            self.proxy.spoil('/nack', fault)
+        driver = self.drive()
+        driver.value(driver.work(untilEmpty=True))
+        self.assertEqual((self.job(1)['state'], self.job(2)['result'], len(driver.reports('started'))), ('failed', 7, 2))
+
+    @long
+    def test_6_the_job_of_a_cut_take_comes_back(self):
+        self.queue({}, retryMs=1)
+        self.proxy.spoil('/take', 'answer')
+        driver = self.drive()
+        driver.value(driver.work(untilEmpty=True, leaseMs=1000))
+        self.assertEqual(self.job(1)['state'], 'done')
+
+    @long
+    def test_6_waiting_for_a_job_outlasts_a_crash(self):
+        self.queue({'result': 7})
+        driver = self.drive()
+        tag = driver.send('wait', bus='q', id=1, timeoutMs=25000)
+        wait_for(lambda: self.proxy.seen('/jobs'), 'the request')
+        self.daemon.restart(signal.SIGKILL)
+        driver.work()
+        self.assertEqual(driver.value(tag), 7)
+
+    def stop_without_daemon(self, driver):
+        self.queue({'hold': True})
+        tag = driver.work(ownStop=True)
+        driver.expect('started')
+        self.daemon.stop()
+        driver.value(driver.send('stop'))
+        driver.send('finish', id=1)
+        wait_for(lambda: self.proxy.seen('/ack'), 'an attempt to acknowledge')
+        return tag
+
+    @needs('package')
+    def test_6_a_stopping_worker_waits_for_headwayd(self):
+        driver = self.drive()
+        tag = self.stop_without_daemon(driver)
+        self.assertIsNone(driver.ending(tag))
+        self.daemon.start()
+        driver.value(tag)
+        self.assertEqual(self.job(1)['state'], 'done')
+
+    @long
+    @needs('package')
+    def test_6_a_stopping_worker_gives_up_with_an_error(self):
+        driver = self.drive(retry_ms=500)
+        driver.error(self.stop_without_daemon(driver))
+
+    # 7. Stopping
+
+    @needs('package')
+    def test_7_a_signal_lets_running_jobs_finish(self, number=signal.SIGTERM):
+        self.queue({'hold': True})
+        driver = self.drive()
+        tag = driver.work(concurrency=2)
+        driver.expect('started')
+        self.wait_poll()
+        driver.process.send_signal(number)
+        wait_for(lambda: not self.proxy.open_polls(), 'the end of the long poll')
+        self.post({})
+        self.assertIsNone(driver.ending(tag))
+        driver.send('finish', id=1)
+        driver.value(tag)
+        self.assertEqual([self.job(1)['state'], self.job(2)['state'], len(driver.reports('started'))], ['done', 'waiting', 1])
+
+    @long
+    @needs('package')
+    def test_7_ctrl_c_does_the_same(self):
+        self.test_7_a_signal_lets_running_jobs_finish(signal.SIGINT)
+
+    @needs('package')
+    def test_7_a_second_signal_ends_the_process(self):
+        self.queue({'hold': True})
+        driver = self.drive()
+        driver.work(concurrency=2)
+        driver.expect('started')
+        self.wait_poll()
+        driver.process.send_signal(signal.SIGINT)
+        wait_for(lambda: not self.proxy.open_polls(), 'the end of the long poll')
+        driver.process.send_signal(signal.SIGTERM)
+        self.assertIn(driver.wait_exit(), (-signal.SIGTERM, 128 + signal.SIGTERM))
+
+    @long
+    @needs('package')
+    def test_7_a_program_can_keep_its_signals(self):
+        self.queue({})
+        driver = self.drive()
+        tag = driver.work(ownStop=True)
+        self.wait_job(1, 'done')
+        driver.process.send_signal(signal.SIGTERM)
+        driver.expect('signal')
+        self.post({})
+        self.wait_job(2, 'done')
+        driver.send('stop')
+        driver.value(tag)
+
+    # 8. Threads and processes
+
+    def test_8_calls_run_side_by_side(self):
+        self.queue()
+        driver = self.drive()
+        ids = [driver.value(tag) for tag in [driver.publish(number) for number in range(40)]]
+        self.assertEqual([self.stored()[number - 1] for number in ids], list(range(40)))
+
+    @needs('fork')
+    def test_8_a_client_works_after_fork(self):
+        driver = self.drive()
+        driver.value(driver.publish('before'))
+        driver.value(driver.send('fork', bus='q', count=20))
+        self.assertEqual(sorted(self.stored()), ['before'] + ['child'] * 20 + ['parent'] * 20)
+        connections = {name: {request.connection for request in self.proxy.seen('/events') if request.body['data'] == name}
+                       for name in ('before', 'parent', 'child')}
+        self.assertEqual(connections['parent'], connections['before'])
+        self.assertFalse(connections['child'] & connections['parent'])
+
+    # The queue and the group of a worker
+
+    @needs('package')
+    def test_a_worker_creates_its_queue(self):
+        driver = self.drive()
+        driver.value(driver.work(untilEmpty=True))
+        bus = self.daemon.call('GET', '/bus/q')
+        self.assertEqual((bus['storage'], bus['whenFull'], bus['keepBytes'], bus['jobs']['groups']), ('durable', 'refuse', 128 << 20, 1))
+        self.assertEqual(driver.err, [])
+        self.post({}, bus='lossy')
+        driver.value(driver.work(bus='lossy', untilEmpty=True))
+        driver.wait_error('lossy.* drop')
+
+    @long
+    @needs('package')
+    def test_a_worker_waits_for_what_it_may_not_create(self):
+        driver = self.drive(token=self.daemon.token('worker', 'work q'))
+        driver.work()
+        wait_for(lambda: self.proxy.seen('/groups/g'), 'a request for the group')
+        self.daemon.call('PUT', '/bus/q', QUEUE)
+        n_requests = len(self.proxy.seen('/groups/g'))
+        wait_for(lambda: len(self.proxy.seen('/groups/g')) > n_requests + 1, 'further requests for the group')
+        self.queue({})
+        self.wait_job(1, 'done')
+        driver.wait_error('wait')
+
+    def start_idle_worker(self, **options):
+        self.queue({})
+        driver = self.drive(**options)
+        tag = driver.work()
+        self.wait_job(1, 'done')
+        return driver, tag
+
+    @long
+    def test_a_deleted_group_ends_its_worker_with_an_error(self):
+        driver, tag = self.start_idle_worker()
+        self.daemon.call('DELETE', GROUP)
+        self.check_error(driver.error(tag), 'no_such_group', 404)
+        self.assertEqual(self.daemon.call('GET', '/bus/q/groups'), [])
+
+    @long
+    def test_a_revoked_token_ends_its_worker_with_an_error(self):
+        driver, tag = self.start_idle_worker(token=self.daemon.token('worker', 'work q'))
+        self.daemon.call('DELETE', '/tokens/worker')
+        self.assertIn(driver.error(tag)['status'], (401, 403, None))
+
+    @long
+    def test_a_closed_bus_ends_its_worker(self):
+        driver, tag = self.start_idle_worker()
+        self.daemon.call('DELETE', '/bus/q')
+        driver.value(tag)
+        self.assertEqual(self.daemon.call('GET', '/bus'), [])
+        if 'package' in self.features:
+            driver.wait_error('closed')
+
+
+def select(words):
+    """The scenarios that apply to the client. `make check` runs those that are not marked as long."""
+    for name, scenario in vars(Scenarios).items():
+        if name.startswith('test_') and getattr(scenario, 'feature', None) in {None, *Scenarios.features}:
+            is_long = getattr(scenario, 'is_long', False)
+            if words == ['--all'] or words == (['--long'] if is_long else []) or any(word in name for word in words):
+                yield f'Scenarios.{name}'
+
+
+if __name__ == '__main__':
+    if len(sys.argv) < 2 or sys.argv[1] not in CLIENTS:
+        sys.exit(f'usage: test-scenarios.py {"|".join(CLIENTS)} [--long | --all | SCENARIO...]')
+    Scenarios.command, Scenarios.features = CLIENTS[sys.argv[1]]
+    sys.argv[1:] = list(select(sys.argv[2:])) or sys.exit('no such scenario')
+    rig.main()
