@@ -3,14 +3,16 @@
 """What `headway bridge` says when it cannot publish what was asked for."""
 
 import os
+import queue
 import sys
 import tempfile
+import time
 from unittest import mock
 
 sys.dont_write_bytecode = True
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../dbus"))
 from bridged_service import STANDARD, GLib, Service  # noqa: E402
-from cli_case import Case, main  # noqa: E402
+from cli_case import PATIENCE, Case, main  # noqa: E402
 
 NAME = "org.example.S"
 THING = {"org.example.Thing": {"Size": GLib.Variant("u", 7)}}
@@ -20,6 +22,7 @@ class Messages(Case):
     def serve(self, objects, name=NAME):
         service = Service(self.env["DBUS_SESSION_BUS_ADDRESS"], name, objects).start()
         self.addCleanup(service.stop)
+        return service
 
     def wait_value(self, topic):
         self.run_headway("sub", "b", topic, "--values", "--count=1", "--timeout=20")
@@ -67,6 +70,27 @@ class Messages(Case):
         bridge = self.start("bridge", "b", "org.example.*")
         bridge.wait_error("no objects")
         self.assertEqual(self.stop(bridge), [f"{NAME} has no objects to publish yet"])
+
+    def test_only_an_unknown_object_loses_its_value(self):
+        service = self.serve({"/busy": THING, "/gone": THING})
+        self.start("bridge", "b", NAME)
+        self.wait_value("S.busy.Thing")
+        self.wait_value("S.gone.Thing")
+        errors = {"/busy": "Error.LimitsExceeded", "/gone": "Error.UnknownObject"}
+        asked = queue.Queue()
+
+        def refuse(call):
+            service.connection.send_message(call.new_method_error_literal(STANDARD + errors[call.get_path()], "no"), 0)
+            asked.put(call.get_path())
+
+        service.reply = refuse
+        for path in errors:
+            service.emit(path, "org.example.Thing", "Changed", "(o)", path)
+            self.assertEqual(asked.get(timeout=PATIENCE), path)
+        deadline = time.monotonic() + PATIENCE
+        while "S.gone.Thing" in self.run_headway("get", "b", status=None)[0]:
+            self.assertLess(time.monotonic(), deadline)
+        self.assertIn("S.busy.Thing", self.run_headway("get", "b")[0])
 
     def test_topic_collision_names_both_objects(self):
         self.serve({"/a/one": THING, "/b/one": THING})

@@ -356,6 +356,18 @@ settle (HwMirror *self)
     self->listener->settled (self, self->user_data);
 }
 
+/* Whether @call has failed for an existing object, without saying that it is gone. */
+static gboolean
+is_inconclusive (HwMirror *self, const Call *call, const GError *error)
+{
+  Object *object = g_hash_table_lookup (self->objects, call->path);
+
+  return object != NULL && object->is_described && g_str_equal (call->method, "Introspect") &&
+         !g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_UNKNOWN_OBJECT) &&
+         !g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_UNKNOWN_INTERFACE) &&
+         !g_error_matches (error, G_DBUS_ERROR, G_DBUS_ERROR_UNKNOWN_METHOD);
+}
+
 static void
 on_reply (GObject *connection, GAsyncResult *result, gpointer user_data)
 {
@@ -375,7 +387,7 @@ on_reply (GObject *connection, GAsyncResult *result, gpointer user_data)
       g_dbus_error_strip_remote_error (error);
       retry_after_error (self, g_strchomp (error->message));
     }
-  if (reply != NULL || call->wants_errors)
+  if (reply != NULL || (call->wants_errors && !is_inconclusive (self, call, error)))
     call->on_reply (self, call->path, call->interface, reply);
   release_signals (self);
   send_calls (self);
