@@ -19,9 +19,12 @@
 #define RELAY "trap '' HUP INT PIPE; cat 2>&- || exec wc -c >&-"
 
 #define CONNECTION_FD 3
+/* A watchdog that dies at once must not keep a processor busy. */
+#define RESTART_MS 100
 
-static GSubprocess *watchdog; /* owned, nullable */
-static GHashTable *groups;    /* owned, with the watchdog: the set of watched process groups */
+static GSubprocessLauncher *watchdog_launcher; /* owned */
+static GSubprocess *watchdog;                  /* owned, nullable */
+static GHashTable *groups;                     /* owned: the set of watched process groups */
 
 static void
 leave_session (gpointer user_data)
@@ -38,7 +41,7 @@ spawn (GSubprocessLauncher *launcher, const char *script, const char *name)
 
   g_subprocess_launcher_set_child_setup (launcher, leave_session, NULL, NULL);
   g_subprocess_launcher_set_cwd (launcher, "/");
-  g_subprocess_launcher_setenv (launcher, "PATH", "/usr/bin:/bin", FALSE);
+  g_subprocess_launcher_setenv (launcher, "PATH", "/usr/bin:/bin", TRUE);
   process = g_subprocess_launcher_spawn (launcher, &error, "/bin/sh", "-c", script, name, NULL);
   if (process == NULL)
     hw_cli_say (_ ("cannot start %s: %s"), name, error->message);
@@ -49,6 +52,42 @@ static int
 duplicate (int fd)
 {
   return fcntl (fd, F_DUPFD_CLOEXEC, 3);
+}
+
+/* A write fails only if the watchdog has died, and its successor gets the list. */
+static void
+send_groups (void)
+{
+  g_autoptr (GString) line = g_string_new (NULL);
+  GHashTableIter iter;
+  gpointer each;
+
+  if (watchdog == NULL)
+    return;
+  g_hash_table_iter_init (&iter, groups);
+  while (g_hash_table_iter_next (&iter, &each, NULL))
+    g_string_append_printf (line, "%d ", GPOINTER_TO_INT (each));
+  g_string_append_c (line, '\n');
+  g_output_stream_write_all (g_subprocess_get_stdin_pipe (watchdog), line->str, line->len, NULL,
+                             NULL, NULL);
+}
+
+static void start_watchdog (gpointer user_data);
+
+static void
+on_watchdog_died (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  g_clear_object (&watchdog);
+  g_timeout_add_once (RESTART_MS, start_watchdog, NULL);
+}
+
+static void
+start_watchdog (gpointer user_data)
+{
+  watchdog = spawn (watchdog_launcher, WATCHDOG, "headway-watchdog");
+  if (watchdog != NULL)
+    g_subprocess_wait_async (watchdog, NULL, on_watchdog_died, NULL);
+  send_groups ();
 }
 
 void
@@ -66,34 +105,19 @@ hw_cli_watchdog_start (HeadwayClient *client)
 
   if (fd >= 0)
     g_subprocess_launcher_take_fd (launcher, fd, CONNECTION_FD);
-  watchdog = spawn (launcher, WATCHDOG, "headway-watchdog");
+  watchdog_launcher = g_steal_pointer (&launcher);
   groups = g_hash_table_new (NULL, NULL);
+  start_watchdog (NULL);
 }
 
 void
 hw_cli_watchdog_set (GPid group, gboolean is_watched)
 {
-  g_autoptr (GString) line = g_string_new (NULL);
-  g_autoptr (GError) error = NULL;
-  GHashTableIter iter;
-  gpointer each;
-
-  if (watchdog == NULL)
-    return;
   if (is_watched)
     g_hash_table_add (groups, GINT_TO_POINTER (group));
   else
     g_hash_table_remove (groups, GINT_TO_POINTER (group));
-  g_hash_table_iter_init (&iter, groups);
-  while (g_hash_table_iter_next (&iter, &each, NULL))
-    g_string_append_printf (line, "%d ", GPOINTER_TO_INT (each));
-  g_string_append_c (line, '\n');
-  if (g_output_stream_write_all (g_subprocess_get_stdin_pipe (watchdog), line->str, line->len, NULL,
-                                 NULL, &error))
-    return;
-  hw_cli_say (_ ("the watchdog has ended, so commands may outlive this process: %s"),
-              error->message);
-  g_clear_object (&watchdog);
+  send_groups ();
 }
 
 void

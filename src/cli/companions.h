@@ -9,7 +9,7 @@ G_BEGIN_DECLS
 
 /* Starts the watchdog, which kills the watched process groups when this process ends. It keeps the
  * D-Bus connection of @client open until then, so that headwayd hands their jobs to no other worker
- * earlier. A failure is reported on standard error. */
+ * earlier. One that dies is replaced. A failure is reported on standard error. */
 void hw_cli_watchdog_start (HeadwayClient *client);
 void hw_cli_watchdog_set (GPid group, gboolean is_watched);
 

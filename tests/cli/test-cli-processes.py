@@ -104,6 +104,32 @@ class Death(ProcessCase):
         self.assertNotEqual(second.wait_lines(1), ["overlap"])
         self.assertFalse(is_alive(pid))
 
+    def test_a_dead_watchdog_is_replaced(self):
+        worker = self.work(f"echo $$; sh -c 'echo $$; {UNTIL_GO}'; true")
+        command, program = map(int, worker.wait_lines(2))
+        children = pathlib.Path("/proc/{0}/task/{0}/children".format(worker.process.pid))
+
+        def watchdogs():
+            return set(map(int, children.read_text().split())) - {command}
+
+        first, = watchdogs()
+        os.kill(first, signal.SIGKILL)
+        self.wait_for(lambda: watchdogs() - {first})
+        # The worker answers only after it has sent the list.
+        worker.process.terminate()
+        worker.wait_error("waiting for running jobs")
+        worker.kill()
+        self.wait_for(lambda: not is_alive(program))
+
+    def test_the_relay_does_not_depend_on_the_path(self):
+        self.env["PATH"] = self.folder
+        self.run_headway("pub", "jobs", "t", "1")
+        worker = self.start("work", "jobs", "g", "--until-empty", "--", "/bin/sh", "-c",
+                            f"PATH=/usr/bin:/bin; cd {self.folder}; ({UNTIL_GO}; echo late >&2) &")
+        worker.process.wait(PATIENCE)
+        self.let_go()
+        worker.wait_error("late")
+
     def test_the_programs_of_a_handler_end_with_it(self):
         handler = self.handle(f"sh -c 'echo $$; {UNTIL_GO}'; true")
         pid = int(handler.wait_lines(1)[0])
