@@ -49,10 +49,12 @@ struct _HwCliChild
   GInputStream *progress_pipe;    /* owned, nullable, as are the next two */
   GSource *progress_source;
   GSource *cancel_source;
+  HwCliChildCheckFunc awaits_group; /* nullable */
   guint kill_timeout;
   guint timeout_ms;
   guint timeout;
   gboolean is_late;
+  gboolean is_killed;
 };
 
 typedef void (*TakeFunc) (HwCliChild *self, const char *bytes, gsize length);
@@ -231,6 +233,7 @@ void
 hw_cli_child_kill (HwCliChild *self)
 {
   g_clear_handle_id (&self->kill_timeout, g_source_remove);
+  self->is_killed = TRUE;
   if (self->pid > 0)
     kill (-self->pid, SIGKILL);
 }
@@ -254,6 +257,13 @@ on_kill_due (gpointer user_data)
   hw_cli_child_kill (self);
 }
 
+static void
+kill_later (HwCliChild *self)
+{
+  if (self->kill_timeout == 0 && !self->is_killed)
+    self->kill_timeout = g_timeout_add_once (KILL_DELAY_MS, on_kill_due, self);
+}
+
 static gboolean
 on_cancelled (GCancellable *cancellable, gpointer user_data)
 {
@@ -261,7 +271,7 @@ on_cancelled (GCancellable *cancellable, gpointer user_data)
 
   if (self->pid > 0)
     kill (-self->pid, SIGTERM);
-  self->kill_timeout = g_timeout_add_once (KILL_DELAY_MS, on_kill_due, self);
+  kill_later (self);
   return G_SOURCE_REMOVE;
 }
 
@@ -276,12 +286,23 @@ describe_failure (HwCliChild *self, int status, int signal)
   return status != 0 ? g_strdup_printf (_ ("the command exited with status %d"), status) : NULL;
 }
 
+static int
+get_status (GSubprocess *process)
+{
+  return g_subprocess_get_if_exited (process) ? g_subprocess_get_exit_status (process) : -1;
+}
+
+static int
+get_signal (GSubprocess *process)
+{
+  return g_subprocess_get_if_exited (process) ? 0 : g_subprocess_get_term_sig (process);
+}
+
 static void
 report (HwCliChild *self)
 {
-  gboolean has_exited = g_subprocess_get_if_exited (self->process);
-  int status = has_exited ? g_subprocess_get_exit_status (self->process) : -1;
-  int signal = has_exited ? 0 : g_subprocess_get_term_sig (self->process);
+  int status = get_status (self->process);
+  int signal = get_signal (self->process);
   g_autofree char *failure = describe_failure (self, status, signal);
   g_autofree char *first =
     g_utf8_make_valid (self->first_line->str, (gssize) self->first_line->len);
@@ -303,8 +324,8 @@ finish_pipe (HwCliChild *self, GInputStream *stream, TakeFunc take, int to)
     hw_cli_relay_start (get_fd (stream), to);
 }
 
-/* A cancelled command lasts until its process group is empty or has got SIGKILL. Nothing signals
- * the end of a group, so it is polled. */
+/* After kill_later(), a command lasts until its process group is empty or has got SIGKILL. Nothing
+ * signals the end of a group, so it is polled. */
 static void
 finish (gpointer user_data)
 {
@@ -335,8 +356,17 @@ finish (gpointer user_data)
 static void
 on_exited (GObject *source, GAsyncResult *result, gpointer user_data)
 {
-  g_subprocess_wait_finish (G_SUBPROCESS (source), result, NULL);
-  finish (user_data);
+  HwCliChild *self = user_data;
+  const HwCliChildResult end = { get_status (self->process), get_signal (self->process),
+                                 self->is_late };
+
+  g_subprocess_wait_finish (self->process, result, NULL);
+  if (end.status != 0 && self->awaits_group != NULL && self->awaits_group (&end, self->user_data))
+    {
+      g_clear_handle_id (&self->timeout, g_source_remove);
+      kill_later (self);
+    }
+  finish (self);
 }
 
 /* In a session of its own, the command does not get the Ctrl-C of the terminal, and cannot be
@@ -408,6 +438,7 @@ hw_cli_child_start (const HwCliChildOptions *options,
     .errors_end = g_string_new (NULL),
     .progress = g_string_new (NULL),
     .on_progress = options->on_progress,
+    .awaits_group = options->awaits_group,
     .progress_pipe = g_steal_pointer (&progress_pipe),
     .output_max = options->output_max,
     .timeout_ms = options->timeout_ms,

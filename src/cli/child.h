@@ -32,6 +32,8 @@ typedef void (*HwCliChildFunc) (HwCliChild *child,
                                 gpointer user_data);
 /* @line: not empty, without its LF or CR, and cut after HW_PROGRESS_BYTES_MAX + 1 bytes. */
 typedef void (*HwCliChildLineFunc) (HwCliChild *child, const GString *line, gpointer user_data);
+/* @result: has only `status`, `signal` and `is_late`. */
+typedef gboolean (*HwCliChildCheckFunc) (const HwCliChildResult *result, gpointer user_data);
 
 typedef struct
 {
@@ -43,6 +45,9 @@ typedef struct
   gboolean keeps_ends;            /* standard output is read too, and passed through */
   HwCliChildLineFunc on_progress; /* nullable: gets each line that is written to descriptor 3 */
   GCancellable *cancellable;      /* nullable: sends SIGTERM, and later SIGKILL */
+  /* nullable: whether the rest of the process group must end too, now that the command has failed
+   */
+  HwCliChildCheckFunc awaits_group;
 } HwCliChildOptions;
 
 /* Returns: (transfer none) (nullable): NULL if the command could not be started. */

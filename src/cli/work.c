@@ -74,8 +74,10 @@ fail (Work *self, const GError *error)
 /* A service manager may signal the commands too, and a closed pipe kills whatever writes to it.
  * Neither is the fault of the job. */
 static gboolean
-was_interrupted (Work *self, const HwCliChildResult *result)
+was_interrupted (const HwCliChildResult *result, gpointer user_data)
 {
+  Work *self = user_data;
+
   if (self->n_signals > 0)
     return result->status != EX_DATAERR && !result->is_late;
   return g_cancellable_is_cancelled (self->stop) && result->signal == SIGPIPE;
@@ -201,7 +203,7 @@ on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data
     ack (job, result->output_end);
   else if (g_cancellable_is_cancelled (headway_job_get_cancellable (job)))
     report_stop (job);
-  else if (was_interrupted (self, result))
+  else if (was_interrupted (result, self))
     headway_job_release (job);
   else
     report_failure (self, job, result);
@@ -253,6 +255,7 @@ start_job (Work *self, HeadwayJob *job, GError **error)
                                               (guint) self->options->timeout_ms,
                                               .keeps_ends = self->options->keep_output,
                                               .on_progress = on_progress,
+                                              .awaits_group = was_interrupted,
                                               .cancellable = headway_job_get_cancellable (job) },
                         on_exited, self, error);
   if (child != NULL)

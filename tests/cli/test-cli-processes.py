@@ -93,6 +93,17 @@ class Signals(ProcessCase):
             os.kill(pid, signal.SIGTERM)
         self.assertEqual((worker.wait_exit(), self.counts()), (0, {"done": 1, "failed": 1, "waiting": 2}))
 
+    def test_a_stopped_job_is_released_after_its_programs_have_finished(self):
+        worker = self.work(f"""echo $$; sh -c 'trap "" TERM; echo $$; {UNTIL_GO}; echo finished'; true""", "--attempts=1")
+        command = int(worker.wait_lines(2)[0])
+        worker.process.terminate()
+        os.killpg(command, signal.SIGTERM)
+        self.wait_for(lambda: not is_alive(command))
+        time.sleep(0.2)
+        self.assertEqual(self.counts(), {"inFlight": 1})
+        self.let_go()
+        self.assertEqual((worker.wait_exit(), worker.out[-1], self.counts()), (0, "finished", {"waiting": 1}))
+
 
 class Death(ProcessCase):
     def test_the_programs_of_a_job_end_before_its_next_attempt(self):
