@@ -10,7 +10,8 @@
 #define NAME_BYTES_MAX 255
 
 /* With KillMode=mixed only the worker gets SIGTERM, so its jobs can finish. After= makes it stop
- * before headwayd, which has to hear their outcome. Status 2 is a wrong command line. */
+ * before headwayd, which has to hear their outcome. Even status 2 causes a restart, because the
+ * command may be on a file system that is mounted later. */
 #define TEMPLATE                                                                                   \
   "[Unit]\n"                                                                                       \
   "Description=Headway worker for group %s of bus %s\n"                                            \
@@ -28,7 +29,6 @@
   "TimeoutStopSec=infinity\n"                                                                      \
   "Restart=on-failure\n"                                                                           \
   "RestartSec=5\n"                                                                                 \
-  "RestartPreventExitStatus=2\n"                                                                   \
   "\n"                                                                                             \
   "[Install]\n"                                                                                    \
   "WantedBy=default.target\n"
@@ -52,11 +52,27 @@ hw_cli_unit_dup_name (const char *bus, const char *group, GError **error)
   return NULL;
 }
 
+/* systemd takes the noncharacters of Unicode for invalid UTF-8. */
+static gboolean
+is_valid_text (const char *text)
+{
+  if (!g_utf8_validate (text, -1, NULL))
+    return FALSE;
+  for (; *text != '\0'; text = g_utf8_next_char (text))
+    {
+      gunichar c = g_utf8_get_char (text);
+
+      if ((c >= 0xfdd0 && c <= 0xfdef) || (c & 0xfffe) == 0xfffe)
+        return FALSE;
+    }
+  return TRUE;
+}
+
 /* Quotes as systemd.syntax(7) says. @doubled: characters that begin a specifier or a variable. */
 static void
 append_word (GString *line, const char *word, const char *doubled)
 {
-  gboolean is_text = g_utf8_validate (word, -1, NULL);
+  gboolean is_text = is_valid_text (word);
   gboolean is_plain =
     *word != '\0' && word[strspn (word, G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "-_./=:,")] == '\0';
 
@@ -80,7 +96,7 @@ dup_directory (GError **error)
   g_autofree char *current = g_get_current_dir ();
   g_autoptr (GString) path = g_string_new (current);
 
-  if (!g_utf8_validate (current, -1, NULL) || strpbrk (current, "\n\r") != NULL)
+  if (!is_valid_text (current) || strpbrk (current, "\n\r") != NULL)
     {
       hw_cli_refuse (error, _ ("systemd cannot run a unit in \"%s\"; change to another directory"),
                      current);
@@ -156,6 +172,16 @@ hw_cli_unit_check_manager (GError **error)
 }
 
 gboolean
+hw_cli_unit_is_manager_stopping (void)
+{
+  g_autofree char *state = NULL;
+
+  return g_spawn_command_line_sync ("systemctl --user is-system-running", &state, NULL, NULL,
+                                    NULL) &&
+         g_str_equal (state, "stopping\n");
+}
+
+gboolean
 hw_cli_unit_install (const char *name, const char *text, GError **error)
 {
   g_autofree char *path = dup_path (name);
@@ -163,11 +189,28 @@ hw_cli_unit_install (const char *name, const char *text, GError **error)
 
   if (g_mkdir_with_parents (folder, 0755) < 0)
     return set_file_error (folder, error);
-  if (!g_file_set_contents (path, text, -1, error))
+  /* The command line may hold secrets, and GLib may keep the mode of a file that it replaces. */
+  if (g_chmod (path, 0600) < 0 && errno != ENOENT)
+    return set_file_error (path, error);
+  if (!g_file_set_contents_full (path, text, -1,
+                                 G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE, 0600,
+                                 error))
     return FALSE;
   if (run_systemctl ("enable", name, error) && run_systemctl ("restart", name, error))
     return TRUE;
   g_prefix_error (error, _ ("%s was written, but may not be running: "), path);
+  return FALSE;
+}
+
+/* @verb fails for a unit that systemd could not load, which matters only if @query still holds. */
+static gboolean
+leave_state (const char *verb, const char *query, const char *name, GError **error)
+{
+  g_autoptr (GError) cause = NULL;
+
+  if (run_systemctl (verb, name, &cause) || !run_systemctl (query, name, NULL))
+    return TRUE;
+  g_propagate_error (error, g_steal_pointer (&cause));
   return FALSE;
 }
 
@@ -181,7 +224,8 @@ hw_cli_unit_uninstall (const char *name, GError **error)
       g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED, _ ("%s is not installed"), name);
       return FALSE;
     }
-  if (!run_systemctl ("stop", name, error) || !run_systemctl ("disable", name, error))
+  if (!hw_cli_unit_check_manager (error) || !leave_state ("stop", "is-active", name, error) ||
+      !leave_state ("disable", "is-enabled", name, error))
     return FALSE;
   if (g_unlink (path) < 0)
     return set_file_error (path, error);

@@ -17,6 +17,7 @@ char *hw_cli_unit_dup_text (
 
 /* Whether the user has a service manager. */
 gboolean hw_cli_unit_check_manager (GError **error);
+gboolean hw_cli_unit_is_manager_stopping (void);
 /* Writes, enables and starts the unit. One that is running is restarted. */
 gboolean hw_cli_unit_install (const char *name, const char *text, GError **error);
 gboolean hw_cli_unit_uninstall (const char *name, GError **error);

@@ -3,9 +3,92 @@
 
 #include "cli/work-setup.h"
 
+#include "cli/dbus.h"
 #include "cli/user-unit.h"
 
 #include <glib/gi18n.h>
+#include <glib/gstdio.h>
+
+/* Stands in the state file instead of an epoch, which never has parentheses. */
+#define DELETED "(deleted)"
+
+/* --- The state file -------------------------------------------------------------------------- */
+
+static char *
+dup_state_path (const HwCliWorkOptions *options)
+{
+  g_autofree char *bus = g_uri_escape_string (options->words[0], NULL, FALSE);
+
+  return g_strdup_printf ("%s/headway-work/%s:%s", g_get_user_state_dir (), bus, options->words[1]);
+}
+
+static void
+write_state (const HwCliWorkOptions *options, const char *state)
+{
+  g_autofree char *path = dup_state_path (options);
+  g_autofree char *folder = g_path_get_dirname (path);
+  g_autoptr (GError) error = NULL;
+
+  g_mkdir_with_parents (folder, 0700);
+  if (!g_file_set_contents (path, state, -1, &error))
+    hw_cli_say ("%s", error->message);
+}
+
+static void
+remove_state (const HwCliWorkOptions *options)
+{
+  g_autofree char *path = dup_state_path (options);
+
+  g_unlink (path);
+}
+
+/* Returns: (transfer full) (nullable). */
+static char *
+dup_epoch (HeadwayClient *client, const HwCliWorkOptions *options)
+{
+  g_autoptr (GVariant) bus = headway_client_describe_bus (client, options->words[0], NULL, NULL);
+
+  return bus != NULL ? hw_cli_dbus_dup_text (bus, "epoch") : NULL;
+}
+
+void
+hw_cli_work_remember_group (HeadwayClient *client, const HwCliWorkOptions *options)
+{
+  g_autofree char *epoch = dup_epoch (client, options);
+
+  if (epoch != NULL)
+    write_state (options, epoch);
+}
+
+gboolean
+hw_cli_work_check_group (HeadwayClient *client, const HwCliWorkOptions *options, GError **error)
+{
+  g_autofree char *path = dup_state_path (options);
+  g_autofree char *state = NULL;
+  g_autofree char *epoch = NULL;
+  g_autoptr (GError) cause = NULL;
+  g_autoptr (GVariant) group = NULL;
+
+  if (g_file_get_contents (path, &state, NULL, &cause))
+    group =
+      headway_client_describe_group (client, options->words[0], options->words[1], NULL, &cause);
+  if (group != NULL || g_error_matches (cause, G_FILE_ERROR, G_FILE_ERROR_NOENT) ||
+      g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_NOT_AUTHORIZED))
+    return TRUE;
+  if (g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_GROUP) ||
+      g_error_matches (cause, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS))
+    {
+      epoch = dup_epoch (client, options);
+      if (g_strcmp0 (state, DELETED) != 0 && g_strcmp0 (state, epoch) != 0)
+        return TRUE;
+      write_state (options, DELETED);
+      cause->code = HEADWAY_ERROR_NO_SUCH_GROUP;
+    }
+  g_propagate_error (error, g_steal_pointer (&cause));
+  return FALSE;
+}
+
+/* --- The unit -------------------------------------------------------------------------------- */
 
 /* What headwayd refuses would otherwise show only in the journal. */
 static gboolean
@@ -23,6 +106,8 @@ create_group (HeadwayClient *client, const HwCliWorkOptions *options, GError **e
       g_propagate_error (error, g_steal_pointer (&refusal));
       return FALSE;
     }
+  remove_state (options);
+  hw_cli_work_remember_group (client, options);
   return TRUE;
 }
 
@@ -72,7 +157,12 @@ hw_cli_work_manage_unit (HwCli *cli, const HwCliWorkOptions *options)
   if (name == NULL)
     return hw_cli_fail (error);
   if (options->uninstall)
-    return hw_cli_unit_uninstall (name, &error) ? HW_CLI_EXIT_OK : hw_cli_fail (error);
+    {
+      if (!hw_cli_unit_uninstall (name, &error))
+        return hw_cli_fail (error);
+      remove_state (options);
+      return HW_CLI_EXIT_OK;
+    }
   arguments = dup_arguments (cli, options);
   text =
     hw_cli_unit_dup_text (options->words[0], options->words[1], arguments, cli->address, &error);

@@ -30,4 +30,12 @@ typedef struct
 /* Does --install, --uninstall or --print-unit. Returns the exit status. */
 int hw_cli_work_manage_unit (HwCli *cli, const HwCliWorkOptions *options);
 
+/* A unit creates a missing group, unless that was deleted. To tell the two apart, a state file has
+ * the epoch in which the bus last had the group. This writes it, and reports a failure itself. */
+void hw_cli_work_remember_group (HeadwayClient *client, const HwCliWorkOptions *options);
+/* Fails with HEADWAY_ERROR_NO_SUCH_GROUP if the group was deleted, and remembers that. */
+gboolean hw_cli_work_check_group (HeadwayClient *client,
+                                  const HwCliWorkOptions *options,
+                                  GError **error);
+
 G_END_DECLS

@@ -12,6 +12,7 @@
 #include "cli/output.h"
 #include "cli/printer.h"
 #include "cli/stop-signals.h"
+#include "cli/user-unit.h"
 #include "cli/work-setup.h"
 
 #include <glib/gi18n.h>
@@ -29,6 +30,9 @@
 #define FLUSH_MS        30000
 #define FLUSH_KILLED_MS 2000
 
+/* At a logout, systemd kills the user's service manager with all its units after 120 s. */
+#define LOGOUT_SECONDS 90
+
 typedef struct
 {
   const HwCliWorkOptions *options; /* borrowed, outlives self */
@@ -39,6 +43,7 @@ typedef struct
   guint n_signals;
   guint n_inquiries; /* that have no answer yet */
   guint give_up_source;
+  guint logout_source;
   gboolean is_taking;
   gboolean is_flushed;
   gboolean was_open;
@@ -316,6 +321,8 @@ on_state (Work *self)
   if (headway_worker_get_state (self->worker) != HEADWAY_STATE_LIVE ||
       headway_worker_get_awaited (self->worker))
     return;
+  if (self->options->is_unit)
+    hw_cli_work_remember_group (headway_worker_get_client (self->worker), self->options);
   /* With --newest-only, the user does not want to keep every job. */
   if (!self->was_open && !self->options->group.is_newest_only)
     warn_if_lossy (self->worker);
@@ -380,6 +387,17 @@ give_up_after (Work *self, guint ms)
   self->give_up_source = g_timeout_add_once (ms, on_give_up, self);
 }
 
+static gboolean on_signal (gpointer user_data);
+
+/* A job that is killed here keeps its attempt, which it would lose if systemd killed it. */
+static gboolean
+on_stop_overdue (gpointer user_data)
+{
+  if (hw_cli_unit_is_manager_stopping ())
+    on_signal (user_data);
+  return G_SOURCE_CONTINUE;
+}
+
 static gboolean
 on_signal (gpointer user_data)
 {
@@ -391,6 +409,8 @@ on_signal (gpointer user_data)
   g_cancellable_cancel (self->stop);
   if (++self->n_signals == 1 && n_running > 0)
     hw_cli_say (_ ("waiting for running jobs to finish; a second signal kills them"));
+  if (self->n_signals == 1 && self->options->is_unit)
+    self->logout_source = g_timeout_add_seconds (LOGOUT_SECONDS, on_stop_overdue, self);
   if (self->n_signals != 2)
     return G_SOURCE_CONTINUE;
   if (n_running > 0)
@@ -446,7 +466,17 @@ run_loop (Work *self)
   while (!self->is_flushed || self->n_inquiries > 0)
     g_main_context_iteration (NULL, TRUE);
   g_clear_handle_id (&self->give_up_source, g_source_remove);
+  g_clear_handle_id (&self->logout_source, g_source_remove);
   g_source_remove (signals);
+}
+
+static int
+report_deletion (const HwCliWorkOptions *options)
+{
+  hw_cli_say (_ ("group \"%s\" of bus \"%s\" was deleted; exiting"), options->words[1],
+              options->words[0]);
+  /* systemd would restart the worker again and again. */
+  return options->is_unit ? HW_CLI_EXIT_OK : HW_CLI_EXIT_FAILED;
 }
 
 static int
@@ -484,20 +514,25 @@ work (HwCli *cli, const HwCliWorkOptions *options)
   headway_worker_close (worker);
   if (!self.is_deleted)
     return self.status;
-  hw_cli_say (_ ("group \"%s\" of bus \"%s\" was deleted; exiting"), options->words[1],
-              options->words[0]);
-  /* systemd would restart the worker, which would create the group and run all jobs again. */
-  return options->is_unit ? HW_CLI_EXIT_OK : HW_CLI_EXIT_FAILED;
+  /* This records the deletion while the bus still has the epoch that proves it. */
+  if (options->is_unit)
+    hw_cli_work_check_group (hw_cli_get_client (cli), options, NULL);
+  return report_deletion (options);
 }
 
 static int
 run (HwCli *cli, gpointer user_data)
 {
   const HwCliWorkOptions *options = user_data;
+  g_autoptr (GError) error = NULL;
 
   if (options->install || options->uninstall || options->print_unit)
     return hw_cli_work_manage_unit (cli, options);
-  return work (cli, options);
+  if (!options->is_unit || hw_cli_work_check_group (hw_cli_get_client (cli), options, &error))
+    return work (cli, options);
+  return g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_GROUP)
+           ? report_deletion (options)
+           : hw_cli_fail (error);
 }
 
 /* --- Options -------------------------------------------------------------------------------- */
@@ -505,6 +540,10 @@ run (HwCli *cli, gpointer user_data)
 static gboolean
 check_unit_options (const HwCli *cli, const HwCliWorkOptions *options, GError **error)
 {
+  /* GOption ignores the value of a flag, and this form would end up in the unit. */
+  for (char **at = options->arguments; *at != NULL && !g_str_equal (*at, "--"); at++)
+    if (g_regex_match_simple ("^--(install|uninstall|print-unit)=", *at, G_REGEX_RAW, 0))
+      return hw_cli_refuse (error, _ ("%s: this option takes no value"), *at);
   if (options->install + options->uninstall + options->print_unit > 1)
     return hw_cli_refuse (error,
                           _ ("only one of --install, --uninstall and --print-unit can be given"));
@@ -563,7 +602,7 @@ hw_cli_work (HwCli *cli, char **argv)
     { "print-unit", 0, 0, G_OPTION_ARG_NONE, &options.print_unit,
       N_ ("Print the unit that --install would write") },
     { "unit", 0, 0, G_OPTION_ARG_NONE, &options.is_unit,
-      N_ ("Exit with status 0 if the group is deleted, as a unit needs") },
+      N_ ("Run as a unit: never create a deleted group again") },
     { "parallel", 0, 0, G_OPTION_ARG_STRING, &options.parallel_text,
       N_ ("Run up to NUMBER jobs at a time (default: 1)"), N_ ("NUMBER") },
     { "timeout", 0, 0, G_OPTION_ARG_STRING, &options.timeout_text,

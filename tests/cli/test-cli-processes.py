@@ -191,6 +191,47 @@ class Cancelling(ProcessCase):
         self.wait_for(lambda: not is_alive(program))
 
 
+class Unit(ProcessCase):
+    def run_unit(self):
+        return self.run_headway("work", "jobs", "g", "--unit", "--until-empty", "--", "cat")
+
+    def replace_bus(self):
+        self.run_headway("close", "jobs")
+        self.run_headway("create", "jobs")
+        self.run_headway("pub", "jobs", "t", "2")
+
+    def test_a_group_that_was_deleted_meanwhile_is_not_created(self):
+        self.run_headway("pub", "jobs", "t", "1")
+        self.assertEqual(self.run_unit()[0], "1\n")
+        self.run_headway("group", "delete", "jobs", "g")
+        self.restart_daemon()
+        self.assertEqual(self.run_unit(), ("", 'headway: group "g" of bus "jobs" was deleted; exiting\n'))
+        self.run_headway("group", "create", "jobs", "g")
+        self.assertEqual(self.run_unit()[0], "1\n")
+
+    def test_a_new_bus_gets_the_group(self):
+        self.run_unit()
+        self.replace_bus()
+        self.assertEqual(self.run_unit()[0], "2\n")
+
+    def test_a_new_bus_does_not_get_a_deleted_group(self):
+        worker = self.work("cat", "--unit")
+        worker.wait_lines(1)
+        self.run_headway("group", "delete", "jobs", "g")
+        self.assertEqual(worker.wait_exit(), 0)
+        self.replace_bus()
+        self.assertEqual(self.run_unit()[0], "")
+
+    def test_the_actions_take_no_value(self):
+        self.env["PATH"] = self.folder
+        for option in ("--install=yes", "--print-unit=yes", "--uninstall=no"):
+            self.assertIn("takes no value", self.run_headway("work", "jobs", "g", option, "--", "/bin/true", status=2)[1])
+
+    def test_noncharacters_are_escaped(self):
+        text = self.run_headway("work", "jobs", "g", "--print-unit", "--", "true", "\ufffe", "\ufdd0", "\U0001ffff", "\ufffd")[0]
+        self.assertIn(r'true "\xef\xbf\xbe" "\xef\xb7\x90" "\xf0\x9f\xbf\xbf"' + ' "\ufffd"\n', text)
+
+
 class Terminal(ProcessCase):
     def run_in_terminal(self, script):
         master, slave = pty.openpty()

@@ -71,11 +71,17 @@ class SessionTest(container.Case):
         self.user("headway pub a~b t 1")
         self.wait_for("test -s /home/alice/seen")
         self.assertEqual(json.loads(self.user("cat seen")), [FOLDER, *ARGUMENTS])
+        self.assertEqual(self.user("stat --format=%a .config/systemd/user/headway-work*"), "600\n")
 
     def test_4_a_deleted_group_does_not_come_back(self):
         self.user("headway group delete a~b g")
         self.wait_for("! grep -qs 'a~[b]' /proc/[0-9]*/cmdline")
         self.assertEqual(self.user("systemctl --user show --value --property=SubState 'headway-work-a\\x7eb:g'"), "dead\n")
+        self.log_out()
+        self.wait_logged_out()
+        self.log_in()
+        self.wait_for("test $(journalctl --identifier=headway | grep -c 'was deleted') = 2")
+        self.assertEqual(self.user("wc -l < seen"), "1\n")
         self.user("headway work a~b g --uninstall; test -z \"$(find .config -name 'headway-work*')\"")
 
     def test_5_a_logout_lets_the_job_finish_and_a_login_resumes(self):
@@ -98,6 +104,23 @@ class SessionTest(container.Case):
         self.assertIn("GroupExists", self.user("! headway work jobs thumbnails --ordered --install -- true 2>&1"))
         self.assertIn("is not installed", self.user("! headway work jobs thumbnails --uninstall 2>&1"))
 
+    def test_6_a_unit_that_could_not_be_enabled_can_be_removed(self):
+        self.assertEqual(self.user("export XDG_CONFIG_HOME=~/other; ! headway work x g --install -- true\n"
+                                   "headway work x g --uninstall; find other -type f"), "")
+
+    def test_6_a_unit_passes_on_noncharacters(self):
+        self.user("headway work odd g --install -- touch odd\ufffe\ufdd0; headway pub odd t 1")
+        self.wait_for("ls /home/alice/odd*")
+        self.user("test -e odd\ufffe\ufdd0; headway work odd g --uninstall")
+
+    def test_6_a_unit_waits_for_a_missing_command(self):
+        self.user("cp /bin/touch late; headway work late g --arg --install -- ./late; mv late away\n"
+                  "systemctl --user restart headway-work-late:g; headway pub late t --string found")
+        self.wait_for("journalctl --identifier=headway | grep 'late. not found'")
+        self.user("rm -f found; mv away late")
+        self.wait_for("test -e /home/alice/found")
+        self.user("headway work late g --uninstall")
+
     def test_7_a_reminder_survives_a_reboot(self):
         self.user("headway pub reminders tea 1 --in=1h --key=tea")
         self.machine.reboot()
@@ -117,6 +140,21 @@ class SessionTest(container.Case):
                   "headway pub desktop session.lock null; headway pub desktop system.wake null")
         self.wait_for("cd /home/alice; test -e session.lock -a -e system.wake")
         self.assertNotIn("drops jobs", self.machine.run("journalctl --identifier=headway"))
+        self.machine.reboot()
+        self.log_in()
+        self.user("rm system.wake; headway pub desktop system.wake null")
+        self.wait_for("test -e /home/alice/system.wake")
+
+    def test_9_a_logout_releases_a_job_that_takes_too_long(self):
+        self.user("headway work long g --attempts=1 --install -- sh -c 'echo $HEADWAY_ATTEMPT >> attempts; [ -e short ] || sleep 600'\n"
+                  "headway pub long t 1")
+        self.wait_for("test -s /home/alice/attempts")
+        self.user("touch short")
+        self.log_out()
+        time.sleep(85)
+        self.wait_logged_out()
+        self.log_in()
+        self.wait_for("test $(grep -cx 1 /home/alice/attempts) = 2")
 
 
 if __name__ == "__main__":
