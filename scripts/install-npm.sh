@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# install-npm.sh [--update]
+# install-npm.sh [--update] [FOLDER...]
 #
-# Installs the published clients that tests/clients runs (package.json there) into node_modules beside them, which git ignores.
+# Installs what the package.json of each folder names into node_modules beside it, which git ignores. By default these are the
+# published clients and linters of tests/clients, and what it takes to build the package in src/clients/node.
 # Does nothing where they are there already and the lock file is the same. With --update it makes the lock file anew from
 # package.json, without the addresses of hosts that npm writes into it; hashes are what counts.
 set -euo pipefail
-cd "$(dirname "$0")/../tests/clients"
+cd "$(dirname "$0")/.."
 mark=node_modules/.headway-lock
 
 update_lock()
@@ -26,31 +27,42 @@ update_lock()
     fi
 }
 
-case $# in
-    0) ;;
-    1) [[ $1 == --update ]] || { echo "usage: install-npm.sh [--update]" >&2; exit 2; }
-       update_lock ;;
-    *) echo "usage: install-npm.sh [--update]" >&2; exit 2 ;;
-esac
+# install FOLDER, which is the current directory
+install()
+{
+    cmp -s package-lock.json "$mark" && return
 
-cmp -s package-lock.json "$mark" && exit 0
+    if ! command -v npm > /dev/null; then
+        echo "install-npm: npm is missing (packages nodejs and npm)" >&2
+        return 1
+    fi
 
-if ! command -v npm > /dev/null; then
-    echo "install-npm: no npm, so no published clients to test with (packages nodejs and npm)" >&2
-    exit 1
+    # Two checks at the same time are one too many for npm.
+    exec 9< package.json
+    flock 9
+    cmp -s package-lock.json "$mark" && return
+
+    echo "install-npm: installing the packages of $1"
+    local log
+    if ! log=$(npm ci --include=dev --ignore-scripts --no-audit --no-fund < /dev/null 2>&1); then
+        echo "$log" >&2
+        echo "install-npm: npm ci failed in $1" >&2
+        return 1
+    fi
+    cp package-lock.json "$mark"
+}
+
+is_update=false
+if [[ ${1:-} == --update ]]; then
+    is_update=true
+    shift
 fi
-
-# Two checks at the same time are one too many for npm.
-exec 9< package.json
-flock 9
-cmp -s package-lock.json "$mark" && exit 0
-
-echo "install-npm: installing the published clients"
-log=$(mktemp)
-trap 'rm -f "$log"' EXIT
-if ! npm ci --ignore-scripts --no-audit --no-fund < /dev/null > "$log" 2>&1; then
-    cat "$log" >&2
-    echo "install-npm: npm ci failed in tests/clients" >&2
-    exit 1
-fi
-cp package-lock.json "$mark"
+[[ $# -gt 0 ]] || set -- tests/clients src/clients/node
+for folder; do
+    [[ -f $folder/package.json ]] || { echo "usage: install-npm.sh [--update] [FOLDER...]" >&2; exit 2; }
+    (
+        cd "$folder"
+        if $is_update; then update_lock; fi
+        install "$folder"
+    )
+done

@@ -6,6 +6,7 @@ import { createRequire } from 'node:module';
 const require = createRequire(new URL('../clients/', import.meta.url));
 const js = require('@eslint/js');
 const globals = require('globals');
+const typescript = require('typescript-eslint');
 
 const gjs = Object.fromEntries(
     ['ARGV', 'imports', 'log', 'logError', 'print', 'printerr'].map((name) => [name, 'readonly']));
@@ -16,4 +17,5 @@ export default [
     { files: ['data/**'], languageOptions: { globals: globals.browser } },
     { files: ['src/**'], languageOptions: { globals: { ...globals['shared-node-browser'], ...gjs } } },
     { ignores: ['data/**', 'src/**'], languageOptions: { globals: { ...globals.node, ...globals.browser, ...gjs } } },
+    ...typescript.configs.recommended.map((config) => ({ ...config, files: ['**/*.ts'] })),
 ];

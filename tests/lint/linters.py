@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Runs clang-tidy, flake8, mypy, ShellCheck and ESLint on the files that tests/lint/exempt.txt does not list.
+"""Runs clang-tidy, flake8, mypy, ShellCheck, ESLint and tsc on the files that tests/lint/exempt.txt does not list.
 
     tests/lint/linters.py [--build FOLDER] [--tool NAME] [FILE...]
 
@@ -21,7 +21,9 @@ import tap
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 EXEMPT = 'tests/lint/exempt.txt'
-LANGUAGES = {'.c': 'c', '.h': 'c', '.py': 'python', '.sh': 'shell', '.bash': 'shell', '.js': 'js', '.mjs': 'js'}
+NODE_PACKAGE = 'src/clients/node'
+LANGUAGES = {'.c': 'c', '.h': 'c', '.py': 'python', '.sh': 'shell', '.bash': 'shell', '.js': 'js', '.mjs': 'js',
+             '.ts': 'js'}
 # The analyzer's default of 225 000 nodes per function takes several times as long, almost all of it in loops.
 ANALYZER = ['-Xclang', '-analyzer-config', '-Xclang', 'max-nodes=10000']
 
@@ -127,12 +129,20 @@ def eslint(root, build, paths):
                f'--config={HERE}/eslint.config.mjs', *paths)
 
 
+def tsc(root, build, paths):
+    # The compiler checks a whole project, with the options in its tsconfig.json.
+    if not any(path.startswith(f'{NODE_PACKAGE}/') for path in paths):
+        return []
+    return run(root, program(f'{ROOT}/{NODE_PACKAGE}/node_modules/.bin/tsc'), '--noEmit', '--project', NODE_PACKAGE)
+
+
 TOOLS = {
     'clang-tidy': ('c', clang_tidy),
     'flake8': ('python', flake8),
     'mypy': ('python', mypy),
     'shellcheck': ('shell', shellcheck),
     'eslint': ('js', eslint),
+    'tsc': ('js', tsc),
 }
 
 

@@ -4,7 +4,7 @@ import os
 import re
 import sys
 
-SKIPPED_FOLDERS = re.compile(r'^(build.*|_.*|\.git|node_modules|__pycache__)$')
+SKIPPED_FOLDERS = re.compile(r'^(build.*|_.*|\.git|node_modules|dist|__pycache__)$')
 
 
 class Tap:

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+import type { JobInfo, JobState } from './types.js';
+
+interface Particulars {
+  status?: number;
+  details?: Record<string, unknown>;
+  inDoubt?: boolean;
+  cause?: unknown;
+}
+
+/** A refusal by headwayd, a failure to reach it, or an argument that cannot be sent. */
+export class HeadwayError extends Error {
+  override name = 'HeadwayError';
+  /** The code of the HTTP API, such as `bus_full`, or one of the client's own (see README.md). A 401 and a proxy's answer have none. */
+  readonly code?: string;
+  /** The HTTP status, if the error is an answer. */
+  readonly status?: number;
+  /** The other members of the answer, such as `limit`. */
+  readonly details: Record<string, unknown>;
+  /** Whether the request may have taken effect all the same. */
+  inDoubt: boolean;
+  /** The idempotency key of a publish, with which it can be repeated safely. */
+  key?: string;
+
+  constructor(code: string | undefined, message: string, { status, details = {}, inDoubt = false, cause }: Particulars = {}) {
+    super(message, cause === undefined ? undefined : { cause });
+    this.code = code;
+    this.status = status;
+    this.details = details;
+    this.inDoubt = inDoubt;
+  }
+}
+
+/** The job that `wait()` awaited has failed for good, was cancelled, or has an unknown outcome. */
+export class JobFailed extends HeadwayError {
+  override name = 'JobFailed';
+  readonly state: JobState;
+  /** Why the last attempt has failed. */
+  readonly reason?: string;
+
+  constructor(job: JobInfo) {
+    const outcome = { failed: 'has failed', cancelled: 'was cancelled' }[job.state as string];
+    super('job_failed', `job ${job.id} of group "${job.group}" ${outcome ?? 'has an unknown outcome'}` +
+      (job.reason ? `: ${job.reason}` : ''));
+    this.state = job.state;
+    this.reason = job.reason;
+  }
+}
+
+/** Thrown by a handler to make its job a dead letter without further attempts. */
+export class PermanentFailure extends Error {
+  override name = 'PermanentFailure';
+}
+
+const DAY_MS = 86_400_000;
+
+/** Thrown by a handler to fail the attempt and choose the delay before the next one, up to a day. */
+export class Retry extends Error {
+  override name = 'Retry';
+  readonly delayMs?: number;
+
+  constructor(reason = 'the handler asked for a retry', { delayMs, ...rest }: { delayMs?: number } = {}) {
+    super(reason);
+    if (typeof reason !== 'string')
+      throw new HeadwayError('invalid_option', "the first argument of Retry is the reason, as in new Retry('busy', { delayMs })");
+    refuseUnknown(rest);
+    this.delayMs = delayMs === undefined ? undefined : Math.ceil(checkRange('delayMs', delayMs, 0, DAY_MS));
+  }
+}
+
+/** @internal */
+export function hasCode(error: unknown, ...codes: string[]): boolean {
+  return error instanceof HeadwayError && codes.includes(error.code ?? '');
+}
+
+/** @internal */
+export function checkRange(name: string, value: number, least: number, most = Infinity): number {
+  if (typeof value === 'number' && value >= least && value <= most)
+    return value;
+  const range = most === Infinity ? `of at least ${least}` : `from ${least} to ${most}`;
+  throw new HeadwayError('invalid_option', `${name} must be a number ${range}, not ${String(value)}`);
+}
+
+/** @internal Destructuring would accept a number or a string, and find no option in it. */
+export function checkOptions<O>(options: O): O {
+  if (typeof options === 'object' && options !== null && !Array.isArray(options))
+    return options;
+  throw new HeadwayError('invalid_option', `expected an object with options, not ${Array.isArray(options) ? 'an array' : typeof options}`);
+}
+
+/** @internal Options that are not passed on to headwayd would otherwise be misspelled unnoticed. */
+export function refuseUnknown(rest: object): void {
+  const [name] = Object.keys(rest);
+  if (name !== undefined)
+    throw new HeadwayError('invalid_option', `unknown option "${name}"`);
+}

@@ -1,0 +1,4 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+export { Client } from './client.js';
+export { HeadwayError, JobFailed, PermanentFailure, Retry } from './errors.js';
+export type * from './types.js';

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// The outcomes of finished jobs that headwayd has not confirmed yet. A request removes a batch, and
+// puts it back if it fails. headwayd ignores an outcome that it gets twice.
+import { joinMembers } from './encoding.js';
+
+/** A request may have 512 KiB and 4096 receipts. */
+const BATCH_BYTES_MAX = 256 * 1024;
+const BATCH_RECEIPTS_MAX = 1024;
+
+export interface Outcome {
+  receipt: string;
+  /** JSON text. */
+  result?: string;
+  /** Absent for an acknowledgment. */
+  nack?: { reason?: string, retry?: false, delayMs?: number, release?: true };
+}
+
+/** The members of a request that acknowledges `batch`, with JSON text as their values. */
+export function ackMembers(listName: 'ack' | 'receipts', batch: Outcome[]): [string, string][] {
+  const receipts = batch.filter(({ result }) => result === undefined).map(({ receipt }) => receipt);
+  const results = batch.flatMap(({ receipt, result }) => result === undefined ? [] : [[receipt, result] as const]);
+  const members: [string, string][] = [];
+  if (receipts.length > 0)
+    members.push([listName, JSON.stringify(receipts)]);
+  if (results.length > 0)
+    members.push(['results', joinMembers(results)]);
+  return members;
+}
+
+export class Outbox {
+  #outcomes: Outcome[] = [];
+
+  get size(): number {
+    return this.#outcomes.length;
+  }
+
+  add(outcome: Outcome): void {
+    this.#outcomes.push(outcome);
+  }
+
+  putBack(batch: Outcome[]): void {
+    this.#outcomes.unshift(...batch);
+  }
+
+  removeAcks(): Outcome[] {
+    return this.#remove(undefined);
+  }
+
+  /** Removes the oldest outcome, and those that can share its request. */
+  removeOldest(): Outcome[] {
+    return this.#remove(this.#outcomes[0]?.nack);
+  }
+
+  #remove(nack: Outcome['nack']): Outcome[] {
+    const kind = JSON.stringify(nack);
+    const batch: Outcome[] = [];
+    let bytes = 0;
+    this.#outcomes = this.#outcomes.filter((outcome) => {
+      if (bytes >= BATCH_BYTES_MAX || batch.length === BATCH_RECEIPTS_MAX || JSON.stringify(outcome.nack) !== kind)
+        return true;
+      bytes += outcome.receipt.length + Buffer.byteLength(outcome.result ?? '');
+      batch.push(outcome);
+      return false;
+    });
+    return batch;
+  }
+}

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// Single HTTP requests over a pool of connections. Every failure becomes a HeadwayError, and nothing
+// is repeated here. The agent unreferences idle connections, so they do not keep the process alive.
+import http from 'node:http';
+import https from 'node:https';
+
+import { type Address, parseAddress, parseToken, readAuthorities } from './address.js';
+import { fromJson } from './encoding.js';
+import { HeadwayError } from './errors.js';
+import type { ClientOptions, Data } from './types.js';
+
+/** How long headwayd may be silent, beyond the time that a request asks it to wait. */
+export const SILENCE_MS = 30_000;
+/** headwayd closes an idle connection after 30 s, and a request must not meet that. */
+const IDLE_MS = 25_000;
+const HANG_UP_MS = 500;
+
+/** These arise while connecting, and do not go away by waiting. Nor do those of TLS. */
+const LASTING_ERRORS = ['EACCES', 'EPERM', 'EPROTO', 'EINVAL', 'ENOTDIR', 'ENOTSOCK'];
+
+export interface Request {
+  method: string;
+  path: string;
+  /** JSON text. */
+  body?: string;
+  headers?: Record<string, string>;
+  /** Whether an answer of another type than JSON is returned as text. */
+  mayBeText?: boolean;
+  silenceMs?: number;
+  signal?: AbortSignal;
+  /** Ends a long poll by closing only the sending side, so an answer that is on its way still arrives. */
+  hangUp?: AbortSignal;
+}
+
+/** The header has seconds or a date. */
+export function retryAfterMs(response: http.IncomingMessage): number | undefined {
+  const text = response.headers['retry-after'] ?? '';
+  const ms = /^\d+$/.test(text) ? 1000 * Number(text) : Date.parse(text) - Date.now();
+  return ms > 0 ? ms : undefined;
+}
+
+function refusal(response: http.IncomingMessage, text: string): HeadwayError {
+  const status = response.statusCode ?? 0;
+  let body: Record<string, unknown> = {};
+  try {
+    body = { ...JSON.parse(text) };
+  } catch {
+    // A proxy answers with a page of its own.
+  }
+  const { error, code, ...details } = body;
+  const pauseMs = details.retryAfterMs ?? retryAfterMs(response);
+  // A proxy cannot know how far the request got, and neither can headwayd when its disk fails.
+  const inDoubt = status >= 500 && status !== 501;
+  return new HeadwayError(typeof code === 'string' ? code : undefined,
+    typeof error === 'string' ? error : `the server answered ${status} ${response.statusMessage}`,
+    { status, inDoubt, details: pauseMs === undefined ? details : { ...details, retryAfterMs: pauseMs } });
+}
+
+/** One request and its answer. */
+export class Exchange {
+  readonly response: Promise<http.IncomingMessage>;
+  readonly #address: Address;
+  readonly #request: http.ClientRequest;
+  readonly #signal?: AbortSignal;
+  readonly #cleanups: (() => void)[] = [];
+  #silence?: NodeJS.Timeout;
+  #isConnected = false;
+  #failure?: Error;
+
+  constructor(address: Address, request: http.ClientRequest, { body, signal, hangUp, silenceMs = SILENCE_MS }: Request) {
+    this.#address = address;
+    this.#request = request;
+    this.#signal = signal;
+    this.response = new Promise((resolve, reject) => {
+      request.on('response', resolve).on('error', (error) => reject(this.explain(error)));
+    });
+    request.on('socket', (socket) => {
+      this.#isConnected = request.reusedSocket;
+      if (!this.#isConnected)
+        socket.once(address.isTls ? 'secureConnect' : 'connect', () => this.#isConnected = true);
+    });
+    this.#listen(signal, () => this.#fail('aborted'));
+    this.#listen(hangUp, () => {
+      request.socket?.end();
+      this.expectData(HANG_UP_MS);
+    });
+    this.expectData(silenceMs);
+    request.end(body);
+  }
+
+  #listen(signal: AbortSignal | undefined, listener: () => void): void {
+    if (signal === undefined)
+      return;
+    signal.addEventListener('abort', listener);
+    this.#cleanups.push(() => signal.removeEventListener('abort', listener));
+  }
+
+  #fail(message: string): void {
+    this.#failure ??= Object.assign(new Error(message), { code: 'ETIMEDOUT' });
+    this.#request.destroy(this.#failure);
+  }
+
+  /** Fails the exchange unless something arrives in time. Without `ms`, it may be silent for ever. */
+  expectData(ms?: number): void {
+    clearTimeout(this.#silence);
+    // After the event loop was blocked, timers run before the sockets are read.
+    const timer = this.#silence = ms === undefined ? undefined : setTimeout(() => setImmediate(() => {
+      if (this.#silence === timer)
+        this.#fail(`no answer for ${Math.round(ms)} ms`);
+    }), ms);
+  }
+
+  /** Converts an error of the socket. */
+  explain(error: unknown): unknown {
+    if (this.#signal?.aborted)
+      return this.#signal.reason;
+    const cause = (this.#failure ?? error) as NodeJS.ErrnoException;
+    const reason = `headwayd at ${this.#address.text}: ${cause.message.trim() || cause.code}`;
+    if (this.#isConnected)
+      return new HeadwayError('unavailable', `lost the connection to ${reason}`, { inDoubt: true, cause });
+    const mayPass = /^E(AI_)?[A-Z]+$/.test(cause.code ?? '') && !LASTING_ERRORS.includes(cause.code ?? '');
+    return new HeadwayError(mayPass ? 'unavailable' : 'connection_failed', `cannot connect to ${reason}`, { cause });
+  }
+
+  /** Reads the whole body, and throws unless the status is 2xx. */
+  async text(): Promise<string> {
+    const response = await this.response;
+    const text = await new Promise<string>((resolve, reject) => {
+      let body = '';
+      response.setEncoding('utf8').on('data', (piece: string) => {
+        body += piece;
+        this.expectData(SILENCE_MS);
+      }).on('end', () => resolve(body)).on('error', (error) => reject(this.explain(error)));
+    });
+    if ((response.statusCode ?? 0) >= 300)
+      throw refusal(response, text);
+    return text;
+  }
+
+  /** Keeps the connection only if the answer was read to its end. */
+  close(): void {
+    this.expectData();
+    for (const cleanup of this.#cleanups)
+      cleanup();
+    this.#request.destroy();
+  }
+}
+
+export class Transport {
+  readonly address: Address;
+  readonly #agent: http.Agent;
+  readonly #headers: Record<string, string>;
+
+  constructor({ address, token, caFile }: ClientOptions) {
+    this.address = parseAddress(address);
+    token = parseToken(token);
+    this.#headers = token === undefined ? {} : { Authorization: `Bearer ${token}` };
+    // Without autoSelectFamily, Node.js 18 tries only the first address of a name such as localhost.
+    const options = { keepAlive: true, timeout: IDLE_MS, noDelay: true, autoSelectFamily: true, maxFreeSockets: 64 };
+    const ca = caFile === undefined ? undefined : readAuthorities(caFile);
+    this.#agent = this.address.isTls ? new https.Agent({ ...options, ca }) : new http.Agent(options);
+  }
+
+  /** The caller must close the exchange. */
+  open(request: Request): Exchange {
+    request.signal?.throwIfAborted();
+    const { isTls, target, prefix } = this.address;
+    const headers = { ...this.#headers, ...request.headers };
+    if (request.body !== undefined) {
+      headers['Content-Type'] = 'application/json';
+      headers['Content-Length'] = String(Buffer.byteLength(request.body));
+    }
+    const options = { ...target, agent: this.#agent, method: request.method, path: prefix + request.path, headers };
+    return new Exchange(this.address, (isTls ? https : http).request(options), request);
+  }
+
+  /** Returns the JSON value of the answer, or undefined if it is empty. */
+  async send(request: Request): Promise<Data> {
+    const exchange = this.open(request);
+    try {
+      const text = await exchange.text();
+      const { statusCode, headers } = await exchange.response;
+      if (statusCode === 204)
+        return undefined;
+      return request.mayBeText && !(text && headers['content-type']?.includes('json')) ? text : fromJson(text, statusCode);
+    } finally {
+      exchange.close();
+    }
+  }
+
+  closeIdle(): void {
+    for (const socket of Object.values(this.#agent.freeSockets).flat())
+      socket?.destroy();
+  }
+}

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// The options and results of the client. Members have the names of the HTTP API, where
+// docs/http-api.md describes them. Times are in milliseconds since 1970.
+
+/** The type of data for which the caller has named none. As with `JSON.parse()`, it is not checked. */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- only the application knows its data
+export type Data = any;
+
+export interface ClientOptions {
+  /** `http://HOST:PORT`, `https://HOST:PORT` or `http+unix:/PATH`. Default: `HEADWAY_ADDRESS`, then the user's socket. */
+  address?: string;
+  /** Default: `HEADWAY_TOKEN`. */
+  token?: string;
+  /** A PEM file with the certificate authorities to trust instead of those of Node.js. */
+  caFile?: string;
+  /**
+   * How long a call is retried while headwayd is unavailable or asks for a pause, and how long a worker that stops
+   * tries to deliver its last outcomes. Default: 30 000.
+   */
+  retryMs?: number;
+  /** Receives what no call can throw, such as failed attempts and lost connections. Default: standard error. */
+  onWarning?: (message: string, cause?: unknown) => void;
+}
+
+export interface Abortable {
+  signal?: AbortSignal;
+}
+
+export type Query = Record<string, string | number | boolean | readonly (string | number)[] | undefined>;
+
+export interface RequestOptions extends Abortable {
+  /** An array repeats its parameter. */
+  query?: Query;
+  /** Sent as JSON. */
+  body?: unknown;
+}
+
+export interface Event<T = Data> {
+  id: number;
+  topic: string;
+  type: string;
+  data: T;
+  /** Absent for the system principal. */
+  principal?: string;
+  retain?: boolean;
+  originatorClientId?: string;
+  _meta?: { serverTimestamp?: number } & Record<string, unknown>;
+}
+
+export interface ReceivedEvent<T = Data> extends Event<T> {
+  /** The number of events that were lost just before this one, or -1 if it is unknown. */
+  lost: number;
+  /** The `after` that continues behind this event. */
+  position?: string;
+}
+
+export interface EventOptions {
+  type?: string;
+  retain?: boolean;
+  ttlMs?: number;
+  final?: boolean;
+  principal?: string | null;
+  originatorClientId?: string;
+  _meta?: Record<string, unknown>;
+}
+
+export interface NewEvent extends EventOptions {
+  topic: string;
+  data: unknown;
+}
+
+export interface KeyOptions extends Abortable {
+  /** The idempotency key. Default: a random one. */
+  key?: string;
+}
+
+export interface PublishOptions extends EventOptions, KeyOptions {}
+
+export interface ScheduleOptions extends PublishOptions {
+  delayMs?: number;
+  at?: Date | number;
+  /** Needs a `key`, and so does `replace`. */
+  everyMs?: number;
+  replace?: boolean;
+}
+
+export interface ScheduledEvent<T = Data> {
+  at: number;
+  key?: string;
+  everyMs?: number;
+  event: Omit<Event<T>, 'id'>;
+  reason?: string;
+  refusedAt?: number;
+}
+
+export interface Filter extends Abortable {
+  /** Topic patterns, such as `image.*`. */
+  topics?: readonly string[];
+  types?: readonly string[];
+}
+
+export interface Limit {
+  /** Return at most this many. Default: all. */
+  limit?: number;
+}
+
+export interface SubscribeOptions extends Filter {
+  /** An event id or a position. 0 starts at the oldest stored event. */
+  after?: number | string;
+  last?: number;
+  /** A string is a duration ago, such as `10m`, or an RFC 3339 time. */
+  since?: Date | string;
+  /** Start with the retained value of each topic. */
+  values?: boolean;
+}
+
+export interface HistoryOptions extends Omit<SubscribeOptions, 'values'>, Limit {
+  before?: number;
+  until?: Date | string;
+}
+
+export interface TicketOptions extends Abortable {
+  topics?: readonly string[];
+  /** A duration, such as `1h`. */
+  expires?: string;
+}
+
+export interface BusOptions {
+  storage?: 'memory' | 'durable' | 'cluster';
+  whenFull?: 'drop' | 'refuse';
+  keepBytes?: number;
+  keepSeconds?: number;
+  ringSize?: number;
+  ringMaxBytes?: number;
+  maxSubscribers?: number;
+  maxQueuedBytes?: number;
+  channelCapacity?: number;
+  replayBudgetBytes?: number;
+}
+
+export interface BusInfo extends BusOptions {
+  name: string;
+  epoch: string;
+  firstEventId: number;
+  lastEventId: number;
+  subscribers: number;
+  [member: string]: unknown;
+}
+
+export interface GroupOptions {
+  topics?: readonly string[];
+  types?: readonly string[];
+  from?: 'oldest' | 'now';
+  by?: 'principal' | 'topic';
+  ordered?: boolean;
+  newestOnly?: boolean;
+  attempts?: number;
+  retryMs?: number;
+  reportTo?: string;
+  paused?: boolean;
+  maxRunning?: number;
+  maxRunningPerQueue?: number;
+  rate?: string;
+  timeoutMs?: number;
+}
+
+export interface GroupInfo extends Required<GroupOptions>,
+  Record<'waiting' | 'inFlight' | 'retrying' | 'done' | 'failed' | 'lost' | 'cancelled' | 'workers', number> {
+  name: string;
+  blocked: string;
+  [member: string]: unknown;
+}
+
+export interface WorkOptions extends GroupOptions {
+  /** How many jobs run at once. Default: 1. */
+  concurrency?: number;
+  /** How long a job stays with a worker that has gone silent. Default: 60 000. */
+  leaseMs?: number;
+  /** Return when no job is waiting, running or retrying. */
+  untilEmpty?: boolean;
+  /** Stops the worker, which then leaves SIGTERM and SIGINT to the program. */
+  signal?: AbortSignal;
+}
+
+export interface Job<T = Data> {
+  readonly id: number;
+  readonly topic: string;
+  readonly data: T;
+  /** Counted from 1. */
+  readonly attempt: number;
+  readonly event: Event<T>;
+  /** Aborted when the job is cancelled or its lease is lost. The `code` of its reason says which. */
+  readonly signal: AbortSignal;
+  /** Sets the progress, any JSON value of up to 1 KiB. The latest one is sent once a second. */
+  progress(value: unknown): void;
+}
+
+/** Returns the result of the job, any JSON value of up to 64 KiB, or throws to fail the attempt. */
+export type Handler<T = Data> = (job: Job<T>) => unknown;
+
+export type JobState = 'waiting' | 'running' | 'retrying' | 'done' | 'failed' | 'cancelled' | 'unknown';
+
+export interface JobInfo {
+  id: number;
+  group: string | null;
+  state: JobState;
+  attempts?: number;
+  worker?: string;
+  startedAt?: number;
+  retryAt?: number;
+  finishedAt?: number;
+  cancelling?: boolean;
+  progress?: Data;
+  result?: Data;
+  resultExpired?: boolean;
+  reason?: string;
+  event?: Event;
+}
+
+export interface JobSelection extends Abortable {
+  ids?: readonly number[];
+  group?: string;
+  states?: readonly JobState[];
+  topics?: readonly string[];
+  principal?: string;
+}
+
+export interface WaitOptions extends Abortable {
+  /** Default: all groups. `wait()` needs it if the event is a job of several. */
+  group?: string;
+  /** Default: no limit. */
+  timeoutMs?: number;
+}

@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// A worker has at most three requests in progress: a take, which may wait for 20 s, one that delivers
+// outcomes, and one that extends leases. Everything that happens only changes the state and schedules
+// step(), which starts what is due. It runs once per turn of the event loop, so jobs that finish
+// together are acknowledged by one take.
+import { randomBytes } from 'node:crypto';
+import { hostname } from 'node:os';
+
+import { groupPath, joinMembers } from './encoding.js';
+import { checkOptions, checkRange, hasCode, HeadwayError } from './errors.js';
+import { type GroupSetup, setUpGroup } from './group-setup.js';
+import { Attempt, type TakenJob } from './job.js';
+import { ackMembers, Outbox, type Outcome } from './outbox.js';
+import { Backoff, isTransient, sleep, TIMER_MAX_MS } from './retry.js';
+import { watchStopSignals } from './stop-signals.js';
+import { type Request, SILENCE_MS, type Transport } from './transport.js';
+import type { Data, Handler, WorkOptions } from './types.js';
+
+const TAKE_JOBS_MAX = 1024;
+const TAKE_WAIT_MS = 20_000;
+/** Only the answer to an extension tells of a cancellation. */
+const HEARTBEAT_MS = 1000;
+const EXTENSIONS_PER_LEASE = 3;
+/** With their progress, this many fit into one request. */
+const EXTEND_JOBS_MAX = 256;
+/** The last outcomes get this long even if the client is not to retry anything. */
+const FLUSH_MIN_MS = 1000;
+
+interface WorkerSetup extends GroupSetup {
+  retryMs: number;
+}
+
+export class Worker {
+  readonly #transport: Transport;
+  readonly #setup: WorkerSetup;
+  readonly #path: string;
+  readonly #handler: Handler;
+  readonly #concurrency: number;
+  readonly #leaseMs: number;
+  readonly #untilEmpty: boolean;
+  readonly #signal?: AbortSignal;
+  readonly #name = `${hostname().replace(/[^\w.-]/g, '').slice(0, 64)}:${process.pid}:${randomBytes(4).toString('hex')}`;
+
+  readonly #running = new Map<string, Attempt>();
+  readonly #outbox = new Outbox();
+  readonly #inProgress = new Set<'take' | 'deliver' | 'extend'>();
+  readonly #backoffs = { take: new Backoff(), deliver: new Backoff() };
+  /** Aborted when no further job is wanted. */
+  readonly #stop = new AbortController();
+  /** Aborted when no further request is of any use. */
+  readonly #end = new AbortController();
+  #error?: unknown;
+  #isBusClosed = false;
+  #isUnreachable = false;
+  #isScheduled = false;
+  #flushTimer?: NodeJS.Timeout;
+  #finish = () => {};
+
+  constructor(transport: Transport, setup: Omit<WorkerSetup, 'options'>, handler: Handler, workOptions: WorkOptions) {
+    const { concurrency = 1, leaseMs = 60_000, untilEmpty = false, signal, ...options } = checkOptions(workOptions);
+    if (typeof handler !== 'function')
+      throw new HeadwayError('invalid_option', `the handler must be a function, not ${typeof handler}`);
+    this.#transport = transport;
+    this.#setup = { ...setup, options };
+    this.#path = groupPath(setup.bus, setup.group);
+    this.#handler = handler;
+    this.#concurrency = Math.floor(checkRange('concurrency', concurrency, 1, 65_536));
+    this.#leaseMs = Math.ceil(checkRange('leaseMs', leaseMs, 1, 86_400_000));
+    this.#untilEmpty = Boolean(untilEmpty);
+    this.#signal = signal;
+  }
+
+  async run(): Promise<void> {
+    if (this.#signal?.aborted)
+      return;
+    const stop = () => {
+      this.#stop.abort();
+      this.#schedule();
+    };
+    this.#signal?.addEventListener('abort', stop);
+    const unwatch = this.#signal ? () => this.#signal?.removeEventListener('abort', stop) : watchStopSignals(stop);
+    const heartbeat = setInterval(() => {
+      if (this.#running.size > 0)
+        this.#start('extend', () => this.#extend());
+    }, Math.min(HEARTBEAT_MS, this.#leaseMs / EXTENSIONS_PER_LEASE));
+    try {
+      await setUpGroup(this.#transport, this.#setup, this.#stop.signal);
+      await new Promise<void>((resolve) => {
+        this.#finish = resolve;
+        this.#schedule();
+      });
+    } finally {
+      clearInterval(heartbeat);
+      clearTimeout(this.#flushTimer);
+      this.#end.abort();
+      unwatch();
+    }
+    if (this.#outbox.size > 0 && !this.#isBusClosed) {
+      const message = `headwayd did not confirm the outcome of ${this.#outbox.size} of the jobs, so they may run again`;
+      if (this.#error === undefined)
+        throw new HeadwayError('unavailable', message);
+      this.#setup.warn(message);
+    }
+    if (this.#error !== undefined)
+      throw this.#error;
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled)
+      return;
+    this.#isScheduled = true;
+    setImmediate(() => {
+      this.#isScheduled = false;
+      this.#step();
+    });
+  }
+
+  #step(): void {
+    if (!this.#stop.signal.aborted && !this.#inProgress.has('take')) {
+      const acks = this.#outbox.removeAcks();
+      // The other outcomes keep their slots, or they could pile up faster than they are delivered.
+      const free = this.#concurrency - this.#running.size - this.#outbox.size;
+      if (free > 0)
+        this.#start('take', () => this.#take(Math.min(free, TAKE_JOBS_MAX), acks));
+      else
+        this.#outbox.putBack(acks);
+    }
+    if (this.#outbox.size > 0)
+      this.#start('deliver', () => this.#deliver());
+    if (!this.#stop.signal.aborted || this.#running.size > 0 || this.#inProgress.has('take'))
+      return;
+    if (!this.#inProgress.has('deliver'))
+      this.#finish();
+    else
+      this.#flushTimer ??= setTimeout(() => this.#end.abort(), Math.min(Math.max(this.#setup.retryMs, FLUSH_MIN_MS), TIMER_MAX_MS));
+  }
+
+  #start(kind: 'take' | 'deliver' | 'extend', action: () => Promise<void>): void {
+    if (this.#inProgress.has(kind) || this.#end.signal.aborted)
+      return;
+    this.#inProgress.add(kind);
+    void action().catch((error) => this.#fail(error)).finally(() => {
+      this.#inProgress.delete(kind);
+      this.#schedule();
+    });
+  }
+
+  /** headwayd will not accept anything from this worker any more, so the running jobs are in vain. */
+  #fail(error: unknown): void {
+    if (this.#end.signal.aborted)
+      return;
+    this.#isBusClosed = hasCode(error, 'closed', 'session_not_found');
+    if (this.#isBusClosed)
+      this.#setup.warn(`bus "${this.#setup.bus}" was closed, so its worker stops`, error);
+    else
+      this.#error = error;
+    this.#stop.abort();
+    this.#end.abort();
+    for (const attempt of this.#running.values())
+      attempt.interrupt(new HeadwayError('lease_lost', `the worker has ended: ${(error as Error).message}`, { cause: error }));
+  }
+
+  async #post(action: string, body: string, request: Partial<Request> = {}): Promise<Data> {
+    try {
+      const answer = await this.#transport.send(
+        { method: 'POST', path: `${this.#path}/${action}`, body, signal: this.#end.signal, ...request });
+      this.#isUnreachable = false;
+      return answer;
+    } catch (error) {
+      if (isTransient(error) && !this.#isUnreachable && !request.hangUp?.aborted) {
+        this.#isUnreachable = true;
+        this.#setup.warn(`${error.message}; waiting to reconnect`, error);
+      }
+      throw error;
+    }
+  }
+
+  /** Keeps the outcomes of a request that has failed, and waits until it may be repeated. */
+  async #recover(kind: 'take' | 'deliver', error: unknown, batch: Outcome[], signal: AbortSignal): Promise<void> {
+    this.#outbox.putBack(batch);
+    if (!isTransient(error))
+      throw error;
+    this.#schedule();
+    await sleep(this.#backoffs[kind].nextMs(error), signal);
+  }
+
+  /** headwayd applies `acks` before it waits for a job, but only the answer confirms them. */
+  async #take(max: number, acks: Outcome[]): Promise<void> {
+    // After a failure, a prompt answer shows that headwayd is back.
+    const waitMs = this.#isUnreachable ? 0 : TAKE_WAIT_MS;
+    const options = { max, waitMs, leaseMs: this.#leaseMs, worker: this.#name, untilEmpty: this.#untilEmpty };
+    const body = joinMembers([
+      ...Object.entries(options).map(([name, value]) => [name, JSON.stringify(value)] as const),
+      ...ackMembers('ack', acks),
+    ]);
+    let answer: { jobs: TakenJob[], lost: number, lostUnknown?: boolean, empty?: boolean };
+    try {
+      answer = await this.#post('take', body, { silenceMs: waitMs + SILENCE_MS, hangUp: this.#stop.signal });
+    } catch (error) {
+      return this.#recover('take', error, acks, this.#stop.signal);
+    }
+    this.#backoffs.take.reset();
+    if (answer.lost > 0 || answer.lostUnknown) {
+      this.#setup.warn(`jobs of group "${this.#setup.group}" were lost before a worker finished them: ` +
+        `${answer.lostUnknown ? 'an unknown number' : answer.lost}`);
+    }
+    for (const job of answer.jobs)
+      void this.#runJob(job);
+    if (this.#untilEmpty && answer.empty && answer.jobs.length === 0)
+      this.#stop.abort();
+  }
+
+  async #runJob(job: TakenJob): Promise<void> {
+    if (this.#stop.signal.aborted)
+      return this.#outbox.add({ receipt: job.receipt, nack: { release: true } });
+    const attempt = new Attempt(job);
+    this.#running.set(job.receipt, attempt);
+    this.#outbox.add(await attempt.run(this.#handler, this.#setup.warn));
+    this.#running.delete(job.receipt);
+    this.#schedule();
+  }
+
+  async #deliver(): Promise<void> {
+    const batch = this.#outbox.removeOldest();
+    const nack = batch[0]?.nack;
+    try {
+      if (nack === undefined)
+        await this.#post('ack', joinMembers(ackMembers('receipts', batch)));
+      else
+        await this.#post('nack', JSON.stringify({ ...nack, receipts: batch.map(({ receipt }) => receipt) }));
+      this.#backoffs.deliver.reset();
+    } catch (error) {
+      await this.#recover('deliver', error, batch, this.#end.signal);
+    }
+  }
+
+  async #extend(): Promise<void> {
+    const attempts = [...this.#running.values()];
+    // A request that gets stuck must leave time for another one before the leases end.
+    const silenceMs = Math.min(Math.max(this.#leaseMs / EXTENSIONS_PER_LEASE, HEARTBEAT_MS), SILENCE_MS);
+    while (attempts.length > 0) {
+      const batch = attempts.splice(0, EXTEND_JOBS_MAX);
+      const body = joinMembers([
+        ['receipts', JSON.stringify(batch.map(({ receipt }) => receipt))],
+        ['leaseMs', String(this.#leaseMs)],
+        ['worker', JSON.stringify(this.#name)],
+        ['progress', joinMembers(batch.flatMap(({ receipt, progress }) => progress ? [[receipt, progress] as const] : []))],
+      ]);
+      try {
+        const { expired = [], cancelled = [] } = await this.#post('extend', body, { silenceMs });
+        for (const receipt of cancelled)
+          this.#running.get(receipt)?.interrupt(new HeadwayError('cancelled', 'the job was cancelled'));
+        for (const receipt of expired)
+          this.#running.get(receipt)?.interrupt(new HeadwayError('lease_lost', 'the job has timed out or lost its lease'));
+      } catch (error) {
+        if (!isTransient(error))
+          throw error;
+        return sleep(Number(error.details.retryAfterMs) || 0, this.#end.signal);
+      }
+    }
+  }
+}
