@@ -8,7 +8,7 @@ set -euo pipefail
 root=$(realpath "$(dirname "$0")/..")
 output=$(realpath -m "${1:-$root/build/packages}")
 packages=("${@:2}")
-[[ ${#packages[@]} -gt 0 ]] || packages=(python)
+[[ ${#packages[@]} -gt 0 ]] || packages=(python node)
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 mkdir -p "$output"
@@ -25,9 +25,22 @@ build_python()
     ls "$output"/headway_client-*.whl
 }
 
+# The lint suite checks the types, which would take most of the compiler's time.
+build_node()
+{
+    local source=$root/src/clients/node
+    "$root/scripts/install-npm.sh" src/clients/node
+    "$source/node_modules/.bin/tsc" --project "$source" --noCheck --outDir "$scratch/node/dist"
+    cp "$source"/{package.json,README.md} "$root/COPYING" "$scratch/node"
+    rm -f "$output"/headway-client-*.tgz
+    (cd "$scratch/node" && npm pack --ignore-scripts --loglevel=warn --no-update-notifier --pack-destination "$output" > "$scratch/name")
+    ls "$output"/headway-client-*.tgz
+}
+
 for package in "${packages[@]}"; do
     case $package in
         python) build_python ;;
+        node) build_node ;;
         *) echo "packages: there is no package \"$package\"; expected a folder of src/clients" >&2; exit 2 ;;
     esac
 done
