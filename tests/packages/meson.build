@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # The packages in src/clients. The clients are those of CLIENTS in test-scenarios.py.
-scenario_clients = ['blocking', 'asyncio']
+scenario_clients = ['blocking', 'asyncio', 'node']
 if has_bindings
   scenario_clients += 'libheadway'
 endif
@@ -15,4 +15,27 @@ foreach client : scenario_clients
       timeout: 400,
     )
   endforeach
+endforeach
+
+# Every check runs these, and the suite `long` all of them.
+npm_cases = [
+  'Installed.test_the_examples_over_the_socket',
+  'Installed.test_the_examples_over_https',
+  'Installed.test_the_examples_agree_with_the_declarations',
+  'Installed.test_the_package_has_the_version_of_headway_and_its_license',
+  'Cases.test_aBadResultFailsOnlyItsJob',
+  'Cases.test_anIdleClientDoesNotKeepTheProcessAlive',
+  'Cases.test_anythingCanBeThrown',
+  'Cases.test_badArgumentsAreRefused',
+  'Cases.test_textStaysText',
+]
+foreach suite, cases : {'clients': npm_cases, 'long': []}
+  test('packages-npm' + (suite == 'long' ? '-long' : ''), python,
+    args: [files('test-node.py'), cases],
+    env: test_env,
+    depends: headwayd_exe,
+    protocol: 'tap',
+    suite: suite,
+    timeout: 400,
+  )
 endforeach

@@ -41,6 +41,7 @@ import signal
 import sys
 import time
 
+import node_package
 import rig
 from rig import HERE, QUEUE, wait_for
 from timing import stretched
@@ -51,6 +52,7 @@ CLIENTS = {
     'blocking': ([PYTHON, f'{HERE}/driver-blocking.py'], {'package', 'fork'}),
     'asyncio': ([PYTHON, f'{HERE}/driver-asyncio.py'], {'package', 'fork'}),
     'libheadway': ([sys.executable, f'{HERE}/driver-libheadway.py'], set()),
+    'node': (node_package.Driver(), {'package'}),
 }
 GROUP = '/bus/q/groups/g'
 

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// Drives the npm package for test-scenarios.py, which describes the protocol.
+import { createInterface } from 'node:readline';
+
+import { Client, PermanentFailure, Retry } from 'headway-client';
+
+const client = new Client({ retryMs: Number(process.argv[2]) });
+const stop = new AbortController();
+const gates = new Map();
+
+function report({ tag }, kind, members = {}) {
+  console.log(JSON.stringify({ tag, kind, ...members }));
+}
+
+/** What a held job waits for. */
+function gate(id) {
+  if (!gates.has(id)) {
+    let open;
+    const opened = new Promise((resolve) => open = resolve);
+    gates.set(id, { open, opened });
+  }
+  return gates.get(id);
+}
+
+async function handle(command, job) {
+  const { id, topic, attempt, data } = job;
+  report(command, 'started', { id, topic, attempt });
+  if (data.progress !== undefined)
+    job.progress(data.progress);
+  if (data.hold) {
+    await Promise.race([gate(id).opened, new Promise((resolve) => job.signal.addEventListener('abort', resolve))]);
+    if (job.signal.aborted)
+      report(command, 'cancelled', { id });
+    job.signal.throwIfAborted();
+  }
+  if (attempt === 1 && data.raise) {
+    throw {
+      error: new Error('boom'), permanent: new PermanentFailure('hopeless'), retry: new Retry('later', { delayMs: data.delayMs }),
+    }[data.raise];
+  }
+  return data.result === 'not JSON' ? 1n : data.result === 'too large' ? 'x'.repeat(70_000) : data.result;
+}
+
+const operations = {
+  publish: ({ bus, topic, data }) => client.publish(bus, topic, data),
+  wait: ({ bus, id, timeoutMs }) => client.wait(bus, id, { timeoutMs }),
+  finish: ({ id }) => gate(id).open(),
+  stop: () => stop.abort(),
+  async subscribe(command) {
+    for await (const { id, topic, data, lost } of client.subscribe(command.bus, { after: command.after }))
+      report(command, 'event', { id, topic, data, lost });
+  },
+  work(command) {
+    const { bus, group, concurrency, leaseMs, untilEmpty, ownStop } = command;
+    if (ownStop)
+      process.on('SIGTERM', () => report(command, 'signal'));
+    return client.work(bus, group, (job) => handle(command, job), { concurrency, leaseMs, untilEmpty, signal: ownStop ? stop.signal : undefined });
+  },
+};
+
+createInterface({ input: process.stdin }).on('close', () => process.exit(0)).on('line', async (line) => {
+  const command = JSON.parse(line);
+  try {
+    report(command, 'done', { value: await operations[command.op](command) ?? null });
+  } catch ({ message, code = null, status = null, inDoubt = false }) {
+    report(command, 'error', { message, code, status, inDoubt });
+  }
+});

@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// What only the Node.js client has. test-node.py runs each function in a process of its own, with the
+// address of a headwayd in the environment and the name of a new bus as the argument.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { getEventListeners, once } from 'node:events';
+import http from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { Client, HeadwayError, JobFailed, Retry } from 'headway-client';
+
+const warnings = [];
+const onWarning = (message) => warnings.push(message);
+const client = new Client({ onWarning });
+
+async function fill(bus, values, groupOptions = {}) {
+  await client.createBus(bus, { queue: true });
+  await client.createGroup(bus, 'g', groupOptions);
+  return client.publishMany(bus, values.map((data) => ({ topic: 't', data })));
+}
+
+/** Runs one job for each function, and returns the jobs as headwayd describes them. */
+async function outcomesOf(bus, handlers) {
+  const ids = await fill(bus, [...handlers.keys()], { attempts: 1 });
+  await client.work(bus, 'g', (job) => handlers[job.data](job), { concurrency: handlers.length, untilEmpty: true });
+  return client.listJobs(bus, { ids });
+}
+
+async function until(condition) {
+  while (!await condition())
+    await sleep(10);
+}
+
+/** Calls `test` with a client of a server that answers with `listener`. */
+async function withServer(listener, test) {
+  const server = http.createServer(listener).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  await test(new Client({ address: `http://127.0.0.1:${server.address().port}/prefix/`, retryMs: 20_000, onWarning }));
+  server.close();
+  server.closeAllConnections();
+}
+
+const nested = (levels) => levels === 0 ? 1 : [nested(levels - 1)];
+const thrower = (value) => () => Promise.reject(value);
+
+export async function anythingCanBeThrown(bus) {
+  const hostile = Object.assign(new Error(), { toString: null });
+  const values = ['text', undefined, null, 7n, Symbol('s'), { status: 5 }, Object.create(null), new Error('a\0\ud800'), hostile];
+  const jobs = await outcomesOf(bus, [...values.map(thrower), thrower('x'.repeat(1 << 20)), () => { throw new Retry(5000); }]);
+  assert.deepEqual(jobs.slice(0, values.length).map((job) => job.reason), ['text', 'undefined', 'null', '7n', 'Symbol(s)',
+    '{ status: 5 }', '[Object: null prototype] {}', 'Error: a\ufffd\ufffd', 'the handler threw a value that cannot be shown']);
+  assert.match(jobs.at(-1).reason, /the first argument of Retry is the reason/);
+  assert.ok(jobs.every((job) => job.state === 'failed'));
+  assert.equal(warnings.length, jobs.length);
+}
+
+export async function aBadResultFailsOnlyItsJob(bus) {
+  const circle = {};
+  circle.self = circle;
+  const bad = [circle, 1n, { a: NaN }, new Map(), { later: Promise.resolve() }, () => 1, 'é'.repeat(32768), nested(127)];
+  const good = [undefined, null, '', '\ud800\0', nested(126), ...Array(20).fill('x'.repeat(65534))];
+  const jobs = await outcomesOf(bus, [...bad, ...good].map((value) => () => value));
+  for (const job of jobs.splice(0, bad.length))
+    assert.match(`${job.state} ${job.reason}`, /^failed .*the result (cannot be converted|has)/);
+  assert.deepEqual(jobs.map((job) => [job.state, job.result]), good.map((value) => ['done', value]));
+}
+
+export async function badProgressThrowsInTheHandler(bus) {
+  const jobs = await outcomesOf(bus, ['x'.repeat(1022), 'x'.repeat(1023), undefined].map((value) => (job) => job.progress(value)));
+  assert.deepEqual(jobs.map((job) => job.state), ['done', 'failed', 'failed']);
+}
+
+export async function aBlockedEventLoopLosesTheLease(bus) {
+  const [id] = await fill(bus, [1], { attempts: 1 });
+  await client.work(bus, 'g', async (job) => {
+    execFileSync('curl', ['-fsS', '--unix-socket', client.address.replace('http+unix:', ''), `http://localhost/bus/${bus}/jobs?id=${id}&wait=30s`]);
+    await once(job.signal, 'abort');
+    return job.signal.reason.code;
+  }, { leaseMs: 100, untilEmpty: true });
+  assert.equal(await client.wait(bus, id), 'lease_lost');
+  assert.match(warnings.join(), /may run twice/);
+}
+
+export async function manyWorkersShareSignalsAndLeaveNoListener(bus) {
+  await client.createBus(bus, { queue: true });
+  const workers = Array.from({ length: 12 }, (_, n) => client.work(bus, `g${n}`, () => {}));
+  assert.equal(process.listenerCount('SIGTERM'), 1);
+  process.kill(process.pid, 'SIGTERM');
+  await Promise.all(workers);
+  assert.equal(process.listenerCount('SIGTERM') + process.listenerCount('SIGINT'), 0);
+}
+
+export async function stoppingLeavesNoJobLeased(bus) {
+  await client.createBus(bus, { queue: true });
+  for (let round = 0; round < 30; round++) {
+    const stop = new AbortController();
+    const stopSoon = () => void (round % 2 ? setImmediate : setTimeout)(() => stop.abort());
+    const worker = client.work(bus, 'g', stopSoon, { signal: stop.signal, concurrency: 1 + round % 3 });
+    assert.equal(process.listenerCount('SIGTERM'), 0);
+    await client.publishMany(bus, Array(20).fill({ topic: 't', data: null }));
+    await worker;
+    assert.equal((await client.request('GET', `/bus/${bus}/groups/g`)).inFlight, 0);
+  }
+  assert.deepEqual(warnings, []);
+}
+
+export async function aSignalAbortsCallsAndEndsSubscriptions(bus) {
+  const [id] = await fill(bus, [1, 2]);
+  const stop = new AbortController();
+  const { signal } = stop;
+  await client.publish(bus, 't', 3, { signal });
+  assert.deepEqual(getEventListeners(signal, 'abort'), []);
+  const absent = new Client({ address: `${process.env.HEADWAY_ADDRESS}.absent`, retryMs: Infinity });
+  const calls = [client.wait(bus, id, { signal }), absent.publish(bus, 't', 1, { signal })]
+    .map((call) => assert.rejects(call, (error) => error === signal.reason));
+  const seen = [];
+  for await (const event of client.subscribe(bus, { after: 0, signal })) {
+    if (seen.push(event.data) === 3)
+      setTimeout(() => stop.abort(), 20);
+  }
+  await Promise.all(calls);
+  await assert.rejects(client.history(bus, { signal }), { name: 'AbortError' });
+  await client.work(bus, 'g', assert.fail, { signal });
+}
+
+export async function anIdleClientDoesNotKeepTheProcessAlive(bus) {
+  await outcomesOf(bus, [() => 1]);
+  await client.wait(bus, 1, { timeoutMs: 60_000 });
+  await client.history(bus);
+  await sleep(50);
+  // Standard output and standard error may be pipes too.
+  const own = ['stdout', 'stderr'].filter((name) => process[name].constructor.name === 'Socket').length;
+  assert.deepEqual(process.getActiveResourcesInfo().filter((kind) => /Timeout|TCP|Pipe/.test(kind)), Array(own).fill('PipeWrap'));
+}
+
+export async function leavingALoopClosesItsStream(bus) {
+  await fill(bus, [1, 2]);
+  let position;
+  for await ({ position } of client.subscribe(bus, { after: 0 }))
+    break;
+  await until(async () => (await client.request('GET', `/bus/${bus}`)).subscribers === 0);
+  assert.deepEqual((await client.history(bus, { after: position })).map((event) => event.data), [2]);
+}
+
+export async function textStaysText(bus) {
+  const topics = ['a&topic=b', 'a+b', '100%', 'ü/€?x', '__proto__'];
+  const data = '😀'.repeat(100_000);
+  await client.publishMany(bus, topics.map((topic) => ({ topic, data, retain: true })));
+  for (const topic of topics)
+    assert.deepEqual((await client.history(bus, { topics: [topic] })).map((event) => [event.topic, event.data]), [[topic, data]]);
+  assert.deepEqual(Object.keys(await client.values(bus)), topics);
+  await client.schedule(bus, 't', 1, { at: new Date(Date.now() + 1e7), key: 'a+b/c=' });
+  assert.deepEqual((await client.listScheduled(bus)).map(({ key }) => key), ['a+b/c=']);
+  assert.deepEqual([await client.cancelScheduled(bus, 'a+b/c='), await client.cancelScheduled(bus, 'a+b/c=')], [true, false]);
+}
+
+export async function valuesThatWereRemovedInAGapArriveAsNull(bus) {
+  await client.createBus(bus, { ringSize: 16 });
+  await client.publishMany(bus, ['kept', 'removed'].map((topic) => ({ topic, data: 1, retain: true })));
+  const events = client.subscribe(bus, { values: true });
+  const state = new Map([(await events.next()).value, (await events.next()).value].map(({ topic, data }) => [topic, data]));
+  // More than the socket holds while nobody reads it, so the removal is displaced before it is sent.
+  const filler = Array(2000).fill({ topic: 'x', data: 'x'.repeat(1000) });
+  await client.publishMany(bus, [...filler, { topic: 'removed', data: null, retain: true }, ...filler]);
+  let isGapSeen = false;
+  for await (const event of events) {
+    assert.notEqual(event.topic, 'kept');
+    state.set(event.topic, event.data);
+    isGapSeen ||= event.lost > 0;
+    if (event.topic === 'removed')
+      break;
+  }
+  assert.deepEqual([state.get('kept'), state.get('removed'), isGapSeen], [1, null, true]);
+}
+
+export async function badArgumentsAreRefused(bus) {
+  for (const options of ['http://a', { adress: 'x' }, { token: 'a\r\nX: y' }, { retryMs: -1 }, { caFile: 'package.json' },
+    ...['', 'system', 'localhost:80', 'http://', 'http://a?b', 'http://u:secret@a', 'http+unix:x', `http+unix:/${'x'.repeat(107)}`]
+      .map((address) => ({ address }))])
+    assert.throws(() => new Client(options), (error) => error.code === 'invalid_option' && !/secret|X: y/.test(error.message));
+  await fill(bus, [1]);
+  const calls = {
+    invalid_name: ['..', 'a/b', 'a?b', '', undefined].map((name) => () => client.publish(name, 't', 1)),
+    invalid_json: [undefined, NaN, new Set(), 1n].map((data) => () => client.publish(bus, 't', data)),
+    invalid_request: [() => client.request('GET', '/a b'), () => client.request('GET', 'http://a/')],
+    too_large: [() => client.publish(bus, 't', 'x'.repeat(20 << 20))],
+    session_not_found: [() => client.history(`${bus}-absent`)],
+    timeout: [() => client.wait(bus, 1, { timeoutMs: 0 }), () => client.waitUntilEmpty(bus, { timeoutMs: 10 })],
+    invalid_option: [
+      () => client.publish(bus, 't', 1, { key: 'a\nb' }), () => client.publish(bus, 't', 1, { delayMs: 1 }),
+      () => client.schedule(bus, 't', 1), () => client.schedule(bus, 't', 1, { everyMs: 1000 }),
+      () => client.subscribe(bus, { topics: 'a' }), () => client.subscribe(bus, { topic: ['a'] }), () => client.subscribe(bus, 'a.*'),
+      () => client.subscribe(bus, { topics: ['\ud800'] }), () => client.subscribe(bus, { types: ['a,b'] }),
+      () => client.listJobs(bus, { ids: [] }), () => client.wait(bus, 1, { timeout: 5 }), () => client.wait(bus, 1, 5000),
+      () => client.work(bus, 'g', {}), () => client.work(bus, 'g', () => {}, { concurrency: 0 }),
+      () => client.work(bus, 'g', () => {}, { concurency: 2 }), () => client.work(bus, 'g', () => {}, 4),
+    ],
+  };
+  for (const [code, list] of Object.entries(calls)) {
+    for (const call of list)
+      await assert.rejects(async () => call(), { name: 'HeadwayError', code }, `${call} gives ${code}`);
+  }
+}
+
+export async function listsFollowTheirPages(bus) {
+  const ids = await fill(bus, Array(2100).fill(0));
+  assert.deepEqual((await client.listJobs(bus)).map((job) => job.id), ids);
+  assert.equal((await client.listJobs(bus, { limit: 1001 })).length, 1001);
+  assert.equal((await client.history(bus, { since: new Date(1000), limit: 1500 })).length, 1500);
+  assert.equal(await client.cancelJobs(bus, { all: true }), 2100);
+  await client.waitUntilEmpty(bus);
+  await assert.rejects(client.wait(bus, 1), (error) => error instanceof JobFailed && error instanceof HeadwayError && error.state === 'cancelled');
+  assert.match(await client.request('GET', '/metrics'), /^headway_groups /m);
+  assert.match(await client.createTicket(bus, 'https://example.org'), /^hwt_/);
+}
+
+export async function onlySafeRequestsAreRepeated(bus) {
+  const seen = [];
+  await withServer((request, response) => {
+    seen.push(`${request.method} ${request.url}`);
+    response.writeHead(request.url.endsWith('/events') && seen.length > 1 ? 403 : 503).end('<html>');
+  }, async (other) => {
+    await assert.rejects(other.publish(bus, 't', 1, { key: 'k' }), { status: 403, inDoubt: true, key: 'k' });
+    await assert.rejects(other.retryJobs(bus, { all: true }), { status: 503, inDoubt: true });
+    await assert.rejects(other.request('PUT', '/bus/b/topics/t'), { inDoubt: true });
+  });
+  assert.deepEqual(seen, [...Array(2).fill(`POST /prefix/bus/${bus}/events`), `POST /prefix/bus/${bus}/jobs/retry`, 'PUT /prefix/bus/b/topics/t']);
+}
+
+export async function anotherServerIsNotTakenForHeadwayd(bus) {
+  await withServer((request, response) => response.end('<html>'), async (other) => {
+    for (const call of [() => other.publish(bus, 't', 1), () => other.subscribe(bus).next(), () => other.work(bus, 'g', () => {}),
+      () => other.createBus(bus), () => other.cancelJobs(bus, { all: true }), () => other.values(bus)])
+      await assert.rejects(call, { code: 'invalid_answer' });
+  });
+}
