@@ -23,6 +23,8 @@ P = ParamSpec('P')
 T = TypeVar('T')
 F = TypeVar('F', bound=Callable[..., Any])
 
+_NOT_BLOCKING = 'the handler must be an ordinary function; for an async one, use AsyncClient'
+
 
 def _describe(method: F, call: Callable[..., Any]) -> F:
     """Gives `method` the name, docstring and parameters of `call`, for help() and for mocks."""
@@ -128,7 +130,7 @@ class Client:
         that instead and leaves signals alone. `options` are those of create_group().
         """
         if not callable(handler) or inspect.iscoroutinefunction(handler):
-            raise TypeError('the handler must be an ordinary function; for an async one, use AsyncClient')
+            raise TypeError(_NOT_BLOCKING)
         ready: queue.SimpleQueue[Job | None] = queue.SimpleQueue()
         worker = Worker(self._endpoint, self._retry_for, bus, group, lambda jobs: list(map(ready.put, jobs)), concurrency=concurrency,
                         lease=lease, until_empty=until_empty, stop=stop, options=options)
@@ -137,6 +139,10 @@ class Client:
             while job := ready.get():
                 try:
                     result = handler(job)
+                    if inspect.iscoroutine(result):
+                        result.close()
+                        worker.fail(mistake := TypeError(_NOT_BLOCKING))
+                        raise mistake
                 except BaseException as error:
                     if not isinstance(error, Exception):
                         worker.fail(error)
@@ -160,7 +166,7 @@ class _Tasks:
     def __init__(self, handler: Callable[[Job], Awaitable[object]], make_worker: Callable[[Callable[[list[Job]], object]], Worker]) -> None:
         self.handler = handler
         self.loop = asyncio.get_running_loop()
-        self.worker = make_worker(functools.partial(self.loop.call_soon_threadsafe, self._start))
+        self.worker = make_worker(lambda jobs: self.loop.call_soon_threadsafe(self._start, jobs))
         self.tasks: dict[asyncio.Task[tuple[object, BaseException | None]], Job] = {}
         self.is_aborted = False
 

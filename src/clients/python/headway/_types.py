@@ -82,7 +82,8 @@ class Event:
 
 
 def to_event(envelope: Json, lost: int = 0, position: str | None = None) -> Event:
-    kind, meta = envelope['type'], envelope.get('_meta', {})
+    kind: str = envelope['type']
+    meta = envelope.get('_meta', {})
     return Event(envelope['id'], envelope.get('topic', kind), envelope.get('data'), kind, envelope.get('principal', ''),
                  meta.get('serverTimestamp', 0) / 1000, meta, envelope.get('retain', False), lost, position)
 

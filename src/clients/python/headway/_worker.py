@@ -51,6 +51,11 @@ def _with_values(members: Json, name: str, values: Acks) -> bytes:
     return b'%s,"%s":{%s}}' % (encode(members)[:-1], name.encode(), pairs) if pairs else encode(members)
 
 
+def _may_refuse_value(error: Error, values: Acks) -> bool:
+    """headwayd has limits that are not checked here, such as the depth of nesting."""
+    return error.status in (400, 413) and any(value for _, value in values)
+
+
 def _describe_failure(job: Job, error: BaseException) -> Json:
     """Returns the members of a nack."""
     is_deliberate = isinstance(error, (PermanentFailure, Retry))
@@ -92,7 +97,7 @@ class Worker:
         self.acks: collections.deque[tuple[str, bytes]] = collections.deque()
         # Outcomes that need a request each. They keep their slots, so they cannot pile up.
         self.singles: collections.deque[tuple[str, Json, bytes]] = collections.deque()
-        self.is_polling = False
+        self.is_interruptible = True  # the taker is joining the group or polling
         self.is_taker_away = False  # it is polling or pausing, so it will not carry acknowledgments soon
         self.has_taker_ended = False
         self.is_bus_closed = False
@@ -175,7 +180,7 @@ class Worker:
 
     def _restore_acks(self, acks: Acks, error: Error) -> bool:
         """Keeps the acknowledgments of a failed request. Returns whether one of their results may be what was refused."""
-        is_suspect = error.status in (400, 413) and any(result for _, result in acks)
+        is_suspect = _may_refuse_value(error, acks)
         with self.lock:
             if is_suspect:
                 self.singles.extend((receipt, {}, result) for receipt, result in acks)
@@ -213,7 +218,7 @@ class Worker:
         # and released, whereas closing both halves would leave them leased to nobody.
         deadline = time.monotonic() + 2
         while thread.is_alive():
-            if self.is_polling:
+            if self.is_interruptible:
                 self.taker.shut_down(socket.SHUT_WR if time.monotonic() < deadline else socket.SHUT_RDWR)
             thread.join(TICK)
         with self.lock:
@@ -242,6 +247,7 @@ class Worker:
 
     def _take_jobs(self) -> None:
         self._join()
+        self.is_interruptible = False
         backoff, is_drained = Backoff(), False
         while True:
             with self.lock:
@@ -250,22 +256,22 @@ class Worker:
                 if self._should_stop():
                     return
                 wanted, acks = min(self._count_free_slots(), TAKE_MAX), self._pop_acks()
-                self.is_polling = self.is_taker_away = is_drained and not acks
-            wait_ms = POLL_MS if self.is_polling else 0
+                self.is_interruptible = self.is_taker_away = is_drained and not acks
+            wait_ms = POLL_MS if self.is_interruptible else 0
             members: Json = {**self.identity, 'max': wanted, 'waitMs': wait_ms, 'untilEmpty': self.until_empty}
             if plain := [receipt for receipt, result in acks if not result]:
                 members['ack'] = plain
             try:
                 answer = self._post(self.taker, 'take', _with_values(members, 'results', acks), wait_ms / 1000)
             except Error as error:
-                self.is_polling = is_drained = False
+                self.is_interruptible = is_drained = False
                 if self._restore_acks(acks, error):
                     continue
                 if not is_temporary(error):
                     return self._give_up(error)
                 self._pause_taker(backoff, error, f'{error}; trying again')
             else:
-                self.is_polling, backoff.delay, is_drained = False, 0, len(answer['jobs']) < wanted
+                self.is_interruptible, backoff.delay, is_drained = False, 0, len(answer['jobs']) < wanted
                 self._accept(answer)
 
     def _accept(self, answer: Json) -> None:
@@ -317,18 +323,22 @@ class Worker:
                 backoff.delay = 0
             except Error as error:
                 failure = error
+                if backoff.delay == 0:
+                    log.warning('cannot report on jobs: %s; trying again', error)
                 # A longer pause could let a lease run out after headwayd is back.
                 retry_at = time.monotonic() + min(backoff.next(error), error.retry_after or self.period)
 
-    def _send(self, action: str, body: bytes, n_outcomes: int) -> Any:
-        """Raises an error only if the request is worth repeating, as it is or without its values."""
+    def _send(self, action: str, members: Json, values: Acks) -> Any:
+        """Raises an error only if the request is worth repeating, as it is or without its results or progress."""
+        body = _with_values({**members, 'receipts': [receipt for receipt, _ in values]}, 'progress' if action == 'extend' else 'results',
+                            values)
         try:
             return self._post(self.settler, action, body)
         except Error as error:
-            if is_temporary(error) or (error.status in (400, 413) and (b',"results":{' in body or b',"progress":{' in body)):
+            if is_temporary(error) or _may_refuse_value(error, values):
                 raise
             self._give_up(error)
-            self.n_dropped += 0 if self.is_bus_closed else n_outcomes
+            self.n_dropped += 0 if self.is_bus_closed or action == 'extend' else len(values)
             return None
 
     def _extend(self) -> None:
@@ -336,14 +346,13 @@ class Worker:
             jobs = list(self.running.values())
         for first in range(0, len(jobs), EXTEND_MAX):
             progress = [(job._receipt, job._progress or b'') for job in jobs[first:first + EXTEND_MAX]]
-            members = {**self.identity, 'receipts': [receipt for receipt, _ in progress]}
             try:
-                answer = self._send('extend', _with_values(members, 'progress', progress), 0)
+                answer = self._send('extend', self.identity, progress)
             except Error as error:
                 if is_temporary(error):
                     raise
                 log.warning('the progress of a job was refused: %s', error)
-                answer = self._send('extend', encode(members), 0)
+                answer = self._send('extend', self.identity, [(receipt, b'') for receipt, _ in progress])
             if answer is not None:
                 with self.lock:
                     for job in filter(None, map(self.running.get, answer['expired'])):
@@ -357,7 +366,7 @@ class Worker:
         if not acks:
             return
         try:
-            self._send('ack', _with_values({'receipts': [receipt for receipt, _ in acks]}, 'results', acks), len(acks))
+            self._send('ack', {}, acks)
         except Error as error:
             if not self._restore_acks(acks, error):
                 raise
@@ -367,7 +376,7 @@ class Worker:
             return
         receipt, nack, result = self.singles[0]
         try:
-            self._send('nack' if nack else 'ack', _with_values({'receipts': [receipt], **nack}, 'results', [(receipt, result)]), 1)
+            self._send('nack' if nack else 'ack', nack, [(receipt, result)])
         except Error as error:
             if is_temporary(error):
                 raise
