@@ -18,7 +18,7 @@ build_python()
 {
     mkdir "$scratch/python"
     cp -r "$root"/src/clients/python/{pyproject.toml,README.md,headway} "$root/COPYING" "$scratch/python"
-    printf '[metadata]\nlicense_files = COPYING\n' > "$scratch/python/setup.cfg"
+    sed -i '/^\[tool.setuptools\]$/a license-files = ["COPYING"]' "$scratch/python/pyproject.toml"
     rm -f "$output"/headway_client-*.whl
     /usr/bin/python3 -m pip wheel --quiet --no-index --no-deps --no-build-isolation --no-cache-dir --disable-pip-version-check \
         --wheel-dir "$output" "$scratch/python"

@@ -39,3 +39,20 @@ foreach suite, cases : {'clients': npm_cases, 'long': []}
     timeout: 400,
   )
 endforeach
+
+# name: program, its classes, suite
+foreach name, parts : {
+  'python': ['python', ['Calls', 'Workers', 'Addresses'], 'clients'],
+  'python-long': ['python', ['Races'], 'long'],
+  'wheel': ['wheel', ['Wheel'], 'clients'],
+  'wheel-long': ['wheel', ['Elsewhere'], 'long'],
+}
+  test('packages-' + name, python,
+    args: [files('test-@0@.py'.format(parts[0])), parts[1]],
+    env: test_env,
+    depends: headwayd_exe,
+    protocol: 'tap',
+    suite: parts[2],
+    timeout: 400,
+  )
+endforeach

@@ -3,6 +3,8 @@
 
     test-scenarios.py CLIENT [--long | --all | SCENARIO...]
 
+HEADWAY_TEST_PYTHON names another interpreter for the Python package, such as one with another version of httpx.
+
 Each client has a driver, a small program with a line in CLIENTS and its name in meson.build. The driver makes one client
 with the default address and token, which the scenario sets in HEADWAY_ADDRESS and HEADWAY_TOKEN. Its only argument is
 the time in milliseconds for which the client repeats a call, and for which a stopping worker tries to deliver outcomes.

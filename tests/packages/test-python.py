@@ -1,0 +1,370 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What only the Python package has: its methods, their checks of arguments, and handlers that misbehave."""
+import asyncio
+import collections
+import concurrent.futures
+import datetime
+import inspect
+import logging
+import os
+import pickle
+import signal
+import socket
+import sys
+import threading
+import time
+import unittest.mock
+
+import rig
+from rig import QUEUE, wait_for
+from timing import stretched
+
+sys.path.insert(1, rig.PYTHON_PACKAGE)
+import headway
+
+logging.getLogger('headway').addHandler(logging.NullHandler())
+HOUR = datetime.timedelta(hours=1)
+
+
+class Case(rig.Case):
+    def setUp(self):
+        super().setUp()
+        self.start_daemon(*self.arguments())
+        self.enterContext(unittest.mock.patch.dict(os.environ, self.daemon.environment, clear=True))
+        self.client = self.enterContext(headway.Client())
+
+    def arguments(self):
+        return []
+
+    def refusal(self, function, *arguments, **keywords):
+        with self.assertRaises(headway.Error) as caught:
+            function(*arguments, **keywords)
+        return caught.exception
+
+    def queue(self, *values, **options):
+        self.client.create_bus('q', queue=True)
+        self.client.create_group('q', 'g', **options)
+        return self.client.publish_many('q', [('t', value) for value in values])
+
+    def job(self, number):
+        return self.client.list_jobs('q', number)[0]
+
+
+class Calls(Case):
+    def test_both_clients_have_the_same_methods(self):
+        blocking, asynchronous = ({name: list(inspect.signature(method).parameters) for name, method in vars(kind).items()
+                                   if not name.startswith('_')} for kind in (headway.Client, headway.AsyncClient))
+        self.assertEqual(blocking, asynchronous)
+        client = headway.AsyncClient()
+        self.assertEqual([asyncio.run(client.publish('b', 't')) for _ in range(2)], [1, 2])
+
+    def test_events_and_values(self):
+        self.assertEqual(self.client.publish_many('b', []), [])
+        ids = self.client.publish_many('b', [('a.1', '\ud800'), {'topic': 'a.2', 'data': 2, 'retain': True, 'type': 'x', 'meta': {'k': 1}}])
+        self.assertEqual([*ids, *(self.client.publish('b', 'c', 3, key='k', retain=True, ttl=HOUR) for _ in range(2))], [1, 2, 3, 3])
+        error = self.refusal(self.client.publish, 'b', 'c', 4, key='k')
+        self.assertEqual((error.code, error.status, error.in_doubt), ('key_reused', 422, False))
+        self.assertEqual(vars(pickle.loads(pickle.dumps(error))), vars(error))
+        self.assertEqual((self.client.values('b'), self.client.values('b', 'a.*')), ({'a.2': 2, 'c': 3}, {'a.2': 2}))
+        first, second = self.client.history('b', 'a.*', since=HOUR, until=datetime.datetime.now() + HOUR)
+        self.assertEqual((first.data, second.type, second.meta['k']), ('\ud800', 'x', 1))
+        self.assertEqual(next(self.client.subscribe('b', after=first.position)).id, 2)
+        events = self.client.subscribe('b', values=True)
+        self.assertEqual([(event.data, event.retain) for event in (next(events), next(events))], [(2, True), (3, True)])
+
+    def test_history_has_all_pages_and_reports_a_gap(self):
+        self.client.create_bus('b', ring_size=1500)
+        self.client.publish_many('b', [('t', number) for number in range(1, 1601)])
+        events = self.client.history('b', after=40)
+        self.assertEqual(([event.data for event in events], events[0].lost, events[1].lost), (list(range(101, 1601)), 60, 0))
+        self.assertEqual([event.id for event in self.client.history('b', last=1200)], list(range(401, 1601)))
+        self.assertEqual(len(self.client.history('b', limit=1001)), 1001)
+
+    def test_topics_stay_text_in_urls(self):
+        for topic in 'a&last=1', 'a+b', 'a%41', 'a#?/b', 'ü=€':
+            number = self.client.publish('b', topic)
+            self.assertEqual([(event.id, event.topic) for event in self.client.history('b', topic)], [(number, topic)])
+
+    def test_an_integer_too_long_for_python_stops_no_reader(self):
+        with self.daemon.connect() as connection:
+            connection.sendall(b'POST /bus/b/topics/t HTTP/1.1\r\nHost: x\r\nContent-Length: 5002\r\n\r\n[' + b'9' * 5000 + b']')
+            connection.recv(1000)
+        self.assertEqual(self.client.history('b')[0].data, [10 ** 5000 - 1])
+
+    def test_scheduling(self):
+        due = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0) + HOUR
+        self.assertEqual(self.client.schedule('b', 't', 1, at=due, key='a+b'), due)
+        self.client.schedule('b', 't', 2, every=2 * HOUR, key='daily')
+        self.assertEqual([event['key'] for event in self.client.list_scheduled('b')], ['a+b', 'daily'])
+        self.assertEqual((self.client.cancel_scheduled('b', 'a+b'), self.client.cancel_scheduled('b', all=True)), (1, 1))
+        self.client.schedule('b', 't', 3, delay=0.01)
+        self.assertEqual(next(self.client.subscribe('b', after=0)).data, 3)
+
+    def test_operations_on_jobs(self):
+        self.queue(1, 2, 3, attempts=1, topics='t')
+        self.assertRaises(TimeoutError, self.client.wait_until_empty, 'q', timeout=0)
+        self.assertEqual((self.client.list_jobs('q', []), self.refusal(self.client.cancel_jobs, 'q', []).status), ([], 400))
+        self.assertEqual((self.refusal(self.client.cancel_jobs, 'q').status, self.client.cancel_jobs('q', 1)), (400, 1))
+        self.assertEqual(self.refusal(self.client.wait, 'q', 1).state, 'cancelled')
+        self.client.work('q', 'g', lambda job: 6 // (job.data - 2), until_empty=True)
+        self.assertIn('ZeroDivisionError', self.refusal(self.client.wait, 'q', 2).reason)
+        self.assertEqual([job['id'] for job in self.client.list_jobs('q', states=['failed', 'done'])], [2, 3])
+        self.assertEqual((self.client.wait('q', 3), self.client.retry_jobs('q', states='failed')), (6, 1))
+        self.assertEqual(self.refusal(self.client.wait, 'q', self.client.publish('q', 'no.job')).code, 'not_found')
+        self.client.work('q', 'other', lambda job: 'second', until_empty=True, topics='t')
+        self.assertEqual((self.refusal(self.client.wait, 'q', 3).code, self.client.wait('q', 3, group='other')), ('ambiguous', 'second'))
+
+    def test_tickets_and_other_routes(self):
+        self.assertRegex(self.client.create_ticket('b', 'https://example.org', topics='a.*', expires=HOUR), '^hwt_')
+        self.assertEqual(self.refusal(self.client.create_ticket, 'b', 'https://example.org', topics=[]).status, 400)
+        self.assertEqual(self.client.request('PUT', '/bus/b', {'ringSize': 99})['ringSize'], 99)
+        self.assertEqual(self.client.request('get', '/bus/b/log', params={'last': 1})['events'], [])
+        self.assertIn('headway_', self.client.request('GET', '/metrics'))
+        self.assertIsNone(self.client.request('DELETE', '/bus/b'))
+
+    def test_a_post_that_may_have_arrived_is_not_repeated(self):
+        self.start_proxy().spoil('/topics/', 'answer')
+        with headway.Client(self.proxy.address) as client:
+            self.assertTrue(self.refusal(client.request, 'POST', '/bus/b/topics/t', 1).in_doubt)
+        self.assertEqual(len(self.client.history('b')), 1)
+
+    def test_bad_arguments(self):
+        client = self.client
+        for kind, text, call in [
+            (ValueError, 'JSON', lambda: client.publish('b', 't', float('nan'))),
+            (TypeError, 'JSON', lambda: client.publish('b', 't', b'bytes')),
+            (headway.Error, 'valid key', lambda: client.publish('b', 't', key='a\r\nX: y')),
+            (headway.Error, 'bus name', lambda: client.publish('..', 't')),
+            (headway.Error, 'group name', lambda: client.work('b', 'g/take', print)),
+            (headway.Error, 'attemps', lambda: client.work('b', 'g', print, attemps=3)),
+            (TypeError, 'topic, data', lambda: client.publish_many('b', ['ab'])),
+            (TypeError, 'need a key', lambda: client.schedule('b', 't', every=5)),
+            (ValueError, 'negative', lambda: client.schedule('b', 't', delay=-1)),
+            (TypeError, 'separate', lambda: client.history('b', ['t'])),
+            (ValueError, 'at least one', lambda: client.history('b', types=[])),
+            (headway.Error, 'position|after', lambda: next(client.subscribe('b', after='x'))),
+            (ValueError, 'the id', lambda: client.wait('b', None)),
+            (ValueError, 'path', lambda: client.request('GET', '@example.org/')),
+            (ValueError, 'path', lambda: client.request('GET', '/bus/../tokens')),
+            (ValueError, 'concurrency', lambda: client.work('b', 'g', print, concurrency=0)),
+            (TypeError, 'AsyncClient', lambda: client.work('b', 'g', asyncio.sleep)),
+            (TypeError, 'delay=', lambda: headway.Retry(5)),
+            (ValueError, 'a day', lambda: headway.Retry(delay=25 * HOUR)),
+            (ValueError, '1024', lambda: headway.Job(headway.Event(1, 't', None)).progress('x' * 1023)),
+        ]:
+            with self.subTest(text):
+                self.assertRaisesRegex(kind, text, call)
+
+
+class Workers(Case):
+    def test_a_refused_result_fails_only_its_own_job(self):
+        deep = []
+        for _ in range(600):
+            deep = [deep]
+        results = ['x' * 65534, deep, 'x' * 65535, 'small']
+        self.queue(*range(4))
+        self.client.work('q', 'g', lambda job: results[job.data], concurrency=4, until_empty=True)
+        self.assertEqual([self.job(number)['state'] for number in range(1, 5)], ['done', 'failed', 'failed', 'done'])
+        self.assertIn('result', self.job(2)['reason'])
+
+    def test_any_exception_makes_a_reason(self):
+        class Unprintable(Exception):
+            __str__ = None
+
+        errors = [ValueError('a\0b\ud800'), ValueError('x' * 1000000), Unprintable(), headway.PermanentFailure()]
+
+        def handle(job):
+            raise errors[job.data]
+
+        self.queue(*range(4), attempts=1)
+        self.client.work('q', 'g', handle, until_empty=True)
+        for number, text in enumerate(['ValueError: a b', 'xxx', 'Unprintable', 'PermanentFailure'], 1):
+            self.assertIn(text, self.job(number)['reason'])
+
+    def test_exit_in_a_handler_fails_the_attempt_and_ends_the_worker(self):
+        async def leave(job):
+            sys.exit(3)
+
+        self.queue(1, 2, 3, attempts=1)
+        before = signal.getsignal(signal.SIGTERM)
+        self.assertRaises(SystemExit, self.client.work, 'q', 'g', lambda job: sys.exit(3))
+        self.assertRaises(SystemExit, asyncio.run, headway.AsyncClient().work('q', 'g', leave))
+        self.assertEqual([self.job(number).get('reason') for number in (1, 2, 3)], ['SystemExit: 3', 'SystemExit: 3', None])
+        self.assertEqual(signal.getsignal(signal.SIGTERM), before)
+
+    def test_the_wrong_kind_of_handler_ends_the_worker(self):
+        self.queue(1, 2, 3, retry_ms=60000)
+        self.assertRaisesRegex(TypeError, 'AsyncClient', self.client.work, 'q', 'g', lambda job: asyncio.sleep(0))
+        self.assertRaisesRegex(TypeError, 'use Client', asyncio.run, headway.AsyncClient().work('q', 'g', lambda job: 1))
+        self.assertEqual([job['state'] for job in self.client.list_jobs('q')], ['retrying', 'retrying', 'waiting'])
+
+    def test_cancelling_a_worker_releases_its_jobs(self):
+        async def main():
+            started = asyncio.Event()
+
+            async def handle(job):
+                started.set()
+                await asyncio.Event().wait()
+
+            task = asyncio.create_task(headway.AsyncClient().work('q', 'g', handle, concurrency=2))
+            await started.wait()
+            task.cancel()
+            await asyncio.wait([task])
+            return task.cancelled()
+
+        self.queue(1, attempts=1)
+        self.assertTrue(asyncio.run(main()))
+        self.assertEqual(self.job(1)['state'], 'waiting')
+
+    def test_one_signal_stops_all_workers_of_a_loop(self):
+        async def handle(job):
+            os.kill(os.getpid(), signal.SIGTERM)
+
+        async def main():
+            client = headway.AsyncClient()
+            await asyncio.gather(client.work('q', 'g', handle), client.work('idle', 'g', handle))
+
+        self.queue(1)
+        asyncio.run(main())
+        self.assertEqual(self.job(1)['state'], 'done')
+
+    def test_a_child_of_a_handler_can_be_terminated(self):
+        def handle(job):
+            if (pid := os.fork()) == 0:
+                signal.raise_signal(signal.SIGTERM)
+                os._exit(0)
+            return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+
+        self.queue(1)
+        self.client.work('q', 'g', handle, until_empty=True)
+        self.assertEqual(self.client.wait('q', 1), -signal.SIGTERM)
+
+    @stretched
+    def test_a_blocked_event_loop_keeps_its_lease(self, factor):
+        async def handle(job):
+            time.sleep(factor)
+            return job.attempt
+
+        self.queue(1)
+        asyncio.run(headway.AsyncClient().work('q', 'g', handle, lease=0.5 * factor, concurrency=2, until_empty=True))
+        self.assertEqual([self.job(1).get(name) for name in ('result', 'attempts')], [1, 1])
+
+    def test_a_worker_from_now_gets_all_events_of_a_bus_that_it_awaited(self):
+        with concurrent.futures.ThreadPoolExecutor() as pool, self.assertLogs('headway') as logs:
+            stop = threading.Event()
+            pool.submit(self.client.work, 'q', 'g', lambda job: 'seen', from_='now', stop=stop)
+            try:
+                wait_for(lambda: logs.output, 'the warning')
+                self.assertEqual(self.client.wait('q', self.client.publish('q', 't'), timeout=rig.PATIENCE), 'seen')
+            finally:
+                stop.set()
+
+    def test_lost_jobs_are_logged(self):
+        self.client.create_bus('b', ring_size=16, ring_max_bytes=65536)
+        self.client.create_group('b', 'g')
+        for _ in range(30):
+            self.client.publish('b', 't', 'x' * 10000)
+        with self.assertLogs('headway') as logs:
+            self.client.work('b', 'g', lambda job: None, until_empty=True)
+        self.assertRegex(logs.output[-1], r'has lost \d+ jobs')
+
+
+class Addresses(Case):
+    def arguments(self):
+        return rig.tls_arguments(self.folder)
+
+    def test_the_default_socket_without_a_runtime_directory(self):
+        for variables in {}, {'XDG_RUNTIME_DIR': '', 'XDG_CACHE_HOME': f'{self.folder}/cache'}:
+            self.daemon.stop()
+            self.daemon.environment.pop('XDG_RUNTIME_DIR', None)
+            self.daemon.environment.update(variables)
+            self.daemon.start()
+            with unittest.mock.patch.dict(os.environ, self.daemon.environment, clear=True), headway.Client(retry_for=0) as client:
+                self.assertEqual(client.request('GET', '/health'), {'status': 'ok'})
+
+    def test_bad_addresses_and_tokens(self):
+        for address in '', 'session', '127.0.0.1:1', 'http://', 'http+unix:x', 'http://127.0.0.1?x', 'http://127.0.0.1:x', 'http://[::1':
+            self.assertRaisesRegex(ValueError, 'expected http://HOST:PORT', headway.Client, address)
+        for options in {'token': 'secret\r\nX: y'}, {'token': 'secret€'}, {'address': 'http://a:secret@127.0.0.1'}:
+            with self.assertRaises(ValueError) as caught:
+                headway.Client(**options)
+            self.assertNotIn('secret', str(caught.exception))
+        error = self.refusal(headway.Client(f'http+unix:{self.folder}/none', retry_for=0).publish, 'b', 't')
+        self.assertEqual((error.code, error.status, error.in_doubt), ('unavailable', None, False))
+        self.assertIn(f'{self.folder}/none', str(error))
+
+    def test_a_certificate_must_be_trusted(self):
+        address, token = self.daemon.addresses['https'], self.daemon.token('t', 'publish b')
+        self.assertEqual(headway.Client(address, token=token + '\n', ca_file=f'{self.folder}/cert.pem').publish('b', 't'), 1)
+        self.assertEqual(self.refusal(headway.Client(address, ca_file=f'{self.folder}/cert.pem').publish, 'b', 't').status, 401)
+        self.assertEqual(self.refusal(headway.Client(address, token=token).publish, 'b', 't').code, 'untrusted')
+        self.assertEqual(self.refusal(asyncio.run, headway.AsyncClient(address, token=token).publish('b', 't')).code, 'untrusted')
+        self.assertRaisesRegex(ValueError, 'CA file', headway.Client, address, ca_file=f'{self.folder}/none')
+
+    def test_a_cut_handshake_is_an_ordinary_failure(self):
+        def hang_up():
+            for _ in range(2):
+                with listener.accept()[0] as connection:
+                    connection.recv(65536)
+
+        listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        threading.Thread(target=hang_up, daemon=True).start()
+        options = {'address': f'https://127.0.0.1:{listener.getsockname()[1]}', 'ca_file': f'{self.folder}/cert.pem', 'retry_for': 0}
+        self.assertEqual(self.refusal(headway.Client(**options).publish, 'b', 't').code, 'unavailable')
+        self.assertEqual(self.refusal(asyncio.run, headway.AsyncClient(**options).publish('b', 't')).code, 'unavailable')
+
+    def test_a_proxy_is_used_except_for_loopback(self):
+        os.environ['http_proxy'] = self.start_proxy().address
+        self.proxy.spoil('http://headway.invalid/prefix/health', (200, {'Content-Type': 'application/json'}, '"from the proxy"'))
+        self.assertEqual(headway.Client('http://headway.invalid/prefix/', retry_for=0).request('GET', '/health'), 'from the proxy')
+        self.assertEqual(headway.Client(self.daemon.addresses['http']).request('GET', '/health'), {'status': 'ok'})
+        self.assertEqual(len(self.proxy.requests), 1)
+
+
+class Races(Case):
+    def arguments(self):
+        return rig.tls_arguments(self.folder)
+
+    def test_a_stop_leaves_no_job_leased(self):
+        """Jobs arrive while the worker ends its long poll."""
+        self.queue()
+        token = self.daemon.token('t', 'work q')
+        for address in f'http+unix:{self.daemon.socket}', self.daemon.addresses['http'], self.daemon.addresses['https']:
+            client = headway.Client(address, token=token, ca_file=f'{self.folder}/cert.pem')
+            for turn in range(25):
+                stop = threading.Event()
+                with concurrent.futures.ThreadPoolExecutor() as pool:
+                    worker = pool.submit(client.work, 'q', 'g', lambda job: None, concurrency=8, stop=stop)
+                    time.sleep(0.03 + turn / 1000)
+                    stop.set()
+                    self.client.publish('q', 't')
+                worker.result()
+                group = self.daemon.call('GET', '/bus/q/groups/g')
+                self.assertEqual((group['inFlight'], group['retrying']), (0, 0))
+
+    def test_each_job_runs_through_cuts_and_restarts(self):
+        self.daemon.call('PUT', '/bus/q', QUEUE)
+        self.client.create_group('q', 'g', retry_ms=1, attempts=100)
+        self.client.publish_many('q', [('t', number) for number in range(3000)])
+        runs = collections.Counter()
+
+        def handle(job):
+            runs[job.data] += 1
+            time.sleep(0.01)
+            if job.data % 7 == 0 and job.attempt == 1:
+                raise headway.Retry()
+            return job.data
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            client = headway.Client(self.start_proxy().address)
+            worker = pool.submit(client.work, 'q', 'g', handle, concurrency=16, lease=2, until_empty=True)
+            for interrupt in [self.proxy.cut, self.daemon.restart, lambda: self.daemon.restart(signal.SIGKILL)] * 3:
+                time.sleep(0.3)
+                interrupt()
+        worker.result()
+        self.assertEqual([job['result'] for job in self.client.list_jobs('q', states='done')], list(range(3000)))
+        self.assertEqual(len(runs), 3000)
+
+
+if __name__ == '__main__':
+    rig.main()
