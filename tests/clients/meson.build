@@ -3,7 +3,7 @@
 # without them, or without a program of the section [clients] of scripts/packages.txt, the tests are skipped.
 # Of these programs only some classes run in every check; the suite `long` has the others.
 short_cases = {'chromium': ['Pages'], 'docs-web': ['FirstPageTest', 'ExportTest', 'SiteTest'], 'docs-recipes': ['Recipes', 'Triggers', 'Readme'], 'page': ['EntranceTest', 'BoardTest', 'SourceTest', 'TabTest', 'HistoryTest']}
-foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'docs-clients', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
+foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'docs-clients', 'docs-handlers', 'docs-jobs', 'docs-recipes', 'docs-server', 'docs-web', 'page', 'page-jobs', 'readme', 'openapi']
   test('client-' + client, python,
     args: [files('test-@0@.py'.format(client)), short_cases.get(client, [])],
     env: test_env,

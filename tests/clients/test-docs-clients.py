@@ -59,7 +59,6 @@ def as_node(event):
 READERS = {
     'gdbus-fetch': (as_gdbus, False),
     'busctl-fetch': (as_text, False),
-    'node-events': (as_node, True),
     'node-receive': (as_node, True),
 }
 PUBLISHERS = ('gdbus-publish', 'busctl-publish', 'node-publish')

@@ -48,7 +48,7 @@ class ReadmeTest(unittest.TestCase):
         self.assertRegex(lines[2], r'^data: {"id":1,.*"data":{"seconds":812},"topic":"build.done"')
 
     def test_the_python_lines_publish_and_read(self):
-        lines = self.read_until(['/usr/bin/python3', '-c'], block('python'), 'weather.rain')
+        lines = self.read_until(['/usr/bin/python3', '-c'], block('python', 'import gi'), 'weather.rain')
         self.assertEqual(lines[-1], 'weather.rain {"mm": 3}')
 
 

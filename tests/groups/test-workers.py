@@ -265,21 +265,28 @@ class ExamplesTest(GroupsCase):
         os.mkdir(f"{self.folder}/incoming")
         with open(f"{self.folder}/incoming/a\n$(b)", "w", encoding="utf-8") as file:
             file.write("text")
-        self.assertEqual(self.shell(self.block("sh", "find incoming"), stdout=subprocess.DEVNULL).wait(), 0)
+        self.assertEqual(self.shell(self.block("sh", "headway create backlog"), stdout=subprocess.DEVNULL).wait(), 0)
         self.assertEqual(os.listdir(f"{self.folder}/incoming"), ["a\n$(b).gz"])
 
     def test_the_worker_over_http(self):
         self.run_headway("create", "jobs", "--queue")
         self.ask("PUT", "/groups/mail", {"attempts": 1})
         token = self.run_headway("token", "create", "mailer", "work", "jobs")[0].strip()
-        for data in '{"to":"Team@Example.org"}', "{}":
+        with open(f"{self.folder}/send-mail.sh", "w", encoding="utf-8") as file:
+            file.write("#!/bin/sh\nread -r data; echo $data >> seen\ncase $data in 2) exit 1 ;; 3) exec sleep 600 ;; esac\n")
+        os.chmod(file.name, 0o755)
+        self.env.update(HEADWAY_ADDRESS=self.tcp_url, HEADWAY_TOKEN=token)
+        self.shell(self.block("sh", "post()"))
+        self.env.update(HEADWAY_ADDRESS="")
+        for data in "123":
             self.run_headway("pub", "jobs", "mail", data)
-        with open(f"{self.folder}/out", "w", encoding="utf-8") as out:
-            self.spawn("node", "--input-type=module", "-e", self.block("js", "const post"), stdout=out,
-                       env={**self.env, "HEADWAY_URL": self.tcp_url, "HEADWAY_TOKEN": token})
-        wait_until(lambda: self.ask("GET", "/groups/mail")[1]["failed"] == 1, "both jobs")
-        self.assertEqual(read_text(out.name), "sending mail to team@example.org\n")
-        self.assertIn("toLowerCase", self.ask("GET", "/groups/mail/failed")[1]["jobs"][0]["reason"])
+        wait_until(lambda: self.ask("GET", "/groups/mail")[1]["failed"] == 1 and read_text(f"{self.folder}/seen") == "1\n2\n3\n", "the jobs")
+        self.flags = ["--http-address", self.tcp_url.removeprefix("http://")]
+        self.restart_daemon()
+        self.run_headway("cancel", "jobs", "3")
+        self.run_headway("pub", "jobs", "mail", "4", "--wait")
+        group = self.ask("GET", "/groups/mail")[1]
+        self.assertEqual([group[name] for name in ("done", "failed", "cancelled")], [2, 1, 1])
 
 
 main()

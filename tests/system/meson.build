@@ -23,3 +23,4 @@ test('session', python,
 
 # Alone, because building the packages takes every processor.
 test('packages', python, args: files('test-packages.py'), suite: 'long', protocol: 'tap', timeout: 1800, is_parallel: false)
+test('image', python, args: files('test-image.py'), suite: 'long', protocol: 'tap', timeout: 1800, is_parallel: false)
