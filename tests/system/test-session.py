@@ -52,6 +52,11 @@ class SessionTest(container.Case):
         group, = json.loads(self.user(f"headway group list {bus} --json"))
         return {key: group[key] for key in ("waiting", "inFlight", "retrying", "done", "failed") if group[key]}
 
+    def assert_desktop_lost_nothing(self):
+        groups = json.loads(self.user("headway group list desktop --json"))
+        self.assertEqual([(group["lost"], group["lostUnknown"]) for group in groups], [(0, False)] * 2)
+        self.assertNotRegex(self.machine.run("journalctl --identifier=headway --identifier=headwayd"), "jobs was lost|lost jobs")
+
     def test_1_installing_needs_a_service_manager(self):
         subprocess.run(["meson", "install", "-C", os.environ["MESON_BUILD"], "--no-rebuild", "--destdir", self.machine.root],
                        check=True, capture_output=True)
@@ -136,6 +141,7 @@ class SessionTest(container.Case):
             recipes = "".join(re.findall(r"```sh\n(headway work desktop .*?)```", file.read(), re.DOTALL))
         self.log_in()
         self.user("printf '#!/bin/sh\\ntouch $HEADWAY_TOPIC\\n' | tee sync.sh > on-lock.sh; chmod +x *.sh\n"
+                  "systemctl --user enable headway-bridge\n"
                   f"headway pub desktop session.locked true --retain\n{recipes}"
                   "headway pub desktop session.lock null; headway pub desktop system.wake null")
         self.wait_for("cd /home/alice; test -e session.lock -a -e system.wake")
@@ -144,6 +150,7 @@ class SessionTest(container.Case):
         self.log_in()
         self.user("rm system.wake; headway pub desktop system.wake null")
         self.wait_for("test -e /home/alice/system.wake")
+        self.assert_desktop_lost_nothing()
 
     def test_9_a_logout_releases_a_job_that_takes_too_long(self):
         self.user("headway work long g --attempts=1 --install -- sh -c 'echo $HEADWAY_ATTEMPT >> attempts; [ -e short ] || sleep 600'\n"
@@ -155,6 +162,7 @@ class SessionTest(container.Case):
         self.wait_logged_out()
         self.log_in()
         self.wait_for("test $(grep -cx 1 /home/alice/attempts) = 2")
+        self.assert_desktop_lost_nothing()
 
 
 if __name__ == "__main__":
