@@ -260,10 +260,21 @@ class Closing(ProcessCase):
         self.run_headway("pub", "jobs", "t", "--lines", stdin="x\n" * 99)
         handler.wait_lines(1)
         self.run_headway("close", "jobs")
-        # The last event of a bus is session_closed.
-        handler.wait_error('100 events were left unhandled; use "headway work"')
+        # The event session_closed does not count.
+        handler.wait_error('99 events were left unhandled; use "headway work"')
         self.let_go()
         self.assertEqual(handler.wait_exit(), 0)
+
+    def test_the_closing_event_alone_is_no_loss(self):
+        self.settings = "drain-window-ms=0\n"
+        self.restart_daemon()
+        handler = self.handle(f"echo started; {UNTIL_GO}")
+        handler.wait_lines(1)
+        self.run_headway("close", "jobs")
+        time.sleep(1.2)
+        self.let_go()
+        self.assertEqual(handler.wait_exit(), 0)
+        self.assertNotIn("unhandled", "".join(handler.err))
 
 
 class Arguments(ProcessCase):

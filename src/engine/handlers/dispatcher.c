@@ -989,6 +989,9 @@ static void
 lose_step (HwStep *self, HwDispatchDropReason reason, HwInstant now)
 {
   finish_step (self, HW_STEP_GONE);
+  /* Nobody has published `session_closed`, and the registration ends without it too. */
+  if (hw_event_ignores_filters (self->chain->event))
+    return;
   self->handler->dropped++;
   hw_metrics_add (self->chain->dispatcher->metrics, HW_METRIC_DISPATCH_DROPS + (guint) reason, 1);
   add_security (self, HW_SECURITY_EVENTS_LOST, now);
