@@ -7,6 +7,7 @@
 #include "cli/cli.h"
 #include "cli/companions.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <gio/gfiledescriptorbased.h>
 #include <gio/gunixinputstream.h>
@@ -14,7 +15,9 @@
 #include <glib/gi18n.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
+#include <termios.h>
 #include <unistd.h>
 
 #define READ_BYTES ((gsize) 64 * 1024)
@@ -40,9 +43,11 @@ struct _HwCliChild
   GString *last_line;
   GString *first_line; /* nullable until it is complete */
   gsize output_max;
-  GSource *output_source; /* owned, nullable */
-  GSource *error_source;  /* owned, nullable */
-  GString *output_end;    /* owned, as are the next two */
+  gboolean keeps_ends;
+  GInputStream *output_pipe; /* owned, nullable: a pipe or a pseudoterminal */
+  GSource *output_source;    /* owned, nullable */
+  GSource *error_source;     /* owned, nullable */
+  GString *output_end;       /* owned, as are the next two */
   GString *errors_end;
   GString *progress;              /* the current line */
   HwCliChildLineFunc on_progress; /* nullable */
@@ -106,7 +111,8 @@ take_output (HwCliChild *self, const char *bytes, gsize length)
   (void) fwrite (bytes, 1, length, stdout);
   (void) fflush (stdout);
   /* One character more than fits into a result, so that the caller notices a cut. */
-  keep_end (self->output_end, bytes, length, HW_RESULT_BYTES_MAX + 4);
+  if (self->keeps_ends)
+    keep_end (self->output_end, bytes, length, HW_RESULT_BYTES_MAX + 4);
 }
 
 static void
@@ -339,14 +345,14 @@ finish (gpointer user_data)
   g_clear_handle_id (&self->timeout, g_source_remove);
   g_clear_handle_id (&self->kill_timeout, g_source_remove);
   hw_cli_watchdog_set (self->pid, FALSE);
-  finish_pipe (self, g_subprocess_get_stdout_pipe (self->process), take_output,
-               self->output_max > 0 ? -1 : STDOUT_FILENO);
+  finish_pipe (self, self->output_pipe, take_output, self->output_max > 0 ? -1 : STDOUT_FILENO);
   finish_pipe (self, g_subprocess_get_stderr_pipe (self->process), take_errors, STDERR_FILENO);
   end_line (self);
   clear_source (&self->output_source);
   clear_source (&self->error_source);
   clear_source (&self->progress_source);
   clear_source (&self->cancel_source);
+  g_clear_object (&self->output_pipe);
   g_clear_object (&self->progress_pipe);
   g_cancellable_cancel (self->input_cancellable);
   report (self);
@@ -384,18 +390,72 @@ set_up_child (gpointer user_data)
     _exit (1);
 }
 
+/* Opens a pseudoterminal like standard output, in the order of pipe(). Nobody types into it, so the
+ * end of the command is write-only. */
+static gboolean
+open_terminal (int fds[2])
+{
+  struct termios modes;
+  struct winsize size;
+
+  fds[0] = posix_openpt (O_RDWR | O_NOCTTY | O_CLOEXEC);
+  if (fds[0] < 0)
+    return FALSE;
+  fds[1] =
+    unlockpt (fds[0]) == 0 ? ioctl (fds[0], TIOCGPTPEER, O_WRONLY | O_NOCTTY | O_CLOEXEC) : -1;
+  if (fds[1] < 0)
+    {
+      close (fds[0]);
+      return FALSE;
+    }
+  /* The real terminal converts the line ends. */
+  if (tcgetattr (fds[1], &modes) == 0)
+    {
+      modes.c_oflag &= ~(tcflag_t) OPOST;
+      tcsetattr (fds[1], TCSANOW, &modes);
+    }
+  if (ioctl (STDOUT_FILENO, TIOCGWINSZ, &size) == 0)
+    ioctl (fds[1], TIOCSWINSZ, &size);
+  return TRUE;
+}
+
+/* A command never inherits a terminal, because its writes would fail once that is closed. With a
+ * pseudoterminal instead of a pipe, it keeps its colors and line buffering.
+ * @output_pipe: (out): stays NULL if standard output is inherited. */
+static gboolean
+redirect_output (const HwCliChildOptions *options,
+                 GSubprocessLauncher *launcher,
+                 GInputStream **output_pipe,
+                 GError **error)
+{
+  gboolean is_kept = options->output_max > 0 || options->keeps_ends;
+  int fds[2];
+
+  /* EIO means a terminal that is closed already. */
+  if (!is_kept && !isatty (STDOUT_FILENO) && errno != EIO)
+    return TRUE;
+  if ((is_kept || !open_terminal (fds)) && !g_unix_open_pipe (fds, FD_CLOEXEC, error))
+    return FALSE;
+  *output_pipe = g_unix_input_stream_new (fds[0], TRUE);
+  g_subprocess_launcher_take_stdout_fd (launcher, fds[1]);
+  return TRUE;
+}
+
 /* @progress_pipe: (out): stays NULL without `on_progress`. */
 static GSubprocess *
-spawn (const HwCliChildOptions *options, GInputStream **progress_pipe, GError **error)
+spawn (const HwCliChildOptions *options,
+       GInputStream **output_pipe,
+       GInputStream **progress_pipe,
+       GError **error)
 {
-  GSubprocessFlags flags = G_SUBPROCESS_FLAGS_STDIN_PIPE | G_SUBPROCESS_FLAGS_STDERR_PIPE;
-  g_autoptr (GSubprocessLauncher) launcher = NULL;
+  g_autoptr (GSubprocessLauncher) launcher = g_subprocess_launcher_new (
+    G_SUBPROCESS_FLAGS_STDIN_PIPE | G_SUBPROCESS_FLAGS_STDERR_PIPE);
+  GSubprocess *process;
   pid_t parent = getpid ();
   int fds[2];
 
-  if (options->output_max > 0 || options->keeps_ends)
-    flags |= G_SUBPROCESS_FLAGS_STDOUT_PIPE;
-  launcher = g_subprocess_launcher_new (flags);
+  if (!redirect_output (options, launcher, output_pipe, error))
+    return NULL;
   if (options->on_progress != NULL)
     {
       if (!g_unix_open_pipe (fds, FD_CLOEXEC, error))
@@ -405,7 +465,8 @@ spawn (const HwCliChildOptions *options, GInputStream **progress_pipe, GError **
     }
   g_subprocess_launcher_set_environ (launcher, options->environment);
   g_subprocess_launcher_set_child_setup (launcher, set_up_child, &parent, NULL);
-  return g_subprocess_launcher_spawnv (launcher, (const char *const *) options->command, error);
+  process = g_subprocess_launcher_spawnv (launcher, (const char *const *) options->command, error);
+  return process;
 }
 
 HwCliChild *
@@ -415,7 +476,8 @@ hw_cli_child_start (const HwCliChildOptions *options,
                     GError **error)
 {
   g_autoptr (GInputStream) progress_pipe = NULL;
-  GSubprocess *process = spawn (options, &progress_pipe, error);
+  g_autoptr (GInputStream) output_pipe = NULL;
+  GSubprocess *process = spawn (options, &output_pipe, &progress_pipe, error);
   HwCliChild *self;
   const char *id;
 
@@ -440,13 +502,15 @@ hw_cli_child_start (const HwCliChildOptions *options,
     .on_progress = options->on_progress,
     .awaits_group = options->awaits_group,
     .progress_pipe = g_steal_pointer (&progress_pipe),
+    .output_pipe = g_steal_pointer (&output_pipe),
+    .keeps_ends = options->keeps_ends,
     .output_max = options->output_max,
     .timeout_ms = options->timeout_ms,
   };
   if (self->pid > 0)
     hw_cli_watchdog_set (self->pid, TRUE);
-  if (g_subprocess_get_stdout_pipe (process) != NULL)
-    self->output_source = watch_pipe (self, g_subprocess_get_stdout_pipe (process), on_output);
+  if (self->output_pipe != NULL)
+    self->output_source = watch_pipe (self, self->output_pipe, on_output);
   self->error_source = watch_pipe (self, g_subprocess_get_stderr_pipe (process), on_errors);
   if (self->progress_pipe != NULL)
     self->progress_source = watch_pipe (self, self->progress_pipe, on_progress_written);

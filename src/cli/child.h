@@ -41,7 +41,7 @@ typedef struct
   char **environment;
   const GString *input;
   guint timeout_ms;               /* 0: no limit */
-  gsize output_max;               /* 0: standard output is inherited */
+  gsize output_max;               /* 0: standard output goes to ours */
   gboolean keeps_ends;            /* standard output is read too, and passed through */
   HwCliChildLineFunc on_progress; /* nullable: gets each line that is written to descriptor 3 */
   GCancellable *cancellable;      /* nullable: sends SIGTERM, and later SIGKILL */

@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import pty
+import select
 import signal
 import subprocess
 import sys
@@ -249,6 +250,54 @@ class Terminal(ProcessCase):
     def test_setting_modes_does_not_stop_the_command(self):
         self.run_in_terminal("stty -echo <&1")
         self.assertEqual(self.counts(), {"done": 1})
+
+    def open_terminal(self, *arguments):
+        master, slave = pty.openpty()
+        termios.tcsetwinsize(slave, (31, 97))
+        process = subprocess.Popen(["env", "--default-signal=HUP", *self.command(*arguments)], env=self.env, cwd=self.folder, stdin=slave,
+                                   stdout=slave, stderr=slave, start_new_session=True,
+                                   preexec_fn=lambda: fcntl.ioctl(0, termios.TIOCSCTTY, 0))
+        os.close(slave)
+        terminal = open(master, "rb", buffering=0)
+        for cleanup in process.wait, process.kill, terminal.close:
+            self.addCleanup(cleanup)
+        return process, terminal
+
+    def read_until(self, terminal, end):
+        text = b""
+        while not text.endswith(end):
+            self.assertTrue(select.select([terminal], [], [], PATIENCE)[0], text)
+            text += terminal.read(1)
+        return text
+
+    def test_a_job_can_print_after_the_terminal_was_closed(self):
+        self.run_headway("pub", "jobs", "t", "1")
+        worker, terminal = self.open_terminal("work", "jobs", "g", "--", "sh", "-ec", f"echo started; {UNTIL_GO}; seq 100000; seq 9 >&2")
+        self.read_until(terminal, b"started")
+        terminal.close()
+        self.let_go()
+        self.assertEqual((worker.wait(PATIENCE), self.counts()), (0, {"done": 1}))
+
+    def test_the_queued_commands_of_a_handler_can_print_too(self):
+        handler, terminal = self.open_terminal("handle", "jobs", "--timeout=60s", "--", "sh", "-ec",
+                                               f"echo started; {UNTIL_GO}; echo late; echo $HEADWAY_ID >> trace")
+        self.read_until(terminal, b"registered")
+        self.run_headway("pub", "jobs", "t", "--lines", stdin="a\nb\n")
+        self.read_until(terminal, b"started")
+        terminal.close()
+        self.let_go()
+        self.assertEqual((handler.wait(PATIENCE), pathlib.Path(self.folder, "trace").read_text()), (0, "1\n2\n"))
+
+    def test_the_output_is_a_terminal_of_the_same_size_and_is_no_result(self):
+        self.run_headway("pub", "jobs", "t", "1")
+        _, terminal = self.open_terminal("work", "jobs", "g", "--", "sh", "-c",
+                                         f"stty size <&1; read -r word <&1; seq 9999; ({UNTIL_GO}; echo late) &")
+        expected = "31 97\r\n" + "".join(f"{n}\r\n" for n in range(1, 10000))
+        self.assertEqual(self.read_until(terminal, b"\n9999\r\n").decode(), expected)
+        self.wait_for(lambda: self.counts() == {"done": 1})
+        self.assertNotIn("9998\\n", self.run_headway("jobs", "jobs", "1", "--json")[0])
+        self.let_go()
+        self.assertEqual(self.read_until(terminal, b"\n"), b"late\r\n")
 
 
 class Closing(ProcessCase):
