@@ -441,6 +441,23 @@ redirect_output (const HwCliChildOptions *options,
   return TRUE;
 }
 
+/* execve() reports a missing interpreter as if the script were missing. */
+static void
+explain_missing (const char *name, GError **error)
+{
+  g_autofree char *program = g_find_program_in_path (name);
+
+  if (program == NULL || error == NULL ||
+      !g_error_matches (*error, G_SPAWN_ERROR, G_SPAWN_ERROR_NOENT))
+    return;
+  g_clear_error (error);
+  g_set_error (error, G_SPAWN_ERROR, G_SPAWN_ERROR_NOENT,
+               _ (
+                 "cannot run \"%s\", because its interpreter was not found; check its \"#!\" line, "
+                 "which must not end in CRLF"),
+               name);
+}
+
 /* @progress_pipe: (out): stays NULL without `on_progress`. */
 static GSubprocess *
 spawn (const HwCliChildOptions *options,
@@ -466,6 +483,8 @@ spawn (const HwCliChildOptions *options,
   g_subprocess_launcher_set_environ (launcher, options->environment);
   g_subprocess_launcher_set_child_setup (launcher, set_up_child, &parent, NULL);
   process = g_subprocess_launcher_spawnv (launcher, (const char *const *) options->command, error);
+  if (process == NULL)
+    explain_missing (options->command[0], error);
   return process;
 }
 

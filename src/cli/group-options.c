@@ -153,31 +153,53 @@ starts_now (GVariant *options)
   return g_str_equal (from, "now");
 }
 
-/* A mistyped name creates a group, which runs all finished jobs again. */
-static void
-say_if_further_group (
-  HeadwayClient *client, const char *bus, const char *group, GVariant *options, GVariant *info)
+/* Returns: (transfer full) (nullable): the groups of @bus as a list for people, or NULL unless
+ * @group is known to be new. */
+static char *
+dup_other_groups (HeadwayClient *client, const char *bus, const char *group)
 {
   g_autoptr (GVariant) groups = headway_client_list_groups (client, bus, NULL, NULL);
   g_autoptr (GString) others = g_string_new (NULL);
-  guint64 first_id = hw_cli_dbus_get_number (info, "first-event-id");
-  guint64 n_events = first_id > 0 && !starts_now (options)
-                       ? hw_cli_dbus_get_number (info, "last-event-id") + 1 - first_id
-                       : 0;
 
-  for (gsize i = 0; groups != NULL && i < g_variant_n_children (groups); i++)
+  if (groups == NULL)
+    return NULL;
+  for (gsize i = 0; i < g_variant_n_children (groups); i++)
     {
       g_autoptr (GVariant) other = g_variant_get_child_value (groups, i);
       g_autofree char *name = hw_cli_dbus_dup_text (other, "name");
 
       if (g_str_equal (name, group))
-        return;
+        return NULL;
       g_string_append_printf (others, "%s%s", i > 0 ? ", " : "", name);
     }
-  if (others->len == 0)
+  return g_strdup (others->str);
+}
+
+/* A new group misses the events that the bus has dropped. A mistyped name creates one too, which
+ * runs all finished jobs again. */
+static void
+explain_new_group (
+  HeadwayClient *client, const char *bus, const char *group, GVariant *options, GVariant *info)
+{
+  g_autofree char *others = dup_other_groups (client, bus, group);
+  guint64 first_id = hw_cli_dbus_get_number (info, "first-event-id");
+  guint64 last_id = hw_cli_dbus_get_number (info, "last-event-id");
+  guint64 n_gone = first_id > 0 ? first_id - 1 : last_id;
+  guint64 n_events = starts_now (options) ? 0 : last_id - n_gone;
+
+  if (others == NULL)
+    return;
+  if (n_gone > 0 && !starts_now (options) && !has_option (options, "newest-only"))
+    hw_cli_say (
+      g_dngettext (GETTEXT_PACKAGE,
+                   "bus \"%s\" no longer has its first %s event, so the new group misses it",
+                   "bus \"%s\" no longer has its first %s events, so the new group misses them",
+                   (gulong) n_gone),
+      bus, HW_CLI_NUMBER (n_gone));
+  if (*others == '\0')
     return;
   hw_cli_say (_ ("creating group \"%s\" beside the existing groups of bus \"%s\": %s"), group, bus,
-              others->str);
+              others);
   if (n_events > 0)
     hw_cli_say (has_option (options, "topics") || has_option (options, "types")
                   ? g_dngettext (GETTEXT_PACKAGE, "it will run the %s stored event if that matches",
@@ -213,7 +235,7 @@ hw_cli_group_prepare_bus (
   g_autoptr (GVariant) info = headway_client_describe_bus (client, bus, NULL, &absence);
 
   if (info != NULL)
-    say_if_further_group (client, bus, group, options, info);
+    explain_new_group (client, bus, group, options, info);
   /* Patterns or --from=now suggest that the bus belongs to another program, which will create it.
    */
   return has_option (options, "topics") || starts_now (options) ||

@@ -289,13 +289,22 @@ read_input (GError **error)
 }
 
 static int
-schedule (HwCli *cli, const char *bus, HeadwayEvent *event)
+schedule (HwCli *cli, const PubOptions *options, HeadwayEvent *event)
 {
+  const char *bus = options->words[0];
   g_autoptr (GError) error = NULL;
   gint64 at_us = headway_client_schedule (hw_cli_get_client (cli), bus, event, NULL, &error);
   g_autofree char *time = hw_cli_format_time (at_us);
 
-  return error == NULL ? hw_cli_print_line (time) : hw_cli_fail (error);
+  if (error != NULL)
+    return hw_cli_fail (error);
+  /* headwayd rounds a time to milliseconds, and may move one that is past to the present. */
+  if (options->every_ms > 0 && options->at_us > 0 && at_us > g_get_real_time () &&
+      ABS (at_us - options->at_us) >= G_TIME_SPAN_MILLISECOND)
+    hw_cli_say (_ ("the event is unchanged and keeps its time; to apply --at, first run: headway "
+                   "scheduled %s --cancel=%s"),
+                bus, options->key);
+  return hw_cli_print_line (time);
 }
 
 static int
@@ -331,7 +340,7 @@ publish_one (HwCli *cli, const PubOptions *options)
     }
   headway_event_set_data (event, json->str);
   if (is_scheduled (options))
-    return schedule (cli, options->words[0], event);
+    return schedule (cli, options, event);
   id = headway_client_publish_events (hw_cli_get_client (cli), options->words[0], &event, 1, NULL,
                                       &error);
   if (id == 0)

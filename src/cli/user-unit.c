@@ -4,10 +4,12 @@
 #include "cli/user-unit.h"
 
 #include <errno.h>
+#include <gio/gfiledescriptorbased.h>
 #include <glib/gi18n.h>
 #include <glib/gstdio.h>
 
 #define NAME_BYTES_MAX 255
+#define SLOW_MS        1000
 
 /* With KillMode=mixed only the worker gets SIGTERM, so its jobs can finish. After= makes it stop
  * before headwayd, which has to hear their outcome. Even status 2 causes a restart, because the
@@ -134,22 +136,41 @@ hw_cli_unit_dup_text (
 
 /* --- The service manager --------------------------------------------------------------------- */
 
-/* @name: (nullable). */
+/* The pipe is closed when @process exits. */
 static gboolean
-run_systemctl (const char *verb, const char *name, GError **error)
+is_slow (GSubprocess *process)
 {
-  const char *argv[] = { "systemctl", "--user", "--quiet", verb, name, NULL };
-  g_autoptr (GError) cause = NULL;
-  g_autofree char *errors = NULL;
-  int status;
+  GInputStream *errors = g_subprocess_get_stderr_pipe (process);
+  GPollFD pipe = { g_file_descriptor_based_get_fd (G_FILE_DESCRIPTOR_BASED (errors)), G_IO_HUP };
 
-  if (g_spawn_sync (NULL, (char **) argv, NULL, G_SPAWN_SEARCH_PATH, NULL, NULL, NULL, &errors,
-                    &status, &cause) &&
-      g_spawn_check_wait_status (status, &cause))
+  return g_poll (&pipe, 1, SLOW_MS) == 0;
+}
+
+/* @name: (nullable). @notice: (nullable): is printed if this takes long. */
+static gboolean
+await_systemctl (const char *verb, const char *name, const char *notice, GError **error)
+{
+  g_autoptr (GError) cause = NULL;
+  g_autoptr (GSubprocess) process =
+               g_subprocess_new (G_SUBPROCESS_FLAGS_STDERR_PIPE, &cause, "systemctl", "--user",
+                                 "--quiet", verb, name, NULL);
+  g_autofree char *errors = NULL;
+
+  if (process != NULL && notice != NULL && is_slow (process))
+    hw_cli_say ("%s", notice);
+  if (process != NULL &&
+      g_subprocess_communicate_utf8 (process, NULL, NULL, NULL, &errors, &cause) &&
+      g_subprocess_wait_check (process, NULL, &cause))
     return TRUE;
   g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED, "systemctl --user %s: %s", verb,
                errors != NULL && *errors != '\0' ? g_strstrip (errors) : cause->message);
   return FALSE;
+}
+
+static gboolean
+run_systemctl (const char *verb, const char *name, GError **error)
+{
+  return await_systemctl (verb, name, NULL, error);
 }
 
 static char *
@@ -182,7 +203,7 @@ hw_cli_unit_is_manager_stopping (void)
 }
 
 gboolean
-hw_cli_unit_install (const char *name, const char *text, GError **error)
+hw_cli_unit_install (const char *name, const char *text, const char *notice, GError **error)
 {
   g_autofree char *path = dup_path (name);
   g_autofree char *folder = g_path_get_dirname (path);
@@ -196,7 +217,7 @@ hw_cli_unit_install (const char *name, const char *text, GError **error)
                                  G_FILE_SET_CONTENTS_CONSISTENT | G_FILE_SET_CONTENTS_DURABLE, 0600,
                                  error))
     return FALSE;
-  if (run_systemctl ("enable", name, error) && run_systemctl ("restart", name, error))
+  if (run_systemctl ("enable", name, error) && await_systemctl ("restart", name, notice, error))
     return TRUE;
   g_prefix_error (error, _ ("%s was written, but may not be running: "), path);
   return FALSE;
@@ -204,18 +225,19 @@ hw_cli_unit_install (const char *name, const char *text, GError **error)
 
 /* @verb fails for a unit that systemd could not load, which matters only if @query still holds. */
 static gboolean
-leave_state (const char *verb, const char *query, const char *name, GError **error)
+leave_state (
+  const char *verb, const char *query, const char *name, const char *notice, GError **error)
 {
   g_autoptr (GError) cause = NULL;
 
-  if (run_systemctl (verb, name, &cause) || !run_systemctl (query, name, NULL))
+  if (await_systemctl (verb, name, notice, &cause) || !run_systemctl (query, name, NULL))
     return TRUE;
   g_propagate_error (error, g_steal_pointer (&cause));
   return FALSE;
 }
 
 gboolean
-hw_cli_unit_uninstall (const char *name, GError **error)
+hw_cli_unit_uninstall (const char *name, const char *notice, GError **error)
 {
   g_autofree char *path = dup_path (name);
 
@@ -224,8 +246,9 @@ hw_cli_unit_uninstall (const char *name, GError **error)
       g_set_error (error, HW_CLI_ERROR, HW_CLI_ERROR_FAILED, _ ("%s is not installed"), name);
       return FALSE;
     }
-  if (!hw_cli_unit_check_manager (error) || !leave_state ("stop", "is-active", name, error) ||
-      !leave_state ("disable", "is-enabled", name, error))
+  if (!hw_cli_unit_check_manager (error) ||
+      !leave_state ("stop", "is-active", name, notice, error) ||
+      !leave_state ("disable", "is-enabled", name, NULL, error))
     return FALSE;
   if (g_unlink (path) < 0)
     return set_file_error (path, error);

@@ -18,8 +18,12 @@ char *hw_cli_unit_dup_text (
 /* Whether the user has a service manager. */
 gboolean hw_cli_unit_check_manager (GError **error);
 gboolean hw_cli_unit_is_manager_stopping (void);
-/* Writes, enables and starts the unit. One that is running is restarted. */
-gboolean hw_cli_unit_install (const char *name, const char *text, GError **error);
-gboolean hw_cli_unit_uninstall (const char *name, GError **error);
+/* Writes, enables and starts the unit. One that is running is restarted. Both functions print
+ * @notice if the unit takes long to stop. */
+gboolean hw_cli_unit_install (const char *name,
+                              const char *text,
+                              const char *notice,
+                              GError **error);
+gboolean hw_cli_unit_uninstall (const char *name, const char *notice, GError **error);
 
 G_END_DECLS

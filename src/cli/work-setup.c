@@ -127,18 +127,28 @@ dup_arguments (const HwCli *cli, const HwCliWorkOptions *options)
   return g_strv_builder_end (builder);
 }
 
+static char *
+dup_stop_notice (const HwCliWorkOptions *options)
+{
+  return g_strdup_printf (_ (
+                            "waiting for running jobs to finish; to stop them, run: headway cancel "
+                            "%s --group=%s --state=running"),
+                          options->words[0], options->words[1]);
+}
+
 static int
 install (HwCli *cli, const HwCliWorkOptions *options, const char *name, const char *text)
 {
   HeadwayClient *client = hw_cli_get_client (cli);
   g_autofree char *quoted = strchr (name, '\\') != NULL ? g_shell_quote (name) : g_strdup (name);
+  g_autofree char *notice = dup_stop_notice (options);
   g_autoptr (GError) error = NULL;
 
   hw_cli_explain_patterns (options->words + 2);
   if (!hw_cli_unit_check_manager (&error) ||
       !hw_cli_group_prepare_bus (client, options->words[0], options->words[1],
                                  options->group_options, &error) ||
-      !create_group (client, options, &error) || !hw_cli_unit_install (name, text, &error))
+      !create_group (client, options, &error) || !hw_cli_unit_install (name, text, notice, &error))
     return hw_cli_fail (error);
   hw_cli_say (_ ("the worker is running, and starts at each login; to read its log, run: "
                  "journalctl --user-unit=%s"),
@@ -158,7 +168,9 @@ hw_cli_work_manage_unit (HwCli *cli, const HwCliWorkOptions *options)
     return hw_cli_fail (error);
   if (options->uninstall)
     {
-      if (!hw_cli_unit_uninstall (name, &error))
+      g_autofree char *notice = dup_stop_notice (options);
+
+      if (!hw_cli_unit_uninstall (name, notice, &error))
         return hw_cli_fail (error);
       remove_state (options);
       return HW_CLI_EXIT_OK;

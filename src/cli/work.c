@@ -547,6 +547,8 @@ check_unit_options (const HwCli *cli, const HwCliWorkOptions *options, GError **
   if (options->install + options->uninstall + options->print_unit > 1)
     return hw_cli_refuse (error,
                           _ ("only one of --install, --uninstall and --print-unit can be given"));
+  if ((options->install || options->print_unit) && options->until_empty)
+    return hw_cli_refuse (error, _ ("--until-empty cannot be used with --install or --print-unit"));
   if ((options->install || options->print_unit) && cli->http_url != NULL &&
       cli->token_file == NULL && g_getenv ("HEADWAY_TOKEN") != NULL)
     return hw_cli_refuse (error, _ ("the unit does not get $HEADWAY_TOKEN; use --token-file=FILE"));

@@ -228,6 +228,23 @@ class Unit(ProcessCase):
         for option in ("--install=yes", "--print-unit=yes", "--uninstall=no"):
             self.assertIn("takes no value", self.run_headway("work", "jobs", "g", option, "--", "/bin/true", status=2)[1])
 
+    def test_a_permanent_worker_cannot_end_when_it_is_idle(self):
+        self.env["PATH"] = self.folder
+        for option in "--install", "--print-unit":
+            self.assertIn("--until-empty", self.run_headway("work", "jobs", "g", option, "--until-empty", "--", "/bin/true", status=2)[1])
+
+    def test_a_slow_stop_says_what_it_waits_for(self):
+        systemctl = pathlib.Path(self.folder, "systemctl")
+        systemctl.write_text(f"#!/bin/sh\ncase $3 in stop|restart) {UNTIL_GO};; esac\n")
+        systemctl.chmod(0o755)
+        self.env.update(PATH=f"{self.folder}:{self.env['PATH']}", XDG_CONFIG_HOME=self.folder, XDG_STATE_HOME=self.folder)
+        for arguments in ("--install", "--", "true"), ("--uninstall",):
+            program = self.spawn("work", "jobs", "g", *arguments)
+            program.wait_error("headway cancel jobs --group=g --state=running")
+            self.let_go()
+            self.assertEqual(program.wait_exit(), 0)
+            os.remove(f"{self.folder}/go")
+
     def test_noncharacters_are_escaped(self):
         text = self.run_headway("work", "jobs", "g", "--print-unit", "--", "true", "\ufffe", "\ufdd0", "\U0001ffff", "\ufffd")[0]
         self.assertIn(r'true "\xef\xbf\xbe" "\xef\xb7\x90" "\xf0\x9f\xbf\xbf"' + ' "\ufffd"\n', text)
@@ -298,6 +315,27 @@ class Terminal(ProcessCase):
         self.assertNotIn("9998\\n", self.run_headway("jobs", "jobs", "1", "--json")[0])
         self.let_go()
         self.assertEqual(self.read_until(terminal, b"\n"), b"late\r\n")
+
+
+class Starting(ProcessCase):
+    def test_a_script_with_a_bad_first_line_gets_a_hint(self):
+        script = pathlib.Path(self.folder, "script")
+        script.touch(0o755)
+        self.run_headway("pub", "jobs", "t", "1")
+        for line in b"#!/bin/sh\r\n", b"#!/no/such/shell\n":
+            script.write_bytes(line)
+            self.assertIn('"#!" line', self.run_headway("work", "jobs", "g", "--", str(script), status=1)[1])
+
+    def test_a_new_group_says_how_many_events_are_gone(self):
+        def work(group, *options):
+            return self.run_headway("work", "small", group, "--until-empty", *options, "--", "true")[1]
+
+        self.run_headway("create", "small", "--ring-size=4")
+        self.run_headway("pub", "small", "t", "--lines", stdin="x\n" * 4)
+        self.assertNotIn("no longer", work("early"))
+        self.run_headway("pub", "small", "t", "--lines", stdin="x\n" * 3)
+        self.assertIn("no longer has its first 3 events", work("g"))
+        self.assertNotIn("no longer", work("g") + work("now", "--from=now") + work("newest", "--newest-only"))
 
 
 class Closing(ProcessCase):

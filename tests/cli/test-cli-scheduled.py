@@ -47,6 +47,14 @@ class Scheduled(Case):
         self.assertIn("--every requires --key", self.run_headway("pub", "b", "t", "1", "--every=1d", status=2)[1])
         self.run_headway("pub", "b", "t", "1", "--every=999ms", "--key=k", status=2)
 
+    def test_every_says_when_it_keeps_another_time(self):
+        def errors(at, key="k"):
+            return self.run_headway("pub", "b", "t", "1", "--every=1h", f"--key={key}", f"--at={at}")[1]
+
+        day = f"{datetime.now(timezone.utc) + timedelta(days=2):%Y-%m-%d}"
+        self.assertEqual(errors(f"{day}T09:00:00Z") + errors(f"{day}T09:00:00Z") + errors("+20m", "other"), "")
+        self.assertIn("--cancel=k", errors(f"{day}T09:30:00Z"))
+
     def test_time_of_day_is_the_next_one(self):
         self.env["TZ"] = "XYZ-5"
         now = datetime.now(timezone(timedelta(hours=5))).replace(second=0, microsecond=0)
