@@ -10,6 +10,7 @@ cd "$(dirname "$0")/.."
 
 scripts/install-packages.sh build
 scripts/install-packages.sh bench || echo "bench: peers that are not installed are not measured" >&2
+scripts/install-npm.sh src/clients/node tests/bench || echo "bench: the rows of Node.js are not measured" >&2
 scripts/build.sh build
 meson compile -C build bench-tools
 status=0

@@ -15,6 +15,7 @@ import flood
 import history
 import jobs
 import memory
+import node_jobs
 import web
 from contenders import BareHttp, BareService, Failed, Headway, Nats, Nchan, RawSse, Redis, SERVER_CORE, generate, pinned, tool
 
@@ -420,6 +421,15 @@ def engine_rows():
     yield Row('engine-rates', 'a charge of the rate limiter, by keys', {'headway': engine('bench-rate-limiter', rates)}, tuple(rates), repetitions=1)
 
 
+def node_rows():
+    peers = (node_jobs.headway, node_jobs.bullmq)
+    for concurrency in (1, 32):
+        yield Row(f'node-jobs-{concurrency}', f'a Node.js worker that does nothing, jobs of 100 B at a concurrency of {concurrency}',
+                  {run.__name__: lambda scale, run=run, n=concurrency: run(scale, n) for run in peers}, ('jobs_per_s',),
+                  [Goal(f'Jobs of a Node.js worker at a concurrency of {concurrency} vs. BullMQ', ratio('jobs_per_s', 'headway', 'bullmq'), '>= 1')])
+    yield Row('node-jobs-delay', 'from a publish in Node.js to the start of its handler', {run.__name__: run for run in peers}, ('p50_us', 'p99_us'))
+
+
 GROWTH_READERS = (10, 100, 1000, 5000)
 
 
@@ -430,7 +440,7 @@ def growth_rows():
 
 def all_rows():
     return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *history_rows(), *job_rows(), *server_rows(),
-            *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *syscall_rows(), *growth_rows()]
+            *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *syscall_rows(), *node_rows(), *growth_rows()]
 
 
 # The pictures: title → (what the points are over, points as (size, row, contender, number)).

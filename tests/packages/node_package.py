@@ -39,6 +39,7 @@ def built(parent=None):
         with open(path, 'rb') as file:
             digest.update(file.read())
     stamp = f'{folder}/{digest.hexdigest()}'
+    os.makedirs(os.path.dirname(folder), exist_ok=True)
     with open(f'{folder}.lock', 'w', encoding='ascii') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(stamp):
