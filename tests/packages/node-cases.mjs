@@ -214,6 +214,24 @@ export async function listsFollowTheirPages(bus) {
   assert.match(await client.createTicket(bus, 'https://example.org'), /^hwt_/);
 }
 
+export async function manyPublishesShareFewConnections(bus) {
+  const sockets = new Set();
+  await withServer((request, response) => {
+    sockets.add(request.socket);
+    request.resume().on('end', () => response.end('{"id":1}'));
+  }, (other) => Promise.all(Array.from({ length: 500 }, () => other.publish(bus, 't', 1))));
+  assert.ok(sockets.size <= 64, `${sockets.size} connections`);
+}
+
+export async function misspelledOptionsAreRefused(bus) {
+  await fill(bus, [1]);
+  for (const call of [() => client.publish(bus, 't', 1, { retained: true }), () => client.publishMany(bus, [{ topic: 't', data: 1, ttl: 5 }]),
+    () => client.schedule(bus, 't', 1, { delayMs: 1e6, every: 1e6 }), () => client.createBus(bus, { durable: true }),
+    () => client.createGroup(bus, 'g', { topic: 'a' }), () => client.createTicket(bus, 'https://example.org', { topic: 'a' }),
+    () => client.cancelJobs(bus, { id: 1, all: true }), () => client.listScheduled(bus, { refused: true })])
+    await assert.rejects(call, HeadwayError, String(call));
+}
+
 export async function onlySafeRequestsAreRepeated(bus) {
   const seen = [];
   await withServer((request, response) => {

@@ -13,6 +13,8 @@ const SOCKET_PATH_BYTES_MAX = 107;
 export interface Address {
   text: string;
   isTls: boolean;
+  /** The value of the header Host. */
+  host: string;
   /** The path under which a proxy serves headwayd, without a final slash. */
   prefix: string;
   target: { socketPath: string } | { hostname: string, port: string };
@@ -32,14 +34,14 @@ export function parseAddress(text = defaultAddress()): Address {
     const socketPath = text.slice(UNIX_SCHEME.length);
     if (Buffer.byteLength(socketPath) > SOCKET_PATH_BYTES_MAX || socketPath.includes('\0'))
       throw refuse(`invalid address ${text}; the path of a socket has at most ${SOCKET_PATH_BYTES_MAX} bytes, and no NUL`);
-    return { text, isTls: false, prefix: '', target: { socketPath } };
+    return { text, isTls: false, host: 'localhost', prefix: '', target: { socketPath } };
   }
   if (/^[^/]*\/\/[^/]*@/.test(text))
     throw refuse('the address must not contain a user or a password; use the option token or HEADWAY_TOKEN');
   try {
     const url = new URL(/^https?:\/\/[^/?#\s][^?#\s]*$/.test(text) ? text : '');
     const target = { hostname: url.hostname.replace(/^\[|\]$/g, ''), port: url.port };
-    return { text, isTls: url.protocol === 'https:', prefix: url.pathname.replace(/\/+$/, ''), target };
+    return { text, isTls: url.protocol === 'https:', host: url.host, prefix: url.pathname.replace(/\/+$/, ''), target };
   } catch {
     throw refuse(`invalid address "${text}"; expected http://HOST:PORT, https://HOST:PORT or http+unix:/PATH`);
   }

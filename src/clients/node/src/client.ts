@@ -4,11 +4,12 @@
 import { randomUUID } from 'node:crypto';
 
 import { busPath, checkList, completeEvent, groupPath, joinList, toJson, withQuery } from './encoding.js';
-import { checkOptions, checkRange, HeadwayError, JobFailed, refuseUnknown } from './errors.js';
+import { checkOptions, checkRange, HeadwayError, JobFailed, PermanentFailure, refuseUnknown, Retry } from './errors.js';
 import { QUEUE } from './group-setup.js';
 import { isTransient, retrying, type RetryPolicy } from './retry.js';
+import { Semaphore } from './semaphore.js';
 import { Subscription } from './subscription.js';
-import { type Request, SILENCE_MS, Transport } from './transport.js';
+import { POOL_SIZE, type Request, SILENCE_MS, Transport } from './transport.js';
 import type {
   Abortable, BusInfo, BusOptions, ClientOptions, Data, Event, Filter, GroupInfo, GroupOptions, Handler, HistoryOptions,
   JobInfo, JobSelection, KeyOptions, Limit, NewEvent, PublishOptions, Query, ReceivedEvent, RequestOptions,
@@ -48,10 +49,19 @@ function resultOf(id: number, jobs: JobInfo[]): Data {
   return jobs[0]?.result;
 }
 
+/** An unexpected exception of a handler is shown with its stack. */
+function printWarning(message: string, cause?: unknown): void {
+  const isExpected = [HeadwayError, PermanentFailure, Retry].some((kind) => cause instanceof kind);
+  const stack = cause instanceof Error && !isExpected ? cause.stack?.match(/(\n +at .*)+/)?.[0] : undefined;
+  console.warn(`headway: ${message}${stack ?? ''}`);
+}
+
 /** A client of one headwayd. It connects when it is first used, and needs no closing. */
 export class Client {
   readonly #transport: Transport;
   readonly #retryMs: number;
+  /** `Promise.all()` over thousands of publishes would otherwise open a connection for each. */
+  readonly #publishes = new Semaphore(POOL_SIZE);
   readonly #warn: (message: string, cause?: unknown) => void;
 
   constructor(options: ClientOptions = {}) {
@@ -61,12 +71,10 @@ export class Client {
     this.#retryMs = checkRange('retryMs', retryMs, 0);
     this.#warn = (message, cause) => {
       try {
-        if (onWarning !== undefined)
-          return onWarning(message, cause);
-      } catch (error) {
-        console.warn('headway: onWarning has failed:', error);
+        (onWarning ?? printWarning)(message, cause);
+      } catch {
+        printWarning(message);
       }
-      console.warn(`headway: ${message}`);
     };
   }
 
@@ -225,15 +233,17 @@ export class Client {
       ['GET', 'HEAD'].includes(method) ? 'read' : isIdempotent ? 'idempotent' : 'once');
   }
 
-  #call(request: Request, effect: RetryPolicy['effect'], key?: string): Promise<Data> {
-    return retrying(() => this.#transport.send(request), { retryMs: this.#retryMs, effect, key, signal: request.signal });
+  #call(request: Request, effect: RetryPolicy['effect']): Promise<Data> {
+    return retrying(() => this.#transport.send(request), { retryMs: this.#retryMs, effect, signal: request.signal });
   }
 
   #publish(bus: string, events: object, key: string = randomUUID(), signal?: AbortSignal): Promise<Data> {
     if (typeof key !== 'string' || !/^[\w.:@/+=-]{1,128}$/.test(key))
       throw new HeadwayError('invalid_option', `invalid key ${JSON.stringify(key)}; expected 1 to 128 characters from A-Z a-z 0-9 . _ : @ / + = -`);
     const body = toJson('the event', events);
-    return this.#call({ method: 'POST', path: `${busPath(bus)}/events`, body, headers: { 'Idempotency-Key': key }, signal }, 'idempotent', key);
+    const request = { method: 'POST', path: `${busPath(bus)}/events`, body, headers: ['Idempotency-Key', key], signal };
+    const attempt = () => this.#publishes.run(() => this.#transport.send(request));
+    return retrying(attempt, { retryMs: this.#retryMs, effect: 'idempotent', key, signal });
   }
 
   async #awaitJobs(bus: string, query: Query, options: WaitOptions): Promise<{ jobs: JobInfo[], more: boolean }> {

@@ -94,7 +94,7 @@ export class Subscription<T> {
   /** Returns when the stream is complete, and throws if it ends in any other way. */
   async *#read(): AsyncGenerator<ReceivedEvent<T>, void> {
     const { path, signal } = this.#options;
-    const headers = { Accept: 'text/event-stream', ...this.#position !== undefined && { 'Last-Event-ID': this.#position } };
+    const headers = ['Accept', 'text/event-stream', ...this.#position === undefined ? [] : ['Last-Event-ID', this.#position]];
     const exchange = this.#transport.open({ method: 'GET', path, headers, signal });
     try {
       const response = await exchange.response;

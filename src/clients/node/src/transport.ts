@@ -13,7 +13,9 @@ import type { ClientOptions, Data } from './types.js';
 export const SILENCE_MS = 30_000;
 /** headwayd closes an idle connection after 30 s, and a request must not meet that. */
 const IDLE_MS = 25_000;
-const HANG_UP_MS = 500;
+const HANG_UP_MS = 2000;
+/** How many idle connections are kept. */
+export const POOL_SIZE = 64;
 
 /** These arise while connecting, and do not go away by waiting. Nor do those of TLS. */
 const LASTING_ERRORS = ['EACCES', 'EPERM', 'EPROTO', 'EINVAL', 'ENOTDIR', 'ENOTSOCK'];
@@ -23,7 +25,8 @@ export interface Request {
   path: string;
   /** JSON text. */
   body?: string;
-  headers?: Record<string, string>;
+  /** Names and values in turn. */
+  headers?: string[];
   /** Whether an answer of another type than JSON is returned as text. */
   mayBeText?: boolean;
   silenceMs?: number;
@@ -129,7 +132,8 @@ export class Exchange {
       let body = '';
       response.setEncoding('utf8').on('data', (piece: string) => {
         body += piece;
-        this.expectData(SILENCE_MS);
+        if (!response.complete)
+          this.expectData(SILENCE_MS);
       }).on('end', () => resolve(body)).on('error', (error) => reject(this.explain(error)));
     });
     if ((response.statusCode ?? 0) >= 300)
@@ -149,14 +153,14 @@ export class Exchange {
 export class Transport {
   readonly address: Address;
   readonly #agent: http.Agent;
-  readonly #headers: Record<string, string>;
+  readonly #headers: string[];
 
   constructor({ address, token, caFile }: ClientOptions) {
     this.address = parseAddress(address);
     token = parseToken(token);
-    this.#headers = token === undefined ? {} : { Authorization: `Bearer ${token}` };
+    this.#headers = ['Host', this.address.host, ...token === undefined ? [] : ['Authorization', `Bearer ${token}`]];
     // Without autoSelectFamily, Node.js 18 tries only the first address of a name such as localhost.
-    const options = { keepAlive: true, timeout: IDLE_MS, noDelay: true, autoSelectFamily: true, maxFreeSockets: 64 };
+    const options = { keepAlive: true, timeout: IDLE_MS, noDelay: true, autoSelectFamily: true, maxFreeSockets: POOL_SIZE };
     const ca = caFile === undefined ? undefined : readAuthorities(caFile);
     this.#agent = this.address.isTls ? new https.Agent({ ...options, ca }) : new http.Agent(options);
   }
@@ -165,12 +169,13 @@ export class Transport {
   open(request: Request): Exchange {
     request.signal?.throwIfAborted();
     const { isTls, target, prefix } = this.address;
-    const headers = { ...this.#headers, ...request.headers };
-    if (request.body !== undefined) {
-      headers['Content-Type'] = 'application/json';
-      headers['Content-Length'] = String(Buffer.byteLength(request.body));
-    }
-    const options = { ...target, agent: this.#agent, method: request.method, path: prefix + request.path, headers };
+    // Node.js writes a list of headers as it is, which costs less than an object.
+    const headers = this.#headers.concat(request.headers ?? []);
+    if (request.body !== undefined)
+      headers.push('Content-Type', 'application/json', 'Content-Length', String(Buffer.byteLength(request.body)));
+    else if (request.method !== 'GET')
+      headers.push('Content-Length', '0');
+    const options = { agent: this.#agent, method: request.method, path: prefix + request.path, headers, ...target };
     return new Exchange(this.address, (isTls ? https : http).request(options), request);
   }
 

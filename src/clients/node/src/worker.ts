@@ -188,9 +188,9 @@ export class Worker {
   async #take(max: number, acks: Outcome[]): Promise<void> {
     // After a failure, a prompt answer shows that headwayd is back.
     const waitMs = this.#isUnreachable ? 0 : TAKE_WAIT_MS;
-    const options = { max, waitMs, leaseMs: this.#leaseMs, worker: this.#name, untilEmpty: this.#untilEmpty };
     const body = joinMembers([
-      ...Object.entries(options).map(([name, value]) => [name, JSON.stringify(value)] as const),
+      ['max', String(max)], ['waitMs', String(waitMs)], ['untilEmpty', String(this.#untilEmpty)],
+      ['leaseMs', String(this.#leaseMs)], ['worker', JSON.stringify(this.#name)],
       ...ackMembers('ack', acks),
     ]);
     let answer: { jobs: TakenJob[], lost: number, lostUnknown?: boolean, empty?: boolean };
