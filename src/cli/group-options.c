@@ -182,6 +182,7 @@ explain_new_group (
   HeadwayClient *client, const char *bus, const char *group, GVariant *options, GVariant *info)
 {
   g_autofree char *others = dup_other_groups (client, bus, group);
+  g_autofree char *when_full = hw_cli_dbus_dup_text (info, "when-full");
   guint64 first_id = hw_cli_dbus_get_number (info, "first-event-id");
   guint64 last_id = hw_cli_dbus_get_number (info, "last-event-id");
   guint64 n_gone = first_id > 0 ? first_id - 1 : last_id;
@@ -189,7 +190,9 @@ explain_new_group (
 
   if (others == NULL)
     return;
-  if (n_gone > 0 && !starts_now (options) && !has_option (options, "newest-only"))
+  /* A queue holds its unfinished events beyond `first-event-id`. */
+  if (n_gone > 0 && !g_str_equal (when_full, "refuse") && !starts_now (options) &&
+      !has_option (options, "newest-only"))
     hw_cli_say (
       g_dngettext (GETTEXT_PACKAGE,
                    "bus \"%s\" no longer has its first %s event, so the new group misses it",

@@ -337,6 +337,12 @@ class Starting(ProcessCase):
         self.assertIn("no longer has its first 3 events", work("g"))
         self.assertNotIn("no longer", work("g") + work("now", "--from=now") + work("newest", "--newest-only"))
 
+    def test_a_queue_keeps_old_events_for_its_first_group(self):
+        self.run_headway("create", "held", "--queue", "--keep-seconds=1")
+        self.run_headway("pub", "held", "t", "7")
+        self.wait_for(lambda: self.run_headway("log", "held", "--last=1")[0] == "", "retention")
+        self.assertEqual(self.run_headway("work", "held", "g", "--until-empty", "--", "cat"), ("7\n", ""))
+
 
 class Closing(ProcessCase):
     def test_handle_counts_the_events_that_it_leaves(self):
