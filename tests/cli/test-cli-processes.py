@@ -340,7 +340,7 @@ class Starting(ProcessCase):
     def test_a_queue_keeps_old_events_for_its_first_group(self):
         self.run_headway("create", "held", "--queue", "--keep-seconds=1")
         self.run_headway("pub", "held", "t", "7")
-        self.wait_for(lambda: self.run_headway("log", "held", "--last=1")[0] == "", "retention")
+        self.wait_for(lambda: self.run_headway("log", "held", "--last=1")[0] == "")
         self.assertEqual(self.run_headway("work", "held", "g", "--until-empty", "--", "cat"), ("7\n", ""))
 
 
