@@ -16,6 +16,7 @@ import history
 import jobs
 import memory
 import node_jobs
+import python_jobs
 import web
 from contenders import BareHttp, BareService, Failed, Headway, Nats, Nchan, RawSse, Redis, SERVER_CORE, generate, pinned, tool
 
@@ -323,6 +324,17 @@ def job_rows():
               repetitions=3)
 
 
+def python_rows():
+    rate = 'jobs_per_s'
+    for concurrency in (1, 32):
+        yield Row(f'python-jobs-{concurrency}', f'a Python worker that does nothing, jobs of 100 B at a concurrency of {concurrency}',
+                  {name: lambda scale, name=name, n=concurrency: python_jobs.rate(scale, name, n) for name in python_jobs.SYSTEMS}, (rate,),
+                  [Goal(f'Jobs of a Python worker at a concurrency of {concurrency} vs. the faster of Celery and RQ',
+                        lambda of: of('headway', rate) / max(of(peer, rate) for peer in python_jobs.PEERS), '>= 2')], repetitions=3)
+    yield Row('python-jobs-delay', 'from a publish in Python to the start of its handler',
+              {name: lambda scale, name=name: python_jobs.delay(scale, name) for name in python_jobs.SYSTEMS}, ('p50_us', 'p99_us'))
+
+
 def server_rows():
     yield Row('server-buses', 'creating 5000 durable buses from 64 connections', {'headway': web.create_buses}, ('seconds',),
               [Goal('Creating 5000 durable buses from 64 connections', lambda of: of('headway', 'seconds'), '<= 2', 's')])
@@ -440,7 +452,7 @@ def growth_rows():
 
 def all_rows():
     return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *history_rows(), *job_rows(), *server_rows(),
-            *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *syscall_rows(), *node_rows(), *growth_rows()]
+            *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *syscall_rows(), *node_rows(), *python_rows(), *growth_rows()]
 
 
 # The pictures: title → (what the points are over, points as (size, row, contender, number)).

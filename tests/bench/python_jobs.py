@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Workers in Python that do nothing: the package headway-client beside Celery and RQ, all over loopback TCP.
+
+Worker and server share both cores. Redis syncs its log once a second, and headwayd syncs each publish. Celery runs
+with its default pool of processes, and as `celery-light` in one process with unlimited prefetching. It acknowledges a job
+before the handler runs, as it does by default.
+"""
+import contextlib
+import importlib.util
+import json
+import os
+import signal
+import statistics
+import struct
+import subprocess
+import sys
+import time
+
+from contenders import Failed, Missing, pinned
+from jobs import Queue, RedisStreams
+
+SYSTEMS = {'headway': 'httpx', 'headway-asyncio': 'httpx', 'celery': 'celery', 'celery-light': 'celery', 'rq': 'rq'}  # with their modules
+PEERS = ('celery', 'celery-light', 'rq')
+PATIENCE = 120
+
+
+class Run:
+    def __init__(self, system, server):
+        self.server = server
+        self.times = server.write('times', '')
+        self.command = pinned(server.cores, sys.executable, os.path.join(os.path.dirname(os.path.abspath(__file__)), 'python-load.py'),
+                              system, str(server.port))
+        self.environment = dict(os.environ, BENCH_TIMES=self.times, HEADWAY_TOKEN=getattr(server, 'token', ''), C_FORCE_ROOT='1',
+                                PYTHONDONTWRITEBYTECODE='1')
+
+    def publish(self, count, pause=0):
+        done = subprocess.run([*self.command, 'publish', str(count), str(pause)], env=self.environment, capture_output=True, text=True,
+                              timeout=PATIENCE)
+        if done.returncode != 0:
+            raise Failed(f'the publisher failed: {done.stderr[-500:]}')
+
+    @contextlib.contextmanager
+    def working(self, concurrency):
+        with open(os.path.join(self.server.folder, 'worker.log'), 'w+') as self.log:
+            self.worker = subprocess.Popen([*self.command, 'work', str(concurrency)], env=self.environment, stdin=subprocess.DEVNULL,
+                                           stdout=self.log, stderr=self.log, start_new_session=True)
+            try:
+                yield
+            finally:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(self.worker.pid, signal.SIGKILL)
+                self.worker.wait()
+
+    def wait_for_jobs(self, count):
+        """Returns when each job was started and published, in the order of the starts."""
+        deadline = time.monotonic() + PATIENCE
+        while os.path.getsize(self.times) < 16 * count:
+            if self.worker.poll() is not None or time.monotonic() > deadline:
+                self.log.seek(0)
+                raise Failed(f'the worker ran {os.path.getsize(self.times) // 16} of {count} jobs: {self.log.read()[-500:]}')
+            time.sleep(0.05)
+        with open(self.times, 'rb') as file:
+            return sorted(struct.iter_unpack('dd', file.read()))
+
+
+@contextlib.contextmanager
+def start(system):
+    if importlib.util.find_spec(SYSTEMS[system]) is None:
+        raise Missing(f'python3-{SYSTEMS[system]} is not installed')
+    with RedisStreams() if system in PEERS else Queue() as server:
+        if system not in PEERS:
+            server.create_group()
+        yield Run(system, server)
+
+
+def rate(scale, system, concurrency):
+    """Drains a backlog. The first fifth of it is for warming up."""
+    count = max(int(scale.seconds * (2000 if system in PEERS or concurrency == 1 else 20_000)), 200)
+    with start(system) as run:
+        if system in PEERS:
+            run.publish(count)
+        else:
+            run.server.publish_lines([json.dumps({'topic': 't', 'data': [0, 'x' * 95]}).encode() + b'\n'] * count)
+        with run.working(concurrency):
+            starts = [started for started, _ in run.wait_for_jobs(count)][count // 5:]
+            if system not in PEERS:
+                run.server.confirm_group(done=count, lost=0)
+    return {'jobs_per_s': (len(starts) - 1) / (starts[-1] - starts[0])}
+
+
+def delay(scale, system):
+    """From the call that publishes a job, in another process, to the start of its handler in an idle worker."""
+    count = max(int(scale.seconds * 200), 20)
+    with start(system) as run, run.working(1):
+        run.publish(1)
+        run.wait_for_jobs(1)
+        run.publish(count + 10, 0.01)
+        delays = [(started - published) * 1e6 for started, published in run.wait_for_jobs(count + 11)[11:]]
+    return {'p50_us': statistics.median(delays), 'p99_us': statistics.quantiles(delays, n=100, method='inclusive')[-1]}
