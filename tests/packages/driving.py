@@ -7,6 +7,8 @@ import sys
 import threading
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../src/clients/python'))
+# httpx can do without its command line, whose imports take a quarter of the time of a scenario.
+sys.modules['httpx._main'] = None
 
 RETRY_MS = int(sys.argv[1])
 lock = threading.RLock()

@@ -38,7 +38,9 @@ class Installed(rig.Case):
         self.execute(f'{ROOT}/scripts/packages.sh', 'packages', 'python')
         self.install(*glob.glob(f'{self.folder}/packages/*.whl'))
 
-    def run_examples(self, **variables):
+    def run_examples(self, scheme=None):
+        variables = {} if scheme is None else {'HEADWAY_ADDRESS': self.daemon.addresses[scheme], 'SSL_CERT_FILE': f'{self.folder}/cert.pem',
+                                               'HEADWAY_TOKEN': pathlib.Path(self.folder, 'headway/token').read_text().strip()}
         worker = self.launch([self.python, 'worker.py'], **variables)
         wait_for(lambda: self.daemon.ask('GET', '/bus/photos/groups/thumbnails')[0] == 200 or worker.err, 'the group')
         self.assertEqual(worker.err, [])
@@ -55,15 +57,13 @@ class Installed(rig.Case):
 
 
 class Wheel(Installed):
-    def test_the_examples_run_over_each_transport(self):
+    def test_the_examples_run_over_the_socket_and_https(self):
         self.install_wheel()
         [info] = pathlib.Path(self.folder).glob('venv/lib/*/site-packages/*.dist-info')
         self.assertEqual(info.name, f'headway_client-{self.daemon.call("GET", "/capabilities")["server"]["version"]}.dist-info')
         self.assertTrue((info.parent / 'headway/py.typed').exists() and list(info.rglob('COPYING')))
         self.run_examples()
-        token = pathlib.Path(self.folder, 'headway/token').read_text().strip()
-        for scheme in 'http', 'https':
-            self.run_examples(HEADWAY_ADDRESS=self.daemon.addresses[scheme], HEADWAY_TOKEN=token, SSL_CERT_FILE=f'{self.folder}/cert.pem')
+        self.run_examples('https')
 
 
 class Elsewhere(Installed):
@@ -73,7 +73,7 @@ class Elsewhere(Installed):
         for words in 'init', 'add .', '-c user.name=Test -c user.email=test@example.org commit --message=Test':
             self.execute('git', '-C', 'repository', *words.split())
         self.install(f'git+file://{self.folder}/repository#subdirectory=src/clients/python')
-        self.run_examples()
+        self.run_examples('http')
 
     def test_it_loads_beside_the_bindings_of_libheadway(self):
         self.install_wheel()
