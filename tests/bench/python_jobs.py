@@ -6,6 +6,7 @@ with its default pool of processes, and as `celery-light` in one process with un
 before the handler runs, as it does by default.
 """
 import contextlib
+import ctypes
 import importlib.util
 import json
 import os
@@ -22,6 +23,7 @@ from jobs import Queue, RedisStreams
 SYSTEMS = {'headway': 'httpx', 'headway-asyncio': 'httpx', 'celery': 'celery', 'celery-light': 'celery', 'rq': 'rq'}  # with their modules
 PEERS = ('celery', 'celery-light', 'rq')
 PATIENCE = 120
+PR_SET_CHILD_SUBREAPER = 36
 
 
 class Run:
@@ -47,9 +49,19 @@ class Run:
             try:
                 yield
             finally:
-                with contextlib.suppress(ProcessLookupError):
-                    os.killpg(self.worker.pid, signal.SIGKILL)
-                self.worker.wait()
+                self.kill_worker()
+
+    def kill_worker(self):
+        """Also reaps its children, whose processor time would otherwise count as a disturbance by other processes."""
+        prctl = ctypes.CDLL(None).prctl
+        prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.worker.pid, signal.SIGKILL)
+        self.worker.wait()
+        with contextlib.suppress(ChildProcessError):
+            while True:
+                os.waitpid(-self.worker.pid, 0)
+        prctl(PR_SET_CHILD_SUBREAPER, 0, 0, 0, 0)
 
     def wait_for_jobs(self, count):
         """Returns when each job was started and published, in the order of the starts."""
