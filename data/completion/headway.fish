@@ -80,7 +80,7 @@ function __headway_complete
             case '0 ' '1 help'
                 $program --help 2>/dev/null | string replace -rf '^  ([a-z]+)  +' '$1\t'
             case '1 token'
-                string join \n create list renew revoke
+                string join \n create generate list renew revoke
             case '1 group'
                 string join \n list failed retry discard delete
             case '1 backup'

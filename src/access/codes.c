@@ -51,7 +51,7 @@ hw_codes_free (HwCodes *self)
 char *
 hw_codes_add (HwCodes *self, const char *maker, const char *ticket, gint64 now_us)
 {
-  g_autofree char *token = hw_secret_new_token ();
+  g_autofree char *token = hw_token_generate ();
   const char *text = token + strlen (HW_TOKEN_PREFIX);
   Code code = { hw_secret_digest (text), g_strdup (maker), g_strdup (ticket),
                 now_us + LIFETIME_US };

@@ -88,6 +88,9 @@ describe_token (const HwRules *rules, const char *who, const HwStanding *token)
   if (token->validity == HW_EXPIRED)
     return g_strdup_printf ("%s has expired; \"headway token renew\" replaces it", who);
   lines = hw_rules_describe (rules, (const char *const *) token->names);
+  if (token->is_declared)
+    return g_strdup_printf ("%s is declared, and has only the permissions of its rules\n%s", who,
+                            lines);
   return g_strdup_printf ("%s has the permissions that \"headway token list\" shows, but never "
                           "more than its owner %s\n%s",
                           who, hw_standing_get_name (token->issuer), lines);
@@ -145,10 +148,15 @@ hw_explain (HwEngine *engine,
   names = *who != '\0' ? g_strsplit (who, " ", -1) : g_strdupv (asker->standing->names);
   is_token = g_str_has_prefix (who, TOKEN) && !g_str_equal (who, TOKEN);
   token = is_token ? hw_tokens_lookup (tokens, who + strlen (TOKEN)) : NULL;
+  if (asker->standing->is_declared && g_str_equal (who, asker->standing->names[0]))
+    token = asker->standing;
   /* Rules may name a token that nobody has made. Such a caller has no standing, and no right. */
   if (token != NULL || !is_token)
     caller.standing = is_token ? hw_standing_ref (token) : hw_standing_new (g_strdupv (names));
-  if (!check_names (asker, token != NULL && token != asker->standing ? token->issuer->names : names,
+  if (!check_names (asker,
+                    token != NULL && token != asker->standing && !token->is_declared
+                      ? token->issuer->names
+                      : names,
                     error) ||
       (is_question && !check_question (verb, bus, topic, error)))
     return NULL;

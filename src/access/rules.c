@@ -4,6 +4,7 @@
 #include "access/rules.h"
 
 #include "base/error.h"
+#include "base/token.h"
 #include "base/limits.h"
 #include "base/names.h"
 #include "engine/event/topic.h"
@@ -27,7 +28,8 @@ struct _HwRules
 {
   guint32 owner;
   gboolean is_stale;
-  GArray *list; /* owned: Rule */
+  GArray *list;       /* owned: Rule */
+  GHashTable *tokens; /* owned: digest (owned) → name (owned) */
 };
 
 /* The beginnings of names that rules can have. */
@@ -54,6 +56,7 @@ hw_rules_new (guint32 owner)
   self->owner = owner;
   self->list = g_array_new (FALSE, TRUE, sizeof (Rule));
   g_array_set_clear_func (self->list, rule_clear);
+  self->tokens = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free);
   return self;
 }
 
@@ -61,6 +64,7 @@ void
 hw_rules_free (HwRules *self)
 {
   g_array_unref (self->list);
+  g_hash_table_unref (self->tokens);
   g_free (self);
 }
 
@@ -214,6 +218,50 @@ hw_rules_add (HwRules *self, const char *place, const char *text, GError **error
   rule.text = g_strstrip (g_strdup (text));
   g_array_append_val (self->list, rule);
   return TRUE;
+}
+
+/* --- Declared tokens ------------------------------------------------------------------------ */
+
+/* The message does not quote @word, which may be a secret. */
+static gboolean
+add_digest (HwRules *self, const char *name, const char *word, GError **error)
+{
+  g_autofree char *lower = g_ascii_strdown (word, -1);
+  const char *digest, *other;
+
+  if (!g_regex_match_simple ("\\A" HW_TOKEN_DIGEST_PREFIX "[0-9a-f]{64}\\z", lower, G_REGEX_RAW, 0))
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                           "expected " HW_TOKEN_DIGEST_PREFIX " and 64 hexadecimal digits, as "
+                           "\"headway token generate\" prints them");
+      return FALSE;
+    }
+  digest = lower + strlen (HW_TOKEN_DIGEST_PREFIX);
+  other = g_hash_table_lookup (self->tokens, digest);
+  if (other != NULL && !g_str_equal (other, name))
+    return refuse (error, other, "has the same hash; each token needs a secret of its own");
+  g_hash_table_insert (self->tokens, g_strdup (digest), g_strdup (name));
+  return TRUE;
+}
+
+gboolean
+hw_rules_declare_token (HwRules *self, const char *name, const char *text, GError **error)
+{
+  g_autofree char *list = g_strdelimit (g_strdup (text), ",", ' ');
+  g_auto (GStrv) words = split_words (list, 0, "", NULL);
+
+  if (!hw_token_name_check (name, error))
+    return FALSE;
+  for (guint i = 0; words[i] != NULL && *words[i] != '#'; i++)
+    if (!add_digest (self, name, words[i], error))
+      return FALSE;
+  return TRUE;
+}
+
+GHashTable *
+hw_rules_get_tokens (const HwRules *self)
+{
+  return self->tokens;
 }
 
 /* --- Warnings ------------------------------------------------------------------------------- */

@@ -23,6 +23,11 @@ gboolean hw_rules_add (HwRules *self, const char *place, const char *text, GErro
 /* Reads lines that are rules without their WHO. @grant: all zero; the caller clears it on failure
  * as well. */
 gboolean hw_rules_parse_grant (const char *text, HwGrant *grant, GError **error);
+/* Adds the hashes in @text, which may be none, to the token @name. FALSE with INVALID_NAME or
+ * INVALID_OPTION. */
+gboolean hw_rules_declare_token (HwRules *self, const char *name, const char *text, GError **error);
+/* Returns: (transfer none): digest → name. */
+GHashTable *hw_rules_get_tokens (const HwRules *self);
 /* Finds rules that are valid but do not mean what they look like. Looks up users and groups, so it
  * may block. Returns: (transfer full): one `PLACE: text` for each problem. */
 char **hw_rules_list_warnings (const HwRules *self);

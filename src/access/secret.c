@@ -4,13 +4,13 @@
 #include "access/secret.h"
 
 #include "base/error.h"
-#include "base/random.h"
 #include "base/text.h"
 
 #include <errno.h>
 #include <string.h>
 
-#define RANDOM_BYTES 32
+/* A token or ticket is longer than this. */
+#define SHORT_LENGTH 32
 
 /* People may write a token of their own into the file: so many printable characters of ASCII. */
 #define LENGTH_MIN 16
@@ -39,21 +39,10 @@ decode (const char *text, gsize length)
 
 /* --- Tokens ---------------------------------------------------------------------------------- */
 
-char *
-hw_secret_new_token (void)
-{
-  guchar random[RANDOM_BYTES];
-  g_autofree char *text = NULL;
-
-  hw_random_fill (random, sizeof random);
-  text = encode (random, sizeof random);
-  return g_strconcat (HW_TOKEN_PREFIX, text, NULL);
-}
-
 gboolean
 hw_secret_is_like_one (const char *text)
 {
-  return strlen (text) > RANDOM_BYTES &&
+  return strlen (text) > SHORT_LENGTH &&
          (g_str_has_prefix (text, HW_TOKEN_PREFIX) || g_str_has_prefix (text, HW_TICKET_PREFIX));
 }
 
@@ -93,7 +82,7 @@ write_secret (const char *path, const char *secret, GError **error)
 char *
 hw_secret_write_token (const char *path, GError **error)
 {
-  g_autofree char *token = hw_secret_new_token ();
+  g_autofree char *token = hw_token_generate ();
 
   return write_secret (path, token, error) ? g_steal_pointer (&token) : NULL;
 }

@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include <glib.h>
+#include "base/token.h"
 
 G_BEGIN_DECLS
 
 /* The text of tokens and tickets: how it is made, signed and read. tokens.h gives it a meaning. */
 
-#define HW_TOKEN_PREFIX  "hw_"
 #define HW_TICKET_PREFIX "hwt_"
 
-/* Returns: (transfer full): HW_TOKEN_PREFIX and 43 characters, which hold 256 random bits. */
-char *hw_secret_new_token (void);
 /* Returns: (transfer full): the SHA-256 of @token in hexadecimal digits. */
 char *hw_secret_digest (const char *token);
 /* Whether @text looks like a token or ticket. */

@@ -15,11 +15,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define KEY_FILE        "ticket-key"
-#define PAGE_KEY_FILE   "page-key"
-#define OWN_NAME        ""
-#define NAME_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "._-"
-#define NAME_LENGTH_MAX 64
+#define KEY_FILE      "ticket-key"
+#define PAGE_KEY_FILE "page-key"
+#define OWN_NAME      ""
 
 /* Tokens of one maker. The list of all tokens has to fit into one answer. */
 #define TOKENS_MAX          64
@@ -74,7 +72,8 @@ struct _HwTokens
   char *own_file;        /* owned, nullable */
   GTree *by_name;        /* owned: name (borrowed) → Token (owned) */
   GHashTable *by_digest; /* owned: digest (borrowed) → Token (borrowed) */
-  GHashTable *tickets;   /* owned: digest of the text (owned) → Ticket (owned), while in use */
+  GHashTable *declared; /* owned: digest (borrowed) → Token (owned), which is in neither of those */
+  GHashTable *tickets; /* owned: digest of the text (owned) → Ticket (owned), while in use */
   guint timer_id;
 };
 
@@ -94,17 +93,26 @@ token_free (Token *token)
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (Token, token_free)
 
+/* @principal: (transfer full). Returns: (transfer full): a token without a digest. */
+static Token *
+token_alloc (const char *name, char *principal)
+{
+  Token *token = g_new0 (Token, 1);
+
+  token->name = g_strdup (name);
+  token->standing = hw_standing_new (g_new0 (char *, 2));
+  token->standing->names[0] = principal;
+  token->standing->proof = HW_PROOF_TOKEN;
+  return token;
+}
+
 /* The token has no digest yet. Returns: (transfer full) (nullable): NULL if @rights is no rule. */
 static Token *
 token_new (const char *name, const char *rights, char **maker, GError **error)
 {
-  g_autoptr (Token) token = g_new0 (Token, 1);
+  g_autoptr (Token) token = token_alloc (name, g_strconcat (HW_TOKEN_NAME_PREFIX, name, NULL));
 
-  token->name = g_strdup (name);
   token->rights = g_strdup (rights);
-  token->standing = hw_standing_new (g_new0 (char *, 2));
-  token->standing->names[0] = g_strconcat (HW_TOKEN_NAME_PREFIX, name, NULL);
-  token->standing->proof = HW_PROOF_TOKEN;
   token->standing->issuer = hw_standing_new (g_strdupv (maker));
   return hw_rules_parse_grant (rights, &token->standing->grant, error) ? g_steal_pointer (&token)
                                                                        : NULL;
@@ -301,15 +309,45 @@ refresh (HwTokens *self, Token *token)
   return token;
 }
 
+/* Returns: (transfer none) (nullable): one of the secrets of the declared token @name. */
+static Token *
+find_declared (HwTokens *self, const char *name)
+{
+  GHashTableIter iter;
+  gpointer token;
+
+  g_hash_table_iter_init (&iter, self->declared);
+  while (g_hash_table_iter_next (&iter, NULL, &token))
+    if (g_str_equal (((Token *) token)->name, name))
+      return token;
+  return NULL;
+}
+
+/* A ticket names its signer, but several secrets can have that name. Returns: (transfer full)
+ * (nullable). */
+static Ticket *
+read_ticket (HwTokens *self, const char *text)
+{
+  g_autofree char *name = hw_secret_get_signer (text);
+  Token *local = name != NULL ? refresh (self, g_tree_lookup (self->by_name, name)) : NULL;
+  Ticket *ticket = local != NULL ? ticket_new (self, text, local) : NULL;
+  GHashTableIter iter;
+  gpointer token;
+
+  g_hash_table_iter_init (&iter, self->declared);
+  while (name != NULL && ticket == NULL && g_hash_table_iter_next (&iter, NULL, &token))
+    if (g_str_equal (((Token *) token)->name, name))
+      ticket = ticket_new (self, text, token);
+  return ticket;
+}
+
 /* Returns: (transfer none) (nullable). */
 static Ticket *
 find_ticket (HwTokens *self, const char *text, const char *digest)
 {
-  g_autofree char *name = hw_secret_get_signer (text);
-  Token *signer = name != NULL ? refresh (self, g_tree_lookup (self->by_name, name)) : NULL;
   Ticket *ticket = g_hash_table_lookup (self->tickets, digest);
 
-  if (ticket == NULL && signer != NULL && (ticket = ticket_new (self, text, signer)) != NULL)
+  if (ticket == NULL && (ticket = read_ticket (self, text)) != NULL)
     g_hash_table_insert (self->tickets, g_strdup (digest), ticket);
   if (ticket != NULL && update_ticket (self, ticket) && ticket->standing->ref_count > 1)
     hw_engine_review_rights (self->engine, hw_clock_now ());
@@ -321,7 +359,10 @@ hw_tokens_identify (HwTokens *self, const char *text, const char **origin)
 {
   /* The time of a look-up tells something about digests only, which lead to no token. */
   g_autofree char *digest = hw_secret_digest (text);
-  Token *token = refresh (self, g_hash_table_lookup (self->by_digest, digest));
+  Token *declared =
+    hw_token_is_generated (text) ? g_hash_table_lookup (self->declared, digest) : NULL;
+  Token *token =
+    declared != NULL ? declared : refresh (self, g_hash_table_lookup (self->by_digest, digest));
   Ticket *ticket = token == NULL ? find_ticket (self, text, digest) : NULL;
 
   *origin = ticket != NULL ? ticket->origin : NULL;
@@ -330,32 +371,23 @@ hw_tokens_identify (HwTokens *self, const char *text, const char **origin)
   return token != NULL ? token->standing : NULL;
 }
 
-HwStanding *
-hw_tokens_lookup (HwTokens *self, const char *name)
+static HwStanding *
+find_token (gpointer tokens, const char *name, gboolean is_declared)
 {
-  Token *token = refresh (self, g_tree_lookup (self->by_name, name));
+  HwTokens *self = tokens;
+  Token *token =
+    is_declared ? find_declared (self, name) : refresh (self, g_tree_lookup (self->by_name, name));
 
   return token != NULL ? token->standing : NULL;
 }
 
-/* --- Checks ---------------------------------------------------------------------------------- */
-
-/* The messages do not quote @name, because people mix up a token and its name. */
-static gboolean
-check_name (const char *name, GError **error)
+HwStanding *
+hw_tokens_lookup (HwTokens *self, const char *name)
 {
-  gsize length = strlen (name);
-
-  if (length > 0 && length <= NAME_LENGTH_MAX && strspn (name, NAME_CHARACTERS) == length &&
-      !g_str_has_prefix (name, HW_TOKEN_PREFIX))
-    return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_INVALID_NAME, NAME_LENGTH_MAX,
-                           "invalid token name; expected 1 to %d characters from A-Z a-z 0-9 . _ - "
-                           "(a string that starts with " HW_TOKEN_PREFIX
-                           " is a token, not its name)",
-                           NAME_LENGTH_MAX);
-  return FALSE;
+  return find_token (self, name, g_tree_lookup (self->by_name, name) == NULL);
 }
+
+/* --- Checks ---------------------------------------------------------------------------------- */
 
 /* An empty @text leaves @lifetime_us as it is. */
 static gboolean
@@ -422,6 +454,18 @@ may_change (const HwCaller *caller, const Token *token)
 }
 
 static gboolean
+check_undeclared (HwTokens *self, const char *name, GError **error)
+{
+  if (find_declared (self, name) == NULL)
+    return TRUE;
+  g_set_error (
+    error, HW_ERROR, HW_ERROR_INVALID_NAME,
+    "token \"%s\" is declared in the group [tokens] of the settings, and can only be changed there",
+    name);
+  return FALSE;
+}
+
+static gboolean
 check_room (HwTokens *self, const HwCaller *caller, const char *name, GError **error)
 {
   guint max = caller->may_all ? TOKENS_OF_OWNER_MAX : TOKENS_MAX;
@@ -449,7 +493,8 @@ find_to_change (HwTokens *self, const HwCaller *caller, const char *name, GError
 {
   Token *token = g_tree_lookup (self->by_name, name);
 
-  if (!check_name (name, error))
+  if (!hw_token_name_check (name, error) ||
+      (token == NULL && !check_undeclared (self, name, error)))
     return NULL;
   if (token == NULL || !may_change (caller, token))
     g_set_error (error, HW_ERROR, HW_ERROR_INVALID_NAME,
@@ -530,7 +575,7 @@ issue (HwTokens *self, const HwCaller *caller, Token *token, HwTokenDone done, g
 {
   const Change change = {
     .token = token,
-    .text = hw_secret_new_token (),
+    .text = hw_token_generate (),
     .is_first = g_tree_lookup (self->by_name, token->name) == NULL,
     .done = done,
     .user_data = user_data,
@@ -559,14 +604,14 @@ hw_tokens_create (HwTokens *self,
   g_return_if_fail (caller->standing->proof == HW_PROOF_PROCESS ||
                     (caller->standing->proof == HW_PROOF_TOKEN && caller->may_all));
 
-  if (check_name (name, &error) &&
+  if (hw_token_name_check (name, &error) &&
       check_length ("the permissions", rights, RIGHTS_LENGTH_MAX, &error))
     token = token_new (name, rights, caller->standing->names, &error);
   if (token != NULL)
     token->standing->token_id = (guint64) g_get_real_time ();
   if (token != NULL && parse_lifetime (expires, &token->lifetime_us, &error) &&
       check_grant (self, caller, &token->standing->grant, &error) &&
-      check_room (self, caller, name, &error))
+      check_undeclared (self, name, &error) && check_room (self, caller, name, &error))
     issue (self, caller, g_steal_pointer (&token), done, user_data);
   else
     done (NULL, error, user_data);
@@ -654,13 +699,31 @@ hw_tokens_count_scheduled (
   return token != NULL;
 }
 
+/* Returns: (transfer none) (nullable): the named token of @standing, or else that of headwayd's
+ * user. */
+static const Token *
+find_signer (HwTokens *self, const HwStanding *standing)
+{
+  const char *name = standing->names[0];
+  GHashTableIter iter;
+  gpointer token;
+
+  standing = hw_standing_get_token (standing);
+  if (!standing->is_declared)
+    return g_tree_lookup (self->by_name, g_str_has_prefix (name, HW_TOKEN_NAME_PREFIX)
+                                           ? name + strlen (HW_TOKEN_NAME_PREFIX)
+                                           : OWN_NAME);
+  g_hash_table_iter_init (&iter, self->declared);
+  while (g_hash_table_iter_next (&iter, NULL, &token))
+    if (((Token *) token)->standing == standing)
+      return token;
+  return NULL;
+}
+
 gint64
 hw_tokens_get_expiry_before (HwTokens *self, const HwCaller *caller, gint64 at_ms)
 {
-  const char *name = caller->standing != NULL ? caller->standing->names[0] : "";
-  const Token *token = g_str_has_prefix (name, HW_TOKEN_NAME_PREFIX)
-                         ? g_tree_lookup (self->by_name, name + strlen (HW_TOKEN_NAME_PREFIX))
-                         : NULL;
+  const Token *token = caller->standing != NULL ? find_signer (self, caller->standing) : NULL;
 
   return token != NULL && token->expires_us / 1000 <= at_ms ? token->expires_us / 1000 : 0;
 }
@@ -698,9 +761,7 @@ sign (HwTokens *self,
 {
   const HwStanding *maker = caller->standing;
   gboolean has_token = g_str_has_prefix (maker->names[0], HW_TOKEN_NAME_PREFIX);
-  const Token *signer =
-    g_tree_lookup (self->by_name,
-                   has_token ? maker->names[0] + strlen (HW_TOKEN_NAME_PREFIX) : OWN_NAME);
+  const Token *signer = find_signer (self, maker);
   char *no_names[] = { NULL };
   g_autofree char *key = NULL;
   g_autofree char *text = NULL;
@@ -788,7 +849,7 @@ hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
       g_variant_get_child (record, 3, "&s", &rights);
       g_variant_get_child (record, 4, "^as", &maker);
     }
-  if (maker != NULL && maker[0] != NULL && check_name (name, NULL))
+  if (maker != NULL && maker[0] != NULL && hw_token_name_check (name, NULL))
     token = token_new (name, rights, maker, NULL);
   if (token == NULL)
     {
@@ -801,6 +862,42 @@ hw_tokens_restore (HwTokens *self, const char *name, GVariant *record)
   if (has_id)
     g_variant_get_child (record, 5, "t", &token->standing->token_id);
   put (self, token);
+}
+
+static gboolean
+revoke_undeclared (gpointer digest, gpointer value, gpointer wanted)
+{
+  Token *token = value;
+
+  if (g_strcmp0 (g_hash_table_lookup (wanted, digest), token->name) == 0)
+    return FALSE;
+  token->standing->validity = HW_REVOKED;
+  tell_journal (token->name, "revoked", NULL);
+  return TRUE;
+}
+
+void
+hw_tokens_declare (HwTokens *self, GHashTable *wanted)
+{
+  gboolean has_ended = g_hash_table_foreach_remove (self->declared, revoke_undeclared, wanted) > 0;
+  GHashTableIter iter;
+  gpointer digest, name;
+
+  g_hash_table_iter_init (&iter, wanted);
+  while (g_hash_table_iter_next (&iter, &digest, &name))
+    if (!g_hash_table_contains (self->declared, digest))
+      {
+        Token *token = token_alloc (name, g_strconcat (HW_TOKEN_NAME_PREFIX, name, NULL));
+
+        token->digest = g_strdup (digest);
+        token->standing->is_declared = TRUE;
+        g_hash_table_insert (self->declared, token->digest, token);
+        if (g_tree_lookup (self->by_name, name) != NULL)
+          g_message ("token \"%s\" is declared, but a token of that name was also created here; "
+                     "both work, as different owners, until you revoke that one",
+                     token->name);
+      }
+  sweep (self, has_ended);
 }
 
 void
@@ -868,13 +965,9 @@ hw_tokens_read_keys (HwTokens *self,
 void
 hw_tokens_set_own (HwTokens *self, const char *text)
 {
-  g_autoptr (Token) token = g_new0 (Token, 1);
+  g_autoptr (Token) token = token_alloc (OWN_NAME, g_strdup_printf ("uid:%u", (guint) getuid ()));
 
-  token->name = g_strdup (OWN_NAME);
   token->digest = hw_secret_digest (text);
-  token->standing = hw_standing_new (g_new0 (char *, 2));
-  token->standing->names[0] = g_strdup_printf ("uid:%u", (guint) getuid ());
-  token->standing->proof = HW_PROOF_TOKEN;
   if (g_hash_table_contains (self->by_digest, token->digest))
     return;
   put (self, g_steal_pointer (&token));
@@ -903,6 +996,7 @@ hw_tokens_finalize (GObject *object)
   g_clear_handle_id (&self->timer_id, g_source_remove);
   g_hash_table_unref (self->tickets);
   g_hash_table_unref (self->by_digest);
+  g_hash_table_unref (self->declared);
   g_tree_unref (self->by_name);
   g_free (self->key);
   g_free (self->page_key);
@@ -929,27 +1023,23 @@ hw_tokens_init (HwTokens *self)
 {
   self->by_name = g_tree_new_full (compare_names, NULL, NULL, (GDestroyNotify) token_free);
   self->by_digest = g_hash_table_new (g_str_hash, g_str_equal);
+  self->declared =
+    g_hash_table_new_full (g_str_hash, g_str_equal, NULL, (GDestroyNotify) token_free);
   self->tickets =
     g_hash_table_new_full (g_str_hash, g_str_equal, g_free, (GDestroyNotify) ticket_free);
-}
-
-static HwStanding *
-find_token (gpointer self, const char *name)
-{
-  return hw_tokens_lookup (self, name);
 }
 
 HwTokens *
 hw_tokens_new (HwEngine *engine, HwTokenSave save, gpointer user_data)
 {
   HwTokens *self = g_object_new (HW_TYPE_TOKENS, NULL);
-  g_autofree char *unknown = hw_secret_new_token ();
+  g_autofree char *unknown = hw_token_generate ();
 
   self->engine = g_object_ref (engine);
   engine->find_token = find_token;
   engine->tokens = self;
-  self->key = hw_secret_new_token ();
-  self->page_key = hw_secret_new_token ();
+  self->key = hw_token_generate ();
+  self->page_key = hw_token_generate ();
   self->save = save;
   self->save_data = user_data;
   /* Without a token file, a token that nobody knows signs the tickets of local processes. */

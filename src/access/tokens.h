@@ -26,6 +26,9 @@ typedef void (*HwTokenSave) (
 HwTokens *hw_tokens_new (HwEngine *engine, HwTokenSave save, gpointer user_data);
 /* Takes a record of the last run. A damaged one gives no right, and a warning. */
 void hw_tokens_restore (HwTokens *self, const char *name, GVariant *record);
+/* Replaces the declared tokens by @wanted, digest → name. Those that go end with their streams and
+ * tickets. A declared token has only the rights that rules give it. */
+void hw_tokens_declare (HwTokens *self, GHashTable *wanted);
 /* Replaces both random keys of tickets. */
 void hw_tokens_set_keys (HwTokens *self, const char *key, const char *page_key);
 /**
@@ -59,7 +62,7 @@ void hw_tokens_tick (HwTokens *self);
  *   headwayd does not know @text.
  */
 HwStanding *hw_tokens_identify (HwTokens *self, const char *text, const char **origin);
-/* The standing of the token @name, (transfer none) (nullable). */
+/* The standing of the local token @name, or else of a declared one, (transfer none) (nullable). */
 HwStanding *hw_tokens_lookup (HwTokens *self, const char *name);
 
 /* --- Tokens ---------------------------------------------------------------------------------- */

@@ -16,6 +16,7 @@ base_lib = static_library('headway-base', files(
     'random.c',
     'tasks.c',
     'text.c',
+    'token.c',
     'timers.c',
     'timestamp.c',
     'units.c',

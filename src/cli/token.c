@@ -4,13 +4,15 @@
 
 #include "base/names.h"
 #include "base/text.h"
+#include "base/token.h"
 #include "cli/cli.h"
 
 #include <glib/gi18n.h>
 #include <string.h>
 
-#define TOKEN_WORDS "[create NAME VERBS BUS [TOPIC...] | list | renew [NAME] | revoke NAME]"
-#define ROW         "%-20s  %-12s  %-16s  %s"
+#define TOKEN_WORDS                                                                                \
+  "[create NAME VERBS BUS [TOPIC...] | list | renew [NAME] | revoke NAME | generate NAME]"
+#define ROW "%-20s  %-12s  %-16s  %s"
 
 static char *
 read_file (const char *path, GError **error)
@@ -219,6 +221,21 @@ create (HwCli *cli, char **words, char **allowed, const char *expires)
                g_variant_new ("(sss)", words[0], rights->str, or_empty (expires)));
 }
 
+static int
+generate (const char *name)
+{
+  g_autofree char *token = hw_token_generate ();
+  g_autofree char *digest = g_compute_checksum_for_string (G_CHECKSUM_SHA256, token, -1);
+  g_autofree char *text =
+    g_strdup_printf ("%s\n[tokens]\n%s = " HW_TOKEN_DIGEST_PREFIX "%s", token, name, digest);
+  g_autoptr (GError) error = NULL;
+
+  if (hw_token_name_check (name, &error))
+    return hw_cli_print_line (text);
+  hw_cli_say ("%s", error->message);
+  return HW_CLI_EXIT_USAGE;
+}
+
 /* @allowed, @expires: (nullable). */
 static int
 run_token (HwCli *cli, char **words, char **allowed, const char *expires)
@@ -238,6 +255,8 @@ run_token (HwCli *cli, char **words, char **allowed, const char *expires)
                  g_variant_new ("(ss)", or_empty (words[1]), or_empty (expires)));
   if (g_str_equal (action, "revoke") && n == 2 && expires == NULL)
     return revoke_token (cli, words[1]);
+  if (g_str_equal (action, "generate") && n == 2 && expires == NULL)
+    return generate (words[1]);
   if (g_str_equal (action, "list") && n == 1 && expires == NULL)
     return list (cli);
   if (n == 0 && expires == NULL)

@@ -42,6 +42,12 @@ add_lines (HwConfigReader *reader, HwRules *rules, GPtrArray *lines, GError **er
     {
       const HwConfigLine *line = g_ptr_array_index (lines, i);
 
+      if (strcmp (line->group, HW_TOKENS_GROUP) == 0 &&
+          !hw_rules_declare_token (rules, line->key, line->value, error))
+        {
+          g_prefix_error (error, "%s: ", line->place);
+          return FALSE;
+        }
       if (strcmp (line->group, HW_ACCESS_GROUP) != 0)
         continue;
       if (!g_hash_table_add (names, line->key))
@@ -63,7 +69,7 @@ add_lines (HwConfigReader *reader, HwRules *rules, GPtrArray *lines, GError **er
   return TRUE;
 }
 
-/* Other groups than [access] are a mistake here. */
+/* Other groups than [access] and [tokens] are a mistake here. */
 static gboolean
 add_file (HwConfigReader *reader, HwRules *rules, const char *path, GError **error)
 {
@@ -78,10 +84,11 @@ add_file (HwConfigReader *reader, HwRules *rules, const char *path, GError **err
     {
       const HwConfigLine *line = g_ptr_array_index (lines, i);
 
-      if (strcmp (line->group, HW_ACCESS_GROUP) == 0)
+      if (strcmp (line->group, HW_ACCESS_GROUP) == 0 || strcmp (line->group, HW_TOKENS_GROUP) == 0)
         continue;
       g_set_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA,
-                   "%s: unexpected group [%s]; this file can only contain [" HW_ACCESS_GROUP "]",
+                   "%s: unexpected group [%s]; this file can only contain [" HW_ACCESS_GROUP
+                   "] and [" HW_TOKENS_GROUP "]",
                    line->place, line->group);
       return FALSE;
     }

@@ -7,8 +7,9 @@ G_BEGIN_DECLS
 
 #define HW_CONFIG_BYTES_MAX (1024 * 1024)
 
-/* The group of a settings file that has rules. */
+/* The groups of a settings file that have rules and declared tokens. */
 #define HW_ACCESS_GROUP "access"
+#define HW_TOKENS_GROUP "tokens"
 
 /* A line `key=value` of a settings file, without the blanks around both. Strings are owned. */
 typedef struct

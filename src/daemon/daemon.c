@@ -172,6 +172,7 @@ apply_settings (HwDaemon *self)
   HwHttpSettings *http = &self->http_settings;
 
   hw_engine_set_rules (self->engine, hw_rules_decide, hw_settings_get_rules (self->settings));
+  hw_tokens_declare (self->tokens, hw_rules_get_tokens (hw_settings_get_rules (self->settings)));
   hw_engine_review_rights (self->engine, hw_clock_now ());
   hw_settings_get_limits (self->settings, &self->engine->limits);
   if (HAVE_POSTGRESQL)

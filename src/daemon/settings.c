@@ -166,10 +166,11 @@ take_lines (HwSettings *self, HwConfigReader *reader, GPtrArray *lines, GError *
             g_hash_table_add (repeated, line->key);
         }
       else if (!g_str_equal (line->group, HW_ACCESS_GROUP) &&
+               !g_str_equal (line->group, HW_TOKENS_GROUP) &&
                g_hash_table_add (foreign, line->group))
         hw_config_reader_warn (reader,
                                "%s: ignoring the unknown group [%s]; expected [" GROUP_NAME
-                               "] or [" HW_ACCESS_GROUP "]",
+                               "], [" HW_ACCESS_GROUP "] or [" HW_TOKENS_GROUP "]",
                                line->place, line->group);
     }
   for (guint i = 0; i < lines->len; i++)

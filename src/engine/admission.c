@@ -114,7 +114,8 @@ hw_admission_check_batch (
   return TRUE;
 }
 
-/* Programs of different machines may have the same name. Returns: (transfer full). */
+/* Programs of different machines may have the same name, unlike declared tokens. Returns: (transfer
+ * full). */
 static HwPrincipal *
 qualify (HwEngine *self, const char *bus, HwPrincipal *own)
 {
@@ -144,7 +145,10 @@ hw_engine_choose_principal (HwEngine *self,
   g_autoptr (HwPrincipal) principal = NULL;
 
   if (!is_named || g_strcmp0 (name, own->name) == 0)
-    return *self->limits.node != '\0' ? qualify (self, bus, own) : hw_principal_ref (own);
+    return *self->limits.node != '\0' &&
+               (caller->standing == NULL || !caller->standing->is_declared)
+             ? qualify (self, bus, own)
+             : hw_principal_ref (own);
 
   if (name == NULL || *name == '\0')
     principal = hw_principal_ref (system);

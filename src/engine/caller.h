@@ -82,6 +82,7 @@ typedef struct _HwStanding
   struct _HwStanding *issuer; /* owned, nullable */
   HwGrant grant;
   guint64 token_id;
+  gboolean is_declared; /* a token that a file of rules declares; it has no issuer */
   HwValidity validity;
 
   /* For rights.c alone. */

@@ -50,7 +50,7 @@ struct _HwEngine
   HwMemory memory;
   HwTasks tasks; /* call hw_engine_run() at its deadline */
   /* Nullable: returns (transfer none) (nullable) the standing that a named token has now. */
-  HwStanding *(*find_token) (gpointer tokens, const char *name);
+  HwStanding *(*find_token) (gpointer tokens, const char *name, gboolean is_declared);
   gpointer tokens;   /* borrowed */
   HwLedger *sockets; /* owned: descriptors that headwayd has open for its clients */
 

@@ -537,7 +537,9 @@ restore_standing (HwEngine *self, const char *names, HwCaller *caller, GError **
       caller->standing = *names != '\0' ? hw_standing_new (g_strsplit (names, "\n", -1)) : NULL;
       return TRUE;
     }
-  token = self->find_token != NULL ? self->find_token (self->tokens, name) : NULL;
+  token = self->find_token != NULL
+            ? self->find_token (self->tokens, name, g_str_has_suffix (names, HW_DECLARED_SUFFIX))
+            : NULL;
   if (token != NULL)
     identity = hw_standing_dup_token_identity (token);
   validity = token != NULL && strcmp (identity, names) == 0 ? token->validity : HW_REVOKED;

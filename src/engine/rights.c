@@ -108,8 +108,8 @@ hw_caller_get_account (const HwCaller *self)
 
 /* --- Owners ---------------------------------------------------------------------------------- */
 
-static const HwStanding *
-find_token (const HwStanding *self)
+const HwStanding *
+hw_standing_get_token (const HwStanding *self)
 {
   while (self->proof != HW_PROOF_TOKEN && self->issuer != NULL)
     self = self->issuer;
@@ -119,15 +119,17 @@ find_token (const HwStanding *self)
 gboolean
 hw_standing_is_later (const HwStanding *self, gint64 time_ms)
 {
-  return (gint64) (find_token (self)->token_id / 1000) > time_ms;
+  return (gint64) (hw_standing_get_token (self)->token_id / 1000) > time_ms;
 }
 
 char *
 hw_standing_dup_token_identity (const HwStanding *self)
 {
-  self = find_token (self);
+  self = hw_standing_get_token (self);
   if (!g_str_has_prefix (self->names[0], HW_TOKEN_NAME_PREFIX))
     return NULL;
+  if (self->is_declared)
+    return g_strconcat (self->names[0], HW_DECLARED_SUFFIX, NULL);
   if (self->token_id == 0)
     return g_strdup (self->names[0]);
   return g_strdup_printf ("%s/%" G_GINT64_MODIFIER "x", self->names[0], self->token_id);

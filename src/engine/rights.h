@@ -63,6 +63,11 @@ guint32 hw_account_of_name (const char *name);
 gboolean hw_caller_is_sandboxed (const HwCaller *self);
 guint32 hw_caller_get_account (const HwCaller *self);
 
+/* Ends the identity of a declared token, which is the same for all its secrets and machines. */
+#define HW_DECLARED_SUFFIX "/declared"
+
+/* Returns: (transfer none): the token that a ticket stands for, or else its issuer or @self. */
+const HwStanding *hw_standing_get_token (const HwStanding *self);
 /* Whether @self is a named token, or a ticket of one, that was created after @time_ms. */
 gboolean hw_standing_is_later (const HwStanding *self, gint64 time_ms);
 /* Returns: (transfer full) (nullable): for a named token and its tickets, a text that no other

@@ -14,7 +14,7 @@ import time
 import threading
 
 sys.dont_write_bytecode = True
-from cluster_harness import Client, ClusterCase, main, start_thread, tell, wait_until  # noqa: E402
+from cluster_harness import Client, ClusterCase, Machine, main, start_thread, tell, wait_until  # noqa: E402
 from servers import HOST  # noqa: E402
 
 MIB = 1 << 20
@@ -114,6 +114,13 @@ class SharingTest(ClusterCase):
         b.post({**KEYED, "data": 2}, status=422)
         self.assertEqual(b.post(KEYED), {"firstId": 2, "lastId": 2, "count": 1, "duplicates": 1})
         self.assertEqual(b.post({**KEYED, "principal": "other"})["lastId"], 3)
+
+    def test_a_declared_token_is_one_principal_on_all_machines(self) -> None:
+        secret, _, lines = self.machine("c").shell("headway token generate web").partition("\n")
+        a, b = (Machine(self, name, f"cluster='{self.servers.address()}'\n{lines}[access]\nweb = token:web publish jobs\n").join() for name in "ab")
+        headers = {"Authorization": f"Bearer {secret}", "Idempotency-Key": "k"}
+        self.assertEqual([machine.call("POST", "/events", {"topic": "t", "data": 1}, **headers)["id"] for machine in (a, b)], [1, 1])
+        self.assertEqual([event["principal"] for event in b.call("GET", "/log")["events"]], ["token:web"])
 
     def test_close_ends_the_bus_everywhere_and_its_ids_go_on(self) -> None:
         a, b = self.pair()

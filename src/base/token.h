@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* The form of tokens and their names, which `headway token generate` needs without a daemon. */
+#pragma once
+
+#include <glib.h>
+
+G_BEGIN_DECLS
+
+#define HW_TOKEN_PREFIX "hw_"
+
+/* Stands before the digest of a declared token. */
+#define HW_TOKEN_DIGEST_PREFIX "sha256:"
+
+/* Returns: (transfer full): HW_TOKEN_PREFIX and 43 random characters of base64url. */
+char *hw_token_generate (void);
+/* Whether @text has that form. */
+gboolean hw_token_is_generated (const char *text);
+/* FALSE with INVALID_NAME. */
+gboolean hw_token_name_check (const char *name, GError **error);
+
+G_END_DECLS
