@@ -131,8 +131,10 @@ def the_page(_build):
             shutil.copy(f'{root}/{name}', f'{folder}/{name}')
         page.write(folder, results)
         text, readme = tap.read(folder, 'docs/performance.md'), tap.read(folder, 'README.md')
+    # Each goal needs a row, so only the text around the tables is bounded.
+    n_prose = sum(not line.startswith('|') for line in text.splitlines())
     return ([f'the page lacks {goal.work}' for row in chosen for goal in row.goals if f'| {goal.work} |' not in text] +
-            same(('not measured' in text, text.index('| **missed** |') < text.index('| met |'), max(text.count('\n'), 200)), (False, True, 200)) +
+            same(('not measured' in text, text.index('| **missed** |') < text.index('| met |'), max(n_prose, 100)), (False, True, 100)) +
             same(readme.count('| 7 '), 5))
 
 
