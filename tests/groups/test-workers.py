@@ -273,10 +273,10 @@ class ExamplesTest(GroupsCase):
         self.ask("PUT", "/groups/mail", {"attempts": 1})
         token = self.run_headway("token", "create", "mailer", "work", "jobs")[0].strip()
         with open(f"{self.folder}/send-mail.sh", "w", encoding="utf-8") as file:
-            file.write("#!/bin/sh\nread -r data; echo $data >> seen\ncase $data in 2) exit 1 ;; 3) exec sleep 600 ;; esac\n")
+            file.write("#!/bin/sh\nread -r data; echo $data >> seen\ncase $data in 2) exit 1 ;; 3 | 5) sleep 600 & echo $! > pid$data; wait ;; esac\n")
         os.chmod(file.name, 0o755)
         self.env.update(HEADWAY_ADDRESS=self.tcp_url, HEADWAY_TOKEN=token)
-        self.shell(self.block("sh", "post()"))
+        worker = self.shell(self.block("sh", "post()"))
         self.env.update(HEADWAY_ADDRESS="")
         for data in "123":
             self.run_headway("pub", "jobs", "mail", data)
@@ -287,6 +287,12 @@ class ExamplesTest(GroupsCase):
         self.run_headway("pub", "jobs", "mail", "4", "--wait")
         group = self.ask("GET", "/groups/mail")[1]
         self.assertEqual([group[name] for name in ("done", "failed", "cancelled")], [2, 1, 1])
+        self.run_headway("pub", "jobs", "mail", "5")
+        wait_until(lambda: os.path.exists(f"{self.folder}/pid5") and read_text(f"{self.folder}/pid5"), "the last job")
+        worker.kill()
+        worker.wait()
+        for pid in (int(read_text(f"{self.folder}/pid{number}")) for number in (3, 5)):
+            wait_until(lambda pid=pid: subprocess.run(["ps", "-o", "state=", str(pid)], capture_output=True).stdout in (b"", b"Z\n"), "the end of the job")
 
 
 main()
