@@ -187,10 +187,14 @@ run (HwCli *cli, char ***argv)
     return refuse_command ((*argv)[0]);
   status = command->run (cli, *argv);
   if (status == HW_CLI_EXIT_FAILED && cli->missing_bus != NULL)
-    hw_cli_say (
-      _ ("DBUS_SESSION_BUS_ADDRESS is not set and %s does not exist; set the variable, use "
-         "--system or --http, or keep a session running with \"loginctl enable-linger\""),
-      cli->missing_bus);
+    {
+      hw_cli_say (
+        _ ("DBUS_SESSION_BUS_ADDRESS is not set and %s does not exist; set the variable, use "
+           "--system or --http, or keep a session running with \"loginctl enable-linger\""),
+        cli->missing_bus);
+      hw_cli_say (_ ("without D-Bus, start \"headwayd --no-dbus\", and set HEADWAY_ADDRESS if its "
+                     "socket is in another place"));
+    }
   return status;
 }
 

@@ -193,6 +193,9 @@ add_rights (GString *rights, const char *line)
   for (char **word = words; *word != NULL; word++)
     if (**word != '\0')
       {
+        if (n == 1 && word[1] != NULL && is_list_of_verbs (*word))
+          hw_cli_say (_ ("\"%s\" is read as the bus; separate verbs with commas and no spaces"),
+                      *word);
         if (n >= 2 && is_list_of_verbs (*word))
           hw_cli_say (_ ("\"%s\" is read as a topic; for a further bus, use --allow='VERBS BUS'"),
                       *word);

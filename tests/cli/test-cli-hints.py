@@ -20,8 +20,12 @@ class Hints(Case):
         return datetime.datetime.fromisoformat(self.run_headway("pub", "b", "t", "1", option)[0].strip())
 
     def test_verbs_among_the_topics_of_a_token(self):
-        self.assertIn('"publish,subscribe" is read as a topic', self.run_headway("token", "create", "a", "publish", "jobs", "publish,subscribe", "status")[1])
-        self.assertEqual(self.run_headway("token", "create", "b", "publish", "work", "work.*")[1], "")
+        def warnings(*words):
+            return self.run_headway("token", "create", *words)[1]
+
+        self.assertIn('"publish,subscribe" is read as a topic', warnings("a", "publish", "jobs", "publish,subscribe", "status"))
+        self.assertIn('"track" is read as the bus', warnings("b", "--allow=publish track jobs"))
+        self.assertEqual(warnings("c", "publish", "work", "--allow=publish jobs work.*"), "")
 
     def test_times(self):
         self.assertEqual(self.schedule("--at=6pm").time(), datetime.time(18))

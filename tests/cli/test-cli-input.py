@@ -148,7 +148,8 @@ class Input(Case):
         self.assertIn("DBUS_SESSION_BUS_ADDRESS is not set", self.run_headway("handle", "b", "--", "true", status=1)[1])
 
     def test_a_daemon_without_a_runtime_directory(self):
-        self.env = {key: value for key, value in self.env.items() if key not in ("DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR", "XDG_CACHE_HOME")}
+        for name in "DBUS_SESSION_BUS_ADDRESS", "XDG_RUNTIME_DIR", "XDG_CACHE_HOME":
+            self.env.pop(name, None)
         script = 'mount -t tmpfs none /run; "$1" --no-dbus | { read -r ready; "$2" pub b t 1; pkill -P $$ -x headwayd; }'
         done = subprocess.run(["unshare", "--map-root-user", "--mount", "sh", "-c", script, "sh", HEADWAYD, HEADWAY],
                               env={**self.env, "HOME": self.folder}, capture_output=True, text=True, timeout=PATIENCE, check=False)

@@ -61,7 +61,8 @@ class ServerTest(BrowserCase):
         self.shell(self.block('token create worker') + self.block('token create prometheus') + 'headway pub exports t 1')
         self.save('prometheus.yml', self.block('scrape_configs'))
         self.assertRegex(self.shell('promtool check config prometheus.yml'), r'[1-9]\d* rules found')
-        request = urllib.request.Request(f'http://127.0.0.1:{self.port}/metrics', headers={'Authorization': 'Bearer ' + self.shell('cat prometheus.token')})
+        token = self.shell('cat prometheus.token')
+        request = urllib.request.Request(f'http://127.0.0.1:{self.port}/metrics', headers={'Authorization': f'Bearer {token}'})
         with urllib.request.urlopen(request) as answer:
             self.assertRegex(answer.read().decode(), r'headway_group_jobs\{.*"render".*"waiting"\} 1')
 

@@ -27,7 +27,8 @@ class DeclaredTest(AccessCase):
         page = read_text(os.path.join(os.path.dirname(__file__), "../../docs/access.md"))
         script = re.search(r"```sh\n(headway token generate.*?)```", page, re.DOTALL)[1].replace("/etc/headway", self.folder)
         os.mkdir(f"{self.folder}/access.d")
-        subprocess.run(["sh", "-ec", script], cwd=self.folder, env={"PATH": f'{os.path.dirname(os.environ["HEADWAY"])}:/usr/bin'}, check=True)
+        path = f'{os.path.dirname(os.environ["HEADWAY"])}:/usr/bin'
+        subprocess.run(["sh", "-ec", script], cwd=self.folder, env={"PATH": path}, check=True)
         self.run_system()
         secret = read_text(f"{self.folder}/web.token").strip()
         self.assertEqual([self.post(secret, bus) for bus in ("photos", "other")], [200, 403])
@@ -43,8 +44,10 @@ class DeclaredTest(AccessCase):
 
     def test_mistakes_name_their_line_and_never_show_a_secret(self):
         secret = self.generate()
-        for text in f"[tokens]\nweb = {secret}\n", declare(secret)[:-2] + "\n", declare(secret, name="a b"), declare(secret) + declare(secret, name="b"):
-            done = subprocess.run([os.environ["HEADWAYD"], "--check-config", f"--config={self.config(text)}"], capture_output=True, text=True, check=False)
+        for text in (f"[tokens]\nweb = {secret}\n", declare(secret)[:-2] + "\n", declare(secret, name="a b"),
+                     declare(secret) + declare(secret, name="b")):
+            done = subprocess.run([os.environ["HEADWAYD"], "--check-config", f"--config={self.config(text)}"],
+                                  capture_output=True, text=True, check=False)
             self.assertEqual((done.returncode, secret in done.stderr), (1, False), done.stderr)
             self.assertRegex(done.stderr, r"headway\.conf:[35]: ")
         self.headway("token", "generate", "a b", status=2)

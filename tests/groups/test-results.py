@@ -191,7 +191,8 @@ class ReportTest(JobsCase):
         self.restart()
         wait_until(lambda: self.states(1) == ["waiting"], "the scan")
         self.settle(G, "ack", [late])
-        self.assertEqual([(each["topic"], each["data"]["attempts"]) for each in self.reports("job_done,job_cancelled")], [("b", 1), ("a", 0)])
+        reports = self.reports("job_done,job_cancelled")
+        self.assertEqual([(each["topic"], each["data"]["attempts"]) for each in reports], [("b", 1), ("a", 0)])
 
     def test_the_permissions_of_whoever_set_the_option_apply_to_each_report(self):
         self.begin_jobs([], {})

@@ -190,6 +190,13 @@ class WaitTest(JobsCase):
         self.assertEqual({answer().get("code") for answer in answers}, {None, "unavailable"})
         self.assertEqual(len(self.jobs("state=done", token)), 10)
 
+    def test_a_stop_does_not_speak_of_unpublished_events(self):
+        self.begin_jobs("a")
+        answer = self.start_waiting("id=1")
+        self.assertEqual(self.states(1), ["waiting"])
+        self.restart()
+        self.assertEqual(answer()["error"], "headwayd is stopping")
+
     def test_a_whole_group_and_its_deletion(self):
         self.begin_jobs("aa", attempts=1)
         answer = self.start_waiting("group=g")

@@ -273,14 +273,16 @@ class ExamplesTest(GroupsCase):
         self.ask("PUT", "/groups/mail", {"attempts": 1})
         token = self.run_headway("token", "create", "mailer", "work", "jobs")[0].strip()
         with open(f"{self.folder}/send-mail.sh", "w", encoding="utf-8") as file:
-            file.write("#!/bin/sh\nread -r data; echo $data >> seen\ncase $data in 2) exit 1 ;; 3 | 5) sleep 600 & echo $! > pid$data; wait ;; esac\n")
+            file.write("#!/bin/sh\nread -r data; echo $data >> seen\n"
+                       "case $data in 2) exit 1 ;; 3 | 5) sleep 600 & echo $! > pid$data; wait ;; esac\n")
         os.chmod(file.name, 0o755)
         self.env.update(HEADWAY_ADDRESS=self.tcp_url, HEADWAY_TOKEN=token)
         worker = self.shell(self.block("sh", "post()"))
         self.env.update(HEADWAY_ADDRESS="")
         for data in "123":
             self.run_headway("pub", "jobs", "mail", data)
-        wait_until(lambda: self.ask("GET", "/groups/mail")[1]["failed"] == 1 and read_text(f"{self.folder}/seen") == "1\n2\n3\n", "the jobs")
+        wait_until(lambda: os.path.exists(f"{self.folder}/pid3"), "the third job")
+        self.assertEqual(read_text(f"{self.folder}/seen"), "1\n2\n3\n")
         self.flags = ["--http-address", self.tcp_url.removeprefix("http://")]
         self.restart_daemon()
         self.run_headway("cancel", "jobs", "3")
@@ -291,8 +293,9 @@ class ExamplesTest(GroupsCase):
         wait_until(lambda: os.path.exists(f"{self.folder}/pid5") and read_text(f"{self.folder}/pid5"), "the last job")
         worker.kill()
         worker.wait()
-        for pid in (int(read_text(f"{self.folder}/pid{number}")) for number in (3, 5)):
-            wait_until(lambda pid=pid: subprocess.run(["ps", "-o", "state=", str(pid)], capture_output=True).stdout in (b"", b"Z\n"), "the end of the job")
+        for number in 3, 5:
+            ps = ["ps", "-o", "state=", read_text(f"{self.folder}/pid{number}").strip()]
+            wait_until(lambda ps=ps: subprocess.run(ps, capture_output=True).stdout in (b"", b"Z\n"), "the end of the job")
 
 
 main()

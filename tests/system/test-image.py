@@ -33,7 +33,8 @@ podman() {
 """
 
 
-@unittest.skipUnless(os.geteuid() == 0 and all(map(shutil.which, ("mmdebstrap", "podman", "runc"))), "needs root, mmdebstrap, podman and runc")
+@unittest.skipUnless(os.geteuid() == 0 and all(map(shutil.which, ("mmdebstrap", "podman", "runc"))),
+                     "needs root, mmdebstrap, podman and runc")
 class ImageTest(unittest.TestCase):
     def shell(self, script):
         done = subprocess.run(["sh", "-ec", PODMAN + script], cwd=SOURCE, env={**os.environ, "FOLDER": self.folder},
@@ -50,7 +51,8 @@ class ImageTest(unittest.TestCase):
         self.addCleanup(self.shell, "podman rm --all --force")
         build, run, create = re.findall(r"(?m)^podman .*", (SOURCE / "docs/server.md").read_text(encoding="utf-8"))
         run = run.replace("-p 127.0.0.1:8787:8787 ", "")
-        self.shell(f'mmdebstrap --quiet --variant=minbase bookworm "$FOLDER/base.tar"; podman import "$FOLDER/base.tar" localhost/base; {build}')
+        self.shell('mmdebstrap --quiet --variant=minbase bookworm "$FOLDER/base.tar"')
+        self.shell(f'podman import "$FOLDER/base.tar" localhost/base; {build}')
         self.start(run)
         self.shell(create)
         token = self.shell("podman exec headway headway token create web publish exports")

@@ -253,15 +253,17 @@ void
 hw_groups_stop (HwGroups *self)
 {
   g_autoptr (GError) error = NULL;
+  g_autoptr (GError) unpublished = NULL;
 
   if (self->is_stopped)
     return;
-  error = hw_error_new_stopping ();
+  error = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
+  unpublished = hw_error_new_stopping ();
   hw_groups_end_queries (self, NULL, error);
   hw_log_cache_clear (&self->cache);
   g_ptr_array_foreach (self->list, stop_group, error);
   g_ptr_array_foreach (self->deleted, stop_group, error);
-  hw_capacity_refuse (self, G_MAXINT64, error);
+  hw_capacity_refuse (self, G_MAXINT64, unpublished);
   hw_groups_flush (self);
   for (guint i = 0; i < self->list->len && !self->is_durable && !self->is_scanning; i++)
     hw_group_put_stop (group_at (self, i));
