@@ -135,7 +135,7 @@ class Proxy:
         """Applies `fault` to the next `count` requests whose first line or body matches `pattern`.
 
         'request' and 'answer' cut the connection in the middle of these. A number cuts it after so many bytes of the answer.
-        A tuple of status, headers and body is answered in place of headwayd.
+        A tuple of status, headers and body is answered in place of headwayd. 'silence' drops the request and keeps the connection.
         """
         with self.lock:
             self.faults += [(pattern, fault)] * count
@@ -184,6 +184,8 @@ class Proxy:
         with contextlib.suppress(OSError), client.makefile('rb') as reader:
             while found := self.read_request(reader, number):
                 request, head, body, fault = found
+                if fault == 'silence':
+                    continue
                 if isinstance(fault, tuple):
                     lines = ''.join(f'{name}: {value}\r\n' for name, value in {**fault[1], 'Content-Length': len(fault[2])}.items())
                     client.sendall(f'HTTP/1.1 {fault[0]} Spoiled\r\n{lines}\r\n{fault[2]}'.encode())

@@ -80,6 +80,14 @@ class Calls(Case):
         self.assertEqual([event.id for event in self.client.history('b', last=1200)], list(range(401, 1601)))
         self.assertEqual(len(self.client.history('b', limit=1001)), 1001)
 
+    def test_a_put_is_repeated_unless_it_publishes(self):
+        client = self.enterContext(headway.Client(self.start_proxy().address))
+        self.proxy.spoil('PUT', 'answer')
+        client.request('PUT', '/bus/b', {})
+        self.proxy.spoil('PUT', 'answer')
+        self.assertTrue(self.refusal(client.request, 'PUT', '/bus/b/topics/t', 1).in_doubt)
+        self.assertEqual(len(self.client.history('b')), 1)
+
     def test_topics_stay_text_in_urls(self):
         for topic in 'a&last=1', 'a+b', 'a%41', 'a#?/b', 'ü=€':
             number = self.client.publish('b', topic)

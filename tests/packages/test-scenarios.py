@@ -215,6 +215,17 @@ class Scenarios(rig.Case):
         time.sleep(1)
         self.assertEqual(len(self.proxy.seen('/events')), 1)
 
+    @long
+    @needs('package')
+    def test_2_the_deadline_starts_at_the_first_failure(self):
+        driver = self.drive(retry_ms=300)
+        self.proxy.spoil('/events', 'silence')
+        tag = driver.publish()
+        wait_for(lambda: self.proxy.seen('/events'), 'the first attempt')
+        time.sleep(0.5)
+        self.proxy.cut()
+        self.assertEqual(driver.value(tag), 1)
+
     def test_2_an_unknown_outcome_is_reported(self):
         driver = self.drive(retry_ms=300)
         self.proxy.spoil('/events', 'answer', 1000)

@@ -9,7 +9,7 @@ import time
 import uuid
 from typing import Any, Iterable, Mapping
 
-from ._protocol import Backoff, Call, Request, bus_path, fetch, is_temporary, to_members, with_query
+from ._protocol import Backoff, Call, Request, bus_path, fetch, is_idempotent, is_temporary, to_members, with_query
 from ._stream import Moment, Names, add_loss, selection, to_list
 from ._types import Duration, Error, Event, JobFailed, Json, encode, log, to_event, to_ms
 
@@ -215,7 +215,8 @@ def wait_until_empty(bus: str, *, group: str | None = None, timeout: Duration | 
 def request(method: str, path: str, body: Any = None, *, params: Mapping[str, Any] | None = None) -> Call[Any]:
     """Calls any route with a JSON body, and returns the answer: parsed if it is JSON, and otherwise as str or bytes.
 
-    POST and DELETE are repeated only if they cannot have taken effect. Percent-encode whatever you insert into `path`.
+    POST, DELETE and a PUT that publishes are repeated only if they cannot have taken effect.
+    Percent-encode whatever you insert into `path`.
     """
     if not re.fullmatch(r'/[!-"$-~]*', path) or re.search(r'/\.\.?(/|$)', path.partition('?')[0]):
         raise ValueError(f'path is {path!r}; expected a percent-encoded path such as /bus/photos, without "." and ".."')
@@ -223,7 +224,7 @@ def request(method: str, path: str, body: Any = None, *, params: Mapping[str, An
     if not re.fullmatch(r'[A-Z]+', method):
         raise ValueError(f'method is {method!r}; expected a word such as GET')
     answer = yield Request(method, with_query(path, params or {}), b'' if body is None else encode(body), timeout=90,
-                           is_repeatable=method not in ('POST', 'DELETE'))
+                           is_repeatable=is_idempotent(method, path))
     kind = answer.headers.get('content-type', '')
     if 'json' in kind or not answer.body:
         return answer.json()

@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import email.utils
+import math
 import random
 import re
 import time
@@ -73,8 +74,13 @@ def to_members(options: Mapping[str, Any]) -> Json:
     return {re.sub(r'_(.?)', lambda match: match[1].upper(), name): value for name, value in options.items() if value is not None}
 
 
+def is_idempotent(method: str, target: str) -> bool:
+    """A PUT to a topic publishes an event."""
+    return method in ('GET', 'HEAD') or (method == 'PUT' and not re.match(r'/bus/[^/]+/topics/', target))
+
+
 def fetch(method: str, target: str, body: Any = None, **options: Any) -> Call[Any]:
-    options.setdefault('is_repeatable', method not in ('POST', 'DELETE'))
+    options.setdefault('is_repeatable', is_idempotent(method, target))
     answer = yield Request(method, target, b'' if body is None else encode(body), **options)
     return answer.json()
 
@@ -121,14 +127,15 @@ class Backoff:
 
 
 def _deliver(request: Request, retry_for: float) -> Call[Answer]:
-    deadline = time.monotonic() + (retry_for if request.patience is None else request.patience)
-    backoff, in_doubt = Backoff(), False
+    patience = retry_for if request.patience is None else request.patience
+    backoff, in_doubt, deadline = Backoff(), False, math.inf
     while True:
         try:
             return (yield request)
         except Error as error:
             # A refusal of a later attempt says nothing about an earlier one.
             in_doubt = error.in_doubt = request.method != 'GET' and (in_doubt or error.in_doubt)
+            deadline = min(deadline, time.monotonic() + patience)
             left = deadline - time.monotonic()
             if not is_temporary(error) or (in_doubt and not request.is_repeatable) or left <= (error.retry_after or 0):
                 error.key = request.headers.get('Idempotency-Key')
@@ -140,7 +147,7 @@ def _deliver(request: Request, retry_for: float) -> Call[Answer]:
 
 
 def with_retries(call: Call[T], retry_for: float) -> Call[T]:
-    """Repeats each request of `call` after a temporary failure, for up to `retry_for` seconds."""
+    """Repeats each request of `call` after a temporary failure, for up to `retry_for` seconds from the first one."""
     try:
         step = next(call)
         while True:
