@@ -342,6 +342,37 @@ class Scenarios(rig.Case):
         self.proxy.heal()
         driver.expect('cancelled')
 
+    @long
+    @needs('package')
+    @stretched
+    def test_4_a_silent_extension_is_repeated_within_the_lease(self, factor):
+        self.queue({'hold': True})
+        self.proxy.spoil('/extend', 'silence')
+        driver = self.drive()
+        driver.work(leaseMs=4000 * factor)
+        driver.expect('started')
+        time.sleep(4.5 * factor)
+        self.assertEqual((self.job(1)['state'], self.job(1)['attempts']), ('running', 1))
+
+    @long
+    @needs('package')
+    @stretched
+    def test_4_a_lease_is_extended_until_its_outcome_is_confirmed(self, factor):
+        self.queue({'result': 7}, *[{'raise': 'permanent', 'hold': True}] * 3, retryMs=1)
+        self.proxy.spoil('"results":', 'silence')
+        self.proxy.spoil('/nack', 'silence')
+        driver = self.drive()
+        tag = driver.work(concurrency=4, leaseMs=1000 * factor, untilEmpty=True)
+        wait_for(lambda: len(self.proxy.faults) == 1, 'the acknowledgment')
+        for number in 2, 3, 4:
+            driver.send('finish', id=number)
+            time.sleep(0.6 * factor)
+        self.assertEqual([(self.job(number)['state'], self.job(number)['attempts']) for number in range(1, 5)], [('running', 1)] * 4)
+        self.proxy.cut()
+        driver.value(tag)
+        self.assertEqual([self.job(number)['state'] for number in range(1, 5)], ['done'] + ['failed'] * 3)
+        self.assertEqual(len(driver.reports('started')), 4)
+
     # 5. Taking and acknowledging
 
     @needs('package')

@@ -28,6 +28,8 @@ export function ackMembers(listName: 'ack' | 'receipts', batch: Outcome[]): [str
 }
 
 export class Outbox {
+  /** The receipts whose leases are still needed, also while a request carries their outcomes. */
+  readonly leased = new Set<string>();
   #outcomes: Outcome[] = [];
 
   get size(): number {
@@ -36,6 +38,12 @@ export class Outbox {
 
   add(outcome: Outcome): void {
     this.#outcomes.push(outcome);
+    this.leased.add(outcome.receipt);
+  }
+
+  confirm(batch: Outcome[]): void {
+    for (const { receipt } of batch)
+      this.leased.delete(receipt);
   }
 
   putBack(batch: Outcome[]): void {

@@ -80,7 +80,7 @@ export class Worker {
     this.#signal?.addEventListener('abort', stop);
     const unwatch = this.#signal ? () => this.#signal?.removeEventListener('abort', stop) : watchStopSignals(stop);
     const heartbeat = setInterval(() => {
-      if (this.#running.size > 0)
+      if (this.#running.size > 0 || this.#outbox.leased.size > 0)
         this.#start('extend', () => this.#extend());
     }, Math.min(HEARTBEAT_MS, this.#leaseMs / EXTENSIONS_PER_LEASE));
     try {
@@ -199,6 +199,7 @@ export class Worker {
     } catch (error) {
       return this.#recover('take', error, acks, this.#stop.signal);
     }
+    this.#outbox.confirm(acks);
     this.#backoffs.take.reset();
     if (answer.lost > 0 || answer.lostUnknown) {
       this.#setup.warn(`jobs of group "${this.#setup.group}" were lost before a worker finished them: ` +
@@ -228,6 +229,7 @@ export class Worker {
         await this.#post('ack', joinMembers(ackMembers('receipts', batch)));
       else
         await this.#post('nack', JSON.stringify({ ...nack, receipts: batch.map(({ receipt }) => receipt) }));
+      this.#outbox.confirm(batch);
       this.#backoffs.deliver.reset();
     } catch (error) {
       await this.#recover('deliver', error, batch, this.#end.signal);
@@ -235,11 +237,14 @@ export class Worker {
   }
 
   async #extend(): Promise<void> {
-    const attempts = [...this.#running.values()];
+    // The answer is not about a job that starts meanwhile, even one that has the receipt of a delivered outcome.
+    const attempts = new Map(this.#running);
+    const receipts = [...new Set([...attempts.keys(), ...this.#outbox.leased])];
+    const interrupt = (receipt: string, reason: HeadwayError) => attempts.has(receipt) && this.#running.get(receipt)?.interrupt(reason);
     // A request that gets stuck must leave time for another one before the leases end.
     const silenceMs = Math.min(Math.max(this.#leaseMs / EXTENSIONS_PER_LEASE, HEARTBEAT_MS), SILENCE_MS);
-    while (attempts.length > 0) {
-      const batch = attempts.splice(0, EXTEND_JOBS_MAX);
+    while (receipts.length > 0) {
+      const batch = receipts.splice(0, EXTEND_JOBS_MAX).map((receipt) => ({ receipt, progress: attempts.get(receipt)?.progress }));
       const body = joinMembers([
         ['receipts', JSON.stringify(batch.map(({ receipt }) => receipt))],
         ['leaseMs', String(this.#leaseMs)],
@@ -249,9 +254,12 @@ export class Worker {
       try {
         const { expired = [], cancelled = [] } = await this.#post('extend', body, { silenceMs });
         for (const receipt of cancelled)
-          this.#running.get(receipt)?.interrupt(new HeadwayError('cancelled', 'the job was cancelled'));
-        for (const receipt of expired)
-          this.#running.get(receipt)?.interrupt(new HeadwayError('lease_lost', 'the job has timed out or lost its lease'));
+          interrupt(receipt, new HeadwayError('cancelled', 'the job was cancelled'));
+        for (const receipt of expired) {
+          // An acknowledgment in a long poll ends the lease well before it is confirmed.
+          this.#outbox.leased.delete(receipt);
+          interrupt(receipt, new HeadwayError('lease_lost', 'the job has timed out or lost its lease'));
+        }
       } catch (error) {
         if (!isTransient(error))
           throw error;

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The worker of both clients, which differ only in how they run a handler.
 
-Two threads talk to headwayd, each on a connection of its own, so no handler can hold them up, not even one that blocks
+Three threads talk to headwayd, each on a connection of its own, so no handler can hold them up, not even one that blocks
 an event loop. The taker asks for as many jobs as there are free slots, and carries acknowledgments along. The settler
-extends leases, reports failures, and sends the acknowledgments that the taker cannot carry at once.
+reports failures, and sends the acknowledgments that the taker cannot carry at once. The extender keeps the lease of
+each job until its outcome is confirmed, however long the other two take.
 
 A take that carries acknowledgments never waits for jobs. Its answer therefore confirms them promptly, and a long poll
 can be interrupted without leaving any in doubt.
@@ -86,7 +87,10 @@ class Worker:
         name = f'{socket.gethostname().encode("ascii", "replace").decode()[:64]}:{os.getpid()}:{uuid.uuid4().hex[:6]}'
         self.identity: Json = {'worker': name, 'leaseMs': to_ms('lease', lease)}
         self.period = min(1, to_ms('lease', lease) / 4000) or 1
-        self.taker, self.settler = Connection(endpoint), Connection(endpoint)
+        # An extension that gets stuck must leave time for another one before the leases end.
+        self.extend_timeout = min(max(to_ms('lease', lease) / 4000, 1), TIMEOUT)
+        self.taker, self.settler, self.extender = Connection(endpoint), Connection(endpoint), Connection(endpoint)
+        self.is_settled = threading.Event()
         # A signal handler may write to this kind of queue, but must not take a lock.
         self.alarm: queue.SimpleQueue[None] = queue.SimpleQueue()
         self.is_stopping = False
@@ -94,6 +98,7 @@ class Worker:
         self.lock = threading.RLock()  # for the members below
         self.can_take, self.can_settle = threading.Condition(self.lock), threading.Condition(self.lock)
         self.running: dict[str, Job] = {}
+        self.unconfirmed: set[str] = set()  # receipts of the outcomes that wait below or are on their way
         self.acks: collections.deque[tuple[str, bytes]] = collections.deque()
         # Outcomes that need a request each. They keep their slots, so they cannot pile up.
         self.singles: collections.deque[tuple[str, Json, bytes]] = collections.deque()
@@ -115,8 +120,8 @@ class Worker:
 
     def run(self) -> None:
         """Returns when the worker has stopped and the outcomes of all its jobs are delivered."""
-        taker, settler = threads = [threading.Thread(target=self._guard, args=(loop,), name='headway-worker', daemon=True)
-                                    for loop in (self._take_jobs, self._settle_jobs)]
+        taker, settler, extender = threads = [threading.Thread(target=self._guard, args=(loop,), name='headway-worker', daemon=True)
+                                              for loop in (self._take_jobs, self._settle_jobs, self._extend_leases)]
         for thread in threads:
             thread.start()
         try:
@@ -126,8 +131,12 @@ class Worker:
         finally:
             self._end_taker(taker)
             settler.join()
-            self.taker.transport.close()
-            self.settler.transport.close()
+            self.is_settled.set()
+            while extender.is_alive():
+                self.extender.shut_down(socket.SHUT_RDWR)
+                extender.join(TICK)
+            for connection in self.taker, self.settler, self.extender:
+                connection.transport.close()
         if self.n_dropped:
             log.error('the outcomes of %d jobs did not reach headwayd, so these jobs may run again', self.n_dropped)
         if self.error is not None:
@@ -144,6 +153,7 @@ class Worker:
         nack = {'release': True} if release else None if error is None else _describe_failure(job, error)
         with self.lock:
             del self.running[job._receipt]
+            self.unconfirmed.add(job._receipt)
             if nack is None:
                 self.acks.append((job._receipt, text))
                 self.can_take.notify()
@@ -168,7 +178,12 @@ class Worker:
             self.fail(error)
 
     def _post(self, connection: Connection, action: str, body: bytes, wait: float = 0) -> Any:
-        return connection.send(Request('POST', f'{self.path}/{action}', body, timeout=TIMEOUT + wait)).json()
+        timeout = self.extend_timeout if connection is self.extender else TIMEOUT + wait
+        return connection.send(Request('POST', f'{self.path}/{action}', body, timeout=timeout)).json()
+
+    def _confirm(self, acks: Acks) -> None:
+        with self.lock:
+            self.unconfirmed.difference_update(receipt for receipt, _ in acks)
 
     def _pop_acks(self) -> Acks:
         acks: Acks = []
@@ -272,6 +287,7 @@ class Worker:
                 self._pause_taker(backoff, error, f'{error}; trying again')
             else:
                 self.is_interruptible, backoff.delay, is_drained = False, 0, len(answer['jobs']) < wanted
+                self._confirm(acks)
                 self._accept(answer)
 
     def _accept(self, answer: Json) -> None:
@@ -283,6 +299,7 @@ class Worker:
             self.is_taker_away = False
             if self._should_stop():
                 self.singles.extend((job._receipt, {'release': True}, b'') for job in jobs)
+                self.unconfirmed.update(job._receipt for job in jobs)
                 return
             self.running.update((job._receipt, job) for job in jobs)
             if self.acks and self._is_settler_to_ack():
@@ -295,8 +312,7 @@ class Worker:
     # The settler
 
     def _settle_jobs(self) -> None:
-        backoff, deadline = Backoff(), math.inf
-        extend_at, retry_at = time.monotonic() + self.period, 0.0
+        backoff, deadline, retry_at = Backoff(), math.inf, 0.0
         failure = Error('headwayd did not answer in time', 'unavailable')
         while True:
             with self.lock:
@@ -309,23 +325,18 @@ class Worker:
                         self.n_dropped += len(self.acks) + len(self.singles)
                         raise failure
                 has_outcomes = bool(self.singles or (self.acks and self._is_settler_to_ack()))
-                due = min(max(retry_at, now if has_outcomes else extend_at), deadline)
+                due = min(max(retry_at, now if has_outcomes else now + self.period), deadline)
                 if now < due:
                     self.can_settle.wait(due - now)
                     continue
             try:
-                if now >= extend_at:
-                    extend_at = now + self.period
-                    self._extend()
-                if has_outcomes:
-                    self._send_acks()
-                    self._send_single()
+                self._send_acks()
+                self._send_single()
                 backoff.delay = 0
             except Error as error:
                 failure = error
                 if backoff.delay == 0:
                     log.warning('cannot report on jobs: %s; trying again', error)
-                # A longer pause could let a lease run out after headwayd is back.
                 retry_at = time.monotonic() + min(backoff.next(error), error.retry_after or self.period)
 
     def _send(self, action: str, members: Json, values: Acks) -> Any:
@@ -333,32 +344,14 @@ class Worker:
         body = _with_values({**members, 'receipts': [receipt for receipt, _ in values]}, 'progress' if action == 'extend' else 'results',
                             values)
         try:
-            return self._post(self.settler, action, body)
+            return self._post(self.extender if action == 'extend' else self.settler, action, body)
         except Error as error:
             if is_temporary(error) or _may_refuse_value(error, values):
                 raise
             self._give_up(error)
-            self.n_dropped += 0 if self.is_bus_closed or action == 'extend' else len(values)
+            if action != 'extend' and not self.is_bus_closed:
+                self.n_dropped += len(values)
             return None
-
-    def _extend(self) -> None:
-        with self.lock:
-            jobs = list(self.running.values())
-        for first in range(0, len(jobs), EXTEND_MAX):
-            progress = [(job._receipt, job._progress or b'') for job in jobs[first:first + EXTEND_MAX]]
-            try:
-                answer = self._send('extend', self.identity, progress)
-            except Error as error:
-                if is_temporary(error):
-                    raise
-                log.warning('the progress of a job was refused: %s', error)
-                answer = self._send('extend', self.identity, [(receipt, b'') for receipt, _ in progress])
-            if answer is not None:
-                with self.lock:
-                    for job in filter(None, map(self.running.get, answer['expired'])):
-                        if not job.cancelled.is_set():
-                            log.warning('job %d has lost its lease, so another worker may run it', job.id)
-                self._cancel(answer['expired'] + answer['cancelled'])
 
     def _send_acks(self) -> None:
         with self.lock:
@@ -367,6 +360,7 @@ class Worker:
             return
         try:
             self._send('ack', {}, acks)
+            self._confirm(acks)
         except Error as error:
             if not self._restore_acks(acks, error):
                 raise
@@ -385,7 +379,44 @@ class Worker:
             return
         with self.lock:
             self.singles.popleft()
+            self.unconfirmed.discard(receipt)
             self.can_take.notify()
+
+    # The extender
+
+    def _extend_leases(self) -> None:
+        pause, has_failed = self.period, False
+        while not self.is_settled.wait(pause):
+            try:
+                self._extend()
+                pause, has_failed = self.period, False
+            except Error as error:
+                if not has_failed and not self.is_settled.is_set():
+                    log.warning('cannot extend leases: %s; trying again', error)
+                # A longer pause could let a lease run out after headwayd is back.
+                pause, has_failed = error.retry_after or self.period, True
+
+    def _extend(self) -> None:
+        with self.lock:
+            # The answer is not about a job that starts meanwhile, even one that has the receipt of a delivered outcome.
+            jobs = dict(self.running)
+            leases = [(receipt, job._progress or b'') for receipt, job in jobs.items()]
+            leases += [(receipt, b'') for receipt in self.unconfirmed.difference(jobs)]
+        for first in range(0, len(leases), EXTEND_MAX):
+            progress = leases[first:first + EXTEND_MAX]
+            try:
+                answer = self._send('extend', self.identity, progress)
+            except Error as error:
+                if is_temporary(error):
+                    raise
+                log.warning('the progress of a job was refused: %s', error)
+                answer = self._send('extend', self.identity, [(receipt, b'') for receipt, _ in progress])
+            if answer is not None:
+                with self.lock:
+                    for job in filter(None, map(jobs.get, answer['expired'])):
+                        if job._receipt in self.running and not job.cancelled.is_set():
+                            log.warning('job %d has lost its lease, so another worker may run it', job.id)
+                self._cancel([receipt for receipt in answer['expired'] + answer['cancelled'] if receipt in jobs])
 
 
 class _Signals:
