@@ -223,6 +223,25 @@ export async function manyPublishesShareFewConnections(bus) {
   assert.ok(sockets.size <= 64, `${sockets.size} connections`);
 }
 
+export async function aSignalAbortsAPublishThatWaitsForAConnection(bus) {
+  const gate = new AbortController();
+  const opened = once(gate.signal, 'abort');
+  let requests = 0;
+  await withServer((request, response) => {
+    requests++;
+    void opened.then(() => response.end('{"id":1}'));
+  }, async (other) => {
+    const { signal } = new AbortController();
+    const publishes = Array.from({ length: 65 }, (_, n) => other.publish(bus, 't', 1, n === 64 ? { signal } : {}));
+    for (const early of [AbortSignal.abort(), AbortSignal.timeout(10)])
+      await assert.rejects(other.publish(bus, 't', 1, { signal: early }), (error) => error === early.reason);
+    gate.abort();
+    await Promise.all(publishes);
+    // A publish that timed out to make room would have been repeated.
+    assert.deepEqual([requests, getEventListeners(signal, 'abort')], [65, []]);
+  });
+}
+
 export async function misspelledOptionsAreRefused(bus) {
   await fill(bus, [1]);
   for (const call of [() => client.publish(bus, 't', 1, { retained: true }), () => client.publishMany(bus, [{ topic: 't', data: 1, ttl: 5 }]),

@@ -242,7 +242,7 @@ export class Client {
       throw new HeadwayError('invalid_option', `invalid key ${JSON.stringify(key)}; expected 1 to 128 characters from A-Z a-z 0-9 . _ : @ / + = -`);
     const body = toJson('the event', events);
     const request = { method: 'POST', path: `${busPath(bus)}/events`, body, headers: ['Idempotency-Key', key], signal };
-    const attempt = () => this.#publishes.run(() => this.#transport.send(request));
+    const attempt = () => this.#publishes.run(() => this.#transport.send(request), signal);
     return retrying(attempt, { retryMs: this.#retryMs, effect: 'idempotent', key, signal });
   }
 

@@ -9,11 +9,13 @@ export class Semaphore {
     this.#free = count;
   }
 
-  async run<T>(action: () => Promise<T>): Promise<T> {
+  /** `signal` ends the wait for a turn. */
+  async run<T>(action: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    signal?.throwIfAborted();
     if (this.#free > 0)
       this.#free--;
     else
-      await new Promise<void>((resolve) => this.#waiting.add(resolve));
+      await this.#wait(signal);
     try {
       return await action();
     } finally {
@@ -25,5 +27,20 @@ export class Semaphore {
         next();
       }
     }
+  }
+
+  #wait(signal?: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const proceed = () => {
+        signal?.removeEventListener('abort', leave);
+        resolve();
+      };
+      const leave = () => {
+        this.#waiting.delete(proceed);
+        reject(signal?.reason);
+      };
+      this.#waiting.add(proceed);
+      signal?.addEventListener('abort', leave, { once: true });
+    });
   }
 }
