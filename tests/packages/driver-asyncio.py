@@ -14,7 +14,7 @@ stop = asyncio.Event()
 
 
 async def subscribe(command):
-    async for event in client.subscribe(command['bus'], after=command.get('after')):
+    async for event in client.subscribe(command['bus'], after=command.get('after'), values=command.get('values', False)):
         report(command, 'event', id=event.id, topic=event.topic, data=event.data, lost=event.lost)
 
 

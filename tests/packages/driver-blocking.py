@@ -15,7 +15,7 @@ stop = threading.Event()
 
 
 def subscribe(command):
-    for event in client.subscribe(command['bus'], after=command.get('after')):
+    for event in client.subscribe(command['bus'], after=command.get('after'), values=command.get('values', False)):
         report(command, 'event', id=event.id, topic=event.topic, data=event.data, lost=event.lost)
 
 

@@ -47,7 +47,7 @@ const operations = {
   finish: ({ id }) => gate(id).open(),
   stop: () => stop.abort(),
   async subscribe(command) {
-    for await (const { id, topic, data, lost } of client.subscribe(command.bus, { after: command.after }))
+    for await (const { id, topic, data, lost } of client.subscribe(command.bus, { after: command.after, values: command.values }))
       report(command, 'event', { id, topic, data, lost });
   },
   work(command) {

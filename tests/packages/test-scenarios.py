@@ -22,7 +22,7 @@ taken effect. A job that was not done has the code "job_failed", and a wait that
     "op"       members                          what the driver does
     publish    bus, topic, data                 The value is the id.
     wait       bus, id, timeoutMs               The value is the result of the job.
-    subscribe  bus, after (optional)            Reports {"kind": "event", id, topic, data, lost} until the loop ends.
+    subscribe  bus, after and values (optional) Reports {"kind": "event", id, topic, data, lost} until the loop ends.
     work       bus, group, concurrency,         Works until the worker returns. With ownStop, the worker gets a `stop` or
                leaseMs, untilEmpty, ownStop     `signal` argument, and the driver reports {"kind": "signal"} at SIGTERM.
     finish     id                               Lets the job with this id go on, now or when it starts.
@@ -307,6 +307,29 @@ class Scenarios(rig.Case):
         self.daemon.restart(signal.SIGKILL)
         self.post('after the crash')
         self.assertEqual(driver.expect('event', 18)[-1]['lost'], -1)
+
+    @long
+    @needs('package')
+    def test_3_a_cut_in_the_values_after_a_gap_repeats_nothing(self):
+        self.daemon.call('PUT', '/bus/q', {'ringSize': 16})
+        self.daemon.call('POST', '/bus/q/events', {'topic': 'first', 'data': 0, 'retain': True})
+        driver = self.drive()
+        driver.send('subscribe', bus='q', values=True)
+        driver.expect('event')
+        self.proxy.spoil('GET .*/events', 'request', 1000)
+        self.proxy.cut()
+        self.daemon.call('POST', '/bus/q/events', [{'topic': f'v.{number}', 'data': number, 'retain': True} for number in range(50)])
+        self.post(*range(20))
+        with self.proxy.lock:
+            self.proxy.faults[:] = [('GET .*/events', 3000)] + [('GET .*/events', 'request')] * 1000
+        driver.expect('event', 3)
+        self.post('last')
+        self.proxy.heal()
+        driver.wait_until(lambda: driver.reports('event')[-1]['data'] == 'last', 'the last event')
+        events = [event for event in driver.reports('event') if event['topic'] != 'first']
+        self.assertEqual([event['id'] for event in events], [*range(2, 52), *range(57, 73)])
+        # The event that is published during the cut displaces one more.
+        self.assertEqual([event['lost'] for event in driver.reports('event') if event['lost']], [54, 1])
 
     @long
     def test_3_a_revoked_token_ends_a_subscription(self):

@@ -64,6 +64,8 @@ export class Subscription<T> {
   readonly #values = new Map<string, string | undefined>();
   /** While headwayd repeats the values after a gap: the topics that it has not named yet, and the positions delivered since. */
   #reset?: { unconfirmed: Set<string>, delivered: Set<string | undefined> };
+  /** Meanwhile, the events up to this one are delivered or counted as lost. A new stream reports the gap again. */
+  #countedId = 0;
 
   constructor(transport: Transport, options: StreamOptions) {
     this.#transport = transport;
@@ -146,7 +148,12 @@ export class Subscription<T> {
 
   *#heedNotice({ type, data }: Event, position?: string): Generator<ReceivedEvent<T>> {
     if (type === 'gap') {
-      this.#noteLoss(data.count > 0 ? data.count : -1, data.reason);
+      const isRepeated = this.#reset !== undefined && data.count > 0 && data.lastId > 0;
+      const count = isRepeated ? Math.min(data.count, data.lastId - this.#countedId) : data.count;
+      if (count > 0 || !isRepeated) {
+        this.#noteLoss(count > 0 ? count : -1, data.reason);
+        this.#countedId = count > 0 ? data.lastId ?? 0 : 0;
+      }
       if (data.valuesReset)
         this.#reset = { unconfirmed: new Set(this.#values.keys()), delivered: this.#reset?.delivered ?? new Set() };
     } else if (type === 'position' && data.valuesComplete) {
@@ -163,7 +170,7 @@ export class Subscription<T> {
       this.#position = position ?? this.#position;
   }
 
-  #isRepeated({ topic, retain }: Event, position?: string): boolean {
+  #isRepeated({ id, topic, retain }: Event, position?: string): boolean {
     if (this.#reset === undefined)
       return false;
     const { unconfirmed, delivered } = this.#reset;
@@ -171,6 +178,7 @@ export class Subscription<T> {
       unconfirmed.delete(topic);
     const isRepeated = delivered.has(position) || this.#values.get(topic) === position;
     delivered.add(position);
+    this.#countedId = Math.max(this.#countedId, id);
     return isRepeated;
   }
 

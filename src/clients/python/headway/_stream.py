@@ -48,6 +48,10 @@ class Subscription:
         self.parameters = parameters
         self.position: str | None = None
         self.lost = 0
+        # While headwayd repeats the values after a gap: the positions delivered since. `position` stays before the gap
+        # until the values are complete, so that a new stream repeats them.
+        self.delivered: set[str | None] | None = None
+        self.counted_id = 0  # meanwhile, the events up to this one are delivered or counted as lost
         self.is_over = False
         self.backoff = Backoff()
         self.retry_after: float | None = None
@@ -78,13 +82,15 @@ class Subscription:
                 self.fields[name] = value.strip()
                 continue
             fields, self.fields = self.fields, {}
-            if b'id' in fields:
-                self.position = fields[b'id'].decode()
-            if b'data' in fields and (event := self._accept(decode(fields[b'data']))):
+            position = fields[b'id'].decode() if b'id' in fields else self.position
+            event = self._accept(decode(fields[b'data']), position) if b'data' in fields else None
+            if self.delivered is None:
+                self.position = position
+            if event:
                 yield event
 
-    def _accept(self, envelope: Json) -> Event | None:
-        kind, data = envelope['type'], envelope.get('data')
+    def _accept(self, envelope: Json, position: str | None) -> Event | None:
+        kind, data = envelope['type'], envelope.get('data') or {}
         if 'id' not in envelope and kind == 'closed':
             self.is_over |= envelope['data'].get('reason') in ('bus', 'end')
             if 'message' in envelope['data']:
@@ -92,12 +98,30 @@ class Subscription:
             return None
         self.backoff = Backoff()
         if 'id' in envelope:
+            if self.delivered is not None:
+                if position in self.delivered:
+                    return None
+                self.delivered.add(position)
+                self.counted_id, position = max(self.counted_id, envelope['id']), self.position
             lost, self.lost = self.lost, 0
             self.is_over = kind == 'session_closed'
-            return to_event(envelope, lost, self.position)
+            return to_event(envelope, lost, position)
         if kind == 'gap':
-            self.lost = add_loss(self.bus, self.lost, data or {})
+            self._note_gap(data)
+        elif kind == 'position' and data.get('valuesComplete'):
+            self.delivered = None
         return None
+
+    def _note_gap(self, gap: Json) -> None:
+        count, last_id = gap.get('count') or 0, gap.get('lastId', 0)
+        is_repeated = self.delivered is not None and count and last_id
+        if is_repeated:
+            count = min(count, last_id - self.counted_id)
+        if count > 0 or not is_repeated:
+            self.lost = add_loss(self.bus, self.lost, {**gap, 'count': count})
+            self.counted_id = last_id if count else 0
+        if gap.get('valuesReset') and self.delivered is None:
+            self.delivered = set()
 
     def pause_after(self, error: Error | None) -> float:
         """Returns the seconds until the next connection, or raises `error` if there is none."""
