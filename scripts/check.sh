@@ -11,7 +11,7 @@ cd "$(dirname "$0")/.."
 sections=(build check packages)
 folders=(build build-asan)
 # These run in every check, but under the sanitizers only with --long.
-slow='cli-(sub|integration|lines|handle)|daemon-(start|storage|watch)|dbus-(flood|burst|subscription)'
+slow='cli-(sub|integration|lines|handle|jobs|scheduled)|daemon-(start|storage|watch)|dbus-(flood|burst|subscription)'
 slow+='|groups-limits|faults-dbus-.*|daemon-access-dbus-broker|http/(publish|stream|entrance)-tls'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
 waiting='cluster-(faults|setups)|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
