@@ -405,7 +405,7 @@ refuse_credential (HwHttpRequest *request, const Credential *credential)
   if (has_expired && credential->is_in_url &&
       hw_http_events_tell_closed (request, HW_CLOSED_EXPIRED, NULL))
     return FALSE;
-  hw_http_request_add_header (request, "WWW-Authenticate", "Bearer");
+  hw_http_request_add_challenges (request);
   hw_http_request_answer_text (request, 401, NULL,
                                has_expired ? "the %s has expired" : "a valid %s is required", kind);
   return FALSE;

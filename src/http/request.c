@@ -336,7 +336,7 @@ hw_http_request_check_validity (HwHttpRequest *self)
 {
   if (self->caller.standing == NULL || self->caller.standing->validity == HW_VALID)
     return TRUE;
-  hw_http_request_add_header (self, "WWW-Authenticate", "Bearer");
+  hw_http_request_add_challenges (self);
   hw_http_request_answer_text (self, 401, NULL,
                                "the token expired or was revoked during the request");
   return FALSE;
@@ -427,6 +427,18 @@ void
 hw_http_request_add_header (HwHttpRequest *self, const char *name, const char *value)
 {
   append_field (self->answer_headers, name, value);
+}
+
+/* Some webhook senders send their password only when asked, and read only the first scheme of a
+ * line. A browser would prompt for it, but sends an Origin with every POST and PUT. */
+void
+hw_http_request_add_challenges (HwHttpRequest *self)
+{
+  if (hw_http_request_is_below_bus (self, "topics") &&
+      (hw_http_request_is_method (self, "POST") || hw_http_request_is_method (self, "PUT")) &&
+      hw_http_request_get_header (self, "Origin") == NULL)
+    hw_http_request_add_header (self, "WWW-Authenticate", "Basic realm=\"headway\"");
+  hw_http_request_add_header (self, "WWW-Authenticate", "Bearer");
 }
 
 void

@@ -166,6 +166,8 @@ void hw_http_request_answer_text (HwHttpRequest *self,
                                   const char *code,
                                   const char *format,
                                   ...) G_GNUC_PRINTF (4, 5);
+/* Adds the `WWW-Authenticate` headers of a 401. */
+void hw_http_request_add_challenges (HwHttpRequest *self);
 /* Answers 404 with the name of the bus. */
 void hw_http_request_answer_no_bus (HwHttpRequest *self);
 /* Answers 404 for a path that no route has. */

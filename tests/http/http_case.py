@@ -194,6 +194,8 @@ def read_head(peer, buffer=b""):
     headers = {}
     for line in lines[1:]:
         name, value = line.split(": ", 1)
+        if name.lower() == "www-authenticate" and name.lower() in headers:
+            value = headers.pop(name.lower()) + ", " + value
         assert name.lower() not in headers, "a header that comes twice: " + name
         headers[name.lower()] = value
     return lines[0], headers, rest

@@ -28,6 +28,7 @@ foreach name, timeout : {
   'bus': 120,
   'routed': 120,
   'input': 120,
+  'webhooks': 120,
   'rates': 120,
   'entrance': 120,
   'limits': 180,
@@ -49,6 +50,7 @@ endforeach
 # The same routes, served by SoupServer on an https:// listener.
 foreach name, suite : {
   'input': 'integration',
+  'webhooks': 'integration',
   'entrance': 'integration',
   'stream': 'integration',
   'publish': 'integration',

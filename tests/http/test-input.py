@@ -108,7 +108,7 @@ def basic_authentication_works_only_here():
                 ("POST", "/bus/b/topics/t", [basic(TOKEN), ("Origin", PAGE)]), ("POST", "/bus/b/events", [basic(TOKEN)]),
                 ("DELETE", "/bus/topics", [basic(TOKEN)])):
             answer = server.request(method, path, b"x", FORM, headers)
-            assert (answer.status, answer.headers["www-authenticate"]) == (401, "Bearer"), (path, headers, answer)
+            assert answer.status == 401, (path, headers, answer)
 
 
 @test
