@@ -373,6 +373,8 @@ read_body (HwHttpConnection *self)
 
   if (!wants_body (self))
     return look_for_hang_up (self);
+  if (request->unpacker != NULL && hw_http_request_unpack (request))
+    return TRUE;
 
   n = hw_http_chunks_next (&self->chunks, input, length, &skipped);
   if (n < 0 || (self->exchange != NULL && !feed_exchange (self, input, skipped + (gsize) n)))
@@ -383,9 +385,12 @@ read_body (HwHttpConnection *self)
   if (n > 0 && self->exchange == NULL)
     hw_http_request_add_body (request, input + skipped, (gsize) n);
   take_input (self, skipped + (gsize) n);
+  /* The next steps unpack these bytes, and only then is the body complete. */
+  if (n > 0 && request->unpacker != NULL)
+    return TRUE;
   if (self->chunks.state == HW_HTTP_CHUNKS_DONE && hw_http_request_is_open (request))
     hw_http_request_end_body (request);
-  if (n > 0 || skipped > 0 || fill_input (self))
+  if (n > 0 || skipped > 0 || self->chunks.state == HW_HTTP_CHUNKS_DONE || fill_input (self))
     return TRUE;
   if (!self->is_ended)
     return FALSE;

@@ -129,9 +129,10 @@ append_session_headers (GString *head, const HwLog *log)
 
 static const HwHttpDialect bus_dialect = {
   .root = "bus",
-  .allowed_headers = ALLOWED_HEADERS ", Idempotency-Key",
+  .allowed_headers = ALLOWED_HEADERS ", Idempotency-Key, Content-Encoding",
   .exposed_headers = "Retry-After, Headway-Epoch, Headway-Last-Id",
   .is_strict = TRUE,
+  .unpacks = TRUE,
   .formats = { HW_STREAM_FORMAT_SSE_CHUNKED, HW_STREAM_FORMAT_SSE },
   .waits = TRUE,
   .tells_position = TRUE,

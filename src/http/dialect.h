@@ -12,6 +12,7 @@ G_BEGIN_DECLS
  * @allowed_headers: of a request, that pages of other origins may set
  * @exposed_headers: of an answer, that pages of other origins may read
  * @is_strict: unknown parameters are refused, else ignored
+ * @unpacks: the body of a publish may be compressed
  * @max_queued: of a reader that does not say; 0: it has no queue (decision 70)
  * @formats: of a stream with chunks, and without
  * @waits: a stream may begin before its bus is made (decision 91)
@@ -31,6 +32,7 @@ struct _HwHttpDialect
   const char *allowed_headers;
   const char *exposed_headers;
   gboolean is_strict;
+  gboolean unpacks;
   guint max_queued;
   HwStreamFormat formats[2];
   gboolean waits;

@@ -129,6 +129,8 @@ explain_early_end (Lines *self)
 {
   if (self->request->context->is_stopping)
     return hw_error_new_stopping ();
+  if (self->request->body_error != NULL)
+    return g_error_copy (self->request->body_error);
   if (self->is_cut)
     return g_error_new_literal (HW_JSON_BODY_ERROR, HW_JSON_BODY_ERROR_INVALID_REQUEST,
                                 "the connection was closed before the end of the request body");

@@ -30,6 +30,7 @@ http_lib = static_library('headway-http', page_resource, files(
     'server.c',
     'tickets.c',
     'topics.c',
+    'unpacker.c',
   ),
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.

@@ -9,6 +9,7 @@
 #include "base/line-buffer.h"
 #include "base/names.h"
 #include "engine/event/topic.h"
+#include "http/dialect.h"
 #include "http/lines.h"
 #include "http/presences.h"
 #include "wire/json-body.h"
@@ -383,11 +384,16 @@ hw_http_publish_check (HwHttpRequest *request)
 
   if (!hw_http_request_check_bus (request) || !check_client_id (request))
     return FALSE;
-  /* A small compressed body can become very large. */
   if (coding == NULL || g_ascii_strcasecmp (coding, "identity") == 0)
     return TRUE;
+  if (request->dialect->unpacks)
+    request->unpacker = hw_http_unpacker_new (coding);
+  if (request->unpacker != NULL)
+    return TRUE;
   hw_http_request_answer_text (request, 415, "unsupported_media_type",
-                               "Content-Encoding is not supported; send the body uncompressed");
+                               "Content-Encoding %s; send the body uncompressed",
+                               request->dialect->unpacks ? "must be gzip or deflate"
+                                                         : "is not supported");
   return FALSE;
 }
 

@@ -25,6 +25,9 @@
  */
 #define BODY_BYTES_FIRST (8 * 1024)
 
+/* Unpacked in one step of a connection. */
+#define UNPACK_BYTES (16 * 1024)
+
 /* --- Life ----------------------------------------------------------------------------------- */
 
 HwHttpRequest *
@@ -71,6 +74,8 @@ hw_http_request_unref (gpointer data)
   hw_http_request_set_data (self, NULL, NULL);
   hw_claim_clear (&self->held);
   g_clear_pointer (&self->body, g_byte_array_unref);
+  g_clear_pointer (&self->unpacker, hw_http_unpacker_free);
+  g_clear_error (&self->body_error);
   g_clear_pointer (&self->query, hw_http_query_free);
   g_strfreev (self->segments);
   if (self->bus_name != NULL)
@@ -267,7 +272,9 @@ answer_too_large (HwHttpRequest *self)
   g_autoptr (GError) error = NULL;
 
   hw_set_error_with_limit (&error, HW_ERROR_TOO_LARGE, (gint64) self->body_max,
-                           "the body is larger than %" G_GSIZE_FORMAT " bytes", self->body_max);
+                           "the body is larger than %" G_GSIZE_FORMAT " bytes%s%s", self->body_max,
+                           self->body_setting != NULL ? "; see the setting " : "",
+                           self->body_setting != NULL ? self->body_setting : "");
   hw_http_request_answer_error (self, error);
 }
 
@@ -276,7 +283,7 @@ hw_http_request_collect (HwHttpRequest *self, gsize max, const HwHttpRequestClas
 {
   self->klass = klass;
   self->body_max = max;
-  if (self->header.body_length > max)
+  if (self->header.body_length > max && self->unpacker == NULL)
     answer_too_large (self);
   else
     self->body = g_byte_array_sized_new ((guint) MIN (self->header.body_length, BODY_BYTES_FIRST));
@@ -328,7 +335,8 @@ hw_http_request_read (HwHttpRequest *self, const HwHttpRequestClass *klass)
 gboolean
 hw_http_request_charge (HwHttpRequest *self, gsize bytes)
 {
-  return hw_memory_claim_body (&self->context->engine->memory, &self->caller, &self->held, bytes);
+  return hw_memory_claim_body (&self->context->engine->memory, &self->caller, &self->held,
+                               bytes + (self->unpacker != NULL ? HW_HTTP_UNPACKER_BYTES : 0));
 }
 
 gboolean
@@ -342,8 +350,8 @@ hw_http_request_check_validity (HwHttpRequest *self)
   return FALSE;
 }
 
-void
-hw_http_request_add_body (HwHttpRequest *self, const char *bytes, gsize length)
+static void
+pass_body (HwHttpRequest *self, const char *bytes, gsize length)
 {
   if (!hw_http_request_check_validity (self))
     return;
@@ -369,8 +377,51 @@ hw_http_request_add_body (HwHttpRequest *self, const char *bytes, gsize length)
 }
 
 void
+hw_http_request_add_body (HwHttpRequest *self, const char *bytes, gsize length)
+{
+  if (self->unpacker != NULL)
+    hw_http_unpacker_feed (self->unpacker, bytes, length);
+  else
+    pass_body (self, bytes, length);
+}
+
+static void
+refuse_packed_body (HwHttpRequest *self)
+{
+  g_clear_pointer (&self->unpacker, hw_http_unpacker_free);
+  hw_http_request_hold (self);
+  if (self->klass->cut != NULL)
+    {
+      self->klass->cut (self);
+      return;
+    }
+  hw_http_request_count_refusal (self, self->body_error);
+  hw_http_request_answer_error (self, self->body_error);
+}
+
+gboolean
+hw_http_request_unpack (HwHttpRequest *self)
+{
+  char bytes[UNPACK_BYTES];
+  gsize length = sizeof bytes;
+
+  if (hw_http_unpacker_read (self->unpacker, bytes, &length, &self->body_error))
+    pass_body (self, bytes, length);
+  else if (self->body_error != NULL)
+    refuse_packed_body (self);
+  else
+    return FALSE;
+  return TRUE;
+}
+
+void
 hw_http_request_end_body (HwHttpRequest *self)
 {
+  if (self->unpacker != NULL && !hw_http_unpacker_check_end (self->unpacker, &self->body_error))
+    {
+      refuse_packed_body (self);
+      return;
+    }
   self->is_body_complete = TRUE;
   if (self->klass != NULL && self->klass->body != NULL && hw_http_request_check_validity (self))
     self->klass->body (self);

@@ -6,6 +6,7 @@
 #include "http/header.h"
 #include "http/listener.h"
 #include "http/query.h"
+#include "http/unpacker.h"
 
 G_BEGIN_DECLS
 
@@ -20,7 +21,8 @@ typedef struct _HwHttpRequest HwHttpRequest;
  * @chunk: (nullable): a piece of the body has come; no timer runs for the next one
  * @body: (nullable): the body is complete
  * @stop: (nullable): headwayd stops; by default a request with an incomplete body is refused
- * @cut: (nullable): the client has closed in the middle of the body; by default it counts as gone
+ * @cut: (nullable): the client has closed in the middle of the body; by default it counts as gone.
+ *   Also called with `body_error`, which by default is the answer
  * @hang_up: (nullable): the client has closed its side after the body, while the request waits; by
  *   default nobody notices
  *
@@ -61,7 +63,10 @@ struct _HwHttpRequest
   GDestroyNotify free_data;        /* nullable */
   GByteArray *body;                /* owned, nullable: for hw_http_request_collect() */
   gsize body_max;
-  HwClaim held; /* bytes of the body, as hw_http_request_charge() was told */
+  const char *body_setting; /* static, nullable: raises `body_max` */
+  HwHttpUnpacker *unpacker; /* owned, nullable: the route gets the body through it */
+  GError *body_error;       /* owned, nullable: why the rest cannot be unpacked */
+  HwClaim held;             /* bytes of the body, as hw_http_request_charge() was told */
   gboolean is_body_complete;
   gboolean has_hung_up; /* `hang_up` of the class has been called */
   gboolean is_last;     /* the connection ends with the answer */
@@ -193,6 +198,8 @@ gboolean hw_http_request_parse (HwHttpRequest *self, const char *block, gsize le
 /* Refuses the request if its token or ticket has ended. Returns: FALSE if it is answered. */
 gboolean hw_http_request_check_validity (HwHttpRequest *self);
 void hw_http_request_add_body (HwHttpRequest *self, const char *bytes, gsize length);
+/* Gives the route one piece of a compressed body. Returns: FALSE if it is time to add more. */
+gboolean hw_http_request_unpack (HwHttpRequest *self);
 void hw_http_request_end_body (HwHttpRequest *self);
 /* Precondition: the request is open. */
 void hw_http_request_stop (HwHttpRequest *self);

@@ -241,6 +241,7 @@ hw_http_topics_handle (HwHttpRequest *request)
   if (!hw_http_request_check_fields (request, hw_publish_topic_fields, parameters) ||
       !hw_http_publish_check (request))
     return;
+  request->body_setting = "event-max-bytes";
   hw_http_request_set_data (request, g_new0 (Draft, 1), draft_free);
   if (read_draft (request, request->data, &error))
     hw_http_request_collect (request, (gsize) max + HW_LINE_SLACK, &klass);

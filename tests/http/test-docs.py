@@ -31,6 +31,9 @@ class ReferenceTest(DaemonCase):
         self.assertEqual(self.run_example("backup done"), {"id": 1})
         self.assertIn('"backup done"', self.shell("headway sub news backup --after=0 --count=1"))
 
+    def test_a_compressed_event_is_published(self):
+        self.assertEqual(self.run_example("| gzip |"), {"id": 1})
+
     def test_the_last_events_are_read(self):
         self.publish(*range(30), bus="demo", topic="build.done")
         self.assertEqual([event["data"] for event in self.run_example("log?last=20")["events"]], list(range(10, 30)))

@@ -1,9 +1,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What webhook senders do to `/bus/BUS/topics/TOPIC`: challenges, compression, binary bodies, redeliveries, URL checks."""
 
+import gzip
+import json
+import os
+import random
 import sys
+import zlib
 
-from http_case import Server, main, test
+from http_case import Server, main, read_answer, test
 
 JSON = "application/json"
 NDJSON = "application/x-ndjson"
@@ -42,6 +47,61 @@ def only_a_publish_without_an_origin_is_offered_basic():
                 ("POST", "events", [], "Bearer")):
             answer = server.request(method, "/bus/b/" + path, headers=headers)
             assert (answer.status, answer.headers["www-authenticate"]) == (401, offered), (method, path, headers, answer)
+
+
+@test
+def compressed_bodies_are_unpacked():
+    text = json.dumps({"topic": "t", "data": random.Random(1).randbytes(50000).hex() + "x" * 100000}).encode()
+    with Server() as server:
+        for coding, body in (("gzip", gzip.compress(text)), ("X-GZip", gzip.compress(text[:9]) + gzip.compress(text[9:])),
+                             ("deflate", zlib.compress(text)), ("deflate", zlib.compress(text)[2:-4])):
+            headers = [("Content-Encoding", coding)]
+            assert stored(server, post(server, "?raw=1", body, headers))["data"] == text.decode(), coding
+            assert stored(server, server.request("POST", "/bus/b/events", body, JSON, headers))["data"] == json.loads(text)["data"], coding
+            assert server.request("POST", "/bus/b/events", body, NDJSON, headers).json["count"] == 1, coding
+        assert stored(server, post(server, "", b"", GZIP))["data"] is None
+        for coding in ("br", "gzip, gzip"):
+            assert "gzip or deflate" in refusal(post(server, "", b"x", [("Content-Encoding", coding)]), 415)
+
+
+@test
+def compressed_lines_are_published_as_they_arrive_in_any_pieces():
+    packer = zlib.compressobj(wbits=31)
+    with Server() as server, server.connect() as peer:
+        peer.sendall(server.head("POST", "/bus/b/events", GZIP + [("Content-Type", NDJSON), ("Transfer-Encoding", "chunked")]))
+        peer.sendall(b"".join(b"1\r\n%c\r\n" % byte for byte in packer.compress(LINE) + packer.flush(zlib.Z_SYNC_FLUSH)))
+        server.wait_for(lambda: server.request("GET", "/bus/b").json.get("lastEventId") == 1, "the first line")
+        rest = packer.compress(LINE * 5000) + packer.flush()
+        peer.sendall(b"%x\r\n%s\r\n0\r\n\r\n" % (len(rest), rest) + server.head("GET", "/health"))
+        answer, following = read_answer(peer, keep_rest=True)
+        assert answer.json["count"] == 5001 and read_answer(peer, buffer=following).status == 200, answer
+
+
+@test
+def a_damaged_compressed_body_is_refused():
+    whole = gzip.compress(LINE)
+    with Server() as server:
+        for body in (LINE, whole[:-1], whole[:5], whole[:-8] + bytes(8), whole + b"junk"):
+            assert "Content-Encoding" in refusal(post(server, "", body, GZIP), 400), body
+        assert server.request("GET", "/bus/b").status == 404
+        for tail in (b"junk", whole[:12]):
+            answer = server.request("POST", "/bus/b/events", gzip.compress(LINE * 2) + tail, NDJSON, GZIP)
+            assert "Content-Encoding" in refusal(answer, 400) and answer.json["published"] == 2, answer
+
+
+@test
+def a_body_that_unpacks_to_gigabytes_is_refused_before_its_end():
+    with Server() as server:
+        for path, kind, byte, said in (("topics/t", JSON, b"x", "event-max-bytes"), ("events", JSON, b" ", str(16 * MIB)),
+                                       ("events", NDJSON, b"x", "line"), ("events", NDJSON, b" " * 255 + b"\n", "100 times")):
+            member = gzip.compress(byte * (MIB // len(byte)))
+            with server.connect() as peer:
+                peer.sendall(server.head("POST", "/bus/b/" + path, GZIP + [("Content-Type", kind), ("Content-Length", 4096 * len(member))]))
+                peer.sendall(member * 32)
+                assert said in refusal(read_answer(peer), 413), (path, kind)
+        if "HTTP_TEST_SANITIZED" not in os.environ:
+            with open(f"/proc/{server.process.pid}/status", encoding="ascii") as status:
+                assert next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) < 64 * 1024
 
 
 if __name__ == "__main__":
