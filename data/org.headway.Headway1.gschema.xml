@@ -135,7 +135,7 @@
       <range min="1" max="5242880"/>
       <default>1048576</default>
       <summary>Maximum event size</summary>
-      <description>Maximum size (data, topic and meta) of one event. Takes effect immediately.</description>
+      <description>Maximum size (data, topic and meta) of one event. For a request to /bus/BUS/topics/TOPIC, it is the maximum size of the body. Takes effect immediately.</description>
     </key>
 
     <key name="key-seconds" type="u">

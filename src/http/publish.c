@@ -325,14 +325,17 @@ publish_body (HwHttpRequest *request)
 void
 hw_http_publish_one (HwHttpRequest *request,
                      HwPublication *publication,
-                     const HwBatchOptions *options)
+                     const HwBatchOptions *options,
+                     guint64 cost_max)
 {
   HwEventMaker maker = get_maker (request);
   HwInstant now = hw_clock_now ();
   g_autoptr (GError) error = NULL;
-  HwEvent *event = hw_event_maker_make_from_publication (&maker, publication, now, &error);
   Publish *publish;
+  HwEvent *event;
 
+  maker.cost_max = cost_max;
+  event = hw_event_maker_make_from_publication (&maker, publication, now, &error);
   if (event == NULL)
     {
       hw_http_publish_refuse (request, error);

@@ -15,10 +15,12 @@ void hw_http_publish_handle (HwHttpRequest *request);
 gboolean hw_http_publish_check (HwHttpRequest *request);
 /* The charset of Content-Type in upper case, unless it is UTF-8. (transfer full) (nullable) */
 char *hw_http_publish_dup_foreign_charset (HwHttpRequest *request);
-/* Publishes one event as the caller, and responds. Replaces the route's `data` of @request. */
+/* Publishes one event of at most @cost_max bytes as the caller, and responds. Replaces the route's
+ * `data` of @request. */
 void hw_http_publish_one (HwHttpRequest *request,
                           HwPublication *publication,
-                          const HwBatchOptions *options);
+                          const HwBatchOptions *options,
+                          guint64 cost_max);
 /* Responds with @error and counts the refusal. */
 void hw_http_publish_refuse (HwHttpRequest *request, const GError *error);
 

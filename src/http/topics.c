@@ -20,8 +20,8 @@
 /* What the URL and the headers say about the event. */
 typedef struct
 {
-  char *topic; /* owned */
-  char *meta;  /* owned, nullable */
+  char *topic;   /* owned */
+  GString *meta; /* owned: members of `_meta`, each after a comma */
   HwPublishOptions options;
 } Draft;
 
@@ -31,7 +31,7 @@ draft_free (gpointer data)
   Draft *self = data;
 
   g_free (self->topic);
-  g_free (self->meta);
+  g_string_free (self->meta, TRUE);
   g_free (self);
 }
 
@@ -59,10 +59,25 @@ append_as_string (GString *data, const GByteArray *body, gsize start, GError **e
     }
   g_set_error (error, HW_ERROR, HW_ERROR_INVALID_DATA,
                "the body is not valid UTF-8: byte 0x%02x at offset %" G_GSIZE_FORMAT
-               "; convert text to UTF-8, or encode binary data as base64",
+               "; convert text to UTF-8, or use raw=1 to store the body as base64",
                body->data[valid], valid);
   hw_error_get_details (*error)->position = (gint64) valid;
   return FALSE;
+}
+
+static void
+append_raw (GString *data, GString *meta, const GByteArray *body)
+{
+  g_autofree char *encoded = NULL;
+
+  if (hw_http_count_utf8 ((const char *) body->data, body->len) == body->len)
+    {
+      hw_json_append_string (data, (const char *) body->data, body->len);
+      return;
+    }
+  encoded = g_base64_encode (body->data, body->len);
+  hw_json_append_string (data, encoded, strlen (encoded));
+  g_string_append (meta, ",\"encoding\":\"base64\"");
 }
 
 /* UTF-16 can be valid UTF-8 by accident. Some libraries label all text as Latin-1, which is
@@ -102,7 +117,10 @@ append_data (HwHttpRequest *request, GString *data, GError **error)
   HwJson json;
 
   if (draft->options.is_raw)
-    return append_as_string (data, body, 0, error);
+    {
+      append_raw (data, draft->meta, body);
+      return TRUE;
+    }
   if (!hw_http_request_get_text (request, &text, &length, error) ||
       !check_encoding (request, text, length, error))
     return FALSE;
@@ -125,25 +143,47 @@ append_data (HwHttpRequest *request, GString *data, GError **error)
   return FALSE;
 }
 
+/* The engine's own error would name event-max-bytes, which cannot help here. */
+static gboolean
+check_ceiling (const Draft *draft, const GString *data, GError **error)
+{
+  gsize cost =
+    data->len + strlen (draft->topic) + (draft->meta->len > 0 ? draft->meta->len + 1 : 0);
+
+  if (cost <= HW_EVENT_CEILING)
+    return TRUE;
+  hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, HW_EVENT_CEILING,
+                           "the event is %" G_GSIZE_FORMAT " bytes long with its body encoded for "
+                           "JSON; no event can exceed %d bytes",
+                           cost, HW_EVENT_CEILING);
+  return FALSE;
+}
+
 static void
 publish_body (HwHttpRequest *request)
 {
   const Draft *draft = request->data;
+  guint64 max = request->context->engine->limits.event_max_bytes;
+  g_autofree char *meta = NULL;
   g_autoptr (GString) data = g_string_sized_new (request->body->len + 16);
   g_autoptr (GError) error = NULL;
   HwPublication publication = draft->options.publication;
 
-  if (!append_data (request, data, &error))
+  if (!append_data (request, data, &error) || !check_ceiling (draft, data, &error))
     {
       hw_http_publish_refuse (request, error);
       return;
     }
+  if (draft->meta->len > 0)
+    meta = g_strconcat ("{", draft->meta->str + 1, "}", NULL);
   publication.topic = draft->topic;
-  publication.meta = draft->meta;
-  publication.meta_length = draft->meta != NULL ? strlen (draft->meta) : 0;
+  publication.meta = meta;
+  publication.meta_length = meta != NULL ? strlen (meta) : 0;
   publication.data = data->str;
   publication.data_length = data->len;
-  hw_http_publish_one (request, &publication, &draft->options.batch);
+  /* A sender knows only the size of its body. A larger one may still fit without its blanks. */
+  hw_http_publish_one (request, &publication, &draft->options.batch,
+                       request->body->len <= max ? HW_EVENT_CEILING : max);
 }
 
 /* --- The URL -------------------------------------------------------------------------------- */
@@ -175,7 +215,7 @@ static gboolean
 read_headers (HwHttpRequest *request, Draft *draft, GError **error)
 {
   g_autoptr (GHashTable) seen = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, NULL);
-  g_autoptr (GString) meta = g_string_new ("{\"headers\":{");
+  g_autoptr (GString) meta = g_string_new ("{");
   guint n = hw_http_query_count (request->query, "header");
 
   for (guint i = 0; i < n; i++)
@@ -194,7 +234,7 @@ read_headers (HwHttpRequest *request, Draft *draft, GError **error)
         append_header (meta, &request->header, name);
     }
   if (n > 0)
-    draft->meta = g_strconcat (meta->str, "}}", NULL);
+    g_string_append_printf (draft->meta, ",\"headers\":%s}", meta->str);
   return TRUE;
 }
 
@@ -218,6 +258,7 @@ read_topic (HwHttpRequest *request, Draft *draft, GError **error)
 static gboolean
 read_draft (HwHttpRequest *request, Draft *draft, GError **error)
 {
+  draft->meta = g_string_new (NULL);
   draft->options = HW_PUBLISH_OPTIONS_INIT;
   return read_topic (request, draft, error) && read_headers (request, draft, error) &&
          hw_http_query_parse (request->query, hw_publish_topic_fields, &draft->options, NULL,
@@ -232,6 +273,7 @@ hw_http_topics_handle (HwHttpRequest *request)
   static const HwHttpRequestClass klass = { NULL, publish_body };
   guint64 max = request->context->engine->limits.event_max_bytes;
   g_autoptr (GError) error = NULL;
+  Draft *draft;
 
   if (!hw_http_request_is_method (request, "POST") && !hw_http_request_is_method (request, "PUT"))
     {
@@ -242,9 +284,11 @@ hw_http_topics_handle (HwHttpRequest *request)
       !hw_http_publish_check (request))
     return;
   request->body_setting = "event-max-bytes";
-  hw_http_request_set_data (request, g_new0 (Draft, 1), draft_free);
-  if (read_draft (request, request->data, &error))
-    hw_http_request_collect (request, (gsize) max + HW_LINE_SLACK, &klass);
+  draft = g_new0 (Draft, 1);
+  hw_http_request_set_data (request, draft, draft_free);
+  if (read_draft (request, draft, &error))
+    hw_http_request_collect (request, (gsize) max + (draft->options.is_raw ? 0 : HW_LINE_SLACK),
+                             &klass);
   else
     hw_http_publish_refuse (request, error);
 }

@@ -65,7 +65,7 @@ def the_url_gives_topic_type_and_retention():
 def bad_requests_name_the_cause_and_publish_nothing():
     with Server("--event-max-bytes", "1000") as server:
         for path, body, kind, status, said in (
-                ("t", b"caf\xe9", FORM, 400, "0xe9 at offset 3"), ("t?raw=1", b"\x89PNG", FORM, 400, "base64"),
+                ("t", b"caf\xe9", FORM, 400, "0xe9 at offset 3"), ("t", b"\x89PNG", FORM, 400, "base64"),
                 ("t", b'"caf\xe9"', JSON, 400, "base64"), ("t", "text".encode("utf-16"), FORM, 400, "UTF-16"),
                 ("t", "some text".encode("utf-16-le"), FORM, 400, "UTF-16"), ("t", b"{oops", JSON, 400, "at byte 1"),
                 ("t", b"[" * 200 + b"]" * 200, FORM, 400, "128"), ("t", b"x" * 1001, FORM, 413, "1000"),

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What webhook senders do to `/bus/BUS/topics/TOPIC`: challenges, compression, binary bodies, redeliveries, URL checks."""
 
+import base64
 import gzip
 import json
 import os
@@ -102,6 +103,36 @@ def a_body_that_unpacks_to_gigabytes_is_refused_before_its_end():
         if "HTTP_TEST_SANITIZED" not in os.environ:
             with open(f"/proc/{server.process.pid}/status", encoding="ascii") as status:
                 assert next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) < 64 * 1024
+
+
+@test
+def a_raw_body_that_is_not_text_becomes_base64():
+    with Server() as server:
+        for body in (b"\xff", b"--b\r\n\r\n\xff\xd8\0\r\n--b--", "é".encode("latin-1"), "text".encode("utf-16"), b"\xed\xa0\x80"):
+            event = stored(server, post(server, "?raw=1&header=X-A", body, [("X-A", "1")]))
+            assert (base64.b64decode(event["data"]), event["_meta"]) == (body, {"encoding": "base64", "headers": {"x-a": "1"}}), event
+        assert stored(server, post(server, "?raw=1", "é\0".encode()))["_meta"] == {}
+        assert "raw=1" in refusal(post(server, "", b"\xff"), 400)
+
+
+@test
+def the_limit_counts_the_bytes_of_the_body():
+    with Server("--event-max-bytes", "1000") as server:
+        for query, byte in (("?raw=1&header=Host", b'"'), ("?raw=1", b"\xff"), ("", b"\n")):
+            for headers, pack in (([], bytes), (GZIP, lambda body: gzip.compress(body, 0))):
+                assert post(server, query, pack(byte * 1000), headers, "text/plain").status == 200, (query, byte)
+                answer = post(server, query, pack(byte * 1001), headers, "text/plain")
+                assert "event-max-bytes" in refusal(answer, 413) and answer.json["limit"] == 1000, answer
+        assert stored(server, post(server, "", b"[1]" + b" " * 2000))["data"] == [1]
+
+
+@test
+def the_ceiling_counts_the_escaped_body():
+    fitting = (5 * MIB - len('""t')) // len(r"\u0001")
+    with Server() as server:
+        assert post(server, "?raw=1", b"\1" * fitting).status == 200
+        answer = post(server, "?raw=1", b"\1" * (fitting + 1))
+        assert "event-max-bytes" not in refusal(answer, 413) and answer.json["limit"] == 5 * MIB, answer
 
 
 if __name__ == "__main__":
