@@ -346,7 +346,7 @@ hw_http_publish_one (HwHttpRequest *request,
   hw_batch_add (publish->batch, event);
   hw_batch_options_apply (options, publish->batch, now);
   hw_http_request_set_data (request, publish, publish_free);
-  if (take_key (request, publish->batch))
+  if (publish->batch->key != NULL || take_key (request, publish->batch))
     hw_engine_ensure (request->context->engine, &request->caller, request->bus_name->str, now,
                       bus_ready, hw_http_request_ref (request));
 }

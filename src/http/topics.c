@@ -22,6 +22,7 @@ typedef struct
 {
   char *topic;   /* owned */
   GString *meta; /* owned: members of `_meta`, each after a comma */
+  char *key;     /* owned, nullable: from the header that `keyHeader` names */
   HwPublishOptions options;
 } Draft;
 
@@ -31,6 +32,7 @@ draft_free (gpointer data)
   Draft *self = data;
 
   g_free (self->topic);
+  g_free (self->key);
   g_string_free (self->meta, TRUE);
   g_free (self);
 }
@@ -188,6 +190,12 @@ publish_body (HwHttpRequest *request)
 
 /* --- The URL -------------------------------------------------------------------------------- */
 
+static gboolean
+is_header_name (const char *name)
+{
+  return *name != '\0' && name[strspn (name, HEADER_NAME_CHARACTERS)] == '\0';
+}
+
 /* The sender chooses the headers to copy and may be able to read the event. It must not learn the
  * token or the addresses that a proxy adds on the way. */
 static gboolean
@@ -223,7 +231,7 @@ read_headers (HwHttpRequest *request, Draft *draft, GError **error)
       const char *given = hw_http_query_get (request->query, "header", i);
       g_autofree char *name = g_ascii_strdown (given != NULL ? given : "", -1);
 
-      if (*name == '\0' || name[strspn (name, HEADER_NAME_CHARACTERS)] != '\0')
+      if (!is_header_name (name))
         {
           g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                                "the parameter header must be the name of one header; repeat it to "
@@ -235,6 +243,31 @@ read_headers (HwHttpRequest *request, Draft *draft, GError **error)
     }
   if (n > 0)
     g_string_append_printf (draft->meta, ",\"headers\":%s}", meta->str);
+  return TRUE;
+}
+
+static gboolean
+read_key (HwHttpRequest *request, Draft *draft, GError **error)
+{
+  g_autofree char *name = g_ascii_strdown (draft->options.key_header, -1);
+  g_autofree char *value = NULL;
+
+  if (!is_header_name (name) || is_private_header (name))
+    {
+      g_set_error_literal (
+        error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+        "the parameter keyHeader must be the name of one header other than "
+        "Authorization, Proxy-Authorization, Cookie, Forwarded and X-Forwarded-*");
+      return FALSE;
+    }
+  value = hw_http_header_dup_field (&request->header, name);
+  if (value == NULL || *value == '\0')
+    return TRUE;
+  /* A third party cannot be told which characters to use. */
+  draft->key = hw_key_check (value, NULL)
+                 ? g_steal_pointer (&value)
+                 : g_compute_checksum_for_string (G_CHECKSUM_SHA256, value, -1);
+  draft->options.batch.key = draft->key;
   return TRUE;
 }
 
@@ -263,7 +296,8 @@ read_draft (HwHttpRequest *request, Draft *draft, GError **error)
   return read_topic (request, draft, error) && read_headers (request, draft, error) &&
          hw_http_query_parse (request->query, hw_publish_topic_fields, &draft->options, NULL,
                               error) &&
-         hw_batch_options_check (&draft->options.batch, error);
+         hw_batch_options_check (&draft->options.batch, error) &&
+         (draft->options.key_header == NULL || read_key (request, draft, error));
 }
 
 void

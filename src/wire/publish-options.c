@@ -42,6 +42,7 @@ const HwField hw_publish_topic_fields[] = {
   EVENT,
   SCHEDULE,
   { "raw", HW_FIELD_BOOLEAN, AT (is_raw) },
+  { "key-header", HW_FIELD_STRING, AT (key_header), .json_name = "keyHeader" },
   { NULL },
 };
 

@@ -15,6 +15,7 @@ typedef struct
   HwBatchOptions batch;
   gboolean is_seed;
   gboolean is_raw;
+  const char *key_header;
 } HwPublishOptions;
 
 #define HW_PUBLISH_OPTIONS_INIT ((HwPublishOptions){ .batch = HW_BATCH_OPTIONS_INIT })

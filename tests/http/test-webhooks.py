@@ -135,5 +135,18 @@ def the_ceiling_counts_the_escaped_body():
         assert "event-max-bytes" not in refusal(answer, 413) and answer.json["limit"] == 5 * MIB, answer
 
 
+@test
+def a_named_header_is_the_idempotency_key():
+    with Server() as server:
+        for number, key in enumerate(("72d3162e-cc78", "{not a valid key}", "k" * 129), 1):
+            answers = [post(server, "?keyHeader=X-Delivery", b"1", [("x-delivery", key), ("Idempotency-Key", other)]) for other in "ab"]
+            assert [answer.json for answer in answers] == [{"id": number}, {"id": number, "duplicate": True}], answers
+            assert post(server, "?keyHeader=X-Delivery", b"2", [("X-Delivery", key)]).code == "key_reused"
+        for headers in ([], [], [("X-Delivery", "")], [("X-Delivery", "")]):
+            assert list(post(server, "?keyHeader=X-Delivery", b"1", headers).json) == ["id"], headers
+        for name in ("Authorization", "proxy-authorization", "Cookie", "Forwarded", "X-Forwarded-For", "", "a,b", "a&keyHeader=b"):
+            assert "keyHeader" in refusal(post(server, "?raw=1&keyHeader=" + name, b"1"), 400), name
+
+
 if __name__ == "__main__":
     sys.exit(main())
