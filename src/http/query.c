@@ -268,6 +268,55 @@ hw_http_query_find_unknown (const HwHttpQuery *self, const char *const *known)
   return NULL;
 }
 
+static char *
+decode_or_keep (const char *text, gsize length)
+{
+  char *decoded = decode (text, length);
+
+  return decoded != NULL ? decoded : g_utf8_make_valid (text, (gssize) length);
+}
+
+static void
+append_member (GString *json, const char *name, const GPtrArray *values)
+{
+  hw_json_append_string (json, name, strlen (name));
+  g_string_append (json, values->len > 1 ? ":[" : ":");
+  for (guint i = 0; i < values->len; i++)
+    hw_json_append_string (g_string_append (json, i > 0 ? "," : ""), values->pdata[i],
+                           strlen (values->pdata[i]));
+  g_string_append (json, values->len > 1 ? "]" : "");
+}
+
+char *
+hw_http_dup_unknown_parameters (const char *query, const HwField *fields, const char *const *others)
+{
+  g_autoptr (GHashTable) table = g_hash_table_new_full (g_str_hash, g_str_equal, g_free,
+                                                        (GDestroyNotify) g_ptr_array_unref);
+  g_auto (GStrv) pairs = g_strsplit (query != NULL ? query : "", "&", -1);
+  g_autoptr (GString) json = g_string_new (NULL);
+  GHashTableIter iter;
+  gpointer name, values;
+
+  for (char **at = pairs; *at != NULL; at++)
+    {
+      gsize length = strcspn (*at, "=");
+      const char *value = *at + length + ((*at)[length] == '=' ? 1 : 0);
+      g_autofree char *key = decode_or_keep (*at, length);
+
+      if (**at == '\0' || g_str_equal (key, HW_HTTP_TICKET) || g_strv_contains (others, key))
+        continue;
+      if (!g_hash_table_contains (table, key))
+        g_hash_table_insert (table, g_strdup (key), g_ptr_array_new_with_free_func (g_free));
+      g_ptr_array_add (g_hash_table_lookup (table, key), decode_or_keep (value, strlen (value)));
+    }
+  for (; fields->key != NULL; fields++)
+    g_hash_table_remove (table, hw_field_get_json_name (fields));
+  g_hash_table_iter_init (&iter, table);
+  while (g_hash_table_iter_next (&iter, &name, &values))
+    append_member (g_string_append_c (json, json->len > 0 ? ',' : '{'), name, values);
+  return json->len > 0 ? g_strconcat (json->str, "}", NULL) : NULL;
+}
+
 /* --- Values of a stream request ------------------------------------------------------------- */
 
 /* FALSE unless @text is one or more digits whose number is at most @maximum. */

@@ -42,6 +42,13 @@ gboolean hw_http_query_get_wait (const HwHttpQuery *self, gint64 *wait_us, GErro
 /* Returns: (nullable) (transfer none): a key that is not in @known; "" if that is no text. */
 const char *hw_http_query_find_unknown (const HwHttpQuery *self, const char *const *known);
 
+/* The parameters of @query, (nullable), that are neither a ticket nor in @fields or @others, as a
+ * JSON object. A repeated one is an array, and text that cannot be decoded keeps its escapes.
+ * Returns: (transfer full) (nullable): NULL if there is none. */
+char *hw_http_dup_unknown_parameters (const char *query,
+                                      const HwField *fields,
+                                      const char *const *others);
+
 /* Returns: how many bytes at the start of @text are valid UTF-8, in which U+0000 is allowed. */
 gsize hw_http_count_utf8 (const char *text, gsize length);
 

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/line-buffer.h"
+#include "engine/event/topic.h"
 #include "http/publish.h"
 #include "wire/publish-options.h"
 
@@ -300,29 +301,61 @@ read_draft (HwHttpRequest *request, Draft *draft, GError **error)
          (draft->options.key_header == NULL || read_key (request, draft, error));
 }
 
+/* Some senders try the URL before they accept it. */
+static void
+answer_probe (HwHttpRequest *request, const Draft *draft)
+{
+  g_autoptr (GError) error = NULL;
+
+  hw_http_request_add_header (request, "Cache-Control", "no-store");
+  if (hw_topic_check (draft->topic, strlen (draft->topic), &error) &&
+      hw_engine_check_topic (request->context->engine, &request->caller, HW_VERB_PUBLISH,
+                             request->bus_name->str, draft->topic, &error))
+    hw_http_request_answer (request, 200, NULL);
+  else
+    hw_http_request_answer_error (request, error);
+}
+
 void
 hw_http_topics_handle (HwHttpRequest *request)
 {
   static const char *const parameters[] = { "header", "presence", NULL };
   static const HwHttpRequestClass klass = { NULL, publish_body };
   guint64 max = request->context->engine->limits.event_max_bytes;
+  gboolean is_raw = g_strcmp0 (hw_http_query_get (request->query, "raw", 0), "1") == 0;
+  gboolean is_probe = hw_http_request_is_get (request);
   g_autoptr (GError) error = NULL;
+  g_autofree char *query = NULL;
   Draft *draft;
 
-  if (!hw_http_request_is_method (request, "POST") && !hw_http_request_is_method (request, "PUT"))
+  if (!is_probe && !hw_http_request_is_method (request, "POST") &&
+      !hw_http_request_is_method (request, "PUT"))
     {
-      hw_http_request_answer_method (request, "POST, PUT");
+      hw_http_request_answer_method (request, "GET, HEAD, POST, PUT");
       return;
     }
-  if (!hw_http_request_check_fields (request, hw_publish_topic_fields, parameters) ||
+  if ((!is_raw && !hw_http_request_check_fields (request, hw_publish_topic_fields, parameters)) ||
       !hw_http_publish_check (request))
     return;
-  request->body_setting = "event-max-bytes";
   draft = g_new0 (Draft, 1);
   hw_http_request_set_data (request, draft, draft_free);
-  if (read_draft (request, draft, &error))
-    hw_http_request_collect (request, (gsize) max + (draft->options.is_raw ? 0 : HW_LINE_SLACK),
-                             &klass);
-  else
-    hw_http_publish_refuse (request, error);
+  if (!read_draft (request, draft, &error))
+    {
+      if (!is_probe)
+        hw_http_request_count_refusal (request, error);
+      hw_http_request_answer_error (request, error);
+      return;
+    }
+  if (is_probe)
+    {
+      answer_probe (request, draft);
+      return;
+    }
+  if (is_raw)
+    query =
+      hw_http_dup_unknown_parameters (request->header.query, hw_publish_topic_fields, parameters);
+  if (query != NULL)
+    g_string_append_printf (draft->meta, ",\"query\":%s", query);
+  request->body_setting = "event-max-bytes";
+  hw_http_request_collect (request, (gsize) max + (is_raw ? 0 : HW_LINE_SLACK), &klass);
 }

@@ -128,7 +128,8 @@ class OpenApiTest(harness.Case):
     def use_history(self):
         for method in ('POST', 'PUT'):
             self.call(method, '/bus/{bus}/topics/{topic}', 'text', topic='c',
-                      query={'type': 't', 'retain': 1, 'raw': 1, 'header': ['Host']})
+                      query={'type': 't', 'retain': 1, 'raw': 1, 'header': ['Host'], 'keyHeader': 'X-Id'})
+        self.call('GET', '/bus/{bus}/topics/{topic}', topic='c')
         everything = {'since': '1h', 'until': '@9999999999', 'before': 99, 'topic': ['a.*'], 'types': 'message'}
         self.assertTrue(self.call('GET', '/bus/{bus}/log', query={**everything, 'last': 5, 'limit': 1, 'wait': 0})['events'])
         self.assertTrue(self.call('GET', '/bus/{bus}/log', query={'after': '3@00000000'})['gaps'])

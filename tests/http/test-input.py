@@ -78,7 +78,7 @@ def bad_requests_name_the_cause_and_publish_nothing():
                 ("t?principal=x", b"x", FORM, 400, "principal")):
             answer = server.request("POST", "/bus/b/topics/" + path, body, kind)
             assert answer.status == status and said in answer.json["error"], (path, answer)
-        assert server.request("GET", "/bus/b/topics/t").headers["allow"] == "POST, PUT"
+        assert server.request("DELETE", "/bus/b/topics/t").headers["allow"] == "GET, HEAD, POST, PUT"
         assert server.request("POST", "/session/b/topics/t", b"x").status == 404
         assert server.request("GET", "/bus/b").status == 404
 

@@ -148,5 +148,28 @@ def a_named_header_is_the_idempotency_key():
             assert "keyHeader" in refusal(post(server, "?raw=1&keyHeader=" + name, b"1"), 400), name
 
 
+@test
+def a_check_of_the_url_creates_nothing():
+    with Server("--auth", TOKEN) as server:
+        for method in ("GET", "HEAD"):
+            answer = server.request(method, "/bus/b/topics/t?raw=1&keyHeader=X-Id&challenge=1", headers=[BEARER])
+            assert (answer.status, answer.headers["content-length"], answer.headers["cache-control"]) == (200, "0", "no-store"), answer
+        for path in ("b/topics/a..b", "b/topics/", "b/topics/t?raw=2", "b/topics/t?rw=1", "a%20b/topics/t"):
+            assert server.request("GET", "/bus/" + path, headers=[BEARER]).status == 400, path
+        ticket = server.request("POST", "/tickets", {"bus": "b", "origin": PAGE}, headers=[BEARER]).json["ticket"]
+        assert server.request("GET", "/bus/b/topics/t?ticket=" + ticket, headers=[("Origin", PAGE)]).code == "not_authorized"
+        assert server.request("GET", "/bus", headers=[BEARER]).json == []
+
+
+@test
+def raw_keeps_the_parameters_of_the_sender():
+    with Server("--auth", TOKEN) as server:
+        query = "?a=1&raw=1&type=x&b%22=%C3%A9+%0A&a=2&flag&bad=%ff&&retain=0&header=X-No&keyHeader=X-No&presence=p"
+        assert stored(server, post(server, query, b"1", [BEARER]), [BEARER])["_meta"] == {
+            "headers": {}, "query": {"a": ["1", "2"], 'b"': "é \n", "flag": "", "bad": "%ff"}}
+        assert "4096" in refusal(post(server, "?raw=1&a=" + "x" * 4096, b"1", [BEARER]), 400)
+        assert "unknown parameter" in refusal(post(server, "?raw=0&a=1", b"1", [BEARER]), 400)
+
+
 if __name__ == "__main__":
     sys.exit(main())
