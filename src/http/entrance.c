@@ -485,10 +485,14 @@ identify (HwHttpRequest *request, const Credential *credential)
 
 /* Returns: the fault of a segment, or NULL. A proxy that tidies up paths would see another bus than
  * headwayd does. Names of buses under `/session/` may have any byte, and are looked up as they are.
+ * Generated clients encode the slashes of a topic, which cannot lead elsewhere because a topic
+ * never has "..".
  */
 static const char *
-find_bad_segment (char **segments)
+find_bad_segment (const HwHttpRequest *request)
 {
+  char **segments = request->segments;
+  gboolean has_topic = hw_http_request_is_below_bus (request, "topics");
   gboolean is_session = g_strcmp0 (segments[0], "session") == 0;
 
   for (guint i = 0; segments[i] != NULL; i++)
@@ -499,7 +503,7 @@ find_bad_segment (char **segments)
         return "the path must not contain the segment \".\" or \"..\"";
       if (!is_session && text->len == 0 && segments[1] != NULL)
         return "the path must not contain an empty segment";
-      if (!is_session && strchr (text->str, '/') != NULL)
+      if (!is_session && !(has_topic && i > 2) && strchr (text->str, '/') != NULL)
         return "the path must not contain a percent-encoded slash";
     }
   return NULL;
@@ -517,7 +521,7 @@ check_path (HwHttpRequest *request)
   else if (decoded == NULL)
     fault = "the path contains invalid percent-encoding or is not valid UTF-8";
   else if (strpbrk (path, ".%") != NULL || strstr (path, "//") != NULL)
-    fault = find_bad_segment (request->segments);
+    fault = find_bad_segment (request);
 
   if (fault == NULL)
     return TRUE;

@@ -171,5 +171,13 @@ def raw_keeps_the_parameters_of_the_sender():
         assert "unknown parameter" in refusal(post(server, "?raw=0&a=1", b"1", [BEARER]), 400)
 
 
+@test
+def a_slash_in_a_topic_may_be_encoded():
+    with Server() as server:
+        assert stored(server, server.request("POST", "/bus/b/topics/home%2Fdoor/a%2f", b"1"))["topic"] == "home/door/a/"
+        for path in ("b%2Ftopics/t", "a%2Fb/topics/t", "b/topics/x%2F..%2F..%2F..%2Fother", "b/groups/a%2Fb"):
+            assert server.request("PUT", "/bus/" + path, b"{}").status == 400, path
+
+
 if __name__ == "__main__":
     sys.exit(main())
