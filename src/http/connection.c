@@ -207,16 +207,12 @@ expects_continue (const HwHttpHeader *header)
          (soup_message_headers_get_expectations (header->fields) & SOUP_EXPECTATION_CONTINUE) != 0;
 }
 
-/* The checks of header.c come first, so that both kinds of listener refuse the same requests. The
- * entrance refuses a second Host, for which libsoup would log a warning. */
 static gboolean
-begin_exchange (HwHttpConnection *self, const char *block, gsize length)
+begin_exchange (HwHttpConnection *self)
 {
   if (self->context->soup == NULL)
     self->context->soup = hw_soup_server_new ();
-  if (self->request->header.has_several_hosts)
-    return TRUE;
-  self->exchange = hw_soup_exchange_new (self->context->soup, block, length);
+  self->exchange = hw_soup_exchange_new (self->context->soup, &self->request->header);
   if (self->exchange != NULL)
     return TRUE;
   self->request->is_last = TRUE;
@@ -239,7 +235,7 @@ begin_request (HwHttpConnection *self, const char *block, gsize length)
       return;
     }
   if (!hw_http_request_parse (request, block, length) ||
-      (self->tls != NULL && !begin_exchange (self, block, length)))
+      (self->tls != NULL && !begin_exchange (self)))
     return;
 
   take_input (self, length);

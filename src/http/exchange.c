@@ -3,8 +3,6 @@
 
 #include "http/exchange.h"
 
-#include "http/header.h"
-
 #include <string.h>
 
 /* --- The input stream ----------------------------------------------------------------------- */
@@ -109,11 +107,7 @@ struct _HwSoupExchange
 static void
 on_got_headers (HwSoupExchange *self)
 {
-  SoupMessageHeaders *headers = soup_server_message_get_request_headers (self->message);
-
   self->has_headers = soup_server_message_get_status (self->message) == 0;
-  /* No route has ranges. */
-  soup_message_headers_remove (headers, "Range");
 }
 
 static void
@@ -183,32 +177,33 @@ run (HwSoupServer *self)
 
 /* --- Exchanges ------------------------------------------------------------------------------ */
 
-/* SoupServer refuses any target with a bad escape, for which routes have errors of their own. They
- * read the original target, so SoupServer can have one without escapes. Returns: (transfer full).
- */
+/* SoupServer refuses some valid targets, hosts and methods, and acts on headers such as Range. So
+ * that HTTPS answers like HTTP, it learns only how the request and its response are framed.
+ * Returns: (transfer full). */
 static char *
-mask_escapes (const char *block, gsize length)
+build_block (const HwHttpHeader *header)
 {
-  char *masked = g_strndup (block, length);
+  g_autofree char *length =
+    g_strdup_printf ("Content-Length: %" G_GUINT64_FORMAT, header->body_length);
 
-  for (char *at = masked; *at != '\n' && *at != '\0'; at++)
-    if (*at == '%')
-      *at = '_';
-  return masked;
+  return g_strdup_printf ("%s / HTTP/1.%d\r\nHost: localhost\r\n%s\r\n\r\n",
+                          g_str_equal (header->method, "HEAD") ? "HEAD" : "POST",
+                          header->is_old ? 0 : 1,
+                          header->is_chunked ? "Transfer-Encoding: chunked" : length);
 }
 
 /* A SoupServer without listeners of its own serves one request on each stream that it is given. */
 HwSoupExchange *
-hw_soup_exchange_new (HwSoupServer *server, const char *block, gsize length)
+hw_soup_exchange_new (HwSoupServer *server, const HwHttpHeader *header)
 {
   HwSoupExchange *self = g_new0 (HwSoupExchange, 1);
-  g_autofree char *masked = mask_escapes (block, length);
+  g_autofree char *block = build_block (header);
   g_autoptr (GIOStream) stream = NULL;
 
   self->server = server;
   self->input = g_object_new (HW_TYPE_FEED_STREAM, NULL);
-  self->input->bytes = masked;
-  self->input->length = length;
+  self->input->bytes = block;
+  self->input->length = strlen (block);
   self->output = G_MEMORY_OUTPUT_STREAM (g_memory_output_stream_new_resizable ());
   stream = g_simple_io_stream_new (G_INPUT_STREAM (self->input), G_OUTPUT_STREAM (self->output));
 
@@ -273,8 +268,6 @@ hw_soup_exchange_respond (HwSoupExchange *self, GString *answer)
 {
   SoupMessageHeaders *headers = soup_server_message_get_response_headers (self->message);
   gsize head_length = hw_http_find_block (answer->str, answer->len);
-  /* The connection has sent its own "100 Continue", once the route wanted the body. */
-  gsize start = g_memory_output_stream_get_data_size (self->output);
   guint status = SOUP_STATUS_INTERNAL_SERVER_ERROR;
 
   soup_message_headers_clear (headers);
@@ -285,7 +278,6 @@ hw_soup_exchange_respond (HwSoupExchange *self, GString *answer)
   soup_server_message_unpause (self->message);
   run (self->server);
   return g_string_append_len (g_string_truncate (answer, 0),
-                              (const char *) g_memory_output_stream_get_data (self->output) + start,
-                              (gssize) (g_memory_output_stream_get_data_size (self->output) -
-                                        start));
+                              g_memory_output_stream_get_data (self->output),
+                              (gssize) g_memory_output_stream_get_data_size (self->output));
 }

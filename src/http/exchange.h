@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
-#include <libsoup/soup.h>
+#include "http/header.h"
 
 G_BEGIN_DECLS
 
@@ -15,15 +15,15 @@ void hw_soup_server_free (HwSoupServer *self);
 /**
  * HwSoupExchange:
  *
- * One request and its response on an HTTPS connection. SoupServer parses the request, decodes its
- * body and writes the response. It has no timeouts and no limit on connections, so it does not get
+ * One request and its response on an HTTPS connection. SoupServer decodes the body of the request
+ * and writes the response. It has no timeouts and no limit on connections, so it does not get
  * the socket: the connection feeds it decrypted bytes, at the pace that the route allows. Every
  * function returns once SoupServer has done all that it can, and none calls back.
  */
 typedef struct _HwSoupExchange HwSoupExchange;
 
-/* @block: a whole header block. Returns: (nullable): NULL if SoupServer refuses it. */
-HwSoupExchange *hw_soup_exchange_new (HwSoupServer *server, const char *block, gsize length);
+/* Returns: (nullable): NULL if SoupServer refuses it. */
+HwSoupExchange *hw_soup_exchange_new (HwSoupServer *server, const HwHttpHeader *header);
 void hw_soup_exchange_free (HwSoupExchange *self);
 
 /* @input: the next bytes of the body, and none of the next request. @body: gets the decoded bytes

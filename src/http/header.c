@@ -79,12 +79,13 @@ read_framing (HwHttpHeader *self)
 
 /* --- Target --------------------------------------------------------------------------------- */
 
-/* Splits `/path?query` or `http://host:port/path?query`. GUri would refuse any target with a bad
+/* Splits `/path?query` or `http[s]://host:port/path?query`. GUri would refuse any target with a bad
  * escape, and some of these have an answer of their own. */
 static void
 read_target (HwHttpHeader *self, const char *target)
 {
-  static const char scheme[] = "http://";
+  const char *scheme =
+    g_ascii_strncasecmp (target, "https", strlen ("https")) == 0 ? "https://" : "http://";
   gsize length;
 
   if (g_ascii_strncasecmp (target, scheme, strlen (scheme)) == 0)

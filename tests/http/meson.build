@@ -28,6 +28,7 @@ foreach name, timeout : {
   'bus': 120,
   'routed': 120,
   'input': 120,
+  'schemes': 120,
   'webhooks': 120,
   'rates': 120,
   'entrance': 120,

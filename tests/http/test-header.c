@@ -136,13 +136,14 @@ test_targets_are_split (void)
   assert_target ("//a", NULL, "//a", NULL);
   assert_target ("http://x:80/a?b", "x:80", "/a", "b");
   assert_target ("HTTP://x", "x", "", NULL);
+  assert_target ("https://x/a", "x", "/a", NULL);
   assert_target ("http://x?b", "x", "", "b");
   /* No escape is looked at here, and no byte beyond ASCII. */
   assert_target ("/%zz%?%", NULL, "/%zz%", "%");
   assert_target ("/\xe2\x82\xac?\xff", NULL, "/\xe2\x82\xac", "\xff");
   assert_target ("*", NULL, NULL, NULL);
   assert_target ("a/b", NULL, NULL, NULL);
-  assert_target ("https://x/a", NULL, NULL, NULL);
+  assert_target ("ftp://x/a", NULL, NULL, NULL);
 }
 
 static void
