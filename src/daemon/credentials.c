@@ -23,6 +23,18 @@ load_tls (const HwSettings *settings, GError **error)
                                hw_settings_get_string (settings, "tls-key"), error);
 }
 
+/* @consequence: follows the fault. Returns: whether there is one. */
+static gboolean
+warn_about_tls (const HwTlsIdentity *tls, const char *consequence)
+{
+  g_autofree char *description = hw_tls_identity_describe (tls);
+  const char *fault = hw_tls_identity_find_fault (tls);
+
+  if (fault != NULL)
+    g_warning ("the TLS certificate %s in tls-certificate %s; %s", description, fault, consequence);
+  return fault != NULL;
+}
+
 /* Returns: (nullable): NULL if the key is in the state directory. */
 static const char *
 get_key_file (const HwSettings *settings)
@@ -52,6 +64,8 @@ hw_credentials_check (const HwDaemonOptions *options, const HwSettings *settings
   if (hw_daemon_options_has_address (options, settings, HW_HTTP_TLS) &&
       (tls = load_tls (settings, error)) == NULL)
     return FALSE;
+  if (tls != NULL)
+    warn_about_tls (tls, "clients will refuse it");
   return !options->has_http || !options->has_auth ||
          (check_secret ("--token-file", options->token_file, error) &&
           check_secret ("ticket-key-file", get_key_file (settings), error));
@@ -60,12 +74,23 @@ hw_credentials_check (const HwDaemonOptions *options, const HwSettings *settings
 static gboolean
 read_tls (HwCredentials *self, const HwSettings *settings, GError **error)
 {
-  HwTlsIdentity *tls = load_tls (settings, error);
+  g_autoptr (HwTlsIdentity) tls = load_tls (settings, error);
+  const HwTlsIdentity *old = self->http->tls;
+  gboolean is_old_valid = old != NULL && hw_tls_identity_find_fault (old) == NULL;
+  g_autofree char *description = NULL;
 
   if (tls == NULL)
     return FALSE;
+  /* At the start, hw_credentials_check() has given the warning. */
+  if (old != NULL &&
+      warn_about_tls (tls, is_old_valid ? "the previous one remains in use"
+                                        : "clients will refuse it") &&
+      is_old_valid)
+    return TRUE;
+  description = hw_tls_identity_describe (tls);
+  g_message ("using the TLS certificate %s", description);
   g_clear_pointer (&self->http->tls, hw_tls_identity_unref);
-  self->http->tls = tls;
+  self->http->tls = g_steal_pointer (&tls);
   return TRUE;
 }
 

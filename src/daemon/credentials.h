@@ -15,7 +15,8 @@ G_BEGIN_DECLS
  */
 typedef struct _HwCredentials HwCredentials;
 
-/* Reads the files that an administrator provides, and creates nothing. */
+/* Reads the files that an administrator provides, and creates nothing. A certificate that clients
+ * would refuse only gets a warning. */
 gboolean hw_credentials_check (const HwDaemonOptions *options,
                                const HwSettings *settings,
                                GError **error);

@@ -16,6 +16,8 @@
 
 #define PEM_BYTES_MAX ((off_t) 1024 * 1024)
 
+#define NAME_BYTES_MAX 512
+
 struct _HwTlsIdentity
 {
   gnutls_certificate_credentials_t credentials; /* owned, nullable */
@@ -152,6 +154,62 @@ void
 hw_tls_identity_unref (HwTlsIdentity *self)
 {
   g_atomic_rc_box_release_full (self, identity_clear);
+}
+
+static char *
+format_time (time_t seconds)
+{
+  g_autoptr (GDateTime) time = g_date_time_new_from_unix_utc (seconds);
+
+  return time != NULL ? g_date_time_format (time, "%F %T UTC") : g_strdup ("an unknown time");
+}
+
+char *
+hw_tls_identity_describe (const HwTlsIdentity *self)
+{
+  g_autofree char *start = format_time (gnutls_x509_crt_get_activation_time (self->chain[0]));
+  g_autofree char *end = format_time (gnutls_x509_crt_get_expiration_time (self->chain[0]));
+  char subject[NAME_BYTES_MAX] = "", host[NAME_BYTES_MAX] = "";
+
+  /* A certificate may lack either name. */
+  if (gnutls_x509_crt_get_dn (self->chain[0], subject, &(gsize){ sizeof subject }) < 0)
+    *subject = '\0';
+  if (gnutls_x509_crt_get_subject_alt_name (self->chain[0], 0, host, &(gsize){ sizeof host },
+                                            NULL) != GNUTLS_SAN_DNSNAME)
+    *host = '\0';
+  return g_strdup_printf ("\"%s\"%s%s (valid from %s until %s)", subject,
+                          *host != '\0' ? " for " : "", host, start, end);
+}
+
+/* A certificate without either usage extension may serve any purpose. */
+static gboolean
+is_for_servers (gnutls_x509_crt_t certificate)
+{
+  char purpose[NAME_BYTES_MAX];
+  guint usage, n = 0;
+
+  if (gnutls_x509_crt_get_key_usage (certificate, &usage, NULL) >= 0 &&
+      (usage & (GNUTLS_KEY_DIGITAL_SIGNATURE | GNUTLS_KEY_KEY_ENCIPHERMENT)) == 0)
+    return FALSE;
+  for (; gnutls_x509_crt_get_key_purpose_oid (certificate, n, purpose, &(gsize){ sizeof purpose },
+                                              NULL) >= 0;
+       n++)
+    if (g_str_equal (purpose, GNUTLS_KP_TLS_WWW_SERVER) || g_str_equal (purpose, GNUTLS_KP_ANY))
+      return TRUE;
+  return n == 0;
+}
+
+/* The rest of the chain does not count, because clients may know a better path to their root. */
+const char *
+hw_tls_identity_find_fault (const HwTlsIdentity *self)
+{
+  gint64 now_s = g_get_real_time () / G_USEC_PER_SEC;
+
+  if (gnutls_x509_crt_get_expiration_time (self->chain[0]) < now_s)
+    return "has expired";
+  if (gnutls_x509_crt_get_activation_time (self->chain[0]) > now_s)
+    return "is not yet valid";
+  return is_for_servers (self->chain[0]) ? NULL : "is not for servers, according to its key usage";
 }
 
 gboolean

@@ -20,6 +20,11 @@ HwTlsIdentity *hw_tls_identity_load (const char *certificate_path,
 HwTlsIdentity *hw_tls_identity_ref (HwTlsIdentity *self);
 void hw_tls_identity_unref (HwTlsIdentity *self);
 
+/* Returns: (transfer full): the names and the end date of the certificate, for the journal. */
+char *hw_tls_identity_describe (const HwTlsIdentity *self);
+/* Why clients refuse the certificate now, such as "has expired". Returns: (static) (nullable). */
+const char *hw_tls_identity_find_fault (const HwTlsIdentity *self);
+
 /* Whether the certificate is for the host name or IP address @host. */
 gboolean hw_tls_identity_covers (const HwTlsIdentity *self, const char *host);
 

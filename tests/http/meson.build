@@ -90,7 +90,7 @@ foreach name, cases : {
   'admin-long': ['ManyPagesTest'],
   'docs': [],
   'groups': [],
-  'https': ['HttpsTest', 'WrongSchemeTest'],
+  'https': ['HttpsTest', 'CertificateTest', 'WrongSchemeTest'],
   'https-long': ['TimeoutTest'],
   'log': [],
   'refusals': [],

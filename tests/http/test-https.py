@@ -106,6 +106,56 @@ class HttpsTest(HttpsCase):
         self.assertEqual(len(json.load(self.request("POST", "/bus/b/groups/g/take", '{"waitMs":0}'))["jobs"]), 1)
 
 
+class CertificateTest(HttpsCase):
+    FAULTS = {"has expired": ("20200101000000Z", "20210101000000Z", ""),
+              "is not yet valid": ("20900101000000Z", "20910101000000Z", ""),
+              "is not for servers": ("20200101000000Z", "20910101000000Z", "extendedKeyUsage=clientAuth,emailProtection"),
+              "is not for servers, according": ("20200101000000Z", "20910101000000Z", "keyUsage=keyCertSign")}
+
+    def daemon(self, *arguments, **options):
+        self.journal = self.keys / "journal"
+        return super().daemon(*arguments, log=self.enterContext(self.journal.open("ab")), **options)
+
+    def install(self, name, start, end, extension):
+        """Only `openssl ca` can set both dates."""
+        (self.keys / "index").write_text("")
+        (self.keys / "ca.conf").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\n"
+                                           "default_md=sha256\npolicy=names\n[names]\ncommonName=supplied\n"
+                                           f"[more]\nsubjectAltName=DNS:localhost\n{extension}\n")
+        self.shell(f"""cd {self.keys}; openssl req -new -key privkey.pem -subj /CN={name} -out request
+                       openssl ca -batch -notext -config ca.conf -selfsign -keyfile privkey.pem -in request -extensions more \\
+                         -startdate {start} -enddate {end} -out fullchain.pem""")
+
+    def reload(self):
+        """Returns what the journal says about it, and whether the certificate in the file is now served."""
+        self.journal.write_text("")
+        self.headwayd.process.send_signal(signal.SIGHUP)
+        wait_for(lambda: "TLS certificate" in self.journal.read_text(), "the reload")
+        served = ssl.get_server_certificate(("localhost", self.port))
+        return self.journal.read_text(), served == (self.keys / "fullchain.pem").read_text()
+
+    def test_a_faulty_certificate_gets_a_warning_and_replaces_no_valid_one(self):
+        for fault, fields in self.FAULTS.items():
+            self.install("bad", *fields)
+            self.assertRegex(self.shell("$HEADWAYD --check-config --config=headway.conf 2>&1"), f'warning: .*"CN=bad".* {fault}')
+            said, is_served = self.reload()
+            self.assertRegex(said, f'WARNING.*"CN=bad".* {fault}.*the previous one remains in use')
+            self.assertFalse(is_served, fault)
+            self.assertTrue(self.is_trusted(), fault)
+
+    def test_the_start_succeeds_with_a_faulty_certificate_and_any_other_replaces_it(self):
+        self.install("old", *self.FAULTS["has expired"])
+        self.headwayd.restart()
+        self.assertEqual(self.journal.read_text().count("has expired; clients will refuse it"), 1)
+        self.install("early", *self.FAULTS["is not yet valid"])
+        said, is_served = self.reload()
+        self.assertTrue(is_served and "is not yet valid; clients will refuse it" in said, said)
+        self.install("new", "20200101000000Z", "20910203040506Z", "extendedKeyUsage=clientAuth,serverAuth\nkeyUsage=digitalSignature")
+        said, is_served = self.reload()
+        self.assertTrue(is_served and "WARNING" not in said, said)
+        self.assertRegex(said, 'using the TLS certificate "CN=new" for localhost .* until 2091-02-03 04:05:06 UTC')
+
+
 class WrongSchemeTest(HttpsCase):
     def test_http_to_a_tls_port_is_told_to_use_https_and_not_served(self):
         for pause in (0, 0.1):
