@@ -223,21 +223,28 @@ refuse_with_members (const HwField *fields, const char *problem, GError **error)
                known->str);
 }
 
+/* @fields: (nullable). Returns: (nullable). */
 static const HwField *
-find_member (const HwField *fields, const HwJson *name, GError **error)
+find_member (const HwField *fields, const HwJson *name)
 {
-  g_autofree char *text = NULL;
-  g_autofree char *quoted = NULL;
-  g_autofree char *problem = NULL;
+  const HwField *found = NULL;
 
-  for (const HwField *at = fields; at->key != NULL; at++)
-    if (hw_json_string_equals (name, hw_field_get_json_name (at)))
-      return at;
-  text = g_strndup (name->text + 1, name->length - 2);
-  quoted = hw_field_quote (text);
-  problem = g_strconcat ("unknown member ", quoted, NULL);
+  for (const HwField *at = fields; at != NULL && at->key != NULL && found == NULL; at++)
+    if (at->type == HW_FIELD_STRUCT)
+      found = find_member (at->fields, name);
+    else if (hw_json_string_equals (name, hw_field_get_json_name (at)))
+      found = at;
+  return found;
+}
+
+static void
+refuse_unknown (const HwField *fields, const HwJson *name, GError **error)
+{
+  g_autofree char *text = g_strndup (name->text + 1, name->length - 2);
+  g_autofree char *quoted = hw_field_quote (text);
+  g_autofree char *problem = g_strconcat ("unknown member ", quoted, NULL);
+
   refuse_with_members (fields, problem, error);
-  return NULL;
 }
 
 /* Each job has a receipt in such a list, so it gets one allocation and no variants. Its length is
@@ -297,8 +304,12 @@ parse_member (
 }
 
 GPtrArray *
-hw_fields_parse_json (
-  const HwJson *object, const HwField *fields, gpointer values, guint64 *given, GError **error)
+hw_fields_parse_json (const HwJson *object,
+                      const HwField *fields,
+                      const HwField *ignored,
+                      gpointer values,
+                      guint64 *given,
+                      GError **error)
 {
   g_autoptr (GPtrArray) held = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
   guint64 seen = 0;
@@ -313,10 +324,15 @@ hw_fields_parse_json (
   hw_json_iter_init (&iter, object);
   while (hw_json_iter_next (&iter, &name, &json))
     {
-      const HwField *field = find_member (fields, &name, error);
+      const HwField *field = find_member (fields, &name);
 
+      if (field == NULL && find_member (ignored, &name) != NULL)
+        continue;
       if (field == NULL)
-        return NULL;
+        {
+          refuse_unknown (fields, &name, error);
+          return NULL;
+        }
       if ((seen & hw_field_get_bit (field, fields)) != 0)
         {
           refuse (field, "is given twice", "", error);

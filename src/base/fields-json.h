@@ -13,6 +13,7 @@ G_BEGIN_DECLS
 /**
  * hw_fields_parse_json:
  * @object: refused unless it is a JSON object
+ * @ignored: (nullable): further members that are accepted, and have no effect
  * @given: (out) (optional)
  *
  * Like hw_fields_parse(). An unknown member is an error, because a misspelled `topics` would select
@@ -21,8 +22,12 @@ G_BEGIN_DECLS
  * Returns: (transfer full) (nullable): the variants that the strings in @values point into; NULL
  *   with INVALID_OPTION.
  */
-GPtrArray *hw_fields_parse_json (
-  const HwJson *object, const HwField *fields, gpointer values, guint64 *given, GError **error);
+GPtrArray *hw_fields_parse_json (const HwJson *object,
+                                 const HwField *fields,
+                                 const HwField *ignored,
+                                 gpointer values,
+                                 guint64 *given,
+                                 GError **error);
 
 /* Converts the value of a URL parameter for hw_field_set(). @self: not a list. Returns: (transfer
  * floating) (nullable): NULL with INVALID_OPTION. */

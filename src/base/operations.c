@@ -50,9 +50,9 @@ static const char *const by_names[] = { "principal", "topic", NULL };
 
 const HwField hw_group_option_fields[] = {
   { "topics", HW_FIELD_STRV, AT (HwGroupOptions, topics), 0, HW_PATTERNS_MAX,
-    .flags = HW_FIELD_IMMUTABLE | HW_FIELD_NOT_EMPTY },
+    .flags = HW_FIELD_IMMUTABLE },
   { "types", HW_FIELD_STRV, AT (HwGroupOptions, types), 0, HW_TYPES_MAX,
-    .flags = HW_FIELD_IMMUTABLE | HW_FIELD_NOT_EMPTY },
+    .flags = HW_FIELD_IMMUTABLE },
   { "from", HW_FIELD_WORD, AT (HwGroupOptions, from), .words = from_names,
     .flags = HW_FIELD_CREATE_ONLY },
   { "by", HW_FIELD_WORD, AT (HwGroupOptions, by), .words = by_names, .flags = HW_FIELD_IMMUTABLE },

@@ -80,15 +80,18 @@ serve (HwHttpRequest *request)
   G_GNUC_UNUSED g_autoptr (GPtrArray) strings = NULL;
   g_autoptr (GError) error = NULL;
   g_auto (HwRequest) decoded = { 0 };
+  /* A client may send back the description of a group, counters and all. */
+  const HwField *ignored = call->id == HW_OPERATION_PUT_GROUP ? hw_group_fields : NULL;
+  HwJson json;
 
   if (bus == NULL)
     return;
   hw_request_init (&decoded, call->id, group);
-  if (hw_operation_has_body (operation))
-    strings =
-      hw_http_request_parse_body (request, operation->request, &decoded, &decoded.given, &error);
-  else
+  if (!hw_operation_has_body (operation))
     hw_http_query_parse (request->query, operation->request, &decoded, &decoded.given, &error);
+  else if (hw_http_request_get_json (request, &json, &error))
+    strings =
+      hw_fields_parse_json (&json, operation->request, ignored, &decoded, &decoded.given, &error);
   if (error != NULL)
     {
       hw_http_request_answer_error (request, error);

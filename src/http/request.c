@@ -322,7 +322,7 @@ hw_http_request_parse_body (
   HwJson json;
 
   return hw_http_request_get_json (self, &json, error)
-           ? hw_fields_parse_json (&json, fields, values, given, error)
+           ? hw_fields_parse_json (&json, fields, NULL, values, given, error)
            : NULL;
 }
 

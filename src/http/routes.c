@@ -77,7 +77,7 @@ parse_options (HwHttpRequest *request, HwBusOptions *options, guint64 *given, GE
     g_set_error_literal (error, HW_JSON_BODY_ERROR, HW_JSON_BODY_ERROR_INVALID_REQUEST,
                          "the options must be a JSON object");
   else
-    strings = hw_fields_parse_json (&json, hw_bus_option_fields, options, given, error);
+    strings = hw_fields_parse_json (&json, hw_bus_option_fields, NULL, options, given, error);
   if (strings != NULL)
     hw_bus_options_reserve (options, *given);
   return strings != NULL;

@@ -278,8 +278,7 @@ hw_options_normalize (const HwField *fields, GVariant *options)
 
       while (at->key != NULL && !g_str_equal (hw_field_get_json_name (at), name))
         at++;
-      if ((at->flags & HW_FIELD_NOT_EMPTY) != 0 &&
-          g_variant_is_of_type (value, G_VARIANT_TYPE_STRING_ARRAY) &&
+      if (at->type == HW_FIELD_STRV && g_variant_is_of_type (value, G_VARIANT_TYPE_STRING_ARRAY) &&
           g_variant_n_children (value) == 0)
         continue;
       g_variant_builder_add (&dict, "{sv}", at->key != NULL ? at->key : key,

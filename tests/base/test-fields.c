@@ -16,7 +16,7 @@ parse (const char *text, const HwField *fields, gpointer values, guint64 *given,
   HwJson json;
 
   g_assert_true (hw_json_validate (text, strlen (text), HW_JSON_DEPTH_MAX, &json, NULL));
-  return hw_fields_parse_json (&json, fields, values, given, error);
+  return hw_fields_parse_json (&json, fields, NULL, values, given, error);
 }
 
 static void
@@ -63,7 +63,6 @@ test_refusals_name_the_member (void)
     { bus, "{\"maxSubscribers\":99999999999999999999999}", "\"maxSubscribers\" must be" },
     { bus, "{\"storage\":1}", "expected one of: memory, durable, cluster" },
     { group, "[]", "must be a JSON object; valid members: topics, " },
-    { group, "{\"topics\":[]}", "\"topics\" is empty" },
     { group, "{\"types\":[\"a\"],\"topics\":[\"a\",1]}", "\"topics\" must be an array of strings" },
     { group, "{\"topics\":[\"a\\u0000\"]}", "\"topics\" must be" },
     /* The length counts before any entry is converted. */

@@ -77,7 +77,7 @@ class RouteTest(GroupCase):
         self.ask("POST", f"{GROUP}/take", status=404)
         self.publish(1)
         for method, path, body, said in (
-                ("PUT", "", {"topics": []}, "is empty"), ("PUT", "", {"types": []}, "is empty"), ("PUT", "", {"topic": ["a"]}, "topics"),
+                ("PUT", "", {"topic": ["a"]}, "topics"),
                 ("PUT", "", {"attempts": "3"}, "integer"), ("PUT", "", {"attempts": -1}, "integer"), ("PUT", "", {"attempts": 0}, "1000"),
                 ("PUT", "", [], "object"), ("PUT", "%00x", {}, "name"), ("POST", "/take", {"max": 1025}, "1024"),
                 ("POST", "/take", {"waitMs": 20_001}, "20000"), ("POST", "/take", {"worker": ""}, "96"),
@@ -90,6 +90,22 @@ class RouteTest(GroupCase):
         self.assert_counts(inFlight=1)
         self.assertEqual(self.headwayd.http("POST", GROUP).headers["Allow"], "GET, HEAD, PUT, DELETE")
         self.ask("POST", f"{GROUP}/other", status=404)
+
+    def test_the_description_of_a_group_can_be_put_back(self):
+        self.publish(1)
+        for group, options in (("all", {}), ("some", {"topics": ["t"], "types": ["message"], "rate": "5/s", "reportTo": "r"})):
+            described = self.ask("PUT", f"/bus/b/groups/{group}", options, 201)
+            for name, status in ((group, 200), (f"{group}-copy", 201)):
+                answer = self.ask("PUT", f"/bus/b/groups/{name}", {**described, "attempts": 3, "done": 9}, status)
+                self.assertEqual([answer[member] for member in ("name", "topics", "types", "attempts", "done")],
+                                 [name, described["topics"], described["types"], 3, 0])
+
+    def test_an_empty_list_of_topics_widens_nothing(self):
+        self.publish(1)
+        token = "Bearer " + self.ask("POST", "/tokens", {"name": "w", "rights": "work b t"}, 201)["token"]
+        self.ask("PUT", GROUP, {"topics": []}, 403, Authorization=token)
+        self.ask("PUT", GROUP, {"topics": ["t"]}, 201, Authorization=token)
+        self.ask("PUT", GROUP, {"topics": []}, 409)
 
     def test_taking_needs_the_permission_to_work(self):
         self.publish(1)
