@@ -79,6 +79,56 @@ def served_operations(daemon):
     return {(method, path) for path, allowed in found.items() for method in allowed}
 
 
+ODD_VALUES = {
+    'boolean': [True, False],
+    'integer': [-1, 0, 1, 2**32, 2**53 - 1, 2**64],
+    'number': [-1, 0, 2**64],
+    'string': ['', 'a', '0', 'a b', 'a/b', 'a.b', 'a,b', '.', '..', 'a..b', '*', 'a*', 'a.*', '*.a', 'a.#', 'é', 'headway', 'headway.a',
+               'gap', 'cookie', 'token:a', '1h', 'x' * 129, 'x' * 257, 'a.' * 20 + 'a'],
+}
+# The parameters and the body of a valid request that ends at once, by operationId.
+VALID = {
+    'subscribe': ({'follow': 0}, None), 'publish': ({}, {'topic': 't', 'data': 1}), 'setSnapshot': ({}, {}), 'changeBus': ({}, {}),
+    'takeJobs': ({}, {'waitMs': 0}), 'ackJobs': ({}, {'receipts': []}), 'nackJobs': ({}, {'receipts': []}),
+    'extendLeases': ({}, {'receipts': []}), 'cancelJobs': ({}, {'ids': [1]}), 'retryJobs': ({}, {'ids': [1]}),
+    'retryDeadLetters': ({}, {'all': True}), 'discardDeadLetters': ({}, {'all': True}), 'cancelScheduled': ({'key': 'k'}, None),
+    'pollPresence': ({'wait': 0}, None), 'createTicket': ({}, {'bus': 'b', 'origin': 'https://example.org'}),
+    'createToken': ({}, {'name': 'n', 'rights': 'publish b'}), 'explainAccess': ({'verb': 'publish', 'bus': 'b'}, None),
+}
+# These inputs have a syntax that only the manual describes, come from an earlier response, or make a request wait.
+UNTRIED = {'since', 'until', 'expires', 'rate', 'origin', 'rights', 'receipts', 'ack', 'wait', 'waitMs', 'follow'}
+# Refusals that are due to other inputs, the clock or the state of the server.
+OTHER_CAUSES = ('expected either|requires|as well|only valid in NDJSON|366 days. ahead|the "next" of a page|no token named|'
+                'when-full|is reserved for the statistics')
+
+
+def odd_values(name, schema):
+    if name in UNTRIED:
+        return []
+    schema = {**resolve(schema), **schema}
+    kind = schema['type'][0] if isinstance(schema.get('type'), list) else schema.get('type')
+    if kind == 'array':
+        return [[], *([value] for value in odd_values(name, schema['items']))]
+    return [*ODD_VALUES.get(kind, []), *schema.get('enum', []), *(schema[bound] for bound in ('minimum', 'maximum') if bound in schema)]
+
+
+def odd_requests(method, path):
+    """Yields valid requests with one input changed: the parameters by place, the body, and a schema with its value."""
+    item = DOCUMENT['paths'][path]
+    operation = item[method.lower()]
+    query, body = VALID.get(operation['operationId'], ({}, None))
+    places = {'path': {'bus': 'b', 'group': 'g', 'topic': 't', 'name': 'n'}, 'query': query, 'header': {}}
+    for parameter in map(resolve, item.get('parameters', []) + operation.get('parameters', [])):
+        name, place = parameter['name'], parameter['in']
+        for value in odd_values(name, parameter['schema']):
+            yield {**places, place: {**places[place], name: value}}, body, parameter['schema'], value
+    schema = resolve(operation.get('requestBody', {}).get('content', {}).get('application/json', {}).get('schema', {}))
+    for name, member in resolve(schema.get('oneOf', [schema])[0]).get('properties', {}).items():
+        for value in odd_values(name, member):
+            changed = {**(body or {}), name: value}
+            yield places, changed, schema, changed
+
+
 @unittest.skipIf(*[harness.missing(('node', 'nodejs'), has_packages=True)] * 2)
 class OpenApiTest(harness.Case):
     def setUp(self):
@@ -232,6 +282,27 @@ class OpenApiTest(harness.Case):
             run(f'{MODULES}/.bin/tsc', '--strict', '--skipLibCheck', '--module', 'nodenext', '--target', 'es2022', 'client.mts')
             self.assertEqual(json.loads(run('node', 'client.mjs', self.server.url, self.server.token)),
                              {'pages': [[1, 2], [3, 4], [5]], 'job': 1, 'done': 1, 'waiting': 4})
+
+
+@unittest.skipIf(*[harness.missing(('node', 'nodejs'), has_packages=True)] * 2)
+class OddValuesTest(harness.Case):
+    def test_no_value_that_the_description_allows_is_invalid(self):
+        server, refused = self.daemon(), []
+        routes = sorted(route for route in operations(DOCUMENT) if not route[1].startswith(('/session', '/page')))
+        requests = [(*route, *request) for route in routes for request in odd_requests(*route)]
+        samples = [{'name': str(index), 'schema': schema, 'value': value} for index, (*_, schema, value) in enumerate(requests)]
+        forbidden = {int(line.partition(':')[0]) for line in validate(DOCUMENT, samples)}
+        allowed = [request for index, request in enumerate(requests) if index not in forbidden]
+        self.assertGreater(len(allowed), 500)
+        for method, path, places, body, *_ in allowed:
+            server.http('PUT', '/bus/b')
+            server.http('PUT', '/bus/b/groups/g')
+            target = path.format(**{key: urllib.parse.quote(text, safe='') for key, text in places['path'].items()})
+            target += '?' + urllib.parse.urlencode(places['query'], doseq=True)
+            answer = server.http(method, target, body, **places['header'])
+            if answer.status == 400 and not re.search(OTHER_CAUSES, answer.json()['error']):
+                refused.append(f'{method} {target} {body}: {answer.json()["error"]}')
+        self.assertFalse(refused, '\n'.join(refused))
 
 
 harness.main()

@@ -18,7 +18,11 @@ if (!result.valid)
     console.log(`document: ${JSON.stringify(result.errors)}`);
 
 const ajv = new Ajv({ keywords: ['components'], strictTypes: false });
+const checks = new Map();
 for (const { name, schema, value } of samples) {
-    if (!ajv.validate(closed({ ...schema, components: document.components }), value))
-        console.log(`${name}: ${JSON.stringify(ajv.errors)} in ${JSON.stringify(value).slice(0, 400)}`);
+    const key = JSON.stringify(schema);
+    const check = checks.get(key) ?? ajv.compile(closed({ ...schema, components: document.components }));
+    checks.set(key, check);
+    if (!check(value))
+        console.log(`${name}: ${JSON.stringify(check.errors)} in ${JSON.stringify(value).slice(0, 400)}`);
 }
