@@ -4,7 +4,6 @@
 #include "http/entrance.h"
 
 #include "access/secret.h"
-#include "base/clock.h"
 #include "http/connection.h"
 #include "http/dialect.h"
 #include "http/events.h"
@@ -23,14 +22,6 @@
 /* Bytes of a host or origin that the journal shows. */
 #define SHOWN_MAX 128
 
-/* @detail: (nullable). */
-static void
-report (HwHttpRequest *request, HwSecurityKind kind, const char *detail)
-{
-  hw_security_monitor_add_limit (request->context->engine->security, kind, request->caller.uid,
-                                 NULL, NULL, detail, hw_clock_now ());
-}
-
 /* Anybody can choose @value, so it is escaped and cut short. What precedes an `@` is omitted,
  * because in a URL that is the place of a password. */
 static void
@@ -47,7 +38,7 @@ report_value (HwHttpRequest *request,
   g_autofree char *detail = g_strdup_printf ("the %s \"%s\"%s %s", what, escaped,
                                              strlen (shown) > SHOWN_MAX ? "..." : "", problem);
 
-  report (request, kind, detail);
+  hw_http_request_report (request, kind, NULL, detail);
 }
 
 /* Under `/session/` these refusals never had a `code`, and answers there do not change (decision
@@ -178,7 +169,7 @@ check_host (HwHttpRequest *request)
   code = choose_code (request, "host_refused");
   if (!is_one)
     {
-      report (request, HW_SECURITY_HOST_REFUSED, ONE_HOST);
+      hw_http_request_report (request, HW_SECURITY_HOST_REFUSED, NULL, ONE_HOST);
       hw_http_request_answer_text (request, 400, code, ONE_HOST);
       return FALSE;
     }
@@ -400,8 +391,13 @@ refuse_credential (HwHttpRequest *request, const Credential *credential)
   gboolean has_expired =
     credential->standing != NULL && credential->standing->validity == HW_EXPIRED;
   const char *kind = credential->is_in_url || credential->origin != NULL ? "ticket" : "token";
+  const char *fault = credential->is_given ? "is not valid" : "is missing";
+  g_autofree char *detail =
+    g_strdup_printf ("the %s %s", kind, has_expired ? "has expired" : fault);
 
-  report (request, HW_SECURITY_AUTHENTICATION_FAILED, NULL);
+  hw_http_request_report (request, HW_SECURITY_AUTHENTICATION_FAILED,
+                          has_expired ? credential->standing->names[0] : NULL,
+                          hw_http_request_is_below_bus (request, "topics") ? detail : NULL);
   if (has_expired && credential->is_in_url &&
       hw_http_events_tell_closed (request, HW_CLOSED_EXPIRED, NULL))
     return FALSE;
@@ -439,14 +435,14 @@ pass_process (HwHttpRequest *request)
 
   if (uid == HW_UID_NOBODY || (is_session && uid != 0 && uid != (guint32) getuid ()))
     {
-      report (request, HW_SECURITY_NOT_AUTHORIZED, NULL);
+      hw_http_request_report (request, HW_SECURITY_NOT_AUTHORIZED, NULL, NULL);
       hw_http_request_answer_text (request, 403, "not_authorized",
                                    "this socket belongs to another user");
       return FALSE;
     }
   if (standing == NULL)
     {
-      report (request, HW_SECURITY_NOT_AUTHORIZED, NULL);
+      hw_http_request_report (request, HW_SECURITY_NOT_AUTHORIZED, NULL, NULL);
       hw_http_request_answer_text (request, 403, "not_authorized",
                                    "cannot identify the process that opened this connection; "
                                    "it has exited, or its /proc entry is not readable");

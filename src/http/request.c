@@ -598,6 +598,21 @@ hw_http_request_count_refusal (HwHttpRequest *self, const GError *error)
                                    self->bus_name->str, error, hw_clock_now ());
 }
 
+void
+hw_http_request_report (HwHttpRequest *self,
+                        HwSecurityKind kind,
+                        const char *principal,
+                        const char *detail)
+{
+  g_autofree char *bus =
+    hw_http_request_is_below_bus (self, "topics") ? hw_http_request_dup_segment (self, 1) : NULL;
+
+  if (bus != NULL && !hw_bus_name_check (bus, strlen (bus), NULL))
+    g_clear_pointer (&bus, g_free);
+  hw_security_monitor_add_limit (self->context->engine->security, kind, self->caller.uid, principal,
+                                 bus, detail, hw_clock_now ());
+}
+
 guint
 hw_http_error_get_status (const GError *error)
 {

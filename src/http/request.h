@@ -163,6 +163,12 @@ void hw_http_request_answer_as (HwHttpRequest *self,
 void hw_http_request_answer_error (HwHttpRequest *self, const GError *error);
 /* Counts a refused publish that has not reached the engine, for the journal and the metrics. */
 void hw_http_request_count_refusal (HwHttpRequest *self, const GError *error);
+/* Tells the journal of a refusal, with the bus if the request is a webhook. @principal, @detail:
+ * (nullable): see HwSecurityReport. */
+void hw_http_request_report (HwHttpRequest *self,
+                             HwSecurityKind kind,
+                             const char *principal,
+                             const char *detail);
 /* 500 for an error that is neither of HW_ERROR nor of HW_JSON_BODY_ERROR. */
 guint hw_http_error_get_status (const GError *error);
 /* @code: (nullable). */

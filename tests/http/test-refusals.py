@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What the client and the journal learn about a refused request."""
 
+import pathlib
 import tempfile
 
 from daemon_case import DaemonCase, main, wait_for
@@ -62,6 +63,19 @@ class JournalTest(DaemonCase):
         self.assertEqual(self.logged("/bus?ticket=", Origin="https://other.example"),
                          'origin_refused: the origin "https://other.example" is not that of the ticket')
         self.assertEqual(self.logged("/bus?ticket="), 'origin_refused: the origin "" is not that of the ticket')
+
+    def test_a_webhook_that_cannot_log_in_is_named_with_its_bus(self):
+        for path, token, said in (("hooks", None, ' on bus "hooks": the token is missing'),
+                                  ("hooks", "Basic Ong=", ' on bus "hooks": the token is not valid'),
+                                  ("a%0Ab", None, ": the token is missing")):
+            self.assertEqual(self.logged(f"/bus/{path}/topics/t", 401, Authorization=token), "authentication_failed" + said)
+
+    def test_an_expired_token_is_named(self):
+        log = self.enterContext(tempfile.NamedTemporaryFile())
+        self.headwayd = self.daemon(log=log)
+        token = self.ask("POST", "/tokens", {"name": "shop", "rights": "publish hooks", "expires": "1s"}, 201)["token"]
+        wait_for(lambda: self.headwayd.http("GET", "/bus/hooks/topics/t", Authorization=f"Bearer {token}").status == 401, "the expiry")
+        self.assertIn('for principal "token:shop" on bus "hooks": the token has expired', pathlib.Path(log.name).read_text())
 
     def test_the_text_is_escaped_and_bounded(self):
         self.assertIn(r'"\033[2J\"\\%s" is', self.logged(Origin='\x1b[2J"\\%s'))
