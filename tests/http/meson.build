@@ -90,7 +90,7 @@ foreach name, cases : {
   'admin-long': ['ManyPagesTest'],
   'docs': [],
   'groups': [],
-  'https': ['HttpsTest', 'CertificateTest', 'WrongSchemeTest'],
+  'https': ['HttpsTest', 'CertificateTest', 'SenderTest', 'WrongSchemeTest'],
   'https-long': ['TimeoutTest'],
   'log': [],
   'refusals': [],

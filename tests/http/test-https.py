@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import json
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -12,19 +13,21 @@ import ssl
 import subprocess
 import tempfile
 import time
+import urllib.request
 
-from daemon_case import DaemonCase, example, harness, main, wait_for
+from daemon_case import DOCS, DaemonCase, example, harness, main, wait_for
 
 
 class HttpsCase(DaemonCase):
     has_tcp = False
+    page = "web.md"
 
     def setUp(self):
         self.keys = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.port = harness.free_port()
         self.url = f"https://localhost:{self.port}"
         self.issue()
-        text = example("web.md", "tls-certificate").removeprefix("[headway]\n")
+        text = example(self.page, "tls-certificate").removeprefix("[headway]\n")
         self.settings = text.replace("0.0.0.0:8443", f"127.0.0.1:{self.port}").replace("/etc/headway", str(self.keys))
         super().setUp()
         self.headers = {"Authorization": f"Bearer {self.headwayd.token}"}
@@ -154,6 +157,52 @@ class CertificateTest(HttpsCase):
         said, is_served = self.reload()
         self.assertTrue(is_served and "WARNING" not in said, said)
         self.assertRegex(said, 'using the TLS certificate "CN=new" for localhost .* until 2091-02-03 04:05:06 UTC')
+
+
+class SenderTest(HttpsCase):
+    """The table of docs/webhooks.md. A sender with a key delivers its request twice."""
+
+    page = "webhooks.md"
+
+    def send(self, url, body, headers):
+        """Gives the password only after a challenge."""
+        passwords = urllib.request.HTTPPasswordMgrWithDefaultRealm()
+        passwords.add_password(None, self.url, "hook", self.token)
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=self.trust),
+                                             urllib.request.HTTPBasicAuthHandler(passwords))
+        opener.open(urllib.request.Request(url, body.encode(), headers), timeout=harness.PATIENCE).close()
+
+    def run_command(self, command, url):
+        (self.folder / "FILE").write_text("done")
+        (self.folder / ".wgetrc").write_text(f"ca_certificate={self.keys}/fullchain.pem\n")
+        self.environment["CURL_CA_BUNDLE"] = f"{self.keys}/fullchain.pem"
+        self.shell(command.replace("URL", "'" + url.replace("//", f"//hook:{self.token}@") + "'"))
+
+    def test_each_sender_delivers_once(self):
+        self.token = self.shell(example("webhooks.md", "token create") + "echo $TOKEN").split()[-1]
+        # The parameters that the sender adds, its body, the headers that the event has to keep, and its other headers.
+        senders = {
+            "GitHub": ("", '{"ref":"a"}', {"x-github-event": "push", "x-hub-signature-256": "sha256=00"}, {"X-GitHub-Delivery": "1-a"}),
+            "GitLab": ("", '{"ref":"b"}', {"x-gitlab-event": "Push Hook"},
+                       {"Idempotency-Key": "2-b", "Authorization": f"Bearer {self.token}"}),
+            "Amazon SNS": ("", '{\n"Type" : "Notification"\n}', {"x-amz-sns-message-type": "Notification"},
+                           {"x-amz-sns-message-id": "3-c", "Content-Type": "text/plain; charset=UTF-8"}),
+            "Twilio": ("&bodySHA256=00", '{"status":"sent"}', {"x-twilio-signature": "AA+/="}, {"Content-Type": "application/json"}),
+            "urllib": ("", "done", {}, {}),
+        }
+        rows = re.findall(r"(?m)^\| (.+?) \| `(.+?)` \| ?(.*)\|$", (DOCS / "webhooks.md").read_text(encoding="utf-8"))
+        self.assertEqual({name for name, *_ in rows}, {*senders, "curl", "wget"})
+        for number, (name, rest, notes) in enumerate(rows, 1):
+            added, body, kept, others = senders.get(name, ("", "done", {}, {}))
+            url = f"{self.url}/bus/hooks/topics/{rest}{added}"
+            for _ in range(2 if "keyHeader" in rest else 1):
+                if name in senders:
+                    self.send(url, body, {**kept, **others})
+                else:
+                    self.run_command(notes.strip("` "), url)
+            event = json.loads(self.shell("headway log hooks --json").splitlines()[-1])
+            self.assertEqual((event["id"], event["data"], event["_meta"].get("headers", {}), event["_meta"].get("query")),
+                             (number, body, kept, {"bodySHA256": "00"} if added else None), name)
 
 
 class WrongSchemeTest(HttpsCase):
