@@ -51,7 +51,6 @@ endforeach
 # The same routes, served by SoupServer on an https:// listener.
 foreach name, suite : {
   'input': 'integration',
-  'webhooks': 'integration',
   'entrance': 'integration',
   'stream': 'integration',
   'publish': 'integration',
@@ -59,6 +58,7 @@ foreach name, suite : {
   'routed': 'long',
   'rates': 'long',
   'limits': 'long',
+  'webhooks': 'long',
 }
   test('http/' + name + '-tls',
     python,

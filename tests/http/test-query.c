@@ -144,6 +144,17 @@ test_max_queued (void)
   g_assert_cmpuint (value, ==, 16);
 }
 
+static void
+test_a_ticket_is_never_copied (void)
+{
+  static const HwField fields[] = { { NULL } };
+  static const char *const others[] = { NULL };
+  g_autofree char *json =
+    hw_http_dup_unknown_parameters ("ticket=a&%74icket=%ff&ticket&b=c", fields, others);
+
+  g_assert_cmpstr (json, ==, "{\"b\":\"c\"}");
+}
+
 int
 main (int argc, char **argv)
 {
@@ -155,5 +166,6 @@ main (int argc, char **argv)
   g_test_add_func ("/http/query/cursors", test_cursors);
   g_test_add_func ("/http/query/unknown-keys-are-found", test_unknown_keys);
   g_test_add_func ("/http/query/max-queued", test_max_queued);
+  g_test_add_func ("/http/query/a-ticket-is-never-copied", test_a_ticket_is_never_copied);
   return g_test_run ();
 }
