@@ -166,6 +166,8 @@ check_host (HwHttpRequest *request)
   if (is_one && is_own_host (request, host) &&
       (authority == NULL || is_own_host (request, authority)))
     return TRUE;
+  /* Such a client takes headwayd for a proxy, and its next requests are not ours either. */
+  request->is_last = request->is_last || authority != NULL;
   code = choose_code (request, "host_refused");
   if (!is_one)
     {
