@@ -341,7 +341,7 @@
     <!--
         CancelScheduled:
         @key: The key of the events to cancel.
-        @options: ``all`` (b) cancels every event that ListScheduled() shows; @key must then be empty. ``state`` (s), since 0.3, is ``waiting``, the default, or ``refused`` to remove the refused events that FindScheduled() shows.
+        @options: ``all`` (b) cancels every event that ListScheduled() shows; @key must then be empty. ``state`` (s), since 0.3, is ``waiting``, the default, or ``refused`` to remove the refused events that FindScheduled() shows. ``owner`` (s), since 0.3, narrows ``all`` to one owner, such as ``token:web``.
         @count: The number of events cancelled.
         @since: 0.2
 
@@ -455,7 +455,7 @@
         - ``newest-only`` (b): cancel a job that waits or would be retried if its topic has a newer one; implies a queue for each topic
         - ``report-to`` (s): the bus on which to publish what happens to the jobs, as the caller
 
-        Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``InvalidType``, ``GroupExists``, ``QuotaExceeded``, ``NotAuthorized``, ``NotSupported`` (a ``cluster`` bus), ``Closed``, ``Unavailable``.
+        Errors: ``InvalidName``, ``InvalidOption``, ``InvalidPattern``, ``InvalidType``, ``GroupExists``, ``QuotaExceeded``, ``NotAuthorized``, ``NotSupported`` (a ``cluster`` bus with an outdated schema), ``Closed``, ``Unavailable``.
     -->
     <method name="CreateGroup">
       <arg name="name" type="s" direction="in"/>
@@ -485,7 +485,7 @@
 
         Changes the storage and the limits of an existing bus. Ids and epoch continue, and existing subscribers keep the limits they started with. The events in the ring, the retained values and the idempotency keys are moved; a bus that moves to memory keeps as many events as fit into its ring. Publishes wait until the change is complete.
 
-        Errors: ``InvalidOption``, ``QuotaExceeded``, ``Busy`` (another change is in progress), ``NotSupported`` (``cluster`` without the setting, or for a bus with consumer groups, scheduled events or values that expire), ``Unavailable`` (a disk error; nothing has changed), ``Closed``, ``NotAuthorized``.
+        Errors: ``InvalidOption``, ``QuotaExceeded``, ``Busy`` (another change is in progress), ``NotSupported`` (``cluster`` without the setting, or for a bus with values that expire; or a move out of the cluster with groups or scheduled events), ``Unavailable`` (a disk error; nothing has changed), ``Closed``, ``NotAuthorized``.
     -->
     <method name="SetStorage">
       <arg name="options" type="a{sv}" direction="in"/>
@@ -633,6 +633,36 @@
         When the oldest stored event was published, in microseconds since 1970, or 0 if there is none. Changes are not signaled.
     -->
     <property name="FirstEventTime" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        Leader:
+        @since: 0.3
+
+        The machine that runs the groups and the scheduled events of a ``cluster`` bus. It is empty if there is none. Changes are not signaled.
+    -->
+    <property name="Leader" type="s" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        InboxWaiting:
+        @since: 0.3
+
+        The number of rows in the inbox of a ``cluster`` bus that wait to be published, counted every 2 s. Changes are not signaled.
+    -->
+    <property name="InboxWaiting" type="t" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
+        InboxRefused:
+        @since: 0.3
+
+        The number of rows in that inbox that were set aside. Changes are not signaled.
+    -->
+    <property name="InboxRefused" type="t" access="read">
       <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
     </property>
 

@@ -39,7 +39,7 @@
         - ``lost-unknown`` (b): an unknown number of jobs was lost since then
         - ``empty`` (b): no job of the group is waiting, in flight or retrying
 
-        Errors: ``InvalidName``, ``InvalidOption``, ``QuotaExceeded`` (too many groups, 64 calls of this connection are already waiting, or it does not read its replies), ``NotSupported`` (a ``cluster`` bus), ``Unavailable``.
+        Errors: ``InvalidName``, ``InvalidOption``, ``QuotaExceeded`` (too many groups, 64 calls of this connection are already waiting, or it does not read its replies), ``NotSupported`` (a ``cluster`` bus with an outdated schema), ``Unavailable``.
     -->
     <method name="Take">
       <arg name="options" type="a{sv}" direction="in"/>

@@ -11,11 +11,13 @@ cd "$(dirname "$0")/.."
 sections=(build check packages)
 folders=(build build-asan)
 # These run in every check, but under the sanitizers only with --long.
-slow='cli-(sub|integration|lines|handle|jobs|scheduled)|daemon-(start|storage|watch)|dbus-(flood|burst|subscription)'
-slow+='|groups-limits|faults-dbus-.*|daemon-access-dbus-broker|http/(publish|stream|entrance)-tls'
+slow='cli-(sub|integration|lines|handle|jobs|scheduled|processes|log|work|input)|daemon-(start|storage|watch|tokens)'
+slow+='|dbus-(flood|burst|subscription|bridge|stream)|groups-(limits|model|states|results)|store-marks.*|cluster(-jobs)?'
+slow+='|faults-dbus-.*|daemon-access-dbus-broker|http/(publish|stream|entrance)-tls'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
-waiting='cluster-(faults|setups)|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
+waiting='cluster-(faults|setups|guarantees)|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
 waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)'
+previous=901c2b2
 is_long=false
 if [[ ${1:-} == --long ]]; then
     is_long=true
@@ -69,6 +71,13 @@ nice -n 19 scripts/build.sh build-asan > build/asan.log 2>&1 &
 asan_build=$!
 status=0
 if $is_long; then
+    # The previous release, for the test of a rolling upgrade. A tarball has no history.
+    if git cat-file -e "$previous" 2> build/previous.log; then
+        mkdir -p build/previous
+        git archive "$previous" | tar -x -C build/previous
+        (cd build/previous && CI='' scripts/build.sh build programs) > build/previous.log
+        export HEADWAYD_PREVIOUS=$PWD/build/previous/build/src/daemon/headwayd
+    fi
     run_tests build --suite long --num-processes $(($(nproc) + 1)) || status=1
 else
     suites=(--no-suite bench --no-suite long)

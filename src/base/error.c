@@ -102,6 +102,14 @@ hw_error_new_unstored (HwStoreState state, const char *cause)
   return error;
 }
 
+gboolean
+hw_error_is_temporary (const GError *error)
+{
+  return error->code == HW_ERROR_BUS_FULL || error->code == HW_ERROR_UNAVAILABLE ||
+         error->code == HW_ERROR_RATE_LIMITED || error->code == HW_ERROR_BUSY ||
+         error->code == HW_ERROR_CLOSED;
+}
+
 void
 hw_set_error_with_limit (GError **error, HwError code, gint64 limit, const char *format, ...)
 {

@@ -86,6 +86,8 @@ GError *hw_error_new_stopping (void);
 
 /* The error of a publish while its store is in @state. (transfer full) */
 GError *hw_error_new_unstored (HwStoreState state, const char *cause);
+/* Whether a publish that headwayd makes by itself should be tried again after @error. */
+gboolean hw_error_is_temporary (const GError *error);
 
 /* Sets @error with @limit in its details. */
 void hw_set_error_with_limit (GError **error, HwError code, gint64 limit, const char *format, ...)

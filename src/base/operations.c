@@ -39,6 +39,11 @@ const HwField hw_bus_fields[] = {
     .flags = HW_FIELD_OPTIONAL },
   { "store-state", HW_FIELD_WORD, AT (HwBusInfo, store_state), .words = hw_store_state_names,
     .json_name = "storeState", .flags = HW_FIELD_OPTIONAL },
+  { "leader", HW_FIELD_STRING, AT (HwBusInfo, leader), .flags = HW_FIELD_OMIT_DEFAULT },
+  { "inbox-waiting", HW_FIELD_UINT64, AT (HwBusInfo, n_inbox), .json_name = "inboxWaiting",
+    .flags = HW_FIELD_OMIT_DEFAULT },
+  { "inbox-refused", HW_FIELD_UINT64, AT (HwBusInfo, n_inbox_refused),
+    .json_name = "inboxRefused", .flags = HW_FIELD_OMIT_DEFAULT },
   { "options", HW_FIELD_STRUCT, AT (HwBusInfo, options), .fields = hw_bus_option_fields },
   { NULL },
 };
@@ -292,6 +297,7 @@ static const HwField cancel_request[] = {
   { "key", HW_FIELD_STRING, IN (key) },
   ALL,
   STATE,
+  { "owner", HW_FIELD_STRING, IN (owner), .flags = HW_FIELD_NOT_EMPTY },
   { NULL },
 };
 

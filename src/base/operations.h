@@ -39,6 +39,9 @@ typedef struct
   guint64 store_bytes;
   guint store_state; /* HwStoreState */
   guint n_subscribers;
+  const char *leader; /* borrowed */
+  guint64 n_inbox;
+  guint64 n_inbox_refused;
 } HwBusInfo;
 
 extern const HwField hw_bus_fields[];
@@ -166,6 +169,7 @@ typedef struct
   const char *key;
   gboolean is_all;
   guint state; /* HwScheduledState */
+  const char *owner;
 
   const char *selected_group;
   const char *const *states;

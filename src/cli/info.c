@@ -89,8 +89,10 @@ has_word (GVariant *bus, const char *key, const char *word)
 void
 hw_cli_bus_append_json (GVariant *bus, GString *json)
 {
-  static const char *const omitted_if_zero[] = { "keep-seconds", "keep-bytes", "store-bytes",
-                                                 "first-event-time", NULL };
+  static const char *const omitted_if_zero[] = {
+    "keep-seconds",  "keep-bytes",    "store-bytes", "first-event-time",
+    "inbox-waiting", "inbox-refused", NULL
+  };
   static const char *const omitted_in_memory[] = { "keep-bytes", "first-event-time", "store-state",
                                                    NULL };
   GVariantBuilder members = G_VARIANT_BUILDER_INIT (G_VARIANT_TYPE_VARDICT);
@@ -102,7 +104,8 @@ hw_cli_bus_append_json (GVariant *bus, GString *json)
   g_variant_iter_init (&iter, bus);
   while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
     if (!(g_strv_contains (omitted_if_zero, key) && hw_cli_dbus_get_number (bus, key) == 0) &&
-        !(g_strv_contains (omitted_in_memory, key) && has_word (bus, "storage", "memory")))
+        !(g_strv_contains (omitted_in_memory, key) && has_word (bus, "storage", "memory")) &&
+        !(g_str_equal (key, "leader") && has_word (bus, key, "")))
       g_variant_builder_add (&members, "{sv}", key, value);
   shown = g_variant_ref_sink (g_variant_builder_end (&members));
   hw_dict_append_json (json, hw_bus_fields, shown, FALSE);
@@ -120,6 +123,9 @@ describe_store (GVariant *bus, GString *text)
   g_autofree char *bytes = format_bytes (bus, "store-bytes");
   g_autofree char *most = format_bytes (bus, "keep-bytes");
   g_autofree char *state = dup_shown (bus, "store-state");
+  g_autofree char *leader = dup_shown (bus, "leader");
+  guint64 n_waiting = hw_cli_dbus_get_number (bus, "inbox-waiting");
+  guint64 n_refused = hw_cli_dbus_get_number (bus, "inbox-refused");
   guint64 first_us = hw_cli_dbus_get_number (bus, "first-event-time");
   g_autoptr (GDateTime) first =
                g_date_time_new_from_unix_local ((gint64) (first_us / G_USEC_PER_SEC));
@@ -130,6 +136,11 @@ describe_store (GVariant *bus, GString *text)
   if (first_us > 0 && time != NULL)
     g_string_append_printf (text, _ ("oldest event %s\n"), time);
   g_string_append_printf (text, _ ("on the disk  %s of %s, state %s\n"), bytes, most, state);
+  if (*leader != '\0')
+    g_string_append_printf (text, _ ("leader       %s\n"), leader);
+  if (n_waiting + n_refused > 0)
+    g_string_append_printf (text, _ ("inbox        %s waiting, %s set aside\n"),
+                            HW_CLI_NUMBER (n_waiting), HW_CLI_NUMBER (n_refused));
 }
 
 /* The options that have no line of their own. An older headwayd does not report them. */

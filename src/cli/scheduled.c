@@ -9,7 +9,8 @@
 
 typedef struct
 {
-  char *key; /* owned, nullable */
+  char *key;   /* owned, nullable */
+  char *owner; /* owned, nullable */
   gboolean cancel_all;
   gboolean refused;
   gboolean json;
@@ -110,9 +111,12 @@ cancel (HwCli *cli, const char *bus, const Options *options)
 {
   g_autoptr (GError) error = NULL;
   guint64 count =
-    (options->refused ? headway_client_discard_refused
-                      : headway_client_cancel_scheduled) (hw_cli_get_client (cli), bus,
-                                                          options->key, NULL, &error);
+    options->owner != NULL
+      ? headway_client_cancel_scheduled_of (hw_cli_get_client (cli), bus, options->owner, NULL,
+                                            &error)
+      : (options->refused ? headway_client_discard_refused
+                          : headway_client_cancel_scheduled) (hw_cli_get_client (cli), bus,
+                                                              options->key, NULL, &error);
   int status;
 
   if (error != NULL)
@@ -132,6 +136,8 @@ check_options (HwCli *cli, gpointer user_data, GError **error)
 {
   const Options *options = user_data;
 
+  if (options->owner != NULL && (!options->cancel_all || options->refused))
+    return hw_cli_refuse (error, _ ("--owner requires --cancel-all, without --refused"));
   if (options->key == NULL || (*options->key != '\0' && !options->cancel_all))
     return TRUE;
   return hw_cli_refuse (
@@ -159,6 +165,8 @@ hw_cli_scheduled (HwCli *cli, char **argv)
     { "cancel", 0, 0, G_OPTION_ARG_STRING, &options.key, N_ ("Cancel the event with this key"),
       N_ ("KEY") },
     { "cancel-all", 0, 0, G_OPTION_ARG_NONE, &options.cancel_all, N_ ("Cancel all listed events") },
+    { "owner", 0, 0, G_OPTION_ARG_STRING, &options.owner,
+      N_ ("Cancel only the events of this owner, such as token:web"), N_ ("OWNER") },
     { "json", 0, 0, G_OPTION_ARG_NONE, &options.json, N_ ("Print JSON") },
     { NULL },
   };
@@ -168,5 +176,6 @@ hw_cli_scheduled (HwCli *cli, char **argv)
   if (hw_cli_parse (cli, &syntax, entries, argv, &words))
     status = (options.key != NULL || options.cancel_all ? cancel : list) (cli, words[0], &options);
   g_free (options.key);
+  g_free (options.owner);
   return status;
 }

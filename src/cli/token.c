@@ -82,6 +82,22 @@ call (HwCli *cli, const char *method, GVariant *arguments)
   return hw_cli_print_line (text);
 }
 
+static gboolean
+has_cluster_bus (HwCli *cli)
+{
+  g_autoptr (GVariant) buses = headway_client_list_buses (hw_cli_get_client (cli), NULL, NULL);
+
+  for (gsize i = 0; buses != NULL && i < g_variant_n_children (buses); i++)
+    {
+      g_autoptr (GVariant) bus = g_variant_get_child_value (buses, i);
+      const char *storage;
+
+      if (g_variant_lookup (bus, "storage", "&s", &storage) && g_str_equal (storage, "cluster"))
+        return TRUE;
+    }
+  return FALSE;
+}
+
 /* A failure to count, as with a headwayd before 0.3, must not prevent the revocation. */
 static int
 revoke_token (HwCli *cli, const char *name)
@@ -100,6 +116,12 @@ revoke_token (HwCli *cli, const char *name)
         "%u scheduled event of this token will be set aside as refused when it is due",
         "%u scheduled events of this token will be set aside as refused when they are due", count),
       count);
+  if (status == HW_CLI_EXIT_OK && has_cluster_bus (cli))
+    hw_cli_say (
+      _ (
+        "on cluster buses, the scheduled events and the reports of this token are still published; "
+        "to cancel the events, run: headway scheduled BUS --cancel-all --owner=token:%s"),
+      name);
   return status;
 }
 

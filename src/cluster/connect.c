@@ -25,7 +25,7 @@ static const char session_settings[] =
   "SET plan_cache_mode = force_generic_plan;"
   "SET client_connection_check_interval = 1000;"
   "SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5; SET tcp_user_timeout = 30000;"
-  "SET headway.news = '';"
+  "SET headway.news = ''; SET headway.leads = on;"
   "SELECT CASE WHEN current_setting ('server_encoding') <> 'UTF8' THEN"
   " 'the database does not have the encoding UTF8; name another one in the setting cluster' END";
 
@@ -45,8 +45,8 @@ static const char two_copies[] =
 void
 hw_cluster_settings_copy (HwClusterSettings *to, const HwClusterSettings *from)
 {
-  *to =
-    (HwClusterSettings){ g_strdup (from->address), g_strdup (from->password_file), from->copies };
+  *to = (HwClusterSettings){ g_strdup (from->address), g_strdup (from->password_file), from->copies,
+                             from->is_heartbeat };
 }
 
 void
@@ -185,7 +185,7 @@ open_connection (const HwClusterSettings *settings, guint server, GError **error
     { "keepalives_idle", "1" },
     { "keepalives_interval", "1" },
     { "target_session_attrs", "read-write" },
-    { "application_name", "headwayd" },
+    { "application_name", settings->is_heartbeat ? "headwayd heartbeat" : "headwayd" },
     { "passfile", settings->password_file },
   };
   g_autoptr (PQconninfoOption) options = PQconninfoParse (settings->address, NULL);
@@ -309,13 +309,14 @@ ask_timeline (HwSession *session)
 }
 
 static gboolean
-set_up (HwSession *session, GError **error)
+set_up (HwSession *session, gboolean is_heartbeat, GError **error)
 {
   PGconn *connection = session->connection;
 
   if (!run_checked (session, session_settings, error) ||
       !run_checked (session, session->copies == 1 ? one_copy : two_copies, error) ||
-      !hw_migration_run (session, error) || !run_checked (session, "LISTEN headway", error))
+      !hw_migration_run (session, error) ||
+      (!is_heartbeat && !run_checked (session, "LISTEN headway", error)))
     return FALSE;
   session->timeline = ask_timeline (session);
   return (hw_query_prepare (session) && PQsetnonblocking (connection, TRUE) == 0 &&
@@ -336,7 +337,9 @@ hw_cluster_connect (const HwClusterSettings *settings,
       check_password_file (settings->password_file, error))
     session->connection = open_connection (settings, server, error);
   *is_primary = session->connection != NULL;
-  if (!*is_primary || !check_pooler (session, settings, server, error) || !set_up (session, error))
+  if (!*is_primary ||
+      (!settings->is_heartbeat && !check_pooler (session, settings, server, error)) ||
+      !set_up (session, settings->is_heartbeat, error))
     return NULL;
   return g_steal_pointer (&session);
 }

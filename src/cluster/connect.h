@@ -11,6 +11,7 @@ typedef struct
   char *address;       /* owned */
   char *password_file; /* owned */
   guint copies;
+  gboolean is_heartbeat; /* so the connection needs no notifications */
 } HwClusterSettings;
 
 void hw_cluster_settings_copy (HwClusterSettings *to, const HwClusterSettings *from);

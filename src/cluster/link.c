@@ -11,6 +11,7 @@
 /* schema.sql raises these. */
 #define STATE_BUS_EXISTS "HW001"
 #define STATE_CLOSED     "HW002"
+#define STATE_HAS_JOBS   "HW003"
 
 struct _HwLink
 {
@@ -23,7 +24,7 @@ struct _HwLink
   gpointer tag;
   int pid; /* of the server process */
   gboolean is_flushing;
-  gboolean has_warned;                    /* of an outdated schema */
+  gboolean is_outdated;                   /* the schema of the last connection */
   guint n_queries;                        /* without an answer */
   HwQueryKind kinds[HW_LINK_QUERIES_MAX]; /* of these queries */
   guint n_parts;                          /* of the first query, which have got their results */
@@ -70,6 +71,12 @@ gboolean
 hw_link_is_connected (const HwLink *self)
 {
   return self->connection != NULL;
+}
+
+gboolean
+hw_link_is_outdated (const HwLink *self)
+{
+  return self->is_outdated;
 }
 
 gint64
@@ -133,6 +140,8 @@ read_refusal (const PGresult *result)
     return g_error_new_literal (HW_ERROR, HW_ERROR_BUS_EXISTS, message);
   if (g_strcmp0 (state, STATE_CLOSED) == 0)
     return g_error_new_literal (HW_ERROR, HW_ERROR_CLOSED, message);
+  if (g_strcmp0 (state, STATE_HAS_JOBS) == 0)
+    return g_error_new_literal (HW_ERROR, HW_ERROR_NOT_SUPPORTED, message);
   return NULL;
 }
 
@@ -241,9 +250,9 @@ on_connected (GObject *source, GAsyncResult *result, gpointer user_data)
       self->klass->lost (self->data, error);
       return;
     }
-  if (session->is_outdated && !self->has_warned)
+  if (session->revision < HW_SCHEMA_REVISION && !self->is_outdated)
     g_warning ("the schema headway is out of date; " HW_MIGRATION_ADVICE);
-  self->has_warned = session->is_outdated;
+  self->is_outdated = session->revision < HW_SCHEMA_REVISION;
   self->connection = g_steal_pointer (&session->connection);
   self->pid = session->pid;
   PQsetNoticeReceiver (self->connection, on_warning, self);

@@ -19,7 +19,7 @@ typedef struct _HwLink HwLink;
 typedef struct
 {
   void (*connected) (gpointer data);
-  /* @refusal: (nullable): BUS_EXISTS or CLOSED, in place of a result. */
+  /* @refusal: (nullable): BUS_EXISTS, CLOSED or NOT_SUPPORTED, in place of a result. */
   void (*answered) (gpointer data, const PGresult *result, const GError *refusal);
   /* Another machine has changed a bus. @text: its name, maybe with a blank and its last id. */
   void (*notified) (gpointer data, const char *text);
@@ -36,6 +36,8 @@ void hw_link_open (HwLink *self, const HwClusterSettings *settings);
 void hw_link_close (HwLink *self);
 
 gboolean hw_link_is_connected (const HwLink *self);
+/* Whether the schema lacks what jobs need. */
+gboolean hw_link_is_outdated (const HwLink *self);
 /* Microseconds for which the next answer, or an attempt to connect, has been due. */
 gint64 hw_link_get_wait_us (const HwLink *self);
 

@@ -5,6 +5,8 @@
 
 #include "base/digits.h"
 #include "base/error.h"
+#include "cluster/migration.h"
+#include "engine/timed/timed.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -17,6 +19,8 @@
 
 /* A member that the database turns away asks again after this time. */
 #define PAUSE_US (200 * 1000)
+
+#define FULL_RETRY_MS 500
 
 #define IS_MOVING "another machine is moving the bus"
 
@@ -41,7 +45,7 @@ wake (gpointer data)
   HwMember *self = data;
 
   if (self->step != HW_MEMBER_GONE)
-    hw_polled_set_due (&self->machine->work, 0);
+    hw_machine_wake (self->machine);
 }
 
 HwMember *
@@ -61,10 +65,19 @@ hw_member_new (HwMachine *machine, HwLog *log, HwMemberStep step)
 }
 
 static void
+clear_row (HwLeaderRow *row)
+{
+  g_free (row->session);
+  g_free (row->term);
+  g_free (row->backlogs);
+}
+
+static void
 member_clear (gpointer data)
 {
   HwMember *self = data;
 
+  clear_row (&self->row);
   hw_log_unref (self->log);
   g_free (self->sender);
 }
@@ -90,6 +103,79 @@ hw_member_save (HwMember *self)
     save_locally (self);
 }
 
+/* --- The leader ------------------------------------------------------------------------------ */
+
+GError *
+hw_machine_new_outdated_error (void)
+{
+  return g_error_new_literal (HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+                              "queues, groups and scheduled events on a cluster bus need a newer "
+                              "schema; " HW_MIGRATION_ADVICE);
+}
+
+void
+hw_member_take_leader (HwMember *self, const PGresult *result)
+{
+  HwAnswer at = { result, "leader" };
+  g_auto (GStrv) words =
+            result != NULL && hw_answer_next (&at) ? g_strsplit (at.text, " ", 3) : NULL;
+  gboolean has_leader = words != NULL && g_strv_length (words) == 3;
+  const char *backlogs = has_leader && at.length > 0 ? at.data : NULL;
+  HwLog *log = self->log;
+
+  if (g_strcmp0 (backlogs, self->row.backlogs) != 0)
+    {
+      g_clear_pointer (&log->backlogs, g_variant_unref);
+      if (backlogs != NULL)
+        log->backlogs =
+          g_variant_parse (G_VARIANT_TYPE (HW_BACKLOGS_TYPE), backlogs, NULL, NULL, NULL);
+    }
+  self->has_had_leader |= has_leader;
+  clear_row (&self->row);
+  g_free (log->leader);
+  log->leader = has_leader ? g_strdup (words[2]) : NULL;
+  self->row = has_leader ? (HwLeaderRow){ g_strdup (words[0]), g_strdup (words[1]),
+                                          g_strdup (backlogs), at.id }
+                         : (HwLeaderRow){ 0 };
+}
+
+guint64
+hw_member_refresh (HwMember *self)
+{
+  hw_member_hear (self, G_MAXUINT64);
+  return self->n_asked + 1;
+}
+
+gboolean
+hw_member_has_caught_up (HwMember *self, guint64 refresh)
+{
+  /* The goal moves only when it is reached, or a busy bus would never reach it. */
+  while (self->log->last_id >= self->awaited_id && self->reached_ask < self->known_ask)
+    {
+      self->reached_ask = self->awaited_ask;
+      self->awaited_ask = self->known_ask;
+      self->awaited_id = self->known_id;
+    }
+  if (self->reached_ask < refresh && self->log->last_id < self->last_id)
+    wake (self);
+  return self->reached_ask >= refresh;
+}
+
+static gboolean
+is_fenced (const HwAppend *append)
+{
+  for (GList *at = append->entries.head; at != NULL; at = at->next)
+    if (((HwTurnsEntry *) at->data)->batch->ends_record != NULL)
+      return TRUE;
+  return FALSE;
+}
+
+gboolean
+hw_member_has_fenced_append (const HwMember *self)
+{
+  return is_fenced (&self->sent) || is_fenced (&self->next);
+}
+
 /* --- A change of storage --------------------------------------------------------------------- */
 
 void
@@ -110,6 +196,8 @@ end_change (HwMember *self, const GError *error)
   hw_log_reader_clear (&self->reader);
   self->log->is_shared = self->log->options.storage == HW_STORAGE_CLUSTER;
   self->must_enter = TRUE;
+  if (!self->log->is_shared && self->log->bus != NULL && self->log->bus->groups != NULL)
+    hw_groups_unpause (self->log->bus->groups);
   if (self->step != HW_MEMBER_GONE)
     self->step = self->log->is_shared ? HW_MEMBER_FOLLOWING : HW_MEMBER_DISCARDING;
   wake (self);
@@ -120,7 +208,14 @@ static void
 on_switched (const GError *error, gpointer user_data)
 {
   g_autoptr (HwMember) self = user_data;
+  g_autoptr (GError) moved =
+               g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "the bus has moved; try again");
 
+  if (error == NULL && self->options.storage == HW_STORAGE_CLUSTER && self->log->bus != NULL)
+    {
+      hw_bus_unload (self->log->bus, moved);
+      hw_log_release (self->log, (HwIdRange){ 1, G_MAXUINT64 });
+    }
   /* Other machines can join a bus that has moved in only after the next `enter`. */
   if (error == NULL && self->step != HW_MEMBER_GONE && self->options.storage == HW_STORAGE_CLUSTER)
     {
@@ -200,8 +295,31 @@ find_key (const PGresult *result, const char *kind, guint64 place, guint64 *firs
   return FALSE;
 }
 
-/* The database has taken nothing, because it knew a key or the bus is not open. The batches without
- * a known key make one new append with those of `next`. */
+/* Returns: (transfer full) (nullable): why @result rules out @batch, apart from its key. */
+static GError *
+find_refusal (HwMember *self, const PGresult *result, const HwBatch *batch)
+{
+  GError *error = NULL;
+
+  if (batch->ends_record != NULL && hw_answer_has (result, "stale"))
+    {
+      self->is_in_doubt = TRUE;
+      return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                                  "the leader of the bus has changed");
+    }
+  if (!hw_answer_has (result, "full"))
+    return NULL;
+  hw_set_error_with_limit (
+    &error, HW_ERROR_BUS_FULL, (gint64) self->log->options.keep_bytes,
+    "bus \"%s\" is full: it has twice its keep-bytes of events that its leader "
+    "has not examined, retry-after-ms=%d",
+    self->log->name, FULL_RETRY_MS);
+  hw_error_get_details (error)->retry_after_ms = FULL_RETRY_MS;
+  return error;
+}
+
+/* The database has taken nothing, because it knew a key, the term is over, or the bus is full or
+ * not open. The batches that this does not answer make one new append with those of `next`. */
 static void
 answer_known_keys (HwMember *self, const PGresult *result)
 {
@@ -224,7 +342,9 @@ answer_known_keys (HwMember *self, const PGresult *result)
           g_error_new (HW_ERROR, HW_ERROR_KEY_REUSED,
                        "idempotency key \"%s\" was already used for different events", batch->key);
       place += batch->events->len;
-      if (batch->first_id > 0)
+      if (batch->first_id == 0)
+        error = find_refusal (self, result, batch);
+      if (batch->first_id > 0 || error != NULL)
         hw_turns_answer (&self->machine->turns, entry, error);
       else
         add_entry (&self->sent, entry);
@@ -251,6 +371,7 @@ pause_bus (HwMember *self, const char *cause)
   if (self->log->store_state == HW_STORE_OK)
     g_message ("bus \"%s\" cannot accept events: %s", self->log->name, cause);
   self->log->store_state = HW_STORE_AWAY;
+  self->is_in_doubt = TRUE;
   self->paused_until_us = g_get_monotonic_time () + PAUSE_US;
   refuse_all (self, error);
 }
@@ -263,6 +384,7 @@ hw_member_refuse (HwMember *self, gint64 queued_us, const GError *error)
       {
         /* If the database has them after all, they come back as another machine's events do. */
         self->is_behind = TRUE;
+        self->is_in_doubt |= is_fenced (&self->sent);
         answer_sent (self, error);
         return;
       }
@@ -366,8 +488,12 @@ ask_import (HwMember *self)
   g_autoptr (HwRecords) records = hw_records_new ();
   g_autoptr (GError) error = NULL;
   HwHead head = { .omits_ids = TRUE };
-  gboolean is_last = hw_rows_copy (rows, &head, &self->reader, &self->next_id, APPEND_BYTES);
+  gboolean is_last = self->import == HW_IMPORT_DONE;
 
+  if (self->import == HW_IMPORT_COPYING)
+    return NULL;
+  if (hw_rows_copy (rows, &head, &self->reader, &self->next_id, APPEND_BYTES) && !is_last)
+    self->import = HW_IMPORT_COPYING;
   /* The local events are deleted after the move, so the copy must not lack any. */
   if (!hw_log_reader_check (&self->reader, &error))
     {
@@ -376,7 +502,7 @@ ask_import (HwMember *self)
     }
   if (is_last)
     hw_log_records_put_all (&(HwLogRecords){ records, 0 }, self->log);
-  else if (rows->len == 0)
+  else if (rows->len == 0 && self->import == HW_IMPORT_WAITING)
     return NULL;
   self->sent.sequence = ++self->sequence;
   return ask_append (self, head.last_id, rows, records, is_last ? "imported" : "importing");
@@ -436,6 +562,9 @@ ask_publish (HwMember *self)
   g_autoptr (GArray) rows = hw_rows_new ();
   g_autoptr (HwRecords) records = hw_records_new ();
 
+  if (is_fenced (&self->sent))
+    hw_records_put (records, g_strdup (self->term != NULL ? self->term : ""),
+                    HW_QUERY_RECORDS "term");
   if (write_rows (&self->sent, rows, records) && self->may_extend &&
       self->log->options.keep_seconds == 0 && !self->is_behind)
     return ask_extend (self, &self->sent, &g_array_index (rows, HwRow, 0));
@@ -453,7 +582,10 @@ take_batches (HwMember *self, HwAppend *append)
 
   while (append->weight < APPEND_BYTES && append->entries.length < max &&
          (entry = hw_turns_pop_of (&self->machine->turns, self->log)) != NULL)
-    add_entry (append, entry);
+    if (hw_batch_skip_if_unwanted (entry->batch, self->log))
+      hw_turns_answer (&self->machine->turns, entry, NULL);
+    else
+      add_entry (append, entry);
   if (append->weight > 0)
     append->sequence = ++self->sequence;
   return append->weight > 0;
@@ -487,11 +619,35 @@ ask_while_following (HwMember *self)
   return self->is_behind ? ask_follow (self) : NULL;
 }
 
+/* Whether the member is about to give the database something that only a newer schema can keep. */
+static gboolean
+needs_leader (const HwMember *self)
+{
+  const HwBusOptions *options = self->done != NULL ? &self->options : &self->log->options;
+  guint n_groups = 0;
+
+  if (self->step == HW_MEMBER_ARRIVING)
+    hw_bus_get_groups (self->log->bus, &n_groups);
+  else if (self->step != HW_MEMBER_CREATING &&
+           (self->step != HW_MEMBER_FOLLOWING || self->done == NULL))
+    return FALSE;
+  return options->storage == HW_STORAGE_CLUSTER &&
+         (options->when_full == HW_WHEN_FULL_REFUSE || n_groups > 0 ||
+          hw_timed_has_events (self->log->bus->hooks.data));
+}
+
 static HwQuery *
 choose_query (HwMember *self)
 {
   guint64 first_id = hw_log_get_first_id (self->log);
 
+  if (self->machine->is_outdated && needs_leader (self))
+    {
+      g_autoptr (GError) error = hw_machine_new_outdated_error ();
+
+      hw_member_interrupt (self, error);
+      return NULL;
+    }
   switch (self->step)
     {
     case HW_MEMBER_CREATING:
@@ -528,6 +684,7 @@ hw_member_ask (HwMember *self)
 
   if (query == NULL)
     return NULL;
+  self->n_asked++;
   self->asked = query->kind;
   self->asked_in = self->step;
   self->asked_sequence = self->sent.sequence;
@@ -624,6 +781,7 @@ jump (HwMember *self, const SharedBus *bus, const PGresult *result)
   log->first_id = bus->first_id;
   log->is_shared = TRUE;
   log->lacks_values = self->must_jump = FALSE;
+  self->is_in_doubt = TRUE;
   self->last_id = log->last_id;
   self->checksum = 0;
   save_locally (self);
@@ -704,7 +862,11 @@ update_log (HwMember *self, const SharedBus *bus, const PGresult *result)
     {
       log->options = bus->options;
       save_locally (self);
+      hw_bus_apply_options (log->bus);
     }
+  hw_member_take_leader (self, result);
+  self->known_ask = self->n_asked;
+  self->known_id = bus->last_id;
   if (g_str_equal (bus->state, "open"))
     log->store_state = HW_STORE_OK;
   hw_log_set_first (log, bus->first_id);

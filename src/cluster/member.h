@@ -11,10 +11,13 @@ G_BEGIN_DECLS
 /* All members of one machine share this. The cluster owns it. */
 typedef struct
 {
-  HwEngine *engine; /* borrowed */
-  HwStore *local;   /* owned: remembers which buses this machine takes part in */
-  HwTurns turns;    /* batches that are not sent yet */
-  HwPolled work;    /* its turn asks the members for the next query */
+  HwEngine *engine;     /* borrowed */
+  HwStore *local;       /* owned: remembers which buses this machine takes part in */
+  HwTurns turns;        /* batches that are not sent yet */
+  HwPolled work;        /* its turn asks the members for the next query */
+  gboolean is_outdated; /* the schema lacks what jobs need */
+  char *session;        /* owned, nullable: names the connection while the database knows it */
+  HwContact contact;
 } HwMachine;
 
 typedef enum
@@ -35,6 +38,25 @@ typedef enum
   HW_MEMBER_GONE,
 } HwMemberStep;
 
+/* The groups and the schedule of a bus that moves in. */
+typedef enum
+{
+  HW_IMPORT_WAITING, /* for the events */
+  HW_IMPORT_COPYING,
+  HW_IMPORT_DONE,
+} HwImportStep;
+
+/* The leader of a bus, as the database has last named it. All is NULL if there is none. */
+typedef struct
+{
+  char *session; /* owned, as are the others */
+  char *term;
+  char *backlogs;
+  guint64 hold_id;
+} HwLeaderRow;
+
+typedef struct _HwLeader HwLeader;
+
 /* Batches that go to the database together. They are sent again until it has answered. */
 typedef struct
 {
@@ -52,7 +74,8 @@ typedef struct
  * HwMember:
  *
  * This machine's part in one bus of the cluster. A member says which query it needs next, and
- * applies the answer to its log (decision 113). Counted by references; only member.c changes it.
+ * applies the answer to its log (decision 113). Counted by references; only member.c changes it,
+ * except where it says otherwise.
  */
 typedef struct
 {
@@ -72,6 +95,22 @@ typedef struct
   gboolean is_behind;  /* the database has news */
   gboolean must_enter; /* after a break, or a change of storage */
   gboolean must_jump;  /* to the end of the log, because the rows up to there cannot be followed */
+
+  /* See hw_member_refresh(). */
+  guint64 n_asked;
+  guint64 known_ask; /* the last query that has told the last id of the database */
+  guint64 known_id;
+  guint64 awaited_ask; /* the same for the id that the bus has to reach next */
+  guint64 awaited_id;
+  guint64 reached_ask;
+
+  /* Jobs. The leader sets the first three. */
+  HwLeader *leader; /* borrowed, nullable: the cluster owns it */
+  const char *term; /* borrowed, nullable: fences appends that end a record */
+  HwImportStep import;
+  gboolean is_in_doubt; /* the state of the leader may differ from that in the database */
+  gboolean has_had_leader;
+  HwLeaderRow row;
 
   /* Own events. */
   HwAppend sent;
@@ -105,6 +144,14 @@ HwQuery *hw_member_ask_ahead (HwMember *self);
 void hw_member_take_answer (HwMember *self, const PGresult *result, const GError *refusal);
 /* The database has the log up to @last_id. */
 void hw_member_hear (HwMember *self, guint64 last_id);
+/* Returns: a number for hw_member_has_caught_up(). */
+guint64 hw_member_refresh (HwMember *self);
+/* Whether the bus has published all events that the database had at that call. */
+gboolean hw_member_has_caught_up (HwMember *self, guint64 refresh);
+/* Takes the row of kind `leader` from @result, (nullable). */
+void hw_member_take_leader (HwMember *self, const PGresult *result);
+/* Whether an append with the `term` is still unanswered. */
+gboolean hw_member_has_fenced_append (const HwMember *self);
 /* Saves the last id locally, so that a start after a crash notices a database that is older. */
 void hw_member_save (HwMember *self);
 
@@ -114,6 +161,15 @@ void hw_member_interrupt (HwMember *self, const GError *error);
 void hw_member_refuse (HwMember *self, gint64 queued_us, const GError *error);
 /* Refuses all that waits, and asks nothing any more. */
 void hw_member_end (HwMember *self, const GError *error);
+
+static inline void
+hw_machine_wake (HwMachine *self)
+{
+  hw_polled_set_due (&self->work, 0);
+}
+
+/* Returns: (transfer full): NOT_SUPPORTED, for a machine that `is_outdated`. */
+GError *hw_machine_new_outdated_error (void);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwMember, hw_member_unref)
 

@@ -1,18 +1,29 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Buses whose log is in PostgreSQL, shared by several machines.
-schema_text = import('fs').read('schema.sql').replace('"', '\\"').replace('\n', '\\n')
+schema_files = files('sql/tables.sql', 'sql/log.sql', 'sql/leaders.sql', 'sql/inbox.sql')
+configure_file(input: schema_files, output: 'schema.sql', command: ['cat', '@INPUT@'], capture: true,
+  install_dir: datadir / 'headway')
+schema_text = ''
+foreach file : schema_files
+  schema_text += import('fs').read(file).replace('\\', '\\\\').replace('"', '\\"').replace('\n', '\\n')
+endforeach
 configure_file(output: 'schema-text.h', configuration: {'SCHEMA_TEXT': '"' + schema_text + '"'})
-install_data('schema.sql', install_dir: datadir / 'headway')
 
 cluster_lib = static_library('headway-cluster', files(
     'compression.c',
     'connect.c',
     'failover.c',
+    'forwarder.c',
+    'heartbeat.c',
+    'inbox.c',
+    'leader.c',
     'link.c',
+    'mailbox.c',
     'member.c',
     'migration.c',
     'postgresql.c',
     'query.c',
+    'server.c',
     'session.c',
   ),
   include_directories: [root_inc, src_inc],

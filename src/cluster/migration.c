@@ -8,8 +8,8 @@
 
 /* The three numbers that the top of schema.sql explains. */
 #define PROTOCOL  5
-#define TABLES    "6"
-#define FUNCTIONS "1"
+#define TABLES    G_STRINGIFY (HW_SCHEMA_REVISION)
+#define FUNCTIONS "2"
 
 #define OTHER_DATABASE ", or name another database in the setting cluster"
 
@@ -40,25 +40,26 @@ check_protocol (HwSession *session, GError **error)
   return FALSE;
 }
 
-/* The functions of schema 5 serve every request of this version, but insist on two servers. So a
- * user who may only use the schema need not wait for the administrator. */
+/* The earlier revisions serve everything but jobs, although revision 5 insists on two servers. So a
+ * user who may only use the schema need not wait for the administrator. @revision: 0 if it is
+ * missing. */
 static gboolean
-run_script (HwSession *session, gboolean exists, GError **error)
+run_script (HwSession *session, guint revision, GError **error)
 {
   g_autoptr (GError) cause = NULL;
   g_autofree char *done = hw_session_ask (session, SCHEMA_TEXT, &cause);
 
   if (done != NULL)
     return TRUE;
-  if (!exists || !g_error_matches (cause, HW_ERROR, HW_ERROR_NOT_AUTHORIZED))
+  if (revision == 0 || !g_error_matches (cause, HW_ERROR, HW_ERROR_NOT_AUTHORIZED))
     {
       g_propagate_error (error, g_steal_pointer (&cause));
       return FALSE;
     }
-  if (session->copies == 1)
+  if (session->copies == 1 && revision == 5)
     return hw_cluster_fail (error, "cluster-copies=1 needs a newer schema; " HW_MIGRATION_ADVICE,
                             NULL);
-  session->is_outdated = TRUE;
+  session->revision = revision;
   done = hw_session_ask (session, "ROLLBACK", error);
   return done != NULL;
 }
@@ -69,17 +70,18 @@ hw_migration_run (HwSession *session, GError **error)
   g_autofree char *state = hw_session_ask (session, find_schema, error);
   g_autofree char *behind = NULL;
 
+  session->revision = HW_SCHEMA_REVISION;
   if (state == NULL)
     return FALSE;
   if (g_str_equal (state, "missing"))
-    return run_script (session, FALSE, error);
+    return run_script (session, 0, error);
   if (g_str_equal (state, "foreign"))
     return hw_cluster_fail (
       error, "the schema headway was not created by Headway; rename it" OTHER_DATABASE, NULL);
   if (!check_protocol (session, error))
     return FALSE;
   if (g_str_equal (state, "unnumbered"))
-    return run_script (session, TRUE, error);
+    return run_script (session, 5, error);
   behind = hw_session_ask (session, is_behind, error);
-  return behind != NULL && (*behind != 't' || run_script (session, TRUE, error));
+  return behind != NULL && (*behind != 't' || run_script (session, 6, error));
 }

@@ -4,8 +4,10 @@
 #include "cluster/postgresql.h"
 
 #include "base/error.h"
-#include "cluster/link.h"
-#include "cluster/member.h"
+#include "cluster/forwarder.h"
+#include "cluster/heartbeat.h"
+#include "cluster/inbox.h"
+#include "cluster/server.h"
 #include "store/reads.h"
 
 #include <string.h>
@@ -42,6 +44,9 @@
 /* A read may be what breaks each connection. So publishers get this time before it is repeated. */
 #define REREAD_US G_USEC_PER_SEC
 
+/* Mail that is delivered in one turn of the main loop. */
+#define TURN_MAIL 256
+
 /* Marks the ids of own reads, which those of the local store never have. */
 #define OWN_READ 0x80000000u
 
@@ -59,17 +64,24 @@ struct _HwCluster
   HwClusterSettings settings;
   HwMachine machine;
   HwLink *link;        /* owned */
-  GQueue members;      /* HwMember (owned), in turn */
+  GQueue members;      /* HwMember (owned, with its leader), in turn */
   GHashTable *by_name; /* owned: name of the bus → the newest of them (borrowed) */
   HwReads reads;
+  HwHeartbeat heartbeat;
+  HwMailbox mailbox;
+  HwServer server;
+  HwForwarder forwarder;
   Pending
     pending[HW_LINK_QUERIES_MAX]; /* in the order of their answers; a free place has no member */
   guint n_pending;
-  gboolean has_read; /* the last query on this connection was a read */
-  GError *trouble;   /* owned, nullable: why the database is away */
-  gint64 trouble_us; /* when the database went away */
-  gint64 wanted_us;  /* the same, or when a client last asked for it since */
-  gint64 lost_us;    /* when the last connection or attempt failed */
+  gboolean has_read;       /* the last query on this connection was a read */
+  gboolean has_exchanged;  /* likewise */
+  gboolean has_new_schema; /* the administrator has migrated it, so the next connection can lead */
+  gboolean has_resigned;   /* headwayd stops, and has left its buses to other leaders */
+  GError *trouble;         /* owned, nullable: why the database is away */
+  gint64 trouble_us;       /* when the database went away */
+  gint64 wanted_us;        /* the same, or when a client last asked for it since */
+  gint64 lost_us;          /* when the last connection or attempt failed */
   gint64 backoff_us;
   gint64 next_look_us;
   gint64 begun_us; /* of the first query in `pending` */
@@ -88,7 +100,15 @@ G_DEFINE_FINAL_TYPE_WITH_CODE (HwCluster,
 static void
 wake (HwCluster *self)
 {
-  hw_polled_set_due (&self->machine.work, 0);
+  hw_machine_wake (&self->machine);
+}
+
+/* Unlike hw_polled_set_due(), this postpones no turn that is due. */
+static void
+wake_at (HwCluster *self, gint64 at_us)
+{
+  if (self->machine.work.link.data == NULL)
+    hw_polled_set_due (&self->machine.work, at_us);
 }
 
 /* @cause: (nullable): NULL if the database is there. */
@@ -133,11 +153,33 @@ ask_read (HwCluster *self)
   read = self->reads.current;
   if (read == NULL || g_get_monotonic_time () < self->next_read_us)
     return NULL;
-  query = hw_query_new (HW_QUERY_READ, read->log);
+  query = hw_query_new (read->log->contact != NULL ? HW_QUERY_READ_HELD : HW_QUERY_READ, read->log);
   hw_query_add_number (query, read->after);
   hw_query_add_number (query, G_MAXINT64);
   hw_query_add_number (query, read->max_bytes);
   return query;
+}
+
+static HwQuery *
+ask_leader (HwLeader *leader)
+{
+  HwQuery *query = leader->has_fetched ? NULL : hw_inbox_ask (leader);
+
+  leader->has_fetched = query != NULL;
+  if (query == NULL)
+    query = hw_leader_ask (leader);
+  return query != NULL ? query : hw_inbox_ask (leader);
+}
+
+/* The member and its leader take turns. */
+static HwQuery *
+ask_member (HwMember *member)
+{
+  HwLeader *leader = member->leader;
+  HwQuery *query = leader->has_turn ? ask_leader (leader) : NULL;
+
+  leader->has_turn = query == NULL && (query = hw_member_ask (member)) != NULL;
+  return query != NULL ? query : ask_leader (leader);
 }
 
 static HwQuery *
@@ -150,7 +192,7 @@ ask_members (HwCluster *self, HwMember **asker)
 
       g_queue_push_tail_link (&self->members, g_queue_pop_head_link (&self->members));
       query =
-        member == self->pending[0].member ? hw_member_ask_ahead (member) : hw_member_ask (member);
+        member == self->pending[0].member ? hw_member_ask_ahead (member) : ask_member (member);
       if (query == NULL)
         continue;
       *asker = g_rc_box_acquire (member);
@@ -159,23 +201,29 @@ ask_members (HwCluster *self, HwMember **asker)
   return NULL;
 }
 
-/* Reads and members take turns, so that far replays hold up no publisher.
+/* Mail, reads and members take turns, so that far replays hold up no publisher.
  * @asker: (out) (transfer full): set if the query is a member's. */
 static HwQuery *
 choose_query (HwCluster *self, HwMember **asker)
 {
-  HwQuery *query = NULL;
+  HwQuery *query = self->n_pending == 0 ? hw_heartbeat_ask (&self->heartbeat) : NULL;
 
+  if (query != NULL)
+    return query;
   if (g_get_monotonic_time () >= self->next_look_us)
     {
       self->next_look_us = g_get_monotonic_time () + LOOK_US;
       return hw_query_new (HW_QUERY_LOOK, NULL);
     }
-  if (!self->has_read)
+  if (!self->has_exchanged)
+    query = hw_mailbox_ask (&self->mailbox);
+  if (query == NULL && !self->has_read)
     query = ask_read (self);
   if (query == NULL)
     query = ask_members (self, asker);
-  return query != NULL ? query : ask_read (self);
+  if (query == NULL)
+    query = ask_read (self);
+  return query != NULL ? query : hw_mailbox_ask (&self->mailbox);
 }
 
 /* With many publishers, a second query may follow a short append at once (decision 118). */
@@ -188,32 +236,89 @@ may_send (HwCluster *self)
          hw_turns_is_crowd_back (&self->machine.turns);
 }
 
-static void
-send_next (gpointer user_data)
+/* Returns: (nullable): that of the bus @name, if it is in the cluster. */
+static HwLeader *
+find_leader (HwCluster *self, const char *name)
 {
-  HwCluster *self = user_data;
+  const HwMember *member = g_hash_table_lookup (self->by_name, name);
+
+  return member != NULL ? member->leader : NULL;
+}
+
+static void
+deliver_mail (HwCluster *self)
+{
+  HwMail *mail;
+
+  for (guint n = 0; n < TURN_MAIL && (mail = g_queue_pop_head (&self->mailbox.incoming)) != NULL;
+       n++)
+    if (mail->kind >= HW_MAIL_REPLY && mail->kind <= HW_MAIL_RETURNED)
+      {
+        hw_forwarder_receive (&self->forwarder, mail);
+        hw_mail_free (mail);
+      }
+    else
+      hw_server_receive (&self->server, mail, find_leader (self, mail->bus));
+  if (self->mailbox.incoming.length > 0)
+    wake (self);
+  hw_server_run (&self->server);
+}
+
+static void
+send_next (HwCluster *self)
+{
   g_autoptr (HwQuery) query = NULL;
   HwMember *asker = NULL;
   gint64 start_us = hw_turns_get_start_us (&self->machine.turns);
 
   if (start_us > g_get_monotonic_time ())
-    hw_polled_set_due (&self->machine.work, start_us);
+    wake_at (self, start_us);
   else if (may_send (self) && (query = choose_query (self, &asker)) != NULL)
     {
       if (self->n_pending == 0)
         self->begun_us = g_get_monotonic_time ();
       self->pending[self->n_pending++] = (Pending){ query->kind, asker };
-      self->has_read = query->kind == HW_QUERY_READ;
+      self->has_exchanged = query->kind == HW_QUERY_EXCHANGE;
+      if (!self->has_exchanged)
+        self->has_read = query->kind == HW_QUERY_READ || query->kind == HW_QUERY_READ_HELD;
       hw_link_send (self->link, query);
     }
+  else if (self->n_pending == 0 && self->machine.session != NULL)
+    wake_at (self, self->mailbox.next_look_us);
+}
+
+static void
+on_work (gpointer self)
+{
+  deliver_mail (self);
+  send_next (self);
+}
+
+/* All terms and all mail end with the session. */
+static void
+end_session (HwCluster *self)
+{
+  hw_heartbeat_end_session (&self->heartbeat);
+  hw_mailbox_reset (&self->mailbox);
+  for (GList *at = self->members.head; at != NULL; at = at->next)
+    {
+      hw_member_take_leader (at->data, NULL);
+      hw_leader_step_down (((HwMember *) at->data)->leader);
+    }
+  while (self->server.busy.length > 0)
+    hw_server_run (&self->server);
+  hw_forwarder_review (&self->forwarder, self->trouble);
 }
 
 static void
 forget_queries (HwCluster *self)
 {
+  end_session (self);
   while (self->n_pending > 0)
     g_clear_pointer (&self->pending[--self->n_pending].member, hw_member_unref);
-  self->has_read = FALSE;
+  self->has_read = self->has_new_schema = FALSE;
+  for (GList *at = self->members.head; at != NULL; at = at->next)
+    ((HwMember *) at->data)->must_enter = TRUE;
 }
 
 /* --- The link -------------------------------------------------------------------------------- */
@@ -233,7 +338,8 @@ on_notified (gpointer self, const char *text)
   g_autofree char *name = g_strndup (text, strcspn (text, " "));
   const char *id = text + strlen (name);
 
-  hear (self, name, *id != '\0' ? g_ascii_strtoull (id, NULL, 10) : G_MAXUINT64);
+  if (!hw_mailbox_hear (&((HwCluster *) self)->mailbox, text))
+    hear (self, name, *id != '\0' ? g_ascii_strtoull (id, NULL, 10) : G_MAXUINT64);
 }
 
 /* The reader gets the rows up to the first hole. */
@@ -255,6 +361,13 @@ take_read (HwCluster *self, const PGresult *result)
       else if (row != NULL || read->rows->len == 0)
         last_id = at.id;
     }
+  for (HwAnswer at = { result, "held" }; hw_answer_next (&at); last_id = at.id)
+    {
+      g_autoptr (HwEvent) event = hw_event_from_record (at.data, read->log->system->table);
+
+      if (event != NULL)
+        hw_rows_add_held (read->rows, 0, event);
+    }
   /* The read goes on behind rows that are all damaged. */
   if (read->rows->len == 0 && last_id > 0)
     read->after = last_id;
@@ -266,9 +379,67 @@ static void
 take_look (HwCluster *self, const PGresult *result)
 {
   for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
-    hear (self, at.text, at.id);
-  if (hw_answer_next (&(HwAnswer){ result, "more" }))
+    {
+      const HwLeader *leader = find_leader (self, at.text);
+      /* The database keeps what keep-seconds has passed until the leader knows of that. */
+      gboolean is_stale =
+        leader != NULL && leader->term != NULL && leader->member->log->first_id < at.number;
+
+      hear (self, at.text, is_stale ? G_MAXUINT64 : at.id);
+    }
+  self->has_new_schema = self->machine.is_outdated && hw_answer_has (result, "leads");
+  if (hw_answer_has (result, "more"))
     self->next_look_us = g_get_monotonic_time () + SWEEP_US;
+}
+
+static void
+take_exchange (HwCluster *self, const PGresult *result)
+{
+  GHashTable *alive = self->mailbox.alive;
+  HwLeader *leader;
+
+  if (self->machine.session == NULL || !hw_mailbox_take_answer (&self->mailbox, result))
+    return;
+  self->heartbeat.has_expired |= !g_hash_table_contains (alive, self->machine.session);
+  /* The last replies of a leader that has stopped come with the news of that. */
+  while (self->mailbox.incoming.length > 0)
+    deliver_mail (self);
+  for (GList *at = self->members.head; at != NULL; at = at->next)
+    {
+      HwMember *member = at->data;
+
+      if (member->row.session != NULL && !g_hash_table_contains (alive, member->row.session))
+        hw_member_take_leader (member, NULL);
+    }
+  for (HwAnswer at = { result, "wanted" }; hw_answer_next (&at);)
+    if ((leader = find_leader (self, at.text)) != NULL && leader->member->row.session == NULL)
+      hw_leader_claim (leader, HW_CLAIM_ALWAYS);
+    else if (leader != NULL)
+      leader->inbox.is_wanted = TRUE;
+  hw_server_review (&self->server);
+  hw_forwarder_review (&self->forwarder, self->trouble);
+}
+
+static void
+take_answer_of_bus (HwCluster *self,
+                    HwMember *member,
+                    HwQueryKind kind,
+                    const PGresult *result,
+                    const GError *refusal)
+{
+  HwLeader *leader = member->leader;
+
+  if (kind < HW_QUERY_CLAIM)
+    hw_member_take_answer (member, result, refusal);
+  if (leader == NULL || self->machine.session == NULL)
+    return;
+  if (kind == HW_QUERY_FETCH_INBOX)
+    hw_inbox_take_answer (leader, result);
+  else if (kind >= HW_QUERY_CLAIM)
+    hw_leader_take_answer (leader, kind, result);
+  hw_leader_review (leader);
+  if (leader->n_unsent > 0 && kind == HW_QUERY_CLAIM)
+    hw_forwarder_flush (&self->forwarder, leader);
 }
 
 static void
@@ -287,17 +458,25 @@ on_answered (gpointer data, const PGresult *result, const GError *refusal)
     hw_turns_expect (&self->machine.turns, self->begun_us, now_us);
   self->begun_us = now_us;
   if (asker != NULL)
-    hw_member_take_answer (asker, result, refusal);
-  else if (kind == HW_QUERY_READ)
+    take_answer_of_bus (self, asker, kind, result, refusal);
+  else if (kind == HW_QUERY_READ || kind == HW_QUERY_READ_HELD)
     take_read (self, result);
-  else
+  else if (kind == HW_QUERY_EXCHANGE)
+    take_exchange (self, result);
+  else if (kind == HW_QUERY_LOOK)
     take_look (self, result);
+  else
+    hw_heartbeat_take_answer (&self->heartbeat, kind, result);
+  hw_heartbeat_note_contact (&self->heartbeat);
   wake (self);
 }
 
 static void
-on_connected (gpointer self)
+on_connected (gpointer data)
 {
+  HwCluster *self = data;
+
+  self->machine.is_outdated = hw_link_is_outdated (self->link);
   wake (self);
 }
 
@@ -358,6 +537,9 @@ remove_gone (HwCluster *self)
       if (g_hash_table_lookup (self->by_name, member->log->name) == member)
         g_hash_table_remove (self->by_name, member->log->name);
       g_queue_delete_link (&self->members, at);
+      hw_leader_step_down (member->leader);
+      hw_leader_fail_commits (member->leader);
+      hw_leader_unref (member->leader);
       hw_member_unref (member);
     }
 }
@@ -400,8 +582,22 @@ on_tick (gpointer user_data)
                      "for a standby in its synchronous_standby_names");
   if (hw_link_get_wait_us (self->link) >= HANG_US)
     disconnect (self);
+  if (self->has_new_schema && self->n_pending == 0)
+    disconnect (self);
+  if (self->heartbeat.has_expired)
+    {
+      disconnect (self);
+      interrupt (self, "the heartbeat of this machine was late, so the others have given it up");
+    }
   if (self->trouble != NULL)
     refuse_overdue (self);
+  for (GList *at = self->members.head; at != NULL; at = at->next)
+    {
+      hw_leader_review (((HwMember *) at->data)->leader);
+      hw_leader_fail_commits (((HwMember *) at->data)->leader);
+    }
+  hw_forwarder_review (&self->forwarder, self->trouble);
+  hw_heartbeat_tick (&self->heartbeat, &self->settings);
   save_members (self);
   ensure_link (self);
   hw_link_poll (self->link);
@@ -428,6 +624,7 @@ add_member (HwCluster *self, HwLog *log, HwMemberStep step)
 {
   HwMember *member = hw_member_new (&self->machine, log, step);
 
+  hw_leader_new (member, &self->mailbox);
   g_queue_push_tail (&self->members, member);
   g_hash_table_replace (self->by_name, log->name, member);
   activate (self);
@@ -550,10 +747,24 @@ store_save_snapshot (HwStore *store, HwLog *log)
   hw_store_save_snapshot (get_local (store), log);
 }
 
+/* Returns: (nullable): NULL if the local store has the records of @log, or the bus is closed. */
+static HwLeader *
+get_leader (gpointer self, const HwLog *log)
+{
+  HwLeader *leader = find_leader (self, log->name);
+
+  return hw_log_is_in_cluster (log) && leader != NULL && leader->member->log == log ? leader : NULL;
+}
+
 static void
 store_put_record (HwStore *store, HwLog *log, HwRecordKind kind, const char *name, char *text)
 {
-  hw_store_put_record (get_local (store), log, kind, name, text);
+  HwLeader *leader = get_leader (store, log);
+
+  if (leader != NULL)
+    hw_leader_put_record (leader, name, text);
+  else
+    hw_store_put_record (get_local (store), log, kind, name, text);
 }
 
 static void
@@ -565,13 +776,23 @@ store_put_held (HwStore *store, HwLog *log, guint64 id)
 static void
 store_release (HwStore *store, HwLog *log, HwIdRange range)
 {
-  hw_store_release (get_local (store), log, range);
+  HwLeader *leader = get_leader (store, log);
+
+  if (leader != NULL)
+    hw_leader_release (leader, range);
+  else
+    hw_store_release (get_local (store), log, range);
 }
 
 static void
 store_commit (HwStore *store, HwLog *log, HwStoreDone done, gpointer user_data)
 {
-  hw_store_commit (get_local (store), log, done, user_data);
+  HwLeader *leader = get_leader (store, log);
+
+  if (leader != NULL)
+    hw_leader_commit (leader, done, user_data);
+  else
+    hw_store_commit (get_local (store), log, done, user_data);
 }
 
 static gboolean
@@ -610,6 +831,60 @@ store_iface_init (HwStoreInterface *iface)
   iface->forget = store_forget;
 }
 
+/* --- HwRouter -------------------------------------------------------------------------------- */
+
+static gpointer
+route_request (gpointer data,
+               const HwCaller *caller,
+               HwBus *bus,
+               const HwRequest *request,
+               HwReplyFunc done,
+               gpointer user_data)
+{
+  HwLeader *leader = get_leader (data, bus->log);
+  g_autoptr (GError) error = NULL;
+
+  if (leader != NULL)
+    return hw_forwarder_request (&((HwCluster *) data)->forwarder, leader, caller, request, done,
+                                 user_data);
+  done (NULL, error = hw_bus_new_closed_error (bus, " is closed"), user_data);
+  return NULL;
+}
+
+static void
+route_cancel (gpointer data, gpointer call)
+{
+  hw_forwarder_cancel (&((HwCluster *) data)->forwarder, call);
+}
+
+static void
+route_schedule (gpointer data, const HwCaller *caller, HwBus *bus, HwBatch *batch)
+{
+  hw_forwarder_schedule (&((HwCluster *) data)->forwarder, get_leader (data, bus->log), caller,
+                         batch);
+}
+
+static void
+route_abandon (gpointer data, const char *connection)
+{
+  hw_forwarder_abandon (&((HwCluster *) data)->forwarder, connection);
+}
+
+static void
+route_review (gpointer data)
+{
+  hw_forwarder_review_callers (&((HwCluster *) data)->forwarder);
+}
+
+static void
+route_report (gpointer data, HwBus *source, const char *target, HwBatch *batch)
+{
+  hw_leader_report (get_leader (data, source->log), target, batch);
+}
+
+static const HwRouter router = { route_request, route_cancel, route_schedule,
+                                 route_abandon, route_review, route_report };
+
 /* --- Start and end --------------------------------------------------------------------------- */
 
 void
@@ -634,6 +909,8 @@ hw_cluster_start (HwCluster *self, HwEngine *engine)
   g_autoptr (GPtrArray) logs = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_log_unref);
 
   self->machine.engine = engine;
+  engine->router = &router;
+  engine->router_data = self;
   for (guint i = 0; i < buses->len; i++)
     {
       HwLog *log = ((HwBus *) g_ptr_array_index (buses, i))->log;
@@ -652,6 +929,25 @@ hw_cluster_start (HwCluster *self, HwEngine *engine)
     }
 }
 
+gboolean
+hw_cluster_drain (HwCluster *self)
+{
+  if (self->machine.session == NULL || self->has_resigned)
+    return TRUE;
+  if (self->n_pending > 0 || !hw_forwarder_is_idle (&self->forwarder) ||
+      self->mailbox.outgoing.length + self->mailbox.incoming.length + self->server.busy.length > 0)
+    return FALSE;
+  for (GList *at = self->members.head; at != NULL; at = at->next)
+    if (((HwMember *) at->data)->leader->step == HW_LEADER_LEADING &&
+        ((HwMember *) at->data)->leader->wants_commit)
+      return FALSE;
+  /* The other machines take over now, however long the last subscribers here take. */
+  self->has_resigned = TRUE;
+  end_session (self);
+  wake (self);
+  return TRUE;
+}
+
 void
 hw_cluster_close (HwCluster *self)
 {
@@ -662,7 +958,10 @@ hw_cluster_close (HwCluster *self)
   for (GList *at = self->members.head; at != NULL; at = at->next)
     hw_member_end (at->data, error);
   remove_gone (self);
+  hw_forwarder_review (&self->forwarder, error);
   g_clear_handle_id (&self->tick_id, g_source_remove);
+  if (self->machine.engine != NULL)
+    self->machine.engine->router = NULL;
   self->machine.engine = NULL;
 }
 
@@ -673,6 +972,10 @@ hw_cluster_finalize (GObject *object)
 
   hw_cluster_close (self);
   hw_link_free (self->link);
+  hw_heartbeat_clear (&self->heartbeat);
+  hw_forwarder_clear (&self->forwarder);
+  hw_server_clear (&self->server);
+  hw_mailbox_clear (&self->mailbox);
   hw_reads_clear (&self->reads);
   hw_turns_clear (&self->machine.turns);
   hw_polled_clear (&self->machine.work);
@@ -694,8 +997,12 @@ hw_cluster_init (HwCluster *self)
 {
   self->link = hw_link_new (&link_class, self);
   self->by_name = g_hash_table_new (g_str_hash, g_str_equal);
+  hw_heartbeat_init (&self->heartbeat, &self->machine);
+  hw_mailbox_init (&self->mailbox, &self->machine);
+  hw_server_init (&self->server, &self->mailbox);
+  hw_forwarder_init (&self->forwarder, &self->mailbox);
   hw_turns_init (&self->machine.turns);
-  hw_polled_init (&self->machine.work, send_next, self);
+  hw_polled_init (&self->machine.work, on_work, self);
 }
 
 HwCluster *

@@ -27,6 +27,9 @@ void hw_cluster_configure (HwCluster *self,
 /* Takes over the buses of the cluster that @engine has restored. Runs the main loop until they are
  * up to date, for a few seconds at most; during start only. @engine: borrowed until the close. */
 void hw_cluster_start (HwCluster *self, HwEngine *engine);
+/* Call this while headwayd stops. Returns: whether all requests have their replies, and other
+ * machines can lead. */
+gboolean hw_cluster_drain (HwCluster *self);
 /* Refuses all that waits, and disconnects. */
 void hw_cluster_close (HwCluster *self);
 

@@ -8,9 +8,6 @@
 
 #include <string.h>
 
-/* The database has a table for the records of each log, so their names lose this prefix. */
-#define PREFIX "log/0/"
-
 /* Adds one row directly behind the previous append of the same sender, or changes nothing. The
  * server sets up each operator and each column of an answer anew for each call, so there are few.
  * $1: bus, $2: sender, $3: sequence and $4: last id of its previous append,
@@ -69,6 +66,14 @@ static const struct
   [HW_QUERY_CHANGE] = CALL ("change", "$1, $2, $3, $4, $5, $6, $7"),
   [HW_QUERY_READ] = { "read", read_rows },
   [HW_QUERY_LOOK] = CALL ("look", ""),
+  [HW_QUERY_BEGIN_SESSION] = CALL ("begin_session", "$1, $2, $3"),
+  [HW_QUERY_BEAT] = CALL ("beat", "$1"),
+  [HW_QUERY_EXCHANGE] = CALL ("exchange", "$1, $2, $3, $4, $5, $6"),
+  [HW_QUERY_READ_HELD] = CALL ("read_held", "$1, $2, $3, $4, $5"),
+  [HW_QUERY_CLAIM] = CALL ("claim", "$1, $2, $3, $4, $5"),
+  [HW_QUERY_LOAD] = CALL ("load", "$1, $2, $3"),
+  [HW_QUERY_COMMIT] = CALL ("commit_jobs", "$1, $2, $3, $4, $5, $6, $7, $8, $9"),
+  [HW_QUERY_FETCH_INBOX] = CALL ("fetch_inbox", "$1, $2, $3, $4"),
 };
 
 enum
@@ -105,11 +110,12 @@ gboolean
 hw_query_prepare (const HwSession *session)
 {
   const char *extend = session->copies == 1 ? EXTEND ("") : EXTEND (" AND " HAS_STANDBY_NAMES);
-  const char *condition = session->copies == 1   ? "true"
-                          : session->is_outdated ? IS_REPLICATED
-                                                 : IS_REPLICATED " OR headway.await_standby ()";
+  const char *condition = session->copies == 1    ? "true"
+                          : session->revision < 6 ? IS_REPLICATED
+                                                  : IS_REPLICATED " OR headway.await_standby ()";
+  guint n_calls = session->revision < HW_SCHEMA_REVISION ? HW_QUERY_BEGIN_SESSION : HW_N_QUERIES;
 
-  for (guint i = 0; i < HW_N_QUERIES; i++)
+  for (guint i = 0; i < n_calls; i++)
     if (!prepare (session->connection, calls[i].name, i == HW_QUERY_EXTEND ? extend : calls[i].sql,
                   ""))
       return FALSE;
@@ -163,21 +169,20 @@ hw_query_add_options (HwQuery *self, const HwBusOptions *options)
   self->values[self->n++] = hw_bus_options_to_text (options);
 }
 
-/* @value: (transfer full). */
-static void
-add_string (HwQuery *self, GString *value, gboolean is_binary)
+void
+hw_query_add_string (HwQuery *self, GString *value, gboolean is_binary)
 {
   self->lengths[self->n] = (int) value->len;
   self->is_binary[self->n] = is_binary;
   self->values[self->n++] = g_string_free (value, FALSE);
 }
 
-static void
-add_records (HwQuery *self, HwRecords *records)
+void
+hw_query_add_records (HwQuery *self, HwRecords *records)
 {
   GString *json = g_string_new ("{");
 
-  for (HwRecordIter at = { records, PREFIX }; hw_record_iter_next (&at);)
+  for (HwRecordIter at = { records, HW_QUERY_RECORDS }; hw_record_iter_next (&at);)
     {
       if (json->len > 1)
         g_string_append_c (json, ',');
@@ -186,7 +191,7 @@ add_records (HwQuery *self, HwRecords *records)
       if (at.text != NULL)
         hw_json_append_string (json, at.text, strlen (at.text));
     }
-  add_string (self, g_string_append_c (json, '}'), FALSE);
+  hw_query_add_string (self, g_string_append_c (json, '}'), FALSE);
 }
 
 void
@@ -208,10 +213,10 @@ hw_query_add_events (HwQuery *self, const GArray *rows, HwRecords *records)
                               hw_query_compute_checksum (row), row->lines->len, stored);
       g_string_append_len (facts, row->facts->str, (gssize) row->facts->len);
     }
-  add_string (self, g_string_append_c (layout, '}'), FALSE);
-  add_string (self, lines, TRUE);
-  add_string (self, facts, TRUE);
-  add_records (self, records);
+  hw_query_add_string (self, g_string_append_c (layout, '}'), FALSE);
+  hw_query_add_string (self, lines, TRUE);
+  hw_query_add_string (self, facts, TRUE);
+  hw_query_add_records (self, records);
 }
 
 void
@@ -220,8 +225,8 @@ hw_query_add_row (HwQuery *self, const HwRow *row)
   GString *lines = g_string_sized_new (row->lines->len);
 
   hw_lines_compress (row->lines, lines);
-  add_string (self, lines, TRUE);
-  add_string (self, g_string_new_len (row->facts->str, (gssize) row->facts->len), TRUE);
+  hw_query_add_string (self, lines, TRUE);
+  hw_query_add_string (self, g_string_new_len (row->facts->str, (gssize) row->facts->len), TRUE);
 }
 
 /* An explicit COMMIT lets the server answer with one packet instead of two. It is only for queries
@@ -232,11 +237,15 @@ hw_query_list_parts (HwQueryKind kind)
   static const HwQueryPart read[] = { HW_PART_CALL, HW_PART_SYNC, HW_PART_END };
   static const HwQueryPart append[] = { HW_PART_BEGIN,    HW_PART_CALL, HW_PART_COMMIT,
                                         HW_PART_ANNOUNCE, HW_PART_SYNC, HW_PART_END };
+  static const HwQueryPart commit[] = { HW_PART_BEGIN,   HW_PART_CALL, HW_PART_COMMIT,
+                                        HW_PART_CONFIRM, HW_PART_SYNC, HW_PART_END };
   static const HwQueryPart change[] = { HW_PART_CALL, HW_PART_SYNC, HW_PART_CONFIRM, HW_PART_SYNC,
                                         HW_PART_END };
 
   if (kind == HW_QUERY_APPEND || kind == HW_QUERY_EXTEND)
     return append;
+  if (kind == HW_QUERY_COMMIT)
+    return commit;
   return kind == HW_QUERY_ENTER || kind == HW_QUERY_CHANGE ? change : read;
 }
 
@@ -295,6 +304,9 @@ hw_answer_next (HwAnswer *self)
       self->id = get_number (self->result, row, COLUMN_ID);
       self->number = get_number (self->result, row, COLUMN_NUMBER);
       self->text = PQgetvalue (self->result, row, COLUMN_TEXT);
+      self->data = PQgetvalue (self->result, row, COLUMN_ENVELOPES);
+      self->length = (gsize) PQgetlength (self->result, row, COLUMN_ENVELOPES);
+      self->facts = PQgetvalue (self->result, row, COLUMN_FACTS);
       return TRUE;
     }
   return FALSE;
@@ -309,10 +321,8 @@ hw_answer_has_inserted (const PGresult *result)
 HwRow *
 hw_answer_take_row (const HwAnswer *self, GArray *rows)
 {
-  const char *stored = PQgetvalue (self->result, self->next - 1, COLUMN_ENVELOPES);
-  int length = PQgetlength (self->result, self->next - 1, COLUMN_ENVELOPES);
   HwRow row = { .last_id = self->id,
-                .lines = hw_lines_decompress (stored, (gsize) length),
+                .lines = hw_lines_decompress (self->data, self->length),
                 .facts = copy_bytes (self, COLUMN_FACTS) };
 
   row.count = row.facts->len / sizeof (HwEventFacts);
@@ -329,7 +339,6 @@ hw_answer_load_records (const PGresult *result, HwLog *log)
   g_autoptr (HwRecords) records = hw_records_new ();
 
   for (HwAnswer at = { result, "record" }; hw_answer_next (&at);)
-    hw_records_put (records, g_string_free (copy_bytes (&at, COLUMN_ENVELOPES), FALSE), PREFIX "%s",
-                    at.text);
+    hw_records_put (records, g_strdup (at.data), HW_QUERY_RECORDS "%s", at.text);
   hw_log_records_load (&(HwLogRecords){ records, 0 }, log);
 }

@@ -17,6 +17,16 @@ typedef enum
   HW_QUERY_CHANGE,
   HW_QUERY_READ,
   HW_QUERY_LOOK,
+
+  /* An outdated schema lacks these. */
+  HW_QUERY_BEGIN_SESSION,
+  HW_QUERY_BEAT,
+  HW_QUERY_EXCHANGE,
+  HW_QUERY_READ_HELD,
+  HW_QUERY_CLAIM,
+  HW_QUERY_LOAD,
+  HW_QUERY_COMMIT,
+  HW_QUERY_FETCH_INBOX,
   HW_N_QUERIES
 } HwQueryKind;
 
@@ -41,6 +51,9 @@ hw_query_part_confirms (HwQueryPart part)
   return part == HW_PART_CONFIRM || part == HW_PART_ANNOUNCE;
 }
 
+/* The database has a table for the records of each log, so their names lose this prefix. */
+#define HW_QUERY_RECORDS "log/0/"
+
 #define HW_QUERY_ARGUMENTS_MAX 13
 
 typedef struct
@@ -62,7 +75,12 @@ gboolean hw_query_prepare (const HwSession *session);
 /* @log: (nullable): its name and epoch are the first arguments. */
 HwQuery *hw_query_new (HwQueryKind kind, const HwLog *log);
 void hw_query_free (HwQuery *self);
+/* @text: (nullable). */
 void hw_query_add (HwQuery *self, const char *text);
+/* @value: (transfer full). */
+void hw_query_add_string (HwQuery *self, GString *value, gboolean is_binary);
+/* Adds a JSON object. @records: of log number 0. */
+void hw_query_add_records (HwQuery *self, HwRecords *records);
 void hw_query_add_number (HwQuery *self, guint64 number);
 void hw_query_add_options (HwQuery *self, const HwBusOptions *options);
 /* Adds the arguments `layout` to `records` of headway.append(). @records: of log number 0. */
@@ -79,11 +97,20 @@ typedef struct
   guint64 id;
   guint64 number;
   const char *text;
+  const char *data; /* the column `envelopes`, followed by a NUL */
+  gsize length;
+  const char *facts;
   int next;
 } HwAnswer;
 
 /* Precondition: before the first call only `result` and `kind` are set. */
 gboolean hw_answer_next (HwAnswer *self);
+static inline gboolean
+hw_answer_has (const PGresult *result, const char *kind)
+{
+  return hw_answer_next (&(HwAnswer){ result, kind });
+}
+
 /* Whether HW_QUERY_EXTEND has added its row. */
 gboolean hw_answer_has_inserted (const PGresult *result);
 /* Appends the row of kind `commit` to @rows. Returns: (transfer none): NULL if it is damaged. */

@@ -6,6 +6,8 @@
 
 G_BEGIN_DECLS
 
+#define HW_SCHEMA_REVISION 7
+
 /* A connection to one PostgreSQL server that is ready for the queries of query.h. */
 typedef struct
 {
@@ -13,8 +15,7 @@ typedef struct
   guint copies;       /* the setting cluster-copies */
   int pid;            /* of the server process; libpq knows only the one that a pooler makes up */
   guint64 timeline;   /* grows with each promotion; 0: unknown */
-  gboolean
-    is_outdated; /* the schema is that of an earlier version, and this user cannot change it */
+  guint revision;     /* of the schema; below HW_SCHEMA_REVISION if this user cannot migrate it */
 } HwSession;
 
 void hw_session_free (HwSession *self);

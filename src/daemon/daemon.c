@@ -326,7 +326,8 @@ set_autostart (HwDaemon *self, gboolean is_wanted)
 static gboolean
 has_drained (HwDaemon *self)
 {
-  return hw_engine_is_drained (self->engine) && hw_stream_hub_get_stats (self->hub)->streams == 0 &&
+  return (!HAVE_POSTGRESQL || hw_cluster_drain (self->cluster)) &&
+         hw_engine_is_drained (self->engine) && hw_stream_hub_get_stats (self->hub)->streams == 0 &&
          (self->http == NULL || hw_http_server_is_idle (self->http)) &&
          (self->service == NULL || hw_dbus_service_get_n_publishers (self->service) == 0);
 }

@@ -356,22 +356,29 @@ check_keep_bytes (HwEngine *self,
   return hw_share_check (&share, may_all, HW_ERROR_QUOTA_EXCEEDED, error);
 }
 
-gboolean
-hw_admission_check_queue (const HwBusOptions *options, gboolean has_groups, GError **error)
+static gboolean
+check_queue (const HwBusOptions *options, GError **error)
 {
-  gboolean refuses = options->when_full == HW_WHEN_FULL_REFUSE;
-
-  if (options->storage == HW_STORAGE_CLUSTER && (refuses || has_groups))
-    g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
-                         "a bus with storage \"cluster\" supports neither consumer groups nor "
-                         "when-full \"refuse\"; workers on several machines can share one "
-                         "headwayd over HTTP instead");
-  else if (options->storage == HW_STORAGE_MEMORY && refuses)
-    g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
-                         "when-full \"refuse\" requires storage \"durable\"; a bus in memory "
-                         "can only have when-full \"drop\"");
-  else
+  if (options->storage != HW_STORAGE_MEMORY || options->when_full != HW_WHEN_FULL_REFUSE)
     return TRUE;
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+                       "when-full \"refuse\" requires storage \"durable\"; a bus in memory "
+                       "can only have when-full \"drop\"");
+  return FALSE;
+}
+
+gboolean
+hw_admission_check_cluster_reports (HwEngine *self, const HwGroupOptions *options, GError **error)
+{
+  const HwBusEntry *entry = g_hash_table_lookup (self->entries, options->report_to);
+
+  if (entry == NULL || entry->state == HW_BUS_ENTRY_AWAITED ||
+      hw_log_is_in_cluster (entry->bus->log))
+    return TRUE;
+  g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
+               "a group of a cluster bus can only report to a cluster bus, and \"%s\" is local to "
+               "this machine",
+               options->report_to);
   return FALSE;
 }
 
@@ -450,7 +457,7 @@ hw_admission_check_new_bus (
   GHashTableIter iter;
   gpointer entry;
 
-  if (!hw_admission_check_queue (options, FALSE, error) ||
+  if (!check_queue (options, error) ||
       !check_keep_bytes (self, NULL, options, creator, may_all, error))
     return FALSE;
   g_hash_table_iter_init (&iter, self->entries);
@@ -467,7 +474,7 @@ check_move_into_memory (HwEngine *self, HwBus *bus, const HwBusOptions *options,
   guint64 max = self->limits.memory_max_bytes / 2;
   guint64 bytes = bus->groups != NULL ? hw_groups_measure_unfinished (bus->groups) : 0;
 
-  if (options->storage != HW_STORAGE_MEMORY || !hw_log_is_durable (bus->log))
+  if (options->storage != HW_STORAGE_MEMORY || bus->log->options.storage != HW_STORAGE_DURABLE)
     return TRUE;
   if (bytes <= max)
     return hw_groups_check_move_into_memory (bus->groups, error);
@@ -486,10 +493,14 @@ hw_admission_check_change (
   /* Only the options that change are held against the settings. */
   HwBusOptions changed = self->limits.bus;
   guint n_groups;
+  HwGroup *const *groups = hw_bus_get_groups (bus, &n_groups);
 
-  hw_bus_get_groups (bus, &n_groups);
-  if (!hw_admission_check_queue (options, n_groups > 0, error) ||
-      !hw_timed_check_move (bus->hooks.data, options, error))
+  for (guint i = 0;
+       i < n_groups && options->storage == HW_STORAGE_CLUSTER && !hw_log_is_in_cluster (bus->log);
+       i++)
+    if (!hw_admission_check_cluster_reports (self, hw_group_get_options (groups[i]), error))
+      return FALSE;
+  if (!check_queue (options, error) || !hw_timed_check_move (bus->hooks.data, options, error))
     return FALSE;
   if (bus->change != NULL)
     {

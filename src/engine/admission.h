@@ -85,10 +85,10 @@ gboolean hw_admission_check_handler (HwEngine *self,
                                      HwBus *bus,
                                      GError **error);
 
-/* Whether the storage of @options goes with `when-full`, and with consumer groups. */
-gboolean hw_admission_check_queue (const HwBusOptions *options,
-                                   gboolean has_groups,
-                                   GError **error);
+/* FALSE with INVALID_OPTION if a group with @options, which reports, cannot be on a cluster bus. */
+gboolean hw_admission_check_cluster_reports (HwEngine *self,
+                                             const HwGroupOptions *options,
+                                             GError **error);
 
 gboolean hw_admission_check_bus_options (HwEngine *self,
                                          const HwCaller *caller,

@@ -78,8 +78,11 @@ hw_bus_is_full (HwBus *self, const HwBatch *batch, GError **error)
 {
   g_autoptr (GError) refusal = NULL;
 
-  if (self->groups == NULL || hw_groups_is_counting (self->groups) ||
-      hw_groups_check_room (self->groups, batch, &refusal) || refusal->code != HW_ERROR_BUS_FULL)
+  if (self->groups == NULL)
+    hw_backlogs_check_room (self->log, batch, &refusal);
+  else if (!hw_groups_is_counting (self->groups))
+    hw_groups_check_room (self->groups, batch, &refusal);
+  if (refusal == NULL || refusal->code != HW_ERROR_BUS_FULL)
     return FALSE;
   g_propagate_error (error, g_steal_pointer (&refusal));
   return TRUE;
@@ -107,14 +110,30 @@ hw_bus_load_record (HwBus *self, const char *name, const char *text)
 void
 hw_bus_resume (HwBus *self, HwInstant now)
 {
+  gboolean is_led_elsewhere = hw_log_is_in_cluster (self->log) && self->log->contact == NULL;
   HwEvent *value;
 
   hw_usage_configure (&self->log->usage, &self->log->options);
   self->hooks.resumed (self->hooks.data);
   for (guint64 id = 0; (value = hw_values_next (self->log->values, id)) != NULL; id = value->id)
     self->hooks.retained (value, NULL, self->hooks.data);
-  if (self->groups != NULL || self->log->options.when_full == HW_WHEN_FULL_REFUSE)
+  if (self->groups != NULL ||
+      (self->log->options.when_full == HW_WHEN_FULL_REFUSE && !is_led_elsewhere))
     hw_groups_resume (hw_bus_ensure_groups (self), now);
+}
+
+void
+hw_bus_unload (HwBus *self, const GError *error)
+{
+  HwGroups *groups = g_steal_pointer (&self->groups);
+
+  if (self->hooks.unloaded != NULL)
+    self->hooks.unloaded (self->hooks.data);
+  self->log->dropping = NULL;
+  if (groups != NULL)
+    hw_groups_discard (groups, error);
+  self->log->hold_id = G_MAXUINT64;
+  self->log->unfinished_bytes = 0;
 }
 
 gboolean

@@ -262,7 +262,7 @@ finish (HwBus *self, HwBatch *batch, const GError *error)
     count_refusal (self, batch, error);
   if (batch->has_values)
     hw_values_release (self->log->values, batch);
-  if (G_UNLIKELY (batch->is_reserved))
+  if (G_UNLIKELY (batch->is_reserved) && self->groups != NULL)
     hw_groups_release (self->groups, batch);
   hw_batch_finish (batch, error);
 }
@@ -456,6 +456,9 @@ admit (HwBus *self, const HwBatch *batch, GError **error)
     }
   if (G_UNLIKELY (self->groups != NULL) && !hw_groups_check_room (self->groups, batch, error))
     return FALSE;
+  if (G_UNLIKELY (self->log->is_shared) && self->groups == NULL &&
+      !hw_backlogs_check_room (self->log, batch, error))
+    return FALSE;
   if (!batch->has_values)
     return TRUE;
   if (!batch->is_seed)
@@ -517,6 +520,8 @@ bus_fail_pending (HwBus *self, GError *error)
 static void
 configure_groups (HwBus *self, const HwBusOptions *options)
 {
+  if (hw_log_is_in_cluster (self->log) && self->log->contact == NULL)
+    return;
   if (self->is_closed ? self->is_stopping && self->groups != NULL
                       : self->groups != NULL || options->when_full == HW_WHEN_FULL_REFUSE)
     hw_groups_configure (hw_bus_ensure_groups (self), options);
@@ -936,5 +941,8 @@ hw_bus_describe (const HwBus *self)
     .store_bytes = log->stored_bytes,
     .store_state = log->store_state,
     .n_subscribers = self->n_subscribers,
+    .leader = log->leader != NULL ? log->leader : "",
+    .n_inbox = log->n_inbox,
+    .n_inbox_refused = log->n_inbox_refused,
   };
 }

@@ -36,6 +36,7 @@ typedef struct
   gboolean (*load) (const char *name, const char *text, gpointer data);
   void (*resumed) (gpointer data); /* all records have been loaded */
   gboolean (*save) (HwRecordFunc put, gpointer user_data, gpointer data);
+  void (*unloaded) (gpointer data); /* their state is to be forgotten */
   HwReportFunc report;
   gpointer data; /* borrowed */
 } HwBusHooks;
@@ -154,6 +155,9 @@ gboolean hw_bus_shed (HwBus *self);
 void hw_bus_load_record (HwBus *self, const char *name, const char *text);
 /* The log has its options, and the events and records of the last run if there was one. */
 void hw_bus_resume (HwBus *self, HwInstant now);
+/* Forgets the groups and the schedule, which another machine may run from now on. Their requests
+ * end with @error. Precondition: the store takes no records of this bus. */
+void hw_bus_unload (HwBus *self, const GError *error);
 /* Passes the records of HW_RECORD_OF_LOG to @put, which a bus in memory has not stored. Call it
  * until it returns TRUE. */
 gboolean hw_bus_save_records (HwBus *self, HwRecordFunc put, gpointer user_data);

@@ -84,6 +84,7 @@ typedef struct _HwStanding
   guint64 token_id;
   gboolean is_declared; /* a token that a file of rules declares; it has no issuer */
   HwValidity validity;
+  char *owner; /* owned; NULL unless hw_caller_import() has made it, with fixed `reaches` */
 
   /* For rights.c alone. */
   char *bus; /* owned, nullable */

@@ -11,6 +11,7 @@
 #include "engine/log/store.h"
 #include "engine/memory.h"
 #include "engine/rights.h"
+#include "engine/router.h"
 #include "engine/stats.h"
 #include "engine/timed/expiry.h"
 #include "engine/timed/schedule.h"
@@ -51,8 +52,10 @@ struct _HwEngine
   HwTasks tasks; /* call hw_engine_run() at its deadline */
   /* Nullable: returns (transfer none) (nullable) the standing that a named token has now. */
   HwStanding *(*find_token) (gpointer tokens, const char *name, gboolean is_declared);
-  gpointer tokens;   /* borrowed */
-  HwLedger *sockets; /* owned: descriptors that headwayd has open for its clients */
+  gpointer tokens;        /* borrowed */
+  const HwRouter *router; /* nullable: there are no cluster buses */
+  gpointer router_data;   /* borrowed */
+  HwLedger *sockets;      /* owned: descriptors that headwayd has open for its clients */
 
   /* For the files of this folder. */
   HwStore *store;         /* owned, nullable */

@@ -73,6 +73,17 @@ submit (HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwIn
 }
 
 void
+hw_engine_schedule (
+  HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
+{
+  hw_registry_spend_memory (self, batch->weight, now);
+  if (hw_router_is_needed (bus, caller))
+    self->router->schedule (self->router_data, caller, bus, batch);
+  else
+    hw_schedule_add (hw_timed_ensure_schedule (bus->hooks.data), caller, batch, now);
+}
+
+void
 hw_engine_publish (
   HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now)
 {
@@ -90,10 +101,7 @@ hw_engine_publish (
       refuse_batch (self, caller, bus, batch, error, now);
     }
   else if (G_UNLIKELY (batch->at_ms != 0))
-    {
-      hw_registry_spend_memory (self, batch->weight, now);
-      hw_schedule_add (hw_timed_ensure_schedule (bus->hooks.data), caller, batch, now);
-    }
+    hw_engine_schedule (self, caller, bus, batch, now);
   /* A needless restore neither reaches the handlers nor needs room. */
   else if (G_UNLIKELY (batch->restores) && !hw_timed_is_restore_wanted (batch, bus->log))
     hw_batch_finish (batch, NULL);
@@ -127,8 +135,8 @@ get_backlog_wait_us (HwEngine *self, const HwCaller *caller, HwBus *bus, const H
 {
   if (!hw_pending_has_room (self->dispatcher, caller, bus, batch))
     return HANDLERS_WAIT_US;
-  if (bus->groups != NULL &&
-      (hw_groups_is_counting (bus->groups) || hw_bus_is_full (bus, batch, NULL)))
+  if ((bus->groups != NULL && hw_groups_is_counting (bus->groups)) ||
+      hw_bus_is_full (bus, batch, NULL))
     return FULL_WAIT_US;
   return 0;
 }
@@ -415,6 +423,8 @@ hw_engine_review_rights (HwEngine *self, HwInstant now)
   g_autoptr (GPtrArray) buses = hw_engine_list (self, NULL);
 
   hw_holders_review (self->holders, &self->rights, now);
+  if (self->router != NULL)
+    self->router->review (self->router_data);
   for (guint i = 0; i < buses->len; i++)
     {
       const HwBusEntry *entry = ((HwBus *) g_ptr_array_index (buses, i))->hooks.data;
@@ -578,6 +588,11 @@ publish_reports (
   const char *names;
   HwBus *bus = NULL;
 
+  if (hw_log_is_in_cluster (source->log))
+    {
+      self->router->report (self->router_data, source, target, batch);
+      return;
+    }
   g_variant_get (reporter, "(ub&s&s)", &caller.uid, &caller.may_all, &names, NULL);
   if (restore_standing (self, names, &caller, &error) &&
       (bus = find_target (self, target, &error)) != NULL)

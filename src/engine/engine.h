@@ -21,6 +21,9 @@ G_BEGIN_DECLS
  */
 void hw_engine_publish (
   HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now);
+/* The last step of that for a scheduled event, which the leader of a cluster bus takes. */
+void hw_engine_schedule (
+  HwEngine *self, const HwCaller *caller, HwBus *bus, HwBatch *batch, HwInstant now);
 
 /* Microseconds until @batch can be published; HW_RATE_NEVER if it is too large for the rates. For
  * publishers that wait instead of being refused (decision 13). */

@@ -44,6 +44,8 @@ collect_bus (HwMetrics *metrics, HwBus *bus, HwInstant now)
 
   hw_metrics_add (metrics, HW_METRIC_RING_EVENTS, ring->length);
   hw_metrics_add (metrics, HW_METRIC_RING_BYTES, (gint64) ring->bytes);
+  hw_metrics_add (metrics, HW_METRIC_INBOX_WAITING, (gint64) bus->log->n_inbox);
+  hw_metrics_add (metrics, HW_METRIC_INBOX_REFUSED, (gint64) bus->log->n_inbox_refused);
   collect_jobs (metrics, bus, now);
   for (guint i = 0; i < subscriptions->len; i++)
     collect_subscription (metrics, g_ptr_array_index (subscriptions, i));
@@ -61,7 +63,7 @@ hw_engine_count_scheduled (HwEngine *self, const HwStanding *token)
   while (g_hash_table_iter_next (&iter, NULL, &entry))
     if (token == NULL)
       n += hw_schedule_count (((HwBusEntry *) entry)->schedule, FALSE);
-    else if (identity != NULL)
+    else if (identity != NULL && !hw_log_is_in_cluster (((HwBusEntry *) entry)->bus->log))
       n += hw_schedule_count_of_token (((HwBusEntry *) entry)->schedule, identity);
   return n;
 }
@@ -80,6 +82,8 @@ hw_engine_collect (HwEngine *self)
     hw_metrics_set (metrics, i, 0);
   for (guint i = HW_METRIC_GROUPS; i <= HW_METRIC_JOBS_OLDEST_SECONDS; i++)
     hw_metrics_set (metrics, i, 0);
+  hw_metrics_set (metrics, HW_METRIC_INBOX_WAITING, 0);
+  hw_metrics_set (metrics, HW_METRIC_INBOX_REFUSED, 0);
   g_hash_table_iter_init (&iter, self->entries);
   while (g_hash_table_iter_next (&iter, NULL, &entry))
     collect_bus (metrics, ((HwBusEntry *) entry)->bus, self->tasks.now);

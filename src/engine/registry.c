@@ -85,7 +85,10 @@ on_bus_closed (HwBus *bus, gpointer data)
     hw_usage_configure (&bus->log->usage, NULL);
   else if (entry->schedule != NULL)
     hw_schedule_stop (entry->schedule);
-  if (self->store != NULL && !self->is_shut_down)
+  /* A bus whose closing has been confirmed stays closed, even if headwayd stops meanwhile. The last
+   * event of a cluster bus still has to reach the other machines. */
+  if (self->store != NULL &&
+      (!self->is_shut_down || (!bus->is_stopping && !hw_log_is_in_cluster (bus->log))))
     hw_store_forget (self->store, bus->log);
   hw_dispatcher_close_bus (self->dispatcher, bus, (HwInstant){ .monotonic_us = self->now_us });
   /* hw_engine_run() removes a bus without readers, and frees its name. */
@@ -744,6 +747,8 @@ hw_engine_shut_down (HwEngine *self)
         bus->is_stopping = TRUE;
       hw_bus_close (bus);
     }
+  if (self->router != NULL)
+    self->router->review (self->router_data);
 }
 
 gboolean

@@ -171,8 +171,6 @@ static gboolean
 create_group (Call *self, const HwGroupOptions *options, const HwReplyTo *reply_to, GError **error)
 {
   if (!check_topics (self, options, error) || !check_manager (self, error) ||
-      !hw_admission_check_queue (&self->bus->log->options, TRUE, error) ||
-      !hw_admission_check_queue (hw_bus_get_next_options (self->bus), TRUE, error) ||
       !check_not_moving (self, error))
     return FALSE;
   self->group = hw_groups_add (hw_bus_ensure_groups (self->bus), self->caller, self->request->group,
@@ -302,6 +300,7 @@ on_answered (const HwReply *result, const GError *error, gpointer user_data)
 
   reply_to->take = NULL;
   reply_to->query = NULL;
+  reply_to->routed = NULL;
   reply_to->func (result, error, reply_to->user_data);
 }
 
@@ -325,6 +324,8 @@ hw_reply_to_cancel (HwReplyTo *self, HwInstant now)
     hw_take_cancel (g_steal_pointer (&self->take), now);
   else if (self->query != NULL)
     hw_job_query_cancel (g_steal_pointer (&self->query));
+  else if (self->routed != NULL)
+    self->engine->router->cancel (self->engine->router_data, g_steal_pointer (&self->routed));
   else
     return FALSE;
   return TRUE;
@@ -371,27 +372,41 @@ extend (Call *self, GError **error)
   return TRUE;
 }
 
+static guint
+count_leases (const HwBus *bus, const char *connection)
+{
+  guint n, n_jobs = 0;
+  HwGroup *const *groups = hw_bus_get_groups (bus, &n);
+
+  while (n-- > 0)
+    n_jobs += hw_group_count_leases (groups[n], connection);
+  return n_jobs;
+}
+
+void
+hw_bus_abandon_jobs (HwBus *self, const char *connection, gboolean held_several, HwInstant now)
+{
+  guint n;
+  HwGroup *const *groups = hw_bus_get_groups (self, &n);
+
+  held_several |= count_leases (self, connection) > 1;
+  for (guint i = 0; i < n && !hw_groups_is_paused (self->groups); i++)
+    if (hw_group_count_leases (groups[i], connection) > 0)
+      hw_group_abandon (groups[i], connection, held_several, now);
+}
+
 void
 hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now)
 {
   g_autoptr (GPtrArray) buses = hw_engine_list (self, NULL);
-  g_autoptr (GPtrArray) holders = g_ptr_array_new ();
   guint n_jobs = 0;
 
   for (guint i = 0; i < buses->len; i++)
-    {
-      guint n;
-      HwGroup *const *groups = hw_bus_get_groups (buses->pdata[i], &n);
-
-      for (guint j = 0; j < n; j++)
-        if (hw_group_count_leases (groups[j], connection) > 0)
-          {
-            n_jobs += hw_group_count_leases (groups[j], connection);
-            g_ptr_array_add (holders, groups[j]);
-          }
-    }
-  for (guint i = 0; i < holders->len; i++)
-    hw_group_abandon (holders->pdata[i], connection, n_jobs > 1, now);
+    n_jobs += count_leases (buses->pdata[i], connection);
+  for (guint i = 0; i < buses->len; i++)
+    hw_bus_abandon_jobs (buses->pdata[i], connection, n_jobs > 1, now);
+  if (self->router != NULL)
+    self->router->abandon (self->router_data, connection);
 }
 
 /* --- Selected jobs --------------------------------------------------------------------------- */
@@ -477,7 +492,6 @@ query (Call *self, GError **error)
 
   if ((self->request->group == NULL && !find_group (self, error)) ||
       (self->name != NULL && !require_group (self, error)) ||
-      !hw_admission_check_queue (&self->bus->log->options, TRUE, error) ||
       !hw_selection_parse (&selection, self->request, error) ||
       !select_groups (self, &selection, !is_list, error) ||
       (operation == HW_OPERATION_LIST_JOBS && !check_ids (self, &selection, error)))
@@ -564,11 +578,55 @@ cancel_scheduled (Call *self, GError **error)
 
   if (self->request->is_all == (key != NULL))
     return refuse ("expected either a \"key\" or \"all\"", error);
+  if (self->request->owner != NULL && key != NULL)
+    return refuse ("\"owner\" requires \"all\"", error);
   if ((key != NULL && !hw_key_check (key, error)) ||
       (schedule = find_schedule (self, &own, &owner, error)) == NULL)
     return FALSE;
   hw_schedule_cancel (schedule, owner, self->request, self->reply_to->func,
                       self->reply_to->user_data);
+  return TRUE;
+}
+
+/* --- Cluster buses -------------------------------------------------------------------------- */
+
+/* Rules are local to a machine, so the leader cannot check this when it reports. */
+static gboolean
+check_reporter (Call *self, GError **error)
+{
+  const HwGroupOptions *options = &self->request->options;
+  const char *const *topic = options->topics;
+
+  if (options->report_to == NULL || *options->report_to == '\0')
+    return TRUE;
+  if (!check_report_target (self, options->report_to, error))
+    return FALSE;
+  do
+    if (!hw_engine_check_topic (self->engine, self->caller, HW_VERB_PUBLISH, options->report_to,
+                                topic != NULL ? *topic : NULL, error))
+      return FALSE;
+  while (topic != NULL && *topic != NULL && *++topic != NULL);
+  return hw_admission_check_cluster_reports (self->engine, options, error);
+}
+
+/* A caller without any permission for the request causes no mail, and is reported here. */
+static gboolean
+route (Call *self, GError **error)
+{
+  HwEngine *engine = self->engine;
+  HwOperationId operation = self->request->operation;
+  HwRight right = operation >= HW_OPERATION_FIND_SCHEDULED ? HW_RIGHT_PUBLISH : HW_RIGHT_WORK;
+  gpointer routed;
+
+  if ((operation != HW_OPERATION_LIST_GROUPS && !may_track (self) && !has_right (self, right) &&
+       !has_right (self, HW_RIGHT_MANAGE_GROUPS) && !check_right (self, right, error)) ||
+      !check_reporter (self, error))
+    return FALSE;
+  self->reply_to->engine = engine;
+  routed = engine->router->request (engine->router_data, self->caller, self->bus, self->request,
+                                    on_answered, self->reply_to);
+  if (routed != NULL)
+    self->reply_to->routed = routed;
   return TRUE;
 }
 
@@ -596,6 +654,19 @@ static const Handler handlers[HW_N_OPERATIONS] = {
   [HW_OPERATION_CANCEL_SCHEDULED] = cancel_scheduled,
 };
 
+static gboolean
+serve (Call *self, GError **error)
+{
+  if (hw_router_is_needed (self->bus, self->caller))
+    return route (self, error);
+  /* A move into the cluster is like a restart. */
+  if (!hw_log_is_in_cluster (self->bus->log) &&
+      hw_bus_get_next_options (self->bus)->storage == HW_STORAGE_CLUSTER)
+    return check_not_moving (self, error);
+  return (self->request->group == NULL || find_group (self, error)) &&
+         handlers[self->request->operation](self, error);
+}
+
 void
 hw_engine_request (HwEngine *self,
                    const HwCaller *caller,
@@ -614,7 +685,6 @@ hw_engine_request (HwEngine *self,
   g_autoptr (GError) error = NULL;
 
   self->tasks.now = now;
-  if ((request->group != NULL && !find_group (&call, &error)) ||
-      !handlers[request->operation](&call, &error))
+  if (!serve (&call, &error))
     reply_to->func (NULL, error, reply_to->user_data);
 }

@@ -13,8 +13,10 @@ typedef struct
 {
   HwReplyFunc func;
   gpointer user_data; /* borrowed */
-  HwJobTake *take;    /* private, as is the next */
+  HwJobTake *take;    /* private, as are the others */
   HwJobQuery *query;
+  gpointer routed;
+  HwEngine *engine;
 } HwReplyTo;
 
 /* Checks the permissions of @caller, serves @request, and replies exactly once, maybe before this
@@ -32,5 +34,11 @@ gboolean hw_reply_to_cancel (HwReplyTo *self, HwInstant now);
 
 /* The worker that has named @connection in its requests has died. Cancel its takes first. */
 void hw_engine_abandon_jobs (HwEngine *self, const char *connection, HwInstant now);
+
+/* The same for one bus. @held_several: it may have held jobs of other buses too. */
+void hw_bus_abandon_jobs (HwBus *self,
+                          const char *connection,
+                          gboolean held_several,
+                          HwInstant now);
 
 G_END_DECLS

@@ -73,6 +73,7 @@ hw_standing_unref (HwStanding *self)
   g_clear_pointer (&self->issuer, hw_standing_unref);
   hw_grant_clear (&self->grant);
   g_strfreev (self->names);
+  g_free (self->owner);
   g_free (self);
 }
 
@@ -176,9 +177,12 @@ hw_saved_caller_dup_principal (GVariant *saved, HwPrincipalTable *principals)
 HwOwner
 hw_owner_of_caller (const HwCaller *caller)
 {
-  g_autofree char *name =
-    caller->standing != NULL ? hw_standing_dup_token_identity (caller->standing) : NULL;
+  const HwStanding *standing = caller->standing;
+  g_autofree char *name = NULL;
 
+  if (standing != NULL)
+    name = standing->owner != NULL ? g_strdup (standing->owner)
+                                   : hw_standing_dup_token_identity (standing);
   if (name == NULL && !caller->may_all && hw_caller_is_sandboxed (caller))
     name = g_strdup_printf ("uid:%u %s", caller->uid, caller->standing->names[0]);
   else if (name == NULL)
@@ -206,9 +210,20 @@ hw_owner_matches (const HwOwner *self, const HwOwner *caller)
                             g_str_has_prefix (caller->name, HW_TOKEN_NAME_PREFIX) &&
                             strchr (caller->name, '/') != NULL;
 
+  /* A user has a name in a cluster, and only a number in what its bus has brought along. */
+  if (self->name != NULL && g_str_has_prefix (caller->name, "user:") &&
+      g_str_has_prefix (self->name, "uid:") && strchr (self->name, ' ') == NULL)
+    return self->account == caller->account;
   if (self->name != NULL)
     return self->name == caller->name;
   return self->account == caller->account && !is_later_token;
+}
+
+gboolean
+hw_owner_has_name (const HwOwner *self, const char *name)
+{
+  return self->name != NULL && g_str_has_prefix (self->name, name) &&
+         strchr ("/@", self->name[strlen (name)]) != NULL;
 }
 
 /* --- Grants ---------------------------------------------------------------------------------- */
@@ -318,6 +333,8 @@ hw_rights_ask (
 
   if (caller->may_all)
     return &everything;
+  if (standing != NULL && standing->owner != NULL)
+    return &standing->reaches[verb];
   if (standing == NULL || standing->validity != HW_VALID || self->decide == NULL)
     return &nothing;
   if (standing->generation != self->generation || standing->maker != maker ||

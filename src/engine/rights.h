@@ -102,6 +102,8 @@ HwOwner hw_owner_copy (const HwOwner *self);
 void hw_owner_clear (HwOwner *self);
 /* Whether @caller, a result of hw_owner_of_caller(), is the owner @self. */
 gboolean hw_owner_matches (const HwOwner *self, const HwOwner *caller);
+/* Whether @self is called @name, such as `token:web`, which stands for all tokens of that name. */
+gboolean hw_owner_has_name (const HwOwner *self, const char *name);
 
 void hw_grant_clear (HwGrant *self);
 /* Adds to @reach what @self allows. */

@@ -4,7 +4,6 @@
 #include "engine/serialize.h"
 
 #include "base/error.h"
-#include "engine/log/log.h"
 
 /* --- Requests -------------------------------------------------------------------------------- */
 
@@ -35,6 +34,98 @@ hw_request_deserialize (HwRequest *self, GVariant *value, GError **error)
   hw_request_init (self, id, group);
   self->connection = connection;
   return hw_fields_parse (dict, hw_operations[id].request, self, &self->given, error);
+}
+
+GVariant *
+hw_scheduled_batch_serialize (const HwBatch *self)
+{
+  g_autofree char *event = hw_event_to_record (self->events->pdata[0], 0);
+
+  return g_variant_new (HW_SCHEDULED_BATCH_TYPE, self->at_ms, self->every_ms, self->replaces,
+                        self->key, event);
+}
+
+gboolean
+hw_scheduled_batch_deserialize (HwBatch *self,
+                                GVariant *value,
+                                HwPrincipalTable *principals,
+                                GError **error)
+{
+  const char *record;
+  HwEvent *event;
+
+  g_variant_get (value, "(xxbms&s)", &self->at_ms, &self->every_ms, &self->replaces, &self->key,
+                 &record);
+  event = hw_event_from_record (record, principals);
+  if (event != NULL)
+    hw_batch_add (self, event);
+  else
+    g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_DATA,
+                         "the leader cannot read the event");
+  return event != NULL;
+}
+
+/* --- Callers --------------------------------------------------------------------------------- */
+
+/* Returns: (transfer full). The numbers of users differ among machines, and their names do not. A
+ * local token has the microsecond of its creation in its name, unless version 0.2 created it. */
+static char *
+name_owner (const HwCaller *self, const char *node)
+{
+  g_auto (HwOwner) owner = hw_owner_of_caller (self);
+  const HwStanding *standing = self->standing;
+
+  if (g_str_has_prefix (owner.name, HW_TOKEN_NAME_PREFIX))
+    return g_strconcat (owner.name, strchr (owner.name, '/') == NULL ? "@" : NULL, node, NULL);
+  for (; standing != NULL; standing = standing->issuer)
+    for (char **name = standing->names; *name != NULL; name++)
+      if (g_str_has_prefix (*name, "user:"))
+        return g_strdup (*name);
+  return g_strdup (owner.name);
+}
+
+GVariant *
+hw_caller_export (const HwCaller *self,
+                  const HwPrincipal *principal,
+                  const HwRights *rights,
+                  const HwLog *log,
+                  const char *node)
+{
+  GVariantBuilder reaches = G_VARIANT_BUILDER_INIT ((const GVariantType *) "a(bas)");
+  const HwStanding *standing = self->standing;
+  g_autofree char *owner = name_owner (self, node);
+
+  for (guint verb = 0; verb < HW_N_VERBS && !self->may_all; verb++)
+    {
+      const HwReach *reach = hw_rights_ask (rights, self, verb, log->name, log->creator);
+
+      g_variant_builder_add (&reaches, "(b@as)", reach->is_all,
+                             g_variant_new_strv ((const char *const *) reach->patterns,
+                                                 reach->patterns != NULL ? -1 : 0));
+    }
+  return g_variant_new (HW_CALLER_TYPE, hw_caller_get_account (self), self->may_all,
+                        principal->name, standing != NULL ? hw_standing_get_name (standing) : "",
+                        owner, standing != NULL ? hw_standing_get_token (standing)->token_id : 0,
+                        &reaches);
+}
+
+void
+hw_caller_import (HwCaller *self, GVariant *value, HwPrincipalTable *principals)
+{
+  HwStanding *standing = self->standing = hw_standing_new (g_new0 (char *, 2));
+  g_autoptr (GVariantIter) reaches = NULL;
+  const char *principal;
+
+  g_variant_get (value, "(ub&sssta(bas))", &self->uid, &self->may_all, &principal, standing->names,
+                 &standing->owner, &standing->token_id, &reaches);
+  for (HwReach *at = standing->reaches;
+       at < standing->reaches + HW_N_VERBS &&
+       g_variant_iter_next (reaches, "(b^as)", &at->is_all, &at->patterns);
+       at++)
+    continue;
+  self->principal = hw_principal_table_intern (principals, principal, NULL);
+  if (self->principal == NULL)
+    self->principal = hw_principal_ref (principals->system);
 }
 
 /* --- Replies --------------------------------------------------------------------------------- */

@@ -4,6 +4,9 @@
 #pragma once
 
 #include "base/operations.h"
+#include "engine/event/batch.h"
+#include "engine/log/log.h"
+#include "engine/rights.h"
 
 G_BEGIN_DECLS
 
@@ -26,5 +29,30 @@ void hw_reply_deserialize (GVariant *value,
                            HwPrincipalTable *principals,
                            HwReplyFunc func,
                            gpointer user_data);
+
+/* The account, `may_all`, the principal, the name, the owner, the id of the token, and for each
+ * verb the permitted topics. */
+#define HW_CALLER_TYPE "(ubsssta(bas))"
+
+/* Describes @self to the leader of @log, where other rules apply. @principal: what it publishes as
+ * there. Returns: (transfer floating). */
+GVariant *hw_caller_export (const HwCaller *self,
+                            const HwPrincipal *principal,
+                            const HwRights *rights,
+                            const HwLog *log,
+                            const char *node);
+/* Gives @self a principal and a standing, both (transfer full). */
+void hw_caller_import (HwCaller *self, GVariant *value, HwPrincipalTable *principals);
+
+/* The time, the period, `replaces`, the key and the event. */
+#define HW_SCHEDULED_BATCH_TYPE "(xxbmss)"
+
+/* Returns: (transfer floating). */
+GVariant *hw_scheduled_batch_serialize (const HwBatch *self);
+/* Fills the empty batch @self. FALSE with INVALID_DATA. */
+gboolean hw_scheduled_batch_deserialize (HwBatch *self,
+                                         GVariant *value,
+                                         HwPrincipalTable *principals,
+                                         GError **error);
 
 G_END_DECLS

@@ -597,7 +597,7 @@ add_jobs (const HwStats *self, GString *json, HwBus *bus)
   gboolean is_queue = bus->log->options.when_full == HW_WHEN_FULL_REFUSE;
   guint64 first_id = hw_log_get_first_id (bus->log);
 
-  if (n_groups == 0 && (!is_queue || first_id == 0))
+  if (n_groups == 0 && (!is_queue || first_id == 0 || bus->groups == NULL))
     return;
   /* The events of a queue wait for its first worker, which creates the group. */
   if (n_groups == 0)

@@ -54,6 +54,18 @@ create_discard_refused (const char *bus, const char *key)
 }
 
 static HwCall *
+create_cancel_of (const char *bus, const char *owner)
+{
+  g_autofree char *valid = g_utf8_make_valid (owner, -1);
+  HwCall *call =
+    hw_method_operation (HW_OPERATION_CANCEL_SCHEDULED, bus, NULL,
+                         g_variant_new_parsed ("{'all': <true>, 'owner': <%s>}", valid));
+
+  call->needs_newer = TRUE;
+  return call;
+}
+
+static HwCall *
 create_list_refused (const char *bus, guint max_events)
 {
   return create_for_refused (HW_OPERATION_FIND_SCHEDULED, bus,
@@ -478,6 +490,80 @@ headway_client_discard_refused_async (HeadwayClient *self,
  */
 guint64
 headway_client_discard_refused_finish (HeadwayClient *self, GAsyncResult *result, GError **error)
+{
+  return hw_result_to_count (hw_client_finish (self, result, error));
+}
+
+/**
+ * headway_client_cancel_scheduled_of:
+ * @self: a client
+ * @bus: the name of a bus
+ * @owner: such as `token:web`, `uid:1000`, or on a cluster bus `user:backup`
+ * @cancellable: (nullable): a cancellable
+ * @error: return location for an error
+ *
+ * Cancels the scheduled events of one owner, among those that the caller may see.
+ *
+ * Returns: the number of cancelled events, or 0 on error
+ *
+ * Since: 0.3
+ */
+guint64
+headway_client_cancel_scheduled_of (HeadwayClient *self,
+                                    const char *bus,
+                                    const char *owner,
+                                    GCancellable *cancellable,
+                                    GError **error)
+{
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && owner != NULL, 0);
+
+  return hw_result_to_count (
+    hw_lanes_run (hw_lanes_of (self), create_cancel_of (bus, owner), cancellable, error));
+}
+
+/**
+ * headway_client_cancel_scheduled_of_async:
+ * @self: a client
+ * @bus: the name of a bus
+ * @owner: such as `token:web`, `uid:1000`, or on a cluster bus `user:backup`
+ * @cancellable: (nullable): a cancellable
+ * @callback: (scope async) (nullable): called when the operation is complete
+ * @user_data: data to pass to @callback
+ *
+ * Asynchronous version of [method@Headway.Client.cancel_scheduled_of].
+ *
+ * Since: 0.3
+ */
+void
+headway_client_cancel_scheduled_of_async (HeadwayClient *self,
+                                          const char *bus,
+                                          const char *owner,
+                                          GCancellable *cancellable,
+                                          GAsyncReadyCallback callback,
+                                          gpointer user_data)
+{
+  g_return_if_fail (HEADWAY_IS_CLIENT (self) && bus != NULL && owner != NULL);
+
+  hw_lanes_run_async (hw_lanes_of (self), create_cancel_of (bus, owner), cancellable, callback,
+                      user_data);
+}
+
+/**
+ * headway_client_cancel_scheduled_of_finish:
+ * @self: a client
+ * @result: the result passed to the callback
+ * @error: return location for an error
+ *
+ * Finishes [method@Headway.Client.cancel_scheduled_of_async].
+ *
+ * Returns: the number of cancelled events, or 0 on error
+ *
+ * Since: 0.3
+ */
+guint64
+headway_client_cancel_scheduled_of_finish (HeadwayClient *self,
+                                           GAsyncResult *result,
+                                           GError **error)
 {
   return hw_result_to_count (hw_client_finish (self, result, error));
 }

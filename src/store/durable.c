@@ -266,7 +266,8 @@ settle_held_work (Stored *self, gboolean is_committed)
     return;
   self->log->undeleted_id = hw_ranges_get_first (self->released);
   /* A move to the disk may yet fail, so it releases its events by itself. */
-  for (guint i = 0; i < part->held_rows->len && hw_log_is_durable (self->log); i++)
+  for (guint i = 0; i < part->held_rows->len && self->log->options.storage == HW_STORAGE_DURABLE;
+       i++)
     {
       guint64 id = g_array_index (part->held_rows, HwRow, i).last_id;
 

@@ -77,6 +77,16 @@ store_forget (HwStore *store, HwLog *log)
   hw_commits_begin (self);
 }
 
+/* The groups of a bus that has moved into the cluster must not come back when it moves out. */
+static void
+store_change (
+  HwStore *store, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data)
+{
+  if (hw_log_is_in_cluster (log))
+    delete_attached_records (HW_STATE_STORE (store), log);
+  hw_commits_change (store, log, options, done, user_data);
+}
+
 static void
 store_save_snapshot (HwStore *store, HwLog *log)
 {
@@ -298,7 +308,7 @@ store_iface_init (HwStoreInterface *iface)
   iface->append = store_append;
   iface->read = hw_read_scheduler_add;
   iface->cancel = store_cancel;
-  iface->change = hw_commits_change;
+  iface->change = store_change;
   iface->save_snapshot = store_save_snapshot;
   iface->put_record = store_put_record;
   iface->put_held = store_put_held;

@@ -9,14 +9,27 @@ import functools
 import itertools
 import json
 import os
+import pathlib
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../daemon"))
 from daemon_harness import BUS, NAME, NO_RATES, Case, Client, Daemon, MessageBus, Stream, ask, diagnose, main, path_of_bus, read_text, start_thread, wait_until  # noqa: E402, F401
-from servers import Servers  # noqa: E402
+from servers import PROGRAMS, Servers  # noqa: E402
+
+HERE = pathlib.Path(__file__).resolve().parent
+SCRIPT = pathlib.Path(os.environ["HEADWAYD"]).parent / "../cluster/schema.sql"
+
+
+def enter_own_network() -> None:
+    """Runs the program again in a network namespace of its own."""
+    if "HEADWAY_OWN_NETWORK" not in os.environ:
+        os.environ["HEADWAY_OWN_NETWORK"] = "1"
+        os.environ["PATH"] += ":/usr/sbin"
+        os.execvp("unshare", ["unshare", "--net", *(["--map-current-user", "--keep-caps"] if os.geteuid() else []),
+                              "sh", "-c", 'ip link set lo up && exec "$@"', "sh", sys.executable, *sys.argv])
 
 
 @functools.cache
@@ -30,8 +43,8 @@ def get_servers() -> Servers:
 class Machine:
     """Its calls go to the bus `jobs`."""
 
-    def __init__(self, case: Case, name: str, settings: str):
-        self.case = case
+    def __init__(self, case: Case, name: str, settings: str, wrapper: Iterable[str] = (), flags: Iterable[str] = ()):
+        self.case, self.name, self.wrapper, self.flags = case, name, wrapper, flags
         self.folder = os.path.join(case.folder, name)
         os.mkdir(self.folder)
         self.message_bus = MessageBus(self.folder)
@@ -44,7 +57,7 @@ class Machine:
         case.addCleanup(self.stop)
 
     def start(self) -> None:
-        self.daemon = Daemon(self.folder, self.message_bus.address, f"--config={self.folder}/conf")
+        self.daemon = Daemon(self.folder, self.message_bus.address, f"--config={self.folder}/conf", *self.flags, wrapper=self.wrapper)
         self.case.addCleanup(self.daemon.close)
         self.daemon.wait_ready()
 
@@ -57,9 +70,12 @@ class Machine:
         self.case.assertEqual(done.returncode, status, done.stderr)
         return done.stderr if status else done.stdout
 
-    def ask(self, method: str, path: str = "", body: Any = None, **headers: str) -> tuple[int, Any]:
+    def request(self, method: str, path: str, body: Any = None, **headers: str) -> tuple[int, Any]:
         with contextlib.closing(self.daemon.http()) as connection:
-            return ask(connection, method, "/bus/jobs" + path, body, **headers)
+            return ask(connection, method, path, body, **headers)
+
+    def ask(self, method: str, path: str = "", body: Any = None, **headers: str) -> tuple[int, Any]:
+        return self.request(method, "/bus/jobs" + path, body, **headers)
 
     def call(self, method: str, path: str = "", body: Any = None, status: int = 200, **headers: str) -> Any:
         got, answer = self.ask(method, path, body, **headers)
@@ -106,6 +122,14 @@ class ClusterCase(Case):
 
     def sql(self, text: str) -> str:
         return self.servers.first.sql(text)
+
+    def add_user(self, name: str) -> str:
+        """Returns the address for a user who may use the schema, but not change it."""
+        self.sql(f"CREATE USER {name}; GRANT USAGE ON SCHEMA headway TO {name}; GRANT ALL ON ALL TABLES IN SCHEMA headway TO {name}")
+        return self.servers.address(user=name)
+
+    def run_file(self, path: pathlib.Path) -> subprocess.CompletedProcess[bytes]:
+        return subprocess.run([f"{PROGRAMS}/psql", "-Xq", self.servers.first.address()], input=path.read_bytes(), capture_output=True)
 
     def machine(self, name: str, address: str | None = None) -> Machine:
         return Machine(self, name, f"cluster='{self.servers.address() if address is None else address}'\n")

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # These tests have a suite of their own, because they need a PostgreSQL server.
-foreach name : get_option('b_sanitize') == 'none' ? ['cluster', 'cluster-faults', 'cluster-setups', 'cluster-docs'] : ['cluster']
+foreach name : get_option('b_sanitize') == 'none' ? ['cluster', 'cluster-jobs', 'cluster-suites', 'cluster-guarantees',
+    'cluster-faults', 'cluster-setups', 'cluster-docs'] : ['cluster', 'cluster-jobs', 'cluster-suites']
   test(name, python,
     args: files('test-' + name + '.py'),
     env: test_env,
@@ -14,12 +15,14 @@ endforeach
 
 long_cluster_env = test_env
 long_cluster_env.set('HEADWAY_LONG', '1')
-test('cluster-faults-long', python,
-  args: files('test-cluster-faults.py'),
-  env: long_cluster_env,
-  depends: [headwayd_exe, headway_exe],
-  suite: 'long',
-  protocol: 'tap',
-  is_parallel: false,
-  timeout: 3600,
-)
+foreach name : ['cluster-faults', 'cluster-guarantees', 'cluster-jobs', 'cluster-suites', 'cluster-setups']
+  test(name + '-long', python,
+    args: files('test-' + name + '.py'),
+    env: long_cluster_env,
+    depends: [headwayd_exe, headway_exe],
+    suite: 'long',
+    protocol: 'tap',
+    is_parallel: false,
+    timeout: 3600,
+  )
+endforeach

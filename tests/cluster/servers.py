@@ -17,7 +17,9 @@ import tempfile
 import time
 from typing import Any
 
-PROGRAMS = os.path.dirname(max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=shutil.which("initdb") or ""))
+# The variable HEADWAY_POSTGRESQL can name the folder with the programs of another version.
+PROGRAMS = os.environ.get("HEADWAY_POSTGRESQL") or os.path.dirname(
+    max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=shutil.which("initdb") or ""))
 PORTS = (5441, 5442)
 # Each process has loopback addresses of its own, so that tests can run side by side.
 NETWORK = f"127.{1 + os.getpid() // 256 % 250}.{os.getpid() % 256}."

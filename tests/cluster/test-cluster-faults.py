@@ -18,6 +18,7 @@ import subprocess
 import sys
 import threading
 import time
+import uuid
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from typing import Any
@@ -25,7 +26,7 @@ from typing import Any
 from gi.repository import Gio, GLib
 
 sys.dont_write_bytecode = True
-from cluster_harness import BUS, NAME, Client, ClusterCase, Machine, Stream, diagnose, main, path_of_bus, read_text, tell, wait_until  # noqa: E402
+from cluster_harness import BUS, HERE, NAME, Client, ClusterCase, Machine, Stream, diagnose, enter_own_network, main, path_of_bus, read_text, tell, wait_until  # noqa: E402
 
 IS_LONG = "HEADWAY_LONG" in os.environ
 EVENT = re.compile(rb'^data: (\{"id":(\d+),.*"data":"([^"]*)".*)$', re.MULTILINE)
@@ -158,10 +159,14 @@ class AheadTest(ClusterCase):
 
     def setUp(self) -> None:
         super().setUp()
-        self.a = self.machine("a").join()
+        # With the previous schema a machine looks for no mail, so the stopped session gets only appends.
+        self.run_file(HERE / "schema-6.sql")
+        self.sql("TRUNCATE headway.bus")
+        address = self.add_user(f"clerk_{uuid.uuid4().hex}")
+        self.a = self.machine("a", address).join()
         self.session = int(self.sql(NEWEST_SESSION))
         self.addCleanup(self.servers.first.signal_all, signal.SIGCONT)
-        self.b = self.machine("b").join()
+        self.b = self.machine("b", address).join()
         self.client = Client(self.a.message_bus.address)
         self.a.post({})
         # A first crowd makes headwayd expect the next one.
@@ -403,19 +408,8 @@ class AwayTest(LostAnswerCase):
         a.wait_for_state("cluster_away")
         self.assertIn("may remain open on other machines", a.shell("headway close jobs 2>&1"))
 
-    def test_an_idle_bus_asks_once_in_30_seconds(self) -> None:
-        self.machine("a").join().post({})
-        queries = set()
-        for _ in range(35 if IS_LONG else 2):
-            queries.add(self.sql(f"SELECT query_start {OURS} ORDER BY backend_start DESC LIMIT 1"))
-            time.sleep(1)
-        self.assertEqual(len(queries), 2 if IS_LONG else 1)
-
 
 if __name__ == "__main__":
-    if IS_LONG and "HEADWAY_OWN_NETWORK" not in os.environ:
-        os.environ["HEADWAY_OWN_NETWORK"] = "1"
-        os.environ["PATH"] += ":/usr/sbin"
-        os.execvp("unshare", ["unshare", "--net", *(["--map-current-user", "--keep-caps"] if os.geteuid() else []),
-                              "sh", "-c", 'ip link set lo up && exec "$@"', "sh", sys.executable, *sys.argv])
+    if IS_LONG:
+        enter_own_network()
     main()

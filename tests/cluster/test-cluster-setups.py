@@ -23,11 +23,10 @@ from pathlib import Path
 from unittest import mock
 
 sys.dont_write_bytecode = True
-from cluster_harness import ClusterCase, Machine, main, start_thread, wait_until  # noqa: E402
+from cluster_harness import SCRIPT, ClusterCase, Machine, main, start_thread, wait_until  # noqa: E402
 from servers import AS_OWNER, HOST, PROGRAMS, Server, run  # noqa: E402
 
 HERE = Path(__file__).resolve().parent
-SCRIPT = HERE / "../../src/cluster/schema.sql"
 OURS = "FROM pg_stat_activity WHERE application_name = 'headwayd'"
 FUNCTIONS = "SELECT md5(string_agg(xmin::text, '' ORDER BY oid)) FROM pg_proc WHERE pronamespace = 'headway'::regnamespace"
 
@@ -59,14 +58,6 @@ class SetupCase(ClusterCase):
             yield
         finally:
             self.servers.second.signal_all(signal.SIGCONT)
-
-    def add_user(self, name: str) -> str:
-        """Returns the address for a user who may use the schema, but not change it."""
-        self.sql(f"CREATE USER {name}; GRANT USAGE ON SCHEMA headway TO {name}; GRANT ALL ON ALL TABLES IN SCHEMA headway TO {name}")
-        return self.servers.address(user=name)
-
-    def run_file(self, path: Path) -> subprocess.CompletedProcess[bytes]:
-        return subprocess.run([f"{PROGRAMS}/psql", "-Xq", self.servers.first.address()], input=path.read_bytes(), capture_output=True)
 
     def spawn(self, *command: str) -> subprocess.Popen[bytes]:
         process = subprocess.Popen(command, cwd="/", env={}, stderr=subprocess.DEVNULL, **AS_OWNER)
@@ -169,7 +160,7 @@ class UpgradeTest(SetupCase):
         self.load_fixture()
         self.assert_has_the_fixture(self.machine("a"))
         # Machines of the first release insist on version 5.
-        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "5|6|1")
+        self.assertEqual(self.sql("SELECT headway.version(), * FROM headway.revision"), "5|7|2")
         functions = self.sql(FUNCTIONS)
         self.machine("b").join()
         self.assertEqual(self.sql(FUNCTIONS), functions)
@@ -189,6 +180,21 @@ class UpgradeTest(SetupCase):
         b.join()
         self.assertEqual(a.post({})["lastId"], 6)
         b.wait_for(6)
+
+    def test_only_jobs_need_the_newest_schema(self) -> None:
+        self.load_fixture("schema-6.sql")
+        a = self.single("a", self.add_user("cashier"))
+        self.assert_has_the_fixture(a)
+        self.assertEqual(a.shell("headway scheduled jobs; headway group list jobs --json"), "[]\n")
+        a.shell("headway group create local g")
+        for command in ("group create jobs g", "set jobs --when-full=refuse", "pub jobs t 1 --in=1h", "set local --storage=cluster",
+                        "create new --queue --storage=cluster"):
+            self.assertIn("run schema.sql", a.shell(f"headway {command}", 1), command)
+        self.assertEqual(self.run_file(SCRIPT).stderr, b"")
+        if "HEADWAY_LONG" not in os.environ:
+            a.stop()
+            a.start()
+        wait_until(lambda: a.ask("PUT", "/groups/g", {})[0] == 201, "the new schema", 40)
 
     def test_a_failed_migration_changes_nothing(self) -> None:
         self.load_fixture()
@@ -231,6 +237,18 @@ class UpgradeTest(SetupCase):
         wait_until(lambda: a.call("GET")["lastEventId"] == 2, "the notification", NOTIFIED_SECONDS)
 
     if "HEADWAYD_PREVIOUS" in os.environ:
+        def assert_the_old_machine_keeps_off_jobs(self, new: Machine, old: Machine) -> None:
+            for machine in new, old:
+                machine.shell("headway create work --storage=cluster")
+            new.shell("headway group create work g")
+            old.shell("headway pub work t 1")
+            self.assertEqual(new.shell("headway work work g --until-empty -- cat"), "1\n")
+            self.assertIn("needs Headway 0.3", old.shell("headway set work --keep-seconds=60", 1))
+            new.shell("headway set work --when-full=refuse; headway create queue --queue --storage=cluster")
+            self.assertEqual(old.request("POST", "/bus/work/events", {"topic": "t", "data": 2})[0], 503)
+            self.assertIn("needs Headway 0.3", old.shell("headway create queue --storage=cluster", 1))
+            self.assertEqual(self.sql("SELECT last FROM headway.bus WHERE name = 'work'"), "1")
+
         def test_machines_are_upgraded_one_at_a_time(self) -> None:
             program = os.environ["HEADWAYD_PREVIOUS"]
             with mock.patch("daemon_harness.HEADWAYD", program), \
@@ -239,6 +257,8 @@ class UpgradeTest(SetupCase):
             for upgraded in a, b:
                 upgraded.stop()
                 upgraded.start()
+                if upgraded is a:
+                    self.assert_the_old_machine_keeps_off_jobs(a, b)
                 for here, there in (a, b), (a, b), (b, a), (b, a):
                     last = here.post({})["lastId"]
                     wait_until(lambda: there.call("GET")["lastEventId"] == last, "the notification", NOTIFIED_SECONDS)

@@ -221,19 +221,9 @@ class HistoryTest(ClusterCase):
 
 
 class UnsupportedTest(ClusterCase):
-    def test_groups_and_refusing_are_refused(self) -> None:
+    def test_expiring_values_are_refused(self) -> None:
         a = self.machine("a").join()
-        a.shell("headway create queue --queue; headway create grouped --storage=durable")
-        a.shell("headway pub grouped t 1; headway work grouped g --until-empty -- true")
-        for command in ("work jobs g -- true", "set jobs --when-full=refuse", "set grouped --storage=cluster",
-                        "create new --storage=cluster --when-full=refuse", "set queue --storage=cluster"):
-            with self.subTest(command):
-                self.assertIn("share one headwayd over HTTP", a.shell(f"timeout 20 headway {command}", 1))
-        self.assertEqual(self.sql("SELECT array_agg(name) FROM headway.bus"), "{jobs}")
-
-    def test_expiring_and_scheduled_events_are_refused(self) -> None:
-        a = self.machine("a").join()
-        for members in {"retain": True, "ttlMs": 1000}, {"retain": True, "transient": True}, {"delayMs": 1000}:
+        for members in {"retain": True, "ttlMs": 1000}, {"retain": True, "transient": True}, {"retain": True, "ttlMs": 1, "delayMs": 1}:
             with self.subTest(members):
                 status, answer = a.ask("POST", "/events", json.dumps({"topic": "t", "data": 1, **members}).encode() + b"\n",
                                        Content_Type="application/x-ndjson")

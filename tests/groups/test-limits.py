@@ -11,6 +11,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor, wait
@@ -839,6 +840,17 @@ class MoveTest(LimitsCase):
 
 
 class RebootTest(LimitsCase):
+    def test_a_bus_that_is_closed_just_before_a_stop_stays_closed(self):
+        self.begin()
+        for _ in range(10):
+            self.call("PUT", "b", QUEUE)
+            with contextlib.closing(self.daemon.http()) as connection:
+                connection.request("DELETE", "/bus/b")
+                self.assertEqual(connection.getresponse().status, 204)
+                self.daemon.kill(signal.SIGTERM)
+            self.restart()
+            self.assertEqual(self.ask("GET", "b")[0], 404)
+
     def setUp(self):
         super().setUp()
         self.begin()

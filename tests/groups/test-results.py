@@ -221,4 +221,5 @@ class ReportTest(JobsCase):
         self.call("PUT", "s/groups/g", {"reportTo": "b"})
 
 
-main()
+if __name__ == "__main__":
+    main()

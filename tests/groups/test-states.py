@@ -283,4 +283,5 @@ class TrackTest(JobsCase):
         self.assertNotIn("jobs", answer())
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -298,4 +298,5 @@ class ExamplesTest(GroupsCase):
             wait_until(lambda ps=ps: subprocess.run(ps, capture_output=True).stdout in (b"", b"Z\n"), "the end of the job")
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -569,6 +569,8 @@ def scheduled(run, client):
     client.list_scheduled("b")
     client.list_refused("b", 0)
     client.discard_refused("b", None)
+    for owner in "token:none", "":
+        client.cancel_scheduled_of("b", owner)
     for key in "a/+=@", "a/+=@", "", "a b", "x" * 129, None, None:
         client.cancel_scheduled("b", key)
 

@@ -15,11 +15,11 @@ BUS = READING | GROUPS | {'engine/bus'}
 HANDLERS = BUS | {'engine/handlers'}
 STATS = HANDLERS | {'engine/stats'}
 TOP = {'engine/core', 'engine/engine', 'engine/registry', 'engine/admission', 'engine/gauges', 'engine/requests', 'engine/timed'}
-ENGINE = STATS | TOP | {'engine/holders', 'engine/memory'}
+ENGINE = STATS | TOP | {'engine/holders', 'engine/memory', 'engine/router'}
 WIRE = ENGINE | {'access', 'wire'}
 MAY_INCLUDE = {
     'base': {'base'},
-    'engine/event': EVENT, 'engine/serialize': EVENT | {'engine/log', 'engine/serialize'},
+    'engine/event': EVENT, 'engine/serialize': EVENT | {'engine/log', 'engine/serialize'}, 'engine/router': BUS,
     **{part: EVENT | {part} for part in PARTS},
     'engine/log': EVENT | {'engine/limits', 'engine/log'},
     'engine/reading': READING, 'engine/bus': BUS, 'engine/bus-groups': BUS, 'engine/caller': EVENT, 'engine/rights': EVENT,
@@ -30,7 +30,7 @@ MAY_INCLUDE = {
     'access': ENGINE | {'access'},
     'wire': WIRE,
     'store': ENGINE | {'store'},
-    'cluster': ENGINE | {'store', 'cluster'},
+    'cluster': ENGINE | {'engine/serialize', 'store', 'cluster'},
     'dbus': WIRE | {'dbus'},
     'http': WIRE | {'http'},
     'daemon': WIRE | {'store', 'cluster', 'dbus', 'http', 'daemon'},

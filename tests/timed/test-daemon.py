@@ -133,4 +133,5 @@ class ExamplesTest(TimedCase):
         self.assertNotIn("backup", self.run_headway("scheduled", "alarms")[0])
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -15,6 +15,11 @@
 
 #define PRINCIPALS_DIVISOR 4
 
+/* A leader shares the backlogs that exceed this fraction of keep-bytes, once all exceed the other.
+ */
+#define SHARED_DIVISOR  256
+#define SHARING_DIVISOR 4
+
 /* --- Backlogs --------------------------------------------------------------------------------- */
 
 static gsize
@@ -118,34 +123,72 @@ has_group_by_topic (const HwGroups *groups)
   return FALSE;
 }
 
-/* @total: bytes of the publish. */
+static guint64
+look_up_principal (GVariant *backlogs, const HwPrincipal *principal)
+{
+  g_autoptr (GVariant) principals = g_variant_get_child_value (backlogs, 1);
+  guint64 bytes = 0;
+
+  g_variant_lookup (principals, principal->name, "t", &bytes);
+  return bytes;
+}
+
+/* Returns: the backlog of the topic of @event; G_MAXINT64 unless there is a group by topic. */
+static guint64
+get_topic_backlog (HwGroups *groups, GVariant *backlogs, const HwEvent *event)
+{
+  g_autoptr (GVariantIter) buckets = NULL;
+  guint16 bucket, wanted = hw_unfinished_get_bucket (event);
+  guint64 bytes;
+
+  if (groups != NULL)
+    return has_group_by_topic (groups) ? hw_unfinished_get_buckets (&groups->unfinished)[wanted]
+                                       : G_MAXINT64;
+  g_variant_get_child (backlogs, 2, "ma{qt}", &buckets);
+  while (buckets != NULL && g_variant_iter_next (buckets, "{qt}", &bucket, &bytes))
+    if (bucket == wanted)
+      return bytes;
+  return buckets != NULL ? 0 : G_MAXINT64;
+}
+
+/* @groups: (nullable): NULL for the backlogs of @log. @total: bytes of the publish. */
 static gboolean
-check_event (HwGroups *groups, const HwEvent *event, guint64 total, GError **error)
+check_event (
+  HwGroups *groups, const HwLog *log, const HwEvent *event, guint64 total, GError **error)
 {
   const HwPrincipal *principal = event->principal;
-  const HwCapacity *self = &groups->capacity;
-  guint64 keep_bytes = groups->log->options.keep_bytes;
-  guint64 backlog = hw_unfinished_get_backlog (&groups->unfinished, principal) +
-                    get_bytes (self->reserved, principal);
-  guint64 room =
-    keep_bytes -
-    MIN (keep_bytes, hw_unfinished_get_backlog (&groups->unfinished, NULL) + self->total_reserved);
+  guint64 keep_bytes = log->options.keep_bytes;
+  guint64 backlog, all, room;
   g_autofree char *cause = NULL;
 
+  if (groups != NULL)
+    {
+      backlog = hw_unfinished_get_backlog (&groups->unfinished, principal) +
+                get_bytes (groups->capacity.reserved, principal);
+      all = hw_unfinished_get_backlog (&groups->unfinished, NULL) + groups->capacity.total_reserved;
+    }
+  else
+    {
+      backlog = look_up_principal (log->backlogs, principal);
+      g_variant_get_child (log->backlogs, 0, "t", &all);
+    }
+  room = keep_bytes - MIN (keep_bytes, all);
   if (backlog + total <= room ||
-      (has_group_by_topic (groups) && hw_unfinished_get_topic_backlog (&groups->unfinished, event) +
-                                          total + keep_bytes / PRINCIPALS_DIVISOR <=
-                                        room))
+      get_topic_backlog (groups, log->backlogs, event) + total + keep_bytes / PRINCIPALS_DIVISOR <=
+        room)
     return TRUE;
   if (error == NULL)
     return FALSE;
-  cause = explain (groups);
+  if (groups != NULL)
+    cause = explain (groups);
+  else
+    g_variant_get_child (log->backlogs, 3, "s", &cause);
   hw_set_error_with_limit (error, HW_ERROR_BUS_FULL, (gint64) keep_bytes,
                            "bus \"%s\" is full for this publisher: %s; its backlog of "
                            "%" G_GUINT64_FORMAT " bytes plus the publish must fit into the "
                            "%" G_GUINT64_FORMAT " bytes that are free of keep-bytes, "
                            "retry-after-ms=%d",
-                           groups->log->name, cause, backlog, room, RETRY_MS);
+                           log->name, cause, backlog, room, RETRY_MS);
   hw_error_get_details (*error)->retry_after_ms = RETRY_MS;
   return FALSE;
 }
@@ -182,15 +225,14 @@ check_budget (HwGroups *self, guint n, guint64 total, GError **error)
   return FALSE;
 }
 
-gboolean
-hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error)
+/* @self: (nullable). */
+static gboolean
+check_room (HwGroups *self, const HwLog *log, const HwBatch *batch, GError **error)
 {
-  guint64 keep_bytes = self->log->options.keep_bytes;
+  guint64 keep_bytes = log->options.keep_bytes;
   const HwEvent *checked = NULL;
   guint64 total = 0;
 
-  if (!self->refuses || batch->ignores_quota)
-    return TRUE;
   if (batch->is_seed)
     {
       g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
@@ -205,20 +247,73 @@ hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error)
       hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, (gint64) keep_bytes,
                                "the publish takes %" G_GUINT64_FORMAT " bytes, but bus \"%s\" "
                                "holds at most %" G_GUINT64_FORMAT " (keep-bytes)",
-                               total, self->log->name, keep_bytes);
+                               total, log->name, keep_bytes);
       return FALSE;
     }
-  for (guint i = 0; i < batch->events->len; i++)
+  for (guint i = 0; i < batch->events->len && (self != NULL || log->backlogs != NULL); i++)
     {
       const HwEvent *event = g_ptr_array_index (batch->events, i);
 
       if ((checked == NULL || event->principal != checked->principal ||
            strcmp (hw_event_get_topic (event), hw_event_get_topic (checked)) != 0) &&
-          !check_event (self, event, total, error))
+          !check_event (self, log, event, total, error))
         return FALSE;
       checked = event;
     }
-  return check_budget (self, batch->events->len, total, error);
+  return self == NULL || check_budget (self, batch->events->len, total, error);
+}
+
+gboolean
+hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error)
+{
+  return !self->refuses || batch->ignores_quota || check_room (self, self->log, batch, error);
+}
+
+gboolean
+hw_backlogs_check_room (const HwLog *log, const HwBatch *batch, GError **error)
+{
+  const char *refusal = NULL;
+
+  if (log->options.when_full != HW_WHEN_FULL_REFUSE || batch->ignores_quota)
+    return TRUE;
+  if (log->backlogs != NULL)
+    g_variant_get_child (log->backlogs, 4, "m&s", &refusal);
+  if (refusal == NULL)
+    return check_room (NULL, log, batch, error);
+  g_set_error_literal (error, HW_ERROR, HW_ERROR_BUS_FULL, refusal);
+  if (error != NULL)
+    hw_error_get_details (*error)->retry_after_ms = RETRY_MS;
+  return FALSE;
+}
+
+GVariant *
+hw_groups_share_backlogs (HwGroups *self)
+{
+  guint64 keep_bytes = self->log->options.keep_bytes;
+  guint64 all = hw_unfinished_get_backlog (&self->unfinished, NULL);
+  GVariantBuilder principals = G_VARIANT_BUILDER_INIT ((const GVariantType *) "a{st}");
+  GVariantBuilder topics = G_VARIANT_BUILDER_INIT ((const GVariantType *) "a{qt}");
+  g_autoptr (GError) refusal = NULL;
+  g_autofree char *cause = NULL;
+  const guint64 *buckets;
+  GHashTableIter iter;
+  gpointer principal;
+
+  if (!self->refuses ||
+      (check_budget (self, 1, 0, &refusal) && all <= keep_bytes / SHARING_DIVISOR))
+    return NULL;
+  g_hash_table_iter_init (&iter, self->unfinished.backlogs);
+  while (g_hash_table_iter_next (&iter, &principal, NULL))
+    if (hw_unfinished_get_backlog (&self->unfinished, principal) > keep_bytes / SHARED_DIVISOR)
+      g_variant_builder_add (&principals, "{st}", ((HwPrincipal *) principal)->name,
+                             hw_unfinished_get_backlog (&self->unfinished, principal));
+  buckets = has_group_by_topic (self) ? hw_unfinished_get_buckets (&self->unfinished) : NULL;
+  for (guint i = 0; buckets != NULL && i < HW_UNFINISHED_BUCKETS; i++)
+    if (buckets[i] > keep_bytes / SHARED_DIVISOR)
+      g_variant_builder_add (&topics, "{qt}", i, buckets[i]);
+  cause = explain (self);
+  return g_variant_new (HW_BACKLOGS_TYPE, all, &principals, buckets != NULL ? &topics : NULL, cause,
+                        refusal != NULL ? refusal->message : NULL);
 }
 
 static void
@@ -287,8 +382,8 @@ hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now)
   return TRUE;
 }
 
-static HwBatch *
-pop_deferred (HwGroups *self)
+HwBatch *
+hw_capacity_pop (HwGroups *self)
 {
   HwBatch *batch = g_queue_pop_head (&self->capacity.deferred);
 
@@ -305,7 +400,7 @@ hw_capacity_resume (HwGroups *groups, HwInstant now)
     {
       if (i == HW_DISPATCH_EVENTS)
         return TRUE;
-      self->resumed = pop_deferred (groups);
+      self->resumed = hw_capacity_pop (groups);
       groups->host->publish (groups->log->bus, self->resumed, now);
       self->resumed = NULL;
     }
@@ -318,5 +413,5 @@ hw_capacity_refuse (HwGroups *groups, gint64 until_us, const GError *error)
   GQueue *deferred = &groups->capacity.deferred;
 
   while (deferred->length > 0 && ((HwBatch *) g_queue_peek_head (deferred))->queued_us < until_us)
-    hw_batch_finish (pop_deferred (groups), error);
+    hw_batch_finish (hw_capacity_pop (groups), error);
 }

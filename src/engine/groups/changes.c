@@ -13,7 +13,7 @@
 static void
 schedule (HwGroups *self, HwTask *task, gint64 at_us)
 {
-  if (!self->is_stopped && !hw_task_is_due_by (task, at_us))
+  if (!self->is_stopped && !self->is_paused && !hw_task_is_due_by (task, at_us))
     hw_tasks_add (self->tasks, task, at_us, task->run, self);
 }
 

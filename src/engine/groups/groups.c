@@ -90,7 +90,7 @@ void
 hw_groups_tick (HwGroups *self, HwInstant now)
 {
   self->tasks->now = now;
-  for (guint i = 0; i < self->list->len; i++)
+  for (guint i = 0; i < self->list->len && !self->is_paused; i++)
     {
       HwGroup *group = group_at (self, i);
 
@@ -105,7 +105,8 @@ hw_groups_tick (HwGroups *self, HwInstant now)
         hw_log_cache_clear (&group->cache);
       group->has_used_cache = FALSE;
     }
-  hw_groups_expire_results (self);
+  if (!self->is_paused)
+    hw_groups_expire_results (self);
   hw_groups_tick_queries (self, now);
   hw_groups_charge (self);
   if (hw_groups_get_first_kept (self) > self->examined_id)
@@ -121,6 +122,56 @@ hw_groups_tick (HwGroups *self, HwInstant now)
     }
 }
 
+/* --- Pausing ---------------------------------------------------------------------------------- */
+
+static void
+cancel_tasks (HwGroups *self)
+{
+  hw_tasks_cancel (self->tasks, &self->work);
+  hw_tasks_cancel (self->tasks, &self->alarm);
+  hw_tasks_cancel (self->tasks, &self->flush);
+}
+
+gboolean
+hw_groups_pause (HwGroups *self, const GError *error)
+{
+  gboolean is_busy = self->is_scanning || self->deleted->len > 0 || self->log->commits.length > 0;
+
+  hw_groups_end_queries (self, NULL, error);
+  for (guint i = 0; i < self->list->len; i++)
+    {
+      hw_group_end_takes (group_at (self, i), error);
+      is_busy |= group_at (self, i)->outbox.n_publishing > 0;
+    }
+  if (is_busy && self->list->len + self->deleted->len + (guint) self->counts_unclaimed > 0)
+    return FALSE;
+  hw_groups_flush_now (self);
+  self->is_paused = TRUE;
+  cancel_tasks (self);
+  return TRUE;
+}
+
+void
+hw_groups_unpause (HwGroups *self)
+{
+  self->is_paused = FALSE;
+  hw_groups_wake (self);
+  hw_groups_schedule_flush (self, HW_FLUSH_US);
+}
+
+gboolean
+hw_groups_is_paused (const HwGroups *self)
+{
+  return self->is_paused;
+}
+
+void
+hw_groups_flush_now (HwGroups *self)
+{
+  if (!self->is_stopped && !self->is_paused)
+    hw_groups_flush (self);
+}
+
 /* --- The options of the bus ------------------------------------------------------------------- */
 
 void
@@ -130,6 +181,8 @@ hw_groups_configure (HwGroups *self, const HwBusOptions *options)
   gboolean has_moved = self->is_durable != hw_log_is_durable (log);
   gboolean was_queue = self->refuses;
 
+  if (self->is_paused)
+    return;
   self->is_durable = hw_log_is_durable (log);
   self->refuses = log->options.when_full == HW_WHEN_FULL_REFUSE;
   hw_groups_expect (self, options);
@@ -153,6 +206,7 @@ void
 hw_groups_resume (HwGroups *self, HwInstant now)
 {
   self->tasks->now = now;
+  self->is_paused = FALSE;
   self->unclaimed_id = CLAMP (self->stored_floor, 1, hw_groups_get_first_kept (self));
   for (guint i = 0; i < self->list->len; i++)
     {
@@ -248,6 +302,23 @@ stop_group (gpointer data, gpointer error)
     deleted (&(HwReply){ 0 }, NULL, self->deleted_data);
 }
 
+static void
+stop (HwGroups *self, const GError *error)
+{
+  hw_groups_end_queries (self, NULL, error);
+  hw_log_cache_clear (&self->cache);
+  g_ptr_array_foreach (self->list, stop_group, (gpointer) error);
+  g_ptr_array_foreach (self->deleted, stop_group, (gpointer) error);
+  hw_groups_flush_now (self);
+  for (guint i = 0; i < self->list->len && !self->is_durable && !self->is_scanning; i++)
+    if (!hw_log_is_in_cluster (self->log))
+      hw_group_put_stop (group_at (self, i));
+  self->is_stopped = TRUE;
+  self->stop_time = self->tasks->now;
+  cancel_tasks (self);
+  hw_log_reader_clear (&self->scanner);
+}
+
 /* The groups stay until the bus goes, because those in memory are saved later. */
 void
 hw_groups_stop (HwGroups *self)
@@ -259,18 +330,16 @@ hw_groups_stop (HwGroups *self)
     return;
   error = g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
   unpublished = hw_error_new_stopping ();
-  hw_groups_end_queries (self, NULL, error);
-  hw_log_cache_clear (&self->cache);
-  g_ptr_array_foreach (self->list, stop_group, error);
-  g_ptr_array_foreach (self->deleted, stop_group, error);
   hw_capacity_refuse (self, G_MAXINT64, unpublished);
-  hw_groups_flush (self);
-  for (guint i = 0; i < self->list->len && !self->is_durable && !self->is_scanning; i++)
-    hw_group_put_stop (group_at (self, i));
-  self->is_stopped = TRUE;
-  self->stop_time = self->tasks->now;
-  hw_tasks_cancel (self->tasks, &self->work);
-  hw_tasks_cancel (self->tasks, &self->alarm);
-  hw_tasks_cancel (self->tasks, &self->flush);
-  hw_log_reader_clear (&self->scanner);
+  stop (self, error);
+}
+
+void
+hw_groups_discard (HwGroups *self, const GError *error)
+{
+  if (!self->is_stopped)
+    stop (self, error);
+  while (self->capacity.deferred.length > 0)
+    self->host->publish (self->log->bus, hw_capacity_pop (self), self->stop_time);
+  hw_groups_unref (self);
 }

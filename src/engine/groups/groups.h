@@ -20,6 +20,10 @@ G_BEGIN_DECLS
  */
 typedef struct _HwGroups HwGroups;
 
+/* The bytes of all unfinished events, the large backlogs of principals and, with a group by topic,
+ * of buckets, the cause, and why the budget refuses all publishes. */
+#define HW_BACKLOGS_TYPE "(ta{st}ma{qt}sms)"
+
 /* Publishes @batch, (transfer full), on the bus @target as the saved caller @reporter. */
 typedef void (*HwReportFunc) (
   HwBus *bus, GVariant *reporter, const char *target, HwBatch *batch, HwInstant now);
@@ -40,6 +44,8 @@ void hw_groups_close (HwGroups *self, const GError *error);
 gboolean hw_groups_is_drained (const HwGroups *self);
 /* Ends all work, and saves the progress for the next start. Idempotent. */
 void hw_groups_stop (HwGroups *self);
+/* Stops and frees @self, and ends its requests with @error. Deferred publishes go on without it. */
+void hw_groups_discard (HwGroups *self, const GError *error);
 /* Precondition: @self is stopped. */
 void hw_groups_unref (HwGroups *self);
 
@@ -120,6 +126,10 @@ gboolean hw_groups_is_counting (const HwGroups *self);
 gboolean hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now);
 /* FALSE with BUS_FULL, TOO_LARGE or INVALID_OPTION if `when-full=refuse` rules out @batch. */
 gboolean hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error);
+/* The same on a machine that has only the `backlogs` of @log, which may be NULL. */
+gboolean hw_backlogs_check_room (const HwLog *log, const HwBatch *batch, GError **error);
+/* Returns: (transfer floating) (nullable): those backlogs; NULL while there is plenty of room. */
+GVariant *hw_groups_share_backlogs (HwGroups *self);
 /* Counts @batch as backlog on its way into the log, until hw_groups_release(). */
 void hw_groups_reserve (HwGroups *self, HwBatch *batch);
 void hw_groups_release (HwGroups *self, HwBatch *batch);
@@ -150,6 +160,18 @@ void hw_groups_tick (HwGroups *self, HwInstant now);
 /* @text: (transfer full). */
 typedef void (*HwRecordFunc) (const char *name, char *text, gpointer user_data);
 
+/* While the groups are paused, they change nothing by themselves, so their records can be loaded or
+ * copied over several turns. They must get no requests meanwhile. @error ends those that wait.
+ * Returns: FALSE if they are too busy to pause; try again later. */
+gboolean hw_groups_pause (HwGroups *self, const GError *error);
+void hw_groups_unpause (HwGroups *self);
+gboolean hw_groups_is_paused (const HwGroups *self);
+/* Passes all changes to the store now. */
+void hw_groups_flush_now (HwGroups *self);
+/* Returns: the first event from @id on that retention has passed and a job needs, or else @end_id.
+ * @end_id: (out): the groups know that for all events below it. */
+guint64 hw_groups_next_held (const HwGroups *self, guint64 id, guint64 *end_id);
+
 /* Takes one stored record. The definitions of the groups come first. */
 void hw_groups_load (HwGroups *self, const char *name, const char *text);
 /* All records have been loaded. */
@@ -158,5 +180,6 @@ void hw_groups_resume (HwGroups *self, HwInstant now);
  * calls also pass what has changed since, until hw_groups_configure(). Returns: TRUE if that was
  * all. */
 gboolean hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data);
+void hw_groups_save_definitions (HwGroups *self, HwRecordFunc put, gpointer user_data);
 
 G_END_DECLS

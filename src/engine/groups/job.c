@@ -172,11 +172,34 @@ enter (HwJob *self)
   hw_job_queue_schedule (self->queue);
 }
 
+static void arm_timer (HwJob *self);
+
+/* Sets the timer again if the worker has had no chance to be in time. @min_ms: a shorter outage is
+ * no excuse. */
+static gboolean
+postpone (HwJob *self, guint32 min_ms, HwInstant now)
+{
+  HwGroups *groups = self->queue->group->groups;
+  const HwContact *contact = groups->log->contact;
+
+  if (groups->is_paused ||
+      (contact != NULL && now.monotonic_us - contact->last_us >= HW_CONTACT_GAP_US))
+    hw_tasks_add (groups->tasks, &self->task, now.monotonic_us + HW_CONTACT_GAP_US / 4,
+                  self->task.run, self);
+  else if (hw_groups_get_outage_ms (groups) - self->outage_ms > min_ms)
+    arm_timer (self);
+  else
+    return FALSE;
+  return TRUE;
+}
+
 static void
 on_lease_expired (gpointer owner, HwInstant now)
 {
   HwJob *self = owner;
 
+  if (postpone (self, self->lease_ms / 4, now))
+    return;
   /* Any of the jobs that the worker held may have stopped it. */
   self->is_suspect |= self->worker != NULL && self->worker->has_held_several;
   hw_job_fail (self, &(HwNackOptions){ .reason = "lease_expired", .delay_ms = HW_UNSET });
@@ -185,7 +208,8 @@ on_lease_expired (gpointer owner, HwInstant now)
 static void
 on_timeout (gpointer owner, HwInstant now)
 {
-  hw_job_fail (owner, &(HwNackOptions){ .reason = "timeout", .delay_ms = HW_UNSET });
+  if (!postpone (owner, 0, now))
+    hw_job_fail (owner, &(HwNackOptions){ .reason = "timeout", .delay_ms = HW_UNSET });
 }
 
 /* The record stays as it is, because a start finds that the pause is over. */
@@ -207,7 +231,10 @@ arm_timer (HwJob *self)
   gint64 pause_ms = CLAMP (self->time_ms - tasks->now.real_us / 1000, 0, HW_LEASE_MS_MAX);
   gint64 timeout_us = (gint64) self->queue->group->options.timeout_ms * 1000;
   gint64 lease_end_us = tasks->now.monotonic_us + (gint64) self->lease_ms * 1000;
+  guint32 outage_ms = hw_groups_get_outage_ms (self->queue->group->groups);
 
+  self->started_us += (gint64) (guint32) (outage_ms - self->outage_ms) * 1000;
+  self->outage_ms = outage_ms;
   if (hw_job_has_lease (self) && timeout_us > 0 && self->started_us + timeout_us <= lease_end_us)
     hw_tasks_add (tasks, &self->task, MAX (self->started_us + timeout_us, 0), on_timeout, self);
   else if (hw_job_has_lease (self))
@@ -358,9 +385,11 @@ hw_job_load (HwGroup *group, HwJob stored, const char *reason)
   HwJob *self;
 
   stored.queue = &group->unscanned;
-  /* Version 0.2 has not stored when a job started. */
-  stored.started_us =
-    now.monotonic_us - (stored.has_old_receipt ? 0 : MAX (now.real_us - stored.time_ms * 1000, 0));
+  stored.outage_ms = hw_groups_get_outage_ms (group->groups);
+  stored.started_us = now.monotonic_us;
+  /* Version 0.2 has not stored when a job started, and the time without a leader does not count. */
+  if (!stored.has_old_receipt && group->groups->log->contact == NULL)
+    stored.started_us -= MAX (now.real_us - stored.time_ms * 1000, 0);
   self = add_job (stored);
   set_reason (self, reason, strlen (reason));
   arm_timer (self);

@@ -202,6 +202,7 @@ struct _HwJob
   guint32 token;     /* tells the receipts of different attempts apart */
   guint64 signature; /* of the receipt with that token; 0 after a start */
   guint lease_ms;
+  guint32 outage_ms;         /* of the `contact` of the log, when the lease last began */
   guint attempts : 16;       /* with the one in flight */
   guint state : 3;           /* HwJobState */
   guint is_held : 1;         /* it has been given space for its event after retention */
@@ -335,6 +336,7 @@ struct _HwGroups
   gboolean is_leaving_disk;
   gboolean refuses; /* `when-full` */
   gboolean is_closed;
+  gboolean is_paused;
   gboolean is_stopped;
   HwInstant stop_time; /* takes the place of the time of `tasks` then */
   HwTask work;         /* these three always have their `run` */
@@ -412,6 +414,12 @@ static inline guint64
 hw_groups_get_byte_limit (const HwGroups *self)
 {
   return self->is_durable ? self->log->options.keep_bytes : self->log->options.ring_max_bytes;
+}
+
+static inline guint32
+hw_groups_get_outage_ms (const HwGroups *self)
+{
+  return self->log->contact != NULL ? self->log->contact->outage_ms : 0;
 }
 
 /* Returns: the id below which retention has removed all events. */
@@ -708,6 +716,8 @@ void hw_groups_reexamine (HwGroups *self);
 void hw_capacity_review (HwGroups *groups);
 /* Publishes some of the deferred batches unless a scan is in progress. TRUE: call again. */
 gboolean hw_capacity_resume (HwGroups *groups, HwInstant now);
+/* Returns: (transfer full): the first deferred batch. */
+HwBatch *hw_capacity_pop (HwGroups *groups);
 /* Refuses the batches that were deferred before @until_us. */
 void hw_capacity_refuse (HwGroups *groups, gint64 until_us, const GError *error);
 

@@ -399,15 +399,29 @@ put_with_bus (HwGroup *self, const char *suffix, char *text)
     g_free (text);
 }
 
-void
-hw_group_put_definition (HwGroup *self)
+static char *
+print_definition (const HwGroup *self)
 {
   g_autoptr (GVariant) value = g_variant_ref_sink (
     g_variant_new ("(@a{sv}uutms(tt)m@" HW_SAVED_CALLER_TYPE ")", self->definition,
                    self->owner.account, self->nonce, self->start_id, self->owner.name, self->key[0],
                    self->key[1], self->outbox.reporter));
 
-  put_with_bus (self, "", g_variant_print (value, FALSE));
+  return g_variant_print (value, FALSE);
+}
+
+void
+hw_group_put_definition (HwGroup *self)
+{
+  put_with_bus (self, "", print_definition (self));
+}
+
+void
+hw_groups_save_definitions (HwGroups *self, HwRecordFunc put, gpointer user_data)
+{
+  for (guint i = 0; i < self->list->len; i++)
+    put (((HwGroup *) self->list->pdata[i])->name, print_definition (self->list->pdata[i]),
+         user_data);
 }
 
 void

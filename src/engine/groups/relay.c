@@ -14,14 +14,6 @@
 
 #define RETRY_MS 100
 
-static gboolean
-is_temporary (const GError *error)
-{
-  return error->code == HW_ERROR_BUS_FULL || error->code == HW_ERROR_UNAVAILABLE ||
-         error->code == HW_ERROR_RATE_LIMITED || error->code == HW_ERROR_BUSY ||
-         error->code == HW_ERROR_CLOSED;
-}
-
 /* One report can get a whole batch refused, so a batch is halved until that one is alone. */
 static void
 on_published (HwBatch *batch, const GError *error, gpointer user_data)
@@ -30,7 +22,7 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
   HwGroups *groups = self->groups;
   HwOutbox *outbox = &self->outbox;
   guint n = outbox->n_publishing;
-  gboolean is_refused = error != NULL && is_temporary (error);
+  gboolean is_refused = error != NULL && hw_error_is_temporary (error);
   gboolean is_settled;
 
   outbox->n_publishing = 0;

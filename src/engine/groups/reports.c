@@ -152,8 +152,9 @@ hw_group_add_report (HwGroup *self, const HwJob *job, HwReportType type, const c
   report = add (self, self->outbox.last_number + 1, type,
                 job->origin.topic != NULL ? job->origin.topic : hw_report_types[type],
                 g_string_append_c (data, '}')->str);
-  report->flush =
-    type >= HW_REPORT_DONE && self->groups->is_durable ? self->groups->n_flushes + 1 : 0;
+  /* A leader commits the report and the outcome together. */
+  if (type >= HW_REPORT_DONE && self->groups->is_durable && self->groups->log->contact == NULL)
+    report->flush = self->groups->n_flushes + 1;
   hw_group_touch_record (self, &report->record);
   hw_groups_wake (self->groups);
 }

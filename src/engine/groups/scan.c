@@ -27,6 +27,13 @@ hw_groups_need (const HwGroups *self, guint64 id)
          hw_unfinished_next (&self->unfinished, id).id == id;
 }
 
+guint64
+hw_groups_next_held (const HwGroups *self, guint64 id, guint64 *end_id)
+{
+  *end_id = MIN (hw_groups_get_first_kept (self), hw_groups_get_scan_start (self));
+  return MIN (hw_unfinished_next (&self->unfinished, id).id, *end_id);
+}
+
 void
 hw_groups_feed (HwGroups *self, HwEvent *event, guint64 from_id)
 {

@@ -181,14 +181,16 @@ on_disk_timeout (gpointer owner, HwInstant now)
 }
 
 /* An ordered group answers only when the lease, and with it the previous ack of its queue, is on
- * the disk. Otherwise a crash could start a job beside its successor. */
+ * the disk. Otherwise a crash could start a job beside its successor. A leader holds back every
+ * reply like that. */
 static void
 complete (HwJobTake *self)
 {
   HwGroups *groups = self->group->groups;
 
   move_to (self, &self->group->filled);
-  if (self->jobs->len == 0 || !self->group->options.is_ordered || !groups->is_durable)
+  if (self->jobs->len == 0 || !self->group->options.is_ordered || !groups->is_durable ||
+      groups->log->contact != NULL)
     {
       answer (self);
       return;
@@ -211,6 +213,7 @@ start (HwJobTake *self, HwJob *job, HwEvent *event)
   job->lease_ms = self->lease_ms;
   job->time_ms = self->tasks->now.real_us / 1000;
   job->started_us = self->tasks->now.monotonic_us;
+  job->outage_ms = hw_groups_get_outage_ms (group->groups);
   hw_group_count_start (group);
   hw_job_set_origin (job, event->principal, hw_event_get_topic (event));
   hw_job_set_state (job, HW_JOB_IN_FLIGHT);

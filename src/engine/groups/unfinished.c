@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define CHUNK_IDS 64
-#define BUCKETS   4096
+#define BUCKETS   HW_UNFINISHED_BUCKETS
 
 /* Bytes of memory with all overhead. */
 #define CHUNK_BYTES   112
@@ -72,8 +72,8 @@ hw_unfinished_clear (HwUnfinished *self)
   g_free (self->buckets);
 }
 
-static guint16
-get_bucket (const HwEvent *event)
+guint16
+hw_unfinished_get_bucket (const HwEvent *event)
 {
   return g_str_hash (hw_event_get_topic (event)) % BUCKETS;
 }
@@ -159,7 +159,7 @@ hw_unfinished_ref (HwUnfinished *self, const HwEvent *event)
   entry = get_entry (chunk, event->id);
   memmove (entry + 1, entry,
            (gsize) (chunk->entries + count_entries (chunk) - entry) * sizeof *entry);
-  *entry = (Entry){ hw_event_get_size (event), 1, backlog->slot, get_bucket (event) };
+  *entry = (Entry){ hw_event_get_size (event), 1, backlog->slot, hw_unfinished_get_bucket (event) };
   if (self->buckets != NULL)
     self->buckets[entry->bucket] += hw_event_get_size (event) + 1;
   set_present (self, chunk, chunk->present | get_bit (event->id));
@@ -227,11 +227,11 @@ hw_unfinished_get_backlog (const HwUnfinished *self, const HwPrincipal *principa
   return backlog != NULL ? backlog->bytes : 0;
 }
 
-guint64
-hw_unfinished_get_topic_backlog (HwUnfinished *self, const HwEvent *event)
+const guint64 *
+hw_unfinished_get_buckets (HwUnfinished *self)
 {
   if (self->buckets != NULL)
-    return self->buckets[get_bucket (event)];
+    return self->buckets;
   self->buckets = g_new0 (guint64, BUCKETS);
   for (GTreeNode *at = g_tree_node_first (self->chunks); at != NULL; at = g_tree_node_next (at))
     {
@@ -240,7 +240,7 @@ hw_unfinished_get_topic_backlog (HwUnfinished *self, const HwEvent *event)
       for (guint i = 0, n = count_entries (chunk); i < n; i++)
         self->buckets[chunk->entries[i].bucket] += chunk->entries[i].size + 1;
     }
-  return self->buckets[get_bucket (event)];
+  return self->buckets;
 }
 
 guint64

@@ -43,8 +43,11 @@ HwUnfinishedEvent hw_unfinished_next (const HwUnfinished *self, guint64 id);
 /* The bytes that the events of @principal count for keep-bytes, each with its newline. @principal:
  * (nullable): NULL for all. */
 guint64 hw_unfinished_get_backlog (const HwUnfinished *self, const HwPrincipal *principal);
-/* The same for the topic of @event, and those that share its bucket. */
-guint64 hw_unfinished_get_topic_backlog (HwUnfinished *self, const HwEvent *event);
+/* Topics that have the same hash share a bucket. */
+#define HW_UNFINISHED_BUCKETS 4096
+guint16 hw_unfinished_get_bucket (const HwEvent *event);
+/* Returns: (transfer none): the backlog of each bucket. */
+const guint64 *hw_unfinished_get_buckets (HwUnfinished *self);
 /* Bytes of memory. */
 guint64 hw_unfinished_measure (const HwUnfinished *self);
 

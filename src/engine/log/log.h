@@ -42,6 +42,16 @@ typedef struct
   guint64 last_id;
 } HwIdRange;
 
+/* How steadily this machine reaches the database of the cluster. Workers cannot extend their leases
+ * during an outage, so that time does not count for them. */
+typedef struct
+{
+  gint64 last_us;    /* monotonic: of the last answer */
+  guint32 outage_ms; /* the sum of all longer gaps between answers; wraps around */
+} HwContact;
+
+#define HW_CONTACT_GAP_US (750 * G_TIME_SPAN_MILLISECOND)
+
 /* Steps in which a quarter of the ring passes. */
 #define HW_LOG_AGES 4
 
@@ -92,6 +102,13 @@ struct _HwLog
   /* Reads of the store have been failing for several seconds. The store keeps retrying them. */
   gboolean is_unreadable;
 
+  /* Of a cluster bus. */
+  const HwContact *contact; /* borrowed; NULL unless this machine is the leader */
+  char *leader;             /* owned, nullable: the name of its machine */
+  GVariant *backlogs;       /* owned, nullable: from hw_groups_share_backlogs() on that machine */
+  guint64 n_inbox;          /* rows that wait in the inbox */
+  guint64 n_inbox_refused;
+
   HwUsage usage;
   GQueue commits; /* see hw_log_commit() */
 
@@ -132,10 +149,17 @@ void hw_log_unref (HwLog *self);
 /* Sets `creator`, who also pays for the snapshot. */
 void hw_log_set_creator (HwLog *self, guint32 creator);
 
+/* Whether a store has its events and records, here or in the cluster. */
 static inline gboolean
 hw_log_is_durable (const HwLog *self)
 {
-  return self->options.storage == HW_STORAGE_DURABLE && self->store != NULL;
+  return self->options.storage != HW_STORAGE_MEMORY && self->store != NULL;
+}
+
+static inline gboolean
+hw_log_is_in_cluster (const HwLog *self)
+{
+  return self->options.storage == HW_STORAGE_CLUSTER;
 }
 
 /* From now on only ids up to @granted_id may be used, and @store is asked for more. */

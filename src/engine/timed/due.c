@@ -118,13 +118,6 @@ set_aside (HwSchedule *self, HwScheduleItem *item, const GError *error)
   hw_log_commit (self->timetable.log, NULL, NULL);
 }
 
-static gboolean
-is_temporary (const GError *error)
-{
-  return error->code == HW_ERROR_BUS_FULL || error->code == HW_ERROR_UNAVAILABLE ||
-         error->code == HW_ERROR_RATE_LIMITED || error->code == HW_ERROR_CLOSED;
-}
-
 static void
 recall (HwSchedule *self, GList *first)
 {
@@ -158,7 +151,9 @@ recur (HwSchedule *self, HwScheduleItem *item, gint64 stored_ms)
     next_ms = MAX (next_ms, hw_schedule_entry_get_next_ms (&item->entry, self->tasks->now));
   hw_timetable_set_time (&self->timetable, item, next_ms);
   hw_timetable_set_flags (&self->timetable, item, item->flags & ~HW_ITEM_PUBLISHING);
-  if (self->bus == NULL || item->flags != 0 || next_ms == stored_ms)
+  /* In a cluster, the append of the next occurrence could overtake this record. */
+  if (self->bus == NULL || item->flags != 0 || next_ms == stored_ms ||
+      hw_log_is_in_cluster (self->bus->log))
     return;
   hw_timetable_put_record (&self->timetable, item);
   hw_log_commit (self->timetable.log, NULL, NULL);
@@ -175,7 +170,7 @@ conclude (HwSchedule *self, const Attempt *attempt, const GError *error)
   /* A duplicate had no commit that would have deleted its record. */
   else if (is_published)
     finish (self, item, attempt->batch->is_repetition);
-  else if (self->bus == NULL || error == NULL || is_temporary (error) ||
+  else if (self->bus == NULL || error == NULL || hw_error_is_temporary (error) ||
            (item->flags & HW_ITEM_REMOVING) != 0)
     hw_timetable_set_flags (&self->timetable, item, item->flags & ~HW_ITEM_PUBLISHING);
   else
@@ -189,7 +184,7 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
   HwSchedule *self = attempt->schedule;
   HwScheduleItem *item = attempt->item;
 
-  if (self->bus != NULL && item != NULL && error != NULL && is_temporary (error))
+  if (self->bus != NULL && item != NULL && error != NULL && hw_error_is_temporary (error))
     {
       recall (self, attempt->link.next);
       hold_back (self, error->code == HW_ERROR_BUS_FULL ? item->lane : NULL, RETRY_US);
@@ -246,7 +241,7 @@ is_wanted (HwBatch *batch, HwLog *log)
 {
   const Attempt *attempt = batch->user_data;
 
-  return !attempt->is_recalled && attempt->item != NULL &&
+  return attempt->schedule->bus != NULL && !attempt->is_recalled && attempt->item != NULL &&
          (attempt->item->flags & HW_ITEM_REMOVING) == 0;
 }
 
@@ -261,7 +256,10 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
   Attempt *attempt;
   gint64 wait_us;
 
-  if (!self->host->restore_standing (self->engine, entry->names, &caller, &error))
+  /* The rules of the machine that has accepted the event are unknown to the leader. */
+  caller.may_all |= hw_log_is_in_cluster (self->bus->log);
+  if (!hw_log_is_in_cluster (self->bus->log) &&
+      !self->host->restore_standing (self->engine, entry->names, &caller, &error))
     {
       set_aside (self, item, error);
       return;

@@ -164,7 +164,7 @@ check_capacity (HwSchedule *self,
   const HwTimetable *all = &self->timetable;
   const HwBusOptions *options = &all->log->options;
   const HwTimetableLane *lane = g_hash_table_lookup (all->lanes, entry->event->principal);
-  gboolean is_on_disk = options->storage == HW_STORAGE_DURABLE;
+  gboolean is_on_disk = options->storage != HW_STORAGE_MEMORY;
   guint64 max = (is_on_disk ? options->keep_bytes : options->ring_max_bytes) / CAPACITY_DIVISOR;
   guint64 freed = old != NULL ? hw_event_get_size (old->entry.event) : 0;
   gboolean is_own = old != NULL && old->lane == lane;
@@ -331,6 +331,7 @@ typedef struct
 {
   HwSchedule *schedule; /* borrowed: its list or a commit keeps it */
   HwOwner owner;        /* without a name for all owners */
+  char *named;          /* owned, nullable: narrows that */
   gboolean is_refused;
   guint64 last_number;      /* of the events that existed when it began */
   HwSchedulePosition after; /* the next slice */
@@ -354,6 +355,7 @@ end_cancellation (Cancellation *self, const GError *error)
   self->done (error == NULL ? &(HwReply){ .n_cancelled = self->count } : NULL, failure,
               self->user_data);
   hw_owner_clear (&self->owner);
+  g_free (self->named);
   g_free (self);
 }
 
@@ -396,6 +398,7 @@ cancel_slice (gpointer owner, HwInstant now)
 
       self->after = hw_timetable_get_position (item);
       if (item->entry.number <= self->last_number &&
+          (self->named == NULL || hw_owner_has_name (&item->entry.owner, self->named)) &&
           is_selected (item, self->owner.name != NULL ? &self->owner : NULL,
                        HW_ITEM_REMOVING | HW_ITEM_PUBLISHING))
         g_ptr_array_add (found, item);
@@ -419,6 +422,7 @@ hw_schedule_cancel (HwSchedule *self,
   *cancellation = (Cancellation){
     .schedule = self,
     .owner = owner != NULL ? hw_owner_copy (owner) : (HwOwner){ 0 },
+    .named = g_strdup (request->owner),
     .is_refused = request->state == HW_SCHEDULED_REFUSED,
     .last_number = self->timetable.last_number,
     .done = done,
@@ -439,6 +443,16 @@ guint
 hw_schedule_count (const HwSchedule *self, gboolean is_refused)
 {
   return self != NULL ? (guint) g_tree_nnodes (self->timetable.items[is_refused]) : 0;
+}
+
+gboolean
+hw_schedule_has_expiring (const HwSchedule *self)
+{
+  GTreeNode *at = self != NULL ? g_tree_node_first (self->timetable.items[FALSE]) : NULL;
+
+  while (at != NULL && !hw_event_expires (((HwScheduleItem *) g_tree_node_value (at))->entry.event))
+    at = g_tree_node_next (at);
+  return at != NULL;
 }
 
 guint

@@ -9,7 +9,7 @@ static gboolean
 refuse_cluster (GError **error)
 {
   g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
-                       "a bus with storage \"cluster\" supports neither scheduled events nor "
+                       "a bus with storage \"cluster\" does not support "
                        "values that expire (ttl, transient); use a durable bus for them");
   return FALSE;
 }
@@ -17,8 +17,9 @@ refuse_cluster (GError **error)
 gboolean
 hw_timed_check (const HwBus *bus, const HwBatch *batch, HwInstant now, GError **error)
 {
-  if (bus->log->options.storage == HW_STORAGE_CLUSTER ||
-      hw_bus_get_next_options (bus)->storage == HW_STORAGE_CLUSTER)
+  if ((batch->has_expiring || batch->restores) &&
+      (hw_log_is_in_cluster (bus->log) ||
+       hw_bus_get_next_options (bus)->storage == HW_STORAGE_CLUSTER))
     return refuse_cluster (error);
   if (batch->restores && (batch->events->len != 1 || !hw_batch_has_transient (batch)))
     {
@@ -61,7 +62,8 @@ gboolean
 hw_timed_check_move (const HwBusEntry *entry, const HwBusOptions *options, GError **error)
 {
   return options->storage != HW_STORAGE_CLUSTER ||
-         (hw_expiries_count (entry->expiries) == 0 && !hw_timed_has_events (entry)) ||
+         (hw_expiries_count (entry->expiries) == 0 &&
+          !hw_schedule_has_expiring (entry->schedule)) ||
          refuse_cluster (error);
 }
 
@@ -113,6 +115,14 @@ on_save (HwRecordFunc put, gpointer user_data, gpointer data)
   return entry->schedule == NULL || hw_schedule_save (entry->schedule, put, user_data);
 }
 
+static void
+on_unloaded (gpointer data)
+{
+  HwBusEntry *entry = data;
+
+  g_clear_pointer (&entry->schedule, hw_schedule_free);
+}
+
 void
 hw_timed_init (HwBusEntry *entry)
 {
@@ -120,6 +130,7 @@ hw_timed_init (HwBusEntry *entry)
   entry->bus->hooks.load = on_load;
   entry->bus->hooks.resumed = on_resumed;
   entry->bus->hooks.save = on_save;
+  entry->bus->hooks.unloaded = on_unloaded;
 }
 
 void

@@ -137,6 +137,8 @@ static const HwMetricLabel by_phase = { "phase", hw_phase_names, HW_N_PHASES };
 static const HwMetricLabel by_verdict = LABEL ("verdict", hw_verdict_names);
 static const HwMetricLabel by_transport = LABEL ("transport", transports);
 static const HwMetricLabel by_quota_level = LABEL ("level", quota_levels);
+static const HwMetricLabel by_inbox_state = { "state",
+                                              (const char *const[]){ "waiting", "refused" }, 2 };
 static const HwMetricLabel by_store_state = { "state", hw_store_state_names, HW_N_STORE_STATES };
 static const HwMetricLabel by_version = LABEL ("version", versions);
 static const HwMetricLabel by_memory_kind = LABEL ("kind", memory_kinds);
@@ -541,6 +543,13 @@ static const HwMetricFamily families[] = {
     HW_METRIC_SCHEDULED_LOST,
     { NULL },
     "Scheduled events that were lost to damage, or with a bus in memory after a clean stop.",
+  },
+  {
+    "headway_inbox_rows",
+    HW_METRIC_GAUGE,
+    HW_METRIC_INBOX_WAITING,
+    { &by_inbox_state },
+    "Rows in the inboxes of the cluster buses that this machine has joined.",
   },
   {
     "headway_access_decisions_total",

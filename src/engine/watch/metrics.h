@@ -243,6 +243,8 @@ typedef enum
   HW_METRIC_SCHEDULED,
   HW_METRIC_SCHEDULED_REFUSED,
   HW_METRIC_SCHEDULED_LOST,
+  HW_METRIC_INBOX_WAITING, /* these two are one family */
+  HW_METRIC_INBOX_REFUSED,
 
   /* Watching */
   HW_METRIC_DECISIONS, /* hw_metric_decisions() */

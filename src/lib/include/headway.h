@@ -350,6 +350,20 @@ void headway_client_discard_refused_async (HeadwayClient *self,
 guint64 headway_client_discard_refused_finish (HeadwayClient *self,
                                                GAsyncResult *result,
                                                GError **error);
+guint64 headway_client_cancel_scheduled_of (HeadwayClient *self,
+                                            const char *bus,
+                                            const char *owner,
+                                            GCancellable *cancellable,
+                                            GError **error);
+void headway_client_cancel_scheduled_of_async (HeadwayClient *self,
+                                               const char *bus,
+                                               const char *owner,
+                                               GCancellable *cancellable,
+                                               GAsyncReadyCallback callback,
+                                               gpointer user_data);
+guint64 headway_client_cancel_scheduled_of_finish (HeadwayClient *self,
+                                                   GAsyncResult *result,
+                                                   GError **error);
 GVariant *headway_client_call_manager (HeadwayClient *self,
                                        const char *method,
                                        GVariant *parameters,

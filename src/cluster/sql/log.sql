@@ -1,120 +1,5 @@
 -- SPDX-License-Identifier: LGPL-2.1-or-later
--- The logs of buses with storage=cluster. Each request of headwayd is one statement: a call of a
--- function below, or `extend` in query.c. So a machine that is cut off never holds a lock while
--- others wait for its next statement.
---
--- This script creates the schema or brings it up to date, in one transaction, while headwayds of
--- earlier versions go on using it. Three numbers describe a schema; migration.c has them too.
---   revision.tables     the last step below that was applied. To change a table, add a step.
---   revision.functions  raise it with every change to a function. All are replaced together.
---   version()           what headwayd must understand: the arguments and answers of the functions,
---                       and the format of the rows. Every headwayd refuses a version that it does
---                       not know, so raise it only for a change that running ones cannot survive.
-
-BEGIN;
-
-DO $steps$
-DECLARE
-  step int := 0;
-  functions_found int := 0;
-BEGIN
-  -- Machines that start together take turns. Reading pg_class makes the work of the last one visible.
-  PERFORM pg_advisory_xact_lock(hashtext('headway schema'));
-  IF EXISTS (SELECT FROM pg_class WHERE relnamespace = to_regnamespace('headway')) THEN
-    step := headway.version();
-    IF step <> 5 THEN
-      RAISE 'the schema headway has version %, and this script needs 5', step;
-    END IF;
-  END IF;
-  IF to_regclass('headway.revision') IS NOT NULL THEN
-    SELECT tables, functions INTO STRICT step, functions_found FROM headway.revision;
-  END IF;
-  IF step > 6 OR functions_found > 1 THEN
-    RAISE 'the schema headway was created by a newer Headway';
-  END IF;
-
-  IF step < 5 THEN
-    IF to_regnamespace('headway') IS NULL THEN
-      CREATE SCHEMA headway;
-    END IF;
-
-    -- A bus is `open`, or:
-    --   importing  a machine copies its own log in
-    --   imported   the copy is complete, and that machine is about to use it
-    --   left       the machine `holder` copies the log out; all others wait, because it may give up
-    --   closed     for good; the row stays, because the next bus of that name counts on from `last`
-    CREATE TABLE headway.bus (
-      number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-      name text NOT NULL,
-      state text NOT NULL,
-      epochs text[] NOT NULL,                -- the present one first
-      options text NOT NULL,
-      start bigint NOT NULL,                 -- the last id when the present epoch began
-      first bigint NOT NULL,
-      last bigint NOT NULL,
-      first_total bigint NOT NULL DEFAULT 0, -- bytes of all envelopes in front of `first`
-      total bigint NOT NULL DEFAULT 0,       -- and up to `last`
-      first_time bigint NOT NULL DEFAULT 0,
-      holder text,
-      -- The last append. The next append() copies it to headway.sender, so `extend` need not.
-      sender text, sender_sequence bigint, sender_after bigint,
-      extend_max bigint,                     -- `extend` may raise `total` up to here; NULL forbids it
-      touched timestamptz NOT NULL DEFAULT now()
-    ) WITH (fillfactor = 20);
-    CREATE INDEX ON headway.bus (name);
-
-    -- Events with consecutive ids up to `last`. Their envelopes have the id 0, because a machine writes
-    -- them before the database gives out ids. Times are microseconds since 1970.
-    CREATE TABLE headway.commit (
-      bus bigint, last bigint, count int, time bigint, checksum bigint,
-      bytes bigint,    -- of these envelopes as readers get them
-      total bigint,    -- the same of all up to `last`
-      envelopes bytea, -- lines of JSON, plain or as a frame of Zstandard
-      facts bytea,
-      PRIMARY KEY (bus, last)
-    ) WITH (toast_tuple_target = 8160); -- a row that fits a page stays in one piece
-    ALTER TABLE headway.commit ALTER envelopes SET STORAGE EXTERNAL, ALTER facts SET STORAGE EXTERNAL;
-
-    -- The keys of publishes, named `KEY PRINCIPAL`.
-    CREATE TABLE headway.key (
-      bus bigint, name text, id bigint, time bigint, contents text, expires timestamptz,
-      PRIMARY KEY (bus, name)
-    );
-    CREATE INDEX ON headway.key (expires);
-
-    CREATE TABLE headway.value (bus bigint, name text, text text, PRIMARY KEY (bus, name));
-
-    -- The last append of each headwayd, so that it can send one again whose answer got lost.
-    -- Its ids follow `after`. The rows of bus 0 belong to refuse_late().
-    CREATE TABLE headway.sender (
-      bus bigint, name text, sequence bigint, after bigint, touched timestamptz,
-      PRIMARY KEY (bus, name)
-    ) WITH (fillfactor = 20);
-
-    -- All functions answer with rows of this type.
-    --   kind       id                 number       text
-    --   bus        last id            first id     STATE EPOCH START BYTES FIRST_TIME OPTIONS
-    --   commit     last id            checksum
-    --   accepted   first id
-    --   repeated   id it got before   place of the batch in the append
-    --   reused     the same           place of the batch in the append
-    --   more                                       look() has left expired rows
-    --   record                                     name; `envelopes` has the text
-    CREATE TYPE headway.answer AS (
-      kind text, id bigint, number bigint, text text, envelopes bytea, facts bytea
-    );
-  END IF;
-
-  IF step < 6 THEN
-    CREATE TABLE headway.revision AS SELECT 0 AS tables, 0 AS functions;
-    -- A publication of all tables refuses updates of a table without an identity.
-    ALTER TABLE headway.revision REPLICA IDENTITY FULL;
-    -- Users who were granted the tables of step 5 need no further grant.
-    GRANT SELECT ON headway.revision TO PUBLIC;
-  END IF;
-
-  UPDATE headway.revision SET tables = 6, functions = 1;
-END $steps$;
+-- The log of a bus: joining, appending, reading and retention.
 
 CREATE OR REPLACE FUNCTION headway.version() RETURNS int RETURN 5;
 
@@ -129,6 +14,13 @@ RETURN headway.say('bus', (b).last, (b).first, concat_ws(' ', (b).state, (b).epo
 CREATE OR REPLACE FUNCTION headway.option(options text, name text) RETURNS bigint IMMUTABLE
 RETURN split_part(split_part(options, ' ' || name || '=', 2), ' ', 1)::bigint;
 
+CREATE OR REPLACE FUNCTION headway.refuses(options text) RETURNS boolean IMMUTABLE
+RETURN strpos(options, ' when-full=1') > 0;
+
+-- Whether the session belongs to a headwayd that knows nothing of leaders.
+CREATE OR REPLACE FUNCTION headway.is_old() RETURNS boolean STABLE
+RETURN current_setting('headway.leads', true) IS DISTINCT FROM 'on';
+
 CREATE OR REPLACE FUNCTION headway.find(bus_name text, epoch text) RETURNS bigint STABLE LANGUAGE plpgsql AS $$
 BEGIN
   RETURN (SELECT max(number) FILTER (WHERE epoch = ANY (epochs))
@@ -141,8 +33,8 @@ RETURNS SETOF headway.answer STABLE LANGUAGE plpgsql AS $$
 DECLARE
   c headway.commit;
 BEGIN
-  -- Rows in front of `first` only wait for sweep().
-  after := greatest(after, (SELECT first - 1 FROM headway.bus WHERE number = log));
+  -- Rows in front of both only wait for sweep().
+  after := greatest(after, (SELECT least(first, hold) - 1 FROM headway.bus WHERE number = log));
   FOR c IN SELECT * FROM headway.commit
            WHERE bus = log AND last > after AND last < before ORDER BY last LIMIT 1024 LOOP
     RETURN NEXT ('commit', c.last, c.checksum, NULL, c.envelopes, c.facts)::headway.answer;
@@ -160,7 +52,22 @@ DECLARE
 BEGIN
   SELECT * INTO STRICT b FROM headway.bus WHERE number = log;
   RETURN NEXT headway.describe(b);
+  RETURN QUERY SELECT * FROM headway.describe_leader(b);
   RETURN QUERY SELECT * FROM headway.read(log, after, before, 1048576);
+END $$;
+
+-- Raises `hold` to `id`, and deletes rows that nobody needs any more. The caller saves the result.
+CREATE OR REPLACE FUNCTION headway.raise_hold(b headway.bus, id bigint) RETURNS headway.bus LANGUAGE plpgsql AS $$
+BEGIN
+  DELETE FROM headway.commit WHERE ctid = ANY (ARRAY(
+    SELECT ctid FROM (SELECT ctid, total - bytes AS start FROM headway.commit
+                      WHERE bus = b.number AND last >= b.hold AND last < least(id, b.first)
+                      ORDER BY last LIMIT 16384) oldest
+    WHERE start < b.hold_total + 16777216));
+  b.hold := id;
+  b.hold_total := coalesce((SELECT total - bytes FROM headway.commit
+                            WHERE bus = b.number AND last >= id ORDER BY last LIMIT 1), b.total);
+  RETURN b;
 END $$;
 
 -- Applies keep-bytes and keep-seconds. The caller has locked the bus, and saves the result.
@@ -171,7 +78,12 @@ DECLARE
     (extract(epoch FROM now()) - nullif(headway.option(b.options, 'keep-seconds'), 0)) * 1e6, 0);
   c record;
 BEGIN
-  IF b.first > b.last OR (b.total - b.first_total <= keep AND b.first_time > expired) THEN
+  IF b.hold IS NULL AND headway.refuses(b.options) THEN
+    b.hold := b.first;
+    b.hold_total := b.first_total;
+  END IF;
+  -- A bus that moves in learns only at the end which events its groups need.
+  IF b.state = 'importing' OR b.first > b.last OR (b.total - b.first_total <= keep AND b.first_time > expired) THEN
     RETURN b;
   END IF;
   -- Removing a little more spares the next small commits this work.
@@ -182,12 +94,18 @@ BEGIN
   -- A lower limit can expire millions of rows at once. sweep() deletes those beyond the first 4 MiB.
   DELETE FROM headway.commit WHERE ctid = ANY (ARRAY(
     SELECT ctid FROM (SELECT ctid, total - bytes AS start FROM headway.commit
-                      WHERE bus = b.number AND last >= b.first AND last < coalesce(c.first, b.last + 1)
+                      WHERE bus = b.number AND last >= b.first AND last < least(c.first, b.last + 1, b.hold)
                       ORDER BY last LIMIT 16384) oldest
     WHERE start < b.first_total + 4194304));
   b.first := coalesce(c.first, b.last + 1);
   b.first_total := coalesce(c.first_total, b.total);
   b.first_time := coalesce(c.time, 0);
+  -- This bounds a bus whose leader is away. The groups count the missing events as lost.
+  IF b.state = 'open' AND b.total - b.hold_total > 2 * keep AND NOT headway.refuses(b.options) THEN
+    b := headway.raise_hold(b, least(b.first, (
+      SELECT last - count + 1 FROM headway.commit
+      WHERE bus = b.number AND last >= b.hold AND b.total - total + bytes <= 2 * keep ORDER BY last LIMIT 1)));
+  END IF;
   RETURN b;
 END $$;
 
@@ -245,10 +163,12 @@ BEGIN
   UPDATE headway.bus
   SET state = b.state, epochs = b.epochs, options = b.options, start = b.start, first = b.first,
       last = b.last, first_total = b.first_total, total = b.total, first_time = b.first_time,
-      holder = b.holder, touched = now(),
+      holder = b.holder, touched = now(), hold = b.hold, hold_total = b.hold_total,
+      leader = CASE b.state WHEN 'open' THEN b.leader END, term = CASE b.state WHEN 'open' THEN b.term END,
       sender = b.sender, sender_sequence = b.sender_sequence, sender_after = b.sender_after,
       extend_max = CASE WHEN has_appended AND b.first <= b.last
-                        THEN b.first_total + headway.option(b.options, 'keep-bytes') END
+                        THEN least(b.first_total, b.hold_total + headway.option(b.options, 'keep-bytes'))
+                             + headway.option(b.options, 'keep-bytes') END
   WHERE number = b.number;
   RETURN headway.describe(b);
 END $$;
@@ -260,6 +180,8 @@ BEGIN
   b.epochs := gen_random_uuid()::text || b.epochs;
   b.last := greatest(seen, b.last, extract(epoch FROM now()) * 1e6);
   b.start := b.last;
+  b.leader := NULL;
+  b.term := NULL;
   PERFORM pg_notify('headway', b.name);
   RETURN b;
 END $$;
@@ -336,6 +258,10 @@ BEGIN
     USING ERRCODE = 'HW001';
   END IF;
 
+  IF headway.is_old() AND b.state = 'open' AND headway.refuses(b.options) THEN
+    RAISE 'bus "%" has when-full "refuse", which needs Headway 0.3 on this machine', bus_name USING ERRCODE = 'HW001';
+  END IF;
+
   -- A move out and back cuts the events into other rows, so their old checksums say nothing.
   SELECT coalesce(max(last), 0) INTO moved FROM headway.bus
   WHERE name = bus_name AND number < own AND epoch = ANY (epochs);
@@ -347,6 +273,7 @@ BEGIN
     b := headway.begin_epoch(b, seen);
   END IF;
   RETURN NEXT headway.save(b);
+  RETURN QUERY SELECT * FROM headway.describe_leader(b);
   RETURN QUERY SELECT a.* FROM headway.value v, headway.say('record', 0, 0, v.name, v.text) a
                WHERE with_values AND v.bus = b.number;
 END $$;
@@ -372,11 +299,15 @@ BEGIN
   SELECT log, r.key, '{"id":' || base + substr(split_part(r.value, ',', 1), 7)::bigint
                      || substr(r.value, strpos(r.value, ','))
   FROM jsonb_each_text(records) r WHERE r.key LIKE 'value/%' AND r.value IS NOT NULL;
+  IF records ? 'term' THEN
+    PERFORM headway.put_jobs(log, records);
+  END IF;
 END $$;
 
 -- Appends events, all or none. Their ids count from 1 up to `n`, and the database adds its last id;
 -- in an import they are the real ones. `layout` cuts `lines` and `all_facts` into rows, with six
--- numbers for each: last id, count, time, checksum, plain bytes, bytes in `lines`.
+-- numbers for each: last id, count, time, checksum, plain bytes, bytes in `lines`. With scheduled
+-- events or rows of the inbox, `records` has the `term` of the leader and what it ends.
 CREATE OR REPLACE FUNCTION headway.append(bus_name text, epoch text, after bigint, sender_name text,
                                sent bigint, n bigint, layout bigint[], lines bytea, all_facts bytea,
                                records jsonb, key_seconds int, old_state text, new_state text)
@@ -402,6 +333,16 @@ BEGIN
   SELECT s.after + 1 - CASE WHEN sequence > sent THEN n ELSE 0 END INTO accepted FROM headway.sender s
   WHERE bus = log AND name = sender_name AND sequence >= sent;
   may_write := accepted IS NULL AND b.state = old_state;
+  -- An error would make that headwayd drop its connection for all buses.
+  IF may_write AND headway.is_old() AND headway.refuses(b.options) THEN
+    b.state := 'left';
+    RETURN NEXT headway.describe(b);
+    RETURN;
+  END IF;
+  IF may_write AND records ? 'term' AND NOT (headway.is_leader(b, records ->> 'term') AND headway.has_all(log, records)) THEN
+    RETURN NEXT headway.say('stale', 0, 0);
+    may_write := false;
+  END IF;
   IF may_write AND records <> '{}' THEN
     RETURN QUERY SELECT a.* FROM headway.keys_of(records) given,
       LATERAL (SELECT * FROM headway.key WHERE bus = log AND name = given.name LIMIT 1) k,
@@ -409,6 +350,11 @@ BEGIN
                   k.id, given.id) a
       WHERE k.expires > now();
     may_write := NOT FOUND;
+  END IF;
+  IF may_write AND new_state = 'open' AND headway.refuses(b.options)
+     AND b.total - b.hold_total >= 2 * headway.option(b.options, 'keep-bytes') THEN
+    RETURN NEXT headway.say('full', 0, 0);
+    may_write := false;
   END IF;
 
   IF may_write THEN
@@ -447,6 +393,9 @@ BEGIN
     RETURN QUERY SELECT * FROM headway.read(log, after, coalesce(accepted, b.last + 1), 1048576);
   END IF;
   RETURN NEXT headway.save(b, may_write);
+  IF b.leader IS NOT NULL THEN
+    RETURN QUERY SELECT * FROM headway.describe_leader(b);
+  END IF;
 END $$;
 
 -- Gives a bus other options or another state. A machine that takes the bus out gets its keys.
@@ -463,11 +412,18 @@ BEGIN
                      ELSE b.state = 'open' END) IS NOT TRUE THEN
     RAISE 'bus "%" is closed', bus_name USING ERRCODE = 'HW002';
   END IF;
+  IF new_state <> 'closed' AND headway.is_old() AND (headway.has_jobs(b) OR headway.refuses(b.options)) THEN
+    RAISE 'bus "%" has jobs, so changing it needs Headway 0.3 on this machine', bus_name USING ERRCODE = 'HW001';
+  ELSIF new_state = 'left' AND headway.has_jobs(b) THEN
+    RAISE 'bus "%" cannot leave the cluster while it has groups, jobs beyond its retention, scheduled events '
+          'or rows in its inbox', bus_name USING ERRCODE = 'HW003';
+  END IF;
   b.state := new_state;
   b.holder := node;
   b.options := CASE new_state WHEN 'open' THEN wanted ELSE b.options END;
   PERFORM pg_notify('headway', bus_name);
   RETURN NEXT headway.save(b);
+  RETURN QUERY SELECT * FROM headway.describe_leader(b);
   RETURN QUERY SELECT a.* FROM
     (SELECT * FROM headway.key WHERE new_state = 'left' AND bus = log AND expires > now()
      ORDER BY id DESC LIMIT 65536) k,
@@ -486,7 +442,7 @@ BEGIN
   LOOP
     DELETE FROM headway.key WHERE ctid = ANY (ARRAY(
       SELECT ctid FROM headway.key WHERE expires < now() LIMIT 4096 FOR UPDATE SKIP LOCKED));
-    EXIT WHEN NOT FOUND;
+    EXIT WHEN NOT FOUND AND NOT headway.sweep_inbox();
     IF clock_timestamp() > deadline THEN
       RETURN false;
     END IF;
@@ -495,7 +451,7 @@ BEGIN
     done := 0;
     LOOP
       WITH deleted AS (DELETE FROM headway.commit WHERE ctid = ANY (ARRAY(
-        SELECT ctid FROM headway.commit WHERE bus = b.number AND last > done AND last < b.first
+        SELECT ctid FROM headway.commit WHERE bus = b.number AND last > done AND last < least(b.first, b.hold)
         ORDER BY last LIMIT 64)) RETURNING last)
       SELECT max(last) INTO done FROM deleted;
       EXIT WHEN done IS NULL;
@@ -507,7 +463,7 @@ BEGIN
     LOOP
       DELETE FROM headway.value WHERE ctid = ANY (ARRAY(
         SELECT ctid FROM headway.value WHERE bus = b.number LIMIT 1024));
-      EXIT WHEN NOT FOUND;
+      EXIT WHEN NOT FOUND AND NOT headway.sweep_jobs(b.number);
       IF clock_timestamp() > deadline THEN
         RETURN false;
       END IF;
@@ -526,7 +482,7 @@ BEGIN
   IF pg_try_advisory_xact_lock(hashtext('headway')) THEN
     DELETE FROM headway.sender WHERE touched < now() - interval '1 day';
     -- Other machines have a minute to read a closed bus to its end.
-    UPDATE headway.bus SET state = 'closed', first = last + 1
+    UPDATE headway.bus SET state = 'closed', first = last + 1, hold = NULL, backlogs = NULL
     WHERE state IN ('closed', 'importing') AND touched < now() - interval '1 min';
     IF NOT headway.sweep() THEN
       RETURN NEXT headway.say('more', 0, 0);
@@ -536,8 +492,7 @@ BEGIN
       PERFORM headway.save(b);
     END LOOP;
   END IF;
+  RETURN NEXT headway.say('leads', 0, 0);
   RETURN QUERY SELECT a.* FROM headway.bus o, headway.say('bus', o.last, o.first, o.name) a
                WHERE o.state = 'open';
 END $$;
-
-COMMIT;

@@ -1,0 +1,521 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cluster/forwarder.h"
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "engine/requests.h"
+
+/* A call waits this long for a leader, or for a database that is away. */
+#define WAIT_US (15 * G_USEC_PER_SEC)
+
+/* Calls of this size in all need no budget, because acknowledgments are what frees a spent one. */
+#define FREE_BYTES (1024 * 1024)
+
+typedef struct
+{
+  HwForwarder *forwarder; /* borrowed */
+  HwLeader *leader;       /* owned */
+  HwMail mail;            /* owns its body, and its `peer` and `term` once it is sent */
+  HwOperationId operation;
+  HwCaller caller; /* owns its standing, and has no principal */
+  HwCost charged;
+  gint64 since_us;
+  guint64 n_looks;  /* of the mailbox when it was sent; these may not have seen the leader yet */
+  HwReplyFunc done; /* nullable: nobody waits for the reply */
+  gpointer user_data;
+  HwBatch *batch; /* owned, nullable: is scheduled */
+} Call;
+
+void
+hw_forwarder_init (HwForwarder *self, HwMailbox *mailbox)
+{
+  *self = (HwForwarder){
+    mailbox,
+    .sent = g_hash_table_new (g_int64_hash, g_int64_equal),
+    .workers =
+      g_hash_table_new_full (g_str_hash, g_str_equal, g_free, (GDestroyNotify) g_ptr_array_unref),
+    .suffix = g_strdup_printf ("/%08x", g_random_int ()),
+  };
+}
+
+void
+hw_forwarder_clear (HwForwarder *self)
+{
+  g_hash_table_unref (self->sent);
+  g_hash_table_unref (self->workers);
+  g_free (self->suffix);
+}
+
+static HwEngine *
+get_engine (const HwForwarder *self)
+{
+  return self->mailbox->machine->engine;
+}
+
+static HwLog *
+get_log (const Call *self)
+{
+  return self->leader->member->log;
+}
+
+static gboolean
+is_long_poll (const Call *self)
+{
+  return self->mail.kind == HW_MAIL_REQUEST &&
+         (hw_operations[self->operation].flags & HW_OPERATION_LONG_POLL) != 0;
+}
+
+/* Whether a bus without groups and scheduled events has the answer too, so that it needs no leader.
+ */
+static gboolean
+is_passive (const Call *self)
+{
+  const HwOperation *operation = &hw_operations[self->operation];
+
+  return self->mail.kind == HW_MAIL_REQUEST && g_str_equal (operation->http_method, "GET") &&
+         (operation->flags & (HW_OPERATION_COMMITS | HW_OPERATION_LONG_POLL)) == 0;
+}
+
+/* --- The end of a call ----------------------------------------------------------------------- */
+
+/* Takes the reply to a call that is in no list. @reply, @error: as for HwReplyFunc. */
+static void
+finish (const HwReply *reply, const GError *error, gpointer user_data)
+{
+  Call *self = user_data;
+
+  if (self->batch != NULL)
+    hw_batch_finish (self->batch, error);
+  else if (self->done != NULL)
+    self->done (reply, error, self->user_data);
+  hw_usage_refund (&get_log (self)->usage, self->caller.uid, self->charged);
+  self->forwarder->bytes -= self->charged.memory;
+  g_clear_pointer (&self->caller.standing, hw_standing_unref);
+  g_variant_unref (self->mail.body);
+  g_free (self->mail.peer);
+  g_free (self->mail.term);
+  hw_leader_unref (self->leader);
+  g_free (self);
+}
+
+/* @error: (transfer full). */
+static void
+fail (Call *self, GError *error)
+{
+  finish (NULL, error, self);
+  g_error_free (error);
+}
+
+static void
+serve_here (Call *self)
+{
+  g_autoptr (GVariant) saved = g_variant_get_child_value (self->mail.body, 0);
+  g_autoptr (GVariant) value = g_variant_get_child_value (self->mail.body, 1);
+  HwEngine *engine = get_engine (self->forwarder);
+  g_auto (HwRequest) request = { 0 };
+  HwCaller caller = { 0 };
+
+  hw_caller_import (&caller, saved, engine->principals);
+  hw_request_deserialize (&request, value, NULL);
+  hw_engine_request (engine, &caller, get_log (self)->bus, &request, hw_clock_now (),
+                     &(HwReplyTo){ finish, self });
+  hw_principal_unref (caller.principal);
+  hw_standing_unref (caller.standing);
+}
+
+/* --- Sending --------------------------------------------------------------------------------- */
+
+static void
+send_cancellation (Call *self)
+{
+  hw_mailbox_send (self->forwarder->mailbox,
+                   (HwMail){ HW_MAIL_CANCEL, self->mail.number, self->mail.peer, self->mail.bus,
+                             self->mail.term });
+}
+
+static void
+send_call (Call *self)
+{
+  const HwLeaderRow *row = &self->leader->member->row;
+
+  self->mail.peer = g_strdup (row->session);
+  self->mail.term = g_strdup (row->term);
+  self->n_looks = self->forwarder->mailbox->n_looks;
+  hw_mailbox_send (self->forwarder->mailbox, self->mail);
+  if (self->mail.kind == HW_MAIL_ABANDON)
+    {
+      finish (NULL, NULL, self);
+      return;
+    }
+  g_hash_table_insert (self->forwarder->sent, &self->mail.number, self);
+  /* A take acknowledges jobs too, so it is sent even if its caller has left. */
+  if (is_long_poll (self) && self->done == NULL)
+    send_cancellation (self);
+}
+
+static gboolean
+has_leader (const Call *self)
+{
+  return self->leader->member->row.session != NULL &&
+         self->leader->member->machine->session != NULL;
+}
+
+static void
+hold (Call *self)
+{
+  self->leader->n_unsent++;
+  g_queue_push_tail (&self->forwarder->unsent, self);
+  hw_leader_claim (self->leader, is_passive (self) ? HW_CLAIM_IF_NEEDED : HW_CLAIM_ALWAYS);
+}
+
+static Call *
+take_unsent (HwForwarder *self, GList *link)
+{
+  Call *call = link->data;
+
+  g_queue_delete_link (&self->unsent, link);
+  call->leader->n_unsent--;
+  return call;
+}
+
+void
+hw_forwarder_flush (HwForwarder *self, HwLeader *claimed)
+{
+  GQueue passive = G_QUEUE_INIT;
+
+  for (GList *at = self->unsent.head, *next; at != NULL; at = next)
+    {
+      Call *call = at->data;
+
+      next = at->next;
+      if (has_leader (call))
+        send_call (take_unsent (self, at));
+      else if (call->leader == claimed && is_passive (call) && claimed->claim == HW_CLAIM_NONE)
+        g_queue_push_tail (&passive, take_unsent (self, at));
+    }
+  while (passive.length > 0)
+    serve_here (g_queue_pop_head (&passive));
+}
+
+/* @body: (transfer floating). Returns: (transfer full). */
+static Call *
+call_new (HwForwarder *self, HwLeader *leader, HwMailKind kind, guint32 account, GVariant *body)
+{
+  Call *call = g_new (Call, 1);
+
+  *call = (Call){
+    self,
+    g_rc_box_acquire (leader),
+    { kind, ++self->last_number, NULL, leader->member->log->name, NULL, g_variant_ref_sink (body) },
+    .caller.uid = account,
+    .charged.memory = (gint64) (sizeof *call + g_variant_get_size (body)),
+    .since_us = g_get_monotonic_time (),
+  };
+  g_variant_get_data (body);
+  hw_usage_charge (&leader->member->log->usage, account, call->charged);
+  self->bytes += call->charged.memory;
+  return call;
+}
+
+/* Returns: (nullable): @self, unless it has ended. */
+static Call *
+start (Call *self)
+{
+  GError *error = NULL;
+
+  if (self->forwarder->bytes > FREE_BYTES && (self->done != NULL || self->batch != NULL) &&
+      !hw_usage_check (&get_log (self)->usage, self->caller.uid, self->charged, HW_PRIORITY_LEASE,
+                       &error))
+    {
+      fail (self, error);
+      return NULL;
+    }
+  if (self->leader->n_unsent == 0 && has_leader (self))
+    send_call (self);
+  else
+    hold (self);
+  return self;
+}
+
+/* Returns: (transfer floating). */
+static GVariant *
+export_caller (HwForwarder *self, const HwCaller *caller, const HwLog *log)
+{
+  HwEngine *engine = get_engine (self);
+  g_autoptr (HwPrincipal) principal =
+               hw_engine_choose_principal (engine, caller, log->name, FALSE, NULL, NULL);
+
+  return hw_caller_export (caller, principal, &engine->rights, log, engine->limits.node);
+}
+
+/* Returns: (transfer full). */
+static char *
+qualify_connection (HwForwarder *self, const char *connection)
+{
+  return g_strconcat (connection, self->suffix, NULL);
+}
+
+static void
+remember_worker (HwForwarder *self, HwLeader *leader, const char *connection)
+{
+  GPtrArray *leaders = g_hash_table_lookup (self->workers, connection);
+
+  if (leaders == NULL)
+    g_hash_table_insert (self->workers, g_strdup (connection),
+                         leaders =
+                           g_ptr_array_new_with_free_func ((GDestroyNotify) hw_leader_unref));
+  if (g_ptr_array_find (leaders, leader, NULL))
+    return;
+  for (guint i = leaders->len; i-- > 0;)
+    if (((HwLeader *) leaders->pdata[i])->member->step == HW_MEMBER_GONE)
+      g_ptr_array_remove_index_fast (leaders, i);
+  g_ptr_array_add (leaders, g_rc_box_acquire (leader));
+}
+
+gpointer
+hw_forwarder_request (HwForwarder *self,
+                      HwLeader *leader,
+                      const HwCaller *caller,
+                      const HwRequest *request,
+                      HwReplyFunc done,
+                      gpointer user_data)
+{
+  g_autofree char *connection =
+    request->connection != NULL ? qualify_connection (self, request->connection) : NULL;
+  HwRequest sent = *request;
+  Call *call;
+
+  sent.connection = connection;
+  if (connection != NULL && request->worker != NULL)
+    remember_worker (self, leader, request->connection);
+  call = call_new (self, leader, HW_MAIL_REQUEST, hw_caller_get_account (caller),
+                   g_variant_new ("(**)", export_caller (self, caller, leader->member->log),
+                                  hw_request_serialize (&sent)));
+  call->operation = request->operation;
+  call->caller.may_all = caller->may_all;
+  call->caller.standing = caller->standing != NULL ? hw_standing_ref (caller->standing) : NULL;
+  call->done = done;
+  call->user_data = user_data;
+  return start (call);
+}
+
+void
+hw_forwarder_schedule (HwForwarder *self, HwLeader *leader, const HwCaller *caller, HwBatch *batch)
+{
+  Call *call = call_new (self, leader, HW_MAIL_SCHEDULE, hw_caller_get_account (caller),
+                         g_variant_new ("(**)", export_caller (self, caller, leader->member->log),
+                                        hw_scheduled_batch_serialize (batch)));
+
+  call->batch = batch;
+  start (call);
+}
+
+void
+hw_forwarder_cancel (HwForwarder *self, gpointer data)
+{
+  Call *call = data;
+
+  call->done = NULL;
+  if (call->mail.peer != NULL)
+    send_cancellation (call);
+}
+
+void
+hw_forwarder_abandon (HwForwarder *self, const char *connection)
+{
+  GPtrArray *leaders = g_hash_table_lookup (self->workers, connection);
+  g_autofree char *name = qualify_connection (self, connection);
+
+  for (guint i = 0; leaders != NULL && i < leaders->len; i++)
+    start (call_new (self, leaders->pdata[i], HW_MAIL_ABANDON, 0,
+                     g_variant_new ("(sb)", name, leaders->len > 1)));
+  g_hash_table_remove (self->workers, connection);
+}
+
+/* --- Replies --------------------------------------------------------------------------------- */
+
+/* Jobs that no worker has seen must not lose an attempt. */
+static void
+give_back (const HwReply *reply, const GError *error, gpointer user_data)
+{
+  Call *self = user_data;
+  g_autoptr (GPtrArray) receipts = g_ptr_array_new ();
+  g_autoptr (GVariant) caller = NULL;
+  const char *group;
+  Call *release;
+
+  for (guint i = 0; reply != NULL && reply->items != NULL && i < reply->items->len; i++)
+    g_ptr_array_add (receipts, g_array_index (reply->items, HwLeasedJob, i).receipt);
+  if (receipts->len > 0)
+    {
+      g_variant_get (self->mail.body, "(*(&sm&sm&s*))", &caller, NULL, &group, NULL, NULL);
+      release =
+        call_new (self->forwarder, self->leader, HW_MAIL_REQUEST, self->caller.uid,
+                  g_variant_new_parsed (
+                    "(%*, (%s, just %s, @ms nothing, {'receipts': <%@as>, 'release': <true>}))",
+                    caller, hw_operations[HW_OPERATION_NACK].name, group,
+                    g_variant_new_strv ((const char *const *) receipts->pdata, receipts->len)));
+      release->operation = HW_OPERATION_NACK;
+      start (release);
+    }
+  finish (reply, error, self);
+}
+
+/* The next review asks for the leader, which spares the database a loop of claims. */
+static void
+take_back (Call *self)
+{
+  HwMember *member = self->leader->member;
+
+  if (g_strcmp0 (member->row.term, self->mail.term) == 0 && self->leader->term == NULL)
+    hw_member_take_leader (member, NULL);
+  g_clear_pointer (&self->mail.peer, g_free);
+  g_clear_pointer (&self->mail.term, g_free);
+  self->leader->n_unsent++;
+  g_queue_push_tail (&self->forwarder->unsent, self);
+}
+
+void
+hw_forwarder_receive (HwForwarder *self, const HwMail *mail)
+{
+  Call *call = g_hash_table_lookup (self->sent, &mail->number);
+
+  if (call == NULL)
+    return;
+  g_hash_table_remove (self->sent, &mail->number);
+  if (mail->kind == HW_MAIL_RETURNED)
+    take_back (call);
+  else if (mail->kind == HW_MAIL_SCHEDULED && call->batch != NULL &&
+           hw_mail_has_type (mail, "(xb)"))
+    {
+      g_variant_get (mail->body, "(xb)", &call->batch->at_ms, &call->batch->is_repetition);
+      finish (NULL, NULL, call);
+    }
+  else if (hw_mail_has_type (mail, HW_REPLY_TYPE))
+    hw_reply_deserialize (mail->body, call->operation, get_engine (self)->principals,
+                          call->operation == HW_OPERATION_TAKE && call->done == NULL ? give_back
+                                                                                     : finish,
+                          call);
+  else
+    fail (call, hw_leader_new_lost_error (call->leader));
+}
+
+/* --- Calls that get no reply ----------------------------------------------------------------- */
+
+/* Whoever looks at a bus to find out what is wrong with it should not have to wait. */
+static gboolean
+is_overdue (const Call *self, const GError *trouble)
+{
+  return (trouble != NULL && is_passive (self)) ||
+         g_get_monotonic_time () - self->since_us >= WAIT_US;
+}
+
+/* Returns: (transfer full) (nullable): why a call that has not been sent never will be. */
+static GError *
+find_obstacle (Call *self, const GError *trouble)
+{
+  HwMember *member = self->leader->member;
+  HwBus *bus = member->log->bus;
+
+  if (member->step == HW_MEMBER_GONE || bus->is_closing || !hw_log_is_in_cluster (member->log))
+    return bus != NULL && bus->is_stopping ? hw_error_new_stopping ()
+                                           : hw_leader_new_lost_error (self->leader);
+  if (member->machine->is_outdated)
+    return hw_machine_new_outdated_error ();
+  if (!is_overdue (self, trouble))
+    return NULL;
+  return trouble != NULL ? g_error_copy (trouble)
+                         : hw_error_new_unstored (HW_STORE_AWAY, "the bus has no leader");
+}
+
+static gboolean
+is_lost (const Call *self, const GError *trouble)
+{
+  const HwMailbox *mailbox = self->forwarder->mailbox;
+
+  return mailbox->machine->session == NULL ||
+         (self->n_looks < mailbox->n_looks &&
+          !g_hash_table_contains (mailbox->alive, self->mail.peer)) ||
+         (trouble != NULL && is_overdue (self, trouble));
+}
+
+void
+hw_forwarder_review (HwForwarder *self, const GError *trouble)
+{
+  g_autoptr (GList) sent = g_hash_table_get_values (self->sent);
+
+  for (GList *at = sent; at != NULL; at = at->next)
+    {
+      Call *call = at->data;
+
+      if (!is_lost (call, trouble))
+        continue;
+      g_hash_table_remove (self->sent, &call->mail.number);
+      fail (call, hw_leader_new_lost_error (call->leader));
+    }
+  for (guint n = self->unsent.length; n > 0; n--)
+    {
+      Call *call = take_unsent (self, self->unsent.head);
+      HwMember *member = call->leader->member;
+      GError *error = find_obstacle (call, trouble);
+
+      if (is_passive (call) && member->step == HW_MEMBER_FOLLOWING && !member->has_had_leader &&
+          (trouble != NULL || member->machine->is_outdated))
+        serve_here (call);
+      else if (error != NULL)
+        finish (NULL, error, call);
+      else
+        hold (call);
+      g_clear_error (&error);
+    }
+  hw_forwarder_flush (self, NULL);
+}
+
+/* Returns: (transfer full) (nullable): why a long poll has to end. */
+static GError *
+check_caller (Call *self)
+{
+  HwEngine *engine = get_engine (self->forwarder);
+  HwLog *log = get_log (self);
+  g_autoptr (GVariant) saved = g_variant_get_child_value (self->mail.body, 0);
+  g_autoptr (GVariant) present = NULL;
+  g_autoptr (GVariant) before = NULL;
+  g_autoptr (GVariant) after = NULL;
+  GError *error = NULL;
+
+  if (engine->is_shut_down)
+    return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
+  if (!hw_rights_check (&engine->rights, &self->caller,
+                        self->operation == HW_OPERATION_TAKE ? HW_RIGHT_WORK : HW_RIGHT_USE,
+                        log->name, log->creator, &error))
+    return error;
+  present =
+    g_variant_ref_sink (hw_caller_export (&self->caller, log->system, &engine->rights, log, ""));
+  before = g_variant_get_child_value (saved, g_variant_n_children (saved) - 1);
+  after = g_variant_get_child_value (present, g_variant_n_children (saved) - 1);
+  return g_variant_equal (before, after)
+           ? NULL
+           : g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                                  "the permissions of the caller have changed; try again");
+}
+
+void
+hw_forwarder_review_callers (HwForwarder *self)
+{
+  g_autoptr (GList) calls = g_list_concat (g_hash_table_get_values (self->sent),
+                                           g_list_copy (self->unsent.head));
+
+  for (GList *at = calls; at != NULL; at = at->next)
+    {
+      Call *call = at->data;
+      HwReplyFunc done = call->done;
+      g_autoptr (GError) error = done != NULL && is_long_poll (call) ? check_caller (call) : NULL;
+
+      if (error == NULL)
+        continue;
+      hw_forwarder_cancel (self, call);
+      done (NULL, error, call->user_data);
+    }
+}

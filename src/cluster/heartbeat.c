@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cluster/heartbeat.h"
+
+#define BEAT_US (2 * G_USEC_PER_SEC)
+
+static HwQuery *
+ask_beat (HwHeartbeat *self)
+{
+  HwQuery *query;
+
+  if (self->is_beating || g_get_monotonic_time () < self->next_us)
+    return NULL;
+  self->is_beating = TRUE;
+  query = hw_query_new (HW_QUERY_BEAT, NULL);
+  hw_query_add (query, self->machine->session);
+  return query;
+}
+
+HwQuery *
+hw_heartbeat_ask (HwHeartbeat *self)
+{
+  g_autofree char *former = NULL;
+  HwQuery *query;
+
+  if (self->machine->is_outdated)
+    return NULL;
+  if (self->machine->session != NULL)
+    return hw_link_is_connected (self->link) ? NULL : ask_beat (self);
+  former = self->asked;
+  self->asked = g_uuid_string_random ();
+  query = hw_query_new (HW_QUERY_BEGIN_SESSION, NULL);
+  hw_query_add (query, self->asked);
+  hw_query_add (query, self->machine->engine->limits.node);
+  hw_query_add (query, former);
+  return query;
+}
+
+static void
+take_inbox_counts (HwEngine *engine, const PGresult *result)
+{
+  g_autoptr (GPtrArray) buses = hw_engine_list (engine, NULL);
+
+  for (guint i = 0; i < buses->len; i++)
+    ((HwBus *) buses->pdata[i])->log->n_inbox = ((HwBus *) buses->pdata[i])->log->n_inbox_refused =
+      0;
+  for (HwAnswer at = { result, "inbox" }; hw_answer_next (&at);)
+    {
+      const HwBus *bus = hw_engine_lookup (engine, NULL, at.text, NULL);
+
+      if (bus == NULL || !hw_log_is_in_cluster (bus->log))
+        continue;
+      bus->log->n_inbox = at.id;
+      bus->log->n_inbox_refused = at.number;
+    }
+}
+
+void
+hw_heartbeat_take_answer (HwHeartbeat *self, HwQueryKind kind, const PGresult *result)
+{
+  self->is_beating = FALSE;
+  self->next_us = g_get_monotonic_time () + BEAT_US;
+  if (kind == HW_QUERY_BEGIN_SESSION)
+    self->machine->session = g_strdup (self->asked);
+  else if (hw_answer_has (result, "alive"))
+    take_inbox_counts (self->machine->engine, result);
+  else
+    self->has_expired = self->machine->session != NULL;
+}
+
+void
+hw_heartbeat_tick (HwHeartbeat *self, const HwClusterSettings *settings)
+{
+  HwClusterSettings own = *settings;
+  g_autoptr (HwQuery) query = NULL;
+
+  own.is_heartbeat = TRUE;
+  if (self->machine->session == NULL)
+    return;
+  if (hw_link_is_connected (self->link) && (query = ask_beat (self)) != NULL)
+    hw_link_send (self->link, query);
+  if (g_get_monotonic_time () >= self->next_open_us)
+    hw_link_open (self->link, &own);
+  hw_link_poll (self->link);
+}
+
+void
+hw_heartbeat_note_contact (HwHeartbeat *self)
+{
+  HwContact *contact = &self->machine->contact;
+  gint64 now_us = g_get_monotonic_time ();
+
+  if (now_us - self->next_us >= HW_CONTACT_GAP_US)
+    return;
+  if (now_us - contact->last_us >= HW_CONTACT_GAP_US)
+    contact->outage_ms += (guint32) ((now_us - contact->last_us) / 1000);
+  contact->last_us = now_us;
+}
+
+void
+hw_heartbeat_end_session (HwHeartbeat *self)
+{
+  g_clear_pointer (&self->machine->session, g_free);
+  hw_link_close (self->link);
+  self->is_beating = self->has_expired = FALSE;
+  self->next_open_us = 0;
+}
+
+/* --- The connection -------------------------------------------------------------------------- */
+
+static void
+on_connected (gpointer self)
+{
+}
+
+static void
+on_answered (gpointer self, const PGresult *result, const GError *refusal)
+{
+  hw_heartbeat_take_answer (self, HW_QUERY_BEAT, result);
+}
+
+static void
+on_lost (gpointer data, const GError *cause)
+{
+  HwHeartbeat *self = data;
+
+  g_debug ("the connection for the heartbeat has failed: %s", cause->message);
+  self->is_beating = FALSE;
+  self->next_open_us = g_get_monotonic_time () + BEAT_US;
+}
+
+void
+hw_heartbeat_init (HwHeartbeat *self, HwMachine *machine)
+{
+  static const HwLinkClass link_class = { on_connected, on_answered, NULL, on_lost };
+
+  *self = (HwHeartbeat){ machine, hw_link_new (&link_class, self) };
+}
+
+void
+hw_heartbeat_clear (HwHeartbeat *self)
+{
+  hw_link_free (self->link);
+  g_free (self->asked);
+}

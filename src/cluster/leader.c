@@ -1,0 +1,608 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cluster/leader.h"
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "engine/timed/timed.h"
+
+#include <string.h>
+
+/* One commit copies at most this much of the events that jobs need beyond retention. */
+#define HELD_EVENTS 1024
+#define HELD_BYTES  ((gsize) 2 * 1024 * 1024)
+
+/* The backlogs of a full queue are shared at most this often. */
+#define SHARE_US (20 * G_TIME_SPAN_MILLISECOND)
+
+/* The answer of put_reports() in inbox.sql counts for this long. */
+#define TARGET_US G_USEC_PER_SEC
+
+typedef struct
+{
+  HwStoreDone done;
+  gpointer user_data; /* borrowed */
+} Waiter;
+
+/* A bus that gets reports. */
+typedef struct
+{
+  enum
+  {
+    TARGET_OPEN,
+    TARGET_FULL,
+    TARGET_MISSING
+  } state;
+  gint64 until_us;
+  GString *reports; /* owned, nullable: JSON for the next commit, each with a comma in front */
+} Target;
+
+static HwBus *
+get_bus (const HwLeader *self)
+{
+  return self->member->log->bus;
+}
+
+static gboolean
+is_importing (const HwLeader *self)
+{
+  return self->member->step == HW_MEMBER_IMPORTING && self->member->import == HW_IMPORT_COPYING;
+}
+
+static void
+want_commit (HwLeader *self)
+{
+  self->wants_commit = TRUE;
+  if (self->member->step != HW_MEMBER_GONE)
+    hw_machine_wake (self->member->machine);
+}
+
+/* --- Construction ---------------------------------------------------------------------------- */
+
+static void
+target_free (gpointer data)
+{
+  Target *self = data;
+
+  if (self->reports != NULL)
+    g_string_free (self->reports, TRUE);
+  g_free (self);
+}
+
+static void
+on_event_read (gpointer self)
+{
+  want_commit (self);
+}
+
+HwLeader *
+hw_leader_new (HwMember *member, HwMailbox *mailbox)
+{
+  HwLeader *self = g_rc_box_new (HwLeader);
+
+  *self = (HwLeader){
+    .member = g_rc_box_acquire (member),
+    .mailbox = mailbox,
+    .changes = hw_records_new (),
+    .released = g_string_new (NULL),
+    .targets = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, target_free),
+    .waiters = g_array_new (FALSE, FALSE, sizeof (Waiter)),
+    .inbox.blocked = g_hash_table_new_full (NULL, NULL, (GDestroyNotify) hw_principal_unref, NULL),
+  };
+  hw_log_cache_init (&self->cache, member->log, on_event_read, self);
+  self->cache.reader.reads_held = TRUE;
+  return member->leader = self;
+}
+
+static void
+leader_clear (gpointer data)
+{
+  HwLeader *self = data;
+
+  hw_log_cache_clear (&self->cache);
+  self->member->leader = NULL;
+  hw_member_unref (self->member);
+  g_tree_unref (self->changes);
+  g_string_free (self->released, TRUE);
+  g_hash_table_unref (self->targets);
+  g_array_unref (self->waiters);
+  g_hash_table_unref (self->inbox.blocked);
+  g_free (self->inbox.next);
+  g_free (self->claimed_term);
+  g_free (self->loaded);
+  g_free (self->backlogs);
+}
+
+void
+hw_leader_unref (HwLeader *self)
+{
+  g_rc_box_release_full (self, leader_clear);
+}
+
+/* --- The end of a term ----------------------------------------------------------------------- */
+
+GError *
+hw_leader_new_lost_error (const HwLeader *self)
+{
+  HwBus *bus = get_bus (self);
+
+  if (bus == NULL || (bus->is_closing && !bus->is_stopping))
+    return g_error_new (HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed", self->member->log->name);
+  return hw_error_new_unstored (
+    HW_STORE_AWAY,
+    "the bus has lost its leader or its database, so the outcome of the request is unknown");
+}
+
+/* Answers the first @n waiters. @error: (nullable). */
+static void
+answer_waiters (HwLeader *self, guint n, const GError *error)
+{
+  g_autoptr (GArray) waiters = g_array_new (FALSE, FALSE, sizeof (Waiter));
+
+  g_array_append_vals (waiters, self->waiters->data, n);
+  g_array_remove_range (self->waiters, 0, n);
+  self->n_committing = 0;
+  for (guint i = 0; i < n; i++)
+    g_array_index (waiters, Waiter, i).done (error, g_array_index (waiters, Waiter, i).user_data);
+}
+
+void
+hw_leader_fail_commits (HwLeader *self)
+{
+  g_autoptr (GError) error = NULL;
+
+  while (self->term == NULL && self->waiters->len > 0)
+    answer_waiters (self, self->waiters->len,
+                    error != NULL ? error : (error = hw_leader_new_lost_error (self)));
+}
+
+void
+hw_leader_step_down (HwLeader *self)
+{
+  HwMember *member = self->member;
+  g_autoptr (GError) error = NULL;
+
+  hw_log_cache_clear (&self->cache);
+  if (self->term == NULL)
+    return;
+  error = hw_leader_new_lost_error (self);
+  member->term = NULL;
+  member->log->contact = NULL;
+  g_clear_pointer (&self->term, g_free);
+  self->n_terms++;
+  self->step = HW_LEADER_NONE;
+  self->has_news = self->has_reports = FALSE;
+  g_tree_remove_all (self->changes);
+  g_string_truncate (self->released, 0);
+  g_hash_table_remove_all (self->targets);
+  hw_leader_fail_commits (self);
+  /* A bus that closes frees its groups by itself. */
+  if (get_bus (self) != NULL && !get_bus (self)->is_closed)
+    hw_bus_unload (get_bus (self), error);
+  hw_leader_fail_commits (self);
+  hw_leader_claim (self, HW_CLAIM_IF_NEEDED);
+}
+
+void
+hw_leader_review (HwLeader *self)
+{
+  HwMember *member = self->member;
+
+  if (self->term != NULL && (member->is_in_doubt || g_strcmp0 (member->row.term, self->term) != 0))
+    hw_leader_step_down (self);
+}
+
+/* --- The beginning of a term ----------------------------------------------------------------- */
+
+void
+hw_leader_claim (HwLeader *self, HwClaimKind kind)
+{
+  if (self->term != NULL || self->member->step == HW_MEMBER_GONE)
+    return;
+  self->claim = MAX (self->claim, kind);
+  hw_machine_wake (self->member->machine);
+}
+
+static HwQuery *
+ask_claim (HwLeader *self)
+{
+  HwMember *member = self->member;
+  HwQuery *query;
+
+  /* The next term must not fence an append of the last one. */
+  if (self->claim == HW_CLAIM_NONE || member->step != HW_MEMBER_FOLLOWING || member->must_enter ||
+      member->must_jump || get_bus (self)->is_closing || hw_member_has_fenced_append (member))
+    return NULL;
+  self->claimed = self->claim;
+  self->claim = HW_CLAIM_NONE;
+  g_free (self->claimed_term);
+  self->claimed_term = g_uuid_string_random ();
+  query = hw_query_new (HW_QUERY_CLAIM, member->log);
+  hw_query_add (query, member->machine->session);
+  hw_query_add (query, self->claimed_term);
+  hw_query_add_number (query, self->claimed == HW_CLAIM_ALWAYS);
+  return query;
+}
+
+static void
+take_claim (HwLeader *self, const PGresult *result)
+{
+  HwMember *member = self->member;
+
+  hw_member_take_leader (member, result);
+  if (g_strcmp0 (member->row.term, self->claimed_term) != 0)
+    return;
+  member->term = self->term = g_steal_pointer (&self->claimed_term);
+  member->is_in_doubt = FALSE;
+  self->claim = HW_CLAIM_NONE;
+  self->step = HW_LEADER_CATCHING_UP;
+  self->hold_id = member->row.hold_id;
+  self->refresh = hw_member_refresh (member);
+  g_free (self->backlogs);
+  self->backlogs = g_strdup (member->row.backlogs);
+  hw_mailbox_announce (self->mailbox, member->log->name);
+}
+
+/* The records may name events up to the last one of the database. */
+static HwQuery *
+ask_load (HwLeader *self)
+{
+  HwMember *member = self->member;
+  HwQuery *query;
+
+  if (get_bus (self)->is_closing)
+    return NULL;
+  if (self->step == HW_LEADER_CATCHING_UP)
+    {
+      if (!hw_member_has_caught_up (member, self->refresh))
+        return NULL;
+      hw_bus_unload (get_bus (self), NULL);
+      member->log->contact = &member->machine->contact;
+      hw_groups_pause (hw_bus_ensure_groups (get_bus (self)), NULL);
+      g_clear_pointer (&self->loaded, g_free);
+      self->step = HW_LEADER_LOADING;
+    }
+  query = hw_query_new (HW_QUERY_LOAD, member->log);
+  hw_query_add (query, self->loaded != NULL ? self->loaded : "");
+  return query;
+}
+
+static void
+take_records (HwLeader *self, const PGresult *result)
+{
+  HwAnswer at = { result, "record" };
+
+  self->member->machine->engine->tasks.now = hw_clock_now ();
+  while (hw_answer_next (&at))
+    hw_bus_load_record (get_bus (self), at.text, at.data);
+  g_free (self->loaded);
+  self->loaded = g_strdup (at.text);
+  if (at.text != NULL)
+    return;
+  self->step = HW_LEADER_LEADING;
+  self->inbox.is_wanted = TRUE;
+  hw_bus_resume (get_bus (self), hw_clock_now ());
+  want_commit (self);
+}
+
+/* --- Changes --------------------------------------------------------------------------------- */
+
+static void
+put_change (const char *name, char *text, gpointer user_data)
+{
+  HwLeader *self = user_data;
+
+  hw_log_records_put_attached (name, text, &(HwLogRecords){ self->changes, 0 });
+}
+
+void
+hw_leader_put_record (HwLeader *self, const char *name, char *text)
+{
+  if (self->term != NULL)
+    put_change (name, text, self);
+  else
+    g_free (text);
+}
+
+void
+hw_leader_release (HwLeader *self, HwIdRange range)
+{
+  if (self->term != NULL)
+    g_string_append_printf (self->released, ",%" G_GUINT64_FORMAT ",%" G_GUINT64_FORMAT,
+                            range.first_id, range.last_id);
+}
+
+void
+hw_leader_commit (HwLeader *self, HwStoreDone done, gpointer user_data)
+{
+  if (done != NULL)
+    g_array_append_vals (self->waiters, &(Waiter){ done, user_data }, 1);
+  want_commit (self);
+}
+
+static void
+append_string (GString *json, char separator, const char *text, gsize length)
+{
+  hw_json_append_string (g_string_append_c (json, separator), text, length);
+}
+
+static void
+append_report (GString *json, const HwEvent *event)
+{
+  gsize length;
+  const char *data = hw_event_get_data (event, &length);
+  const char *const words[] = { event->principal->name, hw_event_get_topic (event),
+                                hw_event_get_type (event) };
+
+  g_string_append_c (json, ',');
+  for (gsize i = 0; i < G_N_ELEMENTS (words); i++)
+    append_string (json, i == 0 ? '[' : ',', words[i], strlen (words[i]));
+  append_string (json, ',', data, length);
+  g_string_append_c (json, ']');
+}
+
+typedef struct
+{
+  HwLeader *leader; /* borrowed: it answers its waiters before it ends */
+  char *target;     /* owned */
+  HwBatch *batch;   /* owned */
+} Probe;
+
+static void
+on_probed (const GError *error, gpointer user_data)
+{
+  g_autofree Probe *probe = user_data;
+
+  if (error != NULL)
+    hw_batch_finish (probe->batch, error);
+  else
+    hw_leader_report (probe->leader, probe->target, probe->batch);
+  g_free (probe->target);
+}
+
+/* The group deletes the records of the reports at once, so the next commit has both changes. */
+void
+hw_leader_report (HwLeader *self, const char *name, HwBatch *batch)
+{
+  Target *target = g_hash_table_lookup (self->targets, name);
+  g_autoptr (GError) error = NULL;
+  gboolean is_known = target != NULL && g_get_monotonic_time () < target->until_us;
+
+  if (target == NULL)
+    g_hash_table_insert (self->targets, g_strdup (name), target = g_new0 (Target, 1));
+  if (target->reports == NULL)
+    target->reports = g_string_new (NULL);
+  if (!is_known)
+    {
+      hw_leader_commit (self, on_probed,
+                        g_memdup2 (&(Probe){ self, g_strdup (name), batch }, sizeof (Probe)));
+      return;
+    }
+  if (target->state == TARGET_MISSING)
+    error = g_error_new (HW_ERROR, HW_ERROR_NO_SUCH_BUS, "there is no cluster bus \"%s\"", name);
+  else if (target->state == TARGET_FULL)
+    error = g_error_new (HW_ERROR, HW_ERROR_BUS_FULL, "the inbox of bus \"%s\" is full", name);
+  else
+    want_commit (self);
+  for (guint i = 0; i < batch->events->len && error == NULL; i++)
+    append_report (target->reports, batch->events->pdata[i]);
+  hw_batch_finish (batch, error);
+}
+
+/* --- Commits --------------------------------------------------------------------------------- */
+
+/* Copies the events that jobs need beyond retention, and raises `hold_id` behind them. One dead
+ * letter would otherwise keep all later rows. Returns: whether that was all. */
+static gboolean
+copy_held (HwLeader *self, HwGroups *groups)
+{
+  guint64 end_id, id;
+  gsize bytes = 0;
+
+  for (guint n = 0; (id = hw_groups_next_held (groups, self->hold_id, &end_id)) < end_id; n++)
+    {
+      gboolean is_lost = FALSE;
+      HwEvent *event = n < HELD_EVENTS && bytes < HELD_BYTES
+                         ? hw_log_cache_get (&self->cache, id, 1, &is_lost)
+                         : NULL;
+
+      self->hold_id = event != NULL || is_lost ? id + 1 : id;
+      if (event == NULL && !is_lost)
+        return FALSE;
+      if (event == NULL)
+        continue;
+      hw_records_put (self->changes, hw_event_to_record (event, id),
+                      HW_QUERY_RECORDS "held/%" G_GUINT64_FORMAT, id);
+      bytes += hw_event_get_size (event);
+    }
+  self->hold_id = MAX (self->hold_id, end_id);
+  hw_log_cache_clear (&self->cache);
+  return TRUE;
+}
+
+static void
+add_reports (HwLeader *self, HwQuery *query)
+{
+  GString *json = g_string_new ("{");
+  GHashTableIter iter;
+  gpointer name, value;
+
+  g_hash_table_iter_init (&iter, self->targets);
+  while (g_hash_table_iter_next (&iter, &name, &value))
+    {
+      g_autoptr (GString) reports = g_steal_pointer (&((Target *) value)->reports);
+
+      if (reports == NULL && g_get_monotonic_time () >= ((Target *) value)->until_us)
+        g_hash_table_iter_remove (&iter);
+      if (reports == NULL)
+        continue;
+      self->has_reports |= reports->len > 0;
+      g_string_append_printf (json, "%s\"%s\":[%s]", json->len > 1 ? "," : "", (const char *) name,
+                              reports->str + MIN (reports->len, 1));
+    }
+  hw_query_add_string (query, g_string_append_c (json, '}'), FALSE);
+}
+
+static HwQuery *
+build_commit (HwLeader *self, const char *term)
+{
+  HwLog *log = self->member->log;
+  HwQuery *query = hw_query_new (HW_QUERY_COMMIT, log);
+  g_autofree char *released =
+    g_strdup_printf ("{%s}", self->released->str + MIN (self->released->len, 1));
+  const guint64 ids[] = { self->term != NULL ? log->hold_id : 0, self->hold_id };
+
+  hw_query_add (query, term);
+  hw_query_add_records (query, self->changes);
+  for (gsize i = 0; i < G_N_ELEMENTS (ids); i++)
+    if (self->hold_id > 0)
+      hw_query_add_number (query, MIN (ids[i], G_MAXINT64));
+    else
+      hw_query_add (query, NULL);
+  hw_query_add (query, released);
+  hw_query_add (query, self->backlogs);
+  add_reports (self, query);
+  g_tree_remove_all (self->changes);
+  g_string_truncate (self->released, 0);
+  self->n_committing = self->waiters->len;
+  return query;
+}
+
+/* Returns: whether they have changed. */
+static gboolean
+share_backlogs (HwLeader *self, HwGroups *groups)
+{
+  gint64 now_us = g_get_monotonic_time ();
+  g_autoptr (GVariant) backlogs = NULL;
+  g_autofree char *text = NULL;
+
+  if (now_us < self->next_share_us || hw_groups_is_counting (groups))
+    return FALSE;
+  self->next_share_us = now_us + SHARE_US;
+  backlogs = hw_groups_share_backlogs (groups);
+  text = backlogs != NULL ? g_variant_print (g_variant_ref_sink (backlogs), FALSE) : NULL;
+  if (g_strcmp0 (text, self->backlogs) == 0)
+    return FALSE;
+  g_free (self->backlogs);
+  self->backlogs = g_steal_pointer (&text);
+  return self->has_news = TRUE;
+}
+
+static gboolean
+is_hold_behind (HwLeader *self, HwGroups *groups)
+{
+  guint64 end_id;
+
+  if (self->member->log->hold_id == G_MAXUINT64 || self->hold_id == 0)
+    return (self->member->log->hold_id == G_MAXUINT64) != (self->hold_id == 0);
+  hw_groups_next_held (groups, self->hold_id, &end_id);
+  return self->hold_id < end_id && !hw_log_reader_is_waiting (&self->cache.reader);
+}
+
+/* Everything that a reply has seen is in the commit that it waits for. */
+static HwQuery *
+ask_commit (HwLeader *self)
+{
+  HwBus *bus = get_bus (self);
+
+  if (!bus->is_closed && (share_backlogs (self, bus->groups) || is_hold_behind (self, bus->groups)))
+    self->wants_commit = TRUE;
+  if (!self->wants_commit)
+    return NULL;
+  self->member->machine->engine->tasks.now = hw_clock_now ();
+  hw_groups_flush_now (bus->groups);
+  self->wants_commit = FALSE;
+  if (bus->log->hold_id == G_MAXUINT64)
+    self->hold_id = 0;
+  else if (!bus->is_closed)
+    copy_held (self, bus->groups);
+  if (bus->log->hold_id < G_MAXUINT64)
+    self->hold_id = MAX (self->hold_id, 1);
+  return build_commit (self, self->term);
+}
+
+/* The groups rest while they are copied, and go on here if the move fails. */
+static HwQuery *
+ask_import (HwLeader *self)
+{
+  HwMember *member = self->member;
+  HwBus *bus = get_bus (self);
+  g_autoptr (GError) error = NULL;
+
+  if (self->has_copied_all || (bus->groups == NULL && !hw_timed_has_events (bus->hooks.data)) ||
+      member->machine->is_outdated)
+    {
+      member->import = HW_IMPORT_DONE;
+      hw_machine_wake (member->machine);
+      return NULL;
+    }
+  error = g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                       "bus \"%s\" is moving into the cluster; try again", bus->log->name);
+  if (bus->log->commits.length > 0 || hw_log_reader_is_waiting (&self->cache.reader))
+    return NULL;
+  if (bus->groups != NULL && !hw_groups_is_paused (bus->groups))
+    {
+      if (!hw_groups_pause (bus->groups, error))
+        return NULL;
+      hw_groups_save_definitions (bus->groups, put_change, self);
+    }
+  if (bus->groups == NULL || copy_held (self, bus->groups))
+    self->has_copied_all = hw_bus_save_records (bus, put_change, self);
+  return build_commit (self, member->sender);
+}
+
+static void
+take_commit (HwLeader *self, const PGresult *result)
+{
+  if (hw_answer_has (result, "stale"))
+    {
+      /* The next append of an import finds out what has happened. */
+      self->has_copied_all |= is_importing (self);
+      hw_leader_step_down (self);
+      return;
+    }
+  for (HwAnswer at = { result, "target" }; hw_answer_next (&at);)
+    {
+      Target *target = g_hash_table_lookup (self->targets, at.text);
+
+      target->state = at.number;
+      target->until_us = g_get_monotonic_time () + TARGET_US;
+    }
+  if (self->has_news)
+    hw_mailbox_announce (self->mailbox, self->member->log->name);
+  if (self->has_reports)
+    hw_mailbox_announce (self->mailbox, NULL);
+  self->has_news = self->has_reports = FALSE;
+  answer_waiters (self, self->n_committing, NULL);
+}
+
+/* --- Queries --------------------------------------------------------------------------------- */
+
+HwQuery *
+hw_leader_ask (HwLeader *self)
+{
+  if (self->member->step == HW_MEMBER_GONE)
+    return NULL;
+  self->asked_in = self->n_terms;
+  if (is_importing (self))
+    return ask_import (self);
+  if (self->member->machine->session == NULL)
+    return NULL;
+  if (self->step == HW_LEADER_NONE)
+    return ask_claim (self);
+  return self->step == HW_LEADER_LEADING ? ask_commit (self) : ask_load (self);
+}
+
+void
+hw_leader_take_answer (HwLeader *self, HwQueryKind kind, const PGresult *result)
+{
+  if (self->asked_in != self->n_terms || self->member->step == HW_MEMBER_GONE)
+    return;
+  if (kind == HW_QUERY_CLAIM)
+    take_claim (self, result);
+  else if (kind == HW_QUERY_COMMIT)
+    take_commit (self, result);
+  else if (!get_bus (self)->is_closed)
+    take_records (self, result);
+}

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "cluster/mailbox.h"
+#include "engine/log/cache.h"
+
+G_BEGIN_DECLS
+
+typedef enum
+{
+  HW_LEADER_NONE, /* another machine leads, or none */
+  HW_LEADER_CATCHING_UP,
+  HW_LEADER_LOADING,
+  HW_LEADER_LEADING,
+} HwLeaderStep;
+
+typedef enum
+{
+  HW_CLAIM_NONE,
+  HW_CLAIM_IF_NEEDED, /* if the bus has jobs */
+  HW_CLAIM_ALWAYS,
+} HwClaimKind;
+
+/* Where inbox.c has come. */
+typedef struct
+{
+  gboolean is_wanted;
+  char *next; /* owned, nullable: the principal to go on with */
+  guint n_publishing;
+  GHashTable *blocked; /* owned: HwPrincipal (owned) → the place in the last answer from which its
+                          rows wait */
+  gint64 next_log_us;
+} HwInbox;
+
+/**
+ * HwLeader:
+ *
+ * Leads one bus while this machine has its term: loads the groups and the schedule, and commits
+ * their records behind the fence. It also copies them for a bus that moves in. Whenever its state
+ * may differ from that in the database, it discards it and claims a new term (decision 211). Each
+ * member has one. Counted by references.
+ */
+struct _HwLeader
+{
+  HwMember *member;   /* owned */
+  HwMailbox *mailbox; /* borrowed, until the member is gone */
+  HwLeaderStep step;
+  char *term;           /* owned, nullable */
+  guint n_terms;        /* that have ended */
+  HwClaimKind claim;    /* to make */
+  HwClaimKind claimed;  /* by the last such query */
+  char *claimed_term;   /* owned, nullable */
+  guint asked_in;       /* `n_terms` at the last query */
+  guint64 refresh;      /* see hw_member_refresh() */
+  char *loaded;         /* owned, nullable: the name of the last record */
+  gboolean has_turn;    /* before the member */
+  gboolean has_fetched; /* from the inbox, in its last turn */
+
+  /* The next commit. */
+  gboolean wants_commit;
+  HwRecords *changes;  /* owned */
+  GString *released;   /* owned: pairs of ids, each with a comma in front */
+  GHashTable *targets; /* owned: name of a bus → the struct in leader.c (owned) */
+  GArray *waiters;     /* owned: of the other struct there */
+  guint n_committing;  /* the first of these wait for the commit that is in progress */
+  guint64 hold_id;     /* the rows of the log in front of it may go; 0: all may */
+  HwLogCache cache;
+  char *backlogs; /* owned, nullable: as they were last shared */
+  gint64 next_share_us;
+  gboolean has_news;       /* for the other machines, after the commit */
+  gboolean has_reports;    /* likewise */
+  gboolean has_copied_all; /* of a bus that moves in */
+
+  HwInbox inbox;
+  GQueue requests; /* for server.c */
+  guint n_unsent;  /* for forwarder.c */
+};
+
+HwLeader *hw_leader_new (HwMember *member, HwMailbox *mailbox);
+void hw_leader_unref (HwLeader *self);
+
+/* Asks the database who leads, and takes over if nobody does. */
+void hw_leader_claim (HwLeader *self, HwClaimKind kind);
+/* Ends the term if the member says that it is over. Call this after each of its answers. */
+void hw_leader_review (HwLeader *self);
+/* Discards the state, and claims a new term if it had one. */
+void hw_leader_step_down (HwLeader *self);
+
+/* Returns: (transfer full) (nullable). */
+HwQuery *hw_leader_ask (HwLeader *self);
+void hw_leader_take_answer (HwLeader *self, HwQueryKind kind, const PGresult *result);
+
+/* These serve HwStoreInterface. Without a term, records are ignored and @done gets an error. */
+void hw_leader_put_record (HwLeader *self, const char *name, char *text);
+void hw_leader_release (HwLeader *self, HwIdRange range);
+void hw_leader_commit (HwLeader *self, HwStoreDone done, gpointer user_data);
+/* Calls those `done` that no commit will answer. Call this from the main loop. */
+void hw_leader_fail_commits (HwLeader *self);
+/* Serves HwRouter. */
+void hw_leader_report (HwLeader *self, const char *target, HwBatch *batch);
+
+/* Returns: (transfer full): UNAVAILABLE, for a request whose outcome is unknown. */
+GError *hw_leader_new_lost_error (const HwLeader *self);
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwLeader, hw_leader_unref)
+
+G_END_DECLS

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#pragma once
+
+#include "cluster/member.h"
+#include "engine/serialize.h"
+
+G_BEGIN_DECLS
+
+/* Machines of different versions exchange these numbers. */
+typedef enum
+{
+  HW_MAIL_REQUEST,  /* the caller and a request */
+  HW_MAIL_SCHEDULE, /* the caller and a scheduled batch */
+  HW_MAIL_ABANDON, /* the connection of a worker that has died, and whether it used several buses */
+  HW_MAIL_CANCEL,  /* asks for the reply to a long poll now */
+  HW_MAIL_REPLY,
+  HW_MAIL_SCHEDULED, /* the reply to a scheduled batch: its time, and whether it is a repetition */
+  HW_MAIL_RETURNED,  /* the term was not that of the recipient, which has done nothing */
+} HwMailKind;
+
+#define HW_MAIL_REQUEST_TYPE  "(" HW_CALLER_TYPE HW_REQUEST_TYPE ")"
+#define HW_MAIL_SCHEDULE_TYPE "(" HW_CALLER_TYPE HW_SCHEDULED_BATCH_TYPE ")"
+
+/* All members are owned. */
+typedef struct
+{
+  HwMailKind kind;
+  guint64 number; /* of the call, in its session */
+  char *peer;     /* the other session */
+  char *bus;
+  char *term;
+  GVariant *body;
+} HwMail;
+
+void hw_mail_free (HwMail *self);
+
+static inline gboolean
+hw_mail_has_type (const HwMail *self, const char *type)
+{
+  return g_variant_is_of_type (self->body, G_VARIANT_TYPE (type));
+}
+
+/**
+ * HwMailbox:
+ *
+ * Carries mail between sessions through the database, in order and at most once. Mail to the own
+ * session stays on this machine. The cluster embeds it.
+ */
+typedef struct
+{
+  HwMachine *machine; /* borrowed */
+  GQueue outgoing;    /* HwMail (owned) */
+  GQueue incoming;    /* likewise; the cluster empties it */
+  GHashTable *news;   /* owned: the set of notifications to send */
+  gboolean has_mail;  /* in the database */
+  gint64 next_look_us;
+  guint64 n_looks;
+  GHashTable *alive; /* owned: the set of sessions at the last look */
+} HwMailbox;
+
+void hw_mailbox_init (HwMailbox *self, HwMachine *machine);
+void hw_mailbox_clear (HwMailbox *self);
+/* Drops all mail, because the session has ended. */
+void hw_mailbox_reset (HwMailbox *self);
+
+/* @mail: all is borrowed, and the body may be floating or NULL. */
+void hw_mailbox_send (HwMailbox *self, HwMail mail);
+/* Has the other machines fetch the row of the bus @name. NULL has all look at the inboxes. */
+void hw_mailbox_announce (HwMailbox *self, const char *name);
+/* Returns: whether the notification @text was for the mailbox. */
+gboolean hw_mailbox_hear (HwMailbox *self, const char *text);
+
+/* Returns: (transfer full) (nullable). */
+HwQuery *hw_mailbox_ask (HwMailbox *self);
+/* Returns: whether `alive` is new. */
+gboolean hw_mailbox_take_answer (HwMailbox *self, const PGresult *result);
+
+G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwMail, hw_mail_free)
+
+G_END_DECLS

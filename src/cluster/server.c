@@ -1,0 +1,324 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "cluster/server.h"
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "engine/requests.h"
+
+/* Requests that one bus serves in a turn of the main loop. */
+#define TURN_REQUESTS 64
+
+typedef struct
+{
+  HwServer *server; /* borrowed */
+  HwLeader *leader; /* owned */
+  HwMail *mail;     /* owned */
+  HwCaller caller;
+  HwRequest request;
+  GError *error;   /* owned, nullable: why the mail cannot be read */
+  guint64 refresh; /* see hw_member_refresh(); 0: it need not wait for the log */
+  HwReplyTo reply_to;
+  HwMailKind reply_kind;
+  GVariant *reply; /* owned, nullable */
+  HwCost charged;
+} Request;
+
+static guint
+hash_request (gconstpointer request)
+{
+  return (guint) ((const Request *) request)->mail->number;
+}
+
+static gboolean
+is_same_call (gconstpointer a, gconstpointer b)
+{
+  const HwMail *first = ((const Request *) a)->mail, *second = ((const Request *) b)->mail;
+
+  return first->number == second->number && g_str_equal (first->peer, second->peer);
+}
+
+void
+hw_server_init (HwServer *self, HwMailbox *mailbox)
+{
+  *self = (HwServer){ mailbox, g_hash_table_new (hash_request, is_same_call) };
+}
+
+void
+hw_server_clear (HwServer *self)
+{
+  g_hash_table_unref (self->long_polls);
+}
+
+static void
+charge (Request *self, GVariant *kept)
+{
+  const HwCost cost = { .memory = (gint64) (sizeof *self + g_variant_get_size (kept)) };
+
+  hw_usage_charge (&self->leader->member->log->usage, self->caller.uid, cost);
+  self->charged.memory += cost.memory;
+}
+
+static void
+request_free (Request *self)
+{
+  hw_usage_refund (&self->leader->member->log->usage, self->caller.uid, self->charged);
+  g_clear_pointer (&self->caller.principal, hw_principal_unref);
+  g_clear_pointer (&self->caller.standing, hw_standing_unref);
+  hw_request_clear (&self->request);
+  g_clear_pointer (&self->reply, g_variant_unref);
+  g_clear_error (&self->error);
+  hw_mail_free (self->mail);
+  hw_leader_unref (self->leader);
+  g_free (self);
+}
+
+/* --- Replies --------------------------------------------------------------------------------- */
+
+/* @body: (nullable). */
+static void
+send_back (HwServer *self, const HwMail *mail, HwMailKind kind, GVariant *body)
+{
+  hw_mailbox_send (self->mailbox,
+                   (HwMail){ kind, mail->number, mail->peer, mail->bus, mail->term, body });
+}
+
+static void
+on_committed (const GError *error, gpointer user_data)
+{
+  Request *self = user_data;
+
+  if (error != NULL)
+    send_back (self->server, self->mail, HW_MAIL_REPLY, hw_reply_serialize (NULL, 0, error));
+  else
+    send_back (self->server, self->mail, self->reply_kind, self->reply);
+  request_free (self);
+}
+
+/* Even a reply that has changed nothing may show what another request has, or come from a leader
+ * that is none any more. @body: (transfer floating). */
+static void
+reply (Request *self, HwMailKind kind, GVariant *body)
+{
+  g_autoptr (GError) error = NULL;
+
+  self->reply_kind = kind;
+  self->reply = g_variant_ref_sink (body);
+  charge (self, body);
+  if (g_strcmp0 (self->leader->term, self->mail->term) == 0)
+    hw_leader_commit (self->leader, on_committed, self);
+  else
+    on_committed (error = hw_leader_new_lost_error (self->leader), self);
+}
+
+static void
+on_reply (const HwReply *result, const GError *error, gpointer user_data)
+{
+  Request *self = user_data;
+
+  g_hash_table_remove (self->server->long_polls, self);
+  reply (self, HW_MAIL_REPLY, hw_reply_serialize (result, self->request.operation, error));
+}
+
+static void
+on_scheduled (HwBatch *batch, const GError *error, gpointer self)
+{
+  if (error != NULL)
+    on_reply (NULL, error, self);
+  else
+    reply (self, HW_MAIL_SCHEDULED, g_variant_new ("(xb)", batch->at_ms, batch->is_repetition));
+}
+
+static void
+cancel (Request *self)
+{
+  g_autoptr (GError) error = hw_leader_new_lost_error (self->leader);
+
+  if (hw_reply_to_cancel (&self->reply_to, hw_clock_now ()))
+    on_reply (NULL, error, self);
+}
+
+void
+hw_server_review (HwServer *self)
+{
+  g_autoptr (GList) requests = g_hash_table_get_keys (self->long_polls);
+
+  for (GList *at = requests; at != NULL; at = at->next)
+    if (!g_hash_table_contains (self->mailbox->alive, ((Request *) at->data)->mail->peer))
+      cancel (at->data);
+}
+
+/* --- Requests -------------------------------------------------------------------------------- */
+
+static void
+schedule (Request *self, HwEngine *engine, HwBus *bus)
+{
+  g_autoptr (GVariant) value = g_variant_get_child_value (self->mail->body, 1);
+  HwBatch *batch = hw_batch_new (1, on_scheduled, self);
+  g_autoptr (GError) error = NULL;
+
+  if (hw_scheduled_batch_deserialize (batch, value, engine->principals, &error))
+    hw_engine_schedule (engine, &self->caller, bus, batch, hw_clock_now ());
+  else
+    hw_batch_finish (batch, error);
+}
+
+/* For mail that has no reply. */
+static void
+take_notice (Request *self, HwBus *bus)
+{
+  Request *cancelled = self->mail->kind == HW_MAIL_CANCEL
+                         ? g_hash_table_lookup (self->server->long_polls, self)
+                         : NULL;
+  const char *connection;
+  gboolean used_several;
+
+  if (cancelled != NULL)
+    cancel (cancelled);
+  if (self->mail->kind == HW_MAIL_ABANDON && hw_mail_has_type (self->mail, "(sb)"))
+    {
+      g_variant_get (self->mail->body, "(&sb)", &connection, &used_several);
+      hw_bus_abandon_jobs (bus, connection, used_several, hw_clock_now ());
+    }
+  request_free (self);
+}
+
+static gboolean
+is_notice (const HwMail *mail)
+{
+  return mail->kind == HW_MAIL_CANCEL || mail->kind == HW_MAIL_ABANDON;
+}
+
+static void
+serve (Request *self)
+{
+  HwEngine *engine = self->leader->member->machine->engine;
+  HwBus *bus = self->leader->member->log->bus;
+
+  if (is_notice (self->mail))
+    take_notice (self, bus);
+  else if (self->error != NULL)
+    on_reply (NULL, self->error, self);
+  else if (self->mail->kind == HW_MAIL_SCHEDULE)
+    schedule (self, engine, bus);
+  else
+    {
+      if ((hw_operations[self->request.operation].flags & HW_OPERATION_LONG_POLL) != 0)
+        g_hash_table_add (self->server->long_polls, self);
+      hw_engine_request (engine, &self->caller, bus, &self->request, hw_clock_now (),
+                         &self->reply_to);
+    }
+}
+
+/* Whether the answer may depend on an event that another machine has just accepted. */
+static gboolean
+needs_whole_log (const Request *self)
+{
+  const HwRequest *request = &self->request;
+  const HwBus *bus = self->leader->member->log->bus;
+  const HwGroup *group;
+
+  if (self->mail->kind != HW_MAIL_REQUEST || self->error != NULL ||
+      (hw_operations[request->operation].flags & HW_OPERATION_SETTLES) != 0)
+    return FALSE;
+  if (request->operation != HW_OPERATION_TAKE || bus->groups == NULL ||
+      (group = hw_groups_find (bus->groups, request->group)) == NULL)
+    return TRUE;
+  return hw_group_get_counts (group, hw_clock_now ()).waiting <= request->max;
+}
+
+static void
+parse (Request *self)
+{
+  const HwMail *mail = self->mail;
+  g_autoptr (GVariant) caller = NULL;
+  g_autoptr (GVariant) request = NULL;
+
+  if (!(mail->kind == HW_MAIL_REQUEST && hw_mail_has_type (mail, HW_MAIL_REQUEST_TYPE)) &&
+      !(mail->kind == HW_MAIL_SCHEDULE && hw_mail_has_type (mail, HW_MAIL_SCHEDULE_TYPE)))
+    {
+      self->error = g_error_new_literal (HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+                                         "the leader of the bus does not know this request");
+      return;
+    }
+  /* The strings of the request are borrowed from the bytes. */
+  g_variant_get_data (mail->body);
+  caller = g_variant_get_child_value (mail->body, 0);
+  request = g_variant_get_child_value (mail->body, 1);
+  hw_caller_import (&self->caller, caller, self->leader->member->machine->engine->principals);
+  charge (self, mail->body);
+  if (mail->kind == HW_MAIL_REQUEST)
+    hw_request_deserialize (&self->request, request, &self->error);
+}
+
+static gboolean
+has_term (const HwLeader *leader, const HwMail *mail)
+{
+  return leader != NULL && leader->member->step != HW_MEMBER_GONE &&
+         g_strcmp0 (leader->term, mail->term) == 0 && !leader->member->log->bus->is_stopping;
+}
+
+void
+hw_server_receive (HwServer *self, HwMail *mail, HwLeader *leader)
+{
+  Request *request;
+
+  if (!has_term (leader, mail))
+    {
+      if (!is_notice (mail))
+        send_back (self, mail, HW_MAIL_RETURNED, NULL);
+      hw_mail_free (mail);
+      return;
+    }
+  request = g_new (Request, 1);
+  *request = (Request){ self, g_rc_box_acquire (leader), mail, .reply_to = { on_reply, request } };
+  if (!is_notice (mail))
+    parse (request);
+  if (needs_whole_log (request))
+    request->refresh = hw_member_refresh (leader->member);
+  if (leader->requests.length == 0)
+    g_queue_push_tail (&self->busy, g_rc_box_acquire (leader));
+  g_queue_push_tail (&leader->requests, request);
+}
+
+/* Returns: FALSE if the first request of @leader has to wait. */
+static gboolean
+serve_next (HwServer *self, HwLeader *leader)
+{
+  Request *request = g_queue_peek_head (&leader->requests);
+  gboolean is_current = has_term (leader, request->mail);
+
+  if (is_current && (leader->step != HW_LEADER_LEADING ||
+                     !hw_member_has_caught_up (leader->member, request->refresh)))
+    return FALSE;
+  g_queue_pop_head (&leader->requests);
+  if (is_current)
+    {
+      serve (request);
+      return TRUE;
+    }
+  if (!is_notice (request->mail))
+    send_back (self, request->mail, HW_MAIL_RETURNED, NULL);
+  request_free (request);
+  return TRUE;
+}
+
+void
+hw_server_run (HwServer *self)
+{
+  for (guint n = self->busy.length; n > 0; n--)
+    {
+      HwLeader *leader = g_queue_pop_head (&self->busy);
+      guint n_served = 0;
+
+      while (leader->requests.length > 0 && n_served < TURN_REQUESTS && serve_next (self, leader))
+        n_served++;
+      if (n_served == TURN_REQUESTS)
+        hw_machine_wake (self->mailbox->machine);
+      if (leader->requests.length > 0)
+        g_queue_push_tail (&self->busy, leader);
+      else
+        hw_leader_unref (leader);
+    }
+}

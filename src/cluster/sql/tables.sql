@@ -1,0 +1,185 @@
+-- SPDX-License-Identifier: LGPL-2.1-or-later
+-- The schema for buses with storage=cluster. The build joins this file and the others of its folder
+-- into the script schema.sql. Each request of headwayd is one statement: a call of a function, or
+-- `extend` in query.c. So a machine that is cut off never holds a lock while others wait for its next
+-- statement.
+--
+-- This script creates the schema or brings it up to date, in one transaction, while headwayds of
+-- earlier versions go on using it. Three numbers describe a schema; migration.c has them too.
+--   revision.tables     the last step below that was applied. To change a table, add a step.
+--   revision.functions  raise it with every change to a function. All are replaced together.
+--   version()           what headwayd must understand: the arguments and answers of the functions,
+--                       and the format of the rows. Every headwayd refuses a version that it does
+--                       not know, so raise it only for a change that running ones cannot survive.
+
+BEGIN;
+
+DO $steps$
+DECLARE
+  step int := 0;
+  functions_found int := 0;
+  granted record;
+BEGIN
+  -- Machines that start together take turns. Reading pg_class makes the work of the last one visible.
+  PERFORM pg_advisory_xact_lock(hashtext('headway schema'));
+  IF EXISTS (SELECT FROM pg_class WHERE relnamespace = to_regnamespace('headway')) THEN
+    step := headway.version();
+    IF step <> 5 THEN
+      RAISE 'the schema headway has version %, and this script needs 5', step;
+    END IF;
+  END IF;
+  IF to_regclass('headway.revision') IS NOT NULL THEN
+    SELECT tables, functions INTO STRICT step, functions_found FROM headway.revision;
+  END IF;
+  IF step > 7 OR functions_found > 2 THEN
+    RAISE 'the schema headway was created by a newer Headway';
+  END IF;
+
+  IF step < 5 THEN
+    IF to_regnamespace('headway') IS NULL THEN
+      CREATE SCHEMA headway;
+    END IF;
+
+    -- A bus is `open`, or:
+    --   importing  a machine copies its own log in
+    --   imported   the copy is complete, and that machine is about to use it
+    --   left       the machine `holder` copies the log out; all others wait, because it may give up
+    --   closed     for good; the row stays, because the next bus of that name counts on from `last`
+    CREATE TABLE headway.bus (
+      number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+      name text NOT NULL,
+      state text NOT NULL,
+      epochs text[] NOT NULL,                -- the present one first
+      options text NOT NULL,
+      start bigint NOT NULL,                 -- the last id when the present epoch began
+      first bigint NOT NULL,
+      last bigint NOT NULL,
+      first_total bigint NOT NULL DEFAULT 0, -- bytes of all envelopes in front of `first`
+      total bigint NOT NULL DEFAULT 0,       -- and up to `last`
+      first_time bigint NOT NULL DEFAULT 0,
+      holder text,
+      -- The last append. The next append() copies it to headway.sender, so `extend` need not.
+      sender text, sender_sequence bigint, sender_after bigint,
+      extend_max bigint,                     -- `extend` may raise `total` up to here; NULL forbids it
+      touched timestamptz NOT NULL DEFAULT now()
+    ) WITH (fillfactor = 20);
+    CREATE INDEX ON headway.bus (name);
+
+    -- Events with consecutive ids up to `last`. Their envelopes have the id 0, because a machine writes
+    -- them before the database gives out ids. Times are microseconds since 1970.
+    CREATE TABLE headway.commit (
+      bus bigint, last bigint, count int, time bigint, checksum bigint,
+      bytes bigint,    -- of these envelopes as readers get them
+      total bigint,    -- the same of all up to `last`
+      envelopes bytea, -- lines of JSON, plain or as a frame of Zstandard
+      facts bytea,
+      PRIMARY KEY (bus, last)
+    ) WITH (toast_tuple_target = 8160); -- a row that fits a page stays in one piece
+    ALTER TABLE headway.commit ALTER envelopes SET STORAGE EXTERNAL, ALTER facts SET STORAGE EXTERNAL;
+
+    -- The keys of publishes, named `KEY PRINCIPAL`.
+    CREATE TABLE headway.key (
+      bus bigint, name text, id bigint, time bigint, contents text, expires timestamptz,
+      PRIMARY KEY (bus, name)
+    );
+    CREATE INDEX ON headway.key (expires);
+
+    CREATE TABLE headway.value (bus bigint, name text, text text, PRIMARY KEY (bus, name));
+
+    -- The last append of each headwayd, so that it can send one again whose answer got lost.
+    -- Its ids follow `after`. The rows of bus 0 belong to refuse_late().
+    CREATE TABLE headway.sender (
+      bus bigint, name text, sequence bigint, after bigint, touched timestamptz,
+      PRIMARY KEY (bus, name)
+    ) WITH (fillfactor = 20);
+
+    -- All functions answer with rows of this type.
+    --   kind       id                 number       text
+    --   bus        last id            first id     STATE EPOCH START BYTES FIRST_TIME OPTIONS
+    --   commit     last id            checksum
+    --   accepted   first id
+    --   repeated   id it got before   place of the batch in the append
+    --   reused     the same           place of the batch in the append
+    --   more                                       look() has left expired rows
+    --   record                                     name; `envelopes` has the text
+    --   leads                                      look() says that the schema has leaders
+    --   full                                       append() has reached twice keep-bytes
+    --   stale                                      the term is over, and nothing was written
+    -- The functions in leaders.sql and inbox.sql describe further kinds.
+    CREATE TYPE headway.answer AS (
+      kind text, id bigint, number bigint, text text, envelopes bytea, facts bytea
+    );
+  END IF;
+
+  IF step < 6 THEN
+    CREATE TABLE headway.revision AS SELECT 0 AS tables, 0 AS functions;
+    -- A publication of all tables refuses updates of a table without an identity.
+    ALTER TABLE headway.revision REPLICA IDENTITY FULL;
+    -- Users who were granted the tables of step 5 need no further grant.
+    GRANT SELECT ON headway.revision TO PUBLIC;
+  END IF;
+
+  IF step < 7 THEN
+    ALTER TABLE headway.bus
+      ADD leader text,       -- its session
+      ADD term text,
+      ADD has_records boolean NOT NULL DEFAULT false,
+      ADD hold bigint,       -- the rows from this id on stay for the groups; NULL: none do
+      ADD hold_total bigint, -- bytes of all envelopes in front of these rows
+      ADD backlogs text;     -- of a queue that is getting full, as its leader has counted them
+
+    -- A connection of a headwayd, which lives as long as its heartbeat.
+    CREATE TABLE headway.session (
+      id text PRIMARY KEY, node text NOT NULL, pid int NOT NULL, started timestamptz, expires timestamptz NOT NULL
+    ) WITH (fillfactor = 20);
+
+    -- Requests on their way to a leader, and the replies. An unlogged sequence for their numbers would
+    -- not survive the promotion of a standby in some releases of PostgreSQL 15.
+    CREATE UNLOGGED TABLE headway.mail (
+      recipient text, number xid8 DEFAULT pg_current_xact_id(), sender text NOT NULL, body bytea NOT NULL,
+      PRIMARY KEY (recipient, number)
+    );
+    ALTER TABLE headway.mail ALTER body SET STORAGE EXTERNAL;
+
+    -- The state of groups and scheduled events, which only a leader reads and writes.
+    CREATE TABLE headway.record (bus bigint, name text COLLATE "C", text text NOT NULL, PRIMARY KEY (bus, name))
+      WITH (fillfactor = 70);
+
+    -- The events of unfinished jobs in front of `hold`.
+    CREATE TABLE headway.held (bus bigint, id bigint, text text NOT NULL, PRIMARY KEY (bus, id));
+
+    -- Events of headway.publish(), and reports about jobs, until the leader has published them.
+    CREATE TABLE headway.inbox (
+      number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+      bus bigint NOT NULL,
+      role text NOT NULL,                   -- empty for a report
+      principal text COLLATE "C" NOT NULL,
+      topic text NOT NULL, type text NOT NULL, data text NOT NULL,
+      due timestamptz NOT NULL DEFAULT '-infinity',
+      used bigint NOT NULL,                 -- see measure_inbox()
+      refused timestamptz, reason text      -- of a row that was set aside
+    );
+    CREATE INDEX ON headway.inbox (bus, role, number);
+    CREATE INDEX ON headway.inbox (bus, principal, due, number) WHERE refused IS NULL;
+    CREATE INDEX ON headway.inbox (bus, due) WHERE refused IS NULL;
+    CREATE INDEX ON headway.inbox (refused) WHERE refused IS NOT NULL;
+
+    CREATE TABLE headway.permission (
+      role regrole, bus text, may_name_principal boolean NOT NULL, PRIMARY KEY (role, bus)
+    );
+
+    -- Whoever may use the table of buses may use the new ones, except for the permissions.
+    FOR granted IN SELECT privilege_type, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role
+                   FROM pg_class, aclexplode(relacl) WHERE oid = 'headway.bus'::regclass LOOP
+      EXECUTE format('GRANT %s ON headway.session, headway.mail, headway.record, headway.held, headway.inbox TO %s',
+                     granted.privilege_type, granted.role);
+    END LOOP;
+    -- A superuser may run this script on a schema that the user of headwayd owns.
+    FOR granted IN SELECT unnest(ARRAY['session', 'mail', 'record', 'held', 'inbox', 'permission']) AS name,
+                          relowner::regrole AS role FROM pg_class WHERE oid = 'headway.bus'::regclass LOOP
+      EXECUTE format('ALTER TABLE headway.%I OWNER TO %s', granted.name, granted.role);
+    END LOOP;
+  END IF;
+
+  UPDATE headway.revision SET tables = 7, functions = 2;
+END $steps$;
