@@ -321,6 +321,7 @@ def on_bus(client, bus):
     client.cancel_scheduled(bus, None)
     client.list_refused(bus, 0)
     client.discard_refused(bus, None)
+    client.cancel_scheduled_of(bus, "token:none")
     client.list_groups(bus)
     client.create_group(bus, "new", None)
     on_group(client, bus, "new")
