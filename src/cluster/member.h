@@ -13,6 +13,9 @@ typedef struct
 {
   HwEngine *engine;     /* borrowed */
   HwStore *local;       /* owned: remembers which buses this machine takes part in */
+  GQueue members;       /* HwMember (owned, with its leader), in turn */
+  GHashTable *by_name;  /* owned: name of the bus → the newest of them (borrowed) */
+  GError *trouble;      /* owned, nullable: why the database is away */
   HwTurns turns;        /* batches that are not sent yet */
   HwPolled work;        /* its turn asks the members for the next query */
   gboolean is_outdated; /* the schema lacks what jobs need */
@@ -166,6 +169,25 @@ static inline void
 hw_machine_wake (HwMachine *self)
 {
   hw_polled_set_due (&self->work, 0);
+}
+
+/* Returns: (nullable): that of the bus @name, if it is in the cluster. */
+static inline HwLeader *
+hw_machine_find_leader (const HwMachine *self, const char *name)
+{
+  const HwMember *member = g_hash_table_lookup (self->by_name, name);
+
+  return member != NULL ? member->leader : NULL;
+}
+
+/* Returns: (nullable): NULL if the local store has the records of @log, or the bus is closed. */
+static inline HwLeader *
+hw_machine_get_leader (const HwMachine *self, const HwLog *log)
+{
+  const HwMember *member =
+    hw_log_is_in_cluster (log) ? g_hash_table_lookup (self->by_name, log->name) : NULL;
+
+  return member != NULL && member->log == log ? member->leader : NULL;
 }
 
 /* Returns: (transfer full): NOT_SUPPORTED, for a machine that `is_outdated`. */

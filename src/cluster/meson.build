@@ -12,6 +12,7 @@ configure_file(output: 'schema-text.h', configuration: {'SCHEMA_TEXT': '"' + sch
 cluster_lib = static_library('headway-cluster', files(
     'compression.c',
     'connect.c',
+    'coordinator.c',
     'failover.c',
     'forwarder.c',
     'heartbeat.c',

@@ -4,10 +4,7 @@
 #include "cluster/postgresql.h"
 
 #include "base/error.h"
-#include "cluster/forwarder.h"
-#include "cluster/heartbeat.h"
-#include "cluster/inbox.h"
-#include "cluster/server.h"
+#include "cluster/coordinator.h"
 #include "store/reads.h"
 
 #include <string.h>
@@ -44,9 +41,6 @@
 /* A read may be what breaks each connection. So publishers get this time before it is repeated. */
 #define REREAD_US G_USEC_PER_SEC
 
-/* Mail that is delivered in one turn of the main loop. */
-#define TURN_MAIL 256
-
 /* Marks the ids of own reads, which those of the local store never have. */
 #define OWN_READ 0x80000000u
 
@@ -63,22 +57,15 @@ struct _HwCluster
 
   HwClusterSettings settings;
   HwMachine machine;
-  HwLink *link;        /* owned */
-  GQueue members;      /* HwMember (owned, with its leader), in turn */
-  GHashTable *by_name; /* owned: name of the bus → the newest of them (borrowed) */
+  HwLink *link; /* owned */
   HwReads reads;
-  HwHeartbeat heartbeat;
-  HwMailbox mailbox;
-  HwServer server;
-  HwForwarder forwarder;
+  HwCoordinator coordinator;
   Pending
     pending[HW_LINK_QUERIES_MAX]; /* in the order of their answers; a free place has no member */
   guint n_pending;
   gboolean has_read;       /* the last query on this connection was a read */
   gboolean has_exchanged;  /* likewise */
   gboolean has_new_schema; /* the administrator has migrated it, so the next connection can lead */
-  gboolean has_resigned;   /* headwayd stops, and has left its buses to other leaders */
-  GError *trouble;         /* owned, nullable: why the database is away */
   gint64 trouble_us;       /* when the database went away */
   gint64 wanted_us;        /* the same, or when a client last asked for it since */
   gint64 lost_us;          /* when the last connection or attempt failed */
@@ -115,21 +102,21 @@ wake_at (HwCluster *self, gint64 at_us)
 static void
 set_trouble (HwCluster *self, const char *cause)
 {
-  if (cause != NULL && self->trouble == NULL)
+  if (cause != NULL && self->machine.trouble == NULL)
     {
       g_warning ("cluster buses cannot accept events: %s (cluster_away)", cause);
       self->trouble_us = self->wanted_us = g_get_monotonic_time ();
     }
   if (cause == NULL)
     self->backoff_us = 0;
-  if (cause == NULL && self->trouble != NULL && self->members.length > 0)
+  if (cause == NULL && self->machine.trouble != NULL && self->machine.members.length > 0)
     g_message ("cluster buses accept events again");
-  g_clear_error (&self->trouble);
+  g_clear_error (&self->machine.trouble);
   if (cause != NULL)
-    self->trouble = hw_error_new_unstored (HW_STORE_AWAY, cause);
+    self->machine.trouble = hw_error_new_unstored (HW_STORE_AWAY, cause);
   hw_metrics_set (self->machine.engine->metrics, HW_METRIC_STORE_STATE + HW_STORE_AWAY,
                   cause != NULL ? 1 : 0);
-  for (GList *at = self->members.head; at != NULL; at = at->next)
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
     {
       HwLog *log = ((HwMember *) at->data)->log;
 
@@ -161,38 +148,17 @@ ask_read (HwCluster *self)
 }
 
 static HwQuery *
-ask_leader (HwLeader *leader)
-{
-  HwQuery *query = leader->has_fetched ? NULL : hw_inbox_ask (leader);
-
-  leader->has_fetched = query != NULL;
-  if (query == NULL)
-    query = hw_leader_ask (leader);
-  return query != NULL ? query : hw_inbox_ask (leader);
-}
-
-/* The member and its leader take turns. */
-static HwQuery *
-ask_member (HwMember *member)
-{
-  HwLeader *leader = member->leader;
-  HwQuery *query = leader->has_turn ? ask_leader (leader) : NULL;
-
-  leader->has_turn = query == NULL && (query = hw_member_ask (member)) != NULL;
-  return query != NULL ? query : ask_leader (leader);
-}
-
-static HwQuery *
 ask_members (HwCluster *self, HwMember **asker)
 {
-  for (guint n = self->members.length; n > 0; n--)
+  for (guint n = self->machine.members.length; n > 0; n--)
     {
-      HwMember *member = g_queue_peek_head (&self->members);
+      HwMember *member = g_queue_peek_head (&self->machine.members);
       HwQuery *query;
 
-      g_queue_push_tail_link (&self->members, g_queue_pop_head_link (&self->members));
-      query =
-        member == self->pending[0].member ? hw_member_ask_ahead (member) : ask_member (member);
+      g_queue_push_tail_link (&self->machine.members,
+                              g_queue_pop_head_link (&self->machine.members));
+      query = member == self->pending[0].member ? hw_member_ask_ahead (member)
+                                                : hw_coordinator_ask (member);
       if (query == NULL)
         continue;
       *asker = g_rc_box_acquire (member);
@@ -206,7 +172,7 @@ ask_members (HwCluster *self, HwMember **asker)
 static HwQuery *
 choose_query (HwCluster *self, HwMember **asker)
 {
-  HwQuery *query = self->n_pending == 0 ? hw_heartbeat_ask (&self->heartbeat) : NULL;
+  HwQuery *query = self->n_pending == 0 ? hw_heartbeat_ask (&self->coordinator.heartbeat) : NULL;
 
   if (query != NULL)
     return query;
@@ -216,14 +182,14 @@ choose_query (HwCluster *self, HwMember **asker)
       return hw_query_new (HW_QUERY_LOOK, NULL);
     }
   if (!self->has_exchanged)
-    query = hw_mailbox_ask (&self->mailbox);
+    query = hw_mailbox_ask (&self->coordinator.mailbox);
   if (query == NULL && !self->has_read)
     query = ask_read (self);
   if (query == NULL)
     query = ask_members (self, asker);
   if (query == NULL)
     query = ask_read (self);
-  return query != NULL ? query : hw_mailbox_ask (&self->mailbox);
+  return query != NULL ? query : hw_mailbox_ask (&self->coordinator.mailbox);
 }
 
 /* With many publishers, a second query may follow a short append at once (decision 118). */
@@ -234,34 +200,6 @@ may_send (HwCluster *self)
     return hw_link_is_connected (self->link);
   return self->n_pending == 1 && self->pending[0].kind == HW_QUERY_EXTEND &&
          hw_turns_is_crowd_back (&self->machine.turns);
-}
-
-/* Returns: (nullable): that of the bus @name, if it is in the cluster. */
-static HwLeader *
-find_leader (HwCluster *self, const char *name)
-{
-  const HwMember *member = g_hash_table_lookup (self->by_name, name);
-
-  return member != NULL ? member->leader : NULL;
-}
-
-static void
-deliver_mail (HwCluster *self)
-{
-  HwMail *mail;
-
-  for (guint n = 0; n < TURN_MAIL && (mail = g_queue_pop_head (&self->mailbox.incoming)) != NULL;
-       n++)
-    if (mail->kind >= HW_MAIL_REPLY && mail->kind <= HW_MAIL_RETURNED)
-      {
-        hw_forwarder_receive (&self->forwarder, mail);
-        hw_mail_free (mail);
-      }
-    else
-      hw_server_receive (&self->server, mail, find_leader (self, mail->bus));
-  if (self->mailbox.incoming.length > 0)
-    wake (self);
-  hw_server_run (&self->server);
 }
 
 static void
@@ -284,40 +222,24 @@ send_next (HwCluster *self)
       hw_link_send (self->link, query);
     }
   else if (self->n_pending == 0 && self->machine.session != NULL)
-    wake_at (self, self->mailbox.next_look_us);
+    wake_at (self, self->coordinator.mailbox.next_look_us);
 }
 
 static void
 on_work (gpointer self)
 {
-  deliver_mail (self);
+  hw_coordinator_run (&((HwCluster *) self)->coordinator);
   send_next (self);
-}
-
-/* All terms and all mail end with the session. */
-static void
-end_session (HwCluster *self)
-{
-  hw_heartbeat_end_session (&self->heartbeat);
-  hw_mailbox_reset (&self->mailbox);
-  for (GList *at = self->members.head; at != NULL; at = at->next)
-    {
-      hw_member_take_leader (at->data, NULL);
-      hw_leader_step_down (((HwMember *) at->data)->leader);
-    }
-  while (self->server.busy.length > 0)
-    hw_server_run (&self->server);
-  hw_forwarder_review (&self->forwarder, self->trouble);
 }
 
 static void
 forget_queries (HwCluster *self)
 {
-  end_session (self);
+  hw_coordinator_end_session (&self->coordinator);
   while (self->n_pending > 0)
     g_clear_pointer (&self->pending[--self->n_pending].member, hw_member_unref);
   self->has_read = self->has_new_schema = FALSE;
-  for (GList *at = self->members.head; at != NULL; at = at->next)
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
     ((HwMember *) at->data)->must_enter = TRUE;
 }
 
@@ -326,7 +248,7 @@ forget_queries (HwCluster *self)
 static void
 hear (HwCluster *self, const char *name, guint64 last_id)
 {
-  HwMember *member = g_hash_table_lookup (self->by_name, name);
+  HwMember *member = g_hash_table_lookup (self->machine.by_name, name);
 
   if (member != NULL)
     hw_member_hear (member, last_id);
@@ -338,7 +260,7 @@ on_notified (gpointer self, const char *text)
   g_autofree char *name = g_strndup (text, strcspn (text, " "));
   const char *id = text + strlen (name);
 
-  if (!hw_mailbox_hear (&((HwCluster *) self)->mailbox, text))
+  if (!hw_mailbox_hear (&((HwCluster *) self)->coordinator.mailbox, text))
     hear (self, name, *id != '\0' ? g_ascii_strtoull (id, NULL, 10) : G_MAXUINT64);
 }
 
@@ -380,7 +302,7 @@ take_look (HwCluster *self, const PGresult *result)
 {
   for (HwAnswer at = { result, "bus" }; hw_answer_next (&at);)
     {
-      const HwLeader *leader = find_leader (self, at.text);
+      const HwLeader *leader = hw_machine_find_leader (&self->machine, at.text);
       /* The database keeps what keep-seconds has passed until the leader knows of that. */
       gboolean is_stale =
         leader != NULL && leader->term != NULL && leader->member->log->first_id < at.number;
@@ -393,56 +315,6 @@ take_look (HwCluster *self, const PGresult *result)
 }
 
 static void
-take_exchange (HwCluster *self, const PGresult *result)
-{
-  GHashTable *alive = self->mailbox.alive;
-  HwLeader *leader;
-
-  if (self->machine.session == NULL || !hw_mailbox_take_answer (&self->mailbox, result))
-    return;
-  self->heartbeat.has_expired |= !g_hash_table_contains (alive, self->machine.session);
-  /* The last replies of a leader that has stopped come with the news of that. */
-  while (self->mailbox.incoming.length > 0)
-    deliver_mail (self);
-  for (GList *at = self->members.head; at != NULL; at = at->next)
-    {
-      HwMember *member = at->data;
-
-      if (member->row.session != NULL && !g_hash_table_contains (alive, member->row.session))
-        hw_member_take_leader (member, NULL);
-    }
-  for (HwAnswer at = { result, "wanted" }; hw_answer_next (&at);)
-    if ((leader = find_leader (self, at.text)) != NULL && leader->member->row.session == NULL)
-      hw_leader_claim (leader, HW_CLAIM_ALWAYS);
-    else if (leader != NULL)
-      leader->inbox.is_wanted = TRUE;
-  hw_server_review (&self->server);
-  hw_forwarder_review (&self->forwarder, self->trouble);
-}
-
-static void
-take_answer_of_bus (HwCluster *self,
-                    HwMember *member,
-                    HwQueryKind kind,
-                    const PGresult *result,
-                    const GError *refusal)
-{
-  HwLeader *leader = member->leader;
-
-  if (kind < HW_QUERY_CLAIM)
-    hw_member_take_answer (member, result, refusal);
-  if (leader == NULL || self->machine.session == NULL)
-    return;
-  if (kind == HW_QUERY_FETCH_INBOX)
-    hw_inbox_take_answer (leader, result);
-  else if (kind >= HW_QUERY_CLAIM)
-    hw_leader_take_answer (leader, kind, result);
-  hw_leader_review (leader);
-  if (leader->n_unsent > 0 && kind == HW_QUERY_CLAIM)
-    hw_forwarder_flush (&self->forwarder, leader);
-}
-
-static void
 on_answered (gpointer data, const PGresult *result, const GError *refusal)
 {
   HwCluster *self = data;
@@ -452,22 +324,22 @@ on_answered (gpointer data, const PGresult *result, const GError *refusal)
 
   self->pending[0] = self->pending[1];
   self->pending[--self->n_pending].member = NULL;
-  if (self->trouble != NULL && asker != NULL)
+  if (self->machine.trouble != NULL && asker != NULL)
     set_trouble (self, NULL);
   if (kind == HW_QUERY_APPEND || kind == HW_QUERY_EXTEND)
     hw_turns_expect (&self->machine.turns, self->begun_us, now_us);
   self->begun_us = now_us;
   if (asker != NULL)
-    take_answer_of_bus (self, asker, kind, result, refusal);
+    hw_coordinator_take_answer (&self->coordinator, asker, kind, result, refusal);
   else if (kind == HW_QUERY_READ || kind == HW_QUERY_READ_HELD)
     take_read (self, result);
   else if (kind == HW_QUERY_EXCHANGE)
-    take_exchange (self, result);
+    hw_coordinator_take_exchange (&self->coordinator, result);
   else if (kind == HW_QUERY_LOOK)
     take_look (self, result);
   else
-    hw_heartbeat_take_answer (&self->heartbeat, kind, result);
-  hw_heartbeat_note_contact (&self->heartbeat);
+    hw_heartbeat_take_answer (&self->coordinator.heartbeat, kind, result);
+  hw_heartbeat_note_contact (&self->coordinator.heartbeat);
   wake (self);
 }
 
@@ -484,8 +356,8 @@ static void
 interrupt (HwCluster *self, const char *cause)
 {
   set_trouble (self, cause);
-  for (GList *at = self->members.head; at != NULL; at = at->next)
-    hw_member_interrupt (at->data, self->trouble);
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
+    hw_member_interrupt (at->data, self->machine.trouble);
 }
 
 static void
@@ -527,16 +399,16 @@ ensure_link (HwCluster *self)
 static void
 remove_gone (HwCluster *self)
 {
-  for (GList *at = self->members.head, *next; at != NULL; at = next)
+  for (GList *at = self->machine.members.head, *next; at != NULL; at = next)
     {
       HwMember *member = at->data;
 
       next = at->next;
       if (member->step != HW_MEMBER_GONE)
         continue;
-      if (g_hash_table_lookup (self->by_name, member->log->name) == member)
-        g_hash_table_remove (self->by_name, member->log->name);
-      g_queue_delete_link (&self->members, at);
+      if (g_hash_table_lookup (self->machine.by_name, member->log->name) == member)
+        g_hash_table_remove (self->machine.by_name, member->log->name);
+      g_queue_delete_link (&self->machine.members, at);
       hw_leader_step_down (member->leader);
       hw_leader_fail_commits (member->leader);
       hw_leader_unref (member->leader);
@@ -549,9 +421,9 @@ refuse_overdue (HwCluster *self)
 {
   gint64 queued_us = g_get_monotonic_time () - WAIT_US;
 
-  for (GList *at = self->members.head; at != NULL; at = at->next)
-    hw_member_refuse (at->data, queued_us, self->trouble);
-  hw_turns_refuse (&self->machine.turns, queued_us, self->trouble);
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
+    hw_member_refuse (at->data, queued_us, self->machine.trouble);
+  hw_turns_refuse (&self->machine.turns, queued_us, self->machine.trouble);
 }
 
 static void
@@ -560,7 +432,7 @@ save_members (HwCluster *self)
   if (g_get_monotonic_time () < self->next_save_us)
     return;
   self->next_save_us = g_get_monotonic_time () + SAVE_US;
-  for (GList *at = self->members.head; at != NULL; at = at->next)
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
     hw_member_save (at->data);
 }
 
@@ -570,7 +442,8 @@ on_tick (gpointer user_data)
   HwCluster *self = user_data;
 
   remove_gone (self);
-  if (self->members.length == 0 && self->reads.current == NULL && self->reads.waiting.length == 0)
+  if (self->machine.members.length == 0 && self->reads.current == NULL &&
+      self->reads.waiting.length == 0)
     {
       disconnect (self);
       set_trouble (self, NULL);
@@ -584,20 +457,14 @@ on_tick (gpointer user_data)
     disconnect (self);
   if (self->has_new_schema && self->n_pending == 0)
     disconnect (self);
-  if (self->heartbeat.has_expired)
+  if (self->coordinator.heartbeat.has_expired)
     {
       disconnect (self);
       interrupt (self, "the heartbeat of this machine was late, so the others have given it up");
     }
-  if (self->trouble != NULL)
+  if (self->machine.trouble != NULL)
     refuse_overdue (self);
-  for (GList *at = self->members.head; at != NULL; at = at->next)
-    {
-      hw_leader_review (((HwMember *) at->data)->leader);
-      hw_leader_fail_commits (((HwMember *) at->data)->leader);
-    }
-  hw_forwarder_review (&self->forwarder, self->trouble);
-  hw_heartbeat_tick (&self->heartbeat, &self->settings);
+  hw_coordinator_tick (&self->coordinator, &self->settings);
   save_members (self);
   ensure_link (self);
   hw_link_poll (self->link);
@@ -624,9 +491,9 @@ add_member (HwCluster *self, HwLog *log, HwMemberStep step)
 {
   HwMember *member = hw_member_new (&self->machine, log, step);
 
-  hw_leader_new (member, &self->mailbox);
-  g_queue_push_tail (&self->members, member);
-  g_hash_table_replace (self->by_name, log->name, member);
+  hw_leader_new (member, &self->coordinator.mailbox);
+  g_queue_push_tail (&self->machine.members, member);
+  g_hash_table_replace (self->machine.by_name, log->name, member);
   activate (self);
   return member;
 }
@@ -643,7 +510,7 @@ get_local (HwStore *store)
 static HwMember *
 find_member (HwCluster *self, const HwLog *log)
 {
-  HwMember *member = g_hash_table_lookup (self->by_name, log->name);
+  HwMember *member = g_hash_table_lookup (self->machine.by_name, log->name);
 
   return member != NULL && member->log == log && member->step < HW_MEMBER_DISCARDING ? member
                                                                                      : NULL;
@@ -689,7 +556,7 @@ store_append (HwStore *store, HwLog *log, HwBatch *batch, GError **error)
     }
   if (!hw_turns_push (&self->machine.turns, log, batch, error))
     return FALSE;
-  if (self->trouble != NULL)
+  if (self->machine.trouble != NULL)
     self->wanted_us = g_get_monotonic_time ();
   if (may_send (self))
     wake (self);
@@ -747,19 +614,10 @@ store_save_snapshot (HwStore *store, HwLog *log)
   hw_store_save_snapshot (get_local (store), log);
 }
 
-/* Returns: (nullable): NULL if the local store has the records of @log, or the bus is closed. */
-static HwLeader *
-get_leader (gpointer self, const HwLog *log)
-{
-  HwLeader *leader = find_leader (self, log->name);
-
-  return hw_log_is_in_cluster (log) && leader != NULL && leader->member->log == log ? leader : NULL;
-}
-
 static void
 store_put_record (HwStore *store, HwLog *log, HwRecordKind kind, const char *name, char *text)
 {
-  HwLeader *leader = get_leader (store, log);
+  HwLeader *leader = hw_machine_get_leader (&HW_CLUSTER (store)->machine, log);
 
   if (leader != NULL)
     hw_leader_put_record (leader, name, text);
@@ -776,7 +634,7 @@ store_put_held (HwStore *store, HwLog *log, guint64 id)
 static void
 store_release (HwStore *store, HwLog *log, HwIdRange range)
 {
-  HwLeader *leader = get_leader (store, log);
+  HwLeader *leader = hw_machine_get_leader (&HW_CLUSTER (store)->machine, log);
 
   if (leader != NULL)
     hw_leader_release (leader, range);
@@ -787,7 +645,7 @@ store_release (HwStore *store, HwLog *log, HwIdRange range)
 static void
 store_commit (HwStore *store, HwLog *log, HwStoreDone done, gpointer user_data)
 {
-  HwLeader *leader = get_leader (store, log);
+  HwLeader *leader = hw_machine_get_leader (&HW_CLUSTER (store)->machine, log);
 
   if (leader != NULL)
     hw_leader_commit (leader, done, user_data);
@@ -831,60 +689,6 @@ store_iface_init (HwStoreInterface *iface)
   iface->forget = store_forget;
 }
 
-/* --- HwRouter -------------------------------------------------------------------------------- */
-
-static gpointer
-route_request (gpointer data,
-               const HwCaller *caller,
-               HwBus *bus,
-               const HwRequest *request,
-               HwReplyFunc done,
-               gpointer user_data)
-{
-  HwLeader *leader = get_leader (data, bus->log);
-  g_autoptr (GError) error = NULL;
-
-  if (leader != NULL)
-    return hw_forwarder_request (&((HwCluster *) data)->forwarder, leader, caller, request, done,
-                                 user_data);
-  done (NULL, error = hw_bus_new_closed_error (bus, " is closed"), user_data);
-  return NULL;
-}
-
-static void
-route_cancel (gpointer data, gpointer call)
-{
-  hw_forwarder_cancel (&((HwCluster *) data)->forwarder, call);
-}
-
-static void
-route_schedule (gpointer data, const HwCaller *caller, HwBus *bus, HwBatch *batch)
-{
-  hw_forwarder_schedule (&((HwCluster *) data)->forwarder, get_leader (data, bus->log), caller,
-                         batch);
-}
-
-static void
-route_abandon (gpointer data, const char *connection)
-{
-  hw_forwarder_abandon (&((HwCluster *) data)->forwarder, connection);
-}
-
-static void
-route_review (gpointer data)
-{
-  hw_forwarder_review_callers (&((HwCluster *) data)->forwarder);
-}
-
-static void
-route_report (gpointer data, HwBus *source, const char *target, HwBatch *batch)
-{
-  hw_leader_report (get_leader (data, source->log), target, batch);
-}
-
-static const HwRouter router = { route_request, route_cancel, route_schedule,
-                                 route_abandon, route_review, route_report };
-
 /* --- Start and end --------------------------------------------------------------------------- */
 
 void
@@ -898,7 +702,7 @@ hw_cluster_configure (HwCluster *self, const char *address, const char *password
   self->settings = (HwClusterSettings){ g_strdup (address), g_strdup (password_file), copies };
   self->backoff_us = 0;
   disconnect (self);
-  if (self->members.length > 0)
+  if (self->machine.members.length > 0)
     interrupt (self, "the setting cluster has changed");
 }
 
@@ -909,8 +713,8 @@ hw_cluster_start (HwCluster *self, HwEngine *engine)
   g_autoptr (GPtrArray) logs = g_ptr_array_new_with_free_func ((GDestroyNotify) hw_log_unref);
 
   self->machine.engine = engine;
-  engine->router = &router;
-  engine->router_data = self;
+  engine->router = &hw_coordinator_router;
+  engine->router_data = &self->coordinator;
   for (guint i = 0; i < buses->len; i++)
     {
       HwLog *log = ((HwBus *) g_ptr_array_index (buses, i))->log;
@@ -932,20 +736,7 @@ hw_cluster_start (HwCluster *self, HwEngine *engine)
 gboolean
 hw_cluster_drain (HwCluster *self)
 {
-  if (self->machine.session == NULL || self->has_resigned)
-    return TRUE;
-  if (self->n_pending > 0 || !hw_forwarder_is_idle (&self->forwarder) ||
-      self->mailbox.outgoing.length + self->mailbox.incoming.length + self->server.busy.length > 0)
-    return FALSE;
-  for (GList *at = self->members.head; at != NULL; at = at->next)
-    if (((HwMember *) at->data)->leader->step == HW_LEADER_LEADING &&
-        ((HwMember *) at->data)->leader->wants_commit)
-      return FALSE;
-  /* The other machines take over now, however long the last subscribers here take. */
-  self->has_resigned = TRUE;
-  end_session (self);
-  wake (self);
-  return TRUE;
+  return hw_coordinator_drain (&self->coordinator, self->n_pending > 0);
 }
 
 void
@@ -955,10 +746,10 @@ hw_cluster_close (HwCluster *self)
   g_autoptr (GError) error = hw_error_new_unstored (HW_STORE_AWAY, "headwayd is stopping");
 
   disconnect (self);
-  for (GList *at = self->members.head; at != NULL; at = at->next)
+  for (GList *at = self->machine.members.head; at != NULL; at = at->next)
     hw_member_end (at->data, error);
   remove_gone (self);
-  hw_forwarder_review (&self->forwarder, error);
+  hw_forwarder_review (&self->coordinator.forwarder, error);
   g_clear_handle_id (&self->tick_id, g_source_remove);
   if (self->machine.engine != NULL)
     self->machine.engine->router = NULL;
@@ -972,16 +763,13 @@ hw_cluster_finalize (GObject *object)
 
   hw_cluster_close (self);
   hw_link_free (self->link);
-  hw_heartbeat_clear (&self->heartbeat);
-  hw_forwarder_clear (&self->forwarder);
-  hw_server_clear (&self->server);
-  hw_mailbox_clear (&self->mailbox);
+  hw_coordinator_clear (&self->coordinator);
   hw_reads_clear (&self->reads);
   hw_turns_clear (&self->machine.turns);
   hw_polled_clear (&self->machine.work);
   g_object_unref (self->machine.local);
-  g_hash_table_unref (self->by_name);
-  g_clear_error (&self->trouble);
+  g_hash_table_unref (self->machine.by_name);
+  g_clear_error (&self->machine.trouble);
   hw_cluster_settings_clear (&self->settings);
   G_OBJECT_CLASS (hw_cluster_parent_class)->finalize (object);
 }
@@ -996,11 +784,8 @@ static void
 hw_cluster_init (HwCluster *self)
 {
   self->link = hw_link_new (&link_class, self);
-  self->by_name = g_hash_table_new (g_str_hash, g_str_equal);
-  hw_heartbeat_init (&self->heartbeat, &self->machine);
-  hw_mailbox_init (&self->mailbox, &self->machine);
-  hw_server_init (&self->server, &self->mailbox);
-  hw_forwarder_init (&self->forwarder, &self->mailbox);
+  self->machine.by_name = g_hash_table_new (g_str_hash, g_str_equal);
+  hw_coordinator_init (&self->coordinator, &self->machine);
   hw_turns_init (&self->machine.turns);
   hw_polled_init (&self->machine.work, on_work, self);
 }
