@@ -149,6 +149,7 @@ typedef struct
   guint64 given; /* the set of fields that the caller has named */
   const char *group;
   const char *connection; /* of a worker whose death the adapter will report */
+  guint64 delivery;       /* not 0: names a take whose reply may get lost, see hw_group_recall() */
 
   const char *const *receipts;
   const char *worker;

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/random.h"
 #include "engine/requests.h"
 
 /* A call waits this long for a leader, or for a database that is away. */
@@ -38,6 +39,8 @@ hw_forwarder_init (HwForwarder *self, HwMailbox *mailbox)
       g_hash_table_new_full (g_str_hash, g_str_equal, g_free, (GDestroyNotify) g_ptr_array_unref),
     .suffix = g_strdup_printf ("/%08x", g_random_int ()),
   };
+  hw_random_fill (&self->last_number, sizeof self->last_number);
+  self->last_number /= 2;
 }
 
 void
@@ -65,6 +68,12 @@ is_long_poll (const Call *self)
 {
   return self->mail.kind == HW_MAIL_REQUEST &&
          (hw_operations[self->operation].flags & HW_OPERATION_LONG_POLL) != 0;
+}
+
+static gboolean
+is_take (const Call *self)
+{
+  return self->mail.kind == HW_MAIL_REQUEST && self->operation == HW_OPERATION_TAKE;
 }
 
 /* Whether a bus without groups and scheduled events has the answer too, so that it needs no leader.
@@ -98,14 +107,6 @@ finish (const HwReply *reply, const GError *error, gpointer user_data)
   g_free (self->mail.term);
   hw_leader_unref (self->leader);
   g_free (self);
-}
-
-/* @error: (transfer full). */
-static void
-fail (Call *self, GError *error)
-{
-  finish (NULL, error, self);
-  g_error_free (error);
 }
 
 static void
@@ -223,13 +224,13 @@ call_new (HwForwarder *self, HwLeader *leader, HwMailKind kind, guint32 account,
 static Call *
 start (Call *self)
 {
-  GError *error = NULL;
+  g_autoptr (GError) error = NULL;
 
   if (self->forwarder->bytes > FREE_BYTES && (self->done != NULL || self->batch != NULL) &&
       !hw_usage_check (&get_log (self)->usage, self->caller.uid, self->charged, HW_PRIORITY_LEASE,
                        &error))
     {
-      fail (self, error);
+      finish (NULL, error, self);
       return NULL;
     }
   if (self->leader->n_unsent == 0 && has_leader (self))
@@ -336,31 +337,49 @@ hw_forwarder_abandon (HwForwarder *self, const char *connection)
 
 /* --- Replies --------------------------------------------------------------------------------- */
 
-/* Jobs that no worker has seen must not lose an attempt. */
+static const char *
+get_group (const Call *self)
+{
+  const char *group;
+
+  g_variant_get (self->mail.body, "(*(&sm&sm&s*))", NULL, NULL, &group, NULL, NULL);
+  return group;
+}
+
+/* Jobs that no worker has seen must not lose an attempt. @self: a take, or an earlier recall of it.
+ */
 static void
-give_back (const HwReply *reply, const GError *error, gpointer user_data)
+send_recall (const Call *self)
+{
+  Call *recall =
+    call_new (self->forwarder, self->leader, HW_MAIL_RECALL, self->caller.uid,
+              is_take (self) ? g_variant_new ("(st)", get_group (self), self->mail.number)
+                             : self->mail.body);
+
+  start (recall);
+}
+
+/* Ends a call that was sent. A take whose outcome is unknown is recalled until a leader confirms
+ * that. */
+static void
+on_reply (const HwReply *reply, const GError *error, gpointer user_data)
 {
   Call *self = user_data;
-  g_autoptr (GPtrArray) receipts = g_ptr_array_new ();
-  g_autoptr (GVariant) caller = NULL;
-  const char *group;
-  Call *release;
+  gboolean has_jobs = reply != NULL && reply->items != NULL && reply->items->len > 0;
 
-  for (guint i = 0; reply != NULL && reply->items != NULL && i < reply->items->len; i++)
-    g_ptr_array_add (receipts, g_array_index (reply->items, HwLeasedJob, i).receipt);
-  if (receipts->len > 0)
-    {
-      g_variant_get (self->mail.body, "(*(&sm&sm&s*))", &caller, NULL, &group, NULL, NULL);
-      release =
-        call_new (self->forwarder, self->leader, HW_MAIL_REQUEST, self->caller.uid,
-                  g_variant_new_parsed (
-                    "(%*, (%s, just %s, @ms nothing, {'receipts': <%@as>, 'release': <true>}))",
-                    caller, hw_operations[HW_OPERATION_NACK].name, group,
-                    g_variant_new_strv ((const char *const *) receipts->pdata, receipts->len)));
-      release->operation = HW_OPERATION_NACK;
-      start (release);
-    }
+  if (g_error_matches (error, HW_ERROR, HW_ERROR_UNAVAILABLE)
+        ? is_take (self) || self->mail.kind == HW_MAIL_RECALL
+        : is_take (self) && self->done == NULL && has_jobs)
+    send_recall (self);
   finish (reply, error, self);
+}
+
+static void
+lose (Call *self)
+{
+  g_autoptr (GError) error = hw_leader_new_lost_error (self->leader);
+
+  on_reply (NULL, error, self);
 }
 
 /* The next review asks for the leader, which spares the database a loop of claims. */
@@ -387,6 +406,8 @@ hw_forwarder_receive (HwForwarder *self, const HwMail *mail)
   g_hash_table_remove (self->sent, &mail->number);
   if (mail->kind == HW_MAIL_RETURNED)
     take_back (call);
+  else if (mail->kind == HW_MAIL_RECALLED)
+    finish (NULL, NULL, call);
   else if (mail->kind == HW_MAIL_SCHEDULED && call->batch != NULL &&
            hw_mail_has_type (mail, "(xb)"))
     {
@@ -394,12 +415,10 @@ hw_forwarder_receive (HwForwarder *self, const HwMail *mail)
       finish (NULL, NULL, call);
     }
   else if (hw_mail_has_type (mail, HW_REPLY_TYPE))
-    hw_reply_deserialize (mail->body, call->operation, get_engine (self)->principals,
-                          call->operation == HW_OPERATION_TAKE && call->done == NULL ? give_back
-                                                                                     : finish,
+    hw_reply_deserialize (mail->body, call->operation, get_engine (self)->principals, on_reply,
                           call);
   else
-    fail (call, hw_leader_new_lost_error (call->leader));
+    lose (call);
 }
 
 /* --- Calls that get no reply ----------------------------------------------------------------- */
@@ -408,6 +427,8 @@ hw_forwarder_receive (HwForwarder *self, const HwMail *mail)
 static gboolean
 is_overdue (const Call *self, const GError *trouble)
 {
+  if (self->mail.kind == HW_MAIL_RECALL)
+    return FALSE;
   return (trouble != NULL && is_passive (self)) ||
          g_get_monotonic_time () - self->since_us >= WAIT_US;
 }
@@ -453,7 +474,7 @@ hw_forwarder_review (HwForwarder *self, const GError *trouble)
       if (!is_lost (call, trouble))
         continue;
       g_hash_table_remove (self->sent, &call->mail.number);
-      fail (call, hw_leader_new_lost_error (call->leader));
+      lose (call);
     }
   for (guint n = self->unsent.length; n > 0; n--)
     {

@@ -102,6 +102,15 @@ make_event (HwEngine *engine, const HwAnswer *answer, GError **error)
   HwPublication publication = { .data = answer->data, .data_length = answer->length };
   g_autoptr (HwPrincipal) principal = NULL;
 
+  if (answer->number > engine->limits.event_max_bytes)
+    {
+      hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, (gint64) engine->limits.event_max_bytes,
+                               "the data is %" G_GUINT64_FORMAT
+                               " bytes long; the limit is %" G_GUINT64_FORMAT
+                               " bytes (setting event-max-bytes)",
+                               answer->number, engine->limits.event_max_bytes);
+      return NULL;
+    }
   publication.topic = words[2];
   publication.type = words[1];
   publication.principal = principal =

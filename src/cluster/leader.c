@@ -229,10 +229,13 @@ static void
 take_claim (HwLeader *self, const PGresult *result)
 {
   HwMember *member = self->member;
+  gboolean has_had_leader = member->has_had_leader;
 
   hw_member_take_leader (member, result);
   if (g_strcmp0 (member->row.term, self->claimed_term) != 0)
     return;
+  if (has_had_leader)
+    g_message ("this machine takes over the jobs of bus \"%s\"", member->log->name);
   member->term = self->term = g_steal_pointer (&self->claimed_term);
   member->is_in_doubt = FALSE;
   self->claim = HW_CLAIM_NONE;

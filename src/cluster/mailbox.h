@@ -13,9 +13,11 @@ typedef enum
   HW_MAIL_SCHEDULE, /* the caller and a scheduled batch */
   HW_MAIL_ABANDON, /* the connection of a worker that has died, and whether it used several buses */
   HW_MAIL_CANCEL,  /* asks for the reply to a long poll now */
+  HW_MAIL_RECALL,  /* the group and the number of a take whose jobs have reached no worker */
   HW_MAIL_REPLY,
   HW_MAIL_SCHEDULED, /* the reply to a scheduled batch: its time, and whether it is a repetition */
-  HW_MAIL_RETURNED,  /* the term was not that of the recipient, which has done nothing */
+  HW_MAIL_RECALLED,
+  HW_MAIL_RETURNED, /* the term was not that of the recipient, which has done nothing */
 } HwMailKind;
 
 #define HW_MAIL_REQUEST_TYPE  "(" HW_CALLER_TYPE HW_REQUEST_TYPE ")"
@@ -25,7 +27,7 @@ typedef enum
 typedef struct
 {
   HwMailKind kind;
-  guint64 number; /* of the call, in its session */
+  guint64 number; /* of the call; each process counts from a random one */
   char *peer;     /* the other session */
   char *bus;
   char *term;

@@ -36,7 +36,7 @@ is_same_call (gconstpointer a, gconstpointer b)
 {
   const HwMail *first = ((const Request *) a)->mail, *second = ((const Request *) b)->mail;
 
-  return first->number == second->number && g_str_equal (first->peer, second->peer);
+  return first->number == second->number;
 }
 
 void
@@ -184,6 +184,24 @@ take_notice (Request *self, HwBus *bus)
   request_free (self);
 }
 
+static void
+recall (Request *self, HwBus *bus)
+{
+  HwMail recalled = { 0 };
+  const char *name;
+  HwGroup *group;
+  Request *take;
+
+  g_variant_get (self->mail->body, "(&st)", &name, &recalled.number);
+  take = g_hash_table_lookup (self->server->long_polls, &(Request){ .mail = &recalled });
+  group = bus->groups != NULL ? hw_groups_find (bus->groups, name) : NULL;
+  if (take != NULL)
+    cancel (take);
+  if (group != NULL)
+    hw_group_recall (group, recalled.number, hw_clock_now ());
+  reply (self, HW_MAIL_RECALLED, g_variant_new ("()"));
+}
+
 static gboolean
 is_notice (const HwMail *mail)
 {
@@ -200,6 +218,8 @@ serve (Request *self)
     take_notice (self, bus);
   else if (self->error != NULL)
     on_reply (NULL, self->error, self);
+  else if (self->mail->kind == HW_MAIL_RECALL)
+    recall (self, bus);
   else if (self->mail->kind == HW_MAIL_SCHEDULE)
     schedule (self, engine, bus);
   else
@@ -235,6 +255,8 @@ parse (Request *self)
   g_autoptr (GVariant) caller = NULL;
   g_autoptr (GVariant) request = NULL;
 
+  if (mail->kind == HW_MAIL_RECALL && hw_mail_has_type (mail, "(st)"))
+    return;
   if (!(mail->kind == HW_MAIL_REQUEST && hw_mail_has_type (mail, HW_MAIL_REQUEST_TYPE)) &&
       !(mail->kind == HW_MAIL_SCHEDULE && hw_mail_has_type (mail, HW_MAIL_SCHEDULE_TYPE)))
     {
@@ -250,6 +272,7 @@ parse (Request *self)
   charge (self, mail->body);
   if (mail->kind == HW_MAIL_REQUEST)
     hw_request_deserialize (&self->request, request, &self->error);
+  self->request.delivery = mail->number;
 }
 
 static gboolean

@@ -148,6 +148,25 @@ class LeaderTest(JobsCase):
         wait_until(lambda: count(a).get("waiting", 0) + count(a).get("inFlight", 0) == 20, "the jobs")
         self.assertEqual({job["attempt"] for job in take(a, 100)} - {1}, set())
 
+    def test_a_take_whose_answer_is_lost_costs_no_attempt(self):
+        """The commit of the take waits for the standby, and takes effect when its server process ends."""
+        machines = self.queue()
+        self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
+        machines[0].post({}, {})
+        running = take(machines[1], leaseMs=DAY_MS)
+        for machine in machines:
+            self.assert_counts(machine, waiting=1, inFlight=1)
+            self.servers.second.signal_all(signal.SIGSTOP)
+            with ThreadPoolExecutor() as pool:
+                answer = pool.submit(machine.ask, "POST", "/groups/g/take", {"leaseMs": DAY_MS})
+                wait_until(lambda: self.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+                                            "WHERE wait_event = 'SyncRep' AND query = 'COMMIT'"), "the commit")
+                self.servers.second.signal_all(signal.SIGCONT)
+                self.assertEqual(answer.result()[0], 503)
+        self.assert_counts(machines[0], waiting=1, inFlight=1)
+        settle(machines[0], "ack", running)
+        self.assertEqual([job["attempt"] for job in take(machines[0])], [1])
+
     def test_a_revoked_token_keeps_its_events_until_they_are_cancelled(self):
         a, b = self.queue()
         for machine, name in (b, "web"), (b, "web2"), (a, "web"):

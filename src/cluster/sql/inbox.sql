@@ -156,9 +156,9 @@ END $$;
 
 -- The first due rows of each principal from `start` on. Rows are only ever selected by their presence,
 -- so a transaction that commits late is not skipped.
---   kind    id       text                        envelopes   facts
---   row     number   PRINCIPAL TYPE TOPIC        data        role
---   more             the principal to go on with
+--   kind   id       number         text                          envelopes                  facts
+--   row    number   bytes of data  PRINCIPAL TYPE TOPIC          data, unless it is larger  role
+--   more                           the principal to go on with
 CREATE OR REPLACE FUNCTION headway.fetch_inbox(bus_name text, epoch text, start text, data_max int)
 RETURNS SETOF headway.answer STABLE SET enable_sort = off SET enable_incremental_sort = off LANGUAGE plpgsql AS $$
 DECLARE
@@ -175,9 +175,9 @@ BEGIN
     END IF;
     FOR r IN SELECT * FROM headway.inbox WHERE bus = log AND refused IS NULL AND principal = who COLLATE "C" AND due <= now()
              ORDER BY due, number LIMIT 256 LOOP
-      -- A row that is too large is cut short, which leaves it too large.
-      RETURN NEXT ('row', r.number, 0, concat_ws(' ', r.principal, r.type, r.topic),
-                   convert_to(left(r.data, data_max + 1), 'UTF8'), convert_to(r.role, 'UTF8'))::headway.answer;
+      RETURN NEXT ('row', r.number, octet_length(r.data), concat_ws(' ', r.principal, r.type, r.topic),
+                   CASE WHEN octet_length(r.data) <= data_max THEN convert_to(r.data, 'UTF8') END,
+                   convert_to(r.role, 'UTF8'))::headway.answer;
       room := room - 2048 - octet_length(r.data);
       EXIT WHEN room <= 0;
     END LOOP;

@@ -169,6 +169,7 @@ hw_group_new (HwGroups *groups, const char *name, const HwGroupOptions *options)
     .jobs = hw_id_tree_new (NULL),
     .waiting = hw_id_tree_new (NULL),
     .failed = hw_id_tree_new (NULL),
+    .delivered = g_hash_table_new (NULL, NULL),
     /* A crash forgets the latest tokens, so a count from zero would repeat them. */
     .last_token = g_random_int (),
     .marks = hw_id_tree_new (g_free),
@@ -248,6 +249,7 @@ hw_group_free (HwGroup *self)
   g_tree_unref (self->jobs);
   g_tree_unref (self->waiting);
   g_tree_unref (self->failed);
+  g_hash_table_unref (self->delivered);
   g_tree_unref (self->marks);
   g_tree_unref (self->results);
   g_tree_unref (self->outbox.waiting);

@@ -54,6 +54,9 @@ HwJobTake *hw_group_take (HwGroup *self,
                           GError **error);
 /* The client has gone. Jobs that were collected for it are released. */
 void hw_take_cancel (HwJobTake *self, HwInstant now);
+/* Releases the jobs of the take with that `delivery`, whose reply has not arrived. It may have been
+ * served before a restart. */
+void hw_group_recall (HwGroup *self, guint64 delivery, HwInstant now);
 
 /* --- Settling jobs --------------------------------------------------------------------------- */
 

@@ -142,6 +142,10 @@ count (HwJob *self, int sign)
   group->n_jobs[self->state] += sign;
   if (hw_job_has_lease (self))
     {
+      if (self->delivery != 0 && sign > 0)
+        g_hash_table_add (group->delivered, self);
+      else if (self->delivery != 0)
+        g_hash_table_remove (group->delivered, self);
       queue->n_leases += sign;
       group->leased_bytes += size;
       groups->leased_held_bytes += self->is_held ? size : 0;

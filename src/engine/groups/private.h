@@ -201,6 +201,7 @@ struct _HwJob
   guint32 size;      /* of its envelope; 0 after a start, until the scan has found the event */
   guint32 token;     /* tells the receipts of different attempts apart */
   guint64 signature; /* of the receipt with that token; 0 after a start */
+  guint64 delivery;  /* of the take that has started it */
   guint lease_ms;
   guint32 outage_ms;         /* of the `contact` of the log, when the lease last began */
   guint attempts : 16;       /* with the one in flight */
@@ -260,6 +261,7 @@ struct _HwGroup
   GTree *jobs;    /* owned: id → HwJob (owned) */
   GTree *waiting; /* owned: id → HwJob (borrowed) in that state, as for `failed` */
   GTree *failed;
+  GHashTable *delivered; /* owned: the set of HwJob (borrowed) with a lease and a `delivery` */
   guint64 n_jobs[HW_N_JOB_STATES];
   guint64 n_in_backlogs;
   guint64 n_skipped; /* further entries there, of jobs that are cancelled */

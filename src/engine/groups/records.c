@@ -13,7 +13,7 @@
  *   NAME stop        the head of a group in memory at a clean stop, with all jobs in its backlogs
  *   * floor          below this id, a queue has no jobs for a group that is yet to come
  *   NAME head        ack floor, counters and epoch
- *   NAME job ID      numbers, the origin of a job in flight, and the reason
+ *   NAME job ID      numbers, the origin and delivery of a job in flight, and the reason
  *   NAME marks ID    how the jobs from that id on have ended, see outcomes.c
  *   NAME queue KEY   the last dispatched id
  *   NAME report N    see reports.c
@@ -129,6 +129,9 @@ print_job (const HwJob *job)
   if (hw_job_has_lease (job) && job->origin.topic != NULL)
     g_string_append_printf (g_string_truncate (text, text->len - 1), "\t%s\t%s\n",
                             job->origin.principal->name, job->origin.topic);
+  if (hw_job_has_lease (job) && job->origin.topic != NULL && job->delivery != 0)
+    g_string_append_printf (g_string_truncate (text, text->len - 1), "\t%" G_GUINT64_FORMAT "\n",
+                            job->delivery);
   return g_string_free (g_string_append (text, job->reason != NULL ? job->reason : ""), FALSE);
 }
 
@@ -572,7 +575,7 @@ load_queue (HwGroup *self, const char *name, const char *text)
 
 /* Returns: (nullable). */
 static HwJob *
-add_job (HwGroup *self, guint64 id, const guint64 *numbers, const char *reason)
+add_job (HwGroup *self, guint64 id, const guint64 *numbers, guint64 delivery, const char *reason)
 {
   const HwJob stored = {
     .id = id,
@@ -584,6 +587,7 @@ add_job (HwGroup *self, guint64 id, const guint64 *numbers, const char *reason)
     .attempts = numbers[JOB_ATTEMPTS],
     .token = (guint32) numbers[JOB_TOKEN],
     .lease_ms = (guint) numbers[JOB_LEASE_MS],
+    .delivery = delivery,
     .time_ms = (gint64) numbers[JOB_TIME_MS],
     .is_saved = self->groups->is_durable,
   };
@@ -611,7 +615,7 @@ load_old_job (HwGroup *self, guint64 id, const char *text)
                        (numbers[JOB_LEASE_MS] != 0 ? FLAG_OLD_RECEIPT : 0);
   numbers[JOB_STATE] = old[0];
   reason = g_strcompress (lines[2]);
-  job = add_job (self, id, numbers, reason);
+  job = add_job (self, id, numbers, 0, reason);
   self->rewrite_id = groups->is_durable ? 1 : 0;
   if (job != NULL && *lines[3] != '\0' && (job->is_held || id < hw_groups_get_first_kept (groups)))
     event = hw_event_from_record (lines[3], groups->log->system->table);
@@ -636,10 +640,11 @@ load_job (HwGroup *self, const char *name, const char *text)
 
   if (g_strv_length (lines) != 2 || *lines[0] == '\0' || !parse_numbers (name, &id, 1) || id == 0)
     return FALSE;
-  words = g_strsplit (lines[0], "\t", 3);
+  words = g_strsplit (lines[0], "\t", 4);
   if (!parse_numbers (words[0], numbers, N_JOB_NUMBERS))
     return load_old_job (self, id, text);
-  job = add_job (self, id, numbers, lines[1]);
+  job = add_job (self, id, numbers,
+                 g_strv_length (words) == 4 ? g_ascii_strtoull (words[3], NULL, 10) : 0, lines[1]);
   if (job != NULL && words[1] != NULL)
     hw_job_set_origin (job, principal = hw_groups_intern_principal (self->groups, words[1]),
                        words[2]);

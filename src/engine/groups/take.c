@@ -29,6 +29,7 @@ struct _HwJobTake
   HwTask task;
   guint max;
   guint lease_ms;
+  guint64 delivery;
   gboolean until_empty; /* it is answered as soon as the group is empty */
   HwWorker *worker;     /* owned, as long as `group` is set */
   HwStanding *standing; /* owned; NULL for a caller that never loses a permission */
@@ -151,6 +152,22 @@ hw_group_end_takes (HwGroup *self, const GError *error)
 }
 
 void
+hw_group_recall (HwGroup *self, guint64 delivery, HwInstant now)
+{
+  g_autoptr (GPtrArray) jobs = g_ptr_array_new ();
+  GHashTableIter iter;
+  gpointer job;
+
+  self->groups->tasks->now = now;
+  g_hash_table_iter_init (&iter, self->delivered);
+  while (g_hash_table_iter_next (&iter, &job, NULL))
+    if (((HwJob *) job)->delivery == delivery)
+      g_ptr_array_add (jobs, job);
+  for (guint i = 0; i < jobs->len; i++)
+    hw_job_release (jobs->pdata[i]);
+}
+
+void
 hw_group_review (HwGroup *self, const HwRights *rights)
 {
   GList *lists[] = { self->takes.head, self->filled.head };
@@ -211,6 +228,7 @@ start (HwJobTake *self, HwJob *job, HwEvent *event)
   hw_job_queue_end_turn (job->queue, event);
   job->token = ++group->last_token;
   job->lease_ms = self->lease_ms;
+  job->delivery = self->delivery;
   job->time_ms = self->tasks->now.real_us / 1000;
   job->started_us = self->tasks->now.monotonic_us;
   job->outage_ms = hw_groups_get_outage_ms (group->groups);
@@ -410,6 +428,7 @@ hw_group_take (HwGroup *self,
     .link.data = take,
     .max = request->max,
     .lease_ms = request->lease_ms,
+    .delivery = request->delivery,
     .until_empty = request->until_empty,
     .worker = hw_worker_get (self, worker),
     .jobs = g_array_new (FALSE, FALSE, sizeof (HwLeasedJob)),
