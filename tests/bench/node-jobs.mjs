@@ -1,24 +1,30 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// node-jobs.mjs PEER ADDRESS MEASUREMENT CONCURRENCY COUNT
+// node-jobs.mjs PEER ADDRESS MEASUREMENT CONCURRENCY COUNT [WORKERS]
 //
-// A worker whose handler does nothing, with the defaults of its library. PEER is `bullmq`, or the path of the
+// Workers whose handler does nothing, each with its own client. CONCURRENCY is the number of jobs that one of them fetches
+// at once; with 1, it has the defaults of its library. PEER is `bullmq`, `pg-boss`, `graphile-worker`, or the path of the
 // installed headway-client. Prints the numbers as JSON.
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const [peer, address, measurement] = process.argv.slice(2);
-const [concurrency, count] = process.argv.slice(5).map(Number);
+const [concurrency, count, workers = 1] = process.argv.slice(5).map(Number);
 const DATA = 'x'.repeat(100);
 const CHUNK = 1000;
 /** These jobs are not timed, so that the JIT compiler has done its work. */
 const WARM = Math.ceil(count / 4);
+const QUIET = 'quiet';
+/** Longer than Headway's default lease. */
+const PATIENCE_S = 70;
 
 async function headway() {
   const { Client } = await import(`${peer}/dist/index.js`);
   const client = new Client({ address });
   return {
-    publish: () => client.publish('bench', 't', DATA),
+    publish: (principal) => client.publish('bench', 't', principal ?? DATA, { principal }),
     publishMany: (n) => client.publishMany('bench', Array(n).fill({ topic: 't', data: DATA })),
-    countDone: async () => (await client.request('GET', '/bus/bench/groups/g')).done,
+    isDone: async (n) => (await client.request('GET', '/bus/bench/groups/g')).done >= n,
     work: (handler) => client.work('bench', 'g', handler, { concurrency }),
   };
 }
@@ -30,24 +36,82 @@ async function bullmq() {
   return {
     publish: () => queue.add('t', DATA),
     publishMany: (n) => queue.addBulk(Array.from({ length: n }, () => ({ name: 't', data: DATA }))),
-    countDone: () => queue.getCompletedCount(),
+    isDone: async (n) => await queue.getCompletedCount() >= n,
     work: (handler) => new Worker('bench', handler, { connection, concurrency }),
   };
 }
 
+async function pgBoss() {
+  const { PgBoss } = await import('pg-boss');
+  const boss = await new PgBoss(address).start();
+  await boss.createQueue('bench');
+  const sql = (text) => boss.getDb().executeSql(text);
+  // Without the burst option, a worker sleeps after each batch.
+  const options = concurrency > 1 ? { batchSize: concurrency, burstWhenBatchFull: true, pollingIntervalSeconds: 0.5 } : {};
+  return {
+    publish: (data = DATA) => boss.send('bench', { data }),
+    publishMany: (n) => boss.insert('bench', Array(n).fill({ data: { data: DATA } })),
+    analyze: () => sql('VACUUM ANALYZE pgboss.job'),
+    isDone: async () => (await sql("SELECT FROM pgboss.job WHERE name = 'bench' AND state < 'completed' LIMIT 1")).rows.length === 0,
+    work: (handler) => boss.work('bench', options, async (jobs) => {
+      await Promise.all(jobs.map((job) => handler(job.data)));
+    }),
+  };
+}
+
+async function graphileWorker() {
+  const { Logger, makeWorkerUtils, run } = await import('graphile-worker');
+  // The default logger prints a line for each job.
+  const shared = { connectionString: address, logger: new Logger(() => () => {}) };
+  const utils = await makeWorkerUtils(shared);
+  await utils.migrate();
+  const sql = (text) => utils.withPgClient((client) => client.query(text));
+  const batching = {
+    concurrentJobs: 24, maxPoolSize: 25, localQueue: { size: concurrency }, completeJobBatchDelay: 0, failJobBatchDelay: 0,
+  };
+  return {
+    publish: (data = DATA) => utils.addJob('t', { data }),
+    publishMany: (n) => utils.addJobs(Array(n).fill({ identifier: 't', payload: { data: DATA } })),
+    analyze: () => sql('VACUUM ANALYZE graphile_worker._private_jobs'),
+    isDone: async () => (await sql('SELECT FROM graphile_worker._private_jobs LIMIT 1')).rows.length === 0,
+    work: (handler) => run({ ...shared, taskList: { t: handler }, preset: { worker: concurrency > 1 ? batching : {} } }),
+  };
+}
+
+async function fill(queue, total) {
+  for (let left = total; left > 0; left -= CHUNK)
+    await queue.publishMany(Math.min(left, CHUNK));
+  // Claim queries need the statistics that autovacuum would have gathered on a server in use.
+  await queue.analyze?.();
+}
+
+function workOnAll(handler) {
+  for (const queue of queues)
+    queue.work(handler);
+}
+
+/** The time from `cause()` until `event`, or a lower bound on it. */
+function timeUntil(event, cause) {
+  const begin = performance.now();
+  cause();
+  return Promise.race([
+    event.then(() => ({ wait_s: (performance.now() - begin) / 1000, gave_up: 0 })),
+    sleep(1000 * PATIENCE_S, { wait_s: PATIENCE_S, gave_up: 1 }),
+  ]);
+}
+
 /** Drains a backlog. The time ends when the server has all acknowledgments. */
 async function rate(queue) {
-  for (let left = WARM + count; left > 0; left -= CHUNK)
-    await queue.publishMany(Math.min(left, CHUNK));
+  await fill(queue, WARM + count);
   let started = 0;
   let begin;
-  await new Promise((resolve) => queue.work(async () => {
+  await new Promise((resolve) => workOnAll(async () => {
     if (++started === WARM)
       begin = performance.now();
     if (started === WARM + count)
       resolve();
   }));
-  while (await queue.countDone() < WARM + count)
+  while (!await queue.isDone(WARM + count))
     await sleep(1);
   return { jobs_per_s: 1000 * count / (performance.now() - begin) };
 }
@@ -67,5 +131,31 @@ async function delay(queue) {
   return { p50_us: sorted[Math.floor(count / 2)], p99_us: sorted[Math.floor(count * 0.99)] };
 }
 
-console.log(JSON.stringify(await { rate, delay }[measurement](await (peer === 'bullmq' ? bullmq : headway)())));
+/** From the publish of another customer's job to its start, once the workers have begun with a backlog. */
+async function quiet(queue) {
+  await fill(queue, count);
+  let onQuiet;
+  await new Promise((resolve) => workOnAll(async (job) => job.data === QUIET ? onQuiet() : resolve()));
+  return timeUntil(new Promise((resolve) => onQuiet = resolve), () => queue.publish(QUIET));
+}
+
+/** From SIGKILL for a process that runs a job to the start of that job in this one. */
+async function killed(queue) {
+  await queue.publish();
+  const victim = fork(process.argv[1], [peer, address, 'hold', '1', '1']);
+  await once(victim, 'message');
+  return timeUntil(new Promise((resolve) => workOnAll(async () => resolve())), () => victim.kill('SIGKILL'));
+}
+
+/** The victim of killed(), whose job never ends. */
+async function hold(queue) {
+  queue.work(() => new Promise(() => process.send('started')));
+  await once(process, 'disconnect');
+}
+
+const connect = { bullmq, 'pg-boss': pgBoss, 'graphile-worker': graphileWorker }[peer] ?? headway;
+const queues = [];
+while (queues.length < workers)
+  queues.push(await connect());
+console.log(JSON.stringify(await { rate, delay, quiet, killed, hold }[measurement](queues[0])));
 process.exit(0);

@@ -17,21 +17,28 @@ sys.path.append(os.path.join(os.path.dirname(HERE), 'packages'))
 import node_package  # noqa: E402
 
 
-def measure(peer, address, scale, concurrency, **variables):
-    """The rate at this concurrency, or without one the time from a publish to the start of its handler."""
-    count = max(int(scale.seconds * {None: 300, 1: 4000, 32: 20_000}[concurrency]), 100)
-    command = pinned(Queue.cores, program('node'), f'{HERE}/node-jobs.mjs', peer, address, 'rate' if concurrency else 'delay',
-                     str(concurrency or 1), str(count))
+def run(peer, address, *arguments, timeout, **variables):
+    command = pinned(Queue.cores, program('node'), f'{HERE}/node-jobs.mjs', peer, address, *map(str, arguments))
     done = subprocess.run(command, env={**os.environ, **variables}, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                          timeout=120 * max(scale.seconds, 1), check=False)
+                          timeout=timeout, check=False)
     if done.returncode:
         raise Failed(f'node-jobs.mjs: {done.stderr[-1000:]}')
     return json.loads(done.stdout)
 
 
-def headway(scale, concurrency=None):
+def build_package():
     program('npm')
-    package = f'{node_package.built(os.environ["HEADWAY_BENCH_TOOLS"])}/node_modules/headway-client'
+    return f'{node_package.built(os.environ["HEADWAY_BENCH_TOOLS"])}/node_modules/headway-client'
+
+
+def measure(peer, address, scale, concurrency, **variables):
+    """The rate at this concurrency, or without one the time from a publish to the start of its handler."""
+    count = max(int(scale.seconds * {None: 300, 1: 4000, 32: 20_000}[concurrency]), 100)
+    return run(peer, address, 'rate' if concurrency else 'delay', concurrency or 1, count, timeout=120 * max(scale.seconds, 1), **variables)
+
+
+def headway(scale, concurrency=None):
+    package = build_package()
     with Queue() as server:
         server.create_group()
         return measure(package, f'http://127.0.0.1:{server.port}', scale, concurrency, HEADWAY_TOKEN=server.token)

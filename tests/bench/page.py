@@ -5,7 +5,7 @@ import os
 import re
 import textwrap
 
-from report import all_goals, number_text, spread_text, value_text
+from report import all_goals, bound_text, number_text, spread_text, value_text
 
 
 @dataclasses.dataclass
@@ -24,6 +24,7 @@ DELIVERIES = ('deliveries_per_s', 'deliveries/s')
 EVENTS = ('events_per_s', 'events/s')
 JOBS = ('jobs_per_s', 'jobs/s')
 QUEUES = {'Redis streams': 'redis', 'JetStream': 'jetstream'}
+SQL_QUEUES = {'pg-boss': 'pg-boss', 'Graphile Worker': 'graphile-worker'}
 SUMMARY = [
     Figure('Streamed publishing to 100 subscribers', 'publish-streamed', *DELIVERIES, 'headway-lines', {'Redis': 'redis', 'NATS': 'nats'},
            is_headline=True),
@@ -51,6 +52,11 @@ SUMMARY = [
     Figure('Consumer group, 4 workers, batches of 64', 'jobs-64', *JOBS, 'headway', QUEUES, is_headline=True),
     *(Figure(f'Cluster bus, {who} for each commit', 'cluster-waiting', *EVENTS, f'waiting-{n}', {'pgbench': f'pgbench-{n}'})
       for n, who in ((1, '1 publisher waiting'), (256, '256 publishers waiting'))),
+    Figure('Cluster bus, 4 Node.js workers, through the leader', 'cluster-jobs', *JOBS, 'leader', SQL_QUEUES),
+    Figure('The same through another machine', 'cluster-jobs', *JOBS, 'other'),
+    Figure("Cluster bus, wait of a quiet customer's job behind 100 000", 'cluster-jobs-quiet', 'wait_s', 's', 'other', SQL_QUEUES),
+    Figure("Cluster bus, until a killed worker's job runs again", 'cluster-jobs-killed', 'wait_s', 's', 'other',
+           {'pg-boss (documented: 15 min)': 'pg-boss', 'Graphile Worker (documented: 4 h)': 'graphile-worker'}),
     Figure('Median delay of a quiet publisher during a flood', 'fairness-flood', 'p50_us', 'µs', 'flooded', {'without the flood': 'alone'}),
 ]
 TRIAL = '**These figures come from a trial run on a busy machine and are not representative.**\n\n'
@@ -63,7 +69,9 @@ def contenders_shown(row):
 def rounded(results, figure, contender, unit=''):
     """To three digits, which is more than two runs agree on."""
     medians = results['rows'][figure.row]['contenders'].get(contender, {}).get('median')
-    return f'{number_text(float(f"{medians[figure.number]:.3g}"))} {unit}'.strip() if medians else 'not measured'
+    if not medians:
+        return 'not measured'
+    return f'{bound_text(medians)}{number_text(float(f"{medians[figure.number]:.3g}"))} {unit}'.strip()
 
 
 def table(heads, body):

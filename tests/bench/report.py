@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Tables that a person reads, JSON, and the picture of growth."""
+import contextlib
 import json
 import math
 import os
@@ -19,13 +20,18 @@ def machine():
     versions = {'kernel': os.uname().release, 'cores': os.cpu_count()}
     with open('/proc/cpuinfo', encoding='utf-8') as file:
         versions['processor'] = next((line.partition(': ')[2].strip() for line in file if line.startswith('model name')), os.uname().machine)
-    for name in ('nginx', 'libnginx-mod-nchan', 'redis-server', 'nats-server', 'dbus-daemon', 'libglib2.0-0', 'libsoup-3.0-0'):
+    for name in ('nginx', 'libnginx-mod-nchan', 'redis-server', 'nats-server', 'postgresql', 'dbus-daemon',
+                 'libglib2.0-0', 'libsoup-3.0-0'):
         try:
             done = subprocess.run(['dpkg-query', '--show', '--showformat=${Version}', name], capture_output=True, text=True, check=False)
         except FileNotFoundError:
             break
         if done.returncode == 0 and done.stdout:
             versions[name] = done.stdout
+    for name in ('pg-boss', 'graphile-worker'):
+        path = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'node_modules', name, 'package.json')
+        with contextlib.suppress(FileNotFoundError), open(path, encoding='utf-8') as file:
+            versions[name] = json.load(file)['version']
     return versions
 
 
@@ -36,6 +42,11 @@ def number_text(value):
     return f'{value:.0f}' if size >= 100 else f'{value:.1f}' if size >= 10 else f'{value:.3g}'
 
 
+def bound_text(medians):
+    """What goes before the number of a run that stopped waiting."""
+    return 'more than ' if medians.get('gave_up') else ''
+
+
 def table_of(result):
     """Heads and rows of cells."""
     columns = result['columns']
@@ -43,7 +54,7 @@ def table_of(result):
     body = []
     for name, contender in result['contenders'].items():
         if 'median' in contender:
-            body.append([name, *(number_text(contender['median'][column]) for column in columns)])
+            body.append([name, *(bound_text(contender['median']) + number_text(contender['median'][column]) for column in columns)])
         else:
             body.append([name, 'not measured: ' + contender['problem'].replace('\n', ' ')[:160]])
     return heads, body

@@ -10,6 +10,7 @@ import subprocess
 from collections.abc import Callable
 
 import cluster
+import cluster_jobs
 import durable
 import flood
 import history
@@ -256,6 +257,21 @@ def cluster_rows():
                Goal('`headway info` with PostgreSQL frozen', lambda of: of('stopped', 'info_ms'), '', 'ms')], repetitions=21)
 
 
+def cluster_job_rows():
+    rate, peers = 'jobs_per_s', cluster_jobs.PEERS
+    runs = {name: lambda scale, name=name: cluster_jobs.rate(scale, name) for name in (*cluster_jobs.MACHINES, *peers)}
+    runs |= {f'{name}-job-load': lambda scale, name=name: cluster_jobs.rate_of_server(scale, name) for name in cluster_jobs.MACHINES}
+    yield Row('cluster-jobs', '4 Node.js workers that do nothing, jobs of 100 B in batches, on two PostgreSQL servers', runs, (rate,),
+              [Goal(f'Cluster jobs through {where} vs. the faster of pg-boss and Graphile Worker',
+                    lambda of, name=name: of(name, rate) / max(of(peer, rate) for peer in peers), limit)
+               for name, where, limit in (('leader', 'the leader', '>= 2'), ('other', 'another machine', '>= 1'))], repetitions=3)
+    yield Row('cluster-jobs-quiet', 'the wait of one job behind 100 000 of another customer, 4 workers with default settings',
+              {name: lambda scale, name=name: cluster_jobs.quiet(scale, name) for name in cluster_jobs.WAITING}, ('wait_s',), repetitions=1)
+    yield Row('cluster-jobs-killed', 'from kill -9 of a worker until its job runs again, with default settings',
+              {name: lambda scale, name=name: {**UNTIMED, **cluster_jobs.killed()[name].result()} for name in cluster_jobs.WAITING},
+              ('wait_s',), repetitions=1)
+
+
 # --- History, jobs, servers ------------------------------------------------------------------------
 
 def history_rows():
@@ -452,7 +468,8 @@ def growth_rows():
 
 def all_rows():
     return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *history_rows(), *job_rows(), *server_rows(),
-            *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *syscall_rows(), *node_rows(), *python_rows(), *growth_rows()]
+            *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *syscall_rows(), *node_rows(), *python_rows(),
+            *cluster_job_rows(), *growth_rows()]
 
 
 # The pictures: title → (what the points are over, points as (size, row, contender, number)).
