@@ -163,7 +163,7 @@ hw_coordinator_take_exchange (HwCoordinator *self, const PGresult *result)
         leader->member->row.session == NULL)
       hw_leader_claim (leader, HW_CLAIM_ALWAYS);
     else if (leader != NULL)
-      leader->inbox.is_wanted = TRUE;
+      hw_inbox_wake (leader);
   hw_server_review (&self->server);
   hw_forwarder_review (&self->forwarder, self->machine->trouble);
 }

@@ -168,6 +168,7 @@ hold (Call *self)
 {
   self->leader->n_unsent++;
   g_queue_push_tail (&self->forwarder->unsent, self);
+  hw_member_activate (self->leader->member);
   hw_leader_claim (self->leader, is_passive (self) ? HW_CLAIM_IF_NEEDED : HW_CLAIM_ALWAYS);
 }
 
@@ -440,7 +441,9 @@ find_obstacle (Call *self, const GError *trouble)
   HwMember *member = self->leader->member;
   HwBus *bus = member->log->bus;
 
-  if (member->step == HW_MEMBER_GONE || bus->is_closing || !hw_log_is_in_cluster (member->log))
+  if (member->step == HW_MEMBER_GONE ||
+      (bus->is_closing && !(self->mail.kind == HW_MAIL_RECALL && has_leader (self))) ||
+      !hw_log_is_in_cluster (member->log))
     return bus != NULL && bus->is_stopping ? hw_error_new_stopping ()
                                            : hw_leader_new_lost_error (self->leader);
   if (member->machine->is_outdated)
@@ -506,8 +509,6 @@ check_caller (Call *self)
   g_autoptr (GVariant) after = NULL;
   GError *error = NULL;
 
-  if (engine->is_shut_down)
-    return g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
   if (!hw_rights_check (&engine->rights, &self->caller,
                         self->operation == HW_OPERATION_TAKE ? HW_RIGHT_WORK : HW_RIGHT_USE,
                         log->name, log->creator, &error))
@@ -534,6 +535,10 @@ hw_forwarder_review_callers (HwForwarder *self)
       HwReplyFunc done = call->done;
       g_autoptr (GError) error = done != NULL && is_long_poll (call) ? check_caller (call) : NULL;
 
+      /* The reply comes at once then, with any jobs that have been started. */
+      if (error == NULL && get_engine (self)->is_shut_down && is_long_poll (call) &&
+          call->mail.peer != NULL)
+        send_cancellation (call);
       if (error == NULL)
         continue;
       hw_forwarder_cancel (self, call);

@@ -8,13 +8,31 @@
 
 #define LOG_INTERVAL_US ((gint64) 60 * G_USEC_PER_SEC)
 
-/* A row on its way into the log. */
+/* The rows of one principal from one answer. No further ones are taken until all have ended. */
+typedef struct
+{
+  const char *name; /* borrowed: its key in `lanes` */
+  guint n_rows;
+  guint blocked_from; /* later rows would overtake one that has to wait */
+  gboolean is_filling;
+  gboolean has_progress;
+} Lane;
+
 typedef struct
 {
   HwLeader *leader; /* owned */
+  Lane *lane;       /* borrowed */
   guint n_terms;
-  guint place; /* in the answer, from 1 */
+  guint place; /* in the answer */
 } Row;
+
+void
+hw_inbox_wake (HwLeader *leader)
+{
+  leader->inbox.is_wanted = TRUE;
+  if (leader->term != NULL)
+    hw_member_wake (leader->member);
+}
 
 HwQuery *
 hw_inbox_ask (HwLeader *leader)
@@ -23,7 +41,7 @@ hw_inbox_ask (HwLeader *leader)
   HwLog *log = leader->member->log;
   HwQuery *query;
 
-  if (!self->is_wanted || self->n_publishing > 0 || leader->step != HW_LEADER_LEADING ||
+  if (!self->is_wanted || leader->step != HW_LEADER_LEADING ||
       leader->member->step != HW_MEMBER_FOLLOWING || log->bus->is_closing)
     return NULL;
   self->is_wanted = FALSE;
@@ -33,66 +51,69 @@ hw_inbox_ask (HwLeader *leader)
   return query;
 }
 
+/* --- The end of a row ------------------------------------------------------------------------ */
+
+/* Rows that have to wait are tried again after the next look at the inboxes. */
 static void
-set_aside (HwLeader *leader, const char *name, const GError *error)
+review_lane (HwLeader *leader, Lane *lane)
 {
-  HwInbox *self = &leader->inbox;
+  if (lane->n_rows > 0 || lane->is_filling)
+    return;
+  if (lane->has_progress)
+    hw_inbox_wake (leader);
+  g_hash_table_remove (leader->inbox.lanes, lane->name);
+}
+
+/* @error: (nullable): the row is still there. */
+static void
+end_row (const GError *error, gpointer user_data)
+{
+  g_autofree Row *self = user_data;
+
+  self->lane->n_rows--;
+  if (error != NULL)
+    self->lane->blocked_from = MIN (self->lane->blocked_from, self->place);
+  self->lane->has_progress |= self->place < self->lane->blocked_from;
+  review_lane (self->leader, self->lane);
+  hw_leader_unref (self->leader);
+}
+
+static void
+set_aside (Row *self, const char *name, const GError *error)
+{
+  HwLeader *leader = self->leader;
   const char *word = hw_error_table[error->code].word;
 
   hw_leader_put_record (leader, name, g_strdup_printf ("%s: %s", word, error->message));
-  hw_leader_commit (leader, NULL, NULL);
-  self->is_wanted = TRUE;
-  if (g_get_monotonic_time () < self->next_log_us)
+  hw_leader_commit (leader, end_row, self);
+  if (g_get_monotonic_time () < leader->inbox.next_log_us)
     return;
-  self->next_log_us = g_get_monotonic_time () + LOG_INTERVAL_US;
+  leader->inbox.next_log_us = g_get_monotonic_time () + LOG_INTERVAL_US;
   g_warning ("a row in the inbox of bus \"%s\" was set aside with the error %s; the table "
              "headway.inbox has the reason",
              leader->member->log->name, word);
 }
 
 static gboolean
-is_blocked (const HwInbox *self, const HwPrincipal *principal, guint place)
-{
-  guint first = GPOINTER_TO_UINT (g_hash_table_lookup (self->blocked, principal));
-
-  return first > 0 && place >= first;
-}
-
-/* The later rows of the principal would overtake the one that has to wait. */
-static void
-block (HwInbox *self, HwPrincipal *principal, guint place)
-{
-  if (!is_blocked (self, principal, place))
-    g_hash_table_insert (self->blocked, hw_principal_ref (principal), GUINT_TO_POINTER (place));
-}
-
-static gboolean
 is_wanted (HwBatch *batch, HwLog *log)
 {
-  const Row *row = batch->user_data;
+  const Row *self = batch->user_data;
 
-  return row->n_terms == row->leader->n_terms &&
-         !is_blocked (&row->leader->inbox, hw_batch_get_principal (batch), row->place);
+  return self->n_terms == self->leader->n_terms && self->place < self->lane->blocked_from;
 }
 
 static void
 on_published (HwBatch *batch, const GError *error, gpointer user_data)
 {
-  g_autofree Row *row = user_data;
-  g_autoptr (HwLeader) leader = row->leader;
-  HwInbox *self = &leader->inbox;
+  Row *self = user_data;
 
-  self->n_publishing--;
-  if (row->n_terms != leader->n_terms || leader->member->step == HW_MEMBER_GONE)
-    return;
-  if (error == NULL)
-    self->is_wanted |= !batch->is_skipped;
-  else if (hw_error_is_temporary (error))
-    block (self, hw_batch_get_principal (batch), row->place);
+  if (error != NULL && !hw_error_is_temporary (error) && self->n_terms == self->leader->n_terms)
+    set_aside (self, batch->ends_record, error);
   else
-    set_aside (leader, batch->ends_record, error);
-  hw_machine_wake (leader->member->machine);
+    end_row (error, self);
 }
+
+/* --- Publishing ------------------------------------------------------------------------------ */
 
 /* Returns: (transfer full) (nullable). */
 static HwEvent *
@@ -123,53 +144,77 @@ make_event (HwEngine *engine, const HwAnswer *answer, GError **error)
 
 /* The database has checked the permission, and each role has the rate limits of an account. */
 static void
-publish (HwLeader *leader, const HwAnswer *answer)
+publish (HwLeader *leader, Lane *lane, const HwAnswer *answer)
 {
   HwEngine *engine = leader->member->machine->engine;
   HwBus *bus = leader->member->log->bus;
   g_autofree char *account = g_strconcat ("sql:", answer->facts, NULL);
-  g_autoptr (HwBatch) batch = hw_batch_new (1, on_published, NULL);
   g_autoptr (GError) error = NULL;
-  guint place = (guint) answer->next;
   HwEvent *event = make_event (engine, answer, &error);
   HwCaller caller = { hw_account_of_name (account), event != NULL ? event->principal : NULL, NULL,
                       TRUE };
+  Row *row = g_new (Row, 1);
+  HwBatch *batch = hw_batch_new (1, on_published, row);
+  gint64 wait_us;
 
+  *row = (Row){ g_rc_box_acquire (leader), lane, leader->n_terms, (guint) answer->next };
+  lane->n_rows++;
   batch->ends_record = g_strdup_printf (" inbox %" G_GUINT64_FORMAT, answer->id);
+  batch->is_wanted = is_wanted;
   if (event == NULL)
     {
-      set_aside (leader, batch->ends_record, error);
+      hw_batch_finish (batch, error);
       return;
     }
   hw_batch_add (batch, event);
-  if (is_blocked (&leader->inbox, event->principal, place))
-    return;
-  if (hw_engine_get_wait_us (engine, &caller, bus, batch, hw_clock_now ()) > 0)
+  wait_us = hw_engine_get_wait_us (engine, &caller, bus, batch, hw_clock_now ());
+  if (wait_us == 0 || wait_us == HW_RATE_NEVER)
     {
-      block (&leader->inbox, event->principal, place);
+      hw_engine_publish (engine, &caller, bus, batch, hw_clock_now ());
       return;
     }
-  batch->user_data =
-    g_memdup2 (&(Row){ g_rc_box_acquire (leader), leader->n_terms, place }, sizeof (Row));
-  batch->is_wanted = is_wanted;
-  leader->inbox.n_publishing++;
-  hw_engine_publish (engine, &caller, bus, g_steal_pointer (&batch), hw_clock_now ());
+  lane->blocked_from = row->place;
+  hw_batch_finish (batch, NULL);
 }
 
-/* Rows that have to wait are tried again after the next look at the inboxes. */
+/* Returns: (nullable): NULL if rows of that principal are still in progress. */
+static Lane *
+open_lane (HwInbox *self, const char *name)
+{
+  Lane *lane;
+
+  if (g_hash_table_contains (self->lanes, name))
+    return NULL;
+  lane = g_new (Lane, 1);
+  *lane = (Lane){ g_strdup (name), 0, G_MAXUINT, TRUE };
+  g_hash_table_insert (self->lanes, (char *) lane->name, lane);
+  return lane;
+}
+
 void
 hw_inbox_take_answer (HwLeader *leader, const PGresult *result)
 {
   HwInbox *self = &leader->inbox;
-  HwAnswer more = { result, "more" };
+  HwAnswer more = { result, "more" }, at = { result, "row" };
+  gboolean has_row = hw_answer_next (&at);
 
   if (leader->step != HW_LEADER_LEADING || leader->member->step != HW_MEMBER_FOLLOWING)
     return;
   hw_answer_next (&more);
-  self->is_wanted |= self->next != NULL && !hw_answer_has (result, "row") && more.text == NULL;
+  self->is_wanted |= self->next != NULL && !has_row && more.text == NULL;
   g_free (self->next);
   self->next = g_strdup (more.text);
-  g_hash_table_remove_all (self->blocked);
-  for (HwAnswer at = { result, "row" }; hw_answer_next (&at);)
-    publish (leader, &at);
+  while (has_row)
+    {
+      g_autofree char *prefix = g_strndup (at.text, strcspn (at.text, " ") + 1);
+      Lane *lane = open_lane (self, prefix);
+
+      for (; has_row && g_str_has_prefix (at.text, prefix); has_row = hw_answer_next (&at))
+        if (lane != NULL && lane->blocked_from == G_MAXUINT)
+          publish (leader, lane, &at);
+      if (lane == NULL)
+        continue;
+      lane->is_filling = FALSE;
+      review_lane (leader, lane);
+    }
 }

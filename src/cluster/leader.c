@@ -54,8 +54,7 @@ static void
 want_commit (HwLeader *self)
 {
   self->wants_commit = TRUE;
-  if (self->member->step != HW_MEMBER_GONE)
-    hw_machine_wake (self->member->machine);
+  hw_member_wake (self->member);
 }
 
 /* --- Construction ---------------------------------------------------------------------------- */
@@ -88,7 +87,7 @@ hw_leader_new (HwMember *member, HwMailbox *mailbox)
     .released = g_string_new (NULL),
     .targets = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, target_free),
     .waiters = g_array_new (FALSE, FALSE, sizeof (Waiter)),
-    .inbox.blocked = g_hash_table_new_full (NULL, NULL, (GDestroyNotify) hw_principal_unref, NULL),
+    .inbox.lanes = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free),
   };
   hw_log_cache_init (&self->cache, member->log, on_event_read, self);
   self->cache.reader.reads_held = TRUE;
@@ -107,7 +106,7 @@ leader_clear (gpointer data)
   g_string_free (self->released, TRUE);
   g_hash_table_unref (self->targets);
   g_array_unref (self->waiters);
-  g_hash_table_unref (self->inbox.blocked);
+  g_hash_table_unref (self->inbox.lanes);
   g_free (self->inbox.next);
   g_free (self->claimed_term);
   g_free (self->loaded);
@@ -201,7 +200,7 @@ hw_leader_claim (HwLeader *self, HwClaimKind kind)
   if (self->term != NULL || self->member->step == HW_MEMBER_GONE)
     return;
   self->claim = MAX (self->claim, kind);
-  hw_machine_wake (self->member->machine);
+  hw_member_wake (self->member);
 }
 
 static HwQuery *
@@ -286,7 +285,7 @@ take_records (HwLeader *self, const PGresult *result)
   self->step = HW_LEADER_LEADING;
   self->inbox.is_wanted = TRUE;
   hw_bus_resume (get_bus (self), hw_clock_now ());
-  want_commit (self);
+  hw_member_wake (self->member);
 }
 
 /* --- Changes --------------------------------------------------------------------------------- */
@@ -537,7 +536,7 @@ ask_import (HwLeader *self)
       member->machine->is_outdated)
     {
       member->import = HW_IMPORT_DONE;
-      hw_machine_wake (member->machine);
+      hw_member_wake (member);
       return NULL;
     }
   error = g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE,

@@ -25,10 +25,8 @@ typedef enum
 typedef struct
 {
   gboolean is_wanted;
-  char *next; /* owned, nullable: the principal to go on with */
-  guint n_publishing;
-  GHashTable *blocked; /* owned: HwPrincipal (owned) → the place in the last answer from which its
-                          rows wait */
+  char *next;        /* owned, nullable: the principal to go on with */
+  GHashTable *lanes; /* owned: name of a principal → the struct in inbox.c (owned) */
   gint64 next_log_us;
 } HwInbox;
 

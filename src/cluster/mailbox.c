@@ -21,6 +21,7 @@ hw_mail_free (HwMail *self)
   g_free (self->bus);
   g_free (self->term);
   g_variant_unref (self->body);
+  hw_claim_clear (&self->claim);
   g_free (self);
 }
 
@@ -182,7 +183,7 @@ take_bundle (HwMailbox *self, const HwAnswer *row)
 
   for (gsize i = 0; i < g_variant_n_children (bundle); i++)
     {
-      HwMail *mail = g_new (HwMail, 1);
+      HwMail *mail = g_new0 (HwMail, 1);
       guint8 kind;
 
       g_variant_get_child (bundle, i, "(ytssv)", &kind, &mail->number, &mail->bus, &mail->term,

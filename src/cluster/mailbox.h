@@ -32,6 +32,7 @@ typedef struct
   char *bus;
   char *term;
   GVariant *body;
+  HwClaim claim; /* of a reply, until it has left the machine */
 } HwMail;
 
 void hw_mail_free (HwMail *self);
@@ -65,7 +66,7 @@ void hw_mailbox_clear (HwMailbox *self);
 /* Drops all mail, because the session has ended. */
 void hw_mailbox_reset (HwMailbox *self);
 
-/* @mail: all is borrowed, and the body may be floating or NULL. */
+/* @mail: all is borrowed but the claim, and the body may be floating or NULL. */
 void hw_mailbox_send (HwMailbox *self, HwMail mail);
 /* Has the other machines fetch the row of the bus @name. NULL has all look at the inboxes. */
 void hw_mailbox_announce (HwMailbox *self, const char *name);

@@ -39,13 +39,18 @@ typedef struct
 
 /* --- Construction ---------------------------------------------------------------------------- */
 
-static void
-wake (gpointer data)
+void
+hw_member_wake (HwMember *self)
 {
-  HwMember *self = data;
-
+  hw_member_activate (self);
   if (self->step != HW_MEMBER_GONE)
     hw_machine_wake (self->machine);
+}
+
+static void
+wake (gpointer self)
+{
+  hw_member_wake (self);
 }
 
 HwMember *
@@ -126,6 +131,7 @@ hw_member_take_leader (HwMember *self, const PGresult *result)
   if (g_strcmp0 (backlogs, self->row.backlogs) != 0)
     {
       g_clear_pointer (&log->backlogs, g_variant_unref);
+      log->unshared_id = 0;
       if (backlogs != NULL)
         log->backlogs =
           g_variant_parse (G_VARIANT_TYPE (HW_BACKLOGS_TYPE), backlogs, NULL, NULL, NULL);

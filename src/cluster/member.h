@@ -90,6 +90,7 @@ typedef struct
   guint64 asked_sequence; /* of `sent` at that time */
   guint64 n_calls;        /* of enter() and change() in schema.sql, for its refuse_late() */
   gint64 paused_until_us;
+  gint64 active_until_us; /* it is asked for queries in each turn, and later only in each tick */
 
   guint64 last_id;     /* the bus has got the events up to this id */
   guint64 checksum;    /* of the row that ends there; 0: unknown */
@@ -170,6 +171,15 @@ hw_machine_wake (HwMachine *self)
 {
   hw_polled_set_due (&self->work, 0);
 }
+
+static inline void
+hw_member_activate (HwMember *self)
+{
+  self->active_until_us = g_get_monotonic_time () + G_USEC_PER_SEC / 2;
+}
+
+/* Has the member and its leader asked for a query. */
+void hw_member_wake (HwMember *self);
 
 /* Returns: (nullable): that of the bus @name, if it is in the cluster. */
 static inline HwLeader *

@@ -63,7 +63,9 @@ struct _HwCluster
   Pending
     pending[HW_LINK_QUERIES_MAX]; /* in the order of their answers; a free place has no member */
   guint n_pending;
-  gboolean has_read;       /* the last query on this connection was a read */
+  gboolean has_read;     /* the last query on this connection was a read */
+  gboolean must_ask_all; /* also the members that are not active */
+  guint n_choices;
   gboolean has_exchanged;  /* likewise */
   gboolean has_new_schema; /* the administrator has migrated it, so the next connection can lead */
   gint64 trouble_us;       /* when the database went away */
@@ -148,8 +150,10 @@ ask_read (HwCluster *self)
 }
 
 static HwQuery *
-ask_members (HwCluster *self, HwMember **asker)
+ask_some (HwCluster *self, gboolean asks_all, HwMember **asker)
 {
+  gint64 now_us = g_get_monotonic_time ();
+
   for (guint n = self->machine.members.length; n > 0; n--)
     {
       HwMember *member = g_queue_peek_head (&self->machine.members);
@@ -157,14 +161,28 @@ ask_members (HwCluster *self, HwMember **asker)
 
       g_queue_push_tail_link (&self->machine.members,
                               g_queue_pop_head_link (&self->machine.members));
+      if (!asks_all && now_us >= member->active_until_us)
+        continue;
       query = member == self->pending[0].member ? hw_member_ask_ahead (member)
                                                 : hw_coordinator_ask (member);
       if (query == NULL)
         continue;
+      hw_member_activate (member);
       *asker = g_rc_box_acquire (member);
       return query;
     }
+  self->must_ask_all &= !asks_all || self->n_pending > 0;
   return NULL;
+}
+
+/* Idle buses cost the busy ones little time, and are taken over after those that callers wait for.
+ */
+static HwQuery *
+ask_members (HwCluster *self, HwMember **asker)
+{
+  HwQuery *query = ask_some (self, self->must_ask_all && ++self->n_choices % 4 == 0, asker);
+
+  return query == NULL && self->must_ask_all ? ask_some (self, TRUE, asker) : query;
 }
 
 /* Mail, reads and members take turns, so that far replays hold up no publisher.
@@ -348,6 +366,7 @@ on_connected (gpointer data)
 {
   HwCluster *self = data;
 
+  self->must_ask_all = TRUE;
   self->machine.is_outdated = hw_link_is_outdated (self->link);
   wake (self);
 }
@@ -409,6 +428,11 @@ remove_gone (HwCluster *self)
       if (g_hash_table_lookup (self->machine.by_name, member->log->name) == member)
         g_hash_table_remove (self->machine.by_name, member->log->name);
       g_queue_delete_link (&self->machine.members, at);
+      /* This machine has left a bus that it could not close, and that others must be able to lead.
+       */
+      if (member->row.session != NULL &&
+          g_strcmp0 (member->row.session, self->machine.session) == 0)
+        hw_coordinator_end_session (&self->coordinator);
       hw_leader_step_down (member->leader);
       hw_leader_fail_commits (member->leader);
       hw_leader_unref (member->leader);
@@ -465,6 +489,9 @@ on_tick (gpointer user_data)
   if (self->machine.trouble != NULL)
     refuse_overdue (self);
   hw_coordinator_tick (&self->coordinator, &self->settings);
+  if (!hw_forwarder_is_idle (&self->coordinator.forwarder))
+    self->wanted_us = g_get_monotonic_time ();
+  self->must_ask_all = TRUE;
   save_members (self);
   ensure_link (self);
   hw_link_poll (self->link);
@@ -556,6 +583,8 @@ store_append (HwStore *store, HwLog *log, HwBatch *batch, GError **error)
     }
   if (!hw_turns_push (&self->machine.turns, log, batch, error))
     return FALSE;
+  if (find_member (self, log) != NULL)
+    hw_member_activate (find_member (self, log));
   if (self->machine.trouble != NULL)
     self->wanted_us = g_get_monotonic_time ();
   if (may_send (self))
@@ -731,6 +760,12 @@ hw_cluster_start (HwCluster *self, HwEngine *engine)
       while (log->lacks_values && log->store_state == HW_STORE_OK)
         g_main_context_iteration (NULL, TRUE);
     }
+}
+
+gboolean
+hw_cluster_has_buses (const HwCluster *self)
+{
+  return self->machine.members.length > 0;
 }
 
 gboolean

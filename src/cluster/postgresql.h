@@ -27,6 +27,7 @@ void hw_cluster_configure (HwCluster *self,
 /* Takes over the buses of the cluster that @engine has restored. Runs the main loop until they are
  * up to date, for a few seconds at most; during start only. @engine: borrowed until the close. */
 void hw_cluster_start (HwCluster *self, HwEngine *engine);
+gboolean hw_cluster_has_buses (const HwCluster *self);
 /* Call this while headwayd stops. Returns: whether all requests have their replies, and other
  * machines can lead. */
 gboolean hw_cluster_drain (HwCluster *self);

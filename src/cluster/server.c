@@ -10,6 +10,9 @@
 /* Requests that one bus serves in a turn of the main loop. */
 #define TURN_REQUESTS 64
 
+/* An account whose replies on their way have this size gets no further list. */
+#define REPLIES_MAX (4 * HW_REPLY_BYTES)
+
 typedef struct
 {
   HwServer *server; /* borrowed */
@@ -22,6 +25,7 @@ typedef struct
   HwReplyTo reply_to;
   HwMailKind reply_kind;
   GVariant *reply; /* owned, nullable */
+  HwClaim claim;   /* of `reply` */
   HwCost charged;
 } Request;
 
@@ -42,13 +46,14 @@ is_same_call (gconstpointer a, gconstpointer b)
 void
 hw_server_init (HwServer *self, HwMailbox *mailbox)
 {
-  *self = (HwServer){ mailbox, g_hash_table_new (hash_request, is_same_call) };
+  *self = (HwServer){ mailbox, g_hash_table_new (hash_request, is_same_call), hw_ledger_new () };
 }
 
 void
 hw_server_clear (HwServer *self)
 {
   g_hash_table_unref (self->long_polls);
+  hw_ledger_unref (self->replies);
 }
 
 static void
@@ -68,6 +73,7 @@ request_free (Request *self)
   g_clear_pointer (&self->caller.standing, hw_standing_unref);
   hw_request_clear (&self->request);
   g_clear_pointer (&self->reply, g_variant_unref);
+  hw_claim_clear (&self->claim);
   g_clear_error (&self->error);
   hw_mail_free (self->mail);
   hw_leader_unref (self->leader);
@@ -92,7 +98,12 @@ on_committed (const GError *error, gpointer user_data)
   if (error != NULL)
     send_back (self->server, self->mail, HW_MAIL_REPLY, hw_reply_serialize (NULL, 0, error));
   else
-    send_back (self->server, self->mail, self->reply_kind, self->reply);
+    {
+      hw_mailbox_send (self->server->mailbox,
+                       (HwMail){ self->reply_kind, self->mail->number, self->mail->peer, NULL, NULL,
+                                 self->reply, self->claim });
+      self->claim = (HwClaim){ 0 };
+    }
   request_free (self);
 }
 
@@ -106,6 +117,7 @@ reply (Request *self, HwMailKind kind, GVariant *body)
   self->reply_kind = kind;
   self->reply = g_variant_ref_sink (body);
   charge (self, body);
+  hw_claim_set (&self->claim, self->server->replies, self->caller.uid, g_variant_get_size (body));
   if (g_strcmp0 (self->leader->term, self->mail->term) == 0)
     hw_leader_commit (self->leader, on_committed, self);
   else
@@ -116,7 +128,17 @@ static void
 on_reply (const HwReply *result, const GError *error, gpointer user_data)
 {
   Request *self = user_data;
+  g_autoptr (GError) refusal = NULL;
 
+  if (result != NULL && result->items != NULL && self->request.operation != HW_OPERATION_TAKE &&
+      hw_ledger_get (self->server->replies, self->caller.uid) >= REPLIES_MAX)
+    {
+      hw_set_error_with_limit (&refusal, HW_ERROR_UNAVAILABLE, REPLIES_MAX,
+                               "%d bytes of replies to this caller are on their way; try again",
+                               REPLIES_MAX);
+      error = refusal;
+      result = NULL;
+    }
   g_hash_table_remove (self->server->long_polls, self);
   reply (self, HW_MAIL_REPLY, hw_reply_serialize (result, self->request.operation, error));
 }
@@ -133,7 +155,9 @@ on_scheduled (HwBatch *batch, const GError *error, gpointer self)
 static void
 cancel (Request *self)
 {
-  g_autoptr (GError) error = hw_leader_new_lost_error (self->leader);
+  g_autoptr (GError) error =
+      g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
+                           "the wait has ended, because headwayd is stopping or was given up");
 
   if (hw_reply_to_cancel (&self->reply_to, hw_clock_now ()))
     on_reply (NULL, error, self);
@@ -275,11 +299,14 @@ parse (Request *self)
   self->request.delivery = mail->number;
 }
 
+/* A leader that stops still takes back the jobs that it could not deliver. */
 static gboolean
 has_term (const HwLeader *leader, const HwMail *mail)
 {
   return leader != NULL && leader->member->step != HW_MEMBER_GONE &&
-         g_strcmp0 (leader->term, mail->term) == 0 && !leader->member->log->bus->is_stopping;
+         g_strcmp0 (leader->term, mail->term) == 0 &&
+         (!leader->member->log->bus->is_stopping ||
+          (mail->kind == HW_MAIL_RECALL && leader->step == HW_LEADER_LEADING));
 }
 
 void

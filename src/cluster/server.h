@@ -15,6 +15,7 @@ typedef struct
 {
   HwMailbox *mailbox;     /* borrowed */
   GHashTable *long_polls; /* owned: the set of the struct in server.c (borrowed) */
+  HwLedger *replies;      /* owned: bytes that have not left yet */
   GQueue busy;            /* HwLeader (owned): those with `requests` */
 } HwServer;
 

@@ -245,6 +245,14 @@ log_limits (HwDaemon *self)
 
 /* --- Stop ----------------------------------------------------------------------------------- */
 
+/* Any machine of a cluster may have to publish what others have scheduled, or what SQL has. */
+static gboolean
+has_schedule (HwDaemon *self)
+{
+  return hw_engine_count_scheduled (self->engine, NULL) > 0 ||
+         (HAVE_POSTGRESQL && hw_cluster_has_buses (self->cluster));
+}
+
 static void
 shut_down (HwDaemon *self)
 {
@@ -257,7 +265,7 @@ shut_down (HwDaemon *self)
     hw_http_server_shut_down (self->http);
   if (self->engine == NULL)
     return;
-  self->has_no_schedule = hw_engine_count_scheduled (self->engine, NULL) == 0;
+  self->has_no_schedule = !has_schedule (self);
   hw_engine_shut_down (self->engine);
 }
 
@@ -298,8 +306,7 @@ is_idle (HwDaemon *self)
   return (self->service == NULL || hw_dbus_service_is_idle (self->service)) &&
          (self->http == NULL || hw_http_server_is_idle (self->http)) &&
          hw_stream_hub_get_stats (self->hub)->streams == 0 &&
-         self->engine->dispatcher->n_handlers == 0 &&
-         hw_engine_count_scheduled (self->engine, NULL) == 0;
+         self->engine->dispatcher->n_handlers == 0 && !has_schedule (self);
 }
 
 static void

@@ -368,10 +368,22 @@ check_queue (const HwBusOptions *options, GError **error)
 }
 
 gboolean
-hw_admission_check_cluster_reports (HwEngine *self, const HwGroupOptions *options, GError **error)
+hw_admission_check_cluster_reports (HwEngine *self,
+                                    const HwCaller *caller,
+                                    const HwGroupOptions *options,
+                                    GError **error)
 {
-  const HwBusEntry *entry = g_hash_table_lookup (self->entries, options->report_to);
+  const char *const *topic = options->topics;
+  const HwBusEntry *entry;
 
+  if (options->report_to == NULL || *options->report_to == '\0')
+    return TRUE;
+  do
+    if (!hw_engine_check_topic (self, caller, HW_VERB_PUBLISH, options->report_to,
+                                topic != NULL ? *topic : NULL, error))
+      return FALSE;
+  while (topic != NULL && *topic != NULL && *++topic != NULL);
+  entry = g_hash_table_lookup (self->entries, options->report_to);
   if (entry == NULL || entry->state == HW_BUS_ENTRY_AWAITED ||
       hw_log_is_in_cluster (entry->bus->log))
     return TRUE;
@@ -380,6 +392,27 @@ hw_admission_check_cluster_reports (HwEngine *self, const HwGroupOptions *option
                "this machine",
                options->report_to);
   return FALSE;
+}
+
+static gboolean
+check_move_of_group (HwEngine *self, const HwGroup *group, GError **error)
+{
+  GVariant *reporter = hw_group_get_reporter (group);
+  HwCaller caller = { 0 };
+  const char *names;
+  gboolean may_move;
+
+  if (reporter == NULL)
+    return TRUE;
+  g_variant_get (reporter, "(ub&s&s)", &caller.uid, &caller.may_all, &names, NULL);
+  may_move =
+    self->schedule_host->restore_standing (self, names, &caller, error) &&
+    hw_admission_check_cluster_reports (self, &caller, hw_group_get_options (group), error);
+  g_clear_pointer (&caller.standing, hw_standing_unref);
+  if (!may_move)
+    g_prefix_error (error, "the reports of group \"%s\" cannot move: ",
+                    hw_group_describe (group, self->tasks.now).name);
+  return may_move;
 }
 
 /* The default size of a queue is allowed to everybody, unless the setting has been lowered. */
@@ -498,7 +531,7 @@ hw_admission_check_change (
   for (guint i = 0;
        i < n_groups && options->storage == HW_STORAGE_CLUSTER && !hw_log_is_in_cluster (bus->log);
        i++)
-    if (!hw_admission_check_cluster_reports (self, hw_group_get_options (groups[i]), error))
+    if (!check_move_of_group (self, groups[i], error))
       return FALSE;
   if (!check_queue (options, error) || !hw_timed_check_move (bus->hooks.data, options, error))
     return FALSE;

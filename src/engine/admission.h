@@ -85,8 +85,10 @@ gboolean hw_admission_check_handler (HwEngine *self,
                                      HwBus *bus,
                                      GError **error);
 
-/* FALSE with INVALID_OPTION if a group with @options, which reports, cannot be on a cluster bus. */
+/* Whether @caller may have a group of a cluster bus report as @options say. Rules are local to a
+ * machine, so the leader cannot check that later. */
 gboolean hw_admission_check_cluster_reports (HwEngine *self,
+                                             const HwCaller *caller,
                                              const HwGroupOptions *options,
                                              GError **error);
 

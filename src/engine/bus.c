@@ -262,8 +262,8 @@ finish (HwBus *self, HwBatch *batch, const GError *error)
     count_refusal (self, batch, error);
   if (batch->has_values)
     hw_values_release (self->log->values, batch);
-  if (G_UNLIKELY (batch->is_reserved) && self->groups != NULL)
-    hw_groups_release (self->groups, batch);
+  if (G_UNLIKELY (batch->is_reserved))
+    hw_backlogs_reserve (self->log, batch, FALSE);
   hw_batch_finish (batch, error);
 }
 
@@ -484,8 +484,8 @@ hw_bus_publish (HwBus *self, HwBatch *batch, HwInstant now)
       hw_batch_finish (batch, error);
       return;
     }
-  if (G_UNLIKELY (self->groups != NULL))
-    hw_groups_reserve (self->groups, batch);
+  if (G_UNLIKELY (self->log->options.when_full == HW_WHEN_FULL_REFUSE))
+    hw_backlogs_reserve (self->log, batch, TRUE);
   self->last_used_us = now.monotonic_us;
   batch->queued_us = now.monotonic_us;
   enqueue (self, batch);

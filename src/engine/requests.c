@@ -590,25 +590,6 @@ cancel_scheduled (Call *self, GError **error)
 
 /* --- Cluster buses -------------------------------------------------------------------------- */
 
-/* Rules are local to a machine, so the leader cannot check this when it reports. */
-static gboolean
-check_reporter (Call *self, GError **error)
-{
-  const HwGroupOptions *options = &self->request->options;
-  const char *const *topic = options->topics;
-
-  if (options->report_to == NULL || *options->report_to == '\0')
-    return TRUE;
-  if (!check_report_target (self, options->report_to, error))
-    return FALSE;
-  do
-    if (!hw_engine_check_topic (self->engine, self->caller, HW_VERB_PUBLISH, options->report_to,
-                                topic != NULL ? *topic : NULL, error))
-      return FALSE;
-  while (topic != NULL && *topic != NULL && *++topic != NULL);
-  return hw_admission_check_cluster_reports (self->engine, options, error);
-}
-
 /* A caller without any permission for the request causes no mail, and is reported here. */
 static gboolean
 route (Call *self, GError **error)
@@ -620,7 +601,8 @@ route (Call *self, GError **error)
 
   if ((operation != HW_OPERATION_LIST_GROUPS && !may_track (self) && !has_right (self, right) &&
        !has_right (self, HW_RIGHT_MANAGE_GROUPS) && !check_right (self, right, error)) ||
-      !check_reporter (self, error))
+      !check_report_target (self, self->request->options.report_to, error) ||
+      !hw_admission_check_cluster_reports (engine, self->caller, &self->request->options, error))
     return FALSE;
   self->reply_to->engine = engine;
   routed = engine->router->request (engine->router_data, self->caller, self->bus, self->request,

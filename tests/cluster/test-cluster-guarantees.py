@@ -75,10 +75,15 @@ class Clients:
                 if self.is_over.is_set():
                     return
 
+    def add_worker(self, machine, group):
+        self.tasks.append(self.pool.submit(self.work, machine, group))
+
     @contextlib.contextmanager
     def working(self):
         with ThreadPoolExecutor(32) as pool:
-            self.tasks = [pool.submit(self.work, machine, group) for machine in self.machines for group in GROUPS]
+            self.pool, self.tasks = pool, []
+            for machine, group in itertools.product(self.machines, GROUPS):
+                self.add_worker(machine, group)
             try:
                 yield pool
             finally:
@@ -170,6 +175,8 @@ class FaultTest(GuaranteeCase):
         """Waits until a job that one of @spared has accepted after the fault is running."""
         began = time.monotonic()
         self.clients.publish(spared, "job")
+        # All other workers may be stuck in a request to a frozen machine.
+        self.clients.add_worker(spared, "plain")
         wait_until(lambda: any(run.asked > began for run in self.clients.runs[-100:]), f"jobs after the {fault}")
         diagnose(f"{fault}: jobs flow again after {time.monotonic() - began:.2f} s")
 
@@ -248,6 +255,8 @@ class FenceTest(GuaranteeCase):
         """Machine a never hears that b has taken over."""
         a, b = self.clients.machines
         self.clients.publish(a, "step", 40)
+        # A commit, such as that of the backlogs, would tell machine a that it is stale.
+        wait_until(lambda: self.sql("SELECT 1 FROM headway.bus WHERE touched < now() - interval '2 s'"), "a quiet bus")
         session, term = self.sql("SELECT leader, term FROM headway.bus").split("|")
         self.sql(f"""ALTER FUNCTION headway.describe_leader RENAME TO describe_true_leader;
             CREATE FUNCTION headway.describe_leader(b headway.bus) RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$ BEGIN

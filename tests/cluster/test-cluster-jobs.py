@@ -119,25 +119,60 @@ class LeaderTest(JobsCase):
         work_off(b)
         wait_until(lambda: b.ask("POST", "/events", flood)[0] == 200, "room")
 
-    def fill_without_leader(self, when_full):
-        """Returns the machine that takes over, and how many jobs it has accepted before."""
+    def test_a_flood_through_another_machine_gets_about_half_of_a_queue(self):
+        _, b = self.queue(keepBytes=4 * MIB)
+        b.post({})
+        wait_until(lambda: self.sql("SELECT backlogs FROM headway.bus"), "the backlogs")
+        with ThreadPoolExecutor(16) as pool:
+            list(pool.map(lambda _: b.ask("POST", "/events", {"topic": "t", "data": "x" * 500_000, "principal": "flood"}), range(64)))
+        self.assertLessEqual(count(b)["waiting"], 7)
+        b.post({"principal": "quiet"})
+
+    def fill_without_leader(self, when_full, count_max, bytes_max):
+        """Returns the machine that takes over, and the error codes of its publishes before."""
         a, b = self.queue(keepBytes=MIB, whenFull=when_full)
         a.daemon.kill(signal.SIGSTOP)
         self.addCleanup(a.daemon.close)
-        answers = [b.ask("POST", "/events", {"topic": "t", "data": "x" * 100_000})[1] for _ in range(40)]
-        self.assertLess(int(self.sql("SELECT sum(bytes) FROM headway.commit")), 2.2 * MIB)
+        self.sql("UPDATE headway.bus SET backlogs = NULL; NOTIFY headway, 'jobs'")
+        answers = [b.ask("POST", "/events", {"topic": "t", "data": "x" * 200_000})[1] for _ in range(count_max)]
+        self.assertLess(int(self.sql("SELECT sum(bytes) FROM headway.commit")), bytes_max)
         a.daemon.stop(signal.SIGKILL)
         wait_until(lambda: count(b), "the next leader")
         return b, [answer.get("code") for answer in answers]
 
     def test_the_database_bounds_a_queue(self):
-        b, codes = self.fill_without_leader("refuse")
+        b, codes = self.fill_without_leader("refuse", 20, 2.3 * MIB)
         self.assertEqual(set(codes), {None, "bus_full"})
         self.assertEqual(len(work_off(b)), codes.count(None))
 
     def test_the_database_bounds_a_bus_that_drops(self):
-        b, codes = self.fill_without_leader("drop")
+        b, codes = self.fill_without_leader("drop", 120, 17.3 * MIB)
         self.assertEqual((set(codes), count(b).get("lostUnknown")), ({None}, True))
+
+    def test_a_clean_stop_strands_no_job(self):
+        a, b = self.queue()
+        a.post({})
+        self.assert_counts(a, waiting=1)
+        lock = self.open_session()
+        lock("BEGIN; SELECT FROM headway.bus FOR UPDATE")
+        with contextlib.closing(a.daemon.http()) as connection:
+            connection.request("POST", "/bus/jobs/groups/g/take", json.dumps({"leaseMs": DAY_MS}))
+            wait_until(lambda: self.sql("SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'"), "the commit")
+            a.daemon.kill(signal.SIGTERM)
+            time.sleep(0.2)
+        lock("COMMIT")
+        self.assertEqual(a.daemon.wait(), 0)
+        self.assert_counts(b, waiting=1)
+
+    def test_replies_that_nobody_reads_do_not_pile_up(self):
+        a, b = self.queue()
+        b.post({"data": "x" * 1_000_000, "delayMs": DAY_MS})
+        for _ in range(400):
+            with contextlib.closing(b.daemon.http()) as connection:
+                connection.request("GET", "/bus/jobs/scheduled")
+        self.assertEqual(take(b), [])
+        peak_kib = int(re.search(r"VmHWM:\s*(\d+)", read_text(f"/proc/{a.daemon.pid}/status"))[1])
+        self.assertTrue(peak_kib < 100_000 or "libasan" in read_text(f"/proc/{a.daemon.pid}/maps"), peak_kib)
 
     def test_a_take_whose_caller_has_left_costs_no_attempt(self):
         a, b = self.queue()
@@ -219,6 +254,18 @@ class MoveTest(JobsCase):
                 machine.start()
             self.assertEqual(a.shell("headway group list jobs --json; headway close jobs"), "[]\n")
 
+    def test_a_move_gives_no_permission(self):
+        a = self.machine("a")
+        a.shell("headway create jobs --queue; headway create payments --storage=cluster")
+        token = {"Authorization": "Bearer " + a.shell("headway token create low publish,work,manage jobs").strip()}
+        a.call("PUT", "/groups/g", {"reportTo": "payments"}, 201, **token)
+        a.call("POST", "/events", {"topic": "t", "data": 1, "delayMs": DAY_MS}, **token)
+        self.assertIn('reports of group "g"', a.shell("headway set jobs --storage=cluster", 1))
+        a.shell("headway group delete jobs g; headway token revoke low")
+        self.assertIn("was revoked", a.shell("headway set jobs --storage=cluster", 1))
+        a.shell("headway scheduled jobs --cancel-all --owner=token:low; headway set jobs --storage=cluster")
+        self.assertEqual(a.ask("PUT", "/groups/g", {"reportTo": "payments"})[0], 201)
+
     def test_a_worker_stays_connected(self):
         a = self.machine("a")
         a.shell("headway create jobs --queue; seq 300 | headway pub jobs t --json-lines")
@@ -272,6 +319,18 @@ class InboxTest(JobsCase):
         slow("COMMIT")
         self.assertEqual(self.data(b, 4), [None, "soon", 1, "late"])
 
+    def test_serializable_transactions_do_not_conflict_and_meet_the_limit(self):
+        self.machine("a").join(keepBytes=MIB)
+        sessions = [self.open_session(), self.open_session()]
+        publish = "SELECT headway.publish('jobs', 't', to_jsonb(repeat('x', 300000)), at => now() + '1 h')"
+        for statement in "BEGIN ISOLATION LEVEL SERIALIZABLE", publish, publish, "COMMIT":
+            self.assertEqual([session(statement) for session in sessions], ["", ""])
+        wait_until(lambda: "is full" in sessions[0](f"BEGIN ISOLATION LEVEL SERIALIZABLE; {publish}; ROLLBACK"), "the limit")
+        self.sql("UPDATE headway.inbox SET refused = now()")
+        wait_until(lambda: sessions[0](publish) == "", "room")
+        self.sql("UPDATE headway.inbox SET refused = now(); SELECT headway.sweep()")
+        self.assertEqual(self.sql("SELECT count(*) FROM headway.inbox"), "4")
+
     def test_a_role_needs_only_its_permission(self):
         a = self.machine("a").join()
         self.sql("CREATE USER shop")
@@ -289,7 +348,7 @@ class InboxTest(JobsCase):
         for name in "sql:postgres", "token:web", "prog:x@a", "", "a b":
             self.assertRegex(shop(publish(f"'{name}'")), "may not publish as|invalid principal")
         for statement in ("SELECT * FROM headway.inbox", "SELECT headway.allow('shop', 'x')", "SELECT headway.end_sessions(NULL)",
-                          "SELECT headway.put_reports('{\"jobs\": []}')"):
+                          "SELECT headway.put_reports('x', '{\"jobs\": []}')"):
             self.assertIn("permission denied", shop(statement))
         self.sql("SELECT headway.disallow('shop', 'jobs')")
         self.assertIn("may not publish to", shop(publish("NULL")))

@@ -840,17 +840,6 @@ class MoveTest(LimitsCase):
 
 
 class RebootTest(LimitsCase):
-    def test_a_bus_that_is_closed_just_before_a_stop_stays_closed(self):
-        self.begin()
-        for _ in range(10):
-            self.call("PUT", "b", QUEUE)
-            with contextlib.closing(self.daemon.http()) as connection:
-                connection.request("DELETE", "/bus/b")
-                self.assertEqual(connection.getresponse().status, 204)
-                self.daemon.kill(signal.SIGTERM)
-            self.restart()
-            self.assertEqual(self.ask("GET", "b")[0], 404)
-
     def setUp(self):
         super().setUp()
         self.begin()
@@ -862,6 +851,16 @@ class RebootTest(LimitsCase):
         shutil.rmtree(f"{self.folder}/run")
         os.remove(self.daemon.log)
         self.start_daemon()
+
+    def test_a_bus_that_is_closed_just_before_a_stop_stays_closed(self):
+        for _ in range(10):
+            self.call("PUT", "b", QUEUE)
+            with contextlib.closing(self.daemon.http()) as connection:
+                connection.request("DELETE", "/bus/b")
+                self.assertEqual(connection.getresponse().status, 204)
+                self.daemon.kill(signal.SIGTERM)
+            self.restart()
+            self.assertEqual(self.ask("GET", "b")[0], 404)
 
     def losses(self, name="g"):
         group = self.call("GET", f"chat/groups/{name}")

@@ -521,7 +521,7 @@ check_backlog (Model *self)
         bytes += hw_event_get_size (event) + 1;
     }
   g_assert_cmpuint (hw_unfinished_get_backlog (&groups->unfinished, NULL), ==, bytes);
-  g_assert_cmpuint (groups->capacity.total_reserved, ==, 0);
+  g_assert_cmpuint (groups->log->reserved.total, ==, 0);
 }
 
 /* What exists is what was answered without an error, and all of it is charged and within limits. */

@@ -4,17 +4,26 @@
 --
 -- Plans are made once, usually while the inbox is empty, so the functions rule out all but the right index.
 
--- Returns at least the bytes that the rows of `who` take with one more of `size`, or NULL if that is too
--- much. Each row has that number, so they are only counted when it reaches keep-bytes.
+-- Returns about the bytes that the waiting rows of `who` take with one more of `size`, or NULL if that is
+-- too much. Each row has that number, so they are only counted when it reaches keep-bytes. That misses
+-- concurrent transactions, and reading the inbox would make serializable ones fail. For both,
+-- count_inboxes() fills the table full_inbox.
 CREATE OR REPLACE FUNCTION headway.measure_inbox(b headway.bus, who text, size bigint)
 RETURNS bigint STABLE SET enable_seqscan = off SET enable_sort = off SET jit = off LANGUAGE plpgsql AS $$
 DECLARE
   keep bigint := headway.option(b.options, 'keep-bytes');
-  bytes bigint := coalesce((SELECT CASE WHEN (bus, role) = (b.number, who) THEN used END FROM headway.inbox
-                            WHERE (bus, role) <= (b.number, who) ORDER BY bus DESC, role DESC, number DESC LIMIT 1), 0);
+  bytes bigint;
 BEGIN
+  IF EXISTS (SELECT FROM headway.full_inbox WHERE bus = b.number AND role = who) THEN
+    RETURN NULL;
+  ELSIF current_setting('transaction_isolation') = 'serializable' THEN
+    RETURN size;
+  END IF;
+  bytes := coalesce((SELECT CASE WHEN (bus, role) = (b.number, who) THEN used END FROM headway.inbox
+                     WHERE (bus, role) <= (b.number, who) ORDER BY bus DESC, role DESC, number DESC LIMIT 1), 0);
   IF bytes + size > keep THEN
-    SELECT coalesce(sum(headway.measure_row(topic, data)), 0) INTO bytes FROM headway.inbox WHERE bus = b.number AND role = who;
+    SELECT coalesce(sum(headway.measure_row(topic, data)), 0) INTO bytes FROM headway.inbox
+    WHERE bus = b.number AND role = who AND refused IS NULL;
     IF bytes + size > keep - keep / 8 THEN
       RETURN NULL;
     END IF;
@@ -76,8 +85,9 @@ BEGIN
       MESSAGE = format('the inbox of bus "%s" is full for role "%s"; the limit is about %s bytes (keep-bytes)',
                        bus, session_user, headway.option(b.options, 'keep-bytes'));
   END IF;
-  INSERT INTO headway.inbox (bus, role, principal, topic, type, data, due, used)
-  VALUES (b.number, session_user, principal, topic, type, json, CASE WHEN at > now() THEN at ELSE '-infinity' END, bytes);
+  INSERT INTO headway.inbox (bus, role, principal, topic, type, data, due, is_ready, used)
+  VALUES (b.number, session_user, principal, topic, type, json, CASE WHEN at > now() THEN at ELSE '-infinity' END,
+          (at > now()) IS NOT TRUE, bytes);
   IF lower(current_setting('headway.notify', true)) IN ('on', 'true', 'yes', '1') THEN
     PERFORM pg_notify('headway', '@');
   END IF;
@@ -105,7 +115,7 @@ REVOKE ALL ON FUNCTION headway.publish, headway.allow, headway.disallow FROM PUB
 -- `reports` has a list of [PRINCIPAL, TOPIC, TYPE, DATA] for each bus, which may be empty. The answer
 -- says whether each bus takes more.
 --   target   `number` is 0 if it does, 1 if its inbox is full, and 2 if it is missing; `text` is its name
-CREATE OR REPLACE FUNCTION headway.put_reports(reports jsonb) RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION headway.put_reports(source text, reports jsonb) RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 DECLARE
   target record;
   b headway.bus;
@@ -113,10 +123,10 @@ DECLARE
 BEGIN
   FOR target IN SELECT * FROM jsonb_each(reports) LOOP
     SELECT * INTO b FROM headway.bus WHERE name = target.key ORDER BY number DESC LIMIT 1;
-    bytes := headway.measure_inbox(b, '', (SELECT coalesce(sum(headway.measure_row(r ->> 1, r ->> 3)), 0)::bigint
+    bytes := headway.measure_inbox(b, '>' || source, (SELECT coalesce(sum(headway.measure_row(r ->> 1, r ->> 3)), 0)::bigint
                                            FROM jsonb_array_elements(target.value) r));
     INSERT INTO headway.inbox (bus, role, principal, topic, type, data, used)
-    SELECT b.number, '', r ->> 0, r ->> 1, r ->> 2, r ->> 3, coalesce(bytes, headway.option(b.options, 'keep-bytes') + 1)
+    SELECT b.number, '>' || source, r ->> 0, r ->> 1, r ->> 2, r ->> 3, coalesce(bytes, headway.option(b.options, 'keep-bytes') + 1)
     FROM jsonb_array_elements(target.value) r WHERE b.number IS NOT NULL;
     RETURN NEXT headway.say('target', 0, CASE WHEN coalesce(b.state, 'closed') = 'closed' THEN 2
                                               WHEN bytes IS NULL OR b.state <> 'open' THEN 1 ELSE 0 END, target.key);
@@ -139,18 +149,30 @@ BEGIN
   END LOOP;
 END $$;
 
--- Counts at most 100 000 rows of each bus.
-CREATE OR REPLACE FUNCTION headway.count_inboxes() RETURNS SETOF headway.answer STABLE LANGUAGE plpgsql AS $$
+-- Counts at most a million rows of each bus. One of the machines also notes which roles have too many.
+CREATE OR REPLACE FUNCTION headway.count_inboxes() RETURNS SETOF headway.answer LANGUAGE plpgsql AS $$
 DECLARE
+  notes boolean := pg_try_advisory_xact_lock(hashtext('headway inbox'));
   log bigint := 0;
+  n record;
 BEGIN
   LOOP
-    SELECT bus INTO log FROM headway.inbox WHERE bus > log ORDER BY bus LIMIT 1;
-    EXIT WHEN NOT FOUND;
-    RETURN QUERY SELECT a.* FROM headway.bus b, (
-      SELECT count(*) - count(refused) AS waiting, count(refused) AS refused
-      FROM (SELECT refused FROM headway.inbox WHERE bus = log LIMIT 100000) some_rows) n,
-      headway.say('inbox', n.waiting, n.refused, b.name) a WHERE b.number = log AND b.state = 'open';
+    log := least((SELECT min(bus) FROM headway.inbox WHERE bus > log), (SELECT min(bus) FROM headway.full_inbox WHERE bus > log));
+    EXIT WHEN log IS NULL;
+    SELECT b.name, b.state, sum(r.waiting)::bigint AS waiting, sum(r.refused)::bigint AS refused,
+           coalesce(array_agg(r.role) FILTER (WHERE r.bytes > headway.option(b.options, 'keep-bytes')), '{}') AS roles INTO n
+    FROM headway.bus b LEFT JOIN (
+      SELECT role, count(*) - count(refused) AS waiting, count(refused) AS refused, sum(bytes) FILTER (WHERE refused IS NULL) AS bytes
+      FROM (SELECT role, refused, headway.measure_row(topic, data) AS bytes FROM headway.inbox WHERE bus = log LIMIT 1000000) i
+      GROUP BY role) r ON true
+    WHERE b.number = log GROUP BY b.number;
+    IF notes THEN
+      DELETE FROM headway.full_inbox WHERE bus = log AND role <> ALL (n.roles);
+      INSERT INTO headway.full_inbox SELECT log, unnest(n.roles) ON CONFLICT DO NOTHING;
+    END IF;
+    IF n.state = 'open' THEN
+      RETURN NEXT headway.say('inbox', n.waiting, n.refused, n.name);
+    END IF;
   END LOOP;
 END $$;
 
@@ -160,20 +182,25 @@ END $$;
 --   row    number   bytes of data  PRINCIPAL TYPE TOPIC          data, unless it is larger  role
 --   more                           the principal to go on with
 CREATE OR REPLACE FUNCTION headway.fetch_inbox(bus_name text, epoch text, start text, data_max int)
-RETURNS SETOF headway.answer STABLE SET enable_sort = off SET enable_incremental_sort = off LANGUAGE plpgsql AS $$
+RETURNS SETOF headway.answer SET enable_sort = off SET enable_incremental_sort = off LANGUAGE plpgsql AS $$
 DECLARE
   log bigint := headway.find(bus_name, epoch);
-  who text := (SELECT principal FROM headway.inbox WHERE bus = log AND refused IS NULL AND principal >= start COLLATE "C"
-               ORDER BY principal LIMIT 1);
+  who text;
   room bigint := 2097152;
   r headway.inbox;
 BEGIN
+  PERFORM set_config('synchronous_commit', 'off', true);
+  UPDATE headway.inbox SET is_ready = true WHERE number = ANY (ARRAY(
+    SELECT number FROM headway.inbox WHERE bus = log AND refused IS NULL AND due > '-infinity' AND due <= now() AND NOT is_ready
+    ORDER BY due, number LIMIT 4096 FOR UPDATE SKIP LOCKED));
+  who := (SELECT principal FROM headway.inbox WHERE bus = log AND refused IS NULL AND is_ready AND principal >= start COLLATE "C"
+          ORDER BY principal LIMIT 1);
   WHILE who IS NOT NULL LOOP
     IF room <= 0 THEN
       RETURN NEXT headway.say('more', 0, 0, who);
       EXIT;
     END IF;
-    FOR r IN SELECT * FROM headway.inbox WHERE bus = log AND refused IS NULL AND principal = who COLLATE "C" AND due <= now()
+    FOR r IN SELECT * FROM headway.inbox WHERE bus = log AND refused IS NULL AND is_ready AND principal = who COLLATE "C"
              ORDER BY due, number LIMIT 256 LOOP
       RETURN NEXT ('row', r.number, octet_length(r.data), concat_ws(' ', r.principal, r.type, r.topic),
                    CASE WHEN octet_length(r.data) <= data_max THEN convert_to(r.data, 'UTF8') END,
@@ -182,13 +209,13 @@ BEGIN
       EXIT WHEN room <= 0;
     END LOOP;
     room := room - 512;
-    who := (SELECT principal FROM headway.inbox WHERE bus = log AND refused IS NULL AND principal > who COLLATE "C"
+    who := (SELECT principal FROM headway.inbox WHERE bus = log AND refused IS NULL AND is_ready AND principal > who COLLATE "C"
             ORDER BY principal LIMIT 1);
   END LOOP;
 END $$;
 
 -- Sets aside a batch of the rows of closed buses, or deletes a batch of those that were set aside a week
--- ago. Returns whether there were any.
+-- ago, or before a further keep-bytes of their role. Returns whether there were any.
 CREATE OR REPLACE FUNCTION headway.sweep_inbox() RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
   UPDATE headway.inbox SET refused = now(), reason = 'closed: the bus was closed, or has left the cluster'
@@ -198,6 +225,14 @@ BEGIN
   IF NOT FOUND THEN
     DELETE FROM headway.inbox WHERE number = ANY (ARRAY(
       SELECT number FROM headway.inbox WHERE refused < now() - interval '7 days' LIMIT 1024));
+  END IF;
+  IF NOT FOUND THEN
+    DELETE FROM headway.inbox WHERE number = ANY (ARRAY(
+      SELECT i.number FROM headway.bus b JOIN (
+        SELECT number, bus, sum(headway.measure_row(topic, data)) OVER (
+          PARTITION BY bus, role ORDER BY number DESC ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS later
+        FROM headway.inbox WHERE refused > '-infinity') i ON i.bus = b.number
+      WHERE later > headway.option(b.options, 'keep-bytes') LIMIT 16384));
   END IF;
   RETURN FOUND;
 END $$;

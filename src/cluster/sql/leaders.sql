@@ -2,12 +2,14 @@
 -- One machine runs the groups and the schedule of a bus. These functions elect it, fence and store its
 -- writes, and carry the requests of the other machines (decisions 210 to 213).
 
--- A session ends with its heartbeat, or at once with its server process.
-CREATE OR REPLACE FUNCTION headway.is_alive(s headway.session) RETURNS boolean STABLE
-RETURN (s).expires > now() AND EXISTS (SELECT FROM pg_stat_get_activity((s).pid) a
-                                       WHERE a.backend_start IS NULL OR a.backend_start = (s).started);
+-- A connection holds a lock for its session, which tells at once that it has ended, also behind a pooler.
+CREATE OR REPLACE FUNCTION headway.is_connected(s headway.session) RETURNS boolean
+RETURN (s).pid = pg_backend_pid() OR NOT pg_try_advisory_xact_lock_shared(hashtextextended((s).id, 0));
 
-CREATE OR REPLACE FUNCTION headway.live_sessions() RETURNS text[] STABLE LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION headway.is_alive(s headway.session) RETURNS boolean
+RETURN (s).expires > now() AND headway.is_connected(s);
+
+CREATE OR REPLACE FUNCTION headway.live_sessions() RETURNS text[] LANGUAGE plpgsql AS $$
 BEGIN
   RETURN ARRAY(SELECT id FROM headway.session s WHERE headway.is_alive(s) ORDER BY id);
 END $$;
@@ -20,7 +22,7 @@ BEGIN
   FOR s IN SELECT * FROM headway.session o WHERE id = former OR NOT headway.is_alive(o) FOR UPDATE SKIP LOCKED LOOP
     BEGIN
       PERFORM pg_terminate_backend(pid) FROM pg_stat_get_activity(s.pid)
-      WHERE backend_start = s.started AND pid <> pg_backend_pid();
+      WHERE backend_start = s.started AND pid <> pg_backend_pid() AND headway.is_connected(s);
     EXCEPTION WHEN insufficient_privilege THEN
       NULL;
     END;
@@ -38,6 +40,7 @@ BEGIN
   PERFORM set_config('client_min_messages', 'error', true);
   PERFORM headway.end_sessions(former);
   PERFORM set_config('client_min_messages', 'warning', true);
+  PERFORM pg_advisory_lock(hashtextextended(session, 0));
   INSERT INTO headway.session
   SELECT session, node, pid, backend_start, now() + interval '10 s' FROM pg_stat_get_activity(pg_backend_pid());
 END $$;
@@ -197,18 +200,28 @@ END $$;
 -- A null deletes. A text for a row of the inbox is the reason why it is set aside.
 CREATE OR REPLACE FUNCTION headway.put_jobs(log bigint, records jsonb) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
+  names text[]; texts text[]; ended text[]; published bigint[];
   j record;
 BEGIN
-  FOR j IN SELECT * FROM headway.jobs_of(records) LOOP
-    IF j.number IS NOT NULL AND j.text IS NULL THEN
-      DELETE FROM headway.inbox WHERE number = j.number;
-    ELSIF j.number IS NOT NULL THEN
-      UPDATE headway.inbox SET refused = now(), reason = j.text WHERE number = j.number;
-    ELSIF j.text IS NULL THEN
-      DELETE FROM headway.record WHERE bus = log AND name = j.name COLLATE "C";
-    ELSE
-      INSERT INTO headway.record VALUES (log, j.name, j.text) ON CONFLICT (bus, name) DO UPDATE SET text = excluded.text;
-    END IF;
+  SELECT array_agg(name) FILTER (WHERE name IS NOT NULL AND text IS NOT NULL),
+         array_agg(text) FILTER (WHERE name IS NOT NULL AND text IS NOT NULL),
+         array_agg(name) FILTER (WHERE name IS NOT NULL AND text IS NULL),
+         array_agg(number) FILTER (WHERE number IS NOT NULL AND text IS NULL)
+  INTO names, texts, ended, published FROM headway.jobs_of(records);
+  IF ended IS NOT NULL THEN
+    -- With `name = ANY`, the planner may scan all records of the bus.
+    DELETE FROM headway.record WHERE ctid = ANY (ARRAY(
+      SELECT (SELECT ctid FROM headway.record WHERE bus = log AND name = each COLLATE "C") FROM unnest(ended) each));
+  END IF;
+  IF names IS NOT NULL THEN
+    INSERT INTO headway.record SELECT log, unnest(names), unnest(texts) ON CONFLICT (bus, name) DO UPDATE SET text = excluded.text;
+  END IF;
+  IF published IS NOT NULL THEN
+    DELETE FROM headway.inbox WHERE number = ANY (published);
+  END IF;
+  FOR j IN SELECT substr(key, 14)::bigint AS number, value FROM jsonb_each_text(records)
+           WHERE key LIKE 'group/ inbox %' AND value IS NOT NULL LOOP
+    UPDATE headway.inbox SET refused = now(), reason = j.value WHERE number = j.number;
   END LOOP;
 END $$;
 
@@ -253,7 +266,7 @@ BEGIN
                            has_records = b.has_records, touched = now() WHERE number = log;
   END IF;
   IF reports <> '{}' THEN
-    RETURN QUERY SELECT * FROM headway.put_reports(reports);
+    RETURN QUERY SELECT * FROM headway.put_reports(bus_name, reports);
   END IF;
 END $$;
 

@@ -101,7 +101,9 @@ BEGIN
   b.first_total := coalesce(c.first_total, b.total);
   b.first_time := coalesce(c.time, 0);
   -- This bounds a bus whose leader is away. The groups count the missing events as lost.
-  IF b.state = 'open' AND b.total - b.hold_total > 2 * keep AND NOT headway.refuses(b.options) THEN
+  -- One that is there needs the time of a few large appends to choose which jobs to keep.
+  IF b.state = 'open' AND b.total - b.hold_total > 2 * keep AND NOT headway.refuses(b.options)
+     AND (b.total - b.hold_total > keep + 16777216 OR (b.leader = ANY (headway.live_sessions())) IS NOT TRUE) THEN
     b := headway.raise_hold(b, least(b.first, (
       SELECT last - count + 1 FROM headway.commit
       WHERE bus = b.number AND last >= b.hold AND b.total - total + bytes <= 2 * keep ORDER BY last LIMIT 1)));

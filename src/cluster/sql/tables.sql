@@ -152,17 +152,20 @@ BEGIN
     CREATE TABLE headway.inbox (
       number bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
       bus bigint NOT NULL,
-      role text NOT NULL,                   -- empty for a report
+      role text NOT NULL,                   -- for a report, `>` and the name of its bus
       principal text COLLATE "C" NOT NULL,
       topic text NOT NULL, type text NOT NULL, data text NOT NULL,
       due timestamptz NOT NULL DEFAULT '-infinity',
+      is_ready boolean NOT NULL DEFAULT true, -- the leader has seen that it is due
       used bigint NOT NULL,                 -- see measure_inbox()
       refused timestamptz, reason text      -- of a row that was set aside
     );
     CREATE INDEX ON headway.inbox (bus, role, number);
-    CREATE INDEX ON headway.inbox (bus, principal, due, number) WHERE refused IS NULL;
-    CREATE INDEX ON headway.inbox (bus, due) WHERE refused IS NULL;
+    CREATE INDEX ON headway.inbox (bus, principal, due, number) WHERE refused IS NULL AND is_ready;
+    CREATE INDEX ON headway.inbox (bus, due, number) WHERE refused IS NULL;
     CREATE INDEX ON headway.inbox (refused) WHERE refused IS NOT NULL;
+
+    CREATE TABLE headway.full_inbox (bus bigint, role text, PRIMARY KEY (bus, role));
 
     CREATE TABLE headway.permission (
       role regrole, bus text, may_name_principal boolean NOT NULL, PRIMARY KEY (role, bus)
@@ -171,11 +174,12 @@ BEGIN
     -- Whoever may use the table of buses may use the new ones, except for the permissions.
     FOR granted IN SELECT privilege_type, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS role
                    FROM pg_class, aclexplode(relacl) WHERE oid = 'headway.bus'::regclass LOOP
-      EXECUTE format('GRANT %s ON headway.session, headway.mail, headway.record, headway.held, headway.inbox TO %s',
+      EXECUTE format('GRANT %s ON headway.session, headway.mail, headway.record, headway.held, headway.inbox, '
+                     'headway.full_inbox TO %s',
                      granted.privilege_type, granted.role);
     END LOOP;
     -- A superuser may run this script on a schema that the user of headwayd owns.
-    FOR granted IN SELECT unnest(ARRAY['session', 'mail', 'record', 'held', 'inbox', 'permission']) AS name,
+    FOR granted IN SELECT unnest(ARRAY['session', 'mail', 'record', 'held', 'inbox', 'full_inbox', 'permission']) AS name,
                           relowner::regrole AS role FROM pg_class WHERE oid = 'headway.bus'::regclass LOOP
       EXECUTE format('ALTER TABLE headway.%I OWNER TO %s', granted.name, granted.role);
     END LOOP;

@@ -87,7 +87,7 @@ struct _HwBatch
   gint64 queued_us;
   gboolean is_stored;   /* the store has committed it */
   gboolean is_skipped;  /* it is answered without an error, but was not published */
-  gboolean is_reserved; /* it counts as backlog, see hw_groups_reserve() */
+  gboolean is_reserved; /* it counts as backlog, see hw_backlogs_reserve() */
 
   /* Of the log's keys. */
   gboolean is_repetition; /* nothing was published: the ids are those of the first time */

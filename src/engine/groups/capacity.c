@@ -15,30 +15,33 @@
 
 #define PRINCIPALS_DIVISOR 4
 
-/* A leader shares the backlogs that exceed this fraction of keep-bytes, once all exceed the other.
- */
+/* A leader shares the backlogs that exceed the first fraction of keep-bytes. Until all exceed the
+ * second, it does so only in steps of the third. */
 #define SHARED_DIVISOR  256
 #define SHARING_DIVISOR 4
+#define STEP_DIVISOR    32
 
 /* --- Backlogs --------------------------------------------------------------------------------- */
 
 static gsize
-get_bytes (GHashTable *table, const HwPrincipal *principal)
+get_bytes (const HwBacklogs *self, const HwPrincipal *principal)
 {
-  return GPOINTER_TO_SIZE (g_hash_table_lookup (table, principal));
+  return self->bytes != NULL ? GPOINTER_TO_SIZE (g_hash_table_lookup (self->bytes, principal)) : 0;
 }
 
 static void
-add_bytes (GHashTable *table, guint64 *total, HwPrincipal *principal, gssize change)
+add_bytes (HwBacklogs *self, HwPrincipal *principal, gssize change)
 {
-  gsize before = get_bytes (table, principal);
+  gsize before = get_bytes (self, principal);
   gsize after = (gsize) MAX ((gssize) before + change, 0);
 
-  *total = *total - before + after;
+  if (self->bytes == NULL)
+    self->bytes = g_hash_table_new_full (NULL, NULL, (GDestroyNotify) hw_principal_unref, NULL);
+  self->total = self->total - before + after;
   if (after == 0)
-    g_hash_table_remove (table, principal);
+    g_hash_table_remove (self->bytes, principal);
   else
-    g_hash_table_insert (table, hw_principal_ref (principal), GSIZE_TO_POINTER (after));
+    g_hash_table_insert (self->bytes, hw_principal_ref (principal), GSIZE_TO_POINTER (after));
 }
 
 static gboolean
@@ -163,16 +166,21 @@ check_event (
 
   if (groups != NULL)
     {
-      backlog = hw_unfinished_get_backlog (&groups->unfinished, principal) +
-                get_bytes (groups->capacity.reserved, principal);
-      all = hw_unfinished_get_backlog (&groups->unfinished, NULL) + groups->capacity.total_reserved;
+      backlog = hw_unfinished_get_backlog (&groups->unfinished, principal);
+      all = hw_unfinished_get_backlog (&groups->unfinished, NULL);
     }
   else
     {
-      backlog = look_up_principal (log->backlogs, principal);
+      /* So many bytes may stay unshared for good, although their jobs are done. */
+      guint64 slack = keep_bytes / STEP_DIVISOR;
+
+      backlog = look_up_principal (log->backlogs, principal) +
+                MAX (get_bytes (&log->unshared, principal), slack) - slack;
       g_variant_get_child (log->backlogs, 0, "t", &all);
+      all += MAX (log->unshared.total, slack) - slack;
     }
-  room = keep_bytes - MIN (keep_bytes, all);
+  backlog += get_bytes (&log->reserved, principal);
+  room = keep_bytes - MIN (keep_bytes, all + log->reserved.total);
   if (backlog + total <= room ||
       get_topic_backlog (groups, log->backlogs, event) + total + keep_bytes / PRINCIPALS_DIVISOR <=
         room)
@@ -199,7 +207,7 @@ check_budget (HwGroups *self, guint n, guint64 total, GError **error)
 {
   g_autoptr (GError) refusal = NULL;
   gboolean fits =
-    hw_groups_afford (self, hw_measure_unfinished (n, total + self->capacity.total_reserved),
+    hw_groups_afford (self, hw_measure_unfinished (n, total + self->log->reserved.total),
                       HW_PRIORITY_BACKLOG, &refusal);
 
   if (!fits)
@@ -269,15 +277,34 @@ hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error)
   return !self->refuses || batch->ignores_quota || check_room (self, self->log, batch, error);
 }
 
+static void
+count_unshared (HwLog *log)
+{
+  if (log->unshared_id == 0)
+    {
+      g_clear_pointer (&log->unshared.bytes, g_hash_table_unref);
+      log->unshared.total = 0;
+      g_variant_get_child (log->backlogs, 5, "t", &log->unshared_id);
+    }
+  for (guint64 id = MAX (log->unshared_id + 1, log->ring.first_id);
+       log->ring.length > 0 && id <= log->last_id; id++)
+    add_bytes (&log->unshared, hw_log_lookup (log, id)->principal,
+               (gssize) hw_event_get_size (hw_log_lookup (log, id)) + 1);
+  log->unshared_id = MAX (log->unshared_id, log->last_id);
+}
+
 gboolean
-hw_backlogs_check_room (const HwLog *log, const HwBatch *batch, GError **error)
+hw_backlogs_check_room (HwLog *log, const HwBatch *batch, GError **error)
 {
   const char *refusal = NULL;
 
   if (log->options.when_full != HW_WHEN_FULL_REFUSE || batch->ignores_quota)
     return TRUE;
   if (log->backlogs != NULL)
-    g_variant_get_child (log->backlogs, 4, "m&s", &refusal);
+    {
+      g_variant_get_child (log->backlogs, 4, "m&s", &refusal);
+      count_unshared (log);
+    }
   if (refusal == NULL)
     return check_room (NULL, log, batch, error);
   g_set_error_literal (error, HW_ERROR, HW_ERROR_BUS_FULL, refusal);
@@ -295,13 +322,24 @@ hw_groups_share_backlogs (HwGroups *self)
   GVariantBuilder topics = G_VARIANT_BUILDER_INIT ((const GVariantType *) "a{qt}");
   g_autoptr (GError) refusal = NULL;
   g_autofree char *cause = NULL;
+  guint64 step = keep_bytes / STEP_DIVISOR;
+  gboolean is_exact;
   const guint64 *buckets;
   GHashTableIter iter;
   gpointer principal;
 
-  if (!self->refuses ||
-      (check_budget (self, 1, 0, &refusal) && all <= keep_bytes / SHARING_DIVISOR))
+  if (!self->refuses)
     return NULL;
+  is_exact = !check_budget (self, 1, 0, &refusal) || all > keep_bytes / SHARING_DIVISOR;
+  if (is_exact || self->capacity.shared_id == 0 || self->capacity.unshared_bytes >= step)
+    {
+      self->capacity.shared_id = self->log->last_id;
+      self->capacity.unshared_bytes = 0;
+    }
+  if (!is_exact)
+    return g_variant_new (HW_BACKLOGS_TYPE, all - all % step, &principals,
+                          has_group_by_topic (self) ? &topics : NULL, "its jobs are not finished",
+                          NULL, self->capacity.shared_id);
   g_hash_table_iter_init (&iter, self->unfinished.backlogs);
   while (g_hash_table_iter_next (&iter, &principal, NULL))
     if (hw_unfinished_get_backlog (&self->unfinished, principal) > keep_bytes / SHARED_DIVISOR)
@@ -313,11 +351,11 @@ hw_groups_share_backlogs (HwGroups *self)
       g_variant_builder_add (&topics, "{qt}", i, buckets[i]);
   cause = explain (self);
   return g_variant_new (HW_BACKLOGS_TYPE, all, &principals, buckets != NULL ? &topics : NULL, cause,
-                        refusal != NULL ? refusal->message : NULL);
+                        refusal != NULL ? refusal->message : NULL, self->capacity.shared_id);
 }
 
-static void
-reserve (HwCapacity *self, HwBatch *batch, gboolean is_reserved)
+void
+hw_backlogs_reserve (HwLog *log, HwBatch *batch, gboolean is_reserved)
 {
   batch->is_reserved = is_reserved;
   for (guint i = 0; i < batch->events->len; i++)
@@ -325,22 +363,8 @@ reserve (HwCapacity *self, HwBatch *batch, gboolean is_reserved)
       const HwEvent *event = g_ptr_array_index (batch->events, i);
       gssize size = (gssize) measure_new (event);
 
-      add_bytes (self->reserved, &self->total_reserved, event->principal,
-                 is_reserved ? size : -size);
+      add_bytes (&log->reserved, event->principal, is_reserved ? size : -size);
     }
-}
-
-void
-hw_groups_reserve (HwGroups *self, HwBatch *batch)
-{
-  if (self->refuses)
-    reserve (&self->capacity, batch, TRUE);
-}
-
-void
-hw_groups_release (HwGroups *self, HwBatch *batch)
-{
-  reserve (&self->capacity, batch, FALSE);
 }
 
 /* --- Publishes during a scan ------------------------------------------------------------------ */

@@ -275,6 +275,12 @@ hw_group_get_owner (const HwGroup *self)
   return &self->owner;
 }
 
+GVariant *
+hw_group_get_reporter (const HwGroup *self)
+{
+  return self->outbox.reporter;
+}
+
 /* --- Following the log ------------------------------------------------------------------------ */
 
 /* Up to the ack floor, only the events of stored jobs matter. */
@@ -449,7 +455,6 @@ groups_clear (gpointer data)
   g_array_unref (self->released);
   g_ptr_array_unref (self->obsolete);
   g_checksum_free (self->checksum);
-  g_hash_table_unref (self->capacity.reserved);
   hw_ranking_clear (&self->ranking);
   hw_ranking_clear (&self->result_ranking);
   g_tree_unref (self->results);

@@ -61,6 +61,7 @@ void
 hw_groups_offer (HwGroups *self, HwEvent *event, gboolean is_seed, HwInstant now)
 {
   self->tasks->now = now;
+  self->capacity.unshared_bytes += hw_event_get_size (event);
   if (!is_seed)
     hw_groups_feed (self, event, event->id);
   for (guint i = 0; is_seed && i < self->list->len; i++)
@@ -168,7 +169,7 @@ hw_groups_is_paused (const HwGroups *self)
 void
 hw_groups_flush_now (HwGroups *self)
 {
-  if (!self->is_stopped && !self->is_paused)
+  if (!self->is_paused)
     hw_groups_flush (self);
 }
 
@@ -251,8 +252,6 @@ hw_groups_new (HwLog *log, HwTasks *tasks, HwMetrics *metrics, const HwGroupsHos
     .results = hw_id_tree_new (NULL),
     .released = g_array_new (FALSE, FALSE, sizeof (HwIdRange)),
     .obsolete = g_ptr_array_new_with_free_func (g_free),
-    .capacity.reserved =
-      g_hash_table_new_full (NULL, NULL, (GDestroyNotify) hw_principal_unref, NULL),
     .checksum = g_checksum_new (G_CHECKSUM_SHA256),
   };
   hw_unfinished_init (&self->unfinished);

@@ -21,8 +21,9 @@ G_BEGIN_DECLS
 typedef struct _HwGroups HwGroups;
 
 /* The bytes of all unfinished events, the large backlogs of principals and, with a group by topic,
- * of buckets, the cause, and why the budget refuses all publishes. */
-#define HW_BACKLOGS_TYPE "(ta{st}ma{qt}sms)"
+ * of buckets, the cause, why the budget refuses all publishes, and the last event that is included.
+ */
+#define HW_BACKLOGS_TYPE "(ta{st}ma{qt}smst)"
 
 /* Publishes @batch, (transfer full), on the bus @target as the saved caller @reporter. */
 typedef void (*HwReportFunc) (
@@ -94,6 +95,8 @@ gboolean hw_group_compare (const HwGroup *self,
                            guint64 *changed,
                            GError **error);
 const HwOwner *hw_group_get_owner (const HwGroup *self);
+/* Returns: (transfer none) (nullable): the caller who has set `report_to`, see hw_caller_save(). */
+GVariant *hw_group_get_reporter (const HwGroup *self);
 /* FALSE with NOT_AUTHORIZED unless @caller may work on all of @topics, (nullable), in @log. */
 gboolean hw_group_check_topics (const HwRights *rights,
                                 const HwCaller *caller,
@@ -127,12 +130,11 @@ gboolean hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now);
 /* FALSE with BUS_FULL, TOO_LARGE or INVALID_OPTION if `when-full=refuse` rules out @batch. */
 gboolean hw_groups_check_room (HwGroups *self, const HwBatch *batch, GError **error);
 /* The same on a machine that has only the `backlogs` of @log, which may be NULL. */
-gboolean hw_backlogs_check_room (const HwLog *log, const HwBatch *batch, GError **error);
-/* Returns: (transfer floating) (nullable): those backlogs; NULL while there is plenty of room. */
+gboolean hw_backlogs_check_room (HwLog *log, const HwBatch *batch, GError **error);
+/* Returns: (transfer floating) (nullable): those backlogs; NULL unless the bus is a queue. */
 GVariant *hw_groups_share_backlogs (HwGroups *self);
-/* Counts @batch as backlog on its way into the log, until hw_groups_release(). */
-void hw_groups_reserve (HwGroups *self, HwBatch *batch);
-void hw_groups_release (HwGroups *self, HwBatch *batch);
+/* Begins or ceases to count @batch as backlog on its way into the log. */
+void hw_backlogs_reserve (HwLog *log, HwBatch *batch, gboolean is_reserved);
 
 /* The log has got @event. A seed event only takes its id. */
 void hw_groups_offer (HwGroups *self, HwEvent *event, gboolean is_seed, HwInstant now);

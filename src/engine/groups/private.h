@@ -319,10 +319,10 @@ struct _HwGroup
 /* What `when-full=refuse` needs besides the unfinished events. */
 typedef struct
 {
-  GHashTable *reserved; /* owned: HwPrincipal (owned) → bytes on their way into the log */
-  guint64 total_reserved;
-  GQueue deferred;  /* HwBatch (owned): waiting for the scan */
-  HwBatch *resumed; /* borrowed, nullable: is being published after its wait */
+  guint64 shared_id;      /* the last event that the shared backlogs include */
+  guint64 unshared_bytes; /* of the later ones */
+  GQueue deferred;        /* HwBatch (owned): waiting for the scan */
+  HwBatch *resumed;       /* borrowed, nullable: is being published after its wait */
 } HwCapacity;
 
 struct _HwGroups

@@ -363,6 +363,8 @@ hw_log_unref (HwLog *self)
   g_rc_box_release (self->pieces);
   hw_principal_unref (self->system);
   g_free (self->snapshot);
+  g_clear_pointer (&self->reserved.bytes, g_hash_table_unref);
+  g_clear_pointer (&self->unshared.bytes, g_hash_table_unref);
   g_free (self->leader);
   g_clear_pointer (&self->backlogs, g_variant_unref);
   g_free (self->name);

@@ -52,6 +52,13 @@ typedef struct
 
 #define HW_CONTACT_GAP_US (750 * G_TIME_SPAN_MILLISECOND)
 
+/* The size of some events, in all and for each principal. */
+typedef struct
+{
+  GHashTable *bytes; /* owned, nullable: HwPrincipal (owned) → bytes */
+  guint64 total;
+} HwBacklogs;
+
 /* Steps in which a quarter of the ring passes. */
 #define HW_LOG_AGES 4
 
@@ -102,10 +109,14 @@ struct _HwLog
   /* Reads of the store have been failing for several seconds. The store keeps retrying them. */
   gboolean is_unreadable;
 
+  HwBacklogs reserved; /* of a queue: on their way into the log */
+
   /* Of a cluster bus. */
   const HwContact *contact; /* borrowed; NULL unless this machine is the leader */
   char *leader;             /* owned, nullable: the name of its machine */
   GVariant *backlogs;       /* owned, nullable: from hw_groups_share_backlogs() on that machine */
+  HwBacklogs unshared;      /* the later events, up to `unshared_id` */
+  guint64 unshared_id;      /* 0 once `backlogs` has changed */
   guint64 n_inbox;          /* rows that wait in the inbox */
   guint64 n_inbox_refused;
 

@@ -445,14 +445,48 @@ hw_schedule_count (const HwSchedule *self, gboolean is_refused)
   return self != NULL ? (guint) g_tree_nnodes (self->timetable.items[is_refused]) : 0;
 }
 
-gboolean
-hw_schedule_has_expiring (const HwSchedule *self)
+/* @standings: `names` → HwStanding, for those that have been restored. */
+static gboolean
+check_permission (HwSchedule *self,
+                  const HwScheduleEntry *entry,
+                  const HwRights *rights,
+                  GHashTable *standings,
+                  GError **error)
 {
-  GTreeNode *at = self != NULL ? g_tree_node_first (self->timetable.items[FALSE]) : NULL;
+  const HwLog *log = self->timetable.log;
+  HwCaller caller = { entry->uid, NULL, g_hash_table_lookup (standings, entry->names),
+                      entry->may_all };
 
-  while (at != NULL && !hw_event_expires (((HwScheduleItem *) g_tree_node_value (at))->entry.event))
-    at = g_tree_node_next (at);
-  return at != NULL;
+  if (caller.standing == NULL &&
+      !self->host->restore_standing (self->engine, entry->names, &caller, error))
+    return FALSE;
+  if (caller.standing != NULL && !g_hash_table_contains (standings, entry->names))
+    g_hash_table_insert (standings, entry->names, caller.standing);
+  return hw_rights_check_topic (rights, &caller, HW_VERB_PUBLISH, log->name, log->creator,
+                                hw_event_get_topic (entry->event), error);
+}
+
+gboolean
+hw_schedule_check_move (HwSchedule *self, const HwRights *rights, GError **error)
+{
+  g_autoptr (GHashTable) standings =
+               g_hash_table_new_full (NULL, NULL, NULL, (GDestroyNotify) hw_standing_unref);
+
+  for (GTreeNode *at = g_tree_node_first (self->timetable.items[FALSE]); at != NULL;
+       at = g_tree_node_next (at))
+    {
+      const HwScheduleEntry *entry = &((HwScheduleItem *) g_tree_node_value (at))->entry;
+
+      if (hw_event_expires (entry->event))
+        g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED, "its value expires");
+      else if (check_permission (self, entry, rights, standings, error))
+        continue;
+      g_prefix_error (
+        error, "a scheduled event of topic \"%s\" cannot move into the cluster; cancel it first: ",
+        hw_event_get_topic (entry->event));
+      return FALSE;
+    }
+  return TRUE;
 }
 
 guint

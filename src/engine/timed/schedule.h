@@ -63,8 +63,8 @@ void hw_schedule_cancel (HwSchedule *self,
 /* For both, @self is (nullable). The second counts the events that still wait. */
 guint hw_schedule_count (const HwSchedule *self, gboolean is_refused);
 guint hw_schedule_count_of_token (const HwSchedule *self, const char *identity);
-/* Whether one of these is a value with a time to live. */
-gboolean hw_schedule_has_expiring (const HwSchedule *self);
+/* Whether all events may move into the cluster, which checks no permission when they are due. */
+gboolean hw_schedule_check_move (HwSchedule *self, const HwRights *rights, GError **error);
 
 /* Reports new refusals to the journal, and removes old ones. Call this about once a second. */
 void hw_schedule_tick (HwSchedule *self, HwInstant now);

@@ -61,10 +61,12 @@ hw_timed_has_events (const HwBusEntry *entry)
 gboolean
 hw_timed_check_move (const HwBusEntry *entry, const HwBusOptions *options, GError **error)
 {
-  return options->storage != HW_STORAGE_CLUSTER ||
-         (hw_expiries_count (entry->expiries) == 0 &&
-          !hw_schedule_has_expiring (entry->schedule)) ||
-         refuse_cluster (error);
+  if (options->storage != HW_STORAGE_CLUSTER || hw_log_is_in_cluster (entry->bus->log))
+    return TRUE;
+  if (hw_expiries_count (entry->expiries) > 0)
+    return refuse_cluster (error);
+  return entry->schedule == NULL ||
+         hw_schedule_check_move (entry->schedule, &entry->engine->rights, error);
 }
 
 HwSchedule *
