@@ -269,6 +269,7 @@ read_key (HwHttpRequest *request, Draft *draft, GError **error)
                  ? g_steal_pointer (&value)
                  : g_compute_checksum_for_string (G_CHECKSUM_SHA256, value, -1);
   draft->options.batch.key = draft->key;
+  g_string_append_printf (draft->meta, ",\"" HW_META_DELIVERY_ID "\":\"%s\"", draft->key);
   return TRUE;
 }
 

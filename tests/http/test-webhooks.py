@@ -149,6 +149,23 @@ def a_named_header_is_the_idempotency_key():
 
 
 @test
+def a_redelivery_may_change_everything_but_key_and_body():
+    with Server() as server:
+        def attempt(number, query, key):
+            headers = [("X-Id", key), ("X-Signature", number), ("X-Qwen-Client-Id", number)]
+            return post(server, f"?raw=1&keyHeader=X-Id&header=X-Signature&retry={number}{query}", b"body", headers)
+
+        for last_id, (query, key) in enumerate((("", "now"), ("&delayMs=1", "later")), 1):
+            assert "duplicate" not in attempt(1, query, key).json
+            server.wait_for(lambda: server.info("b")["lastEventId"] == last_id, "the event")
+            assert attempt(2, query, key).json.get("duplicate"), query
+        assert stored(server, attempt(3, "&type=other", "now"))["_meta"] == {
+            "deliveryId": "now", "headers": {"x-signature": "1"}, "query": {"retry": "1"}}
+        statuses = [post(server, "?header=X-A", b"1", [("Idempotency-Key", "plain"), ("X-A", value)]).status for value in "12"]
+        assert statuses == [200, 422]
+
+
+@test
 def a_check_of_the_url_creates_nothing():
     with Server("--auth", TOKEN) as server:
         for method in ("GET", "HEAD"):

@@ -272,6 +272,17 @@ add_meta (GChecksum *checksum, const HwEvent *event)
       }
 }
 
+static gboolean
+is_delivery (const HwEvent *event, const char *key)
+{
+  HwJson meta = { .type = HW_JSON_OBJECT };
+  HwJson id;
+
+  meta.text = hw_event_get_meta (event, &meta.length);
+  return meta.text != NULL && hw_json_get_member (&meta, HW_META_DELIVERY_ID, &id) &&
+         id.type == HW_JSON_STRING && hw_json_string_equals (&id, key);
+}
+
 /* Returns: a hash of all that the publisher has said. */
 static guint64
 hash_contents (const HwBatch *batch)
@@ -287,6 +298,11 @@ hash_contents (const HwBatch *batch)
       gsize data_length;
       const char *data = hw_event_get_data (event, &data_length);
 
+      if (is_delivery (event, batch->key))
+        {
+          g_checksum_update (checksum, (const guchar *) data, (gssize) data_length);
+          continue;
+        }
       add_text (checksum, hw_event_get_topic (event));
       add_text (checksum, hw_event_get_type (event));
       add_text (checksum, hw_event_get_client (event));

@@ -22,6 +22,10 @@ gboolean hw_key_check (const char *text, GError **error);
 HwKeys *hw_keys_new (HwUsage *usage);
 void hw_keys_free (HwKeys *self);
 
+/* If this member of `_meta` is the key of the publish, only the data of a repetition has to be the
+ * same. It is part of the event so that it still applies when a scheduled event is due. */
+#define HW_META_DELIVERY_ID "deliveryId"
+
 /**
  * hw_keys_claim:
  * @batch: has a key
