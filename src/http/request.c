@@ -3,6 +3,7 @@
 
 #include "http/request.h"
 
+#include "access/secret.h"
 #include "base/clock.h"
 #include "base/digits.h"
 #include "base/error.h"
@@ -24,6 +25,9 @@
 /* Allocated for a body before it comes. A client may claim any length, so that more would be waste.
  */
 #define BODY_BYTES_FIRST (8 * 1024)
+
+/* Bytes of an error message that the journal shows. */
+#define SHOWN_MAX 300
 
 /* Unpacked in one step of a connection. */
 #define UNPACK_BYTES (16 * 1024)
@@ -585,9 +589,37 @@ hw_http_request_answer_as (HwHttpRequest *self,
   hw_http_request_answer_raw (self, answer);
 }
 
+/* The operator cannot see the log of a webhook's sender. The entrance reports callers that it does
+ * not know under other kinds, so that they cannot crowd out these reports. */
+static void
+report_refused_webhook (HwHttpRequest *self, guint status, const GString *answer)
+{
+  const HwJson json = { answer->str, answer->len, HW_JSON_OBJECT };
+  const HwPrincipal *principal = self->caller.principal;
+  g_autofree char *shown = NULL;
+  g_autofree char *detail = NULL;
+  int length = 0;
+  HwJson cause;
+
+  /* The reason of a handler may quote the payload. */
+  if (!hw_json_get_member (&json, hw_json_get_member (&json, "reason", &cause) ? "code" : "error",
+                           &cause))
+    return;
+  /* The text stays escaped, and ends before a secret that the sender has put in the wrong place. */
+  shown = g_utf8_make_valid (cause.text + 1, (gssize) MIN (cause.length - 2, SHOWN_MAX));
+  while (shown[length] != '\0' && !hw_secret_is_like_one (shown + length))
+    length++;
+  detail = g_strdup_printf ("status %u: %.*s", status, length, shown);
+  hw_http_request_report (self, HW_SECURITY_WEBHOOK_REFUSED,
+                          principal != NULL ? principal->name : NULL, detail);
+}
+
 void
 hw_http_request_answer (HwHttpRequest *self, guint status, GString *json)
 {
+  if (G_UNLIKELY (status >= 400) && self->caller.standing != NULL &&
+      hw_http_request_is_open (self) && hw_http_request_is_below_bus (self, "topics"))
+    report_refused_webhook (self, status, json);
   hw_http_request_answer_as (self, status, CONTENT_TYPE, json);
 }
 

@@ -2,6 +2,7 @@
 """What the client and the journal learn about a refused request."""
 
 import pathlib
+import re
 import tempfile
 
 from daemon_case import DaemonCase, main, wait_for
@@ -81,6 +82,50 @@ class JournalTest(DaemonCase):
         self.assertIn(r'"\033[2J\"\\%s" is', self.logged(Origin='\x1b[2J"\\%s'))
         self.assertIn(f'"{"x" * 128}" is', self.logged(Host="x" * 128))
         self.assertIn(f'"{"x" * 128}"... is', self.logged(Host="x" * 129))
+
+
+class WebhookTest(DaemonCase):
+    settings = "event-max-bytes=100\nauto-create-buses=false\n"
+
+    def daemon(self, *arguments, **options):
+        self.log = self.enterContext(tempfile.NamedTemporaryFile())
+        return super().daemon(*arguments, log=self.log, **options)
+
+    def refuse(self, path, status, body=1, count=1, **headers):
+        """The messages about these requests. A restart flushes the summaries, and resets the rate limit of the journal."""
+        start = pathlib.Path(self.log.name).stat().st_size
+        for _ in range(count):
+            self.ask("POST", f"/bus/{path}", body, status, Authorization=f"Bearer {self.token}", **headers)
+        self.headwayd.restart()
+        return re.findall("security: webhook_refused (.*)", pathlib.Path(self.log.name).read_bytes()[start:].decode())
+
+    def setUp(self):
+        super().setUp()
+        self.ask("PUT", "/bus/hooks", {"storage": "durable"}, 201)
+        self.token = self.ask("POST", "/tokens", {"name": "shop", "rights": "publish hook* t"}, 201)["token"]
+
+    def test_bus_token_and_cause_are_named(self):
+        for path, status, options, cause in (
+                ("hooks/topics/t?raw=1", 413, {"body": "x" * 100}, "larger than 100 bytes; see the setting event-max-bytes"),
+                ("hooks/topics/u", 403, {}, "publish"), ("hook/topics/t", 404, {}, "bus"),
+                ("hooks/topics/t", 415, {"Content-Encoding": "br"}, "gzip or deflate"),
+                ("hooks/topics/t?a%0Ab", 400, {}, r'unknown parameter \"a\nb\"')):
+            said, = self.refuse(path, status, **options)
+            self.assertIn(f'for principal "token:shop" on bus "{path.partition("/")[0]}": status {status}: ', said)
+            self.assertIn(cause, said.partition(f"{status}: ")[2])
+        self.assertEqual(self.refuse("hooks/events", 400), [])
+
+    def test_neither_a_token_nor_the_reason_of_a_handler_is_logged(self):
+        self.assertRegex(self.refuse(f"hooks/topics/t?{self.token}", 400)[0], r'unknown parameter \\"$')
+        self.start("headway handle hooks --phase=pre -- sh -c 'cat >&2; exit 1'")
+        wait_for(lambda: self.headwayd.http("POST", "/bus/hooks/topics/t", "payload").status == 403, "the handler")
+        self.assertRegex(pathlib.Path(self.log.name).read_text(), "webhook_refused .*: status 403: denied\n")
+        self.assertNotIn("payload", pathlib.Path(self.log.name).read_text())
+
+    def test_repeated_refusals_are_summed_up(self):
+        first, *summaries = self.refuse("hooks/topics/t?x", 400, count=100)
+        self.assertLess(len(summaries), 10)
+        self.assertEqual(sum(int(summary.split()[0]) for summary in summaries), 99)
 
 
 if __name__ == "__main__":
