@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# Prometheus alert rules for the consumer groups of Headway. The durations suit jobs that take
-# seconds or minutes; copy the file to change them.
+# Prometheus alert rules for the consumer groups and the certificate of Headway. The durations suit
+# jobs that take seconds or minutes; copy the file to change them.
 groups:
   - name: headway
     rules:
@@ -47,3 +47,11 @@ groups:
           severity: warning
         annotations:
           summary: The other alerts do not cover {{ $value }} groups, because there are too many.
+
+      # The metric is 0 without HTTPS.
+      - alert: HeadwayCertificateExpiring
+        expr: (headway_tls_certificate_expiry_time_seconds > 0) - time() < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: The TLS certificate of headwayd has less than 14 days left. Renew it and reload headwayd.

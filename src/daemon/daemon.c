@@ -296,6 +296,9 @@ static void
 on_collect_metrics (HwEngine *engine, HwDaemon *self)
 {
   hw_metrics_set (engine->metrics, HW_METRIC_RESIDENT_BYTES, get_resident_bytes ());
+  if (self->http_settings.tls != NULL)
+    hw_metrics_set (engine->metrics, HW_METRIC_CERTIFICATE_EXPIRY,
+                    hw_tls_identity_get_expiry (self->http_settings.tls));
   hw_stream_hub_collect (self->hub, engine->metrics);
 }
 

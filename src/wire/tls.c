@@ -156,6 +156,12 @@ hw_tls_identity_unref (HwTlsIdentity *self)
   g_atomic_rc_box_release_full (self, identity_clear);
 }
 
+gint64
+hw_tls_identity_get_expiry (const HwTlsIdentity *self)
+{
+  return gnutls_x509_crt_get_expiration_time (self->chain[0]);
+}
+
 static char *
 format_time (time_t seconds)
 {
@@ -168,7 +174,7 @@ char *
 hw_tls_identity_describe (const HwTlsIdentity *self)
 {
   g_autofree char *start = format_time (gnutls_x509_crt_get_activation_time (self->chain[0]));
-  g_autofree char *end = format_time (gnutls_x509_crt_get_expiration_time (self->chain[0]));
+  g_autofree char *end = format_time (hw_tls_identity_get_expiry (self));
   char subject[NAME_BYTES_MAX] = "", host[NAME_BYTES_MAX] = "";
 
   /* A certificate may lack either name. */
@@ -205,7 +211,7 @@ hw_tls_identity_find_fault (const HwTlsIdentity *self)
 {
   gint64 now_s = g_get_real_time () / G_USEC_PER_SEC;
 
-  if (gnutls_x509_crt_get_expiration_time (self->chain[0]) < now_s)
+  if (hw_tls_identity_get_expiry (self) < now_s)
     return "has expired";
   if (gnutls_x509_crt_get_activation_time (self->chain[0]) > now_s)
     return "is not yet valid";

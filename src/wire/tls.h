@@ -22,6 +22,8 @@ void hw_tls_identity_unref (HwTlsIdentity *self);
 
 /* Returns: (transfer full): the names and the end date of the certificate, for the journal. */
 char *hw_tls_identity_describe (const HwTlsIdentity *self);
+/* Returns: seconds since 1970. */
+gint64 hw_tls_identity_get_expiry (const HwTlsIdentity *self);
 /* Why clients refuse the certificate now, such as "has expired". Returns: (static) (nullable). */
 const char *hw_tls_identity_find_fault (const HwTlsIdentity *self);
 

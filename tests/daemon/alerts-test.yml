@@ -80,3 +80,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations: {summary: 'The other alerts do not cover 16 groups, because there are too many.'}
+
+  - name: a certificate that ends 14 days and 10 minutes from the start, and a server without one
+    interval: 1m
+    input_series:
+      - {series: 'headway_tls_certificate_expiry_time_seconds{instance="https"}', values: 1210200x19 9000000x10}
+      - {series: 'headway_tls_certificate_expiry_time_seconds{instance="plain"}', values: 0x30}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: HeadwayCertificateExpiring}
+      - eval_time: 11m
+        alertname: HeadwayCertificateExpiring
+        exp_alerts:
+          - exp_labels: {instance: https, severity: warning}
+            exp_annotations: {summary: The TLS certificate of headwayd has less than 14 days left. Renew it and reload headwayd.}
+      - {eval_time: 21m, alertname: HeadwayCertificateExpiring}

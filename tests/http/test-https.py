@@ -157,6 +157,8 @@ class CertificateTest(HttpsCase):
         said, is_served = self.reload()
         self.assertTrue(is_served and "WARNING" not in said, said)
         self.assertRegex(said, 'using the TLS certificate "CN=new" for localhost .* until 2091-02-03 04:05:06 UTC')
+        end = ssl.cert_time_to_seconds("Feb 3 04:05:06 2091 GMT")
+        self.assertEqual(self.shell("headway metrics | grep ^headway_tls"), f"headway_tls_certificate_expiry_time_seconds {end}")
 
 
 class SenderTest(HttpsCase):

@@ -462,6 +462,13 @@ static const HwMetricFamily families[] = {
     "When headwayd started, in seconds since 1970.",
   },
   {
+    "headway_tls_certificate_expiry_time_seconds",
+    HW_METRIC_GAUGE,
+    HW_METRIC_CERTIFICATE_EXPIRY,
+    { NULL },
+    "When the TLS certificate in use expires, in seconds since 1970; 0 without HTTPS.",
+  },
+  {
     "headway_memory_shed_bytes_total",
     HW_METRIC_COUNTER,
     HW_METRIC_MEMORY_SHED_BYTES,
