@@ -542,6 +542,22 @@ test_bytes_are_lost_by_the_heaviest (void)
                    ==, 2);
 }
 
+/* The body of a webhook can grow beyond event-max-bytes when it is escaped. */
+static void
+test_an_event_over_the_budget_waits_alone (void)
+{
+  g_auto (TestDispatch) f = test_dispatch_new ();
+  TestHandler *a;
+
+  f.table->limits.event_max_bytes = f.table->limits.route_budget_bytes = 100;
+  a = test_handler (&f, "a", POST (foo));
+  hw_handler_set_room (a->handler, FALSE, f.now);
+  pub_chars (&f, "hook", 'a', 193);
+  g_assert_cmpuint (hw_handler_get_info (a->handler).dropped, ==, 0);
+  pub_chars (&f, "hook", 'b', 193);
+  g_assert_cmpuint (hw_handler_get_info (a->handler).dropped, ==, 1);
+}
+
 /* Lost of a queue that has nothing left: told with the handler's next call, whosever it is. */
 static void
 test_a_loss_outlives_its_queue (void)
@@ -662,6 +678,8 @@ main (int argc, char **argv)
                    test_a_call_that_cannot_be_made_runs_out_of_time);
   g_test_add_func ("/dispatcher/bytes/are-lost-by-the-heaviest",
                    test_bytes_are_lost_by_the_heaviest);
+  g_test_add_func ("/dispatcher/bytes/an-event-over-the-budget-waits-alone",
+                   test_an_event_over_the_budget_waits_alone);
   g_test_add_func ("/dispatcher/bytes/a-loss-outlives-its-queue", test_a_loss_outlives_its_queue);
   g_test_add_func ("/dispatcher/queues/no-room-does-not-stop-the-clock-of-post",
                    test_no_room_does_not_stop_the_clock_of_post);

@@ -1032,7 +1032,8 @@ make_room (HwStep *self, HwInstant now)
   HwHandlerQueues *queues = &self->handler->queues;
   guint64 cost = hw_event_get_cost (self->chain->event);
 
-  while (queues->bytes + cost > queues->budget_bytes)
+  /* An escaped webhook can be larger than the whole budget (decision 9). */
+  while (queues->bytes > 0 && queues->bytes + cost > queues->budget_bytes)
     {
       HwHandlerQueue *heaviest = hw_weights_get_heaviest (&queues->weights, 0, NULL, FALSE);
 
