@@ -846,6 +846,8 @@ hw_json_is_finite (const HwJson *json)
 
 /* --- Writing -------------------------------------------------------------------------------- */
 
+#define ESCAPE_MAX (sizeof "\\u0000" - 1)
+
 void
 hw_json_copy_line (char *to, const char *text, gsize length)
 {
@@ -865,23 +867,39 @@ hw_json_copy_line (char *to, const char *text, gsize length)
     }
 }
 
-static void
-append_escape (GString *json, guchar byte)
+/* Returns: the length of the escape of @byte, which is written to @to. A body can consist of
+ * nothing else, so printf() would be too slow. */
+static gsize
+write_escape (char *to, guchar byte)
 {
   static const char short_escapes[0x20] = {
     ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f', ['\r'] = 'r'
   };
-  char escape[2] = { '\\', (char) byte };
 
-  if (byte < 0x20 && short_escapes[byte] == '\0')
-    {
-      g_string_append_printf (json, "\\u%04x", byte);
-      return;
-    }
+  to[0] = '\\';
+  to[1] = (char) (byte < 0x20 ? short_escapes[byte] : byte);
+  if (to[1] != '\0')
+    return 2;
+  to[1] = 'u';
+  to[2] = to[3] = '0';
+  to[4] = (char) ('0' + (byte >> 4));
+  to[5] = "0123456789abcdef"[byte & 0x0f];
+  return ESCAPE_MAX;
+}
 
-  if (byte < 0x20)
-    escape[1] = short_escapes[byte];
-  g_string_append_len (json, escape, sizeof escape);
+/* Returns: the end of the run of escapes that starts at @text, or as much of it as fits a buffer.
+ */
+static const char *
+append_escapes (GString *json, const char *text, const char *end)
+{
+  char escapes[64 * ESCAPE_MAX];
+  gsize n = 0;
+
+  while (text < end && n + ESCAPE_MAX <= sizeof escapes &&
+         ((guchar) *text < 0x20 || *text == '"' || *text == '\\'))
+    n += write_escape (escapes + n, (guchar) *text++);
+  g_string_append_len (json, escapes, (gssize) n);
+  return text;
 }
 
 void
@@ -898,9 +916,7 @@ hw_json_append_string (GString *json, const char *text, gsize length)
       const char *stop = find_special (text, end, 0);
 
       g_string_append_len (json, text, stop - text);
-      if (stop < end)
-        append_escape (json, (guchar) *stop++);
-      text = stop;
+      text = stop < end ? append_escapes (json, stop, end) : end;
     }
   g_string_append_c (json, '"');
 }

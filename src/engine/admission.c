@@ -99,6 +99,18 @@ hw_engine_check_topic (HwEngine *self,
 }
 
 gboolean
+hw_engine_check_publish (
+  HwEngine *self, const HwCaller *caller, const char *bus, const char *topic, GError **error)
+{
+  return caller->may_all ||
+         hw_rights_check_topic (&self->rights, caller, HW_VERB_PUBLISH, bus,
+                                g_hash_table_contains (self->entries, bus)
+                                  ? get_maker (self, bus)
+                                  : hw_admission_choose_creator (self, caller, bus),
+                                topic, error);
+}
+
+gboolean
 hw_admission_check_batch (
   HwEngine *self, const HwCaller *caller, const char *bus, const HwBatch *batch, GError **error)
 {

@@ -27,6 +27,9 @@ gboolean hw_engine_check_topic (HwEngine *self,
                                 const char *bus,
                                 const char *topic,
                                 GError **error);
+/* Foresees whether @caller may publish @topic, also to a bus that this publish would create. */
+gboolean hw_engine_check_publish (
+  HwEngine *self, const HwCaller *caller, const char *bus, const char *topic, GError **error);
 /* Whether the user has the rights of a creator on some bus. */
 gboolean hw_engine_is_creator (HwEngine *self, guint32 uid);
 /* Whether @caller has any right on @bus, for lists. */

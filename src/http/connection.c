@@ -66,6 +66,7 @@ struct _HwHttpConnection
   gboolean is_idle;       /* between two requests */
   gboolean may_read;      /* the socket is readable, and this turn has not read it */
   gboolean has_peeked;    /* at the first byte on a TLS listener */
+  gboolean has_unpacked;  /* a piece of a compressed body, which ends this turn */
   gboolean was_full;      /* the socket has refused output in this turn */
   gboolean is_ended;      /* the peer sends nothing more */
   gboolean is_broken;     /* the peer takes nothing more */
@@ -369,7 +370,8 @@ read_body (HwHttpConnection *self)
 
   if (!wants_body (self))
     return look_for_hang_up (self);
-  if (request->unpacker != NULL && hw_http_request_unpack (request))
+  self->has_unpacked = request->unpacker != NULL && hw_http_request_unpack (request);
+  if (self->has_unpacked)
     return TRUE;
 
   n = hw_http_chunks_next (&self->chunks, input, length, &skipped);
@@ -507,10 +509,10 @@ run (HwHttpConnection *self)
   guint steps = 0;
   gboolean has_more;
 
-  self->was_full = FALSE;
+  self->was_full = self->has_unpacked = FALSE;
   do
     has_more = step (self);
-  while (has_more && ++steps < TURN_STEPS);
+  while (has_more && !self->has_unpacked && ++steps < TURN_STEPS);
 
   if (self->is_late && self->fd >= 0)
     hang_up (self);

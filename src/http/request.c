@@ -29,7 +29,7 @@
 /* Bytes of an error message that the journal shows. */
 #define SHOWN_MAX 300
 
-/* Unpacked in one step of a connection. */
+/* Unpacked in one turn of a connection, which is as much as it reads of a plain body. */
 #define UNPACK_BYTES (16 * 1024)
 
 /* --- Life ----------------------------------------------------------------------------------- */

@@ -302,19 +302,13 @@ read_draft (HwHttpRequest *request, Draft *draft, GError **error)
          (draft->options.key_header == NULL || read_key (request, draft, error));
 }
 
-/* Some senders try the URL before they accept it. */
-static void
-answer_probe (HwHttpRequest *request, const Draft *draft)
+/* Refuses what no body could make valid, before any work is spent on one. */
+static gboolean
+check_draft (HwHttpRequest *request, const Draft *draft, GError **error)
 {
-  g_autoptr (GError) error = NULL;
-
-  hw_http_request_add_header (request, "Cache-Control", "no-store");
-  if (hw_topic_check (draft->topic, strlen (draft->topic), &error) &&
-      hw_engine_check_topic (request->context->engine, &request->caller, HW_VERB_PUBLISH,
-                             request->bus_name->str, draft->topic, &error))
-    hw_http_request_answer (request, 200, NULL);
-  else
-    hw_http_request_answer_error (request, error);
+  return hw_topic_check (draft->topic, strlen (draft->topic), error) &&
+         hw_engine_check_publish (request->context->engine, &request->caller,
+                                  request->bus_name->str, draft->topic, error);
 }
 
 void
@@ -340,16 +334,19 @@ hw_http_topics_handle (HwHttpRequest *request)
     return;
   draft = g_new0 (Draft, 1);
   hw_http_request_set_data (request, draft, draft_free);
-  if (!read_draft (request, draft, &error))
+  if (is_probe)
+    hw_http_request_add_header (request, "Cache-Control", "no-store");
+  if (!read_draft (request, draft, &error) || !check_draft (request, draft, &error))
     {
       if (!is_probe)
         hw_http_request_count_refusal (request, error);
       hw_http_request_answer_error (request, error);
       return;
     }
+  /* Some senders try the URL before they accept it. */
   if (is_probe)
     {
-      answer_probe (request, draft);
+      hw_http_request_answer (request, 200, NULL);
       return;
     }
   if (is_raw)

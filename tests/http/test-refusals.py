@@ -3,6 +3,7 @@
 
 import pathlib
 import re
+import socket
 import tempfile
 
 from daemon_case import DaemonCase, main, wait_for
@@ -121,6 +122,15 @@ class WebhookTest(DaemonCase):
         wait_for(lambda: self.headwayd.http("POST", "/bus/hooks/topics/t", "payload").status == 403, "the handler")
         self.assertRegex(pathlib.Path(self.log.name).read_text(), "webhook_refused .*: status 403: denied\n")
         self.assertNotIn("payload", pathlib.Path(self.log.name).read_text())
+
+    def send_head(self, path):
+        peer = self.enterContext(socket.create_connection(("127.0.0.1", self.headwayd.port), timeout=20))
+        peer.sendall(f"POST /bus/{path} HTTP/1.1\r\nHost: localhost:{self.headwayd.port}\r\nAuthorization: Bearer {self.token}\r\n"
+                     "Content-Length: 9\r\nExpect: 100-continue\r\n\r\n".encode())
+        return peer, int(peer.recv(4096).split()[1])
+
+    def test_the_topic_is_checked_before_the_body_is_read(self):
+        self.assertEqual([self.send_head(f"hooks/topics/{topic}")[1] for topic in ("t", "u", "a..b")], [100, 403, 400])
 
     def test_repeated_refusals_are_summed_up(self):
         first, *summaries = self.refuse("hooks/topics/t?x", 400, count=100)

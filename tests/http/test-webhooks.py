@@ -6,6 +6,7 @@ import gzip
 import json
 import os
 import random
+import signal
 import sys
 import zlib
 
@@ -194,6 +195,20 @@ def a_slash_in_a_topic_may_be_encoded():
         assert stored(server, server.request("POST", "/bus/b/topics/home%2Fdoor/a%2f", b"1"))["topic"] == "home/door/a/"
         for path in ("b%2Ftopics/t", "a%2Fb/topics/t", "b/topics/x%2F..%2F..%2F..%2Fother", "b/groups/a%2Fb"):
             assert server.request("PUT", "/bus/" + path, b"{}").status == 400, path
+
+
+@test
+def compressed_bodies_take_turns_with_other_publishers():
+    body = gzip.compress(b"x" * 900000)
+    with Server() as server, server.connect() as packed, server.connect() as plain:
+        for peer in (packed, plain):
+            peer.sendall(server.head("PUT", "/bus/b"))
+            read_answer(peer)
+        server.process.send_signal(signal.SIGSTOP)
+        packed.sendall(server.head("POST", "/bus/b/topics/t?raw=1", GZIP + [("Content-Length", len(body))]) + body)
+        plain.sendall(server.head("POST", "/bus/b/topics/t"))
+        server.process.send_signal(signal.SIGCONT)
+        assert [read_answer(peer).json["id"] for peer in (plain, packed)] == [1, 2]
 
 
 if __name__ == "__main__":
