@@ -436,6 +436,21 @@ test_a_chain_costs_at_each_handler (void)
   assert_dispatch (&f, "a.alice.1 a.bob.1 b.alice.1!2 a.alice.2!2");
 }
 
+static void
+test_a_large_event_can_be_rewritten (void)
+{
+  g_auto (TestDispatch) f = test_dispatch_new ();
+  g_autofree char *large = g_strnfill (200, '1');
+  g_autofree char *larger = g_strnfill (300, '2');
+  TestHandler *a = test_handler (&f, "a", AT (10));
+
+  test_handler (&f, "b", AT (20))->on_call = test_answer_at_once;
+  f.table->limits.event_max_bytes = 100;
+  test_dispatch_pub (&f, "alice", "foo.a", large);
+  test_answer_call (a, "continue", larger);
+  assert_dispatch (&f, "a.alice.111111111111 b.alice.222222222222");
+}
+
 int
 main (int argc, char **argv)
 {
@@ -471,5 +486,7 @@ main (int argc, char **argv)
                    test_chains_wait_only_for_those_they_share_with);
   g_test_add_func ("/dispatcher/chains/a-chain-costs-at-each-handler",
                    test_a_chain_costs_at_each_handler);
+  g_test_add_func ("/dispatcher/chains/a-large-event-can-be-rewritten",
+                   test_a_large_event_can_be_rewritten);
   return g_test_run ();
 }

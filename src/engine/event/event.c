@@ -533,9 +533,9 @@ hw_event_new_with_data (const HwEvent *self,
     {
       hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, (gint64) cost_max,
                                "with the handler's data the event is %" G_GUINT64_FORMAT
-                               " bytes long; the limit is %" G_GUINT64_FORMAT
-                               " bytes (event-max-bytes)",
-                               length + rest, cost_max);
+                               " bytes long; the limit is %" G_GUINT64_FORMAT " bytes%s",
+                               length + rest, cost_max,
+                               cost_max < HW_EVENT_CEILING ? " (event-max-bytes)" : "");
       return NULL;
     }
   if (!hw_json_validate (data, length, HW_JSON_DEPTH_MAX, &json, error))

@@ -1932,6 +1932,16 @@ is_data_used (const HwStep *step)
   return step->chain->phase == HW_PHASE_PRE || step->chain->is_serial;
 }
 
+/* The body of a webhook can exceed event-max-bytes once it is escaped. If its new data could not,
+ * a handler that redacts would fail, and the original might be published. */
+static guint64
+get_cost_max (const HwHandlerCall *self)
+{
+  guint64 max = self->dispatcher->limits->event_max_bytes;
+
+  return hw_event_get_cost (self->event) > max ? HW_EVENT_CEILING : max;
+}
+
 void
 hw_handler_call_finish (
   HwHandlerCall *self, const char *verdict, const char *data, gsize length, HwInstant now)
@@ -1948,7 +1958,7 @@ hw_handler_call_finish (
           hw_event_new_with_data (self->event, data, length,
                                   self->handler->program != NULL ? self->handler->program->name
                                                                  : NULL,
-                                  self->dispatcher->limits->event_max_bytes, &error);
+                                  get_cost_max (self), &error);
       if (error != NULL)
         give_back (self, HW_VERDICT_ERROR, NULL, g_strdup (error->message), now);
       else
