@@ -16,6 +16,9 @@
 #define LENGTH_MIN 16
 #define LENGTH_MAX 512
 
+#define TOKEN_CHARACTERS G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "-_"
+#define REDACTED         "[redacted]"
+
 /* --- Base64 for URLs (RFC 4648, section 5) --------------------------------------------------- */
 
 static char *
@@ -44,6 +47,47 @@ hw_secret_is_like_one (const char *text)
 {
   return strlen (text) > SHORT_LENGTH &&
          (g_str_has_prefix (text, HW_TOKEN_PREFIX) || g_str_has_prefix (text, HW_TICKET_PREFIX));
+}
+
+/* Returns: the length of the token or ticket at @at in @text, or 0. Random text, such as a long
+ * signature, can contain the prefix of a token by chance. */
+static gsize
+measure_secret (const char *text, const char *at)
+{
+  gsize length = 0;
+
+  if (g_str_has_prefix (at, HW_TICKET_PREFIX))
+    return strspn (at, TOKEN_CHARACTERS ".");
+  if (g_str_has_prefix (at, HW_TOKEN_PREFIX))
+    while (length <= HW_TOKEN_LENGTH &&
+           (g_ascii_isalnum (at[length]) || at[length] == '-' || at[length] == '_'))
+      length++;
+  if (length <= HW_TOKEN_LENGTH)
+    return length;
+  return at == text || strchr (TOKEN_CHARACTERS, at[-1]) == NULL ? strspn (at, TOKEN_CHARACTERS)
+                                                                 : 0;
+}
+
+char *
+hw_secret_redact (const char *text, gsize length_min, const char *known)
+{
+  gsize known_length = known != NULL && strlen (known) >= LENGTH_MIN ? strlen (known) : 0;
+  GString *shown = g_string_new (NULL);
+
+  for (const char *at = text; *at != '\0';)
+    {
+      gboolean is_known = known_length > 0 && strncmp (at, known, known_length) == 0;
+      gsize length = is_known ? known_length : measure_secret (text, at);
+
+      if (is_known || length >= length_min)
+        {
+          g_string_append (shown, REDACTED);
+          at += length;
+        }
+      else
+        g_string_append_c (shown, *at++);
+    }
+  return g_string_free (shown, FALSE);
 }
 
 char *

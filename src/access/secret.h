@@ -9,10 +9,16 @@ G_BEGIN_DECLS
 
 #define HW_TICKET_PREFIX "hwt_"
 
+/* Of a generated token. A ticket is longer. */
+#define HW_TOKEN_LENGTH 46
+
 /* Returns: (transfer full): the SHA-256 of @token in hexadecimal digits. */
 char *hw_secret_digest (const char *token);
 /* Whether @text looks like a token or ticket. */
 gboolean hw_secret_is_like_one (const char *text);
+/* Replaces in @text each token or ticket of at least @length_min characters, and @known,
+ * (nullable), which may have any form. Returns: (transfer full). */
+char *hw_secret_redact (const char *text, gsize length_min, const char *known);
 /* Compares in a time that says nothing about where the two differ. */
 gboolean hw_secret_equal (const char *secret, const char *given);
 

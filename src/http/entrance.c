@@ -361,6 +361,15 @@ dup_basic_password (HwHttpRequest *request, const char *authorization)
                                                                           : NULL;
 }
 
+char *
+hw_http_entrance_dup_token (HwHttpRequest *request)
+{
+  const char *authorization = hw_http_request_get_header (request, "Authorization");
+  char *password = dup_basic_password (request, authorization);
+
+  return password != NULL ? password : g_strdup (hw_http_entrance_get_bearer (authorization));
+}
+
 /* A ticket in the URL comes first, because a proxy may add its own token to each request. */
 static Credential
 read_credential (HwHttpRequest *request)

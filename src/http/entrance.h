@@ -25,4 +25,7 @@ gboolean hw_http_entrance_check_host_name (const char *text, GError **error);
  */
 const char *hw_http_entrance_get_bearer (const char *authorization);
 
+/* Returns: (transfer full) (nullable): the secret in the header Authorization, valid or not. */
+char *hw_http_entrance_dup_token (HwHttpRequest *request);
+
 G_END_DECLS

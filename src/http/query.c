@@ -3,6 +3,7 @@
 
 #include "http/query.h"
 
+#include "access/secret.h"
 #include "base/error.h"
 #include "base/fields-json.h"
 #include "base/units.h"
@@ -269,11 +270,13 @@ hw_http_query_find_unknown (const HwHttpQuery *self, const char *const *known)
 }
 
 static char *
-decode_or_keep (const char *text, gsize length)
+decode_or_keep (const char *text, gsize length, const char *token)
 {
-  char *decoded = decode (text, length);
+  g_autofree char *decoded = decode (text, length);
 
-  return decoded != NULL ? decoded : g_utf8_make_valid (text, (gssize) length);
+  if (decoded == NULL)
+    decoded = g_utf8_make_valid (text, (gssize) length);
+  return hw_secret_redact (decoded, HW_TOKEN_LENGTH, token);
 }
 
 static void
@@ -288,11 +291,16 @@ append_member (GString *json, const char *name, const GPtrArray *values)
 }
 
 char *
-hw_http_dup_unknown_parameters (const char *query, const HwField *fields, const char *const *others)
+hw_http_dup_unknown_parameters (const char *query,
+                                const HwField *fields,
+                                const char *const *others,
+                                const char *token)
 {
   g_autoptr (GHashTable) table = g_hash_table_new_full (g_str_hash, g_str_equal, g_free,
                                                         (GDestroyNotify) g_ptr_array_unref);
-  g_auto (GStrv) pairs = g_strsplit (query != NULL ? query : "", "&", -1);
+  /* Decoding would change a token with `+`, `&` or `=` that the sender has not escaped. */
+  g_autofree char *redacted = hw_secret_redact (query != NULL ? query : "", HW_TOKEN_LENGTH, token);
+  g_auto (GStrv) pairs = g_strsplit (redacted, "&", -1);
   g_autoptr (GString) json = g_string_new (NULL);
   GHashTableIter iter;
   gpointer name, values;
@@ -301,13 +309,14 @@ hw_http_dup_unknown_parameters (const char *query, const HwField *fields, const 
     {
       gsize length = strcspn (*at, "=");
       const char *value = *at + length + ((*at)[length] == '=' ? 1 : 0);
-      g_autofree char *key = decode_or_keep (*at, length);
+      g_autofree char *key = decode_or_keep (*at, length, token);
 
       if (**at == '\0' || g_str_equal (key, HW_HTTP_TICKET) || g_strv_contains (others, key))
         continue;
       if (!g_hash_table_contains (table, key))
         g_hash_table_insert (table, g_strdup (key), g_ptr_array_new_with_free_func (g_free));
-      g_ptr_array_add (g_hash_table_lookup (table, key), decode_or_keep (value, strlen (value)));
+      g_ptr_array_add (g_hash_table_lookup (table, key),
+                       decode_or_keep (value, strlen (value), token));
     }
   for (; fields->key != NULL; fields++)
     g_hash_table_remove (table, hw_field_get_json_name (fields));

@@ -44,10 +44,12 @@ const char *hw_http_query_find_unknown (const HwHttpQuery *self, const char *con
 
 /* The parameters of @query, (nullable), that are neither a ticket nor in @fields or @others, as a
  * JSON object. A repeated one is an array, and text that cannot be decoded keeps its escapes.
+ * Tokens and tickets are redacted, and so is @token, (nullable), whatever its form.
  * Returns: (transfer full) (nullable): NULL if there is none. */
 char *hw_http_dup_unknown_parameters (const char *query,
                                       const HwField *fields,
-                                      const char *const *others);
+                                      const char *const *others,
+                                      const char *token);
 
 /* Returns: how many bytes at the start of @text are valid UTF-8, in which U+0000 is allowed. */
 gsize hw_http_count_utf8 (const char *text, gsize length);

@@ -12,6 +12,7 @@
 #include "http/connection.h"
 #include "engine/event/topic.h"
 #include "http/dialect.h"
+#include "http/entrance.h"
 #include "wire/json-body.h"
 
 #include <string.h>
@@ -28,6 +29,9 @@
 
 /* Bytes of an error message that the journal shows. */
 #define SHOWN_MAX 300
+
+/* A message may quote only the start of a token, which is redacted from this length on. */
+#define SECRET_PART_MIN 20
 
 /* Unpacked in one turn of a connection, which is as much as it reads of a plain body. */
 #define UNPACK_BYTES (16 * 1024)
@@ -596,20 +600,20 @@ report_refused_webhook (HwHttpRequest *self, guint status, const GString *answer
 {
   const HwJson json = { answer->str, answer->len, HW_JSON_OBJECT };
   const HwPrincipal *principal = self->caller.principal;
+  g_autofree char *token = hw_http_entrance_dup_token (self);
+  g_autofree char *text = NULL;
   g_autofree char *shown = NULL;
   g_autofree char *detail = NULL;
-  int length = 0;
   HwJson cause;
 
   /* The reason of a handler may quote the payload. */
   if (!hw_json_get_member (&json, hw_json_get_member (&json, "reason", &cause) ? "code" : "error",
                            &cause))
     return;
-  /* The text stays escaped, and ends before a secret that the sender has put in the wrong place. */
-  shown = g_utf8_make_valid (cause.text + 1, (gssize) MIN (cause.length - 2, SHOWN_MAX));
-  while (shown[length] != '\0' && !hw_secret_is_like_one (shown + length))
-    length++;
-  detail = g_strdup_printf ("status %u: %.*s", status, length, shown);
+  /* The text stays escaped. A sender may have put a secret in the wrong place. */
+  text = g_utf8_make_valid (cause.text + 1, (gssize) MIN (cause.length - 2, SHOWN_MAX));
+  shown = hw_secret_redact (text, SECRET_PART_MIN, token);
+  detail = g_strdup_printf ("status %u: %s", status, shown);
   hw_http_request_report (self, HW_SECURITY_WEBHOOK_REFUSED,
                           principal != NULL ? principal->name : NULL, detail);
 }

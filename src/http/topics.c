@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "base/line-buffer.h"
 #include "engine/event/topic.h"
+#include "http/entrance.h"
 #include "http/publish.h"
 #include "wire/publish-options.h"
 
@@ -17,6 +18,9 @@
 /* The deepest nesting that the validator can follow. A body that is JSON but nested too deeply for
  * an event gets an error, instead of silently becoming a string. */
 #define DEPTH_RECOGNIZED 1024
+
+/* Besides those of hw_publish_topic_fields. */
+static const char *const parameters[] = { "header", "presence", NULL };
 
 /* What the URL and the headers say about the event. */
 typedef struct
@@ -273,6 +277,18 @@ read_key (HwHttpRequest *request, Draft *draft, GError **error)
   return TRUE;
 }
 
+static void
+read_query (HwHttpRequest *request, Draft *draft)
+{
+  g_autofree char *token = hw_http_entrance_dup_token (request);
+  g_autofree char *query =
+    hw_http_dup_unknown_parameters (request->header.query, hw_publish_topic_fields, parameters,
+                                    token);
+
+  if (query != NULL)
+    g_string_append_printf (draft->meta, ",\"query\":%s", query);
+}
+
 /* A topic may contain slashes, so it is the whole rest of the path. */
 static gboolean
 read_topic (HwHttpRequest *request, Draft *draft, GError **error)
@@ -314,13 +330,11 @@ check_draft (HwHttpRequest *request, const Draft *draft, GError **error)
 void
 hw_http_topics_handle (HwHttpRequest *request)
 {
-  static const char *const parameters[] = { "header", "presence", NULL };
   static const HwHttpRequestClass klass = { NULL, publish_body };
   guint64 max = request->context->engine->limits.event_max_bytes;
   gboolean is_raw = g_strcmp0 (hw_http_query_get (request->query, "raw", 0), "1") == 0;
   gboolean is_probe = hw_http_request_is_get (request);
   g_autoptr (GError) error = NULL;
-  g_autofree char *query = NULL;
   Draft *draft;
 
   if (!is_probe && !hw_http_request_is_method (request, "POST") &&
@@ -350,10 +364,7 @@ hw_http_topics_handle (HwHttpRequest *request)
       return;
     }
   if (is_raw)
-    query =
-      hw_http_dup_unknown_parameters (request->header.query, hw_publish_topic_fields, parameters);
-  if (query != NULL)
-    g_string_append_printf (draft->meta, ",\"query\":%s", query);
+    read_query (request, draft);
   request->body_setting = "event-max-bytes";
   hw_http_request_collect (request, (gsize) max + (is_raw ? 0 : HW_LINE_SLACK), &klass);
 }

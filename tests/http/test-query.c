@@ -150,7 +150,7 @@ test_a_ticket_is_never_copied (void)
   static const HwField fields[] = { { NULL } };
   static const char *const others[] = { NULL };
   g_autofree char *json =
-    hw_http_dup_unknown_parameters ("ticket=a&%74icket=%ff&ticket&b=c", fields, others);
+    hw_http_dup_unknown_parameters ("ticket=a&%74icket=%ff&ticket&b=c", fields, others, NULL);
 
   g_assert_cmpstr (json, ==, "{\"b\":\"c\"}");
 }

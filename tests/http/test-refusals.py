@@ -117,7 +117,9 @@ class WebhookTest(DaemonCase):
         self.assertEqual(self.refuse("hooks/events", 400), [])
 
     def test_neither_a_token_nor_the_reason_of_a_handler_is_logged(self):
-        self.assertRegex(self.refuse(f"hooks/topics/t?{self.token}", 400)[0], r'unknown parameter \\"$')
+        self.assertRegex(self.refuse(f"hooks/topics/t?{self.token}", 400)[0], r'unknown parameter \\"\[redacted\]\\"; valid')
+        self.assertNotIn("hw_", self.refuse(f"hooks/topics/t?{'a' * 33}{self.token}", 400)[0])
+        self.assertRegex(self.refuse("hooks/topics/hw_alerts", 403)[0], "hw_alerts.*allowed topics")
         self.start("headway handle hooks --phase=pre -- sh -c 'cat >&2; exit 1'")
         wait_for(lambda: self.headwayd.http("POST", "/bus/hooks/topics/t", "payload").status == 403, "the handler")
         self.assertRegex(pathlib.Path(self.log.name).read_text(), "webhook_refused .*: status 403: denied\n")

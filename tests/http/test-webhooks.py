@@ -9,6 +9,7 @@ import random
 import signal
 import sys
 import zlib
+from urllib.parse import quote
 
 from http_case import Server, main, read_answer, test
 
@@ -209,6 +210,21 @@ def compressed_bodies_take_turns_with_other_publishers():
         plain.sendall(server.head("POST", "/bus/b/topics/t"))
         server.process.send_signal(signal.SIGCONT)
         assert [read_answer(peer).json["id"] for peer in (plain, packed)] == [1, 2]
+
+
+@test
+def no_credential_is_kept_with_the_parameters():
+    own, other, mask = "own+token/of&the=admin=", "hw_" + "o" * 43, "[redacted]"
+    bearer = [("Authorization", "Bearer " + own)]
+    basic = [("Authorization", "Basic " + base64.b64encode(b"hook:" + own.encode()).decode())]
+    harmless = {"a": "hw_temperature_of_the_kitchen_floor", "b": "x" + other + "x"}
+    with Server("--auth", own) as server:
+        ticket = server.request("POST", "/tickets", {"bus": "b", "origin": PAGE}, headers=bearer).json["ticket"]
+        for secret in (own, quote(own), other, other.replace("_", "%5F"), ticket):
+            query = f"?raw=1&Ticket={secret}&{secret}&url=a%253D{secret}?b&a={harmless['a']}&b={harmless['b']}"
+            for headers in (bearer, basic):
+                kept = stored(server, post(server, query, b"1", headers), bearer)["_meta"]["query"]
+                assert kept == {"Ticket": mask, mask: "", "url": f"a%3D{mask}?b", **harmless}, kept
 
 
 if __name__ == "__main__":
