@@ -580,7 +580,7 @@ cancel_scheduled (Call *self, GError **error)
     return refuse ("expected either a \"key\" or \"all\"", error);
   if (self->request->owner != NULL && key != NULL)
     return refuse ("\"owner\" requires \"all\"", error);
-  if ((key != NULL && !hw_key_check (key, error)) ||
+  if ((key != NULL && !hw_key_is_delivery (key) && !hw_key_check (key, error)) ||
       (schedule = find_schedule (self, &own, &owner, error)) == NULL)
     return FALSE;
   hw_schedule_cancel (schedule, owner, self->request, self->reply_to->func,

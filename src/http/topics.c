@@ -255,6 +255,8 @@ static gboolean
 read_key (HwHttpRequest *request, Draft *draft, GError **error)
 {
   g_autofree char *name = g_ascii_strdown (draft->options.key_header, -1);
+  HwBatchOptions *options = &draft->options.batch;
+  g_autofree char *id = NULL;
   g_autofree char *value = NULL;
 
   if (!is_header_name (name) || is_private_header (name))
@@ -269,11 +271,13 @@ read_key (HwHttpRequest *request, Draft *draft, GError **error)
   if (value == NULL || *value == '\0')
     return TRUE;
   /* A third party cannot be told which characters to use. */
-  draft->key = hw_key_check (value, NULL)
-                 ? g_steal_pointer (&value)
-                 : g_compute_checksum_for_string (G_CHECKSUM_SHA256, value, -1);
-  draft->options.batch.key = draft->key;
-  g_string_append_printf (draft->meta, ",\"" HW_META_DELIVERY_ID "\":\"%s\"", draft->key);
+  id = hw_key_check (value, NULL) ? g_steal_pointer (&value)
+                                  : g_compute_checksum_for_string (G_CHECKSUM_SHA256, value, -1);
+  /* For an event that replaces another, the key is a name and nothing is compared. */
+  options->key = draft->key = options->replaces || options->every_ms > 0
+                                ? g_strdup (id)
+                                : hw_key_new_for_delivery (id, draft->topic);
+  g_string_append_printf (draft->meta, ",\"deliveryId\":\"%s\"", id);
   return TRUE;
 }
 

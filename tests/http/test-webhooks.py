@@ -227,5 +227,27 @@ def no_credential_is_kept_with_the_parameters():
                 assert kept == {"Ticket": mask, mask: "", "url": f"a%3D{mask}?b", **harmless}, kept
 
 
+@test
+def each_topic_gets_its_own_delivery():
+    with Server() as server:
+        def deliver(rest, body=b"\xff", key="k" * 128):
+            return server.request("POST", f"/bus/b/topics/{rest}&raw=1&keyHeader=X-Id", body, JSON, [("X-Id", key)])
+
+        assert [deliver(f"{topic}?").json for topic in "aba"] == [{"id": 1}, {"id": 2}, {"id": 1, "duplicate": True}]
+        assert deliver("a?", key="k" * 127 + "x").json == {"id": 3}
+        assert ["duplicate" in deliver(f"c?delayMs=60000&type={kind}").json for kind in "ab"] == [False, True]
+        assert [deliver(rest, b"/w==").code for rest in ("a?", "c?delayMs=60000")] == ["key_reused"] * 2
+        key = server.request("GET", "/bus/b/scheduled").json["events"][0]["key"]
+        assert server.request("DELETE", "/bus/b/scheduled?key=" + quote(key)).json == {"count": 1}
+        assert server.request("POST", "/bus/b/topics/c", b"1", JSON, [("Idempotency-Key", key)]).status == 400
+
+
+@test
+def a_publisher_cannot_mark_an_event_as_a_delivery():
+    with Server() as server:
+        events = [{"topic": topic, "data": 1, "_meta": {"deliveryId": "k"}} for topic in "ab"]
+        assert [server.request("POST", "/bus/b/events", event, JSON, [("Idempotency-Key", "k")]).status for event in events] == [200, 422]
+
+
 if __name__ == "__main__":
     sys.exit(main())

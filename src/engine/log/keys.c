@@ -21,6 +21,11 @@
 /* Publishes with one key that may wait for the answer to the first. */
 #define REPETITIONS_MAX 16
 
+/* The key of a delivery ends in this character and so many digits of a hash of id and topic. The
+ * mark is part of the key so that it reaches the store and the leader of a cluster. */
+#define DELIVERY_MARK   '#'
+#define DELIVERY_DIGITS 16
+
 /* The keys of one principal. */
 typedef struct
 {
@@ -272,15 +277,41 @@ add_meta (GChecksum *checksum, const HwEvent *event)
       }
 }
 
+char *
+hw_key_new_for_delivery (const char *id, const char *topic)
+{
+  g_autofree char *both = g_strconcat (id, " ", topic, NULL);
+  g_autofree char *hash = g_compute_checksum_for_string (G_CHECKSUM_SHA256, both, -1);
+
+  return g_strdup_printf ("%.*s%c%.*s", HW_KEY_MAX - 1 - DELIVERY_DIGITS, id, DELIVERY_MARK,
+                          DELIVERY_DIGITS, hash);
+}
+
+gboolean
+hw_key_is_delivery (const char *text)
+{
+  return strchr (text, DELIVERY_MARK) != NULL;
+}
+
 static gboolean
-is_delivery (const HwEvent *event, const char *key)
+is_encoded (const HwEvent *event)
 {
   HwJson meta = { .type = HW_JSON_OBJECT };
-  HwJson id;
+  HwJson encoding;
 
   meta.text = hw_event_get_meta (event, &meta.length);
-  return meta.text != NULL && hw_json_get_member (&meta, HW_META_DELIVERY_ID, &id) &&
-         id.type == HW_JSON_STRING && hw_json_string_equals (&id, key);
+  return meta.text != NULL && hw_json_get_member (&meta, "encoding", &encoding);
+}
+
+gboolean
+hw_key_is_same_body (const HwEvent *first, const HwEvent *second)
+{
+  gsize length, second_length;
+  const char *data = hw_event_get_data (first, &length);
+  const char *second_data = hw_event_get_data (second, &second_length);
+
+  return length == second_length && memcmp (data, second_data, length) == 0 &&
+         is_encoded (first) == is_encoded (second);
 }
 
 /* Returns: a hash of all that the publisher has said. */
@@ -298,8 +329,9 @@ hash_contents (const HwBatch *batch)
       gsize data_length;
       const char *data = hw_event_get_data (event, &data_length);
 
-      if (is_delivery (event, batch->key))
+      if (batch->events->len == 1 && hw_key_is_delivery (batch->key))
         {
+          add_text (checksum, is_encoded (event) ? "encoded" : NULL);
           g_checksum_update (checksum, (const guchar *) data, (gssize) data_length);
           continue;
         }

@@ -22,9 +22,13 @@ gboolean hw_key_check (const char *text, GError **error);
 HwKeys *hw_keys_new (HwUsage *usage);
 void hw_keys_free (HwKeys *self);
 
-/* If this member of `_meta` is the key of the publish, only the data of a repetition has to be the
- * same. It is part of the event so that it still applies when a scheduled event is due. */
-#define HW_META_DELIVERY_ID "deliveryId"
+/* Returns: (transfer full): the key of the delivery @id of a webhook to @topic. A repetition under
+ * such a key only needs the same body. No publisher can choose one, as hw_key_check() refuses it.
+ */
+char *hw_key_new_for_delivery (const char *id, const char *topic);
+gboolean hw_key_is_delivery (const char *text);
+/* Whether two deliveries were made from the same body. */
+gboolean hw_key_is_same_body (const HwEvent *first, const HwEvent *second);
 
 /**
  * hw_keys_claim:

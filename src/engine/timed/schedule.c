@@ -219,7 +219,9 @@ check_key (HwSchedule *self, HwBatch *batch, const HwScheduleItem *old, GError *
   if (old == NULL)
     return hw_keys_check_scheduled (self->bus->log->keys, batch, self->bus->limits->key_seconds,
                                     self->tasks->now, error);
-  batch->is_repetition = is_repetition (old->entry.event, batch->events->pdata[0]);
+  batch->is_repetition = hw_key_is_delivery (batch->key)
+                           ? hw_key_is_same_body (old->entry.event, batch->events->pdata[0])
+                           : is_repetition (old->entry.event, batch->events->pdata[0]);
   if (batch->is_repetition)
     batch->at_ms = old->entry.at_ms;
   else
