@@ -4,6 +4,7 @@
 #include "http/connection.h"
 
 #include "access/identity.h"
+#include "base/line-buffer.h"
 #include "base/poller.h"
 #include "http/chunks.h"
 
@@ -59,20 +60,22 @@ struct _HwHttpConnection
   gsize written;            /* bytes of `output` */
   HwClaim unread;           /* likewise */
 
-  gint64 began_us;        /* of the request */
-  gint64 deadline_us;     /* 0: none */
-  gint64 linger_until_us; /* input is dropped until then; 0: not yet */
-  gboolean is_hidden;     /* a worker thread looks for the process behind the socket */
-  gboolean is_idle;       /* between two requests */
-  gboolean may_read;      /* the socket is readable, and this turn has not read it */
-  gboolean has_peeked;    /* at the first byte on a TLS listener */
-  gboolean has_unpacked;  /* a piece of a compressed body, which ends this turn */
-  gboolean was_full;      /* the socket has refused output in this turn */
-  gboolean is_ended;      /* the peer sends nothing more */
-  gboolean is_broken;     /* the peer takes nothing more */
-  gboolean is_last;       /* no further request is read */
-  gboolean is_unread;     /* the last answer came before the end of the body */
-  gboolean is_late;       /* the deadline is over */
+  gint64 began_us;         /* of the request */
+  gint64 deadline_us;      /* 0: none */
+  gint64 linger_until_us;  /* input is dropped until then; 0: not yet */
+  gint64 linger_earned_us; /* the latest end that the rate of the dropped input allows */
+  gsize linger_bytes;      /* so much more input extends that time */
+  gboolean is_hidden;      /* a worker thread looks for the process behind the socket */
+  gboolean is_idle;        /* between two requests */
+  gboolean may_read;       /* the socket is readable, and this turn has not read it */
+  gboolean has_peeked;     /* at the first byte on a TLS listener */
+  gboolean has_unpacked;   /* a piece of a compressed body, which ends this turn */
+  gboolean was_full;       /* the socket has refused output in this turn */
+  gboolean is_ended;       /* the peer sends nothing more */
+  gboolean is_broken;      /* the peer takes nothing more */
+  gboolean is_last;        /* no further request is read */
+  gboolean is_unread;      /* the last answer came before the end of the body */
+  gboolean is_late;        /* the deadline is over */
 };
 
 /* --- The socket ----------------------------------------------------------------------------- */
@@ -406,6 +409,9 @@ static void
 end_request (HwHttpConnection *self)
 {
   self->is_unread = !self->request->is_body_complete;
+  if (self->is_unread && self->request->segments != NULL &&
+      hw_http_request_is_below_bus (self->request, "topics"))
+    self->linger_bytes = (gsize) self->context->engine->limits.event_max_bytes + HW_LINE_SLACK;
   g_clear_pointer (&self->request, hw_http_request_unref);
   g_clear_pointer (&self->exchange, hw_soup_exchange_free);
   self->is_idle = TRUE;
@@ -439,11 +445,28 @@ on_file_read (GObject *file, GAsyncResult *result, gpointer user_data)
   hw_http_connection_unref (self);
 }
 
+/* Many webhook senders write their whole body before they read the answer, which may be the
+ * challenge that they wait for. They get as much time as for a body that is accepted. */
+static void
+extend_linger (HwHttpConnection *self, gsize n_dropped)
+{
+  if (n_dropped == 0 || self->linger_bytes == 0 || self->context->is_stopping)
+    return;
+  self->linger_bytes -= MIN (n_dropped, self->linger_bytes);
+  self->linger_earned_us += (gint64) n_dropped * G_USEC_PER_SEC / BODY_RATE_MIN;
+  self->linger_until_us =
+    MIN (self->linger_earned_us,
+         g_get_monotonic_time () + (self->linger_bytes > 0 ? BODY_GRACE_US : LINGER_US));
+  self->deadline_us = self->linger_until_us;
+}
+
 /* Closes the socket once the answers are written. With unread input the kernel would reset the
  * connection, and the last answer might be lost. So the connection drops input for LINGER_US. */
 static gboolean
 leave (HwHttpConnection *self)
 {
+  gsize length;
+
   if (!flush_output (self))
     return FALSE;
 
@@ -461,10 +484,12 @@ leave (HwHttpConnection *self)
       /* From here on the input is dropped without being decrypted. */
       g_clear_pointer (&self->tls, hw_tls_free);
       shutdown (self->fd, SHUT_WR);
-      self->linger_until_us = g_get_monotonic_time () + LINGER_US;
+      self->linger_until_us = self->linger_earned_us = g_get_monotonic_time () + LINGER_US;
     }
   fill_input (self);
-  take_input (self, self->input != NULL ? self->input->len - self->taken : 0);
+  get_input (self, &length);
+  take_input (self, length);
+  extend_linger (self, length);
   if (!self->is_unread || self->is_ended || g_get_monotonic_time () >= self->linger_until_us)
     hang_up (self);
   return FALSE;

@@ -8,6 +8,7 @@ import os
 import random
 import signal
 import sys
+import time
 import zlib
 from urllib.parse import quote
 
@@ -33,6 +34,14 @@ def stored(server, answer, headers=()):
     event = server.request("GET", f"/bus/b/log?limit=1&after={answer.json['id'] - 1}", headers=headers).json["events"][0]
     del event["_meta"]["serverTimestamp"]
     return event
+
+
+def is_closed(peer):
+    try:
+        peer.sendall(b"x")
+    except OSError:
+        return True
+    return False
 
 
 def refusal(answer, status):
@@ -247,6 +256,18 @@ def a_publisher_cannot_mark_an_event_as_a_delivery():
     with Server() as server:
         events = [{"topic": topic, "data": 1, "_meta": {"deliveryId": "k"}} for topic in "ab"]
         assert [server.request("POST", "/bus/b/events", event, JSON, [("Idempotency-Key", "k")]).status for event in events] == [200, 422]
+
+
+@test
+def a_slow_sender_can_finish_its_body_before_it_reads_the_challenge():
+    with Server("--auth", TOKEN, "--event-max-bytes", "1000") as server, server.connect() as slow, server.connect() as large:
+        for peer, start in ((slow, b""), (large, bytes(100000))):
+            peer.sendall(server.head("POST", "/bus/b/topics/t", [("Content-Length", MIB)]) + start)
+        for _ in range(25):
+            time.sleep(0.1)
+            slow.sendall(bytes(500))
+        assert read_answer(slow).status == 401
+        server.wait_for(lambda: is_closed(large), "the end of a body that could never be accepted")
 
 
 if __name__ == "__main__":
