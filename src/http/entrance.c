@@ -406,7 +406,10 @@ refuse_credential (HwHttpRequest *request, const Credential *credential)
   g_autofree char *detail =
     g_strdup_printf ("the %s %s", kind, has_expired ? "has expired" : fault);
 
-  hw_http_request_report (request, HW_SECURITY_AUTHENTICATION_FAILED,
+  hw_http_request_report (request,
+                          !credential->is_given && hw_http_request_is_offered_basic (request)
+                            ? HW_SECURITY_WEBHOOK_CHALLENGED
+                            : HW_SECURITY_AUTHENTICATION_FAILED,
                           has_expired ? credential->standing->names[0] : NULL,
                           hw_http_request_is_below_bus (request, "topics") ? detail : NULL);
   if (has_expired && credential->is_in_url &&

@@ -490,12 +490,18 @@ hw_http_request_add_header (HwHttpRequest *self, const char *name, const char *v
 
 /* Some webhook senders send their password only when asked, and read only the first scheme of a
  * line. A browser would prompt for it, but sends an Origin with every POST and PUT. */
+gboolean
+hw_http_request_is_offered_basic (const HwHttpRequest *self)
+{
+  return hw_http_request_is_below_bus (self, "topics") &&
+         (hw_http_request_is_method (self, "POST") || hw_http_request_is_method (self, "PUT")) &&
+         hw_http_request_get_header (self, "Origin") == NULL;
+}
+
 void
 hw_http_request_add_challenges (HwHttpRequest *self)
 {
-  if (hw_http_request_is_below_bus (self, "topics") &&
-      (hw_http_request_is_method (self, "POST") || hw_http_request_is_method (self, "PUT")) &&
-      hw_http_request_get_header (self, "Origin") == NULL)
+  if (hw_http_request_is_offered_basic (self))
     hw_http_request_add_header (self, "WWW-Authenticate", "Basic realm=\"headway\"");
   hw_http_request_add_header (self, "WWW-Authenticate", "Bearer");
 }

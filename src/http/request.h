@@ -177,6 +177,7 @@ void hw_http_request_answer_text (HwHttpRequest *self,
                                   const char *code,
                                   const char *format,
                                   ...) G_GNUC_PRINTF (4, 5);
+gboolean hw_http_request_is_offered_basic (const HwHttpRequest *self);
 /* Adds the `WWW-Authenticate` headers of a 401. */
 void hw_http_request_add_challenges (HwHttpRequest *self);
 /* Answers 404 with the name of the bus. */

@@ -207,6 +207,33 @@ test_every_kind_has_a_name (void)
     }
 }
 
+static void
+test_tokens_are_told_apart (void)
+{
+  g_autoptr (GString) told = g_string_new (NULL);
+  g_autoptr (HwSecurityMonitor) monitor = hw_security_monitor_new (&metrics, on_report, told);
+
+  /* After a quiet minute, the table has room for other tokens. */
+  for (gint64 ms = 0; ms <= 60000; ms += 60000)
+    {
+      for (guint i = 0; i < 100; i++)
+        {
+          g_autofree char *name = g_strdup_printf ("token:%c%u", ms == 0 ? 'a' : 'b', i);
+
+          hw_security_monitor_add (monitor, HW_SECURITY_TOO_LARGE, G_MAXUINT32, name, NULL,
+                                   at (ms));
+          hw_security_monitor_add (monitor, HW_SECURITY_TOO_LARGE, G_MAXUINT32, name, NULL,
+                                   at (ms));
+          /* 64 tokens have slots of their own, and the next one is the first in the shared slot. */
+          g_assert_cmpint (g_str_has_suffix (told->str, name), ==, i <= 64);
+        }
+      hw_security_monitor_tick (monitor, at (ms + 1000));
+      g_assert_nonnull (strstr (told->str, "too_large*71/1000"));
+      g_string_truncate (told, 0);
+      hw_security_monitor_tick (monitor, at (ms + 60000));
+    }
+}
+
 int
 main (int argc, char **argv)
 {
@@ -226,5 +253,6 @@ main (int argc, char **argv)
                    test_every_event_is_in_one_report);
   g_test_add_func ("/security-monitor/every-kind-has-a-name", test_every_kind_has_a_name);
 
+  g_test_add_func ("/security-monitor/tokens-are-told-apart", test_tokens_are_told_apart);
   return g_test_run ();
 }

@@ -134,6 +134,14 @@ class WebhookTest(DaemonCase):
     def test_the_topic_is_checked_before_the_body_is_read(self):
         self.assertEqual([self.send_head(f"hooks/topics/{topic}")[1] for topic in ("t", "u", "a..b")], [100, 403, 400])
 
+    def test_neither_a_challenge_nor_another_token_hides_a_refusal(self):
+        other = self.ask("POST", "/tokens", {"name": "other", "rights": "publish hooks t"}, 201)["token"]
+        for token, status in ((None, 401), (f"Bearer {self.token}", 403)) * 3 + (("Bearer x", 401), (f"Bearer {other}", 403)):
+            self.ask("POST", "/bus/hooks/topics/u", 1, status, Authorization=token)
+        for said in ('webhook_challenged on bus "hooks": the token is missing', 'authentication_failed on bus "hooks": the token is not',
+                     'webhook_refused for principal "token:other"'):
+            self.assertIn(said, pathlib.Path(self.log.name).read_text())
+
     def test_repeated_refusals_are_summed_up(self):
         first, *summaries = self.refuse("hooks/topics/t?x", 400, count=100)
         self.assertLess(len(summaries), 10)

@@ -94,6 +94,7 @@ const char *const hw_security_kind_names[HW_N_SECURITY_KINDS] = {
   [HW_SECURITY_HANDLER_FAILED] = "handler_failed",
   [HW_SECURITY_MEMORY_SHED] = "memory_shed",
   [HW_SECURITY_SUBSCRIBER_LIMIT] = "subscriber_limit",
+  [HW_SECURITY_WEBHOOK_CHALLENGED] = "webhook_challenged",
   [HW_SECURITY_WEBHOOK_REFUSED] = "webhook_refused",
 };
 static const char *const quota_levels[] = {

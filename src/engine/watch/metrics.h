@@ -131,7 +131,8 @@ typedef enum
   HW_SECURITY_HANDLER_FAILED,
   HW_SECURITY_MEMORY_SHED, /* decision 156 */
   HW_SECURITY_SUBSCRIBER_LIMIT,
-  HW_SECURITY_WEBHOOK_REFUSED, /* for any cause, once the caller is known */
+  HW_SECURITY_WEBHOOK_CHALLENGED, /* no token yet, which is normal for some senders */
+  HW_SECURITY_WEBHOOK_REFUSED,    /* for any cause, once the caller is known */
   HW_N_SECURITY_KINDS
 } HwSecurityKind;
 

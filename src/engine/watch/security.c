@@ -13,9 +13,16 @@
 /* A kind that has been quiet for so long starts over. */
 #define QUIET_US (60 * (gint64) G_USEC_PER_SEC)
 
-/* The events of one kind. */
+/* Each kind has a slot. So that one sender cannot hide the refusals of another, there are further
+ * ones for a kind and a token. While all of those are in use, other tokens share that of the kind.
+ */
+#define N_SLOTS (HW_N_SECURITY_KINDS + 64)
+
+/* The events that share their reports. */
 typedef struct
 {
+  HwSecurityKind kind;
+  char *token;        /* owned, nullable: the principal of all these events */
   gint64 interval_us; /* from the last report to the next one; 0: the next event is news */
   gint64 told_us;     /* time of the last report */
   gint64 last_us;     /* time of the last event */
@@ -24,7 +31,7 @@ typedef struct
   char *principal;    /* owned, nullable: of the same event */
   char *bus;          /* owned, nullable: of the same event */
   char *detail;       /* owned, nullable: of the same event */
-} Kind;
+} Slot;
 
 struct _HwSecurityMonitor
 {
@@ -33,7 +40,7 @@ struct _HwSecurityMonitor
   HwSecurityFunc func; /* nullable: NULL once it is closed */
   gpointer user_data;  /* borrowed, outlives self */
   gint64 now_us;
-  Kind kinds[HW_N_SECURITY_KINDS];
+  Slot slots[N_SLOTS];
 };
 
 HwSecurityMonitor *
@@ -64,34 +71,34 @@ tell_report (HwSecurityMonitor *self, const HwSecurityReport *report)
 }
 
 static void
-tell_waiting (HwSecurityMonitor *self, Kind *kind)
+tell_waiting (HwSecurityMonitor *self, Slot *slot)
 {
   const HwSecurityReport report = {
-    .kind = (HwSecurityKind) (kind - self->kinds),
-    .count = kind->waiting,
+    .kind = slot->kind,
+    .count = slot->waiting,
     .is_summary = TRUE,
-    .interval_us = self->now_us - kind->told_us,
-    .uid = kind->uid,
-    .principal = kind->principal,
-    .bus = kind->bus,
-    .detail = kind->detail,
+    .interval_us = self->now_us - slot->told_us,
+    .uid = slot->uid,
+    .principal = slot->principal,
+    .bus = slot->bus,
+    .detail = slot->detail,
   };
 
-  kind->told_us = self->now_us;
-  kind->interval_us = MIN (2 * kind->interval_us, INTERVAL_MAX_US);
-  kind->waiting = 0;
+  slot->told_us = self->now_us;
+  slot->interval_us = MIN (2 * slot->interval_us, INTERVAL_MAX_US);
+  slot->waiting = 0;
   tell_report (self, &report);
-  g_clear_pointer (&kind->principal, g_free);
-  g_clear_pointer (&kind->bus, g_free);
-  g_clear_pointer (&kind->detail, g_free);
+  g_clear_pointer (&slot->principal, g_free);
+  g_clear_pointer (&slot->bus, g_free);
+  g_clear_pointer (&slot->detail, g_free);
 }
 
 void
 hw_security_monitor_close (HwSecurityMonitor *self)
 {
-  for (guint i = 0; i < HW_N_SECURITY_KINDS; i++)
-    if (self->kinds[i].waiting > 0)
-      tell_waiting (self, &self->kinds[i]);
+  for (guint i = 0; i < N_SLOTS; i++)
+    if (self->slots[i].waiting > 0)
+      tell_waiting (self, &self->slots[i]);
   self->func = NULL;
 }
 
@@ -101,54 +108,78 @@ hw_security_monitor_unref (HwSecurityMonitor *self)
   if (--self->ref_count > 0)
     return;
   hw_security_monitor_close (self);
+  for (guint i = 0; i < N_SLOTS; i++)
+    g_free (self->slots[i].token);
   hw_metrics_unref (self->metrics);
   g_free (self);
 }
 
-/* Reports what is due, or closes a kind that has been quiet. */
+/* Reports what is due, or closes a slot that has been quiet. */
 static void
-settle (HwSecurityMonitor *self, Kind *kind)
+settle (HwSecurityMonitor *self, Slot *slot)
 {
-  if (kind->waiting > 0 && self->now_us - kind->told_us >= kind->interval_us)
-    tell_waiting (self, kind);
-  if (kind->waiting == 0 && self->now_us - kind->last_us >= QUIET_US)
-    kind->interval_us = 0;
+  if (slot->waiting > 0 && self->now_us - slot->told_us >= slot->interval_us)
+    tell_waiting (self, slot);
+  if (slot->waiting == 0 && self->now_us - slot->last_us >= QUIET_US)
+    slot->interval_us = 0;
+}
+
+static Slot *
+find_slot (HwSecurityMonitor *self, HwSecurityKind kind, const char *principal)
+{
+  Slot *unused = NULL;
+
+  if (principal == NULL || !g_str_has_prefix (principal, HW_TOKEN_NAME_PREFIX))
+    return &self->slots[kind];
+  for (Slot *slot = self->slots + HW_N_SECURITY_KINDS; slot < self->slots + N_SLOTS; slot++)
+    {
+      if (slot->kind == kind && g_strcmp0 (slot->token, principal) == 0)
+        return slot;
+      if (unused == NULL && slot->interval_us == 0)
+        unused = slot;
+    }
+  if (unused == NULL)
+    return &self->slots[kind];
+  g_free (unused->token);
+  unused->token = g_strdup (principal);
+  return unused;
 }
 
 void
 hw_security_monitor_add_limit (HwSecurityMonitor *self,
-                               HwSecurityKind kind_id,
+                               HwSecurityKind kind,
                                guint32 uid,
                                const char *principal,
                                const char *bus,
                                const char *detail,
                                HwInstant now)
 {
-  Kind *kind;
+  Slot *slot;
 
-  g_return_if_fail ((guint) kind_id < HW_N_SECURITY_KINDS);
+  g_return_if_fail ((guint) kind < HW_N_SECURITY_KINDS);
 
-  kind = &self->kinds[kind_id];
+  slot = find_slot (self, kind, principal);
+  slot->kind = kind;
   self->now_us = MAX (self->now_us, now.monotonic_us);
-  hw_metrics_add (self->metrics, HW_METRIC_SECURITY_EVENTS + (guint) kind_id, 1);
-  settle (self, kind);
-  kind->last_us = self->now_us;
-  if (kind->interval_us == 0)
+  hw_metrics_add (self->metrics, HW_METRIC_SECURITY_EVENTS + (guint) kind, 1);
+  settle (self, slot);
+  slot->last_us = self->now_us;
+  if (slot->interval_us == 0)
     {
-      const HwSecurityReport report = { kind_id, 1, FALSE, 0, uid, principal, bus, detail };
+      const HwSecurityReport report = { kind, 1, FALSE, 0, uid, principal, bus, detail };
 
-      kind->interval_us = INTERVAL_MIN_US;
-      kind->told_us = self->now_us;
+      slot->interval_us = INTERVAL_MIN_US;
+      slot->told_us = self->now_us;
       tell_report (self, &report);
       return;
     }
   /* Only the first event of a summary costs copies of names. */
-  if (kind->waiting++ > 0)
+  if (slot->waiting++ > 0)
     return;
-  kind->uid = uid;
-  kind->principal = g_strdup (principal);
-  kind->bus = g_strdup (bus);
-  kind->detail = g_strdup (detail);
+  slot->uid = uid;
+  slot->principal = g_strdup (principal);
+  slot->bus = g_strdup (bus);
+  slot->detail = g_strdup (detail);
 }
 
 void
@@ -222,13 +253,13 @@ hw_security_monitor_tick (HwSecurityMonitor *self, HwInstant now)
   gint64 next_us = -1;
 
   self->now_us = MAX (self->now_us, now.monotonic_us);
-  for (guint i = 0; i < HW_N_SECURITY_KINDS; i++)
+  for (guint i = 0; i < N_SLOTS; i++)
     {
-      Kind *kind = &self->kinds[i];
+      Slot *slot = &self->slots[i];
 
-      settle (self, kind);
-      if (kind->waiting > 0 && (next_us < 0 || kind->told_us + kind->interval_us < next_us))
-        next_us = kind->told_us + kind->interval_us;
+      settle (self, slot);
+      if (slot->waiting > 0 && (next_us < 0 || slot->told_us + slot->interval_us < next_us))
+        next_us = slot->told_us + slot->interval_us;
     }
   return next_us;
 }

@@ -41,7 +41,7 @@ typedef void (*HwSecurityFunc) (const HwSecurityReport *report, gpointer user_da
  * Reports security events, without flooding the journal (decision 48). The first event of a kind
  * has a report of its own. Those that follow share summaries: the first after a second, each next
  * one after twice the time, up to an hour. A kind that has been quiet for a minute starts over.
- * Every event is in exactly one report.
+ * A limited number of tokens are reported separately. Every event is in exactly one report.
  */
 typedef struct _HwSecurityMonitor HwSecurityMonitor;
 
