@@ -544,7 +544,7 @@ test_bytes_are_lost_by_the_heaviest (void)
 
 /* The body of a webhook can grow beyond event-max-bytes when it is escaped. */
 static void
-test_an_event_over_the_budget_waits_alone (void)
+test_one_event_waits_outside_the_budget (void)
 {
   g_auto (TestDispatch) f = test_dispatch_new ();
   TestHandler *a;
@@ -552,9 +552,16 @@ test_an_event_over_the_budget_waits_alone (void)
   f.table->limits.event_max_bytes = f.table->limits.route_budget_bytes = 100;
   a = test_handler (&f, "a", POST (foo));
   hw_handler_set_room (a->handler, FALSE, f.now);
+  test_dispatch_pub (&f, "other", "foo.a", "1");
   pub_chars (&f, "hook", 'a', 193);
+  test_dispatch_pub (&f, "other", "foo.a", "2");
   g_assert_cmpuint (hw_handler_get_info (a->handler).dropped, ==, 0);
+  g_assert_cmpuint (hw_handler_get_info (a->handler).pending_bytes, ==, 212);
   pub_chars (&f, "hook", 'b', 193);
+  g_assert_cmpuint (hw_handler_get_info (a->handler).dropped, ==, 1);
+  a->on_call = test_answer_at_once;
+  hw_handler_set_room (a->handler, TRUE, f.now);
+  pub_chars (&f, "hook", 'c', 193);
   g_assert_cmpuint (hw_handler_get_info (a->handler).dropped, ==, 1);
 }
 
@@ -678,8 +685,8 @@ main (int argc, char **argv)
                    test_a_call_that_cannot_be_made_runs_out_of_time);
   g_test_add_func ("/dispatcher/bytes/are-lost-by-the-heaviest",
                    test_bytes_are_lost_by_the_heaviest);
-  g_test_add_func ("/dispatcher/bytes/an-event-over-the-budget-waits-alone",
-                   test_an_event_over_the_budget_waits_alone);
+  g_test_add_func ("/dispatcher/bytes/one-event-waits-outside-the-budget",
+                   test_one_event_waits_outside_the_budget);
   g_test_add_func ("/dispatcher/bytes/a-loss-outlives-its-queue", test_a_loss_outlives_its_queue);
   g_test_add_func ("/dispatcher/queues/no-room-does-not-stop-the-clock-of-post",
                    test_no_room_does_not_stop_the_clock_of_post);

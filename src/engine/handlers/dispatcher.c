@@ -74,6 +74,7 @@ typedef struct
   guint queue_max;      /* events that wait for one principal */
   guint principals_max; /* queues */
   guint64 budget_bytes; /* cost of all that wait */
+  guint64 large_bytes;  /* cost of the one event above the budget, which waits outside it */
   GHashTable *queues;   /* HwPrincipal (borrowed: of the queue) → HwHandlerQueue (owned) */
   GHashTable *sharers;  /* HwPrincipal (owned) → how many steps it has in the shared queue */
   GQueue idle;          /* HwHandlerQueue (borrowed), by idle_link, the longest idle first */
@@ -688,6 +689,11 @@ count_waiting (HwStep *self, gint change)
   /* For -1 the cost wraps around, and the sums wrap back. */
   self->is_waiting = change > 0;
   self->queue->waiting += (guint) change;
+  if (hw_event_get_cost (self->chain->event) > queues->budget_bytes)
+    {
+      queues->large_bytes += cost;
+      return;
+    }
   self->queue->weight.bytes += cost;
   queues->bytes += cost;
   hw_weights_update (&queues->weights, &self->queue->weight);
@@ -1033,7 +1039,9 @@ make_room (HwStep *self, HwInstant now)
   guint64 cost = hw_event_get_cost (self->chain->event);
 
   /* An escaped webhook can be larger than the whole budget (decision 9). */
-  while (queues->bytes > 0 && queues->bytes + cost > queues->budget_bytes)
+  if (cost > queues->budget_bytes)
+    return queues->large_bytes == 0;
+  while (queues->bytes + cost > queues->budget_bytes)
     {
       HwHandlerQueue *heaviest = hw_weights_get_heaviest (&queues->weights, 0, NULL, FALSE);
 
@@ -1757,7 +1765,7 @@ hw_handler_get_info (HwHandler *self)
     .handled = self->handled,
     .dropped = self->dropped,
     .pending = self->n_unfinished - self->in_flight,
-    .pending_bytes = queues->bytes,
+    .pending_bytes = queues->bytes + queues->large_bytes,
     .in_flight = self->in_flight,
     .active_principals = g_hash_table_size (queues->queues) - queues->idle.length,
     .queues = g_hash_table_size (queues->queues),
