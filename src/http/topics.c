@@ -315,17 +315,29 @@ read_draft (HwHttpRequest *request, Draft *draft, GError **error)
 {
   draft->meta = g_string_new (NULL);
   draft->options = HW_PUBLISH_OPTIONS_INIT;
-  return read_topic (request, draft, error) && read_headers (request, draft, error) &&
-         hw_http_query_parse (request->query, hw_publish_topic_fields, &draft->options, NULL,
-                              error) &&
-         hw_batch_options_check (&draft->options.batch, error) &&
-         (draft->options.key_header == NULL || read_key (request, draft, error));
+  if (!read_topic (request, draft, error) || !read_headers (request, draft, error) ||
+      !hw_http_query_parse (request->query, hw_publish_topic_fields, &draft->options, NULL,
+                            error) ||
+      !hw_batch_options_check (&draft->options.batch, error) ||
+      (draft->options.key_header != NULL && !read_key (request, draft, error)))
+    return FALSE;
+  if (draft->options.is_raw)
+    read_query (request, draft);
+  return TRUE;
 }
 
 /* Refuses what no body could make valid, before any work is spent on one. */
 static gboolean
 check_draft (HwHttpRequest *request, const Draft *draft, GError **error)
 {
+  if (draft->meta->len + 1 > HW_META_MAX)
+    {
+      hw_set_error_with_limit (error, HW_ERROR_INVALID_OPTION, HW_META_MAX,
+                               "the copied headers and parameters take %" G_GSIZE_FORMAT
+                               " bytes in _meta; the limit is %d bytes",
+                               draft->meta->len + 1, HW_META_MAX);
+      return FALSE;
+    }
   return hw_topic_check (draft->topic, strlen (draft->topic), error) &&
          hw_engine_check_publish (request->context->engine, &request->caller,
                                   request->bus_name->str, draft->topic, error);
@@ -367,8 +379,6 @@ hw_http_topics_handle (HwHttpRequest *request)
       hw_http_request_answer (request, 200, NULL);
       return;
     }
-  if (is_raw)
-    read_query (request, draft);
   request->body_setting = "event-max-bytes";
   hw_http_request_collect (request, (gsize) max + (is_raw ? 0 : HW_LINE_SLACK), &klass);
 }

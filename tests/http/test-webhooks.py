@@ -270,5 +270,15 @@ def a_slow_sender_can_finish_its_body_before_it_reads_the_challenge():
         server.wait_for(lambda: is_closed(large), "the end of a body that could never be accepted")
 
 
+@test
+def too_much_meta_is_refused_in_a_check_of_the_url_and_before_the_body():
+    fitting = "/bus/b/topics/t?raw=1&a=" + "x" * (4096 - len('{"query":{"a":""}}'))
+    with Server() as server, server.connect() as peer:
+        assert [server.request(method, fitting).status for method in ("GET", "POST")] == [200, 200]
+        assert "4096" in refusal(server.request("GET", fitting + "x"), 400)
+        peer.sendall(server.head("POST", fitting + "x", [("Content-Length", 1)]))
+        assert "4096" in refusal(read_answer(peer), 400)
+
+
 if __name__ == "__main__":
     sys.exit(main())
