@@ -121,3 +121,21 @@ hw_text_trim_line_end (const char *text, gsize length)
     length--;
   return length;
 }
+
+char *
+hw_text_escape_controls (const char *text)
+{
+  g_autofree char *valid = g_utf8_make_valid (text, -1);
+  GString *shown = g_string_new (NULL);
+
+  for (const char *at = valid; *at != '\0'; at = g_utf8_next_char (at))
+    {
+      gunichar character = g_utf8_get_char (at);
+
+      if (character == ' ' || (g_unichar_isprint (character) && !g_unichar_isspace (character)))
+        g_string_append_unichar (shown, character);
+      else
+        g_string_append_printf (shown, "\\u%04x", character);
+    }
+  return g_string_free (shown, FALSE);
+}

@@ -23,4 +23,8 @@ gboolean hw_text_skip_bom (const char **text, gsize *length, GError **error);
 /* Returns the length of @text without one trailing LF, CRLF or CR. */
 gsize hw_text_trim_line_end (const char *text, gsize length);
 
+/* Makes @text safe for a line of a log: valid UTF-8, with `\uXXXX` for characters that could end
+ * the line or change how it is shown. Returns: (transfer full). */
+char *hw_text_escape_controls (const char *text);
+
 G_END_DECLS

@@ -395,12 +395,7 @@ read_body (HwHttpConnection *self)
     return TRUE;
   if (!self->is_ended)
     return FALSE;
-  /* The client has closed in the middle of the body. */
-  hw_http_request_hold (request);
-  if (request->klass->cut != NULL)
-    request->klass->cut (request);
-  else
-    request->connection = NULL;
+  hw_http_request_cut (request);
   self->is_last = TRUE;
   return TRUE;
 }

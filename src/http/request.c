@@ -277,12 +277,13 @@ hw_http_request_check_fields (HwHttpRequest *self, const HwField *fields, const 
 static void
 answer_too_large (HwHttpRequest *self)
 {
+  gsize max =
+    self->is_event_body ? (gsize) self->context->engine->limits.event_max_bytes : self->body_max;
   g_autoptr (GError) error = NULL;
 
-  hw_set_error_with_limit (&error, HW_ERROR_TOO_LARGE, (gint64) self->body_max,
-                           "the body is larger than %" G_GSIZE_FORMAT " bytes%s%s", self->body_max,
-                           self->body_setting != NULL ? "; see the setting " : "",
-                           self->body_setting != NULL ? self->body_setting : "");
+  hw_set_error_with_limit (&error, HW_ERROR_TOO_LARGE, (gint64) max,
+                           "the body is larger than %" G_GSIZE_FORMAT " bytes%s", max,
+                           self->is_event_body ? "; see the setting event-max-bytes" : "");
   hw_http_request_answer_error (self, error);
 }
 
@@ -343,8 +344,10 @@ hw_http_request_read (HwHttpRequest *self, const HwHttpRequestClass *klass)
 gboolean
 hw_http_request_charge (HwHttpRequest *self, gsize bytes)
 {
-  return hw_memory_claim_body (&self->context->engine->memory, &self->caller, &self->held,
-                               bytes + (self->unpacker != NULL ? HW_HTTP_UNPACKER_BYTES : 0));
+  /* A caller's share is exactly one batch, which the unpacker must not make impossible. */
+  if (self->unpacker != NULL && bytes < HW_BATCH_BYTES_MAX)
+    bytes = MIN (bytes + HW_HTTP_UNPACKER_BYTES, HW_BATCH_BYTES_MAX);
+  return hw_memory_claim_body (&self->context->engine->memory, &self->caller, &self->held, bytes);
 }
 
 gboolean
@@ -387,10 +390,17 @@ pass_body (HwHttpRequest *self, const char *bytes, gsize length)
 void
 hw_http_request_add_body (HwHttpRequest *self, const char *bytes, gsize length)
 {
-  if (self->unpacker != NULL)
-    hw_http_unpacker_feed (self->unpacker, bytes, length);
+  if (self->unpacker == NULL)
+    {
+      pass_body (self, bytes, length);
+      return;
+    }
+  /* Empty blocks unpack to nothing. Real data grows by an eighth at most, plus its headers. */
+  self->n_packed += length;
+  if (self->body != NULL && self->n_packed > self->body_max + self->body_max / 4 + UNPACK_BYTES)
+    answer_too_large (self);
   else
-    pass_body (self, bytes, length);
+    hw_http_unpacker_feed (self->unpacker, bytes, length);
 }
 
 static void
@@ -601,36 +611,62 @@ hw_http_request_answer_as (HwHttpRequest *self,
 
 /* The operator cannot see the log of a webhook's sender. The entrance reports callers that it does
  * not know under other kinds, so that they cannot crowd out these reports. */
+static gboolean
+is_known_webhook (const HwHttpRequest *self)
+{
+  return self->caller.standing != NULL && hw_http_request_is_open (self) &&
+         hw_http_request_is_below_bus (self, "topics");
+}
+
+/* @cause: may quote the sender, who may have put a secret in the wrong place. */
+static void
+report_webhook (HwHttpRequest *self, const char *cause)
+{
+  const HwPrincipal *principal = self->caller.principal;
+  g_autofree char *token = hw_http_entrance_dup_token (self);
+  g_autofree char *redacted = hw_secret_redact (cause, SECRET_PART_MIN, token);
+  g_autofree char *detail = hw_text_escape_controls (redacted);
+
+  hw_http_request_report (self, HW_SECURITY_WEBHOOK_REFUSED,
+                          principal != NULL ? principal->name : NULL, detail);
+}
+
 static void
 report_refused_webhook (HwHttpRequest *self, guint status, const GString *answer)
 {
   const HwJson json = { answer->str, answer->len, HW_JSON_OBJECT };
-  const HwPrincipal *principal = self->caller.principal;
-  g_autofree char *token = hw_http_entrance_dup_token (self);
   g_autofree char *text = NULL;
-  g_autofree char *shown = NULL;
-  g_autofree char *detail = NULL;
   HwJson cause;
-
   /* The reason of a handler may quote the payload. */
-  if (!hw_json_get_member (&json, hw_json_get_member (&json, "reason", &cause) ? "code" : "error",
-                           &cause))
+  gboolean is_denied =
+    hw_json_get_member (&json, "code", &cause) && hw_json_string_equals (&cause, "denied");
+
+  if (!is_denied && !hw_json_get_member (&json, "error", &cause))
     return;
-  /* The text stays escaped. A sender may have put a secret in the wrong place. */
-  text = g_utf8_make_valid (cause.text + 1, (gssize) MIN (cause.length - 2, SHOWN_MAX));
-  shown = hw_secret_redact (text, SECRET_PART_MIN, token);
-  detail = g_strdup_printf ("status %u: %s", status, shown);
-  hw_http_request_report (self, HW_SECURITY_WEBHOOK_REFUSED,
-                          principal != NULL ? principal->name : NULL, detail);
+  /* The text keeps the escapes of JSON. */
+  text = g_strdup_printf ("status %u: %.*s", status, (int) MIN (cause.length - 2, SHOWN_MAX),
+                          cause.text + 1);
+  report_webhook (self, text);
 }
 
 void
 hw_http_request_answer (HwHttpRequest *self, guint status, GString *json)
 {
-  if (G_UNLIKELY (status >= 400) && self->caller.standing != NULL &&
-      hw_http_request_is_open (self) && hw_http_request_is_below_bus (self, "topics"))
+  if (G_UNLIKELY (status >= 400) && is_known_webhook (self))
     report_refused_webhook (self, status, json);
   hw_http_request_answer_as (self, status, CONTENT_TYPE, json);
+}
+
+void
+hw_http_request_cut (HwHttpRequest *self)
+{
+  if (is_known_webhook (self))
+    report_webhook (self, "the connection ended in the middle of the body");
+  hw_http_request_hold (self);
+  if (self->klass->cut != NULL)
+    self->klass->cut (self);
+  else
+    self->connection = NULL;
 }
 
 void

@@ -63,7 +63,8 @@ struct _HwHttpRequest
   GDestroyNotify free_data;        /* nullable */
   GByteArray *body;                /* owned, nullable: for hw_http_request_collect() */
   gsize body_max;
-  const char *body_setting; /* static, nullable: raises `body_max` */
+  gboolean is_event_body;   /* `body_max` derives from event-max-bytes */
+  guint64 n_packed;         /* bytes given to `unpacker` */
   HwHttpUnpacker *unpacker; /* owned, nullable: the route gets the body through it */
   GError *body_error;       /* owned, nullable: why the rest cannot be unpacked */
   HwClaim held;             /* bytes of the body, as hw_http_request_charge() was told */
@@ -208,6 +209,8 @@ void hw_http_request_add_body (HwHttpRequest *self, const char *bytes, gsize len
 /* Gives the route one piece of a compressed body. Returns: FALSE if it is time to add more. */
 gboolean hw_http_request_unpack (HwHttpRequest *self);
 void hw_http_request_end_body (HwHttpRequest *self);
+/* The client has closed in the middle of the body. */
+void hw_http_request_cut (HwHttpRequest *self);
 /* Precondition: the request is open. */
 void hw_http_request_stop (HwHttpRequest *self);
 

@@ -379,6 +379,6 @@ hw_http_topics_handle (HwHttpRequest *request)
       hw_http_request_answer (request, 200, NULL);
       return;
     }
-  request->body_setting = "event-max-bytes";
+  request->is_event_body = TRUE;
   hw_http_request_collect (request, (gsize) max + (is_raw ? 0 : HW_LINE_SLACK), &klass);
 }

@@ -175,6 +175,7 @@ hw_tls_identity_describe (const HwTlsIdentity *self)
 {
   g_autofree char *start = format_time (gnutls_x509_crt_get_activation_time (self->chain[0]));
   g_autofree char *end = format_time (hw_tls_identity_get_expiry (self));
+  g_autofree char *text = NULL;
   char subject[NAME_BYTES_MAX] = "", host[NAME_BYTES_MAX] = "";
 
   /* A certificate may lack either name. */
@@ -183,8 +184,9 @@ hw_tls_identity_describe (const HwTlsIdentity *self)
   if (gnutls_x509_crt_get_subject_alt_name (self->chain[0], 0, host, &(gsize){ sizeof host },
                                             NULL) != GNUTLS_SAN_DNSNAME)
     *host = '\0';
-  return g_strdup_printf ("\"%s\"%s%s (valid from %s until %s)", subject,
+  text = g_strdup_printf ("\"%s\"%s%s (valid from %s until %s)", subject,
                           *host != '\0' ? " for " : "", host, start, end);
+  return hw_text_escape_controls (text);
 }
 
 /* A certificate without either usage extension may serve any purpose. */

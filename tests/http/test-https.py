@@ -146,6 +146,10 @@ class CertificateTest(HttpsCase):
             self.assertFalse(is_served, fault)
             self.assertTrue(self.is_trusted(), fault)
 
+    def test_a_name_cannot_add_a_line_to_the_journal(self):
+        self.install("'a\nb'", *self.FAULTS["has expired"])
+        self.assertRegex(self.reload()[0], r'"CN=a\\\w+b" for localhost')
+
     def test_the_start_succeeds_with_a_faulty_certificate_and_any_other_replaces_it(self):
         self.install("old", *self.FAULTS["has expired"])
         self.headwayd.restart()

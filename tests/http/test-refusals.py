@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What the client and the journal learn about a refused request."""
 
+import contextlib
+import gzip
+import http.client
 import pathlib
 import re
 import socket
@@ -110,7 +113,7 @@ class WebhookTest(DaemonCase):
                 ("hooks/topics/t?raw=1", 413, {"body": "x" * 100}, "larger than 100 bytes; see the setting event-max-bytes"),
                 ("hooks/topics/u", 403, {}, "publish"), ("hook/topics/t", 404, {}, "bus"),
                 ("hooks/topics/t", 415, {"Content-Encoding": "br"}, "gzip or deflate"),
-                ("hooks/topics/t?a%0Ab", 400, {}, r'unknown parameter \"a\nb\"')):
+                ("hooks/topics/t?a%0Ab%E2%80%AE%E2%80%A8%C3%A9", 400, {}, r'unknown parameter \"a\nb\u202e\u2028é\"')):
             said, = self.refuse(path, status, **options)
             self.assertIn(f'for principal "token:shop" on bus "{path.partition("/")[0]}": status {status}: ', said)
             self.assertIn(cause, said.partition(f"{status}: ")[2])
@@ -141,6 +144,17 @@ class WebhookTest(DaemonCase):
         for said in ('webhook_challenged on bus "hooks": the token is missing', 'authentication_failed on bus "hooks": the token is not',
                      'webhook_refused for principal "token:other"'):
             self.assertIn(said, pathlib.Path(self.log.name).read_text())
+
+    def test_a_body_that_is_cut_off_is_logged(self):
+        self.send_head("hooks/topics/t")[0].close()
+        wait_for(lambda: "in the middle of the body" in pathlib.Path(self.log.name).read_text(), "the message")
+
+    def test_a_compressed_array_can_have_the_full_size(self):
+        body = gzip.compress(b'[{"topic":"t","data":1}]'.ljust(16 * 1024 * 1024))
+        peer = self.enterContext(contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.headwayd.port)))
+        peer.request("POST", "/bus/hooks/events", body,
+                     {"Authorization": f"Bearer {self.token}", "Content-Encoding": "gzip", "Content-Type": "application/json"})
+        self.assertEqual(peer.getresponse().status, 200)
 
     def test_repeated_refusals_are_summed_up(self):
         first, *summaries = self.refuse("hooks/topics/t?x", 400, count=100)

@@ -280,5 +280,14 @@ def too_much_meta_is_refused_in_a_check_of_the_url_and_before_the_body():
         assert "4096" in refusal(read_answer(peer), 400)
 
 
+@test
+def compressed_input_is_limited_too():
+    with Server("--event-max-bytes", "1000") as server:
+        for query in ("", "?raw=1"):
+            for body, headers in ((gzip.compress(b"") * 10000, GZIP), (b"x" * 100000, [])):
+                answer = post(server, query, body, headers)
+                assert "1000 bytes" in refusal(answer, 413) and answer.json["limit"] == 1000, answer
+
+
 if __name__ == "__main__":
     sys.exit(main())
