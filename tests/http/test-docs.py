@@ -65,15 +65,15 @@ class WebhookTest(DaemonCase):
         token = self.shell(example("webhooks.md", "token create") + "echo $TOKEN").split()[-1]
         url = example("webhooks.md", "https://github").strip().replace("https", "http").replace("TOKEN", token)
         url = url.replace("events.example.org", f"127.0.0.1:{self.headwayd.port}")
-        body = '\ufeff{\r\n  "ref": "refs/heads/grün"\n}\n'.encode()
-        (self.folder / "body").write_bytes(body)
+        text = '\ufeff{\r\n  "ref": "refs/heads/grün"\n}\n'
         (self.folder / "hook.py").write_text(example("webhooks.md", "hmac"))
-        for secret in (b"wrong", b"s3cret"):
+        for secret, body in ((b"wrong", text.encode()), (b"s3cret", text.encode()), (b"s3cret", text.encode("utf-16-le"))):
+            (self.folder / "body").write_bytes(body)
             signature = hmac.new(secret, body, hashlib.sha256).hexdigest()
             self.shell(f"curl -fsS '{url}' --data-binary @body -H 'Content-Type: application/json' "
                        f"-H 'X-GitHub-Event: push' -H 'X-Hub-Signature-256: sha256={signature}'")
         self.environment["SECRET"] = "s3cret"
-        self.assertEqual(self.start(example("webhooks.md", "headway work")).wait_lines(1), ["push refs/heads/grün"])
+        self.assertEqual(self.start(example("webhooks.md", "headway work")).wait_lines(2), ["push refs/heads/grün"] * 2)
         self.assertIn("bad signature", self.shell("headway group failed hooks deploy"))
 
 
