@@ -373,9 +373,12 @@ read_body (HwHttpConnection *self)
 
   if (!wants_body (self))
     return look_for_hang_up (self);
-  self->has_unpacked = request->unpacker != NULL && hw_http_request_unpack (request);
-  if (self->has_unpacked)
-    return TRUE;
+  if (request->unpacker != NULL && hw_http_request_unpack (request))
+    {
+      /* A refused request frees its memory in this turn, or the others would be refused too. */
+      self->has_unpacked = hw_http_request_is_open (request);
+      return TRUE;
+    }
 
   n = hw_http_chunks_next (&self->chunks, input, length, &skipped);
   if (n < 0 || (self->exchange != NULL && !feed_exchange (self, input, skipped + (gsize) n)))

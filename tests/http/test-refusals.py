@@ -6,6 +6,7 @@ import gzip
 import http.client
 import pathlib
 import re
+import signal
 import socket
 import tempfile
 
@@ -149,12 +150,26 @@ class WebhookTest(DaemonCase):
         self.send_head("hooks/topics/t")[0].close()
         wait_for(lambda: "in the middle of the body" in pathlib.Path(self.log.name).read_text(), "the message")
 
-    def test_a_compressed_array_can_have_the_full_size(self):
-        body = gzip.compress(b'[{"topic":"t","data":1}]'.ljust(16 * 1024 * 1024))
-        peer = self.enterContext(contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.headwayd.port)))
+    def connect(self):
+        return self.enterContext(contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.headwayd.port)))
+
+    def send_packed(self, peer, body):
         peer.request("POST", "/bus/hooks/events", body,
                      {"Authorization": f"Bearer {self.token}", "Content-Encoding": "gzip", "Content-Type": "application/json"})
+
+    def test_a_compressed_array_can_have_the_full_size(self):
+        peer = self.connect()
+        self.send_packed(peer, gzip.compress(b'[{"topic":"t","data":1}]'.ljust(16 * 1024 * 1024)))
         self.assertEqual(peer.getresponse().status, 200)
+
+    def test_compressed_bodies_that_exceed_the_share_together_do_not_all_fail(self):
+        body = gzip.compress(b'[{"topic":"t","data":1}]'.ljust(500000))
+        peers = [self.connect() for _ in range(60)]
+        self.headwayd.process.send_signal(signal.SIGSTOP)
+        for peer in peers:
+            self.send_packed(peer, body)
+        self.headwayd.process.send_signal(signal.SIGCONT)
+        self.assertGreater([peer.getresponse().status for peer in peers].count(200), 20)
 
     def test_repeated_refusals_are_summed_up(self):
         first, *summaries = self.refuse("hooks/topics/t?x", 400, count=100)
