@@ -867,9 +867,15 @@ hw_json_copy_line (char *to, const char *text, gsize length)
     }
 }
 
+static inline gboolean
+needs_escape (char byte)
+{
+  return (guchar) byte < 0x20 || byte == '"' || byte == '\\';
+}
+
 /* Returns: the length of the escape of @byte, which is written to @to. A body can consist of
  * nothing else, so printf() would be too slow. */
-static gsize
+static inline gsize
 write_escape (char *to, guchar byte)
 {
   static const char short_escapes[0x20] = {
@@ -895,11 +901,21 @@ append_escapes (GString *json, const char *text, const char *end)
   char escapes[64 * ESCAPE_MAX];
   gsize n = 0;
 
-  while (text < end && n + ESCAPE_MAX <= sizeof escapes &&
-         ((guchar) *text < 0x20 || *text == '"' || *text == '\\'))
+  while (text < end && n + ESCAPE_MAX <= sizeof escapes && needs_escape (*text))
     n += write_escape (escapes + n, (guchar) *text++);
   g_string_append_len (json, escapes, (gssize) n);
   return text;
+}
+
+gsize
+hw_json_measure_string (const char *text, gsize length)
+{
+  char escape[ESCAPE_MAX];
+  gsize size = 2;
+
+  for (gsize i = 0; i < length; i++)
+    size += needs_escape (text[i]) ? write_escape (escape, (guchar) text[i]) : 1;
+  return size;
 }
 
 void

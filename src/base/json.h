@@ -78,6 +78,8 @@ void hw_json_copy_line (char *to, const char *text, gsize length);
 
 /* Appends @text, which is valid UTF-8, as a JSON string with its quotes. */
 void hw_json_append_string (GString *json, const char *text, gsize length);
+/* Returns: how many bytes hw_json_append_string() would append. */
+gsize hw_json_measure_string (const char *text, gsize length);
 
 /* Returns the first quote, backslash, control character or byte outside ASCII, or @end. */
 const char *hw_json_find_special (const char *at, const char *end);

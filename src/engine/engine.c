@@ -159,6 +159,30 @@ hw_engine_get_wait_us (
 }
 
 gboolean
+hw_engine_check_rates (HwEngine *self,
+                       const HwCaller *caller,
+                       const char *bus,
+                       guint64 cost,
+                       HwInstant now,
+                       GError **error)
+{
+  HwBusEntry *entry = g_hash_table_lookup (self->entries, bus);
+  g_autoptr (HwPrincipal) principal =
+               hw_engine_choose_principal (self, caller, bus, FALSE, NULL, NULL);
+  const HwCharges charges = { &(HwCharge){ principal, cost, 1 }, 1 };
+
+  if (entry == NULL || principal == NULL ||
+      hw_rate_limiter_wait_us (self->limiter, &self->limits, entry->bus, caller->uid, charges,
+                               now) == 0)
+    return TRUE;
+  if (self->stats != NULL)
+    hw_tally_add_limit (&entry->tally, principal);
+  /* This fails, and says why. */
+  return hw_rate_limiter_charge (self->limiter, &self->limits, entry->bus, caller->uid, charges,
+                                 now, error);
+}
+
+gboolean
 hw_engine_has_pre (HwEngine *self, HwBus *bus)
 {
   return hw_pending_may_wait (self->dispatcher, bus);

@@ -29,6 +29,14 @@ void hw_engine_schedule (
  * publishers that wait instead of being refused (decision 13). */
 gint64 hw_engine_get_wait_us (
   HwEngine *self, const HwCaller *caller, HwBus *bus, const HwBatch *batch, HwInstant now);
+/* Fails as the publish of one event of @cost would at a rate limit, but charges nothing. For an
+ * event that is expensive to make. */
+gboolean hw_engine_check_rates (HwEngine *self,
+                                const HwCaller *caller,
+                                const char *bus,
+                                guint64 cost,
+                                HwInstant now,
+                                GError **error);
 /* The scheduled events that wait on all buses. @token: (nullable): only those of that token. */
 guint hw_engine_count_scheduled (HwEngine *self, const HwStanding *token);
 /* Whether handlers of phase `pre` may have to decide about events of @bus. */

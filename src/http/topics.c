@@ -3,6 +3,7 @@
 
 #include "http/topics.h"
 
+#include "base/clock.h"
 #include "base/error.h"
 #include "base/line-buffer.h"
 #include "engine/event/topic.h"
@@ -53,17 +54,42 @@ has_json_type (HwHttpRequest *request)
   return g_str_equal (lower, "application/json") || g_str_has_suffix (lower, "+json");
 }
 
+/* Escapes can make @text six times as long, so an event that would be refused is not made. */
 static gboolean
-append_as_string (GString *data, const GByteArray *body, gsize start, GError **error)
+append_text (HwHttpRequest *request, GString *data, const char *text, gsize length, GError **error)
 {
+  const Draft *draft = request->data;
+  HwEngine *engine = request->context->engine;
+  gsize cost = hw_json_measure_string (text, length) + strlen (draft->topic) +
+               (draft->meta->len > 0 ? draft->meta->len + 1 : 0);
+
+  /* The engine's own error would name event-max-bytes, which cannot help here. */
+  if (cost > HW_EVENT_CEILING)
+    {
+      hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, HW_EVENT_CEILING,
+                               "the event is %" G_GSIZE_FORMAT
+                               " bytes long with its body encoded for "
+                               "JSON; no event can exceed %d bytes",
+                               cost, HW_EVENT_CEILING);
+      return FALSE;
+    }
+  if (cost > engine->limits.event_max_bytes &&
+      !hw_engine_check_rates (engine, &request->caller, request->bus_name->str, cost,
+                              hw_clock_now (), error))
+    return FALSE;
+  hw_json_append_string (data, text, length);
+  return TRUE;
+}
+
+static gboolean
+append_as_string (HwHttpRequest *request, GString *data, gsize start, GError **error)
+{
+  const GByteArray *body = request->body;
   const char *text = (const char *) body->data;
   gsize valid = hw_http_count_utf8 (text, body->len);
 
   if (valid == body->len)
-    {
-      hw_json_append_string (data, body->len > 0 ? text + start : "", body->len - start);
-      return TRUE;
-    }
+    return append_text (request, data, body->len > 0 ? text + start : "", body->len - start, error);
   g_set_error (error, HW_ERROR, HW_ERROR_INVALID_DATA,
                "the body is not valid UTF-8: byte 0x%02x at offset %" G_GSIZE_FORMAT
                "; convert text to UTF-8, or use raw=1 to store the body as base64",
@@ -72,19 +98,18 @@ append_as_string (GString *data, const GByteArray *body, gsize start, GError **e
   return FALSE;
 }
 
-static void
-append_raw (GString *data, GString *meta, const GByteArray *body)
+static gboolean
+append_raw (HwHttpRequest *request, GString *data, GError **error)
 {
+  const Draft *draft = request->data;
+  const GByteArray *body = request->body;
   g_autofree char *encoded = NULL;
 
   if (hw_http_count_utf8 ((const char *) body->data, body->len) == body->len)
-    {
-      hw_json_append_string (data, (const char *) body->data, body->len);
-      return;
-    }
+    return append_text (request, data, (const char *) body->data, body->len, error);
   encoded = g_base64_encode (body->data, body->len);
-  hw_json_append_string (data, encoded, strlen (encoded));
-  g_string_append (meta, ",\"encoding\":\"base64\"");
+  g_string_append (draft->meta, ",\"encoding\":\"base64\"");
+  return append_text (request, data, encoded, strlen (encoded), error);
 }
 
 /* UTF-16 can be valid UTF-8 by accident. Some libraries label all text as Latin-1, which is
@@ -124,10 +149,7 @@ append_data (HwHttpRequest *request, GString *data, GError **error)
   HwJson json;
 
   if (draft->options.is_raw)
-    {
-      append_raw (data, draft->meta, body);
-      return TRUE;
-    }
+    return append_raw (request, data, error);
   if (!hw_http_request_get_text (request, &text, &length, error) ||
       !check_encoding (request, text, length, error))
     return FALSE;
@@ -142,27 +164,11 @@ append_data (HwHttpRequest *request, GString *data, GError **error)
       g_string_append_len (data, json.text, (gssize) json.length);
       return TRUE;
     }
-  if (!append_as_string (data, body, body->len - length, error))
+  if (!append_as_string (request, data, body->len - length, error))
     return FALSE;
   if (!has_json_type (request))
     return TRUE;
   g_propagate_error (error, g_steal_pointer (&not_json));
-  return FALSE;
-}
-
-/* The engine's own error would name event-max-bytes, which cannot help here. */
-static gboolean
-check_ceiling (const Draft *draft, const GString *data, GError **error)
-{
-  gsize cost =
-    data->len + strlen (draft->topic) + (draft->meta->len > 0 ? draft->meta->len + 1 : 0);
-
-  if (cost <= HW_EVENT_CEILING)
-    return TRUE;
-  hw_set_error_with_limit (error, HW_ERROR_TOO_LARGE, HW_EVENT_CEILING,
-                           "the event is %" G_GSIZE_FORMAT " bytes long with its body encoded for "
-                           "JSON; no event can exceed %d bytes",
-                           cost, HW_EVENT_CEILING);
   return FALSE;
 }
 
@@ -176,7 +182,7 @@ publish_body (HwHttpRequest *request)
   g_autoptr (GError) error = NULL;
   HwPublication publication = draft->options.publication;
 
-  if (!append_data (request, data, &error) || !check_ceiling (draft, data, &error))
+  if (!append_data (request, data, &error))
     {
       hw_http_publish_refuse (request, error);
       return;

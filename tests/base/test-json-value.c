@@ -386,6 +386,7 @@ test_append_and_decode_are_inverse (void)
         }
       hw_json_append_string (json, text->str, text->len);
       assert_string (json->str, text->str);
+      g_assert_cmpuint (hw_json_measure_string (text->str, text->len), ==, json->len);
     }
 }
 

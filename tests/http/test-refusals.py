@@ -177,5 +177,19 @@ class WebhookTest(DaemonCase):
         self.assertEqual(sum(int(summary.split()[0]) for summary in summaries), 99)
 
 
+class EscapedBodyTest(DaemonCase):
+    settings = "event-max-bytes=1000\nprincipal-bytes-per-second=1500\n"
+
+    def test_the_rate_counts_the_escaped_size(self):
+        token = self.ask("POST", "/tokens", {"name": "shop", "rights": "publish b"}, 201)["token"]
+
+        def send(n_quotes):
+            return self.headwayd.http("POST", "/bus/b/topics/t?raw=1", '"' * n_quotes, Authorization=f"Bearer {token}")
+
+        self.assertEqual(send(373).status, 200)
+        wait_for(lambda: send(373).headers["Retry-After"] == "1", "the rate limit")
+        self.assertEqual(send(374).json()["code"], "quota_exceeded")
+
+
 if __name__ == "__main__":
     main()
