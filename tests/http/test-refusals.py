@@ -2,13 +2,17 @@
 """What the client and the journal learn about a refused request."""
 
 import contextlib
+import functools
 import gzip
 import http.client
 import pathlib
 import re
+import resource
 import signal
 import socket
+import subprocess
 import tempfile
+from unittest import mock
 
 from daemon_case import DaemonCase, main, wait_for
 
@@ -170,6 +174,18 @@ class WebhookTest(DaemonCase):
             self.send_packed(peer, body)
         self.headwayd.process.send_signal(signal.SIGCONT)
         self.assertGreater([peer.getresponse().status for peer in peers].count(200), 20)
+
+    def test_the_cause_of_a_storage_failure_is_logged(self):
+        # Python ignores SIGXFSZ. If headwayd inherits that, a write beyond the limit fails instead of ending it.
+        with mock.patch("subprocess.Popen", functools.partial(subprocess.Popen, restore_signals=False)):
+            self.headwayd.restart()
+        self.ask("POST", "/bus/hooks/topics/t", 1)
+        pid = self.headwayd.process.pid
+        limits = resource.prlimit(pid, resource.RLIMIT_FSIZE)
+        resource.prlimit(pid, resource.RLIMIT_FSIZE, (4096, limits[1]))
+        self.ask("POST", "/bus/hooks/topics/t", 1, 503)
+        resource.prlimit(pid, resource.RLIMIT_FSIZE, limits)
+        self.assertRegex(pathlib.Path(self.log.name).read_text(), "webhook_refused .*: status 503: storage is unavailable: ")
 
     def test_repeated_refusals_are_summed_up(self):
         first, *summaries = self.refuse("hooks/topics/t?x", 400, count=100)
