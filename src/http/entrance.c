@@ -297,18 +297,6 @@ answer_preflight (HwHttpRequest *request)
 
 /* --- Who ------------------------------------------------------------------------------------ */
 
-const char *
-hw_http_entrance_get_bearer (const char *authorization)
-{
-  static const char scheme[] = "bearer";
-  gsize length = strlen (scheme);
-
-  if (authorization == NULL || g_ascii_strncasecmp (authorization, scheme, length) != 0 ||
-      authorization[length] != ' ')
-    return NULL;
-  return authorization + length + strspn (authorization + length, " ");
-}
-
 /* The token or ticket of a request. */
 typedef struct
 {
@@ -338,45 +326,13 @@ find_standing (HwHttpRequest *request, const char *text, const char **origin)
   return standing;
 }
 
-/* Many webhook senders only support Basic authentication. Browsers remember such a password and add
- * it to requests from any site, so it is ignored in a request with an Origin.
- * Returns: (transfer full) (nullable). */
-static char *
-dup_basic_password (HwHttpRequest *request, const char *authorization)
-{
-  static const char scheme[] = "basic ";
-  g_autofree guchar *decoded = NULL;
-  g_autofree char *pair = NULL;
-  const char *colon;
-  gsize length;
-
-  if (authorization == NULL || g_ascii_strncasecmp (authorization, scheme, strlen (scheme)) != 0 ||
-      !hw_http_request_is_below_bus (request, "topics") ||
-      hw_http_request_get_header (request, "Origin") != NULL)
-    return NULL;
-  decoded = g_base64_decode (authorization + strlen (scheme), &length);
-  pair = g_strndup ((const char *) decoded, length);
-  colon = strchr (pair, ':');
-  return colon != NULL && !g_str_has_prefix (colon + 1, HW_TICKET_PREFIX) ? g_strdup (colon + 1)
-                                                                          : NULL;
-}
-
-char *
-hw_http_entrance_dup_token (HwHttpRequest *request)
-{
-  const char *authorization = hw_http_request_get_header (request, "Authorization");
-  char *password = dup_basic_password (request, authorization);
-
-  return password != NULL ? password : g_strdup (hw_http_entrance_get_bearer (authorization));
-}
-
 /* A ticket in the URL comes first, because a proxy may add its own token to each request. */
 static Credential
 read_credential (HwHttpRequest *request)
 {
   const char *authorization = hw_http_request_get_header (request, "Authorization");
-  g_autofree char *password = dup_basic_password (request, authorization);
-  const char *text = password != NULL ? password : hw_http_entrance_get_bearer (authorization);
+  g_autofree char *password = hw_http_request_dup_password (request, authorization);
+  const char *text = password != NULL ? password : hw_http_get_bearer (authorization);
   guint n_tickets = hw_http_query_count (request->query, HW_HTTP_TICKET);
   Credential credential = { .is_given = n_tickets > 0 || authorization != NULL,
                             .is_in_url = n_tickets > 0 };

@@ -21,11 +21,4 @@ gboolean hw_http_entrance_is_host (const char *host, const HwListenerKind *liste
 /* Checks an entry of the setting `http-host-names`. */
 gboolean hw_http_entrance_check_host_name (const char *text, GError **error);
 
-/* The token in `Authorization: Bearer <token>`; NULL for another form. (transfer none) (nullable)
- */
-const char *hw_http_entrance_get_bearer (const char *authorization);
-
-/* Returns: (transfer full) (nullable): the secret in the header Authorization, valid or not. */
-char *hw_http_entrance_dup_token (HwHttpRequest *request);
-
 G_END_DECLS

@@ -12,7 +12,6 @@
 #include "http/connection.h"
 #include "engine/event/topic.h"
 #include "http/dialect.h"
-#include "http/entrance.h"
 #include "wire/json-body.h"
 
 #include <string.h>
@@ -498,6 +497,50 @@ hw_http_request_add_header (HwHttpRequest *self, const char *name, const char *v
   append_field (self->answer_headers, name, value);
 }
 
+const char *
+hw_http_get_bearer (const char *authorization)
+{
+  static const char scheme[] = "bearer";
+  gsize length = strlen (scheme);
+
+  if (authorization == NULL || g_ascii_strncasecmp (authorization, scheme, length) != 0 ||
+      authorization[length] != ' ')
+    return NULL;
+  return authorization + length + strspn (authorization + length, " ");
+}
+
+/* Many webhook senders only support Basic authentication. Browsers remember such a password and add
+ * it to requests from any site, so it is ignored in a request with an Origin.
+ * Returns: (transfer full) (nullable). */
+char *
+hw_http_request_dup_password (HwHttpRequest *request, const char *authorization)
+{
+  static const char scheme[] = "basic ";
+  g_autofree guchar *decoded = NULL;
+  g_autofree char *pair = NULL;
+  const char *colon;
+  gsize length;
+
+  if (authorization == NULL || g_ascii_strncasecmp (authorization, scheme, strlen (scheme)) != 0 ||
+      !hw_http_request_is_below_bus (request, "topics") ||
+      hw_http_request_get_header (request, "Origin") != NULL)
+    return NULL;
+  decoded = g_base64_decode (authorization + strlen (scheme), &length);
+  pair = g_strndup ((const char *) decoded, length);
+  colon = strchr (pair, ':');
+  return colon != NULL && !g_str_has_prefix (colon + 1, HW_TICKET_PREFIX) ? g_strdup (colon + 1)
+                                                                          : NULL;
+}
+
+char *
+hw_http_request_dup_token (HwHttpRequest *request)
+{
+  const char *authorization = hw_http_request_get_header (request, "Authorization");
+  char *password = hw_http_request_dup_password (request, authorization);
+
+  return password != NULL ? password : g_strdup (hw_http_get_bearer (authorization));
+}
+
 /* Some webhook senders send their password only when asked, and read only the first scheme of a
  * line. A browser would prompt for it, but sends an Origin with every POST and PUT. */
 gboolean
@@ -623,7 +666,7 @@ static void
 report_webhook (HwHttpRequest *self, const char *cause)
 {
   const HwPrincipal *principal = self->caller.principal;
-  g_autofree char *token = hw_http_entrance_dup_token (self);
+  g_autofree char *token = hw_http_request_dup_token (self);
   g_autofree char *redacted = hw_secret_redact (cause, SECRET_PART_MIN, token);
   g_autofree char *detail = hw_text_escape_controls (redacted);
 

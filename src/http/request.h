@@ -178,6 +178,14 @@ void hw_http_request_answer_text (HwHttpRequest *self,
                                   const char *code,
                                   const char *format,
                                   ...) G_GNUC_PRINTF (4, 5);
+
+/* The token in `Authorization: Bearer <token>`; NULL for another form. (transfer none) (nullable)
+ */
+const char *hw_http_get_bearer (const char *authorization);
+/* Returns: (transfer full) (nullable): the secret in the header Authorization, valid or not. */
+char *hw_http_request_dup_token (HwHttpRequest *request);
+/* Returns: (transfer full) (nullable): the password of the scheme Basic, where that counts. */
+char *hw_http_request_dup_password (HwHttpRequest *request, const char *authorization);
 gboolean hw_http_request_is_offered_basic (const HwHttpRequest *self);
 /* Adds the `WWW-Authenticate` headers of a 401. */
 void hw_http_request_add_challenges (HwHttpRequest *self);

@@ -7,7 +7,6 @@
 #include "base/error.h"
 #include "base/line-buffer.h"
 #include "engine/event/topic.h"
-#include "http/entrance.h"
 #include "http/publish.h"
 #include "wire/publish-options.h"
 
@@ -290,7 +289,7 @@ read_key (HwHttpRequest *request, Draft *draft, GError **error)
 static void
 read_query (HwHttpRequest *request, Draft *draft)
 {
-  g_autofree char *token = hw_http_entrance_dup_token (request);
+  g_autofree char *token = hw_http_request_dup_token (request);
   g_autofree char *query =
     hw_http_dup_unknown_parameters (request->header.query, hw_publish_topic_fields, parameters,
                                     token);

@@ -4,6 +4,7 @@
 #include "fuzz.h"
 
 #include "http/entrance.h"
+#include "http/request.h"
 
 /* An Authorization header names somebody exactly if it has his token. */
 
@@ -18,7 +19,7 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
 {
   static HwTokens *tokens;
   g_autofree char *header = g_strndup ((const char *) data, size);
-  const char *text = hw_http_entrance_get_bearer (header);
+  const char *text = hw_http_get_bearer (header);
   const char *origin;
 
   if (tokens == NULL)

@@ -2,6 +2,7 @@
 #include "config.h"
 
 #include "http/entrance.h"
+#include "http/request.h"
 
 #include "access/origin.h"
 
@@ -61,15 +62,15 @@ test_other_listeners_have_addresses_but_no_foreign_names (void)
 static void
 test_bearer (void)
 {
-  g_assert_cmpstr (hw_http_entrance_get_bearer ("Bearer abc"), ==, "abc");
-  g_assert_cmpstr (hw_http_entrance_get_bearer ("bEARER   abc"), ==, "abc");
-  g_assert_cmpstr (hw_http_entrance_get_bearer ("Bearer "), ==, "");
-  g_assert_null (hw_http_entrance_get_bearer (NULL));
-  g_assert_null (hw_http_entrance_get_bearer (""));
-  g_assert_null (hw_http_entrance_get_bearer ("Bearer"));
-  g_assert_null (hw_http_entrance_get_bearer ("Bearerabc"));
-  g_assert_null (hw_http_entrance_get_bearer ("Bearer\tabc"));
-  g_assert_null (hw_http_entrance_get_bearer ("Basic abc"));
+  g_assert_cmpstr (hw_http_get_bearer ("Bearer abc"), ==, "abc");
+  g_assert_cmpstr (hw_http_get_bearer ("bEARER   abc"), ==, "abc");
+  g_assert_cmpstr (hw_http_get_bearer ("Bearer "), ==, "");
+  g_assert_null (hw_http_get_bearer (NULL));
+  g_assert_null (hw_http_get_bearer (""));
+  g_assert_null (hw_http_get_bearer ("Bearer"));
+  g_assert_null (hw_http_get_bearer ("Bearerabc"));
+  g_assert_null (hw_http_get_bearer ("Bearer\tabc"));
+  g_assert_null (hw_http_get_bearer ("Basic abc"));
 }
 
 static void
