@@ -155,9 +155,9 @@ on_scheduled (HwBatch *batch, const GError *error, gpointer self)
 static void
 cancel (Request *self)
 {
+  /* In any other case nobody waits for the reply. */
   g_autoptr (GError) error =
-      g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE,
-                           "the wait has ended, because headwayd is stopping or was given up");
+               g_error_new_literal (HW_ERROR, HW_ERROR_UNAVAILABLE, "headwayd is stopping");
 
   if (hw_reply_to_cancel (&self->reply_to, hw_clock_now ()))
     on_reply (NULL, error, self);

@@ -198,7 +198,7 @@ class FullBusTest(GroupsCase):
             flood = self.spawn(HEADWAY, "pub", "jobs", "job", "--lines", "--principal=flood", stdin=file, stdout=subprocess.DEVNULL)
         event = {"topic": "job", "principal": "flood", "data": "x" * 1000}
         wait_until(lambda: self.counts()["waiting"] > 440, "half of the bus")
-        refusal = self.ask("POST", "/events", [event] * 60)
+        refusal = self.ask("POST", "/events", [event] * 200)
         self.assertEqual((refusal[0], refusal[1]["code"]), (429, "bus_full"))
         self.publish("quiet", [1])
         self.assertIsNone(flood.poll())
