@@ -5,6 +5,7 @@ import contextlib
 import copy
 import glob
 import http.client
+import itertools
 import json
 import os
 import re
@@ -38,9 +39,9 @@ def operations(document):
     return {(method.upper(), path) for path, item in document['paths'].items() for method in METHODS if method in item}
 
 
-def validate(document, samples=()):
+def validate(document, samples=(), is_open=False):
     done = subprocess.run(['node', os.path.join(harness.HERE, 'openapi', 'validate.mjs')], check=True, text=True,
-                          input=json.dumps({'document': document, 'samples': samples}), stdout=subprocess.PIPE)
+                          input=json.dumps({'document': document, 'samples': samples, 'isOpen': is_open}), stdout=subprocess.PIPE)
     return done.stdout.splitlines()
 
 
@@ -79,54 +80,87 @@ def served_operations(daemon):
     return {(method, path) for path, allowed in found.items() for method in allowed}
 
 
-ODD_VALUES = {
+RECEIPT = 'j1f-1-2'
+# Wherever headwayd accepts one of these, the description has to allow it.
+USUAL = ['0', '17', '90s', '60000ms', '1.5h', '1h30m', '2 weeks', '36500d', '@1798135200.123', '2024-02-29T18:00:00.5+01:00', '5/s',
+         '100/min', '1/10s', 'https://example.org', 'http://[::1]:8000', 'publish,subscribe b* a.* c\nmanage *\n', RECEIPT]
+ODD = ['', 'a', 'a b', 'a/b', 'a/../b', 'a.b', 'a,b', '.', '..', 'a..b', '*', 'a*', 'a.*', '*.a', 'a.#', 'é', 'a\0', 'headway', 'headway.a',
+       'gap', 'cookie', 'COOKIE', 'token:a', 'x' * 129, 'x' * 257, 'a.' * 20 + 'a', 'a,' * 64 + 'a', '61', '0s', '999ms', '1M', '36501d',
+       '9' * 9 + 'w', 'now', '1h ago', '@' + '9' * 12, '2026-04-31T00:00:00Z', '2026-12-24T24:00:00Z', '2026-12-24T18:00:00', '5/0s',
+       '1/366d', '1/367d', '1000001/s', 'https://example.org/', 'https://example.org:443', 'http://A', 'http://a:65536', 'publish',
+       'read b', 'manage b a', 'work ..', 'work b #a', 'work b a.>', 'work b\n\n', 'j1-1', str(2**53 - 1), str(2**53), '1@c0ffee12', '1@c',
+       '1.g', '1-2', '9' * 19 + '-1']
+CANDIDATES = {
     'boolean': [True, False],
-    'integer': [-1, 0, 1, 2**32, 2**53 - 1, 2**64],
-    'number': [-1, 0, 2**64],
-    'string': ['', 'a', '0', 'a b', 'a/b', 'a.b', 'a,b', '.', '..', 'a..b', '*', 'a*', 'a.*', '*.a', 'a.#', 'é', 'headway', 'headway.a',
-               'gap', 'cookie', 'token:a', '1h', 'x' * 129, 'x' * 257, 'a.' * 20 + 'a'],
+    'integer': [1, -1, 0, 2**32, 2**53 - 1, 2**64],
+    'number': [-1, 0, 0.5, 2**64],
+    'string': USUAL + ODD,
+    'object': [{RECEIPT: 1}, {}, {'a': 1}],
+    None: [1, None],
 }
-# The parameters and the body of a valid request that ends at once, by operationId.
+# What a valid request that ends at once has besides the defaults, by operationId.
 VALID = {
-    'subscribe': ({'follow': 0}, None), 'publish': ({}, {'topic': 't', 'data': 1}), 'setSnapshot': ({}, {}), 'changeBus': ({}, {}),
-    'takeJobs': ({}, {'waitMs': 0}), 'ackJobs': ({}, {'receipts': []}), 'nackJobs': ({}, {'receipts': []}),
-    'extendLeases': ({}, {'receipts': []}), 'cancelJobs': ({}, {'ids': [1]}), 'retryJobs': ({}, {'ids': [1]}),
-    'retryDeadLetters': ({}, {'all': True}), 'discardDeadLetters': ({}, {'all': True}), 'cancelScheduled': ({'key': 'k'}, None),
-    'pollPresence': ({'wait': 0}, None), 'createTicket': ({}, {'bus': 'b', 'origin': 'https://example.org'}),
-    'createToken': ({}, {'name': 'n', 'rights': 'publish b'}), 'explainAccess': ({'verb': 'publish', 'bus': 'b'}, None),
+    'subscribe': {'query': {'mode': 'routed'}}, 'publish': {'body': {'topic': 't', 'data': 1}}, 'setSnapshot': {'body': {}},
+    **dict.fromkeys(('publishBody', 'putBody'), {'query': {'retain': 1}, 'header': {'Idempotency-Key': 'k'}}),
+    'createBus': {'path': {'bus': 'new'}}, 'putGroup': {'path': {'bus': 'putGroup', 'group': 'new'}},
+    'takeJobs': {'body': {'waitMs': 0, 'untilEmpty': True}}, 'cancelScheduled': {'query': {'all': 1}},
+    **dict.fromkeys(('ackJobs', 'nackJobs', 'extendLeases'), {'body': {'receipts': [RECEIPT]}}),
+    **dict.fromkeys(('cancelJobs', 'retryJobs', 'retryDeadLetters', 'discardDeadLetters'), {'body': {'all': True}}),
+    'createTicket': {'body': {'bus': 'b', 'origin': 'https://example.org'}}, 'createToken': {'body': {'name': 'new', 'rights': 'work b'}},
+    'explainAccess': {'query': {'verb': 'publish', 'bus': 'b'}}, 'provePageServer': {'query': {'stub': 's', 'nonce': 'n'}},
 }
-# These inputs have a syntax that only the manual describes, come from an earlier response, or make a request wait.
-UNTRIED = {'since', 'until', 'expires', 'rate', 'origin', 'rights', 'receipts', 'ack', 'wait', 'waitMs', 'follow'}
-# Refusals that are due to other inputs, the clock or the state of the server.
-OTHER_CAUSES = ('expected either|requires|as well|only valid in NDJSON|366 days. ahead|the "next" of a page|no token named|'
-                'when-full|is reserved for the statistics')
+# Some requests ignore these, and so accept any value.
+IGNORED = {'presence', 'Last-Event-ID'}
+# Refusals that are due to the clock, the settings or the state of the server.
+STATE = '366 days. ahead|no token named|"keep-bytes" requires storage|when-full "refuse" requires storage'
+# A schema cannot relate a parameter to another one or to the body.
+NEEDS_PARAMETER = 'requires a key|presence=NAME'
+CLASH_OF_PARAMETERS = 'requires mode|implies eviction|expected either|is for scheduled events'
 
 
-def odd_values(name, schema):
-    if name in UNTRIED:
-        return []
+def candidates(schema):
     schema = {**resolve(schema), **schema}
     kind = schema['type'][0] if isinstance(schema.get('type'), list) else schema.get('type')
     if kind == 'array':
-        return [[], *([value] for value in odd_values(name, schema['items']))]
-    return [*ODD_VALUES.get(kind, []), *schema.get('enum', []), *(schema[bound] for bound in ('minimum', 'maximum') if bound in schema)]
+        items = candidates(schema['items'])
+        return [*([item] for item in items), [], items[:1] * 2, items[:1] * 65]
+    bounds = [schema[bound] for bound in ('minimum', 'maximum') if bound in schema]
+    return [*schema.get('enum', []), *bounds, *CANDIDATES[kind]]
 
 
-def odd_requests(method, path):
-    """Yields valid requests with one input changed: the parameters by place, the body, and a schema with its value."""
+def bodies(schema, valid):
+    """Yields bodies, and whether they are usual: each value of each member, and all pairs of members."""
+    single = resolve(schema.get('oneOf', [schema])[0])
+    members = {name: candidates(member) for name, member in single.get('properties', {}).items()}
+    least = {name: valid[name] for name in single.get('required', [])}
+    few = [(name, value) for name, values in members.items()
+           for value in single['properties'][name].get('enum') or values[:2 if values[0] is True else 1]]
+    # Without its optional members, a take would wait.
+    for base in [valid] if valid == least or 'waitMs' in valid else [valid, least]:
+        yield from ((base, True), ({**base, 'unknown': 1}, True))
+        yield from (({**base, name: value}, value in USUAL) for name, values in members.items() for value in values)
+        yield from (({**base, **dict(pair)}, True) for pair in itertools.combinations(few, 2))
+    if 'oneOf' in schema:
+        yield from (([{**valid, name: value}] * count, True) for name, value in few for count in (1, 2))
+
+
+def variations(method, path):
+    """Yields a valid request with a change, the changed part as a sample, and whether that is usual."""
     item = DOCUMENT['paths'][path]
     operation = item[method.lower()]
-    query, body = VALID.get(operation['operationId'], ({}, None))
-    places = {'path': {'bus': 'b', 'group': 'g', 'topic': 't', 'name': 'n'}, 'query': query, 'header': {}}
-    for parameter in map(resolve, item.get('parameters', []) + operation.get('parameters', [])):
-        name, place = parameter['name'], parameter['in']
-        for value in odd_values(name, parameter['schema']):
-            yield {**places, place: {**places[place], name: value}}, body, parameter['schema'], value
-    schema = resolve(operation.get('requestBody', {}).get('content', {}).get('application/json', {}).get('schema', {}))
-    for name, member in resolve(schema.get('oneOf', [schema])[0]).get('properties', {}).items():
-        for value in odd_values(name, member):
-            changed = {**(body or {}), name: value}
-            yield places, changed, schema, changed
+    kind = operation['operationId'].removesuffix('InSession')
+    valid = {'method': method, 'template': path, 'path': {'bus': kind, 'group': 'g', 'topic': 't', 'name': 'n'}, 'query': {}, 'header': {},
+             'body': None, **VALID.get(kind, {})}
+    parameters = {(each['in'], each['name']): each['schema']
+                  for each in map(resolve, item.get('parameters', []) + operation.get('parameters', []))}
+    for (place, name), schema in parameters.items():
+        for value in candidates(schema):
+            if place != 'header' or re.fullmatch('[ -~]*', value):
+                yield ({**valid, place: {**valid[place], name: value}}, {'schema': schema, 'value': value},
+                       value in USUAL and name not in IGNORED)
+    if schema := operation.get('requestBody', {}).get('content', {}).get('application/json', {}).get('schema'):
+        for body, is_usual in bodies(resolve(schema), valid['body'] or {}):
+            yield {**valid, 'body': body}, {'schema': schema, 'value': body}, is_usual
 
 
 @unittest.skipIf(*[harness.missing(('node', 'nodejs'), has_packages=True)] * 2)
@@ -218,7 +252,7 @@ class OpenApiTest(harness.Case):
         self.assertTrue(self.call('GET', '/bus/{bus}/jobs', query={'limit': 5, 'wait': '1ms'})['jobs'])
         self.call('POST', '/bus/{bus}/jobs/retry', {'all': True})
         self.call('POST', '/bus/{bus}/jobs/cancel', {'states': ['waiting']})
-        self.call('GET', group)
+        self.call('PUT', group, self.call('GET', group))
         self.assertEqual(self.call('GET', '/bus/{bus}')['jobs']['groups'], 1)
         self.call('GET', '/bus/{bus}/groups')
         self.call('DELETE', group)
@@ -286,23 +320,57 @@ class OpenApiTest(harness.Case):
 
 @unittest.skipIf(*[harness.missing(('node', 'nodejs'), has_packages=True)] * 2)
 class OddValuesTest(harness.Case):
-    def test_no_value_that_the_description_allows_is_invalid(self):
-        server, refused = self.daemon(), []
-        routes = sorted(route for route in operations(DOCUMENT) if not route[1].startswith(('/session', '/page')))
-        requests = [(*route, *request) for route in routes for request in odd_requests(*route)]
-        samples = [{'name': str(index), 'schema': schema, 'value': value} for index, (*_, schema, value) in enumerate(requests)]
-        forbidden = {int(line.partition(':')[0]) for line in validate(DOCUMENT, samples)}
-        allowed = [request for index, request in enumerate(requests) if index not in forbidden]
-        self.assertGreater(len(allowed), 500)
-        for method, path, places, body, *_ in allowed:
-            server.http('PUT', '/bus/b')
-            server.http('PUT', '/bus/b/groups/g')
-            target = path.format(**{key: urllib.parse.quote(text, safe='') for key, text in places['path'].items()})
-            target += '?' + urllib.parse.urlencode(places['query'], doseq=True)
-            answer = server.http(method, target, body, **places['header'])
-            if answer.status == 400 and not re.search(OTHER_CAUSES, answer.json()['error']):
-                refused.append(f'{method} {target} {body}: {answer.json()["error"]}')
-        self.assertFalse(refused, '\n'.join(refused))
+    def setUp(self):
+        self.server = self.daemon()
+        self.connection = http.client.HTTPConnection('127.0.0.1', self.server.port, timeout=harness.PATIENCE)
+        self.addCleanup(self.connection.close)
+
+    def send(self, method, target, body=None, headers=()):
+        """Returns the status and the body of the response."""
+        self.connection.request(method, target, None if body is None else json.dumps(body).encode(),
+                                {'Authorization': f'Bearer {self.server.token}', 'Content-Type': 'application/json', **dict(headers)})
+        with self.connection.getresponse() as response:
+            if response.headers.get_content_type() != 'text/event-stream':
+                return response.status, response.read()
+            self.connection.close()
+            return response.status, b''
+
+    def check(self, request, is_allowed, serial):
+        """Returns what is wrong with the description of a request, if anything."""
+        method, template, body = request['method'], request['template'], request['body']
+        # Only the first poll of a presence is answered at once.
+        names = {**request['path'], 'name': str(serial)} if template.startswith('/presences') and request['query'] else request['path']
+        path = template.format(**{key: urllib.parse.quote(text, safe='') for key, text in names.items()})
+        target = f'{path}?{urllib.parse.urlencode(request["query"], doseq=True)}'
+        status, text = self.send(method, target, body, request['header'])
+        # A conflict with what exists would hide the next refusal.
+        if status == 201:
+            self.send('DELETE', f'/tokens/{body["name"]}' if path == '/tokens' else path)
+        if not is_allowed:
+            return status < 300 and f'{method} {target} {request["header"]} {body}: accepted, but not allowed'
+        error = json.loads(text)['error'] if status == 400 else ''
+        excuses = f'{STATE}|{NEEDS_PARAMETER}' + f'|{CLASH_OF_PARAMETERS}' * (body is None)
+        return error and not re.search(excuses, error) and f'{method} {target} {request["header"]} {body}: {error}'
+
+    def test_the_description_allows_the_usual_and_nothing_that_is_invalid(self):
+        cases = [case for route in sorted(operations(DOCUMENT)) for case in variations(*route)]
+        samples = [{'name': str(index), **sample} for index, (_, sample, _) in enumerate(cases)]
+        forbidden = {int(line.partition(':')[0]) for line in validate(DOCUMENT, samples, is_open=True)}
+        self.assertGreater(len(cases) - len(forbidden), 2000)
+        problems, previous = [], None
+        for index, (request, _, is_usual) in enumerate(cases):
+            if index in forbidden and not is_usual:
+                continue
+            route = DOCUMENT['paths'][request['template']][request['method'].lower()]['operationId']
+            if route != previous:
+                # With an event and an idle group, no long poll waits.
+                bus = f'/bus/{route.removesuffix("InSession")}'
+                self.send('POST', f'{bus}/topics/t')
+                self.send('PUT', f'{bus}/groups/g', {'from': 'now'})
+            previous = route
+            problems.append(self.check(request, index not in forbidden, index))
+        if any(problems):
+            self.fail('\n'.join(filter(None, problems)))
 
 
 harness.main()

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // A client whose types openapi-typescript generates from /openapi.json. It compiles only if they allow these calls.
 import createClient from 'openapi-fetch';
-import type { paths } from './generated.js';
+import type { components, paths } from './generated.js';
 
 declare const process: { argv: string[] };
 
 const [baseUrl, token] = process.argv.slice(2);
 const client = createClient<paths>({ baseUrl, headers: { Authorization: `Bearer ${token}` } });
 const path = { bus: 'generated', group: 'workers' };
+
+// With `anyOf` or `oneOf` beside its members, the generated type of a schema would accept anything.
+// @ts-expect-error: `data` is required.
+({ topic: 'count' }) satisfies components['schemas']['NewEvent'];
 
 function answer<T>({ data, error }: { data?: T, error?: { error: string } }): T {
     if (error)
