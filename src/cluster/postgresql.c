@@ -610,6 +610,18 @@ store_read (HwStore *store,
          hw_reads_add (&self->reads, &(HwRead){ log, 0, after, max_bytes, done, user_data });
 }
 
+static guint
+store_search (HwStore *store,
+              HwLog *log,
+              const HwStoreSearch *search,
+              HwStoreSearchDone done,
+              gpointer user_data)
+{
+  return hw_log_is_in_cluster (log)
+           ? 0
+           : hw_store_search (get_local (store), log, search, done, user_data);
+}
+
 static void
 store_cancel (HwStore *store, guint read)
 {
@@ -707,6 +719,7 @@ store_iface_init (HwStoreInterface *iface)
   iface->reserve = store_reserve;
   iface->append = store_append;
   iface->read = store_read;
+  iface->search = store_search;
   iface->cancel = store_cancel;
   iface->change = store_change;
   iface->save_snapshot = store_save_snapshot;

@@ -105,7 +105,8 @@ measure_events (const HwRing *ring)
 static guint64
 measure_ring (const HwRing *ring)
 {
-  return measure_events (ring) + ring->capacity * (guint64) sizeof (HwEvent *);
+  return measure_events (ring) + ring->capacity * (guint64) sizeof (HwEvent *) +
+         ring->segment_bytes;
 }
 
 static guint64

@@ -51,6 +51,7 @@ engine_lib = static_library('headway-engine', files(
     'log/cache.c',
     'log/keys.c',
     'log/log.c',
+    'log/postings.c',
     'log/reader.c',
     'log/values.c',
     'match/filter.c',

@@ -20,6 +20,7 @@ store_lib = static_library('headway-store', files(
     'rows.c',
     'sqlite.c',
     'store.c',
+    'topic-index.c',
     'transaction.c',
     'turns.c',
     'vfs.c',

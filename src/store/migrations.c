@@ -28,6 +28,11 @@ static const char *const steps[HW_SQLITE_FORMAT + 1] = {
    * those have tables of their own. */
   [4] = "CREATE TABLE IF NOT EXISTS long_records" RECORD_COLUMNS ";"
         "CREATE TABLE IF NOT EXISTS long_spares" RECORD_COLUMNS ";",
+  /* `segments` has the members of HwSegment. Events that no segment covers are scanned. */
+  [5] =
+    "CREATE TABLE IF NOT EXISTS segments (bus INTEGER, last INTEGER, part INTEGER, first INTEGER,"
+    " checksum INTEGER, postings BLOB);"
+    "CREATE UNIQUE INDEX IF NOT EXISTS segments_by_id ON segments (bus, last, part);",
 };
 
 gboolean

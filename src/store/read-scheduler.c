@@ -3,16 +3,21 @@
 
 #include "store/store-private.h"
 
+#include "store/topic-index.h"
+
 /* The longest pause between two reads. */
 #define PAUSE_MS 2
 
 static gboolean
 read_rows (HwSqlite *sqlite, gpointer data, GError **error)
 {
-  const HwRead *read = ((HwStateStore *) data)->reads.current;
+  HwRead *read = ((HwStateStore *) data)->reads.current;
 
   g_array_set_size (read->rows, 0);
-  return hw_sqlite_read_held (sqlite, read->number, read->after, read->first_id, read->max_bytes,
+  if (read->keys != NULL && !hw_topic_index_search (sqlite, read, error))
+    return FALSE;
+  return read->searched_id > 0 ||
+         hw_sqlite_read_held (sqlite, read->number, read->after, read->first_id, read->max_bytes,
                               read->rows, error);
 }
 
@@ -66,7 +71,7 @@ postpone (HwStateStore *self, const GError *error)
   self->has_read_failed = TRUE;
   if (read->failed_us == 0)
     read->failed_us = now_us;
-  if (read->done != NULL && now_us - read->failed_us >= HW_STORE_WAIT_US)
+  if (!hw_read_is_cancelled (read) && now_us - read->failed_us >= HW_STORE_WAIT_US)
     read->log->is_unreadable = TRUE;
   hw_reads_postpone (&self->reads);
   if (self->reread_id == 0)
@@ -102,6 +107,18 @@ read_next (HwStateStore *self)
     hw_disk_run (self->disk, read_rows, on_read, self);
 }
 
+static guint
+add_read (HwStateStore *self, HwRead *read)
+{
+  guint id;
+
+  read->number = hw_durable_get_number (&self->durable, read->log);
+  id = hw_reads_add (&self->reads, read);
+  read->log->is_unreadable = FALSE;
+  read_next (self);
+  return id;
+}
+
 guint
 hw_read_scheduler_add (HwStore *store,
                        HwLog *log,
@@ -110,15 +127,19 @@ hw_read_scheduler_add (HwStore *store,
                        HwStoreReadDone done,
                        gpointer user_data)
 {
-  HwStateStore *self = HW_STATE_STORE (store);
-  const HwRead read = { log,   hw_durable_get_number (&self->durable, log),
-                        after, max_bytes,
-                        done,  user_data };
-  guint id = hw_reads_add (&self->reads, &read);
+  return add_read (HW_STATE_STORE (store), &(HwRead){ log, 0, after, max_bytes, done, user_data });
+}
 
-  log->is_unreadable = FALSE;
-  read_next (self);
-  return id;
+guint
+hw_read_scheduler_search (HwStore *store,
+                          HwLog *log,
+                          const HwStoreSearch *search,
+                          HwStoreSearchDone done,
+                          gpointer user_data)
+{
+  return add_read (HW_STATE_STORE (store),
+                   &(HwRead){ log, 0, search->after, search->max_bytes, NULL, user_data, done,
+                              search->keys, search->until_id });
 }
 
 void

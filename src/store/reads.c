@@ -9,6 +9,7 @@ read_free (gpointer data)
   HwRead *self = data;
 
   hw_log_unref (self->log);
+  g_clear_pointer (&self->keys, g_bytes_unref);
   g_array_unref (self->rows);
   g_free (self);
 }
@@ -31,6 +32,8 @@ hw_reads_add (HwReads *self, const HwRead *read)
   copy->last_id = hw_log_ref (read->log)->last_id;
   copy->first_id = read->log->first_id;
   copy->rows = hw_rows_new ();
+  if (read->keys != NULL)
+    g_bytes_ref (read->keys);
   g_queue_push_tail (&self->waiting, copy);
   return copy->id;
 }
@@ -51,7 +54,10 @@ void
 hw_reads_cancel (HwReads *self, guint id)
 {
   if (self->current != NULL && self->current->id == id)
-    self->current->done = NULL;
+    {
+      self->current->done = NULL;
+      self->current->search_done = NULL;
+    }
   remove_read (&self->waiting, id);
   remove_read (&self->failed, id);
 }
@@ -84,7 +90,7 @@ hw_reads_postpone (HwReads *self)
 {
   HwRead *read = g_steal_pointer (&self->current);
 
-  if (read->done != NULL)
+  if (!hw_read_is_cancelled (read))
     g_queue_push_tail (&self->failed, read);
   else
     read_free (read);
@@ -122,12 +128,16 @@ hw_reads_finish (HwReads *self)
 {
   HwRead *read = g_steal_pointer (&self->current);
 
-  if (read->done != NULL)
+  if (!hw_read_is_cancelled (read))
     {
       g_autoptr (GPtrArray) events = hw_rows_load (read->rows, read->log->system->table);
 
-      warn_of_damage (read, events);
-      read->done (events, read->user_data);
+      if (read->searched_id == 0)
+        warn_of_damage (read, events);
+      if (read->search_done != NULL)
+        read->search_done (events, read->searched_id, read->user_data);
+      else
+        read->done (events, read->user_data);
     }
   read_free (read);
 }

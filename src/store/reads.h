@@ -13,15 +13,25 @@ typedef struct
   guint64 number; /* of the log in its store */
   guint64 after;
   gsize max_bytes;
-  HwStoreReadDone done; /* nullable: cancelled */
-  gpointer user_data;   /* borrowed */
+  HwStoreReadDone done;          /* nullable */
+  gpointer user_data;            /* borrowed */
+  HwStoreSearchDone search_done; /* nullable: takes the place of `done` */
+  GBytes *keys;                  /* owned, nullable: of a search */
+  guint64 until_id;
 
   guint id;
-  guint64 last_id;  /* of the log when the reader asked */
-  guint64 first_id; /* likewise */
-  gint64 failed_us; /* when the first attempt failed; 0: none has */
-  GArray *rows;     /* owned, of HwRow: the store fills this in */
+  guint64 last_id;     /* of the log when the reader asked */
+  guint64 first_id;    /* likewise */
+  gint64 failed_us;    /* when the first attempt failed; 0: none has */
+  GArray *rows;        /* owned, of HwRow: the store fills this in */
+  guint64 searched_id; /* likewise, see HwStoreSearchDone */
 } HwRead;
+
+static inline gboolean
+hw_read_is_cancelled (const HwRead *self)
+{
+  return self->done == NULL && self->search_done == NULL;
+}
 
 /**
  * HwReads:
@@ -39,7 +49,7 @@ typedef struct
 
 void hw_reads_clear (HwReads *self);
 
-/* @read: has the members up to `user_data`, all borrowed. Returns: an id for hw_reads_cancel(). */
+/* @read: has the members up to `until_id`, all borrowed. Returns: an id for hw_reads_cancel(). */
 guint hw_reads_add (HwReads *self, const HwRead *read);
 void hw_reads_cancel (HwReads *self, guint id);
 /* Whether a read of the log with that number still waits. */

@@ -81,7 +81,9 @@ add_log (HwTransaction *transaction, const HwLog *log, guint64 max_bytes)
     continue;
   head.last_id = log->last_id - log->ring.length;
   hw_head_empty (&head);
-  part = hw_transaction_add_part (transaction, (HwPart){ .head = head, .keep_bytes = G_MAXUINT64 });
+  part = hw_transaction_add_part (transaction, (HwPart){ .head = head,
+                                                         .keep_bytes = G_MAXUINT64,
+                                                         .omits_index = TRUE });
   for (guint64 id = head.first_id; id <= log->last_id; id++)
     hw_rows_add (part->rows, &part->head, hw_log_lookup (log, id));
   for (guint64 id = 0; (event = hw_log_next_held (log, id)) != NULL; id = event->id + 1)

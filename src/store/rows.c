@@ -187,6 +187,47 @@ hw_rows_load (const GArray *rows, HwPrincipalTable *principals)
   return events;
 }
 
+gboolean
+hw_row_add_postings (const HwRow *self, GArray *postings)
+{
+  const HwEventFacts *facts = (const HwEventFacts *) self->facts->str;
+  const char *line = self->lines->str;
+  char topic[HW_TOPIC_MAX + 1];
+
+  for (gsize i = 0; i < self->facts->len / sizeof *facts; i++)
+    {
+      const char *end = strchr (line, '\n');
+
+      if (end == NULL || !hw_event_load_topic (line, (gsize) (end - line), &facts[i], topic))
+        return FALSE;
+      hw_postings_add (postings, hw_row_get_first_id (self) + i, topic);
+      line = end + 1;
+    }
+  return TRUE;
+}
+
+void
+hw_row_keep_blocks (HwRow *self, const HwBlockSet *blocks, HwIdRange ids)
+{
+  HwEventFacts *facts = (HwEventFacts *) self->facts->str;
+  const char *line = self->lines->str, *end;
+  guint64 id = hw_row_get_first_id (self);
+  guint64 kept_id = hw_block_set_next (blocks, ids.first_id, ids.last_id);
+  gsize length = 0, n = 0;
+
+  for (gsize i = 0; kept_id <= ids.last_id && (end = strchr (line, '\n')) != NULL;
+       i++, line = end + 1)
+    if (id + i == kept_id)
+      {
+        memmove (self->lines->str + length, line, (gsize) (end + 1 - line));
+        length += (gsize) (end + 1 - line);
+        facts[n++] = facts[i];
+        kept_id = hw_block_set_next (blocks, kept_id + 1, ids.last_id);
+      }
+  g_string_truncate (self->lines, length);
+  g_string_truncate (self->facts, n * sizeof *facts);
+}
+
 guint32
 hw_row_compute_checksum (const HwRow *self)
 {

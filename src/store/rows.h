@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "engine/log/postings.h"
 #include "engine/log/reader.h"
 #include "store/records.h"
 
@@ -49,6 +50,12 @@ void hw_rows_add_except (GArray *rows, const HwRow *row, const HwIdRange *ranges
 /* Makes the events of @rows again. Lines without an id get theirs from `last_id`, unless that is 0.
  * Returns: (transfer full) (element-type HwEvent). */
 GPtrArray *hw_rows_load (const GArray *rows, HwPrincipalTable *principals);
+
+/* FALSE: a line cannot be read. */
+gboolean hw_row_add_postings (const HwRow *self, GArray *postings);
+/* Keeps only the events of @ids that are in @blocks. The row is then fit only for hw_rows_load().
+ */
+void hw_row_keep_blocks (HwRow *self, const HwBlockSet *blocks, HwIdRange ids);
 
 /* The CRC-32 of all members. */
 guint32 hw_row_compute_checksum (const HwRow *self);

@@ -25,6 +25,8 @@
 /* Deleting a row or record counts as this many bytes more than its text. */
 #define DELETION_OVERHEAD 1024
 
+#define DELETED_SEGMENTS 64
+
 /* A record with more bytes goes into the tables for long records. */
 #define SHORT_RECORD_BYTES 960
 
@@ -43,12 +45,15 @@ typedef enum
   PUT_SPARE,
   DELETE_RECORDS,
   DELETE_SPARES,
-  /* The following need format 4, so they are prepared in the first transaction. */
+  /* The following need the present format, so they are prepared in the first transaction. */
   PUT_LONG_RECORD,
   PUT_LONG_SPARE,
   DELETE_LONG_RECORDS,
   DELETE_LONG_SPARES,
   EXPIRED_RECORDS,
+  ADD_SEGMENT,
+  READ_SEGMENT,
+  DELETE_SEGMENTS,
   N_STATEMENTS
 } Statement;
 
@@ -72,6 +77,12 @@ static const char *const texts[N_STATEMENTS] = {
   [EXPIRED_RECORDS] = "SELECT name, length (text) FROM records WHERE name BETWEEN ?1 AND ?2"
                       " UNION ALL SELECT name, length (text) FROM long_records"
                       " WHERE name BETWEEN ?1 AND ?2 ORDER BY name",
+  [ADD_SEGMENT] = "REPLACE INTO segments VALUES (?, ?, ?, ?, ?, ?)",
+  [READ_SEGMENT] = "SELECT * FROM segments WHERE bus = ? AND last >= ?"
+                   " AND (part = ? OR part = " G_STRINGIFY (HW_SEGMENT_WHOLE) ") ORDER BY last",
+  [DELETE_SEGMENTS] =
+    "DELETE FROM segments WHERE rowid IN (SELECT rowid FROM segments"
+    " WHERE bus = ? AND last BETWEEN ? AND ? LIMIT " G_STRINGIFY (DELETED_SEGMENTS) ")",
   [READ] = "SELECT * FROM commits WHERE bus = ? AND last > ? ORDER BY last",
   [OLDEST] = "SELECT last, total - length (envelopes), time FROM commits"
              " WHERE bus = ? AND last >= ? ORDER BY last",
@@ -703,6 +714,89 @@ hw_sqlite_sweep (HwSqlite *self,
     return TRUE;
   *swept_id = (guint64) MAX (last_id, (gint64) *swept_id);
   return hw_sqlite_delete_rows (self, number, *swept_id, error);
+}
+
+/* --- The index of topics --------------------------------------------------------------------- */
+
+/* Converts between the byte orders of the host and of the disk. */
+static void
+swap_postings (GArray *postings)
+{
+  for (guint i = 0; G_BYTE_ORDER != G_LITTLE_ENDIAN && i < postings->len; i++)
+    g_array_index (postings, guint32, i) = GUINT32_TO_LE (g_array_index (postings, guint32, i));
+}
+
+static guint32
+checksum_segment (const HwSegment *segment)
+{
+  const guint64 numbers[] = { GUINT64_TO_LE (segment->number), GUINT64_TO_LE (segment->ids.last_id),
+                              GUINT64_TO_LE (segment->part),
+                              GUINT64_TO_LE (segment->ids.first_id) };
+  guint32 checksum = libdeflate_crc32 (0, numbers, sizeof numbers);
+
+  return segment->postings->len == 0 ? checksum
+                                     : libdeflate_crc32 (checksum, segment->postings->data,
+                                                         segment->postings->len * sizeof (guint32));
+}
+
+gboolean
+hw_sqlite_write_segment (HwSqlite *self, const HwSegment *segment, GError **error)
+{
+  sqlite3_stmt *statement = bind_log (self, ADD_SEGMENT, segment->number, segment->ids.last_id);
+
+  swap_postings (segment->postings);
+  sqlite3_bind_int (statement, 3, (int) segment->part);
+  sqlite3_bind_int64 (statement, 4, (gint64) segment->ids.first_id);
+  sqlite3_bind_int64 (statement, 5, checksum_segment (segment));
+  sqlite3_bind_blob64 (statement, 6, segment->postings->data,
+                       segment->postings->len * sizeof (guint32), SQLITE_TRANSIENT);
+  swap_postings (segment->postings);
+  return run (self, statement, error);
+}
+
+gboolean
+hw_sqlite_read_segment (HwSqlite *self, guint64 id, HwSegment *segment, GError **error)
+{
+  guint part = segment->part;
+  sqlite3_stmt *statement;
+  gboolean is_good;
+
+  segment->ids = (HwIdRange){ 0 };
+  g_array_set_size (segment->postings, 0);
+  if (self->format < HW_SQLITE_FORMAT && sqlite3_get_autocommit (self->db))
+    return TRUE;
+  if (!prepare (self, N_STATEMENTS, error))
+    return FALSE;
+  statement = bind_log (self, READ_SEGMENT, segment->number, id);
+  sqlite3_bind_int (statement, 3, (int) part);
+  if (sqlite3_step (statement) != SQLITE_ROW)
+    return finish (self, statement, error);
+  segment->ids = (HwIdRange){ get_number (statement, 3), get_number (statement, 1) };
+  segment->part = (guint) get_number (statement, 2);
+  g_array_append_vals (segment->postings, sqlite3_column_blob (statement, 5),
+                       (guint) sqlite3_column_bytes (statement, 5) / sizeof (guint32));
+  /* A damaged index can lead to any row. */
+  is_good = checksum_segment (segment) == get_number (statement, 4) &&
+            segment->ids.first_id <= id && segment->ids.last_id >= id &&
+            (segment->part == part || segment->part == HW_SEGMENT_WHOLE);
+  swap_postings (segment->postings);
+  if (!is_good)
+    segment->ids = (HwIdRange){ 0 };
+  return finish (self, statement, error);
+}
+
+gboolean
+hw_sqlite_delete_segments (
+  HwSqlite *self, guint64 number, HwIdRange ids, gboolean *has_more, GError **error)
+{
+  sqlite3_stmt *statement = bind_log (self, DELETE_SEGMENTS, number, ids.first_id);
+
+  sqlite3_bind_int64 (statement, 3, (gint64) ids.last_id);
+  if (!run (self, statement, error))
+    return FALSE;
+  if (has_more != NULL)
+    *has_more = sqlite3_changes (self->db) == DELETED_SEGMENTS;
+  return TRUE;
 }
 
 /* --- Giving space back ----------------------------------------------------------------------- */

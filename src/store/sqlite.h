@@ -58,6 +58,36 @@ gboolean hw_sqlite_delete_rows (HwSqlite *self, guint64 number, guint64 last_id,
 gboolean hw_sqlite_sweep_records (
   HwSqlite *self, guint64 number, gssize *budget, gboolean *has_more, GError **error);
 
+/* --- The index of topics --------------------------------------------------------------------- */
+
+/* The `part` of a segment that is stored in one piece. */
+#define HW_SEGMENT_WHOLE 16
+
+/* The postings of consecutive events of log `number`, or a part of them. */
+typedef struct
+{
+  guint64 number;
+  HwIdRange ids;
+  guint part;
+  GArray *postings; /* owned, sorted */
+} HwSegment;
+
+static inline void
+hw_segment_clear (HwSegment *self)
+{
+  g_array_unref (self->postings);
+}
+
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (HwSegment, hw_segment_clear)
+
+gboolean hw_sqlite_write_segment (HwSqlite *self, const HwSegment *segment, GError **error);
+/* Reads the segment that has @id, whole or the `part` of @segment, (inout). Its `ids` are 0 if
+ * there is none, or if it is damaged. */
+gboolean hw_sqlite_read_segment (HwSqlite *self, guint64 id, HwSegment *segment, GError **error);
+/* Deletes some of the segments that end within @ids. @has_more: (out) (optional): maybe not all. */
+gboolean hw_sqlite_delete_segments (
+  HwSqlite *self, guint64 number, HwIdRange ids, gboolean *has_more, GError **error);
+
 /* --- Giving space back ----------------------------------------------------------------------- */
 
 /* FALSE: the file was created without `auto_vacuum`, and needs a HwRewrite. */

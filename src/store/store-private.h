@@ -112,6 +112,11 @@ guint hw_read_scheduler_add (HwStore *store,
                              gsize max_bytes,
                              HwStoreReadDone done,
                              gpointer user_data);
+guint hw_read_scheduler_search (HwStore *store,
+                                HwLog *log,
+                                const HwStoreSearch *search,
+                                HwStoreSearchDone done,
+                                gpointer user_data);
 void hw_read_scheduler_clear (HwStateStore *self);
 
 /* --- cleanup.c: removing deleted events from the files, and backups -------------------------- */

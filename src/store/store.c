@@ -307,6 +307,7 @@ store_iface_init (HwStoreInterface *iface)
   iface->reserve = store_reserve;
   iface->append = store_append;
   iface->read = hw_read_scheduler_add;
+  iface->search = hw_read_scheduler_search;
   iface->cancel = store_cancel;
   iface->change = store_change;
   iface->save_snapshot = store_save_snapshot;

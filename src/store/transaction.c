@@ -3,6 +3,8 @@
 
 #include "store/transaction.h"
 
+#include "store/topic-index.h"
+
 /* Retention removes so much more than it must, so that few small commits have that work. */
 #define TRIM_AHEAD_BYTES (16 * 1024)
 
@@ -142,10 +144,20 @@ trim (HwPart *part, gboolean is_final, HwSqlite *sqlite, GError **error)
 static gboolean
 sweep (HwPart *part, gssize *budget, HwSqlite *sqlite, GError **error)
 {
-  guint64 before_id = part->is_deleted ? G_MAXINT64 : MIN (part->head.first_id, part->hold_id);
+  guint64 first_id = part->is_deleted ? G_MAXINT64 : part->head.first_id;
+  guint64 before_id = part->is_deleted ? G_MAXINT64 : MIN (first_id, part->hold_id);
+  gboolean has_segments = TRUE;
 
-  return !part->must_sweep || hw_sqlite_sweep (sqlite, part->head.number, before_id, budget,
-                                               &part->swept_id, &part->must_sweep, error);
+  if (!part->must_sweep)
+    return TRUE;
+  if ((*budget > 0 &&
+       !hw_sqlite_delete_segments (sqlite, part->head.number, (HwIdRange){ 0, first_id - 1 },
+                                   &has_segments, error)) ||
+      !hw_sqlite_sweep (sqlite, part->head.number, before_id, budget, &part->swept_id,
+                        &part->must_sweep, error))
+    return FALSE;
+  part->must_sweep |= has_segments;
+  return TRUE;
 }
 
 static gboolean
@@ -220,7 +232,8 @@ write_rows (HwPart *part, gssize *budget, HwSqlite *sqlite, GError **error)
   for (guint i = 0; i < part->rows->len; i++)
     *budget += (gssize) g_array_index (part->rows, HwRow, i).lines->len;
   if (!trim (part, FALSE, sqlite, error) || !sweep (part, budget, sqlite, error) ||
-      !hw_sqlite_write_rows (sqlite, part->rows, error))
+      !hw_sqlite_write_rows (sqlite, part->rows, error) ||
+      (!part->omits_index && !hw_topic_index_extend (sqlite, &part->head, part->rows, error)))
     return FALSE;
   /* A seed in this transaction may have emptied the log after some of the new rows. */
   part->must_sweep |= must_sweep;

@@ -11,11 +11,12 @@ typedef struct
   HwHead head;  /* with `rows`; retention moves its beginning */
   GArray *rows; /* owned, of HwRow */
   guint64 keep_bytes;
-  gint64 expired_us;   /* rows up to this time go; 0: none */
-  guint64 hold_id;     /* rows from this id on stay, even in front of the head */
-  gboolean must_sweep; /* (inout): rows in front of the head may be left */
-  guint64 swept_id;    /* (out): the rows up to this id were deleted; 0: none */
-  gboolean is_deleted; /* the records of the log go with its last row */
+  gint64 expired_us;    /* rows up to this time go; 0: none */
+  guint64 hold_id;      /* rows from this id on stay, even in front of the head */
+  gboolean must_sweep;  /* (inout): rows in front of the head may be left */
+  guint64 swept_id;     /* (out): the rows up to this id were deleted; 0: none */
+  gboolean omits_index; /* nobody will search the rows */
+  gboolean is_deleted;  /* the records of the log go with its last row */
 
   GArray *held_rows;   /* owned, of HwRow: are added unless the log has their events */
   GArray *released;    /* owned, of HwIdRange, sorted: events in front of the head to delete */

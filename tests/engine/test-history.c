@@ -191,6 +191,38 @@ test_search_yields (void)
   hw_event_unref (delivery.event);
 }
 
+static guint
+count_turns (TestHistory *h, const char *options)
+{
+  g_autoptr (HwSubscription) reader = test_history_subscribe (h, "%s", options);
+  HwDelivery delivery;
+  guint n = 0;
+
+  while (hw_subscription_take (reader, h->t.now, 1, G_MAXSIZE, G_MAXUINT64, &delivery) == 0)
+    n++;
+  g_assert_cmpstr (hw_event_get_topic (delivery.event), ==, "b");
+  hw_event_unref (delivery.event);
+  return n;
+}
+
+static void
+test_ring_is_skipped (void)
+{
+  g_auto (TestHistory) h = test_history_new (50000, FALSE);
+
+  for (guint i = 0; i < 50000; i++)
+    publish (&h, i == 25000 ? "b" : "a");
+  /* The first reader of each part of the ring indexes it, in a turn of its own. */
+  g_assert_cmpuint (count_turns (&h, "{'last': <uint64 2>, 'patterns': <['b']>}"), >, 40);
+  g_assert_cmpuint (count_turns (&h, "{'last': <uint64 2>, 'patterns': <['b']>}"), <, 8);
+  g_assert_cmpuint (count_turns (&h, "{'last-event-id': <uint64 0>, 'patterns': <['b', 'c.*']>}"),
+                    <, 8);
+  g_assert_cmpuint (h.t.bus->log->ring.segment_bytes, >, 0);
+  while (hw_log_drop_oldest (h.t.bus->log))
+    continue;
+  g_assert_cmpuint (h.t.bus->log->ring.segment_bytes, ==, 0);
+}
+
 /* --- Against a plain scan -------------------------------------------------------------------- */
 
 static void
@@ -273,6 +305,7 @@ main (int argc, char **argv)
                    test_gap_only_if_the_range_reaches_it);
   g_test_add_func ("/history/search/needs-few-reads", test_reads_are_few);
   g_test_add_func ("/history/search/yields-to-the-main-loop", test_search_yields);
+  g_test_add_func ("/history/search/skips-other-topics-in-the-ring", test_ring_is_skipped);
   g_test_add_func ("/history/search/matches-a-plain-scan", test_ranges_match_a_scan);
   return g_test_run ();
 }

@@ -24,3 +24,12 @@ if cc.sizeof('void *') == 8
   test('store-io-errors', io_errors, protocol: 'tap', suite: 'unit', env: isolated_env, timeout: 120)
   test('store-io-errors-long', io_errors, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', env: test_env, timeout: 900)
 endif
+
+test('store-topic-index', python,
+  args: files('test-topic-index.py'),
+  env: test_env,
+  depends: [headwayd_exe],
+  suite: 'integration',
+  protocol: 'tap',
+  timeout: 180,
+)

@@ -784,8 +784,12 @@ find_tail_length (const char *line, gsize length)
 }
 
 static gboolean
-read_saved (Saved *self, const char *line, gsize length, gsize tail_length)
+read_saved (Saved *self, const char *line, gsize length, const HwEventFacts *facts)
 {
+  gsize tail_length = GUINT16_FROM_LE (facts->tail_length);
+
+  if (tail_length == 0)
+    tail_length = find_tail_length (line, length);
   self->at = line;
   self->end = line + length;
   if (length >= 1 << HW_EVENT_SIZE_BITS || !skip (self, "{\"id\":"))
@@ -810,20 +814,32 @@ read_saved (Saved *self, const char *line, gsize length, gsize tail_length)
   return TRUE;
 }
 
+gboolean
+hw_event_load_topic (const char *line,
+                     gsize length,
+                     const HwEventFacts *facts,
+                     char topic[HW_TOPIC_MAX + 1])
+{
+  Saved saved;
+
+  if (!read_saved (&saved, line, length, facts))
+    return FALSE;
+  g_stpcpy (topic, *saved.topic != '\0' ? saved.topic : saved.type);
+  return TRUE;
+}
+
 HwEvent *
 hw_event_load (const char *line,
                gsize length,
                const HwEventFacts *facts,
                HwPrincipalTable *principals)
 {
-  gsize tail_length = GUINT16_FROM_LE (facts->tail_length);
   HwPrincipal *principal;
   HwEvent *self;
   Saved saved;
   Names names;
 
-  if (!read_saved (&saved, line, length,
-                   tail_length > 0 ? tail_length : find_tail_length (line, length)))
+  if (!read_saved (&saved, line, length, facts))
     return NULL;
   principal = *saved.principal != '\0'
                 ? hw_principal_table_intern (principals, saved.principal, NULL)

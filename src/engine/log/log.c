@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "engine/event/batch.h"
+#include "engine/log/postings.h"
 #include "engine/log/store.h"
 
 #include <string.h>
@@ -17,6 +18,16 @@
 /* The ring grows by doubling, so that a bus that is hardly used costs little whatever its ring size
  * is. */
 #define CAPACITY_FIRST 16
+
+#define SEGMENT_IDS 1024
+
+/* The postings of a part of the ring. */
+typedef struct
+{
+  guint64 last_id;
+  GArray postings; /* points to `data` */
+  guint32 data[];
+} Segment;
 
 /* --- The store ------------------------------------------------------------------------------ */
 
@@ -55,6 +66,18 @@ hw_store_read (HwStore *self,
                gpointer user_data)
 {
   return HW_STORE_GET_IFACE (self)->read (self, log, after, max_bytes, done, user_data);
+}
+
+guint
+hw_store_search (HwStore *self,
+                 HwLog *log,
+                 const HwStoreSearch *search,
+                 HwStoreSearchDone done,
+                 gpointer user_data)
+{
+  const HwStoreInterface *iface = HW_STORE_GET_IFACE (self);
+
+  return iface->search != NULL ? iface->search (self, log, search, done, user_data) : 0;
 }
 
 void
@@ -183,11 +206,30 @@ hw_log_commit (HwLog *self, HwStoreDone done, gpointer user_data)
 
 /* --- The ring ------------------------------------------------------------------------------- */
 
+static gsize
+measure_segment (guint n_postings)
+{
+  return sizeof (Segment) + n_postings * sizeof (guint32);
+}
+
+static void
+ring_drop_segment (HwRing *self)
+{
+  const Segment *segment = g_tree_lookup (self->segments, &self->first_id);
+
+  if (segment == NULL)
+    return;
+  self->segment_bytes -= measure_segment (segment->postings.len);
+  g_tree_remove (self->segments, &self->first_id);
+}
+
 static void
 ring_drop_first (HwRing *self)
 {
   HwEvent *event = self->events[self->head];
 
+  if (G_UNLIKELY (self->segments != NULL) && self->first_id % SEGMENT_IDS == SEGMENT_IDS - 1)
+    ring_drop_segment (self);
   self->head = (self->head + 1) & (self->capacity - 1);
   self->length--;
   self->first_id = self->length > 0 ? self->first_id + 1 : 0;
@@ -354,6 +396,7 @@ hw_log_unref (HwLog *self)
   g_clear_weak_pointer (&self->store);
   ring_clear (&self->ring);
   g_free (self->ring.events);
+  g_clear_pointer (&self->ring.segments, g_tree_unref);
   g_tree_unref (self->held);
   hw_keys_free (self->keys);
   hw_values_free (self->values);
@@ -544,6 +587,50 @@ hw_log_lookup (const HwLog *self, guint64 id)
   if (ring->length == 0 || id < ring->first_id || id - ring->first_id >= ring->length)
     return NULL;
   return ring->events[(ring->head + (guint) (id - ring->first_id)) & (ring->capacity - 1)];
+}
+
+static Segment *
+add_segment (HwLog *self, guint64 last_id)
+{
+  HwRing *ring = &self->ring;
+  g_autoptr (GArray) postings = hw_postings_new ();
+  Segment *segment;
+
+  for (guint64 id = MAX (last_id + 1 - SEGMENT_IDS, ring->first_id); id <= last_id; id++)
+    hw_postings_add (postings, id, hw_event_get_topic (hw_log_lookup (self, id)));
+  hw_postings_sort (postings);
+  segment = g_malloc (measure_segment (postings->len));
+  *segment = (Segment){ last_id, { (char *) segment->data, postings->len } };
+  memcpy (segment->data, postings->data, postings->len * sizeof (guint32));
+  ring->segment_bytes += measure_segment (postings->len);
+  g_tree_insert (ring->segments, &segment->last_id, segment);
+  return segment;
+}
+
+guint64
+hw_log_skip (HwLog *self, GBytes *keys, guint64 id, guint *looks)
+{
+  guint64 last_id = id | (SEGMENT_IDS - 1);
+  HwBlockSet blocks;
+  const Segment *segment;
+  const guint32 *each;
+  gsize size;
+
+  if (id % HW_BLOCK_IDS != 0 || hw_log_lookup (self, last_id) == NULL)
+    return id;
+  if (self->ring.segments == NULL)
+    self->ring.segments = hw_id_tree_new (g_free);
+  segment = g_tree_lookup (self->ring.segments, &last_id);
+  if (segment == NULL)
+    {
+      segment = add_segment (self, last_id);
+      *looks = MIN (*looks, 1);
+    }
+  blocks = (HwBlockSet){ 0 };
+  each = g_bytes_get_data (keys, &size);
+  for (gsize i = 0; i < size / sizeof *each; i++)
+    hw_postings_select (&segment->postings, each[i], &blocks);
+  return hw_block_set_next (&blocks, id, last_id);
 }
 
 /* --- Ids ------------------------------------------------------------------------------------ */

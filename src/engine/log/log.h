@@ -25,6 +25,8 @@ typedef struct
   guint length;
   guint64 bytes;    /* size of all events */
   guint64 first_id; /* 0: the ring is empty */
+  GTree *segments;  /* owned, nullable: last id → postings; see hw_log_skip() */
+  gsize segment_bytes;
 } HwRing;
 
 /* The readers that hold events from a store, see reader.h. All logs of an engine share this. */
@@ -215,6 +217,10 @@ guint64 hw_log_get_first_id (const HwLog *self);
 gint64 hw_log_get_first_time (const HwLog *self);
 /* Returns: (transfer none) (nullable): the event of that id, NULL if the ring does not have it. */
 HwEvent *hw_log_lookup (const HwLog *self, guint64 id);
+
+/* Returns: the first id from @id on whose event may have one of @keys; see postings.h. The ring is
+ * indexed as readers need it, and that work uses up @looks. Precondition: the ring has @id. */
+guint64 hw_log_skip (HwLog *self, GBytes *keys, guint64 id, guint *looks);
 
 /* Returns: whether the next @n ids may be used. Asks the store for a new block once half of the
  * last one is used. */

@@ -24,16 +24,16 @@ get_last_id (const GPtrArray *piece)
   return ((const HwEvent *) g_ptr_array_index (piece, piece->len - 1))->id;
 }
 
-/* @piece: (nullable). Returns: (transfer none) (nullable): its first event from @id on, if @id is
- * within its range. Only held events have holes between them. */
+/* @piece: (nullable). Returns: (transfer none) (nullable): its first event from @id on. Only held
+ * events and those of a search have holes between them. */
 static HwEvent *
 seek (const GPtrArray *piece, guint64 id)
 {
   guint low = 0, high;
 
-  if (piece == NULL || id < get_first_id (piece) || id > get_last_id (piece))
+  if (piece == NULL || piece->len == 0 || id > get_last_id (piece))
     return NULL;
-  high = (guint) MIN (id - get_first_id (piece), piece->len - 1);
+  high = (guint) MIN (id - MIN (id, get_first_id (piece)), piece->len - 1);
   if (((HwEvent *) piece->pdata[high])->id == id)
     return piece->pdata[high];
   while (low < high)
@@ -42,6 +42,12 @@ seek (const GPtrArray *piece, guint64 id)
     else
       high = (low + high) / 2;
   return piece->pdata[low];
+}
+
+static gboolean
+covers (const GPtrArray *piece, HwIdRange covered, guint64 id)
+{
+  return piece != NULL && id >= covered.first_id && id <= covered.last_id;
 }
 
 static HwEvent *
@@ -83,13 +89,14 @@ drop_pieces (HwLogReader *self)
 
 /* The slowest readers give up their pieces and ask again later. So they hold up nobody else. */
 static void
-hold (HwLogReader *self, GPtrArray *piece)
+hold (HwLogReader *self, GPtrArray *piece, HwIdRange covered)
 {
   HwPieces *pieces = self->log->pieces;
 
   if (self->link.data != NULL)
     g_queue_unlink (&pieces->readers, &self->link);
   self->next_piece = g_ptr_array_ref (piece);
+  self->next_covered = covered;
   pieces->weight += weigh (piece);
   while (pieces->weight > PIECES_MAX && pieces->readers.length > 0)
     drop_pieces (g_queue_peek_head (&pieces->readers));
@@ -119,54 +126,75 @@ hw_log_reader_clear (HwLogReader *self)
 }
 
 static void
-on_read (GPtrArray *events, gpointer user_data)
+on_searched (GPtrArray *events, guint64 searched_id, gpointer user_data)
 {
   HwLogReader *self = user_data;
   const HwRing *ring = &self->log->ring;
+  HwIdRange covered = { self->end_id + 1, 0 };
 
+  if (searched_id > 0)
+    covered = (HwIdRange){ self->asked_id, searched_id };
+  else if (events->len > 0)
+    covered = (HwIdRange){ get_first_id (events), get_last_id (events) };
   self->read = 0;
-  if (events->len > 0)
-    hold (self, events);
+  if (covered.last_id > 0)
+    hold (self, events, covered);
   if (!self->is_waiting)
     return;
   self->is_waiting = FALSE;
-  self->first_id = events->len > 0 ? get_first_id (events) : self->end_id + 1;
+  self->first_id = covered.first_id;
   if (ring->length > 0)
     self->first_id = MIN (self->first_id, ring->first_id);
   self->ready (self->user_data);
 }
 
 static void
-ask (HwLogReader *self, guint64 id)
+on_read (GPtrArray *events, gpointer user_data)
 {
-  if (self->read != 0 || id > self->log->last_id || hw_log_lookup (self->log, id) != NULL)
-    return;
-  self->asked_id = id;
-  self->end_id = self->log->last_id;
-  self->read = hw_store_read (self->log->store, self->log, id - 1, PIECE_BYTES, on_read, self);
+  on_searched (events, 0, user_data);
 }
 
-/* Goes on to the next piece. Returns: (transfer none) (nullable): NULL if that lacks @id too. */
-static HwEvent *
-turn_to (HwLogReader *self, guint64 id)
+/* @keys: (nullable). */
+static void
+ask (HwLogReader *self, guint64 id, GBytes *keys, guint64 until_id)
 {
-  HwEvent *event = find (self->next_piece, id);
+  HwLog *log = self->log;
 
-  if (event == NULL)
+  if (self->read != 0 || id > until_id || hw_log_lookup (log, id) != NULL)
+    return;
+  self->asked_id = id;
+  self->end_id = log->last_id;
+  if (log->ring.length > 0)
+    until_id = MIN (until_id, log->ring.first_id - 1);
+  if (keys != NULL)
+    self->read =
+      hw_store_search (log->store, log, &(HwStoreSearch){ id - 1, PIECE_BYTES, until_id, keys },
+                       on_searched, self);
+  if (self->read == 0)
+    self->read = hw_store_read (log->store, log, id - 1, PIECE_BYTES, on_read, self);
+}
+
+/* Goes on to the next piece. FALSE: that lacks @id too, so the reader waits. */
+static gboolean
+turn_to (HwLogReader *self, guint64 id, GBytes *keys, guint64 until_id)
+{
+  if (keys != NULL ? !covers (self->next_piece, self->next_covered, id)
+                   : find (self->next_piece, id) == NULL)
     {
       /* The answer to a read further ahead would look like the loss of @id. */
       if (self->asked_id != id)
         hw_log_reader_clear (self);
       drop_pieces (self);
       self->is_waiting = TRUE;
-      ask (self, id);
-      return NULL;
+      ask (self, id, keys, until_id);
+      return FALSE;
     }
   drop_piece (self, &self->piece);
   self->piece = g_steal_pointer (&self->next_piece);
+  self->covered = self->next_covered;
   if (self->log->pieces->weight < PIECES_MAX / 2)
-    ask (self, get_last_id (self->piece) + 1);
-  return event;
+    ask (self, self->covered.last_id + 1, keys, until_id);
+  return TRUE;
 }
 
 static gboolean
@@ -188,8 +216,8 @@ hw_log_reader_get (HwLogReader *self, guint64 id)
       return event;
     }
   event = find (self->piece, id);
-  if (event == NULL)
-    event = turn_to (self, id);
+  if (event == NULL && turn_to (self, id, NULL, self->log->last_id))
+    event = find (self->piece, id);
   if (!is_expired (self, event))
     return event;
   /* A store removes old events some time after they have expired. */
@@ -220,7 +248,8 @@ hw_log_reader_next (HwLogReader *self, guint64 *id)
       if (self->first_id > MAX (MAX (*id, self->log->first_id), self->log->start_id + 1))
         self->damaged_id = self->first_id - 1;
       *id = MAX (*id, self->first_id);
-      if (*id < self->log->first_id && (event = seek (self->piece, *id)) != NULL)
+      if (*id < self->log->first_id && covers (self->piece, self->covered, *id) &&
+          (event = seek (self->piece, *id)) != NULL)
         *id = event->id;
       if (*id > self->log->last_id)
         return NULL;
@@ -228,6 +257,31 @@ hw_log_reader_next (HwLogReader *self, guint64 *id)
     }
   *id += event != NULL ? 1 : 0;
   return event;
+}
+
+gboolean
+hw_log_reader_skip (HwLogReader *self, GBytes *keys, guint64 *id, guint64 until_id, guint *looks)
+{
+  guint64 first_id = hw_log_get_first_id (self->log);
+  guint64 next_id = *id;
+
+  /* The last event may be session_closed, which passes every filter. */
+  until_id = MIN (until_id, self->log->last_id - 1);
+  if (keys == NULL || first_id == 0 || *id < MAX (first_id, self->first_id) || *id > until_id)
+    return FALSE;
+  if (hw_log_lookup (self->log, *id) != NULL)
+    next_id = hw_log_skip (self->log, keys, *id, looks);
+  else if (covers (self->piece, self->covered, *id) || turn_to (self, *id, keys, until_id))
+    {
+      const HwEvent *event = seek (self->piece, *id);
+
+      next_id = event != NULL ? event->id : self->covered.last_id + 1;
+    }
+  if (next_id == *id)
+    return FALSE;
+  *id = MIN (next_id, until_id + 1);
+  *looks -= MIN (*looks, 1);
+  return TRUE;
 }
 
 gboolean

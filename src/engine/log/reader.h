@@ -17,13 +17,15 @@ typedef struct
   HwLog *log;            /* borrowed */
   GPtrArray *piece;      /* owned, nullable: of HwEvent, by id */
   GPtrArray *next_piece; /* owned, nullable */
-  GList link;            /* in the HwPieces of the log while `data` is set */
-  guint read;            /* of the store; 0: none is under way */
-  gboolean is_waiting;   /* for that read */
-  guint64 asked_id;      /* the first event that it is to bring */
-  guint64 end_id;        /* the last id of the log when it began */
-  guint64 first_id;      /* the store has lost the wanted events below this id */
-  guint64 damaged_id;    /* the last id that hw_log_reader_next() skipped as damaged; 0: none */
+  HwIdRange covered;     /* `piece` has all wanted events of these ids */
+  HwIdRange next_covered;
+  GList link;          /* in the HwPieces of the log while `data` is set */
+  guint read;          /* of the store; 0: none is under way */
+  gboolean is_waiting; /* for that read */
+  guint64 asked_id;    /* the first event that it is to bring */
+  guint64 end_id;      /* the last id of the log when it began */
+  guint64 first_id;    /* the store has lost the wanted events below this id */
+  guint64 damaged_id;  /* the last id that hw_log_reader_next() skipped as damaged; 0: none */
   /* Set this after hw_log_reader_init() to ignore retention. The reader then gets every event that
    * the store still has (see `hold_id` of HwLog), and only `first_id` says which ones are gone. */
   gboolean reads_held;
@@ -44,6 +46,12 @@ HwEvent *hw_log_reader_get (HwLogReader *self, guint64 id);
 /* Returns the first event from @id on that the log has, and moves @id behind it. NULL until
  * `ready`, or with @id above the last id. */
 HwEvent *hw_log_reader_next (HwLogReader *self, guint64 *id);
+
+/* Moves @id over events that have none of @keys, (nullable), at most to @until_id + 1; see
+ * postings.h. All calls of a reader must pass the same keys. Returns: whether @id has moved, which
+ * costs at least one of @looks. If not, the caller gets the event as usual, or waits. */
+gboolean hw_log_reader_skip (
+  HwLogReader *self, GBytes *keys, guint64 *id, guint64 until_id, guint *looks);
 
 /* For callers that must copy every event. FALSE with UNAVAILABLE: the reader has skipped damaged
  * events, or is waiting for a store that cannot read. */

@@ -13,6 +13,19 @@ G_DECLARE_INTERFACE (HwStore, hw_store, HW, STORE, GObject)
  * lost the rest. */
 typedef void (*HwStoreReadDone) (GPtrArray *events, gpointer user_data);
 
+/* A read that wants only the events of some topics. */
+typedef struct
+{
+  guint64 after;
+  gsize max_bytes;
+  guint64 until_id; /* no later event is wanted */
+  GBytes *keys;     /* borrowed; see postings.h */
+} HwStoreSearch;
+
+/* @events has all that was wanted up to @searched_id, and maybe more. If @searched_id is 0, the
+ * store has done an ordinary read instead. */
+typedef void (*HwStoreSearchDone) (GPtrArray *events, guint64 searched_id, gpointer user_data);
+
 /* @error: (nullable). */
 typedef void (*HwStoreDone) (const GError *error, gpointer user_data);
 
@@ -33,7 +46,8 @@ typedef enum
  *   later with hw_log_accepted() or hw_log_refused(). FALSE, and nothing taken, with RATE_LIMITED:
  *   too much waits already
  * @read: reads events behind the id @after, up to @max_bytes but at least one, and then calls @done
- * @cancel: @done of that read is not called any more
+ * @search: (nullable): like @read. Returns 0 if the store has no index for such a bus
+ * @cancel: @done of that read or search is not called any more
  * @change: gives @log other options, and moves its events if the storage differs. No batch of @log
  *   is under way until @done
  * @save_snapshot: the snapshot of @log has changed
@@ -65,6 +79,11 @@ struct _HwStoreInterface
                  gsize max_bytes,
                  HwStoreReadDone done,
                  gpointer user_data);
+  guint (*search) (HwStore *self,
+                   HwLog *log,
+                   const HwStoreSearch *search,
+                   HwStoreSearchDone done,
+                   gpointer user_data);
   void (*cancel) (HwStore *self, guint read);
   void (*change) (
     HwStore *self, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data);
@@ -87,6 +106,11 @@ guint hw_store_read (HwStore *self,
                      gsize max_bytes,
                      HwStoreReadDone done,
                      gpointer user_data);
+guint hw_store_search (HwStore *self,
+                       HwLog *log,
+                       const HwStoreSearch *search,
+                       HwStoreSearchDone done,
+                       gpointer user_data);
 void hw_store_cancel (HwStore *self, guint read);
 void hw_store_reserve (HwStore *self, HwLog *log, guint64 up_to);
 void hw_store_change (

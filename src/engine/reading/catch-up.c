@@ -3,6 +3,7 @@
 
 #include "engine/reading/catch-up.h"
 
+#include "engine/log/postings.h"
 #include "engine/reading/fair.h"
 
 /* Events that one take of a fair replay sorts into queues. */
@@ -37,11 +38,12 @@ init_replay (HwCatchUp *self, HwSubscription *subscription, const HwSubscribeOpt
     replay->budget = subscription->log->options.replay_budget_bytes;
   replay->scope = subscription->scope;
   replay->range = options->range;
+  replay->keys = hw_postings_find_keys (subscription->filter->patterns);
   if (options->uses_log && cursor->is_set)
     self->queues = hw_fair_queues_new (&options->route, HW_GAP_RING);
   if (hw_range_is_set (&replay->range))
-    self->search = hw_search_new (reader, &replay->range, subscription->filter, &replay->scope,
-                                  replay->next_id, replay->until);
+    self->search = hw_search_new (reader, &replay->range, subscription->filter, replay->keys,
+                                  &replay->scope, replay->next_id, replay->until);
 }
 
 HwCatchUp *
@@ -71,6 +73,7 @@ void
 hw_catch_up_free (HwCatchUp *self)
 {
   g_clear_pointer (&self->search, hw_search_free);
+  g_clear_pointer (&self->replay.keys, g_bytes_unref);
   g_clear_pointer (&self->queues, hw_fair_queues_free);
   g_clear_pointer (&self->snapshot, hw_event_unref);
   g_free (self);

@@ -200,7 +200,7 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
       self->is_truncated = TRUE;
     }
   self->next_id = MAX (self->next_id, self->skip_id);
-  for (; self->next_id <= self->until; self->next_id++)
+  while (self->next_id <= self->until)
     {
       /* The log has dropped the next event, or a seed has emptied it. The reader hears of
        * the loss just before its next event. */
@@ -215,6 +215,9 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
         }
       if (*looks == 0)
         return HW_REPLAY_LOOKED;
+      if (self->keys != NULL &&
+          hw_log_reader_skip (self->reader, self->keys, &self->next_id, self->until, looks))
+        continue;
       *event = hw_log_reader_get (self->reader, self->next_id);
       if (*event == NULL)
         return HW_REPLAY_LOOKED;
@@ -228,6 +231,7 @@ hw_replay_peek (HwReplay *self, HwFilter *filter, guint *looks, HwEvent **event,
           return HW_REPLAY_EVENT;
         }
       (*looks)--;
+      self->next_id++;
     }
   return self->is_overtaken ? peek_overtaken (self, gap) : HW_REPLAY_DONE;
 }

@@ -67,6 +67,7 @@ typedef struct
   gboolean is_truncated; /* earlier events were asked for, but no gap reports them */
   gboolean wants_values;
   HwRange range;
+  GBytes *keys;    /* nullable: of the filter, see postings.h; the embedding struct owns them */
   guint64 skip_id; /* no event below this id is wanted */
   guint64 end_id;  /* the position after the replay */
 } HwReplay;

@@ -11,7 +11,7 @@
 /* Events that one call of hw_search_run() examines. */
 #define LOOKS_PER_RUN 512
 
-/* Ids in a window of the backward scan, which bounds its memory. */
+/* Matches that a window of the backward scan remembers, and about how many events it examines. */
 #define WINDOW_MAX 16384
 
 /* Distance of the first probe from the newest event. */
@@ -31,6 +31,7 @@ struct _HwSearch
   HwLogReader *reader;  /* borrowed */
   const HwRange *range; /* borrowed */
   HwFilter *filter;     /* borrowed */
+  GBytes *keys;         /* borrowed, nullable */
   const HwScope *scope; /* borrowed */
   HwSpan span;
   guint64 oldest_id; /* where the span began */
@@ -45,13 +46,12 @@ struct _HwSearch
   guint64 missing;    /* matches that the backward scan has still to find */
   GArray *matches;    /* owned, circular: ids of the newest matches in the window */
   guint64 n_matches;  /* in the window */
-  gboolean has_event; /* the window is not a hole in the ids */
+  guint64 n_examined; /* likewise */
 };
 
-/* Returns: (transfer none) (nullable): the first event from @id on, or after the previous call's
- * unless `next_id` was reset. NULL at the end of the log, and while the reader waits. */
-static HwEvent *
-read_from (HwSearch *self, guint64 id)
+/* Goes to @id, unless the reader is on its way already. */
+static guint64 *
+seek (HwSearch *self, guint64 id)
 {
   if (self->next_id == 0)
     {
@@ -59,7 +59,15 @@ read_from (HwSearch *self, guint64 id)
       self->reader->first_id = 0;
       self->next_id = id;
     }
-  return hw_log_reader_next (self->reader, &self->next_id);
+  return &self->next_id;
+}
+
+/* Returns: (transfer none) (nullable): the first event from @id on, or after the previous call's
+ * unless `next_id` was reset. NULL at the end of the log, and while the reader waits. */
+static HwEvent *
+read_from (HwSearch *self, guint64 id)
+{
+  return hw_log_reader_next (self->reader, seek (self, id));
 }
 
 static void
@@ -67,8 +75,7 @@ open_window (HwSearch *self, guint64 high)
 {
   self->high = high;
   self->low = high - MIN (self->stride, high - self->oldest_id);
-  self->next_id = self->n_matches = 0;
-  self->has_event = FALSE;
+  self->next_id = self->n_matches = self->n_examined = 0;
   g_array_set_size (self->matches, 0);
 }
 
@@ -157,7 +164,7 @@ examine (HwSearch *self, const HwEvent *event)
 {
   guint64 capacity = MIN (self->missing, WINDOW_MAX);
 
-  self->has_event = TRUE;
+  self->n_examined++;
   if (!hw_scope_admits (self->scope, event) || !hw_filter_matches (self->filter, event) ||
       hw_event_get_timestamp (event) < self->range->since_us)
     return;
@@ -187,8 +194,8 @@ close_window (HwSearch *self)
       if (self->n_matches > n)
         high = self->span.first_id;
     }
-  /* A hole may span millions of ids, so windows keep growing inside it. */
-  self->stride = MIN (self->stride * 2, self->has_event ? WINDOW_MAX : HW_ID_MAX);
+  /* A hole or other topics may span millions of ids, so windows keep growing there. */
+  self->stride = MIN (self->stride * 2, self->n_examined > WINDOW_MAX / 4 ? WINDOW_MAX : HW_ID_MAX);
   open_window (self, high);
 }
 
@@ -197,18 +204,27 @@ find_last (HwSearch *self)
 {
   if (!self->range->has_last)
     return TRUE;
-  for (guint looks = 0; self->missing > 0 && self->low < self->high; looks++)
+  for (guint looks = LOOKS_PER_RUN; self->missing > 0 && self->low < self->high;)
     {
-      const HwEvent *event = read_from (self, self->low);
+      const HwEvent *event;
 
+      if (looks == 0)
+        return FALSE;
+      if (hw_log_reader_skip (self->reader, self->keys, seek (self, self->low), self->high - 1,
+                              &looks))
+        {
+          if (self->next_id >= self->high)
+            close_window (self);
+          continue;
+        }
+      event = read_from (self, self->low);
       if (hw_log_reader_is_waiting (self->reader))
         return FALSE;
       if (event != NULL && event->id < self->high)
         examine (self, event);
       if (event == NULL || event->id + 1 >= self->high)
         close_window (self);
-      if (looks == LOOKS_PER_RUN)
-        return FALSE;
+      looks--;
     }
   self->span.is_covered = self->span.is_covered || self->missing == 0;
   return TRUE;
@@ -220,6 +236,7 @@ HwSearch *
 hw_search_new (HwLogReader *reader,
                const HwRange *range,
                HwFilter *filter,
+               GBytes *keys,
                const HwScope *scope,
                guint64 first_id,
                guint64 last_id)
@@ -233,6 +250,7 @@ hw_search_new (HwLogReader *reader,
     .reader = reader,
     .range = range,
     .filter = filter,
+    .keys = keys,
     .scope = scope,
     .span = { .first_id = first_id, .last_id = last_id, .end_id = last_id },
     .oldest_id = first_id,

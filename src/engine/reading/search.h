@@ -46,11 +46,13 @@ typedef struct
  */
 typedef struct _HwSearch HwSearch;
 
-/* Searches the ids from @first_id to @last_id. All pointers are borrowed for the life of the
- * search, and nobody else may use @reader until it has finished. */
+/* Searches the ids from @first_id to @last_id. @keys: (nullable): of @filter, see postings.h. All
+ * pointers are borrowed for the life of the search, and nobody else may use @reader until it has
+ * finished. */
 HwSearch *hw_search_new (HwLogReader *reader,
                          const HwRange *range,
                          HwFilter *filter,
+                         GBytes *keys,
                          const HwScope *scope,
                          guint64 first_id,
                          guint64 last_id);

@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "store/topic-index.h"
+
+/* A small segment has the rows that begin in one span of this many bytes of the log. Readers scan
+ * what follows the last one, and a commit waits while one is made. */
+#define SMALL_BYTES ((guint64) 128 * 1024)
+
+/* Small segments are merged into large ones, so that a search has few to look at. A large one is
+ * stored in parts by the high bits of its keys, so that a search reads little of each. */
+#define SMALL_PER_LARGE 16
+#define PART_SHIFT      28
+
+G_STATIC_ASSERT (HW_SEGMENT_WHOLE == (G_MAXUINT32 >> PART_SHIFT) + 1);
+
+/* A search reads this many times the bytes that it may return. Most are only copied. */
+#define WORK_FACTOR 8
+/* Finding a row counts as this many bytes. */
+#define SEEK_BYTES 2048
+
+/* @row: (out) (nullable): the row that has event @id, which is the last of @rows then. */
+static gboolean
+read_row (HwSqlite *sqlite, guint64 number, guint64 id, GArray *rows, HwRow **row, GError **error)
+{
+  guint n = rows->len;
+
+  *row = NULL;
+  if (!hw_sqlite_read (sqlite, number, id - 1, 0, rows, error))
+    return FALSE;
+  if (rows->len > n && hw_row_get_first_id (&g_array_index (rows, HwRow, n)) <= id)
+    *row = &g_array_index (rows, HwRow, n);
+  else
+    g_array_set_size (rows, n);
+  return TRUE;
+}
+
+/* --- Writing --------------------------------------------------------------------------------- */
+
+static guint64
+get_span (const HwRow *row, guint64 span_bytes)
+{
+  return (row->total - row->lines->len) / span_bytes;
+}
+
+/* Whether @segment can grow back to @first_id. */
+static gboolean
+has_room (const HwSegment *segment, guint64 first_id)
+{
+  return segment->ids.last_id - first_id < HW_POSTINGS_IDS;
+}
+
+/* Grows @segment backwards over the rows of @span, until a hole or the start of the log. */
+static gboolean
+add_rows (HwSqlite *sqlite, const HwHead *head, guint64 span, HwSegment *segment, GError **error)
+{
+  while (segment->ids.first_id > head->first_id)
+    {
+      g_autoptr (GArray) rows = hw_rows_new ();
+      HwRow *row;
+
+      if (!read_row (sqlite, head->number, segment->ids.first_id - 1, rows, &row, error))
+        return FALSE;
+      if (row == NULL || get_span (row, SMALL_BYTES) != span ||
+          !has_room (segment, hw_row_get_first_id (row)) ||
+          !hw_row_add_postings (row, segment->postings))
+        break;
+      segment->ids.first_id = hw_row_get_first_id (row);
+    }
+  return TRUE;
+}
+
+/* Grows @segment backwards over the small segments in front of it, and deletes them. */
+static gboolean
+absorb (HwSqlite *sqlite, HwSegment *segment, GError **error)
+{
+  for (guint i = 1; i < SMALL_PER_LARGE && segment->ids.first_id > 1; i++)
+    {
+      g_auto (HwSegment) small = { segment->number, .postings = hw_postings_new () };
+
+      if (!hw_sqlite_read_segment (sqlite, segment->ids.first_id - 1, &small, error))
+        return FALSE;
+      if (small.ids.last_id != segment->ids.first_id - 1 || small.part != HW_SEGMENT_WHOLE ||
+          !has_room (segment, small.ids.first_id))
+        break;
+      g_array_append_vals (segment->postings, small.postings->data, small.postings->len);
+      segment->ids.first_id = small.ids.first_id;
+    }
+  return hw_sqlite_delete_segments (sqlite, segment->number, segment->ids, NULL, error);
+}
+
+/* An empty part is written too, so that a missing one never passes for the lack of a match. */
+static gboolean
+write_parts (HwSqlite *sqlite, const HwSegment *segment, GError **error)
+{
+  const GArray *all = segment->postings;
+  guint start = 0;
+
+  for (guint part = 0; part < HW_SEGMENT_WHOLE; part++)
+    {
+      guint end =
+        part + 1 < HW_SEGMENT_WHOLE ? hw_postings_bisect (all, (part + 1) << PART_SHIFT) : all->len;
+      GArray postings = { (char *) &g_array_index (all, guint32, start), end - start };
+
+      if (!hw_sqlite_write_segment (sqlite,
+                                    &(HwSegment){ segment->number, segment->ids, part, &postings },
+                                    error))
+        return FALSE;
+      start = end;
+    }
+  return TRUE;
+}
+
+static gboolean
+add_segment (HwSqlite *sqlite, const HwHead *head, const HwRow *last, GError **error)
+{
+  guint64 span = get_span (last, SMALL_BYTES);
+  gboolean is_large = span / SMALL_PER_LARGE < last->total / SMALL_BYTES / SMALL_PER_LARGE;
+  g_auto (HwSegment) segment = {
+    head->number, { last->last_id + 1, last->last_id }, HW_SEGMENT_WHOLE, hw_postings_new ()
+  };
+
+  if (!add_rows (sqlite, head, span, &segment, error))
+    return FALSE;
+  if (segment.ids.first_id > segment.ids.last_id)
+    return TRUE;
+  if (is_large && !absorb (sqlite, &segment, error))
+    return FALSE;
+  hw_postings_sort (segment.postings);
+  return is_large ? write_parts (sqlite, &segment, error)
+                  : hw_sqlite_write_segment (sqlite, &segment, error);
+}
+
+gboolean
+hw_topic_index_extend (HwSqlite *sqlite, const HwHead *head, const GArray *rows, GError **error)
+{
+  for (guint i = 0; i < rows->len; i++)
+    {
+      const HwRow *row = &g_array_index (rows, HwRow, i);
+
+      if (get_span (row, SMALL_BYTES) < row->total / SMALL_BYTES &&
+          !add_segment (sqlite, head, row, error))
+        return FALSE;
+    }
+  return TRUE;
+}
+
+/* --- Searching ------------------------------------------------------------------------------- */
+
+typedef struct
+{
+  HwSqlite *sqlite; /* borrowed */
+  HwRead *read;     /* borrowed */
+  guint64 next_id;
+  gssize work; /* bytes left to read */
+  gssize room; /* bytes left to return */
+
+  /* Of the segment that has `next_id`. */
+  guint64 last_id; /* 0: it is not indexed */
+  HwBlockSet blocks;
+} Search;
+
+static gboolean
+open_segment (Search *self, GError **error)
+{
+  gsize size;
+  const guint32 *keys = g_bytes_get_data (self->read->keys, &size);
+  g_auto (HwSegment) segment = { self->read->number, .postings = hw_postings_new () };
+
+  self->blocks = (HwBlockSet){ 0 };
+  self->last_id = self->read->until_id;
+  for (gsize i = 0; i < size / sizeof *keys && self->last_id > 0; i++)
+    {
+      if (i == 0 || (segment.part != HW_SEGMENT_WHOLE && segment.part != keys[i] >> PART_SHIFT))
+        {
+          segment.part = keys[i] >> PART_SHIFT;
+          if (!hw_sqlite_read_segment (self->sqlite, self->next_id, &segment, error))
+            return FALSE;
+          self->work -= SEEK_BYTES + (gssize) (segment.postings->len * sizeof *keys);
+        }
+      self->last_id = MIN (self->last_id, segment.ids.last_id);
+      hw_postings_select (segment.postings, keys[i], &self->blocks);
+    }
+  return TRUE;
+}
+
+/* Takes what the row of `next_id` has of the blocks. */
+static gboolean
+take_row (Search *self, GError **error)
+{
+  HwIdRange ids = { self->next_id };
+  HwRow *row;
+
+  if (!read_row (self->sqlite, self->read->number, self->next_id, self->read->rows, &row, error))
+    return FALSE;
+  if (row == NULL)
+    {
+      self->work = 0;
+      return TRUE;
+    }
+  ids.last_id = MIN (row->last_id, self->last_id);
+  self->next_id = ids.last_id + 1;
+  self->work -= SEEK_BYTES + (gssize) row->lines->len;
+  hw_row_keep_blocks (row, &self->blocks, ids);
+  self->room -= (gssize) row->lines->len;
+  return TRUE;
+}
+
+gboolean
+hw_topic_index_search (HwSqlite *sqlite, HwRead *read, GError **error)
+{
+  Search self = { sqlite, read, read->after + 1, (gssize) read->max_bytes * WORK_FACTOR,
+                  (gssize) read->max_bytes };
+
+  while (self.next_id <= read->until_id && self.work > 0 && self.room > 0)
+    {
+      if (self.next_id > self.last_id && !open_segment (&self, error))
+        return FALSE;
+      if (self.last_id == 0)
+        break;
+      self.next_id = hw_block_set_next (&self.blocks, self.next_id, self.last_id);
+      if (self.next_id <= self.last_id && !take_row (&self, error))
+        return FALSE;
+    }
+  read->searched_id = self.next_id > read->after + 1 ? self.next_id - 1 : 0;
+  return TRUE;
+}

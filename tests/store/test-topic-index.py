@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Reading some topics of a bus: the result, its cost, and the size of the index.
+
+Environment: HEADWAYD: the program.
+"""
+
+import contextlib
+import itertools
+import pathlib
+import random
+import re
+import sqlite3
+import sys
+import urllib.parse
+
+sys.dont_write_bytecode = True
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "groups"))
+from limits_case import DURABLE, MIB, LimitsCase, event  # noqa: E402
+from daemon_harness import main, wait_until  # noqa: E402
+
+
+def matches(pattern, topic):
+    expression = re.escape(pattern).replace(r"\*", "[^.]+")
+    return re.fullmatch(expression + r"(\..+)?" * pattern.endswith(".*"), topic)
+
+
+class IndexCase(LimitsCase):
+    def publish(self, events, sizes=(5000,)):
+        events = iter(events)
+        for size in itertools.cycle(sizes):
+            if not (batch := list(itertools.islice(events, size))):
+                return
+            self.assertEqual(self.offer("b", batch), len(batch))
+
+    def fill(self, n_topics, **options):
+        """Event N has the topic chat.((N - 1) % n_topics), and the last one is the 10th of its topic."""
+        self.call("PUT", "b", {**DURABLE, **options})
+        self.publish(event(10, f"chat.{number % n_topics}") for number in range(10 * n_topics))
+
+    def read(self, *patterns, **parameters):
+        """Returns the ids, and the gaps."""
+        ids, gaps = [], []
+        while True:
+            page = self.call("GET", "b/log?" + urllib.parse.urlencode({"topic": patterns, "limit": 10_000, **parameters}, doseq=True))
+            ids += [each["id"] for each in page["events"]]
+            gaps += page["gaps"]
+            if not page["more"]:
+                return ids, gaps
+            parameters.pop("last", None)
+            parameters["after"] = page["next"]
+
+    def sql(self, statement):
+        """Stops headwayd meanwhile."""
+        self.assert_clean(self.daemon)
+        with contextlib.closing(sqlite3.connect(f"{self.folder}/state/headway.db", isolation_level=None)) as file:
+            rows = file.execute(statement).fetchall()
+        self.start_daemon()
+        return rows
+
+    def count_bytes_read(self):
+        return int(re.search(r"rchar: (\d+)", pathlib.Path(f"/proc/{self.daemon.pid}/io").read_text(encoding="ascii"))[1])
+
+
+class ResultTest(IndexCase):
+    RARE = ("a", "a.b", "a.b.c", 'é"\\.x', "d.1.2.3.4.5.6.7", "d.1.2.3.4.5.6.8", "d.1.2.3.4.5.7")
+    PATTERNS = (*RARE, "a.*", "a.*.c", "*.b", "d.1.2.3.4.5.6.*", "d.1.*", 'é"\\.*', "chat.7", "chat.*", "none", "typed")
+
+    def check(self, chance, topics):
+        first = self.call("GET", "b")["firstEventId"]
+        for patterns in [(each,) for each in self.PATTERNS] + [tuple(chance.sample(self.PATTERNS, 3)) for _ in range(5)]:
+            wanted = {topic for topic in set(topics) if any(matches(pattern, topic) for pattern in patterns)}
+            ids = [number for number, topic in enumerate(topics, 1) if number >= first and topic in wanted]
+            after, before = sorted(chance.sample(range(first, len(topics)), 2))
+            last = chance.choice((1, 3, 100))
+            with self.subTest(patterns, after=after, before=before, last=last):
+                self.assertEqual(self.read(*patterns), (ids, []))
+                self.assertEqual(self.read(*patterns, after=after, before=before), ([each for each in ids if after < each < before], []))
+                self.assertEqual(self.read(*patterns, last=last, before=before), ([each for each in ids if each < before][-last:], []))
+
+    def test_the_same_as_a_scan(self):
+        chance, topics = random.Random(1), []
+
+        def make(count):
+            for _ in range(count):
+                topics.append(chance.choice((*self.RARE, "typed")) if chance.random() < 0.004 else f"chat.{chance.randrange(3000)}")
+                size = 300_000 if chance.random() < 0.0002 else 10
+                yield {"type": "typed", "data": 1} if topics[-1] == "typed" else event(size, topics[-1])
+
+        self.begin()
+        self.call("PUT", "b", {"ringSize": 20_000})
+        self.publish(make(25_000))
+        self.check(chance, topics)
+        self.call("PATCH", "b", {**DURABLE, "keepBytes": 6 * MIB})
+        self.publish(make(25_000), (1, 1, 2, 30, 700))
+        self.check(chance, topics)
+        self.restart(is_crash=True)
+        self.publish(make(3000))
+        self.check(chance, topics)
+
+
+class CostTest(IndexCase):
+    def test_only_the_rows_of_a_topic_are_read(self):
+        self.begin()
+        self.fill(12_000)
+        self.publish([event(1, "rare.one")] + [event(10, "chat.0")] * 20_000)
+        self.restart(is_crash=True)
+        for pattern, parameters, n_ids in ("chat.5", {}, 10), ("chat.6000", {"last": 9}, 9), ("rare.*", {}, 1), ("none", {"last": 1}, 0):
+            before = self.count_bytes_read()
+            self.assertEqual(len(self.read(pattern, **parameters)[0]), n_ids)
+            self.assertLess(self.count_bytes_read() - before, 2 * MIB, pattern)
+        self.assertGreater(self.sql("SELECT sum(length(envelopes)) FROM commits")[0][0], 16 * MIB)
+
+    def test_the_index_leaves_with_its_events(self):
+        self.begin()
+        self.fill(10_000, keepBytes=3 * MIB)
+        first = self.call("GET", "b")["firstEventId"]
+        [(oldest, size)] = self.sql("SELECT min(last), sum(length(postings)) FROM segments")
+        self.assertGreaterEqual(oldest, first)
+        self.assertLess(size, 3 * MIB / 10)
+        self.call("DELETE", "b")
+        wait_until(lambda: self.sql("SELECT count(*) FROM segments") == [(0,)], "an empty index")
+
+
+class DamageTest(IndexCase):
+    IDS = list(range(6, 30_000, 3000))
+
+    def setUp(self):
+        super().setUp()
+        self.begin()
+        self.fill(3000)
+
+    def test_a_damaged_index_hides_no_event(self):
+        self.assertEqual(self.sql("SELECT count(DISTINCT part) FROM segments"), [(17,)])
+        for damage in ("UPDATE segments SET postings = zeroblob(length(postings)) WHERE rowid % 2", "UPDATE segments SET first = 1",
+                       "DELETE FROM segments WHERE part < 16", "DELETE FROM segments"):
+            self.sql(damage)
+            self.assertEqual(self.read("chat.5"), (self.IDS, []), damage)
+
+    def test_a_damaged_event_is_a_gap_for_those_who_may_want_it(self):
+        self.sql("UPDATE commits SET checksum = 0 WHERE 9006 BETWEEN last - count + 1 AND last")
+        ids, gaps = self.read("chat.5")
+        self.assertEqual(ids, [each for each in self.IDS if each != 9006])
+        self.assertEqual([gap["firstId"] <= 9006 <= gap["lastId"] for gap in gaps], [True])
+        self.assertEqual(self.read("chat.1500"), (list(range(1501, 30_000, 3000)), []))
+
+
+main()
