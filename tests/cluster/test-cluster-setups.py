@@ -324,8 +324,9 @@ class ProxyTest(SetupCase):
         wait_until(lambda: b.call("GET")["lastEventId"] == 1, "the notification", NOTIFIED_SECONDS)
 
     def relay(self, listener: socket.socket, context: ssl.SSLContext) -> None:
-        """Ends TLS for one client. The pause fills the records to 16 KiB, which PostgreSQL itself never does."""
+        """Ends TLS for each client. The pause fills the records to 16 KiB, which PostgreSQL itself never does."""
         with contextlib.suppress(OSError), listener.accept()[0] as plain:
+            start_thread(lambda: self.relay(listener, context))
             plain.recv(8)
             plain.sendall(b"S")
             with context.wrap_socket(plain, server_side=True) as client, \
@@ -342,13 +343,14 @@ class ProxyTest(SetupCase):
                        cwd=self.folder, check=True, capture_output=True)
         context, listener = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), self.enterContext(socket.create_server((HOST, 0)))
         context.load_cert_chain(f"{self.folder}/certificate", f"{self.folder}/key")
+        self.addCleanup(listener.shutdown, socket.SHUT_RDWR)
+        start_thread(lambda: self.relay(listener, context))
         a = self.machine("a").join()
         b = self.machine("b", f"postgresql://postgres@{HOST}:{listener.getsockname()[1]}/postgres?sslmode=require")
         # The fault needs a new connection, and an answer of just under two full records.
         for count in range(1, 21):
             a.post({"data": "x" * (1700 if count <= 16 else 200)})
             if count >= 16:
-                start_thread(lambda: self.relay(listener, context))
                 if count == 16:
                     b.join()
                 else:
