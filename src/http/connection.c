@@ -45,6 +45,7 @@ struct _HwHttpConnection
   HwListenerKind listener;
   guint32 uid;
   HwHttpBearer bearer;
+  HwHttpHeaderCache *header_cache;    /* owned, nullable */
   HwStanding *standing;               /* owned, nullable: of the process */
   HwHttpContext *context;             /* owned */
   const HwHttpConnectionClass *klass; /* nullable: once abandoned */
@@ -238,7 +239,7 @@ begin_request (HwHttpConnection *self, const char *block, gsize length)
                                    HW_HTTP_HEADER_MAX);
       return;
     }
-  if (!hw_http_request_parse (request, block, length) ||
+  if (!hw_http_request_parse (request, block, length, &self->header_cache) ||
       (self->tls != NULL && !begin_exchange (self)))
     return;
 
@@ -591,6 +592,7 @@ connection_clear (gpointer data)
 
   g_clear_pointer (&self->request, hw_http_request_unref);
   g_clear_pointer (&self->exchange, hw_soup_exchange_free);
+  g_clear_pointer (&self->header_cache, hw_http_header_cache_free);
   g_clear_pointer (&self->file, hw_http_file_free);
   g_clear_pointer (&self->input, g_byte_array_unref);
   clear_output (self);

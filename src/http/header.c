@@ -5,6 +5,15 @@
 
 #include <string.h>
 
+#define CACHED_BYTES_MAX 512
+
+struct _HwHttpHeaderCache
+{
+  HwHttpHeader header;
+  gsize length;
+  char block[];
+};
+
 gsize
 hw_http_find_block (const char *text, gsize length)
 {
@@ -253,6 +262,52 @@ hw_http_header_clear (HwHttpHeader *self)
   g_clear_pointer (&self->path, g_free);
   g_clear_pointer (&self->query, g_free);
   g_clear_pointer (&self->block, g_free);
+}
+
+/* Nobody changes `fields`, so they are shared. */
+static HwHttpHeader
+copy_header (const HwHttpHeader *self)
+{
+  HwHttpHeader copy = *self;
+
+  soup_message_headers_ref (copy.fields);
+  copy.method = g_strdup (self->method);
+  copy.authority = g_strdup (self->authority);
+  copy.path = g_strdup (self->path);
+  copy.query = g_strdup (self->query);
+  copy.block = g_strdup (self->block);
+  return copy;
+}
+
+guint
+hw_http_header_parse_cached (HwHttpHeader *self,
+                             const char *block,
+                             gsize length,
+                             HwHttpHeaderCache **cache)
+{
+  guint status;
+
+  if (*cache != NULL && (*cache)->length == length && memcmp ((*cache)->block, block, length) == 0)
+    {
+      *self = copy_header (&(*cache)->header);
+      return 0;
+    }
+  g_clear_pointer (cache, hw_http_header_cache_free);
+  status = hw_http_header_parse (self, block, length);
+  /* The many connections that subscribe keep nothing. */
+  if (status != 0 || length > CACHED_BYTES_MAX || !g_str_equal (self->method, "POST"))
+    return status;
+  *cache = g_malloc (sizeof **cache + length);
+  **cache = (HwHttpHeaderCache){ copy_header (self), length };
+  memcpy ((*cache)->block, block, length);
+  return 0;
+}
+
+void
+hw_http_header_cache_free (HwHttpHeaderCache *self)
+{
+  hw_http_header_clear (&self->header);
+  g_free (self);
 }
 
 const char *

@@ -42,6 +42,16 @@ gsize hw_http_find_block (const char *text, gsize length);
 guint hw_http_header_parse (HwHttpHeader *self, const char *block, gsize length);
 void hw_http_header_clear (HwHttpHeader *self);
 
+/* The previous request of a connection. A worker sends the same header block for each job. */
+typedef struct _HwHttpHeaderCache HwHttpHeaderCache;
+
+/* Like hw_http_header_parse(). @cache: (inout) (nullable): keeps at most a small block. */
+guint hw_http_header_parse_cached (HwHttpHeader *self,
+                                   const char *block,
+                                   gsize length,
+                                   HwHttpHeaderCache **cache);
+void hw_http_header_cache_free (HwHttpHeaderCache *self);
+
 /* The value of any field, also one that `fields` omits, for a query that names it. Repeated fields
  * are joined by commas. Returns: (transfer full) (nullable): arbitrary bytes. */
 char *hw_http_header_dup_field (const HwHttpHeader *self, const char *name);

@@ -114,9 +114,12 @@ split_path (const char *path)
 }
 
 gboolean
-hw_http_request_parse (HwHttpRequest *self, const char *block, gsize length)
+hw_http_request_parse (HwHttpRequest *self,
+                       const char *block,
+                       gsize length,
+                       HwHttpHeaderCache **cache)
 {
-  guint status = hw_http_header_parse (&self->header, block, length);
+  guint status = hw_http_header_parse_cached (&self->header, block, length, cache);
 
   if (status != 0)
     {

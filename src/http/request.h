@@ -210,7 +210,10 @@ HwHttpRequest *hw_http_request_new (HwHttpContext *context,
                                     const HwListenerKind *listener,
                                     guint32 uid);
 /* Reads the header block. Returns: FALSE if the request is refused. */
-gboolean hw_http_request_parse (HwHttpRequest *self, const char *block, gsize length);
+gboolean hw_http_request_parse (HwHttpRequest *self,
+                                const char *block,
+                                gsize length,
+                                HwHttpHeaderCache **cache);
 /* Refuses the request if its token or ticket has ended. Returns: FALSE if it is answered. */
 gboolean hw_http_request_check_validity (HwHttpRequest *self);
 void hw_http_request_add_body (HwHttpRequest *self, const char *bytes, gsize length);

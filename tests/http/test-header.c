@@ -205,6 +205,29 @@ test_phrases (void)
   g_assert_cmpstr (hw_http_get_phrase (431), ==, "Request Header Fields Too Large");
 }
 
+static void
+test_only_the_same_block_is_reused (void)
+{
+  static const char first[] = "POST /a?q HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n\r\n";
+  static const char other[] = "POST /a?q HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n";
+  static const char get[] = "GET /a HTTP/1.1\r\nHost: h\r\n\r\n";
+  const char *const blocks[] = { first, first, other, get };
+  HwHttpHeader headers[G_N_ELEMENTS (blocks)] = { 0 };
+  HwHttpHeaderCache *cache = NULL;
+
+  for (gsize i = 0; i < G_N_ELEMENTS (blocks); i++)
+    g_assert_cmpuint (hw_http_header_parse_cached (&headers[i], blocks[i], strlen (blocks[i]),
+                                                   &cache),
+                      ==, 0);
+  g_assert_true (headers[1].fields == headers[0].fields);
+  g_assert_cmpstr (headers[1].query, ==, "q");
+  g_assert_cmpuint (headers[1].body_length, ==, 1);
+  g_assert_cmpuint (headers[2].body_length, ==, 2);
+  g_assert_null (cache);
+  for (gsize i = 0; i < G_N_ELEMENTS (blocks); i++)
+    hw_http_header_clear (&headers[i]);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -219,6 +242,8 @@ main (int argc, char **argv)
                    test_a_new_request_without_host_has_no_path);
   g_test_add_func ("/http/header/libsoup-sees-only-the-first-host",
                    test_libsoup_sees_only_the_first_host);
+  g_test_add_func ("/http/header/only-the-same-block-is-reused",
+                   test_only_the_same_block_is_reused);
   g_test_add_func ("/http/header/phrases", test_phrases);
   return g_test_run ();
 }
