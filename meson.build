@@ -69,6 +69,7 @@ gobject_dep = dependency('gobject-2.0', version: '>= 2.74')
 gio_dep = dependency('gio-unix-2.0', version: '>= 2.74')
 soup_dep = dependency('libsoup-3.0', version: '>= 3.2')
 json_dep = dependency('json-glib-1.0', version: '>= 1.6')
+gnutls_dep = dependency('gnutls', version: '>= 3.7')
 sqlite_dep = dependency('sqlite3', version: '>= 3.37')
 # For its CRC-32, which uses the instructions that processors have for it.
 deflate_dep = dependency('libdeflate')

@@ -88,7 +88,7 @@ engine_lib = static_library('headway-engine', files(
   include_directories: [root_inc, src_inc],
   # Our limits.h and error.h must not hide those of the system.
   implicit_include_directories: false,
-  dependencies: [base_dep],
+  dependencies: [base_dep, gnutls_dep],
 )
 engine_dep = declare_dependency(
   link_with: engine_lib,

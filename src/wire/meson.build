@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Formats and sockets that D-Bus and HTTP share.
-gnutls_dep = dependency('gnutls', version: '>= 3.7')
 wire_lib = static_library('headway-wire', files(
     'frame.c',
     'hub.c',

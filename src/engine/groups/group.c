@@ -454,7 +454,6 @@ groups_clear (gpointer data)
   hw_log_cache_clear (&self->cache);
   g_array_unref (self->released);
   g_ptr_array_unref (self->obsolete);
-  g_checksum_free (self->checksum);
   hw_ranking_clear (&self->ranking);
   hw_ranking_clear (&self->result_ranking);
   g_tree_unref (self->results);

@@ -252,7 +252,6 @@ hw_groups_new (HwLog *log, HwTasks *tasks, HwMetrics *metrics, const HwGroupsHos
     .results = hw_id_tree_new (NULL),
     .released = g_array_new (FALSE, FALSE, sizeof (HwIdRange)),
     .obsolete = g_ptr_array_new_with_free_func (g_free),
-    .checksum = g_checksum_new (G_CHECKSUM_SHA256),
   };
   hw_unfinished_init (&self->unfinished);
   hw_ranking_init (&self->ranking);

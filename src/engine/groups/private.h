@@ -376,7 +376,6 @@ struct _HwGroups
   guint64 last_result_us;
 
   HwCapacity capacity;
-  GChecksum *checksum; /* owned: for receipts */
   guint64 reason_bytes;
   HwCost charged; /* to the creator of the bus */
 

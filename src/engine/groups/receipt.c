@@ -10,6 +10,8 @@
 #include "base/error.h"
 #include "engine/groups/private.h"
 
+#include <gnutls/crypto.h>
+
 typedef struct
 {
   gboolean is_signed;
@@ -25,13 +27,18 @@ sign (const HwGroup *group, guint64 id, guint64 token)
 {
   const guint64 message[] = { GUINT64_TO_LE (group->key[0]), GUINT64_TO_LE (group->key[1]),
                               GUINT64_TO_LE (id), GUINT64_TO_LE (token) };
-  GChecksum *checksum = group->groups->checksum;
   guint64 digest[4];
-  gsize length = sizeof digest;
 
-  g_checksum_reset (checksum);
-  g_checksum_update (checksum, (const guchar *) message, sizeof message);
-  g_checksum_get_digest (checksum, (guint8 *) digest, &length);
+  /* GChecksum cannot fail, but lacks the instructions for SHA and would take a quarter of the time
+   * of a job.
+   */
+  if (gnutls_hash_fast (GNUTLS_DIG_SHA256, message, sizeof message, digest) < 0)
+    {
+      g_autoptr (GChecksum) checksum = g_checksum_new (G_CHECKSUM_SHA256);
+
+      g_checksum_update (checksum, (const guchar *) message, sizeof message);
+      g_checksum_get_digest (checksum, (guint8 *) digest, &(gsize){ sizeof digest });
+    }
   return GUINT64_FROM_LE (digest[0]) >> 8;
 }
 

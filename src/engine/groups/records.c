@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "base/digits.h"
 #include "base/random.h"
 #include "engine/groups/private.h"
 #include "engine/log/store.h"
@@ -78,10 +79,17 @@ enum
 static GString *
 print_numbers (const guint64 *numbers, guint n)
 {
-  GString *text = g_string_new (NULL);
+  GString *text = g_string_sized_new (100);
+  char digits[HW_DIGITS_MAX + 1];
 
   for (guint i = 0; i < n; i++)
-    g_string_append_printf (text, "%" G_GUINT64_FORMAT "%c", numbers[i], i + 1 < n ? ' ' : '\n');
+    {
+      char *last = digits + sizeof digits - 1;
+      const char *first = hw_digits_write_before (last, numbers[i]);
+
+      *last = i + 1 < n ? ' ' : '\n';
+      g_string_append_len (text, first, last + 1 - first);
+    }
   return text;
 }
 
