@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# bench.sh [--quick] [--rows NAMES] [--help]
+# bench.sh [--no-tests] [--rows NAMES] [--all] [--help]
 #
-# Builds Headway and runs the benchmark, with the options of tests/bench/bench.py. A full run takes about 45 minutes, and
-# --quick about 7. Keep the machine idle: a run that other processes disturb is repeated or left out.
-# Without options, it first runs the tests that have bounds on time (tests/timing.py).
+# Builds Headway and runs the benchmark, with the options of tests/bench/bench.py. Measuring everything that is published
+# takes about 35 minutes. Keep the machine idle: a run that other processes disturb is repeated or left out.
+# Without options, it first runs the tests that have bounds on time (tests/timing.py); --no-tests only skips those.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -16,6 +16,8 @@ meson compile -C build bench-tools
 status=0
 if [[ $# -eq 0 ]]; then
     meson test -C build --benchmark --print-errorlogs --suite timing || status=1
+elif [[ $1 == --no-tests ]]; then
+    shift
 fi
 /usr/bin/python3 tests/bench/bench.py --build="$PWD/build" "$@"
 exit "$status"

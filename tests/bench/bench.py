@@ -2,19 +2,18 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Measures Headway beside its peers and the physical limits, and compares the results with its goals.
 
-docs/performance.md describes the method. Writes results.json, report.txt and growth.svg. Exits with 1 if a goal is missed, and
-with 130 if it was interrupted.
+docs/performance.md describes the method. Without options, it measures everything that is published, in about 35 minutes.
+Writes results.json, report.txt and growth.svg. Exits with 1 if a goal is missed, and with 130 if it was interrupted.
 """
 import argparse
 import dataclasses
 import fnmatch
 import json
-import math
 import os
 import resource
-import shlex
 import signal
 import statistics
+import subprocess
 import sys
 import time
 
@@ -22,7 +21,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 DIRTY_SHARE = 0.15
 DIRTY_TRIES = 3
-QUICK_MINUTES = 7
+SPARE_ROUNDS = 2  # of a row, to replace those that other processes disturbed
 
 
 def parse_arguments():
@@ -31,15 +30,16 @@ def parse_arguments():
     parser.add_argument('--output', help='folder for the results (BUILD/bench)')
     parser.add_argument('--rows', help='comma-separated row names, which may contain * and ?')
     parser.add_argument('--list', action='store_true', help='list the rows and exit')
-    parser.add_argument('--quick', action='store_true', help=f'short runs of only what docs/performance.md shows, in {QUICK_MINUTES} minutes')
-    parser.add_argument('--minutes', type=float, help='after one round of each row, start no round that would end later than this')
+    parser.add_argument('--all', action='store_true', help='add the rows and contenders that no published figure or goal needs')
     parser.add_argument('--size', type=float, default=1, help='a trial with this fraction of the events in the history and backlog rows')
     parser.add_argument('--keep-dirty', action='store_true', help='a trial that keeps the runs which other processes disturbed')
     parser.add_argument('--seconds', type=float, help='the length of each timed run')
     parser.add_argument('--repetitions', type=int, help='the number of rounds')
-    parser.add_argument('--docs', metavar='RESULTS', help='do not measure; write the figures of docs/performance.md and README.md from this results.json')
+    parser.add_argument('--docs', metavar='RESULTS', nargs='+', action='extend',
+                        help='do not measure; write the figures of docs/performance.md and README.md from the results.json of one run, '
+                             'or of several parts of the same commit, where a later part replaces the rows of an earlier one')
     arguments = parser.parse_args()
-    for name in ('seconds', 'repetitions', 'minutes', 'size'):
+    for name in ('seconds', 'repetitions', 'size'):
         if getattr(arguments, name) is not None and getattr(arguments, name) <= 0:
             parser.error(f'--{name} must be greater than 0')
     return arguments
@@ -84,31 +84,38 @@ class Measurement:
 
     def __init__(self, row, scale, keep_dirty):
         self.row, self.scale, self.keep_dirty = row, scale, keep_dirty
-        self.wanted = row.repetitions or (scale.goal_repetitions if row.goals else scale.repetitions)
-        self.rounds, self.problems, self.thrown_away, self.seconds = [], {}, 0, 0
+        self.wanted = row.repetitions or scale.repetitions
+        self.rounds, self.problems, self.unneeded, self.thrown_away = [], {}, set(), 0
+
+    def clean_rounds(self):
+        return [found for found in self.rounds if self.keep_dirty or not any(n['is_dirty'] for n in found.values())]
+
+    def is_complete(self):
+        return len(self.clean_rounds()) >= self.wanted or len(self.rounds) >= self.wanted + SPARE_ROUNDS
 
     def add_round(self):
-        from contenders import Failed, Missing  # pylint: disable=import-outside-toplevel
-        found, begin = {}, time.monotonic()
+        from contenders import Failed, Missing, Unneeded  # pylint: disable=import-outside-toplevel
+        found = {}
         # There and back: what comes last in one round comes first in the next.
         for name, run in list(self.row.runs.items())[::-1 if len(self.rounds) % 2 else 1]:
-            if name in self.problems:
+            if name in self.problems or name in self.unneeded:
                 continue
             try:
                 found[name], thrown_away = measure(run, self.scale, self.keep_dirty)
                 self.thrown_away += thrown_away
+            except Unneeded:
+                self.unneeded.add(name)
             except (Missing, Failed) as problem:
                 self.problems[name] = str(problem)
             except Exception as problem:  # pylint: disable=broad-except
                 self.problems[name] = f'{type(problem).__name__}: {problem}'
         self.rounds.append(found)
-        self.seconds = time.monotonic() - begin
 
     def result(self):
         """What goes into results.json. A round with a disturbed run is left out, unless there is no other."""
-        rounds = [found for found in self.rounds if self.keep_dirty or not any(n['is_dirty'] for n in found.values())] or self.rounds
+        rounds = self.clean_rounds() or self.rounds
         contenders = {}
-        for name in self.row.runs:
+        for name in (name for name in self.row.runs if name not in self.unneeded):
             numbers = [found[name] for found in rounds if name in found]
             if name in self.problems:
                 contenders[name] = {'problem': self.problems[name]}
@@ -117,39 +124,38 @@ class Measurement:
             else:
                 contenders[name] = {'median': median_of(numbers), 'all': numbers}
         return {'title': self.row.title, 'columns': list(self.row.columns), 'contenders': contenders, 'rounds': len(rounds),
+                'seconds': self.scale.seconds, 'is_trial': self.keep_dirty or self.scale.size != 1,
                 'thrown_away': self.thrown_away, 'goals': [judge(goal, contenders) for goal in self.row.goals]}
 
 
-def measure_all(measurements, deadline):
-    """Gives every row its first round, and further ones while they fit before @deadline. Yields each after its round."""
-    while True:
-        candidates = [each for each in measurements
-                      if not each.rounds or len(each.rounds) < each.wanted and time.monotonic() + each.seconds < deadline]
-        if not candidates:
-            return
-        # The rows share the time equally, so that a few long ones do not take the rounds of many short ones.
-        measurement = min(candidates, key=lambda each: (len(each.rounds) + 1) * each.seconds)
-        measurement.add_round()
-        yield measurement
+def measure_all(measurements):
+    """Yields each row after each of its rounds. The rows take turns, so that a slow minute of the machine costs each only one round."""
+    while candidates := [each for each in measurements if not each.is_complete()]:
+        for measurement in candidates:
+            measurement.add_round()
+            yield measurement
 
 
 def judge(goal, contenders):
+    from report import fastest, is_met  # pylint: disable=import-outside-toplevel
     verdict = {'work': goal.work, 'limit': goal.limit, 'unit': goal.unit, 'value': None}
-    unmeasured = []
+    unmeasured, compared = [], []
 
-    def number_of(name, number, turn):
+    def number_of(names, number, turn):
+        name = fastest(contenders, names, number)
         if 'median' not in contenders[name]:
             unmeasured.append(f'{name}: {contenders[name]["problem"]}')
             return 1
+        compared.append(name)
         return contenders[name]['all'][turn][number]
 
     turns = min((len(contender['all']) for contender in contenders.values() if 'median' in contender), default=1)
-    values = [goal.value(lambda name, number, turn=turn: number_of(name, number, turn)) for turn in range(turns)]
+    values = [goal.value(lambda names, number, turn=turn: number_of(names, number, turn)) for turn in range(turns)]
     if unmeasured:
         return {**verdict, 'verdict': 'not measured: ' + '; '.join(dict.fromkeys(unmeasured))}
     value = statistics.median(values)
-    return {**verdict, 'value': value, 'lowest': min(values), 'highest': max(values),
-            'verdict': 'no goal' if not goal.limit else 'met' if goal.is_met(value) else 'missed'}
+    return {**verdict, 'value': value, 'lowest': min(values), 'highest': max(values), 'contenders': list(dict.fromkeys(compared)),
+            'verdict': 'met' if is_met(goal.limit, value) else 'missed'}
 
 
 def shown_on_page(rows):
@@ -162,13 +168,13 @@ def shown_on_page(rows):
 
 
 def choose(rows, arguments):
-    if arguments.quick:
+    if not arguments.all:
         rows = list(shown_on_page(rows))
     if arguments.rows is not None:
         patterns = arguments.rows.split(',')
         unknown = [p for p in patterns if not any(fnmatch.fnmatch(row.name, p) for row in rows)]
         if unknown:
-            sys.exit(f'bench: no row {", ".join(unknown)}; --list names them')
+            sys.exit(f'bench: no row {", ".join(unknown)}; --list names them, and --all adds more')
         return [row for row in rows if any(fnmatch.fnmatch(row.name, p) for p in patterns)]
     return rows
 
@@ -177,11 +183,22 @@ def read_results(path):
     try:
         with open(path, encoding='utf-8') as file:
             results = json.load(file)
-        if not isinstance(results['rows'], dict):
-            raise ValueError('no rows')
+        if not isinstance(results['rows'], dict) or not {'commit', 'machine', 'versions'} <= results.keys():
+            raise ValueError('no rows, or no record of the commit, the machine and the versions')
         return results
     except (OSError, ValueError, KeyError, TypeError) as problem:
         sys.exit(f'bench: {path} holds no results: {problem}')
+
+
+def current_commit() -> str | None:
+    """None outside a git checkout, or if files other than the documentation have uncommitted changes."""
+    def git(*words: str) -> str:
+        return subprocess.run(['git', '-C', ROOT, *words], capture_output=True, text=True, check=True).stdout.strip()
+
+    try:
+        return None if git('status', '--porcelain', '--untracked-files=no', '--', ':!*.md') else git('rev-parse', 'HEAD')
+    except (OSError, subprocess.CalledProcessError):
+        return None
 
 
 def on_terminate(_number, _frame):
@@ -200,12 +217,9 @@ def main():
     import page  # pylint: disable=import-outside-toplevel
     import report  # pylint: disable=import-outside-toplevel
     import rows as all_of  # pylint: disable=import-outside-toplevel
+    import versions  # pylint: disable=import-outside-toplevel
     if arguments.docs:
-        results = read_results(arguments.docs)
-        missing = [row.name for row in shown_on_page(all_of.all_rows()) if row.name not in results['rows']]
-        if missing:
-            sys.exit(f'bench: the page needs one complete run, but {arguments.docs} lacks {", ".join(missing)}')
-        page.write(ROOT, results)
+        page.publish(ROOT, [read_results(path) for path in arguments.docs], [row.name for row in shown_on_page(all_of.all_rows())])
         return 0
     rows = choose(all_of.all_rows(), arguments)
     if arguments.list:
@@ -216,13 +230,10 @@ def main():
         signal.signal(number, on_terminate)
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    scale = all_of.Scale(0.4, 0.2) if arguments.quick else all_of.Scale()
-    scale.size = arguments.size
+    scale = all_of.Scale(size=arguments.size)
     scale.seconds = arguments.seconds or scale.seconds
     scale.repetitions = arguments.repetitions or scale.repetitions
-    scale.goal_repetitions = arguments.repetitions or scale.goal_repetitions
-    results = {'machine': report.machine(), 'seconds': scale.seconds, 'is_trial': arguments.keep_dirty or scale.size != 1, 'rows': {},
-               'command': shlex.join(['scripts/bench.sh', *(word for word in sys.argv[1:] if not word.startswith(('--build', '--output')))])}
+    results = {'commit': current_commit(), 'machine': report.machine(), 'versions': versions.installed(), 'rows': {}}
     output = arguments.output or os.path.join(arguments.build, 'bench')
     try:
         os.makedirs(output, exist_ok=True)
@@ -230,11 +241,10 @@ def main():
         sys.exit(f'bench: {problem}')
     is_interrupted = False
     begin = time.monotonic()
-    minutes = arguments.minutes or (QUICK_MINUTES if arguments.quick else math.inf)
     for row in rows:
         row.repetitions = arguments.repetitions or row.repetitions
     try:
-        for done in measure_all([Measurement(row, scale, arguments.keep_dirty) for row in rows], begin + 60 * minutes):
+        for done in measure_all([Measurement(row, scale, arguments.keep_dirty) for row in rows]):
             results['rows'][done.row.name] = result = done.result()
             print(f'[{time.monotonic() - begin:.0f} s, round {len(done.rounds)} of {done.wanted}] ' + report.row_text(done.row.name, result), flush=True)
     except KeyboardInterrupt:

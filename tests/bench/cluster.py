@@ -5,15 +5,16 @@ Both database servers, the headwayds and the load share the cores and the disk o
 """
 import atexit
 import functools
+import math
 import os
 import re
 import signal
 import statistics
 import sys
-import time
 
-from contenders import Headway, Missing
+from contenders import Missing
 from durable import LINE, Durable, publish_and_wait, waiting_for_bare_server
+from timed import duration, repeat
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '../cluster'))
 import servers  # noqa: E402
@@ -52,10 +53,6 @@ def empty_database():
     return f"'{get_database().first.address()}'"
 
 
-def with_readers(storage):
-    return Headway('event-lines', options={'storage': storage}, cluster=empty_database())
-
-
 def machine(address, storage='cluster'):
     server = Durable(storage)
     server.config['cluster'] = address
@@ -68,7 +65,7 @@ def pgbench(scale, batch, commit=COMMIT):
     database.first.sql(TABLES)
     with open(f'{database.folder}/commit.sql', 'w', encoding='ascii') as script:
         script.write(commit)
-    output = servers.run('pgbench', '--no-vacuum', '--protocol=prepared', f'--time={max(round(scale.seconds), 1)}', f'--file={script.name}',
+    output = servers.run('pgbench', '--no-vacuum', '--protocol=prepared', f'--time={math.ceil(scale.seconds)}', f'--file={script.name}',
                          '--define=envelopes=' + 'x' * (batch * ENVELOPE_BYTES), database.first.address())
     commits = float(re.search(r'tps = ([\d.]+)', output)[1])
     return {'events_per_s': commits * batch}
@@ -86,25 +83,28 @@ def waiting_for_bare_cluster(scale, publishers):
     return waiting_for_bare_server(scale, publishers, 'bare-cluster', first.address(), BARE_COMMIT.replace(':envelopes', '$1'))
 
 
-def across():
+def across(scale):
     """One event after the other, each from a publish on one machine to the reader on another."""
-    address, times = empty_database(), []
+    address = empty_database()
     with machine(address) as here, machine(address) as there, here.open_publisher() as publisher, there.open_replay() as reader:
-        for _ in range(1000):
-            began = time.monotonic()
+        def deliver():
             publisher.sendall(LINE.encode())
             while b'xxx' not in reader.recv(4096):
                 pass
-            times.append(time.monotonic() - began)
+
+        def one_event():
+            seconds = duration(deliver)
             publisher.recv(4096)
-    return {'events_per_s': 1 / statistics.mean(times)}
+            return seconds
+
+        return {'events_per_s': 1 / statistics.mean(repeat(scale.seconds, one_event))}
 
 
-def beside_a_database(is_stopped):
+def beside_a_database(scale, is_stopped):
     with machine(empty_database(), 'memory') as server:
         server.ask('PUT', '/bus/slow', {'storage': 'cluster'})
         get_database().first.signal_all(signal.SIGSTOP if is_stopped else signal.SIGCONT)
         try:
-            return server.measure_beside('slow')
+            return server.rate_beside(scale.seconds, 'slow')
         finally:
             get_database().first.signal_all(signal.SIGCONT)

@@ -12,6 +12,7 @@ import node_jobs
 from cluster import empty_database, get_database
 from contenders import Failed, Missing
 from jobs import WORKERS, Queue
+from timed import drain_long_enough
 
 MACHINES = ('leader', 'other')
 PEERS = {'pg-boss': 'pgboss', 'graphile-worker': 'graphile_worker'}  # package: schema
@@ -59,7 +60,9 @@ def measure(name, *arguments):
 
 
 def rate(scale, name):
-    return measure(name, 'rate', BATCH, scale.count(BACKLOG), WORKERS)
+    """The backlog is at least four times what the workers hold at once."""
+    return drain_long_enough(scale, ('cluster', name), 15_000 if name in PEERS else 60_000,
+                             lambda count: measure(name, 'rate', BATCH, count, WORKERS), scale.count(4 * WORKERS * BATCH))
 
 
 def rate_of_server(scale, name):
@@ -70,6 +73,12 @@ def rate_of_server(scale, name):
 
 
 def quiet(scale, name):
+    """Here and in killed(), workers have their default settings, and reach Headway over HTTP through a machine that does not lead.
+
+    By default, a pg-boss worker takes one job every 2 s and has no `heartbeatSeconds`. The documented time until a killed worker's
+    job runs again is 15 minutes for pg-boss and 4 hours for Graphile Worker. Waiting ends after 70 s, so these rows mostly show
+    defaults and bounds, and are not published.
+    """
     return measure(name, 'quiet', 1, scale.count(BACKLOG), WORKERS)
 
 

@@ -20,7 +20,7 @@ sys.dont_write_bytecode = True
 import bench  # noqa: E402
 import rows  # noqa: E402
 
-PEERS = ('raw-each', 'raw-batch', 'nchan', 'redis', 'nats', 'jetstream', 'bare', 'bare-http', 'signals')
+PEERS = ('raw-each', 'raw-batch', 'nchan', 'redis', 'valkey', 'nats', 'jetstream', 'bare', 'bare-http', 'signals')
 ROWS = {row.name: row for row in rows.all_rows() if not row.name.startswith(('durable', 'cluster', 'engine'))}
 
 
@@ -30,7 +30,7 @@ def run(build, row, contender, scale):
 
 
 def compare(pool, arguments, row, contender):
-    scale, ratios = rows.Scale(arguments.seconds, warm=0.5), {}
+    scale, ratios = rows.Scale(arguments.seconds, warm=0.5, adapts_backlogs=False), {}
     for turn in range(row.repetitions or arguments.repetitions):
         order = -1 if turn % 2 else 1
         runs = [pool.submit(run, build, row.name, contender, scale) for build in (arguments.earlier, arguments.build)[::order]]

@@ -5,6 +5,7 @@ Each runs on the first core, in a folder of its own, and is gone when its `with`
 peer is not installed, Missing says so.
 """
 import contextlib
+import functools
 import http.client
 import json
 import os
@@ -15,10 +16,12 @@ import socket
 import subprocess
 import tempfile
 import time
+from typing import NamedTuple
 
 PATIENCE = 20.0
 SERVER_CORE = '0'
 GENERATOR_CORE = str(min(1, (os.cpu_count() or 1) - 1))
+REDIS_KINDS = ('redis', 'valkey')
 BIG = 2**40
 BUS_LIMITS = ('max_incoming_bytes', 'max_outgoing_bytes', 'max_replies_per_connection', 'max_connections_per_user', 'max_completed_connections')
 
@@ -41,6 +44,7 @@ http {{
   client_body_in_single_buffer on; client_body_buffer_size 64k; tcp_nodelay on; nchan_shared_memory_size 256M;
   server {{ listen 127.0.0.1:{port} backlog=4096;
     location = /pub {{ nchan_publisher http; nchan_channel_id t; nchan_message_buffer_length 8192; nchan_message_timeout 60s; }}
+    location = /status {{ nchan_stub_status; }}
     location = /sub {{ nchan_subscriber eventsource; nchan_channel_id t; nchan_subscriber_first_message newest; }}
   }}
 }}
@@ -53,6 +57,10 @@ class Missing(Exception):
     """A peer is not installed."""
 
 
+class Unneeded(Missing):
+    """One of Redis and Valkey is not installed, but the other is."""
+
+
 class Failed(Exception):
     """A server did not start, or a generator failed."""
 
@@ -62,6 +70,34 @@ def program(name):
     if found is None:
         raise Missing(f'{name} is not installed')
     return found
+
+
+class RedisProgram(NamedTuple):
+    path: str
+    version: str
+
+
+@functools.cache
+def newest_redis_programs() -> dict[str, RedisProgram]:
+    """The newest Redis and the newest Valkey anywhere on PATH. Valkey also installs itself under the name redis-server."""
+    found = []
+    for path in filter(None, (shutil.which(f'{kind}-server', path=folder) for folder in os.get_exec_path() for kind in REDIS_KINDS)):
+        banner = subprocess.run([path, '--version'], capture_output=True, text=True, timeout=PATIENCE, check=False).stdout
+        if version := re.search(r'v=(\d+(?:\.\d+)+)', banner):
+            found.append(('redis' if banner.startswith('Redis') else 'valkey', RedisProgram(path, version[1])))
+    return dict(sorted(found, key=lambda pair: [int(part) for part in pair[1].version.split('.')]))
+
+
+def find_redis(kind: str) -> RedisProgram:
+    found = newest_redis_programs()
+    if kind not in found:
+        raise (Unneeded if found else Missing)(f'{kind}-server is not installed')
+    return found[kind]
+
+
+def default_redis() -> str:
+    """For the runs that use only one of the two."""
+    return next((kind for kind in REDIS_KINDS if kind in newest_redis_programs()), 'redis')
 
 
 def tool(name):
@@ -207,13 +243,22 @@ class Nchan(Contender):
                 raise Failed(f'nginx has no worker: {self.errors()}')
             time.sleep(0.01)
 
+    def version(self) -> str:
+        with contextlib.closing(http.client.HTTPConnection('127.0.0.1', self.port, timeout=PATIENCE)) as connection:
+            connection.request('GET', '/status')
+            return connection.getresponse().read().decode().partition('nchan version:')[2].split()[0]
+
 
 class Redis(Contender):
     protocol = 'redis'
     config = REDIS_CONFIG
 
+    def __init__(self, kind: str | None = None):
+        super().__init__()
+        self.kind = kind or default_redis()
+
     def start(self):
-        server = program('redis-server')
+        server = find_redis(self.kind).path
         self.port = free_port()
         self.wait_for_port(self.run(server, self.write('config', self.config.format(port=self.port, folder=self.folder))))
 
@@ -250,12 +295,11 @@ class Headway(OnBus):
 
     addresses = ('127.0.0.1:0',)
 
-    def __init__(self, protocol='event-post', query='maxQueued=2048', options=None, is_traced=False, **config):
+    def __init__(self, protocol='event-post', query='maxQueued=2048', options=None, **config):
         super().__init__()
         self.protocol = protocol
         self.query = query
         self.options = options or {}
-        self.is_traced = is_traced
         self.config = {**HEADWAY_CONFIG, **{key.replace('_', '-'): value for key, value in config.items()}}
 
     def start(self):
@@ -268,10 +312,7 @@ class Headway(OnBus):
     def start_daemon(self, *wrapper):
         config = self.write('config', '[headway]\n' + ''.join(f'{key}={value}\n' for key, value in self.config.items()) + HEADWAY_RULES)
         self.runtime = os.path.join(self.folder, 'run')
-        # The tracer keeps aside, so that the process is headwayd all the same.
-        self.trace = os.path.join(self.folder, 'trace')
-        tracer = [program('strace'), '-D', '-f', '-c', '-o', self.trace] if self.is_traced else []
-        self.daemon = self.run(*wrapper, *tracer, os.environ['HEADWAYD'], f'--bus-address={self.address}', f'--config={config}',
+        self.daemon = self.run(*wrapper, os.environ['HEADWAYD'], f'--bus-address={self.address}', f'--config={config}',
                                f'--state-dir={self.folder}/state', f'--runtime-dir={self.runtime}', *(f'--http-address={address}' for address in self.addresses))
         self.ready = ready = json.loads(self.first_line(self.daemon))
         self.port = int(next(uri for uri in ready['http'] if uri.startswith('http://')).rstrip('/').rpartition(':')[2])
@@ -301,20 +342,6 @@ class Headway(OnBus):
         """Bytes of headwayd alone."""
         with open(f'/proc/{self.daemon.pid}/smaps_rollup', encoding='ascii') as file:
             return next(int(line.split()[1]) for line in file if line.startswith('Rss:')) * 1024
-
-    def stop_traced(self):
-        """System call → how often it was made, until the end."""
-        self.daemon.terminate()
-        self.daemon.wait(PATIENCE)
-        deadline = time.monotonic() + PATIENCE
-        while True:
-            with contextlib.suppress(FileNotFoundError), open(self.trace, encoding='ascii') as file:
-                rows = re.findall(r'^\s*[\d.]+\s+[\d.]+\s+\d+\s+(\d+)\s+(?:\d+\s+)?(\w+)$', file.read(), re.M)
-                if rows and rows[-1][1] == 'total':
-                    return {name: int(count) for count, name in rows[:-1]}
-            if time.monotonic() > deadline:
-                raise Failed('strace wrote no summary')
-            time.sleep(0.02)
 
     def fan_arguments(self):
         return [*super().fan_arguments(), '--publish-path=/session/bench/events', f'--subscribe-path=/session/bench/events?{self.query}',

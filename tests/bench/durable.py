@@ -5,21 +5,19 @@ The servers have both cores here, because headwayd writes and reads the disk in 
 """
 import contextlib
 import os
-import selectors
 import socket
 import statistics
 import subprocess
 import tempfile
 import time
-from concurrent.futures import ThreadPoolExecutor, wait
 
 from gi.repository import Gio, GLib
 
-from contenders import GENERATOR_CORE, REDIS_CONFIG, SERVER_CORE, Failed, Headway, Redis, generate, pinned, program, tool
+from contenders import GENERATOR_CORE, REDIS_CONFIG, SERVER_CORE, Failed, Headway, Redis, generate, pinned, tool
+from timed import repeat
 
 DATA = 'x' * 200
 LINE = f'{{"type":"t","data":"{DATA}"}}\n'
-MILLION = 1_000_000
 
 
 class Durable(Headway):
@@ -43,8 +41,8 @@ class Durable(Headway):
         return socket.socket(fileno=fds.steal_fds()[0])
 
     def fill(self, count):
-        for _ in range(count // 50_000):
-            self.publish_lines([LINE.encode() * 50_000])
+        for first in range(0, count, 50_000):
+            self.publish_lines([LINE.encode() * min(50_000, count - first)])
 
     def restart(self, *wrapper):
         """After kill -9. Returns the seconds until headwayd is ready."""
@@ -54,23 +52,25 @@ class Durable(Headway):
         self.start_daemon(*wrapper)
         return time.monotonic() - began
 
-    def measure_beside(self, bus):
-        """`headway info` and the rate of the bus `bench`, while a publish on @bus is under way.
-
-        For comparison, `gdbus` asks only the message bus.
-        """
-        headway = os.path.join(os.path.dirname(os.environ['HEADWAYD']), '../cli/headway')
+    def rate_beside(self, seconds, bus):
+        """The rate of the bus `bench`, while a publish on @bus is in progress."""
         with self.open_publisher(bus) as slow:
             slow.sendall(LINE.encode())
-            times = {'info_ms': time_command(headway, f'--bus-address={self.address}', 'info', bus),
-                     'gdbus_ms': time_command(program('gdbus'), 'call', f'--address={self.address}', '--dest=org.freedesktop.DBus',
-                                              '--object-path=/', '--method=org.freedesktop.DBus.GetId')}
-            slow.sendall(LINE.encode())
-            return {**publish_and_wait(1, [self.open_publisher() for _ in range(16)]), **times}
+            return publish_and_wait(seconds, [self.open_publisher() for _ in range(16)])
 
-    def open_replay(self):
+    def info_beside(self, seconds, bus):
+        """The median milliseconds from the start of `headway info` to its answer, while a publish on @bus is in progress."""
+        command = [os.path.join(os.path.dirname(os.environ['HEADWAYD']), '../cli/headway'), f'--bus-address={self.address}', 'info', bus]
+        with self.open_publisher(bus) as slow:
+            def info():
+                slow.sendall(LINE.encode())
+                return time_to_first_line(command)
+
+            return 1000 * statistics.median(repeat(seconds, info))
+
+    def open_replay(self, query='after=0'):
         stream = socket.create_connection(('127.0.0.1', self.port))
-        stream.sendall(f'GET /bus/bench/events?after=0 HTTP/1.0\r\nHost: localhost:{self.port}\r\nAuthorization: Bearer {self.token}\r\n\r\n'.encode())
+        stream.sendall(f'GET /bus/bench/events?{query} HTTP/1.0\r\nHost: localhost:{self.port}\r\nAuthorization: Bearer {self.token}\r\n\r\n'.encode())
         return stream
 
 
@@ -79,17 +79,14 @@ class SyncedRedis(Redis):
     config = REDIS_CONFIG + 'dir {folder}\nappendonly yes\nappendfsync always\n'
 
 
-def time_command(*arguments):
-    """The median of the milliseconds from the start of a program to its answer."""
-    times = []
-    for _ in range(21):
-        began = time.monotonic()
-        with subprocess.Popen(arguments, stdout=subprocess.PIPE) as command:
-            if not command.stdout.readline():
-                raise Failed(f'{arguments} does not answer')
-            times.append(time.monotonic() - began)
-            command.stdout.read()
-    return 1000 * statistics.median(times)
+def time_to_first_line(arguments):
+    began = time.monotonic()
+    with subprocess.Popen(arguments, stdout=subprocess.PIPE) as command:
+        if not command.stdout.readline():
+            raise Failed(f'{arguments} does not answer')
+        seconds = time.monotonic() - began
+        command.stdout.read()
+    return seconds
 
 
 def publish_and_wait(seconds, sockets, request=LINE, answer='{"id"'):
@@ -105,8 +102,8 @@ def waiting(scale, publishers, buses=1):
         return publish_and_wait(scale.seconds, [server.open_publisher(f'b{number % buses}') for number in range(publishers)])
 
 
-def waiting_for_redis(scale, publishers):
-    with SyncedRedis() as server:
+def waiting_for_redis(scale, publishers, kind):
+    with SyncedRedis(kind) as server:
         sockets = [socket.create_connection(('127.0.0.1', server.port)) for _ in range(publishers)]
         return publish_and_wait(scale.seconds, sockets, f'*5\r\n$4\r\nXADD\r\n$1\r\nb\r\n$1\r\n*\r\n$1\r\nt\r\n$200\r\n{DATA}\r\n', '$')
 
@@ -125,61 +122,13 @@ def waiting_for_sqlite(scale, publishers):
         return waiting_for_bare_server(scale, publishers, 'bare-store', f'{folder}/db')
 
 
-def read_replays(streams):
-    """Reads until each stream has told that it has replayed a million events."""
-    buffer = bytearray(1 << 20)
-    tails = dict.fromkeys(streams, b'')
-    selector = selectors.PollSelector()
-    for stream in streams:
-        selector.register(stream, selectors.EVENT_READ)
-    while tails:
-        for stream in (key.fileobj for key, _ in selector.select()):
-            length = stream.recv_into(buffer)
-            tails[stream] = tail = tails[stream][-300:] + buffer[max(length - 300, 0):length]
-            if f'"replayedCount":{MILLION}'.encode() in tail:
-                del tails[stream]
-                selector.unregister(stream)
-                stream.close()
-            elif length == 0 or b'heartbeat' in tail and b'replay_complete' in tail:
-                raise Failed(f'a replay ends with {tail}')
-
-
-def replay(storage):
-    with Durable(storage, **({'keepBytes': 1 << 30} if storage == 'durable' else {'ringSize': MILLION, 'ringMaxBytes': 1 << 30})) as server:
-        server.fill(MILLION)
-        began = time.monotonic()
-        read_replays([server.open_replay()])
-        return {'events_per_s': MILLION / (time.monotonic() - began)}
-
-
-def beside_replays(scale, readers):
-    """A publisher on another durable bus, while each reader replays a million events."""
-    with Durable(keepBytes=1 << 30) as server:
-        server.fill(MILLION)
-        server.ask('PUT', '/bus/quiet', {'storage': 'durable'})
-        publisher, sizes = server.open_publisher('quiet'), [server.resident()]
-        with ThreadPoolExecutor() as pool:
-            replays = pool.submit(read_replays, [server.open_replay() for _ in range(readers)])
-            numbers = publish_and_wait(5 * scale.seconds, [publisher])
-            while wait([replays], 0.2).not_done:
-                sizes.append(server.resident())
-            replays.result()
-        return {**numbers, 'grown_bytes': max(sizes) - sizes[0]}
-
-
-def start_after_a_crash(events):
-    with Durable(keepBytes=2 << 30) as server:
-        server.fill(events)
-        return {'start_ms': 1000 * server.restart()}
-
-
-def beside_a_disk(mode):
+def beside_a_disk(scale, mode):
     """A bus in memory and `headway info`, while a durable bus writes to the disk of tests/daemon/disk.c."""
     with Durable('memory') as server:
         server.ask('PUT', '/bus/slow', {'storage': 'durable'})
         server.restart('env', f'LD_PRELOAD={tool("../daemon/libfailing-disk.so")}', f'HEADWAY_DISK={server.folder}')
         publish_and_wait(0.5, [server.open_publisher()])
         server.write('mode', mode)
-        numbers = server.measure_beside('slow')
+        numbers = {'info_ms': server.info_beside(scale.seconds if mode == 'slow' else scale.seconds / 10, 'slow'), **server.rate_beside(scale.seconds, 'slow')}
         server.write('mode', 'well')
         return numbers

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""A quiet principal beside one that floods, on a routed stream whose reader takes only so much a second.
+"""A quiet principal beside one that floods, on a stream with `fair=1` whose reader takes only so much a second.
 
 The reader takes what 5 000 events need. The quiet principal sends 200 events a second, the flood ten times what the reader takes.
-What of the flood does not fit the reader's budget is lost and told; nothing of the quiet one may be, and what it waits is what
-stands before it in the sockets, for which nobody can take turns any more.
+Events of the flood that both the budget and the bus have dropped are lost and reported as gaps. The quiet principal may lose none,
+and waits only for what is already in the socket buffers.
 """
 import json
 import socket
@@ -47,7 +47,7 @@ class Reader:
         self.socket = socket.socket()
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         self.socket.connect(('127.0.0.1', contender.port))
-        self.socket.sendall(head(contender, 'GET', path='?mode=routed'))
+        self.socket.sendall(head(contender, 'GET', path='?fair=1'))
         if b' 200 ' not in self.socket.recv(4096):
             raise Failed('the stream was refused')
         self.socket.setblocking(False)
@@ -81,7 +81,8 @@ class Reader:
 
 
 def head(contender, method, *lines, path=''):
-    text = [f'{method} /session/bench/events{path} HTTP/1.1', f'Host: 127.0.0.1:{contender.port}', f'Authorization: Bearer {contender.token}', *lines]
+    # Under /session/, fair=1 would give a routed subscription, which has fewer guarantees.
+    text = [f'{method} /bus/bench/events{path} HTTP/1.1', f'Host: 127.0.0.1:{contender.port}', f'Authorization: Bearer {contender.token}', *lines]
     return ('\r\n'.join(text) + '\r\n\r\n').encode()
 
 
@@ -92,7 +93,7 @@ def run(scale, is_flooded):
         if is_flooded:
             publishers.append(Publisher(contender, 'flood', FLOOD_EVENTS))
         begin = last = time.monotonic()
-        while (now := time.monotonic()) - begin < 1 + 4 * scale.seconds:
+        while (now := time.monotonic()) - begin < 1 + max(scale.seconds, 0.5):
             for publisher in publishers:
                 publisher.publish(now - begin)
             reader.take(now - last)

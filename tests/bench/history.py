@@ -1,28 +1,25 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Reading with the command: `headway log` on durable buses of several sizes, and `headway sub` over D-Bus and HTTP."""
+"""Reading a long history of a durable bus with `headway log` and over SSE, and what that costs a publisher."""
+import contextlib
 import os
+import selectors
 import statistics
 import subprocess
 import threading
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from contenders import Failed, peak_memory
 from durable import LINE, Durable, publish_and_wait
+from timed import Numbers, Scale, median_ms, repeat
 
 LATEST = 20
+READERS = 64
 
 
-def command(server, *words, is_http=False):
-    connection = [f'--bus-address={server.address}']
-    if is_http:
-        connection = [f'--http=http://127.0.0.1:{server.port}', f'--token-file={server.runtime}/token']
-    return [os.path.join(os.path.dirname(os.environ['HEADWAYD']), '../cli/headway'), *connection, *words]
-
-
-def fill(server, count):
-    for first in range(0, count, 50_000):
-        server.publish_lines([LINE.encode() * min(50_000, count - first)])
+def command(server, *words):
+    return [os.path.join(os.path.dirname(os.environ['HEADWAYD']), '../cli/headway'), f'--bus-address={server.address}', *words]
 
 
 def read_all(arguments, expected_lines):
@@ -39,50 +36,82 @@ def read_all(arguments, expected_lines):
     return 1000 * (time.monotonic() - began), peak
 
 
-def median_ms(arguments, expected_lines):
-    return statistics.median(read_all(arguments, expected_lines)[0] for _ in range(11))
-
-
 def log(scale, size):
     count = max(scale.count(size), 2 * LATEST)
     with Durable(keepBytes=1 << 30) as server:
-        fill(server, count - LATEST)
+        def latest_ms(*words):
+            return median_ms(scale.seconds, lambda: read_all(command(server, 'log', 'bench', *words), LATEST))
+
+        server.fill(count - LATEST)
         # The last second has the same number of events at every size.
         since = int(time.time()) + 1
         time.sleep(since + 0.01 - time.time())
-        fill(server, LATEST)
+        server.fill(LATEST)
         # A new process has no events in memory, and its peak is not that of the filling.
-        server.restart()
-        numbers = {'last_ms': median_ms(command(server, 'log', 'bench', '-n', str(LATEST)), LATEST),
-                   'since_ms': median_ms(command(server, 'log', 'bench', f'--since=@{since}'), LATEST)}
-        numbers['all_ms'], numbers['command_bytes'] = read_all(command(server, 'log', 'bench', '--json'), count)
-        return {**numbers, 'daemon_bytes': peak_memory(server.daemon.pid), 'events_per_s': 1000 * count / numbers['all_ms']}
+        numbers = {'start_ms': 1000 * server.restart(), 'last_ms': latest_ms('-n', str(LATEST)), 'since_ms': latest_ms(f'--since=@{since}')}
+        times, peaks = zip(*repeat(scale.seconds, lambda: read_all(command(server, 'log', 'bench', '--json'), count)))
+        return {**numbers, 'all_ms': statistics.median(times), 'events_per_s': 1000 * count / statistics.median(times),
+                'command_bytes': max(peaks), 'daemon_bytes': peak_memory(server.daemon.pid)}
 
 
-def beside_a_search(scale):
-    """A publisher that waits for the disk, alone and while `headway log` searches a million events for a topic that one has."""
+def read_replays(server: Durable, readers: int, count: int, goes_on: Callable[[], bool] = lambda: True) -> None:
+    """Reads until each stream has reported that it replayed @count events, or until @goes_on returns False."""
+    buffer = bytearray(1 << 20)
+    with selectors.PollSelector() as selector, contextlib.ExitStack() as streams:
+        tails = {streams.enter_context(server.open_replay()): b'' for _ in range(readers)}
+        for stream in tails:
+            selector.register(stream, selectors.EVENT_READ)
+        while selector.get_map() and goes_on():
+            for stream in (key.fileobj for key, _ in selector.select()):
+                length = stream.recv_into(buffer)
+                tails[stream] = tail = tails[stream][-300:] + buffer[max(length - 300, 0):length]
+                if f'"replayedCount":{count}'.encode() in tail:
+                    selector.unregister(stream)
+                elif length == 0 or b'heartbeat' in tail and b'replay_complete' in tail:
+                    raise Failed(f'a replay ends with {tail!r}')
+
+
+def p99_beside(server: Durable, seconds: float, disturb: Callable[[threading.Event], object]) -> float:
+    """Of a publisher on the bus `quiet`. @disturb is called again and again, and should return soon after its event is set."""
+    done = threading.Event()
+
+    def keep_disturbing() -> None:
+        while not done.is_set():
+            disturb(done)
+
+    with ThreadPoolExecutor() as pool:
+        disturbing = pool.submit(keep_disturbing)
+        try:
+            numbers = publish_and_wait(seconds, [server.open_publisher('quiet')])
+        finally:
+            done.set()
+        disturbing.result()
+    return numbers['p99_us']
+
+
+def replays(scale: Scale) -> Numbers:
+    """A publisher on another durable bus: alone, beside 64 replays and beside a search. Then the rate of a single replay."""
+    count = scale.count(1_000_000)
     with Durable(keepBytes=1 << 30) as server:
-        server.publish_lines([b'{"topic":"rare","data":1}\n'])
-        fill(server, scale.count(1_000_000))
+        def goes_on(done: threading.Event) -> bool:
+            # Reading the size takes a lock of headwayd's memory map, so it must be rare.
+            if time.monotonic() >= looks[-1] + 0.2 or done.is_set():
+                looks.append(time.monotonic())
+                sizes.append(server.resident())
+            return not done.is_set()
+
+        server.publish_lines([b'{"topic":"a.rare","data":1}\n'])
+        server.fill(count - 1)
         server.ask('PUT', '/bus/quiet', {'storage': 'durable'})
-        done = threading.Event()
-
-        def search():
-            while not done.is_set():
-                read_all(command(server, 'log', 'bench', 'rare', '-n', '1'), 1)
-
-        def p99_us():
-            return publish_and_wait(2 * scale.seconds, [server.open_publisher('quiet')])['p99_us']
-
-        alone = p99_us()
-        with ThreadPoolExecutor() as pool:
-            searching = pool.submit(search)
-            try:
-                beside = p99_us()
-            finally:
-                done.set()
-            searching.result()
-        return {'alone_p99_us': alone, 'beside_p99_us': beside}
+        looks, sizes = [time.monotonic()], [server.resident()]
+        # The index of topics cannot narrow a pattern that begins with a wildcard.
+        search = command(server, 'log', 'bench', '*.rare', '-n', '1')
+        return {'alone_p99_us': p99_beside(server, scale.seconds, threading.Event.wait),
+                'replays_p99_us': p99_beside(server, scale.seconds,
+                                             lambda done: read_replays(server, READERS, count, lambda: goes_on(done))),
+                'grown_bytes': max(sizes) - sizes[0],
+                'search_p99_us': p99_beside(server, scale.seconds, lambda _done: read_all(search, 1)),
+                'events_per_s': 1000 * count / median_ms(scale.seconds, lambda: read_replays(server, 1, count))}
 
 
 def fair_replay(scale, principals):
@@ -93,11 +122,3 @@ def fair_replay(scale, principals):
             server.publish_lines(lines[:count - first])
         first_ms, all_ms = (read_all(command(server, 'sub', 'bench', '--fair', '--after=0', f'--count={n}'), n)[0] for n in (1, count))
         return {'first_ms': first_ms, 'events_per_s': 1000 * count / all_ms}
-
-
-def sub(scale, is_http):
-    count = scale.count(100_000)
-    with Durable('memory', ringSize=100_000, ringMaxBytes=1 << 30) as server:
-        fill(server, count)
-        milliseconds, _ = read_all(command(server, 'sub', 'bench', '--after=0', f'--count={count}', is_http=is_http), count)
-        return {'all_ms': milliseconds, 'events_per_s': 1000 * count / milliseconds}

@@ -5,10 +5,13 @@ Each server has both cores and keeps its jobs on disk. None of them syncs an ack
 the server must confirm that every job was acknowledged.
 """
 import contextlib
+import functools
+import itertools
 import json
 import os
 import socket
 import re
+import shutil
 import statistics
 import subprocess
 import sys
@@ -17,6 +20,7 @@ import urllib.request
 
 from contenders import NATS_CONFIG, PATIENCE, REDIS_CONFIG, Failed, Nats, Redis, generate, peak_memory, program
 from durable import Durable
+from timed import drain_long_enough, duration, median_ms, repeat
 
 WORKERS = 4
 DATA = 'x' * 100
@@ -81,7 +85,8 @@ class RedisStreams(Redis):
     config = REDIS_CONFIG + 'dir {folder}\nappendonly yes\nappendfsync everysec\nauto-aof-rewrite-percentage 0\n'
 
     def ask(self, *words, stdin=''):
-        return subprocess.run([program('redis-cli'), '-p', str(self.port), *words], input=stdin, capture_output=True, text=True,
+        client = shutil.which('valkey-cli') or program('redis-cli')
+        return subprocess.run([client, '-p', str(self.port), *words], input=stdin, capture_output=True, text=True,
                               timeout=60, check=True).stdout.split()
 
 
@@ -113,20 +118,21 @@ def confirm(read_state, expected):
         time.sleep(0.02)
 
 
-def count_for(scale, batch):
-    """About as many jobs as take `scale.seconds`, and enough for a batch for each worker."""
-    return max(int(scale.seconds * (50_000 if batch == 1 else 300_000)), 2 * WORKERS * batch)
+def rate(scale, system, batch):
+    """@system: headway, jetstream, redis or valkey."""
+    run = {'headway': headway, 'jetstream': jetstream}.get(system) or functools.partial(redis, system)
+    expected = 30_000 if batch == 1 else 100_000 if system == 'jetstream' else 250_000
+    return drain_long_enough(scale, ('job-load', system, batch), expected, lambda count: run(batch, count), 2 * WORKERS * batch)
 
 
-def headway(scale, batch):
+def headway(batch, count):
     with Queue() as server:
-        server.fill_group(count_for(scale, batch))
-        return server.drain(batch, count_for(scale, batch))
+        server.fill_group(count)
+        return server.drain(batch, count)
 
 
-def redis(scale, batch):
-    count = count_for(scale, batch)
-    with RedisStreams() as server:
+def redis(kind, batch, count):
+    with RedisStreams(kind) as server:
         server.ask('--pipe', stdin='XGROUP CREATE b g 0 MKSTREAM\r\n' + f'XADD b * t {DATA}\r\n' * count)
         numbers = drain('redis', server.port, batch, count)
 
@@ -138,8 +144,7 @@ def redis(scale, batch):
         return numbers
 
 
-def jetstream(scale, batch):
-    count = count_for(scale, batch)
+def jetstream(batch, count):
     with JetStream() as server:
         server.ask('$JS.API.STREAM.CREATE.b', {'name': 'b', 'subjects': ['b'], 'storage': 'file'})
         server.ask('$JS.API.CONSUMER.DURABLE.CREATE.b.g', {'stream_name': 'b', 'config': {'durable_name': 'g', 'ack_policy': 'explicit'}})
@@ -193,38 +198,30 @@ def move_pauses(scale, full_count):
 def lookups(scale, full_count):
     """The median time to look up one job and to list the first page, and then the time and the longest pause to cancel all."""
     count, numbers = max(scale.count(full_count), 1000), {}
-
-    def median_ms(paths):
-        return statistics.median(timed(lambda path=path: server.call('GET', path)) for path in paths) * 1000
-
+    ids = (1 + n * 7919 % count for n in itertools.count())
     with Queue() as server:
         server.fill_group(count)
         server.confirm_group(waiting=count)
-        numbers['lookup_ms'] = median_ms(f'/bus/bench/jobs?id={1 + n * 7919 % count}' for n in range(200))
-        numbers['page_ms'] = median_ms(['/bus/bench/jobs'] * 50)
+        numbers['lookup_ms'] = median_ms(scale.seconds, lambda: server.call('GET', f'/bus/bench/jobs?id={next(ids)}'))
+        numbers['page_ms'] = median_ms(scale.seconds, lambda: server.call('GET', '/bus/bench/jobs'))
         with server.longest_pause(numbers, 'pause_ms'):
-            numbers['cancel_s'] = timed(lambda: server.call('POST', '/bus/bench/jobs/cancel', {'all': True}))
+            numbers['cancel_s'] = duration(lambda: server.call('POST', '/bus/bench/jobs/cancel', {'all': True}))
         server.confirm_group(cancelled=count, waiting=0)
     return numbers
 
 
 def round_trips(scale):
     """Publish, take, acknowledge with a result, and wait. Also the time from the acknowledgment to the end of the wait."""
-    count, delays = scale.count(500), []
     with Queue() as server:
-        server.create_group()
-        before = server.commits()
-        for _ in range(count):
+        def round_trip():
             number = server.call('POST', '/bus/bench/events', {'type': 't', 'data': DATA})['id']
             server.call('POST', f'{GROUP}/ack', {'results': {server.call('POST', f'{GROUP}/take', {})['jobs'][0]['receipt']: DATA}})
-            delays.append(timed(lambda number=number: server.call('GET', f'/bus/bench/jobs?id={number}&wait=10')))
-        return {'commits_per_job': (server.commits() - before) / count, 'wait_ms': statistics.median(delays) * 1000}
+            return duration(lambda: server.call('GET', f'/bus/bench/jobs?id={number}&wait=10'))
 
-
-def timed(function):
-    start = time.perf_counter()
-    function()
-    return time.perf_counter() - start
+        server.create_group()
+        before = server.commits()
+        delays = repeat(scale.seconds, round_trip)
+        return {'commits_per_job': (server.commits() - before) / len(delays), 'wait_ms': statistics.median(delays) * 1000}
 
 
 def retrying(scale, megabytes):

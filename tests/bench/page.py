@@ -1,11 +1,22 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Writes the figures of docs/performance.md and README.md, between `<!-- bench: NAME -->` and `<!-- end -->`."""
 import dataclasses
+import math
 import os
 import re
 import textwrap
+from collections.abc import Iterator
+from typing import Any
 
-from report import all_goals, bound_text, number_text, spread_text, value_text
+import node_jobs
+import python_jobs
+from contenders import REDIS_KINDS
+from report import all_goals, fastest, is_met
+from rows import redis_names
+from timed import ROUNDS, SECONDS
+from versions import label
+
+Results = dict[str, Any]
 
 
 @dataclasses.dataclass
@@ -16,101 +27,141 @@ class Figure:
     number: str
     unit: str
     ours: str
-    peers: dict[str, str] = dataclasses.field(default_factory=dict)  # label: contender
+    peers: list[str | tuple[str, ...]] = dataclasses.field(default_factory=list)  # of a tuple, only the fastest is shown
     is_headline: bool = False
 
 
 DELIVERIES = ('deliveries_per_s', 'deliveries/s')
 EVENTS = ('events_per_s', 'events/s')
 JOBS = ('jobs_per_s', 'jobs/s')
-QUEUES = {'Redis streams': 'redis', 'JetStream': 'jetstream'}
-SQL_QUEUES = {'pg-boss': 'pg-boss', 'Graphile Worker': 'graphile-worker'}
 SUMMARY = [
-    Figure('Streamed publishing to 100 subscribers', 'publish-streamed', *DELIVERIES, 'headway-lines', {'Redis': 'redis', 'NATS': 'nats'},
+    Figure('Streamed publishing to 100 subscribers', 'publish-streamed', *DELIVERIES, 'headway-lines', [REDIS_KINDS, 'nats'],
            is_headline=True),
-    Figure('SSE to 1000 subscribers, one event at a time', 'sse-1000-100-w1', *DELIVERIES, 'headway',
-           {'nchan': 'nchan', 'raw-each': 'raw-each'}),
-    Figure('The same, median latency', 'sse-1000-100-w1', 'p50_us', 'µs', 'headway', {'nchan': 'nchan', 'raw-each': 'raw-each'}),
-    Figure('SSE to 1000 subscribers, 16 events in flight', 'sse-1000-100-w16', *DELIVERIES, 'headway',
-           {'nchan': 'nchan', 'raw-batch': 'raw-batch'}, is_headline=True),
-    Figure('The same over HTTPS', 'server-https-w16', *DELIVERIES, 'headway', {'nchan': 'nchan'}),
-    Figure('Memory per idle SSE subscriber', 'memory-readers', 'idle_bytes_per_reader', 'bytes', 'headway', {'nchan': 'nchan'}),
-    Figure('One HTTP POST per event', 'publish-http', *EVENTS, 'post', {'bare SoupServer': 'bare-http'}),
+    Figure('SSE to 1000 subscribers, one event at a time', 'sse-1000-100-w1', *DELIVERIES, 'headway', ['nchan', 'raw-each']),
+    Figure('The same, median latency', 'sse-1000-100-w1', 'p50_us', 'µs', 'headway', ['nchan', 'raw-each']),
+    Figure('SSE to 1000 subscribers, 16 events in flight', 'sse-1000-100-w16', *DELIVERIES, 'headway', ['nchan', 'raw-batch'],
+           is_headline=True),
+    Figure('The same over HTTPS', 'server-https-w16', *DELIVERIES, 'headway', ['nchan']),
+    Figure('Memory per idle SSE subscriber', 'memory-readers', 'idle_bytes_per_reader', 'bytes', 'headway', ['nchan']),
+    Figure('One HTTP POST per event', 'publish-http', *EVENTS, 'post', ['bare-http']),
     Figure('NDJSON over one HTTP request', 'publish-http', *EVENTS, 'lines'),
-    Figure('One D-Bus call per event', 'dbus-publish', *EVENTS, 'headway', {'bare GDBus service': 'bare'}),
+    Figure('One D-Bus call per event', 'dbus-publish', *EVENTS, 'headway', ['bare']),
     Figure('D-Bus publisher socket', 'dbus-publish', *EVENTS, 'publisher'),
-    Figure('One D-Bus call per event to 100 subscribers', 'dbus-stream-100', *DELIVERIES, 'stream', {'plain D-Bus signals': 'signals'},
-           is_headline=True),
-    *(Figure(f'Durable bus, {who} for each sync', 'durable-waiting', *EVENTS, f'waiting-{n}', {'Redis': f'redis-{n}'},
-             is_headline=n == 16)
+    Figure('One D-Bus call per event to 100 subscribers', 'dbus-stream-100', *DELIVERIES, 'stream', ['signals'], is_headline=True),
+    Figure('Median delay of a quiet publisher during a flood, with `--fair`', 'fairness-flood', 'p50_us', 'µs', 'flooded'),
+    Figure('The same without the flood', 'fairness-flood', 'p50_us', 'µs', 'alone'),
+    *(Figure(f'Durable bus, {who} for each sync', 'durable-waiting', *EVENTS, f'waiting-{n}', [redis_names(n)], is_headline=n == 16)
       for n, who in ((1, '1 publisher waiting'), (16, '16 publishers waiting'), (256, '256 publishers waiting'))),
-    Figure('Durable bus, streamed publishing', 'durable-memory', *EVENTS, 'durable'),
-    Figure('Durable bus, replay over SSE', 'durable-replay', *EVENTS, 'durable'),
+    Figure('Durable bus, streamed publishing', 'durable-streamed', *EVENTS, 'durable'),
+    Figure('Durable bus, replay over SSE', 'history-replay', *EVENTS, 'headway'),
+    Figure('Replay of the 30 events of one topic among 3000', 'history-topic', 'replay_ms', 'ms', '3000'),
+    Figure('The same among 30 000 topics', 'history-topic', 'replay_ms', 'ms', '30000'),
+    Figure('500 SSE pages at once load their own topic, of 5000', 'history-pages', 'load_s', 's', 'headway'),
     Figure('`headway log -n 20` on a million events', 'history-log', 'last_ms', 'ms', '1000000'),
     Figure('`headway log --json` of a million events', 'history-log', *EVENTS, '1000000'),
-    Figure('Consumer group, 4 workers, one job at a time', 'jobs-1', *JOBS, 'headway', QUEUES),
-    Figure('Consumer group, 4 workers, batches of 64', 'jobs-64', *JOBS, 'headway', QUEUES, is_headline=True),
-    *(Figure(f'Cluster bus, {who} for each commit', 'cluster-waiting', *EVENTS, f'waiting-{n}', {'pgbench': f'pgbench-{n}'})
+    *(Figure(f'Jobs, 4 workers in C, {how}', f'jobs-{n}', *JOBS, 'headway', [REDIS_KINDS, 'jetstream'], is_headline=True)
+      for n, how in ((1, 'one at a time'), (64, 'batches of 64'))),
+    *(Figure(f'Jobs, a worker of the {language} package, {how}', f'{row}-jobs-{n}', *JOBS, 'headway', [peers], is_headline=True)
+      for language, row, peers in (('Python', 'python', python_jobs.CELERY), ('Node.js', 'node', node_jobs.PEERS))
+      for n, how in ((1, 'one at a time'), (32, '32 at a time'))),
+    *(Figure(f'Cluster bus, {who} for each commit', 'cluster-waiting', *EVENTS, f'waiting-{n}', [f'pgbench-{n}'])
       for n, who in ((1, '1 publisher waiting'), (256, '256 publishers waiting'))),
-    Figure('Cluster bus, 4 Node.js workers, through the leader', 'cluster-jobs', *JOBS, 'leader', SQL_QUEUES),
+    Figure('Cluster jobs, 4 Node.js workers, through the leader', 'cluster-jobs', *JOBS, 'leader', ['pg-boss', 'graphile-worker']),
     Figure('The same through another machine', 'cluster-jobs', *JOBS, 'other'),
-    Figure("Cluster bus, wait of a quiet customer's job behind 100 000", 'cluster-jobs-quiet', 'wait_s', 's', 'other', SQL_QUEUES),
-    Figure("Cluster bus, until a killed worker's job runs again", 'cluster-jobs-killed', 'wait_s', 's', 'other',
-           {'pg-boss (documented: 15 min)': 'pg-boss', 'Graphile Worker (documented: 4 h)': 'graphile-worker'}),
-    Figure('Median delay of a quiet publisher during a flood', 'fairness-flood', 'p50_us', 'µs', 'flooded', {'without the flood': 'alone'}),
 ]
-TRIAL = '**These figures come from a trial run on a busy machine and are not representative.**\n\n'
+# These have no place beside a figure, because they affect Headway too.
+PLATFORM = ('GLib', 'libsoup', 'dbus-daemon', 'PostgreSQL', 'Python', 'Node.js')
 
 
 def contenders_shown(row):
-    return {name for figure in SUMMARY if figure.row == row for name in (figure.ours, *figure.peers.values())}
+    groups = [names for figure in SUMMARY if figure.row == row for names in (figure.ours, *figure.peers)]
+    return {name for names in groups for name in ([names] if isinstance(names, str) else names)}
 
 
-def rounded(results, figure, contender, unit=''):
-    """To three digits, which is more than two runs agree on."""
-    medians = results['rows'][figure.row]['contenders'].get(contender, {}).get('median')
-    if not medians:
-        return 'not measured'
-    return f'{bound_text(medians)}{number_text(float(f"{medians[figure.number]:.3g}"))} {unit}'.strip()
+def two_digits(value: float, limit: str = '') -> str:
+    """Two runs rarely agree on a third digit. A value that misses @limit is never rounded to one that meets it."""
+    rounded = float(f'{value:.2g}')
+    if limit and value and is_met(limit, rounded) and not is_met(limit, value):
+        step = 10.0 ** (math.floor(math.log10(abs(value))) - 1)
+        rounded = (math.floor if limit.startswith('>') else math.ceil)(value / step) * step
+    if abs(rounded) >= 10_000:
+        return f'{rounded:,.0f}'.replace(',', ' ')
+    return f'{rounded:.{max(1 - math.floor(math.log10(abs(rounded))), 0) if rounded else 0}f}'
 
 
 def table(heads, body):
     return '\n'.join('| ' + ' | '.join(cells) + ' |' for cells in [heads, ['---'] * len(heads), *body])
 
 
-def summary(results, figures):
+def summary(results: Results, figures: list[Figure], has_ranges: bool) -> str:
+    def cell(figure: Figure, names: str | tuple[str, ...], unit: str = '') -> str:
+        contenders = results['rows'][figure.row]['contenders']
+        name = fastest(contenders, names, figure.number)
+        values = [numbers[figure.number] for numbers in contenders[name]['all']]
+        peer = label(name, results['versions'])
+        words = [peer and f'{peer}:', two_digits(contenders[name]['median'][figure.number]), unit,
+                 has_ranges and f'({two_digits(min(values))} to {two_digits(max(values))})']
+        return ' '.join(filter(None, words))
+
     return table(['workload', 'Headway', 'compared with'], [
-        [figure.work, rounded(results, figure, figure.ours, figure.unit),
-         ', '.join(f'{label} {rounded(results, figure, name)}' for label, name in figure.peers.items())] for figure in figures])
+        [figure.work, cell(figure, figure.ours, figure.unit), '; '.join(cell(figure, names) for names in figure.peers)]
+        for figure in figures])
 
 
-def goals(results):
-    order = ('missed', 'not measured', 'met', 'no goal')
-    found = [{**goal, 'verdict': goal['verdict'].partition(':')[0]} for goal in all_goals(results)]
-    counts = {verdict: sum(goal['verdict'] == verdict for goal in found) for verdict in order[:3]}
-    text = 'Goals ' + ', '.join(f'{verdict}: {count}' for verdict, count in counts.items() if count) + '.\n\n'
-    return text + table(['measurement', 'goal', 'result', 'range', 'verdict'], [
-        [goal['work'], f'{goal["limit"]} {goal["unit"]}'.strip() if goal['limit'] else '', value_text(goal), spread_text(goal),
-         '**missed**' if goal['verdict'] == 'missed' else goal['verdict']]
-        for goal in sorted(found, key=lambda goal: order.index(goal['verdict']))])
+def missed_goals(results: Results) -> str:
+    def cells(goal: dict[str, Any]) -> list[str]:
+        value, lowest, highest = (two_digits(goal[key], goal['limit']) for key in ('value', 'lowest', 'highest'))
+        peers = filter(None, (label(name, results['versions']) for name in goal['contenders']))
+        return [goal['work'], f'{goal["limit"]} {goal["unit"]}'.strip(), f'{value} {goal["unit"]}'.strip(), f'{lowest} to {highest}',
+                '; '.join(peers)]
+
+    goals = all_goals(results)
+    missed = [cells(goal) for goal in goals if goal['verdict'] == 'missed']
+    if not missed:
+        return f'Headway meets all {len(goals)} goals.'
+    return (f'Headway meets {len(goals) - len(missed)} of {len(goals)} goals, and misses these:\n\n'
+            + table(['measurement', 'goal', 'result', 'range', 'compared with'], missed))
 
 
-def machine(results):
-    versions = dict(results['machine'])
-    cores, processor, kernel = (versions.pop(key) for key in ('cores', 'processor', 'kernel'))
-    rounds = sorted(row['rounds'] for row in results['rows'].values())
-    return textwrap.fill(f'Measured with `{results["command"]}` on {cores} cores ({processor}, Linux {kernel}), with '
-                         + ', '.join(f'{name} {version}' for name, version in versions.items())
-                         + f'. A timed run lasts {results["seconds"]:g} s. The median number of rounds per row is'
-                         + f' {rounds[len(rounds) // 2]}, and the smallest is {rounds[0]}.', 100, break_on_hyphens=False)
+def machine(results: Results) -> str:
+    platform = ', '.join(f'{name} {results["versions"][name]}' for name in PLATFORM)
+    text = 'Measured on {cores} cores ({processor}, Linux {kernel}), with '.format_map(results['machine'])
+    return textwrap.fill(f'{text}{platform}. The lowest and the highest round are in parentheses.', 120, break_on_hyphens=False)
+
+
+def objections(parts: list[Results], merged: dict[str, Any], wanted: list[str]) -> Iterator[str]:
+    """Why these results may not be published."""
+    if len(parts) > 1 and not all(part['commit'] for part in parts):
+        yield 'a part was measured with uncommitted changes or outside a git checkout, so it cannot be merged'
+    for key in 'commit', 'machine', 'versions':
+        if any(part[key] != parts[0][key] for part in parts):
+            yield f'the parts differ in their {key}'
+    if missing := [name for name in wanted if name not in merged]:
+        yield f'rows are missing; measure them with --rows={",".join(missing)}'
+    for name, row in merged.items():
+        if row['is_trial']:
+            yield f'{name} is from a trial with --size or --keep-dirty'
+        if row['rounds'] < ROUNDS or row['seconds'] < SECONDS:
+            yield f'{name} has {row["rounds"]} undisturbed rounds of {row["seconds"]:g} s; expected at least {ROUNDS} of {SECONDS:g} s'
+        for contender, found in row['contenders'].items():
+            if 'problem' in found:
+                yield f'{name} lacks {contender}: {found["problem"]}'
+
+
+def publish(root: str, parts: list[Results], wanted: list[str]) -> None:
+    """Merges the rows @wanted of all @parts, and writes them if they are fit to be published."""
+    found = {name: row for part in parts for name, row in part['rows'].items()}
+    merged = {name: found[name] for name in wanted if name in found}
+    if problems := list(objections(parts, merged, wanted)):
+        raise SystemExit('\n    '.join(['bench: these results cannot be published:', *problems]))
+    write(root, {**parts[0], 'rows': merged})
 
 
 def write(root, results):
-    note = TRIAL if results['is_trial'] else ''
     pages = {
-        'docs/performance.md': {'summary': f'{note}{machine(results)}\n\n{summary(results, SUMMARY)}', 'goals': goals(results)},
-        'README.md': {'headlines': f'{note}On {results["machine"]["cores"]} cores, shared with the load generator:\n\n'
-                                   + summary(results, [figure for figure in SUMMARY if figure.is_headline])},
+        'docs/performance.md': {'summary': f'{machine(results)}\n\n{summary(results, SUMMARY, True)}', 'goals': missed_goals(results)},
+        'README.md': {'headlines': f'On {results["machine"]["cores"]} cores, shared with the load generator:\n\n'
+                                   + summary(results, [figure for figure in SUMMARY if figure.is_headline], False)},
     }
     for name, sections in pages.items():
         path = os.path.join(root, name)

@@ -3,7 +3,8 @@
 
 Worker and server share both cores. Redis syncs its log once a second, and headwayd syncs each publish. Celery runs
 with its default pool of processes, and as `celery-light` in one process with unlimited prefetching. It acknowledges a job
-before the handler runs, as it does by default.
+before the handler runs, as it does by default. Celery and RQ spend nearly all their time in Python, so they run on only one
+of Redis and Valkey.
 """
 import contextlib
 import ctypes
@@ -19,9 +20,11 @@ import time
 
 from contenders import Failed, Missing, pinned
 from jobs import Queue, RedisStreams
+from timed import drain_long_enough
 
 SYSTEMS = {'headway': 'httpx', 'headway-asyncio': 'httpx', 'celery': 'celery', 'celery-light': 'celery', 'rq': 'rq'}  # with their modules
-PEERS = ('celery', 'celery-light', 'rq')
+CELERY = ('celery', 'celery-light')
+PEERS = (*CELERY, 'rq')  # RQ is the slowest at every concurrency, so no goal needs it
 PATIENCE = 120
 PR_SET_CHILD_SUBREAPER = 36
 
@@ -86,15 +89,20 @@ def start(system):
 
 
 def rate(scale, system, concurrency):
-    """Drains a backlog. The first fifth of it is for warming up."""
-    count = max(int(scale.seconds * (2000 if system in PEERS or concurrency == 1 else 20_000)), 200)
+    expected = 1000 if system in PEERS else 2500 if concurrency == 1 else 20_000
+    return drain_long_enough(scale, ('python', system, concurrency), expected, lambda count: drain(system, concurrency, count))
+
+
+def drain(system, concurrency, timed_count):
+    """Another quarter as many jobs come first, for warming up."""
+    count = timed_count + timed_count // 4
     with start(system) as run:
         if system in PEERS:
             run.publish(count)
         else:
             run.server.publish_lines([json.dumps({'topic': 't', 'data': [0, 'x' * 95]}).encode() + b'\n'] * count)
         with run.working(concurrency):
-            starts = [started for started, _ in run.wait_for_jobs(count)][count // 5:]
+            starts = [started for started, _ in run.wait_for_jobs(count)][-timed_count - 1:]
             if system not in PEERS:
                 run.server.confirm_group(done=count, lost=0)
     return {'jobs_per_s': (len(starts) - 1) / (starts[-1] - starts[0])}

@@ -1,38 +1,39 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Tables that a person reads, JSON, and the picture of growth."""
-import contextlib
 import json
 import math
 import os
-import subprocess
 
 HEADS = {
     'deliveries_per_s': 'deliveries/s', 'events_per_s': 'events/s', 'handled_per_s': 'events/s', 'p50_us': 'p50 µs', 'p99_us': 'p99 µs',
     'server_cpu_per_million_s': 'server s/M', 'total_cpu_per_million_s': 'total s/M', 'idle_bytes_per_reader': 'bytes/reader',
     'jobs_per_s': 'jobs/s', 'us_per_job': 'µs/job', 'slowest_us': 'slowest µs', 'start_ms': 'start ms', 'info_ms': 'info ms',
-    'grown_bytes': 'grown bytes', 'writes_per_delivery': 'writes/delivery', 'calls_per_delivery': 'calls/delivery',
+    'grown_bytes': 'grown bytes',
 }
 COLOURS = ('#1b6ca8', '#c0392b', '#2e8b57', '#8e44ad')
 
 
 def machine():
     """What a reader must know of where it ran."""
-    versions = {'kernel': os.uname().release, 'cores': os.cpu_count()}
     with open('/proc/cpuinfo', encoding='utf-8') as file:
-        versions['processor'] = next((line.partition(': ')[2].strip() for line in file if line.startswith('model name')), os.uname().machine)
-    for name in ('nginx', 'libnginx-mod-nchan', 'redis-server', 'nats-server', 'postgresql', 'dbus-daemon',
-                 'libglib2.0-0', 'libsoup-3.0-0'):
-        try:
-            done = subprocess.run(['dpkg-query', '--show', '--showformat=${Version}', name], capture_output=True, text=True, check=False)
-        except FileNotFoundError:
-            break
-        if done.returncode == 0 and done.stdout:
-            versions[name] = done.stdout
-    for name in ('pg-boss', 'graphile-worker'):
-        path = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'node_modules', name, 'package.json')
-        with contextlib.suppress(FileNotFoundError), open(path, encoding='utf-8') as file:
-            versions[name] = json.load(file)['version']
-    return versions
+        processor = next((line.partition(': ')[2].strip() for line in file if line.startswith('model name')), os.uname().machine)
+    return {'kernel': os.uname().release, 'cores': os.cpu_count(), 'processor': processor}
+
+
+def is_met(limit: str, value: float) -> bool:
+    sign, number = limit.split()
+    return value >= float(number) if sign == '>=' else value > float(number) if sign == '>' else value <= float(number)
+
+
+def fastest(contenders: dict[str, dict], names: str | tuple[str, ...], number: str) -> str:
+    """Of those @names that took part, one that was not measured, or else the one with the highest median.
+
+    Taking the fastest of each round instead would favor the peers, by the noise of the rounds.
+    """
+    if isinstance(names, str):
+        return names
+    return max((name for name in names if name in contenders),
+               key=lambda name: contenders[name]['median'][number] if 'median' in contenders[name] else math.inf)
 
 
 def number_text(value):
@@ -85,8 +86,6 @@ def spread_text(goal, before=''):
 
 
 def goal_text(goal):
-    if not goal['limit']:
-        return f'{goal["work"]}: {value_text(goal) or goal["verdict"]}{spread_text(goal, ", ")}'
     return f'{goal["work"]}: {value_text(goal) or "-"} (goal {goal["limit"]} {goal["unit"]}'.rstrip() + f'{spread_text(goal, ", ")}) {goal["verdict"]}'
 
 
@@ -97,9 +96,9 @@ def all_goals(results):
 def goals_text(results):
     goals = all_goals(results)
     count = {word: sum(goal['verdict'].startswith(word) for goal in goals) for word in ('met', 'missed', 'not measured')}
-    trial = ' This was a TRIAL: the figures are not representative.' if results['is_trial'] else ''
+    trial = ' This was a TRIAL: the figures are not representative.' if any(row['is_trial'] for row in results['rows'].values()) else ''
     lines = [f'Goals: {count["met"]} met, {count["missed"]} missed, {count["not measured"]} not measured.{trial}']
-    return '\n'.join(lines + ['    ' + goal_text(goal) for goal in goals if goal['verdict'] not in ('met', 'no goal')])
+    return '\n'.join(lines + ['    ' + goal_text(goal) for goal in goals if goal['verdict'] != 'met'])
 
 
 # --- The picture ----------------------------------------------------------------------------------
@@ -153,7 +152,8 @@ def picture(results, growth):
 # --- Files ----------------------------------------------------------------------------------------
 
 def write(folder, results, growth):
-    text = '\n\n'.join([row_text(name, result) for name, result in results['rows'].items()] + [goals_text(results)]) + '\n'
+    peers = 'Versions: ' + ', '.join(f'{name} {version}' for name, version in results['versions'].items())
+    text = '\n\n'.join([peers] + [row_text(name, result) for name, result in results['rows'].items()] + [goals_text(results)]) + '\n'
     for name, content in (('results.json', json.dumps(results, indent=1, ensure_ascii=False) + '\n'), ('report.txt', text), ('growth.svg', picture(results, growth))):
         with open(os.path.join(folder, name), 'w', encoding='utf-8') as file:
             file.write(content)

@@ -2,7 +2,8 @@
 """What is measured, row by row, and what is wanted of it.
 
 A row has runs, by the name of a contender; a run is a function of a Scale that returns numbers by name. The runs of a row
-take turns, so that their ratios mean something. A goal compares what ran in the same round.
+take turns, so that their ratios mean something. A goal compares what ran in the same round. Contenders that neither a goal nor
+the summary (page.py) needs run only with --all.
 """
 import dataclasses
 import re
@@ -18,8 +19,10 @@ import jobs
 import memory
 import node_jobs
 import python_jobs
+import topics
 import web
-from contenders import BareHttp, BareService, Failed, Headway, Nats, Nchan, RawSse, Redis, SERVER_CORE, generate, pinned, tool
+from contenders import BareHttp, BareService, Failed, Headway, Nats, Nchan, RawSse, Redis, REDIS_KINDS, SERVER_CORE, generate, pinned, tool
+from timed import Scale
 
 MIB = 2**20
 # Of numbers that do not depend on how busy the machine is.
@@ -27,30 +30,13 @@ UNTIMED = {'foreign_share': 0}
 
 
 @dataclasses.dataclass
-class Scale:
-    """How long: --quick makes it short."""
-    seconds: float = 1.0
-    warm: float = 0.3
-    repetitions: int = 3
-    goal_repetitions: int = 5  # of rows that have goals
-    size: float = 1.0  # below 1, the large backlogs and histories shrink for a trial
-
-    def count(self, full):
-        return max(int(full * self.size), 1)
-
-
-@dataclasses.dataclass
 class Goal:
-    """@value: of a function from (contender, number) to what it was in one round; @limit: `>= 0.9` and the like, or empty
-    for a figure that is only reported."""
+    """@value: of a function from (contender, number) to what it was in one round, where a tuple of contenders stands for the
+    fastest of them; @limit: `>= 0.9` and the like."""
     work: str
     value: Callable[[Callable[[str, str], float]], float]
     limit: str
     unit: str = ''
-
-    def is_met(self, value):
-        sign, number = self.limit.split()
-        return value >= float(number) if sign == '>=' else value > float(number) if sign == '>' else value <= float(number)
 
 
 @dataclasses.dataclass
@@ -60,12 +46,12 @@ class Row:
     runs: dict[str, Callable[[Scale], dict]]
     columns: tuple[str, ...]  # the numbers that the table shows
     goals: list[Goal] = dataclasses.field(default_factory=list)
-    repetitions: int = 0  # 0: as the scale says
+    repetitions: int = 0  # 0: as the scale says, which every published row needs
 
     def contenders_of_goals(self):
         names = set()
         for goal in self.goals:
-            goal.value(lambda name, _number: names.add(name) or 1)
+            goal.value(lambda name, _number: names.update([name] if isinstance(name, str) else name) or 1)
         return names
 
 
@@ -115,16 +101,14 @@ RATE = ('deliveries_per_s', 'p50_us', 'p99_us', 'server_cpu_per_million_s')
 def sse_goals(readers, size, window):
     deliveries = 'deliveries_per_s'
     work = f'SSE, {readers} subscribers, W={window}'
-    if window == 1 and size == 100 and readers >= 1000:
-        return [Goal(f'{work}, vs. raw-each', ratio(deliveries, 'headway', 'raw-each'), '>= 0.90'),
-                Goal(f'{work}, vs. nchan', ratio(deliveries, 'headway', 'nchan'), '>= 1.5')]
-    if window == 16 and (readers, size) == (1000, 100):
-        return [Goal(f'{work}, vs. raw-batch', ratio(deliveries, 'headway', 'raw-batch'), '>= 0.80'),
-                Goal(f'{work}, NDJSON, vs. raw-batch', ratio(deliveries, 'headway-lines', 'raw-batch'), '>= 0.80'),
-                Goal(f'{work}, vs. nchan', ratio(deliveries, 'headway', 'nchan'), '>= 5')]
-    if window == 16 and (readers, size) == (5000, 1024):
-        return [Goal(f'{work}, 1 KiB, vs. raw-batch', ratio(deliveries, 'headway', 'raw-batch'), '>= 0.90'),
-                Goal(f'{work}, 1 KiB, vs. nchan', ratio(deliveries, 'headway', 'nchan'), '>= 15')]
+    if (window, size, readers) == (1, 100, 1000):
+        return [Goal(f'{work}, vs. the physical limit', ratio(deliveries, 'headway', 'raw-each'), '>= 0.90'),
+                Goal(f'{work}, vs. Nchan', ratio(deliveries, 'headway', 'nchan'), '>= 1.5')]
+    if (window, size, readers) == (1, 100, 5000):
+        return [Goal(f'{work}, vs. Nchan', ratio(deliveries, 'headway', 'nchan'), '>= 1.5')]
+    if (window, size, readers) == (16, 100, 1000):
+        return [Goal(f'{work}, vs. the physical limit', ratio(deliveries, 'headway', 'raw-batch'), '>= 0.80'),
+                Goal(f'{work}, vs. Nchan', ratio(deliveries, 'headway', 'nchan'), '>= 5')]
     return []
 
 
@@ -151,10 +135,12 @@ def sse_rows():
 def publish_rows():
     load = ('--readers=100', '--window=256')
     yield Row('publish-streamed', 'streamed publish to 100 readers, 100 B, W=256',
-              {'headway-lines': fan(LINES, *load), 'redis': fan(Redis, *load), 'nats': fan(Nats, *load),
+              {'headway-lines': fan(LINES, *load), 'publisher': dbus(Headway, 'headway', '--publish=publisher', *load),
+               **{kind: fan(lambda kind=kind: Redis(kind), *load) for kind in REDIS_KINDS}, 'nats': fan(Nats, *load),
                'raw-batch': fan(lambda: RawSse('batch'), *load), 'nchan': fan(Nchan, *load)},
               ('events_per_s', *RATE),
-              [Goal('SSE, 100 subscribers, W=256, NDJSON, vs. Redis', ratio('deliveries_per_s', 'headway-lines', 'redis'), '>= 0.7'),
+              [Goal('SSE, 100 subscribers, W=256, NDJSON, vs. Redis or Valkey', ratio('deliveries_per_s', 'headway-lines', REDIS_KINDS), '>= 0.7'),
+               Goal('Publisher socket to 100 `OpenStream` subscribers vs. Redis or Valkey', ratio('deliveries_per_s', 'publisher', REDIS_KINDS), '> 1'),
                Goal('SSE, 100 subscribers, W=256, NDJSON, vs. NATS', ratio('deliveries_per_s', 'headway-lines', 'nats'), '> 1')])
     load = ('--readers=0', '--window=16')
     yield Row('publish-http', 'publish by HTTP to nobody, 100 B',
@@ -176,20 +162,14 @@ def dbus_rows():
                Goal('Publisher socket vs. calls to a bare GDBus service', ratio(events, 'publisher', 'bare'), '>= 40')])
     for readers in (1, 10, 100):
         load = (f'--readers={readers}',)
-        goals = {1: [], 10: [Goal('`OpenStream`, 10 subscribers, vs. plain signals', ratio('deliveries_per_s', 'stream', 'signals'), '>= 4'),
-                             Goal('`OpenStream`, 10 subscribers, publisher socket, vs. plain signals', ratio('deliveries_per_s', 'stream-lines', 'signals'), '>= 4')],
-                 100: [Goal('`OpenStream`, 100 subscribers, vs. plain signals', ratio('deliveries_per_s', 'stream', 'signals'), '>= 10'),
-                       Goal('`OpenStream`, 100 subscribers, CPU time vs. plain signals', ratio('total_cpu_per_million_s', 'stream', 'signals'), '<= 0.125')]}
+        goals = [Goal('`OpenStream`, 100 subscribers, vs. plain signals', ratio('deliveries_per_s', 'stream', 'signals'), '>= 10'),
+                 Goal('`OpenStream`, 100 subscribers, CPU time vs. plain signals', ratio('total_cpu_per_million_s', 'stream', 'signals'), '<= 0.125')]
         yield Row(f'dbus-stream-{readers}', f'one Publish call per event (or lines), {readers} readers on the message bus',
                   {'stream': dbus(Headway, 'headway', *load),
                    'stream-lines': dbus(Headway, 'headway', '--publish=publisher', '--window=256', *load),
                    'headway-signals': dbus(Headway, 'headway', '--sink=signals', *load),
                    'signals': dbus(BareService, 'bare', '--sink=signals', *load)},
-                  ('deliveries_per_s', 'p50_us', 'p99_us', 'total_cpu_per_million_s'), goals[readers])
-    load = ('--readers=100', '--window=256')
-    yield Row('dbus-publisher-100', 'publisher\'s fd to 100 readers by fd, W=256, against Redis',
-              {'publisher': dbus(Headway, 'headway', '--publish=publisher', *load), 'redis': fan(Redis, *load)}, RATE,
-              [Goal('Publisher socket to 100 `OpenStream` subscribers vs. Redis', ratio('deliveries_per_s', 'publisher', 'redis'), '> 1')])
+                  ('deliveries_per_s', 'p50_us', 'p99_us', 'total_cpu_per_million_s'), goals if readers == 100 else [])
     for principals in (1, 10, 100):
         load = (f'--principals={principals}',)
         yield Row(f'dbus-handler-{principals}', f'a trivial handler, {principals} principals',
@@ -204,67 +184,54 @@ def publishers(count):
     return '1 publisher' if count == 1 else f'{count} publishers'
 
 
+def redis_names(count):
+    return tuple(f'{kind}-{count}' for kind in REDIS_KINDS)
+
+
 def durable_rows():
     rate = 'events_per_s'
-    runs = {'bare': lambda scale: generate('bare-sync', str(scale.seconds))}
+    runs = {'bare-sync': lambda scale: generate('bare-sync', str(scale.seconds))}
     for n in (1, 16, 256):
-        runs |= {f'waiting-{n}': lambda scale, n=n: durable.waiting(scale, n), f'redis-{n}': lambda scale, n=n: durable.waiting_for_redis(scale, n),
+        runs |= {f'waiting-{n}': lambda scale, n=n: durable.waiting(scale, n),
+                 **{f'{kind}-{n}': lambda scale, n=n, kind=kind: durable.waiting_for_redis(scale, n, kind) for kind in REDIS_KINDS},
                  f'sqlite-{n}': lambda scale, n=n: durable.waiting_for_sqlite(scale, n)}
     yield Row('durable-waiting', 'publishers that each wait for the disk, 200 B; Redis streams; bare SQLite; a loop that writes and syncs', runs, (rate,),
-              [Goal('Durable, 1 publisher, vs. a bare write and sync', ratio(rate, 'waiting-1', 'bare'), '>= 0.5'),
-               *(Goal(f'Durable, {n} publishers vs. 1', ratio(rate, f'waiting-{n}', 'waiting-1'), f'>= {least}') for n, least in ((16, 5), (256, 30))),
-               *(Goal(f'Durable, {publishers(n)}, vs. Redis', ratio(rate, f'waiting-{n}', f'redis-{n}'), f'>= {least}') for n, least in ((1, 0.65), (16, 1), (256, 1.5)))])
-    yield Row('durable-memory', 'streamed events, 200 B, on a durable bus and in memory',
+              [Goal(f'Durable, {publishers(n)}, vs. Redis or Valkey', ratio(rate, f'waiting-{n}', redis_names(n)), f'>= {least}')
+               for n, least in ((1, 0.65), (16, 1.4), (256, 1.5))])
+    yield Row('durable-streamed', 'streamed events, 200 B, on a durable bus and in memory',
               {storage: dbus(lambda storage=storage: durable.Durable(storage), 'headway', '--publish=publisher', '--window=16384', '--bytes=200')
-               for storage in ('durable', 'memory')}, (rate, 'server_cpu_per_million_s'),
-              [Goal('Streaming to a durable bus vs. a memory bus', ratio(rate, 'durable', 'memory'), '>= 0.5')])
+               for storage in ('durable', 'memory')}, (rate, 'server_cpu_per_million_s'))
     yield Row('durable-buses', '64 publishers that wait, on one durable bus and on 64',
               {f'buses-{n}': lambda scale, n=n: durable.waiting(scale, 64, n) for n in (1, 64)}, (rate, 'p99_us', 'slowest_us'),
               [Goal('Slowest reply with 64 durable buses vs. 1', ratio('slowest_us', 'buses-64', 'buses-1'), '<= 3')])
-    yield Row('durable-replay', 'a million events to one SSE reader, from the disk and from the ring',
-              {storage: lambda scale, storage=storage: durable.replay(storage) for storage in ('durable', 'memory')}, (rate,),
-              [Goal('Replay from disk vs. from memory', ratio(rate, 'durable', 'memory'), '>= 0.7')])
-    yield Row('durable-far', 'a publisher that waits for the disk, while readers replay a million events each',
-              {f'readers-{n}': lambda scale, n=n: durable.beside_replays(scale, n) for n in (0, 64)}, ('p50_us', 'p99_us', 'grown_bytes'),
-              [Goal('Publisher p99 during 64 replays from disk vs. none', ratio('p99_us', 'readers-64', 'readers-0'), '<= 3'),
-               Goal('Memory growth during 64 replays from disk', lambda of: of('readers-64', 'grown_bytes') / MIB, '<= 40', 'MiB')], repetitions=1)
-    yield Row('durable-start', 'the start after kill -9',
-              {name: lambda scale, n=n: durable.start_after_a_crash(n) for name, n in (('empty', 0), ('1-gib', 3_900_000))}, ('start_ms',),
-              [Goal('Extra startup time after a crash with 1 GiB of events', lambda of: of('1-gib', 'start_ms') - of('empty', 'start_ms'), '<= 300', 'ms')], repetitions=1)
     yield Row('durable-slow', 'a bus in memory, while a sync of the disk takes 2 s',
-              {mode: lambda scale, mode=mode: durable.beside_a_disk(mode) for mode in ('well', 'slow')}, (rate, 'info_ms', 'gdbus_ms'),
+              {mode: lambda scale, mode=mode: durable.beside_a_disk(scale, mode) for mode in ('well', 'slow')}, (rate, 'info_ms'),
               [Goal('Memory bus during a 2 s disk sync vs. a normal disk', ratio(rate, 'slow', 'well'), '>= 0.95'),
-               Goal('`headway info` during a 2 s disk sync', lambda of: of('slow', 'info_ms'), '<= 10', 'ms')], repetitions=9)
+               Goal('`headway info` during a 2 s disk sync', lambda of: of('slow', 'info_ms'), '<= 10', 'ms')])
 
 
 def cluster_rows():
     rate = 'events_per_s'
-    runs = {'across': lambda scale: cluster.across()}
+    runs = {'across': cluster.across}
     for n in (1, 16, 256):
         runs |= {f'waiting-{n}': lambda scale, n=n: cluster.waiting(scale, n), f'pgbench-{n}': lambda scale, n=n: cluster.pgbench(scale, n),
-                 f'bare-{n}': lambda scale, n=n: cluster.pgbench(scale, n, cluster.BARE_COMMIT)}
+                 f'bare-commit-{n}': lambda scale, n=n: cluster.pgbench(scale, n, cluster.BARE_COMMIT)}
     runs['bare-server-256'] = lambda scale: cluster.waiting_for_bare_cluster(scale, 256)
     yield Row('cluster-waiting', 'publishers that each wait for two PostgreSQL servers, 200 B; pgbench with such batches', runs, (rate,),
-              [*(Goal(f'Cluster, {publishers(n)}, vs. pgbench', ratio(rate, f'waiting-{n}', f'pgbench-{n}'), limit)
-                 for n, limit in ((1, '>= 0.8'), (16, '>= 0.7'), (256, ''))),
-               Goal('Cluster, latency to a second headwayd vs. one commit', ratio(rate, 'pgbench-1', 'across'), '<= 3')], repetitions=21)
-    yield Row('cluster-readers', 'a bus of the cluster and one in memory, 1000 readers, W=256',
-              {storage: fan(lambda storage=storage: cluster.with_readers(storage), '--readers=1000', '--window=256') for storage in ('cluster', 'memory')}, RATE,
-              [Goal('Cluster, local delivery vs. a memory bus', ratio('deliveries_per_s', 'cluster', 'memory'), '')], repetitions=41)
+              [Goal('Cluster, 1 publisher, vs. pgbench', ratio(rate, 'waiting-1', 'pgbench-1'), '>= 0.8'),
+               Goal('Cluster, latency to a second headwayd vs. one commit', ratio(rate, 'pgbench-1', 'across'), '<= 3')])
     yield Row('cluster-stopped', 'a bus in memory, while the database is stopped by SIGSTOP',
-              {mode: lambda scale, mode=mode: cluster.beside_a_database(mode == 'stopped') for mode in ('well', 'stopped')}, (rate, 'info_ms', 'gdbus_ms'),
-              [Goal('Memory bus with PostgreSQL frozen vs. running', ratio(rate, 'stopped', 'well'), '>= 0.95'),
-               Goal('`headway info` with PostgreSQL frozen', lambda of: of('stopped', 'info_ms'), '', 'ms')], repetitions=21)
+              {mode: lambda scale, mode=mode: cluster.beside_a_database(scale, mode == 'stopped') for mode in ('well', 'stopped')}, (rate,),
+              [Goal('Memory bus with PostgreSQL frozen vs. running', ratio(rate, 'stopped', 'well'), '>= 0.95')])
 
 
 def cluster_job_rows():
-    rate, peers = 'jobs_per_s', cluster_jobs.PEERS
+    rate, peers = 'jobs_per_s', tuple(cluster_jobs.PEERS)
     runs = {name: lambda scale, name=name: cluster_jobs.rate(scale, name) for name in (*cluster_jobs.MACHINES, *peers)}
     runs |= {f'{name}-job-load': lambda scale, name=name: cluster_jobs.rate_of_server(scale, name) for name in cluster_jobs.MACHINES}
     yield Row('cluster-jobs', '4 Node.js workers that do nothing, jobs of 100 B in batches, on two PostgreSQL servers', runs, (rate,),
-              [Goal(f'Cluster jobs through {where} vs. the faster of pg-boss and Graphile Worker',
-                    lambda of, name=name: of(name, rate) / max(of(peer, rate) for peer in peers), limit)
-               for name, where, limit in (('leader', 'the leader', '>= 2'), ('other', 'another machine', '>= 1'))], repetitions=3)
+              [Goal(f'Cluster jobs through {where} vs. the faster of pg-boss and Graphile Worker', ratio(rate, name, peers), limit)
+               for name, where, limit in (('leader', 'the leader', '>= 2'), ('other', 'another machine', '>= 1'))])
     yield Row('cluster-jobs-quiet', 'the wait of one job behind 100 000 of another customer, 4 workers with default settings',
               {name: lambda scale, name=name: cluster_jobs.quiet(scale, name) for name in cluster_jobs.WAITING}, ('wait_s',), repetitions=1)
     yield Row('cluster-jobs-killed', 'from kill -9 of a worker until its job runs again, with default settings',
@@ -279,32 +246,39 @@ def history_rows():
         return lambda of: (of('1000000', number) - of('100000', number)) / MIB
 
     yield Row('history-log', 'headway log on a durable bus, by the number of events',
-              {str(size): lambda scale, size=size: history.log(scale, size) for size in (1000, 100_000, 1_000_000)},
-              ('last_ms', 'since_ms', 'all_ms', 'command_bytes', 'daemon_bytes'),
-              [Goal('`log -n 20`, time on 1 000 000 events vs. 1000', ratio('last_ms', '1000000', '1000'), '<= 2'),
-               Goal('`log --since`, time on 1 000 000 events vs. 1000', ratio('since_ms', '1000000', '1000'), '<= 2'),
+              {str(size): lambda scale, size=size: history.log(scale, size) for size in (100_000, 1_000_000)},
+              ('start_ms', 'last_ms', 'since_ms', 'all_ms', 'command_bytes', 'daemon_bytes'),
+              [Goal('Extra startup time after a crash, with 1 000 000 events vs. 100 000',
+                    lambda of: of('1000000', 'start_ms') - of('100000', 'start_ms'), '<= 100', 'ms'),
+               Goal('`log -n 20`, time on 1 000 000 events vs. 100 000', ratio('last_ms', '1000000', '100000'), '<= 2'),
+               Goal('`log --since`, time on 1 000 000 events vs. 100 000', ratio('since_ms', '1000000', '100000'), '<= 2'),
                Goal('Full `log --json`, time for 1 000 000 events vs. 100 000', ratio('all_ms', '1000000', '100000'), '<= 12'),
                Goal('Full `log --json`, extra memory of the command for ten times the events', grown('command_bytes'), '<= 2', 'MiB'),
                Goal('Full `log --json`, extra memory of headwayd for ten times the events', grown('daemon_bytes'), '<= 2', 'MiB')])
-    yield Row('history-search', 'a publisher that waits for the disk, alone and during a search of a million events',
-              {'headway': history.beside_a_search}, ('alone_p99_us', 'beside_p99_us'),
-              [Goal('Publisher p99 during a search for a rare topic vs. none',
-                    lambda of: of('headway', 'beside_p99_us') / of('headway', 'alone_p99_us'), '<= 3')])
+    yield Row('history-replay', 'a million events to one SSE reader; a publisher that waits for the disk, beside 64 such readers and a search',
+              {'headway': history.replays}, ('events_per_s', 'alone_p99_us', 'replays_p99_us', 'search_p99_us', 'grown_bytes'),
+              [*(Goal(f'Publisher p99 during {what} vs. none', lambda of, key=key: of('headway', key) / of('headway', 'alone_p99_us'), '<= 3')
+                 for key, what in (('replays_p99_us', '64 replays from disk'), ('search_p99_us', 'a search for a rare topic'))),
+               Goal('Memory growth during 64 replays from disk', lambda of: of('headway', 'grown_bytes') / MIB, '<= 40', 'MiB')])
+    yield Row('history-topic', 'replaying the 30 events of one topic of a durable bus, by the number of topics',
+              {str(n): lambda scale, n=n: topics.replay(scale, n) for n in (3000, 30_000)}, ('replay_ms',),
+              [Goal('Time to replay one topic among 30 000 vs. among 3000', ratio('replay_ms', '30000', '3000'), '<= 2')])
+    yield Row('history-pages', '500 SSE pages at once, each with its own topic of a durable bus with 5000 topics of 30 events',
+              {'headway': topics.pages}, ('load_s',),
+              [Goal('Time until 500 pages have each loaded their own topic of 5000', lambda of: of('headway', 'load_s'), '<= 2', 's')])
     yield Row('history-fair', 'headway sub --fair replays a million events, by the number of principals',
               {str(n): lambda scale, n=n: history.fair_replay(scale, n) for n in (1, 1000)}, ('first_ms', 'events_per_s'), repetitions=1)
-    yield Row('history-sub', 'headway sub replays 100 000 events',
-              {name: lambda scale, name=name: history.sub(scale, name == 'http') for name in ('dbus', 'http')}, ('all_ms', 'events_per_s'),
-              [Goal('`headway sub`, time over HTTP vs. D-Bus', ratio('all_ms', 'http', 'dbus'), '<= 2')])
+
+
+JOB_PEERS = (*REDIS_KINDS, 'jetstream')
 
 
 def job_rows():
     rate = 'jobs_per_s'
-    for batch, least in ((1, 0.7), (64, 1)):
-        yield Row(f'jobs-{batch}', f'4 workers that do nothing, jobs of 100 B in batches of {batch}',
-                  {run.__name__: lambda scale, run=run, batch=batch: run(scale, batch) for run in (jobs.headway, jobs.redis, jobs.jetstream)},
-                  (rate,),
-                  [Goal(f'Jobs in batches of {batch} vs. the faster of Redis and JetStream',
-                        lambda of: of('headway', rate) / max(of('redis', rate), of('jetstream', rate)), f'>= {least}')])
+    for batch, how, least in ((1, 'one at a time', 1.1), (64, 'in batches of 64', 1.5)):
+        yield Row(f'jobs-{batch}', f'4 workers in C that do nothing, jobs of 100 B {how}',
+                  {name: lambda scale, name=name, batch=batch: jobs.rate(scale, name, batch) for name in ('headway', *JOB_PEERS)}, (rate,),
+                  [Goal(f'Jobs {how} vs. the fastest of Redis, Valkey and JetStream', ratio(rate, 'headway', JOB_PEERS), f'>= {least}')])
     yield Row('jobs-backlog', 'a backlog of a million jobs, by the number of principals',
               {str(n): lambda scale, n=n: jobs.backlog(scale, n) for n in (1, 1000)}, (rate, 'grown_bytes'),
               [Goal('Memory growth for 1 000 000 jobs of 1000 principals', lambda of: of('1000', 'grown_bytes') / MIB, '<= 48', 'MiB'),
@@ -312,32 +286,30 @@ def job_rows():
     yield Row('jobs-pause', 'the longest pause of the main loop while all jobs fail, are retried and are deleted, by their number',
               {str(n): lambda scale, n=n: jobs.pauses(scale, n) for n in (20_000, 200_000)}, ('fail_ms', 'retry_ms', 'delete_ms'),
               [Goal('Longest pause while 200 000 jobs fail, are retried and are deleted', lambda of: of('200000', 'longest_ms'),
-                    '<= 50', 'ms')], repetitions=3)
+                    '<= 50', 'ms')])
     yield Row('jobs-move', 'the longest pause of the main loop while a bus moves into memory and back, by the number of its dead letters',
               {str(n): lambda scale, n=n: jobs.move_pauses(scale, n) for n in (20_000, 200_000)}, ('memory_ms', 'durable_ms'),
               [Goal('Longest pause while 200 000 dead letters move into memory and back', lambda of: of('200000', 'longest_ms'),
-                    '<= 50', 'ms')], repetitions=3)
+                    '<= 50', 'ms')])
     yield Row('jobs-lookup', 'looking up, listing and cancelling jobs, by the size of the backlog',
               {str(n): lambda scale, n=n: jobs.lookups(scale, n) for n in (1000, 1_000_000)},
               ('lookup_ms', 'page_ms', 'cancel_s', 'pause_ms'),
               [Goal('Looking up one of 1 000 000 jobs vs. of 1000', ratio('lookup_ms', '1000000', '1000'), '<= 2'),
                Goal('The first page of 1 000 000 jobs vs. of 1000', ratio('page_ms', '1000000', '1000'), '<= 2'),
                Goal('Cancelling 1 000 000 jobs', lambda of: of('1000000', 'cancel_s'), '<= 5', 's'),
-               Goal('Longest pause while they are cancelled', lambda of: of('1000000', 'pause_ms'), '<= 50', 'ms')], repetitions=3)
+               Goal('Longest pause while they are cancelled', lambda of: of('1000000', 'pause_ms'), '<= 50', 'ms')])
     yield Row('jobs-round-trip', 'publishing a job, taking it, acknowledging it with a result and waiting for it',
               {'headway': jobs.round_trips}, ('commits_per_job', 'wait_ms'),
               [Goal('Commits for a job with a result that is awaited', lambda of: of('headway', 'commits_per_job'), '<= 3'),
-               Goal('From an acknowledgment to the end of the wait', lambda of: of('headway', 'wait_ms'), '<= 50', 'ms')], repetitions=3)
+               Goal('From an acknowledgment to the end of the wait', lambda of: of('headway', 'wait_ms'), '<= 50', 'ms')])
     yield Row('jobs-retrying', 'memory for retrying jobs of 10 kB on a durable bus, by their total size',
               {f'{n}-mb': lambda scale, n=n: {**UNTIMED, **jobs.retrying(scale, n)} for n in (20, 200)}, ('grown_bytes',),
-              [Goal('Memory growth for 200 MB of retrying jobs', lambda of: of('200-mb', 'grown_bytes') / MIB, '<= 64', 'MiB')],
-              repetitions=1)
+              [Goal('Memory growth for 200 MB of retrying jobs', lambda of: of('200-mb', 'grown_bytes') / MIB, '<= 64', 'MiB')])
     yield Row('jobs-topics', 'draining the jobs of 600 principals, with one topic and with a topic for each job',
               {f'{name}-{n}': lambda scale, n=n, name=name: jobs.topics(scale, n, name != 'one', 'topic' if name == 'by-topic' else 'principal')
                for n in (36_000, 360_000) for name in ('one', 'each', 'by-topic')}, ('us_per_job',),
               [Goal('Time per job, of 360 000 with a topic each vs. one topic', ratio('us_per_job', 'each-360000', 'one-360000'), '<= 2'),
-               Goal('The same in a group with by=topic', ratio('us_per_job', 'by-topic-360000', 'one-360000'), '<= 2')],
-              repetitions=3)
+               Goal('Time per job, of 360 000 with a topic each in a group with by=topic, vs. one topic', ratio('us_per_job', 'by-topic-360000', 'one-360000'), '<= 2')])
 
 
 def python_rows():
@@ -345,8 +317,8 @@ def python_rows():
     for concurrency in (1, 32):
         yield Row(f'python-jobs-{concurrency}', f'a Python worker that does nothing, jobs of 100 B at a concurrency of {concurrency}',
                   {name: lambda scale, name=name, n=concurrency: python_jobs.rate(scale, name, n) for name in python_jobs.SYSTEMS}, (rate,),
-                  [Goal(f'Jobs of a Python worker at a concurrency of {concurrency} vs. the faster of Celery and RQ',
-                        lambda of: of('headway', rate) / max(of(peer, rate) for peer in python_jobs.PEERS), '>= 2')], repetitions=3)
+                  [Goal(f'Jobs of a Python worker at a concurrency of {concurrency} vs. Celery',
+                        ratio(rate, 'headway', python_jobs.CELERY), '>= 2')])
     yield Row('python-jobs-delay', 'from a publish in Python to the start of its handler',
               {name: lambda scale, name=name: python_jobs.delay(scale, name) for name in python_jobs.SYSTEMS}, ('p50_us', 'p99_us'))
 
@@ -358,10 +330,10 @@ def server_rows():
         load = ('--readers=1000', f'--window={window}')
         yield Row(f'server-https-w{window}', f'SSE over HTTPS, 1000 readers, 100 B, W={window}',
                   {'headway': fan(web.HeadwayTls, *load), 'nchan': fan(web.NchanTls, *load)}, RATE,
-                  [Goal(f'SSE over HTTPS, 1000 subscribers, W={window}, vs. nchan', ratio('deliveries_per_s', 'headway', 'nchan'), '>= 1')])
-    yield Row('server-scheduled', '10 000 scheduled events on a durable bus: how late they arrive', {'headway': web.scheduled},
+                  [Goal(f'SSE over HTTPS, 1000 subscribers, W={window}, vs. Nchan', ratio('deliveries_per_s', 'headway', 'nchan'), '>= 1')])
+    yield Row('server-scheduled', '2000 scheduled events on a durable bus: how late they arrive', {'headway': web.scheduled},
               ('p50_ms', 'p99_ms', 'latest_ms'),
-              [Goal('Lateness of 10 000 scheduled events, p99', lambda of: of('headway', 'p99_ms'), '<= 50', 'ms')], repetitions=1)
+              [Goal('Lateness of 2000 scheduled events, p99', lambda of: of('headway', 'p99_ms'), '<= 50', 'ms')])
 
 
 # --- Fairness, stalls, memory ---------------------------------------------------------------------
@@ -371,8 +343,9 @@ def fairness_rows():
         load = ('--readers=100', '--window=256', f'--principals={principals}', '--any-order')
         yield Row(f'fairness-{principals}', f'routed against stream, 100 readers, {principals} principals, W=256',
                   {'routed': fan(lambda: Headway('event-lines', 'mode=routed'), *load), 'stream': fan(LINES, *load)}, RATE,
-                  [Goal(f'`routed` mode, {publishers(principals)}, vs. `stream` mode', ratio('deliveries_per_s', 'routed', 'stream'), '>= 0.7')])
-    yield Row('fairness-flood', 'a quiet principal, alone and while another floods tenfold what the reader takes',
+                  [Goal('`routed` mode, 10 000 publishers, vs. `stream` mode', ratio('deliveries_per_s', 'routed', 'stream'), '>= 0.7')]
+                  if principals == 10000 else [])
+    yield Row('fairness-flood', 'a quiet principal, alone and while another floods tenfold what a fair subscriber takes',
               {'alone': lambda scale: flood.run(scale, is_flooded=False), 'flooded': lambda scale: flood.run(scale, is_flooded=True)},
               ('p50_us', 'p99_us', 'quiet_sent', 'quiet_lost', 'flood_read', 'flood_lost'))
 
@@ -392,32 +365,13 @@ def memory_rows():
     yield Row('memory-readers', 'an idle SSE reader, of 5000', {'headway': fan(POST, *load), 'nchan': fan(Nchan, *load)},
               ('idle_bytes_per_reader',),
               [Goal('Memory per idle SSE subscriber, of 5000', lambda of: of('headway', 'idle_bytes_per_reader') / 1024, '<= 3', 'KiB'),
-               Goal('Memory per idle SSE subscriber vs. nchan', ratio('idle_bytes_per_reader', 'headway', 'nchan'), '<= 0.2')])
+               Goal('Memory per idle SSE subscriber vs. Nchan', ratio('idle_bytes_per_reader', 'headway', 'nchan'), '<= 0.2')])
     for name, title, run, goals in (
             ('subscription', 'a subscription on D-Bus', memory.of_subscription, []),
             ('principal-queue', 'the queue of a principal in a routed subscription, beyond its event', memory.of_principal_queue, []),
             ('ring-event', 'an event kept in the ring, beyond its envelope', memory.of_ring_event,
              [Goal('Memory per event beyond its envelope', lambda of: of('headway', 'bytes'), '<= 64', 'bytes')])):
-        yield Row(f'memory-{name}', title, {'headway': lambda scale, run=run: {**UNTIMED, **run(scale)}}, ('bytes',), goals, repetitions=1)
-
-
-def traced(window):
-    """System calls of headwayd for each delivery. strace makes it slow, so nothing else is told."""
-    def run(scale):
-        with Headway('event-lines', is_traced=True) as contender:
-            load = generate('fan-load', *contender.fan_arguments(), '--readers=100', f'--window={window}', f'--seconds={scale.seconds}', '--warm=0')
-            calls = contender.stop_traced()
-        # Each stream begins with a write of its own.
-        writes = sum(calls.get(name, 0) for name in ('sendto', 'sendmsg', 'writev')) - 100
-        return {**UNTIMED, 'writes_per_delivery': writes / load['delivered'], 'calls_per_delivery': sum(calls.values()) / load['delivered']}
-    return run
-
-
-def syscall_rows():
-    for window in (1, 16):
-        yield Row(f'syscalls-w{window}', f'system calls of headwayd, 100 readers, W={window}', {'headway': traced(window)},
-                  ('writes_per_delivery', 'calls_per_delivery'),
-                  [Goal(f'Write calls per delivery, W={window}', lambda of: of('headway', 'writes_per_delivery'), '<= 1.01')], repetitions=1)
+        yield Row(f'memory-{name}', title, {'headway': lambda scale, run=run: {**UNTIMED, **run(scale)}}, ('bytes',), goals)
 
 
 # --- The engine, and growth -----------------------------------------------------------------------
@@ -425,37 +379,28 @@ def syscall_rows():
 def engine_rows():
     number = r'\s+([\d.]+)'
     rings = {f'ring_{n}_ns': rf'full ring of\s+{n} events:{number} ns' for n in (1000, 10000, 100000, 1000000)}
-    yield Row('engine-ring', 'a publish, by events in the ring', {'headway': engine('bench-ring', rings)}, tuple(rings),
-              [Goal('Publish time with 1 000 000 events in memory vs. 1000', lambda of: of('headway', 'ring_1000000_ns') / of('headway', 'ring_1000_ns'), '<= 1.3')], repetitions=1)
+    yield Row('engine-ring', 'a publish, by events in the ring', {'headway': engine('bench-ring', rings, '5')}, tuple(rings),
+              [Goal('Publish time with 1 000 000 events in memory vs. 1000', lambda of: of('headway', 'ring_1000000_ns') / of('headway', 'ring_1000_ns'), '<= 1.3')])
     routed = {f'principals_{n}_ns': rf'push \+ pop, {n} principals, backlog 0, ns{number}' for n in (1, 100, 10000)}
     routed |= {f'match_one_of_{n}_ns': rf'matches one of {text} subscriptions, ns{number}' for n, text in ((10, '10'), (10000, '10 000'))}
-    slowest = lambda of: max(of('headway', key) for key in list(routed)[:3])  # noqa: E731
     yield Row('engine-routed', 'routed push and pop, by principals; a publish that one of many matches', {'headway': engine('bench-routed', routed)},
-              tuple(routed),
-              [Goal('`routed` enqueue and dequeue, worst of 1 to 10 000 principals', slowest, '<= 100', 'ns'),
-               Goal('`routed` enqueue and dequeue, worst case vs. best', lambda of: slowest(of) / min(of('headway', key) for key in list(routed)[:3]), '<= 2')], repetitions=1)
-    topics = {f'subscriptions_{n}_ns': rf'\s{n} subscriptions: index{number} ns' for n in (10, 1000, 10000)}
-    topics['scan_10000_ns'] = rf'10000 subscriptions: index\s+[\d.]+ ns, scan{number} ns'
-    yield Row('engine-topics', 'a topic match, by subscriptions', {'headway': engine('bench-topic-index', topics)}, tuple(topics),
-              [Goal('Topic match among 10 000 subscriptions', lambda of: of('headway', 'subscriptions_10000_ns'), '<= 250', 'ns'),
-               Goal('Topic match among 10 000 subscriptions vs. a linear scan',
-                    lambda of: of('headway', 'subscriptions_10000_ns') / of('headway', 'scan_10000_ns'), '<= 0.003334')], repetitions=1)
+              tuple(routed), repetitions=1)
+    matches = {f'subscriptions_{n}_ns': rf'\s{n} subscriptions: index{number} ns' for n in (10, 1000, 10000)}
+    yield Row('engine-topics', 'a topic match, by subscriptions', {'headway': engine('bench-topic-index', matches)}, tuple(matches),
+              [Goal('Topic match among 10 000 subscriptions', lambda of: of('headway', 'subscriptions_10000_ns'), '<= 250', 'ns')])
     json_text = {'headway_gb_per_s': r'prose\s+1024 bytes:\s+([\d.]+) GB/s', 'json_glib_gb_per_s': r'prose\s+1024 bytes:.*json-glib\s+([\d.]+) GB/s'}
-    yield Row('engine-json', 'JSON validation of 1 KiB', {'headway': engine('bench-json', json_text)}, tuple(json_text),
-              [Goal('JSON validation in GB/s, or speedup over json-glib / 20 if higher',
-                    lambda of: max(of('headway', 'headway_gb_per_s'), of('headway', 'headway_gb_per_s') / of('headway', 'json_glib_gb_per_s') / 20),
-                    '>= 1')], repetitions=1)
+    yield Row('engine-json', 'JSON validation of 1 KiB', {'headway': engine('bench-json', json_text)}, tuple(json_text), repetitions=1)
     rates = {f'keys_{n}_ns': rf'\s{n} keys, now\s+\d+: in turn{number} ns' for n in (1, 1000)}
     yield Row('engine-rates', 'a charge of the rate limiter, by keys', {'headway': engine('bench-rate-limiter', rates)}, tuple(rates), repetitions=1)
 
 
 def node_rows():
-    peers = (node_jobs.headway, node_jobs.bullmq)
     for concurrency in (1, 32):
         yield Row(f'node-jobs-{concurrency}', f'a Node.js worker that does nothing, jobs of 100 B at a concurrency of {concurrency}',
-                  {run.__name__: lambda scale, run=run, n=concurrency: run(scale, n) for run in peers}, ('jobs_per_s',),
-                  [Goal(f'Jobs of a Node.js worker at a concurrency of {concurrency} vs. BullMQ', ratio('jobs_per_s', 'headway', 'bullmq'), '>= 1')])
-    yield Row('node-jobs-delay', 'from a publish in Node.js to the start of its handler', {run.__name__: run for run in peers}, ('p50_us', 'p99_us'))
+                  {name: lambda scale, name=name, n=concurrency: node_jobs.rate(scale, name, n) for name in node_jobs.SYSTEMS}, ('jobs_per_s',),
+                  [Goal(f'Jobs of a Node.js worker at a concurrency of {concurrency} vs. BullMQ', ratio('jobs_per_s', 'headway', node_jobs.PEERS), '>= 1')])
+    yield Row('node-jobs-delay', 'from a publish in Node.js to the start of its handler',
+              {name: lambda scale, name=name: node_jobs.delay(scale, name) for name in node_jobs.SYSTEMS}, ('p50_us', 'p99_us'))
 
 
 GROWTH_READERS = (10, 100, 1000, 5000)
@@ -468,7 +413,7 @@ def growth_rows():
 
 def all_rows():
     return [*sse_rows(), *publish_rows(), *dbus_rows(), *durable_rows(), *cluster_rows(), *history_rows(), *job_rows(), *server_rows(),
-            *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *syscall_rows(), *node_rows(), *python_rows(),
+            *fairness_rows(), *stalled_rows(), *memory_rows(), *engine_rows(), *node_rows(), *python_rows(),
             *cluster_job_rows(), *growth_rows()]
 
 

@@ -2,12 +2,13 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """test-bench.py BUILD-FOLDER: that the harness works; what it measures here is worth nothing."""
 import json
-import math
 import os
 import shutil
 import subprocess
 import sys
 import tempfile
+from collections import defaultdict
+from unittest import mock
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), 'lint')]
@@ -18,9 +19,11 @@ import page  # noqa: E402
 import report  # noqa: E402
 import rows  # noqa: E402
 import tap  # noqa: E402
-from contenders import Missing  # noqa: E402
+import timed  # noqa: E402
+import versions  # noqa: E402
+from contenders import Missing, Unneeded, newest_redis_programs  # noqa: E402
 
-SCALE = rows.Scale(0.05, 0.02, 1, 1)
+SCALE = rows.Scale(0.05, 0.02, 1)
 
 
 class Sevens(dict):
@@ -29,7 +32,7 @@ class Sevens(dict):
 
 
 def measure_row(row, scale, keep_dirty):
-    *_, done = bench.measure_all([bench.Measurement(row, scale, keep_dirty)], math.inf)
+    *_, done = bench.measure_all([bench.Measurement(row, scale, keep_dirty)])
     return done.result()
 
 
@@ -65,7 +68,7 @@ def dirty_runs(_build):
     numbers, thrown_away = bench.measure(lambda scale: {'n': 1, 'foreign_share': shares.pop(0)}, SCALE, False)
     stays = measure_row(row_of({'a': lambda scale: {'n': 1, 'foreign_share': 0.16}}), SCALE, False)
     return (same((numbers['is_dirty'], thrown_away), (False, 2)) + same(stays['contenders']['a']['problem'], 'other processes kept the machine busy') +
-            same(stays['thrown_away'], 3))
+            same(stays['thrown_away'], 3 * (1 + bench.SPARE_ROUNDS)))
 
 
 def medians(_build):
@@ -86,7 +89,7 @@ def goals_compare_what_ran_in_the_same_round(_build):
         return run
 
     result = measure_row(row_of({name: run_of(name) for name in speeds}, rows.Goal('work', rows.ratio('n', 'a', 'b'), '>= 0.8')),
-                               rows.Scale(0, 0, 1, 3), False)
+                               rows.Scale(0, 0, 3), False)
     goal = result['goals'][0]
     return (same((goal['value'], goal['lowest'], goal['highest'], goal['verdict']), (0.8, 0.3, 0.8, 'met')) + same(''.join(order), 'abbaab') +
             same(report.goal_text(goal), 'work: 0.8 (goal >= 0.8, 0.3 to 0.8) met'))
@@ -94,10 +97,10 @@ def goals_compare_what_ran_in_the_same_round(_build):
 
 def real_rows(build):
     """Runs real servers and generators."""
-    wanted = ('publish-http', 'stalled', 'dbus-publisher-100', 'dbus-handler-1')
+    wanted = ('publish-http', 'stalled', 'publish-streamed', 'dbus-handler-1', 'history-topic', 'history-pages', 'fairness-flood')
     with tempfile.TemporaryDirectory() as folder:
         done = subprocess.run([sys.executable, os.path.join(HERE, 'bench.py'), f'--build={build}', '--keep-dirty', f'--output={folder}', '--seconds=0.05',
-                               '--repetitions=1', '--rows=' + ','.join(wanted)], capture_output=True, text=True, timeout=100, check=False)
+                               '--size=0.01', '--repetitions=1', '--rows=' + ','.join(wanted)], capture_output=True, text=True, timeout=100, check=False)
         if done.returncode not in (0, 1):
             return [done.stdout, done.stderr]
         with open(os.path.join(folder, 'results.json'), encoding='utf-8') as file:
@@ -105,42 +108,109 @@ def real_rows(build):
         problems = [f'{name}, {contender}: {said["problem"]}' for name in wanted for contender, said in results['rows'][name]['contenders'].items()
                     if 'median' not in said and 'not installed' not in said['problem'] and 'NotSupported' not in said['problem']
                     and said['problem'] != 'dbus-load is not built']
-        problems += [] if results['is_trial'] else ['no word that it is a trial']
+        problems += [] if all(row['is_trial'] for row in results['rows'].values()) else ['no word that it is a trial']
 
-        # The page is of one whole measurement.
         refused = subprocess.run([sys.executable, os.path.join(HERE, 'bench.py'), f'--build={build}', f'--docs={folder}/results.json'],
                                  capture_output=True, text=True, timeout=100, check=False)
-        problems += same((refused.returncode, 'lacks' in refused.stderr), (1, True))
+        problems += same((refused.returncode, 'cannot be published' in refused.stderr), (1, True))
 
         return problems
 
 
-def the_page(_build):
-    """Writes both pages from a run in which every number is 7, so that some goals are met and some missed."""
-    chosen = list(bench.shown_on_page(rows.all_rows()))
-    results = {'machine': report.machine(), 'seconds': 1, 'is_trial': False, 'command': 'bench', 'rows': {}}
-    for row in chosen:
-        row.runs = dict.fromkeys(row.runs, lambda scale: Sevens(foreign_share=0))
-        results['rows'][row.name] = result = measure_row(row, SCALE, False)
-        for contender in result['contenders'].values():
-            contender['median'] = Sevens(contender['median'])
+def invented_results() -> dict:
+    """Of all published rows. Every number is 7, so that some goals are met and some missed, but Valkey has 8."""
+    results = {'commit': 'a', 'machine': report.machine(), 'versions': defaultdict(lambda: '1.2'), 'rows': {}}
+    numbers = {figure.number for figure in page.SUMMARY}
+    for row in bench.shown_on_page(rows.all_rows()):
+        row.runs = {name: lambda scale, name=name: Sevens(dict.fromkeys(numbers, 8 if 'valkey' in name else 7), foreign_share=0)
+                    for name in row.runs}
+        results['rows'][row.name] = measure_row(row, rows.Scale(), False)
+    return results
+
+
+def published(*parts: dict) -> tuple[str, str]:
+    """The page and the README, or the refusal and nothing."""
     root = os.path.dirname(os.path.dirname(HERE))
     with tempfile.TemporaryDirectory() as folder:
         os.mkdir(f'{folder}/docs')
         for name in ('README.md', 'docs/performance.md'):
             shutil.copy(f'{root}/{name}', f'{folder}/{name}')
-        page.write(folder, results)
-        text, readme = tap.read(folder, 'docs/performance.md'), tap.read(folder, 'README.md')
-    # Each goal needs a row, so only the text around the tables is bounded.
+        try:
+            page.publish(folder, list(parts), [row.name for row in bench.shown_on_page(rows.all_rows())])
+        except SystemExit as refusal:
+            return str(refusal), ''
+        return tap.read(folder, 'docs/performance.md'), tap.read(folder, 'README.md')
+
+
+def the_page(_build):
+    results = invented_results()
+    text, readme = published(results)
+    line = '| Jobs, 4 workers in C, one at a time | 7.0 jobs/s{0} | Valkey 1.2: 8.0{1}; NATS JetStream 1.2: 7.0{0} |'
+    goal = '| Durable, 16 publishers, vs. Redis or Valkey | >= 1.4 | 0.88 | 0.88 to 0.88 | Valkey 1.2 |'
     n_prose = sum(not line.startswith('|') for line in text.splitlines())
-    return ([f'the page lacks {goal.work}' for row in chosen for goal in row.goals if f'| {goal.work} |' not in text] +
-            same(('not measured' in text, text.index('| **missed** |') < text.index('| met |'), max(n_prose, 100)), (False, True, 100)) +
-            same(readme.count('| 7 '), 5))
+    return ([f'{goal["work"]} is {goal["verdict"]}' for goal in report.all_goals(results)
+             if (f'| {goal["work"]} |' in text) != (goal['verdict'] == 'missed')] +
+            same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)') in text, goal in text, line.format('', '') in readme), (True, True, True)) +
+            same(max(n_prose, 100), 100))
 
 
-def a_deadline_drops_only_further_rounds(_build):
-    measurements = [bench.Measurement(row_of({'a': lambda scale: {'n': 1, 'foreign_share': 0}}), rows.Scale(0, 0, 3), False) for _ in 'ab']
-    return same([len(done.rounds) for done in bench.measure_all(measurements, 0)], [1, 1])
+def only_sound_results_are_published(_build: str) -> list[str]:
+    whole = invented_results()
+    first = {**whole, 'rows': {name: row for name, row in whole['rows'].items() if name != 'jobs-1'}}
+
+    def second(row: dict | None = None, **changes: object) -> dict:
+        return {**whole, 'rows': {'jobs-1': {**whole['rows']['jobs-1'], **(row or {})}}, **changes}
+
+    failed = whole['rows']['jobs-1']['contenders'] | {'redis': {'problem': 'it crashed'}}
+    cases = {'--rows=jobs-1': [first], '4 undisturbed rounds': [first, second({'rounds': 4})], 'of 1.9 s': [first, second({'seconds': 1.9})],
+             'trial': [first, second({'is_trial': True})], 'it crashed': [first, second({'contenders': failed})],
+             'their commit': [first, second(commit='b')], 'their versions': [first, second(versions={'redis': '0.1'})],
+             'their machine': [first, second(machine={})], 'uncommitted': [{**first, 'commit': None}, second(commit=None)]}
+    answers = {reason: published(*parts) for reason, parts in cases.items()}
+    return ([f'no refusal with "{reason}"' for reason, (text, readme) in answers.items() if readme or reason not in text] +
+            same(published(second({'rounds': 4}), first, second()), published(whole)))
+
+
+def two_digits(_build: str) -> list[str]:
+    wanted = {(4_149_000, ''): '4 100 000', (9960, ''): '10 000', (2660, ''): '2700', (10.8, ''): '11', (0.996, ''): '1.0', (0.0295, ''): '0.029',
+              (0, ''): '0', (-2.01, ''): '-2.0', (0.999, '>= 1'): '0.99', (1.38, '>= 1.4'): '1.3', (1.41, '>= 1.4'): '1.4', (10.2, '<= 10'): '11'}
+    return same({key: page.two_digits(*key) for key in wanted}, wanted)
+
+
+def the_newest_redis_and_valkey_are_found(_build: str) -> list[str]:
+    banners = ('Redis server v=7.0.15', 'Valkey server v=9.1.0', 'Redis server v=8.10.0', 'Redis server v=8.8.0')
+    with tempfile.TemporaryDirectory() as folder:
+        for number, banner in enumerate(banners):
+            os.mkdir(f'{folder}/{number}')
+            with open(f'{folder}/{number}/redis-server', 'w', encoding='ascii') as file:
+                file.write(f'#!/bin/sh\necho {banner} sha=0\n')
+            os.chmod(file.name, 0o755)
+        with mock.patch.dict(os.environ, PATH=':'.join(f'{folder}/{number}' for number in range(len(banners)))):
+            found = newest_redis_programs.__wrapped__()
+    return (same(found, {'redis': (f'{folder}/2/redis-server', '8.10.0'), 'valkey': (f'{folder}/1/redis-server', '9.1.0')}) +
+            same(versions.label('valkey-16', {'valkey': '9.1.0'}), 'Valkey 9.1.0'))
+
+
+def one_of_redis_and_valkey_is_enough(_build: str) -> list[str]:
+    def unneeded(_scale: rows.Scale) -> dict:
+        raise Unneeded('valkey-server is not installed')
+
+    runs = {'a': lambda scale: {'n': 6, 'foreign_share': 0}, 'redis': lambda scale: {'n': 2, 'foreign_share': 0}, 'valkey': unneeded}
+    result = measure_row(row_of(runs, rows.Goal('work', rows.ratio('n', 'a', ('redis', 'valkey')), '>= 1')), SCALE, False)
+    return same((list(result['contenders']), result['goals'][0]['value']), (['a', 'redis'], 3))
+
+
+def a_disturbed_round_is_replaced(_build: str) -> list[str]:
+    shares = [0, *[1] * (1 + bench.DIRTY_TRIES), 0]
+    result = measure_row(row_of({'a': lambda scale: {'n': 1, 'foreign_share': shares.pop(0)}}), rows.Scale(0, 0, 2), False)
+    return same((result['rounds'], shares), (2, []))
+
+
+def a_backlog_grows_until_it_lasts(_build: str) -> list[str]:
+    counts = []
+    for _ in range(2):
+        timed.drain_long_enough(rows.Scale(), 'a', 100, lambda count: counts.append(count) or {'jobs_per_s': 1000})
+    return same([count >= 2000 for count in counts], [False, True, True])
 
 
 def arguments_that_mean_nothing(build):
@@ -156,7 +226,8 @@ def arguments_that_mean_nothing(build):
 def main(build):
     out = tap.Tap()
     for check in (goals, peers_that_are_missing, dirty_runs, medians, goals_compare_what_ran_in_the_same_round, arguments_that_mean_nothing,
-                  a_deadline_drops_only_further_rounds, the_page, real_rows):
+                  the_page, only_sound_results_are_published, two_digits, the_newest_redis_and_valkey_are_found,
+                  one_of_redis_and_valkey_is_enough, a_disturbed_round_is_replaced, a_backlog_grows_until_it_lasts, real_rows):
         out.check(check.__name__.replace('_', '-'), check(build))
     return out.finish()
 

@@ -11,7 +11,7 @@ from contenders import NCHAN_CONFIG, PATIENCE, Failed, Headway, Nchan, free_port
 from durable import Durable
 
 CONNECTIONS = 64
-SCHEDULED = 10_000
+SCHEDULED = 2000
 
 
 def create_certificate(folder):
@@ -78,11 +78,11 @@ def create_buses(scale):
 
 
 def scheduled(scale):
-    """How late the events of a durable bus reach an SSE subscriber. They are spread over a minute, or less in a short run."""
+    """How late the events of a durable bus reach an SSE subscriber. They are spread over the length of a run."""
     count, late = scale.count(SCHEDULED), []
     with Durable() as server, server.open_replay() as stream, stream.makefile('rb') as lines:
-        first = time.time() * 1000 + 2000 + count  # each scheduled line waits for its own commit
-        times = [int(first + 60_000 * scale.seconds * n / count) for n in range(count)]
+        first = time.time() * 1000 + 1000 + count  # each scheduled line waits for its own commit
+        times = [int(first + 1000 * scale.seconds * n / count) for n in range(count)]
         server.publish_lines((f'{{"topic":"due","data":{at},"at":{at}}}\n'.encode() for at in times), '/bus')
         if time.time() * 1000 > first:
             raise Failed('scheduling took until after the first event was due')
