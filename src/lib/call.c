@@ -222,7 +222,11 @@ static void
 send_request (HwCall *self)
 {
   const HwWebRequest request = {
-    .method = self->http.method, .path = self->http.path, .body = self->http.body, .key = self->key
+    .method = self->http.method,
+    .path = self->http.path,
+    .body = self->http.body,
+    .key = self->key,
+    .is_retried = self->is_retried,
   };
 
   self->cancellable = g_cancellable_new ();

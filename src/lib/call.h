@@ -25,6 +25,7 @@ struct _HwCall
   char *group;         /* owned, nullable */
   gboolean is_passive; /* the message bus may not start headwayd for it */
   gboolean is_publish;
+  gboolean is_retried;     /* the call or its owner asks again if the connection breaks */
   gboolean reports_full;   /* the caller itself waits while headwayd is full */
   char *key;               /* owned, nullable: of a publish */
   HwOperationId operation; /* of lib/operations.c */

@@ -8,6 +8,8 @@
 #include <libsoup/soup.h>
 #include <sys/socket.h>
 
+/* The idle timer of libsoup can close a connection that it has just reused, if the timer ran out
+ * while nobody iterated the pump. http.c therefore limits the idle time. */
 static GObject *
 create_session (const char *socket_path, gboolean may_use_proxy, GTlsDatabase *authorities)
 {
@@ -35,6 +37,13 @@ on_network (SoupMessage *message, GSocketClientEvent event, GIOStream *stream, g
                          SO_RCVBUF, GPOINTER_TO_INT (bytes), NULL);
 }
 
+/* A 204 has no Content-Length, so libsoup would take it for a response that ends the connection. */
+static void
+on_no_content (SoupMessage *message, gpointer unused)
+{
+  soup_message_headers_set_content_length (soup_message_get_response_headers (message), 0);
+}
+
 static void
 add_header (SoupMessage *message, const char *name, const char *value)
 {
@@ -47,6 +56,7 @@ send_request (GObject *session,
               GUri *uri,
               const char *token,
               const HwWebRequest *request,
+              gboolean may_reuse,
               GCancellable *cancellable,
               GAsyncReadyCallback callback,
               gpointer user_data)
@@ -55,6 +65,11 @@ send_request (GObject *session,
   g_autofree char *bearer = *token != '\0' ? g_strconcat ("Bearer ", token, NULL) : NULL;
 
   soup_message_add_flags (message, SOUP_MESSAGE_NO_REDIRECT);
+  /* Despite its name, this flag only allows a kept connection. libsoup repeats by the method. */
+  soup_message_add_flags (message,
+                          may_reuse ? SOUP_MESSAGE_IDEMPOTENT : SOUP_MESSAGE_NEW_CONNECTION);
+  soup_message_add_status_code_handler (message, "got-headers", SOUP_STATUS_NO_CONTENT,
+                                        G_CALLBACK (on_no_content), NULL);
   add_header (message, "Authorization", bearer);
   add_header (message, "Idempotency-Key", request->key);
   add_header (message, "Last-Event-ID", request->position);

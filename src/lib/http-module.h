@@ -15,6 +15,7 @@ typedef struct
   const char *key;      /* nullable: Idempotency-Key */
   const char *position; /* nullable: Last-Event-ID */
   gboolean is_stream;   /* the caller reads the answer piece by piece */
+  gboolean is_retried;  /* the caller sends it again if the connection breaks */
   int receive_bytes;    /* SO_RCVBUF; 0: as the kernel likes */
 } HwWebRequest;
 
@@ -26,11 +27,12 @@ typedef struct
   GObject *(*create_session) (const char *socket_path,
                               gboolean may_use_proxy,
                               GTlsDatabase *authorities);
-  /* @token: "" for none. */
+  /* @token: "" for none. @may_reuse: a kept connection will do. */
   void (*send) (GObject *session,
                 GUri *uri,
                 const char *token,
                 const HwWebRequest *request,
+                gboolean may_reuse,
                 GCancellable *cancellable,
                 GAsyncReadyCallback callback,
                 gpointer user_data);

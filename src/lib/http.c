@@ -10,6 +10,9 @@
 #include <glib/gi18n-lib.h>
 
 #define UNIX_SCHEME "http+unix:"
+/* headwayd closes an idle connection after 30 s. A proxy may do so sooner, but not within 1 s. */
+#define IDLE_MAX_US  (25 * G_TIME_SPAN_SECOND)
+#define IDLE_SAFE_US G_TIME_SPAN_SECOND
 
 static const char module_name[] = "libheadway-http.so";
 
@@ -144,6 +147,20 @@ create_session (
   return module->create_session (socket_path, !is_direct, authorities);
 }
 
+/* A server may close an idle connection just as a request arrives, and the client cannot tell that
+ * from a break after the request was executed. libsoup then repeats GET, PUT and DELETE on its own,
+ * and fails any other method (decision 171). */
+static gboolean
+may_reuse (const HwWebRequest *request, gint64 idle_us)
+{
+  if (g_str_equal (request->method, "GET") || g_str_equal (request->method, "PUT"))
+    return TRUE;
+  /* A second DELETE would report that nothing was there, or remove what has been created since. */
+  if (g_str_equal (request->method, "DELETE"))
+    return FALSE;
+  return idle_us < (request->is_retried ? IDLE_MAX_US : IDLE_SAFE_US);
+}
+
 const HwWebModule *
 hw_web_send (HwPump *pump,
              const HwWebRequest *request,
@@ -165,8 +182,12 @@ hw_web_send (HwPump *pump,
   if (*session == NULL)
     *session = create_session (module, link, uri, socket_path, error);
   if (*session != NULL)
-    module->send (*session, uri, token, request, cancellable, hw_pump_on_ready,
-                  hw_pump_track (pump, cancellable, callback, user_data));
+    {
+      gint64 idle_us = hw_pump_note_request (pump);
+
+      module->send (*session, uri, token, request, may_reuse (request, idle_us), cancellable,
+                    hw_pump_on_ready, hw_pump_track (pump, cancellable, callback, user_data));
+    }
   hw_pump_leave (pump);
   return *session != NULL ? module : NULL;
 }

@@ -442,6 +442,7 @@ on_cancelled (HwCall *call, gpointer user_data)
 static HwCall *
 start_call (HwLeases *self, HwCall *call, HwCallFunc func)
 {
+  call->is_retried = TRUE;
   call->is_passive = self->has_called;
   self->has_called = TRUE;
   hw_call_start (call, self->pump, func, self);

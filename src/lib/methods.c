@@ -142,6 +142,7 @@ create_publish (HwLink *link, const char *bus, const char *key)
   HwCall *call = hw_call_new (bus, "POST", "/events");
 
   call->is_publish = TRUE;
+  call->is_retried = link->retry_ms > 0;
   call->dbus.read = read_first;
   call->http.read = read_json_id;
   call->key = key == NULL && link->retry_ms > 0 ? hw_method_create_key () : g_strdup (key);

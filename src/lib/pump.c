@@ -18,6 +18,7 @@ struct _HwPump
   GSList *drivers;        /* Driver (owned), one for each context of the application */
   GSource *closed_source; /* owned */
   GObject *session;       /* owned, nullable */
+  gint64 used_us[2];      /* when each connection of the session last got a request */
   guint n_operations;
   int generation;
 };
@@ -87,6 +88,17 @@ GObject **
 hw_pump_get_session (HwPump *self)
 {
   return &self->session;
+}
+
+/* libsoup keeps two connections, and uses the second only while the first is busy. */
+gint64
+hw_pump_note_request (HwPump *self)
+{
+  gint64 *used_us = &self->used_us[self->n_operations > 0 ? 1 : 0];
+  gint64 before_us = *used_us;
+
+  *used_us = g_get_monotonic_time ();
+  return *used_us - before_us;
 }
 
 void

@@ -31,6 +31,9 @@ gboolean hw_pump_is_inherited (HwPump *self);
 HwLink *hw_pump_get_link (HwPump *self);
 /* The place for a session of libsoup, which belongs to one main context. The pump drops it. */
 GObject **hw_pump_get_session (HwPump *self);
+/* Call this before tracking a request of that session. Returns: for how many microseconds its
+ * connection has been idle at most. */
+gint64 hw_pump_note_request (HwPump *self);
 
 /* Between these two the pump is the thread's default context, and no other thread is in it. */
 void hw_pump_enter (HwPump *self);

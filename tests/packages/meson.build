@@ -17,6 +17,19 @@ foreach client : scenario_clients
   endforeach
 endforeach
 
+if has_bindings
+  foreach suite, cases : {'clients': [], 'long': ['Connections.check_that_a_connection_is_given_up_before_headwayd_closes_it']}
+    test('packages-libheadway-connections' + (suite == 'long' ? '-long' : ''), python,
+      args: [files('test-libheadway.py'), cases],
+      env: test_env,
+      depends: [headwayd_exe, http_module, lib_bindings],
+      protocol: 'tap',
+      suite: suite,
+      timeout: 400,
+    )
+  endforeach
+endif
+
 # Every check runs these, and the suite `long` all of them.
 npm_cases = [
   'Installed.test_the_examples_over_the_socket',

@@ -151,7 +151,6 @@ class Scenarios(rig.Case):
 
     # 1. Connections
 
-    @needs('package')
     def test_1_calls_share_a_connection(self):
         driver = self.drive()
         values = ['"text"', '{"a":1}', {'ü': ['€\n\u2028', None]}, None, 0.5]
