@@ -53,8 +53,8 @@ struct _HwLeases
   GSource *alarm;  /* owned: makes the thread call step() */
   GThread *thread; /* owned */
 
-  GMutex lock; /* guards all members below */
-  GCond changed;
+  GMutex lock;       /* guards all members below */
+  GCond changed;     /* for flush_finally(), so only once the worker has ended */
   GSource *listener; /* owned, nullable */
   HwLeaseStatus status;
   HwLeaseStatus reported; /* only its flags are used */
@@ -357,6 +357,8 @@ add_jobs (HwLeases *self, GVariant *taken)
 
   if (g_hash_table_size (self->held) == 0)
     self->extend_due_us = now_us + get_extension_period (self);
+  if (self->acks->len == 0)
+    self->acks_due_us = now_us + ACK_DELAY_US;
   g_variant_lookup (taken, "jobs", "a*", &jobs);
   while (g_variant_iter_next (jobs, "(su@*)", &lease.receipt, &lease.attempt, &event))
     {
@@ -587,7 +589,8 @@ step (HwLeases *self)
   self->is_flushing = FALSE;
   if (self->retry.timer == NULL)
     start_update (self);
-  consider (&next_us, self->acks->len > 0, self->acks_due_us, now_us);
+  /* Also before there is an ack, so that a short job does not have to wake the thread for it. */
+  consider (&next_us, TRUE, self->acks_due_us, now_us);
   consider (&next_us, g_hash_table_size (self->held) > 0, self->extend_due_us, now_us);
   consider (&next_us, self->status.is_over && self->take != NULL,
             self->take_started_us + TAKE_GRACE_US, now_us);
@@ -614,7 +617,8 @@ run (gpointer data)
   while (!self->is_stopping)
     {
       g_source_set_ready_time (self->alarm, step (self));
-      g_cond_broadcast (&self->changed);
+      if (self->status.is_over)
+        g_cond_broadcast (&self->changed);
       if (self->listener != NULL && has_news (self))
         g_source_set_ready_time (self->listener, 0);
       g_mutex_unlock (&self->lock);
@@ -688,6 +692,7 @@ hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack, const cha
 {
   g_autoptr (GVariant) options = nack != NULL ? g_variant_ref_sink (nack) : NULL;
   g_autoptr (GMutexLocker) locker = NULL;
+  gint64 alarm_us;
 
   /* After a fork(), the job belongs to the parent. */
   if (hw_pump_is_inherited (self->pump))
@@ -706,7 +711,9 @@ hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack, const cha
   if (self->acks->len > 1)
     return;
   self->acks_due_us = g_get_monotonic_time () + ACK_DELAY_US;
-  wake (self);
+  alarm_us = g_source_get_ready_time (self->alarm);
+  if (alarm_us < 0 || alarm_us > self->acks_due_us)
+    wake (self);
 }
 
 gint64

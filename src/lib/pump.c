@@ -29,7 +29,9 @@ hw_pump_new (HwLink *link, gpointer owner, HwPumpFunc func)
   HwPump *self = g_atomic_rc_box_new0 (HwPump);
 
   self->link = link;
-  self->context = g_main_context_new_with_flags (G_MAIN_CONTEXT_FLAGS_OWNERLESS_POLLING);
+  /* Only a driver needs this flag, with which each new source costs two system calls. */
+  self->context = g_main_context_new_with_flags (
+    owner != NULL ? G_MAIN_CONTEXT_FLAGS_OWNERLESS_POLLING : G_MAIN_CONTEXT_FLAGS_NONE);
   self->func = func;
   self->generation = hw_process_get_generation ();
   g_mutex_init (&self->drivers_lock);

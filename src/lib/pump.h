@@ -19,7 +19,8 @@ typedef struct _HwPump HwPump;
 /* Runs in the application's main context, after each iteration that this context has driven. */
 typedef void (*HwPumpFunc) (gpointer owner);
 
-/* @link: outlives the pump, and wakes it when it closes. @owner: a GObject, held weakly. */
+/* @link: outlives the pump, and wakes it when it closes. @owner: a GObject, held weakly; NULL
+ * for a pump that is never attached. */
 HwPump *hw_pump_new (HwLink *link, gpointer owner, HwPumpFunc func);
 /* Lets cancelled operations end. Precondition: all are cancelled, and the pump is not iterating. */
 void hw_pump_free (HwPump *self);
