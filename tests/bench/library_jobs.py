@@ -11,6 +11,7 @@ import sys
 
 from contenders import Failed, Missing, pinned
 from jobs import Queue
+from timed import drain_long_enough
 
 WAYS = ('library', 'plain')
 TRANSPORTS = {'http': 'HTTP', 'dbus': 'D-Bus'}
@@ -28,7 +29,12 @@ def find_library():
 
 def rate(scale, way, transport):
     """Drains a backlog, one job at a time."""
-    count = max(int(scale.seconds * 4000), 200)
+    return drain_long_enough(scale, ('library', way, transport), 2500, lambda count: drain(way, transport, count))
+
+
+def drain(way, transport, timed_count):
+    """Another quarter as many jobs come first, for warming up."""
+    count = timed_count + timed_count // 4
     environment = dict(os.environ, **find_library(), PYTHONDONTWRITEBYTECODE='1')
     with Queue() as server:
         server.fill_group(count)
