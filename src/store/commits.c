@@ -292,7 +292,8 @@ hw_commits_begin (HwStateStore *self)
     hw_move_fill (move, &self->durable, transaction, hw_marks_get (&self->marks, move->log->name));
   hw_records_complete (transaction->records, self->changes);
   if (transaction->parts->len == 0 && g_tree_nnodes (transaction->records) == 0 &&
-      self->waiters.length == 0 && self->durable.writing.length == 0 && self->trouble == NULL)
+      !transaction->drops_index && self->waiters.length == 0 && self->durable.writing.length == 0 &&
+      self->trouble == NULL)
     return;
   hw_records_complete (self->writing, self->changes);
   g_tree_remove_all (self->changes);

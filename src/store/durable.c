@@ -22,6 +22,7 @@ typedef struct
   HwLogRecords changes; /* for the keys that the log forgets */
   HwPart *part;         /* borrowed, nullable: of the transaction that is under way */
   guint64 swept_id;     /* no row ends before this id, unless `must_sweep` is set */
+  guint64 unindexed_id; /* see hw_topic_index_extend() */
   gboolean must_sweep;
   gboolean is_retired;
   gboolean is_active;
@@ -286,7 +287,8 @@ plan (const Stored *self)
   HwPart part = { .head = self->head,
                   .must_sweep = self->must_sweep,
                   .keep_bytes = G_MAXUINT64,
-                  .hold_id = G_MAXUINT64 };
+                  .hold_id = G_MAXUINT64,
+                  .unindexed_id = self->unindexed_id };
 
   if (self->log == NULL)
     {
@@ -348,9 +350,21 @@ add_retention (HwDurable *self, HwTransaction *transaction)
       part = plan (stored);
       if (part.must_sweep || hw_part_must_trim (&part) || has_held_work (stored))
         ensure_part (self, stored, transaction);
-      else if (!stored->is_retired)
+      else if (!stored->is_retired && stored->unindexed_id == 0)
         ((Stored *) g_ptr_array_remove_index_fast (self->active, i))->is_active = FALSE;
     }
+}
+
+/* Many buses can complete a segment at the same moment, so a transaction indexes only one. */
+static void
+add_indexing (HwDurable *self, HwTransaction *transaction)
+{
+  for (guint i = 0; i < self->active->len; i++)
+    if (((Stored *) self->active->pdata[i])->unindexed_id > 0)
+      {
+        ensure_part (self, self->active->pdata[i], transaction)->catches_up = TRUE;
+        return;
+      }
 }
 
 /* --- A full file ----------------------------------------------------------------------------- */
@@ -415,7 +429,8 @@ trim_unreserved (HwDurable *self, const Stored *largest, HwTransaction *transact
 
 /* Space is taken first from the late readers of a closed bus, then from a bus that exceeds its
  * reservation, then from the largest buses without one. While a bus exceeds its reservation and
- * cannot be trimmed, no bus within its own pays for it. */
+ * cannot be trimmed, no bus within its own pays for it. The index of topics goes before any bus
+ * with a reservation loses an event or refuses one. */
 static void
 make_room (HwDurable *self, HwTransaction *transaction)
 {
@@ -453,7 +468,9 @@ make_room (HwDurable *self, HwTransaction *transaction)
   self->inflation = CLAMP ((double) self->used_bytes / sum, 1, 2);
   if (largest != NULL && most <= 1)
     trim_unreserved (self, largest, transaction);
-  else if (fullest != NULL && (most > 1 || !has_held_excess))
+  if (transaction->parts->len == 0 && !self->lacks_index)
+    transaction->drops_index = TRUE;
+  else if ((largest == NULL || most > 1) && fullest != NULL && (most > 1 || !has_held_excess))
     ensure_part (self, fullest, transaction)->keep_bytes =
       hw_head_get_bytes (&fullest->head) / 64 * 63;
 }
@@ -519,10 +536,11 @@ hw_durable_fill (HwDurable *self, HwTransaction *transaction, const HwBudget *bu
       if (transaction->parts->len == 0)
         make_room (self, transaction);
       /* The deletions go alone, so that new events take the space that they free. */
-      if (transaction->parts->len > 0)
+      if (transaction->parts->len > 0 || transaction->drops_index)
         return;
     }
   add_batches (self, transaction);
+  add_indexing (self, transaction);
 }
 
 GQueue
@@ -545,6 +563,7 @@ hw_durable_settle (HwDurable *self, const HwTransaction *transaction, HwStoreSta
         {
           stored->head = part->head;
           stored->must_sweep = part->must_sweep;
+          stored->unindexed_id = part->unindexed_id;
           stored->swept_id = MIN (part->head.first_id, part->hold_id);
         }
       tell_log (stored, state);
@@ -554,7 +573,10 @@ hw_durable_settle (HwDurable *self, const HwTransaction *transaction, HwStoreSta
       g_hash_table_remove (self->logs, &stored->changes.number);
     }
   if (state == HW_STORE_OK)
-    self->used_bytes = transaction->used_bytes;
+    {
+      self->used_bytes = transaction->used_bytes;
+      self->lacks_index = transaction->lacks_index;
+    }
   else
     hw_turns_put_back (&self->turns, &self->writing);
   written = self->writing;

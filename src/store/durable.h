@@ -23,9 +23,10 @@ typedef struct
   HwStoreState state;     /* as the logs know it */
   gint64 next_warning_us; /* that the file is full */
   HwTurns turns;
-  GQueue writing;     /* HwTurnsEntry (owned): in the transaction that is under way */
-  guint64 used_bytes; /* of the database */
-  double inflation;   /* how much more that is than the logs are estimated to take */
+  GQueue writing;       /* HwTurnsEntry (owned): in the transaction that is under way */
+  gboolean lacks_index; /* see HwTransaction */
+  guint64 used_bytes;   /* of the database */
+  double inflation;     /* how much more that is than the logs are estimated to take */
 } HwDurable;
 
 /* @records: of the last run. Logs that hw_durable_add() does not claim are deleted. */

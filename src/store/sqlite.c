@@ -799,6 +799,22 @@ hw_sqlite_delete_segments (
   return TRUE;
 }
 
+gboolean
+hw_sqlite_shed_segments (HwSqlite *self, gboolean must_delete, gboolean *is_empty, GError **error)
+{
+  static const char deletion[] = "DELETE FROM segments WHERE rowid IN (SELECT rowid FROM segments"
+                                 " ORDER BY rowid LIMIT " G_STRINGIFY (DELETED_SEGMENTS) ")";
+  gint64 exists = 0;
+
+  if (must_delete)
+    self->unmeasured = CHECKPOINT_BYTES;
+  if ((must_delete && !execute (self, deletion, error)) ||
+      !query_number (self, "SELECT EXISTS (SELECT 1 FROM segments)", &exists, error))
+    return FALSE;
+  *is_empty = !exists;
+  return TRUE;
+}
+
 /* --- Giving space back ----------------------------------------------------------------------- */
 
 gboolean

@@ -87,6 +87,11 @@ gboolean hw_sqlite_read_segment (HwSqlite *self, guint64 id, HwSegment *segment,
 /* Deletes some of the segments that end within @ids. @has_more: (out) (optional): maybe not all. */
 gboolean hw_sqlite_delete_segments (
   HwSqlite *self, guint64 number, HwIdRange ids, gboolean *has_more, GError **error);
+/* Deletes the oldest few segments of any log if @must_delete. @is_empty: (out): none is left. */
+gboolean hw_sqlite_shed_segments (HwSqlite *self,
+                                  gboolean must_delete,
+                                  gboolean *is_empty,
+                                  GError **error);
 
 /* --- Giving space back ----------------------------------------------------------------------- */
 

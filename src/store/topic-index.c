@@ -11,6 +11,7 @@
  * stored in parts by the high bits of its keys, so that a search reads little of each. */
 #define SMALL_PER_LARGE 16
 #define PART_SHIFT      28
+#define WHOLE_MAX       256 /* postings */
 
 G_STATIC_ASSERT (HW_SEGMENT_WHOLE == (G_MAXUINT32 >> PART_SHIFT) + 1);
 
@@ -50,22 +51,37 @@ has_room (const HwSegment *segment, guint64 first_id)
   return segment->ids.last_id - first_id < HW_POSTINGS_IDS;
 }
 
-/* Grows @segment backwards over the rows of @span, until a hole or the start of the log. */
+/* FALSE: @segment begins behind @row. */
 static gboolean
-add_rows (HwSqlite *sqlite, const HwHead *head, guint64 span, HwSegment *segment, GError **error)
+prepend_row (HwSegment *segment, const HwRow *row, guint64 span)
 {
-  while (segment->ids.first_id > head->first_id)
+  if (row->last_id + 1 != segment->ids.first_id || get_span (row, SMALL_BYTES) != span ||
+      !has_room (segment, hw_row_get_first_id (row)) ||
+      !hw_row_add_postings (row, segment->postings))
+    return FALSE;
+  segment->ids.first_id = hw_row_get_first_id (row);
+  return TRUE;
+}
+
+/* Grows @segment backwards over the stored rows of @span, until a hole or the start of the log. */
+static gboolean
+add_stored_rows (
+  HwSqlite *sqlite, const HwHead *head, guint64 span, HwSegment *segment, GError **error)
+{
+  g_auto (HwSegment) previous = { head->number, .postings = hw_postings_new () };
+
+  /* This spares a log of large events the reading of any row. */
+  if (!hw_sqlite_read_segment (sqlite, segment->ids.first_id - 1, &previous, error))
+    return FALSE;
+  while (previous.ids.last_id == 0 && segment->ids.first_id > head->first_id)
     {
       g_autoptr (GArray) rows = hw_rows_new ();
       HwRow *row;
 
       if (!read_row (sqlite, head->number, segment->ids.first_id - 1, rows, &row, error))
         return FALSE;
-      if (row == NULL || get_span (row, SMALL_BYTES) != span ||
-          !has_room (segment, hw_row_get_first_id (row)) ||
-          !hw_row_add_postings (row, segment->postings))
+      if (row == NULL || !prepend_row (segment, row, span))
         break;
-      segment->ids.first_id = hw_row_get_first_id (row);
     }
   return TRUE;
 }
@@ -111,35 +127,58 @@ write_parts (HwSqlite *sqlite, const HwSegment *segment, GError **error)
   return TRUE;
 }
 
+/* Adds the segment that ends with the last of the @n @rows. */
 static gboolean
-add_segment (HwSqlite *sqlite, const HwHead *head, const HwRow *last, GError **error)
+add_segment (HwSqlite *sqlite, const HwHead *head, const HwRow *rows, guint n, GError **error)
 {
+  const HwRow *last = &rows[n - 1];
   guint64 span = get_span (last, SMALL_BYTES);
   gboolean is_large = span / SMALL_PER_LARGE < last->total / SMALL_BYTES / SMALL_PER_LARGE;
   g_auto (HwSegment) segment = {
     head->number, { last->last_id + 1, last->last_id }, HW_SEGMENT_WHOLE, hw_postings_new ()
   };
 
-  if (!add_rows (sqlite, head, span, &segment, error))
-    return FALSE;
-  if (segment.ids.first_id > segment.ids.last_id)
+  while (n > 0 && prepend_row (&segment, &rows[n - 1], span))
+    n--;
+  if (segment.ids.first_id > segment.ids.last_id || last->last_id < head->first_id)
     return TRUE;
-  if (is_large && !absorb (sqlite, &segment, error))
+  if ((n == 0 && !add_stored_rows (sqlite, head, span, &segment, error)) ||
+      (is_large && !absorb (sqlite, &segment, error)))
     return FALSE;
   hw_postings_sort (segment.postings);
-  return is_large ? write_parts (sqlite, &segment, error)
-                  : hw_sqlite_write_segment (sqlite, &segment, error);
+  return is_large && segment.postings->len > WHOLE_MAX
+           ? write_parts (sqlite, &segment, error)
+           : hw_sqlite_write_segment (sqlite, &segment, error);
 }
 
 gboolean
-hw_topic_index_extend (HwSqlite *sqlite, const HwHead *head, const GArray *rows, GError **error)
+hw_topic_index_catch_up (HwSqlite *sqlite, const HwHead *head, guint64 *deferred_id, GError **error)
 {
+  g_autoptr (GArray) rows = hw_rows_new ();
+  guint64 id = *deferred_id;
+  HwRow *row = NULL;
+
+  *deferred_id = 0;
+  if (id > 0 && id >= head->first_id && !read_row (sqlite, head->number, id, rows, &row, error))
+    return FALSE;
+  return row == NULL || add_segment (sqlite, head, row, 1, error);
+}
+
+gboolean
+hw_topic_index_extend (
+  HwSqlite *sqlite, const HwHead *head, const GArray *rows, guint64 *deferred_id, GError **error)
+{
+  const HwRow *each = (const HwRow *) rows->data;
+  guint64 bytes = each[rows->len - 1].total - (each->total - each->lines->len);
+
   for (guint i = 0; i < rows->len; i++)
     {
-      const HwRow *row = &g_array_index (rows, HwRow, i);
-
-      if (get_span (row, SMALL_BYTES) < row->total / SMALL_BYTES &&
-          !add_segment (sqlite, head, row, error))
+      if (get_span (&each[i], SMALL_BYTES) == each[i].total / SMALL_BYTES)
+        continue;
+      if (bytes < SMALL_BYTES / 2)
+        *deferred_id = each[i].last_id;
+      else if (!hw_topic_index_catch_up (sqlite, head, deferred_id, error) ||
+               !add_segment (sqlite, head, each, i + 1, error))
         return FALSE;
     }
   return TRUE;

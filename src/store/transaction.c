@@ -233,7 +233,8 @@ write_rows (HwPart *part, gssize *budget, HwSqlite *sqlite, GError **error)
     *budget += (gssize) g_array_index (part->rows, HwRow, i).lines->len;
   if (!trim (part, FALSE, sqlite, error) || !sweep (part, budget, sqlite, error) ||
       !hw_sqlite_write_rows (sqlite, part->rows, error) ||
-      (!part->omits_index && !hw_topic_index_extend (sqlite, &part->head, part->rows, error)))
+      (!part->omits_index &&
+       !hw_topic_index_extend (sqlite, &part->head, part->rows, &part->unindexed_id, error)))
     return FALSE;
   /* A seed in this transaction may have emptied the log after some of the new rows. */
   part->must_sweep |= must_sweep;
@@ -243,7 +244,9 @@ write_rows (HwPart *part, gssize *budget, HwSqlite *sqlite, GError **error)
 static gboolean
 write_part (HwPart *part, gssize *budget, HwRecords *heads, HwSqlite *sqlite, GError **error)
 {
-  if (!write_rows (part, budget, sqlite, error) || !write_held (part, budget, sqlite, error))
+  if ((part->catches_up &&
+       !hw_topic_index_catch_up (sqlite, &part->head, &part->unindexed_id, error)) ||
+      !write_rows (part, budget, sqlite, error) || !write_held (part, budget, sqlite, error))
     return FALSE;
   if (part->is_deleted && !part->must_sweep &&
       !hw_sqlite_sweep_records (sqlite, part->head.number, budget, &part->must_sweep, error))
@@ -280,6 +283,9 @@ write_all (HwTransaction *self, HwRecords *heads, HwSqlite *sqlite, GError **err
         return FALSE;
       self->has_deleted |= part->swept_id > 0 || part->released_id > 0 || part->is_deleted;
     }
+  if (self->may_exceed &&
+      !hw_sqlite_shed_segments (sqlite, self->drops_index, &self->lacks_index, error))
+    return FALSE;
   return self->omits_heads || hw_sqlite_write_records (sqlite, heads, error);
 }
 

@@ -15,6 +15,8 @@ typedef struct
   guint64 hold_id;      /* rows from this id on stay, even in front of the head */
   gboolean must_sweep;  /* (inout): rows in front of the head may be left */
   guint64 swept_id;     /* (out): the rows up to this id were deleted; 0: none */
+  guint64 unindexed_id; /* (inout): see hw_topic_index_extend() */
+  gboolean catches_up;  /* indexes that segment */
   gboolean omits_index; /* nobody will search the rows */
   gboolean is_deleted;  /* the records of the log go with its last row */
 
@@ -36,11 +38,13 @@ typedef struct
   guint64 max_bytes;    /* of the database and its write-ahead log */
   gboolean may_exceed;  /* the transaction does not fail at that limit */
   gboolean omits_heads; /* see hw_transaction_is_append() */
+  gboolean drops_index; /* the oldest part of it, to make room */
 
   /* A commit fills these in. */
   gboolean has_deleted; /* events, or records that may have held one */
   guint64 file_bytes;   /* see hw_sqlite_measure() */
   guint64 used_bytes;
+  gboolean lacks_index; /* known only with `may_exceed` */
   gboolean may_use_ids; /* buses in memory may use their new ids, even if the commit has failed */
 } HwTransaction;
 

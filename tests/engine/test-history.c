@@ -223,6 +223,23 @@ test_ring_is_skipped (void)
   g_assert_cmpuint (h.t.bus->log->ring.segment_bytes, ==, 0);
 }
 
+static void
+test_closing_event_is_not_skipped (void)
+{
+  g_auto (TestHistory) h = test_history_new (2000, FALSE);
+  g_autoptr (HwSubscription) reader = NULL;
+  HwDelivery delivery;
+
+  /* It completes a segment of the ring. */
+  for (guint i = 1; i < 1023; i++)
+    publish (&h, "a");
+  test_history_add (&h, hw_event_new_session_closed ("b", h.t.bus->log->system, h.t.now));
+  reader = test_history_subscribe (&h, "{'last-event-id': <uint64 0>, 'patterns': <['b']>}");
+  g_assert_true (test_history_next (&h, reader, &delivery));
+  g_assert_cmpuint (delivery.event->id, ==, 1023);
+  hw_event_unref (delivery.event);
+}
+
 /* --- Against a plain scan -------------------------------------------------------------------- */
 
 static void
@@ -306,6 +323,7 @@ main (int argc, char **argv)
   g_test_add_func ("/history/search/needs-few-reads", test_reads_are_few);
   g_test_add_func ("/history/search/yields-to-the-main-loop", test_search_yields);
   g_test_add_func ("/history/search/skips-other-topics-in-the-ring", test_ring_is_skipped);
+  g_test_add_func ("/history/search/finds-the-closing-event", test_closing_event_is_not_skipped);
   g_test_add_func ("/history/search/matches-a-plain-scan", test_ranges_match_a_scan);
   return g_test_run ();
 }

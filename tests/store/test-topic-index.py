@@ -12,6 +12,7 @@ import re
 import sqlite3
 import sys
 import urllib.parse
+from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parent.parent / "groups"))
@@ -120,6 +121,28 @@ class CostTest(IndexCase):
         self.call("DELETE", "b")
         wait_until(lambda: self.sql("SELECT count(*) FROM segments") == [(0,)], "an empty index")
 
+    def test_small_commits_index_one_bus_at_a_time(self):
+        self.begin()
+        buses = [f"b{number}" for number in range(20)]
+        for bus in buses:
+            self.call("PUT", bus, DURABLE)
+            self.offer(bus, [event(130_000)])
+        before = self.metric("headway_store_commits_total")
+        with ThreadPoolExecutor(len(buses)) as pool:
+            list(pool.map(lambda bus: self.offer(bus, [event(2000)]), buses))
+        wait_until(lambda: self.metric("headway_store_commits_total") > before + len(buses), "a commit for each")
+        self.assertEqual(self.sql("SELECT count(DISTINCT bus), min(first), max(last) FROM segments"), [(len(buses), 1, 2)])
+
+    def test_a_reservation_comes_before_the_index(self):
+        self.begin(store_max_bytes=32 * MIB)
+        self.call("PUT", "quiet", {**DURABLE, "keepBytes": 6 * MIB})
+        self.call("PUT", "b", {**DURABLE, "keepBytes": 16 * MIB})
+        for _ in range(9):
+            self.offer("quiet", [event(0, "q")] * 5000)
+        self.publish((event(0, f"{number % 4096:x}.a.a.a.a.a.a") for number in range(125_000)), (1000,))
+        self.assertEqual(self.call("GET", "quiet")["firstEventId"], 1)
+        self.assertGreater(self.sql("SELECT sum(length(envelopes)) FROM commits WHERE bus = 2")[0][0], 15.5 * MIB)
+
 
 class DamageTest(IndexCase):
     IDS = list(range(6, 30_000, 3000))
@@ -135,6 +158,12 @@ class DamageTest(IndexCase):
                        "DELETE FROM segments WHERE part < 16", "DELETE FROM segments"):
             self.sql(damage)
             self.assertEqual(self.read("chat.5"), (self.IDS, []), damage)
+
+    def test_events_in_front_of_the_index_are_found(self):
+        self.sql("DELETE FROM segments")
+        self.publish(event(10, "other") for _ in range(5000))
+        self.restart()
+        self.assertEqual(self.read("chat.5"), (self.IDS, []))
 
     def test_a_damaged_event_is_a_gap_for_those_who_may_want_it(self):
         self.sql("UPDATE commits SET checksum = 0 WHERE 9006 BETWEEN last - count + 1 AND last")

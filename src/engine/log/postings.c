@@ -90,20 +90,32 @@ hw_postings_add (GArray *self, guint64 id, const char *topic)
       g_array_append_vals (self, &(guint32){ keys[i] | get_block (id) }, 1);
 }
 
-static int
-compare_postings (gconstpointer a, gconstpointer b)
+/* One pass of a radix sort. qsort() would take ten times as long, while a commit waits. */
+static void
+sort_by_byte (const guint32 *from, guint32 *to, guint n, guint shift)
 {
-  return (*(const guint32 *) a > *(const guint32 *) b) -
-         (*(const guint32 *) a < *(const guint32 *) b);
+  guint starts[256 + 1] = { 0 };
+
+  for (guint i = 0; i < n; i++)
+    starts[(from[i] >> shift & 255) + 1]++;
+  for (guint i = 1; i < 256; i++)
+    starts[i] += starts[i - 1];
+  for (guint i = 0; i < n; i++)
+    to[starts[from[i] >> shift & 255]++] = from[i];
 }
 
 void
 hw_postings_sort (GArray *self)
 {
   guint32 *postings = (guint32 *) self->data;
+  g_autofree guint32 *other = g_new (guint32, self->len);
   guint n = 0;
 
-  g_array_sort (self, compare_postings);
+  for (guint shift = 0; shift < 32; shift += 16)
+    {
+      sort_by_byte (postings, other, self->len, shift);
+      sort_by_byte (other, postings, self->len, shift + 8);
+    }
   for (guint i = 0; i < self->len; i++)
     if (n == 0 || postings[i] != postings[n - 1])
       postings[n++] = postings[i];
