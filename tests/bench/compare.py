@@ -20,7 +20,7 @@ sys.dont_write_bytecode = True
 import bench  # noqa: E402
 import rows  # noqa: E402
 
-PEERS = ('raw-each', 'raw-batch', 'nchan', 'redis', 'valkey', 'nats', 'jetstream', 'bare', 'bare-http', 'signals')
+PEERS = ('raw-each', 'raw-batch', 'nchan', 'redis', 'valkey', 'nats', 'jetstream', 'bare', 'bare-http', 'signals', 'plain')
 ROWS = {row.name: row for row in rows.all_rows() if not row.name.startswith(('durable', 'cluster', 'engine'))}
 
 

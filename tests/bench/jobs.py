@@ -166,7 +166,8 @@ def backlog(scale, principals):
 
 
 def pauses(scale, full_count):
-    """The longest pause of the main loop while all jobs fail, are retried, and are deleted as dead letters with their group."""
+    """The longest pause of the main loop while all jobs fail and are retried, while their bus moves into memory and back with
+    them as dead letters, nearly all of which have left its ring, and while they are deleted with their group."""
     count, numbers = scale.count(full_count), {}
     with Queue() as server:
         server.fill_group(count)
@@ -177,21 +178,12 @@ def pauses(scale, full_count):
             server.call('POST', f'{GROUP}/failed/retry', {'all': True})
             server.confirm_group(waiting=count)
         server.nack(count, retry=False)
-        with server.longest_pause(numbers, 'delete_ms'):
-            server.call('DELETE', GROUP)
-    return {**numbers, 'longest_ms': max(numbers.values())}
-
-
-def move_pauses(scale, full_count):
-    """The same while a bus with that many dead letters, nearly all of which have left its ring, moves into memory and back."""
-    count, numbers = scale.count(full_count), {}
-    with Queue() as server:
-        server.fill_group(count)
-        server.nack(count, retry=False)
         for storage in 'memory', 'durable':
             with server.longest_pause(numbers, f'{storage}_ms'):
                 server.call('PATCH', '/bus/bench', {'storage': storage, 'whenFull': 'drop', 'ringMaxBytes': 1 << 28})
         server.confirm_group(failed=count, lost=0)
+        with server.longest_pause(numbers, 'delete_ms'):
+            server.call('DELETE', GROUP)
     return {**numbers, 'longest_ms': max(numbers.values())}
 
 

@@ -8,6 +8,7 @@ import textwrap
 from collections.abc import Iterator
 from typing import Any
 
+import library_jobs
 import node_jobs
 import python_jobs
 from contenders import REDIS_KINDS
@@ -41,7 +42,7 @@ SUMMARY = [
     Figure('The same, median latency', 'sse-1000-100-w1', 'p50_us', 'µs', 'headway', ['nchan', 'raw-each']),
     Figure('SSE to 1000 subscribers, 16 events in flight', 'sse-1000-100-w16', *DELIVERIES, 'headway', ['nchan', 'raw-batch'],
            is_headline=True),
-    Figure('The same over HTTPS', 'server-https-w16', *DELIVERIES, 'headway', ['nchan']),
+    Figure('The same over HTTPS, to 200 subscribers', 'server-https-w16', *DELIVERIES, 'headway', ['nchan']),
     Figure('Memory per idle SSE subscriber', 'memory-readers', 'idle_bytes_per_reader', 'bytes', 'headway', ['nchan']),
     Figure('One HTTP POST per event', 'publish-http', *EVENTS, 'post', ['bare-http']),
     Figure('NDJSON over one HTTP request', 'publish-http', *EVENTS, 'lines'),
@@ -61,6 +62,8 @@ SUMMARY = [
     Figure('`headway log --json` of a million events', 'history-log', *EVENTS, '1000000'),
     *(Figure(f'Jobs, 4 workers in C, {how}', f'jobs-{n}', *JOBS, 'headway', [REDIS_KINDS, 'jetstream'], is_headline=True)
       for n, how in ((1, 'one at a time'), (64, 'batches of 64'))),
+    *(Figure(f'Jobs, a Python worker on libheadway, over {name}', f'library-jobs-{transport}', *JOBS, 'library', ['plain'],
+             is_headline=True) for transport, name in library_jobs.TRANSPORTS.items()),
     *(Figure(f'Jobs, a worker of the {language} package, {how}', f'{row}-jobs-{n}', *JOBS, 'headway', [peers], is_headline=True)
       for language, row, peers in (('Python', 'python', python_jobs.CELERY), ('Node.js', 'node', node_jobs.PEERS))
       for n, how in ((1, 'one at a time'), (32, '32 at a time'))),

@@ -20,7 +20,7 @@ highest_rates: dict[Hashable, float] = {}
 @dataclasses.dataclass
 class Scale:
     seconds: float = SECONDS
-    warm: float = 0.3
+    warm: float = 0.2
     repetitions: int = ROUNDS
     size: float = 1.0  # below 1, the large backlogs and histories shrink for a trial
     adapts_backlogs: bool = True

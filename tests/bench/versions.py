@@ -22,7 +22,7 @@ LABELS = {
     'bare-http': 'bare SoupServer {libsoup}', 'bare': 'bare GDBus {GLib} service', 'signals': 'plain signals on dbus-daemon {dbus-daemon}',
     'pgbench': 'pgbench {PostgreSQL}', 'pg-boss': 'pg-boss {pg-boss}', 'graphile-worker': 'Graphile Worker {graphile-worker}',
     'bullmq-redis': 'BullMQ {bullmq} on Redis {redis}', 'bullmq-valkey': 'BullMQ {bullmq} on Valkey {valkey}',
-    'celery': 'Celery {celery} on {broker}', 'celery-light': 'Celery {celery} on {broker}',
+    'celery': 'Celery {celery} on {broker}', 'celery-light': 'Celery {celery} on {broker}', 'plain': 'plain loop in Python {Python}',
 }
 
 
