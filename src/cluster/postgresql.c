@@ -12,6 +12,9 @@
 /* The cluster looks after deadlines at this interval. */
 #define TICK_MS 200
 
+/* The main loop cannot wait for less than a millisecond, so it does not after a quicker commit. */
+#define GATHER_MIN_US 500
+
 /* The pause between attempts to connect doubles up to the first limit while publishers may be
  * waiting, and up to the second otherwise. */
 #define BACKOFF_MIN_US  (100 * G_TIME_SPAN_MILLISECOND)
@@ -345,7 +348,7 @@ on_answered (gpointer data, const PGresult *result, const GError *refusal)
   if (self->machine.trouble != NULL && asker != NULL)
     set_trouble (self, NULL);
   if (kind == HW_QUERY_APPEND || kind == HW_QUERY_EXTEND)
-    hw_turns_expect (&self->machine.turns, self->begun_us, now_us);
+    hw_turns_expect (&self->machine.turns, self->begun_us, now_us, GATHER_MIN_US);
   self->begun_us = now_us;
   if (asker != NULL)
     hw_coordinator_take_answer (&self->coordinator, asker, kind, result, refusal);

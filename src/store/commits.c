@@ -6,6 +6,12 @@
 #include "base/clock.h"
 #include "base/error.h"
 
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+/* After a quicker commit, a timer would cost more than waiting for publishers saves. */
+#define GATHER_MIN_US 100
+
 /* A log waits for its ids, or a caller for a transaction. */
 typedef struct
 {
@@ -161,7 +167,7 @@ hw_commits_check_move (HwStateStore *self)
     hw_commits_abort_move (self, error);
 }
 
-/* The events of a move have been read, or the wait for further batches is over. */
+/* The events of a move have been read. */
 static void
 on_ready (gpointer self)
 {
@@ -255,7 +261,7 @@ on_committed (const GError *error, gpointer user_data)
                        self->trouble);
     }
   g_tree_remove_all (self->writing);
-  hw_turns_expect (&self->durable.turns, self->begun_us, g_get_monotonic_time ());
+  hw_turns_expect (&self->durable.turns, self->begun_us, g_get_monotonic_time (), GATHER_MIN_US);
   while (written.length > 0)
     answer_batch (self, hw_turns_entry_pop (&written));
   answer_waiters (self, self->transaction->may_use_ids);
@@ -266,14 +272,30 @@ on_committed (const GError *error, gpointer user_data)
   hw_commits_begin (self);
 }
 
-/* Returns: TRUE if the next transaction waits for further batches. */
+static void
+on_gathered (gpointer data)
+{
+  HwStateStore *self = data;
+
+  if (self->timer_fd >= 0 && read (self->timer_fd, &(guint64){ 0 }, sizeof (guint64)) > 0)
+    self->timer_us = 0;
+  hw_commits_begin (self);
+}
+
+/* Returns: TRUE if the next transaction waits for further batches. The main loop rounds a time up
+ * to milliseconds, which is several commits on a fast disk, so a timer ends the wait sooner. */
 static gboolean
 gather (HwStateStore *self)
 {
   gint64 start_us = hw_turns_get_start_us (&self->durable.turns);
   gboolean waits = start_us > g_get_monotonic_time ();
+  const struct itimerspec time = { .it_value = { start_us / G_USEC_PER_SEC,
+                                                 start_us % G_USEC_PER_SEC * 1000 } };
 
   hw_polled_set_due (&self->gathered, waits ? start_us : -1);
+  if (waits && self->timer_fd >= 0 && self->timer_us != start_us &&
+      timerfd_settime (self->timer_fd, TFD_TIMER_ABSTIME, &time, NULL) == 0)
+    self->timer_us = start_us;
   return waits;
 }
 
@@ -322,7 +344,10 @@ hw_commits_init (HwStateStore *self)
 {
   self->changes = hw_records_new ();
   self->writing = hw_records_new ();
-  hw_polled_init (&self->gathered, on_ready, self);
+  hw_polled_init (&self->gathered, on_gathered, self);
+  self->timer_fd = timerfd_create (CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+  if (self->timer_fd >= 0)
+    hw_polled_set_socket (&self->gathered, self->timer_fd, NULL);
 }
 
 void
@@ -339,6 +364,8 @@ hw_commits_clear (HwStateStore *self)
   g_clear_handle_id (&self->retry_id, g_source_remove);
   g_clear_handle_id (&self->tick_id, g_source_remove);
   hw_polled_clear (&self->gathered);
+  if (self->timer_fd >= 0)
+    close (g_steal_fd (&self->timer_fd));
   g_clear_pointer (&self->transaction, hw_transaction_free);
   g_queue_clear_full (&self->waiters, waiter_free);
   g_tree_unref (self->changes);

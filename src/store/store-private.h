@@ -74,6 +74,8 @@ struct _HwStateStore
   GError *trouble; /* owned, nullable: why the last transaction has failed */
   guint retry_id;
   HwPolled gathered; /* its turn ends the wait for further batches */
+  int timer_fd;      /* owned: of `gathered`; -1: none */
+  gint64 timer_us;   /* when it expires */
   guint tick_id;
 
   HwRecords *unreadable; /* owned: the names of stored buses that this version cannot open */

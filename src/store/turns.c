@@ -9,8 +9,6 @@
  * gets a quantum and goes to the back. */
 #define QUANTUM (64 * 1024)
 
-/* The main loop cannot wait for less than a millisecond, so it does not after a quicker commit. */
-#define SLOW_COMMIT_US 500
 /* A commit waits for further batches up to this time, number and weight. */
 #define GATHER_BATCHES 64
 #define GATHER_US      5000
@@ -292,12 +290,12 @@ hw_turns_refuse (HwTurns *self, gint64 queued_us, const GError *error)
 /* --- The start of a commit ------------------------------------------------------------------- */
 
 void
-hw_turns_expect (HwTurns *self, gint64 begun_us, gint64 now_us)
+hw_turns_expect (HwTurns *self, gint64 begun_us, gint64 now_us, gint64 min_us)
 {
   gint64 took_us = now_us - begun_us;
 
   self->last_length = self->length;
-  self->expected_us = took_us >= SLOW_COMMIT_US ? now_us + MIN (took_us, GATHER_US) : 0;
+  self->expected_us = took_us >= min_us ? now_us + MIN (took_us, GATHER_US) : 0;
 }
 
 gint64

@@ -53,8 +53,9 @@ void hw_turns_answer (HwTurns *self, HwTurnsEntry *entry, const GError *error);
 /* Refuses the waiting batches that were queued at @queued_us or earlier. */
 void hw_turns_refuse (HwTurns *self, gint64 queued_us, const GError *error);
 
-/* A commit has lasted from @begun_us to @now_us, and its batches are about to be answered. */
-void hw_turns_expect (HwTurns *self, gint64 begun_us, gint64 now_us);
+/* A commit has lasted from @begun_us to @now_us, and its batches are about to be answered. If that
+ * was less than @min_us, the next one waits for nobody. */
+void hw_turns_expect (HwTurns *self, gint64 begun_us, gint64 now_us, gint64 min_us);
 /* Returns: when the next commit should begin, or 0 for at once. Publishers that have just got their
  * answers often send again, and one commit for all is cheaper than two (decision 117). */
 gint64 hw_turns_get_start_us (const HwTurns *self);

@@ -189,7 +189,7 @@ test_commit_waits_for_the_last_publishers (void)
 
   set_up (&f);
   push (&f, "a", "one", 2, 10);
-  hw_turns_expect (&f.turns, 1000, 3000);
+  hw_turns_expect (&f.turns, 1000, 3000, 500);
   take (&f, LARGE, "a", "one");
   push (&f, "a", "one", 1, 10);
   g_assert_cmpint (hw_turns_get_start_us (&f.turns), ==, 5000);
