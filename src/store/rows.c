@@ -7,8 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Reads, retention and damage take whole rows. Only a single event makes a row larger than this. */
-#define ROW_BYTES (64 * 1024)
+/* Reads, retention and damage take whole rows, even if a reader wants one event of them. In
+ * PostgreSQL a row costs more. Only a single event makes a row larger than this. */
+#define ROW_BYTES         ((gsize) 16 * 1024)
+#define CLUSTER_ROW_BYTES ((gsize) 64 * 1024)
 
 /* Held events are released one by one, and each release writes the rest of its row again. */
 #define HELD_ROW_BYTES 900
@@ -42,10 +44,11 @@ ensure_row (GArray *rows, const HwHead *head, gsize size)
   HwRow *last = rows->len > 0 ? &g_array_index (rows, HwRow, rows->len - 1) : NULL;
   /* The event has no id in its size yet. */
   gsize slack = 32;
-  gsize room = last != NULL ? ROW_BYTES - 1 : MIN (head->expected, ROW_BYTES - 1);
+  gsize max = head->omits_ids ? CLUSTER_ROW_BYTES : ROW_BYTES;
+  gsize room = last != NULL ? max - 1 : MIN (head->expected, max - 1);
   HwRow row;
 
-  if (last != NULL && last->last_id == head->last_id && last->lines->len + size + slack < ROW_BYTES)
+  if (last != NULL && last->last_id == head->last_id && last->lines->len + size + slack < max)
     return last;
   row = (HwRow){
     .number = head->number,
