@@ -376,14 +376,15 @@ on_exited (GObject *source, GAsyncResult *result, gpointer user_data)
 }
 
 /* In a session of its own, the command does not get the Ctrl-C of the terminal, and cannot be
- * stopped for using it. The kernel kills the command if this process dies before the watchdog knows
- * it. */
+ * stopped for using it. The kernel kills the command if this process dies while it has no
+ * watchdog. */
 static void
 set_up_child (gpointer user_data)
 {
   const pid_t *parent = user_data;
 
   setsid ();
+  hw_cli_watchdog_join ();
   prctl (PR_SET_PDEATHSIG, SIGKILL);
   /* The parent may have died before the line above. */
   if (getppid () != *parent)
@@ -500,9 +501,12 @@ hw_cli_child_start (const HwCliChildOptions *options,
   HwCliChild *self;
   const char *id;
 
+  id = process != NULL ? g_subprocess_get_identifier (process) : NULL;
+  /* The child has ended already, and its id may be used again. */
+  if (id == NULL)
+    hw_cli_watchdog_set (0, FALSE);
   if (process == NULL)
     return NULL;
-  id = g_subprocess_get_identifier (process);
   self = g_new (HwCliChild, 1);
   *self = (HwCliChild){
     .ref_count = 2,

@@ -7,12 +7,15 @@
 #include "cli/cli.h"
 
 #include <fcntl.h>
+#include <gio/gunixoutputstream.h>
 #include <glib/gi18n.h>
+#include <signal.h>
 #include <unistd.h>
 
-/* Each line is the whole list, so only the last one counts. */
+/* A line is the whole list, or a plus sign and one more group. */
 #define WATCHDOG                                                                                   \
-  "trap '' HUP INT TERM; while read -r line; do groups=$line; done; "                              \
+  "trap '' HUP INT TERM; while read -r line; do "                                                  \
+  "case $line in +*) groups=\"$groups ${line#+}\";; *) groups=$line;; esac; done; "                \
   "for group in $groups; do kill -s KILL -- -$group 2>&-; done"
 
 /* The pipe stays open even if the terminal has gone. */
@@ -24,6 +27,7 @@
 
 static GSubprocessLauncher *watchdog_launcher; /* owned */
 static GSubprocess *watchdog;                  /* owned, nullable */
+static int watchdog_fd = -1;                   /* its standard input */
 static GHashTable *groups;                     /* owned: the set of watched process groups */
 
 static void
@@ -77,6 +81,7 @@ static void start_watchdog (gpointer user_data);
 static void
 on_watchdog_died (GObject *source, GAsyncResult *result, gpointer user_data)
 {
+  watchdog_fd = -1;
   g_clear_object (&watchdog);
   g_timeout_add_once (RESTART_MS, start_watchdog, NULL);
 }
@@ -86,7 +91,11 @@ start_watchdog (gpointer user_data)
 {
   watchdog = spawn (watchdog_launcher, WATCHDOG, "headway-watchdog");
   if (watchdog != NULL)
-    g_subprocess_wait_async (watchdog, NULL, on_watchdog_died, NULL);
+    {
+      watchdog_fd =
+        g_unix_output_stream_get_fd (G_UNIX_OUTPUT_STREAM (g_subprocess_get_stdin_pipe (watchdog)));
+      g_subprocess_wait_async (watchdog, NULL, on_watchdog_died, NULL);
+    }
   send_groups ();
 }
 
@@ -108,6 +117,22 @@ hw_cli_watchdog_start (HeadwayClient *client)
   watchdog_launcher = g_steal_pointer (&launcher);
   groups = g_hash_table_new (NULL, NULL);
   start_watchdog (NULL);
+}
+
+void
+hw_cli_watchdog_join (void)
+{
+  char line[16];
+  gsize start = sizeof line;
+  G_GNUC_UNUSED gssize written;
+
+  line[--start] = '\n';
+  for (pid_t rest = getpid (); rest > 0; rest /= 10)
+    line[--start] = (char) ('0' + rest % 10);
+  line[--start] = '+';
+  signal (SIGPIPE, SIG_IGN);
+  written = write (watchdog_fd, line + start, sizeof line - start);
+  signal (SIGPIPE, SIG_DFL);
 }
 
 void

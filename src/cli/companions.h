@@ -13,6 +13,10 @@ G_BEGIN_DECLS
 void hw_cli_watchdog_start (HeadwayClient *client);
 void hw_cli_watchdog_set (GPid group, gboolean is_watched);
 
+/* Has the process group of a new child watched until the next hw_cli_watchdog_set(). The child
+ * calls this before execve(), so that no command runs unwatched. Async-signal-safe. */
+void hw_cli_watchdog_join (void);
+
 /* Copies the pipe @from to the descriptor @to for as long as it has a writer. @to: -1 discards. */
 void hw_cli_relay_start (int from, int to);
 
