@@ -112,9 +112,15 @@ slot_take (World *w, Slot *slot, guint max_events, gsize max_bytes)
   g_autoptr (GPtrArray) got = g_ptr_array_new_with_free_func (g_free);
   g_autoptr (GPtrArray) expected = g_ptr_array_new_with_free_func (g_free);
   HwDelivery deliveries[64];
+  /* The model has no index of topics, which changes how far one take of a replay gets. So such a
+   * replay is compared from one event to the next. */
+  gboolean may_skip = slot->model->is_replaying && slot->model->wish.patterns != NULL;
   guint n;
 
-  n = hw_subscription_take (slot->real, w->t.now, max_events, max_bytes, G_MAXUINT64, deliveries);
+  max_events = may_skip ? 1 : max_events;
+  do
+    n = hw_subscription_take (slot->real, w->t.now, max_events, max_bytes, G_MAXUINT64, deliveries);
+  while (may_skip && n == 0 && hw_subscription_is_ready (slot->real));
   for (guint i = 0; i < n; i++)
     {
       g_ptr_array_add (got, test_dup_envelope (deliveries[i].event, NULL));
@@ -125,7 +131,9 @@ slot_take (World *w, Slot *slot, guint max_events, gsize max_bytes)
       w->n_delivered += deliveries[i].resume_id > 0;
       hw_event_unref (deliveries[i].event);
     }
-  model_sub_take (slot->model, w->t.now.real_us / 1000, max_events, max_bytes, expected);
+  do
+    model_sub_take (slot->model, w->t.now.real_us / 1000, max_events, max_bytes, expected);
+  while (may_skip && expected->len == 0 && model_sub_is_ready (slot->model));
   assert_same_texts (got, expected);
 }
 
