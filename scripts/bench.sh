@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# bench.sh [--no-tests] [--rows NAMES] [--all] [--help]
+# bench.sh [--no-tests] [--quick] [--rows NAMES] [--all] [--help]
 #
 # Builds Headway and runs the benchmark, with the options of tests/bench/bench.py. Measuring everything that is published
 # takes about 35 minutes. Keep the machine idle: a run that other processes disturb is repeated or left out.

@@ -9,6 +9,7 @@ import argparse
 import dataclasses
 import fnmatch
 import json
+import math
 import os
 import resource
 import signal
@@ -31,7 +32,9 @@ def parse_arguments():
     parser.add_argument('--rows', help='comma-separated row names, which may contain * and ?')
     parser.add_argument('--list', action='store_true', help='list the rows and exit')
     parser.add_argument('--all', action='store_true', help='add the rows and contenders that no published figure or goal needs')
-    parser.add_argument('--size', type=float, default=1, help='a trial with this fraction of the events in the history and backlog rows')
+    parser.add_argument('--quick', action='store_true', help='a trial of one short round, at a tenth of the size')
+    parser.add_argument('--minutes', type=float, help='after one round of each row, start no round later than this')
+    parser.add_argument('--size', type=float, help='a trial with this fraction of the events in the history and backlog rows')
     parser.add_argument('--keep-dirty', action='store_true', help='a trial that keeps the runs which other processes disturbed')
     parser.add_argument('--seconds', type=float, help='the length of each timed run')
     parser.add_argument('--repetitions', type=int, help='the number of rounds')
@@ -39,9 +42,11 @@ def parse_arguments():
                         help='do not measure; write the figures of docs/performance.md and README.md from the results.json of one run, '
                              'or of several parts of the same commit, where a later part replaces the rows of an earlier one')
     arguments = parser.parse_args()
-    for name in ('seconds', 'repetitions', 'size'):
+    for name in ('seconds', 'repetitions', 'minutes', 'size'):
         if getattr(arguments, name) is not None and getattr(arguments, name) <= 0:
             parser.error(f'--{name} must be greater than 0')
+    for name, value in ({'seconds': 0.5, 'repetitions': 1, 'size': 0.1} if arguments.quick else {'size': 1}).items():
+        setattr(arguments, name, getattr(arguments, name) or value)
     return arguments
 
 
@@ -128,10 +133,12 @@ class Measurement:
                 'thrown_away': self.thrown_away, 'goals': [judge(goal, contenders) for goal in self.row.goals]}
 
 
-def measure_all(measurements):
+def measure_all(measurements, deadline=math.inf):
     """Yields each row after each of its rounds. The rows take turns, so that a slow minute of the machine costs each only one round."""
     while candidates := [each for each in measurements if not each.is_complete()]:
         for measurement in candidates:
+            if measurement.rounds and time.monotonic() > deadline:
+                return
             measurement.add_round()
             yield measurement
 
@@ -241,10 +248,11 @@ def main():
         sys.exit(f'bench: {problem}')
     is_interrupted = False
     begin = time.monotonic()
+    deadline = begin + 60 * (arguments.minutes or math.inf)
     for row in rows:
         row.repetitions = arguments.repetitions or row.repetitions
     try:
-        for done in measure_all([Measurement(row, scale, arguments.keep_dirty) for row in rows]):
+        for done in measure_all([Measurement(row, scale, arguments.keep_dirty) for row in rows], deadline):
             results['rows'][done.row.name] = result = done.result()
             print(f'[{time.monotonic() - begin:.0f} s, round {len(done.rounds)} of {done.wanted}] ' + report.row_text(done.row.name, result), flush=True)
     except KeyboardInterrupt:
