@@ -89,16 +89,33 @@ send_request (GObject *session,
                                       cancellable, callback, user_data);
 }
 
+/* With GnuTLS, an HTTP response in place of the handshake has the same code as a cut record. */
+static void
+refine_error (GObject *session, GAsyncResult *result, GError **error)
+{
+  SoupMessage *message = soup_session_get_async_result_message (SOUP_SESSION (session), result);
+
+  if (error != NULL && g_error_matches (*error, G_TLS_ERROR, G_TLS_ERROR_MISC) &&
+      soup_message_get_tls_peer_certificate (message) == NULL)
+    (*error)->code = G_TLS_ERROR_NOT_TLS;
+}
+
 static GBytes *
 finish_body (GObject *session, GAsyncResult *result, GError **error)
 {
-  return soup_session_send_and_read_finish (SOUP_SESSION (session), result, error);
+  GBytes *body = soup_session_send_and_read_finish (SOUP_SESSION (session), result, error);
+
+  refine_error (session, result, error);
+  return body;
 }
 
 static GInputStream *
 finish_stream (GObject *session, GAsyncResult *result, GError **error)
 {
-  return soup_session_send_finish (SOUP_SESSION (session), result, error);
+  GInputStream *stream = soup_session_send_finish (SOUP_SESSION (session), result, error);
+
+  refine_error (session, result, error);
+  return stream;
 }
 
 static guint

@@ -232,7 +232,8 @@ hw_web_convert_error (const GError *error)
   const GIOErrorEnum unconnected[] = { G_IO_ERROR_CONNECTION_REFUSED, G_IO_ERROR_NOT_FOUND,
                                        G_IO_ERROR_PERMISSION_DENIED,
                                        G_IO_ERROR_NETWORK_UNREACHABLE };
-  gboolean is_lasting = error->domain == G_TLS_ERROR && error->code != G_TLS_ERROR_EOF;
+  gboolean is_lasting = error->domain == G_TLS_ERROR && error->code != G_TLS_ERROR_EOF &&
+                        error->code != G_TLS_ERROR_MISC;
   GError *converted =
     g_error_new (HEADWAY_ERROR, is_lasting ? HEADWAY_ERROR_FAILED : HEADWAY_ERROR_UNAVAILABLE,
                  _ ("the HTTP request failed: %s"), error->message);
@@ -245,9 +246,7 @@ hw_web_convert_error (const GError *error)
         g_strdup (_ ("the server's certificate is not trusted, has expired or is for another host; "
                      "for a private certificate authority, use --ca-file or the ca-file property"));
     }
-  /* With GnuTLS, an HTTP response in place of the handshake has no error code of its own. */
-  if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_NOT_TLS) ||
-      g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_MISC))
+  if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_NOT_TLS))
     {
       g_free (converted->message);
       converted->message = g_strdup_printf (

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* At most two calls are under way: one that gets jobs, which may wait for 20 s, and one that
- * settles or extends leases. All of them are idempotent, so a call that fails while headwayd is
- * unavailable is simply made again. The callers only change the state; step() acts on it. */
+ * settles or extends leases. A call that fails while headwayd is unavailable is simply made again:
+ * receipts count once, and the leases of a take whose answer was lost expire. The callers only
+ * change the state; step() acts on it. */
 #include "config.h"
 
 #include "lib/leases.h"

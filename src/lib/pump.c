@@ -92,15 +92,16 @@ hw_pump_get_session (HwPump *self)
   return &self->session;
 }
 
-/* libsoup keeps two connections, and uses the second only while the first is busy. */
+/* libsoup keeps two connections, and uses the second only while the first is busy. The monotonic
+ * clock would not count a suspend. */
 gint64
 hw_pump_note_request (HwPump *self)
 {
   gint64 *used_us = &self->used_us[self->n_operations > 0 ? 1 : 0];
   gint64 before_us = *used_us;
 
-  *used_us = g_get_monotonic_time ();
-  return *used_us - before_us;
+  *used_us = g_get_real_time ();
+  return ABS (*used_us - before_us);
 }
 
 void

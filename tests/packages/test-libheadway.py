@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Which HTTP requests of libheadway share a connection, and which are sent again when that connection breaks."""
+import contextlib
+import socket
 import sys
+import threading
 import time
+import urllib.parse
 
 import rig
 from rig import QUEUE
@@ -10,7 +14,8 @@ PRELUDE = """
 import gi, os, sys
 gi.require_version('Headway', '1')
 from gi.repository import GLib, Headway
-client = Headway.Client(uri=os.environ['HEADWAY_ADDRESS'], retry_ms=int(sys.argv[1]))
+client = Headway.Client(uri=os.environ['HEADWAY_ADDRESS'], retry_ms=int(sys.argv[1]),
+                        ca_file=os.environ.get('CA_FILE'), token=os.environ.get('TOKEN'))
 def manage(method, signature, *arguments): return client.call_manager(method, GLib.Variant(signature, arguments))
 for line in sys.stdin:
     try:
@@ -141,6 +146,56 @@ class Connections(rig.Case):
         time.sleep(26)
         self.call(PUBLISH)
         self.assertEqual(self.connections(), [1, 2])
+
+
+class Tls(rig.Case):
+    """A relay cuts the connection inside a TLS record of the next large answer, or of any answer."""
+    call, post, count_events = Connections.call, Connections.post, Connections.count_events
+
+    def setUp(self):
+        super().setUp()
+        self.start_daemon(*rig.tls_arguments(self.folder))
+        self.daemon.call('PUT', '/bus/q', QUEUE)
+        self.cuts = []  # the least size of a read that is cut in half
+        self.listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while client := self.listener.accept()[0]:
+                server = socket.create_connection(('127.0.0.1', urllib.parse.urlsplit(self.daemon.addresses['https']).port))
+                for arguments in (client, server, []), (server, client, self.cuts):
+                    threading.Thread(target=self.relay, args=arguments, daemon=True).start()
+
+    def relay(self, source, target, cuts):
+        with contextlib.suppress(OSError), source:
+            while data := source.recv(65536):
+                if cuts and len(data) >= cuts[0]:
+                    cuts.pop()
+                    target.sendall(data[:len(data) // 2])
+                    break
+                target.sendall(data)
+            target.shutdown(socket.SHUT_RDWR)
+
+    def start_client(self, retry_ms):
+        self.client = self.launch([sys.executable, '-u', '-c', PRELUDE, str(retry_ms)], CA_FILE=f'{self.folder}/cert.pem',
+                                  HEADWAY_ADDRESS=f'https://127.0.0.1:{self.listener.getsockname()[1]}',
+                                  TOKEN=self.daemon.token(f't{retry_ms}', 'publish,subscribe q'))
+
+    def test_a_cut_publish_is_repeated_or_in_doubt(self):
+        for retry_ms, expected in (30000, 'ok'), (0, 'in-doubt'):
+            self.start_client(retry_ms)
+            self.call(PUBLISH)
+            self.cuts.append(1)
+            self.call(PUBLISH, expected)
+        self.assertEqual((self.cuts, self.count_events()), ([], 4))
+
+    def test_a_cut_subscription_resumes(self):
+        self.daemon.call('POST', '/bus/q/events', {'topic': 't', 'data': 'x' * 100_000})
+        self.start_client(30000)
+        self.cuts.append(10_000)
+        self.call("next(e for e in Headway.Subscription(client=client, bus='q', position='0') if e.id == 1)")
+        self.assertEqual(self.cuts, [])
 
 
 if __name__ == '__main__':
