@@ -5,6 +5,7 @@
 
 #include "engine/bus.h"
 #include "store/ranges.h"
+#include "store/topic-index.h"
 
 /* Bytes beside its envelope that an event takes in the file if it has a row of its own. */
 #define ROW_OVERHEAD 96
@@ -355,15 +356,18 @@ add_retention (HwDurable *self, HwTransaction *transaction)
     }
 }
 
-/* Many buses can complete a segment at the same moment, so a transaction indexes only one. */
+/* Many buses can complete a segment at the same moment, so a transaction indexes only one, and
+ * twice as many as its @bytes of new events will need. */
 static void
-add_indexing (HwDurable *self, HwTransaction *transaction)
+add_indexing (HwDurable *self, HwTransaction *transaction, gsize bytes)
 {
-  for (guint i = 0; i < self->active->len; i++)
+  guint64 n = 1 + 2 * bytes / HW_TOPIC_INDEX_SEGMENT_BYTES;
+
+  for (guint i = 0; i < self->active->len && n > 0; i++)
     if (((Stored *) self->active->pdata[i])->unindexed_id > 0)
       {
         ensure_part (self, self->active->pdata[i], transaction)->catches_up = TRUE;
-        return;
+        n--;
       }
 }
 
@@ -499,13 +503,14 @@ hw_durable_get_part (HwDurable *self, HwLog *log, HwTransaction *transaction)
   return ensure_part (self, g_hash_table_lookup (self->open, log), transaction);
 }
 
-static void
+/* Returns: their weight. */
+static gsize
 add_batches (HwDurable *self, HwTransaction *transaction)
 {
-  gssize room = (gssize) hw_transaction_get_room (transaction);
+  gsize room = hw_transaction_get_room (transaction), bytes = 0;
   HwTurnsEntry *entry;
 
-  while (room > 0 && (entry = hw_turns_pop (&self->turns)) != NULL)
+  while (bytes < room && (entry = hw_turns_pop (&self->turns)) != NULL)
     {
       HwPart *part;
 
@@ -517,8 +522,9 @@ add_batches (HwDurable *self, HwTransaction *transaction)
       part = hw_durable_get_part (self, entry->log, transaction);
       hw_rows_add_batch (part->rows, &part->head, transaction->records, entry->batch);
       part->must_sweep |= entry->batch->is_seed;
-      room -= (gssize) entry->batch->weight;
+      bytes += entry->batch->weight;
     }
+  return bytes;
 }
 
 void
@@ -539,8 +545,7 @@ hw_durable_fill (HwDurable *self, HwTransaction *transaction, const HwBudget *bu
       if (transaction->parts->len > 0 || transaction->drops_index)
         return;
     }
-  add_batches (self, transaction);
-  add_indexing (self, transaction);
+  add_indexing (self, transaction, add_batches (self, transaction));
 }
 
 GQueue

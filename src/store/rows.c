@@ -3,14 +3,16 @@
 
 #include "store/rows.h"
 
+#include "store/vfs.h"
+
 #include <libdeflate.h>
 #include <stdio.h>
 #include <string.h>
 
-/* Reads, retention and damage take whole rows, even if a reader wants one event of them. In
- * PostgreSQL a row costs more. Only a single event makes a row larger than this. */
-#define ROW_BYTES         ((gsize) 16 * 1024)
-#define CLUSTER_ROW_BYTES ((gsize) 64 * 1024)
+/* Reads, retention and damage take whole rows. Only a single event makes a row larger than this. */
+#define ROW_BYTES ((gsize) 64 * 1024)
+/* What an overflow page of SQLite holds. */
+#define OVERFLOW_BYTES (HW_PAGE_BYTES - 4)
 
 /* Held events are released one by one, and each release writes the rest of its row again. */
 #define HELD_ROW_BYTES 900
@@ -38,17 +40,30 @@ hw_rows_new (void)
   return rows;
 }
 
+/* A reader of one topic gets a whole row for each event, so a row ends after about four pages. It
+ * waits for a size at which SQLite wastes little: the bytes beyond whole overflow pages stay in the
+ * leaf, where a few short rests or one long rest fit well. */
+static gboolean
+fills_pages (const HwRow *row)
+{
+  gsize bytes = row->lines->len + row->facts->len + HW_PAGE_BYTES / 8;
+
+  return bytes / OVERFLOW_BYTES >= 4 && bytes % OVERFLOW_BYTES < HW_PAGE_BYTES / 3;
+}
+
 static HwRow *
 ensure_row (GArray *rows, const HwHead *head, gsize size)
 {
   HwRow *last = rows->len > 0 ? &g_array_index (rows, HwRow, rows->len - 1) : NULL;
   /* The event has no id in its size yet. */
   gsize slack = 32;
-  gsize max = head->omits_ids ? CLUSTER_ROW_BYTES : ROW_BYTES;
-  gsize room = last != NULL ? max - 1 : MIN (head->expected, max - 1);
+  gsize usual = head->omits_ids ? ROW_BYTES - 1 : ROW_BYTES / 4 - 1;
+  gsize room = last != NULL ? usual : MIN (head->expected, usual);
   HwRow row;
 
-  if (last != NULL && last->last_id == head->last_id && last->lines->len + size + slack < max)
+  /* In PostgreSQL, which is where ids are omitted, a row costs more. */
+  if (last != NULL && last->last_id == head->last_id &&
+      last->lines->len + size + slack < ROW_BYTES && (head->omits_ids || !fills_pages (last)))
     return last;
   row = (HwRow){
     .number = head->number,

@@ -5,7 +5,7 @@
 
 /* A small segment has the rows that begin in one span of this many bytes of the log. Readers scan
  * what follows the last one, and a commit waits while one is made. */
-#define SMALL_BYTES ((guint64) 128 * 1024)
+#define SMALL_BYTES HW_TOPIC_INDEX_SEGMENT_BYTES
 
 /* Small segments are merged into large ones, so that a search has few to look at. A large one is
  * stored in parts by the high bits of its keys, so that a search reads little of each. */
@@ -175,10 +175,11 @@ hw_topic_index_extend (
     {
       if (get_span (&each[i], SMALL_BYTES) == each[i].total / SMALL_BYTES)
         continue;
+      if (!hw_topic_index_catch_up (sqlite, head, deferred_id, error))
+        return FALSE;
       if (bytes < SMALL_BYTES / 2)
         *deferred_id = each[i].last_id;
-      else if (!hw_topic_index_catch_up (sqlite, head, deferred_id, error) ||
-               !add_segment (sqlite, head, each, i + 1, error))
+      else if (!add_segment (sqlite, head, each, i + 1, error))
         return FALSE;
     }
   return TRUE;

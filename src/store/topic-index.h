@@ -8,6 +8,8 @@ G_BEGIN_DECLS
 
 /* The index of topics in the database (decision 215). These functions block. */
 
+#define HW_TOPIC_INDEX_SEGMENT_BYTES ((guint64) 128 * 1024)
+
 /* Indexes the segments that @rows complete. Precondition: the transaction has written @rows.
  * @deferred_id: (inout): the end of a segment that is left to hw_topic_index_catch_up(), because it
  * takes much more work than @rows do; 0: none. */

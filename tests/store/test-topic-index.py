@@ -133,6 +133,26 @@ class CostTest(IndexCase):
         wait_until(lambda: self.metric("headway_store_commits_total") > before + len(buses), "a commit for each")
         self.assertEqual(self.sql("SELECT count(DISTINCT bus), min(first), max(last) FROM segments"), [(len(buses), 1, 2)])
 
+    def test_busy_buses_are_all_indexed(self):
+        self.begin()
+        buses = [f"b{number}" for number in range(32)]
+        for bus in buses:
+            self.call("PUT", bus, DURABLE)
+        with ThreadPoolExecutor(len(buses)) as pool:
+            list(pool.map(lambda bus: [self.offer(bus, [event(50_000)]) for _ in range(20)], buses))
+        # The last three events of each bus may be in an incomplete segment, and three more in a deferred one.
+        self.assertGreaterEqual(min(self.sql("SELECT sum(last - first + 1) FROM segments GROUP BY bus"))[0], 14)
+
+    def test_small_rows_waste_little_of_their_pages(self):
+        self.begin()
+        for size in 900, 5000, 10_200:
+            self.call("PUT", "b", DURABLE)
+            self.publish([event(size)] * (8 * MIB // size), (100,))
+            [(wasted,)] = self.sql("SELECT 1.0 * sum(unused) / sum(pgsize) FROM dbstat WHERE name = 'commits'")
+            self.assertLess(wasted, 0.035, size)
+            self.call("DELETE", "b")
+            wait_until(lambda: self.sql("SELECT count(*) FROM commits") == [(0,)], "an empty store")
+
     def test_a_reservation_comes_before_the_index(self):
         self.begin(store_max_bytes=32 * MIB)
         self.call("PUT", "quiet", {**DURABLE, "keepBytes": 6 * MIB})
