@@ -8,6 +8,18 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+options=()
+for option; do
+    case $option in
+    -h | --help)
+        sed -n '3,7s/^# \?//p' scripts/bench.sh
+        exec /usr/bin/python3 tests/bench/bench.py --help
+        ;;
+    --no-tests) ;;
+    *) options+=("$option") ;;
+    esac
+done
+
 scripts/install-packages.sh build
 scripts/install-packages.sh bench || echo "bench: peers that are not installed are not measured" >&2
 scripts/install-npm.sh src/clients/node tests/bench || echo "bench: the rows of Node.js are not measured" >&2
@@ -16,8 +28,6 @@ meson compile -C build bench-tools
 status=0
 if [[ $# -eq 0 ]]; then
     meson test -C build --benchmark --print-errorlogs --suite timing || status=1
-elif [[ $1 == --no-tests ]]; then
-    shift
 fi
-/usr/bin/python3 tests/bench/bench.py --build="$PWD/build" "$@"
+/usr/bin/python3 tests/bench/bench.py --build="$PWD/build" "${options[@]}"
 exit "$status"

@@ -3,6 +3,7 @@
 import json
 import math
 import os
+import re
 
 HEADS = {
     'deliveries_per_s': 'deliveries/s', 'events_per_s': 'events/s', 'handled_per_s': 'events/s', 'p50_us': 'p50 µs', 'p99_us': 'p99 µs',
@@ -51,7 +52,7 @@ def bound_text(medians):
 def table_of(result):
     """Heads and rows of cells."""
     columns = result['columns']
-    heads = ['', *(HEADS.get(column, column.replace('_', ' ')) for column in columns)]
+    heads = ['', *(HEADS.get(column, re.sub(r'_(ns|us|ms|s)$', r' (\1)', column).replace('_', ' ')) for column in columns)]
     body = []
     for name, contender in result['contenders'].items():
         if 'median' in contender:
