@@ -42,13 +42,14 @@ hw_rows_new (void)
 
 /* A reader of one topic gets a whole row for each event, so a row ends after about four pages. It
  * waits for a size at which SQLite wastes little: the bytes beyond whole overflow pages stay in the
- * leaf, where a few short rests or one long rest fit well. */
+ * leaf, which keeps at least an eighth of a page, and packs well only if they are few. */
 static gboolean
 fills_pages (const HwRow *row)
 {
-  gsize bytes = row->lines->len + row->facts->len + HW_PAGE_BYTES / 8;
+  gsize bytes = row->lines->len + row->facts->len;
+  gsize rest = bytes % OVERFLOW_BYTES;
 
-  return bytes / OVERFLOW_BYTES >= 4 && bytes % OVERFLOW_BYTES < HW_PAGE_BYTES / 3;
+  return bytes / OVERFLOW_BYTES >= 4 && rest >= HW_PAGE_BYTES / 10 && rest < HW_PAGE_BYTES / 3;
 }
 
 static HwRow *
@@ -57,14 +58,17 @@ ensure_row (GArray *rows, const HwHead *head, gsize size)
   HwRow *last = rows->len > 0 ? &g_array_index (rows, HwRow, rows->len - 1) : NULL;
   /* The event has no id in its size yet. */
   gsize slack = 32;
-  gsize usual = head->omits_ids ? ROW_BYTES - 1 : ROW_BYTES / 4 - 1;
-  gsize room = last != NULL ? usual : MIN (head->expected, usual);
+  gsize room = last != NULL ? ROW_BYTES - 1 : MIN (head->expected, ROW_BYTES - 1);
+  /* The last row of a commit can waste a page, so a small commit is not split. In PostgreSQL, which
+   * is where ids are omitted, a row costs more. */
+  gboolean may_end_early = rows->len > 1 && !head->omits_ids;
   HwRow row;
 
-  /* In PostgreSQL, which is where ids are omitted, a row costs more. */
   if (last != NULL && last->last_id == head->last_id &&
-      last->lines->len + size + slack < ROW_BYTES && (head->omits_ids || !fills_pages (last)))
+      last->lines->len + size + slack < ROW_BYTES && !(may_end_early && fills_pages (last)))
     return last;
+  if (may_end_early)
+    room = ROW_BYTES / 3;
   row = (HwRow){
     .number = head->number,
     .lines = g_string_sized_new (MAX (room, size + slack)),

@@ -145,7 +145,7 @@ class CostTest(IndexCase):
 
     def test_small_rows_waste_little_of_their_pages(self):
         self.begin()
-        for size in 900, 5000, 10_200:
+        for size in 100, 900, 5000, 10_200:
             self.call("PUT", "b", DURABLE)
             self.publish([event(size)] * (8 * MIB // size), (100,))
             [(wasted,)] = self.sql("SELECT 1.0 * sum(unused) / sum(pgsize) FROM dbstat WHERE name = 'commits'")
