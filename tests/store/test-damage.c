@@ -227,8 +227,8 @@ test_cut_file (Fixture *f, gconstpointer unused)
 
       f->files[DATABASE].length = (gsize) left;
       write_files (f);
-      /* The schema, the tables of records, the indexes and a row that is cut hold no event. */
-      g_assert_cmpint (check_life (f), >=, N_EVENTS * (left - 11 * PAGE_BYTES) / (gint64) length);
+      /* The schema, the other tables, the indexes and a row that is cut hold no event. */
+      g_assert_cmpint (check_life (f), >=, N_EVENTS * (left - 13 * PAGE_BYTES) / (gint64) length);
     }
 }
 
