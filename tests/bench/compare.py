@@ -34,6 +34,10 @@ def compare(pool, arguments, row, contender):
     for turn in range(row.repetitions or arguments.repetitions):
         order = -1 if turn % 2 else 1
         runs = [pool.submit(run, build, row.name, contender, scale) for build in (arguments.earlier, arguments.build)[::order]]
+        if problems := [problem for done in runs if (problem := done.exception())]:
+            # An earlier build lacks what some rows measure.
+            print(f'{row.name:24} {contender:16} not compared: {repr(problems[0])[-200:]}', flush=True)
+            return
         earlier, now = (done.result() for done in runs[::order])
         for column in (row.columns[0], 'server_cpu_per_million_s'):
             if column in now:
