@@ -284,7 +284,9 @@ class MemoryTest(LimitsCase):
 
     def check_unfinished_jobs(self, state, **nack):
         count, group = 480 * SCALE, "app.jobs/groups/g"
-        self.call("PUT", "app.jobs", {**QUEUE, "keepBytes": 128 * UNIT}, self.app)
+        self.call("PUT", "app.jobs", {**QUEUE, "keepBytes": 128 * MIB}, self.app)
+        # A token for some buses may not reserve more.
+        self.call("PATCH", "app.jobs", {"keepBytes": 128 * UNIT})
         self.call("PUT", group, {}, self.app)
         for _ in range(count // 5):
             self.call("POST", "app.jobs/events", [event(100_000)] * 5, self.app)

@@ -25,7 +25,8 @@ class HomePrefix(unittest.TestCase):
         searched = subprocess.check_output(["systemd-analyze", "--user", "unit-paths"], env={"PATH": os.environ["PATH"], "HOME": home},
                                            text=True).splitlines()
         found = {os.path.basename(source) for source, target in installed.items() if os.path.dirname(target) in searched}
-        self.assertEqual(found, {"headwayd.user.service", "headwayd.user.socket", "headway-bridge.user.service"})
+        self.assertEqual(found, {"headwayd.user.service", "headwayd.user.socket", "headwayd-autostart.user.service",
+                                 "headway-bridge.user.service"})
 
 
 if __name__ == "__main__":
