@@ -12,8 +12,8 @@ sections=(build check packages)
 folders=(build build-asan)
 # These run in every check, but under the sanitizers only with --long.
 slow='cli-(sub|integration|lines|handle|jobs|scheduled|processes|log|work|input)|daemon-(start|storage|watch|tokens)'
-slow+='|dbus-(flood|burst|subscription|bridge|stream)|groups-(limits|model|states|results)|store-marks.*|cluster(-jobs)?'
-slow+='|faults-dbus-.*|daemon-access-dbus-broker|http/(publish|stream|entrance)-tls'
+slow+='|dbus-(flood|burst|subscription|bridge|stream)|groups-(limits|model|states|results)|store-(marks.*|topic-index)'
+slow+='|faults-dbus-.*|cluster(-jobs)?|daemon-access-dbus-broker|http/(publish|stream|entrance)-tls'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
 waiting='cluster-(faults|setups|guarantees)|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
 waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)'
