@@ -13,9 +13,10 @@ folders=(build build-asan)
 # These run in every check, but under the sanitizers only with --long.
 slow='cli-(sub|integration|lines|handle|jobs|scheduled|processes|log|work|input)|daemon-(start|storage|watch|tokens)'
 slow+='|dbus-(flood|burst|subscription|bridge|stream)|groups-(limits|model|states|results)|store-(marks.*|topic-index)'
-slow+='|faults-dbus-.*|cluster(-jobs)?|daemon-access-dbus-broker|http/(publish|stream|entrance)-tls'
+slow+='|faults-dbus-.*|cluster.*|daemon-access-dbus-broker|http/(publish|stream|entrance)-tls'
+slow+='|groups-jobs|timed-daemon|store-io-errors|daemon-(shares|durable)|dbus-system-bus|faults-publishers|lib-breaks'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
-waiting='cluster-(faults|setups|guarantees)|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
+waiting='cluster-guarantees|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
 waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)'
 previous=901c2b2
 is_long=false

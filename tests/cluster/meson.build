@@ -1,9 +1,13 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # These tests have a suite of their own, because they need a PostgreSQL server.
-foreach name : get_option('b_sanitize') == 'none' ? ['cluster', 'cluster-jobs', 'cluster-suites', 'cluster-guarantees',
-    'cluster-faults', 'cluster-setups', 'cluster-docs'] : ['cluster', 'cluster-jobs', 'cluster-suites']
+# What takes minutes is left to the suite `long`.
+cluster_tests = {'cluster': [], 'cluster-jobs': [], 'cluster-suites': []}
+if get_option('b_sanitize') == 'none'
+  cluster_tests += {'cluster-jobs': ['LeaderTest', 'InboxTest'], 'cluster-guarantees': [], 'cluster-docs': []}
+endif
+foreach name, cases : cluster_tests
   test(name, python,
-    args: files('test-' + name + '.py'),
+    args: [files('test-' + name + '.py'), cases],
     env: test_env,
     depends: [headwayd_exe, headway_exe],
     suite: 'cluster',
