@@ -68,6 +68,13 @@ class CancelTest(JobsCase):
         self.assertEqual([each["id"] for each in self.work(G)], list(range(1, 15_000, 3)))
         self.assert_counts(G, done=5000, cancelled=10_000)
 
+    def test_a_topic_of_300_000_jobs_stays_cancelled_after_a_crash(self):
+        self.begin_jobs("a" + "b" * 300_000, {**QUEUE, "keepBytes": 128 * 2**20})
+        self.assertEqual(self.cancel(topics=["b"]), 300_000)
+        self.restart(is_crash=True)
+        self.assertEqual([each["id"] for each in self.work(G)], [1])
+        self.assert_counts(G, done=1, cancelled=300_000)
+
     def test_marks_go_with_their_events_although_an_old_job_waits(self):
         self.begin_jobs("a" + "b" * 3000)
         self.cancel(topics=["b"])
@@ -143,15 +150,15 @@ class CancelTest(JobsCase):
 
 class WaitTest(JobsCase):
     def test_many_callers_each_get_their_own_job(self):
-        self.begin_jobs("a" * 200)
-        answers = [self.start_waiting(f"id={number}") for number in range(1, 201)]
+        self.begin_jobs("a" * 1000)
+        answers = [self.start_waiting(f"id={number}") for number in range(1, 1001)]
         self.assertFalse(self.call("GET", "b/jobs?id=1&wait=10ms")["finished"])
-        self.cancel(ids=[200])
+        self.cancel(ids=[1000])
         self.work_off(G)
         for number, answer in enumerate(answers, 1):
             page = answer()
             self.assertEqual((page["finished"], [(job["id"], job["state"]) for job in page["jobs"]]),
-                             (True, [(number, "done" if number < 200 else "cancelled")]))
+                             (True, [(number, "done" if number < 1000 else "cancelled")]))
 
     def test_a_waiting_caller_gets_the_outcome_of_a_job_whose_event_is_gone(self):
         self.begin_jobs("a", {**QUEUE, "keepSeconds": 1})
