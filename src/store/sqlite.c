@@ -50,6 +50,7 @@ typedef enum
   PUT_LONG_SPARE,
   DELETE_LONG_RECORDS,
   DELETE_LONG_SPARES,
+  NEXT_LONG_RECORD,
   EXPIRED_RECORDS,
   ADD_SEGMENT,
   READ_SEGMENT,
@@ -69,6 +70,8 @@ static const char *const texts[N_STATEMENTS] = {
   [PUT_LONG_SPARE] = "REPLACE INTO long_spares VALUES (?, ?, ?)",
   [DELETE_LONG_RECORDS] = "DELETE FROM long_records WHERE name BETWEEN ? AND ?",
   [DELETE_LONG_SPARES] = "DELETE FROM long_spares WHERE name BETWEEN ? AND ?",
+  [NEXT_LONG_RECORD] = "SELECT name FROM long_records WHERE name >= ?1"
+                       " UNION ALL SELECT name FROM long_spares WHERE name >= ?1 ORDER BY name",
   [DELETE_ROW] = "DELETE FROM commits WHERE bus = ? AND last = ?",
   [ADD_ROW] = "REPLACE INTO commits VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
   [DELETE_ROWS] = "DELETE FROM commits WHERE bus = ? AND last <= ?",
@@ -95,7 +98,6 @@ struct _HwSqlite
   sqlite3_stmt *statements[N_STATEMENTS]; /* owned */
   gint64 format;                          /* of the file as it is committed */
   gboolean can_shrink;
-  gboolean has_no_long; /* its tables for long records are known to be empty */
   guint64 max_bytes;
   guint64 max_pages;
   guint64 wal_bytes;  /* since the last checkpoint */
@@ -439,24 +441,37 @@ run_on_both (
   return TRUE;
 }
 
+/* @next: (inout) (nullable): becomes the first name of a long record from @name on; NULL: none. */
 static gboolean
-is_long_record (const char *name, const char *text)
+seek_long_record (HwSqlite *self, const char *name, char **next, GError **error)
 {
-  return strlen (name) + strlen (text) > SHORT_RECORD_BYTES;
+  sqlite3_stmt *statement = self->statements[NEXT_LONG_RECORD];
+
+  if (*next == NULL || strcmp (*next, name) >= 0)
+    return TRUE;
+  g_clear_pointer (next, g_free);
+  sqlite3_bind_text (statement, 1, name, -1, SQLITE_STATIC);
+  if (sqlite3_step (statement) == SQLITE_ROW)
+    *next = g_strdup ((const char *) sqlite3_column_text (statement, 0));
+  return finish (self, statement, error);
 }
 
 gboolean
 hw_sqlite_write_records (HwSqlite *self, HwRecords *changes, GError **error)
 {
+  /* The changes are sorted like the tables, so one seek serves all up to the next long record. */
+  g_autofree char *next_long = g_strdup ("");
+
   for (HwRecordIter at = { changes, "" }; hw_record_iter_next (&at);)
     {
-      gboolean is_long = at.text != NULL && is_long_record (at.name, at.text);
+      gboolean is_long =
+        at.text != NULL && strlen (at.name) + strlen (at.text) > SHORT_RECORD_BYTES;
       gboolean is_short = at.text != NULL && !is_long;
 
-      self->has_no_long &= !is_long;
       if (!run_on_both (self, is_short ? PUT_RECORD : DELETE_RECORDS, at.name,
                         is_short ? at.text : at.name, error) ||
-          (!self->has_no_long &&
+          (!is_long && !seek_long_record (self, at.name, &next_long, error)) ||
+          ((is_long || g_strcmp0 (next_long, at.name) == 0) &&
            !run_on_both (self, is_long ? PUT_LONG_RECORD : DELETE_LONG_RECORDS, at.name,
                          is_long ? at.text : at.name, error)))
         return FALSE;
@@ -537,12 +552,7 @@ hw_sqlite_read_records (HwSqlite *self, GError **error)
 
   if (n == hw_sqlite_scan_records (self->db, self->format, "spares", records) &&
       n == g_tree_nnodes (records))
-    {
-      self->has_no_long = TRUE;
-      for (HwRecordIter at = { records, "" }; hw_record_iter_next (&at);)
-        self->has_no_long &= !is_long_record (at.name, at.text);
-      return g_steal_pointer (&records);
-    }
+    return g_steal_pointer (&records);
   if (hw_vfs_check (self->vfs, error))
     g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "some records are damaged");
   return NULL;

@@ -3,10 +3,6 @@
 
 #include "store/topic-index.h"
 
-/* A small segment has the rows that begin in one span of this many bytes of the log. Readers scan
- * what follows the last one, and a commit waits while one is made. */
-#define SMALL_BYTES HW_TOPIC_INDEX_SEGMENT_BYTES
-
 /* Small segments are merged into large ones, so that a search has few to look at. A large one is
  * stored in parts by the high bits of its keys, so that a search reads little of each. */
 #define SMALL_PER_LARGE 16
@@ -55,7 +51,8 @@ has_room (const HwSegment *segment, guint64 first_id)
 static gboolean
 prepend_row (HwSegment *segment, const HwRow *row, guint64 span)
 {
-  if (row->last_id + 1 != segment->ids.first_id || get_span (row, SMALL_BYTES) != span ||
+  if (row->last_id + 1 != segment->ids.first_id ||
+      get_span (row, HW_TOPIC_INDEX_SEGMENT_BYTES) != span ||
       !has_room (segment, hw_row_get_first_id (row)) ||
       !hw_row_add_postings (row, segment->postings))
     return FALSE;
@@ -132,8 +129,9 @@ static gboolean
 add_segment (HwSqlite *sqlite, const HwHead *head, const HwRow *rows, guint n, GError **error)
 {
   const HwRow *last = &rows[n - 1];
-  guint64 span = get_span (last, SMALL_BYTES);
-  gboolean is_large = span / SMALL_PER_LARGE < last->total / SMALL_BYTES / SMALL_PER_LARGE;
+  guint64 span = get_span (last, HW_TOPIC_INDEX_SEGMENT_BYTES);
+  gboolean is_large =
+    span / SMALL_PER_LARGE < last->total / HW_TOPIC_INDEX_SEGMENT_BYTES / SMALL_PER_LARGE;
   g_auto (HwSegment) segment = {
     head->number, { last->last_id + 1, last->last_id }, HW_SEGMENT_WHOLE, hw_postings_new ()
   };
@@ -173,11 +171,12 @@ hw_topic_index_extend (
 
   for (guint i = 0; i < rows->len; i++)
     {
-      if (get_span (&each[i], SMALL_BYTES) == each[i].total / SMALL_BYTES)
+      if (get_span (&each[i], HW_TOPIC_INDEX_SEGMENT_BYTES) ==
+          each[i].total / HW_TOPIC_INDEX_SEGMENT_BYTES)
         continue;
       if (!hw_topic_index_catch_up (sqlite, head, deferred_id, error))
         return FALSE;
-      if (bytes < SMALL_BYTES / 2)
+      if (bytes < HW_TOPIC_INDEX_SEGMENT_BYTES / 2)
         *deferred_id = each[i].last_id;
       else if (!add_segment (sqlite, head, each, i + 1, error))
         return FALSE;

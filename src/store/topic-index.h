@@ -8,6 +8,8 @@ G_BEGIN_DECLS
 
 /* The index of topics in the database (decision 215). These functions block. */
 
+/* A small segment has the rows that begin in one span of this many bytes of the log. Readers scan
+ * what follows the last one, and a commit waits while one is made. */
 #define HW_TOPIC_INDEX_SEGMENT_BYTES ((guint64) 128 * 1024)
 
 /* Indexes the segments that @rows complete. Precondition: the transaction has written @rows.

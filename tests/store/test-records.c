@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "store/sqlite.h"
+
+#include <glib/gstdio.h>
+#include <sqlite3.h>
+
+/* Short and long records have different tables. */
+
+#define SHORT 10
+#define LONG  2000
+
+static guint n_statements;
+
+static int
+count_statement (unsigned kind, void *user_data, void *statement, void *text)
+{
+  n_statements++;
+  return 0;
+}
+
+static int
+trace_connection (sqlite3 *db, char **error, const void *routines)
+{
+  return sqlite3_trace_v2 (db, SQLITE_TRACE_STMT, count_statement, NULL);
+}
+
+static HwSqlite *
+create_database (void)
+{
+  g_autofree char *path = g_build_filename (g_get_user_state_dir (), "records.db", NULL);
+
+  g_assert_no_errno (g_mkdir_with_parents (g_get_user_state_dir (), 0700));
+  return hw_sqlite_create (path, NULL);
+}
+
+static void
+write_changes (HwSqlite *sqlite, HwRecords *changes, gboolean commits)
+{
+  g_assert_true (hw_sqlite_begin (sqlite, NULL));
+  g_assert_true (hw_sqlite_write_records (sqlite, changes, NULL));
+  g_assert_cmpint (hw_sqlite_end (sqlite, commits, NULL), ==, commits);
+}
+
+static void
+assert_stored (HwSqlite *sqlite, HwRecords *expected)
+{
+  g_autoptr (HwRecords) stored = hw_sqlite_read_records (sqlite, NULL);
+
+  g_assert_nonnull (stored);
+  g_assert_cmpint (g_tree_nnodes (stored), ==, g_tree_nnodes (expected));
+  for (HwRecordIter at = { expected, "" }; hw_record_iter_next (&at);)
+    g_assert_cmpstr (g_tree_lookup (stored, at.name), ==, at.text);
+}
+
+static void
+test_change_of_length (void)
+{
+  g_autoptr (HwSqlite) sqlite = create_database ();
+  g_autoptr (HwRecords) expected = hw_records_new ();
+
+  for (guint round = 0; round < 300; round++)
+    {
+      g_autoptr (HwRecords) changes = hw_records_new ();
+      gboolean commits = round % 5 != 4;
+
+      for (int n = g_test_rand_int_range (1, 30); n > 0; n--)
+        {
+          char *text =
+            g_test_rand_int_range (0, 3) == 0
+              ? NULL
+              : g_strnfill (g_test_rand_bit () ? SHORT : LONG, (char) ('a' + round % 26));
+
+          hw_records_put (changes, text, "%s%d", g_test_rand_bit () ? "e" : "é",
+                          g_test_rand_int_range (0, 20));
+        }
+      write_changes (sqlite, changes, commits);
+      for (HwRecordIter at = { changes, "" }; commits && hw_record_iter_next (&at);)
+        if (at.text != NULL)
+          hw_records_put (expected, g_strdup (at.text), "%s", at.name);
+        else
+          g_tree_remove (expected, at.name);
+      assert_stored (sqlite, expected);
+    }
+}
+
+static void
+test_cost_of_short_records (void)
+{
+  g_autoptr (HwSqlite) sqlite = create_database ();
+  g_autoptr (HwRecords) changes = hw_records_new ();
+
+  hw_records_put (changes, g_strnfill (LONG, 'x'), "queue 500 and more");
+  write_changes (sqlite, changes, TRUE);
+  g_tree_remove_all (changes);
+  for (guint i = 0; i < 1000; i++)
+    hw_records_put (changes, g_strnfill (SHORT, 'x'), "queue %u", i);
+  n_statements = 0;
+  write_changes (sqlite, changes, TRUE);
+  /* One for the record and one for its spare. */
+  g_assert_cmpuint (n_statements, >=, 2000);
+  g_assert_cmpuint (n_statements, <, 2020);
+}
+
+int
+main (int argc, char **argv)
+{
+  g_test_init (&argc, &argv, G_TEST_OPTION_ISOLATE_DIRS, NULL);
+  sqlite3_auto_extension (G_CALLBACK (trace_connection));
+  g_test_add_func ("/store/records/change-of-length", test_change_of_length);
+  g_test_add_func ("/store/records/cost-of-short-records", test_cost_of_short_records);
+  return g_test_run ();
+}
