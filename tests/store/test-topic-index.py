@@ -111,6 +111,14 @@ class CostTest(IndexCase):
             self.assertLess(self.count_bytes_read() - before, 2 * MIB, pattern)
         self.assertGreater(self.sql("SELECT sum(length(envelopes)) FROM commits")[0][0], 16 * MIB)
 
+    def test_the_index_of_a_ring_counts_as_its_memory(self):
+        self.begin()
+        self.call("PUT", "b", {"ringSize": 20_000})
+        self.publish(event(10, f"chat.{number}") for number in range(20_000))
+        before = self.metric("headway_memory_bytes")
+        self.assertEqual(self.read("chat.7"), ([8], []))
+        wait_until(lambda: self.metric("headway_memory_bytes") > before + 3 * 20_000, "a posting for each topic")
+
     def test_the_index_leaves_with_its_events(self):
         self.begin()
         self.fill(10_000, keepBytes=3 * MIB)
