@@ -8,6 +8,8 @@
 #include <libsoup/soup.h>
 #include <sys/socket.h>
 
+#define IS_HANDSHAKING "headway-is-handshaking"
+
 /* The idle timer of libsoup can close a connection that it has just reused, if the timer ran out
  * while nobody iterated the pump. http.c therefore limits the idle time. */
 static GObject *
@@ -28,13 +30,18 @@ create_session (const char *socket_path, gboolean may_use_proxy, GTlsDatabase *a
   return G_OBJECT (session);
 }
 
-/* The kernel reads the size of the buffer while it connects. */
 static void
 on_network (SoupMessage *message, GSocketClientEvent event, GIOStream *stream, gpointer bytes)
 {
-  if (event == G_SOCKET_CLIENT_CONNECTING && G_IS_SOCKET_CONNECTION (stream))
+  /* The kernel reads the size of the buffer while it connects. */
+  if (event == G_SOCKET_CLIENT_CONNECTING && bytes != NULL && G_IS_SOCKET_CONNECTION (stream))
     g_socket_set_option (g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream)), SOL_SOCKET,
                          SO_RCVBUF, GPOINTER_TO_INT (bytes), NULL);
+  /* To ask for a client certificate, the thread of the handshake would take over the pump. */
+  if (event == G_SOCKET_CLIENT_TLS_HANDSHAKING)
+    g_tls_connection_set_interaction (G_TLS_CONNECTION (stream), NULL);
+  g_object_set_data (G_OBJECT (message), IS_HANDSHAKING,
+                     GINT_TO_POINTER (event == G_SOCKET_CLIENT_TLS_HANDSHAKING));
 }
 
 /* A 204 has no Content-Length, so libsoup would take it for a response that ends the connection. */
@@ -78,9 +85,8 @@ send_request (GObject *session,
   add_header (message, "Prefer", request->accept != NULL ? "unchunked" : NULL);
   if (request->body != NULL)
     soup_message_set_request_body_from_bytes (message, "application/json", request->body);
-  if (request->receive_bytes > 0)
-    g_signal_connect (message, "network-event", G_CALLBACK (on_network),
-                      GINT_TO_POINTER (request->receive_bytes));
+  g_signal_connect (message, "network-event", G_CALLBACK (on_network),
+                    GINT_TO_POINTER (request->receive_bytes));
   if (request->is_stream)
     soup_session_send_async (SOUP_SESSION (session), message, G_PRIORITY_DEFAULT, cancellable,
                              callback, user_data);
@@ -89,15 +95,22 @@ send_request (GObject *session,
                                       cancellable, callback, user_data);
 }
 
-/* With GnuTLS, an HTTP response in place of the handshake has the same code as a cut record. */
+/* Nothing is sent before the end of the handshake. With GnuTLS, a connection that ends during it
+ * gives NOT_TLS. An alert or an HTTP response gives MISC, as a cut record does later. */
 static void
 refine_error (GObject *session, GAsyncResult *result, GError **error)
 {
   SoupMessage *message = soup_session_get_async_result_message (SOUP_SESSION (session), result);
+  GError *failure = error != NULL ? *error : NULL;
 
-  if (error != NULL && g_error_matches (*error, G_TLS_ERROR, G_TLS_ERROR_MISC) &&
-      soup_message_get_tls_peer_certificate (message) == NULL)
-    (*error)->code = G_TLS_ERROR_NOT_TLS;
+  if (failure == NULL || !g_object_get_data (G_OBJECT (message), IS_HANDSHAKING))
+    return;
+  if (g_error_matches (failure, G_TLS_ERROR, G_TLS_ERROR_MISC))
+    failure->code = soup_message_get_tls_peer_certificate (message) != NULL ? G_TLS_ERROR_HANDSHAKE
+                                                                            : G_TLS_ERROR_NOT_TLS;
+  else if (g_error_matches (failure, G_TLS_ERROR, G_TLS_ERROR_NOT_TLS) ||
+           g_error_matches (failure, G_IO_ERROR, G_IO_ERROR_CONNECTION_CLOSED))
+    *failure = (GError){ G_IO_ERROR, G_IO_ERROR_CONNECTION_REFUSED, failure->message };
 }
 
 static GBytes *

@@ -2,6 +2,7 @@
 """Which HTTP requests of libheadway share a connection, and which are sent again when that connection breaks."""
 import contextlib
 import socket
+import ssl
 import sys
 import threading
 import time
@@ -149,14 +150,15 @@ class Connections(rig.Case):
 
 
 class Tls(rig.Case):
-    """A relay cuts the connection inside a TLS record of the next large answer, or of any answer."""
+    """A relay cuts the connection at the next large answer, or at any answer."""
     call, post, count_events = Connections.call, Connections.post, Connections.count_events
 
     def setUp(self):
         super().setUp()
         self.start_daemon(*rig.tls_arguments(self.folder))
         self.daemon.call('PUT', '/bus/q', QUEUE)
-        self.cuts = []  # the least size of a read that is cut in half
+        self.cuts = []  # the least size of a read that is cut
+        self.share = 0.5  # of that read, which still arrives
         self.listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
         threading.Thread(target=self.accept, daemon=True).start()
 
@@ -172,15 +174,49 @@ class Tls(rig.Case):
             while data := source.recv(65536):
                 if cuts and len(data) >= cuts[0]:
                     cuts.pop()
-                    target.sendall(data[:len(data) // 2])
+                    target.sendall(data[:int(len(data) * self.share)])
                     break
                 target.sendall(data)
             target.shutdown(socket.SHUT_RDWR)
 
-    def start_client(self, retry_ms):
+    def start_client(self, retry_ms, listener=None):
+        port = (listener or self.listener).getsockname()[1]
         self.client = self.launch([sys.executable, '-u', '-c', PRELUDE, str(retry_ms)], CA_FILE=f'{self.folder}/cert.pem',
-                                  HEADWAY_ADDRESS=f'https://127.0.0.1:{self.listener.getsockname()[1]}',
-                                  TOKEN=self.daemon.token(f't{retry_ms}', 'publish,subscribe q'))
+                                  HEADWAY_ADDRESS=f'https://127.0.0.1:{port}',
+                                  TOKEN=self.daemon.token(f't{port}-{retry_ms}', 'publish,subscribe q'))
+
+    def listen_with_client_certificates(self, version, mode):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(f'{self.folder}/cert.pem', f'{self.folder}/key.pem')
+        context.load_verify_locations(f'{self.folder}/cert.pem')
+        context.maximum_version, context.verify_mode = version, mode
+        listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+
+        def serve():
+            with contextlib.suppress(OSError), listener.accept()[0] as raw, context.wrap_socket(raw.dup(), server_side=True) as client:
+                client.recv(65536)
+                client.sendall(b'HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n')
+                client.recv(65536)
+
+        threading.Thread(target=serve, daemon=True).start()
+        return listener
+
+    def test_a_cut_handshake_is_repeated_or_has_sent_nothing(self):
+        self.share = 0
+        for retry_ms, expected in (30000, 'ok'), (0, 'unavailable'):
+            self.start_client(retry_ms)
+            self.cuts.append(1)
+            self.call(PUBLISH, expected)
+        self.assertEqual((self.cuts, self.count_events()), ([], 1))
+
+    def test_a_required_client_certificate_fails_at_once(self):
+        self.start_client(30000, self.listen_with_client_certificates(ssl.TLSVersion.TLSv1_2, ssl.CERT_REQUIRED))
+        self.call(PUBLISH, 'failed')
+
+    def test_an_optional_client_certificate_is_left_out(self):
+        for version in ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3:
+            self.start_client(0, self.listen_with_client_certificates(version, ssl.CERT_OPTIONAL))
+            self.call(PUBLISH, 'not-authorized')
 
     def test_a_cut_publish_is_repeated_or_in_doubt(self):
         for retry_ms, expected in (30000, 'ok'), (0, 'in-doubt'):
