@@ -424,11 +424,21 @@ checksum_record (const char *name, const char *text)
   return libdeflate_crc32 (checksum, text, strlen (text));
 }
 
-/* Runs @statement on the records, and the next statement on the spares. */
+static gboolean
+set_records_damaged (GError **error)
+{
+  g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "some records are damaged");
+  return FALSE;
+}
+
+/* Runs @statement on the records, and the next statement on the spares. A record that is left in
+ * only one of them would come back with the next repair. */
 static gboolean
 run_on_both (
   HwSqlite *self, Statement statement, const char *name, const char *other, GError **error)
 {
+  int n_changes[2];
+
   for (guint i = statement; i <= statement + 1; i++)
     {
       sqlite3_bind_text (self->statements[i], 1, name, -1, SQLITE_STATIC);
@@ -437,8 +447,9 @@ run_on_both (
         sqlite3_bind_int64 (self->statements[i], 3, checksum_record (name, other));
       if (!run (self, self->statements[i], error))
         return FALSE;
+      n_changes[i - statement] = sqlite3_changes (self->db);
     }
-  return TRUE;
+  return n_changes[0] == n_changes[1] || set_records_damaged (error);
 }
 
 /* @next: (inout) (nullable): becomes the first name of a long record from @name on; NULL: none. */
@@ -534,14 +545,36 @@ scan_table (sqlite3 *db, const char *table, HwRecords *records)
   return sqlite3_finalize (statement) == SQLITE_OK && is_whole ? n : -1;
 }
 
+static gboolean
+has_long_records (gint64 format)
+{
+  return format != 2 && format != 3;
+}
+
 int
 hw_sqlite_scan_records (sqlite3 *db, gint64 format, const char *table, HwRecords *records)
 {
   g_autofree char *long_table = g_strconcat ("long_", table, NULL);
   int n_short = scan_table (db, table, records);
-  int n_long = format == 2 || format == 3 ? 0 : scan_table (db, long_table, records);
+  int n_long = has_long_records (format) ? scan_table (db, long_table, records) : 0;
 
   return n_short >= 0 && n_long >= 0 ? n_short + n_long : -1;
+}
+
+/* A scan does not read the indexes of the long records, but a change relies on them. */
+static gboolean
+check_long_indexes (HwSqlite *self, GError **error)
+{
+  gint64 n_faults = 0;
+
+  return !has_long_records (self->format) ||
+         (query_number (
+            self,
+            "SELECT count (*) FROM (SELECT * FROM pragma_integrity_check ('long_records')"
+            " UNION ALL SELECT * FROM pragma_integrity_check ('long_spares'))"
+            " WHERE integrity_check <> 'ok'",
+            &n_faults, error) &&
+          (n_faults == 0 || (hw_vfs_check (self->vfs, error) && set_records_damaged (error))));
 }
 
 HwRecords *
@@ -552,9 +585,9 @@ hw_sqlite_read_records (HwSqlite *self, GError **error)
 
   if (n == hw_sqlite_scan_records (self->db, self->format, "spares", records) &&
       n == g_tree_nnodes (records))
-    return g_steal_pointer (&records);
+    return check_long_indexes (self, error) ? g_steal_pointer (&records) : NULL;
   if (hw_vfs_check (self->vfs, error))
-    g_set_error_literal (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA, "some records are damaged");
+    set_records_damaged (error);
   return NULL;
 }
 

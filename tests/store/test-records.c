@@ -5,6 +5,7 @@
 
 #include <glib/gstdio.h>
 #include <sqlite3.h>
+#include <string.h>
 
 /* Short and long records have different tables. */
 
@@ -26,10 +27,16 @@ trace_connection (sqlite3 *db, char **error, const void *routines)
   return sqlite3_trace_v2 (db, SQLITE_TRACE_STMT, count_statement, NULL);
 }
 
+static char *
+dup_path (void)
+{
+  return g_build_filename (g_get_user_state_dir (), "records.db", NULL);
+}
+
 static HwSqlite *
 create_database (void)
 {
-  g_autofree char *path = g_build_filename (g_get_user_state_dir (), "records.db", NULL);
+  g_autofree char *path = dup_path ();
 
   g_assert_no_errno (g_mkdir_with_parents (g_get_user_state_dir (), 0700));
   return hw_sqlite_create (path, NULL);
@@ -103,6 +110,47 @@ test_cost_of_short_records (void)
   g_assert_cmpuint (n_statements, <, 2020);
 }
 
+/* Returns: (transfer full): a database with the long record "victim", which an index has lost. */
+static HwSqlite *
+open_with_damaged_index (guint nth_index)
+{
+  HwSqlite *sqlite = create_database ();
+  g_autoptr (HwRecords) changes = hw_records_new ();
+  g_autofree char *path = dup_path ();
+  g_autofree char *bytes = NULL;
+  gsize length;
+  guint n = 0;
+
+  hw_records_put (changes, g_strnfill (LONG, 'x'), "victim");
+  write_changes (sqlite, changes, TRUE);
+  hw_sqlite_free (sqlite);
+  g_assert_true (g_file_get_contents (path, &bytes, &length, NULL));
+  /* In a table, the text follows the name. */
+  for (char *at = bytes; (at = memmem (at, length - (gsize) (at - bytes), "victim", 6)); at++)
+    if (at[6] != 'x' && n++ == nth_index)
+      at[5] ^= 2;
+  g_assert_cmpuint (n, ==, 2);
+  g_assert_true (g_file_set_contents (path, bytes, (gssize) length, NULL));
+  return hw_sqlite_open (path, FALSE, NULL);
+}
+
+static void
+test_damaged_index (gconstpointer nth_index)
+{
+  g_autoptr (HwSqlite) sqlite = open_with_damaged_index (GPOINTER_TO_UINT (nth_index));
+  g_autoptr (HwRecords) changes = hw_records_new ();
+  g_autoptr (GError) error = NULL;
+
+  g_assert_null (hw_sqlite_read_records (sqlite, &error));
+  g_assert_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA);
+  g_clear_error (&error);
+
+  hw_records_put (changes, NULL, "victim");
+  g_assert_true (hw_sqlite_begin (sqlite, NULL));
+  g_assert_false (hw_sqlite_end (sqlite, hw_sqlite_write_records (sqlite, changes, &error), NULL));
+  g_assert_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -110,5 +158,8 @@ main (int argc, char **argv)
   sqlite3_auto_extension (G_CALLBACK (trace_connection));
   g_test_add_func ("/store/records/change-of-length", test_change_of_length);
   g_test_add_func ("/store/records/cost-of-short-records", test_cost_of_short_records);
+  g_test_add_data_func ("/store/records/damaged-index", GUINT_TO_POINTER (0), test_damaged_index);
+  g_test_add_data_func ("/store/records/damaged-index-of-spares", GUINT_TO_POINTER (1),
+                        test_damaged_index);
   return g_test_run ();
 }
