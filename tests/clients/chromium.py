@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Chromium without a window, driven over the pipe of the DevTools protocol, and an origin server for its pages."""
+import contextlib
 import functools
 import http.server
 import json
@@ -46,12 +47,18 @@ class Page:
     def events(self, method):
         return self.browser.events_of(self.session, method)
 
-    def load(self, url):
+    @contextlib.contextmanager
+    def loading(self, what):
+        """Waits for the document that the block navigates to, because a script fails if its document is replaced."""
         before = len(self.events('Page.loadEventFired'))
-        answer = self.command('Page.navigate', url=url)
-        if 'errorText' in answer:
-            raise AssertionError(f'{url}: {answer["errorText"]}')
-        harness.wait_for(lambda: len(self.events('Page.loadEventFired')) > before, f'loading {url}')
+        yield
+        harness.wait_for(lambda: len(self.events('Page.loadEventFired')) > before, f'loading {what}')
+
+    def load(self, url):
+        with self.loading(url):
+            answer = self.command('Page.navigate', url=url)
+            if 'errorText' in answer:
+                raise AssertionError(f'{url}: {answer["errorText"]}')
 
     def close(self):
         self.browser.command('Target.closeTarget', targetId=self.command('Target.getTargetInfo')['targetInfo']['targetId'])

@@ -50,7 +50,8 @@ class ServerTest(BrowserCase):
         self.save('app.py', self.block('make_server'))
         self.run_block('python3 app.py', self.site)
         self.open(f'http://localhost:{self.site}')
-        self.page.click('button')
+        with self.page.loading('the page of the export'):
+            self.page.click('button')
         self.page.wait_text('body', 'Waiting')
         self.save('worker.py', self.block('def render'))
         self.run_block('python3 worker.py')
