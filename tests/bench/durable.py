@@ -127,7 +127,8 @@ def beside_a_disk(scale, mode):
     with Durable('memory') as server:
         server.ask('PUT', '/bus/slow', {'storage': 'durable'})
         server.restart('env', f'LD_PRELOAD={tool("../daemon/libfailing-disk.so")}', f'HEADWAY_DISK={server.folder}')
-        publish_and_wait(0.5, [server.open_publisher()])
+        # A bus reserves ids for the rate that it has seen, and gets no more while the disk hangs.
+        server.rate_beside(2 * scale.seconds, 'slow')
         server.write('mode', mode)
         numbers = {'info_ms': server.info_beside(scale.seconds if mode == 'slow' else scale.seconds / 10, 'slow'), **server.rate_beside(scale.seconds, 'slow')}
         server.write('mode', 'well')

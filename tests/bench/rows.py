@@ -204,10 +204,10 @@ def durable_rows():
     yield Row('durable-buses', '64 publishers that wait, on one durable bus and on 64',
               {f'buses-{n}': lambda scale, n=n: durable.waiting(scale, 64, n) for n in (1, 64)}, (rate, 'p99_us', 'slowest_us'),
               [Goal('Slowest reply with 64 durable buses vs. 1', ratio('slowest_us', 'buses-64', 'buses-1'), '<= 3')])
-    yield Row('durable-slow', 'a bus in memory, while a sync of the disk takes 2 s',
+    yield Row('durable-slow', 'a bus in memory, while a sync of the disk hangs',
               {mode: lambda scale, mode=mode: durable.beside_a_disk(scale, mode) for mode in ('well', 'slow')}, (rate, 'info_ms'),
-              [Goal('Memory bus during a 2 s disk sync vs. a normal disk', ratio(rate, 'slow', 'well'), '>= 0.95'),
-               Goal('`headway info` during a 2 s disk sync', lambda of: of('slow', 'info_ms'), '<= 10', 'ms')])
+              [Goal('Memory bus while a disk sync hangs vs. a normal disk', ratio(rate, 'slow', 'well'), '>= 0.95'),
+               Goal('`headway info` while a disk sync hangs', lambda of: of('slow', 'info_ms'), '<= 10', 'ms')])
 
 
 def cluster_rows():
