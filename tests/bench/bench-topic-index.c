@@ -10,7 +10,8 @@
 #include <string.h>
 #include <time.h>
 
-/* Measures one look-up, by the index and by a scan of all patterns, as subscriptions grow.
+/* bench-topic-index [SECONDS]: one look-up, by the index for at least SECONDS and by a scan of all
+ * patterns, as subscriptions grow.
  * Topics are `site.N.room.N.KIND`; one pattern in ten has a star inside, one in ten a subtree. */
 
 #define N_TOPICS 1024
@@ -88,13 +89,13 @@ time_scan (GPtrArray *patterns, GPtrArray *topics, guint rounds, guint64 *found)
 }
 
 static void
-run (guint n_patterns)
+run (guint n_patterns, double seconds)
 {
   g_autoptr (GRand) random = g_rand_new_with_seed (n_patterns);
   g_autoptr (HwTopicIndex) index = hw_topic_index_new ();
   g_autoptr (GPtrArray) patterns = g_ptr_array_new_with_free_func (g_free);
   g_autoptr (GPtrArray) topics = g_ptr_array_new_with_free_func (g_free);
-  guint index_rounds = 4000 * N_TOPICS;
+  guint index_rounds = 1000 * N_TOPICS;
   guint scan_rounds = MAX (20000000 / n_patterns / N_TOPICS, 1) * N_TOPICS;
   guint64 found_by_index = 0;
   guint64 found_by_scan = 0;
@@ -110,7 +111,12 @@ run (guint n_patterns)
   for (guint i = 0; i < N_TOPICS; i++)
     g_ptr_array_add (topics, make_topic (random, n_patterns));
 
-  index_ns = time_index (index, topics, index_rounds, &found_by_index);
+  while ((index_ns = time_index (index, topics, index_rounds, &found_by_index)) * index_rounds <
+         seconds * 1e9)
+    {
+      index_rounds = (guint) (1.2 * seconds * 1e9 / index_ns / N_TOPICS + 1) * N_TOPICS;
+      found_by_index = 0;
+    }
   scan_ns = time_scan (patterns, topics, scan_rounds, &found_by_scan);
   if (found_by_index / (index_rounds / N_TOPICS) != found_by_scan / (scan_rounds / N_TOPICS))
     g_error ("the index and the scan differ at %u patterns", n_patterns);
@@ -122,12 +128,12 @@ run (guint n_patterns)
 }
 
 int
-main (void)
+main (int argc, char **argv)
 {
   static const guint sizes[] = { 10, 1000, 10000 };
 
   for (gsize i = 0; i < G_N_ELEMENTS (sizes); i++)
-    run (sizes[i]);
+    run (sizes[i], argc > 1 ? g_ascii_strtod (argv[1], NULL) : 1);
 
   return EXIT_SUCCESS;
 }

@@ -295,7 +295,7 @@ class Headway(OnBus):
 
     addresses = ('127.0.0.1:0',)
 
-    def __init__(self, protocol='event-post', query='maxQueued=2048', options=None, **config):
+    def __init__(self, protocol='event-post', query='', options=None, **config):
         super().__init__()
         self.protocol = protocol
         self.query = query
@@ -344,7 +344,7 @@ class Headway(OnBus):
             return next(int(line.split()[1]) for line in file if line.startswith('Rss:')) * 1024
 
     def fan_arguments(self):
-        return [*super().fan_arguments(), '--publish-path=/session/bench/events', f'--subscribe-path=/session/bench/events?{self.query}',
+        return [*super().fan_arguments(), '--publish-path=/bus/bench/events', f'--subscribe-path=/bus/bench/events?{self.query}',
                 f'--header=Authorization: Bearer {self.token}']
 
 

@@ -14,7 +14,7 @@ import time
 from gi.repository import Gio, GLib
 
 from contenders import GENERATOR_CORE, REDIS_CONFIG, SERVER_CORE, Failed, Headway, Redis, generate, pinned, tool
-from timed import repeat
+from timed import Numbers, Scale, repeat
 
 DATA = 'x' * 200
 LINE = f'{{"type":"t","data":"{DATA}"}}\n'
@@ -100,6 +100,14 @@ def waiting(scale, publishers, buses=1):
         for number in range(buses):
             server.ask('PUT', f'/bus/b{number}', server.options)
         return publish_and_wait(scale.seconds, [server.open_publisher(f'b{number % buses}') for number in range(publishers)])
+
+
+def posting(scale: Scale, publishers: int) -> Numbers:
+    with Durable() as server:
+        sockets = [socket.create_connection(('127.0.0.1', server.port)) for _ in range(publishers)]
+        request = (f'POST /bus/bench/events HTTP/1.1\r\nHost: localhost:{server.port}\r\nAuthorization: Bearer {server.token}\r\n'
+                   f'Content-Type: application/json\r\nContent-Length: {len(LINE)}\r\n\r\n{LINE}')
+        return publish_and_wait(scale.seconds, sockets, request, 'HTTP/1.1 200')
 
 
 def waiting_for_redis(scale, publishers, kind):

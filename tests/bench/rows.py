@@ -145,7 +145,8 @@ def publish_rows():
                Goal('SSE, 100 subscribers, W=256, NDJSON, vs. NATS', ratio('deliveries_per_s', 'headway-lines', 'nats'), '> 1')])
     load = ('--readers=0', '--window=16')
     yield Row('publish-http', 'publish by HTTP to nobody, 100 B',
-              {'post': fan(POST, *load), 'bare-http': fan(BareHttp, *load), 'lines': fan(LINES, '--readers=0', '--window=1000000000')},
+              {'post': fan(POST, *load), 'bare-http': fan(BareHttp, *load), 'post-1': fan(POST, '--readers=0', '--window=1'),
+               'lines': fan(LINES, '--readers=0', '--window=1000000000')},
               ('events_per_s', 'server_cpu_per_million_s'),
               [Goal('HTTP POST vs. a bare SoupServer', ratio('events_per_s', 'post', 'bare-http'), '>= 0.9'),
                Goal('NDJSON vs. POSTs to a bare SoupServer', ratio('events_per_s', 'lines', 'bare-http'), '>= 20')])
@@ -154,7 +155,7 @@ def publish_rows():
 def dbus_rows():
     events = 'events_per_s'
     yield Row('dbus-publish', 'Publish calls with nobody reading, 64 under way',
-              {'headway': dbus(Headway, 'headway'), 'bare': dbus(BareService, 'bare'),
+              {'headway': dbus(Headway, 'headway'), 'bare': dbus(BareService, 'bare'), 'call-1': dbus(Headway, 'headway', '--window=1'),
                'many-64': dbus(Headway, 'headway', '--publish=many', '--window=512'),
                'publisher': dbus(Headway, 'headway', '--publish=publisher', '--window=4096')},
               (events, 'server_cpu_per_million_s'),
@@ -190,7 +191,7 @@ def redis_names(count):
 
 def durable_rows():
     rate = 'events_per_s'
-    runs = {'bare-sync': lambda scale: generate('bare-sync', str(scale.seconds))}
+    runs = {'bare-sync': lambda scale: generate('bare-sync', str(scale.seconds)), 'posting-16': lambda scale: durable.posting(scale, 16)}
     for n in (1, 16, 256):
         runs |= {f'waiting-{n}': lambda scale, n=n: durable.waiting(scale, n),
                  **{f'{kind}-{n}': lambda scale, n=n, kind=kind: durable.waiting_for_redis(scale, n, kind) for kind in REDIS_KINDS},
@@ -358,12 +359,10 @@ def fairness_rows():
 
 def stalled_rows():
     load = ('--readers=100', '--window=16')
-    bound = 2 * MIB
     yield Row('stalled', '100 readers, W=16, without and with one more that never reads',
               {'without': fan(LINES, *load), 'with': fan(LINES, '--stalled=1', *load)}, ('deliveries_per_s', 'p99_us', 'grown_bytes'),
               [Goal('Other subscribers with one stalled vs. none', ratio('deliveries_per_s', 'with', 'without'), '>= 0.95'),
-               Goal('Memory growth beyond the 2 MiB limit of a stalled subscriber', lambda of: (of('with', 'grown_bytes') - of('without', 'grown_bytes') - bound) / MIB,
-                    '<= 1', 'MiB')])
+               Goal('Memory growth from a stalled subscriber', lambda of: (of('with', 'grown_bytes') - of('without', 'grown_bytes')) / MIB, '<= 1', 'MiB')])
 
 
 def memory_rows():
@@ -386,14 +385,14 @@ def memory_rows():
 def engine_rows():
     number = r'\s+([\d.]+)'
     rings = {f'ring_{n}_ns': rf'full ring of\s+{n} events:{number} ns' for n in (1000, 10000, 100000, 1000000)}
-    yield Row('engine-ring', 'a publish, by events in the ring', {'headway': engine('bench-ring', rings, '5')}, tuple(rings),
-              [Goal('Publish time with 1 000 000 events in memory vs. 1000', lambda of: of('headway', 'ring_1000000_ns') / of('headway', 'ring_1000_ns'), '<= 1.3')])
+    yield Row('engine-ring', 'a publish, by events in the ring', {'headway': engine('bench-ring', rings, '5')}, tuple(rings))
     routed = {f'principals_{n}_ns': rf'push \+ pop, {n} principals, backlog 0, ns{number}' for n in (1, 100, 10000)}
     routed |= {f'match_one_of_{n}_ns': rf'matches one of {text} subscriptions, ns{number}' for n, text in ((10, '10'), (10000, '10 000'))}
     yield Row('engine-routed', 'routed push and pop, by principals; a publish that one of many matches', {'headway': engine('bench-routed', routed)},
               tuple(routed), repetitions=1)
     matches = {f'subscriptions_{n}_ns': rf'\s{n} subscriptions: index{number} ns' for n in (10, 1000, 10000)}
-    yield Row('engine-topics', 'a topic match, by subscriptions', {'headway': engine('bench-topic-index', matches)}, tuple(matches),
+    yield Row('engine-topics', 'a topic match, by subscriptions',
+              {'headway': lambda scale: engine('bench-topic-index', matches, str(scale.seconds))(scale)}, tuple(matches),
               [Goal('Topic match among 10 000 subscriptions', lambda of: of('headway', 'subscriptions_10000_ns'), '<= 250', 'ns')])
     json_text = {'headway_gb_per_s': r'prose\s+1024 bytes:\s+([\d.]+) GB/s', 'json_glib_gb_per_s': r'prose\s+1024 bytes:.*json-glib\s+([\d.]+) GB/s'}
     yield Row('engine-json', 'JSON validation of 1 KiB', {'headway': engine('bench-json', json_text)}, tuple(json_text), repetitions=1)

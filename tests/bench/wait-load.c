@@ -64,7 +64,7 @@ main (int argc, char **argv)
 {
   g_autofree Publisher *publishers = g_new0 (Publisher, argc);
   g_autoptr (GArray) waits = g_array_new (FALSE, FALSE, sizeof (int));
-  char *data = argv[2] + strcspn (argv[2], "x");
+  char *data = strstr (argv[2], "xxxxxxxx");
   Request request = { argv[2], strlen (argv[2]), data, strspn (data, "x") };
   double seconds = g_ascii_strtod (argv[1], NULL);
   gint64 start_us = g_get_monotonic_time () + WARM_US;
