@@ -37,9 +37,14 @@ on_network (SoupMessage *message, GSocketClientEvent event, GIOStream *stream, g
   if (event == G_SOCKET_CLIENT_CONNECTING && bytes != NULL && G_IS_SOCKET_CONNECTION (stream))
     g_socket_set_option (g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream)), SOL_SOCKET,
                          SO_RCVBUF, GPOINTER_TO_INT (bytes), NULL);
-  /* To ask for a client certificate, the thread of the handshake would take over the pump. */
   if (event == G_SOCKET_CLIENT_TLS_HANDSHAKING)
-    g_tls_connection_set_interaction (G_TLS_CONNECTION (stream), NULL);
+    {
+      /* To ask for a client certificate, the thread of the handshake would take over the pump. */
+      g_tls_connection_set_interaction (G_TLS_CONNECTION (stream), NULL);
+      /* libsoup 3.2 never ends a request whose HTTP/2 connection fails at its start. */
+      g_tls_connection_set_advertised_protocols (G_TLS_CONNECTION (stream),
+                                                 (const char *const[]){ "http/1.1", NULL });
+    }
   g_object_set_data (G_OBJECT (message), IS_HANDSHAKING,
                      GINT_TO_POINTER (event == G_SOCKET_CLIENT_TLS_HANDSHAKING));
 }
@@ -103,9 +108,13 @@ refine_error (GObject *session, GAsyncResult *result, GError **error)
   SoupMessage *message = soup_session_get_async_result_message (SOUP_SESSION (session), result);
   GError *failure = error != NULL ? *error : NULL;
 
-  if (failure == NULL || !g_object_get_data (G_OBJECT (message), IS_HANDSHAKING))
-    return;
-  if (g_error_matches (failure, G_TLS_ERROR, G_TLS_ERROR_MISC))
+  if (!g_object_get_data (G_OBJECT (message), IS_HANDSHAKING))
+    {
+      /* Here this error is a guess, and the request may have been executed. */
+      if (g_error_matches (failure, G_TLS_ERROR, G_TLS_ERROR_CERTIFICATE_REQUIRED))
+        failure->code = G_TLS_ERROR_MISC;
+    }
+  else if (g_error_matches (failure, G_TLS_ERROR, G_TLS_ERROR_MISC))
     failure->code = soup_message_get_tls_peer_certificate (message) != NULL ? G_TLS_ERROR_HANDSHAKE
                                                                             : G_TLS_ERROR_NOT_TLS;
   else if (g_error_matches (failure, G_TLS_ERROR, G_TLS_ERROR_NOT_TLS) ||

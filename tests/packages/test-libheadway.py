@@ -3,6 +3,7 @@
 import contextlib
 import socket
 import ssl
+import struct
 import sys
 import threading
 import time
@@ -185,16 +186,20 @@ class Tls(rig.Case):
                                   HEADWAY_ADDRESS=f'https://127.0.0.1:{port}',
                                   TOKEN=self.daemon.token(f't{port}-{retry_ms}', 'publish,subscribe q'))
 
-    def listen_with_client_certificates(self, version, mode):
+    def listen_with_client_certificates(self, version, mode, resets=False):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(f'{self.folder}/cert.pem', f'{self.folder}/key.pem')
         context.load_verify_locations(f'{self.folder}/cert.pem')
         context.maximum_version, context.verify_mode = version, mode
+        context.set_alpn_protocols(['h2', 'http/1.1'])
         listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
 
         def serve():
             with contextlib.suppress(OSError), listener.accept()[0] as raw, context.wrap_socket(raw.dup(), server_side=True) as client:
                 client.recv(65536)
+                if resets:
+                    client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0))
+                    return
                 client.sendall(b'HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n')
                 client.recv(65536)
 
@@ -212,6 +217,12 @@ class Tls(rig.Case):
     def test_a_required_client_certificate_fails_at_once(self):
         self.start_client(30000, self.listen_with_client_certificates(ssl.TLSVersion.TLSv1_2, ssl.CERT_REQUIRED))
         self.call(PUBLISH, 'failed')
+
+    def test_a_failure_after_a_request_for_a_certificate_is_in_doubt(self):
+        for version, mode in ((ssl.TLSVersion.TLSv1_2, ssl.CERT_OPTIONAL), (ssl.TLSVersion.TLSv1_3, ssl.CERT_OPTIONAL),
+                              (ssl.TLSVersion.TLSv1_3, ssl.CERT_REQUIRED)):
+            self.start_client(0, self.listen_with_client_certificates(version, mode, resets=True))
+            self.call(PUBLISH, 'in-doubt')
 
     def test_an_optional_client_certificate_is_left_out(self):
         for version in ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3:
