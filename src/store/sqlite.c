@@ -481,10 +481,12 @@ hw_sqlite_write_records (HwSqlite *self, HwRecords *changes, GError **error)
 
       if (!run_on_both (self, is_short ? PUT_RECORD : DELETE_RECORDS, at.name,
                         is_short ? at.text : at.name, error) ||
-          (!is_long && !seek_long_record (self, at.name, &next_long, error)) ||
-          ((is_long || g_strcmp0 (next_long, at.name) == 0) &&
-           !run_on_both (self, is_long ? PUT_LONG_RECORD : DELETE_LONG_RECORDS, at.name,
-                         is_long ? at.text : at.name, error)))
+          !seek_long_record (self, at.name, &next_long, error))
+        return FALSE;
+      /* Unlike a replacement, a deletion tells whether both indexes have found the old record. */
+      if ((g_strcmp0 (next_long, at.name) == 0 &&
+           !run_on_both (self, DELETE_LONG_RECORDS, at.name, at.name, error)) ||
+          (is_long && !run_on_both (self, PUT_LONG_RECORD, at.name, at.text, error)))
         return FALSE;
     }
   return TRUE;
@@ -561,9 +563,8 @@ hw_sqlite_scan_records (sqlite3 *db, gint64 format, const char *table, HwRecords
   return n_short >= 0 && n_long >= 0 ? n_short + n_long : -1;
 }
 
-/* A scan does not read the indexes of the long records, but a change relies on them. */
-static gboolean
-check_long_indexes (HwSqlite *self, GError **error)
+gboolean
+hw_sqlite_check_indexes (HwSqlite *self, GError **error)
 {
   gint64 n_faults = 0;
 
@@ -585,7 +586,7 @@ hw_sqlite_read_records (HwSqlite *self, GError **error)
 
   if (n == hw_sqlite_scan_records (self->db, self->format, "spares", records) &&
       n == g_tree_nnodes (records))
-    return check_long_indexes (self, error) ? g_steal_pointer (&records) : NULL;
+    return g_steal_pointer (&records);
   if (hw_vfs_check (self->vfs, error))
     set_records_damaged (error);
   return NULL;

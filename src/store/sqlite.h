@@ -107,6 +107,8 @@ gboolean hw_sqlite_empty_wal (HwSqlite *self, GError **error);
 
 /* Returns: (transfer full) (nullable). */
 HwRecords *hw_sqlite_read_records (HwSqlite *self, GError **error);
+/* Reading the records does not use the indexes of the long ones, but a change relies on them. */
+gboolean hw_sqlite_check_indexes (HwSqlite *self, GError **error);
 /* Appends to @rows the first undamaged row of log @number that ends behind @after. Further rows
  * follow while their ids go on without a hole, up to about @max_bytes. */
 gboolean hw_sqlite_read (

@@ -101,7 +101,7 @@ hw_load_records (HwSqlite *sqlite, GError **error)
   g_autoptr (HwRecords) heads = hw_records_new ();
   guint64 serial, number;
 
-  if (records == NULL)
+  if (records == NULL || !hw_sqlite_check_indexes (sqlite, error))
     return NULL;
   serial = hw_records_get_number (records, HW_RECORD_SERIAL);
   for (HwRecordIter at = { records, "head/" }; hw_record_iter_next (&at);)

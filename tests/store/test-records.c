@@ -2,6 +2,7 @@
 #include "config.h"
 
 #include "store/sqlite.h"
+#include "store/transaction.h"
 
 #include <glib/gstdio.h>
 #include <sqlite3.h>
@@ -140,15 +141,21 @@ test_damaged_index (gconstpointer nth_index)
   g_autoptr (HwSqlite) sqlite = open_with_damaged_index (GPOINTER_TO_UINT (nth_index));
   g_autoptr (HwRecords) changes = hw_records_new ();
   g_autoptr (GError) error = NULL;
+  g_autoptr (HwRecords) stored = hw_sqlite_read_records (sqlite, NULL);
 
-  g_assert_null (hw_sqlite_read_records (sqlite, &error));
+  g_assert_nonnull (stored);
+  g_assert_null (hw_load_records (sqlite, &error));
   g_assert_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA);
-  g_clear_error (&error);
 
-  hw_records_put (changes, NULL, "victim");
-  g_assert_true (hw_sqlite_begin (sqlite, NULL));
-  g_assert_false (hw_sqlite_end (sqlite, hw_sqlite_write_records (sqlite, changes, &error), NULL));
-  g_assert_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA);
+  for (int is_removal = 0; is_removal < 2; is_removal++)
+    {
+      g_clear_error (&error);
+      hw_records_put (changes, is_removal ? NULL : g_strnfill (LONG, 'y'), "victim");
+      g_assert_true (hw_sqlite_begin (sqlite, NULL));
+      g_assert_false (
+        hw_sqlite_end (sqlite, hw_sqlite_write_records (sqlite, changes, &error), NULL));
+      g_assert_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA);
+    }
 }
 
 int
