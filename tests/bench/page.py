@@ -55,7 +55,8 @@ SUMMARY = [
     Figure('The same without the flood', 'fairness-flood', 'p50_us', 'µs', 'alone'),
     *(Figure(f'Durable bus, {who} for each sync', 'durable-waiting', *EVENTS, f'waiting-{n}', [redis_names(n)], is_headline=n == 16)
       for n, who in ((1, '1 publisher socket waiting'), (16, '16 publisher sockets waiting'), (256, '256 publisher sockets waiting'))),
-    Figure('Durable bus, 16 HTTP publishers waiting for each sync', 'durable-waiting', *EVENTS, 'posting-16', [redis_names(16)], is_headline=True),
+    Figure('Durable bus, 16 HTTP publishers waiting for each sync', 'durable-waiting', *EVENTS, 'posting-16', [redis_names(16)],
+           is_headline=True),
     Figure('Durable bus, streamed publishing', 'durable-streamed', *EVENTS, 'durable'),
     Figure('Durable bus, replay over SSE', 'history-replay', *EVENTS, 'headway'),
     Figure('Replay of the 30 events of one topic among 3000', 'history-topic', 'replay_ms', 'ms', '3000'),
