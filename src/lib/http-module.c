@@ -8,7 +8,32 @@
 #include <libsoup/soup.h>
 #include <sys/socket.h>
 
-#define IS_HANDSHAKING "headway-is-handshaking"
+#define PROTOCOL_KEY "headway-protocol"
+
+/* What the server selected in the last TLS handshake of a session. */
+typedef enum
+{
+  PROTOCOL_HTTP1, /* also before the first handshake */
+  PROTOCOL_HTTP2,
+  PROTOCOL_NONE,
+} Protocol;
+
+/* The data of a request's task.
+ *
+ * With HTTP/2, libsoup 3.2 never ends a request after a failed write, and notices a cancellation
+ * only when data arrives. So a request offers only HTTP/1.1, and starts again with all protocols if
+ * the server does not select it. */
+typedef struct
+{
+  SoupSession *session; /* borrowed from the task */
+  SoupMessage *message; /* owned */
+  GBytes *body;         /* owned, nullable */
+  int receive_bytes;
+  gboolean is_stream;
+  gboolean offers_all;
+  gboolean is_handshaking;
+  gboolean is_declined; /* the server has not selected HTTP/1.1, and nothing was sent */
+} Exchange;
 
 /* The idle timer of libsoup can close a connection that it has just reused, if the timer ran out
  * while nobody iterated the pump. http.c therefore limits the idle time. */
@@ -30,23 +55,47 @@ create_session (const char *socket_path, gboolean may_use_proxy, GTlsDatabase *a
   return G_OBJECT (session);
 }
 
-static void
-on_network (SoupMessage *message, GSocketClientEvent event, GIOStream *stream, gpointer bytes)
+static Protocol
+get_protocol (SoupSession *session)
 {
+  return GPOINTER_TO_UINT (g_object_get_data (G_OBJECT (session), PROTOCOL_KEY));
+}
+
+static void
+on_handshaked (Exchange *self, GIOStream *stream)
+{
+  const char *name = g_tls_connection_get_negotiated_protocol (G_TLS_CONNECTION (stream));
+  Protocol protocol = name == NULL               ? PROTOCOL_NONE
+                      : g_str_equal (name, "h2") ? PROTOCOL_HTTP2
+                                                 : PROTOCOL_HTTP1;
+
+  g_object_set_data (G_OBJECT (self->session), PROTOCOL_KEY, GUINT_TO_POINTER (protocol));
+  self->is_declined = !self->offers_all && protocol == PROTOCOL_NONE;
+  if (self->is_declined)
+    g_output_stream_close (g_io_stream_get_output_stream (stream), NULL, NULL);
+}
+
+static void
+on_network (SoupMessage *message, GSocketClientEvent event, GIOStream *stream, gpointer user_data)
+{
+  Exchange *self = g_task_get_task_data (user_data);
+
   /* The kernel reads the size of the buffer while it connects. */
-  if (event == G_SOCKET_CLIENT_CONNECTING && bytes != NULL && G_IS_SOCKET_CONNECTION (stream))
+  if (event == G_SOCKET_CLIENT_CONNECTING && self->receive_bytes != 0 &&
+      G_IS_SOCKET_CONNECTION (stream))
     g_socket_set_option (g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream)), SOL_SOCKET,
-                         SO_RCVBUF, GPOINTER_TO_INT (bytes), NULL);
-  if (event == G_SOCKET_CLIENT_TLS_HANDSHAKING)
+                         SO_RCVBUF, self->receive_bytes, NULL);
+  self->is_handshaking = event == G_SOCKET_CLIENT_TLS_HANDSHAKING;
+  if (self->is_handshaking)
     {
       /* To ask for a client certificate, the thread of the handshake would take over the pump. */
       g_tls_connection_set_interaction (G_TLS_CONNECTION (stream), NULL);
-      /* libsoup 3.2 never ends a request whose HTTP/2 connection fails at its start. */
-      g_tls_connection_set_advertised_protocols (G_TLS_CONNECTION (stream),
-                                                 (const char *const[]){ "http/1.1", NULL });
+      if (!self->offers_all)
+        g_tls_connection_set_advertised_protocols (G_TLS_CONNECTION (stream),
+                                                   (const char *const[]){ "http/1.1", NULL });
     }
-  g_object_set_data (G_OBJECT (message), IS_HANDSHAKING,
-                     GINT_TO_POINTER (event == G_SOCKET_CLIENT_TLS_HANDSHAKING));
+  if (event == G_SOCKET_CLIENT_TLS_HANDSHAKED)
+    on_handshaked (self, stream);
 }
 
 /* A 204 has no Content-Length, so libsoup would take it for a response that ends the connection. */
@@ -63,6 +112,101 @@ add_header (SoupMessage *message, const char *name, const char *value)
     soup_message_headers_replace (soup_message_get_request_headers (message), name, value);
 }
 
+/* Nothing is sent before the end of the handshake. With GnuTLS, a connection that ends during it
+ * gives NOT_TLS. An alert or an HTTP response gives MISC, as a cut record does later. */
+static void
+refine_error (Exchange *self, GError *error)
+{
+  if (!self->is_handshaking)
+    {
+      /* Here this error is a guess, and the request may have been executed. */
+      if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_CERTIFICATE_REQUIRED))
+        error->code = G_TLS_ERROR_MISC;
+    }
+  else if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_MISC))
+    {
+      self->is_declined = soup_message_get_tls_peer_certificate (self->message) == NULL;
+      error->code = self->is_declined ? G_TLS_ERROR_NOT_TLS : G_TLS_ERROR_HANDSHAKE;
+    }
+  else if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_NOT_TLS) ||
+           g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CONNECTION_CLOSED))
+    *error = (GError){ G_IO_ERROR, G_IO_ERROR_CONNECTION_REFUSED, error->message };
+}
+
+static void
+copy_header (const char *name, const char *value, gpointer message)
+{
+  add_header (message, name, value);
+}
+
+/* libsoup may still have the failed message in its queue, and would then refuse it. */
+static void
+renew_message (Exchange *self)
+{
+  g_autoptr (SoupMessage) old = self->message;
+
+  self->message =
+    soup_message_new_from_uri (soup_message_get_method (old), soup_message_get_uri (old));
+  soup_message_set_flags (self->message, soup_message_get_flags (old));
+  soup_message_headers_foreach (soup_message_get_request_headers (old), copy_header, self->message);
+}
+
+static void start (GTask *task);
+
+static void
+on_sent (GObject *session, GAsyncResult *result, gpointer user_data)
+{
+  g_autoptr (GTask) task = user_data;
+  Exchange *self = g_task_get_task_data (task);
+  g_autoptr (GError) error = NULL;
+  gpointer body = self->is_stream
+                    ? (gpointer) soup_session_send_finish (self->session, result, &error)
+                    : (gpointer) soup_session_send_and_read_finish (self->session, result, &error);
+
+  if (body != NULL)
+    {
+      g_task_return_pointer (task, body,
+                             self->is_stream ? g_object_unref : (GDestroyNotify) g_bytes_unref);
+      return;
+    }
+  refine_error (self, error);
+  if (self->is_declined && !self->offers_all)
+    {
+      self->offers_all = TRUE;
+      renew_message (self);
+      start (task);
+    }
+  else
+    g_task_return_error (task, g_steal_pointer (&error));
+}
+
+static void
+start (GTask *task)
+{
+  Exchange *self = g_task_get_task_data (task);
+
+  g_signal_connect_object (self->message, "network-event", G_CALLBACK (on_network), task, 0);
+  soup_message_add_status_code_handler (self->message, "got-headers", SOUP_STATUS_NO_CONTENT,
+                                        G_CALLBACK (on_no_content), NULL);
+  if (self->body != NULL)
+    soup_message_set_request_body_from_bytes (self->message, "application/json", self->body);
+  (self->is_stream ? soup_session_send_async
+                   : soup_session_send_and_read_async) (self->session, self->message,
+                                                        G_PRIORITY_DEFAULT,
+                                                        g_task_get_cancellable (task), on_sent,
+                                                        g_object_ref (task));
+}
+
+static void
+exchange_free (gpointer data)
+{
+  Exchange *self = data;
+
+  g_object_unref (self->message);
+  g_clear_pointer (&self->body, g_bytes_unref);
+  g_free (self);
+}
+
 static void
 send_request (GObject *session,
               GUri *uri,
@@ -73,86 +217,62 @@ send_request (GObject *session,
               GAsyncReadyCallback callback,
               gpointer user_data)
 {
-  g_autoptr (SoupMessage) message = soup_message_new_from_uri (request->method, uri);
+  g_autoptr (GTask) task = g_task_new (session, cancellable, callback, user_data);
   g_autofree char *bearer = *token != '\0' ? g_strconcat ("Bearer ", token, NULL) : NULL;
+  SoupMessage *message = soup_message_new_from_uri (request->method, uri);
+  Protocol protocol = get_protocol (SOUP_SESSION (session));
+  Exchange exchange = { .session = SOUP_SESSION (session),
+                        .message = message,
+                        .body = request->body != NULL ? g_bytes_ref (request->body) : NULL,
+                        .receive_bytes = request->receive_bytes,
+                        .is_stream = request->is_stream,
+                        .offers_all = protocol != PROTOCOL_HTTP1 };
 
+  g_task_set_task_data (task, g_memdup2 (&exchange, sizeof exchange), exchange_free);
   soup_message_add_flags (message, SOUP_MESSAGE_NO_REDIRECT);
-  /* Despite its name, this flag only allows a kept connection. libsoup repeats by the method. */
-  soup_message_add_flags (message,
-                          may_reuse ? SOUP_MESSAGE_IDEMPOTENT : SOUP_MESSAGE_NEW_CONNECTION);
-  soup_message_add_status_code_handler (message, "got-headers", SOUP_STATUS_NO_CONTENT,
-                                        G_CALLBACK (on_no_content), NULL);
+  /* Despite its name, this flag only allows a kept connection. libsoup repeats by the method.
+   * A write to a kept connection can fail, which HTTP/2 does not survive. */
+  soup_message_add_flags (message, may_reuse && protocol != PROTOCOL_HTTP2
+                                     ? SOUP_MESSAGE_IDEMPOTENT
+                                     : SOUP_MESSAGE_NEW_CONNECTION);
   add_header (message, "Authorization", bearer);
   add_header (message, "Idempotency-Key", request->key);
   add_header (message, "Last-Event-ID", request->position);
   add_header (message, "Accept", request->accept);
   /* libsoup needs two system calls for each chunk, and headwayd makes a chunk of each event. */
   add_header (message, "Prefer", request->accept != NULL ? "unchunked" : NULL);
-  if (request->body != NULL)
-    soup_message_set_request_body_from_bytes (message, "application/json", request->body);
-  g_signal_connect (message, "network-event", G_CALLBACK (on_network),
-                    GINT_TO_POINTER (request->receive_bytes));
-  if (request->is_stream)
-    soup_session_send_async (SOUP_SESSION (session), message, G_PRIORITY_DEFAULT, cancellable,
-                             callback, user_data);
-  else
-    soup_session_send_and_read_async (SOUP_SESSION (session), message, G_PRIORITY_DEFAULT,
-                                      cancellable, callback, user_data);
-}
-
-/* Nothing is sent before the end of the handshake. With GnuTLS, a connection that ends during it
- * gives NOT_TLS. An alert or an HTTP response gives MISC, as a cut record does later. */
-static void
-refine_error (GObject *session, GAsyncResult *result, GError **error)
-{
-  SoupMessage *message = soup_session_get_async_result_message (SOUP_SESSION (session), result);
-  GError *failure = error != NULL ? *error : NULL;
-
-  if (!g_object_get_data (G_OBJECT (message), IS_HANDSHAKING))
-    {
-      /* Here this error is a guess, and the request may have been executed. */
-      if (g_error_matches (failure, G_TLS_ERROR, G_TLS_ERROR_CERTIFICATE_REQUIRED))
-        failure->code = G_TLS_ERROR_MISC;
-    }
-  else if (g_error_matches (failure, G_TLS_ERROR, G_TLS_ERROR_MISC))
-    failure->code = soup_message_get_tls_peer_certificate (message) != NULL ? G_TLS_ERROR_HANDSHAKE
-                                                                            : G_TLS_ERROR_NOT_TLS;
-  else if (g_error_matches (failure, G_TLS_ERROR, G_TLS_ERROR_NOT_TLS) ||
-           g_error_matches (failure, G_IO_ERROR, G_IO_ERROR_CONNECTION_CLOSED))
-    *failure = (GError){ G_IO_ERROR, G_IO_ERROR_CONNECTION_REFUSED, failure->message };
+  start (task);
 }
 
 static GBytes *
 finish_body (GObject *session, GAsyncResult *result, GError **error)
 {
-  GBytes *body = soup_session_send_and_read_finish (SOUP_SESSION (session), result, error);
-
-  refine_error (session, result, error);
-  return body;
+  return g_task_propagate_pointer (G_TASK (result), error);
 }
 
 static GInputStream *
 finish_stream (GObject *session, GAsyncResult *result, GError **error)
 {
-  GInputStream *stream = soup_session_send_finish (SOUP_SESSION (session), result, error);
+  return g_task_propagate_pointer (G_TASK (result), error);
+}
 
-  refine_error (session, result, error);
-  return stream;
+static SoupMessage *
+get_message (GAsyncResult *result)
+{
+  return ((Exchange *) g_task_get_task_data (G_TASK (result)))->message;
 }
 
 static guint
 get_status (GObject *session, GAsyncResult *result)
 {
-  return soup_message_get_status (
-    soup_session_get_async_result_message (SOUP_SESSION (session), result));
+  return soup_message_get_status (get_message (result));
 }
 
 static const char *
 get_header (GObject *session, GAsyncResult *result, const char *name)
 {
-  SoupMessage *message = soup_session_get_async_result_message (SOUP_SESSION (session), result);
-
-  return soup_message_headers_get_one (soup_message_get_response_headers (message), name);
+  return soup_message_headers_get_one (soup_message_get_response_headers (get_message (result)),
+                                       name);
 }
 
 static gint64

@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Which HTTP requests of libheadway share a connection, and which are sent again when that connection breaks."""
 import contextlib
+import os
+import pathlib
+import shutil
 import socket
 import ssl
 import struct
 import sys
 import threading
 import time
+import unittest
 import urllib.parse
 
 import rig
@@ -46,6 +50,7 @@ UNREPEATABLE = {
 }
 # A close without a byte of the answer, before and after headwayd has acted. libsoup takes both for the end of an idle connection.
 CUTS = 'request', 0
+NGHTTPX = shutil.which('nghttpx', path=f'{os.environ["PATH"]}:/usr/sbin')
 
 
 class Connections(rig.Case):
@@ -243,6 +248,61 @@ class Tls(rig.Case):
         self.cuts.append(10_000)
         self.call("next(e for e in Headway.Subscription(client=client, bus='q', position='0') if e.id == 1)")
         self.assertEqual(self.cuts, [])
+
+
+@unittest.skipUnless(NGHTTPX, 'nghttpx is not installed')
+class Protocols(rig.Case):
+    """nghttpx, which closes a connection after the handshake if it has no protocol in common with the client."""
+    call, count_events, relay, start_client = Connections.call, Connections.count_events, Tls.relay, Tls.start_client
+
+    def start(self, protocols, alerts=False):
+        self.start_daemon(*rig.tls_arguments(self.folder))
+        self.daemon.call('PUT', '/bus/q', QUEUE)
+        pathlib.Path(self.folder, 'empty.conf').touch()
+        self.proxy = self.launch([NGHTTPX, '--conf=empty.conf', '--single-process', '--no-ocsp', f'--npn-list={protocols}',
+                                  f'--backend=127.0.0.1,{urllib.parse.urlsplit(self.daemon.addresses["https"]).port};;tls', '--insecure',
+                                  f'--frontend=unix:{self.folder}/proxy', '--accesslog-file=access.log', '--accesslog-format=$alpn',
+                                  '--accesslog-write-early', 'key.pem', 'cert.pem'])
+        self.proxy.wait_error('Listening on')
+        self.n_connections = 0
+        self.listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        threading.Thread(target=self.accept, args=[alerts], daemon=True).start()
+        self.start_client(0)
+
+    def accept(self, alerts):
+        with contextlib.suppress(OSError):
+            while client := self.listener.accept()[0]:
+                self.n_connections += 1
+                if alerts and b'\x02h2\x08http/1.1' not in client.recv(65536, socket.MSG_PEEK):
+                    with client:
+                        client.recv(65536)
+                        client.sendall(bytes.fromhex('15030300020278'))  # no_application_protocol, as RFC 7301 demands
+                    continue
+                server = socket.socket(socket.AF_UNIX)
+                server.connect(f'{self.folder}/proxy')
+                for arguments in (client, server, []), (server, client, []):
+                    threading.Thread(target=self.relay, args=arguments, daemon=True).start()
+
+    def check_requests(self, protocol, n_connections):
+        for _ in range(3):
+            self.call(PUBLISH)
+        self.assertEqual(self.count_events(), 3)
+        self.assertEqual(pathlib.Path(self.folder, 'access.log').read_text().split(), [protocol] * 3)
+        self.assertEqual(self.n_connections, n_connections)
+        self.call("next(e for e in Headway.Subscription(client=client, bus='q', position='0') if e.id == 3)")
+        self.assertEqual(self.client.err, [])
+
+    def test_http_1_is_used_although_the_proxy_prefers_http_2(self):
+        self.start('h2,http/1.1')
+        self.check_requests('http/1.1', 1)
+
+    def test_a_proxy_with_only_http_2(self):
+        self.start('h2')
+        self.check_requests('h2', 4)
+
+    def test_a_proxy_that_refuses_http_1_in_the_handshake(self):
+        self.start('h2', alerts=True)
+        self.check_requests('h2', 4)
 
 
 if __name__ == '__main__':
