@@ -129,7 +129,7 @@ hw_rewrite_step (HwRewrite *self, HwSqlite *from, gboolean *is_done, GError **er
   if (self->heads->len > 0)
     return hw_sqlite_end (self->to, TRUE, error) && hw_sqlite_begin (self->to, error);
   records = hw_sqlite_read_records (from, error);
-  if (records == NULL ||
+  if (records == NULL || !hw_sqlite_check_indexes (from, error) ||
       !hw_sqlite_end (self->to, hw_sqlite_write_records (self->to, records, error), error) ||
       !hw_sqlite_empty_wal (from, error))
     return FALSE;

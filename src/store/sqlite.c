@@ -30,6 +30,11 @@
 /* A record with more bytes goes into the tables for long records. */
 #define SHORT_RECORD_BYTES 960
 
+/* A damaged index can point to another row, so the name in the row is compared too. */
+#define DELETE_LONG(table)                                                                         \
+  "DELETE FROM " table " WHERE +name BETWEEN ?1 AND ?2"                                            \
+  " AND rowid IN (SELECT rowid FROM " table " WHERE name BETWEEN ?1 AND ?2)"
+
 typedef enum
 {
   BEGIN,
@@ -68,8 +73,8 @@ static const char *const texts[N_STATEMENTS] = {
   [DELETE_SPARES] = "DELETE FROM spares WHERE name BETWEEN ? AND ?",
   [PUT_LONG_RECORD] = "REPLACE INTO long_records VALUES (?, ?, ?)",
   [PUT_LONG_SPARE] = "REPLACE INTO long_spares VALUES (?, ?, ?)",
-  [DELETE_LONG_RECORDS] = "DELETE FROM long_records WHERE name BETWEEN ? AND ?",
-  [DELETE_LONG_SPARES] = "DELETE FROM long_spares WHERE name BETWEEN ? AND ?",
+  [DELETE_LONG_RECORDS] = DELETE_LONG ("long_records"),
+  [DELETE_LONG_SPARES] = DELETE_LONG ("long_spares"),
   [NEXT_LONG_RECORD] = "SELECT name FROM long_records WHERE name >= ?1"
                        " UNION ALL SELECT name FROM long_spares WHERE name >= ?1 ORDER BY name",
   [DELETE_ROW] = "DELETE FROM commits WHERE bus = ? AND last = ?",

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "store/rewrite.h"
 #include "store/sqlite.h"
 #include "store/transaction.h"
 
@@ -111,9 +112,15 @@ test_cost_of_short_records (void)
   g_assert_cmpuint (n_statements, <, 2020);
 }
 
+typedef struct
+{
+  guint nth_index;
+  guint offset; /* from the start of the name, which the rowid follows */
+} Damage;
+
 /* Returns: (transfer full): a database with the long record "victim", which an index has lost. */
 static HwSqlite *
-open_with_damaged_index (guint nth_index)
+open_with_damaged_index (const Damage *damage)
 {
   HwSqlite *sqlite = create_database ();
   g_autoptr (HwRecords) changes = hw_records_new ();
@@ -122,23 +129,26 @@ open_with_damaged_index (guint nth_index)
   gsize length;
   guint n = 0;
 
+  /* Rows 2 and 3 differ in one bit. */
+  hw_records_put (changes, g_strnfill (LONG, 'x'), "first");
+  hw_records_put (changes, g_strnfill (LONG, 'x'), "second");
   hw_records_put (changes, g_strnfill (LONG, 'x'), "victim");
   write_changes (sqlite, changes, TRUE);
   hw_sqlite_free (sqlite);
   g_assert_true (g_file_get_contents (path, &bytes, &length, NULL));
   /* In a table, the text follows the name. */
   for (char *at = bytes; (at = memmem (at, length - (gsize) (at - bytes), "victim", 6)); at++)
-    if (at[6] != 'x' && n++ == nth_index)
-      at[5] ^= 2;
+    if (at[6] != 'x' && n++ == damage->nth_index)
+      at[damage->offset] ^= 1;
   g_assert_cmpuint (n, ==, 2);
   g_assert_true (g_file_set_contents (path, bytes, (gssize) length, NULL));
   return hw_sqlite_open (path, FALSE, NULL);
 }
 
 static void
-test_damaged_index (gconstpointer nth_index)
+test_damaged_index (gconstpointer damage)
 {
-  g_autoptr (HwSqlite) sqlite = open_with_damaged_index (GPOINTER_TO_UINT (nth_index));
+  g_autoptr (HwSqlite) sqlite = open_with_damaged_index (damage);
   g_autoptr (HwRecords) changes = hw_records_new ();
   g_autoptr (GError) error = NULL;
   g_autoptr (HwRecords) stored = hw_sqlite_read_records (sqlite, NULL);
@@ -158,15 +168,35 @@ test_damaged_index (gconstpointer nth_index)
     }
 }
 
+static void
+test_damage_during_rewrite (gconstpointer damage)
+{
+  g_autoptr (HwSqlite) damaged = open_with_damaged_index (damage);
+  g_autofree char *intact_path = g_build_filename (g_get_user_state_dir (), "intact.db", NULL);
+  g_autofree char *new_path = g_build_filename (g_get_user_state_dir (), "new.db", NULL);
+  g_autoptr (HwSqlite) intact = hw_sqlite_create (intact_path, NULL);
+  g_autoptr (HwRewrite) rewrite = hw_rewrite_new (intact, new_path, NULL);
+  g_autoptr (GError) error = NULL;
+  gboolean is_done;
+
+  g_assert_false (hw_rewrite_step (rewrite, damaged, &is_done, &error));
+  g_assert_error (error, G_IO_ERROR, G_IO_ERROR_INVALID_DATA);
+}
+
 int
 main (int argc, char **argv)
 {
+  static const Damage names[] = { { 0, 5 }, { 1, 5 } }, rowids[] = { { 0, 6 }, { 1, 6 } };
+
   g_test_init (&argc, &argv, G_TEST_OPTION_ISOLATE_DIRS, NULL);
   sqlite3_auto_extension (G_CALLBACK (trace_connection));
   g_test_add_func ("/store/records/change-of-length", test_change_of_length);
   g_test_add_func ("/store/records/cost-of-short-records", test_cost_of_short_records);
-  g_test_add_data_func ("/store/records/damaged-index", GUINT_TO_POINTER (0), test_damaged_index);
-  g_test_add_data_func ("/store/records/damaged-index-of-spares", GUINT_TO_POINTER (1),
-                        test_damaged_index);
+  g_test_add_data_func ("/store/records/damaged-index", &names[0], test_damaged_index);
+  g_test_add_data_func ("/store/records/damaged-index-of-spares", &names[1], test_damaged_index);
+  g_test_add_data_func ("/store/records/damaged-rowid", &rowids[0], test_damaged_index);
+  g_test_add_data_func ("/store/records/damaged-rowid-of-spares", &rowids[1], test_damaged_index);
+  g_test_add_data_func ("/store/records/damage-during-rewrite", &names[0],
+                        test_damage_during_rewrite);
   return g_test_run ();
 }
