@@ -10,7 +10,7 @@
 
 #define PROTOCOL_KEY "headway-protocol"
 
-/* What the server selected in the last TLS handshake of a session. */
+/* What the server selected for the last TLS connection that a session has used. */
 typedef enum
 {
   PROTOCOL_HTTP1, /* also before the first handshake */
@@ -69,10 +69,11 @@ on_handshaked (Exchange *self, GIOStream *stream)
                       : g_str_equal (name, "h2") ? PROTOCOL_HTTP2
                                                  : PROTOCOL_HTTP1;
 
-  g_object_set_data (G_OBJECT (self->session), PROTOCOL_KEY, GUINT_TO_POINTER (protocol));
   self->is_declined = !self->offers_all && protocol == PROTOCOL_NONE;
   if (self->is_declined)
     g_output_stream_close (g_io_stream_get_output_stream (stream), NULL, NULL);
+  else
+    g_object_set_data (G_OBJECT (self->session), PROTOCOL_KEY, GUINT_TO_POINTER (protocol));
 }
 
 static void
@@ -117,6 +118,8 @@ add_header (SoupMessage *message, const char *name, const char *value)
 static void
 refine_error (Exchange *self, GError *error)
 {
+  gboolean is_early = soup_message_get_tls_peer_certificate (self->message) == NULL;
+
   if (!self->is_handshaking)
     {
       /* Here this error is a guess, and the request may have been executed. */
@@ -125,12 +128,15 @@ refine_error (Exchange *self, GError *error)
     }
   else if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_MISC))
     {
-      self->is_declined = soup_message_get_tls_peer_certificate (self->message) == NULL;
-      error->code = self->is_declined ? G_TLS_ERROR_NOT_TLS : G_TLS_ERROR_HANDSHAKE;
+      self->is_declined = is_early;
+      error->code = is_early ? G_TLS_ERROR_NOT_TLS : G_TLS_ERROR_HANDSHAKE;
     }
   else if (g_error_matches (error, G_TLS_ERROR, G_TLS_ERROR_NOT_TLS) ||
            g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CONNECTION_CLOSED))
-    *error = (GError){ G_IO_ERROR, G_IO_ERROR_CONNECTION_REFUSED, error->message };
+    {
+      self->is_declined = is_early;
+      *error = (GError){ G_IO_ERROR, G_IO_ERROR_CONNECTION_REFUSED, error->message };
+    }
 }
 
 static void
@@ -147,7 +153,7 @@ renew_message (Exchange *self)
 
   self->message =
     soup_message_new_from_uri (soup_message_get_method (old), soup_message_get_uri (old));
-  soup_message_set_flags (self->message, soup_message_get_flags (old));
+  soup_message_set_flags (self->message, SOUP_MESSAGE_NO_REDIRECT | SOUP_MESSAGE_NEW_CONNECTION);
   soup_message_headers_foreach (soup_message_get_request_headers (old), copy_header, self->message);
 }
 
@@ -173,6 +179,7 @@ on_sent (GObject *session, GAsyncResult *result, gpointer user_data)
   if (self->is_declined && !self->offers_all)
     {
       self->offers_all = TRUE;
+      self->is_handshaking = FALSE;
       renew_message (self);
       start (task);
     }
@@ -190,11 +197,12 @@ start (GTask *task)
                                         G_CALLBACK (on_no_content), NULL);
   if (self->body != NULL)
     soup_message_set_request_body_from_bytes (self->message, "application/json", self->body);
-  (self->is_stream ? soup_session_send_async
-                   : soup_session_send_and_read_async) (self->session, self->message,
-                                                        G_PRIORITY_DEFAULT,
-                                                        g_task_get_cancellable (task), on_sent,
-                                                        g_object_ref (task));
+  if (self->is_stream)
+    soup_session_send_async (self->session, self->message, G_PRIORITY_DEFAULT,
+                             g_task_get_cancellable (task), on_sent, g_object_ref (task));
+  else
+    soup_session_send_and_read_async (self->session, self->message, G_PRIORITY_DEFAULT,
+                                      g_task_get_cancellable (task), on_sent, g_object_ref (task));
 }
 
 static void
@@ -226,15 +234,16 @@ send_request (GObject *session,
                         .body = request->body != NULL ? g_bytes_ref (request->body) : NULL,
                         .receive_bytes = request->receive_bytes,
                         .is_stream = request->is_stream,
-                        .offers_all = protocol != PROTOCOL_HTTP1 };
+                        .offers_all = protocol == PROTOCOL_NONE };
 
   g_task_set_task_data (task, g_memdup2 (&exchange, sizeof exchange), exchange_free);
   soup_message_add_flags (message, SOUP_MESSAGE_NO_REDIRECT);
   /* Despite its name, this flag only allows a kept connection. libsoup repeats by the method.
-   * A write to a kept connection can fail, which HTTP/2 does not survive. */
-  soup_message_add_flags (message, may_reuse && protocol != PROTOCOL_HTTP2
-                                     ? SOUP_MESSAGE_IDEMPOTENT
-                                     : SOUP_MESSAGE_NEW_CONNECTION);
+   * With HTTP/2, a kept connection risks a failed write, so libsoup's default stays. */
+  if (!may_reuse)
+    soup_message_add_flags (message, SOUP_MESSAGE_NEW_CONNECTION);
+  else if (protocol != PROTOCOL_HTTP2)
+    soup_message_add_flags (message, SOUP_MESSAGE_IDEMPOTENT);
   add_header (message, "Authorization", bearer);
   add_header (message, "Idempotency-Key", request->key);
   add_header (message, "Last-Event-ID", request->position);

@@ -17,9 +17,9 @@ import rig
 from rig import QUEUE
 
 PRELUDE = """
-import gi, os, sys
+import gi, os, sys, threading
 gi.require_version('Headway', '1')
-from gi.repository import GLib, Headway
+from gi.repository import Gio, GLib, Headway
 client = Headway.Client(uri=os.environ['HEADWAY_ADDRESS'], retry_ms=int(sys.argv[1]),
                         ca_file=os.environ.get('CA_FILE'), token=os.environ.get('TOKEN'))
 def manage(method, signature, *arguments): return client.call_manager(method, GLib.Variant(signature, arguments))
@@ -29,6 +29,8 @@ for line in sys.stdin:
         print('ok')
     except Headway.Error as error:
         print(Headway.Error(error.code).value_nick)
+    except GLib.Error as error:
+        print('cancelled' if error.matches(Gio.io_error_quark(), Gio.IOErrorEnum.CANCELLED) else error)
 """
 PUBLISH = "client.publish('q', 't', 1)"
 WORK = "for job in Headway.Worker(client=client, bus='q', group='g', until_empty=True, attempts=1): "
@@ -50,6 +52,7 @@ UNREPEATABLE = {
 }
 # A close without a byte of the answer, before and after headwayd has acted. libsoup takes both for the end of an idle connection.
 CUTS = 'request', 0
+NO_APPLICATION_PROTOCOL = bytes.fromhex('15030300020278')  # the alert of RFC 7301
 NGHTTPX = shutil.which('nghttpx', path=f'{os.environ["PATH"]}:/usr/sbin')
 
 
@@ -189,7 +192,7 @@ class Tls(rig.Case):
         port = (listener or self.listener).getsockname()[1]
         self.client = self.launch([sys.executable, '-u', '-c', PRELUDE, str(retry_ms)], CA_FILE=f'{self.folder}/cert.pem',
                                   HEADWAY_ADDRESS=f'https://127.0.0.1:{port}',
-                                  TOKEN=self.daemon.token(f't{port}-{retry_ms}', 'publish,subscribe q'))
+                                  TOKEN=self.daemon.token(f't{port}-{retry_ms}', 'publish,subscribe,track q'))
 
     def listen_with_client_certificates(self, version, mode, resets=False):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -215,7 +218,7 @@ class Tls(rig.Case):
         self.share = 0
         for retry_ms, expected in (30000, 'ok'), (0, 'unavailable'):
             self.start_client(retry_ms)
-            self.cuts.append(1)
+            self.cuts += 1, 1  # the second handshake offers HTTP/2 too
             self.call(PUBLISH, expected)
         self.assertEqual((self.cuts, self.count_events()), ([], 1))
 
@@ -255,7 +258,8 @@ class Protocols(rig.Case):
     """nghttpx, which closes a connection after the handshake if it has no protocol in common with the client."""
     call, count_events, relay, start_client = Connections.call, Connections.count_events, Tls.relay, Tls.start_client
 
-    def start(self, protocols, alerts=False):
+    def start(self, protocols, refusal=None):
+        """With `refusal`, a relay answers a handshake that does not offer HTTP/2 with these bytes, and closes."""
         self.start_daemon(*rig.tls_arguments(self.folder))
         self.daemon.call('PUT', '/bus/q', QUEUE)
         pathlib.Path(self.folder, 'empty.conf').touch()
@@ -264,30 +268,33 @@ class Protocols(rig.Case):
                                   f'--frontend=unix:{self.folder}/proxy', '--accesslog-file=access.log', '--accesslog-format=$alpn',
                                   '--accesslog-write-early', 'key.pem', 'cert.pem'])
         self.proxy.wait_error('Listening on')
-        self.n_connections = 0
+        self.n_connections, self.refusal = 0, refusal
         self.listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
-        threading.Thread(target=self.accept, args=[alerts], daemon=True).start()
+        threading.Thread(target=self.accept, daemon=True).start()
         self.start_client(0)
 
-    def accept(self, alerts):
+    def accept(self):
         with contextlib.suppress(OSError):
             while client := self.listener.accept()[0]:
                 self.n_connections += 1
-                if alerts and b'\x02h2\x08http/1.1' not in client.recv(65536, socket.MSG_PEEK):
+                if self.refusal is not None and b'\x02h2\x08http/1.1' not in client.recv(65536, socket.MSG_PEEK):
                     with client:
                         client.recv(65536)
-                        client.sendall(bytes.fromhex('15030300020278'))  # no_application_protocol, as RFC 7301 demands
+                        client.sendall(self.refusal)
                     continue
                 server = socket.socket(socket.AF_UNIX)
                 server.connect(f'{self.folder}/proxy')
                 for arguments in (client, server, []), (server, client, []):
                     threading.Thread(target=self.relay, args=arguments, daemon=True).start()
 
+    def read_protocols(self):
+        return pathlib.Path(self.folder, 'access.log').read_text().split()
+
     def check_requests(self, protocol, n_connections):
         for _ in range(3):
             self.call(PUBLISH)
         self.assertEqual(self.count_events(), 3)
-        self.assertEqual(pathlib.Path(self.folder, 'access.log').read_text().split(), [protocol] * 3)
+        self.assertEqual(self.read_protocols(), [protocol] * 3)
         self.assertEqual(self.n_connections, n_connections)
         self.call("next(e for e in Headway.Subscription(client=client, bus='q', position='0') if e.id == 3)")
         self.assertEqual(self.client.err, [])
@@ -298,11 +305,33 @@ class Protocols(rig.Case):
 
     def test_a_proxy_with_only_http_2(self):
         self.start('h2')
-        self.check_requests('h2', 4)
+        self.check_requests('h2', 6)
 
     def test_a_proxy_that_refuses_http_1_in_the_handshake(self):
-        self.start('h2', alerts=True)
-        self.check_requests('h2', 4)
+        self.start('h2', NO_APPLICATION_PROTOCOL)
+        self.check_requests('h2', 6)
+
+    def test_a_proxy_that_closes_without_an_alert(self):
+        self.start('h2', b'')
+        self.check_requests('h2', 6)
+
+    def test_http_1_is_used_again_after_a_failed_handshake(self):
+        self.start('h2,http/1.1', b'')
+        self.call(PUBLISH)
+        self.refusal = None
+        self.call(PUBLISH)
+        self.call(PUBLISH)
+        self.assertEqual((self.read_protocols(), self.n_connections), (['h2', 'http/1.1', 'http/1.1'], 3))
+
+    def test_cancelled_waits_do_not_block_a_call_over_http_2(self):
+        self.start('h2')
+        self.daemon.call('PUT', '/bus/q/groups/g', {})
+        self.call(PUBLISH)
+        for _ in range(2):
+            self.call("c = Gio.Cancellable(); threading.Timer(0.5, c.cancel).start()")
+            self.call("client.wait_for_jobs('q', {'ids': [1]}, cancellable=c)", 'cancelled')
+        self.assertEqual(self.n_connections, 2)
+        self.call(PUBLISH)
 
 
 if __name__ == '__main__':
