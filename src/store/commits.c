@@ -152,6 +152,30 @@ hw_commits_abort_move (HwStateStore *self, GError *error)
   g_error_free (error);
 }
 
+static GError *
+new_closed_error (const HwLog *log)
+{
+  return g_error_new (HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed", log->name);
+}
+
+void
+hw_commits_cancel_move (HwStateStore *self, HwLog *log)
+{
+  for (GList *at = self->moves.head; at != NULL; at = at->next)
+    {
+      HwMove *move = at->data;
+
+      if (move->log == log && move->step < HW_MOVE_SWITCHING)
+        {
+          g_autoptr (GError) error = new_closed_error (log);
+
+          g_queue_delete_link (&self->moves, at);
+          hw_move_end (move, &self->durable, error);
+          return;
+        }
+    }
+}
+
 void
 hw_commits_check_move (HwStateStore *self)
 {
@@ -239,7 +263,9 @@ answer_batch (HwStateStore *self, HwTurnsEntry *entry)
 {
   g_autoptr (GError) error = NULL;
 
-  if (entry->is_refused)
+  if (entry->is_refused && hw_durable_get_number (&self->durable, entry->log) == 0)
+    error = new_closed_error (entry->log);
+  else if (entry->is_refused)
     error = hw_error_new_unstored (HW_STORE_DISK_FULL,
                                    "the database has reached the setting store-max-bytes, and this "
                                    "bus has used the space that it has reserved with keep-bytes");

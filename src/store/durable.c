@@ -515,8 +515,10 @@ add_batches (HwDurable *self, HwTransaction *transaction)
       HwPart *part;
 
       g_queue_push_tail_link (&self->writing, &entry->link);
+      /* A stop does not wait for the batches of a bus that is closing. */
       entry->is_refused =
-        transaction->may_exceed && must_refuse (self, entry, transaction->max_bytes);
+        !g_hash_table_contains (self->open, entry->log) ||
+        (transaction->may_exceed && must_refuse (self, entry, transaction->max_bytes));
       if (entry->is_refused || hw_batch_skip_if_unwanted (entry->batch, entry->log))
         continue;
       part = hw_durable_get_part (self, entry->log, transaction);

@@ -67,6 +67,7 @@ store_forget (HwStore *store, HwLog *log)
   HwStateStore *self = HW_STATE_STORE (store);
 
   hw_commits_cancel_reservation (self, log);
+  hw_commits_cancel_move (self, log);
   if (g_tree_lookup (self->unreadable, log->name) != NULL)
     return;
   hw_marks_close (&self->marks, log);

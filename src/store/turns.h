@@ -15,7 +15,7 @@ typedef struct
   HwLog *log;          /* owned */
   HwBatch *batch;      /* owned */
   HwTurnsShare *share; /* borrowed: counts the weight of the batch */
-  gboolean is_refused; /* the store is short of space, and its bus beyond its reservation */
+  gboolean is_refused; /* its bus is closed, or beyond its reservation in a full store */
 } HwTurnsEntry;
 
 /**

@@ -11,12 +11,13 @@ import contextlib
 import json
 import os
 import shutil
+import signal
 import sys
 import threading
 import time
 
 sys.dont_write_bytecode = True
-from daemon_harness import Case, Client, Daemon, GLib, Refused, ask, main, start_thread, wait_until  # noqa: E402
+from daemon_harness import BUS, NAME, Case, Client, Daemon, GLib, Refused, ask, main, path_of_bus, start_thread, wait_until  # noqa: E402
 from timing import limit  # noqa: E402
 
 DURABLE = GLib.Variant("s", "durable")
@@ -149,6 +150,41 @@ class DiskTest(Case):
         self.be("well")
         waiting.join()
         self.assertEqual(self.ids, [2])
+
+    def check_stop_after_close(self, bus: str, method: str, signature: str, *values: object) -> None:
+        """headwayd stops while a call to @bus, and its closing, still wait for the disk."""
+        daemon, client = self.begin()
+        client.create("empty", storage=DURABLE)
+        client.create("witness")
+        client.publish("chat")
+        subscription = client.subscribe("witness")
+        self.be("slow")
+        client.bus("orders", "SetSnapshot", "(s)", "{}")
+        client.connection.call(NAME, path_of_bus(bus), BUS, method, GLib.Variant(signature, values), None, 0, -1, None, None)
+        client.bus(bus, "Close")
+        client.stay()
+        daemon.kill(signal.SIGTERM)
+        with contextlib.suppress(Refused):
+            client.receive(subscription, -1)
+        self.be("well")
+        self.assertEqual(daemon.wait(), 0, daemon.errors())
+        self.run_daemon()
+        self.assertEqual(set(self.client().list_buses()), {"orders", "chat", "empty", "witness"} - {bus})
+
+    def test_a_stop_after_closing_an_empty_bus(self) -> None:
+        self.check_stop_after_close("empty", "Publish", "(ssa{sv})", "t", "1", {})
+
+    def test_a_stop_after_closing_a_bus_with_events(self) -> None:
+        self.check_stop_after_close("orders", "Publish", "(ssa{sv})", "t", "1", {})
+
+    def test_a_stop_after_closing_a_bus_that_moves_to_the_disk(self) -> None:
+        self.check_stop_after_close("chat", "SetStorage", "(a{sv})", {"storage": DURABLE})
+
+    def test_a_stop_after_closing_a_bus_that_moves_into_memory(self) -> None:
+        self.check_stop_after_close("orders", "SetStorage", "(a{sv})", {"storage": GLib.Variant("s", "memory")})
+
+    def test_a_stop_after_closing_a_bus_whose_options_change(self) -> None:
+        self.check_stop_after_close("empty", "SetStorage", "(a{sv})", {"keep-seconds": GLib.Variant("t", 60)})
 
     def test_after_five_seconds_publishers_hear_why(self) -> None:
         daemon, client = self.begin()
