@@ -44,6 +44,9 @@
 #define REPLACE_WAIT_US (10 * G_USEC_PER_SEC)
 /* Calls that came before headwayd gave up its name have so long to be handled. */
 #define LEAVE_US G_USEC_PER_SEC
+/* A stop waits so long for buses that are closing. With the default drain window, a replacement
+ * still gets the lock in time. */
+#define CLOSE_US (3 * G_USEC_PER_SEC)
 
 struct _HwDaemon
 {
@@ -273,8 +276,12 @@ shut_down (HwDaemon *self)
 static void
 check_left (HwDaemon *self, HwInstant now)
 {
-  if ((self->has_lost_name && !hw_dbus_service_has_calls (self->service)) ||
-      now.monotonic_us - self->leave_us >= LEAVE_US)
+  gint64 waited_us = now.monotonic_us - self->leave_us;
+
+  if (self->engine != NULL && hw_engine_has_closing_bus (self->engine) && waited_us < CLOSE_US)
+    return;
+  if (!self->has_name || (self->has_lost_name && !hw_dbus_service_has_calls (self->service)) ||
+      waited_us >= LEAVE_US)
     shut_down (self);
 }
 
@@ -717,7 +724,7 @@ hw_daemon_stop (HwDaemon *self)
   if (self->http != NULL)
     hw_http_server_stop_listening (self->http);
   if (!self->has_name)
-    shut_down (self);
+    check_left (self, hw_clock_now ());
   else if (!self->has_lost_name)
     g_dbus_connection_call (self->connection, HW_DBUS_DRIVER_NAME, HW_DBUS_DRIVER_PATH,
                             HW_DBUS_DRIVER_INTERFACE, "ReleaseName",

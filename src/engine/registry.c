@@ -729,6 +729,19 @@ hw_registry_tick (HwEngine *self, HwInstant now, gint64 drain_window_us)
     tick_entry (self, at->data, now, drain_window_us);
 }
 
+gboolean
+hw_engine_has_closing_bus (HwEngine *self)
+{
+  GHashTableIter iter;
+  HwBusEntry *entry;
+
+  g_hash_table_iter_init (&iter, self->entries);
+  while (g_hash_table_iter_next (&iter, NULL, (gpointer *) &entry))
+    if (entry->bus->is_closing && !entry->bus->is_closed)
+      return TRUE;
+  return FALSE;
+}
+
 void
 hw_engine_shut_down (HwEngine *self)
 {

@@ -67,6 +67,8 @@ GPtrArray *hw_engine_list_all (HwEngine *self);
 /* Runs each bus with waiting publishes once. TRUE: call again. */
 gboolean hw_engine_run (HwEngine *self, HwInstant now);
 
+/* Whether a bus still waits for its last event. hw_engine_shut_down() would cut that short. */
+gboolean hw_engine_has_closing_bus (HwEngine *self);
 /* Closes all buses for the end of the daemon; readers may still drain them. New buses are refused
  * with UNAVAILABLE. The store keeps the closed ones for the next start. */
 void hw_engine_shut_down (HwEngine *self);

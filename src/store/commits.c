@@ -263,7 +263,8 @@ answer_batch (HwStateStore *self, HwTurnsEntry *entry)
 {
   g_autoptr (GError) error = NULL;
 
-  if (entry->is_refused && hw_durable_get_number (&self->durable, entry->log) == 0)
+  /* The next bus of that name would repeat the ids of this batch. */
+  if (!hw_durable_takes_events (&self->durable, entry->log))
     error = new_closed_error (entry->log);
   else if (entry->is_refused)
     error = hw_error_new_unstored (HW_STORE_DISK_FULL,

@@ -150,6 +150,14 @@ hw_durable_get_number (HwDurable *self, HwLog *log)
   return stored != NULL ? stored->head.number : 0;
 }
 
+gboolean
+hw_durable_takes_events (HwDurable *self, HwLog *log)
+{
+  const Stored *stored = g_hash_table_lookup (self->open, log);
+
+  return stored != NULL && !stored->is_retired;
+}
+
 void
 hw_durable_remove (HwDurable *self, HwLog *log)
 {
@@ -515,9 +523,9 @@ add_batches (HwDurable *self, HwTransaction *transaction)
       HwPart *part;
 
       g_queue_push_tail_link (&self->writing, &entry->link);
-      /* A stop does not wait for the batches of a bus that is closing. */
+      /* A stop can end a closing bus before its batches are stored. */
       entry->is_refused =
-        !g_hash_table_contains (self->open, entry->log) ||
+        !hw_durable_takes_events (self, entry->log) ||
         (transaction->may_exceed && must_refuse (self, entry, transaction->max_bytes));
       if (entry->is_refused || hw_batch_skip_if_unwanted (entry->batch, entry->log))
         continue;

@@ -37,6 +37,8 @@ void hw_durable_clear (HwDurable *self);
 guint64 hw_durable_add (HwDurable *self, HwLog *log, guint64 number);
 /* Returns: 0 if @log has no events on the disk. */
 guint64 hw_durable_get_number (HwDurable *self, HwLog *log);
+/* FALSE once @log is retired or removed. */
+gboolean hw_durable_takes_events (HwDurable *self, HwLog *log);
 /* Deletes the events of @log, if there are any. */
 void hw_durable_remove (HwDurable *self, HwLog *log);
 /* Does the same once the readers of a closed bus have left. */

@@ -131,6 +131,17 @@ class SharingTest(ClusterCase):
         b.call("GET", status=404)
         self.assertEqual(self.machine("c").join().post({})["lastId"], 3)
 
+    def test_a_stop_waits_for_a_close_behind_a_slow_append(self) -> None:
+        a = self.machine("a").join()
+        self.sql("CREATE FUNCTION headway.stall() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(1.2); RETURN NULL; END';"
+                 "CREATE TRIGGER stall AFTER UPDATE ON headway.bus FOR EACH ROW WHEN (OLD.last = 0) EXECUTE FUNCTION headway.stall()")
+        publisher = start_thread(lambda: a.post({}))
+        wait_until(lambda: self.sql("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), "the append")
+        Client(a.message_bus.address).bus("jobs", "Close")
+        self.assertEqual(a.daemon.stop(), 0)
+        publisher.join()
+        self.assertNotEqual(self.sql("SELECT state FROM headway.bus"), "open")
+
     def test_a_machine_that_missed_a_close_refuses_its_publishers(self) -> None:
         a = self.machine("a").join()
         self.sql("UPDATE headway.bus SET state = 'closed', first = 6, last = 5")

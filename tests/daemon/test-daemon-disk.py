@@ -151,40 +151,38 @@ class DiskTest(Case):
         waiting.join()
         self.assertEqual(self.ids, [2])
 
-    def check_stop_after_close(self, bus: str, method: str, signature: str, *values: object) -> None:
-        """headwayd stops while a call to @bus, and its closing, still wait for the disk."""
+    def test_buses_stay_closed_if_a_stop_cannot_wait_for_their_last_commit(self) -> None:
         daemon, client = self.begin()
-        client.create("empty", storage=DURABLE)
-        client.create("witness")
+        calls = {"empty": ("Publish", "(ssa{sv})", "t", "1", {}),
+                 "chat": ("SetStorage", "(a{sv})", {"storage": DURABLE}),
+                 "leaving": ("SetStorage", "(a{sv})", {"storage": GLib.Variant("s", "memory")}),
+                 "changing": ("SetStorage", "(a{sv})", {"keep-seconds": GLib.Variant("t", 60)})}
+        for bus in "empty", "leaving", "changing", "witness":
+            client.create(bus, storage=DURABLE)
         client.publish("chat")
+        client.publish("leaving")
         subscription = client.subscribe("witness")
         self.be("slow")
-        client.bus("orders", "SetSnapshot", "(s)", "{}")
-        client.connection.call(NAME, path_of_bus(bus), BUS, method, GLib.Variant(signature, values), None, 0, -1, None, None)
-        client.bus(bus, "Close")
+        publishers = [self.enterContext(contextlib.closing(daemon.http())) for _ in range(2)]
+        for publisher in publishers:
+            publisher.request("POST", "/bus/orders/events", '{"topic":"t","data":1}', {"Content-Type": "application/json"})
+            # By this answer, headwayd has read the request before it.
+            ask(self.enterContext(contextlib.closing(daemon.http())), "GET", "/bus/orders")
+        for bus, (method, signature, *values) in calls.items():
+            client.connection.call(NAME, path_of_bus(bus), BUS, method, GLib.Variant(signature, tuple(values)), None, 0, -1, None, None)
+        for bus in "orders", *calls:
+            client.bus(bus, "Close")
         client.stay()
         daemon.kill(signal.SIGTERM)
         with contextlib.suppress(Refused):
             client.receive(subscription, -1)
         self.be("well")
+        answers = [json.load(publisher.getresponse()).get("code") for publisher in publishers]
         self.assertEqual(daemon.wait(), 0, daemon.errors())
         self.run_daemon()
-        self.assertEqual(set(self.client().list_buses()), {"orders", "chat", "empty", "witness"} - {bus})
-
-    def test_a_stop_after_closing_an_empty_bus(self) -> None:
-        self.check_stop_after_close("empty", "Publish", "(ssa{sv})", "t", "1", {})
-
-    def test_a_stop_after_closing_a_bus_with_events(self) -> None:
-        self.check_stop_after_close("orders", "Publish", "(ssa{sv})", "t", "1", {})
-
-    def test_a_stop_after_closing_a_bus_that_moves_to_the_disk(self) -> None:
-        self.check_stop_after_close("chat", "SetStorage", "(a{sv})", {"storage": DURABLE})
-
-    def test_a_stop_after_closing_a_bus_that_moves_into_memory(self) -> None:
-        self.check_stop_after_close("orders", "SetStorage", "(a{sv})", {"storage": GLib.Variant("s", "memory")})
-
-    def test_a_stop_after_closing_a_bus_whose_options_change(self) -> None:
-        self.check_stop_after_close("empty", "SetStorage", "(a{sv})", {"keep-seconds": GLib.Variant("t", 60)})
+        self.assertEqual(list(self.client().list_buses()), ["witness"])
+        # The next bus of that name would repeat their ids.
+        self.assertEqual(answers, ["closed"] * 2)
 
     def test_after_five_seconds_publishers_hear_why(self) -> None:
         daemon, client = self.begin()
