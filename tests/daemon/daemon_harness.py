@@ -35,6 +35,8 @@ from unittest_tap import diagnose, main  # noqa: E402, F401
 NO_AUTO_START = Gio.DBusCallFlags.NO_AUTO_START
 remote_error_of = Gio.DBusError.get_remote_error
 strip_remote_error = Gio.DBusError.strip_remote_error
+# The same goes for the classes behind a variant.
+GLib.Variant("(a{sv})", ({},)).unpack()
 
 HEADWAYD = os.environ["HEADWAYD"]
 NAME = "org.headway.Headway1"
