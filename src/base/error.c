@@ -89,6 +89,12 @@ hw_error_new_stopping (void)
 }
 
 GError *
+hw_error_new_closed (const char *bus_name)
+{
+  return g_error_new (HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed", bus_name);
+}
+
+GError *
 hw_error_new_unstored (HwStoreState state, const char *cause)
 {
   const int retry_after_ms = 1000;

@@ -84,6 +84,9 @@ HwErrorDetails *hw_error_get_details (const GError *error);
  * (transfer full) */
 GError *hw_error_new_stopping (void);
 
+/* The error of a request to a bus that is closed or closing. (transfer full) */
+GError *hw_error_new_closed (const char *bus_name);
+
 /* The error of a publish while its store is in @state. (transfer full) */
 GError *hw_error_new_unstored (HwStoreState state, const char *cause);
 /* Whether a publish that headwayd makes by itself should be tried again after @error. */

@@ -127,7 +127,7 @@ hw_leader_new_lost_error (const HwLeader *self)
   HwBus *bus = get_bus (self);
 
   if (bus == NULL || (bus->is_closing && !bus->is_stopping))
-    return g_error_new (HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed", self->member->log->name);
+    return hw_error_new_closed (self->member->log->name);
   return hw_error_new_unstored (
     HW_STORE_AWAY,
     "the bus has lost its leader or its database, so the outcome of the request is unknown");

@@ -192,7 +192,7 @@ lookup (HwEngine *self, const char *name, GError **error)
     }
   if (entry->state == HW_BUS_ENTRY_DRAINING || entry->bus->is_closing)
     {
-      g_set_error (error, HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed", name);
+      g_propagate_error (error, hw_error_new_closed (name));
       return NULL;
     }
   return entry->bus;

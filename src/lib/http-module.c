@@ -25,7 +25,6 @@ typedef enum
  * the server does not select it. */
 typedef struct
 {
-  SoupSession *session; /* borrowed from the task */
   SoupMessage *message; /* owned */
   GBytes *body;         /* owned, nullable */
   int receive_bytes;
@@ -62,7 +61,7 @@ get_protocol (SoupSession *session)
 }
 
 static void
-on_handshaked (Exchange *self, GIOStream *stream)
+on_handshaked (Exchange *self, GObject *session, GIOStream *stream)
 {
   const char *name = g_tls_connection_get_negotiated_protocol (G_TLS_CONNECTION (stream));
   Protocol protocol = name == NULL               ? PROTOCOL_NONE
@@ -73,7 +72,7 @@ on_handshaked (Exchange *self, GIOStream *stream)
   if (self->is_declined)
     g_output_stream_close (g_io_stream_get_output_stream (stream), NULL, NULL);
   else
-    g_object_set_data (G_OBJECT (self->session), PROTOCOL_KEY, GUINT_TO_POINTER (protocol));
+    g_object_set_data (session, PROTOCOL_KEY, GUINT_TO_POINTER (protocol));
 }
 
 static void
@@ -96,7 +95,7 @@ on_network (SoupMessage *message, GSocketClientEvent event, GIOStream *stream, g
                                                    (const char *const[]){ "http/1.1", NULL });
     }
   if (event == G_SOCKET_CLIENT_TLS_HANDSHAKED)
-    on_handshaked (self, stream);
+    on_handshaked (self, g_task_get_source_object (user_data), stream);
 }
 
 /* A 204 has no Content-Length, so libsoup would take it for a response that ends the connection. */
@@ -160,14 +159,15 @@ renew_message (Exchange *self)
 static void start (GTask *task);
 
 static void
-on_sent (GObject *session, GAsyncResult *result, gpointer user_data)
+on_sent (GObject *source, GAsyncResult *result, gpointer user_data)
 {
+  SoupSession *session = SOUP_SESSION (source);
   g_autoptr (GTask) task = user_data;
   Exchange *self = g_task_get_task_data (task);
   g_autoptr (GError) error = NULL;
   gpointer body = self->is_stream
-                    ? (gpointer) soup_session_send_finish (self->session, result, &error)
-                    : (gpointer) soup_session_send_and_read_finish (self->session, result, &error);
+                    ? (gpointer) soup_session_send_finish (session, result, &error)
+                    : (gpointer) soup_session_send_and_read_finish (session, result, &error);
 
   if (body != NULL)
     {
@@ -190,6 +190,7 @@ on_sent (GObject *session, GAsyncResult *result, gpointer user_data)
 static void
 start (GTask *task)
 {
+  SoupSession *session = g_task_get_source_object (task);
   Exchange *self = g_task_get_task_data (task);
 
   g_signal_connect_object (self->message, "network-event", G_CALLBACK (on_network), task, 0);
@@ -198,10 +199,10 @@ start (GTask *task)
   if (self->body != NULL)
     soup_message_set_request_body_from_bytes (self->message, "application/json", self->body);
   if (self->is_stream)
-    soup_session_send_async (self->session, self->message, G_PRIORITY_DEFAULT,
+    soup_session_send_async (session, self->message, G_PRIORITY_DEFAULT,
                              g_task_get_cancellable (task), on_sent, g_object_ref (task));
   else
-    soup_session_send_and_read_async (self->session, self->message, G_PRIORITY_DEFAULT,
+    soup_session_send_and_read_async (session, self->message, G_PRIORITY_DEFAULT,
                                       g_task_get_cancellable (task), on_sent, g_object_ref (task));
 }
 
@@ -229,8 +230,7 @@ send_request (GObject *session,
   g_autofree char *bearer = *token != '\0' ? g_strconcat ("Bearer ", token, NULL) : NULL;
   SoupMessage *message = soup_message_new_from_uri (request->method, uri);
   Protocol protocol = get_protocol (SOUP_SESSION (session));
-  Exchange exchange = { .session = SOUP_SESSION (session),
-                        .message = message,
+  Exchange exchange = { .message = message,
                         .body = request->body != NULL ? g_bytes_ref (request->body) : NULL,
                         .receive_bytes = request->receive_bytes,
                         .is_stream = request->is_stream,

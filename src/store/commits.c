@@ -143,37 +143,20 @@ settle_move (HwStateStore *self, HwMove *move)
 }
 
 void
-hw_commits_abort_move (HwStateStore *self, GError *error)
-{
-  const HwMove *move = g_queue_peek_head (&self->moves);
-
-  if (move != NULL && move->step < HW_MOVE_SWITCHING)
-    end_move (self, error);
-  g_error_free (error);
-}
-
-static GError *
-new_closed_error (const HwLog *log)
-{
-  return g_error_new (HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed", log->name);
-}
-
-void
-hw_commits_cancel_move (HwStateStore *self, HwLog *log)
+hw_commits_abort_move (HwStateStore *self, const HwLog *log, GError *error)
 {
   for (GList *at = self->moves.head; at != NULL; at = at->next)
     {
       HwMove *move = at->data;
 
-      if (move->log == log && move->step < HW_MOVE_SWITCHING)
+      if ((log == NULL || move->log == log) && move->step < HW_MOVE_SWITCHING)
         {
-          g_autoptr (GError) error = new_closed_error (log);
-
           g_queue_delete_link (&self->moves, at);
           hw_move_end (move, &self->durable, error);
-          return;
+          break;
         }
     }
+  g_error_free (error);
 }
 
 void
@@ -185,10 +168,10 @@ hw_commits_check_move (HwStateStore *self)
   if (move == NULL)
     return;
   if (move->log->store_state == HW_STORE_AWAY)
-    hw_commits_abort_move (self,
+    hw_commits_abort_move (self, move->log,
                            hw_error_new_unstored (HW_STORE_AWAY, "the events cannot be read"));
   else if (!hw_log_reader_check (&move->reader, &error))
-    hw_commits_abort_move (self, error);
+    hw_commits_abort_move (self, move->log, error);
 }
 
 /* The events of a move have been read. */
@@ -265,7 +248,7 @@ answer_batch (HwStateStore *self, HwTurnsEntry *entry)
 
   /* The next bus of that name would repeat the ids of this batch. */
   if (!hw_durable_takes_events (&self->durable, entry->log))
-    error = new_closed_error (entry->log);
+    error = hw_error_new_closed (entry->log->name);
   else if (entry->is_refused)
     error = hw_error_new_unstored (HW_STORE_DISK_FULL,
                                    "the database has reached the setting store-max-bytes, and this "

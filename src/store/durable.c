@@ -150,12 +150,17 @@ hw_durable_get_number (HwDurable *self, HwLog *log)
   return stored != NULL ? stored->head.number : 0;
 }
 
+/* @stored: (nullable) */
+static gboolean
+takes_events (const Stored *stored)
+{
+  return stored != NULL && !stored->is_retired;
+}
+
 gboolean
 hw_durable_takes_events (HwDurable *self, HwLog *log)
 {
-  const Stored *stored = g_hash_table_lookup (self->open, log);
-
-  return stored != NULL && !stored->is_retired;
+  return takes_events (g_hash_table_lookup (self->open, log));
 }
 
 void
@@ -490,9 +495,8 @@ make_room (HwDurable *self, HwTransaction *transaction)
 /* Precondition: the store is short of space, and can delete no history at present. A queue grows
  * with each publish, so it stops first. Other buses only replace their history. */
 static gboolean
-must_refuse (HwDurable *self, const HwTurnsEntry *entry, guint64 max_bytes)
+must_refuse (HwDurable *self, const Stored *stored, const HwTurnsEntry *entry, guint64 max_bytes)
 {
-  const Stored *stored = g_hash_table_lookup (self->open, entry->log);
   const HwLog *log = entry->log;
 
   if (entry->batch->ignores_quota || log->bus == NULL || log->bus->is_closing ||
@@ -520,16 +524,17 @@ add_batches (HwDurable *self, HwTransaction *transaction)
 
   while (bytes < room && (entry = hw_turns_pop (&self->turns)) != NULL)
     {
+      Stored *stored = g_hash_table_lookup (self->open, entry->log);
       HwPart *part;
 
       g_queue_push_tail_link (&self->writing, &entry->link);
       /* A stop can end a closing bus before its batches are stored. */
       entry->is_refused =
-        !hw_durable_takes_events (self, entry->log) ||
-        (transaction->may_exceed && must_refuse (self, entry, transaction->max_bytes));
+        !takes_events (stored) ||
+        (transaction->may_exceed && must_refuse (self, stored, entry, transaction->max_bytes));
       if (entry->is_refused || hw_batch_skip_if_unwanted (entry->batch, entry->log))
         continue;
-      part = hw_durable_get_part (self, entry->log, transaction);
+      part = ensure_part (self, stored, transaction);
       hw_rows_add_batch (part->rows, &part->head, transaction->records, entry->batch);
       part->must_sweep |= entry->batch->is_seed;
       bytes += entry->batch->weight;

@@ -96,10 +96,9 @@ void hw_commits_cancel_reservation (HwStateStore *self, HwLog *log);
 /* As HwStoreInterface.change(). */
 void hw_commits_change (
   HwStore *store, HwLog *log, const HwBusOptions *options, HwStoreDone done, gpointer user_data);
-/* Ends the present move with @error, (transfer full), unless it is too late for that. */
-void hw_commits_abort_move (HwStateStore *self, GError *error);
-/* Fails a move of the closed @log, whose switch would store the bus again. */
-void hw_commits_cancel_move (HwStateStore *self, HwLog *log);
+/* Ends the move of @log with @error, (transfer full), unless it is too late for that.
+ * @log: (nullable): NULL for the first move that can still be ended. */
+void hw_commits_abort_move (HwStateStore *self, const HwLog *log, GError *error);
 /* Ends the present move if its events cannot be read. */
 void hw_commits_check_move (HwStateStore *self);
 void hw_commits_init (HwStateStore *self);

@@ -67,7 +67,8 @@ store_forget (HwStore *store, HwLog *log)
   HwStateStore *self = HW_STATE_STORE (store);
 
   hw_commits_cancel_reservation (self, log);
-  hw_commits_cancel_move (self, log);
+  /* The switch of a move would store the bus again. */
+  hw_commits_abort_move (self, log, hw_error_new_closed (log->name));
   if (g_tree_lookup (self->unreadable, log->name) != NULL)
     return;
   hw_marks_close (&self->marks, log);
@@ -237,7 +238,7 @@ hw_state_store_close (HwStateStore *self, guint64 rings_bytes, GError **error)
     return TRUE;
   while (self->moves.length > 0 || (self->durable.turns.weight > 0 && self->trouble == NULL))
     {
-      hw_commits_abort_move (self, hw_error_new_stopping ());
+      hw_commits_abort_move (self, NULL, hw_error_new_stopping ());
       flush (self);
     }
   buses = hw_engine_list_all (self->engine);

@@ -90,8 +90,7 @@ static gboolean
 check_storage (HwSchedule *self, GError **error)
 {
   if (self->bus == NULL)
-    g_set_error (error, HW_ERROR, HW_ERROR_CLOSED, "bus \"%s\" is closed",
-                 self->timetable.log->name);
+    g_propagate_error (error, hw_error_new_closed (self->timetable.log->name));
   else if (self->bus->is_closing)
     g_propagate_error (error, hw_bus_new_closed_error (self->bus, " is closed"));
   else if (self->bus->change != NULL)
