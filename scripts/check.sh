@@ -18,7 +18,7 @@ slow+='|groups-jobs|timed-daemon|store-io-errors|daemon-(shares|durable)|dbus-sy
 slow+='|http/(refusals|timed|(limits|rates|connection)-protocol)|daemon-stream|dbus-signals|fuzz-topic'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
 waiting='cluster-guarantees|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
-waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)'
+waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)|groups-(limits|states)|client-eventsource'
 previous=901c2b2
 is_long=false
 if [[ ${1:-} == --long ]]; then
@@ -68,7 +68,7 @@ rm -f {build,build-asan,build-clang}/meson-logs/testlog*.{junit.xml,json}
 export WERROR=true
 scripts/build.sh build
 
-# The second build uses the processor time that the first tests leave.
+# The second build and the linters use the processor time that the first tests leave.
 nice -n 19 scripts/build.sh build-asan > build/asan.log 2>&1 &
 asan_build=$!
 status=0
@@ -83,7 +83,11 @@ if $is_long; then
     run_tests build --suite long --num-processes $(($(nproc) + 1)) || status=1
 else
     suites=(--no-suite bench --no-suite long)
-    list_tests build "${suites[@]}" | run_in_two_lanes build "${suites[@]}" || status=1
+    nice -n 19 meson test -C build --no-rebuild --print-errorlogs --timeout-multiplier 3 --logbase testlog-linters \
+        lint-linters < /dev/null &
+    linters=$!
+    list_tests build "${suites[@]}" | grep -vx lint-linters | run_in_two_lanes build "${suites[@]}" || status=1
+    wait "$linters" || status=1
 fi
 wait "$asan_build" || { cat build/asan.log; exit 1; }
 
