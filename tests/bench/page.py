@@ -68,9 +68,9 @@ SUMMARY = [
       for n, how in ((1, 'one at a time'), (64, 'batches of 64'))),
     *(Figure(f'Jobs, a Python worker on libheadway, over {name}', f'library-jobs-{transport}', *JOBS, 'library', ['plain'],
              is_headline=True) for transport, name in library_jobs.TRANSPORTS.items()),
-    *(Figure(f'Jobs, a worker of the {language} package, {how}', f'{row}-jobs-{n}', *JOBS, 'headway', [peers], is_headline=True)
+    *(Figure(f'Jobs, a worker of the {language} package, concurrency {n}', f'{row}-jobs-{n}', *JOBS, 'headway', [peers], is_headline=True)
       for language, row, peers in (('Python', 'python', python_jobs.CELERY), ('Node.js', 'node', node_jobs.PEERS))
-      for n, how in ((1, 'one at a time'), (32, '32 at a time'))),
+      for n in (1, 32)),
     *(Figure(f'Cluster bus, {who} for each commit', 'cluster-waiting', *EVENTS, f'waiting-{n}', [f'pgbench-{n}'])
       for n, who in ((1, '1 publisher waiting'), (256, '256 publishers waiting'))),
     Figure('Cluster jobs, 4 Node.js workers, through the leader', 'cluster-jobs', *JOBS, 'leader', ['pg-boss', 'graphile-worker']),
@@ -167,7 +167,7 @@ def publish(root: str, parts: list[Results], wanted: list[str]) -> None:
 def write(root, results):
     pages = {
         'docs/performance.md': {'summary': f'{machine(results)}\n\n{summary(results, SUMMARY, True)}', 'goals': missed_goals(results)},
-        'README.md': {'headlines': f'On {results["machine"]["cores"]} cores, shared with the load generator:\n\n'
+        'README.md': {'headlines': f'With server and load generator on one machine with {results["machine"]["cores"]} cores:\n\n'
                                    + summary(results, [figure for figure in SUMMARY if figure.is_headline], False)},
     }
     for name, sections in pages.items():

@@ -292,7 +292,7 @@ def job_rows():
     yield Row('jobs-lookup', 'looking up, listing and cancelling jobs, by the size of the backlog',
               {str(n): lambda scale, n=n: jobs.lookups(scale, n) for n in (1000, 1_000_000)},
               ('lookup_ms', 'page_ms', 'cancel_s', 'pause_ms'),
-              [Goal('Looking up one of 1 000 000 jobs vs. of 1000', ratio('lookup_ms', '1000000', '1000'), '<= 2'),
+              [Goal('Time to look up one of 1 000 000 jobs vs. of 1000', ratio('lookup_ms', '1000000', '1000'), '<= 2'),
                Goal('The first page of 1 000 000 jobs vs. of 1000', ratio('page_ms', '1000000', '1000'), '<= 2'),
                Goal('Cancelling 1 000 000 jobs', lambda of: of('1000000', 'cancel_s'), '<= 5', 's'),
                Goal('Longest pause while they are cancelled', lambda of: of('1000000', 'pause_ms'), '<= 50', 'ms')])
