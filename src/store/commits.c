@@ -246,9 +246,13 @@ answer_batch (HwStateStore *self, HwTurnsEntry *entry)
 {
   g_autoptr (GError) error = NULL;
 
-  /* The next bus of that name would repeat the ids of this batch. */
+  /* The next bus of that name would repeat the ids of this batch. If it was written, it comes back
+   * with its bus unless the deletion is committed too. */
   if (!hw_durable_takes_events (&self->durable, entry->log))
-    error = hw_error_new_closed (entry->log->name);
+    error = entry->is_refused
+              ? hw_error_new_closed (entry->log->name)
+              : hw_error_new_unstored (HW_STORE_IO_ERROR, "the bus was closed during a slow write, "
+                                                          "so the outcome is unknown");
   else if (entry->is_refused)
     error = hw_error_new_unstored (HW_STORE_DISK_FULL,
                                    "the database has reached the setting store-max-bytes, and this "

@@ -177,12 +177,13 @@ class DiskTest(Case):
         with contextlib.suppress(Refused):
             client.receive(subscription, -1)
         self.be("well")
-        answers = [json.load(publisher.getresponse()).get("code") for publisher in publishers]
+        answers = [json.load(publisher.getresponse()) for publisher in publishers]
         self.assertEqual(daemon.wait(), 0, daemon.errors())
         self.run_daemon()
         self.assertEqual(list(self.client().list_buses()), ["witness"])
-        # The next bus of that name would repeat their ids.
-        self.assertEqual(answers, ["closed"] * 2)
+        # The next bus of that name would repeat their ids. The first is on the disk until its bus is deleted.
+        self.assertEqual([(answer.get("code"), "outcome is unknown" in str(answer)) for answer in answers],
+                         [("unavailable", True), ("closed", False)])
 
     def test_after_five_seconds_publishers_hear_why(self) -> None:
         daemon, client = self.begin()
