@@ -41,12 +41,12 @@
 /* The kind of the records in which the store keeps tokens. */
 #define TOKEN_RECORDS "token"
 
-#define REPLACE_WAIT_US (10 * G_USEC_PER_SEC)
 /* Calls that came before headwayd gave up its name have so long to be handled. */
 #define LEAVE_US G_USEC_PER_SEC
-/* A stop waits so long for buses that are closing. With the default drain window, a replacement
- * still gets the lock in time. */
+/* A stop waits so long for buses that are closing. */
 #define CLOSE_US (3 * G_USEC_PER_SEC)
+/* After that, the old headwayd drains its readers, deletes closed buses and saves the rest. */
+#define REPLACE_WAIT_US (CLOSE_US + 10 * G_USEC_PER_SEC)
 
 struct _HwDaemon
 {

@@ -835,7 +835,7 @@ class ReplaceTest(Case):
 
     if IS_LONG:
         def test_old_one_that_hangs(self) -> None:
-            """It is waited for, 10 s long, and then the new one says why it leaves."""
+            """It is waited for, 13 s long, and then the new one says why it leaves."""
             old = self.run_daemon()
             client = self.client()
             client.create("b")
@@ -843,7 +843,7 @@ class ReplaceTest(Case):
             try:
                 started = time.monotonic()
                 self.assert_fails(self.start("--replace", log="log2"), 1, f"{self.folder}/state")
-                self.assertGreater(time.monotonic() - started, 9)
+                self.assertGreater(time.monotonic() - started, 12)
             finally:
                 old.kill(signal.SIGCONT)
             self.assertEqual(old.wait(), 0)
