@@ -16,6 +16,7 @@ slow+='|dbus-(flood|burst|subscription|bridge|stream)|groups-(limits|model|state
 slow+='|faults-dbus-.*|cluster.*|daemon-access-dbus-broker|http/(publish|stream|entrance)-tls'
 slow+='|groups-jobs|timed-daemon|store-io-errors|daemon-(shares|durable)|dbus-system-bus|faults-publishers|lib-breaks'
 slow+='|http/(refusals|timed|(limits|rates|connection)-protocol)|daemon-stream|dbus-signals|fuzz-topic'
+slow+='|scheduler|fair|calls-pre|routed-(eviction|order)|store-(damage|records)|daemon-(access|crash)|http/(https|log)'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
 waiting='cluster-guarantees|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
 waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)|groups-(limits|states)|client-eventsource'

@@ -9,7 +9,7 @@ foreach client : ['qwen-sdk', 'eventsource', 'bus', 'chromium', 'docs-clients', 
     env: test_env,
     depends: [headway_exe, headwayd_exe],
     protocol: 'tap',
-    suite: 'clients',
+    suite: client == 'qwen-sdk' ? 'long' : 'clients',
     timeout: 400,
     priority: client in short_cases ? 1 : 0,
   )

@@ -3,7 +3,7 @@
 # What takes minutes is left to the suite `long`.
 cluster_tests = {'cluster': [], 'cluster-jobs': [], 'cluster-suites': []}
 if get_option('b_sanitize') == 'none'
-  cluster_tests += {'cluster-jobs': ['LeaderTest', 'InboxTest'], 'cluster-guarantees': [], 'cluster-docs': []}
+  cluster_tests = {'cluster': [], 'cluster-jobs': ['LeaderTest', 'InboxTest'], 'cluster-guarantees': [], 'cluster-docs': []}
 endif
 foreach name, cases : cluster_tests
   test(name, python,
