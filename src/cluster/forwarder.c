@@ -444,8 +444,12 @@ find_obstacle (Call *self, const GError *trouble)
   if (member->step == HW_MEMBER_GONE ||
       (bus->is_closing && !(self->mail.kind == HW_MAIL_RECALL && has_leader (self))) ||
       !hw_log_is_in_cluster (member->log))
-    return bus != NULL && bus->is_stopping ? hw_error_new_stopping ()
-                                           : hw_leader_new_lost_error (self->leader);
+    {
+      if (bus != NULL && bus->is_stopping)
+        return hw_error_new_stopping ();
+      return bus == NULL || bus->is_closing ? hw_error_new_closed (member->log->name)
+                                            : hw_leader_new_lost_error (self->leader);
+    }
   if (member->machine->is_outdated)
     return hw_machine_new_outdated_error ();
   if (!is_overdue (self, trouble))

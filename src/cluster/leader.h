@@ -97,7 +97,8 @@ void hw_leader_fail_commits (HwLeader *self);
 /* Serves HwRouter. */
 void hw_leader_report (HwLeader *self, const char *target, HwBatch *batch);
 
-/* Returns: (transfer full): UNAVAILABLE, for a request whose outcome is unknown. */
+/* Returns: (transfer full): the error for a request whose outcome is unknown: UNAVAILABLE, or
+ * CLOSED if nothing of the bus remains. */
 GError *hw_leader_new_lost_error (const HwLeader *self);
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC (HwLeader, hw_leader_unref)

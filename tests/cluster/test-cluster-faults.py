@@ -408,6 +408,24 @@ class AwayTest(LostAnswerCase):
         a.wait_for_state("cluster_away")
         self.assertIn("may remain open on other machines", a.shell("headway close jobs 2>&1"))
 
+    def test_a_close_that_fails_does_not_deny_a_committed_request(self) -> None:
+        a, b = self.pair()
+        a.call("PUT", "/groups/g", {}, 201)
+        a.post({})
+        receipts = [job["receipt"] for job in a.call("POST", "/groups/g/take", {})["jobs"]]
+        waiting = f"{OURS} AND wait_event = 'SyncRep' AND query = 'COMMIT'"
+        self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
+        self.servers.second.signal_all(signal.SIGSTOP)
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(a.ask, "POST", "/groups/g/ack", {"receipts": receipts})
+            wait_until(lambda: self.sql(f"SELECT pid {waiting}"), "the commit")
+            a.shell("headway close jobs")
+            self.assertIn("unknown", str(answer.result()))
+        a.stop()
+        self.sql(f"SELECT pg_terminate_backend(pid, 10000) {waiting}")
+        self.servers.second.signal_all(signal.SIGCONT)
+        wait_until(lambda: b.ask("GET", "/groups/g")[1].get("done") == 1, "the next leader")
+
 
 if __name__ == "__main__":
     if IS_LONG:
