@@ -2,21 +2,17 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # check.sh [--long]
 #
-# Builds and tests Headway, without and with the address and undefined-behaviour sanitizers. The last line is
-# "N passed, N failed"; it counts test cases, not programs. With --long it runs the suite `long`, all tests in all
-# their variants under the sanitizers, and the unit tests built with clang.
+# Builds and tests Headway, and repeats the unit and fuzz tests under the address and undefined-behaviour sanitizers.
+# The last line is "N passed, N failed"; it counts test cases, not programs. With --long it runs the suite `long`, all
+# tests under the sanitizers, and the unit tests built with clang.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 sections=(build check packages)
 folders=(build build-asan)
 # These run in every check, but under the sanitizers only with --long.
-slow='cli-(sub|integration|lines|handle|jobs|scheduled|processes|log|work|input)|daemon-(start|storage|watch|tokens)'
-slow+='|dbus-(flood|burst|subscription|bridge|stream)|groups-(limits|model|states|results)|store-(marks.*|topic-index)'
-slow+='|faults-dbus-.*|cluster.*|daemon-access-dbus-broker|http/(publish|stream|entrance)-tls'
-slow+='|groups-jobs|timed-daemon|store-io-errors|daemon-(shares|durable)|dbus-system-bus|faults-publishers|lib-breaks'
-slow+='|http/(refusals|timed|(limits|rates|connection)-protocol)|daemon-stream|dbus-signals|fuzz-topic'
-slow+='|scheduler|fair|calls-pre|routed-(eviction|order)|store-(damage|records)|daemon-(access|crash)|http/(https|log)'
+slow='scheduler|fair|calls-pre|routed-(eviction|order)|store-(damage|records|marks.*|io-errors)|groups-(jobs|model)'
+slow+='|fuzz-topic'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
 waiting='cluster-guarantees|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
 waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)|groups-(limits|states)|client-eventsource'
@@ -102,8 +98,11 @@ fi
 export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_stack_use_after_return=1}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-halt_on_error=1:print_stacktrace=1}
 export LSAN_OPTIONS=${LSAN_OPTIONS:-suppressions=$PWD/scripts/lsan.supp:print_suppressions=0}
-suites=(--suite unit --suite integration --suite cluster --suite fuzz)
-if $is_long; then slow=''; else export HEADWAY_BRIEF=1; fi
+suites=(--suite unit --suite fuzz)
+if $is_long; then
+    suites+=(--suite integration --suite cluster)
+    slow=''
+fi
 list_tests build-asan "${suites[@]}" | grep -vxE "$slow" |
     run_in_two_lanes build-asan --timeout-multiplier 3 "${suites[@]}" || {
     echo "check: for the whole stack of a leak, set ASAN_OPTIONS=fast_unwind_on_malloc=0" >&2

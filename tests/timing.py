@@ -8,8 +8,6 @@ import traceback
 import unittest
 
 IS_TIMED = 'HEADWAY_TIMING' in os.environ
-# `make check` sets this for its second run, under the sanitizers. `make check-long` runs what that leaves out.
-IS_BRIEF = 'HEADWAY_BRIEF' in os.environ
 
 
 def limit(seconds, guard=None):

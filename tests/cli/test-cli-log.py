@@ -12,7 +12,7 @@ import time
 
 sys.dont_write_bytecode = True
 from cli_case import PATIENCE, Case, main  # noqa: E402
-from timing import IS_BRIEF, stretched  # noqa: E402
+from timing import stretched  # noqa: E402
 
 TRUNCATED = "headway: the bus no longer stores its older events\n"
 PADDING = "x" * 500
@@ -209,6 +209,4 @@ class HttpLog(Log):
 
 
 if __name__ == "__main__":
-    if IS_BRIEF:
-        del HttpLog
     main()

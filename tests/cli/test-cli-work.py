@@ -10,7 +10,6 @@ import time
 
 sys.dont_write_bytecode = True
 from cli_case import Case, main  # noqa: E402
-from timing import IS_BRIEF  # noqa: E402
 
 # Runs until the file $0 exists.
 HOLD = 'echo "start $HEADWAY_ID $HEADWAY_ATTEMPT"; while [ ! -e "$0" ]; do sleep 0.02; done; echo "end $HEADWAY_ID"'
@@ -244,6 +243,4 @@ class Death(Case):
 
 
 if __name__ == "__main__":
-    if IS_BRIEF:
-        del HttpWork
     main()

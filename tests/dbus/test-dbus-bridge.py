@@ -25,7 +25,6 @@ sys.path.insert(0, str(HERE.parent / "daemon"))
 from daemon_harness import PATIENCE, Case, Client, GLib, MessageBus, Refused, main, wait_until  # noqa: E402
 from bridged_service import STANDARD, Service  # noqa: E402
 from raw import MIB, Raw, is_sanitized, memory  # noqa: E402
-from timing import IS_BRIEF  # noqa: E402
 
 # Only the suite `long` holds the bridge to its second, which a loaded machine could not.
 SECOND = 1.0 if "HEADWAY_LONG" in os.environ else PATIENCE
@@ -503,7 +502,7 @@ class AnyServiceTest(BridgeCase):
         # The bridge has subscribed once it calls.
         while flooder.read().get_member() != "Introspect":
             pass
-        for number in range(1, 2 if IS_BRIEF else 4):
+        for number in range(1, 4):
             flooder.flood_signals("/o", THING, "Noise", "(s)", "x" * 8000, times=4000)
             quiet.change("/o", THING, A=V("i", number))
             self.expect(self.values, {"Quiet.o.Thing": {"A": number}})
