@@ -127,8 +127,7 @@ hw_leader_new_lost_error (const HwLeader *self)
   HwBus *bus = get_bus (self);
 
   /* If a close does not reach the database, other machines keep the bus and what was committed. */
-  if (self->member->step == HW_MEMBER_GONE && self->member->machine->trouble == NULL &&
-      (bus == NULL || (bus->is_closing && !bus->is_stopping)))
+  if (self->member->is_closed_everywhere && (bus == NULL || !bus->is_stopping))
     return hw_error_new_closed (self->member->log->name);
   return hw_error_new_unstored (
     HW_STORE_AWAY,

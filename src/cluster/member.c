@@ -936,6 +936,7 @@ take_result (HwMember *self, const PGresult *result, GError **error)
     }
   if (self->step == HW_MEMBER_CREATING && !check_options (self, &bus, error))
     return FALSE;
+  self->is_closed_everywhere = g_str_equal (bus.state, "closed");
   update_log (self, &bus, result);
   if (self->step == HW_MEMBER_CREATING)
     self->step = HW_MEMBER_FOLLOWING;
@@ -952,7 +953,7 @@ take_result (HwMember *self, const PGresult *result, GError **error)
   else if (self->step == HW_MEMBER_FOLLOWING && self->sent.first_id == 0 &&
            (g_str_equal (bus.state, "left") || g_str_equal (bus.state, "imported")))
     pause_bus (self, IS_MOVING);
-  else if (self->step == HW_MEMBER_FOLLOWING && g_str_equal (bus.state, "closed") &&
+  else if (self->step == HW_MEMBER_FOLLOWING && self->is_closed_everywhere &&
            self->last_id >= bus.last_id)
     close_bus (self);
   return *error == NULL;

@@ -114,6 +114,7 @@ typedef struct
   HwImportStep import;
   gboolean is_in_doubt; /* the state of the leader may differ from that in the database */
   gboolean has_had_leader;
+  gboolean is_closed_everywhere; /* the database has the bus as closed */
   HwLeaderRow row;
 
   /* Own events. */

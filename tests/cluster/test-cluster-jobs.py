@@ -87,6 +87,35 @@ class LeaderTest(JobsCase):
         b.post({})
         self.assertEqual(len(take(a, 100)), 50)
 
+    def test_a_close_that_is_refused_does_not_deny_an_acknowledgement(self):
+        a, b = self.queue()
+        a.post({})
+        receipts = [job["receipt"] for job in take(b)]
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(b.ask, "POST", "/groups/g/take", {"waitMs": 20_000, "ack": receipts})
+            self.assert_counts(a, done=1)
+            self.sql("UPDATE headway.bus SET state = 'imported', holder = 'x'")
+            a.ask("DELETE")
+            self.assertIn("unknown", str(answer.result()))
+        self.sql("UPDATE headway.bus SET state = 'open'")
+        self.assert_counts(b, done=1)
+
+    def test_a_leader_that_is_behind_tells_waiting_workers_of_its_close(self):
+        a, b = self.queue(keepBytes=64 * MIB)
+        a.call("PUT", "/groups/idle", {"topics": ["none"]}, 201)
+        with ThreadPoolExecutor() as pool:
+            answers = [pool.submit(machine.ask, "POST", "/groups/idle/take", {"waitMs": 20_000, "worker": name}) for name, machine in (("a", a), ("b", b))]
+            wait_until(lambda: a.call("GET", "/groups/idle")["workers"] == 2, "the workers")
+            a.daemon.process.send_signal(signal.SIGSTOP)
+            try:
+                for _ in range(12):
+                    b.post(*[{"data": os.urandom(20_000).hex()} for _ in range(10)])
+                connection = self.enterContext(contextlib.closing(a.daemon.http()))
+                connection.request("DELETE", "/bus/jobs")
+            finally:
+                a.daemon.process.send_signal(signal.SIGCONT)
+            self.assertEqual([answer.result()[0] for answer in answers], [410, 410])
+
     def test_a_lease_outlasts_an_outage_of_the_database(self):
         a, b = self.queue()
         a.post({})
