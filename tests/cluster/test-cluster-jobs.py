@@ -104,7 +104,8 @@ class LeaderTest(JobsCase):
         a, b = self.queue(keepBytes=64 * MIB)
         a.call("PUT", "/groups/idle", {"topics": ["none"]}, 201)
         with ThreadPoolExecutor() as pool:
-            answers = [pool.submit(machine.ask, "POST", "/groups/idle/take", {"waitMs": 20_000, "worker": name}) for name, machine in (("a", a), ("b", b))]
+            answers = [pool.submit(machine.ask, "POST", "/groups/idle/take", {"waitMs": 20_000, "worker": name})
+                       for name, machine in (("a", a), ("b", b))]
             wait_until(lambda: a.call("GET", "/groups/idle")["workers"] == 2, "the workers")
             a.daemon.process.send_signal(signal.SIGSTOP)
             try:
