@@ -79,10 +79,17 @@ static void
 fail (HwCall *self, GError *error)
 {
   g_autoptr (GError) cause = error;
-  gboolean may_pass = hw_failure_is_transient (error) || hw_failure_of (error)->is_overload;
+  const HwFailure *failure = hw_failure_of (error);
+  gboolean may_pass = hw_failure_is_transient (error) || failure->is_overload;
 
   hw_call_stop (self);
-  self->is_in_doubt |= self->is_publish && hw_failure_of (error)->is_unanswered;
+  if (self->is_publish)
+    {
+      /* The reason of a storage failure implies the doubt, but a later error would hide it. */
+      self->is_in_doubt |=
+        failure->is_unanswered || (self->may_be_stored && !failure->may_be_stored);
+      self->may_be_stored = failure->may_be_stored;
+    }
   g_debug ("a call has failed: %s", error->message);
   if (self->is_wait && (may_pass || hw_failure_is (error, HEADWAY_ERROR_BUSY)))
     {
@@ -242,7 +249,7 @@ on_unsent (gpointer user_data)
 {
   HwCall *self = user_data;
 
-  if (self->is_in_doubt)
+  if (self->is_in_doubt || self->may_be_stored)
     self->error->code = HEADWAY_ERROR_IN_DOUBT;
   finish (self);
   return G_SOURCE_REMOVE;

@@ -78,6 +78,7 @@ struct _HwCall
   GSource *timer;            /* owned, nullable */
   gboolean has_made_bus;
   gboolean is_in_doubt;
+  gboolean may_be_stored; /* of the last failure, see HwFailure */
 };
 
 /* Never calls @func before it returns. */

@@ -3,7 +3,6 @@
  * headwayd leaves, its successor gets the lines without an answer (decision 173). */
 #include "config.h"
 
-#include "base/json-slice.h"
 #include "base/line-buffer.h"
 #include "lib/error.h"
 #include "lib/outlet.h"
@@ -244,7 +243,6 @@ take_answer (Outlet *self, const char *answer, gsize length)
 {
   guint64 id = read_id (answer, length);
   g_autofree char *json = NULL;
-  g_autofree char *reason = NULL;
 
   if (self->n_restoring > 0)
     {
@@ -268,11 +266,9 @@ take_answer (Outlet *self, const char *answer, gsize length)
       return;
     }
   json = g_strndup (answer, length);
-  reason = hw_json_text_dup_string (json, "reason");
-  /* The database of a cluster may have the lines all the same. */
-  if (g_strcmp0 (reason, "cluster_away") == 0)
-    hw_outlet_doubt_sent (&self->outlet);
   self->held = hw_failure_from_json (400, json);
+  if (hw_failure_of (self->held)->may_be_stored)
+    hw_outlet_doubt_sent (&self->outlet);
   settle_held (self);
 }
 

@@ -82,6 +82,10 @@ create_named (const char *name, HeadwayError code, const char *message)
     if (g_str_equal (names[i], name))
       error->code = FIRST_CODE + (int) i;
   failure->is_overload = error->code == HEADWAY_ERROR_RATE_LIMITED;
+  /* D-Bus has the reason only in the message. */
+  failure->may_be_stored = error->code == HEADWAY_ERROR_UNAVAILABLE &&
+                           (g_str_has_suffix (message, "reason=cluster_away") ||
+                            g_str_has_suffix (message, "reason=io_error"));
   g_strlcpy (failure->name, name, sizeof failure->name);
   if (retry != NULL)
     set_retry (failure, g_ascii_strtoull (retry + strlen (RETRY_PREFIX), NULL, 10));

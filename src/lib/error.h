@@ -12,6 +12,7 @@ typedef struct
   guint retry_ms;         /* the pause that the server has asked for; 0: none */
   gboolean is_overload;   /* a rate limit, or a server without a free connection */
   gboolean is_unanswered; /* headwayd may have got the request */
+  gboolean may_be_stored; /* headwayd has refused it, but its disk or database may have it */
 } HwFailure;
 
 /* Precondition: @error is of HEADWAY_ERROR. */

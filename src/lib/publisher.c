@@ -1099,8 +1099,8 @@ headway_publisher_class_init (HeadwayPublisherClass *klass)
    * @number: the sequence number of the event in this publisher, starting at 1
    * @error: the reason
    *
-   * Emitted when an event was not published. If the error is `HEADWAY_ERROR_IN_DOUBT`, the outcome
-   * is unknown.
+   * Emitted when an event was not published. If the error is `HEADWAY_ERROR_IN_DOUBT`, or its
+   * message ends with `reason=cluster_away` or `reason=io_error`, the outcome is unknown.
    */
   signals[SIGNAL_REFUSED] =
     g_signal_new ("refused", G_TYPE_FROM_CLASS (klass), G_SIGNAL_RUN_LAST, 0, NULL, NULL, NULL,

@@ -400,6 +400,24 @@ class AwayTest(LostAnswerCase):
             self.servers.second.signal_all(signal.SIGCONT)
             self.assertIn("may be published twice", output.result())
 
+    def test_a_publish_is_in_doubt_if_headwayd_stops_for_good_during_its_commit(self) -> None:
+        a = self.machine("a").join()
+        library = os.path.join(os.path.dirname(os.environ["HEADWAY"]), "..", "lib")
+        a.environment |= {"GI_TYPELIB_PATH": library, "LD_LIBRARY_PATH": library}
+        self.addCleanup(self.servers.second.signal_all, signal.SIGCONT)
+        for number, uri in enumerate((None, f"http+unix:{a.daemon.socket}"), 1):
+            program = f"from gi.repository import Headway; Headway.Client(uri={uri!r}).publish('jobs', 't', '1', None)"
+            with self.subTest(uri), ThreadPoolExecutor() as pool:
+                self.servers.second.signal_all(signal.SIGSTOP)
+                output = pool.submit(a.shell, f'{sys.executable} -W ignore -c "{program}"', 1)
+                wait_until(lambda: self.sql(f"SELECT pid {OURS} AND wait_event = 'SyncRep' AND query = 'COMMIT'"), "the commit")
+                a.stop()
+                self.servers.second.signal_all(signal.SIGCONT)
+                message = output.result()
+                a.start()
+                wait_until(lambda: a.call("GET")["lastEventId"] == number, "the event")
+                self.assertIn("may or may not have been published", message)
+
     def test_close_says_that_the_database_is_away(self) -> None:
         a = self.machine("a").join()
         self.addCleanup(self.servers.wait_for_both)

@@ -367,11 +367,13 @@ class Handlers(Case):
 class Patience(Case):
     """A proxy answers every request itself."""
 
-    def serve(self, status, headers, body):
+    def serve(self, status, headers, *bodies):
+        """The last of @bodies answers all further requests."""
         times = []
 
         class Proxy(http.server.BaseHTTPRequestHandler):
             def answer(self):
+                body = bodies[min(len(times), len(bodies) - 1)]
                 times.append(time.monotonic())
                 self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 lines = [f"HTTP/1.0 {status} X", *headers(), f"Content-Length: {len(body)}", "", body]
@@ -409,6 +411,15 @@ class Patience(Case):
             program = self.python(f"try: {client}.publish('b', 't', 1)",
                                   "except Headway.Error as error: print(Headway.Error(error.code).value_nick)")
             self.assertEqual((self.output(program), len(times)), ([code], 1))
+
+    def test_a_later_error_does_not_hide_that_an_event_may_be_stored(self):
+        for reason, later_code in ("cluster_away", "in-doubt"), ("io_error", "in-doubt"), ("disk_full", "unavailable"):
+            first = json.dumps({"code": "unavailable", "error": f"storage is unavailable: x, reason={reason}", "reason": reason})
+            for later, code in (first, "unavailable"), ("busy", later_code):
+                client, _ = self.serve(503, list, first, later)
+                program = self.python(f"try: {client[:-1]}, retry_ms=300).publish('b', 't', 1)",
+                                      "except Headway.Error as error: print(Headway.Error(error.code).value_nick)")
+                self.assertEqual(self.output(program), [code], (first, later))
 
     def test_queued_publishes_share_one_deadline_across_other_calls(self):
         client, times = self.serve(503, lambda: [], "busy")
