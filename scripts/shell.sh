@@ -34,7 +34,7 @@ mkdir -m 700 "$XDG_RUNTIME_DIR"
 headwayd &> "$HEADWAY_SHELL/headwayd.log" &
 headwayd=$!
 # headwayd writes into the folder until its end.
-trap 'kill "$headwayd" || true; wait "$headwayd"; rm -rf "$HEADWAY_SHELL"' EXIT
+trap 'kill "$headwayd" 2>&- || true; wait "$headwayd" || true; rm -rf "$HEADWAY_SHELL"' EXIT
 if ! gdbus wait --session --timeout 20 org.headway.Headway1; then
     cat "$HEADWAY_SHELL/headwayd.log" >&2
     exit 1

@@ -51,5 +51,11 @@ class ReadmeTest(unittest.TestCase):
         lines = self.read_until(['/usr/bin/python3', '-c'], block('python', 'import gi'), 'weather.rain')
         self.assertEqual(lines[-1], 'weather.rain {"mm": 3}')
 
+    def test_the_shell_ends_well_after_its_headwayd_was_killed(self):
+        done = subprocess.run([SHELL, 'sh', '-c', 'kill -KILL $(pgrep -P $PPID -x headwayd)'], env={**os.environ, 'BUILD': BUILD},
+                              capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertNotIn('No such process', done.stderr)
+
 
 harness.main()
