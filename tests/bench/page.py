@@ -36,7 +36,7 @@ DELIVERIES = ('deliveries_per_s', 'deliveries/s')
 EVENTS = ('events_per_s', 'events/s')
 JOBS = ('jobs_per_s', 'jobs/s')
 SUMMARY = [
-    Figure('Streamed publishing to 100 subscribers', 'publish-streamed', *DELIVERIES, 'headway-lines', [REDIS_KINDS, 'nats'],
+    Figure('NDJSON to 100 SSE subscribers, 256 in flight', 'publish-streamed', *DELIVERIES, 'headway-lines', [REDIS_KINDS, 'nats'],
            is_headline=True),
     Figure('SSE to 1000 subscribers, one event at a time', 'sse-1000-100-w1', *DELIVERIES, 'headway', ['nchan', 'raw-each']),
     Figure('The same, median latency', 'sse-1000-100-w1', 'p50_us', 'µs', 'headway', ['nchan', 'raw-each']),
@@ -50,7 +50,8 @@ SUMMARY = [
     Figure('One D-Bus call per event, one at a time', 'dbus-publish', *EVENTS, 'call-1'),
     Figure('The same with 64 calls in flight', 'dbus-publish', *EVENTS, 'headway', ['bare']),
     Figure('D-Bus publisher socket', 'dbus-publish', *EVENTS, 'publisher'),
-    Figure('D-Bus calls to 100 subscribers, 64 in flight', 'dbus-stream-100', *DELIVERIES, 'stream', ['signals'], is_headline=True),
+    Figure('D-Bus calls to 100 subscriber sockets, 64 in flight', 'dbus-stream-100', *DELIVERIES, 'stream', ['signals'],
+           is_headline=True),
     Figure('Median delay of a quiet publisher during a flood, with `--fair`', 'fairness-flood', 'p50_us', 'µs', 'flooded'),
     Figure('The same without the flood', 'fairness-flood', 'p50_us', 'µs', 'alone'),
     *(Figure(f'Durable bus, {who} for each sync', 'durable-waiting', *EVENTS, f'waiting-{n}', [redis_names(n)], is_headline=n == 16)
@@ -61,11 +62,14 @@ SUMMARY = [
     Figure('Durable bus, replay over SSE', 'history-replay', *EVENTS, 'headway'),
     Figure('Replay of the 30 events of one topic among 3000', 'history-topic', 'replay_ms', 'ms', '3000'),
     Figure('The same among 30 000 topics', 'history-topic', 'replay_ms', 'ms', '30000'),
+    Figure('Durable publisher, p99 latency during a search for a rare topic', 'history-replay', 'search_p99_us', 'µs', 'headway'),
     Figure('500 SSE pages at once load their own topic, of 5000', 'history-pages', 'load_s', 's', 'headway'),
     Figure('`headway log -n 20` on a million events', 'history-log', 'last_ms', 'ms', '1000000'),
     Figure('`headway log --json` of a million events', 'history-log', *EVENTS, '1000000'),
     *(Figure(f'Jobs, 4 workers in C, {how}', f'jobs-{n}', *JOBS, 'headway', [REDIS_KINDS, 'jetstream'], is_headline=True)
       for n, how in ((1, 'one at a time'), (64, 'batches of 64'))),
+    Figure('The same with a million jobs of 1000 principals', 'jobs-backlog', *JOBS, '1000'),
+    Figure('Looking up one of a million jobs', 'jobs-lookup', 'lookup_ms', 'ms', '1000000'),
     *(Figure(f'Jobs, a Python worker on libheadway, over {name}', f'library-jobs-{transport}', *JOBS, 'library', ['plain'],
              is_headline=True) for transport, name in library_jobs.TRANSPORTS.items()),
     *(Figure(f'Jobs, a worker of the {language} package, concurrency {n}', f'{row}-jobs-{n}', *JOBS, 'headway', [peers], is_headline=True)
@@ -74,7 +78,7 @@ SUMMARY = [
     *(Figure(f'Cluster bus, {who} for each commit', 'cluster-waiting', *EVENTS, f'waiting-{n}', [f'pgbench-{n}'])
       for n, who in ((1, '1 publisher waiting'), (256, '256 publishers waiting'))),
     Figure('Cluster jobs, 4 Node.js workers, through the leader', 'cluster-jobs', *JOBS, 'leader', ['pg-boss', 'graphile-worker']),
-    Figure('The same through another machine', 'cluster-jobs', *JOBS, 'other'),
+    Figure('The same through another headwayd', 'cluster-jobs', *JOBS, 'other'),
 ]
 # These have no place beside a figure, because they affect Headway too.
 PLATFORM = ('GLib', 'libsoup', 'dbus-daemon', 'PostgreSQL', 'Python', 'Node.js')
