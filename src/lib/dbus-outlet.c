@@ -208,10 +208,15 @@ static void
 refuse_line (Outlet *self)
 {
   g_autoptr (GError) error = g_steal_pointer (&self->held);
+  g_autoptr (GError) answer = g_error_copy (error);
 
+  /* Such a refusal says nothing about an earlier attempt. */
+  if (count_in_doubt (self) > 0 && hw_failure_is_transient (error) &&
+      !hw_failure_of (error)->may_be_stored)
+    answer->code = HEADWAY_ERROR_IN_DOUBT;
   hw_source_clear (&self->held_source);
   hw_retry_reset (&self->retry);
-  hw_outlet_answer (&self->outlet, 0, error);
+  hw_outlet_answer (&self->outlet, 0, answer);
   if (self->outlet.stop_on_error && self->refusal == NULL)
     self->refusal = g_steal_pointer (&error);
 }

@@ -12,6 +12,7 @@ import json
 import os
 import shutil
 import signal
+import subprocess
 import sys
 import threading
 import time
@@ -184,6 +185,21 @@ class DiskTest(Case):
         # The next bus of that name would repeat their ids. The first is on the disk until its bus is deleted.
         self.assertEqual([(answer.get("code"), "outcome is unknown" in str(answer)) for answer in answers],
                          [("unavailable", True), ("closed", False)])
+
+    def test_a_full_disk_does_not_deny_a_line_that_was_written_before_a_crash(self) -> None:
+        daemon, _ = self.begin()
+        pub = self.enterContext(subprocess.Popen([os.environ["HEADWAY"], "pub", "orders", "t", "--lines"], text=True,
+                                                 env={**os.environ, "LC_ALL": "C", "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address},
+                                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        self.addCleanup(pub.kill)
+        self.be("unsynced")
+        print("1\n2\n3", file=pub.stdin, flush=True)
+        wait_until(lambda: "durable buses cannot accept events" in daemon.errors(), "the write")
+        daemon.close()
+        self.be("full")
+        self.run_on_disk()
+        self.assertRegex(pub.communicate(timeout=60)[1], "reason=disk_full.*line 1 and later lines may be missing")
+        self.be("well")
 
     def test_after_five_seconds_publishers_hear_why(self) -> None:
         daemon, client = self.begin()
