@@ -23,6 +23,8 @@
 
 /* A quiet principal has so few unfinished jobs that they always fit into its part of the room. */
 #define QUIET_JOBS 6
+/* Jobs in flight cannot be lost, and about 200 would leave no such room in SMALL_MEMORY_BYTES. */
+#define FLOOD_LEASES 128
 
 static const char *const principals[N_PRINCIPALS] = { "flood", "quiet-1", "quiet-2" };
 static const char *const group_names[N_GROUPS] = { "all", "ordered" };
@@ -448,7 +450,8 @@ step (Model *self)
   if (choice < 20)
     publish (self);
   else if (choice < 38)
-    take (self, roll (self, N_GROUPS));
+    take (self,
+          self->can_lose && count_leases (self, 0, 0) >= FLOOD_LEASES ? 1 : roll (self, N_GROUPS));
   else if (choice < 43)
     be_greedy (self);
   else if (choice < 45)
@@ -620,7 +623,8 @@ count_marks (Model *self)
   return n;
 }
 
-static void
+/* Returns: a bit for each status that a listing has shown. */
+static guint
 run_model (HwBusOptions options, guint32 seed)
 {
   Model model = { .random = g_rand_new_with_seed (seed) };
@@ -671,7 +675,6 @@ run_model (HwBusOptions options, guint32 seed)
   g_assert_cmpuint (hw_group_describe (test_group (&model.m, group_names[1], NULL), model.m.now)
                       .n_dropped_reports,
                     >=, test_count (&model.m, group_names[1]).done);
-  g_assert_cmpuint (~model.seen_statuses & ((1u << HW_STATUS_UNKNOWN) - 1), ==, 0);
   g_assert_cmpuint (test_count_records (&model.m), <=,
                     options.storage > 0 ? 4 + model.n_scheduled + count_marks (&model) : G_MAXUINT);
   for (guint id = 1; id < model.items->len; id++)
@@ -681,13 +684,18 @@ run_model (HwBusOptions options, guint32 seed)
   g_array_unref (model.leases);
   hw_standing_unref (model.greedy.standing);
   g_rand_free (model.random);
+  return model.seen_statuses;
 }
 
 static void
 test_model (gconstpointer options)
 {
+  guint seen_statuses = 0;
+
   for (guint32 seed = 1; seed <= (g_test_slow () ? 60 : 2); seed++)
-    run_model (*(const HwBusOptions *) options, seed);
+    seen_statuses |= run_model (*(const HwBusOptions *) options, seed);
+  /* The few listings of one seed can miss a status by chance. */
+  g_assert_cmpuint (~seen_statuses & ((1u << HW_STATUS_UNKNOWN) - 1), ==, 0);
 }
 
 int

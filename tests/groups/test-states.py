@@ -72,7 +72,11 @@ class CancelTest(JobsCase):
         self.begin_jobs("a" + "b" * 300_000, {**QUEUE, "keepBytes": 128 * 2**20})
         self.assertEqual(self.cancel(topics=["b"]), 300_000)
         self.restart(is_crash=True)
-        self.assertEqual([each["id"] for each in self.work(G)], [1])
+        # On a slow machine, reading this backlog takes longer than a take waits for it.
+        jobs = wait_until(lambda: self.ask("POST", f"{G}/take", {"max": 1024, "waitMs": 0})[1].get("jobs"), "the job")
+        self.assertEqual([job["event"]["id"] for job in jobs], [1])
+        self.settle(G, "ack", jobs)
+        self.assertEqual(self.take(G), [])
         self.assert_counts(G, done=1, cancelled=300_000)
 
     def test_marks_go_with_their_events_although_an_old_job_waits(self):
