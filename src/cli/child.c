@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <termios.h>
 #include <unistd.h>
@@ -375,19 +376,28 @@ on_exited (GObject *source, GAsyncResult *result, gpointer user_data)
   finish (self);
 }
 
+/* In memory that parent and child share. GSubprocess forgets the id of a child as soon as it ends,
+ * which can be before the parent has asked, while its process group lives on. */
+typedef struct
+{
+  pid_t parent;
+  pid_t child;
+} Pids;
+
 /* In a session of its own, the command does not get the Ctrl-C of the terminal, and cannot be
  * stopped for using it. The kernel kills the command if this process dies while it has no
  * watchdog. */
 static void
 set_up_child (gpointer user_data)
 {
-  const pid_t *parent = user_data;
+  Pids *pids = user_data;
 
+  pids->child = getpid ();
   setsid ();
   hw_cli_watchdog_join ();
   prctl (PR_SET_PDEATHSIG, SIGKILL);
   /* The parent may have died before the line above. */
-  if (getppid () != *parent)
+  if (getppid () != pids->parent)
     _exit (1);
 }
 
@@ -462,6 +472,7 @@ explain_missing (const char *name, GError **error)
 /* @progress_pipe: (out): stays NULL without `on_progress`. */
 static GSubprocess *
 spawn (const HwCliChildOptions *options,
+       GPid *pid,
        GInputStream **output_pipe,
        GInputStream **progress_pipe,
        GError **error)
@@ -469,7 +480,7 @@ spawn (const HwCliChildOptions *options,
   g_autoptr (GSubprocessLauncher) launcher = g_subprocess_launcher_new (
     G_SUBPROCESS_FLAGS_STDIN_PIPE | G_SUBPROCESS_FLAGS_STDERR_PIPE);
   GSubprocess *process;
-  pid_t parent = getpid ();
+  Pids *pids;
   int fds[2];
 
   if (!redirect_output (options, launcher, output_pipe, error))
@@ -481,9 +492,18 @@ spawn (const HwCliChildOptions *options,
       *progress_pipe = g_unix_input_stream_new (fds[0], TRUE);
       g_subprocess_launcher_take_fd (launcher, fds[1], PROGRESS_FD);
     }
+  pids = mmap (NULL, sizeof *pids, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  if (pids == MAP_FAILED)
+    {
+      g_set_error_literal (error, G_SPAWN_ERROR, G_SPAWN_ERROR_NOMEM, g_strerror (errno));
+      return NULL;
+    }
+  pids->parent = getpid ();
   g_subprocess_launcher_set_environ (launcher, options->environment);
-  g_subprocess_launcher_set_child_setup (launcher, set_up_child, &parent, NULL);
+  g_subprocess_launcher_set_child_setup (launcher, set_up_child, pids, NULL);
   process = g_subprocess_launcher_spawnv (launcher, (const char *const *) options->command, error);
+  *pid = pids->child;
+  munmap (pids, sizeof *pids);
   if (process == NULL)
     explain_missing (options->command[0], error);
   return process;
@@ -497,23 +517,23 @@ hw_cli_child_start (const HwCliChildOptions *options,
 {
   g_autoptr (GInputStream) progress_pipe = NULL;
   g_autoptr (GInputStream) output_pipe = NULL;
-  GSubprocess *process = spawn (options, &output_pipe, &progress_pipe, error);
+  GPid pid = 0;
+  GSubprocess *process = spawn (options, &pid, &output_pipe, &progress_pipe, error);
   HwCliChild *self;
-  const char *id;
 
-  id = process != NULL ? g_subprocess_get_identifier (process) : NULL;
-  /* The child has ended already, and its id may be used again. */
-  if (id == NULL)
-    hw_cli_watchdog_set (0, FALSE);
   if (process == NULL)
-    return NULL;
+    {
+      /* The child may have joined the watchdog, and its id may be used again. */
+      hw_cli_watchdog_set (pid, FALSE);
+      return NULL;
+    }
   self = g_new (HwCliChild, 1);
   *self = (HwCliChild){
     .ref_count = 2,
     .func = func,
     .user_data = user_data,
     .process = process,
-    .pid = id != NULL ? (GPid) g_ascii_strtoll (id, NULL, 10) : 0,
+    .pid = pid,
     .input_cancellable = g_cancellable_new (),
     .input = g_string_new_len (options->input->str, (gssize) options->input->len),
     .output = g_string_new (NULL),
