@@ -92,6 +92,8 @@ conf = configuration_data()
 conf.set_quoted('PACKAGE_VERSION', meson.project_version())
 conf.set_quoted('GETTEXT_PACKAGE', 'headway')
 conf.set_quoted('LOCALEDIR', localedir)
+conf.set10('IS_INSTRUMENTED',
+  get_option('b_sanitize') != 'none' or get_option('b_coverage') or get_option('b_pgo') == 'generate')
 conf.set10('HAVE_POSTGRESQL', has_cluster)
 conf.set('HAVE_SYSTEMD', systemd_dep.found() ? 1 : 0)
 configure_file(output: 'config.h', configuration: conf)

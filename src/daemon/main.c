@@ -11,7 +11,9 @@
 
 #include <glib-unix.h>
 #include <glib/gi18n.h>
+#include <stdio.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #define EXIT_USAGE 2
 
@@ -62,8 +64,8 @@ check_settings (const HwDaemonOptions *options)
   return 0;
 }
 
-int
-main (int argc, char **argv)
+static int
+run (int argc, char **argv)
 {
   g_auto (HwDaemonOptions) options = { 0 };
   g_autoptr (HwDaemon) daemon = NULL;
@@ -100,4 +102,18 @@ main (int argc, char **argv)
   if (!hw_daemon_start (daemon, &error))
     return fail (error, 1);
   return hw_daemon_run (daemon);
+}
+
+/* A stop does not wait for threads that connect to the database, perform a TLS handshake or look up
+ * a user. The exit handlers of libraries such as OpenSSL would free what those threads still use,
+ * so they run only where a sanitizer or gcov needs them for its report. */
+int
+main (int argc, char **argv)
+{
+  int status = run (argc, argv);
+
+  if (IS_INSTRUMENTED)
+    return status;
+  fflush (stdout);
+  _exit (status);
 }

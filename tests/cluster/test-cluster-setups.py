@@ -338,12 +338,35 @@ class ProxyTest(SetupCase):
                         return
                     (client if source is server else server).sendall(data)
 
-    def test_large_tls_records_do_not_stall_a_replay(self) -> None:
+    def listen_for_tls(self) -> tuple[socket.socket, ssl.SSLContext]:
         subprocess.run("openssl req -x509 -newkey ed25519 -noenc -subj /CN=proxy -keyout key -out certificate".split(),
                        cwd=self.folder, check=True, capture_output=True)
         context, listener = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), self.enterContext(socket.create_server((HOST, 0)))
         context.load_cert_chain(f"{self.folder}/certificate", f"{self.folder}/key")
         self.addCleanup(listener.shutdown, socket.SHUT_RDWR)
+        return listener, context
+
+    def test_a_stop_during_a_tls_handshake_is_clean(self) -> None:
+        listener, context = self.listen_for_tls()
+        listener.settimeout(20)
+        trace = Path(self.folder, "trace")
+        # The pause comes after any exit handlers, and lets the other threads run on.
+        slow_exit = ["strace", "-D", f"-o{trace}", "-etrace=exit_group", "-einject=exit_group:delay_enter=1s"]
+        address = f"postgresql://postgres@{HOST}:{listener.getsockname()[1]}/postgres?sslmode=require&connect_timeout=60"
+        a = Machine(self, "a", f"cluster='{address}'\n", slow_exit)
+        caller = self.enterContext(contextlib.closing(a.daemon.http()))
+        caller.request("PUT", "/bus/jobs", '{"storage":"cluster"}', {"Content-Type": "application/json"})
+        with listener.accept()[0] as plain:
+            plain.recv(8)
+            plain.sendall(b"S")
+            plain.recv(1, socket.MSG_PEEK)
+            a.daemon.kill(signal.SIGTERM)
+            wait_until(lambda: "exit_group" in trace.read_text(encoding="ascii"), "the exit")
+            with context.wrap_socket(plain, server_side=True):
+                self.assertEqual(a.daemon.wait(), 0)
+
+    def test_large_tls_records_do_not_stall_a_replay(self) -> None:
+        listener, context = self.listen_for_tls()
         start_thread(lambda: self.relay(listener, context))
         a = self.machine("a").join()
         b = self.machine("b", f"postgresql://postgres@{HOST}:{listener.getsockname()[1]}/postgres?sslmode=require")
