@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # A whole system in a container, which takes root, and a minute to download.
+# Containers that run together would share a control group, and remove each other's services from it.
 system_env = test_env
 system_env.set('MESON_BUILD', meson.project_build_root())
 
@@ -10,6 +11,7 @@ test('system', python,
   suite: 'long',
   protocol: 'tap',
   timeout: 1200,
+  is_parallel: false,
 )
 
 test('session', python,
@@ -19,6 +21,7 @@ test('session', python,
   suite: 'long',
   protocol: 'tap',
   timeout: 1200,
+  is_parallel: false,
 )
 
 # Alone, because building the packages takes every processor.
