@@ -34,6 +34,8 @@ typedef struct
 
   GError *held;    /* owned, nullable: an answer to the first line that does not count yet */
   GError *refusal; /* owned, nullable: has stopped the stream, with `stop_on_error` */
+  guint64 last_id; /* of the last answer */
+  guint64 doubt_end_before_break;
   gboolean was_open;
   HwRetry retry;
 
@@ -68,8 +70,6 @@ close_socket (Outlet *self)
 
 /* --- Breaks --------------------------------------------------------------------------------- */
 
-/* The new ids of the bus cannot lower this count: a scheduled, repeated or refused line takes none,
- * and the database of a cluster may still commit a line. */
 static guint
 count_in_doubt (Outlet *self)
 {
@@ -121,6 +121,7 @@ take_break (Outlet *self)
 {
   g_autoptr (GError) stop = g_steal_pointer (&self->held);
 
+  self->doubt_end_before_break = self->outlet.doubt_end;
   if (stop == NULL && self->refusal == NULL)
     hw_outlet_doubt_sent (&self->outlet);
   close_socket (self);
@@ -266,6 +267,7 @@ take_answer (Outlet *self, const char *answer, gsize length)
   if (id > 0 ||
       (length > strlen (AT_PREFIX) && memcmp (answer, AT_PREFIX, strlen (AT_PREFIX)) == 0))
     {
+      self->last_id = id > 0 ? id : self->last_id;
       hw_retry_reset (&self->retry);
       hw_outlet_answer (&self->outlet, id, NULL);
       return;
@@ -364,6 +366,25 @@ on_bus_made (GObject *source, GAsyncResult *result, gpointer user_data)
     retry (self, error);
 }
 
+/* If the bus has no new id, the last socket published none of its unanswered lines. That is not so
+ * for scheduled lines, which take no id, or in a cluster, whose database may still commit them. The
+ * number of new ids does not tell which lines have them, because a refused line takes none. */
+static void
+on_described (GObject *source, GAsyncResult *result, gpointer user_data)
+{
+  Outlet *self = user_data;
+  g_autoptr (GVariant) reply = hw_remote_finish (&self->remote, result, "a{sv}", NULL);
+  g_autoptr (GVariant) bus = reply != NULL ? g_variant_get_child_value (reply, 0) : NULL;
+  const char *storage;
+  guint64 last_id;
+
+  if (bus != NULL && g_variant_lookup (bus, "LastEventId", "t", &last_id) &&
+      g_variant_lookup (bus, "Storage", "&s", &storage) && !g_str_equal (storage, "cluster") &&
+      last_id == self->last_id && !self->outlet.has_scheduled)
+    self->outlet.doubt_end = self->doubt_end_before_break;
+  call_open_publisher (self);
+}
+
 /* Opening again after a break neither starts headwayd nor makes the bus, so that an operator can
  * end both. Only transient values bring their bus back. */
 static gboolean
@@ -380,7 +401,8 @@ open_socket (gpointer user_data)
     }
   self->remote.may_start = !self->was_open;
   if (self->was_open && !has_transients (self))
-    call_open_publisher (self);
+    hw_remote_call (&self->remote, HW_DBUS_PROPERTIES_INTERFACE, "GetAll",
+                    g_variant_new ("(s)", HW_DBUS_BUS_INTERFACE), on_described);
   else
     hw_remote_call (&self->remote, HW_DBUS_MANAGER_INTERFACE, "GetBus",
                     g_variant_new ("(s)", self->outlet.bus), on_bus_made);

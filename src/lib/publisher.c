@@ -731,6 +731,15 @@ push_in_time (HeadwayPublisher *self, gsize size, GCancellable *cancellable)
   self->sent_us = self->pushed_us = g_get_monotonic_time ();
 }
 
+static void
+note_draft (HeadwayPublisher *self, const HeadwayEvent *draft)
+{
+  if (hw_draft_is_scheduled (draft))
+    self->outlet->has_scheduled = TRUE;
+  else if (draft->retain)
+    self->outlet->note_value (self->outlet, draft);
+}
+
 static gboolean
 queue_draft (HeadwayPublisher *self,
              const HeadwayEvent *draft,
@@ -750,8 +759,7 @@ queue_draft (HeadwayPublisher *self,
     }
   if (!check_open (self, error))
     return FALSE;
-  if (draft->retain && !hw_draft_is_scheduled (draft))
-    self->outlet->note_value (self->outlet, draft);
+  note_draft (self, draft);
   before = lines->len;
   self->is_impatient = FALSE;
   hw_draft_append_json (draft, draft->key, lines);
@@ -920,8 +928,8 @@ add_waiter (HeadwayPublisher *self,
       hw_draft_append_json (draft, draft->key, waiter->line);
     }
   lock (self);
-  if (draft != NULL && draft->retain && !hw_draft_is_scheduled (draft))
-    self->outlet->note_value (self->outlet, draft);
+  if (draft != NULL)
+    note_draft (self, draft);
   if (cancellable != NULL)
     waiter->cancel_source = hw_pump_watch (self->pump, cancellable, on_cancelled, waiter);
   g_queue_push_tail (&self->waiters, waiter);

@@ -182,6 +182,24 @@ class DbusLines(Lines, Case):
         _, _, last = self.restart_in_the_middle(signal.SIGTERM)
         self.assertEqual(self.data("demo", last), list(range(1, last + 1)))
 
+    def test_restart_of_a_durable_bus_leaves_no_doubt(self):
+        self.run_headway("create", "demo", "--storage=durable")
+        writer = self.start("pub", "demo", "n", "--json-lines")
+
+        def feed():
+            while not is_back.wait(0.001):
+                print(1, file=writer.process.stdin, flush=True)
+            print(1, file=writer.process.stdin)
+            writer.process.stdin.close()
+
+        is_back = threading.Event()
+        threading.Thread(target=feed, daemon=True).start()
+        self.wait_last_id(100)
+        self.restart_daemon()
+        is_back.set()
+        self.assertEqual(writer.wait_exit(), 0, writer.err)
+        writer.wait_error(r"resuming at line \d+$")
+
     def test_crash(self):
         line, in_doubt, last = self.restart_in_the_middle(signal.SIGKILL)
         self.assertEqual(self.data("demo", last + 1 - line), list(range(line, last + 1)))
