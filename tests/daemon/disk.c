@@ -130,6 +130,20 @@ copy_writes (int fd, int file)
   close (disk);
 }
 
+/* The folder `waiting` tells a test that a sync has begun, so its writes are complete. */
+static void
+wait_while_slow (void)
+{
+  char path[4096];
+
+  snprintf (path, sizeof path, "%s/waiting", getenv ("HEADWAY_DISK"));
+  while (is_mode ("slow"))
+    {
+      mkdir (path, 0700);
+      usleep (10000);
+    }
+}
+
 int
 fdatasync (int fd)
 {
@@ -137,8 +151,7 @@ fdatasync (int fd)
 
   if (file < 0)
     return 0;
-  while (is_mode ("slow"))
-    usleep (10000);
+  wait_while_slow ();
   if (is_mode ("unsynced"))
     {
       files[file].n = 0;

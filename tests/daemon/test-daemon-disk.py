@@ -186,27 +186,27 @@ class DiskTest(Case):
         self.assertEqual([(answer.get("code"), "outcome is unknown" in str(answer)) for answer in answers],
                          [("unavailable", True), ("closed", False)])
 
-    def crash_before_the_answer(self, daemon: Daemon, lines: str, *options: str) -> subprocess.Popen:
+    def crash_before_the_answer(self, *options: str) -> subprocess.Popen:
+        daemon = self.run_on_disk()
+        self.client().create("orders", storage=DURABLE)
         pub = self.enterContext(subprocess.Popen([os.environ["HEADWAY"], "pub", "orders", "t", "--lines", *options], text=True,
                                                  env={**os.environ, "LC_ALL": "C", "DBUS_SESSION_BUS_ADDRESS": self.message_bus.address},
                                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
         self.addCleanup(pub.kill)
-        self.be("unsynced")
-        print(lines, file=pub.stdin, flush=True)
-        wait_until(lambda: "durable buses cannot accept events" in daemon.errors(), "the write")
+        self.be("slow")
+        print("1\n2\n3", file=pub.stdin, flush=True)
+        wait_until(lambda: os.path.exists(os.path.join(self.disk, "waiting")), "the sync")
         daemon.close()
         return pub
 
     def test_a_line_that_takes_no_id_is_in_doubt_after_a_crash(self) -> None:
-        daemon = self.run_on_disk()
-        self.client().create("orders", storage=DURABLE)
-        pub = self.crash_before_the_answer(daemon, "1", "--in=1h")
+        pub = self.crash_before_the_answer("--in=1h")
         self.be("well")
         self.run_on_disk()
-        self.assertIn("1 line was not acknowledged and may be published twice", pub.communicate(timeout=60)[1])
+        self.assertIn("not acknowledged and may be published twice", pub.communicate(timeout=60)[1])
 
-    def test_a_full_disk_does_not_deny_a_line_that_was_sent_before_a_crash(self) -> None:
-        pub = self.crash_before_the_answer(self.begin()[0], "1\n2\n3")
+    def test_a_full_disk_does_not_deny_a_line_that_was_written_before_a_crash(self) -> None:
+        pub = self.crash_before_the_answer()
         self.be("full")
         self.run_on_disk()
         self.assertRegex(pub.communicate(timeout=60)[1], "reason=disk_full.*line 1 and later lines may be missing")
