@@ -928,7 +928,8 @@ add_waiter (HeadwayPublisher *self,
       hw_draft_append_json (draft, draft->key, waiter->line);
     }
   lock (self);
-  if (draft != NULL)
+  /* Another thread may have closed the client since the check above. */
+  if (draft != NULL && self->outlet != NULL)
     note_draft (self, draft);
   if (cancellable != NULL)
     waiter->cancel_source = hw_pump_watch (self->pump, cancellable, on_cancelled, waiter);
