@@ -367,8 +367,9 @@ on_bus_made (GObject *source, GAsyncResult *result, gpointer user_data)
 }
 
 /* If the bus has no new id, the last socket published none of its unanswered lines. That is not so
- * for scheduled lines, which take no id, or in a cluster, whose database may still commit them. The
- * number of new ids does not tell which lines have them, because a refused line takes none. */
+ * for scheduled lines, which take no id, for lines of different principals, which a handler can
+ * reorder, or in a cluster, whose database may still commit them. The number of new ids does not
+ * tell which lines have them, because a refused line takes none. */
 static void
 on_described (GObject *source, GAsyncResult *result, gpointer user_data)
 {
@@ -380,7 +381,7 @@ on_described (GObject *source, GAsyncResult *result, gpointer user_data)
 
   if (bus != NULL && g_variant_lookup (bus, "LastEventId", "t", &last_id) &&
       g_variant_lookup (bus, "Storage", "&s", &storage) && !g_str_equal (storage, "cluster") &&
-      last_id == self->last_id && !self->outlet.has_scheduled)
+      last_id == self->last_id && !self->outlet.has_scheduled && !self->outlet.has_mixed_principals)
     self->outlet.doubt_end = self->doubt_end_before_break;
   call_open_publisher (self);
 }
