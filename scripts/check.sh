@@ -12,7 +12,7 @@ sections=(build check packages)
 folders=(build build-asan)
 # These run in every check, but under the sanitizers only with --long.
 slow='scheduler|fair|calls-pre|routed-(eviction|order)|store-(damage|records|marks.*|io-errors)|groups-(jobs|model)'
-slow+='|fuzz-topic'
+slow+='|fuzz-topic|model|routed-model|calls-queues|store-(hold|search)|settings|cli-(arguments|top-view)'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
 waiting='cluster-guarantees|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
 waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)|groups-(limits|states)|client-eventsource'
@@ -20,6 +20,7 @@ previous=901c2b2
 is_long=false
 if [[ ${1:-} == --long ]]; then
     is_long=true
+    slow=''
     sections+=(long)
     folders+=(build-clang)
 elif [[ $# -gt 0 ]]; then
@@ -56,18 +57,36 @@ run_in_two_lanes()
     return "$result"
 }
 
+# run_sanitized MESON-TEST-OPTION...
+run_sanitized()
+{
+    # Unwinding whole stacks through GLib would take ten times as long.
+    local -x ASAN_OPTIONS=${ASAN_OPTIONS:-detect_stack_use_after_return=1}
+    local -x UBSAN_OPTIONS=${UBSAN_OPTIONS:-halt_on_error=1:print_stacktrace=1}
+    local -x LSAN_OPTIONS=${LSAN_OPTIONS:-suppressions=$PWD/scripts/lsan.supp:print_suppressions=0}
+    list_tests build-asan "$@" | grep -vxE "$slow" | run_in_two_lanes build-asan --timeout-multiplier 3 "$@" || {
+        echo "check: for the whole stack of a leak, set ASAN_OPTIONS=fast_unwind_on_malloc=0" >&2
+        return 1
+    }
+}
+
 scripts/install-packages.sh "${sections[@]}"
 # A machine that lacks these skips their tests, which CI counts as failures.
 scripts/install-packages.sh clients || echo "check: the tests with third-party clients may be skipped" >&2
-scripts/install-npm.sh || echo "check: the npm packages are missing, so the tests that need them cannot run" >&2
+scripts/install-npm.sh || echo "check: the npm packages are missing, so the tests that need them cannot run" >&2 &
+npm_install=$!
 
 rm -f {build,build-asan,build-clang}/meson-logs/testlog*.{junit.xml,json}
 export WERROR=true
 scripts/build.sh build
+wait "$npm_install"
 
-# The second build and the linters use the processor time that the first tests leave.
-nice -n 19 scripts/build.sh build-asan > build/asan.log 2>&1 &
-asan_build=$!
+# The sanitizers and the linters use the processor time that the other tests leave.
+(
+    nice -n 19 scripts/build.sh build-asan
+    $is_long || run_sanitized --suite unit --suite fuzz
+) > build/asan.log 2>&1 &
+sanitizers=$!
 status=0
 if $is_long; then
     # The previous release, for the test of a rolling upgrade. A tarball has no history.
@@ -78,6 +97,11 @@ if $is_long; then
         export HEADWAYD_PREVIOUS=$PWD/build/previous/build/src/daemon/headwayd
     fi
     run_tests build --suite long --num-processes $(($(nproc) + 1)) || status=1
+    wait "$sanitizers" || { cat build/asan.log; exit 1; }
+    scripts/build.sh build bench-tools
+    scripts/build.sh build-clang
+    run_tests build-clang --suite unit || status=1
+    run_sanitized --suite unit --suite fuzz --suite integration --suite cluster || status=1
 else
     suites=(--no-suite bench --no-suite long)
     nice -n 19 meson test -C build --no-rebuild --print-errorlogs --timeout-multiplier 3 --logbase testlog-linters \
@@ -85,29 +109,8 @@ else
     linters=$!
     list_tests build "${suites[@]}" | grep -vx lint-linters | run_in_two_lanes build "${suites[@]}" || status=1
     wait "$linters" || status=1
+    wait "$sanitizers" || { cat build/asan.log; status=1; }
 fi
-wait "$asan_build" || { cat build/asan.log; exit 1; }
-
-if $is_long; then
-    scripts/build.sh build bench-tools
-    scripts/build.sh build-clang
-    run_tests build-clang --suite unit || status=1
-fi
-
-# Unwinding whole stacks through GLib would take ten times as long.
-export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_stack_use_after_return=1}
-export UBSAN_OPTIONS=${UBSAN_OPTIONS:-halt_on_error=1:print_stacktrace=1}
-export LSAN_OPTIONS=${LSAN_OPTIONS:-suppressions=$PWD/scripts/lsan.supp:print_suppressions=0}
-suites=(--suite unit --suite fuzz)
-if $is_long; then
-    suites+=(--suite integration --suite cluster)
-    slow=''
-fi
-list_tests build-asan "${suites[@]}" | grep -vxE "$slow" |
-    run_in_two_lanes build-asan --timeout-multiplier 3 "${suites[@]}" || {
-    echo "check: for the whole stack of a leak, set ASAN_OPTIONS=fast_unwind_on_malloc=0" >&2
-    status=1
-}
 
 /usr/bin/python3 scripts/count-tests.py "${folders[@]}" || status=1
 exit "$status"
