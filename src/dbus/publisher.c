@@ -153,6 +153,7 @@ add_answer (
 {
   Publisher *self = user_data;
   g_autoptr (GString) json = NULL;
+  guint64 last_line;
 
   if (self->is_deaf)
     return;
@@ -167,6 +168,9 @@ add_answer (
     }
   json = hw_error_json_begin (error, NULL);
   g_string_append_len (self->answers, json->str, (gssize) json->len);
+  last_line = hw_line_publisher_get_last_line (self->lines);
+  if (last_line > 0)
+    g_string_append_printf (self->answers, ",\"lastLine\":%" G_GUINT64_FORMAT, last_line);
   g_string_append_printf (self->answers, ",\"line\":%" G_GUINT64_FORMAT "}\n", line);
 }
 

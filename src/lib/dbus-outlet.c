@@ -3,6 +3,7 @@
  * headwayd leaves, its successor gets the lines without an answer (decision 173). */
 #include "config.h"
 
+#include "base/json-slice.h"
 #include "base/line-buffer.h"
 #include "lib/error.h"
 #include "lib/outlet.h"
@@ -35,6 +36,8 @@ typedef struct
   GError *held;    /* owned, nullable: an answer to the first line that does not count yet */
   GError *refusal; /* owned, nullable: has stopped the stream, with `stop_on_error` */
   guint64 last_id; /* of the last answer */
+  guint64 gap_end; /* lines below this number were sent before the answers last skipped an id */
+  guint64 published_end; /* this socket publishes no line from this number on; 0: unknown */
   guint64 doubt_end_before_break;
   gboolean was_open;
   HwRetry retry;
@@ -62,6 +65,7 @@ close_socket (Outlet *self)
   hw_line_buffer_clear (&self->answers);
   g_string_truncate (self->restored, 0);
   self->n_restoring = 0;
+  self->published_end = 0;
   g_clear_error (&self->held);
   if (self->fd >= 0)
     close (self->fd);
@@ -114,15 +118,17 @@ retry (Outlet *self, const GError *reason)
     self->outlet.waiting (self->outlet.publisher, reason);
 }
 
-/* headwayd has closed the socket, behind all its answers. It publishes no line behind one that it
- * has answered with a stop. */
+/* headwayd has closed the socket, behind all its answers. Before 0.3 its refusals have no
+ * `lastLine`. */
 static void
 take_break (Outlet *self)
 {
   g_autoptr (GError) stop = g_steal_pointer (&self->held);
 
   self->doubt_end_before_break = self->outlet.doubt_end;
-  if (stop == NULL && self->refusal == NULL)
+  if (self->published_end > 0)
+    self->outlet.doubt_end = MAX (self->outlet.doubt_end, self->published_end);
+  else if (self->refusal == NULL)
     hw_outlet_doubt_sent (&self->outlet);
   close_socket (self);
   hw_line_window_rewind (self->outlet.window);
@@ -244,6 +250,18 @@ settle_held (Outlet *self)
       hw_pump_add (self->outlet.pump, g_timeout_source_new (CLOSING_MS), on_still_open, self);
 }
 
+/* @json: the refusal of the first line. It counts the lines of this socket only. */
+static void
+note_last_line (Outlet *self, const char *json)
+{
+  guint64 line = hw_json_text_get_uint64 (json, "line");
+  guint64 last_line = hw_json_text_get_uint64 (json, "lastLine");
+
+  if (last_line > 0)
+    self->published_end = hw_line_window_get_number (self->outlet.window) +
+                          (last_line > line ? last_line - line + 1 : 0);
+}
+
 /* headwayd refuses a line in the words of HTTP. */
 static void
 take_answer (Outlet *self, const char *answer, gsize length)
@@ -267,6 +285,8 @@ take_answer (Outlet *self, const char *answer, gsize length)
   if (id > 0 ||
       (length > strlen (AT_PREFIX) && memcmp (answer, AT_PREFIX, strlen (AT_PREFIX)) == 0))
     {
+      if (id != self->last_id + 1)
+        self->gap_end = MAX (self->gap_end, hw_outlet_get_sent_end (&self->outlet));
       self->last_id = id > 0 ? id : self->last_id;
       hw_retry_reset (&self->retry);
       hw_outlet_answer (&self->outlet, id, NULL);
@@ -274,6 +294,7 @@ take_answer (Outlet *self, const char *answer, gsize length)
     }
   json = g_strndup (answer, length);
   self->held = hw_failure_from_json (400, json);
+  note_last_line (self, json);
   if (hw_failure_of (self->held)->may_be_stored)
     hw_outlet_doubt_sent (&self->outlet);
   settle_held (self);
@@ -366,9 +387,9 @@ on_bus_made (GObject *source, GAsyncResult *result, gpointer user_data)
     retry (self, error);
 }
 
-/* If the bus has no new id, the last socket published none of its unanswered lines. That is not so
- * for scheduled lines, which take no id, for lines of different principals, which a handler can
- * reorder, or in a cluster, whose database may still commit them. The number of new ids does not
+/* If the bus has no new id, the last socket has published an unanswered line only with an id that
+ * the answers skipped, because the line overtook others. That is not so for scheduled lines, which
+ * take no id, or in a cluster, whose database may still commit them. The number of new ids does not
  * tell which lines have them, because a refused line takes none. */
 static void
 on_described (GObject *source, GAsyncResult *result, gpointer user_data)
@@ -381,8 +402,9 @@ on_described (GObject *source, GAsyncResult *result, gpointer user_data)
 
   if (bus != NULL && g_variant_lookup (bus, "LastEventId", "t", &last_id) &&
       g_variant_lookup (bus, "Storage", "&s", &storage) && !g_str_equal (storage, "cluster") &&
-      last_id == self->last_id && !self->outlet.has_scheduled && !self->outlet.has_mixed_principals)
-    self->outlet.doubt_end = self->doubt_end_before_break;
+      last_id == self->last_id && !self->outlet.has_scheduled)
+    self->outlet.doubt_end =
+      CLAMP (self->gap_end, self->doubt_end_before_break, self->outlet.doubt_end);
   call_open_publisher (self);
 }
 

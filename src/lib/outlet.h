@@ -27,7 +27,6 @@ struct _HwOutlet
   gpointer publisher;
   gboolean stop_on_error;
   gboolean has_scheduled;
-  gboolean has_mixed_principals;
   guint64 doubt_end; /* lines below this number were sent before a break, and may be published */
 
   /* The line @number has left the window, with @id (0 if it is scheduled) or with @error. */
@@ -59,13 +58,18 @@ hw_outlet_answer (HwOutlet *self, guint64 id, const GError *error)
     self->answered (self->publisher, number, id, error);
 }
 
+/* The number after those of the lines that are sent. */
+static inline guint64
+hw_outlet_get_sent_end (HwOutlet *self)
+{
+  return hw_line_window_get_number (self->window) + hw_line_window_get_n_sent (self->window);
+}
+
 /* No answer will come for the lines that are sent. */
 static inline void
 hw_outlet_doubt_sent (HwOutlet *self)
 {
-  guint64 end = hw_line_window_get_number (self->window) + hw_line_window_get_n_sent (self->window);
-
-  self->doubt_end = MAX (self->doubt_end, end);
+  self->doubt_end = MAX (self->doubt_end, hw_outlet_get_sent_end (self));
 }
 
 /* Refuses all lines; with IN_DOUBT those that may be published. */

@@ -61,8 +61,6 @@ struct _HeadwayPublisher
   GQueue flushes;       /* Waiter (owned): flushes whose events are all in the window */
   GQueue news;          /* News (owned) */
   guint64 n_unreported; /* refusals that neither a signal handler nor a call has seen */
-  char *principal;      /* owned, nullable: of the first draft */
-  gboolean has_drafts;
 
   gboolean is_impatient; /* the application has cancelled a wait since its last event */
   gboolean is_driven;    /* by a main loop of the application */
@@ -736,11 +734,6 @@ push_in_time (HeadwayPublisher *self, gsize size, GCancellable *cancellable)
 static void
 note_draft (HeadwayPublisher *self, const HeadwayEvent *draft)
 {
-  if (!self->has_drafts)
-    self->principal = g_strdup (draft->principal);
-  else if (g_strcmp0 (draft->principal, self->principal) != 0)
-    self->outlet->has_mixed_principals = TRUE;
-  self->has_drafts = TRUE;
   if (hw_draft_is_scheduled (draft))
     self->outlet->has_scheduled = TRUE;
   else if (draft->retain)
@@ -1095,7 +1088,6 @@ headway_publisher_finalize (GObject *object)
   hw_line_window_free (self->window);
   g_queue_clear_full (&self->news, free_news);
   g_clear_error (&self->error);
-  g_free (self->principal);
   g_free (self->bus);
   g_object_unref (self->client);
   G_OBJECT_CLASS (headway_publisher_parent_class)->finalize (object);

@@ -75,6 +75,8 @@ struct _HwLinePublisher
   guint n_lines;  /* of all flights */
   guint64 cost;   /* of all flights */
 
+  guint64 last_line; /* see hw_line_publisher_get_last_line() */
+
   Flight *held; /* borrowed, nullable: waits for the bus, the rates or room before handlers */
   HwBatch *held_batch; /* owned, nullable: events of `held` */
   guint held_lines;    /* lines of `held` that have started already, each in its own batch */
@@ -166,6 +168,31 @@ heed_refusal (HwLinePublisher *self)
     self->is_input_over = self->is_exhausted = TRUE;
 }
 
+/* An event that the store has failed to write may be on the disk or in the database. */
+static gboolean
+may_be_published (const Line *line)
+{
+  return line->error == NULL || (g_error_matches (line->error, HW_ERROR, HW_ERROR_UNAVAILABLE) &&
+                                 hw_error_get_details (line->error)->reason_length > 0);
+}
+
+/* Later lines can overtake @refused while it waits for a handler. */
+static guint64
+find_last_line (HwLinePublisher *self, const Line *refused)
+{
+  guint64 last = refused->number;
+
+  for (GList *at = self->flights.head; at != NULL; at = at->next)
+    {
+      const Flight *flight = at->data;
+
+      for (guint i = 0; i < flight->n_lines; i++)
+        if (may_be_published (&flight->lines[i]))
+          last = MAX (last, flight->lines[i].number);
+    }
+  return last;
+}
+
 static void
 answer_line (HwLinePublisher *self, const Line *line)
 {
@@ -181,6 +208,8 @@ answer_line (HwLinePublisher *self, const Line *line)
         self->refusal == HW_REFUSAL_ENDS ||
         g_error_matches (line->error, HW_ERROR, HW_ERROR_CLOSED) ||
         (self->is_stopping && g_error_matches (line->error, HW_ERROR, HW_ERROR_UNAVAILABLE));
+      if (self->last_line == 0 && (self->is_over || self->refusal == HW_REFUSAL_STOPS))
+        self->last_line = find_last_line (self, line);
     }
   if (line->error == NULL && line->flight->at_ms != 0 && self->klass->scheduled != NULL)
     self->klass->scheduled (self->user_data, line->flight->at_ms, line->flight->is_repetition);
@@ -750,6 +779,12 @@ HwPolled *
 hw_line_publisher_get_polled (HwLinePublisher *self)
 {
   return &self->polled;
+}
+
+guint64
+hw_line_publisher_get_last_line (HwLinePublisher *self)
+{
+  return self->last_line;
 }
 
 void

@@ -91,6 +91,8 @@ void hw_line_publisher_free (HwLinePublisher *self);
 HwLineBuffer *hw_line_publisher_get_input (HwLinePublisher *self);
 /* (transfer none): runs the turns. A user may set the socket that its bytes come from. */
 HwPolled *hw_line_publisher_get_polled (HwLinePublisher *self);
+/* Once a refusal has ended the input: the line after which none is published. Until then 0. */
+guint64 hw_line_publisher_get_last_line (HwLinePublisher *self);
 
 /* Takes a turn now, because bytes have come. */
 void hw_line_publisher_run (HwLinePublisher *self);

@@ -258,7 +258,7 @@ def a_refused_line_can_end_it(server, name):
             pass  # it has closed already
         same(publisher.answer(), {'id': before + 3})
         answer = publisher.answer()
-        same((answer['code'], answer['line']), (code, 4))
+        same((answer['code'], answer['line'], answer['lastLine']), (code, 4, 4))
         same(publisher.answer(), None)
         same(len(published(bus)), before + 3)
 
@@ -548,7 +548,7 @@ def a_closed_bus_ends_it_with_the_next_line(server, name):
     bus.call('Close')
     publisher.send(b'\n', event(), event())
     answers = [json.loads(line) for line in publisher.file]
-    same([(answer['code'], answer['line']) for answer in answers], [('closed', 3)])
+    same([(answer['code'], answer['line'], answer['lastLine']) for answer in answers], [('closed', 3, 3)])
     assert name in answers[0]['error'], answers
 
 

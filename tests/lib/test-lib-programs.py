@@ -363,30 +363,6 @@ class Handlers(Case):
         self.restart_daemon(signal.SIGKILL)
         self.assertEqual(program.wait_lines(6)[2:], ["registered", "request", "registered", "lost -1"])
 
-    def test_an_event_that_overtook_another_principal_is_in_doubt_after_a_crash(self):
-        self.run_headway("create", "b", "--storage=durable")
-        program = self.script("""
-            def run_until(condition):
-                while not condition(): GLib.MainContext.default().iteration(True)
-            handler, held = Headway.Handler(client=client, bus='b', patterns=['held'], phase=Headway.Phase.PRE, timeout_ms=20000), []
-            handler.connect('request', lambda _, request: (request.defer(), held.append(request)))
-            handler.start()
-            run_until(lambda: handler.props.registered)
-            publisher = Headway.Publisher(client=Headway.Client(uri=client.props.uri), bus='b')
-            publisher.connect('published', lambda _, number, id: print('id', id))
-            publisher.connect('resumed', lambda _, number, count: print(count, 'in doubt'))
-            for count in 1, 2:
-                publisher.send_event_async(Headway.Event(topic='held', data='0', principal=f'p{count}'), None, None)
-                run_until(lambda: len(held) == count)
-            publisher.send_event_async(Headway.Event(topic='free', data='0'), None, None)
-            GLib.io_add_watch(0, GLib.PRIORITY_DEFAULT, GLib.IO_IN, lambda *_: held[0].accept(None) and False)
-            GLib.MainLoop().run()""")
-        self.wait(lambda: self.last_id("b") == 1)
-        self.proceed(program)
-        program.wait_lines(1)
-        self.restart_daemon(signal.SIGKILL)
-        self.assertEqual(program.wait_lines(2)[:2], ["id 2", "2 in doubt"])
-
 
 class Patience(Case):
     """A proxy answers every request itself."""
