@@ -13,8 +13,6 @@ folders=(build build-asan)
 # These run in every check, but under the sanitizers only with --long.
 slow='scheduler|fair|calls-pre|routed-(eviction|order)|store-(damage|records|marks.*|io-errors)|groups-(jobs|model)'
 slow+='|fuzz-topic|model|routed-model|calls-queues|store-(hold|search)|settings|cli-(arguments|top-view)'
-# These take too long for every check. The suite `long` has them at full size.
-heavy='groups-limits|dbus-flood|faults-dbus-daemon|cluster-guarantees|client-docs-web'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
 waiting='cluster-guarantees|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
 waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)|groups-(limits|states)|client-eventsource'
@@ -83,7 +81,7 @@ export WERROR=true
 scripts/build.sh build
 wait "$npm_install"
 
-# The sanitizers and the linters use the processor time that the other tests leave.
+# The sanitized build and the linters use the processor time that the tests leave.
 (
     nice -n 19 scripts/build.sh build-asan
     $is_long || run_sanitized --suite unit --suite fuzz
@@ -109,7 +107,7 @@ else
     nice -n 19 meson test -C build --no-rebuild --print-errorlogs --timeout-multiplier 3 --logbase testlog-linters \
         lint-linters < /dev/null &
     linters=$!
-    list_tests build "${suites[@]}" | grep -vxE "lint-linters|$heavy" | run_in_two_lanes build "${suites[@]}" || status=1
+    list_tests build "${suites[@]}" | grep -vx lint-linters | run_in_two_lanes build "${suites[@]}" || status=1
     wait "$linters" || status=1
     wait "$sanitizers" || { cat build/asan.log; status=1; }
 fi
