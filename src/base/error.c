@@ -109,6 +109,13 @@ hw_error_new_unstored (HwStoreState state, const char *cause)
 }
 
 gboolean
+hw_error_message_is_in_doubt (const char *message)
+{
+  return g_str_has_suffix (message, "reason=cluster_away") ||
+         g_str_has_suffix (message, "reason=io_error");
+}
+
+gboolean
 hw_error_is_temporary (const GError *error)
 {
   return error->code == HW_ERROR_BUS_FULL || error->code == HW_ERROR_UNAVAILABLE ||

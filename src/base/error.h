@@ -89,6 +89,8 @@ GError *hw_error_new_closed (const char *bus_name);
 
 /* The error of a publish while its store is in @state. (transfer full) */
 GError *hw_error_new_unstored (HwStoreState state, const char *cause);
+/* Whether the disk or database may have an event that was refused as unavailable with @message. */
+gboolean hw_error_message_is_in_doubt (const char *message);
 /* Whether a publish that headwayd makes by itself should be tried again after @error. */
 gboolean hw_error_is_temporary (const GError *error);
 

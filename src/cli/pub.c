@@ -392,18 +392,25 @@ static void
 on_refused (HeadwayPublisher *publisher, guint64 number, const GError *error, Lines *self)
 {
   guint retry_s = headway_client_get_retry_ms (headway_publisher_get_client (publisher)) / 1000;
+  const char *name = headway_error_get_name (error);
+  g_autoptr (GError) refusal = NULL;
 
   if (self->refused > 0)
     return;
   self->refused = number;
   g_clear_error (&self->error);
-  if (error->code == HEADWAY_ERROR_IN_DOUBT ||
-      (error->code == HEADWAY_ERROR_UNAVAILABLE && headway_error_get_name (error) == NULL))
+  refusal = create_line_error (LINE_OF (self, number), error);
+  if (error->code == HEADWAY_ERROR_IN_DOUBT && name != NULL && !g_str_equal (name, "Unavailable"))
+    self->error =
+      g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
+                   _ ("%s; the event may or may not have been published"), refusal->message);
+  else if (error->code == HEADWAY_ERROR_IN_DOUBT ||
+           (error->code == HEADWAY_ERROR_UNAVAILABLE && name == NULL))
     self->error = g_error_new (HW_CLI_ERROR, HW_CLI_ERROR_FAILED,
                                _ ("%s; gave up after %u s: line %s and later lines may be missing"),
                                error->message, retry_s, HW_CLI_NUMBER (LINE_OF (self, number)));
   else
-    self->error = create_line_error (LINE_OF (self, number), error);
+    self->error = g_steal_pointer (&refusal);
 }
 
 static void

@@ -128,7 +128,7 @@ take_break (Outlet *self)
   self->doubt_end_before_break = self->outlet.doubt_end;
   if (self->published_end > 0)
     self->outlet.doubt_end = MAX (self->outlet.doubt_end, self->published_end);
-  else if (self->refusal == NULL)
+  else if (self->refusal == NULL && !hw_failure_is (stop, HEADWAY_ERROR_CLOSED))
     hw_outlet_doubt_sent (&self->outlet);
   close_socket (self);
   hw_line_window_rewind (self->outlet.window);
@@ -217,10 +217,12 @@ refuse_line (Outlet *self)
 {
   g_autoptr (GError) error = g_steal_pointer (&self->held);
   g_autoptr (GError) answer = g_error_copy (error);
+  gboolean is_malformed = error->code == HEADWAY_ERROR_INVALID_TOPIC ||
+                          error->code == HEADWAY_ERROR_INVALID_TYPE ||
+                          error->code == HEADWAY_ERROR_INVALID_DATA;
 
-  /* Such a refusal says nothing about an earlier attempt. */
-  if (count_in_doubt (self) > 0 && hw_failure_is_transient (error) &&
-      !hw_failure_of (error)->may_be_stored)
+  /* Any other refusal says nothing about an earlier attempt. */
+  if (count_in_doubt (self) > 0 && !is_malformed && !hw_failure_of (error)->may_be_stored)
     answer->code = HEADWAY_ERROR_IN_DOUBT;
   hw_source_clear (&self->held_source);
   hw_retry_reset (&self->retry);

@@ -83,9 +83,8 @@ create_named (const char *name, HeadwayError code, const char *message)
       error->code = FIRST_CODE + (int) i;
   failure->is_overload = error->code == HEADWAY_ERROR_RATE_LIMITED;
   /* D-Bus has the reason only in the message. */
-  failure->may_be_stored = error->code == HEADWAY_ERROR_UNAVAILABLE &&
-                           (g_str_has_suffix (message, "reason=cluster_away") ||
-                            g_str_has_suffix (message, "reason=io_error"));
+  failure->may_be_stored =
+    error->code == HEADWAY_ERROR_UNAVAILABLE && hw_error_message_is_in_doubt (message);
   g_strlcpy (failure->name, name, sizeof failure->name);
   if (retry != NULL)
     set_retry (failure, g_ascii_strtoull (retry + strlen (RETRY_PREFIX), NULL, 10));

@@ -168,12 +168,11 @@ heed_refusal (HwLinePublisher *self)
     self->is_input_over = self->is_exhausted = TRUE;
 }
 
-/* An event that the store has failed to write may be on the disk or in the database. */
 static gboolean
 may_be_published (const Line *line)
 {
   return line->error == NULL || (g_error_matches (line->error, HW_ERROR, HW_ERROR_UNAVAILABLE) &&
-                                 hw_error_get_details (line->error)->reason_length > 0);
+                                 hw_error_message_is_in_doubt (line->error->message));
 }
 
 /* Later lines can overtake @refused while it waits for a handler. */
@@ -185,8 +184,9 @@ find_last_line (HwLinePublisher *self, const Line *refused)
   for (GList *at = self->flights.head; at != NULL; at = at->next)
     {
       const Flight *flight = at->data;
+      guint n_lines = flight == self->held && self->is_over ? self->held_lines : flight->n_lines;
 
-      for (guint i = 0; i < flight->n_lines; i++)
+      for (guint i = 0; i < n_lines; i++)
         if (may_be_published (&flight->lines[i]))
           last = MAX (last, flight->lines[i].number);
     }
@@ -243,14 +243,18 @@ begin_pending (Flight *flight)
   publisher_ref (flight->publisher);
 }
 
+/* A stop or a closed bus refuses the flights one by one. Their answers wait for the next turn, in
+ * which find_last_line() sees all those refusals. HW_REFUSAL_ENDS has only one flight. */
 static void
 end_pending (Flight *flight)
 {
   HwLinePublisher *self = flight->publisher;
 
   flight->n_pending--;
-  if (self->engine != NULL)
+  if (self->engine != NULL && (self->is_running || self->refusal == HW_REFUSAL_ENDS))
     settle (self);
+  else if (self->engine != NULL)
+    wake (self);
   publisher_unref (self);
 }
 
@@ -698,6 +702,7 @@ hw_line_publisher_run (HwLinePublisher *self)
 
   publisher_ref (self);
   self->is_running = TRUE;
+  settle (self);
   self->budget = (self->refusal == HW_REFUSAL_ENDS ? get_flight_lines (self) : WINDOW) +
                  (self->klass->read != NULL ? HW_DISPATCH_EVENTS : 0);
   while (has_more && self->budget > 0)

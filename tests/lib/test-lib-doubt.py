@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""A publisher whose socket ends must not deny an event that has overtaken an unanswered one."""
+"""A publisher whose socket ends reports as in doubt the events that may be published."""
 
 import signal
 import sys
@@ -76,6 +76,54 @@ class OnePrincipal(SeveralPrincipals):
     """An event overtakes those of its principal while its client has a call to answer."""
 
     sends = "send(publisher, 'held', calls=1), send(publisher, 'held'), send(other, 'own', 'p', 1), send(publisher, 'free')"
+
+
+class Command(Case):
+    def hold_lines(self):
+        """Returns a command whose line 1 is stored, and whose other lines wait for a handler."""
+        self.run_headway("create", "b", "--storage=durable")
+        writer = self.start("pub", "b", "t", "--lines")
+        print("first", file=writer.process.stdin, flush=True)
+        self.wait(lambda: self.last_id("b") == 1)
+        handler = self.handle("request.defer(), held.append(request), print('held')")
+        print("second", file=writer.process.stdin, flush=True)
+        handler.wait_lines(2)
+        print("more\n" * 150, end="", file=writer.process.stdin, flush=True)
+        # An id of another publisher leaves only the replies to tell what was published.
+        self.run_headway("pub", "b", "other", "0")
+        return writer, handler
+
+    def handle(self, action):
+        handler = self.script(f"""
+            held = []
+            handler = Headway.Handler(client=client, bus='b', patterns=['t'], phase=Headway.Phase.PRE, timeout_ms=60000)
+            handler.connect('request', lambda _, request: ({action}))
+            handler.start()
+            while not handler.props.registered: GLib.MainContext.default().iteration(True)
+            print('registered')
+            GLib.MainLoop().run()""")
+        handler.wait_lines(1)
+        return handler
+
+    def test_lines_that_only_waited_are_not_in_doubt_after_a_restart(self):
+        writer, _ = self.hold_lines()
+        self.restart_daemon()
+        writer.wait_error("resuming at line 2$")
+
+    def test_lines_that_only_waited_are_not_in_doubt_on_a_closed_bus(self):
+        writer, _ = self.hold_lines()
+        self.run_headway("close", "b")
+        writer.wait_error('line 2: NoSuchBus: there is no bus "b"$')
+
+    def test_a_refusal_of_the_second_attempt_leaves_the_first_in_doubt(self):
+        writer, handler = self.hold_lines()
+        writer.process.send_signal(signal.SIGSTOP)
+        self.stop_daemon(signal.SIGKILL)
+        handler.process.kill()
+        self.start_daemon()
+        self.handle("request.deny('seen')")
+        writer.process.send_signal(signal.SIGCONT)
+        writer.wait_error("line 2: Denied: seen; the event may or may not have been published$")
 
 
 if __name__ == "__main__":
