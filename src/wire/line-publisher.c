@@ -385,8 +385,8 @@ publish (HwLinePublisher *self, Flight *flight, HwBatch *batch, HwInstant now)
       publish_singly (self, flight, batch, 0, 0);
       return;
     }
-  wait_us = get_wait_us (self, batch, now);
   batch->origin = self->origin;
+  wait_us = get_wait_us (self, batch, now);
   if (has_to_wait (self, wait_us))
     hold (self, flight, batch, 0, 0, wait_us);
   else if (is_divisible && wait_us > 0)

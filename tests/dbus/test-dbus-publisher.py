@@ -644,6 +644,17 @@ def several_publish_side_by_side(server, name):
 
 
 @suite.test
+def single_lines_wait_for_an_interceptor(server, name):
+    """A line with a key is published alone, like one that arrives alone."""
+    bus = server.client().bus(name)
+    handler = Handler(bus, ['t.*'], verdict(), phase='pre', timeout_ms=60000)
+    publisher = Publisher(bus.of(server.client()))
+    publisher.send(*(event(topic='t.x', key=f'k{number}') for number in range(100)))
+    handler.wait(100)
+    same(publisher.answers(100), ok(1, 100))
+
+
+@suite.test
 def many_lines_wait_for_an_interceptor(server, name):
     """Where 64 publishes of a principal wait already, a stream waits for room: nothing is refused, nothing out of order."""
     bus = server.client().bus(name)
