@@ -9,7 +9,7 @@ foreach name, arguments : {
     args: arguments,
     env: test_env,
     depends: headwayd_exe,
-    suite: name.startswith('faults-dbus-') ? ['integration', 'long'] : 'integration',
+    suite: name == 'faults-dbus-broker' ? ['integration', 'long'] : 'integration',
     protocol: 'tap',
     timeout: 240,
   )
