@@ -21,11 +21,10 @@
 #include <termios.h>
 #include <unistd.h>
 
-#define READ_BYTES ((gsize) 64 * 1024)
-#define PIPE_READS 16
-#define REASON_MAX 1000
-/* This leaves room for the exit status in a reason of 4096 bytes. */
-#define ERRORS_END_MAX 3900
+#define READ_BYTES     ((gsize) 64 * 1024)
+#define PIPE_READS     16
+#define FIRST_LINE_MAX 1000
+#define ERRORS_END_MAX 8192
 #define PROGRESS_FD    3
 #define KILL_DELAY_MS  10000
 #define GROUP_POLL_MS  50
@@ -38,11 +37,9 @@ struct _HwCliChild
   GSubprocess *process; /* owned */
   GPid pid;
   GCancellable *input_cancellable; /* owned */
-  GString *input;                  /* owned, as are the next four */
+  GString *input;                  /* owned, as are the next two */
   GString *output;
-  GString *line; /* the start of the current line of standard error */
-  GString *last_line;
-  GString *first_line; /* nullable until it is complete */
+  GString *errors_start;
   gsize output_max;
   gboolean keeps_ends;
   GInputStream *output_pipe; /* owned, nullable: a pipe or a pseudoterminal */
@@ -74,9 +71,7 @@ unref (HwCliChild *self)
   g_object_unref (self->input_cancellable);
   g_string_free (self->input, TRUE);
   g_string_free (self->output, TRUE);
-  g_string_free (self->line, TRUE);
-  g_string_free (self->last_line, TRUE);
-  g_string_free (self->first_line, TRUE);
+  g_string_free (self->errors_start, TRUE);
   g_string_free (self->output_end, TRUE);
   g_string_free (self->errors_end, TRUE);
   g_string_free (self->progress, TRUE);
@@ -131,28 +126,13 @@ take_progress (HwCliChild *self, const char *bytes, gsize length)
 }
 
 static void
-end_line (HwCliChild *self)
-{
-  if (self->first_line == NULL)
-    self->first_line = g_string_new_len (self->line->str, (gssize) self->line->len);
-  if (strspn (self->line->str, " \t\r") < self->line->len)
-    g_string_append_len (g_string_truncate (self->last_line, 0), self->line->str,
-                         (gssize) self->line->len);
-  g_string_truncate (self->line, 0);
-}
-
-static void
 take_errors (HwCliChild *self, const char *bytes, gsize length)
 {
+  gsize room = FIRST_LINE_MAX - self->errors_start->len;
+
   (void) fwrite (bytes, 1, length, stderr);
+  g_string_append_len (self->errors_start, bytes, (gssize) MIN (length, room));
   keep_end (self->errors_end, bytes, length, ERRORS_END_MAX);
-  for (gsize i = 0; i < length; i++)
-    {
-      if (bytes[i] == '\n')
-        end_line (self);
-      else if (self->line->len < REASON_MAX)
-        g_string_append_c (self->line, bytes[i]);
-    }
 }
 
 /* Reads no more than a pipe holds, so endless output starves no timer. Returns FALSE at its end. */
@@ -312,13 +292,11 @@ report (HwCliChild *self)
   int signal = get_signal (self->process);
   g_autofree char *failure = describe_failure (self, status, signal);
   g_autofree char *first =
-    g_utf8_make_valid (self->first_line->str, (gssize) self->first_line->len);
-  g_autofree char *last = g_utf8_make_valid (self->last_line->str, (gssize) self->last_line->len);
-  const HwCliChildResult result = {
-    status,       signal,           self->is_late,   failure, first, g_strstrip (last),
-    self->output, self->output_end, self->errors_end
-  };
+    g_utf8_make_valid (self->errors_start->str, (gssize) self->errors_start->len);
+  const HwCliChildResult result = { status, signal,       self->is_late,    failure,
+                                    first,  self->output, self->output_end, self->errors_end };
 
+  first[strcspn (first, "\n")] = '\0';
   self->func (self, &result, self->user_data);
 }
 
@@ -348,7 +326,6 @@ finish (gpointer user_data)
   hw_cli_watchdog_set (self->pid, FALSE);
   finish_pipe (self, self->output_pipe, take_output, self->output_max > 0 ? -1 : STDOUT_FILENO);
   finish_pipe (self, g_subprocess_get_stderr_pipe (self->process), take_errors, STDERR_FILENO);
-  end_line (self);
   clear_source (&self->output_source);
   clear_source (&self->error_source);
   clear_source (&self->progress_source);
@@ -537,8 +514,7 @@ hw_cli_child_start (const HwCliChildOptions *options,
     .input_cancellable = g_cancellable_new (),
     .input = g_string_new_len (options->input->str, (gssize) options->input->len),
     .output = g_string_new (NULL),
-    .line = g_string_new (NULL),
-    .last_line = g_string_new (NULL),
+    .errors_start = g_string_new (NULL),
     .output_end = g_string_new (NULL),
     .errors_end = g_string_new (NULL),
     .progress = g_string_new (NULL),

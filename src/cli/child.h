@@ -21,10 +21,9 @@ typedef struct
   gboolean is_late;        /* it was killed for its timeout */
   const char *failure;     /* a description of the status, the signal or the timeout; NULL for 0 */
   const char *first_error; /* the first line of standard error as valid UTF-8, or "" */
-  const char *last_error;  /* the last line that is not blank, likewise */
   const GString *output;   /* at most one byte more than output_max */
   const GString *output_end; /* with `keeps_ends`: the last bytes of standard output */
-  const GString *errors_end; /* likewise of standard error */
+  const GString *errors_end; /* the last bytes of standard error */
 } HwCliChildResult;
 
 typedef void (*HwCliChildFunc) (HwCliChild *child,

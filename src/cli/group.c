@@ -410,20 +410,23 @@ append_dead_letter (GString *out, HeadwayJob *job, gboolean json)
   g_autoptr (GDateTime) time =
                g_date_time_new_from_unix_local (headway_job_get_failed_at (job) / G_USEC_PER_SEC);
   g_autofree char *when = time != NULL ? g_date_time_format (time, "%F %T") : g_strdup ("?");
-  g_autofree char *text =
-    json ? headway_event_to_json (headway_job_get_event (job)) : hw_cli_neutralise (reason, -1);
+  g_autofree char *event = json ? headway_event_to_json (headway_job_get_event (job)) : NULL;
+  g_auto (GStrv) lines = g_strsplit (reason, "\n", -1);
+  g_autoptr (GString) text = g_string_new (NULL);
 
   if (json)
     {
       g_string_append_printf (out, "{\"attempts\":%u,\"reason\":", headway_job_get_attempt (job));
       append_string (out, reason);
       g_string_append_printf (out, ",\"failedAt\":%" G_GINT64_FORMAT ",\"event\":%s}\n",
-                              headway_job_get_failed_at (job) / 1000, text);
+                              headway_job_get_failed_at (job) / 1000, event);
       return;
     }
   hw_cli_printer_append (out, headway_job_get_event (job), &(HwCliFormat){ .dates = TRUE });
+  for (char **line = lines; *line != NULL; line++)
+    hw_cli_append_neutralised (g_string_append (text, line > lines ? "\n      " : ""), *line, -1);
   g_string_append_printf (out, _ ("    failed at %s in attempt %u: %s\n"), when,
-                          headway_job_get_attempt (job), text);
+                          headway_job_get_attempt (job), text->str);
 }
 
 static int

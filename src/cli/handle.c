@@ -236,6 +236,9 @@ on_signal (gpointer user_data)
       hw_cli_say (_ ("exiting before all events were handled; running commands are killed"));
       end (self, HW_CLI_EXIT_FAILED);
     }
+  else if (g_hash_table_size (self->running) > 0)
+    hw_cli_say (
+      _ ("waiting for the queued events to be handled; send the signal again to stop at once"));
   self->is_signalled = TRUE;
   leave (self);
   return G_SOURCE_CONTINUE;

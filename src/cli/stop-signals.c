@@ -5,17 +5,37 @@
 
 #include <signal.h>
 
-static int n_received; /* atomic */
+/* Launchers such as npm and timeout(1) pass on a signal that has also reached their child. */
+#define REPEAT_US (500 * G_TIME_SPAN_MILLISECOND)
+
+static int n_received; /* atomic, as is the next */
+static int is_watched;
+static gint64 first_us; /* valid once `n_received` is not 0 */
 static int n_reported;
 
 /* A closed terminal sends SIGHUP twice, and systemd may send it together with SIGTERM. */
+static gboolean
+is_repeat (int number)
+{
+  static int has_begun;
+
+  if (!g_atomic_int_compare_and_exchange (&has_begun, FALSE, TRUE))
+    return number == SIGHUP || g_atomic_int_get (&n_received) == 0 ||
+           g_get_monotonic_time () - first_us < REPEAT_US;
+  first_us = g_get_monotonic_time ();
+  return FALSE;
+}
+
 static void
 on_signal (int number)
 {
-  if (number == SIGHUP)
-    g_atomic_int_compare_and_exchange (&n_received, 0, 1);
-  else
-    g_atomic_int_inc (&n_received);
+  if (is_repeat (number))
+    return;
+  if (g_atomic_int_add (&n_received, 1) > 0 && !g_atomic_int_get (&is_watched))
+    {
+      (void) signal (number, SIG_DFL);
+      (void) raise (number);
+    }
   g_main_context_wakeup (NULL);
 }
 
@@ -42,8 +62,7 @@ dispatch (GSource *source, GSourceFunc func, gpointer user_data)
 static void
 finalize (GSource *source)
 {
-  (void) signal (SIGTERM, SIG_DFL);
-  (void) signal (SIGINT, SIG_DFL);
+  g_atomic_int_set (&is_watched, FALSE);
 }
 
 guint
@@ -58,6 +77,7 @@ hw_cli_watch_stop_signals (GSourceFunc func, gpointer user_data)
   g_source_set_priority (source, G_PRIORITY_HIGH);
   g_source_set_callback (source, func, user_data, NULL);
   id = g_source_attach (source, NULL);
+  g_atomic_int_set (&is_watched, TRUE);
   sigaction (SIGTERM, &action, NULL);
   sigaction (SIGINT, &action, NULL);
   if (sigaction (SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)

@@ -6,9 +6,10 @@
 G_BEGIN_DECLS
 
 /* Calls @func from the main loop for each SIGTERM and SIGINT, and for a SIGHUP that comes first and
- * is not ignored. A signal is reported before the exit of a child that it has preceded, which
- * g_unix_signal_add() does not guarantee. There can be one watch in a process. Returns: the id of
- * the source. */
+ * is not ignored. Signals within half a second of the first count as the same one. A signal is
+ * reported before the exit of a child that it has preceded, which g_unix_signal_add() does not
+ * guarantee. There can be one watch in a process. Once it is removed, the process is expected to
+ * exit, and only a second signal kills it. Returns: the id of the source. */
 guint hw_cli_watch_stop_signals (GSourceFunc func, gpointer user_data);
 
 G_END_DECLS

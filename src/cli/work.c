@@ -29,6 +29,12 @@
  * signal. headwayd delivers those jobs again. */
 #define FLUSH_MS        30000
 #define FLUSH_KILLED_MS 2000
+/* After this long, the user is told what the exit waits for. */
+#define FLUSH_SLOW_MS 1000
+
+/* Together they leave room for the exit status in a reason of 4096 bytes. */
+#define REASON_ERRORS_MAX 2048
+#define REASON_OUTPUT_MAX 1900
 
 /* At a logout, systemd kills the user's service manager with all its units after 120 s. */
 #define LOGOUT_SECONDS 90
@@ -44,8 +50,9 @@ typedef struct
   guint n_inquiries; /* that have no answer yet */
   guint give_up_source;
   guint logout_source;
+  guint notice_source;
   gboolean is_taking;
-  gboolean is_flushed;
+  gboolean is_flushing;
   gboolean was_open;
   gboolean is_waiting; /* the user has been told that the connection is lost */
   gboolean is_deleted; /* the group; this is reported last, when all jobs have ended */
@@ -104,16 +111,37 @@ on_inquired (GObject *client, GAsyncResult *result, gpointer user_data)
                 inquiry->work->options->words[0], id);
 }
 
-/* Returns: (transfer full). */
-static char *
-dup_reason (Work *self, const HwCliChildResult *result)
+/* Appends the last lines of @stream (nullable) that fit into @max_bytes, or else the end of its
+ * last line. */
+static void
+append_last_lines (GString *text, const GString *stream, gsize max_bytes)
 {
-  const GString *end = self->options->keep_output ? result->errors_end : NULL;
-  g_autofree char *errors = end != NULL
-                              ? g_strstrip (g_utf8_make_valid (end->str, (gssize) end->len))
-                              : g_strdup (result->last_error);
+  g_autofree char *valid =
+    stream != NULL ? g_strstrip (g_utf8_make_valid (stream->str, (gssize) stream->len)) : NULL;
+  const char *start = valid;
 
-  return g_strconcat (result->failure, *errors != '\0' ? ": " : "", errors, NULL);
+  if (valid == NULL || *valid == '\0')
+    return;
+  if (strlen (valid) > max_bytes)
+    {
+      const char *cut = valid + strlen (valid) - max_bytes - 1;
+      const char *newline = strchr (cut, '\n');
+
+      start = newline != NULL ? newline + 1 : g_utf8_find_next_char (cut, NULL);
+    }
+  g_string_append (text, text->len > 0 ? "\n" : "");
+  g_string_append (text, start);
+}
+
+/* Standard error comes last, because `jobs` shows the last line. Returns: (transfer full). */
+static char *
+dup_reason (const HwCliChildResult *result)
+{
+  g_autoptr (GString) lines = g_string_new (NULL);
+
+  append_last_lines (lines, result->output_end, REASON_OUTPUT_MAX);
+  append_last_lines (lines, result->errors_end, REASON_ERRORS_MAX);
+  return g_strconcat (result->failure, lines->len > 0 ? ": " : "", lines->str, NULL);
 }
 
 static void
@@ -122,7 +150,7 @@ report_failure (Work *self, HeadwayJob *job, const HwCliChildResult *result)
   Inquiry *inquiry = g_new (Inquiry, 1);
   guint64 number = headway_event_get_id (headway_job_get_event (job));
   const char *id = HW_CLI_NUMBER (number);
-  g_autofree char *reason = dup_reason (self, result);
+  g_autofree char *reason = dup_reason (result);
 
   *inquiry = (Inquiry){ self, number, headway_job_get_attempt (job), result->status == EX_DATAERR };
   if (inquiry->is_permanent)
@@ -229,8 +257,7 @@ pass_as_argument (Work *self, HeadwayJob *job, GString *input)
     {
       failure = g_strdup_printf (_ ("an argument can have at most %d bytes, and no NUL"),
                                  ARGUMENT_BYTES_MAX);
-      report_failure (self, job,
-                      &(HwCliChildResult){ EX_DATAERR, .failure = failure, .last_error = "" });
+      report_failure (self, job, &(HwCliChildResult){ EX_DATAERR, .failure = failure });
       return NULL;
     }
   g_strv_builder_addv (builder, (const char **) self->options->command);
@@ -378,6 +405,8 @@ on_give_up (gpointer user_data)
 
   self->give_up_source = 0;
   g_cancellable_cancel (self->give_up);
+  /* This ends the flush, and keeps the library from waiting again at the exit. */
+  headway_client_close (headway_worker_get_client (self->worker));
 }
 
 static void
@@ -408,7 +437,11 @@ on_signal (gpointer user_data)
 
   g_cancellable_cancel (self->stop);
   if (++self->n_signals == 1 && n_running > 0)
-    hw_cli_say (_ ("waiting for running jobs to finish; a second signal kills them"));
+    hw_cli_say (g_dngettext (GETTEXT_PACKAGE,
+                             "waiting for %u running job; send the signal again to stop at once",
+                             "waiting for %u running jobs; send the signal again to stop at once",
+                             n_running),
+                n_running);
   if (self->n_signals == 1 && self->options->is_unit)
     self->logout_source = g_timeout_add_seconds (LOGOUT_SECONDS, on_stop_overdue, self);
   if (self->n_signals != 2)
@@ -418,7 +451,8 @@ on_signal (gpointer user_data)
   g_hash_table_iter_init (&iter, self->running);
   while (g_hash_table_iter_next (&iter, &child, NULL))
     hw_cli_child_kill (child);
-  give_up_after (self, FLUSH_KILLED_MS);
+  if (self->is_flushing)
+    give_up_after (self, FLUSH_KILLED_MS);
   return G_SOURCE_CONTINUE;
 }
 
@@ -436,18 +470,25 @@ on_flushed (GObject *source, GAsyncResult *result, gpointer user_data)
   Work *self = user_data;
   g_autoptr (GError) error = NULL;
 
-  self->is_flushed = TRUE;
-  if (headway_worker_flush_finish (self->worker, result, &error) ||
-      g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_CLOSED) ||
-      g_error_matches (error, HEADWAY_ERROR, HEADWAY_ERROR_NO_SUCH_BUS) ||
-      self->status != HW_CLI_EXIT_OK)
+  self->is_flushing = FALSE;
+  if (headway_worker_flush_finish (self->worker, result, &error) || self->status != HW_CLI_EXIT_OK)
     return;
-  if (error->domain != G_IO_ERROR)
+  if (!g_cancellable_is_cancelled (self->give_up))
     fail (self, error);
   if (self->is_deleted)
     return;
   hw_cli_say (_ ("headwayd did not receive the last results, so those jobs may run again"));
   self->status = HW_CLI_EXIT_FAILED;
+}
+
+static void
+on_flush_slow (gpointer user_data)
+{
+  Work *self = user_data;
+
+  self->notice_source = 0;
+  if (self->n_signals == 1)
+    hw_cli_say (_ ("waiting for an answer from headwayd; send the signal again to stop at once"));
 }
 
 static void
@@ -460,13 +501,15 @@ run_loop (Work *self)
   take (self);
   while (self->is_taking || g_hash_table_size (self->running) > 0)
     g_main_context_iteration (NULL, TRUE);
-  if (self->n_signals < 2)
-    give_up_after (self, FLUSH_MS);
-  headway_worker_flush_async (self->worker, self->give_up, on_flushed, self);
-  while (!self->is_flushed || self->n_inquiries > 0)
+  self->is_flushing = TRUE;
+  give_up_after (self, self->n_signals < 2 ? FLUSH_MS : FLUSH_KILLED_MS);
+  self->notice_source = g_timeout_add_once (FLUSH_SLOW_MS, on_flush_slow, self);
+  headway_worker_flush_async (self->worker, NULL, on_flushed, self);
+  while (self->is_flushing || self->n_inquiries > 0)
     g_main_context_iteration (NULL, TRUE);
   g_clear_handle_id (&self->give_up_source, g_source_remove);
   g_clear_handle_id (&self->logout_source, g_source_remove);
+  g_clear_handle_id (&self->notice_source, g_source_remove);
   g_source_remove (signals);
 }
 
@@ -526,6 +569,7 @@ run (HwCli *cli, gpointer user_data)
   const HwCliWorkOptions *options = user_data;
   g_autoptr (GError) error = NULL;
 
+  cli->retry_ms = FLUSH_MS;
   if (options->install || options->uninstall || options->print_unit)
     return hw_cli_work_manage_unit (cli, options);
   if (!options->is_unit || hw_cli_work_check_group (hw_cli_get_client (cli), options, &error))

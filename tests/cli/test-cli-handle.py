@@ -127,6 +127,8 @@ class Handle(Case):
         self.run_headway("pub", "demo", "t", "1")
         program.wait_lines(1)
         program.process.send_signal(signal.SIGINT)
+        program.wait_error("send the signal again")
+        time.sleep(0.5)
         program.process.send_signal(signal.SIGTERM)
         self.assertEqual(program.wait_exit(), 1)
         program.wait_error("exiting before all events were handled")

@@ -67,10 +67,22 @@ class Signals(ProcessCase):
         worker = self.work(f"echo started; {UNTIL_GO}")
         worker.wait_lines(1)
         worker.process.send_signal(signal.SIGHUP)
-        worker.wait_error("waiting for running jobs")
+        worker.wait_error("waiting for 1 running job")
         worker.process.send_signal(signal.SIGHUP)
         self.let_go()
         self.assertEqual((worker.wait_exit(), self.counts()), (0, {"done": 1}))
+
+    def test_a_signal_that_a_launcher_repeats_is_one_request(self):
+        for start in self.work, self.handle:
+            program = start(f"echo started; {UNTIL_GO}; echo finished")
+            program.wait_lines(1)
+            # Two different signals cannot merge, and arrive together however busy the machine is.
+            for number in signal.SIGSTOP, signal.SIGINT, signal.SIGTERM, signal.SIGCONT:
+                program.process.send_signal(number)
+            program.wait_error("send the signal again to stop at once")
+            self.let_go()
+            self.assertEqual((program.wait_exit(), program.out), (0, ["started", "finished"]))
+            os.remove(f"{self.folder}/go")
 
     def test_a_hangup_lets_the_handler_finish(self):
         handler = self.handle(f"echo started; {UNTIL_GO}; echo finished")
@@ -129,7 +141,7 @@ class Death(ProcessCase):
         self.wait_for(lambda: watchdogs() - {first})
         # The worker answers only after it has sent the list.
         worker.process.terminate()
-        worker.wait_error("waiting for running jobs")
+        worker.wait_error("waiting for 1 running job")
         worker.kill()
         self.wait_for(lambda: not is_alive(program))
 

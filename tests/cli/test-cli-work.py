@@ -60,14 +60,31 @@ class Work(Case):
         script = 'read n; printf "first\\nno $n\\n\\n" >&2; case $n in 1) exit 65;; 2) exit 3;; 3) kill $$;; esac; [ $HEADWAY_ATTEMPT = 2 ]'
         self.assertIn("job 2 failed in attempt 3", self.drain("--attempts=3", "--retry-delay=5ms", script=script)[1])
         self.assertEqual([(job["event"]["id"], job["attempts"], job["reason"]) for job in self.failed()],
-                         [(1, 1, "the command exited with status 65: no 1"), (2, 3, "the command exited with status 3: no 2"),
-                          (3, 3, "the command was killed by signal 15: no 3")])
+                         [(1, 1, "the command exited with status 65: first\nno 1"), (2, 3, "the command exited with status 3: first\nno 2"),
+                          (3, 3, "the command was killed by signal 15: first\nno 3")])
         self.assertAlmostEqual(self.failed("2")[0]["failedAt"] / 1000, time.time(), delta=60)
-        self.assertRegex(self.run_headway("group", "failed", "jobs", "g", "2")[0], r"\A2  .*  2\n +failed at .* in attempt 3: .*no 2\n\Z")
+        self.assertRegex(self.run_headway("group", "failed", "jobs", "g", "2")[0],
+                         r"\A2  .*  2\n +failed at .* in attempt 3: .*first\n +no 2\n\Z")
         self.assertEqual(self.run_headway("group", "discard", "jobs", "g", "1", "4", status=1)[0], "1\n")
         self.assertEqual(self.run_headway("group", "retry", "jobs", "g", "--json")[0], '{"count":2}\n')
         self.assertEqual(sorted(self.drain()[0].split()), ["2", "3"])
         self.assertEqual(self.failed(), [])
+
+    def test_a_reason_has_the_last_lines(self):
+        def reason(script, *options):
+            self.publish(1)
+            self.run_headway("work", "jobs", "g", "--until-empty", *options, "--", "sh", "-c", f"({script}) | cat; exit 65")
+            return self.failed()[-1]["reason"].removeprefix("the command exited with status 65: ")
+
+        def numbers(first, last):
+            return "\n".join(map(str, range(first, last + 1)))
+
+        both = "seq 100000 109999; seq 200000 209999 >&2"
+        self.assertEqual(reason(both), numbers(210000 - 2049 // 7, 209999))
+        self.assertEqual(reason(both, "--keep-output"), numbers(110000 - 1901 // 7, 109999) + "\n" + numbers(210000 - 2049 // 7, 209999))
+        self.assertEqual(reason("echo only output", "--keep-output"), "only output")
+        self.assertEqual(reason("printf '€%.0s' $(seq 5000) >&2"), "€" * (2048 // 3))
+        self.assertEqual(reason("head -c 3000 /dev/zero >&2"), "\ufffd" * (2048 // 3))
 
     def test_dead_letters_are_announced(self):
         # The second worker has to learn the number of attempts from the group.
@@ -92,7 +109,7 @@ class Work(Case):
         worker.wait_lines(1)
         self.run_headway("group", "delete", "jobs", "g")
         worker.process.terminate()
-        worker.wait_error("waiting for running jobs")
+        worker.wait_error("waiting for . running job")
         self.let_go()
         self.assertEqual((worker.wait_exit(), worker.err[1:]), (1, ['headway: group "g" of bus "jobs" was deleted; exiting']))
 
@@ -107,7 +124,7 @@ class Work(Case):
         worker.wait_lines(2)
         self.assertEqual(self.counts(), {"waiting": 3, "inFlight": 2})
         worker.process.send_signal(signal.SIGINT)
-        worker.wait_error("waiting for running jobs")
+        worker.wait_error("waiting for . running job")
         self.let_go()
         self.assertEqual((worker.wait_exit(), self.counts()), (0, {"waiting": 3, "done": 2}))
 
@@ -116,10 +133,35 @@ class Work(Case):
         worker = self.hold()
         worker.wait_lines(1)
         worker.process.terminate()
-        worker.wait_error("waiting for running jobs")
+        worker.wait_error("waiting for . running job")
+        time.sleep(0.5)
         worker.process.terminate()
         self.assertEqual(worker.wait_exit(), 1)
         self.assertEqual(self.drain(script="echo $HEADWAY_ATTEMPT")[0], "1\n")
+
+    def test_a_stop_says_that_it_waits_for_headwayd(self):
+        self.publish(1)
+        worker = self.hold()
+        worker.wait_lines(1)
+        self.daemon.send_signal(signal.SIGSTOP)
+        worker.process.terminate()
+        worker.wait_error("^headway: waiting for 1 running job; send the signal again to stop at once$")
+        self.let_go()
+        worker.wait_error("waiting for an answer from headwayd; send the signal again")
+        self.daemon.send_signal(signal.SIGCONT)
+        self.assertEqual((worker.wait_exit(), self.counts()), (0, {"done": 1}))
+
+    def test_a_second_signal_gives_up_on_headwayd(self):
+        self.publish(1)
+        worker = self.hold()
+        worker.wait_lines(1)
+        self.daemon.send_signal(signal.SIGSTOP)
+        worker.process.terminate()
+        self.let_go()
+        worker.wait_error("waiting for an answer from headwayd")
+        worker.process.terminate()
+        self.assertEqual((worker.wait_exit(), worker.err[-1]),
+                         (1, "headway: headwayd did not receive the last results, so those jobs may run again"))
 
     def test_restart_repeats_nothing(self):
         self.publish(2)

@@ -96,7 +96,7 @@ class SessionTest(container.Case):
         self.user(f"printf %s {shlex.quote(script)} > resize.sh; chmod +x resize.sh; {install}; seq 2 | headway pub jobs t --lines")
         self.wait_for("test -s /home/alice/trace")
         self.log_out()
-        self.wait_for("journalctl --identifier=headway | grep 'waiting for running jobs'")
+        self.wait_for("journalctl --identifier=headway | grep 'waiting for 1 running job'")
         self.machine.run("touch /home/alice/go")
         self.wait_logged_out()
         self.assertEqual(self.machine.run("cat /home/alice/trace"), "start 1\nend 1\n")
