@@ -5,7 +5,7 @@ cluster_tests = {'cluster': [], 'cluster-jobs': [], 'cluster-suites': []}
 if get_option('b_sanitize') == 'none'
   cluster_tests = {'cluster': [], 'cluster-jobs': ['LeaderTest', 'InboxTest'], 'cluster-guarantees': [], 'cluster-docs': []}
 endif
-foreach name, cases : cluster_tests
+foreach name, cases : cluster_tests + {'cluster-upgrade': []}
   test(name, python,
     args: [files('test-' + name + '.py'), cases],
     env: test_env,

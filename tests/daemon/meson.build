@@ -44,6 +44,15 @@ foreach name, env : programs
   )
 endforeach
 
+test('daemon-upgrade', python,
+  args: [files('test-daemon-upgrade.py'), get_option('b_sanitize') == 'none' ? [] : 'UpgradeTest'],
+  env: test_env,
+  depends: headwayd_exe,
+  suite: 'integration',
+  protocol: 'tap',
+  timeout: 180,
+)
+
 test('daemon-crash-long', python,
   args: files('test-daemon-crash.py'),
   env: long_crash_env,

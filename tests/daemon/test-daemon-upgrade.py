@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The state directory of 0.3.0 opens whole, and its jobs and timers go on."""
+
+import glob
+import gzip
+import pathlib
+import shutil
+import sys
+
+sys.dont_write_bytecode = True
+from daemon_harness import Case, main, wait_until  # noqa: E402
+from release_case import ReleaseChecks  # noqa: E402
+
+FIXTURE = pathlib.Path(__file__).parent / "state" / "format-5"
+
+
+class FixtureCase(ReleaseChecks, Case):
+    def setUp(self):
+        super().setUp()
+        for folder, name in ("state", "headway.db"), ("run", "rings.db"):
+            pathlib.Path(self.folder, folder).mkdir(0o700)
+            pathlib.Path(self.folder, folder, name).write_bytes(gzip.decompress((FIXTURE / f"{name}.gz").read_bytes()))
+        for name in "lock", "current":
+            shutil.copy(FIXTURE / name, f"{self.folder}/state")
+        self.load_client(FIXTURE / "client.json")
+
+    def read_log(self, bus, after):
+        return self.call("GET", f"{bus}/log?after={after}")["events"]
+
+
+class UpgradeTest(FixtureCase):
+    def test_everything_loads_and_survives_a_restart(self):
+        for _ in range(2):
+            self.daemon = self.run_daemon()
+            self.assert_same_answers()
+            self.assert_clean(self.daemon)
+        self.assertNotIn("WARNING", self.daemon.errors())
+
+    def test_each_unfinished_job_runs_once(self):
+        self.daemon = self.run_daemon()
+        self.assert_remaining_jobs("chat/groups/g", [2])
+        self.call("PUT", "options/groups/every", {"paused": False})
+        # After a crash, the queues are rebuilt from whatever the first start has made of their records.
+        self.daemon.close()
+        self.daemon = self.run_daemon()
+        self.assert_jobs_go_on()
+        for group, ids in {"options/groups/every": [4], "options/groups/newest": [8, 9], "shared/groups/g": [4, 6, 7, 8],
+                           "merged/groups/g": [5, 6, 7, 8], "lossy/groups/g": [1, 2, 3, 4, *range(14, 31)],
+                           "ungrouped/groups/new": [1, 2, 3]}.items():
+            self.assert_remaining_jobs(group, ids)
+        self.assertEqual(sorted(self.work_off("suspects/groups/g")), [(1, "t", 2), (2, "t", 2), (3, "t", 1)])
+
+    def test_waiting_reports_arrive(self):
+        self.daemon = self.run_daemon()
+        self.call("PATCH", "reports", {"keepBytes": 2 << 20})
+        wait_until(lambda: len(self.read_log("reports", 18)) >= 3, "the reports")
+        self.assertEqual([(each["type"], each["topic"], each["data"].get("result"), each["data"].get("reason"))
+                          for each in self.read_log("reports", 18)],
+                         [("job_done", "job.a", "ok", None), ("job_failed", "job.b", None, "bad"), ("job_cancelled", "job.c", None, None)])
+
+    def test_keys_and_tokens_hold(self):
+        self.daemon = self.run_daemon()
+        self.assert_keys_hold()
+        own = self.call("GET", "timed/scheduled", Authorization=f"Bearer {self.saved['token']}")["events"]
+        self.assertEqual([each["event"]["topic"] for each in own], ["of-token"])
+
+
+class ClockTest(FixtureCase):
+    def test_timers_run_out(self):
+        self.daemon = self.run_daemon(env={"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], "TZ": "UTC",
+                                           "FAKETIME": "@2100-01-02 12:00:00", "FAKETIME_DONT_FAKE_MONOTONIC": "1"})
+        wait_until(lambda: len(self.read_log("timed", 3)) >= 5, "the due events")
+        self.assertEqual([each["topic"] for each in self.read_log("timed", 3) if each["data"] is not None],
+                         ["once", "named", "daily", "of-token"])
+        self.assertEqual([each["topic"] for each in self.call("GET", "timed/values")], ["lasting", "named"])
+        self.assertEqual([each["key"] for each in self.call("GET", "timed/scheduled")["events"]], ["daily"])
+        self.assertEqual([each["topic"] for each in self.read_log("chat", 2)], ["later"])
+        self.assertIn((4, "t", 2), self.work_off("states/groups/g"))
+
+
+if __name__ == "__main__":
+    main()
