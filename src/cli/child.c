@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <gio/gfiledescriptorbased.h>
 #include <gio/gunixinputstream.h>
+#include <gio/gunixoutputstream.h>
 #include <glib-unix.h>
 #include <glib/gi18n.h>
 #include <stdio.h>
@@ -18,6 +19,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/wait.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -26,38 +28,45 @@
 #define FIRST_LINE_MAX 1000
 #define ERRORS_END_MAX 8192
 #define PROGRESS_FD    3
-#define KILL_DELAY_MS  10000
-#define GROUP_POLL_MS  50
+#define KILL_DELAY_US  (10 * G_TIME_SPAN_SECOND)
+/* SIGKILL does not end a process of another user, or one that waits for a hung file system. */
+#define ABANDON_DELAY_US (5 * G_TIME_SPAN_SECOND)
+#define SESSION_POLL_MS  50
+/* A supervisor that signals a whole tree of processes may reach the command first. */
+#define STOP_SIGNAL_WAIT_MS 250
 
 struct _HwCliChild
 {
-  guint ref_count; /* one until the command has exited, one until its input is written */
-  HwCliChildFunc func;
-  gpointer user_data;   /* borrowed, outlives the callback */
-  GSubprocess *process; /* owned */
-  GPid pid;
-  GCancellable *input_cancellable; /* owned */
-  GString *input;                  /* owned, as are the next two */
+  guint ref_count; /* one each until the callback has run, the command is reaped, and its input is
+                      written */
+  HwCliChildFunc func; /* NULL once it has run */
+  gpointer user_data;  /* borrowed, outlives the callback */
+  HwCliSession session;
+  GOutputStream *input_pipe; /* owned, as are the next three */
+  GCancellable *input_cancellable;
+  GString *input;
   GString *output;
-  GString *errors_start;
   gsize output_max;
   gboolean keeps_ends;
   GInputStream *output_pipe; /* owned, nullable: a pipe or a pseudoterminal */
-  GSource *output_source;    /* owned, nullable */
-  GSource *error_source;     /* owned, nullable */
-  GString *output_end;       /* owned, as are the next two */
+  GInputStream *error_pipe;  /* owned, nullable, as are the next two */
+  GSource *output_source;
+  GSource *error_source;
+  GString *output_end; /* owned, as are the next three */
+  GString *errors_start;
   GString *errors_end;
   GString *progress;              /* the current line */
   HwCliChildLineFunc on_progress; /* nullable */
   GInputStream *progress_pipe;    /* owned, nullable, as are the next two */
   GSource *progress_source;
   GSource *cancel_source;
-  HwCliChildCheckFunc awaits_group; /* nullable */
-  guint kill_timeout;
+  HwCliChildCheckFunc awaits_session; /* nullable */
   guint timeout_ms;
   guint timeout;
-  gboolean is_late;
-  gboolean is_killed;
+  guint poll;
+  gint64 kill_us; /* when the session gets SIGKILL; 0: it may outlive the command */
+  gboolean has_exited;
+  HwCliChildResult result; /* without its texts */
 };
 
 typedef void (*TakeFunc) (HwCliChild *self, const char *bytes, gsize length);
@@ -67,7 +76,7 @@ unref (HwCliChild *self)
 {
   if (--self->ref_count > 0)
     return;
-  g_object_unref (self->process);
+  g_object_unref (self->input_pipe);
   g_object_unref (self->input_cancellable);
   g_string_free (self->input, TRUE);
   g_string_free (self->output, TRUE);
@@ -206,7 +215,7 @@ get_fd (gpointer stream)
 static void
 write_input (HwCliChild *self)
 {
-  GOutputStream *stream = g_subprocess_get_stdin_pipe (self->process);
+  GOutputStream *stream = self->input_pipe;
 
   /* GLib leaves the pipe blocking, so a command that does not read would stop the main loop. */
   g_unix_set_fd_nonblocking (get_fd (stream), TRUE, NULL);
@@ -214,90 +223,37 @@ write_input (HwCliChild *self)
                                    self->input_cancellable, on_written, self);
 }
 
-/* --- Start and exit ------------------------------------------------------------------------- */
-
-void
-hw_cli_child_kill (HwCliChild *self)
-{
-  g_clear_handle_id (&self->kill_timeout, g_source_remove);
-  self->is_killed = TRUE;
-  if (self->pid > 0)
-    kill (-self->pid, SIGKILL);
-}
-
-static void
-on_timeout (gpointer user_data)
-{
-  HwCliChild *self = user_data;
-
-  self->timeout = 0;
-  self->is_late = TRUE;
-  hw_cli_child_kill (self);
-}
-
-static void
-on_kill_due (gpointer user_data)
-{
-  HwCliChild *self = user_data;
-
-  self->kill_timeout = 0;
-  hw_cli_child_kill (self);
-}
-
-static void
-kill_later (HwCliChild *self)
-{
-  if (self->kill_timeout == 0 && !self->is_killed)
-    self->kill_timeout = g_timeout_add_once (KILL_DELAY_MS, on_kill_due, self);
-}
-
-static gboolean
-on_cancelled (GCancellable *cancellable, gpointer user_data)
-{
-  HwCliChild *self = user_data;
-
-  if (self->pid > 0)
-    kill (-self->pid, SIGTERM);
-  kill_later (self);
-  return G_SOURCE_REMOVE;
-}
+/* --- The end -------------------------------------------------------------------------------- */
 
 static char *
-describe_failure (HwCliChild *self, int status, int signal)
+describe_failure (HwCliChild *self)
 {
-  if (signal != 0 && self->is_late)
+  int status = self->result.status;
+
+  if (self->result.signal != 0 && self->result.is_late)
     return g_strdup_printf (_ ("the command took longer than %u ms and was killed"),
                             self->timeout_ms);
-  if (signal != 0)
-    return g_strdup_printf (_ ("the command was killed by signal %d"), signal);
+  if (self->result.signal != 0)
+    return g_strdup_printf (_ ("the command was killed by signal %d"), self->result.signal);
   return status != 0 ? g_strdup_printf (_ ("the command exited with status %d"), status) : NULL;
-}
-
-static int
-get_status (GSubprocess *process)
-{
-  return g_subprocess_get_if_exited (process) ? g_subprocess_get_exit_status (process) : -1;
-}
-
-static int
-get_signal (GSubprocess *process)
-{
-  return g_subprocess_get_if_exited (process) ? 0 : g_subprocess_get_term_sig (process);
 }
 
 static void
 report (HwCliChild *self)
 {
-  int status = get_status (self->process);
-  int signal = get_signal (self->process);
-  g_autofree char *failure = describe_failure (self, status, signal);
+  HwCliChildFunc func = g_steal_pointer (&self->func);
+  g_autofree char *failure = describe_failure (self);
   g_autofree char *first =
     g_utf8_make_valid (self->errors_start->str, (gssize) self->errors_start->len);
-  const HwCliChildResult result = { status, signal,       self->is_late,    failure,
-                                    first,  self->output, self->output_end, self->errors_end };
+  HwCliChildResult result = self->result;
 
   first[strcspn (first, "\n")] = '\0';
-  self->func (self, &result, self->user_data);
+  result.failure = failure;
+  result.first_error = first;
+  result.output = self->output;
+  result.output_end = self->output_end;
+  result.errors_end = self->errors_end;
+  func (self, &result, self->user_data);
 }
 
 /* All output of the command is in the pipe by now. A program that it left running may keep the pipe
@@ -309,56 +265,128 @@ finish_pipe (HwCliChild *self, GInputStream *stream, TakeFunc take, int to)
     hw_cli_relay_start (get_fd (stream), to);
 }
 
-/* After kill_later(), a command lasts until its process group is empty or has got SIGKILL. Nothing
- * signals the end of a group, so it is polled. */
 static void
-finish (gpointer user_data)
+finish (HwCliChild *self)
 {
-  HwCliChild *self = user_data;
-
-  if (self->kill_timeout != 0 && self->pid > 0 && kill (-self->pid, 0) == 0)
-    {
-      g_timeout_add_once (GROUP_POLL_MS, finish, self);
-      return;
-    }
   g_clear_handle_id (&self->timeout, g_source_remove);
-  g_clear_handle_id (&self->kill_timeout, g_source_remove);
-  hw_cli_watchdog_set (self->pid, FALSE);
+  hw_cli_watchdog_set (self->session.id, FALSE);
   finish_pipe (self, self->output_pipe, take_output, self->output_max > 0 ? -1 : STDOUT_FILENO);
-  finish_pipe (self, g_subprocess_get_stderr_pipe (self->process), take_errors, STDERR_FILENO);
+  finish_pipe (self, self->error_pipe, take_errors, STDERR_FILENO);
   clear_source (&self->output_source);
   clear_source (&self->error_source);
   clear_source (&self->progress_source);
   clear_source (&self->cancel_source);
   g_clear_object (&self->output_pipe);
+  g_clear_object (&self->error_pipe);
   g_clear_object (&self->progress_pipe);
   g_cancellable_cancel (self->input_cancellable);
   report (self);
   unref (self);
 }
 
+static void poll_session (gpointer user_data);
+
 static void
-on_exited (GObject *source, GAsyncResult *result, gpointer user_data)
+poll_after (HwCliChild *self, guint delay_ms)
+{
+  g_clear_handle_id (&self->poll, g_source_remove);
+  self->poll = g_timeout_add_once (delay_ms, poll_session, self);
+}
+
+/* Makes the command last until its session is empty. That gets SIGKILL after @delay_us at most. */
+static void
+end_session (HwCliChild *self, gint64 delay_us)
+{
+  gint64 kill_us = g_get_monotonic_time () + delay_us;
+
+  self->kill_us = self->kill_us != 0 ? MIN (self->kill_us, kill_us) : kill_us;
+}
+
+static void
+poll_session (gpointer user_data)
 {
   HwCliChild *self = user_data;
-  const HwCliChildResult end = { get_status (self->process), get_signal (self->process),
-                                 self->is_late };
+  gint64 overdue_us;
+  gboolean is_alive;
 
-  g_subprocess_wait_finish (self->process, result, NULL);
-  if (end.status != 0 && self->awaits_group != NULL && self->awaits_group (&end, self->user_data))
+  self->poll = 0;
+  if (self->has_exited && self->result.status != 0 && self->awaits_session != NULL &&
+      self->awaits_session (&self->result, self->user_data))
+    end_session (self, KILL_DELAY_US);
+  overdue_us = g_get_monotonic_time () - self->kill_us;
+  is_alive =
+    self->kill_us != 0 && hw_cli_session_signal (&self->session, overdue_us >= 0 ? SIGKILL : 0);
+  if ((is_alive || !self->has_exited) && overdue_us < ABANDON_DELAY_US)
     {
-      g_clear_handle_id (&self->timeout, g_source_remove);
-      kill_later (self);
+      poll_after (self, SESSION_POLL_MS);
+      return;
     }
+  self->result.survivors = is_alive ? &self->session : NULL;
   finish (self);
 }
 
-/* In memory that parent and child share. GSubprocess forgets the id of a child as soon as it ends,
- * which can be before the parent has asked, while its process group lives on. */
+void
+hw_cli_child_kill (HwCliChild *self)
+{
+  hw_cli_session_signal (&self->session, SIGKILL);
+  end_session (self, 0);
+  poll_after (self, SESSION_POLL_MS);
+}
+
+static void
+on_timeout (gpointer user_data)
+{
+  HwCliChild *self = user_data;
+
+  self->timeout = 0;
+  self->result.is_late = TRUE;
+  hw_cli_child_kill (self);
+}
+
+static gboolean
+on_cancelled (GCancellable *cancellable, gpointer user_data)
+{
+  HwCliChild *self = user_data;
+
+  hw_cli_session_signal (&self->session, SIGTERM);
+  end_session (self, KILL_DELAY_US);
+  poll_after (self, SESSION_POLL_MS);
+  return G_SOURCE_REMOVE;
+}
+
+/* A shell reports the signal that has ended its last program as 128 plus its number. */
+static gboolean
+tells_of_stop_signal (const HwCliChildResult *result)
+{
+  int number = result->signal != 0 ? result->signal : result->status - 128;
+
+  return number == SIGTERM || number == SIGINT || number == SIGHUP;
+}
+
+static void
+on_exited (GPid pid, int wait_status, gpointer user_data)
+{
+  HwCliChild *self = user_data;
+
+  self->has_exited = TRUE;
+  self->result.status = WIFEXITED (wait_status) ? WEXITSTATUS (wait_status) : -1;
+  self->result.signal = WIFEXITED (wait_status) ? 0 : WTERMSIG (wait_status);
+  g_clear_handle_id (&self->timeout, g_source_remove);
+  if (self->func != NULL)
+    poll_after (self, self->awaits_session != NULL && self->kill_us == 0 &&
+                          tells_of_stop_signal (&self->result)
+                        ? STOP_SIGNAL_WAIT_MS
+                        : 0);
+  unref (self);
+}
+
+/* --- The start ------------------------------------------------------------------------------ */
+
+/* In memory that parent and child share. */
 typedef struct
 {
   pid_t parent;
-  pid_t child;
+  HwCliSession session;
 } Pids;
 
 /* In a session of its own, the command does not get the Ctrl-C of the terminal, and cannot be
@@ -369,8 +397,7 @@ set_up_child (gpointer user_data)
 {
   Pids *pids = user_data;
 
-  pids->child = getpid ();
-  setsid ();
+  hw_cli_session_enter (&pids->session);
   hw_cli_watchdog_join ();
   prctl (PR_SET_PDEATHSIG, SIGKILL);
   /* The parent may have died before the line above. */
@@ -394,6 +421,7 @@ open_terminal (int fds[2])
   if (fds[1] < 0)
     {
       close (fds[0]);
+      fds[0] = -1;
       return FALSE;
     }
   /* The real terminal converts the line ends. */
@@ -409,24 +437,16 @@ open_terminal (int fds[2])
 
 /* A command never inherits a terminal, because its writes would fail once that is closed. With a
  * pseudoterminal instead of a pipe, it keeps its colors and line buffering.
- * @output_pipe: (out): stays NULL if standard output is inherited. */
+ * @fds: (out): as of pipe(); they stay -1 if standard output is inherited. */
 static gboolean
-redirect_output (const HwCliChildOptions *options,
-                 GSubprocessLauncher *launcher,
-                 GInputStream **output_pipe,
-                 GError **error)
+open_output (const HwCliChildOptions *options, int fds[2], GError **error)
 {
   gboolean is_kept = options->output_max > 0 || options->keeps_ends;
-  int fds[2];
 
   /* EIO means a terminal that is closed already. */
   if (!is_kept && !isatty (STDOUT_FILENO) && errno != EIO)
     return TRUE;
-  if ((is_kept || !open_terminal (fds)) && !g_unix_open_pipe (fds, FD_CLOEXEC, error))
-    return FALSE;
-  *output_pipe = g_unix_input_stream_new (fds[0], TRUE);
-  g_subprocess_launcher_take_stdout_fd (launcher, fds[1]);
-  return TRUE;
+  return (!is_kept && open_terminal (fds)) || g_unix_open_pipe (fds, FD_CLOEXEC, error);
 }
 
 /* execve() reports a missing interpreter as if the script were missing. */
@@ -446,44 +466,67 @@ explain_missing (const char *name, GError **error)
                name);
 }
 
-/* @progress_pipe: (out): stays NULL without `on_progress`. */
-static GSubprocess *
-spawn (const HwCliChildOptions *options,
-       GPid *pid,
-       GInputStream **output_pipe,
-       GInputStream **progress_pipe,
+static void
+reap (GPid pid)
+{
+  while (waitpid (pid, NULL, 0) < 0 && errno == EINTR)
+    continue;
+}
+
+/* Sets the session of @self and its pipes of standard input and standard error. @output_fd,
+ * @progress_fd: the ends of the command, or -1. */
+static gboolean
+spawn (HwCliChild *self,
+       const HwCliChildOptions *options,
+       int output_fd,
+       int progress_fd,
        GError **error)
 {
-  g_autoptr (GSubprocessLauncher) launcher = g_subprocess_launcher_new (
-    G_SUBPROCESS_FLAGS_STDIN_PIPE | G_SUBPROCESS_FLAGS_STDERR_PIPE);
-  GSubprocess *process;
-  Pids *pids;
-  int fds[2];
+  const GSpawnFlags flags = G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_CLOEXEC_PIPES;
+  Pids *pids = mmap (NULL, sizeof *pids, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  int input_fd, error_fd;
+  gboolean has_started;
+  GPid first;
 
-  if (!redirect_output (options, launcher, output_pipe, error))
-    return NULL;
-  if (options->on_progress != NULL)
-    {
-      if (!g_unix_open_pipe (fds, FD_CLOEXEC, error))
-        return NULL;
-      *progress_pipe = g_unix_input_stream_new (fds[0], TRUE);
-      g_subprocess_launcher_take_fd (launcher, fds[1], PROGRESS_FD);
-    }
-  pids = mmap (NULL, sizeof *pids, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   if (pids == MAP_FAILED)
     {
       g_set_error_literal (error, G_SPAWN_ERROR, G_SPAWN_ERROR_NOMEM, g_strerror (errno));
-      return NULL;
+      return FALSE;
     }
   pids->parent = getpid ();
-  g_subprocess_launcher_set_environ (launcher, options->environment);
-  g_subprocess_launcher_set_child_setup (launcher, set_up_child, pids, NULL);
-  process = g_subprocess_launcher_spawnv (launcher, (const char *const *) options->command, error);
-  *pid = pids->child;
+  has_started =
+    g_spawn_async_with_pipes_and_fds (NULL, (const char *const *) options->command,
+                                      (const char *const *) options->environment, flags,
+                                      set_up_child, pids, -1, output_fd, -1, &progress_fd,
+                                      &(int){ PROGRESS_FD }, progress_fd >= 0 ? 1 : 0, &first,
+                                      &input_fd, NULL, &error_fd, error);
+  /* A signal may have ended the child before it got to set_up_child(). */
+  self->session =
+    has_started && pids->session.command == 0 ? (HwCliSession){ first, first } : pids->session;
   munmap (pids, sizeof *pids);
-  if (process == NULL)
-    explain_missing (options->command[0], error);
-  return process;
+  /* After a failure, GLib has reaped the process that it knows of. */
+  if (self->session.command != self->session.id)
+    reap (has_started ? self->session.id : self->session.command);
+  /* Even a child that has failed may have joined the watchdog, and its id may be used again. */
+  hw_cli_watchdog_set (self->session.id, has_started);
+  if (!has_started)
+    {
+      explain_missing (options->command[0], error);
+      return FALSE;
+    }
+  self->input_pipe = g_unix_output_stream_new (input_fd, TRUE);
+  self->error_pipe = g_unix_input_stream_new (error_fd, TRUE);
+  return TRUE;
+}
+
+/* Closes the end of the command. Returns: (transfer full) (nullable): the other end. */
+static GInputStream *
+keep_read_end (const int fds[2])
+{
+  if (fds[0] < 0)
+    return NULL;
+  close (fds[1]);
+  return g_unix_input_stream_new (fds[0], TRUE);
 }
 
 HwCliChild *
@@ -492,45 +535,42 @@ hw_cli_child_start (const HwCliChildOptions *options,
                     gpointer user_data,
                     GError **error)
 {
-  g_autoptr (GInputStream) progress_pipe = NULL;
-  g_autoptr (GInputStream) output_pipe = NULL;
-  GPid pid = 0;
-  GSubprocess *process = spawn (options, &pid, &output_pipe, &progress_pipe, error);
-  HwCliChild *self;
+  g_autofree HwCliChild *self = g_new (HwCliChild, 1);
+  int output[2] = { -1, -1 }, progress[2] = { -1, -1 };
+  gboolean has_started;
 
-  if (process == NULL)
-    {
-      /* The child may have joined the watchdog, and its id may be used again. */
-      hw_cli_watchdog_set (pid, FALSE);
-      return NULL;
-    }
-  self = g_new (HwCliChild, 1);
   *self = (HwCliChild){
-    .ref_count = 2,
+    .ref_count = 3,
     .func = func,
     .user_data = user_data,
-    .process = process,
-    .pid = pid,
-    .input_cancellable = g_cancellable_new (),
-    .input = g_string_new_len (options->input->str, (gssize) options->input->len),
-    .output = g_string_new (NULL),
-    .errors_start = g_string_new (NULL),
-    .output_end = g_string_new (NULL),
-    .errors_end = g_string_new (NULL),
-    .progress = g_string_new (NULL),
     .on_progress = options->on_progress,
-    .awaits_group = options->awaits_group,
-    .progress_pipe = g_steal_pointer (&progress_pipe),
-    .output_pipe = g_steal_pointer (&output_pipe),
+    .awaits_session = options->awaits_session,
     .keeps_ends = options->keeps_ends,
     .output_max = options->output_max,
     .timeout_ms = options->timeout_ms,
+    .result = { .status = -1, .signal = SIGKILL },
   };
-  if (self->pid > 0)
-    hw_cli_watchdog_set (self->pid, TRUE);
+  has_started = open_output (options, output, error) &&
+                (options->on_progress == NULL || g_unix_open_pipe (progress, FD_CLOEXEC, error)) &&
+                spawn (self, options, output[1], progress[1], error);
+  self->output_pipe = keep_read_end (output);
+  self->progress_pipe = keep_read_end (progress);
+  if (!has_started)
+    {
+      g_clear_object (&self->output_pipe);
+      g_clear_object (&self->progress_pipe);
+      return NULL;
+    }
+  self->input_cancellable = g_cancellable_new ();
+  self->input = g_string_new_len (options->input->str, (gssize) options->input->len);
+  self->output = g_string_new (NULL);
+  self->output_end = g_string_new (NULL);
+  self->errors_start = g_string_new (NULL);
+  self->errors_end = g_string_new (NULL);
+  self->progress = g_string_new (NULL);
   if (self->output_pipe != NULL)
     self->output_source = watch_pipe (self, self->output_pipe, on_output);
-  self->error_source = watch_pipe (self, g_subprocess_get_stderr_pipe (process), on_errors);
+  self->error_source = watch_pipe (self, self->error_pipe, on_errors);
   if (self->progress_pipe != NULL)
     self->progress_source = watch_pipe (self, self->progress_pipe, on_progress_written);
   if (options->cancellable != NULL)
@@ -541,9 +581,9 @@ hw_cli_child_start (const HwCliChildOptions *options,
     }
   if (self->timeout_ms > 0)
     self->timeout = g_timeout_add_once (self->timeout_ms, on_timeout, self);
-  g_subprocess_wait_async (process, NULL, on_exited, self);
+  g_child_watch_add (self->session.command, on_exited, self);
   write_input (self);
-  return self;
+  return g_steal_pointer (&self);
 }
 
 /* --- The command line ----------------------------------------------------------------------- */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "cli/session.h"
+
 #include <headway.h>
 
 G_BEGIN_DECLS
@@ -24,6 +26,8 @@ typedef struct
   const GString *output;   /* at most one byte more than output_max */
   const GString *output_end; /* with `keeps_ends`: the last bytes of standard output */
   const GString *errors_end; /* the last bytes of standard error */
+  /* nullable: it still has processes 5 s after SIGKILL, perhaps even the command */
+  const HwCliSession *survivors;
 } HwCliChildResult;
 
 typedef void (*HwCliChildFunc) (HwCliChild *child,
@@ -43,10 +47,9 @@ typedef struct
   gsize output_max;               /* 0: standard output goes to ours */
   gboolean keeps_ends;            /* standard output is read too, and passed through */
   HwCliChildLineFunc on_progress; /* nullable: gets each line that is written to descriptor 3 */
-  GCancellable *cancellable;      /* nullable: sends SIGTERM, and later SIGKILL */
-  /* nullable: whether the rest of the process group must end too, now that the command has failed
-   */
-  HwCliChildCheckFunc awaits_group;
+  GCancellable *cancellable;      /* nullable: the session gets SIGTERM, and later SIGKILL */
+  /* nullable: whether the rest of the session must end too, now that the command has failed */
+  HwCliChildCheckFunc awaits_session;
 } HwCliChildOptions;
 
 /* Returns: (transfer none) (nullable): NULL if the command could not be started. */
@@ -54,7 +57,7 @@ HwCliChild *hw_cli_child_start (const HwCliChildOptions *options,
                                 HwCliChildFunc func,
                                 gpointer user_data,
                                 GError **error);
-/* Kills the command and its process group. The callback follows from the main loop. */
+/* Kills the session of the command. The callback follows from the main loop. */
 void hw_cli_child_kill (HwCliChild *self);
 
 /* Returns: (transfer full): the environment of this process with the variables that describe

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Both are shell scripts, so that `killall headway` does not reach them. */
+/* All are shell scripts, so that `killall headway` does not reach them. */
 #include "config.h"
 
 #include "cli/companions.h"
@@ -8,19 +8,31 @@
 
 #include <fcntl.h>
 #include <gio/gunixoutputstream.h>
+#include <glib-unix.h>
 #include <glib/gi18n.h>
 #include <signal.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-/* A line is the whole list, or a plus sign and one more group. */
+/* A line is the whole list of sessions, or a plus sign and one more. In /proc/PID/stat, the state,
+ * the group and the session are the first, third and fourth field after the name. The search is
+ * repeated until the killed processes are gone, for about 5 s. */
 #define WATCHDOG                                                                                   \
   "trap '' HUP INT TERM; while read -r line; do "                                                  \
-  "case $line in +*) groups=\"$groups ${line#+}\";; *) groups=$line;; esac; done; "                \
-  "for group in $groups; do kill -s KILL -- -$group 2>&-; done"
+  "case $line in +*) sessions=\"$sessions ${line#+}\";; *) sessions=$line;; esac; done; "          \
+  "n=0; found=$sessions; while [ -n \"$found\" ] && [ $((n += 1)) -le 100 ]; do found=; "          \
+  "for file in /proc/[0-9]*/stat; do "                                                             \
+  "stat=; while read -r line; do stat=$line; done <$file; set -- ${stat##*) }; "                   \
+  "case \" $sessions \" in *\" ${4:-none} \"*) kill -s KILL -- -$3 && [ $1 != Z ] && found=1;; "   \
+  "esac; done; [ -z \"$found\" ] || sleep 0.05; done"
 
-/* The pipe stays open even if the terminal has gone. */
-#define RELAY "trap '' HUP INT PIPE; cat 2>&- || exec wc -c >&-"
+/* Descriptor 3 of both is a pipe between them. When the relay ends, the sink takes over, so that
+ * the writer gets no SIGPIPE. */
+#define RELAY "trap '' HUP INT; exec cat"
+#define SINK  "trap '' HUP INT; read -r line <&3; exec wc -c"
 
+#define RELAY_FD      3
 #define CONNECTION_FD 3
 /* A watchdog that dies at once must not keep a processor busy. */
 #define RESTART_MS 100
@@ -28,22 +40,29 @@
 static GSubprocessLauncher *watchdog_launcher; /* owned */
 static GSubprocess *watchdog;                  /* owned, nullable */
 static int watchdog_fd = -1;                   /* its standard input */
-static GHashTable *groups;                     /* owned: the set of watched process groups */
+static GHashTable *sessions;                   /* owned: the set of their ids */
 
+/* @user_data: the id of this process if the companion is to die with it, or 0. */
 static void
-leave_session (gpointer user_data)
+set_up_companion (gpointer user_data)
 {
   setsid ();
+  if (user_data == NULL)
+    return;
+  prctl (PR_SET_PDEATHSIG, SIGKILL);
+  if (getppid () != GPOINTER_TO_INT (user_data))
+    _exit (0);
 }
 
 /* @name: shows in the list of processes. Returns: (transfer full) (nullable). */
 static GSubprocess *
-spawn (GSubprocessLauncher *launcher, const char *script, const char *name)
+spawn (GSubprocessLauncher *launcher, const char *script, const char *name, gboolean outlives)
 {
   g_autoptr (GError) error = NULL;
   GSubprocess *process;
 
-  g_subprocess_launcher_set_child_setup (launcher, leave_session, NULL, NULL);
+  g_subprocess_launcher_set_child_setup (launcher, set_up_companion,
+                                         GINT_TO_POINTER (outlives ? 0 : getpid ()), NULL);
   g_subprocess_launcher_set_cwd (launcher, "/");
   g_subprocess_launcher_setenv (launcher, "PATH", "/usr/bin:/bin", TRUE);
   process = g_subprocess_launcher_spawn (launcher, &error, "/bin/sh", "-c", script, name, NULL);
@@ -60,7 +79,7 @@ duplicate (int fd)
 
 /* A write fails only if the watchdog has died, and its successor gets the list. */
 static void
-send_groups (void)
+send_sessions (void)
 {
   g_autoptr (GString) line = g_string_new (NULL);
   GHashTableIter iter;
@@ -68,7 +87,7 @@ send_groups (void)
 
   if (watchdog == NULL)
     return;
-  g_hash_table_iter_init (&iter, groups);
+  g_hash_table_iter_init (&iter, sessions);
   while (g_hash_table_iter_next (&iter, &each, NULL))
     g_string_append_printf (line, "%d ", GPOINTER_TO_INT (each));
   g_string_append_c (line, '\n');
@@ -89,14 +108,14 @@ on_watchdog_died (GObject *source, GAsyncResult *result, gpointer user_data)
 static void
 start_watchdog (gpointer user_data)
 {
-  watchdog = spawn (watchdog_launcher, WATCHDOG, "headway-watchdog");
+  watchdog = spawn (watchdog_launcher, WATCHDOG, "headway-watchdog", TRUE);
   if (watchdog != NULL)
     {
       watchdog_fd =
         g_unix_output_stream_get_fd (G_UNIX_OUTPUT_STREAM (g_subprocess_get_stdin_pipe (watchdog)));
       g_subprocess_wait_async (watchdog, NULL, on_watchdog_died, NULL);
     }
-  send_groups ();
+  send_sessions ();
 }
 
 void
@@ -115,7 +134,7 @@ hw_cli_watchdog_start (HeadwayClient *client)
   if (fd >= 0)
     g_subprocess_launcher_take_fd (launcher, fd, CONNECTION_FD);
   watchdog_launcher = g_steal_pointer (&launcher);
-  groups = g_hash_table_new (NULL, NULL);
+  sessions = g_hash_table_new (NULL, NULL);
   start_watchdog (NULL);
 }
 
@@ -127,7 +146,7 @@ hw_cli_watchdog_join (void)
   G_GNUC_UNUSED gssize written;
 
   line[--start] = '\n';
-  for (pid_t rest = getpid (); rest > 0; rest /= 10)
+  for (pid_t rest = getsid (0); rest > 0; rest /= 10)
     line[--start] = (char) ('0' + rest % 10);
   line[--start] = '+';
   signal (SIGPIPE, SIG_IGN);
@@ -136,24 +155,50 @@ hw_cli_watchdog_join (void)
 }
 
 void
-hw_cli_watchdog_set (GPid group, gboolean is_watched)
+hw_cli_watchdog_set (GPid session, gboolean is_watched)
 {
   if (is_watched)
-    g_hash_table_add (groups, GINT_TO_POINTER (group));
+    g_hash_table_add (sessions, GINT_TO_POINTER (session));
   else
-    g_hash_table_remove (groups, GINT_TO_POINTER (group));
-  send_groups ();
+    g_hash_table_remove (sessions, GINT_TO_POINTER (session));
+  send_sessions ();
+}
+
+/* @link: (transfer full). @to: -1 for none. */
+static void
+start_reader (const char *script, const char *name, gboolean outlives, int from, int to, int link)
+{
+  g_autoptr (GSubprocessLauncher) launcher = g_subprocess_launcher_new (
+    G_SUBPROCESS_FLAGS_STDERR_SILENCE | (to < 0 ? G_SUBPROCESS_FLAGS_STDOUT_SILENCE : 0));
+  G_GNUC_UNUSED g_autoptr (GSubprocess) reader = NULL;
+
+  g_subprocess_launcher_take_stdin_fd (launcher, duplicate (from));
+  if (to >= 0)
+    g_subprocess_launcher_take_stdout_fd (launcher, duplicate (to));
+  g_subprocess_launcher_take_fd (launcher, link, RELAY_FD);
+  reader = spawn (launcher, script, name, outlives);
+}
+
+/* Whoever reads the other end of @fd may wait for it to be closed, as `$(...)` does. */
+static gboolean
+is_awaited (int fd)
+{
+  struct stat status;
+
+  return fstat (fd, &status) == 0 && (S_ISFIFO (status.st_mode) || S_ISSOCK (status.st_mode));
 }
 
 void
 hw_cli_relay_start (int from, int to)
 {
-  g_autoptr (GSubprocessLauncher) launcher = g_subprocess_launcher_new (
-    G_SUBPROCESS_FLAGS_STDERR_SILENCE | (to < 0 ? G_SUBPROCESS_FLAGS_STDOUT_SILENCE : 0));
-  G_GNUC_UNUSED g_autoptr (GSubprocess) relay = NULL;
+  g_autoptr (GError) error = NULL;
+  int link[2];
 
-  g_subprocess_launcher_take_stdin_fd (launcher, duplicate (from));
-  if (to >= 0)
-    g_subprocess_launcher_take_stdout_fd (launcher, duplicate (to));
-  relay = spawn (launcher, RELAY, "headway-relay");
+  if (!g_unix_open_pipe (link, FD_CLOEXEC, &error))
+    {
+      hw_cli_say (_ ("cannot start %s: %s"), "headway-relay", error->message);
+      return;
+    }
+  start_reader (SINK, "headway-relay", TRUE, from, -1, link[0]);
+  start_reader (RELAY, "headway-relay", !is_awaited (to), from, to, link[1]);
 }

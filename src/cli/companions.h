@@ -7,17 +7,18 @@
 
 G_BEGIN_DECLS
 
-/* Starts the watchdog, which kills the watched process groups when this process ends. It keeps the
+/* Starts the watchdog, which kills the watched sessions when this process ends. It keeps the
  * D-Bus connection of @client open until then, so that headwayd hands their jobs to no other worker
  * earlier. One that dies is replaced. A failure is reported on standard error. */
 void hw_cli_watchdog_start (HeadwayClient *client);
-void hw_cli_watchdog_set (GPid group, gboolean is_watched);
+void hw_cli_watchdog_set (GPid session, gboolean is_watched);
 
-/* Has the process group of a new child watched until the next hw_cli_watchdog_set(). The child
+/* Has the session of a new child watched until the next hw_cli_watchdog_set(). The child
  * calls this before execve(), so that no command runs unwatched. Async-signal-safe. */
 void hw_cli_watchdog_join (void);
 
-/* Copies the pipe @from to the descriptor @to for as long as it has a writer. @to: -1 discards. */
+/* Copies the pipe @from to the descriptor @to for as long as it has a writer. @to: -1 discards. If
+ * @to is a pipe or a socket, what is written after the end of this process is discarded too. */
 void hw_cli_relay_start (int from, int to);
 
 G_END_DECLS

@@ -28,6 +28,7 @@ cli_lib = static_library('headway-cli', bridge_sources, files(
     'pub.c',
     'reader.c',
     'scheduled.c',
+    'session.c',
     'stop-signals.c',
     'sub.c',
     'token.c',

@@ -21,6 +21,9 @@
 #include <unistd.h>
 
 #define PARALLEL_MAX 256
+/* The worker gives up when this many jobs cannot be killed, or as many as --parallel if that is
+ * more. */
+#define ABANDONED_MIN 4
 
 /* Linux allows 32 pages for one argument, with its NUL. */
 #define ARGUMENT_BYTES_MAX (128 * 1024 - 1)
@@ -42,10 +45,11 @@
 typedef struct
 {
   const HwCliWorkOptions *options; /* borrowed, outlives self */
-  HeadwayWorker *worker;           /* borrowed, outlives self, as do the next three */
+  HeadwayWorker *worker;           /* borrowed, outlives self, as do the next four */
   GHashTable *running;             /* HwCliChild (borrowed) to HeadwayJob (owned) */
   GCancellable *stop;              /* cancelled once no further job is wanted */
   GCancellable *give_up;           /* cancelled when the last results cannot wait any longer */
+  GArray *abandoned;               /* HwCliSession, which SIGKILL has not ended */
   guint n_signals;
   guint n_inquiries; /* that have no answer yet */
   guint give_up_source;
@@ -226,12 +230,32 @@ report_stop (HeadwayJob *job)
   headway_job_release (job);
 }
 
+/* A supervisor can kill what this process cannot, and at least reports the failure. */
+static void
+abandon (Work *self, HeadwayJob *job, const HwCliSession *session)
+{
+  hw_cli_say (_ ("job %s still runs 5 s after SIGKILL and is abandoned; to see its processes, run: "
+                 "ps -l -s %d"),
+              HW_CLI_NUMBER (headway_event_get_id (headway_job_get_event (job))), session->id);
+  for (guint i = self->abandoned->len; i-- > 0;)
+    if (!hw_cli_session_signal (&g_array_index (self->abandoned, HwCliSession, i), 0))
+      g_array_remove_index_fast (self->abandoned, i);
+  g_array_append_val (self->abandoned, *session);
+  if (self->abandoned->len != MAX (self->options->parallel, ABANDONED_MIN))
+    return;
+  hw_cli_say (_ ("%u abandoned jobs are still running; exiting"), self->abandoned->len);
+  self->status = HW_CLI_EXIT_FAILED;
+  g_cancellable_cancel (self->stop);
+}
+
 static void
 on_exited (HwCliChild *child, const HwCliChildResult *result, gpointer user_data)
 {
   Work *self = user_data;
   HeadwayJob *job = g_hash_table_lookup (self->running, child);
 
+  if (result->survivors != NULL)
+    abandon (self, job, result->survivors);
   if (result->failure == NULL)
     ack (job, result->output_end);
   else if (g_cancellable_is_cancelled (headway_job_get_cancellable (job)))
@@ -287,7 +311,7 @@ start_job (Work *self, HeadwayJob *job, GError **error)
                                               (guint) self->options->timeout_ms,
                                               .keeps_ends = self->options->keep_output,
                                               .on_progress = on_progress,
-                                              .awaits_group = was_interrupted,
+                                              .awaits_session = was_interrupted,
                                               .cancellable = headway_job_get_cancellable (job) },
                         on_exited, self, error);
   if (child != NULL)
@@ -540,8 +564,9 @@ work (HwCli *cli, const HwCliWorkOptions *options)
   g_autoptr (GHashTable) running = g_hash_table_new_full (NULL, NULL, NULL, g_object_unref);
   g_autoptr (GCancellable) stop = g_cancellable_new ();
   g_autoptr (GCancellable) give_up = g_cancellable_new ();
+  g_autoptr (GArray) abandoned = g_array_new (FALSE, FALSE, sizeof (HwCliSession));
   g_autoptr (GError) error = NULL;
-  Work self = { options, worker, running, stop, give_up };
+  Work self = { options, worker, running, stop, give_up, abandoned };
 
   if (!hw_cli_group_prepare_bus (hw_cli_get_client (cli), options->words[0], options->words[1],
                                  options->group_options, &error))

@@ -219,7 +219,7 @@ class Commands(JobCase):
             self.assertIn(r"\u001b[31m", read_until("[31m"))
         shown = self.run_headway("pub", "b", "t", "65", "--wait", status=1)[1]
         shown += self.run_headway("jobs", "b")[0] + self.run_headway("jobs", "b", "1", "2")[0]
-        self.assertEqual((shown.count(r"\u001b[3"), shown.count("\033")), (4, 0))
+        self.assertEqual((shown.count(r"\u001b[3"), shown.count("\033")), (6, 0))
 
     def test_a_long_output_keeps_its_end(self):
         worker = self.work(r'yes "ä\"" | head -n 50000; echo end', "--keep-output")

@@ -33,8 +33,8 @@ class ProcessCase(Case):
         self.run_headway("create", "jobs", "--queue")
         self.addCleanup(self.let_go)
 
-    def spawn(self, *arguments, hangup="--default-signal=HUP", **options):
-        program = Program(["env", hangup, *self.command(*arguments)], self.env, cwd=self.folder, **options)
+    def spawn(self, *arguments, hangup="--default-signal=HUP", launcher=(), **options):
+        program = Program(["env", hangup, *launcher, *self.command(*arguments)], self.env, cwd=self.folder, **options)
         self.programs.append(program)
         return program
 
@@ -117,17 +117,77 @@ class Signals(ProcessCase):
         self.let_go()
         self.assertEqual((worker.wait_exit(), worker.out[-1], self.counts()), (0, "finished", {"waiting": 1}))
 
+    def test_a_stop_that_reaches_the_command_first_costs_no_attempt(self):
+        # The program in the background signals the worker as soon as that has reaped the command.
+        worker = self.work("(while kill -0 $$; do :; done; kill $PPID) 2>&- & kill $$", "--attempts=1")
+        self.assertEqual((worker.wait_exit(), self.counts()), (0, {"waiting": 1}))
 
-class Death(ProcessCase):
-    def test_the_programs_of_a_job_end_before_its_next_attempt(self):
-        script = f"flock --nonblock lock sh -c 'echo $$; {UNTIL_GO}' || echo overlap"
-        first = self.work(script, "--retry-delay=1ms")
+
+class Session(ProcessCase):
+    """timeout(1) takes its program into a process group of its own."""
+
+    SCRIPT = f"flock --nonblock lock timeout 60 sh -c 'echo $$; {UNTIL_GO}' || echo overlap"
+
+    def test_a_cancel_ends_every_process_group(self):
+        worker = self.work(self.SCRIPT)
+        pid = int(worker.wait_lines(1)[0])
+        self.run_headway("cancel", "jobs", "1")
+        worker.wait_error("job 1 was cancelled")
+        self.assertFalse(is_alive(pid))
+
+    def test_attempts_that_time_out_do_not_overlap(self):
+        worker = self.work(self.SCRIPT, "--timeout=500ms", "--attempts=2", "--retry-delay=1ms", "--ordered", "--until-empty")
+        self.assertEqual(worker.wait_exit(), 0)
+        self.assertEqual([pid for pid in worker.out if pid == "overlap" or is_alive(pid)], [])
+
+    def test_the_death_of_the_worker_ends_every_process_group(self):
+        first = self.work(self.SCRIPT, "--retry-delay=1ms")
         pid = int(first.wait_lines(1)[0])
-        second = self.spawn("work", "jobs", "g", "--", "sh", "-c", script)
+        second = self.spawn("work", "jobs", "g", "--", "sh", "-c", self.SCRIPT)
         first.kill()
         self.assertNotEqual(second.wait_lines(1), ["overlap"])
         self.assertFalse(is_alive(pid))
 
+    def test_a_command_leads_its_process_group_and_can_say_so(self):
+        self.run_headway("pub", "jobs", "t", "1")
+        program = "import os; print(os.getpgrp() == os.getpid()); os.setpgrp()"
+        out, _ = self.run_headway("work", "jobs", "g", "--attempts=1", "--until-empty", "--", sys.executable, "-c", program)
+        self.assertEqual((out, self.counts()), ("True\n", {"done": 1}))
+
+    def test_captured_output_ends_with_the_worker_and_the_background_program_lives_on(self):
+        for options, redirection in ((), "> log"), (("--keep-output",), ""):
+            worker = self.work(f"({UNTIL_GO}; seq 99999; seq 99999 >&2 && rm go) {redirection} &", "--until-empty", *options)
+            self.wait_for(lambda: not any(collector.is_alive() for collector in worker.collectors))
+            self.let_go()
+            self.wait_for(lambda: not os.path.exists(f"{self.folder}/go"))
+
+    def test_failed_jobs_leave_no_descriptor_and_no_process(self):
+        def resources():
+            pid = worker.process.pid
+            return len(os.listdir(f"/proc/{pid}/fd")), pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text()
+
+        worker = self.work("seq 9999; seq 9999 >&2; sleep 0.01 & exit 65", "--keep-output")
+        worker.wait_error("job 1 is now a dead letter")
+        self.wait_for(lambda: len(resources()[1].split()) == 1)
+        before = resources()
+        self.run_headway("pub", "jobs", "t", "--lines", stdin="x\n" * 10)
+        worker.wait_error("job 11 is now a dead letter")
+        self.wait_for(lambda: resources()[1] == before[1] and resources()[0] <= before[0])
+
+    def test_jobs_that_cannot_be_killed_are_abandoned_and_end_the_worker(self):
+        if os.geteuid() != 0:
+            self.skipTest("only root can change its user")
+        self.run_headway("pub", "jobs", "t", "--lines", stdin="x\n" * 4)
+        os.chmod(self.folder, 0o755)
+        job = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "sh", "-c", "exec >&-; while [ -e run ]; do sleep 0.1; done"]
+        worker = self.spawn("work", "jobs", "g", "--parallel=4", "--timeout=1s", "--attempts=1", "--", *job,
+                            launcher=("setpriv", "--bounding-set=-kill"))
+        worker.wait_error("job . still runs 5 s after SIGKILL and is abandoned", 4)
+        worker.wait_error("4 abandoned jobs are still running")
+        self.assertEqual((worker.wait_exit(), self.counts()), (1, {"failed": 4}))
+
+
+class Death(ProcessCase):
     def test_a_dead_watchdog_is_replaced(self):
         worker = self.work(f"echo $$; sh -c 'echo $$; {UNTIL_GO}'; true")
         command, program = map(int, worker.wait_lines(2))
@@ -147,10 +207,11 @@ class Death(ProcessCase):
 
     def test_the_relay_does_not_depend_on_the_path(self):
         self.env["PATH"] = self.folder
+        self.run_headway("group", "create", "jobs", "g")
         self.run_headway("pub", "jobs", "t", "1")
-        worker = self.start("work", "jobs", "g", "--until-empty", "--", "/bin/sh", "-c",
+        worker = self.start("work", "jobs", "g", "--", "/bin/sh", "-c",
                             f"PATH=/usr/bin:/bin; cd {self.folder}; ({UNTIL_GO}; echo late >&2) &")
-        worker.process.wait(PATIENCE)
+        self.wait_for(lambda: self.counts() == {"done": 1})
         self.let_go()
         worker.wait_error("late")
 
@@ -169,12 +230,12 @@ class Death(ProcessCase):
         self.wait_for(lambda: not is_alive(pid))
 
     def test_the_background_program_of_a_finished_job_lives_on(self):
-        worker = self.work(f"({UNTIL_GO}; echo first >&2; echo second >&2) &")
+        worker = self.work(f"({UNTIL_GO}; echo first >&2; echo second >&2) &", launcher=("sh", "-c", 'exec "$@" 2> log', "sh"))
         self.wait_for(lambda: '"done":1' in self.run_headway("group", "list", "jobs", "--json")[0])
         worker.kill()
         worker.process.wait()
         self.let_go()
-        worker.wait_error("second")
+        self.wait_for(lambda: pathlib.Path(self.folder, "log").read_text() == "first\nsecond\n")
 
     def test_the_background_program_of_a_handler_can_write_to_both_streams(self):
         handler = self.handle(f"({UNTIL_GO}; echo first; echo second >&2) &", "--phase=pre")

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Linux has no call that signals a session or waits for it, so its members are looked up in /proc.
+ * The id of a session is not used again while it has a member. */
+#include "config.h"
+
+#include "cli/session.h"
+
+#include <sched.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+/* Like fork(), but the new process is a child of our parent. */
+static long
+fork_sibling (void)
+{
+#ifdef __s390__
+  return syscall (SYS_clone, 0L, (long) (CLONE_PARENT | SIGCHLD), 0L, 0L, 0L);
+#else
+  return syscall (SYS_clone, (long) (CLONE_PARENT | SIGCHLD), 0L, 0L, 0L, 0L);
+#endif
+}
+
+/* setpgid() fails for the leader of a session, so the command must be another process. Where the
+ * second one cannot be made, as under qemu-user, the command leads the session itself. */
+void
+hw_cli_session_enter (HwCliSession *self)
+{
+  long sibling;
+
+  self->id = self->command = getpid ();
+  setsid ();
+  sibling = fork_sibling ();
+  if (sibling < 0)
+    return;
+  if (getpid () == self->id)
+    {
+      self->command = (GPid) sibling;
+      _exit (0);
+    }
+  self->command = getpid ();
+  setpgid (0, 0);
+}
+
+static gboolean
+is_running (const char *pid)
+{
+  g_autofree char *path = g_strdup_printf ("/proc/%s/stat", pid);
+  g_autofree char *stat = NULL;
+  const char *name_end = g_file_get_contents (path, &stat, NULL, NULL) ? strrchr (stat, ')') : NULL;
+
+  return name_end != NULL && !g_str_has_prefix (name_end, ") Z");
+}
+
+/* A signal to a group, unlike one to each member, also reaches a process that is being forked. */
+gboolean
+hw_cli_session_signal (const HwCliSession *self, int number)
+{
+  g_autoptr (GHashTable) groups = g_hash_table_new (NULL, NULL);
+  g_autoptr (GDir) processes = g_dir_open ("/proc", 0, NULL);
+  gboolean is_alive = FALSE;
+  GHashTableIter iter;
+  const char *name;
+  gpointer each;
+
+  g_hash_table_add (groups, GINT_TO_POINTER (self->command));
+  while (processes != NULL && (name = g_dir_read_name (processes)) != NULL)
+    {
+      pid_t pid = (pid_t) strtol (name, NULL, 10);
+      pid_t group = pid > 0 && getsid (pid) == self->id ? getpgid (pid) : -1;
+
+      if (group <= 1)
+        continue;
+      g_hash_table_add (groups, GINT_TO_POINTER (group));
+      is_alive = is_alive || is_running (name);
+    }
+  g_hash_table_iter_init (&iter, groups);
+  while (number != 0 && g_hash_table_iter_next (&iter, &each, NULL))
+    kill (-GPOINTER_TO_INT (each), number);
+  return is_alive;
+}
