@@ -7,13 +7,17 @@
 #include <gio/gfiledescriptorbased.h>
 #include <glib/gi18n.h>
 #include <glib/gstdio.h>
+#include <limits.h>
+#include <unistd.h>
 
 #define NAME_BYTES_MAX 255
+#define LINE_BYTES_MAX 1000000 /* systemd reads lines of less than 1 MiB */
 #define SLOW_MS        1000
 
 /* With KillMode=mixed only the worker gets SIGTERM, so its jobs can finish. After= makes it stop
  * before headwayd, which has to hear their outcome. Even status 2 causes a restart, because the
- * command may be on a file system that is mounted later. */
+ * command may be on a file system that is mounted later. Without OOMPolicy=, systemd would stop the
+ * worker when the kernel kills one job for lack of memory. */
 #define TEMPLATE                                                                                   \
   "[Unit]\n"                                                                                       \
   "Description=Headway worker for group %s of bus %s\n"                                            \
@@ -27,6 +31,8 @@
   "WorkingDirectory=%s\n"                                                                          \
   "Environment=%s\n"                                                                               \
   "ExecStart=%s\n"                                                                                 \
+  "SyslogIdentifier=headway\n"                                                                     \
+  "OOMPolicy=continue\n"                                                                           \
   "KillMode=mixed\n"                                                                               \
   "TimeoutStopSec=infinity\n"                                                                      \
   "Restart=on-failure\n"                                                                           \
@@ -91,11 +97,23 @@ append_word (GString *line, const char *word, const char *doubled)
   g_string_append (line, is_plain ? "" : "\"");
 }
 
+/* GLib prefers $PWD, which may be relative or have "..". Returns: (transfer full). */
+static char *
+dup_current_directory (void)
+{
+  g_autofree char *given = g_get_current_dir ();
+  g_autofree char *normal = g_canonicalize_filename (given, "/");
+  char real[PATH_MAX];
+
+  return g_strdup (g_str_equal (given, normal) || getcwd (real, sizeof real) == NULL ? normal
+                                                                                     : real);
+}
+
 /* WorkingDirectory= has no quoting. Returns: (transfer full) (nullable). */
 static char *
 dup_directory (GError **error)
 {
-  g_autofree char *current = g_get_current_dir ();
+  g_autofree char *current = dup_current_directory ();
   g_autoptr (GString) path = g_string_new (current);
 
   if (!is_valid_text (current) || strpbrk (current, "\n\r") != NULL)
@@ -111,27 +129,53 @@ dup_directory (GError **error)
   return g_strdup (path->str);
 }
 
+/* @value: (nullable). systemd would ignore one that is not text, whatever its quoting. */
+static gboolean
+append_variable (GString *line, const char *name, const char *value, GError **error)
+{
+  g_autofree char *assignment = g_strconcat (name, "=", value, NULL);
+
+  if (value == NULL)
+    return TRUE;
+  if (!is_valid_text (value))
+    return hw_cli_refuse (error, _ ("systemd cannot pass on $%s, because it is not valid UTF-8"),
+                          name);
+  append_word (g_string_append (line, line->len > 0 ? " " : ""), assignment, "%");
+  return TRUE;
+}
+
+/* systemd refuses these characters in the name of an executable, but not in an argument. */
+static void
+append_program (GString *line, const char *path)
+{
+  gboolean needs_shell = g_regex_match_simple ("[[:cntrl:]\"'\\\\$]", path, G_REGEX_RAW, 0);
+
+  if (needs_shell)
+    append_word (g_string_append (line, "/bin/sh -c "), "exec \"$0\" \"$@\"", "$");
+  append_word (g_string_append (line, needs_shell ? " " : ""), path, "%$");
+}
+
 char *
 hw_cli_unit_dup_text (
   const char *bus, const char *group, char **arguments, const char *address, GError **error)
 {
   g_autofree char *directory = dup_directory (error);
   g_autofree char *program = directory != NULL ? g_file_read_link ("/proc/self/exe", error) : NULL;
-  g_autofree char *path = g_strconcat ("PATH=", g_getenv ("PATH"), NULL);
-  g_autofree char *assignment = g_strconcat ("HEADWAY_ADDRESS=", address, NULL);
   g_autoptr (GString) environment = g_string_new (NULL);
   g_autoptr (GString) command = g_string_new (NULL);
 
-  if (program == NULL)
+  if (program == NULL || !append_variable (environment, "PATH", g_getenv ("PATH"), error) ||
+      !append_variable (environment, "HEADWAY_ADDRESS", address, error))
     return NULL;
-  if (g_getenv ("PATH") != NULL)
-    append_word (environment, path, "%");
-  if (address != NULL)
-    append_word (g_string_append_c (environment, ' '), assignment, "%");
-  append_word (command, program, "%");
+  append_program (command, program);
   for (; *arguments != NULL; arguments++)
     append_word (g_string_append_c (command, ' '), *arguments, "%$");
-  return g_strdup_printf (TEMPLATE, group, bus, directory, environment->str, command->str);
+  if (MAX (command->len, environment->len) <= LINE_BYTES_MAX)
+    return g_strdup_printf (TEMPLATE, group, bus, directory, environment->str, command->str);
+  hw_cli_refuse (
+    error, _ ("a line of the unit would have more than %d bytes; put the command into a script"),
+    LINE_BYTES_MAX);
+  return NULL;
 }
 
 /* --- The service manager --------------------------------------------------------------------- */

@@ -88,12 +88,14 @@ fail (Work *self, const GError *error)
 /* --- Jobs ----------------------------------------------------------------------------------- */
 
 /* A service manager may signal the commands too, and a closed pipe kills whatever writes to it.
- * Neither is the fault of the job. */
+ * Neither is the fault of the job. SIGKILL from elsewhere means that it has run out of memory. */
 static gboolean
 was_interrupted (const HwCliChildResult *result, gpointer user_data)
 {
   Work *self = user_data;
 
+  if (self->n_signals == 1 && result->signal == SIGKILL)
+    return FALSE;
   if (self->n_signals > 0)
     return result->status != EX_DATAERR && !result->is_late;
   return g_cancellable_is_cancelled (self->stop) && result->signal == SIGPIPE;

@@ -8,6 +8,7 @@ import os
 import pathlib
 import pty
 import select
+import shutil
 import signal
 import subprocess
 import sys
@@ -15,7 +16,7 @@ import termios
 import time
 
 sys.dont_write_bytecode = True
-from cli_case import PATIENCE, Case, Program, main  # noqa: E402
+from cli_case import HEADWAY, PATIENCE, Case, Program, main  # noqa: E402
 
 UNTIL_GO = "while [ ! -e go ]; do sleep 0.02; done"
 
@@ -317,6 +318,39 @@ class Unit(ProcessCase):
             self.let_go()
             self.assertEqual(program.wait_exit(), 0)
             os.remove(f"{self.folder}/go")
+
+    def print_unit(self, *command, program=HEADWAY, **variables):
+        library = os.path.join(os.path.dirname(HEADWAY), "../lib")
+        return subprocess.run([program, "work", "jobs", "g", "--print-unit", "--", "/bin/true", *command], cwd=self.folder,
+                              env={**self.env, "LD_LIBRARY_PATH": library, **variables}, capture_output=True, check=False)
+
+    def test_systemd_accepts_the_unit(self):
+        def verify(*command, **options):
+            unit = pathlib.Path(self.folder, "worker.service")
+            unit.write_bytes(self.print_unit(*command, **options).stdout)
+            self.assertIn(b"\nOOMPolicy=continue\n", unit.read_bytes())
+            done = subprocess.run(["systemd-analyze", "--user", "--man=no", "--recursive-errors=no", "verify", unit], env=self.env,
+                                  capture_output=True, check=False)
+            self.assertEqual((done.returncode, done.stderr), (0, b""))
+
+        words = [";", "", "a b", "o'b", '"', "\\", "%n", "${x}", "\n", "\x7f", "\udcff", "#"]
+        verify(*words, "x" * 100000, PATH=":".join(words[:-2]))
+        for directory in ".", f"{self.folder}/run/..":
+            verify(PWD=directory)
+        for name in "o'b", "\\\t", "50% \udcff":
+            verify(program=shutil.copy(HEADWAY, f"{self.folder}/{name}"))
+
+    def test_what_systemd_would_not_accept_is_refused(self):
+        for done, cause in (self.print_unit(PATH="/caf\udce9"), b"$PATH"), (self.print_unit(*["\1" * 100000] * 3), b"1000000 bytes"):
+            self.assertEqual((done.returncode, done.stdout, cause in done.stderr), (2, b"", True))
+
+    def test_a_job_that_is_killed_for_its_memory_pays_even_if_systemd_stops_the_worker(self):
+        worker = self.work(f"echo $$; {UNTIL_GO}", "--unit", "--attempts=1")
+        pid = int(worker.wait_lines(1)[0])
+        worker.process.terminate()
+        worker.wait_error("waiting for 1 running job")
+        os.kill(pid, signal.SIGKILL)
+        self.assertEqual((worker.wait_exit(), self.counts()), (0, {"failed": 1}))
 
     def test_noncharacters_are_escaped(self):
         text = self.run_headway("work", "jobs", "g", "--print-unit", "--", "true", "\ufffe", "\ufdd0", "\U0001ffff", "\ufffd")[0]
