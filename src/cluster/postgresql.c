@@ -145,7 +145,8 @@ ask_read (HwCluster *self)
   read = self->reads.current;
   if (read == NULL || g_get_monotonic_time () < self->next_read_us)
     return NULL;
-  query = hw_query_new (read->log->contact != NULL ? HW_QUERY_READ_HELD : HW_QUERY_READ, read->log);
+  query =
+    hw_query_new (hw_log_is_led_here (read->log) ? HW_QUERY_READ_HELD : HW_QUERY_READ, read->log);
   hw_query_add_number (query, read->after);
   hw_query_add_number (query, G_MAXINT64);
   hw_query_add_number (query, read->max_bytes);

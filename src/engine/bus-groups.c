@@ -110,7 +110,7 @@ hw_bus_load_record (HwBus *self, const char *name, const char *text)
 void
 hw_bus_resume (HwBus *self, HwInstant now)
 {
-  gboolean is_led_elsewhere = hw_log_is_in_cluster (self->log) && self->log->contact == NULL;
+  gboolean is_led_elsewhere = hw_log_is_in_cluster (self->log) && !hw_log_is_led_here (self->log);
   HwEvent *value;
 
   hw_usage_configure (&self->log->usage, &self->log->options);

@@ -520,7 +520,7 @@ bus_fail_pending (HwBus *self, GError *error)
 static void
 configure_groups (HwBus *self, const HwBusOptions *options)
 {
-  if (hw_log_is_in_cluster (self->log) && self->log->contact == NULL)
+  if (hw_log_is_in_cluster (self->log) && !hw_log_is_led_here (self->log))
     return;
   if (self->is_closed ? self->is_stopping && self->groups != NULL
                       : self->groups != NULL || options->when_full == HW_WHEN_FULL_REFUSE)

@@ -93,6 +93,13 @@ typedef struct _HwStanding
   HwReach reaches[HW_N_VERBS];
 } HwStanding;
 
+/* Whether the request comes through the leader of a cluster bus. @self: (nullable). */
+static inline gboolean
+hw_standing_is_imported (const HwStanding *self)
+{
+  return self != NULL && self->owner != NULL;
+}
+
 /**
  * HwCaller:
  * @uid: user id from the message bus or SO_PEERCRED, or the account of a token

@@ -181,8 +181,8 @@ hw_owner_of_caller (const HwCaller *caller)
   g_autofree char *name = NULL;
 
   if (standing != NULL)
-    name = standing->owner != NULL ? g_strdup (standing->owner)
-                                   : hw_standing_dup_token_identity (standing);
+    name = hw_standing_is_imported (standing) ? g_strdup (standing->owner)
+                                              : hw_standing_dup_token_identity (standing);
   if (name == NULL && !caller->may_all && hw_caller_is_sandboxed (caller))
     name = g_strdup_printf ("uid:%u %s", caller->uid, caller->standing->names[0]);
   else if (name == NULL)
@@ -333,7 +333,7 @@ hw_rights_ask (
 
   if (caller->may_all)
     return &everything;
-  if (standing != NULL && standing->owner != NULL)
+  if (hw_standing_is_imported (standing))
     return &standing->reaches[verb];
   if (standing == NULL || standing->validity != HW_VALID || self->decide == NULL)
     return &nothing;

@@ -35,8 +35,7 @@ typedef struct
 static inline gboolean
 hw_router_is_needed (const HwBus *bus, const HwCaller *caller)
 {
-  return hw_log_is_in_cluster (bus->log) &&
-         (caller->standing == NULL || caller->standing->owner == NULL);
+  return hw_log_is_in_cluster (bus->log) && !hw_standing_is_imported (caller->standing);
 }
 
 G_END_DECLS

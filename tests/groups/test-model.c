@@ -4,7 +4,9 @@
 #include "fixture-machine.h"
 
 #include "engine/engine.h"
-#include "engine/groups/private.h"
+#include "engine/groups/costs.h"
+#include "engine/groups/finished.h"
+#include "engine/groups/job.h"
 
 /* Drives two groups with random steps, and checks the four guarantees of docs/groups.md after each.
  * The model knows only what publishers and workers can know. Meanwhile commits fail, and a greedy
@@ -156,8 +158,8 @@ may_be_lost (Model *self, guint principal)
 static gboolean
 has_own_queues (Model *self, guint group)
 {
-  return !g_hash_table_contains (hw_groups_find (self->m.bus->groups, group_names[group])->queues,
-                                 " all");
+  return !g_hash_table_contains (
+    hw_groups_find (self->m.bus->groups, group_names[group])->queues->by_name, " all");
 }
 
 static void
@@ -502,8 +504,8 @@ is_unfinished (Model *self, guint index, guint64 id)
   const Item *item = item_at (self, id);
   const HwJobQueue *queue = hw_job_queue_find (group, item->event);
 
-  return g_tree_lookup (group->jobs, &id) != NULL ||
-         (item->is_job[index] && !item->was_cancelled[index] && id > group->ack_floor &&
+  return hw_job_find (group, id) != NULL ||
+         (item->is_job[index] && !item->was_cancelled[index] && id > group->queues->ack_floor &&
           queue != NULL && id > queue->dispatched_id);
 }
 
@@ -545,7 +547,7 @@ check_limits (Model *self)
       if (group == NULL)
         continue;
       hw_group_charge (group);
-      n_jobs += (guint) g_tree_nnodes (group->jobs);
+      n_jobs += (guint) g_tree_nnodes (group->jobs->all);
     }
   g_assert_cmpuint (hw_ledger_get (budget->memory, GREEDY_UID), >=,
                     n_jobs * sizeof (HwJob) + self->n_scheduled * sizeof (HwEvent));
@@ -613,11 +615,11 @@ count_marks (Model *self)
 
   for (guint i = 0; i < N_GROUPS; i++)
     {
-      GTree *marks = hw_groups_find (groups, group_names[i])->marks;
-      const HwMarkChunk *first = hw_tree_peek (marks);
+      GTree *marks = hw_groups_find (groups, group_names[i])->finished->chunks;
+      const HwGroupRecord *first = hw_tree_peek (marks);
 
       g_assert_true (first == NULL ||
-                     first->record.number + HW_MARK_CHUNK_IDS > hw_groups_get_first_kept (groups));
+                     first->number + HW_FINISHED_CHUNK_IDS > hw_groups_get_first_kept (groups));
       n += (guint) g_tree_nnodes (marks);
     }
   return n;

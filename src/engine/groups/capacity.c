@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "engine/groups/capacity.h"
+
 #include "base/error.h"
-#include "engine/groups/private.h"
+#include "engine/groups/held.h"
+#include "engine/groups/results.h"
+#include "engine/groups/scan.h"
+#include "engine/groups/throttle.h"
 
 #include <string.h>
-
-/* `when-full=refuse`: the backlog of a principal is the size of its events that some group has not
- * finished. A publish has to fit into the free room together with that backlog, so one principal
- * can fill half of the bus at most. With a group by topic, a topic may take the place of the
- * principal, except in the last quarter of the bus. */
 
 #define RETRY_MS 500
 
@@ -44,42 +44,6 @@ add_bytes (HwBacklogs *self, HwPrincipal *principal, gssize change)
     g_hash_table_insert (self->bytes, hw_principal_ref (principal), GSIZE_TO_POINTER (after));
 }
 
-static gboolean
-has_committed_group (const HwGroups *groups)
-{
-  for (guint i = 0; i < groups->list->len; i++)
-    if (!((HwGroup *) groups->list->pdata[i])->is_creating)
-      return TRUE;
-  return FALSE;
-}
-
-void
-hw_capacity_review (HwGroups *groups)
-{
-  gboolean is_queue = groups->refuses && !groups->is_closed;
-  gboolean counts = is_queue && groups->list->len + groups->deleted->len == 0;
-
-  if (groups->counts_unclaimed && !counts)
-    {
-      /* The events stay until the first group has been committed. */
-      groups->unclaimed_id =
-        MIN (groups->unclaimed_id, hw_unfinished_next (&groups->unfinished, 1).id);
-      hw_unfinished_clear (&groups->unfinished);
-      hw_unfinished_init (&groups->unfinished);
-      hw_groups_reexamine (groups);
-    }
-  if (!is_queue || has_committed_group (groups))
-    groups->unclaimed_id = G_MAXUINT64;
-  else if (!groups->counts_unclaimed)
-    groups->unclaimed_id = MIN (groups->unclaimed_id, hw_groups_get_first_kept (groups));
-  if (counts && !groups->counts_unclaimed)
-    {
-      groups->is_scanning = TRUE;
-      hw_groups_wake (groups);
-    }
-  groups->counts_unclaimed = counts;
-}
-
 /* --- Admission ------------------------------------------------------------------------------- */
 
 /* An event has no id yet on its way into the log, and its envelope will grow by that. The
@@ -93,7 +57,7 @@ measure_new (const HwEvent *event)
 static guint64
 count_unfinished (const HwGroup *group)
 {
-  return group->n_in_backlogs + (guint64) g_tree_nnodes (group->jobs);
+  return hw_group_count (group, HW_JOB_IN_BACKLOG) + group->costs->n[HW_COST_JOBS];
 }
 
 /* Returns: (transfer full): why the backlog is there. */
@@ -114,7 +78,7 @@ explain (const HwGroups *groups)
   return g_strdup_printf ("group \"%s\" has %" G_GUINT64_FORMAT " unfinished jobs, "
                           "%" G_GUINT64_FORMAT " of them dead letters",
                           slowest->name, count_unfinished (slowest),
-                          slowest->n_jobs[HW_JOB_FAILED]);
+                          hw_group_count (slowest, HW_JOB_FAILED));
 }
 
 static gboolean
@@ -216,8 +180,8 @@ check_budget (HwGroups *self, guint n, guint64 total, GError **error)
     {
       HwGroup *group = self->list->pdata[i];
 
-      fits = !group->is_over_budget ||
-             hw_group_afford_jobs (group, hw_measure_backlog (n), HW_PRIORITY_BACKLOG, &refusal);
+      fits = !group->throttle->is_over_budget ||
+             hw_group_afford_jobs (group, HW_COST_BACKLOG, n, 0, HW_PRIORITY_BACKLOG, &refusal);
       if (!fits)
         g_prefix_error (&refusal,
                         "finish the jobs of group \"%s\" or discard its dead letters, which count "
@@ -313,6 +277,12 @@ hw_backlogs_check_room (HwLog *log, const HwBatch *batch, GError **error)
   return FALSE;
 }
 
+void
+hw_capacity_count (HwCapacity *self, const HwEvent *event)
+{
+  self->unshared_bytes += hw_event_get_size (event);
+}
+
 GVariant *
 hw_groups_share_backlogs (HwGroups *self)
 {
@@ -331,15 +301,15 @@ hw_groups_share_backlogs (HwGroups *self)
   if (!self->refuses)
     return NULL;
   is_exact = !check_budget (self, 1, 0, &refusal) || all > keep_bytes / SHARING_DIVISOR;
-  if (is_exact || self->capacity.shared_id == 0 || self->capacity.unshared_bytes >= step)
+  if (is_exact || self->capacity->shared_id == 0 || self->capacity->unshared_bytes >= step)
     {
-      self->capacity.shared_id = self->log->last_id;
-      self->capacity.unshared_bytes = 0;
+      self->capacity->shared_id = self->log->last_id;
+      self->capacity->unshared_bytes = 0;
     }
   if (!is_exact)
     return g_variant_new (HW_BACKLOGS_TYPE, all - all % step, &principals,
                           has_group_by_topic (self) ? &topics : NULL, "its jobs are not finished",
-                          NULL, self->capacity.shared_id);
+                          NULL, self->capacity->shared_id);
   g_hash_table_iter_init (&iter, self->unfinished.backlogs);
   while (g_hash_table_iter_next (&iter, &principal, NULL))
     if (hw_unfinished_get_backlog (&self->unfinished, principal) > keep_bytes / SHARED_DIVISOR)
@@ -351,7 +321,7 @@ hw_groups_share_backlogs (HwGroups *self)
       g_variant_builder_add (&topics, "{qt}", i, buckets[i]);
   cause = explain (self);
   return g_variant_new (HW_BACKLOGS_TYPE, all, &principals, buckets != NULL ? &topics : NULL, cause,
-                        refusal != NULL ? refusal->message : NULL, self->capacity.shared_id);
+                        refusal != NULL ? refusal->message : NULL, self->capacity->shared_id);
 }
 
 void
@@ -372,19 +342,20 @@ hw_backlogs_reserve (HwLog *log, HwBatch *batch, gboolean is_reserved)
 static gboolean
 is_backlog_known (const HwGroups *self)
 {
-  return !self->refuses || (!self->is_scanning && (self->list->len > 0 || self->counts_unclaimed));
+  return !self->refuses ||
+         (!self->scan->is_running && (self->list->len > 0 || self->scan->counts_unclaimed));
 }
 
 gboolean
 hw_groups_is_counting (const HwGroups *self)
 {
-  return !is_backlog_known (self) || self->capacity.deferred.length > 0;
+  return !is_backlog_known (self) || self->capacity->deferred.length > 0;
 }
 
 gboolean
 hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now)
 {
-  HwCapacity *capacity = &self->capacity;
+  HwCapacity *capacity = self->capacity;
   g_autoptr (GError) error = NULL;
 
   if (!hw_groups_is_counting (self) || batch == capacity->resumed || batch->ignores_quota)
@@ -409,7 +380,7 @@ hw_groups_defer (HwGroups *self, HwBatch *batch, HwInstant now)
 HwBatch *
 hw_capacity_pop (HwGroups *self)
 {
-  HwBatch *batch = g_queue_pop_head (&self->capacity.deferred);
+  HwBatch *batch = g_queue_pop_head (&self->capacity->deferred);
 
   hw_usage_refund (&self->log->usage, batch->account, hw_measure_waiting (batch->weight));
   return batch;
@@ -418,7 +389,7 @@ hw_capacity_pop (HwGroups *self)
 gboolean
 hw_capacity_resume (HwGroups *groups, HwInstant now)
 {
-  HwCapacity *self = &groups->capacity;
+  HwCapacity *self = groups->capacity;
 
   for (guint i = 0; is_backlog_known (groups) && self->deferred.length > 0; i++)
     {
@@ -434,7 +405,7 @@ hw_capacity_resume (HwGroups *groups, HwInstant now)
 void
 hw_capacity_refuse (HwGroups *groups, gint64 until_us, const GError *error)
 {
-  GQueue *deferred = &groups->capacity.deferred;
+  GQueue *deferred = &groups->capacity->deferred;
 
   while (deferred->length > 0 && ((HwBatch *) g_queue_peek_head (deferred))->queued_us < until_us)
     hw_batch_finish (hw_capacity_pop (groups), error);

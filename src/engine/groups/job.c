@@ -1,7 +1,15 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "engine/groups/private.h"
+#include "engine/groups/job.h"
+
+#include "engine/groups/costs.h"
+#include "engine/groups/finished.h"
+#include "engine/groups/held.h"
+#include "engine/groups/receipt.h"
+#include "engine/groups/reports.h"
+#include "engine/groups/results.h"
+#include "engine/groups/watches.h"
 
 #include <string.h>
 
@@ -18,112 +26,56 @@
 
 #define CUT_MARK " […] "
 
-/* --- Workers --------------------------------------------------------------------------------- */
+/* --- States ---------------------------------------------------------------------------------- */
 
-HwWorker *
-hw_worker_get (HwGroup *group, const char *name)
-{
-  HwWorker *self = name != NULL ? g_hash_table_lookup (group->workers, name) : NULL;
-
-  if (self == NULL)
-    {
-      self = g_new (HwWorker, 1);
-      *self = (HwWorker){ .group = group, .name = g_strdup (name) };
-      group->n_workers++;
-      if (name != NULL)
-        g_hash_table_insert (group->workers, self->name, self);
-    }
-  self->ref_count++;
-  return self;
-}
-
-void
-hw_worker_set_draining (HwWorker *self, gboolean is_draining)
-{
-  self->group->n_draining += is_draining - self->is_draining;
-  self->is_draining = is_draining;
-}
-
-void
-hw_worker_unref (HwWorker *self)
-{
-  if (--self->ref_count > 0)
-    return;
-  self->group->n_workers--;
-  if (!self->group->groups->is_stopped)
-    self->group->last_worker_us = self->group->groups->tasks->now.monotonic_us;
-  hw_worker_set_draining (self, FALSE);
-  if (self->name != NULL)
-    g_hash_table_remove (self->group->workers, self->name);
-  g_free (self->name);
-  g_free (self->label);
-  g_free (self);
-}
-
-/* @suspect: (nullable). */
+/* @worker: (nullable). */
 static void
-set_suspect (HwWorker *self, HwJob *suspect)
-{
-  if (self->name != NULL)
-    self->group->n_isolating += (suspect != NULL) - (self->suspect != NULL);
-  self->suspect = suspect;
-}
-
-void
-hw_job_set_worker (HwJob *self, HwWorker *worker)
+set_worker (HwJob *self, HwWorker *worker)
 {
   if (self->worker == worker)
     return;
   if (self->worker != NULL)
-    g_queue_unlink (&self->worker->jobs, &self->worker_link);
-  if (self->worker != NULL && self->worker->suspect == self)
-    set_suspect (self->worker, NULL);
-  g_clear_pointer (&self->worker, hw_worker_unref);
-  if (worker == NULL)
-    return;
+    hw_worker_remove_job (self->worker, &self->worker_link);
   self->worker = worker;
-  worker->ref_count++;
-  worker->has_held_several = worker->jobs.length > 0;
-  g_queue_push_tail_link (&worker->jobs, &self->worker_link);
-  if (self->is_suspect)
-    set_suspect (worker, self);
+  if (worker != NULL)
+    hw_worker_add_job (worker, &self->worker_link, self->is_suspect);
 }
 
-/* --- States ---------------------------------------------------------------------------------- */
-
-HwRankingPath
-hw_job_queue_get_path (const HwJobQueue *self, const HwPrincipal *principal)
+void
+hw_job_touch (HwJob *self)
 {
-  return (HwRankingPath){ { GUINT_TO_POINTER (self->group->owner.account), principal, self } };
+  self->is_dirty = self->is_dirty || hw_group_touch_job (self->queue->group, self->facts.id);
+  hw_group_touch (self->queue->group);
+}
+
+void
+hw_job_set_saved (HwJob *self)
+{
+  self->is_dirty = FALSE;
+  self->is_saved = TRUE;
 }
 
 static void
 set_member (GTree *tree, HwJob *job, gboolean is_member)
 {
   if (is_member)
-    g_tree_insert (tree, &job->id, job);
+    g_tree_insert (tree, &job->facts.id, job);
   else
-    g_tree_remove (tree, &job->id);
+    g_tree_remove (tree, &job->facts.id);
 }
 
 static void
 set_waiting (HwJob *self, gboolean is_waiting)
 {
   HwGroup *group = self->queue->group;
-  GTree **tree = &self->queue->waiting[self->is_suspect];
 
-  if (*tree == NULL)
-    *tree = hw_id_tree_new (NULL);
-  set_member (*tree, self, is_waiting);
-  set_member (group->waiting, self, is_waiting);
-  if (g_tree_nnodes (*tree) == 0)
-    g_clear_pointer (tree, g_tree_unref);
+  set_member (group->jobs->waiting, self, is_waiting);
   if (!self->is_suspect)
     return;
   /* The wait of the others counts from the start of this one. */
-  if (!group->groups->is_stopped && (!is_waiting || group->n_suspects == 0))
-    group->suspects_since_us = group->groups->tasks->now.monotonic_us;
-  group->n_suspects += is_waiting ? 1 : -1;
+  if (!is_waiting || group->jobs->n_suspects == 0)
+    group->jobs->suspects_since_us = hw_groups_get_time (group->groups).monotonic_us;
+  group->jobs->n_suspects += is_waiting ? 1 : -1;
 }
 
 /* Enters the job into the lists and counters of its state, or with a @sign of -1 takes it out. Its
@@ -136,29 +88,27 @@ count (HwJob *self, int sign)
   HwGroups *groups = group->groups;
   gint64 size = sign * (gint64) self->size;
 
-  hw_job_queue_unschedule (queue);
-  queue->n_jobs += sign;
-  queue->n_retrying += self->state == HW_JOB_RETRYING ? sign : 0;
-  group->n_jobs[self->state] += sign;
+  hw_job_queue_count (queue, self, self->state, self->is_suspect, sign);
+  hw_group_add_count (group, self->state, sign);
   if (hw_job_has_lease (self))
     {
       if (self->delivery != 0 && sign > 0)
-        g_hash_table_add (group->delivered, self);
+        g_hash_table_add (group->jobs->delivered, self);
       else if (self->delivery != 0)
-        g_hash_table_remove (group->delivered, self);
-      queue->n_leases += sign;
-      group->leased_bytes += size;
+        g_hash_table_remove (group->jobs->delivered, self);
+      hw_costs_add (group->costs, HW_COST_LEASES, sign, size);
       groups->leased_held_bytes += self->is_held ? size : 0;
     }
   else if (self->rank != NULL)
     hw_ranking_remove (&groups->ranking, g_steal_pointer (&self->rank), self, self->size);
   else if (self->is_held && size > 0 && !groups->refuses)
-    self->rank = hw_ranking_add (
-      &groups->ranking,
-      hw_job_queue_get_path (queue, hw_unfinished_next (&groups->unfinished, self->id).principal),
-      self, self->size);
+    self->rank =
+      hw_ranking_add (&groups->ranking,
+                      hw_job_queue_get_path (
+                        queue, hw_unfinished_next (&groups->unfinished, self->facts.id).principal),
+                      self, self->size);
   if (self->state == HW_JOB_FAILED)
-    set_member (group->failed, self, sign > 0);
+    set_member (group->jobs->failed, self, sign > 0);
   if (self->state == HW_JOB_WAITING)
     set_waiting (self, sign > 0);
 }
@@ -177,6 +127,13 @@ enter (HwJob *self)
 }
 
 static void arm_timer (HwJob *self);
+static void fail (HwJob *self, const HwNackOptions *options);
+
+static guint32
+get_outage_ms (const HwGroups *groups)
+{
+  return hw_log_is_led_here (groups->log) ? groups->log->contact->outage_ms : 0;
+}
 
 /* Sets the timer again if the worker has had no chance to be in time. @min_ms: a shorter outage is
  * no excuse. */
@@ -184,13 +141,12 @@ static gboolean
 postpone (HwJob *self, guint32 min_ms, HwInstant now)
 {
   HwGroups *groups = self->queue->group->groups;
-  const HwContact *contact = groups->log->contact;
 
-  if (groups->is_paused ||
-      (contact != NULL && now.monotonic_us - contact->last_us >= HW_CONTACT_GAP_US))
+  if (groups->is_paused || (hw_log_is_led_here (groups->log) &&
+                            now.monotonic_us - groups->log->contact->last_us >= HW_CONTACT_GAP_US))
     hw_tasks_add (groups->tasks, &self->task, now.monotonic_us + HW_CONTACT_GAP_US / 4,
                   self->task.run, self);
-  else if (hw_groups_get_outage_ms (groups) - self->outage_ms > min_ms)
+  else if (get_outage_ms (groups) - self->outage_ms > min_ms)
     arm_timer (self);
   else
     return FALSE;
@@ -206,14 +162,14 @@ on_lease_expired (gpointer owner, HwInstant now)
     return;
   /* Any of the jobs that the worker held may have stopped it. */
   self->is_suspect |= self->worker != NULL && self->worker->has_held_several;
-  hw_job_fail (self, &(HwNackOptions){ .reason = "lease_expired", .delay_ms = HW_UNSET });
+  fail (self, &(HwNackOptions){ .reason = "lease_expired", .delay_ms = HW_UNSET });
 }
 
 static void
 on_timeout (gpointer owner, HwInstant now)
 {
   if (!postpone (owner, 0, now))
-    hw_job_fail (owner, &(HwNackOptions){ .reason = "timeout", .delay_ms = HW_UNSET });
+    fail (owner, &(HwNackOptions){ .reason = "timeout", .delay_ms = HW_UNSET });
 }
 
 /* The record stays as it is, because a start finds that the pause is over. */
@@ -235,7 +191,7 @@ arm_timer (HwJob *self)
   gint64 pause_ms = CLAMP (self->time_ms - tasks->now.real_us / 1000, 0, HW_LEASE_MS_MAX);
   gint64 timeout_us = (gint64) self->queue->group->options.timeout_ms * 1000;
   gint64 lease_end_us = tasks->now.monotonic_us + (gint64) self->lease_ms * 1000;
-  guint32 outage_ms = hw_groups_get_outage_ms (self->queue->group->groups);
+  guint32 outage_ms = get_outage_ms (self->queue->group->groups);
 
   self->started_us += (gint64) (guint32) (outage_ms - self->outage_ms) * 1000;
   self->outage_ms = outage_ms;
@@ -254,33 +210,32 @@ arm_timer (HwJob *self)
 static void
 report (HwJob *self, HwReportType type, const char *detail)
 {
-  if (hw_group_reports (self->queue->group))
-    hw_group_add_report (self->queue->group, self, type, detail);
+  hw_group_report (self->queue->group, &self->facts, type, detail);
 }
 
-static gsize
+static gint64
 measure_text (const char *text)
 {
-  return text != NULL ? strlen (text) + TEXT_OVERHEAD : 0;
+  return text != NULL ? (gint64) strlen (text) + TEXT_OVERHEAD : 0;
 }
 
-/* Consecutive jobs often have the same topic, and a copy for each would cost a twentieth of the
- * rate. */
-void
-hw_job_set_origin (HwJob *self, HwPrincipal *principal, const char *topic)
+/* Does nothing if it is known already. @topic: (nullable). Consecutive jobs often have the same
+ * topic, and a copy for each would cost a twentieth of the rate. */
+static void
+set_origin (HwJob *self, HwPrincipal *principal, const char *topic)
 {
   HwGroup *group = self->queue->group;
 
-  if (self->origin.topic != NULL || principal == NULL || topic == NULL)
+  if (self->facts.origin.topic != NULL || principal == NULL || topic == NULL)
     return;
-  if (g_strcmp0 (topic, group->last_topic) != 0)
+  if (g_strcmp0 (topic, group->jobs->last_topic) != 0)
     {
-      g_clear_pointer (&group->last_topic, g_ref_string_release);
-      group->last_topic = g_ref_string_new (topic);
+      g_clear_pointer (&group->jobs->last_topic, g_ref_string_release);
+      group->jobs->last_topic = g_ref_string_new (topic);
     }
-  self->origin.principal = hw_principal_ref (principal);
-  self->origin.topic = g_ref_string_acquire (group->last_topic);
-  group->unstored_bytes += measure_text (topic) + REF_STRING_OVERHEAD;
+  self->facts.origin.principal = hw_principal_ref (principal);
+  self->facts.origin.topic = g_ref_string_acquire (group->jobs->last_topic);
+  hw_costs_add (group->costs, HW_COST_UNSTORED, 0, measure_text (topic) + REF_STRING_OVERHEAD);
 }
 
 /* Progress is only for display, so it is left out when the budget is short. */
@@ -291,18 +246,18 @@ hw_job_set_progress (HwJob *self, const char *text)
 
   if (g_strcmp0 (text, self->progress) == 0)
     return;
-  group->unstored_bytes -= measure_text (self->progress);
+  hw_costs_add (group->costs, HW_COST_UNSTORED, 0, -measure_text (self->progress));
   g_clear_pointer (&self->progress, g_free);
-  if (text == NULL || !hw_group_afford (group, (HwCost){ .memory = (gint64) measure_text (text) },
+  if (text == NULL || !hw_group_afford (group, HW_COST_UNSTORED, 0, (guint64) measure_text (text),
                                         HW_PRIORITY_JOB, NULL))
     return;
   self->progress = g_strdelimit (g_strdup (text), "\r\n", ' ');
-  group->unstored_bytes += measure_text (text);
+  hw_costs_add (group->costs, HW_COST_UNSTORED, 0, measure_text (text));
   report (self, HW_REPORT_PROGRESS, self->progress);
 }
 
-void
-hw_job_set_state (HwJob *self, HwJobState state)
+static void
+set_state (HwJob *self, HwJobState state)
 {
   leave (self);
   self->state = state;
@@ -311,7 +266,7 @@ hw_job_set_state (HwJob *self, HwJobState state)
   arm_timer (self);
   if (!hw_job_has_lease (self))
     {
-      hw_job_set_worker (self, NULL);
+      set_worker (self, NULL);
       hw_job_set_progress (self, NULL);
     }
   /* The held jobs may now exceed their capacity. */
@@ -319,9 +274,35 @@ hw_job_set_state (HwJob *self, HwJobState state)
     hw_groups_wake (self->queue->group->groups);
 }
 
-void
-hw_job_extend (HwJob *self, guint lease_ms)
+HwLeasedJob
+hw_job_start (HwJob *self, HwEvent *event, HwWorker *worker, guint lease_ms, guint64 delivery)
 {
+  HwGroup *group = self->queue->group;
+  HwInstant now = group->groups->tasks->now;
+  HwLeasedJob leased = { .attempt = ++self->facts.attempts, .event = hw_event_ref (event) };
+
+  hw_job_queue_end_turn (self->queue, event);
+  self->token = ++group->jobs->last_token;
+  self->signature = hw_receipt_sign (group->key, self->facts.id, self->token);
+  self->lease_ms = lease_ms;
+  self->delivery = delivery;
+  self->time_ms = now.real_us / 1000;
+  self->started_us = now.monotonic_us;
+  self->outage_ms = get_outage_ms (group->groups);
+  set_origin (self, event->principal, hw_event_get_topic (event));
+  set_state (self, HW_JOB_IN_FLIGHT);
+  report (self, HW_REPORT_STARTED, NULL);
+  set_worker (self, worker);
+  hw_receipt_write (&(HwReceipt){ TRUE, self->signature, self->facts.id, self->token },
+                    leased.receipt);
+  return leased;
+}
+
+void
+hw_job_extend (HwJob *self, HwWorker *worker, guint lease_ms)
+{
+  if (worker != NULL)
+    set_worker (self, worker);
   if (lease_ms != HW_UNSET && lease_ms != self->lease_ms)
     {
       self->lease_ms = lease_ms;
@@ -339,11 +320,44 @@ hw_job_hold (HwJob *self)
   hw_job_touch (self);
 }
 
-HwEvent *
-hw_group_load_event (HwGroup *self, guint64 id, guint n_queues, gboolean *is_lost)
+void
+hw_group_stop_jobs (HwGroup *self)
 {
-  self->has_used_cache = TRUE;
-  return hw_log_cache_get (&self->cache, id, n_queues, is_lost);
+  for (GTreeNode *at = g_tree_node_first (self->jobs->all); at != NULL; at = g_tree_node_next (at))
+    hw_tasks_cancel (self->groups->tasks, &((HwJob *) g_tree_node_value (at))->task);
+}
+
+static gboolean
+is_genuine (const HwReceipt *self, const HwJob *job)
+{
+  const HwGroup *group = job->queue->group;
+
+  if (!self->is_signed)
+    return job->has_old_receipt && self->proof == group->nonce;
+  return self->proof == (job->signature != 0 && self->token == job->token
+                           ? job->signature
+                           : hw_receipt_sign (group->key, job->facts.id, self->token));
+}
+
+HwJob *
+hw_job_find_by_receipt (const HwGroup *group, const char *receipt, gboolean *holds_lease)
+{
+  HwReceipt parsed = { 0 };
+  HwJob *job = hw_receipt_parse (&parsed, receipt) ? hw_job_find (group, parsed.id) : NULL;
+
+  if (job != NULL && !is_genuine (&parsed, job))
+    job = NULL;
+  *holds_lease = job != NULL && hw_job_has_lease (job) && job->token == parsed.token;
+  return job;
+}
+
+HwJob *
+hw_job_find_lease (const HwGroup *group, const char *receipt)
+{
+  gboolean holds_lease;
+  HwJob *job = hw_job_find_by_receipt (group, receipt, &holds_lease);
+
+  return holds_lease ? job : NULL;
 }
 
 /* --- Life cycle ------------------------------------------------------------------------------- */
@@ -357,7 +371,7 @@ set_reason (HwJob *self, const char *reason, gsize length)
 
   g_free (self->reason);
   self->reason = length > 0 ? g_strndup (reason, length) : NULL;
-  group->text_bytes += growth;
+  hw_costs_add (group->costs, HW_COST_JOBS, 0, growth);
   group->groups->reason_bytes += growth;
 }
 
@@ -367,7 +381,8 @@ add_job (HwJob job)
   HwJob *self = g_memdup2 (&job, sizeof job);
 
   self->worker_link.data = self;
-  g_tree_insert (self->queue->group->jobs, &self->id, self);
+  hw_costs_add (self->queue->group->costs, HW_COST_JOBS, 1, 0);
+  g_tree_insert (self->queue->group->jobs->all, &self->facts.id, self);
   enter (self);
   return self;
 }
@@ -378,24 +393,29 @@ hw_job_new (HwJobQueue *queue)
   HwBacklogEntry first = queue->backlog.first;
 
   hw_job_queue_pop (queue);
-  return add_job (
-    (HwJob){ first.id, queue, .origin.published_ms = first.time_ms, .size = (guint32) first.size });
+  return add_job ((HwJob){
+    { first.id, .origin.published_ms = first.time_ms }, queue, .size = (guint32) first.size });
 }
 
 HwJob *
-hw_job_load (HwGroup *group, HwJob stored, const char *reason)
+hw_job_load (HwGroup *group, const HwJob *stored)
 {
   HwInstant now = group->groups->tasks->now;
+  HwJob job = *stored;
   HwJob *self;
 
-  stored.queue = &group->unscanned;
-  stored.outage_ms = hw_groups_get_outage_ms (group->groups);
-  stored.started_us = now.monotonic_us;
+  job.facts.origin = (HwOrigin){ 0 };
+  job.reason = NULL;
+  job.queue = &group->queues->unassigned;
+  job.is_saved = group->groups->is_durable;
+  job.outage_ms = get_outage_ms (group->groups);
+  job.started_us = now.monotonic_us;
   /* Version 0.2 has not stored when a job started, and the time without a leader does not count. */
-  if (!stored.has_old_receipt && group->groups->log->contact == NULL)
-    stored.started_us -= MAX (now.real_us - stored.time_ms * 1000, 0);
-  self = add_job (stored);
-  set_reason (self, reason, strlen (reason));
+  if (!job.has_old_receipt && !hw_log_is_led_here (group->groups->log))
+    job.started_us -= MAX (now.real_us - job.time_ms * 1000, 0);
+  self = add_job (job);
+  set_origin (self, stored->facts.origin.principal, stored->facts.origin.topic);
+  set_reason (self, stored->reason, strlen (stored->reason));
   arm_timer (self);
   return self;
 }
@@ -406,8 +426,8 @@ hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event)
   leave (self);
   self->queue = queue;
   self->size = (guint32) hw_event_get_size (event);
-  self->origin.published_ms = hw_event_get_timestamp (event) / 1000;
-  hw_job_set_origin (self, event->principal, hw_event_get_topic (event));
+  self->facts.origin.published_ms = hw_event_get_timestamp (event) / 1000;
+  set_origin (self, event->principal, hw_event_get_topic (event));
   hw_groups_ref_event (queue->group->groups, event);
   enter (self);
 }
@@ -417,49 +437,65 @@ hw_job_remove (HwJob *self)
 {
   HwGroup *group = self->queue->group;
 
-  hw_job_delete_record (self);
+  if (self->is_saved)
+    hw_group_delete_named (group, g_strdup_printf ("job %" G_GUINT64_FORMAT, self->facts.id));
+  hw_group_touch (group);
+  hw_costs_add (group->costs, HW_COST_JOBS, -1, 0);
   leave (self);
   hw_job_queue_schedule (self->queue);
-  g_tree_remove (group->jobs, &self->id);
-  hw_job_set_worker (self, NULL);
+  g_tree_remove (group->jobs->all, &self->facts.id);
+  set_worker (self, NULL);
   hw_tasks_cancel (group->groups->tasks, &self->task);
   set_reason (self, NULL, 0);
   hw_job_set_progress (self, NULL);
-  if (self->origin.topic != NULL)
+  if (self->facts.origin.topic != NULL)
     {
-      group->unstored_bytes -= measure_text (self->origin.topic) + REF_STRING_OVERHEAD;
-      g_ref_string_release ((char *) self->origin.topic);
+      hw_costs_add (group->costs, HW_COST_UNSTORED, 0,
+                    -measure_text (self->facts.origin.topic) - REF_STRING_OVERHEAD);
+      g_ref_string_release ((char *) self->facts.origin.topic);
     }
-  g_clear_pointer (&self->origin.principal, hw_principal_unref);
+  g_clear_pointer (&self->facts.origin.principal, hw_principal_unref);
   if (self->size > 0)
-    hw_groups_unref_event (group->groups, self->id);
+    hw_groups_unref_event (group->groups, self->facts.id);
   g_free (self);
 }
 
 static void
-end (HwJob *self, HwMark mark, HwJobStatus status)
+end (HwJob *self, HwJobEnd how, HwJobStatus status)
 {
   HwGroup *group = self->queue->group;
-  guint64 id = self->id;
+  guint64 id = self->facts.id;
 
   hw_job_remove (self);
-  hw_group_mark (group, id, mark);
+  hw_group_record_end (group, id, how);
   hw_group_notify (group, id, status);
 }
 
-void
-hw_job_succeed (HwJob *self, const char *result)
+static void
+finish (HwJob *self)
 {
-  hw_group_count_done (self->queue->group);
-  if (result != NULL)
-    hw_job_add_result (self, result);
-  report (self, HW_REPORT_DONE, result);
+  end (self, HW_END_DONE, HW_STATUS_DONE);
 }
 
 void
-hw_job_finish (HwJob *self)
+hw_job_ack (HwJob *self, gboolean holds_lease, const char *result)
 {
-  end (self, HW_MARK_DONE, HW_STATUS_DONE);
+  HwGroup *group = self->queue->group;
+
+  if (self->state != HW_JOB_ACKED_LATE)
+    {
+      hw_group_add_count (group, HW_JOB_DONE, 1);
+      if (result != NULL)
+        hw_group_add_result (group, &self->facts, result);
+      report (self, HW_REPORT_DONE, result);
+    }
+  if (holds_lease || !group->options.is_ordered || !hw_job_has_lease (self))
+    finish (self);
+  else if (self->state == HW_JOB_IN_FLIGHT)
+    {
+      set_state (self, HW_JOB_ACKED_LATE);
+      hw_group_notify (group, self->facts.id, HW_STATUS_DONE);
+    }
 }
 
 void
@@ -469,30 +505,30 @@ hw_job_lose (HwJob *self)
 
   if (self->state == HW_JOB_ACKED_LATE)
     {
-      hw_job_finish (self);
+      finish (self);
       return;
     }
-  hw_group_count_lost (group, group->is_deleted ? 0 : 1);
-  end (self, HW_MARK_LOST, HW_STATUS_UNKNOWN);
+  hw_group_add_count (group, HW_JOB_LOST, group->is_deleted ? 0 : 1);
+  end (self, HW_END_LOST, HW_STATUS_UNKNOWN);
 }
 
 /* A discarded dead letter counts as done. */
 static void
 end_cancelled (HwJob *self)
 {
-  if (self->state == HW_JOB_FAILED)
-    hw_group_count_done (self->queue->group);
-  else
-    self->queue->group->n_cancelled++;
+  hw_group_add_count (self->queue->group,
+                      self->state == HW_JOB_FAILED ? HW_JOB_DONE : HW_JOB_CANCELLED, 1);
   report (self, HW_REPORT_CANCELLED, self->reason);
-  end (self, HW_MARK_CANCELLED, HW_STATUS_CANCELLED);
+  end (self, HW_END_CANCELLED, HW_STATUS_CANCELLED);
 }
 
 void
 hw_job_cancel (HwJob *self, const char *topic)
 {
-  hw_job_set_origin (
-    self, hw_unfinished_next (&self->queue->group->groups->unfinished, self->id).principal, topic);
+  set_origin (self,
+              hw_unfinished_next (&self->queue->group->groups->unfinished, self->facts.id)
+                .principal,
+              topic);
   if (!hw_job_has_lease (self))
     {
       end_cancelled (self);
@@ -508,7 +544,7 @@ static gboolean
 is_superseded (const HwJobQueue *queue, const HwJob *job)
 {
   return queue->group->options.is_newest_only && queue->name != NULL && *queue->name != ' ' &&
-         (job != NULL ? queue->backlog.length > 0 || queue->dispatched_id > job->id
+         (job != NULL ? queue->backlog.length > 0 || queue->dispatched_id > job->facts.id
                       : queue->backlog.length > queue->n_skipped + 1);
 }
 
@@ -524,15 +560,15 @@ hw_job_queue_supersede (HwJobQueue *self, HwJob *job)
   return TRUE;
 }
 
-void
-hw_job_requeue (HwJob *self, HwJobState state)
+static void
+requeue (HwJob *self, HwJobState state)
 {
   if (self->is_cancelled || is_superseded (self->queue, self))
     {
       end_cancelled (self);
       return;
     }
-  hw_job_set_state (self, state);
+  set_state (self, state);
   if (state == HW_JOB_RETRYING)
     report (self, HW_REPORT_RETRYING, self->reason);
 }
@@ -542,11 +578,11 @@ hw_job_release (HwJob *self)
 {
   if (self->state == HW_JOB_ACKED_LATE)
     {
-      hw_job_finish (self);
+      finish (self);
       return;
     }
-  self->attempts -= self->is_cancelled ? 0 : 1;
-  hw_job_requeue (self, HW_JOB_WAITING);
+  self->facts.attempts -= self->is_cancelled ? 0 : 1;
+  requeue (self, HW_JOB_WAITING);
 }
 
 static gint64
@@ -554,7 +590,7 @@ get_pause_ms (const HwJob *self)
 {
   gint64 pause_ms = self->queue->group->options.retry_ms;
 
-  for (guint i = 1; i < self->attempts && pause_ms < HW_GROUP_RETRY_MS_MAX; i++)
+  for (guint i = 1; i < self->facts.attempts && pause_ms < HW_GROUP_RETRY_MS_MAX; i++)
     pause_ms *= RETRY_FACTOR;
   return MIN (pause_ms, HW_GROUP_RETRY_MS_MAX);
 }
@@ -571,7 +607,7 @@ shorten (HwGroup *group, const char *reason)
 
   if (max > SHORT_REASON_MAX &&
       (groups->reason_bytes + max > hw_groups_get_byte_limit (groups) / REASONS_DIVISOR ||
-       !hw_group_afford (group, hw_group_measure_jobs (group, 0, max), HW_PRIORITY_NORMAL, NULL)))
+       !hw_group_afford (group, HW_COST_JOBS, 0, max, HW_PRIORITY_NORMAL, NULL)))
     max = SHORT_REASON_MAX;
   if (length <= max)
     return g_strdup (reason);
@@ -581,28 +617,57 @@ shorten (HwGroup *group, const char *reason)
   return g_strdup_printf ("%.*s" CUT_MARK "%s", (int) (end - reason), reason, tail);
 }
 
-void
-hw_job_fail (HwJob *self, const HwNackOptions *options)
+static void
+fail (HwJob *self, const HwNackOptions *options)
 {
   HwGroup *group = self->queue->group;
   g_autofree char *reason = NULL;
 
   if (self->state == HW_JOB_ACKED_LATE)
     {
-      hw_job_finish (self);
+      finish (self);
       return;
     }
   set_reason (self, NULL, 0);
   reason = shorten (group, options->reason != NULL ? options->reason : "");
   set_reason (self, reason, strlen (reason));
   self->time_ms = group->groups->tasks->now.real_us / 1000;
-  if (!self->is_cancelled && (options->is_final || self->attempts >= group->options.attempts))
+  if (!self->is_cancelled && (options->is_final || self->facts.attempts >= group->options.attempts))
     {
-      hw_job_set_state (self, HW_JOB_FAILED);
-      hw_group_notify (group, self->id, HW_STATUS_FAILED);
+      set_state (self, HW_JOB_FAILED);
+      hw_group_notify (group, self->facts.id, HW_STATUS_FAILED);
       report (self, HW_REPORT_FAILED, self->reason);
       return;
     }
   self->time_ms += options->delay_ms != HW_UNSET ? options->delay_ms : get_pause_ms (self);
-  hw_job_requeue (self, HW_JOB_RETRYING);
+  requeue (self, HW_JOB_RETRYING);
+}
+
+void
+hw_job_nack (HwJob *self, const HwNackOptions *options)
+{
+  /* The worker has survived this job. */
+  self->is_suspect = FALSE;
+  fail (self, options);
+}
+
+/* Nobody knows which of several jobs is to blame, unless one was there the last time too. */
+void
+hw_job_abandon (HwJob *self, gboolean held_several)
+{
+  gboolean is_to_blame = !held_several || self->is_suspect;
+
+  self->is_suspect |= held_several;
+  if (is_to_blame)
+    fail (self, &(HwNackOptions){ .reason = "worker_died", .delay_ms = HW_UNSET });
+  else
+    hw_job_release (self);
+}
+
+void
+hw_job_retry (HwJob *self)
+{
+  if (self->state == HW_JOB_FAILED)
+    self->facts.attempts = 0;
+  requeue (self, HW_JOB_WAITING);
 }

@@ -1,12 +1,20 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Creating, changing and deleting a group take effect with the commit of its definition, and are
- * undone if that fails. The jobs and records of a deleted group are then freed in slices. If
- * headwayd stops meanwhile, the next start deletes the records that have no definition. */
 #include "config.h"
+
+#include "engine/groups/lifecycle.h"
 
 #include "base/error.h"
 #include "base/random.h"
-#include "engine/groups/private.h"
+#include "engine/groups/changes.h"
+#include "engine/groups/costs.h"
+#include "engine/groups/definition.h"
+#include "engine/groups/held.h"
+#include "engine/groups/queries.h"
+#include "engine/groups/records.h"
+#include "engine/groups/relay.h"
+#include "engine/groups/scan.h"
+#include "engine/groups/take.h"
+#include "engine/groups/trouble.h"
 #include "engine/log/store.h"
 
 /* No envelope is smaller, so this bounds the number of stored events. */
@@ -40,56 +48,41 @@ hw_group_retire (HwGroup *self, const GError *error)
   g_ptr_array_remove (groups->list, self);
   g_ptr_array_add (groups->deleted, self);
   self->is_deleted = TRUE;
-  hw_capacity_review (groups);
+  hw_groups_review_unclaimed (groups);
   hw_groups_wake (groups);
   hw_group_end_takes (self, error);
   hw_groups_end_queries (groups, self, error);
 }
 
-/* Returns: whether the outbox of a deleted group is empty. */
-static gboolean
-drain_outbox (HwGroup *self)
+void
+hw_group_confirm_deletion (HwGroup *self)
 {
-  g_autoptr (GError) error =
-               g_error_new_literal (HW_ERROR, HW_ERROR_NO_SUCH_GROUP, "the group was deleted");
+  HwReplyFunc done = g_steal_pointer (&self->deleted);
 
-  if (g_tree_nnodes (self->outbox.waiting) > 0 && self->outbox.refused_us == 0 &&
-      !self->groups->is_closed)
-    {
-      hw_group_send_reports (self);
-      return FALSE;
-    }
-  for (; g_tree_nnodes (self->outbox.waiting) > 0; hw_group_remove_first_report (self))
-    hw_group_count_dropped_report (self, error);
-  self->next_log_us = 0;
-  hw_group_log_trouble (self, self->groups->tasks->now);
-  return TRUE;
+  if (done != NULL)
+    done (&(HwReply){ 0 }, NULL, self->deleted_data);
 }
 
 void
 hw_groups_collect (HwGroups *self)
 {
   HwGroup *group = self->deleted->len > 0 ? self->deleted->pdata[0] : NULL;
-  HwReplyFunc done;
-  gpointer user_data;
   gboolean is_empty;
 
-  if (group == NULL || group->n_commits > 0 || group->outbox.n_publishing > 0 ||
-      !drain_outbox (group))
+  if (group == NULL || group->n_commits > 0 || !hw_group_drain_reports (group))
     return;
+  hw_group_log_trouble (group, TRUE);
   is_empty = hw_group_empty (group, HW_SLICE_JOBS);
-  hw_group_delete_head (group);
+  hw_group_delete_named (group, g_strdup ("head"));
   hw_group_charge (group);
   hw_groups_end_slice (self);
   if (!is_empty)
     return;
-  done = group->deleted;
-  user_data = group->deleted_data;
-  hw_group_free (g_ptr_array_remove_index (self->deleted, 0));
-  hw_capacity_review (self);
+  g_ptr_array_remove_index (self->deleted, 0);
+  hw_groups_review_unclaimed (self);
   hw_groups_charge (self);
-  if (done != NULL)
-    done (&(HwReply){ 0 }, NULL, user_data);
+  hw_group_confirm_deletion (group);
+  hw_group_free (group);
 }
 
 /* --- Commits --------------------------------------------------------------------------------- */
@@ -107,10 +100,8 @@ undo (Change *self, const GError *error)
       return;
     }
   hw_fields_parse (self->former, hw_group_option_fields, &options, NULL, NULL);
-  hw_group_set_options (group, &options, HW_FIELDS_ALL);
+  hw_group_set_options (group, &options, HW_FIELDS_ALL, g_steal_pointer (&self->former_reporter));
   hw_fields_clear (hw_group_option_fields, &options);
-  g_clear_pointer (&group->outbox.reporter, g_variant_unref);
-  group->outbox.reporter = g_steal_pointer (&self->former_reporter);
   hw_group_put_definition (group);
 }
 
@@ -146,15 +137,14 @@ on_committed (const GError *error, gpointer user_data)
     undo (self, error);
   else if (self->kind == DELETE && !group->is_deleted)
     complete_deletion (self);
-  hw_capacity_review (groups);
+  hw_groups_review_unclaimed (groups);
   hw_groups_wake (groups);
-  reply.group =
-    hw_group_describe (group, groups->is_stopped ? (HwInstant){ 0 } : groups->tasks->now);
+  reply.group = hw_group_describe (group, hw_groups_get_time (groups));
   if (self->done != NULL)
     self->done (error == NULL ? &reply : NULL, error, self->user_data);
   g_variant_unref (self->former);
   g_clear_pointer (&self->former_reporter, g_variant_unref);
-  hw_groups_unref (groups);
+  hw_groups_release (groups);
 }
 
 /* Returns: (transfer full): remembers @group as it is now. */
@@ -162,7 +152,7 @@ static Change *
 begin_change (HwGroup *group, Kind kind, HwReplyFunc done, gpointer user_data)
 {
   Change *self = g_new (Change, 1);
-  GVariant *reporter = group->outbox.reporter;
+  GVariant *reporter = group->reporter;
 
   *self = (Change){ g_rc_box_acquire (group->groups),
                     group,
@@ -186,12 +176,13 @@ commit (Change *self)
   hw_log_commit (log, on_committed, self);
 }
 
-static void
-set_reporter (HwGroup *self, const HwCaller *caller)
+/* Returns: (transfer full) (nullable). */
+static GVariant *
+save_reporter (const HwGroupOptions *options, const HwCaller *caller)
 {
-  g_clear_pointer (&self->outbox.reporter, g_variant_unref);
-  if (hw_group_reports (self))
-    self->outbox.reporter = g_variant_ref_sink (hw_caller_save (caller));
+  return options->report_to != NULL && *options->report_to != '\0'
+           ? g_variant_ref_sink (hw_caller_save (caller))
+           : NULL;
 }
 
 /* --- Changes --------------------------------------------------------------------------------- */
@@ -225,7 +216,7 @@ check_quota (HwGroup *self, gboolean may_all, GError **error)
   HwShare share = { "consumer groups", "the limit per bus", HW_GROUPS_MAX,
                     groups->list->len + groups->deleted->len + 1, 1 };
   guint64 n_events = MAX (log->stored_bytes / ENVELOPE_BYTES_MIN, log->ring.length);
-  HwCost cost = hw_measure_definition (self->definition);
+  HwCost cost = hw_group_measure_definition (self);
   guint n_scans = 1;
 
   for (guint i = 0; i < groups->list->len; i++)
@@ -233,10 +224,12 @@ check_quota (HwGroup *self, gboolean may_all, GError **error)
       const HwGroup *other = groups->list->pdata[i];
 
       share.own += other->owner.account == self->owner.account ? 1 : 0;
-      n_scans += other->is_scanning && other->owner.account == self->owner.account ? 1 : 0;
+      n_scans +=
+        other->position->is_scanning && other->owner.account == self->owner.account ? 1 : 0;
     }
-  cost.memory +=
-    hw_measure_backlog (MIN (n_events, log->last_id - self->start_id) * n_scans).memory;
+  cost.memory += hw_group_measure (self, HW_COST_BACKLOG,
+                                   MIN (n_events, log->last_id - self->start_id) * n_scans, 0)
+                   .memory;
   /* Only a group can empty a queue that has filled the disk. */
   if (groups->refuses && share.all == 1)
     cost.disk = cost.bus_disk = 0;
@@ -255,31 +248,31 @@ hw_groups_add (HwGroups *self,
                GError **error)
 {
   guint64 first_id = hw_groups_get_first_kept (self);
+  HwGroup identity = { 0 };
   HwGroup *group;
 
   if (!check_changeable (self, name, "the group is not created", error))
     return NULL;
-  if (self->counts_unclaimed)
+  if (self->scan->counts_unclaimed)
     first_id = MIN (first_id, hw_unfinished_next (&self->unfinished, 1).id);
   if (self->list->len == 0)
-    first_id = MIN (first_id, self->unclaimed_id);
-  group = hw_group_new (self, name, options);
-  group->owner = hw_owner_of_caller (caller);
-  group->seen_id = self->log->last_id;
-  group->start_id = group->ack_floor =
-    options->from == HW_FROM_NOW ? self->log->last_id : first_id - 1;
+    first_id = MIN (first_id, self->scan->unclaimed_id);
+  identity.owner = hw_owner_of_caller (caller);
+  identity.start_id = options->from == HW_FROM_NOW ? self->log->last_id : first_id - 1;
+  identity.reporter = save_reporter (options, caller);
+  hw_random_fill (identity.key, sizeof identity.key);
+  group = hw_group_new (self, name, options, &identity);
   if (!check_quota (group, caller->may_all, error))
     {
       hw_group_free (group);
       return NULL;
     }
-  hw_random_fill (group->key, sizeof group->key);
-  set_reporter (group, caller);
+  hw_group_set_seen (group, self->log->last_id);
   group->is_creating = TRUE;
   hw_group_insert (group);
   hw_groups_interrupt_waiters (self);
-  hw_group_seek (group, 1);
-  hw_capacity_review (self);
+  hw_group_begin_scan (group);
+  hw_groups_review_unclaimed (self);
   /* A short log is counted before the creator sees the group. */
   hw_groups_scan (self);
   hw_group_put_definition (group);
@@ -309,9 +302,11 @@ hw_group_change (HwGroup *self,
   if (!check_changeable (self->groups, self->name, "the group is not changed", error))
     return FALSE;
   change = begin_change (self, CHANGE, done, user_data);
-  hw_group_set_options (self, options, changed);
-  if ((changed & hw_group_option_get_bit ("report-to")) != 0)
-    set_reporter (self, caller);
+  hw_group_set_options (self, options, changed,
+                        (changed & hw_group_option_get_bit ("report-to")) != 0
+                          ? save_reporter (options, caller)
+                        : self->reporter != NULL ? g_variant_ref (self->reporter)
+                                                 : NULL);
   hw_group_put_definition (self);
   commit (change);
   return TRUE;

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Listing, awaiting, cancelling and retrying jobs. Each is a walk over the selected ids and groups,
- * which may have to read events and takes several turns of the main loop. A list with ids walks
- * twice: first to find and watch the unfinished jobs, and then, maybe after a wait, for the page.
- */
 #include "config.h"
 
+#include "engine/groups/queries.h"
+
 #include "base/error.h"
+#include "engine/groups/changes.h"
+#include "engine/groups/scan.h"
 #include "engine/groups/walk.h"
+#include "engine/groups/watches.h"
 
 #include <string.h>
 
@@ -27,6 +28,7 @@ move_to (HwJobQuery *self, GQueue *list)
   self->list = list;
   if (list != NULL)
     g_queue_push_tail_link (list, &self->link);
+  self->groups->n_waiters = self->groups->queries->waiting.length;
 }
 
 /* --- The end of a query ---------------------------------------------------------------------- */
@@ -109,7 +111,7 @@ begin_walk (HwJobQuery *self)
   if (hw_query_is_list (self))
     self->last_id = self->groups->log->last_id;
   hw_tasks_cancel (self->groups->tasks, &self->timeout);
-  move_to (self, &self->groups->queries);
+  move_to (self, &self->groups->queries->walking);
 }
 
 /* The counters of a group would reveal the jobs of others, so a caller who only tracks its own
@@ -141,7 +143,7 @@ await_commit (HwJobQuery *self)
 {
   self->phase = HW_QUERY_COMMITTING;
   self->flush = hw_groups_await_flush (self->groups, 1);
-  move_to (self, &self->groups->committing);
+  move_to (self, &self->groups->queries->committing);
 }
 
 static void
@@ -159,7 +161,7 @@ end_wait (HwJobQuery *self)
   g_ptr_array_set_size (self->watches, 0);
   self->phase = HW_QUERY_WATCHING;
   self->last_id = self->groups->log->last_id;
-  move_to (self, &self->groups->queries);
+  move_to (self, &self->groups->queries->walking);
 }
 
 static void
@@ -184,24 +186,24 @@ end_watching (HwJobQuery *self)
       return;
     }
   self->phase = HW_QUERY_WAITING;
-  move_to (self, &self->groups->waiters);
+  move_to (self, &self->groups->queries->waiting);
   hw_tasks_add (self->groups->tasks, &self->timeout, self->end_us, on_timeout, self);
   if (is_finished (self))
     await_commit (self);
 }
 
 /* Runs the query until it ends or has to wait, or @work, (inout), is spent. */
-static HwStep
+static HwWalkStatus
 run (HwJobQuery *self, int *work)
 {
   g_autoptr (GError) error = NULL;
   HwStoreState state = self->groups->log->store_state;
   guint64 count = self->reply.count;
   int before = *work;
-  HwStep step = HW_STEP_END;
+  HwWalkStatus step = HW_WALK_END;
 
   if (!hw_query_is_list (self) && !hw_groups_may_slice (self->groups))
-    return HW_STEP_PAUSED;
+    return HW_WALK_PAUSED;
   /* A change cannot be undone, so none is made while the disk is known to fail. */
   if (!hw_query_is_list (self) && self->groups->is_durable && state != HW_STORE_OK)
     error =
@@ -210,16 +212,16 @@ run (HwJobQuery *self, int *work)
     step = hw_query_walk (self, work, &error);
   self->page_work -=
     self->phase == HW_QUERY_WALKING && hw_query_is_list (self) ? before - *work : 0;
-  if (step == HW_STEP_ON && self->page_work <= 0 && self->index == 0 && self->selection.ids == NULL)
+  if (step == HW_WALK_ON && self->page_work <= 0 && self->index == 0 && self->selection.ids == NULL)
     {
       self->reply.has_more = TRUE;
       self->reply.next_id = self->id - 1;
       g_clear_pointer (&self->selection.after_group, g_free);
-      step = HW_STEP_END;
+      step = HW_WALK_END;
     }
   if (self->reply.count > count)
     hw_groups_end_slice (self->groups);
-  if (step != HW_STEP_END)
+  if (step != HW_WALK_END)
     return step;
   if (error == NULL && self->phase == HW_QUERY_WATCHING)
     end_watching (self);
@@ -227,7 +229,7 @@ run (HwJobQuery *self, int *work)
     await_commit (self);
   else
     end (self, error);
-  return HW_STEP_END;
+  return HW_WALK_END;
 }
 
 /* A failed commit is tried again, so a waiting caller goes on waiting. */
@@ -235,7 +237,7 @@ static void
 end_commit (HwJobQuery *self)
 {
   HwGroups *groups = self->groups;
-  gboolean is_committed = groups->n_committed >= self->flush;
+  gboolean is_committed = groups->flushes->n_committed >= self->flush;
   g_autoptr (GError) error = is_committed
                                ? NULL
                                : hw_error_new_unstored (groups->log->store_state != HW_STORE_OK
@@ -258,7 +260,7 @@ end_commit (HwJobQuery *self)
 static void
 end_turn (HwJobQuery *self)
 {
-  GQueue *queries = &self->groups->queries;
+  GQueue *queries = &self->groups->queries->walking;
   GList *at = self->link.next;
 
   for (guint n = queries->length - 1; n > 0; n--)
@@ -276,37 +278,40 @@ gboolean
 hw_groups_run_queries (HwGroups *self)
 {
   int work = HW_TURN_WORK;
+  gboolean has_news = FALSE;
   HwJobQuery *query;
 
-  for (GList *at = self->has_news ? self->waiters.head : NULL, *next; at != NULL; at = next)
+  for (guint i = 0; i < self->list->len; i++)
+    has_news |= hw_watches_pop_news (((HwGroup *) self->list->pdata[i])->watches);
+  for (GList *at = has_news ? self->queries->waiting.head : NULL, *next; at != NULL; at = next)
     {
       next = at->next;
       if (is_finished (at->data))
         end_wait (at->data);
     }
-  self->has_news = FALSE;
-  while ((query = g_queue_peek_head (&self->committing)) != NULL &&
-         query->flush <= self->n_answered)
+  while ((query = g_queue_peek_head (&self->queries->committing)) != NULL &&
+         query->flush <= self->flushes->n_answered)
     end_commit (query);
-  for (guint n_paused = 0; !self->is_scanning && n_paused < self->queries.length;
+  for (guint n_paused = 0; !self->scan->is_running && n_paused < self->queries->walking.length;
        work -= HW_EVENT_WORK)
     {
-      HwStep step;
+      HwWalkStatus step;
       guint64 id;
 
       if (work <= 0)
         return TRUE;
-      query = g_queue_peek_head (&self->queries);
+      query = g_queue_peek_head (&self->queries->walking);
       id = query->id;
+      self->queries->has_used_cache = TRUE;
       step = run (query, &work);
       /* It keeps its turn until it has used what it reads, or others would take the cache. */
-      if (step == HW_STEP_READING && query->id == id)
+      if (step == HW_WALK_READING && query->id == id)
         return FALSE;
-      if (step == HW_STEP_PAUSED)
-        move_to (query, &self->queries);
-      else if (step != HW_STEP_END)
+      if (step == HW_WALK_PAUSED)
+        move_to (query, &self->queries->walking);
+      else if (step != HW_WALK_END)
         end_turn (query);
-      n_paused += step == HW_STEP_PAUSED ? 1 : 0;
+      n_paused += step == HW_WALK_PAUSED ? 1 : 0;
     }
   return FALSE;
 }
@@ -317,7 +322,8 @@ hw_groups_run_queries (HwGroups *self)
 static GPtrArray *
 list_queries (HwGroups *self)
 {
-  const GQueue *lists[] = { &self->queries, &self->waiters, &self->committing };
+  const GQueue *lists[] = { &self->queries->walking, &self->queries->waiting,
+                            &self->queries->committing };
   GPtrArray *all = g_ptr_array_new ();
 
   for (gsize i = 0; i < G_N_ELEMENTS (lists); i++)
@@ -343,7 +349,7 @@ hw_groups_end_queries (HwGroups *self, const HwGroup *group, const GError *error
 void
 hw_groups_interrupt_waiters (HwGroups *self)
 {
-  for (GList *at = self->waiters.head, *next; at != NULL; at = next)
+  for (GList *at = self->queries->waiting.head, *next; at != NULL; at = next)
     {
       next = at->next;
       if (((HwJobQuery *) at->data)->selection.is_unclaimed)
@@ -393,16 +399,16 @@ hw_groups_tick_queries (HwGroups *self, HwInstant now)
   g_autoptr (GError) error = NULL;
   HwJobQuery *query;
 
-  if (!self->has_used_cache && !hw_log_reader_is_waiting (&self->cache.reader))
-    hw_log_cache_clear (&self->cache);
-  self->has_used_cache = FALSE;
-  if (self->queries.length == 0)
+  if (!self->queries->has_used_cache && !hw_log_reader_is_waiting (&self->queries->cache.reader))
+    hw_log_cache_clear (&self->queries->cache);
+  self->queries->has_used_cache = FALSE;
+  if (self->queries->walking.length == 0)
     return;
   hw_groups_wake (self);
   error = g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE,
                        "the jobs of bus \"%s\" are still being read from the disk; try again",
                        self->log->name);
-  while (self->is_scanning && (query = g_queue_peek_head (&self->queries)) != NULL &&
+  while (self->scan->is_running && (query = g_queue_peek_head (&self->queries->walking)) != NULL &&
          now.monotonic_us - query->start_us > SCAN_WAIT_US)
     end (query, error);
 }
@@ -420,7 +426,8 @@ count_places (const HwSelection *selection)
 static gboolean
 check_places (const HwGroups *self, const HwCaller *caller, guint n, GError **error)
 {
-  const GQueue *lists[] = { &self->queries, &self->waiters, &self->committing };
+  const GQueue *lists[] = { &self->queries->walking, &self->queries->waiting,
+                            &self->queries->committing };
   HwShare share = { "places for requests that wait for jobs", "the limit per bus", PLACES_MAX, n,
                     n };
   guint32 account = hw_caller_get_account (caller);
@@ -461,6 +468,7 @@ hw_groups_query (HwGroups *self,
   query = g_new (HwJobQuery, 1);
   *query = (HwJobQuery){
     .groups = self,
+    .cache = &self->queries->cache,
     .link.data = query,
     .selection = *selection,
     .operation = request->operation,
@@ -483,7 +491,7 @@ hw_groups_query (HwGroups *self,
   if (caller->standing != NULL && (!caller->may_all || caller->standing->proof != HW_PROOF_PROCESS))
     query->standing = hw_standing_ref (caller->standing);
   g_array_set_clear_func (query->reply.items, info_clear);
-  move_to (query, &self->queries);
+  move_to (query, &self->queries->walking);
   if (request->operation != HW_OPERATION_LIST_JOBS)
     begin_walk (query);
   hw_groups_wake (self);

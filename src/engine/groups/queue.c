@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "engine/groups/private.h"
+#include "engine/groups/queue.h"
+
+#include "engine/groups/costs.h"
+#include "engine/groups/finished.h"
+#include "engine/groups/held.h"
+#include "engine/groups/reports.h"
+#include "engine/groups/watches.h"
 
 #include <string.h>
 
@@ -21,10 +27,36 @@
 
 /* --- Finding the queue of an event ------------------------------------------------------------ */
 
+/* The members that order a queue change only while it is out of line. */
+static void
+unschedule (HwJobQueue *self)
+{
+  for (guint i = 0; i < G_N_ELEMENTS (self->is_ready); i++)
+    {
+      if (self->is_ready[i])
+        g_tree_remove (self->group->queues->ready[i], self);
+      self->is_ready[i] = FALSE;
+    }
+  if (g_steal_pointer (&self->idle_link.data) != NULL)
+    g_queue_unlink (&self->group->queues->idle, &self->idle_link);
+}
+
+static char *
+print_queue (const HwGroupRecord *record)
+{
+  return g_strdup_printf ("%" G_GUINT64_FORMAT, ((const HwJobQueue *) record)->dispatched_id);
+}
+
+static char *
+print_key (const HwGroupRecord *record)
+{
+  return g_strdup (((const HwJobQueue *) record)->name);
+}
+
 static gboolean
 can_afford (HwGroup *group, const char *name, HwPriority priority)
 {
-  return hw_group_afford (group, hw_group_measure_queues (group, 1, strlen (name)), priority, NULL);
+  return hw_group_afford (group, HW_COST_QUEUES, 1, strlen (name), priority, NULL);
 }
 
 static const char *
@@ -46,12 +78,12 @@ HwJobQueue *
 hw_job_queue_find (HwGroup *group, const HwEvent *event)
 {
   const char *key = get_key (group, event);
-  HwJobQueue *queue = g_hash_table_lookup (group->queues, key);
+  HwJobQueue *queue = g_hash_table_lookup (group->queues->by_name, key);
   char shared[SHARED_NAME_SIZE];
 
   if (queue == NULL)
-    queue = g_hash_table_lookup (group->queues, name_shared (key, shared));
-  return queue != NULL ? queue : g_hash_table_lookup (group->queues, LAST_QUEUE);
+    queue = g_hash_table_lookup (group->queues->by_name, name_shared (key, shared));
+  return queue != NULL ? queue : g_hash_table_lookup (group->queues->by_name, LAST_QUEUE);
 }
 
 HwJobQueue *
@@ -64,7 +96,7 @@ hw_job_queue_choose (HwGroup *group, const HwEvent *event)
   if (queue != NULL)
     return queue;
   name_shared (key, shared);
-  if (g_hash_table_size (group->queues) < QUEUES_MAX &&
+  if (g_hash_table_size (group->queues->by_name) < QUEUES_MAX &&
       can_afford (group, key, HW_PRIORITY_OPTIONAL))
     return hw_job_queue_ensure (group, key);
   return hw_job_queue_ensure (group,
@@ -74,17 +106,34 @@ hw_job_queue_choose (HwGroup *group, const HwEvent *event)
 HwJobQueue *
 hw_job_queue_ensure (HwGroup *group, const char *name)
 {
-  HwJobQueue *self = g_hash_table_lookup (group->queues, name);
+  static const HwGroupRecordKind kind = { "queue", print_queue, print_key };
+  HwJobQueue *self = g_hash_table_lookup (group->queues->by_name, name);
 
   if (self != NULL)
     return self;
   self = g_new (HwJobQueue, 1);
-  *self = (HwJobQueue){ .group = group, .name = g_strdup (name), .turn = ++group->last_turn };
-  group->text_bytes += strlen (name);
-  g_hash_table_insert (group->queues, self->name, self);
+  *self =
+    (HwJobQueue){ { .kind = &kind }, group, g_strdup (name), .turn = ++group->queues->last_turn };
+  hw_costs_add (group->costs, HW_COST_QUEUES, 1, (gint64) strlen (name));
+  g_hash_table_insert (group->queues->by_name, self->name, self);
   hw_job_queue_schedule (self);
-  hw_job_queue_touch (self);
+  hw_group_touch_record (self->group, &self->record);
   return self;
+}
+
+void
+hw_job_queue_load (HwGroup *group, const char *key, guint64 dispatched_id)
+{
+  HwJobQueue *self = hw_job_queue_ensure (group, key);
+
+  self->dispatched_id = dispatched_id;
+  hw_group_load_record (group, &self->record);
+}
+
+void
+hw_queues_load (HwQueues *self, guint64 ack_floor)
+{
+  self->ack_floor = ack_floor;
 }
 
 void
@@ -92,16 +141,31 @@ hw_job_queue_remove (HwJobQueue *self)
 {
   HwGroup *group = self->group;
 
-  hw_job_queue_delete_record (self);
-  hw_job_queue_unschedule (self);
-  if (self->dirty_link.data != NULL)
-    g_queue_unlink (&group->dirty_queues, &self->dirty_link);
-  if (group->longest == self)
-    group->longest = NULL;
-  g_hash_table_remove (group->queues, self->name);
-  group->text_bytes -= strlen (self->name);
+  hw_group_delete_record (group, &self->record);
+  unschedule (self);
+  if (group->queues->longest == self)
+    group->queues->longest = NULL;
+  g_hash_table_remove (group->queues->by_name, self->name);
+  hw_costs_add (group->costs, HW_COST_QUEUES, -1, -(gint64) strlen (self->name));
   g_free (self->name);
   g_free (self);
+}
+
+gboolean
+hw_group_compact (HwGroup *self, guint64 next_id)
+{
+  HwJobQueue *queue = hw_tree_peek (self->queues->backlogs);
+
+  self->queues->ack_floor = (queue != NULL ? queue->backlog.first.id : next_id) - 1;
+  for (guint i = 0; (queue = g_queue_peek_head (&self->queues->idle)) != NULL &&
+                    queue->dispatched_id <= self->queues->ack_floor;
+       i++)
+    {
+      if (i == HW_SLICE_JOBS)
+        return TRUE;
+      hw_job_queue_remove (queue);
+    }
+  return FALSE;
 }
 
 /* --- The order of service --------------------------------------------------------------------- */
@@ -130,67 +194,72 @@ hw_job_queue_end_turn (HwJobQueue *self, const HwEvent *event)
 {
   HwGroup *group = self->group;
   guint hash = *self->name == ' ' && group->options.max_running_per_queue == 0 &&
-                   g_hash_table_size (group->queues) >= MIXED_QUEUES_MIN
+                   g_hash_table_size (group->queues->by_name) >= MIXED_QUEUES_MIN
                  ? g_str_hash (get_key (group, event))
                  : 0;
 
-  hw_job_queue_unschedule (self);
+  unschedule (self);
   self->mixed_id = hash != 0 && hash != self->key_hash ? event->id : 0;
   self->key_hash = hash;
   if (self->mixed_id == 0)
     {
-      self->turn = ++group->last_turn;
+      self->turn = ++group->queues->last_turn;
       return;
     }
-  if (group->n_mixed_starts == 0)
+  if (group->queues->n_mixed_starts == 0)
     {
-      group->mixed_turn = ++group->last_turn;
-      group->n_mixed_starts =
-        2 * MIN ((guint) g_tree_nnodes (group->ready[FALSE]), SHARED_QUEUES) + 1;
+      group->queues->mixed_turn = ++group->queues->last_turn;
+      group->queues->n_mixed_starts =
+        2 * MIN ((guint) g_tree_nnodes (group->queues->ready[FALSE]), SHARED_QUEUES) + 1;
     }
-  group->n_mixed_starts--;
-  self->turn = group->mixed_turn;
+  group->queues->n_mixed_starts--;
+  self->turn = group->queues->mixed_turn;
 }
 
 void
-hw_job_queue_unschedule (HwJobQueue *self)
+hw_job_queue_count (HwJobQueue *self, gpointer job, HwJobState state, gboolean is_suspect, int sign)
 {
-  for (guint i = 0; i < G_N_ELEMENTS (self->is_ready); i++)
-    {
-      if (self->is_ready[i])
-        g_tree_remove (self->group->ready[i], self);
-      self->is_ready[i] = FALSE;
-    }
-  if (g_steal_pointer (&self->idle_link.data) != NULL)
-    g_queue_unlink (&self->group->idle, &self->idle_link);
+  GTree **tree = &self->waiting[is_suspect];
+
+  unschedule (self);
+  self->n_jobs += sign;
+  self->n_retrying += state == HW_JOB_RETRYING ? sign : 0;
+  self->n_leases += state == HW_JOB_IN_FLIGHT || state == HW_JOB_ACKED_LATE ? sign : 0;
+  if (state != HW_JOB_WAITING)
+    return;
+  if (*tree == NULL)
+    *tree = hw_id_tree_new (NULL);
+  if (sign > 0)
+    g_tree_insert (*tree, job, job);
+  else if (g_tree_remove (*tree, job) && g_tree_nnodes (*tree) == 0)
+    g_clear_pointer (tree, g_tree_unref);
 }
 
 void
 hw_job_queue_schedule (HwJobQueue *self)
 {
   HwGroup *group = self->group;
-  const HwJob *first = hw_tree_peek (self->waiting[FALSE]);
-  const HwJob *suspect = hw_tree_peek (self->waiting[TRUE]);
+  const guint64 *first = hw_tree_peek (self->waiting[FALSE]);
+  const guint64 *suspect = hw_tree_peek (self->waiting[TRUE]);
   gboolean is_ordered = group->options.is_ordered;
 
   if (self->name == NULL)
     return;
   if (!is_ordered || self->n_leases + self->n_retrying == 0)
     {
-      self->is_ready[TRUE] =
-        suspect != NULL && (!is_ordered || first == NULL || suspect->id < first->id);
+      self->is_ready[TRUE] = suspect != NULL && (!is_ordered || first == NULL || *suspect < *first);
       self->is_ready[FALSE] =
         (first != NULL || self->backlog.length > 0) && !(is_ordered && self->is_ready[TRUE]);
     }
   for (guint i = 0; i < G_N_ELEMENTS (self->is_ready); i++)
     if (self->is_ready[i])
-      g_tree_insert (group->ready[i], self, self);
+      g_tree_insert (group->queues->ready[i], self, self);
   if (self->n_jobs == 0 && self->backlog.length == 0)
     {
       self->idle_link.data = self;
-      g_queue_push_tail_link (&group->idle, &self->idle_link);
+      g_queue_push_tail_link (&group->queues->idle, &self->idle_link);
     }
-  if (group->takes.length > 0)
+  if (group->n_takes > 0)
     hw_groups_wake (group->groups);
 }
 
@@ -204,13 +273,15 @@ hw_job_queue_push (HwJobQueue *self, const HwEvent *event)
   hw_backlog_push (&self->backlog, (HwBacklogEntry){ event->id, hw_event_get_size (event),
                                                      hw_event_get_timestamp (event) / 1000 });
   hw_groups_ref_event (group->groups, event);
-  group->n_in_backlogs++;
-  if (group->longest == NULL || self->backlog.length > group->longest->backlog.length)
-    group->longest = self;
+  hw_group_add_count (group, HW_JOB_IN_BACKLOG, 1);
+  hw_costs_add (group->costs, HW_COST_BACKLOG, 1, 0);
+  if (group->queues->longest == NULL ||
+      self->backlog.length > group->queues->longest->backlog.length)
+    group->queues->longest = self;
   if (self->backlog.length > 1)
     return;
-  g_tree_insert (group->backlogs, &self->backlog.first.id, self);
-  hw_job_queue_unschedule (self);
+  g_tree_insert (group->queues->backlogs, &self->backlog.first.id, self);
+  unschedule (self);
   hw_job_queue_schedule (self);
 }
 
@@ -220,11 +291,11 @@ skip_cancelled (HwJobQueue *self, HwBacklog *backlog)
 {
   HwGroup *group = self->group;
 
-  if (self->n_skipped == 0 || hw_group_get_mark (group, backlog->first.id) == HW_MARK_NONE)
+  if (self->n_skipped == 0 || hw_finished_get (group->finished, backlog->first.id) == HW_END_NONE)
     return FALSE;
-  hw_group_find_marks (group, backlog->first.id)->n_skipped--;
+  hw_finished_pin (group->finished, backlog->first.id, -1);
   self->n_skipped--;
-  group->n_skipped--;
+  hw_costs_add (group->costs, HW_COST_BACKLOG, -1, 0);
   hw_backlog_pop (backlog);
   return TRUE;
 }
@@ -233,18 +304,19 @@ void
 hw_job_queue_pop (HwJobQueue *self)
 {
   self->dispatched_id = self->backlog.first.id;
-  g_tree_remove (self->group->backlogs, &self->dispatched_id);
+  g_tree_remove (self->group->queues->backlogs, &self->dispatched_id);
   hw_backlog_pop (&self->backlog);
   while (skip_cancelled (self, &self->backlog))
     continue;
-  self->group->n_in_backlogs--;
-  hw_job_queue_touch (self);
+  hw_group_add_count (self->group, HW_JOB_IN_BACKLOG, -1);
+  hw_costs_add (self->group->costs, HW_COST_BACKLOG, -1, 0);
+  hw_group_touch_record (self->group, &self->record);
   if (self->backlog.length > 0)
     {
-      g_tree_insert (self->group->backlogs, &self->backlog.first.id, self);
+      g_tree_insert (self->group->queues->backlogs, &self->backlog.first.id, self);
       return;
     }
-  hw_job_queue_unschedule (self);
+  unschedule (self);
   hw_job_queue_schedule (self);
 }
 
@@ -255,8 +327,8 @@ hw_job_queue_drop (HwJobQueue *self, gboolean is_lost)
   hw_groups_unref_event (self->group->groups, self->dispatched_id);
   if (!is_lost)
     return;
-  hw_group_count_lost (self->group, 1);
-  hw_group_mark (self->group, self->dispatched_id, HW_MARK_LOST);
+  hw_group_add_count (self->group, HW_JOB_LOST, 1);
+  hw_group_record_end (self->group, self->dispatched_id, HW_END_LOST);
   hw_group_notify (self->group, self->dispatched_id, HW_STATUS_UNKNOWN);
 }
 
@@ -280,26 +352,21 @@ void
 hw_job_queue_cancel (HwJobQueue *self, guint64 id, const char *topic)
 {
   HwGroup *group = self->group;
+  HwOrigin origin = { hw_unfinished_next (&group->groups->unfinished, id).principal, topic };
 
-  if (hw_group_reports (group))
-    hw_group_add_report (
-      group,
-      &(HwJob){
-        id, .origin = { hw_unfinished_next (&group->groups->unfinished, id).principal, topic } },
-      HW_REPORT_CANCELLED, NULL);
-  hw_group_mark (group, id, HW_MARK_CANCELLED);
+  hw_group_report (group, &(HwJobFacts){ id, origin }, HW_REPORT_CANCELLED, NULL);
+  hw_group_record_end (group, id, HW_END_CANCELLED);
   if (id == self->backlog.first.id)
     hw_job_queue_drop (self, FALSE);
   else
     {
-      hw_group_find_marks (group, id)->n_skipped++;
+      hw_finished_pin (group->finished, id, 1);
       self->n_skipped++;
-      group->n_skipped++;
-      group->n_in_backlogs--;
+      hw_group_add_count (group, HW_JOB_IN_BACKLOG, -1);
       hw_groups_unref_event (group->groups, id);
       if (self->n_skipped > self->backlog.length / 2)
         compact_backlog (self);
     }
-  group->n_cancelled++;
+  hw_group_add_count (group, HW_JOB_CANCELLED, 1);
   hw_group_notify (group, id, HW_STATUS_CANCELLED);
 }

@@ -1,32 +1,19 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A receipt names one attempt at a job. A late acknowledgment counts, so the receipts of earlier
- * attempts stay valid, and a group cannot remember them all. It signs them instead:
- *
- *   jSIGNATURE-ID-TOKEN   in hexadecimal
- *   rNONCE-ID-TOKEN       the unsigned form of version 0.2
- */
 #include "config.h"
 
+#include "engine/groups/receipt.h"
+
 #include "base/error.h"
-#include "engine/groups/private.h"
 
 #include <gnutls/crypto.h>
 
-typedef struct
-{
-  gboolean is_signed;
-  guint64 proof; /* the signature or the nonce */
-  guint64 id;
-  guint64 token;
-} Receipt;
-
 /* All messages have one length and most of the digest is dropped, so the key can simply be a
  * prefix. HMAC would hash four blocks instead of one. 56 bits keep a receipt within its size. */
-static guint64
-sign (const HwGroup *group, guint64 id, guint64 token)
+guint64
+hw_receipt_sign (const guint64 key[2], guint64 id, guint64 token)
 {
-  const guint64 message[] = { GUINT64_TO_LE (group->key[0]), GUINT64_TO_LE (group->key[1]),
-                              GUINT64_TO_LE (id), GUINT64_TO_LE (token) };
+  const guint64 message[] = { GUINT64_TO_LE (key[0]), GUINT64_TO_LE (key[1]), GUINT64_TO_LE (id),
+                              GUINT64_TO_LE (token) };
   guint64 digest[4];
 
   /* GChecksum cannot fail, but lacks the instructions for SHA and would take a quarter of the time
@@ -56,12 +43,11 @@ write_number (char *text, char separator, guint64 number)
 }
 
 void
-hw_job_write_receipt (HwJob *self, char receipt[HW_RECEIPT_SIZE])
+hw_receipt_write (const HwReceipt *self, char text[HW_RECEIPT_SIZE])
 {
-  self->signature = sign (self->queue->group, self->id, self->token);
-  receipt = write_number (receipt, 'j', self->signature);
-  receipt = write_number (receipt, '-', self->id);
-  *write_number (receipt, '-', self->token) = '\0';
+  text = write_number (text, 'j', self->proof);
+  text = write_number (text, '-', self->id);
+  *write_number (text, '-', self->token) = '\0';
 }
 
 /* Reads @separator and a hexadecimal number, and moves @text past them. */
@@ -81,55 +67,22 @@ read_number (const char **text, char separator, guint64 *number)
   return at > start;
 }
 
-static gboolean
-parse_receipt (const char *text, Receipt *receipt)
+gboolean
+hw_receipt_parse (HwReceipt *self, const char *text)
 {
-  receipt->is_signed = *text == 'j';
-  return read_number (&text, receipt->is_signed ? 'j' : 'r', &receipt->proof) &&
-         read_number (&text, '-', &receipt->id) && read_number (&text, '-', &receipt->token) &&
+  self->is_signed = *text == 'j';
+  return read_number (&text, self->is_signed ? 'j' : 'r', &self->proof) &&
+         read_number (&text, '-', &self->id) && read_number (&text, '-', &self->token) &&
          *text == '\0';
-}
-
-static gboolean
-is_genuine (const Receipt *self, const HwJob *job)
-{
-  const HwGroup *group = job->queue->group;
-
-  if (!self->is_signed)
-    return job->has_old_receipt && self->proof == group->nonce;
-  return self->proof == (job->signature != 0 && self->token == job->token
-                           ? job->signature
-                           : sign (group, self->id, self->token));
-}
-
-HwJob *
-hw_receipt_find_job (const HwGroup *group, const char *receipt, gboolean *holds_lease)
-{
-  Receipt parsed = { 0 };
-  HwJob *job = parse_receipt (receipt, &parsed) ? g_tree_lookup (group->jobs, &parsed.id) : NULL;
-
-  if (job != NULL && !is_genuine (&parsed, job))
-    job = NULL;
-  *holds_lease = job != NULL && hw_job_has_lease (job) && job->token == parsed.token;
-  return job;
-}
-
-HwJob *
-hw_receipt_find_lease (const HwGroup *group, const char *receipt)
-{
-  gboolean holds_lease;
-  HwJob *job = hw_receipt_find_job (group, receipt, &holds_lease);
-
-  return holds_lease ? job : NULL;
 }
 
 gboolean
 hw_receipts_check (const char *const *receipts, GError **error)
 {
-  Receipt receipt;
+  HwReceipt receipt;
 
   for (guint i = 0; receipts[i] != NULL; i++)
-    if (!parse_receipt (receipts[i], &receipt))
+    if (!hw_receipt_parse (&receipt, receipts[i]))
       {
         g_set_error (error, HW_ERROR, HW_ERROR_INVALID_OPTION,
                      "receipt number %u is not valid; pass the \"receipt\" of a job unchanged",

@@ -1,9 +1,18 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "engine/groups/records.h"
+
 #include "base/digits.h"
 #include "base/random.h"
-#include "engine/groups/private.h"
+#include "engine/groups/definition.h"
+#include "engine/groups/finished.h"
+#include "engine/groups/held.h"
+#include "engine/groups/job.h"
+#include "engine/groups/reports.h"
+#include "engine/groups/results.h"
+#include "engine/groups/scan.h"
+#include "engine/groups/throttle.h"
 #include "engine/log/store.h"
 
 #include <string.h>
@@ -15,7 +24,7 @@
  *   * floor          below this id, a queue has no jobs for a group that is yet to come
  *   NAME head        ack floor, counters and epoch
  *   NAME job ID      numbers, the origin and delivery of a job in flight, and the reason
- *   NAME marks ID    how the jobs from that id on have ended, see outcomes.c
+ *   NAME marks ID    how the jobs from that id on have ended, see finished.c
  *   NAME queue KEY   the last dispatched id
  *   NAME report N    see reports.c
  *   NAME result TIME see results.c
@@ -31,29 +40,8 @@
 
 #define FLOOR_RECORD "* floor"
 
-/* In a slice, a longer record counts as several. */
-#define RECORD_BYTES 256
-
 /* Upgrading records moves events of up to this size in one commit. */
 #define UPGRADE_BYTES ((gsize) 1024 * 1024)
-
-enum
-{
-  HEAD_ACK_FLOOR,
-  HEAD_SEEN_ID,
-  HEAD_IN_BACKLOGS,
-  HEAD_DONE,
-  HEAD_LOST,
-  HEAD_UNKNOWN_LOSS,
-  HEAD_UNREPORTED,
-  HEAD_UNREPORTED_LOSS,
-  HEAD_LAST_START_US, /* since 1970. Format 3 ends before it */
-  HEAD_CANCELLED,
-  HEAD_UNKNOWN_ID,
-  HEAD_EXPIRED_RESULT_ID,
-  HEAD_DROPPED_REPORTS,
-  N_HEAD_NUMBERS
-};
 
 enum
 {
@@ -93,27 +81,29 @@ print_numbers (const guint64 *numbers, guint n)
   return text;
 }
 
+/* @n_jobs: count as if they were in the backlogs. */
 static char *
-print_head (const HwGroup *self, guint64 n_in_backlogs)
+print_head (const HwGroup *self, guint64 n_jobs)
 {
-  HwInstant now = self->groups->is_stopped ? self->groups->stop_time : self->groups->tasks->now;
-  const guint64 numbers[N_HEAD_NUMBERS] = {
-    [HEAD_LAST_START_US] =
-      (guint64) MAX (now.real_us - (now.monotonic_us - self->last_start_us), 0),
-    [HEAD_ACK_FLOOR] = self->ack_floor,
-    [HEAD_SEEN_ID] = self->seen_id,
-    [HEAD_IN_BACKLOGS] = n_in_backlogs + self->n_unscanned,
-    [HEAD_DONE] = self->n_done,
-    [HEAD_CANCELLED] = self->n_cancelled,
-    [HEAD_UNKNOWN_ID] = self->unknown_id,
-    [HEAD_EXPIRED_RESULT_ID] = self->expired_result_id,
-    [HEAD_DROPPED_REPORTS] = self->outbox.n_dropped,
-    [HEAD_LOST] = self->n_lost,
-    [HEAD_UNKNOWN_LOSS] = (guint64) self->has_unknown_loss,
-    [HEAD_UNREPORTED] = self->n_unreported,
-    [HEAD_UNREPORTED_LOSS] = (guint64) self->has_unreported_loss,
+  HwInstant now = hw_groups_get_time (self->groups);
+  const guint64 numbers[HW_N_HEAD_NUMBERS] = {
+    [HW_HEAD_LAST_START_US] =
+      (guint64) MAX (now.real_us - (now.monotonic_us - self->throttle->last_start_us), 0),
+    [HW_HEAD_ACK_FLOOR] = self->queues->ack_floor,
+    [HW_HEAD_SEEN_ID] = self->position->seen_id,
+    [HW_HEAD_IN_BACKLOGS] =
+      n_jobs + hw_group_count (self, HW_JOB_IN_BACKLOG) + hw_group_count (self, HW_JOB_UNSCANNED),
+    [HW_HEAD_DONE] = hw_group_count (self, HW_JOB_DONE),
+    [HW_HEAD_CANCELLED] = hw_group_count (self, HW_JOB_CANCELLED),
+    [HW_HEAD_UNKNOWN_ID] = self->finished->unknown_id,
+    [HW_HEAD_EXPIRED_RESULT_ID] = self->results->expired_id,
+    [HW_HEAD_DROPPED_REPORTS] = self->reports->n_dropped,
+    [HW_HEAD_LOST] = hw_group_count (self, HW_JOB_LOST),
+    [HW_HEAD_UNKNOWN_LOSS] = (guint64) self->counters->has_unknown_loss,
+    [HW_HEAD_UNREPORTED] = self->counters->n_unreported,
+    [HW_HEAD_UNREPORTED_LOSS] = (guint64) self->counters->has_unreported_loss,
   };
-  GString *text = print_numbers (numbers, N_HEAD_NUMBERS);
+  GString *text = print_numbers (numbers, HW_N_HEAD_NUMBERS);
 
   return g_string_free (g_string_append (text, self->groups->log->epoch), FALSE);
 }
@@ -126,7 +116,7 @@ print_job (const HwJob *job)
     [JOB_FLAGS] = (job->is_held ? FLAG_HELD : 0) | (job->is_suspect ? FLAG_SUSPECT : 0) |
                   (job->has_old_receipt ? FLAG_OLD_RECEIPT : 0) |
                   (job->is_cancelled ? FLAG_CANCELLED : 0),
-    [JOB_ATTEMPTS] = job->attempts,
+    [JOB_ATTEMPTS] = job->facts.attempts,
     [JOB_TOKEN] = hw_job_has_lease (job) ? job->token : 0,
     [JOB_LEASE_MS] = hw_job_has_lease (job) ? job->lease_ms : 0,
     [JOB_TIME_MS] = (guint64) job->time_ms,
@@ -134,48 +124,13 @@ print_job (const HwJob *job)
   GString *text = print_numbers (numbers, N_JOB_NUMBERS);
 
   /* After a start, its worker may settle it before the scan has found the event. */
-  if (hw_job_has_lease (job) && job->origin.topic != NULL)
+  if (hw_job_has_lease (job) && job->facts.origin.topic != NULL)
     g_string_append_printf (g_string_truncate (text, text->len - 1), "\t%s\t%s\n",
-                            job->origin.principal->name, job->origin.topic);
-  if (hw_job_has_lease (job) && job->origin.topic != NULL && job->delivery != 0)
+                            job->facts.origin.principal->name, job->facts.origin.topic);
+  if (hw_job_has_lease (job) && job->facts.origin.topic != NULL && job->delivery != 0)
     g_string_append_printf (g_string_truncate (text, text->len - 1), "\t%" G_GUINT64_FORMAT "\n",
                             job->delivery);
   return g_string_free (g_string_append (text, job->reason != NULL ? job->reason : ""), FALSE);
-}
-
-/* @name, @text: (transfer full). */
-static void
-put_named (HwRecordFunc put, gpointer user_data, char *name, char *text)
-{
-  put (name, text, user_data);
-  g_free (name);
-}
-
-static void
-save_queue (HwJobQueue *queue, HwRecordFunc put, gpointer user_data)
-{
-  put_named (put, user_data, hw_job_queue_name_record (queue),
-             g_strdup_printf ("%" G_GUINT64_FORMAT, queue->dispatched_id));
-  queue->is_saved = TRUE;
-}
-
-static void
-save_job (HwJob *job, HwRecordFunc put, gpointer user_data)
-{
-  put_named (put, user_data, hw_job_name_record (job), print_job (job));
-  job->is_saved = TRUE;
-}
-
-/* Precedes the other changes, because a queue may have been removed and created again. */
-static gboolean
-save_deletions (HwGroups *self, HwRecordFunc put, gpointer user_data)
-{
-  guint n = self->obsolete->len;
-
-  for (guint i = 0; i < n; i++)
-    put (self->obsolete->pdata[i], NULL, user_data);
-  g_ptr_array_set_size (self->obsolete, 0);
-  return n > 0;
 }
 
 /* @budget: (inout): how many records it may pass. */
@@ -183,35 +138,27 @@ static void
 save_changes (HwGroup *self, guint *budget, HwRecordFunc put, gpointer user_data)
 {
   HwLog *log = self->groups->log;
-  GArray *ids = self->dirty_jobs;
+  char name[HW_GROUP_NAME_MAX + sizeof " job " + HW_DIGITS_MAX];
+  guint64 id;
 
-  for (; *budget > 0 && self->dirty_queues.length > 0; (*budget)--)
-    save_queue (g_steal_pointer (&g_queue_pop_head_link (&self->dirty_queues)->data), put,
-                user_data);
-  while (*budget > 0 && self->dirty_records.length > 0)
+  hw_group_save_records (self, budget, put, user_data);
+  while (*budget > 0 && (id = hw_changes_pop_job (self->changes)) != 0)
     {
-      HwGroupRecord *record = g_steal_pointer (&g_queue_pop_head_link (&self->dirty_records)->data);
-      char *text = record->kind->print (record);
-
-      *budget -= MIN (*budget, 1 + (guint) strlen (text) / RECORD_BYTES);
-      put_named (put, user_data, hw_group_name_record (self, record), text);
-      record->is_saved = TRUE;
-    }
-  for (; *budget > 0 && ids->len > 0; g_array_set_size (ids, ids->len - 1))
-    {
-      HwJob *job = g_tree_lookup (self->jobs, &g_array_index (ids, guint64, ids->len - 1));
+      HwJob *job = hw_job_find (self, id);
 
       if (job == NULL)
         continue;
       (*budget)--;
-      job->is_dirty = FALSE;
-      save_job (job, put, user_data);
+      g_snprintf (name, sizeof name, "%s job %" G_GUINT64_FORMAT, self->name, id);
+      put (name, print_job (job), user_data);
+      hw_job_set_saved (job);
       /* The record that this one replaces may have had the only copy of the event. */
-      if (self->groups->is_durable && g_tree_lookup (log->held, &job->id) != NULL)
-        hw_store_put_held (log->store, log, job->id);
+      if (self->groups->is_durable && g_tree_lookup (log->held, &id) != NULL)
+        hw_store_put_held (log->store, log, id);
     }
-  self->seen_id = MAX (self->seen_id, self->next_id - 1);
-  put_named (put, user_data, hw_group_name_head (self), print_head (self, self->n_in_backlogs));
+  hw_group_set_seen (self, self->position->next_id - 1);
+  g_snprintf (name, sizeof name, "%s head", self->name);
+  put (name, print_head (self, 0), user_data);
 }
 
 /* Marks the next slice of the records from `rewrite_id` on as changed. */
@@ -220,24 +167,25 @@ touch_slice (HwGroup *self)
 {
   gsize bytes = 0;
 
-  if (self->rewrite_id == 1)
+  if (self->stored->rewrite_id == 1)
     {
-      GTree *const trees[] = { self->marks, self->results, self->outbox.waiting };
+      GTree *const trees[] = { self->finished->chunks, self->results->by_id,
+                               self->reports->waiting };
       GHashTableIter iter;
       gpointer queue;
 
-      g_hash_table_iter_init (&iter, self->queues);
+      g_hash_table_iter_init (&iter, self->queues->by_name);
       while (g_hash_table_iter_next (&iter, NULL, &queue))
-        hw_job_queue_touch (queue);
+        hw_group_touch_record (self, queue);
       for (gsize i = 0; i < G_N_ELEMENTS (trees); i++)
         for (GTreeNode *at = g_tree_node_first (trees[i]); at != NULL; at = g_tree_node_next (at))
           hw_group_touch_record (self, g_tree_node_value (at));
     }
-  for (guint i = 0; i < HW_SLICE_JOBS && bytes < UPGRADE_BYTES && self->rewrite_id > 0; i++)
+  for (guint i = 0; i < HW_SLICE_JOBS && bytes < UPGRADE_BYTES && self->stored->rewrite_id > 0; i++)
     {
-      HwJob *job = hw_id_tree_next (self->jobs, self->rewrite_id);
+      HwJob *job = hw_id_tree_next (self->jobs->all, self->stored->rewrite_id);
 
-      self->rewrite_id = job != NULL ? job->id + 1 : 0;
+      self->stored->rewrite_id = job != NULL ? job->facts.id + 1 : 0;
       if (job == NULL)
         break;
       bytes += self->groups->is_durable ? job->size : 0;
@@ -251,10 +199,10 @@ hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data)
   guint budget = 4 * HW_SLICE_JOBS;
   gboolean has_more = FALSE;
 
-  for (guint i = 0; i < self->list->len && !self->is_saving; i++)
-    ((HwGroup *) self->list->pdata[i])->rewrite_id = 1;
-  self->is_saving = TRUE;
-  save_deletions (self, put, user_data);
+  for (guint i = 0; i < self->list->len && !self->flushes->is_saving; i++)
+    ((HwGroup *) self->list->pdata[i])->stored->rewrite_id = 1;
+  hw_groups_set_saving (self, TRUE);
+  hw_groups_save_deletions (self, put, user_data);
   for (guint i = 0; i < self->list->len; i++)
     {
       HwGroup *group = self->list->pdata[i];
@@ -262,7 +210,7 @@ hw_groups_save (HwGroups *self, HwRecordFunc put, gpointer user_data)
       if (budget > 0)
         touch_slice (group);
       save_changes (group, &budget, put, user_data);
-      has_more |= group->rewrite_id > 0;
+      has_more |= group->stored->rewrite_id > 0;
     }
   return budget > 0 && !has_more;
 }
@@ -278,25 +226,6 @@ put_progress (const char *name, char *text, gpointer user_data)
     g_free (text);
 }
 
-/* Returns: whether the store has got any. It deletes whole rows below `hold_id` by itself. */
-static gboolean
-put_releases (HwGroups *self)
-{
-  HwLog *log = self->log;
-  guint n = self->is_durable && log->hold_id < self->examined_id ? self->released->len : 0;
-
-  for (guint i = 0; i < n; i++)
-    {
-      HwIdRange range = g_array_index (self->released, HwIdRange, i);
-
-      if (range.first_id < log->hold_id)
-        range = (HwIdRange){ 1, MAX (range.last_id, log->hold_id - 1) };
-      hw_store_release (log->store, log, range);
-    }
-  g_array_set_size (self->released, 0);
-  return n > 0;
-}
-
 gboolean
 hw_groups_put_changes (HwGroups *self)
 {
@@ -306,32 +235,34 @@ hw_groups_put_changes (HwGroups *self)
   gboolean has_changes = FALSE;
   guint budget = G_MAXUINT;
 
-  log->hold_id = MIN (self->unclaimed_id, hw_unfinished_next (&self->unfinished, 1).id);
+  log->hold_id = MIN (self->scan->unclaimed_id, hw_unfinished_next (&self->unfinished, 1).id);
   for (guint i = 0; i < self->list->len; i++)
     {
       HwGroup *group = self->list->pdata[i];
+      const HwScanPosition *at = group->position;
 
       /* After a crash, a hole beyond the stored `seen_id` would count as a loss. */
-      if (group->is_dirty || group->seen_id + 1 < MIN (first_kept, group->next_id))
+      if (hw_changes_pop_head (group->changes) || at->seen_id + 1 < MIN (first_kept, at->next_id))
         {
-          group->is_dirty = FALSE;
-          if (hw_group_compact (group))
+          /* During a scan, a queue that looks idle may still get jobs of the last run. */
+          if (!at->is_scanning && hw_group_compact (group, at->next_id))
             hw_group_touch (group);
           if (self->is_durable)
             {
-              save_deletions (self, put_progress, self);
+              hw_groups_save_deletions (self, put_progress, self);
               save_changes (group, &budget, put_progress, self);
             }
-          group->seen_id = MAX (group->seen_id, group->next_id - 1);
+          hw_group_set_seen (group, at->next_id - 1);
           has_changes = TRUE;
         }
-      log->hold_id = MIN (log->hold_id, MIN (group->seen_id + 1, group->next_id));
+      log->hold_id = MIN (log->hold_id, MIN (at->seen_id + 1, at->next_id));
       hw_group_charge (group);
     }
-  has_changes |= self->is_durable && save_deletions (self, put_progress, self);
+  has_changes |= self->is_durable && hw_groups_save_deletions (self, put_progress, self);
   hw_groups_charge (self);
-  log->examined_id = self->examined_id;
-  return put_releases (self) || has_changes || (log->hold_id > former_id && former_id < first_kept);
+  log->examined_id = self->held->examined_id;
+  return hw_groups_put_releases (self, log->examined_id) || has_changes ||
+         (log->hold_id > former_id && former_id < first_kept);
 }
 
 typedef struct
@@ -347,24 +278,9 @@ on_committed (const GError *error, gpointer user_data)
   g_autofree Commit *commit = user_data;
   HwGroups *groups = commit->groups;
 
-  groups->n_answered = MAX (groups->n_answered, commit->flush);
-  if (error == NULL)
-    groups->n_committed = commit->flush;
+  hw_flushes_end (groups->flushes, commit->flush, error == NULL);
   hw_groups_wake (groups);
-  hw_groups_unref (groups);
-}
-
-static gboolean
-is_awaited (const HwGroups *self)
-{
-  for (guint i = 0; i < self->list->len; i++)
-    {
-      const HwGroup *group = self->list->pdata[i];
-
-      if (group->options.is_ordered && group->filled.length > 0)
-        return TRUE;
-    }
-  return self->slice_flush == self->n_flushes || self->awaited_flush == self->n_flushes;
+  hw_groups_release (groups);
 }
 
 void
@@ -372,9 +288,9 @@ hw_groups_flush (HwGroups *self)
 {
   HwLog *log = self->log;
   gboolean has_changes = hw_groups_put_changes (self);
-  Commit commit = { self, ++self->n_flushes };
+  Commit commit = { self, hw_flushes_begin (self->flushes) };
 
-  if (!is_awaited (self))
+  if (commit.flush == 0)
     {
       if (has_changes && self->is_durable && !self->is_closed)
         hw_store_commit (log->store, log, NULL, NULL);
@@ -390,7 +306,7 @@ hw_groups_flush (HwGroups *self)
 gboolean
 hw_group_upgrade (HwGroup *self)
 {
-  if (self->rewrite_id == 0 || !self->groups->is_durable)
+  if (self->stored->rewrite_id == 0 || !self->groups->is_durable)
     return FALSE;
   touch_slice (self);
   hw_groups_end_slice (self->groups);
@@ -416,7 +332,7 @@ print_definition (const HwGroup *self)
   g_autoptr (GVariant) value = g_variant_ref_sink (
     g_variant_new ("(@a{sv}uutms(tt)m@" HW_SAVED_CALLER_TYPE ")", self->definition,
                    self->owner.account, self->nonce, self->start_id, self->owner.name, self->key[0],
-                   self->key[1], self->outbox.reporter));
+                   self->key[1], self->reporter));
 
   return g_variant_print (value, FALSE);
 }
@@ -451,9 +367,9 @@ hw_groups_put_floor (HwGroups *self)
 void
 hw_group_put_stop (HwGroup *self)
 {
-  guint64 n_jobs = (guint64) g_tree_nnodes (self->jobs) - self->n_jobs[HW_JOB_ACKED_LATE];
+  guint64 n_jobs = self->costs->n[HW_COST_JOBS] - hw_group_count (self, HW_JOB_ACKED_LATE);
 
-  put_with_bus (self, " stop", print_head (self, self->n_in_backlogs + n_jobs));
+  put_with_bus (self, " stop", print_head (self, n_jobs));
 }
 
 /* --- Loading --------------------------------------------------------------------------------- */
@@ -513,20 +429,23 @@ load_definition (HwGroups *groups, const char *name, const char *text)
   g_autoptr (GVariant) value = parse_definition (text, &is_old);
   g_autoptr (GVariant) dict = value != NULL ? g_variant_get_child_value (value, 0) : NULL;
   HwGroupOptions options = { 0 };
+  HwGroup identity = { 0 };
   HwGroup *group = NULL;
 
   hw_fields_init (hw_group_option_fields, &options);
   if (dict != NULL && hw_fields_parse (dict, hw_group_option_fields, &options, NULL, NULL) &&
       hw_group_options_check (&options, NULL))
-    group = hw_group_new (groups, name, &options);
+    {
+      g_variant_get (value, "(a{sv}uutms(tt)m@" HW_SAVED_CALLER_TYPE ")", NULL,
+                     &identity.owner.account, &identity.nonce, &identity.start_id, &owner,
+                     &identity.key[0], &identity.key[1], &identity.reporter);
+      identity.owner.name = owner != NULL ? g_ref_string_new_intern (owner) : NULL;
+      identity.start_id = MIN (identity.start_id, groups->log->last_id);
+      group = hw_group_new (groups, name, &options, &identity);
+    }
   hw_fields_clear (hw_group_option_fields, &options);
   if (group == NULL)
     return FALSE;
-  g_variant_get (value, "(a{sv}uutms(tt)m@" HW_SAVED_CALLER_TYPE ")", NULL, &group->owner.account,
-                 &group->nonce, &group->start_id, &owner, &group->key[0], &group->key[1],
-                 &group->outbox.reporter);
-  group->owner.name = owner != NULL ? g_ref_string_new_intern (owner) : NULL;
-  group->start_id = group->ack_floor = MIN (group->start_id, groups->log->last_id);
   hw_group_insert (group);
   if (is_old)
     hw_group_put_definition (group);
@@ -538,71 +457,54 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
 {
   g_auto (GStrv) lines = g_strsplit (text, "\n", 2);
   const HwLog *log = self->groups->log;
-  HwInstant now = self->groups->tasks->now;
-  guint64 numbers[N_HEAD_NUMBERS] = { 0 };
-  guint n = N_HEAD_NUMBERS;
+  guint64 numbers[HW_N_HEAD_NUMBERS] = { 0 };
+  guint n = HW_N_HEAD_NUMBERS;
 
   if (g_strv_length (lines) != 2)
     return FALSE;
   while (!parse_numbers (lines[0], numbers, n))
-    if (n-- == HEAD_LAST_START_US)
+    if (n-- == HW_HEAD_LAST_START_US)
       return FALSE;
   /* The bus has gone on since that stop, and then crashed. */
-  if (is_stop && numbers[HEAD_SEEN_ID] != log->last_id)
+  if (is_stop && numbers[HW_HEAD_SEEN_ID] != log->last_id)
     return TRUE;
-  self->ack_floor = MIN (numbers[HEAD_ACK_FLOOR], log->last_id);
-  self->seen_id = MIN (numbers[HEAD_SEEN_ID], log->last_id);
-  self->n_unscanned = numbers[HEAD_IN_BACKLOGS];
-  self->n_done = numbers[HEAD_DONE];
-  self->n_cancelled = numbers[HEAD_CANCELLED];
-  self->unknown_id =
-    MAX (self->unknown_id, numbers[n > HEAD_UNKNOWN_ID ? HEAD_UNKNOWN_ID : HEAD_SEEN_ID]);
-  self->expired_result_id = numbers[HEAD_EXPIRED_RESULT_ID];
-  self->outbox.n_dropped = numbers[HEAD_DROPPED_REPORTS];
-  self->n_lost = numbers[HEAD_LOST];
-  self->has_unknown_loss = numbers[HEAD_UNKNOWN_LOSS] != 0;
-  self->n_unreported = numbers[HEAD_UNREPORTED];
-  self->has_unreported_loss = numbers[HEAD_UNREPORTED_LOSS] != 0;
-  self->last_start_us = now.monotonic_us - (now.real_us - (gint64) MIN (numbers[HEAD_LAST_START_US],
-                                                                        (guint64) now.real_us));
+  hw_queues_load (self->queues, MIN (numbers[HW_HEAD_ACK_FLOOR], log->last_id));
+  hw_group_set_seen (self, MIN (numbers[HW_HEAD_SEEN_ID], log->last_id));
+  hw_counters_load (self->counters, numbers);
+  hw_finished_doubt (self->finished,
+                     numbers[n > HW_HEAD_UNKNOWN_ID ? HW_HEAD_UNKNOWN_ID : HW_HEAD_SEEN_ID]);
+  hw_results_note_expiry (self->results, numbers[HW_HEAD_EXPIRED_RESULT_ID]);
+  hw_reports_load (self->reports, numbers);
+  hw_throttle_load (self->throttle, numbers, self->groups->tasks->now);
   /* A new epoch means that the bus has lost events, by damage or by a restore. */
-  self->has_progress = is_stop || strcmp (lines[1], log->epoch) == 0;
+  self->stored->has_progress = is_stop || strcmp (lines[1], log->epoch) == 0;
   return TRUE;
 }
 
-static gboolean
-load_queue (HwGroup *self, const char *name, const char *text)
-{
-  HwJobQueue *queue = hw_job_queue_ensure (self, name);
-
-  queue->is_saved = self->groups->is_durable;
-  if (g_steal_pointer (&queue->dirty_link.data) != NULL)
-    g_queue_unlink (&self->dirty_queues, &queue->dirty_link);
-  return parse_numbers (text, &queue->dispatched_id, 1);
-}
-
-/* Returns: (nullable). */
+/* @words: (nullable): the origin and the delivery follow the first. Returns: (nullable). */
 static HwJob *
-add_job (HwGroup *self, guint64 id, const guint64 *numbers, guint64 delivery, const char *reason)
+add_job (HwGroup *self, guint64 id, const guint64 *numbers, char **words, char *reason)
 {
+  guint n_words = words != NULL ? g_strv_length (words) : 0;
+  g_autoptr (HwPrincipal) principal =
+               n_words > 2 ? hw_groups_intern_principal (self->groups, words[1]) : NULL;
   const HwJob stored = {
-    .id = id,
+    .facts = { id, { principal, n_words > 2 ? words[2] : NULL }, (guint16) numbers[JOB_ATTEMPTS] },
+    .reason = reason,
     .state = numbers[JOB_STATE],
     .is_held = (numbers[JOB_FLAGS] & FLAG_HELD) != 0,
     .is_suspect = (numbers[JOB_FLAGS] & FLAG_SUSPECT) != 0,
     .has_old_receipt = (numbers[JOB_FLAGS] & FLAG_OLD_RECEIPT) != 0,
     .is_cancelled = (numbers[JOB_FLAGS] & FLAG_CANCELLED) != 0,
-    .attempts = numbers[JOB_ATTEMPTS],
     .token = (guint32) numbers[JOB_TOKEN],
     .lease_ms = (guint) numbers[JOB_LEASE_MS],
-    .delivery = delivery,
+    .delivery = n_words > 3 ? g_ascii_strtoull (words[3], NULL, 10) : 0,
     .time_ms = (gint64) numbers[JOB_TIME_MS],
-    .is_saved = self->groups->is_durable,
   };
 
-  if (numbers[JOB_STATE] >= HW_N_JOB_STATES || g_tree_lookup (self->jobs, &id) != NULL)
+  if (numbers[JOB_STATE] > HW_JOB_ACKED_LATE || hw_job_find (self, id) != NULL)
     return NULL;
-  return hw_job_load (self, stored, reason);
+  return hw_job_load (self, &stored);
 }
 
 /* The log holds the event in memory until hw_group_upgrade() has moved it into the store. */
@@ -623,8 +525,8 @@ load_old_job (HwGroup *self, guint64 id, const char *text)
                        (numbers[JOB_LEASE_MS] != 0 ? FLAG_OLD_RECEIPT : 0);
   numbers[JOB_STATE] = old[0];
   reason = g_strcompress (lines[2]);
-  job = add_job (self, id, numbers, 0, reason);
-  self->rewrite_id = groups->is_durable ? 1 : 0;
+  job = add_job (self, id, numbers, NULL, reason);
+  self->stored->rewrite_id = groups->is_durable ? 1 : 0;
   if (job != NULL && *lines[3] != '\0' && (job->is_held || id < hw_groups_get_first_kept (groups)))
     event = hw_event_from_record (lines[3], groups->log->system->table);
   if (event != NULL && event->id == id)
@@ -641,22 +543,15 @@ load_job (HwGroup *self, const char *name, const char *text)
 {
   g_auto (GStrv) lines = g_strsplit (text, "\n", 2);
   g_auto (GStrv) words = NULL;
-  g_autoptr (HwPrincipal) principal = NULL;
   guint64 numbers[N_JOB_NUMBERS];
   guint64 id;
-  HwJob *job;
 
   if (g_strv_length (lines) != 2 || *lines[0] == '\0' || !parse_numbers (name, &id, 1) || id == 0)
     return FALSE;
   words = g_strsplit (lines[0], "\t", 4);
   if (!parse_numbers (words[0], numbers, N_JOB_NUMBERS))
     return load_old_job (self, id, text);
-  job = add_job (self, id, numbers,
-                 g_strv_length (words) == 4 ? g_ascii_strtoull (words[3], NULL, 10) : 0, lines[1]);
-  if (job != NULL && words[1] != NULL)
-    hw_job_set_origin (job, principal = hw_groups_intern_principal (self->groups, words[1]),
-                       words[2]);
-  return job != NULL;
+  return add_job (self, id, numbers, words, lines[1]) != NULL;
 }
 
 static gboolean
@@ -666,15 +561,18 @@ load_progress (HwGroup *self, char **words, const char *text)
 
   if (words[2] == NULL)
     return g_str_equal (words[1], "head") && load_head (self, text, FALSE);
-  if (g_str_equal (words[1], "queue"))
-    return load_queue (self, words[2], text);
+  if (g_str_equal (words[1], "queue") && parse_numbers (text, &id, 1))
+    {
+      hw_job_queue_load (self, words[2], id);
+      return TRUE;
+    }
   if (g_str_equal (words[1], "result"))
     return parse_numbers (words[2], &id, 1) && hw_group_load_result (self, id, text);
   if (g_str_equal (words[1], "report"))
     return parse_numbers (words[2], &id, 1) && hw_group_load_report (self, id, text);
   if (g_str_equal (words[1], "marks"))
-    return parse_numbers (words[2], &id, 1) && id % HW_MARK_CHUNK_IDS == 0 &&
-           hw_group_load_marks (self, id, text);
+    return parse_numbers (words[2], &id, 1) && id % HW_FINISHED_CHUNK_IDS == 0 &&
+           hw_group_load_finished (self, id, text);
   return g_str_equal (words[1], "job") && load_job (self, words[2], text);
 }
 
@@ -707,7 +605,7 @@ hw_groups_load (HwGroups *self, const char *name, const char *text)
       if (group != NULL)
         {
           hw_group_count_unknown_loss (group);
-          group->unknown_id = self->log->last_id;
+          hw_finished_doubt (group->finished, self->log->last_id);
         }
       put_progress (name, NULL, self);
     }

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A transactional outbox. The report of an outcome is stored in the commit that has the outcome,
- * and relay.c publishes it later. The record has a line with type and topic, and then the data. */
 #include "config.h"
+
+#include "engine/groups/reports.h"
 
 #include "base/error.h"
 #include "base/names.h"
-#include "engine/groups/private.h"
+#include "engine/groups/costs.h"
+#include "engine/groups/trouble.h"
 
 #include <string.h>
 
@@ -18,8 +19,7 @@ const char *const hw_report_types[] = { "job_started", "job_progress", "job_retr
                                         NULL };
 static const char *const details[] = { NULL, "progress", "reason", "result", "reason", "reason" };
 
-/* --- The outbox ------------------------------------------------------------------------------ */
-
+/* A line with type and topic, and then the data. */
 static char *
 print_report (const HwGroupRecord *record)
 {
@@ -43,20 +43,23 @@ add (HwGroup *group, guint64 number, HwReportType type, const char *topic, const
   *self = (HwReport){
     { number, type >= HW_REPORT_DONE ? &kind : NULL }, type, 0, g_strdup (topic), g_strdup (data)
   };
-  g_tree_insert (group->outbox.waiting, &self->record.number, self);
-  group->outbox.last_number = MAX (group->outbox.last_number, number);
-  group->report_bytes += measure (self);
+  g_tree_insert (group->reports->waiting, &self->record.number, self);
+  group->reports->last_number = MAX (group->reports->last_number, number);
+  hw_costs_add (group->costs, HW_COST_TEXTS, 1, (gint64) measure (self));
   return self;
 }
 
 void
-hw_group_remove_first_report (HwGroup *self)
+hw_group_remove_first_report (HwGroup *self, const GError *error)
 {
-  HwReport *first = hw_tree_peek (self->outbox.waiting);
+  HwReport *first = hw_tree_peek (self->reports->waiting);
 
+  if (error != NULL)
+    hw_group_count_dropped_report (self, error);
   hw_group_delete_record (self, &first->record);
-  g_tree_remove (self->outbox.waiting, &first->record.number);
-  self->report_bytes -= measure (first);
+  hw_group_touch (self);
+  g_tree_remove (self->reports->waiting, &first->record.number);
+  hw_costs_add (self->costs, HW_COST_TEXTS, -1, -(gint64) measure (first));
   g_free (first->topic);
   g_free (first->data);
   g_free (first);
@@ -65,9 +68,8 @@ hw_group_remove_first_report (HwGroup *self)
 void
 hw_group_count_dropped_report (HwGroup *self, const GError *error)
 {
-  self->outbox.n_dropped++;
-  if (self->outbox.n_unlogged++ == 0)
-    self->outbox.refusal = g_strdup (error->message);
+  self->reports->n_dropped++;
+  hw_trouble_note (self->trouble, HW_TROUBLE_DROPPED_REPORTS, 1, error);
   if (!self->groups->is_stopped)
     hw_metrics_add (self->groups->metrics, HW_METRIC_REPORTS_DROPPED, 1);
   hw_group_touch (self);
@@ -81,15 +83,21 @@ hw_group_load_report (HwGroup *self, guint64 number, const char *text)
 
   if (type < HW_REPORT_DONE || hw_report_types[type] == NULL)
     return FALSE;
-  add (self, number, type, parts[1], parts[2])->record.is_saved = self->groups->is_durable;
+  hw_group_load_record (self, &add (self, number, type, parts[1], parts[2])->record);
   return TRUE;
+}
+
+void
+hw_reports_load (HwReports *self, const guint64 *head)
+{
+  self->n_dropped = head[HW_HEAD_DROPPED_REPORTS];
 }
 
 /* --- New reports ----------------------------------------------------------------------------- */
 
 /* Returns: (transfer full): the data up to its closing brace. */
 static GString *
-begin_data (const HwGroup *group, const HwJob *job)
+begin_data (const HwGroup *group, const HwJobFacts *job)
 {
   const char *principal = job->origin.principal != NULL ? job->origin.principal->name : "";
   GString *data = g_string_new (NULL);
@@ -106,7 +114,7 @@ begin_data (const HwGroup *group, const HwJob *job)
 static gboolean
 afford (HwGroup *group, HwReportType type, const GString *data, GError **error)
 {
-  return hw_group_afford (group, hw_group_measure_texts (group, 1, data->len),
+  return hw_group_afford (group, HW_COST_TEXTS, 1, data->len,
                           type >= HW_REPORT_DONE ? HW_PRIORITY_LEASE : HW_PRIORITY_OPTIONAL, error);
 }
 
@@ -130,14 +138,14 @@ append_detail (HwGroup *group, GString *data, HwReportType type, const char *det
 }
 
 void
-hw_group_add_report (HwGroup *self, const HwJob *job, HwReportType type, const char *detail)
+hw_group_report (HwGroup *self, const HwJobFacts *job, HwReportType type, const char *detail)
 {
   g_autoptr (GString) data = NULL;
   g_autoptr (GError) error = NULL;
   HwReport *report;
 
-  if (self->is_deleted ||
-      (type < HW_REPORT_DONE && g_tree_nnodes (self->outbox.waiting) >= OPTIONAL_MAX))
+  if (!hw_group_reports (self) || self->is_deleted ||
+      (type < HW_REPORT_DONE && hw_group_count_reports (self) >= OPTIONAL_MAX))
     return;
   data = begin_data (self, job);
   /* The report of a job that has run takes the place of that job, so it is always affordable. */
@@ -149,12 +157,12 @@ hw_group_add_report (HwGroup *self, const HwJob *job, HwReportType type, const c
     }
   if (detail != NULL)
     append_detail (self, data, type, detail);
-  report = add (self, self->outbox.last_number + 1, type,
+  report = add (self, self->reports->last_number + 1, type,
                 job->origin.topic != NULL ? job->origin.topic : hw_report_types[type],
                 g_string_append_c (data, '}')->str);
   /* A leader commits the report and the outcome together. */
-  if (type >= HW_REPORT_DONE && self->groups->is_durable && self->groups->log->contact == NULL)
-    report->flush = self->groups->n_flushes + 1;
+  if (type >= HW_REPORT_DONE && self->groups->is_durable && !hw_log_is_led_here (self->groups->log))
+    report->flush = self->groups->flushes->n_begun + 1;
   hw_group_touch_record (self, &report->record);
   hw_groups_wake (self->groups);
 }

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* When retention passes an event, the log holds it if some group has not finished it, and is told
- * to release it otherwise. A queue holds all unfinished events, because its capacity bounds them. A
- * bus that drops holds them in a quarter of its size, which HwRanking divides. */
 #include "config.h"
 
-#include "engine/groups/private.h"
+#include "engine/groups/retention.h"
+
+#include "engine/groups/held.h"
+#include "engine/groups/job.h"
+#include "engine/groups/results.h"
+#include "engine/groups/scan.h"
 
 #define CAPACITY_DIVISOR 4
 
@@ -36,7 +38,7 @@ hw_groups_shed (HwGroups *self)
 static void
 fit (HwGroups *self, guint64 capacity, int *budget)
 {
-  while (*budget > 0 && self->held_bytes > capacity && lose_one (self, (HwRankingPath){ 0 }, 0))
+  while (*budget > 0 && self->held->bytes > capacity && lose_one (self, (HwRankingPath){ 0 }, 0))
     (*budget)--;
 }
 
@@ -49,12 +51,10 @@ admit (HwJobQueue *queue, HwUnfinishedEvent event, guint64 capacity, gboolean is
   HwGroups *groups = group->groups;
   HwRankingPath path = hw_job_queue_get_path (queue, event.principal);
 
-  if (groups->held_bytes > capacity &&
+  if (groups->held->bytes > capacity &&
       !hw_ranking_has_larger (&groups->ranking, path, event.size, 0))
     return FALSE;
-  return !is_new ||
-         hw_group_afford_jobs (group, hw_group_measure_jobs (group, 1, 0), HW_PRIORITY_BACKLOG,
-                               NULL) ||
+  return !is_new || hw_group_afford_jobs (group, HW_COST_JOBS, 1, 0, HW_PRIORITY_BACKLOG, NULL) ||
          (hw_ranking_has_larger (&groups->ranking, path, event.size, 1) &&
           lose_one (groups, path, 1));
 }
@@ -63,8 +63,8 @@ admit (HwJobQueue *queue, HwUnfinishedEvent event, guint64 capacity, gboolean is
 static gboolean
 examine_job (HwGroup *group, HwUnfinishedEvent event, guint64 capacity)
 {
-  HwJobQueue *queue = hw_tree_peek (group->backlogs);
-  HwJob *job = g_tree_lookup (group->jobs, &event.id);
+  HwJobQueue *queue = hw_tree_peek (group->queues->backlogs);
+  HwJob *job = hw_job_find (group, event.id);
   gboolean is_admitted;
 
   /* A queue keeps no ranking, so after a change of `when-full` a held job may lack its place. */
@@ -89,17 +89,15 @@ examine_event (HwGroups *self, HwUnfinishedEvent event, int *budget)
 {
   guint64 capacity = get_capacity (self);
   gboolean is_short =
-    !self->refuses && self->is_durable && self->held_bytes + event.size <= capacity &&
+    !self->refuses && self->is_durable && self->held->bytes + event.size <= capacity &&
     !hw_groups_afford (self, (HwCost){ .disk = hw_measure_unfinished (1, event.size).disk },
                        HW_PRIORITY_BACKLOG, NULL);
   gboolean has_added = FALSE;
 
   /* Without space on the disk, an event can only take the place of others. */
   if (is_short)
-    capacity = self->held_bytes;
-  self->examined_id = event.id + 1;
-  self->n_held++;
-  self->held_bytes += event.size;
+    capacity = self->held->bytes;
+  hw_held_add (self->held, event);
   for (guint i = 0; i < self->deleted->len && !self->refuses; i++, (*budget)--)
     examine_job (self->deleted->pdata[i], event, capacity);
   for (guint i = 0; i < self->list->len && !self->refuses; i++, (*budget)--)
@@ -117,25 +115,14 @@ hw_groups_examine (HwGroups *self, guint64 first_id)
   if (!self->refuses)
     fit (self, get_capacity (self), &budget);
   first_id = MIN (first_id, hw_groups_get_scan_start (self));
-  while (budget > 0 && self->examined_id < first_id)
+  while (budget > 0 && self->held->examined_id < first_id)
     {
-      HwUnfinishedEvent next = hw_unfinished_next (&self->unfinished, self->examined_id);
-      guint64 end_id = MIN (next.id, first_id);
+      HwUnfinishedEvent next = hw_unfinished_next (&self->unfinished, self->held->examined_id);
 
-      if (self->examined_id < end_id)
-        hw_groups_release_range (self, (HwIdRange){ self->examined_id, end_id - 1 });
-      self->examined_id = end_id;
+      hw_groups_release_until (self, MIN (next.id, first_id));
       if (next.id < first_id)
         examine_event (self, next, &budget);
       hw_groups_schedule_flush (self, HW_FLUSH_US);
     }
   return budget <= 0;
-}
-
-void
-hw_groups_reexamine (HwGroups *self)
-{
-  self->examined_id = 1;
-  self->n_held = self->held_bytes = 0;
-  hw_groups_wake (self);
 }

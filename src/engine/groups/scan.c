@@ -1,23 +1,129 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* A new group, and each group after a start, finds its jobs by reading the log. */
 #include "config.h"
 
-#include "engine/groups/private.h"
+#include "engine/groups/scan.h"
+
+#include "engine/groups/finished.h"
+#include "engine/groups/held.h"
+#include "engine/groups/job.h"
+#include "engine/groups/reports.h"
+#include "engine/groups/throttle.h"
+
+/* --- One group ------------------------------------------------------------------------------- */
+
+/* Up to the ack floor, only the events of stored jobs matter. */
+static void
+seek (HwGroup *self, guint64 id)
+{
+  const HwJob *job = id <= self->queues->ack_floor ? hw_id_tree_next (self->jobs->all, id) : NULL;
+
+  self->position->next_id =
+    MAX (id, MIN (job != NULL ? job->facts.id : G_MAXUINT64, self->queues->ack_floor + 1));
+}
+
+/* The log lacks the events up to @last_id. Those that an earlier run has examined are counted at
+ * the end of the scan, but nobody knows which of the others were jobs. */
+static void
+skip_to (HwGroup *self, guint64 last_id)
+{
+  if (last_id >= self->position->next_id && last_id > self->position->seen_id)
+    hw_group_count_unknown_loss (self);
+  self->position->next_id = last_id + 1;
+}
+
+/* Normally only one job of the topic waits or is to be retried: the newest before this one. Each
+ * cancellation may need a report, and a publisher must not pile those up. The jobs that are passed
+ * over for that reason are cancelled at their turn. */
+static void
+supersede (HwJobQueue *queue)
+{
+  HwJob *job = hw_job_find (queue->group, queue->dispatched_id);
+
+  if (hw_group_count_reports (queue->group) > HW_CANCEL_REPORTS_MAX)
+    return;
+  if (job != NULL && (job->state == HW_JOB_WAITING || job->state == HW_JOB_RETRYING))
+    hw_job_queue_supersede (queue, job);
+  hw_job_queue_supersede (queue, NULL);
+}
+
+static void
+feed (HwGroup *self, HwEvent *event)
+{
+  HwJob *job = self->position->is_scanning ? hw_job_find (self, event->id) : NULL;
+  HwJobQueue *queue;
+
+  skip_to (self, event->id - 1);
+  seek (self, event->id + 1);
+  if (job != NULL && job->size == 0)
+    hw_job_resolve (job, hw_job_queue_choose (self, event), event);
+  if (job != NULL || event->id <= self->queues->ack_floor || hw_event_ignores_filters (event) ||
+      !hw_filter_matches (self->filter, event) ||
+      (self->position->is_scanning && hw_finished_get (self->finished, event->id) != HW_END_NONE))
+    return;
+  queue = hw_job_queue_choose (self, event);
+  if (event->id <= queue->dispatched_id)
+    return;
+  hw_job_queue_push (queue, event);
+  if (event->id <= self->position->seen_id && hw_group_count (self, HW_JOB_UNSCANNED) > 0)
+    hw_group_add_count (self, HW_JOB_UNSCANNED, -1);
+  if (self->options.is_newest_only)
+    supersede (queue);
+  /* A bus that drops never holds up a publisher. So a group whose owner has spent the budget gives
+   * up an old job of its longest queue for each new one. */
+  if (!hw_group_afford_backlog (self) && event->id > self->position->seen_id &&
+      !self->groups->refuses && hw_group_count (self, HW_JOB_IN_BACKLOG) > HW_BACKLOG_MIN)
+    hw_job_queue_drop (self->queues->longest, TRUE);
+}
+
+static void
+end_group_scan (HwGroup *self)
+{
+  gint64 n_missing = (gint64) hw_group_count (self, HW_JOB_UNSCANNED);
+
+  skip_to (self, self->groups->log->last_id);
+  self->position->is_scanning = FALSE;
+  for (guint64 id = 0; self->queues->unassigned.n_jobs > 0;)
+    {
+      HwJob *job = hw_id_tree_next (self->jobs->all, id);
+
+      id = job->facts.id + 1;
+      if (job->size == 0)
+        hw_job_lose (job);
+    }
+  hw_group_add_count (self, HW_JOB_UNSCANNED, -n_missing);
+  hw_group_add_count (self, HW_JOB_LOST, n_missing);
+  hw_group_touch (self);
+}
+
+void
+hw_group_begin_scan (HwGroup *self)
+{
+  seek (self, 1);
+  self->groups->scan->is_running = TRUE;
+}
+
+void
+hw_group_set_seen (HwGroup *self, guint64 id)
+{
+  self->position->seen_id = MAX (self->position->seen_id, id);
+}
+
+/* --- All groups of a bus --------------------------------------------------------------------- */
 
 static guint64
 get_next_id (const HwGroups *self)
 {
-  guint64 id = self->counts_unclaimed ? self->unclaimed_id : G_MAXUINT64;
+  guint64 id = self->scan->counts_unclaimed ? self->scan->unclaimed_id : G_MAXUINT64;
 
   for (guint i = 0; i < self->list->len; i++)
-    id = MIN (id, ((const HwGroup *) self->list->pdata[i])->next_id);
+    id = MIN (id, ((const HwGroup *) self->list->pdata[i])->position->next_id);
   return id;
 }
 
 guint64
 hw_groups_get_scan_start (const HwGroups *self)
 {
-  return MIN (get_next_id (self), self->unclaimed_id);
+  return MIN (get_next_id (self), self->scan->unclaimed_id);
 }
 
 gboolean
@@ -34,27 +140,33 @@ hw_groups_next_held (const HwGroups *self, guint64 id, guint64 *end_id)
   return MIN (hw_unfinished_next (&self->unfinished, id).id, *end_id);
 }
 
-void
-hw_groups_feed (HwGroups *self, HwEvent *event, guint64 from_id)
+/* Passes @event to those who have come as far as @from_id. The log has no event in between. */
+static void
+feed_all (HwGroups *self, HwEvent *event, guint64 from_id)
 {
   for (guint i = 0; i < self->list->len; i++)
     {
       HwGroup *group = self->list->pdata[i];
 
-      if (group->next_id >= from_id && group->next_id <= event->id)
-        hw_group_feed (group, event);
+      if (group->position->next_id >= from_id && group->position->next_id <= event->id)
+        feed (group, event);
     }
-  if (self->counts_unclaimed && self->unclaimed_id >= from_id && self->unclaimed_id <= event->id)
+  if (self->scan->counts_unclaimed && self->scan->unclaimed_id >= from_id &&
+      self->scan->unclaimed_id <= event->id)
     {
-      self->unclaimed_id = event->id + 1;
+      self->scan->unclaimed_id = event->id + 1;
       hw_groups_ref_event (self, event);
     }
 }
 
-static void
-on_scanner_ready (gpointer self)
+void
+hw_groups_feed (HwGroups *self, HwEvent *event, gboolean is_seed)
 {
-  hw_groups_wake (self);
+  if (!is_seed)
+    feed_all (self, event, event->id);
+  for (guint i = 0; is_seed && i < self->list->len; i++)
+    if (((HwGroup *) self->list->pdata[i])->position->next_id == event->id)
+      ((HwGroup *) self->list->pdata[i])->position->next_id++;
 }
 
 static void
@@ -64,14 +176,14 @@ end_scan (HwGroups *self)
     {
       HwGroup *group = self->list->pdata[i];
 
-      if (group->is_scanning || group->next_id <= self->log->last_id)
-        hw_group_end_scan (group);
+      if (group->position->is_scanning || group->position->next_id <= self->log->last_id)
+        end_group_scan (group);
     }
-  if (self->counts_unclaimed)
-    self->unclaimed_id = self->log->last_id + 1;
-  self->is_scanning = FALSE;
-  hw_log_reader_clear (&self->scanner);
-  self->scan_id = G_MAXUINT64;
+  if (self->scan->counts_unclaimed)
+    self->scan->unclaimed_id = self->log->last_id + 1;
+  self->scan->is_running = FALSE;
+  hw_log_reader_clear (&self->scan->reader);
+  self->scan->id = G_MAXUINT64;
 }
 
 gboolean
@@ -80,16 +192,16 @@ hw_groups_scan (HwGroups *self)
   gboolean is_durable = hw_log_is_durable (self->log);
   guint64 id = get_next_id (self);
 
-  if (id > self->log->last_id && !self->is_scanning)
+  if (id > self->log->last_id && !self->scan->is_running)
     return FALSE;
   /* A reader cannot go back. */
-  if (id < self->scan_id)
+  if (id < self->scan->id)
     {
-      hw_log_reader_clear (&self->scanner);
-      hw_log_reader_init (&self->scanner, self->log, on_scanner_ready, self);
+      hw_log_reader_clear (&self->scan->reader);
+      hw_log_reader_init (&self->scan->reader, self->log, hw_groups_wake, self);
     }
-  self->scan_id = id;
-  self->scanner.reads_held = is_durable;
+  self->scan->id = id;
+  self->scan->reader.reads_held = is_durable;
   for (guint n = 0; id <= self->log->last_id; n += self->list->len / 8 + 1)
     {
       HwEvent *event = is_durable ? NULL : hw_log_next_held (self->log, id);
@@ -97,14 +209,56 @@ hw_groups_scan (HwGroups *self)
       if (n >= HW_SLICE_JOBS)
         return TRUE;
       if (event == NULL)
-        event = hw_log_reader_next (&self->scanner, &id);
-      if (event == NULL && hw_log_reader_is_waiting (&self->scanner))
+        event = hw_log_reader_next (&self->scan->reader, &id);
+      if (event == NULL && hw_log_reader_is_waiting (&self->scan->reader))
         return FALSE;
       if (event == NULL)
         continue;
-      hw_groups_feed (self, event, 0);
-      self->scan_id = id = get_next_id (self);
+      feed_all (self, event, 0);
+      self->scan->id = id = get_next_id (self);
     }
   end_scan (self);
   return FALSE;
+}
+
+static gboolean
+has_committed_group (const HwGroups *self)
+{
+  for (guint i = 0; i < self->list->len; i++)
+    if (!((HwGroup *) self->list->pdata[i])->is_creating)
+      return TRUE;
+  return FALSE;
+}
+
+void
+hw_groups_review_unclaimed (HwGroups *self)
+{
+  gboolean is_queue = self->refuses && !self->is_closed;
+  gboolean counts = is_queue && self->list->len + self->deleted->len == 0;
+
+  if (self->scan->counts_unclaimed && !counts)
+    {
+      /* The events stay until the first group has been committed. */
+      self->scan->unclaimed_id =
+        MIN (self->scan->unclaimed_id, hw_unfinished_next (&self->unfinished, 1).id);
+      hw_unfinished_clear (&self->unfinished);
+      hw_unfinished_init (&self->unfinished);
+      hw_groups_reexamine (self);
+    }
+  if (!is_queue || has_committed_group (self))
+    self->scan->unclaimed_id = G_MAXUINT64;
+  else if (!self->scan->counts_unclaimed)
+    self->scan->unclaimed_id = MIN (self->scan->unclaimed_id, hw_groups_get_first_kept (self));
+  if (counts && !self->scan->counts_unclaimed)
+    {
+      self->scan->is_running = TRUE;
+      hw_groups_wake (self);
+    }
+  self->scan->counts_unclaimed = counts;
+}
+
+void
+hw_scan_set_unclaimed (HwScan *self, guint64 id)
+{
+  self->unclaimed_id = id;
 }

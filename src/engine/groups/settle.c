@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* What workers do with jobs that have been handed out. */
 #include "config.h"
 
 #include "base/error.h"
-#include "engine/groups/private.h"
+#include "engine/groups/job.h"
+#include "engine/groups/receipt.h"
 
 #include <string.h>
-
-/* What workers do with jobs that have been handed out. */
 
 /* @text: (nullable). */
 static gboolean
@@ -46,19 +46,10 @@ static void
 ack (HwGroup *self, const char *receipt, const char *result)
 {
   gboolean holds_lease;
-  HwJob *job = hw_receipt_find_job (self, receipt, &holds_lease);
+  HwJob *job = hw_job_find_by_receipt (self, receipt, &holds_lease);
 
-  if (job == NULL)
-    return;
-  if (job->state != HW_JOB_ACKED_LATE)
-    hw_job_succeed (job, result);
-  if (holds_lease || !self->options.is_ordered || !hw_job_has_lease (job))
-    hw_job_finish (job);
-  else if (job->state == HW_JOB_IN_FLIGHT)
-    {
-      hw_job_set_state (job, HW_JOB_ACKED_LATE);
-      hw_group_notify (self, job->id, HW_STATUS_DONE);
-    }
+  if (job != NULL)
+    hw_job_ack (job, holds_lease, result);
 }
 
 gboolean
@@ -105,16 +96,12 @@ hw_group_nack (HwGroup *self,
   self->groups->tasks->now = now;
   for (guint i = 0; receipts[i] != NULL; i++)
     {
-      HwJob *job = hw_receipt_find_lease (self, receipts[i]);
+      HwJob *job = hw_job_find_lease (self, receipts[i]);
 
       if (job != NULL && options->is_release)
         hw_job_release (job);
       else if (job != NULL)
-        {
-          /* The worker has survived this job. */
-          job->is_suspect = FALSE;
-          hw_job_fail (job, options);
-        }
+        hw_job_nack (job, options);
     }
   return TRUE;
 }
@@ -145,14 +132,12 @@ hw_group_extend (HwGroup *self,
   holder = hw_worker_get (self, worker);
   for (const char *const *receipt = request->receipts; *receipt != NULL; receipt++)
     {
-      HwJob *job = hw_receipt_find_lease (self, *receipt);
+      HwJob *job = hw_job_find_lease (self, *receipt);
 
       if (job == NULL || job->is_cancelled)
         g_ptr_array_add (job == NULL ? expired : cancelled, (gpointer) *receipt);
-      if (job != NULL && worker != NULL)
-        hw_job_set_worker (job, holder);
       if (job != NULL)
-        hw_job_extend (job, request->lease_ms);
+        hw_job_extend (job, worker != NULL ? holder : NULL, request->lease_ms);
     }
   hw_worker_unref (holder);
   for (gsize i = 0; request->progress != NULL && i < g_variant_n_children (request->progress); i++)
@@ -161,7 +146,7 @@ hw_group_extend (HwGroup *self,
       HwJob *job;
 
       g_variant_get_child (request->progress, i, "{&s&s}", &receipt, &text);
-      job = hw_receipt_find_lease (self, receipt);
+      job = hw_job_find_lease (self, receipt);
       if (job != NULL && job->state == HW_JOB_IN_FLIGHT)
         hw_job_set_progress (job, text);
     }
@@ -173,7 +158,7 @@ hw_group_extend (HwGroup *self,
 guint
 hw_group_count_leases (const HwGroup *self, const char *worker)
 {
-  const HwWorker *holder = g_hash_table_lookup (self->workers, worker);
+  const HwWorker *holder = g_hash_table_lookup (self->workers->by_name, worker);
 
   return holder != NULL ? holder->jobs.length : 0;
 }
@@ -186,15 +171,6 @@ hw_group_abandon (HwGroup *self, const char *worker, gboolean held_several, HwIn
 
   self->groups->tasks->now = now;
   while ((job = g_queue_peek_head (&holder->jobs)) != NULL)
-    {
-      /* Nobody knows which of several jobs is to blame, unless one was there the last time too. */
-      if (!held_several || job->is_suspect)
-        hw_job_fail (job, &(HwNackOptions){ .reason = "worker_died", .delay_ms = HW_UNSET });
-      else
-        {
-          job->is_suspect = TRUE;
-          hw_job_release (job);
-        }
-    }
+    hw_job_abandon (job, held_several);
   hw_worker_unref (holder);
 }

@@ -1,48 +1,51 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Tells the state of a job from its id, and changes that state for a caller. */
 #include "config.h"
 
-#include "engine/groups/private.h"
+#include "engine/groups/status.h"
 
-static const HwJobStatus of_states[HW_N_JOB_STATES] = {
+#include "engine/groups/finished.h"
+#include "engine/groups/job.h"
+#include "engine/groups/results.h"
+
+static const HwJobStatus of_states[] = {
   [HW_JOB_WAITING] = HW_STATUS_WAITING,   [HW_JOB_IN_FLIGHT] = HW_STATUS_RUNNING,
   [HW_JOB_RETRYING] = HW_STATUS_RETRYING, [HW_JOB_FAILED] = HW_STATUS_FAILED,
   [HW_JOB_ACKED_LATE] = HW_STATUS_DONE,
 };
 
-static const HwJobStatus of_marks[] = {
-  [HW_MARK_DONE] = HW_STATUS_DONE,
-  [HW_MARK_CANCELLED] = HW_STATUS_CANCELLED,
-  [HW_MARK_LOST] = HW_STATUS_UNKNOWN,
+static const HwJobStatus of_ends[] = {
+  [HW_END_NONE] = HW_STATUS_OPEN,
+  [HW_END_DONE] = HW_STATUS_DONE,
+  [HW_END_CANCELLED] = HW_STATUS_CANCELLED,
+  [HW_END_LOST] = HW_STATUS_UNKNOWN,
 };
 
 HwOrigin
 hw_group_find_origin (HwGroup *self, guint64 id, const HwEvent *event)
 {
   const HwResult *result =
-    event == NULL && self != NULL ? g_tree_lookup (self->results, &id) : NULL;
+    event == NULL && self != NULL ? g_tree_lookup (self->results->by_id, &id) : NULL;
 
   if (event != NULL)
     return (HwOrigin){ event->principal, hw_event_get_topic (event),
                        hw_event_get_timestamp (event) / 1000 };
-  return result != NULL ? result->origin : (HwOrigin){ 0 };
+  return result != NULL ? result->job.origin : (HwOrigin){ 0 };
 }
 
 HwJobStatus
 hw_group_guess_status (HwGroup *self, guint64 id)
 {
-  const HwJob *job = g_tree_lookup (self->jobs, &id);
+  const HwJob *job = hw_job_find (self, id);
 
   if (job != NULL)
     return of_states[job->state];
-  if (g_tree_lookup (self->results, &id) != NULL)
+  if (g_tree_lookup (self->results->by_id, &id) != NULL)
     return HW_STATUS_DONE;
   if (id <= self->start_id)
     return HW_STATUS_NONE;
-  if (g_tree_lookup (self->backlogs, &id) != NULL)
+  if (g_tree_lookup (self->queues->backlogs, &id) != NULL)
     return HW_STATUS_WAITING;
-  return hw_group_get_mark (self, id) != HW_MARK_NONE ? of_marks[hw_group_get_mark (self, id)]
-                                                      : HW_STATUS_OPEN;
+  return of_ends[hw_finished_get (self->finished, id)];
 }
 
 HwJobStatus
@@ -58,30 +61,31 @@ hw_group_get_status (HwGroup *self, guint64 id, const HwEvent *event)
   if (hw_event_ignores_filters (event) || !hw_filter_matches (self->filter, event))
     return HW_STATUS_NONE;
   queue = hw_job_queue_find (self, event);
-  if (id > self->ack_floor && queue != NULL && id > queue->dispatched_id)
+  if (id > self->queues->ack_floor && queue != NULL && id > queue->dispatched_id)
     return HW_STATUS_WAITING;
-  return id > self->unknown_id && id >= hw_groups_get_first_kept (self->groups) ? HW_STATUS_DONE
-                                                                                : HW_STATUS_UNKNOWN;
+  return id > self->finished->unknown_id && id >= hw_groups_get_first_kept (self->groups)
+           ? HW_STATUS_DONE
+           : HW_STATUS_UNKNOWN;
 }
 
 void
 hw_group_describe_job (HwGroup *self, HwJobInfo *info)
 {
-  const HwJob *job = g_tree_lookup (self->jobs, &info->id);
-  const HwResult *result = g_tree_lookup (self->results, &info->id);
+  const HwJob *job = hw_job_find (self, info->id);
+  const HwResult *result = g_tree_lookup (self->results->by_id, &info->id);
 
   info->group = self->name;
-  info->is_result_expired = result == NULL && info->id <= self->expired_result_id &&
+  info->is_result_expired = result == NULL && info->id <= self->results->expired_id &&
                             (info->status == HW_STATUS_DONE || info->status == HW_STATUS_UNKNOWN);
   if (result != NULL)
     {
       info->result = result->text;
-      info->attempts = result->attempts;
+      info->attempts = result->job.attempts;
       info->finished_ms = (gint64) result->record.number / 1000;
     }
   if (job == NULL || job->state == HW_JOB_ACKED_LATE)
     return;
-  info->attempts = job->attempts;
+  info->attempts = job->facts.attempts;
   info->reason = job->reason;
   info->progress = job->progress;
   info->worker = job->worker != NULL ? job->worker->label : NULL;
@@ -89,27 +93,4 @@ hw_group_describe_job (HwGroup *self, HwJobInfo *info)
   info->started_ms = job->state == HW_JOB_IN_FLIGHT && !job->has_old_receipt ? job->time_ms : 0;
   info->retry_ms = job->state == HW_JOB_RETRYING ? job->time_ms : 0;
   info->finished_ms = job->state == HW_JOB_FAILED ? job->time_ms : 0;
-}
-
-void
-hw_group_cancel_job (HwGroup *self, guint64 id, const HwEvent *event)
-{
-  HwJob *job = g_tree_lookup (self->jobs, &id);
-  HwJobQueue *queue = g_tree_lookup (self->backlogs, &id);
-  const char *topic = event != NULL ? hw_event_get_topic (event) : NULL;
-
-  if (job != NULL)
-    hw_job_cancel (job, topic);
-  else
-    hw_job_queue_cancel (queue != NULL ? queue : hw_job_queue_find (self, event), id, topic);
-}
-
-void
-hw_group_retry_job (HwGroup *self, guint64 id)
-{
-  HwJob *job = g_tree_lookup (self->jobs, &id);
-
-  if (job->state == HW_JOB_FAILED)
-    job->attempts = 0;
-  hw_job_requeue (job, HW_JOB_WAITING);
 }

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "engine/groups/take.h"
+
 #include "base/error.h"
-#include "engine/groups/private.h"
+#include "engine/groups/job.h"
+#include "engine/groups/scan.h"
+#include "engine/groups/throttle.h"
 
 #define TAKES_MAX 4096
 
@@ -61,6 +65,8 @@ move_to (HwJobTake *self, GQueue *list)
   self->list = list;
   if (list != NULL)
     g_queue_push_tail_link (list, &self->link);
+  if (self->group != NULL)
+    self->group->n_takes = self->group->takes->waiting.length;
 }
 
 static void
@@ -77,7 +83,7 @@ release_jobs (HwJobTake *self)
   for (guint i = 0; self->group != NULL && i < self->jobs->len; i++)
     {
       HwJob *job =
-        hw_receipt_find_lease (self->group, g_array_index (self->jobs, HwLeasedJob, i).receipt);
+        hw_job_find_lease (self->group, g_array_index (self->jobs, HwLeasedJob, i).receipt);
 
       if (job != NULL)
         hw_job_release (job);
@@ -106,13 +112,8 @@ on_answer (gpointer owner, HwInstant now)
 
   if (group != NULL)
     {
-      taken.lost = group->n_unreported;
-      taken.lost_unknown = group->has_unreported_loss;
+      hw_group_report_losses (group, &taken);
       taken.is_empty = hw_group_is_empty (group);
-      if (taken.lost > 0 || taken.lost_unknown)
-        hw_group_touch (group);
-      group->n_unreported = 0;
-      group->has_unreported_loss = FALSE;
       leave_group (self);
     }
   self->done (self->error == NULL ? &taken : NULL, self->error, self->user_data);
@@ -145,10 +146,10 @@ hw_take_cancel (HwJobTake *self, HwInstant now)
 void
 hw_group_end_takes (HwGroup *self, const GError *error)
 {
-  while (self->filled.length > 0)
-    fail (g_queue_peek_head (&self->filled), error);
-  while (self->takes.length > 0)
-    fail (g_queue_peek_head (&self->takes), error);
+  while (self->takes->filled.length > 0)
+    fail (g_queue_peek_head (&self->takes->filled), error);
+  while (self->takes->waiting.length > 0)
+    fail (g_queue_peek_head (&self->takes->waiting), error);
 }
 
 void
@@ -159,7 +160,7 @@ hw_group_recall (HwGroup *self, guint64 delivery, HwInstant now)
   gpointer job;
 
   self->groups->tasks->now = now;
-  g_hash_table_iter_init (&iter, self->delivered);
+  g_hash_table_iter_init (&iter, self->jobs->delivered);
   while (g_hash_table_iter_next (&iter, &job, NULL))
     if (((HwJob *) job)->delivery == delivery)
       g_ptr_array_add (jobs, job);
@@ -170,7 +171,7 @@ hw_group_recall (HwGroup *self, guint64 delivery, HwInstant now)
 void
 hw_group_review (HwGroup *self, const HwRights *rights)
 {
-  GList *lists[] = { self->takes.head, self->filled.head };
+  GList *lists[] = { self->takes->waiting.head, self->takes->filled.head };
 
   for (guint i = 0; i < G_N_ELEMENTS (lists); i++)
     for (GList *at = lists[i], *next; at != NULL; at = next)
@@ -205,14 +206,14 @@ complete (HwJobTake *self)
 {
   HwGroups *groups = self->group->groups;
 
-  move_to (self, &self->group->filled);
+  move_to (self, &self->group->takes->filled);
   if (self->jobs->len == 0 || !self->group->options.is_ordered || !groups->is_durable ||
-      groups->log->contact != NULL)
+      hw_log_is_led_here (groups->log))
     {
       answer (self);
       return;
     }
-  self->flush = groups->n_flushes + 1;
+  self->flush = hw_groups_await_flush (groups, 0);
   hw_tasks_add (self->tasks, &self->task, self->tasks->now.monotonic_us + DISK_WAIT_US,
                 on_disk_timeout, self);
 }
@@ -222,24 +223,10 @@ complete (HwJobTake *self)
 static void
 start (HwJobTake *self, HwJob *job, HwEvent *event)
 {
-  HwGroup *group = self->group;
-  HwLeasedJob delivery = { .attempt = ++job->attempts, .event = hw_event_ref (event) };
+  HwLeasedJob leased = hw_job_start (job, event, self->worker, self->lease_ms, self->delivery);
 
-  hw_job_queue_end_turn (job->queue, event);
-  job->token = ++group->last_token;
-  job->lease_ms = self->lease_ms;
-  job->delivery = self->delivery;
-  job->time_ms = self->tasks->now.real_us / 1000;
-  job->started_us = self->tasks->now.monotonic_us;
-  job->outage_ms = hw_groups_get_outage_ms (group->groups);
-  hw_group_count_start (group);
-  hw_job_set_origin (job, event->principal, hw_event_get_topic (event));
-  hw_job_set_state (job, HW_JOB_IN_FLIGHT);
-  if (hw_group_reports (group))
-    hw_group_add_report (group, job, HW_REPORT_STARTED, NULL);
-  hw_job_set_worker (job, self->worker);
-  hw_job_write_receipt (job, delivery.receipt);
-  g_array_append_val (self->jobs, delivery);
+  hw_group_count_start (self->group);
+  g_array_append_val (self->jobs, leased);
   self->bytes += hw_event_get_size (event);
 }
 
@@ -250,8 +237,8 @@ static gboolean
 choose_suspect (HwWorker *worker)
 {
   HwGroup *group = worker->group;
-  const HwJobQueue *suspect = hw_tree_peek (group->ready[TRUE]);
-  const HwJobQueue *other = hw_tree_peek (group->ready[FALSE]);
+  const HwJobQueue *suspect = hw_tree_peek (group->queues->ready[TRUE]);
+  const HwJobQueue *other = hw_tree_peek (group->queues->ready[FALSE]);
   gboolean was_draining = worker->is_draining;
 
   hw_worker_set_draining (worker, FALSE);
@@ -260,25 +247,12 @@ choose_suspect (HwWorker *worker)
     return FALSE;
   if (worker->jobs.length == 0)
     return TRUE;
-  hw_worker_set_draining (worker, worker->name != NULL && group->n_draining < group->n_suspects &&
-                                    group->n_draining + group->n_isolating + 1 <
-                                      g_hash_table_size (group->workers));
-  return group->n_draining == 0 &&
-         group->groups->tasks->now.monotonic_us - group->suspects_since_us >= SUSPECT_WAIT_US;
-}
-
-static gboolean
-afford (HwGroup *group, HwCost cost, HwPriority priority)
-{
-  g_autoptr (GError) error = NULL;
-
-  group->lacks_budget = !hw_group_afford_jobs (group, cost, priority, &error);
-  if (!group->lacks_budget)
-    return TRUE;
-  group->is_over_budget = TRUE;
-  g_free (group->obstacle);
-  group->obstacle = g_strdup (error->message);
-  return FALSE;
+  hw_worker_set_draining (worker, worker->name != NULL &&
+                                    group->workers->n_draining < group->jobs->n_suspects &&
+                                    group->workers->n_draining + group->workers->n_isolating + 1 <
+                                      g_hash_table_size (group->workers->by_name));
+  return group->workers->n_draining == 0 &&
+         group->groups->tasks->now.monotonic_us - group->jobs->suspects_since_us >= SUSPECT_WAIT_US;
 }
 
 /* Returns: (nullable): the queue of the next job. @job: (out) (nullable): NULL for the first of its
@@ -288,18 +262,18 @@ choose (HwJobTake *self, HwJob **job)
 {
   HwGroup *group = self->group;
   gboolean is_suspect = choose_suspect (self->worker);
-  HwJobQueue *queue = hw_tree_peek (group->ready[is_suspect]);
+  HwJobQueue *queue = hw_tree_peek (group->queues->ready[is_suspect]);
 
   if (queue == NULL || self->worker->is_draining)
     return NULL;
   *job = hw_tree_peek (queue->waiting[is_suspect]);
   /* The budget is asked once for each reply, which is small enough to exceed it by. */
   if (*job == NULL && !self->may_add_jobs)
-    self->may_add_jobs = afford (group, hw_group_measure_jobs (group, 1, 0), HW_PRIORITY_JOB);
-  if (*job != NULL || self->may_add_jobs || g_tree_nnodes (group->jobs) < JOBS_MIN)
+    self->may_add_jobs = hw_group_afford_start (group, HW_COST_JOBS, 1, 0);
+  if (*job != NULL || self->may_add_jobs || g_tree_nnodes (group->jobs->all) < JOBS_MIN)
     return queue;
   /* Retries need no further space, and are what frees it. */
-  *job = hw_tree_peek (group->waiting);
+  *job = hw_tree_peek (group->jobs->waiting);
   if (*job == NULL || ((*job)->is_suspect && self->worker->jobs.length > 0))
     return NULL;
   return (*job)->queue->is_ready[(*job)->is_suspect] ? (*job)->queue : NULL;
@@ -309,6 +283,7 @@ static Fill
 add_job (HwJobTake *self)
 {
   HwGroup *group = self->group;
+  guint64 leased_bytes = group->costs->bytes[HW_COST_LEASES];
   HwJobQueue *queue = NULL;
   HwJob *job = NULL;
   gboolean is_lost;
@@ -316,21 +291,21 @@ add_job (HwJobTake *self)
   gsize size;
 
   if (self->jobs->len < self->max && self->worker->suspect == NULL &&
-      group->n_jobs[HW_JOB_IN_FLIGHT] < HW_GROUP_LEASES_MAX &&
-      group->leased_bytes < LEASED_BYTES_MAX)
+      hw_group_count (group, HW_JOB_IN_FLIGHT) < HW_GROUP_LEASES_MAX &&
+      leased_bytes < LEASED_BYTES_MAX)
     queue = choose (self, &job);
   if (queue == NULL || !hw_group_may_start (group, queue))
     return FILL_DONE;
   if (hw_job_queue_supersede (queue, job))
     return FILL_MORE;
   size = job != NULL ? job->size : queue->backlog.first.size;
-  if (self->jobs->len > 0
-        ? self->bytes + size > (gsize) HW_REPLY_BYTES
-        : !afford (group, hw_group_measure_leases (group, group->leased_bytes > 0, size),
-                   HW_PRIORITY_LEASE))
+  if (self->jobs->len > 0 ? self->bytes + size > (gsize) HW_REPLY_BYTES
+                          : !hw_group_afford_start (group, HW_COST_LEASES, leased_bytes > 0, size))
     return FILL_DONE;
-  event = hw_group_load_event (group, job != NULL ? job->id : queue->backlog.first.id,
-                               (guint) g_tree_nnodes (group->ready[FALSE]), &is_lost);
+  group->takes->has_used_cache = TRUE;
+  event =
+    hw_log_cache_get (&group->takes->cache, job != NULL ? job->facts.id : queue->backlog.first.id,
+                      (guint) g_tree_nnodes (group->queues->ready[FALSE]), &is_lost);
   if (event != NULL)
     start (self, job != NULL ? job : hw_job_new (queue), event);
   else if (!is_lost)
@@ -347,34 +322,17 @@ has_news (const HwJobTake *self)
 {
   const HwGroup *group = self->group;
 
-  return self->jobs->len > 0 || group->n_unreported > 0 || group->has_unreported_loss ||
-         (self->until_empty && hw_group_is_empty (group));
-}
-
-/* Returns: whether a take waits for a commit that has not begun. */
-static gboolean
-answer_committed (HwGroup *self)
-{
-  gboolean needs_flush = FALSE;
-
-  for (GList *at = self->filled.head; at != NULL; at = at->next)
-    {
-      HwJobTake *take = at->data;
-
-      if (take->flush > 0 && take->flush <= self->groups->n_committed)
-        answer (take);
-      needs_flush |= take->flush > self->groups->n_flushes;
-    }
-  return needs_flush;
+  return self->jobs->len > 0 || group->counters->n_unreported > 0 ||
+         group->counters->has_unreported_loss || (self->until_empty && hw_group_is_empty (group));
 }
 
 void
 hw_group_dispatch (HwGroup *self)
 {
   /* Until the scan has ended, a queue may be unknown that has the right to go first. */
-  Fill fill = self->is_scanning || self->is_creating ? FILL_READING : FILL_MORE;
+  Fill fill = self->position->is_scanning || self->is_creating ? FILL_READING : FILL_MORE;
 
-  for (GList *at = self->takes.head, *next; at != NULL && fill != FILL_READING; at = next)
+  for (GList *at = self->takes->waiting.head, *next; at != NULL && fill != FILL_READING; at = next)
     {
       HwJobTake *take = at->data;
 
@@ -385,8 +343,23 @@ hw_group_dispatch (HwGroup *self)
       if (fill != FILL_READING && (take->is_due || has_news (take)))
         complete (take);
     }
-  if (answer_committed (self))
-    hw_groups_schedule_flush (self->groups, 0);
+  for (GList *at = self->takes->filled.head; at != NULL; at = at->next)
+    if (((HwJobTake *) at->data)->flush > 0 &&
+        hw_groups_has_committed (self->groups, ((HwJobTake *) at->data)->flush))
+      answer (at->data);
+}
+
+/* Nothing tells a group that the budget has space again, or that a wait is over. */
+void
+hw_group_tick_takes (HwGroup *self)
+{
+  HwTakes *takes = self->takes;
+
+  if (self->n_takes > 0 && (self->throttle->lacks_budget || self->jobs->n_suspects > 0))
+    hw_groups_wake (self->groups);
+  if (!takes->has_used_cache && !hw_log_reader_is_waiting (&takes->cache.reader))
+    hw_log_cache_clear (&takes->cache);
+  takes->has_used_cache = FALSE;
 }
 
 /* --- A new take ------------------------------------------------------------------------------ */
@@ -414,7 +387,7 @@ hw_group_take (HwGroup *self,
   HwStanding *standing = caller->standing;
   HwJobTake *take;
 
-  if (self->takes.length >= TAKES_MAX)
+  if (self->takes->waiting.length >= TAKES_MAX)
     {
       hw_set_error_with_limit (error, HW_ERROR_BUSY, TAKES_MAX,
                                "%d requests are already waiting for jobs of group \"%s\"",
@@ -437,12 +410,9 @@ hw_group_take (HwGroup *self,
   };
   if (standing != NULL && (!caller->may_all || standing->proof != HW_PROOF_PROCESS))
     take->standing = hw_standing_ref (standing);
-  if (take->worker->label == NULL && caller->principal != NULL)
-    take->worker->label =
-      g_strjoin (" ", caller->principal->name,
-                 request->connection != NULL ? request->connection : request->worker, NULL);
+  hw_worker_set_label (take->worker, caller, request);
   take->tasks->now = now;
-  move_to (take, &self->takes);
+  move_to (take, &self->takes->waiting);
   hw_tasks_add (take->tasks, &take->task,
                 now.monotonic_us + request->wait_ms * G_TIME_SPAN_MILLISECOND, on_due, take);
   hw_groups_wake (self->groups);

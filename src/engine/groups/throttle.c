@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* The options that keep a group from starting jobs: pause, concurrency limits and rate. They only
- * say whether the next job may start, so the order of service stays fair under all of them. */
 #include "config.h"
 
-#include "engine/groups/private.h"
+#include "engine/groups/throttle.h"
+
+#include "engine/groups/reports.h"
+#include "engine/groups/results.h"
+#include "engine/groups/trouble.h"
+#include "engine/groups/workers.h"
 
 /* Starts are spaced this fraction wider than the rate requires, so that jitter on the way to the
  * workers does not exceed it. Up to CATCH_UP_US of that margin make up for timers that fire late.
@@ -14,12 +17,15 @@
 /* A worker over HTTP is invisible between its requests. */
 #define WORKER_GAP_US ((gint64) 2 * G_USEC_PER_SEC)
 
+/* A backlog is checked against the budget once in this many additions. */
+#define BACKLOG_STEP 64
+
 static gint64
 get_next_start_us (const HwGroup *self)
 {
   gint64 period_us = self->rate.period_us + self->rate.period_us / MARGIN_DIVISOR;
 
-  return self->last_start_us + period_us / (gint64) self->rate.count + 1;
+  return self->throttle->last_start_us + period_us / (gint64) self->rate.count + 1;
 }
 
 /* @queue: (nullable). Returns: (nullable): the option that keeps its next job from starting. */
@@ -30,10 +36,9 @@ find_limit (const HwGroup *self, const HwJobQueue *queue, gint64 now_us)
 
   if (options->is_paused)
     return "paused";
-  if (g_tree_nnodes (self->outbox.waiting) > HW_REPORTS_MAX)
+  if (hw_group_count_reports (self) > HW_REPORTS_MAX)
     return "reports";
-  if (options->max_running > 0 &&
-      self->n_jobs[HW_JOB_IN_FLIGHT] + self->n_jobs[HW_JOB_ACKED_LATE] >= options->max_running)
+  if (options->max_running > 0 && self->costs->n[HW_COST_LEASES] >= options->max_running)
     return "max-running";
   if (options->max_running_per_queue > 0 && queue != NULL &&
       queue->n_leases >= options->max_running_per_queue)
@@ -49,8 +54,32 @@ hw_group_may_start (HwGroup *self, const HwJobQueue *queue)
   if (find_limit (self, queue, now_us) == NULL)
     return TRUE;
   if (self->rate.count > 0 && now_us < get_next_start_us (self))
-    hw_groups_wake_at (self->groups, get_next_start_us (self));
+    hw_groups_schedule (self->groups, &self->groups->alarm, get_next_start_us (self));
   return FALSE;
+}
+
+gboolean
+hw_group_afford_start (HwGroup *self, HwCostKind kind, guint64 n, guint64 bytes)
+{
+  HwPriority priority = kind == HW_COST_LEASES ? HW_PRIORITY_LEASE : HW_PRIORITY_JOB;
+  g_autoptr (GError) error = NULL;
+
+  self->throttle->lacks_budget = !hw_group_afford_jobs (self, kind, n, bytes, priority, &error);
+  if (error == NULL)
+    return TRUE;
+  self->throttle->is_over_budget = TRUE;
+  hw_trouble_note (self->trouble, HW_TROUBLE_QUOTA, 1, error);
+  return FALSE;
+}
+
+gboolean
+hw_group_afford_backlog (HwGroup *self)
+{
+  if (self->throttle->is_over_budget ||
+      hw_group_count (self, HW_JOB_IN_BACKLOG) % BACKLOG_STEP == 0)
+    self->throttle->is_over_budget =
+      !hw_group_afford_jobs (self, HW_COST_BACKLOG, BACKLOG_STEP, 0, HW_PRIORITY_BACKLOG, NULL);
+  return !self->throttle->is_over_budget;
 }
 
 void
@@ -58,21 +87,28 @@ hw_group_count_start (HwGroup *self)
 {
   gint64 now_us = self->groups->tasks->now.monotonic_us;
 
-  self->last_start_us = self->rate.count > 0
-                          ? MAX (get_next_start_us (self),
-                                 now_us - MIN (self->rate.period_us / MARGIN_DIVISOR, CATCH_UP_US))
-                          : now_us;
+  self->throttle->last_start_us =
+    self->rate.count > 0 ? MAX (get_next_start_us (self),
+                                now_us - MIN (self->rate.period_us / MARGIN_DIVISOR, CATCH_UP_US))
+                         : now_us;
 }
 
 const char *
 hw_group_explain_wait (const HwGroup *self, gint64 now_us)
 {
-  const char *limit = find_limit (self, hw_tree_peek (self->ready[FALSE]), now_us);
+  const char *limit = find_limit (self, hw_tree_peek (self->queues->ready[FALSE]), now_us);
 
-  if (self->n_in_backlogs + self->n_unscanned + self->n_jobs[HW_JOB_WAITING] == 0)
+  if (hw_group_count_waiting (self) == 0)
     return "";
-  if (!self->options.is_paused && self->n_workers == 0 &&
-      now_us >= self->last_worker_us + WORKER_GAP_US)
+  if (!self->options.is_paused && self->workers->n == 0 &&
+      now_us >= self->workers->last_seen_us + WORKER_GAP_US)
     return "no-worker";
-  return limit != NULL ? limit : self->lacks_budget ? "quota" : "";
+  return limit != NULL ? limit : self->throttle->lacks_budget ? "quota" : "";
+}
+
+void
+hw_throttle_load (HwThrottle *self, const guint64 *head, HwInstant now)
+{
+  self->last_start_us = now.monotonic_us - now.real_us +
+                        (gint64) MIN (head[HW_HEAD_LAST_START_US], (guint64) now.real_us);
 }

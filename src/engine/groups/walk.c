@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Visits the jobs that a query has selected, by id and then by group, and lists, watches, cancels
- * or retries each. It reads an event only where the group cannot tell enough without it. */
 #include "config.h"
 
 #include "engine/groups/walk.h"
 
 #include "base/error.h"
+#include "engine/groups/job.h"
+#include "engine/groups/relay.h"
+#include "engine/groups/reports.h"
+#include "engine/groups/results.h"
+#include "engine/groups/status.h"
+#include "engine/groups/watches.h"
 
 #include <string.h>
 
@@ -50,14 +54,15 @@ find_id (const HwJobQuery *self)
     {
       const HwGroup *group = selection->groups->pdata[i];
       const HwJob *job =
-        hw_id_tree_next (selection->states == 1u << HW_STATUS_FAILED ? group->failed : group->jobs,
+        hw_id_tree_next (selection->states == 1u << HW_STATUS_FAILED ? group->jobs->failed
+                                                                     : group->jobs->all,
                          self->id);
       const HwResult *result = (selection->states & 1u << HW_STATUS_DONE) != 0
-                                 ? hw_id_tree_next (group->results, self->id)
+                                 ? hw_id_tree_next (group->results->by_id, self->id)
                                  : NULL;
 
-      id = MIN (id, MIN (job != NULL ? job->id : G_MAXUINT64,
-                         result != NULL ? result->id : G_MAXUINT64));
+      id = MIN (id, MIN (job != NULL ? job->facts.id : G_MAXUINT64,
+                         result != NULL ? result->job.id : G_MAXUINT64));
     }
   return id;
 }
@@ -70,8 +75,7 @@ load_event (HwJobQuery *self, HwEvent **event)
   gboolean is_lost =
     self->id < hw_groups_get_first_kept (groups) && !hw_groups_need (groups, self->id);
 
-  groups->has_used_cache = TRUE;
-  *event = is_lost ? NULL : hw_log_cache_get (&groups->cache, self->id, 1, &is_lost);
+  *event = is_lost ? NULL : hw_log_cache_get (self->cache, self->id, 1, &is_lost);
   return *event != NULL || is_lost;
 }
 
@@ -191,7 +195,7 @@ may_be_selected (const HwJobQuery *self, const HwGroup *group)
 {
   return (self->phase != HW_QUERY_WATCHING &&
           (self->selection.states & HW_STATUSES_WITHOUT_JOB) != 0) ||
-         (is_selected (self, HW_STATUS_WAITING) && self->id > group->ack_floor);
+         (is_selected (self, HW_STATUS_WAITING) && self->id > group->queues->ack_floor);
 }
 
 /* Saves reading the events of other principals. */
@@ -207,20 +211,34 @@ is_of_other_principal (const HwJobQuery *self, const HwGroup *group)
 }
 
 /* Each cancelled job gets a report, so a change keeps pace with those. */
-static HwStep
+static HwWalkStatus
 await_reports (const HwGroup *group, GError **error)
 {
-  if (group->outbox.refused_us == 0 ||
-      group->groups->tasks->now.monotonic_us < group->outbox.refused_us + REPORTS_WAIT_US)
-    return HW_STEP_PAUSED;
+  if (group->relay->refused_us == 0 ||
+      group->groups->tasks->now.monotonic_us < group->relay->refused_us + REPORTS_WAIT_US)
+    return HW_WALK_PAUSED;
   g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
                "bus \"%s\" does not accept the reports of group \"%s\" at present",
                group->options.report_to, group->name);
-  return HW_STEP_END;
+  return HW_WALK_END;
+}
+
+/* @event: (nullable) unless the state of the job is open. */
+static void
+cancel (HwGroup *group, guint64 id, const HwEvent *event)
+{
+  HwJob *job = hw_job_find (group, id);
+  HwJobQueue *queue = g_tree_lookup (group->queues->backlogs, &id);
+  const char *topic = event != NULL ? hw_event_get_topic (event) : NULL;
+
+  if (job != NULL)
+    hw_job_cancel (job, topic);
+  else
+    hw_job_queue_cancel (queue != NULL ? queue : hw_job_queue_find (group, event), id, topic);
 }
 
 /* Acts on the current id in @group, (nullable), if that job is selected. @work: (inout). */
-static HwStep
+static HwWalkStatus
 visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
 {
   HwJobStatus status = group != NULL ? hw_group_guess_status (group, self->id) : HW_STATUS_OPEN;
@@ -230,12 +248,12 @@ visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
 
   if (status == HW_STATUS_OPEN ? group != NULL && !may_be_selected (self, group)
                                : !is_selected (self, status))
-    return HW_STEP_ON;
+    return HW_WALK_ON;
   if (is_of_other_principal (self, group) ||
       (!hw_query_is_list (self) && status == HW_STATUS_FAILED && hw_query_is_tracked (self, group)))
-    return HW_STEP_ON;
+    return HW_WALK_ON;
   if (group != NULL && !hw_query_is_list (self) &&
-      g_tree_nnodes (group->outbox.waiting) >
+      hw_group_count_reports (group) >
         HW_CANCEL_REPORTS_MAX * (self->selection.ids != NULL ? 2 : 1))
     return await_reports (group, error);
   if (status == HW_STATUS_OPEN || shows || hw_selection_is_narrowed (&self->selection) ||
@@ -243,8 +261,7 @@ visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
     {
       *work -= HW_EVENT_WORK;
       if (!load_event (self, &event))
-        return hw_log_reader_check (&self->groups->cache.reader, error) ? HW_STEP_READING
-                                                                        : HW_STEP_END;
+        return hw_log_reader_check (&self->cache->reader, error) ? HW_WALK_READING : HW_WALK_END;
     }
   if (group != NULL)
     status = hw_group_get_status (group, self->id, event);
@@ -254,25 +271,25 @@ visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
     status = watch->status;
   if (!is_selected (self, status) ||
       (watch == NULL && !matches (self, group, hw_group_find_origin (group, self->id, event))))
-    return HW_STEP_ON;
+    return HW_WALK_ON;
   if (self->phase == HW_QUERY_WATCHING)
-    return add_watch (self, group, error) ? HW_STEP_ON : HW_STEP_END;
+    return add_watch (self, group, error) ? HW_WALK_ON : HW_WALK_END;
   /* A dead letter of this older list always has its event. */
   if (self->operation == HW_OPERATION_LIST_FAILED && event == NULL)
-    hw_job_lose (g_tree_lookup (group->jobs, &self->id));
+    hw_job_lose (hw_job_find (group, self->id));
   else if (shows)
     self->reply.has_more = !add_item (self, group, status, event);
   else if (self->operation == HW_OPERATION_RETRY_JOBS ||
            self->operation == HW_OPERATION_RETRY_FAILED)
-    hw_group_retry_job (group, self->id);
+    hw_job_retry (hw_job_find (group, self->id));
   else
-    hw_group_cancel_job (group, self->id, event);
+    cancel (group, self->id, event);
   self->reply.count += shows ? 0 : 1;
   *work -= shows || status == HW_STATUS_WAITING ? 1 : RECORD_WORK;
-  return self->reply.has_more ? HW_STEP_END : HW_STEP_ON;
+  return self->reply.has_more ? HW_WALK_END : HW_WALK_ON;
 }
 
-HwStep
+HwWalkStatus
 hw_query_walk (HwJobQuery *self, int *work, GError **error)
 {
   const GPtrArray *groups = self->selection.groups;
@@ -283,23 +300,23 @@ hw_query_walk (HwJobQuery *self, int *work, GError **error)
   for (; *work > 0; (*work)--)
     {
       gsize bytes = self->bytes;
-      HwStep step;
+      HwWalkStatus step;
 
       if (self->index == 0)
         self->id = find_id (self);
       if (self->id > self->last_id || n == 0 ||
           (self->phase == HW_QUERY_WATCHING && !has_ids && self->n_unfinished > 0))
-        return HW_STEP_END;
+        return HW_WALK_END;
       step = self->index >= n
-               ? HW_STEP_ON
+               ? HW_WALK_ON
                : visit (self, groups->len > 0 ? groups->pdata[self->index] : NULL, work, error);
       *work -= (int) ((self->bytes - bytes) / BYTES_PER_WORK);
-      if (step != HW_STEP_ON)
+      if (step != HW_WALK_ON)
         return step;
       if (++self->index < n)
         continue;
       self->index = 0;
       self->id++;
     }
-  return HW_STEP_ON;
+  return HW_WALK_ON;
 }

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* What queries.c and walk.c share. */
+/* A query, and its walk: that visits the selected jobs, by id and then by group, and lists,
+ * watches, cancels or retries each. It reads an event only where the group cannot tell enough
+ * without it. */
 #pragma once
 
 #include "engine/groups/private.h"
-
-G_BEGIN_DECLS
+#include "engine/log/cache.h"
 
 /* Units of work: looking at a job is 1. */
 #define HW_TURN_WORK  (8 * HW_SLICE_JOBS)
@@ -22,16 +23,17 @@ typedef enum
 
 typedef enum
 {
-  HW_STEP_ON,
-  HW_STEP_READING, /* it goes on when the disk has answered */
-  HW_STEP_PAUSED,  /* something else will wake it */
-  HW_STEP_END,     /* of a walk */
-} HwStep;
+  HW_WALK_ON,
+  HW_WALK_READING, /* it goes on when the disk has answered */
+  HW_WALK_PAUSED,  /* something else will wake it */
+  HW_WALK_END,     /* of a walk */
+} HwWalkStatus;
 
 struct _HwJobQuery
 {
-  HwGroups *groups; /* borrowed, owns self */
-  GQueue *list;     /* borrowed: of `groups`, has `link` */
+  HwGroups *groups;  /* borrowed, owns self */
+  HwLogCache *cache; /* borrowed: that of all queries */
+  GQueue *list;      /* borrowed: has `link` */
   GList link;
   HwSelection selection; /* owns its members */
   HwOperationId operation;
@@ -75,6 +77,4 @@ hw_query_is_tracked (const HwJobQuery *self, const HwGroup *group)
 
 /* Acts on the selected jobs from the current one on. @work: (inout): it stops when that is spent.
  */
-HwStep hw_query_walk (HwJobQuery *self, int *work, GError **error);
-
-G_END_DECLS
+HwWalkStatus hw_query_walk (HwJobQuery *self, int *work, GError **error);

@@ -175,6 +175,13 @@ hw_log_is_in_cluster (const HwLog *self)
   return self->options.storage == HW_STORAGE_CLUSTER;
 }
 
+/* Whether this machine is the leader of a cluster bus. */
+static inline gboolean
+hw_log_is_led_here (const HwLog *self)
+{
+  return self->contact != NULL;
+}
+
 /* From now on only ids up to @granted_id may be used, and @store is asked for more. */
 void hw_log_set_store (HwLog *self, HwStore *store, guint64 granted_id);
 

@@ -1,11 +1,36 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Runs the parts of all groups of a bus: their turn, their tick, and their pause and end. */
 #include "config.h"
 
 #include "base/error.h"
-#include "engine/groups/private.h"
+#include "engine/groups/capacity.h"
+#include "engine/groups/definition.h"
+#include "engine/groups/finished.h"
+#include "engine/groups/held.h"
+#include "engine/groups/job.h"
+#include "engine/groups/lifecycle.h"
+#include "engine/groups/queries.h"
+#include "engine/groups/records.h"
+#include "engine/groups/relay.h"
+#include "engine/groups/results.h"
+#include "engine/groups/retention.h"
+#include "engine/groups/scan.h"
+#include "engine/groups/take.h"
+#include "engine/groups/trouble.h"
 
 /* Publishes wait this long for the backlogs to be counted. */
 #define DEFER_US ((gint64) 20 * G_USEC_PER_SEC)
+
+typedef struct
+{
+  HwGroups groups;
+  HwFlushes flushes;
+  HwResultPool result_pool;
+  HwHeld held;
+  HwScan scan;
+  HwQueries queries;
+  HwCapacity capacity;
+} Allocation;
 
 static HwGroup *
 group_at (const HwGroups *self, guint index)
@@ -61,13 +86,9 @@ void
 hw_groups_offer (HwGroups *self, HwEvent *event, gboolean is_seed, HwInstant now)
 {
   self->tasks->now = now;
-  self->capacity.unshared_bytes += hw_event_get_size (event);
-  if (!is_seed)
-    hw_groups_feed (self, event, event->id);
-  for (guint i = 0; is_seed && i < self->list->len; i++)
-    if (group_at (self, i)->next_id == event->id)
-      group_at (self, i)->next_id++;
-  if (self->log->first_id > self->examined_id)
+  hw_capacity_count (self->capacity, event);
+  hw_groups_feed (self, event, is_seed);
+  if (self->log->first_id > self->held->examined_id)
     hw_groups_wake (self);
 }
 
@@ -83,8 +104,8 @@ hw_groups_hold (HwGroups *self, HwEvent *event)
 guint64
 hw_groups_measure_unfinished (const HwGroups *self)
 {
-  return self->is_scanning ? MAX (self->unfinished.bytes, self->log->stored_bytes)
-                           : self->unfinished.bytes;
+  return self->scan->is_running ? MAX (self->unfinished.bytes, self->log->stored_bytes)
+                                : self->unfinished.bytes;
 }
 
 void
@@ -95,24 +116,20 @@ hw_groups_tick (HwGroups *self, HwInstant now)
     {
       HwGroup *group = group_at (self, i);
 
-      /* Nothing tells a group that the budget has space again, or that a wait is over. */
-      if (group->takes.length > 0 && (group->obstacle != NULL || group->n_suspects > 0))
-        hw_groups_wake (self);
-      hw_group_sweep_marks (group);
-      hw_group_log_trouble (group, now);
-      if (group->next_id - 1 > group->seen_id)
+      hw_group_tick_takes (group);
+      if (!group->position->is_scanning)
+        hw_group_sweep_finished (group, group->queues->ack_floor);
+      hw_group_log_trouble (group, FALSE);
+      if (group->position->next_id - 1 > group->position->seen_id)
         hw_group_touch (group);
-      if (!group->has_used_cache && !hw_log_reader_is_waiting (&group->cache.reader))
-        hw_log_cache_clear (&group->cache);
-      group->has_used_cache = FALSE;
     }
   if (!self->is_paused)
     hw_groups_expire_results (self);
   hw_groups_tick_queries (self, now);
   hw_groups_charge (self);
-  if (hw_groups_get_first_kept (self) > self->examined_id)
+  if (hw_groups_get_first_kept (self) > self->held->examined_id)
     hw_groups_wake (self);
-  if (self->capacity.deferred.length > 0)
+  if (self->capacity->deferred.length > 0)
     {
       g_autoptr (GError) error =
           g_error_new (HW_ERROR, HW_ERROR_UNAVAILABLE,
@@ -136,15 +153,16 @@ cancel_tasks (HwGroups *self)
 gboolean
 hw_groups_pause (HwGroups *self, const GError *error)
 {
-  gboolean is_busy = self->is_scanning || self->deleted->len > 0 || self->log->commits.length > 0;
+  gboolean is_busy =
+    self->scan->is_running || self->deleted->len > 0 || self->log->commits.length > 0;
 
   hw_groups_end_queries (self, NULL, error);
   for (guint i = 0; i < self->list->len; i++)
     {
       hw_group_end_takes (group_at (self, i), error);
-      is_busy |= group_at (self, i)->outbox.n_publishing > 0;
+      is_busy |= group_at (self, i)->relay->n_publishing > 0;
     }
-  if (is_busy && self->list->len + self->deleted->len + (guint) self->counts_unclaimed > 0)
+  if (is_busy && self->list->len + self->deleted->len + (guint) self->scan->counts_unclaimed > 0)
     return FALSE;
   hw_groups_flush_now (self);
   self->is_paused = TRUE;
@@ -175,6 +193,32 @@ hw_groups_flush_now (HwGroups *self)
 
 /* --- The options of the bus ------------------------------------------------------------------- */
 
+gboolean
+hw_groups_check_move_into_memory (HwGroups *self, GError **error)
+{
+  guint64 bytes = 0;
+
+  for (guint i = 0; i < self->list->len; i++)
+    bytes += group_at (self, i)->costs->bytes[HW_COST_LEASES];
+  for (guint i = 0; i < self->list->len; i++)
+    if (group_at (self, i)->costs->bytes[HW_COST_LEASES] > 0 &&
+        !hw_group_afford (self->list->pdata[i], HW_COST_UNSTORED, 0, bytes, HW_PRIORITY_NORMAL,
+                          error))
+      {
+        g_prefix_error (error, "the jobs in flight do not fit into memory: ");
+        return FALSE;
+      }
+  return TRUE;
+}
+
+void
+hw_groups_expect (HwGroups *self, const HwBusOptions *options)
+{
+  self->is_leaving_disk = self->is_durable && options->storage == HW_STORAGE_MEMORY;
+  for (guint i = 0; i < self->list->len; i++)
+    hw_group_charge (self->list->pdata[i]);
+}
+
 void
 hw_groups_configure (HwGroups *self, const HwBusOptions *options)
 {
@@ -187,18 +231,16 @@ hw_groups_configure (HwGroups *self, const HwBusOptions *options)
   self->is_durable = hw_log_is_durable (log);
   self->refuses = log->options.when_full == HW_WHEN_FULL_REFUSE;
   hw_groups_expect (self, options);
-  hw_capacity_review (self);
+  hw_groups_review_unclaimed (self);
   if (has_moved || was_queue != self->refuses)
     hw_groups_reexamine (self);
   /* Jobs may have changed since the last hw_groups_save(). */
-  for (guint i = 0; i < self->list->len && self->is_saving; i++)
+  for (guint i = 0; i < self->list->len && self->flushes->is_saving; i++)
     hw_group_touch (group_at (self, i));
-  self->is_saving = FALSE;
-  if (!self->is_durable)
-    g_ptr_array_set_size (self->obsolete, 0);
+  hw_groups_set_saving (self, FALSE);
   /* The store applies a new retention before the change has ended. */
   if (options->when_full == HW_WHEN_FULL_REFUSE && !self->refuses && self->list->len == 0)
-    self->unclaimed_id = hw_groups_get_first_kept (self);
+    hw_scan_set_unclaimed (self->scan, hw_groups_get_first_kept (self));
   hw_groups_flush (self);
   hw_groups_wake (self);
 }
@@ -208,14 +250,15 @@ hw_groups_resume (HwGroups *self, HwInstant now)
 {
   self->tasks->now = now;
   self->is_paused = FALSE;
-  self->unclaimed_id = CLAMP (self->stored_floor, 1, hw_groups_get_first_kept (self));
+  hw_scan_set_unclaimed (self->scan,
+                         CLAMP (self->stored_floor, 1, hw_groups_get_first_kept (self)));
   for (guint i = 0; i < self->list->len; i++)
     {
-      hw_group_seek (group_at (self, i), 1);
-      if (group_at (self, i)->has_progress)
+      hw_group_begin_scan (group_at (self, i));
+      if (group_at (self, i)->stored->has_progress)
         continue;
       hw_group_count_unknown_loss (group_at (self, i));
-      group_at (self, i)->unknown_id = self->log->last_id;
+      hw_finished_doubt (group_at (self, i)->finished, self->log->last_id);
     }
   hw_groups_configure (self, &self->log->options);
 }
@@ -223,41 +266,62 @@ hw_groups_resume (HwGroups *self, HwInstant now)
 /* --- Construction ----------------------------------------------------------------------------- */
 
 static void
-on_cache_ready (gpointer self)
+free_group (gpointer group, gpointer unused)
 {
-  hw_groups_wake (self);
+  hw_group_empty (group, G_MAXUINT);
+  hw_group_free (group);
+}
+
+static void
+clear (gpointer data)
+{
+  HwGroups *self = data;
+
+  self->is_closed = TRUE;
+  g_ptr_array_foreach (self->list, free_group, NULL);
+  g_ptr_array_foreach (self->deleted, free_group, NULL);
+  hw_usage_refund (&self->log->usage, self->log->usage.creator, self->held->charged);
+  g_ptr_array_unref (self->list);
+  g_ptr_array_unref (self->deleted);
+  hw_log_cache_clear (&self->queries->cache);
+  g_array_unref (self->flushes->released);
+  g_ptr_array_unref (self->flushes->obsolete);
+  hw_ranking_clear (&self->ranking);
+  hw_ranking_clear (&self->result_pool->ranking);
+  g_tree_unref (self->result_pool->by_time);
+  hw_unfinished_clear (&self->unfinished);
+  hw_log_unref (self->log);
+}
+
+void
+hw_groups_unref (HwGroups *self)
+{
+  hw_groups_release (self);
 }
 
 HwGroups *
 hw_groups_new (HwLog *log, HwTasks *tasks, HwMetrics *metrics, const HwGroupsHost *host)
 {
-  HwGroups *self = g_rc_box_new (HwGroups);
+  Allocation *all = g_rc_box_new (Allocation);
+  HwGroups *self = &all->groups;
 
-  *self = (HwGroups){
-    .log = hw_log_ref (log),
-    .tasks = tasks,
-    .metrics = metrics,
-    .host = host,
-    .list = g_ptr_array_new (),
-    .deleted = g_ptr_array_new (),
-    .is_durable = hw_log_is_durable (log),
-    .refuses = log->options.when_full == HW_WHEN_FULL_REFUSE,
-    .work.run = on_work,
-    .alarm.run = on_work,
-    .flush.run = on_flush,
-    .unclaimed_id = G_MAXUINT64,
-    .scanner.log = log,
-    .scan_id = G_MAXUINT64,
-    .examined_id = 1,
-    .results = hw_id_tree_new (NULL),
-    .released = g_array_new (FALSE, FALSE, sizeof (HwIdRange)),
-    .obsolete = g_ptr_array_new_with_free_func (g_free),
+  *all = (Allocation){
+    .groups = { hw_log_ref (log), tasks, metrics, host, clear, hw_log_is_durable (log),
+                .refuses = log->options.when_full == HW_WHEN_FULL_REFUSE, .work.run = on_work,
+                .alarm.run = on_work, .flush.run = on_flush, .list = g_ptr_array_new (),
+                .deleted = g_ptr_array_new (), .flushes = &all->flushes, &all->result_pool,
+                &all->held, &all->scan, &all->queries, &all->capacity },
+    .flushes = { g_array_new (FALSE, FALSE, sizeof (HwIdRange)),
+                 g_ptr_array_new_with_free_func (g_free) },
+    .result_pool.by_time = hw_id_tree_new (NULL),
+    .held.examined_id = 1,
+    .scan = { .reader.log = log, .id = G_MAXUINT64, .unclaimed_id = G_MAXUINT64 },
   };
   hw_unfinished_init (&self->unfinished);
   hw_ranking_init (&self->ranking);
-  hw_ranking_init (&self->result_ranking);
-  hw_log_cache_init (&self->cache, log, on_cache_ready, self);
-  self->cache.reader.reads_held = TRUE;
+  hw_ranking_init (&all->result_pool.ranking);
+  hw_log_cache_init (&all->queries.cache, log, hw_groups_wake, self);
+  all->queries.cache.reader.reads_held = TRUE;
   return self;
 }
 
@@ -268,11 +332,10 @@ hw_groups_close (HwGroups *self, const GError *error)
   hw_groups_end_queries (self, NULL, error);
   while (self->list->len > 0)
     {
-      group_at (self, 0)->next_log_us = 0;
-      hw_group_log_trouble (group_at (self, 0), self->tasks->now);
+      hw_group_log_trouble (group_at (self, 0), TRUE);
       hw_group_retire (group_at (self, 0), error);
     }
-  hw_capacity_review (self);
+  hw_groups_review_unclaimed (self);
   hw_capacity_refuse (self, G_MAXINT64, error);
 }
 
@@ -286,35 +349,31 @@ static void
 stop_group (gpointer data, gpointer error)
 {
   HwGroup *self = data;
-  HwReplyFunc deleted = self->deleted;
 
   hw_group_end_takes (self, error);
-  for (GTreeNode *at = g_tree_node_first (self->jobs); at != NULL; at = g_tree_node_next (at))
-    hw_tasks_cancel (self->groups->tasks, &((HwJob *) g_tree_node_value (at))->task);
-  hw_log_cache_clear (&self->cache);
-  self->next_log_us = 0;
-  hw_group_log_trouble (self, self->groups->tasks->now);
-  self->is_dirty |= self->next_id - 1 > self->seen_id;
-  self->deleted = NULL;
-  if (deleted != NULL)
-    deleted (&(HwReply){ 0 }, NULL, self->deleted_data);
+  hw_group_stop_jobs (self);
+  hw_log_cache_clear (&self->takes->cache);
+  hw_group_log_trouble (self, TRUE);
+  if (self->position->next_id - 1 > self->position->seen_id)
+    hw_group_touch (self);
+  hw_group_confirm_deletion (self);
 }
 
 static void
 stop (HwGroups *self, const GError *error)
 {
   hw_groups_end_queries (self, NULL, error);
-  hw_log_cache_clear (&self->cache);
+  hw_log_cache_clear (&self->queries->cache);
   g_ptr_array_foreach (self->list, stop_group, (gpointer) error);
   g_ptr_array_foreach (self->deleted, stop_group, (gpointer) error);
   hw_groups_flush_now (self);
-  for (guint i = 0; i < self->list->len && !self->is_durable && !self->is_scanning; i++)
+  for (guint i = 0; i < self->list->len && !self->is_durable && !self->scan->is_running; i++)
     if (!hw_log_is_in_cluster (self->log))
       hw_group_put_stop (group_at (self, i));
   self->is_stopped = TRUE;
   self->stop_time = self->tasks->now;
   cancel_tasks (self);
-  hw_log_reader_clear (&self->scanner);
+  hw_log_reader_clear (&self->scan->reader);
 }
 
 /* The groups stay until the bus goes, because those in memory are saved later. */
@@ -337,7 +396,7 @@ hw_groups_discard (HwGroups *self, const GError *error)
 {
   if (!self->is_stopped)
     stop (self, error);
-  while (self->capacity.deferred.length > 0)
+  while (self->capacity->deferred.length > 0)
     self->host->publish (self->log->bus, hw_capacity_pop (self), self->stop_time);
   hw_groups_unref (self);
 }

@@ -1,0 +1,370 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+#include "config.h"
+
+#include "engine/groups/definition.h"
+
+#include "base/error.h"
+#include "base/names.h"
+#include "engine/groups/finished.h"
+#include "engine/groups/job.h"
+#include "engine/groups/records.h"
+#include "engine/groups/relay.h"
+#include "engine/groups/reports.h"
+#include "engine/groups/results.h"
+#include "engine/groups/scan.h"
+#include "engine/groups/take.h"
+#include "engine/groups/throttle.h"
+#include "engine/groups/trouble.h"
+#include "engine/groups/watches.h"
+
+#include <string.h>
+
+/* A monotonic time before all others, to which any period can be added. */
+#define LONG_AGO_US (G_MININT64 / 2)
+
+typedef struct
+{
+  HwGroup group;
+  HwCosts costs;
+  HwChanges changes;
+  HwTrouble trouble;
+  HwCounters counters;
+  HwResults results;
+  HwFinished finished;
+  HwWatches watches;
+  HwReports reports;
+  HwWorkers workers;
+  HwQueues queues;
+  HwJobs jobs;
+  HwThrottle throttle;
+  HwScanPosition position;
+  HwTakes takes;
+  HwRelay relay;
+  HwStored stored;
+} Allocation;
+
+/* --- Options --------------------------------------------------------------------------------- */
+
+gboolean
+hw_group_options_check (const HwGroupOptions *options, GError **error)
+{
+  g_autoptr (HwFilter) filter = hw_filter_new (options->topics, options->types, error);
+
+  if (filter == NULL)
+    return FALSE;
+  if (hw_start_rate_parse (options->rate, &(HwStartRate){ 0 }, error))
+    return TRUE;
+  g_prefix_error (error, "option \"rate\": ");
+  return FALSE;
+}
+
+const HwGroupOptions *
+hw_group_get_options (const HwGroup *self)
+{
+  return &self->options;
+}
+
+static gboolean
+is_subset (GVariant *some, GVariant *all)
+{
+  g_autofree const char **wanted = g_variant_get_strv (some, NULL);
+  g_autofree const char **present = g_variant_get_strv (all, NULL);
+
+  for (guint i = 0; wanted[i] != NULL; i++)
+    if (!g_strv_contains (present, wanted[i]))
+      return FALSE;
+  return TRUE;
+}
+
+/* Returns: (transfer full): @value for a message. */
+static char *
+print_option (const HwField *field, GVariant *value)
+{
+  g_autofree const char **list = NULL;
+
+  if (g_variant_is_of_type (value, G_VARIANT_TYPE_STRING))
+    return g_variant_dup_string (value, NULL);
+  if (field->type != HW_FIELD_STRV)
+    return g_variant_print (value, FALSE);
+  list = g_variant_get_strv (value, NULL);
+  return list[0] != NULL ? g_strjoinv (" ", (char **) list) : g_strdup ("(all)");
+}
+
+static gboolean
+refuse_change (
+  const HwGroup *self, const HwField *field, GVariant *stored, GVariant *given, GError **error)
+{
+  g_autofree char *old = print_option (field, stored);
+  g_autofree char *new = print_option (field, given);
+
+  g_set_error (error, HW_ERROR, HW_ERROR_GROUP_EXISTS,
+               "group \"%s\" already exists with %s \"%s\", not \"%s\"; use another name, or "
+               "delete the group first",
+               self->name, field->key, old, new);
+  return FALSE;
+}
+
+gboolean
+hw_group_compare (const HwGroup *self,
+                  const HwGroupOptions *options,
+                  guint64 given,
+                  guint64 *changed,
+                  GError **error)
+{
+  *changed = 0;
+  for (const HwField *field = hw_group_option_fields; field->key != NULL; field++)
+    {
+      guint64 bit = hw_field_get_bit (field, hw_group_option_fields);
+      g_autoptr (GVariant) old = NULL;
+      g_autoptr (GVariant) new = NULL;
+
+      if ((given & bit) == 0 || (field->flags & HW_FIELD_CREATE_ONLY) != 0)
+        continue;
+      old = hw_field_get (field, &self->options, NULL);
+      new = hw_field_get (field, options, NULL);
+      /* Naming the same bus again replaces the caller who publishes the reports. */
+      if (field->type == HW_FIELD_STRV
+            ? is_subset (old, new) && is_subset (new, old)
+            : g_variant_equal (old, new) &&
+                !(hw_group_reports (self) && g_str_equal (field->key, "report-to")))
+        continue;
+      if ((field->flags & HW_FIELD_IMMUTABLE) != 0)
+        return refuse_change (self, field, old, new, error);
+      *changed |= bit;
+    }
+  return TRUE;
+}
+
+void
+hw_group_set_options (HwGroup *self,
+                      const HwGroupOptions *options,
+                      guint64 changed,
+                      GVariant *reporter)
+{
+  g_autoptr (GVariant) old = self->definition;
+  GVariantBuilder dict;
+
+  g_variant_builder_init (&dict, G_VARIANT_TYPE_VARDICT);
+  for (const HwField *field = hw_group_option_fields; field->key != NULL; field++)
+    {
+      gboolean is_changed = (changed & hw_field_get_bit (field, hw_group_option_fields)) != 0;
+
+      g_variant_builder_add (&dict, "{sv}", field->key,
+                             hw_field_get (field, is_changed ? options : &self->options, NULL));
+    }
+  self->definition = g_variant_ref_sink (g_variant_builder_end (&dict));
+  /* Serializing a GVariant moves its strings, so that happens before any are borrowed. */
+  g_variant_get_data (self->definition);
+  hw_fields_parse (self->definition, hw_group_option_fields, &self->options, NULL, NULL);
+  hw_start_rate_parse (self->options.rate, &self->rate, NULL);
+  g_clear_pointer (&self->reporter, g_variant_unref);
+  self->reporter = reporter;
+}
+
+gboolean
+hw_group_check_topics (const HwRights *rights,
+                       const HwCaller *caller,
+                       const HwLog *log,
+                       const char *const *topics,
+                       GError **error)
+{
+  if (caller->may_all)
+    return TRUE;
+  if (topics == NULL || topics[0] == NULL)
+    return hw_rights_check_topic (rights, caller, HW_VERB_WORK, log->name, log->creator, NULL,
+                                  error);
+  for (guint i = 0; topics[i] != NULL; i++)
+    if (!hw_rights_check_topic (rights, caller, HW_VERB_WORK, log->name, log->creator, topics[i],
+                                error))
+      return FALSE;
+  return TRUE;
+}
+
+/* --- Construction ---------------------------------------------------------------------------- */
+
+HwGroup *
+hw_group_new (HwGroups *groups,
+              const char *name,
+              const HwGroupOptions *options,
+              const HwGroup *identity)
+{
+  Allocation *all = g_new (Allocation, 1);
+  HwGroup *self = &all->group;
+
+  *all = (Allocation){
+    .group = { groups,
+               g_strdup (name),
+               identity->owner,
+               { identity->key[0], identity->key[1] },
+               identity->nonce,
+               identity->start_id,
+               .filter = hw_filter_new (options->topics, options->types, NULL),
+               .costs = &all->costs,
+               &all->changes,
+               &all->trouble,
+               &all->counters,
+               &all->results,
+               &all->finished,
+               &all->watches,
+               &all->reports,
+               &all->workers,
+               &all->queues,
+               &all->jobs,
+               &all->throttle,
+               &all->position,
+               &all->takes,
+               &all->relay,
+               &all->stored },
+    .changes.job_ids = g_array_new (FALSE, FALSE, sizeof (guint64)),
+    .results.by_id = hw_id_tree_new (NULL),
+    .finished.chunks = hw_id_tree_new (g_free),
+    .watches.by_id = g_hash_table_new (g_int64_hash, g_int64_equal),
+    .reports.waiting = hw_id_tree_new (NULL),
+    .workers = { g_hash_table_new (g_str_hash, g_str_equal), .last_seen_us = LONG_AGO_US },
+    .queues = { g_hash_table_new (g_str_hash, g_str_equal),
+                { g_tree_new (hw_job_queue_compare), g_tree_new (hw_job_queue_compare) },
+                hw_id_tree_new (NULL),
+                .unassigned.group = self,
+                .ack_floor = identity->start_id },
+    /* A crash forgets the latest tokens, so a count from zero would repeat them. */
+    .jobs = { hw_id_tree_new (NULL), hw_id_tree_new (NULL), hw_id_tree_new (NULL),
+              g_hash_table_new (NULL, NULL), .last_token = g_random_int () },
+    .throttle.last_start_us = LONG_AGO_US,
+    .position.is_scanning = TRUE,
+    .relay.batch_max = 1,
+  };
+  hw_group_set_options (self, options, HW_FIELDS_ALL, identity->reporter);
+  hw_log_cache_init (&all->takes.cache, groups->log, hw_groups_wake, groups);
+  all->takes.cache.reader.reads_held = TRUE;
+  all->takes.cache.is_by_topic = options->by == HW_BY_TOPIC;
+  return self;
+}
+
+void
+hw_group_insert (HwGroup *self)
+{
+  GPtrArray *list = self->groups->list;
+  guint index = 0;
+
+  while (index < list->len && strcmp (((HwGroup *) list->pdata[index])->name, self->name) < 0)
+    index++;
+  g_ptr_array_insert (list, (gint) index, self);
+}
+
+HwGroup *
+hw_groups_find (const HwGroups *self, const char *name)
+{
+  for (guint i = 0; i < self->list->len; i++)
+    if (strcmp (((HwGroup *) self->list->pdata[i])->name, name) == 0)
+      return self->list->pdata[i];
+  return NULL;
+}
+
+/* An entry in a backlog has no record, so it counts for a sixteenth. */
+gboolean
+hw_group_empty (HwGroup *self, guint n)
+{
+  for (gint64 budget = (gint64) n * 16; budget > 0;)
+    {
+      HwJob *job = hw_tree_peek (self->jobs->all);
+      HwJobQueue *queue = hw_tree_peek (self->queues->backlogs);
+
+      if (job != NULL)
+        hw_job_remove (job);
+      else if (self->queues->idle.length > 0)
+        hw_job_queue_remove (g_queue_peek_head (&self->queues->idle));
+      else if (queue != NULL)
+        {
+          hw_job_queue_drop (queue, FALSE);
+          budget += 15;
+        }
+      else if (g_tree_nnodes (self->results->by_id) > 0)
+        hw_result_remove (hw_tree_peek (self->results->by_id));
+      else if (hw_group_count_reports (self) > 0)
+        hw_group_remove_first_report (self, NULL);
+      else if (!hw_group_remove_finished (self))
+        return TRUE;
+      budget -= 16;
+    }
+  return FALSE;
+}
+
+void
+hw_group_free (HwGroup *self)
+{
+  GTree *const trees[] = { self->results->by_id,      self->finished->chunks,
+                           self->reports->waiting,    self->queues->ready[FALSE],
+                           self->queues->ready[TRUE], self->queues->backlogs,
+                           self->jobs->all,           self->jobs->waiting,
+                           self->jobs->failed };
+
+  hw_usage_refund (&self->groups->log->usage, self->owner.account, self->costs->charged);
+  for (gsize i = 0; i < G_N_ELEMENTS (trees); i++)
+    g_tree_unref (trees[i]);
+  for (gsize i = 0; i < HW_N_TROUBLES; i++)
+    g_free (self->trouble->causes[i]);
+  g_array_unref (self->changes->job_ids);
+  g_hash_table_unref (self->watches->by_id);
+  g_hash_table_unref (self->workers->by_name);
+  g_hash_table_unref (self->queues->by_name);
+  g_hash_table_unref (self->jobs->delivered);
+  g_clear_pointer (&self->jobs->last_topic, g_ref_string_release);
+  hw_log_cache_clear (&self->takes->cache);
+  hw_filter_unref (self->filter);
+  hw_fields_clear (hw_group_option_fields, &self->options);
+  g_variant_unref (self->definition);
+  g_clear_pointer (&self->reporter, g_variant_unref);
+  hw_owner_clear (&self->owner);
+  g_free (self->name);
+  g_free (self);
+}
+
+const HwOwner *
+hw_group_get_owner (const HwGroup *self)
+{
+  return &self->owner;
+}
+
+GVariant *
+hw_group_get_reporter (const HwGroup *self)
+{
+  return self->reporter;
+}
+
+/* --- Counters --------------------------------------------------------------------------------- */
+
+HwGroupCounts
+hw_group_get_counts (const HwGroup *self, HwInstant now)
+{
+  const HwJobQueue *queue = hw_tree_peek (self->queues->backlogs);
+  const HwJob *job = hw_tree_peek (self->jobs->waiting);
+  gint64 now_ms = now.real_us / 1000;
+  gint64 oldest_ms = queue != NULL ? MIN (queue->backlog.first.time_ms, now_ms) : now_ms;
+
+  if (job != NULL && job->size > 0)
+    oldest_ms = MIN (oldest_ms, job->facts.origin.published_ms);
+  return (HwGroupCounts){
+    .waiting = hw_group_count_waiting (self),
+    .in_flight = hw_group_count (self, HW_JOB_IN_FLIGHT),
+    .retrying = hw_group_count (self, HW_JOB_RETRYING),
+    .done = hw_group_count (self, HW_JOB_DONE),
+    .failed = hw_group_count (self, HW_JOB_FAILED),
+    .lost = hw_group_count (self, HW_JOB_LOST),
+    .cancelled = hw_group_count (self, HW_JOB_CANCELLED),
+    .lost_unknown = self->counters->has_unknown_loss,
+    .oldest_waiting_ms = (guint64) (now_ms - oldest_ms),
+    .is_scanning = self->position->is_scanning,
+  };
+}
+
+HwGroupInfo
+hw_group_describe (const HwGroup *self, HwInstant now)
+{
+  return (HwGroupInfo){ self->name,
+                        self->options,
+                        hw_group_get_counts (self, now),
+                        self->workers->n,
+                        hw_group_explain_wait (self, now.monotonic_us),
+                        hw_group_count_reports (self),
+                        self->reports->n_dropped };
+}

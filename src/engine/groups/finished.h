@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* How jobs have ended. A finished job counts as done unless its id is recorded here, so a plain
+ * success costs nothing to remember. A recorded id is never a job again, which is how a scan and a
+ * backlog know of a job that was cancelled ahead of its turn. The ids go with their events. */
+#pragma once
+
+#include "engine/groups/changes.h"
+
+typedef enum
+{
+  HW_END_NONE,
+  HW_END_DONE,
+  HW_END_CANCELLED,
+  HW_END_LOST,
+} HwJobEnd;
+
+#define HW_FINISHED_CHUNK_IDS 256
+
+typedef struct _HwFinished
+{
+  GTree *chunks;                 /* owned: first id → the struct in finished.c (owned) */
+  struct _HwFinishedChunk *last; /* borrowed, nullable: was looked up last */
+  guint64 swept_id;
+  guint64 unknown_id; /* up to here, a finished job that is not recorded may have been lost */
+} HwFinished;
+
+HwJobEnd hw_finished_get (HwFinished *self, guint64 id);
+/* Remembers how a job has ended, unless that goes without saying. */
+void hw_group_record_end (HwGroup *self, guint64 id, HwJobEnd end);
+/* A backlog has begun (1) or ceased (-1) to have an entry for the recorded @id. */
+void hw_finished_pin (HwFinished *self, guint64 id, int sign);
+/* Raises `unknown_id`. */
+void hw_finished_doubt (HwFinished *self, guint64 id);
+/* Removes some of the ids whose events are gone. Precondition: the group is not scanning. */
+void hw_group_sweep_finished (HwGroup *self, guint64 ack_floor);
+/* FALSE if there was no chunk to remove. */
+gboolean hw_group_remove_finished (HwGroup *self);
+gboolean hw_group_load_finished (HwGroup *self, guint64 first_id, const char *text);

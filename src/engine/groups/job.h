@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* A job becomes an HwJob when it starts, or when a bus that drops has to hold its event. It has a
+ * reference to its event in held.h, but never the event itself. While it exists, it is in the lists
+ * and counters of its state, and its timer is set exactly if it has a lease or is retrying. */
+#pragma once
+
+#include "engine/groups/queue.h"
+#include "engine/groups/workers.h"
+
+typedef struct
+{
+  HwJobFacts facts;  /* owns its pointers, which are known once the job has started */
+  HwJobQueue *queue; /* borrowed */
+  gint64 time_ms;    /* since 1970: when it has started or failed, or when its retry is due */
+  gint64 started_us; /* monotonic, while it has a lease */
+  char *reason;      /* owned, nullable */
+  char *progress;    /* owned, nullable: of the attempt in flight */
+  guint32 size;      /* of its envelope; 0 after a start, until the scan has found the event */
+  guint32 token;     /* tells the receipts of different attempts apart */
+  guint64 signature; /* of the receipt with that token; 0 after a start */
+  guint64 delivery;  /* of the take that has started it */
+  guint lease_ms;
+  guint32 outage_ms;         /* of the `contact` of the log, when the lease last began */
+  guint state : 3;           /* HwJobState */
+  guint is_held : 1;         /* it has been given space for its event after retention */
+  guint is_suspect : 1;      /* it may have killed a worker, so it is handed out alone */
+  guint is_cancelled : 1;    /* it only has to wait for the end of its lease */
+  guint has_old_receipt : 1; /* version 0.2 has started it */
+  guint is_saved : 1;        /* the store has a record */
+  guint is_dirty : 1;
+  HwTask task;         /* ends its lease or pause */
+  HwWorker *worker;    /* owned, nullable */
+  HwRankingNode *rank; /* borrowed, nullable */
+  GList worker_link;
+} HwJob;
+
+typedef struct _HwJobs
+{
+  GTree *all;     /* owned: id → HwJob (owned) */
+  GTree *waiting; /* owned: id → HwJob (borrowed) in that state, as for `failed` */
+  GTree *failed;
+  GHashTable *delivered; /* owned: the set of HwJob (borrowed) with a lease and a `delivery` */
+  guint32 last_token;
+  char *last_topic;         /* owned GRefString, nullable: is shared by the jobs */
+  guint64 n_suspects;       /* that wait */
+  gint64 suspects_since_us; /* none of them has started since */
+} HwJobs;
+
+static inline gboolean
+hw_job_has_lease (const HwJob *self)
+{
+  return self->state == HW_JOB_IN_FLIGHT || self->state == HW_JOB_ACKED_LATE;
+}
+
+/* Returns: (nullable). */
+static inline HwJob *
+hw_job_find (const HwGroup *group, guint64 id)
+{
+  return g_tree_lookup (group->jobs->all, &id);
+}
+
+/* @holds_lease: (out): @receipt is that of the attempt in flight. Returns: (nullable). */
+HwJob *hw_job_find_by_receipt (const HwGroup *group, const char *receipt, gboolean *holds_lease);
+/* Returns: (nullable): the job whose lease @receipt holds. */
+HwJob *hw_job_find_lease (const HwGroup *group, const char *receipt);
+
+/* Makes a waiting job of the first entry in the backlog of @queue. */
+HwJob *hw_job_new (HwJobQueue *queue);
+/* Adds a stored job. @stored: has what its record has, with borrowed pointers. */
+HwJob *hw_job_load (HwGroup *group, const HwJob *stored);
+/* The event of a loaded job has been found. */
+void hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event);
+void hw_job_touch (HwJob *self);
+/* The store has got its record. */
+void hw_job_set_saved (HwJob *self);
+void hw_job_hold (HwJob *self);
+/* Cancels the timers of all jobs. */
+void hw_group_stop_jobs (HwGroup *self);
+
+/* Begins an attempt for the take @delivery. */
+HwLeasedJob hw_job_start (
+  HwJob *self, HwEvent *event, HwWorker *worker, guint lease_ms, guint64 delivery);
+/* Starts its lease again. @worker: (nullable): the new holder. @lease_ms: HW_UNSET keeps the
+ * length, and then nothing is stored. */
+void hw_job_extend (HwJob *self, HwWorker *worker, guint lease_ms);
+/* @text: (nullable): JSON. */
+void hw_job_set_progress (HwJob *self, const char *text);
+
+/* All of the following may free the job. */
+
+/* @result: (nullable): JSON. */
+void hw_job_ack (HwJob *self, gboolean holds_lease, const char *result);
+void hw_job_nack (HwJob *self, const HwNackOptions *options);
+void hw_job_release (HwJob *self);
+/* Its worker has died. */
+void hw_job_abandon (HwJob *self, gboolean held_several);
+/* Precondition: it is retrying or failed. */
+void hw_job_retry (HwJob *self);
+/* A job in flight is cancelled when its attempt ends without an ack. @topic: (nullable). */
+void hw_job_cancel (HwJob *self, const char *topic);
+/* Cancels @job, or with NULL the first of the backlog, if `newest-only` says so. Returns: whether
+ * it has. */
+gboolean hw_job_queue_supersede (HwJobQueue *self, HwJob *job);
+void hw_job_lose (HwJob *self);
+/* Counts nothing. */
+void hw_job_remove (HwJob *self);

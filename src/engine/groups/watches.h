@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Callers who wait for jobs. Each watch gets the outcome of its job at the moment that the job
+ * finishes, so it does not depend on what the group remembers afterwards. */
+#pragma once
+
+#include "engine/groups/private.h"
+
+typedef struct
+{
+  guint64 id;
+  HwGroup *group; /* borrowed */
+  HwJobStatus status;
+  guint *n_unfinished; /* borrowed: counts the watches of that caller */
+  GList link;          /* to the other watches of the job */
+} HwJobWatch;
+
+typedef struct _HwWatches
+{
+  GHashTable *by_id; /* owned: id → `link` of its first HwJobWatch (borrowed) */
+  gboolean has_news; /* a caller may have got what it waits for */
+} HwWatches;
+
+void hw_job_watch_start (HwJobWatch *self);
+void hw_job_watch_stop (HwJobWatch *self);
+/* The job @id has finished. */
+void hw_group_notify (HwGroup *self, guint64 id, HwJobStatus status);
+/* Clears `has_news`, and returns what it was. */
+gboolean hw_watches_pop_news (HwWatches *self);
