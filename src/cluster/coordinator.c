@@ -3,7 +3,7 @@
 
 #include "cluster/coordinator.h"
 
-#include "cluster/inbox.h"
+#include "cluster/ingester.h"
 
 /* Mail that is delivered in one turn of the main loop. */
 #define TURN_MAIL 256
@@ -14,7 +14,7 @@ hw_coordinator_init (HwCoordinator *self, HwMachine *machine)
   self->machine = machine;
   hw_heartbeat_init (&self->heartbeat, machine);
   hw_mailbox_init (&self->mailbox, machine);
-  hw_server_init (&self->server, &self->mailbox);
+  hw_responder_init (&self->responder, &self->mailbox);
   hw_forwarder_init (&self->forwarder, &self->mailbox);
 }
 
@@ -23,7 +23,7 @@ hw_coordinator_clear (HwCoordinator *self)
 {
   hw_heartbeat_clear (&self->heartbeat);
   hw_forwarder_clear (&self->forwarder);
-  hw_server_clear (&self->server);
+  hw_responder_clear (&self->responder);
   hw_mailbox_clear (&self->mailbox);
 }
 
@@ -42,10 +42,11 @@ hw_coordinator_run (HwCoordinator *self)
         hw_mail_free (mail);
       }
     else
-      hw_server_receive (&self->server, mail, hw_machine_find_leader (self->machine, mail->bus));
+      hw_responder_receive (&self->responder, mail,
+                            hw_machine_find_leader (self->machine, mail->bus));
   if (self->mailbox.incoming.length > 0)
     hw_machine_wake (self->machine);
-  hw_server_run (&self->server);
+  hw_responder_run (&self->responder);
 }
 
 void
@@ -70,8 +71,8 @@ hw_coordinator_end_session (HwCoordinator *self)
       hw_member_take_leader (at->data, NULL);
       hw_leader_step_down (((HwMember *) at->data)->leader);
     }
-  while (self->server.busy.length > 0)
-    hw_server_run (&self->server);
+  while (self->responder.busy.length > 0)
+    hw_responder_run (&self->responder);
   hw_forwarder_review (&self->forwarder, self->machine->trouble);
 }
 
@@ -81,7 +82,8 @@ hw_coordinator_drain (HwCoordinator *self, gboolean is_busy)
   if (self->machine->session == NULL || self->has_resigned)
     return TRUE;
   if (is_busy || !hw_forwarder_is_idle (&self->forwarder) ||
-      self->mailbox.outgoing.length + self->mailbox.incoming.length + self->server.busy.length > 0)
+      self->mailbox.outgoing.length + self->mailbox.incoming.length + self->responder.busy.length >
+        0)
     return FALSE;
   for (GList *at = self->machine->members.head; at != NULL; at = at->next)
     if (((HwMember *) at->data)->leader->step == HW_LEADER_LEADING &&
@@ -99,12 +101,12 @@ hw_coordinator_drain (HwCoordinator *self, gboolean is_busy)
 static HwQuery *
 ask_leader (HwLeader *leader)
 {
-  HwQuery *query = leader->has_fetched ? NULL : hw_inbox_ask (leader);
+  HwQuery *query = leader->has_fetched ? NULL : hw_ingester_ask (leader);
 
   leader->has_fetched = query != NULL;
   if (query == NULL)
     query = hw_leader_ask (leader);
-  return query != NULL ? query : hw_inbox_ask (leader);
+  return query != NULL ? query : hw_ingester_ask (leader);
 }
 
 HwQuery *
@@ -131,7 +133,7 @@ hw_coordinator_take_answer (HwCoordinator *self,
   if (leader == NULL || self->machine->session == NULL)
     return;
   if (kind == HW_QUERY_FETCH_INBOX)
-    hw_inbox_take_answer (leader, result);
+    hw_ingester_take_answer (leader, result);
   else if (kind >= HW_QUERY_CLAIM)
     hw_leader_take_answer (leader, kind, result);
   hw_leader_review (leader);
@@ -163,8 +165,8 @@ hw_coordinator_take_exchange (HwCoordinator *self, const PGresult *result)
         leader->member->row.session == NULL)
       hw_leader_claim (leader, HW_CLAIM_ALWAYS);
     else if (leader != NULL)
-      hw_inbox_wake (leader);
-  hw_server_review (&self->server);
+      hw_ingester_wake (leader);
+  hw_responder_review (&self->responder);
   hw_forwarder_review (&self->forwarder, self->machine->trouble);
 }
 

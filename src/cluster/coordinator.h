@@ -3,7 +3,7 @@
 
 #include "cluster/forwarder.h"
 #include "cluster/heartbeat.h"
-#include "cluster/server.h"
+#include "cluster/responder.h"
 
 G_BEGIN_DECLS
 
@@ -18,7 +18,7 @@ typedef struct
   HwMachine *machine; /* borrowed */
   HwHeartbeat heartbeat;
   HwMailbox mailbox;
-  HwServer server;
+  HwResponder responder;
   HwForwarder forwarder;
   gboolean has_resigned; /* headwayd stops, and has left its buses to other leaders */
 } HwCoordinator;

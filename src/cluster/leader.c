@@ -87,7 +87,7 @@ hw_leader_new (HwMember *member, HwMailbox *mailbox)
     .released = g_string_new (NULL),
     .targets = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, target_free),
     .waiters = g_array_new (FALSE, FALSE, sizeof (Waiter)),
-    .inbox.lanes = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free),
+    .ingester.lanes = g_hash_table_new_full (g_str_hash, g_str_equal, g_free, g_free),
   };
   hw_log_cache_init (&self->cache, member->log, on_event_read, self);
   self->cache.reader.reads_held = TRUE;
@@ -106,8 +106,8 @@ leader_clear (gpointer data)
   g_string_free (self->released, TRUE);
   g_hash_table_unref (self->targets);
   g_array_unref (self->waiters);
-  g_hash_table_unref (self->inbox.lanes);
-  g_free (self->inbox.next);
+  g_hash_table_unref (self->ingester.lanes);
+  g_free (self->ingester.next);
   g_free (self->claimed_term);
   g_free (self->loaded);
   g_free (self->backlogs);
@@ -284,7 +284,7 @@ take_records (HwLeader *self, const PGresult *result)
   if (at.text != NULL)
     return;
   self->step = HW_LEADER_LEADING;
-  self->inbox.is_wanted = TRUE;
+  self->ingester.is_wanted = TRUE;
   hw_bus_resume (get_bus (self), hw_clock_now ());
   hw_member_wake (self->member);
 }

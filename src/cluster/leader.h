@@ -21,14 +21,14 @@ typedef enum
   HW_CLAIM_ALWAYS,
 } HwClaimKind;
 
-/* Where inbox.c has come. */
+/* How far ingester.c has come in publishing the rows of the inbox. */
 typedef struct
 {
   gboolean is_wanted;
   char *next;        /* owned, nullable: the principal to go on with */
-  GHashTable *lanes; /* owned: name of a principal → the struct in inbox.c (owned) */
+  GHashTable *lanes; /* owned: name of a principal → the struct in ingester.c (owned) */
   gint64 next_log_us;
-} HwInbox;
+} HwIngester;
 
 /**
  * HwLeader:
@@ -69,8 +69,8 @@ struct _HwLeader
   gboolean has_reports;    /* likewise */
   gboolean has_copied_all; /* of a bus that moves in */
 
-  HwInbox inbox;
-  GQueue requests; /* for server.c */
+  HwIngester ingester;
+  GQueue requests; /* for responder.c */
   guint n_unsent;  /* for forwarder.c */
 };
 

@@ -6,7 +6,7 @@
 G_BEGIN_DECLS
 
 /**
- * HwServer:
+ * HwResponder:
  *
  * Has the engine serve the requests for the buses that this machine leads, in their order, and
  * sends each reply after the next commit. The cluster embeds it.
@@ -14,19 +14,19 @@ G_BEGIN_DECLS
 typedef struct
 {
   HwMailbox *mailbox;     /* borrowed */
-  GHashTable *long_polls; /* owned: the set of the struct in server.c (borrowed) */
+  GHashTable *long_polls; /* owned: the set of the struct in responder.c (borrowed) */
   HwLedger *replies;      /* owned: bytes that have not left yet */
   GQueue busy;            /* HwLeader (owned): those with `requests` */
-} HwServer;
+} HwResponder;
 
-void hw_server_init (HwServer *self, HwMailbox *mailbox);
-void hw_server_clear (HwServer *self);
+void hw_responder_init (HwResponder *self, HwMailbox *mailbox);
+void hw_responder_clear (HwResponder *self);
 
 /* @mail: (transfer full). @leader: (nullable): of its bus. */
-void hw_server_receive (HwServer *self, HwMail *mail, HwLeader *leader);
+void hw_responder_receive (HwResponder *self, HwMail *mail, HwLeader *leader);
 /* Serves some of the requests whose bus is ready for them. */
-void hw_server_run (HwServer *self);
+void hw_responder_run (HwResponder *self);
 /* Ends the long polls of sessions that are not alive. */
-void hw_server_review (HwServer *self);
+void hw_responder_review (HwResponder *self);
 
 G_END_DECLS

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "cluster/inbox.h"
+#include "cluster/ingester.h"
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -27,17 +27,17 @@ typedef struct
 } Row;
 
 void
-hw_inbox_wake (HwLeader *leader)
+hw_ingester_wake (HwLeader *leader)
 {
-  leader->inbox.is_wanted = TRUE;
+  leader->ingester.is_wanted = TRUE;
   if (leader->term != NULL)
     hw_member_wake (leader->member);
 }
 
 HwQuery *
-hw_inbox_ask (HwLeader *leader)
+hw_ingester_ask (HwLeader *leader)
 {
-  HwInbox *self = &leader->inbox;
+  HwIngester *self = &leader->ingester;
   HwLog *log = leader->member->log;
   HwQuery *query;
 
@@ -60,8 +60,8 @@ review_lane (HwLeader *leader, Lane *lane)
   if (lane->n_rows > 0 || lane->is_filling)
     return;
   if (lane->has_progress)
-    hw_inbox_wake (leader);
-  g_hash_table_remove (leader->inbox.lanes, lane->name);
+    hw_ingester_wake (leader);
+  g_hash_table_remove (leader->ingester.lanes, lane->name);
 }
 
 /* @error: (nullable): the row is still there. */
@@ -86,9 +86,9 @@ set_aside (Row *self, const char *name, const GError *error)
 
   hw_leader_put_record (leader, name, g_strdup_printf ("%s: %s", word, error->message));
   hw_leader_commit (leader, end_row, self);
-  if (g_get_monotonic_time () < leader->inbox.next_log_us)
+  if (g_get_monotonic_time () < leader->ingester.next_log_us)
     return;
-  leader->inbox.next_log_us = g_get_monotonic_time () + LOG_INTERVAL_US;
+  leader->ingester.next_log_us = g_get_monotonic_time () + LOG_INTERVAL_US;
   g_warning ("a row in the inbox of bus \"%s\" was set aside with the error %s; the table "
              "headway.inbox has the reason",
              leader->member->log->name, word);
@@ -179,7 +179,7 @@ publish (HwLeader *leader, Lane *lane, const HwAnswer *answer)
 
 /* Returns: (nullable): NULL if rows of that principal are still in progress. */
 static Lane *
-open_lane (HwInbox *self, const char *name)
+open_lane (HwIngester *self, const char *name)
 {
   Lane *lane;
 
@@ -192,9 +192,9 @@ open_lane (HwInbox *self, const char *name)
 }
 
 void
-hw_inbox_take_answer (HwLeader *leader, const PGresult *result)
+hw_ingester_take_answer (HwLeader *leader, const PGresult *result)
 {
-  HwInbox *self = &leader->inbox;
+  HwIngester *self = &leader->ingester;
   HwAnswer more = { result, "more" }, at = { result, "row" };
   gboolean has_row = hw_answer_next (&at);
 

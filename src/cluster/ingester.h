@@ -8,9 +8,9 @@
 G_BEGIN_DECLS
 
 /* The inbox may have rows that are due. */
-void hw_inbox_wake (HwLeader *leader);
+void hw_ingester_wake (HwLeader *leader);
 /* Returns: (transfer full) (nullable). */
-HwQuery *hw_inbox_ask (HwLeader *leader);
-void hw_inbox_take_answer (HwLeader *leader, const PGresult *result);
+HwQuery *hw_ingester_ask (HwLeader *leader);
+void hw_ingester_take_answer (HwLeader *leader, const PGresult *result);
 
 G_END_DECLS

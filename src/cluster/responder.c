@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
-#include "cluster/server.h"
+#include "cluster/responder.h"
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -15,9 +15,9 @@
 
 typedef struct
 {
-  HwServer *server; /* borrowed */
-  HwLeader *leader; /* owned */
-  HwMail *mail;     /* owned */
+  HwResponder *responder; /* borrowed */
+  HwLeader *leader;       /* owned */
+  HwMail *mail;           /* owned */
   HwCaller caller;
   HwRequest request;
   GError *error;   /* owned, nullable: why the mail cannot be read */
@@ -44,13 +44,13 @@ is_same_call (gconstpointer a, gconstpointer b)
 }
 
 void
-hw_server_init (HwServer *self, HwMailbox *mailbox)
+hw_responder_init (HwResponder *self, HwMailbox *mailbox)
 {
-  *self = (HwServer){ mailbox, g_hash_table_new (hash_request, is_same_call), hw_ledger_new () };
+  *self = (HwResponder){ mailbox, g_hash_table_new (hash_request, is_same_call), hw_ledger_new () };
 }
 
 void
-hw_server_clear (HwServer *self)
+hw_responder_clear (HwResponder *self)
 {
   g_hash_table_unref (self->long_polls);
   hw_ledger_unref (self->replies);
@@ -84,7 +84,7 @@ request_free (Request *self)
 
 /* @body: (nullable). */
 static void
-send_back (HwServer *self, const HwMail *mail, HwMailKind kind, GVariant *body)
+send_back (HwResponder *self, const HwMail *mail, HwMailKind kind, GVariant *body)
 {
   hw_mailbox_send (self->mailbox,
                    (HwMail){ kind, mail->number, mail->peer, mail->bus, mail->term, body });
@@ -96,10 +96,10 @@ on_committed (const GError *error, gpointer user_data)
   Request *self = user_data;
 
   if (error != NULL)
-    send_back (self->server, self->mail, HW_MAIL_REPLY, hw_reply_serialize (NULL, 0, error));
+    send_back (self->responder, self->mail, HW_MAIL_REPLY, hw_reply_serialize (NULL, 0, error));
   else
     {
-      hw_mailbox_send (self->server->mailbox,
+      hw_mailbox_send (self->responder->mailbox,
                        (HwMail){ self->reply_kind, self->mail->number, self->mail->peer, NULL, NULL,
                                  self->reply, self->claim });
       self->claim = (HwClaim){ 0 };
@@ -117,7 +117,8 @@ reply (Request *self, HwMailKind kind, GVariant *body)
   self->reply_kind = kind;
   self->reply = g_variant_ref_sink (body);
   charge (self, body);
-  hw_claim_set (&self->claim, self->server->replies, self->caller.uid, g_variant_get_size (body));
+  hw_claim_set (&self->claim, self->responder->replies, self->caller.uid,
+                g_variant_get_size (body));
   if (g_strcmp0 (self->leader->term, self->mail->term) == 0)
     hw_leader_commit (self->leader, on_committed, self);
   else
@@ -131,7 +132,7 @@ on_reply (const HwReply *result, const GError *error, gpointer user_data)
   g_autoptr (GError) refusal = NULL;
 
   if (result != NULL && result->items != NULL && self->request.operation != HW_OPERATION_TAKE &&
-      hw_ledger_get (self->server->replies, self->caller.uid) >= REPLIES_MAX)
+      hw_ledger_get (self->responder->replies, self->caller.uid) >= REPLIES_MAX)
     {
       hw_set_error_with_limit (&refusal, HW_ERROR_UNAVAILABLE, REPLIES_MAX,
                                "%d bytes of replies to this caller are on their way; try again",
@@ -139,7 +140,7 @@ on_reply (const HwReply *result, const GError *error, gpointer user_data)
       error = refusal;
       result = NULL;
     }
-  g_hash_table_remove (self->server->long_polls, self);
+  g_hash_table_remove (self->responder->long_polls, self);
   reply (self, HW_MAIL_REPLY, hw_reply_serialize (result, self->request.operation, error));
 }
 
@@ -164,7 +165,7 @@ cancel (Request *self)
 }
 
 void
-hw_server_review (HwServer *self)
+hw_responder_review (HwResponder *self)
 {
   g_autoptr (GList) requests = g_hash_table_get_keys (self->long_polls);
 
@@ -193,7 +194,7 @@ static void
 take_notice (Request *self, HwBus *bus)
 {
   Request *cancelled = self->mail->kind == HW_MAIL_CANCEL
-                         ? g_hash_table_lookup (self->server->long_polls, self)
+                         ? g_hash_table_lookup (self->responder->long_polls, self)
                          : NULL;
   const char *connection;
   gboolean used_several;
@@ -217,7 +218,7 @@ recall (Request *self, HwBus *bus)
   Request *take;
 
   g_variant_get (self->mail->body, "(&st)", &name, &recalled.number);
-  take = g_hash_table_lookup (self->server->long_polls, &(Request){ .mail = &recalled });
+  take = g_hash_table_lookup (self->responder->long_polls, &(Request){ .mail = &recalled });
   group = bus->groups != NULL ? hw_groups_find (bus->groups, name) : NULL;
   if (take != NULL)
     cancel (take);
@@ -249,7 +250,7 @@ serve (Request *self)
   else
     {
       if ((hw_operations[self->request.operation].flags & HW_OPERATION_LONG_POLL) != 0)
-        g_hash_table_add (self->server->long_polls, self);
+        g_hash_table_add (self->responder->long_polls, self);
       hw_engine_request (engine, &self->caller, bus, &self->request, hw_clock_now (),
                          &self->reply_to);
     }
@@ -310,7 +311,7 @@ has_term (const HwLeader *leader, const HwMail *mail)
 }
 
 void
-hw_server_receive (HwServer *self, HwMail *mail, HwLeader *leader)
+hw_responder_receive (HwResponder *self, HwMail *mail, HwLeader *leader)
 {
   Request *request;
 
@@ -334,7 +335,7 @@ hw_server_receive (HwServer *self, HwMail *mail, HwLeader *leader)
 
 /* Returns: FALSE if the first request of @leader has to wait. */
 static gboolean
-serve_next (HwServer *self, HwLeader *leader)
+serve_next (HwResponder *self, HwLeader *leader)
 {
   Request *request = g_queue_peek_head (&leader->requests);
   gboolean is_current = has_term (leader, request->mail);
@@ -355,7 +356,7 @@ serve_next (HwServer *self, HwLeader *leader)
 }
 
 void
-hw_server_run (HwServer *self)
+hw_responder_run (HwResponder *self)
 {
   for (guint n = self->busy.length; n > 0; n--)
     {
