@@ -84,7 +84,7 @@ wait "$npm_install"
 # The sanitized build and the linters use the processor time that the tests leave.
 (
     nice -n 19 scripts/build.sh build-asan
-    $is_long || run_sanitized --suite unit --suite fuzz
+    $is_long || HEADWAY_SHORT=1 run_sanitized --suite unit --suite fuzz
 ) > build/asan.log 2>&1 &
 sanitizers=$!
 status=0

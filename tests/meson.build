@@ -36,6 +36,7 @@ python = pymod.find_installation('/usr/bin/python3')
 quick_build = declare_dependency(
   compile_args: lto_link_args.length() > 0 ? ['-Og', '-fno-lto'] : [],
   link_args: cc.get_supported_link_arguments('-fuse-ld=mold'),
+  include_directories: include_directories('.'),
 )
 optimised_engine_dep = engine_dep
 optimised_lib_dep = lib_dep
