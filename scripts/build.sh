@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
-# build.sh [build|build-test|build-asan|build-clang|build-coverage [TARGET...]]
+# build.sh [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]
 #
 # Configures that folder once and compiles everything, or only these targets. PREFIX sets the
 # prefix. WERROR=true makes warnings errors and WERROR=false does not; without it, only CI changes the folder.
@@ -16,8 +16,9 @@ case $folder in
     # Optimizing instrumented code takes longer than the tests would gain. Reports need only line numbers.
     build-asan) options+=(-Db_sanitize=address,undefined -Doptimization=0 -Dc_args=-g1 -Ddebug=false -Ddocs=disabled) ;;
     build-clang) export CC=clang ;;
+    build-release) options=(--buildtype=release -Ddocs=disabled -Dsystemd=enabled -Dtests=false) ;;
     build-coverage) options=(--buildtype=debug -Ddocs=disabled -Dsystemd=enabled -Db_coverage=true) ;;
-    *) echo "usage: build.sh [build|build-test|build-asan|build-clang|build-coverage [TARGET...]]" >&2; exit 2 ;;
+    *) echo "usage: build.sh [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]" >&2; exit 2 ;;
 esac
 [[ -n ${CI:-} ]] && WERROR=${WERROR:-true}
 settings=()

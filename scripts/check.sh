@@ -4,7 +4,7 @@
 #
 # Builds and tests Headway, and repeats the unit and fuzz tests under the address and undefined-behaviour sanitizers.
 # The last line is "N passed, N failed"; it counts test cases, not programs. With --long it runs the suite `long`, all
-# tests under the sanitizers, and the unit tests built with clang.
+# tests under the sanitizers, and the unit tests built with clang, and compiles the build type `release`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -16,7 +16,6 @@ slow+='|fuzz-topic|model|routed-model|calls-queues|store-(hold|search)|settings|
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
 waiting='cluster-guarantees|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
 waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)|groups-(limits|states)|client-eventsource'
-previous=901c2b2
 is_long=false
 if [[ ${1:-} == --long ]]; then
     is_long=true
@@ -70,6 +69,17 @@ run_sanitized()
     }
 }
 
+# build_release COMMIT VARIABLE: an earlier headwayd, for the tests of a rolling upgrade. A tarball has no history.
+build_release()
+{
+    local folder=build/release-$1
+    git cat-file -e "$1" 2> "$folder.log" || return 0
+    mkdir -p "$folder"
+    git archive "$1" | tar -x -C "$folder"
+    (cd "$folder" && CI='' scripts/build.sh build programs) > "$folder.log"
+    export "$2=$PWD/$folder/build/src/daemon/headwayd"
+}
+
 scripts/install-packages.sh "${sections[@]}"
 # A machine that lacks these skips their tests, which CI counts as failures.
 scripts/install-packages.sh clients || echo "check: the tests with third-party clients may be skipped" >&2
@@ -89,16 +99,13 @@ wait "$npm_install"
 sanitizers=$!
 status=0
 if $is_long; then
-    # The previous release, for the test of a rolling upgrade. A tarball has no history.
-    if git cat-file -e "$previous" 2> build/previous.log; then
-        mkdir -p build/previous
-        git archive "$previous" | tar -x -C build/previous
-        (cd build/previous && CI='' scripts/build.sh build programs) > build/previous.log
-        export HEADWAYD_PREVIOUS=$PWD/build/previous/build/src/daemon/headwayd
-    fi
+    build_release 901c2b2 HEADWAYD_PREVIOUS
+    build_release 0c05ad47 HEADWAYD_0_3
     run_tests build --suite long --num-processes $(($(nproc) + 1)) || status=1
     wait "$sanitizers" || { cat build/asan.log; exit 1; }
     scripts/build.sh build bench-tools
+    # -O3 has warnings of its own.
+    scripts/build.sh build-release
     scripts/build.sh build-clang
     run_tests build-clang --suite unit || status=1
     run_sanitized --suite unit --suite fuzz --suite integration --suite cluster || status=1

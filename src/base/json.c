@@ -601,7 +601,7 @@ hw_json_iter_next (HwJsonIter *iter, HwJson *name, HwJson *value)
 gboolean
 hw_json_get_member (const HwJson *object, const char *name, HwJson *value)
 {
-  HwJsonIter iter;
+  HwJsonIter iter = { 0 };
   HwJson key, candidate;
   gboolean is_found = FALSE;
 
