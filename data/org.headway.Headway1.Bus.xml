@@ -41,7 +41,7 @@
         - ``ttl-ms`` (t): with ``retain``, remove the value after this many milliseconds unless it has been replaced
         - ``transient`` (b): with ``retain``, remove the value when the calling connection closes or headwayd restarts
         - ``restore`` (b): with ``transient``, publish nothing if the topic has a value that is not transient. The call then returns the id of that value and sets ``duplicate``. Use this when you publish a value again after a restart of headwayd
-        - ``delay-ms`` (t), ``at`` (t): schedule the event for this many milliseconds from now, or for this time in milliseconds since 1970, at most a year ahead. @id is then 0, and @outcome has only the time as ``at`` (t)
+        - ``delay-ms`` (t), ``at`` (t): schedule the event for this many milliseconds from now, or for this time in milliseconds since 1970, at most a year ahead. An ``at`` from 10^9 up to 10^10 is refused as a time in seconds. @id is then 0, and @outcome has only the time as ``at`` (t)
         - ``every-ms`` (t), since 0.3: schedule the event again and again with this period, from one second to a year. Without ``delay-ms`` or ``at``, it is first due after one period. This requires ``key`` and implies ``replace``. If topic, type, data and period are those of the waiting event, its time stays
         - ``replace`` (b): for a scheduled event, treat ``key`` as its name, and replace the waiting event that has this name
 

@@ -343,7 +343,10 @@ answer_known_keys (HwMember *self, const PGresult *result)
       HwBatch *batch = entry->batch;
 
       batch->is_repetition = find_key (result, "repeated", place, &batch->first_id);
-      if (find_key (result, "reused", place, &batch->first_id))
+      /* As on one machine, a due event goes without a key that is taken. */
+      if (batch->is_due && find_key (result, "reused", place, &(guint64){ 0 }))
+        hw_keys_release (batch);
+      else if (find_key (result, "reused", place, &batch->first_id))
         error =
           g_error_new (HW_ERROR, HW_ERROR_KEY_REUSED,
                        "idempotency key \"%s\" was already used for different events", batch->key);

@@ -705,6 +705,8 @@ hw_daemon_run (HwDaemon *self)
     tell_ready (self);
   g_main_loop_run (self->loop);
 
+  if (self->engine != NULL)
+    hw_engine_end_handlers (self->engine);
   /* Callers still wait for answers that the connection has not sent. */
   if (self->connection != NULL && !g_dbus_connection_is_closed (self->connection))
     g_dbus_connection_flush_sync (self->connection, NULL, NULL);

@@ -461,6 +461,13 @@ admit (HwBus *self, const HwBatch *batch, GError **error)
     return FALSE;
   if (!batch->has_values)
     return TRUE;
+  /* It has waited for a handler since it was checked. */
+  if (batch->has_expiring && hw_bus_get_next_options (self)->storage == HW_STORAGE_CLUSTER)
+    {
+      g_set_error_literal (error, HW_ERROR, HW_ERROR_NOT_SUPPORTED,
+                           "the bus has moved into the cluster, where values cannot expire");
+      return FALSE;
+    }
   if (!batch->is_seed)
     return hw_values_reserve (self->log->values, batch, self->limits, error);
   g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION,

@@ -83,8 +83,8 @@ on_bus_closed (HwBus *bus, gpointer data)
   set_state (entry, HW_BUS_ENTRY_DRAINING);
   if (!bus->is_stopping)
     hw_usage_configure (&bus->log->usage, NULL);
-  else if (entry->schedule != NULL)
-    hw_schedule_stop (entry->schedule);
+  if (entry->schedule != NULL)
+    (bus->is_stopping ? hw_schedule_stop : hw_schedule_close) (entry->schedule);
   /* A bus whose closing has been confirmed stays closed, even if headwayd stops meanwhile. The last
    * event of a cluster bus still has to reach the other machines. */
   if (self->store != NULL &&
@@ -777,6 +777,16 @@ hw_engine_is_drained (HwEngine *self)
   return TRUE;
 }
 
+void
+hw_engine_end_handlers (HwEngine *self)
+{
+  HwInstant now = { .monotonic_us = self->now_us };
+  g_autoptr (GList) entries = g_hash_table_get_values (self->entries);
+
+  for (GList *at = entries; at != NULL; at = at->next)
+    hw_dispatcher_forget_bus (self->dispatcher, ((HwBusEntry *) at->data)->bus, now);
+}
+
 /* --- Construction --------------------------------------------------------------------------- */
 
 static void
@@ -805,11 +815,7 @@ hw_registry_init (HwEngine *self)
 void
 hw_registry_clear (HwEngine *self)
 {
-  HwInstant now = { .monotonic_us = self->now_us };
-  g_autoptr (GList) entries = g_hash_table_get_values (self->entries);
-
-  for (GList *at = entries; at != NULL; at = at->next)
-    hw_dispatcher_forget_bus (self->dispatcher, ((HwBusEntry *) at->data)->bus, now);
+  hw_engine_end_handlers (self);
   g_queue_clear_full (&self->work, g_object_unref);
   g_hash_table_remove_all (self->entries);
 }

@@ -74,6 +74,8 @@ gboolean hw_engine_has_closing_bus (HwEngine *self);
 void hw_engine_shut_down (HwEngine *self);
 /* TRUE if readers and handlers of closed buses have nothing left to do. */
 gboolean hw_engine_is_drained (HwEngine *self);
+/* The time to drain is over. Ends all handlers, which learn how many events they have missed. */
+void hw_engine_end_handlers (HwEngine *self);
 
 /* --- For the store --------------------------------------------------------------------------- */
 

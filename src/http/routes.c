@@ -9,6 +9,7 @@
 #include "base/names.h"
 #include "engine/event/topic.h"
 #include "engine/log/log.h"
+#include "engine/timed/timed.h"
 #include "http/admin.h"
 #include "http/dialect.h"
 #include "http/events.h"
@@ -165,11 +166,12 @@ handle_close (HwHttpRequest *request)
   g_autoptr (GError) error = NULL;
   HwInstant now = hw_clock_now ();
   HwGroupCounts jobs;
-  guint n_groups;
+  guint n_groups, n_scheduled;
 
   if (bus == NULL)
     return;
   jobs = hw_bus_count_jobs (bus, now, &n_groups);
+  n_scheduled = hw_timed_count_waiting (bus);
   if (!hw_engine_close (request->context->engine, &request->caller, bus, now, &error))
     {
       hw_http_request_answer_error (request, error);
@@ -179,6 +181,9 @@ handle_close (HwHttpRequest *request)
     g_string_append_printf (request->answer_headers,
                             "Headway-Unfinished-Jobs: %" G_GUINT64_FORMAT "\r\n",
                             jobs.waiting + jobs.in_flight + jobs.retrying + jobs.failed);
+  if (n_scheduled > 0)
+    g_string_append_printf (request->answer_headers, "Headway-Scheduled-Events: %u\r\n",
+                            n_scheduled);
   hw_http_request_answer (request, 204, NULL);
 }
 

@@ -708,6 +708,201 @@ test_period_limits (void)
   g_assert_error (m.refusal, HW_ERROR, HW_ERROR_INVALID_OPTION);
 }
 
+/* --- Shortages ------------------------------------------------------------------------------- */
+
+/* A value of topic `t`@number. Its key, (nullable), is a name if it recurs. */
+static void
+schedule_value (TestMachine *m, guint number, gsize size, const char *key, gint64 every_ms)
+{
+  g_autoptr (HwPrincipal) who = hw_principal_table_intern (m->engine->principals, "p", NULL);
+  g_autofree char *topic = g_strdup_printf ("t%u", number);
+  g_autofree char *data = g_strnfill (size, '1');
+  const HwPublication publication = { topic, NULL, who, NULL, data, size, .is_retained = TRUE };
+  HwBatch *batch = test_empty_batch (m);
+
+  hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, m->now, NULL));
+  batch->at_ms = m->now.real_us / 1000 + 1000;
+  batch->key = g_strdup (key);
+  batch->every_ms = every_ms;
+  batch->replaces = every_ms > 0;
+  publish (m, batch);
+}
+
+static void
+schedule_keyed_value (TestMachine *m, guint number, gsize size)
+{
+  g_autofree char *key = g_strdup_printf ("%0100u", number);
+
+  schedule_value (m, number, size, key, 0);
+}
+
+static void
+check_counted_once (const HwBusOptions *options, gsize size, gboolean is_disk_short)
+{
+  g_auto (TestMachine) m = { 0 };
+  guint64 peak;
+  guint n = 0;
+
+  test_machine_init (&m, *options);
+  m.caller = new_user (&m, 7);
+  *(is_disk_short ? &m.engine->limits.store_max_bytes : &m.engine->limits.memory_max_bytes) =
+    4 * 1024 * 1024;
+  for (schedule_keyed_value (&m, n, size); m.refusal == NULL; schedule_keyed_value (&m, n, size))
+    n++;
+  g_assert_error (m.refusal, HW_ERROR, HW_ERROR_QUOTA_EXCEEDED);
+  g_assert_true (hw_error_get_details (m.refusal)->is_capacity);
+  peak = m.engine->budget->memory->total + m.engine->budget->overdraft->total;
+  assert_after (&m, 1000, n);
+  g_assert_cmpuint (m.engine->budget->memory->total + m.engine->budget->overdraft->total, <=, peak);
+
+  /* Each event has also kept its key. */
+  for (guint i = 0; i < n; i++)
+    {
+      schedule_keyed_value (&m, i, size);
+      g_assert_no_error (m.refusal);
+      g_assert_cmpint (m.at_ms, ==, m.now.real_us / 1000);
+    }
+  hw_standing_unref (m.caller.standing);
+}
+
+static void
+test_value_is_counted_once (gconstpointer size)
+{
+  const HwBusOptions unreserved = { .storage = HW_STORAGE_DURABLE, .is_unreserved = TRUE };
+
+  check_counted_once (&memory, GPOINTER_TO_UINT (size), FALSE);
+  check_counted_once (&durable, GPOINTER_TO_UINT (size), FALSE);
+  check_counted_once (&unreserved, GPOINTER_TO_UINT (size), TRUE);
+}
+
+static void
+test_lowered_quota_takes_what_it_has_accepted (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  for (guint i = 0; i < 20; i++)
+    schedule_keyed_value (&m, i, 50000);
+  m.engine->limits.memory_max_bytes = 1024 * 1024;
+  assert_after (&m, 1000, 20);
+}
+
+static void
+test_shortage_delays_one_principal (gconstpointer options)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, *(const HwBusOptions *) options);
+  m.engine->limits.values_max = 2;
+  schedule_value (&m, 1, 1, NULL, 0);
+  schedule_value (&m, 2, 1, NULL, 0);
+  schedule (&m, "p", 1001, NULL, FALSE);
+  schedule (&m, "other", 1002, NULL, FALSE);
+  assert_after (&m, 2000, 2);
+  g_assert_cmpstr (get_last (&m)->principal->name, ==, "other");
+  for (guint i = 0; i < 10; i++)
+    assert_after (&m, 1000, 2);
+  g_assert_cmpuint (count_listed (&m), ==, 2);
+  g_assert_cmpuint (m.n_warnings, ==, 1);
+
+  m.engine->limits.values_max = 4;
+  assert_after (&m, 1000, 4);
+  g_assert_cmpstr (hw_event_get_topic (hw_log_lookup (m.bus->log, 3)), ==, "t2");
+}
+
+static void
+test_shortage_delays_a_recurrence (void)
+{
+  g_auto (TestMachine) m = { 0 };
+  guint64 max;
+
+  test_machine_init (&m, durable);
+  max = m.engine->limits.memory_max_bytes;
+  schedule_value (&m, 1, 100000, "k", 1000);
+  m.engine->limits.memory_max_bytes = (guint64) 300 * 1000;
+  assert_after (&m, 5000, 0);
+  m.engine->limits.memory_max_bytes = max;
+  assert_after (&m, 500, 1);
+  assert_after (&m, 500, 2);
+}
+
+static void
+test_value_that_can_never_fit_is_set_aside (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  schedule_value (&m, 1, 1000, NULL, 0);
+  schedule (&m, "p", 1001, NULL, FALSE);
+  m.engine->limits.values_max_bytes = 1000;
+  assert_after (&m, 2000, 1);
+  g_assert_cmpint (m.engine->metrics->values[HW_METRIC_SCHEDULED_REFUSED], ==, 1);
+}
+
+/* --- Times and keys -------------------------------------------------------------------------- */
+
+static void
+test_time_in_seconds_is_refused (void)
+{
+  static const struct
+  {
+    gint64 at_ms;
+    gboolean is_refused;
+  } cases[] = {
+    { 999999999, FALSE }, { 1000000000, TRUE }, { 9999999999, TRUE }, { 10000000000, FALSE }
+  };
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, memory);
+  for (gsize i = 0; i < G_N_ELEMENTS (cases); i++)
+    {
+      schedule (&m, "p", cases[i].at_ms - m.now.real_us / 1000, NULL, FALSE);
+      g_assert_cmpint (m.refusal != NULL, ==, cases[i].is_refused);
+      if (cases[i].is_refused)
+        g_assert_nonnull (strstr (m.refusal->message, "milliseconds"));
+    }
+}
+
+static void
+test_key_that_expires_first_is_no_duplicate (gconstpointer options)
+{
+  g_auto (TestMachine) m = { 0 };
+  gint64 key_ms;
+
+  test_machine_init (&m, *(const HwBusOptions *) options);
+  key_ms = m.engine->limits.key_seconds * (gint64) 1000;
+  schedule (&m, "p", 1000, "tick", FALSE);
+  assert_after (&m, 1000, 1);
+  schedule (&m, "p", key_ms, "tick", FALSE);
+  g_assert_cmpuint (count_listed (&m), ==, 0);
+  schedule (&m, "p", key_ms + 1, "tick", FALSE);
+  assert_after (&m, key_ms + 1, 2);
+
+  /* The same holds for another event under that key. */
+  schedule_value (&m, 1, 1, "tick", 0);
+  g_assert_error (m.refusal, HW_ERROR, HW_ERROR_KEY_REUSED);
+  pass (&m, key_ms - 500);
+  schedule_value (&m, 1, 1, "tick", 0);
+  assert_after (&m, 1000, 3);
+}
+
+static void
+test_next_run_while_the_last_is_published (void)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  schedule (&m, "p", 1000, "tick", FALSE);
+  test_pass (&m, 1000);
+  schedule (&m, "p", HOUR_MS, "tick", FALSE);
+  assert_after (&m, 0, 1);
+  schedule (&m, "p", 1000, "retried", FALSE);
+  test_pass (&m, 1000);
+  schedule (&m, "p", 1000, "retried", FALSE);
+  g_assert_cmpuint (count_listed (&m), ==, 1);
+  assert_after (&m, HOUR_MS, 3);
+}
+
 int
 main (int argc, char **argv)
 {
@@ -751,5 +946,25 @@ main (int argc, char **argv)
   g_test_add_func ("/timed/every/refusal-ends-the-recurrence", test_refusal_ends_the_recurrence);
   g_test_add_func ("/timed/every/occurrences-pay-their-rate", test_occurrences_pay_their_rate);
   g_test_add_func ("/timed/every/period-limits", test_period_limits);
+  g_test_add_data_func ("/timed/shortage/small-values-are-counted-once", GUINT_TO_POINTER (1),
+                        test_value_is_counted_once);
+  g_test_add_data_func ("/timed/shortage/large-values-are-counted-once", GUINT_TO_POINTER (50000),
+                        test_value_is_counted_once);
+  g_test_add_func ("/timed/shortage/lowered-quota-takes-what-it-has-accepted",
+                   test_lowered_quota_takes_what_it_has_accepted);
+  g_test_add_data_func ("/timed/shortage/delays-one-principal-in-memory", &memory,
+                        test_shortage_delays_one_principal);
+  g_test_add_data_func ("/timed/shortage/delays-one-principal-on-disk", &durable,
+                        test_shortage_delays_one_principal);
+  g_test_add_func ("/timed/shortage/delays-a-recurrence", test_shortage_delays_a_recurrence);
+  g_test_add_func ("/timed/shortage/value-that-can-never-fit-is-set-aside",
+                   test_value_that_can_never_fit_is_set_aside);
+  g_test_add_func ("/timed/schedule/time-in-seconds-is-refused", test_time_in_seconds_is_refused);
+  g_test_add_data_func ("/timed/keys/expired-key-is-no-duplicate-in-memory", &memory,
+                        test_key_that_expires_first_is_no_duplicate);
+  g_test_add_data_func ("/timed/keys/expired-key-is-no-duplicate-on-disk", &durable,
+                        test_key_that_expires_first_is_no_duplicate);
+  g_test_add_func ("/timed/keys/next-run-while-the-last-is-published",
+                   test_next_run_while_the_last_is_published);
   return g_test_run ();
 }

@@ -74,6 +74,9 @@ struct _HwBatch
   char *ends_record;      /* owned, nullable: a record of the log that its commit deletes */
   char *next_record;      /* owned, nullable: the text that this record gets instead */
   gboolean is_due;        /* it was scheduled, and keeps its order among all such batches */
+  /* Borrowed, nullable: a scheduled event that this one takes the place of. Its account has already
+   * paid for its key, and for its value. */
+  const HwEvent *prepaid;
   /* Nullable: asked at the moment that fixes the place of the batch in the log. Until then, the
    * store lets batches of other principals overtake it. FALSE sets `is_skipped`. */
   gboolean (*is_wanted) (HwBatch *self, HwLog *log);

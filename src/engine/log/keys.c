@@ -376,6 +376,18 @@ on_settled (HwBatch *batch, const GError *error)
     answer_repetition (g_queue_pop_head (&repetitions), batch->first_id, error);
 }
 
+void
+hw_keys_release (HwBatch *batch)
+{
+  g_autoptr (GError) error =
+               g_error_new (HW_ERROR, HW_ERROR_KEY_REUSED,
+                            "idempotency key \"%s\" was already used for different events",
+                            batch->key);
+
+  batch->settled = NULL;
+  on_settled (batch, error);
+}
+
 /* Returns: (transfer none) (nullable): the key of @batch, unless it has expired. */
 static Key *
 find_valid_key (HwKeys *self, const HwBatch *batch, guint seconds, HwInstant now)
@@ -404,7 +416,8 @@ hw_keys_check_scheduled (HwKeys *self, HwBatch *batch, guint seconds, HwInstant 
   const Key *key = find_valid_key (self, batch, seconds, now);
 
   /* A publish that still waits may yet be refused. */
-  if (key == NULL || key->first_id == 0)
+  if (key == NULL || key->first_id == 0 ||
+      is_expired (key, seconds, (HwInstant){ .real_us = batch->at_ms * 1000 }))
     return TRUE;
   if (key->contents != hash_contents (batch))
     return refuse_reuse (batch, seconds, error);
@@ -425,8 +438,8 @@ hw_keys_claim (HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GErro
   key = find_valid_key (self, batch, seconds, now);
   if (key == NULL)
     {
-      if (!check_budget (self, batch, batch->is_due ? NULL : error))
-        return batch->is_due;
+      if (batch->prepaid == NULL && !check_budget (self, batch, error))
+        return FALSE;
       make_room (self);
       batch->claim = add_key (self, principal, batch->key, batch->account, contents, now.real_us);
       batch->settled = on_settled;

@@ -38,12 +38,16 @@ gboolean hw_key_is_same_body (const HwEvent *first, const HwEvent *second);
  * Returns: TRUE: @batch is to be published. FALSE without @error: it is a repetition, (transfer
  *   full), and gets its answer when the first one has one. FALSE with KEY_REUSED: the key stands
  * for other events. FALSE with UNAVAILABLE: too many repetitions wait already. FALSE with
- * QUOTA_EXCEEDED. A due event was accepted earlier, so it goes without its key instead.
+ * QUOTA_EXCEEDED. A due event was accepted earlier, so it goes without a key that is taken.
  */
 gboolean hw_keys_claim (HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GError **error);
 
+/* Lets @batch, which has claimed its key, go on without it. */
+void hw_keys_release (HwBatch *batch);
+
 /* Claims nothing, but fails like hw_keys_claim() with KEY_REUSED. A repetition gets
- * `is_repetition`, and the time of the first publish in `at_ms`. */
+ * `is_repetition`, and the time of the first publish in `at_ms`. A key that expires before @batch
+ * is due does not count. */
 gboolean hw_keys_check_scheduled (
   HwKeys *self, HwBatch *batch, guint seconds, HwInstant now, GError **error);
 /* Forgets up to @n keys that are older than @seconds. */

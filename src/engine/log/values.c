@@ -42,7 +42,8 @@ struct _HwValues
   GTree *by_id;       /* owned: id → HwEvent, both borrowed from `topics` */
   GHashTable *usages; /* owned: HwPrincipal (borrowed from `charged`) → Usage (owned) */
   Usage total;
-  HwUsage *budget; /* borrowed */
+  guint n_expiring; /* of the events that wait */
+  HwUsage *budget;  /* borrowed */
 };
 
 /* --- Construction ---------------------------------------------------------------------------- */
@@ -225,23 +226,39 @@ is_lasting (const HwEvent *event)
   return !hw_event_is_transient (event) && !hw_value_is_removal (event);
 }
 
-/* Reserves room for @value even if that exceeds a limit. @former: (out): see charge(). */
+/* Whether the account of @batch can pay for @event as the value of @topic. A due event was accepted
+ * earlier, so it goes before new state. */
 static gboolean
-reserve_event (HwValues *self, Value value, const HwLimits *limits, Value *former, GError **error)
+check_budget (
+  HwValues *self, const HwBatch *batch, const Topic *topic, const HwEvent *event, GError **error)
 {
-  HwPrincipal *principal = value.event->principal;
-  Topic *topic = ensure_topic (self, value.event);
+  const HwEvent *replaced = topic->charged.account == batch->account ? topic->charged.event : NULL;
+  HwCost growth = hw_cost_subtract (measure (event), measure (replaced));
+
+  return hw_usage_check (self->budget, batch->account,
+                         hw_cost_subtract (growth, measure (batch->prepaid)),
+                         batch->is_due ? HW_PRIORITY_BACKLOG : HW_PRIORITY_NORMAL, error);
+}
+
+/* Reserves room for @event even if that exceeds a limit. @former: (out): see charge(). */
+static gboolean
+reserve_event (HwValues *self,
+               const HwBatch *batch,
+               HwEvent *event,
+               const HwLimits *limits,
+               Value *former,
+               GError **error)
+{
+  HwPrincipal *principal = event->principal;
+  Topic *topic = ensure_topic (self, event);
   Usage own = get_usage (self, principal);
   Usage total = self->total;
-  HwCost growth =
-    hw_cost_subtract (measure (value.event),
-                      measure (topic->charged.account == value.account ? topic->charged.event
-                                                                       : NULL));
-  gboolean fits = hw_usage_check (self->budget, value.account, growth, HW_PRIORITY_NORMAL, error);
+  gboolean fits = check_budget (self, batch, topic, event, error);
 
   topic->n_waiting++;
-  topic->n_lasting += is_lasting (value.event) ? 1 : 0;
-  *former = charge (self, topic, value);
+  topic->n_lasting += is_lasting (event) ? 1 : 0;
+  self->n_expiring += hw_event_expires (event) ? 1 : 0;
+  *former = charge (self, topic, (Value){ event, batch->account });
   return fits && (limits == NULL ||
                   (check_usage (own, get_usage (self, principal), principal, limits, error) &&
                    check_usage (total, self->total, NULL, limits, error)));
@@ -254,11 +271,13 @@ release_event (HwValues *self, const HwEvent *event)
 
   topic->n_waiting--;
   topic->n_lasting -= is_lasting (event) ? 1 : 0;
+  self->n_expiring -= hw_event_expires (event) ? 1 : 0;
   settle (self, topic);
 }
 
-gboolean
-hw_values_reserve (HwValues *self, const HwBatch *batch, const HwLimits *limits, GError **error)
+static gboolean
+reserve (
+  HwValues *self, const HwBatch *batch, const HwLimits *limits, gboolean is_trial, GError **error)
 {
   HwEvent **events = (HwEvent **) batch->events->pdata;
   g_autofree Value *formers = g_new0 (Value, batch->events->len);
@@ -267,19 +286,31 @@ hw_values_reserve (HwValues *self, const HwBatch *batch, const HwLimits *limits,
 
   for (n = 0; n < batch->events->len && fits; n++)
     if (hw_event_is_retained (events[n]))
-      fits = reserve_event (self, (Value){ events[n], batch->account }, limits, &formers[n], error);
+      fits = reserve_event (self, batch, events[n], limits, &formers[n], error);
   /* A refusal undoes the charges backwards, because a topic may come twice in a batch. */
   while (n-- > 0)
     {
       g_auto (Value) former = formers[n];
       G_GNUC_UNUSED g_auto (Value) undone = { 0 };
 
-      if (fits || !hw_event_is_retained (events[n]))
+      if ((fits && !is_trial) || !hw_event_is_retained (events[n]))
         continue;
       undone = charge (self, ensure_topic (self, events[n]), former);
       release_event (self, events[n]);
     }
   return fits;
+}
+
+gboolean
+hw_values_reserve (HwValues *self, const HwBatch *batch, const HwLimits *limits, GError **error)
+{
+  return reserve (self, batch, limits, FALSE, error);
+}
+
+gboolean
+hw_values_check (HwValues *self, const HwBatch *batch, const HwLimits *limits, GError **error)
+{
+  return reserve (self, batch, limits, TRUE, error);
 }
 
 void
@@ -312,6 +343,12 @@ hw_values_count_waiting (HwValues *self, const char *topic, gboolean counts_all)
   if (found == NULL)
     return 0;
   return counts_all ? found->n_waiting : found->n_lasting;
+}
+
+gboolean
+hw_values_awaits_expiring (const HwValues *self)
+{
+  return self->n_expiring > 0;
 }
 
 /* --- Values ---------------------------------------------------------------------------------- */

@@ -24,6 +24,11 @@ gboolean hw_values_reserve (HwValues *self,
                             const HwBatch *batch,
                             const HwLimits *limits,
                             GError **error);
+/* Fails as hw_values_reserve() would, but reserves nothing. */
+gboolean hw_values_check (HwValues *self,
+                          const HwBatch *batch,
+                          const HwLimits *limits,
+                          GError **error);
 /* Ends the reservation, once @batch is published or refused. */
 void hw_values_release (HwValues *self, const HwBatch *batch);
 
@@ -34,6 +39,8 @@ guint32 hw_values_get_account (HwValues *self, const char *topic);
 /* The retained events of @topic that are waiting to be published. @counts_all: also transient
  * values and removals. */
 guint hw_values_count_waiting (HwValues *self, const char *topic, gboolean counts_all);
+/* Whether a value that is transient or has a time to live is waiting to be published. */
+gboolean hw_values_awaits_expiring (const HwValues *self);
 
 /* Makes @event, which has its id, the value of its topic. @account: pays for it, unless it had a
  * reservation. */

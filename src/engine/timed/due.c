@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Publishes scheduled events when they are due, in their order. Many are in progress at once, so
  * that they share commits. When one is refused for a temporary reason, all later ones are recalled,
- * because they would overtake it. Only a full queue holds back a single principal, which must not
- * be able to starve the others, and so does the rate limit of a recurring event.
+ * because they would overtake it. A full queue, a lack of room for a value and the rate limit of a
+ * recurring event hold back only one principal, which must not be able to starve the others.
  *
  * A recurring event stays one item with one record, which the commit of each occurrence rewrites
  * with the next time. It can be removed while an occurrence is in progress. That occurrence is then
@@ -48,6 +48,7 @@ schedule_clear (gpointer data)
 
   hw_timetable_clear (&self->timetable);
   g_free (self->refusal);
+  g_free (self->shortage);
 }
 
 void
@@ -97,6 +98,24 @@ hold_back (HwSchedule *self, HwTimetableLane *lane, gint64 wait_us)
     hw_tasks_add (self->tasks, &self->unblock,
                   now_us + MAX (RETRY_US, (gint64) self->n_blocked * LANE_RETRY_US), on_unblock,
                   self);
+}
+
+/* Whether @error says that the value of @batch lacks room which it can get later. */
+static gboolean
+is_shortage (HwSchedule *self, const HwBatch *batch, const GError *error)
+{
+  return error->code == HW_ERROR_QUOTA_EXCEEDED && batch->has_values &&
+         hw_value_check_size (batch->events->pdata[0], self->bus->limits, NULL);
+}
+
+/* Unlike a full queue, this may last until somebody steps in, so the journal is told. */
+static void
+wait_for_room (HwSchedule *self, HwTimetableLane *lane, const GError *error)
+{
+  if (self->shortage == NULL)
+    self->shortage =
+      g_strdup_printf ("principal \"%s\": %s", lane->principal->name, error->message);
+  hold_back (self, lane, RETRY_US);
 }
 
 /* --- Outcomes -------------------------------------------------------------------------------- */
@@ -171,7 +190,7 @@ conclude (HwSchedule *self, const Attempt *attempt, const GError *error)
   else if (is_published)
     finish (self, item, attempt->batch->is_repetition);
   else if (self->bus == NULL || error == NULL || hw_error_is_temporary (error) ||
-           (item->flags & HW_ITEM_REMOVING) != 0)
+           is_shortage (self, attempt->batch, error) || (item->flags & HW_ITEM_REMOVING) != 0)
     hw_timetable_set_flags (&self->timetable, item, item->flags & ~HW_ITEM_PUBLISHING);
   else
     set_aside (self, item, error);
@@ -188,6 +207,11 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
     {
       recall (self, attempt->link.next);
       hold_back (self, error->code == HW_ERROR_BUS_FULL ? item->lane : NULL, RETRY_US);
+    }
+  else if (self->bus != NULL && item != NULL && error != NULL && is_shortage (self, batch, error))
+    {
+      recall (self, attempt->link.next);
+      wait_for_room (self, item->lane, error);
     }
   g_queue_unlink (&self->in_progress, &attempt->link);
   self->in_progress_bytes -= attempt->size;
@@ -272,6 +296,17 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
       hold_back (self, hw_bus_is_full (self->bus, batch, NULL) ? item->lane : NULL, wait_us);
       return;
     }
+  batch->is_due = TRUE;
+  batch->account = hw_caller_get_account (&caller);
+  batch->prepaid = entry->every_ms == 0 ? entry->event : NULL;
+  /* Looking first spares the handlers, the metrics and the journal a refusal for each retry. */
+  if (batch->has_values &&
+      !hw_values_check (self->bus->log->values, batch, self->bus->limits, &error) &&
+      is_shortage (self, batch, error))
+    {
+      wait_for_room (self, item->lane, error);
+      return;
+    }
   /* Scheduling has paid for only one event. */
   if (entry->every_ms > 0 && !self->host->charge (self->engine, &caller, self->bus, batch, now))
     {
@@ -282,7 +317,6 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
   *attempt = (Attempt){
     g_rc_box_acquire (self), item, { attempt }, batch, hw_event_get_size (entry->event)
   };
-  batch->is_due = TRUE;
   batch->is_wanted = is_wanted;
   batch->key = entry->is_named ? NULL : g_strdup (entry->key);
   /* The store deletes the record in the commit that has the event, so a crash cannot repeat it. */
@@ -335,7 +369,19 @@ on_due (gpointer owner, HwInstant now)
   hw_schedule_wake (self);
 }
 
-/* --- Refused events -------------------------------------------------------------------------- */
+/* --- Delayed and refused events -------------------------------------------------------------- */
+
+static void
+log_shortage (HwSchedule *self, HwInstant now)
+{
+  g_autofree char *shortage = g_steal_pointer (&self->shortage);
+
+  if (shortage == NULL || now.monotonic_us < self->next_shortage_log_us)
+    return;
+  g_warning ("scheduled events of bus \"%s\" are delayed until there is room for a value of %s",
+             self->timetable.log->name, shortage);
+  self->next_shortage_log_us = now.monotonic_us + LOG_INTERVAL_US;
+}
 
 void
 hw_schedule_tick (HwSchedule *self, HwInstant now)
@@ -351,6 +397,7 @@ hw_schedule_tick (HwSchedule *self, HwInstant now)
         break;
       finish (self, item, TRUE);
     }
+  log_shortage (self, now);
   if (self->n_refused == 0 || now.monotonic_us < self->next_log_us)
     return;
   g_warning ("%u scheduled events of bus \"%s\" were refused when they became due, the first with "

@@ -33,6 +33,8 @@ struct _HwSchedule
   guint n_refused; /* since the last line in the journal */
   char *refusal;   /* owned, nullable: the first of them */
   gint64 next_log_us;
+  char *shortage; /* owned, nullable: why an event was delayed since the last tick */
+  gint64 next_shortage_log_us;
 };
 
 void hw_schedule_unref (HwSchedule *self);

@@ -19,6 +19,9 @@
 #define RECORD_EXTRA 100
 #define PERIOD_EXTRA 12
 
+/* When it is due, a retained event turns into a value and a key, each with overhead of its own. */
+#define VALUE_EXTRA 192
+
 void
 hw_schedule_entry_set_caller (HwScheduleEntry *self, const HwCaller *caller)
 {
@@ -52,6 +55,9 @@ hw_schedule_entry_measure (const HwScheduleEntry *self)
   gint64 event = (gint64) hw_event_get_weight (self->event);
   gsize own = get_length (self->key) + get_length (self->reason);
 
+  if (hw_event_is_retained (self->event))
+    own += VALUE_EXTRA + strlen (hw_event_get_topic (self->event)) +
+           strlen (self->event->principal->name);
   return (HwCost){
     .memory = event + MEMORY_EXTRA + (gint64) own,
     .events = event,

@@ -16,6 +16,10 @@
 /* Cancelling or saving all events examines this many for each commit. */
 #define SLICE_ITEMS 1024
 
+/* In seconds these times are from 2001 to 2286, and in milliseconds they are all in 1970. */
+#define SECONDS_MIN G_GINT64_CONSTANT (1000000000)
+#define SECONDS_END G_GINT64_CONSTANT (10000000000)
+
 /* The number of events that a bus in memory had at a clean stop. */
 #define STOP_RECORD " stop"
 
@@ -148,6 +152,9 @@ hw_schedule_check (const HwBatch *batch, HwInstant now, GError **error)
   else if (batch->at_ms < 0 || batch->at_ms - now.real_us / 1000 > HW_SCHEDULE_MS_MAX)
     problem = "an event can be scheduled at most a year (366 days) ahead; \"at\" counts "
               "milliseconds since 1970";
+  else if (batch->at_ms >= SECONDS_MIN && batch->at_ms < SECONDS_END)
+    problem = "\"at\" is a time in early 1970, and probably has the wrong unit; it counts "
+              "milliseconds since 1970, not seconds";
   if (problem != NULL)
     g_set_error_literal (error, HW_ERROR, HW_ERROR_INVALID_OPTION, problem);
   return problem == NULL;
@@ -243,6 +250,16 @@ keep_time (HwScheduleEntry *entry, HwBatch *batch, const HwScheduleItem *old)
   batch->is_repetition = (old->flags & HW_ITEM_PUBLISHING) != 0;
 }
 
+/* Whether @old is being published, and its key will have expired when @batch is due. Its readers
+ * can schedule the next run before its answer has come. */
+static gboolean
+is_last_run (HwSchedule *self, const HwScheduleItem *old, const HwBatch *batch)
+{
+  return has_any_flag (old, HW_ITEM_PUBLISHING) &&
+         batch->at_ms * 1000 - self->tasks->now.real_us >
+           self->bus->limits->key_seconds * G_TIME_SPAN_SECOND;
+}
+
 static void
 on_added (const GError *error, gpointer batch)
 {
@@ -267,6 +284,8 @@ hw_schedule_add (HwSchedule *self, const HwCaller *caller, HwBatch *batch, HwIns
   /* An event that is being published was due before it could be replaced. */
   found = find (self, batch->key, &entry.owner, FALSE,
                 HW_ITEM_REMOVING | (batch->replaces ? HW_ITEM_PUBLISHING : 0));
+  if (found->len > 0 && is_last_run (self, found->pdata[0], batch))
+    g_ptr_array_remove_index (found, 0);
   old = found->len > 0 ? found->pdata[found->len - 1] : NULL;
   keep_time (&entry, batch, old);
   if (!check_key (self, batch, old, &error) || !check_storage (self, &error) ||
@@ -534,6 +553,16 @@ hw_schedule_resume (HwSchedule *self)
     g_warning ("bus \"%s\" has lost %u scheduled event%s because it is in memory; a durable bus "
                "keeps them over a reboot",
                log->name, n_lost, n_lost > 1 ? "s" : "");
+}
+
+void
+hw_schedule_close (HwSchedule *self)
+{
+  guint n = hw_schedule_count (self, FALSE);
+
+  if (n > 0)
+    g_message ("bus \"%s\" was closed with %u scheduled event%s, which will not be published",
+               self->timetable.log->name, n, n > 1 ? "s" : "");
 }
 
 void

@@ -66,13 +66,16 @@ guint hw_schedule_count_of_token (const HwSchedule *self, const char *identity);
 /* Whether all events may move into the cluster, which checks no permission when they are due. */
 gboolean hw_schedule_check_move (HwSchedule *self, const HwRights *rights, GError **error);
 
-/* Reports new refusals to the journal, and removes old ones. Call this about once a second. */
+/* Reports delays and new refusals to the journal, and removes old refusals. Call this about once a
+ * second. */
 void hw_schedule_tick (HwSchedule *self, HwInstant now);
 
 /* Takes a record whose name begins with a space. */
 void hw_schedule_load (HwSchedule *self, const char *name, const char *text);
 /* All records have been loaded. */
 void hw_schedule_resume (HwSchedule *self);
+/* The bus was closed. Tells the journal how many events end with it. */
+void hw_schedule_close (HwSchedule *self);
 /* headwayd stops. Lets the next start tell how many events a bus in memory has lost. */
 void hw_schedule_stop (HwSchedule *self);
 /* Passes the next slice of the records to @put. After a change of the bus, it starts again.

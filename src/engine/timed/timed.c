@@ -58,12 +58,19 @@ hw_timed_has_events (const HwBusEntry *entry)
   return hw_schedule_count (entry->schedule, FALSE) + hw_schedule_count (entry->schedule, TRUE) > 0;
 }
 
+guint
+hw_timed_count_waiting (const HwBus *bus)
+{
+  return hw_schedule_count (((const HwBusEntry *) bus->hooks.data)->schedule, FALSE);
+}
+
 gboolean
 hw_timed_check_move (const HwBusEntry *entry, const HwBusOptions *options, GError **error)
 {
   if (options->storage != HW_STORAGE_CLUSTER || hw_log_is_in_cluster (entry->bus->log))
     return TRUE;
-  if (hw_expiries_count (entry->expiries) > 0)
+  if (hw_expiries_count (entry->expiries) > 0 ||
+      hw_values_awaits_expiring (entry->bus->log->values))
     return refuse_cluster (error);
   return entry->schedule == NULL ||
          hw_schedule_check_move (entry->schedule, &entry->engine->rights, error);
