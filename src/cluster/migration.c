@@ -9,7 +9,7 @@
 /* The three numbers that the top of schema.sql explains. */
 #define PROTOCOL  5
 #define TABLES    G_STRINGIFY (HW_SCHEMA_REVISION)
-#define FUNCTIONS "2"
+#define FUNCTIONS "3"
 
 #define OTHER_DATABASE ", or name another database in the setting cluster"
 
@@ -20,10 +20,12 @@ static const char find_schema[] =
   " THEN 'foreign' WHEN bool_or (c.relname = 'revision') THEN 'numbered' ELSE 'unnumbered' END"
   " FROM pg_namespace n JOIN pg_class c ON c.relnamespace = n.oid WHERE n.nspname = 'headway'";
 
-/* The functions of a later version are never replaced with these. */
-static const char is_behind[] =
-  "SELECT tables <= " TABLES " AND functions <= " FUNCTIONS " AND (tables, functions) <> (" TABLES
-  ", " FUNCTIONS ") FROM headway.revision";
+/* Gives the revision of the tables if the schema is behind, and otherwise 0. The functions of a
+ * later version are never replaced with these. */
+static const char find_old_revision[] =
+  "SELECT CASE WHEN tables <= " TABLES " AND functions <= " FUNCTIONS
+  " AND (tables, functions) <> (" TABLES ", " FUNCTIONS ") THEN tables ELSE 0 END"
+  " FROM headway.revision";
 
 static gboolean
 check_protocol (HwSession *session, GError **error)
@@ -40,8 +42,8 @@ check_protocol (HwSession *session, GError **error)
   return FALSE;
 }
 
-/* The earlier revisions serve everything but jobs, although revision 5 insists on two servers. So a
- * user who may only use the schema need not wait for the administrator. @revision: 0 if it is
+/* The revisions before 7 serve everything but jobs, although revision 5 insists on two servers. So
+ * a user who may only use the schema need not wait for the administrator. @revision: 0 if it is
  * missing. */
 static gboolean
 run_script (HwSession *session, guint revision, GError **error)
@@ -82,6 +84,8 @@ hw_migration_run (HwSession *session, GError **error)
     return FALSE;
   if (g_str_equal (state, "unnumbered"))
     return run_script (session, 5, error);
-  behind = hw_session_ask (session, is_behind, error);
-  return behind != NULL && (*behind != 't' || run_script (session, 6, error));
+  behind = hw_session_ask (session, find_old_revision, error);
+  return behind != NULL &&
+         (*behind == '0' ||
+          run_script (session, (guint) g_ascii_strtoull (behind, NULL, 10), error));
 }

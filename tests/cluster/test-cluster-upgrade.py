@@ -1,11 +1,26 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The database of 0.3.0 opens whole, and its jobs and its inbox go on."""
+"""The database of 0.3.0 opens whole, and its jobs and its inbox go on.
 
+HEADWAYD_0_3 in the environment may name the headwayd of that release, in its build directory.
+"""
+
+import contextlib
+import os
+import pathlib
 import sys
+from unittest import mock
 
 sys.dont_write_bytecode = True
 from cluster_harness import HERE, ClusterCase, main, wait_until  # noqa: E402
 from release_case import ReleaseChecks  # noqa: E402
+
+
+@contextlib.contextmanager
+def as_0_3():
+    program = os.environ["HEADWAYD_0_3"]
+    with mock.patch("daemon_harness.HEADWAYD", program), \
+            mock.patch.dict(os.environ, GSETTINGS_SCHEMA_DIR=str(pathlib.Path(program).parents[2] / "data")):
+        yield
 
 
 class UpgradeTest(ReleaseChecks, ClusterCase):
@@ -32,6 +47,7 @@ class UpgradeTest(ReleaseChecks, ClusterCase):
 
     def test_everything_loads_and_goes_on(self):
         self.join(self.machine("a"))
+        self.assertNotEqual(self.sql("SELECT * FROM headway.revision"), "7|2")
         self.assert_same_answers()
         self.assert_jobs_go_on()
         self.assert_keys_hold()
@@ -40,6 +56,32 @@ class UpgradeTest(ReleaseChecks, ClusterCase):
         self.sql("UPDATE headway.inbox SET due = now() WHERE topic = 'later'")
         self.assert_published_from_sql(*ready, ("later", "message", "sql:postgres", 3))
         self.assertEqual(self.sql("SELECT topic, split_part(reason, ':', 1) FROM headway.inbox"), "deep|invalid_json")
+
+    def test_a_user_who_cannot_migrate_keeps_its_jobs(self):
+        machine = self.machine("a", self.add_user("typist"))
+        self.join(machine)
+        self.assert_jobs_go_on()
+        self.assertEqual(self.sql("SELECT * FROM headway.revision"), "7|2")
+
+    if "HEADWAYD_0_3" in os.environ:
+        def test_a_machine_of_0_3_goes_on_beside_a_new_one(self):
+            with as_0_3():
+                old = self.machine("old")
+            self.join(old)
+            self.join(self.machine("new"))
+            revision = self.sql("SELECT * FROM headway.revision")
+            self.assertNotEqual(revision, "7|2")
+            self.assert_remaining_jobs("states/groups/late", [13])
+            # It connects to the migrated schema too, and then sends its requests to the new leader.
+            old.stop()
+            wait_until(lambda: self.call("GET", "topics").get("leader") == "new", "the new leader")
+            with as_0_3():
+                old.start()
+            self.join(old)
+            self.assert_remaining_jobs("topics/groups/g", [7, 8, 11, 12, 13, 14, 15])
+            self.sql("SELECT headway.publish('topics', 't', '1')")
+            wait_until(lambda: self.call("GET", "topics")["lastEventId"] == 16, "the event from SQL")
+            self.assertEqual(self.sql("SELECT * FROM headway.revision"), revision)
 
 
 if __name__ == "__main__":

@@ -79,6 +79,10 @@ BEGIN
   IF at > now() + interval '366 days' THEN
     RAISE invalid_parameter_value USING MESSAGE = 'an event can be scheduled at most a year (366 days) ahead';
   END IF;
+  IF at >= to_timestamp(1e6) AND at < to_timestamp(1e7) THEN
+    RAISE invalid_parameter_value USING MESSAGE = format('the time %s is in early 1970', at),
+      HINT = 'A number of seconds was probably taken for milliseconds.';
+  END IF;
   bytes := headway.measure_inbox(b, session_user, headway.measure_row(topic, json));
   IF bytes IS NULL THEN
     RAISE program_limit_exceeded USING

@@ -31,7 +31,7 @@ BEGIN
   IF to_regclass('headway.revision') IS NOT NULL THEN
     SELECT tables, functions INTO STRICT step, functions_found FROM headway.revision;
   END IF;
-  IF step > 7 OR functions_found > 2 THEN
+  IF step > 7 OR functions_found > 3 THEN
     RAISE 'the schema headway was created by a newer Headway';
   END IF;
 
@@ -185,5 +185,5 @@ BEGIN
     END LOOP;
   END IF;
 
-  UPDATE headway.revision SET tables = 7, functions = 2;
+  UPDATE headway.revision SET tables = 7, functions = 3;
 END $steps$;
