@@ -3,6 +3,7 @@
 #include "config.h"
 
 #include "base/json-slice.h"
+#include "cli/dbus.h"
 #include "cli/group.h"
 
 #include <glib/gi18n.h>
@@ -15,6 +16,22 @@ has (GVariant *bus, const char *key, const char *value)
   const char *found;
 
   return bus != NULL && g_variant_lookup (bus, key, "&s", &found) && g_str_equal (found, value);
+}
+
+/* @scheduled, @bus: (nullable). */
+static void
+say_unpublished (const GPtrArray *scheduled, GVariant *bus)
+{
+  guint64 n_rows = bus != NULL ? hw_cli_dbus_get_number (bus, "inbox-waiting") : 0;
+
+  if (scheduled != NULL && scheduled->len > 0)
+    hw_cli_say (g_dngettext (GETTEXT_PACKAGE, "%s scheduled event was deleted",
+                             "%s scheduled events were deleted", scheduled->len),
+                HW_CLI_NUMBER (scheduled->len));
+  if (n_rows > 0)
+    hw_cli_say (g_dngettext (GETTEXT_PACKAGE, "%s row in the inbox will not be published",
+                             "%s rows in the inbox will not be published", (gulong) n_rows),
+                HW_CLI_NUMBER (n_rows));
 }
 
 int
@@ -31,6 +48,7 @@ hw_cli_close (HwCli *cli, char **argv)
   gboolean json = FALSE;
   g_autoptr (GVariant) bus = NULL;
   g_autoptr (GVariant) groups = NULL;
+  g_autoptr (GPtrArray) scheduled = NULL;
   guint64 n_unfinished;
   g_auto (GStrv) words = NULL;
   g_autoptr (GError) error = NULL;
@@ -44,9 +62,11 @@ hw_cli_close (HwCli *cli, char **argv)
   bus = headway_client_describe_bus (hw_cli_get_client (cli), words[0], NULL, NULL);
   groups = headway_client_list_groups (hw_cli_get_client (cli), words[0], NULL, NULL);
   n_unfinished = groups != NULL ? hw_cli_groups_count_unfinished (groups) : 0;
+  scheduled = headway_client_list_scheduled (hw_cli_get_client (cli), words[0], NULL, NULL);
   if (!headway_client_close_bus (hw_cli_get_client (cli), words[0], NULL, &error))
     return hw_cli_fail (error);
   hw_cli_groups_say_deleted (n_unfinished);
+  say_unpublished (scheduled, bus);
   if (has (bus, "store-state", "cluster_away"))
     hw_cli_say (_ ("the database is unreachable, so bus \"%s\" may remain open on other machines"),
                 words[0]);
@@ -61,6 +81,8 @@ hw_cli_close (HwCli *cli, char **argv)
   g_string_append (text, ",\"closed\":true");
   if (groups != NULL && g_variant_n_children (groups) > 0)
     g_string_append_printf (text, ",\"unfinished\":%s", HW_CLI_NUMBER (n_unfinished));
+  if (scheduled != NULL && scheduled->len > 0)
+    g_string_append_printf (text, ",\"scheduled\":%u", scheduled->len);
   g_string_append_c (text, '}');
   return hw_cli_print_line (text->str);
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Values that expire and scheduled events in a real headwayd: restarts, crashes, a clock that jumps, and docs/scheduled.md."""
+import contextlib
 import glob
 import json
 import os
@@ -13,7 +14,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[1:1] = [os.path.join(HERE, "..", "cli"), os.path.join(HERE, "..", "daemon")]
 from cli_case import HEADWAY, Case, main  # noqa: E402
-from daemon_harness import read_text, wait_until  # noqa: E402
+from daemon_harness import Case as DaemonCase, ask, read_text, wait_until  # noqa: E402
 from timing import stretched  # noqa: E402
 
 
@@ -89,6 +90,68 @@ class RestartTest(TimedCase):
                                  {"passing": "disconnected", "brief": "ttl"})
                 lines.stop()
                 self.run_headway("close", "b")
+
+
+class PromiseTest(TimedCase):
+    """What was accepted happens, and what does not happen is said."""
+
+    def setUp(self):
+        super().setUp()
+        self.run_headway("create", "b", "--storage=durable")
+
+    def test_a_time_in_seconds_is_refused(self):
+        at = int(time.time()) + 86400
+        self.assertIn("milliseconds", self.run_headway("pub", "b", "t", "--ndjson", stdin=f'{{"data":1,"at":{at}}}', status=None)[1])
+        self.assertIn("milliseconds", self.run_headway("pub", "b", "t", "1", f"--at=@{at // 1000}", status=None)[1])
+        self.assertEqual((self.events(), self.run_headway("scheduled", "b")[0]), ([], ""))
+
+    def test_the_next_run_takes_the_key_of_the_last(self):
+        self.assertEqual(self.run_headway("pub", "b", "t", "1", "--in=0", "--key=tick")[1], "")
+        wait_until(self.events, "the first run")
+        self.assertRegex(self.run_headway("pub", "b", "t", "1", "--in=1m", "--key=tick")[1], "nothing was scheduled.*--replace")
+        self.assertEqual(self.run_headway("scheduled", "b")[0], "")
+        self.assertEqual(self.run_headway("pub", "b", "t", "1", "--in=1h", "--key=tick")[1], "")
+        for option in "--in=1h", "--in=20m", "--in=2h", "--at=+3h":
+            self.assertRegex(self.run_headway("pub", "b", "t", "1", option, "--key=tick")[1], "nothing was scheduled.*--replace")
+        self.assertEqual(self.run_headway("pub", "b", "t", "1", "--in=1h", "--key=tick", "--replace")[1], "")
+        self.assertEqual(len(self.run_headway("scheduled", "b")[0].splitlines()), 1)
+
+    def test_close_counts_the_scheduled_events(self):
+        self.schedule([3_600_000] * 3)
+        self.assertIn("3 scheduled events were deleted", self.run_headway("close", "b")[1])
+        self.run_headway("create", "other")
+        self.assertEqual(self.run_headway("close", "other")[1], "")
+
+
+class HttpPromiseTest(PromiseTest):
+    http = True
+
+
+class EndTest(DaemonCase):
+    def test_a_close_tells_its_caller_and_the_journal(self):
+        daemon = self.run_daemon()
+        with contextlib.closing(daemon.http()) as connection:
+            for _ in range(2):
+                ask(connection, "POST", "/bus/b/events", {"topic": "t", "data": 1, "delayMs": 3_600_000})
+            connection.request("DELETE", "/bus/b")
+            self.assertEqual(connection.getresponse().headers["Headway-Scheduled-Events"], "2")
+        wait_until(lambda: 'bus "b" was closed with 2 scheduled events' in daemon.errors(), "the line in the journal")
+
+    def test_a_stop_tells_a_handler_what_it_has_missed(self):
+        def note(_connection, message, *_):
+            if message.get_member() == "Lost":
+                signals.append(message.get_body().unpack())
+            return message
+
+        daemon = self.run_daemon("--set=drain-window-ms=100")
+        client, signals = self.client(), []
+        client.create("b")
+        client.connection.add_filter(note)
+        client.hold_events("b", "post")
+        client.publish_many("b", 3)
+        self.assert_clean(daemon)
+        # It was called for the first event.
+        self.assertEqual(wait_until(lambda: signals, "the signal"), [(2,)])
 
 
 class ClockTest(TimedCase):

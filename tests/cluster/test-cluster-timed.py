@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Scheduled events and values that expire, where a cluster differs from one machine."""
+
+import pathlib
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+sys.dont_write_bytecode = True
+from cluster_harness import ClusterCase, Machine, main, wait_until  # noqa: E402
+
+
+def schedule(machine, delay_ms, status=200, **members):
+    return machine.call("POST", "/events", {"topic": "t", "data": 1, "delayMs": delay_ms, **members}, status)
+
+
+def read_data(machine):
+    return [event["data"] for event in machine.call("GET", "/log?after=0")["events"]]
+
+
+class TimedTest(ClusterCase):
+    def led_pair(self, settings=""):
+        """Returns the leader and another machine."""
+        a, b = (Machine(self, name, f"cluster='{self.servers.address()}'\n{settings}").join() for name in "ab")
+        a.call("DELETE", "/scheduled?key=none")
+        return a, b
+
+    def test_a_time_in_seconds_is_refused(self):
+        _, b = self.led_pair()
+        self.assertIn("milliseconds", b.call("POST", "/events", {"topic": "t", "data": 1, "at": int(time.time())}, 400)["error"])
+        publish = "SELECT headway.publish('jobs', 't', '{0}', at => to_timestamp({0} / 1000.0));"
+        script = pathlib.Path(self.folder, "script.sql")
+        for at_ms, is_refused in (10**9 - 1, False), (10**9, True), (10**10 - 1, True), (10**10, False):
+            script.write_text(publish.format(at_ms), encoding="utf-8")
+            self.assertEqual(b"milliseconds" in self.run_file(script).stderr, is_refused, at_ms)
+        b.wait_for(2)
+        self.assertEqual(read_data(b), [10**9 - 1, 10**10])
+
+    def test_the_next_run_takes_the_key_of_the_last(self):
+        _, b = self.led_pair("key-seconds=1\n")
+        for run, delay_ms in enumerate((0, 1000), 1):
+            self.assertNotIn("duplicate", schedule(b, delay_ms, key="tick"))
+            b.wait_for(run)
+
+    def test_a_key_that_another_machine_has_used_does_not_end_an_event(self):
+        a, b = self.led_pair()
+        b.post({"data": 0, "key": "k", "principal": "p"})
+        schedule(b, 50, key="k", principal="p")
+        schedule(b, 50, data=2, principal="p")
+        a.wait_for(3)
+        self.assertEqual(read_data(a), [0, 1, 2])
+        self.assertEqual(a.post({"data": 0, "key": "k", "principal": "p"})["lastId"], 1)
+
+    def test_a_shortage_delays_a_value(self):
+        a, b = self.led_pair("values-max=2\n")
+        for topic in "ab":
+            schedule(b, 0, topic=topic, retain=True)
+        wait_until(lambda: "are delayed" in a.daemon.errors(), "the warning")
+        b.post({"topic": "a", "data": None, "retain": True})
+        wait_until(lambda: list(b.values()) == ["b"], "the second value")
+
+    def test_a_close_on_any_machine_counts_the_scheduled_events(self):
+        a, b = self.led_pair()
+        for count, machine in enumerate((a, b), 2):
+            for _ in range(count):
+                schedule(a, 3_600_000)
+            self.sql("SELECT headway.publish('jobs', 't', '1', at => now() + interval '1 h')")
+            wait_until(lambda: machine.call("GET").get("inboxWaiting") == 1, "the count of the inbox")
+            said = machine.shell("headway close jobs 2>&1")
+            self.assertIn(f"{count} scheduled events were deleted", said)
+            self.assertIn("1 row in the inbox", said)
+            wait_until(lambda: f"was closed with {count} scheduled events" in a.daemon.errors(), "the line in the journal")
+            for each in a, b:
+                wait_until(lambda: each.ask("GET")[0] == 404, "the end of the bus")
+            a.join()
+            b.join()
+
+    def test_a_value_that_expires_does_not_slip_into_the_cluster(self):
+        a = self.machine("a")
+        a.call("PUT", "", {"storage": "durable"}, 201)
+        script = f"touch {self.folder}/asked; until [ -e {self.folder}/moved ]; do sleep 0.01; done"
+        handler = self.enterContext(subprocess.Popen(["headway", "handle", "jobs", "--phase=pre", "--timeout=1m", "--", "sh", "-c", script],
+                                                     env=a.environment, stderr=subprocess.PIPE))
+        self.addCleanup(handler.terminate)
+        self.assertIn(b"registered", handler.stderr.readline())
+        with ThreadPoolExecutor() as pool:
+            publish = pool.submit(a.ask, "POST", "/events", {"topic": "t", "data": 1, "retain": True, "ttlMs": 60_000})
+            wait_until(pathlib.Path(self.folder, "asked").exists, "the call of the handler")
+            a.call("PATCH", "", {"storage": "cluster"})
+            pathlib.Path(self.folder, "moved").touch()
+            self.assertEqual((publish.result()[0], a.values()), (501, {}))
+
+
+if __name__ == "__main__":
+    main()
