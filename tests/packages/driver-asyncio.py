@@ -2,13 +2,14 @@
 """Drives headway.AsyncClient for test-scenarios.py."""
 import asyncio
 import collections
+import contextlib
 import signal
 
 import driving
 import headway
 from driving import report
 
-client = headway.AsyncClient(retry_for=driving.RETRY_MS / 1000)
+client = headway.AsyncClient(**driving.client_options())
 finished = collections.defaultdict(asyncio.Event)
 stop = asyncio.Event()
 
@@ -27,11 +28,16 @@ async def work(command):
         except asyncio.CancelledError:
             report(command, 'cancelled', id=job.id)
             raise
-        return driving.conclude(headway, job)
+        while job.data.get('hang') and not finished[job.id].is_set():
+            with contextlib.suppress(asyncio.CancelledError):
+                await finished[job.id].wait()
+        return driving.conclude(headway, command, job)
 
     if command['ownStop']:
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, report, command, 'signal')
-    await client.work(command['bus'], command['group'], handle, stop=stop if command['ownStop'] else None, **driving.work_options(command))
+    elif command['hostHandler']:
+        signal.signal(signal.SIGTERM, lambda *_: report(command, 'signal'))
+    await client.work(command['bus'], command['group'], handle, stop=stop if command['ownStop'] else None, **driving.prepare_work(command))
 
 
 async def fork(command):

@@ -9,7 +9,7 @@ import driving
 import headway
 from driving import report
 
-client = headway.Client(retry_for=driving.RETRY_MS / 1000)
+client = headway.Client(**driving.client_options())
 finished = set()
 stop = threading.Event()
 
@@ -22,16 +22,16 @@ def subscribe(command):
 def work(command):
     def handle(job):
         driving.begin(command, job)
-        while job.data.get('hold') and job.id not in finished:
-            if job.cancelled.is_set():
+        while (job.data.get('hold') or job.data.get('hang')) and job.id not in finished:
+            if job.data.get('hold') and job.cancelled.is_set():
                 report(command, 'cancelled', id=job.id)
                 raise RuntimeError('cancelled')
             time.sleep(0.02)
-        return driving.conclude(headway, job)
+        return driving.conclude(headway, command, job)
 
-    if command['ownStop']:
+    if command['ownStop'] or command['hostHandler']:
         signal.signal(signal.SIGTERM, lambda *_: report(command, 'signal'))
-    client.work(command['bus'], command['group'], handle, stop=stop if command['ownStop'] else None, **driving.work_options(command))
+    client.work(command['bus'], command['group'], handle, stop=stop if command['ownStop'] else None, **driving.prepare_work(command))
 
 
 def fork(command):

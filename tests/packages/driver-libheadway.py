@@ -1,21 +1,25 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Drives libheadway over HTTP for test-scenarios.py."""
 import concurrent.futures
+import contextlib
 import json
 import os
+import queue
 import threading
 import time
 
 import gi
 
 gi.require_version('Headway', '1')
-from gi.repository import Headway
+from gi.repository import Gio, GLib, Headway
 
 import driving
 from driving import report
 
-client = Headway.Client(uri=os.environ['HEADWAY_ADDRESS'], token=os.environ['HEADWAY_TOKEN'] or None, retry_ms=driving.RETRY_MS)
+client = Headway.Client(uri=os.environ['HEADWAY_ADDRESS'], token=os.environ['HEADWAY_TOKEN'] or None, retry_ms=driving.RETRY_MS,
+                        ca_file=os.environ.get('TEST_CA_FILE'))
 finished = set()
+stop = Gio.Cancellable()
 
 
 def wait(command):
@@ -40,21 +44,41 @@ def handle(command, job, slots):
     elif data.get('raise') == 'permanent':
         job.fail('hopeless')
     else:
-        job.ack_with_result(json.dumps(data.get('result')))
+        with job:
+            if data.get('program'):
+                driving.run_program(command)
+            if job.attempt == 1 and 'raise' in data:
+                raise driving.make_error(data['raise'])
+            job.ack_with_result(json.dumps(data.get('result')))
     slots.release()
 
 
+def take_jobs(worker):
+    try:
+        while job := worker.next(stop):
+            yield job
+    except GLib.Error:
+        if not stop.is_cancelled():
+            raise
+
+
 def work(command):
+    """One job at a time runs in the main thread, where Ctrl-C raises KeyboardInterrupt."""
     slots = threading.Semaphore(command['concurrency'] - 1)
-    for job in Headway.Worker(client=client, bus=command['bus'], group=command['group'], lease_ms=command['leaseMs'],
-                              until_empty=command['untilEmpty']):
-        threading.Thread(target=handle, args=(command, job, slots), daemon=True).start()
-        slots.acquire()
+    with contextlib.suppress(KeyboardInterrupt), Headway.Worker(client=client, bus=command['bus'], group=command['group'],
+                                                                lease_ms=command['leaseMs'], until_empty=command['untilEmpty']) as worker:
+        for job in take_jobs(worker) if command['ownStop'] else worker:
+            if command['concurrency'] == 1:
+                handle(command, job, slots)
+            else:
+                threading.Thread(target=handle, args=(command, job, slots), daemon=True).start()
+            slots.acquire()
 
 
 OPERATIONS = {
     'publish': lambda command: client.publish(command['bus'], command['topic'], json.dumps(command['data'])),
     'finish': lambda command: finished.add(command['id']),
+    'stop': lambda command: stop.cancel(),
     'wait': wait, 'subscribe': subscribe, 'work': work,
 }
 
@@ -68,5 +92,7 @@ def execute(command):
 
 # A thread has connections of its own, so the calls share one unless they overlap.
 calls = concurrent.futures.ThreadPoolExecutor(8)
-driving.read_commands(lambda command: calls.submit(execute, command))
-threading.Event().wait()
+for_main_thread = queue.SimpleQueue()
+driving.read_commands(lambda command: for_main_thread.put(command) if command['op'] == 'work' else calls.submit(execute, command))
+while True:
+    execute(for_main_thread.get())

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Drives the npm package for test-scenarios.py, which describes the protocol.
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { execFile } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
 
 import { Client, PermanentFailure, Retry } from 'headway-client';
 
-const client = new Client({ retryMs: Number(process.argv[2]) });
+const client = new Client({ retryMs: Number(process.argv[2]), caFile: process.env.TEST_CA_FILE });
+const context = new AsyncLocalStorage();
 const stop = new AbortController();
 const gates = new Map();
 
@@ -24,7 +28,8 @@ function gate(id) {
 
 async function handle(command, job) {
   const { id, topic, attempt, data } = job;
-  report(command, 'started', { id, topic, attempt });
+  report(command, 'started', { id, topic, attempt, context: context.getStore() });
+  context.enterWith('handler');
   if (data.progress !== undefined)
     job.progress(data.progress);
   if (data.hold) {
@@ -33,8 +38,16 @@ async function handle(command, job) {
       report(command, 'cancelled', { id });
     job.signal.throwIfAborted();
   }
+  if (data.hang)
+    await gate(id).opened;
+  if (data.program) {
+    const program = promisify(execFile)('sleep', ['100']);
+    report(command, 'program', { pid: program.child.pid });
+    await program;
+  }
   if (attempt === 1 && data.raise) {
     throw {
+      chain: new Error('boom', { cause: new AggregateError([new Error('root cause')], 'first cause') }),
       error: new Error('boom'), permanent: new PermanentFailure('hopeless'), retry: new Retry('later', { delayMs: data.delayMs }),
     }[data.raise];
   }
@@ -51,10 +64,11 @@ const operations = {
       report(command, 'event', { id, topic, data, lost });
   },
   work(command) {
-    const { bus, group, concurrency, leaseMs, untilEmpty, ownStop } = command;
-    if (ownStop)
+    const { bus, group, concurrency, leaseMs, untilEmpty, ownStop, hostHandler } = command;
+    if (ownStop || hostHandler)
       process.on('SIGTERM', () => report(command, 'signal'));
-    return client.work(bus, group, (job) => handle(command, job), { concurrency, leaseMs, untilEmpty, signal: ownStop ? stop.signal : undefined });
+    const options = { concurrency, leaseMs, untilEmpty, signal: ownStop ? stop.signal : undefined };
+    return context.run('caller', () => client.work(bus, group, (job) => handle(command, job), options));
   },
 };
 

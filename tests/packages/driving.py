@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """What the drivers in Python share. test-scenarios.py describes their protocol."""
 import contextlib
+import contextvars
 import json
 import os
+import subprocess
 import sys
 import threading
 
@@ -12,6 +14,7 @@ sys.modules['httpx._main'] = None
 
 RETRY_MS = int(sys.argv[1])
 lock = threading.RLock()
+context = contextvars.ContextVar('context', default=None)
 
 
 def report(command, kind, **members):
@@ -37,20 +40,45 @@ def read_commands(accept):
     threading.Thread(target=read, daemon=True).start()
 
 
-def work_options(command):
+def client_options():
+    return {'retry_for': RETRY_MS / 1000, 'ca_file': os.environ.get('TEST_CA_FILE')}
+
+
+def prepare_work(command):
+    """Returns the options of work()."""
+    context.set('caller')
     return {'concurrency': command['concurrency'], 'lease': command['leaseMs'] / 1000, 'until_empty': command['untilEmpty']}
 
 
+def run_program(command):
+    with subprocess.Popen(['sleep', '100']) as program:
+        report(command, 'program', pid=program.pid)
+    raise subprocess.CalledProcessError(program.returncode, program.args)
+
+
+def make_error(kind):
+    error = RuntimeError('boom')
+    if kind == 'chain':
+        error.__cause__ = OSError('first cause')
+        error.__cause__.__cause__ = ValueError('root cause')
+    return error
+
+
 def begin(command, job):
-    report(command, 'started', id=job.id, topic=job.topic, attempt=job.attempt)
+    report(command, 'started', id=job.id, topic=job.topic, attempt=job.attempt, context=context.get())
+    context.set('handler')
     if 'progress' in job.data:
         job.progress(job.data['progress'])
 
 
-def conclude(headway, job):
+def conclude(headway, command, job):
+    ballast = b'x' * (job.data.get('ballastMb', 0) << 20)  # noqa: F841 (the traceback keeps it)
+    if job.data.get('program'):
+        run_program(command)
     if job.attempt == 1 and 'raise' in job.data:
-        raise {'error': RuntimeError('boom'), 'permanent': headway.PermanentFailure('hopeless'),
-               'retry': headway.Retry(delay=job.data.get('delayMs', 0) / 1000)}[job.data['raise']]
+        kind = job.data['raise']
+        raise (headway.PermanentFailure('hopeless') if kind == 'permanent'
+               else headway.Retry(delay=job.data.get('delayMs', 0) / 1000) if kind == 'retry' else make_error(kind))
     result = job.data.get('result')
     return object() if result == 'not JSON' else 'x' * 70000 if result == 'too large' else result
 

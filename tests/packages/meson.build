@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # The packages in src/clients. The clients are those of CLIENTS in test-scenarios.py.
-scenario_clients = ['blocking', 'asyncio', 'node']
+scenario_clients = ['blocking', 'asyncio', 'node', 'command']
 if has_bindings
   scenario_clients += 'libheadway'
 endif
@@ -9,7 +9,7 @@ foreach client : scenario_clients
     test('packages-' + client + (suite == 'long' ? '-long' : ''), python,
       args: [files('test-scenarios.py'), client, arguments],
       env: test_env,
-      depends: headwayd_exe,
+      depends: [headwayd_exe, headway_exe, http_module],
       protocol: 'tap',
       suite: suite,
       timeout: 400,
@@ -36,11 +36,18 @@ npm_cases = [
   'Installed.test_the_examples_over_https',
   'Installed.test_the_examples_agree_with_the_declarations',
   'Installed.test_the_package_has_the_version_of_headway_and_its_license',
+  'Installed.test_it_can_be_required',
+  'Installed.test_the_tests_of_the_readme',
   'Cases.test_aBadResultFailsOnlyItsJob',
   'Cases.test_anIdleClientDoesNotKeepTheProcessAlive',
   'Cases.test_anythingCanBeThrown',
   'Cases.test_badArgumentsAreRefused',
   'Cases.test_textStaysText',
+  'Cases.test_largeIntegersKeepTheirDigitsOrWarn',
+  'Cases.test_dataThatWouldLoseItsContentIsRefused',
+  'Cases.test_guessesNameTheRightWay',
+  'Cases.test_aSharedSignalGivesNoWarning',
+  'Cases.test_aClosedConnectionIsNotUsedAfterABlockedEventLoop',
 ]
 foreach suite, cases : {'clients': npm_cases, 'long': []}
   test('packages-npm' + (suite == 'long' ? '-long' : ''), python,
@@ -55,7 +62,7 @@ endforeach
 
 # name: program, its classes, suite
 foreach name, parts : {
-  'python': ['python', ['Calls', 'Workers', 'Addresses'], 'clients'],
+  'python': ['python', ['Calls', 'Bounds', 'Programs', 'Workers', 'Addresses'], 'clients'],
   'python-long': ['python', ['Races'], 'long'],
   'wheel': ['wheel', ['Wheel'], 'clients'],
   'wheel-long': ['wheel', ['Elsewhere'], 'long'],

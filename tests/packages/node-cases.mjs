@@ -2,12 +2,12 @@
 // What only the Node.js client has. test-node.py runs each function in a process of its own, with the
 // address of a headwayd in the environment and the name of a new bus as the argument.
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { getEventListeners, once } from 'node:events';
 import http from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { Client, HeadwayError, JobFailed, Retry } from 'headway-client';
+import { Client, HeadwayError, Job, JobFailed, PermanentFailure, Retry } from 'headway-client';
 
 const warnings = [];
 const onWarning = (message) => warnings.push(message);
@@ -270,4 +270,133 @@ export async function anotherServerIsNotTakenForHeadwayd(bus) {
       () => other.createBus(bus), () => other.cancelJobs(bus, { all: true }), () => other.values(bus)])
       await assert.rejects(call, { code: 'invalid_answer' });
   });
+}
+
+export async function largeIntegersKeepTheirDigitsOrWarn(bus) {
+  const exact = new Client({ bigInt: true, onWarning });
+  const texts = { text: ':9007199254740993, "9007199254740993" \\', '9007199254740993': 'key' };
+  const data = { ids: [2n ** 62n + 1n, -(2n ** 63n), 10n ** 400n], small: [2 ** 53, 2 ** 60, 0.12345678901234568, 1e300], ...texts };
+  await fill(bus, [texts]);
+  await client.history(bus);
+  assert.deepEqual(warnings, []);
+  await assert.rejects(client.publish(bus, 't', data), /the option bigInt/);
+  const id = await exact.publish(bus, 't', data);
+  await exact.work(bus, 'g', (job) => job.data, { untilEmpty: true });
+  assert.deepEqual([await exact.wait(bus, id), (await exact.history(bus))[1].data, warnings], [data, data, []]);
+  assert.equal((await client.wait(bus, id)).ids[0], 2 ** 62);
+  await client.history(bus);
+  assert.match(warnings.join('\n'), /^[^\n]*rounded.*bigInt: true[^\n]*$/);
+}
+
+export async function dataThatWouldLoseItsContentIsRefused(bus) {
+  class Money {
+    #cents = 5;
+    get cents() {
+      return this.#cents;
+    }
+  }
+  class Point {
+    x = 1;
+  }
+  const lossy = [new Error('e'), /a/, new ArrayBuffer(4), new Blob(['a']), new Date(NaN), new URLSearchParams('a=1'), new Headers({ a: '1' }),
+    new WeakMap(), [1].values(), new Money(), Symbol('s')].map((value) => ({ value }));
+  const whole = [new Point(), new class {}(), new Date(0), new URL('http://localhost/'), Buffer.from('a'), { absent: undefined }, Object.create(null)];
+  for (const data of lossy)
+    await assert.rejects(client.publish(`${bus}-2`, 't', data), { code: 'invalid_json', message: /would be lost/ });
+  await client.publish(`${bus}-2`, 't', whole);
+  assert.deepEqual((await client.history(`${bus}-2`)).map((event) => event.data), [JSON.parse(JSON.stringify(whole))]);
+  const jobs = await outcomesOf(bus, [...lossy.map((value) => () => value), (job) => [1, 2].forEach(() => job.progress(lossy))]);
+  assert.deepEqual(jobs.map((job) => job.state), Array(lossy.length + 1).fill('done'));
+  assert.equal(warnings.filter((warning) => /(result|progress) of job \d+ contains .* lost/.test(warning)).length, lossy.length + 1);
+}
+
+export async function guessesNameTheRightWay(bus) {
+  await fill(bus, [1]);
+  for (const [message, call] of [
+    [/use timeoutMs/, () => client.work(bus, 'g', () => {}, { timeout: 30 })],
+    [/AbortSignal.timeout/, () => new Client({ timeout: 30 })],
+    [/use delayMs in schedule/, () => client.publish(bus, 't', 1, { delay: 5 })],
+    [/object with options/, () => client.publish(bus, 't', 1, 5000)],
+    [/object with options/, () => client.createBus(bus, true)],
+    [/object with options/, () => client.listJobs(bus, new Set([1]))],
+    [/object with options/, () => client.wait(bus, 1, AbortSignal.abort())],
+    [/object with options/, () => new Retry('later', 5000)],
+    [/must be an AbortSignal/, () => client.work(bus, 'g', () => {}, { signal: new AbortController() })],
+    [/true or false/, () => client.work(bus, 'g', () => {}, { untilEmpty: 'false' })],
+    [/generator/, () => client.work(bus, 'g', async function* handle() {})],
+    [/looks like seconds/, () => client.schedule(bus, 't', 1, { at: Date.now() / 1000 + 60 })],
+    [/or a duration/, () => client.history(bus, { since: 60_000 })],
+    [/a string or a number/, () => client.history(bus, { topics: [/t/] })],
+    [/a string or a number/, () => client.cancelScheduled(bus, { key: 'k' })],
+    [/an array/, () => client.publishMany(bus, { topic: 't', data: 1 })],
+    [/new Job\(\{ data \}\)/, () => new Job({ file: 'cat.jpg' })],
+  ])
+    await assert.rejects(async () => call(), { code: 'invalid_option', message }, String(call));
+  assert.deepEqual([(await client.history(bus, { since: Date.now() - 60_000 })).length, await client.history(bus, { since: Date.now() + 60_000 })], [1, []]);
+  const tokens = [];
+  await withServer((request, response) => {
+    tokens.push(request.headers.authorization);
+    response.writeHead(401).end();
+  }, async ({ address }) => {
+    await assert.rejects(new Client({ address, token: '\n' }).publish(bus, 't', 1), /no token was sent.* empty/);
+    await assert.rejects(new Client({ address, token: '\ufeffsecret\r\n' }).publish(bus, 't', 1), /401 Unauthorized$/);
+  });
+  assert.deepEqual(tokens, [undefined, 'Bearer secret']);
+}
+
+export async function aReasonHasEachCauseOnce(bus) {
+  const circle = new Error('circle');
+  circle.cause = new Error('back', { cause: circle });
+  const quoted = new Error('cannot load: no file', { cause: new Error('no file') });
+  const jobs = await outcomesOf(bus, [circle, quoted, new PermanentFailure('no', { cause: { status: 404 } })].map(thrower));
+  assert.deepEqual(jobs.map((job) => job.reason),
+    ['Error: circle; caused by Error: back', 'Error: cannot load: no file', 'no; caused by { status: 404 }']);
+}
+
+export async function aSharedSignalGivesNoWarning(bus) {
+  process.on('warning', onWarning);
+  const [id] = await fill(bus, [1]);
+  const stop = new AbortController();
+  const { signal } = stop;
+  const absent = new Client({ address: `${process.env.HEADWAY_ADDRESS}.absent` });
+  const calls = Array.from({ length: 15 }, (_, n) => [client.work(bus, `g${n}`, () => {}, { signal }), client.subscribe(bus, { signal }).next(),
+    client.wait(bus, id, { group: 'g', signal }), absent.publish(bus, 't', 1, { signal })]).flat();
+  await Promise.all(Array.from({ length: 100 }, () => client.publish(`${bus}-2`, 't', 1, { signal })));
+  stop.abort();
+  await Promise.allSettled(calls);
+  assert.deepEqual([warnings, getEventListeners(signal, 'abort')], [[], []]);
+}
+
+export async function aClosedConnectionIsNotUsedAfterABlockedEventLoop(bus) {
+  const server = spawn(process.execPath, ['--eval', `
+    const server = require('http').createServer((request, response) => {
+      response.end('{"count":1,"id":1}', () => setTimeout(() => request.socket.destroy(), 50));
+    }).listen(0, '127.0.0.1', () => console.log(server.address().port));
+    process.stdin.resume().on('end', process.exit);`]);
+  const other = new Client({ address: `http://127.0.0.1:${Number((await once(server.stdout, 'data'))[0])}`, retryMs: 0 });
+  for (const call of [() => other.publish(bus, 't', 1), () => other.publish(bus, 't', 1), () => other.cancelJobs(bus, { ids: [1] })]) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500);
+    assert.equal(await call(), 1);
+  }
+  server.stdin.end();
+}
+
+export async function allIdsOfABatchCanBeListed(bus) {
+  const ids = await fill(bus, Array(4096).fill(0));
+  assert.deepEqual((await client.listJobs(bus, { ids: [1, ...ids].reverse() })).map((job) => job.id), ids);
+  assert.deepEqual((await client.listJobs(bus, { ids, limit: 700 })).map((job) => job.id), ids.slice(0, 700));
+}
+
+export async function manyWaitsShareFewConnectionsAndHoldUpNothing(bus) {
+  const ids = await fill(bus, [...Array(300).keys()]);
+  const stop = new AbortController();
+  const waits = ids.map((id) => client.wait(bus, id, { signal: stop.signal }));
+  await Promise.all(ids.map((id) => client.listJobs(bus, { ids: [id] })));
+  const sockets = process.getActiveResourcesInfo().filter((kind) => kind === 'PipeWrap').length;
+  assert.ok(sockets <= 128 + 3, `${sockets} sockets`);
+  const { jobs } = await client.request('POST', `/bus/${bus}/groups/g/take`, { body: { max: 300 } });
+  await client.request('POST', `/bus/${bus}/groups/g/ack`, { body: { results: { [jobs[299].receipt]: 'last' } } });
+  assert.equal(await waits[299], 'last');
+  stop.abort();
+  await Promise.allSettled(waits);
 }

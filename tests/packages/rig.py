@@ -106,6 +106,12 @@ def tls_arguments(folder):
             f'--set=tls-key={folder}/key.pem']
 
 
+def shut_down(sockets):
+    for end in list(sockets):
+        with contextlib.suppress(OSError):
+            end.shutdown(socket.SHUT_RDWR)
+
+
 @dataclasses.dataclass
 class Seen:
     """A request that has reached the proxy."""
@@ -177,7 +183,8 @@ class Proxy:
             rule = next((rule for rule in self.faults if re.search(rule[0], f'{first} {body.decode()}')), None)
             if rule is not None:
                 self.faults.remove(rule)
-        return request, head, body, rule and rule[1]
+        # As a forward proxy, it gets whole URLs.
+        return request, re.sub(rb'^(\w+) http://[^/]*', rb'\1 ', head), body, rule and rule[1]
 
     def carry_requests(self, client, number):
         server, current = None, {}
@@ -221,13 +228,51 @@ class Proxy:
         self.cut([client, server])
 
     def cut(self, sockets=None):
-        for end in sockets or list(self.sockets):
-            with contextlib.suppress(OSError):
-                end.shutdown(socket.SHUT_RDWR)
+        shut_down(sockets or self.sockets)
 
     def stop(self):
         self.cut([self.listener, *self.sockets])
         for end in self.listener, *self.sockets:
+            end.close()
+
+
+class Relay:
+    """Passes bytes on to the daemon, so it also carries TLS. Like nginx, it ends both directions when the client ends one.
+
+    It holds back the first piece from the daemon that has more than `hold_above` bytes, until `may_go_on` is set.
+    """
+
+    def __init__(self, daemon, scheme):
+        port = scheme == 'https' and int(daemon.addresses[scheme].rpartition(':')[2])
+        self.connect = (lambda: socket.create_connection(('127.0.0.1', port))) if port else daemon.connect
+        self.listener = socket.create_server(('127.0.0.1', 0))
+        self.address = f'{scheme}://127.0.0.1:{self.listener.getsockname()[1]}'
+        self.hold_above = None
+        self.is_holding, self.may_go_on = threading.Event(), threading.Event()
+        self.sockets = [self.listener]
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                ends = self.listener.accept()[0], self.connect()
+                self.sockets += ends
+                for source, target in ends, ends[::-1]:
+                    threading.Thread(target=self.carry, args=(source, target, source is ends[1]), daemon=True).start()
+
+    def carry(self, source, target, is_answer):
+        with contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                if is_answer and self.hold_above is not None and len(data) > self.hold_above:
+                    self.is_holding.set()
+                    self.may_go_on.wait()
+                target.sendall(data)
+        shut_down([source, target])
+
+    def stop(self):
+        self.may_go_on.set()
+        shut_down(self.sockets)
+        for end in self.sockets:
             end.close()
 
 

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import signal
+import subprocess
 import tempfile
 import unittest
 
@@ -12,7 +13,8 @@ import rig
 from node_package import SOURCE
 
 with open(f'{SOURCE}/README.md', encoding='utf-8') as readme:
-    EXAMPLES = dict(zip(('worker', 'publisher', 'subscriber', 'fetcher'), re.findall(r'(?s)```js\n(.*?)```', readme.read()), strict=True))
+    EXAMPLES = dict(zip(('worker', 'publisher', 'subscriber', 'fetcher', 'handler-test', 'queue-test'),
+                        re.findall(r'(?s)```js\n(.*?)```', readme.read()), strict=True))
 
 
 def write(path, text):
@@ -96,13 +98,76 @@ class Installed(rig.Case):
             // @ts-expect-error
             await new Client().work('b', 'g', () => {}, { concurrency: '4' });
             // @ts-expect-error
-            await new Client().work<{ file: string }>('b', 'g', (job) => job.data.size);""")
+            await new Client().work<{ file: string }>('b', 'g', (job) => job.data.size);
+            // @ts-expect-error
+            await new Client().publish<{ file: string }>('b', 't', { file: 7 });
+            // @ts-expect-error
+            await new Client().publishMany<string>('b', [{ topic: 't', data: 7 }]);
+            await new Client().publishMany('b', [{ topic: 't', data: 7 }, { topic: 't', data: 'mixed' }]);""")
+        write(f'{self.app}/required.cts', """import { Client, Job } from 'headway-client';
+            const handle = (job: Job<number>) => job.data + 1;
+            handle(new Job({ data: 1 }));
+            void new Client().schedule<number>('b', 't', 1, { delayMs: 1 });""")
         # Without @types/node, which the declarations must not need. Checking TypeScript's own would take seconds.
         write(f'{self.app}/globals.d.ts', 'interface AbortSignal {}\ndeclare const console: { log(...values: unknown[]): void };\n')
         options = {'strict': True, 'noEmit': True, 'module': 'node16', 'target': 'es2022', 'lib': ['es2022'], 'types': [],
                    'skipDefaultLibCheck': True}
         write(f'{self.app}/tsconfig.json', json.dumps({'compilerOptions': options}))
         node_package.run(f'{SOURCE}/node_modules/.bin/tsc', cwd=self.app)
+
+    def test_it_can_be_required(self):
+        self.start_daemon()
+        write(f'{self.app}/required.cjs', """const { Client, JobFailed } = require('headway-client');
+            import('headway-client').then(async (imported) => {
+              const client = new Client({ onWarning() {} });
+              await client.createBus('q', { queue: true });
+              await client.publish('q', 't', 1);
+              await client.work('q', 'g', () => { throw new imported.PermanentFailure('no'); }, { untilEmpty: true, retryMs: 1 });
+              const error = await new imported.Client().wait('q', 1).catch((error) => error);
+              console.log(Client === imported.Client, error instanceof JobFailed, (await client.listJobs('q'))[0].attempts);
+            });""")
+        # Newer versions can require an ES module, unless this option makes them act like Node.js 18.
+        option = '--no-experimental-require-module'
+        is_known = subprocess.run(['node', option, '--eval', '0'], capture_output=True).returncode == 0
+        program = self.launch(['node', *[option] * is_known, f'{self.app}/required.cjs'])
+        self.assertEqual((program.wait_exit(), program.out, program.err), (0, ['false true 1'], []))
+
+    def test_the_tests_of_the_readme(self):
+        for name in 'handler-test', 'queue-test':
+            node_package.run('node', f'{name}.js', cwd=self.app, timeout=rig.PATIENCE)
+
+    def test_an_abandoned_handler_does_not_hold_up_the_exit_after_a_signal(self):
+        self.start_daemon()
+        write(f'{self.app}/hung.js', """import { Client } from 'headway-client';
+            await new Client().createBus('q', { queue: true });
+            await new Client().publish('q', 't', 1);
+            await new Client().work('q', 'g', () => new Promise((resolve) => {
+              console.log('started');
+              setTimeout(resolve, 1e6);
+            }), { timeoutMs: 1000 });
+            console.log('returned');""")
+        program = self.node('hung')
+        program.wait_lines(1)
+        program.process.terminate()
+        self.assertEqual((program.wait_exit(), program.out), (0, ['started', 'returned']))
+
+    def test_a_server_ends_with_its_own_listener_and_is_told_if_it_has_none(self):
+        self.start_daemon()
+        write(f'{self.app}/host.js', """import { createServer } from 'node:http';
+            import { Client } from 'headway-client';
+            const server = createServer().listen(0, '127.0.0.1');
+            if (process.env.HAS_LISTENER)
+              process.once('SIGTERM', () => server.close());
+            void new Client().work('q', 'g', () => {});
+            console.log('started');""")
+        heard, unheard = programs = self.node('host', HAS_LISTENER='1'), self.node('host')
+        for program in programs:
+            program.wait_lines(1)
+            program.process.terminate()
+        self.assertEqual((heard.wait_exit(), heard.err), (0, []))
+        unheard.wait_error('the program runs on')
+        unheard.process.terminate()
+        self.assertEqual(unheard.wait_exit(), -signal.SIGTERM)
 
     def test_the_package_has_the_version_of_headway_and_its_license(self):
         with open(f'{self.app}/node_modules/headway-client/package.json', encoding='utf-8') as file:

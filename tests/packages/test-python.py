@@ -3,21 +3,28 @@
 import asyncio
 import collections
 import concurrent.futures
+import contextlib
+import dataclasses
 import datetime
+import decimal
 import inspect
 import logging
 import os
+import pathlib
 import pickle
 import signal
 import socket
+import ssl
+import subprocess
 import sys
 import threading
 import time
 import unittest.mock
+import uuid
 
 import rig
 from rig import QUEUE, wait_for
-from timing import stretched
+from timing import limit, stretched
 
 sys.path.insert(1, rig.PYTHON_PACKAGE)
 import headway
@@ -136,6 +143,66 @@ class Calls(Case):
             self.assertTrue(self.refusal(client.request, 'POST', '/bus/b/topics/t', 1).in_doubt)
         self.assertEqual(len(self.client.history('b')), 1)
 
+    def test_common_types_are_sent_as_json(self):
+        @dataclasses.dataclass
+        class Order:
+            id: uuid.UUID
+            parts: list
+
+        parts = [datetime.datetime(2026, 1, 2, 3, 4, tzinfo=datetime.timezone.utc), datetime.date(2026, 1, 2), decimal.Decimal('0.10'),
+                 pathlib.Path('/a b'), {1: 2 ** 64}]
+        wanted = {'id': str(uuid.UUID(int=7)), 'parts': ['2026-01-02T03:04:00+00:00', '2026-01-02', '0.10', '/a b', {'1': 2 ** 64}]}
+        self.queue(Order(uuid.UUID(int=7), parts))
+        self.client.work('q', 'g', lambda job: Order(job.data['id'], parts), until_empty=True)
+        self.assertEqual((self.client.history('q')[0].data, self.client.wait('q', 1)), (wanted, wanted))
+
+    def test_keys_that_collide_are_refused_in_data_and_logged_in_a_result(self):
+        data = [{1: 'a', '1': 'b'}]
+        self.assertRaisesRegex(ValueError, 'become "1"', self.client.publish, 'b', 't', data)
+        self.queue(0)
+        with self.assertLogs('headway') as logs:
+            self.client.work('q', 'g', lambda job: data, until_empty=True)
+        self.assertEqual((self.job(1)['state'], 'become "1"' in logs.output[0]), ('done', True))
+
+    def test_plausible_types_are_understood(self):
+        self.queue(*range(12), retry_ms=HOUR, timeout_ms=2 * HOUR)
+        group = self.client.request('GET', '/bus/q/groups/g')
+        self.assertEqual((group['retryMs'], group['timeoutMs']), (3600000, 7200000))
+        self.assertEqual(self.client.create_bus('b', storage='durable', keep_seconds=HOUR)['keepSeconds'], 3600)
+        self.assertEqual([job['id'] for job in self.client.list_jobs('q', '12')], [12])
+        self.assertEqual((self.client.cancel_jobs('q', '12'), self.job(1)['state'], self.job(12)['state']), (1, 'waiting', 'cancelled'))
+        tomorrow = datetime.date.today() + 48 * HOUR
+        moments = time.time() - 60, time.time() + 60, tomorrow
+        self.assertEqual([len(self.client.history('q', since=since)) for since in moments], [12, 0, 0])
+        due = int(time.time()) + 60
+        self.assertEqual(self.client.schedule('b', 't', at=due).timestamp(), due)
+
+    def test_all_ids_of_a_batch_can_be_listed(self):
+        ids = self.queue(*range(4096))
+        self.assertEqual([job['id'] for job in self.client.list_jobs('q', [*reversed(ids), 1])], ids)
+        self.assertEqual([job['id'] for job in self.client.list_jobs('q', ids, limit=700)], ids[:700])
+
+    def test_a_large_event_gets_the_refusal_of_headwayd(self):
+        error = self.refusal(self.client.publish, 'b', 't', 'x' * (20 << 20))
+        self.assertEqual((error.code, error.in_doubt), ('too_large', False))
+
+    def test_a_connection_that_headwayd_has_closed_is_not_used(self):
+        async def main():
+            async with headway.AsyncClient(retry_for=0) as client:
+                await client.list_jobs('q')
+                self.daemon.restart()  # which blocks the event loop
+                return await client.cancel_jobs('q', 1)
+
+        self.queue(1, 2)
+        self.assertEqual((asyncio.run(main()), self.client.cancel_jobs('q', 2)), (1, 1))
+
+    def test_a_handler_can_be_tested_with_a_job(self):
+        job = headway.Job(data={'at': datetime.date(2026, 1, 2)}, topic='a.b', attempt=2)
+        self.assertEqual((job.data, job.topic, job.event.topic, job.attempt, job.last_progress),
+                         ({'at': '2026-01-02'}, 'a.b', 'a.b', 2, None))
+        job.progress({'page': 3})
+        self.assertEqual((job.last_progress, job.cancelled.is_set()), ({'page': 3}, False))
+
     def test_bad_arguments(self):
         client = self.client
         for kind, text, call in [
@@ -156,6 +223,24 @@ class Calls(Case):
             (ValueError, 'path', lambda: client.request('GET', '/bus/../tokens')),
             (ValueError, 'concurrency', lambda: client.work('b', 'g', print, concurrency=0)),
             (TypeError, 'AsyncClient', lambda: client.work('b', 'g', asyncio.sleep)),
+            (TypeError, 'generator', lambda: client.work('b', 'g', lambda job: (yield))),
+            (TypeError, 'Event', lambda: client.work('b', 'g', print, stop=lambda: False)),
+            (TypeError, 'True or False', lambda: client.work('b', 'g', print, until_empty='false')),
+            (TypeError, 'True or False', lambda: client.create_bus('b', queue='no')),
+            (headway.Error, 'use timeout_ms', lambda: client.work('b', 'g', print, timeout=30)),
+            (TypeError, r'use schedule.*delay=', lambda: client.publish('b', 't', delay=5)),
+            (TypeError, r'use schedule.*at=', lambda: client.publish_many('b', [{'topic': 't', 'data': 1, 'eta': 5}])),
+            (TypeError, 'pass it to the client', lambda: client.publish('b', 't', timeout=5)),
+            (TypeError, 'an id is', lambda: client.cancel_jobs('b', b'12')),
+            (TypeError, 'an id is', lambda: client.cancel_jobs('b', True)),
+            (TypeError, 'an id is', lambda: client.list_jobs('b', '1,2')),
+            (TypeError, 'strings', lambda: client.list_jobs('b', topics=b't')),
+            (TypeError, 'a number', lambda: client.history('b', last=True)),
+            (TypeError, 'since 1970', lambda: client.history('b', since=60)),
+            (TypeError, 'since 1970', lambda: client.schedule('b', 't', at=time.time() * 1000)),
+            (TypeError, 'the key', lambda: client.cancel_scheduled('b', {'key': 'k'})),
+            (TypeError, 'data=', lambda: headway.Job({'file': 'cat.jpg'})),
+            (ValueError, 'more than 0', lambda: headway.Client(timeout=0)),
             (TypeError, 'delay=', lambda: headway.Retry(5)),
             (ValueError, 'a day', lambda: headway.Retry(delay=25 * HOUR)),
             (ValueError, '1024', lambda: headway.Job(headway.Event(1, 't', None)).progress('x' * 1023)),
@@ -164,7 +249,161 @@ class Calls(Case):
                 self.assertRaisesRegex(kind, text, call)
 
 
+class Bounds(Case):
+    def calls(self, address=None, **options):
+        """Yields a function that makes a call, for each client."""
+        async def call_async(name, *arguments, **keywords):
+            async with headway.AsyncClient(address, **options) as client:
+                return await getattr(client, name)(*arguments, **keywords)
+
+        client = self.enterContext(headway.Client(address, **options))
+        yield lambda name, *arguments, **keywords: getattr(client, name)(*arguments, **keywords)
+        yield lambda *arguments, **keywords: asyncio.run(call_async(*arguments, **keywords))
+
+    def test_timeout_bounds_a_call_to_a_frozen_headwayd(self):
+        self.queue()
+        for number, call in enumerate(self.calls(timeout=0.3), 1):
+            self.daemon.process.send_signal(signal.SIGSTOP)
+            began = time.monotonic()
+            try:
+                error = self.refusal(call, 'publish', 'q', 't')
+                self.assertRaises(TimeoutError, call, 'wait', 'q', 1, timeout=0.1)
+            finally:
+                self.daemon.process.send_signal(signal.SIGCONT)
+            self.assertLess(time.monotonic() - began, limit(1))
+            self.assertEqual((error.code, error.in_doubt, self.client.publish('q', 't', key=error.key)), ('unavailable', True, number))
+
+    def test_timeout_bounds_repetitions_and_an_answer_that_trickles(self):
+        def trickle():
+            for _ in range(2):
+                with listener.accept()[0] as connection, contextlib.suppress(OSError):
+                    connection.sendall(b'HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n')
+                    while connection.send(b' '):
+                        time.sleep(0.05)
+
+        listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        threading.Thread(target=trickle, daemon=True).start()
+        for address in f'http://127.0.0.1:{listener.getsockname()[1]}', f'http+unix:{self.folder}/none':
+            for call in self.calls(address, timeout=0.3, retry_for=HOUR):
+                self.assertEqual(self.refusal(call, 'publish', 'q', 't').code, 'unavailable')
+
+    @stretched
+    def test_timeout_does_not_shorten_a_wait(self, factor):
+        self.queue(1)
+        for call in self.calls(timeout=0.2 * factor):
+            began = time.monotonic()
+            with self.assertRaises(TimeoutError) as caught:
+                call('wait', 'q', 1, timeout=0.5 * factor)
+            self.assertEqual((time.monotonic() - began >= 0.5 * factor, caught.exception.__cause__), (True, None))
+
+    def check_connections(self, results):
+        """`results` are those of the last 100 jobs, which were done while the first 100 were still awaited."""
+        self.assertEqual(results, list(range(100, 200)))
+        requests = [(request.connection, 'wait=0ms' not in request.line) for request in self.proxy.seen('wait=')]
+        self.assertLessEqual(len({connection for connection, is_poll in requests[:200] if is_poll}), 64)
+        self.assertLessEqual(len({request.connection for request in self.proxy.requests}), 128)
+
+    def finish_late_jobs(self):
+        wait_for(lambda: len({request.line.split('&')[0] for request in self.proxy.seen('wait=')}) == 200, 'all waits')
+        jobs = self.client.request('POST', '/bus/q/groups/g/take', {'max': 200})['jobs'][100:]
+        self.client.request('POST', '/bus/q/groups/g/ack', {'results': {job['receipt']: job['event']['data'] for job in jobs}})
+
+    def test_gathered_calls_share_few_connections_and_waits_hold_up_nothing(self):
+        async def main():
+            async with headway.AsyncClient(self.start_proxy().address) as client:
+                waits = [asyncio.create_task(client.wait('q', number)) for number in ids]
+                await asyncio.gather(*[client.publish('b', 't') for _ in range(300)])
+                await asyncio.to_thread(self.finish_late_jobs)
+                self.check_connections(await asyncio.wait_for(asyncio.gather(*waits[100:]), rig.PATIENCE / 2))
+
+        ids = self.queue(*range(200))
+        asyncio.run(main())
+
+    def test_so_do_the_calls_of_threads(self):
+        ids = self.queue(*range(200))
+        client = self.enterContext(headway.Client(self.start_proxy().address))
+        with concurrent.futures.ThreadPoolExecutor(400) as pool:
+            waits = [pool.submit(client.wait, 'q', number) for number in ids]
+            try:
+                list(pool.map(lambda _: client.publish('b', 't'), range(300)))
+                self.finish_late_jobs()
+                self.check_connections([wait.result(rig.PATIENCE / 2) for wait in waits[100:]])
+            finally:
+                self.daemon.call('DELETE', '/bus/q')
+
+
+class Programs(Case):
+    """Whole programs with a worker, and how they end."""
+
+    def start(self, text):
+        return self.launch([sys.executable, '-u', '-c', f'import asyncio, headway, signal, sys, time\n{text}'],
+                           PYTHONPATH=rig.PYTHON_PACKAGE)
+
+    def test_an_abandoned_handler_does_not_hold_up_the_exit(self):
+        self.queue(1, 2, attempts=1, timeout_ms=2000)
+        programs = [self.start("headway.Client().work('q', 'g', lambda job: print('started') or time.sleep(1000))"), self.start("""
+async def handle(job):
+    print('started')
+    while True:
+        try:
+            await asyncio.sleep(1000)
+        except asyncio.CancelledError:
+            pass
+asyncio.run(headway.AsyncClient().work('q', 'g', handle))""")]
+        for program in programs:
+            program.wait_lines(1)
+            program.process.terminate()
+        for program in programs:
+            self.assertEqual(program.wait_exit(), 0, program.err)
+            self.assertRegex('\n'.join(program.err), r'(?s)is abandoned.*in (<lambda>|handle\n.*in sleep)[^\n]*(\n    .*)?$')
+
+    def test_a_host_that_exits_in_its_handler_lets_the_job_finish(self):
+        self.queue(1)
+        program = self.start("signal.signal(signal.SIGTERM, lambda *_: sys.exit(7))\n"
+                             "headway.Client().work('q', 'g', lambda job: print('started') or time.sleep(0.5))")
+        program.wait_lines(1)
+        program.process.terminate()
+        self.assertEqual((program.wait_exit(), self.job(1)['state']), (7, 'done'))
+
+    def test_a_signal_handler_that_is_installed_meanwhile_stays(self):
+        self.queue(1)
+        program = self.start("""
+async def handle(job):
+    global earlier
+    earlier = signal.signal(signal.SIGTERM, lambda *_: print('host'))
+asyncio.run(headway.AsyncClient().work('q', 'g', handle, until_empty=True))
+signal.raise_signal(signal.SIGTERM)
+signal.signal(signal.SIGTERM, earlier)
+signal.raise_signal(signal.SIGTERM)""")
+        self.assertEqual((program.wait_exit(), program.out), (-signal.SIGTERM, ['host']))
+
+
 class Workers(Case):
+    def test_patterns_from_an_iterator_survive_waiting_for_the_bus(self):
+        with concurrent.futures.ThreadPoolExecutor() as pool, self.assertLogs('headway') as logs:
+            worker = pool.submit(self.client.work, 'q', 'g', lambda job: None, topics=iter(['a']), until_empty=True)
+            wait_for(lambda: logs.output, 'the warning')
+            self.client.create_bus('q', queue=True)
+        worker.result()
+        self.assertEqual(self.client.request('GET', '/bus/q/groups/g')['topics'], ['a'])
+
+    def test_a_reason_has_the_causes_that_a_traceback_has(self):
+        def handle(job):
+            try:
+                raise ExceptionGroup('both', [KeyError('a'), OSError('b')])
+            except Exception as cause:
+                if job.data == 'named':
+                    raise headway.PermanentFailure('no') from cause
+                if job.data == 'suppressed':
+                    raise ValueError('no') from None
+                raise (ValueError if job.data == 'implicit' else headway.PermanentFailure)('no')
+
+        self.queue('named', 'implicit', 'suppressed', 'deliberate', attempts=1)
+        self.client.work('q', 'g', handle, until_empty=True)
+        causes = "; caused by ExceptionGroup: both (2 sub-exceptions); caused by KeyError: 'a'; caused by OSError: b"
+        self.assertEqual([self.job(number)['reason'] for number in range(1, 5)],
+                         ['no' + causes, 'ValueError: no' + causes, 'ValueError: no', 'no'])
+
     def test_a_refused_result_fails_only_its_own_job(self):
         deep = []
         for _ in range(600):
@@ -308,6 +547,50 @@ class Addresses(Case):
         self.assertEqual(self.refusal(headway.Client(address, token=token).publish, 'b', 't').code, 'untrusted')
         self.assertEqual(self.refusal(asyncio.run, headway.AsyncClient(address, token=token).publish('b', 't')).code, 'untrusted')
         self.assertRaisesRegex(ValueError, 'CA file', headway.Client, address, ca_file=f'{self.folder}/none')
+
+    def test_a_token_from_a_file(self):
+        address, token = self.daemon.addresses['http'], self.daemon.token('t', 'publish b')
+        for text in f'\ufeff{token}\r\n', f'\ufeff{token}\n'.encode():
+            headway.Client(address, token=text).publish('b', 't')
+        self.assertRegex(str(self.refusal(headway.Client(address, token='\n').publish, 'b', 't')), 'no token was sent.* empty')
+        self.assertRaisesRegex(TypeError, 'the token itself', headway.Client, address, token=pathlib.Path('token'))
+
+    def test_an_authority_without_a_key_usage_is_trusted_where_python_is_strict(self):
+        def create_strict_context(**options):
+            context = create_context(**options)
+            context.verify_flags |= ssl.VERIFY_X509_STRICT  # as since Python 3.13
+            return context
+
+        create_context = ssl.create_default_context
+        for words in ('-subj /CN=authority -keyout ca.key -out ca.pem',
+                      '-subj /CN=test -keyout key.pem -out cert.pem -CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1'):
+            subprocess.run(f'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes {words}'.split(), cwd=self.folder,
+                           check=True, capture_output=True)
+        self.daemon.restart()
+        with unittest.mock.patch('ssl.create_default_context', create_strict_context):
+            client = headway.Client(self.daemon.addresses['https'], ca_file=f'{self.folder}/ca.pem')
+        self.assertEqual(client.request('GET', '/health'), {'status': 'ok'})
+
+    def test_no_proxy_can_name_an_ipv6_address_or_a_network(self):
+        os.environ['http_proxy'] = self.start_proxy().address
+        self.proxy.spoil('/health', (200, {}, ''), 100)
+        closed = self.enterContext(socket.socket())
+        closed.bind(('127.0.0.1', 0))
+        # A form of 127.0.0.1 that `ipaddress` takes for loopback only in newer versions.
+        self.enterContext(unittest.mock.patch('ipaddress.IPv6Address.is_loopback', False))
+        address = f'http://[::ffff:7f00:1]:{closed.getsockname()[1]}'
+        for os.environ['no_proxy'] in '::ffff:7f00:1', 'a.example, [::FFFF:127.0.0.1]', '::ffff:0:0/96':
+            self.assertEqual(self.refusal(headway.Client(address, retry_for=0).request, 'GET', '/health').code, 'unavailable')
+        self.assertEqual(self.proxy.requests, [])
+        os.environ['no_proxy'] = '::ffff:7f00:2'
+        headway.Client(address, retry_for=0).request('GET', '/health')
+
+    def test_a_worker_and_a_subscription_through_a_proxy(self):
+        self.queue(7)
+        os.environ['http_proxy'] = self.start_proxy().address
+        client = self.enterContext(headway.Client('http://headway.invalid'))
+        client.work('q', 'g', lambda job: job.data, until_empty=True)
+        self.assertEqual((client.wait('q', 1), next(client.subscribe('q', after=0)).data), (7, 7))
 
     def test_a_cut_handshake_is_an_ordinary_failure(self):
         def hang_up():

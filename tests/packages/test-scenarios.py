@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""What a client does without being asked: one list of scenarios for all clients, against a real headwayd.
+"""What a client does without being asked: one table of scenarios for all clients and workers, against a real headwayd.
 
     test-scenarios.py CLIENT [--long | --all | SCENARIO...]
 
 HEADWAY_TEST_PYTHON names another interpreter for the Python package, such as one with another version of httpx.
 
 Each client has a driver, a small program with a line in CLIENTS and its name in meson.build. The driver makes one client
-with the default address and token, which the scenario sets in HEADWAY_ADDRESS and HEADWAY_TOKEN. Its only argument is
-the time in milliseconds for which the client repeats a call, and for which a stopping worker tries to deliver outcomes.
+with the default address and token, which the scenario sets in HEADWAY_ADDRESS and HEADWAY_TOKEN, and the authority in
+TEST_CA_FILE. Its only argument is the time in milliseconds for which the client repeats a call, and for which a stopping
+worker tries to deliver outcomes.
 
 It reads commands from standard input and writes reports to standard output, one JSON object a line. Commands run side by
 side, and it exits with 0 at the end of its input. The client's warnings go to standard error. Each report has a `kind`
@@ -24,21 +25,29 @@ taken effect. A job that was not done has the code "job_failed", and a wait that
     wait       bus, id, timeoutMs               The value is the result of the job.
     subscribe  bus, after and values (optional) Reports {"kind": "event", id, topic, data, lost} until the loop ends.
     work       bus, group, concurrency,         Works until the worker returns. With ownStop, the worker gets a `stop` or
-               leaseMs, untilEmpty, ownStop     `signal` argument, and the driver reports {"kind": "signal"} at SIGTERM.
+               leaseMs, untilEmpty, ownStop,    `signal` argument. With that or hostHandler, the driver reports {"kind":
+               hostHandler                      "signal"} at SIGTERM. It reports {"kind": "process", pid} if the worker has its own.
     finish     id                               Lets the job with this id go on, now or when it starts.
     stop                                        Sets the `stop` or `signal` of the worker.
     fork       bus, count                       Python only: parent and child each publish `count` events at once.
 
-The handler reports {"kind": "started", id, topic, attempt}, and then follows the members of the job's data in this order:
+The handler reports {"kind": "started", id, topic, attempt, context}. The last is a context variable, which is "caller" at the call
+of the worker and which each handler changes. Then it follows the members of the job's data in this order:
 
     progress   Reports this progress.
     hold       Waits for `finish`. If the job is cancelled or loses its lease first, it reports {"kind": "cancelled", id} and raises.
-    raise      On the first attempt only: "error" raises an ordinary error with the text "boom", "permanent" PermanentFailure
-               with "hopeless", and "retry" Retry with `delayMs`.
+    hang       Waits for `finish`, whatever happens.
+    ballastMb  Python only: keeps so many MiB in a local variable.
+    program    Runs a program that sleeps, reports {"kind": "program", pid}, and raises when that is killed.
+    raise      On the first attempt only: "error" raises an ordinary error with the text "boom", "chain" the same with the causes
+               "first cause" and "root cause", "permanent" PermanentFailure with "hopeless", and "retry" Retry with `delayMs`.
     result     Returns this value. For "not JSON" it returns something that JSON cannot hold, and for "too large" 70 000 letters.
 """
+import contextlib
 import json
 import os
+import pathlib
+import re
 import signal
 import sys
 import time
@@ -49,13 +58,20 @@ from rig import HERE, QUEUE, wait_for
 from timing import stretched
 
 PYTHON = os.environ.get('HEADWAY_TEST_PYTHON', sys.executable)
-# name: command, and its features. 'package' stands for what libheadway does not do.
+# name: command, and its features:
+#     calls    It publishes, subscribes and waits, and its worker takes a lease and a result. A scenario needs this by default.
+#     worker   It works on jobs.
+#     handler  Its worker starts the handlers and deals with signals, which libheadway leaves to the program.
+#     package  It is one of the packages in src/clients.
+PACKAGE = {'calls', 'worker', 'handler', 'package'}
 CLIENTS = {
-    'blocking': ([PYTHON, f'{HERE}/driver-blocking.py'], {'package', 'fork'}),
-    'asyncio': ([PYTHON, f'{HERE}/driver-asyncio.py'], {'package', 'fork'}),
-    'libheadway': ([sys.executable, f'{HERE}/driver-libheadway.py'], set()),
-    'node': (node_package.Driver(), {'package'}),
+    'blocking': ([PYTHON, f'{HERE}/driver-blocking.py'], {*PACKAGE, 'python'}),
+    'asyncio': ([PYTHON, f'{HERE}/driver-asyncio.py'], {*PACKAGE, 'python'}),
+    'node': (node_package.Driver(), PACKAGE),
+    'libheadway': ([sys.executable, f'{HERE}/driver-libheadway.py'], {'calls', 'worker'}),
+    'command': ([sys.executable, f'{HERE}/driver-command.py'], {'worker', 'handler'}),
 }
+REPEAT_WINDOW = 0.5  # seconds in which a further signal is the same request
 GROUP = '/bus/q/groups/g'
 
 
@@ -73,6 +89,19 @@ def long(scenario):
 
 class Driver(rig.Program):
     n_commands = 0
+
+    def __init__(self, command, env, **options):
+        super().__init__(command, env, start_new_session=True, **options)
+
+    def stop(self):
+        """Also ends the worker and the programs that the driver has started."""
+        if self.process.returncode is None:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(self.process.pid, signal.SIGKILL)
+        super().stop()
+
+    def signal(self, number):
+        os.kill(self.expect('process')[0]['pid'] if 'calls' not in Scenarios.features else self.process.pid, number)
 
     def take_line(self, line):
         self.out.append(json.loads(line))
@@ -108,7 +137,8 @@ class Driver(rig.Program):
         return self.send('publish', bus=bus, topic=topic, data=data)
 
     def work(self, **options):
-        defaults = {'bus': 'q', 'group': 'g', 'concurrency': 1, 'leaseMs': 60000, 'untilEmpty': False, 'ownStop': False}
+        defaults = {'bus': 'q', 'group': 'g', 'concurrency': 1, 'leaseMs': 60000, 'untilEmpty': False, 'ownStop': False,
+                    'hostHandler': False}
         return self.send('work', **{**defaults, **options})
 
 
@@ -120,8 +150,9 @@ class Scenarios(rig.Case):
         self.start_daemon()
         self.start_proxy()
 
-    def drive(self, retry_ms=30000, address=None, token=''):
-        return self.launch([*self.command, str(retry_ms)], Driver, HEADWAY_ADDRESS=address or self.proxy.address, HEADWAY_TOKEN=token)
+    def drive(self, retry_ms=30000, address=None, token='', **variables):
+        return self.launch([*self.command, str(retry_ms)], Driver, HEADWAY_ADDRESS=address or self.proxy.address, HEADWAY_TOKEN=token,
+                           **variables)
 
     def queue(self, *jobs, **options):
         self.daemon.call('PUT', '/bus/q', QUEUE)
@@ -341,6 +372,7 @@ class Scenarios(rig.Case):
 
     # 4. Leases
 
+    @needs('worker')
     @stretched
     def test_4_a_lease_is_extended_until_the_job_is_cancelled(self, factor):
         self.queue({'hold': True, 'progress': {'page': 3}})
@@ -411,7 +443,9 @@ class Scenarios(rig.Case):
         take = self.proxy.seen('/take')[-1].body
         self.assertEqual((take['max'], list(take['results'].values()), self.proxy.seen('/ack')), (1, [2], []))
 
-    def test_5_no_acknowledgment_waits_for_a_long_poll(self):
+    @needs('worker')
+    @stretched
+    def test_5_no_acknowledgment_waits_for_a_long_poll(self, _factor):
         self.queue({'hold': True})
         driver = self.drive()
         driver.work(concurrency=2)
@@ -510,7 +544,7 @@ class Scenarios(rig.Case):
         wait_for(lambda: self.proxy.seen('/ack'), 'an attempt to acknowledge')
         return tag
 
-    @needs('package')
+    @needs('handler')
     def test_6_a_stopping_worker_waits_for_headwayd(self):
         driver = self.drive()
         tag = self.stop_without_daemon(driver)
@@ -525,39 +559,146 @@ class Scenarios(rig.Case):
         driver = self.drive(retry_ms=500)
         driver.error(self.stop_without_daemon(driver))
 
-    # 7. Stopping
+    # 7. Stopping. This section and the next are the rules for all workers in docs/groups.md.
 
-    @needs('package')
-    def test_7_a_signal_lets_running_jobs_finish(self, number=signal.SIGTERM):
-        self.queue({'hold': True})
+    def start_job(self, data, **options):
+        self.queue(data, attempts=1)
         driver = self.drive()
-        tag = driver.work(concurrency=2)
+        tag = driver.work(**options)
         driver.expect('started')
+        return driver, tag
+
+    @needs('handler')
+    @stretched
+    def test_7_a_signal_and_its_repeat_let_running_jobs_finish(self, _factor):
+        self.check_one_stop(signal.SIGTERM)
+
+    @long
+    @needs('handler')
+    @stretched
+    def test_7_ctrl_c_does_the_same(self, _factor):
+        self.check_one_stop(signal.SIGINT)
+
+    def check_one_stop(self, number):
+        driver, tag = self.start_job({'hold': True}, concurrency=2)
         self.wait_poll()
-        driver.process.send_signal(number)
-        wait_for(lambda: not self.proxy.open_polls(), 'the end of the long poll')
+        driver.signal(number)
+        time.sleep(0.05)
+        driver.signal(number)
+        driver.wait_error('waiting for 1 running job; send the signal again to stop at once')
         self.post({})
+        wait_for(lambda: not self.proxy.open_polls(), 'the end of the long poll')
         self.assertIsNone(driver.ending(tag))
         driver.send('finish', id=1)
         driver.value(tag)
         self.assertEqual([self.job(1)['state'], self.job(2)['state'], len(driver.reports('started'))], ['done', 'waiting', 1])
+        self.assertEqual(len(driver.err), 1, driver.err)
+
+    @needs('handler')
+    @stretched
+    def test_7_the_repeat_of_a_signal_spares_an_idle_worker(self, _factor):
+        driver, tag = self.start_idle_worker(address=f'http+unix:{self.daemon.socket}')
+        for _ in range(2):
+            with contextlib.suppress(ProcessLookupError):
+                driver.signal(signal.SIGTERM)
+            time.sleep(0.15)
+        driver.value(tag)
+        self.assertEqual((driver.process.poll(), driver.err), (None, []))
+
+    @needs('handler')
+    def test_7_a_second_signal_stops_at_once(self):
+        driver, tag = self.start_job({'hold': True})
+        driver.signal(signal.SIGINT)
+        driver.wait_error('send the signal again')
+        time.sleep(2 * REPEAT_WINDOW)
+        driver.signal(signal.SIGTERM)
+        if 'package' in self.features:
+            self.assertIn(driver.wait_exit(), (-signal.SIGTERM, 128 + signal.SIGTERM))
+        else:
+            driver.error(tag)
+
+    @needs('worker')
+    def test_7_a_signal_that_also_kills_a_program_costs_no_attempt(self):
+        driver, tag = self.start_job({'program': True})
+        program = driver.expect('program')[0]['pid']
+        driver.signal(signal.SIGINT)
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(program, signal.SIGINT)
+        driver.value(tag)
+        self.wait_job(1, 'waiting')
+
+    @needs('package')
+    @stretched
+    def test_7_nor_if_the_program_gets_it_first(self, _factor):
+        driver, tag = self.start_job({'program': True})
+        os.kill(driver.expect('program')[0]['pid'], signal.SIGTERM)
+        time.sleep(0.05)
+        driver.signal(signal.SIGTERM)
+        driver.value(tag)
+        self.assertEqual(self.job(1)['state'], 'waiting')
+
+    @needs('worker')
+    def test_7_a_killed_program_without_a_stop_costs_an_attempt(self):
+        driver, _ = self.start_job({'program': True})
+        os.kill(driver.expect('program')[0]['pid'], signal.SIGTERM)
+        self.wait_job(1, 'failed')
+
+    @long
+    @needs('handler')
+    def test_7_a_permanent_failure_during_a_stop_stands(self):
+        driver, tag = self.start_job({'hold': True, 'raise': 'permanent'})
+        driver.signal(signal.SIGTERM)
+        driver.wait_error('send the signal again')
+        driver.send('finish', id=1)
+        driver.value(tag)
+        self.assertEqual(self.job(1)['state'], 'failed')
+
+    def check_stop_with_a_job_on_its_way(self, scheme):
+        self.daemon.arguments = rig.tls_arguments(self.folder)
+        self.daemon.restart()
+        relay = rig.Relay(self.daemon, scheme)
+        self.addCleanup(relay.stop)
+        self.queue({}, attempts=1)
+        driver = self.drive(address=relay.address, token=self.daemon.token('worker', 'work q'), TEST_CA_FILE=f'{self.folder}/cert.pem')
+        tag = driver.work(ownStop=True)
+        self.wait_job(1, 'done')
+        time.sleep(0.2)  # for the long poll to begin
+        relay.hold_above = 8000
+        self.post({'padding': 'x' * 10000})
+        wait_for(relay.is_holding.is_set, 'the answer with the job')
+        driver.value(driver.send('stop'))
+        time.sleep(0.4)
+        relay.may_go_on.set()
+        driver.value(tag)
+        wait_for(lambda: self.daemon.call('GET', GROUP)['inFlight'] == 0, 'the return of the job')
+        self.assertEqual((self.daemon.call('GET', GROUP)['waiting'], len(driver.reports('started'))), (1, 1))
+
+    @needs('package')
+    def test_7_a_stop_through_a_proxy_returns_the_job_that_is_on_its_way(self):
+        self.check_stop_with_a_job_on_its_way('http')
 
     @long
     @needs('package')
-    def test_7_ctrl_c_does_the_same(self):
-        self.test_7_a_signal_lets_running_jobs_finish(signal.SIGINT)
+    def test_7_so_does_a_stop_over_https(self):
+        self.check_stop_with_a_job_on_its_way('https')
 
     @needs('package')
-    def test_7_a_second_signal_ends_the_process(self):
-        self.queue({'hold': True})
+    def test_7_the_signal_handler_of_the_host_runs_too(self):
+        driver, tag = self.start_job({'hold': True}, hostHandler=True)
+        driver.signal(signal.SIGTERM)
+        driver.expect('signal')
+        driver.send('finish', id=1)
+        driver.value(tag)
+        self.assertEqual(self.job(1)['state'], 'done')
+        driver.signal(signal.SIGTERM)
+        driver.expect('signal', 2)
+
+    @needs('package')
+    def test_7_each_handler_has_the_context_of_the_caller(self):
+        self.queue({}, {}, {})
         driver = self.drive()
-        driver.work(concurrency=2)
-        driver.expect('started')
-        self.wait_poll()
-        driver.process.send_signal(signal.SIGINT)
-        wait_for(lambda: not self.proxy.open_polls(), 'the end of the long poll')
-        driver.process.send_signal(signal.SIGTERM)
-        self.assertIn(driver.wait_exit(), (-signal.SIGTERM, 128 + signal.SIGTERM))
+        driver.value(driver.work(untilEmpty=True))
+        self.assertEqual([start['context'] for start in driver.reports('started')], ['caller'] * 3)
 
     @long
     @needs('package')
@@ -573,16 +714,82 @@ class Scenarios(rig.Case):
         driver.send('stop')
         driver.value(tag)
 
-    # 8. Threads and processes
+    # 8. Jobs that misbehave
 
-    def test_8_calls_run_side_by_side(self):
+    @needs('package')
+    def test_8_a_hung_handler_is_abandoned_and_its_late_result_counts(self):
+        self.queue({'hang': True, 'result': 'late'}, {}, attempts=1, timeoutMs=500)
+        driver = self.drive()
+        driver.work()
+        self.wait_job(2, 'done')
+        driver.wait_error('job 1 is abandoned')
+        driver.wait_error(r'driver.*(, in handle|\.mjs:\d+)')
+        self.assertEqual(self.job(1)['reason'], 'timeout')
+        driver.send('finish', id=1)
+        self.assertEqual(self.wait_job(1, 'done')['result'], 'late')
+
+    @long
+    @needs('handler')
+    def test_8_a_hung_handler_frees_its_slot_after_a_cancel(self):
+        driver, _ = self.start_job({'hang': True})
+        self.post({})
+        self.daemon.call('POST', '/bus/q/jobs/cancel', {'ids': [1]})
+        self.wait_job(2, 'done')
+        self.wait_job(1, 'cancelled')
+
+    @long
+    @needs('handler')
+    def test_8_a_stop_abandons_no_handler_until_its_job_is_cancelled(self):
+        driver, tag = self.start_job({'hang': True})
+        driver.signal(signal.SIGTERM)
+        time.sleep(7)
+        self.assertEqual((driver.ending(tag), self.job(1)['state']), (None, 'running'))
+        self.daemon.call('POST', '/bus/q/jobs/cancel', {'ids': [1]})
+        driver.value(tag)
+        self.wait_job(1, 'cancelled')
+
+    @long
+    @needs('package')
+    def test_8_too_many_abandoned_handlers_end_the_worker(self):
+        self.queue(*[{'hang': True, 'result': 'late'}] * 3, attempts=1, timeoutMs=500)
+        driver = self.drive()
+        tag = driver.work(concurrency=3)
+        driver.wait_error('is abandoned', 3)
+        self.post({}, {'hang': True})
+        self.wait_job(4, 'done')
+        self.assertEqual(driver.error(tag)['code'], 'handlers_stuck')
+        driver.send('finish', id=1)
+        self.assertEqual(self.wait_job(1, 'done')['result'], 'late')
+
+    @needs('python')
+    def test_8_failed_jobs_leave_nothing_behind(self):
+        def peak_mb():
+            return int(re.search(r'VmHWM:\s*(\d+)', pathlib.Path(f'/proc/{driver.process.pid}/status').read_text())[1]) >> 10
+
+        driver, _ = self.start_job({'raise': 'chain'})
+        self.wait_job(1, 'failed')
+        before = peak_mb()
+        self.post(*[{'raise': 'chain', 'ballastMb': 10}] * 30)
+        self.wait_job(31, 'failed')
+        self.assertLess(peak_mb() - before, 35)
+
+    @needs('handler')
+    def test_8_a_reason_has_the_chain_of_causes(self):
+        self.start_job({'raise': 'chain'})
+        reason = self.wait_job(1, 'failed')['reason']
+        for text in 'boom', 'first cause', 'root cause':
+            self.assertIn(text, reason)
+
+    # 9. Threads and processes
+
+    def test_9_calls_run_side_by_side(self):
         self.queue()
         driver = self.drive()
         ids = [driver.value(tag) for tag in [driver.publish(number) for number in range(40)]]
         self.assertEqual([self.stored()[number - 1] for number in ids], list(range(40)))
 
-    @needs('fork')
-    def test_8_a_client_works_after_fork(self):
+    @needs('python')
+    def test_9_a_client_works_after_fork(self):
         driver = self.drive()
         driver.value(driver.publish('before'))
         driver.value(driver.send('fork', bus='q', count=20))
@@ -626,6 +833,7 @@ class Scenarios(rig.Case):
         return driver, tag
 
     @long
+    @needs('worker')
     def test_a_deleted_group_ends_its_worker_with_an_error(self):
         driver, tag = self.start_idle_worker()
         self.daemon.call('DELETE', GROUP)
@@ -633,12 +841,14 @@ class Scenarios(rig.Case):
         self.assertEqual(self.daemon.call('GET', '/bus/q/groups'), [])
 
     @long
+    @needs('worker')
     def test_a_revoked_token_ends_its_worker_with_an_error(self):
         driver, tag = self.start_idle_worker(token=self.daemon.token('worker', 'work q'))
         self.daemon.call('DELETE', '/tokens/worker')
         self.assertIn(driver.error(tag)['status'], (401, 403, None))
 
     @long
+    @needs('worker')
     def test_a_closed_bus_ends_its_worker(self):
         driver, tag = self.start_idle_worker()
         self.daemon.call('DELETE', '/bus/q')
@@ -651,7 +861,7 @@ class Scenarios(rig.Case):
 def select(words):
     """The scenarios that apply to the client. `make check` runs those that are not marked as long."""
     for name, scenario in vars(Scenarios).items():
-        if name.startswith('test_') and getattr(scenario, 'feature', None) in {None, *Scenarios.features}:
+        if name.startswith('test_') and getattr(scenario, 'feature', 'calls') in Scenarios.features:
             is_long = getattr(scenario, 'is_long', False)
             if words == ['--all'] or words == (['--long'] if is_long else []) or any(word in name for word in words):
                 yield f'Scenarios.{name}'

@@ -64,6 +64,7 @@ class Wheel(Installed):
         self.assertTrue((info.parent / 'headway/py.typed').exists() and list(info.rglob('COPYING')))
         self.run_examples()
         self.run_examples('https')
+        self.execute(self.python, '-m', 'unittest', 'test_handler.py', 'test_queue.py')
 
 
 class Elsewhere(Installed):

@@ -3,17 +3,18 @@
 // headwayd knows are passed on unchanged, so that it is the one place where they are checked.
 import { randomUUID } from 'node:crypto';
 
-import { busPath, checkList, completeEvent, groupPath, joinList, toJson, withQuery } from './encoding.js';
+import { busPath, checkList, completeEvent, formatTime, groupPath, joinList, toEpochMs, withQuery } from './encoding.js';
 import { checkOptions, checkRange, HeadwayError, JobFailed, PermanentFailure, refuseUnknown, Retry } from './errors.js';
 import { QUEUE } from './group-setup.js';
-import { isTransient, retrying, type RetryPolicy } from './retry.js';
+import { Codec } from './json.js';
+import { Backoff, isTransient, retrying, type RetryPolicy, sleep } from './retry.js';
 import { Semaphore } from './semaphore.js';
 import { Subscription } from './subscription.js';
 import { POOL_SIZE, type Request, SILENCE_MS, Transport } from './transport.js';
 import type {
   Abortable, BusInfo, BusOptions, ClientOptions, Data, Event, Filter, GroupInfo, GroupOptions, Handler, HistoryOptions,
   JobInfo, JobSelection, KeyOptions, Limit, NewEvent, PublishOptions, Query, ReceivedEvent, RequestOptions,
-  ScheduledEvent, ScheduleOptions, SubscribeOptions, TicketOptions, WaitOptions, WorkOptions,
+  ScheduledEvent, ScheduleOptions, SubscribeOptions, TicketOptions, WaitOptions, Warn, WorkOptions,
 } from './types.js';
 import { Worker } from './worker.js';
 
@@ -23,15 +24,14 @@ const POLL_SLACK_MS = 5000;
 /** The longest poll of any route. */
 const ANY_POLL_MS = 60_000;
 const PAGE_MAX = 1000;
+/** In one URL; proxies commonly accept 8 KiB. */
+const IDS_MAX = 300;
+const LONG_POLL = /^\/presences\/|\/take(\?|$)|[?&]wait=/;
 
 function checkData<E extends { data: unknown }>(event: E): E {
   if (['undefined', 'function', 'symbol'].includes(typeof event?.data))
     throw new HeadwayError('invalid_json', `the data of an event must be a JSON value, not ${typeof event?.data}; use null for none`);
   return event;
-}
-
-function formatTime(time: Date | string | undefined): string | undefined {
-  return time instanceof Date ? `@${(time.getTime() / 1000).toFixed(3)}` : time;
 }
 
 function resultOf(id: number, jobs: JobInfo[]): Data {
@@ -60,14 +60,17 @@ function printWarning(message: string, cause?: unknown): void {
 export class Client {
   readonly #transport: Transport;
   readonly #retryMs: number;
-  /** `Promise.all()` over thousands of publishes would otherwise open a connection for each. */
-  readonly #publishes = new Semaphore(POOL_SIZE);
-  readonly #warn: (message: string, cause?: unknown) => void;
+  /** `Promise.all()` over thousands of calls would otherwise open a connection for each. */
+  readonly #calls = new Semaphore(POOL_SIZE);
+  /** Long polls have connections of their own, so that they cannot hold up a publish. */
+  readonly #polls = new Semaphore(POOL_SIZE);
+  readonly #warn: Warn;
 
   constructor(options: ClientOptions = {}) {
-    const { address, token, caFile, retryMs = 30_000, onWarning, ...rest } = checkOptions(options);
+    const { address, token, caFile, retryMs = 30_000, onWarning, bigInt, ...rest } = checkOptions(options);
     refuseUnknown(rest);
-    this.#transport = new Transport({ address, token, caFile });
+    if (onWarning && typeof onWarning !== 'function')
+      throw new HeadwayError('invalid_option', `onWarning must be a function, not ${typeof onWarning}`);
     this.#retryMs = checkRange('retryMs', retryMs, 0);
     this.#warn = (message, cause) => {
       try {
@@ -76,6 +79,7 @@ export class Client {
         printWarning(message);
       }
     };
+    this.#transport = new Transport({ address, token, caFile }, new Codec(Boolean(bigInt), this.#warn));
   }
 
   get address(): string {
@@ -83,28 +87,35 @@ export class Client {
   }
 
   /** Publishes an event once, even if the request has to be repeated, and returns its id. */
-  async publish(bus: string, topic: string, data: unknown, { key, signal, ...options }: PublishOptions = {}): Promise<number> {
+  async publish<T = unknown>(bus: string, topic: string, data: T, publishOptions: PublishOptions = {}): Promise<number> {
+    const { key, signal, ...options } = checkOptions(publishOptions);
     if (['delayMs', 'at', 'everyMs'].some((name) => name in options))
       throw new HeadwayError('invalid_option', 'a scheduled event has no id yet; use schedule() instead of publish()');
     return (await this.#publish(bus, checkData({ ...options, topic, data }), key, signal)).id;
   }
 
   /** Publishes up to 4096 events, all or none, and returns their ids. */
-  async publishMany(bus: string, events: Iterable<NewEvent>, { key, signal, ...rest }: KeyOptions = {}): Promise<number[]> {
+  publishMany<T = unknown>(bus: string, events: Iterable<NewEvent<T>>, options?: KeyOptions): Promise<number[]>;
+  publishMany(bus: string, events: Iterable<NewEvent>, options?: KeyOptions): Promise<number[]>;
+  async publishMany(bus: string, events: Iterable<NewEvent>, options: KeyOptions = {}): Promise<number[]> {
+    const { key, signal, ...rest } = checkOptions(options);
     refuseUnknown(rest);
+    if (typeof events !== 'object' || events === null || !(Symbol.iterator in events))
+      throw new HeadwayError('invalid_option', 'the events must be an array of objects with a topic and data');
     const { firstId, count } = await this.#publish(bus, [...events].map(checkData), key, signal);
     return Array.from({ length: count }, (_, index) => firstId + index);
   }
 
   /** Publishes an event later or periodically. Returns when it is due, and the key that cancels it. */
-  async schedule(bus: string, topic: string, data: unknown, { key, signal, at, ...options }: ScheduleOptions = {}):
+  async schedule<T = unknown>(bus: string, topic: string, data: T, scheduleOptions: ScheduleOptions = {}):
       Promise<{ at: number, key: string }> {
+    const { key: givenKey, signal, at, ...options } = checkOptions(scheduleOptions);
     if (at === undefined && options.delayMs === undefined && options.everyMs === undefined)
       throw new HeadwayError('invalid_option', 'schedule() needs one of the options delayMs, at and everyMs');
-    if (key === undefined && (options.everyMs !== undefined || options.replace))
+    if (givenKey === undefined && (options.everyMs !== undefined || options.replace))
       throw new HeadwayError('invalid_option', 'everyMs and replace need the option key, which names the event');
-    key ??= randomUUID();
-    const event = checkData({ ...options, topic, data, at: at instanceof Date ? at.getTime() : at });
+    const key = givenKey ?? randomUUID();
+    const event = checkData({ ...options, topic, data, at: toEpochMs('at', at) });
     const answer = await this.#publish(bus, event, key, signal);
     if (answer.tokenExpiresAt !== undefined)
       this.#warn(`the token expires before the scheduled event "${key}" is due; renew it, or the event will be refused`);
@@ -112,15 +123,16 @@ export class Client {
   }
 
   /** Lists the scheduled events, soonest first, or those that were refused when they were due. */
-  async listScheduled<T = Data>(bus: string, { limit, signal, ...query }: Limit & Abortable & { state?: 'refused' } = {}):
-      Promise<ScheduledEvent<T>[]> {
+  async listScheduled<T = Data>(bus: string, options: Limit & Abortable & { state?: 'refused' } = {}): Promise<ScheduledEvent<T>[]> {
+    const { limit, signal, ...query } = checkOptions(options);
     const events: ScheduledEvent<T>[] = await this.#list(`${busPath(bus)}/scheduled`, 'events', query, { limit, signal });
     events.forEach(({ event }) => completeEvent(event));
     return events;
   }
 
   /** Returns whether an event with this key was waiting. */
-  async cancelScheduled(bus: string, key: string, { signal, ...query }: Abortable & { state?: 'refused' } = {}): Promise<boolean> {
+  async cancelScheduled(bus: string, key: string, options: Abortable & { state?: 'refused' } = {}): Promise<boolean> {
+    const { signal, ...query } = checkOptions(options);
     return (await this.#json('DELETE', `${busPath(bus)}/scheduled`, { query: { ...query, key }, signal })).count > 0;
   }
 
@@ -134,7 +146,8 @@ export class Client {
   }
 
   /** The stored events of a bus, oldest first. */
-  async history<T = Data>(bus: string, { limit = Infinity, ...selection }: HistoryOptions = {}): Promise<ReceivedEvent<T>[]> {
+  async history<T = Data>(bus: string, options: HistoryOptions = {}): Promise<ReceivedEvent<T>[]> {
+    const { limit = Infinity, ...selection } = checkOptions(options);
     const stream = this.#stream<T>(bus, selection, { follows: false, tracksValues: false });
     checkRange('limit', limit, 1);
     // A stream would take a missing bus for an empty one.
@@ -148,7 +161,8 @@ export class Client {
   }
 
   /** The retained value of each topic. */
-  async values<T = Data>(bus: string, { topics, types, signal, ...rest }: Filter = {}): Promise<Record<string, T>> {
+  async values<T = Data>(bus: string, options: Filter = {}): Promise<Record<string, T>> {
+    const { topics, types, signal, ...rest } = checkOptions(options);
     refuseUnknown(rest);
     const query = { topic: checkList('topics', topics), types: joinList('types', types) };
     const events = await this.#json<Event<T>[]>('GET', `${busPath(bus)}/values`, { query, signal });
@@ -156,18 +170,21 @@ export class Client {
   }
 
   /** Returns a ticket with which the web pages of `origin` can read the bus. */
-  async createTicket(bus: string, origin: string, { signal, ...options }: TicketOptions = {}): Promise<string> {
-    const body = toJson('the options', { ...options, bus, origin });
+  async createTicket(bus: string, origin: string, ticketOptions: TicketOptions = {}): Promise<string> {
+    const { signal, ...options } = checkOptions(ticketOptions);
+    const body = this.#transport.codec.encode('the options', { ...options, bus, origin });
     return (await this.#call({ method: 'POST', path: '/tickets', body, signal }, 'read')).ticket;
   }
 
   /** Creates a bus, unless it exists with these options. A `queue` is durable, and never drops a job. */
-  async createBus(bus: string, { queue, signal, ...options }: BusOptions & Abortable & { queue?: boolean } = {}): Promise<BusInfo> {
+  async createBus(bus: string, busOptions: BusOptions & Abortable & { queue?: boolean } = {}): Promise<BusInfo> {
+    const { queue, signal, ...options } = checkOptions(busOptions);
     return this.#json('PUT', busPath(bus), { body: { ...queue && QUEUE, ...options }, signal });
   }
 
   /** Creates a consumer group, or changes the options of an existing one. */
-  async createGroup(bus: string, group: string, { signal, ...body }: GroupOptions & Abortable = {}): Promise<GroupInfo> {
+  async createGroup(bus: string, group: string, options: GroupOptions & Abortable = {}): Promise<GroupInfo> {
+    const { signal, ...body } = checkOptions(options);
     return this.#json('PUT', groupPath(bus, group), { body, signal });
   }
 
@@ -190,21 +207,29 @@ export class Client {
 
   /** Lists jobs. Without `ids` and `states`, these are the unfinished and the failed ones. */
   async listJobs(bus: string, options: JobSelection & Limit = {}): Promise<JobInfo[]> {
-    const { ids, group, states, topics, principal, limit, signal, ...rest } = checkOptions(options);
+    const { ids, group, states, topics, principal, limit = Infinity, signal, ...rest } = checkOptions(options);
     refuseUnknown(rest);
-    const query = { id: checkList('ids', ids), group, state: joinList('states', states), topic: checkList('topics', topics), principal };
-    const jobs: JobInfo[] = await this.#list(`${busPath(bus)}/jobs`, 'jobs', query, { limit, signal });
+    checkRange('limit', limit, 1);
+    const query = { group, state: joinList('states', states), topic: checkList('topics', topics), principal };
+    const left = [...new Set(checkList('ids', ids))].sort((a, b) => Number(a) - Number(b));
+    let jobs: JobInfo[] = [];
+    do {
+      const id = left.splice(0, IDS_MAX);
+      jobs = jobs.concat(await this.#list(`${busPath(bus)}/jobs`, 'jobs', { id, ...query }, { limit: limit - jobs.length, signal }));
+    } while (left.length > 0 && jobs.length < limit);
     jobs.forEach(({ event }) => event && completeEvent(event));
     return jobs;
   }
 
   /** Cancels jobs and returns their number. Selecting nothing, or only a group, needs `all`. */
-  async cancelJobs(bus: string, { signal, ...body }: JobSelection & { all?: boolean }): Promise<number> {
+  async cancelJobs(bus: string, options: JobSelection & { all?: boolean }): Promise<number> {
+    const { signal, ...body } = checkOptions(options);
     return (await this.#json('POST', `${busPath(bus)}/jobs/cancel`, { body, signal })).count;
   }
 
   /** Makes retrying jobs due now, gives dead letters new attempts, and returns their number. */
-  async retryJobs(bus: string, { signal, ...body }: JobSelection & { all?: boolean }): Promise<number> {
+  async retryJobs(bus: string, options: JobSelection & { all?: boolean }): Promise<number> {
+    const { signal, ...body } = checkOptions(options);
     return (await this.#json('POST', `${busPath(bus)}/jobs/retry`, { body, signal })).count;
   }
 
@@ -226,7 +251,7 @@ export class Client {
   }
 
   #json<T = Data>(method: string, path: string, { query, body, signal }: RequestOptions, more: Partial<Request> = {}): Promise<T> {
-    const json = body === undefined ? undefined : toJson('the request', body);
+    const json = body === undefined ? undefined : this.#transport.codec.encode('the request', body);
     // A PUT to a topic publishes an event.
     const isIdempotent = method === 'PUT' && !/^\/bus\/[^/]+\/topics\//.test(path);
     return this.#call({ method, path: withQuery(path, query), body: json, signal, ...more },
@@ -234,16 +259,22 @@ export class Client {
   }
 
   #call(request: Request, effect: RetryPolicy['effect']): Promise<Data> {
-    return retrying(() => this.#transport.send(request), { retryMs: this.#retryMs, effect, signal: request.signal });
+    request.isUnrepeatable = effect === 'once';
+    // A program that polls with request() decides itself how many polls it has.
+    const attempt = () => LONG_POLL.test(request.path) ? this.#transport.send(request) : this.#send(this.#calls, request);
+    return retrying(attempt, { retryMs: this.#retryMs, effect, signal: request.signal });
+  }
+
+  #send(slots: Semaphore, request: Request): Promise<Data> {
+    return slots.run(() => this.#transport.send(request), request.signal);
   }
 
   #publish(bus: string, events: object, key: string = randomUUID(), signal?: AbortSignal): Promise<Data> {
     if (typeof key !== 'string' || !/^[\w.:@/+=-]{1,128}$/.test(key))
       throw new HeadwayError('invalid_option', `invalid key ${JSON.stringify(key)}; expected 1 to 128 characters from A-Z a-z 0-9 . _ : @ / + = -`);
-    const body = toJson('the event', events);
+    const body = this.#transport.codec.encode('the event', events);
     const request = { method: 'POST', path: `${busPath(bus)}/events`, body, headers: ['Idempotency-Key', key], signal };
-    const attempt = () => this.#publishes.run(() => this.#transport.send(request), signal);
-    return retrying(attempt, { retryMs: this.#retryMs, effect: 'idempotent', key, signal });
+    return retrying(() => this.#send(this.#calls, request), { retryMs: this.#retryMs, effect: 'idempotent', key, signal });
   }
 
   async #awaitJobs(bus: string, query: Query, options: WaitOptions): Promise<{ jobs: JobInfo[], more: boolean }> {
@@ -251,10 +282,17 @@ export class Client {
     refuseUnknown(rest);
     const deadline = performance.now() + checkRange('timeoutMs', timeoutMs, 0);
     const leftMs = () => Math.max(0, deadline - performance.now());
-    const poll = () => {
-      const waitMs = Math.ceil(Math.min(leftMs(), POLL_MS));
-      const path = withQuery(`${busPath(bus)}/jobs`, { ...query, group, wait: `${waitMs}ms` });
-      return this.#transport.send({ method: 'GET', path, silenceMs: waitMs + POLL_SLACK_MS, signal });
+    const backoff = new Backoff();
+    const poll = async () => {
+      const ask = (slots: Semaphore, waitMs: number) => {
+        const path = withQuery(`${busPath(bus)}/jobs`, { ...query, group, wait: `${waitMs}ms` });
+        return this.#send(slots, { method: 'GET', path, silenceMs: waitMs + POLL_SLACK_MS, signal });
+      };
+      if (!this.#polls.isFull)
+        return ask(this.#polls, Math.ceil(Math.min(leftMs(), POLL_MS)));
+      // Waiting for a free connection could take as long as the jobs of other calls.
+      await sleep(Math.min(backoff.nextMs(), leftMs()), signal);
+      return ask(this.#calls, 0);
     };
     let cause: HeadwayError | undefined;
     do {
@@ -292,7 +330,8 @@ export class Client {
       throw new HeadwayError('invalid_option', `after must be an event id or a position, not "${after}"`);
     const path = withQuery(`${busPath(bus)}/events`, {
       topic: checkList('topics', topics), types: joinList('types', types), after, before, last,
-      since: formatTime(since), until: formatTime(until), values: tracksValues || undefined, follow: follows ? undefined : false,
+      since: formatTime('since', since), until: formatTime('until', until),
+      values: tracksValues || undefined, follow: follows ? undefined : false,
     });
     return new Subscription<T>(this.#transport, { bus, path, follows, tracksValues, retryMs: this.#retryMs, signal, warn: this.#warn }).events();
   }

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
-// Turns arguments into paths and JSON. Anything that would change its meaning on the way is refused.
+// Turns arguments into paths and members. Anything that would change its meaning on the way is refused.
 import { HeadwayError } from './errors.js';
-import type { Data, Event, Query } from './types.js';
-
-/** headwayd parses 128 levels, and a request puts two around a result or a progress. */
-const VALUE_DEPTH_MAX = 126;
+import type { Event, Query } from './types.js';
 
 function checkName(kind: string, name: string, length: number): string {
   if (typeof name === 'string' && name.length <= length && /^(?!\.\.?$)[\w.~-]+$/.test(name))
@@ -37,6 +34,8 @@ export function joinList(name: string, list: readonly string[] | undefined): str
 export function withQuery(path: string, query: Query = {}): string {
   for (const [name, values] of Object.entries(query)) {
     for (const value of values === undefined ? [] : [values].flat()) {
+      if (!['string', 'number', 'bigint', 'boolean'].includes(typeof value))
+        throw new HeadwayError('invalid_option', `${name} must be a string or a number, not ${value === null ? null : typeof value}`);
       const text = String(typeof value === 'boolean' ? Number(value) : value);
       if (/\p{Surrogate}/u.test(text))
         throw new HeadwayError('invalid_option', `${name} contains half of a surrogate pair`);
@@ -46,54 +45,26 @@ export function withQuery(path: string, query: Query = {}): string {
   return path;
 }
 
-/** `JSON.stringify()` would turn these into `null` or `{}` without a word. */
-function refuseLoss(_key: string, value: unknown): unknown {
-  if (typeof value === 'number' && !Number.isFinite(value))
-    throw new TypeError(`it contains ${value}`);
-  if (value instanceof Map || value instanceof Set || value instanceof Promise)
-    throw new TypeError(`it contains a ${value.constructor.name}`);
-  return value;
+/** A number that is a plausible time in seconds would be read as one in 1970. */
+export function toEpochMs<T>(name: string, time: Date | T): number | T {
+  if (typeof time === 'number' && time >= 1e9 && time < 1e11)
+    throw new HeadwayError('invalid_option', `${name} is ${time}, which looks like seconds; expected a Date or milliseconds since 1970`);
+  if (time instanceof Date && Number.isNaN(time.getTime()))
+    throw new HeadwayError('invalid_option', `${name} is an invalid Date`);
+  return time instanceof Date ? time.getTime() : time;
 }
 
-export function toJson(what: string, value: unknown): string {
-  try {
-    const text = JSON.stringify(value, refuseLoss) as string | undefined;
-    if (text === undefined)
-      throw new TypeError(`its type is ${typeof value}`);
-    return text;
-  } catch (cause) {
-    const reason = cause instanceof Error ? `: ${cause.message}` : '';
-    throw new HeadwayError('invalid_json', `${what} cannot be converted to JSON${reason}`, { cause });
-  }
-}
-
-function isDeeperThan(levels: number, value: unknown): boolean {
-  return typeof value === 'object' && value !== null &&
-    (levels === 0 || Object.values(value).some((member) => isDeeperThan(levels - 1, member)));
-}
-
-/** Results and progress share a request with those of other jobs, which headwayd would refuse as a whole. */
-export function toLimitedJson(what: string, value: unknown, maxBytes: number): string {
-  const text = toJson(what, value);
-  const size = Buffer.byteLength(text);
-  if (size > maxBytes)
-    throw new HeadwayError('too_large', `${what} has ${size} bytes as JSON; the limit is ${maxBytes}`);
-  if (size > 2 * VALUE_DEPTH_MAX && isDeeperThan(VALUE_DEPTH_MAX, JSON.parse(text)))
-    throw new HeadwayError('too_large', `${what} has more than ${VALUE_DEPTH_MAX} levels of nesting`);
-  return text;
+export function formatTime(name: string, time: Date | string | number | undefined): string | undefined {
+  // A small number is meant as a duration.
+  if (typeof time === 'number' && !(time >= 1e9))
+    throw new HeadwayError('invalid_option', `${name} is ${time}; expected a Date, milliseconds since 1970, or a duration such as '10m'`);
+  const ms = toEpochMs(name, time);
+  return typeof ms === 'number' ? `@${(ms / 1000).toFixed(3)}` : ms;
 }
 
 /** An object from pairs of a name and JSON text. */
 export function joinMembers(members: (readonly [string, string])[]): string {
   return `{${members.map(([name, json]) => `${JSON.stringify(name)}:${json}`).join(',')}}`;
-}
-
-export function fromJson(text: string, status = 200): Data {
-  try {
-    return JSON.parse(text);
-  } catch (cause) {
-    throw new HeadwayError('invalid_answer', 'the answer is not JSON; is this the address of headwayd?', { status, cause });
-  }
 }
 
 /** headwayd omits a topic that equals the type. */

@@ -59,14 +59,34 @@ export class Retry extends Error {
   override name = 'Retry';
   readonly delayMs?: number;
 
-  constructor(reason = 'the handler asked for a retry', { delayMs, ...rest }: { delayMs?: number } = {}) {
-    super(reason);
+  constructor(reason = 'the handler asked for a retry', options: { delayMs?: number, cause?: unknown } = {}) {
+    const { delayMs, cause, ...rest } = checkOptions(options);
+    super(reason, cause === undefined ? undefined : { cause });
     if (typeof reason !== 'string')
       throw new HeadwayError('invalid_option', "the first argument of Retry is the reason, as in new Retry('busy', { delayMs })");
     refuseUnknown(rest);
     this.delayMs = delayMs === undefined ? undefined : Math.ceil(checkRange('delayMs', delayMs, 0, DAY_MS));
   }
 }
+
+// A program can load both the ES module and the CommonJS copy, and `instanceof` must not depend on which it has.
+for (const [name, kind] of Object.entries({ HeadwayError, JobFailed, PermanentFailure, Retry })) {
+  const brand = Symbol.for(`headway-client.${name}`);
+  Object.defineProperty(kind.prototype, brand, { value: true });
+  Object.defineProperty(kind, Symbol.hasInstance, {
+    value(this: unknown, value: unknown) {
+      return this === kind ? brand in Object(value) : Function.prototype[Symbol.hasInstance].call(this, value);
+    },
+  });
+}
+
+/** Options that people try, with what they need instead. */
+const GUESSES = new Map(Object.entries({
+  timeout: 'timeoutMs in work(), wait() and createGroup(), and elsewhere signal: AbortSignal.timeout(MS)',
+  delay: 'delayMs in schedule() and new Retry()', every: 'everyMs in schedule()', ttl: 'ttlMs', lease: 'leaseMs',
+  retryFor: 'retryMs', retries: 'attempts', meta: '_meta', bigint: 'bigInt',
+}));
+const FLAGS = ['untilEmpty', 'values', 'queue', 'bigInt'];
 
 /** @internal */
 export function hasCode(error: unknown, ...codes: string[]): boolean {
@@ -83,14 +103,25 @@ export function checkRange(name: string, value: number, least: number, most = In
 
 /** @internal Destructuring would accept a number or a string, and find no option in it. */
 export function checkOptions<O>(options: O): O {
-  if (typeof options === 'object' && options !== null && !Array.isArray(options))
-    return options;
-  throw new HeadwayError('invalid_option', `expected an object with options, not ${Array.isArray(options) ? 'an array' : typeof options}`);
+  const refuse = (message: string) => new HeadwayError('invalid_option', message);
+  if (typeof options !== 'object' || options === null)
+    throw refuse(`expected an object with options, not ${options === null ? null : typeof options}`);
+  if (Symbol.iterator in options || options instanceof Date || options instanceof URL || options instanceof AbortSignal)
+    throw refuse(`expected an object with options, not an instance of ${options.constructor.name}`);
+  for (const [name, value] of Object.entries(options)) {
+    if (GUESSES.has(name) && value !== undefined)
+      throw refuse(`unknown option "${name}"; use ${GUESSES.get(name)}`);
+    if (FLAGS.includes(name) && typeof value === 'string' && !/^(|1|true|yes|on)$/i.test(value))
+      throw refuse(`${name} must be true or false, not "${value}"`);
+    if (name === 'signal' && value !== undefined && value !== null && typeof value.addEventListener !== 'function')
+      throw refuse('signal must be an AbortSignal, such as the member signal of an AbortController');
+  }
+  return options;
 }
 
 /** @internal Options that are not passed on to headwayd would otherwise be misspelled unnoticed. */
-export function refuseUnknown(rest: object): void {
+export function refuseUnknown(rest: object, advice?: string): void {
   const [name] = Object.keys(rest);
   if (name !== undefined)
-    throw new HeadwayError('invalid_option', `unknown option "${name}"`);
+    throw new HeadwayError('invalid_option', `unknown option "${name}"${advice ? `; ${advice}` : ''}`);
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // What a worker does before its first take: it creates the queue and the group, or waits for them.
-import { busPath, groupPath, toJson } from './encoding.js';
+import { busPath, groupPath } from './encoding.js';
 import { hasCode, type HeadwayError } from './errors.js';
 import { Backoff, isTransient, sleep } from './retry.js';
 import type { Transport } from './transport.js';
-import type { BusInfo, BusOptions, GroupOptions } from './types.js';
+import type { BusInfo, BusOptions, GroupOptions, Warn } from './types.js';
 
 /** The options of `headway create --queue`. */
 export const QUEUE: BusOptions = { storage: 'durable', whenFull: 'refuse', keepBytes: 128 << 20 };
@@ -13,13 +13,13 @@ export interface GroupSetup {
   bus: string;
   group: string;
   options: GroupOptions;
-  warn: (message: string, cause?: unknown) => void;
+  warn: Warn;
 }
 
 /** Returns when the group exists or `signal` is aborted. */
 export async function setUpGroup(transport: Transport, { bus, group, options, warn }: GroupSetup, signal: AbortSignal): Promise<void> {
   const send = (method: string, path: string, body?: object) =>
-    transport.send({ method, path, body: body && toJson('the options', body), signal });
+    transport.send({ method, path, body: body && transport.codec.encode('the options', body), signal });
   const tolerate = (...codes: string[]) => (error: unknown) => {
     if (!hasCode(error, ...codes))
       throw error;

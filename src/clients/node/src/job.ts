@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Runs a handler, and turns whatever it returns or throws into an outcome that headwayd accepts.
-import { inspect } from 'node:util';
-
-import { completeEvent, toLimitedJson } from './encoding.js';
+import { completeEvent } from './encoding.js';
 import { type HeadwayError, PermanentFailure, Retry } from './errors.js';
+import { describe, isDeliberate, tellsOfStopSignal } from './failures.js';
+import type { Codec } from './json.js';
 import type { Outcome } from './outbox.js';
-import type { ClientOptions, Event, Handler, Job } from './types.js';
+import { pollEvents, sleep } from './retry.js';
+import type { Event, Handler, Job, Warn } from './types.js';
 
 const RESULT_BYTES_MAX = 64 * 1024;
-const PROGRESS_BYTES_MAX = 1024;
-/** headwayd keeps 4096 bytes. */
-const REASON_CHARACTERS_MAX = 4096;
+export const PROGRESS_BYTES_MAX = 1024;
+/** How long a failure waits for the stop signal that has ended a program of the handler. */
+const SIGNAL_GRACE_MS = 250;
 
 export interface TakenJob {
   receipt: string;
@@ -18,38 +19,46 @@ export interface TakenJob {
   event: Event;
 }
 
-/** A reason must be well-formed text without NUL, and anything can be thrown. */
-function describe(thrown: unknown): string {
-  let text;
-  try {
-    text = thrown instanceof PermanentFailure || thrown instanceof Retry ? String(thrown.message)
-      : thrown instanceof Error || typeof thrown === 'string' ? String(thrown) : inspect(thrown);
-  } catch {
-    text = 'the handler threw a value that cannot be shown';
-  }
-  return text.slice(0, REASON_CHARACTERS_MAX).replace(/[\0\p{Surrogate}]/gu, '\ufffd');
+/** What the attempts of a worker share. */
+export interface Workplace {
+  handler: Handler;
+  codec: Codec;
+  warn: Warn;
+  /** Aborted when the worker is asked to stop. */
+  stopRequest: AbortSignal;
 }
 
 /** One attempt at a job, from its take to its outcome. */
 export class Attempt {
   readonly receipt: string;
+  readonly id: number;
   /** JSON text. */
   progress?: string;
+  /** Runs from the interruption until the handler ends or is abandoned. */
+  overdueTimer?: NodeJS.Timeout;
   readonly #job: Job;
+  readonly #workplace: Workplace;
   /** Made on first use, because it costs more than the rest of a short job. */
   #controller?: AbortController;
 
-  constructor({ receipt, attempt, event }: TakenJob) {
+  constructor({ receipt, attempt, event }: TakenJob, workplace: Workplace) {
     const { id, topic, data } = completeEvent(event);
     const getSignal = () => (this.#controller ??= new AbortController()).signal;
+    let hasWarned = false;
     this.receipt = receipt;
+    this.id = id;
+    this.#workplace = workplace;
     this.#job = {
       id, topic, data, attempt, event,
       get signal() {
         return getSignal();
       },
       progress: (value) => {
-        this.progress = toLimitedJson('the progress', value, PROGRESS_BYTES_MAX);
+        this.progress = workplace.codec.encodeLimited('the progress', value, PROGRESS_BYTES_MAX, (loss) => {
+          if (!hasWarned)
+            workplace.warn(`the progress of job ${id} ${loss}`);
+          hasWarned = true;
+        });
       },
     };
   }
@@ -58,29 +67,44 @@ export class Attempt {
     (this.#controller ??= new AbortController()).abort(reason);
   }
 
-  async run(handler: Handler, warn: NonNullable<ClientOptions['onWarning']>): Promise<Outcome> {
-    const { receipt } = this;
-    const { id, attempt } = this.#job;
+  async run(): Promise<Outcome> {
+    const { receipt, id } = this;
+    const { handler, codec, warn } = this.#workplace;
     let hasReturned = false;
     try {
       const value = await handler(this.#job);
       hasReturned = true;
       if (this.#controller?.signal.reason?.code === 'lease_lost')
         warn(`job ${id} has finished after it lost its lease, so it may run twice`);
-      return { receipt, result: value === undefined ? undefined : toLimitedJson('the result', value, RESULT_BYTES_MAX) };
+      const onLoss = (loss: string) => warn(`the result of job ${id} ${loss}`);
+      return { receipt, result: value === undefined ? undefined : codec.encodeLimited('the result', value, RESULT_BYTES_MAX, onLoss) };
     } catch (error) {
-      const reason = describe(error);
-      // The work is done, and another attempt would repeat it only to get the same result.
-      if (hasReturned || error instanceof PermanentFailure) {
-        warn(`job ${id} failed and will not be retried: ${reason}`, error);
-        return { receipt, nack: { reason, retry: false } };
-      }
-      if (this.#controller?.signal.aborted) {
-        warn(`job ${id} was stopped: ${this.#controller.signal.reason.message}`, error);
-        return { receipt, nack: { release: true } };
-      }
-      warn(`job ${id} failed in attempt ${attempt}: ${reason}`, error);
-      return { receipt, nack: { reason, delayMs: error instanceof Retry ? error.delayMs : undefined } };
+      return { receipt, nack: await this.#judge(error, hasReturned) };
     }
+  }
+
+  async #judge(error: unknown, hasReturned: boolean): Promise<Outcome['nack']> {
+    const { id, attempt } = this.#job;
+    const { warn, stopRequest } = this.#workplace;
+    const reason = describe(error);
+    // The work is done, and another attempt would repeat it only to get the same result.
+    if (hasReturned || error instanceof PermanentFailure) {
+      warn(`job ${id} failed and will not be retried: ${reason}`, error);
+      return { reason, retry: false };
+    }
+    if (this.#controller?.signal.aborted) {
+      warn(`job ${id} was stopped: ${this.#controller.signal.reason.message}`, error);
+      return { release: true };
+    }
+    // The signal that stops the worker may have ended a program of the handler too.
+    if (!isDeliberate(error)) {
+      await (tellsOfStopSignal(error) ? sleep(SIGNAL_GRACE_MS, stopRequest) : pollEvents());
+      if (stopRequest.aborted) {
+        warn(`job ${id} is returned without losing an attempt, because it failed during a stop: ${reason}`);
+        return { release: true };
+      }
+    }
+    warn(`job ${id} failed in attempt ${attempt}: ${reason}`, error);
+    return { reason, delayMs: error instanceof Retry ? error.delayMs : undefined };
   }
 }

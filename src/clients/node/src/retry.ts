@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Decides which failures are worth another attempt and when, so that calls, subscriptions and workers
 // treat a struggling server alike.
-import { setTimeout as delay } from 'node:timers/promises';
-
+import { onAbort } from './abort.js';
 import { hasCode, HeadwayError } from './errors.js';
 
 const BACKOFF_MIN_MS = 100;
@@ -20,8 +19,21 @@ export function isTransient(error: unknown): error is HeadwayError {
 }
 
 /** Returns early if `signal` is aborted. */
-export async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
-  await delay(Math.min(ms, TIMER_MAX_MS), undefined, { signal }).catch(() => undefined);
+export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  return signal?.aborted ? Promise.resolve() : new Promise((resolve) => {
+    const wake = () => {
+      clearTimeout(timer);
+      unwatch();
+      resolve();
+    };
+    const timer = setTimeout(wake, Math.min(ms, TIMER_MAX_MS));
+    const unwatch = onAbort(signal, wake);
+  });
+}
+
+/** Returns when the event loop has looked for input and signals. The first immediate can come before that. */
+export function pollEvents(): Promise<void> {
+  return new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
 }
 
 function askedMs(error?: HeadwayError): number {

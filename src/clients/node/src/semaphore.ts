@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
+import { onAbort } from './abort.js';
 
 /** Runs a limited number of actions at a time, in the order of their arrival. */
 export class Semaphore {
@@ -7,6 +8,10 @@ export class Semaphore {
 
   constructor(count: number) {
     this.#free = count;
+  }
+
+  get isFull(): boolean {
+    return this.#free === 0;
   }
 
   /** `signal` ends the wait for a turn. */
@@ -32,15 +37,15 @@ export class Semaphore {
   #wait(signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       const proceed = () => {
-        signal?.removeEventListener('abort', leave);
+        unwatch();
         resolve();
       };
-      const leave = () => {
+      const unwatch = onAbort(signal, () => {
         this.#waiting.delete(proceed);
+        unwatch();
         reject(signal?.reason);
-      };
+      });
       this.#waiting.add(proceed);
-      signal?.addEventListener('abort', leave, { once: true });
     });
   }
 }

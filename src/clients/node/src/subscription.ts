@@ -3,11 +3,11 @@
 // when the application asks for an event, so the events of a slow reader wait in headwayd.
 import { createParser, type EventSourceMessage } from 'eventsource-parser';
 
-import { completeEvent, fromJson } from './encoding.js';
+import { completeEvent } from './encoding.js';
 import { HeadwayError } from './errors.js';
 import { Backoff, isTransient, sleep } from './retry.js';
 import { type Exchange, retryAfterMs, type Transport } from './transport.js';
-import type { ClientOptions, Data, Event, ReceivedEvent } from './types.js';
+import type { Data, Event, ReceivedEvent, Warn } from './types.js';
 
 const SILENT_HEARTBEATS = 4;
 const SILENCE_MIN_MS = 2000;
@@ -23,7 +23,7 @@ export interface StreamOptions {
   tracksValues: boolean;
   retryMs: number;
   signal?: AbortSignal;
-  warn: NonNullable<ClientOptions['onWarning']>;
+  warn: Warn;
 }
 
 /** Yields the frames of one connection, a batch for each piece that arrives. */
@@ -111,7 +111,7 @@ export class Subscription<T> {
       for await (const frames of readFrames(exchange)) {
         for (const frame of frames) {
           signal?.throwIfAborted();
-          const event = fromJson(frame.data) as Event;
+          const event = this.#transport.codec.decode(frame.data) as Event;
           if (event.id === undefined && event.type === 'closed') {
             if (['end', 'bus'].includes(event.data.reason))
               return;

@@ -4,16 +4,19 @@
 import http from 'node:http';
 import https from 'node:https';
 
+import { onAbort } from './abort.js';
 import { type Address, parseAddress, parseToken, readAuthorities } from './address.js';
-import { fromJson } from './encoding.js';
 import { HeadwayError } from './errors.js';
+import type { Codec } from './json.js';
+import { pollEvents } from './retry.js';
 import type { ClientOptions, Data } from './types.js';
 
 /** How long headwayd may be silent, beyond the time that a request asks it to wait. */
 export const SILENCE_MS = 30_000;
 /** headwayd closes an idle connection after 30 s, and a request must not meet that. */
 const IDLE_MS = 25_000;
-const HANG_UP_MS = 2000;
+/** After this long without an answer, the event loop may have been blocked while a connection was closed. */
+const FRESH_MS = 100;
 /** How many idle connections are kept. */
 export const POOL_SIZE = 64;
 
@@ -31,8 +34,10 @@ export interface Request {
   mayBeText?: boolean;
   silenceMs?: number;
   signal?: AbortSignal;
-  /** Ends a long poll by closing only the sending side, so an answer that is on its way still arrives. */
-  hangUp?: AbortSignal;
+  /** Called with the exchange, so that the caller can end a long poll. */
+  onOpen?: (exchange: Exchange) => void;
+  /** Whether a connection that turns out to be closed would leave the caller in doubt. */
+  isUnrepeatable?: boolean;
 }
 
 /** The header has seconds or a date. */
@@ -42,7 +47,7 @@ export function retryAfterMs(response: http.IncomingMessage): number | undefined
   return ms > 0 ? ms : undefined;
 }
 
-function refusal(response: http.IncomingMessage, text: string): HeadwayError {
+function refusal(response: http.IncomingMessage, text: string, hasToken: boolean): HeadwayError {
   const status = response.statusCode ?? 0;
   let body: Record<string, unknown> = {};
   try {
@@ -54,8 +59,9 @@ function refusal(response: http.IncomingMessage, text: string): HeadwayError {
   const pauseMs = details.retryAfterMs ?? retryAfterMs(response);
   // A proxy cannot know how far the request got, and neither can headwayd when its disk fails.
   const inDoubt = status >= 500 && status !== 501;
+  const advice = status === 401 && !hasToken ? '; no token was sent, because the option token or HEADWAY_TOKEN is missing or empty' : '';
   return new HeadwayError(typeof code === 'string' ? code : undefined,
-    typeof error === 'string' ? error : `the server answered ${status} ${response.statusMessage}`,
+    (typeof error === 'string' ? error : `the server answered ${status} ${response.statusMessage}`) + advice,
     { status, inDoubt, details: pauseMs === undefined ? details : { ...details, retryAfterMs: pauseMs } });
 }
 
@@ -65,12 +71,14 @@ export class Exchange {
   readonly #address: Address;
   readonly #request: http.ClientRequest;
   readonly #signal?: AbortSignal;
-  readonly #cleanups: (() => void)[] = [];
+  readonly #hasToken: boolean;
+  readonly #unwatch: () => void;
   #silence?: NodeJS.Timeout;
   #isConnected = false;
   #failure?: Error;
 
-  constructor(address: Address, request: http.ClientRequest, { body, signal, hangUp, silenceMs = SILENCE_MS }: Request) {
+  constructor(address: Address, hasToken: boolean, request: http.ClientRequest, { body, signal, silenceMs = SILENCE_MS }: Request) {
+    this.#hasToken = hasToken;
     this.#address = address;
     this.#request = request;
     this.#signal = signal;
@@ -82,20 +90,14 @@ export class Exchange {
       if (!this.#isConnected)
         socket.once(address.isTls ? 'secureConnect' : 'connect', () => this.#isConnected = true);
     });
-    this.#listen(signal, () => this.#fail('aborted'));
-    this.#listen(hangUp, () => {
-      request.socket?.end();
-      this.expectData(HANG_UP_MS);
-    });
+    this.#unwatch = onAbort(signal, () => this.#fail('aborted'));
     this.expectData(silenceMs);
     request.end(body);
   }
 
-  #listen(signal: AbortSignal | undefined, listener: () => void): void {
-    if (signal === undefined)
-      return;
-    signal.addEventListener('abort', listener);
-    this.#cleanups.push(() => signal.removeEventListener('abort', listener));
+  /** Closes only the sending side, so that an answer can still arrive. */
+  hangUp(): void {
+    this.#request.socket?.end();
   }
 
   #fail(message: string): void {
@@ -137,25 +139,27 @@ export class Exchange {
       }).on('end', () => resolve(body)).on('error', (error) => reject(this.explain(error)));
     });
     if ((response.statusCode ?? 0) >= 300)
-      throw refusal(response, text);
+      throw refusal(response, text, this.#hasToken);
     return text;
   }
 
   /** Keeps the connection only if the answer was read to its end. */
   close(): void {
     this.expectData();
-    for (const cleanup of this.#cleanups)
-      cleanup();
+    this.#unwatch();
     this.#request.destroy();
   }
 }
 
 export class Transport {
   readonly address: Address;
+  readonly codec: Codec;
   readonly #agent: http.Agent;
   readonly #headers: string[];
+  #answeredAt = Infinity;
 
-  constructor({ address, token, caFile }: ClientOptions) {
+  constructor({ address, token, caFile }: ClientOptions, codec: Codec) {
+    this.codec = codec;
     this.address = parseAddress(address);
     token = parseToken(token);
     this.#headers = ['Host', this.address.host, ...token === undefined ? [] : ['Authorization', `Bearer ${token}`]];
@@ -176,19 +180,24 @@ export class Transport {
     else if (request.method !== 'GET')
       headers.push('Content-Length', '0');
     const options = { agent: this.#agent, method: request.method, path: prefix + request.path, headers, ...target };
-    return new Exchange(this.address, (isTls ? https : http).request(options), request);
+    return new Exchange(this.address, this.#headers.includes('Authorization'), (isTls ? https : http).request(options), request);
   }
 
   /** Returns the JSON value of the answer, or undefined if it is empty. */
   async send(request: Request): Promise<Data> {
+    // The agent drops a connection that headwayd has closed only when the event loop gets to see that.
+    if (request.isUnrepeatable || performance.now() - this.#answeredAt > FRESH_MS)
+      await pollEvents();
     const exchange = this.open(request);
     try {
+      request.onOpen?.(exchange);
       const text = await exchange.text();
       const { statusCode, headers } = await exchange.response;
       if (statusCode === 204)
         return undefined;
-      return request.mayBeText && !(text && headers['content-type']?.includes('json')) ? text : fromJson(text, statusCode);
+      return request.mayBeText && !(text && headers['content-type']?.includes('json')) ? text : this.codec.decode(text, statusCode);
     } finally {
+      this.#answeredAt = performance.now();
       exchange.close();
     }
   }

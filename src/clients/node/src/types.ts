@@ -19,8 +19,12 @@ export interface ClientOptions {
    */
   retryMs?: number;
   /** Receives what no call can throw, such as failed attempts and lost connections. Default: standard error. */
-  onWarning?: (message: string, cause?: unknown) => void;
+  onWarning?: Warn;
+  /** An integer whose digits a number would change arrives as a `BigInt`, and a `BigInt` can be sent. Default: false. */
+  bigInt?: boolean;
 }
+
+export type Warn = (message: string, cause?: unknown) => void;
 
 export interface Abortable {
   signal?: AbortSignal;
@@ -64,9 +68,9 @@ export interface EventOptions {
   _meta?: Record<string, unknown>;
 }
 
-export interface NewEvent extends EventOptions {
+export interface NewEvent<T = unknown> extends EventOptions {
   topic: string;
-  data: unknown;
+  data: T;
 }
 
 export interface KeyOptions extends Abortable {
@@ -108,15 +112,15 @@ export interface SubscribeOptions extends Filter {
   /** An event id or a position. 0 starts at the oldest stored event. */
   after?: number | string;
   last?: number;
-  /** A string is a duration ago, such as `10m`, or an RFC 3339 time. */
-  since?: Date | string;
+  /** A string is a duration ago, such as `10m`, or an RFC 3339 time. A number is in milliseconds since 1970. */
+  since?: Date | string | number;
   /** Start with the retained value of each topic. */
   values?: boolean;
 }
 
 export interface HistoryOptions extends Omit<SubscribeOptions, 'values'>, Limit {
   before?: number;
-  until?: Date | string;
+  until?: Date | string | number;
 }
 
 export interface TicketOptions extends Abortable {
@@ -193,6 +197,13 @@ export interface Job<T = Data> {
   readonly signal: AbortSignal;
   /** Sets the progress, any JSON value of up to 1 KiB. The latest one is sent once a second. */
   progress(value: unknown): void;
+}
+
+/** The defaults are `null`, `test`, 1, 1, and a signal that is never aborted. */
+export type TestJobOptions<T = Data> = Partial<Pick<Job<T>, 'data' | 'topic' | 'id' | 'attempt' | 'signal'>>;
+
+export interface TestJob<T = Data> extends Job<T> {
+  readonly lastProgress: Data;
 }
 
 /** Returns the result of the job, any JSON value of up to 64 KiB, or throws to fail the attempt. */

@@ -3,21 +3,31 @@
 // outcomes, and one that extends leases. Everything that happens only changes the state and schedules
 // step(), which starts what is due. It runs once per turn of the event loop, so jobs that finish
 // together are acknowledged by one take.
+//
+// A stop must not lose an answer with jobs, because their leases would run out and cost them an attempt.
+// On a Unix socket, the worker closes the sending side, upon which headwayd ends the poll and still answers.
+// TLS and proxies drop the answer then, and a proxy cannot be recognized, so over TCP the polls are short
+// and a stop waits for the current one.
+import { AsyncResource } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 
+import { onAbort } from './abort.js';
 import { groupPath, joinMembers } from './encoding.js';
 import { checkOptions, checkRange, hasCode, HeadwayError } from './errors.js';
 import { type GroupSetup, setUpGroup } from './group-setup.js';
-import { Attempt, type TakenJob } from './job.js';
+import { Attempt, type TakenJob, type Workplace } from './job.js';
 import { ackMembers, Outbox, type Outcome } from './outbox.js';
-import { Backoff, isTransient, sleep, TIMER_MAX_MS } from './retry.js';
-import { watchStopSignals } from './stop-signals.js';
-import { type Request, SILENCE_MS, type Transport } from './transport.js';
+import { Backoff, isTransient, retrying, sleep, TIMER_MAX_MS } from './retry.js';
+import { hasWatchers, watchStopSignals } from './stop-signals.js';
+import { type Exchange, type Request, SILENCE_MS, type Transport } from './transport.js';
 import type { Data, Handler, WorkOptions } from './types.js';
 
 const TAKE_JOBS_MAX = 1024;
-const TAKE_WAIT_MS = 20_000;
+const UNIX_POLL_MS = 20_000;
+const TCP_POLL_MS = 2000;
+/** How long a stop waits for the answer to a poll that is over. */
+const HANG_UP_MS = 2000;
 /** Only the answer to an extension tells of a cancellation. */
 const HEARTBEAT_MS = 1000;
 const EXTENSIONS_PER_LEASE = 3;
@@ -25,6 +35,15 @@ const EXTENSIONS_PER_LEASE = 3;
 const EXTEND_JOBS_MAX = 256;
 /** The last outcomes get this long even if the client is not to retry anything. */
 const FLUSH_MIN_MS = 1000;
+/** How long a handler may go on when its job is no longer wanted. */
+const ABANDON_AFTER_MS = 5000;
+const ABANDONED_MIN = 4;
+/** How long a program gets for its own cleanup after a stop signal that only its workers have heard. */
+const EXIT_GRACE_MS = 5000;
+
+function count(number: number, noun: string): string {
+  return `${number} ${noun}${number === 1 ? '' : 's'}`;
+}
 
 interface WorkerSetup extends GroupSetup {
   retryMs: number;
@@ -34,7 +53,11 @@ export class Worker {
   readonly #transport: Transport;
   readonly #setup: WorkerSetup;
   readonly #path: string;
-  readonly #handler: Handler;
+  readonly #workplace: Workplace;
+  /** The asynchronous context and the stack of the call of work(). */
+  readonly #context = new AsyncResource('HeadwayWorker');
+  readonly #origin = new Error().stack?.match(/(\n +at .*)+/)?.[0] ?? '';
+  readonly #canHangUp: boolean;
   readonly #concurrency: number;
   readonly #leaseMs: number;
   readonly #untilEmpty: boolean;
@@ -42,14 +65,19 @@ export class Worker {
   readonly #name = `${hostname().replace(/[^\w.-]/g, '').slice(0, 64)}:${process.pid}:${randomBytes(4).toString('hex')}`;
 
   readonly #running = new Map<string, Attempt>();
+  /** Those whose handlers still run. */
+  readonly #abandoned = new Set<Attempt>();
   readonly #outbox = new Outbox();
   readonly #inProgress = new Set<'take' | 'deliver' | 'extend'>();
   readonly #backoffs = { take: new Backoff(), deliver: new Backoff() };
+  /** Aborted by a signal of either kind. */
+  readonly #stopRequest = new AbortController();
   /** Aborted when no further job is wanted. */
   readonly #stop = new AbortController();
   /** Aborted when no further request is of any use. */
   readonly #end = new AbortController();
   #error?: unknown;
+  #poll?: Exchange;
   #isBusClosed = false;
   #isUnreachable = false;
   #isScheduled = false;
@@ -60,10 +88,13 @@ export class Worker {
     const { concurrency = 1, leaseMs = 60_000, untilEmpty = false, signal, ...options } = checkOptions(workOptions);
     if (typeof handler !== 'function')
       throw new HeadwayError('invalid_option', `the handler must be a function, not ${typeof handler}`);
+    if (/GeneratorFunction/.test(handler.constructor.name))
+      throw new HeadwayError('invalid_option', 'the handler must not be a generator; return its result, and report steps with job.progress()');
     this.#transport = transport;
     this.#setup = { ...setup, options };
     this.#path = groupPath(setup.bus, setup.group);
-    this.#handler = handler;
+    this.#workplace = { handler, codec: transport.codec, warn: setup.warn, stopRequest: this.#stopRequest.signal };
+    this.#canHangUp = 'socketPath' in transport.address.target;
     this.#concurrency = Math.floor(checkRange('concurrency', concurrency, 1, 65_536));
     this.#leaseMs = Math.ceil(checkRange('leaseMs', leaseMs, 1, 86_400_000));
     this.#untilEmpty = Boolean(untilEmpty);
@@ -73,12 +104,11 @@ export class Worker {
   async run(): Promise<void> {
     if (this.#signal?.aborted)
       return;
-    const stop = () => {
-      this.#stop.abort();
-      this.#schedule();
-    };
-    this.#signal?.addEventListener('abort', stop);
-    const unwatch = this.#signal ? () => this.#signal?.removeEventListener('abort', stop) : watchStopSignals(stop);
+    const unwatchOption = onAbort(this.#signal, () => this.#requestStop());
+    const unwatchProcess = this.#signal ? undefined : watchStopSignals(() => {
+      this.#announceStop();
+      this.#requestStop();
+    });
     const heartbeat = setInterval(() => {
       if (this.#running.size > 0 || this.#outbox.leased.size > 0)
         this.#start('extend', () => this.#extend());
@@ -93,7 +123,9 @@ export class Worker {
       clearInterval(heartbeat);
       clearTimeout(this.#flushTimer);
       this.#end.abort();
-      unwatch();
+      unwatchOption();
+      if (await unwatchProcess?.())
+        setTimeout(() => this.#checkExit(), EXIT_GRACE_MS).unref();
     }
     if (this.#outbox.size > 0 && !this.#isBusClosed) {
       const message = `headwayd did not confirm the outcome of ${this.#outbox.size} of the jobs, so they may run again`;
@@ -103,6 +135,43 @@ export class Worker {
     }
     if (this.#error !== undefined)
       throw this.#error;
+  }
+
+  #announceStop(): void {
+    const what = this.#running.size > 0 ? count(this.#running.size, 'running job')
+      : this.#isUnreachable && this.#outbox.leased.size > 0 ? `headwayd to confirm ${count(this.#outbox.leased.size, 'finished job')}` : undefined;
+    if (what !== undefined)
+      this.#setup.warn(`waiting for ${what}; send the signal again to stop at once`);
+  }
+
+  #requestStop(): void {
+    this.#stopRequest.abort();
+    this.#stopTaking();
+  }
+
+  #stopTaking(): void {
+    if (!this.#stop.signal.aborted && this.#poll !== undefined)
+      this.#endPoll(this.#poll);
+    this.#stop.abort();
+    this.#schedule();
+  }
+
+  #endPoll(poll: Exchange): void {
+    if (this.#canHangUp)
+      poll.hangUp();
+    poll.expectData(HANG_UP_MS + (this.#canHangUp ? 0 : TCP_POLL_MS));
+  }
+
+  /** The process has outlived a stop signal that would have ended it without the worker. */
+  #checkExit(): void {
+    if (hasWatchers())
+      return;
+    // The timers and sockets of a handler keep the event loop alive, and cannot be closed from outside.
+    if (this.#abandoned.size > 0) {
+      this.#setup.warn(`exiting without waiting for ${count(this.#abandoned.size, 'abandoned handler')}`);
+      process.exit();
+    }
+    this.#setup.warn('the worker has stopped after a signal, but the program runs on; close its servers when work() returns');
   }
 
   #schedule(): void {
@@ -157,7 +226,29 @@ export class Worker {
     this.#stop.abort();
     this.#end.abort();
     for (const attempt of this.#running.values())
-      attempt.interrupt(new HeadwayError('lease_lost', `the worker has ended: ${(error as Error).message}`, { cause: error }));
+      this.#interrupt(attempt, new HeadwayError('lease_lost', `the worker has ended: ${(error as Error).message}`, { cause: error }));
+  }
+
+  #interrupt(attempt: Attempt, reason: HeadwayError): void {
+    attempt.overdueTimer ??= setTimeout(() => this.#abandon(attempt), ABANDON_AFTER_MS);
+    attempt.interrupt(reason);
+  }
+
+  /** A pending promise has no stack, so the warning has that of the call of work(). */
+  #abandon(attempt: Attempt): void {
+    const { handler, warn } = this.#workplace;
+    warn(`the handler${handler.name && ` ${handler.name}`} of job ${attempt.id} is abandoned, because it goes on ${ABANDON_AFTER_MS / 1000} s ` +
+      `after the job was cancelled, timed out or lost its lease; its worker was started:${this.#origin}`);
+    this.#running.delete(attempt.receipt);
+    this.#abandoned.add(attempt);
+    // A cancelled job has its lease until then.
+    this.#outbox.add({ receipt: attempt.receipt, nack: { release: true } });
+    if (this.#abandoned.size >= Math.max(this.#concurrency, ABANDONED_MIN)) {
+      this.#error ??= new HeadwayError('handlers_stuck',
+        `${this.#abandoned.size} abandoned handlers of group "${this.#setup.group}" are still running; only a restart of the process ends them`);
+      this.#stopTaking();
+    }
+    this.#schedule();
   }
 
   async #post(action: string, body: string, request: Partial<Request> = {}): Promise<Data> {
@@ -167,7 +258,7 @@ export class Worker {
       this.#isUnreachable = false;
       return answer;
     } catch (error) {
-      if (isTransient(error) && !this.#isUnreachable && !request.hangUp?.aborted) {
+      if (isTransient(error) && !this.#isUnreachable && !(action === 'take' && this.#stop.signal.aborted)) {
         this.#isUnreachable = true;
         this.#setup.warn(`${error.message}; waiting to reconnect`, error);
       }
@@ -187,18 +278,26 @@ export class Worker {
   /** headwayd applies `acks` before it waits for a job, but only the answer confirms them. */
   async #take(max: number, acks: Outcome[]): Promise<void> {
     // After a failure, a prompt answer shows that headwayd is back.
-    const waitMs = this.#isUnreachable ? 0 : TAKE_WAIT_MS;
+    const waitMs = this.#isUnreachable ? 0 : this.#canHangUp ? UNIX_POLL_MS : TCP_POLL_MS;
     const body = joinMembers([
       ['max', String(max)], ['waitMs', String(waitMs)], ['untilEmpty', String(this.#untilEmpty)],
       ['leaseMs', String(this.#leaseMs)], ['worker', JSON.stringify(this.#name)],
       ...ackMembers('ack', acks),
     ]);
     let answer: { jobs: TakenJob[], lost: number, lostUnknown?: boolean, empty?: boolean };
+    const onOpen = (poll: Exchange) => {
+      this.#poll = poll;
+      // The request gets its socket a moment later.
+      if (this.#stop.signal.aborted)
+        setImmediate(() => this.#poll === poll && this.#endPoll(poll));
+    };
     try {
-      answer = await this.#post('take', body, { silenceMs: waitMs + SILENCE_MS, hangUp: this.#stop.signal });
+      answer = await this.#post('take', body, { silenceMs: waitMs + SILENCE_MS, onOpen });
     } catch (error) {
+      this.#poll = undefined;
       return this.#recover('take', error, acks, this.#stop.signal);
     }
+    this.#poll = undefined;
     this.#outbox.confirm(acks);
     this.#backoffs.take.reset();
     if (answer.lost > 0 || answer.lostUnknown) {
@@ -214,11 +313,26 @@ export class Worker {
   async #runJob(job: TakenJob): Promise<void> {
     if (this.#stop.signal.aborted)
       return this.#outbox.add({ receipt: job.receipt, nack: { release: true } });
-    const attempt = new Attempt(job);
+    const attempt = new Attempt(job, this.#workplace);
     this.#running.set(job.receipt, attempt);
-    this.#outbox.add(await attempt.run(this.#handler, this.#setup.warn));
-    this.#running.delete(job.receipt);
+    // With a resource of its own, a handler cannot change the context of the next one.
+    const outcome = await this.#context.runInAsyncScope(() => new AsyncResource('HeadwayJob').runInAsyncScope(() => attempt.run()));
+    clearTimeout(attempt.overdueTimer);
+    if (!this.#abandoned.delete(attempt))
+      this.#running.delete(job.receipt);
+    else if (outcome.nack !== undefined)
+      return;
+    else if (this.#end.signal.aborted)
+      return this.#acknowledgeAlone(attempt, outcome);
+    this.#outbox.add(outcome);
     this.#schedule();
+  }
+
+  /** For an abandoned handler that returns after the end of the worker. */
+  async #acknowledgeAlone({ id }: Attempt, outcome: Outcome): Promise<void> {
+    const request = { method: 'POST', path: `${this.#path}/ack`, body: joinMembers(ackMembers('receipts', [outcome])) };
+    await retrying(() => this.#transport.send(request), { retryMs: this.#setup.retryMs, effect: 'idempotent' })
+      .catch((error) => this.#setup.warn(`the late result of job ${id} did not reach headwayd: ${error.message}`, error));
   }
 
   async #deliver(): Promise<void> {
@@ -240,7 +354,11 @@ export class Worker {
     // The answer is not about a job that starts meanwhile, even one that has the receipt of a delivered outcome.
     const attempts = new Map(this.#running);
     const receipts = [...new Set([...attempts.keys(), ...this.#outbox.leased])];
-    const interrupt = (receipt: string, reason: HeadwayError) => attempts.has(receipt) && this.#running.get(receipt)?.interrupt(reason);
+    const interrupt = (receipt: string, reason: HeadwayError) => {
+      const attempt = attempts.get(receipt);
+      if (attempt !== undefined && this.#running.get(receipt) === attempt)
+        this.#interrupt(attempt, reason);
+    };
     // A request that gets stuck must leave time for another one before the leases end.
     const silenceMs = Math.min(Math.max(this.#leaseMs / EXTENSIONS_PER_LEASE, HEARTBEAT_MS), SILENCE_MS);
     while (receipts.length > 0) {

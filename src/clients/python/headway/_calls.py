@@ -5,22 +5,27 @@ from __future__ import annotations
 import datetime
 import math
 import re
+import secrets
 import time
 import uuid
 from typing import Any, Iterable, Mapping
 
+from ._arguments import Ids, Moment, Names, check_count, check_flag, refuse_timing, selection, to_ids, to_list, to_options, to_timestamp
 from ._protocol import Backoff, Call, Request, bus_path, fetch, is_idempotent, is_temporary, to_members, with_query
-from ._stream import Moment, Names, add_loss, selection, to_list
-from ._types import Duration, Error, Event, JobFailed, Json, encode, log, to_event, to_ms
+from ._stream import add_loss
+from ._types import Duration, Error, Event, JobFailed, Json, encode_whole, log, to_event, to_ms
 
 QUEUE = {'storage': 'durable', 'whenFull': 'refuse', 'keepBytes': 128 << 20}
 WAIT_MAX = 30  # seconds of one long poll, which is less than the usual timeout of a proxy
+WAIT_SLACK = 5
+IDS_MAX = 300  # in one URL; proxies commonly accept 8 KiB
+_LONG_POLL = re.compile(r'^/presences/|/take(\?|$)|[?&]wait=')
 
 
 def _envelope(topic: str, data: Any, *, type: str | None = None, retain: bool = False, ttl: Duration | None = None,
               meta: Json | None = None, principal: str | None = None) -> Json:
-    members = to_members({'type': type, 'retain': retain or None, 'principal': principal, 'ttlMs': _ms('ttl', ttl)})
-    return {'topic': topic, 'data': data, **members, **({} if meta is None else {'_meta': meta})}
+    members = {'type': type, 'retain': retain or None, 'principal': principal, 'ttlMs': _ms('ttl', ttl), '_meta': meta}
+    return {'topic': topic, 'data': data, **{name: value for name, value in members.items() if value is not None}}
 
 
 def _ms(name: str, duration: Duration | None) -> int | None:
@@ -30,12 +35,12 @@ def _ms(name: str, duration: Duration | None) -> int | None:
 def _post_events(bus: str, body: Any, key: str | None) -> Call[Any]:
     if key is not None and not (isinstance(key, str) and re.fullmatch(r'[A-Za-z0-9._:@/+=-]{1,128}', key)):
         raise Error(f'{key!r} is not a valid key; expected 1 to 128 letters, digits and ._:@/+=-', 'invalid_option')
-    return fetch('POST', f'{bus_path(bus)}/events', body, headers={'Idempotency-Key': key or uuid.uuid4().hex}, is_repeatable=True)
+    return fetch('POST', f'{bus_path(bus)}/events', body, headers={'Idempotency-Key': key or secrets.token_hex(16)}, is_repeatable=True)
 
 
 def _pages(path: str, parameters: Json, member: str, limit: int | None) -> Call[list[Json]]:
     pages: list[Json] = []
-    left = math.inf if limit is None else limit
+    left = math.inf if limit is None else check_count('limit', limit)
     while left > 0 and (not pages or pages[-1]['more']):
         pages.append((yield from fetch('GET', with_query(path, {**parameters, 'limit': min(left, 1000)}))))
         left -= len(pages[-1][member])
@@ -59,35 +64,42 @@ def publish_many(bus: str, events: Iterable[tuple[str, Any] | Mapping[str, Any]]
     for event in events:
         if not isinstance(event, Mapping) and not (isinstance(event, (tuple, list)) and len(event) == 2):
             raise TypeError(f'an event is {event!r:.80}; expected (topic, data) or a dictionary')
+        refuse_timing(event if isinstance(event, Mapping) else ())
         envelopes.append(_envelope(**event) if isinstance(event, Mapping) else _envelope(*event))
     answer = yield from _post_events(bus, envelopes, key)
     return list(range(answer['firstId'], answer['lastId'] + 1)) if envelopes else []
 
 
-def schedule(bus: str, topic: str, data: Any = None, *, delay: Duration | None = None, at: datetime.datetime | None = None,
+def schedule(bus: str, topic: str, data: Any = None, *, delay: Duration | None = None, at: datetime.date | float | None = None,
              every: Duration | None = None, key: str | None = None, replace: bool = False, **options: Any) -> Call[datetime.datetime]:
     """Publishes an event later, or periodically, and returns when it is due. Also takes the keywords of publish()."""
     if delay is None and at is None and every is None:
         raise TypeError('schedule() needs delay, at or every')
     if key is None and (replace or every is not None):
         raise TypeError('every and replace need a key, which names the scheduled event')
-    timing = to_members({'delayMs': _ms('delay', delay), 'at': at and round(at.timestamp() * 1000), 'everyMs': _ms('every', every),
-                         'replace': replace or None})
+    timing = to_members({'delayMs': _ms('delay', delay), 'at': None if at is None else round(to_timestamp('at', at) * 1000),
+                         'everyMs': _ms('every', every), 'replace': replace or None})
     answer = yield from _post_events(bus, {**_envelope(topic, data, **options), **timing}, key)
     if 'tokenExpiresAt' in answer:
         log.warning('the token expires before the event on bus "%s" is due; renew it in time, or the event will be refused', bus)
     return datetime.datetime.fromtimestamp(answer['at'] / 1000, datetime.timezone.utc)
 
 
+def _scheduled_state(refused: bool) -> str | None:
+    return 'refused' if check_flag('refused', refused) else None
+
+
 def list_scheduled(bus: str, *, refused: bool = False, limit: int | None = None) -> Call[list[Json]]:
     """Returns the scheduled events, soonest first, or those that were refused when they were due."""
-    pages = yield from _pages(f'{bus_path(bus)}/scheduled', {'state': 'refused' if refused else None}, 'events', limit)
+    pages = yield from _pages(f'{bus_path(bus)}/scheduled', {'state': _scheduled_state(refused)}, 'events', limit)
     return [event for page in pages for event in page['events']]
 
 
 def cancel_scheduled(bus: str, key: str | None = None, *, all: bool = False, refused: bool = False) -> Call[int]:
     """Cancels the scheduled event with this key, or all of them, and returns their number."""
-    target = with_query(f'{bus_path(bus)}/scheduled', {'key': key, 'all': all, 'state': 'refused' if refused else None})
+    if key is not None and (isinstance(key, bool) or not isinstance(key, (str, int, uuid.UUID))):
+        raise TypeError(f'key is {key!r:.80}; expected the key that was passed to schedule()')
+    target = with_query(f'{bus_path(bus)}/scheduled', {'key': key, 'all': check_flag('all', all), 'state': _scheduled_state(refused)})
     return int((yield from fetch('DELETE', target))['count'])
 
 
@@ -99,7 +111,7 @@ def values(bus: str, *topics: str, types: Names = None) -> Call[dict[str, Any]]:
 
 def history(bus: str, *topics: str, types: Names = None, after: int | str | None = None, before: int | None = None,
             last: int | None = None, since: Moment = None, until: Moment = None, limit: int | None = None) -> Call[list[Event]]:
-    """Returns stored events in id order. `since` and `until` are a datetime, or a timedelta ago."""
+    """Returns stored events in id order. `since` and `until` are a datetime, seconds since 1970, or a timedelta ago."""
     parameters = selection(topics, types, after=after, before=before, last=last, since=since, until=until)
     events: list[Event] = []
     gaps: list[Json] = []
@@ -125,41 +137,42 @@ def create_ticket(bus: str, origin: str, *, topics: Names = None, expires: Durat
 
 def create_bus(bus: str, *, queue: bool = False, **options: Any) -> Call[Json]:
     """Creates a bus unless it exists with these options, such as `keep_bytes`. A queue is durable and never drops a job."""
-    return fetch('PUT', bus_path(bus), {**(QUEUE if queue else {}), **to_members(options)})
+    return fetch('PUT', bus_path(bus), {**(QUEUE if check_flag('queue', queue) else {}), **to_members(to_options(options))})
 
 
 def create_group(bus: str, group: str, **options: Any) -> Call[Json]:
     """Creates a group or changes its options, such as `topics`, `from_`, `attempts`, `retry_ms` and `paused`."""
-    lists = {name: to_list(options.get(name)) for name in ('topics', 'types')}
-    return fetch('PUT', bus_path(bus, group), to_members({**options, **lists}))
+    return fetch('PUT', bus_path(bus, group), to_members(to_options(options)))
 
 
-def _to_ids(ids: int | Iterable[int] | None) -> list[int] | None:
-    return None if ids is None else [ids] if isinstance(ids, int) else list(ids)
-
-
-def list_jobs(bus: str, ids: int | Iterable[int] | None = None, *, group: str | None = None, states: Names = None,
+def list_jobs(bus: str, ids: Ids = None, *, group: str | None = None, states: Names = None,
               topics: Names = None, principal: str | None = None, limit: int | None = None) -> Call[list[Json]]:
     """Returns the selected jobs as the HTTP API describes them. Without ids and states, these are the unfinished and failed ones."""
-    lists = {'id': _to_ids(ids), 'state': to_list(states), 'topic': to_list(topics)}
-    if [] in lists.values():
+    numbers, names, patterns = to_ids(ids), to_list(states), to_list(topics)
+    if [] in (numbers, names, patterns):
         return []  # in a URL, an empty list would select everything
-    parameters = {**lists, 'state': lists['state'] and ','.join(map(str, lists['state'])), 'group': group, 'principal': principal}
-    return [job for page in (yield from _pages(f'{bus_path(bus)}/jobs', parameters, 'jobs', limit)) for job in page['jobs']]
+    parameters = {'state': names and ','.join(names), 'topic': patterns, 'group': group, 'principal': principal}
+    numbers = sorted(set(numbers or ()))
+    jobs: list[Json] = []
+    for first in range(0, len(numbers) or 1, IDS_MAX):
+        pages = yield from _pages(f'{bus_path(bus)}/jobs', {'id': numbers[first:first + IDS_MAX], **parameters}, 'jobs',
+                                  None if limit is None else check_count('limit', limit) - len(jobs))
+        jobs += [job for page in pages for job in page['jobs']]
+    return jobs
 
 
-def _change_jobs(path: str, ids: int | Iterable[int] | None, states: Names, topics: Names, **others: Any) -> Call[int]:
-    selector = to_members({'ids': _to_ids(ids), 'states': to_list(states), 'topics': to_list(topics), **others})
+def _change_jobs(path: str, ids: Ids, states: Names, topics: Names, **others: Any) -> Call[int]:
+    selector = to_members({'ids': to_ids(ids), 'states': to_list(states), 'topics': to_list(topics), **others})
     return int((yield from fetch('POST', path, selector))['count'])
 
 
-def cancel_jobs(bus: str, ids: int | Iterable[int] | None = None, *, group: str | None = None, states: Names = None,
+def cancel_jobs(bus: str, ids: Ids = None, *, group: str | None = None, states: Names = None,
                 topics: Names = None, principal: str | None = None, all: bool = False) -> Call[int]:
     """Cancels the selected jobs and returns their number."""
     return _change_jobs(f'{bus_path(bus)}/jobs/cancel', ids, states, topics, group=group, principal=principal, all=all or None)
 
 
-def retry_jobs(bus: str, ids: int | Iterable[int] | None = None, *, group: str | None = None, states: Names = None,
+def retry_jobs(bus: str, ids: Ids = None, *, group: str | None = None, states: Names = None,
                topics: Names = None, principal: str | None = None, all: bool = False) -> Call[int]:
     """Makes retrying jobs due now, gives dead letters new attempts, and returns their number."""
     return _change_jobs(f'{bus_path(bus)}/jobs/retry', ids, states, topics, group=group, principal=principal, all=all or None)
@@ -170,27 +183,34 @@ def _await_jobs(bus: str, id: int | None, group: str | None, timeout: Duration |
     backoff, cause = Backoff(), None
     while True:
         wait = min(max(deadline - time.monotonic(), 0), WAIT_MAX)
-        parameters = {'id': id, 'group': group, 'limit': None if id else 1, 'wait': f'{math.ceil(wait * 1000)}ms'}
+        target = with_query(f'{bus_path(bus)}/jobs', {'id': id, 'group': group, 'limit': None if id else 1})
+        began = time.monotonic()
         try:
-            page = yield from fetch('GET', with_query(f'{bus_path(bus)}/jobs', parameters), timeout=wait + 5, patience=0)
-            if page['finished']:
+            answer = yield Request('GET', with_query(target, {'wait': f'{math.ceil(wait * 1000)}ms'}), timeout=wait + WAIT_SLACK,
+                                   patience=0, is_long_poll=True,
+                                   fallback=Request('GET', with_query(target, {'wait': '0ms'}), timeout=WAIT_SLACK))
+            if (page := answer.json())['finished']:
                 return list(page['jobs'])
-            backoff, cause = Backoff(), None
+            cause = None
         except Error as error:
             if not is_temporary(error):
                 raise
             if cause is None:
                 log.warning('%s; trying again', error)
             cause = error
-        if cause is not None:
+        # An early answer is that of the fallback, which needs a pause, and then a last look when the time is up.
+        is_early = time.monotonic() - began < wait * 0.9
+        if cause is not None or is_early:
             yield min(backoff.next(cause), max(deadline - time.monotonic(), 0))
-        if time.monotonic() >= deadline:
+        else:
+            backoff = Backoff()
+        if time.monotonic() >= deadline and (cause is not None or not is_early):
             raise TimeoutError(f'{f"job {id}" if id else "the jobs"} of bus "{bus}" did not finish in time') from cause
 
 
 def wait(bus: str, id: int, *, group: str | None = None, timeout: Duration | None = None) -> Call[Any]:
     """Waits for a job, also through restarts of headwayd, and returns its result. Raises JobFailed or TimeoutError."""
-    if not isinstance(id, int) or id < 1:
+    if not isinstance(id, int) or isinstance(id, bool) or id < 1:
         raise ValueError(f'id is {id!r}; expected the id that publish() has returned')
     jobs = yield from _await_jobs(bus, id, group, timeout)
     if not jobs:
@@ -223,8 +243,9 @@ def request(method: str, path: str, body: Any = None, *, params: Mapping[str, An
     method = method.upper()
     if not re.fullmatch(r'[A-Z]+', method):
         raise ValueError(f'method is {method!r}; expected a word such as GET')
-    answer = yield Request(method, with_query(path, params or {}), b'' if body is None else encode(body), timeout=90,
-                           is_repeatable=is_idempotent(method, path))
+    target = with_query(path, params or {})
+    answer = yield Request(method, target, b'' if body is None else encode_whole(body), timeout=90,
+                           is_repeatable=is_idempotent(method, path), is_long_poll=bool(_LONG_POLL.search(target)))
     kind = answer.headers.get('content-type', '')
     if 'json' in kind or not answer.body:
         return answer.json()

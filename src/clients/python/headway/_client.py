@@ -3,27 +3,47 @@
 from __future__ import annotations
 
 import asyncio
-import concurrent.futures
+import contextlib
 import functools
 import inspect
+import math
 import os
-import queue
-import threading
 import time
 from typing import Any, AsyncGenerator, Awaitable, Callable, Concatenate, Coroutine, Generator, ParamSpec, TypeVar
 
 from . import _calls
-from ._http import AsyncConnection, Connection, Endpoint, Pool
-from ._protocol import Call, with_retries
-from ._stream import Moment, Names, Subscription, selection
+from ._arguments import Moment, Names, refuse_timing, selection
+from ._endpoint import Endpoint
+from ._http import connect
+from ._pool import AsyncPool, Pool
+from ._protocol import Call, carry_out, carry_out_async, with_retries
+from ._runners import Tasks, Threads
+from ._stream import Subscription
 from ._types import Duration, Error, Event, Job, to_ms
-from ._worker import Flag, Worker, signals
+from ._worker import Flag, Worker
 
 P = ParamSpec('P')
 T = TypeVar('T')
 F = TypeVar('F', bound=Callable[..., Any])
 
-_NOT_BLOCKING = 'the handler must be an ordinary function; for an async one, use AsyncClient'
+
+class _Settings:
+    """What both clients know before they connect."""
+
+    def __init__(self, address: str | None, token: str | None, ca_file: str | os.PathLike[str] | None, retry_for: Duration,
+                 timeout: Duration | None) -> None:
+        self.endpoint = Endpoint(address, token, ca_file)
+        self.retry_for = to_ms('retry_for', retry_for) / 1000
+        self.timeout = math.inf if timeout is None or timeout == math.inf else to_ms('timeout', timeout) / 1000
+        if self.timeout == 0:
+            raise ValueError('timeout is 0; expected more than 0 seconds, or None for no limit')
+
+    def begin(self, call: Callable[..., Call[T]], arguments: tuple[Any, ...], keywords: dict[str, Any]) -> Call[T]:
+        if call is _calls.publish or call is _calls.publish_many:
+            refuse_timing(keywords)
+        if 'timeout' in keywords and call is not _calls.wait and call is not _calls.wait_until_empty and call is not _calls.create_group:
+            raise TypeError(f'{call.__name__}() has no keyword timeout; to bound every call, pass it to the client')
+        return with_retries(call(*arguments, **keywords), self.retry_for, self.timeout)
 
 
 def _describe(method: F, call: Callable[..., Any]) -> F:
@@ -36,14 +56,14 @@ def _describe(method: F, call: Callable[..., Any]) -> F:
 
 def _blocking(call: Callable[P, Call[T]]) -> Callable[Concatenate[Client, P], T]:
     def method(self: Client, /, *arguments: P.args, **keywords: P.kwargs) -> T:
-        return self._run(with_retries(call(*arguments, **keywords), self._retry_for))
+        return carry_out(self._settings.begin(call, arguments, keywords), self._pool.send)
 
     return _describe(method, call)
 
 
 def _awaitable(call: Callable[P, Call[T]]) -> Callable[Concatenate[AsyncClient, P], Coroutine[Any, Any, T]]:
     async def method(self: AsyncClient, /, *arguments: P.args, **keywords: P.kwargs) -> T:
-        return await self._run(with_retries(call(*arguments, **keywords), self._retry_for))
+        return await carry_out_async(self._settings.begin(call, arguments, keywords), self._pool.send)
 
     return _describe(method, call)
 
@@ -53,13 +73,13 @@ class Client:
 
     `address` is http://HOST:PORT, https://HOST:PORT or http+unix:/PATH. It defaults to HEADWAY_ADDRESS and then to the
     user's own socket, and `token` to HEADWAY_TOKEN. A call is repeated for `retry_for` seconds while headwayd is away.
+    `timeout` bounds a whole call, with its repetitions. It does not limit how long wait(), subscribe() and work() wait.
     """
 
     def __init__(self, address: str | None = None, *, token: str | None = None, ca_file: str | os.PathLike[str] | None = None,
-                 retry_for: Duration = 30) -> None:
-        self._endpoint = Endpoint(address, token, ca_file)
-        self._retry_for = to_ms('retry_for', retry_for) / 1000
-        self._pool: Pool[Connection] = Pool(os.getpid)
+                 retry_for: Duration = 30, timeout: Duration | None = None) -> None:
+        self._settings = _Settings(address, token, ca_file, retry_for, timeout)
+        self._pool = Pool(self._settings.endpoint)
 
     def __enter__(self) -> Client:
         return self
@@ -69,21 +89,7 @@ class Client:
 
     def close(self) -> None:
         """Closes the idle connections. Subscriptions and workers have their own."""
-        while connection := self._pool.take():
-            connection.transport.close()
-
-    def _run(self, call: Call[T]) -> T:
-        connection, is_intact = self._pool.take() or Connection(self._endpoint), False
-        try:
-            result = connection.run(call)
-            is_intact = True
-            return result
-        except Error:
-            is_intact = True
-            raise
-        finally:
-            if not (is_intact and self._pool.keep(connection)):
-                connection.transport.close()
+        self._pool.close()
 
     publish = _blocking(_calls.publish)
     publish_many = _blocking(_calls.publish_many)
@@ -109,14 +115,13 @@ class Client:
         Without `after`, `last` or `since`, it starts with the events that follow the start of the loop.
         """
         subscription = Subscription(bus, selection(topics, types, after=after, last=last, since=since, values=values))
-        connection = Connection(self._endpoint)
-        with connection.transport:
+        with contextlib.closing(connect(self._settings.endpoint)) as connection:
             while not subscription.is_over:
                 failure = None
                 try:
-                    with connection.open(subscription.request()) as response:
-                        subscription.begin(response.headers)
-                        for chunk in response.iter_bytes():
+                    with connection.open(subscription.request()) as (headers, chunks):
+                        subscription.begin(headers)
+                        for chunk in chunks:
                             yield from subscription.feed(chunk)
                 except Error as error:
                     failure = error
@@ -126,112 +131,20 @@ class Client:
              until_empty: bool = False, stop: Flag | None = None, **options: Any) -> None:
         """Calls `handler` for each job of the group, in `concurrency` threads. It returns the result, or raises to fail the attempt.
 
-        The worker finishes its jobs and returns after SIGTERM or Ctrl-C. With `stop`, a threading.Event, it waits for
-        that instead and leaves signals alone. `options` are those of create_group().
+        The worker finishes its jobs and returns after SIGTERM or Ctrl-C, and the program's own handler of the signal runs too.
+        With `stop`, a threading.Event, it waits for that instead and leaves signals alone. `options` are those of create_group().
         """
-        if not callable(handler) or inspect.iscoroutinefunction(handler):
-            raise TypeError(_NOT_BLOCKING)
-        ready: queue.SimpleQueue[Job | None] = queue.SimpleQueue()
-        worker = Worker(self._endpoint, self._retry_for, bus, group, lambda jobs: list(map(ready.put, jobs)), concurrency=concurrency,
-                        lease=lease, until_empty=until_empty, stop=stop, options=options)
-
-        def serve() -> None:
-            while job := ready.get():
-                try:
-                    result = handler(job)
-                    if inspect.iscoroutine(result):
-                        result.close()
-                        worker.fail(mistake := TypeError(_NOT_BLOCKING))
-                        raise mistake
-                except BaseException as error:
-                    if not isinstance(error, Exception):
-                        worker.fail(error)
-                    worker.finish(job, error=error)
-                else:
-                    worker.finish(job, result)
-
-        try:
-            for _ in range(concurrency):
-                threading.Thread(target=serve, name='headway-handler', daemon=True).start()
-            with signals.stopping(worker):
-                worker.run()
-        finally:
-            for _ in range(concurrency):
-                ready.put(None)
-
-
-class _Tasks:
-    """Runs the jobs of a worker as tasks of the current event loop."""
-
-    def __init__(self, handler: Callable[[Job], Awaitable[object]], make_worker: Callable[[Callable[[list[Job]], object]], Worker]) -> None:
-        self.handler = handler
-        self.loop = asyncio.get_running_loop()
-        self.worker = make_worker(lambda jobs: self.loop.call_soon_threadsafe(self._start, jobs))
-        self.tasks: dict[asyncio.Task[tuple[object, BaseException | None]], Job] = {}
-        self.is_aborted = False
-
-    def _start(self, jobs: list[Job]) -> None:
-        for job in jobs:
-            task = self.loop.create_task(self._attempt(job))
-            self.tasks[task] = job
-            # A task that is cancelled before its first step runs none of its code, but it does run this.
-            task.add_done_callback(self._finish)
-            job._on_cancel = functools.partial(self.loop.call_soon_threadsafe, task.cancel)
-            if self.is_aborted or job.cancelled.is_set():
-                task.cancel()
-
-    async def _attempt(self, job: Job) -> tuple[object, BaseException | None]:
-        try:
-            pending = self.handler(job)
-            if not inspect.isawaitable(pending):
-                self.worker.fail(error := TypeError('the handler must be an async function; for an ordinary one, use Client'))
-                raise error
-            return await pending, None
-        except BaseException as failure:
-            if not isinstance(failure, (Exception, asyncio.CancelledError)):
-                self.worker.fail(failure)
-            return None, failure
-
-    def _finish(self, task: asyncio.Task[tuple[object, BaseException | None]]) -> None:
-        result, error = (None, asyncio.CancelledError()) if task.cancelled() else task.result()
-        self.worker.finish(self.tasks.pop(task), result, error, release=self.is_aborted and isinstance(error, asyncio.CancelledError))
-
-    async def run(self) -> None:
-        outcome: concurrent.futures.Future[BaseException | None] = concurrent.futures.Future()
-
-        def run_worker() -> None:
-            try:
-                self.worker.run()
-            except BaseException as error:
-                outcome.set_result(error)
-            else:
-                outcome.set_result(None)
-
-        ended = asyncio.wrap_future(outcome)
-        with signals.stopping(self.worker):
-            threading.Thread(target=run_worker, name='headway-worker', daemon=True).start()
-            try:
-                error = await asyncio.shield(ended)
-            except asyncio.CancelledError:
-                self.is_aborted = True
-                self.worker.stop()
-                for task, job in self.tasks.items():
-                    job.cancelled.set()
-                    task.cancel()
-                await asyncio.shield(ended)
-                raise
-        if error is not None:
-            raise error
+        Threads(handler, functools.partial(Worker, self._settings.endpoint, self._settings.retry_for, bus, group, concurrency=concurrency,
+                                           lease=lease, until_empty=until_empty, stop=stop, options=options)).run()
 
 
 class AsyncClient:
     """Like Client, for asyncio."""
 
     def __init__(self, address: str | None = None, *, token: str | None = None, ca_file: str | os.PathLike[str] | None = None,
-                 retry_for: Duration = 30) -> None:
-        self._endpoint = Endpoint(address, token, ca_file)
-        self._retry_for = to_ms('retry_for', retry_for) / 1000
-        self._pool: Pool[AsyncConnection] = Pool(lambda: (os.getpid(), asyncio.get_running_loop()))
+                 retry_for: Duration = 30, timeout: Duration | None = None) -> None:
+        self._settings = _Settings(address, token, ca_file, retry_for, timeout)
+        self._pool = AsyncPool(self._settings.endpoint)
 
     async def __aenter__(self) -> AsyncClient:
         return self
@@ -241,21 +154,7 @@ class AsyncClient:
 
     async def close(self) -> None:
         """Closes the idle connections. Subscriptions and workers have their own."""
-        while connection := self._pool.take():
-            await connection.transport.aclose()
-
-    async def _run(self, call: Call[T]) -> T:
-        connection, is_intact = self._pool.take() or AsyncConnection(self._endpoint), False
-        try:
-            result = await connection.run(call)
-            is_intact = True
-            return result
-        except Error:
-            is_intact = True
-            raise
-        finally:
-            if not (is_intact and self._pool.keep(connection)):
-                await connection.transport.aclose()
+        await self._pool.close()
 
     publish = _awaitable(_calls.publish)
     publish_many = _awaitable(_calls.publish_many)
@@ -278,19 +177,21 @@ class AsyncClient:
                         since: Moment = None, values: bool = False) -> AsyncGenerator[Event, None]:
         """Like Client.subscribe(), for `async for`."""
         subscription = Subscription(bus, selection(topics, types, after=after, last=last, since=since, values=values))
-        connection = AsyncConnection(self._endpoint)
-        async with connection.transport:
+        connection = self._pool.connect(self._settings.endpoint)
+        try:
             while not subscription.is_over:
                 failure = None
                 try:
-                    async with connection.open(subscription.request()) as response:
-                        subscription.begin(response.headers)
-                        async for chunk in response.aiter_bytes():
+                    async with connection.open(subscription.request()) as (headers, chunks):
+                        subscription.begin(headers)
+                        async for chunk in chunks:
                             for event in subscription.feed(chunk):
                                 yield event
                 except Error as error:
                     failure = error
                 await asyncio.sleep(subscription.pause_after(failure))
+        finally:
+            await connection.close()
 
     async def work(self, bus: str, group: str, handler: Callable[[Job], Awaitable[object]], *, concurrency: int = 1, lease: Duration = 60,
                    until_empty: bool = False, stop: Flag | None = None, **options: Any) -> None:
@@ -298,7 +199,6 @@ class AsyncClient:
 
         `stop` is an asyncio.Event. Cancelling this call cancels the running handlers and returns their jobs to the group.
         """
-        if not callable(handler):
-            raise TypeError('the handler must be an async function')
-        await _Tasks(handler, lambda start: Worker(self._endpoint, self._retry_for, bus, group, start, concurrency=concurrency, lease=lease,
-                                                   until_empty=until_empty, stop=stop, options=options)).run()
+        await Tasks(handler, functools.partial(Worker, self._settings.endpoint, self._settings.retry_for, bus, group,
+                                               concurrency=concurrency, lease=lease, until_empty=until_empty, stop=stop,
+                                               options=options)).run()

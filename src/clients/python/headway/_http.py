@@ -1,238 +1,195 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Connections to headwayd, on httpx.
+"""Blocking connections to headwayd.
 
-Each Connection is an httpx transport that one caller uses at a time. The pool of httpx is not shared, because older
-versions of it are not safe for threads, and because a worker must be able to interrupt one particular request.
+Direct ones use http.client, which takes a fraction of the time of httpx for a request. It knows neither asyncio nor
+every kind of proxy, so `_httpx` has those. One caller uses a connection at a time, and another thread may interrupt it.
 """
 from __future__ import annotations
 
-import asyncio
+import abc
 import contextlib
-import functools
-import ipaddress
-import os
-import re
+import http.client
+import io
+import select
 import socket
-import ssl
 import time
-import urllib.request
-from typing import Any, AsyncIterator, Callable, Generic, Iterator, TypeVar
+from typing import Any, ContextManager, Iterator, Mapping, cast
 
-import httpx
+from ._endpoint import Endpoint
+from ._protocol import Answer, Request
 
-from ._protocol import Answer, Call, Request, to_error
-from ._types import Error
-
-T = TypeVar('T')
-
-UNIX_SCHEME = 'http+unix:'
 IDLE_MAX = 25  # seconds; headwayd closes an idle connection after 30
 CONNECT_TIMEOUT = 10
-POOL_MAX = 64
+READ_BYTES = 65536
 
-_parse_url = functools.lru_cache(256)(httpx.URL)
-
-
-def default_address() -> str:
-    """Without XDG_RUNTIME_DIR, headwayd falls back to the cache directory, as GLib does."""
-    folder = os.environ.get('XDG_RUNTIME_DIR') or os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache')
-    return os.environ.get('HEADWAY_ADDRESS') or UNIX_SCHEME + os.path.abspath(os.path.join(folder, 'headway/http.sock'))
+Stream = tuple[Mapping[str, str], Iterator[bytes]]  # the headers of a successful answer, and the pieces of its body
 
 
-def _find_proxy(url: httpx.URL) -> httpx.Proxy | None:
-    with contextlib.suppress(ValueError):
-        if url.host == 'localhost' or ipaddress.ip_address(url.host).is_loopback:
-            return None
-    proxies = urllib.request.getproxies()
-    proxy = proxies.get(url.scheme) or proxies.get('all')
-    if not proxy or urllib.request.proxy_bypass(url.netloc.decode()):
-        return None
-    return httpx.Proxy(proxy if '://' in proxy else f'http://{proxy}')
-
-
-class Endpoint:
-    """Where headwayd is and how to authenticate to it. It never changes, so threads can share it."""
-
-    def __init__(self, address: str | None, token: str | None, ca_file: str | os.PathLike[str] | None) -> None:
-        self.address = default_address() if address is None else address
-        path = self.address.removeprefix(UNIX_SCHEME) if self.address.startswith(UNIX_SCHEME + '/') else None
-        self.base = 'http://localhost' if path else self.address.rstrip('/')
-        url = None
-        if re.fullmatch(r'https?://[^\s/?#@]+(/[^\s?#]*)?', self.base):
-            with contextlib.suppress(httpx.InvalidURL, ValueError):
-                url = httpx.URL(self.base)
-        if url is None or not url.host or (url.port or 0) > 65535:
-            shown = re.sub(r'//.*@', '//…@', self.address)
-            raise ValueError(f'invalid address {shown!r}; expected http://HOST:PORT, https://HOST:PORT or http+unix:/PATH')
-
-        self.headers = {'Content-Type': 'application/json'}
-        if token := (os.environ.get('HEADWAY_TOKEN', '') if token is None else token).strip():
-            if not re.fullmatch(r'[!-~]+', token):
-                raise ValueError('invalid token; expected printable ASCII characters without spaces')
-            self.headers['Authorization'] = f'Bearer {token}'
-
-        try:
-            # Without a context, httpx would load all certificate authorities for each connection, even a plain one.
-            trust = ssl.create_default_context(cafile=ca_file) if url.scheme == 'https' else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        except OSError as error:
-            raise ValueError(f'cannot use the CA file {ca_file}: {error}') from error
-        self.options: dict[str, Any] = {'verify': trust, 'uds': path, 'proxy': _find_proxy(url),
-                                        'limits': httpx.Limits(max_connections=1, keepalive_expiry=IDLE_MAX)}
-
-    def build(self, request: Request, **extensions: Any) -> httpx.Request:
-        timeouts = {'connect': min(request.timeout, CONNECT_TIMEOUT), 'read': request.timeout, 'write': request.timeout}
-        return httpx.Request(request.method, _parse_url(self.base + request.target), content=request.body,
-                             headers={**self.headers, **request.headers}, extensions={'timeout': timeouts, **extensions})
-
-    @contextlib.contextmanager
-    def translating(self) -> Iterator[None]:
-        try:
-            yield
-        except (httpx.RequestError, ssl.SSLError) as cause:
-            text = str(cause) or type(cause).__name__
-            if 'CERTIFICATE_VERIFY_FAILED' in text:
-                raise Error(f'cannot trust {self.address}: {text}; for a private authority, pass ca_file or set SSL_CERT_FILE',
-                            'untrusted') from cause
-            was_sent = not isinstance(cause, (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError))
-            error = Error(f'{"no answer from" if was_sent else "cannot connect to"} headwayd at {self.address}: {text}', 'unavailable')
-            error.in_doubt = was_sent
-            raise error from cause
-
-
-def _check(response: httpx.Response, body: bytes) -> Answer:
-    answer = Answer(response.status_code, response.headers, body)
-    if not response.is_success:
-        raise to_error(answer)
-    return answer
-
-
-class Connection:
-    """It connects when it is used, and again after it was lost."""
+class Connection(abc.ABC):
+    """It connects when it is used, and again after it was lost. Every failure is an Error."""
 
     def __init__(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
-        self.transport = httpx.HTTPTransport(**endpoint.options)
         self.socket: socket.socket | None = None
 
-    def _trace(self, step: str, info: dict[str, Any]) -> None:
-        if step.endswith(('.connect_tcp.complete', '.connect_unix_socket.complete', '.start_tls.complete')):
-            self.socket = opened = info['return_value'].get_extra_info('socket')
-            # Older versions leave Nagle's algorithm on, which holds back the body of each request for 40 ms.
-            if opened.family != socket.AF_UNIX:
-                with contextlib.suppress(OSError):
-                    opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    @abc.abstractmethod
+    def send(self, request: Request) -> Answer: ...
 
-    @contextlib.contextmanager
-    def open(self, request: Request) -> Iterator[httpx.Response]:
-        with self.endpoint.translating():
-            response = self.transport.handle_request(self.endpoint.build(request, trace=self._trace))
-            try:
-                if not response.is_success:
-                    _check(response, response.read())
-                yield response
-            finally:
-                response.close()
+    @abc.abstractmethod
+    def open(self, request: Request) -> ContextManager[Stream]: ...
 
-    def send(self, request: Request) -> Answer:
-        with self.open(request) as response:
-            return _check(response, response.read())
-
-    def run(self, call: Call[T]) -> T:
-        try:
-            step = next(call)
-            while True:
-                if not isinstance(step, Request):
-                    time.sleep(step)
-                    step = next(call)
-                    continue
-                try:
-                    answer = self.send(step)
-                except Error as error:
-                    step = call.throw(error)
-                else:
-                    step = call.send(answer)
-        except StopIteration as end:
-            result: T = end.value
-            return result
+    @abc.abstractmethod
+    def close(self) -> None: ...
 
     def shut_down(self, how: int) -> None:
         """Interrupts the request of another thread."""
-        if self.socket is not None:
+        if (opened := self.socket) is not None:
             with contextlib.suppress(OSError):
-                socket.socket.shutdown(self.socket, how)  # the method of a TLS socket would also stop decrypting
+                socket.socket.shutdown(opened, how)  # the method of a TLS socket would also stop decrypting
 
 
-class AsyncConnection:
-    """Like Connection, for asyncio."""
+class _Reader(io.RawIOBase):
+    def __init__(self, exchange: _Exchange) -> None:
+        self.exchange = exchange
 
-    def __init__(self, endpoint: Endpoint) -> None:
-        self.endpoint = endpoint
-        self.transport = httpx.AsyncHTTPTransport(**endpoint.options)
+    def readable(self) -> bool:
+        return True
 
-    @contextlib.asynccontextmanager
-    async def open(self, request: Request) -> AsyncIterator[httpx.Response]:
-        with self.endpoint.translating():
-            try:
-                response = await self.transport.handle_async_request(self.endpoint.build(request))
-            except Exception as error:
-                # Older versions let the errors of their network library through if a TLS handshake is cut off.
-                if type(error).__module__.startswith('anyio'):
-                    raise httpx.ReadError(type(error).__name__) from error
-                raise
-            try:
-                if not response.is_success:
-                    _check(response, await response.aread())
-                yield response
-            finally:
-                await response.aclose()
-
-    async def send(self, request: Request) -> Answer:
-        async with self.open(request) as response:
-            return _check(response, await response.aread())
-
-    async def run(self, call: Call[T]) -> T:
-        try:
-            step = next(call)
-            while True:
-                if not isinstance(step, Request):
-                    await asyncio.sleep(step)
-                    step = next(call)
-                    continue
-                try:
-                    answer = await self.send(step)
-                except Error as error:
-                    step = call.throw(error)
-                else:
-                    step = call.send(answer)
-        except StopIteration as end:
-            result: T = end.value
-            return result
+    def readinto(self, buffer: Any) -> int:
+        size = self.exchange.timed().recv_into(buffer)
+        self.exchange.has_ended = size == 0
+        return size
 
 
-class Pool(Generic[T]):
-    """Idle connections. They belong to one process or event loop, and any other starts without them.
+class _Exchange:
+    """What http.client takes for its socket during one request.
 
-    It has no lock, which fork() could leave locked. Each operation on a list is atomic.
+    It joins the head and the body, which would otherwise wake headwayd twice. It also applies the deadline of the request to
+    each read and write, whereas the timeout of a socket starts again with every byte.
     """
 
-    def __init__(self, find_owner: Callable[[], object]) -> None:
-        self.find_owner = find_owner
-        self.state: tuple[object, list[T]] = (None, [])
+    def __init__(self, opened: socket.socket, request: Request) -> None:
+        self.socket = opened
+        self.request = request
+        self.pieces: list[bytes] = []
+        self.has_ended = False
 
-    def _idle(self) -> list[T]:
-        state, owner = self.state, self.find_owner()
-        if state[0] != owner:
-            state = self.state = (owner, [])
-        return state[1]
+    def timed(self) -> socket.socket:
+        if (seconds := self.request.time_left()) <= 0:
+            raise TimeoutError('timed out')
+        if seconds != self.socket.gettimeout():
+            self.socket.settimeout(seconds)
+        return self.socket
 
-    def take(self) -> T | None:
+    def sendall(self, data: bytes) -> None:
+        self.pieces.append(data)
+
+    def flush(self) -> None:
+        rest = memoryview(b''.join(self.pieces))
+        self.pieces.clear()
+        # headwayd may refuse a large body and close the connection before the end. Its answer says why.
+        with contextlib.suppress(BrokenPipeError, ConnectionResetError):
+            while rest:
+                rest = rest[self.timed().send(rest):]
+
+    def makefile(self, _mode: str) -> io.BufferedReader:
+        return io.BufferedReader(_Reader(self))
+
+    def close(self) -> None:
+        """The connection owns the socket."""
+
+
+class DirectConnection(Connection):
+    def __init__(self, endpoint: Endpoint) -> None:
+        super().__init__(endpoint)
+        self.http = http.client.HTTPConnection('localhost')
+        self.used_at = 0.0
+
+    def close(self) -> None:
+        self.http.close()
+        self.http = http.client.HTTPConnection('localhost')
+        if self.socket is not None:
+            self.socket.close()
+            self.socket = None
+
+    def _connect(self, request: Request) -> socket.socket:
+        endpoint, timeout = self.endpoint, max(min(request.time_left(), CONNECT_TIMEOUT), 0.001)
+        if endpoint.socket_path:
+            self.socket = socket.socket(socket.AF_UNIX)
+            self.socket.settimeout(timeout)
+            self.socket.connect(endpoint.socket_path)
+            return self.socket
+        self.socket = socket.create_connection((endpoint.host, endpoint.port), timeout)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if endpoint.trust is not None:
+            self.socket = secured = endpoint.trust.wrap_socket(self.socket, server_hostname=endpoint.host, do_handshake_on_connect=False)
+            secured.settimeout(max(min(request.time_left(), timeout), 0.001))
+            secured.do_handshake()
+        return self.socket
+
+    def _find_socket(self, request: Request) -> socket.socket:
+        if self.socket is not None:
+            # An idle connection becomes readable only when the other side closes it.
+            poller = select.poll()
+            poller.register(self.socket, select.POLLIN)
+            if time.monotonic() - self.used_at < IDLE_MAX and not poller.poll(0):
+                return self.socket
+            self.close()
         try:
-            return self._idle().pop()
-        except IndexError:
-            return None
+            return self._connect(request)
+        except BaseException as cause:
+            self.close()
+            if isinstance(cause, OSError):
+                raise self.endpoint.explain(cause, was_sent=False) from cause
+            raise
 
-    def keep(self, connection: T) -> bool:
-        idle = self._idle()
-        if has_room := len(idle) < POOL_MAX:
-            idle.append(connection)
-        return has_room
+    def _begin(self, opened: socket.socket, request: Request) -> http.client.HTTPResponse:
+        self.http.sock = exchange = _Exchange(opened, request)
+        self.http.putrequest(request.method, self.endpoint.prefix + request.target, skip_host=True, skip_accept_encoding=True)
+        for name, value in (*self.endpoint.headers.items(), *request.headers.items()):
+            self.http.putheader(name, value)
+        if request.body or request.method != 'GET':
+            self.http.putheader('Content-Length', str(len(request.body)))
+        self.http.endheaders(request.body or None)
+        exchange.flush()
+        response = self.http.getresponse()
+        if exchange.has_ended:  # http.client takes that for the end of the headers
+            raise http.client.RemoteDisconnected('the connection ended in the middle of the answer')
+        return response
+
+    def send(self, request: Request) -> Answer:
+        opened = self._find_socket(request)
+        try:
+            response = self._begin(opened, request)
+            answer = Answer(response.status, cast(Mapping[str, str], response.headers), response.read())
+        except BaseException as cause:
+            self.close()
+            if isinstance(cause, (OSError, http.client.HTTPException)):
+                raise self.endpoint.explain(cause, was_sent=True) from cause
+            raise
+        if self.http.sock is None:  # the answer has "Connection: close"
+            self.close()
+        self.http.sock, self.used_at = None, time.monotonic()
+        return self.endpoint.check(answer)
+
+    @contextlib.contextmanager
+    def open(self, request: Request) -> Iterator[Stream]:
+        opened = self._find_socket(request)
+        try:
+            response = self._begin(opened, request)
+            headers = cast(Mapping[str, str], response.headers)
+            if response.status != 200:
+                self.endpoint.check(Answer(response.status, headers, response.read()))
+            yield headers, iter(lambda: response.read1(READ_BYTES), b'')
+        except (OSError, http.client.HTTPException) as cause:
+            raise self.endpoint.explain(cause, was_sent=True) from cause
+        finally:
+            self.close()
+
+
+def connect(endpoint: Endpoint) -> Connection:
+    if endpoint.proxy is None:
+        return DirectConnection(endpoint)
+    # Importing httpx takes longer than all the rest of a short program.
+    from ._httpx import ProxiedConnection
+    return ProxiedConnection(endpoint)

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Requests, answers and the rules for repeating a request, without I/O.
+"""Requests, answers and the rules for repeating a request, without sockets.
 
 A call is a generator. It yields a Request and gets the Answer, or has an Error thrown in, or it yields a number of
 seconds to sleep. The blocking and the asyncio client differ only in how they carry out these two steps.
 """
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import dataclasses
 import email.utils
@@ -14,13 +15,14 @@ import random
 import re
 import time
 import urllib.parse
-from typing import Any, Generator, Mapping, TypeVar, Union
+from typing import Any, Awaitable, Callable, Generator, Mapping, TypeVar, Union
 
-from ._types import Error, Json, decode, encode
+from ._types import Error, Json, decode, encode_whole
 
 T = TypeVar('T')
 
 BACKOFF_MIN, BACKOFF_MAX = 0.1, 3.0
+ATTEMPT_MIN = 0.1  # seconds; with less time left, a further attempt would only hide the error of the last one
 
 
 @dataclasses.dataclass
@@ -32,6 +34,13 @@ class Request:
     timeout: float = 30  # seconds of silence after which the connection counts as lost
     is_repeatable: bool = True  # whether it does no harm if it takes effect twice
     patience: float | None = None  # seconds for which it is repeated, if not the client's `retry_for`
+    deadline: float = math.inf  # by time.monotonic(), for all its attempts
+    is_long_poll: bool = False
+    fallback: Request | None = None  # the same without waiting, for a client that has too many long polls
+
+    def time_left(self) -> float:
+        """Seconds for the next step on the connection."""
+        return self.timeout if self.deadline == math.inf else min(self.timeout, self.deadline - time.monotonic())
 
 
 @dataclasses.dataclass
@@ -81,7 +90,7 @@ def is_idempotent(method: str, target: str) -> bool:
 
 def fetch(method: str, target: str, body: Any = None, **options: Any) -> Call[Any]:
     options.setdefault('is_repeatable', is_idempotent(method, target))
-    answer = yield Request(method, target, b'' if body is None else encode(body), **options)
+    answer = yield Request(method, target, b'' if body is None else encode_whole(body), **options)
     return answer.json()
 
 
@@ -128,7 +137,7 @@ class Backoff:
 
 def _deliver(request: Request, retry_for: float) -> Call[Answer]:
     patience = retry_for if request.patience is None else request.patience
-    backoff, in_doubt, deadline = Backoff(), False, math.inf
+    backoff, in_doubt, deadline = Backoff(), False, request.deadline - ATTEMPT_MIN
     while True:
         try:
             return (yield request)
@@ -146,13 +155,60 @@ def _deliver(request: Request, retry_for: float) -> Call[Answer]:
         yield delay
 
 
-def with_retries(call: Call[T], retry_for: float) -> Call[T]:
-    """Repeats each request of `call` after a temporary failure, for up to `retry_for` seconds from the first one."""
+def with_retries(call: Call[T], retry_for: float, timeout: float = math.inf) -> Call[T]:
+    """Repeats each request of `call` after a temporary failure, for up to `retry_for` seconds from the first one.
+
+    `timeout` bounds the whole call. One that waits for jobs has a timeout of its own, which a silent headwayd can exceed by this.
+    """
+    deadline = time.monotonic() + timeout
     try:
         step = next(call)
         while True:
+            if isinstance(step, Request) and timeout < math.inf:
+                if step.fallback is None:
+                    step.deadline = deadline
+                else:
+                    step.fallback.deadline = step.deadline = time.monotonic() + step.timeout - step.fallback.timeout + timeout
             try:
                 answer = (yield from _deliver(step, retry_for)) if isinstance(step, Request) else (yield step)
+            except Error as error:
+                step = call.throw(error)
+            else:
+                step = call.send(answer)
+    except StopIteration as end:
+        result: T = end.value
+        return result
+
+
+def carry_out(call: Call[T], send: Callable[[Request], Answer]) -> T:
+    try:
+        step = next(call)
+        while True:
+            if not isinstance(step, Request):
+                time.sleep(step)
+                step = next(call)
+                continue
+            try:
+                answer = send(step)
+            except Error as error:
+                step = call.throw(error)
+            else:
+                step = call.send(answer)
+    except StopIteration as end:
+        result: T = end.value
+        return result
+
+
+async def carry_out_async(call: Call[T], send: Callable[[Request], Awaitable[Answer]]) -> T:
+    try:
+        step = next(call)
+        while True:
+            if not isinstance(step, Request):
+                await asyncio.sleep(step)
+                step = next(call)
+                continue
+            try:
+                answer = await send(step)
             except Error as error:
                 step = call.throw(error)
             else:

@@ -2,36 +2,12 @@
 """A subscription without I/O: it turns the bytes of successive connections into events, each once and in order."""
 from __future__ import annotations
 
-import datetime
-from typing import Any, Iterable, Iterator, Mapping, Union
+from typing import Iterator, Mapping
 
 from ._protocol import Backoff, Request, bus_path, is_temporary, parse_retry_after, with_query
 from ._types import Error, Event, Json, decode, log, to_event
 
-Moment = Union[datetime.datetime, datetime.timedelta, str, None]
-Names = Union[str, Iterable[str], None]
-
 SILENCE_MAX = 60  # seconds, which is four heartbeats
-
-
-def to_list(names: Names) -> list[str] | None:
-    return None if names is None else [names] if isinstance(names, str) else list(names)
-
-
-def _to_parameter(value: Any) -> Any:
-    if isinstance(value, datetime.timedelta):
-        return f'{round(abs(value.total_seconds()) * 1000)}ms'
-    return f'@{value.timestamp():.3f}' if isinstance(value, datetime.datetime) else value
-
-
-def selection(topics: tuple[str, ...], types: Names, **others: Any) -> Json:
-    """The parameters that select events."""
-    if not all(isinstance(topic, str) for topic in topics):
-        raise TypeError('a topic pattern must be a string; pass several as separate arguments')
-    names = to_list(types)
-    if names is not None and (not names or any(not name or ',' in name for name in names)):
-        raise ValueError(f'types is {names!r}; expected at least one name, and no commas')
-    return {'topic': topics, 'types': names and ','.join(names), **{name: _to_parameter(value) for name, value in others.items()}}
 
 
 def add_loss(bus: str, lost: int, gap: Json) -> int:

@@ -8,7 +8,10 @@ import decimal
 import json
 import logging
 import math
+import os
+import re
 import threading
+import uuid
 from typing import Any, Callable, Union
 
 Duration = Union[float, datetime.timedelta]
@@ -18,7 +21,6 @@ PROGRESS_MAX_BYTES = 1024
 RETRY_MAX_MS = 24 * 3600 * 1000
 
 log = logging.getLogger('headway')
-_encoder = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(',', ':'))
 
 
 class Error(Exception):
@@ -89,9 +91,17 @@ def to_event(envelope: Json, lost: int = 0, position: str | None = None) -> Even
 
 
 class Job:
-    """One attempt at an event. `cancelled` is set when the job is cancelled or its lease is lost."""
+    """One attempt at an event. `cancelled` is set when the job is cancelled or its lease is lost.
 
-    def __init__(self, event: Event, attempt: int = 1, receipt: str = '') -> None:
+    To test a handler, make one with `Job(data=…)`. The data passes through JSON, as it would on its way to a worker.
+    """
+
+    def __init__(self, event: Event | None = None, attempt: int = 1, receipt: str = '', *, data: Any = None, topic: str = 'test',
+                 id: int = 1) -> None:
+        if event is None:
+            event = Event(id, topic, decode(encode(data)))
+        elif not hasattr(event, 'topic'):
+            raise TypeError('the first argument of Job is an Event; write Job(data=…)')
         self.event = event
         self.id = event.id
         self.topic = event.topic
@@ -101,6 +111,7 @@ class Job:
         self._receipt = receipt
         self._progress: bytes | None = None
         self._on_cancel: Callable[[], object] | None = None
+        self._is_interrupted = False  # headwayd no longer wants it to run
 
     def __repr__(self) -> str:
         return f'Job(id={self.id}, topic={self.topic!r}, attempt={self.attempt})'
@@ -109,12 +120,55 @@ class Job:
         """Reports any JSON value of up to 1 KiB. It never blocks: the latest value is sent once a second."""
         self._progress = encode(value, PROGRESS_MAX_BYTES)
 
+    @property
+    def last_progress(self) -> Any:
+        """The latest value of progress(), or None."""
+        return self._progress and decode(self._progress)
+
+
+def _to_json(value: Any) -> Any:
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if isinstance(value, (datetime.date, datetime.time)):
+        return value.isoformat()
+    if isinstance(value, (uuid.UUID, decimal.Decimal)):
+        return str(value)
+    if isinstance(value, os.PathLike):
+        return os.fsdecode(value)
+    raise TypeError(f'Object of type {type(value).__name__} is not JSON serializable')
+
+
+_encoder = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(',', ':'), default=_to_json)
+_CONVERTED_KEY = re.compile(rb'[{,]"(-?[0-9][0-9.e+-]*|true|false|null)":')
+
 
 def encode(value: Any, max_bytes: float = math.inf) -> bytes:
     # UTF-8 has no lone surrogates, and Python's escape for them is also that of JSON.
     text = _encoder.encode(value).encode(errors='backslashreplace')
     if len(text) > max_bytes:
         raise ValueError(f'the value has {len(text)} bytes as JSON; expected at most {max_bytes}')
+    return text
+
+
+def find_loss(text: bytes) -> str | None:
+    """Says what a reader of this result of encode() would miss. Keys such as 1 and "1" become the same, and only one value stays."""
+    repeated = []
+
+    def check(pairs: list[tuple[str, Any]]) -> None:
+        seen = set()
+        for key, _ in pairs:
+            if key in seen:
+                repeated.append(key)
+            seen.add(key)
+
+    if _CONVERTED_KEY.search(text):
+        json.loads(text, object_pairs_hook=check, parse_int=str)
+    return f'two keys of a dictionary become "{repeated[0]}" in JSON' if repeated else None
+
+
+def encode_whole(value: Any) -> bytes:
+    if loss := find_loss(text := encode(value)):
+        raise ValueError(f'{loss}, so one of their values would be lost')
     return text
 
 
@@ -128,6 +182,6 @@ def decode(text: bytes) -> Any:
 
 def to_ms(name: str, duration: Duration) -> int:
     seconds = duration.total_seconds() if isinstance(duration, datetime.timedelta) else duration
-    if not isinstance(seconds, (int, float)) or not 0 <= seconds < math.inf:
+    if not isinstance(seconds, (int, float)) or isinstance(seconds, bool) or not 0 <= seconds < math.inf:
         raise ValueError(f'{name} is {duration!r}; expected a number of seconds that is not negative, or a timedelta')
     return math.ceil(round(seconds * 1000, 3))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""The worker of both clients, which differ only in how they run a handler.
+"""The worker of both clients, which differ only in the Runner of their handlers.
 
 Three threads talk to headwayd, each on a connection of its own, so no handler can hold them up, not even one that blocks
 an event loop. The taker asks for as many jobs as there are free slots, and carries acknowledgments along. The settler
@@ -7,7 +7,11 @@ reports failures, and sends the acknowledgments that the taker cannot carry at o
 each job until its outcome is confirmed, however long the other two take.
 
 A take that carries acknowledgments never waits for jobs. Its answer therefore confirms them promptly, and a long poll
-can be interrupted without leaving any in doubt.
+can end without leaving any in doubt.
+
+A stop must not lose an answer with jobs, because their leases would run out and cost them an attempt. On a Unix socket,
+the worker closes the sending half, upon which headwayd ends the poll and still answers. TLS and proxies drop the
+answer then, and a proxy cannot be recognized, so over TCP the polls are short and a stop waits for the current one.
 """
 from __future__ import annotations
 
@@ -16,26 +20,32 @@ import contextlib
 import math
 import os
 import queue
-import signal
 import socket
 import threading
 import time
-import traceback
 import uuid
-from typing import Any, Callable, Iterator, Protocol
+import weakref
+from typing import Any, Callable, Protocol
 
 from . import _calls
-from ._http import Connection, Endpoint
-from ._protocol import Backoff, Request, bus_path, is_temporary
-from ._types import Duration, Error, Job, Json, PermanentFailure, Retry, encode, log, to_event, to_ms
+from ._arguments import check_flag, to_options
+from ._endpoint import Endpoint
+from ._failures import is_deliberate, to_nack
+from ._http import Connection, connect
+from ._protocol import Backoff, Request, bus_path, carry_out, fetch, is_temporary, with_retries
+from ._types import Duration, Error, Job, Json, PermanentFailure, Retry, decode, encode, find_loss, log, to_event, to_ms
 
 RESULT_MAX_BYTES = 64 << 10
 BODY_MAX_BYTES = 400 << 10  # headwayd accepts 512 KiB
 TAKE_MAX = 1024
 EXTEND_MAX = 256  # so many jobs fit into a request with their progress
-POLL_MS = 20000
+UNIX_POLL_MS = 20000
+TCP_POLL_MS = 2000
+HANG_UP_WAIT = 2  # seconds for the answer to a poll that is over
 TIMEOUT = 10  # seconds until a request that does not wait for jobs is repeated
 TICK = 0.05  # seconds between two looks at `stop`
+ABANDON_AFTER = 5  # seconds for which a handler may go on when its job is no longer wanted
+ABANDONED_MIN = 4
 
 Acks = list[tuple[str, bytes]]  # receipts with their results as JSON, or with b''
 
@@ -44,6 +54,15 @@ class Flag(Protocol):
     """A threading.Event or an asyncio.Event."""
 
     def is_set(self) -> bool: ...
+
+
+class Runner(Protocol):
+    """Runs the handlers of a worker, and reports the end of each with Worker.finish(). No method may block."""
+
+    def start(self, jobs: list[Job]) -> None: ...
+
+    def abandon(self, job: Job) -> None:
+        """The handler of this job is overdue. Calls Worker.abandon() if another job can run in its place."""
 
 
 def _with_values(members: Json, name: str, values: Acks) -> bytes:
@@ -57,54 +76,56 @@ def _may_refuse_value(error: Error, values: Acks) -> bool:
     return error.status in (400, 413) and any(value for _, value in values)
 
 
-def _describe_failure(job: Job, error: BaseException) -> Json:
-    """Returns the members of a nack."""
-    is_deliberate = isinstance(error, (PermanentFailure, Retry))
-    text = ''.join(traceback.format_exception_only(type(error), error)).strip()
-    if is_deliberate:
-        text = text.partition(': ')[2] or text
-    if len(text) > 8192:
-        text = f'{text[:4096]}…{text[-4096:]}'
-    members: Json = {'reason': text.replace('\0', ' ').encode(errors='replace').decode()}
-    if isinstance(error, PermanentFailure):
-        members['retry'] = False
-    elif isinstance(error, Retry) and error.delay_ms is not None:
-        members['delayMs'] = error.delay_ms
-    if not isinstance(error, Retry) and not job.cancelled.is_set():
-        log.error('attempt %d of job %d failed: %s', job.attempt, job.id, members['reason'], exc_info=None if is_deliberate else error)
-    return members
+def _encode_result(job: Job, result: Any) -> bytes:
+    text = encode(result, RESULT_MAX_BYTES)
+    if loss := find_loss(text):
+        log.warning('the result of job %d is incomplete: %s', job.id, loss)
+    return text
+
+
+def _count(number: int, noun: str) -> str:
+    return f'{number} {noun}{"" if number == 1 else "s"}'
 
 
 class Worker:
-    """`run()` hands jobs to `start`, which must not block, and someone reports the end of each with `finish()`."""
+    """`run()` hands jobs to `runner` and keeps their leases until their outcomes are delivered."""
 
-    def __init__(self, endpoint: Endpoint, retry_for: float, bus: str, group: str, start: Callable[[list[Job]], object], *,
+    def __init__(self, endpoint: Endpoint, retry_for: float, bus: str, group: str, runner: Runner, *,
                  concurrency: int, lease: Duration, until_empty: bool, stop: Flag | None, options: Json) -> None:
-        if not isinstance(concurrency, int) or concurrency < 1:
+        if not isinstance(concurrency, int) or isinstance(concurrency, bool) or concurrency < 1:
             raise ValueError(f'concurrency is {concurrency!r}; expected a whole number of at least 1')
-        self.bus, self.group, self.path, self.options = bus, group, bus_path(bus, group), options
-        self.start, self.concurrency, self.until_empty, self.flag, self.retry_for = start, concurrency, until_empty, stop, retry_for
+        if stop is not None and not hasattr(stop, 'is_set'):
+            raise TypeError(f'stop is {stop!r}; expected a threading.Event or an asyncio.Event')
+        self.bus, self.group, self.path, self.options = bus, group, bus_path(bus, group), to_options(options)
+        self.endpoint, self.runner, self.concurrency, self.flag, self.retry_for = endpoint, runner, concurrency, stop, retry_for
+        self.until_empty = check_flag('until_empty', until_empty)
+        self.poll_ms = UNIX_POLL_MS if endpoint.socket_path else TCP_POLL_MS
         name = f'{socket.gethostname().encode("ascii", "replace").decode()[:64]}:{os.getpid()}:{uuid.uuid4().hex[:6]}'
         self.identity: Json = {'worker': name, 'leaseMs': to_ms('lease', lease)}
         self.period = min(1, to_ms('lease', lease) / 4000) or 1
         # An extension that gets stuck must leave time for another one before the leases end.
         self.extend_timeout = min(max(to_ms('lease', lease) / 4000, 1), TIMEOUT)
-        self.taker, self.settler, self.extender = Connection(endpoint), Connection(endpoint), Connection(endpoint)
+        self.taker, self.settler, self.extender = connect(endpoint), connect(endpoint), connect(endpoint)
         self.is_settled = threading.Event()
         # A signal handler may write to this kind of queue, but must not take a lock.
-        self.alarm: queue.SimpleQueue[None] = queue.SimpleQueue()
+        self.alarm: queue.SimpleQueue[threading.Event | None] = queue.SimpleQueue()
         self.is_stopping = False
+        self.has_request = False  # for a stop, as opposed to an error or an empty group
+        self.has_signal = False
 
         self.lock = threading.RLock()  # for the members below
         self.can_take, self.can_settle = threading.Condition(self.lock), threading.Condition(self.lock)
         self.running: dict[str, Job] = {}
+        self.abandoned: set[Job] = set()  # whose handlers still run
         self.unconfirmed: set[str] = set()  # receipts of the outcomes that wait below or are on their way
         self.acks: collections.deque[tuple[str, bytes]] = collections.deque()
         # Outcomes that need a request each. They keep their slots, so they cannot pile up.
         self.singles: collections.deque[tuple[str, Json, bytes]] = collections.deque()
-        self.is_interruptible = True  # the taker is joining the group or polling
+        self.has_joined = False
+        self.is_polling = False
         self.is_taker_away = False  # it is polling or pausing, so it will not carry acknowledgments soon
         self.has_taker_ended = False
+        self.has_settler_ended = False
         self.is_bus_closed = False
         self.n_dropped = 0
         self.error: BaseException | None = None
@@ -112,6 +133,23 @@ class Worker:
     def stop(self) -> None:
         self.is_stopping = True
         self.alarm.put(None)
+
+    def request_stop(self, by_signal: bool = False) -> None:
+        self.has_request = True
+        self.has_signal |= by_signal
+        self.stop()
+
+    def is_stop_requested(self) -> bool:
+        return self.has_request or (self.flag is not None and self.flag.is_set())
+
+    def await_signals(self, seconds: float) -> None:
+        """Returns when a stop is requested, or else after `seconds` and after the thread of run() has handled its pending signals."""
+        deadline = time.monotonic() + seconds
+        while not self._should_stop() and time.monotonic() < deadline:
+            time.sleep(TICK / 5)
+        self.alarm.put(is_awake := threading.Event())
+        while not self._should_stop() and not is_awake.wait(TICK):
+            pass
 
     def fail(self, error: BaseException) -> None:
         with self.lock:
@@ -127,8 +165,11 @@ class Worker:
         try:
             while not self._should_stop():
                 with contextlib.suppress(queue.Empty):
-                    self.alarm.get(timeout=None if self.flag is None else TICK)
+                    if is_awake := self.alarm.get(timeout=None if self.flag is None else TICK):
+                        is_awake.set()
         finally:
+            if self.has_signal:
+                self._announce_stop()
             self._end_taker(taker)
             settler.join()
             self.is_settled.set()
@@ -136,31 +177,87 @@ class Worker:
                 self.extender.shut_down(socket.SHUT_RDWR)
                 extender.join(TICK)
             for connection in self.taker, self.settler, self.extender:
-                connection.transport.close()
+                connection.close()
         if self.n_dropped:
             log.error('the outcomes of %d jobs did not reach headwayd, so these jobs may run again', self.n_dropped)
         if self.error is not None:
             raise self.error
 
-    def finish(self, job: Job, result: Any = None, error: BaseException | None = None, release: bool = False) -> None:
+    def _announce_stop(self) -> None:
+        with self.lock:
+            n_running, n_finished = len(self.running), len(self.acks) + len(self.singles)
+        if n_running or n_finished:
+            what = _count(n_running, 'running job') if n_running else f'headwayd to confirm {_count(n_finished, "finished job")}'
+            log.warning('waiting for %s; send the signal again to stop at once', what)
+
+    def _judge(self, job: Job, error: BaseException) -> Json:
+        """Returns the members of a nack."""
+        members = to_nack(error)
+        # The signal that stops the worker may have ended a program of the handler too.
+        if self.is_stop_requested() and not is_deliberate(error):
+            if not job.cancelled.is_set():
+                log.warning('job %d is returned without losing an attempt, because it failed during a stop: %s', job.id, members['reason'])
+            return {'release': True}
+        if not isinstance(error, Retry) and not job.cancelled.is_set():
+            log.error('attempt %d of job %d failed: %s', job.attempt, job.id, members['reason'],
+                      exc_info=None if is_deliberate(error) else error)
+        return members
+
+    def finish(self, job: Job, result: Any = None, error: BaseException | None = None) -> bool:
+        """Returns whether this frees a slot, which the end of an abandoned handler does not."""
         text = b''
         if error is None and result is not None:
             try:
-                text = encode(result, RESULT_MAX_BYTES)
+                text = _encode_result(job, result)
             except Exception as refusal:
                 # A further attempt would repeat the work and end in the same way.
                 error = PermanentFailure(f'the result cannot be stored: {refusal}')
-        nack = {'release': True} if release else None if error is None else _describe_failure(job, error)
+        nack = None if error is None else self._judge(job, error)
         with self.lock:
-            del self.running[job._receipt]
-            self.unconfirmed.add(job._receipt)
-            if nack is None:
-                self.acks.append((job._receipt, text))
-                self.can_take.notify()
+            if has_slot := job not in self.abandoned:
+                del self.running[job._receipt]
             else:
-                self.singles.append((job._receipt, nack, b''))
-            if nack is not None or self._is_settler_to_ack():
-                self.can_settle.notify()
+                self.abandoned.remove(job)
+                if nack is not None:
+                    return False
+                if self.has_settler_ended:
+                    threading.Thread(target=self._acknowledge_alone, args=(job, text), name='headway-worker', daemon=True).start()
+                    return False
+            self._add_outcome(job._receipt, nack, text)
+        return has_slot
+
+    def abandon(self, job: Job) -> bool:
+        """Frees the slot of a job whose handler goes on. Returns False if it has finished meanwhile."""
+        with self.lock:
+            if self.running.get(job._receipt) is not job:
+                return False
+            del self.running[job._receipt]
+            self.abandoned.add(job)
+            self._add_outcome(job._receipt, {'release': True})  # a cancelled job has its lease until then
+            if len(self.abandoned) >= max(self.concurrency, ABANDONED_MIN):
+                self.fail(Error(f'{len(self.abandoned)} abandoned handlers of group "{self.group}" are still running; '
+                                'only a restart of the process ends them', 'handlers_stuck'))
+        return True
+
+    def _add_outcome(self, receipt: str, nack: Json | None, result: bytes = b'') -> None:
+        self.unconfirmed.add(receipt)
+        if nack is None:
+            self.acks.append((receipt, result))
+            self.can_take.notify()
+        else:
+            self.singles.append((receipt, nack, b''))
+        if nack is not None or self._is_settler_to_ack():
+            self.can_settle.notify()
+
+    def _acknowledge_alone(self, job: Job, result: bytes) -> None:
+        """For an abandoned handler that returns after the end of the worker."""
+        call = fetch('POST', f'{self.path}/ack', {'receipts': [job._receipt], **({'result': decode(result)} if result else {})},
+                     is_repeatable=True)
+        try:
+            with contextlib.closing(connect(self.endpoint)) as connection:
+                carry_out(with_retries(call, self.retry_for), connection.send)
+        except Error as error:
+            log.error('the late result of job %d did not reach headwayd: %s', job.id, error)
 
     def _should_stop(self) -> bool:
         return self.is_stopping or (self.flag is not None and self.flag.is_set())
@@ -217,11 +314,22 @@ class Worker:
 
     def _cancel(self, receipts: list[str]) -> None:
         with self.lock:
-            for job in filter(None, map(self.running.get, receipts)):
+            jobs = [job for job in map(self.running.get, receipts) if job is not None and not job._is_interrupted]
+            for job in jobs:
+                job._is_interrupted = True
                 if not job.cancelled.is_set():
                     job.cancelled.set()
                     if job._on_cancel is not None:
                         job._on_cancel()
+        if jobs:
+            timer = threading.Timer(ABANDON_AFTER, self._abandon_overdue, [weakref.WeakSet(jobs)])
+            timer.name, timer.daemon = 'headway-worker', True
+            timer.start()
+
+    def _abandon_overdue(self, jobs: weakref.WeakSet[Job]) -> None:
+        for job in list(jobs):
+            if self.running.get(job._receipt) is job:
+                self.runner.abandon(job)
 
     # The taker
 
@@ -229,12 +337,13 @@ class Worker:
         self.is_stopping = True
         with self.lock:
             self.can_take.notify()
-        # headwayd ends a poll when the sending half is closed. Jobs that were already on their way can still be read
-        # and released, whereas closing both halves would leave them leased to nobody.
-        deadline = time.monotonic() + 2
+        can_hang_up = self.endpoint.socket_path is not None
+        deadline = time.monotonic() + HANG_UP_WAIT + (0 if can_hang_up else self.poll_ms / 1000)
         while thread.is_alive():
-            if self.is_interruptible:
-                self.taker.shut_down(socket.SHUT_WR if time.monotonic() < deadline else socket.SHUT_RDWR)
+            if not self.has_joined or (self.is_polling and time.monotonic() >= deadline):
+                self.taker.shut_down(socket.SHUT_RDWR)
+            elif self.is_polling and can_hang_up:
+                self.taker.shut_down(socket.SHUT_WR)
             thread.join(TICK)
         with self.lock:
             self.has_taker_ended = True
@@ -252,7 +361,7 @@ class Worker:
         backoff, is_bus_awaited = Backoff(), False
         while not self._should_stop():
             try:
-                return self.taker.run(_calls.join_group(self.bus, self.group, self.options, is_bus_awaited))
+                return carry_out(_calls.join_group(self.bus, self.group, self.options, is_bus_awaited), self.taker.send)
             except Error as error:
                 is_missing = error.code in ('session_not_found', 'no_such_group', 'closed')
                 if not is_missing and not is_temporary(error):
@@ -262,7 +371,7 @@ class Worker:
 
     def _take_jobs(self) -> None:
         self._join()
-        self.is_interruptible = False
+        self.has_joined = True
         backoff, is_drained = Backoff(), False
         while True:
             with self.lock:
@@ -271,22 +380,22 @@ class Worker:
                 if self._should_stop():
                     return
                 wanted, acks = min(self._count_free_slots(), TAKE_MAX), self._pop_acks()
-                self.is_interruptible = self.is_taker_away = is_drained and not acks
-            wait_ms = POLL_MS if self.is_interruptible else 0
+                self.is_polling = self.is_taker_away = is_drained and not acks
+            wait_ms = self.poll_ms if self.is_polling else 0
             members: Json = {**self.identity, 'max': wanted, 'waitMs': wait_ms, 'untilEmpty': self.until_empty}
             if plain := [receipt for receipt, result in acks if not result]:
                 members['ack'] = plain
             try:
                 answer = self._post(self.taker, 'take', _with_values(members, 'results', acks), wait_ms / 1000)
             except Error as error:
-                self.is_interruptible = is_drained = False
+                self.is_polling = is_drained = False
                 if self._restore_acks(acks, error):
                     continue
                 if not is_temporary(error):
                     return self._give_up(error)
                 self._pause_taker(backoff, error, f'{error}; trying again')
             else:
-                self.is_interruptible, backoff.delay, is_drained = False, 0, len(answer['jobs']) < wanted
+                self.is_polling, backoff.delay, is_drained = False, 0, len(answer['jobs']) < wanted
                 self._confirm(acks)
                 self._accept(answer)
 
@@ -305,7 +414,7 @@ class Worker:
             if self.acks and self._is_settler_to_ack():
                 self.can_settle.notify()
         if jobs:
-            self.start(jobs)
+            self.runner.start(jobs)
         elif self.until_empty and answer.get('empty'):
             self.stop()
 
@@ -320,9 +429,11 @@ class Worker:
                 if self.has_taker_ended and not self.running:
                     deadline = min(deadline, now + self.retry_for)
                     if not self.acks and not self.singles:
+                        self.has_settler_ended = True
                         return
                     if now >= deadline and backoff.delay > 0:
                         self.n_dropped += len(self.acks) + len(self.singles)
+                        self.has_settler_ended = True
                         raise failure
                 has_outcomes = bool(self.singles or (self.acks and self._is_settler_to_ack()))
                 due = min(max(retry_at, now if has_outcomes else now + self.period), deadline)
@@ -414,48 +525,6 @@ class Worker:
             if answer is not None:
                 with self.lock:
                     for job in filter(None, map(jobs.get, answer['expired'])):
-                        if job._receipt in self.running and not job.cancelled.is_set():
+                        if job._receipt in self.running and not job._is_interrupted:
                             log.warning('job %d has lost its lease, so another worker may run it', job.id)
                 self._cancel([receipt for receipt in answer['expired'] + answer['cancelled'] if receipt in jobs])
-
-
-class _Signals:
-    """SIGTERM and SIGINT, which exist once per process, however many workers share its event loop."""
-
-    def __init__(self) -> None:
-        self.workers: list[Worker] = []
-        self.previous: dict[int, Any] = {}
-        self.pid = 0
-        self.has_come = False
-
-    def _handle(self, number: int, _frame: object) -> None:
-        # A process that a handler has forked inherits this function, and must still be able to be terminated.
-        if self.has_come or self.pid != os.getpid():
-            signal.signal(number, signal.SIG_DFL)
-            signal.raise_signal(number)
-            os._exit(128 + number)  # the first process of a container is immune to the default action
-        self.has_come = True
-        for worker in self.workers:
-            worker.stop()
-
-    @contextlib.contextmanager
-    def stopping(self, worker: Worker) -> Iterator[None]:
-        if worker.flag is not None or threading.current_thread() is not threading.main_thread():
-            yield
-            return
-        if not self.workers or self.pid != os.getpid():
-            self.workers, self.pid, self.has_come = [], os.getpid(), False
-            self.previous = {number: signal.signal(number, self._handle) for number in (signal.SIGTERM, signal.SIGINT)}
-        self.workers.append(worker)
-        if self.has_come:
-            worker.stop()
-        try:
-            yield
-        finally:
-            self.workers.remove(worker)
-            if not self.workers:
-                for number, previous in self.previous.items():
-                    signal.signal(number, signal.SIG_DFL if previous is None else previous)
-
-
-signals = _Signals()

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// What a value that a handler has thrown means for its job. Anything can be thrown.
+import { constants } from 'node:os';
+import { inspect, types } from 'node:util';
+
+import { PermanentFailure, Retry } from './errors.js';
+
+/** headwayd keeps 4096 bytes. */
+const REASON_CHARACTERS_MAX = 4096;
+const CAUSES_MAX = 16;
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+
+export function isDeliberate(thrown: unknown): thrown is Error {
+  return thrown instanceof PermanentFailure || thrown instanceof Retry;
+}
+
+function isError(value: unknown): value is Error & Record<string, unknown> {
+  return value instanceof Error || types.isNativeError(value);
+}
+
+/** `thrown`, its chain of causes, and the members of any AggregateError among them. */
+function withCauses(thrown: unknown): unknown[] {
+  const found = new Set([thrown]);
+  for (const value of found) {
+    const members = value instanceof AggregateError && Array.isArray(value.errors) ? value.errors : [];
+    for (const cause of isError(value) ? [...members, value.cause] : []) {
+      if (cause !== undefined && found.size < CAUSES_MAX)
+        found.add(cause);
+    }
+  }
+  return [...found];
+}
+
+function describeOne(value: unknown): string {
+  if (isDeliberate(value))
+    return String(value.message);
+  return isError(value) || typeof value === 'string' ? String(value) : inspect(value);
+}
+
+/** A reason must be well-formed text without NUL. */
+export function describe(thrown: unknown): string {
+  let text = '';
+  try {
+    for (const part of withCauses(thrown).map(describeOne)) {
+      // Many errors quote the message of their cause.
+      if (!text.includes(part.replace(/^\w*Error: /, '')) || text === '')
+        text += text === '' ? part : `; caused by ${part}`;
+    }
+  } catch {
+    text = 'the handler threw a value that cannot be shown';
+  }
+  if (text.length > REASON_CHARACTERS_MAX)
+    text = `${text.slice(0, REASON_CHARACTERS_MAX / 2)}…${text.slice(1 - REASON_CHARACTERS_MAX / 2)}`;
+  return text.replace(/[\0\p{Surrogate}]/gu, '\ufffd');
+}
+
+/** Whether a program that the handler has started was ended by a signal that may be on its way to the worker too. */
+export function tellsOfStopSignal(thrown: unknown): boolean {
+  try {
+    return withCauses(thrown).filter(isError).some(({ signal, code, status }) =>
+      STOP_SIGNALS.some((name) => signal === name || [code, status].includes(128 + constants.signals[name])));
+  } catch {
+    return false;
+  }
+}

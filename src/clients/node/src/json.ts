@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// Converts values to JSON and back, and notices where JSON.stringify() and JSON.parse() would change them.
+import { randomUUID } from 'node:crypto';
+import { types } from 'node:util';
+
+import { HeadwayError } from './errors.js';
+import type { Data, Warn } from './types.js';
+
+/** headwayd parses 128 levels, and a request puts two around a result or a progress. */
+const VALUE_DEPTH_MAX = 126;
+/** Before version 21, Node.js can neither read nor write the digits of a number, so a BigInt passes as a string with this prefix. */
+const MARK = `bigint:${randomUUID()}:`;
+const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
+/** Every integer with fewer digits is exact as a number. */
+const LONG_INTEGER = /(?:^|[:,[\s])-?\d{16}/;
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+function nameOf(value: object): string {
+  const name = value.constructor?.name || Object.prototype.toString.call(value).slice(8, -1);
+  return `${/^[AEIO]/.test(name) ? 'an' : 'a'} ${name}`;
+}
+
+function hasGetters(prototype: object | null): boolean {
+  return prototype !== null && Object.getPrototypeOf(prototype) !== null &&
+    (Object.values(Object.getOwnPropertyDescriptors(prototype)).some(({ get }) => get) || hasGetters(Object.getPrototypeOf(prototype)));
+}
+
+/** Whether the content of an object is not in the enumerable properties, which are all that JSON has. */
+function hidesContent(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value);
+  if (prototype === Object.prototype || prototype === null || Array.isArray(value) || types.isTypedArray(value))
+    return false;
+  if (value instanceof Error || types.isNativeError(value))
+    return !Object.keys(value).includes('message');
+  if (types.isBoxedPrimitive(value))
+    return types.isSymbolObject(value);
+  if (Symbol.iterator in value || Symbol.asyncIterator in value)
+    return Symbol.asyncIterator in value || Object.keys(value).length === 0;
+  return Object.keys(value).length === 0 && (Symbol.toStringTag in value || hasGetters(prototype));
+}
+
+/** `value` is what `toJSON()` has made of `original`. */
+function findLoss(original: unknown, value: unknown): string | undefined {
+  if (typeof value === 'object')
+    return value === null ? original instanceof Date ? 'an invalid Date' : undefined : hidesContent(value) ? nameOf(value) : undefined;
+  return typeof value === 'symbol' ? 'a symbol' : undefined;
+}
+
+function isDeeperThan(levels: number, value: unknown): boolean {
+  return typeof value === 'object' && value !== null &&
+    (levels === 0 || Object.values(value).some((member) => isDeeperThan(levels - 1, member)));
+}
+
+/** The conversions of one client. */
+export class Codec {
+  readonly #hasBigInt: boolean;
+  readonly #warn: Warn;
+  #hasWarned = false;
+
+  constructor(hasBigInt: boolean, warn: Warn) {
+    this.#hasBigInt = hasBigInt;
+    this.#warn = warn;
+  }
+
+  /** A part that would lose its content is refused, or else described to `onLoss`. */
+  encode(what: string, value: unknown, onLoss?: (message: string) => void): string {
+    const hasBigInt = this.#hasBigInt;
+    let isMarked = false;
+    let loss: string | undefined;
+    function replace(this: Record<string, unknown>, key: string, member: unknown): unknown {
+      if (typeof member === 'string')
+        return member;
+      if (typeof member === 'number' && !Number.isFinite(member))
+        throw new TypeError(`it contains ${member}`);
+      if (member instanceof Map || member instanceof Set || member instanceof Promise)
+        throw new TypeError(`it contains ${nameOf(member)}`);
+      if (typeof member === 'bigint') {
+        if (!hasBigInt)
+          throw new TypeError('it contains a BigInt, which needs the option bigInt of the client');
+        isMarked = true;
+        return MARK + member;
+      }
+      loss ??= findLoss(member === null ? this[key] : member, member);
+      return member;
+    }
+    try {
+      const text = JSON.stringify(value, replace) as string | undefined;
+      if (text === undefined)
+        throw new TypeError(`its type is ${typeof value}`);
+      if (loss !== undefined && onLoss === undefined)
+        throw new TypeError(`it contains ${loss}, whose content would be lost`);
+      if (loss !== undefined)
+        onLoss?.(`contains ${loss}, whose content is lost in JSON`);
+      return isMarked ? text.replace(MARKED, '$1') : text;
+    } catch (cause) {
+      const reason = cause instanceof Error ? `: ${cause.message}` : '';
+      throw new HeadwayError('invalid_json', `${what} cannot be converted to JSON${reason}`, { cause });
+    }
+  }
+
+  /** Results and progress share a request with those of other jobs, which headwayd would refuse as a whole. */
+  encodeLimited(what: string, value: unknown, maxBytes: number, onLoss: (message: string) => void): string {
+    const text = this.encode(what, value, onLoss);
+    const size = Buffer.byteLength(text);
+    if (size > maxBytes)
+      throw new HeadwayError('too_large', `${what} has ${size} bytes as JSON; the limit is ${maxBytes}`);
+    if (size > 2 * VALUE_DEPTH_MAX && isDeeperThan(VALUE_DEPTH_MAX, JSON.parse(text)))
+      throw new HeadwayError('too_large', `${what} has more than ${VALUE_DEPTH_MAX} levels of nesting`);
+    return text;
+  }
+
+  decode(text: string, status = 200): Data {
+    let value;
+    try {
+      value = JSON.parse(text);
+    } catch (cause) {
+      throw new HeadwayError('invalid_answer', 'the answer is not JSON; is this the address of headwayd?', { status, cause });
+    }
+    if (this.#hasWarned || !LONG_INTEGER.test(text))
+      return value;
+    let rounded: string | undefined;
+    const marked = text.replace(STRING_OR_NUMBER, (token) => {
+      if (!/^-?\d{16,}$/.test(token) || String(Number(token)) === token)
+        return token;
+      rounded ??= token;
+      return `"${MARK}${token}"`;
+    });
+    if (rounded === undefined)
+      return value;
+    if (this.#hasBigInt)
+      return JSON.parse(marked, (_key, member) => typeof member === 'string' && member.startsWith(MARK) ? BigInt(member.slice(MARK.length)) : member);
+    this.#hasWarned = true;
+    this.#warn(`an integer of ${rounded.replace('-', '').length} digits was rounded; to get such integers as a BigInt, use new Client({ bigInt: true })`);
+    return value;
+  }
+}

@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""Converts the arguments of calls. One of a plausible wrong type is understood or refused, but never misread."""
+from __future__ import annotations
+
+import datetime
+import math
+import operator
+import re
+from typing import Any, Iterable, Mapping, Union
+
+from ._types import Error, Json, to_ms
+
+Moment = Union[datetime.datetime, datetime.date, datetime.timedelta, float, str, None]
+Names = Union[str, Iterable[str], None]
+Ids = Union[int, Iterable[int], None]
+
+# Keywords that people try, with what they need instead.
+_GUESSES = {
+    'timeout': 'timeout_ms, which limits each attempt of the group and also takes a timedelta',
+    'retry': 'attempts or retry_ms', 'retries': 'attempts', 'max_retries': 'attempts', 'retry_delay': 'retry_ms',
+    'lease_ms': 'lease of work(), in seconds', 'keep': 'keep_seconds or keep_bytes',
+}
+_TIMING = {'delay': 'delay', 'delay_ms': 'delay', 'countdown': 'delay', 'at': 'at', 'eta': 'at', 'every': 'every', 'every_ms': 'every'}
+
+
+def refuse_timing(keywords: Iterable[str]) -> None:
+    for name in keywords:
+        if name in _TIMING:
+            raise TypeError(f'publishing has no keyword {name}; to publish later, use schedule(bus, topic, data, {_TIMING[name]}=…)')
+
+
+def check_flag(name: str, value: Any) -> bool:
+    """A string such as "false" from the environment would count as true."""
+    if isinstance(value, str) and value.lower() not in ('', '1', 'true', 'yes', 'on'):
+        raise TypeError(f'{name} is {value!r}; expected True or False')
+    return bool(value)
+
+
+def check_count(name: str, value: Any) -> Any:
+    """In a URL, True would become 1 and False would vanish."""
+    if isinstance(value, bool):
+        raise TypeError(f'{name} is {value!r}; expected a number')
+    return value
+
+
+def to_list(names: Names) -> list[str] | None:
+    if names is None:
+        return None
+    items = [names] if isinstance(names, (str, bytes)) else list(names)
+    if not all(isinstance(item, str) for item in items):
+        raise TypeError(f'expected a string or several strings, not {items!r:.80}')
+    return items
+
+
+def to_ids(ids: Ids) -> list[int] | None:
+    """Digits in a string, as from a URL or a command line, are one id."""
+    if ids is None:
+        return None
+    numbers = []
+    given: Any = ids
+    for item in given if isinstance(given, Iterable) and not isinstance(given, (str, bytes, bytearray)) else [given]:
+        if isinstance(item, str) and re.fullmatch(r'[0-9]{1,20}', item):
+            numbers.append(int(item))
+        elif isinstance(item, bool) or not hasattr(item, '__index__'):
+            raise TypeError(f'an id is {item!r:.80}; expected the number that publish() has returned')
+        else:
+            numbers.append(operator.index(item))
+    return numbers
+
+
+def to_timestamp(name: str, moment: Any) -> float:
+    """A date is its midnight in local time, and a number is in seconds since 1970."""
+    if hasattr(moment, 'timestamp'):
+        return float(moment.timestamp())
+    if isinstance(moment, datetime.date):
+        return datetime.datetime.combine(moment, datetime.time()).timestamp()
+    # A smaller number is meant as a duration, and a larger one as milliseconds.
+    if isinstance(moment, (int, float)) and 1e9 <= moment < 1e11:
+        return moment
+    raise TypeError(f'{name} is {moment!r}; expected a datetime, or seconds since 1970')
+
+
+def _to_time_parameter(name: str, moment: Moment) -> str | None:
+    if moment is None or isinstance(moment, str):
+        return moment
+    if isinstance(moment, datetime.timedelta):
+        return f'{round(abs(moment.total_seconds()) * 1000)}ms'
+    return f'@{to_timestamp(name, moment):.3f}'
+
+
+def selection(topics: tuple[str, ...], types: Names, since: Moment = None, until: Moment = None, values: bool = False,
+              **counts: Any) -> Json:
+    """The parameters that select events."""
+    if not all(isinstance(topic, str) for topic in topics):
+        raise TypeError('a topic pattern must be a string; pass several as separate arguments')
+    names = to_list(types)
+    if names is not None and (not names or any(not name or ',' in name for name in names)):
+        raise ValueError(f'types is {names!r}; expected at least one name, and no commas')
+    return {'topic': topics, 'types': names and ','.join(names), 'since': _to_time_parameter('since', since),
+            'until': _to_time_parameter('until', until), 'values': check_flag('values', values),
+            **{name: check_count(name, value) for name, value in counts.items()}}
+
+
+def to_options(keywords: Mapping[str, Any]) -> Json:
+    """Converts the options of a bus or a group. The result can be used repeatedly, which an iterator among them could not."""
+    options = {}
+    for name, value in keywords.items():
+        if name in _GUESSES and value is not None:
+            raise Error(f'there is no option {name}; use {_GUESSES[name]}', 'invalid_option')
+        if name in ('topics', 'types'):
+            value = to_list(value)
+        elif isinstance(value, datetime.timedelta) and name.endswith(('_ms', '_seconds')):
+            value = to_ms(name, value) if name.endswith('_ms') else math.ceil(to_ms(name, value) / 1000)
+        options[name] = value
+    return options

@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""What the exception of a handler means for its job."""
+from __future__ import annotations
+
+import signal
+import subprocess
+import traceback
+
+from ._types import Json, PermanentFailure, Retry
+
+REASON_MAX = 8192  # characters; headwayd keeps the start and the end of a longer reason too
+CAUSES_MAX = 16
+
+# As subprocess and as a shell report them.
+_STOP_STATUSES = {status for number in (signal.SIGINT, signal.SIGTERM) for status in (-number, 128 + number)}
+
+
+def is_deliberate(error: BaseException) -> bool:
+    return isinstance(error, (PermanentFailure, Retry))
+
+
+def _with_causes(error: BaseException) -> list[BaseException]:
+    """The exceptions that a traceback would show. A deliberate one has only the cause that the handler has named."""
+    found, pending = list[BaseException](), [error]
+    while pending and len(found) < CAUSES_MAX:
+        error = pending.pop()
+        if any(error is other for other in found):
+            continue
+        found.append(error)
+        cause = error.__cause__ if error.__suppress_context__ or is_deliberate(error) else error.__context__
+        members = getattr(error, 'exceptions', ()) if any(kind.__name__ == 'BaseExceptionGroup' for kind in type(error).__mro__) else ()
+        pending += [other for other in (cause, *reversed(members)) if other is not None]
+    return found
+
+
+def tells_of_stop_signal(error: BaseException) -> bool:
+    """Whether a program that the handler has started was ended by a signal that may be on its way to the worker too."""
+    return any(isinstance(cause, subprocess.CalledProcessError) and cause.returncode in _STOP_STATUSES for cause in _with_causes(error))
+
+
+def _describe(error: BaseException) -> str:
+    text = ''.join(traceback.format_exception_only(type(error), error)).strip()
+    return text.partition(': ')[2] or text if is_deliberate(error) else text
+
+
+def to_nack(error: BaseException) -> Json:
+    text = '; caused by '.join(map(_describe, _with_causes(error)))
+    if len(text) > REASON_MAX:
+        text = f'{text[:REASON_MAX // 2]}…{text[-REASON_MAX // 2:]}'
+    members: Json = {'reason': text.replace('\0', ' ').encode(errors='replace').decode()}
+    if isinstance(error, PermanentFailure):
+        members['retry'] = False
+    elif isinstance(error, Retry) and error.delay_ms is not None:
+        members['delayMs'] = error.delay_ms
+    return members

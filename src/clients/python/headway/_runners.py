@@ -1,0 +1,245 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+"""The two ways to run handlers: in threads, and as tasks of an event loop.
+
+Each job gets a copy of the context variables of the caller of work(). No exception of a handler outlives the `except` clause
+that reports it, because its traceback keeps all local variables of the handler, and in a cycle would wait for the garbage
+collector.
+"""
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures
+import contextlib
+import contextvars
+import functools
+import inspect
+import queue
+import sys
+import threading
+import time
+import traceback
+import types
+from typing import Any, Awaitable, Callable, Generator
+
+from ._failures import is_deliberate, tells_of_stop_signal
+from ._signals import signals
+from ._types import Job, log
+from ._worker import ABANDON_AFTER, Runner, Worker
+
+# Seconds for which a failure waits for the stop signal that has ended a program of the handler.
+SIGNAL_GRACE = 0.25
+
+_NOT_BLOCKING = 'the handler must be an ordinary function; for an async one, use AsyncClient'
+_NOT_ASYNC = 'the handler must be an async function; for an ordinary one, use Client'
+
+
+def _check_handler(handler: object, message: str) -> None:
+    if not callable(handler):
+        raise TypeError(message)
+    if inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
+        raise TypeError('the handler must not be a generator; return its result, and report steps with job.progress()')
+
+
+def _format_thread(ident: int | None) -> str:
+    frame = sys._current_frames().get(ident or 0)
+    return '' if frame is None else ''.join(traceback.format_stack(frame))
+
+
+def _format_coroutine(coroutine: Any) -> str:
+    """Task.print_stack() shows only the outermost frame."""
+    frames = []
+    while frame := getattr(coroutine, 'cr_frame', None) or getattr(coroutine, 'gi_frame', None):
+        frames.append((frame, frame.f_lineno))
+        coroutine = getattr(coroutine, 'cr_await', None) or getattr(coroutine, 'gi_yieldfrom', None)
+    return ''.join(traceback.StackSummary.extract(iter(frames)).format())
+
+
+def _log_abandonment(job: Job, stack: str) -> None:
+    log.error('the handler of job %d is abandoned, because it goes on %d s after the job was cancelled, timed out or lost its lease; '
+              'it is at:\n%s', job.id, ABANDON_AFTER, stack.rstrip())
+
+
+class Threads:
+    """Runs the jobs of a worker in `concurrency` threads, and replaces a thread whose handler is abandoned."""
+
+    def __init__(self, handler: Callable[[Job], object], make_worker: Callable[[Runner], Worker]) -> None:
+        _check_handler(None if inspect.iscoroutinefunction(handler) else handler, _NOT_BLOCKING)
+        self.handler = handler
+        self.context = contextvars.copy_context()
+        self.ready: queue.SimpleQueue[Job | None] = queue.SimpleQueue()
+        self.threads: dict[Job, int] = {}
+        self.worker = make_worker(self)
+
+    def start(self, jobs: list[Job]) -> None:
+        for job in jobs:
+            self.ready.put(job)
+
+    def abandon(self, job: Job) -> None:
+        stack = _format_thread(self.threads.get(job))
+        with self.worker.lock:  # so that the new thread is there before the worker ends
+            if self.worker.abandon(job):
+                _log_abandonment(job, stack)
+                self._add_thread()
+
+    def _add_thread(self) -> None:
+        # The end of the program does not wait for a daemon thread.
+        threading.Thread(target=self._serve, name='headway-handler', daemon=True).start()
+
+    def _serve(self) -> None:
+        while self._attempt(self.ready.get()):
+            pass
+
+    def _attempt(self, job: Job | None) -> bool:
+        """Returns whether the thread is still needed."""
+        if job is None:
+            return False
+        self.threads[job] = threading.get_ident()
+        try:
+            result = self.context.copy().run(self.handler, job)
+            if inspect.iscoroutine(result):
+                result.close()
+                self.worker.fail(mistake := TypeError(_NOT_BLOCKING))
+                raise mistake
+        except BaseException as error:
+            if not isinstance(error, Exception):
+                self.worker.fail(error)
+            elif not is_deliberate(error):
+                self.worker.await_signals(SIGNAL_GRACE if tells_of_stop_signal(error) else 0)
+            return self.worker.finish(job, error=error)
+        else:
+            return self.worker.finish(job, result)
+        finally:
+            del self.threads[job]
+
+    def run(self) -> None:
+        try:
+            for _ in range(self.worker.concurrency):
+                self._add_thread()
+            with signals.stopping(self.worker, is_blocking=True):
+                try:
+                    self.worker.run()
+                finally:
+                    if self.worker.has_signal:
+                        time.sleep(signals.window_left())
+        finally:
+            for _ in range(self.worker.concurrency):
+                self.ready.put(None)
+
+
+class Tasks:
+    """Runs the jobs of a worker as tasks of the current event loop."""
+
+    def __init__(self, handler: Callable[[Job], Awaitable[object]], make_worker: Callable[[Runner], Worker]) -> None:
+        _check_handler(handler, 'the handler must be an async function')
+        self.handler = handler
+        self.loop = asyncio.get_running_loop()
+        self.thread = threading.get_ident()
+        self.context = contextvars.copy_context()
+        self.tasks: dict[Job, asyncio.Task[None]] = {}
+        self.awaited: dict[Job, Awaitable[object]] = {}
+        self.is_aborted = False
+        self.is_over = False
+        self.worker = make_worker(self)
+
+    def start(self, jobs: list[Job]) -> None:
+        self.loop.call_soon_threadsafe(self._start, jobs, context=self.context)
+
+    def _start(self, jobs: list[Job]) -> None:
+        for job in jobs:
+            self.tasks[job] = task = self.loop.create_task(self._attempt(job))
+            task.add_done_callback(functools.partial(self._forget, job))
+            job._on_cancel = functools.partial(self.loop.call_soon_threadsafe, task.cancel)
+            if self.is_aborted or job.cancelled.is_set():
+                task.cancel()
+
+    def abandon(self, job: Job) -> None:
+        """A handler that blocks the event loop keeps its slot, because no other job could run in it."""
+        awaited = self.awaited.get(job)
+        if getattr(awaited, 'cr_running', False):
+            log.error('the handler of job %d blocks the event loop, so no other job can run; it is at:\n%s', job.id,
+                      _format_thread(self.thread).rstrip())
+        with contextlib.suppress(RuntimeError):  # the loop is closed
+            self.loop.call_soon_threadsafe(self._abandon, job)
+
+    def _abandon(self, job: Job) -> None:
+        if self.worker.abandon(job):
+            _log_abandonment(job, _format_coroutine(self.awaited.get(job)))
+
+    @types.coroutine
+    def _await(self, job: Job, awaited: Awaitable[object]) -> Generator[Any, Any, object]:
+        """Like `await`, but leaves an abandoned handler behind when asyncio.run() cancels the remaining tasks and waits for them."""
+        steps = awaited if inspect.isgenerator(awaited) else awaited.__await__()
+        resume = functools.partial(steps.send, None)
+        try:
+            while True:
+                future = resume()
+                try:
+                    resume = functools.partial(steps.send, (yield future))
+                except BaseException as error:
+                    if isinstance(error, GeneratorExit) or (self.is_over and isinstance(error, asyncio.CancelledError)):
+                        raise
+                    resume = functools.partial(steps.throw, error)
+        except StopIteration as end:
+            return end.value
+        finally:
+            future = None  # it may have the exception, whose traceback has this frame
+            del resume
+
+    async def _attempt(self, job: Job) -> None:
+        try:
+            awaited = self.handler(job)
+            if not inspect.isawaitable(awaited):
+                self.worker.fail(mistake := TypeError(_NOT_ASYNC))
+                raise mistake
+            self.awaited[job] = awaited
+            result = await self._await(job, awaited)
+        except GeneratorExit:
+            raise
+        except BaseException as error:
+            if not isinstance(error, (Exception, asyncio.CancelledError)):
+                self.worker.fail(error)
+            elif not is_deliberate(error) and tells_of_stop_signal(error) and not self.worker.is_stop_requested():
+                with contextlib.suppress(asyncio.CancelledError):
+                    await asyncio.sleep(SIGNAL_GRACE)
+            self.worker.finish(job, error=error)
+        else:
+            self.worker.finish(job, result)
+
+    def _forget(self, job: Job, task: asyncio.Task[None]) -> None:
+        job._on_cancel = None
+        del self.tasks[job]
+        self.awaited.pop(job, None)
+        # A task that is cancelled before its first step has run none of its code.
+        if task.cancelled():
+            self.worker.finish(job, error=asyncio.CancelledError())
+
+    async def run(self) -> None:
+        outcome: concurrent.futures.Future[BaseException | None] = concurrent.futures.Future()
+
+        def run_worker() -> None:
+            error = None
+            try:
+                self.worker.run()
+            except BaseException as failure:
+                error = failure
+            if self.worker.has_signal:
+                time.sleep(signals.window_left())
+            outcome.set_result(error)
+
+        ended = asyncio.wrap_future(outcome)
+        with signals.stopping(self.worker):
+            threading.Thread(target=run_worker, name='headway-worker', daemon=True).start()
+            try:
+                error = await asyncio.shield(ended)
+            except asyncio.CancelledError:
+                self.is_aborted = True
+                self.worker.request_stop()
+                for job, task in self.tasks.items():
+                    job.cancelled.set()
+                    task.cancel()
+                await asyncio.shield(ended)
+                raise
+            finally:
+                self.is_over = ended.done()
+        if error is not None:
+            raise error
