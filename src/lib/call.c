@@ -114,6 +114,19 @@ fail (HwCall *self, GError *error)
   finish (self);
 }
 
+static void call_method (HwCall *self);
+
+static void
+ask_again (HwCall *self)
+{
+  if (self->yield != NULL)
+    self->yield (self, self->user_data);
+  else if (hw_link_is_http (hw_pump_get_link (self->pump)))
+    attempt (self);
+  else
+    call_method (self);
+}
+
 /* --- D-Bus ---------------------------------------------------------------------------------- */
 
 static void on_reply (GObject *source, GAsyncResult *result, gpointer user_data);
@@ -151,7 +164,7 @@ on_reply (GObject *source, GAsyncResult *result, gpointer user_data)
 
   reply = hw_remote_finish (&self->remote, result, self->dbus.signature, &error);
   if (reply != NULL && self->dbus.read_page != NULL && self->dbus.read_page (self, reply))
-    call_method (self);
+    ask_again (self);
   else if (reply != NULL)
     {
       if (self->result == NULL)
@@ -200,7 +213,7 @@ on_answer (GObject *session, GAsyncResult *result, gpointer user_data)
   body = g_utf8_make_valid (length > 0 ? data : "", (gssize) length);
   if (status / 100 != 2)
     {
-      fail (self, hw_failure_add_retry (hw_failure_from_json (status, body),
+      fail (self, hw_failure_add_retry (hw_web_convert_refusal (self->pump, status, body),
                                         self->module->get_retry_after_ms (session, result)));
       return;
     }
@@ -209,7 +222,7 @@ on_answer (GObject *session, GAsyncResult *result, gpointer user_data)
                                            : g_variant_ref_sink (g_variant_new_string (body));
   else if (self->http.read_page (self, body))
     {
-      attempt (self);
+      ask_again (self);
       return;
     }
   finish (self);
@@ -240,6 +253,13 @@ send_request (HwCall *self)
   self->module =
     hw_web_send (self->pump, &request, self->cancellable, on_answer, self, &self->error);
   set_timer (self, HW_CALL_TIMEOUT_MS, on_silence);
+}
+
+void
+hw_call_hang_up (HwCall *self)
+{
+  if (self->module != NULL && self->cancellable != NULL)
+    self->module->hang_up (self->cancellable);
 }
 
 /* --- Attempts ------------------------------------------------------------------------------- */

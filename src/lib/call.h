@@ -35,7 +35,10 @@ struct _HwCall
 
   /* A wait outlasts a restart of headwayd, and holds up no other call. */
   gboolean is_wait;
-  gint64 deadline_us; /* of a wait */
+  gint64 deadline_us;                              /* of a wait */
+  void (*limit_wait) (HwCall *call, guint max_ms); /* of a wait: shortens its next request */
+  HwCallFunc
+    yield; /* nullable: runs instead of a further request, and starts the call again later */
   /* (nullable): gets each reply of an operation, (transfer full). TRUE: call again. */
   gboolean (*take_reply) (HwCall *call, GVariant *reply);
   GVariant *pending; /* owned, nullable: what that function has yet to ask for */
@@ -83,6 +86,8 @@ struct _HwCall
 
 /* Never calls @func before it returns. */
 void hw_call_start (HwCall *self, HwPump *pump, HwCallFunc func, gpointer user_data);
+/* Over HTTP, half-closes the connection, so that headwayd answers a long poll at once. */
+void hw_call_hang_up (HwCall *self);
 /* Gives up without calling the function. Idempotent. */
 void hw_call_stop (HwCall *self);
 void hw_call_free (HwCall *self);

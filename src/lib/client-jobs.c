@@ -63,12 +63,21 @@ select_first_ids (GVariantDict *request, GVariant *ids)
 }
 
 static void
-set_wait (GVariantDict *request, gint64 deadline_us)
+set_wait (GVariantDict *request, gint64 deadline_us, guint max_ms)
 {
   gint64 left_ms = (deadline_us - g_get_monotonic_time ()) / G_TIME_SPAN_MILLISECOND;
-  g_autofree char *text = g_strdup_printf ("%dms", (int) CLAMP (left_ms, 0, WAIT_MS_MAX));
+  g_autofree char *text = g_strdup_printf ("%dms", (int) CLAMP (left_ms, 0, max_ms));
 
   g_variant_dict_insert (request, "wait", "s", text);
+}
+
+static void
+limit_wait (HwCall *call, guint max_ms)
+{
+  g_auto (GVariantDict) request = G_VARIANT_DICT_INIT (call->request);
+
+  set_wait (&request, call->deadline_us, max_ms);
+  hw_call_set_request (call, g_variant_dict_end (&request));
 }
 
 static gboolean
@@ -109,7 +118,7 @@ take_page (HwCall *call, GVariant *reply)
       g_variant_dict_insert (&page, "more", "b", TRUE);
     }
   if (call->is_wait)
-    set_wait (&request, call->deadline_us);
+    set_wait (&request, call->deadline_us, WAIT_MS_MAX);
   hw_call_set_request (call, g_variant_dict_end (&request));
   return is_early || hw_call_add_page (call, g_variant_ref_sink (g_variant_dict_end (&page)));
 }
@@ -128,11 +137,12 @@ create_list (const char *bus, GVariant *selector, gint64 deadline_us)
   if (deadline_us != 0 && ids == NULL && !g_variant_dict_contains (&request, "states"))
     g_variant_dict_insert_value (&request, "states", g_variant_new_parsed ("['failed']"));
   if (deadline_us != 0)
-    set_wait (&request, deadline_us);
+    set_wait (&request, deadline_us, WAIT_MS_MAX);
   call = create_call (HW_OPERATION_LIST_JOBS, bus, g_variant_dict_end (&request));
   call->is_wait = deadline_us != 0;
   call->deadline_us = deadline_us;
   call->take_reply = take_page;
+  call->limit_wait = limit_wait;
   call->pending = pending;
   return call;
 }
@@ -278,7 +288,8 @@ headway_client_list_jobs_finish (HeadwayClient *self, GAsyncResult *result, GErr
  * no unfinished job, and lists the dead letters.
  *
  * The call continues across restarts of headwayd. Unlike other calls, it neither waits for the
- * earlier calls of its thread nor delays the later ones.
+ * earlier calls of its thread nor delays the later ones. Beyond 32 asynchronous waits of one
+ * thread, the others take turns of at least 10 ms, so prefer one wait for many `ids`.
  *
  * Returns: (transfer full): an `aa{sv}` in id order
  *

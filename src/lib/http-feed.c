@@ -89,7 +89,8 @@ take_refusal (Feed *self, const char *bytes, gsize size)
   if (size > 0 && self->refusal->len < HW_FEED_BYTES)
     read_piece (&self->feed);
   else if (self->status != 200)
-    hw_feed_end (&self->feed, hw_failure_from_json (self->status, self->refusal->str));
+    hw_feed_end (&self->feed,
+                 hw_web_convert_refusal (self->pump, self->status, self->refusal->str));
   else if (strstr (self->refusal->str, "\"reason\":\"bus\"") != NULL)
     hw_feed_end (&self->feed, g_error_new_literal (HEADWAY_ERROR, HEADWAY_ERROR_CLOSED,
                                                    _ ("the bus is closed")));

@@ -9,6 +9,10 @@
 #include <sys/socket.h>
 
 #define PROTOCOL_KEY "headway-protocol"
+/* Of a cancellable: the task of its request, while that is under way. */
+#define TASK_KEY "headway-task"
+/* Of a session: GSocket (owned) by the id of its connection, for Unix sockets. */
+#define SOCKETS_KEY "headway-sockets"
 
 /* What the server selected for the last TLS connection that a session has used. */
 typedef enum
@@ -31,6 +35,8 @@ typedef struct
   gboolean is_stream;
   gboolean offers_all;
   gboolean is_handshaking;
+  gboolean is_written;
+  gboolean is_hung_up;
   gboolean is_declined; /* the server has not selected HTTP/1.1, and nothing was sent */
 } Exchange;
 
@@ -47,6 +53,10 @@ create_session (const char *socket_path, gboolean may_use_proxy, GTlsDatabase *a
   session =
     soup_session_new_with_options ("remote-connectable", address, "timeout", 0, "idle-timeout", 0,
                                    "user-agent", "headway/" PACKAGE_VERSION, NULL);
+  if (socket_path != NULL)
+    g_object_set_data_full (G_OBJECT (session), SOCKETS_KEY,
+                            g_hash_table_new_full (NULL, NULL, NULL, g_object_unref),
+                            (GDestroyNotify) g_hash_table_unref);
   if (!may_use_proxy)
     soup_session_set_proxy_resolver (session, NULL);
   if (authorities != NULL)
@@ -75,6 +85,26 @@ on_handshaked (Exchange *self, GObject *session, GIOStream *stream)
     g_object_set_data (session, PROTOCOL_KEY, GUINT_TO_POINTER (protocol));
 }
 
+static gboolean
+is_closed (gpointer id, gpointer socket, gpointer unused)
+{
+  return g_socket_is_closed (socket);
+}
+
+/* libsoup reveals a socket only to the message for which it connects. */
+static void
+remember_socket (GObject *session, SoupMessage *message, GIOStream *stream)
+{
+  GHashTable *sockets = g_object_get_data (session, SOCKETS_KEY);
+
+  if (sockets == NULL || !G_IS_SOCKET_CONNECTION (stream))
+    return;
+  g_hash_table_foreach_remove (sockets, is_closed, NULL);
+  g_hash_table_insert (sockets, GSIZE_TO_POINTER (soup_message_get_connection_id (message)),
+                       g_object_ref (
+                         g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream))));
+}
+
 static void
 on_network (SoupMessage *message, GSocketClientEvent event, GIOStream *stream, gpointer user_data)
 {
@@ -85,6 +115,8 @@ on_network (SoupMessage *message, GSocketClientEvent event, GIOStream *stream, g
       G_IS_SOCKET_CONNECTION (stream))
     g_socket_set_option (g_socket_connection_get_socket (G_SOCKET_CONNECTION (stream)), SOL_SOCKET,
                          SO_RCVBUF, self->receive_bytes, NULL);
+  if (event == G_SOCKET_CLIENT_COMPLETE)
+    remember_socket (g_task_get_source_object (user_data), message, stream);
   self->is_handshaking = event == G_SOCKET_CLIENT_TLS_HANDSHAKING;
   if (self->is_handshaking)
     {
@@ -110,6 +142,41 @@ add_header (SoupMessage *message, const char *name, const char *value)
 {
   if (value != NULL)
     soup_message_headers_replace (soup_message_get_request_headers (message), name, value);
+}
+
+static void
+shut_down_if_due (GTask *task)
+{
+  Exchange *self = g_task_get_task_data (task);
+  GHashTable *sockets = g_object_get_data (g_task_get_source_object (task), SOCKETS_KEY);
+  gpointer id = GSIZE_TO_POINTER (soup_message_get_connection_id (self->message));
+  GSocket *socket = sockets != NULL ? g_hash_table_lookup (sockets, id) : NULL;
+
+  /* The connection of a message that has its answer may be in use for another one. */
+  if (socket == NULL || !self->is_written || !self->is_hung_up ||
+      soup_message_get_status (self->message) != 0)
+    return;
+  /* This keeps libsoup from using the connection again. */
+  add_header (self->message, "Connection", "close");
+  g_socket_shutdown (socket, FALSE, TRUE, NULL);
+}
+
+static void
+on_written (GTask *task)
+{
+  ((Exchange *) g_task_get_task_data (task))->is_written = TRUE;
+  shut_down_if_due (task);
+}
+
+static void
+hang_up (GCancellable *cancellable)
+{
+  GTask *task = g_object_get_data (G_OBJECT (cancellable), TASK_KEY);
+
+  if (task == NULL)
+    return;
+  ((Exchange *) g_task_get_task_data (task))->is_hung_up = TRUE;
+  shut_down_if_due (task);
 }
 
 /* Nothing is sent before the end of the handshake. With GnuTLS, a connection that ends during it
@@ -169,6 +236,7 @@ on_sent (GObject *source, GAsyncResult *result, gpointer user_data)
                     ? (gpointer) soup_session_send_finish (session, result, &error)
                     : (gpointer) soup_session_send_and_read_finish (session, result, &error);
 
+  g_object_set_data (G_OBJECT (g_task_get_cancellable (task)), TASK_KEY, NULL);
   if (body != NULL)
     {
       g_task_return_pointer (task, body,
@@ -194,6 +262,9 @@ start (GTask *task)
   Exchange *self = g_task_get_task_data (task);
 
   g_signal_connect_object (self->message, "network-event", G_CALLBACK (on_network), task, 0);
+  g_signal_connect_object (self->message, "wrote-body", G_CALLBACK (on_written), task,
+                           G_CONNECT_SWAPPED);
+  g_object_set_data (G_OBJECT (g_task_get_cancellable (task)), TASK_KEY, task);
   soup_message_add_status_code_handler (self->message, "got-headers", SOUP_STATUS_NO_CONTENT,
                                         G_CALLBACK (on_no_content), NULL);
   if (self->body != NULL)
@@ -311,6 +382,6 @@ g_io_module_unload (GIOModule *module)
 }
 
 const HwWebModule headway_http_module = {
-  create_session, send_request, finish_body,        finish_stream,
-  get_status,     get_header,   get_retry_after_ms,
+  create_session, send_request, hang_up,    finish_body,
+  finish_stream,  get_status,   get_header, get_retry_after_ms,
 };

@@ -36,6 +36,9 @@ typedef struct
                 GCancellable *cancellable,
                 GAsyncReadyCallback callback,
                 gpointer user_data);
+  /* Shuts down the sending side of the connection of the request with this cancellable, as soon as
+   * the request has been sent. Not for TLS. */
+  void (*hang_up) (GCancellable *cancellable);
   GBytes *(*finish_body) (GObject *session, GAsyncResult *result, GError **error);
   GInputStream *(*finish_stream) (GObject *session, GAsyncResult *result, GError **error);
   guint (*get_status) (GObject *session, GAsyncResult *result);

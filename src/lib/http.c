@@ -79,6 +79,12 @@ load_module (GError **error)
   return module;
 }
 
+const char *
+hw_web_get_socket_path (const char *address)
+{
+  return g_str_has_prefix (address, UNIX_SCHEME "/") ? address + strlen (UNIX_SCHEME) : NULL;
+}
+
 /* @socket_path: (out) (nullable): a part of @address. */
 static GUri *
 create_uri (const char *address, const char *path, const char **socket_path, GError **error)
@@ -86,8 +92,7 @@ create_uri (const char *address, const char *path, const char **socket_path, GEr
   g_autoptr (GString) text = NULL;
   g_autoptr (GUri) uri = NULL;
 
-  *socket_path =
-    g_str_has_prefix (address, UNIX_SCHEME "/") ? address + strlen (UNIX_SCHEME) : NULL;
+  *socket_path = hw_web_get_socket_path (address);
   text = g_string_new (*socket_path != NULL ? "http://localhost" : address);
   while (g_str_has_suffix (text->str, "/"))
     g_string_truncate (text, text->len - 1);
@@ -110,6 +115,25 @@ is_local (const char *host)
 
   return address != NULL ? g_inet_address_get_is_loopback (address)
                          : g_str_equal (host, "localhost");
+}
+
+/* libproxy, which GIO may use for $no_proxy, understands neither `*` nor a bare IPv6 address. */
+static gboolean
+is_exempt_from_proxy (const char *host)
+{
+  const char *list = g_getenv ("no_proxy") != NULL ? g_getenv ("no_proxy") : g_getenv ("NO_PROXY");
+  g_auto (GStrv) entries = g_strsplit_set (list != NULL ? list : "", ", ", -1);
+  g_autoptr (GInetAddress) address = g_inet_address_new_from_string (host);
+
+  for (char **entry = entries; *entry != NULL; entry++)
+    {
+      g_autoptr (GInetAddressMask) mask = g_inet_address_mask_new_from_string (*entry, NULL);
+
+      if (g_str_equal (*entry, "*") ||
+          (mask != NULL && address != NULL && g_inet_address_mask_matches (mask, address)))
+        return TRUE;
+    }
+  return FALSE;
 }
 
 /* The database itself would read the file only during the handshake, and ignore errors. */
@@ -144,7 +168,9 @@ create_session (
   if (is_tls && link->ca_file != NULL &&
       (authorities = open_ca_file (link->ca_file, error)) == NULL)
     return NULL;
-  return module->create_session (socket_path, !is_direct, authorities);
+  return module->create_session (socket_path,
+                                 !is_direct && !is_exempt_from_proxy (g_uri_get_host (uri)),
+                                 authorities);
 }
 
 /* A server may close an idle connection just as a request arrives, and the client cannot tell that
@@ -258,4 +284,17 @@ hw_web_convert_error (const GError *error)
     was_sent &= !g_error_matches (error, G_IO_ERROR, (int) unconnected[i]);
   hw_failure_of (converted)->is_unanswered = was_sent;
   return converted;
+}
+
+GError *
+hw_web_convert_refusal (HwPump *pump, guint status, const char *body)
+{
+  HwLink *link = hw_pump_get_link (pump);
+  GError *error = hw_failure_from_json (status, body);
+  g_autofree char *token =
+    status == 401 && link->token_file != NULL ? hw_link_dup_token (link, NULL) : NULL;
+
+  if (g_strcmp0 (token, "") == 0)
+    g_prefix_error (&error, _ ("the token file %s is empty: "), link->token_file);
+  return error;
 }

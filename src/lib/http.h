@@ -14,6 +14,8 @@ const HwWebModule *hw_web_send (HwPump *pump,
                                 GAsyncReadyCallback callback,
                                 gpointer user_data,
                                 GError **error);
+/* Returns: (nullable): the part of an `http+unix:` @address that names the socket. */
+const char *hw_web_get_socket_path (const char *address);
 /* Refuses the names that would lead to another route, also of a group or token. headwayd judges all
  * others. */
 gboolean hw_web_check_bus (const char *bus, GError **error);
@@ -24,5 +26,7 @@ void hw_web_append_parameter (GString *path, const char *name, const char *value
 void hw_web_append_parameters (GString *path, const char *name, const char *const *values);
 /* Turns an error of the network into one of HEADWAY_ERROR. */
 GError *hw_web_convert_error (const GError *error);
+/* The same for a response whose @status is no success. */
+GError *hw_web_convert_refusal (HwPump *pump, guint status, const char *body);
 
 G_END_DECLS

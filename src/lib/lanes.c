@@ -5,12 +5,22 @@
 
 #include <glib/gi18n-lib.h>
 
+/* A lane takes four descriptors, and headwayd allows a D-Bus connection 64 pending calls. Further
+ * asynchronous waits of a thread share one lane, in which each waits for a short turn. */
+#define WAITING_LANES_MAX 32
+#define ROUND_MS          1000
+#define TURN_MS_MIN       10
+#define TURN_MS_MAX       250
+
 typedef struct
 {
   HwPump *pump;           /* owned; guards `jobs` */
   GQueue jobs;            /* Job (borrowed); the first one runs */
+  GSource *cancel_alarm;  /* owned: rings when any of them is cancelled */
   GSource *closed_source; /* owned */
   GThread *thread;        /* nullable, only compared */
+  GThread *waiter;        /* likewise: the thread whose asynchronous waits are in the lane */
+  gboolean is_shared;     /* by those waits */
   int n_users;            /* atomic: jobs and callers; at 0 any thread may take the lane */
   gboolean is_exiting;    /* no callback will run any more, so failed publishes are counted */
   guint n_failed;
@@ -22,22 +32,41 @@ typedef struct
   Lane *lane;                /* borrowed; NULL once the job has ended */
   HwCall *call;              /* owned */
   GTask *task;               /* owned, and owns the job; NULL: the caller waits */
-  GCancellable *cancellable; /* nullable; held by the source below */
-  GSource *cancel_source;    /* owned, nullable */
-  gint64 queued_us;          /* counts if headwayd is away already when the job starts */
+  GCancellable *cancellable; /* owned, nullable */
+  gulong cancel_handler;
+  gint64 queued_us; /* counts if headwayd is away already when the job starts */
   GList link;
 } Job;
 
 /* --- Jobs ----------------------------------------------------------------------------------- */
 
 static void end_job (HwCall *call, gpointer user_data);
+static void pass_turn (HwCall *call, gpointer user_data);
 
 /* A cancelled job sends nothing; on_cancelled() is about to end it. */
 static void
 start_job (Job *job)
 {
-  if (!g_cancellable_is_cancelled (job->cancellable))
-    hw_call_start (job->call, job->lane->pump, end_job, job);
+  if (g_cancellable_is_cancelled (job->cancellable))
+    return;
+  if (job->lane->is_shared && job->call->error == NULL)
+    {
+      job->call->yield = pass_turn;
+      job->call->limit_wait (job->call,
+                             CLAMP (ROUND_MS / job->lane->jobs.length, TURN_MS_MIN, TURN_MS_MAX));
+    }
+  hw_call_start (job->call, job->lane->pump, end_job, job);
+}
+
+static void
+pass_turn (HwCall *call, gpointer user_data)
+{
+  Job *job = user_data;
+
+  hw_call_stop (call);
+  g_queue_unlink (&job->lane->jobs, &job->link);
+  g_queue_push_tail_link (&job->lane->jobs, &job->link);
+  start_job (job->lane->jobs.head->data);
 }
 
 /* Runs in the pump, so GTask leaves the callback to the application's context. */
@@ -50,7 +79,8 @@ end_job (HwCall *call, gpointer user_data)
   Job *next = job->link.prev == NULL && job->link.next != NULL ? job->link.next->data : NULL;
 
   hw_call_stop (call);
-  hw_source_clear (&job->cancel_source);
+  g_clear_signal_handler (&job->cancel_handler, job->cancellable);
+  g_clear_object (&job->cancellable);
   g_queue_unlink (&lane->jobs, &job->link);
   if (next != NULL)
     start_job (next);
@@ -70,15 +100,37 @@ end_job (HwCall *call, gpointer user_data)
   hw_call_free (call);
 }
 
+/* A source for each job would make every iteration of the pump as slow as the queue is long. */
 static gboolean
 on_cancelled (gpointer user_data)
 {
-  Job *job = user_data;
+  Lane *lane = user_data;
 
-  g_clear_error (&job->call->error);
-  g_set_error_literal (&job->call->error, G_IO_ERROR, G_IO_ERROR_CANCELLED, g_strerror (ECANCELED));
-  end_job (job->call, job);
-  return G_SOURCE_REMOVE;
+  for (GList *at = lane->jobs.head, *next; at != NULL; at = next)
+    {
+      Job *job = at->data;
+
+      next = at->next;
+      if (!g_cancellable_is_cancelled (job->cancellable))
+        continue;
+      g_clear_error (&job->call->error);
+      g_set_error_literal (&job->call->error, G_IO_ERROR, G_IO_ERROR_CANCELLED,
+                           g_strerror (ECANCELED));
+      end_job (job->call, job);
+    }
+  return G_SOURCE_CONTINUE;
+}
+
+static void
+ring (GSource *alarm)
+{
+  g_source_set_ready_time (alarm, 0);
+}
+
+static void
+drop_alarm (gpointer alarm, GClosure *closure)
+{
+  g_source_unref (alarm);
 }
 
 /* The calls behind the first one fail by themselves when they start. */
@@ -100,12 +152,16 @@ add_job (Lane *lane, Job *job, GCancellable *cancellable)
 {
   job->lane = lane;
   job->link.data = job;
-  job->cancellable = cancellable;
+  g_set_object (&job->cancellable, cancellable);
   job->queued_us = g_get_monotonic_time ();
   g_atomic_int_inc (&lane->n_users);
   g_queue_push_tail_link (&lane->jobs, &job->link);
   if (cancellable != NULL)
-    job->cancel_source = hw_pump_watch (lane->pump, cancellable, on_cancelled, job);
+    job->cancel_handler =
+      g_signal_connect_data (cancellable, "cancelled", G_CALLBACK (ring),
+                             g_source_ref (lane->cancel_alarm), drop_alarm, G_CONNECT_SWAPPED);
+  if (g_cancellable_is_cancelled (cancellable))
+    ring (lane->cancel_alarm);
   if (lane->jobs.length == 1)
     start_job (job);
 }
@@ -123,20 +179,40 @@ forget_inherited (HwLanes *self)
   g_clear_slist (&self->lanes, NULL);
 }
 
+static gboolean
+has_waits_of (Lane *lane, GThread *waiter)
+{
+  return waiter != NULL && lane->waiter == waiter && g_atomic_int_get (&lane->n_users) > 0;
+}
+
+static gboolean
+must_share (HwLanes *self, GThread *waiter)
+{
+  guint n_lanes = 0;
+
+  for (GSList *at = self->lanes; at != NULL; at = at->next)
+    n_lanes += has_waits_of (at->data, waiter) && !((Lane *) at->data)->is_shared ? 1 : 0;
+  return n_lanes >= WAITING_LANES_MAX;
+}
+
 /* A wait gets a lane that no thread uses, because its own thread may want to cancel the job. */
 static Lane *
-take_lane (HwLanes *self, const HwCall *call)
+take_lane (HwLanes *self, const HwCall *call, gboolean is_async)
 {
+  GThread *waiter = call->is_wait && is_async ? g_thread_self () : NULL;
   GThread *thread = call->is_wait ? NULL : g_thread_self ();
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
   Lane *lane = NULL;
+  gboolean is_shared;
 
   forget_inherited (self);
+  is_shared = must_share (self, waiter);
   for (GSList *at = self->lanes; at != NULL; at = at->next)
     {
       Lane *other = at->data;
 
       if ((thread != NULL && other->thread == thread) ||
+          (is_shared && other->is_shared && has_waits_of (other, waiter)) ||
           (lane == NULL && g_atomic_int_get (&other->n_users) == 0))
         lane = other;
     }
@@ -145,9 +221,13 @@ take_lane (HwLanes *self, const HwCall *call)
       lane = g_new0 (Lane, 1);
       lane->pump = hw_pump_new (self->link, self->client, self->tidy);
       lane->closed_source = hw_pump_watch (lane->pump, self->link->closed, on_closed, lane);
+      lane->cancel_alarm = hw_pump_add_alarm (lane->pump);
+      g_source_set_callback (lane->cancel_alarm, on_cancelled, lane, NULL);
       self->lanes = g_slist_prepend (self->lanes, lane);
     }
   lane->thread = thread;
+  lane->waiter = waiter;
+  lane->is_shared = is_shared;
   g_atomic_int_inc (&lane->n_users);
   return lane;
 }
@@ -178,6 +258,7 @@ hw_lanes_tidy (HwLanes *self)
         continue;
       self->lanes = g_slist_delete_link (self->lanes, at);
       hw_source_clear (&lane->closed_source);
+      hw_source_clear (&lane->cancel_alarm);
       hw_pump_free (lane->pump);
       g_free (lane);
     }
@@ -257,7 +338,7 @@ GVariant *
 hw_lanes_run (HwLanes *self, HwCall *call, GCancellable *cancellable, GError **error)
 {
   g_autoptr (HwCall) owned = call;
-  Lane *lane = take_lane (self, call);
+  Lane *lane = take_lane (self, call, FALSE);
   Job job = { .call = owned };
 
   hw_pump_enter (lane->pump);
@@ -278,7 +359,7 @@ hw_lanes_run_async (HwLanes *self,
                     GAsyncReadyCallback callback,
                     gpointer user_data)
 {
-  Lane *lane = take_lane (self, call);
+  Lane *lane = take_lane (self, call, TRUE);
   Job *job = g_new0 (Job, 1);
 
   if (call->is_publish)

@@ -10,6 +10,7 @@
 #include "lib/client.h"
 #include "lib/error.h"
 #include "lib/operations.h"
+#include "lib/stop-signals.h"
 
 #include <glib/gi18n-lib.h>
 
@@ -22,9 +23,12 @@
 #define LOST_KEY         "headway-lease-lost"
 /* An ack waits this long for the next take to carry it, which saves a request per job. */
 #define ACK_DELAY_US (2 * G_TIME_SPAN_MILLISECOND)
-/* HTTP can end a take only by disconnecting, and the jobs in an answer that is on its way would
- * then wait for their leases to expire. A take of this age is probably just waiting. */
-#define TAKE_GRACE_US (250 * G_TIME_SPAN_MILLISECOND)
+/* A take is ended without losing its answer, whose jobs would each pay an attempt. On a Unix socket
+ * that is done by half-closing the connection. TLS and proxies do not pass that on reliably, so a
+ * take over TCP waits only this long and is left to end by itself. */
+#define TCP_WAIT_MS 2000
+/* How long the answer to a take that is over may take. */
+#define TAKE_GRACE_US (2 * G_TIME_SPAN_SECOND)
 
 /* Receipts that get the same call. */
 typedef struct
@@ -53,6 +57,7 @@ struct _HwLeases
   HwPump *pump;    /* owned; only the thread iterates it */
   GSource *alarm;  /* owned: makes the thread call step() */
   GThread *thread; /* owned */
+  HwStopListener stop_listener;
 
   GMutex lock;       /* guards all members below */
   GCond changed;     /* for flush_finally(), so only once the worker has ended */
@@ -62,6 +67,8 @@ struct _HwLeases
   gboolean is_watched;    /* a flush is waiting for confirmations */
   gboolean has_given_up;  /* a flush has failed, and there has been no outcome since */
   gboolean is_wanted;
+  gboolean is_paused; /* the application has said that it wants no job for now */
+  gboolean holds_signals;
   gboolean is_flushing;
   gboolean is_stopping;
   GQueue ready;     /* HwLease (owned): not yet handed to the application */
@@ -75,9 +82,9 @@ struct _HwLeases
   GVariant *group_options; /* owned; NULL once the group exists */
   HwCall *take;            /* owned, nullable */
   GPtrArray *carried_acks; /* owned: sent with that take, and confirmed only by its answer */
-  gint64 take_started_us;
-  HwCall *cancel; /* owned, nullable */
-  HwCall *update; /* owned, nullable */
+  gint64 take_drop_us;     /* when to give up on that take, once it is being ended; otherwise 0 */
+  HwCall *cancel;          /* owned, nullable */
+  HwCall *update;          /* owned, nullable */
   gint64 extend_due_us;
   gboolean was_connected;
   gboolean has_called;
@@ -95,6 +102,12 @@ static void
 wake (HwLeases *self)
 {
   g_source_set_ready_time (self->alarm, 0);
+}
+
+static gboolean
+is_over_tcp (HwLeases *self)
+{
+  return hw_link_is_http (get_link (self)) && hw_web_get_socket_path (get_link (self)->uri) == NULL;
 }
 
 /* --- Outcomes ------------------------------------------------------------------------------- */
@@ -158,14 +171,20 @@ queue_acks (HwLeases *self, GPtrArray *receipts)
 }
 
 static void
-release_ready (HwLeases *self)
+add_release (HwLeases *self, const char *receipt)
 {
   g_autoptr (GVariant) release = g_variant_ref_sink (g_variant_new_parsed ("{'release': <true>}"));
 
+  add_update (self, HW_OPERATION_NACK, receipt, release, NULL);
+}
+
+static void
+release_ready (HwLeases *self)
+{
   for (HwLease *lease; (lease = g_queue_pop_head (&self->ready)) != NULL; g_free (lease))
     {
       g_hash_table_remove (self->held, lease->receipt);
-      add_update (self, HW_OPERATION_NACK, lease->receipt, release, NULL);
+      add_release (self, lease->receipt);
       g_free (lease->receipt);
       g_object_unref (lease->event);
       g_object_unref (lease->cancellable);
@@ -390,7 +409,8 @@ on_taken (HwCall *call, gpointer user_data)
   if (call->error != NULL)
     {
       queue_acks (self, self->carried_acks);
-      handle_failure (self, call->error);
+      if (self->take_drop_us == 0)
+        handle_failure (self, call->error);
     }
   else
     {
@@ -465,6 +485,8 @@ create_take (HwLeases *self)
   /* A prompt answer shows that the worker is connected. */
   if (!self->status.is_connected)
     g_variant_dict_insert (&options, "wait-ms", "u", 0);
+  else if (is_over_tcp (self))
+    g_variant_dict_insert (&options, "wait-ms", "u", TCP_WAIT_MS);
   if (self->acks->len > RECEIPTS_MAX)
     queue_acks (self, self->acks);
   if (self->acks->len > 0)
@@ -523,11 +545,11 @@ start_update (HwLeases *self)
 }
 
 static void
-start_take (HwLeases *self, gint64 now_us)
+start_take (HwLeases *self)
 {
   if (self->take != NULL || !self->is_wanted || self->ready.length > 0 || self->status.is_over)
     return;
-  self->take_started_us = now_us;
+  self->take_drop_us = 0;
   self->take = start_call (self,
                            self->group_options != NULL
                              ? hw_method_operation (HW_OPERATION_PUT_GROUP, self->options.bus,
@@ -536,21 +558,34 @@ start_take (HwLeases *self, gint64 now_us)
                            on_taken);
 }
 
+static gboolean
+has_stray_take (HwLeases *self)
+{
+  return self->take != NULL && (self->status.is_over || !self->is_wanted);
+}
+
 static void
 stop_take (HwLeases *self, gint64 now_us)
 {
-  if (!hw_link_is_http (get_link (self)))
+  if (self->take_drop_us == 0 && self->group_options == NULL)
     {
-      if (self->cancel == NULL)
-        self->cancel =
-          start_call (self, hw_method_cancel_take (self->options.bus, self->options.group),
-                      on_cancelled);
+      self->take_drop_us = now_us + TAKE_GRACE_US;
+      if (is_over_tcp (self))
+        self->take_drop_us += TCP_WAIT_MS * G_TIME_SPAN_MILLISECOND;
+      else if (hw_link_is_http (get_link (self)))
+        hw_call_hang_up (self->take);
+      else
+        {
+          g_clear_pointer (&self->cancel, hw_call_free);
+          self->cancel =
+            start_call (self, hw_method_cancel_take (self->options.bus, self->options.group),
+                        on_cancelled);
+        }
     }
-  else if (now_us >= self->take_started_us + TAKE_GRACE_US)
-    {
-      queue_acks (self, self->carried_acks);
-      g_clear_pointer (&self->take, hw_call_free);
-    }
+  if (now_us < self->take_drop_us)
+    return;
+  queue_acks (self, self->carried_acks);
+  g_clear_pointer (&self->take, hw_call_free);
 }
 
 /* --- The thread ----------------------------------------------------------------------------- */
@@ -576,12 +611,14 @@ step (HwLeases *self)
     }
   /* A new headwayd has the leases, but learns from an extension which connection holds them. */
   extend_if_due (self, hw_retry_watch_daemon (&self->retry), now_us);
-  if (self->status.is_over && self->take != NULL)
+  if (self->holds_signals && hw_stop_signals_have_come ())
+    end (self, NULL);
+  if (has_stray_take (self) && (self->status.is_over || self->is_watched))
     stop_take (self, now_us);
   if (self->retry.timer == NULL)
     {
       start_update (self);
-      start_take (self, now_us);
+      start_take (self);
     }
   if (self->is_flushing)
     queue_acks (self, self->carried_acks);
@@ -593,8 +630,7 @@ step (HwLeases *self)
   /* Also before there is an ack, so that a short job does not have to wake the thread for it. */
   consider (&next_us, TRUE, self->acks_due_us, now_us);
   consider (&next_us, g_hash_table_size (self->held) > 0, self->extend_due_us, now_us);
-  consider (&next_us, self->status.is_over && self->take != NULL,
-            self->take_started_us + TAKE_GRACE_US, now_us);
+  consider (&next_us, self->take != NULL, self->take_drop_us, now_us);
   return next_us;
 }
 
@@ -609,6 +645,22 @@ has_news (HwLeases *self)
          status->is_awaited != self->reported.is_awaited;
 }
 
+/* A worker that has nothing to finish must not keep a signal from ending the process. */
+static void
+update_signal_hold (HwLeases *self)
+{
+  gboolean is_needed =
+    self->options.stop_on_signals && hw_link_check (get_link (self), NULL) &&
+    ((!self->is_paused && !self->status.is_over) || self->take != NULL ||
+     g_hash_table_size (self->held) > 0 || (count_unconfirmed (self) > 0 && !self->has_given_up));
+
+  if (is_needed && !self->holds_signals)
+    hw_stop_signals_hold ();
+  else if (!is_needed && self->holds_signals)
+    hw_stop_signals_release ();
+  self->holds_signals = is_needed;
+}
+
 static gpointer
 run (gpointer data)
 {
@@ -618,6 +670,7 @@ run (gpointer data)
   while (!self->is_stopping)
     {
       g_source_set_ready_time (self->alarm, step (self));
+      update_signal_hold (self);
       if (self->status.is_over)
         g_cond_broadcast (&self->changed);
       if (self->listener != NULL && has_news (self))
@@ -637,6 +690,10 @@ hw_leases_set_wanted (HwLeases *self, gboolean is_wanted)
 {
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
 
+  self->is_paused = !is_wanted;
+  update_signal_hold (self);
+  if (is_wanted && self->holds_signals)
+    hw_stop_signals_catch ();
   if (is_wanted && (self->is_wanted || self->ready.length > 0))
     return;
   self->is_wanted = is_wanted;
@@ -688,6 +745,14 @@ hw_leases_set_progress (HwLeases *self, const char *receipt, const char *progres
   held->progress = g_strdup (progress);
 }
 
+/* @nack: (nullable). */
+static gboolean
+is_plain_failure (GVariant *nack)
+{
+  return nack != NULL && !g_variant_lookup (nack, "retry", "b", NULL) &&
+         !g_variant_lookup (nack, "delay-ms", "u", NULL);
+}
+
 void
 hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack, const char *result)
 {
@@ -703,8 +768,12 @@ hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack, const cha
   g_hash_table_remove (self->held, receipt);
   if (options != NULL || result != NULL)
     {
-      add_update (self, options != NULL ? HW_OPERATION_NACK : HW_OPERATION_ACK, receipt, options,
-                  result);
+      /* The signal may have ended a program that the job had started. */
+      if (is_plain_failure (options) && self->holds_signals && hw_stop_signals_have_come ())
+        add_release (self, receipt);
+      else
+        add_update (self, options != NULL ? HW_OPERATION_NACK : HW_OPERATION_ACK, receipt, options,
+                    result);
       wake (self);
       return;
     }
@@ -720,7 +789,9 @@ hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack, const cha
 gint64
 hw_leases_get_deadline (HwLeases *self, gint64 start_us)
 {
-  return start_us + MAX (get_link (self)->retry_ms, 1000) * G_TIME_SPAN_MILLISECOND;
+  guint least_ms = is_over_tcp (self) ? TCP_WAIT_MS + 1000 : 1000;
+
+  return start_us + MAX (get_link (self)->retry_ms, least_ms) * G_TIME_SPAN_MILLISECOND;
 }
 
 static gboolean
@@ -728,15 +799,16 @@ check_flushed (HwLeases *self, gint64 start_us, GError **error)
 {
   gboolean is_pending = count_unconfirmed (self) > 0;
 
-  self->is_watched = is_pending;
-  if (self->acks->len > 0 || self->carried_acks->len > 0)
+  self->is_watched = is_pending || has_stray_take (self);
+  if (self->acks->len > 0 || self->carried_acks->len > 0 ||
+      (has_stray_take (self) && self->take_drop_us == 0))
     {
       self->is_flushing = TRUE;
       wake (self);
     }
-  if (is_pending && !hw_link_check (get_link (self), error))
+  if (self->is_watched && !hw_link_check (get_link (self), is_pending ? error : NULL))
     return TRUE;
-  if (is_pending && g_get_monotonic_time () < hw_leases_get_deadline (self, start_us))
+  if (self->is_watched && g_get_monotonic_time () < hw_leases_get_deadline (self, start_us))
     return FALSE;
   if (is_pending)
     g_set_error_literal (error, HEADWAY_ERROR, HEADWAY_ERROR_UNAVAILABLE,
@@ -756,12 +828,12 @@ hw_leases_check_flushed (HwLeases *self, gint64 start_us, GError **error)
     {
       self->n_dropped = 0;
       self->has_given_up = count_unconfirmed (self) > 0;
+      update_signal_hold (self);
     }
   return is_done;
 }
 
-/* Also waits for the last take, whose jobs have to be released. There is no call left that could
- * return an error, so a failure is logged. */
+/* There is no call left that could return an error, so a failure is logged. */
 static void
 flush_finally (gpointer data, gint64 start_us)
 {
@@ -772,14 +844,11 @@ flush_finally (gpointer data, gint64 start_us)
 
   end (self, NULL);
   wake (self);
-  while (self->take != NULL && hw_link_check (get_link (self), NULL) &&
-         g_cond_wait_until (&self->changed, &self->lock, deadline_us))
-    continue;
-  if (self->has_given_up)
+  if (self->has_given_up && self->take == NULL)
     return;
   while (!check_flushed (self, start_us, &error))
     g_cond_wait_until (&self->changed, &self->lock, deadline_us);
-  if (error != NULL)
+  if (error != NULL && !self->has_given_up)
     g_warning (_ ("the outcome of %u of the jobs of group \"%s\" was not confirmed, so they may "
                   "run again: %s"),
                self->n_dropped + count_unconfirmed (self), self->options.group, error->message);
@@ -799,6 +868,46 @@ hw_leases_drop_listener (HwLeases *self)
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
 
   g_clear_pointer (&self->listener, g_source_unref);
+}
+
+/* --- Signals -------------------------------------------------------------------------------- */
+
+static void
+on_stop_signal (gpointer data)
+{
+  HwLeases *self = data;
+  guint n_running;
+
+  g_mutex_lock (&self->lock);
+  end (self, NULL);
+  wake (self);
+  n_running = g_hash_table_size (self->held);
+  g_mutex_unlock (&self->lock);
+  if (n_running > 0)
+    g_message (g_dngettext (GETTEXT_PACKAGE,
+                            "waiting for %u running job; send the signal again to stop at once",
+                            "waiting for %u running jobs; send the signal again to stop at once",
+                            n_running),
+               n_running);
+}
+
+static void
+on_second_signal (gpointer data, gint64 deadline_us)
+{
+  HwLeases *self = data;
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+  GHashTableIter iter;
+  gpointer receipt;
+
+  end (self, NULL);
+  g_hash_table_iter_init (&iter, self->held);
+  while (g_hash_table_iter_next (&iter, &receipt, NULL))
+    add_release (self, receipt);
+  g_hash_table_remove_all (self->held);
+  wake (self);
+  while (!check_flushed (self, g_get_monotonic_time (), NULL) &&
+         g_cond_wait_until (&self->changed, &self->lock, deadline_us))
+    continue;
 }
 
 /* --- Construction --------------------------------------------------------------------------- */
@@ -826,6 +935,9 @@ hw_leases_new (HeadwayClient *client,
   self->pump = hw_pump_new (get_link (self), NULL, NULL);
   self->alarm = hw_pump_add_alarm (self->pump);
   self->retry = (HwRetry){ self->pump, .backoff_max_ms = HW_RETRY_SENDER_MS };
+  self->stop_listener = (HwStopListener){ on_stop_signal, on_second_signal, self };
+  if (options->stop_on_signals)
+    hw_stop_signals_add (&self->stop_listener);
   self->thread = hw_process_start_thread ("headway-worker", run, self);
   hw_process_add_exit_hook (flush_finally, self);
   return self;
@@ -846,11 +958,14 @@ clear (gpointer data)
     return;
   hw_process_remove_exit_hook (self);
   hw_leases_close (self);
+  hw_stop_signals_remove (&self->stop_listener);
   g_mutex_lock (&self->lock);
   self->is_stopping = TRUE;
   wake (self);
   g_mutex_unlock (&self->lock);
   g_thread_join (self->thread);
+  if (self->holds_signals)
+    hw_stop_signals_release ();
 
   g_clear_pointer (&self->take, hw_call_free);
   g_clear_pointer (&self->cancel, hw_call_free);

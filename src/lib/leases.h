@@ -21,6 +21,7 @@ typedef struct
   guint batch;
   guint lease_ms;
   gboolean until_empty;
+  gboolean stop_on_signals;
 } HwLeaseOptions;
 
 /* A job that has been taken from headwayd. */
@@ -67,7 +68,8 @@ void hw_leases_set_progress (HwLeases *self, const char *receipt, const char *pr
 /* @nack: (transfer floating): the options of Nack(), or NULL to acknowledge. @result: (nullable):
  * valid JSON, for an acknowledgment. */
 void hw_leases_settle (HwLeases *self, const char *receipt, GVariant *nack, const char *result);
-/* Sends the outcomes so far without delay. Returns: whether none is unconfirmed any more, or
+/* Sends the outcomes so far without delay, and ends a take that is no longer wanted, because its
+ * jobs have to be released. Returns: whether nothing is unconfirmed any more, or
  * waiting is pointless or has taken too long since @start_us; @error tells these apart. */
 gboolean hw_leases_check_flushed (HwLeases *self, gint64 start_us, GError **error);
 /* When hw_leases_check_flushed() gives up. */

@@ -9,6 +9,8 @@
 
 #include <glib/gi18n-lib.h>
 
+#define BOM "\xef\xbb\xbf"
+
 void
 hw_link_init (HwLink *self)
 {
@@ -115,9 +117,12 @@ char *
 hw_link_dup_token (HwLink *self, GError **error)
 {
   g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
-  g_autofree char *token = self->token_file != NULL
-                             ? read_token_file (self->token_file, error)
-                             : g_strdup (self->token != NULL ? self->token : "");
+  const char *given = self->token != NULL ? self->token : "";
+  /* A token that the application has read from a file may begin with a byte order mark too. */
+  g_autofree char *token =
+    self->token_file != NULL
+      ? read_token_file (self->token_file, error)
+      : g_strdup (g_str_has_prefix (given, BOM) ? given + strlen (BOM) : given);
 
   if (token == NULL || strpbrk (g_strstrip (token), "\r\n") == NULL)
     return g_steal_pointer (&token);

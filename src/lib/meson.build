@@ -43,6 +43,7 @@ lib_sources = lib_public_sources + files(
   'retry.c',
   'seen.c',
   'sse-parser.c',
+  'stop-signals.c',
   'transient.c',
   'values.c',
   '../base/error.c',

@@ -412,6 +412,7 @@ static gboolean
 alarm_dispatch (GSource *source, GSourceFunc callback, gpointer user_data)
 {
   g_source_set_ready_time (source, -1);
+  callback (user_data);
   return G_SOURCE_CONTINUE;
 }
 

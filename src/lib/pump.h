@@ -73,7 +73,8 @@ GSource *hw_pump_watch (HwPump *self,
                         GCancellable *cancellable,
                         GSourceFunc func,
                         gpointer user_data);
-/* A source that any thread can use to wake the pump, with g_source_set_ready_time(). */
+/* A source that any thread can use to wake the pump, with g_source_set_ready_time(). It may
+ * be given a callback. */
 GSource *hw_pump_add_alarm (HwPump *self);
 void hw_source_clear (GSource **source);
 

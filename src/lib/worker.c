@@ -113,6 +113,21 @@ install_properties (GObjectClass *object_class)
      */
     { "until-empty", G_TYPE_BOOLEAN, offsetof (HeadwayWorker, options.until_empty), HW_CONSTRUCT },
     /**
+     * HeadwayWorker:stop-on-signals:
+     *
+     * Whether SIGTERM and SIGINT end the worker instead of the process. Jobs that the application
+     * holds can then be finished, and [method@Headway.Job.nack] costs them no attempt. A signal
+     * handler that the application has installed before is called too.
+     *
+     * Further signals within half a second are the same request. A later one returns those jobs to
+     * the group and kills the process. While the worker is paused or has ended, and holds no job,
+     * the signals have their usual effect.
+     *
+     * Since: 0.4
+     */
+    { "stop-on-signals", G_TYPE_BOOLEAN, offsetof (HeadwayWorker, options.stop_on_signals),
+      HW_CONSTRUCT },
+    /**
      * HeadwayWorker:batch:
      *
      * How many jobs to take with one request, from 1 (the default) to 1024. A larger batch is
@@ -720,6 +735,9 @@ headway_worker_pause (HeadwayWorker *self)
  * Waits until headwayd has the outcome of every job that has been settled so far, for at most
  * [property@Headway.Client:retry-ms]. Closing the worker, dropping it and a normal exit of the
  * program do the same, but can only log a warning if it fails.
+ *
+ * After a cancelled [method@Headway.Worker.next], it also waits until headwayd can hand this worker
+ * no further job. Over TCP, that takes up to two seconds.
  *
  * Returns: `FALSE` if an outcome was not confirmed; that job may run again
  *

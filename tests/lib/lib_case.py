@@ -111,6 +111,8 @@ class Line:
         self.heartbeats = collections.Counter()  # by end
         self.answers_to_lose = 0
         self.pauses = 0  # answers with Retry-After
+        self.passes_ends = True  # False: like a proxy that reads from its client only between requests
+        self.takes = 0
         self.extensions = 0  # calls that extend leases
         threading.Thread(target=self.accept, args=(target,), daemon=True).start()
 
@@ -133,11 +135,13 @@ class Line:
                     self.answers_to_lose -= 1
                     break
                 self.pauses += data.count(b"Retry-After: ")
+                self.takes += data.count(b"/take ")
                 self.extensions += data.count(b"Heartbeat") + data.count(b"/extend")
                 if target not in self.silent:
                     target.sendall(data.replace(b"NEGOTIATE_UNIX_FD", b"UNKNOWN"))
                     self.heartbeats[target] += data.count(b": heartbeat")
-        self.cut([source, target])
+        if self.passes_ends or source.family == socket.AF_UNIX:
+            self.cut([source, target])
 
     def cut(self, ends=None):
         for end in ends or self.ends[1:]:

@@ -70,6 +70,32 @@ class Workers(Case):
         self.assertEqual((program.wait_exit(), program.out), (0, ["['ZeroDivisionError: division by zero'] [1, 1]"]))
         self.assertIn("ZeroDivisionError", program.err[-1])
 
+    def test_a_reason_has_its_causes_and_a_failed_job_is_freed(self):
+        program = self.work("""
+            import gc, logging, weakref
+            logging.disable(); gc.disable()
+            class Payload: pass
+            class Mute(Exception): __str__ = None
+            def handle(job):
+                payload = Payload(); alive.add(payload)
+                try: {}['key']
+                except KeyError as error:
+                    if job.event.json == 1: raise OSError('fetch failed') from error
+                    if job.event.json == 2: raise ExceptionGroup('both', [ValueError(1), Mute()]) from None
+                    if job.event.json == 3: 1 / 0
+                    raise
+            async def main():
+                async for job in worker(attempts=1, until_empty=True):
+                    with job: handle(job)
+            for run in (lambda: asyncio.run(main())), lambda: exec('for job in worker(until_empty=True):\\n with job: handle(job)'):
+                alive = weakref.WeakSet()
+                jobs(4); run(); print(len(alive))
+            for job in client.list_failed('b', 'g', 4): print(job.reason)""")
+        self.assertEqual(self.output(program), [
+            "0", "0", "OSError: fetch failed; caused by KeyError: 'key'",
+            "ExceptionGroup: both (2 sub-exceptions); caused by ValueError: 1; caused by Mute",
+            "ZeroDivisionError: division by zero; caused by KeyError: 'key'", "KeyError: 'key'"])
+
     def test_leases_are_extended_while_the_application_blocks_and_after_a_restart(self):
         line = self.open_line() if self.http else self.open_bus_line()
         program = self.work(f"""
@@ -204,9 +230,9 @@ class Workers(Case):
             await client.publish_async('b', 't', {n: 1});
             client.publish('b', 't', {n: 2});
             for await (const job of new Headway.Worker({client, bus: 'b', group: 'g', untilEmpty: true, attempts: 1}))
-                job.event.json.n === 1 ? job.ack() : job.nack(new Error('no'));
+                job.event.json.n === 1 ? job.ack() : job.nack(new Error('no', {cause: new AggregateError([7, new RangeError('r')])}));
             print((await client.list_failed_async('b', 'g', 0)).map(job => job.reason).join());""")
-        self.assertEqual(self.output(program), ["Error: no"])
+        self.assertEqual(self.output(program), ["Error: no; caused by AggregateError; caused by 7; caused by RangeError: r"])
 
 
 class WorkersOverHttp(Workers):

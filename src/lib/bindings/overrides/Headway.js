@@ -22,20 +22,82 @@ function pad(args, length) {
     return Array.from({length}, (_, i) => args[i] ?? null);
 }
 
-// JSON.stringify() would turn such a number into null, which removes a retained value, and such a
-// collection into {}.
-function refuseLossy(_, value) {
-    if ((typeof value === 'number' && !Number.isFinite(value)) || value instanceof Map || value instanceof Set)
-        throw new TypeError(`JSON cannot express ${value}`);
-    return value;
+const CAUSES_MAX = 16;
+// A BigInt passes through JSON.stringify() and JSON.parse() as a string with this prefix.
+const MARK = `bigint:${Math.random().toString(36).slice(2)}:`;
+const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+// JSON.stringify() would turn these into {} or null.
+function losesContent(original, value) {
+    if (value === null)
+        return original instanceof Date;
+    if (value instanceof Error)
+        return !Object.keys(value).includes('message');
+    return [Promise, RegExp, ArrayBuffer, DataView, WeakMap, WeakSet].some(cls => value instanceof cls) ||
+        typeof value?.next === 'function' && Object.keys(value).length === 0;
 }
 
-function toJson(data) {
-    const text = typeof data === 'string' ? data : JSON.stringify(data, refuseLossy);
+// An infinite number would become null, which removes a retained value. With `mayLose`, a part
+// that loses its content only causes a warning.
+function toJson(data, mayLose = false) {
+    function replace(key, value) {
+        if ((typeof value === 'number' && !Number.isFinite(value)) || value instanceof Map || value instanceof Set)
+            throw new TypeError(`JSON cannot express ${value}`);
+        if (losesContent(this[key], value)) {
+            const message = `JSON cannot express the content of this ${this[key].constructor?.name}`;
+            if (!mayLose)
+                throw new TypeError(message);
+            log(`Headway: ${message}`);
+        }
+        return typeof value === 'bigint' ? MARK + value : value;
+    }
+    const text = typeof data === 'string' ? data : JSON.stringify(data, replace)?.replace(MARKED, '$1');
 
     if (text === undefined)
         throw new TypeError(`JSON cannot express a value of the type ${typeof data}`);
     return text;
+}
+
+// Turns each integer whose digits a number would change into a marked string.
+function markLongIntegers(text) {
+    if (!/\d{16}/.test(text))
+        return text;
+    return text.replace(STRING_OR_NUMBER, token => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token ? `"${MARK}${token}"` : token);
+}
+
+function defineJson(event) {
+    let hasWarned = false;
+
+    Object.defineProperty(event, 'json', {
+        get() {
+            const {data} = this;
+            if (!hasWarned && markLongIntegers(data) !== data) {
+                hasWarned = true;
+                log('Headway: event.json has rounded an integer; event.bigIntJson has it as a BigInt');
+            }
+            return JSON.parse(data);
+        },
+    });
+    Object.defineProperty(event, 'bigIntJson', {
+        get() {
+            return JSON.parse(markLongIntegers(this.data),
+                (_, value) => typeof value === 'string' && value.startsWith(MARK) ? BigInt(value.slice(MARK.length)) : value);
+        },
+    });
+}
+
+// Names an error and its causes.
+function describe(reason) {
+    const found = new Set([reason]);
+
+    for (const error of found) {
+        for (const cause of [...error instanceof AggregateError ? error.errors : [], error?.cause]) {
+            if (cause !== undefined && cause !== null && found.size < CAUSES_MAX)
+                found.add(cause);
+        }
+    }
+    return [...found].map(String).join('; caused by ').replaceAll('\0', ' ');
 }
 
 function wrapPair(prototype, name, nArguments, isBlockingCancellable) {
@@ -61,6 +123,10 @@ function takeEvent(Headway, topic, data, rest) {
     const {meta = null, ...given} = rest[0]?.constructor === Object ? rest.shift() : {};
     const options = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
 
+    if (options.at instanceof Date)
+        options.at = options.at.getTime() * 1000;
+    if (Number.isNaN(options.at) || (options.at >= 1e9 && options.at < 1e13))
+        throw new RangeError(`at is ${options.at}; expected a Date or microseconds since 1970`);
     return new Headway.Event({...options, topic, data: toJson(data), meta: meta === null ? null : toJson(meta)});
 }
 
@@ -111,7 +177,7 @@ function wrapJob(job) {
     for (const name of ['set_progress', 'ack_with_result']) {
         const method = job[name];
         job[name] = function (value) {
-            return method.call(this, toJson(value));
+            return method.call(this, toJson(value, true));
         };
     }
     for (const name of ['ack', 'ack_with_result', 'nack', 'nack_with_delay', 'fail', 'release']) {
@@ -160,19 +226,15 @@ function _init() {
             return this[`send_event${suffix}`](event, ...rest);
         };
     }
-    for (const name of ['nack', 'fail']) {
+    for (const name of ['nack', 'nack_with_delay', 'fail']) {
         const settle = Headway.Job.prototype[name];
-        Headway.Job.prototype[name] = function (reason = null) {
-            settle.call(this, reason === null ? null : String(reason));
+        Headway.Job.prototype[name] = function (reason = null, ...rest) {
+            settle.call(this, reason === null ? null : describe(reason), ...rest.slice(0, name === 'nack_with_delay' ? 1 : 0));
         };
     }
     wrapJobMethods(Headway.Client.prototype);
     wrapJob(Headway.Job.prototype);
-    Object.defineProperty(Headway.Event.prototype, 'json', {
-        get() {
-            return JSON.parse(this.data);
-        },
-    });
+    defineJson(Headway.Event.prototype);
     Headway.Subscription.prototype[Symbol.asyncIterator] = iterate;
     Headway.Worker.prototype[Symbol.asyncIterator] = iterate;
 }

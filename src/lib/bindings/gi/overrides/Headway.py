@@ -6,6 +6,7 @@ Python runs signal handlers only between bytecodes, and PyGObject discards an ex
 So a blocking call is made of the asynchronous one and a loop in Python, and its callback is a built-in function.
 """
 
+import builtins
 import collections.abc
 import contextlib
 import datetime
@@ -29,6 +30,8 @@ _module = get_introspection_module('Headway')
 _Code = _module.Error
 _DOMAIN = GLib.quark_to_string(_Code.quark())
 _GRACE_MS = 20
+_REPEAT_SECONDS = 0.5  # in which a further stop signal is the same request
+_CAUSES_MAX = 16
 
 _Function = Callable[..., Any]
 
@@ -182,7 +185,7 @@ class _AsyncioBridge:
     def __init__(self, loop: Any) -> None:
         self.loop = weakref.proxy(loop)
         self.poller = _module.Poller.new()
-        self.waiters: set[Any] = set()  # futures that are resolved after each dispatch
+        self.waiters: dict[Any, dict[Any, Any]] = {}  # operations that are resolved after each dispatch, with their results
         self.timer: Any = None
         loop.add_reader(self.poller.get_fd(), self.dispatch)
 
@@ -203,7 +206,7 @@ class _AsyncioBridge:
 
     def dispatch(self) -> None:
         self.schedule(self.poller.dispatch())
-        for operation in list(self.waiters):
+        for operation in [operation for operation, results in self.waiters.items() if results or operation.check]:
             operation.poll()
 
 
@@ -217,7 +220,7 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
         self.call = _Call(bridge.poller.get_context(), start, cancellable)
         self.ready = bridge.loop.create_future()
         self.waiting = self.ready.__await__()
-        bridge.waiters.add(self)
+        bridge.waiters[self] = self.call.results
         bridge.schedule(0)
 
     def poll(self) -> None:
@@ -229,7 +232,7 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
         except Exception as error:
             self.ready.set_exception(error)
         if self.ready.done():
-            self.bridge.waiters.discard(self)
+            self.bridge.waiters.pop(self, None)
 
     def send(self, value: Any) -> Any:
         try:
@@ -247,7 +250,7 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
 
     def close(self) -> None:
         self.call.cancellable.cancel()
-        self.bridge.waiters.discard(self)
+        self.bridge.waiters.pop(self, None)
 
     def __next__(self) -> Any:
         return self.send(None)
@@ -256,12 +259,76 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
         return self
 
 
-# --- Methods --------------------------------------------------------------------------------------------------------
+# --- Values ---------------------------------------------------------------------------------------------------------
+
+def _to_plain(value: Any) -> Any:
+    """Converts what `json` does not know. A module that nobody has imported has no instances."""
+    if isinstance(value, datetime.date):
+        return value.isoformat()
+    if isinstance(value, os.PathLike):
+        return os.fsdecode(value)
+    if any(isinstance(value, getattr(sys.modules.get(module), name, ())) for module, name in (('uuid', 'UUID'), ('decimal', 'Decimal'))):
+        return str(value)
+    if hasattr(type(value), '__dataclass_fields__'):
+        return {field.name: getattr(value, field.name) for field in sys.modules['dataclasses'].fields(value)}
+    raise TypeError(f'Object of type {type(value).__name__} is not JSON serializable')
+
 
 def _to_json(data: Any) -> str:
-    if isinstance(data, str) and '\0' in data:
+    if not isinstance(data, str):
+        return json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(',', ':'), default=_to_plain)
+    if '\0' in data:
         raise ValueError('JSON text cannot contain a NUL character; write it as \\u0000 inside a string')
-    return data if isinstance(data, str) else json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(',', ':'))
+    return data
+
+
+def _to_microseconds(name: str, moment: Any) -> Any:
+    """A timedelta is in the future for `at`, and otherwise in the past."""
+    if isinstance(moment, datetime.timedelta):
+        return round((time.time() + (moment.total_seconds() if name == 'at' else -abs(moment.total_seconds()))) * 1e6)
+    if isinstance(moment, (int, float)) and 1e9 <= moment < 1e13:
+        raise ValueError(f'{name} looks like seconds or milliseconds; expected a datetime, a timedelta or microseconds since 1970')
+    return round(moment.timestamp() * 1e6) if isinstance(moment, datetime.datetime) else moment
+
+
+def _convert(name: str, value: Any) -> Any:
+    """Understands or refuses what PyGObject would misread as the argument, property or option `name`."""
+    if name == 'data' or (name == 'meta' and value is not None):
+        return _to_json(value)
+    if name in ('at', 'since', 'until'):
+        return _to_microseconds(name, value)
+    if name.endswith('_ms') and isinstance(value, (datetime.timedelta, float)):
+        ms = value if isinstance(value, float) else value / datetime.timedelta(milliseconds=1)
+        return 1 if 0 < ms < 1 else round(ms)  # 0 often means none
+    if name == 'ids' and isinstance(value, (str, bytes)):
+        raise TypeError(f'ids is a {type(value).__name__}; expected a list of numbers')
+    if isinstance(value, bytes):
+        value = value.decode()
+    if isinstance(value, str) and name in _FLAGS:
+        raise TypeError(f'{name} is a string; expected True or False')
+    is_single = isinstance(value, str) and name in ('patterns', 'types', 'topics', 'states') or type(value) is int and name == 'ids'
+    return [value] if is_single else value
+
+
+_CLASSES = (_module.Client, _module.Subscription, _module.Publisher, _module.Worker, _module.Handler, _module.Job, _module.Event,
+            _module.Request, _module.Topic, _module.TopicList)
+_FLAGS = {'all', *(spec.name.replace('-', '_') for cls in _CLASSES for spec in cls.list_properties() if spec.value_type == GObject.TYPE_BOOLEAN)}
+
+
+# --- Methods --------------------------------------------------------------------------------------------------------
+
+def _bind(method: str, names: list[str], arguments: tuple[Any, ...], keywords: dict[str, Any]) -> dict[str, Any]:
+    if len(arguments) > len(names):
+        raise TypeError(f'{method}() takes at most {len(names)} arguments ({len(arguments)} given)')
+    if unknown := keywords.keys() - names[len(arguments):]:
+        raise TypeError(f'{method}() got an unexpected argument {min(unknown)}; expected {", ".join(names)}')
+    return {name: _convert(name, value) for name, value in (*zip(names, arguments), *keywords.items())}
+
+
+def _wrap_constructor(cls: Any) -> None:
+    new = cls.new
+    names = [argument.get_name() for argument in new.get_arguments()]
+    cls.new = staticmethod(lambda *arguments, **keywords: new(**_bind('new', names, arguments, keywords)))
 
 
 def _wrap_pair(cls: Any, name: str) -> None:
@@ -272,20 +339,19 @@ def _wrap_pair(cls: Any, name: str) -> None:
     direct = _raising(getattr(cls, name))
 
     def bind(arguments: tuple[Any, ...], keywords: dict[str, Any]) -> dict[str, Any]:
-        if len(arguments) > len(names):
-            raise TypeError(f'{name}() takes at most {len(names)} arguments ({len(arguments)} given)')
-        return {'cancellable': None, **dict(zip(names, arguments)), **keywords}
+        return {'cancellable': None, **_bind(name, names, arguments, keywords)}
 
     def blocking(self: Any, *arguments: Any, **keywords: Any) -> Any:
-        if threading.current_thread() is not threading.main_thread():
-            return direct(self, *arguments, **keywords)  # signal handlers only run in the main thread
         keywords = bind(arguments, keywords)
+        if threading.current_thread() is not threading.main_thread():
+            return direct(self, **keywords)  # signal handlers only run in the main thread
         return _block(functools.partial(start, self, **keywords), functools.partial(finish, self), keywords['cancellable'])
 
     def asynchronous(self: Any, *arguments: Any, **keywords: Any) -> Any:
         bridge = None if len(arguments) > len(names) or 'callback' in keywords else _AsyncioBridge.find()
         if bridge is None:
-            return start(self, *arguments, **keywords)
+            return start(self, *map(_convert, names, arguments), *arguments[len(names):],
+                         **{name: _convert(name, value) for name, value in keywords.items()})
         keywords = bind(arguments, keywords)
         return _Operation(bridge, functools.partial(start, self, **keywords), functools.partial(finish, self), keywords['cancellable'])
 
@@ -309,7 +375,7 @@ class _Reader:
 
 class _Accessor(_Reader):
     def __set__(self, instance: Any, value: Any) -> None:
-        instance.set_property(self.name, _to_json(value) if self.name == 'data' or (self.name == 'meta' and value is not None) else value)
+        instance.set_property(self.name, _convert(self.name.replace('-', '_'), value))
 
 
 def _add_attributes(cls: Any) -> None:
@@ -319,18 +385,8 @@ def _add_attributes(cls: Any) -> None:
             setattr(cls, spec.name.replace('-', '_'), (_Accessor if is_writable else _Reader)(spec.name))
 
 
-def _convert_keywords(cls: Any, **converters: _Function) -> None:
-    def init(self: Any, *arguments: Any, **keywords: Any) -> None:
-        GObject.Object.__init__(self, *arguments, **{name: converters[name](value) if name in converters else value
-                                                     for name, value in keywords.items()})
-
-    cls.__init__ = init
-
-
-def _to_microseconds(moment: Any) -> Any:
-    if isinstance(moment, datetime.timedelta):
-        return round((time.time() - abs(moment.total_seconds())) * 1e6)
-    return round(moment.timestamp() * 1e6) if isinstance(moment, datetime.datetime) else moment
+def _init(self: Any, *arguments: Any, **keywords: Any) -> None:
+    GObject.Object.__init__(self, *arguments, **{name: _convert(name, value) for name, value in keywords.items()})
 
 
 # --- Publishing -----------------------------------------------------------------------------------------------------
@@ -354,12 +410,9 @@ def _take_event(topic: str, data: Any, keywords: dict[str, Any]) -> Any:
     if unknown := keywords.keys() - {*_EVENT_OPTIONS, 'at', 'cancellable', 'callback', 'user_data'}:
         raise TypeError(f'unknown option {min(unknown)}; expected {", ".join(_EVENT_OPTIONS)} or at')
     event = _module.Event.new(topic, _to_json(data))
-    for name in _EVENT_OPTIONS:
+    for name in *_EVENT_OPTIONS, 'at':
         if name in keywords:
             setattr(event, name, keywords.pop(name))
-    if 'at' in keywords:
-        at = keywords.pop('at')
-        event.at = _to_microseconds(datetime.datetime.now() + at if isinstance(at, datetime.timedelta) else at)
     return event
 
 
@@ -395,7 +448,7 @@ def _init_publisher(self: Any, *arguments: Any, **keywords: Any) -> None:
         if (publisher := reference()) is not None:
             publisher.flush()
 
-    GObject.Object.__init__(self, *arguments, **keywords)
+    _init(self, *arguments, **keywords)
     _this_thread.publishers.add(self)
     if 'multiprocessing.util' in sys.modules and sys.modules['multiprocessing'].parent_process() is not None:
         sys.modules['multiprocessing.util'].Finalize(self, flush, (weakref.ref(self),), exitpriority=0)
@@ -414,9 +467,12 @@ def _send_event(self: Any, event: Any, cancellable: Any = None) -> Any:
 def _to_variant(options: Any) -> Any:
     """Converts a dictionary such as `{'ids': [17]}` or `{'max_running': 2}`."""
     def convert(key: str, value: Any) -> Any:
+        value = _convert(key.replace('-', '_'), value)
         if isinstance(value, GLib.Variant):
             return value
         signature = {bool: 'b', int: 'u', str: 's'}.get(type(value))
+        if signature is None and not isinstance(value, collections.abc.Iterable):
+            raise TypeError(f'{key} is a {type(value).__name__}; expected an int, a bool, a string or a list')
         return GLib.Variant(signature, value) if signature else GLib.Variant('at' if key == 'ids' else 'as', list(value))
 
     if not isinstance(options, dict):
@@ -463,6 +519,43 @@ def _next_or_stop(self: Any) -> Any:
     return item
 
 
+class _Interrupts:
+    """Stands in for a SIGINT handler of Python or of asyncio.run(), which the library would call like one of the program."""
+
+    def __init__(self, previous: Any) -> None:
+        self.previous = previous
+        self.n_loops = 0
+        self.came_at = -_REPEAT_SECONDS
+
+    def __call__(self, number: int, frame: Any) -> None:
+        if self.n_loops > 0:
+            self.came_at = time.monotonic()
+        elif time.monotonic() >= self.came_at + _REPEAT_SECONDS:
+            self.previous(number, frame)
+
+
+@contextlib.contextmanager
+def _sparing_jobs(source: Any) -> Iterator[None]:
+    """Keeps Ctrl-C from raising an exception in a loop over a worker that has `stop_on_signals`."""
+    handler = signal.getsignal(signal.SIGINT)
+    is_main = threading.current_thread() is threading.main_thread()
+    is_stock = handler is signal.default_int_handler or getattr(getattr(handler, 'func', None), '__module__', '') == 'asyncio.runners'
+    if not is_main or not getattr(source, 'stop_on_signals', False) or not (is_stock or isinstance(handler, _Interrupts)):
+        yield
+        return
+    if not isinstance(handler, _Interrupts):
+        signal.signal(signal.SIGINT, handler := _Interrupts(handler))
+    handler.n_loops += 1
+    try:
+        yield
+    finally:
+        handler.n_loops -= 1
+        # After a Ctrl-C, it stays to ignore the repeat. A generator may be finalized in any thread.
+        is_over = handler.n_loops == 0 and handler.came_at < 0 and signal.getsignal(signal.SIGINT) is handler
+        if is_over and threading.current_thread() is threading.main_thread():
+            signal.signal(signal.SIGINT, handler.previous)
+
+
 def _iterate(source: Any) -> Iterator[Any]:
     """Runs the thread's main context while it waits, so timers and signals of the application keep working."""
     def wait() -> Any:
@@ -472,13 +565,14 @@ def _iterate(source: Any) -> Iterator[Any]:
         check()
         return item
 
-    try:
-        # No variable may keep a job alive, because dropping it is what reports a forgotten one.
-        yield from iter(lambda: source.try_next() or wait(), None)
-    finally:
-        source.pause()
-        if isinstance(source, _module.Worker):
-            _flush_worker(source)
+    with _sparing_jobs(source):
+        try:
+            # No variable may keep a job alive, because dropping it is what reports a forgotten one.
+            yield from iter(lambda: source.try_next() or wait(), None)
+        finally:
+            source.pause()
+            if isinstance(source, _module.Worker):
+                _flush_worker(source)
 
 
 async def _iterate_async(source: Any) -> AsyncIterator[Any]:
@@ -491,13 +585,14 @@ async def _iterate_async(source: Any) -> AsyncIterator[Any]:
         check()
         return item
 
-    try:
-        while (items := [source.try_next() or await wait()])[0]:
-            yield items.pop()
-    finally:
-        source.pause()
-        if isinstance(source, _module.Worker):
-            await source.flush_async()
+    with _sparing_jobs(source):
+        try:
+            while (items := [source.try_next() or await wait()])[0]:
+                yield items.pop()
+        finally:
+            source.pause()
+            if isinstance(source, _module.Worker):
+                await source.flush_async()
 
 
 _flush_worker = _raising(_module.Worker.flush)
@@ -529,6 +624,22 @@ def _exit_client(self: Any, kind: Any, error: Any, traceback: Any) -> None:
         self.close()
 
 
+def _describe(error: BaseException) -> str:
+    """Names the exceptions that a traceback would show."""
+    found, pending, texts = set(), [error], list[str]()
+    while pending and len(found) < _CAUSES_MAX:
+        if id(error := pending.pop()) in found:
+            continue
+        found.add(id(error))
+        texts.append(type(error).__name__)
+        with contextlib.suppress(Exception):
+            texts[-1] += f': {error}'
+        members = error.exceptions if sys.version_info >= (3, 11) and isinstance(error, builtins.BaseExceptionGroup) else ()
+        cause = error.__cause__ if error.__suppress_context__ else error.__context__
+        pending += [other for other in (cause, *reversed(members)) if other is not None]
+    return '; caused by '.join(texts).replace('\0', ' ').encode(errors='replace').decode()
+
+
 def _exit_job(self: Any, kind: Any, error: Any, traceback: Any) -> bool:
     """Acknowledges the job. An exception fails this attempt, and the program continues; Ctrl-C and sys.exit() release it."""
     if error is None:
@@ -537,7 +648,7 @@ def _exit_job(self: Any, kind: Any, error: Any, traceback: Any) -> bool:
         self.release()
     else:
         import logging  # only needed here, and slow to import
-        self.nack(f'{kind.__name__}: {error}'.replace('\0', ' ').encode(errors='replace').decode())
+        self.nack(_describe(error))
         logging.getLogger('headway').error('attempt %d of job %d failed', self.attempt, self.event.id, exc_info=error)
     return isinstance(error, Exception)
 
@@ -552,9 +663,12 @@ for _cls in _module.Client, _module.Subscription, _module.Publisher, _module.Wor
 for _cls in (_module.Client, _module.Subscription, _module.Publisher, _module.Worker, _module.Handler, _module.Job):
     _cls.__enter__ = lambda self: self
 
-for _cls in (_module.Client, _module.Subscription, _module.Publisher, _module.Worker, _module.Handler, _module.Job,
-             _module.Event, _module.Request, _module.Topic, _module.TopicList):
+for _cls in _CLASSES:
     _add_attributes(_cls)
+    _cls.__init__ = _init
+
+for _cls in _module.Subscription, _module.Handler, _module.TopicList:
+    _wrap_constructor(_cls)
 
 for _cls in _module.Subscription, _module.Worker:
     _cls.next, _cls.__next__, _cls.__iter__, _cls.__aiter__ = _next, _next_or_stop, _iterate, _iterate_async
@@ -565,6 +679,8 @@ for _name, _wrap in {'list_jobs': _taking_selector, 'cancel_jobs': _taking_selec
         setattr(_module.Client, _variant, _wrap(getattr(_module.Client, _variant)))
 
 _module.Job.set_progress, _module.Job.ack_with_result = map(_taking_json, (_module.Job.set_progress, _module.Job.ack_with_result))
+_nack_with_delay = _module.Job.nack_with_delay
+_module.Job.nack_with_delay = lambda self, reason, delay_ms: _nack_with_delay(self, reason, _convert('delay_ms', delay_ms))
 _send_event_later = _module.Publisher.send_event
 _module.Publisher.send, _module.Publisher.send_async, _module.Publisher.send_event = _send, _send_async, _send_event
 _module.Publisher.__init__, _module.Publisher.__exit__ = _init_publisher, _exit_publisher
@@ -576,5 +692,3 @@ _module.Client.open_connection = _raising(_module.Client.open_connection)
 _module.Client.backup = _raising(_module.Client.backup)
 _module.Event.new_from_json = staticmethod(_raising(functools.partial(_module.Event.new_from_json)))
 _module.Event.json = property(lambda self: json.loads(self.get_property('data')), doc='The data, parsed.')
-_convert_keywords(_module.Event, data=_to_json, meta=lambda meta: meta if meta is None else _to_json(meta))
-_convert_keywords(_module.Subscription, since=_to_microseconds, until=_to_microseconds)
