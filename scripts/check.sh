@@ -10,16 +10,12 @@ cd "$(dirname "$0")/.."
 
 sections=(build check packages)
 folders=(build build-asan)
-# These run in every check, but under the sanitizers only with --long.
-slow='scheduler|fair|calls-pre|routed-(eviction|order)|store-(damage|records|marks.*|io-errors)|groups-(jobs|model)'
-slow+='|fuzz-topic|model|routed-model|calls-queues|store-(hold|search)|settings|cli-(arguments|top-view)'
 # These mostly wait for timers, so they run beside the others instead of taking a processor's place.
 waiting='cluster-guarantees|daemon-(start|watch|disk)|dbus-(bridge|stream)|cli-(sub|integration|log|work|jobs|processes)'
 waiting+='|faults-dbus-.*|packages-(blocking|asyncio|libheadway|node)|groups-(limits|states)|client-eventsource'
 is_long=false
 if [[ ${1:-} == --long ]]; then
     is_long=true
-    slow=''
     sections+=(long)
     folders+=(build-clang)
 elif [[ $# -gt 0 ]]; then
@@ -63,7 +59,7 @@ run_sanitized()
     local -x ASAN_OPTIONS=${ASAN_OPTIONS:-detect_stack_use_after_return=1}
     local -x UBSAN_OPTIONS=${UBSAN_OPTIONS:-halt_on_error=1:print_stacktrace=1}
     local -x LSAN_OPTIONS=${LSAN_OPTIONS:-suppressions=$PWD/scripts/lsan.supp:print_suppressions=0}
-    list_tests build-asan "$@" | grep -vxE "$slow" | run_in_two_lanes build-asan --timeout-multiplier 3 "$@" || {
+    list_tests build-asan "$@" | run_in_two_lanes build-asan --timeout-multiplier 3 "$@" || {
         echo "check: for the whole stack of a leak, set ASAN_OPTIONS=fast_unwind_on_malloc=0" >&2
         return 1
     }

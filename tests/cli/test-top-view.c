@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "scale.h"
+
 #include "cli/top-view.h"
 
 #include <string.h>
@@ -56,7 +58,7 @@ test_lines_fit_and_are_harmless (void)
 {
   g_autoptr (GPtrArray) reports = create_reports ();
 
-  for (guint width = 1; width < 140; width++)
+  for (guint width = 1; width < 140; width += 139 / test_scale (139))
     {
       for (guint height = 0; height < 30; height++)
         {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "scale.h"
+
 #include "daemon/settings-watch.h"
 #include "daemon/settings.h"
 
@@ -202,7 +204,7 @@ append_line (GString *text, const char *key, const char *value, const char *line
 static void
 test_any_spelling_means_the_same (void)
 {
-  for (guint round = 0; round < 200; round++)
+  for (guint round = 0; round < test_scale (200); round++)
     {
       const char *line_end = PICK ("\n", "\r\n", "\r");
       g_autoptr (GString) text = g_string_new (PICK ("", "\xef\xbb\xbf"));

@@ -2,6 +2,7 @@
 #include "config.h"
 
 #include "fixture-dispatch.h"
+#include "scale.h"
 
 #include "base/error.h"
 
@@ -323,12 +324,12 @@ test_a_flood_of_one_leaves_the_other_alone (void)
   TestHandler *a = test_handler (&f, "a", POST (foo));
 
   a->is_quiet = TRUE;
-  for (guint i = 0; i < 100000; i++)
+  for (guint i = 0; i < test_scale (100000); i++)
     test_dispatch_pub (&f, "mallory", "foo.a", "1");
   a->is_quiet = FALSE;
   test_dispatch_pub (&f, "alice", "foo.a", "2");
   assert_dispatch (&f, "a.alice.2");
-  g_assert_cmpuint (hw_handler_get_info (a->handler).dropped, ==, 100000 - 65);
+  g_assert_cmpuint (hw_handler_get_info (a->handler).dropped, ==, test_scale (100000) - 65);
 }
 
 static void

@@ -3,6 +3,7 @@
 
 #include "fixture-history.h"
 #include "fixture-route.h"
+#include "scale.h"
 
 #include <string.h>
 
@@ -255,7 +256,7 @@ test_random (void)
 {
   g_autoptr (GRand) rand = g_rand_new_with_seed (30);
 
-  for (guint round = 0; round < 30; round++)
+  for (guint round = 0; round < test_scale (30); round++)
     run_random (rand, round % 2 == 0);
 }
 

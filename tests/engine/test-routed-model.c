@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "scale.h"
+
 /* Tests functions that only route.c knows, so this includes that file. */
 #include "engine/fairness/route.c"
 
@@ -13,7 +15,7 @@
  * compared, and after each step the books of the route balance. Sanitizers see a tenth of them. */
 
 #if defined(__SANITIZE_ADDRESS__)
-#define OPERATIONS 100000
+#define OPERATIONS test_scale (100000)
 #else
 #define OPERATIONS 1000000
 #endif

@@ -2,6 +2,7 @@
 #include "config.h"
 
 #include "fixture-route.h"
+#include "scale.h"
 
 /* Publishers interleaved on the one thread that owns the engine (decision 57), and the ids that
  * a reader may resume from (decision 32). */
@@ -271,7 +272,7 @@ test_random_resume_ids (void)
   g_autoptr (GRand) random = g_rand_new_with_seed (159);
   guint64 delivered = 0, last = 0;
 
-  for (guint i = 0; i < 20000; i++)
+  for (guint i = 0; i < test_scale (20000); i++)
     {
       g_autofree char *name = g_strdup_printf ("p%d", g_rand_int_range (random, 0, 5));
       HwDelivery delivery;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "scale.h"
+
 /* Tests functions that only route.c knows, so this includes that file. */
 #include "engine/fairness/route.c"
 
@@ -253,7 +255,7 @@ go_bound (guint seed, guint n)
   guint64 served[SENDERS] = { 0 }, queued[SENDERS] = { 0 };
   gsize largest[SENDERS] = { 0 };
 
-  for (guint i = 0; i < 30000; i++)
+  for (guint i = 0; i < test_scale (30000); i++)
     {
       guint sender =
         (guint) MIN (g_rand_int_range (random, 0, SENDERS), g_rand_int_range (random, 0, SENDERS));

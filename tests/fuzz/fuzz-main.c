@@ -2,6 +2,7 @@
 #include "config.h"
 
 #include "fuzz.h"
+#include "scale.h"
 
 #include <glib.h>
 #include <stdlib.h>
@@ -10,7 +11,8 @@
 /* Stands in for libFuzzer, so that a target runs as an ordinary test with any compiler:
  *   fuzz-x FILE…    each file once (a corpus, or what made libFuzzer stop)
  *   fuzz-x          HEADWAY_FUZZ_RUNS mutations of the seeds, from HEADWAY_FUZZ_SEED on,
- *                   and further ones until HEADWAY_FUZZ_SECONDS are over
+ *                   and further ones until HEADWAY_FUZZ_SECONDS are over; with HEADWAY_FUZZ_SCALES,
+ *                   their number goes through test_scale()
  * Without this file the targets link with `clang -fsanitize=fuzzer,address,undefined`. */
 
 #define RUNS_DEFAULT 50000
@@ -115,6 +117,8 @@ main (int argc, char **argv)
       guint runs = get_number ("HEADWAY_FUZZ_RUNS", RUNS_DEFAULT);
       guint seed = get_number ("HEADWAY_FUZZ_SEED", 1);
 
+      if (g_getenv ("HEADWAY_FUZZ_SCALES") != NULL)
+        runs = test_scale (runs);
       g_print ("seed %u\n", seed);
       g_print ("%u mutations\n", run_mutations (runs, seed));
       return EXIT_SUCCESS;

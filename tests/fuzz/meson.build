@@ -28,6 +28,7 @@ foreach name, sources : fuzz_targets + access_targets
     dependencies: name == 'settings' ? daemon_dep : [dbus_dep, http_dep],
   )
   common = ['G_DEBUG=gc-friendly,fatal-criticals', 'GSETTINGS_SCHEMA_DIR=' + schema_dir]
+  common += name == 'topic' ? ['HEADWAY_FUZZ_SCALES=1'] : []
   test('fuzz-' + name, target,
     suite: 'fuzz',
     # Seconds under sanitizers; more by the environment of a hand-run.

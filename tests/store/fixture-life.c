@@ -13,9 +13,7 @@
 const char *
 test_life_folder (void)
 {
-  const char *given = g_getenv (TEST_FOLDER_ENV);
-
-  return given != NULL ? given : g_get_user_state_dir ();
+  return test_get_folder ();
 }
 
 char *

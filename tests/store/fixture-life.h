@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #pragma once
 
+#include "fixture-folder.h"
 #include "fixture-table.h"
 
 #include "store/store.h"
@@ -8,8 +9,6 @@
 /* Lives of the daemon's store on a real folder, with a real bus table and worker thread. */
 
 #define TEST_ID_BLOCK 10000
-/* In the environment: the folder, instead of one of the test's own. */
-#define TEST_FOLDER_ENV "HEADWAY_TEST_FOLDER"
 
 typedef struct
 {

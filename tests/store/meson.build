@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # test-NAME.c. One program for each unit of src/store.
 foreach name : ['damage', 'hold', 'marks', 'marks-disk', 'records', 'search', 'turns']
-  program = executable('test-store-' + name, ['test-' + name + '.c', name in ['records', 'search', 'turns'] ? [] : 'fixture-life.c'],
+  program = executable('test-store-' + name, ['test-' + name + '.c', 'fixture-folder.c', name in ['records', 'search', 'turns'] ? [] : 'fixture-life.c'],
     dependencies: [store_dep, engine_fixtures_dep],
   )
   if name == 'damage'
@@ -10,18 +10,18 @@ foreach name : ['damage', 'hold', 'marks', 'marks-disk', 'records', 'search', 't
   test('store-' + name, program,
     protocol: 'tap',
     suite: 'unit',
-    env: isolated_env,
+    env: test_env,
     timeout: 120,
   )
 endforeach
 
 # fixture-syscalls.c replaces functions of the C library, and relies on a 64-bit ABI.
 if cc.sizeof('void *') == 8
-  io_errors = executable('test-store-io-errors', ['test-io-errors.c', 'fixture-life.c', 'fixture-syscalls.c'],
+  io_errors = executable('test-store-io-errors', ['test-io-errors.c', 'fixture-folder.c', 'fixture-life.c', 'fixture-syscalls.c'],
     dependencies: [store_dep, engine_fixtures_dep, cc.find_library('dl')],
     export_dynamic: true,
   )
-  test('store-io-errors', io_errors, protocol: 'tap', suite: 'unit', env: isolated_env, timeout: 120)
+  test('store-io-errors', io_errors, protocol: 'tap', suite: 'unit', env: test_env, timeout: 120)
   test('store-io-errors-long', io_errors, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', env: test_env, timeout: 900)
 endif
 

@@ -261,7 +261,7 @@ ignore (const char *domain, GLogLevelFlags level, const char *message, gpointer 
 int
 main (int argc, char **argv)
 {
-  g_test_init (&argc, &argv, G_TEST_OPTION_ISOLATE_DIRS, NULL);
+  g_test_init (&argc, &argv, NULL);
   g_log_set_always_fatal (G_LOG_LEVEL_CRITICAL);
   g_log_set_handler ("headway", G_LOG_LEVEL_WARNING, ignore, NULL);
 

@@ -140,7 +140,7 @@ test_released_events_go (void)
 int
 main (int argc, char **argv)
 {
-  g_test_init (&argc, &argv, G_TEST_OPTION_ISOLATE_DIRS, NULL);
+  g_test_init (&argc, &argv, NULL);
 
   g_test_add_func ("/hold/rows-stay-until-it-is-raised", test_held_rows_stay);
   g_test_add_func ("/hold/released-events-go", test_released_events_go);

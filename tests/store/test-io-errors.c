@@ -343,7 +343,7 @@ test_each_call (Fixture *f, gconstpointer origin)
 int
 main (int argc, char **argv)
 {
-  g_test_init (&argc, &argv, G_TEST_OPTION_ISOLATE_DIRS, NULL);
+  g_test_init (&argc, &argv, NULL);
   g_log_set_always_fatal (G_LOG_LEVEL_CRITICAL);
 
   g_test_add ("/io-errors/lose-nothing/of-an-older-format", Fixture,

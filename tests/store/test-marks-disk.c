@@ -221,7 +221,9 @@ test_full_disk (void)
       g_test_skip ("only root may mount a small file system; see the test before");
       return;
     }
+  g_setenv (TEST_FOLDER_ENV, test_life_folder (), TRUE);
   g_test_trap_subprocess (NULL, 0, G_TEST_SUBPROCESS_INHERIT_STDERR);
+  g_unsetenv (TEST_FOLDER_ENV);
   if (g_test_trap_has_passed ())
     return;
   g_test_trap_assert_stdout ("");
@@ -291,7 +293,7 @@ test_first_start_is_no_damage (void)
 int
 main (int argc, char **argv)
 {
-  g_test_init (&argc, &argv, G_TEST_OPTION_ISOLATE_DIRS, NULL);
+  g_test_init (&argc, &argv, NULL);
 
   g_test_add_func ("/state-store/folder/that-is-a-file", test_folder_that_is_a_file);
   g_test_add_func ("/state-store/folder/without-permission", test_folder_without_permission);

@@ -444,7 +444,7 @@ test_second_instance_waits_for_the_first (void)
 int
 main (int argc, char **argv)
 {
-  g_test_init (&argc, &argv, G_TEST_OPTION_ISOLATE_DIRS, NULL);
+  g_test_init (&argc, &argv, NULL);
 
   g_test_add_func ("/state-store/create/answers-when-block-is-on-disk",
                    test_create_answers_when_block_is_on_disk);

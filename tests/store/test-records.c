@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "fixture-folder.h"
+
 #include "store/rewrite.h"
 #include "store/sqlite.h"
 #include "store/transaction.h"
@@ -32,7 +34,7 @@ trace_connection (sqlite3 *db, char **error, const void *routines)
 static char *
 dup_path (void)
 {
-  return g_build_filename (g_get_user_state_dir (), "records.db", NULL);
+  return g_build_filename (test_get_folder (), "records.db", NULL);
 }
 
 static HwSqlite *
@@ -40,7 +42,7 @@ create_database (void)
 {
   g_autofree char *path = dup_path ();
 
-  g_assert_no_errno (g_mkdir_with_parents (g_get_user_state_dir (), 0700));
+  g_assert_no_errno (g_mkdir_with_parents (test_get_folder (), 0700));
   return hw_sqlite_create (path, NULL);
 }
 
@@ -172,8 +174,8 @@ static void
 test_damage_during_rewrite (gconstpointer damage)
 {
   g_autoptr (HwSqlite) damaged = open_with_damaged_index (damage);
-  g_autofree char *intact_path = g_build_filename (g_get_user_state_dir (), "intact.db", NULL);
-  g_autofree char *new_path = g_build_filename (g_get_user_state_dir (), "new.db", NULL);
+  g_autofree char *intact_path = g_build_filename (test_get_folder (), "intact.db", NULL);
+  g_autofree char *new_path = g_build_filename (test_get_folder (), "new.db", NULL);
   g_autoptr (HwSqlite) intact = hw_sqlite_create (intact_path, NULL);
   g_autoptr (HwRewrite) rewrite = hw_rewrite_new (intact, new_path, NULL);
   g_autoptr (GError) error = NULL;
@@ -188,7 +190,7 @@ main (int argc, char **argv)
 {
   static const Damage names[] = { { 0, 5 }, { 1, 5 } }, rowids[] = { { 0, 6 }, { 1, 6 } };
 
-  g_test_init (&argc, &argv, G_TEST_OPTION_ISOLATE_DIRS, NULL);
+  g_test_init (&argc, &argv, NULL);
   sqlite3_auto_extension (G_CALLBACK (trace_connection));
   g_test_add_func ("/store/records/change-of-length", test_change_of_length);
   g_test_add_func ("/store/records/cost-of-short-records", test_cost_of_short_records);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 #include "config.h"
 
+#include "fixture-folder.h"
+
 #include "store/topic-index.h"
 
 #include "fixture-bus.h"
@@ -18,14 +20,14 @@
 static HwSqlite *
 create_database (void)
 {
-  g_autofree char *path = g_build_filename (g_get_user_state_dir (), "search.db", NULL);
+  g_autofree char *path = g_build_filename (test_get_folder (), "search.db", NULL);
   HwPrincipalTable *principals = hw_principal_table_new ();
   HwEvent *event = test_event_on (principals->system, "common", "t");
   HwHead head = { .number = 1, .first_id = 1 };
   guint64 deferred_id = 0;
   HwSqlite *sqlite;
 
-  g_assert_no_errno (g_mkdir_with_parents (g_get_user_state_dir (), 0700));
+  g_assert_no_errno (g_mkdir_with_parents (test_get_folder (), 0700));
   sqlite = hw_sqlite_create (path, NULL);
   g_assert_true (hw_sqlite_begin (sqlite, NULL));
   for (guint i = 0; i < N_COMMITS; i++)
@@ -89,7 +91,7 @@ test_absent_topic (void)
 int
 main (int argc, char **argv)
 {
-  g_test_init (&argc, &argv, G_TEST_OPTION_ISOLATE_DIRS, NULL);
+  g_test_init (&argc, &argv, NULL);
   g_test_add_func ("/store/search/common-topic", test_common_topic);
   g_test_add_func ("/store/search/absent-topic", test_absent_topic);
   return g_test_run ();
