@@ -30,7 +30,7 @@ def install(tarballs, folder):
 
 @functools.cache
 def built(parent=None):
-    """Returns a folder with the tarballs of the package and its dependency, an installation of both, and the .mjs files of the
+    """Returns a folder with the tarballs of the package and its dependencies, an installation of them, and the .mjs files of the
     tests. It is in the build folder, so that test programs share this work until a source changes."""
     folder = os.path.abspath(os.path.join(parent or os.environ['G_TEST_BUILDDIR'], 'node-package'))
     scripts = glob.glob(f'{glob.escape(HERE)}/*.mjs')
@@ -45,8 +45,9 @@ def built(parent=None):
         if not os.path.exists(stamp):
             shutil.rmtree(folder, ignore_errors=True)
             run(PACK, folder, 'node')
-            with tarfile.open(f'{folder}/eventsource-parser.tgz', 'w:gz') as tarball:
-                tarball.add(f'{SOURCE}/node_modules/eventsource-parser', 'package')
+            for name in 'eventsource-parser', 'undici':
+                with tarfile.open(f'{folder}/{name}.tgz', 'w:gz', compresslevel=1) as tarball:
+                    tarball.add(f'{SOURCE}/node_modules/{name}', 'package')
             install(folder, folder)
             for script in scripts:
                 shutil.copy(script, folder)

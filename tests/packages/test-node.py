@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -131,6 +132,26 @@ class Installed(rig.Case):
         is_known = subprocess.run(['node', option, '--eval', '0'], capture_output=True).returncode == 0
         program = self.launch(['node', *[option] * is_known, f'{self.app}/required.cjs'])
         self.assertEqual((program.wait_exit(), program.out, program.err), (0, ['false true 1'], []))
+
+    def test_undici_drains_a_backlog_if_it_is_installed_and_leaves_fetch_alone(self):
+        token = self.start_with_tcp()
+        program = """import { subscribe } from 'node:diagnostics_channel';
+            import { Client } from 'headway-client';
+            let answers = 0;
+            subscribe('undici:request:trailers', () => answers++);
+            const client = new Client({ caFile: 'cert.pem' });
+            const bus = `q${process.pid}`;
+            await client.createBus(bus, { queue: true, keepBytes: 1 << 20 });
+            await client.publishMany(bus, Array(1500).fill({ topic: 't', data: 1 }));
+            await client.work(bus, 'g', () => {}, { untilEmpty: true });
+            const { done } = await client.request('GET', `/bus/${bus}/groups/g`);
+            console.log(done, answers > 0, Symbol.for('undici.globalDispatcher.1') in globalThis);"""
+        shutil.copytree(f'{self.app}/node_modules', f'{self.folder}/node_modules', ignore=shutil.ignore_patterns('undici'))
+        https = self.daemon.addresses['https']
+        for folder, address, is_used in (self.app, '', 'true'), (self.app, https, 'true'), (self.folder, '', 'false'):
+            write(f'{folder}/backlog.mjs', program)
+            worker = self.launch(['node', f'{folder}/backlog.mjs'], HEADWAY_ADDRESS=address, HEADWAY_TOKEN=token)
+            self.assertEqual((worker.wait_exit(), worker.out, worker.err), (0, [f'1500 {is_used} false'], []))
 
     def test_the_tests_of_the_readme(self):
         for name in 'handler-test', 'queue-test':

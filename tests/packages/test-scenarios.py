@@ -485,6 +485,18 @@ class Scenarios(rig.Case):
         self.assertEqual((self.daemon.call('GET', GROUP)['done'], len(driver.reports('started'))), (40, 40))
         self.assertEqual(self.job(40)['result'], 'x' * 60000)
 
+    @needs('package')
+    def test_5_a_backlog_of_short_jobs_outlasts_a_cut_and_a_refusal(self):
+        """The Node.js worker changes to another HTTP library for these."""
+        self.queue(*[{'result': 'ü'}] * 1500, retryMs=1)
+        # A receipt has the id of its job in hexadecimal.
+        self.proxy.spoil('"results":{"j[0-9a-f]+-3e8-', 'request')
+        self.proxy.spoil('"results":{"j[0-9a-f]+-4b0-', (503, {}, '<html>'))
+        driver = self.drive()
+        driver.value(driver.work(untilEmpty=True))
+        self.assertEqual((self.daemon.call('GET', GROUP)['done'], len(driver.reports('started')), self.proxy.faults), (1500, 1500, []))
+        self.assertEqual([self.job(number)['result'] for number in (1000, 1200, 1500)], ['ü'] * 3)
+
     # 6. Restarts
 
     def test_6_outcomes_are_kept_through_a_restart_and_a_crash(self):

@@ -12,7 +12,7 @@ const VALUE_DEPTH_MAX = 126;
 const MARK = `bigint:${randomUUID()}:`;
 const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
 /** Every integer with fewer digits is exact as a number. */
-const LONG_INTEGER = /(?:^|[:,[\s])-?\d{16}/;
+const LONG_INTEGER = /\d{16}/;
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 function nameOf(value: object): string {

@@ -15,16 +15,26 @@ export interface Outcome {
   nack?: { reason?: string, retry?: false, delayMs?: number, release?: true };
 }
 
-/** The members of a request that acknowledges `batch`, with JSON text as their values. */
-export function ackMembers(listName: 'ack' | 'receipts', batch: Outcome[]): [string, string][] {
-  const receipts = batch.filter(({ result }) => result === undefined).map(({ receipt }) => receipt);
-  const results = batch.flatMap(({ receipt, result }) => result === undefined ? [] : [[receipt, result] as const]);
-  const members: [string, string][] = [];
+/** The members of a request that acknowledges `batch`, each as JSON text. */
+export function ackMembers(listName: 'ack' | 'receipts', batch: Outcome[]): string[] {
+  const receipts = [];
+  const results = [];
+  for (const { receipt, result } of batch) {
+    if (result === undefined)
+      receipts.push(receipt);
+    else
+      results.push([receipt, result] as const);
+  }
+  const members = [];
   if (receipts.length > 0)
-    members.push([listName, JSON.stringify(receipts)]);
+    members.push(`"${listName}":${JSON.stringify(receipts)}`);
   if (results.length > 0)
-    members.push(['results', joinMembers(results)]);
+    members.push(`"results":${joinMembers(results)}`);
   return members;
+}
+
+export function ackBody(batch: Outcome[]): string {
+  return `{${ackMembers('receipts', batch).join(',')}}`;
 }
 
 export class Outbox {

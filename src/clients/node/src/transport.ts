@@ -16,12 +16,20 @@ export const SILENCE_MS = 30_000;
 /** headwayd closes an idle connection after 30 s, and a request must not meet that. */
 const IDLE_MS = 25_000;
 /** After this long without an answer, the event loop may have been blocked while a connection was closed. */
-const FRESH_MS = 100;
+export const FRESH_MS = 100;
 /** How many idle connections are kept. */
 export const POOL_SIZE = 64;
 
 /** These arise while connecting, and do not go away by waiting. Nor do those of TLS. */
 const LASTING_ERRORS = ['EACCES', 'EPERM', 'EPROTO', 'EINVAL', 'ENOTDIR', 'ENOTSOCK'];
+
+/** What a worker needs to end a take. */
+export interface Poll {
+  hangUp(): void;
+  expectData(ms: number): void;
+}
+
+type Head = Pick<http.IncomingMessage, 'statusCode' | 'statusMessage' | 'headers'>;
 
 export interface Request {
   method: string;
@@ -35,19 +43,19 @@ export interface Request {
   silenceMs?: number;
   signal?: AbortSignal;
   /** Called with the exchange, so that the caller can end a long poll. */
-  onOpen?: (exchange: Exchange) => void;
+  onOpen?: (poll: Poll) => void;
   /** Whether a connection that turns out to be closed would leave the caller in doubt. */
   isUnrepeatable?: boolean;
 }
 
 /** The header has seconds or a date. */
-export function retryAfterMs(response: http.IncomingMessage): number | undefined {
+export function retryAfterMs(response: Head): number | undefined {
   const text = response.headers['retry-after'] ?? '';
   const ms = /^\d+$/.test(text) ? 1000 * Number(text) : Date.parse(text) - Date.now();
   return ms > 0 ? ms : undefined;
 }
 
-function refusal(response: http.IncomingMessage, text: string, hasToken: boolean): HeadwayError {
+function refusal(response: Head, text: string, hasToken: boolean): HeadwayError {
   const status = response.statusCode ?? 0;
   let body: Record<string, unknown> = {};
   try {
@@ -66,20 +74,18 @@ function refusal(response: http.IncomingMessage, text: string, hasToken: boolean
 }
 
 /** One request and its answer. */
-export class Exchange {
+export class Exchange implements Poll {
   readonly response: Promise<http.IncomingMessage>;
-  readonly #address: Address;
   readonly #request: http.ClientRequest;
   readonly #signal?: AbortSignal;
-  readonly #hasToken: boolean;
+  readonly #transport: Transport;
   readonly #unwatch: () => void;
   #silence?: NodeJS.Timeout;
   #isConnected = false;
   #failure?: Error;
 
-  constructor(address: Address, hasToken: boolean, request: http.ClientRequest, { body, signal, silenceMs = SILENCE_MS }: Request) {
-    this.#hasToken = hasToken;
-    this.#address = address;
+  constructor(transport: Transport, request: http.ClientRequest, { body, signal, silenceMs = SILENCE_MS }: Request) {
+    this.#transport = transport;
     this.#request = request;
     this.#signal = signal;
     this.response = new Promise((resolve, reject) => {
@@ -88,7 +94,7 @@ export class Exchange {
     request.on('socket', (socket) => {
       this.#isConnected = request.reusedSocket;
       if (!this.#isConnected)
-        socket.once(address.isTls ? 'secureConnect' : 'connect', () => this.#isConnected = true);
+        socket.once(transport.address.isTls ? 'secureConnect' : 'connect', () => this.#isConnected = true);
     });
     this.#unwatch = onAbort(signal, () => this.#fail('aborted'));
     this.expectData(silenceMs);
@@ -120,7 +126,7 @@ export class Exchange {
     if (this.#signal?.aborted)
       return this.#signal.reason;
     const cause = (this.#failure ?? error) as NodeJS.ErrnoException;
-    const reason = `headwayd at ${this.#address.text}: ${cause.message.trim() || cause.code}`;
+    const reason = `headwayd at ${this.#transport.address.text}: ${cause.message.trim() || cause.code}`;
     if (this.#isConnected)
       return new HeadwayError('unavailable', `lost the connection to ${reason}`, { inDoubt: true, cause });
     const mayPass = /^E(AI_)?[A-Z]+$/.test(cause.code ?? '') && !LASTING_ERRORS.includes(cause.code ?? '');
@@ -139,7 +145,7 @@ export class Exchange {
       }).on('end', () => resolve(body)).on('error', (error) => reject(this.explain(error)));
     });
     if ((response.statusCode ?? 0) >= 300)
-      throw refusal(response, text, this.#hasToken);
+      throw this.#transport.refusal(response, text);
     return text;
   }
 
@@ -154,18 +160,20 @@ export class Exchange {
 export class Transport {
   readonly address: Address;
   readonly codec: Codec;
+  /** Those of every request, as names and values in turn. */
+  readonly headers: string[];
+  readonly authorities?: string;
   readonly #agent: http.Agent;
-  readonly #headers: string[];
   #answeredAt = Infinity;
 
   constructor({ address, token, caFile }: ClientOptions, codec: Codec) {
     this.codec = codec;
     this.address = parseAddress(address);
     token = parseToken(token);
-    this.#headers = ['Host', this.address.host, ...token === undefined ? [] : ['Authorization', `Bearer ${token}`]];
+    this.headers = ['Host', this.address.host, ...token === undefined ? [] : ['Authorization', `Bearer ${token}`]];
     // Without autoSelectFamily, Node.js 18 tries only the first address of a name such as localhost.
     const options = { keepAlive: true, timeout: IDLE_MS, noDelay: true, autoSelectFamily: true, maxFreeSockets: POOL_SIZE };
-    const ca = caFile === undefined ? undefined : readAuthorities(caFile);
+    const ca = this.authorities = caFile === undefined ? undefined : readAuthorities(caFile);
     this.#agent = this.address.isTls ? new https.Agent({ ...options, ca }) : new http.Agent(options);
   }
 
@@ -174,13 +182,13 @@ export class Transport {
     request.signal?.throwIfAborted();
     const { isTls, target, prefix } = this.address;
     // Node.js writes a list of headers as it is, which costs less than an object.
-    const headers = this.#headers.concat(request.headers ?? []);
+    const headers = this.headers.concat(request.headers ?? []);
     if (request.body !== undefined)
       headers.push('Content-Type', 'application/json', 'Content-Length', String(Buffer.byteLength(request.body)));
     else if (request.method !== 'GET')
       headers.push('Content-Length', '0');
     const options = { agent: this.#agent, method: request.method, path: prefix + request.path, headers, ...target };
-    return new Exchange(this.address, this.#headers.includes('Authorization'), (isTls ? https : http).request(options), request);
+    return new Exchange(this, (isTls ? https : http).request(options), request);
   }
 
   /** Returns the JSON value of the answer, or undefined if it is empty. */
@@ -200,6 +208,10 @@ export class Transport {
       this.#answeredAt = performance.now();
       exchange.close();
     }
+  }
+
+  refusal(response: Head, text: string): HeadwayError {
+    return refusal(response, text, this.headers.includes('Authorization'));
   }
 
   closeIdle(): void {

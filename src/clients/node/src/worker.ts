@@ -15,12 +15,13 @@ import { hostname } from 'node:os';
 import { onAbort } from './abort.js';
 import { groupPath, joinMembers } from './encoding.js';
 import { checkOptions, checkRange, hasCode, HeadwayError } from './errors.js';
+import { FastConnection } from './fast-connection.js';
 import { type GroupSetup, setUpGroup } from './group-setup.js';
 import { Attempt, type TakenJob, type Workplace } from './job.js';
-import { ackMembers, Outbox, type Outcome } from './outbox.js';
+import { ackBody, ackMembers, Outbox, type Outcome } from './outbox.js';
 import { Backoff, isTransient, retrying, sleep, TIMER_MAX_MS } from './retry.js';
 import { hasWatchers, watchStopSignals } from './stop-signals.js';
-import { type Exchange, type Request, SILENCE_MS, type Transport } from './transport.js';
+import { type Poll, type Request, SILENCE_MS, type Transport } from './transport.js';
 import type { Data, Handler, WorkOptions } from './types.js';
 
 const TAKE_JOBS_MAX = 1024;
@@ -51,6 +52,7 @@ interface WorkerSetup extends GroupSetup {
 
 export class Worker {
   readonly #transport: Transport;
+  readonly #fast: FastConnection;
   readonly #setup: WorkerSetup;
   readonly #path: string;
   readonly #workplace: Workplace;
@@ -62,6 +64,8 @@ export class Worker {
   readonly #leaseMs: number;
   readonly #untilEmpty: boolean;
   readonly #signal?: AbortSignal;
+  /** Those that all takes have, as JSON text. */
+  readonly #takeMembers: string;
   readonly #name = `${hostname().replace(/[^\w.-]/g, '').slice(0, 64)}:${process.pid}:${randomBytes(4).toString('hex')}`;
 
   readonly #running = new Map<string, Attempt>();
@@ -77,7 +81,7 @@ export class Worker {
   /** Aborted when no further request is of any use. */
   readonly #end = new AbortController();
   #error?: unknown;
-  #poll?: Exchange;
+  #poll?: Poll;
   #isBusClosed = false;
   #isUnreachable = false;
   #isScheduled = false;
@@ -91,6 +95,8 @@ export class Worker {
     if (/GeneratorFunction/.test(handler.constructor.name))
       throw new HeadwayError('invalid_option', 'the handler must not be a generator; return its result, and report steps with job.progress()');
     this.#transport = transport;
+    this.#fast = new FastConnection(transport);
+    onAbort(this.#end.signal, () => this.#fast.close());
     this.#setup = { ...setup, options };
     this.#path = groupPath(setup.bus, setup.group);
     this.#workplace = { handler, codec: transport.codec, warn: setup.warn, stopRequest: this.#stopRequest.signal };
@@ -99,6 +105,7 @@ export class Worker {
     this.#leaseMs = Math.ceil(checkRange('leaseMs', leaseMs, 1, 86_400_000));
     this.#untilEmpty = Boolean(untilEmpty);
     this.#signal = signal;
+    this.#takeMembers = JSON.stringify({ untilEmpty: this.#untilEmpty, leaseMs: this.#leaseMs, worker: this.#name }).slice(1, -1);
   }
 
   async run(): Promise<void> {
@@ -156,7 +163,7 @@ export class Worker {
     this.#schedule();
   }
 
-  #endPoll(poll: Exchange): void {
+  #endPoll(poll: Poll): void {
     if (this.#canHangUp)
       poll.hangUp();
     poll.expectData(HANG_UP_MS + (this.#canHangUp ? 0 : TCP_POLL_MS));
@@ -251,10 +258,11 @@ export class Worker {
     this.#schedule();
   }
 
-  async #post(action: string, body: string, request: Partial<Request> = {}): Promise<Data> {
+  async #post(action: string, body: string, request: Partial<Request> | 'fast' = {}): Promise<Data> {
+    const path = `${this.#path}/${action}`;
     try {
-      const answer = await this.#transport.send(
-        { method: 'POST', path: `${this.#path}/${action}`, body, signal: this.#end.signal, ...request });
+      const answer = await (request === 'fast' ? this.#fast.post(path, body)
+        : this.#transport.send({ method: 'POST', path, body, signal: this.#end.signal, ...request }));
       this.#isUnreachable = false;
       return answer;
     } catch (error) {
@@ -277,27 +285,26 @@ export class Worker {
 
   /** headwayd applies `acks` before it waits for a job, but only the answer confirms them. */
   async #take(max: number, acks: Outcome[]): Promise<void> {
+    const isFast = this.#fast.isDue;
     // After a failure, a prompt answer shows that headwayd is back.
-    const waitMs = this.#isUnreachable ? 0 : this.#canHangUp ? UNIX_POLL_MS : TCP_POLL_MS;
-    const body = joinMembers([
-      ['max', String(max)], ['waitMs', String(waitMs)], ['untilEmpty', String(this.#untilEmpty)],
-      ['leaseMs', String(this.#leaseMs)], ['worker', JSON.stringify(this.#name)],
-      ...ackMembers('ack', acks),
-    ]);
+    const waitMs = isFast || this.#isUnreachable ? 0 : this.#canHangUp ? UNIX_POLL_MS : TCP_POLL_MS;
+    const body = `{"max":${max},"waitMs":${waitMs},${this.#takeMembers}${ackMembers('ack', acks).map((member) => `,${member}`).join('')}}`;
     let answer: { jobs: TakenJob[], lost: number, lostUnknown?: boolean, empty?: boolean };
-    const onOpen = (poll: Exchange) => {
+    const onOpen = (poll: Poll) => {
       this.#poll = poll;
       // The request gets its socket a moment later.
       if (this.#stop.signal.aborted)
         setImmediate(() => this.#poll === poll && this.#endPoll(poll));
     };
     try {
-      answer = await this.#post('take', body, { silenceMs: waitMs + SILENCE_MS, onOpen });
+      this.#poll = isFast ? this.#fast : undefined;
+      answer = await this.#post('take', body, isFast ? 'fast' : { silenceMs: waitMs + SILENCE_MS, onOpen });
     } catch (error) {
       this.#poll = undefined;
       return this.#recover('take', error, acks, this.#stop.signal);
     }
     this.#poll = undefined;
+    this.#fast.noteAnswer(answer.jobs.length === max);
     this.#outbox.confirm(acks);
     this.#backoffs.take.reset();
     if (answer.lost > 0 || answer.lostUnknown) {
@@ -330,7 +337,7 @@ export class Worker {
 
   /** For an abandoned handler that returns after the end of the worker. */
   async #acknowledgeAlone({ id }: Attempt, outcome: Outcome): Promise<void> {
-    const request = { method: 'POST', path: `${this.#path}/ack`, body: joinMembers(ackMembers('receipts', [outcome])) };
+    const request = { method: 'POST', path: `${this.#path}/ack`, body: ackBody([outcome]) };
     await retrying(() => this.#transport.send(request), { retryMs: this.#setup.retryMs, effect: 'idempotent' })
       .catch((error) => this.#setup.warn(`the late result of job ${id} did not reach headwayd: ${error.message}`, error));
   }
@@ -340,7 +347,7 @@ export class Worker {
     const nack = batch[0]?.nack;
     try {
       if (nack === undefined)
-        await this.#post('ack', joinMembers(ackMembers('receipts', batch)));
+        await this.#post('ack', ackBody(batch));
       else
         await this.#post('nack', JSON.stringify({ ...nack, receipts: batch.map(({ receipt }) => receipt) }));
       this.#outbox.confirm(batch);

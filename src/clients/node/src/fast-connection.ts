@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// A connection for the takes of a worker that drains a backlog of short jobs. Most of its time goes into
+// the HTTP client, and undici needs about half as much as node:http.
+//
+// Everything else stays with node:http. undici does not run on Node.js before 18.17, and loading it takes
+// as long as some hundred requests, so it is an optional dependency that is loaded when it pays off.
+import { HeadwayError } from './errors.js';
+import { FRESH_MS, type Poll, SILENCE_MS, type Transport } from './transport.js';
+import type { Data } from './types.js';
+
+/** The main module of undici would replace the dispatcher of the program's own `fetch()`. */
+const MODULE = 'undici/lib/dispatcher/client.js';
+/** So many takes in quick succession make it worth loading. */
+const STREAK_MIN = 200;
+
+/** The part of undici's `Client` that is used. */
+interface Dispatcher {
+  dispatch(request: object, handler: object): boolean;
+  destroy(error: Error | null, done: () => void): void;
+}
+
+export class FastConnection implements Poll {
+  readonly #transport: Transport;
+  #Client?: new (origin: string, options: object) => Dispatcher;
+  #client?: Dispatcher;
+  #streak = 0;
+  #answeredAt = 0;
+  #isLoading = false;
+  #timer?: NodeJS.Timeout;
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+  }
+
+  /** `isFull`: the take got as many jobs as it asked for. */
+  noteAnswer(isFull: boolean): void {
+    const now = performance.now();
+    this.#streak = !isFull ? 0 : now - this.#answeredAt < FRESH_MS ? this.#streak + 1 : 1;
+    this.#answeredAt = now;
+    if (this.#streak < STREAK_MIN || this.#isLoading)
+      return;
+    this.#isLoading = true;
+    const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+    if (major > 18 || minor >= 17)
+      import(/* webpackIgnore: true */ MODULE).then((module) => this.#Client = module.default, () => {});
+  }
+
+  /** Whether the next take should use it. Such a take must not wait for jobs, because it cannot hang up. */
+  get isDue(): boolean {
+    return this.#Client !== undefined && this.#streak > 1 && performance.now() - this.#answeredAt < FRESH_MS;
+  }
+
+  post(path: string, body: string): Promise<Data> {
+    const { address, authorities, codec, headers } = this.#transport;
+    const client = this.#client ??= new this.#Client!(`${address.isTls ? 'https' : 'http'}://${address.host}`, {
+      ...'socketPath' in address.target ? address.target : { autoSelectFamily: true },
+      connect: { ca: authorities }, headersTimeout: SILENCE_MS, bodyTimeout: SILENCE_MS,
+    });
+    return new Promise((resolve, reject) => {
+      const pieces: Buffer[] = [];
+      let head: { status: number, fields: Buffer[], statusText: string };
+      const fail = (error: unknown) => {
+        this.#streak = 0;
+        reject(error);
+      };
+      client.dispatch({ method: 'POST', path: address.prefix + path, headers: [...headers, 'Content-Type', 'application/json'], body }, {
+        onConnect() {},
+        onHeaders(status: number, fields: Buffer[], _resume: unknown, statusText: string) {
+          head = { status, fields, statusText };
+          return true;
+        },
+        onData: (piece: Buffer) => pieces.push(piece) > 0,
+        onComplete: () => {
+          const text = Buffer.concat(pieces).toString();
+          try {
+            if (head.status < 300)
+              return resolve(codec.decode(text, head.status));
+            const index = head.fields.findIndex((field, at) => at % 2 === 0 && String(field).toLowerCase() === 'retry-after');
+            const retryAfter = index < 0 ? undefined : String(head.fields[index + 1]);
+            fail(this.#transport.refusal({ statusCode: head.status, statusMessage: head.statusText, headers: { 'retry-after': retryAfter } }, text));
+          } catch (error) {
+            fail(error);
+          }
+        },
+        // The next take uses node:http, which tells a lasting failure from a passing one.
+        onError: (cause: Error) =>
+          fail(new HeadwayError('unavailable', `lost the connection to headwayd at ${address.text}: ${cause.message}`, { cause })),
+      });
+    });
+  }
+
+  hangUp(): void {}
+
+  expectData(ms: number): void {
+    this.#timer ??= setTimeout(() => setImmediate(() => this.close()), ms);
+  }
+
+  close(): void {
+    clearTimeout(this.#timer);
+    this.#client?.destroy(null, () => {});
+    this.#client = undefined;
+  }
+}
