@@ -41,6 +41,7 @@ def parse_arguments():
     parser.add_argument('--docs', metavar='RESULTS', nargs='+', action='extend',
                         help='do not measure; write the figures of docs/performance.md and README.md from the results.json of one run, '
                              'or of several parts of the same commit, where a later part replaces the rows of an earlier one')
+    parser.add_argument('--update', action='store_true', help='with --docs, keep the figures of the rows that the results lack')
     arguments = parser.parse_args()
     for name in ('seconds', 'repetitions', 'minutes', 'size'):
         if getattr(arguments, name) is not None and getattr(arguments, name) <= 0:
@@ -226,7 +227,7 @@ def main():
     import rows as all_of  # pylint: disable=import-outside-toplevel
     import versions  # pylint: disable=import-outside-toplevel
     if arguments.docs:
-        page.publish(ROOT, [read_results(path) for path in arguments.docs], [row.name for row in shown_on_page(all_of.all_rows())])
+        page.publish(ROOT, [read_results(path) for path in arguments.docs], list(shown_on_page(all_of.all_rows())), arguments.update)
         return 0
     rows = choose(all_of.all_rows(), arguments)
     if arguments.list:

@@ -76,8 +76,8 @@ def quiet(scale, name):
     """Here and in killed(), workers have their default settings, and reach Headway over HTTP through a machine that does not lead.
 
     By default, a pg-boss worker takes one job every 2 s and has no `heartbeatSeconds`. The documented time until a killed worker's
-    job runs again is 15 minutes for pg-boss and 4 hours for Graphile Worker. Waiting ends after 70 s, so these rows mostly show
-    defaults and bounds, and are not published.
+    job runs again is 15 minutes for pg-boss and 4 hours for Graphile Worker. Waiting ends after 70 s, so these rows show
+    defaults and bounds, and one round of them is enough.
     """
     return measure(name, 'quiet', 1, scale.count(BACKLOG), WORKERS)
 

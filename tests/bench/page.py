@@ -5,15 +5,15 @@ import math
 import os
 import re
 import textwrap
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import library_jobs
 import node_jobs
 import python_jobs
 from contenders import REDIS_KINDS
-from report import all_goals, fastest, is_met
-from rows import redis_names
+from report import all_goals, bound_text, fastest, is_met
+from rows import Row, redis_names
 from timed import ROUNDS, SECONDS
 from versions import label
 
@@ -30,11 +30,13 @@ class Figure:
     ours: str
     peers: list[str | tuple[str, ...]] = dataclasses.field(default_factory=list)  # of a tuple, only the fastest is shown
     is_headline: bool = False
+    rounds: int = ROUNDS
 
 
 DELIVERIES = ('deliveries_per_s', 'deliveries/s')
 EVENTS = ('events_per_s', 'events/s')
 JOBS = ('jobs_per_s', 'jobs/s')
+PACKAGES = (('Python', 'python', python_jobs.CELERY), ('Node.js', 'node', node_jobs.PEERS))
 SUMMARY = [
     Figure('NDJSON to 100 SSE subscribers, 256 in flight', 'publish-streamed', *DELIVERIES, 'headway-lines', [REDIS_KINDS, 'nats'],
            is_headline=True),
@@ -73,12 +75,17 @@ SUMMARY = [
     *(Figure(f'Jobs, a Python worker on libheadway, over {name}', f'library-jobs-{transport}', *JOBS, 'library', ['plain'],
              is_headline=True) for transport, name in library_jobs.TRANSPORTS.items()),
     *(Figure(f'Jobs, a worker of the {language} package, concurrency {n}', f'{row}-jobs-{n}', *JOBS, 'headway', [peers], is_headline=True)
-      for language, row, peers in (('Python', 'python', python_jobs.CELERY), ('Node.js', 'node', node_jobs.PEERS))
-      for n in (1, 32)),
+      for language, row, peers in PACKAGES for n in (1, 32)),
+    Figure('`publish()` of the Python package, one at a time', 'python-publish', *EVENTS, 'headway', ['plain']),
+    *(Figure(f'From publish to handler, {language} package, median', f'{row}-jobs-delay', 'p50_us', 'µs', 'headway', [peers])
+      for language, row, peers in PACKAGES),
     *(Figure(f'Cluster bus, {who} for each commit', 'cluster-waiting', *EVENTS, f'waiting-{n}', [f'pgbench-{n}'])
       for n, who in ((1, '1 publisher waiting'), (256, '256 publishers waiting'))),
     Figure('Cluster jobs, 4 Node.js workers, through the leader', 'cluster-jobs', *JOBS, 'leader', ['pg-boss', 'graphile-worker']),
     Figure('The same through another headwayd', 'cluster-jobs', *JOBS, 'other'),
+    *(Figure(work, row, 'wait_s', 's', 'other', ['pg-boss', 'graphile-worker'], rounds=1)
+      for work, row in (('The job of a quiet customer waits behind 100 000 of another', 'cluster-jobs-quiet'),
+                        ('The job of a killed worker waits to run again', 'cluster-jobs-killed'))),
 ]
 # These have no place beside a figure, because they affect Headway too.
 PLATFORM = ('GLib', 'libsoup', 'dbus-daemon', 'PostgreSQL', 'Python', 'Node.js')
@@ -104,30 +111,41 @@ def table(heads, body):
     return '\n'.join('| ' + ' | '.join(cells) + ' |' for cells in [heads, ['---'] * len(heads), *body])
 
 
-def summary(results: Results, figures: list[Figure], has_ranges: bool) -> str:
+def read_tables(text: str) -> dict[str, list[str]]:
+    """The lines of all tables, by their first cell."""
+    return {cells[0]: cells for line in text.splitlines() if line.startswith('| ') for cells in [line[2:-2].split(' | ')]}
+
+
+def summary(results: Results, figures: list[Figure], has_ranges: bool, before: str) -> str:
+    """A figure that is not in @results stays as it is in @before."""
     def cell(figure: Figure, names: str | tuple[str, ...], unit: str = '') -> str:
         contenders = results['rows'][figure.row]['contenders']
         name = fastest(contenders, names, figure.number)
         values = [numbers[figure.number] for numbers in contenders[name]['all']]
+        median = contenders[name]['median']
         peer = label(name, results['versions'])
-        words = [peer and f'{peer}:', two_digits(contenders[name]['median'][figure.number]), unit,
-                 has_ranges and f'({two_digits(min(values))} to {two_digits(max(values))})']
+        words = [peer and f'{peer}:', bound_text(median) + two_digits(median[figure.number]), unit,
+                 has_ranges and len(values) > 1 and f'({two_digits(min(values))} to {two_digits(max(values))})']
         return ' '.join(filter(None, words))
 
+    kept = read_tables(before)
+    if missing := {figure.row for figure in figures if figure.row not in results['rows'] and figure.work not in kept}:
+        raise SystemExit(f'bench: some figures are not on the page yet; measure them with --rows={",".join(sorted(missing))}')
     return table(['workload', 'Headway', 'compared with'], [
         [figure.work, cell(figure, figure.ours, figure.unit), '; '.join(cell(figure, names) for names in figure.peers)]
-        for figure in figures])
+        if figure.row in results['rows'] else kept[figure.work] for figure in figures])
 
 
-def missed_goals(results: Results) -> str:
+def missed_goals(results: Results, goals: list[str], before: str) -> str:
+    """Of @goals, one that is not in @results stays as it is in @before."""
     def cells(goal: dict[str, Any]) -> list[str]:
         value, lowest, highest = (two_digits(goal[key], goal['limit']) for key in ('value', 'lowest', 'highest'))
         peers = filter(None, (label(name, results['versions']) for name in goal['contenders']))
         return [goal['work'], f'{goal["limit"]} {goal["unit"]}'.strip(), f'{value} {goal["unit"]}'.strip(), f'{lowest} to {highest}',
                 '; '.join(peers)]
 
-    goals = all_goals(results)
-    missed = [cells(goal) for goal in goals if goal['verdict'] == 'missed']
+    lines = read_tables(before) | {goal['work']: cells(goal) if goal['verdict'] == 'missed' else [] for goal in all_goals(results)}
+    missed = [lines[work] for work in goals if lines.get(work)]
     if not missed:
         return f'Headway meets all {len(goals)} goals.'
     return (f'Headway meets {len(goals) - len(missed)} of {len(goals)} goals, and misses these:\n\n'
@@ -152,36 +170,50 @@ def objections(parts: list[Results], merged: dict[str, Any], wanted: list[str]) 
     for name, row in merged.items():
         if row['is_trial']:
             yield f'{name} is from a trial with --size or --keep-dirty'
-        if row['rounds'] < ROUNDS or row['seconds'] < SECONDS:
-            yield f'{name} has {row["rounds"]} undisturbed rounds of {row["seconds"]:g} s; expected at least {ROUNDS} of {SECONDS:g} s'
+        rounds = min((figure.rounds for figure in SUMMARY if figure.row == name), default=ROUNDS)
+        if row['rounds'] < rounds or row['seconds'] < SECONDS:
+            yield f'{name} has {row["rounds"]} undisturbed rounds of {row["seconds"]:g} s; expected at least {rounds} of {SECONDS:g} s'
         for contender, found in row['contenders'].items():
             if 'problem' in found:
                 yield f'{name} lacks {contender}: {found["problem"]}'
 
 
-def publish(root: str, parts: list[Results], wanted: list[str]) -> None:
-    """Merges the rows @wanted of all @parts, and writes them if they are fit to be published."""
+def publish(root: str, parts: list[Results], rows: list[Row], is_update: bool = False) -> None:
+    """Merges the @rows of all @parts, and writes them if they are fit to be published. An update may lack rows."""
     found = {name: row for part in parts for name, row in part['rows'].items()}
-    merged = {name: found[name] for name in wanted if name in found}
-    if problems := list(objections(parts, merged, wanted)):
+    merged = {row.name: found[row.name] for row in rows if row.name in found}
+    if problems := list(objections(parts, merged, [] if is_update else [row.name for row in rows])):
         raise SystemExit('\n    '.join(['bench: these results cannot be published:', *problems]))
-    write(root, {**parts[0], 'rows': merged})
+    results = {**parts[0], 'rows': merged}
+
+    def summarize(before: str) -> str:
+        if len(merged) < len(rows) and machine(results) not in before:
+            raise SystemExit(f'bench: the other figures of the page are from another machine or platform than this:\n{machine(results)}')
+        return f'{machine(results)}\n\n{summary(results, SUMMARY, True, before)}'
+
+    write(root, {
+        'docs/performance.md': {
+            'summary': summarize,
+            'goals': lambda before: missed_goals(results, [goal.work for row in rows for goal in row.goals], before)},
+        'README.md': {
+            'headlines': lambda before: f'With server and load generator on one machine with {results["machine"]["cores"]} cores:\n\n'
+                                        + summary(results, [figure for figure in SUMMARY if figure.is_headline], False, before)},
+    })
 
 
-def write(root, results):
-    pages = {
-        'docs/performance.md': {'summary': f'{machine(results)}\n\n{summary(results, SUMMARY, True)}', 'goals': missed_goals(results)},
-        'README.md': {'headlines': f'With server and load generator on one machine with {results["machine"]["cores"]} cores:\n\n'
-                                   + summary(results, [figure for figure in SUMMARY if figure.is_headline], False)},
-    }
+def write(root: str, pages: dict[str, dict[str, Callable[[str], str]]]) -> None:
+    """Each section is a function of its present content. No page changes unless all can."""
+    texts = {}
     for name, sections in pages.items():
         path = os.path.join(root, name)
         with open(path, encoding='utf-8') as file:
             text = file.read()
-        for mark, content in sections.items():
-            text, count = re.subn(rf'(<!-- bench: {mark} -->\n).*?(<!-- end -->)', lambda found: f'{found[1]}\n{content}\n\n{found[2]}',
-                                  text, flags=re.S)
+        for mark, rewrite in sections.items():
+            text, count = re.subn(rf'(<!-- bench: {mark} -->\n)(.*?)(<!-- end -->)',
+                                  lambda found: f'{found[1]}\n{rewrite(found[2])}\n\n{found[3]}', text, flags=re.S)
             if count != 1:
                 raise SystemExit(f'bench: {path} has {count} marks for {mark}; expected one')
+        texts[path] = text
+    for path, text in texts.items():
         with open(path, 'w', encoding='utf-8') as file:
             file.write(text)

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """A worker or a publisher in Python, for python_jobs.py.
 
-    python-load.py SYSTEM PORT work CONCURRENCY | publish COUNT PAUSE
+    python-load.py SYSTEM PORT work CONCURRENCY | publish COUNT PAUSE | publish-rate SECONDS
 
 The handler is the same for all systems. It only appends two times to the file BENCH_TIMES: that of its start, and that
 of the publish. This also works for systems that run their handlers in several processes.
 """
 import asyncio
+import http.client
+import json
 import os
 import struct
 import sys
@@ -41,6 +43,17 @@ def headway():
     return lambda *arguments: client.publish('bench', 't', arguments), work
 
 
+def plain():
+    """The least that a Python program needs to publish. It has no idempotency key, and repeats nothing."""
+    def publish(*arguments):
+        connection.request('POST', '/bus/bench/events', json.dumps({'topic': 't', 'data': arguments}).encode(), headers)
+        return json.loads(connection.getresponse().read())['id']
+
+    headers = {'Authorization': f'Bearer {os.environ["HEADWAY_TOKEN"]}', 'Content-Type': 'application/json'}
+    connection = http.client.HTTPConnection('127.0.0.1', int(port))
+    return publish, None
+
+
 def celery():
     from celery import Celery
 
@@ -71,9 +84,21 @@ def rq():
     return lambda *arguments: queue.enqueue('__main__.handle', *arguments, result_ttl=0), work
 
 
-publish, work = {'headway': headway, 'celery': celery, 'rq': rq}[system.partition('-')[0]]()
+def publish_for(seconds):
+    """Returns the events per second."""
+    count, begin = 0, time.monotonic()
+    while (now := time.monotonic()) < begin + seconds:
+        publish(now, DATA)
+        count += 1
+    return count / (now - begin)
+
+
+publish, work = {'headway': headway, 'plain': plain, 'celery': celery, 'rq': rq}[system.partition('-')[0]]()
 if action == 'work':
     work(int(numbers[0]))
+elif action == 'publish-rate':
+    publish_for(float(numbers[0]) / 4)
+    print(publish_for(float(numbers[0])))
 else:
     for _ in range(int(numbers[0])):
         publish(time.monotonic(), DATA)

@@ -18,11 +18,11 @@ import subprocess
 import sys
 import time
 
-from contenders import Failed, Missing, pinned
+from contenders import Failed, Headway, Missing, pinned
 from jobs import Queue, RedisStreams
 from timed import drain_long_enough
 
-SYSTEMS = {'headway': 'httpx', 'headway-asyncio': 'httpx', 'celery': 'celery', 'celery-light': 'celery', 'rq': 'rq'}  # with their modules
+SYSTEMS = {'headway': 'http', 'headway-asyncio': 'httpx', 'celery': 'celery', 'celery-light': 'celery', 'rq': 'rq'}  # with their modules
 CELERY = ('celery', 'celery-light')
 PEERS = (*CELERY, 'rq')  # RQ is the slowest at every concurrency, so no goal needs it
 PATIENCE = 120
@@ -33,16 +33,19 @@ class Run:
     def __init__(self, system, server):
         self.server = server
         self.times = server.write('times', '')
-        self.command = pinned(server.cores, sys.executable, os.path.join(os.path.dirname(os.path.abspath(__file__)), 'python-load.py'),
+        self.command = pinned(Queue.cores, sys.executable, os.path.join(os.path.dirname(os.path.abspath(__file__)), 'python-load.py'),
                               system, str(server.port))
         self.environment = dict(os.environ, BENCH_TIMES=self.times, HEADWAY_TOKEN=getattr(server, 'token', ''), C_FORCE_ROOT='1',
                                 PYTHONDONTWRITEBYTECODE='1')
 
     def publish(self, count, pause=0):
-        done = subprocess.run([*self.command, 'publish', str(count), str(pause)], env=self.environment, capture_output=True, text=True,
-                              timeout=PATIENCE)
+        self.run_publisher('publish', count, pause)
+
+    def run_publisher(self, *words):
+        done = subprocess.run([*self.command, *map(str, words)], env=self.environment, capture_output=True, text=True, timeout=PATIENCE)
         if done.returncode != 0:
             raise Failed(f'the publisher failed: {done.stderr[-500:]}')
+        return done.stdout
 
     @contextlib.contextmanager
     def working(self, concurrency):
@@ -89,7 +92,7 @@ def start(system):
 
 
 def rate(scale, system, concurrency):
-    expected = 1000 if system in PEERS else 2500 if concurrency == 1 else 20_000
+    expected = 1000 if system in PEERS else 5000 if concurrency == 1 else 20_000
     return drain_long_enough(scale, ('python', system, concurrency), expected, lambda count: drain(system, concurrency, count))
 
 
@@ -106,6 +109,12 @@ def drain(system, concurrency, timed_count):
             if system not in PEERS:
                 run.server.confirm_group(done=count, lost=0)
     return {'jobs_per_s': (len(starts) - 1) / (starts[-1] - starts[0])}
+
+
+def publish_rate(scale, system):
+    """One call at a time, to a bus in memory, where the disk cannot hide what the client takes."""
+    with Headway() as server:
+        return {'events_per_s': float(Run(system, server).run_publisher('publish-rate', scale.seconds))}
 
 
 def delay(scale, system):

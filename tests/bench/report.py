@@ -27,14 +27,15 @@ def is_met(limit: str, value: float) -> bool:
 
 
 def fastest(contenders: dict[str, dict], names: str | tuple[str, ...], number: str) -> str:
-    """Of those @names that took part, one that was not measured, or else the one with the highest median.
+    """Of those @names that took part, one that was not measured, or else the one with the best median.
 
     Taking the fastest of each round instead would favor the peers, by the noise of the rounds.
     """
     if isinstance(names, str):
         return names
+    sign = -1 if number.endswith(('_us', '_ms')) else 1
     return max((name for name in names if name in contenders),
-               key=lambda name: contenders[name]['median'][number] if 'median' in contenders[name] else math.inf)
+               key=lambda name: sign * contenders[name]['median'][number] if 'median' in contenders[name] else math.inf)
 
 
 def number_text(value):

@@ -47,7 +47,7 @@ class Row:
     runs: dict[str, Callable[[Scale], dict]]
     columns: tuple[str, ...]  # the numbers that the table shows
     goals: list[Goal] = dataclasses.field(default_factory=list)
-    repetitions: int = 0  # 0: as the scale says, which every published row needs
+    repetitions: int = 0  # 0: as the scale says, which a published row needs unless its figure says otherwise
 
     def contenders_of_goals(self):
         names = set()
@@ -316,7 +316,10 @@ def python_rows():
         yield Row(f'python-jobs-{concurrency}', f'a Python worker that does nothing, jobs of 100 B at a concurrency of {concurrency}',
                   {name: lambda scale, name=name, n=concurrency: python_jobs.rate(scale, name, n) for name in python_jobs.SYSTEMS}, (rate,),
                   [Goal(f'Jobs of a Python worker at a concurrency of {concurrency} vs. Celery',
-                        ratio(rate, 'headway', python_jobs.CELERY), '>= 2')])
+                        ratio(rate, 'headway', python_jobs.CELERY), '>= 3' if concurrency == 1 else '>= 2')])
+    yield Row('python-publish', 'publish() of the Python package, one event of 100 B at a time; a plain loop in Python',
+              {name: lambda scale, name=name: python_jobs.publish_rate(scale, name) for name in ('headway', 'plain')}, ('events_per_s',),
+              [Goal('`publish()` of the Python package vs. a plain loop', ratio('events_per_s', 'headway', 'plain'), '>= 0.8')])
     yield Row('python-jobs-delay', 'from a publish in Python to the start of its handler',
               {name: lambda scale, name=name: python_jobs.delay(scale, name) for name in python_jobs.SYSTEMS}, ('p50_us', 'p99_us'))
 
@@ -404,7 +407,8 @@ def node_rows():
     for concurrency in (1, 32):
         yield Row(f'node-jobs-{concurrency}', f'a Node.js worker that does nothing, jobs of 100 B at a concurrency of {concurrency}',
                   {name: lambda scale, name=name, n=concurrency: node_jobs.rate(scale, name, n) for name in node_jobs.SYSTEMS}, ('jobs_per_s',),
-                  [Goal(f'Jobs of a Node.js worker at a concurrency of {concurrency} vs. BullMQ', ratio('jobs_per_s', 'headway', node_jobs.PEERS), '>= 1')])
+                  [Goal(f'Jobs of a Node.js worker at a concurrency of {concurrency} vs. BullMQ', ratio('jobs_per_s', 'headway', node_jobs.PEERS),
+                        '>= 1.3' if concurrency == 1 else '>= 1')])
     yield Row('node-jobs-delay', 'from a publish in Node.js to the start of its handler',
               {name: lambda scale, name=name: node_jobs.delay(scale, name) for name in node_jobs.SYSTEMS}, ('p50_us', 'p99_us'))
 

@@ -97,7 +97,8 @@ def goals_compare_what_ran_in_the_same_round(_build):
 
 def real_rows(build):
     """Runs real servers and generators."""
-    wanted = ('publish-http', 'stalled', 'publish-streamed', 'dbus-handler-1', 'history-topic', 'history-pages', 'fairness-flood')
+    wanted = ('publish-http', 'stalled', 'publish-streamed', 'dbus-handler-1', 'history-topic', 'history-pages', 'fairness-flood',
+              'python-publish')
     with tempfile.TemporaryDirectory() as folder:
         done = subprocess.run([sys.executable, os.path.join(HERE, 'bench.py'), f'--build={build}', '--keep-dirty', f'--output={folder}', '--seconds=0.05',
                                '--size=0.01', '--repetitions=1', '--rows=' + ','.join(wanted)], capture_output=True, text=True, timeout=100, check=False)
@@ -128,15 +129,17 @@ def invented_results() -> dict:
     return results
 
 
-def published(*parts: dict) -> tuple[str, str]:
-    """The page and the README, or the refusal and nothing."""
+def published(*parts: dict, update: dict | None = None) -> tuple[str, str]:
+    """The page and the README, or the refusal and nothing. @update is published after @parts."""
     root = os.path.dirname(os.path.dirname(HERE))
     with tempfile.TemporaryDirectory() as folder:
         os.mkdir(f'{folder}/docs')
         for name in ('README.md', 'docs/performance.md'):
             shutil.copy(f'{root}/{name}', f'{folder}/{name}')
         try:
-            page.publish(folder, list(parts), [row.name for row in bench.shown_on_page(rows.all_rows())])
+            page.publish(folder, list(parts), list(bench.shown_on_page(rows.all_rows())))
+            if update is not None:
+                page.publish(folder, [update], list(bench.shown_on_page(rows.all_rows())), is_update=True)
         except SystemExit as refusal:
             return str(refusal), ''
         return tap.read(folder, 'docs/performance.md'), tap.read(folder, 'README.md')
@@ -148,9 +151,11 @@ def the_page(_build):
     line = '| Jobs, 4 workers in C, one at a time | 7.0 jobs/s{0} | Valkey 1.2: 8.0{1}; NATS JetStream 1.2: 7.0{0} |'
     goal = '| Durable, 16 publishers, vs. Redis or Valkey | >= 1.4 | 0.88 | 0.88 to 0.88 | Valkey 1.2 |'
     n_prose = sum(not line.startswith('|') for line in text.splitlines())
+    delay = '| From publish to handler, Node.js package, median | 7.0 µs (7.0 to 7.0) | BullMQ 1.2 on Redis 1.2: 7.0 (7.0 to 7.0) |'
     return ([f'{goal["work"]} is {goal["verdict"]}' for goal in report.all_goals(results)
              if (f'| {goal["work"]} |' in text) != (goal['verdict'] == 'missed')] +
             same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)') in text, goal in text, line.format('', '') in readme), (True, True, True)) +
+            same((delay in text, '| The job of a killed worker waits to run again | 7.0 s | pg-boss 1.2: 7.0;' in text), (True, True)) +
             same(max(n_prose, 100), 100))
 
 
@@ -169,6 +174,19 @@ def only_sound_results_are_published(_build: str) -> list[str]:
     answers = {reason: published(*parts) for reason, parts in cases.items()}
     return ([f'no refusal with "{reason}"' for reason, (text, readme) in answers.items() if readme or reason not in text] +
             same(published(second({'rounds': 4}), first, second()), published(whole)))
+
+
+def an_update_changes_only_its_rows(_build: str) -> list[str]:
+    old, new = invented_results(), invented_results()
+    changed = new['rows']['python-jobs-1']
+    changed['contenders']['headway']['median']['jobs_per_s'] = 70
+    changed['goals'][0]['verdict'] = 'met'
+    new['rows']['cluster-jobs-killed']['contenders']['pg-boss']['median']['gave_up'] = 1
+    update = {**new, 'commit': 'b', 'rows': {name: new['rows'][name] for name in ('python-jobs-1', 'cluster-jobs-killed')}}
+    text, readme = published(old, update=update)
+    refusal, _ = published(old, update={**update, 'machine': {**old['machine'], 'cores': 99}})
+    return (same((text, readme), published(new)) + same(('| 70 jobs/s' in readme, 'pg-boss 1.2: more than 7.0' in text), (True, True)) +
+            same('another machine' in refusal, True))
 
 
 def two_digits(_build: str) -> list[str]:
@@ -226,7 +244,8 @@ def arguments_that_mean_nothing(build):
 def main(build):
     out = tap.Tap()
     for check in (goals, peers_that_are_missing, dirty_runs, medians, goals_compare_what_ran_in_the_same_round, arguments_that_mean_nothing,
-                  the_page, only_sound_results_are_published, two_digits, the_newest_redis_and_valkey_are_found,
+                  the_page, only_sound_results_are_published, an_update_changes_only_its_rows, two_digits,
+                  the_newest_redis_and_valkey_are_found,
                   one_of_redis_and_valkey_is_enough, a_disturbed_round_is_replaced, a_backlog_grows_until_it_lasts, real_rows):
         out.check(check.__name__.replace('_', '-'), check(build))
     return out.finish()
