@@ -8,7 +8,7 @@ test('timed-engine',
 
 # The library of a sanitizer must be loaded first, which rules out libfaketime.
 test('timed-daemon', python,
-  args: [files('test-daemon.py'), get_option('b_sanitize') == 'none' ? [] : ['RestartTest', 'PromiseTest', 'EndTest', 'ExamplesTest']],
+  args: [files('test-daemon.py'), get_option('b_sanitize') == 'none' ? [] : ['RestartTest', 'PromiseTest', 'ShortageTest', 'EndTest', 'ExamplesTest']],
   env: test_env,
   depends: [headway_exe, headwayd_exe, http_module],
   protocol: 'tap',

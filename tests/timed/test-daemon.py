@@ -5,6 +5,7 @@ import contextlib
 import glob
 import json
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -125,6 +126,22 @@ class PromiseTest(TimedCase):
 
 class HttpPromiseTest(PromiseTest):
     http = True
+
+
+class ShortageTest(TimedCase):
+    flags = ("--set=values-max=2",)
+
+    def test_a_value_whose_room_goes_while_a_handler_decides_is_delayed(self):
+        self.run_headway("create", "b")
+        script = f"touch {self.folder}/asked; until [ -e {self.folder}/taken ]; do sleep 0.01; done"
+        self.start("handle", "b", "due", "--phase=pre", "--timeout=1m", "--", "sh", "-c", script).wait_error("registered")
+        self.run_headway("pub", "b", "due", "1", "--retain", "--in=0")
+        wait_until(lambda: os.path.exists(f"{self.folder}/asked"), "the call of the handler")
+        self.run_headway("pub", "b", "other", "2", "--retain")
+        pathlib.Path(self.folder, "taken").touch()
+        wait_until(lambda: self.run_headway("scheduled", "b") != ("", ""), "the refusal")
+        self.run_headway("pub", "b", "other", "null", "--retain")
+        wait_until(lambda: self.value() == "1\n", "the scheduled value")
 
 
 class EndTest(DaemonCase):

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "engine/engine.h"
+#include "engine/timed/timed.h"
 
 #include <string.h>
 
@@ -130,6 +131,20 @@ test_removal_spares_a_value_that_overtakes_it (void)
   pass (&m, 1000);
   g_assert_true (has_value (&m));
   g_assert_cmpuint (m.bus->log->last_id, ==, 2);
+}
+
+static void
+test_value_on_its_way_keeps_out_of_the_cluster (void)
+{
+  const HwBusOptions cluster = { .storage = HW_STORAGE_CLUSTER };
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, durable);
+  hw_engine_publish (m.engine, &m.caller, m.bus, new_value (&m, "a", 1000, NULL), m.now);
+  g_assert_false (hw_timed_check_move (m.bus->hooks.data, &cluster, NULL));
+  test_settle (&m);
+  pass (&m, 1000);
+  g_assert_true (hw_timed_check_move (m.bus->hooks.data, &cluster, NULL));
 }
 
 static void
@@ -910,6 +925,8 @@ main (int argc, char **argv)
   g_test_add_data_func ("/timed/ttl/in-memory", &memory, test_ttl);
   g_test_add_data_func ("/timed/ttl/on-disk", &durable, test_ttl);
   g_test_add_func ("/timed/ttl/spares-a-value-on-its-way", test_removal_spares_a_value_on_its_way);
+  g_test_add_func ("/timed/ttl/value-on-its-way-keeps-out-of-the-cluster",
+                   test_value_on_its_way_keeps_out_of_the_cluster);
   g_test_add_func ("/timed/transient/ends-with-its-connection", test_transient);
   g_test_add_func ("/timed/transient/ends-before-the-commit",
                    test_connection_ends_before_the_commit);
