@@ -16,7 +16,7 @@ case $folder in
     # Optimizing instrumented code takes longer than the tests would gain. Reports need only line numbers.
     build-asan) options+=(-Db_sanitize=address,undefined -Doptimization=0 -Dc_args=-g1 -Ddebug=false -Ddocs=disabled) ;;
     build-clang) export CC=clang ;;
-    build-release) options=(--buildtype=release -Ddocs=disabled -Dsystemd=enabled -Dtests=false) ;;
+    build-release) options=(--buildtype=release -Ddocs=disabled -Dsystemd=enabled) ;;
     build-coverage) options=(--buildtype=debug -Ddocs=disabled -Dsystemd=enabled -Db_coverage=true) ;;
     *) echo "usage: build.sh [build|build-test|build-asan|build-clang|build-release|build-coverage [TARGET...]]" >&2; exit 2 ;;
 esac
