@@ -542,14 +542,15 @@ append_map (GString *json, GVariant *map)
 void
 hw_dict_append_json (GString *json, const HwField *fields, GVariant *dict, gboolean is_request)
 {
-  GVariantIter iter;
-  const char *key;
-  GVariant *value;
-
   g_string_append_c (json, '{');
-  g_variant_iter_init (&iter, dict);
-  while (g_variant_iter_loop (&iter, "{&sv}", &key, &value))
+  /* A format string that borrows the key would serialize the whole dictionary first. */
+  for (gsize i = 0, n = g_variant_n_children (dict); i < n; i++)
     {
+      g_autoptr (GVariant) entry = g_variant_get_child_value (dict, i);
+      g_autoptr (GVariant) key_text = g_variant_get_child_value (entry, 0);
+      g_autoptr (GVariant) boxed = g_variant_get_child_value (entry, 1);
+      g_autoptr (GVariant) value = g_variant_get_variant (boxed);
+      const char *key = g_variant_get_string (key_text, NULL);
       const HwField *field = hw_fields_find (fields, key);
       g_autofree char *name = field == NULL ? hw_name_to_camel_case (key) : NULL;
 

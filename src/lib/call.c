@@ -114,6 +114,14 @@ fail (HwCall *self, GError *error)
   finish (self);
 }
 
+static void
+write_request (HwCall *self, gboolean is_http)
+{
+  if (self->write != NULL)
+    self->write (self, is_http);
+  self->write = NULL;
+}
+
 static void call_method (HwCall *self);
 
 static void
@@ -134,6 +142,7 @@ static void on_reply (GObject *source, GAsyncResult *result, gpointer user_data)
 static void
 call_method (HwCall *self)
 {
+  write_request (self, FALSE);
   self->remote.may_start = !self->is_passive;
   /* Bus.CreateGroup() names a group too, but is a method of the bus. */
   self->remote.group =
@@ -284,6 +293,7 @@ attempt (gpointer user_data)
   self->has_made_bus = FALSE;
   if (self->error == NULL && hw_link_check (link, &self->error))
     {
+      write_request (self, hw_link_is_http (link));
       if (hw_link_is_http (link))
         send_request (self);
       else if (hw_remote_open (&self->remote, self->pump, self->bus, self, &self->error))

@@ -43,6 +43,8 @@ struct _HwCall
   gboolean (*take_reply) (HwCall *call, GVariant *reply);
   GVariant *pending; /* owned, nullable: what that function has yet to ask for */
 
+  /* (nullable): fills in the request below for one transport, once, just before it is sent. */
+  void (*write) (HwCall *call, gboolean is_http);
   /* The request. The readers return (transfer full) the result; NULL for a wrong answer. */
   struct
   {

@@ -237,6 +237,7 @@ on_sent (GObject *source, GAsyncResult *result, gpointer user_data)
                     : (gpointer) soup_session_send_and_read_finish (session, result, &error);
 
   g_object_set_data (G_OBJECT (g_task_get_cancellable (task)), TASK_KEY, NULL);
+  g_signal_handlers_disconnect_by_data (self->message, task);
   if (body != NULL)
     {
       g_task_return_pointer (task, body,
@@ -261,9 +262,8 @@ start (GTask *task)
   SoupSession *session = g_task_get_source_object (task);
   Exchange *self = g_task_get_task_data (task);
 
-  g_signal_connect_object (self->message, "network-event", G_CALLBACK (on_network), task, 0);
-  g_signal_connect_object (self->message, "wrote-body", G_CALLBACK (on_written), task,
-                           G_CONNECT_SWAPPED);
+  g_signal_connect (self->message, "network-event", G_CALLBACK (on_network), task);
+  g_signal_connect_swapped (self->message, "wrote-body", G_CALLBACK (on_written), task);
   g_object_set_data (G_OBJECT (g_task_get_cancellable (task)), TASK_KEY, task);
   soup_message_add_status_code_handler (self->message, "got-headers", SOUP_STATUS_NO_CONTENT,
                                         G_CALLBACK (on_no_content), NULL);

@@ -60,11 +60,12 @@ struct _HwLeases
   HwStopListener stop_listener;
 
   GMutex lock;       /* guards all members below */
-  GCond changed;     /* for flush_finally(), so only once the worker has ended */
+  GCond changed;     /* for hw_leases_await(), and for a flush once the worker has ended */
   GSource *listener; /* owned, nullable */
   HwLeaseStatus status;
   HwLeaseStatus reported; /* only its flags are used */
   gboolean is_watched;    /* a flush is waiting for confirmations */
+  gboolean has_waiter;    /* a caller waits for `changed`, and takes the status afterwards */
   gboolean has_given_up;  /* a flush has failed, and there has been no outcome since */
   gboolean is_wanted;
   gboolean is_paused; /* the application has said that it wants no job for now */
@@ -365,38 +366,46 @@ handle_success (HwLeases *self)
   hw_retry_reset (&self->retry);
 }
 
+static gboolean
+is_set (GVariant *reply, const char *key)
+{
+  g_autoptr (GVariant) value = g_variant_lookup_value (reply, key, G_VARIANT_TYPE_BOOLEAN);
+
+  return value != NULL && g_variant_get_boolean (value);
+}
+
+/* This runs for each job, and g_variant_lookup() would serialize the whole reply. */
 static void
 add_jobs (HwLeases *self, GVariant *taken)
 {
-  g_autoptr (GVariantIter) jobs = NULL;
-  gboolean is_unknown = FALSE, is_empty = FALSE;
+  g_autoptr (GVariant) jobs = g_variant_lookup_value (taken, "jobs", NULL);
+  g_autoptr (GVariant) lost = g_variant_lookup_value (taken, "lost", G_VARIANT_TYPE_UINT64);
   gint64 now_us = g_get_monotonic_time ();
-  guint64 lost = 0;
-  GVariant *event;
-  HwLease lease;
 
   if (g_hash_table_size (self->held) == 0)
     self->extend_due_us = now_us + get_extension_period (self);
   if (self->acks->len == 0)
     self->acks_due_us = now_us + ACK_DELAY_US;
-  g_variant_lookup (taken, "jobs", "a*", &jobs);
-  while (g_variant_iter_next (jobs, "(su@*)", &lease.receipt, &lease.attempt, &event))
+  for (gsize i = 0; i < g_variant_n_children (jobs); i++)
     {
+      g_autoptr (GVariant) job = g_variant_get_child_value (jobs, i);
+      g_autoptr (GVariant) receipt = g_variant_get_child_value (job, 0);
+      g_autoptr (GVariant) attempt = g_variant_get_child_value (job, 1);
+      g_autoptr (GVariant) event = g_variant_get_child_value (job, 2);
       Held held = { now_us, g_cancellable_new () };
+      HwLease lease = { g_variant_dup_string (receipt, NULL), g_variant_get_uint32 (attempt),
+                        hw_received_from_result (event), g_object_ref (held.cancellable) };
 
-      lease.cancellable = g_object_ref (held.cancellable);
-      lease.event = hw_received_from_result (event);
-      g_variant_unref (event);
       g_hash_table_insert (self->held, g_strdup (lease.receipt), g_memdup2 (&held, sizeof held));
       g_queue_push_tail (&self->ready, g_memdup2 (&lease, sizeof lease));
     }
-  g_variant_lookup (taken, "lost", "t", &lost);
-  g_variant_lookup (taken, "lost-unknown", "b", &is_unknown);
-  g_variant_lookup (taken, "empty", "b", &is_empty);
-  self->status.lost = is_unknown || self->status.lost < 0 ? -1 : self->status.lost + (gint64) lost;
+  if (is_set (taken, "lost-unknown"))
+    self->status.lost = -1;
+  else if (lost != NULL && self->status.lost >= 0)
+    self->status.lost += (gint64) g_variant_get_uint64 (lost);
   if (!self->is_wanted || self->status.is_over)
     release_ready (self);
-  else if (is_empty && self->options.until_empty && self->ready.length == 0)
+  else if (self->options.until_empty && self->ready.length == 0 && is_set (taken, "empty"))
     end (self, NULL);
 }
 
@@ -472,35 +481,44 @@ start_call (HwLeases *self, HwCall *call, HwCallFunc func)
   return call;
 }
 
+/* @value: (transfer floating). Returns: (transfer floating). */
+static GVariant *
+create_entry (const char *key, GVariant *value)
+{
+  return g_variant_new_dict_entry (g_variant_new_string (key), g_variant_new_variant (value));
+}
+
 static HwCall *
 create_take (HwLeases *self)
 {
-  g_auto (GVariantDict) options = G_VARIANT_DICT_INIT (NULL);
+  GVariant *options[6];
+  gsize n = 0;
 
-  g_variant_dict_insert (&options, "max", "u", self->options.batch);
-  g_variant_dict_insert (&options, "lease-ms", "u", self->options.lease_ms);
-  g_variant_dict_insert (&options, "worker", "s", self->name);
+  if (self->options.batch != 1)
+    options[n++] = create_entry ("max", g_variant_new_uint32 (self->options.batch));
+  options[n++] = create_entry ("lease-ms", g_variant_new_uint32 (self->options.lease_ms));
+  options[n++] = create_entry ("worker", g_variant_new_string (self->name));
   if (self->options.until_empty)
-    g_variant_dict_insert (&options, "until-empty", "b", TRUE);
+    options[n++] = create_entry ("until-empty", g_variant_new_boolean (TRUE));
   /* A prompt answer shows that the worker is connected. */
   if (!self->status.is_connected)
-    g_variant_dict_insert (&options, "wait-ms", "u", 0);
+    options[n++] = create_entry ("wait-ms", g_variant_new_uint32 (0));
   else if (is_over_tcp (self))
-    g_variant_dict_insert (&options, "wait-ms", "u", TCP_WAIT_MS);
+    options[n++] = create_entry ("wait-ms", g_variant_new_uint32 (TCP_WAIT_MS));
   if (self->acks->len > RECEIPTS_MAX)
     queue_acks (self, self->acks);
   if (self->acks->len > 0)
     {
       GPtrArray *empty = self->carried_acks;
 
-      g_variant_dict_insert_value (&options, "ack",
-                                   g_variant_new_strv ((const char *const *) self->acks->pdata,
-                                                       self->acks->len));
+      options[n++] =
+        create_entry ("ack", g_variant_new_strv ((const char *const *) self->acks->pdata,
+                                                 self->acks->len));
       self->carried_acks = self->acks;
       self->acks = empty;
     }
   return hw_method_operation (HW_OPERATION_TAKE, self->options.bus, self->options.group,
-                              g_variant_dict_end (&options));
+                              g_variant_new_array (NULL, options, n));
 }
 
 /* Returns: (transfer floating). */
@@ -669,13 +687,16 @@ run (gpointer data)
   g_mutex_lock (&self->lock);
   while (!self->is_stopping)
     {
+      gboolean has_changed;
+
       g_source_set_ready_time (self->alarm, step (self));
       update_signal_hold (self);
-      if (self->status.is_over)
-        g_cond_broadcast (&self->changed);
-      if (self->listener != NULL && has_news (self))
+      has_changed = self->status.is_over || (self->has_waiter && self->ready.length > 0);
+      if (self->listener != NULL && !self->has_waiter && has_news (self))
         g_source_set_ready_time (self->listener, 0);
       g_mutex_unlock (&self->lock);
+      if (has_changed)
+        g_cond_broadcast (&self->changed);
       hw_pump_wait (self->pump, NULL, -1);
       g_mutex_lock (&self->lock);
     }
@@ -700,6 +721,18 @@ hw_leases_set_wanted (HwLeases *self, gboolean is_wanted)
   if (!is_wanted)
     release_ready (self);
   wake (self);
+}
+
+void
+hw_leases_await (HwLeases *self, gint64 deadline_us)
+{
+  g_autoptr (GMutexLocker) locker = g_mutex_locker_new (&self->lock);
+
+  self->has_waiter = TRUE;
+  while (self->ready.length == 0 && !self->status.is_over &&
+         g_cond_wait_until (&self->changed, &self->lock, deadline_us))
+    continue;
+  self->has_waiter = FALSE;
 }
 
 gboolean

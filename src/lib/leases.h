@@ -57,6 +57,8 @@ void hw_leases_unref (HwLeases *self);
 
 /* Jobs are only taken while they are wanted. FALSE releases those that nobody has popped. */
 void hw_leases_set_wanted (HwLeases *self, gboolean is_wanted);
+/* Waits until a job is ready or the worker has ended. Take the status afterwards. */
+void hw_leases_await (HwLeases *self, gint64 deadline_us);
 /* Hands a job to the application, which then has to ask for the next one. */
 gboolean hw_leases_pop (HwLeases *self, HwLease *lease);
 HwLeaseStatus hw_leases_take_status (HwLeases *self);

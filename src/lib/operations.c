@@ -119,13 +119,18 @@ create_call (const char *bus, const char *group, const char *http_method)
   return call;
 }
 
+static void
+write_request (HwCall *call, gboolean is_http)
+{
+  (is_http ? write_route : write_arguments) (call, call->request);
+}
+
 void
 hw_call_set_request (HwCall *call, GVariant *request)
 {
   g_clear_pointer (&call->request, g_variant_unref);
   call->request = g_variant_ref_sink (request);
-  write_arguments (call, call->request);
-  write_route (call, call->request);
+  call->write = write_request;
 }
 
 /* Returns: FALSE if @page has reached the `limit` of the request, which counts all pages. */
@@ -217,8 +222,7 @@ hw_call_set_operation (HwCall *call, HwOperationId operation)
 {
   call->operation = operation;
   call->http.method = hw_operations[operation].http_method;
-  write_arguments (call, call->request);
-  write_route (call, call->request);
+  call->write = write_request;
 }
 
 HwCall *

@@ -706,6 +706,30 @@ headway_worker_try_next (HeadwayWorker *self)
 }
 
 /**
+ * headway_worker_next_within:
+ * @self: a worker
+ * @timeout_ms: how long to wait
+ *
+ * Like [method@Headway.Worker.next], but with a time limit. After that the worker keeps asking for
+ * a job, so call it again, or call [method@Headway.Worker.pause]. If the worker has ended,
+ * [method@Headway.Worker.next] tells why.
+ *
+ * Returns: (transfer full) (nullable): the job, if one came in time
+ *
+ * Since: 0.4
+ */
+HeadwayJob *
+headway_worker_next_within (HeadwayWorker *self, guint timeout_ms)
+{
+  g_return_val_if_fail (HEADWAY_IS_WORKER (self), NULL);
+
+  if (!ask_for_job (self, NULL) || self->state == HEADWAY_STATE_CLOSED)
+    return NULL;
+  hw_leases_await (self->leases, g_get_monotonic_time () + timeout_ms * G_TIME_SPAN_MILLISECOND);
+  return update (self) ? pop (self) : NULL;
+}
+
+/**
  * headway_worker_pause:
  * @self: a worker
  *

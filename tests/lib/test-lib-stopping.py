@@ -118,6 +118,23 @@ class Signals(StoppingCase):
             program.process.send_signal(number)
             self.assertEqual((program.wait_exit(), program.out), (-number, ["-15"]))
 
+    def test_an_exception_of_a_signal_handler_returns_the_job_that_is_arriving(self):
+        self.publish(100)
+        program = self.script("""
+            def interrupt(number, frame):
+                if frame.f_locals.get('taken'): raise KeyboardInterrupt
+            signal.signal(signal.SIGALRM, interrupt)
+            worker = Headway.Worker(client=client, bus='b', group='g', attempts=1, until_empty=True)
+            for _ in range(10):
+                try:
+                    for job in worker:
+                        job.ack()
+                        signal.setitimer(signal.ITIMER_REAL, 0.0002)
+                except KeyboardInterrupt: pass
+            signal.setitimer(signal.ITIMER_REAL, 0)""")
+        self.output(program)
+        self.assertEqual(set(self.counts()) - {"waiting"}, {"done"})
+
     def test_by_default_no_signal_is_caught(self):
         program = self.start_job("""
             for job in Headway.Worker(client=client, bus='b', group='g'):

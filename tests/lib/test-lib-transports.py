@@ -477,6 +477,7 @@ def jobs(run, client):
             for outcome in attempts:
                 worker.next().call(*outcome)
                 worker.flush()
+        worker.next_within(0)
         worker.look()
         worker.pause()
         worker.close()

@@ -596,6 +596,7 @@ void headway_worker_next_async (HeadwayWorker *self,
                                 GAsyncReadyCallback callback,
                                 gpointer user_data);
 HeadwayJob *headway_worker_next_finish (HeadwayWorker *self, GAsyncResult *result, GError **error);
+HeadwayJob *headway_worker_next_within (HeadwayWorker *self, guint timeout_ms);
 HeadwayJob *headway_worker_try_next (HeadwayWorker *self);
 gboolean headway_worker_flush (HeadwayWorker *self, GCancellable *cancellable, GError **error);
 void headway_worker_flush_async (HeadwayWorker *self,

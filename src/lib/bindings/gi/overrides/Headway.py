@@ -11,6 +11,7 @@ import collections.abc
 import contextlib
 import datetime
 import functools
+import itertools
 import json
 import os
 import signal
@@ -30,6 +31,7 @@ _module = get_introspection_module('Headway')
 _Code = _module.Error
 _DOMAIN = GLib.quark_to_string(_Code.quark())
 _GRACE_MS = 20
+_PROMPT_MS = 5
 _REPEAT_SECONDS = 0.5  # in which a further stop signal is the same request
 _CAUSES_MAX = 16
 
@@ -186,6 +188,7 @@ class _AsyncioBridge:
         self.loop = weakref.proxy(loop)
         self.poller = _module.Poller.new()
         self.waiters: dict[Any, dict[Any, Any]] = {}  # operations that are resolved after each dispatch, with their results
+        self.checkers: set[Any] = set()  # those that have a check
         self.timer: Any = None
         loop.add_reader(self.poller.get_fd(), self.dispatch)
 
@@ -204,9 +207,13 @@ class _AsyncioBridge:
             timer.cancel()
         self.timer = weakref.ref(self.loop.call_later(delay_ms / 1000, self.dispatch)) if delay_ms >= 0 else None
 
+    def forget(self, operation: Any) -> None:
+        self.waiters.pop(operation, None)
+        self.checkers.discard(operation)
+
     def dispatch(self) -> None:
         self.schedule(self.poller.dispatch())
-        for operation in [operation for operation, results in self.waiters.items() if results or operation.check]:
+        for operation in [*itertools.compress(self.waiters, self.waiters.values()), *self.checkers]:
             operation.poll()
 
 
@@ -221,6 +228,8 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
         self.ready = bridge.loop.create_future()
         self.waiting = self.ready.__await__()
         bridge.waiters[self] = self.call.results
+        if check:
+            bridge.checkers.add(self)
         bridge.schedule(0)
 
     def poll(self) -> None:
@@ -232,7 +241,7 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
         except Exception as error:
             self.ready.set_exception(error)
         if self.ready.done():
-            self.bridge.waiters.pop(self, None)
+            self.bridge.forget(self)
 
     def send(self, value: Any) -> Any:
         try:
@@ -250,7 +259,7 @@ class _Operation(collections.abc.Coroutine[Any, Any, Any]):
 
     def close(self) -> None:
         self.call.cancellable.cancel()
-        self.bridge.waiters.pop(self, None)
+        self.bridge.forget(self)
 
     def __next__(self) -> Any:
         return self.send(None)
@@ -558,17 +567,34 @@ def _sparing_jobs(source: Any) -> Iterator[None]:
 
 def _iterate(source: Any) -> Iterator[Any]:
     """Runs the thread's main context while it waits, so timers and signals of the application keep working."""
-    def wait() -> Any:
+    def find_context() -> Any:
         is_shared = threading.current_thread() is threading.main_thread() or GLib.MainContext.get_thread_default()
+        return GLib.MainContext.ref_thread_default() if is_shared else None
+
+    def take_job() -> Any:
+        """In a backlog the next job comes at once, and an asynchronous call would cost more than the request."""
+        if context is not None:
+            context.iteration(False)
+        taken: list[Any] = []
+        try:
+            taken.extend(map(source.next_within, [_PROMPT_MS]))  # a signal handler runs only once the job is in the list
+        except BaseException:
+            for job in filter(None, taken):
+                job.release()
+            raise
+        return taken.pop()
+
+    def wait() -> Any:
         check = _watch_losses(source)
-        item = _block(source.next_async, source.next_finish, None, GLib.MainContext.ref_thread_default() if is_shared else None, check)
+        item = _block(source.next_async, source.next_finish, None, find_context(), check)
         check()
         return item
 
+    context, take = find_context(), take_job if isinstance(source, _module.Worker) else source.try_next
     with _sparing_jobs(source):
         try:
             # No variable may keep a job alive, because dropping it is what reports a forgotten one.
-            yield from iter(lambda: source.try_next() or wait(), None)
+            yield from iter(lambda: take() or wait(), None)
         finally:
             source.pause()
             if isinstance(source, _module.Worker):
