@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Drives libheadway over HTTP for test-scenarios.py."""
 import concurrent.futures
-import contextlib
 import json
 import os
 import queue
+import signal
 import threading
 import time
 
@@ -63,15 +63,15 @@ def take_jobs(worker):
 
 
 def work(command):
-    """One job at a time runs in the main thread, where Ctrl-C raises KeyboardInterrupt."""
     slots = threading.Semaphore(command['concurrency'] - 1)
-    with contextlib.suppress(KeyboardInterrupt), Headway.Worker(client=client, bus=command['bus'], group=command['group'],
-                                                                lease_ms=command['leaseMs'], until_empty=command['untilEmpty']) as worker:
+    if command['ownStop'] or command['hostHandler']:
+        signal.signal(signal.SIGTERM, lambda *_: report(command, 'signal'))
+    with Headway.Worker(client=client, bus=command['bus'], group=command['group'], lease_ms=command['leaseMs'],
+                        until_empty=command['untilEmpty'], stop_on_signals=not command['ownStop']) as worker:
         for job in take_jobs(worker) if command['ownStop'] else worker:
-            if command['concurrency'] == 1:
-                handle(command, job, slots)
-            else:
-                threading.Thread(target=handle, args=(command, job, slots), daemon=True).start()
+            threading.Thread(target=handle, args=(command, job, slots), daemon=True).start()
+            slots.acquire()
+        for _ in range(command['concurrency'] - 1):
             slots.acquire()
 
 
@@ -92,6 +92,7 @@ def execute(command):
 
 # A thread has connections of its own, so the calls share one unless they overlap.
 calls = concurrent.futures.ThreadPoolExecutor(8)
+# Only the main thread gets signals.
 for_main_thread = queue.SimpleQueue()
 driving.read_commands(lambda command: for_main_thread.put(command) if command['op'] == 'work' else calls.submit(execute, command))
 while True:

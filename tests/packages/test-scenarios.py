@@ -61,7 +61,7 @@ PYTHON = os.environ.get('HEADWAY_TEST_PYTHON', sys.executable)
 # name: command, and its features:
 #     calls    It publishes, subscribes and waits, and its worker takes a lease and a result. A scenario needs this by default.
 #     worker   It works on jobs.
-#     handler  Its worker starts the handlers and deals with signals, which libheadway leaves to the program.
+#     handler  Its worker starts the handlers, which libheadway leaves to the program.
 #     package  It is one of the packages in src/clients.
 PACKAGE = {'calls', 'worker', 'handler', 'package'}
 CLIENTS = {
@@ -580,13 +580,13 @@ class Scenarios(rig.Case):
         driver.expect('started')
         return driver, tag
 
-    @needs('handler')
+    @needs('worker')
     @stretched
     def test_7_a_signal_and_its_repeat_let_running_jobs_finish(self, _factor):
         self.check_one_stop(signal.SIGTERM)
 
     @long
-    @needs('handler')
+    @needs('worker')
     @stretched
     def test_7_ctrl_c_does_the_same(self, _factor):
         self.check_one_stop(signal.SIGINT)
@@ -606,7 +606,7 @@ class Scenarios(rig.Case):
         self.assertEqual([self.job(1)['state'], self.job(2)['state'], len(driver.reports('started'))], ['done', 'waiting', 1])
         self.assertEqual(len(driver.err), 1, driver.err)
 
-    @needs('handler')
+    @needs('worker')
     @stretched
     def test_7_the_repeat_of_a_signal_spares_an_idle_worker(self, _factor):
         driver, tag = self.start_idle_worker(address=f'http+unix:{self.daemon.socket}')
@@ -617,14 +617,14 @@ class Scenarios(rig.Case):
         driver.value(tag)
         self.assertEqual((driver.process.poll(), driver.err), (None, []))
 
-    @needs('handler')
+    @needs('worker')
     def test_7_a_second_signal_stops_at_once(self):
         driver, tag = self.start_job({'hold': True})
         driver.signal(signal.SIGINT)
         driver.wait_error('send the signal again')
         time.sleep(2 * REPEAT_WINDOW)
         driver.signal(signal.SIGTERM)
-        if 'package' in self.features:
+        if 'calls' in self.features:
             self.assertIn(driver.wait_exit(), (-signal.SIGTERM, 128 + signal.SIGTERM))
         else:
             driver.error(tag)
@@ -656,7 +656,7 @@ class Scenarios(rig.Case):
         self.wait_job(1, 'failed')
 
     @long
-    @needs('handler')
+    @needs('worker')
     def test_7_a_permanent_failure_during_a_stop_stands(self):
         driver, tag = self.start_job({'hold': True, 'raise': 'permanent'})
         driver.signal(signal.SIGTERM)
@@ -671,8 +671,10 @@ class Scenarios(rig.Case):
         relay = rig.Relay(self.daemon, scheme)
         self.addCleanup(relay.stop)
         self.queue({}, attempts=1)
-        driver = self.drive(address=relay.address, token=self.daemon.token('worker', 'work q'), TEST_CA_FILE=f'{self.folder}/cert.pem')
+        trust = {'TEST_CA_FILE': f'{self.folder}/cert.pem'} if scheme == 'https' else {}
+        driver = self.drive(address=relay.address, token=self.daemon.token('worker', 'work q'), **trust)
         tag = driver.work(ownStop=True)
+        driver.expect('started')
         self.wait_job(1, 'done')
         time.sleep(0.2)  # for the long poll to begin
         relay.hold_above = 8000
@@ -685,16 +687,15 @@ class Scenarios(rig.Case):
         wait_for(lambda: self.daemon.call('GET', GROUP)['inFlight'] == 0, 'the return of the job')
         self.assertEqual((self.daemon.call('GET', GROUP)['waiting'], len(driver.reports('started'))), (1, 1))
 
-    @needs('package')
+    @needs('worker')
     def test_7_a_stop_through_a_proxy_returns_the_job_that_is_on_its_way(self):
         self.check_stop_with_a_job_on_its_way('http')
 
     @long
-    @needs('package')
+    @needs('worker')
     def test_7_so_does_a_stop_over_https(self):
         self.check_stop_with_a_job_on_its_way('https')
 
-    @needs('package')
     def test_7_the_signal_handler_of_the_host_runs_too(self):
         driver, tag = self.start_job({'hold': True}, hostHandler=True)
         driver.signal(signal.SIGTERM)
@@ -702,6 +703,7 @@ class Scenarios(rig.Case):
         driver.send('finish', id=1)
         driver.value(tag)
         self.assertEqual(self.job(1)['state'], 'done')
+        time.sleep(REPEAT_WINDOW)
         driver.signal(signal.SIGTERM)
         driver.expect('signal', 2)
 
@@ -713,7 +715,6 @@ class Scenarios(rig.Case):
         self.assertEqual([start['context'] for start in driver.reports('started')], ['caller'] * 3)
 
     @long
-    @needs('package')
     def test_7_a_program_can_keep_its_signals(self):
         self.queue({})
         driver = self.drive()
@@ -785,7 +786,7 @@ class Scenarios(rig.Case):
         self.wait_job(31, 'failed')
         self.assertLess(peak_mb() - before, 35)
 
-    @needs('handler')
+    @needs('worker')
     def test_8_a_reason_has_the_chain_of_causes(self):
         self.start_job({'raise': 'chain'})
         reason = self.wait_job(1, 'failed')['reason']
