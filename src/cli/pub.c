@@ -26,9 +26,6 @@
  * middle of a line waits so long for a signal to this program. */
 #define SIGNAL_WAIT_US 100000
 
-/* The clock of a headwayd on another machine may differ by so much. */
-#define CLOCK_SKEW_US G_TIME_SPAN_MINUTE
-
 /* More than the 8192 events that headway_publisher_send() leaves without an answer. */
 #define LINES_UNANSWERED 16384
 
@@ -291,40 +288,11 @@ read_input (GError **error)
   return g_steal_pointer (&input);
 }
 
-static gboolean
-is_on_this_machine (const HwCli *cli)
-{
-  g_autoptr (GUri) uri =
-               cli->http_url != NULL ? g_uri_parse (cli->http_url, G_URI_FLAGS_NONE, NULL) : NULL;
-  const char *host = uri != NULL ? g_uri_get_host (uri) : NULL;
-  g_autoptr (GInetAddress) address = host != NULL ? g_inet_address_new_from_string (host) : NULL;
-
-  return host == NULL || g_str_has_suffix (g_uri_get_scheme (uri), "unix") ||
-         g_str_equal (host, "localhost") ||
-         (address != NULL && g_inet_address_get_is_loopback (address));
-}
-
-/* A duplicate is answered with the time of the earlier event. @at_us: the answer to a call that
- * began at @began_us. */
-static gboolean
-is_duplicate (const HwCli *cli, const PubOptions *options, gint64 began_us, gint64 at_us)
-{
-  gint64 accepted_us = at_us - (gint64) options->delay_ms * G_TIME_SPAN_MILLISECOND;
-  gint64 margin_us = is_on_this_machine (cli) ? G_TIME_SPAN_MILLISECOND : CLOCK_SKEW_US;
-
-  if (options->key == NULL || options->replace || options->every_ms > 0)
-    return FALSE;
-  if (options->at_us > 0)
-    return ABS (at_us - options->at_us) >= G_TIME_SPAN_MILLISECOND;
-  return accepted_us <= began_us - margin_us || accepted_us >= g_get_real_time () + margin_us;
-}
-
 static int
 schedule (HwCli *cli, const PubOptions *options, HeadwayEvent *event)
 {
   const char *bus = options->words[0];
   g_autoptr (GError) error = NULL;
-  gint64 began_us = g_get_real_time ();
   gint64 at_us = headway_client_schedule (hw_cli_get_client (cli), bus, event, NULL, &error);
   g_autofree char *time = hw_cli_format_time (at_us);
 
@@ -336,7 +304,8 @@ schedule (HwCli *cli, const PubOptions *options, HeadwayEvent *event)
     hw_cli_say (_ ("the event is unchanged and keeps its time; to apply --at, first run: headway "
                    "scheduled %s --cancel=%s"),
                 bus, options->key);
-  if (is_duplicate (cli, options, began_us, at_us))
+  if (headway_client_get_scheduled_duplicates (hw_cli_get_client (cli)) > 0 && !options->replace &&
+      options->every_ms == 0)
     hw_cli_say (_ ("nothing was scheduled, because key \"%s\" was already used for this event; to "
                    "schedule it anyway, add --replace"),
                 options->key);

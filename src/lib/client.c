@@ -72,6 +72,16 @@ install_properties (GObjectClass *object_class)
     { "token-expires-at", G_TYPE_INT64, offsetof (HeadwayClient, link.token_expires_at),
       HW_READ_ONLY },
     /**
+     * HeadwayClient:scheduled-duplicates:
+     *
+     * How many calls of [method@Headway.Client.schedule] have scheduled nothing, because their key
+     * was already used. Changes of this property are not notified.
+     *
+     * Since: 0.4
+     */
+    { "scheduled-duplicates", G_TYPE_UINT, offsetof (HeadwayClient, link.scheduled_duplicates),
+      HW_READ_ONLY },
+    /**
      * HeadwayClient:ca-file:
      *
      * For `https://`, a PEM file with the certificate authorities to trust instead of those of the
@@ -160,6 +170,27 @@ headway_client_get_token_file (HeadwayClient *self)
   g_return_val_if_fail (HEADWAY_IS_CLIENT (self), NULL);
 
   return self->link.token_file;
+}
+
+/**
+ * headway_client_get_scheduled_duplicates:
+ * @self: a client
+ *
+ * Gets [property@Headway.Client:scheduled-duplicates].
+ *
+ * Returns: the value
+ *
+ * Since: 0.4
+ */
+guint
+headway_client_get_scheduled_duplicates (HeadwayClient *self)
+{
+  guint value;
+
+  g_return_val_if_fail (HEADWAY_IS_CLIENT (self), 0);
+
+  g_object_get (self, "scheduled-duplicates", &value, NULL);
+  return value;
 }
 
 /**

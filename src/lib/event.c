@@ -1276,6 +1276,12 @@ hw_draft_check (const HeadwayEvent *draft, GError **error)
     return hw_failure_refuse (
       error, HEADWAY_ERROR_INVALID_OPTION,
       _ ("a key may contain only the characters A-Z a-z 0-9 . _ : @ / + = -"));
+  /* Such a time is in 1970, so the event would be published at once. */
+  if ((draft->at >= 1000000000 && draft->at < 10000000000) ||
+      (draft->at >= 1000000000000 && draft->at < 10000000000000))
+    return hw_failure_refuse (
+      error, HEADWAY_ERROR_INVALID_OPTION,
+      _ ("\"at\" is in microseconds since 1970, not in seconds or milliseconds"));
   return check_json (draft->data != NULL ? draft->data : "", error) &&
          (draft->meta == NULL || check_json (draft->meta, error)) &&
          check_text ("topic", draft->topic, HEADWAY_ERROR_INVALID_TOPIC, error) &&

@@ -21,6 +21,7 @@ typedef struct
 
   GMutex lock;                 /* guards the members below */
   char *token;                 /* owned, nullable */
+  guint scheduled_duplicates;  /* see HeadwayClient:scheduled-duplicates */
   gint64 token_expires_at;     /* see HeadwayClient:token-expires-at */
   GDBusConnection *connection; /* owned, nullable */
   GMainContext *context;       /* owned: gets the signal `closed`; NULL for a given connection */

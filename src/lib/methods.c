@@ -101,12 +101,27 @@ read_json_id (const char *body)
   return id > 0 ? g_variant_ref_sink (g_variant_new_uint64 (id)) : NULL;
 }
 
-static GVariant *
-read_time (GVariant *reply)
+/* After a lost answer, the first event with that key may be the call's own. */
+static void
+count_duplicate (HwCall *call, gboolean is_duplicate)
+{
+  HwLink *link = hw_pump_get_link (call->pump);
+
+  g_mutex_lock (&link->lock);
+  link->scheduled_duplicates += is_duplicate && !call->is_in_doubt;
+  g_mutex_unlock (&link->lock);
+}
+
+static gboolean
+read_time (HwCall *call, GVariant *reply)
 {
   g_autoptr (GVariant) info = g_variant_get_child_value (reply, 1);
+  gboolean is_duplicate = FALSE;
 
-  return g_variant_lookup_value (info, "at", G_VARIANT_TYPE_UINT64);
+  g_variant_lookup (info, "duplicate", "b", &is_duplicate);
+  count_duplicate (call, is_duplicate);
+  call->result = g_variant_lookup_value (info, "at", G_VARIANT_TYPE_UINT64);
+  return FALSE;
 }
 
 static gboolean
@@ -116,6 +131,7 @@ read_json_time (HwCall *call, const char *body)
   guint64 at_ms = hw_json_text_get_uint64 (body, "at");
   guint64 expires_ms = hw_json_text_get_uint64 (body, "tokenExpiresAt");
 
+  count_duplicate (call, hw_json_text_is_true (body, "duplicate"));
   if (at_ms > 0)
     call->result = g_variant_ref_sink (g_variant_new_uint64 (at_ms));
   if (expires_ms > 0)
@@ -223,7 +239,7 @@ hw_method_publish_events (HwLink *link, const char *bus, HeadwayEvent **events, 
   if (n_events == 1 && hw_draft_is_scheduled (events[0]))
     {
       call->needs_newer = events[0]->every_ms > 0;
-      call->dbus.read = read_time;
+      call->dbus.read_page = read_time;
       call->http.read_page = read_json_time;
     }
   /* With `replace` the key is a name, which only the application can choose. */

@@ -25,6 +25,16 @@ class Timed(Case):
         self.assertEqual(self.output(program), ["True", "2 0", "[('later', '2'), ('line', '3'), ('line', '4'), ('value', '1'), "
                                                                "('value', 'null')]"])
 
+    def test_a_duplicate_is_counted_and_a_time_in_another_unit_is_refused(self):
+        program = self.script("""
+            for _ in range(3): print(client.schedule('b', 't', 1, delay_ms=60000, key='k') > 0, client.get_scheduled_duplicates())
+            for factor in 1, 1000:
+                event = Headway.Event.new_from_json('{"topic":"t","data":1}')
+                event.set_at(int(time.time() + 3600) * factor)
+                try: client.schedule('b', event)
+                except Headway.Error as error: print('microseconds' in error.message)""")
+        self.assertEqual(self.output(program), ["True 0", "True 1", "True 2", "True", "True"])
+
     def test_scheduled_events_are_replaced_listed_and_cancelled(self):
         program = self.script("""
             at = (int(time.time()) + 3600) * 1000000

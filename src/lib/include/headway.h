@@ -389,6 +389,7 @@ void headway_client_set_token (HeadwayClient *self, const char *value);
 const char *headway_client_get_token_file (HeadwayClient *self);
 const char *headway_client_get_ca_file (HeadwayClient *self);
 guint headway_client_get_retry_ms (HeadwayClient *self);
+guint headway_client_get_scheduled_duplicates (HeadwayClient *self);
 gint64 headway_client_get_token_expires_at (HeadwayClient *self);
 GDBusConnection *headway_client_get_connection (HeadwayClient *self);
 
