@@ -411,6 +411,16 @@
     </property>
 
     <!--
+        SharedQueues:
+        @since: 0.4
+
+        The number of queues that several principals or topics share, because the group has too many or its quota is short. Changes are not signaled.
+    -->
+    <property name="SharedQueues" type="u" access="read">
+      <annotation name="org.freedesktop.DBus.Property.EmitsChangedSignal" value="false"/>
+    </property>
+
+    <!--
         Cancelled:
         @since: 0.3
 

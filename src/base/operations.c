@@ -106,6 +106,7 @@ const HwField hw_group_fields[] = {
     .json_name = "reportsWaiting" },
   { "reports-dropped", HW_FIELD_UINT64, AT (HwGroupInfo, n_dropped_reports),
     .json_name = "reportsDropped" },
+  { "shared-queues", HW_FIELD_UINT32, AT (HwGroupInfo, n_shared_queues), .json_name = "sharedQueues" },
   { NULL },
 };
 
@@ -422,6 +423,9 @@ const HwOperation hw_operations[HW_N_OPERATIONS] = {
   [HW_OPERATION_CANCEL_SCHEDULED] = {
     "CancelScheduled", { "key", REST }, { "count" },
     "DELETE", "scheduled", cancel_request, cancel_reply, HW_OPERATION_COMMITS },
+  [HW_OPERATION_SEND_REPORTS] = {
+    "SendReports", { NULL }, { NULL },
+    "", "", none, none, HW_OPERATION_COMMITS },
 };
 
 /* clang-format on */

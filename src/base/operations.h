@@ -103,6 +103,7 @@ typedef struct
   const char *blocked; /* static: why no waiting job starts, or "" */
   guint64 n_reports;   /* that wait */
   guint64 n_dropped_reports;
+  guint n_shared_queues;
 } HwGroupInfo;
 
 extern const HwField hw_group_option_fields[];
@@ -132,6 +133,9 @@ typedef enum
   HW_OPERATION_FIND_SCHEDULED, /* serves the HTTP route of the next one too */
   HW_OPERATION_LIST_SCHEDULED,
   HW_OPERATION_CANCEL_SCHEDULED,
+  HW_N_PUBLIC_OPERATIONS,
+  /* Only headwayd asks for this. It is answered when the waiting reports of the bus have left. */
+  HW_OPERATION_SEND_REPORTS = HW_N_PUBLIC_OPERATIONS,
   HW_N_OPERATIONS
 } HwOperationId;
 

@@ -12,6 +12,7 @@
 #include "dbus/publisher.h"
 #include "dbus/reader.h"
 #include "dbus/subscription.h"
+#include "engine/requests.h"
 
 #include <string.h>
 
@@ -224,7 +225,7 @@ handle_set_snapshot (HwDBusCall *call)
 }
 
 static void
-on_storage_set (const GError *error, gpointer call)
+on_done (const GError *error, gpointer call)
 {
   hw_dbus_call_finish (call, error != NULL ? g_error_copy (error) : NULL);
 }
@@ -239,7 +240,7 @@ handle_set_storage (HwDBusCall *call)
 
   if (hw_bus_options_parse (&options, given, &error))
     hw_engine_set_storage (call->door->engine, &call->peer->caller, bus, &options, hw_clock_now (),
-                           on_storage_set, call);
+                           on_done, call);
   else
     hw_dbus_call_fail (call, error);
 }
@@ -247,11 +248,8 @@ handle_set_storage (HwDBusCall *call)
 static void
 handle_close (HwDBusCall *call)
 {
-  GError *error = NULL;
-
-  hw_engine_close (call->door->engine, &call->peer->caller, get_self (call)->bus, hw_clock_now (),
-                   &error);
-  hw_dbus_call_finish (call, error);
+  hw_engine_request_close (call->door->engine, &call->peer->caller, get_self (call)->bus,
+                           hw_clock_now (), on_done, call);
 }
 
 static void

@@ -147,8 +147,8 @@ count_buses (HwMemory *self, Census *census, GPtrArray *buses)
         holdings_add (&census->rings, buses->pdata[i], log->usage.creator, ring - small);
     }
   census->bytes[HW_MEMORY_STATE] =
-    self->budget->memory->total -
-    MIN (self->budget->memory->total, census->bytes[HW_MEMORY_VALUES]);
+    hw_budget_get_memory (self->budget) -
+    MIN (hw_budget_get_memory (self->budget), census->bytes[HW_MEMORY_VALUES]);
   /* A value or a job in flight may still be in its ring, and counts there. */
   shared = in_budget - MIN (rest, in_budget);
   census->bytes[HW_MEMORY_VALUES] -= MIN (shared, in_values);
@@ -299,7 +299,8 @@ shed (HwMemory *self, Census *census, guint64 excess, HwInstant now)
 {
   const HwBudget *budget = self->budget;
   /* Whoever has made the budget grow pays for that with history of its own. */
-  guint64 debt = budget->memory->total - MIN (budget->memory->total, self->budget_bytes);
+  guint64 debt =
+    hw_budget_get_memory (budget) - MIN (hw_budget_get_memory (budget), self->budget_bytes);
 
   for (guint step = 0; step < STEPS_MAX && excess > 0; step++)
     {
@@ -365,7 +366,7 @@ hw_memory_shed (HwMemory *self, GPtrArray *buses, HwInstant now)
     shed (self, &census, needed - max, now);
   for (guint kind = 0; kind < HW_N_MEMORY_KINDS; kind++)
     hw_metrics_set (self->metrics, HW_METRIC_MEMORY_BYTES + kind, (gint64) census.bytes[kind]);
-  self->budget_bytes = budget->memory->total;
+  self->budget_bytes = hw_budget_get_memory (budget);
   budget->memory_left = max - MIN (max, sum_up_others (self, &census));
   budget->debtor = HW_UID_NOBODY;
   hw_ledger_unref (budget->history);

@@ -254,11 +254,64 @@ list_groups (Call *self, GError **error)
 }
 
 static gboolean
+has_waiting_reports (const HwGroup *group, const HwBus *bus, HwInstant now)
+{
+  return bus->log->store_state == HW_STORE_OK && hw_group_describe (group, now).n_reports > 0;
+}
+
+/* Replies when the waiting reports have left: those of `group`, or without one of all groups. Their
+ * records go with their owner, so a crash after its end would lose them. */
+static gboolean
+await_reports (Call *self, HwReplyFunc done, gpointer user_data, GError **error)
+{
+  const HwRequest request = { .operation = HW_OPERATION_SEND_REPORTS };
+  g_auto (HwSelection) selection = { g_ptr_array_new (), .tracked = g_ptr_array_new () };
+  guint n;
+  HwGroup *const *groups = hw_bus_get_groups (self->bus, &n);
+
+  while (n-- > 0)
+    if (self->group == NULL || self->group == groups[n])
+      g_ptr_array_add (selection.groups, groups[n]);
+  return hw_groups_query (hw_bus_ensure_groups (self->bus), self->caller, &request, &selection,
+                          self->now, done, user_data, error) != NULL;
+}
+
+static gboolean
+send_reports (Call *self, GError **error)
+{
+  return await_reports (self, self->reply_to->func, self->reply_to->user_data, error);
+}
+
+static gboolean
+delete_now (Call *self, GError **error)
+{
+  return check_not_moving (self, error) &&
+         hw_group_delete (self->group, self->reply_to->func, self->reply_to->user_data, error);
+}
+
+/* The query has ended with an error if the group or its bus is gone. */
+static void
+on_deletable (const HwReply *result, const GError *failure, gpointer user_data)
+{
+  g_autofree Call *self = user_data;
+  g_autoptr (GError) error = NULL;
+
+  if (failure != NULL || !delete_now (self, &error))
+    self->reply_to->func (NULL, failure != NULL ? failure : error, self->reply_to->user_data);
+}
+
+static gboolean
 delete_group (Call *self, GError **error)
 {
-  return require_group (self, error) && check_manager (self, error) &&
-         check_not_moving (self, error) &&
-         hw_group_delete (self->group, self->reply_to->func, self->reply_to->user_data, error);
+  g_autofree Call *later = NULL;
+
+  if (!require_group (self, error) || !check_manager (self, error))
+    return FALSE;
+  if (!has_waiting_reports (self->group, self->bus, self->now))
+    return delete_now (self, error);
+  later = g_memdup2 (&(Call){ .bus = self->bus, .reply_to = self->reply_to, .group = self->group },
+                     sizeof *later);
+  return await_reports (self, on_deletable, later, error) && g_steal_pointer (&later) != NULL;
 }
 
 /* --- Taking and settling jobs ---------------------------------------------------------------- */
@@ -634,6 +687,7 @@ static const Handler handlers[HW_N_OPERATIONS] = {
   [HW_OPERATION_FIND_SCHEDULED] = list_scheduled,
   [HW_OPERATION_LIST_SCHEDULED] = list_scheduled,
   [HW_OPERATION_CANCEL_SCHEDULED] = cancel_scheduled,
+  [HW_OPERATION_SEND_REPORTS] = send_reports,
 };
 
 static gboolean
@@ -669,4 +723,64 @@ hw_engine_request (HwEngine *self,
   self->tasks.now = now;
   if (!serve (&call, &error))
     reply_to->func (NULL, error, reply_to->user_data);
+}
+
+/* --- Closing a bus --------------------------------------------------------------------------- */
+
+/* A close that is permitted, and waits for reports. */
+typedef struct
+{
+  HwEngine *engine; /* borrowed */
+  HwCaller caller;
+  HwBus *bus; /* owned */
+  HwReplyTo reply_to;
+  HwStoreDone done;
+  gpointer user_data; /* borrowed */
+} Closing;
+
+/* Reports that could not be sent do not keep the bus open. They are counted as dropped. */
+static void
+on_closable (const HwReply *result, const GError *failure, gpointer user_data)
+{
+  g_autofree Closing *self = user_data;
+  g_autoptr (HwBus) bus = self->bus;
+  g_autoptr (GError) error = bus->is_closing ? hw_bus_new_closed_error (bus, " is closed") : NULL;
+
+  if (error == NULL)
+    hw_engine_close (self->engine, &self->caller, bus, self->engine->tasks.now, &error);
+  self->done (error, self->user_data);
+}
+
+void
+hw_engine_request_close (HwEngine *self,
+                         const HwCaller *caller,
+                         HwBus *bus,
+                         HwInstant now,
+                         HwStoreDone done,
+                         gpointer user_data)
+{
+  const HwRequest request = { .operation = HW_OPERATION_SEND_REPORTS };
+  const HwLog *log = bus->log;
+  gboolean may_have_reports = log->leader != NULL && *log->leader != '\0' &&
+                              !hw_log_is_led_here (log) && log->store_state == HW_STORE_OK;
+  g_autoptr (GError) error = NULL;
+  Closing *closing;
+  guint n;
+  HwGroup *const *groups = hw_bus_get_groups (bus, &n);
+
+  while (n-- > 0)
+    may_have_reports |= has_waiting_reports (groups[n], bus, now);
+  if (!may_have_reports ||
+      !hw_rights_check (&self->rights, caller, HW_RIGHT_CLOSE, log->name, log->creator, NULL))
+    {
+      hw_engine_close (self, caller, bus, now, &error);
+      done (error, user_data);
+      return;
+    }
+  closing = g_new (Closing, 1);
+  *closing = (Closing){
+    self,     { caller->uid, .may_all = TRUE }, g_object_ref (bus), { on_closable, closing }, done,
+    user_data
+  };
+  hw_engine_request (self, &closing->caller, bus, &request, now, &closing->reply_to);
 }

@@ -28,6 +28,15 @@ void hw_engine_request (HwEngine *self,
                         HwInstant now,
                         HwReplyTo *reply_to);
 
+/* Like hw_engine_close(), but lets the groups of the bus send their waiting reports first. @done is
+ * called exactly once, maybe before this returns. */
+void hw_engine_request_close (HwEngine *self,
+                              const HwCaller *caller,
+                              HwBus *bus,
+                              HwInstant now,
+                              HwStoreDone done,
+                              gpointer user_data);
+
 /* Ends a long poll without a reply, and releases the jobs that were collected for it. Returns:
  * FALSE if none is waiting. */
 gboolean hw_reply_to_cancel (HwReplyTo *self, HwInstant now);

@@ -109,12 +109,12 @@ hw_http_operations_handle (HwHttpRequest *request)
 {
   static const HwHttpRequestClass plain = { .body = serve };
   static const HwHttpRequestClass long_poll = { .body = serve, .hang_up = on_hang_up };
-  HwHttpRoute routes[HW_N_OPERATIONS + 1] = { 0 };
+  HwHttpRoute routes[HW_N_PUBLIC_OPERATIONS + 1] = { 0 };
   const HwOperation *operation;
   const HwHttpRoute *route;
   Call call = { 0 };
 
-  for (guint id = 0; id < HW_N_OPERATIONS; id++)
+  for (guint id = 0; id < HW_N_PUBLIC_OPERATIONS; id++)
     routes[id] = (HwHttpRoute){ hw_operations[id].path, hw_operations[id].http_method };
   route = hw_http_request_find_route (request, routes, FIRST_SEGMENT);
   if (route == NULL)

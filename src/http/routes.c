@@ -9,6 +9,7 @@
 #include "base/names.h"
 #include "engine/event/topic.h"
 #include "engine/log/log.h"
+#include "engine/requests.h"
 #include "engine/timed/timed.h"
 #include "http/admin.h"
 #include "http/dialect.h"
@@ -160,31 +161,41 @@ handle_create (HwHttpRequest *request)
 /* --- GET, PATCH, DELETE --------------------------------------------------------------------- */
 
 static void
-handle_close (HwHttpRequest *request)
+on_closed (const GError *error, gpointer user_data)
 {
-  HwBus *bus = hw_http_request_lookup (request);
-  g_autoptr (GError) error = NULL;
-  HwInstant now = hw_clock_now ();
-  HwGroupCounts jobs;
-  guint n_groups, n_scheduled;
+  g_autoptr (HwHttpRequest) request = user_data;
 
-  if (bus == NULL)
-    return;
-  jobs = hw_bus_count_jobs (bus, now, &n_groups);
-  n_scheduled = hw_timed_count_waiting (bus);
-  if (!hw_engine_close (request->context->engine, &request->caller, bus, now, &error))
+  if (error != NULL)
     {
       hw_http_request_answer_error (request, error);
       return;
     }
-  if (n_groups > 0)
-    g_string_append_printf (request->answer_headers,
-                            "Headway-Unfinished-Jobs: %" G_GUINT64_FORMAT "\r\n",
-                            jobs.waiting + jobs.in_flight + jobs.retrying + jobs.failed);
-  if (n_scheduled > 0)
-    g_string_append_printf (request->answer_headers, "Headway-Scheduled-Events: %u\r\n",
-                            n_scheduled);
+  g_string_append (request->answer_headers, request->data);
   hw_http_request_answer (request, 204, NULL);
+}
+
+static void
+handle_close (HwHttpRequest *request)
+{
+  HwBus *bus = hw_http_request_lookup (request);
+  HwInstant now = hw_clock_now ();
+  HwGroupCounts jobs;
+  GString *headers;
+  guint n_groups;
+
+  if (bus == NULL)
+    return;
+  jobs = hw_bus_count_jobs (bus, now, &n_groups);
+  headers = g_string_new (NULL);
+  if (n_groups > 0)
+    g_string_append_printf (headers, "Headway-Unfinished-Jobs: %" G_GUINT64_FORMAT "\r\n",
+                            jobs.waiting + jobs.in_flight + jobs.retrying + jobs.failed);
+  if (hw_timed_count_waiting (bus) > 0)
+    g_string_append_printf (headers, "Headway-Scheduled-Events: %u\r\n",
+                            hw_timed_count_waiting (bus));
+  hw_http_request_set_data (request, g_string_free (headers, FALSE), g_free);
+  hw_engine_request_close (request->context->engine, &request->caller, bus, now, on_closed,
+                           hw_http_request_ref (request));
 }
 
 static void

@@ -548,7 +548,7 @@ hw_durable_fill (HwDurable *self, HwTransaction *transaction, const HwBudget *bu
   add_retention (self, transaction);
   /* All that was promised or stored fits, even if the setting was lowered. */
   transaction->max_bytes = MAX (MAX (budget->limits->store_max_bytes, budget->reserved / 3 * 4),
-                                (budget->reserved + budget->overdraft->total) / 4 * 5);
+                                (budget->reserved + hw_budget_get_overdraft (budget)) / 4 * 5);
   /* Failing at the limit would fail all buses, and even the deletions. So a store that is short of
    * space refuses single publishes instead. */
   transaction->may_exceed = self->used_bytes > transaction->max_bytes / 5 * 4;

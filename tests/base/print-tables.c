@@ -89,7 +89,7 @@ main (void)
   };
 
   g_print ("{\"operations\":[");
-  for (guint id = 0; id < HW_N_OPERATIONS; id++)
+  for (guint id = 0; id < HW_N_PUBLIC_OPERATIONS; id++)
     {
       g_print ("%s", id > 0 ? "," : "");
       print_operation (&hw_operations[id]);

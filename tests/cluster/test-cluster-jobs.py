@@ -87,6 +87,15 @@ class LeaderTest(JobsCase):
         b.post({})
         self.assertEqual(len(take(a, 100)), 50)
 
+    def test_a_close_on_another_machine_waits_for_the_reports_of_the_leader(self):
+        a, b = self.queue()
+        a.shell("headway create reports --storage=cluster && headway group set jobs g --report-to=reports")
+        for _ in range(4):
+            a.call("POST", "/events", [{"topic": "t", "data": 1}] * 1000)
+        self.assertEqual(b.call("POST", "/jobs/cancel", {"all": True})["count"], 4000)
+        b.call("DELETE", "", None, 204)
+        wait_until(lambda: a.shell("headway log reports --type=job_cancelled | wc -l").strip() == "4000", "the reports")
+
     def test_a_close_that_is_refused_does_not_deny_an_acknowledgement(self):
         a, b = self.queue()
         a.post({})

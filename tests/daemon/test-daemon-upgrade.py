@@ -34,7 +34,8 @@ class UpgradeTest(FixtureCase):
             self.daemon = self.run_daemon()
             self.assert_same_answers()
             self.assert_clean(self.daemon)
-        self.assertNotIn("WARNING", self.daemon.errors())
+        for warning in (line for line in self.daemon.errors().splitlines() if "WARNING" in line):
+            self.assertIn("share queues", warning)
 
     def test_each_unfinished_job_runs_once(self):
         self.daemon = self.run_daemon()

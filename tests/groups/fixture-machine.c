@@ -41,7 +41,7 @@ struct _TestDisk
   guint64 bytes;
   GTree *records[2]; /* by HwRecordKind */
 
-  HwLog *log;
+  HwLog *log; /* owned, because a test may close its bus */
   GTree *changes[2];
   GArray *released; /* HwIdRange */
   GQueue batches;
@@ -104,7 +104,10 @@ disk_cancel (HwStore *store, guint id)
 static void
 disk_put_record (HwStore *store, HwLog *log, HwRecordKind kind, const char *name, char *text)
 {
-  g_tree_insert (((TestDisk *) store)->changes[kind], g_strdup (name), text);
+  if (log == ((TestDisk *) store)->log)
+    g_tree_insert (((TestDisk *) store)->changes[kind], g_strdup (name), text);
+  else
+    g_free (text);
 }
 
 static void
@@ -398,7 +401,7 @@ start (TestMachine *self)
     self->engine->limits.store_max_bytes = self->store_max_bytes;
   self->bus = hw_engine_restore (self->engine, BUS, *disk->epoch != '\0' ? disk->epoch : NULL,
                                  disk->rows->len - 1, HW_ID_MAX, &disk->options, 0, self->now);
-  disk->log = self->bus->log;
+  disk->log = hw_log_ref (self->bus->log);
   g_strlcpy (disk->epoch, disk->log->epoch, sizeof disk->epoch);
   if (disk->options.storage == HW_STORAGE_DURABLE)
     hw_log_set_first (disk->log, disk->first_id);
@@ -472,8 +475,11 @@ stop (TestMachine *self, TestEnd end, guint n_kept)
     g_tree_remove_all (disk->changes[i]);
   g_array_set_size (disk->released, 0);
   g_clear_object (&self->engine);
+  g_clear_pointer (&disk->log, hw_log_unref);
   /* Everything that was charged has been refunded. */
-  g_assert_cmpuint (budget->memory->total + budget->overdraft->total + budget->reserved, ==, 0);
+  g_assert_cmpuint (hw_budget_get_memory (budget) + hw_budget_get_overdraft (budget) +
+                      budget->reserved,
+                    ==, 0);
   g_assert_cmpint (budget->event_bytes, ==, 0);
   hw_budget_unref (budget);
   g_assert_true (g_queue_is_empty (&disk->reads));
@@ -483,7 +489,19 @@ void
 test_restart (TestMachine *self, TestEnd end, guint n_kept)
 {
   stop (self, end, n_kept);
+  self->now.monotonic_us += self->downtime_ms * 1000;
+  self->now.real_us += self->downtime_ms * 1000;
   start (self);
+}
+
+HwBus *
+test_add_bus (TestMachine *self, const char *name)
+{
+  HwBus *bus = hw_engine_restore (self->engine, name, NULL, 0, HW_ID_MAX, &self->engine->limits.bus,
+                                  0, self->now);
+
+  hw_bus_resume (bus, self->now);
+  return bus;
 }
 
 static void
@@ -537,6 +555,7 @@ test_run (TestMachine *self)
       gint64 deadline_us;
 
       self->now.monotonic_us++;
+      self->now.real_us += self->has_one_clock;
       has_more = hw_engine_run (self->engine, self->now);
       deadline_us = hw_tasks_get_deadline_us (&self->engine->tasks);
       has_more |= deadline_us >= 0 && deadline_us <= self->now.monotonic_us + 1;

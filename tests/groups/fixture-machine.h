@@ -20,6 +20,8 @@ typedef struct
   guint n_warnings;
   guint64 memory_max_bytes; /* these two hold from the next start on; 0: the default */
   guint64 store_max_bytes;
+  gint64 downtime_ms;     /* of the next restart */
+  gboolean has_one_clock; /* the wall clock also follows the turns of test_run() */
 } TestMachine;
 
 /* A request that, like its reply, is serialized on its way. */
@@ -77,6 +79,9 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC (TestMachine, test_machine_clear)
 
 /* Ends the engine and starts another. A stop keeps @n_kept events of a bus in memory. */
 void test_restart (TestMachine *self, TestEnd end, guint n_kept);
+
+/* Returns: (transfer none): a further bus, in memory, which ends with the engine. */
+HwBus *test_add_bus (TestMachine *self, const char *name);
 
 /* Runs the engine until it has nothing to do at this time. */
 void test_run (TestMachine *self);

@@ -5,11 +5,11 @@ machine_dep = declare_dependency(
   dependencies: engine_dep,
 )
 
-foreach name : ['jobs', 'model', 'retention', 'serialize', 'throttle']
+foreach name : ['jobs', 'model', 'model-options', 'retention', 'serialize', 'throttle']
   program = executable('test-groups-' + name, 'test-' + name + '.c', dependencies: machine_dep)
   test('groups-' + name, program, protocol: 'tap', suite: 'unit', env: unit_env, timeout: 120)
-  if name == 'model'
-    test('groups-model-long', program, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', timeout: 900)
+  if name.startswith('model')
+    test('groups-' + name + '-long', program, args: ['-m', 'slow'], protocol: 'tap', suite: 'long', timeout: 900)
   endif
 endforeach
 

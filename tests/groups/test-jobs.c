@@ -2,6 +2,7 @@
 #include "config.h"
 
 #include "fixture-machine.h"
+#include "scale.h"
 
 #include "base/error.h"
 
@@ -576,12 +577,15 @@ test_options (void)
 static void
 test_shared_queues (void)
 {
-  const guint n_topics = 68000;
+  const guint n_topics = test_scale (68000);
   g_autofree guint8 *seen = g_malloc0 (n_topics + 1);
   g_auto (TestMachine) m = { 0 };
   TestTake result;
 
   test_machine_init (&m, durable);
+  /* Fewer topics share queues for lack of quota. */
+  m.memory_max_bytes = n_topics < 68000 ? 8 * 1024 * 1024 : 0;
+  test_restart (&m, TEST_STOP, 0);
   test_group (&m, G, "{'by': <'topic'>}");
   for (guint i = 0; i < n_topics; i++)
     {
@@ -589,6 +593,7 @@ test_shared_queues (void)
 
       test_publish (&m, "p", topic, 1);
     }
+  g_assert_cmpuint (hw_group_describe (test_group (&m, G, NULL), m.now).n_shared_queues, >, 0);
   for (guint round = 0; (result = test_take (&m, G, NULL, 64)).n > 0; round++)
     {
       for (guint i = 0; i < result.n; i++)
@@ -596,7 +601,7 @@ test_shared_queues (void)
           g_assert_cmpuint (seen[result.jobs[i].id]++, ==, 0);
           test_ack (&m, G, &result.jobs[i]);
         }
-      if (round == 1040)
+      if (round == n_topics / 64 * 98 / 100)
         test_restart (&m, TEST_STOP, 0);
     }
   g_assert_cmpuint (test_count (&m, G).done, ==, n_topics);

@@ -2,6 +2,7 @@
 #include "config.h"
 
 #include "fixture-machine.h"
+#include "scale.h"
 
 #include "engine/engine.h"
 #include "engine/groups/costs.h"
@@ -71,6 +72,7 @@ typedef struct
   guint n_over_quota;
   gboolean is_listing;
   guint seen_statuses;
+  guint digest; /* of all deliveries and losses */
 } Model;
 
 static guint
@@ -159,7 +161,7 @@ static gboolean
 has_own_queues (Model *self, guint group)
 {
   return !g_hash_table_contains (
-    hw_groups_find (self->m.bus->groups, group_names[group])->queues->by_name, " all");
+    hw_groups_find (self->m.bus->groups, group_names[group])->queues->by_name, "*all");
 }
 
 static void
@@ -185,6 +187,7 @@ check_delivery (Model *self, guint group, const TestJob *job)
     if (!may_be_lost (self, other) && count_jobs (self, group, other, NEW) > 0)
       g_assert_cmpuint (own, <=, count_leases (self, group, other));
   item->progress[group] = STARTED;
+  self->digest = self->digest * 31 + (guint) job->id + job->attempt;
 }
 
 static guint
@@ -490,6 +493,7 @@ check_counters (Model *self, guint group)
   for (guint principal = 0; principal < N_PRINCIPALS; principal++)
     matching += count_jobs (self, group, principal, COMMITTED);
   g_assert_false (counts.lost_unknown);
+  self->digest = self->digest * 31 + (guint) counts.lost;
   g_assert_true (self->can_lose || counts.lost == 0);
   if (!counts.is_scanning)
     g_assert_cmpuint (counts.waiting + counts.in_flight + counts.retrying + counts.done +
@@ -502,7 +506,7 @@ is_unfinished (Model *self, guint index, guint64 id)
 {
   HwGroup *group = hw_groups_find (self->m.bus->groups, group_names[index]);
   const Item *item = item_at (self, id);
-  const HwJobQueue *queue = hw_job_queue_find (group, item->event);
+  const HwJobQueue *queue = hw_job_queue_find (group, hw_origin_of_event (item->event));
 
   return hw_job_find (group, id) != NULL ||
          (item->is_job[index] && !item->was_cancelled[index] && id > group->queues->ack_floor &&
@@ -553,12 +557,12 @@ check_limits (Model *self)
                     n_jobs * sizeof (HwJob) + self->n_scheduled * sizeof (HwEvent));
   g_assert_cmpuint (hw_ledger_get (budget->memory, GREEDY_UID), <=,
                     engine->limits.memory_max_bytes / 3);
-  g_assert_cmpuint (budget->memory->total + self->m.bus->log->ring.bytes +
+  g_assert_cmpuint (hw_budget_get_memory (budget) + self->m.bus->log->ring.bytes +
                       self->m.bus->log->held_bytes,
                     <=, engine->limits.memory_max_bytes);
   if (!hw_log_is_durable (self->m.bus->log))
     return;
-  g_assert_cmpuint (budget->reserved + budget->overdraft->total, <=,
+  g_assert_cmpuint (budget->reserved + hw_budget_get_overdraft (budget), <=,
                     engine->limits.store_max_bytes / 5 * 4);
   g_assert_cmpuint (KEEP_BYTES + test_measure_beside_history (&self->m), <=,
                     engine->limits.store_max_bytes / 5 * 4);
@@ -572,7 +576,7 @@ check_charges (Model *self)
   pass (self, 101);
   if (hw_log_is_durable (self->m.bus->log))
     g_assert_cmpuint (test_measure_beside_history (&self->m), <=,
-                      self->m.engine->budget->overdraft->total);
+                      hw_budget_get_overdraft (self->m.engine->budget));
 }
 
 /* In the end each job is done, or is one of the flood's that were counted as lost. */
@@ -625,13 +629,15 @@ count_marks (Model *self)
   return n;
 }
 
-/* Returns: a bit for each status that a listing has shown. */
+/* @seen_statuses: (inout): gets a bit for each status that a listing has shown. Returns: the
+ * digest. */
 static guint
-run_model (HwBusOptions options, guint32 seed)
+run_model (HwBusOptions options, guint32 seed, guint *seen_statuses)
 {
   Model model = { .random = g_rand_new_with_seed (seed) };
 
   g_test_message ("seed %u", seed);
+  g_random_set_seed (seed);
   model.items = g_array_new (FALSE, TRUE, sizeof (Item));
   model.leases = g_array_new (FALSE, TRUE, sizeof (Lease));
   model.can_lose = options.when_full == HW_WHEN_FULL_DROP;
@@ -686,18 +692,26 @@ run_model (HwBusOptions options, guint32 seed)
   g_array_unref (model.leases);
   hw_standing_unref (model.greedy.standing);
   g_rand_free (model.random);
-  return model.seen_statuses;
+  *seen_statuses |= model.seen_statuses;
+  return model.digest;
 }
 
 static void
-test_model (gconstpointer options)
+test_model (gconstpointer data)
 {
+  const HwBusOptions *options = data;
+  guint n_seeds = g_test_slow () ? 60 : test_scale (2);
   guint seen_statuses = 0;
+  guint digest = 0;
 
-  for (guint32 seed = 1; seed <= (g_test_slow () ? 60 : 2); seed++)
-    seen_statuses |= run_model (*(const HwBusOptions *) options, seed);
+  for (guint32 seed = 1; seed <= n_seeds; seed++)
+    digest = run_model (*options, seed, &seen_statuses);
+  if (n_seeds == 1)
+    return;
   /* The few listings of one seed can miss a status by chance. */
   g_assert_cmpuint (~seen_statuses & ((1u << HW_STATUS_UNKNOWN) - 1), ==, 0);
+  /* A failure can be repeated from its seed, wherever the allocator puts things. */
+  g_assert_cmpuint (run_model (*options, n_seeds, &seen_statuses), ==, digest);
 }
 
 int

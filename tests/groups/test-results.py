@@ -24,6 +24,30 @@ class ResultTest(JobsCase):
         self.restart(is_crash=True)
         self.assertEqual(self.results(), {1: {"size": [1, "ü\n"]}, 2: None, 3: "none", 4: LARGEST, 5: False})
 
+    def test_a_job_that_has_failed_before_keeps_its_history(self):
+        self.begin_jobs("aaa", retryMs=0)
+        *failing, lucky = self.take(G, 3)
+        self.settle(G, "ack", [lucky])
+        self.settle(G, "nack", failing, reason="no\nanswer ü")
+        plain, other = self.take(G, 2, waitMs=5000)
+        self.call("POST", f"{G}/ack", {"receipts": [plain["receipt"]], "results": {other["receipt"]: None}})
+        for _ in "before", "after the restart":
+            self.assertEqual([(job.get("attempts"), job.get("reason"), "finishedAt" in job, "result" in job) for job in self.jobs("state=done")],
+                             [(2, "no\nanswer ü", True, False), (2, "no\nanswer ü", True, True), (None, None, False, False)])
+            self.restart()
+
+    def test_results_give_way_to_the_state_of_other_buses(self):
+        self.begin_jobs("a" * 100, settings={"memory_max_bytes": 16 * MIB})
+        for job in self.take(G, 100):
+            self.settle(G, "ack", [job], result="x" * 60_000)
+        self.assertGreater(self.metric("headway_memory_bytes"), 3 * MIB)
+        self.call("PUT", "values", {})
+        n_values = 0
+        while self.ask("POST", "values/events", event(50_000, f"t{n_values}", retain=True, principal=f"p{n_values}"))[0] == 200:
+            n_values += 1
+        self.assertGreater(n_values * 50_000, 7 * MIB)
+        wait_until(lambda: list(self.results().values()).count("expired") > 90, "the eviction")
+
     def test_a_mistake_acknowledges_nothing(self):
         self.begin_jobs("aa")
         first, second = (job["receipt"] for job in self.take(G, 2))
@@ -180,6 +204,43 @@ class ReportTest(JobsCase):
         self.settle(G, "ack", self.take(G, 500))
         self.call("DELETE", G)
         self.assertEqual(len(self.pages("r/log?types=job_done", "events")), 500)
+
+    def test_reports_have_arrived_when_the_end_of_their_group_is_confirmed(self):
+        self.begin(principal_events_per_second=1000)
+        for number, path in enumerate(("b", G)):
+            with self.subTest(path):
+                self.call("PUT", "b", QUEUE)
+                self.call("PUT", f"r{number}", DURABLE)
+                self.call("PUT", G, {"reportTo": f"r{number}"})
+                for principal in "abc":
+                    self.call("POST", "b/events", [event(1, principal=principal)] * 1000)
+                self.cancel(all=True)
+                self.assertGreater(self.call("GET", G)["reportsWaiting"], 0)
+                self.call("DELETE", path)
+                self.restart(is_crash=True)
+                self.assertEqual(len({each["id"] for each in self.log(f"r{number}")}), 3000)
+                self.ask("DELETE", "b")
+
+    def test_a_close_counts_the_reports_that_a_full_target_refuses(self):
+        self.begin_reports("aaa", {**QUEUE, "keepBytes": MIB})
+        while self.ask("POST", "r/events", [event(1)] * 100)[0] == 200 or self.ask("POST", "r/events", event(1))[0] == 200:
+            pass
+        self.cancel(all=True)
+        self.call("DELETE", "b")
+        wait_until(lambda: "has dropped 3 reports" in self.daemon.errors(), "the journal")
+        self.assertEqual(self.metric("headway_job_reports_dropped_total"), 3)
+
+    def test_reports_are_accepted_although_they_fill_the_quota(self):
+        self.begin_jobs("a" * 300, settings={"memory_max_bytes": 16 * MIB})
+        self.call("PUT", "r", QUEUE)
+        self.call("PUT", G, {"reportTo": "r"})
+        jobs = [job["receipt"] for job in self.take(G, 300)]
+        wait_until(lambda: self.call("GET", G)["reportsWaiting"] == 0, "the first reports")
+        with self.failing_disk():
+            for first in range(0, 300, 5):
+                self.call("POST", f"{G}/ack", {"results": {receipt: "x" * 60_000 for receipt in jobs[first:first + 5]}})
+        wait_until(lambda: self.call("GET", G)["reportsWaiting"] == 0, "the other reports")
+        self.assertEqual(len(self.pages("r/log?types=job_done", "events")), 300)
 
     def test_the_origin_and_the_attempts_of_a_job_that_is_not_running_as_usual(self):
         self.begin_reports("ab", attempts=1)

@@ -2,8 +2,11 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Listing, awaiting, cancelling and retrying jobs in a real headwayd."""
 import contextlib
+import os
 import random
 import select
+import signal
+import time
 
 from jobs_case import G, JobsCase
 from limits_case import DAY_MS, DURABLE, MIB, QUEUE, event
@@ -292,6 +295,28 @@ class TrackTest(JobsCase):
         self.assertFalse(self.call("GET", "b/jobs", token=self.mine)["finished"])
         self.call("DELETE", "/tokens/mine")
         self.assertNotIn("jobs", answer())
+
+
+class ClockTest(JobsCase):
+    def test_a_frozen_headwayd_reads_an_acknowledgment_before_it_ends_the_attempt(self):
+        self.begin_jobs("a", timeoutMs=1000, attempts=1)
+        jobs = self.take(G)
+        os.kill(self.daemon.pid, signal.SIGSTOP)
+        time.sleep(3)
+        os.kill(self.daemon.pid, signal.SIGCONT)
+        self.settle(G, "ack", jobs)
+        self.assertEqual((self.counts(G), self.metric("headway_jobs_failed_total")), ({"done": 1}, 0))
+
+
+class SharingTest(JobsCase):
+    def test_shared_queues_are_reported_and_end_with_their_unfinished_jobs(self):
+        self.begin_jobs([f"t{number}" for number in range(20_000)], settings={"memory_max_bytes": 16 * MIB}, by="topic")
+        self.assertGreater(self.call("GET", G)["sharedQueues"], 0)
+        wait_until(lambda: "topics share queues" in self.daemon.errors(), "the journal")
+        self.assertEqual(self.work_off(G, "nack", retry=False), 20_000)
+        wait_until(lambda: self.call("GET", G)["sharedQueues"] == 0, "queues of their own")
+        self.assertEqual(self.call("POST", "b/jobs/retry", {"all": True})["count"], 20_000)
+        self.assertEqual(self.work_off(G), 20_000)
 
 
 if __name__ == "__main__":

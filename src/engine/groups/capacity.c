@@ -5,7 +5,6 @@
 
 #include "base/error.h"
 #include "engine/groups/held.h"
-#include "engine/groups/results.h"
 #include "engine/groups/scan.h"
 #include "engine/groups/throttle.h"
 
@@ -167,12 +166,12 @@ check_event (
 
 /* The jobs take more than their envelopes, which the budget has to allow as well. */
 static gboolean
-check_budget (HwGroups *self, guint n, guint64 total, GError **error)
+check_budget (HwGroups *self, guint n, guint64 total, HwPriority priority, GError **error)
 {
   g_autoptr (GError) refusal = NULL;
   gboolean fits =
-    hw_groups_afford (self, hw_measure_unfinished (n, total + self->log->reserved.total),
-                      HW_PRIORITY_BACKLOG, &refusal);
+    hw_groups_afford (self, hw_measure_unfinished (n, total + self->log->reserved.total), priority,
+                      &refusal);
 
   if (!fits)
     g_prefix_error (&refusal, "its creator pays for its events: ");
@@ -181,7 +180,7 @@ check_budget (HwGroups *self, guint n, guint64 total, GError **error)
       HwGroup *group = self->list->pdata[i];
 
       fits = !group->throttle->is_over_budget ||
-             hw_group_afford_jobs (group, HW_COST_BACKLOG, n, 0, HW_PRIORITY_BACKLOG, &refusal);
+             hw_group_afford (group, HW_COST_BACKLOG, n, 0, priority, &refusal);
       if (!fits)
         g_prefix_error (&refusal,
                         "finish the jobs of group \"%s\" or discard its dead letters, which count "
@@ -232,7 +231,9 @@ check_room (HwGroups *self, const HwLog *log, const HwBatch *batch, GError **err
         return FALSE;
       checked = event;
     }
-  return self == NULL || check_budget (self, batch->events->len, total, error);
+  return self == NULL ||
+         check_budget (self, batch->events->len, total,
+                       batch->has_reports ? HW_PRIORITY_LEASE : HW_PRIORITY_BACKLOG, error);
 }
 
 gboolean
@@ -300,7 +301,8 @@ hw_groups_share_backlogs (HwGroups *self)
 
   if (!self->refuses)
     return NULL;
-  is_exact = !check_budget (self, 1, 0, &refusal) || all > keep_bytes / SHARING_DIVISOR;
+  is_exact =
+    !check_budget (self, 1, 0, HW_PRIORITY_BACKLOG, &refusal) || all > keep_bytes / SHARING_DIVISOR;
   if (is_exact || self->capacity->shared_id == 0 || self->capacity->unshared_bytes >= step)
     {
       self->capacity->shared_id = self->log->last_id;

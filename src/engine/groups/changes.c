@@ -220,16 +220,39 @@ hw_changes_pop_head (HwChanges *self)
   return was_dirty;
 }
 
-guint64
-hw_flushes_begin (HwFlushes *self)
+typedef struct
 {
-  self->n_begun++;
-  return self->slice == self->n_begun || self->awaited == self->n_begun ? self->n_begun : 0;
+  HwGroups *groups; /* owned */
+  guint64 flush;
+} Commit;
+
+/* After an error the takes of ordered groups time out, and their workers ask again. */
+static void
+on_committed (const GError *error, gpointer user_data)
+{
+  g_autofree Commit *commit = user_data;
+  HwGroups *groups = commit->groups;
+
+  groups->flushes->n_answered = MAX (groups->flushes->n_answered, commit->flush);
+  if (error == NULL)
+    groups->flushes->n_committed = commit->flush;
+  hw_groups_wake (groups);
+  hw_groups_release (groups);
 }
 
 void
-hw_flushes_end (HwFlushes *self, guint64 flush, gboolean is_committed)
+hw_groups_commit (HwGroups *self, gboolean has_changes)
 {
-  self->n_answered = MAX (self->n_answered, flush);
-  self->n_committed = is_committed ? flush : self->n_committed;
+  gboolean is_stored = self->is_durable && !self->is_closed;
+  Commit commit = { self, ++self->flushes->n_begun };
+  gboolean is_awaited =
+    self->flushes->slice == commit.flush || self->flushes->awaited == commit.flush;
+  Commit *awaited = is_awaited ? g_memdup2 (&commit, sizeof commit) : NULL;
+
+  if (is_awaited)
+    g_rc_box_acquire (self);
+  if (is_stored && (has_changes || is_awaited))
+    hw_store_commit (self->log->store, self->log, is_awaited ? on_committed : NULL, awaited);
+  else if (is_awaited)
+    on_committed (NULL, awaited);
 }

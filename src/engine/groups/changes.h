@@ -82,6 +82,5 @@ void hw_group_save_records (HwGroup *self, guint *budget, HwRecordFunc put, gpoi
 guint64 hw_changes_pop_job (HwChanges *self);
 /* Clears `is_dirty`, and returns what it was. */
 gboolean hw_changes_pop_head (HwChanges *self);
-/* Returns: the number of the new flush if somebody waits for it, otherwise 0. */
-guint64 hw_flushes_begin (HwFlushes *self);
-void hw_flushes_end (HwFlushes *self, guint64 flush, gboolean is_committed);
+/* Ends a flush. */
+void hw_groups_commit (HwGroups *self, gboolean has_changes);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Every event that matches a group is in exactly one of its counters, and every loss is announced
- * to the workers, the journal and the metrics. */
+/* Every event that matches a group is in exactly one of its counters, and all trouble is announced
+ * in the metrics and the journal, and losses also to the workers. A group writes to the journal at
+ * most once a minute, so that no caller can flood it. */
 #pragma once
 
 #include "engine/groups/private.h"
@@ -22,12 +23,26 @@ typedef enum
   HW_N_JOB_STATES
 } HwJobState;
 
+typedef enum
+{
+  HW_TROUBLE_UNKNOWN_LOSS,
+  HW_TROUBLE_LOST_JOBS,
+  HW_TROUBLE_DROPPED_REPORTS,
+  HW_TROUBLE_QUOTA, /* from here on, only for the journal */
+  HW_TROUBLE_SHARED_QUEUES,
+  HW_N_TROUBLES
+} HwTroubleKind;
+
 typedef struct _HwCounters
 {
   guint64 n[HW_N_JOB_STATES];
   gboolean has_unknown_loss;
   guint64 n_unreported; /* losses that no worker has heard of */
   gboolean has_unreported_loss;
+  guint64 n_dropped_reports;
+  guint64 n_unlogged[HW_N_TROUBLES];
+  char *causes[HW_N_TROUBLES]; /* owned, nullable: of the first of those */
+  gint64 next_log_us;
 } HwCounters;
 
 static inline guint64
@@ -51,7 +66,10 @@ hw_group_count_unfinished (const HwGroup *self)
 }
 
 void hw_group_add_count (HwGroup *self, HwJobState state, gint64 n);
-void hw_group_count_unknown_loss (HwGroup *self);
+/* @cause: (nullable). */
+void hw_group_add_trouble (HwGroup *self, HwTroubleKind kind, gint64 n, const GError *cause);
+/* @is_last: the group ends, so it does not wait for its minute. */
+void hw_group_log_trouble (HwGroup *self, gboolean is_last);
 /* Moves the losses that no worker has heard of into @reply. */
 void hw_group_report_losses (HwGroup *self, HwReply *reply);
 void hw_counters_load (HwCounters *self, const guint64 *head);

@@ -8,13 +8,11 @@
 #include "engine/groups/finished.h"
 #include "engine/groups/job.h"
 #include "engine/groups/records.h"
-#include "engine/groups/relay.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
 #include "engine/groups/scan.h"
 #include "engine/groups/take.h"
 #include "engine/groups/throttle.h"
-#include "engine/groups/trouble.h"
 #include "engine/groups/watches.h"
 
 #include <string.h>
@@ -27,7 +25,6 @@ typedef struct
   HwGroup group;
   HwCosts costs;
   HwChanges changes;
-  HwTrouble trouble;
   HwCounters counters;
   HwResults results;
   HwFinished finished;
@@ -39,7 +36,6 @@ typedef struct
   HwThrottle throttle;
   HwScanPosition position;
   HwTakes takes;
-  HwRelay relay;
   HwStored stored;
 } Allocation;
 
@@ -142,6 +138,7 @@ hw_group_set_options (HwGroup *self,
                       GVariant *reporter)
 {
   g_autoptr (GVariant) old = self->definition;
+  guint timeout_ms = self->options.timeout_ms;
   GVariantBuilder dict;
 
   g_variant_builder_init (&dict, G_VARIANT_TYPE_VARDICT);
@@ -159,6 +156,8 @@ hw_group_set_options (HwGroup *self,
   hw_start_rate_parse (self->options.rate, &self->rate, NULL);
   g_clear_pointer (&self->reporter, g_variant_unref);
   self->reporter = reporter;
+  if (self->options.timeout_ms != timeout_ms && !self->groups->is_stopped)
+    hw_group_apply_timeout (self);
 }
 
 gboolean
@@ -201,7 +200,7 @@ hw_group_new (HwGroups *groups,
                .filter = hw_filter_new (options->topics, options->types, NULL),
                .costs = &all->costs,
                &all->changes,
-               &all->trouble,
+
                &all->counters,
                &all->results,
                &all->finished,
@@ -213,13 +212,13 @@ hw_group_new (HwGroups *groups,
                &all->throttle,
                &all->position,
                &all->takes,
-               &all->relay,
+
                &all->stored },
     .changes.job_ids = g_array_new (FALSE, FALSE, sizeof (guint64)),
     .results.by_id = hw_id_tree_new (NULL),
     .finished.chunks = hw_id_tree_new (g_free),
     .watches.by_id = g_hash_table_new (g_int64_hash, g_int64_equal),
-    .reports.waiting = hw_id_tree_new (NULL),
+    .reports = { hw_id_tree_new (NULL), .batch_max = 1 },
     .workers = { g_hash_table_new (g_str_hash, g_str_equal), .last_seen_us = LONG_AGO_US },
     .queues = { g_hash_table_new (g_str_hash, g_str_equal),
                 { g_tree_new (hw_job_queue_compare), g_tree_new (hw_job_queue_compare) },
@@ -228,10 +227,9 @@ hw_group_new (HwGroups *groups,
                 .ack_floor = identity->start_id },
     /* A crash forgets the latest tokens, so a count from zero would repeat them. */
     .jobs = { hw_id_tree_new (NULL), hw_id_tree_new (NULL), hw_id_tree_new (NULL),
-              g_hash_table_new (NULL, NULL), .last_token = g_random_int () },
-    .throttle.last_start_us = LONG_AGO_US,
+              .last_token = g_random_int () },
+    .throttle = { LONG_AGO_US, LONG_AGO_US },
     .position.is_scanning = TRUE,
-    .relay.batch_max = 1,
   };
   hw_group_set_options (self, options, HW_FIELDS_ALL, identity->reporter);
   hw_log_cache_init (&all->takes.cache, groups->log, hw_groups_wake, groups);
@@ -271,8 +269,6 @@ hw_group_empty (HwGroup *self, guint n)
 
       if (job != NULL)
         hw_job_remove (job);
-      else if (self->queues->idle.length > 0)
-        hw_job_queue_remove (g_queue_peek_head (&self->queues->idle));
       else if (queue != NULL)
         {
           hw_job_queue_drop (queue, FALSE);
@@ -280,9 +276,8 @@ hw_group_empty (HwGroup *self, guint n)
         }
       else if (g_tree_nnodes (self->results->by_id) > 0)
         hw_result_remove (hw_tree_peek (self->results->by_id));
-      else if (hw_group_count_reports (self) > 0)
-        hw_group_remove_first_report (self, NULL);
-      else if (!hw_group_remove_finished (self))
+      else if (!hw_group_remove_report (self) && !hw_group_remove_queue (self) &&
+               !hw_group_remove_finished (self))
         return TRUE;
       budget -= 16;
     }
@@ -302,12 +297,11 @@ hw_group_free (HwGroup *self)
   for (gsize i = 0; i < G_N_ELEMENTS (trees); i++)
     g_tree_unref (trees[i]);
   for (gsize i = 0; i < HW_N_TROUBLES; i++)
-    g_free (self->trouble->causes[i]);
+    g_free (self->counters->causes[i]);
   g_array_unref (self->changes->job_ids);
   g_hash_table_unref (self->watches->by_id);
   g_hash_table_unref (self->workers->by_name);
   g_hash_table_unref (self->queues->by_name);
-  g_hash_table_unref (self->jobs->delivered);
   g_clear_pointer (&self->jobs->last_topic, g_ref_string_release);
   hw_log_cache_clear (&self->takes->cache);
   hw_filter_unref (self->filter);
@@ -366,5 +360,6 @@ hw_group_describe (const HwGroup *self, HwInstant now)
                         self->workers->n,
                         hw_group_explain_wait (self, now.monotonic_us),
                         hw_group_count_reports (self),
-                        self->reports->n_dropped };
+                        self->counters->n_dropped_reports,
+                        self->queues->n_shared };
 }

@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "engine/groups/capacity.h"
+#include "engine/groups/costs.h"
 #include "engine/groups/definition.h"
 #include "engine/groups/finished.h"
 #include "engine/groups/held.h"
@@ -11,12 +12,11 @@
 #include "engine/groups/lifecycle.h"
 #include "engine/groups/queries.h"
 #include "engine/groups/records.h"
-#include "engine/groups/relay.h"
+#include "engine/groups/reports.h"
 #include "engine/groups/results.h"
 #include "engine/groups/retention.h"
 #include "engine/groups/scan.h"
 #include "engine/groups/take.h"
-#include "engine/groups/trouble.h"
 
 /* Publishes wait this long for the backlogs to be counted. */
 #define DEFER_US ((gint64) 20 * G_USEC_PER_SEC)
@@ -60,7 +60,9 @@ on_work (gpointer owner, HwInstant now)
     has_more |= hw_groups_examine (self, hw_groups_get_first_kept (self));
   for (guint i = 0; i < self->list->len; i++)
     hw_group_send_reports (group_at (self, i));
-  has_more |= hw_groups_run_queries (self);
+  if (self->result_pool->is_expiring)
+    hw_groups_expire_results (self);
+  has_more |= hw_groups_run_queries (self) | self->result_pool->is_expiring;
   for (guint i = 0; i < self->list->len; i++)
     hw_group_dispatch (group_at (self, i));
   for (guint i = 0; i < self->list->len && may_upgrade; i++)
@@ -79,7 +81,7 @@ on_work (gpointer owner, HwInstant now)
 static void
 on_flush (gpointer self, HwInstant now)
 {
-  hw_groups_flush (self);
+  hw_groups_flush_now (self);
 }
 
 void
@@ -127,7 +129,7 @@ hw_groups_tick (HwGroups *self, HwInstant now)
     hw_groups_expire_results (self);
   hw_groups_tick_queries (self, now);
   hw_groups_charge (self);
-  if (hw_groups_get_first_kept (self) > self->held->examined_id)
+  if (hw_groups_get_first_kept (self) > self->held->examined_id || self->result_pool->is_expiring)
     hw_groups_wake (self);
   if (self->capacity->deferred.length > 0)
     {
@@ -160,7 +162,7 @@ hw_groups_pause (HwGroups *self, const GError *error)
   for (guint i = 0; i < self->list->len; i++)
     {
       hw_group_end_takes (group_at (self, i), error);
-      is_busy |= group_at (self, i)->relay->n_publishing > 0;
+      is_busy |= group_at (self, i)->reports->n_publishing > 0;
     }
   if (is_busy && self->list->len + self->deleted->len + (guint) self->scan->counts_unclaimed > 0)
     return FALSE;
@@ -188,7 +190,7 @@ void
 hw_groups_flush_now (HwGroups *self)
 {
   if (!self->is_paused)
-    hw_groups_flush (self);
+    hw_groups_commit (self, hw_groups_put_changes (self));
 }
 
 /* --- The options of the bus ------------------------------------------------------------------- */
@@ -241,7 +243,7 @@ hw_groups_configure (HwGroups *self, const HwBusOptions *options)
   /* The store applies a new retention before the change has ended. */
   if (options->when_full == HW_WHEN_FULL_REFUSE && !self->refuses && self->list->len == 0)
     hw_scan_set_unclaimed (self->scan, hw_groups_get_first_kept (self));
-  hw_groups_flush (self);
+  hw_groups_flush_now (self);
   hw_groups_wake (self);
 }
 
@@ -254,10 +256,10 @@ hw_groups_resume (HwGroups *self, HwInstant now)
                          CLAMP (self->stored_floor, 1, hw_groups_get_first_kept (self)));
   for (guint i = 0; i < self->list->len; i++)
     {
-      hw_group_begin_scan (group_at (self, i));
+      hw_group_begin_scan (group_at (self, i), TRUE);
       if (group_at (self, i)->stored->has_progress)
         continue;
-      hw_group_count_unknown_loss (group_at (self, i));
+      hw_group_add_trouble (group_at (self, i), HW_TROUBLE_UNKNOWN_LOSS, 1, NULL);
       hw_finished_doubt (group_at (self, i)->finished, self->log->last_id);
     }
   hw_groups_configure (self, &self->log->options);
@@ -353,6 +355,8 @@ stop_group (gpointer data, gpointer error)
   hw_group_end_takes (self, error);
   hw_group_stop_jobs (self);
   hw_log_cache_clear (&self->takes->cache);
+  if (self->is_deleted)
+    hw_group_drain_reports (self, FALSE);
   hw_group_log_trouble (self, TRUE);
   if (self->position->next_id - 1 > self->position->seen_id)
     hw_group_touch (self);

@@ -85,19 +85,21 @@ add (HwGroup *group, guint64 id, HwJobEnd end)
 }
 
 /* Only a cancellation must be remembered. Without budget, other outcomes become unknown. */
-void
-hw_group_record_end (HwGroup *self, guint64 id, HwJobEnd end)
+gboolean
+hw_group_record_end (HwGroup *self, guint64 id, HwJobEnd end, gboolean is_wanted)
 {
-  guint64 unknown_id = self->finished->unknown_id;
+  gboolean is_implied = end == (id > self->finished->unknown_id ? HW_END_DONE : HW_END_LOST);
 
-  if (self->is_deleted || (end == HW_END_DONE && id > unknown_id) ||
-      (end == HW_END_LOST && id <= unknown_id))
-    return;
-  if (end == HW_END_CANCELLED || find (self->finished, id) != NULL ||
-      hw_group_afford (self, HW_COST_CHUNKS, 1, 1, HW_PRIORITY_OPTIONAL, NULL))
-    hw_group_touch_record (self, add (self, id, end));
-  else
-    hw_finished_doubt (self->finished, id);
+  if (self->is_deleted || (is_implied && !is_wanted))
+    return FALSE;
+  if (end != HW_END_CANCELLED && find (self->finished, id) == NULL &&
+      !hw_group_afford (self, HW_COST_CHUNKS, 1, 1, HW_PRIORITY_OPTIONAL, NULL))
+    {
+      hw_finished_doubt (self->finished, is_implied ? 0 : id);
+      return FALSE;
+    }
+  hw_group_touch_record (self, add (self, id, end));
+  return TRUE;
 }
 
 void

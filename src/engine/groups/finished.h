@@ -25,8 +25,9 @@ typedef struct _HwFinished
 } HwFinished;
 
 HwJobEnd hw_finished_get (HwFinished *self, guint64 id);
-/* Remembers how a job has ended, unless that goes without saying. */
-void hw_group_record_end (HwGroup *self, guint64 id, HwJobEnd end);
+/* Remembers how a job has ended, unless that goes without saying and is not @is_wanted. Returns:
+ * whether it has. */
+gboolean hw_group_record_end (HwGroup *self, guint64 id, HwJobEnd end, gboolean is_wanted);
 /* A backlog has begun (1) or ceased (-1) to have an entry for the recorded @id. */
 void hw_finished_pin (HwFinished *self, guint64 id, int sign);
 /* Raises `unknown_id`. */

@@ -109,9 +109,10 @@ void hw_groups_review_queries (HwGroups *self, const HwRights *rights);
 
 /* --- Selected jobs --------------------------------------------------------------------------- */
 
-/* Lists, cancels or retries jobs, as @request says, and takes over the members of @selection. A
- * page has at most 1 MiB, or a single job. @done: called exactly once, from hw_engine_run(), unless
- * the query is cancelled. Returns: (transfer none) (nullable): valid until then. */
+/* Lists, cancels or retries jobs, or waits for reports, as @request says, and takes over the
+ * members of @selection. A page has at most 1 MiB, or a single job. @done: called exactly once,
+ * from hw_engine_run(), unless the query is cancelled. Returns: (transfer none) (nullable): valid
+ * until then. */
 HwJobQuery *hw_groups_query (HwGroups *self,
                              const HwCaller *caller,
                              const HwRequest *request,

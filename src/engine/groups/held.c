@@ -4,14 +4,10 @@
 #include "engine/groups/held.h"
 
 #include "engine/groups/changes.h"
-#include "engine/groups/results.h"
 
 /* Bytes of an event in the file beside its envelope, and of the row that a gap before it takes. */
 #define EVENT_DISK 24
 #define ROW_DISK   72
-
-/* Bytes of memory for a node of the ranking. */
-#define RANK_MEMORY 176
 
 void
 hw_groups_ref_event (HwGroups *self, const HwEvent *event)
@@ -75,10 +71,8 @@ hw_groups_charge (HwGroups *self)
                   : hw_measure_unfinished (self->held->n_events, self->held->bytes);
 
   cost.disk += (gint64) (self->refuses ? self->unfinished.n_runs : self->held->n_events) * ROW_DISK;
-  cost.memory = (gint64) (hw_unfinished_measure (&self->unfinished) +
-                          (guint64) (g_hash_table_size (self->ranking.nodes) +
-                                     g_hash_table_size (self->result_pool->ranking.nodes)) *
-                            RANK_MEMORY);
+  cost.memory =
+    (gint64) hw_unfinished_measure (&self->unfinished) + hw_ranking_measure (&self->ranking);
   self->log->unfinished_bytes = self->refuses ? self->unfinished.bytes - self->held->bytes : 0;
   hw_usage_charge (&self->log->usage, self->log->usage.creator,
                    hw_cost_subtract (cost, self->held->charged));

@@ -24,6 +24,11 @@
 #define TEXT_OVERHEAD       24
 #define REF_STRING_OVERHEAD 32
 
+/* After a start, the worker of a job has this long to say that it ended in time. If it extends the
+ * lease instead, or if headwayd has only stalled, the acknowledgment may still be on its way. */
+#define RETURN_US (30 * G_TIME_SPAN_SECOND)
+#define SETTLE_US (2 * G_TIME_SPAN_SECOND)
+
 #define CUT_MARK " […] "
 
 /* --- States ---------------------------------------------------------------------------------- */
@@ -56,20 +61,11 @@ hw_job_set_saved (HwJob *self)
 }
 
 static void
-set_member (GTree *tree, HwJob *job, gboolean is_member)
-{
-  if (is_member)
-    g_tree_insert (tree, &job->facts.id, job);
-  else
-    g_tree_remove (tree, &job->facts.id);
-}
-
-static void
 set_waiting (HwJob *self, gboolean is_waiting)
 {
   HwGroup *group = self->queue->group;
 
-  set_member (group->jobs->waiting, self, is_waiting);
+  hw_tree_set (group->jobs->waiting, self, self, is_waiting);
   if (!self->is_suspect)
     return;
   /* The wait of the others counts from the start of this one. */
@@ -90,12 +86,11 @@ count (HwJob *self, int sign)
 
   hw_job_queue_count (queue, self, self->state, self->is_suspect, sign);
   hw_group_add_count (group, self->state, sign);
+  group->jobs->n_unresolved += size == 0 ? sign : 0;
   if (hw_job_has_lease (self))
     {
-      if (self->delivery != 0 && sign > 0)
-        g_hash_table_add (group->jobs->delivered, self);
-      else if (self->delivery != 0)
-        g_hash_table_remove (group->jobs->delivered, self);
+      (sign > 0 ? g_queue_push_tail_link : g_queue_unlink) (&group->jobs->leased,
+                                                            &self->lease_link);
       hw_costs_add (group->costs, HW_COST_LEASES, sign, size);
       groups->leased_held_bytes += self->is_held ? size : 0;
     }
@@ -108,7 +103,7 @@ count (HwJob *self, int sign)
                         queue, hw_unfinished_next (&groups->unfinished, self->facts.id).principal),
                       self, self->size);
   if (self->state == HW_JOB_FAILED)
-    set_member (group->jobs->failed, self, sign > 0);
+    hw_tree_set (group->jobs->failed, self, self, sign > 0);
   if (self->state == HW_JOB_WAITING)
     set_waiting (self, sign > 0);
 }
@@ -126,7 +121,7 @@ enter (HwJob *self)
   hw_job_queue_schedule (self->queue);
 }
 
-static void arm_timer (HwJob *self);
+static void renew (HwJob *self);
 static void fail (HwJob *self, const HwNackOptions *options);
 
 static guint32
@@ -142,12 +137,14 @@ postpone (HwJob *self, guint32 min_ms, HwInstant now)
 {
   HwGroups *groups = self->queue->group->groups;
 
-  if (groups->is_paused || (hw_log_is_led_here (groups->log) &&
-                            now.monotonic_us - groups->log->contact->last_us >= HW_CONTACT_GAP_US))
+  if (groups->is_paused ||
+      (groups->tasks->stalled_us > 0 && now.monotonic_us < groups->tasks->stalled_us + SETTLE_US) ||
+      (hw_log_is_led_here (groups->log) &&
+       now.monotonic_us - groups->log->contact->last_us >= HW_CONTACT_GAP_US))
     hw_tasks_add (groups->tasks, &self->task, now.monotonic_us + HW_CONTACT_GAP_US / 4,
                   self->task.run, self);
   else if (get_outage_ms (groups) - self->outage_ms > min_ms)
-    arm_timer (self);
+    renew (self);
   else
     return FALSE;
   return TRUE;
@@ -190,20 +187,63 @@ arm_timer (HwJob *self)
   /* The clock may have been set back since a stored pause began. */
   gint64 pause_ms = CLAMP (self->time_ms - tasks->now.real_us / 1000, 0, HW_LEASE_MS_MAX);
   gint64 timeout_us = (gint64) self->queue->group->options.timeout_ms * 1000;
-  gint64 lease_end_us = tasks->now.monotonic_us + (gint64) self->lease_ms * 1000;
-  guint32 outage_ms = get_outage_ms (self->queue->group->groups);
+  gint64 lease_us = (gint64) self->lease_ms * 1000;
+  gint64 end_us = MAX (self->started_us + timeout_us,
+                       self->is_unconfirmed ? self->renewed_us + MIN (lease_us, RETURN_US) : 0);
 
-  self->started_us += (gint64) (guint32) (outage_ms - self->outage_ms) * 1000;
-  self->outage_ms = outage_ms;
-  if (hw_job_has_lease (self) && timeout_us > 0 && self->started_us + timeout_us <= lease_end_us)
-    hw_tasks_add (tasks, &self->task, MAX (self->started_us + timeout_us, 0), on_timeout, self);
+  if (hw_job_has_lease (self) && timeout_us > 0 && end_us <= self->renewed_us + lease_us)
+    hw_tasks_add (tasks, &self->task, end_us, on_timeout, self);
   else if (hw_job_has_lease (self))
-    hw_tasks_add (tasks, &self->task, lease_end_us, on_lease_expired, self);
+    hw_tasks_add (tasks, &self->task, self->renewed_us + lease_us, on_lease_expired, self);
   else if (self->state == HW_JOB_RETRYING)
     hw_tasks_add (tasks, &self->task, tasks->now.monotonic_us + pause_ms * 1000, on_retry_due,
                   self);
   else
     hw_tasks_cancel (tasks, &self->task);
+}
+
+static void
+renew (HwJob *self)
+{
+  HwGroups *groups = self->queue->group->groups;
+
+  self->started_us += (gint64) (guint32) (get_outage_ms (groups) - self->outage_ms) * 1000;
+  self->outage_ms = get_outage_ms (groups);
+  self->renewed_us = groups->tasks->now.monotonic_us;
+  arm_timer (self);
+}
+
+void
+hw_group_apply_timeout (HwGroup *self)
+{
+  for (GList *at = self->jobs->leased.head; at != NULL; at = at->next)
+    if (hw_timer_is_set (&((HwJob *) at->data)->task.timer))
+      arm_timer (at->data);
+}
+
+static void
+start_clocks (HwJob *self)
+{
+  HwGroups *groups = self->queue->group->groups;
+
+  self->time_ms = groups->tasks->now.real_us / 1000;
+  self->started_us = groups->tasks->now.monotonic_us;
+  self->outage_ms = get_outage_ms (groups);
+  self->is_unconfirmed = FALSE;
+}
+
+void
+hw_job_set_delivered (HwJob *self, gboolean is_delivered)
+{
+  HwTasks *tasks = self->queue->group->groups->tasks;
+
+  hw_tasks_cancel (tasks, &self->task);
+  if (!is_delivered)
+    return;
+  if (tasks->now.monotonic_us - self->started_us > HW_FLUSH_US)
+    hw_job_touch (self);
+  start_clocks (self);
+  renew (self);
 }
 
 /* @detail: (nullable). */
@@ -263,7 +303,7 @@ set_state (HwJob *self, HwJobState state)
   self->state = state;
   enter (self);
   hw_job_touch (self);
-  arm_timer (self);
+  renew (self);
   if (!hw_job_has_lease (self))
     {
       set_worker (self, NULL);
@@ -278,7 +318,6 @@ HwLeasedJob
 hw_job_start (HwJob *self, HwEvent *event, HwWorker *worker, guint lease_ms, guint64 delivery)
 {
   HwGroup *group = self->queue->group;
-  HwInstant now = group->groups->tasks->now;
   HwLeasedJob leased = { .attempt = ++self->facts.attempts, .event = hw_event_ref (event) };
 
   hw_job_queue_end_turn (self->queue, event);
@@ -286,9 +325,7 @@ hw_job_start (HwJob *self, HwEvent *event, HwWorker *worker, guint lease_ms, gui
   self->signature = hw_receipt_sign (group->key, self->facts.id, self->token);
   self->lease_ms = lease_ms;
   self->delivery = delivery;
-  self->time_ms = now.real_us / 1000;
-  self->started_us = now.monotonic_us;
-  self->outage_ms = get_outage_ms (group->groups);
+  start_clocks (self);
   set_origin (self, event->principal, hw_event_get_topic (event));
   set_state (self, HW_JOB_IN_FLIGHT);
   report (self, HW_REPORT_STARTED, NULL);
@@ -301,6 +338,13 @@ hw_job_start (HwJob *self, HwEvent *event, HwWorker *worker, guint lease_ms, gui
 void
 hw_job_extend (HwJob *self, HwWorker *worker, guint lease_ms)
 {
+  const HwGroup *group = self->queue->group;
+  gint64 timely_us =
+    group->groups->tasks->now.monotonic_us - (gint64) group->options.timeout_ms * 1000;
+
+  if (self->is_unconfirmed && group->options.timeout_ms > 0 && self->started_us <= timely_us)
+    self->started_us = timely_us + SETTLE_US;
+  self->is_unconfirmed = FALSE;
   if (worker != NULL)
     set_worker (self, worker);
   if (lease_ms != HW_UNSET && lease_ms != self->lease_ms)
@@ -308,7 +352,7 @@ hw_job_extend (HwJob *self, HwWorker *worker, guint lease_ms)
       self->lease_ms = lease_ms;
       hw_job_touch (self);
     }
-  arm_timer (self);
+  renew (self);
 }
 
 void
@@ -380,7 +424,7 @@ add_job (HwJob job)
 {
   HwJob *self = g_memdup2 (&job, sizeof job);
 
-  self->worker_link.data = self;
+  self->worker_link.data = self->lease_link.data = self;
   hw_costs_add (self->queue->group->costs, HW_COST_JOBS, 1, 0);
   g_tree_insert (self->queue->group->jobs->all, &self->facts.id, self);
   enter (self);
@@ -408,6 +452,7 @@ hw_job_load (HwGroup *group, const HwJob *stored)
   job.reason = NULL;
   job.queue = &group->queues->unassigned;
   job.is_saved = group->groups->is_durable;
+  job.is_unconfirmed = TRUE;
   job.outage_ms = get_outage_ms (group->groups);
   job.started_us = now.monotonic_us;
   /* Version 0.2 has not stored when a job started, and the time without a leader does not count. */
@@ -416,20 +461,50 @@ hw_job_load (HwGroup *group, const HwJob *stored)
   self = add_job (job);
   set_origin (self, stored->facts.origin.principal, stored->facts.origin.topic);
   set_reason (self, stored->reason, strlen (stored->reason));
-  arm_timer (self);
+  renew (self);
   return self;
+}
+
+static void
+move (HwJob *self, HwJobQueue *queue)
+{
+  leave (self);
+  hw_job_queue_schedule (self->queue);
+  self->queue = queue;
+  enter (self);
+}
+
+/* A dead letter would keep its queue for ever, and a shared queue keeps its keys from getting their
+ * own. It needs one only to tell whether its topic has a newer job, or whose job is to be lost. */
+static void
+unassign_dead_letter (HwJob *self)
+{
+  HwGroup *group = self->queue->group;
+
+  if (self->state != HW_JOB_FAILED || (hw_job_queue_is_own (self->queue) &&
+                                       (group->options.is_newest_only || !group->groups->refuses)))
+    return;
+  hw_job_queue_note_end (self->queue, self->facts.id, HW_END_NONE);
+  move (self, &group->queues->unassigned);
 }
 
 void
 hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event)
 {
+  HwGroup *group = self->queue->group;
+
+  if (queue == NULL)
+    queue =
+      (self->state == HW_JOB_FAILED ? hw_job_queue_find
+                                    : hw_job_queue_choose) (group, hw_origin_of_event (event));
   leave (self);
-  self->queue = queue;
+  self->queue = queue != NULL ? queue : self->queue;
   self->size = (guint32) hw_event_get_size (event);
   self->facts.origin.published_ms = hw_event_get_timestamp (event) / 1000;
   set_origin (self, event->principal, hw_event_get_topic (event));
-  hw_groups_ref_event (queue->group->groups, event);
+  hw_groups_ref_event (group->groups, event);
   enter (self);
+  unassign_dead_letter (self);
 }
 
 void
@@ -464,10 +539,11 @@ static void
 end (HwJob *self, HwJobEnd how, HwJobStatus status)
 {
   HwGroup *group = self->queue->group;
+  HwJobQueue *queue = self->queue;
   guint64 id = self->facts.id;
 
   hw_job_remove (self);
-  hw_group_record_end (group, id, how);
+  hw_job_queue_note_end (queue, id, how);
   hw_group_notify (group, id, status);
 }
 
@@ -485,8 +561,8 @@ hw_job_ack (HwJob *self, gboolean holds_lease, const char *result)
   if (self->state != HW_JOB_ACKED_LATE)
     {
       hw_group_add_count (group, HW_JOB_DONE, 1);
-      if (result != NULL)
-        hw_group_add_result (group, &self->facts, result);
+      if (result != NULL || self->reason != NULL || self->facts.attempts > 1)
+        hw_group_add_result (group, &self->facts, result, self->reason);
       report (self, HW_REPORT_DONE, result);
     }
   if (holds_lease || !group->options.is_ordered || !hw_job_has_lease (self))
@@ -543,7 +619,7 @@ hw_job_cancel (HwJob *self, const char *topic)
 static gboolean
 is_superseded (const HwJobQueue *queue, const HwJob *job)
 {
-  return queue->group->options.is_newest_only && queue->name != NULL && *queue->name != ' ' &&
+  return queue->group->options.is_newest_only && hw_job_queue_is_own (queue) &&
          (job != NULL ? queue->backlog.length > 0 || queue->dispatched_id > job->facts.id
                       : queue->backlog.length > queue->n_skipped + 1);
 }
@@ -553,7 +629,9 @@ hw_job_queue_supersede (HwJobQueue *self, HwJob *job)
 {
   if (!is_superseded (self, job))
     return FALSE;
-  if (job != NULL)
+  if (self->group->reports->n_cancelled > HW_CANCEL_REPORTS_MAX)
+    hw_job_queue_park (self);
+  else if (job != NULL)
     hw_job_cancel (job, self->name);
   else
     hw_job_queue_cancel (self, self->backlog.first.id, self->name);
@@ -635,6 +713,8 @@ fail (HwJob *self, const HwNackOptions *options)
   if (!self->is_cancelled && (options->is_final || self->facts.attempts >= group->options.attempts))
     {
       set_state (self, HW_JOB_FAILED);
+      unassign_dead_letter (self);
+      hw_metrics_add (group->groups->metrics, HW_METRIC_JOBS_FAILED_TOTAL, 1);
       hw_group_notify (group, self->facts.id, HW_STATUS_FAILED);
       report (self, HW_REPORT_FAILED, self->reason);
       return;
@@ -664,10 +744,15 @@ hw_job_abandon (HwJob *self, gboolean held_several)
     hw_job_release (self);
 }
 
-void
+gboolean
 hw_job_retry (HwJob *self)
 {
+  if (self->queue->name == NULL)
+    move (self, hw_job_queue_choose (self->queue->group, self->facts.origin));
+  if (is_superseded (self->queue, self))
+    return FALSE;
   if (self->state == HW_JOB_FAILED)
     self->facts.attempts = 0;
   requeue (self, HW_JOB_WAITING);
+  return TRUE;
 }

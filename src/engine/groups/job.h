@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* A job becomes an HwJob when it starts, or when a bus that drops has to hold its event. It has a
  * reference to its event in held.h, but never the event itself. While it exists, it is in the lists
- * and counters of its state, and its timer is set exactly if it has a lease or is retrying. */
+ * and counters of its state, and its timer runs while it is retrying or a worker has it. */
 #pragma once
 
 #include "engine/groups/queue.h"
@@ -13,6 +13,7 @@ typedef struct
   HwJobQueue *queue; /* borrowed */
   gint64 time_ms;    /* since 1970: when it has started or failed, or when its retry is due */
   gint64 started_us; /* monotonic, while it has a lease */
+  gint64 renewed_us; /* likewise: when the lease last began */
   char *reason;      /* owned, nullable */
   char *progress;    /* owned, nullable: of the attempt in flight */
   guint32 size;      /* of its envelope; 0 after a start, until the scan has found the event */
@@ -26,12 +27,14 @@ typedef struct
   guint is_suspect : 1;      /* it may have killed a worker, so it is handed out alone */
   guint is_cancelled : 1;    /* it only has to wait for the end of its lease */
   guint has_old_receipt : 1; /* version 0.2 has started it */
+  guint is_unconfirmed : 1;  /* its worker has not been heard of since the job was loaded */
   guint is_saved : 1;        /* the store has a record */
   guint is_dirty : 1;
   HwTask task;         /* ends its lease or pause */
   HwWorker *worker;    /* owned, nullable */
   HwRankingNode *rank; /* borrowed, nullable */
   GList worker_link;
+  GList lease_link;
 } HwJob;
 
 typedef struct _HwJobs
@@ -39,7 +42,8 @@ typedef struct _HwJobs
   GTree *all;     /* owned: id → HwJob (owned) */
   GTree *waiting; /* owned: id → HwJob (borrowed) in that state, as for `failed` */
   GTree *failed;
-  GHashTable *delivered; /* owned: the set of HwJob (borrowed) with a lease and a `delivery` */
+  GQueue leased;        /* HwJob (borrowed) */
+  guint64 n_unresolved; /* without a `size` */
   guint32 last_token;
   char *last_topic;         /* owned GRefString, nullable: is shared by the jobs */
   guint64 n_suspects;       /* that wait */
@@ -68,7 +72,8 @@ HwJob *hw_job_find_lease (const HwGroup *group, const char *receipt);
 HwJob *hw_job_new (HwJobQueue *queue);
 /* Adds a stored job. @stored: has what its record has, with borrowed pointers. */
 HwJob *hw_job_load (HwGroup *group, const HwJob *stored);
-/* The event of a loaded job has been found. */
+/* The event of a loaded job has been found. @queue: (nullable): NULL for the one that it has now.
+ */
 void hw_job_resolve (HwJob *self, HwJobQueue *queue, const HwEvent *event);
 void hw_job_touch (HwJob *self);
 /* The store has got its record. */
@@ -80,6 +85,10 @@ void hw_group_stop_jobs (HwGroup *self);
 /* Begins an attempt for the take @delivery. */
 HwLeasedJob hw_job_start (
   HwJob *self, HwEvent *event, HwWorker *worker, guint lease_ms, guint64 delivery);
+/* The clocks of the attempt stand still while its reply waits, and start when that leaves. */
+void hw_job_set_delivered (HwJob *self, gboolean is_delivered);
+/* The option has changed. */
+void hw_group_apply_timeout (HwGroup *self);
 /* Starts its lease again. @worker: (nullable): the new holder. @lease_ms: HW_UNSET keeps the
  * length, and then nothing is stored. */
 void hw_job_extend (HwJob *self, HwWorker *worker, guint lease_ms);
@@ -94,12 +103,12 @@ void hw_job_nack (HwJob *self, const HwNackOptions *options);
 void hw_job_release (HwJob *self);
 /* Its worker has died. */
 void hw_job_abandon (HwJob *self, gboolean held_several);
-/* Precondition: it is retrying or failed. */
-void hw_job_retry (HwJob *self);
+/* Precondition: it is retrying or failed. FALSE if `newest-only` rules that out. */
+gboolean hw_job_retry (HwJob *self);
 /* A job in flight is cancelled when its attempt ends without an ack. @topic: (nullable). */
 void hw_job_cancel (HwJob *self, const char *topic);
-/* Cancels @job, or with NULL the first of the backlog, if `newest-only` says so. Returns: whether
- * it has. */
+/* Cancels @job, or with NULL the first of the backlog, if `newest-only` says so. While that would
+ * pile up reports, it parks the queue instead. Returns: whether it has done either. */
 gboolean hw_job_queue_supersede (HwJobQueue *self, HwJob *job);
 void hw_job_lose (HwJob *self);
 /* Counts nothing. */

@@ -11,10 +11,9 @@
 #include "engine/groups/held.h"
 #include "engine/groups/queries.h"
 #include "engine/groups/records.h"
-#include "engine/groups/relay.h"
+#include "engine/groups/reports.h"
 #include "engine/groups/scan.h"
 #include "engine/groups/take.h"
-#include "engine/groups/trouble.h"
 #include "engine/log/store.h"
 
 /* No envelope is smaller, so this bounds the number of stored events. */
@@ -69,7 +68,7 @@ hw_groups_collect (HwGroups *self)
   HwGroup *group = self->deleted->len > 0 ? self->deleted->pdata[0] : NULL;
   gboolean is_empty;
 
-  if (group == NULL || group->n_commits > 0 || !hw_group_drain_reports (group))
+  if (group == NULL || group->n_commits > 0 || !hw_group_drain_reports (group, TRUE))
     return;
   hw_group_log_trouble (group, TRUE);
   is_empty = hw_group_empty (group, HW_SLICE_JOBS);
@@ -271,7 +270,7 @@ hw_groups_add (HwGroups *self,
   group->is_creating = TRUE;
   hw_group_insert (group);
   hw_groups_interrupt_waiters (self);
-  hw_group_begin_scan (group);
+  hw_group_begin_scan (group, FALSE);
   hw_groups_review_unclaimed (self);
   /* A short log is counted before the creator sees the group. */
   hw_groups_scan (self);

@@ -4,11 +4,11 @@
  * it has been allocated. A file includes the parts that it uses, which are all above it here:
  *
  *   receipt, ranking, unfinished, selection   know no group
- *   costs, changes, trouble, counters         bookkeeping
+ *   costs, changes, counters                  bookkeeping
  *   results, held, finished, watches, reports what remains of jobs
  *   workers, queue, job                       unfinished jobs
- *   throttle, scan, take, settle, relay       their way from the log to the workers, and on
- *   status, walk, queries                     requests about selected jobs
+ *   throttle, scan, take, settle              their way from the log to the workers
+ *   walk, queries                             requests about selected jobs
  *   retention, capacity                       a full bus
  *   definition, records, lifecycle, driver    whole groups, and the turn of a bus
  */
@@ -49,6 +49,13 @@ typedef struct
   gint64 published_ms; /* since 1970 */
 } HwOrigin;
 
+static inline HwOrigin
+hw_origin_of_event (const HwEvent *event)
+{
+  return (HwOrigin){ event->principal, hw_event_get_topic (event),
+                     hw_event_get_timestamp (event) / 1000 };
+}
+
 /* What a result or a report keeps of a job. */
 typedef struct
 {
@@ -85,7 +92,6 @@ struct _HwGroup
   /* The parts, which are in the same allocation. */
   struct _HwCosts *costs;
   struct _HwChanges *changes;
-  struct _HwTrouble *trouble;
   struct _HwCounters *counters;
   struct _HwResults *results;
   struct _HwFinished *finished;
@@ -97,7 +103,6 @@ struct _HwGroup
   struct _HwThrottle *throttle;
   struct _HwScanPosition *position;
   struct _HwTakes *takes;
-  struct _HwRelay *relay;
   struct _HwStored *stored;
 };
 
@@ -125,6 +130,7 @@ struct _HwGroups
   GPtrArray *deleted;        /* owned: HwGroup (owned); see lifecycle.h */
   guint n_waiters;           /* of queries.c: those that wait for jobs to finish */
   guint64 stored_floor;      /* of records.c: for `unclaimed_id` at a start */
+  guint64 last_report;       /* of reports.c: the highest number */
   guint64 reason_bytes;      /* of job.c, as is the next */
   guint64 leased_held_bytes; /* of the jobs in flight that are held */
 
@@ -176,6 +182,25 @@ hw_tree_peek (GTree *tree)
   GTreeNode *node = tree != NULL ? g_tree_node_first (tree) : NULL;
 
   return node != NULL ? g_tree_node_value (node) : NULL;
+}
+
+static inline void
+hw_tree_set (GTree *tree, gpointer key, gpointer value, gboolean is_member)
+{
+  if (is_member)
+    g_tree_insert (tree, key, value);
+  else
+    g_tree_remove (tree, key);
+}
+
+/* Moves @link from the list @from, (inout) (nullable), to the end of @to, (nullable). */
+static inline void
+hw_link_move (GList *link, GQueue **from, GQueue *to)
+{
+  if (*from != NULL)
+    g_queue_unlink (*from, link);
+  if ((*from = to) != NULL)
+    g_queue_push_tail_link (to, link);
 }
 
 /* The limit that held jobs and reasons each get a quarter of. */

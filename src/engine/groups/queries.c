@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "engine/groups/changes.h"
+#include "engine/groups/reports.h"
 #include "engine/groups/scan.h"
 #include "engine/groups/walk.h"
 #include "engine/groups/watches.h"
@@ -23,11 +24,7 @@
 static void
 move_to (HwJobQuery *self, GQueue *list)
 {
-  if (self->list != NULL)
-    g_queue_unlink (self->list, &self->link);
-  self->list = list;
-  if (list != NULL)
-    g_queue_push_tail_link (list, &self->link);
+  hw_link_move (&self->link, &self->list, list);
   self->groups->n_waiters = self->groups->queries->waiting.length;
 }
 
@@ -131,8 +128,9 @@ is_finished (const HwJobQuery *self)
 
   if (selection->ids != NULL || watches_in_turn (self))
     return self->n_unfinished == 0;
-  if (self->groups->list->len == 0)
-    return is_empty && self->groups->unfinished.n_events == 0;
+  if (selection->is_unclaimed)
+    return is_empty && self->groups->list->len + self->groups->unfinished.n_events == 0 &&
+           hw_groups_get_first_kept (self->groups) > self->groups->log->last_id;
   for (guint i = 0; i < selection->groups->len && is_empty; i++)
     is_empty = hw_group_is_empty (selection->groups->pdata[i]);
   return is_empty;
@@ -192,6 +190,22 @@ end_watching (HwJobQuery *self)
     await_commit (self);
 }
 
+/* Waits until the reports that the groups had at its arrival have left, or are stuck. */
+static HwWalkStatus
+await_reports (const HwJobQuery *self)
+{
+  for (guint i = 0; i < self->selection.groups->len; i++)
+    {
+      const HwGroup *group = self->selection.groups->pdata[i];
+      const HwReport *first = hw_tree_peek (group->reports->waiting);
+
+      if (first != NULL && first->record.number <= self->last_id &&
+          !hw_group_has_stuck_reports (group))
+        return HW_WALK_PAUSED;
+    }
+  return HW_WALK_END;
+}
+
 /* Runs the query until it ends or has to wait, or @work, (inout), is spent. */
 static HwWalkStatus
 run (HwJobQuery *self, int *work)
@@ -208,6 +222,8 @@ run (HwJobQuery *self, int *work)
   if (!hw_query_is_list (self) && self->groups->is_durable && state != HW_STORE_OK)
     error =
       hw_error_new_unstored (state, count > 0 ? "no further job is changed" : "no job is changed");
+  else if (self->operation == HW_OPERATION_SEND_REPORTS)
+    step = await_reports (self);
   else if (self->phase == HW_QUERY_WALKING || self->selection.ids != NULL || watches_in_turn (self))
     step = hw_query_walk (self, work, &error);
   self->page_work -=
@@ -302,7 +318,6 @@ hw_groups_run_queries (HwGroups *self)
         return TRUE;
       query = g_queue_peek_head (&self->queries->walking);
       id = query->id;
-      self->queries->has_used_cache = TRUE;
       step = run (query, &work);
       /* It keeps its turn until it has used what it reads, or others would take the cache. */
       if (step == HW_WALK_READING && query->id == id)
@@ -399,9 +414,7 @@ hw_groups_tick_queries (HwGroups *self, HwInstant now)
   g_autoptr (GError) error = NULL;
   HwJobQuery *query;
 
-  if (!self->queries->has_used_cache && !hw_log_reader_is_waiting (&self->queries->cache.reader))
-    hw_log_cache_clear (&self->queries->cache);
-  self->queries->has_used_cache = FALSE;
+  hw_log_cache_tick (&self->queries->cache);
   if (self->queries->walking.length == 0)
     return;
   hw_groups_wake (self);
@@ -478,7 +491,8 @@ hw_groups_query (HwGroups *self,
     .charged = cost,
     .start_us = now.monotonic_us,
     .end_us = selection->wait_us > 0 ? now.monotonic_us + selection->wait_us : 0,
-    .last_id = self->log->last_id,
+    .last_id =
+      request->operation == HW_OPERATION_SEND_REPORTS ? self->last_report : self->log->last_id,
     .watches = g_ptr_array_new_with_free_func (g_free),
     .limit = request->limit,
     .page_work = PAGE_WORK,

@@ -14,7 +14,6 @@ typedef struct _HwQueries
   GQueue waiting;
   GQueue committing;
   HwLogCache cache;
-  gboolean has_used_cache; /* since the last tick */
 } HwQueries;
 
 /* Returns: TRUE if they need another turn. */

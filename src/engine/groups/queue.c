@@ -4,7 +4,6 @@
 #include "engine/groups/queue.h"
 
 #include "engine/groups/costs.h"
-#include "engine/groups/finished.h"
 #include "engine/groups/held.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/watches.h"
@@ -21,8 +20,11 @@
 #define MIXED_QUEUES_MIN 64
 #define MIXED_WEIGHT     4
 
-/* The name of a shared queue begins with a space, which no topic or principal has. */
-#define LAST_QUEUE       " all"
+/* One old job holds down the ack floor. While that keeps this many idle queues, jobs are recorded
+ * as finished, which takes far less than their queues. */
+#define PINNED_MAX 256
+
+#define LAST_QUEUE       "*all"
 #define SHARED_NAME_SIZE 8
 
 /* --- Finding the queue of an event ------------------------------------------------------------ */
@@ -37,8 +39,23 @@ unschedule (HwJobQueue *self)
         g_tree_remove (self->group->queues->ready[i], self);
       self->is_ready[i] = FALSE;
     }
-  if (g_steal_pointer (&self->idle_link.data) != NULL)
-    g_queue_unlink (&self->group->queues->idle, &self->idle_link);
+  hw_link_move (&self->link, &self->list, NULL);
+}
+
+static void
+move_to (HwJobQueue *self, GQueue *list)
+{
+  unschedule (self);
+  hw_link_move (&self->link, &self->list, list);
+}
+
+/* In the name of a record, a shared queue has a space in place of its asterisk. */
+static gboolean
+is_key_of_shared (const char *key)
+{
+  return *key == ' ' && strlen (key) < SHARED_NAME_SIZE &&
+         (g_str_equal (key, " all") ||
+          g_ascii_string_to_unsigned (key + 1, 10, 0, SHARED_QUEUES - 1, NULL, NULL));
 }
 
 static char *
@@ -47,10 +64,14 @@ print_queue (const HwGroupRecord *record)
   return g_strdup_printf ("%" G_GUINT64_FORMAT, ((const HwJobQueue *) record)->dispatched_id);
 }
 
+/* A topic that looks like such a key gets an asterisk in front. */
 static char *
 print_key (const HwGroupRecord *record)
 {
-  return g_strdup (((const HwJobQueue *) record)->name);
+  const char *name = ((const HwJobQueue *) record)->name;
+
+  return *name == '*' ? g_strconcat (" ", name + 1, NULL)
+                      : g_strconcat (is_key_of_shared (name) ? "*" : "", name, NULL);
 }
 
 static gboolean
@@ -60,24 +81,28 @@ can_afford (HwGroup *group, const char *name, HwPriority priority)
 }
 
 static const char *
-get_key (const HwGroup *group, const HwEvent *event)
+get_key (const HwGroup *group, HwOrigin origin)
 {
-  return group->options.by == HW_BY_TOPIC ? hw_event_get_topic (event) : event->principal->name;
+  return group->options.by == HW_BY_TOPIC ? origin.topic : origin.principal->name;
 }
 
+/* Version 0.3 has kept a topic like " 17" in the shared queue with that key. */
 static const char *
 name_shared (const char *key, char name[SHARED_NAME_SIZE])
 {
-  g_snprintf (name, SHARED_NAME_SIZE, " %u", g_str_hash (key) % SHARED_QUEUES);
+  if (is_key_of_shared (key) && g_ascii_isdigit (key[1]))
+    g_snprintf (name, SHARED_NAME_SIZE, "*%s", key + 1);
+  else
+    g_snprintf (name, SHARED_NAME_SIZE, "*%u", g_str_hash (key) % SHARED_QUEUES);
   return name;
 }
 
 /* A key stays with its shared queue for as long as that exists. Otherwise its jobs could overtake
  * each other, and a scan would compare them with the wrong dispatched id. */
 HwJobQueue *
-hw_job_queue_find (HwGroup *group, const HwEvent *event)
+hw_job_queue_find (HwGroup *group, HwOrigin origin)
 {
-  const char *key = get_key (group, event);
+  const char *key = get_key (group, origin);
   HwJobQueue *queue = g_hash_table_lookup (group->queues->by_name, key);
   char shared[SHARED_NAME_SIZE];
 
@@ -86,25 +111,8 @@ hw_job_queue_find (HwGroup *group, const HwEvent *event)
   return queue != NULL ? queue : g_hash_table_lookup (group->queues->by_name, LAST_QUEUE);
 }
 
-HwJobQueue *
-hw_job_queue_choose (HwGroup *group, const HwEvent *event)
-{
-  HwJobQueue *queue = hw_job_queue_find (group, event);
-  const char *key = get_key (group, event);
-  char shared[SHARED_NAME_SIZE];
-
-  if (queue != NULL)
-    return queue;
-  name_shared (key, shared);
-  if (g_hash_table_size (group->queues->by_name) < QUEUES_MAX &&
-      can_afford (group, key, HW_PRIORITY_OPTIONAL))
-    return hw_job_queue_ensure (group, key);
-  return hw_job_queue_ensure (group,
-                              can_afford (group, shared, HW_PRIORITY_NORMAL) ? shared : LAST_QUEUE);
-}
-
-HwJobQueue *
-hw_job_queue_ensure (HwGroup *group, const char *name)
+static HwJobQueue *
+ensure (HwGroup *group, const char *name)
 {
   static const HwGroupRecordKind kind = { "queue", print_queue, print_key };
   HwJobQueue *self = g_hash_table_lookup (group->queues->by_name, name);
@@ -112,8 +120,11 @@ hw_job_queue_ensure (HwGroup *group, const char *name)
   if (self != NULL)
     return self;
   self = g_new (HwJobQueue, 1);
-  *self =
-    (HwJobQueue){ { .kind = &kind }, group, g_strdup (name), .turn = ++group->queues->last_turn };
+  *self = (HwJobQueue){
+    { .kind = &kind }, group, g_strdup (name), .turn = ++group->queues->last_turn, .link.data = self
+  };
+  group->queues->n_shared += *name == '*';
+  hw_group_add_trouble (group, HW_TROUBLE_SHARED_QUEUES, *name == '*', NULL);
   hw_costs_add (group->costs, HW_COST_QUEUES, 1, (gint64) strlen (name));
   g_hash_table_insert (group->queues->by_name, self->name, self);
   hw_job_queue_schedule (self);
@@ -121,12 +132,36 @@ hw_job_queue_ensure (HwGroup *group, const char *name)
   return self;
 }
 
+HwJobQueue *
+hw_job_queue_choose (HwGroup *group, HwOrigin origin)
+{
+  HwJobQueue *queue = hw_job_queue_find (group, origin);
+  const char *key = get_key (group, origin);
+  char shared[SHARED_NAME_SIZE];
+
+  if (queue != NULL)
+    return queue;
+  name_shared (key, shared);
+  if (g_hash_table_size (group->queues->by_name) < QUEUES_MAX &&
+      can_afford (group, key, HW_PRIORITY_OPTIONAL))
+    return ensure (group, key);
+  return ensure (group, can_afford (group, shared, HW_PRIORITY_NORMAL) ? shared : LAST_QUEUE);
+}
+
+HwJobQueue *
+hw_job_queue_ensure (HwGroup *group, const char *key)
+{
+  g_autofree char *shared = is_key_of_shared (key) ? g_strconcat ("*", key + 1, NULL) : NULL;
+
+  return ensure (group, shared != NULL ? shared : *key == '*' ? key + 1 : key);
+}
+
 void
 hw_job_queue_load (HwGroup *group, const char *key, guint64 dispatched_id)
 {
   HwJobQueue *self = hw_job_queue_ensure (group, key);
 
-  self->dispatched_id = dispatched_id;
+  self->dispatched_id = self->unrecorded_id = dispatched_id;
   hw_group_load_record (group, &self->record);
 }
 
@@ -136,8 +171,8 @@ hw_queues_load (HwQueues *self, guint64 ack_floor)
   self->ack_floor = ack_floor;
 }
 
-void
-hw_job_queue_remove (HwJobQueue *self)
+static void
+remove_queue (HwJobQueue *self)
 {
   HwGroup *group = self->group;
 
@@ -147,25 +182,40 @@ hw_job_queue_remove (HwJobQueue *self)
     group->queues->longest = NULL;
   g_hash_table_remove (group->queues->by_name, self->name);
   hw_costs_add (group->costs, HW_COST_QUEUES, -1, -(gint64) strlen (self->name));
+  group->queues->n_shared -= *self->name == '*';
   g_free (self->name);
   g_free (self);
 }
 
 gboolean
+hw_group_remove_queue (HwGroup *self)
+{
+  GQueue *list = self->queues->idle.length > 0 ? &self->queues->idle : &self->queues->pinned;
+
+  if (list->length == 0)
+    return FALSE;
+  remove_queue (g_queue_peek_head (list));
+  return TRUE;
+}
+
+gboolean
 hw_group_compact (HwGroup *self, guint64 next_id)
 {
-  HwJobQueue *queue = hw_tree_peek (self->queues->backlogs);
+  HwQueues *queues = self->queues;
+  HwJobQueue *queue = hw_tree_peek (queues->backlogs);
 
-  self->queues->ack_floor = (queue != NULL ? queue->backlog.first.id : next_id) - 1;
-  for (guint i = 0; (queue = g_queue_peek_head (&self->queues->idle)) != NULL &&
-                    queue->dispatched_id <= self->queues->ack_floor;
-       i++)
+  queues->ack_floor = (queue != NULL ? queue->backlog.first.id : next_id) - 1;
+  for (guint i = 0; i < HW_SLICE_JOBS; i++)
     {
-      if (i == HW_SLICE_JOBS)
-        return TRUE;
-      hw_job_queue_remove (queue);
+      queue = g_queue_peek_head (queues->idle.length > 0 ? &queues->idle : &queues->pinned);
+      if (queue != NULL && queue->unrecorded_id <= queues->ack_floor)
+        remove_queue (queue);
+      else if (queues->idle.length > 0)
+        move_to (queue, &queues->pinned);
+      else
+        return FALSE;
     }
-  return FALSE;
+  return TRUE;
 }
 
 /* --- The order of service --------------------------------------------------------------------- */
@@ -193,9 +243,9 @@ void
 hw_job_queue_end_turn (HwJobQueue *self, const HwEvent *event)
 {
   HwGroup *group = self->group;
-  guint hash = *self->name == ' ' && group->options.max_running_per_queue == 0 &&
+  guint hash = !hw_job_queue_is_own (self) && group->options.max_running_per_queue == 0 &&
                    g_hash_table_size (group->queues->by_name) >= MIXED_QUEUES_MIN
-                 ? g_str_hash (get_key (group, event))
+                 ? g_str_hash (get_key (group, hw_origin_of_event (event)))
                  : 0;
 
   unschedule (self);
@@ -229,9 +279,8 @@ hw_job_queue_count (HwJobQueue *self, gpointer job, HwJobState state, gboolean i
     return;
   if (*tree == NULL)
     *tree = hw_id_tree_new (NULL);
-  if (sign > 0)
-    g_tree_insert (*tree, job, job);
-  else if (g_tree_remove (*tree, job) && g_tree_nnodes (*tree) == 0)
+  hw_tree_set (*tree, job, job, sign > 0);
+  if (g_tree_nnodes (*tree) == 0)
     g_clear_pointer (tree, g_tree_unref);
 }
 
@@ -245,6 +294,7 @@ hw_job_queue_schedule (HwJobQueue *self)
 
   if (self->name == NULL)
     return;
+  unschedule (self);
   if (!is_ordered || self->n_leases + self->n_retrying == 0)
     {
       self->is_ready[TRUE] = suspect != NULL && (!is_ordered || first == NULL || *suspect < *first);
@@ -255,15 +305,29 @@ hw_job_queue_schedule (HwJobQueue *self)
     if (self->is_ready[i])
       g_tree_insert (group->queues->ready[i], self, self);
   if (self->n_jobs == 0 && self->backlog.length == 0)
-    {
-      self->idle_link.data = self;
-      g_queue_push_tail_link (&group->queues->idle, &self->idle_link);
-    }
+    move_to (self, &group->queues->idle);
   if (group->n_takes > 0)
     hw_groups_wake (group->groups);
 }
 
+void
+hw_job_queue_park (HwJobQueue *self)
+{
+  move_to (self, &self->group->queues->parked);
+}
+
 /* --- The backlog ------------------------------------------------------------------------------ */
+
+void
+hw_job_queue_note_end (HwJobQueue *self, guint64 id, HwJobEnd end)
+{
+  const HwQueues *queues = self->group->queues;
+  gboolean frees_queue = queues->pinned.length >= PINNED_MAX && id > queues->ack_floor &&
+                         self->unrecorded_id <= queues->ack_floor;
+
+  if (end == HW_END_NONE || !hw_group_record_end (self->group, id, end, frees_queue))
+    self->unrecorded_id = MAX (self->unrecorded_id, id);
+}
 
 void
 hw_job_queue_push (HwJobQueue *self, const HwEvent *event)
@@ -281,7 +345,6 @@ hw_job_queue_push (HwJobQueue *self, const HwEvent *event)
   if (self->backlog.length > 1)
     return;
   g_tree_insert (group->queues->backlogs, &self->backlog.first.id, self);
-  unschedule (self);
   hw_job_queue_schedule (self);
 }
 
@@ -316,7 +379,6 @@ hw_job_queue_pop (HwJobQueue *self)
       g_tree_insert (self->group->queues->backlogs, &self->backlog.first.id, self);
       return;
     }
-  unschedule (self);
   hw_job_queue_schedule (self);
 }
 
@@ -328,7 +390,7 @@ hw_job_queue_drop (HwJobQueue *self, gboolean is_lost)
   if (!is_lost)
     return;
   hw_group_add_count (self->group, HW_JOB_LOST, 1);
-  hw_group_record_end (self->group, self->dispatched_id, HW_END_LOST);
+  hw_job_queue_note_end (self, self->dispatched_id, HW_END_LOST);
   hw_group_notify (self->group, self->dispatched_id, HW_STATUS_UNKNOWN);
 }
 
@@ -355,7 +417,7 @@ hw_job_queue_cancel (HwJobQueue *self, guint64 id, const char *topic)
   HwOrigin origin = { hw_unfinished_next (&group->groups->unfinished, id).principal, topic };
 
   hw_group_report (group, &(HwJobFacts){ id, origin }, HW_REPORT_CANCELLED, NULL);
-  hw_group_record_end (group, id, HW_END_CANCELLED);
+  hw_job_queue_note_end (self, id, HW_END_CANCELLED);
   if (id == self->backlog.first.id)
     hw_job_queue_drop (self, FALSE);
   else

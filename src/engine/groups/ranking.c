@@ -3,6 +3,8 @@
 
 #include "engine/groups/ranking.h"
 
+#define NODE_MEMORY 176
+
 static int
 compare_sizes (gconstpointer a, gconstpointer b)
 {
@@ -11,7 +13,7 @@ compare_sizes (gconstpointer a, gconstpointer b)
 
   if (first->bytes != second->bytes)
     return first->bytes > second->bytes ? -1 : 1;
-  return ((guintptr) a > (guintptr) b) - ((guintptr) a < (guintptr) b);
+  return (first->number > second->number) - (first->number < second->number);
 }
 
 static guint
@@ -50,6 +52,12 @@ hw_ranking_clear (HwRanking *self)
 {
   g_tree_unref (self->root.members);
   g_hash_table_unref (self->nodes);
+}
+
+gint64
+hw_ranking_measure (const HwRanking *self)
+{
+  return (gint64) g_hash_table_size (self->nodes) * NODE_MEMORY;
 }
 
 /* Returns: (nullable). */
@@ -98,7 +106,8 @@ hw_ranking_add (HwRanking *self, HwRankingPath path, gpointer job, gsize size)
       node = g_new (HwRankingNode, 1);
       *node = (HwRankingNode){ 0, parent, path.keys[level],
                                level + 1 < HW_RANKING_LEVELS ? g_tree_new (compare_sizes)
-                                                             : hw_id_tree_new (NULL) };
+                                                             : hw_id_tree_new (NULL),
+                               ++self->root.number };
       g_hash_table_add (self->nodes, node);
     }
   g_tree_insert (node->members, job, job);

@@ -19,6 +19,7 @@ typedef struct _HwRankingNode
   struct _HwRankingNode *parent; /* borrowed, nullable */
   gconstpointer key;
   GTree *members; /* owned: the nodes below it, the largest first; in a leaf, id → job */
+  guint64 number; /* orders equally large ones by age; in the root, the last one given */
 } HwRankingNode;
 
 /**
@@ -36,6 +37,9 @@ typedef struct
 
 void hw_ranking_init (HwRanking *self);
 void hw_ranking_clear (HwRanking *self);
+
+/* Bytes of memory. */
+gint64 hw_ranking_measure (const HwRanking *self);
 
 /* @job: begins with its id. Returns: (transfer none): its leaf. */
 HwRankingNode *hw_ranking_add (HwRanking *self, HwRankingPath path, gpointer job, gsize size);

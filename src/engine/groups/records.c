@@ -81,14 +81,18 @@ print_numbers (const guint64 *numbers, guint n)
   return text;
 }
 
-/* @n_jobs: count as if they were in the backlogs. */
+/* @is_stop: for a start that finds neither the jobs nor the reports. */
 static char *
-print_head (const HwGroup *self, guint64 n_jobs)
+print_head (const HwGroup *self, gboolean is_stop)
 {
+  guint64 n_jobs =
+    is_stop ? self->costs->n[HW_COST_JOBS] - hw_group_count (self, HW_JOB_ACKED_LATE) : 0;
   HwInstant now = hw_groups_get_time (self->groups);
   const guint64 numbers[HW_N_HEAD_NUMBERS] = {
     [HW_HEAD_LAST_START_US] =
-      (guint64) MAX (now.real_us - (now.monotonic_us - self->throttle->last_start_us), 0),
+      (guint64) MAX (now.real_us - (now.monotonic_us - MAX (self->throttle->last_start_us,
+                                                            self->throttle->last_answer_us)),
+                     0),
     [HW_HEAD_ACK_FLOOR] = self->queues->ack_floor,
     [HW_HEAD_SEEN_ID] = self->position->seen_id,
     [HW_HEAD_IN_BACKLOGS] =
@@ -97,7 +101,8 @@ print_head (const HwGroup *self, guint64 n_jobs)
     [HW_HEAD_CANCELLED] = hw_group_count (self, HW_JOB_CANCELLED),
     [HW_HEAD_UNKNOWN_ID] = self->finished->unknown_id,
     [HW_HEAD_EXPIRED_RESULT_ID] = self->results->expired_id,
-    [HW_HEAD_DROPPED_REPORTS] = self->reports->n_dropped,
+    [HW_HEAD_DROPPED_REPORTS] =
+      self->counters->n_dropped_reports + (is_stop ? hw_group_count_reports (self) : 0),
     [HW_HEAD_LOST] = hw_group_count (self, HW_JOB_LOST),
     [HW_HEAD_UNKNOWN_LOSS] = (guint64) self->counters->has_unknown_loss,
     [HW_HEAD_UNREPORTED] = self->counters->n_unreported,
@@ -158,7 +163,7 @@ save_changes (HwGroup *self, guint *budget, HwRecordFunc put, gpointer user_data
     }
   hw_group_set_seen (self, self->position->next_id - 1);
   g_snprintf (name, sizeof name, "%s head", self->name);
-  put (name, print_head (self, 0), user_data);
+  put (name, print_head (self, FALSE), user_data);
 }
 
 /* Marks the next slice of the records from `rewrite_id` on as changed. */
@@ -265,44 +270,6 @@ hw_groups_put_changes (HwGroups *self)
          (log->hold_id > former_id && former_id < first_kept);
 }
 
-typedef struct
-{
-  HwGroups *groups; /* owned */
-  guint64 flush;
-} Commit;
-
-/* After an error the takes of ordered groups time out, and their workers ask again. */
-static void
-on_committed (const GError *error, gpointer user_data)
-{
-  g_autofree Commit *commit = user_data;
-  HwGroups *groups = commit->groups;
-
-  hw_flushes_end (groups->flushes, commit->flush, error == NULL);
-  hw_groups_wake (groups);
-  hw_groups_release (groups);
-}
-
-void
-hw_groups_flush (HwGroups *self)
-{
-  HwLog *log = self->log;
-  gboolean has_changes = hw_groups_put_changes (self);
-  Commit commit = { self, hw_flushes_begin (self->flushes) };
-
-  if (commit.flush == 0)
-    {
-      if (has_changes && self->is_durable && !self->is_closed)
-        hw_store_commit (log->store, log, NULL, NULL);
-      return;
-    }
-  g_rc_box_acquire (self);
-  if (self->is_durable && !self->is_closed)
-    hw_store_commit (log->store, log, on_committed, g_memdup2 (&commit, sizeof commit));
-  else
-    on_committed (NULL, g_memdup2 (&commit, sizeof commit));
-}
-
 gboolean
 hw_group_upgrade (HwGroup *self)
 {
@@ -367,9 +334,7 @@ hw_groups_put_floor (HwGroups *self)
 void
 hw_group_put_stop (HwGroup *self)
 {
-  guint64 n_jobs = self->costs->n[HW_COST_JOBS] - hw_group_count (self, HW_JOB_ACKED_LATE);
-
-  put_with_bus (self, " stop", print_head (self, n_jobs));
+  put_with_bus (self, " stop", print_head (self, TRUE));
 }
 
 /* --- Loading --------------------------------------------------------------------------------- */
@@ -474,7 +439,6 @@ load_head (HwGroup *self, const char *text, gboolean is_stop)
   hw_finished_doubt (self->finished,
                      numbers[n > HW_HEAD_UNKNOWN_ID ? HW_HEAD_UNKNOWN_ID : HW_HEAD_SEEN_ID]);
   hw_results_note_expiry (self->results, numbers[HW_HEAD_EXPIRED_RESULT_ID]);
-  hw_reports_load (self->reports, numbers);
   hw_throttle_load (self->throttle, numbers, self->groups->tasks->now);
   /* A new epoch means that the bus has lost events, by damage or by a restore. */
   self->stored->has_progress = is_stop || strcmp (lines[1], log->epoch) == 0;
@@ -604,7 +568,7 @@ hw_groups_load (HwGroups *self, const char *name, const char *text)
     {
       if (group != NULL)
         {
-          hw_group_count_unknown_loss (group);
+          hw_group_add_trouble (group, HW_TROUBLE_UNKNOWN_LOSS, 1, NULL);
           hw_finished_doubt (group->finished, self->log->last_id);
         }
       put_progress (name, NULL, self);

@@ -21,7 +21,5 @@ void hw_group_put_stop (HwGroup *self);
 /* Passes all changes to the store, and lets it delete the events that no job needs. Returns:
  * whether there were any. */
 gboolean hw_groups_put_changes (HwGroups *self);
-/* The same with a commit. */
-void hw_groups_flush (HwGroups *self);
 /* Has a slice of the records of format 3 written again. FALSE if none was left. */
 gboolean hw_group_upgrade (HwGroup *self);

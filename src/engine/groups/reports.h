@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* A transactional outbox. The report of an outcome is stored in the commit that has the outcome,
- * and leaves only when relay.h has published it or when it is counted as dropped. */
+ * and published after that commit. It leaves only when the other bus has it, or when it is counted
+ * as dropped. One batch is in progress at a time, so the reports keep their order. */
 #pragma once
 
 #include "engine/groups/changes.h"
@@ -15,9 +16,6 @@ typedef enum
   HW_REPORT_CANCELLED,
 } HwReportType;
 
-/* Indexed by HwReportType. */
-extern const char *const hw_report_types[];
-
 typedef struct
 {
   HwGroupRecord record;
@@ -27,16 +25,20 @@ typedef struct
   char *data;
 } HwReport;
 
-/* While more reports than this are waiting, a group starts no job. */
+/* While more reports than this are waiting, a group starts no job. Those of cancelled jobs do not
+ * count, so that cancelling many does not hold up the others. */
 #define HW_REPORTS_MAX 1024
-/* Likewise, it cancels no job that a request has not named by its id. */
+/* While more of those are waiting, it cancels no job that a request has not named by its id. */
 #define HW_CANCEL_REPORTS_MAX (4 * HW_REPORTS_MAX)
 
 typedef struct _HwReports
 {
-  GTree *waiting; /* owned: number → HwReport (owned) */
-  guint64 last_number;
-  guint64 n_dropped;
+  GTree *waiting;     /* owned: number → HwReport (owned) */
+  guint n_cancelled;  /* of these are of that type */
+  guint n_publishing; /* the first reports */
+  guint batch_max;
+  gint64 paused_until_us;
+  gint64 refused_us; /* monotonic: all attempts since have met a temporary refusal; or 0 */
 } HwReports;
 
 static inline gboolean
@@ -55,7 +57,11 @@ hw_group_count_reports (const HwGroup *self)
  * or the reason, as @type requires. */
 void hw_group_report (HwGroup *self, const HwJobFacts *job, HwReportType type, const char *detail);
 gboolean hw_group_load_report (HwGroup *self, guint64 number, const char *text);
-void hw_reports_load (HwReports *self, const guint64 *head);
-void hw_group_count_dropped_report (HwGroup *self, const GError *error);
-/* @error: (nullable): why it is dropped. */
-void hw_group_remove_first_report (HwGroup *self, const GError *error);
+/* Frees the last report, without counting it. FALSE if there is none. */
+gboolean hw_group_remove_report (HwGroup *self);
+
+void hw_group_send_reports (HwGroup *self);
+/* Whether the other bus has refused them for too long to make a caller wait any further. */
+gboolean hw_group_has_stuck_reports (const HwGroup *self);
+/* Sends the reports of a deleted group, or drops them. Returns: whether none is left. */
+gboolean hw_group_drain_reports (HwGroup *self, gboolean may_wait);

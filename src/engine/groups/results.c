@@ -3,6 +3,8 @@
 
 #include "engine/groups/results.h"
 
+#include "engine/groups/costs.h"
+
 #include <string.h>
 
 #define KEEP_US ((guint64) 24 * G_TIME_SPAN_HOUR)
@@ -12,21 +14,27 @@
 #define CAPACITY_DIVISOR 4
 #define OVERHEAD         128
 
-/* At most this many results give way to one job. */
-#define YIELDED_MAX 64
-
 /* A group may have results of this size although other buses have spent its owner's budget. */
 #define GROUP_BYTES_MIN ((guint64) 4 * HW_RESULT_BYTES_MAX)
 
-/* A line with id, attempts, time of publication, principal and topic, and then the JSON. */
+/* A line with id, attempts, time of publication, principal and topic, and then the JSON. If there
+ * is a reason or no JSON, the time is followed by `+` or `-` and the reason, with form feeds for
+ * newlines. Version 0.3 ignores these, and may take over a cluster bus. */
 static char *
 print_result (const HwGroupRecord *record)
 {
   const HwResult *self = (const HwResult *) record;
+  const HwOrigin *origin = &self->job.origin;
+  g_autofree char *reason =
+    g_strdelimit (g_strdelimit (g_strdup (self->reason), "\t", ' '), "\n", '\f');
 
-  return g_strdup_printf ("%" G_GUINT64_FORMAT "\t%u\t%" G_GINT64_FORMAT "\t%s\t%s\n%s",
-                          self->job.id, self->job.attempts, self->job.origin.published_ms,
-                          self->job.origin.principal->name, self->job.origin.topic, self->text);
+  return g_strdup_printf ("%" G_GUINT64_FORMAT "\t%u\t%" G_GINT64_FORMAT "%s%s\t%s\t%s\n%s",
+                          self->job.id, self->job.attempts, origin->published_ms,
+                          *self->text == '\0' ? "-"
+                          : *reason != '\0'   ? "+"
+                                              : "",
+                          reason, origin->principal->name, origin->topic,
+                          *self->text != '\0' ? self->text : "null");
 }
 
 static HwRankingPath
@@ -35,38 +43,72 @@ get_path (const HwGroup *group, const HwPrincipal *principal)
   return (HwRankingPath){ { GUINT_TO_POINTER (group->owner.account), principal, group } };
 }
 
+/* Returns: the disk space for @bytes of results that the bus has not reserved. */
+static gint64
+measure_overdraft (const HwGroup *group, guint64 bytes)
+{
+  const HwGroups *groups = group->groups;
+
+  return MIN (hw_measure_records (0, bytes),
+              (gint64) hw_usage_measure_overdraft (
+                &groups->log->usage,
+                (guint64) hw_measure_records (0, groups->result_pool->bytes + bytes)));
+}
+
+/* The reservation has more or less room for the results as the other state changes. */
+static void
+charge (HwGroup *group, gint64 memory)
+{
+  HwResults *self = group->results;
+  gint64 growth = measure_overdraft (group, self->bytes) - self->overdraft;
+
+  hw_usage_charge_evictable (&group->groups->log->usage, group->owner.account,
+                             (HwCost){ .memory = memory, .bus_disk = growth });
+  self->overdraft += growth;
+}
+
+/* Enters the result into its lists and the budget, or with a @sign of -1 takes it out. */
 static void
 count (HwResult *self, int sign)
 {
   HwGroup *group = self->group;
+  HwResultPool *pool = group->groups->result_pool;
+  gint64 before = hw_ranking_measure (&pool->ranking);
+  gint64 size = self->size + OVERHEAD;
 
-  group->groups->result_pool->bytes += (guint64) (sign * (gint64) (self->size + OVERHEAD));
-  group->results->bytes += (guint64) (sign * (gint64) self->size);
-  hw_costs_add (group->costs, HW_COST_TEXTS, sign, sign * (gint64) self->size);
+  if (sign > 0)
+    self->rank = hw_ranking_add (&pool->ranking, get_path (group, self->job.origin.principal),
+                                 &self->job.id, size);
+  else
+    hw_ranking_remove (&pool->ranking, self->rank, &self->job.id, size);
+  hw_tree_set (group->results->by_id, &self->job.id, self, sign > 0);
+  hw_tree_set (pool->by_time, &self->record.number, self, sign > 0);
+  pool->bytes += (guint64) (sign * size);
+  group->results->bytes += (guint64) (sign * size);
+  charge (group, sign * hw_group_measure (group, HW_COST_TEXTS, 1, self->size).memory +
+                   hw_ranking_measure (&pool->ranking) - before);
 }
 
 static HwGroupRecord *
-add (HwGroup *group, guint64 time_us, const HwJobFacts *job, const char *text)
+add (HwGroup *group, guint64 time_us, const HwJobFacts *job, const char *text, const char *reason)
 {
   static const HwGroupRecordKind kind = { "result", print_result };
-  HwResultPool *pool = group->groups->result_pool;
-  HwPrincipal *principal =
-    job->origin.principal != NULL ? job->origin.principal : group->groups->log->system;
+  HwGroups *groups = group->groups;
   const char *topic = job->origin.topic != NULL ? job->origin.topic : "";
   gsize length = strlen (text);
-  gsize size = length + strlen (topic) + 2;
+  gsize size = length + strlen (topic) + strlen (reason) + 3;
   HwResult *self = g_malloc (sizeof *self + size);
+  char *end = self->text + length;
 
   *self = (HwResult){ { time_us, &kind }, *job, group, .size = (guint) size };
   hw_json_copy_line (self->text, text, length);
-  self->text[length] = '\0';
-  self->job.origin.principal = hw_principal_ref (principal);
-  self->job.origin.topic = memcpy (self->text + length + 1, topic, size - length - 1);
-  self->rank =
-    hw_ranking_add (&pool->ranking, get_path (group, principal), &self->job.id, size + OVERHEAD);
-  g_tree_insert (group->results->by_id, &self->job.id, self);
-  g_tree_insert (pool->by_time, &self->record.number, self);
-  pool->last_us = MAX (pool->last_us, time_us);
+  *end++ = '\0';
+  self->job.origin.topic = end;
+  self->reason = end = g_stpcpy (end, topic) + 1;
+  g_stpcpy (end, reason);
+  self->job.origin.principal =
+    hw_principal_ref (job->origin.principal != NULL ? job->origin.principal : groups->log->system);
+  groups->result_pool->last_us = MAX (groups->result_pool->last_us, time_us);
   count (self, 1);
   return &self->record;
 }
@@ -80,19 +122,12 @@ hw_results_note_expiry (HwResults *self, guint64 id)
 void
 hw_result_remove (HwResult *self)
 {
-  HwGroup *group = self->group;
-  HwResultPool *pool = group->groups->result_pool;
-
-  hw_results_note_expiry (group->results, self->job.id);
-  hw_group_delete_record (group, &self->record);
-  hw_group_touch (group);
-  hw_ranking_remove (&pool->ranking, self->rank, &self->job.id, self->size + OVERHEAD);
-  g_tree_remove (group->results->by_id, &self->job.id);
-  g_tree_remove (pool->by_time, &self->record.number);
+  hw_results_note_expiry (self->group->results, *self->text != '\0' ? self->job.id : 0);
+  hw_group_delete_record (self->group, &self->record);
+  hw_group_touch (self->group);
   count (self, -1);
   hw_principal_unref (self->job.origin.principal);
   g_free (self);
-  hw_group_charge (group);
 }
 
 static guint64
@@ -114,63 +149,75 @@ shrink (HwGroups *self, guint64 bytes, HwRankingPath path, guint n_keys)
   return self->result_pool->bytes <= bytes;
 }
 
+static gboolean
+fits (HwGroup *group, HwCost cost, HwPriority priority)
+{
+  return hw_usage_check_evictable (&group->groups->log->usage, group->owner.account, cost,
+                                   priority);
+}
+
 /* Whether the owner of @group can pay for a result of @size, or has given up as much for it. */
 static gboolean
 afford (HwGroup *group, gsize size)
 {
   HwGroups *groups = group->groups;
+  HwCost cost = { hw_group_measure (group, HW_COST_TEXTS, 1, size).memory,
+                  .bus_disk = measure_overdraft (group, size + OVERHEAD) };
 
-  return hw_group_afford (group, HW_COST_TEXTS, 1, size, HW_PRIORITY_OPTIONAL, NULL) ||
+  return fits (group, cost, HW_PRIORITY_OPTIONAL) ||
          (group->results->bytes > GROUP_BYTES_MIN &&
           shrink (groups, groups->result_pool->bytes - size - OVERHEAD, get_path (group, NULL),
                   1)) ||
-         hw_group_afford (group, HW_COST_TEXTS, 1, size, HW_PRIORITY_NORMAL, NULL);
-}
-
-gboolean
-hw_group_afford_jobs (
-  HwGroup *self, HwCostKind kind, guint64 n, guint64 bytes, HwPriority priority, GError **error)
-{
-  HwGroups *groups = self->groups;
-
-  for (guint i = 0; i < YIELDED_MAX && groups->result_pool->bytes > 0; i++)
-    if (hw_group_afford (self, kind, n, bytes, priority, NULL) ||
-        !shrink (groups, groups->result_pool->bytes - 1, get_path (self, NULL), 1))
-      break;
-  return hw_group_afford (self, kind, n, bytes, priority, error);
+         fits (group, cost, HW_PRIORITY_NORMAL);
 }
 
 void
-hw_group_add_result (HwGroup *self, const HwJobFacts *job, const char *text)
+hw_group_add_result (HwGroup *self, const HwJobFacts *job, const char *text, const char *reason)
 {
   HwGroups *groups = self->groups;
   guint64 time_us = MAX ((guint64) groups->tasks->now.real_us, groups->result_pool->last_us + 1);
   guint64 before = groups->result_pool->bytes;
 
+  text = text != NULL ? text : "";
+  reason = reason != NULL ? reason : "";
   if (g_tree_lookup (self->results->by_id, &job->id) != NULL)
     hw_result_remove (g_tree_lookup (self->results->by_id, &job->id));
-  if (!afford (self, strlen (text)))
+  if (!afford (self, strlen (text) + strlen (reason)))
     {
-      hw_results_note_expiry (self->results, job->id);
+      hw_results_note_expiry (self->results, *text != '\0' ? job->id : 0);
       return;
     }
-  hw_group_touch_record (self, add (self, time_us, job, text));
+  hw_group_touch_record (self, add (self, time_us, job, text, reason));
   shrink (groups, MAX (before, get_capacity (groups)), (HwRankingPath){ 0 }, 0);
+}
+
+/* Whether other state has grown into the budget that the results of @group take. */
+static gboolean
+is_in_the_way (HwGroup *group)
+{
+  charge (group, 0);
+  return group->results->bytes > 0 &&
+         !fits (group, (HwCost){ .bus_disk = group->results->overdraft > 0 },
+                group->results->bytes > GROUP_BYTES_MIN ? HW_PRIORITY_NORMAL : HW_PRIORITY_BACKLOG);
 }
 
 void
 hw_groups_expire_results (HwGroups *self)
 {
+  HwResultPool *pool = self->result_pool;
+  guint n = HW_SLICE_JOBS;
   HwResult *oldest;
 
-  for (guint i = 0;
-       i < HW_SLICE_JOBS && (oldest = hw_tree_peek (self->result_pool->by_time)) != NULL; i++)
-    if (oldest->record.number + KEEP_US <= (guint64) self->tasks->now.real_us)
-      hw_result_remove (oldest);
-    else if (self->result_pool->bytes > get_capacity (self))
-      shrink (self, self->result_pool->bytes - 1, (HwRankingPath){ 0 }, 0);
-    else
-      return;
+  for (; n > 0 && (oldest = hw_tree_peek (pool->by_time)) != NULL &&
+         oldest->record.number + KEEP_US <= (guint64) self->tasks->now.real_us;
+       n--)
+    hw_result_remove (oldest);
+  for (; n > 0 && pool->bytes > get_capacity (self); n--)
+    shrink (self, pool->bytes - 1, (HwRankingPath){ 0 }, 0);
+  for (guint i = 0; i < self->list->len; i++)
+    for (; n > 0 && is_in_the_way (self->list->pdata[i]); n--)
+      shrink (self, pool->bytes - 1, get_path (self->list->pdata[i], NULL), 1);
+  pool->is_expiring = n == 0;
 }
 
 gboolean
@@ -181,7 +228,9 @@ hw_group_load_result (HwGroup *self, guint64 time_us, const char *text)
   g_auto (GStrv) words = g_strsplit (line, "\t", 5);
   g_autoptr (HwPrincipal) principal = NULL;
   guint64 id, attempts;
+  g_autofree char *reason = NULL;
   HwJobFacts job;
+  char *end;
 
   if (json == NULL || g_strv_length (words) != 5 ||
       !g_ascii_string_to_unsigned (words[0], 10, 1, HW_ID_MAX, &id, NULL) ||
@@ -190,7 +239,8 @@ hw_group_load_result (HwGroup *self, guint64 time_us, const char *text)
       g_tree_lookup (self->groups->result_pool->by_time, &time_us) != NULL)
     return FALSE;
   principal = hw_groups_intern_principal (self->groups, words[3]);
-  job = (HwJobFacts){ id, { principal, words[4], g_ascii_strtoll (words[2], NULL, 10) }, attempts };
-  hw_group_load_record (self, add (self, time_us, &job, json + 1));
+  job = (HwJobFacts){ id, { principal, words[4], g_ascii_strtoll (words[2], &end, 10) }, attempts };
+  reason = g_strdelimit (g_strdup (*end != '\0' ? end + 1 : ""), "\f", '\n');
+  hw_group_load_record (self, add (self, time_us, &job, *end == '-' ? "" : json + 1, reason));
   return TRUE;
 }

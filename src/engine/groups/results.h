@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* What workers say with an acknowledgment. A result is a convenience for whoever waits for the job,
- * so results give way to each other, and to the jobs of their bus. Each result is both in its group
- * and in the pool of its bus. */
+/* What remains of a job that is done: what its worker has said, and the history of a job that has
+ * failed before. Both are conveniences, so they are evictable state in the budget, and give way to
+ * each other. Each result is both in its group and in the pool of its bus. */
 #pragma once
 
 #include "engine/groups/changes.h"
-#include "engine/groups/costs.h"
 
 typedef struct
 {
@@ -13,14 +12,16 @@ typedef struct
   HwJobFacts job;       /* owns the principal; the topic follows `text` */
   HwGroup *group;       /* borrowed, owns self */
   HwRankingNode *rank;  /* borrowed */
+  const char *reason;   /* follows the topic; "" for none */
   guint size;           /* of the strings */
-  char text[];
+  char text[];          /* JSON; "" for none */
 } HwResult;
 
 typedef struct _HwResults
 {
   GTree *by_id; /* owned: id → HwResult (owned) */
   guint64 bytes;
+  gint64 overdraft;   /* that is charged for them */
   guint64 expired_id; /* up to here, a job may have lost its result */
 } HwResults;
 
@@ -30,13 +31,14 @@ typedef struct _HwResultPool
   HwRanking ranking;
   guint64 bytes;
   guint64 last_us;
+  gboolean is_expiring; /* hw_groups_expire_results() has more to do */
 } HwResultPool;
 
-/* Like hw_group_afford(), but gives up some of the owner's results first if that is necessary. */
-gboolean hw_group_afford_jobs (
-  HwGroup *self, HwCostKind kind, guint64 n, guint64 bytes, HwPriority priority, GError **error);
-/* Keeps @text, which is JSON, if necessary at the expense of older results. */
-void hw_group_add_result (HwGroup *self, const HwJobFacts *job, const char *text);
+/* Keeps @text and @reason, both (nullable), if necessary at the expense of older results. */
+void hw_group_add_result (HwGroup *self,
+                          const HwJobFacts *job,
+                          const char *text,
+                          const char *reason);
 gboolean hw_group_load_result (HwGroup *self, guint64 time_us, const char *text);
 /* Raises `expired_id`. */
 void hw_results_note_expiry (HwResults *self, guint64 id);

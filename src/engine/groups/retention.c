@@ -5,7 +5,7 @@
 
 #include "engine/groups/held.h"
 #include "engine/groups/job.h"
-#include "engine/groups/results.h"
+#include "engine/groups/costs.h"
 #include "engine/groups/scan.h"
 
 #define CAPACITY_DIVISOR 4
@@ -54,7 +54,7 @@ admit (HwJobQueue *queue, HwUnfinishedEvent event, guint64 capacity, gboolean is
   if (groups->held->bytes > capacity &&
       !hw_ranking_has_larger (&groups->ranking, path, event.size, 0))
     return FALSE;
-  return !is_new || hw_group_afford_jobs (group, HW_COST_JOBS, 1, 0, HW_PRIORITY_BACKLOG, NULL) ||
+  return !is_new || hw_group_afford (group, HW_COST_JOBS, 1, 0, HW_PRIORITY_BACKLOG, NULL) ||
          (hw_ranking_has_larger (&groups->ranking, path, event.size, 1) &&
           lose_one (groups, path, 1));
 }

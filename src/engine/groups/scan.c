@@ -6,7 +6,6 @@
 #include "engine/groups/finished.h"
 #include "engine/groups/held.h"
 #include "engine/groups/job.h"
-#include "engine/groups/reports.h"
 #include "engine/groups/throttle.h"
 
 /* --- One group ------------------------------------------------------------------------------- */
@@ -27,20 +26,17 @@ static void
 skip_to (HwGroup *self, guint64 last_id)
 {
   if (last_id >= self->position->next_id && last_id > self->position->seen_id)
-    hw_group_count_unknown_loss (self);
+    hw_group_add_trouble (self, HW_TROUBLE_UNKNOWN_LOSS, 1, NULL);
   self->position->next_id = last_id + 1;
 }
 
-/* Normally only one job of the topic waits or is to be retried: the newest before this one. Each
- * cancellation may need a report, and a publisher must not pile those up. The jobs that are passed
- * over for that reason are cancelled at their turn. */
+/* Normally only one job of the topic waits or is to be retried: the newest before this one. Those
+ * that had to wait for room for their reports are cancelled at their turn. */
 static void
 supersede (HwJobQueue *queue)
 {
   HwJob *job = hw_job_find (queue->group, queue->dispatched_id);
 
-  if (hw_group_count_reports (queue->group) > HW_CANCEL_REPORTS_MAX)
-    return;
   if (job != NULL && (job->state == HW_JOB_WAITING || job->state == HW_JOB_RETRYING))
     hw_job_queue_supersede (queue, job);
   hw_job_queue_supersede (queue, NULL);
@@ -55,12 +51,12 @@ feed (HwGroup *self, HwEvent *event)
   skip_to (self, event->id - 1);
   seek (self, event->id + 1);
   if (job != NULL && job->size == 0)
-    hw_job_resolve (job, hw_job_queue_choose (self, event), event);
+    hw_job_resolve (job, NULL, event);
   if (job != NULL || event->id <= self->queues->ack_floor || hw_event_ignores_filters (event) ||
       !hw_filter_matches (self->filter, event) ||
       (self->position->is_scanning && hw_finished_get (self->finished, event->id) != HW_END_NONE))
     return;
-  queue = hw_job_queue_choose (self, event);
+  queue = hw_job_queue_choose (self, hw_origin_of_event (event));
   if (event->id <= queue->dispatched_id)
     return;
   hw_job_queue_push (queue, event);
@@ -82,7 +78,7 @@ end_group_scan (HwGroup *self)
 
   skip_to (self, self->groups->log->last_id);
   self->position->is_scanning = FALSE;
-  for (guint64 id = 0; self->queues->unassigned.n_jobs > 0;)
+  for (guint64 id = 0; self->jobs->n_unresolved > 0;)
     {
       HwJob *job = hw_id_tree_next (self->jobs->all, id);
 
@@ -93,11 +89,17 @@ end_group_scan (HwGroup *self)
   hw_group_add_count (self, HW_JOB_UNSCANNED, -n_missing);
   hw_group_add_count (self, HW_JOB_LOST, n_missing);
   hw_group_touch (self);
+  hw_group_charge (self);
+  hw_groups_charge (self->groups);
+  if (self->position->is_loading)
+    hw_usage_note_loaded (&self->groups->log->usage, self->owner.account);
+  self->position->is_loading = FALSE;
 }
 
 void
-hw_group_begin_scan (HwGroup *self)
+hw_group_begin_scan (HwGroup *self, gboolean is_loading)
 {
+  self->position->is_loading = is_loading;
   seek (self, 1);
   self->groups->scan->is_running = TRUE;
 }

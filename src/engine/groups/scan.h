@@ -11,6 +11,7 @@ typedef struct _HwScanPosition
   guint64 next_id; /* the first event that the group has not examined */
   guint64 seen_id; /* the store knows that it has examined the events up to here */
   gboolean is_scanning;
+  gboolean is_loading; /* that scan rebuilds what an earlier run had */
 } HwScanPosition;
 
 /* One pass over the log serves all groups of a bus. */
@@ -34,7 +35,7 @@ hw_group_is_empty (const HwGroup *self)
 /* Raises `seen_id`. */
 void hw_group_set_seen (HwGroup *self, guint64 id);
 /* Lets the group examine the log from its beginning, as far as it needs to. */
-void hw_group_begin_scan (HwGroup *self);
+void hw_group_begin_scan (HwGroup *self, gboolean is_loading);
 /* Returns: the first event that some group, or the group to come, has yet to examine. */
 guint64 hw_groups_get_scan_start (const HwGroups *self);
 /* Passes a new event to those who have caught up. A seed event only takes its id. */

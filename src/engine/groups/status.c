@@ -27,8 +27,7 @@ hw_group_find_origin (HwGroup *self, guint64 id, const HwEvent *event)
     event == NULL && self != NULL ? g_tree_lookup (self->results->by_id, &id) : NULL;
 
   if (event != NULL)
-    return (HwOrigin){ event->principal, hw_event_get_topic (event),
-                       hw_event_get_timestamp (event) / 1000 };
+    return hw_origin_of_event (event);
   return result != NULL ? result->job.origin : (HwOrigin){ 0 };
 }
 
@@ -60,7 +59,7 @@ hw_group_get_status (HwGroup *self, guint64 id, const HwEvent *event)
     return HW_STATUS_UNKNOWN;
   if (hw_event_ignores_filters (event) || !hw_filter_matches (self->filter, event))
     return HW_STATUS_NONE;
-  queue = hw_job_queue_find (self, event);
+  queue = hw_job_queue_find (self, hw_origin_of_event (event));
   if (id > self->queues->ack_floor && queue != NULL && id > queue->dispatched_id)
     return HW_STATUS_WAITING;
   return id > self->finished->unknown_id && id >= hw_groups_get_first_kept (self->groups)
@@ -79,7 +78,8 @@ hw_group_describe_job (HwGroup *self, HwJobInfo *info)
                             (info->status == HW_STATUS_DONE || info->status == HW_STATUS_UNKNOWN);
   if (result != NULL)
     {
-      info->result = result->text;
+      info->result = *result->text != '\0' ? result->text : NULL;
+      info->reason = *result->reason != '\0' ? result->reason : NULL;
       info->attempts = result->job.attempts;
       info->finished_ms = (gint64) result->record.number / 1000;
     }

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "engine/groups/job.h"
+#include "engine/groups/reports.h"
 #include "engine/groups/scan.h"
 #include "engine/groups/throttle.h"
 
@@ -33,14 +34,16 @@ struct _HwJobTake
   HwTask task;
   guint max;
   guint lease_ms;
+  gint64 end_us; /* of its time to wait for a job */
   guint64 delivery;
   gboolean until_empty; /* it is answered as soon as the group is empty */
   HwWorker *worker;     /* owned, as long as `group` is set */
   HwStanding *standing; /* owned; NULL for a caller that never loses a permission */
   GArray *jobs;         /* owned: HwLeasedJob, each with a reference to its event */
+  guint n_held_back;    /* the first of these, whose clocks wait for the answer */
   gsize bytes;
   gboolean may_add_jobs; /* the budget allows a further HwJob */
-  gboolean is_due;       /* its time to wait for a job is up */
+  gboolean is_due;       /* `end_us` has come */
   guint64 flush;         /* the number of the flush whose commit it waits for; 0: none */
   GError *error;         /* owned, nullable */
   HwReplyFunc done;
@@ -60,11 +63,7 @@ typedef enum
 static void
 move_to (HwJobTake *self, GQueue *list)
 {
-  if (self->list != NULL)
-    g_queue_unlink (self->list, &self->link);
-  self->list = list;
-  if (list != NULL)
-    g_queue_push_tail_link (list, &self->link);
+  hw_link_move (&self->link, &self->list, list);
   if (self->group != NULL)
     self->group->n_takes = self->group->takes->waiting.length;
 }
@@ -77,18 +76,49 @@ leave_group (HwJobTake *self)
   self->group = NULL;
 }
 
+/* Returns: (nullable): NULL if that attempt has ended. */
+static HwJob *
+find_job (const HwJobTake *self, guint index)
+{
+  return hw_job_find_lease (self->group, g_array_index (self->jobs, HwLeasedJob, index).receipt);
+}
+
 static void
 release_jobs (HwJobTake *self)
 {
   for (guint i = 0; self->group != NULL && i < self->jobs->len; i++)
-    {
-      HwJob *job =
-        hw_job_find_lease (self->group, g_array_index (self->jobs, HwLeasedJob, i).receipt);
+    if (find_job (self, i) != NULL)
+      hw_job_release (find_job (self, i));
+  leave_group (self);
+}
 
+/* The answer has to wait, and that time is not the worker's. */
+static void
+hold_back (HwJobTake *self)
+{
+  for (; self->n_held_back < self->jobs->len; self->n_held_back++)
+    if (find_job (self, self->n_held_back) != NULL)
+      hw_job_set_delivered (find_job (self, self->n_held_back), FALSE);
+}
+
+/* Delivers the jobs of an answer that has waited, and releases those that may no longer start. */
+static void
+deliver (HwJobTake *self, gboolean may_start)
+{
+  for (guint i = self->jobs->len; i-- > 0;)
+    {
+      HwJob *job = find_job (self, i);
+
+      if (job != NULL && may_start && job->state == HW_JOB_IN_FLIGHT && !job->is_cancelled)
+        {
+          hw_job_set_delivered (job, TRUE);
+          continue;
+        }
       if (job != NULL)
         hw_job_release (job);
+      hw_event_unref (g_array_index (self->jobs, HwLeasedJob, i).event);
+      g_array_remove_index (self->jobs, i);
     }
-  leave_group (self);
 }
 
 static void
@@ -108,8 +138,17 @@ on_answer (gpointer owner, HwInstant now)
 {
   HwJobTake *self = owner;
   HwGroup *group = self->group;
+  gint64 wait_us = group != NULL ? hw_group_pace_answer (group, self->jobs->len) : 0;
   HwReply taken = { .items = self->jobs };
 
+  if (wait_us > 0 && now.monotonic_us + wait_us < self->end_us)
+    {
+      hold_back (self);
+      hw_tasks_add (self->tasks, &self->task, now.monotonic_us + wait_us, on_answer, self);
+      return;
+    }
+  if (group != NULL && (self->n_held_back > 0 || wait_us > 0))
+    deliver (self, wait_us == 0 && !group->options.is_paused);
   if (group != NULL)
     {
       hw_group_report_losses (group, &taken);
@@ -155,17 +194,13 @@ hw_group_end_takes (HwGroup *self, const GError *error)
 void
 hw_group_recall (HwGroup *self, guint64 delivery, HwInstant now)
 {
-  g_autoptr (GPtrArray) jobs = g_ptr_array_new ();
-  GHashTableIter iter;
-  gpointer job;
-
   self->groups->tasks->now = now;
-  g_hash_table_iter_init (&iter, self->jobs->delivered);
-  while (g_hash_table_iter_next (&iter, &job, NULL))
-    if (((HwJob *) job)->delivery == delivery)
-      g_ptr_array_add (jobs, job);
-  for (guint i = 0; i < jobs->len; i++)
-    hw_job_release (jobs->pdata[i]);
+  for (GList *at = self->jobs->leased.head, *next; at != NULL; at = next)
+    {
+      next = at->next;
+      if (((HwJob *) at->data)->delivery == delivery && delivery != 0)
+        hw_job_release (at->data);
+    }
 }
 
 void
@@ -200,19 +235,21 @@ on_disk_timeout (gpointer owner, HwInstant now)
 
 /* An ordered group answers only when the lease, and with it the previous ack of its queue, is on
  * the disk. Otherwise a crash could start a job beside its successor. A leader holds back every
- * reply like that. */
+ * reply like that, but would then pass on many at once, whatever the rate. */
 static void
 complete (HwJobTake *self)
 {
   HwGroups *groups = self->group->groups;
 
   move_to (self, &self->group->takes->filled);
-  if (self->jobs->len == 0 || !self->group->options.is_ordered || !groups->is_durable ||
-      hw_log_is_led_here (groups->log))
+  if (self->jobs->len == 0 || !groups->is_durable ||
+      !(hw_log_is_led_here (groups->log) ? self->group->rate.count > 0
+                                         : self->group->options.is_ordered))
     {
       answer (self);
       return;
     }
+  hold_back (self);
   self->flush = hw_groups_await_flush (groups, 0);
   hw_tasks_add (self->tasks, &self->task, self->tasks->now.monotonic_us + DISK_WAIT_US,
                 on_disk_timeout, self);
@@ -302,7 +339,6 @@ add_job (HwJobTake *self)
   if (self->jobs->len > 0 ? self->bytes + size > (gsize) HW_REPLY_BYTES
                           : !hw_group_afford_start (group, HW_COST_LEASES, leased_bytes > 0, size))
     return FILL_DONE;
-  group->takes->has_used_cache = TRUE;
   event =
     hw_log_cache_get (&group->takes->cache, job != NULL ? job->facts.id : queue->backlog.first.id,
                       (guint) g_tree_nnodes (group->queues->ready[FALSE]), &is_lost);
@@ -329,9 +365,13 @@ has_news (const HwJobTake *self)
 void
 hw_group_dispatch (HwGroup *self)
 {
+  GQueue *parked = &self->queues->parked;
   /* Until the scan has ended, a queue may be unknown that has the right to go first. */
   Fill fill = self->position->is_scanning || self->is_creating ? FILL_READING : FILL_MORE;
 
+  /* Each has a job to cancel, so as many return as there is room for reports. */
+  for (guint n = self->reports->n_cancelled; n <= HW_CANCEL_REPORTS_MAX && parked->length > 0; n++)
+    hw_job_queue_schedule (g_queue_peek_head (parked));
   for (GList *at = self->takes->waiting.head, *next; at != NULL && fill != FILL_READING; at = next)
     {
       HwJobTake *take = at->data;
@@ -340,7 +380,9 @@ hw_group_dispatch (HwGroup *self)
       take->may_add_jobs = FALSE;
       while ((fill = add_job (take)) == FILL_MORE)
         continue;
-      if (fill != FILL_READING && (take->is_due || has_news (take)))
+      if (fill == FILL_READING)
+        hold_back (take);
+      else if (take->is_due || has_news (take))
         complete (take);
     }
   for (GList *at = self->takes->filled.head; at != NULL; at = at->next)
@@ -353,13 +395,9 @@ hw_group_dispatch (HwGroup *self)
 void
 hw_group_tick_takes (HwGroup *self)
 {
-  HwTakes *takes = self->takes;
-
   if (self->n_takes > 0 && (self->throttle->lacks_budget || self->jobs->n_suspects > 0))
     hw_groups_wake (self->groups);
-  if (!takes->has_used_cache && !hw_log_reader_is_waiting (&takes->cache.reader))
-    hw_log_cache_clear (&takes->cache);
-  takes->has_used_cache = FALSE;
+  hw_log_cache_tick (&self->takes->cache);
 }
 
 /* --- A new take ------------------------------------------------------------------------------ */
@@ -401,6 +439,7 @@ hw_group_take (HwGroup *self,
     .link.data = take,
     .max = request->max,
     .lease_ms = request->lease_ms,
+    .end_us = now.monotonic_us + request->wait_ms * G_TIME_SPAN_MILLISECOND,
     .delivery = request->delivery,
     .until_empty = request->until_empty,
     .worker = hw_worker_get (self, worker),
@@ -413,8 +452,7 @@ hw_group_take (HwGroup *self,
   hw_worker_set_label (take->worker, caller, request);
   take->tasks->now = now;
   move_to (take, &self->takes->waiting);
-  hw_tasks_add (take->tasks, &take->task,
-                now.monotonic_us + request->wait_ms * G_TIME_SPAN_MILLISECOND, on_due, take);
+  hw_tasks_add (take->tasks, &take->task, take->end_us, on_due, take);
   hw_groups_wake (self->groups);
   return take;
 }

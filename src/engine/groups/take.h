@@ -11,7 +11,6 @@ typedef struct _HwTakes
   GQueue waiting; /* HwJobTake (owned): for jobs */
   GQueue filled;  /* HwJobTake (owned): for a commit, or for their turn to answer */
   HwLogCache cache;
-  gboolean has_used_cache; /* since the last tick */
 } HwTakes;
 
 /* Gives jobs to the takes that wait, and answers those that are complete. */

@@ -4,8 +4,6 @@
 #include "engine/groups/throttle.h"
 
 #include "engine/groups/reports.h"
-#include "engine/groups/results.h"
-#include "engine/groups/trouble.h"
 #include "engine/groups/workers.h"
 
 /* Starts are spaced this fraction wider than the rate requires, so that jitter on the way to the
@@ -14,6 +12,9 @@
 #define MARGIN_DIVISOR 50
 #define CATCH_UP_US    2000
 
+/* A reply that leaves this much too early is on time. */
+#define EARLY_US 100
+
 /* A worker over HTTP is invisible between its requests. */
 #define WORKER_GAP_US ((gint64) 2 * G_USEC_PER_SEC)
 
@@ -21,11 +22,11 @@
 #define BACKLOG_STEP 64
 
 static gint64
-get_next_start_us (const HwGroup *self)
+get_next_us (const HwGroup *self, gint64 last_us)
 {
   gint64 period_us = self->rate.period_us + self->rate.period_us / MARGIN_DIVISOR;
 
-  return self->throttle->last_start_us + period_us / (gint64) self->rate.count + 1;
+  return last_us + period_us / (gint64) self->rate.count + 1;
 }
 
 /* @queue: (nullable). Returns: (nullable): the option that keeps its next job from starting. */
@@ -36,14 +37,15 @@ find_limit (const HwGroup *self, const HwJobQueue *queue, gint64 now_us)
 
   if (options->is_paused)
     return "paused";
-  if (hw_group_count_reports (self) > HW_REPORTS_MAX)
+  if (hw_group_count_reports (self) - self->reports->n_cancelled > HW_REPORTS_MAX)
     return "reports";
   if (options->max_running > 0 && self->costs->n[HW_COST_LEASES] >= options->max_running)
     return "max-running";
   if (options->max_running_per_queue > 0 && queue != NULL &&
       queue->n_leases >= options->max_running_per_queue)
     return "max-running-per-queue";
-  return self->rate.count > 0 && now_us < get_next_start_us (self) ? "rate" : NULL;
+  return self->rate.count > 0 && now_us < get_next_us (self, self->throttle->last_start_us) ? "rate"
+                                                                                            : NULL;
 }
 
 gboolean
@@ -53,8 +55,9 @@ hw_group_may_start (HwGroup *self, const HwJobQueue *queue)
 
   if (find_limit (self, queue, now_us) == NULL)
     return TRUE;
-  if (self->rate.count > 0 && now_us < get_next_start_us (self))
-    hw_groups_schedule (self->groups, &self->groups->alarm, get_next_start_us (self));
+  if (self->rate.count > 0 && now_us < get_next_us (self, self->throttle->last_start_us))
+    hw_groups_schedule (self->groups, &self->groups->alarm,
+                        get_next_us (self, self->throttle->last_start_us));
   return FALSE;
 }
 
@@ -64,11 +67,11 @@ hw_group_afford_start (HwGroup *self, HwCostKind kind, guint64 n, guint64 bytes)
   HwPriority priority = kind == HW_COST_LEASES ? HW_PRIORITY_LEASE : HW_PRIORITY_JOB;
   g_autoptr (GError) error = NULL;
 
-  self->throttle->lacks_budget = !hw_group_afford_jobs (self, kind, n, bytes, priority, &error);
+  self->throttle->lacks_budget = !hw_group_afford (self, kind, n, bytes, priority, &error);
   if (error == NULL)
     return TRUE;
   self->throttle->is_over_budget = TRUE;
-  hw_trouble_note (self->trouble, HW_TROUBLE_QUOTA, 1, error);
+  hw_group_add_trouble (self, HW_TROUBLE_QUOTA, 1, error);
   return FALSE;
 }
 
@@ -78,19 +81,41 @@ hw_group_afford_backlog (HwGroup *self)
   if (self->throttle->is_over_budget ||
       hw_group_count (self, HW_JOB_IN_BACKLOG) % BACKLOG_STEP == 0)
     self->throttle->is_over_budget =
-      !hw_group_afford_jobs (self, HW_COST_BACKLOG, BACKLOG_STEP, 0, HW_PRIORITY_BACKLOG, NULL);
+      !hw_group_afford (self, HW_COST_BACKLOG, BACKLOG_STEP, 0, HW_PRIORITY_BACKLOG, NULL);
   return !self->throttle->is_over_budget;
+}
+
+/* @last_us: (inout). */
+static void
+advance (const HwGroup *self, gint64 *last_us)
+{
+  gint64 now_us = self->groups->tasks->now.monotonic_us;
+
+  *last_us = self->rate.count > 0
+               ? MAX (get_next_us (self, *last_us),
+                      now_us - MIN (self->rate.period_us / MARGIN_DIVISOR, CATCH_UP_US))
+               : now_us;
 }
 
 void
 hw_group_count_start (HwGroup *self)
 {
-  gint64 now_us = self->groups->tasks->now.monotonic_us;
+  advance (self, &self->throttle->last_start_us);
+}
 
-  self->throttle->last_start_us =
-    self->rate.count > 0 ? MAX (get_next_start_us (self),
-                                now_us - MIN (self->rate.period_us / MARGIN_DIVISOR, CATCH_UP_US))
-                         : now_us;
+gint64
+hw_group_pace_answer (HwGroup *self, guint n)
+{
+  gint64 *last_us = &self->throttle->last_answer_us;
+  gint64 wait_us = n > 0 && self->rate.count > 0
+                     ? get_next_us (self, *last_us) - self->groups->tasks->now.monotonic_us
+                     : 0;
+
+  if (wait_us > EARLY_US)
+    return wait_us;
+  while (n-- > 0)
+    advance (self, last_us);
+  return 0;
 }
 
 const char *

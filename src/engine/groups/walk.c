@@ -5,19 +5,16 @@
 
 #include "base/error.h"
 #include "engine/groups/job.h"
-#include "engine/groups/relay.h"
 #include "engine/groups/reports.h"
 #include "engine/groups/results.h"
 #include "engine/groups/status.h"
 #include "engine/groups/watches.h"
+#include "engine/groups/costs.h"
 
 #include <string.h>
 
 /* Changing a job that has a record counts as this much work. */
 #define RECORD_WORK 8
-
-/* How long a change waits for a bus that refuses its reports. */
-#define REPORTS_WAIT_US ((gint64) 5 * G_USEC_PER_SEC)
 
 /* The answer takes this many bytes for a unit of work. */
 #define BYTES_PER_WORK 256
@@ -44,6 +41,9 @@ find_id (const HwJobQuery *self)
 
   if (selection->ids != NULL)
     return find_listed_id (selection->ids, self->id);
+  if (selection->is_unclaimed &&
+      (self->phase == HW_QUERY_WATCHING || (selection->states & 1u << HW_STATUS_WAITING) != 0))
+    return MIN (id, MAX (self->id, hw_groups_get_first_kept (self->groups)));
   if (self->phase == HW_QUERY_WATCHING)
     return id;
   if ((selection->states & HW_STATUSES_WITHOUT_JOB) != 0)
@@ -214,8 +214,7 @@ is_of_other_principal (const HwJobQuery *self, const HwGroup *group)
 static HwWalkStatus
 await_reports (const HwGroup *group, GError **error)
 {
-  if (group->relay->refused_us == 0 ||
-      group->groups->tasks->now.monotonic_us < group->relay->refused_us + REPORTS_WAIT_US)
+  if (!hw_group_has_stuck_reports (group))
     return HW_WALK_PAUSED;
   g_set_error (error, HW_ERROR, HW_ERROR_UNAVAILABLE,
                "bus \"%s\" does not accept the reports of group \"%s\" at present",
@@ -234,7 +233,9 @@ cancel (HwGroup *group, guint64 id, const HwEvent *event)
   if (job != NULL)
     hw_job_cancel (job, topic);
   else
-    hw_job_queue_cancel (queue != NULL ? queue : hw_job_queue_find (group, event), id, topic);
+    hw_job_queue_cancel (queue != NULL ? queue
+                                       : hw_job_queue_find (group, hw_origin_of_event (event)),
+                         id, topic);
 }
 
 /* Acts on the current id in @group, (nullable), if that job is selected. @work: (inout). */
@@ -252,9 +253,10 @@ visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
   if (is_of_other_principal (self, group) ||
       (!hw_query_is_list (self) && status == HW_STATUS_FAILED && hw_query_is_tracked (self, group)))
     return HW_WALK_ON;
-  if (group != NULL && !hw_query_is_list (self) &&
-      hw_group_count_reports (group) >
-        HW_CANCEL_REPORTS_MAX * (self->selection.ids != NULL ? 2 : 1))
+  if (group != NULL && !hw_query_is_list (self) && group->reports->n_cancelled > 0 &&
+      (group->reports->n_cancelled >
+         HW_CANCEL_REPORTS_MAX * (self->selection.ids != NULL ? 2 : 1) ||
+       !hw_group_afford (group, HW_COST_TEXTS, 1, 0, HW_PRIORITY_BACKLOG, NULL)))
     return await_reports (group, error);
   if (status == HW_STATUS_OPEN || shows || hw_selection_is_narrowed (&self->selection) ||
       hw_query_is_tracked (self, group) || (!hw_query_is_list (self) && hw_group_reports (group)))
@@ -281,7 +283,10 @@ visit (HwJobQuery *self, HwGroup *group, int *work, GError **error)
     self->reply.has_more = !add_item (self, group, status, event);
   else if (self->operation == HW_OPERATION_RETRY_JOBS ||
            self->operation == HW_OPERATION_RETRY_FAILED)
-    hw_job_retry (hw_job_find (group, self->id));
+    {
+      if (!hw_job_retry (hw_job_find (group, self->id)))
+        return HW_WALK_ON;
+    }
   else
     cancel (group, self->id, event);
   self->reply.count += shows ? 0 : 1;
@@ -294,8 +299,7 @@ hw_query_walk (HwJobQuery *self, int *work, GError **error)
 {
   const GPtrArray *groups = self->selection.groups;
   gboolean has_ids = self->selection.ids != NULL;
-  guint n =
-    self->selection.is_unclaimed && (has_ids || self->phase == HW_QUERY_WATCHING) ? 1 : groups->len;
+  guint n = self->selection.is_unclaimed ? 1 : groups->len;
 
   for (; *work > 0; (*work)--)
     {

@@ -46,7 +46,7 @@ struct _HwJobQuery
   HwTask timeout;
 
   HwQueryPhase phase;
-  guint64 last_id; /* of the log at its arrival */
+  guint64 last_id; /* of the log, or the number of the last report, at its arrival */
   guint64 id;      /* the walk goes on with this one, or a later one */
   guint index;     /* of the next group for that id */
   guint64 flush;

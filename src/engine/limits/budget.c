@@ -17,6 +17,8 @@ hw_budget_new (const HwLimits *limits)
     .limits = limits,
     .memory = hw_ledger_new (),
     .overdraft = hw_ledger_new (),
+    .evictable = { hw_ledger_new (), hw_ledger_new () },
+    .loaded = { hw_ledger_new (), hw_ledger_new () },
     .memory_left = G_MAXINT64,
     .history = hw_ledger_new (),
     .debtor = HW_UID_NOBODY,
@@ -31,6 +33,10 @@ budget_clear (gpointer data)
 
   hw_ledger_unref (self->memory);
   hw_ledger_unref (self->overdraft);
+  hw_ledger_unref (self->evictable.memory);
+  hw_ledger_unref (self->evictable.overdraft);
+  hw_ledger_unref (self->loaded.memory);
+  hw_ledger_unref (self->loaded.overdraft);
   hw_ledger_unref (self->history);
 }
 
@@ -129,37 +135,111 @@ hw_usage_refund (HwUsage *self, guint32 account, HwCost cost)
   hw_usage_charge (self, account, hw_cost_subtract ((HwCost){ 0 }, cost));
 }
 
-/* --- Checking -------------------------------------------------------------------------------- */
-
-static gboolean
-check_share (
-  HwBudget *self, const HwShare *share, guint32 account, HwPriority priority, GError **error)
+void
+hw_usage_charge_evictable (HwUsage *self, guint32 account, HwCost cost)
 {
-  return (priority > HW_PRIORITY_NORMAL && share->own <= share->max / SMALL_DIVISOR) ||
-         hw_share_check (share, account == 0 || account == self->own_uid, HW_ERROR_QUOTA_EXCEEDED,
-                         error);
+  hw_ledger_add (self->budget->evictable.memory, account, cost.memory);
+  hw_ledger_add (self->budget->evictable.overdraft, account, cost.bus_disk);
 }
 
-/* Beyond a small allowance, state takes only memory that is free or holds the account's own
- * history. */
-static gboolean
-check_memory (HwBudget *self, guint32 account, guint64 bytes, HwPriority priority, GError **error)
+guint64
+hw_usage_measure_overdraft (const HwUsage *self, guint64 bytes)
 {
-  const HwShare share = {
+  return get_overdraft (self, bytes) - get_overdraft (self, 0);
+}
+
+static void
+set_amount (HwLedger *ledger, guint32 account, gsize amount)
+{
+  hw_ledger_add (ledger, account, (gssize) (amount - hw_ledger_get (ledger, account)));
+}
+
+void
+hw_usage_note_loaded (HwUsage *self, guint32 account)
+{
+  HwBudget *budget = self->budget;
+
+  set_amount (budget->loaded.memory, account, hw_ledger_get (budget->memory, account));
+  set_amount (budget->loaded.overdraft, account, hw_ledger_get (budget->overdraft, account));
+}
+
+/* --- Checking -------------------------------------------------------------------------------- */
+
+static HwShare
+get_memory_share (const HwBudget *self, guint32 account, guint64 bytes, HwPriority priority)
+{
+  return (HwShare){
     .what = WHAT,
     .setting = "the part of memory-max-bytes available for them",
     .max = self->limits->memory_max_bytes / 16 * priority,
     .all = self->memory->total + bytes,
     .own = hw_ledger_get (self->memory, account) + bytes,
   };
-  guint64 left;
+}
 
-  if (!check_share (self, &share, account, priority, error))
+/* The store deletes history above four fifths of its limit, so that much is safe to promise.
+ * @reserved: the sum of all reservations. @bytes: that none of them covers. */
+static HwShare
+get_overdraft_share (
+  const HwBudget *self, guint32 account, guint64 reserved, guint64 bytes, HwPriority priority)
+{
+  guint64 max = self->limits->store_max_bytes;
+
+  return (HwShare){
+    .what = WHAT " on disk beyond the keep-bytes that their bus has reserved",
+    .setting = "the part of store-max-bytes available for them",
+    .max = (max / 5 * 4 - MIN (reserved, max / 4 * 3)) / HW_PRIORITY_LEASE * priority,
+    .all = self->overdraft->total + bytes,
+    .own = hw_ledger_get (self->overdraft, account) + bytes,
+  };
+}
+
+static gboolean
+check_share (HwBudget *self, HwShare share, guint32 account, HwPriority priority, GError **error)
+{
+  return (priority > HW_PRIORITY_NORMAL && share.own <= share.max / SMALL_DIVISOR) ||
+         hw_share_check (&share, account == 0 || account == self->own_uid, HW_ERROR_QUOTA_EXCEEDED,
+                         error);
+}
+
+/* Only jobs that finish can shrink state that was loaded beyond a limit. So for starting a job, an
+ * account is small as long as it has added little to that state. */
+static gboolean
+has_added_little (
+  HwLedger *loaded, HwShare share, guint32 account, guint64 bytes, HwPriority priority)
+{
+  guint64 before = priority >= HW_PRIORITY_JOB ? hw_ledger_get (loaded, account) : 0;
+
+  if (before > share.own - bytes)
+    set_amount (loaded, account, before = share.own - bytes);
+  return before > 0 && share.own - before <= share.max / SMALL_DIVISOR;
+}
+
+/* Beyond a small allowance, state takes only memory that is free or holds the account's own
+ * history. @all: the state of everybody. */
+static gboolean
+spares_history (
+  const HwBudget *self, HwShare share, guint32 account, guint64 all, HwPriority priority)
+{
+  guint64 left = self->memory_left + hw_ledger_get (self->history, account);
+
+  return share.own <= share.max / 8 || all <= left / HW_PRIORITY_LEASE * priority;
+}
+
+static gboolean
+check_memory (HwBudget *self, guint32 account, guint64 bytes, HwPriority priority, GError **error)
+{
+  HwShare share = get_memory_share (self, account, bytes, priority);
+  guint64 all = hw_budget_get_memory (self) + bytes;
+
+  if (has_added_little (self->loaded.memory, share, account, bytes, priority))
+    return TRUE;
+  if (!check_share (self, share, account, priority, error))
     return FALSE;
-  left = self->memory_left + hw_ledger_get (self->history, account);
-  if (share.all > self->memory_left)
+  if (all > self->memory_left)
     self->debtor = account;
-  if (share.own <= share.max / 8 || share.all <= left / HW_PRIORITY_LEASE * priority)
+  if (spares_history (self, share, account, all - hw_ledger_get (self->evictable.memory, account),
+                      priority))
     return TRUE;
   hw_set_error_with_limit (error, HW_ERROR_QUOTA_EXCEEDED, (gint64) share.max / 8,
                            "while the events of others fill memory-max-bytes, one user or token "
@@ -170,8 +250,6 @@ check_memory (HwBudget *self, guint32 account, guint64 bytes, HwPriority priorit
   return FALSE;
 }
 
-/* The store deletes history above four fifths of its limit, so that much is safe to promise.
- * @reserved: the sum of all reservations. @bytes: that none of them covers. */
 static gboolean
 check_overdraft (HwBudget *self,
                  guint32 account,
@@ -180,29 +258,53 @@ check_overdraft (HwBudget *self,
                  HwPriority priority,
                  GError **error)
 {
-  guint64 max = self->limits->store_max_bytes;
-  const HwShare share = {
-    .what = WHAT " on disk beyond the keep-bytes that their bus has reserved",
-    .setting = "the part of store-max-bytes available for them",
-    .max = (max / 5 * 4 - MIN (reserved, max / 4 * 3)) / HW_PRIORITY_LEASE * priority,
-    .all = self->overdraft->total + bytes,
-    .own = hw_ledger_get (self->overdraft, account) + bytes,
-  };
+  HwShare share = get_overdraft_share (self, account, reserved, bytes, priority);
 
-  return bytes == 0 || check_share (self, &share, account, priority, error);
+  return bytes == 0 || has_added_little (self->loaded.overdraft, share, account, bytes, priority) ||
+         check_share (self, share, account, priority, error);
 }
 
 gboolean
 hw_usage_check (HwUsage *self, guint32 account, HwCost cost, HwPriority priority, GError **error)
 {
   HwBudget *budget = self->budget;
-  guint64 overdraft = get_overdraft (self, (guint64) MAX (cost.disk, 0)) - get_overdraft (self, 0);
+  guint64 overdraft = hw_usage_measure_overdraft (self, (guint64) MAX (cost.disk, 0));
 
   return budget->limits == NULL ||
          ((cost.memory <= 0 ||
            check_memory (budget, account, (guint64) cost.memory, priority, error)) &&
           check_overdraft (budget, account, budget->reserved,
                            overdraft + (guint64) MAX (cost.bus_disk, 0), priority, error));
+}
+
+static HwShare
+add_ledger (HwShare share, const HwLedger *ledger, guint32 account)
+{
+  share.all += ledger->total;
+  share.own += hw_ledger_get (ledger, account);
+  return share;
+}
+
+gboolean
+hw_usage_check_evictable (HwUsage *self, guint32 account, HwCost cost, HwPriority priority)
+{
+  HwBudget *budget = self->budget;
+  HwShare other, memory, disk;
+
+  if (budget->limits == NULL)
+    return TRUE;
+  other = get_memory_share (budget, account, (guint64) cost.memory, priority);
+  memory = add_ledger (other, budget->evictable.memory, account);
+  disk = add_ledger (get_overdraft_share (budget, account, budget->reserved,
+                                          (guint64) cost.bus_disk, priority),
+                     budget->evictable.overdraft, account);
+  if (cost.memory > 0 && memory.all > budget->memory_left)
+    budget->debtor = account;
+  /* What is there already gives way to the account's own state, but not to the history of others.
+   */
+  return check_share (budget, memory, account, priority, NULL) &&
+         spares_history (budget, cost.memory > 0 ? memory : other, account, memory.all, priority) &&
+         (cost.bus_disk == 0 || check_share (budget, disk, account, priority, NULL));
 }
 
 gboolean

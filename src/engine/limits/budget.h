@@ -30,6 +30,12 @@ typedef enum
   HW_PRIORITY_LEASE = 11,
 } HwPriority;
 
+typedef struct
+{
+  HwLedger *memory;    /* owned */
+  HwLedger *overdraft; /* owned */
+} HwLedgers;
+
 /* The state of all buses of an engine. A GRcBox, which the engine and each HwUsage hold. */
 typedef struct
 {
@@ -39,6 +45,8 @@ typedef struct
   HwLedger *overdraft;    /* owned: disk space that no reservation covers */
   gint64 event_bytes;     /* the sum of `events` */
   guint64 reserved;       /* the keep-bytes that durable buses are promised */
+  HwLedgers evictable; /* beside those two: state that gives way to all other, and is no obstacle */
+  HwLedgers loaded;    /* the least that each account has had since its state was loaded */
 
   /* From the last count of all memory, see memory.h. */
   guint64 memory_left; /* for this budget, without freeing any history */
@@ -75,6 +83,31 @@ gboolean hw_usage_check_move (HwUsage *self, const HwBusOptions *options, GError
 /* Adds @cost even if it exceeds a limit, so that stored state always loads. */
 void hw_usage_charge (HwUsage *self, guint32 account, HwCost cost);
 void hw_usage_refund (HwUsage *self, guint32 account, HwCost cost);
+
+/* The state of @account has been loaded, maybe beyond today's limits. Its jobs still go on. */
+void hw_usage_note_loaded (HwUsage *self, guint32 account);
+
+/* These two are for evictable state, of which only `memory` and `bus_disk` count. Its owner checks
+ * regularly without a cost in memory, and gives up some of it if that fails. */
+gboolean hw_usage_check_evictable (HwUsage *self,
+                                   guint32 account,
+                                   HwCost cost,
+                                   HwPriority priority);
+void hw_usage_charge_evictable (HwUsage *self, guint32 account, HwCost cost);
+/* Returns: how much of @bytes more on the disk the reservation of the bus does not cover. */
+guint64 hw_usage_measure_overdraft (const HwUsage *self, guint64 bytes);
+
+static inline guint64
+hw_budget_get_memory (const HwBudget *self)
+{
+  return self->memory->total + self->evictable.memory->total;
+}
+
+static inline guint64
+hw_budget_get_overdraft (const HwBudget *self)
+{
+  return self->overdraft->total + self->evictable.overdraft->total;
+}
 
 static inline HwCost
 hw_cost_subtract (HwCost a, HwCost b)

@@ -134,6 +134,15 @@ hw_log_cache_get (HwLogCache *self, guint64 id, guint n_queues, gboolean *is_los
       self->n_queues = n_queues;
       event = load (self);
     }
+  self->was_used = TRUE;
   *is_lost = event == NULL && is_gone (self, id);
   return event;
+}
+
+void
+hw_log_cache_tick (HwLogCache *self)
+{
+  if (!self->was_used && !hw_log_reader_is_waiting (&self->reader))
+    hw_log_cache_clear (self);
+  self->was_used = FALSE;
 }

@@ -23,6 +23,7 @@ typedef struct
   guint n_queues;       /* likewise */
   guint64 lost_id;      /* the store lacks the events from here to before `found_id` */
   guint64 found_id;
+  gboolean was_used; /* since the last tick */
   void (*ready) (gpointer user_data);
   gpointer user_data; /* borrowed */
 } HwLogCache;
@@ -34,6 +35,8 @@ void hw_log_cache_init (HwLogCache *self,
                         gpointer user_data);
 /* Frees the events and cancels a read. The cache stays usable. */
 void hw_log_cache_clear (HwLogCache *self);
+/* Does that if the cache has been idle since the last call. */
+void hw_log_cache_tick (HwLogCache *self);
 
 /**
  * hw_log_cache_get:

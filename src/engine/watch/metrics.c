@@ -512,6 +512,13 @@ static const HwMetricFamily families[] = {
     "Jobs that were acknowledged or discarded.",
   },
   {
+    "headway_jobs_failed_total",
+    HW_METRIC_COUNTER,
+    HW_METRIC_JOBS_FAILED_TOTAL,
+    { NULL },
+    "Jobs that have become dead letters.",
+  },
+  {
     "headway_jobs_lost_total",
     HW_METRIC_COUNTER,
     HW_METRIC_JOBS_LOST,
