@@ -84,6 +84,9 @@ append_rare_counts (GString *text, GVariant *group)
     g_string_append_printf (text, _ (", reports waiting: %s"), COUNT ("reports-waiting"));
   if (hw_cli_dbus_get_number (group, "reports-dropped") > 0)
     g_string_append_printf (text, _ (", reports dropped: %s"), COUNT ("reports-dropped"));
+  if (hw_cli_dbus_get_number (group, "shared-queues") > 0)
+    g_string_append_printf (text, _ (", queues that several principals or topics share: %s"),
+                            COUNT ("shared-queues"));
 }
 
 /* Returns: (nullable): why no job of @group starts. */
@@ -126,6 +129,27 @@ hw_cli_groups_dup_obstacles (GVariant *groups, const char *name)
                                 _ ("group \"%s\": %s"), found, get_obstacle (group));
     }
   return g_string_free (text, text->len == 0);
+}
+
+char *
+hw_cli_groups_dup_missing (const char *bus, GVariant *job)
+{
+  g_autofree char *group = job != NULL ? hw_cli_dbus_dup_text (job, "group") : NULL;
+  g_autofree char *state = job != NULL ? hw_cli_dbus_dup_text (job, "state") : NULL;
+
+  if (job == NULL || *group != '\0' || !g_str_equal (state, "waiting"))
+    return NULL;
+  return g_strdup_printf (
+    _ ("no worker has come to bus \"%s\" yet; start one with \"headway work\""), bus);
+}
+
+void
+hw_cli_groups_say_failed (const char *bus, guint64 n_jobs)
+{
+  if (n_jobs > 0)
+    hw_cli_say (g_dngettext (NULL, "%s job has failed; \"headway jobs %s\" shows it",
+                             "%s jobs have failed; \"headway jobs %s\" shows them", n_jobs),
+                HW_CLI_NUMBER (n_jobs), bus);
 }
 
 /* Returns: (transfer full): the limits of @group as options, and why its jobs wait. */

@@ -19,6 +19,11 @@ guint64 hw_cli_groups_sum (GVariant *groups, const char *name, const char *key);
 /* Returns: (transfer full) (nullable): one line that says why the jobs of the group @name, or of
  * any group if it is NULL, do not start. @groups: (nullable). */
 char *hw_cli_groups_dup_obstacles (GVariant *groups, const char *name);
+/* Returns: (transfer full) (nullable): a line that says so, if @job, (nullable), waits for the
+ * first group of @bus. */
+char *hw_cli_groups_dup_missing (const char *bus, GVariant *job);
+/* Reports on standard error that @bus has @n_jobs dead letters, unless it is 0. */
+void hw_cli_groups_say_failed (const char *bus, guint64 n_jobs);
 /* Reports on standard error that @n_jobs unfinished jobs were deleted, unless it is 0. */
 void hw_cli_groups_say_deleted (guint64 n_jobs);
 

@@ -172,6 +172,8 @@ print_table (HwCli *cli, const Options *options)
   hw_cli_jobs_append_table (text, jobs, size.ws_col);
   if (has_more)
     append_rest (groups, options, n_rows, text);
+  if (obstacles == NULL && jobs->len > 0)
+    obstacles = hw_cli_groups_dup_missing (options->words[0], jobs->pdata[0]);
   if (obstacles != NULL)
     g_string_append_printf (text, "%s\n", obstacles);
   return hw_cli_print (text->str, text->len);
@@ -188,6 +190,22 @@ list (HwCli *cli, gpointer user_data)
 
 /* --- Changing -------------------------------------------------------------------------------- */
 
+static gboolean
+has_newest_only (HwCli *cli, const Options *options)
+{
+  g_autoptr (GVariant) groups =
+               headway_client_list_groups (hw_cli_get_client (cli), options->words[0], NULL, NULL);
+  gboolean is_set = FALSE;
+
+  for (gsize i = 0; groups != NULL && i < g_variant_n_children (groups) && !is_set; i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+
+      g_variant_lookup (group, "newest-only", "b", &is_set);
+    }
+  return is_set;
+}
+
 static int
 change (HwCli *cli, const Options *options, gboolean is_retry)
 {
@@ -201,12 +219,16 @@ change (HwCli *cli, const Options *options, gboolean is_retry)
     return hw_cli_fail (error);
   if (hw_cli_print_count (count, options->json) != HW_CLI_EXIT_OK)
     return HW_CLI_EXIT_FAILED;
-  if (count >= options->ids->len)
+  if (count >= MAX (options->ids->len, 1))
     return HW_CLI_EXIT_OK;
-  hw_cli_say (is_retry ? _ ("not every ID is a retrying or failed job (found %s of %u)")
-                       : _ ("not every ID is an unfinished or failed job (found %s of %u)"),
-              HW_CLI_NUMBER (count), options->ids->len);
-  return HW_CLI_EXIT_FAILED;
+  if (count < options->ids->len)
+    hw_cli_say (is_retry ? _ ("not every ID is a retrying or failed job (found %s of %u)")
+                         : _ ("not every ID is an unfinished or failed job (found %s of %u)"),
+                HW_CLI_NUMBER (count), options->ids->len);
+  if (is_retry && has_newest_only (cli, options))
+    hw_cli_say (
+      _ ("a group with --newest-only does not retry a job whose topic has had a newer one"));
+  return count < options->ids->len ? HW_CLI_EXIT_FAILED : HW_CLI_EXIT_OK;
 }
 
 static int

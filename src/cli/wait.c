@@ -131,7 +131,7 @@ show_progress (Wait *self, const guint64 *ids, gsize n_ids)
   if (jobs != NULL)
     draw_bar (self, self->n_passed + n_ids - MIN (n_unfinished, n_ids), n_running,
               self->n_ids - self->n_passed - n_ids + n_unfinished - n_running);
-  else if (groups != NULL && self->groups != NULL)
+  else if (groups != NULL && self->groups != NULL && g_variant_n_children (groups) > 0)
     draw_bar (self,
               count_new (self, groups, "done") + count_new (self, groups, "failed") +
                 count_new (self, groups, "cancelled"),
@@ -273,17 +273,18 @@ hw_cli_print_results (
 
 /* --- Whole groups ---------------------------------------------------------------------------- */
 
-/* Returns: (transfer full) (nullable): the group @name, or any group if @name is NULL. */
+/* Returns: (transfer full) (nullable): the first of @items whose @key is @name, or with NULL is not
+ * empty. */
 static GVariant *
-find_group (GVariant *groups, const char *name)
+find_named (GVariant *items, const char *key, const char *name)
 {
-  for (gsize i = 0; groups != NULL && i < g_variant_n_children (groups); i++)
+  for (gsize i = 0; items != NULL && i < g_variant_n_children (items); i++)
     {
-      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
-      g_autofree char *found = hw_cli_dbus_dup_text (group, "name");
+      g_autoptr (GVariant) item = g_variant_get_child_value (items, i);
+      g_autofree char *found = hw_cli_dbus_dup_text (item, key);
 
-      if (name == NULL || g_str_equal (found, name))
-        return g_steal_pointer (&group);
+      if (name != NULL ? g_str_equal (found, name) : *found != '\0')
+        return g_steal_pointer (&item);
     }
   return NULL;
 }
@@ -333,7 +334,7 @@ report_counters (Wait *self, const char *epoch)
     {
       g_autoptr (GVariant) before = g_variant_get_child_value (self->groups, i);
       g_autofree char *name = hw_cli_dbus_dup_text (before, "name");
-      g_autoptr (GVariant) now = find_group (groups, name);
+      g_autoptr (GVariant) now = find_named (groups, "name", name);
 
       if ((self->group != NULL && !g_str_equal (name, self->group)) ||
           (now != NULL && !has_gap (before, now) &&
@@ -387,6 +388,50 @@ get_failed_at (GVariant *job)
   return time_us;
 }
 
+/* Says so if the first of @jobs, (nullable), waits for the first group. Returns: its id, or else 0.
+ */
+static guint64
+find_unclaimed (const Wait *self, GVariant *jobs)
+{
+  g_autoptr (GVariant) job = jobs != NULL && g_variant_n_children (jobs) > 0
+                               ? g_variant_get_child_value (jobs, 0)
+                               : NULL;
+  g_autofree char *text = hw_cli_groups_dup_missing (self->bus, job);
+
+  if (text == NULL)
+    return 0;
+  hw_cli_say ("%s", text);
+  return hw_cli_dbus_get_number (job, "id");
+}
+
+/* No group counts what the bus has lost before the first worker came. A caller that may not read
+ * the counters looks for its cancelled jobs. @id: the oldest that was waiting for that worker. */
+static void
+report_unclaimed (Wait *self, guint64 id, const char *epoch)
+{
+  g_autoptr (GVariant) bus = headway_client_describe_bus (self->client, self->bus, NULL, NULL);
+  g_autofree char *new_epoch = bus != NULL ? hw_cli_dbus_dup_text (bus, "epoch") : NULL;
+  g_autoptr (GVariant) oldest = list (self, &id, 1, NULL, NULL);
+  g_autoptr (GVariant) job = find_named (oldest, "group", NULL);
+  g_autoptr (GVariant) groups = list_groups (self);
+  g_autoptr (GVariant) visible = find_named (groups, "name", NULL);
+  g_autoptr (GVariant) cancelled = visible == NULL ? list (self, NULL, 0, "cancelled", NULL) : NULL;
+
+  if (g_strcmp0 (epoch, new_epoch) != 0 ||
+      (job == NULL && (bus == NULL || hw_cli_dbus_get_number (bus, "first-id") - 1 >= id)))
+    {
+      hw_cli_say (_ ("bus \"%s\" has lost events that no worker had taken; a queue keeps them"),
+                  self->bus);
+      self->status = HW_CLI_EXIT_FAILED;
+    }
+  for (gsize i = 0; cancelled != NULL && i < g_variant_n_children (cancelled); i++)
+    {
+      g_autoptr (GVariant) own = g_variant_get_child_value (cancelled, i);
+
+      report (self, own);
+    }
+}
+
 /* A dead letter is new if it is younger than all earlier ones, which needs no common clock. For a
  * caller that may not read the counters, the outcomes of its unfinished jobs take their place. */
 static int
@@ -395,10 +440,16 @@ await_groups (Wait *self)
   g_autoptr (GPtrArray) jobs = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
   g_autofree char *epoch = dup_epoch (self);
   g_autoptr (GVariant) groups = list_groups (self);
-  g_autoptr (GVariant) visible = find_group (groups, self->group);
+  g_autoptr (GVariant) visible = find_named (groups, "name", self->group);
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) before = list (self, NULL, 0, "failed", &error);
+  g_autoptr (GVariant) first =
+               visible == NULL
+                 ? headway_client_list_jobs (self->client, self->bus,
+                                             g_variant_new_parsed ("{'limit': <@u 1>}"), NULL, NULL)
+                 : NULL;
   g_autoptr (GVariant) after = NULL;
+  guint64 unclaimed_id, n_older = 0;
   gint64 last_failure_us = 0;
 
   if (before == NULL)
@@ -406,7 +457,8 @@ await_groups (Wait *self)
   hw_cli_jobs_add (jobs, before);
   for (guint i = 0; i < jobs->len; i++)
     last_failure_us = MAX (last_failure_us, get_failed_at (jobs->pdata[i]));
-  if (visible != NULL)
+  unclaimed_id = find_unclaimed (self, first);
+  if (visible != NULL || (unclaimed_id > 0 && groups != NULL))
     self->groups = groups;
   else
     await_listed (self);
@@ -418,8 +470,13 @@ await_groups (Wait *self)
   for (guint i = 0; i < jobs->len; i++)
     if (get_failed_at (jobs->pdata[i]) > last_failure_us)
       report (self, jobs->pdata[i]);
-  if (visible != NULL)
+    else
+      n_older++;
+  hw_cli_groups_say_failed (self->bus, n_older);
+  if (self->groups != NULL)
     report_counters (self, epoch);
+  if (self->groups != NULL && unclaimed_id > 0)
+    report_unclaimed (self, unclaimed_id, epoch);
   return self->status;
 }
 
@@ -461,6 +518,7 @@ run (HwCli *cli, gpointer user_data)
     return await_groups (&self);
   /* A daemon that is unreachable at the start is an error, because it may be the wrong one. */
   first = list (&self, ids, 1, NULL, &error);
+  find_unclaimed (&self, first);
   return first != NULL ? await_ids (&self, ids, options->ids->len) : hw_cli_fail (error);
 }
 

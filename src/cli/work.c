@@ -9,6 +9,7 @@
 #include "cli/cli.h"
 #include "cli/companions.h"
 #include "cli/dbus.h"
+#include "cli/group.h"
 #include "cli/output.h"
 #include "cli/printer.h"
 #include "cli/stop-signals.h"
@@ -55,6 +56,7 @@ typedef struct
   guint give_up_source;
   guint logout_source;
   guint notice_source;
+  gboolean is_empty; /* --until-empty has ended it */
   gboolean is_taking;
   gboolean is_flushing;
   gboolean was_open;
@@ -334,6 +336,7 @@ on_taken (GObject *source, GAsyncResult *result, gpointer user_data)
     headway_job_release (job);
   if (error != NULL && !g_error_matches (error, G_IO_ERROR, G_IO_ERROR_CANCELLED))
     fail (self, error);
+  self->is_empty = job == NULL && error == NULL;
   if (job == NULL)
     g_cancellable_cancel (self->stop);
   take (self);
@@ -548,6 +551,18 @@ report_deletion (const HwCliWorkOptions *options)
   return options->is_unit ? HW_CLI_EXIT_OK : HW_CLI_EXIT_FAILED;
 }
 
+/* The exit status says only that the group is empty. */
+static void
+say_failed (HwCli *cli, const HwCliWorkOptions *options)
+{
+  g_autoptr (GVariant) groups =
+               headway_client_list_groups (hw_cli_get_client (cli), options->words[0], NULL, NULL);
+
+  if (groups != NULL)
+    hw_cli_groups_say_failed (options->words[0],
+                              hw_cli_groups_sum (groups, options->words[1], "failed"));
+}
+
 static int
 work (HwCli *cli, const HwCliWorkOptions *options)
 {
@@ -582,6 +597,8 @@ work (HwCli *cli, const HwCliWorkOptions *options)
   run_loop (&self);
   g_signal_handlers_disconnect_by_data (worker, &self);
   headway_worker_close (worker);
+  if (self.is_empty)
+    say_failed (cli, options);
   if (!self.is_deleted)
     return self.status;
   /* This records the deletion while the bus still has the epoch that proves it. */

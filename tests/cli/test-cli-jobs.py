@@ -166,6 +166,14 @@ class JobsOverHttp(Jobs):
         self.env["HEADWAY_TOKEN"] = self.run_headway("token", "create", "web", verbs, "b", plain=True)[0].strip()
         self.unix_url = self.tcp_url
 
+    def test_a_token_that_only_tracks_waits_for_the_first_worker(self):
+        self.publish(1)
+        self.use_token("publish,track")
+        self.run_headway("wait", "b", "--timeout=0")
+        self.publish(1)
+        self.assertIn("no worker has come", self.run_headway("wait", "b", "--timeout=0", status=4)[1])
+        self.assertEqual([job["id"] for job in self.jobs()], [2])
+
     def test_a_token_that_only_tracks_hears_of_its_cancelled_jobs(self):
         self.queue(1)
         self.run_headway("group", "create", "b", "h")
@@ -257,6 +265,49 @@ class Commands(JobCase):
         self.run_headway("group", "create", "b", "h")
         self.assertRegex(self.run_headway("jobs", "b")[0], '\ngroup "g": paused; group "h": .*no worker\n$')
         self.assertRegex(self.run_headway("wait", "b", "--group=g", "--timeout=0", status=4)[1], 'group "g": paused\n$')
+
+    def test_events_wait_for_the_first_worker(self):
+        for options in [], ["--queue"]:
+            with self.subTest(options=options):
+                self.run_headway("create", "b", *options)
+                self.run_headway("wait", "b", "--timeout=0")
+                self.publish(3)
+                self.assertEqual([(job["state"], job["group"]) for job in self.jobs()], [("waiting", None)] * 3)
+                self.assertEqual(self.jobs("--state=failed"), [])
+                self.assertRegex(self.run_headway("jobs", "b")[0], '(\n.* waiting .*){3}\nno worker has come to bus "b"')
+                with self.terminal("wait", "b", status=1) as read_until:
+                    read_until("no worker has come")
+                    self.start("work", "b", "g", "--until-empty", "--", "sh", "-c", HOLD + "; exit 65", f"{self.folder}/go")
+                    read_until("1 running, 2 waiting")
+                    self.run_headway("cancel", "b", "--state=waiting")
+                    self.let_go()
+                    read_until('of group "g" failed')
+                    self.assertEqual(read_until("cancelled: 2").count("no worker has come"), 1)
+                self.run_headway("close", "b")
+                pathlib.Path(self.folder, "go").unlink()
+
+    def test_wait_fails_if_events_are_dropped_before_the_first_worker(self):
+        self.run_headway("create", "b", "--ring-size=2")
+        self.publish(2)
+        with self.terminal("wait", "b", status=1) as read_until:
+            read_until("no worker has come")
+            self.publish(1)
+            self.run_headway("work", "b", "g", "--until-empty", "--", "true")
+            read_until("has lost events that no worker had taken")
+
+    def test_status_0_mentions_failed_jobs(self):
+        self.queue(2)
+        self.assertIn("2 jobs have failed", self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "exit 65")[1])
+        self.assertIn("2 jobs have failed", self.run_headway("wait", "b")[1])
+        self.assertIn("\nheadway_jobs_failed_total 2\n", self.run_headway("metrics")[0])
+
+    def test_a_replaced_dead_letter_is_not_retried(self):
+        self.queue(1, "--newest-only")
+        self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "exit 65")
+        self.publish(1)
+        self.assertIn("--newest-only", self.run_headway("retry", "b", "1", status=1)[1])
+        self.assertEqual(self.run_headway("retry", "b", "--all")[0], "0\n")
+        self.assertEqual([job["state"] for job in self.jobs()], ["failed", "waiting"])
 
     def test_wait_fails_if_a_group_is_deleted(self):
         self.queue(1)
