@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """Measures Headway beside its peers and the physical limits, and compares the results with its goals.
 
-docs/performance.md describes the method. Without options, it measures everything that is published, in about 45 minutes.
+docs/performance.md describes the method. Without options, it measures everything that is published, in about 55 minutes.
 Writes results.json, report.txt and growth.svg. Exits with 1 if a goal is missed, and with 130 if it was interrupted.
 """
 import argparse
@@ -41,7 +41,8 @@ def parse_arguments():
     parser.add_argument('--docs', metavar='RESULTS', nargs='+', action='extend',
                         help='do not measure; write the figures of docs/performance.md and README.md from the results.json of one run, '
                              'or of several parts of the same commit, where a later part replaces the rows of an earlier one')
-    parser.add_argument('--update', action='store_true', help='with --docs, keep the figures of the rows that the results lack')
+    parser.add_argument('--update', action='store_true',
+                        help='with --docs, keep the figures and verdicts of the rows that the results lack; they must have every row with a new goal')
     arguments = parser.parse_args()
     for name in ('seconds', 'repetitions', 'minutes', 'size'):
         if getattr(arguments, name) is not None and getattr(arguments, name) <= 0:

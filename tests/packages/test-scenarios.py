@@ -485,6 +485,7 @@ class Scenarios(rig.Case):
         self.assertEqual((self.daemon.call('GET', GROUP)['done'], len(driver.reports('started'))), (40, 40))
         self.assertEqual(self.job(40)['result'], 'x' * 60000)
 
+    @long
     @needs('package')
     def test_5_a_backlog_of_short_jobs_outlasts_a_cut_and_a_refusal(self):
         """The Node.js worker changes to another HTTP library for these."""
@@ -639,6 +640,7 @@ class Scenarios(rig.Case):
         driver.value(tag)
         self.wait_job(1, 'waiting')
 
+    @long
     @needs('package')
     @stretched
     def test_7_nor_if_the_program_gets_it_first(self, _factor):
@@ -649,6 +651,7 @@ class Scenarios(rig.Case):
         driver.value(tag)
         self.assertEqual(self.job(1)['state'], 'waiting')
 
+    @long
     @needs('worker')
     def test_7_a_killed_program_without_a_stop_costs_an_attempt(self):
         driver, _ = self.start_job({'program': True})

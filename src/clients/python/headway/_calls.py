@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import datetime
 import math
+import os
 import re
-import secrets
 import time
 import uuid
 from typing import Any, Iterable, Mapping
@@ -24,18 +24,21 @@ _LONG_POLL = re.compile(r'^/presences/|/take(\?|$)|[?&]wait=')
 
 def _envelope(topic: str, data: Any, *, type: str | None = None, retain: bool = False, ttl: Duration | None = None,
               meta: Json | None = None, principal: str | None = None) -> Json:
-    members = {'type': type, 'retain': retain or None, 'principal': principal, 'ttlMs': _ms('ttl', ttl), '_meta': meta}
-    return {'topic': topic, 'data': data, **{name: value for name, value in members.items() if value is not None}}
+    event = {'topic': topic, 'data': data}
+    for name, value in ('type', type), ('retain', retain or None), ('principal', principal), ('ttlMs', _ms('ttl', ttl)), ('_meta', meta):
+        if value is not None:
+            event[name] = value
+    return event
 
 
 def _ms(name: str, duration: Duration | None) -> int | None:
     return None if duration is None else to_ms(name, duration)
 
 
-def _post_events(bus: str, body: Any, key: str | None) -> Call[Any]:
+def _events_request(bus: str, body: Any, key: str | None) -> Request:
     if key is not None and not (isinstance(key, str) and re.fullmatch(r'[A-Za-z0-9._:@/+=-]{1,128}', key)):
         raise Error(f'{key!r} is not a valid key; expected 1 to 128 letters, digits and ._:@/+=-', 'invalid_option')
-    return fetch('POST', f'{bus_path(bus)}/events', body, headers={'Idempotency-Key': key or secrets.token_hex(16)}, is_repeatable=True)
+    return Request('POST', f'{bus_path(bus)}/events', encode_whole(body), {'Idempotency-Key': key or os.urandom(16).hex()})
 
 
 def _pages(path: str, parameters: Json, member: str, limit: int | None) -> Call[list[Json]]:
@@ -52,7 +55,7 @@ def publish(bus: str, topic: str, data: Any = None, *, key: str | None = None, t
             ttl: Duration | None = None, meta: Json | None = None, principal: str | None = None) -> Call[int]:
     """Publishes one event and returns its id. `key` is the idempotency key, by default a random one."""
     event = _envelope(topic, data, type=type, retain=retain, ttl=ttl, meta=meta, principal=principal)
-    return int((yield from _post_events(bus, event, key))['id'])
+    return int((yield _events_request(bus, event, key)).json()['id'])
 
 
 def publish_many(bus: str, events: Iterable[tuple[str, Any] | Mapping[str, Any]], *, key: str | None = None) -> Call[list[int]]:
@@ -66,7 +69,7 @@ def publish_many(bus: str, events: Iterable[tuple[str, Any] | Mapping[str, Any]]
             raise TypeError(f'an event is {event!r:.80}; expected (topic, data) or a dictionary')
         refuse_timing(event if isinstance(event, Mapping) else ())
         envelopes.append(_envelope(**event) if isinstance(event, Mapping) else _envelope(*event))
-    answer = yield from _post_events(bus, envelopes, key)
+    answer = (yield _events_request(bus, envelopes, key)).json()
     return list(range(answer['firstId'], answer['lastId'] + 1)) if envelopes else []
 
 
@@ -79,7 +82,7 @@ def schedule(bus: str, topic: str, data: Any = None, *, delay: Duration | None =
         raise TypeError('every and replace need a key, which names the scheduled event')
     timing = to_members({'delayMs': _ms('delay', delay), 'at': None if at is None else round(to_timestamp('at', at) * 1000),
                          'everyMs': _ms('every', every), 'replace': replace or None})
-    answer = yield from _post_events(bus, {**_envelope(topic, data, **options), **timing}, key)
+    answer = (yield _events_request(bus, {**_envelope(topic, data, **options), **timing}, key)).json()
     if 'tokenExpiresAt' in answer:
         log.warning('the token expires before the event on bus "%s" is due; renew it in time, or the event will be refused', bus)
     return datetime.datetime.fromtimestamp(answer['at'] / 1000, datetime.timezone.utc)

@@ -21,11 +21,13 @@ from ._types import Error, Json, decode, encode_whole
 
 T = TypeVar('T')
 
+_NAME = re.compile(r'[A-Za-z0-9._~-]{1,255}')
+
 BACKOFF_MIN, BACKOFF_MAX = 0.1, 3.0
 ATTEMPT_MIN = 0.1  # seconds; with less time left, a further attempt would only hide the error of the last one
 
 
-@dataclasses.dataclass
+@dataclasses.dataclass(slots=True)
 class Request:
     method: str
     target: str
@@ -43,7 +45,7 @@ class Request:
         return self.timeout if self.deadline == math.inf else min(self.timeout, self.deadline - time.monotonic())
 
 
-@dataclasses.dataclass
+@dataclasses.dataclass(slots=True)
 class Answer:
     status: int
     headers: Mapping[str, str]
@@ -62,7 +64,7 @@ Call = Generator[Union[Request, float], Answer, T]
 
 def check_name(kind: str, name: str) -> str:
     """Only valid names reach a URL, where a slash or ".." would select another route."""
-    if not isinstance(name, str) or not re.fullmatch(r'[A-Za-z0-9._~-]{1,255}', name) or name in ('.', '..'):
+    if not isinstance(name, str) or not _NAME.fullmatch(name) or name in ('.', '..'):
         raise Error(f'{name!r} is not a valid {kind} name; expected letters, digits and ._~-', 'invalid_name')
     return name
 

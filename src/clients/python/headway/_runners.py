@@ -136,7 +136,7 @@ class Tasks:
         self.thread = threading.get_ident()
         self.context = contextvars.copy_context()
         self.tasks: dict[Job, asyncio.Task[None]] = {}
-        self.awaited: dict[Job, Awaitable[object]] = {}
+        self.awaited: dict[Job, Awaitable[object] | None] = {}  # of the tasks that have started
         self.is_aborted = False
         self.is_over = False
         self.worker = make_worker(self)
@@ -186,6 +186,7 @@ class Tasks:
             del resume
 
     async def _attempt(self, job: Job) -> None:
+        self.awaited[job] = None
         try:
             awaited = self.handler(job)
             if not inspect.isawaitable(awaited):
@@ -205,12 +206,12 @@ class Tasks:
         else:
             self.worker.finish(job, result)
 
-    def _forget(self, job: Job, task: asyncio.Task[None]) -> None:
+    def _forget(self, job: Job, _task: asyncio.Task[None]) -> None:
         job._on_cancel = None
         del self.tasks[job]
-        self.awaited.pop(job, None)
-        # A task that is cancelled before its first step has run none of its code.
-        if task.cancelled():
+        if job in self.awaited:
+            del self.awaited[job]
+        else:  # a task that is cancelled before its first step runs none of its code
             self.worker.finish(job, error=asyncio.CancelledError())
 
     async def run(self) -> None:

@@ -139,6 +139,7 @@ def _to_json(value: Any) -> Any:
 
 
 _encoder = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(',', ':'), default=_to_json)
+_decoder = json.JSONDecoder()
 _CONVERTED_KEY = re.compile(rb'[{,]"(-?[0-9][0-9.e+-]*|true|false|null)":')
 
 
@@ -174,7 +175,7 @@ def encode_whole(value: Any) -> bytes:
 
 def decode(text: bytes) -> Any:
     try:
-        return json.loads(text)
+        return _decoder.decode(text.decode())
     except ValueError:
         # Python refuses to convert very long integers, and one such event must not stop its readers for good.
         return json.loads(text, parse_int=lambda digits: int(digits) if len(digits) <= 640 else decimal.Decimal(digits))
