@@ -77,15 +77,16 @@ SUMMARY = [
     *(Figure(f'Jobs, a worker of the {language} package, concurrency {n}', f'{row}-jobs-{n}', *JOBS, 'headway', [peers], is_headline=True)
       for language, row, peers in PACKAGES for n in (1, 32)),
     Figure('`publish()` of the Python package, one at a time', 'python-publish', *EVENTS, 'headway', ['plain']),
-    *(Figure(f'From publish to handler, {language} package, median', f'{row}-jobs-delay', 'p50_us', 'µs', 'headway', [peers])
+    *(Figure(f'From publish to handler in {language}, median; only Headway waits for the disk', f'{row}-jobs-delay', 'p50_us', 'µs',
+             'headway', [peers])
       for language, row, peers in PACKAGES),
     *(Figure(f'Cluster bus, {who} for each commit', 'cluster-waiting', *EVENTS, f'waiting-{n}', [f'pgbench-{n}'])
       for n, who in ((1, '1 publisher waiting'), (256, '256 publishers waiting'))),
     Figure('Cluster jobs, 4 Node.js workers, through the leader', 'cluster-jobs', *JOBS, 'leader', ['pg-boss', 'graphile-worker']),
     Figure('The same through another headwayd', 'cluster-jobs', *JOBS, 'other'),
     *(Figure(work, row, 'wait_s', 's', 'other', ['pg-boss', 'graphile-worker'], rounds=1)
-      for work, row in (('The job of a quiet customer waits behind 100 000 of another', 'cluster-jobs-quiet'),
-                        ('The job of a killed worker waits to run again', 'cluster-jobs-killed'))),
+      for work, row in (('Cluster jobs with default settings: the wait of a quiet customer behind 100 000 jobs', 'cluster-jobs-quiet'),
+                        ('The same: the wait until the job of a killed worker runs again', 'cluster-jobs-killed'))),
 ]
 # These have no place beside a figure, because they affect Headway too.
 PLATFORM = ('GLib', 'libsoup', 'dbus-daemon', 'PostgreSQL', 'Python', 'Node.js')

@@ -151,11 +151,11 @@ def the_page(_build):
     line = '| Jobs, 4 workers in C, one at a time | 7.0 jobs/s{0} | Valkey 1.2: 8.0{1}; NATS JetStream 1.2: 7.0{0} |'
     goal = '| Durable, 16 publishers, vs. Redis or Valkey | >= 1.4 | 0.88 | 0.88 to 0.88 | Valkey 1.2 |'
     n_prose = sum(not line.startswith('|') for line in text.splitlines())
-    delay = '| From publish to handler, Node.js package, median | 7.0 µs (7.0 to 7.0) | BullMQ 1.2 on Redis 1.2: 7.0 (7.0 to 7.0) |'
+    delay = 'in Node.js, median; only Headway waits for the disk | 7.0 µs (7.0 to 7.0) | BullMQ 1.2 on Redis 1.2: 7.0 (7.0 to 7.0) |'
     return ([f'{goal["work"]} is {goal["verdict"]}' for goal in report.all_goals(results)
              if (f'| {goal["work"]} |' in text) != (goal['verdict'] == 'missed')] +
             same((line.format(' (7.0 to 7.0)', ' (8.0 to 8.0)') in text, goal in text, line.format('', '') in readme), (True, True, True)) +
-            same((delay in text, '| The job of a killed worker waits to run again | 7.0 s | pg-boss 1.2: 7.0;' in text), (True, True)) +
+            same((delay in text, 'a killed worker runs again | 7.0 s | pg-boss 1.2: 7.0;' in text), (True, True)) +
             same(max(n_prose, 100), 100))
 
 
