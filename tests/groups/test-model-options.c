@@ -608,10 +608,14 @@ drain (Model *self, guint n_spared, gboolean fails)
     if (live_at (self, i)->status == HW_STATUS_RUNNING && live_at (self, i)->customer >= n_spared)
       ack (self, live_at (self, i));
   for (Item *item; (item = take (self)) != NULL;)
-    if (item->customer >= n_spared && fails)
-      nack (self, item, TRUE);
-    else if (item->customer >= n_spared)
-      ack (self, item);
+    {
+      if (item->customer >= n_spared && fails)
+        nack (self, item, TRUE);
+      else if (item->customer >= n_spared)
+        ack (self, item);
+      if (describe (self).n_reports > 200)
+        pass (self, 25);
+    }
 }
 
 /* One job waits behind another, while more customers come and go than the quota has queues. */
@@ -654,8 +658,8 @@ keep_many_results (Model *self)
                        ==, -1);
     }
   self->m.bus = bus;
-  for (guint i = 0; i < 100; i++)
-    publish (self, self->queues->len + N_CUSTOMERS, 2);
+  for (guint i = 0; i < 1000; i++)
+    publish (self, self->queues->len + N_CUSTOMERS, 1);
   g_assert_cmpuint (describe (self).n_shared_queues, ==, 0);
 }
 
@@ -697,8 +701,6 @@ shrink_quota (Model *self)
     {
       publish (self, 0, 1);
       drain (self, 0, TRUE);
-      if (i % 100 == 0)
-        pass (self, 25);
     }
   for (guint customer = 0; customer < N_CUSTOMERS; customer++)
     publish (self, customer, 4);
