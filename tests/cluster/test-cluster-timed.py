@@ -57,7 +57,7 @@ class TimedTest(ClusterCase):
         for topic in "ab":
             schedule(b, 0, topic=topic, retain=True)
         wait_until(lambda: "are delayed" in a.daemon.errors(), "the warning")
-        b.post({"topic": "a", "data": None, "retain": True})
+        schedule(b, 0, topic="a", data=None, retain=True)
         wait_until(lambda: list(b.values()) == ["b"], "the second value")
 
     def test_a_close_on_any_machine_counts_the_scheduled_events(self):

@@ -803,7 +803,22 @@ test_lowered_quota_takes_what_it_has_accepted (void)
 }
 
 static void
-test_shortage_delays_one_principal (gconstpointer options)
+schedule_on (TestMachine *m, const char *topic, const char *data, gboolean is_retained)
+{
+  g_autoptr (HwPrincipal) who = hw_principal_table_intern (m->engine->principals, "p", NULL);
+  const HwPublication publication = {
+    topic, NULL, who, NULL, data, strlen (data), .is_retained = is_retained
+  };
+  HwBatch *batch = test_empty_batch (m);
+
+  hw_batch_add (batch, hw_event_new (&publication, HW_EVENT_CEILING, m->now, NULL));
+  batch->at_ms = m->now.real_us / 1000 + 1000;
+  publish (m, batch);
+  g_assert_no_error (m->refusal);
+}
+
+static void
+test_shortage_delays_one_topic (gconstpointer options)
 {
   g_auto (TestMachine) m = { 0 };
 
@@ -811,18 +826,52 @@ test_shortage_delays_one_principal (gconstpointer options)
   m.engine->limits.values_max = 2;
   schedule_value (&m, 1, 1, NULL, 0);
   schedule_value (&m, 2, 1, NULL, 0);
+  schedule_on (&m, "t2", "2", FALSE);
   schedule (&m, "p", 1001, NULL, FALSE);
   schedule (&m, "other", 1002, NULL, FALSE);
-  assert_after (&m, 2000, 2);
+  assert_after (&m, 2000, 3);
   g_assert_cmpstr (get_last (&m)->principal->name, ==, "other");
   for (guint i = 0; i < 10; i++)
-    assert_after (&m, 1000, 2);
+    assert_after (&m, 1000, 3);
   g_assert_cmpuint (count_listed (&m), ==, 2);
   g_assert_cmpuint (m.n_warnings, ==, 1);
 
-  m.engine->limits.values_max = 4;
-  assert_after (&m, 1000, 4);
-  g_assert_cmpstr (hw_event_get_topic (hw_log_lookup (m.bus->log, 3)), ==, "t2");
+  schedule_on (&m, "t1", "null", TRUE);
+  pass (&m, 1000);
+  assert_after (&m, 1000, 6);
+  g_assert_true (hw_event_is_retained (hw_log_lookup (m.bus->log, 5)));
+  g_assert_cmpstr (hw_event_get_topic (hw_log_lookup (m.bus->log, 5)), ==, "t2");
+  g_assert_false (hw_event_is_retained (get_last (&m)));
+}
+
+static void
+test_shortage_of_many_topics (gconstpointer options)
+{
+  g_auto (TestMachine) m = { 0 };
+
+  test_machine_init (&m, *(const HwBusOptions *) options);
+  m.engine->limits.values_max = 2;
+  for (guint i = 0; i < 300; i++)
+    schedule_keyed_value (&m, i, i == 299 ? 1 : 200);
+  schedule_value (&m, 300, 200, "gone", 0);
+  schedule (&m, "p", 1001, NULL, FALSE);
+  for (guint i = 0; i < 20; i++)
+    pass (&m, 100);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 2);
+  g_assert_cmpuint (cancel (&m, "gone"), ==, 1);
+
+  /* Only the last one fits. */
+  m.engine->limits.values_max = 1000;
+  m.engine->limits.values_max_bytes = 2 * (hw_event_get_cost (hw_log_lookup (m.bus->log, 1)) + 50);
+  for (guint i = 0; i < 50; i++)
+    pass (&m, 100);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 3);
+  g_assert_cmpstr (hw_event_get_topic (get_last (&m)), ==, "t299");
+
+  m.engine->limits.values_max_bytes = 1000000;
+  for (guint i = 0; i < 5; i++)
+    pass (&m, 100);
+  g_assert_cmpuint (m.bus->log->last_id, ==, 301);
 }
 
 static void
@@ -969,10 +1018,14 @@ main (int argc, char **argv)
                         test_value_is_counted_once);
   g_test_add_func ("/timed/shortage/lowered-quota-takes-what-it-has-accepted",
                    test_lowered_quota_takes_what_it_has_accepted);
-  g_test_add_data_func ("/timed/shortage/delays-one-principal-in-memory", &memory,
-                        test_shortage_delays_one_principal);
-  g_test_add_data_func ("/timed/shortage/delays-one-principal-on-disk", &durable,
-                        test_shortage_delays_one_principal);
+  g_test_add_data_func ("/timed/shortage/delays-one-topic-in-memory", &memory,
+                        test_shortage_delays_one_topic);
+  g_test_add_data_func ("/timed/shortage/delays-one-topic-on-disk", &durable,
+                        test_shortage_delays_one_topic);
+  g_test_add_data_func ("/timed/shortage/many-topics-in-memory", &memory,
+                        test_shortage_of_many_topics);
+  g_test_add_data_func ("/timed/shortage/many-topics-on-disk", &durable,
+                        test_shortage_of_many_topics);
   g_test_add_func ("/timed/shortage/delays-a-recurrence", test_shortage_delays_a_recurrence);
   g_test_add_func ("/timed/shortage/value-that-can-never-fit-is-set-aside",
                    test_value_that_can_never_fit_is_set_aside);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Publishes scheduled events when they are due, in their order. Many are in progress at once, so
  * that they share commits. When one is refused for a temporary reason, all later ones are recalled,
- * because they would overtake it. A full queue, a lack of room for a value and the rate limit of a
- * recurring event hold back only one principal, which must not be able to starve the others.
+ * because they would overtake it. A full queue and the rate limit of a recurring event hold back
+ * only one principal, which must not be able to starve the others. A lack of room for a value holds
+ * back only its topic, because a later event may be the removal that makes room.
  *
  * A recurring event stays one item with one record, which the commit of each occurrence rewrites
  * with the next time. It can be removed while an occurrence is in progress. That occurrence is then
@@ -18,8 +19,11 @@
 #define IN_PROGRESS_MAX       256
 #define IN_PROGRESS_BYTES_MAX ((gsize) 4 * 1024 * 1024)
 
-/* Trying a blocked lane again takes a small part of this time. */
-#define LANE_RETRY_US 100
+/* Trying a blocked queue again takes a small part of this time. */
+#define QUEUE_RETRY_US 100
+
+/* For each principal. Every success lets a further topic try. */
+#define TOPICS_PER_RETRY 8
 
 #define RETRY_US        100000
 #define LOG_INTERVAL_US ((gint64) 60 * G_USEC_PER_SEC)
@@ -40,6 +44,7 @@ typedef struct
 } Attempt;
 
 static void on_due (gpointer owner, HwInstant now);
+static void on_unblock (gpointer owner, HwInstant now);
 
 static void
 schedule_clear (gpointer data)
@@ -73,31 +78,36 @@ hw_schedule_wake (HwSchedule *self)
 }
 
 static void
+arm_unblock (HwSchedule *self)
+{
+  gint64 wait_us = MAX (RETRY_US, (gint64) self->n_blocked * QUEUE_RETRY_US);
+
+  if (self->timetable.blocked.length > 0 && !hw_timer_is_set (&self->unblock.timer))
+    hw_tasks_add (self->tasks, &self->unblock, self->tasks->now.monotonic_us + wait_us, on_unblock,
+                  self);
+}
+
+static void
 on_unblock (gpointer owner, HwInstant now)
 {
   HwSchedule *self = owner;
 
-  self->n_blocked = self->timetable.blocked.length;
-  hw_timetable_unblock_all (&self->timetable);
+  self->n_blocked = hw_timetable_unblock (&self->timetable, TOPICS_PER_RETRY);
+  arm_unblock (self);
   hw_schedule_wake (self);
 }
 
-/* @lane: (nullable): NULL holds back all events. */
+/* @queue: (nullable): NULL holds back all events. */
 static void
-hold_back (HwSchedule *self, HwTimetableLane *lane, gint64 wait_us)
+hold_back (HwSchedule *self, HwTimetableQueue *queue, gint64 wait_us)
 {
-  gint64 now_us = self->tasks->now.monotonic_us;
-
-  if (lane == NULL)
+  if (queue == NULL)
     {
-      self->paused_until_us = now_us + wait_us;
+      self->paused_until_us = self->tasks->now.monotonic_us + wait_us;
       return;
     }
-  hw_timetable_block (&self->timetable, lane);
-  if (!hw_timer_is_set (&self->unblock.timer))
-    hw_tasks_add (self->tasks, &self->unblock,
-                  now_us + MAX (RETRY_US, (gint64) self->n_blocked * LANE_RETRY_US), on_unblock,
-                  self);
+  hw_timetable_block (&self->timetable, queue);
+  arm_unblock (self);
 }
 
 /* Whether @error says that the value of @batch lacks room which it can get later. */
@@ -110,12 +120,13 @@ is_shortage (HwSchedule *self, const HwBatch *batch, const GError *error)
 
 /* Unlike a full queue, this may last until somebody steps in, so the journal is told. */
 static void
-wait_for_room (HwSchedule *self, HwTimetableLane *lane, const GError *error)
+wait_for_room (HwSchedule *self, HwScheduleItem *item, const GError *error)
 {
   if (self->shortage == NULL)
     self->shortage =
-      g_strdup_printf ("principal \"%s\": %s", lane->principal->name, error->message);
-  hold_back (self, lane, RETRY_US);
+      g_strdup_printf ("principal \"%s\": %s", item->lane->principal->name, error->message);
+  hw_timetable_divert (&self->timetable, item, TRUE);
+  hold_back (self, item->queue, RETRY_US);
 }
 
 /* --- Outcomes -------------------------------------------------------------------------------- */
@@ -184,6 +195,8 @@ conclude (HwSchedule *self, const Attempt *attempt, const GError *error)
   HwScheduleItem *item = attempt->item;
   gboolean is_published = error == NULL && !attempt->batch->is_skipped;
 
+  if (is_published && item->queue->topic != NULL)
+    hw_timetable_unblock_topics (&self->timetable, item->lane, 1);
   if (is_published && item->entry.every_ms > 0)
     recur (self, item, attempt->next_ms);
   /* A duplicate had no commit that would have deleted its record. */
@@ -203,15 +216,18 @@ on_published (HwBatch *batch, const GError *error, gpointer user_data)
   HwSchedule *self = attempt->schedule;
   HwScheduleItem *item = attempt->item;
 
+  /* A later event of the topic may have got a queue meanwhile, from which it would overtake. */
+  if (item != NULL && (error != NULL || batch->is_skipped))
+    hw_timetable_divert (&self->timetable, item, FALSE);
   if (self->bus != NULL && item != NULL && error != NULL && hw_error_is_temporary (error))
     {
       recall (self, attempt->link.next);
-      hold_back (self, error->code == HW_ERROR_BUS_FULL ? item->lane : NULL, RETRY_US);
+      hold_back (self, error->code == HW_ERROR_BUS_FULL ? item->queue : NULL, RETRY_US);
     }
   else if (self->bus != NULL && item != NULL && error != NULL && is_shortage (self, batch, error))
     {
       recall (self, attempt->link.next);
-      wait_for_room (self, item->lane, error);
+      wait_for_room (self, item, error);
     }
   g_queue_unlink (&self->in_progress, &attempt->link);
   self->in_progress_bytes -= attempt->size;
@@ -293,7 +309,7 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
   wait_us = self->host->get_wait_us (self->engine, &caller, self->bus, batch);
   if (wait_us > 0)
     {
-      hold_back (self, hw_bus_is_full (self->bus, batch, NULL) ? item->lane : NULL, wait_us);
+      hold_back (self, hw_bus_is_full (self->bus, batch, NULL) ? item->queue : NULL, wait_us);
       return;
     }
   batch->is_due = TRUE;
@@ -304,13 +320,13 @@ publish (HwSchedule *self, HwScheduleItem *item, HwInstant now)
       !hw_values_check (self->bus->log->values, batch, self->bus->limits, &error) &&
       is_shortage (self, batch, error))
     {
-      wait_for_room (self, item->lane, error);
+      wait_for_room (self, item, error);
       return;
     }
   /* Scheduling has paid for only one event. */
   if (entry->every_ms > 0 && !self->host->charge (self->engine, &caller, self->bus, batch, now))
     {
-      hold_back (self, item->lane, RETRY_US);
+      hold_back (self, item->queue, RETRY_US);
       return;
     }
   batch->user_data = attempt = g_new (Attempt, 1);
@@ -364,7 +380,8 @@ on_due (gpointer owner, HwInstant now)
         self->paused_until_us = MAX (self->paused_until_us, now.monotonic_us + 1);
       if (item->entry.at_ms * 1000 > now.real_us || self->paused_until_us > now.monotonic_us)
         break;
-      publish (self, item, now);
+      if (!hw_timetable_divert (&self->timetable, item, FALSE))
+        publish (self, item, now);
     }
   hw_schedule_wake (self);
 }

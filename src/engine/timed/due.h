@@ -25,7 +25,7 @@ struct _HwSchedule
   /* For due.c. */
   HwTask task;
   HwTask unblock;
-  guint n_blocked;    /* lanes, when it last ran */
+  guint n_blocked;    /* queues, when it last ran */
   GQueue in_progress; /* of the struct in due.c (owned by its batch), in order */
   gsize in_progress_bytes;
   guint n_recalled; /* of these */

@@ -45,6 +45,16 @@ compare_keys (gconstpointer a, gconstpointer b)
   return order != 0 ? order : COMPARE (first->number, second->number);
 }
 
+static int
+compare_topics (gconstpointer a, gconstpointer b)
+{
+  const HwTimetableQueue *first = a;
+  const HwTimetableQueue *second = b;
+  int order = COMPARE ((guintptr) first->lane, (guintptr) second->lane);
+
+  return order != 0 ? order : strcmp (first->topic, second->topic);
+}
+
 HwScheduleItem *
 hw_timetable_peek (GTree *tree)
 {
@@ -93,29 +103,12 @@ set_member (GTree *tree, HwScheduleItem *item, gboolean is_member)
 }
 
 static void
-set_head (HwTimetable *self, HwTimetableLane *lane, gboolean is_member)
+set_head (HwTimetable *self, HwTimetableQueue *queue, gboolean is_member)
 {
-  HwScheduleItem *head = hw_timetable_peek (lane->waiting);
+  HwScheduleItem *head = hw_timetable_peek (queue->waiting);
 
-  if (head != NULL && lane->blocked.data == NULL)
+  if (head != NULL && !queue->is_blocked)
     set_member (self->heads, head, is_member);
-}
-
-void
-hw_timetable_block (HwTimetable *self, HwTimetableLane *lane)
-{
-  if (lane->blocked.data != NULL)
-    return;
-  set_head (self, lane, FALSE);
-  lane->blocked.data = lane;
-  g_queue_push_tail_link (&self->blocked, &lane->blocked);
-}
-
-void
-hw_timetable_unblock_all (HwTimetable *self)
-{
-  while (self->blocked.length > 0)
-    set_head (self, g_steal_pointer (&g_queue_pop_head_link (&self->blocked)->data), TRUE);
 }
 
 /* Enters @item into all that depends on its flags, or with a @sign of -1 takes it out. */
@@ -127,9 +120,9 @@ count_state (HwTimetable *self, HwScheduleItem *item, int sign)
 
   if (item->flags == 0 && item->entry.refused_ms == 0)
     {
-      set_head (self, lane, FALSE);
-      set_member (lane->waiting, item, sign > 0);
-      set_head (self, lane, TRUE);
+      set_head (self, item->queue, FALSE);
+      set_member (item->queue->waiting, item, sign > 0);
+      set_head (self, item->queue, TRUE);
     }
   if ((item->flags & HW_ITEM_REMOVING) != 0)
     return;
@@ -159,6 +152,92 @@ count_entry (HwTimetable *self, HwScheduleItem *item, int sign)
   count_state (self, item, sign);
 }
 
+/* --- Queues ---------------------------------------------------------------------------------- */
+
+gboolean
+hw_timetable_divert (HwTimetable *self, HwScheduleItem *item, gboolean creates)
+{
+  const HwTimetableQueue wanted = { item->lane, (char *) hw_event_get_topic (item->entry.event) };
+  HwTimetableQueue *queue = g_tree_lookup (self->topics, &wanted);
+
+  if (queue == item->queue || (queue == NULL && !creates))
+    return FALSE;
+  if (queue == NULL)
+    {
+      queue = g_new (HwTimetableQueue, 1);
+      *queue = (HwTimetableQueue){ item->lane, g_strdup (wanted.topic), g_tree_new (compare_times),
+                                   .link.data = queue };
+      g_tree_insert (self->topics, queue, queue);
+    }
+  count_state (self, item, -1);
+  item->queue = queue;
+  queue->n_items++;
+  count_state (self, item, 1);
+  return TRUE;
+}
+
+static void
+leave_queue (HwTimetable *self, HwTimetableQueue *queue)
+{
+  if (queue->topic == NULL || --queue->n_items > 0)
+    return;
+  if (queue->is_blocked)
+    g_queue_unlink (&queue->lane->held, &queue->link);
+  g_tree_remove (self->topics, queue);
+  g_tree_unref (queue->waiting);
+  g_free (queue->topic);
+  g_free (queue);
+}
+
+static void
+set_blocked (HwTimetable *self, HwTimetableQueue *queue, gboolean is_blocked)
+{
+  set_head (self, queue, FALSE);
+  queue->is_blocked = is_blocked;
+  set_head (self, queue, TRUE);
+}
+
+void
+hw_timetable_block (HwTimetable *self, HwTimetableQueue *queue)
+{
+  HwTimetableLane *lane = queue->lane;
+
+  if (queue->topic != NULL && !queue->is_blocked)
+    g_queue_push_tail_link (&lane->held, &queue->link);
+  set_blocked (self, queue, TRUE);
+  if (lane->blocked.data == NULL)
+    g_queue_push_tail_link (&self->blocked, &lane->blocked);
+  lane->blocked.data = lane;
+}
+
+guint
+hw_timetable_unblock_topics (HwTimetable *self, HwTimetableLane *lane, guint n)
+{
+  n = MIN (n, lane->held.length);
+  for (guint i = 0; i < n; i++)
+    set_blocked (self, g_queue_pop_head_link (&lane->held)->data, FALSE);
+  return n;
+}
+
+guint
+hw_timetable_unblock (HwTimetable *self, guint n_topics)
+{
+  guint n_queues = 0;
+
+  for (guint n = self->blocked.length; n > 0; n--)
+    {
+      HwTimetableLane *lane = g_queue_pop_head_link (&self->blocked)->data;
+
+      set_blocked (self, &lane->shared, FALSE);
+      n_queues += 1 + hw_timetable_unblock_topics (self, lane, n_topics);
+      if (lane->held.length > 0)
+        g_queue_push_tail_link (&self->blocked, &lane->blocked);
+      else
+        lane->blocked.data = NULL;
+    }
+  return n_queues;
+}
+
 /* --- Items ----------------------------------------------------------------------------------- */
 
 HwScheduleItem *
@@ -171,12 +250,12 @@ hw_timetable_add (HwTimetable *self, HwScheduleEntry *entry, guint flags)
   if (lane == NULL)
     {
       lane = g_new (HwTimetableLane, 1);
-      *lane = (HwTimetableLane){ principal, .waiting = g_tree_new (compare_times) };
+      *lane = (HwTimetableLane){ principal, .shared = { lane, NULL, g_tree_new (compare_times) } };
       g_hash_table_insert (self->lanes, hw_principal_ref (principal), lane);
     }
   lane->n_items++;
   self->last_number = MAX (self->last_number, entry->number);
-  *item = (HwScheduleItem){ *entry, lane, flags };
+  *item = (HwScheduleItem){ *entry, lane, &lane->shared, flags };
   *entry = (HwScheduleEntry){ 0 };
   count_entry (self, item, 1);
   return item;
@@ -188,6 +267,7 @@ hw_timetable_remove (HwTimetable *self, HwScheduleItem *item)
   HwTimetableLane *lane = item->lane;
 
   count_entry (self, item, -1);
+  leave_queue (self, item->queue);
   hw_schedule_entry_clear (&item->entry);
   g_free (item);
   if (--lane->n_items > 0)
@@ -196,7 +276,7 @@ hw_timetable_remove (HwTimetable *self, HwScheduleItem *item)
     g_queue_unlink (&self->blocked, &lane->blocked);
   g_hash_table_remove (self->lanes, lane->principal);
   hw_principal_unref (lane->principal);
-  g_tree_unref (lane->waiting);
+  g_tree_unref (lane->shared.waiting);
   g_free (lane);
 }
 
@@ -262,6 +342,7 @@ hw_timetable_init (HwTimetable *self, HwLog *log)
     .items = { g_tree_new (compare_times), g_tree_new (compare_times) },
     .keyed = g_tree_new (compare_keys),
     .lanes = g_hash_table_new (NULL, NULL),
+    .topics = g_tree_new (compare_topics),
     .heads = g_tree_new (compare_times),
     .counts = g_hash_table_new (g_str_hash, g_str_equal),
   };
@@ -278,6 +359,7 @@ hw_timetable_clear (HwTimetable *self)
     }
   g_tree_unref (self->keyed);
   g_hash_table_unref (self->lanes);
+  g_tree_unref (self->topics);
   g_tree_unref (self->heads);
   g_hash_table_unref (self->counts);
   hw_log_unref (self->log);

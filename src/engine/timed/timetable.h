@@ -7,16 +7,31 @@
 
 G_BEGIN_DECLS
 
-/* The events of one principal. */
+typedef struct _HwTimetableLane HwTimetableLane;
+
+/* Events that are published in order. Those of a lane share one queue, until a topic has to wait
+ * and gets its own. The charge for the value that finds no room pays for that queue. */
 typedef struct
+{
+  HwTimetableLane *lane; /* borrowed */
+  char *topic;    /* owned; NULL in the shared queue, which also leaves the last two unused */
+  GTree *waiting; /* owned: HwScheduleItem (borrowed), by time */
+  gboolean is_blocked;
+  guint n_items;
+  GList link; /* in `held` of the lane while it is blocked */
+} HwTimetableQueue;
+
+/* The events of one principal. */
+struct _HwTimetableLane
 {
   HwPrincipal *principal; /* owned */
   guint n_items;
   guint n_counted; /* those that count for the limits, as in HwTimetable */
   guint64 bytes;
-  GTree *waiting; /* owned: HwScheduleItem (borrowed), by time */
-  GList blocked;  /* linked in the timetable while its `data` is set */
-} HwTimetableLane;
+  HwTimetableQueue shared;
+  GQueue held;   /* HwTimetableQueue (borrowed): the blocked topics, least recently tried first */
+  GList blocked; /* linked in the timetable while its `data` is set */
+};
 
 /* An item waits for its time if it has none of these flags and was not refused. */
 typedef enum
@@ -29,8 +44,9 @@ typedef enum
 typedef struct
 {
   HwScheduleEntry entry;
-  HwTimetableLane *lane; /* borrowed */
-  guint flags;           /* HwScheduleItemFlags */
+  HwTimetableLane *lane;   /* borrowed */
+  HwTimetableQueue *queue; /* borrowed */
+  guint flags;             /* HwScheduleItemFlags */
 } HwScheduleItem;
 
 /**
@@ -45,8 +61,9 @@ typedef struct
   GTree *items[2];    /* owned: HwScheduleItem (owned), by time; the second has the refused ones */
   GTree *keyed;       /* owned: the same, by key and owner */
   GHashTable *lanes;  /* owned: HwPrincipal → HwTimetableLane (owned) */
-  GTree *heads;       /* owned: the first waiting item of each lane that is not blocked */
-  GQueue blocked;     /* HwTimetableLane (borrowed) */
+  GTree *topics;      /* owned: HwTimetableQueue (owned by its items), by lane and topic */
+  GTree *heads;       /* owned: the first waiting item of each queue that is not blocked */
+  GQueue blocked;     /* HwTimetableLane (borrowed): those with a blocked queue */
   GHashTable *counts; /* owned: `names` (borrowed) → the number of items that were not refused */
   guint n_counted;    /* the items that are not being removed */
   guint64 bytes;      /* of their events */
@@ -66,8 +83,15 @@ void hw_timetable_refuse (HwTimetable *self,
                           const char *reason,
                           gint64 now_ms);
 
-void hw_timetable_block (HwTimetable *self, HwTimetableLane *lane);
-void hw_timetable_unblock_all (HwTimetable *self);
+/* Moves @item to the queue of its topic, if that exists or @creates is set. Returns: whether it
+ * has moved. */
+gboolean hw_timetable_divert (HwTimetable *self, HwScheduleItem *item, gboolean creates);
+void hw_timetable_block (HwTimetable *self, HwTimetableQueue *queue);
+/* Unblocks up to @n topics of @lane. Returns: how many. */
+guint hw_timetable_unblock_topics (HwTimetable *self, HwTimetableLane *lane, guint n);
+/* Unblocks the shared queue and up to @n_topics topics of each lane. Returns: the number of queues.
+ */
+guint hw_timetable_unblock (HwTimetable *self, guint n_topics);
 
 /* Returns: (transfer none) (nullable): the first item of @tree. */
 HwScheduleItem *hw_timetable_peek (GTree *tree);
