@@ -29,6 +29,9 @@
 /* More than the 8192 events that headway_publisher_send() leaves without an answer. */
 #define LINES_UNANSWERED 16384
 
+/* A smaller number is more likely an hour or a date than a time in seconds since 1970. */
+#define SECONDS_MIN 1000000000
+
 typedef struct
 {
   char *type; /* owned, nullable, as are the next three */
@@ -100,6 +103,8 @@ parse_at (const char *text, gint64 *at_us, GError **error)
   /* As a TIME, a duration would be in the past. */
   if (hw_duration_parse (text, 0, &duration_us))
     return hw_cli_refuse (error, _ ("--at expects a time such as 18:00; use --in for a duration"));
+  if (g_ascii_string_to_unsigned (text, 10, SECONDS_MIN, G_MAXUINT64, NULL, NULL))
+    return hw_cli_refuse (error, _ ("--at=%s: for seconds since 1970, write --at=@%s"), text, text);
   if (!hw_cli_parse_time ("at", text, now_us, at_us, NULL))
     return hw_cli_refuse (
       error, _ ("--at=%s: expected a time such as 18:00, 6pm, \"tomorrow 9am\" or +20m"), text);

@@ -846,6 +846,15 @@ read_number (guint64 *number, HwJsonSlice name, HwJsonSlice value, GError **erro
                             (int) name.length, name.text);
 }
 
+/* Whether @at_us is a present time in a coarser unit. It is in 1970 then, so the event would be
+ * published at once. */
+static gboolean
+has_wrong_unit (gint64 at_us)
+{
+  return (at_us >= 1000000000 && at_us < 10000000000) ||
+         (at_us >= 1000000000000 && at_us < 10000000000000);
+}
+
 /* As a property 0 means "not set", so a time of 0 becomes the next earliest one. */
 static gboolean
 read_time (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **error)
@@ -857,6 +866,9 @@ read_time (HeadwayEvent *self, HwJsonSlice name, HwJsonSlice value, GError **err
     return FALSE;
   if (is_delay)
     self->delay_ms = MAX (time_ms, 1);
+  else if (has_wrong_unit ((gint64) time_ms * 1000))
+    return hw_failure_refuse (error, HEADWAY_ERROR_INVALID_OPTION,
+                              _ ("\"at\" is in milliseconds since 1970, not in seconds"));
   else
     self->at = (gint64) MAX (time_ms, 1) * 1000;
   return TRUE;
@@ -1276,9 +1288,7 @@ hw_draft_check (const HeadwayEvent *draft, GError **error)
     return hw_failure_refuse (
       error, HEADWAY_ERROR_INVALID_OPTION,
       _ ("a key may contain only the characters A-Z a-z 0-9 . _ : @ / + = -"));
-  /* Such a time is in 1970, so the event would be published at once. */
-  if ((draft->at >= 1000000000 && draft->at < 10000000000) ||
-      (draft->at >= 1000000000000 && draft->at < 10000000000000))
+  if (has_wrong_unit (draft->at))
     return hw_failure_refuse (
       error, HEADWAY_ERROR_INVALID_OPTION,
       _ ("\"at\" is in microseconds since 1970, not in seconds or milliseconds"));

@@ -102,7 +102,8 @@ class PromiseTest(TimedCase):
 
     def test_a_time_in_seconds_is_refused(self):
         at = int(time.time()) + 86400
-        self.assertIn("milliseconds", self.run_headway("pub", "b", "t", "--ndjson", stdin=f'{{"data":1,"at":{at}}}', status=None)[1])
+        self.assertIn("is in milliseconds", self.run_headway("pub", "b", "t", "--ndjson", stdin=f'{{"data":1,"at":{at}}}', status=None)[1])
+        self.assertIn(f"--at=@{at}", self.run_headway("pub", "b", "t", "1", f"--at={at}", status=2)[1])
         self.assertIn("milliseconds", self.run_headway("pub", "b", "t", "1", f"--at=@{at // 1000}", status=None)[1])
         self.assertEqual((self.events(), self.run_headway("scheduled", "b")[0]), ([], ""))
 
