@@ -175,6 +175,32 @@ dup_other_groups (HeadwayClient *client, const char *bus, const char *group)
   return g_strdup (others->str);
 }
 
+guint64
+hw_cli_group_count_dropped (GVariant *info)
+{
+  g_autofree char *when_full = hw_cli_dbus_dup_text (info, "when-full");
+  guint64 first_id = hw_cli_dbus_get_number (info, "first-event-id");
+
+  /* A queue holds its unfinished events beyond `first-event-id`. */
+  if (g_str_equal (when_full, "refuse"))
+    return 0;
+  return first_id > 0 ? first_id - 1 : hw_cli_dbus_get_number (info, "last-event-id");
+}
+
+void
+hw_cli_group_say_dropped (const char *bus, GVariant *info)
+{
+  guint64 n_gone = hw_cli_group_count_dropped (info);
+
+  if (n_gone > 0)
+    hw_cli_say (
+      g_dngettext (GETTEXT_PACKAGE,
+                   "bus \"%s\" no longer has its first %s event, so the new group misses it",
+                   "bus \"%s\" no longer has its first %s events, so the new group misses them",
+                   (gulong) n_gone),
+      bus, HW_CLI_NUMBER (n_gone));
+}
+
 /* A new group misses the events that the bus has dropped. A mistyped name creates one too, which
  * runs all finished jobs again. */
 static void
@@ -182,7 +208,6 @@ explain_new_group (
   HeadwayClient *client, const char *bus, const char *group, GVariant *options, GVariant *info)
 {
   g_autofree char *others = dup_other_groups (client, bus, group);
-  g_autofree char *when_full = hw_cli_dbus_dup_text (info, "when-full");
   guint64 first_id = hw_cli_dbus_get_number (info, "first-event-id");
   guint64 last_id = hw_cli_dbus_get_number (info, "last-event-id");
   guint64 n_gone = first_id > 0 ? first_id - 1 : last_id;
@@ -190,15 +215,8 @@ explain_new_group (
 
   if (others == NULL)
     return;
-  /* A queue holds its unfinished events beyond `first-event-id`. */
-  if (n_gone > 0 && !g_str_equal (when_full, "refuse") && !starts_now (options) &&
-      !has_option (options, "newest-only"))
-    hw_cli_say (
-      g_dngettext (GETTEXT_PACKAGE,
-                   "bus \"%s\" no longer has its first %s event, so the new group misses it",
-                   "bus \"%s\" no longer has its first %s events, so the new group misses them",
-                   (gulong) n_gone),
-      bus, HW_CLI_NUMBER (n_gone));
+  if (!starts_now (options) && !has_option (options, "newest-only"))
+    hw_cli_group_say_dropped (bus, info);
   if (*others == '\0')
     return;
   hw_cli_say (_ ("creating group \"%s\" beside the existing groups of bus \"%s\": %s"), group, bus,

@@ -47,4 +47,9 @@ gboolean hw_cli_ensure_queue (HeadwayClient *client, const char *bus, GError **e
 gboolean hw_cli_group_prepare_bus (
   HeadwayClient *client, const char *bus, const char *group, GVariant *options, GError **error);
 
+/* Returns: how many events the bus with the description @info has dropped; 0 for a queue. */
+guint64 hw_cli_group_count_dropped (GVariant *info);
+/* Reports on standard error that a new group misses these events, if there are any. */
+void hw_cli_group_say_dropped (const char *bus, GVariant *info);
+
 G_END_DECLS

@@ -152,6 +152,25 @@ hw_cli_groups_say_failed (const char *bus, guint64 n_jobs)
                 HW_CLI_NUMBER (n_jobs), bus);
 }
 
+void
+hw_cli_groups_say_replaced (HeadwayClient *client, const char *bus, const char *name)
+{
+  g_autoptr (GVariant) groups = headway_client_list_groups (client, bus, NULL, NULL);
+  gboolean is_set = FALSE;
+
+  for (gsize i = 0; groups != NULL && i < g_variant_n_children (groups) && !is_set; i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+      g_autofree char *found = dup_name (group);
+
+      if (name == NULL || g_str_equal (found, name))
+        g_variant_lookup (group, "newest-only", "b", &is_set);
+    }
+  if (is_set)
+    hw_cli_say (
+      _ ("a group with --newest-only does not retry a job whose topic has had a newer one"));
+}
+
 /* Returns: (transfer full): the limits of @group as options, and why its jobs wait. */
 static char *
 describe_limits (GVariant *group)
@@ -494,12 +513,16 @@ settle_failed (const Request *request, gboolean is_retry)
                                                 (const guint64 *) (gpointer) request->ids->data,
                                                 request->ids->len, request->ids->len == 0, NULL,
                                                 &error);
+  int status;
 
   if (error != NULL)
     return hw_cli_fail (error);
   if (hw_cli_print_count (count, request->json) != HW_CLI_EXIT_OK)
     return HW_CLI_EXIT_FAILED;
-  return check_all_found (request, count);
+  status = check_all_found (request, count);
+  if (is_retry && count < MAX (request->ids->len, 1))
+    hw_cli_groups_say_replaced (request->client, request->bus, request->group);
+  return status;
 }
 
 static gboolean

@@ -24,6 +24,9 @@ char *hw_cli_groups_dup_obstacles (GVariant *groups, const char *name);
 char *hw_cli_groups_dup_missing (const char *bus, GVariant *job);
 /* Reports on standard error that @bus has @n_jobs dead letters, unless it is 0. */
 void hw_cli_groups_say_failed (const char *bus, guint64 n_jobs);
+/* Reports on standard error why a retry may have left out jobs, if the group @name, or with NULL
+ * any group, has --newest-only. */
+void hw_cli_groups_say_replaced (HeadwayClient *client, const char *bus, const char *name);
 /* Reports on standard error that @n_jobs unfinished jobs were deleted, unless it is 0. */
 void hw_cli_groups_say_deleted (guint64 n_jobs);
 

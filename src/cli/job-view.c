@@ -114,6 +114,7 @@ void
 hw_cli_job_append_details (GString *out, GVariant *job)
 {
   guint64 attempts = hw_cli_dbus_get_number (job, "attempts");
+  g_autofree char *state = hw_cli_dbus_dup_text (job, "state");
   gboolean is_expired;
   const struct
   {
@@ -134,7 +135,8 @@ hw_cli_job_append_details (GString *out, GVariant *job)
     { _ ("principal"), unquote (dup_of_event (job, "principal")) },
     { _ ("data"), dup_of_event (job, "data") },
     { _ ("progress"), unquote (hw_cli_dbus_dup_text (job, "progress")) },
-    { _ ("reason"), hw_cli_dbus_dup_text (job, "reason") },
+    { g_str_equal (state, "done") ? _ ("last error") : _ ("reason"),
+      hw_cli_dbus_dup_text (job, "reason") },
     { _ ("result"), g_variant_lookup (job, "result-expired", "b", &is_expired)
                       ? g_strdup (_ ("(no longer kept)"))
                       : unquote (hw_cli_dbus_dup_text (job, "result")) },

@@ -190,22 +190,6 @@ list (HwCli *cli, gpointer user_data)
 
 /* --- Changing -------------------------------------------------------------------------------- */
 
-static gboolean
-has_newest_only (HwCli *cli, const Options *options)
-{
-  g_autoptr (GVariant) groups =
-               headway_client_list_groups (hw_cli_get_client (cli), options->words[0], NULL, NULL);
-  gboolean is_set = FALSE;
-
-  for (gsize i = 0; groups != NULL && i < g_variant_n_children (groups) && !is_set; i++)
-    {
-      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
-
-      g_variant_lookup (group, "newest-only", "b", &is_set);
-    }
-  return is_set;
-}
-
 static int
 change (HwCli *cli, const Options *options, gboolean is_retry)
 {
@@ -225,9 +209,8 @@ change (HwCli *cli, const Options *options, gboolean is_retry)
     hw_cli_say (is_retry ? _ ("not every ID is a retrying or failed job (found %s of %u)")
                          : _ ("not every ID is an unfinished or failed job (found %s of %u)"),
                 HW_CLI_NUMBER (count), options->ids->len);
-  if (is_retry && has_newest_only (cli, options))
-    hw_cli_say (
-      _ ("a group with --newest-only does not retry a job whose topic has had a newer one"));
+  if (is_retry)
+    hw_cli_groups_say_replaced (hw_cli_get_client (cli), options->words[0], options->group);
   return count < options->ids->len ? HW_CLI_EXIT_FAILED : HW_CLI_EXIT_OK;
 }
 

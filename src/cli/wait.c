@@ -5,6 +5,7 @@
 #include "cli/wait.h"
 
 #include "cli/dbus.h"
+#include "cli/group-options.h"
 #include "cli/group.h"
 #include "cli/job-view.h"
 #include "cli/printer.h"
@@ -98,17 +99,29 @@ count_new (const Wait *self, GVariant *groups, const char *key)
   return now - MIN (now, hw_cli_groups_sum (self->groups, self->group, key));
 }
 
-/* Says why no job starts. A limit comes and goes, so each cause is named only once. */
+/* @text: (nullable). */
 static void
-explain (Wait *self, GVariant *groups)
+say_once (Wait *self, const char *text)
 {
-  g_autofree char *text = hw_cli_groups_dup_obstacles (groups, self->group);
-
   if (text == NULL || strstr (self->obstacles->str, text) != NULL)
     return;
   g_printerr ("%s", self->has_bar ? "\r\033[K" : "");
   hw_cli_say ("%s", text);
   g_string_append (self->obstacles, text);
+}
+
+/* Says why jobs do not finish. A limit comes and goes, so each cause is named only once. */
+static void
+explain (Wait *self, GVariant *groups)
+{
+  g_autofree char *obstacles = hw_cli_groups_dup_obstacles (groups, self->group);
+  g_autofree char *retrying = g_strdup_printf (
+    _ ("jobs are retrying after a failed attempt; \"headway jobs %s --state=retrying\" shows why"),
+    self->bus);
+
+  say_once (self, obstacles);
+  if (groups != NULL && hw_cli_groups_sum (groups, self->group, "retrying") > 0)
+    say_once (self, retrying);
 }
 
 /* While headwayd is away, the bar stays as it is. */
@@ -290,12 +303,49 @@ find_named (GVariant *items, const char *key, const char *name)
 }
 
 /* Returns: (transfer full) (nullable): NULL if the caller may not read it. */
-static char *
-dup_epoch (const Wait *self)
+static GVariant *
+describe_bus (const Wait *self)
 {
-  g_autoptr (GVariant) bus = headway_client_describe_bus (self->client, self->bus, NULL, NULL);
+  return headway_client_describe_bus (self->client, self->bus, NULL, NULL);
+}
 
+/* @bus: (nullable). Returns: (transfer full) (nullable). */
+static char *
+dup_epoch (GVariant *bus)
+{
   return bus != NULL ? hw_cli_dbus_dup_text (bus, "epoch") : NULL;
+}
+
+/* Returns: the number of jobs that @group has ever had. */
+static guint64
+count_all (GVariant *group)
+{
+  static const char *const keys[] = { "waiting", "in-flight", "retrying", "done",
+                                      "failed",  "cancelled", "lost" };
+  guint64 n_jobs = 0;
+
+  for (gsize i = 0; i < G_N_ELEMENTS (keys); i++)
+    n_jobs += hw_cli_dbus_get_number (group, keys[i]);
+  return n_jobs;
+}
+
+/* Says so if none of @groups has ever had a job. Returns: whether it did. */
+static gboolean
+report_unmatched (const Wait *self, GVariant *groups)
+{
+  if (g_variant_n_children (groups) == 0)
+    return FALSE;
+  for (gsize i = 0; i < g_variant_n_children (groups); i++)
+    {
+      g_autoptr (GVariant) group = g_variant_get_child_value (groups, i);
+
+      if (count_all (group) > 0)
+        return FALSE;
+    }
+  hw_cli_say (
+    _ ("no group of bus \"%s\" has had a job for its events; check the patterns and --from"),
+    self->bus);
+  return TRUE;
 }
 
 /* Whether the counters of a group have a gap. `lost-unknown` stays set, so a further loss shows
@@ -303,33 +353,34 @@ dup_epoch (const Wait *self)
 static gboolean
 has_gap (GVariant *before, GVariant *now)
 {
-  static const char *const keys[] = { "waiting", "in-flight", "retrying", "done",
-                                      "failed",  "cancelled", "lost" };
   gboolean was_unknown = FALSE, is_unknown = FALSE;
-  gint64 growth = 0;
 
   g_variant_lookup (before, "lost-unknown", "b", &was_unknown);
   g_variant_lookup (now, "lost-unknown", "b", &is_unknown);
-  for (gsize i = 0; i < G_N_ELEMENTS (keys); i++)
-    growth +=
-      (gint64) (hw_cli_dbus_get_number (now, keys[i]) - hw_cli_dbus_get_number (before, keys[i]));
-  return (is_unknown && (!was_unknown || growth < 0)) ||
+  return (is_unknown && (!was_unknown || count_all (now) < count_all (before))) ||
          hw_cli_dbus_get_number (now, "done") < hw_cli_dbus_get_number (before, "done");
 }
 
-/* Jobs that were cancelled or lost are in no list, but in the counters. @epoch: (nullable): at the
- * start. */
+/* Jobs that were cancelled or lost are in no list, but in the counters. @start: (nullable): the bus
+ * at the start. @was_unclaimed: whether its events were waiting for the first group. */
 static void
-report_counters (Wait *self, const char *epoch)
+report_counters (Wait *self, GVariant *start, gboolean was_unclaimed)
 {
   g_autoptr (GError) error = NULL;
   g_autoptr (GVariant) groups = headway_client_list_groups (self->client, self->bus, NULL, &error);
-  g_autofree char *new_epoch = dup_epoch (self);
+  g_autoptr (GVariant) bus = describe_bus (self);
+  g_autofree char *epoch = dup_epoch (start);
+  g_autofree char *new_epoch = dup_epoch (bus);
   guint64 n_cancelled = groups != NULL ? count_new (self, groups, "cancelled") : 0;
   guint64 n_lost = groups != NULL ? count_new (self, groups, "lost") : 0;
+  gboolean had_events =
+    was_unclaimed || (start != NULL && hw_cli_dbus_get_number (start, "first-event-id") > 0);
 
   if (groups == NULL)
     self->status = hw_cli_fail (error);
+  else if (had_events && g_strcmp0 (epoch, new_epoch) == 0 && report_unmatched (self, groups) &&
+           was_unclaimed)
+    self->status = HW_CLI_EXIT_FAILED;
   for (gsize i = 0; groups != NULL && i < g_variant_n_children (self->groups); i++)
     {
       g_autoptr (GVariant) before = g_variant_get_child_value (self->groups, i);
@@ -407,10 +458,11 @@ find_unclaimed (const Wait *self, GVariant *jobs)
 /* No group counts what the bus has lost before the first worker came. A caller that may not read
  * the counters looks for its cancelled jobs. @id: the oldest that was waiting for that worker. */
 static void
-report_unclaimed (Wait *self, guint64 id, const char *epoch)
+report_unclaimed (Wait *self, guint64 id, GVariant *start)
 {
-  g_autoptr (GVariant) bus = headway_client_describe_bus (self->client, self->bus, NULL, NULL);
-  g_autofree char *new_epoch = bus != NULL ? hw_cli_dbus_dup_text (bus, "epoch") : NULL;
+  g_autoptr (GVariant) bus = describe_bus (self);
+  g_autofree char *epoch = dup_epoch (start);
+  g_autofree char *new_epoch = dup_epoch (bus);
   g_autoptr (GVariant) oldest = list (self, &id, 1, NULL, NULL);
   g_autoptr (GVariant) job = find_named (oldest, "group", NULL);
   g_autoptr (GVariant) groups = list_groups (self);
@@ -418,7 +470,7 @@ report_unclaimed (Wait *self, guint64 id, const char *epoch)
   g_autoptr (GVariant) cancelled = visible == NULL ? list (self, NULL, 0, "cancelled", NULL) : NULL;
 
   if (g_strcmp0 (epoch, new_epoch) != 0 ||
-      (job == NULL && (bus == NULL || hw_cli_dbus_get_number (bus, "first-id") - 1 >= id)))
+      (job == NULL && (bus == NULL || hw_cli_group_count_dropped (bus) >= id)))
     {
       hw_cli_say (_ ("bus \"%s\" has lost events that no worker had taken; a queue keeps them"),
                   self->bus);
@@ -438,7 +490,7 @@ static int
 await_groups (Wait *self)
 {
   g_autoptr (GPtrArray) jobs = g_ptr_array_new_with_free_func ((GDestroyNotify) g_variant_unref);
-  g_autofree char *epoch = dup_epoch (self);
+  g_autoptr (GVariant) start = describe_bus (self);
   g_autoptr (GVariant) groups = list_groups (self);
   g_autoptr (GVariant) visible = find_named (groups, "name", self->group);
   g_autoptr (GError) error = NULL;
@@ -458,6 +510,11 @@ await_groups (Wait *self)
   for (guint i = 0; i < jobs->len; i++)
     last_failure_us = MAX (last_failure_us, get_failed_at (jobs->pdata[i]));
   unclaimed_id = find_unclaimed (self, first);
+  /* Ids also begin above 1 on a bus that has replaced a closed one, so the ring must be full. */
+  if (unclaimed_id > 0 && start != NULL &&
+      hw_cli_dbus_get_number (start, "last-event-id") - hw_cli_group_count_dropped (start) ==
+        hw_cli_dbus_get_number (start, "ring-size"))
+    hw_cli_group_say_dropped (self->bus, start);
   if (visible != NULL || (unclaimed_id > 0 && groups != NULL))
     self->groups = groups;
   else
@@ -474,9 +531,9 @@ await_groups (Wait *self)
       n_older++;
   hw_cli_groups_say_failed (self->bus, n_older);
   if (self->groups != NULL)
-    report_counters (self, epoch);
+    report_counters (self, start, unclaimed_id > 0);
   if (self->groups != NULL && unclaimed_id > 0)
-    report_unclaimed (self, unclaimed_id, epoch);
+    report_unclaimed (self, unclaimed_id, start);
   return self->status;
 }
 
@@ -531,7 +588,8 @@ hw_cli_wait (HwCli *cli, char **argv)
     "wait",
     "BUS [ID...]",
     _ ("Wait until these jobs are finished, or until a bus has no unfinished job."),
-    _ ("The exit status is 0 if all of them are done, 1 if any is not, and 4 after --timeout."),
+    _ ("The exit status is 0 if all of them are done, 1 if any is not, and 4 after --timeout. "
+       "Without ID, jobs that had already failed or been cancelled do not count."),
     1,
     G_MAXUINT,
     check_options,

@@ -295,6 +295,64 @@ class Commands(JobCase):
             self.run_headway("work", "b", "g", "--until-empty", "--", "true")
             read_until("has lost events that no worker had taken")
 
+    def wait_for_first_worker(self, *options):
+        waiter = self.start("wait", "b")
+        waiter.wait_error("no worker has come")
+        self.run_headway("work", "b", "g", *options, "--until-empty", "--", "true")
+        return waiter.wait_exit(), "\n".join(waiter.err[1:])
+
+    def test_wait_tells_unmatched_events_from_lost_ones(self):
+        unmatched = 'headway: no group of bus "b" has had a job for its events; check the patterns and --from'
+        for storage in "--queue", "--storage=memory":
+            for option, outcome in ("t", (0, "")), ("typo", (1, unmatched)), ("--from=now", (1, unmatched)):
+                with self.subTest(storage=storage, option=option):
+                    self.run_headway("create", "b", storage)
+                    self.publish(1, "other")
+                    self.publish(1)
+                    try:
+                        self.assertEqual(self.wait_for_first_worker(option), outcome)
+                        self.assertEqual(self.run_headway("wait", "b")[1].strip(), outcome[1])
+                    finally:
+                        self.run_headway("close", "b")
+
+    def test_wait_is_silent_about_a_bus_without_events(self):
+        self.publish(1)
+        self.run_headway("close", "b")
+        self.run_headway("group", "create", "b", "g")
+        self.assertEqual(self.run_headway("wait", "b"), ("", ""))
+
+    def test_wait_mentions_events_that_were_dropped_before_it(self):
+        self.run_headway("create", "b", "--ring-size=2")
+        self.publish(5)
+        self.assertEqual(self.wait_for_first_worker(),
+                         (0, 'headway: bus "b" no longer has its first 3 events, so the new group misses them'))
+
+    def test_the_script_of_the_manual_keeps_its_input_after_a_failure(self):
+        script = re.search(r"(?ms)^## Scripts$.*?^```sh\n(.*?)^```$", (ROOT / "docs/jobs.md").read_text("utf-8"))[1]
+        originals = pathlib.Path(self.folder, "originals")
+        self.env["PATH"] = os.path.dirname(HEADWAY) + os.pathsep + self.env["PATH"]
+        self.run_headway("create", "photos", "--queue")
+        for command, is_kept in ("true", False), ("false", True):
+            originals.mkdir()
+            self.run_headway("pub", "photos", "t", "1")
+            self.run_headway("work", "photos", "g", "--until-empty", "--attempts=1", "--", command)
+            subprocess.run(["sh", "-c", script], env=self.env, cwd=self.folder, capture_output=True, timeout=PATIENCE, check=False)
+            self.assertEqual(originals.exists(), is_kept)
+
+    def test_failed_attempts_are_mentioned(self):
+        self.queue(1, "--retry-delay=1h")
+        self.work('[ -e "$0" ]')
+        self.wait(lambda: self.jobs("--state=retrying"))
+        notice = 'jobs are retrying after a failed attempt; "headway jobs b --state=retrying" shows why'
+        self.assertIn(notice, self.run_headway("wait", "b", "--timeout=0", status=4)[1])
+        with self.terminal("wait", "b", status=0) as read_until:
+            read_until(notice)
+            self.publish(1)
+            self.assertEqual(read_until("2 waiting").count(notice), 1)
+            self.let_go()
+            self.wait(lambda: self.run_headway("retry", "b", "--all") and not self.jobs())
+        self.assertIn("\nlast error the command exited with status 1\n", self.run_headway("jobs", "b", "1")[0])
+
     def test_status_0_mentions_failed_jobs(self):
         self.queue(2)
         self.assertIn("2 jobs have failed", self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "exit 65")[1])
@@ -306,6 +364,7 @@ class Commands(JobCase):
         self.run_headway("work", "b", "g", "--until-empty", "--", "sh", "-c", "exit 65")
         self.publish(1)
         self.assertIn("--newest-only", self.run_headway("retry", "b", "1", status=1)[1])
+        self.assertIn("--newest-only", self.run_headway("group", "retry", "b", "g", "1", status=1)[1])
         self.assertEqual(self.run_headway("retry", "b", "--all")[0], "0\n")
         self.assertEqual([job["state"] for job in self.jobs()], ["failed", "waiting"])
 
